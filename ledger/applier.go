@@ -10,68 +10,72 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-// Result is what became of one applied command: a receipt, or why it appended nothing.
+// A Result is the outcome of an applied command: a receipt, or the reason it appended nothing.
 type Result struct {
 	Receipt Receipt
-	// Err is *NotFoundError, *PreconditionError or ErrIdempotencyMismatch: an outcome, the same on every replica.
+	// Err is a *NotFoundError, a *PreconditionError or ErrIdempotencyMismatch. It is deterministic
+	// and the same on every replica.
 	Err error
 }
 
-// Committed is a committed command: Data is that of the raft entry (Index, Term).
+// Committed is a committed command. Data is the payload of the Raft entry (Index, Term).
 type Committed struct {
 	Index, Term uint64
 	Data        []byte
 }
 
-// Apply applies one committed command, the raft entry (index, term). Calls come from one goroutine, in log order, each
-// index once. What it does depends on the commands before it and on nothing else: no clock, no map order, no locale.
+// Apply applies the committed command in Raft entry (index, term). It must be called from one
+// goroutine, in log order, once per index. Its effect depends only on earlier commands, not on a
+// clock, map order or locale.
 //
-// An error means that this replica cannot tell what the command does, because its bytes or a segment it must look into
-// are damaged, or because it has diverged: the node must stop, and must not apply what follows.
+// An error means that this replica cannot determine the command's effect, because the command or a
+// segment it reads is corrupt or because the replica has diverged. The node must then stop without
+// applying later entries.
 func (l *Ledger) Apply(index, term uint64, data []byte) (Result, error) {
 	var result [1]Result
 	_, err := l.ApplyBatch([]Committed{{index, term, data}}, result[:0])
 	return result[0], err
 }
 
-// ApplyBatch applies committed commands as Apply does one after another, and appends their results. Readers see all that the
-// batch appends once it returns, and may see some of it before. An error comes with the results of the commands before the one
-// that failed; these are applied.
+// ApplyBatch applies commands in order, as Apply does, and appends their results to results. All of
+// the batch's entries are visible to readers when it returns, and some may be visible earlier. On
+// error it returns the results of the commands that were applied before the failure.
 func (l *Ledger) ApplyBatch(commands []Committed, results []Result) ([]Result, error) {
 	return l.applier.applyBatch(commands, results)
 }
 
-// SetMembers gives the cluster membership as of the last applied configuration entry, to be stored at the next seal.
-// For the apply loop.
+// SetMembers sets the cluster membership as of the last applied configuration entry. It is stored
+// at the next seal. Only the apply loop may call SetMembers.
 func (l *Ledger) SetMembers(members []byte) { l.applier.members = members }
 
-// applier turns committed commands into entries. All of it belongs to one goroutine, the node's apply loop, and has no lock.
+// An applier turns committed commands into entries. It is owned by the node's apply loop and has no
+// lock.
 //
-// Within a batch, entries are pending: they have their seqs and times, and conditions are judged with them, but readers do not
-// see them. Hashes, the ledger tree and the order of keys wait until publish. They are cheaper for many entries at once, and
-// other cores do part of the work.
+// Within a batch, entries are pending: they have seqs and timestamps and preconditions see them,
+// but readers do not. Hashing, updating the ledger tree and ordering the keys are deferred until
+// publish, because they are cheaper in bulk and partly run on other cores.
 type applier struct {
 	l             *Ledger
 	active        *memtable.Table
 	next          uint64 // seq of the next entry
-	lastTime      int64  // of the last entry, microseconds
-	sealedThrough uint64 // entries below are in sealed memtables or segments
+	lastTime      int64  // timestamp of the last entry, in microseconds
+	sealedThrough uint64 // entries below this seq are in sealed memtables or segments
 	window        *manifest.IdempotencyWindow
 	members       []byte
 
-	command  command.Command // the one that is being applied
-	leaves   []merkle.Hash   // room for a tile of them
-	receipts []missingLeaf   // of pending entries
+	command  command.Command // the command being applied
+	leaves   []merkle.Hash   // buffer for one tile of leaf hashes
+	receipts []missingLeaf   // receipts of pending entries
 }
 
-// missingLeaf is a place that waits for the leaf hash of a pending entry.
+// A missingLeaf is a location to fill with a pending entry's leaf hash once it is computed.
 type missingLeaf struct {
 	seq  uint64
 	leaf *merkle.Hash
 }
 
-// restart begins behind the seal point of a state.
-func (a *applier) restart(state *manifest.State, active *memtable.Table, window *manifest.IdempotencyWindow) {
+// resetTo positions the applier just after the seal point of state.
+func (a *applier) resetTo(state *manifest.State, active *memtable.Table, window *manifest.IdempotencyWindow) {
 	a.active, a.window = active, window
 	a.next, a.sealedThrough = state.TreeSize, state.TreeSize
 	a.lastTime, a.members = state.LastTime, state.Members
@@ -79,7 +83,8 @@ func (a *applier) restart(state *manifest.State, active *memtable.Table, window 
 }
 
 func (a *applier) applyBatch(commands []Committed, results []Result) ([]Result, error) {
-	results = slices.Grow(results, len(commands)) // results must not move while their leaf hashes are missing
+	// receipts point into results, so it must not be reallocated
+	results = slices.Grow(results, len(commands))
 	applied := a.l.applied.Load()
 	for i := range commands {
 		c := &commands[i]
@@ -93,27 +98,27 @@ func (a *applier) applyBatch(commands []Committed, results []Result) ([]Result, 
 			} else {
 				results, err = nil, perr
 			}
-			a.l.damage.report(err)
+			a.l.corruption.report(err)
 			return results, fmt.Errorf("apply entry %d of term %d: %w", c.Index, c.Term, err)
 		}
 		applied = c.Index
 	}
 	if err := a.publish(); err != nil {
-		a.l.damage.report(err)
+		a.l.corruption.report(err)
 		return nil, fmt.Errorf("apply entries up to %d: %w", applied, err)
 	}
 	a.l.applied.Store(applied)
 	return results, nil
 }
 
-// append adds an entry to the pending ones; its seq is next.
+// append adds a pending entry, whose seq must be a.next.
 func (a *applier) append(e *Entry, retain bool) {
 	a.active.Add(&e.Record, e.Value, retain)
 	a.next++
 	a.lastTime = e.Time
 }
 
-// publish makes the pending entries part of the ledger, all at once for readers.
+// publish atomically makes the pending entries visible to readers.
 func (a *applier) publish() error {
 	from := a.l.published.Load()
 	if from == a.next {
@@ -128,10 +133,10 @@ func (a *applier) publish() error {
 	a.receipts = a.receipts[:0]
 	a.l.lastTime.Store(a.lastTime)
 	a.l.published.Store(a.next)
-	return a.takeRoots()
+	return a.captureRoots()
 }
 
-// growTree appends the leaves of the entries from a seq on to the ledger tree.
+// growTree appends the leaves of the entries starting at seq from to the ledger tree.
 func (a *applier) growTree(from uint64) {
 	tree := a.l.tree.Load()
 	if a.leaves == nil {

@@ -15,7 +15,8 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// drawNext draws a command that is likely to depend on the few before it: size is about how many entries there are.
+// drawNext draws a command that is likely to depend on recent ones. size is the approximate entry
+// count.
 func drawNext(t *rapid.T, size uint64) []byte {
 	switch rapid.IntRange(0, 24).Draw(t, "command") {
 	case 0:
@@ -58,9 +59,9 @@ func mustEncodeIn(t *rapid.T, cmd *Command) []byte {
 	return data
 }
 
-// TestBatchesAgree: commands applied in batches, cut anywhere, come to what they come to one by one: results, seal points,
-// roots to be agreed on, and whatever a reader finds as of any seq. So do the ledger's own commands among them.
-func TestBatchesAgree(t *testing.T) {
+// TestBatchedApplyMatchesSingle checks that batch boundaries do not affect results, seal points,
+// pending roots or reads as of any seq. The log includes maintenance commands.
+func TestBatchedApplyMatchesSingle(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		small := func(o *Options) { o.CheckEvery = 16 }
 		single := newReplica(t, small)
@@ -88,7 +89,7 @@ func TestBatchesAgree(t *testing.T) {
 			if err := flushAll(single.l); err != nil {
 				rt.Fatal(err)
 			}
-			for _, w := range append(single.l.Wanted(time.UnixMicro(0)), single.l.checksWanted()...) {
+			for _, w := range append(single.l.Wanted(time.UnixMicro(0)), single.l.dueChecks()...) {
 				add(w.Data)
 				add(drawNext(rt, single.l.NextSeq()))
 			}
@@ -108,8 +109,8 @@ func TestBatchesAgree(t *testing.T) {
 	})
 }
 
-// checksWanted are checks of the roots that are to be agreed on, as by a sole voter.
-func (l *Ledger) checksWanted() (wants []Want) {
+// dueChecks returns the root check commands that a sole voter would propose.
+func (l *Ledger) dueChecks() (wants []Want) {
 	for _, c := range l.PendingChecks() {
 		wants = append(wants, CheckWant(c))
 	}
@@ -131,7 +132,7 @@ func applyInBatches(t *rapid.T, l *Ledger, log []Committed) (got []Result) {
 	return got
 }
 
-// compareLedgers holds two ledgers against each other that differ in what is flushed at most.
+// compareLedgers checks that two ledgers are equal, apart from how much each has flushed.
 func compareLedgers(t *rapid.T, a, b *Ledger) {
 	sizeA, rootA := a.Root()
 	if sizeB, rootB := b.Root(); sizeA != sizeB || rootA != rootB || a.NextSeq() != sizeA || b.NextSeq() != sizeB {
@@ -140,13 +141,13 @@ func compareLedgers(t *rapid.T, a, b *Ledger) {
 	if x, y := a.PendingChecks(), b.PendingChecks(); !reflect.DeepEqual(x, y) {
 		t.Fatalf("roots to be agreed on are %v and %v", x, y)
 	}
-	// b's seal points stand in its manifest once they are flushed.
+	// Seal points reach the manifest only once they are flushed.
 	for i, l := range []*Ledger{a, b} {
 		if err := flushAll(l); err != nil {
 			t.Fatalf("ledger %d: %v", i, err)
 		}
 	}
-	if x, y := a.peek().state, b.peek().state; !reflect.DeepEqual(x, y) {
+	if x, y := a.peekView().state, b.peekView().state; !reflect.DeepEqual(x, y) {
 		t.Fatalf("manifests are %+v and %+v", x, y)
 	}
 	if sizeA == 0 {
@@ -156,8 +157,8 @@ func compareLedgers(t *rapid.T, a, b *Ledger) {
 	for range 10 {
 		seq := rapid.Uint64Range(0, sizeA-1).Draw(t, "as of")
 		for _, key := range keys {
-			x, errX := a.version(key, Selector{Kind: AsOfSeq, Seq: seq}, false)
-			y, errY := b.version(key, Selector{Kind: AsOfSeq, Seq: seq}, false)
+			x, errX := a.findVersion(key, Selector{Kind: AsOfSeq, Seq: seq}, false)
+			y, errY := b.findVersion(key, Selector{Kind: AsOfSeq, Seq: seq}, false)
 			if errX != nil || errY != nil || !reflect.DeepEqual(x, y) {
 				t.Fatalf("%q as of %d is %+v (%v) and %+v (%v)", key, seq, x, errX, y, errY)
 			}
@@ -192,8 +193,9 @@ func scanAll(t *rapid.T, l *Ledger, o ScanOptions) (entries []Entry) {
 	return entries
 }
 
-// TestBatchStops: what comes before a command that cannot be applied is applied and shown, and what follows is not.
-func TestBatchStops(t *testing.T) {
+// TestBatchStopsAtError checks that the commands before a failing one are applied and visible, and
+// that later ones are not applied.
+func TestBatchStopsAtError(t *testing.T) {
 	r := newReplica(t, nil)
 	batch := []Committed{{1, 1, putCommand(t, "a", []byte("1"))}, {2, 1, []byte{99}}, {3, 1, putCommand(t, "b", []byte("2"))}}
 	results, err := r.l.ApplyBatch(batch, nil)
@@ -205,7 +207,8 @@ func TestBatchStops(t *testing.T) {
 	}
 }
 
-// drawNearKey draws keys that differ early, late, behind 16 bytes, by length alone, and by zeros at their end.
+// drawNearKey draws keys that differ early, late, after 16 bytes, only in length, or only in
+// trailing zeros.
 func drawNearKey(t *rapid.T) []byte {
 	prefix := rapid.SampledFrom([]string{"", "a", "a\x00", "0123456789abcdef", "0123456789abcde", "0123456789abcdef-long"}).
 		Draw(t, "prefix")

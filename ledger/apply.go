@@ -9,7 +9,7 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// applyCommand applies a command to the ledger with its pending entries. The entries that a write appends are pending afterwards.
+// applyCommand applies a command on top of the pending entries. A write's entries remain pending.
 func (a *applier) applyCommand(committed *Committed, res *Result) error {
 	c := &a.command
 	if err := c.Decode(committed.Data); err != nil {
@@ -23,7 +23,7 @@ func (a *applier) applyCommand(committed *Committed, res *Result) error {
 		a.applyReserved(c, now, len(committed.Data), res)
 		return nil
 	}
-	// All other commands act on what readers see.
+	// All other commands operate on published entries.
 	if err := a.publish(); err != nil {
 		return err
 	}
@@ -53,7 +53,7 @@ func (a *applier) applyCommand(committed *Committed, res *Result) error {
 }
 
 func (a *applier) applyWrite(w *Command, found Findings, now int64, commandBytes int, res *Result) error {
-	if res.Err = a.judgeAccess(w); res.Err != nil {
+	if res.Err = a.authorizeWrite(w); res.Err != nil {
 		return nil
 	}
 	if w.IdempotencyKey != "" {
@@ -62,14 +62,14 @@ func (a *applier) applyWrite(w *Command, found Findings, now int64, commandBytes
 		}
 	}
 	var err error
-	if res.Err, err = a.judgeOrWait(w, found); res.Err != nil || err != nil {
+	if res.Err, err = a.checkPreconditionsWithRetry(w, found); res.Err != nil || err != nil {
 		return err
 	}
 	a.appendWrite(w, now, commandBytes, res)
 	return nil
 }
 
-// appendWrite appends the entries of a write that was judged.
+// appendWrite appends the entries of a write that has passed its checks.
 func (a *applier) appendWrite(w *Command, now int64, commandBytes int, res *Result) {
 	res.Receipt = Receipt{FirstSeq: a.next, Count: uint64(len(w.Ops)), Time: now}
 	a.receipts = append(a.receipts, missingLeaf{a.next, &res.Receipt.LeafHash})
@@ -85,19 +85,19 @@ func (a *applier) appendWrite(w *Command, now int64, commandBytes int, res *Resu
 		e.Record = tlog.Record{Op: op.Op, Seq: a.next, Time: now, Key: op.Key, ContentType: op.ContentType,
 			Principal: w.Principal, ValueSize: uint64(len(op.Value))}
 		e.Value = op.Value
-		// The memtable keeps a value that is the better part of its command where it is, instead of a copy: nobody changes the
-		// command any more.
+		// If the value is at least half of the command, the memtable references it instead of
+		// copying it. The command's bytes are never modified.
 		a.append(&e, 2*len(op.Value) >= commandBytes)
 	}
 }
 
-// applyReplay applies a write under an idempotency key that has been used.
+// applyReplay applies a write whose idempotency key has already been used.
 func (a *applier) applyReplay(w *Command, r *manifest.KeyedWrite, res *Result) error {
 	if r.Request != w.RequestHash {
 		res.Err = ErrIdempotencyMismatch
 		return nil
 	}
-	if r.FirstSeq >= a.l.published.Load() { // it is pending, and has no leaf hash yet
+	if r.FirstSeq >= a.l.published.Load() { // the original is pending and has no leaf hash yet
 		if err := a.publish(); err != nil {
 			return err
 		}
@@ -106,8 +106,9 @@ func (a *applier) applyReplay(w *Command, r *manifest.KeyedWrite, res *Result) e
 	return nil
 }
 
-// applySeal freezes the active memtable, if the command means this one and it has entries. The state that the manifest will store
-// beside its segment is captured here: the state at this entry, not at the end of the flush.
+// applySeal freezes the active memtable if the command refers to it and it is not empty. It
+// captures the state for the manifest now, so that the state is as of this log entry and not as of
+// the end of the flush.
 func (a *applier) applySeal(first, index, term uint64) {
 	if a.next == a.active.First() || (first != command.SealAny && first != a.active.First()) {
 		return
@@ -127,22 +128,23 @@ func (a *applier) applySeal(first, index, term uint64) {
 	}
 	a.active = memtable.New(a.next, memtable.Options{Keys: a.active.Keys(), LinkRun: a.l.opts.linkRun})
 	a.sealedThrough = a.next
-	a.l.swap(func(v *view) {
+	a.l.updateView(func(v *view) {
 		v.active = a.active
 		v.sealed = append([]*sealed{s}, v.sealed...)
 	})
-	a.l.flusher.poke()
+	a.l.flusher.wake()
 }
 
-// applyRecord appends the record of a segment to the ledger. Each segment is recorded once: those of memtables in seq order, a
-// merged one after its merge was decided. The leader may propose a record twice, and the second one does nothing.
+// applyRecord appends a segment's record to the ledger. Each segment is recorded once: flushed
+// segments in seq order, and a merged segment after its merge was decided. A duplicate proposal has
+// no effect.
 func (a *applier) applyRecord(d tlog.Descriptor, now int64) error {
 	before := a.l.partition.Load()
-	next := before.WithRecorded(manifest.Recorded{FirstSeq: d.FirstSeq, LastSeq: d.LastSeq, Root: d.Root})
+	next := before.withRecorded(manifest.Recorded{FirstSeq: d.FirstSeq, LastSeq: d.LastSeq, Root: d.Root})
 	if next == nil || d.LastSeq >= a.sealedThrough {
 		return nil
 	}
-	s, err := a.compareRecord(d, d.LastSeq < before.Size())
+	s, err := a.compareRecord(d, d.LastSeq < before.size())
 	if err != nil {
 		return err
 	}
@@ -152,19 +154,19 @@ func (a *applier) applyRecord(d tlog.Descriptor, now int64) error {
 	if err := a.publish(); err != nil {
 		return err
 	}
-	a.l.peek().records.put(manifest.Range{FirstSeq: d.FirstSeq, LastSeq: d.LastSeq}, a.next-1)
+	a.l.peekView().records.put(manifest.Range{FirstSeq: d.FirstSeq, LastSeq: d.LastSeq}, a.next-1)
 	a.l.partition.Store(next)
 	if s == nil {
 		a.l.notifyPartition()
 		return nil
 	}
-	// Only now may the segment be installed: whoever waits for that sees the record.
+	// Allow installation only now, so that a caller waiting for it also sees the record.
 	return a.l.flusher.setRecorded(s, d)
 }
 
-// compareRecord compares a recorded segment with this replica's own, which may be installed (then the log is being replayed)
-// or built. One that is still to be built is compared later. The result is the memtable that it is built from; nil when the
-// segment is installed, or of a merge.
+// compareRecord compares a recorded segment with the local one, which may be built or, during log
+// replay, already installed. A segment that is not built yet is compared later. It returns the
+// segment's memtable, or nil if the segment is installed or is the output of a merge.
 func (a *applier) compareRecord(d tlog.Descriptor, merge bool) (*sealed, error) {
 	v, err := a.l.acquire()
 	if err != nil {
@@ -174,7 +176,7 @@ func (a *applier) compareRecord(d tlog.Descriptor, merge bool) (*sealed, error) 
 	s, installed := v.state.Segment(d.FirstSeq)
 	switch {
 	case installed && s.FirstSeq <= d.FirstSeq && s.LastSeq >= d.LastSeq && s.Entries > d.Entries:
-		return nil, nil // part of a merge, and compared before that: the log is being replayed
+		return nil, nil // log replay: the segment was compared before it was merged
 	case merge && (!installed || s.LastSeq < d.LastSeq):
 		return nil, a.l.compactor.compareMerge(d)
 	case installed:
@@ -182,20 +184,21 @@ func (a *applier) compareRecord(d tlog.Descriptor, merge bool) (*sealed, error) 
 	}
 	for _, s := range v.sealed {
 		if s.mem.First() == d.FirstSeq {
-			return s, a.l.flusher.compare(s, d)
+			return s, a.l.flusher.compareBuilt(s, d)
 		}
 	}
 	return nil, &DivergedError{What: "segment " + d.ID(), Detail: "recorded, but this replica never sealed it"}
 }
 
-// applyMerge decides that neighbouring segments become one. It does nothing when they are not recorded segments, or when a
-// merge of some of them is pending: then the leader has proposed the merge twice, or too late.
+// applyMerge schedules the compaction of adjacent segments and reports whether it did. It ignores a
+// duplicate or stale command, whose range is not a run of recorded segments or overlaps a pending
+// merge.
 func (a *applier) applyMerge(r manifest.Range) bool {
 	p := a.l.partition.Load()
-	if !p.CanMerge(r) {
+	if !p.canMerge(r) {
 		return false
 	}
-	a.l.partition.Store(p.WithMerge(r))
+	a.l.partition.Store(p.withMerge(r))
 	a.l.notifyPartition()
 	return true
 }
@@ -205,6 +208,6 @@ func sameDescriptor(recorded, own tlog.Descriptor) error {
 		return nil
 	}
 	return &DivergedError{What: "segment " + recorded.ID(),
-		Detail: fmt.Sprintf("recorded root %v of %d entries, own segment %s has root %v", recorded.Root, recorded.Entries,
+		Detail: fmt.Sprintf("recorded root is %v over %d entries, but local segment %s has root %v", recorded.Root, recorded.Entries,
 			own.ID(), own.Root)}
 }

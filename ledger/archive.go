@@ -6,43 +6,44 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 )
 
-// What is published of a ledger is the state at one of its seal points, with the segments that hold its entries now. These may
-// have been merged since, and the log has recorded the merges and their objects behind the seal point. So a ledger that is
-// restored from a publication has segments that its log has not recorded, and records them again (unsettled.go).
+// An archive holds the state at a seal point and the segments that currently store its entries.
+// Those segments may have been merged since, in which case the merges and their objects were
+// recorded after the seal point. A ledger restored from an archive can therefore have segments that
+// its log has not recorded, and it records them again (see restore_records.go).
 
-// DefaultOrigin is the origin of a ledger's checkpoints, unless Options say otherwise.
+// DefaultOrigin returns the checkpoint origin that a ledger uses unless Options sets another.
 func DefaultOrigin(ledgerID string) string { return "scribe/" + ledgerID }
 
-// Candidate returns the state that the manifest on disk holds: that of the newest seal point whose segments are installed
-// here. Its owner keeps it until Archive gives what to publish of it, which may take until all its segments have objects.
-// nil while there is none.
+// Candidate returns the state in the manifest on disk, which is the newest seal point whose
+// segments are installed locally, or nil if there is none. The caller keeps it until Archive
+// returns a state to publish, which requires all of its segments to have objects.
 func (l *Ledger) Candidate() *manifest.State {
-	if l.absent.Load() {
+	if l.rebuilding.Load() {
 		return nil
 	}
-	if state := l.peek().state; state.TreeSize > 0 {
+	if state := l.peekView().state; state.TreeSize > 0 {
 		return state
 	}
 	return nil
 }
 
-// Archive returns the state to publish of a candidate: its seal point, with the segments that hold its entries now, each
-// with its object and nowhere else. It returns nil while one of them is not recorded, has no object, or is not installed
-// here. swallowed: a merge has joined entries of both sides of the seal point, so there never will be one; another candidate
-// is to be taken.
-func (l *Ledger) Archive(candidate *manifest.State) (state *manifest.State, swallowed bool, err error) {
-	p, installed := l.partition.Load(), l.peek().state
+// Archive returns the state to publish for candidate: its seal point and the segments that
+// currently store its entries, all marked cold. It returns nil while any of them is unrecorded, has
+// no object or is not installed locally. If superseded is true, a merge spans the seal point, so
+// the candidate can never be published and the caller must take a new one.
+func (l *Ledger) Archive(candidate *manifest.State) (state *manifest.State, superseded bool, err error) {
+	p, installed := l.partition.Load(), l.peekView().state
 	size := candidate.TreeSize
-	if size == 0 || p.Size() < size {
+	if size == 0 || p.size() < size {
 		return nil, false, nil
 	}
-	if last := p.Recorded[p.IndexOf(size-1)]; last.LastSeq >= size {
+	if last := p.recorded[p.indexOf(size-1)]; last.LastSeq >= size {
 		return nil, true, nil
 	}
 	out := *candidate
 	out.Segments, out.Recorded, out.Merges = nil, nil, nil
 	objects := make(map[manifest.Range]manifest.Recorded)
-	for _, r := range p.Recorded[:p.IndexOf(size-1)+1] {
+	for _, r := range p.recorded[:p.indexOf(size-1)+1] {
 		g, ok := installed.Segment(r.FirstSeq)
 		if !r.Object.Exists() || !ok || g.FirstSeq != r.FirstSeq || g.LastSeq != r.LastSeq || g.Root != r.Root {
 			return nil, false, nil
@@ -51,8 +52,9 @@ func (l *Ledger) Archive(candidate *manifest.State) (state *manifest.State, swal
 		out.Segments = append(out.Segments, g)
 		objects[manifest.Range{FirstSeq: r.FirstSeq, LastSeq: r.LastSeq}] = r
 	}
-	// The records stay as of the seal point, as the entries before it have them. Objects of segments that were merged since
-	// are left out, because they may be gone. Merges that were pending there are left out, too, and are decided again.
+	// Keep the records as of the seal point, to match the entries before it. Omit the objects of
+	// segments merged since then, which may have been deleted. Also omit merges that were pending;
+	// they will be decided again.
 	for _, r := range candidate.Recorded {
 		r.Object = manifest.Object{}
 		if now, ok := objects[manifest.Range{FirstSeq: r.FirstSeq, LastSeq: r.LastSeq}]; ok && now.Root == r.Root {
@@ -61,7 +63,7 @@ func (l *Ledger) Archive(candidate *manifest.State) (state *manifest.State, swal
 		out.Recorded = append(out.Recorded, r)
 	}
 	if err := out.Validate(); err != nil {
-		return nil, false, fmt.Errorf("ledger: what is to be published of %d entries: %w", size, err)
+		return nil, false, fmt.Errorf("ledger: validate the archive state of %d entries: %w", size, err)
 	}
 	return &out, false, nil
 }

@@ -20,8 +20,8 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// restored opens a new directory on a published state. Its log goes on behind the seal point: what stands before is lost.
-func restored(t testing.TB, state *manifest.State, store *objects) (*cluster, *replica) {
+// openRestored opens a new directory from a published state. Its log starts after the seal point.
+func openRestored(t testing.TB, state *manifest.State, store *memStore) (*cluster, *replica) {
 	t.Helper()
 	r := &replica{mem: vfs.NewMem()}
 	if err := PutRestored(r.mem, "data", state, []byte("members")); err != nil {
@@ -36,8 +36,9 @@ func restored(t testing.TB, state *manifest.State, store *objects) (*cluster, *r
 	return &cluster{t: t, log: make([][]byte, state.AppliedIndex)}, r
 }
 
-// settle does what a restored ledger's leader does, and says how many commands that took.
-func (c *cluster) settle(l *Ledger) (commands int) {
+// recordRestored proposes the commands that a restored ledger's leader would, and returns their
+// number.
+func (c *cluster) recordRestored(l *Ledger) (commands int) {
 	c.t.Helper()
 	for {
 		wants := l.Unsettled()
@@ -45,7 +46,7 @@ func (c *cluster) settle(l *Ledger) (commands int) {
 			return commands
 		}
 		if commands += len(wants); commands > 1000 {
-			c.t.Fatalf("it never ends: %+v", wants)
+			c.t.Fatalf("restore commands do not converge: %+v", wants)
 		}
 		for _, w := range wants {
 			c.add(w.Data)
@@ -54,11 +55,11 @@ func (c *cluster) settle(l *Ledger) (commands int) {
 	}
 }
 
-// recordsOf follows the ledger's own records of its segments, and returns what they come to.
+// recordsOf replays the ledger's segment records and returns the resulting segment list.
 func recordsOf(t *testing.T, l *Ledger) (line []tlog.Descriptor) {
 	t.Helper()
 	it, err := l.Entries(0, false)
-	for _, e := range drained(t, it, err) {
+	for _, e := range drainIterator(t, it, err) {
 		if e.Op != tlog.OpSegment {
 			continue
 		}
@@ -82,26 +83,27 @@ func recordsOf(t *testing.T, l *Ledger) (line []tlog.Descriptor) {
 	return line
 }
 
-// checkRecords holds the records in the ledger, the partition and the segments here against each other.
+// checkRecords checks that the ledger's segment records match its partition.
 func checkRecords(t *testing.T, l *Ledger) {
 	t.Helper()
 	line, p := recordsOf(t, l), l.partition.Load()
 	var recorded []tlog.Descriptor
-	for _, r := range p.Recorded {
-		recorded = append(recorded, describe(r))
+	for _, r := range p.recorded {
+		recorded = append(recorded, recordedDescriptor(r))
 	}
 	if !slices.Equal(line, recorded) {
 		t.Fatalf("the ledger records %+v, and the log %+v", line, recorded)
 	}
 }
 
-// TestArchiveAndRestore lives through writes, seals, merges and uploads in any order, publishes what can be, and restores
-// that: the entries, roots, times and idempotency keys up to the seal point are there, each segment is recorded again with
-// its object, and the restored ledger goes on as any other, on all of its replicas alike.
+// TestArchiveAndRestore runs writes, seals, merges and uploads in random order, and restores every
+// state that can be published. The restored ledger must have the entries, roots, timestamps and
+// idempotency keys up to the seal point, record each segment and its object again, and then behave
+// normally on all replicas.
 func TestArchiveAndRestore(t *testing.T) {
 	published, swallows, straddled := 0, 0, 0
 	rapid.Check(t, func(rt *rapid.T) {
-		store := newObjects()
+		store := newMemStore()
 		c, r := &cluster{t: t}, newReplica(t, func(o *Options) { o.Cold = store })
 		defer func() { r.l.Close() }()
 		var candidate *manifest.State
@@ -135,10 +137,10 @@ func TestArchiveAndRestore(t *testing.T) {
 			},
 			"merge": func() {
 				p := r.l.partition.Load()
-				if n := len(p.Recorded); n > 1 {
+				if n := len(p.recorded); n > 1 {
 					from := rapid.IntRange(0, n-2).Draw(rt, "from")
 					to := rapid.IntRange(from+1, n-1).Draw(rt, "to")
-					c.add(command.EncodeMerge(manifest.Range{FirstSeq: p.Recorded[from].FirstSeq, LastSeq: p.Recorded[to].LastSeq}))
+					c.add(command.EncodeMerge(manifest.Range{FirstSeq: p.recorded[from].FirstSeq, LastSeq: p.recorded[to].LastSeq}))
 					c.feed(r.l)
 				}
 			},
@@ -190,14 +192,14 @@ func TestArchiveAndRestore(t *testing.T) {
 		}
 	})
 	if published < 10 || swallows < 10 || straddled < 3 {
-		t.Errorf("%d states published, %d candidates swallowed, %d merged across the last record: too few", published, swallows,
+		t.Errorf("too little coverage: %d states published, %d candidates superseded, %d merged across the last record", published, swallows,
 			straddled)
 	}
 }
 
-// checkRestored restores a state and lives on.
-func checkRestored(rt *rapid.T, t *testing.T, origin *Ledger, state *manifest.State, store *objects) {
-	c, a := restored(t, state, store)
+// checkRestored restores a state, verifies it and continues to use it.
+func checkRestored(rt *rapid.T, t *testing.T, origin *Ledger, state *manifest.State, store *memStore) {
+	c, a := openRestored(t, state, store)
 	defer func() { a.l.Close() }()
 	want, got := content(t, origin), content(t, a.l)
 	for key, value := range got {
@@ -215,7 +217,7 @@ func checkRestored(rt *rapid.T, t *testing.T, origin *Ledger, state *manifest.St
 		string(members) != "members" {
 		rt.Fatalf("the seal point is %d of term %d with %q", index, term, members)
 	}
-	for n := range state.AppliedIndex { // what was written under a key once is not written again
+	for n := range state.AppliedIndex { // idempotency keys survive the restore
 		cmd := &Command{IdempotencyKey: fmt.Sprintf("id-%d", n), Ops: []WriteOp{{Op: tlog.OpPut, Key: []byte("x")}}}
 		if a.l.applier.window.Find(cmd.IdempotencyKey) != nil && origin.applier.window.Find(cmd.IdempotencyKey) == nil &&
 			len(origin.applier.window.Snapshot()) < testWindow {
@@ -228,22 +230,22 @@ func checkRestored(rt *rapid.T, t *testing.T, origin *Ledger, state *manifest.St
 	early := putAs(t, "app", "early")
 	command.StampTime(early, 1)
 	c.log = append(c.log, early)
-	c.settle(a.l)
+	c.recordRestored(a.l)
 	c.feed(a.l)
 	if e, err := a.l.Get([]byte("early"), Selector{}); err != nil || e.Time < state.LastTime {
-		rt.Fatalf("an entry behind time %d: %+v, %v", state.LastTime, e, err)
+		rt.Fatalf("entry written after time %d: %+v, %v", state.LastTime, e, err)
 	}
 	checkRecords(t, a.l)
 	p := a.l.partition.Load()
-	if p.Size() != state.TreeSize || len(p.Recorded) != len(state.Segments) || len(p.Merges) > 0 {
+	if p.size() != state.TreeSize || len(p.recorded) != len(state.Segments) || len(p.merges) > 0 {
 		rt.Fatalf("recorded are %+v", p)
 	}
-	for i, r := range p.Recorded {
+	for i, r := range p.recorded {
 		if r.Object != state.Segments[i].Object || r.Root != state.Segments[i].Root {
 			rt.Fatalf("segment %d is recorded as %+v, restored was %+v", i, r, state.Segments[i])
 		}
 	}
-	// It goes on: seals, merges all there is, publishes again; a second replica, and a restart, come to the same.
+	// Seal, merge everything and publish again. A second replica and a restarted one must agree.
 	c.write(5, 60)
 	c.seal(a.l)
 	for _, w := range a.l.MergesLeft(true) {
@@ -265,7 +267,7 @@ func checkRestored(rt *rapid.T, t *testing.T, origin *Ledger, state *manifest.St
 	if at, err := a.l.RootAt(state.TreeSize); err != nil || at != was {
 		rt.Fatalf("the root of what was published is %s now, %v", at, err)
 	}
-	_, b := restored(t, state, store)
+	_, b := openRestored(t, state, store)
 	defer b.l.Close()
 	c.feed(b.l)
 	again := a.reopen(t, vfs.CrashOptions{Keep: vfs.KeepNone})
@@ -277,7 +279,7 @@ func checkRestored(rt *rapid.T, t *testing.T, origin *Ledger, state *manifest.St
 			rt.Fatalf("one replica has %d entries with root %s, another %d with %s", size, root, s, h)
 		}
 		if wants := r.l.Unsettled(); len(wants) > 0 {
-			rt.Fatalf("it still wants %+v", wants)
+			rt.Fatalf("restore commands remain: %+v", wants)
 		}
 	}
 }
@@ -289,9 +291,10 @@ func must(t testing.TB, err error) {
 	}
 }
 
-// TestArchiveWaits: nothing is to be published before the last segment is recorded, and has its object.
+// TestArchiveWaits checks that nothing is published until the last segment is recorded and has an
+// object.
 func TestArchiveWaits(t *testing.T) {
-	store := newObjects()
+	store := newMemStore()
 	c, r := &cluster{t: t}, newReplica(t, func(o *Options) { o.Cold = store })
 	if r.l.Candidate() != nil {
 		t.Fatal("an empty ledger has something to publish")
@@ -318,15 +321,15 @@ func TestArchiveWaits(t *testing.T) {
 			t.Fatalf("%+v", g)
 		}
 	}
-	store.setAway(true)
+	store.setUnavailable(true)
 	mem := vfs.NewMem()
 	must(t, PutRestored(mem, "data", state, nil))
 	opts := testOptions(mem)
 	opts.Cold = store
-	if _, err := Open(opts); !errors.Is(err, errAway) {
+	if _, err := Open(opts); !errors.Is(err, errUnavailable) {
 		t.Fatalf("restored without the store: %v", err)
 	}
-	store.setAway(false)
+	store.setUnavailable(false)
 	l, err := Open(opts)
 	must(t, err)
 	defer l.Close()
@@ -335,7 +338,8 @@ func TestArchiveWaits(t *testing.T) {
 	}
 }
 
-// TestFetchAll brings everything back, at once, and goes on where an earlier try has ended.
+// TestFetchAll checks that FetchAll downloads all segments concurrently and resumes an earlier
+// attempt.
 func TestFetchAll(t *testing.T) {
 	c, store, r := newTiered(t, 9)
 	evictAll(t, r.l)
@@ -356,27 +360,27 @@ func TestFetchAll(t *testing.T) {
 	if !errors.Is(err, context.Canceled) {
 		t.Fatal(err)
 	}
-	store.setAway(true)
-	if err := r.l.FetchAll(t.Context(), 3, nil); !errors.Is(err, errAway) {
+	store.setUnavailable(true)
+	if err := r.l.FetchAll(t.Context(), 3, nil); !errors.Is(err, errUnavailable) {
 		t.Fatal(err)
 	}
-	store.setAway(false)
+	store.setUnavailable(false)
 	must(t, r.l.FetchAll(t.Context(), 0, tell))
 	must(t, compactAll(r.l))
 	if n, m := r.files(t); n != 9 || m != 0 || last.Segments != last.SegmentsDone || last.Bytes != last.BytesDone || last.Bytes == 0 {
 		t.Fatalf("%d files and %d meta tails: %+v", n, m, last)
 	}
-	store.setAway(true)
+	store.setUnavailable(true)
 	if got := content(t, r.l); !maps.Equal(got, want) {
-		t.Fatal("what came back is not what went")
+		t.Fatal("content differs after fetching")
 	}
-	if got := len(r.l.files.Pins()); got != 0 {
+	if got := len(r.l.files.pinCounts()); got != 0 {
 		t.Fatalf("%d files are pinned", got)
 	}
 	c.feed(r.l)
 }
 
-// TestTileHashes holds tiles against the leaves.
+// TestTileHashes compares tiles with the leaves.
 func TestTileHashes(t *testing.T) {
 	c, r := &cluster{t: t}, newReplica(t, nil)
 	for range 3 {
@@ -414,9 +418,9 @@ func TestTileHashes(t *testing.T) {
 	}
 }
 
-// TestRecordAcross: a record in the place of the last segments that reaches beyond them is of a segment that a restore has
-// brought. A ledger that has not got it has diverged.
-func TestRecordAcross(t *testing.T) {
+// TestRecordAcrossSegments applies a record that replaces the last segments and extends beyond
+// them. Only a restore produces such a segment, so a ledger that lacks it has diverged.
+func TestRecordAcrossSegments(t *testing.T) {
 	c, r := &cluster{t: t}, newReplica(t, nil)
 	c.write(3, 60)
 	c.seal(r.l)
@@ -437,8 +441,9 @@ func TestRecordAcross(t *testing.T) {
 	}
 }
 
-// TestRestoreAtOnce: a ledger with goroutines fetches several meta tails at a time, and one that is missing ends it.
-func TestRestoreAtOnce(t *testing.T) {
+// TestRestoreConcurrently checks that Open fetches metadata tails concurrently and fails if one is
+// missing.
+func TestRestoreConcurrently(t *testing.T) {
 	_, store, r := newTiered(t, 20)
 	state, _, err := r.l.Archive(r.l.Candidate())
 	must(t, err)

@@ -8,17 +8,19 @@ import (
 )
 
 const (
-	// maxWriteDelay is how long a small write waits when memory is all but full; a large one waits up to twice that.
+	// maxWriteDelay is the delay of a small write when memory is nearly full. A large write waits
+	// up to twice as long.
 	maxWriteDelay = 100 * time.Millisecond
-	// delayedBytes is a small write. A larger one waits longer, in proportion: it fills as much memory as many small ones.
+	// delayedBytes is the size of a small write. Larger writes are delayed in proportion to their
+	// size, because they use as much memory as many small ones.
 	delayedBytes = 16 << 10
 )
 
-// WriteDelay is how long a write of so many bytes should wait before it is proposed, because the flusher is falling behind.
-// It is 0 as long as memtables are flushed as fast as they fill, and then grows until Backlog refuses writes. So writers
-// settle at the speed of the flusher, and do not all stop for the length of a flush.
+// WriteDelay returns how long a write of the given size should wait before it is proposed. The
+// delay is zero while flushing keeps up, and then grows until Backlog rejects writes. Writers thus
+// slow to the flush rate instead of stalling for a whole flush.
 func (l *Ledger) WriteDelay(bytes int) time.Duration {
-	d := l.delay()
+	d := l.baseWriteDelay()
 	if d == 0 {
 		return 0
 	}
@@ -31,9 +33,10 @@ func (l *Ledger) WriteDelay(bytes int) time.Duration {
 	return d
 }
 
-// delay is the wait of a small write. It grows with the cube of how much is filled between two bounds. The lower bound is not
-// reached while one memtable fills and another is flushed; at the upper one there are MaxSealed memtables.
-func (l *Ledger) delay() time.Duration {
+// baseWriteDelay returns the delay of a small write. It grows cubically as memory use rises between
+// two bounds. The lower bound is above the usage of one filling and one flushing memtable, and the
+// upper bound is MaxSealed memtables.
+func (l *Ledger) baseWriteDelay() time.Duration {
 	from, full := l.opts.SealBytes*int64(l.opts.MaxSealed+1)/2, l.opts.SealBytes*int64(l.opts.MaxSealed)
 	over := l.memoryBytes() - from
 	if over <= 0 || from >= full {
@@ -43,27 +46,28 @@ func (l *Ledger) delay() time.Duration {
 	return time.Duration(filled * filled * filled * float64(maxWriteDelay))
 }
 
-// memoryBytes is what all memtables hold.
-func (l *Ledger) memoryBytes() int64 {
-	v := l.peek()
+// memoryBytes returns the total size of all memtables.
+func (s *views) memoryBytes() int64 {
+	v := s.peekView()
 	sum := v.active.Bytes()
-	for _, s := range v.sealed {
-		sum += s.mem.Bytes()
+	for _, m := range v.sealed {
+		sum += m.mem.Bytes()
 	}
 	return sum
 }
 
 const (
-	// mergeMarginBytes is what a merge leaves free beside what the entries in memory will take, for the log and the manifest.
+	// mergeMarginBytes is the space that a merge leaves free for the log and the manifest, in
+	// addition to the space needed to flush the memtables.
 	mergeMarginBytes = 16 << 20
-	// mergeScratchBytes is what a merge's scratch file takes for an entry, rounded up.
+	// mergeScratchBytes is the size of a merge's scratch file per entry, rounded up.
 	mergeScratchBytes = 64
 )
 
-// UnflushedBytes is an upper bound of what the segments of the entries in memory will take on disk: a memtable counts more
-// for an entry than a segment stores.
+// UnflushedBytes returns an upper bound on the disk space needed to flush the memtables. An entry
+// takes more space in a memtable than in a segment.
 func (l *Ledger) UnflushedBytes() int64 {
-	v := l.peek()
+	v := l.peekView()
 	sum := v.active.Bytes()
 	l.progress.mu.Lock()
 	defer l.progress.mu.Unlock()
@@ -75,9 +79,10 @@ func (l *Ledger) UnflushedBytes() int64 {
 	return sum
 }
 
-// checkSpace says why a merge of these segments must wait. A merge is of no use before it is complete, and until then it must
-// not take the space that flushes need. It may take the space that clients' writes are refused for. The error is one of
-// vfs.IsNoSpace. Where the file system does not tell its free space, the merge is tried.
+// checkSpace returns an error that satisfies vfs.IsNoSpace if there is not enough space to merge
+// inputs. A merge is useless until it completes, so it must not use the space that flushes need. It
+// may use the reserve that client writes cannot. If the file system does not report its free space,
+// the merge is attempted.
 func (c *compactor) checkSpace(inputs []*table) error {
 	var need int64
 	for _, t := range inputs {
@@ -89,24 +94,26 @@ func (c *compactor) checkSpace(inputs []*table) error {
 	if err != nil || space.Free >= uint64(need+leave) {
 		return nil
 	}
-	return fmt.Errorf("%w: %d bytes to write, and %d to leave for the entries in memory, do not fit into %d",
+	return fmt.Errorf("%w: compaction needs %d bytes and must leave %d for memtable flushes, but only %d are free",
 		vfs.ErrReserved, need, leave, space.Free)
 }
 
-// Backlog says whether writes must wait for the flusher: there are too many sealed memtables, or the active one has grown to
-// twice its bound because it could not be sealed. cause is the flusher's error; nil when it is merely busy.
+// Backlog reports whether writes must wait for the flusher, because there are too many sealed
+// memtables or the active one could not be sealed and has reached twice its limit. cause is the
+// flusher's error, or nil if the flusher is only slow.
 func (l *Ledger) Backlog() (full bool, cause error) {
-	v := l.peek()
+	v := l.peekView()
 	if len(v.sealed) < l.opts.MaxSealed && v.active.Bytes() < 2*l.opts.SealBytes {
 		return false, nil
 	}
 	return true, l.flusher.lastError()
 }
 
-// Overfull says whether applying should wait: the memtables pass MemtableBytes, and the flusher can drop the oldest one without a
-// further entry of the log, or has yet to build it. A flusher that fails is not waited for, so that reads go on.
+// Overfull reports whether the apply loop should pause: the memtables exceed MemtableBytes, and the
+// flusher can make progress on the oldest one without another log entry. It returns false while the
+// flusher is failing, so that reads continue.
 func (l *Ledger) Overfull() bool {
-	sealed := l.peek().sealed
+	sealed := l.peekView().sealed
 	if l.opts.MemtableBytes == 0 || len(sealed) == 0 || l.memoryBytes() <= l.opts.MemtableBytes {
 		return false
 	}
@@ -116,7 +123,8 @@ func (l *Ledger) Overfull() bool {
 	return l.flusher.err == nil && (oldest.built == nil || oldest.recorded != nil)
 }
 
-// OverdueSeal says whether the active memtable has outgrown its share of MemtableBytes, because the leader seals later than this member would.
+// OverdueSeal reports whether the active memtable has outgrown its share of MemtableBytes, which
+// happens when the leader seals at a larger size than this member would.
 func (l *Ledger) OverdueSeal() bool {
-	return l.opts.MemtableBytes > 0 && l.peek().active.Bytes() >= 2*l.opts.SealBytes
+	return l.opts.MemtableBytes > 0 && l.peekView().active.Bytes() >= 2*l.opts.SealBytes
 }

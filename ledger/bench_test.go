@@ -12,12 +12,13 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// benchEntries is what the benchmarks' ledgers hold: 16-byte keys, 256-byte values, about a default memtable.
+// benchEntries is the number of entries in a benchmark ledger. With 16-byte keys and 256-byte
+// values, they fill about one default memtable.
 const benchEntries = 100_000
 
 func benchKey(i int) []byte { return fmt.Appendf(nil, "key-%012d", i) }
 
-// benchCommands are puts of benchEntries different keys, in random order.
+// benchCommands returns puts of benchEntries distinct keys in random order.
 func benchCommands(b *testing.B) [][]byte {
 	b.Helper()
 	rng := rand.New(rand.NewPCG(1, 2))
@@ -52,14 +53,15 @@ func benchApply(b *testing.B, l *Ledger, index uint64, command []byte) {
 	}
 }
 
-// benchPlaces are where the entries of a read benchmark lie: in a memtable, in one segment, in eight.
+// benchPlaces lists the layouts for read benchmarks: a memtable, one segment or eight segments.
 var benchPlaces = []struct {
 	name     string
 	segments int
 }{{"memory", 0}, {"segment", 1}, {"segments", 8}}
 
-// filled returns a ledger with benchEntries entries, in memory or in so many installed segments.
-func filled(b *testing.B, segments int) *Ledger {
+// filledLedger returns a ledger with benchEntries entries in the given number of segments, or in
+// memory if that is 0.
+func filledLedger(b *testing.B, segments int) *Ledger {
 	b.Helper()
 	l := benchLedger(b)
 	index := uint64(0)
@@ -75,7 +77,7 @@ func filled(b *testing.B, segments int) *Ledger {
 	return l
 }
 
-// benchFlush builds, records and installs what is sealed. It returns the index of the last entry applied.
+// benchFlush builds, records and installs all sealed memtables. It returns the last applied index.
 func benchFlush(b *testing.B, l *Ledger, index uint64) uint64 {
 	for {
 		worked, err := l.FlushStep()
@@ -93,11 +95,12 @@ func benchFlush(b *testing.B, l *Ledger, index uint64) uint64 {
 	}
 }
 
-// benchBatch is how many commands a commit brings, as with that many writers.
+// benchBatch is the number of commands per commit, which models that many concurrent writers.
 const benchBatch = 256
 
-// BenchmarkApply is one put of a batch: decode, value hash, leaf hash, ledger tree, memtable. Without hashing it is the
-// same but for the two hashes and the tree: what the proofs cost is the difference.
+// BenchmarkApply measures one put in a batch: decoding, value hash, leaf hash, ledger tree and
+// memtable. The unhashed variant omits the hashes and the tree, so the difference is the cost of
+// proofs.
 func BenchmarkApply(b *testing.B) {
 	for _, hashed := range []bool{true, false} {
 		b.Run(map[bool]string{true: "hashed", false: "unhashed"}[hashed], func(b *testing.B) {
@@ -130,7 +133,7 @@ func BenchmarkApply(b *testing.B) {
 	}
 }
 
-// applyUnhashed is ApplyBatch of puts without hashes and trees.
+// applyUnhashed is like ApplyBatch for puts, but skips hashes and trees.
 func applyUnhashed(l *Ledger, batch []Committed) error {
 	l.applier.active.SkipHashes()
 	for i := range batch {
@@ -148,14 +151,15 @@ func applyUnhashed(l *Ledger, batch []Committed) error {
 	return nil
 }
 
-// BenchmarkApplyBesideFlush is apply while the memtable before is written to disk: the figures are percentiles.
+// BenchmarkApplyBesideFlush reports apply latency percentiles while the previous memtable is
+// flushed.
 func BenchmarkApplyBesideFlush(b *testing.B) {
 	commands := benchCommands(b)
 	l := benchLedger(b)
 	index := uint64(0)
 	took := make([]time.Duration, 0, benchEntries)
 	for b.Loop() {
-		for _, c := range commands { // new versions, from the second time on
+		for _, c := range commands { // new versions after the first iteration
 			index++
 			benchApply(b, l, index, c)
 		}
@@ -197,17 +201,17 @@ func BenchmarkFlush(b *testing.B) {
 	b.SetBytes(benchEntries * (16 + 256))
 	for b.Loop() {
 		b.StopTimer()
-		l := filled(b, 0)
+		l := filledLedger(b, 0)
 		benchApply(b, l, benchEntries+1, SealNow())
 		b.StartTimer()
 		benchFlush(b, l, benchEntries+2)
 	}
 }
 
-// BenchmarkGet is a point read of a random key. Absent keys lie between the others.
+// BenchmarkGet measures a point read of a random key. Absent keys sort between existing ones.
 func BenchmarkGet(b *testing.B) {
 	for _, where := range benchPlaces {
-		l := filled(b, where.segments)
+		l := filledLedger(b, where.segments)
 		b.Run("present/"+where.name, func(b *testing.B) {
 			rng := rand.New(rand.NewPCG(3, 4))
 			b.ReportAllocs()
@@ -230,10 +234,10 @@ func BenchmarkGet(b *testing.B) {
 	}
 }
 
-// BenchmarkScan is one entry of a scan over everything.
+// BenchmarkScan measures one entry of a full scan.
 func BenchmarkScan(b *testing.B) {
 	for _, where := range benchPlaces {
-		l := filled(b, where.segments)
+		l := filledLedger(b, where.segments)
 		for _, reverse := range []bool{false, true} {
 			b.Run(map[bool]string{false: "forward/", true: "reverse/"}[reverse]+where.name, func(b *testing.B) {
 				it := benchKeys(b, l, reverse)
@@ -252,10 +256,10 @@ func BenchmarkScan(b *testing.B) {
 	}
 }
 
-// BenchmarkScan100 is a scan of 100 entries from a random key.
+// BenchmarkScan100 measures a scan of 100 entries from a random key.
 func BenchmarkScan100(b *testing.B) {
 	for _, where := range benchPlaces {
-		l := filled(b, where.segments)
+		l := filledLedger(b, where.segments)
 		b.Run(where.name, func(b *testing.B) {
 			rng := rand.New(rand.NewPCG(3, 4))
 			b.ReportAllocs()
@@ -281,9 +285,9 @@ func benchKeys(b *testing.B, l *Ledger, reverse bool) *KeyIterator {
 	return it
 }
 
-// BenchmarkProve is one proof with both trees, of a random key.
+// BenchmarkProve measures the proof of a random key in both trees.
 func BenchmarkProve(b *testing.B) {
-	l := filled(b, 1)
+	l := filledLedger(b, 1)
 	rng := rand.New(rand.NewPCG(3, 4))
 	for b.Loop() {
 		if _, err := l.Prove(benchKey(rng.IntN(benchEntries)), Selector{}, nil); err != nil {

@@ -9,8 +9,8 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// TestEveryBoundary reads at every seq of a ledger of several segments, sealed memtables and an active one: what a range
-// repeats or misses, it repeats or misses where one of them ends and the next begins.
+// TestEveryBoundary reads at every seq of a ledger with several segments, sealed memtables and an
+// active one, to catch entries that are duplicated or skipped at their boundaries.
 func TestEveryBoundary(t *testing.T) {
 	r := newReplica(t, nil)
 	l, index := r.l, uint64(0)
@@ -26,7 +26,7 @@ func TestEveryBoundary(t *testing.T) {
 			break
 		}
 		apply(SealNow())
-		for range 3 * min(1, 3-part) { // the first ones come into segments
+		for range 3 * min(1, 3-part) { // flush the first ones to segments
 			if err := flushAll(l); err != nil {
 				t.Fatal(err)
 			}
@@ -40,7 +40,7 @@ func TestEveryBoundary(t *testing.T) {
 	}
 	var all []Entry
 	it, err := l.Entries(0, false)
-	for _, e := range drained(t, it, err) {
+	for _, e := range drainIterator(t, it, err) {
 		all = append(all, *e)
 	}
 	if uint64(len(all)) != l.NextSeq() {
@@ -48,7 +48,7 @@ func TestEveryBoundary(t *testing.T) {
 	}
 	for seq := uint64(0); seq <= uint64(len(all)); seq++ {
 		it, err := l.Entries(seq, true)
-		if got := drained(t, it, err); len(got) != len(all)-int(seq) || len(got) > 0 && got[0].Seq != seq {
+		if got := drainIterator(t, it, err); len(got) != len(all)-int(seq) || len(got) > 0 && got[0].Seq != seq {
 			t.Fatalf("from %d on there are %d entries of %d", seq, len(got), len(all))
 		}
 		checkVersionsAt(t, l, all, seq)
@@ -56,7 +56,7 @@ func TestEveryBoundary(t *testing.T) {
 	}
 }
 
-// checkVersionsAt looks for each key in the first seq entries.
+// checkVersionsAt looks up each key in the first seq entries.
 func checkVersionsAt(t *testing.T, l *Ledger, all []Entry, seq uint64) {
 	for k := range 4 {
 		key := fmt.Appendf(nil, "k%d", k)
@@ -67,7 +67,7 @@ func checkVersionsAt(t *testing.T, l *Ledger, all []Entry, seq uint64) {
 			}
 		}
 		it, err := l.History(key, seq, false)
-		if got := seqsOf(drained(t, it, err)); !slices.Equal(got, want) {
+		if got := seqsOf(drainIterator(t, it, err)); !slices.Equal(got, want) {
 			t.Fatalf("history of %s before %d is %d, not %d", key, seq, got, want)
 		}
 		if seq == 0 {
@@ -80,7 +80,7 @@ func checkVersionsAt(t *testing.T, l *Ledger, all []Entry, seq uint64) {
 	}
 }
 
-// checkScansAt walks all keys as of a seq, both ways.
+// checkScansAt scans all keys as of seq in both directions.
 func checkScansAt(t *testing.T, l *Ledger, all []Entry, seq uint64) {
 	var want []uint64
 	for k := range 4 {
@@ -93,17 +93,17 @@ func checkScansAt(t *testing.T, l *Ledger, all []Entry, seq uint64) {
 	}
 	for _, reverse := range []bool{false, true} {
 		it, err := l.Scan(ScanOptions{AsOf: seq, Reverse: reverse})
-		if got := seqsOf(drained(t, it, err)); !slices.Equal(got, want) {
+		if got := seqsOf(drainIterator(t, it, err)); !slices.Equal(got, want) {
 			t.Fatalf("a scan as of %d, reverse %v, gives %d, not %d", seq, reverse, got, want)
 		}
 		slices.Reverse(want)
 	}
-	for k := range 4 { // from and to each key, which is the first or the last of some part
+	for k := range 4 { // use each key as a bound; each is the first or last key of some table
 		key := fmt.Appendf(nil, "k%d", k)
 		it, err := l.Scan(ScanOptions{Start: key, AsOf: seq})
-		from := len(drained(t, it, err))
+		from := len(drainIterator(t, it, err))
 		it, err = l.Scan(ScanOptions{End: key, AsOf: seq, Reverse: true})
-		if to := len(drained(t, it, err)); from+to != len(want) {
+		if to := len(drainIterator(t, it, err)); from+to != len(want) {
 			t.Fatalf("as of %d there are %d keys up to %s and %d from it on, of %d", seq, to, key, from, len(want))
 		}
 	}
@@ -116,8 +116,8 @@ func seqsOf(entries []*Entry) (out []uint64) {
 	return out
 }
 
-// drained reads an iterator to its end.
-func drained(t *testing.T, it Iterator, err error) (out []*Entry) {
+// drainIterator returns all entries of an iterator.
+func drainIterator(t *testing.T, it Iterator, err error) (out []*Entry) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
@@ -136,9 +136,9 @@ func drained(t *testing.T, it Iterator, err error) (out []*Entry) {
 	return out
 }
 
-// TestSeekToTheKeyItStandsOn, or backwards to the one before it: the key is the iterator's own memory, and more than one
-// source is sent there.
-func TestSeekToTheKeyItStandsOn(t *testing.T) {
+// TestSeekToCurrentKey seeks in both directions to a key that aliases the iterator's own memory,
+// with more than one source to reposition.
+func TestSeekToCurrentKey(t *testing.T) {
 	r := newReplica(t, nil)
 	index := uint64(0)
 	apply := func(command []byte) {

@@ -8,12 +8,13 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// AppendBundle appends the records of the entries that a tile of leaves stands for, as an entry bundle of C2SP tlog-tiles: each behind
-// its length, u16, big-endian. They were found to give the tile's hashes. Of each segment it reads every block once that has some of
-// the entries, and holds no more than the records. merkle.ErrRange when the ledger has too few entries, tlog.ErrTreeMismatch for
-// records that are not those of the tree.
+// AppendBundle appends the C2SP tlog-tiles entry bundle for a tile of leaves: each entry's record,
+// prefixed by its length as a big-endian uint16. The records are verified against the tile's
+// hashes. It reads each relevant block once and retains only the records. It returns
+// merkle.ErrRange if the ledger has too few entries, and tlog.ErrTreeMismatch if a record does not
+// match the tree.
 func (l *Ledger) AppendBundle(dst []byte, index uint64, width int) (_ []byte, err error) {
-	defer func() { l.damage.report(err) }()
+	defer func() { l.corruption.report(err) }()
 	tile := merkle.Tile{Index: index, Width: width}
 	leaves, err := l.TileHashes(tile)
 	if err != nil {
@@ -30,7 +31,7 @@ func (l *Ledger) AppendBundle(dst []byte, index uint64, width int) (_ []byte, er
 		if t := v.tableOf(next); t != nil {
 			n := min(end, t.last+1) - next
 			if err := t.Gather(next, int(n), b.add); err != nil {
-				return dst, t.failed(err)
+				return dst, t.wrapError(err)
 			}
 			t.countRead()
 			next += n
@@ -51,12 +52,12 @@ func (l *Ledger) AppendBundle(dst []byte, index uint64, width int) (_ []byte, er
 	return b.append(dst), nil
 }
 
-// bundle gathers records in any order.
+// A bundle collects records in any order.
 type bundle struct {
 	first   uint64
 	leaves  []merkle.Hash
 	records []byte
-	at      []extent // by seq
+	at      []extent // indexed by seq - first
 }
 
 type extent struct{ from, to int }
@@ -68,7 +69,7 @@ func (b *bundle) add(e *Entry) (err error) {
 	}
 	i := e.Seq - b.first
 	if leaf := merkle.LeafHash(b.records[from:]); leaf != b.leaves[i] {
-		return fmt.Errorf("%w: entry %d gives leaf %s, and the tree has %s", tlog.ErrTreeMismatch, e.Seq, leaf, b.leaves[i])
+		return fmt.Errorf("%w: entry %d hashes to leaf %s, but the tree has %s", tlog.ErrTreeMismatch, e.Seq, leaf, b.leaves[i])
 	}
 	b.at[i] = extent{from, len(b.records)}
 	return nil

@@ -11,7 +11,7 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// bundle reads entry bundles of any width, and holds them against the entries.
+// bundle reads an entry bundle of random width and compares it with the model.
 func (x *machine) bundle(t *rapid.T) {
 	index := x.drawSeq(t) / merkle.TileWidth
 	most := merkle.TileWidthAt(0, index, x.m.size())

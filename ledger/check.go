@@ -9,18 +9,20 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/command"
 )
 
-// maxColdLookups is how many keys of one command are looked up at a time where a lookup may wait for the object store.
+// maxColdLookups limits the concurrent key lookups for one command when lookups may go to the
+// object store.
 const maxColdLookups = 16
 
-// Check looks up what the outcome of a command depends on, for command.EncodeFound. So damage, and an object store that is
-// away, are found before the command is in every replica's log, and only its client gets the error. A command that depends on
-// nothing has no findings. Check does not tell the outcome: other commands may come first.
+// Check looks up the keys that a command's outcome depends on, for command.EncodeFound. Corruption
+// or an unavailable object store is thus detected before the command is replicated, and only its
+// client sees the error. A command that depends on no key has no lookups. Check does not predict
+// the outcome, because other commands may be applied first.
 //
-// Errors: *vfs.CorruptError, *ColdError when the object store cannot be read, the context's once it has ended, ErrClosed,
-// ErrRebuilding, an I/O error.
+// It returns a *vfs.CorruptError, a *ColdError if the object store cannot be read, the context's
+// error, ErrClosed, ErrRebuilding or an I/O error.
 func (l *Ledger) Check(ctx context.Context, w *Command) (Findings, error) {
 	n := command.Dependent(w.Ops)
-	size := l.published.Load() // before the view, see version
+	size := l.published.Load() // load the size before the view; see findVersion
 	if n == 0 || size == 0 {
 		return Findings{}, nil
 	}
@@ -29,20 +31,20 @@ func (l *Ledger) Check(ctx context.Context, w *Command) (Findings, error) {
 		return Findings{}, err
 	}
 	defer v.release()
-	found := Findings{Size: size, Newest: make([]Finding, n)}
-	if !l.opts.Manual && n > 1 && slices.ContainsFunc(v.tables, (*table).cold) {
+	found := Findings{Size: size, Newest: make([]Lookup, n)}
+	if !l.opts.Manual && n > 1 && slices.ContainsFunc(v.tables, (*table).isCold) {
 		err = v.findConcurrently(ctx, w.Ops, found)
 	} else {
 		err = v.findEach(ctx, w.Ops, found)
 	}
 	if err != nil {
-		l.damage.report(err)
+		l.corruption.report(err)
 		return Findings{}, err
 	}
 	return found, nil
 }
 
-// findEach finds the newest versions of the ops' keys, one after the other.
+// findEach looks up the newest version of each op's key sequentially.
 func (v *view) findEach(ctx context.Context, ops []WriteOp, found Findings) (err error) {
 	n := 0
 	for i := range ops {
@@ -57,7 +59,8 @@ func (v *view) findEach(ctx context.Context, ops []WriteOp, found Findings) (err
 	return nil
 }
 
-// findConcurrently is findEach for keys that may take a request to the object store each: it waits for several at a time.
+// findConcurrently is like findEach but runs several lookups concurrently, because each may need an
+// object store request.
 func (v *view) findConcurrently(ctx context.Context, ops []WriteOp, found Findings) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(maxColdLookups)
@@ -76,9 +79,9 @@ func (v *view) findConcurrently(ctx context.Context, ops []WriteOp, found Findin
 	return group.Wait()
 }
 
-func (v *view) findOne(ctx context.Context, key []byte, size uint64) (Finding, error) {
+func (v *view) findOne(ctx context.Context, key []byte, size uint64) (Lookup, error) {
 	if err := ctx.Err(); err != nil {
-		return Finding{}, err
+		return Lookup{}, err
 	}
-	return v.newest(key, 0, size-1)
+	return v.newestVersion(key, 0, size-1)
 }

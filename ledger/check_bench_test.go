@@ -6,11 +6,11 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/command"
 )
 
-// BenchmarkConditional is what a write with one condition costs beside a plain put: Check, on the node that it comes to, and
-// Apply, on every member, with findings and without.
+// BenchmarkConditional measures the extra cost of a write with one condition: Check on the
+// receiving node, and Apply on every member, with and without lookups.
 func BenchmarkConditional(b *testing.B) {
 	for _, place := range benchPlaces {
-		l := filled(b, place.segments)
+		l := filledLedger(b, place.segments)
 		commands := make([]*Command, 1<<12)
 		for i := range commands {
 			key := benchKey(i * 7919 % benchEntries)
@@ -33,7 +33,7 @@ func BenchmarkConditional(b *testing.B) {
 	}
 }
 
-// benchConditional judges commands and applies none, so that the ledger stays as it is.
+// benchConditional evaluates commands without applying them, so the ledger does not change.
 func benchConditional(b *testing.B, l *Ledger, commands []*Command, found bool) {
 	encoded := make([][]byte, len(commands))
 	for i, cmd := range commands {
@@ -54,7 +54,7 @@ func benchConditional(b *testing.B, l *Ledger, commands []*Command, found bool) 
 		if err := c.Decode(encoded[i%len(encoded)]); err != nil {
 			b.Fatal(err)
 		}
-		if out, err := l.applier.judgeOrWait(&c.Write, c.Findings); out != nil || err != nil {
+		if out, err := l.applier.checkPreconditionsWithRetry(&c.Write, c.Findings); out != nil || err != nil {
 			b.Fatal(out, err)
 		}
 		c.Reset()

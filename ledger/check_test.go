@@ -13,51 +13,52 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// farPair is a ledger that has everything in files beside one whose segments are all in a store, which is away whenever
-// commands are applied; and the model of both.
-type farPair struct {
+// A tieredPair is two ledgers and their model. The near ledger keeps all files. The far ledger's
+// segments are all in a store that is unavailable while commands are applied.
+type tieredPair struct {
 	near, far *replica
-	store     *objects
+	store     *memStore
 	m         *model
 	index     uint64
 	cold      uint64 // entries in far's segments
-	waiting   []waitingWrite
+	waiting   []pendingWrite
 }
 
-// waitingWrite is a command on its way.
-type waitingWrite struct {
+// A pendingWrite is a command that has been checked but not applied.
+type pendingWrite struct {
 	cmd   *Command
 	found Findings
 }
 
-func newFarPair(t testing.TB) *farPair {
-	x := &farPair{store: newObjects(), m: newModel(testWindow)}
+func newTieredPair(t testing.TB) *tieredPair {
+	x := &tieredPair{store: newMemStore(), m: newModel(testWindow)}
 	edit := func(o *Options) { o.Cold, o.BlockCacheBytes = x.store, -1 }
 	x.near, x.far = newReplica(t, edit), newReplica(t, edit)
 	return x
 }
 
-// apply applies a command on both ledgers. Where the far one cannot without the store, it gets it, and stalled is true.
-func (x *farPair) apply(t testing.TB, data []byte) (res Result, stalled bool) {
+// apply applies a command to both ledgers. If the far one needs the store, apply retries with the
+// store available and sets stalled.
+func (x *tieredPair) apply(t testing.TB, data []byte) (res Result, stalled bool) {
 	t.Helper()
 	x.index++
 	command.StampTime(data, int64(x.index))
 	res = mustApply(t, x.near.l, x.index, data)
-	x.store.setAway(true)
+	x.store.setUnavailable(true)
 	got, err := x.far.l.Apply(x.index, 1, data)
-	x.store.setAway(false)
+	x.store.setUnavailable(false)
 	if cold := (*ColdError)(nil); errors.As(err, &cold) {
 		stalled = true
 		got, err = x.far.l.Apply(x.index, 1, data)
 	}
 	if err != nil || !reflect.DeepEqual(got, res) {
-		t.Fatalf("command %d gives %+v (%v), and %+v (%v) where the store is away, %v", x.index, res.Receipt, res.Err,
+		t.Fatalf("command %d gives %+v (%v), but %+v (%v) with the store unavailable, %v", x.index, res.Receipt, res.Err,
 			got.Receipt, got.Err, err)
 	}
 	return res, stalled
 }
 
-func (x *farPair) write(t testing.TB, cmd *Command, found Findings) (res Result, stalled bool) {
+func (x *tieredPair) write(t testing.TB, cmd *Command, found Findings) (res Result, stalled bool) {
 	t.Helper()
 	data, err := command.EncodeFound(cmd, found)
 	if err != nil {
@@ -70,8 +71,8 @@ func (x *farPair) write(t testing.TB, cmd *Command, found Findings) (res Result,
 	return res, stalled
 }
 
-// check looks a command's findings up on both, out of the store as in manual mode and as otherwise.
-func (x *farPair) check(t testing.TB, cmd *Command) Findings {
+// check runs Check on both ledgers, on the far one both with and without Options.Manual.
+func (x *tieredPair) check(t testing.TB, cmd *Command) Findings {
 	t.Helper()
 	found, err := x.near.l.Check(t.Context(), cmd)
 	if err != nil {
@@ -86,14 +87,14 @@ func (x *farPair) check(t testing.TB, cmd *Command) Findings {
 	return found
 }
 
-func (x *farPair) seal(t testing.TB) {
+func (x *tieredPair) seal(t testing.TB) {
 	t.Helper()
 	x.apply(t, SealNow())
 	x.m.seal(command.SealAny)
 }
 
-// settle puts all entries there are into segments, and the far ledger's into the store.
-func (x *farPair) settle(t testing.TB) {
+// flushAndEvict flushes all entries to segments and evicts those of the far ledger.
+func (x *tieredPair) flushAndEvict(t testing.TB) {
 	t.Helper()
 	x.seal(t)
 	x.flush(t)
@@ -113,7 +114,7 @@ func (x *farPair) settle(t testing.TB) {
 	evictAll(t, x.far.l)
 }
 
-func (x *farPair) flush(t testing.TB) {
+func (x *tieredPair) flush(t testing.TB) {
 	t.Helper()
 	if err := errors.Join(flushAll(x.near.l), flushAll(x.far.l)); err != nil {
 		t.Fatal(err)
@@ -126,7 +127,7 @@ func op(key string, conditions ...Condition) WriteOp {
 
 func deletion(key string) WriteOp { return WriteOp{Op: tlog.OpDelete, Key: []byte(key)} }
 
-func (x *farPair) drawAsking(t *rapid.T) *Command {
+func (x *tieredPair) drawConditional(t *rapid.T) *Command {
 	cmd := &Command{}
 	for range rapid.SampledFrom([]int{1, 1, 2, 4}).Draw(t, "ops") {
 		w := op(fmt.Sprintf("k/%d", rapid.IntRange(0, 9).Draw(t, "key")))
@@ -149,24 +150,24 @@ func (x *farPair) drawAsking(t *rapid.T) *Command {
 	return cmd
 }
 
-// TestFindingsDecide: writes whose conditions depend on what is in the store only come out alike on a replica that cannot
-// reach the store, on one that has all of it, and in the model, however long they were under way. Only who has to look into
-// an evicted segment that is newer than the findings ever waits.
-func TestFindingsDecide(t *testing.T) {
+// TestLookupsDecideOutcome checks that conditional writes on evicted keys have the same outcome on
+// a replica that cannot reach the store, on one with all files, and in the model, however long they
+// are in flight. Apply may stall only on an evicted segment that is newer than the lookups.
+func TestLookupsDecideOutcome(t *testing.T) {
 	decided, stalls := 0, 0
 	rapid.Check(t, func(rt *rapid.T) {
-		x := newFarPair(t)
+		x := newTieredPair(t)
 		for range rapid.IntRange(1, 60).Draw(rt, "steps") {
 			switch rapid.IntRange(0, 9).Draw(rt, "step") {
 			case 0:
-				x.settle(t)
+				x.flushAndEvict(t)
 			case 1:
 				x.seal(t)
 			case 2:
 				x.write(t, &Command{Ops: []WriteOp{op(fmt.Sprintf("k/%d", rapid.IntRange(0, 9).Draw(rt, "key")))}}, Findings{})
 			case 3, 4, 5:
-				cmd := x.drawAsking(rt)
-				x.waiting = append(x.waiting, waitingWrite{cmd, x.check(t, cmd)})
+				cmd := x.drawConditional(rt)
+				x.waiting = append(x.waiting, pendingWrite{cmd, x.check(t, cmd)})
 			default:
 				if len(x.waiting) == 0 {
 					continue
@@ -206,36 +207,38 @@ func TestFindingsDecide(t *testing.T) {
 	}
 }
 
-// TestFindingsEnd: findings are believed of what is older than their size, and of nothing else.
-func TestFindingsEnd(t *testing.T) {
+// TestLookupsCoverOnlyTheirSize checks that lookups are trusted for entries below their size and
+// for no others.
+func TestLookupsCoverOnlyTheirSize(t *testing.T) {
 	anyone := []Condition{{Kind: IfMatch, Any: true}}
 	nobody := []Condition{{Kind: IfNoneMatch, Any: true}}
 	is := func(seq uint64) []Condition { return []Condition{{Kind: IfMatch, Seqs: []uint64{seq}}} }
-	found := func(size uint64, newest ...Finding) Findings { return Findings{Size: size, Newest: newest} }
-	live := func(seq uint64) Finding { return Finding{Exists: true, Live: true, Seq: seq} }
-	dead := func(seq uint64) Finding { return Finding{Exists: true, Seq: seq} }
+	found := func(size uint64, newest ...Lookup) Findings { return Findings{Size: size, Newest: newest} }
+	live := func(seq uint64) Lookup { return Lookup{Exists: true, Live: true, Seq: seq} }
+	dead := func(seq uint64) Lookup { return Lookup{Exists: true, Seq: seq} }
 	for name, c := range map[string]struct {
-		since []WriteOp // appended after the findings, from entry 3 on
+		since []WriteOp // appended after the lookups, starting at entry 3
 		ops   []WriteOp
 		found Findings
 		want  error
 	}{
-		"nothing new":         {nil, []WriteOp{op("k", is(0)...)}, found(3, live(0)), nil},
-		"first entry since":   {[]WriteOp{op("new")}, []WriteOp{op("new", nobody...)}, found(3, Finding{}), &PreconditionError{Exists: true, Seq: 3}},
-		"replaced since":      {[]WriteOp{op("k")}, []WriteOp{op("k", is(0)...)}, found(3, live(0)), &PreconditionError{Exists: true, Seq: 3}},
-		"replaced, as wanted": {[]WriteOp{op("k")}, []WriteOp{op("k", is(3)...)}, found(3, live(0)), nil},
-		"deleted since":       {[]WriteOp{deletion("k")}, []WriteOp{op("k", anyone...)}, found(3, live(0)), &PreconditionError{Exists: true, Seq: 3}},
-		"deleted, and free":   {[]WriteOp{deletion("k")}, []WriteOp{op("k", nobody...)}, found(3, live(0)), nil},
-		"deleted twice":       {[]WriteOp{deletion("k")}, []WriteOp{deletion("k")}, found(3, live(0)), &NotFoundError{Tombstone: true, Seq: 3}},
-		"tombstone":           {nil, []WriteOp{deletion("gone")}, found(3, dead(2)), &NotFoundError{Tombstone: true, Seq: 2}},
-		"nothing to delete":   {nil, []WriteOp{deletion("never")}, found(3, Finding{}), &NotFoundError{}},
-		"a key twice":         {nil, []WriteOp{deletion("k"), op("k", is(0)...), op("k")}, found(3, live(0), live(0)), nil},
-		"the second fails":    {nil, []WriteOp{op("x"), op("k", anyone...), op("gone", anyone...)}, found(3, live(0), dead(2)), &PreconditionError{OpIndex: 2, Exists: true, Seq: 2}},
-		// What a replica has by chance of what is older must not matter: others do not have it.
-		"believed":                              {nil, []WriteOp{deletion("gone")}, found(3, live(1)), nil},
-		"believed, behind the last of the size": {[]WriteOp{op("k")}, []WriteOp{op("k", is(1)...)}, found(4, live(1)), nil},
-		// No member finds this.
-		"of more than there is": {nil, []WriteOp{deletion("gone")}, found(4, live(1)), &NotFoundError{Tombstone: true, Seq: 2}},
+		"nothing new":                      {nil, []WriteOp{op("k", is(0)...)}, found(3, live(0)), nil},
+		"first entry since":                {[]WriteOp{op("new")}, []WriteOp{op("new", nobody...)}, found(3, Lookup{}), &PreconditionError{Exists: true, Seq: 3}},
+		"replaced since":                   {[]WriteOp{op("k")}, []WriteOp{op("k", is(0)...)}, found(3, live(0)), &PreconditionError{Exists: true, Seq: 3}},
+		"replaced by the expected version": {[]WriteOp{op("k")}, []WriteOp{op("k", is(3)...)}, found(3, live(0)), nil},
+		"deleted since":                    {[]WriteOp{deletion("k")}, []WriteOp{op("k", anyone...)}, found(3, live(0)), &PreconditionError{Exists: true, Seq: 3}},
+		"deleted, must not exist":          {[]WriteOp{deletion("k")}, []WriteOp{op("k", nobody...)}, found(3, live(0)), nil},
+		"deleted twice":                    {[]WriteOp{deletion("k")}, []WriteOp{deletion("k")}, found(3, live(0)), &NotFoundError{Tombstone: true, Seq: 3}},
+		"tombstone":                        {nil, []WriteOp{deletion("gone")}, found(3, dead(2)), &NotFoundError{Tombstone: true, Seq: 2}},
+		"nothing to delete":                {nil, []WriteOp{deletion("never")}, found(3, Lookup{}), &NotFoundError{}},
+		"a key twice":                      {nil, []WriteOp{deletion("k"), op("k", is(0)...), op("k")}, found(3, live(0), live(0)), nil},
+		"the second fails":                 {nil, []WriteOp{op("x"), op("k", anyone...), op("gone", anyone...)}, found(3, live(0), dead(2)), &PreconditionError{OpIndex: 2, Exists: true, Seq: 2}},
+		// Older entries that a replica happens to have must not matter, because other replicas lack
+		// them.
+		"believed":               {nil, []WriteOp{deletion("gone")}, found(3, live(1)), nil},
+		"trusted up to its size": {[]WriteOp{op("k")}, []WriteOp{op("k", is(1)...)}, found(4, live(1)), nil},
+		// No member produces this lookup.
+		"size beyond the ledger": {nil, []WriteOp{deletion("gone")}, found(4, live(1)), &NotFoundError{Tombstone: true, Seq: 2}},
 	} {
 		run := func(t *testing.T, sealed bool) {
 			r := newReplica(t, nil)
@@ -268,27 +271,28 @@ func TestFindingsEnd(t *testing.T) {
 	}
 }
 
-// TestCheck: what a write depends on is looked up before it is proposed, and where the store is away that is said.
+// TestCheck checks that preconditions are looked up before a write is proposed, and that an
+// unavailable store is reported.
 func TestCheck(t *testing.T) {
-	x := newFarPair(t)
+	x := newTieredPair(t)
 	empty, err := x.far.l.Check(t.Context(), &Command{Ops: []WriteOp{deletion("a")}})
 	if err != nil || empty.Newest != nil {
 		t.Fatalf("an empty ledger finds %+v, %v", empty, err)
 	}
 	x.write(t, &Command{Ops: []WriteOp{op("a"), op("b"), op("c")}}, Findings{})
 	x.write(t, &Command{Ops: []WriteOp{deletion("b")}}, Findings{})
-	x.settle(t) // and a record, entry 4
+	x.flushAndEvict(t) // and a record, entry 4
 	x.write(t, &Command{Ops: []WriteOp{op("c")}}, Findings{})
 	all := &Command{Ops: []WriteOp{op("a"), deletion("a"), deletion("b"), deletion("c"), op("c"), deletion("never")}}
-	want := Findings{Size: 6, Newest: []Finding{{Exists: true, Live: true, Seq: 0}, {Exists: true, Seq: 3}, {Exists: true, Live: true, Seq: 5}, {}}}
+	want := Findings{Size: 6, Newest: []Lookup{{Exists: true, Live: true, Seq: 0}, {Exists: true, Seq: 3}, {Exists: true, Live: true, Seq: 5}, {}}}
 	if got := x.check(t, all); !reflect.DeepEqual(got, want) {
 		t.Fatalf("found %+v, want %+v", got, want)
 	}
-	x.store.setAway(true)
+	x.store.setUnavailable(true)
 	for key, away := range map[string]bool{"a": true, "b": true, "c": false, "never": false} {
 		var cold *ColdError
 		got, err := x.far.l.Check(t.Context(), &Command{Ops: []WriteOp{deletion(key)}})
-		if away != errors.As(err, &cold) || away != errors.Is(err, errAway) || !away && err != nil || away && got.Newest != nil {
+		if away != errors.As(err, &cold) || away != errors.Is(err, errUnavailable) || !away && err != nil || away && got.Newest != nil {
 			t.Errorf("without the store %q is found %+v, %v", key, got, err)
 		}
 	}
@@ -299,26 +303,26 @@ func TestCheck(t *testing.T) {
 	cancel()
 	for _, manual := range []bool{true, false} {
 		x.far.l.opts.Manual = manual
-		if _, err := x.far.l.Check(t.Context(), all); !errors.Is(err, errAway) {
+		if _, err := x.far.l.Check(t.Context(), all); !errors.Is(err, errUnavailable) {
 			t.Errorf("all of it without the store: %v", err)
 		}
 		if _, err := x.far.l.Check(ended, all); !errors.Is(err, context.Canceled) {
-			t.Errorf("for a caller who has gone: %v", err)
+			t.Errorf("with a canceled context: %v", err)
 		}
 	}
 }
 
-// TestFindingsBesideNewSegment: a write that was under way while a segment was sealed and evicted is applied without the
-// store when the entries since are in other blocks than its key. If one is in the same, only the store can tell.
-func TestFindingsBesideNewSegment(t *testing.T) {
+// TestLookupsWithNewerSegment covers a write that is in flight while a segment is sealed and
+// evicted. It applies without the store unless a newer entry is in the same block as its key.
+func TestLookupsWithNewerSegment(t *testing.T) {
 	for last, stalls := range map[string]bool{"z": false, "k": true} {
-		x := newFarPair(t)
+		x := newTieredPair(t)
 		x.write(t, &Command{Ops: []WriteOp{{Op: tlog.OpPut, Key: []byte("k"), Value: valueOf(1, 500)},
 			{Op: tlog.OpPut, Key: []byte("z"), Value: valueOf(2, 500)}}}, Findings{})
 		cmd := &Command{Ops: []WriteOp{op("k", Condition{Kind: IfMatch, Seqs: []uint64{0}})}}
 		found := x.check(t, cmd)
 		x.write(t, &Command{Ops: []WriteOp{op(last)}}, Findings{})
-		x.settle(t)
+		x.flushAndEvict(t)
 		if res, stalled := x.write(t, cmd, found); stalled != stalls {
 			t.Errorf("with %q written meanwhile: %+v (%v), and it waits: %v", last, res.Receipt, res.Err, stalled)
 		}

@@ -10,10 +10,11 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// When a ledger opens, files that a crash or a merge has left over are removed.
+// Open removes the files left over from a crash or a compaction.
 
-// removeTemporary removes files that a crash left half-written. It leaves complete segments that the manifest does not list: the
-// replay of the log builds those of memtables again, over the same files, and removeMergedInputs says which merges stay.
+// removeTemporary removes files that a crash left half-written. It keeps complete segments that the
+// manifest does not list: log replay overwrites flushed segments, and removeMergedInputs handles
+// merged ones.
 func (d *directory) removeTemporary() error {
 	for _, dir := range []string{d.path, d.segmentDir()} {
 		names, err := d.fs.List(dir)
@@ -31,8 +32,9 @@ func (d *directory) removeTemporary() error {
 	return nil
 }
 
-// removeMergedInputs removes the files of segments that are part of a larger one in the manifest. Files that could be of a merge
-// to come stay, so that it need not be built again. Files behind the manifest's end stay, too: the replay builds over them.
+// removeMergedInputs removes the files of segments contained in a larger segment of the manifest.
+// It keeps files that could be the output of a future merge, to avoid rebuilding them, and files
+// beyond the end of the manifest, which log replay overwrites.
 func (d *directory) removeMergedInputs(state *manifest.State) error {
 	names, err := d.fs.List(d.segmentDir())
 	if err != nil {
@@ -47,7 +49,7 @@ func (d *directory) removeMergedInputs(state *manifest.State) error {
 		if !ok || g.LastSeq < last || g.FirstSeq == first && g.LastSeq == last {
 			continue
 		}
-		d.logger.Info("the file of a merged segment is removed", "file", name)
+		d.logger.Info("removing the file of a merged segment", "file", name)
 		if err := d.fs.Remove(d.segmentFile(strings.TrimSuffix(name, segmentSuffix))); err != nil {
 			return err
 		}
@@ -55,11 +57,12 @@ func (d *directory) removeMergedInputs(state *manifest.State) error {
 	return nil
 }
 
-// removeMetas removes the meta tails that no table reads: those of segments whose files are here, or that are not listed.
+// removeMetas removes unused metadata tails: those of segments that have a local file or are not in
+// the manifest.
 func (d *directory) removeMetas(tables []*table) error {
 	needed := map[string]bool{}
 	for _, t := range tables {
-		if t.cold() {
+		if t.isCold() {
 			needed[path.Base(d.metaFile(t.Info().ID))] = true
 		}
 	}
@@ -77,12 +80,13 @@ func (d *directory) removeMetas(tables []*table) error {
 	return nil
 }
 
-// maxDamagedFiles bounds how many damaged files are kept for people to look at.
-const maxDamagedFiles = 64
+// maxQuarantinedFiles limits how many corrupt files are kept for inspection.
+const maxQuarantinedFiles = 64
 
-// quarantine moves a file, if it exists, to the damaged ones. When there are too many of these it removes the file.
+// quarantine moves a file, if it exists, to the quarantine directory. If that directory is full, it
+// removes the file instead.
 func (d *directory) quarantine(dir, base string) error {
-	fsys, from, aside := d.fs, path.Join(dir, base), path.Join(d.path, damagedName)
+	fsys, from, aside := d.fs, path.Join(dir, base), path.Join(d.path, quarantineName)
 	if _, err := fsys.Stat(from); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	} else if err != nil {
@@ -95,36 +99,37 @@ func (d *directory) quarantine(dir, base string) error {
 	if err != nil {
 		return err
 	}
-	if len(names) >= maxDamagedFiles {
-		d.logger.Warn("a file that the snapshot does not list is removed; too many are kept already", "file", from)
+	if len(names) >= maxQuarantinedFiles {
+		d.logger.Warn("removing a file not listed in the snapshot; quarantine is full", "file", from)
 		return fsys.Remove(from)
 	}
-	d.logger.Warn("a file that the snapshot does not list is put aside", "file", from, "to", aside)
+	d.logger.Warn("quarantining a file not listed in the snapshot", "file", from, "to", aside)
 	if err := fsys.Rename(from, path.Join(aside, base)); err != nil {
 		return err
 	}
 	return fsys.SyncDir(aside)
 }
 
-// quarantineCopy links a damaged file into the damaged ones, before another file takes its place. The link is a service to
-// people: when there are too many, or it cannot be made, the file is not kept.
+// quarantineCopy hard-links a corrupt file into the quarantine directory before it is replaced.
+// This is best effort: the file is not kept if the directory is full or the link fails.
 func (d *directory) quarantineCopy(name string) {
-	fsys, dir := d.fs, path.Join(d.path, damagedName)
+	fsys, dir := d.fs, path.Join(d.path, quarantineName)
 	aside := path.Join(dir, path.Base(name))
 	err := fsys.MkdirAll(dir)
 	var names []string
 	if err == nil {
 		names, err = fsys.List(dir)
 	}
-	if err == nil && len(names) < maxDamagedFiles {
-		if err = fsys.Remove(aside); err == nil || errors.Is(err, fs.ErrNotExist) { // of an earlier repair
+	if err == nil && len(names) < maxQuarantinedFiles {
+		// left by an earlier repair
+		if err = fsys.Remove(aside); err == nil || errors.Is(err, fs.ErrNotExist) {
 			err = fsys.Link(name, aside)
 		}
 	}
 	if err == nil {
 		err = fsys.SyncDir(dir)
 	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) { // it may have been lost
-		d.logger.Warn("a damaged file is not kept", "file", name, "error", err)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) { // the file may have been lost
+		d.logger.Warn("failed to quarantine corrupt file", "file", name, "error", err)
 	}
 }

@@ -7,8 +7,9 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// TestReadersKeepSegments: on a real file system, where what is closed cannot be read, readers of an older view go on while
-// views take each other's place, and when they let go of theirs, the newer ones go on.
+// TestReadersKeepSegments checks that readers of old views keep working as views are replaced, and
+// that closing them does not affect newer views. It uses a real file system, where reading a closed
+// file fails.
 func TestReadersKeepSegments(t *testing.T) {
 	o := testOptions(vfs.NewOS())
 	o.Dir = t.TempDir()
@@ -65,7 +66,7 @@ func TestReadersKeepSegments(t *testing.T) {
 	for i, it := range older {
 		read(fmt.Sprintf("the scan of view %d", i), it, nil, keys)
 		it, err := l.History([]byte("k/00"), ^uint64(0), true)
-		read(fmt.Sprintf("a history behind the end of view %d", i), it, err, rounds)
+		read(fmt.Sprintf("a history after closing view %d", i), it, err, rounds)
 	}
 	it, err := l.Entries(0, false)
 	read("the walk over all entries", it, err, int(l.NextSeq()))

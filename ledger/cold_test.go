@@ -21,29 +21,29 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-var errAway = errors.New("the store is away")
+var errUnavailable = errors.New("the store is unavailable")
 
-// objects is an object store in memory, which may be away.
-type objects struct {
-	mu    sync.Mutex
-	held  map[string][]byte
-	away  bool
-	reads int // range requests
+// memStore is an in-memory object store that can be made unavailable.
+type memStore struct {
+	mu          sync.Mutex
+	held        map[string][]byte
+	unavailable bool
+	reads       int // range requests
 }
 
-func newObjects() *objects { return &objects{held: map[string][]byte{}} }
+func newMemStore() *memStore { return &memStore{held: map[string][]byte{}} }
 
-func (s *objects) setAway(away bool) {
+func (s *memStore) setUnavailable(away bool) {
 	s.mu.Lock()
-	s.away = away
+	s.unavailable = away
 	s.mu.Unlock()
 }
 
-func (s *objects) get(o manifest.Object, off, n uint64) ([]byte, error) {
+func (s *memStore) get(o manifest.Object, off, n uint64) ([]byte, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.away {
-		return nil, errAway
+	if s.unavailable {
+		return nil, errUnavailable
 	}
 	s.reads++
 	b, ok := s.held[o.Name]
@@ -53,17 +53,17 @@ func (s *objects) get(o manifest.Object, off, n uint64) ([]byte, error) {
 	return bytes.Clone(b[off : off+n]), nil
 }
 
-func (s *objects) Open(o manifest.Object, meta io.ReaderAt) (segfile.Source, error) {
+func (s *memStore) Open(o manifest.Object, meta io.ReaderAt) (segfile.Source, error) {
 	return &objectSource{s, o, meta}, nil
 }
 
-func (s *objects) Fetch(_ context.Context, o manifest.Object, off, n uint64) (io.ReadCloser, error) {
+func (s *memStore) Fetch(_ context.Context, o manifest.Object, off, n uint64) (io.ReadCloser, error) {
 	b, err := s.get(o, off, n)
 	return io.NopCloser(bytes.NewReader(b)), err
 }
 
 type objectSource struct {
-	store *objects
+	store *memStore
 	o     manifest.Object
 	meta  io.ReaderAt
 }
@@ -80,8 +80,8 @@ func (s *objectSource) ReadAt(p []byte, off int64) (int, error) {
 	return copy(p, b), err
 }
 
-// upload puts the file of a segment into the store.
-func (s *objects) upload(fsys vfs.FS, file string, g manifest.Segment) (manifest.Object, error) {
+// upload stores a segment's file as an object.
+func (s *memStore) upload(fsys vfs.FS, file string, g manifest.Segment) (manifest.Object, error) {
 	b, err := vfs.ReadFile(fsys, file, 1<<30)
 	if err != nil {
 		return manifest.Object{}, err
@@ -98,8 +98,8 @@ func (s *objects) upload(fsys vfs.FS, file string, g manifest.Segment) (manifest
 	return o, nil
 }
 
-// tier uploads all segments that have no object, and has the log say so.
-func (c *cluster) tier(store *objects, by *replica) {
+// tier uploads all segments that have no object and records the objects in the log.
+func (c *cluster) tier(store *memStore, by *replica) {
 	c.t.Helper()
 	for _, g := range by.l.Untiered() {
 		o, err := store.upload(by.mem, by.l.dir.segmentFile(infoOf(g).ID), g)
@@ -112,8 +112,8 @@ func (c *cluster) tier(store *objects, by *replica) {
 }
 
 // newTiered returns a ledger with segments that have objects, and a few entries in memory.
-func newTiered(t testing.TB, segments int) (*cluster, *objects, *replica) {
-	store := newObjects()
+func newTiered(t testing.TB, segments int) (*cluster, *memStore, *replica) {
+	store := newMemStore()
 	c, r, _ := newPair(t, segments, 0, func(o *Options) { o.Cold = store })
 	c.tier(store, r)
 	return c, store, r
@@ -138,7 +138,7 @@ func evictAll(t testing.TB, l *Ledger) {
 	}
 }
 
-// files are the names of segment files, and of meta tails.
+// files counts the segment files and metadata tails.
 func (r *replica) files(t testing.TB) (segments, metas int) {
 	t.Helper()
 	names, err := r.mem.List("data/segments")
@@ -166,8 +166,8 @@ func tiers(l *Ledger) string {
 	return strings.Join(out, " ")
 }
 
-// TestEvictAndFetch: without its files a ledger answers as with them, also when it is opened anew, and again once they are
-// back. A file goes with its last reader.
+// TestEvictAndFetch checks that reads return the same results after eviction, after reopening and
+// after fetching, and that a file is removed after its last reader finishes.
 func TestEvictAndFetch(t *testing.T) {
 	c, _, r := newTiered(t, 3)
 	want := content(t, r.l)
@@ -218,10 +218,10 @@ func TestEvictAndFetch(t *testing.T) {
 	}
 }
 
-// TestEvictRefuses: nothing goes without an object that the log has recorded, and whose meta tail proves to be the segment's.
-func TestEvictRefuses(t *testing.T) {
+// TestEvictRejects checks that eviction requires a recorded object with a valid metadata tail.
+func TestEvictRejects(t *testing.T) {
 	ctx := context.Background()
-	store := newObjects()
+	store := newMemStore()
 	c, r, _ := newPair(t, 3, 0, func(o *Options) { o.Cold = store })
 	all := ids(r.l)
 	if err := r.l.Evict(ctx, all[0]); !errors.Is(err, ErrNoObject) {
@@ -230,7 +230,7 @@ func TestEvictRefuses(t *testing.T) {
 	if err := r.l.Evict(ctx, tlog.SegmentID(0, 1)); !errors.Is(err, ErrNoSegment) {
 		t.Fatalf("evict of no segment: %v", err)
 	}
-	// An object of another root is not this segment's.
+	// An object with a different root does not belong to this segment.
 	g := r.l.Untiered()[0]
 	o, err := store.upload(r.mem, r.l.dir.segmentFile(all[0]), g)
 	if err != nil {
@@ -245,7 +245,7 @@ func TestEvictRefuses(t *testing.T) {
 	}
 	c.tier(store, r)
 	for name, spoil := range map[string]func(b []byte){
-		"away":           func([]byte) { store.setAway(true) },
+		"away":           func([]byte) { store.setUnavailable(true) },
 		"damaged leaf":   func(b []byte) { b[o.MetaOffset+30] ^= 1 },
 		"damaged footer": func(b []byte) { b[len(b)-20] ^= 1 },
 	} {
@@ -257,12 +257,12 @@ func TestEvictRefuses(t *testing.T) {
 			t.Fatalf("%s: %v, %s", name, err, tiers(r.l))
 		}
 		store.held[o.Name] = before
-		store.setAway(false)
+		store.setUnavailable(false)
 	}
 	if n, m := r.files(t); n != 3 || m != 0 {
 		t.Fatalf("%d files and %d meta tails", n, m)
 	}
-	// What is proposed again, with another object, changes nothing.
+	// A second proposal with a different object has no effect.
 	again := o
 	again.Name = "another"
 	c.add(TieredWant(g, again).Data)
@@ -273,32 +273,32 @@ func TestEvictRefuses(t *testing.T) {
 	evictAll(t, r.l)
 }
 
-// TestStoreAway: while the store is away a ledger opens, goes on with what is here, and says of the rest why it cannot be
-// read: never that it is not there, and never that this member is damaged.
-func TestStoreAway(t *testing.T) {
+// TestStoreUnavailable checks that a ledger opens and serves local data while the store is
+// unavailable. Cold reads must report the outage, never "not found" or local corruption.
+func TestStoreUnavailable(t *testing.T) {
 	c, store, r := newTiered(t, 3)
 	var damaged error
 	evictAll(t, r.l)
-	r.l.damage.file = func(err error) { damaged = err }
+	r.l.corruption.file = func(err error) { damaged = err }
 	c.write(12, 150)
 	c.seal(r.l)
-	store.setAway(true)
+	store.setUnavailable(true)
 	r = r.reopen(t, vfs.CrashOptions{Keep: vfs.KeepAll})
 	c.feed(r.l)
-	if _, err := r.l.Get([]byte("k/1"), Selector{}); err != nil { // of the last segment
+	if _, err := r.l.Get([]byte("k/1"), Selector{}); err != nil { // in the last segment
 		t.Fatal(err)
 	}
-	if _, err := r.l.Get([]byte("k/1"), Selector{Kind: AsOfSeq, Seq: 5}); !errors.Is(err, errAway) {
+	if _, err := r.l.Get([]byte("k/1"), Selector{Kind: AsOfSeq, Seq: 5}); !errors.Is(err, errUnavailable) {
 		t.Fatalf("a cold read: %v", err)
 	}
 	it, err := r.l.Entries(0, false)
 	if err == nil {
 		err = walkAll(it, nil)
 	}
-	if !errors.Is(err, errAway) {
+	if !errors.Is(err, errUnavailable) {
 		t.Fatalf("a cold walk: %v", err)
 	}
-	// A write that depends on what cannot be read has no outcome, and changes nothing.
+	// A write whose preconditions cannot be read has no outcome and changes nothing.
 	size, root := r.l.Root()
 	cold := mustEncode(t, &Command{Ops: []WriteOp{{Op: tlog.OpDelete, Key: []byte("never")}}})
 	if res, err := r.l.Apply(uint64(len(c.log)+1), 1, cold); err != nil || res.Err == nil {
@@ -307,11 +307,11 @@ func TestStoreAway(t *testing.T) {
 	if s, got := r.l.Root(); s != size || got != root {
 		t.Fatal("the ledger changed")
 	}
-	store.setAway(false)
+	store.setUnavailable(false)
 	if err := walkAll(r.l.Entries(0, false)); err != nil {
 		t.Fatal(err)
 	}
-	// A flipped bit in an object is damage of the archive.
+	// A flipped bit in an object is reported as archive corruption.
 	for name, b := range store.held {
 		b[30] ^= 1
 		store.held[name] = b
@@ -320,34 +320,35 @@ func TestStoreAway(t *testing.T) {
 	var corrupt *vfs.CorruptError
 	r = r.reopen(t, vfs.CrashOptions{Keep: vfs.KeepAll})
 	if err := walkAll(r.l.Entries(0, false)); !errors.As(err, &corrupt) || damaged != nil {
-		t.Fatalf("a damaged object: %v, and the owner was told %v", err, damaged)
+		t.Fatalf("corrupt object: %v; reported: %v", err, damaged)
 	}
 }
 
-// TestApplyWaits: a committed write whose outcome depends on a cold segment waits for the store, and for nothing else.
+// TestApplyWaits checks that a committed write that depends on a cold segment waits for the store
+// and nothing else.
 func TestApplyWaits(t *testing.T) {
 	c, store, r := newTiered(t, 2)
 	evictAll(t, r.l)
 	cmd := mustEncode(t, &Command{Ops: []WriteOp{{Op: tlog.OpPut, Key: []byte("k/0"), Value: []byte("v"),
 		Conditions: []Condition{{Kind: IfMatch, Any: true}}}}})
-	store.setAway(true)
+	store.setUnavailable(true)
 	next := func() uint64 { return r.l.AppliedIndex() + 1 }
 	r = r.reopen(t, vfs.CrashOptions{Keep: vfs.KeepAll})
 	for i := r.l.AppliedIndex(); i < uint64(len(c.log)); i++ {
-		// What is in memory only has other keys' newest versions; the test needs k/0 to be in a segment.
+		// The test needs the newest version of k/0 to be in a segment, not in memory.
 		if d, err := command.Describe(c.log[i]); err == nil && d.Kind != "write" {
 			mustApply(t, r.l, next(), bytes.Clone(c.log[i]))
 		}
 	}
 	size, root := r.l.Root()
 	var cold *ColdError
-	if _, err := r.l.Apply(next(), 1, bytes.Clone(cmd)); !errors.As(err, &cold) || !errors.Is(err, errAway) {
+	if _, err := r.l.Apply(next(), 1, bytes.Clone(cmd)); !errors.As(err, &cold) || !errors.Is(err, errUnavailable) {
 		t.Fatalf("apply: %v", err)
 	}
 	if s, got := r.l.Root(); s != size || got != root {
 		t.Fatal("the ledger changed")
 	}
-	// With goroutines of its own it asks again by itself, but for who wants to close it.
+	// Without Options.Manual, Apply retries until it is interrupted.
 	closing := r.reopen(t, vfs.CrashOptions{Keep: vfs.KeepAll})
 	closing.l.opts.Manual = false
 	closing.l.opts.After = func(time.Duration) <-chan time.Time {
@@ -357,7 +358,7 @@ func TestApplyWaits(t *testing.T) {
 	if _, err := closing.l.Apply(closing.l.AppliedIndex()+1, 1, bytes.Clone(cmd)); !errors.Is(err, ErrClosed) {
 		t.Fatalf("apply, interrupted: %v", err)
 	}
-	// It gives up what it was told to pass over.
+	// Apply gives up once the state is superseded.
 	passed := r.reopen(t, vfs.CrashOptions{Keep: vfs.KeepAll})
 	passed.l.opts.Manual = false
 	passed.l.opts.Superseded = func() bool { return true }
@@ -365,7 +366,7 @@ func TestApplyWaits(t *testing.T) {
 		t.Fatalf("apply, superseded: %v", err)
 	}
 	if _, damage := passed.l.ApplyStuck(); damage != nil {
-		t.Fatalf("a store that is away is no damage: %v", damage)
+		t.Fatalf("unavailable store reported as corruption: %v", damage)
 	}
 	waits := 0
 	r.l.opts.Manual = false
@@ -374,7 +375,7 @@ func TestApplyWaits(t *testing.T) {
 			t.Error("a watchdog would take this wait for a stall")
 		}
 		if waits++; waits == 3 {
-			store.setAway(false)
+			store.setUnavailable(false)
 		}
 		ch := make(chan time.Time, 1)
 		ch <- time.Time{}
@@ -385,25 +386,26 @@ func TestApplyWaits(t *testing.T) {
 	}
 }
 
-// TestRenewMeta: a leaf tile that is damaged in the meta tail is damage, not of the ledger's own, until it is fetched anew.
+// TestRenewMeta checks that a corrupt leaf tile in a metadata tail is reported as object corruption
+// until the tail is fetched again.
 func TestRenewMeta(t *testing.T) {
 	_, _, r := newTiered(t, 1)
 	evictAll(t, r.l)
 	id := ids(r.l)[0]
 	damaged := error(nil)
-	r.l.damage.file = func(err error) { damaged = err }
+	r.l.corruption.file = func(err error) { damaged = err }
 	r.l.opts.BlockCacheBytes = -1
 	r = r.reopen(t, vfs.CrashOptions{Keep: vfs.KeepAll})
 	flipByte(t, r.mem, r.l.dir.metaFile(id), 30)
 	var corrupt *vfs.CorruptError
 	if _, err := r.l.Prove([]byte("k/1"), Selector{}, nil); !errors.As(err, &corrupt) {
-		t.Fatalf("a proof out of a damaged meta tail: %v", err)
+		t.Fatalf("proof from a corrupt metadata tail: %v", err)
 	}
 	if err := r.l.RenewMeta(context.Background(), id); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := r.l.Prove([]byte("k/1"), Selector{}, nil); err != nil || damaged != nil || tiers(r.l) != "cold" {
-		t.Fatalf("%v; the owner was told %v; %s", err, damaged, tiers(r.l))
+		t.Fatalf("%v; reported: %v; %s", err, damaged, tiers(r.l))
 	}
 	if err := compactAll(r.l); err != nil {
 		t.Fatal(err)
@@ -413,8 +415,8 @@ func TestRenewMeta(t *testing.T) {
 	}
 }
 
-// TestOpenFetchesMeta: a meta tail that is missing or damaged comes anew when the ledger is opened, and a file that is
-// missing without an object is damage as ever.
+// TestOpenFetchesMeta checks that Open downloads a missing or corrupt metadata tail, and that a
+// missing file without an object is still corruption.
 func TestOpenFetchesMeta(t *testing.T) {
 	_, store, r := newTiered(t, 3)
 	all := ids(r.l)
@@ -431,13 +433,13 @@ func TestOpenFetchesMeta(t *testing.T) {
 		t.Fatal(err)
 	}
 	flipByte(t, r.mem, r.l.dir.metaFile(all[1]), 100) // a leaf
-	store.setAway(true)
+	store.setUnavailable(true)
 	opts := r.l.opts
 	opts.FS = r.mem.CrashClone(vfs.CrashOptions{Keep: vfs.KeepAll})
-	if _, err := Open(opts); !errors.Is(err, errAway) {
+	if _, err := Open(opts); !errors.Is(err, errUnavailable) {
 		t.Fatalf("open without meta tails: %v", err)
 	}
-	store.setAway(false)
+	store.setUnavailable(false)
 	object := r.l.Objects()[0].Object
 	for at := object.MetaOffset; at < object.Bytes; at += (object.Bytes - object.MetaOffset) / 20 {
 		store.held[object.Name][at] ^= 4

@@ -12,7 +12,7 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-// upload puts segments that have no object into the store and has the log say so, now and then of one twice.
+// upload uploads segments that have no object and records them in the log, sometimes twice.
 func (x *machine) upload(t *rapid.T) {
 	segments := x.l.Untiered()
 	if len(segments) == 0 {
@@ -31,7 +31,8 @@ func (x *machine) upload(t *rapid.T) {
 	}
 }
 
-// tieredAny proposes an object for seqs and a root that are not those of a recorded segment, or may not be any more.
+// tieredAny proposes an object for a range and root that do not, or may no longer, match a recorded
+// segment.
 func (x *machine) tieredAny(t *rapid.T) {
 	var g manifest.Segment
 	for r, root := range x.m.ever {
@@ -48,7 +49,7 @@ func (x *machine) tieredAny(t *rapid.T) {
 	case 1:
 		g.LastSeq++
 	case 2:
-		if _, ok := x.l.partition.Load().Exact(manifest.Range{FirstSeq: g.FirstSeq, LastSeq: g.LastSeq}); ok {
+		if _, ok := x.l.partition.Load().findExact(manifest.Range{FirstSeq: g.FirstSeq, LastSeq: g.LastSeq}); ok {
 			t.Skip("it is recorded")
 		}
 	}
@@ -67,7 +68,7 @@ func (x *machine) tiered(t *rapid.T, g manifest.Segment, o manifest.Object) {
 	})
 }
 
-// evict gives up the file of some segment; what may not go does not.
+// evict tries to evict a random segment, which must fail if it has no object.
 func (x *machine) evict(t *rapid.T) {
 	s := x.drawSegment(t)
 	_, here := x.mem.Stat(x.l.dir.segmentFile(s.ID))
@@ -98,8 +99,8 @@ func (x *machine) drawSegment(t *rapid.T) SegmentInfo {
 	return rapid.SampledFrom(segments).Draw(t, "segment")
 }
 
-// checkFiles holds what is on disk against what the ledger says of it: every segment's file is there, or its meta tail is,
-// an object is in the store, and the manifest on disk says which.
+// checkFiles compares the disk with the ledger's manifest. Every segment must have its file or its
+// metadata tail, its object must be in the store, and the manifest on disk must agree.
 func (x *machine) checkFiles(t *rapid.T) {
 	disk, err := x.l.dir.readManifest()
 	if err != nil {

@@ -9,10 +9,11 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// merging returns a leader and a follower that merge, with segments that have objects and are cold on both.
-func merging(t *testing.T) (*cluster2, *objects) {
-	store := newObjects()
-	c := newCluster2(t)
+// newColdMergePair returns a leader and a follower with compaction enabled and all segments
+// evicted.
+func newColdMergePair(t *testing.T) (*replicaPair, *memStore) {
+	store := newMemStore()
+	c := newReplicaPair(t)
 	for _, r := range []*replica{c.leader, c.follower} {
 		r.l.opts.Cold = store
 	}
@@ -29,7 +30,7 @@ func merging(t *testing.T) (*cluster2, *objects) {
 	return c, store
 }
 
-func (c *cluster2) upload(store *objects, by *replica) {
+func (c *replicaPair) upload(store *memStore, by *replica) {
 	c.t.Helper()
 	for _, g := range by.l.Untiered() {
 		o, err := store.upload(by.mem, by.l.dir.segmentFile(infoOf(g).ID), g)
@@ -40,10 +41,10 @@ func (c *cluster2) upload(store *objects, by *replica) {
 	}
 }
 
-// TestMergeCold: a merge reads cold inputs from the store, waits while that is away, and goes on. What it makes has no
-// object; once it has one, a replica that is behind takes that, also when the objects of the inputs are gone.
+// TestMergeCold checks that a merge reads cold inputs from the store and resumes after an outage.
+// Once its output has an object, a lagging replica adopts it, even if the inputs' objects are gone.
 func TestMergeCold(t *testing.T) {
-	c, store := merging(t)
+	c, store := newColdMergePair(t)
 	want := content(t, c.leader.l)
 	wants := c.leader.l.MergesLeft(true)
 	if len(wants) != 1 {
@@ -53,14 +54,14 @@ func TestMergeCold(t *testing.T) {
 	if len(c.leader.l.Untiered()) != 0 {
 		t.Fatal("a segment that is about to be merged is to be uploaded")
 	}
-	store.setAway(true)
-	if _, err := c.leader.l.CompactStep(); !errors.Is(err, errAway) {
+	store.setUnavailable(true)
+	if _, err := c.leader.l.CompactStep(); !errors.Is(err, errUnavailable) {
 		t.Fatalf("merge while the store is away: %v", err)
 	}
 	if err := flushAll(c.leader.l); err != nil {
 		t.Fatal(err)
 	}
-	store.setAway(false)
+	store.setUnavailable(false)
 	c.merge(c.leader)
 	if got := c.leader.l.Objects(); len(got) != 0 || tiers(c.leader.l) != "local" {
 		t.Fatalf("the merged segment is %s; objects %+v", tiers(c.leader.l), got)
@@ -70,7 +71,7 @@ func TestMergeCold(t *testing.T) {
 	}
 	store.held = map[string][]byte{}
 	if err := compactAll(c.follower.l); err == nil {
-		t.Fatal("the follower has merged what is nowhere")
+		t.Fatal("the follower merged inputs that no longer exist")
 	}
 	c.upload(store, c.leader)
 	if err := compactAll(c.follower.l); err != nil {
@@ -88,14 +89,15 @@ func TestMergeCold(t *testing.T) {
 	}
 	r := c.follower.reopen(t, vfs.CrashOptions{Keep: vfs.KeepAll})
 	if tiers(r.l) != "cold" {
-		t.Fatalf("opened anew, the follower's segments are %s", tiers(r.l))
+		t.Fatalf("after reopening, the follower's segments are %s", tiers(r.l))
 	}
 }
 
-// TestInstallCold: a snapshot of a member that has segments in the store only brings their objects, and no file. When the
-// store is away they are looked for among the members. With StageOptions.Adopt the giver's files are not asked for.
+// TestInstallCold checks that installing a snapshot with evicted segments adopts their objects and
+// copies no file. If the store is unavailable, the files are requested from members. With
+// StageOptions.Adopt, the sender's local files are not requested either.
 func TestInstallCold(t *testing.T) {
-	store := newObjects()
+	store := newMemStore()
 	c, leader, follower := newPair(t, 4, 1, func(o *Options) { o.Cold = store })
 	c.tier(store, leader)
 	all := ids(leader.l)
@@ -115,12 +117,12 @@ func TestInstallCold(t *testing.T) {
 		missing int
 		tiers   string
 	}{
-		{"the giver's files are copied", false, false, 1, "both cold cold both"},
+		{"the sender's files are copied", false, false, 1, "both cold cold both"},
 		{"nothing is copied", true, false, 0, "both cold cold cold"},
-		{"the store is away", false, true, 3, ""},
+		{"the store is unavailable", false, true, 3, ""},
 	} {
 		r := follower.reopen(t, vfs.CrashOptions{Keep: vfs.KeepAll})
-		store.setAway(test.away)
+		store.setUnavailable(test.away)
 		s := stage(t, leader.l, r.l, StageOptions{Adopt: test.adopt})
 		if got := examine(t, s); len(got) != test.missing {
 			t.Fatalf("%s: %d segments are missing, want %d", test.name, len(got), test.missing)
@@ -128,11 +130,11 @@ func TestInstallCold(t *testing.T) {
 		if test.away {
 			for _, part := range s.Missing()[:2] {
 				if _, err := leader.l.OpenSegment(part); !errors.Is(err, ErrNoSegment) {
-					t.Fatalf("%s: the giver opens what it does not have: %v", test.name, err)
+					t.Fatalf("%s: the sender opened a file that it does not have: %v", test.name, err)
 				}
 			}
 			s.Close()
-			store.setAway(false)
+			store.setUnavailable(false)
 			continue
 		}
 		copyAll(t, leader.l, s)
@@ -158,8 +160,8 @@ func TestInstallCold(t *testing.T) {
 	}
 }
 
-// TestEvictBeside: readers and writers go on while segments go and come back.
-func TestEvictBeside(t *testing.T) {
+// TestEvictConcurrently runs readers and writers while segments are evicted and fetched.
+func TestEvictConcurrently(t *testing.T) {
 	c, _, r := newTiered(t, 3)
 	stop, done := make(chan struct{}), make(chan error)
 	for range 2 {

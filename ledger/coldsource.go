@@ -7,13 +7,15 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// errObjectMerged is the error of reading the object of a segment that was merged. The object may have been swept.
+// errObjectMerged is returned when the object of a segment that has since been merged cannot be
+// read. The object may have been garbage collected.
 var errObjectMerged = errors.New(
-	"the segment was merged meanwhile and its object is gone; it is read again once the merge's object is known here")
+	"the segment was merged and its object deleted; reads resume once this node has the merged object")
 
-// coldSource reads the object of an evicted segment. A missing object is damage of the archive, unless the log has recorded a
-// merge of the segment since: then nobody keeps the object good any more, and the compactor takes the merge from the store.
-// Until then reads fail as they do when the store is away.
+// A coldSource reads the object of an evicted segment. A missing object means that the archive is
+// corrupt, unless the log has since recorded a merge of the segment. In that case the object is no
+// longer maintained, and the compactor adopts the merged object. Until it does, reads fail as if
+// the store were unavailable.
 type coldSource struct {
 	forwardingSource
 	t *table
@@ -22,37 +24,37 @@ type coldSource struct {
 // ReadAt implements segfile.Source.
 func (s coldSource) ReadAt(p []byte, off int64) (int, error) {
 	n, err := s.Source.ReadAt(p, off)
-	return n, s.explain(off, err)
+	return n, s.translateError(off, err)
 }
 
 // ReadFresh implements segfile.Refresher.
 func (s coldSource) ReadFresh(p []byte, off int64) (n int, err error) {
 	n, err = s.forwardingSource.ReadFresh(p, off)
-	return n, s.explain(off, err)
+	return n, s.translateError(off, err)
 }
 
-// explain turns an error of the store into the one that readers get. The damage is reported all the same: if the store does
-// not have the merge either, it has to come from another member.
-func (s coldSource) explain(off int64, err error) error {
+// translateError converts a store error to the error returned to readers. It still reports the
+// corruption, because if the store lacks the merged object too, another member must supply it.
+func (s coldSource) translateError(off int64, err error) error {
 	if err == nil || uint64(off) >= s.t.object.MetaOffset || !errors.As(err, new(*vfs.CorruptError)) || !s.t.isMerged() {
 		return err
 	}
-	s.t.owner.damage.report(err)
-	return s.t.failed(errObjectMerged)
+	s.t.owner.corruption.report(err)
+	return s.t.wrapError(errObjectMerged)
 }
 
-// isMerged says whether the log has recorded a merge that this segment is part of.
+// isMerged reports whether the log has recorded a merge that includes this segment.
 func (t *table) isMerged() bool {
 	p := t.owner.partition.Load()
-	if p == nil || t.last >= p.Size() {
+	if p == nil || t.last >= p.size() {
 		return false
 	}
-	r := p.Recorded[p.IndexOf(t.last)]
+	r := p.recorded[p.indexOf(t.last)]
 	return r.FirstSeq < t.first || r.FirstSeq == t.first && t.last < r.LastSeq
 }
 
-// forwardingSource wraps a source and forwards all optional methods of package segfile to it. A type that embeds it overrides
-// what it changes.
+// A forwardingSource wraps a source and forwards all of segfile's optional methods to it. Other
+// types embed it and override individual methods.
 type forwardingSource struct{ segfile.Source }
 
 // Lend implements segfile.Lender.

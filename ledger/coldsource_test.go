@@ -8,11 +8,11 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// TestAdoptBeforePending: a replica that has slept through a merge, and whose inputs are swept, takes the merge from the
-// store, though a larger one is pending by then that it could not build of them; meanwhile reads of them fail as those of a
-// store that is away, and the owner is told.
+// TestAdoptBeforePending covers a replica that missed a merge whose inputs have been deleted. It
+// must adopt that merge from the store even though a larger one is pending, which it could not
+// build. Until then, reads fail as if the store were unavailable, and the owner is notified.
 func TestAdoptBeforePending(t *testing.T) {
-	c, store := merging(t)
+	c, store := newColdMergePair(t)
 	decide := func() {
 		t.Helper()
 		wants := c.leader.l.MergesLeft(true)
@@ -22,7 +22,7 @@ func TestAdoptBeforePending(t *testing.T) {
 		c.apply(wants[0].Data)
 	}
 	told := 0
-	c.follower.l.damage.object = func(error) { told++ }
+	c.follower.l.corruption.object = func(error) { told++ }
 
 	decide()
 	c.merge(c.leader)
@@ -38,12 +38,12 @@ func TestAdoptBeforePending(t *testing.T) {
 			}
 		}
 		if told == 0 {
-			t.Fatal("the owner was not told")
+			t.Fatal("the owner was not notified")
 		}
 	}
 	readsFail()
 	c.upload(store, c.leader)
-	readsFail() // until the compactor comes round
+	readsFail() // until the compactor runs
 	for name := range inputs {
 		if store.held[name] != nil {
 			t.Fatalf("%s is there again", name)

@@ -6,10 +6,10 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 )
 
-// BenchmarkMerge is a merge of four segments, whose keys are all over each other's.
+// BenchmarkMerge measures a merge of four segments with interleaved keys.
 func BenchmarkMerge(b *testing.B) {
-	l := filled(b, 4)
-	inputs := l.peek().tables
+	l := filledLedger(b, 4)
+	inputs := l.peekView().tables
 	span := manifest.Range{FirstSeq: inputs[0].first, LastSeq: inputs[len(inputs)-1].last}
 	entries := int64(span.LastSeq - span.FirstSeq + 1)
 	b.SetBytes(entries * (16 + 256))

@@ -10,29 +10,29 @@ func TestPace(t *testing.T) {
 	var p compactionPace
 	check := func(now int, want bool) {
 		t.Helper()
-		if got := p.Fast(at(now)); got != want {
+		if got := p.isBusy(at(now)); got != want {
 			t.Errorf("at %d ms: fast is %v", now, got)
 		}
 	}
-	const took = 300 * time.Millisecond // 1.8 s is the least gap that is not fast
+	const took = 300 * time.Millisecond // 1.8 s is the smallest gap that is not busy
 	check(0, false)
-	p.Flushed(at(0), took)
-	check(1, false) // one tells nothing
-	p.Flushed(at(1000), took)
+	p.recordFlush(at(0), took)
+	check(1, false) // one flush is not enough
+	p.recordFlush(at(1000), took)
 	check(1001, true)
 	check(2999, true)
 	check(3000, false) // the next one is overdue
-	p.Flushed(at(2800), took)
+	p.recordFlush(at(2800), took)
 	check(2801, false)
-	p.Flushed(at(4599), took)
+	p.recordFlush(at(4599), took)
 	check(4599, true)
-	p.Flushed(at(4700), took/50) // the flusher has little to do
+	p.recordFlush(at(4700), took/50) // the flusher has little to do
 	check(4701, false)
-	p.Flushed(at(4730), took)
+	p.recordFlush(at(4730), took)
 	check(4731, true)
 	check(4790, false)
-	p.Flushed(at(34_729), 20*time.Second) // a slow machine
+	p.recordFlush(at(34_729), 20*time.Second) // a slow machine
 	check(34_730, true)
-	p.Flushed(at(64_729), 20*time.Second)
-	check(64_730, false) // too slow to wait for
+	p.recordFlush(at(64_729), 20*time.Second)
+	check(64_730, false) // the gap exceeds maxFill
 }

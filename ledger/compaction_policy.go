@@ -7,58 +7,59 @@ import (
 )
 
 const (
-	// DefaultFanIn is the usual Limits.FanIn.
+	// DefaultFanIn is the default for Options.CompactFanIn.
 	DefaultFanIn = 4
-	// MaxFanIn bounds how many segments become one: each is read through a block of its own.
+	// MaxFanIn limits the inputs of one compaction, each of which needs its own block buffer.
 	MaxFanIn = 64
 )
 
-// partitionPart is a recorded segment, as the plan sees it.
-type partitionPart struct {
+// A planSegment is a recorded segment as seen by the compaction planner.
+type planSegment struct {
 	manifest.Range
-	bytes uint64
-	free  bool // it may be merged: it is here as it was recorded, and no merge of it is pending
+	bytes    uint64
+	eligible bool // installed locally as recorded, and not part of a pending merge
 }
 
-// compactionLimits bound what a plan merges.
+// compactionLimits constrains a compaction plan.
 type compactionLimits struct {
-	FanIn      int    // the fewest segments that become one
-	MaxFanIn   int    // the most
-	MaxBytes   uint64 // of the segment that is made
+	FanIn      int    // minimum number of inputs
+	MaxFanIn   int    // maximum number of inputs
+	MaxBytes   uint64 // maximum size of the output
 	MaxEntries uint64
 }
 
-// planCompaction says which neighbours should be merged, at most room merges, the most useful first. It depends on nothing but
-// its arguments.
+// planCompaction returns up to limit ranges of adjacent segments to merge, most useful first. It is
+// a pure function.
 //
-// Neighbours are merged when none of them is large compared with all together: their sum is at least three quarters of FanIn
-// times the largest. So each merge puts its entries into a segment that is larger by that factor, and an entry is written no
-// more often than the logarithm of the ledger's size. Where nothing more can be merged, sizes mostly fall from the old end to
-// the new, so that the number of segments grows with the logarithm, too. Sizes in an unlucky order could leave more segments;
-// so MaxFanIn neighbours are merged whatever their sizes. The merge with the smallest segments comes first: it costs least
-// and removes the most segments.
-func planCompaction(parts []partitionPart, limits compactionLimits, room int) []manifest.Range {
-	parts = append([]partitionPart(nil), parts...)
+// Adjacent segments are merged when none dominates: their total size must be at least 3/4 × FanIn
+// times the largest. Each merge therefore moves its entries to a segment larger by that factor,
+// which keeps write amplification logarithmic in the ledger's size. When nothing more can be
+// merged, sizes mostly decrease from oldest to newest, so the segment count is logarithmic too. An
+// unlucky size order could leave more segments, so MaxFanIn adjacent segments are merged regardless
+// of size. The merge of the smallest segments comes first, because it is cheapest and removes the
+// most segments.
+func planCompaction(parts []planSegment, limits compactionLimits, limit int) []manifest.Range {
+	parts = append([]planSegment(nil), parts...)
 	var out []manifest.Range
-	for len(out) < room {
+	for len(out) < limit {
 		from, n := bestWindow(parts, limits)
 		if n == 0 {
 			break
 		}
-		out = append(out, span(parts[from:from+n]))
+		out = append(out, spanOf(parts[from:from+n]))
 		for i := range n {
-			parts[from+i].free = false
+			parts[from+i].eligible = false
 		}
 	}
 	return out
 }
 
-func span(parts []partitionPart) manifest.Range {
+func spanOf(parts []planSegment) manifest.Range {
 	return manifest.Range{FirstSeq: parts[0].FirstSeq, LastSeq: parts[len(parts)-1].LastSeq}
 }
 
-// bestWindow returns where the best merge begins, and how many segments it has; 0 for none.
-func bestWindow(parts []partitionPart, limits compactionLimits) (from, n int) {
+// bestWindow returns the first index and the length of the best merge. n is 0 if there is none.
+func bestWindow(parts []planSegment, limits compactionLimits) (from, n int) {
 	bestTier := 0
 	for i := range parts {
 		var total, largest uint64
@@ -66,13 +67,13 @@ func bestWindow(parts []partitionPart, limits compactionLimits) (from, n int) {
 			p := &parts[i+k-1]
 			total += p.bytes
 			largest = max(largest, p.bytes)
-			if !p.free || total > limits.MaxBytes || p.LastSeq-parts[i].FirstSeq >= limits.MaxEntries {
+			if !p.eligible || total > limits.MaxBytes || p.LastSeq-parts[i].FirstSeq >= limits.MaxEntries {
 				break
 			}
 			if k < limits.FanIn || k < limits.MaxFanIn && 4*total < 3*uint64(limits.FanIn)*largest {
 				continue
 			}
-			// Of two windows with the same tier and length the first one stays, which is the oldest.
+			// Among windows of equal tier and length, keep the first, which is the oldest.
 			if tier := bits.Len64(largest); n == 0 || tier < bestTier || tier == bestTier && k > n {
 				from, n, bestTier = i, k, tier
 			}
@@ -81,33 +82,35 @@ func bestWindow(parts []partitionPart, limits compactionLimits) (from, n int) {
 	return from, n
 }
 
-// planFullCompaction says which neighbours should be merged so that as few segments are left as the limits allow, the oldest first.
-func planFullCompaction(parts []partitionPart, limits compactionLimits, room int) []manifest.Range {
+// planFullCompaction returns the merges that leave as few segments as the limits allow, oldest
+// first.
+func planFullCompaction(parts []planSegment, limits compactionLimits, limit int) []manifest.Range {
 	var out []manifest.Range
-	for i := 0; i < len(parts) && len(out) < room; {
+	for i := 0; i < len(parts) && len(out) < limit; {
 		n, total := 0, uint64(0)
 		for n < limits.MaxFanIn && i+n < len(parts) {
 			p := &parts[i+n]
 			total += p.bytes
-			if !p.free || total > limits.MaxBytes || p.LastSeq-parts[i].FirstSeq >= limits.MaxEntries {
+			if !p.eligible || total > limits.MaxBytes || p.LastSeq-parts[i].FirstSeq >= limits.MaxEntries {
 				break
 			}
 			n++
 		}
 		if n > 1 {
-			out = append(out, span(parts[i:i+n]))
+			out = append(out, spanOf(parts[i:i+n]))
 		}
 		i += max(n, 1)
 	}
 	return out
 }
 
-// Parts returns the recorded segments with what this replica knows of them. A segment that is not here in exactly this
-// form, because it is still to be built or because the log is being replayed, is not free.
-func (p *partition) Parts(state *manifest.State) []partitionPart {
-	out := make([]partitionPart, len(p.Recorded))
-	segments, merges := state.Segments, p.Merges
-	for i, r := range p.Recorded {
+// planSegments returns the recorded segments with their local state. A segment is not eligible
+// unless it is installed exactly as recorded, which is not the case before it is built or during
+// log replay.
+func (p *partition) planSegments(state *manifest.State) []planSegment {
+	out := make([]planSegment, len(p.recorded))
+	segments, merges := state.Segments, p.merges
+	for i, r := range p.recorded {
 		out[i].Range = manifest.Range{FirstSeq: r.FirstSeq, LastSeq: r.LastSeq}
 		for len(segments) > 0 && segments[0].LastSeq < r.FirstSeq {
 			segments = segments[1:]
@@ -120,7 +123,7 @@ func (p *partition) Parts(state *manifest.State) []partitionPart {
 		}
 		g := &segments[0]
 		out[i].bytes = g.Bytes
-		out[i].free = g.FirstSeq == r.FirstSeq && g.LastSeq == r.LastSeq &&
+		out[i].eligible = g.FirstSeq == r.FirstSeq && g.LastSeq == r.LastSeq &&
 			(len(merges) == 0 || merges[0].FirstSeq > r.LastSeq)
 	}
 	return out

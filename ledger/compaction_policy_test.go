@@ -9,9 +9,9 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 )
 
-func partsOfSizes(sizes ...uint64) (parts []partitionPart) {
+func partsOfSizes(sizes ...uint64) (parts []planSegment) {
 	for i, n := range sizes {
-		parts = append(parts, partitionPart{manifest.Range{FirstSeq: uint64(i) * 10, LastSeq: uint64(i)*10 + 9}, n, true})
+		parts = append(parts, planSegment{manifest.Range{FirstSeq: uint64(i) * 10, LastSeq: uint64(i)*10 + 9}, n, true})
 	}
 	return parts
 }
@@ -44,17 +44,18 @@ func TestPlan(t *testing.T) {
 	}
 }
 
-// TestPlanSettles: with segments of any sizes coming in, merging all that is planned leaves few segments, writes no entry
-// more often than the logarithm of the whole, and never merges what is not free, or into more than the limit.
-func TestPlanSettles(t *testing.T) {
+// TestPlanConverges feeds segments of random sizes and runs all planned merges. Few segments must
+// remain, write amplification must be logarithmic, and no merge may include an ineligible segment
+// or exceed the size limit.
+func TestPlanConverges(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		fanIn := rapid.IntRange(2, 5).Draw(t, "fan-in")
 		limits := compactionLimits{FanIn: fanIn, MaxFanIn: MaxFanIn, MaxBytes: 1 << 30, MaxEntries: 1 << 40}
-		var parts []partitionPart
+		var parts []planSegment
 		var stored, written uint64
 		for i := range rapid.IntRange(1, 300).Draw(t, "segments") {
 			size := rapid.Uint64Range(1, 1000).Draw(t, "size")
-			parts = append(parts, partitionPart{manifest.Range{FirstSeq: uint64(i), LastSeq: uint64(i)}, size, true})
+			parts = append(parts, planSegment{manifest.Range{FirstSeq: uint64(i), LastSeq: uint64(i)}, size, true})
 			stored += size
 			limits := limits
 			if rapid.Bool().Draw(t, "fast") {
@@ -67,7 +68,7 @@ func TestPlanSettles(t *testing.T) {
 				}
 				for _, r := range merges {
 					from, to := placeOfSeq(parts, r.FirstSeq), placeOfSeq(parts, r.LastSeq)
-					whole := partitionPart{Range: r, free: true}
+					whole := planSegment{Range: r, eligible: true}
 					for _, p := range parts[from : to+1] {
 						whole.bytes += p.bytes
 					}
@@ -93,7 +94,7 @@ func TestPlanSettles(t *testing.T) {
 	})
 }
 
-func placeOfSeq(parts []partitionPart, seq uint64) int {
+func placeOfSeq(parts []planSegment, seq uint64) int {
 	for i := range parts {
 		if parts[i].LastSeq >= seq {
 			return i
@@ -102,13 +103,13 @@ func placeOfSeq(parts []partitionPart, seq uint64) int {
 	return -1
 }
 
-// TestPlanUnderLoad: what docs/internals/architecture.md says of memtables of one size that are flushed one after the other, with
-// the wide merges of a load and those that follow when it ends.
+// TestPlanUnderLoad verifies the figures in docs/internals/architecture.md for a stream of
+// equal-sized memtables, with wide merges under load and normal merges afterwards.
 func TestPlanUnderLoad(t *testing.T) {
 	for _, c := range []struct {
 		flushes          int
-		load, all, plain float64 // times an entry is merged: under load, by the end, and by the end without wide merges
-		most, plainMost  int     // segments at a time
+		load, all, plain float64 // merges per entry: under load, in total, and without wide merges
+		most, plainMost  int     // peak segment count
 	}{
 		{5, 0, 1, 0.8, 5, 3},
 		{48, 1, 1, 2.6, 17, 7},
@@ -124,11 +125,11 @@ func TestPlanUnderLoad(t *testing.T) {
 	}
 }
 
-// mergesOfLoad says how often each entry is merged when so many segments of one size come in, until then and with the
-// merges that are left for rest, and how many segments there are at most.
+// mergesOfLoad simulates a stream of equal-sized segments. It returns the merges per entry during
+// the load and in total, and the peak segment count.
 func mergesOfLoad(flushes, fanIn int) (load, all float64, most int) {
 	const size = 35 << 20
-	var parts []partitionPart
+	var parts []planSegment
 	written := uint64(0)
 	merge := func(fanIn int) {
 		limits := compactionLimits{FanIn: fanIn, MaxFanIn: MaxFanIn, MaxBytes: 1 << 40, MaxEntries: 1 << 40}
@@ -138,14 +139,14 @@ func mergesOfLoad(flushes, fanIn int) (load, all float64, most int) {
 				return
 			}
 			from, to := placeOfSeq(parts, merges[0].FirstSeq), placeOfSeq(parts, merges[0].LastSeq)
-			whole := partitionPart{Range: merges[0], free: true}
+			whole := planSegment{Range: merges[0], eligible: true}
 			whole.bytes = (whole.LastSeq - whole.FirstSeq + 1) * size
 			written += whole.bytes
 			parts = append(append(parts[:from:from], whole), parts[to+1:]...)
 		}
 	}
 	for i := range uint64(flushes) {
-		parts = append(parts, partitionPart{manifest.Range{FirstSeq: i, LastSeq: i}, size, true})
+		parts = append(parts, planSegment{manifest.Range{FirstSeq: i, LastSeq: i}, size, true})
 		merge(fanIn)
 		most = max(most, len(parts))
 	}

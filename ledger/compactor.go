@@ -11,38 +11,40 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// Compaction makes one segment of neighbouring ones. It drops nothing, since all entries are history; it reduces the number of
-// places where a read must look.
+// Compaction merges adjacent segments into one. It drops nothing, because every entry is history.
+// Its purpose is to reduce the number of segments that a read must search.
 //
-//	leader: plan → merge command → all: build → roots agreed on → record command → install → remove the inputs
+//	leader: plan → merge command → all: build → agree on root → record command → install → remove inputs
 //
-// The log decides and records merges (package partition), and each replica builds and installs them in its own time. Either may be
-// ahead: a replica that was away builds a merge later, perhaps several at once, and a replica that replays its log has merges
-// installed that the log decides only then.
+// The log decides and records merges (see partition), and each replica builds and installs them
+// asynchronously. Either side may be ahead. A replica that was down builds merges late, possibly
+// several as one, and a replica that replays its log has already installed merges that the log
+// decides later.
 
-// compactor merges neighbouring segments, and removes files that became obsolete. Merges that it has built wait for their
-// records in progress.
+// A compactor merges adjacent segments and removes obsolete files. Built merges wait in
+// progress.merges until they are recorded.
 type compactor struct {
 	l *Ledger
 	*worker
 
-	stepMu  sync.Mutex     // held through step
+	stepMu  sync.Mutex     // held for the duration of step
 	failed  manifest.Range // the last merge that failed; guarded by stepMu
-	renamed []string       // obsolete files that only have to be removed; guarded by stepMu
+	renamed []string       // renamed obsolete files awaiting removal; guarded by stepMu
 }
 
-// CompactStep does the next piece of compaction and says whether there was one: it removes an obsolete file, installs a merge
-// that is recorded, or builds one. With Options.Manual the owner calls it, otherwise nobody does. The next call tries again
-// what gave an error, a merge after all others. A *DivergedError is final. ErrClosed when the ledger is closed meanwhile.
+// CompactStep performs one unit of compaction work and reports whether there was any. It removes an
+// obsolete file, installs a recorded merge or builds a merge. Call it only with Options.Manual. The
+// next call retries a failed step, and a failed merge is retried after all others. A *DivergedError
+// is permanent. It returns ErrClosed if the ledger is closed.
 func (l *Ledger) CompactStep() (worked bool, err error) { return l.compactor.step() }
 
 func (c *compactor) step() (worked bool, err error) {
 	c.stepMu.Lock()
 	defer c.stepMu.Unlock()
-	if c.l.absent.Load() {
+	if c.l.rebuilding.Load() {
 		return false, nil
 	}
-	defer func() { c.l.damage.report(err) }()
+	defer func() { c.l.corruption.report(err) }()
 	worked, failed := c.removeObsolete()
 	if worked || errors.Is(failed, ErrClosed) {
 		return worked, failed
@@ -51,29 +53,30 @@ func (c *compactor) step() (worked bool, err error) {
 		worked, err = c.buildNext()
 	}
 	if !worked && err == nil {
-		err = failed // a file that cannot be removed now holds up no merge
+		err = failed // a failed removal does not block merges
 	}
 	return worked, err
 }
 
-// builtMerge is a merged segment that waits for its record.
+// A builtMerge is a merged segment waiting to be recorded.
 type builtMerge struct {
 	span  manifest.Range
 	table *table
 	info  sstable.Info
 }
 
-// notifyPartition tells the compactor, waiters and the node that the partition has changed. For the applier.
+// notifyPartition wakes the compactor, waiters and the node after the applier changes the
+// partition.
 func (l *Ledger) notifyPartition() {
 	l.progress.mu.Lock()
 	l.progress.broadcast()
 	l.progress.mu.Unlock()
-	l.compactor.poke()
+	l.compactor.wake()
 	l.notify()
 }
 
-// compareMerge compares the recorded root of a merge with this replica's own, if the merge is built. Otherwise installMerged
-// compares it later.
+// compareMerge compares the recorded root of a merge with the local root, if the merge is built.
+// Otherwise installMerged compares them later.
 func (c *compactor) compareMerge(d tlog.Descriptor) error {
 	c.l.progress.mu.Lock()
 	defer c.l.progress.mu.Unlock()
@@ -94,13 +97,13 @@ func (c *compactor) installMerged() (worked bool, err error) {
 	built := slices.Clone(c.l.progress.merges)
 	c.l.progress.mu.Unlock()
 	for _, m := range built {
-		recorded, ok := p.Exact(m.span)
+		recorded, ok := p.findExact(m.span)
 		switch {
 		case ok && recorded.Root != m.info.Root:
-			return true, sameDescriptor(describe(recorded), descriptorOf(m.info))
+			return true, sameDescriptor(recordedDescriptor(recorded), descriptorOf(m.info))
 		case ok:
 			return true, c.installMerge(m)
-		case !p.MergePending(m.span): // part of a larger one by now
+		case !p.isMergePending(m.span): // superseded by a larger merge
 			c.removeMerge(m)
 			m.table.markObsolete()
 			m.table.release()
@@ -110,21 +113,21 @@ func (c *compactor) installMerged() (worked bool, err error) {
 	return false, nil
 }
 
-// installMerge replaces the inputs of a merge in the manifest, durably, and then marks their files obsolete. The caller holds
-// manifestMu.
+// installMerge durably replaces a merge's inputs with its output in the manifest, and then marks
+// the input files obsolete. The caller must hold manifestMu.
 func (c *compactor) installMerge(m *builtMerge) error {
 	v, err := c.l.acquire()
 	if err != nil {
 		return err
 	}
 	defer v.release()
-	inputs := v.covering(m.span)
-	if len(inputs) < 2 { // it was built from segments that another state has replaced
+	inputs := v.tablesCovering(m.span)
+	if len(inputs) < 2 { // a snapshot has replaced its inputs
 		c.removeMerge(m)
 		m.table.release()
 		return nil
 	}
-	state, err := v.state.WithMerged(segmentIn(m.table, m.info))
+	state, err := v.state.WithMerged(manifestSegment(m.table, m.info))
 	if err != nil {
 		return fmt.Errorf("install merged segment %s: %w", m.info.ID, err)
 	}
@@ -134,8 +137,8 @@ func (c *compactor) installMerge(m *builtMerge) error {
 	for _, t := range inputs {
 		t.markObsolete()
 	}
-	c.markOvertaken(m.span)
-	c.l.swap(func(v *view) {
+	c.markSuperseded(m.span)
+	c.l.updateView(func(v *view) {
 		v.state = state
 		i := slices.Index(v.tables, inputs[0])
 		v.tables = slices.Concat(v.tables[:i], []*table{m.table}, v.tables[i+len(inputs):])
@@ -152,8 +155,9 @@ func (c *compactor) installMerge(m *builtMerge) error {
 	return nil
 }
 
-// covering returns the tables that together hold exactly the seqs of a range; nil when there are none.
-func (v *view) covering(r manifest.Range) []*table {
+// tablesCovering returns the tables that together store exactly the range r, or nil if there are
+// none.
+func (v *view) tablesCovering(r manifest.Range) []*table {
 	first, last := v.tableOf(r.FirstSeq), v.tableOf(r.LastSeq)
 	if first == nil || last == nil || first.first != r.FirstSeq || last.last != r.LastSeq {
 		return nil
@@ -167,8 +171,8 @@ func (c *compactor) removeMerge(m *builtMerge) {
 	c.l.progress.mu.Unlock()
 }
 
-// releaseMerges drops all merges that wait, when another state replaces the one that they are of. The caller holds
-// manifestMu, or has stopped the compactor.
+// releaseMerges drops all built merges when the state is replaced. The caller must hold manifestMu
+// or have stopped the compactor.
 func (c *compactor) releaseMerges() {
 	c.l.progress.mu.Lock()
 	dropped := c.l.progress.merges
@@ -179,9 +183,9 @@ func (c *compactor) releaseMerges() {
 	}
 }
 
-// nextMerge returns the merge to build next, with a reference to each of its inputs: first one that only has to be taken from
-// the store, then one that was decided and that the other members wait for, then one that they have recorded and this replica
-// lacks. A merge that has failed comes after all others.
+// nextMerge returns the next merge to build, with a reference to each input. It prefers merges that
+// can be adopted from the store, then pending merges that other members are waiting for, then
+// recorded merges that this replica lacks. The last merge that failed comes after all others.
 func (c *compactor) nextMerge() (span manifest.Range, inputs []*table, err error) {
 	v, err := c.l.acquire()
 	if err != nil {
@@ -189,10 +193,10 @@ func (c *compactor) nextMerge() (span manifest.Range, inputs []*table, err error
 	}
 	defer v.release()
 	p := c.l.partition.Load()
-	spans := append(v.adoptable(p), p.Merges...)
-	// A recorded segment that consists of several tables here is a merge that this replica lacks.
-	for _, r := range p.Recorded {
-		if r := (manifest.Range{FirstSeq: r.FirstSeq, LastSeq: r.LastSeq}); !p.Merging(r) {
+	spans := append(v.adoptableMerges(p), p.merges...)
+	// A recorded segment that spans several local tables is a merge that this replica lacks.
+	for _, r := range p.recorded {
+		if r := (manifest.Range{FirstSeq: r.FirstSeq, LastSeq: r.LastSeq}); !p.overlapsMerge(r) {
 			spans = append(spans, r)
 		}
 	}
@@ -200,8 +204,8 @@ func (c *compactor) nextMerge() (span manifest.Range, inputs []*table, err error
 		spans = slices.Concat(spans[i+1:], spans[:i+1])
 	}
 	for _, span := range spans {
-		inputs := v.covering(span)
-		if len(inputs) < 2 || c.isBuilt(span) || c.l.files.Pinned(tlog.SegmentID(span.FirstSeq, span.LastSeq)) {
+		inputs := v.tablesCovering(span)
+		if len(inputs) < 2 || c.isBuilt(span) || c.l.files.isPinned(tlog.SegmentID(span.FirstSeq, span.LastSeq)) {
 			continue
 		}
 		for _, t := range inputs {
@@ -218,6 +222,6 @@ func (c *compactor) isBuilt(r manifest.Range) bool {
 	return slices.ContainsFunc(c.l.progress.merges, func(m *builtMerge) bool { return m.span == r })
 }
 
-func describe(r manifest.Recorded) tlog.Descriptor {
+func recordedDescriptor(r manifest.Recorded) tlog.Descriptor {
 	return tlog.Descriptor{FirstSeq: r.FirstSeq, LastSeq: r.LastSeq, Entries: r.LastSeq - r.FirstSeq + 1, Root: r.Root}
 }

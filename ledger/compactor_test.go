@@ -15,20 +15,21 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// cluster2 is a leader, which wants and decides, and a follower, which are fed one log.
-type cluster2 struct {
+// A replicaPair is a leader, which proposes maintenance commands, and a follower that apply the
+// same log.
+type replicaPair struct {
 	t                testing.TB
 	leader, follower *replica
 	log              [][]byte
 }
 
-func newCluster2(t testing.TB) *cluster2 {
+func newReplicaPair(t testing.TB) *replicaPair {
 	merging := func(o *Options) { o.CompactFanIn = 2 }
-	return &cluster2{t: t, leader: newReplica(t, merging), follower: newReplica(t, merging)}
+	return &replicaPair{t: t, leader: newReplica(t, merging), follower: newReplica(t, merging)}
 }
 
-// record has the log record the merges that a replica has built.
-func (c *cluster2) record(r *replica) {
+// record records the merges that a replica has built.
+func (c *replicaPair) record(r *replica) {
 	c.t.Helper()
 	for _, d := range r.l.MergedRoots() {
 		c.apply(RecordWant(d).Data)
@@ -38,8 +39,8 @@ func (c *cluster2) record(r *replica) {
 	}
 }
 
-// merge has a replica build the merges that were decided, and the log record them.
-func (c *cluster2) merge(r *replica) {
+// merge builds the pending merges on a replica and records them.
+func (c *replicaPair) merge(r *replica) {
 	c.t.Helper()
 	if err := compactAll(r.l); err != nil {
 		c.t.Fatal(err)
@@ -47,7 +48,7 @@ func (c *cluster2) merge(r *replica) {
 	c.record(r)
 }
 
-func (c *cluster2) apply(data []byte) {
+func (c *replicaPair) apply(data []byte) {
 	c.t.Helper()
 	data = bytes.Clone(data)
 	c.log = append(c.log, data)
@@ -59,15 +60,15 @@ func (c *cluster2) apply(data []byte) {
 	}
 }
 
-func (c *cluster2) wants() {
+func (c *replicaPair) proposeDue() {
 	c.t.Helper()
 	for _, w := range c.leader.l.Wanted(time.UnixMicro(0)) {
 		c.apply(w.Data)
 	}
 }
 
-// segment makes one more segment on the leader, and on the follower if it flushes.
-func (c *cluster2) segment(i int, flush bool) {
+// segment adds a segment on the leader, and on the follower if it flushes.
+func (c *replicaPair) segment(i int, flush bool) {
 	c.t.Helper()
 	for k := range 5 {
 		c.apply(putCommand(c.t, fmt.Sprintf("k/%d", (i+k*k)%7), valueOf(uint64(i), 60)))
@@ -88,23 +89,23 @@ func (c *cluster2) segment(i int, flush bool) {
 	}
 }
 
-// settle goes on until nothing is left to do on the leader.
-func (c *cluster2) settle() {
+// settle runs the leader until it has no more work.
+func (c *replicaPair) settle() {
 	c.t.Helper()
 	for range 40 {
 		if err := errors.Join(flushAll(c.leader.l), compactAll(c.leader.l)); err != nil {
 			c.t.Fatal(err)
 		}
-		c.wants()
+		c.proposeDue()
 	}
 }
 
-// Property: two replicas have the same entries, segments, roots and files, whenever each of them flushes and merges, and
-// wherever one was restarted.
+// TestReplicasAgreeOnMerges checks that two replicas have the same entries, segments, roots and
+// files, regardless of when each flushes, merges or restarts.
 func TestReplicasAgreeOnMerges(t *testing.T) {
 	most := 0
 	rapid.Check(t, func(rt *rapid.T) {
-		c := newCluster2(t)
+		c := newReplicaPair(t)
 		for i := range rapid.IntRange(1, 60).Draw(rt, "commands") {
 			key := fmt.Sprintf("k/%d", rapid.IntRange(0, 9).Draw(rt, "key"))
 			c.apply(putCommand(t, key, valueOf(uint64(i), rapid.IntRange(0, 300).Draw(rt, "size"))))
@@ -117,7 +118,7 @@ func TestReplicasAgreeOnMerges(t *testing.T) {
 				if err := errors.Join(err1, err2); err != nil {
 					rt.Fatal(err)
 				}
-				c.wants()
+				c.proposeDue()
 			}
 			if rapid.IntRange(0, 3).Draw(rt, "follower flushes") == 0 {
 				if _, err := c.follower.l.FlushStep(); err != nil {
@@ -155,8 +156,8 @@ func TestReplicasAgreeOnMerges(t *testing.T) {
 				rt.Fatalf("segment file %s differs", name)
 			}
 		}
-		am, bm := *c.leader.l.peek().state, *c.follower.l.peek().state
-		am.Version, bm.Version = 0, 0 // it counts edits: a replica that was behind may have merged more in one
+		am, bm := *c.leader.l.peekView().state, *c.follower.l.peekView().state
+		am.Version, bm.Version = 0, 0 // Version counts edits, and a lagging replica may combine merges
 		if !bytes.Equal(am.Encode(), bm.Encode()) {
 			rt.Fatal("manifests differ")
 		}
@@ -167,18 +168,18 @@ func TestReplicasAgreeOnMerges(t *testing.T) {
 	}
 }
 
-// TestCompactFinished: a merge that was finished before a restart is taken up as it is, and what it consists of goes with
-// the last reader.
+// TestCompactFinished checks that a merge built before a restart is reused, and that its inputs are
+// removed after their last reader finishes.
 func TestCompactFinished(t *testing.T) {
-	c := newCluster2(t)
+	c := newReplicaPair(t)
 	for i := range 2 {
 		c.segment(i, true)
 	}
 	a, b := c.leader.l.WantedMerges(), c.leader.l.WantedMerges()
 	if len(a) != 1 || len(b) != 1 || &a[0].Data[0] == &b[0].Data[0] {
-		t.Fatalf("wanted are %v and %v: the log owns what was proposed", a, b)
+		t.Fatalf("commands %v and %v must not share memory, because the log owns proposed data", a, b)
 	}
-	c.wants()
+	c.proposeDue()
 	if err := compactAll(c.follower.l); err != nil {
 		t.Fatal(err)
 	}
@@ -201,7 +202,7 @@ func TestCompactFinished(t *testing.T) {
 	if n := len(c.follower.segmentFiles(t)); n != 3 {
 		t.Errorf("%d files while a reader holds the inputs", n)
 	}
-	// Whoever dies with a reader leaves them to the next start.
+	// After a crash with an open reader, the next Open removes the inputs.
 	left, opts := c.follower.mem.CrashClone(vfs.CrashOptions{Keep: vfs.KeepAll}), c.follower.l.opts
 	opts.FS = left
 	next, err := Open(opts)
@@ -214,8 +215,8 @@ func TestCompactFinished(t *testing.T) {
 	if err := next.Close(); err != nil {
 		t.Fatal(err)
 	}
-	// A staging that has found one of use keeps it.
-	c.follower.l.files.Pin(firstInput)
+	// A staging keeps the input that it has pinned.
+	c.follower.l.files.pin(firstInput)
 	for it.Next() {
 	}
 	if err := it.Close(); err != nil {
@@ -227,19 +228,19 @@ func TestCompactFinished(t *testing.T) {
 	if n := len(c.follower.segmentFiles(t)); n != 2 {
 		t.Errorf("%d files when one is pinned", n)
 	}
-	c.follower.l.files.Unpin(firstInput)
+	c.follower.l.files.unpin(firstInput)
 	if err := compactAll(c.follower.l); err != nil {
 		t.Fatal(err)
 	}
 	if n := len(c.follower.segmentFiles(t)); n != 1 {
-		t.Errorf("%d files when nobody holds the inputs", n)
+		t.Errorf("%d files after the inputs were released", n)
 	}
 }
 
-// TestHeldWhileMerged: what another member copies stays until it is released; and with what it copies, it fetches nothing
-// that it has in other pieces.
+// TestHeldWhileMerged checks that a held snapshot's files remain until it is released, and that the
+// receiver does not fetch entries that it has in differently merged segments.
 func TestHeldWhileMerged(t *testing.T) {
-	c := newCluster2(t)
+	c := newReplicaPair(t)
 	for i := range 4 {
 		c.segment(i, true)
 	}
@@ -271,7 +272,7 @@ func TestHeldWhileMerged(t *testing.T) {
 	if files, listed := len(c.leader.segmentFiles(t)), len(l.Manifest().Segments); files != listed {
 		t.Errorf("%d files for %d segments", files, listed)
 	}
-	// The follower has merged nothing, the leader's state has.
+	// The leader's state has merged segments, but the follower's does not.
 	now, _, err := l.Snapshot()
 	if err != nil {
 		t.Fatal(err)
@@ -299,12 +300,12 @@ func TestHeldWhileMerged(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !c.follower.l.MergesDone() {
-		t.Error("the follower has not merged what the state that it took over has")
+		t.Error("the follower did not perform the merges of the installed snapshot")
 	}
 }
 
-// TestCompactDamaged: bytes that went bad are not merged, and the owner is told whose they are.
-func TestCompactDamaged(t *testing.T) {
+// TestCompactCorrupt checks that corrupt data is not merged and that the corrupt file is reported.
+func TestCompactCorrupt(t *testing.T) {
 	var damaged error
 	mem := vfs.NewMem()
 	o := testOptions(mem)
@@ -313,11 +314,11 @@ func TestCompactDamaged(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := &cluster2{t: t, leader: &replica{mem, l}, follower: newReplica(t, nil)}
+	c := &replicaPair{t: t, leader: &replica{mem, l}, follower: newReplica(t, nil)}
 	for i := range 2 {
 		c.segment(i, true)
 	}
-	c.wants()
+	c.proposeDue()
 	name := l.dir.segmentFile(l.Manifest().Segments[1].ID)
 	f, err := mem.OpenRW(name)
 	if err != nil {
@@ -334,26 +335,26 @@ func TestCompactDamaged(t *testing.T) {
 	f.Close()
 	var corrupt *vfs.CorruptError
 	if _, err := l.CompactStep(); !errors.As(err, &corrupt) || corrupt.File != name || damaged == nil {
-		t.Fatalf("%v, told %v", err, damaged)
+		t.Fatalf("%v, reported %v", err, damaged)
 	}
 	if names, err := mem.List(l.dir.segmentDir()); err != nil || len(names) != 2 {
-		t.Errorf("%v stand among the segments, %v", names, err)
+		t.Errorf("unexpected files in the segments directory: %v, %v", names, err)
 	}
 }
 
-// TestCompactChecksLeaves: a merge holds each entry against its leaf hash, so that what went bad in memory before the
-// checksums were made goes no further.
+// TestCompactChecksLeaves checks that a merge verifies each entry's leaf hash, so that memory
+// corruption from before the checksums were computed does not spread.
 func TestCompactChecksLeaves(t *testing.T) {
-	c := newCluster2(t)
+	c := newReplicaPair(t)
 	l := c.leader.l
 	c.segment(0, true)
 	c.apply(putCommand(t, "k", valueOf(1, 60)))
-	m := l.peek().active
-	entryOf(m, m.At(m.First())).Value[0] ^= 1 // the memtable's own copy, as it is a small one
+	m := l.peekView().active
+	entryOf(m, m.At(m.First())).Value[0] ^= 1 // the memtable's own copy, because the value is small
 	c.segment(1, false)
-	c.wants()
-	if p := l.partition.Load(); len(p.Merges) != 1 {
-		t.Fatalf("%d merges are decided", len(p.Merges))
+	c.proposeDue()
+	if p := l.partition.Load(); len(p.merges) != 1 {
+		t.Fatalf("%d merges are decided", len(p.merges))
 	}
 	name := l.dir.segmentFile(l.Manifest().Segments[1].ID)
 	var corrupt *vfs.CorruptError

@@ -16,12 +16,13 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// latest has the seq of the newest acknowledged put of each of the test's keys.
+// latest holds the seq of the newest acknowledged put of each test key.
 type latest [37]atomic.Uint64
 
-// TestReadersBesideWriter reads in every way while entries come in, memtables are sealed and flushed by the flusher, and
-// the ledger is closed in the end. The keys take turns, and each value says at which seq, and by which put, it was written.
-func TestReadersBesideWriter(t *testing.T) {
+// TestConcurrentReadsAndWrites runs every kind of read while entries are applied, memtables are
+// sealed and flushed, and the ledger is finally closed. Keys are written round-robin, and each
+// value encodes its seq and put number.
+func TestConcurrentReadsAndWrites(t *testing.T) {
 	var acknowledged latest
 	readGet := func(l *Ledger, n uint64) error { return readGet(l, n, &acknowledged) }
 	defer goleak.VerifyNone(t)
@@ -29,7 +30,7 @@ func TestReadersBesideWriter(t *testing.T) {
 	r := newReplica(t, func(o *Options) {
 		o.Manual = false
 		o.SealBytes = 12_000
-		o.linkRun = 5 // so that keys are linked beside readers and the writer
+		o.linkRun = 5 // link keys concurrently with readers and the writer
 		o.Notify = func() {
 			select {
 			case wake <- struct{}{}:
@@ -54,7 +55,7 @@ func TestReadersBesideWriter(t *testing.T) {
 			}
 		})
 	}
-	// Some iterators live through everything, the end of the ledger too.
+	// Some iterators stay open throughout, even after Close.
 	var long []pinnedIterator
 	index, puts := uint64(0), 0
 	for r.l.NextSeq() < 2_500 || reads.Load() < 500 {
@@ -84,7 +85,7 @@ func TestReadersBesideWriter(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			it.Next() // it stands somewhere
+			it.Next() // position the iterator
 			long = append(long, pinnedIterator{it, seq})
 		}
 		if t.Failed() {
@@ -114,7 +115,7 @@ func TestReadersBesideWriter(t *testing.T) {
 	}
 }
 
-// pinnedIterator is a scan as of a seq that has moved once.
+// A pinnedIterator is a scan as of a seq that has advanced once.
 type pinnedIterator struct {
 	it   Iterator
 	asOf uint64
@@ -137,7 +138,7 @@ func (p pinnedIterator) check() error {
 	return nil
 }
 
-// putOf returns which put wrote an entry, after checking that its value is its own.
+// putOf verifies an entry's value and returns the number of the put that wrote it.
 func putOf(e *Entry) (put int, err error) {
 	var seq uint64
 	if _, err := fmt.Sscanf(string(e.Value), "%d by %d", &seq, &put); err != nil || seq != e.Seq {
@@ -156,7 +157,7 @@ func checkOwnSeq(e *Entry) error {
 
 func keyOf(n uint64) []byte { return fmt.Appendf(nil, "k/%02d", n%37) }
 
-// readGet sees at least what was acknowledged before it began.
+// readGet checks that Get sees every write acknowledged before it started.
 func readGet(l *Ledger, n uint64, acknowledged *latest) error {
 	before := acknowledged[n%37].Load()
 	e, err := l.Get(keyOf(n), Selector{})
@@ -230,7 +231,7 @@ func readEntries(l *Ledger, n uint64) error {
 	defer it.Close()
 	for ; it.Next(); from++ {
 		if it.Entry().Seq != from {
-			return fmt.Errorf("entry %d stands at %d", it.Entry().Seq, from)
+			return fmt.Errorf("got entry %d, want %d", it.Entry().Seq, from)
 		}
 		if err := checkOwnSeq(it.Entry()); err != nil {
 			return err

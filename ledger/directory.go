@@ -12,19 +12,19 @@ import (
 )
 
 const (
-	segmentsName  = "segments"
-	incomingName  = "incoming" // what another state is staged in
-	damagedName   = "damaged"  // what people may want to look at
-	manifestName  = "MANIFEST"
-	segmentSuffix = ".seg"
-	// metaSuffix is that of the meta tail of a segment that this member has no file of.
+	segmentsName   = "segments"
+	incomingName   = "incoming" // staging area for snapshots
+	quarantineName = "damaged"  // corrupt files kept for inspection
+	manifestName   = "MANIFEST"
+	segmentSuffix  = ".seg"
+	// metaSuffix marks the metadata tail of a segment that has no local file.
 	metaSuffix = ".meta"
-	// temporarySuffix is that of a file which is being written. The next Open removes what a crash has left of them.
+	// temporarySuffix marks a file that is being written. Open removes any left by a crash.
 	temporarySuffix = ".tmp"
 )
 
-// directory names a ledger's files, and works on them whatever their content. It has no lock: its callers make sure that no
-// two of them work on the same file.
+// A directory names the ledger's files and performs file-level operations on them. It has no lock,
+// so callers must not operate on the same file concurrently.
 type directory struct {
 	fs      vfs.FS
 	path    string
@@ -40,19 +40,20 @@ func (d *directory) metaFile(id string) string { return path.Join(d.segmentDir()
 
 func (d *directory) incomingDir() string { return path.Join(d.path, incomingName) }
 
-// incomingSegment is where a segment that is complete and verified waits for Install.
+// incomingSegment returns the path where a complete, verified segment waits for Install.
 func (d *directory) incomingSegment(id string) string {
 	return path.Join(d.incomingDir(), id+segmentSuffix)
 }
 
 func (d *directory) incomingMeta(id string) string { return path.Join(d.incomingDir(), id+metaSuffix) }
 
-// incomingObject is where the object of a segment is staged. Objects that Fetch brings have another name: both may come at once.
+// incomingObject returns the path where a segment's object is staged. Fetch uses a different name,
+// because both may download the object concurrently.
 func (d *directory) incomingObject(g manifest.Segment) string {
 	return path.Join(d.incomingDir(), fmt.Sprintf("%s-%x%s", infoOf(g).ID, g.Object.SHA256[:8], stagedSuffix))
 }
 
-// readManifest returns the recorded state; an empty one where there is no manifest yet.
+// readManifest returns the state in the manifest, or an empty state if there is no manifest yet.
 func (d *directory) readManifest() (*manifest.State, error) {
 	name := path.Join(d.path, manifestName)
 	b, err := vfs.ReadFile(d.fs, name, MaxSnapshotBytes)
@@ -73,12 +74,12 @@ func (d *directory) readManifest() (*manifest.State, error) {
 		return nil, corrupt
 	}
 	if state.ClusterID != d.cluster {
-		return nil, fmt.Errorf("%s belongs to cluster %s, this node to %s", name, state.ClusterID, d.cluster)
+		return nil, fmt.Errorf("%s belongs to cluster %s, but this node belongs to %s", name, state.ClusterID, d.cluster)
 	}
 	return state, nil
 }
 
-// writeManifest replaces the recorded state, durably.
+// writeManifest durably replaces the manifest.
 func (d *directory) writeManifest(state *manifest.State) error {
 	return vfs.WriteFileAtomic(d.fs, d.path, manifestName, state.Encode())
 }

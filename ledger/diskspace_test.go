@@ -8,10 +8,10 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// TestMergeLeavesSpace: a merge waits rather than take the space that flushes need, and leaves nothing behind; flushes go
-// on, and so does the merge when there is space.
+// TestMergeLeavesSpace checks that a merge waits, leaving no files, instead of using the space that
+// flushes need. Flushes continue, and the merge runs once there is space.
 func TestMergeLeavesSpace(t *testing.T) {
-	c := newCluster2(t)
+	c := newReplicaPair(t)
 	for i := range 2 {
 		c.segment(i, false)
 	}
@@ -20,9 +20,9 @@ func TestMergeLeavesSpace(t *testing.T) {
 		if err := flushAll(r.l); err != nil {
 			t.Fatal(err)
 		}
-		c.wants()
+		c.proposeDue()
 	}
-	for _, v := range r.l.peek().tables {
+	for _, v := range r.l.peekView().tables {
 		t.Logf("segment %s, %d bytes", v.Info().ID, v.Info().Bytes)
 	}
 	limit := func(spare int64) { r.mem.SetLimit(r.mem.Used() + r.l.UnflushedBytes() + spare) }
@@ -50,7 +50,7 @@ func TestMergeLeavesSpace(t *testing.T) {
 	}
 }
 
-// TestUnflushedBytes: what is counted for the entries in memory is no less than what their segments take.
+// TestUnflushedBytes checks that UnflushedBytes is at least the size of the resulting segments.
 func TestUnflushedBytes(t *testing.T) {
 	for _, size := range []int{0, 10, 250, 5000} {
 		r := newReplica(t, func(o *Options) { o.SealBytes, o.Compression = 1<<30, segfile.NoCompression })
@@ -66,7 +66,7 @@ func TestUnflushedBytes(t *testing.T) {
 		if err := flushAll(r.l); err != nil {
 			t.Fatal(err)
 		}
-		// Pages of 4 KiB, and of the footer and the index, which the margin is for.
+		// Allow for 4 KiB pages, the footer and the index, which the margin covers.
 		if took := r.mem.Used() - before; took > active+64<<10 {
 			t.Errorf("values of %d bytes: %d were counted, and the segment takes %d", size, active, took)
 		}
@@ -76,9 +76,9 @@ func TestUnflushedBytes(t *testing.T) {
 	}
 }
 
-// TestRoomToMerge: a merge may write as many bytes as all that it is made of has, and a place of each entry; beside that
-// the margin and what the entries in memory will take stay free.
-func TestRoomToMerge(t *testing.T) {
+// TestSpaceToMerge checks the exact space that a merge needs: the size of its inputs, scratch space
+// per entry, the margin, and space for unflushed entries.
+func TestSpaceToMerge(t *testing.T) {
 	r := newReplica(t, func(o *Options) { o.CompactFanIn = -1 })
 	index := uint64(0)
 	apply := func(data []byte) { index++; mustApply(t, r.l, index, data) }
@@ -98,7 +98,7 @@ func TestRoomToMerge(t *testing.T) {
 		t.Fatal(err)
 	}
 	apply(putCommand(t, "in memory", valueOf(1, 300)))
-	tables := r.l.peek().tables
+	tables := r.l.peekView().tables
 	if len(tables) < 3 {
 		t.Fatalf("%d segments", len(tables))
 	}

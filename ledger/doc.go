@@ -1,78 +1,82 @@
-// Package ledger is the state machine: the append-only list of entries, by key and by seq, with its two hash trees.
+// Package ledger implements the replicated state machine: an append-only list of entries, indexed
+// by key and by sequence number (seq), and the Merkle trees over them.
 //
-// Committed raft entries come in through ApplyBatch, which gives each put and delete its seq and time and adds it to the
-// active memtable. A seal command freezes that memtable. The flusher builds an immutable segment file from it, and installs
-// the segment in the manifest once the log records its Merkle root. Until then the raft log keeps the entries. Recovery is
-// Open, which restores the last manifest, and ApplyBatch of the log behind it.
+// [Ledger.ApplyBatch] applies committed Raft entries. It assigns each put and delete a seq and a
+// timestamp and adds it to the active memtable. A seal command freezes that memtable. The flusher
+// builds an immutable segment file from it, and installs the segment in the manifest once the Raft
+// log has recorded its Merkle root. Until then the log retains the entries. To recover, call
+// [Open], which restores the last manifest, and apply the log entries that follow it.
 //
 //	Apply → active memtable → (seal) → sealed memtables → (build, record, install) → segments
-//	                                      neighbouring segments → (decide, build, record, install) → fewer of them
+//	adjacent segments → (decide, build, record, install) → one merged segment
 //
 // # Invariants
 //
-//   - Apply is a function of the commands before it: no clock, no map order, no randomness. Equal logs give equal roots,
-//     however they are cut into batches.
-//   - A seq is in exactly one place: a segment, a sealed memtable or the active one. These divide the ledger by seq, so the
-//     first version of a key that is found from the new end is the newest.
-//   - The manifest stores, beside the segments, the state at the seal point. It is captured when the seal is applied.
-//   - A manifest on disk lists only segments that were durable before it. A memtable is dropped, and the inputs of a merge
-//     are removed, only after that, and after their last reader.
-//   - The log decides which segments are recorded and which are merged. Each replica builds and installs them in its own
-//     time, and may be ahead of the log or behind it.
-//   - The log says which segments have a verified object in the object store. A segment's own file is removed only once the
-//     manifest on disk lists the object, and the meta tail is durable and agrees with the root.
-//   - Errors of the object store, damage of an object too, are a *ColdError where Apply meets them. They never mean "not
-//     found", and never that this replica is damaged: another member's state would mend nothing.
-//   - Check looks up what a write's conditions depend on before the write is proposed, and the command carries what was
-//     found. Apply looks only at entries since then. The few writes that need a segment from the store all the same wait for
-//     it.
-//   - Another member's state replaces this one as a whole. A Staging derives and verifies it, one durable note decides
-//     (Install), and Open finishes the work after a crash.
-//   - Readers take a view, which never changes, up to a size that was published before they took it.
+//   - Apply is deterministic: it uses no clock, map order or randomness. Equal logs produce equal
+//     roots, regardless of batch boundaries.
+//   - Each seq is stored in exactly one segment or memtable. These partition the ledger by seq, so
+//     a search from newest to oldest finds a key's newest version first.
+//   - The manifest stores the segment list and the state at the seal point, which is captured when
+//     the seal is applied.
+//   - A manifest on disk lists only segments that were already durable. A memtable or compaction
+//     input is dropped only after that manifest is durable and its last reader has finished.
+//   - The log decides which segments are recorded and merged. Each replica builds and installs them
+//     asynchronously, and may be ahead of or behind the log.
+//   - The log records which segments have a verified object in the object store. A segment's local
+//     file is removed only after the manifest on disk lists the object and a local copy of the
+//     object's metadata tail is durable and matches the root.
+//   - Apply reports object store errors, including corrupt objects, as a *ColdError. Such an error
+//     never means "not found" or that this replica is corrupt, so a snapshot would not fix it.
+//   - Check looks up the keys in a write's preconditions before the write is proposed, and the
+//     command carries the results. Apply examines only newer entries. In the rare case that this
+//     needs an evicted segment, Apply waits for the object store.
+//   - A snapshot replaces the whole state. A Staging derives and verifies it, Install commits it
+//     with one durable marker file, and Open completes the installation after a crash.
+//   - A reader loads the published size and then acquires an immutable view, which covers at least
+//     that size.
 //
-// # Who owns what
+// # Compaction
 //
-// Each kind of work is a type with the fields that it alone changes:
+// The partition describes how the ledger is divided into recorded segments and which compactions
+// are pending. It is derived from the log alone, so all members have the same partition at the same
+// log index. The compaction policy (planCompaction, compactionPace) affects only what a leader
+// proposes, never what a member builds. The partition and the policy perform no I/O, start no
+// goroutines and do not read the clock.
 //
-//   - applier: the node's apply loop, the one goroutine that may call ApplyBatch, Apply, SetMembers and Install
-//   - flusher, compactor: a goroutine each; with Options.Manual the owner calls FlushStep and CompactStep instead
-//   - mover: whoever calls Evict, Fetch, FetchAll or RenewMeta, one at a time. It holds no lock that a read, a write or a
-//     flush needs while it waits for the object store.
-//   - Staging: one goroutine at a time, any
+// # Segment file lifetime
 //
-// All other methods are safe from any goroutine.
+// A file becomes obsolete when its segment is merged, evicted or fetched. It can be removed once a
+// manifest that does not need it is durable, no reader holds it, and no staging has pinned its
+// segment. The fileRefs type tracks this, without I/O. A reader calls hold before it opens a file,
+// and the compactor removes files only inside collect, so a held file is never removed.
 //
-// # Locks
+// # Concurrency
 //
-// Locks are taken in this order, and a goroutine may leave any of them out:
+// Each activity is a type that owns the fields it modifies:
 //
-//  1. compactor.stepMu or mover.mu: one step of compaction, one move
-//  2. Ledger.manifestMu: the manifest on disk, and which files the segments directory has
-//  3. views.swapMu: which view is the current one
-//  4. progress.mu: what was built, recorded and installed
-//  5. the lock of fileuse.Table: which files are in use
+//   - applier: runs on the node's apply loop, the only goroutine that may call ApplyBatch, Apply,
+//     SetMembers and Install.
+//   - flusher, compactor: each runs on its own goroutine. With Options.Manual the owner calls
+//     FlushStep and CompactStep instead.
+//   - mover: runs in the caller of Evict, Fetch, FetchAll or RenewMeta, one call at a time. While
+//     it waits for the object store it holds no lock that a read, write or flush needs.
+//   - Staging: may be used by any goroutine, but by only one at a time.
 //
-// Every other lock guards a few fields for the length of a function that takes no further lock.
+// All other methods are safe for concurrent use.
 //
-// # What callers must not do
+// Locks are acquired in this order, and any of them may be skipped:
 //
-// Callers must not change an entry, a key or a value that they are given, nor the bytes that they gave to Apply. An iterator's
-// entry is valid until its next move. Iterators must be closed: an open one keeps the files of segments open.
+//  1. compactor.stepMu or mover.mu: serializes compaction steps or moves
+//  2. Ledger.manifestMu: guards the manifest on disk and the contents of the segments directory
+//  3. views.swapMu: guards replacement of the current view
+//  4. progress.mu: guards the built, recorded and installed state of segments
+//  5. fileRefs.mu: guards the file reference counts
 //
-// # Segment file references
+// Every other lock is a leaf lock that guards a few fields.
 //
-// This part knows which files of segments are in use, and which are obsolete. It does no I/O.
+// # Memory ownership
 //
-// A file becomes obsolete when its segment is merged, evicted or fetched. It may be removed once the manifest that does without it is
-// durable, no reader holds it, and no staging has pinned its segment. A reader calls [Table.Hold] before it opens a file, and the
-// ledger's compactor removes files only inside [Table.Collect]: so no file goes between a reader's Hold and Release.
-//
-// # Compaction policy
-//
-// This part says how a ledger is divided into segments, and which neighbours should be merged.
-//
-// A [Partition] follows from the log alone, so all members have the same one at the same entry. [Plan] and [Pace] are the policy of merges:
-// they decide what a leader proposes, and never what a member builds.
-//
-// The package is pure: no I/O, no goroutine. The time is handed in.
+// Callers must not modify a returned entry, key or value, or the bytes passed to Apply. An
+// iterator's entry is valid until the iterator next moves. Iterators must be closed, because an
+// open iterator keeps segment files open.
 package ledger

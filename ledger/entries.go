@@ -6,8 +6,8 @@ import (
 	"github.com/scribe-ledger/scribe/sstable"
 )
 
-// Entries walks the ledger in seq order from a seq up to its end at the time of the call, the ledger's own records of
-// segments included.
+// Entries iterates in seq order over the entries from seq from to the current end of the ledger,
+// including segment records.
 func (l *Ledger) Entries(from uint64, keysOnly bool) (Iterator, error) {
 	end := l.published.Load()
 	v, err := l.acquire()
@@ -19,46 +19,48 @@ func (l *Ledger) Entries(from uint64, keysOnly bool) (Iterator, error) {
 
 type entriesIterator struct {
 	iterator
-	next     uint64 // seq of the entry to come
+	next     uint64 // seq of the next entry
 	end      uint64
 	keysOnly bool
 
-	own    Entry             // of a memtable
-	from   *sstable.ScanIter // of the segment being walked
-	inside *table
+	memEntry  Entry             // buffer for a memtable entry
+	tableIter *sstable.ScanIter // iterator over the current segment
+	table     *table
 }
 
-// Next moves one entry on.
+// Next advances to the next entry.
 func (it *entriesIterator) Next() bool {
 	for it.err == nil && it.view != nil && it.next < it.end {
-		if it.from != nil && it.next <= it.inside.last {
-			if it.from.Next() {
+		if it.tableIter != nil && it.next <= it.table.last {
+			if it.tableIter.Next() {
 				it.next++
-				return it.show(it.from.Entry(), it.from)
+				return it.setCurrent(it.tableIter.Entry(), it.tableIter)
 			}
-			if it.err = it.from.Err(); it.err == nil {
-				it.err = ErrVersionNotFound // cannot happen: sstable.Open checks that a segment has all of its seqs
+			if it.err = it.tableIter.Err(); it.err == nil {
+				// unreachable: sstable.Open checks that a segment has all of its seqs
+				it.err = ErrVersionNotFound
 			}
 			break
 		}
 		if t := it.view.tableOf(it.next); t != nil {
-			it.inside = t
-			// The walk jumps from block to block. Those of a large file would fill the cache, and be gone before they are met again.
-			large := !t.cold() && int64(t.Info().Bytes) > cmp.Or(it.ledger.opts.BlockCacheBytes, sstable.DefaultCacheBytes)/8
-			it.from = t.BySeq(sstable.ScanOptions{From: it.next, KeysOnly: it.keysOnly, LeaveLarge: true, Leaves: true, Reuse: large})
+			it.table = t
+			// Iterating by seq jumps between blocks. The blocks of a large file would fill the
+			// cache and be evicted before they are reused.
+			large := !t.isCold() && int64(t.Info().Bytes) > cmp.Or(it.ledger.opts.BlockCacheBytes, sstable.DefaultCacheBytes)/8
+			it.tableIter = t.BySeq(sstable.ScanOptions{From: it.next, KeysOnly: it.keysOnly, LeaveLarge: true, Leaves: true, Reuse: large})
 			continue
 		}
-		it.from = nil
+		it.tableIter = nil
 		m := it.view.memtableOf(it.next)
 		if r := m.At(it.next); r != 0 {
-			load(m, r, &it.own)
-			it.entry = &it.own
+			loadEntry(m, r, &it.memEntry)
+			it.entry = &it.memEntry
 			it.next++
 			return true
 		}
 		it.err = ErrVersionNotFound
 	}
-	it.ledger.damage.report(it.err)
+	it.ledger.corruption.report(it.err)
 	it.entry = nil
 	return false
 }

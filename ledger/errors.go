@@ -7,10 +7,11 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 )
 
-// DivergedError says that this replica's state differs from what the cluster agreed on, though every checksum holds. It
-// must stop serving and be rebuilt from its peers.
+// A DivergedError indicates that this replica's state differs from the state that the cluster
+// agreed on, although all checksums are valid. The replica must stop serving and be rebuilt from
+// its peers.
 type DivergedError struct {
-	What   string // what differs
+	What   string // the item that differs
 	Detail string
 }
 
@@ -22,36 +23,39 @@ func (e *DivergedError) Error() string {
 // Condition returns the code under which /health reports the error.
 func (e *DivergedError) Condition() condition.Code { return condition.Corrupt }
 
-// Errors of reads and writes. Corruption comes as *vfs.CorruptError.
+// Errors returned by reads and writes. Corruption is reported as a *vfs.CorruptError.
 var (
-	// ErrVersionNotFound: the seq asked for is a tombstone, another key's entry, or beyond the end.
+	// ErrVersionNotFound means that the requested seq is a tombstone, belongs to another key or is
+	// beyond the end of the ledger.
 	ErrVersionNotFound = errors.New("ledger: no such version of the key")
-	// ErrIdempotencyMismatch: the idempotency key was used for another request.
+	// ErrIdempotencyMismatch means that the idempotency key was used for a different request.
 	ErrIdempotencyMismatch = errors.New("ledger: the idempotency key was used for a different request")
-	// ErrAnonymous: the ledger is protected, and nobody stands behind the write.
-	ErrAnonymous = errors.New("ledger: it takes a key to write to this ledger")
-	// ErrReserved: a key is below the prefix that only the ledger itself writes to.
-	ErrReserved = errors.New("ledger: only the ledger itself writes below its reserved prefix")
-	// ErrKeysChanged: a change of the clients' keys was judged by others than there are now, and is to be judged anew.
-	ErrKeysChanged = errors.New("ledger: the keys have changed since this change of them was judged")
-	// ErrClosed: the ledger was closed.
+	// ErrAnonymous means that the ledger is protected and the write has no principal.
+	ErrAnonymous = errors.New("ledger: an access key is required to write to this ledger")
+	// ErrReserved means that a key has the prefix reserved for the ledger's own writes.
+	ErrReserved = errors.New("ledger: keys with the reserved prefix can be written only by the ledger itself")
+	// ErrKeysChanged means that an access key change was validated against an older revision of the
+	// key table and must be validated again.
+	ErrKeysChanged = errors.New("ledger: the access keys changed after this change was validated")
+	// ErrClosed means that the ledger has been closed.
 	ErrClosed = errors.New("ledger: closed")
-	// ErrNoSegment: the segment asked for is not here.
-	ErrNoSegment = errors.New("ledger: no such segment here")
-	// ErrNoRoom: the disk has no room for the note that begins an installation; nothing was begun.
+	// ErrNoSegment means that this replica does not have the requested segment.
+	ErrNoSegment = errors.New("ledger: segment not found on this node")
+	// ErrNoSpace means that there is no disk space for the installation marker. The installation
+	// has not started.
 	ErrNoRoom = errors.New("ledger: no space to begin the installation of a snapshot")
-	// ErrUnrecorded: a proof of absence stands on the entries that record the segments, and these are yet to come, in a ledger
-	// that was restored from its archive.
-	ErrUnrecorded = errors.New("ledger: its segments are not recorded yet")
-	// ErrRebuilding: there is no state yet; it comes from the other members.
+	// ErrUnrecorded means that a ledger restored from an archive has not yet recorded its segments.
+	// Proofs of absence depend on those records.
+	ErrUnrecorded = errors.New("ledger: segments are not recorded yet")
+	// ErrRebuilding means that the ledger has no state until it installs a snapshot from a peer.
 	ErrRebuilding = errors.New("ledger: the state is being rebuilt from the other members")
 )
 
-// NotFoundError says that a key has no live version (at the moment asked for).
+// A NotFoundError indicates that a key had no live version at the requested point.
 type NotFoundError struct {
-	Tombstone bool   // the key was deleted, by the entry Seq; otherwise it was never written
+	Tombstone bool   // the key was deleted by entry Seq; otherwise it was never written
 	Seq       uint64 // valid when Tombstone is set
-	OpIndex   int    // the op of a Command that failed; 0 for reads
+	OpIndex   int    // index of the failed op in a Command; 0 for reads
 }
 
 func (e *NotFoundError) Error() string {
@@ -61,10 +65,10 @@ func (e *NotFoundError) Error() string {
 	return "ledger: key not found"
 }
 
-// PreconditionError says which condition of a command failed.
+// A PreconditionError identifies the failed condition of a command.
 type PreconditionError struct {
 	OpIndex int
-	Exists  bool   // the key has a newest version (live or tombstone), and Seq is it
+	Exists  bool   // the key has a version, live or tombstone, and Seq is the newest
 	Seq     uint64 // valid when Exists is set
 }
 

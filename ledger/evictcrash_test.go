@@ -12,29 +12,29 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// The changes of the disk that giving up a file, and bringing it back, make, in their order. Writes of one file that
-// follow each other are one here.
+// The disk operations of an eviction and of a fetch, in order. Consecutive writes to one file are
+// listed once.
 var (
 	evictSteps = []string{
 		// The manifest lists the object.
 		"remove MANIFEST.tmp", "create MANIFEST.tmp", "write MANIFEST.tmp", "sync MANIFEST.tmp", "rename MANIFEST.tmp",
 		"sync directory data",
-		// The meta tail is here.
+		// The metadata tail is stored.
 		"remove .meta.tmp", "create .meta.tmp", "write .meta.tmp", "sync .meta.tmp", "rename .meta.tmp",
 		"sync directory segments",
-		// The file goes with its last reader.
+		// The file is removed after its last reader finishes.
 		"rename .seg", "remove .seg.gone.tmp",
 	}
 	fetchSteps = []string{
-		// The whole object is here.
+		// The object is downloaded.
 		"mkdir incoming", "create .part", "sync directory incoming", "truncate .part", "write .part", "sync .part",
 		"rename .part", "sync directory segments", "sync directory incoming",
-		// The meta tail goes with its last reader.
+		// The metadata tail is removed after its last reader finishes.
 		"rename .meta", "remove .meta.gone.tmp",
 	}
 )
 
-// stepOf names an operation as the lists above do.
+// stepOf names an operation in the format of the lists above.
 func stepOf(op vfs.Op) string {
 	name := path.Base(op.Name)
 	if first, _, ok := strings.Cut(name, "."); ok && len(first) > 30 {
@@ -46,9 +46,9 @@ func stepOf(op vfs.Op) string {
 	return fmt.Sprintf("%v %s", op.Kind, name)
 }
 
-// TestEvictCrashes cuts the power before every change of the disk that an eviction, and the way back, make. Each entry is
-// there afterwards, from the file or from the object; what opens needs no meta tail from the store, which is away just then;
-// and what was cut short can be done again.
+// TestEvictCrashes simulates a power loss before every disk operation of an eviction and a fetch.
+// Afterwards the ledger must open while the store is unavailable, every entry must be readable from
+// the file or the object, and the interrupted operation must succeed when repeated.
 func TestEvictCrashes(t *testing.T) {
 	c, store, base := newTiered(t, 2)
 	want := content(t, base.l)
@@ -58,10 +58,10 @@ func TestEvictCrashes(t *testing.T) {
 	var mem *vfs.Mem
 	crash := func(n int64, last string) {
 		for i, keep := range []vfs.Keep{vfs.KeepNone, vfs.KeepAll, vfs.KeepRandom, vfs.KeepRandom, vfs.KeepRandom} {
-			store.setAway(true)
+			store.setUnavailable(true)
 			r := (&replica{mem: mem, l: &Ledger{opts: opts}}).reopen(t,
 				vfs.CrashOptions{Keep: keep, Rand: rand.New(rand.NewPCG(uint64(n), uint64(i)))})
-			store.setAway(false)
+			store.setUnavailable(false)
 			c.feed(r.l)
 			what := fmt.Sprintf("before %q, keep %d", last, keep)
 			holds := func() {

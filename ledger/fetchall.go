@@ -11,16 +11,17 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 )
 
-// maxFetches bounds how many segments come at a time: each holds a buffer of flushBufferBytes, and one table open.
+// maxFetches limits concurrent segment downloads. Each holds a buffer of flushBufferBytes and one
+// open table.
 const maxFetches = 16
 
-// FetchProgress is how far a FetchAll is.
+// FetchProgress reports the progress of FetchAll.
 type FetchProgress struct {
 	Segments, SegmentsDone int
-	Bytes, BytesDone       uint64 // of their objects; bytes from an earlier try count as done
+	Bytes, BytesDone       uint64 // object bytes; BytesDone includes bytes from earlier attempts
 }
 
-// coldTable is a segment that is in the store only, and the table over it; it has a reference.
+// A coldTable is an evicted segment and a reference to its table.
 type coldTable struct {
 	manifest.Segment
 	table *table
@@ -33,7 +34,7 @@ func (m *mover) coldTables() (out []coldTable, err error) {
 	}
 	defer v.release()
 	for i, t := range v.tables {
-		if t.cold() {
+		if t.isCold() {
 			g := v.state.Segments[i]
 			g.Object = t.object
 			t.refs.Add(1)
@@ -43,17 +44,17 @@ func (m *mover) coldTables() (out []coldTable, err error) {
 	return out, nil
 }
 
-// fetchAll is one call of FetchAll. mover.mu is held.
+// fetchAll holds the state of one FetchAll call, during which mover.mu is held.
 type fetchAll struct {
-	l    *Ledger
-	tell func(FetchProgress)
+	l          *Ledger
+	onProgress func(FetchProgress)
 
-	mu  sync.Mutex
-	now FetchProgress // guarded by mu, which is held during tell
+	mu       sync.Mutex
+	progress FetchProgress // guarded by mu, which is held during onProgress
 }
 
-func (f *fetchAll) begin(cold []coldTable) {
-	f.add(func(p *FetchProgress) {
+func (f *fetchAll) addTotals(cold []coldTable) {
+	f.updateProgress(func(p *FetchProgress) {
 		p.Segments += len(cold)
 		for _, c := range cold {
 			p.Bytes += c.Object.Bytes
@@ -61,34 +62,35 @@ func (f *fetchAll) begin(cold []coldTable) {
 	})
 }
 
-func (f *fetchAll) add(edit func(*FetchProgress)) {
+func (f *fetchAll) updateProgress(edit func(*FetchProgress)) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	edit(&f.now)
-	if f.tell != nil {
-		f.tell(f.now)
+	edit(&f.progress)
+	if f.onProgress != nil {
+		f.onProgress(f.progress)
 	}
 }
 
-// fetch brings one segment's file.
-func (f *fetchAll) fetch(ctx context.Context, c coldTable) error {
+// fetchSegment downloads one segment's file.
+func (f *fetchAll) fetchSegment(ctx context.Context, c coldTable) error {
 	defer c.table.release()
 	if err := ctx.Err(); err != nil {
 		return err
 	}
 	id := infoOf(c.Segment).ID
-	f.l.files.Pin(id)
-	defer f.l.files.Unpin(id)
-	come := func(n int) { f.add(func(p *FetchProgress) { p.BytesDone += uint64(n) }) }
-	whole, name, err := f.l.segments.fetchWhole(ctx, c.Segment, c.table.file, come)
+	f.l.files.pin(id)
+	defer f.l.files.unpin(id)
+	onBytes := func(n int) { f.updateProgress(func(p *FetchProgress) { p.BytesDone += uint64(n) }) }
+	whole, name, err := f.l.segments.fetchWhole(ctx, c.Segment, c.table.file, onBytes)
 	if err == nil {
 		err = f.l.mover.switchTable(c.table, whole, name)
 		whole.release()
 	}
-	if err != nil && !errors.Is(err, ErrNoSegment) { // else it was merged meanwhile, and the merge is fetched in the next round
+	// a segment merged meanwhile is fetched in the next round
+	if err != nil && !errors.Is(err, ErrNoSegment) {
 		return fmt.Errorf("fetch segment %s: %w", id, err)
 	}
-	f.add(func(p *FetchProgress) { p.SegmentsDone++ })
+	f.updateProgress(func(p *FetchProgress) { p.SegmentsDone++ })
 	return nil
 }
 
@@ -101,17 +103,17 @@ func (m *mover) fetchAll(ctx context.Context, parallel int, progress func(FetchP
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	f := fetchAll{l: m.l, tell: progress}
-	for { // until none is left: a merge may have made another cold segment meanwhile
+	f := fetchAll{l: m.l, onProgress: progress}
+	for { // repeat, because a merge may have produced another cold segment
 		cold, err := m.coldTables()
 		if err != nil || len(cold) == 0 {
 			return err
 		}
-		f.begin(cold)
+		f.addTotals(cold)
 		group, within := errgroup.WithContext(ctx)
 		group.SetLimit(min(parallel, maxFetches))
-		for _, c := range cold { // also after an error, so that each releases its table
-			group.Go(func() error { return f.fetch(within, c) })
+		for _, c := range cold { // continue after an error, so that every table is released
+			group.Go(func() error { return f.fetchSegment(within, c) })
 		}
 		if err := group.Wait(); err != nil {
 			return err

@@ -13,8 +13,9 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// fetchMeta downloads the meta tail of a segment's object into the file called name, durably, after verifying it against the
-// root. It returns the table over both. A file that exists is replaced.
+// fetchMeta downloads the metadata tail of a segment's object, verifies it against the root, and
+// durably stores it in the file name, replacing any existing file. It returns a table that reads
+// the tail and the object.
 func (s *segments) fetchMeta(ctx context.Context, name string, g manifest.Segment) (*table, error) {
 	if s.opts.Cold == nil {
 		return nil, fmt.Errorf("segment %s is in the object store, as %s: %w", infoOf(g).ID, g.Object.Name, ErrNoCold)
@@ -22,7 +23,7 @@ func (s *segments) fetchMeta(ctx context.Context, name string, g manifest.Segmen
 	temporary := name + temporarySuffix
 	t, err := s.writeMeta(ctx, temporary, g)
 	if err != nil {
-		_ = s.opts.FS.Remove(temporary) // else the next Open removes it
+		_ = s.opts.FS.Remove(temporary) // on failure, the next Open removes it
 		return nil, err
 	}
 	if err = s.opts.FS.Rename(temporary, name); err == nil {
@@ -36,7 +37,7 @@ func (s *segments) fetchMeta(ctx context.Context, name string, g manifest.Segmen
 }
 
 func (s *segments) writeMeta(ctx context.Context, name string, g manifest.Segment) (*table, error) {
-	ctx, cancel := s.whileOpen(ctx)
+	ctx, cancel := s.coldContext(ctx)
 	defer cancel()
 	if err := s.opts.FS.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
@@ -60,12 +61,12 @@ func (s *segments) writeMeta(ctx context.Context, name string, g manifest.Segmen
 		}
 		t.release()
 	}
-	return nil, &ColdError{Segment: infoOf(g).ID, Object: g.Object.Name, Err: s.asObjectDamage(err, name, g)}
+	return nil, &ColdError{Segment: infoOf(g).ID, Object: g.Object.Name, Err: s.asObjectCorruption(err, name, g)}
 }
 
-// asObjectDamage turns damage of a meta tail that was just downloaded into damage of its object: the object, or the way from
-// it, is what has to be repaired, and not a file of this member.
-func (s *segments) asObjectDamage(err error, name string, g manifest.Segment) error {
+// asObjectCorruption attributes corruption in a newly downloaded metadata tail to its object. The
+// object or the transfer is at fault, not a local file.
+func (s *segments) asObjectCorruption(err error, name string, g manifest.Segment) error {
 	var corrupt *vfs.CorruptError
 	if !errors.As(err, &corrupt) || corrupt.File != name {
 		return err
@@ -77,7 +78,7 @@ func (s *segments) asObjectDamage(err error, name string, g manifest.Segment) er
 	return &vfs.CorruptError{File: src.Name(), Offset: int64(g.Object.MetaOffset) + corrupt.Offset, Reason: corrupt.Reason}
 }
 
-// copyObject gives the bytes of a segment's object from off on to write, piece by piece.
+// copyObject passes a segment's object, starting at off, to write in chunks.
 func (s *segments) copyObject(ctx context.Context, g manifest.Segment, off uint64, write func([]byte) (int, error)) error {
 	failed := func(err error) error {
 		return &ColdError{Segment: infoOf(g).ID, Object: g.Object.Name, Err: err}

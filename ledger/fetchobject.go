@@ -12,17 +12,18 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// objectPart is the suffix of an object that is coming back. Its name says which one, so that a later call goes on.
+// objectPart is the suffix of a partially downloaded object. The file name identifies the object,
+// so a later call can resume the download.
 const objectPart = ".object" + partialSuffix
 
-// fetchSyncBytes is how much of an object that comes back is written between two syncs: what a process that dies has to
-// fetch again at most.
+// fetchSyncBytes is the number of bytes downloaded between syncs, and so the most that must be
+// fetched again after a crash.
 const fetchSyncBytes = 16 << 20
 
-// fetchWhole downloads the object of a segment into a file, durably, and verifies all of it: during the download where meta
-// is the meta tail that is here, otherwise after it. come is told of bytes that are here, first of those from an earlier
-// try.
-func (s *segments) fetchWhole(ctx context.Context, g manifest.Segment, meta vfs.File, come func(int)) (t *table, name string,
+// fetchWhole durably downloads a segment's object and verifies it. If meta, the local metadata
+// tail, is not nil, verification runs during the download. onBytes is called as bytes arrive,
+// starting with those from an earlier attempt.
+func (s *segments) fetchWhole(ctx context.Context, g manifest.Segment, meta vfs.File, onBytes func(int)) (t *table, name string,
 	err error) {
 	if err := s.opts.FS.MkdirAll(s.dir.incomingDir()); err != nil {
 		return nil, "", err
@@ -37,13 +38,13 @@ func (s *segments) fetchWhole(ctx context.Context, g manifest.Segment, meta vfs.
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(s.closing, cancel)()
-	come(int(f.offset))
-	beside := s.verifyEarly(ctx, meta, g, f.name)
+	onBytes(int(f.offset))
+	verifier := s.startStreamVerifier(ctx, meta, g, f.name)
 	err = s.copyObject(ctx, g, f.offset, func(p []byte) (int, error) {
 		err := f.append(p)
 		if err == nil {
-			come(len(p))
-			beside.setArrived(f.offset)
+			onBytes(len(p))
+			verifier.setArrived(f.offset)
 		}
 		return len(p), err
 	})
@@ -51,11 +52,11 @@ func (s *segments) fetchWhole(ctx context.Context, g manifest.Segment, meta vfs.
 		name, err = f.finish()
 	}
 	if err != nil {
-		cancel() // also what verifies
-		beside.end(err)
+		cancel() // also stops the verifier
+		verifier.finish(err)
 		return nil, "", err
 	}
-	good := beside.end(io.ErrUnexpectedEOF)
+	good := verifier.finish(io.ErrUnexpectedEOF)
 	if good {
 		expect := infoOf(g)
 		expect.Bytes = 0 // as in openVerified
@@ -66,21 +67,21 @@ func (s *segments) fetchWhole(ctx context.Context, g manifest.Segment, meta vfs.
 	if vfs.IsNoDescriptor(err) {
 		return nil, "", err
 	}
-	if err != nil { // what came is not the segment: it comes anew
-		return nil, "", errors.Join(&ColdError{Segment: id, Object: g.Object.Name, Err: err}, f.restart())
+	if err != nil { // the download is invalid, so restart it from scratch
+		return nil, "", errors.Join(&ColdError{Segment: id, Object: g.Object.Name, Err: err}, f.discard())
 	}
 	return t, name, nil
 }
 
-// isFetching says whether an incoming file is of an object that Fetch is downloading at this moment.
+// isFetching reports whether Fetch is currently downloading the named incoming file.
 func (s *segments) isFetching(name string) bool {
 	id, ok := strings.CutSuffix(name, objectPart)
-	return ok && len(id) > 17 && s.files.Pinned(id[:len(id)-17])
+	return ok && len(id) > 17 && s.files.isPinned(id[:len(id)-17])
 }
 
-// fetchPiece appends the next n bytes of an object to its incoming file.
-func (s *segments) fetchPiece(ctx context.Context, g manifest.Segment, f *incomingFile, n uint64) error {
-	ctx, cancel := s.whileOpen(ctx)
+// fetchChunk appends the next n bytes of an object to its incoming file.
+func (s *segments) fetchChunk(ctx context.Context, g manifest.Segment, f *incomingFile, n uint64) error {
+	ctx, cancel := s.coldContext(ctx)
 	defer cancel()
 	cold := func(err error) error {
 		return &ColdError{Segment: infoOf(g).ID, Object: g.Object.Name, Err: err}
@@ -89,21 +90,21 @@ func (s *segments) fetchPiece(ctx context.Context, g manifest.Segment, f *incomi
 	if err != nil {
 		var corrupt *vfs.CorruptError
 		if errors.As(err, &corrupt) {
-			err = errors.Join(err, f.restart())
+			err = errors.Join(err, f.discard())
 		}
 		return cold(err)
 	}
 	defer r.Close()
 	buf := make([]byte, min(n, flushBufferBytes))
 	for n > 0 {
-		piece := buf[:min(n, flushBufferBytes)]
-		if _, err := io.ReadFull(r, piece); err != nil {
+		chunk := buf[:min(n, flushBufferBytes)]
+		if _, err := io.ReadFull(r, chunk); err != nil {
 			return cold(err)
 		}
-		if err := f.append(piece); err != nil {
+		if err := f.append(chunk); err != nil {
 			return err
 		}
-		n -= uint64(len(piece))
+		n -= uint64(len(chunk))
 	}
 	return nil
 }

@@ -6,14 +6,14 @@ import (
 	"sync"
 )
 
-// fileRefs counts the users of files. Its methods are safe for concurrent use.
+// fileRefs tracks which segment files are in use or obsolete. It is safe for concurrent use.
 type fileRefs struct {
-	wake func() // tells the compactor that a file may have become removable; it does not block
+	wake func() // wakes the compactor when a file may be removable; must not block
 
 	mu       sync.Mutex
-	obsolete []string       // ids of segments of which files may be removable; guarded by mu
-	held     map[string]int // how many tables and copies read a file, by its name; guarded by mu
-	pins     map[string]int // how many stagings and moves use a segment's files, by its id; guarded by mu
+	obsolete []string       // IDs of segments that may have removable files; guarded by mu
+	held     map[string]int // number of readers, by file name; guarded by mu
+	pins     map[string]int // number of stagings and moves, by segment ID; guarded by mu
 }
 
 // newFileRefs returns an empty table. It calls wake, which must not block, when a file may have become removable.
@@ -21,15 +21,15 @@ func newFileRefs(wake func()) *fileRefs {
 	return &fileRefs{wake: wake, held: make(map[string]int), pins: make(map[string]int)}
 }
 
-// Hold keeps a file until Release, whatever becomes of its segment. It is called before the file is opened.
-func (u *fileRefs) Hold(name string) {
+// hold prevents the removal of a file until release. It must be called before the file is opened.
+func (u *fileRefs) hold(name string) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.held[name]++
 }
 
-// Release ends one Hold.
-func (u *fileRefs) Release(name string) {
+// release undoes one call to hold.
+func (u *fileRefs) release(name string) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.held[name]--; u.held[name] > 0 {
@@ -41,15 +41,15 @@ func (u *fileRefs) Release(name string) {
 	}
 }
 
-// Pin keeps all files of a segment until Unpin, whether the manifest lists it or not.
-func (u *fileRefs) Pin(id string) {
+// pin prevents the removal of a segment's files until unpin, even if the manifest does not list it.
+func (u *fileRefs) pin(id string) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.pins[id]++
 }
 
-// Unpin ends one Pin.
-func (u *fileRefs) Unpin(id string) {
+// unpin undoes one call to pin.
+func (u *fileRefs) unpin(id string) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.pins[id]--; u.pins[id] == 0 {
@@ -58,15 +58,15 @@ func (u *fileRefs) Unpin(id string) {
 	}
 }
 
-// Pinned says whether a segment is pinned.
-func (u *fileRefs) Pinned(id string) bool {
+// isPinned reports whether a segment is pinned.
+func (u *fileRefs) isPinned(id string) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	return u.pins[id] > 0
 }
 
-// MarkObsolete has those files of a segment removed that the state does not need, once they are not in use.
-func (u *fileRefs) MarkObsolete(id string) {
+// markObsolete schedules the removal of a segment's unneeded files once they are not in use.
+func (u *fileRefs) markObsolete(id string) {
 	u.mu.Lock()
 	if !slices.Contains(u.obsolete, id) {
 		u.obsolete = append(u.obsolete, id)
@@ -75,23 +75,23 @@ func (u *fileRefs) MarkObsolete(id string) {
 	u.wake()
 }
 
-// Pins returns how often each pinned segment is.
-func (u *fileRefs) Pins() map[string]int {
+// pinCounts returns the pin count of each pinned segment.
+func (u *fileRefs) pinCounts() map[string]int {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	return maps.Clone(u.pins)
 }
 
-// HasObsolete says whether Collect has anything to look at.
-func (u *fileRefs) HasObsolete() bool {
+// hasObsolete reports whether collect has any work.
+func (u *fileRefs) hasObsolete() bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	return len(u.obsolete) > 0
 }
 
-// Collect calls remove for those unneeded files of obsolete segments that are not in use. Nobody can begin to use a file meanwhile, so
-// both functions must be quick. A file that is not gone is offered again by the next call.
-func (u *fileRefs) Collect(unneeded func(id string) []string, remove func(name string) (gone bool)) {
+// collect calls remove for each unneeded, unused file of an obsolete segment. It blocks new users
+// of any file, so both callbacks must be fast. The next call retries files that were not removed.
+func (u *fileRefs) collect(unneeded func(id string) []string, remove func(name string) (gone bool)) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.obsolete = slices.DeleteFunc(u.obsolete, func(id string) bool {

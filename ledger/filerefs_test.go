@@ -5,12 +5,12 @@ import (
 	"testing"
 )
 
-func TestFileGoesBehindItsLastUser(t *testing.T) {
+func TestFileRemovedAfterLastUser(t *testing.T) {
 	u := newFileRefs(func() {})
 	offered := func(gone bool, want ...string) {
 		t.Helper()
 		var got []string
-		u.Collect(func(id string) []string { return []string{id + ".seg"} }, func(name string) bool {
+		u.collect(func(id string) []string { return []string{id + ".seg"} }, func(name string) bool {
 			got = append(got, name)
 			return gone
 		})
@@ -18,16 +18,16 @@ func TestFileGoesBehindItsLastUser(t *testing.T) {
 			t.Fatalf("offered %q, want %q", got, want)
 		}
 	}
-	u.Hold("a.seg")
-	u.Pin("b")
-	u.MarkObsolete("a")
-	u.MarkObsolete("b")
+	u.hold("a.seg")
+	u.pin("b")
+	u.markObsolete("a")
+	u.markObsolete("b")
 	offered(true)
-	u.Release("a.seg")
+	u.release("a.seg")
 	offered(false, "a.seg")
-	u.Unpin("b")
+	u.unpin("b")
 	offered(true, "a.seg", "b.seg")
-	if u.HasObsolete() {
-		t.Error("something is left")
+	if u.hasObsolete() {
+		t.Error("obsolete files remain")
 	}
 }

@@ -14,33 +14,33 @@ import (
 )
 
 const (
-	// flushBufferBytes bounds the write buffer of a segment under construction.
+	// flushBufferBytes limits the write buffer of a segment being built.
 	flushBufferBytes = 1 << 20
-	// flushYield is how many entries a flush adds before it lets other goroutines run. The scheduler would let it keep a
-	// processor for 10 ms at a time, and the goroutines that commit writes would wait.
+	// flushYield is the number of entries that a flush adds between yields. Without yielding, it
+	// could hold a processor for 10 ms at a time and delay the goroutines that commit writes.
 	flushYield = 64
 )
 
-// flusher turns sealed memtables into segments, oldest first. Its worker is the only goroutine that calls step; with
-// Options.Manual the owner is. What it has done is in progress.
+// A flusher turns sealed memtables into segments, oldest first. Only its worker calls step, or the
+// owner with Options.Manual. It stores its results in progress.
 type flusher struct {
 	l *Ledger
 	*worker
 }
 
-// FlushStep does the next piece of flushing and says whether there was one: it builds the segment of the oldest sealed
-// memtable that has none, or installs the oldest segment that is built and recorded. With Options.Manual the owner calls it,
-// otherwise nobody does. The next call tries again what gave an error; nothing is lost, since the log keeps what is not
-// installed. A *DivergedError is final.
+// FlushStep performs one unit of flush work and reports whether there was any. It installs the
+// oldest segment if it is built and recorded, or builds the oldest sealed memtable that has no
+// segment. Call it only with Options.Manual. The next call retries a failed step, and no data is
+// lost because the log retains uninstalled entries. A *DivergedError is permanent.
 func (l *Ledger) FlushStep() (worked bool, err error) { return l.flusher.step() }
 
 func (f *flusher) step() (worked bool, err error) {
 	f.l.manifestMu.Lock()
 	defer f.l.manifestMu.Unlock()
-	if f.l.absent.Load() {
+	if f.l.rebuilding.Load() {
 		return false, nil
 	}
-	defer func() { f.l.damage.report(err) }()
+	defer func() { f.l.corruption.report(err) }()
 	v, err := f.l.acquire()
 	if err != nil {
 		return false, err
@@ -54,7 +54,7 @@ func (f *flusher) step() (worked bool, err error) {
 	ready := oldest.built != nil && oldest.recorded != nil
 	f.l.progress.mu.Unlock()
 	if ready {
-		return true, f.install(v, oldest)
+		return true, f.installSegment(v, oldest)
 	}
 	for i := len(v.sealed) - 1; i >= 0; i-- {
 		s := v.sealed[i]
@@ -62,14 +62,14 @@ func (f *flusher) step() (worked bool, err error) {
 		built := s.built != nil
 		f.l.progress.mu.Unlock()
 		if !built {
-			return true, f.build(s)
+			return true, f.buildSegment(s)
 		}
 	}
 	return false, nil
 }
 
-// build writes the segment of a sealed memtable.
-func (f *flusher) build(s *sealed) error {
+// buildSegment writes and opens the segment for a sealed memtable.
+func (f *flusher) buildSegment(s *sealed) error {
 	began := f.l.opts.Now()
 	id := tlog.SegmentID(s.mem.First(), s.last)
 	info, err := f.writeSegment(id, s)
@@ -92,7 +92,7 @@ func (f *flusher) build(s *sealed) error {
 	now := f.l.opts.Now()
 	took := now.Sub(began)
 	if s.mem.Bytes() >= f.l.opts.SealBytes {
-		f.l.pace.Flushed(now, took)
+		f.l.pace.recordFlush(now, took)
 	}
 	f.l.metrics.flushSeconds.Observe(took.Seconds())
 	f.l.metrics.flushedBytes.Add(float64(info.Bytes))
@@ -116,7 +116,7 @@ func (f *flusher) writeSegment(id string, s *sealed) (info sstable.Info, err err
 	defer func() {
 		file.Close()
 		if err != nil {
-			// The half-written file is of no use. If it cannot be removed now, the next Open removes it.
+			// If the partial file cannot be removed now, the next Open removes it.
 			_ = f.l.opts.FS.Remove(temporary)
 		}
 	}()
@@ -140,7 +140,7 @@ func (f *flusher) writeSegment(id string, s *sealed) (info sstable.Info, err err
 		if added++; added%flushYield == 0 {
 			runtime.Gosched()
 		}
-		load(s.mem, r, &e)
+		loadEntry(s.mem, r, &e)
 		if err := w.Add(&e); err != nil {
 			return info, err
 		}
@@ -158,9 +158,9 @@ func (f *flusher) writeSegment(id string, s *sealed) (info sstable.Info, err err
 	return info, f.l.opts.FS.SyncDir(f.l.dir.segmentDir())
 }
 
-// install adds a built and recorded segment to the manifest, durably, and then drops its memtable. From then on this replica
-// does not need the log up to the seal point.
-func (f *flusher) install(v *view, s *sealed) error {
+// installSegment durably adds a built and recorded segment to the manifest and drops its memtable.
+// After that, this replica no longer needs the log up to the seal point.
+func (f *flusher) installSegment(v *view, s *sealed) error {
 	f.l.progress.mu.Lock()
 	t, info := s.built, s.info
 	f.l.progress.mu.Unlock()
@@ -169,8 +169,8 @@ func (f *flusher) install(v *view, s *sealed) error {
 		AppliedTerm:  s.term,
 		LastTime:     s.time,
 		Frontier:     s.frontier.Marshal(),
-		Recorded:     s.partition.Recorded,
-		Merges:       s.partition.Merges,
+		Recorded:     s.partition.recorded,
+		Merges:       s.partition.merges,
 		Members:      s.members,
 		Idempotency:  manifest.EncodeKeyedWrites(s.window),
 		Access:       s.access.Encode(),
@@ -184,21 +184,22 @@ func (f *flusher) install(v *view, s *sealed) error {
 	if err := f.l.dir.writeManifest(state); err != nil {
 		return fmt.Errorf("install segment %s: write the manifest: %w", info.ID, err)
 	}
-	f.l.swap(func(v *view) {
+	f.l.updateView(func(v *view) {
 		v.state = state
 		v.tables = append(v.tables[:len(v.tables):len(v.tables)], t)
-		v.sealed = append([]*sealed(nil), v.sealed[:len(v.sealed)-1]...) // the old array would keep the memtable
+		// copy, or the old array would retain the memtable
+		v.sealed = append([]*sealed(nil), v.sealed[:len(v.sealed)-1]...)
 	})
 	t.release() // the builder's reference; each view has its own
 	f.l.progress.setInstalled(state.TreeSize)
-	f.l.compactor.poke()
+	f.l.compactor.wake()
 	f.l.opts.Logger.Info("segment installed", "segment", info.ID, "manifest_version", state.Version, "applied_index",
 		state.AppliedIndex)
 	f.l.notify()
 	return nil
 }
 
-// setRecorded notes that the log has recorded a segment that this replica has sealed.
+// setRecorded marks a locally sealed segment as recorded in the log.
 func (f *flusher) setRecorded(s *sealed, d tlog.Descriptor) error {
 	f.l.progress.mu.Lock()
 	defer f.l.progress.mu.Unlock()
@@ -207,13 +208,13 @@ func (f *flusher) setRecorded(s *sealed, d tlog.Descriptor) error {
 			return err
 		}
 	}
-	s.recorded = &d // from now on build compares the roots
-	f.l.flusher.poke()
+	s.recorded = &d // from now on buildSegment compares the roots
+	f.l.flusher.wake()
 	return nil
 }
 
-// compare compares a segment that the log records with the one that this replica has built, if it has.
-func (f *flusher) compare(s *sealed, d tlog.Descriptor) error {
+// compareBuilt compares a recorded segment with the local one, if that has been built.
+func (f *flusher) compareBuilt(s *sealed, d tlog.Descriptor) error {
 	f.l.progress.mu.Lock()
 	defer f.l.progress.mu.Unlock()
 	if s.built == nil {

@@ -5,8 +5,8 @@ import (
 	"github.com/scribe-ledger/scribe/sstable"
 )
 
-// History walks the versions of key with seq < before, newest first, tombstones included. Without values it does not read the
-// blocks of large values.
+// History iterates over the versions of key with seq < before, newest first, including tombstones.
+// If values is false, it does not read the blocks of large values.
 func (l *Ledger) History(key []byte, before uint64, values bool) (Iterator, error) {
 	next := l.published.Load()
 	v, err := l.acquire()
@@ -22,19 +22,19 @@ func (l *Ledger) History(key []byte, before uint64, values bool) (Iterator, erro
 	return it, nil
 }
 
-// historyIterator goes through the parts of the ledger from the newest to the oldest.
+// A historyIterator visits memtables and segments from newest to oldest.
 type historyIterator struct {
 	iterator
 	key    []byte
-	before uint64 // versions from it on were shown
+	before uint64 // versions at or above this seq have been returned
 	values bool
 
-	mems   []*memtable.Table // that are left, newest first
-	ref    memtable.Ref      // the version in the first of mems that comes next; valid when found is set
-	found  bool
-	own    Entry                // of a memtable
-	tables []*table             // that are left, newest last
-	from   *sstable.VersionIter // of the segment being walked
+	mems      []*memtable.Table // remaining memtables, newest first
+	ref       memtable.Ref      // next version in mems[0]; valid if found is set
+	found     bool
+	memEntry  Entry                // buffer for a memtable entry
+	tables    []*table             // remaining segments, newest last
+	tableIter *sstable.VersionIter // iterator over the current segment
 }
 
 // Next moves to the next older version.
@@ -48,36 +48,36 @@ func (it *historyIterator) Next() bool {
 			if it.nextInMemory() {
 				return true
 			}
-		case it.from != nil:
-			if it.from.Next() {
-				it.entry = it.from.Entry()
+		case it.tableIter != nil:
+			if it.tableIter.Next() {
+				it.entry = it.tableIter.Entry()
 				it.before = it.entry.Seq
-				if it.entry.Leaf, it.err = it.from.Leaf(); it.err != nil {
+				if it.entry.Leaf, it.err = it.tableIter.Leaf(); it.err != nil {
 					break
 				}
-				return it.show(it.entry, it.from)
+				return it.setCurrent(it.entry, it.tableIter)
 			}
-			it.err = it.from.Err()
-			it.from = nil
+			it.err = it.tableIter.Err()
+			it.tableIter = nil
 		case len(it.tables) > 0:
 			last := len(it.tables) - 1
 			t := it.tables[last]
 			it.tables = it.tables[:last]
 			if t.first < it.before {
-				it.from = t.Versions(it.key, it.before-1, !it.values)
-				it.from.LeaveLarge = true
+				it.tableIter = t.Versions(it.key, it.before-1, !it.values)
+				it.tableIter.LeaveLarge = true
 			}
 		default:
 			it.entry = nil
 			return false
 		}
 	}
-	it.ledger.damage.report(it.err)
+	it.ledger.corruption.report(it.err)
 	it.entry = nil
 	return false
 }
 
-// nextInMemory moves to the next version in the newest memtable left, or drops that one when it has none.
+// nextInMemory moves to the next version in mems[0], or drops that memtable if it has no more.
 func (it *historyIterator) nextInMemory() bool {
 	m := it.mems[0]
 	if !it.found {
@@ -88,8 +88,8 @@ func (it *historyIterator) nextInMemory() bool {
 		it.mems, it.found = it.mems[1:], false
 		return false
 	}
-	load(m, it.ref, &it.own)
+	loadEntry(m, it.ref, &it.memEntry)
 	it.ref = m.Older(it.ref)
-	it.entry, it.before = &it.own, it.own.Seq
+	it.entry, it.before = &it.memEntry, it.memEntry.Seq
 	return true
 }

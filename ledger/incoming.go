@@ -9,23 +9,24 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// partialSuffix is that of a file which is not complete.
+// partialSuffix marks an incomplete file.
 const partialSuffix = ".part"
 
-// incomingFile is a file that arrives front to back. Its name says which file it will be, so that a later process can
-// continue it.
+// An incomingFile is a file that is received sequentially. Its name identifies its content, so a
+// later process can resume it.
 //
-// After a power cut, its bytes are good up to the last multiple of syncBytes that has a byte behind it: no byte is written
-// behind such a place before all bytes up to it are durable.
+// After a power loss, the file is valid up to the last multiple of syncBytes that is followed by at
+// least one byte, because nothing is written past such an offset until all earlier bytes are
+// durable.
 type incomingFile struct {
 	fs        vfs.FS
 	dir, name string
 	syncBytes uint64
-	file      vfs.File // nil until the first byte comes
+	file      vfs.File // nil until the first byte is received
 	offset    uint64
 }
 
-// openIncoming opens the incoming file of a part, with what an earlier try has left of it.
+// openIncoming opens the incoming file for part, resuming any earlier attempt.
 func (d *directory) openIncoming(part SegmentPart, syncBytes uint64) (*incomingFile, error) {
 	f := &incomingFile{fs: d.fs, dir: d.incomingDir(), syncBytes: syncBytes}
 	f.name = d.incomingPart(part)
@@ -36,7 +37,8 @@ func (d *directory) incomingPart(part SegmentPart) string {
 	return path.Join(d.incomingDir(), fmt.Sprintf("%s-%x-%d%s", part.ID(), part.Root[:8], part.Bytes, partialSuffix))
 }
 
-// ReadIncoming fills data from a segment that is being staged, if those bytes have arrived. They may not be verified yet.
+// ReadIncoming fills data from a segment being staged and reports whether those bytes have arrived.
+// The bytes may be unverified.
 func (l *Ledger) ReadIncoming(part SegmentPart, offset uint64, data []byte) bool {
 	name := l.dir.incomingSegment(part.ID())
 	if info, err := l.opts.FS.Stat(name); err != nil || uint64(info.Size) != part.Bytes {
@@ -51,7 +53,7 @@ func (l *Ledger) ReadIncoming(part SegmentPart, offset uint64, data []byte) bool
 	return n == len(data)
 }
 
-// resume finds out how much of the file is there, which will have so many bytes.
+// resume sets the offset at which to continue a file whose final size is bytes.
 func (f *incomingFile) resume(bytes uint64) error {
 	info, err := f.fs.Stat(f.name)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -85,7 +87,7 @@ func (f *incomingFile) open() (err error) {
 	return err
 }
 
-// append writes behind what is there. After an error the file is dropped, since its content is unknown.
+// append appends data. On error it discards the file, whose content is then unknown.
 func (f *incomingFile) append(data []byte) error {
 	if err := f.open(); err != nil {
 		return err
@@ -96,10 +98,10 @@ func (f *incomingFile) append(data []byte) error {
 		if err == nil && (f.offset+n)%f.syncBytes == 0 {
 			err = f.file.Sync()
 		} else if err == nil {
-			err = f.file.StartSync(int64(f.offset), int64(n)) // so that the next sync has little to do
+			err = f.file.StartSync(int64(f.offset), int64(n)) // keeps the next sync short
 		}
 		if err != nil {
-			return errors.Join(err, f.restart())
+			return errors.Join(err, f.discard())
 		}
 		f.offset, data = f.offset+n, data[n:]
 	}
@@ -112,14 +114,14 @@ func (f *incomingFile) finish() (string, error) {
 		return "", err
 	}
 	if err := f.file.Sync(); err != nil {
-		return "", errors.Join(err, f.restart())
+		return "", errors.Join(err, f.discard())
 	}
 	f.close()
 	return f.name, nil
 }
 
-// restart drops the file.
-func (f *incomingFile) restart() error {
+// discard removes the file and resets the offset.
+func (f *incomingFile) discard() error {
 	f.close()
 	f.offset = 0
 	if err := f.fs.Remove(f.name); err != nil && !errors.Is(err, fs.ErrNotExist) {

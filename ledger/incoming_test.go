@@ -8,8 +8,9 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// TestFinishFindsDamage flips a bit of each region of a segment's file on its way. It is found, and the file comes anew.
-func TestFinishFindsDamage(t *testing.T) {
+// TestFinishDetectsCorruption flips a bit in each region of a transferred segment file. Finish must
+// detect it and discard the file.
+func TestFinishDetectsCorruption(t *testing.T) {
 	_, leader, follower := newPair(t, 1, 0, nil)
 	s := stage(t, leader.l, follower.l, StageOptions{})
 	part := examine(t, s)[0]
@@ -41,8 +42,8 @@ func TestFinishFindsDamage(t *testing.T) {
 	}
 }
 
-// TestAppendRefuses bytes that a part does not lack.
-func TestAppendRefuses(t *testing.T) {
+// TestAppendRejects checks that a staging rejects unexpected bytes and premature calls.
+func TestAppendRejects(t *testing.T) {
 	_, leader, follower := newPair(t, 2, 0, nil)
 	s := stage(t, leader.l, follower.l, StageOptions{})
 	part := examine(t, s)[0]
@@ -69,8 +70,8 @@ func TestAppendRefuses(t *testing.T) {
 	}
 }
 
-// TestResume cuts the power at every change of the disk while a segment comes. What is left is the beginning of the
-// file, lacks at most what came since the last sync, and the rest makes it whole.
+// TestResume simulates a power loss at every disk operation of a segment transfer. A prefix of the
+// file must remain, missing at most the bytes since the last sync, and resuming must complete it.
 func TestResume(t *testing.T) {
 	const syncBytes = 256
 	_, leader, follower := newPair(t, 1, 0, nil)
@@ -96,7 +97,7 @@ func TestResume(t *testing.T) {
 	s := stage(t, leader.l, l, StageOptions{SyncBytes: syncBytes})
 	part := examine(t, s)[0]
 	for appended < part.Bytes {
-		copyPiece(t, leader.l, s, part, 100)
+		copyChunk(t, leader.l, s, part, 100)
 		appended = s.Offset(part)
 	}
 	if err := s.Finish(part); err != nil {
@@ -107,7 +108,7 @@ func TestResume(t *testing.T) {
 	}
 }
 
-func copyPiece(t *testing.T, giver *Ledger, s *Staging, part SegmentPart, n uint64) {
+func copyChunk(t *testing.T, giver *Ledger, s *Staging, part SegmentPart, n uint64) {
 	t.Helper()
 	f, err := giver.OpenSegment(part)
 	if err != nil {
@@ -129,7 +130,7 @@ func resume(t *testing.T, leader, follower *replica, o vfs.CrashOptions, appende
 	r := follower.reopen(t, o)
 	s := stage(t, leader.l, r.l, StageOptions{SyncBytes: syncBytes})
 	missing := examine(t, s)
-	if len(missing) == 0 { // it was whole
+	if len(missing) == 0 { // the file was complete
 		s.Close()
 		return
 	}
@@ -144,8 +145,8 @@ func resume(t *testing.T, leader, follower *replica, o vfs.CrashOptions, appende
 	s.Close()
 }
 
-// TestFilesDifferBetweenMembers: members with other block sizes write other files for the same segments, which they take
-// for the same.
+// TestFilesDifferBetweenMembers checks that members with different block sizes write different
+// files for a segment but treat them as the same segment.
 func TestFilesDifferBetweenMembers(t *testing.T) {
 	c := &cluster{t: t}
 	leader := newReplica(t, nil)

@@ -13,9 +13,9 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// diverge gives a ledger a memtable in which a byte of one entry is another one, as bad memory makes it.
+// diverge changes one byte of a memtable entry, to simulate memory corruption.
 func diverge(l *Ledger, seq uint64) {
-	old := l.peek().memtableOf(seq)
+	old := l.peekView().memtableOf(seq)
 	m := memtable.New(old.First(), memtable.Options{})
 	for at := old.First(); old.At(at) != 0; at++ {
 		e := entryOf(old, old.At(at))
@@ -29,7 +29,7 @@ func diverge(l *Ledger, seq uint64) {
 	if l.applier.active == old {
 		l.applier.active = m
 	}
-	l.swap(func(v *view) {
+	l.updateView(func(v *view) {
 		if v.active == old {
 			v.active = m
 		}
@@ -41,16 +41,16 @@ func diverge(l *Ledger, seq uint64) {
 	})
 }
 
-// digest is the outcome of a crash, in terms of what a ledger holds.
+// digest summarizes a ledger's content, for comparison after a crash.
 func digest(t testing.TB, l *Ledger) string {
 	t.Helper()
 	size, root := l.Root()
 	return fmt.Sprint(l.AppliedIndex(), size, root, content(t, l))
 }
 
-// TestInstallCrashes cuts the power before and after every change of the disk that an installation makes, over a state
-// that lags, and over one that has diverged, whose segments go by the same names. What opens is the old state or the new
-// one, and the new one from the moment on that the note is durable.
+// TestInstallCrashes simulates a power loss around every disk operation of an installation, both
+// over a lagging state and over a diverged one with the same segment names. Open must find the old
+// state or the new one, and the new one once the marker is durable.
 func TestInstallCrashes(t *testing.T) {
 	for _, rebuild := range []bool{false, true} {
 		t.Run(fmt.Sprint("rebuild ", rebuild), func(t *testing.T) {
@@ -58,10 +58,11 @@ func TestInstallCrashes(t *testing.T) {
 			if rebuild {
 				follower = divergedSegment(t, leader)
 			}
-			old := digest(t, follower.reopen(t, vfs.CrashOptions{}).l) // what is in memory only comes from the log
+			// unflushed entries are recovered from the log
+			old := digest(t, follower.reopen(t, vfs.CrashOptions{}).l)
 			opts := follower.l.opts
 			copies := follower.mem.CrashClone(vfs.CrashOptions{Keep: vfs.KeepAll})
-			var next string // what is installed
+			var next string // digest of the installed state
 			for pass := range 2 {
 				if pass == 1 && next == "" {
 					t.Fatal("nothing was installed")
@@ -85,7 +86,7 @@ func TestInstallCrashes(t *testing.T) {
 						default:
 							t.Fatalf("operation %d, keep %d: the state is neither the old nor the new one (noted: %v)", n, keep, noted)
 						}
-						again := r.reopen(t, vfs.CrashOptions{}) // what was finished stays finished
+						again := r.reopen(t, vfs.CrashOptions{}) // a completed installation stays complete
 						if digest(t, again.l) != digest(t, r.l) {
 							t.Fatal("the state changes when it is opened again")
 						}
@@ -125,7 +126,7 @@ func TestInstallCrashes(t *testing.T) {
 	}
 }
 
-// divergedSegment returns a replica of which a segment has another root than the leader's.
+// divergedSegment returns a replica with a segment whose root differs from the leader's.
 func divergedSegment(t *testing.T, leader *replica) *replica {
 	t.Helper()
 	r := newReplica(t, nil)
@@ -135,7 +136,7 @@ func divergedSegment(t *testing.T, leader *replica) *replica {
 		if i == 0 {
 			c.log[3][len(c.log[3])-1] ^= 1 // the last byte of a value
 		}
-		c.seal(r.l) // on its own: no leader has agreed to it
+		c.seal(r.l) // without the leader's agreement
 	}
 	if a, b := leader.l.Manifest().Segments, r.l.Manifest().Segments; a[0].ID != b[0].ID || a[0].Root == b[0].Root {
 		t.Fatalf("segments %+v and %+v are to have one name and two roots", a[0], b[0])
@@ -143,8 +144,8 @@ func divergedSegment(t *testing.T, leader *replica) *replica {
 	return r
 }
 
-// TestInstallFails makes every operation of an installation fail, with and without effect: Install says so, and what
-// opens next is the old state or the new one.
+// TestInstallFails fails each operation of an installation, with and without the operation taking
+// effect. Install must return an error, and the next Open must find the old or the new state.
 func TestInstallFails(t *testing.T) {
 	_, leader, follower := newPair(t, 3, 1, nil)
 	old := digest(t, follower.reopen(t, vfs.CrashOptions{}).l)
@@ -173,7 +174,7 @@ func TestInstallFails(t *testing.T) {
 			begin = inject.Ops()
 			err = l.Install(s)
 			ops := inject.Ops() - begin
-			begin = -1 // what is read below is none of the installation
+			begin = -1 // the reads below are not part of the installation
 			switch {
 			case !failed && err != nil:
 				t.Fatal(err)
@@ -196,8 +197,8 @@ func TestInstallFails(t *testing.T) {
 	}
 }
 
-// TestInstallWaitsForSpace: a disk that is full when the installation would begin leaves the old state, and a second try
-// does it.
+// TestInstallWaitsForSpace checks that a full disk at the start of an installation leaves the old
+// state, and that a retry succeeds.
 func TestInstallWaitsForSpace(t *testing.T) {
 	_, leader, follower := newPair(t, 3, 1, nil)
 	l, s := follower.l, stage(t, leader.l, follower.l, StageOptions{})
@@ -208,7 +209,7 @@ func TestInstallWaitsForSpace(t *testing.T) {
 		t.Fatalf("on a full disk: %v", err)
 	}
 	if got := digest(t, l); got != old {
-		t.Fatal("what could not begin has changed the state")
+		t.Fatal("an installation that did not start changed the state")
 	}
 	follower.mem.SetLimit(0)
 	if err := l.Install(s); err != nil {
@@ -219,9 +220,8 @@ func TestInstallWaitsForSpace(t *testing.T) {
 	}
 }
 
-// TestRebuild opens a directory whose manifest is damaged, one of whose segments has a flipped byte, one of which is
-// missing and one of which is another one: nothing of it is served, only the good ones are kept, and the others are put
-// aside.
+// TestRebuild opens a directory with a corrupt manifest and with corrupt, missing and wrong
+// segments. Nothing may be served from it, valid segments are kept, and the others are quarantined.
 func TestRebuild(t *testing.T) {
 	c, leader, _ := newPair(t, 5, 0, nil)
 	segments := leader.l.Manifest().Segments
@@ -280,7 +280,7 @@ func TestRebuild(t *testing.T) {
 	sameState(t, leader.l, r.l)
 	aside, err := r.mem.List("data/damaged")
 	if want := []string{segments[1].ID + segmentSuffix, segments[3].ID + segmentSuffix}; err != nil || !slices.Equal(aside, want) {
-		t.Fatalf("put aside are %v, %v, want %v", aside, err, want)
+		t.Fatalf("quarantined %v, %v, want %v", aside, err, want)
 	}
 	again := r.reopen(t, vfs.CrashOptions{})
 	c.feed(again.l)
@@ -318,12 +318,12 @@ func copyFile(t testing.TB, from vfs.FS, name string, to vfs.FS, as string) {
 	}
 }
 
-// TestRepair damages segment files under a ledger that goes on serving. Each damaged file is told of once, comes whole
-// from another member, and takes its place; the old one is put aside.
+// TestRepair corrupts segment files while the ledger is serving. Each is reported once, replaced by
+// another member's copy, and quarantined.
 func TestRepair(t *testing.T) {
 	var told []string
 	c, leader, follower := newPair(t, 4, 4, func(o *Options) { o.BlockCacheBytes = 1 })
-	follower.l.damage.file = func(err error) { told = append(told, err.Error()) }
+	follower.l.corruption.file = func(err error) { told = append(told, err.Error()) }
 	c.feed(follower.l)
 	segments := follower.l.Manifest().Segments
 	name := path.Join("data/segments", segments[1].ID+segmentSuffix)
@@ -348,7 +348,7 @@ func TestRepair(t *testing.T) {
 		"scan":    func() error { return walkAll(follower.l.Scan(ScanOptions{AsOf: segments[1].LastSeq})) },
 	}
 	for what, read := range reads {
-		follower.l.damage.files = nil
+		follower.l.corruption.files = nil
 		told = nil
 		for range 2 {
 			if err := read(); !errors.As(err, &corrupt) {
@@ -356,10 +356,10 @@ func TestRepair(t *testing.T) {
 			}
 		}
 		if len(told) != 1 {
-			t.Fatalf("%s: told of %q", what, told)
+			t.Fatalf("%s: reported %q", what, told)
 		}
 	}
-	it, err := follower.l.Entries(segments[2].FirstSeq, false) // beyond the damage
+	it, err := follower.l.Entries(segments[2].FirstSeq, false) // past the corruption
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -387,12 +387,12 @@ func TestRepair(t *testing.T) {
 	}
 	sameState(t, leader.l, follower.l)
 	if aside, err := follower.mem.List("data/damaged"); err != nil || len(aside) != 1 {
-		t.Fatalf("put aside are %v, %v", aside, err)
+		t.Fatalf("quarantined %v, %v", aside, err)
 	}
 	damage()
 	told = nil
 	if err := reads["get"](); !errors.As(err, &corrupt) || len(told) != 1 {
-		t.Fatalf("the repaired file is damaged too: %v, told of %q", err, told)
+		t.Fatalf("corrupting the repaired file: %v, reported %q", err, told)
 	}
 }
 
@@ -405,10 +405,10 @@ func walkAll(it Iterator, err error) error {
 	return it.Close()
 }
 
-// TestDamagedIsBounded: of files put aside only so many are kept.
-func TestDamagedIsBounded(t *testing.T) {
+// TestQuarantineIsBounded checks the limit on quarantined files.
+func TestQuarantineIsBounded(t *testing.T) {
 	r := newReplica(t, nil)
-	for i := range maxDamagedFiles + 10 {
+	for i := range maxQuarantinedFiles + 10 {
 		name := fmt.Sprintf("%016x%s", i, segmentSuffix)
 		if err := vfs.WriteFileAtomic(r.mem, "data/segments", name, []byte("x")); err != nil {
 			t.Fatal(err)
@@ -417,7 +417,7 @@ func TestDamagedIsBounded(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if names, err := r.mem.List("data/damaged"); err != nil || len(names) != maxDamagedFiles {
+	if names, err := r.mem.List("data/damaged"); err != nil || len(names) != maxQuarantinedFiles {
 		t.Fatalf("%d files are kept, %v", len(names), err)
 	}
 	if names := r.segmentFiles(t); len(names) != 0 {

@@ -14,45 +14,45 @@ import (
 )
 
 const (
-	// installName is the note that a snapshot is being installed.
+	// installName is the marker file of a snapshot installation.
 	installName = "INSTALL"
-	// maxInstallBytes bounds what is read as a note.
+	// maxInstallBytes limits the size of the marker file.
 	maxInstallBytes = 4 << 10
 )
 
-// Installation is the note of a snapshot that was installed here. It stays until the owner has made the log begin where the
-// snapshot ends, and calls ForgetInstallation.
+// An Installation is the marker of a snapshot installed on this node. It remains until the owner
+// has reset the log to start after the snapshot and calls ForgetInstallation.
 type Installation struct {
 	Index   uint64 `json:"index"`
 	Term    uint64 `json:"term"`
-	Rebuilt bool   `json:"rebuilt"` // it took the place of a state that was damaged or had diverged
-	// Manifest is the checksum of the manifest to be installed. While a manifest with this checksum stands in the
-	// incoming directory, files may still have to be moved.
+	Rebuilt bool   `json:"rebuilt"` // the snapshot replaced a corrupt or diverged state
+	// Manifest is the checksum of the manifest to install. While the incoming directory holds a
+	// manifest with this checksum, some files may not have been moved yet.
 	Manifest uint64 `json:"manifest"`
 }
 
-// ReadInstallation returns the note of the last snapshot that was installed in a ledger's directory; false when there is
-// none, or it was forgotten.
+// ReadInstallation returns the installation marker in a ledger's directory, or false if there is
+// none.
 func ReadInstallation(fsys vfs.FS, dir string) (Installation, bool, error) {
-	var note Installation
+	var marker Installation
 	name := path.Join(dir, installName)
 	b, err := vfs.ReadFile(fsys, name, maxInstallBytes)
 	if errors.Is(err, fs.ErrNotExist) {
-		return note, false, nil
+		return marker, false, nil
 	}
 	if err != nil {
-		return note, false, err
+		return marker, false, err
 	}
-	if err := json.Unmarshal(b, &note); err != nil {
-		return note, false, &vfs.CorruptError{File: name, Reason: "it is no note of an installation: " + string(b)}
+	if err := json.Unmarshal(b, &marker); err != nil {
+		return marker, false, &vfs.CorruptError{File: name, Reason: "invalid installation marker: " + string(b)}
 	}
-	return note, true, nil
+	return marker, true, nil
 }
 
-// ForgetInstallation removes the note of that index, once the log begins there.
+// ForgetInstallation removes the marker for index. Call it once the log starts at that index.
 func (l *Ledger) ForgetInstallation(index uint64) error {
-	note, ok, err := ReadInstallation(l.opts.FS, l.opts.Dir)
-	if err != nil || !ok || note.Index != index {
+	marker, ok, err := ReadInstallation(l.opts.FS, l.opts.Dir)
+	if err != nil || !ok || marker.Index != index {
 		return err
 	}
 	if err := l.opts.FS.Remove(path.Join(l.opts.Dir, installName)); err != nil {
@@ -61,18 +61,18 @@ func (l *Ledger) ForgetInstallation(index uint64) error {
 	return l.opts.FS.SyncDir(l.opts.Dir)
 }
 
-func (note Installation) write(fsys vfs.FS, dir string) error {
-	b, err := json.Marshal(note)
+func (marker Installation) write(fsys vfs.FS, dir string) error {
+	b, err := json.Marshal(marker)
 	if err != nil {
 		return err
 	}
 	return vfs.WriteFileAtomic(fsys, dir, installName, append(b, '\n'))
 }
 
-// PutRestored prepares a new directory so that the next Open begins with a published state, as if a snapshot had been
-// installed: the manifest waits in the incoming directory, beside the note that it is to be installed. The owner makes the
-// log begin behind it (Installation). members replaces the membership in the state. It may be called again until Open, with
-// another state too.
+// PutRestored prepares a new directory so that the next Open starts from a published state, as if
+// installing a snapshot. It writes the manifest to the incoming directory, with its membership
+// replaced by members, and writes the installation marker. The owner must start the log after that
+// state (see Installation). Until Open, it may be called again, even with a different state.
 func PutRestored(fsys vfs.FS, dir string, published *manifest.State, members []byte) error {
 	state, err := published.WithMembers(members)
 	if err != nil {
@@ -85,19 +85,20 @@ func PutRestored(fsys vfs.FS, dir string, published *manifest.State, members []b
 	if err := vfs.WriteFileAtomic(fsys, incoming, manifestName, encoded); err != nil {
 		return fmt.Errorf("ledger: restore: %w", err)
 	}
-	note := Installation{Index: state.AppliedIndex, Term: state.AppliedTerm, Manifest: xxhash.Sum64(encoded)}
-	if err := note.write(fsys, dir); err != nil { // with it the directory's own names are durable
+	marker := Installation{Index: state.AppliedIndex, Term: state.AppliedTerm, Manifest: xxhash.Sum64(encoded)}
+	if err := marker.write(fsys, dir); err != nil { // this also syncs the directory's entries
 		return fmt.Errorf("ledger: restore: %w", err)
 	}
 	return nil
 }
 
-// RestoredSegment is where the verified file of a segment without an object must be before PutRestored.
+// RestoredSegment returns the path where the verified file of a segment without an object must be
+// placed before PutRestored.
 func RestoredSegment(dir string, g *manifest.Segment) string {
 	return (&directory{path: dir}).incomingSegment(infoOf(*g).ID)
 }
 
-// IsOfInstallation says whether a name in a ledger's directory belongs to an installation.
+// IsInstallationFile reports whether a name in a ledger's directory belongs to an installation.
 func IsOfInstallation(name string) bool {
 	return name == installName || name == incomingName || name == installName+temporarySuffix
 }

@@ -7,8 +7,9 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// TestNoFlushAfterFailedInstall: an installation fails at its last step, when the new manifest is in place. The flusher, which runs
-// until the ledger is closed, does not write the old state's manifest over it.
+// TestNoFlushAfterFailedInstall fails an installation at its last step, after the new manifest is
+// in place. The flusher, which is still running, must not overwrite it with the old state's
+// manifest.
 func TestNoFlushAfterFailedInstall(t *testing.T) {
 	c, leader, follower := newPair(t, 3, 1, nil)
 	opts, mem, failing := follower.l.opts, follower.mem.CrashClone(vfs.CrashOptions{Keep: vfs.KeepAll}), false
@@ -23,7 +24,7 @@ func TestNoFlushAfterFailedInstall(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	for len(l.peek().sealed) == 0 || l.peek().sealed[0].recorded == nil { // the second segment waits for its flush
+	for len(l.peekView().sealed) == 0 || l.peekView().sealed[0].recorded == nil { // the second segment waits for its flush
 		mustApply(t, l, l.AppliedIndex()+1, c.log[l.AppliedIndex()])
 	}
 	s := stage(t, leader.l, l, StageOptions{})

@@ -9,30 +9,30 @@ import (
 	"github.com/scribe-ledger/scribe/sstable"
 )
 
-// SegmentInfo describes a sealed segment for people and tools.
+// SegmentInfo describes a sealed segment for display.
 type SegmentInfo struct {
 	ID                string
 	FirstSeq, LastSeq uint64
 	Entries           uint64
 	Bytes             uint64 // size of the segment file
 	Root              merkle.Hash
-	MinKey, MaxKey    []byte // of its puts and deletes; nil when it holds none
+	MinKey, MaxKey    []byte // key bounds of its puts and deletes; nil if it has none
 	Tier              string // "local", "cold" or "both"
 	Object            string // object name in the cold tier; empty when local
 }
 
-// ManifestInfo is the recorded state for people and tools.
+// ManifestInfo describes the manifest for display.
 type ManifestInfo struct {
 	Version      uint64
-	AppliedIndex uint64 // raft index of the last seal point that is recorded
+	AppliedIndex uint64 // Raft index of the last recorded seal point
 	TreeSize     uint64 // entries in recorded segments
 	Segments     []SegmentInfo
 	Settings     map[string]string
 }
 
-// Manifest describes the recorded state for people and tools.
+// Manifest returns a description of the current manifest.
 func (l *Ledger) Manifest() ManifestInfo {
-	v := l.peek()
+	v := l.peekView()
 	out := ManifestInfo{Version: v.state.Version, AppliedIndex: v.state.AppliedIndex, TreeSize: v.state.TreeSize,
 		Settings: make(map[string]string, len(v.state.Settings))}
 	for _, s := range v.state.Settings {
@@ -48,7 +48,7 @@ func (l *Ledger) Manifest() ManifestInfo {
 	for _, s := range v.state.Segments {
 		info := infoOf(s)
 		// The log may have recorded an object that the manifest on disk does not list yet.
-		if r, ok := p.Exact(manifest.Range{FirstSeq: s.FirstSeq, LastSeq: s.LastSeq}); ok && r.Root == s.Root &&
+		if r, ok := p.findExact(manifest.Range{FirstSeq: s.FirstSeq, LastSeq: s.LastSeq}); ok && r.Root == s.Root &&
 			r.Object.Exists() && !s.Object.Exists() {
 			s.Tier, s.Object = manifest.Both, r.Object
 		}
@@ -59,18 +59,20 @@ func (l *Ledger) Manifest() ManifestInfo {
 	return out
 }
 
-// Placed is a segment of the manifest, and where it is here.
+// A Placement is a segment of the manifest and its location on this node.
 type Placed struct {
-	// Segment is as this member has it: Bytes are those of its file or, when it is cold, of the object. Object is set once the
-	// log has recorded one, even if the manifest on disk does not list it yet.
+	// Segment is this member's manifest entry. Bytes is the size of the local file, or of the
+	// object if the segment is cold. Object is set once the log has recorded one, even if the
+	// manifest on disk does not list it yet.
 	manifest.Segment
 	Cold bool
-	// Reads counts the lookups that found something in the segment, and the scans that began there, since its table was
-	// opened. It is 0 without Options.Cold.
+	// Reads counts the successful lookups and the scans in the segment since its table was opened.
+	// It is 0 without Options.Cold.
 	Reads uint64
 }
 
-// Placed returns the segments of the manifest by ascending seq; none while there is no state, or after Close.
+// Placements returns the segments of the manifest in seq order. It returns nil while there is no
+// state and after Close.
 func (l *Ledger) Placed() []Placed {
 	p := l.partition.Load()
 	v, err := l.acquire()
@@ -81,17 +83,18 @@ func (l *Ledger) Placed() []Placed {
 	out := make([]Placed, len(v.tables))
 	for i, t := range v.tables {
 		g := v.state.Segments[i]
-		if r, ok := p.Exact(manifest.Range{FirstSeq: g.FirstSeq, LastSeq: g.LastSeq}); ok && r.Root == g.Root &&
+		if r, ok := p.findExact(manifest.Range{FirstSeq: g.FirstSeq, LastSeq: g.LastSeq}); ok && r.Root == g.Root &&
 			!g.Object.Exists() {
 			g.Object = r.Object
 		}
-		out[i] = Placed{Segment: g, Cold: t.cold(), Reads: t.reads.Load()}
+		out[i] = Placed{Segment: g, Cold: t.isCold(), Reads: t.reads.Load()}
 	}
 	return out
 }
 
-// HasPrefix says whether a segment has a put or a delete of a key with one of the prefixes. It reads about one block for each, and does
-// not count as a read. The error is ErrNoSegment when no segment has exactly these seqs.
+// HasPrefix reports whether a segment has a put or delete of a key with any of the prefixes. It
+// reads about one block per prefix and does not increment the read count. It returns ErrNoSegment
+// if no segment has exactly the range r.
 func (l *Ledger) HasPrefix(r manifest.Range, prefixes [][]byte) (bool, error) {
 	v, err := l.acquire()
 	if err != nil {
@@ -111,21 +114,22 @@ func (l *Ledger) HasPrefix(r manifest.Range, prefixes [][]byte) (bool, error) {
 	return false, it.Err()
 }
 
-// Recorded returns the recorded segments by ascending seq, as of the last applied command. The caller must not change them.
-func (l *Ledger) Recorded() []manifest.Recorded { return l.partition.Load().Recorded }
+// Recorded returns the recorded segments in seq order, as of the last applied command. The caller
+// must not modify them.
+func (l *Ledger) Recorded() []manifest.Recorded { return l.partition.Load().recorded }
 
-// Holder returns the recorded segment that has all of these seqs; false when there is none.
+// SegmentContaining returns the recorded segment that contains all of r, or false if there is none.
 func (l *Ledger) Holder(r manifest.Range) (manifest.Recorded, bool) {
 	p := l.partition.Load()
-	if r.FirstSeq > r.LastSeq || r.LastSeq >= p.Size() {
+	if r.FirstSeq > r.LastSeq || r.LastSeq >= p.size() {
 		return manifest.Recorded{}, false
 	}
-	h := p.Recorded[p.IndexOf(r.LastSeq)]
+	h := p.recorded[p.indexOf(r.LastSeq)]
 	return h, h.FirstSeq <= r.FirstSeq
 }
 
-// LacksObject says whether a segment is recorded exactly as it is given, and has no object.
+// LacksObject reports whether g is recorded exactly as given and has no object.
 func (l *Ledger) LacksObject(g *manifest.Segment) bool {
-	r, ok := l.partition.Load().Exact(manifest.Range{FirstSeq: g.FirstSeq, LastSeq: g.LastSeq})
+	r, ok := l.partition.Load().findExact(manifest.Range{FirstSeq: g.FirstSeq, LastSeq: g.LastSeq})
 	return ok && r.Root == g.Root && !r.Object.Exists()
 }

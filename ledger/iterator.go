@@ -2,34 +2,36 @@ package ledger
 
 import "context"
 
-// Iterator walks entries. Use: for it.Next() { it.Entry() }; if err := it.Err() …; always Close. The entry and its
-// slices are valid until the next call of Next or Close.
+// An Iterator iterates over entries. Call Next until it returns false, check Err, and always call
+// Close. The entry and its slices are valid until the next call to Next or Close.
 type Iterator interface {
 	Next() bool
 	Entry() *Entry
 	Err() error
 	Close() error
-	// LeaveLarge has Next leave out the large values of segments, and Value reads that of the current entry.
+	// LeaveLarge makes Next skip reading large values from segments. Value reads the current
+	// entry's value on demand.
 	LeaveLarge()
 	Value() ([]byte, error)
-	// Current is done once the ledger has a newer view. From then on the open iterator may alone keep memtables and files.
+	// Current returns a context that is done once the ledger has a newer view. From then on, the
+	// open iterator may be the only thing retaining memtables and files.
 	Current() context.Context
 }
 
-// iterator is what all iterators have. It implements Iterator but for Next.
+// iterator is the common part of all iterators. It implements Iterator except for Next.
 type iterator struct {
 	ledger *Ledger
 	view   *view
-	lazy   bool // Next reads no large value
+	lazy   bool // Next does not read large values
 	entry  *Entry
-	source valueSource // of entry; may be nil where that has its value
+	source valueSource // reads entry's value; may be nil if entry already has it
 	err    error
 }
 
 type valueSource interface{ Value() ([]byte, error) }
 
-// show makes e the current entry.
-func (it *iterator) show(e *Entry, source valueSource) bool {
+// setCurrent makes e the current entry.
+func (it *iterator) setCurrent(e *Entry, source valueSource) bool {
 	if it.entry, it.source = e, source; !it.lazy && e.Value == nil {
 		e.Value, it.err = it.Value()
 	}
@@ -41,7 +43,7 @@ func (it *iterator) Value() ([]byte, error) {
 		return it.entry.Value, nil
 	}
 	value, err := it.source.Value()
-	it.ledger.damage.report(err)
+	it.ledger.corruption.report(err)
 	return value, err
 }
 
@@ -50,7 +52,7 @@ func (it *iterator) Current() context.Context { return it.view.current }
 func (it *iterator) Entry() *Entry            { return it.entry }
 func (it *iterator) Err() error               { return it.err }
 
-// Close lets the segments go. It may be called more than once.
+// Close releases the segments. It may be called more than once.
 func (it *iterator) Close() error {
 	if it.view != nil {
 		it.view.release()

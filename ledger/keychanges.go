@@ -10,25 +10,27 @@ import (
 )
 
 const (
-	// maxKeyChanges bounds what KeyChanges returns. The oldest ones are left out.
+	// maxKeyChanges limits the result of KeyChanges. The oldest changes are omitted.
 	maxKeyChanges = 256
-	// maxLookedAt bounds the versions that it looks at, since clients may have written there while the ledger was open to everyone.
-	maxLookedAt = 4096
+	// maxScannedVersions limits the versions that KeyChanges examines, because clients could write
+	// to the key while the ledger was unprotected.
+	maxScannedVersions = 4096
 )
 
-// keyChange is an entry that says how the ledger's keys have changed.
+// A keyChange is an entry that records a change of signing keys.
 type keyChange struct {
 	seq  uint64
 	note string
 }
 
-// KeyChanges returns how the keys that sign for the ledger have changed since the first one, as signed notes, the oldest entry first
-// (sign.ParseChange), with those of fail-overs and of its last restore. What clients have written there, while the ledger was open to
-// everyone, is among them if it passes for a change: a reader asks who has signed it.
+// KeyChanges returns the changes to the ledger's signing keys as signed notes (see
+// sign.ParseChange), oldest first, including those from failovers and the last restore. A value
+// that a client wrote while the ledger was unprotected is included if it parses as a change, so
+// readers must verify the signatures.
 func (l *Ledger) KeyChanges() ([]string, error) {
 	own, open := command.SignersKey(l.Access().Prefix()), command.SignersKey("")
 	changes, err := l.keyChangesAt(own)
-	if err == nil && !bytes.Equal(own, open) { // where they stand from before the ledger was protected
+	if err == nil && !bytes.Equal(own, open) { // changes made before the ledger was protected
 		var before []keyChange
 		before, err = l.keyChangesAt(open)
 		changes = append(changes, before...)
@@ -45,14 +47,14 @@ func (l *Ledger) KeyChanges() ([]string, error) {
 	return out[max(0, len(out)-maxKeyChanges):], nil
 }
 
-// keyChangesAt returns what stands under a key and passes for a change.
+// keyChangesAt returns the versions of key that parse as signing key changes.
 func (l *Ledger) keyChangesAt(key []byte) (out []keyChange, err error) {
 	it, err := l.History(key, ^uint64(0), false)
 	if err != nil {
 		return nil, err
 	}
 	defer it.Close()
-	for looked := 0; looked < maxLookedAt && len(out) < maxKeyChanges && it.Next(); looked++ {
+	for scanned := 0; scanned < maxScannedVersions && len(out) < maxKeyChanges && it.Next(); scanned++ {
 		e := it.Entry()
 		if e.ValueSize == 0 || e.ValueSize > sign.MaxChangeBytes {
 			continue

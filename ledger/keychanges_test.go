@@ -12,8 +12,8 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// TestKeyChanges: the changes are found in their order, under whatever prefix they stand, beside what clients had written there. In a
-// protected ledger somebody stands behind each.
+// TestKeyChanges checks that changes are returned in order, under either prefix and among client
+// writes to the same key. In a protected ledger each change needs a principal.
 func TestKeyChanges(t *testing.T) {
 	l := newReplica(t, nil).l
 	var want []string
@@ -54,7 +54,7 @@ func TestKeyChanges(t *testing.T) {
 	check(want[1:]) // the first key appends nothing
 	apply(keyCommand(t, nil, "", "root", access.Admin))
 	if err := change("", signingKey(t, 3)); !errors.Is(err, ErrAnonymous) {
-		t.Errorf("nobody has changed the key of a protected ledger: %v", err)
+		t.Errorf("anonymous signing key change in a protected ledger: %v", err)
 	}
 	for seed := byte(3); seed < 5; seed++ {
 		if err := change("root", signingKey(t, seed)); err != nil {

@@ -6,8 +6,9 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// keySource walks the keys of one memtable or segment in the scan's direction. It shows each key by its newest version at or
-// before the scan's seq, tombstones included. An entry is valid until the next move.
+// A keySource iterates over the keys of one memtable or segment in scan order. It yields each key's
+// newest version at or before the scan's seq, including tombstones. An entry is valid until the
+// next move.
 type keySource interface {
 	valueSource
 	Next() bool
@@ -17,7 +18,7 @@ type keySource interface {
 	Close() error
 }
 
-// memtableSource is a memtable as a keySource.
+// memtableSource adapts a memtable to keySource.
 type memtableSource struct {
 	m      *memtable.Table
 	cursor *memtable.Cursor
@@ -28,13 +29,13 @@ func newMemtableSource(m *memtable.Table, o ScanOptions) *memtableSource {
 	return &memtableSource{m: m, cursor: m.Cursor(memtable.Bounds{Start: o.Start, End: o.End, AsOf: o.AsOf, Reverse: o.Reverse})}
 }
 
-func (s *memtableSource) Next() bool { return s.loaded(s.cursor.Next()) }
+func (s *memtableSource) Next() bool { return s.loadIfValid(s.cursor.Next()) }
 
-func (s *memtableSource) Seek(key []byte) bool { return s.loaded(s.cursor.Seek(key)) }
+func (s *memtableSource) Seek(key []byte) bool { return s.loadIfValid(s.cursor.Seek(key)) }
 
-func (s *memtableSource) loaded(ok bool) bool {
+func (s *memtableSource) loadIfValid(ok bool) bool {
 	if ok {
-		load(s.m, s.cursor.Ref(), &s.entry)
+		loadEntry(s.m, s.cursor.Ref(), &s.entry)
 	}
 	return ok
 }
@@ -47,7 +48,7 @@ func (s *memtableSource) Err() error { return nil }
 
 func (s *memtableSource) Close() error { return nil }
 
-// tableSource is a segment as a keySource.
+// tableSource adapts a segment to keySource.
 type tableSource struct {
 	*sstable.Iter
 	reverse bool
@@ -83,24 +84,24 @@ func (s *tableSource) Seek(key []byte) bool {
 	return s.SeekGE(key)
 }
 
-// load fills e with an entry of a memtable. Its slices alias the memtable.
-func load(m *memtable.Table, r memtable.Ref, e *Entry) { e.Value, e.Leaf = m.Load(r, &e.Record) }
+// loadEntry fills e with a memtable entry. Its slices alias the memtable.
+func loadEntry(m *memtable.Table, r memtable.Ref, e *Entry) { e.Value, e.Leaf = m.Load(r, &e.Record) }
 
-// entryOf returns an entry of a memtable; nil for none.
+// entryOf returns a memtable entry, or nil if r is zero.
 func entryOf(m *memtable.Table, r memtable.Ref) *Entry {
 	if r == 0 {
 		return nil
 	}
 	e := new(Entry)
-	load(m, r, e)
+	loadEntry(m, r, e)
 	return e
 }
 
 // newestIn returns the newest version of a key in a memtable with seq <= maxSeq.
-func newestIn(m *memtable.Table, key []byte, maxSeq uint64) Finding {
+func newestIn(m *memtable.Table, key []byte, maxSeq uint64) Lookup {
 	r := m.Find(key, maxSeq)
 	if r == 0 {
-		return Finding{}
+		return Lookup{}
 	}
-	return Finding{Exists: true, Live: m.Op(r) == tlog.OpPut, Seq: m.Seq(r)}
+	return Lookup{Exists: true, Live: m.Op(r) == tlog.OpPut, Seq: m.Seq(r)}
 }

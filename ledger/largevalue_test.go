@@ -8,7 +8,8 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// TestLargeValuesAreNotCopied when they are the better part of their command, and are when they would hold on to more.
+// TestLargeValuesAreNotCopied checks that a value is referenced if it is most of its command, and
+// copied otherwise.
 func TestLargeValuesAreNotCopied(t *testing.T) {
 	r := newReplica(t, nil)
 	large := bytes.Repeat([]byte("v"), 2*memtable.AliasBytes)
@@ -22,15 +23,15 @@ func TestLargeValuesAreNotCopied(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		aliased := &e.Value[len(e.Value)-1] == &alone[len(alone)-1] || bytes.Contains(among, e.Key) && within(e.Value, among)
+		aliased := &e.Value[len(e.Value)-1] == &alone[len(alone)-1] || bytes.Contains(among, e.Key) && isAliasOf(e.Value, among)
 		if aliased != want || !bytes.Equal(e.Value, large) {
-			t.Errorf("the value of %q lies in its command: %v, want %v", key, aliased, want)
+			t.Errorf("value of %q aliases its command: %v, want %v", key, aliased, want)
 		}
 	}
 }
 
-// within says whether part is a piece of whole's memory.
-func within(part, whole []byte) bool {
+// isAliasOf reports whether part points into whole's memory.
+func isAliasOf(part, whole []byte) bool {
 	for i := range whole {
 		if &whole[i] == &part[0] {
 			return true

@@ -12,21 +12,22 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// Ledger is the state machine. It has what readers need; each kind of work on the state is a type of its own, with the data that
-// it alone changes. The package comment has the order of their locks.
+// A Ledger is the replicated state machine. It holds the state that readers need, and delegates
+// each activity to a component that owns its own fields. See the package comment for the lock
+// order.
 type Ledger struct {
 	opts    Options
 	metrics *metrics
 	cache   *sstable.BlockCache
 
-	views                                  // what readers see
-	tree      atomic.Pointer[tlog.Tree]    // replaced by Install only
-	partition atomic.Pointer[partition]    // what the log says of segments; the applier replaces it
-	access    atomic.Pointer[access.Table] // the keys of clients; the applier replaces it
-	signing   atomic.Pointer[sign.State]   // what is known of the ledger's signatures; the applier replaces it
-	applied   atomic.Uint64                // raft index of the last applied command
-	published atomic.Uint64                // size of the ledger, as readers see it
-	lastTime  atomic.Int64                 // of the newest entry, microseconds
+	views                                  // the state visible to readers
+	tree      atomic.Pointer[tlog.Tree]    // replaced only by Install
+	partition atomic.Pointer[partition]    // segment layout according to the log; set by the applier
+	access    atomic.Pointer[access.Table] // access key table; set by the applier
+	signing   atomic.Pointer[sign.State]   // signing state; set by the applier
+	applied   atomic.Uint64                // Raft index of the last applied command
+	published atomic.Uint64                // number of entries visible to readers
+	lastTime  atomic.Int64                 // newest entry's timestamp, in microseconds
 	stuck     atomic.Pointer[stuckApply]
 	mayWait   atomic.Bool // see ApplyMayWait
 
@@ -35,27 +36,29 @@ type Ledger struct {
 	compactor compactor
 	mover     mover
 	progress  progress
-	checks    checks
-	plans     plans
+	checks    rootChecks
+	plans     planCache
 	pace      compactionPace
 
-	dir      *directory
-	files    *fileRefs
-	damage   *damageReports
-	segments *segments
-	// manifestMu is held while the manifest, and with it the files of segments, are replaced.
+	dir        *directory
+	files      *fileRefs
+	corruption *corruptionReporter
+	segments   *segments
+	// manifestMu is held while the manifest and the segment files are being replaced.
 	manifestMu sync.Mutex
 
 	stop      chan struct{}   // closed by Close
-	closing   context.Context // ends with Interrupt, at the latest when stop is closed
+	closing   context.Context // canceled by Interrupt or Close
 	interrupt context.CancelFunc
 	closeOnce sync.Once
 }
 
-// Open opens the ledger in a directory, which it makes if need be: the manifest, its segments, the ledger tree. The entries since
-// the last recorded seal are still missing: the caller applies the committed log from AppliedIndex()+1.
+// Open opens the ledger in opts.Dir, creating the directory if necessary, and loads the manifest,
+// the segments and the ledger tree. To recover the entries after the last recorded seal, the caller
+// must apply the committed log from AppliedIndex()+1.
 //
-// Damage is a *vfs.CorruptError that names the file. So is a segment that the manifest lists and that is missing.
+// A corrupt file, or a missing segment that the manifest lists, results in a *vfs.CorruptError that
+// names the file.
 func Open(opts Options) (*Ledger, error) {
 	l := newLedger(opts.withDefaults())
 	if err := l.open(); err != nil {
@@ -67,8 +70,9 @@ func Open(opts Options) (*Ledger, error) {
 		close(l.compactor.done)
 	} else {
 		go l.flusher.run(l.metrics.flushFailures)
-		// Not vfs.Background: a merge runs whenever there is writing, and a thread of low priority that holds a processor
-		// of the Go runtime keeps the writers from it until the system lets it run. Merges step aside by mergeYield.
+		// Do not use vfs.Background. Compaction runs whenever there are writes, and a low-priority
+		// thread that holds a Go processor blocks writers until the OS schedules it. Compaction
+		// yields instead (see mergeYield).
 		go l.compactor.run(l.metrics.compactFailures)
 	}
 	return l, nil
@@ -79,17 +83,17 @@ func newLedger(opts Options) *Ledger {
 	l.closing, l.interrupt = context.WithCancel(context.Background())
 	l.progress.changed = make(chan struct{})
 	l.applier.l, l.mover.l = l, l
-	l.flusher = flusher{l: l, worker: l.newFlusher()}
-	l.compactor.l, l.compactor.worker = l, l.newCompactor()
+	l.flusher = flusher{l: l, worker: newFlusher(l)}
+	l.compactor.l, l.compactor.worker = l, newCompactor(l)
 	l.dir = &directory{fs: opts.FS, path: opts.Dir, cluster: opts.ClusterID, logger: opts.Logger}
-	l.files = newFileRefs(l.compactor.poke)
-	l.damage = &damageReports{dir: l.dir, file: opts.Damaged, object: opts.ObjectDamaged}
-	l.segments = &segments{opts: &l.opts, dir: l.dir, files: l.files, damage: l.damage, cache: l.cache, closing: l.closing,
+	l.files = newFileRefs(l.compactor.wake)
+	l.corruption = &corruptionReporter{dir: l.dir, file: opts.Damaged, object: opts.ObjectDamaged}
+	l.segments = &segments{opts: &l.opts, dir: l.dir, files: l.files, corruption: l.corruption, cache: l.cache, closing: l.closing,
 		partition: &l.partition}
 	return l
 }
 
-// open brings the directory into order after a crash, and restores the state.
+// open cleans up the directory after a crash and loads the state.
 func (l *Ledger) open() error {
 	if err := l.opts.FS.MkdirAll(l.dir.segmentDir()); err != nil {
 		return err
@@ -97,19 +101,20 @@ func (l *Ledger) open() error {
 	if err := l.dir.removeTemporary(); err != nil {
 		return err
 	}
-	// An earlier process may have replaced the manifest and ended before it synced the directory. The log will be trimmed on the
-	// strength of this manifest, so a power cut must not bring back the one before.
+	// An earlier process may have replaced the manifest and exited before syncing the directory.
+	// The log will be trimmed based on this manifest, so a power loss must not restore the old one.
 	if err := l.opts.FS.SyncDir(l.opts.Dir); err != nil {
 		return err
 	}
 	if err := l.dir.finishInstall(l.opts.Rebuild); err != nil {
 		return err
 	}
-	return l.restore()
+	return l.loadState()
 }
 
-// Close stops the flusher and the compactor, and closes each segment after its last reader. What is not flushed stays in the log.
-// Iterators that are open go on; other reads, Apply and FlushStep give ErrClosed.
+// Close stops the flusher and the compactor, and closes each segment after its last reader
+// finishes. Unflushed entries remain in the log. Open iterators keep working, but other reads,
+// Apply and FlushStep return ErrClosed.
 func (l *Ledger) Close() error {
 	l.closeOnce.Do(func() {
 		close(l.stop)
@@ -121,22 +126,25 @@ func (l *Ledger) Close() error {
 		defer l.swapMu.Unlock()
 		l.closed.Store(true)
 		last := l.current.Load()
-		l.releaseBuilt(last)
+		l.progress.releaseBuilt(last)
 		l.compactor.releaseMerges()
 		last.release()
 	})
 	return nil
 }
 
-// AppliedIndex is the raft index of the last command the state holds: after Open, that of the last recorded seal.
+// AppliedIndex returns the Raft index of the last applied command. After Open, this is the index of
+// the last recorded seal.
 func (l *Ledger) AppliedIndex() uint64 { return l.applied.Load() }
 
-// SealPoint is the raft position, and the membership, that the manifest on disk holds: the snapshot of this state machine.
+// SealPoint returns the Raft position and membership in the manifest on disk, which is this state
+// machine's snapshot.
 func (l *Ledger) SealPoint() (index, term uint64, members []byte) {
-	v := l.peek()
+	v := l.peekView()
 	return v.state.AppliedIndex, v.state.AppliedTerm, v.state.Members
 }
 
-// Interrupt ends every wait for the object store, now and from now on: that of Apply, which gives ErrClosed, of Evict, of
-// Fetch, of a Staging. An owner calls it to join the goroutines that wait, before it calls Close.
+// Interrupt cancels all current and future waits for the object store by Apply (which returns
+// ErrClosed), Evict, Fetch and stagings. The owner calls it before Close, so that it can join the
+// waiting goroutines.
 func (l *Ledger) Interrupt() { l.interrupt() }

@@ -6,8 +6,9 @@ import (
 	"testing"
 )
 
-// TestLongKeysAreFlushedAndMerged: what a ledger has accepted can become a segment, and a merged one, whatever the blocks are to
-// be like. Here few long keys have many versions without values, which take next to nothing until the keys change.
+// TestLongKeysAreFlushedAndMerged checks that any accepted data can be flushed and merged with any
+// block settings. It uses a few long keys with many empty versions, which take almost no space
+// until the key changes.
 func TestLongKeysAreFlushedAndMerged(t *testing.T) {
 	for _, blockBytes := range []int{1 << 10, 0, 16 << 10, 1 << 20} {
 		t.Run(fmt.Sprint(blockBytes), func(t *testing.T) {
@@ -32,7 +33,7 @@ func TestLongKeysAreFlushedAndMerged(t *testing.T) {
 	}
 }
 
-// merge has everything merged that can be, and the log record it.
+// merge runs and records all possible merges.
 func (c *cluster) merge(l *Ledger) {
 	c.t.Helper()
 	for _, w := range l.MergesLeft(true) {

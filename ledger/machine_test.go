@@ -25,14 +25,14 @@ const (
 	testWindow  = 3
 )
 
-// testOptions make everything small, so that few commands go through many seals.
+// testOptions returns small limits, so that a few commands cause many seals.
 func testOptions(fs vfs.FS) Options {
 	return Options{FS: fs, Dir: "data", ClusterID: testCluster, SealBytes: 2_000, SealAge: -1, BlockCacheBytes: 1 << 10,
 		BlockBytes: 200, Manual: true, CompactFanIn: -1, windowSize: testWindow,
 		Now: func() time.Time { return time.UnixMicro(0) }}
 }
 
-// machine is a ledger beside its model, and the log that both were fed.
+// A machine is a ledger, its model, and the log applied to both.
 type machine struct {
 	mem     *vfs.Mem
 	opts    Options
@@ -40,18 +40,18 @@ type machine struct {
 	m       *model
 	clock   int64
 	log     [][]byte
-	results []Result // of log
-	records [][]byte // record commands that were ever wanted
-	merges  int      // decided
+	results []Result // result of each log entry
+	records [][]byte // all record commands ever returned
+	merges  int      // number of merges decided
 	open    []pinned
 
-	waiting []waitingWrite // checked, and not applied
+	waiting []pendingWrite // checked but not applied
 
-	store   *objects
-	objects map[manifest.Range]manifest.Object // of the recorded segments
+	store   *memStore
+	objects map[manifest.Range]manifest.Object // objects of the recorded segments
 }
 
-// pinned is an iterator left open while the ledger goes on, and what it still has to give.
+// pinned is an iterator left open while the ledger changes, and its expected remaining entries.
 type pinned struct {
 	it     Iterator
 	want   []*Entry
@@ -83,9 +83,9 @@ func (x *machine) reopen(t *rapid.T, mem *vfs.Mem) {
 	}
 }
 
-// apply puts a command into the log and holds its result against the model's.
+// apply appends a command to the log and compares its result with the model's.
 func (x *machine) apply(t *rapid.T, data []byte, want func(time int64) Result) {
-	// Now and then a leader's clock is behind that of the one before.
+	// Sometimes a leader's clock lags the previous leader's.
 	x.clock += int64(rapid.IntRange(-2, 5).Draw(t, "clock"))
 	x.clock = max(x.clock, 1)
 	data = bytes.Clone(data)
@@ -124,7 +124,7 @@ func (x *machine) drawConditions(t *rapid.T, key []byte) (out []Condition) {
 	return out
 }
 
-// drawSeq draws a seq that is there, most often, or one a little beyond the end.
+// drawSeq draws an existing seq or, less often, one slightly past the end.
 func (x *machine) drawSeq(t *rapid.T) uint64 {
 	return rapid.Uint64Range(0, x.m.size()+1).Draw(t, "seq")
 }
@@ -151,14 +151,14 @@ func (x *machine) drawWrite(t *rapid.T) *Command {
 	return cmd
 }
 
-// look begins a write, which looks up what it depends on, and is applied at once or after whatever happens meanwhile.
-func (x *machine) look(t *rapid.T) {
+// beginWrite runs Check for a write, which is applied either immediately or after other actions.
+func (x *machine) beginWrite(t *rapid.T) {
 	cmd := x.drawWrite(t)
 	found, err := x.l.Check(context.Background(), cmd)
 	if err != nil {
 		t.Fatalf("check: %v", err)
 	}
-	x.waiting = append(x.waiting, waitingWrite{cmd, found})
+	x.waiting = append(x.waiting, pendingWrite{cmd, found})
 	i := rapid.IntRange(-2, len(x.waiting)-1).Draw(t, "proposed")
 	if i < 0 {
 		return
@@ -168,7 +168,7 @@ func (x *machine) look(t *rapid.T) {
 	x.submitFound(t, w.cmd, w.found)
 }
 
-// bulk writes more versions than a walk takes out of a memtable at once.
+// bulk writes more versions than an iterator reads from a memtable in one batch.
 func (x *machine) bulk(t *rapid.T) {
 	if x.m.size() > 1_000 {
 		t.Skip("large enough")
@@ -193,7 +193,7 @@ func (x *machine) submitFound(t *rapid.T, cmd *Command, found Findings) {
 	x.apply(t, data, func(time int64) Result { return x.m.write(cmd, time) })
 }
 
-// seal proposes a seal: of whatever is active, of the memtable that is, or of one that is not active any more.
+// seal proposes a seal of any memtable, of the active one, or of a stale one.
 func (x *machine) seal(t *rapid.T) {
 	first := rapid.SampledFrom([]uint64{command.SealAny, command.SealAny, x.m.active, x.m.active / 2, x.m.size()}).Draw(t, "first")
 	x.apply(t, command.EncodeSeal(first), func(int64) Result {
@@ -202,7 +202,7 @@ func (x *machine) seal(t *rapid.T) {
 	})
 }
 
-// propose puts what the ledger wants into the log, perhaps not all of it.
+// propose appends some or all of the due maintenance commands to the log.
 func (x *machine) propose(t *rapid.T) {
 	for _, w := range x.l.Wanted(time.UnixMicro(x.clock)) {
 		if rapid.IntRange(0, 3).Draw(t, "lost") == 0 {
@@ -234,7 +234,7 @@ func (x *machine) merge(t *rapid.T, r manifest.Range) {
 	})
 }
 
-// mergeAny proposes a merge that nobody has planned: of some recorded segments, or of what can be none.
+// mergeAny proposes an unplanned merge, of either recorded segments or an invalid range.
 func (x *machine) mergeAny(t *rapid.T) {
 	if len(x.m.parts) == 0 {
 		t.Skip("nothing is recorded")
@@ -267,8 +267,8 @@ func (x *machine) record(t *rapid.T, data []byte) {
 	})
 }
 
-// again proposes a record that was proposed before, or was wanted and lost.
-func (x *machine) again(t *rapid.T) {
+// repeatRecord proposes a record that was already proposed or was dropped.
+func (x *machine) repeatRecord(t *rapid.T) {
 	if len(x.records) == 0 {
 		t.Skip("nothing was recorded")
 	}
@@ -281,7 +281,7 @@ func (x *machine) flush(t *rapid.T) {
 	}
 }
 
-// settle seals and does all that follows from it.
+// settle seals and runs all resulting work.
 func (x *machine) settle(t *rapid.T) {
 	x.apply(t, SealNow(), func(int64) Result {
 		x.m.seal(command.SealAny)
@@ -307,7 +307,7 @@ func compactAll(l *Ledger) error {
 	}
 }
 
-// restart ends this life of the ledger, cleanly or by a power cut.
+// restart restarts the ledger, either cleanly or with a power loss.
 func (x *machine) restart(t *rapid.T) {
 	keep := rapid.SampledFrom([]vfs.Keep{vfs.KeepAll, vfs.KeepNone, vfs.KeepRandom}).Draw(t, "keep")
 	seed := rapid.Uint64().Draw(t, "seed")
@@ -321,7 +321,7 @@ func (x *machine) restart(t *rapid.T) {
 	x.reopen(t, mem)
 }
 
-// check holds state and root against the model.
+// check compares the state and root with the model.
 func (x *machine) check(t *rapid.T) {
 	size, root := x.l.Root()
 	if size != x.m.size() || root != x.m.roots[size] || x.l.NextSeq() != size {
@@ -340,13 +340,13 @@ func (x *machine) check(t *rapid.T) {
 		next = s.LastSeq + 1
 	}
 	p := x.l.partition.Load()
-	for i, r := range p.Recorded {
+	for i, r := range p.recorded {
 		want := x.m.parts[i]
 		if r.FirstSeq != want.FirstSeq || r.LastSeq != want.LastSeq || r.Root != x.m.ever[want] || r.Object != x.objects[want] {
 			t.Fatalf("recorded segment %d is %+v, want %+v", i, r, want)
 		}
 	}
-	if len(p.Recorded) != len(x.m.parts) || len(p.Merges) != len(x.m.merges) {
+	if len(p.recorded) != len(x.m.parts) || len(p.merges) != len(x.m.merges) {
 		t.Fatalf("%+v, want %+v and merges %+v", p, x.m.parts, x.m.merges)
 	}
 	x.checkFiles(t)
@@ -360,7 +360,7 @@ func (x *machine) check(t *rapid.T) {
 
 func (x *machine) finish(t *rapid.T) {
 	for _, p := range x.open {
-		if err := walked(p.it, p.want, p.values, p.leaf); err != nil {
+		if err := checkIterator(p.it, p.want, p.values, p.leaf); err != nil {
 			t.Fatalf("%s: %v", p.what, err)
 		}
 	}
@@ -369,7 +369,7 @@ func (x *machine) finish(t *rapid.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := walked(it, x.m.from(0), true, true); err != nil {
+	if err := checkIterator(it, x.m.from(0), true, true); err != nil {
 		t.Fatalf("entries: %v", err)
 	}
 	if err := x.l.Close(); err != nil {
@@ -377,7 +377,7 @@ func (x *machine) finish(t *rapid.T) {
 	}
 }
 
-// valueOf is a value whose bytes tell its seed; shared by the other tests of this package.
+// valueOf returns a value derived from seed.
 func valueOf(seed uint64, size int) []byte {
 	b := make([]byte, 0, size+sha256.Size)
 	for i := byte(0); len(b) < size; i++ {

@@ -8,7 +8,8 @@ import (
 	"github.com/scribe-ledger/scribe/sstable"
 )
 
-// metrics of one ledger. The gauges read the ledger when they are scraped, so they cost the write path nothing.
+// metrics holds a ledger's metrics. Gauges read the ledger when scraped, so they add no cost to
+// writes.
 type metrics struct {
 	metricset.Set
 	flushSeconds  prometheus.Histogram
@@ -31,22 +32,22 @@ func newMetrics(l *Ledger, r prometheus.Registerer) *metrics {
 			Help: "Time to build one segment by merging others.", Buckets: prometheus.ExponentialBuckets(0.01, 4, 10)}),
 	}
 	m.flushedBytes = m.Counter("scribe_ledger_flushed_bytes_total", "Bytes of segment files built.")
-	m.flushFailures = m.Counter("scribe_ledger_flush_failures_total", "Flush steps that failed and were tried again.")
+	m.flushFailures = m.Counter("scribe_ledger_flush_failures_total", "Flush steps that failed and were retried.")
 	m.compactions = m.Counter("scribe_ledger_compactions_total",
-		"Merged segments installed in the place of those that they consist of.")
-	m.compactRead = m.Counter("scribe_ledger_compaction_read_bytes_total", "Bytes of segment files that were merged.")
-	m.compactWritten = m.Counter("scribe_ledger_compaction_written_bytes_total", "Bytes of segment files that merging built.")
-	m.compactFailures = m.Counter("scribe_ledger_compaction_failures_total", "Compaction steps that failed and were tried again.")
+		"Merged segments installed in place of their inputs.")
+	m.compactRead = m.Counter("scribe_ledger_compaction_read_bytes_total", "Bytes of segment files read by compaction.")
+	m.compactWritten = m.Counter("scribe_ledger_compaction_written_bytes_total", "Bytes of segment files written by compaction.")
+	m.compactFailures = m.Counter("scribe_ledger_compaction_failures_total", "Compaction steps that failed and were retried.")
 	m.writeDelays = m.Counter("scribe_ledger_write_delays_total",
-		"Writes that were made to wait because the flusher is behind.")
+		"Writes delayed because the flusher is behind.")
 	m.delaySeconds = m.Counter("scribe_ledger_write_delay_seconds_total",
-		"Time that writes were made to wait because the flusher is behind.")
+		"Total delay imposed on writes because the flusher is behind.")
 	m.evictions = m.Counter("scribe_ledger_evictions_total",
-		"Segments of which the file was given up for the object.")
+		"Segments whose local file was evicted in favor of the object.")
 	m.fetches = m.Counter("scribe_ledger_fetches_total",
-		"Evicted segments of which the file was brought back.")
+		"Evicted segments whose file was downloaded again.")
 	m.applyStalls = m.Counter("scribe_ledger_apply_stalls_total",
-		"Times that a committed write waited because what it depends on could not be read from the object store.")
+		"Times that a committed write waited because its preconditions could not be read from the object store.")
 	m.Add(m.flushSeconds, m.compactSeconds)
 	m.addState(l)
 	m.addBlockCache(l.cache)
@@ -54,56 +55,56 @@ func newMetrics(l *Ledger, r prometheus.Registerer) *metrics {
 	return m
 }
 
-// addState adds gauges of the ledger's state.
+// addState adds the gauges for the ledger's state.
 func (m *metrics) addState(l *Ledger) {
-	m.GaugeFunc("scribe_ledger_compactions_pending", "Merges that were decided and are not recorded yet.",
-		func() float64 { return float64(len(l.partition.Load().Merges)) })
+	m.GaugeFunc("scribe_ledger_compactions_pending", "Compactions that are decided but not yet recorded.",
+		func() float64 { return float64(len(l.partition.Load().merges)) })
 	m.GaugeFunc("scribe_ledger_entries", "Entries in the ledger.", func() float64 { return float64(l.NextSeq()) })
 	m.GaugeFunc("scribe_ledger_installed_entries", "Entries in segments that the manifest lists.", func() float64 {
 		through, _ := l.Installed()
 		return float64(through)
 	})
 	m.GaugeFunc("scribe_ledger_segments", "Segments that the manifest lists.",
-		func() float64 { return float64(len(l.peek().tables)) })
-	m.GaugeFunc("scribe_ledger_sealed_memtables", "Sealed memtables that wait for their flush.",
-		func() float64 { return float64(len(l.peek().sealed)) })
+		func() float64 { return float64(len(l.peekView().tables)) })
+	m.GaugeFunc("scribe_ledger_sealed_memtables", "Sealed memtables waiting to be flushed.",
+		func() float64 { return float64(len(l.peekView().sealed)) })
 	m.GaugeFunc("scribe_ledger_memory_bytes", "Bytes in the active memtable and the sealed ones.",
 		func() float64 { return float64(l.memoryBytes()) })
-	m.GaugeFunc("scribe_ledger_write_delay_seconds", "What a small write waits at present because the flusher is behind.",
-		func() float64 { return l.delay().Seconds() })
+	m.GaugeFunc("scribe_ledger_write_delay_seconds", "Current delay of a small write because the flusher is behind.",
+		func() float64 { return l.baseWriteDelay().Seconds() })
 	m.GaugeFunc("scribe_ledger_memtable_bytes", "Bytes in the active memtable.",
-		func() float64 { return float64(l.peek().active.Bytes()) })
+		func() float64 { return float64(l.peekView().active.Bytes()) })
 	for _, tier := range [...]manifest.Tier{manifest.Local, manifest.Both, manifest.Cold} {
-		m.Add(tierGauge("segments", "Segments", tier, func() float64 { n, _ := l.inTier(tier); return n }),
-			tierGauge("bytes", "Bytes of segments", tier, func() float64 { _, n := l.inTier(tier); return n }))
+		m.Add(tierGauge("segments", "Segments", tier, func() float64 { n, _ := l.tierUsage(tier); return n }),
+			tierGauge("bytes", "Bytes of segments", tier, func() float64 { _, n := l.tierUsage(tier); return n }))
 	}
 }
 
 func (m *metrics) addBlockCache(cache *sstable.BlockCache) {
-	m.GaugeFunc("scribe_ledger_block_cache_bytes", "Decoded segment blocks held in memory.",
+	m.GaugeFunc("scribe_ledger_block_cache_bytes", "Bytes of decoded segment blocks in the cache.",
 		func() float64 { return float64(cache.Stats().Bytes) })
-	m.GaugeFunc("scribe_ledger_block_cache_max_bytes", "Decoded segment blocks that may be held in memory.",
+	m.GaugeFunc("scribe_ledger_block_cache_max_bytes", "Capacity of the block cache in bytes.",
 		func() float64 { return float64(cache.Stats().MaxBytes) })
 	count := func(name, help string, value func() float64) {
 		m.Add(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: name, Help: help}, value))
 	}
-	count("scribe_ledger_block_cache_hits_total", "Segment blocks found in memory.",
+	count("scribe_ledger_block_cache_hits_total", "Block cache hits.",
 		func() float64 { return float64(cache.Stats().Hits) })
-	count("scribe_ledger_block_cache_misses_total", "Segment blocks looked for in memory and not found.",
+	count("scribe_ledger_block_cache_misses_total", "Block cache misses.",
 		func() float64 { return float64(cache.Stats().Misses) })
 	count("scribe_ledger_block_cache_evictions_total",
-		"Segment blocks that went from memory to make room, or for which none was made.",
+		"Blocks evicted from the block cache or not admitted to it.",
 		func() float64 { return float64(cache.Stats().Evictions) })
 }
 
 func tierGauge(what, help string, tier manifest.Tier, value func() float64) prometheus.Collector {
 	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "scribe_ledger_tier_" + what,
-		Help:        help + " by where they are: in a file here, in an object (cold), or in both.",
+		Help:        help + " by tier: local file, object (cold), or both.",
 		ConstLabels: prometheus.Labels{"tier": tier.String()}}, value)
 }
 
-// inTier counts the segments that are somewhere, and their bytes.
-func (l *Ledger) inTier(tier manifest.Tier) (segments, bytes float64) {
+// tierUsage returns the number and total size of the segments in a tier.
+func (l *Ledger) tierUsage(tier manifest.Tier) (segments, bytes float64) {
 	for _, s := range l.Manifest().Segments {
 		if s.Tier == tier.String() {
 			segments++

@@ -12,14 +12,15 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// It runs in one goroutine, so the race detector would find nothing in it and make it ten times slower; what runs beside
-// each other is in concurrent_test.go.
+// The model test is single-threaded, so the race detector would find nothing and make it ten times
+// slower. See concurrent_test.go for the concurrent tests.
 
-// TestModel: whatever is done to a ledger, in whatever state its memtables and segments are, it answers as the model.
+// TestModel checks that a ledger behaves like the model for any sequence of operations and any
+// layout of memtables and segments.
 func TestModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		mem := vfs.NewMem()
-		x := &machine{opts: testOptions(mem), m: newModel(testWindow), store: newObjects(),
+		x := &machine{opts: testOptions(mem), m: newModel(testWindow), store: newMemStore(),
 			objects: map[manifest.Range]manifest.Object{}}
 		x.opts.Cold = x.store
 		x.opts.Compression = rapid.SampledFrom([]segfile.Compression{segfile.Zstd, segfile.S2}).Draw(t, "compression")
@@ -31,12 +32,12 @@ func TestModel(t *testing.T) {
 			"write":      x.write,
 			"write more": x.write,
 			"write lots": x.write,
-			"look":       x.look,
-			"look more":  x.look,
+			"look":       x.beginWrite,
+			"look more":  x.beginWrite,
 			"bulk":       x.bulk,
 			"seal":       x.seal,
 			"propose":    x.propose,
-			"again":      x.again,
+			"again":      x.repeatRecord,
 			"flush":      x.flush,
 			"flush more": x.flush,
 			"merge":      x.mergeAny,
@@ -47,7 +48,7 @@ func TestModel(t *testing.T) {
 			"read":       x.read,
 			"read more":  x.read,
 			"read lots":  x.read,
-			"walk on":    x.walkOn,
+			"walk on":    x.advancePinned,
 			"upload":     x.upload,
 			"tiered":     x.tieredAny,
 			"evict":      x.evict,

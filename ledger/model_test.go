@@ -13,22 +13,23 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// model is a ledger in a slice. It shares nothing with the real one but the canonical record.
+// model is a reference ledger stored in a slice. It shares only the canonical record encoding with
+// the real one.
 type model struct {
 	window  int // idempotency keys remembered
 	entries []Entry
-	roots   []merkle.Hash // roots[n] is that of the first n entries
+	roots   []merkle.Hash // roots[n] is the root of the first n entries
 	tree    tlog.Frontier
 	time    int64
 	memory  []memo
 
 	sealed   []tlog.Descriptor // sealed ranges, oldest first; roots filled in
-	recorded int               // how many of them the log records
+	recorded int               // number of sealed ranges that are recorded
 	active   uint64            // first seq that is not sealed
 
 	parts  []manifest.Range               // the recorded segments
 	merges []manifest.Range               // decided and not recorded
-	ever   map[manifest.Range]merkle.Hash // all that were ever recorded, with their roots
+	ever   map[manifest.Range]merkle.Hash // roots of all segments ever recorded
 
 	keys modelKeys
 }
@@ -60,9 +61,9 @@ func (m *model) add(e Entry) *Entry {
 	return &m.entries[len(m.entries)-1]
 }
 
-// write is the result of a command that was stamped with time.
+// write applies a write with the given timestamp and returns its result.
 func (m *model) write(cmd *Command, time int64) Result {
-	if err := m.keys.judge(cmd); err != nil {
+	if err := m.keys.authorize(cmd); err != nil {
 		return Result{Err: err}
 	}
 	for _, r := range m.memory {
@@ -77,14 +78,14 @@ func (m *model) write(cmd *Command, time int64) Result {
 		return Result{Receipt: again}
 	}
 	for i, op := range cmd.Ops {
-		if err := m.judge(i, op); err != nil {
+		if err := m.checkPreconditions(i, op); err != nil {
 			return Result{Err: err}
 		}
 	}
 	return m.append(cmd, time)
 }
 
-// append is what a write comes to that was judged.
+// append applies a write that has passed its checks.
 func (m *model) append(cmd *Command, time int64) Result {
 	m.time = max(m.time, time)
 	rec := Receipt{FirstSeq: m.size(), Count: uint64(len(cmd.Ops)), Time: m.time}
@@ -102,7 +103,7 @@ func (m *model) append(cmd *Command, time int64) Result {
 	return Result{Receipt: rec}
 }
 
-func (m *model) judge(i int, op WriteOp) error {
+func (m *model) checkPreconditions(i int, op WriteOp) error {
 	newest := m.version(op.Key, m.size())
 	live := newest != nil && newest.Op == tlog.OpPut
 	for _, c := range op.Conditions {
@@ -136,7 +137,7 @@ func (m *model) seal(first uint64) {
 	m.active = m.size()
 }
 
-// segmentRoot is the root of a segment's tree, whose leaves stand in segment order.
+// segmentRoot returns the root of a segment's tree, with the leaves in segment order.
 func segmentRoot(entries []Entry) merkle.Hash {
 	var f tlog.Frontier
 	for _, e := range inSegmentOrder(entries) {
@@ -181,8 +182,8 @@ func (m *model) record(d tlog.Descriptor, time int64) {
 	m.add(Entry{Record: tlog.Record{Op: tlog.OpSegment, Key: []byte(d.ID())}, Value: d.Append(nil)})
 }
 
-// merge says whether a merge is decided: of two or more recorded segments, none of which is being merged, and no more
-// than four at a time.
+// merge reports whether a merge is accepted. It needs two or more recorded segments that are not
+// being merged, and at most four merges may be pending.
 func (m *model) merge(r manifest.Range) bool {
 	count, begins, ends := 0, false, false
 	for _, x := range m.parts {
@@ -203,7 +204,7 @@ func (m *model) merge(r manifest.Range) bool {
 	return true
 }
 
-// version is the newest version of key among the first n entries, a tombstone too.
+// version returns the newest version of key among the first n entries, including tombstones.
 func (m *model) version(key []byte, n uint64) *Entry {
 	for i := int(min(n, m.size())) - 1; i >= 0; i-- {
 		if e := &m.entries[i]; e.Op != tlog.OpSegment && bytes.Equal(e.Key, key) {
@@ -213,7 +214,7 @@ func (m *model) version(key []byte, n uint64) *Entry {
 	return nil
 }
 
-// pick is the version that a selector picks: an entry, or an error.
+// pick returns the version that a selector selects, or an error.
 func (m *model) pick(key []byte, sel Selector) (*Entry, error) {
 	n := m.size()
 	switch sel.Kind {
@@ -235,7 +236,7 @@ func (m *model) pick(key []byte, sel Selector) (*Entry, error) {
 	return nil, &NotFoundError{}
 }
 
-// get is what Get gives.
+// get models Get.
 func (m *model) get(key []byte, sel Selector) (*Entry, error) {
 	e, err := m.pick(key, sel)
 	switch {
@@ -247,7 +248,7 @@ func (m *model) get(key []byte, sel Selector) (*Entry, error) {
 	return nil, &NotFoundError{Tombstone: true, Seq: e.Seq}
 }
 
-// until is how many entries have a time at or before t.
+// until returns the number of entries with a timestamp at or before t.
 func (m *model) until(t int64) (n uint64) {
 	for n < m.size() && m.entries[n].Time <= t {
 		n++
@@ -294,9 +295,9 @@ func (m *model) from(seq uint64) (out []*Entry) {
 	return out
 }
 
-// same compares an entry that was read with the model's. Without values one may be missing; a leaf may be when leaf is
-// not set.
-func same(got, want *Entry, values, leaf bool) error {
+// compareEntry compares an entry with the model's. The value may be missing if values were not
+// requested, and so may the leaf unless leaf is set.
+func compareEntry(got, want *Entry, values, leaf bool) error {
 	ok := got.Op == want.Op && got.Seq == want.Seq && got.Time == want.Time && bytes.Equal(got.Key, want.Key) &&
 		got.ContentType == want.ContentType && got.Principal == want.Principal && got.ValueSize == want.ValueSize
 	if values || got.Value != nil {
@@ -315,22 +316,22 @@ func same(got, want *Entry, values, leaf bool) error {
 	return nil
 }
 
-// walked holds an iterator, to its end, against what it must give.
-func walked(it Iterator, want []*Entry, values, leaf bool) error {
+// checkIterator reads an iterator to its end and compares it with the expected entries.
+func checkIterator(it Iterator, want []*Entry, values, leaf bool) error {
 	defer it.Close()
 	for i, w := range want {
 		if !it.Next() {
 			return fmt.Errorf("ends after %d of %d entries: %v", i, len(want), it.Err())
 		}
-		if err := same(it.Entry(), w, values, leaf); err != nil {
+		if err := compareEntry(it.Entry(), w, values, leaf); err != nil {
 			return fmt.Errorf("entry %d of %d: %w", i, len(want), err)
 		}
 	}
 	if it.Next() {
-		return fmt.Errorf("goes on after %d entries with %+v", len(want), it.Entry().Record)
+		return fmt.Errorf("unexpected entry after %d entries: %+v", len(want), it.Entry().Record)
 	}
 	if it.Entry() != nil {
-		return fmt.Errorf("stands on entry %d after its end", it.Entry().Seq)
+		return fmt.Errorf("positioned at entry %d after its end", it.Entry().Seq)
 	}
 	return it.Err()
 }

@@ -12,15 +12,16 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// modelKeys are the keys of clients, as the formats' pages have them (docs/reference/format/command.md, docs/reference/format/manifest.md).
+// modelKeys models the access key table as specified in docs/reference/format/command.md and
+// docs/reference/format/manifest.md.
 type modelKeys struct {
-	prefix string // empty: the ledger is open
+	prefix string // empty if the ledger is unprotected
 	basis  uint64
 	values map[string]string
 }
 
-// judge is what a client's write meets.
-func (k *modelKeys) judge(cmd *Command) error {
+// authorize returns the access error for a client write, or nil.
+func (k *modelKeys) authorize(cmd *Command) error {
 	if k.prefix == "" {
 		return nil
 	}
@@ -33,7 +34,7 @@ func (k *modelKeys) judge(cmd *Command) error {
 	return nil
 }
 
-// encode is how a manifest has them.
+// encode returns the table's manifest encoding.
 func (k *modelKeys) encode() []byte {
 	if k.prefix == "" {
 		return nil
@@ -47,7 +48,7 @@ func (k *modelKeys) encode() []byte {
 	return b
 }
 
-// reserved is the result of a write below the reserved prefix, of one op.
+// reserved applies a single-op write under the reserved prefix.
 func (m *model) reserved(cmd *Command, r command.Reserved, time int64) Result {
 	k, op := &m.keys, cmd.Ops[0]
 	name, isKey := strings.CutPrefix(string(op.Key), r.Prefix+"keys/")
@@ -70,8 +71,8 @@ func (m *model) reserved(cmd *Command, r command.Reserved, time int64) Result {
 	return m.append(cmd, time)
 }
 
-// changeKeys proposes a change of the clients' keys, or an entry of the audit trail; some by what holds no more. Most ledgers
-// stay open for a while.
+// changeKeys proposes an access key change or an audit entry, sometimes against a stale revision.
+// Most ledgers stay unprotected for a while.
 func (x *machine) changeKeys(t *rapid.T) {
 	k := &x.m.keys
 	if k.prefix == "" && rapid.IntRange(0, 4).Draw(t, "begins") > 0 {

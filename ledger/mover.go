@@ -8,62 +8,68 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 )
 
-// mover moves segments between their files here and the object store. A segment loses its file in this order, and each step is
-// durable before the next:
+// A mover moves segments between local files and the object store. Eviction takes these steps, each
+// of which is durable before the next starts:
 //
-//	the log says that there is an object → the manifest here lists it → its meta tail is here, verified against the root
-//	  → reads go to the object → the file is removed after its last reader
+//  1. The log records the object.
+//  2. The local manifest lists the object.
+//  3. The metadata tail is stored locally and verified against the root.
+//  4. Reads switch to the object.
+//  5. The file is removed after its last reader finishes.
 //
-// After a crash at any point Open finds the file, or the object in the manifest with the meta tail beside it. Open removes what a
-// half-done eviction has left, and Evict begins anew. A file comes back the other way: the whole object is here, verified → reads
-// go to the file → the meta tail is removed.
+// After a crash at any point, Open finds either the file, or the object in the manifest and its
+// metadata tail. Open cleans up a partial eviction, and Evict starts again. Fetching is the
+// reverse: the object is downloaded and verified, reads switch to the file, and the metadata tail
+// is removed.
 type mover struct {
 	l  *Ledger
-	mu sync.Mutex // held through each move: one at a time, but for those of FetchAll
+	mu sync.Mutex // serializes moves; FetchAll runs several under one acquisition
 }
 
-// Evict removes the file of a segment that has an object. It returns nil when the file is gone, or was before. ErrNoSegment,
-// ErrNoObject or ErrNoCold say that it cannot be evicted; a *ColdError that the store gave no meta tail of this segment: then the
-// file stays. For any goroutine.
-func (l *Ledger) Evict(ctx context.Context, id string) error { return l.mover.evict(ctx, id) }
+// Evict removes the local file of a segment that has an object. It returns nil if the segment is
+// already evicted, and ErrNoSegment, ErrNoObject or ErrNoCold if it cannot be evicted. If the store
+// does not return a valid metadata tail, Evict keeps the file and returns a *ColdError. It is safe
+// for concurrent use.
+func (l *Ledger) Evict(ctx context.Context, id string) error { return l.mover.evictSegment(ctx, id) }
 
-// Fetch brings back the file of an evicted segment. It returns nil when the file is here, or never went. After an error, and in a
-// later process, the next call continues where this one ended. For any goroutine.
-func (l *Ledger) Fetch(ctx context.Context, id string) error { return l.mover.fetch(ctx, id) }
+// Fetch downloads the file of an evicted segment. It returns nil if the file is already local.
+// After an error or a restart, the next call resumes the download. It is safe for concurrent use.
+func (l *Ledger) Fetch(ctx context.Context, id string) error { return l.mover.fetchSegment(ctx, id) }
 
-// RenewMeta replaces the meta tail of an evicted segment by a new copy, after damage was found in it: a *ColdError with a
-// *vfs.CorruptError behind the object's meta offset.
+// RenewMeta downloads an evicted segment's metadata tail again. Call it after a *ColdError that
+// wraps a *vfs.CorruptError at or after the object's metadata offset.
 func (l *Ledger) RenewMeta(ctx context.Context, id string) error { return l.mover.renewMeta(ctx, id) }
 
-// FetchAll brings back the files of all evicted segments, several at a time (default 4, at most 16), and reports progress, one
-// call at a time. After an error, and in a later process, the next call continues where this one ended. Evict and Fetch wait
-// meanwhile. Segments that are evicted later are not brought back.
+// FetchAll downloads the files of all evicted segments, parallel at a time (default 4, at most 16).
+// Calls to progress are serialized. After an error or a restart, the next call resumes the
+// downloads. Evict and Fetch block until it returns, and segments evicted later are not fetched.
 func (l *Ledger) FetchAll(ctx context.Context, parallel int, progress func(FetchProgress)) error {
 	return l.mover.fetchAll(ctx, parallel, progress)
 }
 
-// ListObject has the manifest on disk list the object of a segment, if the log has recorded one. A file that takes the place
-// of the segment's own may then have another length. ErrNoSegment, ErrNoObject or ErrNoCold when it has none.
+// ListObject adds a segment's recorded object to the manifest on disk. After that, the segment's
+// file may be replaced by one of a different length. It returns ErrNoSegment, ErrNoObject or
+// ErrNoCold if there is no such object.
 func (l *Ledger) ListObject(id string) error {
 	_, _, err := l.mover.listObject(id, manifest.Object{})
 	return err
 }
 
-// begin waits for other moves, and pins the segment: files of it that readers do not use yet are not removed. The caller calls
-// done at the end.
-func (m *mover) begin(id string) (done func()) {
+// beginMove waits for other moves and pins the segment, so that files not yet used by readers are
+// not removed. The caller must call done.
+func (m *mover) beginMove(id string) (done func()) {
 	m.mu.Lock()
-	m.l.files.Pin(id)
+	m.l.files.pin(id)
 	return func() {
-		m.l.files.Unpin(id)
+		m.l.files.unpin(id)
 		m.mu.Unlock()
 	}
 }
 
-func (m *mover) evict(ctx context.Context, id string) error {
-	defer m.begin(id)()
+func (m *mover) evictSegment(ctx context.Context, id string) error {
+	defer m.beginMove(id)()
 	g, t, err := m.listObject(id, manifest.Object{})
-	if err != nil || t.cold() {
+	if err != nil || t.isCold() {
 		return err
 	}
 	meta, err := m.l.segments.fetchMeta(ctx, m.l.dir.metaFile(id), g)
@@ -75,13 +81,13 @@ func (m *mover) evict(ctx context.Context, id string) error {
 		return fmt.Errorf("evict segment %s: %w", id, err)
 	}
 	m.l.metrics.evictions.Inc()
-	m.l.opts.Logger.Info("segment evicted: its object is read from now on", "segment", id, "object", g.Object.Name)
+	m.l.opts.Logger.Info("segment evicted; reading from its object", "segment", id, "object", g.Object.Name)
 	return nil
 }
 
-func (m *mover) fetch(ctx context.Context, id string) error {
-	defer m.begin(id)()
-	g, t, err := m.coldOf(id)
+func (m *mover) fetchSegment(ctx context.Context, id string) error {
+	defer m.beginMove(id)()
+	g, t, err := m.coldSegment(id)
 	if t == nil {
 		return err
 	}
@@ -94,19 +100,19 @@ func (m *mover) fetch(ctx context.Context, id string) error {
 		return fmt.Errorf("fetch segment %s: %w", id, err)
 	}
 	m.l.metrics.fetches.Inc()
-	m.l.opts.Logger.Info("segment fetched: its file is here again", "segment", id, "object", g.Object.Name)
+	m.l.opts.Logger.Info("segment fetched from the object store", "segment", id, "object", g.Object.Name)
 	return nil
 }
 
 func (m *mover) renewMeta(ctx context.Context, id string) error {
-	defer m.begin(id)()
-	g, t, err := m.coldOf(id)
+	defer m.beginMove(id)()
+	g, t, err := m.coldSegment(id)
 	if t == nil {
 		return err
 	}
 	meta, err := m.l.segments.fetchMeta(ctx, m.l.dir.metaFile(id), g)
 	if err != nil {
-		return fmt.Errorf("renew the meta tail of segment %s: %w", id, err)
+		return fmt.Errorf("renew the metadata tail of segment %s: %w", id, err)
 	}
 	defer meta.release()
 	return m.switchTable(t, meta, "")

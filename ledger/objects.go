@@ -5,14 +5,15 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 )
 
-// The replicated state says which segments have a verified object in the object store. Whoever has uploaded an object, and
-// read it back, has the log record it (a tiered command). From then on each replica may remove its own file (mover.go), and
-// whether it does is its own affair.
+// The replicated state tracks which segments have a verified object in the object store. A node
+// that has uploaded an object and read it back proposes a tiered command to record it. Each replica
+// then decides independently whether to remove its local file (see mover.go).
 
-// applyTiered gives the recorded segment of exactly these entries its object, if it has none. Otherwise the command was
-// proposed twice, by two uploaders, or too late: the segment is part of a merged one by now.
+// applyTiered sets the object of the recorded segment with exactly this range, and reports whether
+// it did. It ignores a duplicate command, including one from a second uploader, and a stale command
+// for a segment that has since been merged.
 func (a *applier) applyTiered(t *command.Tiered) bool {
-	next := a.l.partition.Load().WithObject(t.Range, t.Root, t.Object)
+	next := a.l.partition.Load().withObject(t.Range, t.Root, t.Object)
 	if next == nil {
 		return false
 	}
@@ -21,25 +22,25 @@ func (a *applier) applyTiered(t *command.Tiered) bool {
 	return true
 }
 
-// TieredWant is the want to record that a segment has its object. Whoever has uploaded the object and read all of it back
-// proposes it: from then on members may remove their own files.
+// TieredCommand returns the command that records a segment's object. Propose it only after
+// uploading the object and reading all of it back, because members may then remove their files.
 func TieredWant(g manifest.Segment, object manifest.Object) Want {
 	t := command.Tiered{Range: manifest.Range{FirstSeq: g.FirstSeq, LastSeq: g.LastSeq}, Root: g.Root, Object: object}
 	return Want{Key: WantKey{Kind: command.KindTiered, First: t.FirstSeq, Last: t.LastSeq}, Data: command.EncodeTiered(&t)}
 }
 
-// Untiered returns the segments that need an object and can get it from here, by ascending seq: recorded, installed here as
-// they were recorded, and not about to be merged.
-func (l *Ledger) Untiered() []manifest.Segment { return l.untiered(false) }
+// Untiered returns, in seq order, the segments that this node can upload: those that have no
+// object, are installed as recorded, and are not in a pending merge.
+func (l *Ledger) Untiered() []manifest.Segment { return l.segmentsWithoutObject(false) }
 
-// UntieredInMerges returns the segments that Untiered leaves out because they are about to be merged. They need an object
-// only if the merge takes too long.
-func (l *Ledger) UntieredInMerges() []manifest.Segment { return l.untiered(true) }
+// UntieredInMerges returns the segments that Untiered omits because they are in a pending merge.
+// They need an object only if the merge takes too long.
+func (l *Ledger) UntieredInMerges() []manifest.Segment { return l.segmentsWithoutObject(true) }
 
-func (l *Ledger) untiered(merging bool) (out []manifest.Segment) {
-	p, state := l.partition.Load(), l.peek().state
-	for _, r := range p.Recorded {
-		if r.Object.Exists() || p.Merging(manifest.Range{FirstSeq: r.FirstSeq, LastSeq: r.LastSeq}) != merging {
+func (l *Ledger) segmentsWithoutObject(merging bool) (out []manifest.Segment) {
+	p, state := l.partition.Load(), l.peekView().state
+	for _, r := range p.recorded {
+		if r.Object.Exists() || p.overlapsMerge(manifest.Range{FirstSeq: r.FirstSeq, LastSeq: r.LastSeq}) != merging {
 			continue
 		}
 		g, ok := state.Segment(r.FirstSeq)
@@ -50,10 +51,11 @@ func (l *Ledger) untiered(merging bool) (out []manifest.Segment) {
 	return out
 }
 
-// Objects returns the recorded segments that have objects, by ascending seq, as of the last applied command.
+// Objects returns the recorded segments that have objects, in seq order, as of the last applied
+// command.
 func (l *Ledger) Objects() []manifest.Recorded {
 	var out []manifest.Recorded
-	for _, r := range l.partition.Load().Recorded {
+	for _, r := range l.partition.Load().recorded {
 		if r.Object.Exists() {
 			out = append(out, r)
 		}
@@ -61,14 +63,14 @@ func (l *Ledger) Objects() []manifest.Recorded {
 	return out
 }
 
-// Outdated returns the object of a segment that this member has evicted and the log has merged away; false when that is not
-// so. Nobody repairs such an object any more, and it may be removed from the store at any time.
+// Outdated returns the object of a locally evicted segment that the log has since merged, or false
+// if id is not such a segment. The object is no longer repaired and may be deleted at any time.
 func (l *Ledger) Outdated(id string) (manifest.Object, bool) {
-	for _, g := range l.peek().state.Segments {
+	for _, g := range l.peekView().state.Segments {
 		if g.Tier != manifest.Cold || infoOf(g).ID != id {
 			continue
 		}
-		for _, r := range l.partition.Load().Recorded {
+		for _, r := range l.partition.Load().recorded {
 			if r.FirstSeq <= g.FirstSeq && g.LastSeq <= r.LastSeq && r.LastSeq-r.FirstSeq > g.LastSeq-g.FirstSeq {
 				return g.Object, true
 			}

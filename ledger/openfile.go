@@ -13,19 +13,20 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// openTable opens the file of a segment. When it is missing or damaged, the *vfs.CorruptError says which entries are lost.
+// openTable opens a segment file. If it is missing or corrupt, the *vfs.CorruptError identifies the
+// lost entries.
 func (s *segments) openTable(name string, expect sstable.Info) (*table, error) {
 	return s.openAs(name, expect, &expect)
 }
 
-// openUnknown opens the file of a segment of which only the seqs are known.
+// openUnknown opens a segment file when only its seq range is known.
 func (s *segments) openUnknown(name string, span manifest.Range) (*table, error) {
 	id := tlog.SegmentID(span.FirstSeq, span.LastSeq)
 	return s.openAs(name, sstable.Info{ID: id, FirstSeq: span.FirstSeq, LastSeq: span.LastSeq}, nil)
 }
 
-// openAs is openTable of a segment of which info has the id and the seqs. expect has everything the file must agree with, or
-// is nil.
+// openAs opens the segment file with the ID and seq range in info. If expect is not nil, the file
+// must match it.
 func (s *segments) openAs(name string, info sstable.Info, expect *sstable.Info) (*table, error) {
 	t := &table{first: info.FirstSeq, last: info.LastSeq, owner: s}
 	f, err := s.openHeld(t, name)
@@ -46,27 +47,27 @@ func (s *segments) openAs(name string, info sstable.Info, expect *sstable.Info) 
 	return t, nil
 }
 
-// openHeld opens the file that a table will read. The file is held until the table's last reference is released.
+// openHeld opens a table's file and holds it until the table's last reference is released.
 func (s *segments) openHeld(t *table, name string) (vfs.File, error) {
-	s.files.Hold(s.fileOf(t))
+	s.files.hold(s.fileOf(t))
 	f, err := s.opts.FS.Open(name)
 	if err != nil {
-		s.files.Release(s.fileOf(t))
+		s.files.release(s.fileOf(t))
 	}
 	return f, err
 }
 
-// open reads what a table keeps in memory from its file, which is called name at present.
+// open loads the table's resident data from its file, whose current path is name.
 func (t *table) open(name string, info sstable.Info, expect *sstable.Info) error {
-	// The source has the name that the file will have among the segments, whatever it was opened as. It is read by calls, not
-	// through a mapping, so that the page cache does not count as this process's memory.
+	// The source is given the file's final name, even if it was opened under another. It uses read
+	// calls instead of mmap, so that the page cache is not charged to this process.
 	src, err := segfile.NewFileSource(t.owner.dir.segmentFile(info.ID), t.file)
 	if err != nil {
 		return err
 	}
 	if size := src.Size(); info.Bytes != 0 && uint64(size) != info.Bytes {
 		return &vfs.CorruptError{File: name, Offset: size, Reason: fmt.Sprintf(
-			"the file has %d bytes, the manifest says %d; restore it from a peer or a backup", size, info.Bytes)}
+			"the file has %d bytes, but the manifest lists %d; restore it from a peer or a backup", size, info.Bytes)}
 	}
 	t.Table, err = sstable.Open(src, sstable.Options{Cache: t.owner.cache,
 		ResidentBytes: t.owner.opts.ResidentBytes, Expect: expect})
@@ -76,11 +77,11 @@ func (t *table) open(name string, info sstable.Info, expect *sstable.Info) error
 	return err
 }
 
-// openVerified opens a segment's file and reads all of it. A file that is damaged, missing, or of another segment is a
-// *vfs.CorruptError.
+// openVerified opens a segment file and verifies all of it. It returns a *vfs.CorruptError if the
+// file is corrupt, missing or from a different segment.
 func (s *segments) openVerified(name string, want manifest.Segment) (*table, error) {
 	expect := infoOf(want)
-	expect.Bytes = 0 // this file may be another member's, or this one's of another configuration
+	expect.Bytes = 0 // the size may differ if another member or configuration wrote the file
 	t, err := s.openTable(name, expect)
 	if err != nil {
 		return nil, err
@@ -96,11 +97,12 @@ func (s *segments) openVerified(name string, want manifest.Segment) (*table, err
 	return t, nil
 }
 
-// sameInfo compares what the root does not cover. A snapshot with wrong bounds would mislead searches.
+// sameInfo compares the properties that the root does not cover. Wrong bounds in a snapshot would
+// misdirect searches.
 func sameInfo(name string, own, want sstable.Info) error {
 	own.Bytes, want.Bytes = 0, 0
 	if fmt.Sprint(own) != fmt.Sprint(want) {
-		return &vfs.CorruptError{File: name, Reason: fmt.Sprintf("the segment is %+v, the snapshot says %+v", own, want)}
+		return &vfs.CorruptError{File: name, Reason: fmt.Sprintf("the segment is %+v, but the snapshot lists %+v", own, want)}
 	}
 	return nil
 }

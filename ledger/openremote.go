@@ -14,33 +14,34 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// With Options.RemoteMeta a ledger is the reader of an archive, and has no file but its manifest. What a table keeps in memory
-// (footer, properties, index, filters, the upper part of its tree) lies in one piece at the object's end, and the manifest
-// tells where it begins. So a segment is opened with one request for that piece and one for its last tile of leaves, and many
-// segments are opened at a time. Other tiles, of leaves and of the seq index, are read when they are needed, as blocks are.
+// With Options.RemoteMeta, a ledger reads an archive and has no local file except its manifest. A
+// table's resident data (footer, properties, index, filters and upper tree levels) is contiguous at
+// the end of the object, at an offset derived from the manifest. Opening a segment therefore takes
+// one request for that data and one for the last tile of leaves, and many segments are opened
+// concurrently. Other leaf and seq index tiles are read on demand, like blocks.
 
 const (
-	remoteOpens = 16        // segments being opened at one time
-	remoteBytes = 128 << 20 // of pieces held for that at one time
-	remotePiece = 4 << 20   // bytes of one request
-	// maxRemotePiece is the largest piece that is held. Of a larger one the table reads what it needs, and keeps no
-	// partitions.
-	maxRemotePiece = 96 << 20
+	remoteOpens      = 16        // segments opened concurrently
+	remoteBytes      = 128 << 20 // total bytes buffered while opening
+	remoteChunkBytes = 4 << 20   // bytes per request
+	// maxResidentBuffer is the largest resident data that is buffered. For larger data, the table
+	// reads what it needs and keeps no partitions.
+	maxResidentBuffer = 96 << 20
 )
 
-// openRemotes opens all segments of a state over their objects alone. After an error none stays open.
+// openRemotes opens all segments of state from their objects alone. On error it closes them all.
 func (s *segments) openRemotes(state *manifest.State) ([]*table, error) {
 	tables := make([]*table, len(state.Segments))
-	room := semaphore.NewWeighted(remoteBytes)
+	budget := semaphore.NewWeighted(remoteBytes)
 	group, ctx := errgroup.WithContext(s.closing)
 	group.SetLimit(remoteOpens)
 	for i, g := range state.Segments {
 		group.Go(func() error {
-			n := min(int64(g.Object.Bytes-remoteFrom(g)), remoteBytes)
-			if err := room.Acquire(ctx, n); err != nil {
+			n := min(int64(g.Object.Bytes-residentOffset(g)), remoteBytes)
+			if err := budget.Acquire(ctx, n); err != nil {
 				return err
 			}
-			defer room.Release(n)
+			defer budget.Release(n)
 			var err error
 			tables[i], err = s.openRemote(g)
 			return err
@@ -57,17 +58,17 @@ func (s *segments) openRemotes(state *manifest.State) ([]*table, error) {
 	return tables, nil
 }
 
-// remoteFrom is where the part of an object begins that its table keeps in memory; the object's end when that part is too
-// large.
-func remoteFrom(g manifest.Segment) uint64 {
+// residentOffset returns the offset of an object's resident data, or the object's size if that data
+// is too large to buffer.
+func residentOffset(g manifest.Segment) uint64 {
 	from := sstable.ResidentFrom(g.Object.MetaOffset, g.Entries)
-	if from > g.Object.Bytes || g.Object.Bytes-from > maxRemotePiece {
+	if from > g.Object.Bytes || g.Object.Bytes-from > maxResidentBuffer {
 		return g.Object.Bytes
 	}
 	return from
 }
 
-// openRemote opens a segment over its object alone, or takes the table of Options.Earlier.
+// openRemote opens a segment from its object alone, or shares the table of Options.Earlier.
 func (s *segments) openRemote(g manifest.Segment) (*table, error) {
 	if s.opts.Cold == nil {
 		return nil, fmt.Errorf("segment %s: %w", infoOf(g).ID, ErrNoCold)
@@ -77,14 +78,15 @@ func (s *segments) openRemote(g manifest.Segment) (*table, error) {
 	}
 	t := &table{first: g.FirstSeq, last: g.LastSeq, owner: s, object: g.Object}
 	t.refs.Store(1)
-	if s.takeOver(t) {
+	if s.shareEarlier(t) {
 		return t, nil
 	}
 	err := t.openRemote(g, false)
-	if corrupt := (*vfs.CorruptError)(nil); errors.As(err, &corrupt) { // perhaps only in a cached copy, or on the way
+	// a cache or the transfer may be at fault
+	if corrupt := (*vfs.CorruptError)(nil); errors.As(err, &corrupt) {
 		err = t.openRemote(g, true)
 	}
-	return t, t.failed(err)
+	return t, t.wrapError(err)
 }
 
 func (t *table) openRemote(g manifest.Segment, fresh bool) error {
@@ -92,26 +94,26 @@ func (t *table) openRemote(g manifest.Segment, fresh bool) error {
 	if err != nil {
 		return err
 	}
-	held := &bufferedTail{forwardingSource: forwardingSource{src}, from: int64(remoteFrom(g))}
+	held := &bufferedTail{forwardingSource: forwardingSource{src}, from: int64(residentOffset(g))}
 	if err := held.load(fresh); err != nil {
 		return err
 	}
-	defer held.drop()
+	defer held.freeBuffer()
 	expect := infoOf(g)
 	expect.Bytes = g.Object.Bytes
 	if t.Table, err = sstable.Open(held, sstable.Options{Cache: t.owner.cache, Expect: &expect}); err != nil {
 		return err
 	}
 	if t.MetaOffset() != g.Object.MetaOffset {
-		return &vfs.CorruptError{File: src.Name(), Reason: fmt.Sprintf("its meta tail begins at %d, the manifest says %d",
+		return &vfs.CorruptError{File: src.Name(), Reason: fmt.Sprintf("metadata tail starts at %d, but the manifest lists %d",
 			t.MetaOffset(), g.Object.MetaOffset)}
 	}
 	t.nodes, err = t.LedgerNodes()
 	return err
 }
 
-// takeOver makes t share the table that the earlier ledger has of the same object.
-func (s *segments) takeOver(t *table) bool {
+// shareEarlier makes t share the earlier ledger's table for the same object, if there is one.
+func (s *segments) shareEarlier(t *table) bool {
 	if s.opts.Earlier == nil {
 		return false
 	}
@@ -129,7 +131,7 @@ func (s *segments) takeOver(t *table) bool {
 	return true
 }
 
-// cacheFor returns the block cache of a ledger: its own, or that of Options.Earlier, whose tables it may share.
+// cacheFor returns a new block cache, or the cache of Options.Earlier, whose tables may be shared.
 func cacheFor(o Options) *sstable.BlockCache {
 	if o.Earlier != nil {
 		return o.Earlier.cache
@@ -137,14 +139,14 @@ func cacheFor(o Options) *sstable.BlockCache {
 	return sstable.NewBlockCache(o.BlockCacheBytes)
 }
 
-// bufferedTail is a source whose end is in memory while a table is opened.
+// A bufferedTail is a source whose end is buffered in memory while a table is being opened.
 type bufferedTail struct {
 	forwardingSource
 	from int64
 	held atomic.Pointer[[]byte]
 }
 
-// load reads the end; with fresh set, not from any copy of the object.
+// load buffers the end of the object. If fresh is set, it bypasses caches.
 func (h *bufferedTail) load(fresh bool) error {
 	size := h.Size()
 	if h.from >= size {
@@ -155,11 +157,11 @@ func (h *bufferedTail) load(fresh bool) error {
 		read = h.ReadFresh
 	}
 	b := make([]byte, size-h.from)
-	for at := int64(0); at < int64(len(b)); at += remotePiece {
-		piece := b[at:min(at+remotePiece, int64(len(b)))]
-		if n, err := read(piece, h.from+at); n < len(piece) {
+	for at := int64(0); at < int64(len(b)); at += remoteChunkBytes {
+		chunk := b[at:min(at+remoteChunkBytes, int64(len(b)))]
+		if n, err := read(chunk, h.from+at); n < len(chunk) {
 			if err == nil || errors.Is(err, io.EOF) {
-				err = &vfs.CorruptError{File: h.Name(), Offset: h.from + at + int64(n), Reason: "the object ends early"}
+				err = &vfs.CorruptError{File: h.Name(), Offset: h.from + at + int64(n), Reason: "the object is truncated"}
 			}
 			return err
 		}
@@ -168,8 +170,8 @@ func (h *bufferedTail) load(fresh bool) error {
 	return nil
 }
 
-// drop frees the memory. Later reads go to the store.
-func (h *bufferedTail) drop() { h.held.Store(nil) }
+// freeBuffer releases the buffer. Later reads go to the store.
+func (h *bufferedTail) freeBuffer() { h.held.Store(nil) }
 
 // ReadAt implements segfile.Source.
 func (h *bufferedTail) ReadAt(p []byte, off int64) (int, error) {

@@ -12,71 +12,85 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// Options of Open. Zero fields mean the default named beside them; FS, Dir and ClusterID have none.
+// Options configures Open. A zero field selects its documented default. FS, Dir and ClusterID are
+// required.
 type Options struct {
 	FS        vfs.FS
 	Dir       string // the ledger's directory: MANIFEST and segments/
-	ClusterID string // of the data; a manifest of another cluster is refused
+	ClusterID string // a manifest from another cluster is rejected
 
-	Origin          string              // first line of checkpoints; default "scribe/" + ClusterID
-	MemtableBytes   int64               // of all memtables, whatever size the leader seals them at (Overfull, OverdueSeal); default no bound
-	ResidentBytes   int64               // of index and filters that each segment keeps in memory; default that of package sstable
-	AwaitDescriptor vfs.Wait            // has an installation wait for file descriptors; default: it fails
-	SealBytes       int64               // memtable bytes at which a seal is wanted; default 64 MiB
-	SealAge         time.Duration       // of the oldest put or delete at which a seal is wanted; default 5 min, negative never
-	MaxSealed       int                 // sealed memtables waiting for their flush before writes are refused; default 4
-	BlockCacheBytes int64               // decoded segment blocks kept in memory; default 64 MiB, negative none
-	BlockBytes      int                 // of a segment's data blocks before compression; default sstable.DefaultBlockBytes
-	Compression     segfile.Compression // of segment blocks
+	Origin string // first line of checkpoints; default "scribe/" + ClusterID
+	// limit for all memtables, whatever the leader's seal size (see Overfull, OverdueSeal); default
+	// none
+	MemtableBytes int64
+	// index and filter bytes kept in memory per segment; default as in package sstable
+	ResidentBytes   int64
+	AwaitDescriptor vfs.Wait // lets an installation wait for file descriptors; by default it fails
+	SealBytes       int64    // memtable size that triggers a seal; default 64 MiB
+	// age of the oldest put or delete that triggers a seal; default 5 min, negative disables
+	SealAge time.Duration
+	// number of unflushed sealed memtables at which writes are rejected; default 4
+	MaxSealed int
+	// capacity for decoded segment blocks; default 64 MiB, negative disables
+	BlockCacheBytes int64
+	BlockBytes      int                 // uncompressed data block size; default sstable.DefaultBlockBytes
+	Compression     segfile.Compression // compression of segment blocks
 
-	// CompactFanIn is the fewest neighbouring segments that are merged into one, and four times as many while writes come
-	// fast. At most 64 are. Default 4; negative merges nothing by itself.
+	// CompactFanIn is the minimum number of adjacent segments in a compaction. It is quadrupled
+	// under heavy write load, and a compaction has at most 64 inputs. The default is 4. A negative
+	// value disables automatic compaction.
 	CompactFanIn          int
-	CompactMaxBytes       int64 // of a merged segment; default 16 GiB
-	CompactBytesPerSecond int64 // that a merge writes; default 64 MiB, negative is no bound
+	CompactMaxBytes       int64 // maximum size of a merged segment; default 16 GiB
+	CompactBytesPerSecond int64 // compaction write rate limit; default 64 MiB, negative disables
 
-	// CheckEvery is how many entries lie between two agreed ledger roots (RootCheck); default 65,536. All members must have
-	// the same value: roots of different sizes cannot be compared.
+	// CheckEvery is the number of entries between ledger root comparisons (see RootCheck). The
+	// default is 65,536. It must be the same on all members, because roots of different sizes
+	// cannot be compared.
 	CheckEvery uint64
 
-	// Cold is the object store; nil is none, and then no segment may be there only.
+	// Cold is the object store. If it is nil, every segment must have a local file.
 	Cold Cold
-	// ColdTimeout bounds how long the meta tail of a segment may take to come from it; default 2 min.
+	// ColdTimeout limits the time to download a segment's metadata tail. The default is 2 minutes.
 	ColdTimeout time.Duration
-	// RemoteMeta is for readers of an archive, which have a manifest and no other file. Meta tails are read from Cold, too, and
-	// nothing is written to Dir.
+	// RemoteMeta opens an archive for reading with only a manifest. Metadata tails are also read
+	// from Cold, and nothing is written to Dir.
 	RemoteMeta bool
-	// Earlier is a ledger with RemoteMeta over an earlier state of the same archive. Open shares its open segments and its
-	// cache, and does not close it.
+	// Earlier is a RemoteMeta ledger for an earlier state of the same archive. Open shares its open
+	// segments and its cache, and does not close it.
 	Earlier *Ledger
-	// Leaves gives the leaf hashes of the entries first, first+1, … from another place than the segments, which give one for
-	// each request. first begins a tile of the ledger tree, and dst is as long as the tile. The answer is verified, and an
-	// error has the segments read. Default none.
+	// Leaves optionally supplies the leaf hashes of entries first, first+1, and so on. It is an
+	// alternative to the segments, which may need one request per leaf. first is the start of a
+	// ledger tree tile, and dst has the tile's length. The result is verified, and on error the
+	// segments are read instead.
 	Leaves func(first uint64, dst []merkle.Hash) error
 
-	// Notify is called when Wanted or Installed may have changed, from any goroutine and with locks held. It must not block,
-	// and must not call the ledger.
+	// Notify is called when the result of DueCommands or Installed may have changed. It may be
+	// called from any goroutine with locks held, so it must not block or call the ledger.
 	Notify func()
-	// Damaged is told of each damaged file once: a *vfs.CorruptError. It must not block, and may be called from any goroutine.
+	// OnCorruptFile is called once for each corrupt file, with a *vfs.CorruptError. It may be
+	// called from any goroutine and must not block.
 	Damaged func(error)
-	// ObjectDamaged is told of a damaged object, or of a damaged meta tail, each time that it is read: an error that wraps a
-	// *vfs.CorruptError. It must not block either.
+	// OnCorruptObject is called on every read of a corrupt object or metadata tail, with an error
+	// that wraps a *vfs.CorruptError. It must not block.
 	ObjectDamaged func(error)
-	// Superseded is asked while ApplyBatch waits for the object store. True says that another state will take this one's
-	// place, and has ApplyBatch return its error. nil: never.
+	// Superseded, if set, is polled while ApplyBatch waits for the object store. It returns true if
+	// a snapshot will replace this state, which makes ApplyBatch return its error.
 	Superseded func() bool
-	// Rebuild opens the ledger without a state, whatever the manifest says. Reads give ErrRebuilding until Install.
+	// Rebuild opens the ledger without a state, ignoring the manifest. Reads return ErrRebuilding
+	// until Install.
 	Rebuild bool
-	// Manual leaves flushing and compaction to the owner, who calls FlushStep and CompactStep; no goroutine is started.
+	// Manual disables the background goroutines. The owner must call FlushStep and CompactStep.
 	Manual bool
 
-	// Smaller in tests. No configuration: all replicas must forget the same idempotency keys.
+	// windowSize is reduced in tests. It is not configurable, because all replicas must expire the
+	// same idempotency keys.
 	windowSize int
 	linkRun    int // memtable.Options.LinkRun
 
-	// TimeOfDay is the time by which signing keys end. Default Now.
+	// TimeOfDay is the clock used for signing key expiry. The default is Now.
 	TimeOfDay func() time.Time
-	// Overdue is how long ago the entry with this seq and time reached an age; negative while it has not. Default: by its time.
+	// Overdue returns how long ago the entry with this seq and timestamp reached age, or a negative
+	// duration if it has not. By default it uses the timestamp.
 	Overdue func(now time.Time, seq uint64, micros int64, age time.Duration) time.Duration
 
 	Now        func() time.Time                     // default time.Now

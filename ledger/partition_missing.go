@@ -2,28 +2,28 @@ package ledger
 
 import "github.com/scribe-ledger/scribe/ledger/manifest"
 
-// missingSegments is what the log of a restored ledger lacks of the segments that a member has.
+// missingSegments lists the commands that a restored ledger's log lacks for the local segments.
 type missingSegments struct {
 	Merges  []manifest.Range
 	Records []manifest.Segment
 	Objects []manifest.Segment
 }
 
-// Missing compares the segments that are here with what the log says of them.
-func (p *partition) Missing(segments []manifest.Segment) (out missingSegments) {
-	room := manifest.MaxMerges - len(p.Merges)
+// findMissing compares the local segments with those that the log has recorded.
+func (p *partition) findMissing(segments []manifest.Segment) (out missingSegments) {
+	slots := manifest.MaxMerges - len(p.merges)
 	for _, g := range segments {
 		span := manifest.Range{FirstSeq: g.FirstSeq, LastSeq: g.LastSeq}
-		r, recorded := p.Exact(span)
+		r, recorded := p.findExact(span)
 		switch {
-		case recorded && !r.Object.Exists() && g.Object.Exists() && g.Root == r.Root && !p.Merging(span):
+		case recorded && !r.Object.Exists() && g.Object.Exists() && g.Root == r.Root && !p.overlapsMerge(span):
 			out.Objects = append(out.Objects, g)
 		case recorded:
-		case g.LastSeq >= p.Size(), p.MergePending(span):
+		case g.LastSeq >= p.size(), p.isMergePending(span):
 			out.Records = append(out.Records, g)
-		case room > 0 && p.CanMerge(span):
+		case slots > 0 && p.canMerge(span):
 			out.Merges = append(out.Merges, span)
-			room--
+			slots--
 		}
 	}
 	return out

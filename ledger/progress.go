@@ -14,12 +14,13 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// progress is what the flusher and the compactor have done, for those who wait for it.
+// progress tracks the work that the flusher and the compactor have completed, and wakes waiters.
 type progress struct {
-	mu        sync.Mutex    // guards the fields built, info and recorded of each sealed memtable, the errors of the workers, and:
-	installed uint64        // entries below are in segments that the manifest on disk lists
-	merges    []*builtMerge // built, and not installed; oldest first
-	changed   chan struct{} // closed and replaced when one of these, or the partition, changes
+	// guards the fields below, the workers' errors, and sealed.built, info and recorded
+	mu        sync.Mutex
+	installed uint64        // entries below this seq are in the manifest on disk
+	merges    []*builtMerge // built but not installed, oldest first
+	changed   chan struct{} // closed and replaced when these fields or the partition change
 }
 
 func (p *progress) setInstalled(through uint64) {
@@ -29,17 +30,18 @@ func (p *progress) setInstalled(through uint64) {
 	p.broadcast()
 }
 
-// broadcast wakes whoever waits on changed. The caller holds mu.
+// broadcast wakes all waiters. The caller must hold mu.
 func (p *progress) broadcast() {
 	close(p.changed)
 	p.changed = make(chan struct{})
 }
 
-// waitFor waits until done, which is looked at anew whenever something changes. It gives up with the error of the worker
-// that brings it about when that is lasting; with that error, else the context's, when the context ends; with ErrClosed.
+// waitFor waits until done returns true, calling it again after every change. It returns early if
+// the worker by has a permanent error, or with ErrClosed. If ctx ends, it returns the worker's
+// error if there is one, and otherwise the context's.
 func (l *Ledger) waitFor(ctx context.Context, by *worker, done func() bool) error {
 	for {
-		// The channel is taken before done is called, so that a change after that call closes it.
+		// Load the channel before calling done, so that no change is missed.
 		l.progress.mu.Lock()
 		err, changed := by.err, l.progress.changed
 		l.progress.mu.Unlock()
@@ -62,19 +64,19 @@ func (l *Ledger) waitFor(ctx context.Context, by *worker, done func() bool) erro
 	}
 }
 
-// isPermanent says whether a worker's error is of a kind that waiting does not cure.
+// isPermanent reports whether waiting will not resolve a worker's error.
 func isPermanent(err error) bool {
 	var corrupt *vfs.CorruptError
 	var diverged *DivergedError
 	return vfs.IsShortage(err) || errors.As(err, &corrupt) || errors.As(err, &diverged)
 }
 
-// sealed is a memtable on its way into a segment, with the state as of its seal. All of it is set when it is made and never
-// changes, but the fields that progress.mu guards.
+// sealed is a memtable waiting to be flushed, with the state at its seal. It is immutable except
+// for the fields guarded by progress.mu.
 type sealed struct {
 	mem         *memtable.Table
 	last        uint64 // seq of its last entry
-	index, term uint64 // of the raft entry that sealed it
+	index, term uint64 // the Raft entry that sealed it
 	frontier    *tlog.Frontier
 	time        int64
 	partition   *partition
@@ -84,6 +86,6 @@ type sealed struct {
 	signing     *sign.State
 
 	built    *table           // its segment, once durable; guarded by progress.mu
-	info     sstable.Info     // of built; guarded by progress.mu
-	recorded *tlog.Descriptor // as the log has it, once applied; guarded by progress.mu
+	info     sstable.Info     // describes built; guarded by progress.mu
+	recorded *tlog.Descriptor // its record in the log, once applied; guarded by progress.mu
 }

@@ -9,12 +9,12 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// Proof is everything a verifier needs for one entry, but trust in the root.
+// A Proof holds everything needed to verify one entry against a trusted root.
 type Proof struct {
 	Entry  *Entry // Value may be nil
 	Record []byte // canonical record
 	Leaf   merkle.Hash
-	// Ledger tree, of the TreeSize first entries.
+	// The inclusion proof in the ledger tree of the first TreeSize entries.
 	TreeSize   uint64
 	Root       merkle.Hash
 	Inclusion  []merkle.Hash
@@ -32,20 +32,22 @@ type SegmentProof struct {
 	Inclusion []merkle.Hash
 }
 
-// Cover returns the checkpoint under which an entry is to be proven: one of more entries than its seq. The zero one is for the text of
-// what is applied so far, which nobody has signed.
+// A Cover returns the checkpoint under which to prove entry seq. Its size must exceed seq. The zero
+// value selects an unsigned checkpoint of everything applied so far.
 type Cover func(seq uint64) (sign.Signed, error)
 
-// Prove proves a version of key: the newest, a tombstone too, or with BySeq that one, in the tree of a checkpoint and, once it is
-// sealed, in its segment's tree. nil for cover is as if it gave the zero checkpoint. *NotFoundError when the key was never written,
-// ErrVersionNotFound when BySeq does not name a version of it, and the errors of cover.
+// Prove proves the version of key that sel selects, which may be a tombstone, in the tree of a
+// checkpoint and, once the entry is sealed, in its segment's tree. A nil cover selects an unsigned
+// checkpoint. It returns a *NotFoundError if the key was never written, ErrVersionNotFound if BySeq
+// does not name a version of the key, and any error from cover.
 //
-// The record is built again from what is stored, and a small value hashed again, so an entry that no longer gives the
-// leaf that the trees hold is a *vfs.CorruptError here, whatever its checksums say. A large value is not read for this:
-// its hash is stored beside it, and whoever reads the value can compare.
+// Prove rebuilds the record from storage and rehashes a small value, so it returns a
+// *vfs.CorruptError for an entry that no longer matches its leaf, even if the checksums are valid.
+// It does not read a large value. That value's hash is stored separately, and a reader of the value
+// can compare it.
 func (l *Ledger) Prove(key []byte, sel Selector, cover Cover) (_ *Proof, err error) {
-	defer func() { l.damage.report(err) }()
-	e, err := l.version(key, sel, true)
+	defer func() { l.corruption.report(err) }()
+	e, err := l.findVersion(key, sel, true)
 	if err != nil {
 		return nil, err
 	}
@@ -88,7 +90,7 @@ func (l *Ledger) proveSegment(p *Proof) error {
 	}
 	if p.Entry.Leaf != p.Leaf {
 		return &vfs.CorruptError{File: l.dir.segmentFile(t.Info().ID), Reason: fmt.Sprintf(
-			"entry %d gives leaf hash %v, but its segment holds %v; restore the segment from a peer or a backup",
+			"entry %d hashes to leaf %v, but its segment stores %v; restore the segment from a peer or a backup",
 			seq, p.Leaf, p.Entry.Leaf)}
 	}
 	info := t.Info()
@@ -110,10 +112,10 @@ func (l *Ledger) proveLedger(p *Proof, cover Cover) error {
 	return err
 }
 
-// Inclusion proves the leaf of an entry in the tree of the first size entries; merkle.ErrRange unless seq < size <= NextSeq,
-// tlog.ErrTreeMismatch when leaves were read that are not those of the tree.
+// Inclusion proves entry seq in the tree of the first size entries. It returns merkle.ErrRange
+// unless seq < size <= NextSeq, and tlog.ErrTreeMismatch if stored leaves do not match the tree.
 func (l *Ledger) Inclusion(seq, size uint64) ([]merkle.Hash, error) {
 	proof, err := l.tree.Load().Inclusion(seq, size, l)
-	l.damage.report(err)
+	l.corruption.report(err)
 	return proof, err
 }

@@ -8,14 +8,14 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// Selector picks a version of a key. The zero value picks the newest.
+// A Selector selects a version of a key. The zero value selects the newest.
 type Selector struct {
 	Kind SelectorKind
 	Seq  uint64 // BySeq, AsOfSeq
 	Time int64  // AsOfTime: microseconds since the epoch
 }
 
-// SelectorKind says how a Selector picks.
+// SelectorKind is the criterion that a Selector uses.
 type SelectorKind uint8
 
 const (
@@ -25,22 +25,24 @@ const (
 	AsOfTime                     // the newest version at or before this time
 )
 
-// NextSeq is the seq the next entry will get, which is the ledger's size. Reads see the entries below it.
+// NextSeq returns the seq of the next entry, which is the ledger's size. Reads see all entries
+// below it.
 func (l *Ledger) NextSeq() uint64 { return l.published.Load() }
 
-// Get returns a live version of key with its value, as sel picks. *NotFoundError when the key had no live version then,
-// ErrVersionNotFound when BySeq names no put of the key, *vfs.CorruptError.
-func (l *Ledger) Get(key []byte, sel Selector) (*Entry, error) { return l.live(key, sel, false) }
+// Get returns the live version of key that sel selects, with its value. It returns a *NotFoundError
+// if the key had no live version at that point, ErrVersionNotFound if BySeq does not name a put of
+// the key, or a *vfs.CorruptError.
+func (l *Ledger) Get(key []byte, sel Selector) (*Entry, error) { return l.getLive(key, sel, false) }
 
-// Peek is Get without the value of a large entry in a segment: Value is nil then, and ValueSize and ValueHash are set. The
-// caller knows how much memory the value takes before it calls Get for that seq.
-func (l *Ledger) Peek(key []byte, sel Selector) (*Entry, error) { return l.live(key, sel, true) }
+// Peek is like Get but does not read a large value from a segment. Value is then nil, and ValueSize
+// and ValueHash are set, so the caller can reserve memory before calling Get for that seq.
+func (l *Ledger) Peek(key []byte, sel Selector) (*Entry, error) { return l.getLive(key, sel, true) }
 
-func (l *Ledger) live(key []byte, sel Selector, peek bool) (*Entry, error) {
-	e, err := l.version(key, sel, peek)
+func (l *Ledger) getLive(key []byte, sel Selector, peek bool) (*Entry, error) {
+	e, err := l.findVersion(key, sel, peek)
 	switch {
 	case err != nil:
-		l.damage.report(err)
+		l.corruption.report(err)
 		return nil, err
 	case e == nil:
 		return nil, &NotFoundError{}
@@ -52,9 +54,9 @@ func (l *Ledger) live(key []byte, sel Selector, peek bool) (*Entry, error) {
 	return e, nil
 }
 
-// version returns the version of key that sel picks, a tombstone too; nil when there is none.
-func (l *Ledger) version(key []byte, sel Selector, peek bool) (*Entry, error) {
-	// The size is read before the view: every entry below it is in this view or in a later one's older part.
+// findVersion returns the version of key that sel selects, which may be a tombstone, or nil.
+func (l *Ledger) findVersion(key []byte, sel Selector, peek bool) (*Entry, error) {
+	// Load the size before the view, so that the view contains every entry below the size.
 	next := l.published.Load()
 	v, err := l.acquire()
 	if err != nil {
@@ -73,7 +75,7 @@ func (l *Ledger) version(key []byte, sel Selector, peek bool) (*Entry, error) {
 		if sel.Seq >= next {
 			return nil, ErrVersionNotFound
 		}
-		e, err := v.at(sel.Seq, peek)
+		e, err := v.entryAt(sel.Seq, peek)
 		if err != nil {
 			return nil, err
 		}
@@ -93,18 +95,18 @@ func (l *Ledger) version(key []byte, sel Selector, peek bool) (*Entry, error) {
 	return v.get(key, maxSeq, peek)
 }
 
-// Exists says whether key was ever written.
+// Exists reports whether key was ever written.
 func (l *Ledger) Exists(key []byte) (bool, error) {
-	e, err := l.version(key, Selector{}, true)
-	l.damage.report(err)
+	e, err := l.findVersion(key, Selector{}, true)
+	l.corruption.report(err)
 	return e != nil, err
 }
 
-// Time is the time of the newest entry, and the least that the next one gets.
+// Time returns the timestamp of the newest entry, which is the lower bound for the next one.
 func (l *Ledger) Time() time.Time { return time.UnixMicro(l.lastTime.Load()) }
 
-// SeqAtTime returns how many entries have a time at or before t, in microseconds since the epoch. Times never decrease
-// along seq, so these are the entries with a seq below the answer.
+// SeqAtTime returns the number of entries with a timestamp at or before t, in microseconds since
+// the epoch. Timestamps never decrease, so these are the entries with a seq below the result.
 func (l *Ledger) SeqAtTime(t int64) (uint64, error) {
 	next := l.published.Load()
 	v, err := l.acquire()
@@ -113,7 +115,7 @@ func (l *Ledger) SeqAtTime(t int64) (uint64, error) {
 	}
 	defer v.release()
 	n, err := v.countUntil(t, next)
-	l.damage.report(err)
+	l.corruption.report(err)
 	return n, err
 }
 
@@ -126,7 +128,7 @@ func (v *view) countUntil(t int64, next uint64) (uint64, error) {
 			return s.mem.First() + n, nil
 		}
 	}
-	// The last segment that begins at or before t holds the answer.
+	// The boundary is in the last segment that starts at or before t.
 	i := sort.Search(len(v.tables), func(i int) bool { return v.tables[i].Info().FirstTime > t })
 	if i == 0 {
 		return 0, nil

@@ -20,7 +20,7 @@ func (x *machine) drawSelector(t *rapid.T) Selector {
 	return sel
 }
 
-// drawRead draws a key and a selector, which together name a version that is there more often than not.
+// drawRead draws a key and a selector that usually name an existing version.
 func (x *machine) drawRead(t *rapid.T) ([]byte, Selector) {
 	key, sel := drawKey(t), x.drawSelector(t)
 	if seq := x.drawSeq(t); seq < x.m.size() && rapid.Bool().Draw(t, "known") {
@@ -29,7 +29,7 @@ func (x *machine) drawRead(t *rapid.T) ([]byte, Selector) {
 	return key, sel
 }
 
-// read reads in every way.
+// read performs every kind of read.
 func (x *machine) read(t *rapid.T) {
 	x.get(t)
 	x.get(t)
@@ -53,7 +53,7 @@ func (x *machine) get(t *rapid.T) {
 	case !reflect.DeepEqual(err, wantErr):
 		t.Fatalf("get %q %+v: error %v, want %v", key, sel, err, wantErr)
 	case err == nil:
-		if err := same(got, want, true, false); err != nil {
+		if err := compareEntry(got, want, true, false); err != nil {
 			t.Fatalf("get %q %+v: %v", key, sel, err)
 		}
 	}
@@ -67,7 +67,7 @@ func (x *machine) drawBounds(t *rapid.T) (start, end []byte) {
 	switch rapid.IntRange(0, 3).Draw(t, "bounds") {
 	case 0:
 		return nil, nil
-	case 1: // a prefix, as package httpapi makes it
+	case 1: // a prefix range, as built by package httpapi
 		start = drawKey(t)
 		end = append(start[:len(start)-1:len(start)-1], start[len(start)-1]+1)
 		if start[len(start)-1] == 0xff {
@@ -102,7 +102,7 @@ func (x *machine) scan(t *rapid.T) {
 	x.pin(t, pinned{it, want, !o.KeysOnly, o.Leaves, "scan"})
 }
 
-// seek sends a scan to a key and some steps on, and returns what is still to come.
+// seek seeks a scan to a key, advances it a few steps, and returns the expected remaining entries.
 func (x *machine) seek(t *rapid.T, it *KeyIterator, o ScanOptions) []*Entry {
 	key, left := drawKey(t), x.m.scan(o)
 	for len(left) > 0 && (o.Reverse && bytes.Compare(left[0].Key, key) >= 0 ||
@@ -114,14 +114,14 @@ func (x *machine) seek(t *rapid.T, it *KeyIterator, o ScanOptions) []*Entry {
 		if len(left) == 0 {
 			break
 		}
-		if !ok || same(it.Entry(), left[0], !o.KeysOnly, o.Leaves) != nil {
-			t.Fatalf("scan %+v: behind seek %q stands %+v, want %+v", o, key, it.Entry(), left[0])
+		if !ok || compareEntry(it.Entry(), left[0], !o.KeysOnly, o.Leaves) != nil {
+			t.Fatalf("scan %+v: after seek %q got %+v, want %+v", o, key, it.Entry(), left[0])
 		}
 		left = left[1:]
 		ok = it.Next()
 	}
-	if ok != (len(left) > 0) || ok && same(it.Entry(), left[0], !o.KeysOnly, o.Leaves) != nil {
-		t.Fatalf("scan %+v: behind seek %q stands %+v (%v), %d are left", o, key, it.Entry(), ok, len(left))
+	if ok != (len(left) > 0) || ok && compareEntry(it.Entry(), left[0], !o.KeysOnly, o.Leaves) != nil {
+		t.Fatalf("scan %+v: after seek %q got %+v (%v), %d are left", o, key, it.Entry(), ok, len(left))
 	}
 	return left[min(1, len(left)):]
 }
@@ -148,19 +148,19 @@ func (x *machine) entries(t *rapid.T) {
 	x.pin(t, pinned{it, x.m.from(from), !keysOnly, true, "entries"})
 }
 
-// pin walks an iterator at once, or leaves it open: what it gives must not depend on what happens meanwhile.
+// pin reads an iterator immediately or leaves it open. Later changes must not affect its results.
 func (x *machine) pin(t *rapid.T, p pinned) {
 	if len(x.open) < 8 && rapid.Bool().Draw(t, "later") {
 		x.open = append(x.open, p)
 		return
 	}
-	if err := walked(p.it, p.want, p.values, p.leaf); err != nil {
+	if err := checkIterator(p.it, p.want, p.values, p.leaf); err != nil {
 		t.Fatalf("%s: %v", p.what, err)
 	}
 }
 
-// walkOn moves an open iterator, perhaps of a ledger that was closed since.
-func (x *machine) walkOn(t *rapid.T) {
+// advancePinned advances an open iterator, whose ledger may have been closed.
+func (x *machine) advancePinned(t *rapid.T) {
 	if len(x.open) == 0 {
 		t.Skip("no iterator is open")
 	}
@@ -173,7 +173,7 @@ func (x *machine) walkOn(t *rapid.T) {
 		if !p.it.Next() {
 			t.Fatalf("%s ends %d entries early: %v", p.what, len(p.want), p.it.Err())
 		}
-		if err := same(p.it.Entry(), p.want[0], p.values, p.leaf); err != nil {
+		if err := compareEntry(p.it.Entry(), p.want[0], p.values, p.leaf); err != nil {
 			t.Fatalf("%s: %v", p.what, err)
 		}
 		p.want = p.want[1:]
@@ -217,7 +217,7 @@ func (x *machine) prove(t *rapid.T) {
 }
 
 func (x *machine) checkProof(p *Proof, want *Entry) error {
-	if err := same(p.Entry, want, true, false); err != nil {
+	if err := compareEntry(p.Entry, want, true, false); err != nil {
 		return err
 	}
 	if p.Leaf != want.Leaf || merkle.LeafHash(p.Record) != want.Leaf {
@@ -234,7 +234,7 @@ func (x *machine) checkProof(p *Proof, want *Entry) error {
 		return err
 	}
 	if sealed := want.Seq < x.l.Manifest().TreeSize; sealed != (p.Segment != nil) {
-		return errors.New("segment proof of an entry that is in none, or none of one that is")
+		return errors.New("segment proof must be present exactly when the entry is in a segment")
 	}
 	if p.Segment == nil {
 		return nil

@@ -12,11 +12,11 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// The record of a segment is the entry by which the ledger commits to the segment's root. It stands behind the segment's own
-// entries: in a later segment, at its front, or in a memtable.
+// A segment's record is the entry that commits the ledger to the segment's root. It follows the
+// segment's own entries, so it is stored in a memtable or at the front of a later segment.
 
-// recordSeqs knows which entries are records of segments: all that were applied since this state was opened, and those at the
-// front of each segment that was searched. It takes some 50 bytes for each.
+// recordSeqs maps segments to the seqs of their records. It contains the records applied since the
+// state was opened and those found in searched segments, at about 50 bytes each.
 type recordSeqs struct {
 	mu   sync.Mutex
 	seqs map[manifest.Range]uint64 // guarded by mu
@@ -37,8 +37,8 @@ func (x *recordSeqs) get(segment manifest.Range) (seq uint64, ok bool) {
 	return seq, ok
 }
 
-// search finds the records that a segment holds, once.
-func (x *recordSeqs) search(t *table) error {
+// indexTable adds the records stored in t, unless t has already been searched.
+func (x *recordSeqs) indexTable(t *table) error {
 	if t.searched.Load() {
 		return nil
 	}
@@ -50,12 +50,12 @@ func (x *recordSeqs) search(t *table) error {
 		e := it.Entry()
 		first, last, err := tlog.ParseSegmentID(string(e.Key))
 		if err != nil {
-			return t.failed(&vfs.CorruptError{File: t.owner.fileOf(t), Reason: fmt.Sprintf("entry %d: %v", e.Seq, err)})
+			return t.wrapError(&vfs.CorruptError{File: t.owner.fileOf(t), Reason: fmt.Sprintf("entry %d: %v", e.Seq, err)})
 		}
 		x.put(manifest.Range{FirstSeq: first, LastSeq: last}, e.Seq)
 	}
 	if err := it.Err(); err != nil {
-		return t.failed(err)
+		return t.wrapError(err)
 	}
 	t.searched.Store(true)
 	return nil
@@ -64,13 +64,13 @@ func (x *recordSeqs) search(t *table) error {
 // segmentRecord is the record of a segment.
 type segmentRecord struct {
 	seq        uint64
-	record     []byte // canonical
-	descriptor []byte // its value
+	record     []byte // canonical record
+	descriptor []byte // the record's value
 	leaf       merkle.Hash
 }
 
-// recordOf returns the record of the view's segment i. It is nil while the log has none, as in a ledger that was restored from
-// its archive.
+// recordOf returns the record of segment i, or nil if the log has none yet, as in a ledger restored
+// from an archive.
 func (v *view) recordOf(i int) (*segmentRecord, error) {
 	t := v.tables[i]
 	if r := t.record.Load(); r != nil {
@@ -82,7 +82,7 @@ func (v *view) recordOf(i int) (*segmentRecord, error) {
 		if ok {
 			break
 		}
-		if err := v.records.search(later); err != nil {
+		if err := v.records.indexTable(later); err != nil {
 			return nil, err
 		}
 		seq, ok = v.records.get(segment)
@@ -90,9 +90,9 @@ func (v *view) recordOf(i int) (*segmentRecord, error) {
 	if !ok {
 		return nil, nil
 	}
-	e, err := v.at(seq, false)
+	e, err := v.entryAt(seq, false)
 	if holder := v.tableOf(seq); holder != nil {
-		err = holder.failed(err)
+		err = holder.wrapError(err)
 	}
 	if err != nil || e == nil {
 		return nil, err
@@ -112,8 +112,9 @@ func (v *view) recordOf(i int) (*segmentRecord, error) {
 	return r, nil
 }
 
-// recorded returns the records of the view's first segments, up to the first one that has none.
-func (v *view) recorded() ([]*segmentRecord, error) {
+// leadingRecords returns the records of the view's segments, stopping at the first segment that has
+// none.
+func (v *view) leadingRecords() ([]*segmentRecord, error) {
 	records := make([]*segmentRecord, 0, len(v.tables))
 	for i := range v.tables {
 		r, err := v.recordOf(i)

@@ -13,14 +13,14 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// removedSuffix is that of a file which only has to be removed. The next Open removes what a crash has left of them.
+// removedSuffix marks a file that is awaiting removal. Open removes any left by a crash.
 const removedSuffix = ".gone" + temporarySuffix
 
-// removeObsolete does the next piece of removing files that are not needed any more: it renames those that may go, or removes one
-// of them. A file that cannot be removed holds up no other.
+// removeObsolete performs one step of file removal: it renames the removable files, or removes one
+// renamed file. A file that cannot be removed does not block the others.
 func (c *compactor) removeObsolete() (worked bool, err error) {
 	if worked, err = c.renameObsolete(); worked {
-		return true, nil // an error comes again with the next call
+		return true, nil // the next call reports any error again
 	}
 	if len(c.renamed) == 0 {
 		return false, err
@@ -34,19 +34,19 @@ func (c *compactor) removeObsolete() (worked bool, err error) {
 	return true, nil
 }
 
-// renameObsolete takes their names from the obsolete files that are not in use. This is quick, and so it is done while no other
-// state can be installed and nobody can begin to use a file. The removal itself may take long.
+// renameObsolete renames the obsolete files that are not in use. Renaming is fast, so it runs while
+// installations and new file users are blocked. The removal itself may be slow.
 func (c *compactor) renameObsolete() (worked bool, err error) {
-	if !c.l.files.HasObsolete() {
+	if !c.l.files.hasObsolete() {
 		return false, nil
 	}
 	c.l.manifestMu.Lock()
 	defer c.l.manifestMu.Unlock()
-	needed := c.neededFiles() // another state may have brought a segment back, or it was evicted, or fetched
+	needed := c.neededFiles() // a snapshot, eviction or fetch may have changed which files are needed
 	unneeded := func(id string) []string {
 		return slices.DeleteFunc([]string{c.l.dir.segmentFile(id), c.l.dir.metaFile(id)}, func(name string) bool { return needed[name] })
 	}
-	c.l.files.Collect(unneeded, func(name string) (gone bool) {
+	c.l.files.collect(unneeded, func(name string) (gone bool) {
 		renamed := name + removedSuffix
 		switch rerr := c.l.opts.FS.Rename(name, renamed); {
 		case rerr == nil:
@@ -61,10 +61,10 @@ func (c *compactor) renameObsolete() (worked bool, err error) {
 	return worked, err
 }
 
-// neededFiles are the files that the current state reads: those of its segments, the meta tails of cold ones, and merges that
-// wait to be installed.
+// neededFiles returns the files that the current state uses: segment files, the metadata tails of
+// cold segments, and merges awaiting installation.
 func (c *compactor) neededFiles() map[string]bool {
-	v := c.l.peek()
+	v := c.l.peekView()
 	out := make(map[string]bool, len(v.tables))
 	for _, t := range v.tables {
 		out[c.l.segments.fileOf(t)] = true
@@ -77,9 +77,9 @@ func (c *compactor) neededFiles() map[string]bool {
 	return out
 }
 
-// markOvertaken marks the files of smaller merges obsolete that were built before a restart, when a merge over the same
-// entries is installed.
-func (c *compactor) markOvertaken(span manifest.Range) {
+// markSuperseded marks as obsolete the files of smaller merges within span, which may have been
+// built before a restart.
+func (c *compactor) markSuperseded(span manifest.Range) {
 	names, err := c.l.waitingDirectory().fs.List(c.l.dir.segmentDir())
 	if err != nil {
 		return // the next Open removes them
@@ -91,23 +91,25 @@ func (c *compactor) markOvertaken(span manifest.Range) {
 			first == span.FirstSeq && last == span.LastSeq {
 			continue
 		}
-		c.l.files.MarkObsolete(id)
+		c.l.files.markObsolete(id)
 	}
 }
 
 const (
-	// removeStepBytes is how much of a file is given back at a time, and removePause is the time between two steps. To free
-	// gigabytes at once keeps a file system's journal busy for 100 ms and more, and a new log file waits for that.
+	// removeStepBytes is the amount by which a file is truncated per step, and removePause is the
+	// delay between steps. Freeing gigabytes in one call can occupy the file system journal for 100
+	// ms or more, which blocks the creation of log files.
 	removeStepBytes = 64 << 20
 	removePause     = 5 * time.Millisecond
 )
 
-// removeFile removes a file that nobody has open, step by step, with a call of rest between two steps. The directory is synced
-// first: until then a power cut may bring back the file's earlier name, and the file under it must be complete.
-func (d *directory) removeFile(name string, rest func(time.Duration) error) error {
+// removeFile truncates an unused file in steps, calling pause between them, and then removes it. It
+// syncs the directory first, because until then a power loss could restore the file's old name, and
+// a file with that name must be complete.
+func (d *directory) removeFile(name string, pause func(time.Duration) error) error {
 	f, err := d.fs.OpenRW(name)
 	if vfs.IsNoDescriptor(err) {
-		return d.fs.Remove(name) // all at once, which needs no descriptor
+		return d.fs.Remove(name) // removing it in one step needs no descriptor
 	}
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -121,7 +123,7 @@ func (d *directory) removeFile(name string, rest func(time.Duration) error) erro
 	}
 	for size -= removeStepBytes; err == nil && size > 0; size -= removeStepBytes {
 		if err = f.Truncate(size); err == nil {
-			err = rest(removePause)
+			err = pause(removePause)
 		}
 	}
 	if err = errors.Join(err, f.Close()); err != nil {
@@ -130,8 +132,9 @@ func (d *directory) removeFile(name string, rest func(time.Duration) error) erro
 	return d.fs.Remove(name)
 }
 
-// createScratch creates the file in which the writer of a segment keeps what would grow in memory. drop removes it.
-func (d *directory) createScratch(temporary string, rest func(time.Duration) error) (f vfs.File, drop func(), err error) {
+// createScratch creates the scratch file to which a segment writer spills data that would otherwise
+// grow in memory. drop removes it.
+func (d *directory) createScratch(temporary string, pause func(time.Duration) error) (f vfs.File, drop func(), err error) {
 	name := strings.TrimSuffix(temporary, temporarySuffix) + ".scratch" + temporarySuffix
 	if err := d.fs.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, nil, err
@@ -141,6 +144,6 @@ func (d *directory) createScratch(temporary string, rest func(time.Duration) err
 	}
 	return f, func() {
 		f.Close()
-		_ = d.removeFile(name, rest) // else the next Open removes it
+		_ = d.removeFile(name, pause) // on failure, the next Open removes it
 	}, nil
 }

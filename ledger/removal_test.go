@@ -10,9 +10,9 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// While the file system frees what a large file held, a flush, and whoever looks for files, goes on; and it is freed piece
-// by piece, so that nobody else waits for its journal for long.
-func TestRemovalHoldsUpNobody(t *testing.T) {
+// TestRemovalDoesNotBlock checks that flushes and file users proceed while a large file is removed,
+// and that the file is truncated in steps to keep the file system journal responsive.
+func TestRemovalDoesNotBlock(t *testing.T) {
 	r := newReplica(t, nil)
 	l := r.l
 	const id, pieces = "0000000000000000-000000000000000a", 3
@@ -41,10 +41,10 @@ func TestRemovalHoldsUpNobody(t *testing.T) {
 		} else {
 			l.manifestMu.Unlock()
 		}
-		l.files.Pinned(id) // never returns if the removal holds up those who look for files
+		l.files.isPinned(id) // blocks forever if the removal holds the lock
 		return vfs.Decision{}
 	}))
-	l.files.MarkObsolete(id)
+	l.files.markObsolete(id)
 	for worked := true; worked; {
 		if worked, err = l.compactor.removeObsolete(); err != nil {
 			t.Fatal(err)
@@ -55,14 +55,14 @@ func TestRemovalHoldsUpNobody(t *testing.T) {
 	}
 }
 
-// What a crash leaves of a removal goes when the ledger is opened.
+// TestRemovalAfterCrash checks that Open completes a removal interrupted by a crash.
 func TestRemovalAfterCrash(t *testing.T) {
 	r := newReplica(t, nil)
 	const id = "0000000000000000-000000000000000a"
 	if err := vfs.WriteFileAtomic(r.mem, r.l.dir.segmentDir(), id+segmentSuffix, []byte("merged")); err != nil {
 		t.Fatal(err)
 	}
-	r.l.files.MarkObsolete(id)
+	r.l.files.markObsolete(id)
 	if worked, err := r.l.compactor.removeObsolete(); !worked || err != nil {
 		t.Fatalf("%v, %v", worked, err)
 	}
@@ -77,12 +77,13 @@ func TestRemovalAfterCrash(t *testing.T) {
 	}
 }
 
-// The file that somebody copies stays whole while it is merged away, and goes when it is closed.
+// TestRemovalWaitsForCopies checks that a merged file stays intact while it is being copied, and is
+// removed when it is closed.
 func TestRemovalWaitsForCopies(t *testing.T) {
-	c := newCluster2(t)
+	c := newReplicaPair(t)
 	c.segment(0, true)
 	l := c.leader.l
-	part := partOf(l.peek().state.Segments[0])
+	part := partOf(l.peekView().state.Segments[0])
 	held, err := l.Hold()
 	if err != nil {
 		t.Fatal(err)
@@ -109,27 +110,27 @@ func TestRemovalWaitsForCopies(t *testing.T) {
 	}
 	for _, file := range []*SegmentFile{f, g} {
 		if !exists() {
-			t.Fatal("it has gone while it is open")
+			t.Fatal("the file was removed while open")
 		}
 		if err := file.Close(); err != nil {
 			t.Fatal(err)
 		}
-		_ = file.Close() // a second time lets go of nothing
+		_ = file.Close() // a second Close releases nothing
 		if err := compactAll(l); err != nil {
 			t.Fatal(err)
 		}
 	}
 	if exists() {
-		t.Error("it is there though nobody needs it")
+		t.Error("the unused file was not removed")
 	}
 }
 
-// TestRemovalWaitsForReadersOfEvicted: a file that was evicted stays while somebody reads or copies it, also when its segment
-// is merged meanwhile and another table of it has no reader any more.
+// TestRemovalWaitsForReadersOfEvicted checks that an evicted file remains while it is read or
+// copied, even if its segment is merged and its other table has no readers.
 func TestRemovalWaitsForReadersOfEvicted(t *testing.T) {
 	for _, who := range []string{"a reader", "a copy", "a state held"} {
 		t.Run(who, func(t *testing.T) {
-			store := newObjects()
+			store := newMemStore()
 			r := newReplica(t, func(o *Options) { o.Cold, o.CompactFanIn = store, 2 })
 			c := &cluster{t: t}
 			for range 2 {
@@ -148,7 +149,7 @@ func TestRemovalWaitsForReadersOfEvicted(t *testing.T) {
 				}
 				letGo = func() { it.Close() }
 			case "a copy":
-				f, err := r.l.OpenSegment(partOf(r.l.peek().state.Segments[0]))
+				f, err := r.l.OpenSegment(partOf(r.l.peekView().state.Segments[0]))
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -168,21 +169,22 @@ func TestRemovalWaitsForReadersOfEvicted(t *testing.T) {
 				t.Fatalf("%d segments, want one", n)
 			}
 			if _, err := r.mem.Stat(file); err != nil {
-				t.Fatalf("the file has gone under %s: %v", who, err)
+				t.Fatalf("the file was removed while used by %s: %v", who, err)
 			}
 			letGo()
 			if err := compactAll(r.l); err != nil {
 				t.Fatal(err)
 			}
 			if _, err := r.mem.Stat(file); !errors.Is(err, fs.ErrNotExist) {
-				t.Errorf("it is there though nobody needs it: %v", err)
+				t.Errorf("the unused file was not removed: %v", err)
 			}
 		})
 	}
 }
 
-// TestRemovalIsNoDamageAfterPowerCut: a file that is given back piece by piece is whole, or gone, under the name that it had.
-func TestRemovalIsNoDamageAfterPowerCut(t *testing.T) {
+// TestRemovalIsAtomicAfterPowerLoss checks that a file being truncated in steps is either complete
+// or absent under its old name.
+func TestRemovalIsAtomicAfterPowerLoss(t *testing.T) {
 	r := newReplica(t, nil)
 	const id, size = "0000000000000000-000000000000000a", 3 * removeStepBytes
 	name := r.l.dir.segmentFile(id)
@@ -203,7 +205,7 @@ func TestRemovalIsNoDamageAfterPowerCut(t *testing.T) {
 			}
 		}
 	})))
-	r.l.files.MarkObsolete(id)
+	r.l.files.markObsolete(id)
 	for worked := true; worked; {
 		if worked, err = r.l.compactor.removeObsolete(); err != nil {
 			t.Fatal(err)
@@ -214,11 +216,12 @@ func TestRemovalIsNoDamageAfterPowerCut(t *testing.T) {
 	}
 }
 
-// TestRemovalGoesPastWhatFails: a file that cannot go now holds up neither others nor merges, and goes later.
-func TestRemovalGoesPastWhatFails(t *testing.T) {
+// TestRemovalSkipsFailures checks that a file that cannot be removed blocks neither other removals
+// nor merges, and is removed later.
+func TestRemovalSkipsFailures(t *testing.T) {
 	for _, kind := range []vfs.OpKind{vfs.OpRename, vfs.OpRemove} {
 		t.Run(kind.String(), func(t *testing.T) {
-			c := newCluster2(t)
+			c := newReplicaPair(t)
 			l, mem, bad := c.leader.l, c.leader.mem, true
 			names := []string{"0000000000000000-0000000000000100", "0000000000000000-0000000000000200"}
 			for _, id := range names {
@@ -233,7 +236,7 @@ func TestRemovalGoesPastWhatFails(t *testing.T) {
 				return vfs.Decision{}
 			}))
 			for _, id := range names {
-				l.files.MarkObsolete(id)
+				l.files.markObsolete(id)
 			}
 			for i := range 2 {
 				c.segment(i, true)

@@ -9,17 +9,18 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// Repair replaces damaged segment files by good ones: the staging is one of this ledger's own Snapshot. The state stays as it
-// is, but a segment that was evicted may have its file again. For any goroutine; readers finish on the files that they have
-// open.
+// Repair replaces corrupt segment files with the valid ones in s, which must be a staging of this
+// ledger's own Snapshot. The state does not change, except that an evicted segment may become local
+// again. It is safe for concurrent use, and readers continue with the files they have open.
 //
-// Each file is replaced in one step, so that after a crash either the damaged one or the good one is there.
+// Each file is replaced atomically, so a crash leaves either the corrupt file or the valid one.
 func (l *Ledger) Repair(s *Staging) error {
 	for _, p := range s.parts {
 		if !p.incoming || !p.want.Object.Exists() {
 			continue
 		}
-		// The new file may have another length than the old one. The manifest allows that once it lists the object.
+		// The new file may have a different length, which the manifest allows once it lists the
+		// object.
 		_, _, err := l.mover.listObject(infoOf(p.want).ID, p.want.Object)
 		if err != nil && !errors.Is(err, ErrNoSegment) && !errors.Is(err, ErrNoCold) {
 			return fmt.Errorf("ledger: repair: %w", err)
@@ -28,10 +29,10 @@ func (l *Ledger) Repair(s *Staging) error {
 	l.manifestMu.Lock()
 	defer l.manifestMu.Unlock()
 	if s.next < len(s.parts) || len(s.Missing()) > 0 {
-		return errors.New("ledger: repair: not all segments are here")
+		return errors.New("ledger: repair: some segments are missing")
 	}
 	replaced := make(map[uint64]*table)
-	state := l.peek().state
+	state := l.peekView().state
 	for _, p := range s.parts {
 		id := tlog.SegmentID(p.want.FirstSeq, p.want.LastSeq)
 		if !p.incoming && !s.opts.Doubt[id] {
@@ -39,9 +40,9 @@ func (l *Ledger) Repair(s *Staging) error {
 		}
 		g, ok := state.Segment(p.want.FirstSeq)
 		if !ok || partOf(g) != partOf(p.want) {
-			continue // not part of the state any more
+			continue // no longer part of the state
 		}
-		if p.incoming { // else its own file is good after all
+		if p.incoming { // otherwise the local file turned out to be valid
 			to := l.segments.fileOf(p.table)
 			if to == l.dir.segmentFile(id) {
 				l.dir.quarantineCopy(to)
@@ -53,7 +54,7 @@ func (l *Ledger) Repair(s *Staging) error {
 		replaced[p.want.FirstSeq] = p.table
 		if g.Object.Exists() { // the size, and the tier of an evicted segment, may have changed
 			tier := manifest.Both
-			if p.table.cold() {
+			if p.table.isCold() {
 				tier = manifest.Cold
 			}
 			next, err := state.WithObject(g.FirstSeq, g.LastSeq, g.Root, g.Object, tier, p.table.Info().Bytes)
@@ -69,12 +70,12 @@ func (l *Ledger) Repair(s *Staging) error {
 	if err := l.opts.FS.SyncDir(l.dir.incomingDir()); err != nil {
 		return fmt.Errorf("ledger: repair: %w", err)
 	}
-	l.swap(func(v *view) {
+	l.updateView(func(v *view) {
 		tables := append([]*table(nil), v.tables...)
 		for i, t := range tables {
 			if r := replaced[t.first]; r != nil {
-				if tables[i] = r; t.cold() != r.cold() {
-					t.markObsolete() // the new table reads a file of another name
+				if tables[i] = r; t.isCold() != r.isCold() {
+					t.markObsolete() // the new table reads a different file
 				}
 			}
 		}
@@ -83,7 +84,7 @@ func (l *Ledger) Repair(s *Staging) error {
 	l.notify()
 	for _, t := range replaced {
 		id := t.Info().ID
-		l.damage.forget(l.dir.segmentFile(id))
+		l.corruption.forget(l.dir.segmentFile(id))
 		l.opts.Logger.Info("segment repaired", "segment", id)
 	}
 	s.Close()

@@ -15,9 +15,9 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// BenchmarkReplay is a log applied to a new ledger, as after a crash, with nothing sealed on the way: a million puts of 256
-// bytes under random keys of 16, in commands of one op and of a hundred. The processors' time is a figure of its own, and
-// so is the part of it that the apply loop takes, which is what bounds the speed when nothing else wants the other cores.
+// BenchmarkReplay applies a log to a new ledger without sealing, as in crash recovery: a million
+// puts with random 16-byte keys and 256-byte values, in commands of 1 and 100 ops. It also reports
+// total CPU time and the apply loop's share, which is the bottleneck when other cores are idle.
 func BenchmarkReplay(b *testing.B) {
 	const entries = 1_000_000
 	for _, ops := range []int{1, 100} {
@@ -42,7 +42,8 @@ func BenchmarkReplay(b *testing.B) {
 	}
 }
 
-// replay applies commands in batches of 32 MiB, which is about what is read of a log while the batch before is applied.
+// replay applies commands in 32 MiB batches, about as much of a log as is read while the previous
+// batch is applied.
 func replay(b *testing.B, l *Ledger, commands [][]byte) {
 	var batch []Committed
 	var results []Result
@@ -84,7 +85,7 @@ func replayCommands(b *testing.B, commands, ops int) [][]byte {
 	return out
 }
 
-// processorTime is what the process, or the thread, has used of it.
+// processorTime returns the CPU time used by the process or the thread.
 func processorTime(b *testing.B, whose int) time.Duration {
 	var r syscall.Rusage
 	if err := syscall.Getrusage(whose, &r); err != nil {

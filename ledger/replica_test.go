@@ -18,7 +18,7 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// replica is one of several ledgers that are fed one log.
+// A replica is one of several ledgers that apply the same log.
 type replica struct {
 	mem *vfs.Mem
 	l   *Ledger
@@ -76,7 +76,7 @@ func (r *replica) segmentFiles(t testing.TB) map[string][]byte {
 	out := make(map[string][]byte)
 	for _, name := range names {
 		if !strings.HasSuffix(name, segmentSuffix) {
-			t.Errorf("%s stands among the segments", name)
+			t.Errorf("unexpected file %s in the segments directory", name)
 		}
 		if out[name], err = vfs.ReadFile(r.mem, path.Join("data/segments", name), 1<<30); err != nil {
 			t.Fatal(err)
@@ -85,8 +85,8 @@ func (r *replica) segmentFiles(t testing.TB) map[string][]byte {
 	return out
 }
 
-// Property: two replicas that apply one log have the same root and the same segment files, byte for byte, whenever and
-// however often each of them flushes, and wherever one was restarted.
+// TestReplicasAgree checks that two replicas applying the same log have the same root and identical
+// segment files, regardless of when each flushes or restarts.
 func TestReplicasAgree(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		leader, follower := newReplica(t, nil), newReplica(t, nil)
@@ -152,14 +152,14 @@ func TestReplicasAgree(t *testing.T) {
 				rt.Fatalf("segment file %s differs", name)
 			}
 		}
-		am, bm := leader.l.peek().state.Encode(), follower.l.peek().state.Encode()
+		am, bm := leader.l.peekView().state.Encode(), follower.l.peekView().state.Encode()
 		if !bytes.Equal(am, bm) {
 			rt.Fatal("manifests differ")
 		}
 	})
 }
 
-// restart loses what was not synced and replays the log.
+// restart discards unsynced data and replays the log.
 func (r *replica) restart(t testing.TB, log [][]byte) {
 	opts := r.l.opts
 	if err := r.l.Close(); err != nil {
@@ -176,7 +176,8 @@ func (r *replica) restart(t testing.TB, log [][]byte) {
 	}
 }
 
-// TestDivergence records another root than the replica's own: before, after and long after it has built the segment.
+// TestDivergence records a root that differs from the replica's before the segment is built, after
+// it is built, and after it is installed.
 func TestDivergence(t *testing.T) {
 	sealed := func() *replica {
 		r := newReplica(t, nil)
@@ -194,7 +195,7 @@ func TestDivergence(t *testing.T) {
 	}
 	t.Run("not built", func(t *testing.T) {
 		r := sealed()
-		mustApply(t, r.l, 3, command.EncodeRecord(wrong)) // it is not known yet
+		mustApply(t, r.l, 3, command.EncodeRecord(wrong)) // the mismatch is not detectable yet
 		for range 2 {
 			_, err := r.l.FlushStep()
 			check(t, err)
@@ -224,14 +225,15 @@ func TestDivergence(t *testing.T) {
 		if err := flushAll(r.l); err != nil {
 			t.Fatal(err)
 		}
-		// After a restart the log is replayed behind the seal, and the record in it is another one now.
+		// After a restart, replay the log after the seal with a different record.
 		r.restart(t, nil)
 		_, err := r.l.Apply(3, 1, command.EncodeRecord(wrong))
 		check(t, err)
 	})
 }
 
-// TestDivergenceStopsFlusher: the flusher of a replica that has diverged says so, tries no more, and lets go on Close.
+// TestDivergenceStopsFlusher checks that the flusher reports divergence, stops retrying, and exits
+// on Close.
 func TestDivergenceStopsFlusher(t *testing.T) {
 	defer goleak.VerifyNone(t)
 	told, recorded := make(chan struct{}, 8), make(chan struct{})
@@ -264,7 +266,8 @@ func TestDivergenceStopsFlusher(t *testing.T) {
 	}
 }
 
-// TestSealByAge: a memtable is old by its oldest put or delete; one that holds the ledger's own entries never is.
+// TestSealByAge checks that a memtable's age is that of its oldest put or delete, and that one with
+// only the ledger's own entries never ages out.
 func TestSealByAge(t *testing.T) {
 	r := newReplica(t, func(o *Options) { o.SealBytes, o.SealAge = 1<<20, time.Second })
 	at := func(micros int64) []Want { return r.l.Wanted(time.UnixMicro(micros)) }
@@ -275,12 +278,12 @@ func TestSealByAge(t *testing.T) {
 		mustApply(t, r.l, index, data)
 	}
 	if len(at(1<<50)) != 0 {
-		t.Fatal("an empty ledger wants something")
+		t.Fatal("an empty ledger has due commands")
 	}
 	apply(putCommand(t, "k", nil), 100)
 	apply(putCommand(t, "k", nil), 900_000)
 	if len(at(1_000_099)) != 0 {
-		t.Fatal("a seal is wanted before its time")
+		t.Fatal("a seal is due too early")
 	}
 	wants := at(1_000_100)
 	if len(wants) != 1 || wants[0].Key.Kind != command.KindSeal {
@@ -299,9 +302,9 @@ func TestSealByAge(t *testing.T) {
 		t.Fatalf("%d entries, %d in segments", r.l.NextSeq(), r.l.Manifest().TreeSize)
 	}
 	if w := at(1 << 50); len(w) != 0 {
-		t.Fatalf("an idle ledger wants %+v", w)
+		t.Fatalf("an idle ledger has due commands: %+v", w)
 	}
 }
 
-// setFS gives a ledger that is open another view of its disk.
+// setFS replaces the file system of an open ledger.
 func (l *Ledger) setFS(fsys vfs.FS) { l.opts.FS, l.dir.fs = fsys, fsys }

@@ -5,28 +5,28 @@ import (
 	"sync"
 )
 
-// maxPendingChecks bounds the roots that wait for agreement. When there are more, the oldest are dropped: a later root covers
-// them.
+// maxPendingChecks limits the roots awaiting agreement. The oldest are dropped, because a later
+// root covers them.
 const maxPendingChecks = 64
 
-// checks has this replica's roots at the sizes that the members compare.
-type checks struct {
-	next uint64 // the next size; owned by the apply loop
+// rootChecks holds this replica's roots at the sizes that members compare.
+type rootChecks struct {
+	next uint64 // next size to check; owned by the apply loop
 
 	mu      sync.Mutex
 	pending []RootCheck // by ascending size; guarded by mu
 }
 
-// restart begins behind size.
-func (c *checks) restart(size, every uint64) {
+// reset discards the pending roots and schedules the first check after size.
+func (c *rootChecks) reset(size, every uint64) {
 	c.next = (size/every + 1) * every
 	c.mu.Lock()
 	c.pending = nil
 	c.mu.Unlock()
 }
 
-// takeRoots notes the root at each size to be compared that the last command has reached.
-func (a *applier) takeRoots() error {
+// captureRoots saves the root at each check size that the ledger has reached.
+func (a *applier) captureRoots() error {
 	c := &a.l.checks
 	for a.next >= c.next {
 		root, err := a.l.tree.Load().RootAt(c.next, a.l)
@@ -44,8 +44,8 @@ func (a *applier) takeRoots() error {
 	return nil
 }
 
-// applyCheck compares an agreed root with this replica's. Every replica has applied the same commands before it, so a replica
-// that has fewer entries has diverged, too.
+// applyCheck compares an agreed root with the local one. All replicas have applied the same
+// commands at this point, so a replica with fewer entries has also diverged.
 func (a *applier) applyCheck(agreed RootCheck) error {
 	what := fmt.Sprintf("the ledger's first %d entries", agreed.Size)
 	if agreed.Size > a.next {
@@ -56,7 +56,7 @@ func (a *applier) applyCheck(agreed RootCheck) error {
 		return err
 	}
 	if own != agreed.Root {
-		return &DivergedError{What: what, Detail: fmt.Sprintf("agreed root %v, own root %v", agreed.Root, own)}
+		return &DivergedError{What: what, Detail: fmt.Sprintf("agreed root %v, local root %v", agreed.Root, own)}
 	}
 	c := &a.l.checks
 	c.mu.Lock()
@@ -67,8 +67,8 @@ func (a *applier) applyCheck(agreed RootCheck) error {
 	return nil
 }
 
-// PendingChecks returns this replica's roots at the multiples of CheckEvery that were reached and not agreed on yet, by
-// ascending size; at most the newest 64.
+// PendingChecks returns the local roots at multiples of CheckEvery that have not been agreed on
+// yet, by ascending size. It returns at most the newest 64.
 func (l *Ledger) PendingChecks() []RootCheck {
 	c := &l.checks
 	c.mu.Lock()

@@ -13,8 +13,9 @@ import (
 
 func every(n uint64) func(*Options) { return func(o *Options) { o.CheckEvery = n } }
 
-// TestChecks: at each multiple of the interval a ledger has the root of just so many entries to compare, also when it
-// lies inside a command; once agreed on it is not offered any more, and whoever has another one has diverged.
+// TestChecks checks that a ledger captures its root at each multiple of the interval, even in the
+// middle of a command. An agreed root is no longer pending, and a replica with a different root has
+// diverged.
 func TestChecks(t *testing.T) {
 	a, b := newReplica(t, every(10)), newReplica(t, every(10))
 	c := &cluster{t: t}
@@ -45,7 +46,7 @@ func TestChecks(t *testing.T) {
 	it.Close()
 	wants := a.l.Wanted(time.UnixMicro(0))
 	if len(wants) == 0 || wants[len(wants)-1].Key != (WantKey{Kind: command.KindCheck, First: 30}) {
-		t.Fatalf("wanted are %+v", wants)
+		t.Fatalf("due commands: %+v", wants)
 	}
 	c.feed(b.l)
 	diverge(b.l, 12)
@@ -63,7 +64,7 @@ func TestChecks(t *testing.T) {
 	if _, err := b.l.Apply(uint64(len(c.log)), 1, c.log[len(c.log)-1]); !errors.As(err, &diverged) {
 		t.Fatalf("a replica with another root: %v", err)
 	}
-	// A check of a size that is not reached, and of one long past.
+	// Check a size that has not been reached, and one far in the past.
 	if _, err := a.l.Apply(a.l.AppliedIndex()+1, 1, CheckWant(RootCheck{Size: 35}).Data); !errors.As(err, &diverged) {
 		t.Fatalf("a size beyond the end: %v", err)
 	}
@@ -75,19 +76,20 @@ func TestChecks(t *testing.T) {
 	}
 }
 
-// rehash builds the tree that the entries in memory give.
+// rehash rebuilds the tree from the entries in memory.
 func rehash(t *testing.T, l *Ledger) *tlog.Tree {
 	tree, err := tlog.NewTree(&tlog.Frontier{}, nil, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for seq := range l.NextSeq() {
-		tree.Append(l.peek().memtableOf(seq).Leaf(seq))
+		tree.Append(l.peekView().memtableOf(seq).Leaf(seq))
 	}
 	return tree
 }
 
-// TestChecksAreBounded and begin behind the seal point after a restart.
+// TestChecksAreBounded checks the limit on pending roots, and that they start after the seal point
+// after a restart.
 func TestChecksAreBounded(t *testing.T) {
 	r := newReplica(t, every(2))
 	c := &cluster{t: t}
@@ -111,7 +113,8 @@ func TestChecksAreBounded(t *testing.T) {
 	}
 }
 
-// TestRootsAreNotAgreedOnAlone: with other voters, only seals are wanted outright.
+// TestRootsAreNotAgreedOnAlone checks that with other voters only seals are proposed without
+// agreement.
 func TestRootsAreNotAgreedOnAlone(t *testing.T) {
 	r := newReplica(t, every(2))
 	c := &cluster{t: t}
@@ -120,7 +123,7 @@ func TestRootsAreNotAgreedOnAlone(t *testing.T) {
 	c.feed(r.l)
 	c.flush(r.l)
 	if wants := r.l.WantedSeals(time.UnixMicro(0)); len(wants) != 0 {
-		t.Fatalf("wanted are %+v", wants)
+		t.Fatalf("due commands: %+v", wants)
 	}
 	built := r.l.BuiltRoots()
 	if len(built) != 1 || built[0].LastSeq != 29 {

@@ -7,19 +7,21 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// ScanOptions bound a scan over keys. The scan sees the newest live version of each key as of AsOf.
+// ScanOptions configures a scan, which returns the newest live version of each key as of AsOf.
 type ScanOptions struct {
-	Start, End []byte // [Start, End); nil or empty Start is the first key, nil End is no bound
-	Prefix     []byte // only keys that begin with it
-	Reverse    bool   // from the last key to the first
-	KeysOnly   bool   // leave values out
-	Leaves     bool   // fill Entry.Leaf, which otherwise may be zero: a segment's leaf hashes take reads of their own
-	// AsOf is the seq at which the scan is pinned. Use Ledger.NextSeq()-1 for now; a scan of an empty ledger is empty.
+	Start, End []byte // [Start, End); an empty Start or a nil End is unbounded
+	Prefix     []byte // restricts the scan to keys with this prefix
+	Reverse    bool   // scan in descending key order
+	KeysOnly   bool   // omit values
+	Leaves     bool   // fill Entry.Leaf, which needs extra reads and may otherwise be zero
+	// AsOf is the last seq visible to the scan. Use Ledger.NextSeq()-1 for the current state. A
+	// scan of an empty ledger is empty.
 	AsOf uint64
 }
 
-// Scan walks the newest live version of each key in the bounds, as of opts.AsOf. What is committed later does not show.
-// The iterator keeps its segments open until it is closed, and holds a bounded part of them in memory.
+// Scan iterates over the newest live version of each key within the bounds, as of opts.AsOf. Later
+// writes are not visible. The iterator keeps its segments open until it is closed, and uses bounded
+// memory.
 func (l *Ledger) Scan(opts ScanOptions) (Iterator, error) {
 	it, err := l.Keys(opts)
 	if err != nil {
@@ -28,38 +30,38 @@ func (l *Ledger) Scan(opts ScanOptions) (Iterator, error) {
 	return it, nil
 }
 
-// Keys is Scan with an iterator that can seek.
+// Keys is like Scan but returns an iterator that can seek.
 func (l *Ledger) Keys(opts ScanOptions) (*KeyIterator, error) {
 	next := l.published.Load()
 	v, err := l.acquire()
 	if err != nil {
 		return nil, err
 	}
-	it := &KeyIterator{iterator: iterator{ledger: l, view: v, lazy: opts.KeysOnly}, reverse: opts.Reverse, best: none, rival: none}
-	opts = opts.within()
+	it := &KeyIterator{iterator: iterator{ledger: l, view: v, lazy: opts.KeysOnly}, reverse: opts.Reverse, best: noSource, runnerUp: noSource}
+	opts = opts.withPrefixBounds()
 	if next == 0 || opts.End != nil && bytes.Compare(opts.Start, opts.End) >= 0 {
 		return it, nil
 	}
 	opts.AsOf = min(opts.AsOf, next-1)
-	// Newest part first: among sources at the same key the first one has the newest version.
+	// Add sources newest first, so that the first source at a key has its newest version.
 	if v.active.First() <= opts.AsOf {
-		it.add(newMemtableSource(v.active, opts))
+		it.addSource(newMemtableSource(v.active, opts))
 	}
 	for _, s := range v.sealed {
 		if s.mem.First() <= opts.AsOf {
-			it.add(newMemtableSource(s.mem, opts))
+			it.addSource(newMemtableSource(s.mem, opts))
 		}
 	}
 	for i := len(v.tables) - 1; i >= 0; i-- {
-		if t := v.tables[i]; t.first <= opts.AsOf && t.overlaps(opts.Start, opts.End) {
-			it.add(newTableSource(t, opts))
+		if t := v.tables[i]; t.first <= opts.AsOf && t.mayOverlap(opts.Start, opts.End) {
+			it.addSource(newTableSource(t, opts))
 		}
 	}
 	return it, nil
 }
 
-// within returns the options with the prefix as a part of the bounds.
-func (o ScanOptions) within() ScanOptions {
+// withPrefixBounds returns o with Start and End narrowed to the prefix.
+func (o ScanOptions) withPrefixBounds() ScanOptions {
 	if bytes.Compare(o.Start, o.Prefix) < 0 {
 		o.Start = o.Prefix
 	}
@@ -69,23 +71,23 @@ func (o ScanOptions) within() ScanOptions {
 	return o
 }
 
-// none is no source.
-const none = -1
+// noSource is the index that refers to no source.
+const noSource = -1
 
-// KeyIterator merges the sources of a scan. It knows which source comes first and which one would be next, so that a walk
-// through one source takes one comparison a key.
+// A KeyIterator merges the sources of a scan. It tracks the best source and the runner-up, so
+// consecutive keys from one source cost one comparison each.
 type KeyIterator struct {
 	iterator
-	reverse bool
-	sources []keySource // newest part of the ledger first
-	heads   []*Entry    // the entry each stands on; nil when it is at its end
-	best    int         // the source whose head comes first; of equal keys the newest
-	rival   int         // the source whose head comes first among the others
-	tied    bool        // the rival stands on the best one's key
-	begun   bool
+	reverse  bool
+	sources  []keySource // newest first
+	heads    []*Entry    // current entry of each source; nil if exhausted
+	best     int         // source with the first head; the newest on a tie
+	runnerUp int         // source with the first head among the others
+	tied     bool        // runnerUp is at the same key as best
+	started  bool
 }
 
-func (it *KeyIterator) add(s keySource) {
+func (it *KeyIterator) addSource(s keySource) {
 	it.sources = append(it.sources, s)
 	it.heads = append(it.heads, nil)
 }
@@ -94,36 +96,36 @@ func (it *KeyIterator) add(s keySource) {
 func (it *KeyIterator) Next() bool {
 	switch {
 	case it.view == nil || it.err != nil:
-	case !it.begun:
-		it.begun = true
+	case !it.started:
+		it.started = true
 		for i := range it.sources {
 			it.setHead(i, it.sources[i].Next())
 		}
-		it.rank()
-	case it.best != none:
+		it.rankSources()
+	case it.best != noSource:
 		it.advance()
 	}
-	return it.live()
+	return it.skipTombstones()
 }
 
 // Seek moves to the first live key at or after key or, in a reverse scan, to the last one before it, within the bounds.
 func (it *KeyIterator) Seek(key []byte) bool {
 	if it.view != nil && it.err == nil {
-		it.begun = true
-		key = bytes.Clone(key) // it may be the present entry's
+		it.started = true
+		key = bytes.Clone(key) // key may alias the current entry
 		for i := range it.sources {
 			it.setHead(i, it.sources[i].Seek(key))
 		}
-		it.rank()
+		it.rankSources()
 	}
-	return it.live()
+	return it.skipTombstones()
 }
 
-// live stands on the first live key from the best head on.
-func (it *KeyIterator) live() bool {
-	for it.err == nil && it.best != none {
+// skipTombstones advances to the first live key at or after the best head.
+func (it *KeyIterator) skipTombstones() bool {
+	for it.err == nil && it.best != noSource {
 		if e := it.heads[it.best]; e.Op == tlog.OpPut {
-			return it.show(e, it.sources[it.best])
+			return it.setCurrent(e, it.sources[it.best])
 		}
 		it.advance()
 	}
@@ -131,7 +133,7 @@ func (it *KeyIterator) live() bool {
 	return false
 }
 
-// compare is less than zero when a comes before b in the scan's direction.
+// compare returns a negative value if a precedes b in scan order.
 func (it *KeyIterator) compare(a, b *Entry) int {
 	if it.reverse {
 		return bytes.Compare(b.Key, a.Key)
@@ -139,30 +141,31 @@ func (it *KeyIterator) compare(a, b *Entry) int {
 	return bytes.Compare(a.Key, b.Key)
 }
 
-// rank finds the best source and its rival among all.
-func (it *KeyIterator) rank() {
-	it.best, it.rival, it.tied = none, none, false
+// rankSources recomputes best and runnerUp.
+func (it *KeyIterator) rankSources() {
+	it.best, it.runnerUp, it.tied = noSource, noSource, false
 	for i, e := range it.heads {
 		if e == nil {
 			continue
 		}
-		if it.best == none {
+		if it.best == noSource {
 			it.best = i
 			continue
 		}
 		switch c := it.compare(e, it.heads[it.best]); {
 		case c < 0:
-			it.best, it.rival, it.tied = i, it.best, false
+			it.best, it.runnerUp, it.tied = i, it.best, false
 		case c == 0:
-			it.rival, it.tied = i, true
+			it.runnerUp, it.tied = i, true
 		case it.tied:
-		case it.rival == none || it.compare(e, it.heads[it.rival]) < 0:
-			it.rival = i
+		case it.runnerUp == noSource || it.compare(e, it.heads[it.runnerUp]) < 0:
+			it.runnerUp = i
 		}
 	}
 }
 
-// advance moves all sources beyond the best one's key. The best one moves last, since the key is its own.
+// advance moves all sources past the current key. The best source moves last, because it owns the
+// key's memory.
 func (it *KeyIterator) advance() {
 	at := it.heads[it.best]
 	if it.tied {
@@ -174,12 +177,12 @@ func (it *KeyIterator) advance() {
 	}
 	it.setHead(it.best, it.sources[it.best].Next())
 	at = it.heads[it.best]
-	if it.tied || at == nil || it.rival != none && it.compare(at, it.heads[it.rival]) >= 0 {
-		it.rank()
+	if it.tied || at == nil || it.runnerUp != noSource && it.compare(at, it.heads[it.runnerUp]) >= 0 {
+		it.rankSources()
 	}
 }
 
-// setHead notes where a source stands after a move.
+// setHead updates the head of source i after it has moved.
 func (it *KeyIterator) setHead(i int, ok bool) {
 	if ok {
 		it.heads[i] = it.sources[i].Entry()
@@ -188,11 +191,11 @@ func (it *KeyIterator) setHead(i int, ok bool) {
 	it.heads[i] = nil
 	if err := it.sources[i].Err(); err != nil && it.err == nil {
 		it.err = err
-		it.ledger.damage.report(err)
+		it.ledger.corruption.report(err)
 	}
 }
 
-// Close lets the segments go. It may be called more than once.
+// Close releases the segments. It may be called more than once.
 func (it *KeyIterator) Close() error {
 	if it.view == nil {
 		return nil

@@ -14,37 +14,38 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// SegmentPart names a member's file of a segment: what it holds, and how many bytes it has. Members may write the same
-// segment into different files, with other block sizes and compression.
+// A SegmentPart identifies one member's file of a segment by content and size. Members may encode
+// the same segment with different block sizes and compression.
 type SegmentPart struct {
 	FirstSeq, LastSeq uint64
 	Root              merkle.Hash
 	Bytes             uint64
 }
 
-// ID is the id of the segment.
+// ID returns the segment ID.
 func (p SegmentPart) ID() string { return tlog.SegmentID(p.FirstSeq, p.LastSeq) }
 
 func partOf(s manifest.Segment) SegmentPart {
 	return SegmentPart{FirstSeq: s.FirstSeq, LastSeq: s.LastSeq, Root: s.Root, Bytes: s.Bytes}
 }
 
-// SegmentFile is the open file of a segment, for another member that copies it. The file is kept until Close, even when the
-// segment is replaced.
+// A SegmentFile is a segment file opened for transfer to another member. The file is retained until
+// Close, even if the segment is replaced.
 type SegmentFile struct {
 	vfs.File
 	Bytes uint64
 
-	once    sync.Once
-	release func()      // allows the file to be removed
-	damaged func(error) // is told of errors
+	once        sync.Once
+	release     func()      // allows the file to be removed
+	reportError func(error) // receives read errors
 }
 
-// ReadAt follows io.ReaderAt. An error of the device is a *vfs.CorruptError, and is reported to Options.Damaged.
+// ReadAt implements io.ReaderAt. It returns a device error as a *vfs.CorruptError and reports it to
+// Options.OnCorruptFile.
 func (f *SegmentFile) ReadAt(p []byte, off int64) (int, error) {
 	n, err := f.File.ReadAt(p, off)
 	err = vfs.Damage(f.Name(), off+int64(n), err)
-	f.damaged(err)
+	f.reportError(err)
 	return n, err
 }
 
@@ -55,8 +56,8 @@ func (f *SegmentFile) Close() error {
 	return err
 }
 
-// OpenSegment opens the segment file that part names, if this ledger has it: the same entries with the same root in as many
-// bytes. Otherwise ErrNoSegment.
+// OpenSegment opens the local file that matches part in range, root and size. It returns
+// ErrNoSegment if there is none.
 func (l *Ledger) OpenSegment(part SegmentPart) (*SegmentFile, error) {
 	v, err := l.acquire()
 	if err != nil {
@@ -72,25 +73,25 @@ func (l *Ledger) OpenSegment(part SegmentPart) (*SegmentFile, error) {
 
 func (l *Ledger) openSegmentFile(part SegmentPart) (*SegmentFile, error) {
 	name := l.dir.segmentFile(part.ID())
-	l.files.Hold(name)
+	l.files.hold(name)
 	f, err := l.opts.FS.Open(name)
 	if err != nil {
-		l.files.Release(name)
+		l.files.release(name)
 	}
-	if errors.Is(err, fs.ErrNotExist) { // evicted, or another state was installed since
+	if errors.Is(err, fs.ErrNotExist) { // evicted, or replaced by a snapshot
 		return nil, fmt.Errorf("%w: %s", ErrNoSegment, part.ID())
 	}
 	if err != nil {
 		err = vfs.Damage(name, 0, err)
-		l.damage.report(err)
+		l.corruption.report(err)
 		return nil, err
 	}
-	return &SegmentFile{File: f, Bytes: part.Bytes, release: func() { l.files.Release(name) }, damaged: l.damage.report}, nil
+	return &SegmentFile{File: f, Bytes: part.Bytes, release: func() { l.files.release(name) }, reportError: l.corruption.report}, nil
 }
 
-// ReadEvicted fills p with the bytes from off on of a segment that this ledger has evicted, for a member that copies it and
-// cannot reach the object store itself. ErrNoSegment when there is no such segment, or its file is here; a *ColdError when
-// the store did not give the bytes.
+// ReadEvicted fills p from offset off of an evicted segment, on behalf of a member that cannot
+// reach the object store. It returns ErrNoSegment if the segment does not exist or is not evicted,
+// and a *ColdError if the store read fails.
 func (l *Ledger) ReadEvicted(ctx context.Context, part SegmentPart, off uint64, p []byte) error {
 	v, err := l.acquire()
 	if err != nil {
@@ -99,13 +100,13 @@ func (l *Ledger) ReadEvicted(ctx context.Context, part SegmentPart, off uint64, 
 	defer v.release()
 	g, ok := v.state.Segment(part.FirstSeq)
 	if ok {
-		ok = partOf(g) == part && v.tableOf(part.FirstSeq).cold()
+		ok = partOf(g) == part && v.tableOf(part.FirstSeq).isCold()
 	}
 	if n := uint64(len(p)); !ok || off > part.Bytes || n > part.Bytes-off {
-		return fmt.Errorf("%w: %s, %d bytes from %d on", ErrNoSegment, part.ID(), n, off)
+		return fmt.Errorf("%w: %s, %d bytes at offset %d", ErrNoSegment, part.ID(), n, off)
 	}
 	g.Object = v.tableOf(part.FirstSeq).object
-	ctx, cancel := l.segments.whileOpen(ctx)
+	ctx, cancel := l.segments.coldContext(ctx)
 	defer cancel()
 	r, err := l.opts.Cold.Fetch(ctx, g.Object, off, uint64(len(p)))
 	if err == nil {
@@ -118,9 +119,9 @@ func (l *Ledger) ReadEvicted(ctx context.Context, part SegmentPart, off uint64, 
 	return nil
 }
 
-// OpenOriginal opens this member's file of a recorded segment, if the segment's object may have been made from it: it has as
-// many bytes. Whoever repairs the object compares its SHA-256. ErrNoSegment when there is no such file; cold says that the
-// segment is evicted.
+// OpenOriginal opens the local file of a recorded segment if it has the same size as the segment's
+// object, and so may be its source. A caller that repairs the object must compare the SHA-256. It
+// returns ErrNoSegment if there is no such file, with cold set if the segment is evicted.
 func (l *Ledger) OpenOriginal(r manifest.Recorded) (f *SegmentFile, g manifest.Segment, cold bool, err error) {
 	v, err := l.acquire()
 	if err != nil {
@@ -133,11 +134,11 @@ func (l *Ledger) OpenOriginal(r manifest.Recorded) (f *SegmentFile, g manifest.S
 		return nil, g, false, fmt.Errorf("%w: %s", ErrNoSegment, id)
 	}
 	t := v.tableOf(r.FirstSeq)
-	if t.cold() {
+	if t.isCold() {
 		return nil, g, true, fmt.Errorf("%w: %s is in the object store only", ErrNoSegment, id)
 	}
 	if g.Bytes != r.Object.Bytes {
-		return nil, g, false, fmt.Errorf("%w: the file of %s has %d bytes, its object was made of one of %d", ErrNoSegment, id,
+		return nil, g, false, fmt.Errorf("%w: the file of %s has %d bytes, but its object has %d", ErrNoSegment, id,
 			g.Bytes, r.Object.Bytes)
 	}
 	f, err = l.openSegmentFile(partOf(g))

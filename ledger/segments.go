@@ -12,16 +12,16 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// segments opens this member's segments, from their files or from the object store. A table comes with one reference, which is
-// the caller's.
+// segments opens segments from local files or from the object store. The caller owns the single
+// reference of each returned table.
 type segments struct {
-	opts      *Options
-	dir       *directory
-	files     *fileRefs
-	damage    *damageReports
-	cache     *sstable.BlockCache
-	closing   context.Context // ends with Interrupt, at the latest when the ledger is closed
-	partition *atomic.Pointer[partition]
+	opts       *Options
+	dir        *directory
+	files      *fileRefs
+	corruption *corruptionReporter
+	cache      *sstable.BlockCache
+	closing    context.Context // canceled by Interrupt or Close
+	partition  *atomic.Pointer[partition]
 }
 
 // openListed opens the segments of the manifest on disk.
@@ -32,25 +32,25 @@ func (s *segments) openListed(state *manifest.State) ([]*table, error) {
 	return s.openAll(state)
 }
 
-// maxOpens bounds how many segments are opened, or read for one proof, at a time. That saves time where something must be fetched
-// first, as in a ledger that is restored from its archive.
+// maxOpens limits the segments that are opened, or read for one proof, concurrently. Concurrency
+// helps when data must be downloaded, as in a ledger restored from an archive.
 const maxOpens = 8
 
-// openAll opens the segments of a state from where they are, several at a time; with Options.Manual one after the other.
+// openAll opens the segments of state concurrently, or sequentially with Options.Manual.
 func (s *segments) openAll(state *manifest.State) ([]*table, error) {
 	tables := make([]*table, len(state.Segments))
 	segments := state.Segments
 	if s.opts.Cold != nil {
-		segments = withRecorded(state).Segments
+		segments = withRecordedObjects(state).Segments
 	}
 	open := func(i int) error {
-		t, err := s.openPresent(segments[i], state.TreeSize-state.TreeSize%merkle.TileWidth)
+		t, err := s.openAvailable(segments[i], state.TreeSize-state.TreeSize%merkle.TileWidth)
 		if err == nil {
 			tables[i] = t
 		}
 		return err
 	}
-	err := s.each(len(tables), true, open)
+	err := s.forEach(len(tables), true, open)
 	if err != nil {
 		for _, t := range tables {
 			if t != nil {
@@ -62,10 +62,10 @@ func (s *segments) openAll(state *manifest.State) ([]*table, error) {
 	return tables, nil
 }
 
-// each does something with each of n segments: several at a time where that saves time, unless Options.Manual is set. It ends
-// with the first error.
-func (s *segments) each(n int, together bool, do func(i int) error) error {
-	if !together || s.opts.Manual {
+// forEach calls do for 0 through n-1 and stops at the first error. The calls are concurrent if
+// concurrent is set and Options.Manual is not.
+func (s *segments) forEach(n int, concurrent bool, do func(i int) error) error {
+	if !concurrent || s.opts.Manual {
 		for i := range n {
 			if err := do(i); err != nil {
 				return err
@@ -86,17 +86,18 @@ func (s *segments) each(n int, together bool, do func(i int) error) error {
 	return group.Wait()
 }
 
-// fileOf is the file that a table stands on.
+// fileOf returns the path of the local file that backs t.
 func (s *segments) fileOf(t *table) string {
 	id := tlog.SegmentID(t.first, t.last)
-	if t.cold() {
+	if t.isCold() {
 		return s.dir.metaFile(id)
 	}
 	return s.dir.segmentFile(id)
 }
 
-// whileOpen returns a context that ends with ctx, after Options.ColdTimeout, and when the ledger is closed.
-func (s *segments) whileOpen(ctx context.Context) (context.Context, context.CancelFunc) {
+// coldContext returns a child of ctx that also ends after Options.ColdTimeout or when the ledger
+// closes.
+func (s *segments) coldContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithTimeout(ctx, s.opts.ColdTimeout)
 	stop := context.AfterFunc(s.closing, cancel)
 	return ctx, func() { stop(); cancel() }

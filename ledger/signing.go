@@ -9,16 +9,18 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// signingSetting is where the manifest has what was known of the ledger's signatures at the seal point.
+// signingSetting is the manifest setting that stores the signing state at the seal point.
 const signingSetting = "signing"
 
-// signersType is the content type of the entries that say how the ledger's keys have changed.
+// signersType is the content type of entries that record signing key changes.
 const signersType = "text/plain; charset=utf-8"
 
-// Signing returns what is known of the ledger's signatures, as of the last applied command; nil for a ledger without a key.
+// Signing returns the signing state as of the last applied command, or nil if the ledger has no
+// signing key.
 func (l *Ledger) Signing() *sign.State { return l.signing.Load() }
 
-// applySigned applies a signed checkpoint. It appends nothing; the receipt's count says whether it was new.
+// applySigned applies a signed checkpoint. It appends no entry, and sets the receipt's Count to 1
+// if the checkpoint is new.
 func (a *applier) applySigned(s *command.Signed, res *Result) error {
 	was := a.l.signing.Load()
 	next, err := was.WithCheckpoint(s.Note, s.Shown, a.next, a.compareSigned)
@@ -32,23 +34,26 @@ func (a *applier) applySigned(s *command.Signed, res *Result) error {
 	return nil
 }
 
-// compareSigned compares a signed root with this replica's. A quorum had agreed on it before it was signed.
+// compareSigned compares a signed root with the local one. A quorum agreed on the root before it
+// was signed.
 func (a *applier) compareSigned(c *tlog.Checkpoint) error {
 	own, err := a.l.tree.Load().RootAt(c.Size, a.l)
 	switch {
 	case err != nil:
-		// The leaves that it takes may be in the object store, while a log is replayed. Every root behind this one depends on them, too.
-		a.l.opts.Logger.Warn("a signed checkpoint is taken without comparing its root", "size", c.Size, "error", err)
+		// During log replay the required leaves may be in the object store. Skipping is safe,
+		// because every later root also depends on them.
+		a.l.opts.Logger.Warn("accepting signed checkpoint without comparing its root", "size", c.Size, "error", err)
 		return nil
 	case own != c.Root:
 		return &DivergedError{What: fmt.Sprintf("the ledger's first %d entries", c.Size),
-			Detail: fmt.Sprintf("signed root %v, own root %v", c.Root, own)}
+			Detail: fmt.Sprintf("signed root %v, local root %v", c.Root, own)}
 	}
 	return nil
 }
 
-// applySigners applies a change of the keys that sign. A replacement that somebody has asked for is an entry. A cluster's first keys append
-// nothing: a new ledger is empty, and a restored one has just the keys and values that were published.
+// applySigners applies a change of signing keys. A requested rotation appends an entry. A cluster's
+// first keys do not, so that a new ledger is empty and a restored one has exactly the published
+// keys and values.
 func (a *applier) applySigners(s *command.Signers, now int64, res *Result) {
 	was, keys := a.l.signing.Load(), a.l.access.Load()
 	next, err := was.WithChange(s.Note)
@@ -57,12 +62,12 @@ func (a *applier) applySigners(s *command.Signers, now int64, res *Result) {
 		res.Err = sign.ErrChanged
 		return
 	case err != nil:
-		res.Err = fmt.Errorf("ledger: change of its keys: %w", err)
+		res.Err = fmt.Errorf("ledger: change signing keys: %w", err)
 		return
 	}
 	replaces := was != nil && !was.Inherited(next.Cluster)
 	if replaces && keys.Protected() && s.Principal == "" {
-		res.Err = ErrAnonymous // somebody has asked for it, while the ledger was open
+		res.Err = ErrAnonymous // requested while the ledger was unprotected
 		return
 	}
 	res.Receipt = Receipt{FirstSeq: a.next, Time: now}

@@ -19,7 +19,7 @@ func signingKey(t testing.TB, seed byte) *sign.Key {
 	return k
 }
 
-// signersCommand has a ledger signed by k from now on.
+// signersCommand returns a command that makes k the ledger's signing key.
 func signersCommand(t testing.TB, now *sign.State, reason sign.Reason, k *sign.Key) []byte {
 	c := sign.Change{Origin: k.Origin(), Cluster: "c", Reason: reason, Keys: []sign.Public{{Verifier: k.Verifier()}}}
 	if now != nil {
@@ -48,8 +48,8 @@ func signedCommand(t testing.TB, k *sign.Key, size uint64, root merkle.Hash) []b
 	return data
 }
 
-// TestSigning: the first key appends nothing, a later one an entry that says so. A signed checkpoint counts once it is newer, and a
-// replica that has another root has diverged.
+// TestSigning checks that the first signing key appends nothing and a later one appends an entry.
+// Only a newer signed checkpoint is accepted, and a replica with a different root has diverged.
 func TestSigning(t *testing.T) {
 	l, old, fresh := newReplica(t, nil).l, signingKey(t, 1), signingKey(t, 2)
 	mustApply(t, l, 1, signersCommand(t, nil, sign.Founded, old))
@@ -65,7 +65,7 @@ func TestSigning(t *testing.T) {
 		t.Errorf("%+v, %+v", r, l.Signing())
 	}
 	if r := mustApply(t, l, 5, signedCommand(t, fresh, size, root)); r.Receipt.Count != 0 {
-		t.Errorf("a checkpoint that somebody else has signed counts")
+		t.Errorf("accepted a checkpoint signed by another key")
 	}
 	r := mustApply(t, l, 6, signersCommand(t, l.Signing(), sign.Lost, fresh))
 	e, err := l.Get(command.SignersKey(""), Selector{})
@@ -82,8 +82,9 @@ func TestSigning(t *testing.T) {
 	}
 }
 
-// TestSigningIsOfTheSeal: the manifest has it as of its seal point, and so every replica comes to the same by the log behind it.
-func TestSigningIsOfTheSeal(t *testing.T) {
+// TestSigningAtSealPoint checks that the manifest stores the signing state as of its seal point, so
+// that log replay gives every replica the same state.
+func TestSigningAtSealPoint(t *testing.T) {
 	c, r, k := &cluster{t: t}, newReplica(t, nil), signingKey(t, 1)
 	c.add(signersCommand(t, nil, sign.Founded, k))
 	c.write(3, 60)
@@ -110,6 +111,6 @@ func TestSigningIsOfTheSeal(t *testing.T) {
 	}
 	r.restart(t, nil)
 	if got := r.l.Signing(); got == nil || got.Newest.Size != size {
-		t.Errorf("restarted without the log behind the seal point: %+v", got)
+		t.Errorf("after a restart without log replay: %+v", got)
 	}
 }

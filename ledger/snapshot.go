@@ -9,43 +9,43 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 )
 
-// Snapshot returns the state that the manifest on disk holds, encoded, and the raft index it is as of: together with
-// the segments it names it is the snapshot of this state machine. ErrRebuilding while there is none.
+// Snapshot returns the encoded manifest on disk and its Raft index. The manifest and the segments
+// that it lists form the state machine's snapshot. It returns ErrRebuilding if there is no state.
 func (l *Ledger) Snapshot() (encoded []byte, index uint64, err error) {
-	if l.absent.Load() {
+	if l.rebuilding.Load() {
 		return nil, 0, ErrRebuilding
 	}
-	state := l.peek().state
+	state := l.peekView().state
 	return state.Encode(), state.AppliedIndex, nil
 }
 
-// Held is a state that another member copies. The files of its segments are kept until Release, even when they are merged
-// meanwhile.
+// Held is a snapshot retained for transfer to another member. Its segment files are kept until
+// Release, even if they are merged.
 type Held struct {
 	l     *Ledger
 	state *manifest.State
 	refs  []*table
 }
 
-// Hold holds the state that the manifest on disk has. ErrRebuilding while there is none.
+// Hold retains the state in the manifest on disk. It returns ErrRebuilding if there is no state.
 func (l *Ledger) Hold() (*Held, error) {
 	v, err := l.acquire()
 	if err != nil {
 		return nil, err
 	}
-	defer v.release() // the tables alone are held, and no memtables: it may be for long
+	defer v.release() // a hold may be long-lived, so it retains tables but not memtables
 	for _, t := range v.tables {
 		t.refs.Add(1)
 	}
 	return &Held{l: l, state: v.state, refs: v.tables}, nil
 }
 
-// Snapshot is Ledger.Snapshot of the state held.
+// Snapshot is like Ledger.Snapshot, for the held state.
 func (h *Held) Snapshot() (encoded []byte, index uint64) {
 	return h.state.Encode(), h.state.AppliedIndex
 }
 
-// OpenSegment is Ledger.OpenSegment of the state held.
+// OpenSegment is like Ledger.OpenSegment, for the held state.
 func (h *Held) OpenSegment(part SegmentPart) (*SegmentFile, error) {
 	if !slices.ContainsFunc(h.state.Segments, func(s manifest.Segment) bool { return partOf(s) == part }) {
 		return nil, fmt.Errorf("%w: %s", ErrNoSegment, part.ID())
@@ -53,19 +53,19 @@ func (h *Held) OpenSegment(part SegmentPart) (*SegmentFile, error) {
 	return h.l.openSegmentFile(part)
 }
 
-// State is the state held.
+// State returns the held state.
 func (h *Held) State() *manifest.State { return h.state }
 
-// ReadSegment opens the bytes of the state's segment i, unchecked: its file, or its object if it is evicted.
+// ReadSegment returns an unverified reader for segment i: its file, or its object if it is evicted.
 func (h *Held) ReadSegment(ctx context.Context, i int) (r io.ReadCloser, size uint64, err error) {
 	t := h.refs[i]
-	if t.cold() {
+	if t.isCold() {
 		r, err = h.l.opts.Cold.Fetch(ctx, t.object, 0, t.object.Bytes)
-		return r, t.object.Bytes, t.failed(err)
+		return r, t.object.Bytes, t.wrapError(err)
 	}
 	n, err := t.file.Size()
 	return io.NopCloser(io.NewSectionReader(t.file, 0, n)), uint64(n), err
 }
 
-// Release lets the files go. It is called once.
+// Release releases the files. It must be called exactly once.
 func (h *Held) Release() { releaseAll(h.refs) }

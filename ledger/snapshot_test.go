@@ -14,20 +14,20 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// cluster is a log and the ledgers that it is fed to.
+// A cluster is a log that can be applied to several ledgers.
 type cluster struct {
 	t   testing.TB
 	log [][]byte
 }
 
-// add puts a command into the log.
+// add appends a command to the log.
 func (c *cluster) add(data []byte) {
 	data = bytes.Clone(data)
 	command.StampTime(data, int64(len(c.log)+1))
 	c.log = append(c.log, data)
 }
 
-// feed applies what a ledger lacks of the log.
+// feed applies the log entries that a ledger has not yet applied.
 func (c *cluster) feed(l *Ledger) {
 	c.t.Helper()
 	for i := l.AppliedIndex(); i < uint64(len(c.log)); i++ {
@@ -47,7 +47,7 @@ func (c *cluster) write(count, size int) {
 	}
 }
 
-// seal adds a segment to the log: what was written, sealed, and recorded as the leader has built it.
+// seal seals the written entries and records the segment as the leader built it.
 func (c *cluster) seal(leader *Ledger) {
 	c.t.Helper()
 	c.add(SealNow())
@@ -67,7 +67,8 @@ func (c *cluster) flush(l *Ledger) {
 	}
 }
 
-// newPair returns a leader with segments and a little behind them in memory, and a follower that saw the first ones only.
+// newPair returns a leader with segments and a few unflushed entries, and a follower that has only
+// the first segments.
 func newPair(t testing.TB, segments, seen int, opts func(*Options)) (c *cluster, leader, follower *replica) {
 	c = &cluster{t: t}
 	leader, follower = newReplica(t, opts), newReplica(t, opts)
@@ -84,7 +85,7 @@ func newPair(t testing.TB, segments, seen int, opts func(*Options)) (c *cluster,
 	return c, leader, follower
 }
 
-// stage begins with what a giver has.
+// stage starts staging the sender's snapshot.
 func stage(t testing.TB, giver, taker *Ledger, opts StageOptions) *Staging {
 	t.Helper()
 	encoded, _, err := giver.Snapshot()
@@ -109,7 +110,7 @@ func examine(t testing.TB, s *Staging) []SegmentPart {
 	return s.Missing()
 }
 
-// copyPart copies what is missing of a part, in pieces, and returns how many bytes that took.
+// copyPart copies the rest of a part in chunks and returns the number of bytes copied.
 func copyPart(t testing.TB, giver *Ledger, s *Staging, part SegmentPart, piece int) (copied int) {
 	t.Helper()
 	f, err := giver.OpenSegment(part)
@@ -143,14 +144,14 @@ func copyAll(t testing.TB, giver *Ledger, s *Staging) {
 	}
 }
 
-// sameState holds two ledgers that applied the same log against each other.
+// sameState checks that two ledgers that applied the same log are equal.
 func sameState(t testing.TB, a, b *Ledger) {
 	t.Helper()
 	size, root := a.Root()
 	if s, r := b.Root(); s != size || r != root {
 		t.Fatalf("one ledger has %d entries with root %v, the other %d with %v", size, root, s, r)
 	}
-	if x, y := a.peek().state.Encode(), b.peek().state.Encode(); !bytes.Equal(x, y) {
+	if x, y := a.peekView().state.Encode(), b.peekView().state.Encode(); !bytes.Equal(x, y) {
 		t.Fatal("manifests differ")
 	}
 	if x, y := a.applier.window.Snapshot(), b.applier.window.Snapshot(); !slices.EqualFunc(x, y, func(p, q *manifest.KeyedWrite) bool { return *p == *q }) {
@@ -164,7 +165,7 @@ func sameState(t testing.TB, a, b *Ledger) {
 	}
 }
 
-// content is every entry, and the newest value of every key.
+// content returns every entry and the newest value of every key.
 func content(t testing.TB, l *Ledger) map[string]string {
 	t.Helper()
 	out := make(map[string]string)
@@ -186,7 +187,7 @@ func content(t testing.TB, l *Ledger) map[string]string {
 	return out
 }
 
-// reopen opens what a crash left of a replica's disk.
+// reopen simulates a crash and reopens the replica.
 func (r *replica) reopen(t testing.TB, o vfs.CrashOptions) *replica {
 	t.Helper()
 	out := &replica{mem: r.mem.CrashClone(o)}
@@ -199,8 +200,9 @@ func (r *replica) reopen(t testing.TB, o vfs.CrashOptions) *replica {
 	return out
 }
 
-// TestInstall takes a follower from its second segment to the leader's sixth. Only what it lacks is copied, what it had
-// stays as it is, and it goes on as if it had applied all of the log; so it does after a power cut.
+// TestInstall brings a lagging follower up to the leader's sixth segment. Only missing segments are
+// copied, existing ones are unchanged, and the follower continues as if it had applied the whole
+// log, even after a power loss.
 func TestInstall(t *testing.T) {
 	for name, seen := range map[string]int{"new": 0, "lagging": 2, "nearly there": 5} {
 		t.Run(name, func(t *testing.T) {
@@ -229,7 +231,7 @@ func TestInstall(t *testing.T) {
 				c.flush(f.l)
 				sameState(t, leader.l, f.l)
 			}
-			if through, err := follower.l.Installed(); err != nil || through != leader.l.peek().state.TreeSize {
+			if through, err := follower.l.Installed(); err != nil || through != leader.l.peekView().state.TreeSize {
 				t.Fatalf("installed %d, %v", through, err)
 			}
 			if names, err := follower.mem.List("data/incoming"); err != nil || len(names) != 0 {
@@ -239,11 +241,11 @@ func TestInstall(t *testing.T) {
 	}
 }
 
-// TestInstallKeepsReaders: iterators and sizes that were taken before go on as if nothing had happened.
+// TestInstallKeepsReaders checks that an installation does not affect earlier iterators and sizes.
 func TestInstallKeepsReaders(t *testing.T) {
 	c, leader, follower := newPair(t, 4, 1, nil)
 	c.log = append([][]byte(nil), c.log...)
-	own := &cluster{t: t, log: c.log[:20]} // some of it in memtables here, sealed and built, and sealed and not
+	own := &cluster{t: t, log: c.log[:20]} // partly in sealed memtables, both built and unbuilt
 	own.feed(follower.l)
 	before := content(t, follower.l)
 	size, root := follower.l.Root()
@@ -285,14 +287,14 @@ func TestInstallKeepsReaders(t *testing.T) {
 	}
 }
 
-// TestStageRefuses what is no state of this cluster.
-func TestStageRefuses(t *testing.T) {
+// TestStageRejects checks that Stage rejects data that is not a valid state of this cluster.
+func TestStageRejects(t *testing.T) {
 	_, leader, follower := newPair(t, 1, 0, nil)
 	good, _, err := leader.l.Snapshot()
 	if err != nil {
 		t.Fatal(err)
 	}
-	state := *leader.l.peek().state
+	state := *leader.l.peekView().state
 	state.ClusterID = "another"
 	flipped := bytes.Clone(good)
 	flipped[len(flipped)/2] ^= 1
@@ -302,8 +304,8 @@ func TestStageRefuses(t *testing.T) {
 			t.Errorf("%s is staged", name)
 		}
 	}
-	// A state whose parts do not fit together is refused before anything is changed.
-	state = *leader.l.peek().state
+	// An inconsistent state is rejected before anything changes.
+	state = *leader.l.peekView().state
 	state.Frontier = bytes.Clone(state.Frontier)
 	state.Frontier[len(state.Frontier)-1] ^= 1
 	s, err := follower.l.Stage(state.Encode(), StageOptions{})
@@ -317,13 +319,13 @@ func TestStageRefuses(t *testing.T) {
 		}
 	}
 	if err := s.Prepare(); err == nil {
-		t.Fatal("a wrong frontier is taken")
+		t.Fatal("a wrong frontier was accepted")
 	}
 	if err := follower.l.Install(s); err == nil {
-		t.Fatal("what is not prepared is installed")
+		t.Fatal("an unprepared staging was installed")
 	}
 	s.Close()
 	if _, ok, err := ReadInstallation(follower.mem, "data"); ok || err != nil {
-		t.Fatalf("there is a note: %v", err)
+		t.Fatalf("an installation marker exists: %v", err)
 	}
 }

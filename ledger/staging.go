@@ -9,83 +9,86 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// StageOptions say how a state is staged.
+// StageOptions configures Stage.
 type StageOptions struct {
-	// Doubt names segments of the current state, by id, whose files are read whole before they are used. Files of other
-	// segments that the current state lists are used as they are. Of an evicted segment the object is in doubt: its file must
-	// come from a member.
+	// Suspect lists the IDs of current segments whose files must be fully verified before use.
+	// Other files of the current state are trusted. For an evicted segment the object is suspect,
+	// so the file must come from a member.
 	Doubt map[string]bool
-	// SyncBytes is how much of a file is written between two syncs: a power cut costs less than twice as much. Default 512 KiB.
+	// SyncBytes is the number of bytes written between syncs. A power loss discards less than twice
+	// this amount. The default is 512 KiB.
 	SyncBytes uint64
-	// Adopt reads all segments that have objects from the store: only their meta tails are fetched. Without it, this is done
-	// only for segments that are evicted where the state comes from.
+	// Adopt reads every segment that has an object from the store, downloading only its metadata
+	// tail. By default this applies only to segments that the sender has evicted.
 	Adopt bool
-	// LocalBytes, if it is not 0, bounds the files of all segments together: the oldest segments that have objects are read
-	// from the store, as with Adopt, until the others fit. Keep, if it is not nil, says which segments are excepted. A file
-	// that is here already is used all the same.
+	// LocalBytes, if nonzero, limits the total size of local segment files. The oldest segments
+	// that have objects are adopted until the rest fit, except those for which the optional Keep
+	// returns true. A file that is already local is still used.
 	LocalBytes uint64
 	Keep       func(*manifest.Segment) bool
 }
 
-// Staging is the state of another member on its way into this ledger: which of its segments are here, and what has arrived of
-// the others. It is for one goroutine at a time. It does not change the ledger; Ledger.Install does.
+// A Staging receives another member's snapshot. It tracks which segments are local and how much of
+// the others has arrived. It is not safe for concurrent use, and it does not modify the ledger
+// until Ledger.Install.
 //
-// Call Examine until it is done, Append and Finish for each part of Missing, Prepare, and then Install or Close. What was
-// written stays on disk after Close, and a later Staging continues with it.
+// Call Examine until it is done, then Append and Finish for each part in Missing, then Prepare, and
+// finally Install or Close. Received data stays on disk after Close, and a later Staging resumes
+// from it.
 type Staging struct {
 	l     *Ledger
 	opts  StageOptions
-	state *manifest.State // as the other member sent it
+	state *manifest.State // as received from the other member
 	parts []*stagedPart
 	cold  map[uint64]bool // first seqs of the parts that LocalBytes leaves in the store
-	next  int             // parts below are examined
-	read  uint64          // bytes of files that Examine has read whole
+	next  int             // number of parts examined
+	read  uint64          // bytes read by Examine to verify whole files
 	ready *derivedState
 
-	encoded []byte // of ready
+	encoded []byte // the encoded manifest of ready
 }
 
-// stagedPart is one segment of the state.
+// A stagedPart is one segment of the snapshot.
 type stagedPart struct {
 	want     manifest.Segment
-	table    *table // open, once the segment is here
-	incoming bool   // its file stands in the incoming directory
+	table    *table // set once the segment is available locally
+	incoming bool   // its file is in the incoming directory
 	file     *incomingFile
 	object   *incomingFile // its object, once FetchObject has been called
-	pin      string        // the segment id that is pinned; empty for none
+	pin      string        // the pinned segment ID, if any
 }
 
-// Stage begins with the state of another member, encoded as by Snapshot. An error says that this ledger cannot take it: it is
-// damaged, or another cluster's.
+// Stage starts staging another member's state, encoded as by Snapshot. It returns an error if the
+// state is corrupt or belongs to another cluster.
 func (l *Ledger) Stage(encoded []byte, opts StageOptions) (*Staging, error) {
 	if opts.SyncBytes == 0 {
 		opts.SyncBytes = 512 << 10
 	}
 	if len(encoded) > MaxSnapshotBytes {
-		return nil, fmt.Errorf("ledger: a snapshot of %d bytes, at most %d are taken", len(encoded), MaxSnapshotBytes)
+		return nil, fmt.Errorf("ledger: snapshot of %d bytes exceeds the limit of %d", len(encoded), MaxSnapshotBytes)
 	}
 	state, err := manifest.Decode(encoded)
 	if err != nil {
 		return nil, fmt.Errorf("ledger: snapshot: %w", err)
 	}
 	if state.ClusterID != l.opts.ClusterID {
-		return nil, fmt.Errorf("ledger: snapshot: it belongs to cluster %.64q, this node to %s", state.ClusterID,
+		return nil, fmt.Errorf("ledger: snapshot belongs to cluster %.64q, but this node belongs to %s", state.ClusterID,
 			l.opts.ClusterID)
 	}
 	if err := l.opts.FS.MkdirAll(l.dir.incomingDir()); err != nil {
 		return nil, fmt.Errorf("ledger: %w", err)
 	}
-	state = withRecorded(state)
+	state = withRecordedObjects(state)
 	return &Staging{l: l, opts: opts, state: state, parts: l.planParts(state, opts.Doubt),
 		cold: partsForStore(state.Segments, opts)}, nil
 }
 
-// SealPoint is the raft position, and the membership, of the state.
+// SealPoint returns the Raft position and membership of the staged state.
 func (s *Staging) SealPoint() (index, term uint64, members []byte) {
 	return s.state.AppliedIndex, s.state.AppliedTerm, s.state.Members
 }
 
-// Missing returns the examined segments that are not here and must be fetched, by ascending seq.
+// Missing returns the examined segments that must be fetched, in seq order.
 func (s *Staging) Missing() []SegmentPart {
 	var out []SegmentPart
 	for _, p := range s.parts[:s.next] {
@@ -96,31 +99,32 @@ func (s *Staging) Missing() []SegmentPart {
 	return out
 }
 
-// Doubted returns StageOptions.Doubt.
+// Suspects returns StageOptions.Suspect.
 func (s *Staging) Doubted() map[string]bool { return s.opts.Doubt }
 
-// Offset is how many bytes of a missing part are here.
+// Offset returns the number of bytes received for a missing part.
 func (s *Staging) Offset(part SegmentPart) uint64 {
-	if p := s.missing(part); p != nil {
+	if p := s.missingPart(part); p != nil {
 		return p.file.offset
 	}
 	return 0
 }
 
-// Append adds bytes of a missing part behind those that are here.
+// Append appends data to a missing part.
 func (s *Staging) Append(part SegmentPart, data []byte) error {
-	p := s.missing(part)
+	p := s.missingPart(part)
 	if p == nil || uint64(len(data)) > part.Bytes-p.file.offset {
-		return fmt.Errorf("ledger: %d bytes that segment %s does not lack", len(data), part.ID())
+		return fmt.Errorf("ledger: received %d unexpected bytes for segment %s", len(data), part.ID())
 	}
 	return p.file.append(data)
 }
 
-// Finish verifies a part that is complete. A damaged part is dropped, with a *vfs.CorruptError, and must be fetched again.
+// Finish verifies a complete part. If it is corrupt, Finish discards it and returns a
+// *vfs.CorruptError, and the part must be fetched again.
 func (s *Staging) Finish(part SegmentPart) error {
-	p := s.missing(part)
+	p := s.missingPart(part)
 	if p == nil || p.file.offset != part.Bytes {
-		return fmt.Errorf("ledger: segment %s has not come whole", part.ID())
+		return fmt.Errorf("ledger: segment %s is incomplete", part.ID())
 	}
 	name, err := p.file.finish()
 	if err != nil {
@@ -130,7 +134,7 @@ func (s *Staging) Finish(part SegmentPart) error {
 	if err != nil {
 		var corrupt *vfs.CorruptError
 		if errors.As(err, &corrupt) {
-			return errors.Join(err, p.file.restart())
+			return errors.Join(err, p.file.discard())
 		}
 		return err
 	}
@@ -146,7 +150,7 @@ func (s *Staging) Finish(part SegmentPart) error {
 	return nil
 }
 
-func (s *Staging) missing(part SegmentPart) *stagedPart {
+func (s *Staging) missingPart(part SegmentPart) *stagedPart {
 	i := sort.Search(s.next, func(i int) bool { return s.parts[i].want.FirstSeq >= part.FirstSeq })
 	if i < s.next && s.parts[i].table == nil && partOf(s.parts[i].want) == part {
 		return s.parts[i]
@@ -154,8 +158,9 @@ func (s *Staging) missing(part SegmentPart) *stagedPart {
 	return nil
 }
 
-// Prepare derives the state, once nothing is missing, and writes its manifest. Only Protected, Install or Close may follow. After an
-// error of vfs.IsShortage it may be called again; any other error says that the state is inconsistent.
+// Prepare derives the state and writes its manifest, once no part is missing. Only Protected,
+// Install or Close may be called afterwards. It may be retried after an error that satisfies
+// vfs.IsShortage. Any other error means that the state is inconsistent.
 func (s *Staging) Prepare() error {
 	if s.next < len(s.parts) || len(s.Missing()) > 0 || s.ready != nil {
 		return errors.New("ledger: the snapshot is not complete")
@@ -173,7 +178,7 @@ func (s *Staging) Prepare() error {
 	if err != nil {
 		return fmt.Errorf("ledger: snapshot: %w", err)
 	}
-	// The manifest is written now, so that Install, which cannot wait, needs no space.
+	// Write the manifest now, so that Install, which cannot wait, needs no space for it.
 	s.encoded = own.Encode()
 	if err := vfs.WriteFileAtomic(s.l.opts.FS, s.l.dir.incomingDir(), manifestName, s.encoded); err != nil {
 		ready.view.release()
@@ -183,7 +188,7 @@ func (s *Staging) Prepare() error {
 	return nil
 }
 
-// Close releases what was not installed. Files that have arrived stay on disk.
+// Close releases everything that was not installed. Received files stay on disk.
 func (s *Staging) Close() {
 	for _, p := range s.parts {
 		if p.table != nil {
@@ -196,7 +201,7 @@ func (s *Staging) Close() {
 			p.object.close()
 		}
 		if p.pin != "" {
-			s.l.files.Unpin(p.pin)
+			s.l.files.unpin(p.pin)
 		}
 	}
 	if s.ready != nil {

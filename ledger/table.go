@@ -11,60 +11,63 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// table is an open segment, shared by the views that list it.
+// A table is an open segment, shared by the views that list it.
 type table struct {
 	*sstable.Table
 	owner       *segments // that opened it
 	first, last uint64
-	object      manifest.Object // that is read; none when the segment's file is
-	file        vfs.File        // the segment, or the meta tail of its object; nil when the tail is read from the store, too
-	nodes       []merkle.Hash   // of the ledger tree, until the tree has them; nil: they are read then
-	refs        atomic.Int64
-	reads       atomic.Uint64 // lookups that found something in it, see Placed
-	obsolete    atomic.Bool   // its segment was merged, or is read from another file now
+	object      manifest.Object // the object being read; zero if the segment file is local
+	// the segment file or metadata tail; nil if the tail is also read from the store
+	file     vfs.File
+	nodes    []merkle.Hash // preloaded ledger tree nodes; if nil, they are read on demand
+	refs     atomic.Int64
+	reads    atomic.Uint64 // successful lookups and scans; see Placement
+	obsolete atomic.Bool   // the segment was merged or is now read from another file
 
-	record   atomic.Pointer[segmentRecord] // of this segment, once it was asked for
-	searched atomic.Bool                   // the records that it holds of others are in view.records
+	record   atomic.Pointer[segmentRecord] // this segment's record, cached on first use
+	searched atomic.Bool                   // the segment records that it stores are in view.records
 }
 
-// get is Get or, with peek, Peek, for a key whose hash is known; nil for not found.
+// get looks up a key with a precomputed hash and returns nil if it is not found. If peek is set, it
+// does not read a large value.
 func (t *table) get(key []byte, hash, maxSeq uint64, peek bool) (*Entry, error) {
 	found, ok, err := t.Get(key, maxSeq, sstable.GetOptions{Hash: hash, LeaveLarge: peek})
 	if err != nil || !ok {
 		return nil, err
 	}
 	t.countRead()
-	e := new(Entry) // only now: most tables that are asked have nothing
+	e := new(Entry) // allocate late, because most lookups miss
 	*e = found
 	return e, nil
 }
 
-// newest returns the newest version of a key with seq <= maxSeq. Where that is older than from it may return none.
-func (t *table) newest(key []byte, hash, from, maxSeq uint64) (Finding, error) {
+// newestVersion returns the newest version of key with seq <= maxSeq. It may return none if that
+// version is older than from.
+func (t *table) newestVersion(key []byte, hash, from, maxSeq uint64) (Lookup, error) {
 	found, ok, err := t.Get(key, maxSeq, sstable.GetOptions{Hash: hash, From: from, LeaveLarge: true})
 	if err != nil || !ok {
-		return Finding{}, err
+		return Lookup{}, err
 	}
 	t.countRead()
-	return Finding{Exists: true, Live: found.Op == tlog.OpPut, Seq: found.Seq}, nil
+	return Lookup{Exists: true, Live: found.Op == tlog.OpPut, Seq: found.Seq}, nil
 }
 
-// overlaps says whether the segment may hold keys in [start, end).
-func (t *table) overlaps(start, end []byte) bool {
+// mayOverlap reports whether the segment may contain keys in [start, end).
+func (t *table) mayOverlap(start, end []byte) bool {
 	info := t.Info()
 	return info.MaxKey != nil && bytes.Compare(info.MaxKey, start) >= 0 &&
 		(end == nil || bytes.Compare(info.MinKey, end) < 0)
 }
 
-// countRead counts a lookup that found something in t, or a scan.
+// countRead counts a successful lookup or a scan of t.
 func (t *table) countRead() {
-	if t.owner.opts.Cold != nil { // the count is for the mover's policy, and costs a little
+	if t.owner.opts.Cold != nil { // only the tiering policy needs the count
 		t.reads.Add(1)
 	}
 }
 
-// ledgerNodes are the nodes of the ledger tree that the segment stores. It may be asked once where they were read with
-// the rest: the tree keeps them from then on.
+// ledgerNodes returns the ledger tree nodes stored in the segment. Preloaded nodes are returned
+// once and then released, because the tree retains them.
 func (t *table) ledgerNodes() ([]merkle.Hash, error) {
 	if nodes := t.nodes; nodes != nil {
 		t.nodes = nil
@@ -73,7 +76,8 @@ func (t *table) ledgerNodes() ([]merkle.Hash, error) {
 	return t.LedgerNodes()
 }
 
-// readTree reads what the ledger tree is made of when a ledger opens: the nodes, and the leaves from seq tail on.
+// readTree reads the data that Open needs for the ledger tree: the nodes, and the leaves starting
+// at seq tail.
 func (t *table) readTree(tail uint64) (err error) {
 	if t.nodes, err = t.LedgerNodes(); err != nil || t.last < tail {
 		return err
@@ -82,16 +86,16 @@ func (t *table) readTree(tail uint64) (err error) {
 	return t.Leaves(first, make([]merkle.Hash, t.last-first+1))
 }
 
-// markObsolete has the file that t reads removed once nobody uses it. The caller holds manifestMu, and replaces the current
-// view by one without t before it gives manifestMu back.
+// markObsolete schedules t's file for removal once it is unused. The caller must hold manifestMu
+// and remove t from the current view before releasing it.
 func (t *table) markObsolete() {
 	t.obsolete.Store(true)
-	t.owner.files.MarkObsolete(tlog.SegmentID(t.first, t.last))
+	t.owner.files.markObsolete(tlog.SegmentID(t.first, t.last))
 }
 
 func (t *table) release() {
 	if t.refs.Add(-1) == 0 && t.file != nil {
 		t.file.Close()
-		t.owner.files.Release(t.owner.fileOf(t))
+		t.owner.files.release(t.owner.fileOf(t))
 	}
 }

@@ -7,27 +7,29 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// Root returns the ledger's size and the root of its tree, as of one moment.
+// Root returns the ledger's size and the root of its tree at that size.
 func (l *Ledger) Root() (size uint64, root merkle.Hash) {
 	f := l.tree.Load().Frontier()
 	return f.Size(), f.Root()
 }
 
-// RootAt returns the root of the ledger's first size entries; merkle.ErrRange when it has fewer.
+// RootAt returns the root of the first size entries, or merkle.ErrRange if the ledger has fewer.
 func (l *Ledger) RootAt(size uint64) (merkle.Hash, error) {
 	root, err := l.tree.Load().RootAt(size, l)
-	l.damage.report(err)
+	l.corruption.report(err)
 	return root, err
 }
 
-// TileHashes returns the hashes of a tile of the ledger tree; merkle.ErrRange when the ledger has too few entries for it.
+// TileHashes returns the hashes of a ledger tree tile, or merkle.ErrRange if the ledger has too few
+// entries.
 func (l *Ledger) TileHashes(t merkle.Tile) ([]merkle.Hash, error) {
 	hashes, err := l.tree.Load().TileHashes(t, l)
-	l.damage.report(err)
+	l.corruption.report(err)
 	return hashes, err
 }
 
-// Checkpoint returns the text of the checkpoint of the ledger's first size entries; merkle.ErrRange when it has fewer.
+// Checkpoint returns the checkpoint text for the first size entries, or merkle.ErrRange if the
+// ledger has fewer.
 func (l *Ledger) Checkpoint(size uint64) (string, error) {
 	root, err := l.RootAt(size)
 	if err != nil {
@@ -37,8 +39,8 @@ func (l *Ledger) Checkpoint(size uint64) (string, error) {
 	return c.Text()
 }
 
-// Origin is the origin with which the ledger began, and by which its archive is known. It is the first line of checkpoints that are not
-// signed; signed ones have that of Signing.
+// Origin returns the ledger's initial origin, which identifies its archive. It is the first line of
+// unsigned checkpoints. Signed checkpoints use the origin in Signing.
 func (l *Ledger) Origin() string {
 	if s := l.signing.Load(); s != nil {
 		return s.First
@@ -46,13 +48,13 @@ func (l *Ledger) Origin() string {
 	return l.opts.Origin
 }
 
-// Consistency returns the roots of the ledger's first from and first to entries and the proof that the one is a prefix
-// of the other (RFC 6962 §2.1.2). merkle.ErrRange unless from <= to <= NextSeq.
+// Consistency returns the roots at sizes from and to, and the proof that the first tree is a prefix
+// of the second (RFC 6962 §2.1.2). It returns merkle.ErrRange unless from <= to <= NextSeq.
 func (l *Ledger) Consistency(from, to uint64) (fromRoot, toRoot merkle.Hash, proof []merkle.Hash, err error) {
 	if next := l.NextSeq(); from > to || to > next {
 		return fromRoot, toRoot, nil, fmt.Errorf("%w: from %d to %d of %d", merkle.ErrRange, from, to, next)
 	}
-	defer func() { l.damage.report(err) }()
+	defer func() { l.corruption.report(err) }()
 	if fromRoot, err = l.tree.Load().RootAt(from, l); err != nil {
 		return
 	}
@@ -63,8 +65,8 @@ func (l *Ledger) Consistency(from, to uint64) (fromRoot, toRoot merkle.Hash, pro
 	return
 }
 
-// ReadLeaves fills dst with the leaf hashes of the entries from first on. The ledger tree calls it for leaves that it does
-// not keep.
+// ReadLeaves fills dst with the leaf hashes of the entries starting at first. The ledger tree calls
+// it for leaves that it does not keep in memory.
 func (l *Ledger) ReadLeaves(first uint64, dst []merkle.Hash) error {
 	if l.treeLeaves(l.tree.Load(), first, dst) {
 		return nil
@@ -77,8 +79,9 @@ func (l *Ledger) ReadLeaves(first uint64, dst []merkle.Hash) error {
 	return v.readLeaves(first, dst)
 }
 
-// treeLeaves fills dst with leaves of one tile from Options.Leaves. False says that the caller has to read them from the segments. A
-// complete tile is read whole and compared with the tree's own node; of an incomplete one the caller compares the root.
+// treeLeaves fills dst with leaves of one tile from Options.Leaves. If it returns false, the caller
+// must read them from the segments. It verifies a complete tile against the tree's node. For an
+// incomplete tile, the caller must verify the root.
 func (l *Ledger) treeLeaves(tree *tlog.Tree, first uint64, dst []merkle.Hash) bool {
 	begin := first &^ (merkle.TileWidth - 1)
 	if l.opts.Leaves == nil || len(dst) == 0 {
@@ -89,11 +92,11 @@ func (l *Ledger) treeLeaves(tree *tlog.Tree, first uint64, dst []merkle.Hash) bo
 	}
 	node := tree.Level8(begin, begin+merkle.TileWidth)
 	if len(node) == 0 {
-		return false // the tree holds the last tile itself
+		return false // the tree keeps the last tile in memory
 	}
 	tile := make([]merkle.Hash, merkle.TileWidth)
 	if err := l.opts.Leaves(begin, tile); err != nil || merkle.RootOf(tile) != node[0] {
-		l.opts.Logger.Debug("a tile of the ledger tree is read from segments", "first", begin, "error", err)
+		l.opts.Logger.Debug("reading ledger tree tile from segments", "first", begin, "error", err)
 		return false
 	}
 	copy(dst, tile[first-begin:])

@@ -11,7 +11,7 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// badSectors makes [from, to) of a file unreadable, as a bad sector does, until another file takes its place.
+// badSectors makes bytes [from, to) of a file unreadable until the file is replaced.
 func badSectors(fsys vfs.FS, name string, from, to int64) vfs.FS {
 	gone := false
 	return vfs.NewInject(fsys, func(op vfs.Op) vfs.Decision {
@@ -25,11 +25,11 @@ func badSectors(fsys vfs.FS, name string, from, to int64) vfs.FS {
 	})
 }
 
-// TestUnreadableSectorIsDamage: bytes that the device does not give are damage of their file, which the owner is told of, for
-// whoever reads them.
-func TestUnreadableSectorIsDamage(t *testing.T) {
+// TestUnreadableSectorIsCorruption checks that every kind of reader reports a device read error to
+// the owner as corruption of the file.
+func TestUnreadableSectorIsCorruption(t *testing.T) {
 	_, r, _ := newPair(t, 3, 0, nil)
-	name, part := r.l.dir.segmentFile(ids(r.l)[1]), partOf(r.l.peek().state.Segments[1])
+	name, part := r.l.dir.segmentFile(ids(r.l)[1]), partOf(r.l.peekView().state.Segments[1])
 	for what, read := range map[string]func(*Ledger) error{
 		"a reader": func(l *Ledger) error {
 			it, err := l.Entries(part.FirstSeq, false)
@@ -61,7 +61,7 @@ func TestUnreadableSectorIsDamage(t *testing.T) {
 		}
 		var corrupt *vfs.CorruptError
 		if err := read(l); !errors.As(err, &corrupt) || corrupt.File != name || !errors.As(told, &corrupt) {
-			t.Errorf("%s gives %v; the owner is told %v", what, err, told)
+			t.Errorf("%s gives %v; reported: %v", what, err, told)
 		}
 		if err := l.Close(); err != nil {
 			t.Fatal(err)
@@ -69,8 +69,8 @@ func TestUnreadableSectorIsDamage(t *testing.T) {
 	}
 }
 
-// TestUnreadableManifestIsDamage, by which a node knows to take the others' state.
-func TestUnreadableManifestIsDamage(t *testing.T) {
+// TestUnreadableManifestIsCorruption checks the error that makes a node rebuild from its peers.
+func TestUnreadableManifestIsCorruption(t *testing.T) {
 	_, r, _ := newPair(t, 1, 0, nil)
 	opts := r.l.opts
 	name := path.Join(opts.Dir, manifestName)
@@ -81,15 +81,15 @@ func TestUnreadableManifestIsDamage(t *testing.T) {
 	}
 }
 
-// TestOpensPastDamagedFile: a ledger opens when the file of a segment is damaged in what is read then, if the segment has an
-// object, which takes the place of the file. Where that cannot be had either, the file is named.
-func TestOpensPastDamagedFile(t *testing.T) {
+// TestOpenReplacesCorruptFile checks that Open uses a segment's object if it finds the file
+// corrupt. If the object is unavailable too, the error names the file.
+func TestOpenReplacesCorruptFile(t *testing.T) {
 	_, store, r := newTiered(t, 3)
 	if err := r.l.ListObject(ids(r.l)[0]); err != nil {
 		t.Fatal(err)
 	}
 	want := content(t, r.reopen(t, vfs.CrashOptions{Keep: vfs.KeepAll}).l)
-	g := r.l.peek().state.Segments[1]
+	g := r.l.peekView().state.Segments[1]
 	name := r.l.dir.segmentFile(infoOf(g).ID)
 	damages := map[string]func(*vfs.Mem) vfs.FS{"cut short": func(m *vfs.Mem) vfs.FS {
 		f, err := m.OpenRW(name)
@@ -118,25 +118,26 @@ func TestOpensPastDamagedFile(t *testing.T) {
 		if err := l.Close(); err != nil {
 			t.Fatal(err)
 		}
-		store.setAway(true)
+		store.setUnavailable(true)
 		opts.FS = damage(r.mem.CrashClone(vfs.CrashOptions{Keep: vfs.KeepAll}))
 		var corrupt *vfs.CorruptError
 		if l, err := Open(opts); err == nil {
-			l.Close() // what is damaged is not read at the start
+			l.Close() // Open does not read the corrupt bytes
 		} else if !errors.As(err, &corrupt) || corrupt.File != name {
-			t.Errorf("%s, while the store is away: %v", what, err)
+			t.Errorf("%s, with the store unavailable: %v", what, err)
 		}
-		store.setAway(false)
+		store.setUnavailable(false)
 	}
 }
 
-// TestOpensWithoutFile: the file of a segment is gone, whose object the log has recorded and the manifest does not list yet.
+// TestOpensWithoutFile covers a missing segment file whose object is recorded in the log but not
+// yet listed in the manifest.
 func TestOpensWithoutFile(t *testing.T) {
 	c, _, r := newTiered(t, 2)
 	c.write(12, 150)
-	c.seal(r.l) // so that the manifest knows what the log has recorded
+	c.seal(r.l) // so that the manifest includes the log's records
 	want := content(t, r.reopen(t, vfs.CrashOptions{Keep: vfs.KeepAll}).l)
-	g := r.l.peek().state.Segments[0]
+	g := r.l.peekView().state.Segments[0]
 	if g.Object.Exists() {
 		t.Fatal("the manifest lists the object")
 	}
@@ -146,12 +147,12 @@ func TestOpensWithoutFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	opts.FS = mem
-	for range 2 { // it stays so
+	for range 2 { // the result persists
 		l, err := Open(opts)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := content(t, l); !maps.Equal(got, want) || !l.peek().state.Segments[0].Object.Exists() {
+		if got := content(t, l); !maps.Equal(got, want) || !l.peekView().state.Segments[0].Object.Exists() {
 			t.Errorf("the ledger has %d keys and entries, want %d", len(got), len(want))
 		}
 		if err := l.Close(); err != nil {
@@ -160,8 +161,8 @@ func TestOpensWithoutFile(t *testing.T) {
 	}
 }
 
-// TestUnreadableMetaTail: a ledger opens without the meta tail of an evicted segment that the disk does not give, and takes it
-// from the store again; so does who finds it in use.
+// TestUnreadableMetaTail checks that an unreadable metadata tail is fetched from the store again,
+// both during Open and when found in use.
 func TestUnreadableMetaTail(t *testing.T) {
 	_, _, r := newTiered(t, 2)
 	evictAll(t, r.l)
@@ -181,7 +182,7 @@ func TestUnreadableMetaTail(t *testing.T) {
 				err = l.VerifyCopy(t.Context(), l.Copies()[0], nil)
 			}
 			if err != nil {
-				t.Errorf("unreadable at %d, and fetched anew: %v", at, err)
+				t.Errorf("unreadable at %d, after fetching again: %v", at, err)
 			}
 		} else if err != nil {
 			t.Errorf("unreadable at %d: %v", at, err)

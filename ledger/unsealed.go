@@ -2,17 +2,19 @@ package ledger
 
 import "github.com/scribe-ledger/scribe/internal/storage/memtable"
 
-// maxUnsealedLooks bounds the keys that Unsealed looks at in each memtable.
-const maxUnsealedLooks = 1_000
+// maxUnsealedKeys limits the keys that Unsealed examines in each memtable.
+const maxUnsealedKeys = 1_000
 
-// Unsealed returns how many entries have to be in segments before these have the newest versions of all keys in [start, end): 0 when
-// nothing is missing, and all while there is no segment. A nil end is no bound. Proofs of absence need it: they know of segments only.
+// Unsealed returns how many entries must be in segments for the segments to contain the newest
+// version of every key in [start, end). It returns 0 if they already do, and the ledger's size if
+// there is no segment. A nil end is unbounded. Proofs of absence need this because they cover only
+// segments.
 func (l *Ledger) Unsealed(start, end []byte) (size uint64) {
 	next := l.published.Load()
-	if next == 0 || l.absent.Load() {
+	if next == 0 || l.rebuilding.Load() {
 		return 0
 	}
-	v := l.peek()
+	v := l.peekView()
 	if len(v.tables) == 0 {
 		return next
 	}
@@ -22,8 +24,8 @@ func (l *Ledger) Unsealed(start, end []byte) (size uint64) {
 	}
 	for _, m := range parts {
 		c := m.Cursor(memtable.Bounds{Start: start, End: end, AsOf: next - 1})
-		for looks := 0; c.Next(); looks++ {
-			if looks == maxUnsealedLooks {
+		for examined := 0; c.Next(); examined++ {
+			if examined == maxUnsealedKeys {
 				return next
 			}
 			size = max(size, m.Seq(c.Ref())+1)

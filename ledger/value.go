@@ -10,18 +10,19 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// Value reads one value by range, without ever holding all of a large one. It is safe for concurrent use; Close ends it,
-// once no read is under way.
+// A Value provides ranged reads of one value without loading all of a large one. It is safe for
+// concurrent use, but Close must not be called during a read.
 type Value interface {
-	// ReaderAt reads what was verified against its checksums. Damage is a *vfs.CorruptError.
+	// ReadAt verifies checksums, and reports corruption as a *vfs.CorruptError.
 	io.ReaderAt
 	io.Closer
 	Size() uint64
 	Hash() merkle.Hash // SHA-256 of the whole value
 }
 
-// OpenValue opens the value of the put with this seq, as Peek found it. Until Close it keeps the segment open, and neither
-// the view nor the memtables in it. ErrVersionNotFound when the entry is no put, *vfs.CorruptError.
+// OpenValue opens the value of the put with this seq, as found by Peek. It retains the segment
+// until Close, but not the view or its memtables. It returns ErrVersionNotFound if the entry is not
+// a put, or a *vfs.CorruptError.
 func (l *Ledger) OpenValue(seq uint64) (Value, error) {
 	v, err := l.acquire()
 	if err != nil {
@@ -31,20 +32,20 @@ func (l *Ledger) OpenValue(seq uint64) (Value, error) {
 	if t := v.tableOf(seq); t != nil {
 		value, err := t.OpenValue(seq)
 		if err != nil {
-			l.damage.report(err)
+			l.corruption.report(err)
 			return nil, err
 		}
 		t.refs.Add(1) // the view has a reference, so the table is open
 		return &storedValue{Value: value, l: l, t: t}, nil
 	}
-	e, err := v.at(seq, false)
+	e, err := v.entryAt(seq, false)
 	if err != nil {
 		return nil, err
 	}
 	if e == nil || e.Op != tlog.OpPut {
 		return nil, ErrVersionNotFound
 	}
-	return heldValue{e.Value}, nil
+	return memoryValue{e.Value}, nil
 }
 
 // storedValue is a value in a segment.
@@ -58,12 +59,12 @@ type storedValue struct {
 func (s *storedValue) ReadAt(p []byte, off int64) (int, error) {
 	n, err := s.Value.ReadAt(p, off)
 	if err != nil && err != io.EOF {
-		s.l.damage.report(err)
+		s.l.corruption.report(err)
 	}
 	return n, err
 }
 
-// Close lets the segment go.
+// Close releases the segment.
 func (s *storedValue) Close() error {
 	if !s.closed.Swap(true) {
 		s.t.release()
@@ -71,16 +72,16 @@ func (s *storedValue) Close() error {
 	return nil
 }
 
-// heldValue is a value in memory.
-type heldValue struct{ b []byte }
+// memoryValue is a value in memory.
+type memoryValue struct{ b []byte }
 
-func (h heldValue) Size() uint64 { return uint64(len(h.b)) }
+func (h memoryValue) Size() uint64 { return uint64(len(h.b)) }
 
-func (h heldValue) Hash() merkle.Hash { return sha256.Sum256(h.b) }
+func (h memoryValue) Hash() merkle.Hash { return sha256.Sum256(h.b) }
 
-func (h heldValue) Close() error { return nil }
+func (h memoryValue) Close() error { return nil }
 
-func (h heldValue) ReadAt(p []byte, off int64) (int, error) {
+func (h memoryValue) ReadAt(p []byte, off int64) (int, error) {
 	if off < 0 || off >= int64(len(h.b)) {
 		return 0, io.EOF
 	}

@@ -11,8 +11,8 @@ import (
 	"github.com/scribe-ledger/scribe/segfile"
 )
 
-// TestOpenValue reads values by range from memory and from a segment, where one that is open keeps its segment from going,
-// even when the ledger is closed.
+// TestOpenValue reads ranges of values from memory and from a segment. An open value retains its
+// segment even after the ledger is closed.
 func TestOpenValue(t *testing.T) {
 	r := newReplica(t, nil)
 	large := make([]byte, 3*segfile.PieceBytes+99)
@@ -35,7 +35,7 @@ func TestOpenValue(t *testing.T) {
 				t.Errorf("%s: value %d: %d bytes, size %d, %v", where, i, len(got), v.Size(), err)
 			}
 			if _, err := v.ReadAt(make([]byte, 1), int64(len(want))); err != io.EOF {
-				t.Errorf("%s: value %d, behind its end: %v", where, i, err)
+				t.Errorf("%s: value %d, past its end: %v", where, i, err)
 			}
 		}
 		if _, err := r.l.OpenValue(r.l.NextSeq()); !errors.Is(err, ErrVersionNotFound) {

@@ -11,23 +11,23 @@ import (
 	"github.com/scribe-ledger/scribe/sstable"
 )
 
-// view is what a read looks at: memtables and segments that together hold every entry once. It never changes; a seal or a
-// flush replaces it. A reader holds a reference, so that no segment is closed while it is read.
+// A view is an immutable set of memtables and segments that together store every entry once. A seal
+// or flush replaces it. Readers hold a reference, which keeps its segments open.
 type view struct {
 	active *memtable.Table
 	sealed []*sealed // newest first
 	tables []*table  // ascending by seq, contiguous from 0
 	state  *manifest.State
-	refs   atomic.Int64 // one for being current, one per reader
+	refs   atomic.Int64 // one while it is the current view, plus one per reader
 
 	records *recordSeqs // shared by the views of one state
 
-	current  context.Context // done once another view has taken its place
+	current  context.Context // done once the view has been replaced
 	replaced context.CancelFunc
 }
 
-// get returns the newest version of key with seq <= maxSeq, tombstones included; nil when there is none. With peek it leaves
-// out a large value in a segment.
+// get returns the newest version of key with seq <= maxSeq, including tombstones, or nil. If peek
+// is set, it does not read a large value from a segment.
 func (v *view) get(key []byte, maxSeq uint64, peek bool) (*Entry, error) {
 	if v.active.First() <= maxSeq {
 		if e := entryOf(v.active, v.active.Find(key, maxSeq)); e != nil {
@@ -41,50 +41,51 @@ func (v *view) get(key []byte, maxSeq uint64, peek bool) (*Entry, error) {
 			}
 		}
 	}
-	return v.inTables(key, maxSeq, peek)
+	return v.getFromTables(key, maxSeq, peek)
 }
 
-// newest returns the newest version of key with from <= seq <= maxSeq, and looks into nothing that ends before from. With the
-// greatest maxSeq it also finds pending entries, for the applier.
-func (v *view) newest(key []byte, from, maxSeq uint64) (Finding, error) {
+// newestVersion returns the newest version of key with from <= seq <= maxSeq, skipping memtables
+// and segments that end before from. With the maximum maxSeq it also finds pending entries, which
+// the applier needs.
+func (v *view) newestVersion(key []byte, from, maxSeq uint64) (Lookup, error) {
 	if v.active.First() <= maxSeq {
 		if x := newestIn(v.active, key, maxSeq); x.Exists {
-			return since(x, from), nil
+			return ifAtLeast(x, from), nil
 		}
 	}
 	for _, s := range v.sealed {
 		if s.last < from {
-			return Finding{}, nil
+			return Lookup{}, nil
 		}
 		if s.mem.First() <= maxSeq {
 			if x := newestIn(s.mem, key, maxSeq); x.Exists {
-				return since(x, from), nil
+				return ifAtLeast(x, from), nil
 			}
 		}
 	}
 	if n := len(v.tables); n == 0 || v.tables[n-1].last < from {
-		return Finding{}, nil
+		return Lookup{}, nil
 	}
 	hash := sstable.HashKey(key)
 	for i := len(v.tables) - 1; i >= 0 && v.tables[i].last >= from; i-- {
 		if t := v.tables[i]; t.first <= maxSeq {
-			if x, err := t.newest(key, hash, from, maxSeq); err != nil || x.Exists {
-				return since(x, from), t.failed(err)
+			if x, err := t.newestVersion(key, hash, from, maxSeq); err != nil || x.Exists {
+				return ifAtLeast(x, from), t.wrapError(err)
 			}
 		}
 	}
-	return Finding{}, nil
+	return Lookup{}, nil
 }
 
-// since returns x if its seq is from or later, else none: when a key's newest version is older, it has no version since.
-func since(x Finding, from uint64) Finding {
+// ifAtLeast returns x if its seq is at least from, and otherwise the zero value.
+func ifAtLeast(x Lookup, from uint64) Lookup {
 	if x.Seq < from {
-		return Finding{}
+		return Lookup{}
 	}
 	return x
 }
 
-func (v *view) inTables(key []byte, maxSeq uint64, peek bool) (*Entry, error) {
+func (v *view) getFromTables(key []byte, maxSeq uint64, peek bool) (*Entry, error) {
 	if len(v.tables) == 0 {
 		return nil, nil
 	}
@@ -92,15 +93,16 @@ func (v *view) inTables(key []byte, maxSeq uint64, peek bool) (*Entry, error) {
 	for i := len(v.tables) - 1; i >= 0; i-- {
 		if t := v.tables[i]; t.first <= maxSeq {
 			if e, err := t.get(key, hash, maxSeq, peek); err != nil || e != nil {
-				return e, t.failed(err)
+				return e, t.wrapError(err)
 			}
 		}
 	}
 	return nil, nil
 }
 
-// at returns the entry with a seq, and treats peek as get does; nil when the view does not hold it.
-func (v *view) at(seq uint64, peek bool) (*Entry, error) {
+// entryAt returns the entry with this seq, or nil if the view does not contain it. peek is as for
+// get.
+func (v *view) entryAt(seq uint64, peek bool) (*Entry, error) {
 	if t := v.tableOf(seq); t != nil {
 		t.countRead()
 		e, err := t.GetBySeq(seq, peek)
@@ -112,7 +114,7 @@ func (v *view) at(seq uint64, peek bool) (*Entry, error) {
 	return nil, nil
 }
 
-// tableOf returns the segment that holds seq, or nil.
+// tableOf returns the segment that contains seq, or nil.
 func (v *view) tableOf(seq uint64) *table {
 	lo, hi := 0, len(v.tables)
 	for lo < hi {
@@ -129,7 +131,7 @@ func (v *view) tableOf(seq uint64) *table {
 	return nil
 }
 
-// memtableOf returns the memtable whose range holds seq, or nil.
+// memtableOf returns the memtable whose range contains seq, or nil.
 func (v *view) memtableOf(seq uint64) *memtable.Table {
 	if seq >= v.active.First() {
 		return v.active
@@ -148,7 +150,7 @@ func (v *view) readLeaves(first uint64, dst []merkle.Hash) error {
 		if t := v.tableOf(first); t != nil {
 			n = int(min(uint64(len(dst)), t.last-first+1))
 			if err := t.Leaves(first, dst[:n]); err != nil {
-				return t.failed(err)
+				return t.wrapError(err)
 			}
 		} else if m := v.memtableOf(first); m != nil {
 			n = m.Leaves(first, dst)
@@ -170,18 +172,18 @@ func (v *view) release() {
 	}
 }
 
-// views has the view that reads begin with, and replaces it.
+// views manages the current view.
 type views struct {
-	current atomic.Pointer[view]
-	swapMu  sync.Mutex  // held while another view becomes the current one, and while closed is set
-	closed  atomic.Bool // the current view is the last one, and nobody gets a reference any more
-	absent  atomic.Bool // there is no state yet: Options.Rebuild, before Install
+	current    atomic.Pointer[view]
+	swapMu     sync.Mutex  // held while replacing the current view or setting closed
+	closed     atomic.Bool // the current view is final and cannot be acquired
+	rebuilding atomic.Bool // no state yet: opened with Options.Rebuild and awaiting Install
 }
 
-// acquire returns the current view with a reference, which release gives back. ErrClosed once the ledger is closed, and
-// ErrRebuilding while there is no state.
+// acquire returns the current view with a reference, which the caller must release. It returns
+// ErrClosed after Close, and ErrRebuilding while there is no state.
 func (s *views) acquire() (*view, error) {
-	if s.absent.Load() {
+	if s.rebuilding.Load() {
 		return nil, ErrRebuilding
 	}
 	for !s.closed.Load() {
@@ -191,17 +193,19 @@ func (s *views) acquire() (*view, error) {
 				return v, nil
 			}
 		}
-		// The view was replaced and released between the two loads: a newer one is there, or it was the last one.
+		// The view was released between the two loads, so either there is a newer one or the ledger
+		// is closed.
 	}
 	return nil, ErrClosed
 }
 
-// peek returns the current view without a reference. Its memtables and its state may be read; its tables may be closed already.
-func (s *views) peek() *view { return s.current.Load() }
+// peekView returns the current view without a reference. Its memtables and state are safe to read,
+// but its tables may be closed.
+func (s *views) peekView() *view { return s.current.Load() }
 
-// swap replaces the current view by a copy that edit has changed, unless the ledger is closed. edit must not change slices in
-// place.
-func (s *views) swap(edit func(*view)) {
+// updateView replaces the current view with a copy modified by edit, unless the ledger is closed.
+// edit must not modify slices in place.
+func (s *views) updateView(edit func(*view)) {
 	s.swapMu.Lock()
 	defer s.swapMu.Unlock()
 	if s.closed.Load() {

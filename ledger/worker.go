@@ -12,50 +12,51 @@ import (
 )
 
 const (
-	// retryMin and retryMax bound the pause after a step that failed, on a full disk above all. It doubles with each
-	// failure in a row.
+	// retryMin and retryMax bound the backoff after a failed step, typically on a full disk. The
+	// backoff doubles with each consecutive failure.
 	retryMin = 100 * time.Millisecond
 	retryMax = 5 * time.Second
 )
 
-// worker is a background goroutine that works step by step whenever it is poked: that of the flusher, or that of the
-// compactor. After an error it pauses, whatever happens meanwhile, and tries again. When it finds that the replica has
-// diverged, it stops working and waits for the ledger's end.
+// A worker is the background goroutine of the flusher or the compactor. When woken, it runs steps
+// until no work remains. After an error it backs off, ignoring wakeups, and retries. If it detects
+// divergence, it stops working and waits for the ledger to close.
 type worker struct {
-	// step does the next piece of work and says whether there was one. After an error the next call tries the same again.
-	step     func() (worked bool, err error)
-	changed  func() // told when err has changed; called with mu held
-	notify   func() // told of divergence
-	after    func(time.Duration) <-chan time.Time
-	logger   *slog.Logger
-	failed   string // what is logged when a step fails
-	diverged string // what is logged when it finds divergence
+	// step performs one unit of work and reports whether there was any. After an error, the next
+	// call retries the same work.
+	step        func() (worked bool, err error)
+	changed     func() // called with mu held when err changes
+	notify      func() // called on divergence
+	after       func(time.Duration) <-chan time.Time
+	logger      *slog.Logger
+	failedMsg   string // log message for a failed step
+	divergedMsg string // log message for divergence
 
-	mu  *sync.Mutex // progress.mu, since err is read together with what it guards
-	err error       // what the last step met; guarded by mu
+	mu  *sync.Mutex // progress.mu, because err is read together with the progress
+	err error       // error from the last step; guarded by mu
 
-	poked chan struct{} // capacity 1
-	stop  <-chan struct{}
-	done  chan struct{} // closed when run has ended
+	wakeup chan struct{} // capacity 1
+	stop   <-chan struct{}
+	done   chan struct{} // closed when run returns
 }
 
-// newFlusher returns the worker that flushes.
-func (l *Ledger) newFlusher() *worker {
-	w := l.newWorker(l.flusher.step)
-	w.failed = "flush failed; the data is safe in the log, and the flush is tried again"
-	w.diverged = "flush found that this replica has diverged; nothing is flushed any more"
+// newFlusher returns the flush worker.
+func newFlusher(l *Ledger) *worker {
+	w := newWorker(l, l.flusher.step)
+	w.failedMsg = "flush failed and will be retried; the data is safe in the log"
+	w.divergedMsg = "flush found that this replica has diverged; nothing is flushed any more"
 	return w
 }
 
-// newCompactor returns the worker that compacts.
-func (l *Ledger) newCompactor() *worker {
-	w := l.newWorker(l.compactor.step)
-	w.failed = "compaction failed; the segments stay as they are, and it is tried again"
-	w.diverged = "a merge found that this replica has diverged; nothing is merged any more"
+// newCompactor returns the compaction worker.
+func newCompactor(l *Ledger) *worker {
+	w := newWorker(l, l.compactor.step)
+	w.failedMsg = "compaction failed and will be retried; the segments are unchanged"
+	w.divergedMsg = "a merge found that this replica has diverged; nothing is merged any more"
 	return w
 }
 
-func (l *Ledger) newWorker(step func() (worked bool, err error)) *worker {
+func newWorker(l *Ledger, step func() (worked bool, err error)) *worker {
 	return &worker{
 		step:    step,
 		changed: l.progress.broadcast,
@@ -63,28 +64,28 @@ func (l *Ledger) newWorker(step func() (worked bool, err error)) *worker {
 		after:   l.opts.After,
 		logger:  l.opts.Logger,
 		mu:      &l.progress.mu,
-		poked:   make(chan struct{}, 1),
+		wakeup:  make(chan struct{}, 1),
 		stop:    l.stop,
 		done:    make(chan struct{}),
 	}
 }
 
-// poke says that there may be work. From any goroutine; it never blocks.
-func (w *worker) poke() {
+// wake signals that there may be work. It is safe for concurrent use and never blocks.
+func (w *worker) wake() {
 	select {
-	case w.poked <- struct{}{}:
+	case w.wakeup <- struct{}{}:
 	default:
 	}
 }
 
-// lastError is the error of the last step; nil when it went well.
+// lastError returns the error from the last step, or nil.
 func (w *worker) lastError() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.err
 }
 
-// run is the worker's goroutine, until stop.
+// run is the worker's main loop. It returns when stop is closed.
 func (w *worker) run(failures prometheus.Counter) {
 	defer close(w.done)
 	pause := time.Duration(0)
@@ -99,16 +100,16 @@ func (w *worker) run(failures prometheus.Counter) {
 			select {
 			case <-w.stop:
 				return
-			case <-w.poked:
+			case <-w.wakeup:
 			}
 		}
-		pause = w.drain(pause, failures)
+		pause = w.runSteps(pause, failures)
 	}
 }
 
-// drain works until nothing is left, the ledger closes, or a step fails. It returns how long to pause before the next try; 0
-// for no pause.
-func (w *worker) drain(lastPause time.Duration, failures prometheus.Counter) time.Duration {
+// runSteps runs steps until no work remains, the ledger closes or a step fails. It returns the
+// backoff before the next attempt, or 0.
+func (w *worker) runSteps(lastPause time.Duration, failures prometheus.Counter) time.Duration {
 	for {
 		select {
 		case <-w.stop:
@@ -122,7 +123,7 @@ func (w *worker) drain(lastPause time.Duration, failures prometheus.Counter) tim
 		}
 		w.setError(err)
 		if diverged := (*DivergedError)(nil); errors.As(err, &diverged) {
-			w.logger.Error(w.diverged, "error", err)
+			w.logger.Error(w.divergedMsg, "error", err)
 			w.notify()
 			<-w.stop
 			return 0
@@ -131,7 +132,7 @@ func (w *worker) drain(lastPause time.Duration, failures prometheus.Counter) tim
 			pause := min(max(2*lastPause, retryMin), retryMax)
 			failures.Inc()
 			if !isWaiting(err) || !isWaiting(before) {
-				w.logger.Error(w.failed, "error", err, "retry_in", pause)
+				w.logger.Error(w.failedMsg, "error", err, "retry_in", pause)
 			}
 			return pause
 		}
@@ -142,7 +143,8 @@ func (w *worker) drain(lastPause time.Duration, failures prometheus.Counter) tim
 	}
 }
 
-// isWaiting says that a step waits for free space or for the object store. That may last, and is logged once.
+// isWaiting reports whether err means that a step is waiting for disk space or the object store.
+// Such a wait may be long, so it is logged only once.
 func isWaiting(err error) bool {
 	var cold *ColdError
 	var corrupt *vfs.CorruptError

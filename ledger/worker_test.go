@@ -10,15 +10,15 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// TestWorkerPauses: what fails is tried again after pauses that double up to a bound, however often the worker is poked
-// meanwhile; and after a step that went well the first pause is short again.
-func TestWorkerPauses(t *testing.T) {
-	const wrong = 8 // steps in a row, which take 16 s
+// TestWorkerBackoff checks that the backoff doubles up to its limit regardless of wakeups, and
+// resets after a successful step.
+func TestWorkerBackoff(t *testing.T) {
+	const wrong = 8 // consecutive failures, which take 16 s
 	synctest.Test(t, func(t *testing.T) {
 		l := &Ledger{opts: Options{}.withDefaults(), stop: make(chan struct{}), progress: progress{changed: make(chan struct{})}}
 		began, failure := time.Now(), errors.New("disk full")
 		var at []time.Duration
-		w := l.newWorker(func() (bool, error) {
+		w := newWorker(l, func() (bool, error) {
 			at = append(at, time.Since(began))
 			switch n := len(at); {
 			case n <= wrong, n == wrong+2:
@@ -30,11 +30,11 @@ func TestWorkerPauses(t *testing.T) {
 		})
 		failures := prometheus.NewCounter(prometheus.CounterOpts{Name: "failures"})
 		go w.run(failures)
-		w.poke()
-		// The pokes come at moments of their own, so that a step they caused would show in at.
+		w.wake()
+		// Wake the worker at distinct times, so that any step this caused would appear in at.
 		for range 100 {
 			time.Sleep(33 * time.Millisecond)
-			w.poke()
+			w.wake()
 			if err := w.lastError(); !errors.Is(err, failure) {
 				t.Fatalf("after %v: the last step met %v", time.Since(began), err)
 			}

@@ -9,18 +9,19 @@ import (
 // Entry is one entry of the ledger.
 type Entry = sstable.Entry
 
-// A write is encoded by package command. Its types have these names here, too, for callers that only use the ledger.
+// Aliases for the types of package command, which encodes writes, for callers that import only this
+// package.
 type (
 	Command       = command.Write
 	WriteOp       = command.Op
 	Condition     = command.Condition
 	ConditionKind = command.ConditionKind
 	Findings      = command.Findings
-	Finding       = command.Finding
+	Lookup        = command.Finding
 	RootCheck     = command.RootCheck
 )
 
-// Limits of the contract, and kinds of conditions: see package command.
+// API limits and condition kinds. See package command.
 const (
 	MaxKeyBytes         = command.MaxKeyBytes
 	MaxValueBytes       = command.MaxValueBytes
@@ -39,17 +40,18 @@ const (
 	LevelUnchanged = command.LevelUnchanged
 )
 
-// OwnedKey is command.OwnedKey.
+// OwnedKey calls command.OwnedKey.
 func OwnedKey(principal, key string) string { return command.OwnedKey(principal, key) }
 
-// MaxSnapshotBytes bounds an encoded state: a full idempotency window and a million segments fit.
+// MaxSnapshotBytes limits the size of an encoded state. It fits a full idempotency window and a
+// million segments.
 const MaxSnapshotBytes = 512 << 20
 
-// Receipt says what a committed command appended.
+// A Receipt describes the entries that a committed command appended.
 type Receipt struct {
 	FirstSeq uint64
 	Count    uint64
 	Time     int64       // microseconds since the epoch
-	LeafHash merkle.Hash // of the first entry
-	Replayed bool        // an earlier command with the same idempotency key appended it, not this one
+	LeafHash merkle.Hash // leaf hash of the first entry
+	Replayed bool        // the entries were appended by an earlier command with the same idempotency key
 }

@@ -8,8 +8,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 )
 
-// TestWriteDelay: while nothing is flushed, the delays begin late, never shrink, grow smoothly, and have reached the whole
-// of it by the time that Backlog refuses writes; they end when the memtables go.
+// TestWriteDelay checks that, without flushes, the delay starts late, grows smoothly and
+// monotonically, and reaches its maximum before Backlog rejects writes. It ends once the memtables
+// are flushed.
 func TestWriteDelay(t *testing.T) {
 	r := newReplica(t, func(o *Options) { o.SealBytes = 100_000; o.MaxSealed = 4 })
 	index, last, most := uint64(0), time.Duration(0), time.Duration(0)
@@ -26,7 +27,7 @@ func TestWriteDelay(t *testing.T) {
 			t.Fatalf("delay %v after %v", d, last)
 		case held <= 250_000 && d != 0:
 			t.Fatalf("delay %v with %d bytes", d, held)
-		case held <= 325_000 && d > maxWriteDelay/8: // half way to the wall
+		case held <= 325_000 && d > maxWriteDelay/8: // halfway to the limit
 			t.Fatalf("delay %v with %d bytes", d, held)
 		case held >= 260_000 && d == 0:
 			t.Fatalf("no delay with %d bytes", held)

@@ -7,20 +7,21 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 )
 
-// TestMergesWaitForRest: while memtables fill fast, merges are wide; what is due then waits until they do not.
-func TestMergesWaitForRest(t *testing.T) {
+// TestMergesDeferredUnderLoad checks that only wide merges are proposed under heavy write load, and
+// that smaller ones wait until the load drops.
+func TestMergesDeferredUnderLoad(t *testing.T) {
 	now := time.UnixMicro(0)
 	r := newReplica(t, func(o *Options) {
 		o.CompactFanIn, o.SealBytes = 3, 300
-		o.Now = func() time.Time { // whatever is timed takes 200 ms
+		o.Now = func() time.Time { // every timed operation takes 200 ms
 			now = now.Add(200 * time.Millisecond)
 			return now
 		}
 	})
-	c := &cluster2{t: t, leader: r, follower: newReplica(t, nil)}
+	c := &replicaPair{t: t, leader: r, follower: newReplica(t, nil)}
 	wants := func() (n []int) {
 		for _, w := range r.l.WantedMerges() {
-			from, to, _ := r.l.partition.Load().Find(manifest.Range{FirstSeq: w.Key.First, LastSeq: w.Key.Last})
+			from, to, _ := r.l.partition.Load().findRange(manifest.Range{FirstSeq: w.Key.First, LastSeq: w.Key.Last})
 			n = append(n, to-from+1)
 		}
 		return n
@@ -35,15 +36,15 @@ func TestMergesWaitForRest(t *testing.T) {
 		now = now.Add(200 * time.Millisecond)
 		c.segment(i, true)
 		if i > 0 {
-			expect("in haste", 0)
+			expect("under load", 0)
 		}
 	}
 	before := now
 	now = now.Add(10 * time.Second)
-	expect("at rest", busyFanIn*3-1)
+	expect("when idle", busyFanIn*3-1)
 	now = before
 	c.segment(busyFanIn*3, true)
-	expect("in haste", busyFanIn*3)
+	expect("under load", busyFanIn*3)
 	if left := r.l.MergesLeft(false); len(left) != 1 {
 		t.Errorf("%d merges are due by themselves", len(left))
 	}

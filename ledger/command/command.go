@@ -9,7 +9,7 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// Kind says what a command does. It is its first byte.
+// Kind is the type of a command, stored in its first byte.
 type Kind uint8
 
 const (
@@ -19,17 +19,19 @@ const (
 	KindCheck  Kind = 4
 	KindMerge  Kind = 5
 	KindTiered Kind = 6
-	// KindReserved is a write of the ledger's own, below its reserved prefix. Members understand it from level 2 on.
+	// KindReserved is an internal write under the reserved prefix. It requires feature level 2.
 	KindReserved Kind = 7
-	// KindSigned is a signed checkpoint, and KindSigners a change of the keys that sign. Members understand both from level 3 on.
+	// KindSigned is a signed checkpoint, and KindSigners is a change of signing keys. Both require
+	// feature level 3.
 	KindSigned  Kind = 8
 	KindSigners Kind = 9
 )
 
-// Command is a decoded command. Which field counts besides Time depends on the kind. Slices alias the encoded command.
+// A Command is a decoded command. Kind determines which fields other than Time are set. Slices
+// alias the encoded command.
 type Command struct {
 	Kind     Kind
-	Time     int64           // microseconds since the epoch; 0 before a leader stamped it
+	Time     int64           // microseconds since the epoch; 0 until the leader stamps it
 	Write    Write           // KindWrite, KindReserved
 	Findings Findings        // KindWrite
 	First    uint64          // KindSeal: first seq of the memtable, or SealAny
@@ -42,13 +44,13 @@ type Command struct {
 	Signers  Signers         // KindSigners
 }
 
-// RootCheck is a root that the members agree on: of the ledger's first Size entries.
+// A RootCheck is the agreed root of the ledger's first Size entries.
 type RootCheck struct {
 	Size uint64
 	Root merkle.Hash
 }
 
-// Tiered says that the recorded segment of a range has a verified object.
+// Tiered states that the recorded segment of a range has a verified object.
 type Tiered struct {
 	manifest.Range
 	Root   merkle.Hash
@@ -56,16 +58,17 @@ type Tiered struct {
 }
 
 const (
-	// HeaderBytes is where the body of a command begins, behind its kind and its time.
+	// HeaderBytes is the size of the kind and timestamp that precede a command's body.
 	HeaderBytes = 1 + 8
-	// SealAny seals the active memtable whatever its first seq.
+	// SealAny seals the active memtable regardless of its first seq.
 	SealAny = ^uint64(0)
 )
 
-// ErrMalformed says that data is no command.
+// ErrMalformed indicates that data is not a valid command.
 var ErrMalformed = errors.New("ledger: malformed command")
 
-// StampTime sets the time of an encoded command, in microseconds since the epoch. The leader does so when it proposes.
+// StampTime sets the timestamp of an encoded command, in microseconds since the epoch. The leader
+// calls it when proposing.
 func StampTime(data []byte, micros int64) {
 	binary.BigEndian.PutUint64(data[1:], uint64(micros))
 }

@@ -43,8 +43,8 @@ func drawCommand(t *rapid.T) *Write {
 	return cmd
 }
 
-// drawFindings draws what Check may find for a command, or nothing.
-func drawFindings(t *rapid.T, cmd *Write) (f Findings) {
+// drawLookups draws valid lookups for a command, or none.
+func drawLookups(t *rapid.T, cmd *Write) (f Findings) {
 	n := Dependent(cmd.Ops)
 	if n == 0 || !rapid.Bool().Draw(t, "checked") {
 		return f
@@ -60,8 +60,8 @@ func drawFindings(t *rapid.T, cmd *Write) (f Findings) {
 	return f
 }
 
-// plain makes empty and missing slices alike, which the encoding does not tell apart.
-func plain(cmd Write) Write {
+// normalize makes empty and nil slices equal, because the encoding does not distinguish them.
+func normalize(cmd Write) Write {
 	ops := make([]Op, len(cmd.Ops))
 	for i, op := range cmd.Ops {
 		ops[i] = Op{Op: op.Op, Key: append([]byte{}, op.Key...), ContentType: op.ContentType,
@@ -82,10 +82,10 @@ func TestCommandRoundTrip(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		found := drawFindings(t, cmd)
+		found := drawLookups(t, cmd)
 		data, err := EncodeFound(cmd, found)
 		if err != nil || !bytes.HasPrefix(data, bare) || len(found.Newest) == 0 && len(data) != len(bare) {
-			t.Fatalf("%d bytes with findings, %d without, %v", len(data), len(bare), err)
+			t.Fatalf("%d bytes with lookups, %d without, %v", len(data), len(bare), err)
 		}
 		at := rapid.Int64Range(0, math.MaxInt64).Draw(t, "time")
 		StampTime(data, at)
@@ -93,7 +93,7 @@ func TestCommandRoundTrip(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if c.Kind != KindWrite || c.Time != at || !reflect.DeepEqual(plain(c.Write), plain(*cmd)) ||
+		if c.Kind != KindWrite || c.Time != at || !reflect.DeepEqual(normalize(c.Write), normalize(*cmd)) ||
 			!reflect.DeepEqual(c.Findings, found) {
 			t.Fatalf("encoded %+v at %d, decoded %+v at %d", *cmd, at, c.Write, c.Time)
 		}
@@ -143,8 +143,8 @@ func TestOwnCommandsRoundTrip(t *testing.T) {
 	}
 }
 
-// TestEncodeWriteRefuses holds EncodeWrite to the limits, at them and one beyond.
-func TestEncodeWriteRefuses(t *testing.T) {
+// TestEncodeWriteRejects tests EncodeWrite at each limit and just beyond it.
+func TestEncodeWriteRejects(t *testing.T) {
 	put := func(change func(*Op)) Write {
 		op := Op{Op: tlog.OpPut, Key: []byte("k")}
 		change(&op)
@@ -197,28 +197,29 @@ func TestEncodeWriteRefuses(t *testing.T) {
 	}
 }
 
-// TestFindingsRefused: findings that Check cannot have made of the command are neither encoded nor decoded.
-func TestFindingsRefused(t *testing.T) {
+// TestInvalidLookupsRejected checks that lookups that do not match the command fail to encode and
+// to decode.
+func TestInvalidLookupsRejected(t *testing.T) {
 	put := Op{Op: tlog.OpPut, Key: []byte("k")}
 	del := Op{Op: tlog.OpDelete, Key: []byte("k")}
 	live := func(seq uint64) Finding { return Finding{Exists: true, Live: true, Seq: seq} }
 	for name, c := range map[string]struct {
 		ops   []Op
 		found Findings
-		bytes []byte // behind the ops, as an encoder without checks makes it
+		bytes []byte // the bytes after the ops, as an unchecked encoder would write them
 		good  bool
 	}{
-		"good":             {[]Op{put, del}, Findings{7, []Finding{live(6)}}, []byte{1, 7, 2, 6}, true},
-		"tombstone":        {[]Op{del, put}, Findings{7, []Finding{{Exists: true}}}, []byte{1, 7, 1, 0}, true},
-		"nothing":          {[]Op{del}, Findings{Size: 1, Newest: []Finding{{}}}, []byte{1, 1, 0}, true},
-		"beyond":           {[]Op{put, del}, Findings{7, []Finding{live(7)}}, []byte{1, 7, 2, 7}, false},
-		"too many":         {[]Op{put, del}, Findings{7, []Finding{{}, {}}}, []byte{1, 7, 0, 0}, false},
-		"too few":          {[]Op{del, del}, Findings{7, []Finding{{}}}, []byte{1, 7, 0}, false},
-		"of what asks not": {[]Op{put}, Findings{7, []Finding{{}}}, []byte{1, 7, 0}, false},
-		"of no entries":    {[]Op{del}, Findings{0, []Finding{{}}}, []byte{1, 0, 0}, false},
-		"unknown version":  {[]Op{del}, Findings{}, []byte{2, 7, 0}, false},
-		"unknown state":    {[]Op{del}, Findings{}, []byte{1, 7, 3, 0}, false},
-		"no size":          {[]Op{del}, Findings{}, []byte{1}, false},
+		"good":                    {[]Op{put, del}, Findings{7, []Finding{live(6)}}, []byte{1, 7, 2, 6}, true},
+		"tombstone":               {[]Op{del, put}, Findings{7, []Finding{{Exists: true}}}, []byte{1, 7, 1, 0}, true},
+		"nothing":                 {[]Op{del}, Findings{Size: 1, Newest: []Finding{{}}}, []byte{1, 1, 0}, true},
+		"beyond":                  {[]Op{put, del}, Findings{7, []Finding{live(7)}}, []byte{1, 7, 2, 7}, false},
+		"too many":                {[]Op{put, del}, Findings{7, []Finding{{}, {}}}, []byte{1, 7, 0, 0}, false},
+		"too few":                 {[]Op{del, del}, Findings{7, []Finding{{}}}, []byte{1, 7, 0}, false},
+		"for an unconditional op": {[]Op{put}, Findings{7, []Finding{{}}}, []byte{1, 7, 0}, false},
+		"zero size":               {[]Op{del}, Findings{0, []Finding{{}}}, []byte{1, 0, 0}, false},
+		"unknown version":         {[]Op{del}, Findings{}, []byte{2, 7, 0}, false},
+		"unknown state":           {[]Op{del}, Findings{}, []byte{1, 7, 3, 0}, false},
+		"no size":                 {[]Op{del}, Findings{}, []byte{1}, false},
 	} {
 		bare, err := EncodeWrite(&Write{Ops: c.ops})
 		if err != nil {
@@ -226,7 +227,7 @@ func TestFindingsRefused(t *testing.T) {
 		}
 		want := append(bytes.Clone(bare), c.bytes...)
 		if got, err := EncodeFound(&Write{Ops: c.ops}, c.found); len(c.found.Newest) > 0 &&
-			(c.good && !bytes.Equal(got, want) || c.good != (err == nil) || !c.good && !errors.Is(err, errFindings)) {
+			(c.good && !bytes.Equal(got, want) || c.good != (err == nil) || !c.good && !errors.Is(err, errLookups)) {
 			t.Errorf("%s: encoded as %x, %v, want %x", name, got, err, want)
 		}
 		switch got, err := Decode(want); {
@@ -238,7 +239,7 @@ func TestFindingsRefused(t *testing.T) {
 	}
 }
 
-// allocated is how many bytes fn allocates, at most: other goroutines count too.
+// allocated returns an upper bound on the bytes that fn allocates. It includes other goroutines.
 func allocated(fn func()) uint64 {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
@@ -308,7 +309,7 @@ func FuzzDecode(f *testing.F) {
 	})
 }
 
-// TestDecodeCommandIsBounded feeds the counts that promise the most for the fewest bytes.
+// TestDecodeCommandIsBounded decodes inputs that declare the largest counts in the fewest bytes.
 func TestDecodeCommandIsBounded(t *testing.T) {
 	small := Write{}
 	for range 5_000 {

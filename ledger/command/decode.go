@@ -8,8 +8,8 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// maxOpRoom bounds for how many ops a command that is decoded into again keeps room.
-const maxOpRoom = 1024
+// maxRetainedOps limits the ops capacity that Reset keeps for reuse.
+const maxRetainedOps = 1024
 
 // Decode parses an encoded command.
 func Decode(data []byte) (Command, error) {
@@ -20,15 +20,16 @@ func Decode(data []byte) (Command, error) {
 	return c, nil
 }
 
-// Reset drops what a decoded command aliases, and keeps room for the ops of the next one.
+// Reset drops the command's references to its encoded data and keeps the ops slice for reuse.
 func (c *Command) Reset() {
 	clear(c.Write.Ops)
-	if cap(c.Write.Ops) > maxOpRoom {
+	if cap(c.Write.Ops) > maxRetainedOps {
 		c.Write.Ops = nil
 	}
 }
 
-// Decode parses an encoded command into c, which is empty or was reset. It allocates no more than a small multiple of len(data).
+// Decode parses an encoded command into c, which must be zero or reset. It allocates at most a
+// small multiple of len(data).
 func (c *Command) Decode(data []byte) error {
 	room := c.Write.Ops[:0]
 	d := wire.NewDecoder(data)
@@ -37,7 +38,7 @@ func (c *Command) Decode(data []byte) error {
 	switch c.Kind {
 	case KindWrite:
 		decodeWrite(&d, &c.Write)
-		c.Findings = decodeFindings(&d, c.Write.Ops)
+		c.Findings = decodeLookups(&d, c.Write.Ops)
 	case KindReserved:
 		c.Reserved = Reserved{Prefix: string(d.Take(uint64(d.BE16()))), Basis: d.BE64()}
 		decodeWrite(&d, &c.Write)
@@ -67,12 +68,12 @@ func (c *Command) Decode(data []byte) error {
 		return fmt.Errorf("%w: kind %d, %d bytes", ErrMalformed, c.Kind, len(data))
 	}
 	for i := range c.Write.Ops {
-		if err := c.Write.Ops[i].check(); err != nil {
+		if err := c.Write.Ops[i].validate(); err != nil {
 			return fmt.Errorf("%w: op %d: %w", ErrMalformed, i, err)
 		}
 	}
 	if c.Kind == KindReserved {
-		if err := c.Reserved.check(&c.Write); err != nil {
+		if err := c.Reserved.validate(&c.Write); err != nil {
 			return fmt.Errorf("%w: %w", ErrMalformed, err)
 		}
 	}
@@ -88,11 +89,11 @@ func decodeWrite(d *wire.Decoder, w *Write) {
 		d.Copy(w.RequestHash[:])
 	}
 	w.Principal = string(d.Take(uint64(d.U8())))
-	if !w.keyFits() {
+	if !w.isKeyEncodable() {
 		d.Fail()
 		return
 	}
-	const opBytes = 6 // of the shortest one that decodes
+	const opBytes = 6 // size of the shortest valid op
 	n := d.Count(d.Uvarint(), opBytes)
 	if n == 0 || n > MaxBatchOps {
 		d.Fail()

@@ -8,17 +8,17 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// Info is what a command says, for people and for tools that read the log while no node runs.
+// Info describes a command, for display and for offline log tools.
 type Info struct {
 	Kind     string // write, seal, record, check, merge, tiered, reserved, signed, signers
-	Time     int64  // microseconds since the epoch; 0 before a leader stamped it
+	Time     int64  // microseconds since the epoch; 0 until the leader stamps it
 	Ops      []Op
-	Recorded *tlog.Descriptor // of a record
-	Check    *RootCheck       // of a check
+	Recorded *tlog.Descriptor // set for a record command
+	Check    *RootCheck       // set for a check command
 	Summary  string           // one line
 }
 
-// Describe decodes a command, the data of a raft entry of kind raft.EntryNormal. Keys and values alias data.
+// Describe decodes the payload of a raft.EntryNormal entry. Keys and values alias data.
 func Describe(data []byte) (Info, error) {
 	c, err := Decode(data)
 	if err != nil {
@@ -79,7 +79,7 @@ func joinKeys(keys []sign.Public) string {
 	return strings.Join(names, ", ")
 }
 
-// describeWrite names the first ops of a write.
+// describeWrite summarizes the first few ops of a write.
 func describeWrite(w *Write) string {
 	const most = 3
 	var parts []string

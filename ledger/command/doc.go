@@ -1,7 +1,8 @@
-// Package command is the codec of the ledger's commands: the data of raft entries (docs/reference/format/command.md). A client's command
-// is a Write. The others are the ledger's own: they seal a memtable, record a segment, compare roots, decide a merge, or say
-// that a segment has an object.
+// Package command encodes and decodes ledger commands, which are the payloads of Raft entries (see
+// docs/reference/format/command.md). Clients submit a Write. The other commands are internal: they
+// seal a memtable, record a segment or its object, compare roots, schedule a merge, or update keys
+// and signatures.
 //
-// Every replica decodes the same bytes, so the package is pure, and Decode checks every limit: a command that decodes can be
-// applied. What a command does is the business of package ledger.
+// Every replica decodes the same bytes, so the package is pure. Decode enforces every limit, so a
+// command that decodes can be applied. Package ledger defines the effect of each command.
 package command

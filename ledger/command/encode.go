@@ -10,38 +10,40 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// The encoding of a command is big-endian:
+// Commands are encoded in big-endian byte order:
 //
 //	kind u8 · time u64 · body
 //
 //	body of a write:   idempotency length u8 · idempotency key · request hash 32 (only with a key)
-//	                   principal length u8 · principal · op count uvarint · ops · findings, or nothing
+//	                   principal length u8 · principal · op count uvarint · ops · optional lookups
 //	op:                op u8 · key length uvarint · key · content-type length u8 · content type
 //	                   condition count u8 · conditions · value length uvarint · value
 //	condition:         kind u8 · any u8 · seq count uvarint · seqs u64 …
-//	findings:          version u8, 1 · ledger size uvarint · per op that has a condition or deletes:
-//	                   0 no version, 1 a tombstone, 2 live u8 · its seq uvarint (not with 0)
+//	lookups:           version u8, 1 · ledger size uvarint · per conditional op or delete:
+//	                   state u8 (0 absent, 1 tombstone, 2 live) · seq uvarint (unless absent)
 //	body of a seal:    first seq u64 of the memtable to seal, or SealAny
 //	body of a record:  descriptor (tlog.Descriptor)
 //	body of a check:   ledger size u64 · root of its tree 32
-//	body of a merge:   first seq u64 · last seq u64 of the segments that become one
-//	body of a tiered:  first seq u64 · last seq u64 · root 32 of the segment · bytes u64 · SHA-256 32 · meta offset u64
-//	                   · name length u16 · name of its object
-//	body of a reserved write:  prefix length u16 · prefix · basis u64 · body of a write without findings
+//	body of a merge:   first seq u64 · last seq u64 of the merged segment
+//	body of a tiered:  first seq u64 · last seq u64 · segment root 32 · object bytes u64 · SHA-256 32
+//	                   · meta offset u64 · name length u16 · object name
+//	body of a reserved write:  prefix length u16 · prefix · key table revision u64
+//	                   · body of a write without lookups
 //
-// The time has a fixed place, so that the leader can stamp a command that another member has encoded.
+// The timestamp is at a fixed offset, so the leader can stamp a command that another member
+// encoded.
 
-// EncodeWrite is EncodeFound without findings.
+// EncodeWrite encodes a write without lookups.
 func EncodeWrite(w *Write) ([]byte, error) { return EncodeFound(w, Findings{}) }
 
-// EncodeFound returns an encoded write with time zero, and with its findings. It refuses what breaks a limit of the contract. The
-// caller checks lower limits that configuration has set.
+// EncodeWithLookups encodes a write and its lookups, with a zero timestamp. It rejects a write that
+// exceeds an API limit. The caller must enforce any lower configured limits.
 func EncodeFound(w *Write, found Findings) ([]byte, error) {
-	size, err := w.check()
+	size, err := w.validate()
 	if err != nil {
 		return nil, err
 	}
-	if err := found.check(w.Ops); err != nil {
+	if err := found.validate(w.Ops); err != nil {
 		return nil, err
 	}
 	b := make([]byte, HeaderBytes, HeaderBytes+size+found.maxBytes())
@@ -49,18 +51,18 @@ func EncodeFound(w *Write, found Findings) ([]byte, error) {
 	return found.append(w.append(b)), nil
 }
 
-// check says which limit a write breaks, or how many bytes append adds at most.
-func (w *Write) check() (size int, err error) {
+// validate checks the write against the limits and returns an upper bound on its encoded size.
+func (w *Write) validate() (size int, err error) {
 	if len(w.Ops) == 0 || len(w.Ops) > MaxBatchOps {
-		return 0, fmt.Errorf("ledger: a command has 1 to %d ops, not %d", MaxBatchOps, len(w.Ops))
+		return 0, fmt.Errorf("ledger: a command must have 1 to %d ops, got %d", MaxBatchOps, len(w.Ops))
 	}
-	if !w.keyFits() || len(w.Principal) > MaxPrincipalBytes {
+	if !w.isKeyEncodable() || len(w.Principal) > MaxPrincipalBytes {
 		return 0, fmt.Errorf("ledger: idempotency key or principal is too long")
 	}
 	size = 1 + len(w.IdempotencyKey) + merkle.HashSize + 1 + len(w.Principal) + binary.MaxVarintLen64
 	for i := range w.Ops {
 		op := &w.Ops[i]
-		if err := op.check(); err != nil {
+		if err := op.validate(); err != nil {
 			return 0, fmt.Errorf("ledger: op %d: %w", i, err)
 		}
 		size += 3 + len(op.Key) + len(op.ContentType) + len(op.Value) + 2*binary.MaxVarintLen64
@@ -71,7 +73,7 @@ func (w *Write) check() (size int, err error) {
 	return size, nil
 }
 
-// append appends the body of a write, without findings.
+// append appends the body of a write, without lookups.
 func (w *Write) append(b []byte) []byte {
 	b = append(b, byte(len(w.IdempotencyKey)))
 	if w.IdempotencyKey != "" {
@@ -109,19 +111,20 @@ func appendOp(b []byte, op *Op) []byte {
 	return appendValue(b, op.Value)
 }
 
-// appendValue appends a value, and lets other goroutines run between two pieces. Nothing interrupts a copy, and that of a
-// large value into new memory takes long enough to hold up a node's heartbeats.
+// appendValue appends a value in chunks and yields between them. A copy cannot be preempted, and
+// copying a large value into new memory takes long enough to delay heartbeats.
 func appendValue(b, value []byte) []byte {
-	const piece = 1 << 20
-	for len(value) > piece {
-		b = append(b, value[:piece]...)
-		value = value[piece:]
+	const chunkBytes = 1 << 20
+	for len(value) > chunkBytes {
+		b = append(b, value[:chunkBytes]...)
+		value = value[chunkBytes:]
 		runtime.Gosched()
 	}
 	return append(b, value...)
 }
 
-// EncodeSeal returns the command that seals the memtable whose first seq is first (SealAny: whichever is active).
+// EncodeSeal returns the command that seals the memtable starting at seq first, or the active one
+// for SealAny.
 func EncodeSeal(first uint64) []byte {
 	b := make([]byte, HeaderBytes, HeaderBytes+8)
 	b[0] = byte(KindSeal)
@@ -143,14 +146,14 @@ func EncodeCheck(c RootCheck) []byte {
 	return append(b, c.Root[:]...)
 }
 
-// EncodeMerge returns the command that decides that the segments of these seqs become one.
+// EncodeMerge returns the command that schedules a merge of the segments in r.
 func EncodeMerge(r manifest.Range) []byte {
 	b := make([]byte, HeaderBytes, HeaderBytes+2*8)
 	b[0] = byte(KindMerge)
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, r.FirstSeq), r.LastSeq)
 }
 
-// EncodeTiered returns the command that gives the recorded segment of a range its object.
+// EncodeTiered returns the command that records a segment's object.
 func EncodeTiered(t *Tiered) []byte {
 	b := make([]byte, HeaderBytes, HeaderBytes+4*8+2*merkle.HashSize+2+len(t.Object.Name))
 	b[0] = byte(KindTiered)

@@ -2,14 +2,16 @@ package command
 
 import "fmt"
 
-// IsWrite says whether an encoded command is a client's write. Writes take space; the ledger's own commands give it back, or take
-// little: a key can be revoked on a full disk.
+// IsWrite reports whether an encoded command is a client write. Client writes consume disk space,
+// whereas internal commands free it or need very little. An access key can therefore be revoked on
+// a full disk.
 func IsWrite(data []byte) bool { return len(data) > 0 && Kind(data[0]) == KindWrite }
 
-// IsReserved says whether an encoded command is a write below the reserved prefix.
+// IsReserved reports whether an encoded command is a write under the reserved prefix.
 func IsReserved(data []byte) bool { return len(data) > 0 && Kind(data[0]) == KindReserved }
 
-// NeedsLevel is the level that all members have to understand before a command may be in their log (docs/reference/format/levels.md).
+// NeedsLevel returns the feature level that all members must support before the command may be
+// proposed (see docs/reference/format/levels.md).
 func NeedsLevel(data []byte) uint16 {
 	if len(data) == 0 {
 		return 0
@@ -23,7 +25,8 @@ func NeedsLevel(data []byte) uint16 {
 	return 0
 }
 
-// Keys returns the keys that an encoded command writes, as parts of data; none for one that is no write.
+// Keys returns the keys that an encoded command writes, as slices of data. It returns nil for a
+// command that is not a write.
 func Keys(data []byte) ([][]byte, error) {
 	c, err := Decode(data)
 	if err != nil || len(c.Write.Ops) == 0 {
@@ -36,8 +39,8 @@ func Keys(data []byte) ([][]byte, error) {
 	return keys, nil
 }
 
-// CheckForwarded says why a command that another member has encoded must not be proposed: it does not decode, or it is not one
-// that a client's request causes.
+// CheckForwarded returns an error if a command forwarded by another member must not be proposed,
+// because it is malformed or of a kind that no client request produces.
 func CheckForwarded(data []byte) error {
 	c, err := Decode(data)
 	if err != nil {
@@ -45,7 +48,7 @@ func CheckForwarded(data []byte) error {
 	}
 	if c.Kind != KindWrite && c.Kind != KindReserved && c.Kind != KindSeal && c.Kind != KindMerge &&
 		c.Kind != KindSigned && c.Kind != KindSigners {
-		return fmt.Errorf("%w: kind %d is not a client's", ErrMalformed, c.Kind)
+		return fmt.Errorf("%w: kind %d cannot be forwarded", ErrMalformed, c.Kind)
 	}
 	return nil
 }

@@ -9,40 +9,43 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
-// Reserved is what a write of the ledger's own says beside its ops: changes of the clients' keys, and the audit trail.
+// Reserved holds the extra fields of an internal write, which changes access keys or appends to the
+// audit trail.
 type Reserved struct {
-	// Prefix is the reserved one, and every key of the write begins with it. The first write of this kind gives it to the ledger.
+	// Prefix is the reserved prefix, which every key of the write must have. The first reserved
+	// write sets the ledger's prefix.
 	Prefix string
-	// Basis is that of the table of keys by which a change of the keys was judged (access.Change); 0 otherwise.
+	// Basis is the key table revision against which an access key change was validated (see
+	// access.Change), or 0 for other writes.
 	Basis uint64
 }
 
-// check says why a write cannot be one below the reserved prefix. It depends on nothing but the table of keys, so it has neither
-// conditions nor an idempotency key.
-func (r *Reserved) check(w *Write) error {
+// validate checks that w is a valid reserved write. Such a write depends only on the key table, so
+// it has no conditions and no idempotency key.
+func (r *Reserved) validate(w *Write) error {
 	if r.Prefix == "" || len(r.Prefix) > access.MaxPrefixBytes {
-		return fmt.Errorf("the reserved prefix has 1 to %d bytes, not %d", access.MaxPrefixBytes, len(r.Prefix))
+		return fmt.Errorf("the reserved prefix must have 1 to %d bytes, got %d", access.MaxPrefixBytes, len(r.Prefix))
 	}
 	if w.IdempotencyKey != "" {
-		return errors.New("a write below the reserved prefix has no idempotency key")
+		return errors.New("a reserved write must not have an idempotency key")
 	}
 	for i := range w.Ops {
 		op := &w.Ops[i]
 		if !strings.HasPrefix(string(op.Key), r.Prefix) {
-			return fmt.Errorf("op %d: key %.64q is not below the reserved prefix %.64q", i, op.Key, r.Prefix)
+			return fmt.Errorf("op %d: key %.64q does not have the reserved prefix %.64q", i, op.Key, r.Prefix)
 		}
 		if len(op.Conditions) > 0 {
-			return fmt.Errorf("op %d: a write below the reserved prefix has no conditions", i)
+			return fmt.Errorf("op %d: a reserved write must not have conditions", i)
 		}
 	}
 	return nil
 }
 
-// EncodeReserved returns an encoded write below the reserved prefix, with time zero.
+// EncodeReserved encodes a write under the reserved prefix, with a zero timestamp.
 func EncodeReserved(w *Write, r Reserved) ([]byte, error) {
-	size, err := w.check()
+	size, err := w.validate()
 	if err == nil {
-		err = r.check(w)
+		err = r.validate(w)
 	}
 	if err != nil {
 		return nil, err

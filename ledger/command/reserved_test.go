@@ -30,14 +30,14 @@ func TestReservedRoundTrip(t *testing.T) {
 		at := rapid.Int64Range(0, math.MaxInt64).Draw(t, "time")
 		StampTime(data, at)
 		c, err := Decode(data)
-		if err != nil || c.Kind != KindReserved || c.Time != at || c.Reserved != r || !reflect.DeepEqual(plain(c.Write), plain(*w)) {
+		if err != nil || c.Kind != KindReserved || c.Time != at || c.Reserved != r || !reflect.DeepEqual(normalize(c.Write), normalize(*w)) {
 			t.Fatalf("encoded %+v of %+v, decoded %+v, %v", *w, r, c, err)
 		}
 		if cut := rapid.IntRange(0, len(data)-1).Draw(t, "cut"); !malformed(data[:cut]) || !malformed(append(data, 0)) {
 			t.Fatalf("%d of %d bytes decode, or one too many", cut, len(data))
 		}
 		if keys, err := Keys(data); err != nil || len(keys) != len(w.Ops) || !IsReserved(data) || IsWrite(data) || CheckForwarded(data) != nil {
-			t.Fatalf("it is not taken for what it is: %q, %v", keys, err)
+			t.Fatalf("not recognized as a reserved write: %q, %v", keys, err)
 		}
 	})
 }
@@ -47,8 +47,9 @@ func malformed(data []byte) bool {
 	return errors.Is(err, ErrMalformed)
 }
 
-// TestReservedRefuses: a write of this kind touches nothing but what lies below its prefix, whoever has encoded it.
-func TestReservedRefuses(t *testing.T) {
+// TestReservedRejects checks that both the encoder and the decoder restrict a reserved write to its
+// prefix.
+func TestReservedRejects(t *testing.T) {
 	put := func(key string) []Op { return []Op{{Op: tlog.OpPut, Key: []byte(key)}} }
 	conditional := put("p/k")
 	conditional[0].Conditions = []Condition{{Kind: IfNoneMatch, Any: true}}
@@ -57,24 +58,24 @@ func TestReservedRefuses(t *testing.T) {
 		w      Write
 		good   bool
 	}{
-		"good":            {"p/", Write{Ops: put("p/k")}, true},
-		"beside":          {"p/", Write{Ops: put("q/k")}, false},
-		"one beside":      {"p/", Write{Ops: append(put("p/k"), put("p")...)}, false},
-		"no prefix":       {"", Write{Ops: put("p/k")}, false},
-		"long prefix":     {strings.Repeat("p", access.MaxPrefixBytes+1), Write{Ops: put(strings.Repeat("p", access.MaxPrefixBytes+2))}, false},
-		"idempotency key": {"p/", Write{Ops: put("p/k"), IdempotencyKey: "i"}, false},
-		"condition":       {"p/", Write{Ops: conditional}, false},
-		"nothing":         {"p/", Write{}, false},
+		"good":                       {"p/", Write{Ops: put("p/k")}, true},
+		"beside":                     {"p/", Write{Ops: put("q/k")}, false},
+		"one key outside the prefix": {"p/", Write{Ops: append(put("p/k"), put("p")...)}, false},
+		"no prefix":                  {"", Write{Ops: put("p/k")}, false},
+		"long prefix":                {strings.Repeat("p", access.MaxPrefixBytes+1), Write{Ops: put(strings.Repeat("p", access.MaxPrefixBytes+2))}, false},
+		"idempotency key":            {"p/", Write{Ops: put("p/k"), IdempotencyKey: "i"}, false},
+		"condition":                  {"p/", Write{Ops: conditional}, false},
+		"nothing":                    {"p/", Write{}, false},
 	} {
 		if _, err := EncodeReserved(&c.w, Reserved{Prefix: c.prefix}); (err == nil) != c.good {
 			t.Errorf("%s: encoded with %v", name, err)
 		}
-		// As an encoder without checks makes it.
+		// Encode it without validation.
 		data := append(make([]byte, HeaderBytes), byte(len(c.prefix)>>8), byte(len(c.prefix)))
 		data[0] = byte(KindReserved)
 		data = c.w.append(append(append(data, c.prefix...), make([]byte, 8)...))
 		if malformed(data) == c.good {
-			t.Errorf("%s: decoded, or not, against the rule", name)
+			t.Errorf("%s: wrong decoding result", name)
 		}
 	}
 }

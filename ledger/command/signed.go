@@ -16,16 +16,16 @@ type Signed struct {
 	Note  string // C2SP signed note
 }
 
-// Signers is a change of the keys that sign (sign.State.WithChange).
+// Signers is a change of signing keys (see sign.State.WithChange).
 type Signers struct {
-	Principal string // who has asked for it; empty when the ledger itself has
+	Principal string // the requester; empty if the ledger initiated the change
 	Note      string // see sign.Change
 }
 
-// EncodeSigned returns the command for a signed checkpoint, with time zero.
+// EncodeSigned returns the command for a signed checkpoint, with a zero timestamp.
 func EncodeSigned(s Signed) ([]byte, error) {
 	if s.Note == "" || len(s.Note) > tlog.MaxCheckpointBytes {
-		return nil, fmt.Errorf("ledger: a signed checkpoint of %d bytes", len(s.Note))
+		return nil, fmt.Errorf("ledger: invalid signed checkpoint size of %d bytes", len(s.Note))
 	}
 	b := make([]byte, HeaderBytes, HeaderBytes+1+len(s.Note))
 	b[0] = byte(KindSigned)
@@ -36,10 +36,10 @@ func EncodeSigned(s Signed) ([]byte, error) {
 	return append(append(b, shown), s.Note...), nil
 }
 
-// EncodeSigners returns the command for a change of the keys that sign, with time zero.
+// EncodeSigners returns the command for a change of signing keys, with a zero timestamp.
 func EncodeSigners(s Signers) ([]byte, error) {
 	if len(s.Principal) > MaxPrincipalBytes || s.Note == "" || len(s.Note) > sign.MaxChangeBytes {
-		return nil, errors.New("ledger: a change of the ledger's keys, or who has asked for it, is too long")
+		return nil, errors.New("ledger: signing key change is empty or too long, or its principal is too long")
 	}
 	b := make([]byte, HeaderBytes, HeaderBytes+1+len(s.Principal)+len(s.Note))
 	b[0] = byte(KindSigners)
@@ -54,7 +54,7 @@ func decodeSigners(d *wire.Decoder) Signers {
 	return Signers{Principal: string(d.Take(uint64(d.U8()))), Note: decodeNote(d, sign.MaxChangeBytes)}
 }
 
-// decodeNote takes the rest.
+// decodeNote decodes the rest of the input as a note.
 func decodeNote(d *wire.Decoder, limit int) string {
 	if n := d.Left(); n == 0 || n > limit {
 		d.Fail()
@@ -62,8 +62,8 @@ func decodeNote(d *wire.Decoder, limit int) string {
 	return string(d.Take(uint64(d.Left())))
 }
 
-// SignersKey is the key of the entries that say how the ledger's keys have changed, below the reserved prefix. Its history has all of
-// them.
+// SignersKey returns the key, under the reserved prefix, whose history lists all signing key
+// changes.
 func SignersKey(prefix string) []byte {
 	if prefix == "" {
 		prefix = access.DefaultPrefix

@@ -11,7 +11,7 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// Limits of the contract. Configuration may lower them (and raise MaxValueBytes to 64 MiB).
+// API limits. Configuration may lower them, and may raise MaxValueBytes to 64 MiB.
 const (
 	MaxKeyBytes         = 4096
 	MaxValueBytes       = 32 << 20
@@ -22,24 +22,25 @@ const (
 	MaxBatchBytes       = 64 << 20
 	MaxIdempotencyBytes = 64
 
-	maxConditions    = 2   // of one op
-	MaxConditionSeqs = 256 // entity tags of one condition
+	maxConditions    = 2   // per op
+	MaxConditionSeqs = 256 // entity tags per condition
 )
 
-// Write is an atomic list of writes: all are appended, with contiguous seqs, or none. Conditions, and whether a deleted key is
-// live, are judged on the state before the command.
+// A Write is an atomic list of ops: either all are appended with contiguous seqs, or none is.
+// Conditions, and whether a deleted key is live, are evaluated against the state before the
+// command.
 type Write struct {
 	Ops            []Op
 	Principal      string
-	IdempotencyKey string      // empty for none; of a client with a key it is an OwnedKey
-	RequestHash    merkle.Hash // identifies the request that IdempotencyKey stands for
+	IdempotencyKey string      // optional; an OwnedKey for an authenticated client
+	RequestHash    merkle.Hash // identifies the request that used IdempotencyKey
 }
 
-// OwnedKey is an idempotency key as the ledger knows it where a principal stands behind the write: two that send the same one never
-// meet. Members understand it from level 2 on.
+// OwnedKey scopes an idempotency key to a principal, so that the keys of different principals never
+// collide. It requires feature level 2.
 func OwnedKey(principal, key string) string { return principal + "\x00" + key }
 
-// SentKey is the idempotency key as the client has sent it.
+// SentKey returns the idempotency key as the client sent it.
 func (w *Write) SentKey() string {
 	if key, owned := strings.CutPrefix(w.IdempotencyKey, w.Principal+"\x00"); owned && w.Principal != "" {
 		return key
@@ -47,8 +48,8 @@ func (w *Write) SentKey() string {
 	return w.IdempotencyKey
 }
 
-// keyFits says whether the idempotency key can be encoded.
-func (w *Write) keyFits() bool {
+// isKeyEncodable reports whether the idempotency key is short enough to encode.
+func (w *Write) isKeyEncodable() bool {
 	return len(w.SentKey()) <= MaxIdempotencyBytes && len(w.IdempotencyKey) <= math.MaxUint8
 }
 
@@ -61,15 +62,15 @@ type Op struct {
 	Conditions  []Condition
 }
 
-// A Condition must hold of a key's state before the command, or the command appends nothing.
+// A Condition must hold for a key's state before the command, or the command appends nothing.
 type Condition struct {
 	Kind ConditionKind
-	// Any stands for "*"; Seqs are the entity tags otherwise.
+	// Any represents "*". Otherwise Seqs lists the entity tags.
 	Any  bool
 	Seqs []uint64
 }
 
-// ConditionKind names the HTTP precondition (RFC 9110 §13.1) a Condition stands for.
+// ConditionKind identifies the HTTP precondition (RFC 9110 §13.1) that a Condition represents.
 type ConditionKind uint8
 
 const (
@@ -77,51 +78,52 @@ const (
 	IfMatch ConditionKind = 1
 	// IfNoneMatch holds when the key has no live version or, unless Any is set, its seq is not among Seqs.
 	IfNoneMatch ConditionKind = 2
-	// IfUnchanged holds when the key has no version, and no tombstone, from the one seq in Seqs on.
+	// IfUnchanged holds when the key has no version or tombstone at or after the single seq in
+	// Seqs.
 	IfUnchanged ConditionKind = 3
 )
 
-// LevelUnchanged is the level from which on members understand IfUnchanged.
+// LevelUnchanged is the feature level that IfUnchanged requires.
 const LevelUnchanged = 4
 
-// DependsOnKey says whether the outcome depends on the newest version of the op's key.
+// DependsOnKey reports whether the op's outcome depends on the newest version of its key.
 func (op *Op) DependsOnKey() bool { return op.Op == tlog.OpDelete || len(op.Conditions) > 0 }
 
-// check says which limit an op breaks.
-func (op *Op) check() error {
+// validate checks the op against the limits.
+func (op *Op) validate() error {
 	switch {
 	case op.Op != tlog.OpPut && op.Op != tlog.OpDelete:
 		return fmt.Errorf("op %d is neither put nor delete", op.Op)
 	case len(op.Key) == 0 || len(op.Key) > MaxKeyBytes:
-		return fmt.Errorf("a key has 1 to %d bytes, not %d", MaxKeyBytes, len(op.Key))
+		return fmt.Errorf("a key must have 1 to %d bytes, got %d", MaxKeyBytes, len(op.Key))
 	case len(op.Value) > MaxValueBytesLimit:
-		return fmt.Errorf("a value has at most %d bytes, not %d", MaxValueBytesLimit, len(op.Value))
+		return fmt.Errorf("a value must have at most %d bytes, got %d", MaxValueBytesLimit, len(op.Value))
 	case len(op.ContentType) > MaxContentTypeBytes:
-		return fmt.Errorf("a content type has at most %d bytes, not %d", MaxContentTypeBytes, len(op.ContentType))
+		return fmt.Errorf("a content type must have at most %d bytes, got %d", MaxContentTypeBytes, len(op.ContentType))
 	case op.Op == tlog.OpDelete && (len(op.Value) > 0 || op.ContentType != ""):
-		return errors.New("a delete carries no value and no content type")
+		return errors.New("a delete must not have a value or a content type")
 	case len(op.Conditions) > maxConditions:
-		return fmt.Errorf("an op has at most %d conditions", maxConditions)
+		return fmt.Errorf("an op must have at most %d conditions", maxConditions)
 	}
 	for _, c := range op.Conditions {
 		if c.Kind != IfMatch && c.Kind != IfNoneMatch && (c.Kind != IfUnchanged || c.Any || len(c.Seqs) != 1) {
 			return fmt.Errorf("unknown condition kind %d", c.Kind)
 		}
 		if len(c.Seqs) > MaxConditionSeqs {
-			return fmt.Errorf("a condition names at most %d versions", MaxConditionSeqs)
+			return fmt.Errorf("a condition must list at most %d versions", MaxConditionSeqs)
 		}
 	}
 	return nil
 }
 
-// Holds judges the condition by the newest version of its key.
+// Holds reports whether the condition holds, given the newest version of its key.
 func (c *Condition) Holds(newest Finding) bool {
 	switch c.Kind {
 	case IfMatch:
 		return newest.Live && (c.Any || slices.Contains(c.Seqs, newest.Seq))
 	case IfUnchanged:
 		return !newest.Exists || newest.Seq < c.Seqs[0]
-	default: // IfNoneMatch; command.Decode admits no other
+	default: // IfNoneMatch; Decode rejects other kinds
 		return !newest.Live || (!c.Any && !slices.Contains(c.Seqs, newest.Seq))
 	}
 }

@@ -25,8 +25,8 @@ import (
 //	xxhash64 of everything before u64
 const (
 	magic       = "SCRBMAN\n"
-	versionOpen = 2 // of a ledger that is open to everyone; 1 did not say which segments have objects
-	versionKeys = 3 // of one that has keys
+	versionOpen = 2 // an unprotected ledger; version 1 did not record objects
+	versionKeys = 3 // a ledger with access keys
 
 	recordedLen   = 8 + merkle.HashSize + 4
 	rangeLen      = 2 * 8
@@ -35,7 +35,7 @@ const (
 	sumLen        = 8
 )
 
-// DecodeError says where and why bytes are no manifest. Whoever read them from a file reports it with the file's name.
+// A DecodeError reports the offset and cause of an invalid manifest. The caller adds the file name.
 type DecodeError struct {
 	Offset int64
 	Reason string
@@ -45,7 +45,7 @@ func (e *DecodeError) Error() string {
 	return fmt.Sprintf("manifest: at offset %d: %s", e.Offset, e.Reason)
 }
 
-// Append encodes s after dst. The encoding is deterministic. s must be valid: Decode refuses any other.
+// Append appends the deterministic encoding of s to dst. s must be valid, or Decode will reject it.
 func (s *State) Append(dst []byte) []byte {
 	le := binary.LittleEndian
 	start := len(dst)
@@ -57,7 +57,7 @@ func (s *State) Append(dst []byte) []byte {
 	dst = le.AppendUint64(dst, s.AppliedTerm)
 	dst = le.AppendUint64(dst, uint64(s.LastTime))
 	dst = le.AppendUint32(dst, uint32(len(s.Recorded)))
-	for i := range s.Recorded { // each begins where the one before ends
+	for i := range s.Recorded { // the first seq is implied by the previous segment
 		dst = append(le.AppendUint64(dst, s.Recorded[i].LastSeq), s.Recorded[i].Root[:]...)
 		dst = s.Recorded[i].Object.append(dst)
 	}
@@ -83,7 +83,8 @@ func (s *State) Append(dst []byte) []byte {
 	return le.AppendUint64(dst, xxhash.Sum64(dst[start:]))
 }
 
-// formatVersion is the lowest that can say what s holds, so that programs from before it read all else.
+// formatVersion returns the lowest version that can represent s, so that older binaries can read as
+// many manifests as possible.
 func (s *State) formatVersion() uint32 {
 	if len(s.Access) > 0 {
 		return versionKeys
@@ -91,7 +92,7 @@ func (s *State) formatVersion() uint32 {
 	return versionOpen
 }
 
-// Encode is Append to nothing.
+// Encode returns the encoding of s.
 func (s *State) Encode() []byte { return s.Append(nil) }
 
 func (g *Segment) append(dst []byte) []byte {
@@ -112,14 +113,14 @@ func appendBytes[T string | []byte](dst []byte, b T) []byte {
 	return append(binary.LittleEndian.AppendUint32(dst, uint32(len(b))), b...)
 }
 
-// Decode reads what Encode wrote, all of b, and validates it. What it returns shares nothing with b. All its errors are
-// *DecodeError.
+// Decode decodes and validates a manifest, which must occupy all of b. The result does not alias b.
+// All errors are of type *DecodeError.
 func Decode(b []byte) (*State, error) {
 	if len(b) < len(magic)+4+sumLen {
-		return nil, &DecodeError{0, fmt.Sprintf("%d bytes are too few for a manifest", len(b))}
+		return nil, &DecodeError{0, fmt.Sprintf("%d bytes is too short for a manifest", len(b))}
 	}
 	if string(b[:len(magic)]) != magic {
-		return nil, &DecodeError{0, "no manifest magic: another kind of file, or damaged"}
+		return nil, &DecodeError{0, "bad magic number: the file is corrupt or is not a manifest"}
 	}
 	body, end := b[:len(b)-sumLen], len(b)-sumLen
 	if got, want := xxhash.Sum64(body), binary.LittleEndian.Uint64(b[end:]); got != want {
@@ -129,18 +130,17 @@ func Decode(b []byte) (*State, error) {
 	d.Take(uint64(len(magic)))
 	version := d.LE32()
 	if version < versionOpen || version > versionKeys {
-		return nil, &DecodeError{int64(len(magic)), fmt.Sprintf("format version %d; this program reads the versions %d to %d: start "+
-			"the one that wrote it, or a newer one", version, versionOpen, versionKeys)}
+		return nil, &DecodeError{int64(len(magic)), fmt.Sprintf("format version %d; this binary reads versions %d to %d: run the version that wrote it, or a newer one", version, versionOpen, versionKeys)}
 	}
-	s := d.state(version)
+	s := d.decodeState(version)
 	if d.Failed() {
-		return nil, &DecodeError{int64(d.Offset()), "ends early"}
+		return nil, &DecodeError{int64(d.Offset()), "truncated"}
 	}
 	if !d.Done() {
-		return nil, &DecodeError{int64(d.Offset()), fmt.Sprintf("%d bytes too many", d.Left())}
+		return nil, &DecodeError{int64(d.Offset()), fmt.Sprintf("%d trailing bytes", d.Left())}
 	}
 	if s.formatVersion() != version {
-		return nil, &DecodeError{int64(len(magic)), fmt.Sprintf("format version %d, without what it is for", version)}
+		return nil, &DecodeError{int64(len(magic)), fmt.Sprintf("format version %d does not match the content", version)}
 	}
 	if err := s.Validate(); err != nil {
 		return nil, &DecodeError{0, err.Error()}
@@ -148,13 +148,13 @@ func Decode(b []byte) (*State, error) {
 	return s, nil
 }
 
-// decoder adds what only manifests have.
+// decoder extends wire.Decoder with the manifest's types.
 type decoder struct{ wire.Decoder }
 
-func (d *decoder) state(version uint32) *State {
+func (d *decoder) decodeState(version uint32) *State {
 	s := &State{Version: d.LE64(), ClusterID: d.string()}
 	s.AppliedIndex, s.AppliedTerm, s.LastTime = d.LE64(), d.LE64(), int64(d.LE64())
-	d.recorded(&s.SealPoint)
+	d.decodeRecorded(&s.SealPoint)
 	s.Frontier, s.Members, s.Idempotency = d.bytes(), d.bytes(), d.bytes()
 	if version >= versionKeys {
 		s.Access = d.bytes()
@@ -163,7 +163,7 @@ func (d *decoder) state(version uint32) *State {
 	if n := d.count(minSegmentLen); n > 0 {
 		s.Segments = make([]Segment, n)
 		for i := range s.Segments {
-			s.Segments[i] = d.segment()
+			s.Segments[i] = d.decodeSegment()
 		}
 	}
 	if n := d.count(minSettingLen); n > 0 {
@@ -175,7 +175,7 @@ func (d *decoder) state(version uint32) *State {
 	return s
 }
 
-func (d *decoder) recorded(p *SealPoint) {
+func (d *decoder) decodeRecorded(p *SealPoint) {
 	if n := d.count(recordedLen); n > 0 {
 		p.Recorded = make([]Recorded, n)
 		next := uint64(0)
@@ -183,7 +183,7 @@ func (d *decoder) recorded(p *SealPoint) {
 			r := &p.Recorded[i]
 			r.FirstSeq, r.LastSeq = next, d.LE64()
 			d.Copy(r.Root[:])
-			r.Object = d.object()
+			r.Object = d.decodeObject()
 			next = r.LastSeq + 1
 		}
 	}
@@ -195,16 +195,16 @@ func (d *decoder) recorded(p *SealPoint) {
 	}
 }
 
-func (d *decoder) segment() Segment {
+func (d *decoder) decodeSegment() Segment {
 	g := Segment{FirstSeq: d.LE64(), LastSeq: d.LE64(), Entries: d.LE64(), Bytes: d.LE64()}
 	d.Copy(g.Root[:])
 	g.FirstTime, g.LastTime = int64(d.LE64()), int64(d.LE64())
 	g.Tier = Tier(d.U8())
-	g.MinKey, g.MaxKey, g.Object = d.bytes(), d.bytes(), d.object()
+	g.MinKey, g.MaxKey, g.Object = d.bytes(), d.bytes(), d.decodeObject()
 	return g
 }
 
-// bytes returns a copy; nil for none.
+// bytes returns a copy of the next byte string, or nil if it is empty.
 func (d *decoder) bytes() []byte { return bytes.Clone(d.nonEmpty()) }
 
 func (d *decoder) string() string { return string(d.nonEmpty()) }
@@ -217,5 +217,5 @@ func (d *decoder) nonEmpty() []byte {
 	return b
 }
 
-// count reads how many items of at least size bytes follow.
+// count reads the number of following items, each at least size bytes long.
 func (d *decoder) count(size int) int { return d.Count(uint64(d.LE32()), size) }

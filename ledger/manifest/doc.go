@@ -1,23 +1,22 @@
-// Package manifest is the durable form of the replicated state: which segments exist, and what apply knew at the last
-// seal point. A raft snapshot is a manifest. docs/reference/format/manifest.md has the bytes.
+// Package manifest defines the durable form of the replicated state: the list of segments, and the
+// state machine's state at the last seal point. A manifest also serves as the Raft snapshot. See
+// docs/reference/format/manifest.md for the encoding.
 //
-// Invariants:
-//   - A [State] is immutable once it was handed out. Edits return a new one that shares what did not change, so a
-//     reader's state stays whole while the next is made.
-//   - Segments are contiguous from seq 0: none is missing, none overlaps.
-//   - What stands beside the segments (frontier, members, idempotency window, last time) is as of the seal point, not
-//     of the moment of writing; replay of the log begins behind AppliedIndex.
-//   - The encoding is deterministic: equal states are equal bytes on every member.
+// The state at the seal point includes the [IdempotencyWindow], which remembers recent writes that
+// had an idempotency key so that a retry returns the original receipt and appends nothing. Every
+// member adds the same writes in the same order, and [EncodeKeyedWrites] encodes them for the
+// manifest.
 //
-// The package is pure: no I/O, no clock, no goroutines. Frontier, Members and Idempotency are opaque to it. A caller
-// must not change a State, nor the slices in one, after it gave it away or got it from here.
+// # Invariants
 //
-// # Idempotency window
+//   - A [State] is immutable once it is shared. Edits return a new State that shares the unchanged
+//     parts, so readers are unaffected. Callers must not modify a State, or its slices, after
+//     passing it to or receiving it from this package.
+//   - Segments are contiguous from seq 0, with no gaps or overlaps.
+//   - The frontier, members, idempotency window and last timestamp are as of the seal point, not
+//     the time of writing. Log replay starts after AppliedIndex.
+//   - The encoding is deterministic: equal states encode to equal bytes on every member.
 //
-// This part remembers the last writes that had an idempotency key, so that a retry gets the first receipt and appends nothing.
-//
-// A [Window] is part of the replicated state: every member adds the same writes in the same order, and the manifest has the window as of
-// its seal point ([Encode]).
-//
-// The package is pure: no I/O, no clock, no goroutine.
+// The package performs no I/O, reads no clock and starts no goroutines. State treats its Frontier,
+// Members and Idempotency fields as opaque bytes.
 package manifest

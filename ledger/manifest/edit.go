@@ -9,8 +9,8 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-// edit returns a copy of s with the next version, for the caller to change and validate.
-func (s *State) edit() *State {
+// nextVersion returns a copy of s with Version incremented, for the caller to modify and validate.
+func (s *State) nextVersion() *State {
 	c := *s
 	c.Version++
 	return &c
@@ -23,42 +23,42 @@ func (s *State) validated() (*State, error) {
 	return s, nil
 }
 
-// WithSegment returns s with a newly sealed segment and the seal point it ends at. seg.FirstSeq must be s.TreeSize, and
-// neither index, term nor time may go back.
+// WithSegment returns s with a newly sealed segment and its seal point. seg.FirstSeq must equal
+// s.TreeSize, and the index, term and timestamp must not decrease.
 func (s *State) WithSegment(seg Segment, at SealPoint) (*State, error) {
 	if at.AppliedIndex < s.AppliedIndex || at.AppliedTerm < s.AppliedTerm || at.LastTime < s.LastTime {
-		return nil, fmt.Errorf("manifest: seal point at index %d, term %d, time %d, behind index %d, term %d, time %d",
+		return nil, fmt.Errorf("manifest: seal point at index %d, term %d, time %d precedes index %d, term %d, time %d",
 			at.AppliedIndex, at.AppliedTerm, at.LastTime, s.AppliedIndex, s.AppliedTerm, s.LastTime)
 	}
-	c := s.edit()
+	c := s.nextVersion()
 	c.Segments = append(slices.Clone(s.Segments), seg)
 	c.SealPoint = at
 	c.TreeSize = seg.LastSeq + 1
 	return c.validated()
 }
 
-// WithMerged returns s with one segment in place of the two or more that cover exactly its seqs.
+// WithMerged returns s with seg replacing the two or more segments that cover exactly its range.
 func (s *State) WithMerged(seg Segment) (*State, error) {
-	from, ok1 := s.find(seg.FirstSeq)
-	to, ok2 := s.find(seg.LastSeq)
+	from, ok1 := s.segmentIndex(seg.FirstSeq)
+	to, ok2 := s.segmentIndex(seg.LastSeq)
 	if !ok1 || !ok2 || from >= to || s.Segments[from].FirstSeq != seg.FirstSeq || s.Segments[to].LastSeq != seg.LastSeq {
-		return nil, fmt.Errorf("manifest: the seqs %d to %d are not those of two or more segments",
+		return nil, fmt.Errorf("manifest: seqs %d to %d do not span two or more whole segments",
 			seg.FirstSeq, seg.LastSeq)
 	}
-	c := s.edit()
+	c := s.nextVersion()
 	c.Segments = slices.Concat(s.Segments[:from], []Segment{seg}, s.Segments[to+1:])
 	return c.validated()
 }
 
-// WithObject returns s with the object of the segment [first, last] recorded, and whether this member holds the
-// segment's file beside it (Both) or not (Cold): bytes are those of its file, or of the object. The root is the segment's, or
-// the object is not of it.
+// WithObject returns s with the object of segment [first, last] set. tier is Both if this member
+// also has the file, and otherwise Cold. bytes is the size of the file or the object, respectively.
+// root must match the segment's root.
 func (s *State) WithObject(first, last uint64, root merkle.Hash, o Object, tier Tier, bytes uint64) (*State, error) {
-	i, ok := s.find(first)
+	i, ok := s.segmentIndex(first)
 	if !ok || s.Segments[i].FirstSeq != first || s.Segments[i].LastSeq != last || s.Segments[i].Root != root {
-		return nil, fmt.Errorf("manifest: no segment of the seqs %d to %d with root %s", first, last, root)
+		return nil, fmt.Errorf("manifest: no segment with seqs %d to %d and root %s", first, last, root)
 	}
-	c := s.edit()
+	c := s.nextVersion()
 	c.Segments = slices.Clone(s.Segments)
 	c.Segments[i].Tier, c.Segments[i].Object = tier, o
 	c.Segments[i].Bytes = bytes
@@ -67,7 +67,7 @@ func (s *State) WithObject(first, last uint64, root merkle.Hash, o Object, tier 
 
 // WithSetting returns s with a setting added or changed; an empty value removes it.
 func (s *State) WithSetting(name, value string) (*State, error) {
-	c := s.edit()
+	c := s.nextVersion()
 	i, found := slices.BinarySearchFunc(s.Settings, name, compareName)
 	c.Settings = slices.Clone(s.Settings)
 	switch {
@@ -82,22 +82,22 @@ func (s *State) WithSetting(name, value string) (*State, error) {
 	return c.validated()
 }
 
-// WithMembers returns s with another membership.
+// WithMembers returns s with its membership replaced.
 func (s *State) WithMembers(members []byte) (*State, error) {
-	c := s.edit()
+	c := s.nextVersion()
 	c.Members = members
 	return c.validated()
 }
 
-// Segment returns the segment that holds seq.
+// Segment returns the segment that contains seq.
 func (s *State) Segment(seq uint64) (Segment, bool) {
-	if i, ok := s.find(seq); ok {
+	if i, ok := s.segmentIndex(seq); ok {
 		return s.Segments[i], true
 	}
 	return Segment{}, false
 }
 
-// Setting returns a setting's value, empty when it is not set.
+// Setting returns a setting's value, or "" if it is not set.
 func (s *State) Setting(name string) string {
 	if i, ok := slices.BinarySearchFunc(s.Settings, name, compareName); ok {
 		return s.Settings[i].Value
@@ -105,8 +105,8 @@ func (s *State) Setting(name string) string {
 	return ""
 }
 
-// find returns the place of the segment that holds seq.
-func (s *State) find(seq uint64) (int, bool) {
+// segmentIndex returns the index of the segment that contains seq.
+func (s *State) segmentIndex(seq uint64) (int, bool) {
 	i := sort.Search(len(s.Segments), func(i int) bool { return s.Segments[i].LastSeq >= seq })
 	return i, i < len(s.Segments)
 }

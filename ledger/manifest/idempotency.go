@@ -8,12 +8,12 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-// IdempotencyWindowSize is how many writes with an idempotency key are remembered. It is part of the replicated state: all replicas
-// forget the same key at the same entry.
+// IdempotencyWindowSize is the number of writes with an idempotency key that are remembered. It is
+// part of the replicated state, because all replicas must expire a key at the same entry.
 const IdempotencyWindowSize = 100_000
 
-// KeyedWrite is one successful write under an idempotency key. It never changes, so that a snapshot of the window is a
-// copy of pointers.
+// A KeyedWrite is a successful write with an idempotency key. It is immutable, so a snapshot of the
+// window only copies pointers.
 type KeyedWrite struct {
 	Key      string
 	Request  merkle.Hash
@@ -23,9 +23,10 @@ type KeyedWrite struct {
 	Leaf     merkle.Hash
 }
 
-// IdempotencyWindow has the last successful writes under idempotency keys. It is for one goroutine.
+// An IdempotencyWindow holds the most recent successful writes with idempotency keys. It is not
+// safe for concurrent use.
 type IdempotencyWindow struct {
-	size  int // how many are remembered; the same on all replicas
+	size  int // capacity; the same on all replicas
 	byKey map[string]*KeyedWrite
 	order []*KeyedWrite // oldest first
 }
@@ -34,11 +35,12 @@ func newWindow(size int) *IdempotencyWindow {
 	return &IdempotencyWindow{size: size, byKey: make(map[string]*KeyedWrite)}
 }
 
-// Find returns the write under a key; nil for none.
+// Find returns the write with this idempotency key, or nil.
 func (w *IdempotencyWindow) Find(key string) *KeyedWrite { return w.byKey[key] }
 
-// Match returns what is remembered of a request. key has the principal in it, and sent is the key as the client has sent it: the request
-// may be the retry of one from before the ledger was protected, which had no principal.
+// Match returns the earlier write for a request, or nil. key is scoped to the principal, and sent
+// is the key as the client sent it. Both are tried because the request may be a retry of one made,
+// without a principal, before the ledger was protected.
 func (w *IdempotencyWindow) Match(key, sent string, request merkle.Hash) *KeyedWrite {
 	if r := w.Find(key); r != nil {
 		return r
@@ -49,7 +51,7 @@ func (w *IdempotencyWindow) Match(key, sent string, request merkle.Hash) *KeyedW
 	return nil
 }
 
-// Add remembers a write. A full window forgets its oldest one.
+// Add adds a write, evicting the oldest if the window is full.
 func (w *IdempotencyWindow) Add(r *KeyedWrite) {
 	w.byKey[r.Key] = r
 	w.order = append(w.order, r)
@@ -60,13 +62,13 @@ func (w *IdempotencyWindow) Add(r *KeyedWrite) {
 	}
 }
 
-// Snapshot returns the window as it is now.
+// Snapshot returns the current writes, oldest first.
 func (w *IdempotencyWindow) Snapshot() []*KeyedWrite {
 	return append([]*KeyedWrite(nil), w.order...)
 }
 
-// EncodeKeyedWrites writes a snapshot: per write, key length u8 · key · request hash 32 · first seq u64 · count u64 · time u64
-// · leaf hash 32, big-endian, oldest first.
+// EncodeKeyedWrites encodes a snapshot, big-endian and oldest first. Each write is: key length u8 ·
+// key · request hash 32 · first seq u64 · count u64 · time u64 · leaf hash 32.
 func EncodeKeyedWrites(order []*KeyedWrite) []byte {
 	size := 0
 	for _, r := range order {
@@ -85,7 +87,7 @@ func EncodeKeyedWrites(order []*KeyedWrite) []byte {
 	return b
 }
 
-// DecodeKeyedWrites restores what Encode wrote.
+// DecodeKeyedWrites decodes the output of EncodeKeyedWrites into a window of the given capacity.
 func DecodeKeyedWrites(b []byte, size int) (*IdempotencyWindow, error) {
 	w := newWindow(size)
 	d := wire.NewDecoder(b)
@@ -103,7 +105,7 @@ func DecodeKeyedWrites(b []byte, size int) (*IdempotencyWindow, error) {
 	return w, nil
 }
 
-// CountKeyedWrites is how many writes an encoded idempotency window remembers. It decodes all of it.
+// CountKeyedWrites decodes an idempotency window and returns the number of writes in it.
 func CountKeyedWrites(encoded []byte) (int, error) {
 	m, err := DecodeKeyedWrites(encoded, IdempotencyWindowSize)
 	if err != nil {

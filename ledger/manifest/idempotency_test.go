@@ -43,7 +43,7 @@ func TestKeyedWritesRoundTrip(t *testing.T) {
 		}
 		if len(kept) == window {
 			if _, err := DecodeKeyedWrites(EncodeKeyedWrites(kept), window-1); err == nil {
-				t.Fatal("more keys than the window holds are taken")
+				t.Fatal("accepted more keys than the window's capacity")
 			}
 		}
 	})
@@ -60,7 +60,7 @@ func FuzzDecodeKeyedWrites(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var m *IdempotencyWindow
 		var err error
-		// A write takes at least 97 bytes of the input and some more in memory, with its place in a map.
+		// A write takes at least 97 bytes of input, and somewhat more in memory with its map entry.
 		if n := allocated(func() { m, err = DecodeKeyedWrites(b, IdempotencyWindowSize) }); n > 8*uint64(len(b))+1<<20 {
 			t.Fatalf("%d bytes allocated for %d", n, len(b))
 		}
@@ -70,7 +70,7 @@ func FuzzDecodeKeyedWrites(f *testing.F) {
 	})
 }
 
-// allocated is how many bytes fn allocates, at most: other goroutines count too.
+// allocated returns an upper bound on the bytes that fn allocates. It includes other goroutines.
 func allocated(fn func()) uint64 {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)

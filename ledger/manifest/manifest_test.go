@@ -31,7 +31,7 @@ func segment(first, last uint64) Segment {
 		MinKey: []byte("a"), MaxKey: []byte("z"), FirstTime: int64(first), LastTime: int64(last)}
 }
 
-// golden is a state with everything in it.
+// golden returns a state that uses every field.
 func golden(t testing.TB) *State {
 	s := &State{ClusterID: "c0ffee"}
 	var err error
@@ -64,7 +64,7 @@ func golden(t testing.TB) *State {
 	return s
 }
 
-// protected is golden of a ledger that has keys.
+// protected returns golden with access keys.
 func protected(t testing.TB) *State {
 	s := golden(t)
 	s.Access = []byte("keys")
@@ -113,7 +113,8 @@ func drawObject(t *rapid.T) Object {
 	return o
 }
 
-// drawRecorded draws what was recorded: a beginning of the segments, some of them merged, or cut finer; and merges.
+// drawRecorded draws the recorded segments, a prefix of the segments with some merged or split, and
+// pending merges.
 func drawRecorded(t *rapid.T, s *State) {
 	whole := false // the last one consists of whole segments
 	for _, g := range s.Segments[:rapid.IntRange(0, len(s.Segments)).Draw(t, "recorded")] {
@@ -167,12 +168,12 @@ func isDecodeError(err error) bool {
 	return errors.As(err, &d)
 }
 
-func TestDamage(t *testing.T) {
-	testDamage(t, golden(t).Encode())
-	testDamage(t, protected(t).Encode())
+func TestCorruption(t *testing.T) {
+	testCorruption(t, golden(t).Encode())
+	testCorruption(t, protected(t).Encode())
 }
 
-func testDamage(t *testing.T, b []byte) {
+func testCorruption(t *testing.T, b []byte) {
 	for i := range len(b) * 8 {
 		b[i/8] ^= 1 << (i % 8)
 		if s, err := Decode(b); !isDecodeError(err) {
@@ -198,7 +199,7 @@ func reseal(b []byte) []byte {
 	return b
 }
 
-func TestOtherVersionIsRefused(t *testing.T) {
+func TestOtherVersionIsRejected(t *testing.T) {
 	b := golden(t).Encode()
 	b[len(magic)] = 1
 	if _, err := Decode(reseal(b)); !isDecodeError(err) || !strings.Contains(err.Error(), "format version 1;") {
@@ -212,8 +213,8 @@ func TestOtherVersionIsRefused(t *testing.T) {
 	}
 }
 
-// TestVersionOfKeys: a manifest has the version with keys exactly when there are some. Without that rule one state would have two
-// encodings.
+// TestVersionOfKeys checks that the format version with access keys is used exactly when there are
+// keys. Otherwise one state would have two encodings.
 func TestVersionOfKeys(t *testing.T) {
 	open, keyed := (&State{}).Encode(), (&State{SealPoint: SealPoint{Access: []byte("keys")}}).Encode()
 	if open[len(magic)] != versionOpen || keyed[len(magic)] != versionKeys {
@@ -223,12 +224,12 @@ func TestVersionOfKeys(t *testing.T) {
 	at := len(open) - restBytes
 	empty := slices.Concat(open[:at], make([]byte, 4), open[at:])
 	empty[len(magic)] = versionKeys
-	if _, err := Decode(reseal(empty)); !isDecodeError(err) || !strings.Contains(err.Error(), "without what it is for") {
+	if _, err := Decode(reseal(empty)); !isDecodeError(err) || !strings.Contains(err.Error(), "does not match the content") {
 		t.Errorf("keys of no bytes: %v", err)
 	}
 }
 
-// TestDeclaredCounts declares more than there is, and puts bytes behind the end, under a checksum that holds.
+// TestDeclaredCounts decodes excessive counts and trailing bytes under a valid checksum.
 func TestDeclaredCounts(t *testing.T) {
 	b := (&State{}).Encode()
 	// Recorded segments, merges, segments, settings.
@@ -306,17 +307,17 @@ func TestValidate(t *testing.T) {
 
 func TestEdits(t *testing.T) {
 	s := golden(t)
-	s.Segments = slices.Grow(s.Segments, 8) // room that edits must not share
+	s.Segments = slices.Grow(s.Segments, 8) // spare capacity, which edits must not share
 	before := s.Encode()
 	point := s.SealPoint
 	refused := func(name string, _ *State, err error) {
 		t.Helper()
 		if err == nil {
-			t.Errorf("%s is taken", name)
+			t.Errorf("%s is accepted", name)
 		}
 	}
 	_, err := s.WithSegment(segment(17, 18), point)
-	refused("a segment behind a gap", nil, err)
+	refused("a segment after a gap", nil, err)
 	_, err = s.WithSegment(segment(10, 12), point)
 	refused("a segment that overlaps", nil, err)
 	back := point
@@ -379,7 +380,7 @@ func TestEdits(t *testing.T) {
 	}
 }
 
-var update = flag.Bool("update", false, "write golden files anew")
+var update = flag.Bool("update", false, "rewrite golden files")
 
 func TestGolden(t *testing.T) {
 	testGolden(t, "manifest.v2", golden(t))

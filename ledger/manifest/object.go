@@ -7,32 +7,33 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-// Object names the verified copy of a segment's file in the object store. The zero Object stands for none. It is of one
-// member's file: those of others may differ from it in bytes, never in the root.
+// An Object identifies the verified copy of a segment in the object store. The zero value means
+// none. It is a copy of one member's file, and other members' files may differ in encoding but
+// never in root.
 type Object struct {
-	Name       string      // below the store's prefix
-	Bytes      uint64      // of the whole object
-	SHA256     merkle.Hash // of the whole object
-	MetaOffset uint64      // where the segment's meta tail begins, which ends with the object
+	Name       string      // relative to the store's prefix
+	Bytes      uint64      // size of the object
+	SHA256     merkle.Hash // hash of the whole object
+	MetaOffset uint64      // start of the metadata tail, which extends to the end of the object
 }
 
-// Exists says whether o names an object.
+// Exists reports whether o refers to an object.
 func (o *Object) Exists() bool { return o.Name != "" }
 
-// Validate reports the first rule that o breaks.
+// Validate returns an error if o is invalid.
 func (o *Object) Validate() error {
 	switch {
 	case !o.Exists() && *o != Object{}:
 		return fmt.Errorf("manifest: an object of %d bytes without a name", o.Bytes)
 	case len(o.Name) > MaxObjectNameBytes:
-		return fmt.Errorf("manifest: an object name of %d bytes, %d at most", len(o.Name), MaxObjectNameBytes)
+		return fmt.Errorf("manifest: object name of %d bytes exceeds the limit of %d", len(o.Name), MaxObjectNameBytes)
 	case o.Exists() && (o.MetaOffset >= o.Bytes || o.Bytes > MaxObjectBytes):
-		return fmt.Errorf("manifest: object %.80q of %d bytes with its meta tail at %d", o.Name, o.Bytes, o.MetaOffset)
+		return fmt.Errorf("manifest: object %.80q has invalid size %d or metadata offset %d", o.Name, o.Bytes, o.MetaOffset)
 	}
 	return nil
 }
 
-// append encodes o: its name, empty for none, and for one that exists the rest.
+// append encodes o's name and, if the object exists, its other fields.
 func (o *Object) append(dst []byte) []byte {
 	dst = appendBytes(dst, o.Name)
 	if !o.Exists() {
@@ -43,7 +44,7 @@ func (o *Object) append(dst []byte) []byte {
 	return binary.LittleEndian.AppendUint64(dst, o.MetaOffset)
 }
 
-func (d *decoder) object() (o Object) {
+func (d *decoder) decodeObject() (o Object) {
 	if o.Name = d.string(); !o.Exists() {
 		return Object{}
 	}

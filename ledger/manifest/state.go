@@ -2,46 +2,47 @@ package manifest
 
 import "github.com/scribe-ledger/scribe/merkle"
 
-// State is the replicated state as of one seal point: everything the ledger needs beside the segments it names. A
-// State that was handed out is never changed; edits return a new one.
+// State is the replicated state at a seal point: everything that the ledger needs other than the
+// segment files. It is immutable once shared, and edits return a new State.
 type State struct {
-	Version   uint64 // counts edits
+	Version   uint64 // incremented by each edit
 	ClusterID string
 	SealPoint
 	TreeSize uint64    // entries in Segments
 	Segments []Segment // contiguous from seq 0, sorted
-	Settings []Setting // sorted by name, no name twice
+	Settings []Setting // sorted by name; names are unique
 }
 
-// SealPoint is what apply knew when the last recorded segment was sealed. Replay begins after AppliedIndex.
+// A SealPoint is the state machine's state when the last recorded segment was sealed. Log replay
+// starts after AppliedIndex.
 type SealPoint struct {
-	AppliedIndex uint64 // raft index of the seal command
+	AppliedIndex uint64 // Raft index of the seal command
 	AppliedTerm  uint64
-	LastTime     int64  // microseconds since the epoch; the next entry's time is not below it
-	Frontier     []byte // tlog frontier of TreeSize leaves, marshalled
-	// Recorded are the segments that the log had recorded at the seal point, contiguous from seq 0. They lag those of
-	// the state by the ones whose record is behind the seal point. A state may have merged some that its seal point
-	// did not know to be merged yet, and may still have to merge others.
+	LastTime     int64  // microseconds since the epoch; lower bound for the next entry's timestamp
+	Frontier     []byte // marshaled tlog frontier of TreeSize leaves
+	// Recorded lists the segments that the log had recorded at the seal point, contiguous from seq 0.
+	// It omits segments whose record follows the seal point. State.Segments may be merged further
+	// than Recorded, or less far.
 	Recorded []Recorded
-	// Merges are the seqs whose segments were to be merged, as decided before the seal point and not recorded there:
-	// each those of two or more of Recorded; ascending.
+	// Merges lists, in ascending order, the merges that were decided but not recorded at the seal
+	// point. Each spans two or more segments of Recorded.
 	Merges      []Range
-	Members     []byte // raft membership, opaque
+	Members     []byte // Raft membership, opaque
 	Idempotency []byte // idempotency window, opaque
-	Access      []byte // the keys of clients, opaque; empty in a ledger that is open to everyone
+	Access      []byte // access key table, opaque; empty if the ledger is unprotected
 }
 
-// Recorded is a segment as the log has recorded it.
+// Recorded is a segment as recorded in the log.
 type Recorded struct {
 	FirstSeq, LastSeq uint64
 	Root              merkle.Hash
-	Object            Object // once the log has recorded that there is one
+	Object            Object // set once the log has recorded an object
 }
 
-// Range is the seqs from FirstSeq to LastSeq.
+// A Range is an inclusive range of seqs.
 type Range struct{ FirstSeq, LastSeq uint64 }
 
-// RecordedThrough counts the entries in the segments that the log had recorded.
+// RecordedThrough returns the number of entries in the recorded segments.
 func (p *SealPoint) RecordedThrough() uint64 {
 	if n := len(p.Recorded); n > 0 {
 		return p.Recorded[n-1].LastSeq + 1
@@ -49,35 +50,35 @@ func (p *SealPoint) RecordedThrough() uint64 {
 	return 0
 }
 
-// Segment names one sealed segment and where its bytes are to be had.
+// A Segment describes a sealed segment and its location.
 type Segment struct {
 	FirstSeq, LastSeq   uint64
 	Entries, Bytes      uint64
 	Root                merkle.Hash
-	MinKey, MaxKey      []byte // nil when it holds ledger records only
+	MinKey, MaxKey      []byte // nil if it contains only segment records
 	FirstTime, LastTime int64
-	// Tier says where the member that wrote the state had the segment. Whether its file is there decides: a member that
-	// ended while it removed the file, or brought it back, may find it otherwise.
+	// Tier is the segment's location on the member that wrote the state. The presence of the file
+	// takes precedence, because a crash during an eviction or fetch can leave Tier out of date.
 	Tier   Tier
 	Object Object // the verified copy in the object store, if there is one
 }
 
-// Tier says where a segment is.
+// A Tier is the location of a segment.
 type Tier uint8
 
 const (
-	// Local: in a file of this member, and in no object.
+	// Local means that the segment has a local file and no object.
 	Local Tier = 0
-	// Both: in a file of this member, and in an object.
+	// Both means that the segment has a local file and an object.
 	Both Tier = 1
-	// Cold: in an object; this member has its meta tail only.
+	// Cold means that the segment has an object, and only its metadata tail is local.
 	Cold Tier = 2
 )
 
 // Setting is one replicated setting.
 type Setting struct{ Name, Value string }
 
-// String is the tier's name in the API.
+// String returns the tier's name in the API.
 func (t Tier) String() string {
 	switch t {
 	case Local:

@@ -6,32 +6,32 @@ import (
 	"sort"
 )
 
-// Limits of a State. They keep a manifest below what a 32-bit length can say.
+// Limits of a State, which keep a manifest within 32-bit lengths.
 const (
 	MaxKeyBytes  = 4096
-	MaxNameBytes = 4096 // cluster id, names of settings
+	MaxNameBytes = 4096 // cluster ID and setting names
 	// MaxObjectNameBytes and MaxObjectBytes bound an Object.
 	MaxObjectNameBytes = 512
 	MaxObjectBytes     = 32 << 30
 	MaxOpaqueBytes     = 256 << 20
 	MaxSegments        = 1 << 20
 	MaxSettings        = 1 << 12
-	MaxMerges          = 4 // that were decided and not recorded
+	MaxMerges          = 4 // decided but not recorded
 	maxTier            = Cold
 	maxSettingBytes    = 1 << 20
 )
 
-// Validate reports the first rule that s breaks.
+// Validate returns an error if s violates an invariant or limit.
 func (s *State) Validate() error {
 	if len(s.ClusterID) > MaxNameBytes {
-		return fmt.Errorf("manifest: cluster id of %d bytes", len(s.ClusterID))
+		return fmt.Errorf("manifest: cluster ID of %d bytes is too long", len(s.ClusterID))
 	}
 	if max(len(s.Frontier), len(s.Members), len(s.Idempotency), len(s.Access)) > MaxOpaqueBytes {
-		return fmt.Errorf("manifest: frontier, members, idempotency window and keys of %d, %d, %d and %d bytes",
+		return fmt.Errorf("manifest: frontier, members, idempotency window or access keys too large (%d, %d, %d and %d bytes)",
 			len(s.Frontier), len(s.Members), len(s.Idempotency), len(s.Access))
 	}
 	if len(s.Segments) > MaxSegments || len(s.Settings) > MaxSettings {
-		return fmt.Errorf("manifest: %d segments and %d settings", len(s.Segments), len(s.Settings))
+		return fmt.Errorf("manifest: too many segments (%d) or settings (%d)", len(s.Segments), len(s.Settings))
 	}
 	var next uint64
 	for i := range s.Segments {
@@ -40,7 +40,7 @@ func (s *State) Validate() error {
 			return err
 		}
 		if g.FirstSeq != next {
-			return fmt.Errorf("manifest: a segment begins at seq %d, the one before ends before %d", g.FirstSeq, next)
+			return fmt.Errorf("manifest: segment starts at seq %d, expected %d", g.FirstSeq, next)
 		}
 		next = g.LastSeq + 1
 	}
@@ -61,11 +61,11 @@ func (s *State) Validate() error {
 	return nil
 }
 
-// validateRecorded checks what was recorded, and that it fits the segments: since both come from the same ones by
-// merging neighbours, of two that share a seq one holds the other.
+// validateRecorded checks the recorded segments and their consistency with Segments. Both lists
+// result from merging the same original segments, so if two overlap, one contains the other.
 func (s *State) validateRecorded() error {
 	if len(s.Recorded) > MaxSegments || len(s.Merges) > MaxMerges {
-		return fmt.Errorf("manifest: %d recorded segments and %d merges", len(s.Recorded), len(s.Merges))
+		return fmt.Errorf("manifest: too many recorded segments (%d) or merges (%d)", len(s.Recorded), len(s.Merges))
 	}
 	var next uint64
 	segments := s.Segments
@@ -75,14 +75,14 @@ func (s *State) validateRecorded() error {
 			return err
 		}
 		if r.FirstSeq != next || r.LastSeq < r.FirstSeq || r.LastSeq >= s.TreeSize {
-			return fmt.Errorf("manifest: recorded segment of the seqs %d to %d behind seq %d, with tree size %d",
+			return fmt.Errorf("manifest: invalid recorded segment %d to %d: expected first seq %d, tree size is %d",
 				r.FirstSeq, r.LastSeq, next, s.TreeSize)
 		}
 		next = r.LastSeq + 1
 		for segments[0].LastSeq < r.FirstSeq {
 			segments = segments[1:]
 		}
-		// The last segment that shares a seq with it must not end beyond it, unless it also begins before or with it.
+		// The overlapping segments must all lie within r, or one must contain r.
 		g, last := segments[0], segments[0]
 		for i := 0; i < len(segments) && segments[i].FirstSeq <= r.LastSeq; i++ {
 			last = segments[i]
@@ -90,7 +90,7 @@ func (s *State) validateRecorded() error {
 		within := g.FirstSeq >= r.FirstSeq && last.LastSeq <= r.LastSeq
 		around := g.FirstSeq <= r.FirstSeq && g.LastSeq >= r.LastSeq
 		if !within && !around {
-			return fmt.Errorf("manifest: recorded segment of the seqs %d to %d beside a segment of %d to %d",
+			return fmt.Errorf("manifest: recorded segment %d to %d partially overlaps segments %d to %d",
 				r.FirstSeq, r.LastSeq, g.FirstSeq, last.LastSeq)
 		}
 	}
@@ -100,7 +100,7 @@ func (s *State) validateRecorded() error {
 		to, ok2 := findRecorded(s.Recorded, m.LastSeq)
 		if !ok1 || !ok2 || m.FirstSeq < next || from >= to || s.Recorded[from].FirstSeq != m.FirstSeq ||
 			s.Recorded[to].LastSeq != m.LastSeq {
-			return fmt.Errorf("manifest: merge of the seqs %d to %d, which are not those of two or more recorded segments",
+			return fmt.Errorf("manifest: merge of seqs %d to %d does not span two or more recorded segments",
 				m.FirstSeq, m.LastSeq)
 		}
 		next = m.LastSeq + 1

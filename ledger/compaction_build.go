@@ -14,17 +14,17 @@ import (
 )
 
 const (
-	// compactSyncBytes is how much of a merge is written between two syncs. The log's syncs wait for whatever the disk has to
-	// write before them.
+	// compactSyncBytes is the number of bytes that a merge writes between syncs. It is small
+	// because log syncs wait for all earlier disk writes.
 	compactSyncBytes = 4 << 20
-	// mergeYield is the flushYield of merges. It is larger because a merge mostly copies its entries.
+	// mergeYield is like flushYield, for merges. It is larger because a merge mostly copies
+	// entries.
 	mergeYield = 256
-	// checkEvery is after how many entries a merge checks whether the ledger is being closed, and whether the flusher is
-	// behind.
+	// checkEvery is the number of entries between a merge's checks for shutdown and flush backlog.
 	checkEvery = 1024
 )
 
-// buildNext builds the next merge, or adopts one that is ready.
+// buildNext builds the next merge, or adopts an existing result.
 func (c *compactor) buildNext() (worked bool, err error) {
 	span, inputs, err := c.nextMerge()
 	if err != nil || inputs == nil {
@@ -43,7 +43,7 @@ func (c *compactor) buildNext() (worked bool, err error) {
 }
 
 func (c *compactor) buildMerge(span manifest.Range, id string, inputs []*table) error {
-	if recorded, ok := c.l.partition.Load().Exact(span); ok {
+	if recorded, ok := c.l.partition.Load().findExact(span); ok {
 		if done, err := c.adoptObject(recorded, inputs); done || err != nil {
 			return err
 		}
@@ -61,7 +61,7 @@ func (c *compactor) buildMerge(span manifest.Range, id string, inputs []*table) 
 		err = c.placeMerge(temporary, span, info, inputs)
 	}
 	if err != nil {
-		// The half-written file is of no use. If it cannot be removed now, the next try or the next Open removes it.
+		// If the partial file cannot be removed now, the next attempt or the next Open removes it.
 		_ = c.l.opts.FS.Remove(temporary)
 		return err
 	}
@@ -72,8 +72,8 @@ func (c *compactor) buildMerge(span manifest.Range, id string, inputs []*table) 
 	return nil
 }
 
-// adoptFinished adopts a merged file that an earlier process, or this one with an earlier state, has built and not installed.
-// It was synced before it got its name.
+// adoptFinished adopts a merged file that was built but not installed, either by an earlier process
+// or before a snapshot was installed. The file was synced before it was renamed.
 func (c *compactor) adoptFinished(span manifest.Range, id string, inputs []*table) (done bool, err error) {
 	if _, err := c.l.opts.FS.Stat(c.l.dir.segmentFile(id)); errors.Is(err, fs.ErrNotExist) {
 		return false, nil
@@ -82,39 +82,39 @@ func (c *compactor) adoptFinished(span manifest.Range, id string, inputs []*tabl
 	}
 	c.l.manifestMu.Lock()
 	defer c.l.manifestMu.Unlock()
-	if !c.stillWanted(span, inputs) {
+	if !c.isStillNeeded(span, inputs) {
 		return true, nil
 	}
 	t, err := c.l.segments.openUnknown(c.l.dir.segmentFile(id), span)
 	if err == nil {
-		if recorded, ok := c.l.partition.Load().Exact(span); ok && t.Info().Root != recorded.Root {
+		if recorded, ok := c.l.partition.Load().findExact(span); ok && t.Info().Root != recorded.Root {
 			t.release()
-			err = &vfs.CorruptError{File: c.l.dir.segmentFile(id), Reason: "its root is not the recorded one"}
+			err = &vfs.CorruptError{File: c.l.dir.segmentFile(id), Reason: "root differs from the recorded root"}
 		}
 	}
 	if corrupt := (*vfs.CorruptError)(nil); errors.As(err, &corrupt) {
-		c.l.opts.Logger.Warn("a merge that was finished before is of no use; it is built again", "error", err)
+		c.l.opts.Logger.Warn("existing merged segment is invalid; rebuilding it", "error", err)
 		return false, nil
 	}
 	if err != nil {
 		return false, err
 	}
-	// An earlier process may have ended before it made the name durable.
+	// An earlier process may have exited before syncing the directory.
 	if err := c.l.opts.FS.SyncDir(c.l.dir.segmentDir()); err != nil {
 		t.release()
 		return false, err
 	}
 	c.addMerge(&builtMerge{span: span, table: t, info: t.Info()})
-	c.l.opts.Logger.Info("merged segment found finished", "segment", id)
+	c.l.opts.Logger.Info("reusing existing merged segment", "segment", id)
 	return true, nil
 }
 
-// placeMerge gives a finished merge its name, unless its inputs were replaced meanwhile. Then the name may belong to a file
-// of the new state.
+// placeMerge renames a finished merge to its final name, unless its inputs have been replaced. In
+// that case the name may belong to a file of the new state.
 func (c *compactor) placeMerge(temporary string, span manifest.Range, info sstable.Info, inputs []*table) error {
 	c.l.manifestMu.Lock()
 	defer c.l.manifestMu.Unlock()
-	if !c.stillWanted(span, inputs) {
+	if !c.isStillNeeded(span, inputs) {
 		return c.l.opts.FS.Remove(temporary)
 	}
 	if err := c.l.opts.FS.Rename(temporary, c.l.dir.segmentFile(info.ID)); err != nil {
@@ -127,15 +127,15 @@ func (c *compactor) placeMerge(temporary string, span manifest.Range, info sstab
 	if err != nil {
 		return err
 	}
-	if recorded, ok := c.l.partition.Load().Exact(span); ok && recorded.Root != info.Root {
+	if recorded, ok := c.l.partition.Load().findExact(span); ok && recorded.Root != info.Root {
 		t.release()
-		return sameDescriptor(describe(recorded), descriptorOf(info))
+		return sameDescriptor(recordedDescriptor(recorded), descriptorOf(info))
 	}
 	c.addMerge(&builtMerge{span: span, table: t, info: info})
 	return nil
 }
 
-// addMerge shows a durable merge to those who report it and install it.
+// addMerge makes a durable merge available for reporting and installation.
 func (c *compactor) addMerge(m *builtMerge) {
 	c.l.progress.mu.Lock()
 	c.l.progress.merges = append(c.l.progress.merges[:len(c.l.progress.merges):len(c.l.progress.merges)], m)
@@ -143,16 +143,16 @@ func (c *compactor) addMerge(m *builtMerge) {
 	c.l.notify()
 }
 
-// stillWanted says whether a merge is still to be made of these very tables, and no staging uses its file. The caller holds
-// manifestMu.
-func (c *compactor) stillWanted(span manifest.Range, inputs []*table) bool {
+// isStillNeeded reports whether exactly these tables should still be merged and no staging is using
+// the output file. The caller must hold manifestMu.
+func (c *compactor) isStillNeeded(span manifest.Range, inputs []*table) bool {
 	v, err := c.l.acquire()
 	if err != nil {
 		return false
 	}
 	defer v.release()
-	now := v.covering(span)
-	if len(now) != len(inputs) || c.l.files.Pinned(tlog.SegmentID(span.FirstSeq, span.LastSeq)) {
+	now := v.tablesCovering(span)
+	if len(now) != len(inputs) || c.l.files.isPinned(tlog.SegmentID(span.FirstSeq, span.LastSeq)) {
 		return false
 	}
 	for i, t := range now {
@@ -161,8 +161,8 @@ func (c *compactor) stillWanted(span manifest.Range, inputs []*table) bool {
 		}
 	}
 	p := c.l.partition.Load()
-	_, recorded := p.Exact(span)
-	return recorded || p.MergePending(span)
+	_, recorded := p.findExact(span)
+	return recorded || p.isMergePending(span)
 }
 
 // writeMerge writes the segment of a range to a temporary file and syncs it.
@@ -196,7 +196,7 @@ func (c *compactor) writeMerge(temporary string, span manifest.Range, inputs []*
 			runtime.Gosched()
 		}
 		if n%checkEvery == 0 {
-			if err := c.throttle(); err != nil {
+			if err := c.yieldToFlusher(); err != nil {
 				return info, err
 			}
 		}

@@ -14,47 +14,49 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// LatestProof proves which version of a key is the newest among the ledger's first AsOf entries, or that there is none.
-// docs/guides/proofs.md says why it does.
+// A LatestProof proves which version of a key is the newest among the first AsOf entries, or that
+// the key has none. See docs/guides/proofs.md for why it is sound.
 type LatestProof struct {
 	AsOf       uint64
-	Newest     *Entry // a tombstone too, without its value; nil when there is none
+	Newest     *Entry // without its value; may be a tombstone; nil if there is none
 	Checkpoint sign.Signed
-	Segments   []PlaceInSegment // from the newest one down
+	Segments   []PlaceInSegment // newest first
 }
 
-// SegmentInclusion is the entry that records a segment, in the ledger tree of the proof's checkpoint.
+// A SegmentInclusion proves that a segment's record is in the ledger tree of the proof's
+// checkpoint.
 type SegmentInclusion struct {
 	Seq        uint64
-	Record     []byte // canonical
-	Descriptor []byte // its value
+	Record     []byte // canonical record
+	Descriptor []byte // the record's value
 	Inclusion  []merkle.Hash
 }
 
-// PlaceInSegment shows where a key stands in a segment, or would stand.
+// PlaceInSegment proves the position of a key in a segment, or the position it would have.
 type PlaceInSegment struct {
 	SegmentInclusion
-	Leaves []LeafOfSegment // one, or two neighbours
+	Leaves []LeafOfSegment // one leaf, or two adjacent leaves
 }
 
 // LeafOfSegment is an entry in the tree of its segment.
 type LeafOfSegment struct {
 	Ordinal   uint64
-	Record    []byte // canonical
+	Record    []byte // canonical record
 	Inclusion []merkle.Hash
 }
 
-// ProveLatest proves a key's newest version as of the segments that the log has recorded, or that it has none. It reads one
-// or two blocks of each segment down to the one that has the key. What it returns was verified; an entry that does not give
-// its leaf any more is a *vfs.CorruptError. Errors are those of other reads, of cover, and ErrUnrecorded.
+// ProveLatest proves a key's newest version, or its absence, in the recorded segments. It reads one
+// or two blocks from each segment, from the newest to the one that has the key. It verifies the
+// proof, and returns a *vfs.CorruptError if an entry no longer matches its leaf. It also returns
+// ordinary read errors, errors from cover, and ErrUnrecorded.
 func (l *Ledger) ProveLatest(key []byte, cover Cover) (_ *LatestProof, err error) {
-	defer func() { l.damage.report(err) }()
+	defer func() { l.corruption.report(err) }()
 	v, err := l.acquire()
 	if err != nil {
 		return nil, err
 	}
 	defer v.release()
-	records, err := v.provable()
+	records, err := v.provableRecords()
 	if err != nil {
 		return nil, err
 	}
@@ -67,20 +69,20 @@ func (l *Ledger) ProveLatest(key []byte, cover Cover) (_ *LatestProof, err error
 		}
 	}
 	p.Segments = make([]PlaceInSegment, len(records)-oldest)
-	away := slices.ContainsFunc(v.tables[oldest:len(records)], (*table).cold)
-	err = l.segments.each(len(p.Segments), away, func(i int) error {
+	anyCold := slices.ContainsFunc(v.tables[oldest:len(records)], (*table).isCold)
+	err = l.segments.forEach(len(p.Segments), anyCold, func(i int) error {
 		at := len(records) - 1 - i
-		leaves, found, err := v.tables[at].place(key)
+		leaves, found, err := v.tables[at].provePosition(key)
 		if err == nil && found != (p.Newest != nil && at == oldest) {
-			err = v.tables[at].damaged(fmt.Sprintf("its filter is wrong about the key %.100q", key))
+			err = v.tables[at].corruptError(fmt.Sprintf("filter is inconsistent with the data for key %.100q", key))
 		}
 		p.Segments[i].Leaves = leaves
-		return v.tables[at].failed(err)
+		return v.tables[at].wrapError(err)
 	})
 	if err != nil {
-		return nil, l.unlessClosed(err)
+		return nil, l.segments.unlessClosed(err)
 	}
-	inclusions, signed, err := l.include(records[oldest:], cover)
+	inclusions, signed, err := l.proveRecords(records[oldest:], cover)
 	if err != nil {
 		return nil, err
 	}
@@ -91,21 +93,23 @@ func (l *Ledger) ProveLatest(key []byte, cover Cover) (_ *LatestProof, err error
 	return p, nil
 }
 
-// newestIn returns the newest version of key in the view's first n segments, and the segment that has it; 0 when none has.
+// newestIn returns the newest version of key in the first n segments and the index of its segment,
+// which is 0 if there is none.
 func (v *view) newestIn(key []byte, n int) (segment int, e *Entry, err error) {
 	hash := sstable.HashKey(key)
 	for i := n - 1; i >= 0; i-- {
 		t := v.tables[i]
 		if e, err := t.get(key, hash, math.MaxUint64, true); err != nil || e != nil {
-			return i, e, t.failed(err)
+			return i, e, t.wrapError(err)
 		}
 	}
 	return 0, nil, nil
 }
 
-// place proves where the newest version of a key stands in the segment, or would stand: that version with the leaf before it,
-// or the two leaves around its place. At an end of the segment it is the first or the last leaf alone.
-func (t *table) place(key []byte) (leaves []LeafOfSegment, found bool, err error) {
+// provePosition proves the position of key's newest version in the segment. It returns that version
+// and the preceding leaf or, if the key is absent, the two leaves around its position. At either
+// end of the segment it returns only the first or last leaf.
+func (t *table) provePosition(key []byte) (leaves []LeafOfSegment, found bool, err error) {
 	_, ordinal, found, err := t.Find(key, math.MaxUint64)
 	if err != nil {
 		return nil, false, err
@@ -131,46 +135,48 @@ func (t *table) place(key []byte) (leaves []LeafOfSegment, found bool, err error
 			return nil, false, err
 		}
 		if err := merkle.VerifyInclusion(merkle.LeafHash(leaf.Record), from, info.Entries, leaf.Inclusion, info.Root); err != nil {
-			return nil, false, t.damaged(fmt.Sprintf("entry %d: %v", e.Seq, err))
+			return nil, false, t.corruptError(fmt.Sprintf("entry %d: %v", e.Seq, err))
 		}
 		leaves = append(leaves, leaf)
 	}
 	return leaves, found, nil
 }
 
-// damaged is the error for stored entries that do not give the stored hashes, whatever their checksums say.
-func (t *table) damaged(reason string) error {
+// corruptError returns the error for entries that do not match their stored hashes despite valid
+// checksums.
+func (t *table) corruptError(reason string) error {
 	return &vfs.CorruptError{File: t.owner.fileOf(t), Reason: reason + "; restore the segment from a peer or a backup"}
 }
 
-// unlessClosed returns err, or ErrClosed when it may have come of that.
-func (l *Ledger) unlessClosed(err error) error {
-	if errors.Is(err, context.Canceled) && l.closing.Err() != nil {
+// unlessClosed returns ErrClosed if closing the ledger may have caused err, and otherwise err.
+func (s *segments) unlessClosed(err error) error {
+	if errors.Is(err, context.Canceled) && s.closing.Err() != nil {
 		return ErrClosed
 	}
 	return err
 }
 
-// provable returns the records of the segments that proofs of absence can stand on.
-func (v *view) provable() ([]*segmentRecord, error) {
-	records, err := v.recorded()
+// provableRecords returns the records of the segments that proofs of absence can use.
+func (v *view) provableRecords() ([]*segmentRecord, error) {
+	records, err := v.leadingRecords()
 	if err == nil && len(records) == 0 && len(v.tables) > 0 {
 		err = ErrUnrecorded
 	}
 	return records, err
 }
 
-// include proves the records in the ledger tree, from the newest segment's down, under a checkpoint that covers all of them.
-func (l *Ledger) include(records []*segmentRecord, cover Cover) ([]SegmentInclusion, sign.Signed, error) {
+// proveRecords proves the inclusion of records in the ledger tree, newest segment first, under a
+// checkpoint that covers them all.
+func (l *Ledger) proveRecords(records []*segmentRecord, cover Cover) ([]SegmentInclusion, sign.Signed, error) {
 	if s := l.Signing(); len(records) == 0 && s != nil && s.Shown.Note != "" {
 		return nil, s.Shown, nil
 	}
 	if l.NextSeq() == 0 {
-		cover = nil // there is nothing to be covered
+		cover = nil // the ledger is empty
 	}
 	last := uint64(0)
 	for _, r := range records {
-		last = max(last, r.seq) // a merge is recorded later than newer segments
+		last = max(last, r.seq) // a merged segment may be recorded after newer segments
 	}
 	signed, err := l.checkpointOver(last, cover)
 	if err != nil {
@@ -185,7 +191,7 @@ func (l *Ledger) include(records []*segmentRecord, cover Cover) ([]SegmentInclus
 			return nil, signed, err
 		}
 		if err := merkle.VerifyInclusion(r.leaf, r.seq, signed.Size, path, signed.Root); err != nil {
-			return nil, signed, &vfs.CorruptError{File: l.dir.segmentDir(), Reason: fmt.Sprintf("the ledger tree, at entry %d: %v", r.seq, err)}
+			return nil, signed, &vfs.CorruptError{File: l.dir.segmentDir(), Reason: fmt.Sprintf("ledger tree at entry %d: %v", r.seq, err)}
 		}
 		out[i] = SegmentInclusion{Seq: r.seq, Record: r.record, Descriptor: r.descriptor, Inclusion: path}
 	}

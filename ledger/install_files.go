@@ -11,9 +11,10 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// replaceSegments makes the segments directory that of a staged state: incoming files are moved there, files that the state does
-// not list are removed, and the manifest is moved last. When a damaged state is replaced, its files are quarantined instead of
-// removed. A crash at any point is repaired by calling it again.
+// replaceSegments updates the segments directory to match a staged state. It moves the incoming
+// files in, removes unlisted files, and moves the manifest last. When replacing a corrupt state, it
+// quarantines files instead of removing them. After a crash at any point, calling it again
+// completes the work.
 func (d *directory) replaceSegments(state *manifest.State, rebuilt bool) error {
 	listed := make(map[string]bool, len(state.Segments))
 	for _, g := range state.Segments {
@@ -29,7 +30,7 @@ func (d *directory) replaceSegments(state *manifest.State, rebuilt bool) error {
 		} else if err != nil {
 			return err
 		}
-		// After a crash one file may stand in both places.
+		// After a crash the same file may exist in both directories.
 		if same, err := d.sameFile(from, to); err != nil {
 			return err
 		} else if !same {
@@ -71,7 +72,7 @@ func (d *directory) replaceSegments(state *manifest.State, rebuilt bool) error {
 	return d.fs.SyncDir(d.incomingDir())
 }
 
-// sameFile says whether two files have the same bytes.
+// sameFile reports whether two files have the same content.
 func (d *directory) sameFile(a, b string) (bool, error) {
 	var files [2]vfs.File
 	var sizes [2]int64
@@ -97,7 +98,7 @@ func (d *directory) sameFile(a, b string) (bool, error) {
 		for i, f := range files {
 			bufs[i] = make([]byte, min(flushBufferBytes, sizes[0]-at))
 			if n, err := f.ReadAt(bufs[i], at); n < len(bufs[i]) {
-				return false, ignoreDamage(f, err)
+				return false, ignoreCorruption(f, err)
 			}
 		}
 		if !bytes.Equal(bufs[0], bufs[1]) {
@@ -107,8 +108,9 @@ func (d *directory) sameFile(a, b string) (bool, error) {
 	return true, nil
 }
 
-// ignoreDamage returns an error of reading a file; nil for damage, since a damaged file equals no other.
-func ignoreDamage(f vfs.File, err error) error {
+// ignoreCorruption returns a read error, or nil if it indicates corruption. A corrupt file is
+// treated as different from every other file.
+func ignoreCorruption(f vfs.File, err error) error {
 	if err = vfs.Damage(f.Name(), 0, err); errors.As(err, new(*vfs.CorruptError)) {
 		return nil
 	}

@@ -17,8 +17,8 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// TestMergeRate: a merge is written no faster than its bound, not even to make up for time in which it wrote nothing,
-// and no slower; with many segments the bound is wider.
+// TestMergeRate checks that a merge writes at its rate limit, without bursting after idle time, and
+// that the limit rises with the segment count.
 func TestMergeRate(t *testing.T) {
 	const rate, piece, pieces = 1 << 20, 64 << 10, 160
 	write := func(t *testing.T, p *pacedWriter, n int) time.Duration {
@@ -57,11 +57,11 @@ func TestMergeRate(t *testing.T) {
 			many[i] = new(table)
 			many[i].refs.Add(1) // so that the last view does not close it
 		}
-		l.swap(func(v *view) { v.tables = many })
+		l.updateView(func(v *view) { v.tables = many })
 		if got, want := write(t, p, pieces), (pieces+1)*each/2; got > want {
 			t.Errorf("with many segments %d bytes in %v", pieces*piece, got)
 		}
-		l.swap(func(v *view) { v.tables = nil })
+		l.updateView(func(v *view) { v.tables = nil })
 		write(t, p, 1)
 		closed := make(chan error)
 		go func() {
@@ -78,8 +78,8 @@ func TestMergeRate(t *testing.T) {
 	})
 }
 
-// TestMergeGivesWay: a merge rests while memtables wait for the flusher, each time for a moment only.
-func TestMergeGivesWay(t *testing.T) {
+// TestMergeYieldsToFlusher checks that a merge pauses briefly while memtables wait to be flushed.
+func TestMergeYieldsToFlusher(t *testing.T) {
 	r := newReplica(t, nil)
 	var rests []time.Duration
 	r.l.opts.Manual = false
@@ -90,7 +90,7 @@ func TestMergeGivesWay(t *testing.T) {
 		return over
 	}
 	for n := range throttleFrom + 1 {
-		if err := r.l.compactor.throttle(); err != nil {
+		if err := r.l.compactor.yieldToFlusher(); err != nil {
 			t.Fatal(err)
 		}
 		if want := map[bool]int{n >= throttleFrom: 1}[true]; len(rests) != want || want > 0 && rests[0] != throttlePause {
@@ -107,9 +107,10 @@ func TestMergeGivesWay(t *testing.T) {
 	}
 }
 
-// TestFailedMergeLetsOthersOn: what can be merged is, whatever stands before it; and what failed is tried again.
-func TestFailedMergeLetsOthersOn(t *testing.T) {
-	c := newCluster2(t)
+// TestFailedMergeDoesNotBlockOthers checks that other merges proceed past a failing one, which is
+// then retried.
+func TestFailedMergeDoesNotBlockOthers(t *testing.T) {
+	c := newReplicaPair(t)
 	for i := range 9 {
 		c.segment(i, true)
 	}
@@ -121,7 +122,7 @@ func TestFailedMergeLetsOthersOn(t *testing.T) {
 		c.apply(command.EncodeMerge(r))
 	}
 	l := c.leader.l
-	broken := fmt.Errorf("not today")
+	broken := fmt.Errorf("injected failure")
 	fails := map[string]bool{}
 	for _, r := range spans[:2] {
 		fails[l.dir.segmentFile(tlog.SegmentID(r.FirstSeq, r.LastSeq))+temporarySuffix] = true
@@ -145,8 +146,8 @@ func TestFailedMergeLetsOthersOn(t *testing.T) {
 	}
 }
 
-// TestWaitingIsLoggedOnce: for space or for the object store, and told in full by the error and the metric. Damage is
-// told every time.
+// TestWaitingIsLoggedOnce checks that a wait for disk space or the store is logged once, while the
+// error and the metric reflect every failure. Corruption is logged every time.
 func TestWaitingIsLoggedOnce(t *testing.T) {
 	damaged := &ColdError{Segment: "s", Err: &vfs.CorruptError{File: "f", Reason: "bad"}}
 	for waiting, lines := range map[error]int{vfs.ErrReserved: 3, &ColdError{Segment: "s", Err: errors.New("down")}: 3, damaged: 11} {
@@ -155,7 +156,7 @@ func TestWaitingIsLoggedOnce(t *testing.T) {
 			o := Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}.withDefaults()
 			l := &Ledger{opts: o, stop: make(chan struct{}), progress: progress{changed: make(chan struct{})}}
 			steps := 0
-			w := l.newWorker(func() (bool, error) {
+			w := newWorker(l, func() (bool, error) {
 				steps++
 				switch {
 				case steps == 6:
@@ -165,9 +166,9 @@ func TestWaitingIsLoggedOnce(t *testing.T) {
 				}
 				return false, nil
 			})
-			w.failed = "failed"
+			w.failedMsg = "failed"
 			go w.run(prometheus.NewCounter(prometheus.CounterOpts{Name: "failures"}))
-			w.poke()
+			w.wake()
 			time.Sleep(time.Minute)
 			close(l.stop)
 			<-w.done

@@ -8,8 +8,8 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// TestStagingsPinOnce: each staging pins what it has looked at once, and lets go of it once, when it is closed; what
-// another one has found of use stays pinned.
+// TestStagingsPinOnce checks that each staging pins an examined segment once and unpins it once on
+// Close, without affecting the pins of other stagings.
 func TestStagingsPinOnce(t *testing.T) {
 	r := newReplica(t, func(o *Options) { o.CompactFanIn = -1 })
 	for i := range 3 {
@@ -30,7 +30,7 @@ func TestStagingsPinOnce(t *testing.T) {
 	segments := len(r.l.Manifest().Segments)
 	expect := func(when string, each int) {
 		t.Helper()
-		got := r.l.files.Pins()
+		got := r.l.files.pinCounts()
 		if each > 0 && len(got) != segments || each == 0 && len(got) != 0 {
 			t.Fatalf("%s: pinned are %v", when, got)
 		}
@@ -45,9 +45,9 @@ func TestStagingsPinOnce(t *testing.T) {
 	}
 	first, second := stage(t, r.l, r.l, StageOptions{}), stage(t, r.l, r.l, StageOptions{})
 	examine(t, first)
-	expect("one has looked", 1)
+	expect("after one has examined", 1)
 	examine(t, second)
-	expect("both have looked", 2)
+	expect("after both have examined", 2)
 	first.Close()
 	expect("one is closed", 1)
 	first.Close() // does nothing
@@ -56,8 +56,9 @@ func TestStagingsPinOnce(t *testing.T) {
 	expect("both are closed", 0)
 }
 
-// TestOpenRemovesWhatWasHalfBuilt, of flushes and of merges, and nothing else.
-func TestOpenRemovesWhatWasHalfBuilt(t *testing.T) {
+// TestOpenRemovesPartialFiles checks that Open removes partial flush and merge files and nothing
+// else.
+func TestOpenRemovesPartialFiles(t *testing.T) {
 	r := newReplica(t, nil)
 	mustApply(t, r.l, 1, putCommand(t, "k", valueOf(1, 50)))
 	mustApply(t, r.l, 2, SealNow())

@@ -12,7 +12,8 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// keyCommand makes a key, or ends it when role is empty, judged by the keys of a ledger.
+// keyCommand returns a command that creates an access key, or revokes it if role is empty,
+// validated against the given table.
 func keyCommand(t testing.TB, by *access.Table, principal, name string, role access.Role) []byte {
 	t.Helper()
 	op := WriteOp{Op: tlog.OpDelete, Key: []byte("sys/keys/" + name)}
@@ -41,8 +42,8 @@ func names(t *access.Table) (out string) {
 	return out
 }
 
-// TestProtection: an open ledger takes writes from everybody, until its first key. From that entry on a write needs somebody who
-// stands behind it, and what the ledger itself writes is its own.
+// TestProtection checks that a ledger accepts anonymous writes until its first access key. From
+// that entry on, writes need a principal and the reserved prefix is enforced.
 func TestProtection(t *testing.T) {
 	l := newReplica(t, nil).l
 	index := uint64(0)
@@ -55,13 +56,13 @@ func TestProtection(t *testing.T) {
 			t.Fatalf("command %d: %v, want %v; %d entries after %d", index, got.Err, want, l.NextSeq(), size)
 		}
 	}
-	apply(putAs(t, "", "sys/keys/eve"), nil) // it makes no key
+	apply(putAs(t, "", "sys/keys/eve"), nil) // does not create an access key
 	first, late := keyCommand(t, nil, "", "root", access.Admin), keyCommand(t, nil, "", "eve", access.Admin)
 	if l.Access() != nil {
 		t.Fatal("the ledger is protected before it has a key")
 	}
 	apply(first, nil)
-	apply(late, ErrAnonymous) // two have begun the protection at once
+	apply(late, ErrAnonymous) // lost a race to enable protection
 	apply(keyCommand(t, nil, "mallory", "eve", access.Admin), ErrKeysChanged)
 	apply(putAs(t, "", "k"), ErrAnonymous)
 	apply(putAs(t, "root", "k"), nil)
@@ -76,8 +77,8 @@ func TestProtection(t *testing.T) {
 	}
 }
 
-// TestRetryOverProtection: a write that was sent before the first key and is repeated by somebody after it is applied once. Two who
-// send the same idempotency key never meet.
+// TestRetryOverProtection checks that a write sent before the first access key and retried with a
+// principal is applied once, and that idempotency keys of different principals do not collide.
 func TestRetryOverProtection(t *testing.T) {
 	l := newReplica(t, nil).l
 	index := uint64(0)
@@ -106,13 +107,14 @@ func TestRetryOverProtection(t *testing.T) {
 		}
 	}
 	if r := write("bob", "pay-1", 3); !errors.Is(r.Err, ErrIdempotencyMismatch) {
-		t.Errorf("his key for another request: %+v, %v", r.Receipt, r.Err)
+		t.Errorf("same idempotency key for a different request: %+v, %v", r.Receipt, r.Err)
 	}
 }
 
-// TestKeysAreOfTheSeal: the manifest has the keys as of its seal point, so that a replay behind it makes the same changes again.
-// They are with a state wherever it goes: into a restart, another member, an archive.
-func TestKeysAreOfTheSeal(t *testing.T) {
+// TestAccessKeysAtSealPoint checks that the manifest stores the access keys as of its seal point,
+// so that log replay repeats the same changes. The keys are carried through restarts, snapshots and
+// archives.
+func TestAccessKeysAtSealPoint(t *testing.T) {
 	c, r := &cluster{t: t}, newReplica(t, nil)
 	c.write(3, 60)
 	c.add(keyCommand(t, nil, "", "root", access.Admin))
@@ -134,16 +136,16 @@ func TestKeysAreOfTheSeal(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := names(follower.l.Access()); got != "root " {
-		t.Errorf("a member that took the state over has the keys %s", got)
+		t.Errorf("access keys after installing the snapshot: %s", got)
 	}
 	c.feed(follower.l)
 	if got := names(follower.l.Access()); got != "late root " {
-		t.Errorf("a member that took the state over, and the log behind it, has the keys %s", got)
+		t.Errorf("access keys after installing the snapshot and applying the log: %s", got)
 	}
 
 	r.restart(t, nil)
 	if got := names(r.l.Access()); got != "root " {
-		t.Errorf("restarted without the log behind the seal point it has the keys %s", got)
+		t.Errorf("access keys after a restart without log replay: %s", got)
 	}
 	if _, err := r.l.deriveState(&manifest.State{SealPoint: manifest.SealPoint{Access: []byte{9}}}, nil); err == nil {
 		t.Error("a manifest with malformed keys opens, and the ledger would be open to everyone")

@@ -20,12 +20,12 @@ func fileSize(t testing.TB, fsys vfs.FS, name string) int64 {
 	return info.Size
 }
 
-// TestVerifyCopyFindsEveryByte: no byte of a file or a meta tail may be another one, and none may be missing or too many. The
-// owner is told of files.
+// TestVerifyCopyFindsEveryByte checks that any changed, missing or extra byte in a file or metadata
+// tail is detected. Corrupt segment files are reported to the owner.
 func TestVerifyCopyFindsEveryByte(t *testing.T) {
 	_, _, r := newTiered(t, 2)
 	told := 0
-	r.l.damage.file = func(error) { told++ }
+	r.l.corruption.file = func(error) { told++ }
 	ctx := context.Background()
 	if err := r.l.Evict(ctx, ids(r.l)[1]); err != nil {
 		t.Fatal(err)
@@ -39,13 +39,13 @@ func TestVerifyCopyFindsEveryByte(t *testing.T) {
 		}
 		check := func(what string, at int64) {
 			t.Helper()
-			told, r.l.damage.files = 0, nil
+			told, r.l.corruption.files = 0, nil
 			var corrupt *vfs.CorruptError
 			if err := r.l.VerifyCopy(ctx, c, nil); !errors.As(err, &corrupt) || corrupt.File != c.File {
 				t.Fatalf("%s at %d of %d of %s: %v", what, at, c.Bytes, c.File, err)
 			}
 			if c.Meta != (told == 0) {
-				t.Fatalf("%s of %s: the owner was told %d times", what, c.File, told)
+				t.Fatalf("%s of %s: reported %d times", what, c.File, told)
 			}
 		}
 		for at := range int64(c.Bytes) {
@@ -82,7 +82,8 @@ func TestVerifyCopyFindsEveryByte(t *testing.T) {
 	}
 }
 
-// TestVerifyCopyIsPaced: every byte that is read is told of, piece by piece, and who paces it can end it.
+// TestVerifyCopyIsPaced checks that pace is told of every byte read, in chunks, and can stop
+// verification.
 func TestVerifyCopyIsPaced(t *testing.T) {
 	c := &cluster{t: t}
 	r := newReplica(t, nil)
@@ -104,10 +105,10 @@ func TestVerifyCopyIsPaced(t *testing.T) {
 		return nil
 	})
 	if err != nil || sum < int(cp.Bytes) || sum > int(cp.Bytes)*5/4 {
-		t.Fatalf("%d bytes are told of, the file has %d: %v", sum, cp.Bytes, err)
+		t.Fatalf("%d bytes reported, but the file has %d: %v", sum, cp.Bytes, err)
 	}
 	for _, n := range pieces {
-		if n > pacePiece+70_000 {
+		if n > paceChunkBytes+70_000 {
 			t.Fatalf("pieces are %v", pieces)
 		}
 	}
@@ -130,9 +131,9 @@ func TestVerifyCopyIsPaced(t *testing.T) {
 	}
 }
 
-// TestVerifyCopyWhileItGoes: a segment that is evicted, fetched, merged or replaced while it is read, or before, is no
-// damage, whatever its file holds by then.
-func TestVerifyCopyWhileItGoes(t *testing.T) {
+// TestVerifyCopyDuringRemoval checks that a segment evicted, fetched, merged or replaced before or
+// during verification is not reported as corrupt, whatever its file contains.
+func TestVerifyCopyDuringRemoval(t *testing.T) {
 	ctx := context.Background()
 	for name, goes := range map[string]func(t *testing.T, l *Ledger, id string) error{
 		"evicted": func(_ *testing.T, l *Ledger, id string) error { return l.Evict(ctx, id) },
@@ -153,8 +154,8 @@ func TestVerifyCopyWhileItGoes(t *testing.T) {
 				t.Fatal(err)
 			}
 			told := 0
-			r.l.damage.file = func(error) { told++ }
-			// In the middle of the file: at the first block the segment goes, and what is left of its file is damaged.
+			r.l.corruption.file = func(error) { told++ }
+			// Remove the segment when the first block is read, and corrupt the rest of its file.
 			gone := false
 			err := r.l.verifyWith(ctx, before, func() {
 				if !gone {
@@ -167,15 +168,15 @@ func TestVerifyCopyWhileItGoes(t *testing.T) {
 				}
 			})
 			if !errors.Is(err, ErrNoSegment) || told != 0 || !gone {
-				t.Fatalf("%v, told %d times", err, told)
+				t.Fatalf("%v, reported %d times", err, told)
 			}
 			here := name == "fetched" || name == "repaired"
 			if err := r.l.VerifyCopy(ctx, before, nil); !here && !errors.Is(err, ErrNoSegment) || here && err != nil || told != 0 {
-				t.Fatalf("afterwards: %v, told %d times", err, told)
+				t.Fatalf("afterwards: %v, reported %d times", err, told)
 			}
 		})
 	}
-	c := newCluster2(t)
+	c := newReplicaPair(t)
 	for i := range 2 {
 		c.segment(i, true)
 	}
@@ -201,9 +202,9 @@ func TestVerifyCopyWhileItGoes(t *testing.T) {
 	if err := compactAll(c.leader.l); err != nil {
 		t.Fatal(err)
 	}
-	for _, cp := range before { // held up by nobody
+	for _, cp := range before { // verification does not block removal
 		if _, err := c.leader.mem.Stat(cp.File); err == nil {
-			t.Fatalf("%s is there yet", cp.File)
+			t.Fatalf("%s still exists", cp.File)
 		}
 		if err := c.leader.l.VerifyCopy(ctx, cp, nil); !errors.Is(err, ErrNoSegment) {
 			t.Fatal(err)
@@ -211,14 +212,14 @@ func TestVerifyCopyWhileItGoes(t *testing.T) {
 	}
 }
 
-// verifyWith is VerifyCopy with something that happens before each read of the file.
+// verifyWith is like VerifyCopy but calls a hook before each read.
 func (l *Ledger) verifyWith(ctx context.Context, c Copy, before func()) error {
 	t, err := l.acquireCopy(c)
 	if err != nil {
 		return err
 	}
 	defer t.release()
-	return l.verifyTable(c, t, &copySource{ctx: ctx, table: t, file: hookedFile{t.file, before}, name: c.File})
+	return l.verifyTable(c, t, &verifySource{ctx: ctx, table: t, file: hookedFile{t.file, before}, name: c.File})
 }
 
 type hookedFile struct {
@@ -231,7 +232,7 @@ func (f hookedFile) ReadAt(p []byte, off int64) (int, error) {
 	return f.File.ReadAt(p, off)
 }
 
-// TestCopiesWithoutState: while there is none, there are none.
+// TestCopiesWithoutState checks that a ledger without a state has no copies.
 func TestCopiesWithoutState(t *testing.T) {
 	r := newReplica(t, func(o *Options) { o.Rebuild = true })
 	if got := r.l.Copies(); got != nil {

@@ -13,10 +13,11 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// newForeignTiered returns a ledger whose segments have objects that another member made, of files with other blocks.
-func newForeignTiered(t *testing.T, segments int) (*cluster, *objects, *replica) {
+// newForeignTiered returns a ledger whose objects were uploaded by another member with a different
+// block size.
+func newForeignTiered(t *testing.T, segments int) (*cluster, *memStore, *replica) {
 	t.Helper()
-	store := newObjects()
+	store := newMemStore()
 	c, maker, _ := newPair(t, segments, 0, func(o *Options) { o.Cold, o.BlockBytes = store, 1000 })
 	c.tier(store, maker)
 	r := newReplica(t, func(o *Options) { o.Cold = store })
@@ -33,7 +34,7 @@ func newForeignTiered(t *testing.T, segments int) (*cluster, *objects, *replica)
 	return c, store, r
 }
 
-// fetchObject brings the object of a part, in pieces.
+// fetchObject downloads a part's object in chunks.
 func fetchObject(t *testing.T, s *Staging, part SegmentPart, piece uint64) (fetched uint64, err error) {
 	t.Helper()
 	for done := false; !done; {
@@ -46,8 +47,8 @@ func fetchObject(t *testing.T, s *Staging, part SegmentPart, piece uint64) (fetc
 	return fetched, nil
 }
 
-// TestRepairFromObject: a damaged file is replaced by the object, which has another length, piece by piece and across a
-// power cut; the ledger opens with it.
+// TestRepairFromObject replaces a corrupt file with an object of a different length, downloaded in
+// chunks across a power loss, and reopens the ledger.
 func TestRepairFromObject(t *testing.T) {
 	c, store, r := newForeignTiered(t, 3)
 	want := content(t, r.l)
@@ -64,12 +65,12 @@ func TestRepairFromObject(t *testing.T) {
 			t.Fatalf("%d bytes, %v, %v", n, done, err)
 		}
 	}
-	store.setAway(true)
+	store.setUnavailable(true)
 	var cold *ColdError
 	if n, done, err := s.FetchObject(context.Background(), missing[0], 100); n != 0 || done || !errors.As(err, &cold) {
 		t.Fatalf("%d bytes, %v, %v", n, done, err)
 	}
-	store.setAway(false)
+	store.setUnavailable(false)
 	s.Close()
 	r = r.reopen(t, vfs.CrashOptions{Keep: vfs.KeepNone})
 	c.feed(r.l)
@@ -109,10 +110,10 @@ func TestRepairFromObject(t *testing.T) {
 	check()
 }
 
-// TestRepairFromForgottenObject: the log has recorded a merge of a damaged segment, and forgotten its object, which the seal
-// point still has. The object takes the place of the file, which had another length.
+// TestRepairFromForgottenObject repairs a segment that the log has since merged, so that only the
+// seal point still lists its object. The object, which has a different length, replaces the file.
 func TestRepairFromForgottenObject(t *testing.T) {
-	store := newObjects()
+	store := newMemStore()
 	c, maker, _ := newPair(t, 3, 0, func(o *Options) { o.Cold, o.BlockBytes = store, 1000 })
 	c.tier(store, maker)
 	c.write(12, 150)
@@ -145,17 +146,18 @@ func TestRepairFromForgottenObject(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := content(t, r.l); !maps.Equal(got, want) {
-		t.Fatal("the content is another")
+		t.Fatal("the content differs")
 	}
 	r = r.reopen(t, vfs.CrashOptions{Keep: vfs.KeepNone})
 	c.feed(r.l)
 	if got := content(t, r.l); !maps.Equal(got, want) {
-		t.Fatal("the content is another behind a power cut")
+		t.Fatal("the content differs after a power loss")
 	}
 }
 
-// TestRepairFromDamagedObject: what is not the segment is not taken, is said to be the object's fault, and comes anew.
-func TestRepairFromDamagedObject(t *testing.T) {
+// TestRepairFromCorruptObject checks that an invalid download is rejected, attributed to the
+// object, and restarted.
+func TestRepairFromCorruptObject(t *testing.T) {
 	_, store, r := newForeignTiered(t, 2)
 	id := ids(r.l)[0]
 	flipByte(t, r.mem, r.l.dir.segmentFile(id), 50)
@@ -186,8 +188,9 @@ func TestRepairFromDamagedObject(t *testing.T) {
 	}
 }
 
-// TestRepairCrashes cuts the power before every change of the disk that a repair from the object makes. Whatever is left
-// opens and has every entry, though the store is away; and the repair can be done again.
+// TestRepairCrashes simulates a power loss before every disk operation of a repair from an object.
+// The ledger must open with every entry while the store is unavailable, and the repair must be
+// repeatable.
 func TestRepairCrashes(t *testing.T) {
 	c, store, base := newForeignTiered(t, 2)
 	want := content(t, base.l)
@@ -210,10 +213,10 @@ func TestRepairCrashes(t *testing.T) {
 	crash := func(n int64) {
 		crashes++
 		for i, keep := range []vfs.Keep{vfs.KeepNone, vfs.KeepAll, vfs.KeepRandom} {
-			store.setAway(true)
+			store.setUnavailable(true)
 			r := (&replica{mem: mem, l: &Ledger{opts: opts}}).reopen(t,
 				vfs.CrashOptions{Keep: keep, Rand: rand.New(rand.NewPCG(uint64(n), uint64(i)))})
-			store.setAway(false)
+			store.setUnavailable(false)
 			c.feed(r.l)
 			c.flush(r.l)
 			if err := repair(r.l); err != nil {
@@ -247,21 +250,21 @@ func TestRepairCrashes(t *testing.T) {
 	}
 	watching = false
 	crash(-1)
-	if store.away || crashes < 10 {
+	if store.unavailable || crashes < 10 {
 		t.Fatalf("%d crashes", crashes)
 	}
 }
 
-// TestDoubtOfAnObject: of an evicted segment whose object is damaged the file comes from a member, and is here again. The
-// object is not asked for.
-func TestDoubtOfAnObject(t *testing.T) {
-	store := newObjects()
+// TestSuspectObject checks that an evicted segment with a corrupt object is fetched from a member
+// and becomes local, without requesting the object.
+func TestSuspectObject(t *testing.T) {
+	store := newMemStore()
 	c, leader, follower := newPair(t, 3, 3, func(o *Options) { o.Cold = store })
 	c.tier(store, leader)
 	c.feed(follower.l)
 	evictAll(t, follower.l)
 	id := ids(follower.l)[1]
-	store.setAway(true)
+	store.setUnavailable(true)
 	s := stage(t, follower.l, follower.l, StageOptions{Doubt: map[string]bool{id: true}})
 	missing := examine(t, s)
 	if len(missing) != 1 || missing[0].ID() != id || s.HasObject(missing[0]) || !s.IsCold(missing[0]) {
@@ -277,7 +280,7 @@ func TestDoubtOfAnObject(t *testing.T) {
 	if n, m := follower.files(t); n != 1 || m != 2 || tiers(follower.l) != "cold both cold" {
 		t.Fatalf("%d files, %d meta tails: %s", n, m, tiers(follower.l))
 	}
-	store.setAway(false)
+	store.setUnavailable(false)
 	f, g, cold, err := follower.l.OpenOriginal(follower.l.Objects()[1])
 	if err != nil || cold || f.Bytes != g.Object.Bytes {
 		t.Fatalf("%+v, %v", g, err)
@@ -296,7 +299,8 @@ func TestDoubtOfAnObject(t *testing.T) {
 	}
 }
 
-// TestColdParts: the oldest segments that have objects go until the others fit, and none that is kept.
+// TestColdParts checks that the oldest segments with objects stay in the store until the rest fit,
+// except those that Keep selects.
 func TestColdParts(t *testing.T) {
 	segment := func(first uint64, tier manifest.Tier, object bool) manifest.Segment {
 		g := manifest.Segment{FirstSeq: first, LastSeq: first, Bytes: 100, Tier: tier}
@@ -329,7 +333,8 @@ func TestColdParts(t *testing.T) {
 	}
 }
 
-// TestStagedObjectsAreKept until another state is staged.
+// TestStagedObjectsAreKept checks that a partial download is kept until a different state is
+// staged.
 func TestStagedObjectsAreKept(t *testing.T) {
 	_, _, r := newForeignTiered(t, 2)
 	id := ids(r.l)[0]
@@ -356,13 +361,13 @@ func TestStagedObjectsAreKept(t *testing.T) {
 	s = stage(t, r.l, r.l, doubt)
 	examine(t, s)
 	if count() != 1 {
-		t.Fatal("what came is gone")
+		t.Fatal("the partial download was removed")
 	}
 	s.Close()
 	s = stage(t, r.l, r.l, StageOptions{})
 	examine(t, s)
 	s.Close()
 	if count() != 0 {
-		t.Fatal("what came for another state is left")
+		t.Fatal("the download for another state was not removed")
 	}
 }

@@ -29,7 +29,7 @@ func (x *machine) cover(t *rapid.T) Cover {
 	}
 }
 
-// proveLatest compares a proof with the leaves that have to be in it.
+// proveLatest checks that a proof contains the expected leaves.
 func (x *machine) proveLatest(t *rapid.T) {
 	key, _ := x.drawRead(t)
 	p, err := x.l.ProveLatest(key, x.cover(t))
@@ -41,7 +41,7 @@ func (x *machine) proveLatest(t *rapid.T) {
 		t.Fatalf("as of %d, and %d are in segments", p.AsOf, x.l.Manifest().TreeSize)
 	}
 	newest := x.m.version(key, p.AsOf)
-	if (newest == nil) != (p.Newest == nil) || newest != nil && same(p.Newest, newest, false, false) != nil {
+	if (newest == nil) != (p.Newest == nil) || newest != nil && compareEntry(p.Newest, newest, false, false) != nil {
 		t.Fatalf("the newest version of %q is %+v, want %+v", key, p.Newest, newest)
 	}
 	i := len(segments) - 1
@@ -94,7 +94,8 @@ func (x *machine) recordedBy(p *SegmentInclusion, g SegmentInfo, c *sign.Signed)
 	return merkle.VerifyInclusion(e.Leaf, p.Seq, c.Size, p.Inclusion, c.Root)
 }
 
-// proveRange walks a range proof by proof, while the ledger goes on and merges segments, and compares what they show.
+// proveRange proves a range page by page while the ledger changes and merges segments, and compares
+// the result with the model.
 func (x *machine) proveRange(t *rapid.T) {
 	o := RangeProofOptions{Keys: rapid.IntRange(1, 9).Draw(t, "keys"), Bytes: rapid.SampledFrom([]int{1, 300, 5_000}).Draw(t, "bytes")}
 	o.Start, o.End = x.drawBounds(t)
@@ -121,7 +122,7 @@ func (x *machine) proveRange(t *rapid.T) {
 			t.Fatalf("the proof from %q on ends at %q", o.Start, p.End)
 		}
 		o.Start = p.End
-		if rapid.IntRange(0, 9).Draw(t, "goes on") == 0 {
+		if rapid.IntRange(0, 9).Draw(t, "advance") == 0 {
 			x.write(t)
 			x.settle(t)
 			if len(x.m.parts) > 1 {
@@ -152,8 +153,8 @@ func (x *machine) proveRange(t *rapid.T) {
 	}
 }
 
-// checkRuns checks that each segment shows leaves that stand side by side, and that what is left out of it does not matter. It adds
-// the newest versions among the first asOf entries to newest.
+// checkRuns checks that each segment's leaves are consecutive and that no relevant entry is
+// omitted. It adds the newest versions among the first asOf entries to newest.
 func (x *machine) checkRuns(t *rapid.T, p *RangeProof, asOf uint64, newest map[string]uint64) {
 	within := func(e *Entry) bool {
 		return e.Op != tlog.OpSegment && e.Seq < asOf && bytes.Compare(e.Key, p.Start) >= 0 && (p.End == nil || bytes.Compare(e.Key, p.End) < 0)
@@ -162,7 +163,7 @@ func (x *machine) checkRuns(t *rapid.T, p *RangeProof, asOf uint64, newest map[s
 	for _, part := range p.Segments {
 		d, err := tlog.ParseDescriptor(part.Descriptor)
 		if err != nil || d.LastSeq+1 != next {
-			t.Fatalf("a segment up to %d stands before entry %d (%v)", d.LastSeq, next, err)
+			t.Fatalf("segment ending at %d precedes entry %d (%v)", d.LastSeq, next, err)
 		}
 		next = d.FirstSeq
 		g := SegmentInfo{ID: d.ID(), FirstSeq: d.FirstSeq, LastSeq: d.LastSeq, Entries: d.Entries, Root: d.Root}
@@ -192,8 +193,8 @@ func (x *machine) checkRuns(t *rapid.T, p *RangeProof, asOf uint64, newest map[s
 	}
 }
 
-// TestProofsAfterRestore: a ledger that was restored from its archive has segments that none of its entries records. It proves
-// nothing by them before they are recorded again.
+// TestProofsAfterRestore checks that a ledger restored from an archive does not use its segments in
+// proofs until they are recorded again.
 func TestProofsAfterRestore(t *testing.T) {
 	c, store, r := newTiered(t, 3)
 	candidate := r.l.Candidate()
@@ -203,33 +204,34 @@ func TestProofsAfterRestore(t *testing.T) {
 	if err != nil || state == nil || len(state.Segments) != 1 {
 		t.Fatalf("published: %+v, %v", state, err)
 	}
-	c, r = restored(t, state, store)
+	c, r = openRestored(t, state, store)
 	if _, err := r.l.ProveLatest([]byte("k"), nil); !errors.Is(err, ErrUnrecorded) {
 		t.Fatalf("before the segment is recorded: %v", err)
 	}
 	if _, err := r.l.ProveRange(RangeProofOptions{Keys: 9, Bytes: 999}, nil); !errors.Is(err, ErrUnrecorded) {
 		t.Fatalf("before the segment is recorded: %v", err)
 	}
-	c.settle(r.l)
+	c.recordRestored(r.l)
 	p, err := r.l.ProveLatest([]byte("k"), nil)
 	if err != nil || p.AsOf != state.TreeSize || len(p.Segments) != 1 {
 		t.Fatalf("once it is recorded: %+v, %v", p, err)
 	}
 }
 
-// TestColdProofs: segments in the object store are read there, and a store that is away is no absence.
+// TestColdProofs checks that proofs read evicted segments from the store, and that an outage is not
+// reported as absence.
 func TestColdProofs(t *testing.T) {
 	_, store, r := newTiered(t, 3)
 	evictAll(t, r.l)
-	store.setAway(true)
+	store.setUnavailable(true)
 	if _, err := r.l.ProveLatest([]byte("none"), nil); !errors.As(err, new(*ColdError)) {
-		t.Fatalf("while the store is away: %v", err)
+		t.Fatalf("with the store unavailable: %v", err)
 	}
 	if _, err := r.l.ProveRange(RangeProofOptions{Keys: 9, Bytes: 999}, nil); !errors.As(err, new(*ColdError)) {
-		t.Fatalf("while the store is away: %v", err)
+		t.Fatalf("with the store unavailable: %v", err)
 	}
-	store.setAway(false)
-	for _, r.l.opts.Manual = range []bool{true, false} { // one segment after the other, and together
+	store.setUnavailable(false)
+	for _, r.l.opts.Manual = range []bool{true, false} { // sequentially and concurrently
 		p, err := r.l.ProveLatest([]byte("none"), nil)
 		if err != nil || p.Newest != nil || len(p.Segments) != 3 {
 			t.Fatalf("%+v, %v", p, err)
@@ -237,8 +239,8 @@ func TestColdProofs(t *testing.T) {
 	}
 }
 
-// TestCheckpointOfProofs: an empty ledger proves an absence under the checkpoint that it has signed. A checkpoint that nobody signs has the
-// ledger's origin, also on a member that was started without it.
+// TestCheckpointOfProofs checks that an empty ledger proves absence under its signed checkpoint,
+// and that an unsigned checkpoint has the ledger's origin even on a member started without it.
 func TestCheckpointOfProofs(t *testing.T) {
 	l, k := newReplica(t, nil).l, signingKey(t, 1)
 	mustApply(t, l, 1, signersCommand(t, nil, sign.Founded, k))

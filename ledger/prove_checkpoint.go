@@ -5,7 +5,8 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// checkpointOver returns what cover gives for an entry, with the text in place of none. nil for cover is as if it gave the zero checkpoint.
+// checkpointOver returns the checkpoint that cover selects for seq. If cover is nil or returns the
+// zero checkpoint, it returns an unsigned checkpoint of the current tree.
 func (l *Ledger) checkpointOver(seq uint64, cover Cover) (c sign.Signed, err error) {
 	if cover != nil {
 		if c, err = cover(seq); err != nil || c.Note != "" {

@@ -12,14 +12,15 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// Examine looks for the next segment here, and says when it has looked for all. It reads a whole file when the file is in
-// doubt, or when the current state does not list its segment.
+// Examine looks for a local copy of the next segment and reports whether all segments have been
+// examined. It reads a whole file if the file is suspect or the current state does not list its
+// segment.
 func (s *Staging) Examine() (done bool, err error) {
 	if s.next == len(s.parts) {
 		return true, nil
 	}
 	p := s.parts[s.next]
-	if err := s.locate(p); err != nil {
+	if err := s.locatePart(p); err != nil {
 		return false, err
 	}
 	s.next++
@@ -29,18 +30,19 @@ func (s *Staging) Examine() (done bool, err error) {
 	return true, s.clearIncoming()
 }
 
-// locate looks for a segment: open in this ledger, among its segments, staged completely before, or staged in part.
-func (s *Staging) locate(p *stagedPart) error {
+// locatePart looks for a segment among the open tables, the segment files, and the complete and
+// partial files of an earlier staging.
+func (s *Staging) locatePart(p *stagedPart) error {
 	if p.table != nil {
 		return nil
 	}
 	id := tlog.SegmentID(p.want.FirstSeq, p.want.LastSeq)
-	if p.pin == "" { // first, since the file of a merged segment may be removed at any time
+	if p.pin == "" { // pin first, because a merged segment's file may be removed at any time
 		p.pin = id
-		s.l.files.Pin(id)
+		s.l.files.pin(id)
 	}
 	if !s.opts.Doubt[id] {
-		if p.table = s.l.borrow(p.want); p.table != nil {
+		if p.table = s.l.acquireMatching(p.want); p.table != nil {
 			return nil
 		}
 	}
@@ -59,11 +61,11 @@ func (s *Staging) locate(p *stagedPart) error {
 			return err
 		}
 		if _, serr := s.l.opts.FS.Stat(place.name); !errors.Is(serr, fs.ErrNotExist) {
-			s.l.opts.Logger.Warn("a segment's file here is not what the snapshot lists; it is fetched", "error", err)
+			s.l.opts.Logger.Warn("local segment file does not match the snapshot; fetching it", "error", err)
 		}
 	}
 	if s.canAdopt(p) {
-		if done, err := s.adopt(p, id); done || err != nil {
+		if done, err := s.adoptPart(p, id); done || err != nil {
 			return err
 		}
 	}
@@ -72,17 +74,17 @@ func (s *Staging) locate(p *stagedPart) error {
 	return err
 }
 
-// canAdopt says whether a part is to be read from the store instead of from a file.
+// canAdopt reports whether a part should be read from the object store instead of a local file.
 func (s *Staging) canAdopt(p *stagedPart) bool {
-	if s.distrustsObject(p) {
+	if s.isObjectSuspect(p) {
 		return false
 	}
 	return p.want.Tier == manifest.Cold || p.want.Object.Exists() && (s.opts.Adopt || s.cold[p.want.FirstSeq])
 }
 
-// adopt opens a part over its object, with a meta tail that is here, or one from the store. When the store does not give the
-// tail, the segment's file is fetched from a member that has it.
-func (s *Staging) adopt(p *stagedPart, id string) (done bool, err error) {
+// adoptPart opens a part from its object, using a local metadata tail or downloading one. If the
+// store cannot supply the tail, the segment's file is fetched from a member instead.
+func (s *Staging) adoptPart(p *stagedPart, id string) (done bool, err error) {
 	if s.l.opts.Cold == nil {
 		return false, nil
 	}
@@ -103,7 +105,7 @@ func (s *Staging) adopt(p *stagedPart, id string) (done bool, err error) {
 	if p.table == nil {
 		t, err := s.l.segments.fetchMeta(context.Background(), s.l.dir.incomingMeta(id), p.want)
 		if cold := (*ColdError)(nil); errors.As(err, &cold) {
-			s.l.opts.Logger.Warn("a segment's meta tail cannot be had from the object store; its file is looked for", "error",
+			s.l.opts.Logger.Warn("failed to fetch metadata tail from the object store; fetching the segment file instead", "error",
 				err)
 			return false, nil
 		}
@@ -115,9 +117,10 @@ func (s *Staging) adopt(p *stagedPart, id string) (done bool, err error) {
 	return true, sameInfo(p.table.object.Name, p.table.Info(), infoOf(p.want))
 }
 
-// borrow returns the open table of a segment that the current state lists too, with a reference of its own; else nil.
-func (l *Ledger) borrow(want manifest.Segment) *table {
-	v, err := l.acquire()
+// acquireMatching returns a new reference to the open table for want, or nil if the current state
+// does not list that segment.
+func (s *views) acquireMatching(want manifest.Segment) *table {
+	v, err := s.acquire()
 	if err != nil {
 		return nil
 	}
@@ -130,7 +133,8 @@ func (l *Ledger) borrow(want manifest.Segment) *table {
 	return t
 }
 
-// BytesRead is how many bytes Examine has read of whole files so far. Its caller may want to bound them.
+// BytesRead returns the number of bytes that Examine has read to verify whole files, so that the
+// caller can limit the rate.
 func (s *Staging) BytesRead() uint64 { return s.read }
 
 // clearIncoming removes files that were staged for another snapshot.
@@ -142,7 +146,8 @@ func (s *Staging) clearIncoming() error {
 		}
 		if p.file != nil {
 			keep[path.Base(p.file.name)] = true
-			keep[path.Base(s.l.dir.incomingObject(p.want))] = true // an earlier staging may have downloaded a part of it
+			// an earlier staging may have downloaded part of it
+			keep[path.Base(s.l.dir.incomingObject(p.want))] = true
 		}
 	}
 	names, err := s.l.opts.FS.List(s.l.dir.incomingDir())
@@ -159,21 +164,21 @@ func (s *Staging) clearIncoming() error {
 	return nil
 }
 
-// planParts returns the parts that a state is staged as. These are its segments, but where this ledger has the same entries
-// in other segments, merged more or less, the part is this ledger's own segment. So a replica does not fetch entries that it
-// has only because another member has merged them. The roots of its own segments were agreed on when the log recorded them.
-// Segments in doubt are not used, nor those of a ledger that is rebuilt.
-func (l *Ledger) planParts(state *manifest.State, doubt map[string]bool) (parts []*stagedPart) {
+// planParts returns the parts to stage for state. These are normally its segments. Where this
+// ledger stores the same entries in differently merged segments, it uses its own segments instead,
+// to avoid fetching entries that it already has. Their roots were agreed on when the log recorded
+// them. Suspect segments and those of a ledger being rebuilt are not reused.
+func (s *views) planParts(state *manifest.State, suspect map[string]bool) (parts []*stagedPart) {
 	var own []manifest.Segment
 	var tables []*table
-	if v, err := l.acquire(); err == nil {
+	if v, err := s.acquire(); err == nil {
 		defer v.release()
 		own, tables = v.state.Segments, v.tables
 	}
-	doubted := func(g manifest.Segment) bool { return doubt[infoOf(g).ID] }
+	isSuspect := func(g manifest.Segment) bool { return suspect[infoOf(g).ID] }
 	for theirs := state.Segments; len(theirs) > 0; {
 		m, n := commonBoundary(own, theirs)
-		if m > 0 && m+n > 2 && !slices.ContainsFunc(own[:m], doubted) {
+		if m > 0 && m+n > 2 && !slices.ContainsFunc(own[:m], isSuspect) {
 			for i, g := range own[:m] {
 				tables[i].refs.Add(1)
 				parts = append(parts, &stagedPart{want: g, table: tables[i]})
@@ -188,8 +193,9 @@ func (l *Ledger) planParts(state *manifest.State, doubt map[string]bool) (parts 
 	return parts
 }
 
-// commonBoundary takes two lists of segments that begin at the same seq, and returns how many of each end at the same seq,
-// the fewest; 0 and all of theirs where none do.
+// commonBoundary returns the lengths of the shortest prefixes of own and theirs that end at the
+// same seq. Both lists must start at the same seq. If there is no common boundary, it returns 0 and
+// len(theirs).
 func commonBoundary(own, theirs []manifest.Segment) (m, n int) {
 	for i, j := 0, 0; i < len(own) && j < len(theirs); {
 		switch a, b := own[i].LastSeq, theirs[j].LastSeq; {

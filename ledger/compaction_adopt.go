@@ -8,12 +8,13 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// adoptable returns the recorded merges that this replica takes from the store instead of building them: those with an input
-// that is only in the store. That costs one meta tail each. It comes first, even where a larger merge is pending, because the
-// objects of the inputs may be removed from the store at any time.
-func (v *view) adoptable(p *partition) (spans []manifest.Range) {
+// adoptableMerges returns the recorded merges that have an evicted input. This replica adopts their
+// objects instead of building them, which costs one metadata tail each. Adoption takes priority
+// even over a larger pending merge, because the inputs' objects may be deleted from the store at
+// any time.
+func (v *view) adoptableMerges(p *partition) (spans []manifest.Range) {
 	at := 0
-	for _, r := range p.Recorded {
+	for _, r := range p.recorded {
 		if !r.Object.Exists() {
 			continue
 		}
@@ -21,7 +22,7 @@ func (v *view) adoptable(p *partition) (spans []manifest.Range) {
 			at++
 		}
 		for i := at; i < len(v.tables) && v.tables[i].last <= r.LastSeq; i++ {
-			if t := v.tables[i]; t.cold() && (t.first != r.FirstSeq || t.last != r.LastSeq) {
+			if t := v.tables[i]; t.isCold() && (t.first != r.FirstSeq || t.last != r.LastSeq) {
 				spans = append(spans, manifest.Range{FirstSeq: r.FirstSeq, LastSeq: r.LastSeq})
 				break
 			}
@@ -30,10 +31,10 @@ func (v *view) adoptable(p *partition) (spans []manifest.Range) {
 	return spans
 }
 
-// adoptObject takes a recorded merge from the store, if it has an object and one of its inputs is only there. To build it
-// would take reads of the store as well, and the inputs may be gone from it.
+// adoptObject opens a recorded merge from its object, if it has one and an input is evicted.
+// Building it would also read from the store, where the inputs may no longer exist.
 func (c *compactor) adoptObject(r manifest.Recorded, inputs []*table) (done bool, err error) {
-	if !r.Object.Exists() || !slices.ContainsFunc(inputs, (*table).cold) {
+	if !r.Object.Exists() || !slices.ContainsFunc(inputs, (*table).isCold) {
 		return false, nil
 	}
 	id := tlog.SegmentID(r.FirstSeq, r.LastSeq)
@@ -46,11 +47,11 @@ func (c *compactor) adoptObject(r manifest.Recorded, inputs []*table) (done bool
 	span := manifest.Range{FirstSeq: r.FirstSeq, LastSeq: r.LastSeq}
 	c.l.manifestMu.Lock()
 	defer c.l.manifestMu.Unlock()
-	if !c.stillWanted(span, inputs) {
+	if !c.isStillNeeded(span, inputs) {
 		t.release()
 		return true, nil
 	}
 	c.addMerge(&builtMerge{span: span, table: t, info: t.Info()})
-	c.l.opts.Logger.Info("merged segment taken from the object store", "segment", id, "object", r.Object.Name)
+	c.l.opts.Logger.Info("merged segment adopted from the object store", "segment", id, "object", r.Object.Name)
 	return true, nil
 }

@@ -6,14 +6,14 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// Access returns the keys of clients as of the last applied command; nil for a ledger that is open to everyone. Who reads an entry
-// and asks then knows the keys as of that entry at least.
+// Access returns the access key table as of the last applied command, or nil if the ledger is
+// unprotected. A caller that has read an entry gets a table at least as new as that entry.
 func (l *Ledger) Access() *access.Table { return l.access.Load() }
 
-// judgeAccess says why a client's write is refused in a protected ledger: nobody stands behind it, or it touches what only the
-// ledger itself writes. It is judged here, by the log, so that protection begins for all members at one entry: a member that does
-// not know of it yet lets nothing past.
-func (a *applier) judgeAccess(w *Command) error {
+// authorizeWrite rejects a client write to a protected ledger if it has no principal or touches a
+// reserved key. The check runs during apply so that protection starts at the same log entry on all
+// members, and a member that has not yet seen that entry cannot let a write through.
+func (a *applier) authorizeWrite(w *Command) error {
 	keys := a.l.access.Load()
 	if !keys.Protected() {
 		return nil
@@ -29,10 +29,10 @@ func (a *applier) judgeAccess(w *Command) error {
 	return nil
 }
 
-// applyReserved applies a write of the ledger's own, which may change the keys of clients.
+// applyReserved applies one of the ledger's own writes, which may change the access keys.
 func (a *applier) applyReserved(c *command.Command, now int64, commandBytes int, res *Result) {
 	keys := a.l.access.Load()
-	if res.Err = judgeReserved(keys, &c.Write, &c.Reserved); res.Err != nil {
+	if res.Err = validateReserved(keys, &c.Write, &c.Reserved); res.Err != nil {
 		return
 	}
 	for i := range c.Write.Ops {
@@ -47,21 +47,21 @@ func (a *applier) applyReserved(c *command.Command, now int64, commandBytes int,
 	a.l.access.Store(keys) // before the entries are published
 }
 
-// judgeReserved says why a reserved write appends nothing.
-func judgeReserved(keys *access.Table, w *Command, r *command.Reserved) error {
+// validateReserved returns the reason to reject a reserved write, or nil.
+func validateReserved(keys *access.Table, w *Command, r *command.Reserved) error {
 	changes := false
 	for i := range w.Ops {
 		changes = changes || access.Concerns(r.Prefix, w.Ops[i].Key)
 	}
 	switch {
 	case keys.Protected() && w.Principal == "":
-		return ErrAnonymous // only the first key is for anybody to make
+		return ErrAnonymous // only the first access key can be created anonymously
 	case keys.Protected() && r.Prefix != keys.Prefix():
-		return ErrKeysChanged // two have begun the protection at once, and this one is the second
+		return ErrKeysChanged // lost a race to enable protection
 	case changes && r.Basis != keys.Basis():
 		return ErrKeysChanged
 	case !changes && !keys.Protected():
-		return ErrReserved // there is no audit trail in an open ledger
+		return ErrReserved // an unprotected ledger has no audit trail
 	}
 	return nil
 }

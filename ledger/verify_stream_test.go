@@ -10,8 +10,9 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// TestFetchAllFindsDamage flips a bit of an object, anywhere: the object is not taken, and is fetched again once it is good.
-func TestFetchAllFindsDamage(t *testing.T) {
+// TestFetchAllDetectsCorruption flips bits throughout an object. The object must be rejected, and
+// fetched again once it is valid.
+func TestFetchAllDetectsCorruption(t *testing.T) {
 	_, store, r := newTiered(t, 2)
 	evictAll(t, r.l)
 	g := r.l.Placed()[1]
@@ -27,7 +28,7 @@ func TestFetchAllFindsDamage(t *testing.T) {
 			t.Fatalf("bit of byte %d of %d, meta tail from %d on: %v", at, len(good), g.Object.MetaOffset, err)
 		}
 		if f, _ := r.files(t); f > 1 {
-			t.Fatalf("byte %d: %d files are taken for good", at, f)
+			t.Fatalf("byte %d: %d files were accepted as valid", at, f)
 		}
 	}
 	store.held[g.Object.Name] = good
@@ -38,17 +39,18 @@ func TestFetchAllFindsDamage(t *testing.T) {
 	}
 }
 
-// TestVerifyEarly gives a file piece by piece: the verdict is of the whole, and never said of a part.
-func TestVerifyEarly(t *testing.T) {
+// TestStreamVerifier supplies a file in chunks. Only a complete, correct file may be reported as
+// valid.
+func TestStreamVerifier(t *testing.T) {
 	_, store, r := newTiered(t, 1)
 	evictAll(t, r.l)
 	g := r.l.Placed()[0].Segment
 	data := store.held[g.Object.Name]
-	meta := r.l.peek().tables[0].file
+	meta := r.l.peekView().tables[0].file
 	for _, test := range []struct {
 		name string
 		data []byte
-		size int // what comes of it
+		size int // number of bytes supplied
 		good bool
 	}{
 		{"whole", data, len(data), true},
@@ -62,7 +64,7 @@ func TestVerifyEarly(t *testing.T) {
 		must(t, r.mem.MkdirAll("data/incoming"))
 		f, err := r.mem.Create(name)
 		must(t, err)
-		e := r.l.segments.verifyEarly(context.Background(), meta, g, name)
+		e := r.l.segments.startStreamVerifier(context.Background(), meta, g, name)
 		for at := 0; at < test.size; {
 			n := min(1000, test.size-at)
 			_, err := f.WriteAt(test.data[at:at+n], int64(at))
@@ -70,19 +72,20 @@ func TestVerifyEarly(t *testing.T) {
 			at += n
 			e.setArrived(uint64(at))
 		}
-		if got := e.end(io.ErrUnexpectedEOF); got != test.good {
-			t.Errorf("%s: the verdict is %v: %v", test.name, got, e.verdict)
+		if got := e.finish(io.ErrUnexpectedEOF); got != test.good {
+			t.Errorf("%s: the verdict is %v: %v", test.name, got, e.result)
 		}
 		must(t, f.Close())
 		must(t, r.mem.Remove(name))
 	}
-	if e := r.l.segments.verifyEarly(context.Background(), nil, g, "x"); e.end(io.EOF) {
-		t.Error("what nobody has looked at is good")
+	if e := r.l.segments.startStreamVerifier(context.Background(), nil, g, "x"); e.finish(io.EOF) {
+		t.Error("a nil verifier reported a valid file")
 	}
 }
 
-// TestEvictLooksAtTheMetaTail: a file stays while the object's meta tail, down to the last leaf, is not the segment's.
-func TestEvictLooksAtTheMetaTail(t *testing.T) {
+// TestEvictVerifiesMetaTail checks that a file is kept if any part of the object's metadata tail
+// does not match the segment.
+func TestEvictVerifiesMetaTail(t *testing.T) {
 	_, store, r := newTiered(t, 1)
 	g := r.l.Placed()[0]
 	good := store.held[g.Object.Name]

@@ -10,21 +10,22 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// A part that has an object can come from the object store instead of a member. It arrives piece by piece, like a member's
-// file, but has an incoming file of its own, since the object may be another file of the same segment.
+// A part that has an object can be downloaded from the object store instead of a member. It is
+// received in chunks, like a member's file, but into a separate incoming file, because the object
+// may be a different encoding of the segment.
 
-// stagedSuffix is that of an object which is being staged.
+// stagedSuffix marks an object that is being staged.
 const stagedSuffix = ".staged" + partialSuffix
 
-// withRecorded returns a state whose segments have the objects that the log had recorded at its seal point. The manifest of a
-// member that has evicted nothing does not list them.
-func withRecorded(state *manifest.State) *manifest.State {
+// withRecordedObjects returns state with the objects that the log had recorded at its seal point. A
+// member that has evicted nothing does not list them in its manifest.
+func withRecordedObjects(state *manifest.State) *manifest.State {
 	out := *state
 	out.Segments = slices.Clone(state.Segments)
 	p := partitionOf(&state.SealPoint)
 	for i := range out.Segments {
 		g := &out.Segments[i]
-		r, ok := p.Exact(manifest.Range{FirstSeq: g.FirstSeq, LastSeq: g.LastSeq})
+		r, ok := p.findExact(manifest.Range{FirstSeq: g.FirstSeq, LastSeq: g.LastSeq})
 		if ok && r.Root == g.Root && r.Object.Exists() && !g.Object.Exists() {
 			g.Object = r.Object
 		}
@@ -32,30 +33,32 @@ func withRecorded(state *manifest.State) *manifest.State {
 	return &out
 }
 
-// HasObject says whether FetchObject can bring a missing part.
+// HasObject reports whether FetchObject can download a missing part.
 func (s *Staging) HasObject(part SegmentPart) bool {
-	p := s.missing(part)
-	return p != nil && p.want.Object.Exists() && s.l.opts.Cold != nil && !s.distrustsObject(p)
+	p := s.missingPart(part)
+	return p != nil && p.want.Object.Exists() && s.l.opts.Cold != nil && !s.isObjectSuspect(p)
 }
 
-// IsCold says whether a missing part is evicted where the state comes from. When such a part is in doubt, its object is.
+// IsCold reports whether a missing part is evicted on the snapshot's sender. If such a part is
+// suspect, the suspicion applies to its object.
 func (s *Staging) IsCold(part SegmentPart) bool {
-	p := s.missing(part)
+	p := s.missingPart(part)
 	return p != nil && p.want.Tier == manifest.Cold
 }
 
-// distrustsObject says whether a part is missing because its object is damaged.
-func (s *Staging) distrustsObject(p *stagedPart) bool {
+// isObjectSuspect reports whether a part is missing because its object is corrupt.
+func (s *Staging) isObjectSuspect(p *stagedPart) bool {
 	return p.want.Tier == manifest.Cold && s.opts.Doubt[infoOf(p.want).ID]
 }
 
-// FetchObject downloads at most n more bytes of the object of a missing part, and says when the part is not missing any more:
-// all of the object is here, and agrees with the root. A *ColdError says that the store gave no bytes. When it wraps a
-// *vfs.CorruptError, the object is not the segment, and what has arrived is dropped. Other errors are the disk's.
+// FetchObject downloads up to n more bytes of a missing part's object. done reports that the object
+// is complete and matches the root. A *ColdError means that the store read failed. If it wraps a
+// *vfs.CorruptError, the object is invalid and the download is discarded. Other errors come from
+// the local disk.
 func (s *Staging) FetchObject(ctx context.Context, part SegmentPart, n uint64) (got uint64, done bool, err error) {
-	p := s.missing(part)
+	p := s.missingPart(part)
 	if p == nil || !s.HasObject(part) {
-		return 0, false, fmt.Errorf("ledger: segment %s is not missing, or has no object to be fetched", part.ID())
+		return 0, false, fmt.Errorf("ledger: segment %s is not missing or has no object to fetch", part.ID())
 	}
 	if p.object == nil {
 		f := &incomingFile{fs: s.l.opts.FS, dir: s.l.dir.incomingDir(), name: s.l.dir.incomingObject(p.want),
@@ -66,7 +69,7 @@ func (s *Staging) FetchObject(ctx context.Context, part SegmentPart, n uint64) (
 		p.object = f
 	}
 	if n = min(n, p.want.Object.Bytes-p.object.offset); n > 0 {
-		if err := s.l.segments.fetchPiece(ctx, p.want, p.object, n); err != nil {
+		if err := s.l.segments.fetchChunk(ctx, p.want, p.object, n); err != nil {
 			return 0, false, err
 		}
 	}
@@ -76,7 +79,7 @@ func (s *Staging) FetchObject(ctx context.Context, part SegmentPart, n uint64) (
 	return n, true, s.finishObject(p)
 }
 
-// finishObject verifies a complete object, and makes its file the part's.
+// finishObject verifies a complete object and makes it the part's file.
 func (s *Staging) finishObject(p *stagedPart) error {
 	id := infoOf(p.want).ID
 	name, err := p.object.finish()
@@ -85,7 +88,7 @@ func (s *Staging) finishObject(p *stagedPart) error {
 	}
 	t, err := s.l.segments.openVerified(name, p.want)
 	if corrupt := (*vfs.CorruptError)(nil); errors.As(err, &corrupt) {
-		return errors.Join(&ColdError{Segment: id, Object: p.want.Object.Name, Err: err}, p.object.restart())
+		return errors.Join(&ColdError{Segment: id, Object: p.want.Object.Name, Err: err}, p.object.discard())
 	}
 	if err != nil {
 		return err
@@ -97,16 +100,16 @@ func (s *Staging) finishObject(p *stagedPart) error {
 		t.release()
 		return err
 	}
-	if p.file != nil { // a part of a member's file
-		_ = p.file.restart() // else the next staging removes it
+	if p.file != nil { // a partial download from a member
+		_ = p.file.discard() // on failure, the next staging removes it
 		p.file = nil
 	}
 	p.table, p.incoming, p.object = t, true, nil
 	return nil
 }
 
-// partsForStore returns the parts that StageOptions.LocalBytes leaves in the store, by their first seqs: the oldest ones that
-// have an object, until the files of the others fit.
+// partsForStore returns the first seqs of the parts to leave in the store to satisfy
+// StageOptions.LocalBytes. It picks the oldest parts that have objects until the rest fit.
 func partsForStore(segments []manifest.Segment, opts StageOptions) map[uint64]bool {
 	if opts.LocalBytes == 0 {
 		return nil

@@ -8,17 +8,19 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// coldOf returns an evicted segment, with the object that it is read from, and its table; a nil table when its file is here.
-func (m *mover) coldOf(id string) (manifest.Segment, *table, error) {
+// coldSegment returns an evicted segment, with its object, and its table. The table is nil if the
+// segment has a local file.
+func (m *mover) coldSegment(id string) (manifest.Segment, *table, error) {
 	g, t, err := m.tableOf(id)
-	if err != nil || !t.cold() {
+	if err != nil || !t.isCold() {
 		return g, nil, err
 	}
 	g.Object = t.object
 	return g, t, nil
 }
 
-// tableOf returns a listed segment and its table, without a reference; ErrNoSegment when it is not listed.
+// tableOf returns a segment of the manifest and its table, without acquiring a reference. It
+// returns ErrNoSegment if the manifest does not list the segment.
 func (m *mover) tableOf(id string) (manifest.Segment, *table, error) {
 	if m.l.opts.Cold == nil {
 		return manifest.Segment{}, nil, ErrNoCold
@@ -39,9 +41,10 @@ func (m *mover) tableOf(id string) (manifest.Segment, *table, error) {
 	return g, v.tableOf(first), nil
 }
 
-// listObject has the manifest on disk list the object of a segment, and all other objects that the log has recorded, so that
-// many evictions write it once. verified is an object that the caller has read whole, or none. It is listed when the log has
-// recorded a merge of the segment meanwhile, and so does not have the object any more.
+// listObject adds a segment's object to the manifest on disk. It adds all other recorded objects
+// too, so that a series of evictions writes the manifest once. verified is optional: it is an
+// object that the caller has fully read, and is used if the segment has since been merged and the
+// log no longer has its object.
 func (m *mover) listObject(id string, verified manifest.Object) (manifest.Segment, *table, error) {
 	m.l.manifestMu.Lock()
 	defer m.l.manifestMu.Unlock()
@@ -49,7 +52,7 @@ func (m *mover) listObject(id string, verified manifest.Object) (manifest.Segmen
 	if err != nil || g.Object.Exists() {
 		return g, t, err
 	}
-	state := m.l.peek().state
+	state := m.l.peekView().state
 	for _, r := range m.l.Objects() {
 		if s, ok := state.Segment(r.FirstSeq); !ok || s.FirstSeq != r.FirstSeq || s.LastSeq != r.LastSeq ||
 			s.Root != r.Root || s.Object.Exists() {
@@ -70,14 +73,15 @@ func (m *mover) listObject(id string, verified manifest.Object) (manifest.Segmen
 	if err := m.l.dir.writeManifest(state); err != nil {
 		return g, nil, fmt.Errorf("list the object of segment %s: write the manifest: %w", id, err)
 	}
-	m.l.swap(func(v *view) { v.state = state })
+	m.l.updateView(func(v *view) { v.state = state })
 	return g, t, nil
 }
 
-// switchTable has reads go to another table of the same segment. The file of the old table is removed after its last reader.
-// When the new table reads a fetched file, called from, this file is moved among the segments. The manifest on disk lists the
-// object, which is right for both tables, so it is not written.
-func (m *mover) switchTable(old, now *table, from string) error {
+// switchTable redirects reads to another table for the same segment. The old table's file is
+// removed after its last reader finishes. If the new table reads the fetched file from, that file
+// is moved to the segments directory. The manifest on disk is not rewritten, because it lists the
+// object and is valid for both tables.
+func (m *mover) switchTable(old, replacement *table, from string) error {
 	m.l.manifestMu.Lock()
 	defer m.l.manifestMu.Unlock()
 	v, err := m.l.acquire()
@@ -87,34 +91,34 @@ func (m *mover) switchTable(old, now *table, from string) error {
 	defer v.release()
 	id := tlog.SegmentID(old.first, old.last)
 	i := slices.Index(v.tables, old)
-	if i < 0 { // merged meanwhile, or another state was installed
-		m.l.files.MarkObsolete(id)
-		return fmt.Errorf("%w any more: %s", ErrNoSegment, id)
+	if i < 0 { // merged meanwhile, or replaced by a snapshot
+		m.l.files.markObsolete(id)
+		return fmt.Errorf("%w: %s is no longer in use", ErrNoSegment, id)
 	}
 	tier, g := manifest.Cold, v.state.Segments[i]
-	object := now.object
-	if !now.cold() {
+	object := replacement.object
+	if !replacement.isCold() {
 		tier, object = manifest.Both, g.Object
 		err := m.l.opts.FS.Rename(from, m.l.dir.segmentFile(id))
 		if err == nil {
 			err = m.l.opts.FS.SyncDir(m.l.dir.segmentDir())
 		}
-		if err == nil { // else a later Fetch could write to it under its old name, while it is read
+		if err == nil { // otherwise a later Fetch could overwrite the live file through its old name
 			err = m.l.opts.FS.SyncDir(m.l.dir.incomingDir())
 		}
 		if err != nil {
 			return err
 		}
 	}
-	state, err := v.state.WithObject(g.FirstSeq, g.LastSeq, g.Root, object, tier, now.Info().Bytes)
+	state, err := v.state.WithObject(g.FirstSeq, g.LastSeq, g.Root, object, tier, replacement.Info().Bytes)
 	if err != nil {
 		return err
 	}
 	old.markObsolete()
-	m.l.swap(func(v *view) {
+	m.l.updateView(func(v *view) {
 		v.state = state
 		v.tables = slices.Clone(v.tables)
-		v.tables[i] = now
+		v.tables[i] = replacement
 	})
 	m.l.notify()
 	return nil

@@ -8,18 +8,19 @@ import (
 )
 
 const (
-	// throttleFrom is how many memtables must wait for the flusher before merges are throttled, and throttlePause is how long
-	// a merge then pauses after each checkEvery entries. It continues at about a quarter of its speed, and never stops.
+	// Merges are throttled once throttleFrom memtables are waiting to be flushed. A throttled merge
+	// pauses for throttlePause after every checkEvery entries, so it runs at about a quarter of its
+	// speed but never stops.
 	throttleFrom  = 2
 	throttlePause = 5 * time.Millisecond
-	// doubleRateEvery is the number of segments at which the bound on a merge's rate has doubled: reads have to look at all of
-	// them.
+	// doubleRateEvery is the segment count at which the compaction rate limit doubles, because
+	// reads slow down with every segment.
 	doubleRateEvery = 32
 )
 
-// throttle pauses a merge while the flusher is behind: flushes let writes go on, and a merge only makes reads faster.
-// ErrClosed when the ledger is being closed.
-func (c *compactor) throttle() error {
+// yieldToFlusher pauses a merge while the flusher is behind. Flushes unblock writes, whereas a
+// merge only speeds up reads. It returns ErrClosed if the ledger is closing.
+func (c *compactor) yieldToFlusher() error {
 	rest := time.Duration(0)
 	if c.l.unbuiltMemtables() >= throttleFrom {
 		rest = throttlePause
@@ -27,9 +28,9 @@ func (c *compactor) throttle() error {
 	return c.l.pause(rest)
 }
 
-// unbuiltMemtables is how many sealed memtables have no segment yet.
+// unbuiltMemtables returns the number of sealed memtables that have no segment yet.
 func (l *Ledger) unbuiltMemtables() (n int) {
-	v := l.peek()
+	v := l.peekView()
 	l.progress.mu.Lock()
 	defer l.progress.mu.Unlock()
 	for _, s := range v.sealed {
@@ -40,8 +41,8 @@ func (l *Ledger) unbuiltMemtables() (n int) {
 	return n
 }
 
-// pause waits for d; not at all with Options.Manual, where the owner decides when things happen. ErrClosed when the ledger is
-// being closed.
+// pause sleeps for d, except with Options.Manual, where the owner controls timing. It returns
+// ErrClosed if the ledger is closing.
 func (l *Ledger) pause(d time.Duration) error {
 	var rested <-chan time.Time
 	if d > 0 && !l.opts.Manual {
@@ -63,15 +64,15 @@ func (l *Ledger) pause(d time.Duration) error {
 	}
 }
 
-// rate is how many bytes a merge may write in a second at present; 0 is no bound.
-func (c *compactor) rate() float64 {
+// rateLimit returns the current compaction write limit in bytes per second, or 0 for no limit.
+func (c *compactor) rateLimit() float64 {
 	if c.l.opts.CompactBytesPerSecond <= 0 {
 		return 0
 	}
-	return float64(c.l.opts.CompactBytesPerSecond) * (1 + float64(len(c.l.peek().tables)/doubleRateEvery))
+	return float64(c.l.opts.CompactBytesPerSecond) * (1 + float64(len(c.l.peekView().tables)/doubleRateEvery))
 }
 
-// pacedWriter writes the file of a merge at a bounded rate, and syncs it now and then.
+// A pacedWriter writes a merged file at a limited rate and syncs it periodically.
 type pacedWriter struct {
 	ledger   *Ledger
 	to       vfs.Appender
@@ -79,11 +80,11 @@ type pacedWriter struct {
 	unsynced int
 }
 
-// Write waits before it writes, so that the merge reads on in the time that its bytes are given. Time that it does not use is
-// lost: it never catches up with a burst.
+// Write waits before writing, so the merge reads ahead during the time allotted to these bytes.
+// Unused time is not saved up, so there are no bursts.
 func (p *pacedWriter) Write(b []byte) (int, error) {
 	now := p.ledger.opts.Now()
-	p.limit.BytesPerSecond = p.ledger.compactor.rate()
+	p.limit.BytesPerSecond = p.ledger.compactor.rateLimit()
 	if wait := p.limit.Wait(now); wait > time.Millisecond {
 		if err := p.ledger.pause(wait); err != nil {
 			return 0, err

@@ -10,26 +10,27 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// plans keeps the plan of one state and one partition, since WantedMerges is called more often than these change.
-type plans struct {
+// planCache caches the compaction plan for one state and partition, because DueMerges is called
+// more often than they change.
+type planCache struct {
 	mu        sync.Mutex
 	state     *manifest.State
 	partition *partition
 	fanIn     int
 	ranges    []manifest.Range
 
-	unsettled unsettledCache
+	missing missingCache
 }
 
-// WantedMerges returns the merges of neighbouring segments that are due, the most useful first. While writes come fast, it
-// takes four times CompactFanIn segments to make a merge, so that each entry is merged fewer times. What is due by
-// CompactFanIn alone is merged when writes have slowed down.
+// DueMerges returns the merge commands to propose, most useful first. Under heavy write load a
+// merge needs four times CompactFanIn segments, so that each entry is rewritten fewer times.
+// Smaller merges are deferred until the load drops.
 func (l *Ledger) WantedMerges() []Want {
-	if l.opts.CompactFanIn < 0 || l.absent.Load() {
+	if l.opts.CompactFanIn < 0 || l.rebuilding.Load() {
 		return nil
 	}
-	p, state, limits := l.partition.Load(), l.peek().state, l.planLimits()
-	if l.pace.Fast(l.opts.Now()) {
+	p, state, limits := l.partition.Load(), l.peekView().state, l.planLimits()
+	if l.pace.isBusy(l.opts.Now()) {
 		limits.FanIn = min(busyFanIn*limits.FanIn, limits.MaxFanIn)
 	}
 	c := &l.plans
@@ -37,9 +38,9 @@ func (l *Ledger) WantedMerges() []Want {
 	defer c.mu.Unlock()
 	if c.state != state || c.partition != p || c.fanIn != limits.FanIn {
 		c.state, c.partition, c.fanIn = state, p, limits.FanIn
-		c.ranges = planCompaction(p.Parts(state), limits, manifest.MaxMerges-len(p.Merges))
+		c.ranges = planCompaction(p.planSegments(state), limits, manifest.MaxMerges-len(p.merges))
 	}
-	return mergeWants(c.ranges)
+	return mergeCommands(c.ranges)
 }
 
 func (l *Ledger) planLimits() compactionLimits {
@@ -52,18 +53,19 @@ func (l *Ledger) planLimits() compactionLimits {
 		MaxEntries: sstable.MaxEntries}
 }
 
-// MergesLeft returns the commands of the merges that are due and not pending: those of the plan, or, with all set, those that
-// leave as few segments as the limits allow.
+// MergesLeft returns the commands for merges that are needed but not pending. It uses the normal
+// plan or, if all is set, a plan that leaves as few segments as the limits allow.
 func (l *Ledger) MergesLeft(all bool) []Want {
 	p, limits, plan := l.partition.Load(), l.planLimits(), planCompaction
 	if all {
 		plan = planFullCompaction
 	}
-	return mergeWants(plan(p.Parts(l.peek().state), limits, manifest.MaxMerges-len(p.Merges)))
+	return mergeCommands(plan(p.planSegments(l.peekView().state), limits, manifest.MaxMerges-len(p.merges)))
 }
 
-// mergeWants encodes the commands anew each time, because the log owns what was proposed.
-func mergeWants(ranges []manifest.Range) (out []Want) {
+// mergeCommands encodes new commands on every call, because the log takes ownership of proposed
+// data.
+func mergeCommands(ranges []manifest.Range) (out []Want) {
 	for _, r := range ranges {
 		out = append(out, Want{Key: WantKey{Kind: command.KindMerge, First: r.FirstSeq, Last: r.LastSeq},
 			Data: command.EncodeMerge(r)})
@@ -71,14 +73,15 @@ func mergeWants(ranges []manifest.Range) (out []Want) {
 	return out
 }
 
-// MergesDone says whether every merge that the log has decided is recorded and installed here.
+// MergesDone reports whether every merge that the log has decided is recorded and installed
+// locally.
 func (l *Ledger) MergesDone() bool {
-	p, v := l.partition.Load(), l.peek()
-	if len(p.Merges) > 0 {
+	p, v := l.partition.Load(), l.peekView()
+	if len(p.merges) > 0 {
 		return false
 	}
 	segments := v.state.Segments
-	for _, r := range p.Recorded {
+	for _, r := range p.recorded {
 		for len(segments) > 0 && segments[0].LastSeq < r.FirstSeq {
 			segments = segments[1:]
 		}
@@ -89,20 +92,21 @@ func (l *Ledger) MergesDone() bool {
 	return true
 }
 
-// WaitMerges waits until MergesDone. It gives up with the context's error, with ErrClosed, or with the compactor's error when
-// waiting does not cure that.
+// WaitMerges waits until MergesDone is true. It returns early with the context's error, ErrClosed,
+// or a permanent compactor error.
 func (l *Ledger) WaitMerges(ctx context.Context) error {
 	return l.waitFor(ctx, l.compactor.worker, l.MergesDone)
 }
 
-// CompactError is the error of the compactor's last step; nil when it went well.
+// CompactError returns the error from the compactor's last step, or nil.
 func (l *Ledger) CompactError() error {
 	return l.compactor.lastError()
 }
 
-// SegmentsOf returns the segments that were made by merging some of those in before, and how many of these were merged.
+// SegmentsOf returns the IDs of the segments produced by merging segments in before, and the number
+// of those inputs.
 func (l *Ledger) SegmentsOf(before []SegmentInfo) (ids []string, merged int) {
-	v := l.peek()
+	v := l.peekView()
 	for _, g := range v.state.Segments {
 		n := 0
 		for _, b := range before {

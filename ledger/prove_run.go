@@ -9,18 +9,19 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// run gathers entries that stand side by side in a segment: the left neighbour of a range, then those of one key after another.
+// A run collects consecutive entries of a segment: the left neighbor of a range, followed by the
+// versions of each key.
 type run struct {
 	t       *table
 	it      *sstable.ScanIter
 	first   uint64   // ordinal of the first record
-	records [][]byte // canonical
-	head    *Entry   // the entry behind them; nil at the segment's end
-	before  int      // how many records there were before the last key
+	records [][]byte // canonical records
+	head    *Entry   // the next entry; nil at the end of the segment
+	before  int      // len(records) before the last key was added
 }
 
-// beginRun begins with what stands before the newest version of start, or of the first key behind it, among the ledger's first
-// asOf entries.
+// beginRun starts a run with the entry that precedes the newest version of start, or of the next
+// key, among the first asOf entries.
 func beginRun(t *table, start []byte, asOf uint64) (*run, error) {
 	_, ordinal, _, err := t.Find(start, asOf-1)
 	if err != nil {
@@ -32,12 +33,12 @@ func beginRun(t *table, start []byte, asOf uint64) (*run, error) {
 		return nil, err
 	}
 	if r.first < ordinal {
-		_, err = r.add()
+		_, err = r.appendHead()
 	}
 	return r, err
 }
 
-// next moves the head on.
+// next advances head.
 func (r *run) next() error {
 	if r.head = nil; r.it.Next() {
 		r.head = r.it.Entry()
@@ -45,48 +46,49 @@ func (r *run) next() error {
 	return r.it.Err()
 }
 
-// add makes the head the last record, and returns its size.
-func (r *run) add() (int, error) {
+// appendHead appends the head's record and returns its size.
+func (r *run) appendHead() (int, error) {
 	e := *r.head
 	e.Sum()
 	record, err := tlog.AppendRecord(nil, &e.Record)
 	if err != nil {
-		return 0, r.t.damaged(fmt.Sprintf("entry %d: %v", e.Seq, err))
+		return 0, r.t.corruptError(fmt.Sprintf("entry %d: %v", e.Seq, err))
 	}
 	r.records = append(r.records, record)
 	return len(record), r.next()
 }
 
-// take adds the versions of a key as long as there is room, which may end below 0.
-func (r *run) take(key []byte, room *int) error {
+// appendVersions appends the versions of key until budget is exhausted. The budget may become
+// negative.
+func (r *run) appendVersions(key []byte, budget *int) error {
 	r.before = len(r.records)
-	for *room >= 0 && r.head != nil && bytes.Equal(r.head.Key, key) {
-		n, err := r.add()
+	for *budget >= 0 && r.head != nil && bytes.Equal(r.head.Key, key) {
+		n, err := r.appendHead()
 		if err != nil {
 			return err
 		}
-		*room -= n
+		*budget -= n
 	}
 	return nil
 }
 
-// keepOne drops all but the newest version of the key that was taken last, and ends the run there.
-func (r *run) keepOne() {
+// keepNewest drops all but the newest version of the last key and ends the run.
+func (r *run) keepNewest() {
 	if len(r.records) > r.before {
 		r.records, r.head = r.records[:r.before+1], nil
 	}
 }
 
-// end adds the right neighbour, if the segment has one and the run does not end before.
-func (r *run) end() error {
+// finish appends the right neighbor, unless the segment or the run has already ended.
+func (r *run) finish() error {
 	if r.head == nil {
 		return nil
 	}
-	_, err := r.add()
+	_, err := r.appendHead()
 	return err
 }
 
-// leastKey is the first key that one of the runs comes to next; nil when all are at their ends.
+// leastKey returns the smallest next key of any run, or nil if all have ended.
 func leastKey(runs []*run) (key []byte) {
 	for _, r := range runs {
 		if r.head != nil && (key == nil || bytes.Compare(r.head.Key, key) < 0) {
@@ -96,7 +98,7 @@ func leastKey(runs []*run) (key []byte) {
 	return key
 }
 
-// prove proves the records in the segment's tree.
+// prove proves the run's records in the segment's tree.
 func (r *run) prove() (out RunOfSegment, err error) {
 	out = RunOfSegment{First: r.first, Records: r.records}
 	last := r.first + uint64(len(r.records)) - 1
@@ -112,7 +114,7 @@ func (r *run) prove() (out RunOfSegment, err error) {
 	}
 	info := r.t.Info()
 	if err := merkle.VerifyRun(leaves, r.first, info.Entries, out.FirstProof, out.LastProof, info.Root); err != nil {
-		return out, r.t.damaged(fmt.Sprintf("the entries at ordinals %d to %d: %v", r.first, last, err))
+		return out, r.t.corruptError(fmt.Sprintf("the entries at ordinals %d to %d: %v", r.first, last, err))
 	}
 	return out, nil
 }

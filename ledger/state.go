@@ -14,8 +14,9 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// ManifestMembers returns the members that the manifest on disk lists; nil when it lists none or cannot be read. A ledger
-// that is rebuilt asks them for their state. Their answers are verified, so the manifest need not be trusted.
+// ManifestMembers returns the membership stored in the manifest on disk, or nil if there is none or
+// the manifest is unreadable. A ledger being rebuilt requests a snapshot from these members. Their
+// responses are verified, so the manifest need not be trusted.
 func (l *Ledger) ManifestMembers() []byte {
 	state, err := l.dir.readManifest()
 	if err != nil {
@@ -24,11 +25,11 @@ func (l *Ledger) ManifestMembers() []byte {
 	return state.Members
 }
 
-// restore makes the recorded state this ledger's own.
-func (l *Ledger) restore() error {
+// loadState loads the state in the manifest and makes it current.
+func (l *Ledger) loadState() error {
 	state := &manifest.State{ClusterID: l.opts.ClusterID}
 	if l.opts.Rebuild {
-		l.absent.Store(true)
+		l.rebuilding.Store(true)
 	} else {
 		var err error
 		if state, err = l.dir.readManifest(); err != nil {
@@ -39,7 +40,7 @@ func (l *Ledger) restore() error {
 	if err != nil {
 		return err
 	}
-	l.opts.Earlier = nil // so that it can be collected
+	l.opts.Earlier = nil // allow it to be garbage collected
 	if !l.opts.Rebuild {
 		err := l.dir.removeMergedInputs(state)
 		if err == nil {
@@ -61,7 +62,8 @@ func (l *Ledger) restore() error {
 	return l.replaceState(a)
 }
 
-// derivedState is what a ledger derives from a manifest and its open segments, before it becomes anybody's state.
+// derivedState is the in-memory state derived from a manifest and its open segments, before it
+// becomes current.
 type derivedState struct {
 	view   *view
 	tree   *tlog.Tree
@@ -71,7 +73,8 @@ type derivedState struct {
 	signing *sign.State
 }
 
-// deriveState derives the state of a manifest. It takes over one reference of each table, also when it fails.
+// deriveState builds the in-memory state for a manifest. It takes ownership of one reference to
+// each table, even on failure.
 func (l *Ledger) deriveState(state *manifest.State, tables []*table) (*derivedState, error) {
 	v := &view{state: state, tables: tables, records: newRecordSeqs()}
 	v.refs.Store(1)
@@ -95,14 +98,14 @@ func (l *Ledger) deriveState(state *manifest.State, tables []*table) (*derivedSt
 		}
 	}
 	if frontier.Size() != state.TreeSize {
-		return fail(fmt.Errorf("the manifest's frontier has %d leaves, its segments %d", frontier.Size(), state.TreeSize))
+		return fail(fmt.Errorf("manifest frontier has %d leaves, but its segments have %d", frontier.Size(), state.TreeSize))
 	}
 	v.active = memtable.New(state.TreeSize, memtable.Options{LinkRun: l.opts.linkRun})
 	tail := make([]merkle.Hash, state.TreeSize%merkle.TileWidth)
 	first := state.TreeSize - uint64(len(tail))
 	var tree *tlog.Tree
 	err := tlog.ErrTreeMismatch
-	if l.treeLeaves(nil, first, tail) { // wrong leaves show in the root
+	if l.treeLeaves(nil, first, tail) { // NewTree detects wrong leaves by the root
 		tree, err = tlog.NewTree(frontier, level8, tail)
 	}
 	if err != nil {
@@ -121,7 +124,7 @@ func (l *Ledger) deriveState(state *manifest.State, tables []*table) (*derivedSt
 	}
 	keys, err := access.Decode(state.Access)
 	if err != nil {
-		return fail(&vfs.CorruptError{File: path.Join(l.dir.path, manifestName), Reason: "the keys of clients in it: " + err.Error()})
+		return fail(&vfs.CorruptError{File: path.Join(l.dir.path, manifestName), Reason: "access key table: " + err.Error()})
 	}
 	signing, err := sign.Decode(state.Setting(signingSetting))
 	if err != nil {
@@ -130,8 +133,8 @@ func (l *Ledger) deriveState(state *manifest.State, tables []*table) (*derivedSt
 	return &derivedState{view: v, tree: tree, window: m, access: keys, signing: signing}, nil
 }
 
-// replaceState makes a derived state this ledger's own. Readers that hold an older view finish with it. ErrClosed when the
-// ledger was closed meanwhile.
+// replaceState makes a derived state current. Readers that hold an older view continue to use it.
+// It returns ErrClosed if the ledger has been closed.
 func (l *Ledger) replaceState(a *derivedState) error {
 	state := a.view.state
 	l.swapMu.Lock()
@@ -141,36 +144,36 @@ func (l *Ledger) replaceState(a *derivedState) error {
 		return ErrClosed
 	}
 	old := l.current.Load()
-	// The order matters: a reader that has loaded the size must find a view, and a tree, that reach it. Whoever finds an entry must
-	// find the keys that protect it.
+	// The order matters. A reader that has loaded the size must find a view and a tree that cover
+	// it, and a reader that finds an entry must see the access keys that protect it.
 	l.access.Store(a.access)
 	l.signing.Store(a.signing)
 	l.tree.Store(a.tree)
 	l.makeCurrent(a.view)
 	l.published.Store(state.TreeSize)
 	l.swapMu.Unlock()
-	l.applier.restart(state, a.view.active, a.window)
+	l.applier.resetTo(state, a.view.active, a.window)
 	l.partition.Store(partitionOf(&state.SealPoint))
-	l.checks.restart(state.TreeSize, l.opts.CheckEvery)
+	l.checks.reset(state.TreeSize, l.opts.CheckEvery)
 	l.applied.Store(state.AppliedIndex)
 	if old != nil {
-		l.releaseBuilt(old)
+		l.progress.releaseBuilt(old)
 		l.compactor.releaseMerges()
 		old.release()
 	}
 	l.progress.setInstalled(state.TreeSize)
-	l.compactor.poke()
+	l.compactor.wake()
 	return nil
 }
 
-// releaseBuilt releases the segments that were built of a view's memtables and will not be installed.
-func (l *Ledger) releaseBuilt(v *view) {
+// releaseBuilt releases the segments that were built from v's memtables but will not be installed.
+func (p *progress) releaseBuilt(v *view) {
 	for _, s := range v.sealed {
-		l.progress.mu.Lock()
+		p.mu.Lock()
 		built := s.built
-		l.progress.mu.Unlock()
+		p.mu.Unlock()
 		if built != nil {
-			built.release() // no view lists it
+			built.release() // no view references it
 		}
 	}
 }
@@ -181,7 +184,8 @@ func infoOf(s manifest.Segment) sstable.Info {
 		LastTime: s.LastTime}
 }
 
-// withTiers returns a state in which each segment has the tier, the object and the size of its open table.
+// withTiers returns a copy of state in which each segment has the tier, object and size of its open
+// table.
 func withTiers(state *manifest.State, tables []*table) *manifest.State {
 	next := *state
 	next.Segments = append([]manifest.Segment(nil), state.Segments...)
@@ -189,7 +193,7 @@ func withTiers(state *manifest.State, tables []*table) *manifest.State {
 		g := &next.Segments[i]
 		g.Bytes, g.Tier = t.Info().Bytes, manifest.Local
 		switch {
-		case t.cold():
+		case t.isCold():
 			g.Tier, g.Object = manifest.Cold, t.object
 		case g.Object.Exists():
 			g.Tier = manifest.Both
@@ -198,10 +202,10 @@ func withTiers(state *manifest.State, tables []*table) *manifest.State {
 	return &next
 }
 
-// segmentIn is the manifest's entry for the segment of a table.
-func segmentIn(t *table, info sstable.Info) manifest.Segment {
+// manifestSegment returns the manifest entry for a table.
+func manifestSegment(t *table, info sstable.Info) manifest.Segment {
 	g := segmentOf(info)
-	if t.cold() {
+	if t.isCold() {
 		g.Tier, g.Object = manifest.Cold, t.object
 	}
 	return g

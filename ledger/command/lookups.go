@@ -1,0 +1,133 @@
+package command
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"github.com/scribe-ledger/scribe/internal/base/wire"
+)
+
+// A Lookup is the result of looking up a key's newest version.
+type Finding struct {
+	Exists bool // the key has a version
+	Live   bool // the version is a put, not a tombstone
+	Seq    uint64
+}
+
+// Lookups holds the newest versions, among the first Size entries, of the keys that a write's
+// outcome depends on. They are looked up before the write is proposed and are carried in the
+// command. A replica that applies it then examines only entries from Size on. Older entries may be
+// only in the object store, which is slow and may be unavailable.
+//
+// The entries below Size had been applied on the member that did the lookups, so they are committed
+// and identical on every member. It therefore does not matter which member did the lookups, or
+// when.
+//
+// Lookups are trusted, because they come from a cluster member and Raft tolerates only crash
+// faults, not Byzantine ones. A member with undetected divergence would mislead all replicas
+// equally.
+type Findings struct {
+	Size   uint64
+	Newest []Finding // one per op that depends on its key, in order; empty if there are no lookups
+}
+
+// lookupsVersion is the version of the lookups encoding. A command without lookups omits it.
+const lookupsVersion = 1
+
+// Encoded lookup states.
+const (
+	foundNothing byte = iota
+	foundTombstone
+	foundLive
+)
+
+var errLookups = errors.New("ledger: lookups do not match the command")
+
+// Dependent returns the number of ops whose outcome depends on their key.
+func Dependent(ops []Op) (n int) {
+	for i := range ops {
+		if ops[i].DependsOnKey() {
+			n++
+		}
+	}
+	return n
+}
+
+// validate checks that f is valid for a command with these ops.
+func (f *Findings) validate(ops []Op) error {
+	if len(f.Newest) == 0 {
+		return nil
+	}
+	if n := Dependent(ops); n != len(f.Newest) {
+		return fmt.Errorf("%w: got %d, but %d ops need one", errLookups, len(f.Newest), n)
+	}
+	if f.Size == 0 {
+		return fmt.Errorf("%w: ledger size is zero", errLookups)
+	}
+	for _, x := range f.Newest {
+		if x.Exists && x.Seq >= f.Size {
+			return fmt.Errorf("%w: version %d among %d entries", errLookups, x.Seq, f.Size)
+		}
+	}
+	return nil
+}
+
+// maxBytes returns an upper bound on the encoded size of f.
+func (f *Findings) maxBytes() int {
+	if len(f.Newest) == 0 {
+		return 0
+	}
+	return 1 + binary.MaxVarintLen64 + len(f.Newest)*(1+binary.MaxVarintLen64)
+}
+
+func (f *Findings) append(b []byte) []byte {
+	if len(f.Newest) == 0 {
+		return b
+	}
+	b = append(b, lookupsVersion)
+	b = binary.AppendUvarint(b, f.Size)
+	for _, x := range f.Newest {
+		switch {
+		case !x.Exists:
+			b = append(b, foundNothing)
+			continue
+		case x.Live:
+			b = append(b, foundLive)
+		default:
+			b = append(b, foundTombstone)
+		}
+		b = binary.AppendUvarint(b, x.Seq)
+	}
+	return b
+}
+
+// decodeLookups decodes the rest of the input, which may be empty, as the lookups for ops.
+func decodeLookups(d *wire.Decoder, ops []Op) (f Findings) {
+	if d.Left() == 0 {
+		return f
+	}
+	version, n := d.U8(), Dependent(ops)
+	f.Size = d.Uvarint()
+	if n = d.Count(uint64(n), 1); version != lookupsVersion || f.Size == 0 || n == 0 {
+		d.Fail()
+		return Findings{}
+	}
+	f.Newest = make([]Finding, n)
+	for i := range f.Newest {
+		f.Newest[i] = decodeLookup(d, f.Size)
+	}
+	return f
+}
+
+func decodeLookup(d *wire.Decoder, size uint64) (x Finding) {
+	state := d.U8()
+	if state == foundNothing {
+		return x
+	}
+	x = Finding{Exists: true, Live: state == foundLive, Seq: d.Uvarint()}
+	if state > foundLive || x.Seq >= size {
+		d.Fail()
+	}
+	return x
+}

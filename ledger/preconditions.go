@@ -1,0 +1,132 @@
+package ledger
+
+import (
+	"errors"
+	"time"
+
+	"github.com/scribe-ledger/scribe/tlog"
+	"github.com/scribe-ledger/scribe/vfs"
+)
+
+// checkPreconditions evaluates a command's conditions and checks that each deleted key is live. It
+// examines the entries added since the command's lookups and relies on the lookups for older ones.
+// outcome is the reason that the command appends nothing, if any.
+func (a *applier) checkPreconditions(w *Command, found Findings) (outcome, err error) {
+	older := found.Newest
+	for i := range w.Ops {
+		op := &w.Ops[i]
+		if !op.DependsOnKey() {
+			continue
+		}
+		a.l.mayWait.Store(true)
+		newest, err := a.newestVersion(op.Key, found.Size, ^uint64(0))
+		if err != nil {
+			return nil, err
+		}
+		if len(older) > 0 {
+			if !newest.Exists {
+				newest = older[0]
+			}
+			older = older[1:]
+		}
+		for _, c := range op.Conditions {
+			if !c.Holds(newest) {
+				return &PreconditionError{OpIndex: i, Exists: newest.Exists, Seq: newest.Seq}, nil
+			}
+		}
+		if op.Op == tlog.OpDelete && !newest.Live {
+			return &NotFoundError{OpIndex: i, Tombstone: newest.Exists, Seq: newest.Seq}, nil
+		}
+	}
+	return nil, nil
+}
+
+// checkPreconditionsWithRetry calls checkPreconditions, retrying while the object store is
+// unavailable. The store is needed only if a segment sealed after the lookups is already evicted,
+// as during log replay or after a snapshot, or if the command predates lookups. The outcome must
+// not be guessed, so this replica retries indefinitely and falls behind without blocking others.
+// With Options.Manual it returns the error, and the owner calls ApplyBatch again with the remaining
+// commands.
+func (a *applier) checkPreconditionsWithRetry(w *Command, found Findings) (outcome, err error) {
+	if found.Size > a.next {
+		found = Findings{} // lookups cannot cover entries that were never committed
+	}
+	defer a.endWait()
+	for pause := retryMin; ; pause = min(2*pause, retryMax) {
+		outcome, err := a.checkPreconditions(w, found)
+		a.setStuck(err)
+		if cold := (*ColdError)(nil); a.l.opts.Manual || !errors.As(err, &cold) {
+			return outcome, err
+		}
+		if a.l.opts.Superseded != nil && a.l.opts.Superseded() {
+			return nil, err
+		}
+		if err := a.publish(); err != nil { // let clients receive the results of earlier commands
+			return nil, err
+		}
+		a.l.metrics.applyStalls.Inc()
+		a.l.opts.Logger.Warn("apply is waiting for a segment in the object store", "error", err, "retry_in", pause)
+		select {
+		case <-a.l.closing.Done():
+			return nil, ErrClosed
+		case <-a.l.opts.After(pause):
+		}
+	}
+}
+
+// ApplyMayWait reports whether ApplyBatch is evaluating preconditions, which blocks for as long as
+// the object store is unavailable.
+func (l *Ledger) ApplyMayWait() bool { return l.mayWait.Load() }
+
+// endWait clears mayWait. It loads first, to spare unconditional writes an atomic store.
+func (a *applier) endWait() {
+	if a.l.mayWait.Load() {
+		a.l.mayWait.Store(false)
+	}
+}
+
+// stuckApply holds the results of ApplyStuck.
+type stuckApply struct {
+	since time.Time
+	cause error
+}
+
+// setStuck records a precondition error that may be permanent, or clears the previous one.
+func (a *applier) setStuck(err error) {
+	was := a.l.stuck.Load()
+	switch permanent := errors.As(err, new(*ColdError)) && isObjectFault(err); {
+	case !permanent && was != nil:
+		a.l.stuck.Store(nil)
+	case permanent && was == nil:
+		a.l.stuck.Store(&stuckApply{a.l.opts.Now(), err})
+	}
+}
+
+// isObjectFault reports whether err means that the object itself is corrupt, missing or forbidden.
+// An unavailable store, in contrast, is expected to recover.
+func isObjectFault(err error) bool {
+	var refused interface{ Refused() bool }
+	return errors.As(err, new(*vfs.CorruptError)) || errors.As(err, &refused) && refused.Refused()
+}
+
+// ApplyStuck returns the error and start time of a wait by ApplyBatch for a corrupt, missing or
+// forbidden object. The error is nil if there is no such wait. The wait may never end: if the
+// segment is merged later in the log, no member repairs its object. The remedy is a snapshot from a
+// member that is past that entry.
+func (l *Ledger) ApplyStuck() (since time.Time, cause error) {
+	s := l.stuck.Load()
+	if s == nil {
+		return time.Time{}, nil
+	}
+	return s.since, s.cause
+}
+
+// newestVersion returns the newest version of key with from <= seq <= maxSeq.
+func (a *applier) newestVersion(key []byte, from, maxSeq uint64) (Lookup, error) {
+	v, err := a.l.acquire()
+	if err != nil {
+		return Lookup{}, err
+	}
+	defer v.release()
+	return v.newestVersion(key, from, maxSeq)
+}
