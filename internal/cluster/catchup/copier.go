@@ -10,81 +10,85 @@ import (
 )
 
 const (
-	// fetchWindow is how many requests to one source are under way at a time, and fetchSegments how many segments.
+	// fetchWindow limits the requests in flight to one source, and fetchSegments the segments
+	// fetched concurrently.
 	fetchWindow   = 4
 	fetchSegments = 4
-	// readDiscount is how many bytes read from this member's files count as one that is fetched. Reading is cheaper for all that
-	// share the machine: nothing is sent, written or synced.
+	// readDiscount is the number of locally read bytes that are charged to the rate limit as one
+	// fetched byte. Reading is cheaper for the machine because nothing is sent, written or synced.
 	readDiscount = 8
-	// maxDamagedCopies is how often a segment may arrive damaged before the fetcher asks for the manifest again.
-	maxDamagedCopies = 3
-	// maxFetchInbox bounds the answers that wait. Fewer requests are under way at a time, so only repeated answers and ones that
-	// nobody asked for can fill it.
+	// maxCorruptCopies is the number of times a segment may arrive corrupt before the fetcher
+	// requests the manifest again.
+	maxCorruptCopies = 3
+	// maxFetchInbox limits the queued responses. It exceeds the number of requests in flight, so
+	// only duplicate or unsolicited responses can fill the queue.
 	maxFetchInbox = 256
 )
 
-// Goal is what a member is to fetch: a snapshot as of Index or later.
+// A Goal specifies the snapshot to fetch: one at Index or later.
 type Goal struct {
-	From  uint64 // the member that offers it, and is asked for the manifest first
+	From  uint64 // the member that offered it, and the first to be asked for the manifest
 	Index uint64
-	Peers []uint64 // the other members, by ascending id
-	// Relayed says that From is this member's relay, which may still be fetching the snapshot, or an earlier one.
+	Peers []uint64 // the other members, by ascending ID
+	// Relayed indicates that From is this member's relay, which may still be fetching this snapshot
+	// or an earlier one.
 	Relayed bool
 
-	repair bool // the snapshot is this member's own, and a damaged segment of it is to be replaced
-	beyond bool // the snapshot must have an entry that this member cannot apply (Options.Stuck)
+	repair bool // repair a corrupt segment of this member's own snapshot
+	beyond bool // the snapshot must include an entry that this member cannot apply (Options.Stuck)
 }
 
-// Copier fetches snapshots and segments from other members, and serves this member's own to them.
+// A Copier fetches snapshots and segments from other members and serves the local ones to them.
 type Copier struct {
 	opts    Options
 	server  server
 	metrics *metrics
-	// To the goroutines that call FetchStep and ServeStep; capacity 1.
+	// Wakeups for the goroutines that call FetchStep and ServeStep, each with capacity 1.
 	fetchWoken, serveWoken chan struct{}
 
-	mailbox // between the fetcher and other goroutines
+	mailbox // state shared between the fetcher and other goroutines
 
 	// The fields below belong to the fetcher, the goroutine that calls FetchStep.
 
 	phase        phase
 	current      Goal
-	fromAfar     bool            // the current goal is a snapshot of a member in another region
-	nextID       uint64          // of requests
-	requests     []*pieceRequest // under way, oldest first
+	crossRegion  bool            // the current goal's snapshot is in another region
+	nextID       uint64          // last request ID used
+	requests     []*chunkRequest // in flight, oldest first
 	sources      []*source
 	manifest     manifestCopy
 	staging      *ledger.Staging
-	segments     []*segmentCopy    // that are missing, by ascending seq
-	fetched      uint64            // bytes of segments that arrived
-	origins      map[string]string // where the segments of a repair came from, by id
-	repairing    string            // id of the segment that is being repaired, or was last
-	rate         quota.Bandwidth   // of what is fetched, and read from files
-	retryAt      time.Time         // when the fetcher goes on after a failure
-	storeRetryAt time.Time         // when the object store is asked again after a failure
+	segments     []*segmentCopy    // missing segments, in seq order
+	fetched      uint64            // segment bytes received
+	origins      map[string]string // source of each repaired segment, by ID
+	repairing    string            // ID of the segment being repaired, or the last one
+	rate         quota.Bandwidth   // limits fetching and local reads
+	retryAt      time.Time         // when the fetcher resumes after a failure
+	storeRetryAt time.Time         // when to retry the object store after a failure
 }
 
-// mailbox is what the fetcher shares with other goroutines.
+// A mailbox is the state that the fetcher shares with other goroutines.
 type mailbox struct {
 	mu    sync.Mutex // guards all fields
-	goal  *Goal      // the newest one that the fetcher has not begun; may be nil
-	inbox []bulkAnswer
+	goal  *Goal      // the newest goal not yet started; may be nil
+	inbox []bulkResponse
 
-	withdrawn bool // the goal that the fetcher has begun is of no use any more
+	withdrawn bool // the current goal has been canceled
 	share     share
 
-	// staged is a snapshot that has arrived whole, and stagedAs its place in the log. handed says that the raft core was told
-	// of it, and claimed that the core goes on from it. Then it is installed; otherwise it is closed.
+	// staged is a complete snapshot, and stagedAs its log position. handed is set once it has been
+	// passed to the Raft core, and claimed once the core has accepted it. A claimed snapshot is
+	// installed, and any other is closed.
 	staged          *ledger.Staging
 	stagedAs        raft.Snapshot
 	handed, claimed bool
-	installedIndex  uint64 // of the last snapshot that was installed
+	installedIndex  uint64 // index of the last installed snapshot
 
-	progress string // of the fetcher, for the status
-	// damaged are the segments of this member whose files or objects are to be repaired, and what is wrong with each. The map is
-	// replaced and never changed.
+	progress string // the fetcher's progress, for status reports
+	// damaged maps each segment whose file or object needs repair to a description of the problem.
+	// The map is copied on write.
 	damaged map[string]string
-	// reporting are the repaired segments that Options.Repaired is being told of.
+	// reporting holds the repaired segments for which Options.Repaired is being called.
 	reporting map[string]bool
 }
 
@@ -106,13 +110,13 @@ func New(o Options) *Copier {
 	return s
 }
 
-// SetGoal sets what to fetch next: a leader wants this member to install a snapshot, or the member has lost its own state.
-// The raft loop calls it, or the node before that loop runs.
+// SetGoal sets the next snapshot to fetch, either because the leader has offered one or because the
+// member has lost its state. The Raft loop calls it, or the node before that loop starts.
 func (s *Copier) SetGoal(g Goal) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.staged != nil && s.handed && !s.claimed {
-		// The core offers another snapshot, so it no longer wants this one.
+		// The core has been offered another snapshot and no longer needs this one.
 		s.handed = false
 		s.staged.Close()
 		s.staged = nil
@@ -121,7 +125,7 @@ func (s *Copier) SetGoal(g Goal) {
 	wake(s.fetchWoken)
 }
 
-// Close releases all that is staged or served. No step may run any more.
+// Close releases all staged and served snapshots. No step may run during or after it.
 func (s *Copier) Close() {
 	s.reset()
 	s.server.close()
@@ -132,8 +136,8 @@ func (s *Copier) Close() {
 	s.metrics.set.Unregister()
 }
 
-// Receive takes a bulk frame of another member, without blocking. Malformed frames, and those that there is no room for, are
-// dropped and counted.
+// Receive handles a bulk frame from another member without blocking. It drops and counts malformed
+// frames and those that overflow a queue.
 func (s *Copier) Receive(from uint64, payload []byte) {
 	f, err := parseBulk(payload)
 	if err != nil {
@@ -148,12 +152,12 @@ func (s *Copier) Receive(from uint64, payload []byte) {
 		return
 	}
 	s.mu.Lock()
-	room := len(s.inbox) < maxFetchInbox
-	if room {
-		s.inbox = append(s.inbox, bulkAnswer{from, f})
+	hasSpace := len(s.inbox) < maxFetchInbox
+	if hasSpace {
+		s.inbox = append(s.inbox, bulkResponse{from, f})
 	}
 	s.mu.Unlock()
-	if !room {
+	if !hasSpace {
 		s.metrics.dropped.WithLabelValues("too many answers").Inc()
 	}
 	wake(s.fetchWoken)

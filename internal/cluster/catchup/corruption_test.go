@@ -7,7 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 )
 
-// flipBit flips a bit in the middle of a piece of a segment; false when the frame is none.
+// flipBit flips a bit in the middle of a segment chunk. It returns false for other frames.
 func (p *bulkPacket) flipBit() bool {
 	f, err := parseBulk(p.payload)
 	if err != nil || f.kind != bulkChunk {
@@ -19,8 +19,9 @@ func (p *bulkPacket) flipBit() bool {
 	return true
 }
 
-// TestFetchRepeatsDamagedSegments: one source flips a bit in every piece, so the segments come from the other one.
-func TestFetchRepeatsDamagedSegments(t *testing.T) {
+// TestFetchRepeatsCorruptSegments has one source corrupt every chunk, so the segments must come
+// from the other.
+func TestFetchRepeatsCorruptSegments(t *testing.T) {
 	c := newCopyNet(t, 3)
 	taker, leader, liar := c.members[0], c.members[1], c.members[2]
 	for range 4 {
@@ -43,9 +44,9 @@ func TestFetchRepeatsDamagedSegments(t *testing.T) {
 	}
 }
 
-// TestFetchOfDamagedSegmentFromAnotherSource: after a damaged segment the other source is asked, though both have as little
-// to do.
-func TestFetchOfDamagedSegmentFromAnotherSource(t *testing.T) {
+// TestCorruptSegmentUsesAnotherSource checks that a corrupt segment is retried from the other
+// source, although both are equally idle.
+func TestCorruptSegmentUsesAnotherSource(t *testing.T) {
 	c := newCopyNet(t, 3)
 	taker, liar, leader := c.members[0], c.members[1], c.members[2]
 	c.segment(8_000, leader, liar)
@@ -59,12 +60,12 @@ func TestFetchOfDamagedSegmentFromAnotherSource(t *testing.T) {
 	c.fetch(taker)
 	c.checkSame(taker, leader)
 	if n := testutil.ToFloat64(taker.s.metrics.refetches); n > 1 {
-		t.Errorf("it came damaged %v times", n)
+		t.Errorf("it arrived corrupt %v times", n)
 	}
 }
 
-// TestFetchRetriesTheOnlySource: a segment that arrived damaged once comes from the same source, because the other one is
-// gone for good.
+// TestFetchRetriesTheOnlySource checks that a corrupt segment is retried from the same source if
+// the other is permanently down.
 func TestFetchRetriesTheOnlySource(t *testing.T) {
 	c := newCopyNet(t, 3)
 	taker, leader, gone := c.members[0], c.members[1], c.members[2]
@@ -81,12 +82,13 @@ func TestFetchRetriesTheOnlySource(t *testing.T) {
 	c.fetch(taker)
 	c.checkSame(taker, leader)
 	if n := testutil.ToFloat64(taker.s.metrics.refetches); n != 1 {
-		t.Errorf("it came damaged %v times", n)
+		t.Errorf("it arrived corrupt %v times", n)
 	}
 }
 
-// TestFetchDropsHostileAnswers: forged answers come before each true one. They are counted, and have no other effect.
-func TestFetchDropsHostileAnswers(t *testing.T) {
+// TestFetchDropsForgedResponses sends forged responses before each real one. They must be counted
+// and otherwise ignored.
+func TestFetchDropsForgedResponses(t *testing.T) {
 	c := newCopyNet(t, 3)
 	taker, leader, other := c.members[0], c.members[1], c.members[2]
 	for range 3 {
@@ -106,17 +108,17 @@ func TestFetchDropsHostileAnswers(t *testing.T) {
 			return bulkPacket{from, taker.id, g.encode()}
 		}
 		return []bulkPacket{
-			hostile(leader.id^other.id^p.from, func(g *bulkFrame) { // not the one who was asked
+			hostile(leader.id^other.id^p.from, func(g *bulkFrame) { // from the wrong member
 				if len(g.data) > 0 {
 					g.data[0] ^= 1
 				}
 			}),
-			hostile(p.from, func(g *bulkFrame) { g.id += 1 << 40 }), // never asked for
-			hostile(p.from, func(g *bulkFrame) { g.id -= 500 }),     // of an earlier life
+			hostile(p.from, func(g *bulkFrame) { g.id += 1 << 40 }), // never requested
+			hostile(p.from, func(g *bulkFrame) { g.id -= 500 }),     // for an earlier process
 			{p.from, taker.id, []byte("nonsense")},
 			{p.from, taker.id, p.payload[:len(p.payload)-1-len(f.data)]},
 			p,
-			p, // come twice
+			p, // a duplicate
 		}
 	}
 	taker.fetchFrom(leader)
@@ -133,16 +135,16 @@ func TestFetchDropsHostileAnswers(t *testing.T) {
 	}
 }
 
-// TestFetchDropsWrongAnswers: one source answers with wrong offsets, lengths, kinds or bytes, so the other one gives the
-// segments.
-func TestFetchDropsWrongAnswers(t *testing.T) {
+// TestFetchDropsWrongResponses has one source respond with wrong offsets, lengths, kinds or bytes,
+// so the other must supply the segments.
+func TestFetchDropsWrongResponses(t *testing.T) {
 	for name, change := range map[string]func(f *bulkFrame){
 		"offset":   func(f *bulkFrame) { f.offset += testChunk },
 		"short":    func(f *bulkFrame) { f.data = f.data[:len(f.data)-1] },
 		"long":     func(f *bulkFrame) { f.data = append(bytes.Clone(f.data), 1) },
 		"empty":    func(f *bulkFrame) { f.data = nil },
 		"kind":     func(f *bulkFrame) { f.kind, f.total = bulkManifest, 1<<20 },
-		"refusal":  func(f *bulkFrame) { f.kind = bulkRefusal },
+		"refusal":  func(f *bulkFrame) { f.kind = bulkRejection },
 		"constant": func(f *bulkFrame) { f.data = make([]byte, len(f.data)) },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -165,14 +167,15 @@ func TestFetchDropsWrongAnswers(t *testing.T) {
 	}
 }
 
-// TestFetchSkipsUselessManifests: a manifest that was cut or changed on the way, or is too old, is asked for again.
+// TestFetchSkipsUselessManifests checks that a truncated, modified or outdated manifest is
+// requested again.
 func TestFetchSkipsUselessManifests(t *testing.T) {
 	for name, change := range map[string]func(f *bulkFrame){
 		"checksum": func(f *bulkFrame) { f.sum++ },
 		"length":   func(f *bulkFrame) { f.total = f.offset + uint64(len(f.data)) },
 		"bytes":    func(f *bulkFrame) { f.data = bytes.Clone(f.data); f.data[0] ^= 1 },
 		"offset":   func(f *bulkFrame) { f.offset++; f.total++ },
-		"refusal":  func(f *bulkFrame) { f.kind = bulkRefusal },
+		"refusal":  func(f *bulkFrame) { f.kind = bulkRejection },
 		"nothing":  func(f *bulkFrame) { f.data = nil },
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -1,25 +1,27 @@
-// Package catchup copies state and segments between members. A member that lags beyond the others' logs, or has lost its own
-// state, fetches a snapshot: the manifest of another member, and the segments that it does not have itself. A member with a
-// damaged segment fetches that segment alone, and goes on meanwhile.
+// Package catchup transfers snapshots and segments between members. A member that has fallen behind
+// its peers' logs, or has lost its state, fetches a snapshot: another member's manifest and the
+// segments that it lacks. A member with a corrupt segment fetches only that segment and keeps
+// serving meanwhile.
 //
-//	on the member that fetches
-//	    SetGoal or Repair → FetchStep: the manifest → search of own files → missing segments, from several members → verified
+//	on the fetching member
+//	    SetGoal or Repair → FetchStep: fetch the manifest → examine local files
+//	    → fetch and verify missing segments, from several members
 //	    → Options.Staged → HandOver → Claim → Install
-//	on the members that serve
-//	    Receive → ServeStep: pieces of the manifest and of the segments
+//	on the serving members
+//	    Receive → ServeStep: send chunks of the manifest and segments
 //
-// What has arrived survives a restart. A segment is used only once its Merkle root proves to be that of the manifest
-// (ledger.Staging). Segments that have an object may come from the object store instead (object.go). A snapshot crosses the
-// line between two regions once: neighbours copy it from the member that fetches it, as it arrives (region.go, share.go).
+// Received data survives a restart. A segment is used only after its Merkle root has been verified
+// against the manifest (see ledger.Staging). Segments that have an object may be downloaded from
+// the object store instead (object.go). A snapshot crosses the link between two regions only once:
+// peers in the same region copy it from the fetching member as it arrives (region.go, share.go).
 //
-// # Goroutines
+// # Concurrency
 //
-// The package starts none. One goroutine calls FetchStep and FetchWait, another one ServeStep and ServeWait. The raft loop calls
-// HandOver and Claim, and the apply loop Install. Any goroutine may call the other functions. The two steps wait for the disk and
-// the object store, and for nothing else.
+// The package starts no goroutines. One goroutine calls FetchStep and FetchWait, and another calls
+// ServeStep and ServeWait. The Raft loop calls HandOver and Claim, and the apply loop calls
+// Install. The other methods are safe for concurrent use. The two step methods block only on the
+// disk and the object store, and must not be called after Close.
 //
-// # What the caller must not do
-//
-//   - Call a step after Close.
-//   - Use one Options.FirstRequest for two processes of a member: answers to the first would count in the second.
+// Each process of a member must use a different Options.FirstRequest, or responses to an earlier
+// process could match the requests of a later one.
 package catchup

@@ -19,8 +19,8 @@ func newLaggingNet(t *testing.T) (c *copyNet, taker, leader, other *copyMember) 
 	return c, taker, leader, other
 }
 
-// TestFetchSurvivesKills ends either side at many steps of a fetch, by a power cut or the end of its process. The fetch goes
-// on, and fetches no more again than was under way.
+// TestFetchSurvivesKills kills either side at many points of a fetch, by power loss or process
+// exit. The fetch must resume and repeat no more than the data that was in flight.
 func TestFetchSurvivesKills(t *testing.T) {
 	const window = fetchWindow * testChunk
 	steps, _ := fetchWithKill(t, -1, "", vfs.KeepAll)
@@ -33,7 +33,7 @@ func TestFetchSurvivesKills(t *testing.T) {
 			}
 			for at := int(keep); at < steps; at += stride {
 				_, got := fetchWithKill(t, at, who, keep)
-				// Each of the segments that come at once has a window under way from each of the two.
+				// Each concurrent segment has a window in flight from each of the two sources.
 				if most := missing + 2*window*3; got > most {
 					t.Fatalf("%s killed at step %d of %d, keep %d: %d bytes of segments came for %d missing", who, at, steps, keep,
 						got, missing)
@@ -43,8 +43,8 @@ func TestFetchSurvivesKills(t *testing.T) {
 	}
 }
 
-// fetchWithKill fetches, and kills one side after this many steps. It returns how many steps the fetch took, and how many
-// bytes of segments arrived.
+// fetchWithKill runs a fetch and kills one side after the given number of steps. It returns the
+// total steps and the segment bytes received.
 func fetchWithKill(t *testing.T, at int, who string, keep vfs.Keep) (steps, got int) {
 	t.Helper()
 	c, taker, leader, _ := newLaggingNet(t)
@@ -77,7 +77,8 @@ func fetchWithKill(t *testing.T, at int, who string, keep vfs.Keep) (steps, got 
 	return steps, got
 }
 
-// TestFetchUnderLoss: a fetch succeeds over a network that loses, repeats, delays and reorders frames.
+// TestFetchUnderLoss checks that a fetch succeeds when frames are lost, duplicated, delayed and
+// reordered.
 func TestFetchUnderLoss(t *testing.T) {
 	for seed := range uint64(12) {
 		c := newCopyNet(t, 3)

@@ -10,7 +10,8 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// TestFetch: little more than the missing bytes is fetched, and both sources give some of them.
+// TestFetch checks that little more than the missing bytes is fetched, and that both sources
+// contribute.
 func TestFetch(t *testing.T) {
 	c := newCopyNet(t, 3)
 	taker, leader, other := c.members[0], c.members[1], c.members[2]
@@ -40,7 +41,7 @@ func TestFetch(t *testing.T) {
 	if got := testutil.ToFloat64(taker.s.metrics.fetchedBytes); int(got) != c.bytes {
 		t.Errorf("%v bytes are counted, %d came", got, c.bytes)
 	}
-	// It goes on from there, and the next snapshot costs what is new.
+	// The next snapshot transfers only new data.
 	c.bytes = 0
 	c.segment(5_000, leader, other)
 	taker.fetchFrom(leader)
@@ -51,7 +52,7 @@ func TestFetch(t *testing.T) {
 	}
 }
 
-// TestFetchEndsWhenTheLogCatchesUp: a goal that the log has reached meanwhile is dropped.
+// TestFetchEndsWhenTheLogCatchesUp checks that a goal is dropped once the log reaches it.
 func TestFetchEndsWhenTheLogCatchesUp(t *testing.T) {
 	c := newCopyNet(t, 2)
 	taker, leader := c.members[0], c.members[1]
@@ -68,12 +69,12 @@ func TestFetchEndsWhenTheLogCatchesUp(t *testing.T) {
 		c.apply(data, taker)
 	}
 	c.run(func() bool { return taker.s.Progress() == "" })
-	if taker.s.busy() || taker.stagedCount != 0 {
-		t.Fatal("it goes on")
+	if taker.s.needsPolling() || taker.stagedCount != 0 {
+		t.Fatal("the fetch did not stop")
 	}
 }
 
-// TestFetchTakesANewerGoal: when the old goal cannot be reached, a newer one takes its place.
+// TestFetchTakesANewerGoal checks that a newer goal replaces an unreachable one.
 func TestFetchTakesANewerGoal(t *testing.T) {
 	c, taker, leader, other := newLaggingNet(t)
 	down := true
@@ -95,13 +96,14 @@ func TestFetchTakesANewerGoal(t *testing.T) {
 	for range 100 {
 		c.step()
 	}
-	if taker.s.busy() || taker.stagedCount != 0 || taker.s.Progress() != "" {
-		t.Fatal("it goes on when all is done")
+	if taker.s.needsPolling() || taker.stagedCount != 0 || taker.s.Progress() != "" {
+		t.Fatal("the fetcher is still active after completion")
 	}
 }
 
-// TestFetchGoesOnWithoutItsLeader: the member that offered the snapshot is gone, and the other one gives all of it.
-func TestFetchGoesOnWithoutItsLeader(t *testing.T) {
+// TestFetchContinuesWithoutLeader checks that another member supplies the whole snapshot if the
+// offering member is down.
+func TestFetchContinuesWithoutLeader(t *testing.T) {
 	for _, at := range []int{0, 5, 20, 40} {
 		c, taker, leader, other := newLaggingNet(t)
 		n := 0
@@ -117,8 +119,8 @@ func TestFetchGoesOnWithoutItsLeader(t *testing.T) {
 	}
 }
 
-// TestFetchOfMergedSegments: all sources that answer have merged the missing segments, and one source is gone for good. The
-// fetcher asks for a newer manifest, which names the merged segment.
+// TestFetchOfMergedSegments has one source permanently down while the others have merged the
+// missing segments. The fetcher must request a newer manifest that lists the merged segment.
 func TestFetchOfMergedSegments(t *testing.T) {
 	c := newCopyNet(t, 4)
 	taker, leader, other, gone := c.members[0], c.members[1], c.members[2], c.members[3]
@@ -134,7 +136,7 @@ func TestFetchOfMergedSegments(t *testing.T) {
 	}
 	taker.fetchFrom(leader)
 	c.run(func() bool { return taker.s.phase == phaseCopy })
-	c.now = c.now.Add(2 * keepManifestFor) // or the giver was restarted: it keeps no segments for this copy any more
+	c.now = c.now.Add(2 * keepManifestFor) // as after a restart, the sender no longer retains the segments
 	c.step()
 	merged = true
 	for _, w := range leader.l.WantedMerges() {
@@ -148,12 +150,12 @@ func TestFetchOfMergedSegments(t *testing.T) {
 	if n := len(leader.l.Manifest().Segments); n != 1 {
 		t.Fatalf("%d segments are left", n)
 	}
-	taker.fetchFrom(leader) // as it does again and again
+	taker.fetchFrom(leader) // the leader repeats its offer
 	c.fetch(taker)
 	c.checkSame(taker, leader)
 }
 
-// TestFetchOnAFullDisk: a fetch waits for space, and goes on when there is some.
+// TestFetchOnAFullDisk checks that a fetch waits for disk space and then resumes.
 func TestFetchOnAFullDisk(t *testing.T) {
 	c, taker, leader, _ := newLaggingNet(t)
 	taker.mem.SetLimit(taker.mem.Used() + 3_000)
@@ -162,15 +164,15 @@ func TestFetchOnAFullDisk(t *testing.T) {
 		c.step()
 	}
 	if taker.stagedCount != 0 {
-		t.Fatal("it fits")
+		t.Fatal("the snapshot fit on the full disk")
 	}
 	taker.mem.SetLimit(0)
 	c.fetch(taker)
 	c.checkSame(taker, leader)
 }
 
-// TestRebuildingFetches: a member that was opened without its state fetches the segments that do not verify, though the
-// manifest of the others is no newer than its own was.
+// TestRebuildingFetches checks that a member opened without its state fetches the segments that
+// fail verification, even if its peers' manifest is no newer than its own was.
 func TestRebuildingFetches(t *testing.T) {
 	c := newCopyNet(t, 2)
 	victim, other := c.members[0], c.members[1]
@@ -202,8 +204,8 @@ func TestRebuildingFetches(t *testing.T) {
 	}
 }
 
-// TestFetchKeepsToItsRate: the rate holds over seconds of the test's clock, with two sources that serve as fast as they can,
-// and while the member reads again what it had fetched before a restart.
+// TestFetchKeepsToItsRate checks the rate limit over several simulated seconds, with two
+// unthrottled sources and while the member rereads data fetched before a restart.
 func TestFetchKeepsToItsRate(t *testing.T) {
 	c := newCopyNet(t, 3)
 	taker, leader, other := c.members[0], c.members[1], c.members[2]
@@ -218,7 +220,7 @@ func TestFetchKeepsToItsRate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	manifest := float64(len(encoded)) // which comes at once, in each life, and may be asked for again
+	manifest := float64(len(encoded)) // sent in one burst after each start, and possibly requested again
 	c.run(func() bool {
 		passed := c.now.Sub(began)
 		if most := float64(taker.rate)*(passed.Seconds()+0.25) + 2*testChunk + 3*manifest; float64(c.bytes) > most {
@@ -238,7 +240,8 @@ func TestFetchKeepsToItsRate(t *testing.T) {
 	if passed, want := c.now.Sub(began), time.Duration(c.bytes/int(taker.rate))*time.Second; !restarted || passed > 2*want {
 		t.Fatalf("%d bytes took %v", c.bytes, passed)
 	}
-	// Three segments had come; reading one costs an eighth of fetching it, and is paid before the next.
+	// Three segments had arrived. Rereading one costs an eighth of fetching it, charged before the
+	// next.
 	if took := examined.Sub(back); took < 2*6_000/readDiscount*time.Second/4_000*9/10 {
 		t.Fatalf("what had come was read again in %v", took)
 	}

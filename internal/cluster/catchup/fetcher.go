@@ -3,41 +3,43 @@ package catchup
 import "time"
 
 const (
-	// fetchTimeout is how long an answer may take. fetchPause is the pause after a source, or the disk, has failed.
+	// fetchTimeout is the timeout for a response. fetchPause is the backoff after a source or the
+	// disk fails.
 	fetchTimeout = 2 * time.Second
 	fetchPause   = time.Second
-	// fetchPoll is how often the fetcher looks for requests that have timed out.
+	// fetchPoll is the interval at which the fetcher checks for timed-out requests.
 	fetchPoll = 20 * time.Millisecond
 )
 
-// phase is how far the fetcher is with its current goal.
+// A phase is the fetcher's progress toward its current goal.
 type phase uint8
 
 const (
 	phaseIdle     phase = iota // there is no goal
 	phaseManifest              // the manifest is being fetched
-	phaseExamine               // this member's files are being searched for segments of the snapshot
+	phaseExamine               // local files are being searched for the snapshot's segments
 	phaseCopy                  // the missing segments are being fetched
-	phaseStaged                // the snapshot is whole, and waits to be installed or closed
+	phaseStaged                // the snapshot is complete and waiting to be installed or closed
 )
 
-// FetchWoken returns the channel that gets a value when there may be something to fetch.
+// FetchWoken returns a channel that is signaled when there may be something to fetch.
 func (s *Copier) FetchWoken() <-chan struct{} { return s.fetchWoken }
 
-// WakeFetch sends a value to FetchWoken.
+// WakeFetch signals FetchWoken.
 func (s *Copier) WakeFetch() { wake(s.fetchWoken) }
 
-// busy says whether the fetcher may get something to do by time alone.
-func (s *Copier) busy() bool {
+// needsPolling reports whether the passage of time alone may give the fetcher work.
+func (s *Copier) needsPolling() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.phase != phaseIdle && s.phase != phaseStaged || s.phase == phaseIdle && (len(s.damaged) > 0 || s.opts.Stuck())
 }
 
-// FetchWait returns how long FetchStep has nothing to do unless it is woken; 0 is until it is woken.
+// FetchWait returns how long to wait for a wakeup before calling FetchStep again. Zero means
+// indefinitely.
 func (s *Copier) FetchWait() time.Duration {
 	switch {
-	case !s.busy():
+	case !s.needsPolling():
 		return 0
 	case s.phase == phaseExamine || s.phase == phaseCopy:
 		if d := s.rate.Wait(s.opts.Now()); d > 0 {
@@ -47,20 +49,20 @@ func (s *Copier) FetchWait() time.Duration {
 	return fetchPoll
 }
 
-// Progress describes how far the fetcher is; empty while it fetches nothing.
+// Progress describes the fetcher's progress, or returns "" if it is idle.
 func (s *Copier) Progress() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.progress
 }
 
-// FetchStep does the next piece of work of the fetcher, and says whether there was one.
+// FetchStep performs one unit of fetch work and reports whether there was any.
 func (s *Copier) FetchStep() (worked bool) {
 	if s.isOutdated() {
 		s.reset()
 		return true
 	}
-	if s.handleAnswer() {
+	if s.handleResponse() {
 		return true
 	}
 	now := s.opts.Now()
@@ -78,11 +80,11 @@ func (s *Copier) FetchStep() (worked bool) {
 		if s.rate.Wait(now) > 0 {
 			return worked
 		}
-		err = s.examine(now)
+		err = s.examineNext(now)
 		worked = true
 	case phaseCopy:
 		var some bool
-		some, err = s.copy(now)
+		some, err = s.copySegments(now)
 		worked = some || worked
 	case phaseStaged:
 		return s.endStaged() || worked
@@ -93,17 +95,17 @@ func (s *Copier) FetchStep() (worked bool) {
 	return worked
 }
 
-// pauseAfter has the fetcher go on after a pause. Most likely the disk has failed, or is full. What has arrived stays on disk
-// for the next try.
+// pauseAfter backs off after an error, which is usually a failed or full disk. Received data stays
+// on disk for the next attempt.
 func (s *Copier) pauseAfter(err error) {
-	s.opts.Logger.Warn("fetching a snapshot failed; it is tried again", "error", err, "retry_in", fetchPause)
+	s.opts.Logger.Warn("snapshot fetch failed; retrying", "error", err, "retry_in", fetchPause)
 	s.cancelRequests()
 	s.updateShare(func(sh *share) { sh.until = time.Time{} })
 	s.retryAt = s.opts.Now().Add(fetchPause)
 }
 
-// beginGoal begins the newest goal if it is still of use, or else a repair, or the fetch of a state beyond an entry that this
-// member cannot apply.
+// beginGoal starts the newest goal if it is still needed. Without a goal it starts a repair, or
+// fetches a snapshot past an entry that this member cannot apply.
 func (s *Copier) beginGoal() bool {
 	s.mu.Lock()
 	g, damaged := s.goal, s.damaged
@@ -125,7 +127,8 @@ func (s *Copier) beginGoal() bool {
 	return true
 }
 
-// goalBeyond returns the goal of a member that cannot apply the next entry: a snapshot of any member that has applied it.
+// goalBeyond returns the goal for a member that cannot apply the next entry: a snapshot from any
+// member that has applied it.
 func (s *Copier) goalBeyond() *Goal {
 	g := &Goal{Index: s.opts.MinIndex(), Peers: s.opts.Peers(), beyond: true}
 	if len(g.Peers) == 0 {
@@ -139,32 +142,32 @@ func (s *Copier) setCurrent(g Goal) {
 	s.current = g
 	s.sources = s.sources[:0]
 	home, far := s.opts.Region(g.From)
-	s.fromAfar = far && !g.repair && !g.Relayed
+	s.crossRegion = far && !g.repair && !g.Relayed
 	for _, id := range g.Peers {
 		region, far := s.opts.Region(id)
-		s.sources = append(s.sources, &source{id: id, far: far, besideLeader: region == home})
+		s.sources = append(s.sources, &source{id: id, far: far, inLeaderRegion: region == home})
 	}
 }
 
-// startOver begins again after a failure: with a newer goal if there is one, else with the manifest of the same goal. A
-// repair ends, and the next one begins.
+// startOver restarts after a failure, with a newer goal if there is one and otherwise from the
+// manifest of the current goal. A repair is abandoned in favor of the next one.
 func (s *Copier) startOver() {
 	s.mu.Lock()
 	newer := s.goal != nil
 	s.mu.Unlock()
 	if newer || s.current.repair {
-		s.reset() // the next step begins with the newer goal, or a repair
+		s.reset() // the next step starts the newer goal or a repair
 		return
 	}
 	s.beginManifest()
 }
 
-// beginManifest begins to fetch a manifest. The pieces of segments that have arrived stay on disk.
+// beginManifest starts fetching a manifest. Segment data already received stays on disk.
 func (s *Copier) beginManifest() {
 	s.reset()
 	s.phase = phaseManifest
 	s.renewShare()
-	s.setProgress("asking for the manifest")
+	s.setProgress("requesting the manifest")
 }
 
 // reset ends the current goal.

@@ -10,8 +10,8 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-// A bulk frame is what members say to each other when one copies a snapshot (docs/reference/format/snapshot.md). All numbers are
-// big-endian:
+// Members exchange bulk frames to transfer a snapshot (see docs/reference/format/snapshot.md). All
+// integers are big-endian:
 //
 //	kind u8 · id u64 · body
 //
@@ -19,10 +19,10 @@ import (
 //	manifest           index u64 · sum u64 · total u64 · offset u64 · data
 //	chunk request      first seq u64 · last seq u64 · root 32 · bytes u64 · offset u64 · length u32
 //	chunk              offset u64 · data
-//	refusal            nothing
-//	later              nothing
+//	rejection          empty
+//	later              empty
 //
-// An answer bears the id of its request. The sum is the xxhash64 of the whole encoded manifest.
+// A response carries the ID of its request. The sum is the xxhash64 of the whole encoded manifest.
 type bulkKind uint8
 
 const (
@@ -30,18 +30,19 @@ const (
 	bulkManifest        bulkKind = 2
 	bulkChunkRequest    bulkKind = 3
 	bulkChunk           bulkKind = 4
-	bulkRefusal         bulkKind = 5
-	bulkLater           bulkKind = 6 // the sender is still fetching it; only to members that have a region
+	bulkRejection       bulkKind = 5
+	// the sender is still fetching the data; sent only to members that have a region
+	bulkLater bulkKind = 6
 )
 
 // maxChunkBytes bounds the data of a bulk frame.
 const maxChunkBytes = 256 << 10
 
-// bulkFrame is any bulk frame. Its kind says which fields are used.
+// A bulkFrame is a decoded bulk frame. Its kind determines which fields are set.
 type bulkFrame struct {
 	kind   bulkKind
 	id     uint64
-	index  uint64 // raft index that the manifest stands for
+	index  uint64 // Raft index of the manifest
 	sum    uint64
 	total  uint64 // length of the manifest
 	part   ledger.SegmentPart
@@ -56,8 +57,9 @@ func (f *bulkFrame) encode() []byte {
 	return f.append(make([]byte, 0, 1+8+4*8+merkle.HashSize+len(f.data)))
 }
 
-// chunkRoom returns the frame of a chunk, and the part of it that the data is to be read into, which saves a copy.
-func chunkRoom(id, offset uint64, length uint32) (payload, data []byte) {
+// newChunkFrame returns an encoded chunk frame and its data section, so that the data can be read
+// into it without a copy.
+func newChunkFrame(id, offset uint64, length uint32) (payload, data []byte) {
 	f := bulkFrame{kind: bulkChunk, id: id, offset: offset}
 	const head = 1 + 8 + 8
 	payload = f.append(make([]byte, 0, head+int(length)))[:head+int(length)]
@@ -92,8 +94,8 @@ func (f *bulkFrame) append(b []byte) []byte {
 	return b
 }
 
-// parseBulk decodes a whole frame. The data aliases b. Offsets and lengths are within bounds: no sum of them overflows, or is
-// beyond the end of the manifest or segment.
+// parseBulk decodes a whole frame, whose data aliases b. It checks that offsets and lengths do not
+// overflow or extend past the end of the manifest or segment.
 func parseBulk(b []byte) (bulkFrame, error) {
 	d := wire.NewDecoder(b)
 	f := bulkFrame{kind: bulkKind(d.U8()), id: d.BE64()}
@@ -114,7 +116,7 @@ func parseBulk(b []byte) (bulkFrame, error) {
 	case bulkChunk:
 		f.offset = d.BE64()
 		f.data = d.Take(uint64(d.Left()))
-	case bulkRefusal, bulkLater:
+	case bulkRejection, bulkLater:
 	default:
 		fits = false
 	}

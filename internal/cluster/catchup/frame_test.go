@@ -50,17 +50,17 @@ func TestBulkRoundTrip(t *testing.T) {
 		}
 		hasData := f.kind == bulkManifest || f.kind == bulkChunk
 		if _, err := parseBulk(append(bytes.Clone(b), 0)); err == nil && !hasData {
-			t.Fatal("a byte too many is taken")
+			t.Fatal("a trailing byte is accepted")
 		}
 		if cut := rapid.IntRange(0, len(b)-1).Draw(t, "cut"); cut < len(b)-len(f.data) {
 			if _, err := parseBulk(b[:cut]); err == nil {
-				t.Fatalf("%d of %d bytes are taken", cut, len(b))
+				t.Fatalf("%d of %d bytes are accepted", cut, len(b))
 			}
 		}
 	})
 }
 
-// TestBulkBounds: frames with offsets or lengths out of bounds do not parse.
+// TestBulkBounds checks that frames with out-of-bounds offsets or lengths are rejected.
 func TestBulkBounds(t *testing.T) {
 	part := ledger.SegmentPart{FirstSeq: 1, LastSeq: 2, Bytes: 100}
 	for name, f := range map[string]bulkFrame{
@@ -68,7 +68,7 @@ func TestBulkBounds(t *testing.T) {
 		"chunk that overflows":    {kind: bulkChunkRequest, part: part, offset: 1<<64 - 10, length: 100},
 		"chunk of nothing":        {kind: bulkChunkRequest, part: part},
 		"chunk too long":          {kind: bulkChunkRequest, part: ledger.SegmentPart{Bytes: 1 << 40}, length: maxChunkBytes + 1},
-		"seqs turned":             {kind: bulkChunkRequest, part: ledger.SegmentPart{FirstSeq: 2, LastSeq: 1, Bytes: 9}, length: 1},
+		"seqs reversed":           {kind: bulkChunkRequest, part: ledger.SegmentPart{FirstSeq: 2, LastSeq: 1, Bytes: 9}, length: 1},
 		"too much data":           {kind: bulkChunk, data: make([]byte, maxChunkBytes+1)},
 		"manifest too long":       {kind: bulkManifest, total: ledger.MaxSnapshotBytes + 1},
 		"manifest beyond its end": {kind: bulkManifest, total: 10, offset: 5, data: make([]byte, 6)},
@@ -77,11 +77,11 @@ func TestBulkBounds(t *testing.T) {
 		"zero":                    {},
 	} {
 		if _, err := parseBulk(f.encode()); err == nil {
-			t.Errorf("%s is taken", name)
+			t.Errorf("%s is accepted", name)
 		}
 	}
 	if _, err := parseBulk(nil); err == nil {
-		t.Error("nothing is taken")
+		t.Error("an empty frame is accepted")
 	}
 }
 
@@ -92,7 +92,7 @@ func FuzzParseBulk(f *testing.F) {
 		{kind: bulkManifest, id: 2, index: 7, sum: 9, total: 5, data: []byte("hello")},
 		{kind: bulkChunkRequest, id: 3, part: part, offset: 10, length: 90},
 		{kind: bulkChunk, id: 4, offset: 10, data: []byte("bytes")},
-		{kind: bulkRefusal, id: 5},
+		{kind: bulkRejection, id: 5},
 	} {
 		f.Add(frame.encode())
 	}

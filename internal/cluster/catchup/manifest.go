@@ -9,14 +9,15 @@ import (
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
-// requestManifest asks for the next piece of the manifest. The member that offered the snapshot is asked first, then any
-// other. In another region, the member that is to give the segments is asked first.
+// requestManifest requests the next chunk of the manifest, preferably from the member that offered
+// the snapshot. For a snapshot in another region, it prefers the member that will supply the
+// segments.
 func (s *Copier) requestManifest(now time.Time) bool {
 	m := &s.manifest
 	if len(s.requests) > 0 {
 		return false
 	}
-	if s.current.Index < s.opts.MinIndex() { // the log has brought this member far enough
+	if s.current.Index < s.opts.MinIndex() { // this member has caught up through the log
 		s.reset()
 		return true
 	}
@@ -24,12 +25,12 @@ func (s *Copier) requestManifest(now time.Time) bool {
 		s.reset()
 		return true
 	}
-	if relay := s.relay(); relay != nil && now.Before(relay.notBefore) {
+	if relay := s.activeRelay(); relay != nil && now.Before(relay.notBefore) {
 		return false
 	}
 	if m.from == nil || now.Before(m.from.notBefore) {
 		*m = manifestCopy{from: s.idleSource(now, func(o *source) bool { return o.id == s.current.From })}
-		if s.fromAfar {
+		if s.crossRegion {
 			m.from = s.farSource(func(o *source) bool { return !now.Before(o.notBefore) })
 		}
 		if m.from == nil {
@@ -39,11 +40,11 @@ func (s *Copier) requestManifest(now time.Time) bool {
 			return false
 		}
 	}
-	return s.send(m.from, bulkFrame{kind: bulkManifestRequest, sum: m.sum, offset: uint64(len(m.data))}, nil, now)
+	return s.sendRequest(m.from, bulkFrame{kind: bulkManifestRequest, sum: m.sum, offset: uint64(len(m.data))}, nil, now)
 }
 
-// isSuperseded says whether a goal that goalBeyond returned is to be given up: this member can apply again, a leader offers a
-// snapshot, or there is a repair to do, which goes first.
+// isSuperseded reports whether to abandon a goal from goalBeyond, because this member can apply
+// again, a leader has offered a snapshot, or a repair takes priority.
 func (s *Copier) isSuperseded() bool {
 	s.mu.Lock()
 	repairs := len(s.damaged) > 0 || s.goal != nil
@@ -51,21 +52,21 @@ func (s *Copier) isSuperseded() bool {
 	return repairs || !s.opts.Stuck()
 }
 
-// handleManifest takes a piece of the manifest; false when it is not the piece that was asked for.
-func (s *Copier) handleManifest(r *pieceRequest, f bulkFrame) bool {
+// handleManifest handles a manifest chunk. It returns false if that is not the requested chunk.
+func (s *Copier) handleManifest(r *chunkRequest, f bulkFrame) bool {
 	m, now := &s.manifest, s.opts.Now()
 	if s.phase != phaseManifest || r.to != m.from {
 		return false
 	}
 	retry := func() {
-		m.from.fail(now)
+		m.from.backOff(now)
 		s.startOver()
 	}
 	switch {
-	case f.kind == bulkLater && r.to == s.relay():
+	case f.kind == bulkLater && r.to == s.activeRelay():
 		r.to.notBefore = now.Add(laterPause)
 		return true
-	case f.kind == bulkRefusal || f.kind == bulkLater:
+	case f.kind == bulkRejection || f.kind == bulkLater:
 		retry()
 		return true
 	case f.kind != bulkManifest || f.offset != r.offset || len(f.data) == 0 ||
@@ -79,22 +80,22 @@ func (s *Copier) handleManifest(r *pieceRequest, f bulkFrame) bool {
 	if uint64(len(m.data)) < m.total {
 		return true
 	}
-	if err := s.stage(); err != nil {
-		s.opts.Logger.Warn("the manifest of a peer is of no use; another is asked for", "from", m.from.id, "error", err)
+	if err := s.stageManifest(); err != nil {
+		s.opts.Logger.Warn("unusable manifest from peer; requesting another", "from", m.from.id, "error", err)
 		retry()
 	}
 	return true
 }
 
-// stage checks a manifest that has arrived whole and begins to stage its state.
-func (s *Copier) stage() error {
+// stageManifest validates a complete manifest and starts staging its state.
+func (s *Copier) stageManifest() error {
 	m := &s.manifest
 	if sum := xxhash.Sum64(m.data); sum != m.sum {
-		return fmt.Errorf("its checksum is %016x, computed %016x", m.sum, sum)
+		return fmt.Errorf("manifest checksum is %016x, computed %016x", m.sum, sum)
 	}
 	least := max(s.opts.MinIndex(), s.current.Index)
-	if m.from == s.relay() {
-		least = s.opts.MinIndex() // the relay's log goes on from its snapshot, whichever that is
+	if m.from == s.activeRelay() {
+		least = s.opts.MinIndex() // the relay's log continues from whichever snapshot it has
 	}
 	staging, err := s.opts.Ledger.Stage(m.data, ledger.StageOptions{SyncBytes: s.syncBytes(), LocalBytes: s.opts.LocalBytes,
 		Keep: s.opts.Keep})
@@ -103,7 +104,7 @@ func (s *Copier) stage() error {
 	}
 	index, _, members := staging.SealPoint()
 	if index < least {
-		err = fmt.Errorf("it is as of index %d, and less than %d does not help", index, least)
+		err = fmt.Errorf("manifest is at index %d, but at least %d is required", index, least)
 	} else {
 		_, err = membersOf(members)
 	}
@@ -114,18 +115,19 @@ func (s *Copier) stage() error {
 	s.staging, s.phase = staging, phaseExamine
 	s.updateShare(func(sh *share) { sh.manifest = &keptManifest{index: m.index, sum: m.sum, encoded: m.data} })
 	m.data = nil
-	s.opts.Logger.Info("fetching a snapshot: the manifest is here", "from", m.from.id, "index", index)
-	s.setProgress(fmt.Sprintf("looking at which segments of the snapshot at %d are here", index))
+	s.opts.Logger.Info("fetching a snapshot: manifest received", "from", m.from.id, "index", index)
+	s.setProgress(fmt.Sprintf("examining local segments for the snapshot at %d", index))
 	return nil
 }
 
-// syncBytes is how much of a segment is written between two syncs. A power cut loses at most twice that, which is one
-// fetchWindow.
+// syncBytes returns the number of segment bytes written between syncs. A power loss discards at
+// most twice that, which is one fetchWindow.
 func (s *Copier) syncBytes() uint64 { return fetchWindow / 2 * uint64(s.opts.ChunkBytes) }
 
-// examine searches this member's files for the next segment of the snapshot. After the last one it lists those that are
-// missing. What it reads counts from now on, so that the time of reading is a part of the pause that the rate asks for.
-func (s *Copier) examine(now time.Time) error {
+// examineNext searches the local files for the snapshot's next segment, and after the last one
+// lists the missing segments. Bytes read are charged as of now, so that the time spent reading
+// counts toward the rate limiter's delay.
+func (s *Copier) examineNext(now time.Time) error {
 	before := s.staging.BytesRead()
 	done, err := s.staging.Examine()
 	s.renewShare()
@@ -138,7 +140,7 @@ func (s *Copier) examine(now time.Time) error {
 	missing := make(map[ledger.SegmentPart]bool)
 	for _, part := range s.staging.Missing() {
 		c := &segmentCopy{part: part}
-		c.rewind(s.offset(c))
+		c.rewind(s.receivedBytes(c))
 		s.segments = append(s.segments, c)
 		missing[part] = true
 		bytes += part.Bytes
@@ -146,7 +148,7 @@ func (s *Copier) examine(now time.Time) error {
 	}
 	s.updateShare(func(sh *share) { sh.missing = missing })
 	s.phase, s.fetched = phaseCopy, 0
-	s.opts.Logger.Info("fetching a snapshot: what is missing is known", "segments", len(s.segments), "bytes", bytes,
+	s.opts.Logger.Info("fetching a snapshot: missing segments identified", "segments", len(s.segments), "bytes", bytes,
 		"bytes_here", here)
 	return nil
 }

@@ -30,10 +30,10 @@ type copyMember struct {
 	s   *Copier
 	log [][]byte
 
-	hook        vfs.Hook // of its disk, from the next start on
+	hook        vfs.Hook // disk hook, effective from the next start
 	rebuild     bool
 	rate        int64
-	stagedCount int // snapshots that were complete
+	stagedCount int // number of completed snapshots
 	failed      error
 }
 
@@ -80,8 +80,8 @@ func (m *copyMember) others() (ids []uint64) {
 	return ids
 }
 
-// damageFile damages a member's file of a segment.
-func (m *copyMember) damageFile(segment string) {
+// corruptFile corrupts a member's segment file.
+func (m *copyMember) corruptFile(segment string) {
 	m.net.t.Helper()
 	f, err := m.mem.OpenRW("data/segments/" + segment + ".seg")
 	if err == nil {
@@ -92,19 +92,19 @@ func (m *copyMember) damageFile(segment string) {
 	}
 }
 
-// restart ends a member by a power cut, and starts it again.
+// restart restarts a member after a simulated power loss.
 func (m *copyMember) restart(o vfs.CrashOptions) {
 	m.mem = m.mem.CrashClone(o)
 	m.open()
 }
 
-// fetchFrom has a member fetch the state of another one.
+// fetchFrom makes a member fetch another's state.
 func (m *copyMember) fetchFrom(from *copyMember) {
 	index, _, _ := from.l.SealPoint()
 	m.s.SetGoal(Goal{From: from.id, Index: index, Peers: m.others()})
 }
 
-// apply appends a command to the log and applies it at some members.
+// apply appends a command to the log and applies it on the given members.
 func (c *copyNet) apply(data []byte, at ...*copyMember) {
 	c.t.Helper()
 	for _, m := range at {
@@ -117,7 +117,7 @@ func (c *copyNet) apply(data []byte, at ...*copyMember) {
 	}
 }
 
-// segment makes a segment of about this many bytes at some members.
+// segment creates a segment of about the given size on the given members.
 func (c *copyNet) segment(size int, at ...*copyMember) {
 	c.t.Helper()
 	r := rand.New(rand.NewPCG(uint64(len(at[0].log)), 0))
@@ -148,13 +148,13 @@ func (c *copyNet) segment(size int, at ...*copyMember) {
 	c.flush(at...)
 }
 
-// flush does all work of the flusher at some members.
+// flush runs the flusher to completion on the given members.
 func (c *copyNet) flush(at ...*copyMember) {
 	c.t.Helper()
 	c.stepAll((*ledger.Ledger).FlushStep, at)
 }
 
-// compact does all work of the compactor at some members.
+// compact runs the compactor to completion on the given members.
 func (c *copyNet) compact(at ...*copyMember) {
 	c.t.Helper()
 	c.stepAll((*ledger.Ledger).CompactStep, at)

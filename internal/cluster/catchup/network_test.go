@@ -8,16 +8,16 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// copyNet is a network of members without their nodes: each has a ledger, a fetcher and a server. The clock moves when nobody
-// has anything to do.
+// A copyNet is a simulated network of members, each with a ledger, a fetcher and a server but no
+// node. The clock advances when all are idle.
 type copyNet struct {
 	t       *testing.T
 	now     time.Time
 	members []*copyMember
 	queue   []bulkPacket
-	// intercept, if it is set, returns the frames that are delivered in place of one.
+	// intercept, if set, returns the frames to deliver in place of a given frame.
 	intercept func(p bulkPacket) []bulkPacket
-	bytes     int // of data delivered to members
+	bytes     int // data bytes delivered
 }
 
 type bulkPacket struct {
@@ -35,8 +35,8 @@ func newCopyNet(t *testing.T, members int) *copyNet {
 	return c
 }
 
-// step delivers one frame and has each member do one piece of work. When there was nothing to do the clock moves, and step
-// returns false.
+// step delivers one frame and runs one step on each member. If all are idle, it advances the clock
+// and returns false.
 func (c *copyNet) step() bool {
 	worked := false
 	if len(c.queue) > 0 {
@@ -73,7 +73,7 @@ func (c *copyNet) run(done func() bool) {
 		}
 		c.step()
 	}
-	c.t.Fatal("it does not end: " + c.members[0].s.Progress())
+	c.t.Fatal("the fetch does not finish: " + c.members[0].s.Progress())
 }
 
 // fetch waits until a member has staged a snapshot, and installs it.

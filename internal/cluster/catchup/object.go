@@ -11,45 +11,46 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// A missing segment that has an object comes from the first of these that can give it:
+// A missing segment that has an object is fetched from the first of these that can supply it:
 //
-//	1. a member other than the one that offers the snapshot, which is the leader and has the writes to do
-//	2. the object store
-//	3. the leader
+//  1. A member other than the one that offered the snapshot, which is the leader and is busy with
+//     writes.
+//  2. The object store.
+//  3. The leader.
 //
-// A repair asks every member before the store. Segments that this member would evict at once are not fetched at all
-// (ledger.StageOptions.LocalBytes).
+// A repair tries every member before the store. Segments that this member would evict immediately
+// are not fetched (see ledger.StageOptions.LocalBytes).
 
 const (
-	// storePieceBytes is the size of one request to the store, and storeTimeout how long it may take. The fetcher does
-	// nothing else meanwhile.
-	storePieceBytes = 4 << 20
+	// storeChunkBytes is the size of an object store request, and storeTimeout is its timeout. The
+	// fetcher is blocked during the request.
+	storeChunkBytes = 4 << 20
 	storeTimeout    = 10 * time.Second
-	// damagedObjectPause is the pause before the store is asked again after it gave a damaged object.
-	damagedObjectPause = time.Minute
+	// corruptObjectPause is the backoff after the store returns a corrupt object.
+	corruptObjectPause = time.Minute
 )
 
-// provider is who gives the next piece of a segment.
+// A provider is the kind of source for a segment's next chunk.
 type provider uint8
 
 const (
 	memberProvides provider = iota
 	storeProvides
-	nobodyProvides // for now
+	noProvider // none is available yet
 )
 
-// chooseProvider returns who gives the next piece of a segment that has no source yet. If a member other than the leader can
-// give it, that one becomes the segment's source.
+// chooseProvider selects the provider for a segment that has no source. If a member other than the
+// leader can supply it, that member becomes its source.
 func (s *Copier) chooseProvider(c *segmentCopy, now time.Time) provider {
-	if relay := s.relay(); relay != nil && !c.storeBegun && !slices.Contains(c.excluded, relay.id) {
+	if relay := s.activeRelay(); relay != nil && !c.storeBegun && !slices.Contains(c.excluded, relay.id) {
 		c.from = relay
 		return memberProvides
 	}
-	if c.objectDamaged || !s.staging.HasObject(c.part) {
+	if c.objectCorrupt || !s.staging.HasObject(c.part) {
 		return memberProvides
 	}
 	if !c.storeBegun {
-		mayGive := s.mayGive(c, now)
+		mayGive := s.sourceFilter(c, now)
 		suits := func(o *source) bool {
 			return (s.current.repair || o.id != s.current.From && !o.far) && mayGive(o)
 		}
@@ -57,23 +58,23 @@ func (s *Copier) chooseProvider(c *segmentCopy, now time.Time) provider {
 			return memberProvides
 		}
 		if slices.ContainsFunc(s.sources, suits) {
-			return nobodyProvides // it is busy, and may have the segment
+			return noProvider // a busy member may have the segment
 		}
 	}
 	switch {
 	case now.Before(s.storeRetryAt) && len(c.excluded) < len(s.sources):
-		return memberProvides // the leader is left
+		return memberProvides // fall back to the leader
 	case now.Before(s.storeRetryAt) || s.rate.Wait(now) > 0:
-		return nobodyProvides
+		return noProvider
 	}
 	return storeProvides
 }
 
-// fetchObject fetches the next piece of a segment's object from the store.
+// fetchObject downloads the next chunk of a segment's object.
 func (s *Copier) fetchObject(c *segmentCopy, now time.Time) error {
 	ctx, cancel := context.WithTimeout(context.Background(), storeTimeout)
 	defer cancel()
-	n, done, err := s.staging.FetchObject(ctx, c.part, storePieceBytes)
+	n, done, err := s.staging.FetchObject(ctx, c.part, storeChunkBytes)
 	s.rate.Take(now, int64(n))
 	s.fetched += n
 	if n > 0 {
@@ -92,31 +93,31 @@ func (s *Copier) fetchObject(c *segmentCopy, now time.Time) error {
 	case !errors.As(err, &cold):
 		return err
 	default:
-		c.storeBegun, c.objectDamaged = false, vfs.IsCorrupt(err)
+		c.storeBegun, c.objectCorrupt = false, vfs.IsCorrupt(err)
 		pause := fetchPause
-		if c.objectDamaged {
-			pause = damagedObjectPause
+		if c.objectCorrupt {
+			pause = corruptObjectPause
 		}
 		s.storeRetryAt = now.Add(pause)
-		s.opts.Logger.Warn("a segment cannot be had from the object store now", "segment", c.part.ID(), "error", err,
+		s.opts.Logger.Warn("failed to fetch segment from the object store", "segment", c.part.ID(), "error", err,
 			"left_alone_for", pause)
 	}
 	return nil
 }
 
-// recordOrigin records where a segment of a repair came from.
+// recordOrigin records the source of a repaired segment.
 func (s *Copier) recordOrigin(c *segmentCopy, from string) {
 	if s.origins != nil {
 		s.origins[c.part.ID()] = from
 	}
 }
 
-// giveUpObject ends the search for a file that a damaged object could be made of, because no member has one of its length.
-// This node's state does not depend on the object, so the node goes on.
+// giveUpObject abandons the repair of a corrupt object because no member has a file of its length.
+// This node's state does not depend on the object, so the node keeps running.
 func (s *Copier) giveUpObject(c *segmentCopy) {
 	id := c.part.ID()
-	s.opts.Logger.Error("the object of a segment is damaged, and no member has a file of its length", "segment", id)
-	s.clearDamaged(map[string]bool{id: true})
-	s.reset() // the next step begins with what is left
+	s.opts.Logger.Error("segment object is corrupt, and no member has a file of its length", "segment", id)
+	s.clearCorrupt(map[string]bool{id: true})
+	s.reset() // the next step starts any remaining work
 	s.opts.ObjectLost(id)
 }

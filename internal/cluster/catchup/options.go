@@ -11,48 +11,53 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 )
 
-// Options are what a Copier needs of its member.
+// Options configures a Copier.
 type Options struct {
 	Ledger     *ledger.Ledger
 	Now        func() time.Time
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer // may be nil
 
-	// Send gives a frame to the network, which may refuse it.
+	// Send queues a frame for a member and reports whether the network accepted it.
 	Send func(to uint64, payload []byte) bool
 	// Peers returns the ids of the other members.
 	Peers func() []uint64
-	// Region returns the region of a member, and whether it is another one than this member's. Default: none, and no.
+	// Region returns a member's region and whether it differs from this member's. By default there
+	// are no regions.
 	Region func(id uint64) (name string, far bool)
-	// MinIndex returns the least index of a snapshot that is of use to this member: beyond its own state, and not before the
-	// start of its log.
+	// MinIndex returns the lowest snapshot index that is useful to this member: beyond its own
+	// state, and not before the start of its log.
 	MinIndex func() uint64
-	// Stuck says that this member has long been unable to apply the next entry (ledger.Ledger.ApplyStuck). Default: never.
+	// Stuck, if set, reports whether this member has long been unable to apply the next entry (see
+	// ledger.Ledger.ApplyStuck).
 	Stuck func() bool
 
-	// Staged is called when a snapshot has arrived whole; Copier.Staged then returns it.
+	// Staged is called when a snapshot is complete and available from Copier.Staged.
 	Staged func()
-	// Irreparable is called when neither another member nor the store has a file that is damaged here.
+	// Irreparable is called when neither another member nor the store can replace a corrupt local
+	// file.
 	Irreparable func(error)
-	// Repaired is called when the repair of a segment is over. from is where its new file came from; empty when the old one
-	// was read again and is whole. May be nil.
+	// Repaired, if set, is called when a segment's repair completes. from is the source of the new
+	// file, or empty if the old file turned out to be valid.
 	Repaired func(segment, from string)
-	// ObjectLost is called when no member has a file that a segment's damaged object could be made of. May be nil.
+	// ObjectLost, if set, is called when no member has a file from which to restore a segment's
+	// corrupt object.
 	ObjectLost func(segment string)
 
-	// LocalBytes and Keep are those of [ledger.StageOptions]: segments that this member would evict at once are not fetched.
+	// LocalBytes and Keep are passed to [ledger.StageOptions], so that segments that this member
+	// would evict immediately are not fetched.
 	LocalBytes uint64
 	Keep       func(*manifest.Segment) bool
-	// Private says that other members do not reach the store with this member's evicted segments, which are therefore served,
-	// too.
+	// Private indicates that other members cannot reach this member's object store, so it also
+	// serves its evicted segments.
 	Private bool
 
-	// BytesPerSecond bounds what is served and, by itself, what is fetched. Negative: no bound.
+	// BytesPerSecond limits serving and fetching separately. A negative value means no limit.
 	BytesPerSecond int64
-	// ChunkBytes is the length of a piece. Default: the greatest that members serve.
+	// ChunkBytes is the size of a chunk. The default is the largest that members serve.
 	ChunkBytes uint32
-	// FirstRequest is the id before that of the first request. It must be random, so that answers to an earlier process of this
-	// member match no request.
+	// FirstRequest is the ID preceding the first request's. It must be random, so that responses to
+	// an earlier process of this member match no request.
 	FirstRequest uint64
 }
 
@@ -75,7 +80,7 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// rateBurst is the time whose bytes may be sent at once. It is short, to spread the load.
+// rateBurst is the rate limiter's burst, expressed as a duration. It is short, to spread the load.
 const rateBurst = time.Second / 32
 
 // rateOf returns a limiter for one direction.

@@ -5,25 +5,27 @@ import (
 	"time"
 )
 
-// Where members stand in several regions, a segment comes from the first of these that can give it:
+// In a multi-region cluster, a segment is fetched from the first of these that can supply it:
 //
-//	1. the relay that has offered the snapshot, even if the segment is still on its way there (share.go)
-//	2. another member of this region, or the object store (object.go)
-//	3. one member of another region at a time, a follower before the leader
+//  1. The relay that offered the snapshot, even if it is still fetching the segment (share.go).
+//  2. Another member in this region, or the object store (object.go).
+//  3. One member in another region at a time, preferring a follower to the leader.
 
 const (
-	// farWindow is how many requests to a member of another region are under way at a time: 7 MiB, which fill 100 Mbit/s up to a
-	// round trip of half a second. It is less than maxServeQueueOfPeer.
+	// farWindow limits the requests in flight to a member in another region. Its 7 MiB saturate 100
+	// Mbit/s at round-trip times up to half a second. It is less than maxServeQueueOfPeer.
 	farWindow = 28
-	// farTimeout is how long such a member may take from one answer to the next. Each timeout doubles it, maxFarDoublings times at
-	// most, so that the slowest line gets a piece through.
+	// farTimeout is the longest allowed gap between responses from such a member. Each timeout
+	// doubles it, up to maxFarDoublings times, so that even the slowest link can deliver a chunk.
 	farTimeout      = 4 * time.Second
 	maxFarDoublings = 4
-	// silentNeighbourPause is the pause of a neighbour that did not answer, while the line to another region waited for it.
-	silentNeighbourPause = 15 * time.Second
-	// maxRelayFailures is how often in a row a relay may fail before others are asked.
+	// silentNeighborPause is the backoff for a same-region peer that timed out while the
+	// cross-region link was idle waiting for it.
+	silentNeighborPause = 15 * time.Second
+	// maxRelayFailures is the number of consecutive relay failures after which other sources are
+	// used.
 	maxRelayFailures = 5
-	// laterPause is the pause before a relay is asked again for what it is still fetching.
+	// laterPause is the delay before asking a relay again for data that it is still fetching.
 	laterPause = 250 * time.Millisecond
 )
 
@@ -41,27 +43,28 @@ func (o *source) timeout() time.Duration {
 	return fetchTimeout
 }
 
-// fail pauses a source that was of no use.
-func (o *source) fail(now time.Time) {
+// backOff pauses a source after a failure.
+func (o *source) backOff(now time.Time) {
 	if !now.Before(o.notBefore) {
 		o.failures++
 	}
 	o.notBefore = now.Add(fetchPause)
 }
 
-// timeOut pauses a source that has not answered.
+// timeOut pauses a source that did not respond.
 func (s *Copier) timeOut(o *source, now time.Time) {
 	if !now.Before(o.notBefore) {
 		o.timeouts++
 	}
-	o.fail(now)
-	if s.fromAfar && !o.far {
-		o.notBefore = now.Add(silentNeighbourPause)
+	o.backOff(now)
+	if s.crossRegion && !o.far {
+		o.notBefore = now.Add(silentNeighborPause)
 	}
 }
 
-// extendDeadlines gives new time to the requests that waited behind one which a far member has answered.
-func (s *Copier) extendDeadlines(answered *pieceRequest) {
+// extendDeadlines resets the deadlines of the requests queued after one that a remote member has
+// answered.
+func (s *Copier) extendDeadlines(answered *chunkRequest) {
 	for _, r := range s.requests {
 		if r.to.far && r.to == answered.to && int64(r.id-answered.id) > 0 {
 			r.deadline = s.opts.Now().Add(r.to.timeout())
@@ -69,8 +72,9 @@ func (s *Copier) extendDeadlines(answered *pieceRequest) {
 	}
 }
 
-// relay returns the relay that has offered the snapshot, as long as it is worth waiting for; else nil.
-func (s *Copier) relay() *source {
+// activeRelay returns the relay that offered the snapshot, or nil if there is none or it has failed
+// too often.
+func (s *Copier) activeRelay() *source {
 	for _, o := range s.sources {
 		if s.current.Relayed && o.id == s.current.From && o.failures < maxRelayFailures {
 			return o
@@ -79,8 +83,9 @@ func (s *Copier) relay() *source {
 	return nil
 }
 
-// mayGive returns the test of whether a source may be asked for a segment. A busy neighbour is waited for.
-func (s *Copier) mayGive(c *segmentCopy, now time.Time) func(*source) bool {
+// sourceFilter returns a predicate for the sources that may be asked for a segment. It prefers
+// waiting for a busy same-region peer to using another region.
+func (s *Copier) sourceFilter(c *segmentCopy, now time.Time) func(*source) bool {
 	able := func(o *source) bool { return !slices.Contains(c.excluded, o.id) && !now.Before(o.notBefore) }
 	if slices.ContainsFunc(s.sources, func(o *source) bool { return !o.far && able(o) }) {
 		return func(o *source) bool { return !o.far && able(o) }
@@ -89,30 +94,31 @@ func (s *Copier) mayGive(c *segmentCopy, now time.Time) func(*source) bool {
 	return func(o *source) bool { return o == best }
 }
 
-// farSource returns the best of the able members of other regions; nil when there is none.
+// farSource returns the best able member in another region, or nil.
 func (s *Copier) farSource(able func(*source) bool) (best *source) {
 	for _, o := range s.sources {
-		if o.far && able(o) && (best == nil || o.failures < best.failures || o.failures == best.failures && s.rank(o) < s.rank(best)) {
+		if o.far && able(o) && (best == nil || o.failures < best.failures || o.failures == best.failures && s.rankSource(o) < s.rankSource(best)) {
 			best = o
 		}
 	}
 	return best
 }
 
-// rank orders the members of other regions, the best first.
-func (s *Copier) rank(o *source) int {
+// rankSource ranks a member in another region. Lower is better.
+func (s *Copier) rankSource(o *source) int {
 	switch {
-	case o.id == s.current.From: // the leader has the writes to do
+	case o.id == s.current.From: // the leader is busy with writes
 		return 2
-	case o == s.manifest.from: // it keeps the manifest's segments while it is asked for them
+	case o == s.manifest.from: // it retains the manifest's segments while they are being requested
 		return 0
-	case o.besideLeader:
+	case o.inLeaderRegion:
 		return 1
 	}
 	return 3
 }
 
-// Withdraw ends the fetching of a snapshot that was offered, unless it is whole. What has arrived stays on disk.
+// Withdraw cancels the fetch of an offered snapshot, unless it is complete. Received data stays on
+// disk.
 func (s *Copier) Withdraw() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -120,7 +126,7 @@ func (s *Copier) Withdraw() {
 	wake(s.fetchWoken)
 }
 
-// isOutdated says whether the current goal was withdrawn, or the region has another relay by now.
+// isOutdated reports whether the current goal was withdrawn or the region's relay has changed.
 func (s *Copier) isOutdated() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

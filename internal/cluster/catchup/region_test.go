@@ -7,17 +7,18 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 )
 
-// twoRegions has a leader and a follower with the same segments, and three empty members behind a line that takes its time.
+// twoRegions has a leader and a follower with the same segments, and three empty members across a
+// slow link.
 type twoRegions struct {
 	*copyNet
 	leader, follower *copyMember
 	replicas         []*copyMember
-	each             time.Duration // that the line takes for a piece
+	each             time.Duration // transfer time per chunk
 	line             []bulkPacket
-	longest          int // of line
+	longest          int // peak length of the link's queue
 	free             time.Time
 	dead             uint64
-	given            map[uint64]int // bytes of segments that were put on the line, by sender
+	given            map[uint64]int // segment bytes sent over the link, by sender
 }
 
 func newTwoRegions(t *testing.T) *twoRegions {
@@ -46,11 +47,12 @@ func newTwoRegions(t *testing.T) *twoRegions {
 	return w
 }
 
-// offer has the first member fetch from the leader, and the others from the first.
+// offer makes the first member fetch from the leader, and the others from the first.
 func (w *twoRegions) offer(members ...*copyMember) {
 	members[0].fetchFrom(w.leader)
 	for _, m := range members[1:] {
-		m.s.SetGoal(Goal{From: members[0].id, Index: 1 << 20, Peers: m.others(), Relayed: true}) // newer than what the relay fetches
+		// newer than the relay's snapshot
+		m.s.SetGoal(Goal{From: members[0].id, Index: 1 << 20, Peers: m.others(), Relayed: true})
 	}
 }
 
@@ -66,7 +68,8 @@ func (w *twoRegions) until(done func() bool) {
 	})
 }
 
-// finish waits for the members' snapshots, and checks that at most so many pieces crossed twice.
+// finish waits for the members' snapshots and limits how many chunks may have crossed the link
+// twice.
 func (w *twoRegions) finish(twice int, members ...*copyMember) {
 	w.t.Helper()
 	for _, m := range members {
@@ -88,14 +91,14 @@ func TestSnapshotCrossesOnce(t *testing.T) {
 	}
 	w.finish(0, w.replicas...)
 	if w.given[w.leader.id] > 0 || w.longest != farWindow {
-		t.Errorf("given: %v, with %d pieces under way at most", w.given, w.longest)
+		t.Errorf("sent: %v, with at most %d chunks in flight", w.given, w.longest)
 	}
 	if got := testutil.ToFloat64(w.replicas[0].s.metrics.farBytes); int(got) != w.given[w.follower.id] {
 		t.Errorf("%v bytes are counted of %v", got, w.given)
 	}
 }
 
-func TestNeighbourGivesWhatTheLeaderOffers(t *testing.T) {
+func TestNeighborServesOfferedSnapshot(t *testing.T) {
 	w := newTwoRegions(t)
 	for _, m := range w.replicas {
 		w.offer(m)
@@ -103,7 +106,7 @@ func TestNeighbourGivesWhatTheLeaderOffers(t *testing.T) {
 	}
 }
 
-func TestNextRelayGoesOnWhereTheFirstDied(t *testing.T) {
+func TestNextRelayResumesTransfer(t *testing.T) {
 	w := newTwoRegions(t)
 	w.offer(w.replicas...)
 	w.until(func() bool { return w.replicas[1].s.fetched > 30_000 })
@@ -112,7 +115,7 @@ func TestNextRelayGoesOnWhereTheFirstDied(t *testing.T) {
 	w.finish(farWindow+2*fetchWindow, w.replicas[1:]...)
 }
 
-func TestSilentRelayIsNotWaitedForEver(t *testing.T) {
+func TestUnresponsiveRelayIsAbandoned(t *testing.T) {
 	w := newTwoRegions(t)
 	w.offer(w.replicas[:2]...)
 	w.until(func() bool { return w.replicas[1].s.fetched > 30_000 })
@@ -120,14 +123,14 @@ func TestSilentRelayIsNotWaitedForEver(t *testing.T) {
 	w.finish(farWindow+2*fetchWindow, w.replicas[1])
 }
 
-func TestLeaderGivesWhenTheFarFollowerIsDead(t *testing.T) {
+func TestLeaderServesWhenRemoteFollowerIsDown(t *testing.T) {
 	w := newTwoRegions(t)
 	w.dead = w.follower.id
 	w.offer(w.replicas...)
 	w.finish(0, w.replicas...)
 }
 
-func TestSlowLineRepeatsNothing(t *testing.T) {
+func TestSlowLinkCausesNoRetransmits(t *testing.T) {
 	w := newTwoRegions(t)
 	w.each = 3 * time.Second
 	w.offer(w.replicas[0])
@@ -142,13 +145,13 @@ func TestWithdrawEndsTheCopy(t *testing.T) {
 	m.s.Withdraw()
 	w.until(func() bool { return len(w.line) == 0 })
 	if m.stagedCount > 0 || m.s.Progress() != "" {
-		t.Fatalf("it goes on: %s", m.s.Progress())
+		t.Fatalf("the fetch did not stop: %s", m.s.Progress())
 	}
 	w.offer(m)
 	w.finish(farWindow+fetchWindow, m)
 }
 
-func TestRelayKeepsWhatASlowNeighbourCopies(t *testing.T) {
+func TestRelayRetainsSnapshotForSlowNeighbor(t *testing.T) {
 	w := newTwoRegions(t)
 	relay, slow := w.replicas[0], w.replicas[1]
 	slow.s.rate.BytesPerSecond = 500
@@ -159,12 +162,12 @@ func TestRelayKeepsWhatASlowNeighbourCopies(t *testing.T) {
 	}
 }
 
-func TestLineStaysBusyFromSegmentToSegment(t *testing.T) {
+func TestLinkStaysBusyAcrossSegments(t *testing.T) {
 	w := newTwoRegions(t)
 	began := w.now
 	w.offer(w.replicas...)
 	w.finish(0, w.replicas...)
 	if took, least := w.now.Sub(began), time.Duration(segmentBytes(w.leader.l, 0)/testChunk)*w.each; took > least*105/100 {
-		t.Errorf("it took %v of simulated time, and the line needs %v", took, least)
+		t.Errorf("took %v of simulated time, but the link needs only %v", took, least)
 	}
 }

@@ -8,14 +8,15 @@ import (
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
-// A read that meets damage in a segment's file fails, and the node has the whole file fetched from another member while it
-// goes on. The state is not affected. Only when Apply needs the damaged segment does the node end, to rebuild its state at
-// the next start.
+// A read that finds corruption in a segment file fails, and the node fetches the whole file from
+// another member while it keeps running. The state is unaffected. The node stops only if Apply
+// needs the corrupt segment, and then rebuilds its state at the next start.
 
-// Repair has a segment repaired whose file or object is damaged. Any goroutine may call it.
+// Repair schedules the repair of a segment whose file or object is corrupt. It is safe for
+// concurrent use.
 func (s *Copier) Repair(id, problem string) {
 	s.mu.Lock()
-	// The map is replaced, since the fetcher reads the old one without the lock.
+	// Copy the map, because the fetcher reads it without the lock.
 	damaged := make(map[string]string, len(s.damaged)+1)
 	maps.Copy(damaged, s.damaged)
 	damaged[id] = problem
@@ -24,13 +25,13 @@ func (s *Copier) Repair(id, problem string) {
 	wake(s.fetchWoken)
 }
 
-// beginRepair begins to fetch one damaged segment. The damaged segments take turns, so that one that nobody can give now
-// delays no other.
+// beginRepair starts fetching one corrupt segment. Segments are tried round-robin, so an
+// unavailable one does not delay the others.
 func (s *Copier) beginRepair() bool {
 	now := s.opts.Now()
-	s.retryAt = now.Add(fetchPause) // a failure below leaves this pause
+	s.retryAt = now.Add(fetchPause) // backoff that applies if a step below fails
 	peers := s.opts.Peers()
-	damaged := s.repairable(len(peers) > 0)
+	damaged := s.repairableSegments(len(peers) > 0)
 	if len(damaged) == 0 {
 		return false
 	}
@@ -42,7 +43,7 @@ func (s *Copier) beginRepair() bool {
 	staging, err := s.opts.Ledger.Stage(encoded, ledger.StageOptions{Doubt: map[string]bool{s.repairing: true},
 		SyncBytes: s.syncBytes()})
 	if err != nil {
-		s.opts.Logger.Warn("a damaged segment cannot be repaired now; it is tried again", "segment", s.repairing, "error", err,
+		s.opts.Logger.Warn("cannot repair corrupt segment yet; retrying", "segment", s.repairing, "error", err,
 			"retry_in", fetchPause)
 		return false
 	}
@@ -50,12 +51,12 @@ func (s *Copier) beginRepair() bool {
 	s.manifest.index = index
 	s.staging, s.phase, s.retryAt = staging, phaseExamine, now
 	s.origins = make(map[string]string)
-	s.opts.Logger.Info("repairing a damaged segment", "segment", s.repairing, "damaged", len(damaged))
-	s.setProgress("repairing damaged segments")
+	s.opts.Logger.Info("repairing corrupt segment", "segment", s.repairing, "damaged", len(damaged))
+	s.setProgress("repairing corrupt segments")
 	return true
 }
 
-// nextAfter returns the id that follows last in a set that is not empty; after the greatest comes the least.
+// nextAfter returns the ID that follows last in a non-empty set, wrapping around.
 func nextAfter(ids map[string]bool, last string) string {
 	sorted := slices.Sorted(maps.Keys(ids))
 	i, found := slices.BinarySearch(sorted, last)
@@ -65,29 +66,29 @@ func nextAfter(ids map[string]bool, last string) string {
 	return sorted[i%len(sorted)]
 }
 
-// repairable returns the damaged segments that can be fetched: from other members, if there are any, or from an object. It
-// has the manifest on disk list such an object.
-func (s *Copier) repairable(members bool) map[string]bool {
+// repairableSegments returns the corrupt segments that can be fetched from another member or from
+// an object. It also adds each such object to the manifest on disk.
+func (s *Copier) repairableSegments(members bool) map[string]bool {
 	s.mu.Lock()
 	damaged := s.damaged
 	s.mu.Unlock()
 	out := make(map[string]bool, len(damaged))
 	for _, id := range slices.Sorted(maps.Keys(damaged)) {
 		if err := s.opts.Ledger.ListObject(id); err == nil || members || errors.Is(err, ledger.ErrNoSegment) {
-			out[id] = true // a segment that was merged needs no source: its repair just ends
+			out[id] = true // a merged segment needs no source, and its repair simply ends
 		}
 	}
 	return out
 }
 
-// finishRepair takes the fetched files into use.
+// finishRepair replaces the corrupt files with the fetched ones.
 func (s *Copier) finishRepair() error {
 	repaired, origins := s.staging.Doubted(), s.origins
 	if err := s.opts.Ledger.Repair(s.staging); err != nil {
 		return err
 	}
-	s.setReporting(repaired) // before clearDamaged, or Repairing would be false in between
-	s.clearDamaged(repaired)
+	s.setReporting(repaired) // before clearCorrupt, so that Repairing stays true throughout
+	s.clearCorrupt(repaired)
 	s.reset()
 	for _, id := range slices.Sorted(maps.Keys(repaired)) {
 		s.opts.Repaired(id, origins[id])
@@ -96,15 +97,15 @@ func (s *Copier) finishRepair() error {
 	return nil
 }
 
-// setReporting sets the segments whose repair Options.Repaired is being told of.
+// setReporting sets the segments for which Options.Repaired is being called.
 func (s *Copier) setReporting(repaired map[string]bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.reporting = repaired
 }
 
-// clearDamaged ends the repair of segments.
-func (s *Copier) clearDamaged(settled map[string]bool) {
+// clearCorrupt removes segments from the repair set.
+func (s *Copier) clearCorrupt(settled map[string]bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	damaged := make(map[string]string)
@@ -116,25 +117,25 @@ func (s *Copier) clearDamaged(settled map[string]bool) {
 	s.damaged = damaged
 }
 
-// Repairing says whether a segment's repair may still succeed, or has succeeded and is being reported. Any goroutine may call
-// it.
+// Repairing reports whether a segment's repair may still succeed, or has succeeded and is being
+// reported. It is safe for concurrent use.
 func (s *Copier) Repairing(id string) bool {
-	if s.repairable(len(s.opts.Peers()) > 0)[id] {
+	if s.repairableSegments(len(s.opts.Peers()) > 0)[id] {
 		return true
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.reporting[id] // read last, since it is set before the segment leaves damaged
+	return s.reporting[id] // read last, because it is set before the segment leaves the repair set
 }
 
-// otherRepairs says whether more than one segment is to be repaired.
-func (s *Copier) otherRepairs() bool {
+// hasOtherRepairs reports whether more than one segment needs repair.
+func (s *Copier) hasOtherRepairs() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.damaged) > 1
 }
 
-// AwaitsRepair says whether a segment is still to be repaired. Any goroutine may call it.
+// AwaitsRepair reports whether a segment still needs repair. It is safe for concurrent use.
 func (s *Copier) AwaitsRepair(id string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -142,7 +143,8 @@ func (s *Copier) AwaitsRepair(id string) bool {
 	return is
 }
 
-// Damaged returns the segments that are to be repaired, and what is wrong with each. The caller must not change the map.
+// PendingRepairs returns the segments that need repair and the problem with each. The caller must
+// not modify the map.
 func (s *Copier) Damaged() map[string]string {
 	s.mu.Lock()
 	defer s.mu.Unlock()

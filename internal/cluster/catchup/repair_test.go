@@ -8,8 +8,8 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// TestFetchRepairs: a damaged segment is fetched whole from another member while the ledger goes on. When no member has its
-// file, the node is told that it must rebuild its state.
+// TestFetchRepairs checks that a corrupt segment is fetched from another member while the ledger
+// keeps running. If no member has the file, the node is told to rebuild its state.
 func TestFetchRepairs(t *testing.T) {
 	c := newCopyNet(t, 3)
 	for range 3 {
@@ -34,14 +34,14 @@ func TestFetchRepairs(t *testing.T) {
 	spoil()
 	var corrupt *vfs.CorruptError
 	if err := read(); !errors.As(err, &corrupt) {
-		t.Fatalf("the damage is not seen: %v", err)
+		t.Fatalf("corruption not detected: %v", err)
 	}
 	c.run(func() bool { return read() == nil })
 	for range 100 {
 		c.step()
 	}
-	if victim.failed != nil || victim.s.busy() {
-		t.Fatalf("it goes on: %v", victim.failed)
+	if victim.failed != nil || victim.s.needsPolling() {
+		t.Fatalf("the repair failed: %v", victim.failed)
 	}
 	if want := int(victim.l.Manifest().Segments[2].Bytes); c.bytes > want+want/10 {
 		t.Errorf("%d bytes came for a file of %d", c.bytes, want)
@@ -51,12 +51,12 @@ func TestFetchRepairs(t *testing.T) {
 	spoil()
 	c.intercept = func(p bulkPacket) []bulkPacket {
 		if f, err := parseBulk(p.payload); err == nil && f.kind == bulkChunk {
-			p.payload = (&bulkFrame{kind: bulkRefusal, id: f.id}).encode()
+			p.payload = (&bulkFrame{kind: bulkRejection, id: f.id}).encode()
 		}
 		return []bulkPacket{p}
 	}
 	if err := read(); !errors.As(err, &corrupt) {
-		t.Fatalf("the damage is not seen: %v", err)
+		t.Fatalf("corruption not detected: %v", err)
 	}
 	c.run(func() bool { return victim.failed != nil })
 	if !errors.As(victim.failed, &corrupt) {
@@ -64,8 +64,8 @@ func TestFetchRepairs(t *testing.T) {
 	}
 }
 
-// TestRepairingUntilReported: a repair counts as under way until Options.Repaired has returned, or its waiters would think
-// that it had failed.
+// TestRepairingUntilReported checks that Repairing stays true until Options.Repaired returns.
+// Otherwise waiters would conclude that the repair had failed.
 func TestRepairingUntilReported(t *testing.T) {
 	c := newCopyNet(t, 2)
 	victim := c.members[0]
@@ -73,19 +73,19 @@ func TestRepairingUntilReported(t *testing.T) {
 	id := victim.l.Manifest().Segments[0].ID
 	told, mends := 0, false
 	victim.s.opts.Repaired = func(string, string) { told, mends = told+1, victim.s.Repairing(id) }
-	victim.damageFile(id)
+	victim.corruptFile(id)
 	victim.s.Repair(id, "damaged")
 	if !victim.s.Repairing(id) {
-		t.Fatal("a damaged file that a member has is not going to be repaired")
+		t.Fatal("no repair is pending for a corrupt file that a peer has")
 	}
 	c.run(func() bool { return !victim.s.AwaitsRepair(id) })
 	if told != 1 || !mends || victim.s.Repairing(id) {
-		t.Fatalf("told %d times, under way then %v, afterwards %v", told, mends, victim.s.Repairing(id))
+		t.Fatalf("reported %d times; Repairing was %v during the report and %v afterwards", told, mends, victim.s.Repairing(id))
 	}
 }
 
-// TestRepairYieldsToSnapshot: no source that answers has the damaged segment, and one is gone for good. The fetcher takes the
-// snapshot that the leader offers meanwhile.
+// TestRepairYieldsToSnapshot has one source permanently down while the others lack the corrupt
+// segment. The fetcher must switch to a snapshot that the leader offers.
 func TestRepairYieldsToSnapshot(t *testing.T) {
 	c := newCopyNet(t, 4)
 	victim, leader, other, gone := c.members[0], c.members[1], c.members[2], c.members[3]
@@ -96,7 +96,7 @@ func TestRepairYieldsToSnapshot(t *testing.T) {
 			return nil
 		}
 		if f, err := parseBulk(p.payload); err == nil && f.kind == bulkChunk && !offered {
-			p.payload = (&bulkFrame{kind: bulkRefusal, id: f.id}).encode()
+			p.payload = (&bulkFrame{kind: bulkRejection, id: f.id}).encode()
 		}
 		return []bulkPacket{p}
 	}
@@ -108,11 +108,11 @@ func TestRepairYieldsToSnapshot(t *testing.T) {
 	if _, err := f.WriteAt([]byte{0xee, 0xee, 0xee}, 100); err != nil {
 		t.Fatal(err)
 	}
-	c.run(func() bool { return len(victim.s.segments) == 1 && victim.s.segments[0].refusals == 2 })
+	c.run(func() bool { return len(victim.s.segments) == 1 && victim.s.segments[0].rejections == 2 })
 	c.segment(6_000, leader, other)
 	victim.fetchFrom(leader)
 	offered = true
 	c.fetch(victim)
-	c.run(func() bool { return !victim.s.busy() }) // the file is in the snapshot, too, and then repaired
+	c.run(func() bool { return !victim.s.needsPolling() }) // the snapshot includes the file, which repairs it
 	c.checkSame(victim, leader)
 }

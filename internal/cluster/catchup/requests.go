@@ -5,51 +5,51 @@ import (
 	"time"
 )
 
-// bulkAnswer is a frame that answers a request, and the member that sent it.
-type bulkAnswer struct {
+// A bulkResponse is a response frame and its sender.
+type bulkResponse struct {
 	from  uint64
 	frame bulkFrame
 }
 
-// pieceRequest is a request for a piece of a manifest or of a segment, until it is answered.
-type pieceRequest struct {
+// A chunkRequest is an outstanding request for a chunk of a manifest or segment.
+type chunkRequest struct {
 	id       uint64
 	to       *source
-	segment  *segmentCopy // nil: it is for the manifest
+	segment  *segmentCopy // nil for the manifest
 	offset   uint64
 	length   uint32
 	deadline time.Time
 }
 
-// source is another member that pieces are fetched from.
+// A source is a member from which chunks are fetched.
 type source struct {
 	id        uint64
-	underWay  int       // requests
-	notBefore time.Time // it is asked nothing before
+	inFlight  int       // number of outstanding requests
+	notBefore time.Time // end of its backoff
 
-	far          bool // it stands in another region
-	besideLeader bool // it stands in the region of the member that offers the snapshot
-	failures     int  // since it last gave a piece of a segment
-	timeouts     int
+	far            bool // it is in another region
+	inLeaderRegion bool // it is in the region of the member that offered the snapshot
+	failures       int  // failures since it last delivered a segment chunk
+	timeouts       int
 }
 
-// send sends a request to a source; false when the network does not take it now.
-func (s *Copier) send(to *source, f bulkFrame, c *segmentCopy, now time.Time) bool {
+// sendRequest sends a request to a source and reports whether the network accepted it.
+func (s *Copier) sendRequest(to *source, f bulkFrame, c *segmentCopy, now time.Time) bool {
 	s.nextID++
 	f.id = s.nextID
 	if !s.opts.Send(to.id, f.encode()) {
-		to.fail(now)
+		to.backOff(now)
 		return false
 	}
-	to.underWay++
+	to.inFlight++
 	s.rate.Take(now, int64(f.length))
-	s.requests = append(s.requests, &pieceRequest{id: f.id, to: to, segment: c, offset: f.offset, length: f.length,
+	s.requests = append(s.requests, &chunkRequest{id: f.id, to: to, segment: c, offset: f.offset, length: f.length,
 		deadline: now.Add(to.timeout())})
 	return true
 }
 
-// endRequest ends the request that an answer belongs to, and returns it; nil when there is none.
-func (s *Copier) endRequest(from, id uint64) *pieceRequest {
+// endRequest removes and returns the request that a response belongs to, or returns nil.
+func (s *Copier) endRequest(from, id uint64) *chunkRequest {
 	for i, r := range s.requests {
 		if r.id == id && r.to.id == from {
 			s.removeRequest(i)
@@ -62,22 +62,22 @@ func (s *Copier) endRequest(from, id uint64) *pieceRequest {
 
 // removeRequest removes the i-th request.
 func (s *Copier) removeRequest(i int) {
-	s.requests[i].to.underWay--
+	s.requests[i].to.inFlight--
 	s.requests = slices.Delete(s.requests, i, i+1)
 }
 
-// cancelRequests ends all requests. Answers to them are dropped.
+// cancelRequests cancels all requests. Responses to them are dropped.
 func (s *Copier) cancelRequests() {
 	for _, r := range s.requests {
-		r.to.underWay--
+		r.to.inFlight--
 	}
 	s.requests = s.requests[:0]
 	for _, c := range s.segments {
-		c.rewind(s.offset(c))
+		c.rewind(s.receivedBytes(c))
 	}
 }
 
-// expireRequests ends the requests that were not answered in time, and pauses their sources.
+// expireRequests cancels the timed-out requests and pauses their sources.
 func (s *Copier) expireRequests(now time.Time) (some bool) {
 	for i := 0; i < len(s.requests); {
 		r := s.requests[i]
@@ -96,28 +96,29 @@ func (s *Copier) expireRequests(now time.Time) (some bool) {
 	return some
 }
 
-// handleAnswer handles the oldest answer in the inbox, and says whether there was one.
-func (s *Copier) handleAnswer() bool {
+// handleResponse handles the oldest response in the inbox and reports whether there was one.
+func (s *Copier) handleResponse() bool {
 	s.mu.Lock()
 	if len(s.inbox) == 0 {
 		s.mu.Unlock()
 		return false
 	}
 	a := s.inbox[0]
-	s.inbox[0] = bulkAnswer{}
+	s.inbox[0] = bulkResponse{}
 	s.inbox = s.inbox[1:]
 	s.mu.Unlock()
 	r := s.endRequest(a.from, a.frame.id)
 	var ok bool
 	var err error
 	switch {
-	case r == nil: // nobody asked for it, or its request has ended
+	case r == nil: // unsolicited, or its request was canceled
 	case r.segment == nil:
 		ok = s.handleManifest(r, a.frame)
 	default:
 		ok, err = s.handleChunk(r, a.frame)
 	}
-	if !ok && err == nil && a.frame.kind != bulkLater { // the first of these ends the requests behind it
+	// the first "later" response cancels the requests after it
+	if !ok && err == nil && a.frame.kind != bulkLater {
 		s.metrics.dropped.WithLabelValues("not asked for").Inc()
 	}
 	if err != nil {
@@ -126,11 +127,11 @@ func (s *Copier) handleAnswer() bool {
 	return true
 }
 
-// idleSource returns the source with the fewest requests, of those that suit and may be asked now; nil when there is none.
+// idleSource returns the suitable, available source with the fewest outstanding requests, or nil.
 func (s *Copier) idleSource(now time.Time, suits func(*source) bool) *source {
 	var best *source
 	for _, o := range s.sources {
-		if o.underWay < o.window() && !now.Before(o.notBefore) && suits(o) && (best == nil || o.underWay < best.underWay) {
+		if o.inFlight < o.window() && !now.Before(o.notBefore) && suits(o) && (best == nil || o.inFlight < best.inFlight) {
 			best = o
 		}
 	}

@@ -11,34 +11,34 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// segmentCopy is a segment that is being fetched piece by piece. One source at a time gives it, and another one can go on from
-// there.
+// A segmentCopy is a segment being fetched in chunks. It has one source at a time, and another
+// source can resume where the last one stopped.
 type segmentCopy struct {
 	part          ledger.SegmentPart
 	from          *source
-	next          uint64            // offset of the first byte that was not asked for
-	outOfOrder    map[uint64][]byte // pieces that arrived before an earlier one, by offset; farWindow at most
-	sentBy        []uint64          // members that gave parts of it
-	excluded      []uint64          // members that do not have it, or gave damaged parts
-	refusals      int               // how many of these do not have it
-	damagedCopies int               // how often it arrived damaged
+	next          uint64            // offset of the first byte not yet requested
+	outOfOrder    map[uint64][]byte // chunks that arrived early, by offset; at most farWindow
+	sentBy        []uint64          // members that supplied chunks
+	excluded      []uint64          // members that lack it or supplied corrupt data
+	rejections    int               // number of excluded members that lack it
+	corruptCopies int               // number of times it arrived corrupt
 	storeBegun    bool              // its object is being fetched from the store
-	objectDamaged bool              // its object is damaged
-	notBefore     time.Time         // when the relay, which was still fetching it, is asked again
+	objectCorrupt bool              // its object is corrupt
+	notBefore     time.Time         // when to retry a relay that was still fetching it
 }
 
-// rewind has all pieces from this offset on asked for again, of any source.
+// rewind clears the source, so that all chunks from offset on are requested again.
 func (c *segmentCopy) rewind(offset uint64) { c.from, c.next, c.outOfOrder = nil, offset, nil }
 
-// offset returns how many bytes of a segment have arrived.
-func (s *Copier) offset(c *segmentCopy) uint64 {
+// receivedBytes returns the number of bytes of a segment received so far.
+func (s *Copier) receivedBytes(c *segmentCopy) uint64 {
 	if s.staging == nil {
 		return 0
 	}
 	return s.staging.Offset(c.part)
 }
 
-// releaseSource ends the requests for a segment, which may then get another source.
+// releaseSource cancels a segment's requests, so that it can use another source.
 func (s *Copier) releaseSource(c *segmentCopy) {
 	for i := 0; i < len(s.requests); {
 		if s.requests[i].segment == c {
@@ -47,20 +47,20 @@ func (s *Copier) releaseSource(c *segmentCopy) {
 			i++
 		}
 	}
-	c.rewind(s.offset(c))
+	c.rewind(s.receivedBytes(c))
 }
 
-// copy asks for the next pieces of the first segments, and verifies segments that have arrived whole.
-func (s *Copier) copy(now time.Time) (some bool, err error) {
+// copySegments requests the next chunks of the first few segments and verifies complete ones.
+func (s *Copier) copySegments(now time.Time) (some bool, err error) {
 	if len(s.segments) == 0 {
-		return true, s.finish()
+		return true, s.finishFetch()
 	}
-	atOnce := fetchSegments
-	if s.fromAfar {
-		atOnce = farWindow // small segments must fill the line, too
+	concurrency := fetchSegments
+	if s.crossRegion {
+		concurrency = farWindow // keep the link full even with small segments
 	}
-	for _, c := range s.segments[:min(atOnce, len(s.segments))] {
-		if s.offset(c) == c.part.Bytes {
+	for _, c := range s.segments[:min(concurrency, len(s.segments))] {
+		if s.receivedBytes(c) == c.part.Bytes {
 			return true, s.verifySegment(c)
 		}
 		if now.Before(c.notBefore) {
@@ -78,13 +78,13 @@ func (s *Copier) copy(now time.Time) (some bool, err error) {
 	return some, nil
 }
 
-// requestChunks asks for the next pieces of a segment.
+// requestChunks requests the next chunks of a segment.
 func (s *Copier) requestChunks(c *segmentCopy, now time.Time) (some bool, err error) {
 	if c.from == nil {
 		switch s.chooseProvider(c, now) {
 		case storeProvides:
 			return true, s.fetchObject(c, now)
-		case nobodyProvides:
+		case noProvider:
 			return false, nil
 		}
 		if c.from == nil && len(c.excluded) >= len(s.sources) {
@@ -92,16 +92,16 @@ func (s *Copier) requestChunks(c *segmentCopy, now time.Time) (some bool, err er
 			return true, nil
 		}
 		if c.from == nil {
-			c.from = s.idleSource(now, s.mayGive(c, now))
+			c.from = s.idleSource(now, s.sourceFilter(c, now))
 		}
 		if c.from == nil {
 			return s.handleUnanswered(c, now), nil
 		}
 	}
-	end := min(c.part.Bytes, s.offset(c)+farWindow*uint64(s.opts.ChunkBytes))
-	for c.next < end && c.from.underWay < c.from.window() && !now.Before(c.from.notBefore) && s.rate.Wait(now) == 0 {
+	end := min(c.part.Bytes, s.receivedBytes(c)+farWindow*uint64(s.opts.ChunkBytes))
+	for c.next < end && c.from.inFlight < c.from.window() && !now.Before(c.from.notBefore) && s.rate.Wait(now) == 0 {
 		length := uint32(min(uint64(s.opts.ChunkBytes), c.part.Bytes-c.next))
-		if !s.send(c.from, bulkFrame{kind: bulkChunkRequest, part: c.part, offset: c.next, length: length}, c, now) {
+		if !s.sendRequest(c.from, bulkFrame{kind: bulkChunkRequest, part: c.part, offset: c.next, length: length}, c, now) {
 			s.releaseSource(c)
 			break
 		}
@@ -111,73 +111,73 @@ func (s *Copier) requestChunks(c *segmentCopy, now time.Time) (some bool, err er
 	return some, nil
 }
 
-// handleUnavailable handles a segment that no source has, nor the store.
+// handleUnavailable handles a segment that neither any source nor the store has.
 func (s *Copier) handleUnavailable(c *segmentCopy, now time.Time) {
-	if s.current.repair && c.refusals == len(s.sources) {
+	if s.current.repair && c.rejections == len(s.sources) {
 		switch {
 		case s.staging.IsCold(c.part):
 			s.giveUpObject(c)
 			return
-		case c.refusals > 0: // without other members there is no state to rebuild from
-			s.opts.Irreparable(&vfs.CorruptError{File: c.part.ID(), Reason: "the segment's file is damaged, and no other member " +
-				"has one of its length"})
+		case c.rejections > 0: // without other members there is no state to rebuild from
+			s.opts.Irreparable(&vfs.CorruptError{File: c.part.ID(), Reason: "the segment's file is corrupt, and no other member has one of its length"})
 		}
 	}
-	// The others may have merged the segment; a newer manifest names the merge.
-	s.opts.Logger.Warn("no peer has a segment of the snapshot; it is asked for anew", "segment", c.part.ID())
+	// The peers may have merged the segment, in which case a newer manifest lists the result.
+	s.opts.Logger.Warn("snapshot segment not found on any peer; requesting a new snapshot", "segment", c.part.ID())
 	s.retryAt = now.Add(fetchPause)
 	s.startOver()
 }
 
-// handleUnanswered handles a segment that some sources do not have, or gave damaged, while all others do not answer. It says
-// whether it did anything.
+// handleUnanswered handles a segment that some sources lack or supplied corrupt, while all others
+// are unresponsive. It reports whether it did anything.
 //
-// The silent ones may be gone for good, and a merge may have removed the file everywhere else, so a newer snapshot is asked
-// for. A repair starts over with the present members, after a snapshot that a leader offers, or after the repair of another
-// segment. When every excluded source gave damaged data it is asked once more, since this node may have done the damage.
+// The unresponsive sources may be gone permanently, and a merge may have removed the file
+// everywhere else, so it requests a newer snapshot. A repair restarts with the current members,
+// after any offered snapshot or other repair. If every excluded source supplied corrupt data, they
+// are tried again, because this node may have caused the corruption.
 func (s *Copier) handleUnanswered(c *segmentCopy, now time.Time) bool {
 	for _, o := range s.sources {
 		if !slices.Contains(c.excluded, o.id) && !now.Before(o.notBefore) {
-			return false // it is busy, and may have the segment
+			return false // a busy member may have the segment
 		}
 	}
 	if len(c.excluded) == 0 {
-		if !s.current.repair || !s.otherRepairs() {
+		if !s.current.repair || !s.hasOtherRepairs() {
 			return false
 		}
 		s.retryAt = now.Add(fetchPause)
 		s.startOver()
 		return true
 	}
-	if c.refusals == 0 {
-		c.excluded = nil // verifySegment bounds how often
+	if c.rejections == 0 {
+		c.excluded = nil // verifySegment limits the retries
 		return true
 	}
-	s.opts.Logger.Warn("some peers do not have a segment of the snapshot, the others do not answer; it is asked for anew",
+	s.opts.Logger.Warn("snapshot segment not found on any responsive peer; requesting a new snapshot",
 		"segment", c.part.ID())
 	s.retryAt = now.Add(fetchPause)
 	s.startOver()
 	return true
 }
 
-// handleChunk takes a piece of a segment; false when it is not the piece that was asked for.
-func (s *Copier) handleChunk(r *pieceRequest, f bulkFrame) (ok bool, err error) {
+// handleChunk handles a segment chunk. It returns false if that is not the requested chunk.
+func (s *Copier) handleChunk(r *chunkRequest, f bulkFrame) (ok bool, err error) {
 	c := r.segment
 	if s.phase != phaseCopy || r.to != c.from {
 		return false, nil
 	}
 	switch {
-	case f.kind == bulkLater && r.to == s.relay():
+	case f.kind == bulkLater && r.to == s.activeRelay():
 		r.to.failures, c.notBefore = 0, s.opts.Now().Add(laterPause)
 		s.releaseSource(c)
 		return true, nil
-	case f.kind == bulkRefusal || f.kind == bulkLater:
+	case f.kind == bulkRejection || f.kind == bulkLater:
 		c.excluded = append(c.excluded, r.to.id)
-		c.refusals++
+		c.rejections++
 		s.releaseSource(c)
 		return true, nil
 	case f.kind != bulkChunk || f.offset != r.offset || len(f.data) != int(r.length):
-		r.to.fail(s.opts.Now())
+		r.to.backOff(s.opts.Now())
 		s.releaseSource(c)
 		return false, nil
 	}
@@ -196,7 +196,7 @@ func (s *Copier) handleChunk(r *pieceRequest, f bulkFrame) (ok bool, err error) 
 	}
 	c.outOfOrder[f.offset] = f.data
 	for {
-		at := s.offset(c)
+		at := s.receivedBytes(c)
 		data, ok := c.outOfOrder[at]
 		if !ok {
 			break
@@ -206,13 +206,13 @@ func (s *Copier) handleChunk(r *pieceRequest, f bulkFrame) (ok bool, err error) 
 			return true, err
 		}
 	}
-	s.setProgress(fmt.Sprintf("fetching the snapshot at %d: %d bytes came, %d segments are not complete", s.manifest.index,
+	s.setProgress(fmt.Sprintf("fetching the snapshot at %d: %d bytes received, %d segments remaining", s.manifest.index,
 		s.fetched, len(s.segments)))
 	return true, nil
 }
 
-// verifySegment takes a segment that has arrived whole into the staged state. A damaged one is fetched again, from other
-// sources if there are any.
+// verifySegment verifies a complete segment and adds it to the staged state. A corrupt one is
+// fetched again, from other sources if possible.
 func (s *Copier) verifySegment(c *segmentCopy) error {
 	err := s.staging.Finish(c.part)
 	switch {
@@ -227,10 +227,10 @@ func (s *Copier) verifySegment(c *segmentCopy) error {
 		return err
 	}
 	s.metrics.refetches.Inc()
-	s.opts.Logger.Warn("a segment came damaged; it is fetched again, from another peer if there is one", "segment", c.part.ID(),
+	s.opts.Logger.Warn("received corrupt segment; fetching it again, from another peer if possible", "segment", c.part.ID(),
 		"from", fmt.Sprint(c.sentBy), "error", err)
-	c.damagedCopies++
-	if c.damagedCopies == maxDamagedCopies {
+	c.corruptCopies++
+	if c.corruptCopies == maxCorruptCopies {
 		s.retryAt = s.opts.Now().Add(fetchPause)
 		s.startOver()
 		return nil

@@ -14,21 +14,21 @@ import (
 )
 
 const (
-	// maxServeQueue and maxServeQueueOfPeer bound the requests that wait. Others are dropped; the members that sent them
-	// repeat them.
+	// maxServeQueue and maxServeQueueOfPeer limit the queued requests. Excess requests are dropped,
+	// and their senders retry.
 	maxServeQueue       = 256
 	maxServeQueueOfPeer = 32
-	// maxKeptManifests is how many encoded manifests are kept for members that copy them, and keepManifestFor for how long
-	// after the last request.
+	// maxKeptManifests is the number of encoded manifests retained for transfers, and
+	// keepManifestFor is how long each is retained after its last request.
 	maxKeptManifests = 2
 	keepManifestFor  = time.Minute
-	// servePoll is the shortest wait between two answers. Short waits spread the load: the member that fetches hashes and
-	// writes a burst all at once, which delays its other work.
+	// servePoll is the minimum wait between responses. Short waits spread the load, because the
+	// receiver hashes and writes a whole burst without a pause, which delays its other work.
 	servePoll = time.Millisecond
 )
 
-// server answers members that copy a snapshot from this node, with pieces of its manifest and of its segments, at a bounded
-// rate. One goroutine calls step; any may call enqueue.
+// A server sends chunks of the local manifest and segments to other members at a limited rate. One
+// goroutine calls step, and any may call enqueue.
 type server struct {
 	opts      *Options
 	metrics   *metrics
@@ -39,17 +39,17 @@ type server struct {
 	queue []serveRequest // guarded by mu
 
 	kept []keptManifest // newest last
-	lent bool           // a neighbour was given a manifest that was not installed yet
+	lent bool           // a same-region peer was sent a manifest that is not installed yet
 }
 
-// serveRequest is a request that waits for its answer.
+// A serveRequest is a queued request.
 type serveRequest struct {
 	from  uint64
 	frame bulkFrame
 	since time.Time
 }
 
-// enqueue adds a request, if there is room. Any goroutine may call it.
+// enqueue queues a request and reports whether there was capacity. It is safe for concurrent use.
 func (s *server) enqueue(from uint64, f bulkFrame) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -66,9 +66,10 @@ func (s *server) enqueue(from uint64, f bulkFrame) bool {
 	return true
 }
 
-// wait returns how long step has nothing to do unless it is woken; 0 is until it is woken. With requests it is until the rate
-// allows the next answer, and without any until a kept manifest may be released. The goroutine that calls step calls it.
-func (s *server) wait() time.Duration {
+// idleTime returns how long to wait for a wakeup before calling step again, or 0 for indefinitely.
+// That is until the rate limit allows the next response or, with no requests, until a kept manifest
+// may expire. Only the goroutine that calls step may call it.
+func (s *server) idleTime() time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
@@ -88,16 +89,17 @@ func (s *server) pop() {
 	s.mu.Unlock()
 }
 
-// ServeStep answers one request of another member, if there is one.
+// ServeStep serves one queued request, if there is one.
 func (s *Copier) ServeStep() (worked bool) { return s.server.step() }
 
-// ServeWait returns how long ServeStep has nothing to do unless it is woken; 0 is until it is woken.
-func (s *Copier) ServeWait() time.Duration { return s.server.wait() }
+// ServeWait returns how long to wait for a wakeup before calling ServeStep again. Zero means
+// indefinitely.
+func (s *Copier) ServeWait() time.Duration { return s.server.idleTime() }
 
-// ServeWoken returns the channel that gets a value when a request has arrived.
+// ServeWoken returns a channel that is signaled when a request arrives.
 func (s *Copier) ServeWoken() <-chan struct{} { return s.serveWoken }
 
-// step answers the oldest request, if the rate and the network allow it.
+// step serves the oldest request, if the rate limit and the network allow it.
 func (s *server) step() (worked bool) {
 	now := s.opts.Now()
 	s.releaseManifests(func(k *keptManifest) bool { return now.Sub(k.used) > keepManifestFor })
@@ -111,28 +113,29 @@ func (s *server) step() (worked bool) {
 	if s.rate.Wait(now) > 0 {
 		return false
 	}
-	payload, bytes, err := s.answer(r.from, r.frame, now)
+	payload, bytes, err := s.buildResponse(r.from, r.frame, now)
 	if vfs.IsNoDescriptor(err) {
-		s.pop() // a refusal would mean that this member lacks the segment; the other side asks again
+		s.pop() // a rejection would mean that the segment is absent, so let the peer retry
 		return true
 	}
 	if vfs.IsCorrupt(err) {
-		// This member's file is damaged, too. It sends no refusal, which would mean that it does not have the segment. Without an
-		// answer the other side asks other members, or this one again, which may have repaired its file by then.
-		s.opts.Logger.Warn("a part of a snapshot cannot be read here; it is not answered", "to", r.from, "error", err)
+		// The local file is corrupt too. A rejection would mean that this member lacks the segment,
+		// so send nothing. The peer then tries other members, or retries this one, which may have
+		// repaired its file by then.
+		s.opts.Logger.Warn("failed to read snapshot chunk; not responding", "to", r.from, "error", err)
 		s.pop()
 		return true
 	}
 	if err != nil {
 		if !errors.Is(err, ledger.ErrNoSegment) && !errors.Is(err, ledger.ErrRebuilding) {
-			s.opts.Logger.Warn("a request for a part of a snapshot cannot be answered", "from", r.from, "error", err)
+			s.opts.Logger.Warn("rejecting snapshot chunk request", "from", r.from, "error", err)
 		}
-		refusal := bulkFrame{kind: bulkRefusal, id: r.frame.id}
-		payload = refusal.encode()
+		rejection := bulkFrame{kind: bulkRejection, id: r.frame.id}
+		payload = rejection.encode()
 	}
 	s.pop()
 	if !s.opts.Send(r.from, payload) {
-		// The queue to that peer is full, or the peer is gone. The requests of others go first.
+		// The peer's send queue is full or the peer is gone. Serve other requests first.
 		if now.Sub(r.since) < fetchTimeout/2 {
 			s.mu.Lock()
 			s.queue = append(s.queue, r)
@@ -147,23 +150,24 @@ func (s *server) step() (worked bool) {
 	return true
 }
 
-// answer returns the frame that answers a request, and how many bytes of the snapshot it has.
-func (s *server) answer(from uint64, f bulkFrame, now time.Time) (payload []byte, bytes int, err error) {
-	sh, neighbour := s.shareWith(from) // first: it ends only after its segments are installed
-	s.keepLent(sh, neighbour, now)
+// buildResponse returns the response frame for a request and the number of snapshot bytes in it.
+func (s *server) buildResponse(from uint64, f bulkFrame, now time.Time) (payload []byte, bytes int, err error) {
+	// load this first, because the share ends only after its segments are installed
+	sh, neighbor := s.shareWith(from)
+	s.keepLent(sh, neighbor, now)
 	if f.kind == bulkManifestRequest {
-		piece, shared := sh.answerManifest(f, now)
+		chunk, shared := sh.manifestResponse(f, now)
 		if !shared {
-			piece, err = s.manifest(f, now)
+			chunk, err = s.manifestChunk(f, now)
 		}
 		if err != nil {
 			return nil, 0, err
 		}
-		piece.id = f.id
-		return piece.encode(), len(piece.data), nil
+		chunk.id = f.id
+		return chunk.encode(), len(chunk.data), nil
 	}
-	file, err := s.segment(f.part, now)
-	if neighbour && errors.Is(err, ledger.ErrNoSegment) {
+	file, err := s.openSegment(f.part, now)
+	if neighbor && errors.Is(err, ledger.ErrNoSegment) {
 		if payload, bytes, ok := s.readIncoming(sh, f, now); ok {
 			return payload, bytes, nil
 		}
@@ -175,22 +179,22 @@ func (s *server) answer(from uint64, f bulkFrame, now time.Time) (payload []byte
 		return nil, 0, err
 	}
 	defer file.Close()
-	payload, data := chunkRoom(f.id, f.offset, f.length)
+	payload, data := newChunkFrame(f.id, f.offset, f.length)
 	n, err := file.ReadAt(data, int64(f.offset))
 	if n < len(data) {
 		if err == nil || errors.Is(err, io.EOF) {
-			err = &vfs.CorruptError{File: file.Name(), Offset: int64(f.offset) + int64(n), Reason: "the file ends early"}
+			err = &vfs.CorruptError{File: file.Name(), Offset: int64(f.offset) + int64(n), Reason: "the file is truncated"}
 		}
 		return nil, 0, fmt.Errorf("read segment: %w", err)
 	}
 	return payload, len(data), nil
 }
 
-// readEvicted answers a request for a segment that this member has in its own store only.
+// readEvicted serves a segment that exists only in this member's private object store.
 func (s *server) readEvicted(f bulkFrame) (payload []byte, bytes int, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), fetchTimeout)
 	defer cancel()
-	payload, data := chunkRoom(f.id, f.offset, f.length)
+	payload, data := newChunkFrame(f.id, f.offset, f.length)
 	if err := s.opts.Ledger.ReadEvicted(ctx, f.part, f.offset, data); err != nil {
 		return nil, 0, err
 	}

@@ -12,7 +12,8 @@ import (
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
-// keptManifest is a manifest that a member is copying. Its segments stay on this node meanwhile, even when they are merged.
+// A keptManifest is a manifest that a member is fetching. Its segments are retained meanwhile, even
+// if they are merged.
 type keptManifest struct {
 	index   uint64
 	sum     uint64
@@ -21,14 +22,14 @@ type keptManifest struct {
 	held    *ledger.Held
 }
 
-// manifest answers a request for a piece of a kept manifest, or of the present one, which is then kept.
-func (s *server) manifest(f bulkFrame, now time.Time) (bulkFrame, error) {
+// manifestChunk returns a chunk of a kept manifest, or of the current one, which it then keeps.
+func (s *server) manifestChunk(f bulkFrame, now time.Time) (bulkFrame, error) {
 	k := s.keptManifest(f.sum)
 	if k == nil {
 		if f.sum != 0 || f.offset != 0 {
 			return bulkFrame{}, fmt.Errorf("manifest %016x: %w", f.sum, ledger.ErrNoSegment)
 		}
-		// Held keeps the state as it is now, since installs go on while it is copied.
+		// Hold the current state, because segments continue to be installed during the transfer.
 		held, err := s.opts.Ledger.Hold()
 		if err != nil {
 			return bulkFrame{}, err
@@ -47,11 +48,11 @@ func (s *server) manifest(f bulkFrame, now time.Time) (bulkFrame, error) {
 		}
 	}
 	k.used = now
-	return k.piece(f.offset)
+	return k.chunkAt(f.offset)
 }
 
-// piece returns the frame with the manifest's bytes from an offset on.
-func (k *keptManifest) piece(offset uint64) (bulkFrame, error) {
+// chunkAt returns the frame with the manifest's bytes starting at offset.
+func (k *keptManifest) chunkAt(offset uint64) (bulkFrame, error) {
 	total := uint64(len(k.encoded))
 	if offset > total {
 		return bulkFrame{}, fmt.Errorf("offset %d in a manifest of %d bytes: %w", offset, total, fs.ErrInvalid)
@@ -61,7 +62,7 @@ func (k *keptManifest) piece(offset uint64) (bulkFrame, error) {
 		data: k.encoded[offset:end]}, nil
 }
 
-// keptManifest returns the kept manifest with this checksum; nil when there is none.
+// keptManifest returns the kept manifest with this checksum, or nil.
 func (s *server) keptManifest(sum uint64) *keptManifest {
 	for i := range s.kept {
 		if s.kept[i].sum == sum {
@@ -71,8 +72,8 @@ func (s *server) keptManifest(sum uint64) *keptManifest {
 	return nil
 }
 
-// segment opens a segment's file: of a manifest that is kept, or of the present one.
-func (s *server) segment(part ledger.SegmentPart, now time.Time) (*ledger.SegmentFile, error) {
+// openSegment opens a segment file of a kept manifest or of the current one.
+func (s *server) openSegment(part ledger.SegmentPart, now time.Time) (*ledger.SegmentFile, error) {
 	for i := len(s.kept) - 1; i >= 0; i-- {
 		file, err := s.kept[i].held.OpenSegment(part)
 		if !errors.Is(err, ledger.ErrNoSegment) {
@@ -94,5 +95,5 @@ func (s *server) releaseManifests(which func(*keptManifest) bool) {
 	})
 }
 
-// close releases all kept manifests. No step may run any more.
+// close releases all kept manifests. No step may run during or after it.
 func (s *server) close() { s.releaseManifests(func(*keptManifest) bool { return true }) }

@@ -9,7 +9,8 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// TestServerReleasesManifests: the files of a copied state are released after a while, even when no more requests arrive.
+// TestServerReleasesManifests checks that a served snapshot's files are eventually released even if
+// no more requests arrive.
 func TestServerReleasesManifests(t *testing.T) {
 	c := newCopyNet(t, 2)
 	taker, leader := c.members[0], c.members[1]
@@ -17,18 +18,19 @@ func TestServerReleasesManifests(t *testing.T) {
 	taker.fetchFrom(leader)
 	c.fetch(taker)
 	server := &leader.s.server
-	pause := server.wait()
+	pause := server.idleTime()
 	if pause == 0 || len(server.kept) != 1 {
 		t.Fatalf("%d states are held, and it sleeps until it is woken: %v", len(server.kept), pause == 0)
 	}
 	c.now = c.now.Add(2 * pause)
 	server.step()
-	if len(server.kept) > 0 || server.wait() != 0 {
+	if len(server.kept) > 0 || server.idleTime() != 0 {
 		t.Fatalf("%d states are held", len(server.kept))
 	}
 }
 
-// TestServeKeepsToItsRate: the rate holds over seconds of the test's clock, with two members that ask.
+// TestServeKeepsToItsRate checks the rate limit over several simulated seconds with two requesting
+// members.
 func TestServeKeepsToItsRate(t *testing.T) {
 	c := newCopyNet(t, 3)
 	taker, giver, second := c.members[0], c.members[1], c.members[2]
@@ -54,7 +56,7 @@ func TestServeKeepsToItsRate(t *testing.T) {
 	}
 }
 
-// TestBulkQueuesAreBounded: requests and answers without end do not fill the memory.
+// TestBulkQueuesAreBounded checks that a flood of requests and responses uses bounded memory.
 func TestBulkQueuesAreBounded(t *testing.T) {
 	_, taker, leader, _ := newLaggingNet(t)
 	part := ledger.SegmentPart{Bytes: 1 << 20}
@@ -80,8 +82,9 @@ func TestBulkQueuesAreBounded(t *testing.T) {
 	}
 }
 
-// TestNoDescriptorIsNoRefusal: a member that cannot open its file does not say that it has none, which would end a repair for good.
-func TestNoDescriptorIsNoRefusal(t *testing.T) {
+// TestNoDescriptorIsNotRejection checks that a member that cannot open a file does not report it as
+// absent, which would abort a repair permanently.
+func TestNoDescriptorIsNotRejection(t *testing.T) {
 	c := newCopyNet(t, 2)
 	victim, giver := c.members[0], c.members[1]
 	failures := 0
@@ -96,7 +99,7 @@ func TestNoDescriptorIsNoRefusal(t *testing.T) {
 	c.segment(6_000, c.members...)
 	failures = 20
 	id := victim.l.Manifest().Segments[0].ID
-	victim.damageFile(id)
+	victim.corruptFile(id)
 	victim.s.Repair(id, "damaged by the test")
 	c.run(func() bool { return victim.failed != nil || !victim.s.AwaitsRepair(id) })
 	if victim.failed != nil || failures > 0 {

@@ -7,37 +7,37 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// finish prepares a complete snapshot for its installation, and tells the raft loop.
-func (s *Copier) finish() error {
+// finishFetch prepares a complete snapshot for installation and notifies the Raft loop.
+func (s *Copier) finishFetch() error {
 	if s.current.repair {
 		return s.finishRepair()
 	}
 	if err := s.staging.Prepare(); vfs.IsShortage(err) {
 		return err
 	} else if err != nil {
-		s.opts.Logger.Warn("the snapshot does not fit together; it is asked for anew", "error", err)
-		s.manifest.from.fail(s.opts.Now())
+		s.opts.Logger.Warn("snapshot is inconsistent; requesting a new snapshot", "error", err)
+		s.manifest.from.backOff(s.opts.Now())
 		s.startOver()
 		return nil
 	}
 	index, term, encoded := s.staging.SealPoint()
 	members, err := membersOf(encoded)
 	if err != nil {
-		return err // cannot happen: stage has parsed it
+		return err // unreachable: stageManifest has parsed it
 	}
-	s.opts.Logger.Info("fetching a snapshot: all is here and verified", "index", index, "bytes_fetched", s.fetched)
+	s.opts.Logger.Info("fetching a snapshot: all segments received and verified", "index", index, "bytes_fetched", s.fetched)
 	s.phase = phaseStaged
 	s.mu.Lock()
 	s.staged, s.stagedAs = s.staging, raft.Snapshot{Index: index, Term: term, Members: members}
 	s.handed, s.claimed = false, false
-	s.progress = fmt.Sprintf("the snapshot at %d is here", index)
+	s.progress = fmt.Sprintf("the snapshot at %d is complete", index)
 	s.mu.Unlock()
 	s.staging = nil // its new owner installs or closes it
-	s.opts.Staged() // the raft loop then calls HandOver
+	s.opts.Staged() // the Raft loop then calls HandOver
 	return nil
 }
 
-// membersOf parses the members in a manifest. It has none before the first seal of a cluster.
+// membersOf parses a manifest's membership, which is empty before a cluster's first seal.
 func membersOf(encoded []byte) (raft.Membership, error) {
 	if len(encoded) == 0 {
 		return raft.Membership{}, nil
@@ -45,8 +45,8 @@ func membersOf(encoded []byte) (raft.Membership, error) {
 	return raft.ParseMembership(encoded)
 }
 
-// Staged returns a snapshot that has arrived whole and is verified, once. A member that rebuilds its state, and has no raft loop
-// yet, calls it; later HandOver does.
+// Staged returns a complete, verified snapshot, at most once. A member that is rebuilding its state
+// and has no Raft loop yet calls it directly. Otherwise HandOver calls it.
 func (s *Copier) Staged() (raft.Snapshot, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -57,8 +57,8 @@ func (s *Copier) Staged() (raft.Snapshot, bool) {
 	return s.stagedAs, true
 }
 
-// HandOver passes the staged snapshot to raft's Restore. A snapshot that raft does not take is closed and returned, because
-// no repair could begin while it is staged. The raft loop calls it.
+// HandOver passes the staged snapshot to Raft's Restore. If Raft rejects it, HandOver closes and
+// returns it, because no repair can start while it is staged. The Raft loop calls it.
 func (s *Copier) HandOver(restore func(raft.Snapshot) (taken bool, err error)) (unwanted *raft.Snapshot, err error) {
 	snap, ok := s.Staged()
 	if !ok {
@@ -76,14 +76,15 @@ func (s *Copier) HandOver(restore func(raft.Snapshot) (taken bool, err error)) (
 	return &snap, nil
 }
 
-// Claim records that raft goes on from the staged snapshot. The raft loop calls it.
+// Claim records that Raft has accepted the staged snapshot. The Raft loop calls it.
 func (s *Copier) Claim() {
 	s.mu.Lock()
 	s.claimed = true
 	s.mu.Unlock()
 }
 
-// StagedProtected says whether the staged snapshot is that of a protected ledger. For the caller of Install.
+// StagedProtected reports whether the staged snapshot is of a protected ledger. Only the caller of
+// Install may call it.
 func (s *Copier) StagedProtected() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -96,7 +97,7 @@ func (s *Copier) Install(snap raft.Snapshot) error {
 	staging, as := s.staged, s.stagedAs
 	s.mu.Unlock()
 	if staging == nil || as.Index != snap.Index || as.Term != snap.Term {
-		return fmt.Errorf("install snapshot at %d of term %d: its content is not here", snap.Index, snap.Term)
+		return fmt.Errorf("install snapshot at %d of term %d: it is not staged", snap.Index, snap.Term)
 	}
 	if err := s.opts.Ledger.Install(staging); err != nil {
 		return err
@@ -116,7 +117,7 @@ func (s *Copier) Installed() uint64 {
 	return s.installedIndex
 }
 
-// endStaged ends the goal once its snapshot was installed or closed.
+// endStaged ends the goal once its snapshot has been installed or closed.
 func (s *Copier) endStaged() bool {
 	s.mu.Lock()
 	over := s.staged == nil

@@ -19,8 +19,8 @@ func (b compactedLog) Entries(_, _, _ uint64) ([]raft.Entry, error) { return nil
 
 func (b compactedLog) MembersEntries() ([]raft.Entry, error) { return nil, nil }
 
-// TestUnwantedSnapshotIsClosed: the log has caught up while a snapshot was fetched, so raft does not take it. A repair can
-// begin all the same.
+// TestUnwantedSnapshotIsClosed has the log catch up during a fetch, so that Raft rejects the
+// snapshot. A repair must still be able to start.
 func TestUnwantedSnapshotIsClosed(t *testing.T) {
 	c := newCopyNet(t, 3)
 	taker, leader := c.members[0], c.members[1]
@@ -47,7 +47,7 @@ func TestUnwantedSnapshotIsClosed(t *testing.T) {
 		t.Fatal(err)
 	}
 	id := taker.l.Manifest().Segments[0].ID
-	taker.damageFile(id)
+	taker.corruptFile(id)
 	taker.s.Repair(id, "damaged")
 	c.run(func() bool { return !taker.s.AwaitsRepair(id) })
 	c.checkSame(taker, leader)

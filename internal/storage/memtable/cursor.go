@@ -2,27 +2,27 @@ package memtable
 
 import "bytes"
 
-// Bounds of a walk over keys.
+// Bounds configures a Cursor.
 type Bounds struct {
-	Start, End []byte // [Start, End); nil End is no bound
-	AsOf       uint64 // each key is shown by its newest version with a seq at or below this one
-	Reverse    bool   // from the last key to the first
+	Start, End []byte // [Start, End); a nil End is unbounded
+	AsOf       uint64 // each key yields its newest version at or below this seq
+	Reverse    bool   // iterate in descending key order
 }
 
-// Cursor walks a table's keys, each by its newest version at or before Bounds.AsOf, tombstones included. It holds no lock, and
-// need not be closed.
+// A Cursor iterates over a table's keys, yielding each key's newest version at or before
+// Bounds.AsOf, including tombstones. It holds no lock and need not be closed.
 type Cursor struct {
 	t *Table
 	Bounds
 
-	bound head // the bound that the walk runs towards
-	begun bool
-	ended bool
-	at    position
-	ref   Ref
+	bound   head // the bound at which iteration stops
+	started bool
+	ended   bool
+	at      position
+	ref     Ref
 }
 
-// Cursor returns a cursor before the first key.
+// Cursor returns a cursor positioned before the first key.
 func (t *Table) Cursor(b Bounds) *Cursor {
 	c := &Cursor{t: t, Bounds: b, bound: headOf(b.End)}
 	if b.Reverse {
@@ -31,19 +31,19 @@ func (t *Table) Cursor(b Bounds) *Cursor {
 	return c
 }
 
-// Ref is the version that the cursor stands on.
+// Ref returns the current version.
 func (c *Cursor) Ref() Ref { return c.ref }
 
-// Next moves one key on in the walk's direction.
+// Next advances to the next key in the cursor's direction.
 func (c *Cursor) Next() bool {
 	switch {
 	case c.ended:
 		return false
-	case c.begun:
-		return c.settle()
+	case c.started:
+		return c.advanceToVisible()
 	case c.Reverse && c.End == nil:
 		c.at = c.t.order.end()
-		return c.settle()
+		return c.advanceToVisible()
 	case c.Reverse:
 		return c.Seek(c.End)
 	default:
@@ -60,13 +60,13 @@ func (c *Cursor) Seek(key []byte) bool {
 		key = c.Start
 	}
 	c.at = c.t.order.seek(key, &c.t.data)
-	return c.settle()
+	return c.advanceToVisible()
 }
 
-// settle moves on to the next key that has a version to show.
-func (c *Cursor) settle() bool {
-	c.begun = true
-	for slot, ok := c.step(); ok && c.within(slot); slot, ok = c.step() {
+// advanceToVisible advances to the next key that has a version within AsOf.
+func (c *Cursor) advanceToVisible() bool {
+	c.started = true
+	for slot, ok := c.nextSlot(); ok && c.isInBounds(slot); slot, ok = c.nextSlot() {
 		newest := Ref(c.t.order.keys.at(c.at.leaf.key[slot]).newest.Load())
 		if c.ref = c.t.asOf(newest, c.AsOf); c.ref != 0 {
 			c.ended = false
@@ -77,15 +77,15 @@ func (c *Cursor) settle() bool {
 	return false
 }
 
-func (c *Cursor) step() (slot int, ok bool) {
+func (c *Cursor) nextSlot() (slot int, ok bool) {
 	if c.Reverse {
 		return c.at.prev()
 	}
 	return c.at.next()
 }
 
-// within says whether the walk has not reached the bound that it runs towards.
-func (c *Cursor) within(slot int) bool {
+// isInBounds reports whether the key in slot is before the stopping bound.
+func (c *Cursor) isInBounds(slot int) bool {
 	if c.Reverse {
 		return len(c.Start) == 0 || c.t.order.compare(c.at.leaf, slot, &c.bound, &c.t.data) >= 0
 	}

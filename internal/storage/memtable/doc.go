@@ -1,22 +1,25 @@
-// Package memtable keeps the newest entries of a ledger in memory, by key and by seq, until they are in a segment.
+// Package memtable stores a ledger's newest entries in memory, indexed by key and by seq, until
+// they are flushed to a segment.
 //
-// A Table has one writer, and any number of readers, which take no lock: they hold up nobody, and nobody holds them up. Nothing
-// in a table is ever changed or removed. The writer adds entries in batches:
+// A Table has one writer and any number of lock-free readers. It is append-only: nothing is
+// modified or removed. The writer adds entries in batches:
 //
 //	for … { t.Add(&record, value, retain) }
-//	t.FinishHashes()  // from here on Leaf gives what the trees commit to
-//	t.Publish()       // from here on readers see the batch
+//	t.FinishHashes()  // Leaf is now valid
+//	t.Publish()       // readers now see the batch
 //
 // # Invariants
 //
-//   - A reader passes a bound, a seq below a size that was published before it began. An entry can be found before its batch is
-//     published, and readers pass over what is newer than their bound.
-//   - An entry is linked to its key, and a key has its place in order, before the size that includes them is published. So a
-//     reader finds all that is below its bound.
-//   - Hashes, and the order of new keys, may come from helping goroutines while the writer goes on to add. These run only
-//     between Add and Publish.
-//   - A large value stays where the caller has it, when Add is told to retain it, and must not change afterwards.
+//   - Each read has a bound: a seq below a size that was published before the read began. An entry
+//     may be reachable before its batch is published, so readers skip entries newer than their
+//     bound.
+//   - An entry is linked to its key, and its key is inserted in the key order, before a size that
+//     includes it is published. A reader therefore finds every entry within its bound.
+//   - Helper goroutines may compute hashes and order new keys while the writer continues to add.
+//     They run only between Add and Publish.
+//   - If Add is told to retain a large value, it references the caller's memory, which must not
+//     change afterwards.
 //
-// Entries, keys and bytes lie in a few large pieces that hold no pointers, so that the garbage collector has next to nothing to
-// walk. What readers get aliases these pieces and must not be changed.
+// Entries, keys and values are stored in a few large, pointer-free chunks, which minimizes garbage
+// collector work. Slices returned to readers alias these chunks and must not be modified.
 package memtable

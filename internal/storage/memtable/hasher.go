@@ -8,45 +8,45 @@ import (
 )
 
 const (
-	// HashRun is how many entries another goroutine is asked to hash at a time: far more work than to hand them over. Batches
-	// with fewer entries are hashed by the writer.
+	// HashRun is the number of entries dispatched to the helper goroutine at a time, enough to far
+	// outweigh the dispatch cost. The writer hashes smaller batches itself.
 	HashRun = 64
-	// hashAhead bounds how many runs wait for it. The writer hashes what is beyond.
+	// hashAhead limits the runs queued for the helper. The writer hashes any excess.
 	hashAhead = 1024
 )
 
-// hasher computes the hashes of a table's entries while the writer goes on to add more. A helping goroutine lives between the
-// first full run of a batch and finish.
+// A hasher computes entry hashes while the writer continues to add. Its helper goroutine runs from
+// the first full run of a batch until finish.
 type hasher struct {
-	handed uint32 // entries below are hashed, or the helper has them
-	skip   bool   // SkipHashes
-	runs   chan hashable
-	helper sync.WaitGroup
+	dispatched uint32 // entries below this number are hashed or dispatched
+	skip       bool   // SkipHashes
+	runs       chan entryRange
+	helper     sync.WaitGroup
 }
 
-// hashable is a run of entries by their numbers, [from, to).
-type hashable struct{ from, to uint32 }
+// An entryRange is a range of entry numbers, [from, to).
+type entryRange struct{ from, to uint32 }
 
-// offer hands the entries added last to the helper, once they fill a run.
-func (h *hasher) offer(t *Table) {
-	if t.versions.n < h.handed+HashRun || h.skip {
+// maybeDispatch sends the latest entries to the helper once they fill a run.
+func (h *hasher) maybeDispatch(t *Table) {
+	if t.versions.n < h.dispatched+HashRun || h.skip {
 		return
 	}
 	if h.runs == nil {
-		runs := make(chan hashable, hashAhead)
+		runs := make(chan entryRange, hashAhead)
 		h.helper.Go(func() { t.hashRuns(runs) })
 		h.runs = runs
 	}
-	run := hashable{h.handed, t.versions.n}
+	run := entryRange{h.dispatched, t.versions.n}
 	select {
 	case h.runs <- run:
 	default:
-		t.hash(run)
+		t.hashRange(run)
 	}
-	h.handed = run.to
+	h.dispatched = run.to
 }
 
-// finish returns when all entries are hashed. The writer does its share of what is left.
+// finish returns once all entries are hashed. The writer helps with the remaining work.
 func (h *hasher) finish(t *Table) {
 	if h.skip {
 		return
@@ -55,23 +55,23 @@ func (h *hasher) finish(t *Table) {
 		close(h.runs)
 		t.hashRuns(h.runs)
 	}
-	t.hash(hashable{h.handed, t.versions.n})
-	h.handed = t.versions.n
+	t.hashRange(entryRange{h.dispatched, t.versions.n})
+	h.dispatched = t.versions.n
 	if h.runs != nil {
 		h.helper.Wait()
 		h.runs = nil
 	}
 }
 
-func (t *Table) hashRuns(runs <-chan hashable) {
+func (t *Table) hashRuns(runs <-chan entryRange) {
 	for r := range runs {
-		t.hash(r)
+		t.hashRange(r)
 	}
 }
 
-// hash computes what the trees commit to: the hash of each value, and the leaf hash over each record. It may run beside the
-// writer, and in several places at once, on entries of which readers see nothing yet.
-func (t *Table) hash(run hashable) {
+// hashRange computes the value hash and leaf hash of each entry in run, none of which may be
+// published. It may run concurrently with the writer and with other calls.
+func (t *Table) hashRange(run entryRange) {
 	var r tlog.Record
 	for number := run.from; number < run.to; number++ {
 		value, _ := t.Load(Ref(number+1), &r)

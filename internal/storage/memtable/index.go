@@ -6,11 +6,13 @@ import (
 	"sync/atomic"
 )
 
-// keyIndex finds keys by their hash: open addressing with linear probing, at most three quarters full. It has one writer, and
-// readers take no lock. A reader that has loaded slots which were outgrown since finds all keys that were there when it did.
+// A keyIndex is a hash table of keys that uses open addressing with linear probing and a load
+// factor of at most 3/4. It has one writer and lock-free readers. A reader with an outdated slot
+// array still finds every key that existed when it loaded the array.
 type keyIndex struct {
-	slots atomic.Pointer[[]atomic.Uint64] // low half: number of a key, 0 for none; high half: low half of its hash
-	keys  int                             // the writer's
+	// low 32 bits: key number, 0 if empty; high 32 bits: low half of the hash
+	slots atomic.Pointer[[]atomic.Uint64]
+	keys  int // writer only
 }
 
 const minIndexSlots = 64
@@ -21,7 +23,7 @@ func (x *keyIndex) init(expected int) {
 	x.slots.Store(&slots)
 }
 
-// find returns the number of a key. A slot is stored after the key it names was filled in.
+// find returns a key's number. A slot is stored only after its key has been initialized.
 func (x *keyIndex) find(o *keyOrder, d *arena, hash uint64, key []byte) (number uint32, known bool) {
 	slots := *x.slots.Load()
 	mask := uint32(len(slots) - 1)
@@ -30,13 +32,13 @@ func (x *keyIndex) find(o *keyOrder, d *arena, hash uint64, key []byte) (number 
 		if s == 0 {
 			return 0, false
 		}
-		if uint32(s>>32) == uint32(hash) && bytes.Equal(o.bytes(uint32(s), d), key) {
+		if uint32(s>>32) == uint32(hash) && bytes.Equal(o.keyBytesOf(uint32(s), d), key) {
 			return uint32(s), true
 		}
 	}
 }
 
-// add adds a key that is not there.
+// add adds a key that is not already present.
 func (x *keyIndex) add(hash uint64, number uint32) {
 	slots := *x.slots.Load()
 	if x.keys++; x.keys > len(slots)/4*3 {
@@ -45,7 +47,7 @@ func (x *keyIndex) add(hash uint64, number uint32) {
 	insertSlot(slots, hash<<32|uint64(number))
 }
 
-// grow doubles the slots. Readers go on in the old ones, which get nothing more.
+// grow doubles the slot array. Readers may continue with the old one, which is no longer modified.
 func (x *keyIndex) grow(old []atomic.Uint64) []atomic.Uint64 {
 	slots := make([]atomic.Uint64, 2*len(old))
 	for i := range old {

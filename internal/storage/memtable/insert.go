@@ -7,29 +7,30 @@ import (
 	"sync/atomic"
 )
 
-// step is an inner node on the path to a leaf, and the slot of the next child on it.
-type step struct {
+// A pathStep is an inner node on the path to a leaf, and the slot of the child taken.
+type pathStep struct {
 	n    *node
 	slot int
 }
 
-// slotted is what a slot holds: a key, and in an inner node the child that begins with it.
-type slotted struct {
+// A slotEntry is the content of a slot: a key and, in an inner node, the child that starts at it.
+type slotEntry struct {
 	hi, lo uint64
 	key    uint32
 	child  *node
 }
 
-func (n *node) slotted(slot int) slotted {
-	s := slotted{hi: n.hi[slot], lo: n.lo[slot], key: n.key[slot]}
+func (n *node) slotEntry(slot int) slotEntry {
+	s := slotEntry{hi: n.hi[slot], lo: n.lo[slot], key: n.key[slot]}
 	if n.children != nil {
 		s.child = n.children[slot].Load()
 	}
 	return s
 }
 
-// put fills the next slot and makes it the i-th in order. The node must have room.
-func (n *node) put(i int, s slotted) {
+// insertSlot fills the next free slot and makes it the i-th in key order. The node must not be
+// full.
+func (n *node) insertSlot(i int, s slotEntry) {
 	order := n.order.Load()
 	slot := countOf(order)
 	n.hi[slot], n.lo[slot], n.key[slot] = s.hi, s.lo, s.key
@@ -39,35 +40,35 @@ func (n *node) put(i int, s slotted) {
 	n.order.Store(orderWith(order, i, slot))
 }
 
-// nodeOf returns a node of slots in order; an inner one if it has a first child.
-func nodeOf(slots []slotted, first *node) *node {
+// nodeOf returns a node with the given sorted slots. It is an inner node if first is not nil.
+func nodeOf(slots []slotEntry, first *node) *node {
 	n := new(node)
 	if first != nil {
 		n.children = new([nodeSlots + 1]atomic.Pointer[node])
 		n.children[firstChild].Store(first)
 	}
 	for i, s := range slots {
-		n.put(i, s)
+		n.insertSlot(i, s)
 	}
 	return n
 }
 
-// with returns the slots of a full node in order, and one more at place i.
-func (n *node) with(i int, s slotted) [nodeSlots + 1]slotted {
-	var out [nodeSlots + 1]slotted
+// slotsWith returns the sorted slots of a full node with s inserted at index i.
+func (n *node) slotsWith(i int, s slotEntry) [nodeSlots + 1]slotEntry {
+	var out [nodeSlots + 1]slotEntry
 	order := n.order.Load()
 	for j := range nodeSlots {
 		to := j
 		if j >= i {
 			to++
 		}
-		out[to] = n.slotted(slotOf(order, j))
+		out[to] = n.slotEntry(slotOf(order, j))
 	}
 	out[i] = s
 	return out
 }
 
-// freshKey is a key that has a number and no place in order yet, with its first 16 bytes as in a node.
+// A freshKey is a key that has a number but is not yet in the tree, with its first 16 bytes.
 type freshKey struct {
 	hi, lo uint64
 	number uint32
@@ -78,9 +79,9 @@ func freshKeyOf(key []byte, number uint32) freshKey {
 	return freshKey{h.hi, h.lo, number}
 }
 
-// link gives new keys their places in the order, and makes them visible. It sorts them first: neighbours are likely to go into
-// one leaf, or to pass nodes that are still in the processor's caches.
-func (o *keyOrder) link(fresh []freshKey, d *arena) {
+// linkKeys inserts new keys into the tree, making them visible. It sorts them first, because
+// adjacent keys are likely to share a leaf or pass through nodes that are still in the CPU cache.
+func (o *keyOrder) linkKeys(fresh []freshKey, d *arena) {
 	slices.SortFunc(fresh, func(a, b freshKey) int {
 		if a.hi != b.hi {
 			return cmp.Compare(a.hi, b.hi)
@@ -88,14 +89,14 @@ func (o *keyOrder) link(fresh []freshKey, d *arena) {
 		if a.lo != b.lo {
 			return cmp.Compare(a.lo, b.lo)
 		}
-		return bytes.Compare(o.bytes(a.number, d), o.bytes(b.number, d))
+		return bytes.Compare(o.keyBytesOf(a.number, d), o.keyBytesOf(b.number, d))
 	})
 	var leaf *node
-	var bound step
+	var bound pathStep
 	for _, f := range fresh {
-		h := head{f.hi, f.lo, o.bytes(f.number, d)}
+		h := head{f.hi, f.lo, o.keyBytesOf(f.number, d)}
 		if leaf == nil || bound.n != nil && o.compare(bound.n, bound.slot, &h, d) <= 0 {
-			leaf, bound = o.locate(&h, d)
+			leaf, bound = o.findLeaf(&h, d)
 		}
 		if !o.insert(leaf, &h, f.number, d) {
 			leaf = nil
@@ -103,38 +104,39 @@ func (o *keyOrder) link(fresh []freshKey, d *arena) {
 	}
 }
 
-// locate returns the leaf that takes a key, with the path to it, and the separator that is the first one behind the leaf;
-// none if it is the last leaf.
-func (o *keyOrder) locate(h *head, d *arena) (leaf *node, bound step) {
+// findLeaf returns the leaf for a key and records the path to it. bound is the first separator
+// after the leaf, or zero for the last leaf.
+func (o *keyOrder) findLeaf(h *head, d *arena) (leaf *node, bound pathStep) {
 	o.path = o.path[:0]
 	n := o.root.Load()
 	for n.children != nil {
 		order, slot := n.order.Load(), firstChild
 		i := o.search(n, order, h, true, d)
 		if i < countOf(order) {
-			bound = step{n, slotOf(order, i)}
+			bound = pathStep{n, slotOf(order, i)}
 		}
 		if i > 0 {
 			slot = slotOf(order, i-1)
 		}
-		o.path = append(o.path, step{n, slot})
+		o.path = append(o.path, pathStep{n, slot})
 		n = n.children[slot].Load()
 	}
 	return n, bound
 }
 
-// insert puts a key into its leaf, to which the path leads. It returns false when that took another leaf.
+// insert adds a key to the leaf at the end of the path. It returns false if that required a new
+// leaf.
 func (o *keyOrder) insert(leaf *node, h *head, number uint32, d *arena) bool {
-	s := slotted{hi: h.hi, lo: h.lo, key: number}
+	s := slotEntry{hi: h.hi, lo: h.lo, key: number}
 	order := leaf.order.Load()
 	i := o.search(leaf, order, h, false, d)
 	switch {
 	case countOf(order) < nodeSlots:
-		leaf.put(i, s)
+		leaf.insertSlot(i, s)
 		return true
 	case i == nodeSlots:
-		// Keys that come in order fill their leaves: the full one stays as it is.
-		right := nodeOf([]slotted{s}, nil)
+		// For sequential inserts, leave the full leaf unchanged so that leaves stay full.
+		right := nodeOf([]slotEntry{s}, nil)
 		right.prev.Store(leaf)
 		right.next.Store(leaf.next.Load())
 		s.child = right
@@ -149,46 +151,46 @@ func (o *keyOrder) insert(leaf *node, h *head, number uint32, d *arena) bool {
 	return false
 }
 
-// splitLeaf replaces a full leaf by two, with one more key.
-func (o *keyOrder) splitLeaf(leaf *node, i int, s slotted, d *arena) {
-	all := leaf.with(i, s)
+// splitLeaf replaces a full leaf with two leaves that also contain s.
+func (o *keyOrder) splitLeaf(leaf *node, i int, s slotEntry, d *arena) {
+	all := leaf.slotsWith(i, s)
 	const half = len(all) / 2
 	left, right := nodeOf(all[:half], nil), nodeOf(all[half:], nil)
-	before, behind := leaf.prev.Load(), leaf.next.Load()
+	before, after := leaf.prev.Load(), leaf.next.Load()
 	left.prev.Store(before)
 	left.next.Store(right)
 	right.prev.Store(left)
-	right.next.Store(behind)
+	right.next.Store(after)
 	split := all[half]
 	split.child = right
 	o.insertChild(left, split, d)
 	if before != nil {
 		before.next.Store(left)
 	}
-	if behind != nil {
-		behind.prev.Store(right)
+	if after != nil {
+		after.prev.Store(right)
 	}
 }
 
-// insertChild puts a separator and the child behind it into the innermost node on the path, and makes left the child before it,
-// in the place of the one that the path went to. The separator comes first: until left is in place, a reader finds the node that
-// left replaces, which holds all that left does.
-func (o *keyOrder) insertChild(left *node, s slotted, d *arena) {
+// insertChild adds a separator and its right child to the last node on the path, and replaces the
+// child on the path with left. The separator is inserted first. Until left is stored, readers find
+// the node that it replaces, which contains everything in left.
+func (o *keyOrder) insertChild(left *node, s slotEntry, d *arena) {
 	if len(o.path) == 0 {
-		o.root.Store(nodeOf([]slotted{s}, left))
+		o.root.Store(nodeOf([]slotEntry{s}, left))
 		return
 	}
 	p := o.path[len(o.path)-1]
 	o.path = o.path[:len(o.path)-1]
 	order := p.n.order.Load()
-	i := 0 // the place behind the child that the path went to
+	i := 0 // the index after the child on the path
 	for p.slot != firstChild && i < nodeSlots {
 		if i++; slotOf(order, i-1) == p.slot {
 			break
 		}
 	}
 	if countOf(order) < nodeSlots {
-		p.n.put(i, s)
+		p.n.insertSlot(i, s)
 		p.n.children[p.slot].Store(left)
 		return
 	}
@@ -197,7 +199,7 @@ func (o *keyOrder) insertChild(left *node, s slotted, d *arena) {
 		o.insertChild(p.n, s, d)
 		return
 	}
-	all, first := p.n.with(i, s), p.n.children[firstChild].Load()
+	all, first := p.n.slotsWith(i, s), p.n.children[firstChild].Load()
 	if i == 0 {
 		first = left
 	} else {

@@ -3,23 +3,24 @@ package memtable
 import "sync"
 
 const (
-	// linkRun is the default of Options.LinkRun: so many that sorting them pays, and more than a batch has on a node that
-	// keeps up.
+	// linkRun is the default for Options.LinkRun. It is large enough for sorting to pay off, and
+	// larger than a batch on a node that is not lagging.
 	linkRun = 16 << 10
-	// linkAhead bounds how many runs wait for it. Then the writer waits.
+	// linkAhead limits the runs queued for the helper. When the queue is full, the writer blocks.
 	linkAhead = 16
 )
 
-// linker gives new keys their places in order while the writer goes on to add more. A helping goroutine lives between the first
-// full run of a batch and wait; there is one in very long batches only, as after a restart. It alone changes the order then.
+// A linker inserts new keys into the tree while the writer continues to add. Its helper goroutine
+// runs from the first full run of a batch until wait, and is the tree's only writer during that
+// time. Only very large batches, such as after a restart, start one.
 type linker struct {
-	run    int // how many keys are handed over at a time
+	run    int // number of keys dispatched at a time
 	runs   chan []freshKey
 	helper sync.WaitGroup
 }
 
-// offer hands the new keys to the helper, once they fill a run.
-func (k *linker) offer(t *Table) {
+// maybeDispatch sends the new keys to the helper once they fill a run.
+func (k *linker) maybeDispatch(t *Table) {
 	if len(t.fresh) < k.run {
 		return
 	}
@@ -27,7 +28,7 @@ func (k *linker) offer(t *Table) {
 		runs := make(chan []freshKey, linkAhead)
 		k.helper.Go(func() {
 			for fresh := range runs {
-				t.order.link(fresh, &t.data)
+				t.order.linkKeys(fresh, &t.data)
 			}
 		})
 		k.runs = runs
@@ -36,10 +37,11 @@ func (k *linker) offer(t *Table) {
 	t.fresh = make([]freshKey, 0, len(t.fresh))
 }
 
-// finish leaves the last keys to the helper, or links them where there is none. All are linked when wait returns.
+// finish dispatches the remaining keys, or links them itself if there is no helper. All keys are
+// linked when wait returns.
 func (k *linker) finish(t *Table) {
 	if k.runs == nil {
-		t.order.link(t.fresh, &t.data)
+		t.order.linkKeys(t.fresh, &t.data)
 		t.fresh = t.fresh[:0]
 		return
 	}

@@ -1,22 +1,22 @@
 package memtable
 
-// names keeps each content type and principal once, for one writer and many readers.
+// names interns content types and principals, for one writer and many readers.
 type names struct {
 	list slab[string]
-	byID map[string]uint32 // the writer's
-	cost int64             // of names added since takeCost; the writer's
+	byID map[string]uint32 // writer only
+	cost int64             // bytes added since takeCost; writer only
 }
 
-// nameBytes is what a name costs beside its bytes.
+// nameBytes is the memory overhead per name.
 const nameBytes = 64
 
 func (n *names) init() {
 	n.byID = make(map[string]uint32)
-	n.list.add() // the empty one
+	n.list.add() // number 0 is the empty name
 }
 
-// number returns the number of a name, and adds it if it is new.
-func (n *names) number(s string) uint32 {
+// internName returns a name's number, adding the name if it is new.
+func (n *names) internName(s string) uint32 {
 	if s == "" {
 		return 0
 	}
@@ -31,7 +31,7 @@ func (n *names) number(s string) uint32 {
 	return id
 }
 
-// takeCost returns what the names added since the last call cost.
+// takeCost returns the memory used by the names added since the last call.
 func (n *names) takeCost() int64 {
 	cost := n.cost
 	n.cost = 0

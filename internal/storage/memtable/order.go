@@ -6,23 +6,24 @@ import (
 	"sync/atomic"
 )
 
-// keyOrder has the keys in order: a B+ tree with one writer, which readers follow without a lock.
+// keyOrder is a B+ tree of keys with one writer and lock-free readers.
 //
-// Each slot of a node is filled once, and one word says which slots count, and in which order (Mao, Kohler, Morris: Masstree,
-// 2012). So an insert fills a slot and then stores that word, and a reader that has loaded the word has the node as of one
-// moment. A full node is not changed any more: two new ones take its place in its parent and beside its neighbours. A reader
-// that still stands in the full node finds there all that is below its bound, and goes on to nodes that were in the tree at that
-// moment or later.
+// Each slot of a node is written once, and a single word lists the valid slots in key order (Mao,
+// Kohler, Morris: Masstree, 2012). An insert fills a slot and then stores that word, so a reader
+// that loads the word has a consistent snapshot of the node. A full node is never modified. Two new
+// nodes replace it in its parent and in the sibling list. A reader still in the old node finds
+// every key within its bound there, and continues to nodes that were in the tree at that time or
+// later.
 type keyOrder struct {
 	keys slab[tableKey]
 	root atomic.Pointer[node]
-	path []step // the writer's: the path to the leaf that takes the next key
+	path []pathStep // path to the leaf for the next insert; writer only
 }
 
 // tableKey is a key of a table.
 type tableKey struct {
-	newest atomic.Uint32 // a Ref: its newest version
-	at     place
+	newest atomic.Uint32 // Ref of its newest version
+	at     location
 	size   uint16
 }
 
@@ -31,32 +32,33 @@ const (
 	firstChild = nodeSlots // the child before the first separator
 )
 
-// node is a leaf, or an inner node whose keys separate its children: child i has the keys from key i on. It carries the first 16
-// bytes of its keys, so that most comparisons look nowhere else.
+// A node is a leaf or an inner node, in which child i holds the keys from key i on. It stores the
+// first 16 bytes of each key inline, which decides most comparisons.
 type node struct {
 	order    nodeOrder
-	hi, lo   [nodeSlots]uint64 // big-endian, zeros behind a shorter key
+	hi, lo   [nodeSlots]uint64 // big-endian, zero-padded
 	key      [nodeSlots]uint32
 	children *[nodeSlots + 1]atomic.Pointer[node] // nil in a leaf
 
-	next, prev atomic.Pointer[node] // of a leaf
+	next, prev atomic.Pointer[node] // sibling leaves
 }
 
-// nodeOrder says how many slots of a node are in use and, from the second nibble on, their numbers in the order of keys.
+// A nodeOrder holds the number of used slots in its low nibble, followed by the slot numbers in key
+// order.
 type nodeOrder struct{ atomic.Uint64 }
 
 func countOf(order uint64) int { return int(order & 15) }
 
 func slotOf(order uint64, i int) int { return int(order >> (4 * (i + 1)) & 15) }
 
-// orderWith returns an order with one more slot, at place i.
+// orderWith returns order with slot inserted at index i.
 func orderWith(order uint64, i, slot int) uint64 {
 	at := uint(4 * (i + 1))
 	below := order & (1<<at - 1)
 	return below + 1 | uint64(slot)<<at | order&^(1<<at-1)<<4
 }
 
-// head is a key with its first 16 bytes as numbers.
+// A head is a key together with its first 16 bytes as integers.
 type head struct {
 	hi, lo uint64
 	key    []byte
@@ -73,10 +75,10 @@ func headOf(key []byte) head {
 
 func (o *keyOrder) init() {
 	o.root.Store(new(node))
-	o.keys.add() // number 0 is no key
+	o.keys.add() // reserve number 0
 }
 
-// newKey adds a key that is not in the order yet.
+// newKey stores a key without inserting it into the tree.
 func (o *keyOrder) newKey(key []byte, d *arena) (number uint32) {
 	number, k := o.keys.add()
 	k.size = uint16(len(key))
@@ -84,12 +86,12 @@ func (o *keyOrder) newKey(key []byte, d *arena) (number uint32) {
 	return number
 }
 
-func (o *keyOrder) bytes(number uint32, d *arena) []byte {
+func (o *keyOrder) keyBytesOf(number uint32, d *arena) []byte {
 	k := o.keys.at(number)
 	return d.get(k.at, uint32(k.size))
 }
 
-// compare compares the key in a slot with another one.
+// compare compares the key in a slot with h.
 func (o *keyOrder) compare(n *node, slot int, h *head, d *arena) int {
 	if hi := n.hi[slot]; hi != h.hi {
 		if hi < h.hi {
@@ -105,12 +107,12 @@ func (o *keyOrder) compare(n *node, slot int, h *head, d *arena) int {
 	}
 	k := o.keys.at(n.key[slot])
 	if k.size <= 16 && len(h.key) <= 16 {
-		return int(k.size) - len(h.key) // alike up to the shorter one's end, and zeros behind it
+		return int(k.size) - len(h.key) // equal apart from trailing zeros
 	}
 	return bytes.Compare(d.get(k.at, uint32(k.size)), h.key)
 }
 
-// search returns the place of the first key of a node that is at or after h or, if past is set, after it.
+// search returns the index of the first key in n that is >= h, or > h if past is set.
 func (o *keyOrder) search(n *node, order uint64, h *head, past bool, d *arena) int {
 	lo, end := 0, countOf(order)
 	for lo < end {
@@ -124,7 +126,8 @@ func (o *keyOrder) search(n *node, order uint64, h *head, past bool, d *arena) i
 	return lo
 }
 
-// position is a place among the keys: before key i of a leaf as it was when order was loaded. It stays valid.
+// A position is the point before key i of a leaf, as of when order was loaded. Later inserts do not
+// invalidate it.
 type position struct {
 	leaf  *node
 	order uint64
@@ -158,7 +161,7 @@ func (o *keyOrder) start() position {
 	return positionAt(n, 0)
 }
 
-// end returns the position behind the last key.
+// end returns the position after the last key.
 func (o *keyOrder) end() position {
 	n := o.root.Load()
 	for n.children != nil {
@@ -173,7 +176,7 @@ func (o *keyOrder) end() position {
 	return s
 }
 
-// next moves over the key behind the position and returns its slot in the leaf; false at the end.
+// next moves past the next key and returns its slot in the leaf, or false at the end.
 func (s *position) next() (slot int, ok bool) {
 	for s.i == countOf(s.order) {
 		leaf := s.leaf.next.Load()
@@ -186,7 +189,7 @@ func (s *position) next() (slot int, ok bool) {
 	return slotOf(s.order, s.i-1), true
 }
 
-// prev moves over the key before the position and returns its slot in the leaf; false at the beginning.
+// prev moves past the previous key and returns its slot in the leaf, or false at the start.
 func (s *position) prev() (slot int, ok bool) {
 	for s.i == 0 {
 		leaf := s.leaf.prev.Load()

@@ -2,19 +2,19 @@ package memtable
 
 import "sync/atomic"
 
-// slabChunk is how many elements a slab grows by.
+// slabChunk is the number of elements by which a slab grows.
 const slabChunk = 256
 
-// slab is a growing list that one goroutine appends to while others read without a lock. Elements never move.
+// A slab is a list with one appending goroutine and lock-free readers. Elements never move.
 //
-// A reader may ask for an element whose number it has loaded from an atomic variable. The writer stores the number there after
-// it has filled the element in; that store makes the element, and its chunk, visible.
+// A reader may access an element whose number it loaded from an atomic variable. The writer stores
+// the number after initializing the element, and that store publishes the element and its chunk.
 type slab[T any] struct {
 	chunks atomic.Pointer[[]*[slabChunk]T]
-	n      uint32 // elements; the writer's
+	n      uint32 // element count; writer only
 }
 
-// add appends an element, to be filled in before its number is published.
+// add appends an element, which must be initialized before its number is published.
 func (s *slab[T]) add() (number uint32, element *T) {
 	number = s.n
 	if number%slabChunk == 0 {
@@ -24,7 +24,7 @@ func (s *slab[T]) add() (number uint32, element *T) {
 	return number, s.at(number)
 }
 
-// grow adds a chunk. Readers hold older slice headers, whose elements stay as they are.
+// grow adds a chunk. Older slice headers held by readers remain valid.
 func (s *slab[T]) grow() {
 	var chunks []*[slabChunk]T
 	if old := s.chunks.Load(); old != nil {

@@ -10,54 +10,55 @@ import (
 )
 
 const (
-	// versionBytes and keyBytes are what an entry and a new key cost beside their bytes: the structs, and the key's share of the
-	// tree's nodes, which are two thirds full, and of the hash table.
+	// versionBytes and keyBytes are the memory overhead of an entry and of a new key: the structs,
+	// and the key's share of the hash table and of the tree nodes, which are two-thirds full.
 	versionBytes = 128
 	keyBytes     = 80
-	// AliasBytes is the size from which a value may be retained instead of copied.
+	// AliasBytes is the minimum size of a value that may be retained instead of copied.
 	AliasBytes = 16 << 10
 )
 
-// Table holds the entries of a contiguous seq range. See the package comment for who may call what.
+// A Table holds the entries of a contiguous seq range. See the package comment for its concurrency
+// rules.
 type Table struct {
 	first    uint64
-	seed     maphash.Seed // clients choose the keys, and must not choose their places
+	seed     maphash.Seed // prevents clients from choosing colliding keys
 	versions slab[version]
 	order    keyOrder
 	index    keyIndex
 	data     arena
 	names    names
 
-	published atomic.Uint32 // versions that readers may look at
+	published atomic.Uint32 // number of versions visible to readers
 	bytes     atomic.Int64  // keys, values and overhead
-	client    atomic.Int64  // puts and deletes
+	client    atomic.Int64  // number of puts and deletes
 	oldestSeq atomic.Uint64 // seq of the oldest put or delete
 	oldest    atomic.Int64  // time of the oldest put or delete, microseconds
 
-	records []uint32   // numbers of the ledger's own entries; the writer's, and free to read once no more come
-	fresh   []freshKey // keys that have no place in order yet; the writer's
-	hasher  hasher     // the writer's
-	linker  linker     // the writer's
+	records []uint32   // numbers of the segment records; writer only until the table is sealed
+	fresh   []freshKey // keys not yet in the tree; writer only
+	hasher  hasher     // writer only
+	linker  linker     // writer only
 }
 
-// version is an entry. Its number is its seq less the table's first.
+// A version is an entry. Its number is its seq minus the table's first seq.
 type version struct {
 	time                   int64
 	key                    uint32 // number of its key
-	older                  Ref    // the version of the key before this one
-	jump                   Ref    // one further back, see jumpOf
-	depth                  uint32 // how many versions are before this one
-	value                  place
+	older                  Ref    // previous version of the key
+	jump                   Ref    // skip link to an earlier version; see jumpOf
+	depth                  uint32 // number of earlier versions
+	value                  location
 	valueSize              uint32
-	contentType, principal uint32 // in names
+	contentType, principal uint32 // indexes into names
 	op                     tlog.Op
 	valueHash, leaf        merkle.Hash
 }
 
-// Options of New. Zero fields mean the default named beside them.
+// Options configures New. A zero field selects its default.
 type Options struct {
-	Keys    int // about how many keys are expected; default few
-	LinkRun int // how many new keys are put in order at a time, beside the writer, in a long batch; default 16,384
+	Keys    int // expected number of keys; default small
+	LinkRun int // new keys per background tree insertion in a large batch; default 16,384
 }
 
 // New returns an empty table whose first entry will have the seq first.
@@ -69,31 +70,34 @@ func New(first uint64, o Options) *Table {
 	return t
 }
 
-// First is the seq of the first entry, whether it has come or not.
+// First returns the seq of the first entry, even if the table is empty.
 func (t *Table) First() uint64 { return t.first }
 
-// Keys is how many keys clients have written. For the writer.
+// Keys returns the number of distinct client keys. Only the writer may call it.
 func (t *Table) Keys() int { return t.index.keys }
 
-// Bytes is about how much memory the entries take. The entries' segment takes no more than that.
+// Bytes returns the approximate memory used by the entries, which is an upper bound on the size of
+// their segment.
 func (t *Table) Bytes() int64 { return t.bytes.Load() }
 
-// Oldest is the seq of the oldest put or delete, and its time in microseconds since the epoch; false when there is none.
+// Oldest returns the seq of the oldest put or delete and its timestamp in microseconds since the
+// epoch, or false if there is none.
 func (t *Table) Oldest() (seq uint64, micros int64, ok bool) {
-	if t.client.Load() == 0 { // it is counted after oldest is set
+	if t.client.Load() == 0 { // client is incremented after oldest is set
 		return 0, 0, false
 	}
 	return t.oldestSeq.Load(), t.oldest.Load(), true
 }
 
-// Add appends an entry; its seq must be the one behind the last entry's. The table keeps value itself where retain is set, which
-// says that this costs no more memory than its size, and copies everything else. Hashes in the record are not used.
+// Add appends an entry, whose seq must follow the last entry's. If retain is set, the table may
+// reference value instead of copying it, so the caller should set it only if that retains little
+// extra memory. Everything else is copied, and hashes in the record are ignored.
 func (t *Table) Add(r *tlog.Record, value []byte, retain bool) {
 	number, v := t.versions.add()
 	v.op, v.time, v.valueSize = r.Op, r.Time, uint32(len(value))
-	v.contentType, v.principal = t.names.number(r.ContentType), t.names.number(r.Principal)
+	v.contentType, v.principal = t.names.internName(r.ContentType), t.names.internName(r.Principal)
 	if retain && len(value) >= AliasBytes {
-		v.value = t.data.alias(value)
+		v.value = t.data.addAlias(value)
 	} else {
 		v.value = t.data.put(value)
 	}
@@ -106,11 +110,12 @@ func (t *Table) Add(r *tlog.Record, value []byte, retain bool) {
 		size += t.addToKey(r, number, v)
 	}
 	t.bytes.Add(size)
-	t.hasher.offer(t)
-	t.linker.offer(t)
+	t.hasher.maybeDispatch(t)
+	t.linker.maybeDispatch(t)
 }
 
-// addToKey makes a put or delete the newest version of its key. It returns what the key costs if it is new.
+// addToKey makes a put or delete the newest version of its key. It returns the key's memory cost if
+// the key is new.
 func (t *Table) addToKey(r *tlog.Record, number uint32, v *version) (size int64) {
 	hash := maphash.Bytes(t.seed, r.Key)
 	k, known := t.index.find(&t.order, &t.data, hash, r.Key)
@@ -132,19 +137,20 @@ func (t *Table) addToKey(r *tlog.Record, number uint32, v *version) (size int64)
 	return size
 }
 
-// FinishHashes returns when the hashes of all entries added so far are there. New keys get their places in order meanwhile.
+// FinishHashes waits until all added entries are hashed. New keys are inserted into the tree
+// concurrently.
 func (t *Table) FinishHashes() {
 	t.linker.finish(t)
 	t.hasher.finish(t)
 }
 
-// Publish lets readers look at all that was added. FinishHashes comes before it.
+// Publish makes all added entries visible to readers. Call FinishHashes first.
 func (t *Table) Publish() {
 	t.linker.wait()
 	t.published.Store(t.versions.n)
 }
 
-// SkipHashes leaves all hashes zero, for a benchmark of what they cost.
+// SkipHashes disables hashing, so that a benchmark can measure its cost.
 func (t *Table) SkipHashes() { t.hasher.skip = true }
 
 // linkVersion makes a version the newest of its key.
@@ -157,9 +163,9 @@ func (t *Table) linkVersion(r Ref, v *version, key uint32) {
 	newest.Store(uint32(r))
 }
 
-// jumpOf returns the second link of the version after parent, such that from any version, any older one is reached over
-// a number of links that is logarithmic in their distance: two jumps of equal length become one of twice that length
-// (Myers, "An applicative random-access stack", 1983).
+// jumpOf returns the skip link for the version that follows parent. Two jumps of equal length
+// combine into one of twice the length, so any older version is reachable in a logarithmic number
+// of links (Myers, "An applicative random-access stack", 1983).
 func (t *Table) jumpOf(parent Ref) Ref {
 	p := t.version(parent)
 	if p.jump != 0 {

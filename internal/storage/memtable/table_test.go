@@ -18,14 +18,14 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// entry is what a table gives of one.
+// entry is an entry as read from a table.
 type entry struct {
 	tlog.Record
 	Value []byte
 	Leaf  merkle.Hash
 }
 
-// load returns an entry; nil for none.
+// load returns an entry, or nil for the zero Ref.
 func (t *Table) load(r Ref) *entry {
 	if r == 0 {
 		return nil
@@ -35,13 +35,13 @@ func (t *Table) load(r Ref) *entry {
 	return e
 }
 
-// tableModel is a table as a list: entries in seq order, searched from end to end.
+// tableModel is a reference table: a list of entries in seq order that is searched linearly.
 type tableModel struct {
 	first   uint64
 	entries []entry
 }
 
-// inOrder is the entries in segment order.
+// inOrder returns the entries in segment order.
 func (m *tableModel) inOrder() []entry {
 	out := slices.Clone(m.entries)
 	slices.SortStableFunc(out, func(a, b entry) int {
@@ -59,7 +59,7 @@ func (m *tableModel) inOrder() []entry {
 	return out
 }
 
-// versions is what a key has with seq <= maxSeq, newest first.
+// versions returns a key's versions with seq <= maxSeq, newest first.
 func (m *tableModel) versions(key []byte, maxSeq uint64) []entry {
 	var out []entry
 	for _, e := range slices.Backward(m.entries) {
@@ -70,7 +70,7 @@ func (m *tableModel) versions(key []byte, maxSeq uint64) []entry {
 	return out
 }
 
-// scan is what a Cursor shows.
+// scan returns the entries that a Cursor should yield.
 func (m *tableModel) scan(o Bounds) []entry {
 	var out []entry
 	for _, e := range m.inOrder() {
@@ -94,7 +94,8 @@ func diff(got *entry, want entry) error {
 	return fmt.Errorf("got %+v with %d bytes, want %+v with %d", got.Record, len(got.Value), want.Record, len(want.Value))
 }
 
-// drawKey draws keys that differ early, late, behind 16 bytes, by length alone, and by zeros at their end.
+// drawKey draws keys that differ early, late, after 16 bytes, only in length, or only in trailing
+// zeros.
 func drawKey(t *rapid.T) []byte {
 	prefix := rapid.SampledFrom([]string{"", "a", "a\x00", "0123456789abcdef", "0123456789abcde", "0123456789abcdef-long"}).
 		Draw(t, "prefix")
@@ -105,8 +106,8 @@ func drawKey(t *rapid.T) []byte {
 	return []byte{0}
 }
 
-// TestModel: whatever is added, every way to read a table gives what a plain list gives, as of any seq, and an
-// iterator that was begun before goes on over what it may see.
+// TestModel checks every kind of read, as of any seq, against the model, including cursors that
+// stay open across writes.
 func TestModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		first := rapid.SampledFrom([]uint64{0, 1, 1 << 40}).Draw(t, "first")
@@ -177,7 +178,7 @@ func addOne(m *Table, model *tableModel, e entry, retain bool) {
 		given.Value = bytes.Clone(e.Value)
 	}
 	m.Add(&given.Record, given.Value, retain)
-	clear(given.Key) // is not the table's
+	clear(given.Key) // the table must have copied it
 	if !retain {
 		clear(given.Value)
 	}
@@ -202,7 +203,7 @@ func bulkToBoth(t *rapid.T, m *Table, model *tableModel) {
 
 func checkVersions(t *rapid.T, m *Table, model *tableModel, key []byte, maxSeq uint64) {
 	want := model.versions(key, maxSeq)
-	if maxSeq+1 == 0 { // below seq 0 there is nothing to ask for
+	if maxSeq+1 == 0 { // there is nothing below seq 0
 		return
 	}
 	ref := m.Find(key, maxSeq)
@@ -220,7 +221,7 @@ func checkVersions(t *rapid.T, m *Table, model *tableModel, key []byte, maxSeq u
 	}
 }
 
-// checkWhole compares everything that goes by seq, and the order for the flush.
+// checkWhole compares all reads by seq, and the segment order, with the model.
 func checkWhole(t *rapid.T, m *Table, model *tableModel) {
 	leaves := make([]merkle.Hash, len(model.entries)+1)
 	if n := m.Leaves(model.first, leaves); n != len(model.entries) {
@@ -259,7 +260,7 @@ func checkWhole(t *rapid.T, m *Table, model *tableModel) {
 	}
 }
 
-// restingScan is a scan and what it has still to show.
+// A restingScan is an open cursor and its expected remaining entries.
 type restingScan struct {
 	t    *Table
 	s    *Cursor
@@ -270,7 +271,7 @@ type restingScan struct {
 
 func newRestingScan(t *rapid.T, m *Table, model *tableModel) *restingScan {
 	o := Bounds{Reverse: rapid.Bool().Draw(t, "reverse")}
-	// A reader's bound lies below a size that was published before it began.
+	// A reader's bound is below a size that was published before it began.
 	if len(model.entries) == 0 {
 		t.Skip("nothing is published")
 	}
@@ -316,9 +317,9 @@ func (r *restingScan) landed(t *rapid.T, ok bool, what string) {
 	r.want = r.want[1:]
 }
 
-// TestReadersBesideWriter reads in every way while entries come in. A reader sees exactly what was published before it
-// began, whatever is being linked meanwhile.
-func TestReadersBesideWriter(t *testing.T) {
+// TestConcurrentReadsAndWrites runs every kind of read while entries are added. A reader must see
+// exactly the entries published before it began.
+func TestConcurrentReadsAndWrites(t *testing.T) {
 	const keys, total = 97, 20_000
 	m := New(0, Options{})
 	key := func(i uint64) []byte { return fmt.Appendf(nil, "%s%03d", strings.Repeat("k", int(i%3)*8), i*31%keys) }
@@ -344,7 +345,7 @@ func TestReadersBesideWriter(t *testing.T) {
 	for i := range uint64(total) {
 		e := entry{Record: tlog.Record{Op: tlog.OpPut, Seq: i, Time: int64(i), Key: key(i), ContentType: fmt.Sprint(i % 300)},
 			Value: fmt.Append(nil, i)}
-		if i%1000 == 999 { // new keys too, all the time
+		if i%1000 == 999 { // keep adding new keys too
 			e.Key = fmt.Appendf(nil, "new %d", i)
 		}
 		m.Add(&e.Record, e.Value, false)
@@ -376,7 +377,7 @@ func readAt(m *Table, reader int, size uint64, key func(uint64) []byte) error {
 	return nil
 }
 
-// scanAt checks that a scan shows every key in order, none twice, none from the future, and each one's newest.
+// scanAt checks that a scan yields each key once, in order, at its newest version within the bound.
 func scanAt(m *Table, size uint64, reverse bool) error {
 	s := m.Cursor(Bounds{AsOf: size - 1, Reverse: reverse})
 	newest := make(map[string]uint64)
@@ -387,7 +388,7 @@ func scanAt(m *Table, size uint64, reverse bool) error {
 			return fmt.Errorf("scan shows entry %d with value %q", e.Seq, e.Value)
 		}
 		if c := bytes.Compare(before, e.Key); before != nil && (c == 0 || (c < 0) == reverse) {
-			return fmt.Errorf("scan shows %q behind %q", e.Key, before)
+			return fmt.Errorf("scan yields %q after %q", e.Key, before)
 		}
 		before = bytes.Clone(e.Key)
 		newest[string(e.Key)] = e.Seq
@@ -408,7 +409,8 @@ func scanAt(m *Table, size uint64, reverse bool) error {
 	return nil
 }
 
-// TestOldVersionsAreNear: from the newest of many versions of a key, any other one is few links away.
+// TestOldVersionsAreNear checks that any of a key's many versions is reachable from the newest in a
+// few links.
 func TestOldVersionsAreNear(t *testing.T) {
 	const versions = 30_000
 	m := New(0, Options{})
