@@ -63,7 +63,7 @@ func TestAudit(t *testing.T) {
 	l, c := newAuditCLI(t)
 	state := filepath.Join(t.TempDir(), "ledger.audit")
 	out := c.mustRun("audit", "--state", state)
-	for _, want := range []string{"ledger.test", "5 entries, root", "as it is shown there", "all holds"} {
+	for _, want := range []string{"ledger.test", "5 entries, root", "as presented by the source", "all holds"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("%q lacks %q", out, want)
 		}
@@ -138,7 +138,7 @@ func TestTamperDemo(t *testing.T) {
 	_, c := newAuditCLI(t)
 	t.Setenv("TMPDIR", t.TempDir())
 	out := c.mustRun("tamper-demo")
-	for _, want := range []string{"a was   v", "and no error", "DOES NOT HOLD  entry", "segment  0000000000000000-0000000000000004", "block    at offset", "entry    4",
+	for _, want := range []string{"a was   v", "without an error", "DOES NOT HOLD  entry", "segment  0000000000000000-0000000000000004", "block    at offset", "entry    4",
 		"key      a"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("%s lacks %q", out, want)

@@ -129,8 +129,8 @@ func (rc *regionFailbackCmd) run(ctx context.Context, c *client.Client, _ []stri
 	if err := survey.Do(ctx, plan, func(line string) { fmt.Fprintln(rc.env.stderr, humanize.Line(line)) }); err != nil {
 		return fmt.Errorf("%w; run the command again to resume", err)
 	}
-	return rc.out.printResult(plan, "The fail-back is done. scribe reconcile shows the writes that only the lost region had.\n"+
-		"The folder %s/ in the data directory of each member that has returned can be removed.", identity.FormerDir)
+	return rc.out.printResult(plan, "The failback is done. scribe reconcile shows the writes that only the lost region had.\n"+
+		"You can remove %s/ from the data directory of each returned member.", identity.FormerDir)
 }
 
 func describeFailback(p *failback.Plan) string {

@@ -246,7 +246,7 @@ func TestInspectBucketRejects(t *testing.T) {
 		"nothing":        {"", exitUsage, "--bucket"},
 		"no bucket":      {"--bucket dir:" + s.dir + "/nowhere", exitFailure, "no such bucket; specify another"},
 		"not published":  {"--bucket dir:" + empty, exitFailure, "has no object latest; specify another bucket, or run scribe tier"},
-		"no segment":     {"--bucket " + s.url + " 0000000000000000-0000000000000001", exitFailure, "0000000000000001: the archive " + s.url + " names no such segment"},
+		"no segment":     {"--bucket " + s.url + " 0000000000000000-0000000000000001", exitFailure, "0000000000000001: no such segment in the archive " + s.url},
 		"not a bucket":   {"--bucket gs://b", exitUsage, "gs://b"},
 		"the log's part": {"--bucket " + s.url + " --records", exitUsage, "--records"},
 	} {

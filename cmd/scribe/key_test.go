@@ -179,7 +179,7 @@ func TestKeyErrors(t *testing.T) {
 	if err := os.Chmod(loose, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	g.rejection = "there is a key of this name already"
+	g.rejection = "an access key with this name already exists"
 	for _, tc := range []struct {
 		args string
 		code int

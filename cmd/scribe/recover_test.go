@@ -48,10 +48,10 @@ func TestRecoverRequiresConfirmation(t *testing.T) {
 	if err != nil || len(id.Former()) != 1 || id.Unfinished() {
 		t.Errorf("%+v, %v", id, err)
 	}
-	if out := c.mustRun("recover", "data", "--members", newMembers); !strings.Contains(out, "Nothing is to be done") {
+	if out := c.mustRun("recover", "data", "--members", newMembers); !strings.Contains(out, "Nothing to do") {
 		t.Errorf("the second time:\n%s", out)
 	}
-	if out := c.mustRun("inspect", "data"); !strings.Contains(out, "recovered out of "+id.Former()[0]) {
+	if out := c.mustRun("inspect", "data"); !strings.Contains(out, "recovered from "+id.Former()[0]) {
 		t.Errorf("inspect:\n%s", out)
 	}
 	c.terminal = false
@@ -113,7 +113,7 @@ func TestRecoverRejects(t *testing.T) {
 func TestRecoverNothing(t *testing.T) {
 	_, c := newOfflineCLI(t)
 	out := c.mustRun("recover", "data")
-	if !strings.Contains(out, "Nothing is to be done") || !strings.Contains(out, "root ") {
+	if !strings.Contains(out, "Nothing to do") || !strings.Contains(out, "root ") {
 		t.Error(out)
 	}
 }

@@ -131,15 +131,15 @@ func (rc *regionFailoverCmd) printPlan(p client.FailoverPlan) (err error) {
 	case rc.out.json:
 		err = json.NewEncoder(rc.out.stdout).Encode(p)
 	case p.State == "aborted":
-		_, err = fmt.Fprintln(rc.out.stdout, "No member that has answered is promised to a fail-over any more.")
+		_, err = fmt.Fprintln(rc.out.stdout, "All responding members have been released from the failover.")
 	case len(p.Survivors) == 0:
 		_, err = fmt.Fprintln(rc.out.stdout, "No failover has been decided, so --abort can release the members.")
 	case p.State == "planned":
 		err = rc.printTable(p)
 	default:
 		_, err = fmt.Fprintf(rc.out.stdout,
-			"The fail-over to region %s is %s: cluster %s goes on after %d entries, with the root %s.\n"+
-				"Fenced once they learn of it: %s.\nWhen they are back: scribe region failback, and scribe reconcile for what only they have.\n",
+			"The failover to region %s is %s: cluster %s continues after %d entries, with root %s.\n"+
+				"Fenced once they learn of it: %s.\nWhen they return, run scribe region failback, then scribe reconcile to recover their unreplicated writes.\n",
 			humanize.Line(p.Region), humanize.Line(p.State), humanize.Line(p.NewCluster), p.TreeSize,
 			humanize.Line(p.Root), lostNames(p.Lost))
 	}

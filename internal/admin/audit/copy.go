@@ -65,7 +65,8 @@ type copyAudit struct {
 // are findings in the report; an error means that the audit could not be performed.
 func (a *Auditor) Copy(ctx context.Context, c Copy) (*Report, error) {
 	r := &Report{}
-	p, err := a.acceptCheckpoint(ctx, c, c.Name() != a.state.Source, r) // a copy may lag another source, but not itself
+	// a copy may lag another source, but not itself
+	p, err := a.acceptCheckpoint(ctx, c, c.Name() != a.state.Source, r)
 	if p == nil || err != nil {
 		return r.finishWithError(err)
 	}

@@ -52,7 +52,8 @@ func (l *testLedger) sign(size uint64) string {
 	return note
 }
 
-// directory is what the data directory of a node has of the segments, and a checkpoint of the first size entries.
+// directory is what the data directory of a node has of the segments, and a checkpoint of the first
+// size entries.
 func (l *testLedger) directory(size uint64) vfs.FS {
 	l.t.Helper()
 	fs := vfs.NewMem()

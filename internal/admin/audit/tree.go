@@ -15,8 +15,8 @@ import (
 // Tree provides proofs about the ledger tree. They are verified against a signed root, so a Tree
 // need not be trusted.
 type Tree interface {
-	// Consistency returns the root of the first from entries and the proof that they are a prefix of the first to entries
-	// (RFC 6962 §2.1.2), for 0 < from <= to.
+	// Consistency returns the root of the first from entries and the proof that they are a prefix
+	// of the first to entries (RFC 6962 §2.1.2), for 0 < from <= to.
 	Consistency(ctx context.Context, from, to uint64) (merkle.Hash, []merkle.Hash, error)
 }
 

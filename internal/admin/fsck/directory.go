@@ -125,7 +125,8 @@ func (c *checker) readState() error {
 	}
 	b, err := vfs.ReadFile(c.opts.FS, file, ledger.MaxSnapshotBytes)
 	if errors.Is(err, fs.ErrNotExist) {
-		c.state = &manifest.State{ClusterID: c.identity.LedgerID()} // nothing was sealed yet, or compareLog finds a gap
+		// nothing was sealed yet, or compareLog finds a gap
+		c.state = &manifest.State{ClusterID: c.identity.LedgerID()}
 		return nil
 	}
 	if err != nil {

@@ -49,9 +49,10 @@ func originOf(h *recovery.TailHeader, e *recovery.TailEntry) Origin {
 // companion is the value of the entry that follows an appended version.
 type companion struct {
 	Origin
-	Conflict bool    `json:"conflict,omitempty"` // the key had been written after the histories diverged
-	Void     bool    `json:"void,omitempty"`     // a delete of a key that was not live: no version was appended
-	Version  *uint64 `json:"version,omitempty"`  // seq of the version, if it is not the preceding entry
+	Conflict bool `json:"conflict,omitempty"` // the key had been written after the histories diverged
+	// a delete of a key that was not live: no version was appended
+	Void    bool    `json:"void,omitempty"`
+	Version *uint64 `json:"version,omitempty"` // seq of the version, if it is not the preceding entry
 }
 
 // keyspace builds the keys for one former cluster.

@@ -24,7 +24,8 @@ import (
 	"github.com/scribe-ledger/scribe/wal"
 )
 
-// Histories are written as words: "k=v" is a put, "k" a delete. A value that begins with L is too large for a batch.
+// Histories are written as words: "k=v" is a put, "k" a delete. A value that begins with L is too
+// large for a batch.
 const largePadding = 9000
 
 func valueOf(short string) []byte {

@@ -21,7 +21,8 @@ const (
 	latencySteps   = 16 // buckets per power of two
 	latencyBuckets = (latencyMax-latencyMin)*latencySteps + 2
 
-	// The Prometheus histogram has a bucket for every second power of two from 2^14 ns ≈ 16 µs to 2^34 ns ≈ 17 s.
+	// The Prometheus histogram has a bucket for every second power of two from 2^14 ns ≈ 16 µs to
+	// 2^34 ns ≈ 17 s.
 	histogramMin = 14
 	histogramMax = 34
 )

@@ -11,7 +11,7 @@ import (
 // 10.0.0.0/8,::1.
 type networksValue struct{ p *[]netip.Prefix }
 
-func (v networksValue) set(s string) bool {
+func (v networksValue) setText(s string) bool {
 	var networks []netip.Prefix
 	for item := range splitList(s) {
 		network, ok := parseNetwork(item)
@@ -44,7 +44,7 @@ func parseNetwork(s string) (netip.Prefix, bool) {
 	return network.Masked(), true
 }
 
-func (v networksValue) text() string {
+func (v networksValue) formatText() string {
 	var list []string
 	for _, n := range *v.p {
 		if n.IsSingleIP() {
@@ -55,15 +55,16 @@ func (v networksValue) text() string {
 	}
 	return strings.Join(list, ",")
 }
-func (v networksValue) expected() string {
+func (v networksValue) describeValid() string {
 	return "a list of addresses and networks such as 10.0.0.7,192.168.0.0/16,2001:db8::/32"
 }
 func (v networksValue) acceptsType(t any) bool { return isList(t) }
 
-// originsValue is a list of web origins (RFC 6454 §6.2), as browsers send them: https://app.example.com,http://localhost:3000.
+// originsValue is a list of web origins (RFC 6454 §6.2), as browsers send them:
+// https://app.example.com,http://localhost:3000.
 type originsValue struct{ p *[]string }
 
-func (v originsValue) set(s string) bool {
+func (v originsValue) setText(s string) bool {
 	var origins []string
 	for item := range splitList(s) {
 		u, err := url.Parse(item)
@@ -93,8 +94,8 @@ func originOf(u *url.URL) string {
 	return u.Scheme + "://" + host
 }
 
-func (v originsValue) text() string { return strings.Join(*v.p, ",") }
-func (v originsValue) expected() string {
+func (v originsValue) formatText() string { return strings.Join(*v.p, ",") }
+func (v originsValue) describeValid() string {
 	return "a list of origins such as https://app.example.com,http://localhost:3000, without a path, or *"
 }
 func (v originsValue) acceptsType(t any) bool { return isList(t) }

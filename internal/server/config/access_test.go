@@ -18,7 +18,7 @@ func TestNetworksAndOriginsAreNormalized(t *testing.T) {
 		if err := l.applyFile("s.toml", []byte(c.key+" = "+c.toml)); err != nil {
 			t.Error(err)
 		}
-		if got := l.byKey[c.key].to.text(); got != c.want {
+		if got := l.byKey[c.key].to.formatText(); got != c.want {
 			t.Errorf("%s = %s: %q, want %q", c.key, c.toml, got, c.want)
 		}
 	}

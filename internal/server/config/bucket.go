@@ -85,13 +85,13 @@ func (l *loader) checkBucket() error {
 // bucketValue is a bucket URL, or empty.
 type bucketValue struct{ p *string }
 
-func (v bucketValue) set(s string) bool {
+func (v bucketValue) setText(s string) bool {
 	if _, err := (Tier{}).At(s); s != "" && err != nil {
 		return false
 	}
 	*v.p = s
 	return true
 }
-func (v bucketValue) text() string           { return *v.p }
-func (v bucketValue) expected() string       { return bucketForm }
+func (v bucketValue) formatText() string     { return *v.p }
+func (v bucketValue) describeValid() string  { return bucketForm }
 func (v bucketValue) acceptsType(t any) bool { return isString(t) }

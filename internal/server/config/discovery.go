@@ -133,10 +133,10 @@ func (v listValue) setValid(s string, valid func(string) bool) bool {
 
 type seedsValue struct{ listValue }
 
-func (v seedsValue) set(s string) bool {
+func (v seedsValue) setText(s string) bool {
 	return v.setValid(s, func(seed string) bool { return isValidAddr(seed, false) && !isWildcardAddr(seed) })
 }
-func (v seedsValue) expected() string {
+func (v seedsValue) describeValid() string {
 	return "a list of up to 64 raft addresses such as 10.0.0.1:9001,10.0.0.2:9001"
 }
 
@@ -144,26 +144,26 @@ var plainName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]*$`)
 
 type dnsValue struct{ listValue }
 
-func (v dnsValue) set(s string) bool {
+func (v dnsValue) setText(s string) bool {
 	return v.setValid(s, func(name string) bool {
 		return plainName.MatchString(name) || isValidAddr(name, false) && name[0] != '_'
 	})
 }
-func (v dnsValue) expected() string {
+func (v dnsValue) describeValid() string {
 	return "a list of up to 64 names such as ledger.example.com:9001 or _raft._tcp.example.com"
 }
 
 type nameValue struct{ p *string }
 
-func (v nameValue) set(s string) bool {
+func (v nameValue) setText(s string) bool {
 	if !plainName.MatchString(s) || len(s) > 128 {
 		return false
 	}
 	*v.p = s
 	return true
 }
-func (v nameValue) text() string { return *v.p }
-func (v nameValue) expected() string {
+func (v nameValue) formatText() string { return *v.p }
+func (v nameValue) describeValid() string {
 	return "up to 128 letters, digits, dots, dashes and underscores"
 }
 func (v nameValue) acceptsType(t any) bool { return isString(t) }
@@ -171,9 +171,9 @@ func (v nameValue) acceptsType(t any) bool { return isString(t) }
 // groupValue is a multicast group address, or a boolean that selects the default group.
 type groupValue struct{ p *string }
 
-func (v groupValue) set(s string) bool {
+func (v groupValue) setText(s string) bool {
 	var on bool
-	if s == "" || (boolValue{&on}).set(s) {
+	if s == "" || (boolValue{&on}).setText(s) {
 		if *v.p = ""; on {
 			*v.p = DefaultGroup
 		}
@@ -186,8 +186,8 @@ func (v groupValue) set(s string) bool {
 	*v.p = group.Unmap().String()
 	return true
 }
-func (v groupValue) text() string { return *v.p }
-func (v groupValue) expected() string {
+func (v groupValue) formatText() string { return *v.p }
+func (v groupValue) describeValid() string {
 	return "true, false, or a group such as 239.255.90.1 or ff02::9001"
 }
 func (v groupValue) acceptsType(t any) bool { return isString(t) || isBoolean(t) }

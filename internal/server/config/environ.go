@@ -75,13 +75,13 @@ func (l *loader) applyEnviron(vars map[string]string) error {
 		if !ok {
 			continue
 		}
-		before := f.to.text()
+		before := f.to.formatText()
 		if err := l.set(f, general, origin{"environment", f.envName()}); err != nil {
 			return err
 		}
-		if hasShort && before != f.to.text() {
+		if hasShort && before != f.to.formatText() {
 			return &Error{Source: "environment", Key: f.short,
-				Problem: "is " + before + ", but " + f.envName() + " is " + f.to.text() + "; set only one of them"}
+				Problem: "is " + before + ", but " + f.envName() + " is " + f.to.formatText() + "; set only one of them"}
 		}
 	}
 	return nil

@@ -89,7 +89,7 @@ func (l *loader) expectedValue(f *field) string {
 	if f == nil {
 		return "the path of a TOML file"
 	}
-	return f.to.expected()
+	return f.to.describeValid()
 }
 
 func (l *loader) byFlag(name string) *field {
@@ -152,7 +152,7 @@ Flags:
 			continue
 		}
 		help := f.help
-		if text := f.to.text(); text != "" && text != "false" {
+		if text := f.to.formatText(); text != "" && text != "false" {
 			help += " (default " + text + ")"
 		}
 		env := f.short

@@ -116,7 +116,7 @@ func (l *loader) set(f *field, text string, o origin) error {
 	if err != nil {
 		return err
 	}
-	if !f.to.set(text) {
+	if !f.to.setText(text) {
 		return l.invalidValue(f, text, o)
 	}
 	l.source[f.key] = o
@@ -136,7 +136,7 @@ func (l *loader) invalidValue(f *field, found string, o origin) *Error {
 	if len(found) > longest {
 		found = found[:longest] + "…"
 	}
-	return o.newError(fmt.Sprintf("invalid value %q; it must be %s", found, f.to.expected()))
+	return o.newError(fmt.Sprintf("invalid value %q; it must be %s", found, f.to.describeValid()))
 }
 
 // DataPath returns the path of elem within the data directory.
@@ -148,7 +148,7 @@ func (c *Config) DataPath(elem ...string) string {
 func (c Config) LogValue() slog.Value {
 	var attrs []slog.Attr
 	for _, f := range schemaFields(&c) {
-		attrs = append(attrs, slog.String(f.key, f.to.text()))
+		attrs = append(attrs, slog.String(f.key, f.to.formatText()))
 	}
 	return slog.GroupValue(attrs...)
 }
@@ -157,7 +157,7 @@ func (c Config) LogValue() slog.Value {
 func (c Config) String() string {
 	var b strings.Builder
 	for _, f := range schemaFields(&c) {
-		fmt.Fprintf(&b, "%s = %s\n", f.key, f.to.text())
+		fmt.Fprintf(&b, "%s = %s\n", f.key, f.to.formatText())
 	}
 	return b.String()
 }

@@ -178,7 +178,7 @@ func TestEveryFieldIsInTheTable(t *testing.T) {
 			names[name] = true
 		}
 		count++
-		if f.help == "" || f.to.expected() == "" {
+		if f.help == "" || f.to.describeValid() == "" {
 			t.Errorf("%s has no help", f.key)
 		}
 	}

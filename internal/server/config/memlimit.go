@@ -26,7 +26,8 @@ func FindMemoryLimit(readFile func(name string) ([]byte, error)) MemoryLimit {
 		case fields[1] == "":
 			for _, dir := range f.cgroupDirs("cgroup2", fields[2]) {
 				f.readLimit(path.Join(dir, "memory.max"), "", 1)
-				f.readLimit(path.Join(dir, "memory.high"), "", 1) // above it, the process is heavily throttled
+				// above it, the process is heavily throttled
+				f.readLimit(path.Join(dir, "memory.high"), "", 1)
 			}
 		case hasMemory(fields[1]):
 			for _, dir := range f.cgroupDirs("cgroup", fields[2]) {

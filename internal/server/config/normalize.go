@@ -35,7 +35,7 @@ func (l *loader) expandValue(f *field, text string, o origin) (string, error) {
 			break
 		}
 		if f.unitHint != "" {
-			return "", o.newError(fmt.Sprintf("%.20s needs a unit, such as \"%.20[1]s%s\"; it must be %s", number, f.unitHint, v.expected()))
+			return "", o.newError(fmt.Sprintf("%.20s needs a unit, such as \"%.20[1]s%s\"; it must be %s", number, f.unitHint, v.describeValid()))
 		}
 		return number + "s", nil
 	case textValue:
@@ -74,8 +74,8 @@ func (l *loader) wrongType(f *field, found any, text string, o origin) error {
 	err := l.invalidValue(f, text, o)
 	switch found.(type) {
 	case string:
-		if f.to.set(text) {
-			err.Problem += ", without quotes: " + lastPart(f.key) + " = " + f.to.text()
+		if f.to.setText(text) {
+			err.Problem += ", without quotes: " + lastPart(f.key) + " = " + f.to.formatText()
 		}
 	case []any:
 		if !f.to.acceptsType([]any{}) {
@@ -117,4 +117,4 @@ func syntaxHint(line string) string {
 // separator.
 type objectPrefixValue struct{ textValue }
 
-func (v objectPrefixValue) set(s string) bool { return v.textValue.set(strings.Trim(s, "/")) }
+func (v objectPrefixValue) setText(s string) bool { return v.textValue.setText(strings.Trim(s, "/")) }

@@ -46,12 +46,12 @@ func renderPage() string {
 			names = append(names, "`"+f.short+"`")
 		}
 		names = append(names, "`"+f.envName()+"`")
-		text := "`" + f.to.text() + "`"
+		text := "`" + f.to.formatText() + "`"
 		if text == "``" {
 			text = "empty"
 		}
 		fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s |\n", lastPart(f.key), strings.Join(names, "<br>"), text,
-			f.to.expected(), f.help)
+			f.to.describeValid(), f.help)
 	}
 	return b.String()
 }

@@ -24,14 +24,14 @@ func (r Regions) Kept(region string) (prefixes [][]byte, named bool) {
 // placementValue is a list of region=prefix.
 type placementValue struct{ listValue }
 
-func (v placementValue) set(s string) bool {
+func (v placementValue) setText(s string) bool {
 	var list []string
-	if !(listValue{&list}).set(s) || len(list) > maxPlacements {
+	if !(listValue{&list}).setText(s) || len(list) > maxPlacements {
 		return false
 	}
 	for i, item := range list {
 		region, prefix, ok := strings.Cut(item, "=")
-		if !ok || !(regionValue{&region}).set(region) || region == "" {
+		if !ok || !(regionValue{&region}).setText(region) || region == "" {
 			return false
 		}
 		list[i] = region + "=" + strings.TrimSpace(prefix)
@@ -39,7 +39,7 @@ func (v placementValue) set(s string) bool {
 	*v.p = list
 	return true
 }
-func (v placementValue) expected() string {
+func (v placementValue) describeValid() string {
 	return `a list of at most 256 region=prefix items, such as "eu=*,us=orders/us/,ap=", where * keeps all segments and an empty prefix keeps none`
 }
 

@@ -21,7 +21,7 @@ func (s Setting) String() string { return fmt.Sprintf("%-56s # %s", s.Key+" = "+
 func (l *loader) fieldTexts() []string {
 	texts := make([]string, len(l.fields))
 	for i, f := range l.fields {
-		texts[i] = f.to.text()
+		texts[i] = f.to.formatText()
 	}
 	return texts
 }
@@ -31,7 +31,7 @@ func (l *loader) fieldTexts() []string {
 func (l *loader) listSettings(given []string) []Setting {
 	all := make([]Setting, len(l.fields))
 	for i, f := range l.fields {
-		s := Setting{Key: f.key, Value: f.to.text(), Origin: "default"}
+		s := Setting{Key: f.key, Value: f.to.formatText(), Origin: "default"}
 		o, set := l.source[f.key]
 		_, inFile := l.source[f.key+"_file"]
 		switch {

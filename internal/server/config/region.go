@@ -52,15 +52,15 @@ const (
 // optionalDuration is a duration within its bounds, or 0.
 type optionalDuration struct{ durationValue }
 
-func (v optionalDuration) set(s string) bool {
-	return v.durationValue.set(s) || durationValue{p: v.p}.set(s)
+func (v optionalDuration) setText(s string) bool {
+	return v.durationValue.setText(s) || durationValue{p: v.p}.setText(s)
 }
-func (v optionalDuration) expected() string { return v.durationValue.expected() + ", or 0" }
+func (v optionalDuration) describeValid() string { return v.durationValue.describeValid() + ", or 0" }
 
 // regionValue is a case-insensitive region name, or empty.
 type regionValue struct{ p *string }
 
-func (v regionValue) set(s string) bool {
+func (v regionValue) setText(s string) bool {
 	s = strings.ToLower(strings.TrimSpace(s))
 	if len(s) > maxRegionBytes || strings.Trim(s, "abcdefghijklmnopqrstuvwxyz0123456789-_.") != "" {
 		return false
@@ -68,8 +68,8 @@ func (v regionValue) set(s string) bool {
 	*v.p = s
 	return true
 }
-func (v regionValue) text() string { return *v.p }
-func (v regionValue) expected() string {
+func (v regionValue) formatText() string { return *v.p }
+func (v regionValue) describeValid() string {
 	return "a name such as eu-west, of at most 63 letters a to z, digits, dashes, dots and underscores"
 }
 func (v regionValue) acceptsType(t any) bool { return isString(t) }
@@ -77,21 +77,21 @@ func (v regionValue) acceptsType(t any) bool { return isString(t) }
 // regionsValue is a list of distinct regions.
 type regionsValue struct{ p *[]string }
 
-func (v regionsValue) set(s string) bool {
+func (v regionsValue) setText(s string) bool {
 	var list []string
-	if !(listValue{&list}).set(s) || len(list) > maxRegions {
+	if !(listValue{&list}).setText(s) || len(list) > maxRegions {
 		return false
 	}
 	for i := range list {
-		if !(regionValue{&list[i]}).set(list[i]) || list[i] == "" || slices.Contains(list[:i], list[i]) {
+		if !(regionValue{&list[i]}).setText(list[i]) || list[i] == "" || slices.Contains(list[:i], list[i]) {
 			return false
 		}
 	}
 	*v.p = list
 	return true
 }
-func (v regionsValue) text() string { return strings.Join(*v.p, ",") }
-func (v regionsValue) expected() string {
+func (v regionsValue) formatText() string { return strings.Join(*v.p, ",") }
+func (v regionsValue) describeValid() string {
 	return `a list of distinct regions such as "eu-west,us-east"`
 }
 func (v regionsValue) acceptsType(t any) bool { return isList(t) }

@@ -32,10 +32,10 @@ func (s Secret) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 
 type secretValue struct{ p *Secret }
 
-func (v secretValue) set(s string) bool {
+func (v secretValue) setText(s string) bool {
 	*v.p = Secret(s)
 	return true
 }
-func (v secretValue) text() string           { return v.p.String() }
-func (v secretValue) expected() string       { return "a string" }
+func (v secretValue) formatText() string     { return v.p.String() }
+func (v secretValue) describeValid() string  { return "a string" }
 func (v secretValue) acceptsType(t any) bool { return isString(t) }

@@ -11,7 +11,7 @@ func (f *field) secretText() string {
 		return v.p.Reveal()
 	}
 	if f.private {
-		return f.to.text()
+		return f.to.formatText()
 	}
 	return ""
 }
@@ -45,7 +45,7 @@ func (c Config) Secrets(environ []string, readFile func(name string) ([]byte, er
 func (c Config) Shareable() string {
 	var b strings.Builder
 	for _, f := range schemaFields(&c) {
-		text := f.to.text()
+		text := f.to.formatText()
 		if f.secretText() != "" {
 			text = redacted
 		}

@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// TestSecretsAreMarked fails for a new setting that is named like a secret and is not marked as one.
+// TestSecretsAreMarked fails for a new setting that is named like a secret and is not marked as
+// one.
 func TestSecretsAreMarked(t *testing.T) {
 	c := Default()
 	named := regexp.MustCompile(`(secrets?|password|passphrase|token|credentials?|key|key_id)$`)
@@ -16,7 +17,7 @@ func TestSecretsAreMarked(t *testing.T) {
 			continue
 		}
 		planted := "planted in " + f.key
-		if !f.to.set(planted) || !slices.Contains(c.Secrets(nil, nil), planted) || strings.Contains(c.Shareable(), planted) {
+		if !f.to.setText(planted) || !slices.Contains(c.Secrets(nil, nil), planted) || strings.Contains(c.Shareable(), planted) {
 			t.Errorf("%s would be in the file of scribe debug; make it a secretValue", f.key)
 		}
 	}

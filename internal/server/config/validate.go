@@ -58,7 +58,7 @@ func (l *loader) checkCluster() error {
 		return nil
 	}
 	if own < 0 {
-		id := idValue{&l.c.Node.ID}.text()
+		id := idValue{&l.c.Node.ID}.formatText()
 		return l.conflictError("must name this node too: "+id+"=host:port, because node.id is "+id, "cluster.initial", "node.id")
 	}
 	n := &l.c.Network

@@ -12,11 +12,11 @@ import (
 	"github.com/scribe-ledger/scribe/sign"
 )
 
-// value parses, formats and stores one setting. A failed set leaves the setting unchanged.
+// value parses, formats and stores one setting. A failed setText leaves the setting unchanged.
 type value interface {
-	set(text string) bool      // reports whether text is valid
-	text() string              // canonical; set(text()) changes nothing
-	expected() string          // describes the valid values, to follow "must be"
+	setText(text string) bool  // reports whether text is valid
+	formatText() string        // canonical; setText(formatText()) changes nothing
+	describeValid() string     // describes the valid values, to follow "must be"
 	acceptsType(toml any) bool // reports whether this TOML type is allowed
 }
 
@@ -44,29 +44,29 @@ func pathValue(p *string, kind string) textValue {
 	return textValue{p: p, isPath: true, description: "the path of " + kind}
 }
 
-func (v textValue) set(s string) bool {
+func (v textValue) setText(s string) bool {
 	if (v.required && s == "") || strings.ContainsRune(s, 0) {
 		return false
 	}
 	*v.p = s
 	return true
 }
-func (v textValue) text() string           { return *v.p }
-func (v textValue) expected() string       { return v.description }
+func (v textValue) formatText() string     { return *v.p }
+func (v textValue) describeValid() string  { return v.description }
 func (v textValue) acceptsType(t any) bool { return isString(t) }
 
 // prefixValue is a key prefix that ends with a slash.
 type prefixValue struct{ p *string }
 
-func (v prefixValue) set(s string) bool {
+func (v prefixValue) setText(s string) bool {
 	if !strings.HasSuffix(s, "/") || len(s) > maxPrefixBytes || !utf8.ValidString(s) || strings.ContainsRune(s, 0) {
 		return false
 	}
 	*v.p = s
 	return true
 }
-func (v prefixValue) text() string { return *v.p }
-func (v prefixValue) expected() string {
+func (v prefixValue) formatText() string { return *v.p }
+func (v prefixValue) describeValid() string {
 	return "a key prefix that ends with a slash, such as \"scribe/audit/\""
 }
 func (v prefixValue) acceptsType(t any) bool { return isString(t) }
@@ -76,15 +76,17 @@ const maxPrefixBytes = 512 // matches package access
 // originValue is the origin of checkpoints, or empty.
 type originValue struct{ p *string }
 
-func (v originValue) set(s string) bool {
+func (v originValue) setText(s string) bool {
 	if s != "" && sign.CheckOrigin(s) != nil {
 		return false
 	}
 	*v.p = s
 	return true
 }
-func (v originValue) text() string           { return *v.p }
-func (v originValue) expected() string       { return "one word such as example.com/ledger, without a +" }
+func (v originValue) formatText() string { return *v.p }
+func (v originValue) describeValid() string {
+	return "one word such as example.com/ledger, without a +"
+}
 func (v originValue) acceptsType(t any) bool { return isString(t) }
 
 type choiceValue struct {
@@ -92,7 +94,7 @@ type choiceValue struct {
 	choices []string
 }
 
-func (v choiceValue) set(s string) bool {
+func (v choiceValue) setText(s string) bool {
 	for _, c := range v.choices {
 		if strings.EqualFold(s, c) || c == "warn" && strings.EqualFold(s, "warning") {
 			*v.p = c
@@ -101,9 +103,9 @@ func (v choiceValue) set(s string) bool {
 	}
 	return false
 }
-func (v choiceValue) text() string           { return *v.p }
+func (v choiceValue) formatText() string     { return *v.p }
 func (v choiceValue) acceptsType(t any) bool { return isString(t) }
-func (v choiceValue) expected() string {
+func (v choiceValue) describeValid() string {
 	last := len(v.choices) - 1
 	text := strings.Join(v.choices[:last], ", ") + " or " + v.choices[last]
 	if v.choices[0] == "" {
@@ -115,7 +117,7 @@ func (v choiceValue) expected() string {
 // listValue is a list of strings that contain no commas.
 type listValue struct{ p *[]string }
 
-func (v listValue) set(s string) bool {
+func (v listValue) setText(s string) bool {
 	var list []string
 	if s != "" {
 		list = strings.Split(s, ",")
@@ -126,13 +128,15 @@ func (v listValue) set(s string) bool {
 	*v.p = list
 	return true
 }
-func (v listValue) text() string           { return strings.Join(*v.p, ",") }
-func (v listValue) expected() string       { return "a list such as \"logs/,users/\", without empty items" }
+func (v listValue) formatText() string { return strings.Join(*v.p, ",") }
+func (v listValue) describeValid() string {
+	return "a list such as \"logs/,users/\", without empty items"
+}
 func (v listValue) acceptsType(t any) bool { return isList(t) }
 
 type boolValue struct{ p *bool }
 
-func (v boolValue) set(s string) bool {
+func (v boolValue) setText(s string) bool {
 	switch strings.ToLower(s) {
 	case "true", "t", "1", "yes", "on":
 		*v.p = true
@@ -143,21 +147,21 @@ func (v boolValue) set(s string) bool {
 	}
 	return true
 }
-func (v boolValue) text() string           { return strconv.FormatBool(*v.p) }
-func (v boolValue) expected() string       { return "true or false" }
+func (v boolValue) formatText() string     { return strconv.FormatBool(*v.p) }
+func (v boolValue) describeValid() string  { return "true or false" }
 func (v boolValue) acceptsType(t any) bool { return isBoolean(t) }
 
 type idValue struct{ p *uint64 }
 
-func (v idValue) set(s string) bool {
+func (v idValue) setText(s string) bool {
 	id, ok := parseID(s)
 	if ok {
 		*v.p = id
 	}
 	return ok
 }
-func (v idValue) text() string           { return strconv.FormatUint(*v.p, 10) }
-func (v idValue) expected() string       { return "a whole number, 1 or more" }
+func (v idValue) formatText() string     { return strconv.FormatUint(*v.p, 10) }
+func (v idValue) describeValid() string  { return "a whole number, 1 or more" }
 func (v idValue) acceptsType(t any) bool { return isInteger(t) }
 
 func parseID(s string) (uint64, bool) {
@@ -168,7 +172,7 @@ func parseID(s string) (uint64, bool) {
 // idsValue is a list of node IDs: 2,3.
 type idsValue struct{ p *[]uint64 }
 
-func (v idsValue) set(s string) bool {
+func (v idsValue) setText(s string) bool {
 	var ids []uint64
 	for item := range strings.SplitSeq(s, ",") {
 		if strings.TrimSpace(s) == "" {
@@ -185,14 +189,14 @@ func (v idsValue) set(s string) bool {
 	return true
 }
 
-func (v idsValue) text() string {
+func (v idsValue) formatText() string {
 	items := make([]string, len(*v.p))
 	for i, id := range *v.p {
 		items[i] = strconv.FormatUint(id, 10)
 	}
 	return strings.Join(items, ",")
 }
-func (v idsValue) expected() string { return "node ids such as 2,3, each once" }
+func (v idsValue) describeValid() string { return "node ids such as 2,3, each once" }
 func (v idsValue) acceptsType(t any) bool {
 	_, array := joinArray(t)
 	return array || isString(t) || isInteger(t)
@@ -203,7 +207,7 @@ type countValue struct {
 	min, max int
 }
 
-func (v countValue) set(s string) bool {
+func (v countValue) setText(s string) bool {
 	n, err := strconv.Atoi(s)
 	if err != nil || n < v.min || n > v.max {
 		return false
@@ -211,8 +215,8 @@ func (v countValue) set(s string) bool {
 	*v.p = n
 	return true
 }
-func (v countValue) text() string { return strconv.Itoa(*v.p) }
-func (v countValue) expected() string {
+func (v countValue) formatText() string { return strconv.Itoa(*v.p) }
+func (v countValue) describeValid() string {
 	return fmt.Sprintf("a whole number from %d to %d", v.min, v.max)
 }
 func (v countValue) acceptsType(t any) bool { return isInteger(t) }
@@ -222,7 +226,7 @@ type sizeValue struct {
 	min, max int64
 }
 
-func (v sizeValue) set(s string) bool {
+func (v sizeValue) setText(s string) bool {
 	n, err := ParseSize(s)
 	if err != nil || n < v.min || n > v.max {
 		return false
@@ -230,9 +234,9 @@ func (v sizeValue) set(s string) bool {
 	*v.p = n
 	return true
 }
-func (v sizeValue) text() string           { return FormatSize(*v.p) }
+func (v sizeValue) formatText() string     { return FormatSize(*v.p) }
 func (v sizeValue) acceptsType(t any) bool { return isInteger(t) || isString(t) }
-func (v sizeValue) expected() string {
+func (v sizeValue) describeValid() string {
 	if v.max == math.MaxInt64 {
 		return fmt.Sprintf("a number of bytes or a size such as \"64MiB\", at least %s", FormatSize(v.min))
 	}
@@ -248,9 +252,9 @@ type cappedSizeValue struct {
 	legacyMax int64
 }
 
-func (v cappedSizeValue) set(s string) bool {
+func (v cappedSizeValue) setText(s string) bool {
 	v.max = v.legacyMax
-	return v.sizeValue.set(s)
+	return v.sizeValue.setText(s)
 }
 
 type durationValue struct {
@@ -258,7 +262,7 @@ type durationValue struct {
 	min, max time.Duration
 }
 
-func (v durationValue) set(s string) bool {
+func (v durationValue) setText(s string) bool {
 	d, ok := parseDuration(s)
 	if !ok || d < v.min || d > v.max {
 		return false
@@ -266,8 +270,8 @@ func (v durationValue) set(s string) bool {
 	*v.p = d
 	return true
 }
-func (v durationValue) text() string           { return formatDuration(*v.p) }
+func (v durationValue) formatText() string     { return formatDuration(*v.p) }
 func (v durationValue) acceptsType(t any) bool { return isString(t) || isInteger(t) }
-func (v durationValue) expected() string {
+func (v durationValue) describeValid() string {
 	return fmt.Sprintf("a duration such as \"1m30s\", from %s to %s", formatDuration(v.min), formatDuration(v.max))
 }

@@ -83,7 +83,8 @@ func New(server *http.Server, opt Options) *Server {
 // delay other requests.
 const maxUnsent = 128 << 10
 
-// Serve accepts connections until Shutdown or Close is called, and then returns http.ErrServerClosed. It closes l.
+// Serve accepts connections until Shutdown or Close is called, and then returns
+// http.ErrServerClosed. It closes l.
 func (s *Server) Serve(l net.Listener) error {
 	s.accepting.Lock()
 	defer s.accepting.Unlock()
