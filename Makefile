@@ -14,7 +14,7 @@ PEERS ?=
 # Build tags of the tests that need root, other programs or a long time.
 TAGS := alerts,containers,netns,proxies,regions,runbook,upgrade
 # The interop module needs a newer Go than the main module. The go command downloads it.
-JUDGES_GO ?= GOTOOLCHAIN=go1.27.3 $(GO)
+INTEROP_GO ?= GOTOOLCHAIN=go1.27.3 $(GO)
 
 .PHONY: help
 help: ## list the targets
@@ -164,11 +164,11 @@ runbook: ## run all steps of docs/runbook.md on real clusters, also with a full 
 regions: ## test regions over slow links at full size: lag, backlog, fail-over and fail-back; REGIONS takes flags of go test
 	$(GO) test $(E2E) -tags regions -run '^TestRegions' -count 1 -v -timeout 60m $(REGIONS)
 
-.PHONY: judges
-judges: build ## check real clusters with Tessera, torchwood, litewitness and sumdb; JUDGES takes flags of go test
-	$(JUDGES_GO) build -C internal/test/interop -o ../../../$(BIN)/judges/ tool
-	$(JUDGES_GO) vet -C internal/test/interop ./...
-	$(JUDGES_GO) test -C internal/test/interop -count 1 -parallel 8 -timeout 20m $(JUDGES)
+.PHONY: interop
+interop: build ## check real clusters with Tessera, torchwood, litewitness and sumdb; INTEROP takes flags of go test
+	$(INTEROP_GO) build -C internal/test/interop -o ../../../$(BIN)/interop/ tool
+	$(INTEROP_GO) vet -C internal/test/interop ./...
+	$(INTEROP_GO) test -C internal/test/interop -count 1 -parallel 8 -timeout 20m $(INTEROP)
 
 .PHONY: sim
 sim: sim-seeds ## simulate SEEDS (2000) clusters under faults, and check each Raft property 10,000 times

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-func TestChartRefuses(t *testing.T) {
+func TestChartRejectsInvalidValues(t *testing.T) {
 	for value, named := range map[string]string{
 		"replicas=2": "replicas", "replica=3": "replica", "storage.size=20GB": "size", "settings.cluster.expect=1": "SCRIBE_CLUSTER_EXPECT",
 	} {
@@ -41,7 +41,8 @@ func testSecretStays(t *testing.T) {
 	}
 }
 
-// testOpenLedger begins with one pod and grows to three. A pod loses its volume, and then the ledger gets TLS and a key.
+// testOpenLedger starts with one pod and scales to three. A pod loses its volume, and then the
+// ledger gets TLS and an access key.
 func testOpenLedger(t *testing.T) {
 	k, e := kubernetes{t}, newEngine(t)
 	k.scale(e, "scribe-open", "", 1)
@@ -80,7 +81,8 @@ settings:
 	e.folders[0].must("scribe verify cold")
 }
 
-// scale follows docs/operations/containers.md, and then does what a StatefulSet does: pods come or go, and the others restart in turn.
+// scale follows docs/operations/containers.md, and then acts as a StatefulSet: it adds or removes
+// pods, and restarts the others one at a time.
 func (k kubernetes) scale(e *engine, name, values string, replicas int) {
 	stay := min(replicas, len(e.folders))
 	for _, f := range e.folders[stay:] {
@@ -106,7 +108,7 @@ func (k kubernetes) scale(e *engine, name, values string, replicas int) {
 	e.awaitLedger()
 }
 
-// makeKeys makes the Secrets tls and admin for a release, as docs/operations/containers.md does.
+// makeKeys creates the Secrets tls and admin for a release, as in docs/operations/containers.md.
 func (k kubernetes) makeKeys(e *engine, name string) {
 	sh(k.T, `cd "$1"; PATH=$2/usr/bin:$PATH
 		scribe certs ca; scribe certs node ledger $3.ledger.svc "*.$3-members.ledger.svc.cluster.local"; scribe key new admin.key

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// service is one of the compose file, as docker-compose has understood it.
+// A service is a service of the compose file, as parsed by docker-compose.
 type service struct {
 	Environment       map[string]string
 	Entrypoint, Tmpfs []string
@@ -44,7 +44,7 @@ func composeServices(t *testing.T) map[string]service {
 	return decode[struct{ Services map[string]service }](t, strings.ReplaceAll(text, "$$", "$")).Services
 }
 
-// startS3 runs the command of the service s3, and returns the folder of the bucket.
+// startS3 runs the command of the s3 service, and returns the bucket's directory.
 func startS3(t *testing.T, s service) string {
 	cmd := exec.Command(s.Entrypoint[0], s.Entrypoint[1:]...)
 	cmd.Dir, cmd.Env = t.TempDir(), append(os.Environ(), s.environ()...)

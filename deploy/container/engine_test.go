@@ -18,7 +18,7 @@ import (
 
 var archive = flag.String("image", "../../.bin/scribe-image.tar", "the OCI archive to test")
 
-// TestMain runs the tests in namespaces of their own: no packet leaves them, and no mount or process outlives them.
+// TestMain runs the tests in their own namespaces, so that no packet, mount or process escapes.
 func TestMain(m *testing.M) {
 	const inside = "CONTAINER_TESTS_INSIDE"
 	if os.Getenv(inside) != "" {
@@ -37,10 +37,10 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// hub is the address of the test itself, and of the servers beside the ledger.
+// hub is the address of the test itself and of the auxiliary servers.
 const hub = "192.0.2.1"
 
-// output is what a command prints. Its error has the standard error too.
+// output runs a command and returns its output. An error includes standard error.
 func output(cmd *exec.Cmd) (string, error) {
 	var stderr strings.Builder
 	cmd.Stderr = &stderr
@@ -66,7 +66,7 @@ func decode[T any](t *testing.T, text string) (v T) {
 	return v
 }
 
-// background starts a server that ends with the test at the latest.
+// background starts a server that is stopped when the test ends.
 func background(t *testing.T, name string, cmd *exec.Cmd) (stop func(os.Signal) error) {
 	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	check(t, err)
@@ -98,18 +98,18 @@ func eventually(t *testing.T, try func() error) {
 	}
 }
 
-// imageConfig is what the image tells an engine.
+// imageConfig is the image's runtime configuration.
 type imageConfig struct {
 	User, WorkingDir string
 	Env, Entrypoint  []string
 }
 
-// engine does with the unpacked image what a container engine would, but for cgroups and seccomp.
+// An engine runs the unpacked image like a container engine, without cgroups and seccomp.
 type engine struct {
 	*testing.T
 	imageConfig
 	root    string
-	folders []*folder
+	folders []*sandbox
 	started int
 }
 
@@ -120,32 +120,32 @@ func newEngine(t *testing.T) *engine {
 	return &engine{T: t, root: dir + "/root", imageConfig: decode[struct{ Config imageConfig }](t, text).Config}
 }
 
-// folder is one container: a read-only root, its mounts, and a network namespace.
-type folder struct {
+// A sandbox is one container: a read-only root, its mounts and a network namespace.
+type sandbox struct {
 	e      *engine
-	names  []string // in the hosts file; the first is its own
+	names  []string // for the hosts file; the first is its own
 	env    []string
-	mounts map[string]string // the source of each target
+	mounts map[string]string // source by target
 	probe  []string
-	ip     string // and the name of the namespace; empty while it is stopped
+	ip     string // also the namespace's name; empty while stopped
 	signal func(os.Signal) error
 }
 
-func (e *engine) add(names ...string) *folder {
-	f := &folder{e: e, names: names, mounts: map[string]string{"/etc/hosts": "/run/hosts", "/etc/resolv.conf": "/run/resolv.conf"}}
+func (e *engine) add(names ...string) *sandbox {
+	f := &sandbox{e: e, names: names, mounts: map[string]string{"/etc/hosts": "/run/hosts", "/etc/resolv.conf": "/run/resolv.conf"}}
 	e.folders = append(e.folders, f)
 	return f
 }
 
-// volume mounts a new directory with the owner and mode that its target has in the image, as Docker does.
-func (f *folder) volume(target string) string {
+// volume mounts a new directory with the owner and mode of its target in the image, as Docker does.
+func (f *sandbox) volume(target string) string {
 	dir := f.e.TempDir()
 	sh(f.e.T, `umask 022; mkdir -p "$1"; chown --reference "$1" "$2"; chmod --reference "$1" "$2"`, f.e.root+target, dir)
 	f.mounts[target] = dir
 	return dir
 }
 
-func (f *folder) command(args ...string) *exec.Cmd {
+func (f *sandbox) command(args ...string) *exec.Cmd {
 	e := f.e
 	script := fmt.Sprintf("mount --bind -o ro %q %[1]q\n", e.root)
 	for target, source := range f.mounts {
@@ -158,8 +158,8 @@ func (f *folder) command(args ...string) *exec.Cmd {
 	return cmd
 }
 
-// start runs the entry point, at an address that no container has had.
-func (f *folder) start() {
+// start runs the entry point at an address that no container has used.
+func (f *sandbox) start() {
 	e := f.e
 	e.started++
 	ip, link := fmt.Sprint("192.0.2.", 10+e.started), fmt.Sprint("veth", e.started)
@@ -171,8 +171,9 @@ func (f *folder) start() {
 	f.signal = background(e.T, f.names[0], f.command(e.Entrypoint...))
 }
 
-// stop ends the container. A killed one loses its network first, so that nobody sees its connections close.
-func (f *folder) stop(s os.Signal) {
+// stop stops the container. A killed container loses its network first, so that peers do not see
+// its connections close.
+func (f *sandbox) stop(s os.Signal) {
 	if s != syscall.SIGKILL {
 		check(f.e.T, f.signal(s))
 	}
@@ -193,7 +194,7 @@ func (e *engine) publish() {
 }
 
 // must runs a command in the container.
-func (f *folder) must(line string) string {
+func (f *sandbox) must(line string) string {
 	f.e.Helper()
 	out, err := output(f.command(strings.Fields(line)...))
 	if err != nil {
@@ -202,7 +203,7 @@ func (f *folder) must(line string) string {
 	return out
 }
 
-func (f *folder) ready() error {
+func (f *sandbox) ready() error {
 	_, err := output(f.command(f.probe...))
 	return err
 }

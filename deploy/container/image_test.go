@@ -43,12 +43,12 @@ type member struct {
 	Voter, Healthy bool
 }
 
-func (f *folder) members() []member {
+func (f *sandbox) members() []member {
 	return decode[struct{ Members []member }](f.e.T, f.must("scribe members --json")).Members
 }
 
-// member is what the ledger knows of this container.
-func (f *folder) member() member {
+// member returns the ledger's record of this container.
+func (f *sandbox) member() member {
 	for _, m := range f.members() {
 		if m.RaftAddr == f.names[0]+":9001" {
 			return m
@@ -58,7 +58,8 @@ func (f *folder) member() member {
 	return member{}
 }
 
-// awaitLedger waits until the containers are the voters of one ledger: each proves what the first has written.
+// awaitLedger waits until the containers are the voters of one ledger, and each can prove the first
+// one's write.
 func (e *engine) awaitLedger() {
 	e.Helper()
 	for _, f := range e.folders {
@@ -80,7 +81,8 @@ func (e *engine) awaitLedger() {
 	}
 }
 
-// exercise forms a ledger and tiers it. Then the leader, and at last every node, comes back with another address.
+// exercise forms a ledger and tiers it. It then restarts the leader, and finally every node, at new
+// addresses.
 func (e *engine) exercise(bucket string) {
 	for _, f := range e.folders {
 		f.start()

@@ -11,7 +11,8 @@ import (
 	"testing"
 )
 
-// kubernetes is a real API server, without machines or controllers. It validates and keeps what Helm installs.
+// kubernetes is a real API server without nodes or controllers. It validates and stores what Helm
+// installs.
 type kubernetes struct{ *testing.T }
 
 func startKubernetes(t *testing.T) kubernetes {
@@ -36,7 +37,8 @@ users: [{name: test, user: {token: %q}}]`, token), 0o600))
 	return kubernetes{t}
 }
 
-// install installs or upgrades a release. An unknown field fails the test, and so does a pod that is not "restricted".
+// install installs or upgrades a release. The test fails on an unknown field, or on a pod that
+// violates the "restricted" policy.
 func (k kubernetes) install(release, values string) {
 	k.Helper()
 	sh(k.T, `echo "$2" | helm lint --strict ../helm/scribe -f -
@@ -44,7 +46,7 @@ func (k kubernetes) install(release, values string) {
 		echo "$2" | helm upgrade --install $1 ../helm/scribe -f -`, release, values)
 }
 
-// statefulSet has the fields that decide how a pod runs.
+// statefulSet holds the fields that determine how a pod runs.
 type statefulSet struct {
 	ServiceName, PodManagementPolicy string
 	Template                         struct {
@@ -69,7 +71,8 @@ type statefulSet struct {
 	}
 }
 
-// pods does the work of the kubelet and of DNS. Pods that are there keep their volumes, and get new variables for their next start.
+// pods acts as the kubelet and DNS. Existing pods keep their volumes, and get the new variables at
+// their next start.
 func (k kubernetes) pods(e *engine, name string, replicas int) {
 	set := decode[struct{ Spec statefulSet }](k.T, sh(k.T, `kubectl get statefulset $1 -o json`, name)).Spec
 	spec := set.Template.Spec

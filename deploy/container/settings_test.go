@@ -1,5 +1,5 @@
-// Package container tests the image, the compose file and the Helm chart. The tests with the tag containers need root and the
-// programs that `make containers` names.
+// Package container tests the image, the compose file and the Helm chart. The tests with the tag
+// containers need root and the programs that `make containers` lists.
 package container
 
 import (
@@ -26,7 +26,7 @@ func read(t *testing.T, name string) string {
 	return string(b)
 }
 
-// load is the configuration of a node in the image.
+// load returns the configuration of a node in the image.
 func load(t *testing.T, args, environ []string) (config.Config, error) {
 	environ = append(regexp.MustCompile(`SCRIBE_\w+=\S+`).FindAllString(read(t, "Containerfile"), -1), environ...)
 	return config.Load(args, environ, func(name string) ([]byte, error) {
@@ -40,7 +40,7 @@ func load(t *testing.T, args, environ []string) (config.Config, error) {
 	})
 }
 
-// TestSettingsAreAccepted reads the files as text, with all of the chart's conditions true.
+// TestSettingsAreAccepted reads the files as text, treating all of the chart's conditions as true.
 func TestSettingsAreAccepted(t *testing.T) {
 	placeholder := regexp.MustCompile(`{{.*?}}|\${.*?}|\$\(.*?\)`)
 	for _, file := range []string{"../compose/compose.yaml", "../helm/scribe/templates/_environment.tpl"} {
@@ -52,7 +52,7 @@ func TestSettingsAreAccepted(t *testing.T) {
 		if all := strings.Count(text, "SCRIBE_"); len(environ) != all {
 			t.Errorf("%s: %d of %d variables were understood", file, len(environ), all)
 		}
-		// The last value of a variable wins, so each line is the last one once.
+		// The last value of a variable wins, so try each line in last position.
 		for _, last := range environ {
 			c, err := load(t, nil, append(environ, last))
 			if err != nil {

@@ -9,7 +9,8 @@ const (
 	EntryBytes = KeyBytes + ValueBytes
 )
 
-// Mix is a bijection on 64 bits (the finalizer of SplitMix64): different numbers give different keys, in random order.
+// Mix is a bijection on 64 bits (the SplitMix64 finalizer), so distinct numbers give distinct keys
+// in random order.
 func Mix(x uint64) uint64 {
 	x += 0x9e3779b97f4a7c15
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
@@ -24,7 +25,7 @@ func AppendKey(b []byte, i uint64) []byte {
 	return binary.BigEndian.AppendUint64(b, Mix(x))
 }
 
-// AppendValue appends the value of key i: random bytes, and the same bytes once more.
+// AppendValue appends the value of key i: random bytes, repeated once.
 func AppendValue(b []byte, i uint64) []byte {
 	start := len(b)
 	x := Mix(^i)

@@ -1,2 +1,3 @@
-// Package dataset makes the entries that benchmarks store: the same ones for every side and every run.
+// Package dataset generates the entries that benchmarks store, identically for every system and
+// run.
 package dataset

@@ -13,9 +13,9 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 )
 
-// testEveryByte changes each byte of 100 proofs: as GET /verify has them, and as tlog-proofs.
+// testEveryByte changes each byte of 100 proofs, both as /verify responses and as tlog-proofs.
 func (l *ledger) testEveryByte(t *testing.T) {
-	random, j := rand.New(rand.NewPCG(4, 4)), l.newJury(t, l.key)
+	random, j := rand.New(rand.NewPCG(4, 4)), l.newVerifierSet(t, l.key)
 	changes := 0
 	for i := range scaled(100) {
 		a := l.node(i).prove(t, l.written[random.IntN(len(l.written))])
@@ -25,8 +25,8 @@ func (l *ledger) testEveryByte(t *testing.T) {
 	t.Logf("%d changes were refused", changes)
 }
 
-// changeBinary changes the record, and the paths in both trees.
-func (j *jury) changeBinary(t *testing.T, a *answer, random *rand.Rand) (changes int) {
+// changeBinary changes the record and the paths in both trees.
+func (j *verifierSet) changeBinary(t *testing.T, a *verifyResponse, random *rand.Rand) (changes int) {
 	_, parts := convert(a.Ledger.Proof)
 	if a.Segment != nil {
 		_, more := convert(a.Segment.Proof)
@@ -37,8 +37,8 @@ func (j *jury) changeBinary(t *testing.T, a *answer, random *rand.Rand) (changes
 			bit := byte(1) << random.IntN(8)
 			part[i] ^= bit
 			forged := *a
-			forged.Leaf = hexHash(tlog.RecordHash(a.Record)) // a forger would see to that
-			j.refuses(t, &forged, fmt.Sprintf("byte %d of part %d", i, p))
+			forged.Leaf = hexHash(tlog.RecordHash(a.Record)) // A forger would update the leaf hash too.
+			j.rejects(t, &forged, fmt.Sprintf("byte %d of part %d", i, p))
 			part[i] ^= bit
 			changes++
 		}
@@ -46,18 +46,18 @@ func (j *jury) changeBinary(t *testing.T, a *answer, random *rand.Rand) (changes
 	return changes
 }
 
-func (j *jury) changeCheckpoint(t *testing.T, a *answer, random *rand.Rand) int {
+func (j *verifierSet) changeCheckpoint(t *testing.T, a *verifyResponse, random *rand.Rand) int {
 	forged := *a
 	return changeText(a.Ledger.Checkpoint, random, func(text string, padding bool) {
 		if forged.Ledger.Checkpoint = text; !padding {
-			j.refuses(t, &forged, text)
-		} else if err := j.askClient(t, &forged); !client.Refused(err) {
+			j.rejects(t, &forged, text)
+		} else if err := j.checkWithClient(t, &forged); !client.Refused(err) {
 			t.Fatalf("the client says %v of\n%s", err, text)
 		}
 	})
 }
 
-func (j *jury) changePortable(t *testing.T, a *answer, random *rand.Rand) int {
+func (j *verifierSet) changePortable(t *testing.T, a *verifyResponse, random *rand.Rand) int {
 	seq := uint64(a.Seq)
 	evidence, err := j.client.Verify(t.Context(), a.Key, client.VerifyOptions{Seq: &seq})
 	check(t, err)
@@ -75,10 +75,11 @@ func (j *jury) changePortable(t *testing.T, a *answer, random *rand.Rand) int {
 	})
 }
 
-// changeText calls try with each byte of a text changed, and returns how often.
+// changeText calls try with each byte of a text changed, and returns the number of calls.
 //
-// The last digit of padded base64 has bits that encode nothing. The judges ignore these bits, and the ledger's client must not. So this
-// digit is changed twice: in a bit that counts, and, with padding set, in one that does not.
+// The last digit of padded base64 has unused bits. The third-party tools ignore them, but the
+// ledger's client must not. That digit is therefore changed twice: in a significant bit and, with
+// padding set, in an unused one.
 func changeText(text string, random *rand.Rand, try func(text string, padding bool)) (changes int) {
 	const digits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
 	for i := range len(text) {
@@ -96,39 +97,40 @@ func changeText(text string, random *rand.Rand, try func(text string, padding bo
 	return changes
 }
 
-// testSubstitutions puts parts of a proof where they do not belong, each of them genuine by itself.
+// testSubstitutions combines genuine parts of different proofs.
 func (l *ledger) testSubstitutions(t *testing.T) {
-	n, j := l.node(1), l.newJury(t, l.key)
+	n, j := l.node(1), l.newVerifierSet(t, l.key)
 	e := l.written[1000+l.written[1000].seq%2] // a left leaf
 	genuine, elsewhere := n.prove(t, e), n.prove(t, l.written[30_001])
 	j.accepts(t, genuine)
-	l.newJury(t, newKey(t)).refuses(t, genuine, "another ledger's key")
+	l.newVerifierSet(t, newKey(t)).rejects(t, genuine, "another ledger's key")
 	l.awaitCheckpoint(t, genuine.Ledger.Size, l.key.signed)
 	later := n.prove(t, e)
 
-	for what, forge := range map[string]func(a *answer){
-		"a node as a leaf": func(a *answer) {
+	for what, forge := range map[string]func(a *verifyResponse){
+		"a node as a leaf": func(a *verifyResponse) {
 			a.Record = slices.Concat(a.Leaf[:], a.Ledger.Proof[0][:])
 			a.Leaf = hexHash(tlog.NodeHash(tlog.Hash(a.Leaf), tlog.Hash(a.Ledger.Proof[0])))
 			a.Ledger.Index, a.Ledger.Proof = a.Ledger.Index/2, a.Ledger.Proof[1:]
 		},
-		"a leaf as a node":     func(a *answer) { a.Ledger.Proof = a.Ledger.Proof[1:] },
-		"a leaf in the path":   func(a *answer) { a.Ledger.Proof = append([]hexHash{a.Leaf}, a.Ledger.Proof...) },
-		"another index":        func(a *answer) { a.Ledger.Index++ },
-		"another size, signed": func(a *answer) { a.Ledger = later.Ledger; a.Ledger.Proof = genuine.Ledger.Proof },
-		"another size, not signed": func(a *answer) { // the path has the same shape, so only the signature tells
+		"a leaf as a node":     func(a *verifyResponse) { a.Ledger.Proof = a.Ledger.Proof[1:] },
+		"a leaf in the path":   func(a *verifyResponse) { a.Ledger.Proof = append([]hexHash{a.Leaf}, a.Ledger.Proof...) },
+		"another index":        func(a *verifyResponse) { a.Ledger.Index++ },
+		"another size, signed": func(a *verifyResponse) { a.Ledger = later.Ledger; a.Ledger.Proof = genuine.Ledger.Proof },
+		// The path has the same shape, so only the signature detects it.
+		"another size, not signed": func(a *verifyResponse) {
 			a.Ledger.Size++
 			_, signatures, _ := strings.Cut(a.Ledger.Checkpoint, "\n\n")
 			c := torchwood.Checkpoint{Origin: origin, Tree: tlog.Tree{N: a.Ledger.Size, Hash: tlog.Hash(a.Ledger.Root)}}
 			a.Ledger.Checkpoint = c.String() + "\n" + signatures
 		},
-		"another segment":        func(a *answer) { a.Segment = elsewhere.Segment },
-		"another segment's id":   func(a *answer) { a.Segment.ID = elsewhere.Segment.ID },
-		"another segment's path": func(a *answer) { a.Segment.Proof = elsewhere.Segment.Proof },
+		"another segment":        func(a *verifyResponse) { a.Segment = elsewhere.Segment },
+		"another segment's id":   func(a *verifyResponse) { a.Segment.ID = elsewhere.Segment.ID },
+		"another segment's path": func(a *verifyResponse) { a.Segment.Proof = elsewhere.Segment.Proof },
 	} {
 		forged, segment := *genuine, *genuine.Segment
 		forged.Segment = &segment
 		forge(&forged)
-		j.refuses(t, &forged, what)
+		j.rejects(t, &forged, what)
 	}
 }

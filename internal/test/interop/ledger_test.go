@@ -16,7 +16,8 @@ import (
 	"golang.org/x/mod/sumdb/tlog"
 )
 
-// TestLedger shows all judges one ledger of over 100,000 entries: in cold segments, a local one and memory. Writes go on meanwhile.
+// TestLedger runs all tools against one ledger of over 100,000 entries, held in cold segments, a
+// local segment and the memtable, while writes continue.
 func TestLedger(t *testing.T) {
 	t.Parallel()
 	l := &ledger{cluster: startCluster(t, 3, newKey(t))}
@@ -38,17 +39,17 @@ func TestLedger(t *testing.T) {
 	l.awaitCheckpoint(t, l.tree.N, l.key.signed)
 }
 
-// ledger is a cluster with what the test has written to it, and what the judges have read of it.
+// A ledger is a cluster, the entries that the test wrote, and the data that the tools read back.
 type ledger struct {
 	*cluster
 	written []entry
 
-	tree    tlog.Tree                    // of a checkpoint that covers all written entries
-	records [][]byte                     // of the tree, by seq
-	hashes  *torchwood.HashReaderOverlay // of the tree, computed from the records
+	tree    tlog.Tree                    // from a checkpoint that covers all written entries
+	records [][]byte                     // by seq
+	hashes  *torchwood.HashReaderOverlay // computed from the records
 }
 
-// entry is an operation of a batch, and the seq that it got.
+// An entry is a batch operation and its assigned seq.
 type entry struct {
 	Op    string `json:"op"`
 	Key   string `json:"key"`
@@ -75,7 +76,8 @@ func (l *ledger) fill(t *testing.T) {
 	eventually(t, func() error { return l.hasTiers(t, "cold", "cold", "cold", "local") })
 }
 
-// writeBatch writes 10,000 entries whose keys are not in the order of their seqs: new keys, new versions, deletes, and one longest key.
+// writeBatch writes 10,000 entries whose key order differs from their seq order: new keys, new
+// versions, deletes and one key of maximum length.
 func (l *ledger) writeBatch(t *testing.T, n *node) {
 	ops := make([]entry, 10_000)
 	for i := range ops {
@@ -111,7 +113,7 @@ func (n *node) segments(t *testing.T) []segment {
 	return list.Segments
 }
 
-// hasTiers checks where each node has its oldest segments.
+// hasTiers checks where each node stores its oldest segments.
 func (l *ledger) hasTiers(t *testing.T, want ...string) error {
 	for _, n := range l.nodes {
 		var got []string
@@ -125,7 +127,8 @@ func (l *ledger) hasTiers(t *testing.T, want ...string) error {
 	return nil
 }
 
-// download has torchwood's client read and authenticate all records, and compares them with what was written.
+// download reads and authenticates all records with torchwood's client, and compares them with what
+// was written.
 func (l *ledger) download(t *testing.T) {
 	l.tree = l.awaitCheckpoint(t, l.written[len(l.written)-1].seq, l.key.signed)
 	fetcher, err := torchwood.NewTileFetcher(l.node(0).url)
@@ -152,7 +155,8 @@ func (l *ledger) root(t *testing.T, size int64) tlog.Hash {
 	return root
 }
 
-// checkRecord compares a record with the entry's, as docs/reference/format/record.md has it. Only the time is the ledger's choice.
+// checkRecord compares a record with the encoding in docs/reference/format/record.md. Only the time
+// is chosen by the ledger.
 func (e entry) checkRecord(t *testing.T, record []byte) {
 	want := []byte{1, 1}
 	if e.Op == "delete" {

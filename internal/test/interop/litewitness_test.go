@@ -20,7 +20,7 @@ type witness struct {
 	name, key, url, database string
 }
 
-// startWitness starts a witness that knows the ledgers with these keys.
+// startWitness starts a witness that knows the ledgers with these verifier keys.
 func startWitness(t *testing.T, name string, ledgers ...string) *witness {
 	public, private, err := ed25519.GenerateKey(nil)
 	check(t, err)
@@ -30,7 +30,7 @@ func startWitness(t *testing.T, name string, ledgers ...string) *witness {
 	check(t, err)
 	addr := freeAddr(t)
 	w := &witness{name: name, key: verifier.String(), url: "http://" + addr, database: filepath.Join(t.TempDir(), "witness.db")}
-	w.process = process{program: "judges/litewitness", args: []string{"-name", verifier.Name(), "-listen", addr, "-db", w.database,
+	w.process = process{program: "interop/litewitness", args: []string{"-name", verifier.Name(), "-listen", addr, "-db", w.database,
 		"-ssh-agent", startAgent(t, private), "-key", ssh.FingerprintSHA256(sshKey)}}
 	for _, key := range ledgers {
 		w.addLedger(t, key)
@@ -46,7 +46,8 @@ func startWitness(t *testing.T, name string, ledgers ...string) *witness {
 	return w
 }
 
-// startAgent serves a key as an SSH agent, which litewitness signs through, and returns the socket.
+// startAgent serves a private key as an SSH agent, which litewitness signs with, and returns the
+// socket.
 func startAgent(t *testing.T, key ed25519.PrivateKey) string {
 	keys := agent.NewKeyring()
 	check(t, keys.Add(agent.AddedKey{PrivateKey: key}))
@@ -65,14 +66,14 @@ func startAgent(t *testing.T, key ed25519.PrivateKey) string {
 	return l.Addr().String()
 }
 
-// addLedger does what the operator of a witness does with a ledger's key.
+// addLedger registers a ledger's verifier key, as a witness operator would.
 func (w *witness) addLedger(t *testing.T, key string) {
 	origin, _, _ := strings.Cut(key, "+")
-	run(t, 0, "judges/witnessctl", "add-log", "-db", w.database, "-origin", origin)
-	run(t, 0, "judges/witnessctl", "add-key", "-db", w.database, "-origin", origin, "-key", key)
+	run(t, 0, "interop/witnessctl", "add-log", "-db", w.database, "-origin", origin)
+	run(t, 0, "interop/witnessctl", "add-key", "-db", w.database, "-origin", origin, "-key", key)
 }
 
-// policyText is a tlog-policy that wants all of the witnesses. An empty key names no log.
+// policyText returns a tlog-policy that requires all the witnesses. An empty key omits the log.
 func policyText(key string, witnesses ...*witness) (text string) {
 	if key != "" {
 		text = "log " + key + "\n"
@@ -85,8 +86,8 @@ func policyText(key string, witnesses ...*witness) (text string) {
 	return text + group + "\nquorum everyone\n"
 }
 
-// awaitTrouble waits until the leader's metrics have a trouble with a witness, and returns the leader.
-func (c *cluster) awaitTrouble(t *testing.T, w *witness, trouble string) (leader *node) {
+// awaitFault waits until the leader's metrics report a fault of a witness, and returns the leader.
+func (c *cluster) awaitFault(t *testing.T, w *witness, trouble string) (leader *node) {
 	t.Helper()
 	eventually(t, func() error {
 		leader = c.leader(t)

@@ -18,7 +18,7 @@ type node struct {
 	url string
 }
 
-// send makes one request. headers are pairs of name and value.
+// send makes one request. headers holds name and value pairs.
 func (n *node) send(method, path, body string, headers ...string) (*http.Response, []byte, error) {
 	request, err := http.NewRequest(method, n.url+path, strings.NewReader(body))
 	if err != nil {
@@ -36,7 +36,7 @@ func (n *node) send(method, path, body string, headers ...string) (*http.Respons
 	return response, b, err
 }
 
-// do repeats a request while the node is starting or has no leader.
+// do retries a request while the node is starting or has no leader.
 func (n *node) do(t *testing.T, method, path, body string, headers ...string) (response *http.Response, b []byte) {
 	t.Helper()
 	eventually(t, func() (err error) {
@@ -49,7 +49,7 @@ func (n *node) do(t *testing.T, method, path, body string, headers ...string) (r
 	return response, b
 }
 
-// call makes a request that must succeed, and reads its JSON into out, unless that is nil.
+// call makes a request that must succeed, and decodes the response into out unless out is nil.
 func (n *node) call(t *testing.T, out any, method, path, body string, headers ...string) []byte {
 	t.Helper()
 	response, b := n.do(t, method, path, body, headers...)
@@ -80,7 +80,8 @@ func (n *node) put(t *testing.T, key, value string) (r receipt) {
 	return r
 }
 
-// putProven writes a value once, and repeats the request until the receipt has a proof: a node waits only so long for a signature.
+// putProven writes a value once, and retries until the receipt has a proof, because a node waits
+// only briefly for a signature.
 func (n *node) putProven(t *testing.T, key, value string) (r receipt) {
 	t.Helper()
 	once := rand.Text()
@@ -93,7 +94,7 @@ func (n *node) putProven(t *testing.T, key, value string) (r receipt) {
 	return r
 }
 
-// awaitHealth waits until /health has all the texts.
+// awaitHealth waits until /health contains all the texts.
 func (n *node) awaitHealth(t *testing.T, texts ...string) {
 	t.Helper()
 	eventually(t, func() error {

@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// timeout bounds every wait. Only a test that fails takes so long.
+// timeout limits every wait. Only a failing test reaches it.
 const timeout = 2 * time.Minute
 
 func check(t *testing.T, err error) {
@@ -38,19 +38,19 @@ func eventually(t *testing.T, condition func() error) {
 	}
 }
 
-// command prepares a program of ../.bin, which inherits no settings and no proxy from the environment.
+// command prepares a binary from .bin. It inherits no settings or proxy from the environment.
 func command(ctx context.Context, t *testing.T, program string, args ...string) *exec.Cmd {
 	t.Helper()
 	path, err := exec.LookPath(filepath.Join("../../..", ".bin", program))
 	if err != nil {
-		t.Fatalf("%v; make judges builds it", err)
+		t.Fatalf("%v; make interop builds it", err)
 	}
 	cmd := exec.CommandContext(ctx, path, args...)
 	cmd.Env = []string{}
 	return cmd
 }
 
-// run runs a program that must end with an exit code, and returns its output.
+// run runs a program, checks its exit code and returns its output.
 func run(t *testing.T, code int, program string, args ...string) string {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), timeout)
@@ -63,7 +63,7 @@ func run(t *testing.T, code int, program string, args ...string) string {
 	return string(out)
 }
 
-// process is a server that can be killed and started again.
+// A process is a server that can be killed and restarted.
 type process struct {
 	program   string
 	args, env []string
@@ -94,7 +94,7 @@ func (p *process) start(t *testing.T) {
 
 func (p *process) kill() {
 	if p.cmd != nil {
-		_ = p.cmd.Process.Kill() // it may have ended by itself
+		_ = p.cmd.Process.Kill() // It may already have exited.
 		_ = p.cmd.Wait()
 		p.cmd = nil
 	}
@@ -102,7 +102,7 @@ func (p *process) kill() {
 
 func (p *process) log(t *testing.T) string { return readFile(t, p.logFile) }
 
-// writeFile returns the name of a new private file with the text.
+// writeFile writes text to a new private file and returns its name.
 func writeFile(t *testing.T, text string) string {
 	t.Helper()
 	name := filepath.Join(t.TempDir(), "file")
@@ -117,10 +117,11 @@ func readFile(t *testing.T, name string) string {
 	return string(b)
 }
 
-// takenAddrs keeps a test from getting the address of another test's server while that is down.
+// takenAddrs prevents a test from reusing the address of another test's stopped server.
 var takenAddrs sync.Map
 
-// freeAddr returns a loopback address with a port above those of e2e, and below those that the kernel gives to connections.
+// freeAddr returns a loopback address whose port is above those of e2e and below the ephemeral
+// range.
 func freeAddr(t *testing.T) string {
 	t.Helper()
 	for range 1000 {

@@ -16,7 +16,7 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 )
 
-// scaled is a number of proofs, or a tenth of it with -short.
+// scaled returns n, or a tenth of it with -short.
 func scaled(n int) int {
 	if testing.Short() {
 		return n / 10
@@ -37,7 +37,7 @@ func (h *hexHash) UnmarshalText(text []byte) error {
 	return err
 }
 
-// convert returns hashes as sumdb/tlog takes them, and as transparency-dev/merkle does.
+// convert returns hashes in the forms of sumdb/tlog and of transparency-dev/merkle.
 func convert(hashes []hexHash) (sumdb []tlog.Hash, merkle [][]byte) {
 	for i := range hashes {
 		sumdb, merkle = append(sumdb, tlog.Hash(hashes[i])), append(merkle, hashes[i][:])
@@ -45,8 +45,8 @@ func convert(hashes []hexHash) (sumdb []tlog.Hash, merkle [][]byte) {
 	return sumdb, merkle
 }
 
-// answer is that of GET /verify.
-type answer struct {
+// A verifyResponse is the response to GET /verify.
+type verifyResponse struct {
 	Key       string  `json:"key"`
 	Seq       int64   `json:"seq"`
 	Record    []byte  `json:"record"`
@@ -68,14 +68,14 @@ type answer struct {
 	} `json:"segment"`
 }
 
-func (n *node) prove(t *testing.T, e entry) *answer {
-	a := new(answer)
+func (n *node) prove(t *testing.T, e entry) *verifyResponse {
+	a := new(verifyResponse)
 	n.get(t, a, fmt.Sprintf("/verify/%s?seq=%d", e.Key, e.seq))
 	return a
 }
 
 func (l *ledger) testInclusion(t *testing.T) {
-	random, j := rand.New(rand.NewPCG(2, 2)), l.newJury(t, l.key)
+	random, j := rand.New(rand.NewPCG(2, 2)), l.newVerifierSet(t, l.key)
 	for i := range scaled(10_000) {
 		e := l.written[random.IntN(len(l.written))]
 		a := l.node(i).prove(t, e)
@@ -112,7 +112,7 @@ func (l *ledger) testConsistency(t *testing.T) {
 	}
 }
 
-// verifyPortable has torchwood check a tlog-proof of the record in its extra data, and returns that record.
+// verifyPortable verifies a tlog-proof with torchwood, and returns the record in its extra data.
 func verifyPortable(policy torchwood.Policy, text string) ([]byte, error) {
 	record, err := torchwood.ProofExtraData([]byte(text))
 	if err != nil {
@@ -145,7 +145,8 @@ func (l *ledger) testPortable(t *testing.T) {
 		r := n.putProven(t, "portable", n.url)
 		judge(entry{"put", "portable", n.url, r.Seq}, r.Proof)
 	}
-	for i, at := range []int{0, 10_099, 70_001, 99_998} { // the longest key, a delete, a local entry, one in memory
+	// the longest key, a delete, a local entry, one in memory
+	for i, at := range []int{0, 10_099, 70_001, 99_998} {
 		e, n := l.written[at], l.node(i)
 		judge(e, n.save(t, e.Key, "--seq", fmt.Sprint(e.seq), "--key", l.key.public))
 

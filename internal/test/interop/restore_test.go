@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// TestWitnessAheadOfRestoredLedger restores a ledger from an archive that lacks entries which a witness has cosigned.
+// The ledger is restored from an archive that lacks entries that a witness has cosigned.
 func TestWitnessAheadOfRestoredLedger(t *testing.T) {
 	t.Parallel()
 	key := newKey(t)
@@ -50,14 +50,15 @@ func TestWitnessAheadOfRestoredLedger(t *testing.T) {
 		n := c.node(0)
 		n.putProven(t, "greeting", "restored")
 		w.start(t)
-		c.awaitTrouble(t, w, "ahead").awaitHealth(t, degraded, fmt.Sprintf("has cosigned %d entries", last+1))
+		c.awaitFault(t, w, "ahead").awaitHealth(t, degraded, fmt.Sprintf("has cosigned %d entries", last+1))
 		for n.putProven(t, "greeting", "other").Seq <= last {
 		}
-		c.awaitTrouble(t, w, "forked").awaitHealth(t, degraded, "not the first ones of this ledger")
+		c.awaitFault(t, w, "forked").awaitHealth(t, degraded, "not a prefix of")
 		for range 3 {
 			c.awaitCheckpoint(t, n.put(t, "greeting", "more").Seq, key.signed)
 		}
-		// Pauses double from a second to a minute. One is cut short, when the ledger reaches the witness's size.
+		// The retry delay doubles from a second to a minute. It is cut short once, when the ledger
+		// reaches the witness's size.
 		took := time.Since(began)
 		if asked := n.metric(t, `scribe_witness_requests_total{witness="north"}`); asked > 2+math.Log2(1+took.Seconds())+took.Minutes() {
 			t.Errorf("the witness was asked %v times in %v", asked, took)
@@ -75,7 +76,7 @@ func TestWitnessAheadOfRestoredLedger(t *testing.T) {
 		if !strings.HasPrefix(public, origin+"/") {
 			t.Fatalf("the restored ledger's key is %s", public)
 		}
-		c.awaitTrouble(t, w, "refuses").awaitHealth(t, healthy, `"cosigned":0`)
+		c.awaitFault(t, w, "refuses").awaitHealth(t, healthy, `"cosigned":0`)
 		w.addLedger(t, public)
 		c.awaitCheckpoint(t, seq, parsePolicy(t, policyText(public, w)))
 	})

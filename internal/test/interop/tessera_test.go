@@ -15,13 +15,14 @@ import (
 	tessera "github.com/transparency-dev/tessera/client"
 )
 
-// testTesseraFsck has the program rebuild the tree from the bundles of each node, and compare every tile.
+// testTesseraFsck runs Tessera's fsck, which rebuilds the tree from each node's bundles and
+// compares every tile.
 func (l *ledger) testTesseraFsck(t *testing.T) {
-	// The program's exit code is 0 whatever it finds, so its output is the verdict.
+	// The program always exits with 0, so check its output.
 	const passed, failed = "Successfully fsck'd log with size ", "fsck failed"
 	keyFile := writeFile(t, run(t, 0, "scribe", "checkpoint", "--key", "--endpoint", l.node(0).url))
 	fsck := func(url string) string {
-		return run(t, 0, "judges/fsck", "-ui=false", "-N=2", "-public_key", keyFile, "-storage_url", url)
+		return run(t, 0, "interop/fsck", "-ui=false", "-N=2", "-public_key", keyFile, "-storage_url", url)
 	}
 	for _, n := range l.nodes {
 		out := fsck(n.url)
@@ -52,7 +53,8 @@ func (l *ledger) testTesseraFsck(t *testing.T) {
 	}
 }
 
-// testTesseraClient follows the growing ledger by the checkpoints of one node and the tiles of another, as behind a load balancer.
+// testTesseraClient follows the growing ledger with checkpoints from one node and tiles from
+// another, as if behind a load balancer.
 func (l *ledger) testTesseraClient(t *testing.T) {
 	ctx, random := t.Context(), rand.New(rand.NewPCG(1, 1))
 	fetcher := func(n *node) *tessera.HTTPFetcher {

@@ -42,7 +42,8 @@ func (l *ledger) testHeaders(t *testing.T) {
 	}
 }
 
-// testEveryWidth reads all widths of all upper tiles, and of the lowest tiles and bundles at the ends of the tree and of each segment.
+// testEveryWidth reads every width of all upper tiles, and of the level-0 tiles and bundles at the
+// ends of the tree and of each segment.
 func (l *ledger) testEveryWidth(t *testing.T) {
 	ends := map[int64]bool{0: true, (l.tree.N - 1) / 256: true}
 	for _, s := range l.node(0).segments(t) {
@@ -63,7 +64,7 @@ func (l *ledger) testEveryWidth(t *testing.T) {
 	}
 }
 
-// bundle encodes the records below a tile of level 0.
+// bundle encodes the records under a level-0 tile.
 func (l *ledger) bundle(t *testing.T, tile tlog.Tile) (out []byte) {
 	for _, record := range l.records[tile.N*256:][:tile.W] {
 		var err error

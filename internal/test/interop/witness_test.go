@@ -18,7 +18,7 @@ const (
 	degraded      = `"status":"degraded"`
 )
 
-// TestWitnessesFailOpen follows docs/guides/witnesses.md, and then takes away a witness and the leader.
+// TestWitnessesFailOpen follows docs/guides/witnesses.md, and then stops a witness and the leader.
 func TestWitnessesFailOpen(t *testing.T) {
 	t.Parallel()
 	key := newKey(t)
@@ -29,7 +29,7 @@ func TestWitnessesFailOpen(t *testing.T) {
 
 	t.Log("a witness learns of the ledger late, and cosigns though nothing more is written")
 	seq := c.node(0).put(t, "greeting", "hello").Seq
-	c.awaitTrouble(t, south, "refuses").awaitHealth(t, healthy, "does not know this ledger")
+	c.awaitFault(t, south, "refuses").awaitHealth(t, healthy, "does not know this ledger")
 	south.addLedger(t, key.public)
 	c.awaitCheckpoint(t, seq, both)
 
@@ -56,8 +56,8 @@ func TestWitnessesFailOpen(t *testing.T) {
 		t.Error("torchwood finds the cosignature of a witness that is down")
 	}
 	run(t, 5, "scribe", "verify", "greeting", "--policy", file, "--endpoint", c.node(2).url)
-	old := c.awaitTrouble(t, south, "silent")
-	old.awaitHealth(t, healthy, "cannot be reached")
+	old := c.awaitFault(t, south, "silent")
+	old.awaitHealth(t, healthy, "is unreachable")
 
 	t.Log("the witness catches up under another leader, and the old one learns of that")
 	old.call(t, nil, "POST", "/cluster/transfer", fmt.Sprintf(`{"node_id":%d}`, c.node(old.id).id), "Content-Type", "application/json")
@@ -79,7 +79,7 @@ func TestWitnessesFailOpen(t *testing.T) {
 	c.awaitCheckpoint(t, old.put(t, "greeting", "restarted").Seq, both)
 }
 
-// TestWitnessesFailClosed: no signed checkpoint is served without the cosignature.
+// No signed checkpoint is served without the cosignature.
 func TestWitnessesFailClosed(t *testing.T) {
 	t.Parallel()
 	key := newKey(t)
@@ -98,7 +98,7 @@ func TestWitnessesFailClosed(t *testing.T) {
 	if r.Proof != "" || !strings.Contains(r.Missing, "it is written") {
 		t.Errorf("the receipt is %+v", r)
 	}
-	c.leader(t).awaitHealth(t, degraded, "too few witnesses have signed", "north: it cannot be reached")
+	c.leader(t).awaitHealth(t, degraded, "too few witnesses have signed", "north: the witness is unreachable")
 	for _, n := range c.nodes {
 		if got := n.get(t, nil, "/checkpoint"); !bytes.Equal(got, published) {
 			t.Errorf("node %d publishes\n%s", n.id, got)
@@ -119,7 +119,8 @@ func TestWitnessesFailClosed(t *testing.T) {
 	}
 }
 
-// TestWitnessesThatMisbehave: each is named with its fault, and none gets a line into the checkpoint or keeps out the honest one.
+// Each misbehaving witness is reported with its fault. None adds a line to the checkpoint or blocks
+// the honest witness.
 func TestWitnessesThatMisbehave(t *testing.T) {
 	t.Parallel()
 	key := newKey(t)
@@ -136,13 +137,13 @@ func TestWitnessesThatMisbehave(t *testing.T) {
 	c := startCluster(t, 1, key, policySetting+writeFile(t, policyText("", honest, impostor, stalled, misled)), "SCRIBE_WITNESS_TIMEOUT=2s")
 	n := c.node(0)
 	c.awaitCheckpoint(t, n.put(t, "greeting", "hello").Seq, parsePolicy(t, policyText(key.public, honest)))
-	n.awaitHealth(t, healthy, "no signature of the witness's key", "has not answered in time", "knows no key that has signed")
+	n.awaitHealth(t, healthy, "no signature by the witness's key", "timed out", "knows no key that signed")
 	if got := string(n.get(t, nil, "/checkpoint")); strings.Count(got, "—") != 2 {
 		t.Errorf("want the signatures of the ledger and one witness:\n%s", got)
 	}
 }
 
-// TestWitnessPolicyThatCannotBeMet: the node does not start, and names the line.
+// The node fails to start, and names the line of the policy.
 func TestWitnessPolicyThatCannotBeMet(t *testing.T) {
 	w := startWitness(t, "north")
 	good := policyText("", w)
@@ -159,7 +160,7 @@ func TestWitnessPolicyThatCannotBeMet(t *testing.T) {
 	}
 }
 
-// TestWitnessAndANewKey: the old key satisfies a witness during the overlap. Afterwards the witness needs the new one.
+// A witness accepts the old signing key during the overlap, and needs the new one afterwards.
 func TestWitnessAndANewKey(t *testing.T) {
 	t.Parallel()
 	key := newKey(t)
@@ -178,8 +179,8 @@ func TestWitnessAndANewKey(t *testing.T) {
 	}
 
 	third, seq := rotate("0s")
-	c.awaitTrouble(t, w, "refuses").awaitHealth(t, degraded, "knows no key that has signed")
-	run(t, 0, "judges/witnessctl", "add-key", "-db", w.database, "-origin", origin, "-key", third)
+	c.awaitFault(t, w, "refuses").awaitHealth(t, degraded, "knows no key that signed")
+	run(t, 0, "interop/witnessctl", "add-key", "-db", w.database, "-origin", origin, "-key", third)
 	c.awaitCheckpoint(t, seq, parsePolicy(t, policyText(third, w)))
 	n.awaitHealth(t, healthy)
 }

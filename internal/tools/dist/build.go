@@ -16,10 +16,10 @@ const (
 	docDir     = "share/doc/scribe/"
 )
 
-// programs are the packages that a release has.
+// programs lists the main packages in a release.
 var programs = []string{"./cmd/scribe", "./cmd/scribe-node"}
 
-// builder makes the files of one release.
+// A builder produces the files of one release.
 type builder struct {
 	release
 	source     string
@@ -27,7 +27,8 @@ type builder struct {
 	maintainer string
 }
 
-// build adds one platform's programs to files, which are named as below /usr, and its archive, SBOM and packages to results.
+// build adds one platform's binaries to files, with paths relative to /usr, and its archive, SBOM
+// and packages to results.
 func (b *builder) build(platform string, files, results tree) error {
 	dir, err := b.compile(platform)
 	if err != nil {
@@ -58,7 +59,7 @@ func (b *builder) build(platform string, files, results tree) error {
 	return err
 }
 
-// compile builds the programs, and returns their directory.
+// compile builds the binaries and returns their directory.
 func (b *builder) compile(platform string) (dir string, err error) {
 	dir = filepath.Join(b.work, platform) + "/"
 	link := fmt.Sprintf("-s -w -X %s/internal/base/diag.version=%s -X %[1]s/internal/base/diag.revision=%[3]s", modulePath, b.version, b.revision)
@@ -66,7 +67,8 @@ func (b *builder) compile(platform string) (dir string, err error) {
 	return dir, err
 }
 
-// goCommand runs the go command on the programs, and overrides those settings of the user that would change them.
+// goCommand runs the go command on the programs, overriding any user settings that would affect the
+// output.
 func (b *builder) goCommand(platform string, args ...string) (string, error) {
 	system, arch, _ := strings.Cut(platform, "/")
 	env := append(os.Environ(), "GOOS="+system, "GOARCH="+arch, "CGO_ENABLED=0", "GOFLAGS=-buildvcs=false", "GOWORK=off",
@@ -74,7 +76,8 @@ func (b *builder) goCommand(platform string, args ...string) (string, error) {
 	return output(b.source, env, "go", slices.Concat(args, programs)...)
 }
 
-// documents returns the files that all platforms share. They keep their places in the source, so that links between them hold.
+// documents returns the files that all platforms share. They keep their source paths, so that links
+// between them work.
 func (b *builder) documents() (tree, error) {
 	files, source := tree{}, os.DirFS(b.source)
 	for _, pattern := range []string{"LICENSE", "*.md", "docs/*.md", "docs/*/*.md", "docs/*/*/*.md",
@@ -93,7 +96,7 @@ func (b *builder) documents() (tree, error) {
 	return files, b.addHelp(files)
 }
 
-// output runs a program and returns what it has printed.
+// output runs a program and returns its output.
 func output(dir string, env []string, program string, args ...string) (string, error) {
 	var stderr strings.Builder
 	cmd := exec.Command(program, args...)

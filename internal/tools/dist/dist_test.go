@@ -14,7 +14,8 @@ func check(t *testing.T, err error) {
 	}
 }
 
-// history returns the releases of a repository as it grows. All its commits are of one second.
+// history returns the releases of a repository as it grows. All its commits have the same
+// timestamp.
 func history(t *testing.T) (releases []release) {
 	dir := t.TempDir()
 	env := append(os.Environ(), "GIT_CONFIG_GLOBAL=/dev/null", "GIT_COMMITTER_DATE=2026-01-02T05:04:05+02:00")
@@ -49,7 +50,7 @@ func TestVersions(t *testing.T) {
 	}
 }
 
-func TestRefusalsNameTheVariable(t *testing.T) {
+func TestErrorsNameTheVariable(t *testing.T) {
 	for want, o := range map[string]options{
 		"PLATFORMS":         {platforms: "linux"},
 		"DIST_VERSION is":   {platforms: "linux/amd64", version: "1.2"},

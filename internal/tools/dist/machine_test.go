@@ -22,8 +22,8 @@ var (
 	keptRoot = flag.String("root", "", "absolute name of a folder that keeps the Debian root between runs")
 )
 
-// patience bounds every command and every wait.
-const patience = 2 * time.Minute
+// timeout limits every command and every wait.
+const timeout = 2 * time.Minute
 
 // host runs a script on this machine, with args as $1 and so on.
 func host(t *testing.T, script string, args ...string) string {
@@ -35,7 +35,7 @@ func host(t *testing.T, script string, args ...string) string {
 	return strings.TrimSpace(string(out))
 }
 
-// debianRoot returns a minimal Debian that nothing has run in.
+// debianRoot returns a pristine minimal Debian root.
 func debianRoot(t *testing.T) string {
 	if os.Geteuid() != 0 {
 		t.Fatal("this test needs root")
@@ -55,18 +55,18 @@ func debianRoot(t *testing.T) string {
 	return root
 }
 
-// machine is a copy of a root in which systemd runs. Its only network is a loopback of its own.
+// A machine is a copy of a root that runs systemd. Its only network is a private loopback.
 type machine struct {
 	*testing.T
-	pid string // of its systemd
+	pid string // of its systemd process
 }
 
-// bootScript shows systemd-nspawn no cgroup but the one made for it, and nothing of the host's /run.
+// bootScript hides the host's /run, and all cgroups but the machine's own, from systemd-nspawn.
 const bootScript = `mount -t tmpfs none /sys/fs/cgroup; mount -t cgroup2 none /sys/fs/cgroup; mount -t tmpfs none /run
 exec systemd-nspawn --quiet --boot --directory "$1" --bind-ro "$2:/dist" --machine scribe-test --private-network \
   --register=no --keep-unit --link-journal=no --resolv-conf=off --console=read-only`
 
-// boot starts a machine that has the folder dist at /dist.
+// boot starts a machine with the directory dist mounted at /dist.
 func boot(t *testing.T, root, dist string) *machine {
 	dir := filepath.Join(t.TempDir(), "root")
 	host(t, `cp -a "$@"; chmod 755 "$2"; rm "$2/etc/apt/sources.list"`, root, dir)
@@ -92,17 +92,17 @@ func boot(t *testing.T, root, dist string) *machine {
 			journal, _ := m.try("journalctl -u scribe -n 40 -o cat")
 			t.Log(journal)
 		}
-		_ = cmd.Process.Kill() // it may have ended
+		_ = cmd.Process.Kill() // It may already have exited.
 		<-ended
 	})
-	for late := time.After(patience); m.pid == ""; {
+	for late := time.After(timeout); m.pid == ""; {
 		select {
 		case <-ended:
 			t.Fatalf("the machine has not booted:\n%s", &console)
 		case <-late:
 			t.Fatal("systemd has not started")
 		case <-time.After(100 * time.Millisecond):
-			pids, _ := os.ReadFile(group + "/payload/init.scope/cgroup.procs") // not there at first
+			pids, _ := os.ReadFile(group + "/payload/init.scope/cgroup.procs") // missing at first
 			m.pid, _, _ = strings.Cut(string(pids), "\n")
 		}
 	}
@@ -112,7 +112,7 @@ func boot(t *testing.T, root, dist string) *machine {
 
 // try runs a script in the machine, up to the first command that fails.
 func (m *machine) try(script string) (string, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "nsenter", "--target", m.pid, "--all", "--root", "--wd", "bash", "-ec", script)
 	cmd.Env, cmd.WaitDelay = []string{"PATH=/usr/local/bin:/usr/sbin:/usr/bin", "HOME=/root"}, time.Second
@@ -140,7 +140,7 @@ func (m *machine) expect(script, pattern string) {
 // await repeats a script until it succeeds.
 func (m *machine) await(script string) {
 	m.Helper()
-	for began := time.Now(); time.Since(began) < patience; time.Sleep(200 * time.Millisecond) {
+	for began := time.Now(); time.Since(began) < timeout; time.Sleep(200 * time.Millisecond) {
 		if _, err := m.try(script); err == nil {
 			return
 		}
@@ -148,7 +148,7 @@ func (m *machine) await(script string) {
 	m.run(script)
 }
 
-// follow runs a block of a page in a folder.
+// follow runs a command block from the docs in a directory.
 func (m *machine) follow(name, mark, dir string) {
 	m.Helper()
 	page, err := os.ReadFile("../../../" + name)

@@ -1,7 +1,9 @@
-// Dist builds what a release consists of; `make dist` runs it, and docs/getting-started/install.md lists the files.
+// Dist builds the files of a release. `make dist` runs it, and docs/getting-started/install.md
+// lists the files.
 //
-// The bytes depend on the source, its version and the version of Go alone: every time is the commit's, every mode and owner is
-// stated here, and every list is sorted. It is a module of its own, so that the ledger does not depend on nfpm.
+// The output is reproducible: it depends only on the source, its version and the Go version. Every
+// timestamp is the commit's, every mode and owner is set explicitly, and every list is sorted. This
+// is a separate module, so that the ledger does not depend on nfpm.
 package main
 
 import (
@@ -18,7 +20,7 @@ import (
 	"strings"
 )
 
-// options are the flags.
+// options holds the command-line flags.
 type options struct{ source, out, platforms, version, maintainer string }
 
 var knownPlatforms = []string{"linux/amd64", "linux/arm64", "darwin/amd64", "darwin/arm64"}
@@ -37,7 +39,7 @@ func main() {
 	}
 }
 
-// tree is the contents of files, by their names.
+// A tree maps file names to contents.
 type tree map[string][]byte
 
 func (t tree) names() []string { return slices.Sorted(maps.Keys(t)) }
@@ -74,13 +76,14 @@ func dist(o options) error {
 	return publish(o.out, results)
 }
 
-// publish writes the results and their checksums. It removes what the checksums of an earlier run list, and nothing else.
+// publish writes the results and their checksums. It removes only the files that the checksums of
+// an earlier run list.
 func publish(dir string, results tree) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
 	list := filepath.Join(dir, "SHA256SUMS")
-	earlier, _ := os.ReadFile(list) // a first run has none
+	earlier, _ := os.ReadFile(list) // missing on the first run
 	for line := range strings.Lines(string(earlier)) {
 		if _, name, _ := strings.Cut(strings.TrimSpace(line), "  "); strings.HasPrefix(name, "scribe") && name == filepath.Base(name) {
 			if err := os.Remove(filepath.Join(dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {

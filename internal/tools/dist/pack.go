@@ -26,7 +26,8 @@ func modeOf(name string) fs.FileMode {
 	return 0o644
 }
 
-// archive returns a .tar.gz of one folder. It lists no directories, so that unpacking it into /usr/local changes none.
+// archive returns a .tar.gz with one top-level directory. It has no directory entries, so that
+// unpacking it into /usr/local changes no directory's mode.
 func (b *builder) archive(folder string, t tree) ([]byte, error) {
 	var out bytes.Buffer
 	w := tar.NewWriter(&out)
@@ -46,7 +47,7 @@ func (b *builder) archive(folder string, t tree) ([]byte, error) {
 func compress(data []byte) []byte {
 	var out bytes.Buffer
 	w := gzip.NewWriter(&out)
-	_, _ = w.Write(data) // a buffer takes all
+	_, _ = w.Write(data) // Writing to a buffer cannot fail.
 	_ = w.Close()
 	return out.Bytes()
 }
@@ -91,7 +92,8 @@ func (b *builder) info(arch string, contents files.Contents) *nfpm.Info {
 	})
 }
 
-// contents places the staged files. Distributions differ in the folder where zsh looks for completions.
+// contents assigns install paths to the staged files. Distributions differ in where zsh looks for
+// completions.
 func (b *builder) contents(stage string, t tree, zshFolder string) (list files.Contents) {
 	add := func(kind, from, to, group string, mode fs.FileMode) {
 		list = append(list, &files.Content{Type: kind, Source: filepath.Join(stage, from), Destination: to,
@@ -100,7 +102,7 @@ func (b *builder) contents(stage string, t tree, zshFolder string) (list files.C
 	add(files.TypeDir, "", "/etc/scribe", "root", 0o755)
 	add(files.TypeConfigNoReplace, docDir+"deploy/package/scribe.toml", "/etc/scribe/scribe.toml", "scribe", 0o640)
 	add(files.TypeFile, docDir+"deploy/systemd/scribe.service", "/usr/lib/systemd/system/scribe.service", "root", 0o644)
-	ownDirs := tree{} // rpm removes only the directories that a package names
+	ownDirs := tree{} // rpm removes only the directories that a package lists.
 	for _, name := range t.names() {
 		add(files.TypeFile, name, "/usr/"+strings.Replace(name, "site-functions", zshFolder, 1), "root", modeOf(name))
 		for dir := path.Dir(name); strings.HasPrefix(dir+"/", docDir); dir = path.Dir(dir) {

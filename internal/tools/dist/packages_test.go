@@ -15,14 +15,16 @@ const (
 	show = "systemctl show scribe --value -p "
 )
 
-// TestPackages takes two versions, in /dist/1 and /dist/2, through their life. Each subtest has a new machine.
+// TestPackages installs, upgrades and removes the two versions in /dist/1 and /dist/2. Each subtest
+// gets a new machine.
 func TestPackages(t *testing.T) {
 	root, out := debianRoot(t), t.TempDir()
 	build := func(t *testing.T, source, version, to string) {
 		check(t, dist(options{source: source, out: out + "/" + to, platforms: "linux/" + runtime.GOARCH, version: version}))
 	}
 	build(t, "../../..", "v1.0.0", "1")
-	// The second version has other comments in its configuration, so that dpkg and rpm have to choose.
+	// The second version's configuration has different comments, so that dpkg and rpm must handle a
+	// conflict.
 	source := t.TempDir()
 	host(t, `cd ../..; git ls-files -zco --exclude-standard | tar -c --null -T - | (umask 077; tar -xm --no-same-permissions -C "$1")
 		echo "gitdir: $(git rev-parse --absolute-git-dir)" > "$1/.git"`, source)
@@ -49,17 +51,17 @@ func TestPackages(t *testing.T) {
 
 func testDeb(m *machine) {
 	m.follow("docs/getting-started/install.md", "install", "/dist/1")
-	testLife(m, "dpkg -i --force-confdef /dist/%d/*.deb", "apt-get remove -y scribe", toml)
+	testLifecycle(m, "dpkg -i --force-confdef /dist/%d/*.deb", "apt-get remove -y scribe", toml)
 }
 
-// testRPM leaves dependencies out, because rpm does not know what dpkg has installed.
+// testRPM skips dependency checks, because rpm does not know what dpkg has installed.
 func testRPM(m *machine) {
 	m.run("rpm -K /dist/1/*.rpm; rpm -i --nodeps /dist/1/*.rpm; rpm -V --nodeps scribe")
-	testLife(m, "rpm -U --nodeps --oldpackage /dist/%d/*.rpm", "rpm -e scribe", toml+".rpmsave")
+	testLifecycle(m, "rpm -U --nodeps --oldpackage /dist/%d/*.rpm", "rpm -e scribe", toml+".rpmsave")
 }
 
-// testLife goes on after the installation of version 1.
-func testLife(m *machine, installs, remove, keptConfig string) {
+// testLifecycle continues after version 1 is installed.
+func testLifecycle(m *machine, installs, remove, keptConfig string) {
 	install := func(version int) string { return fmt.Sprintf(installs, version) }
 	m.expect(show+"ActiveState;"+show+"UnitFileState; ls -A /var/lib/scribe", `^inactive\ndisabled$`)
 	m.expect("stat -c '%U:%G %a' /var/lib/scribe "+toml, `^scribe:scribe 700\nroot:scribe 640$`)
@@ -84,7 +86,7 @@ func testLife(m *machine, installs, remove, keptConfig string) {
 }
 
 func testPurge(m *machine) {
-	// typed purges at a terminal, where the answer comes once the question is there.
+	// typed purges on a terminal, and types the reply once the prompt appears.
 	typed := func(answer string) string {
 		return `: > /tmp/screen; shown() { until grep -q "$1" /tmp/screen; do sleep 0.1; done; }
 			{ shown 'for good'; printf '` + answer + `'; shown 'Script done'; } | script -qefc 'apt-get purge -y scribe' /tmp/screen`
@@ -111,7 +113,7 @@ func testFiles(m *machine) {
 		cd share; grep '==== golang.org/x/sys/LICENSE' doc/scribe/copyright; grep aws-sdk-go-v2/NOTICE doc/scribe/copyright
 		zgrep EXAMPLES man/man1/scribe-tier-copy.1.gz; zgrep SCRIBE_DATA_DIR man/man1/scribe-node.1.gz
 		for f in bash-completion/completions/*; do source $f; done; complete -p scribe; complete -p scribe-node | grep -e --data-dir`)
-	// While an image is built, no systemd runs.
+	// systemd does not run while an image is being built.
 	m.run(`unshare --mount sh -ec 'mount -t tmpfs none /run; dpkg -i /dist/1/*.deb; dpkg -i /dist/2/*.deb; dpkg --purge scribe'
 		test ! -e /var/lib/scribe`)
 }

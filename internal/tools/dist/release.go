@@ -13,15 +13,15 @@ import (
 	"golang.org/x/mod/semver"
 )
 
-// release is what is being built.
+// A release identifies the version being built.
 type release struct {
-	version  string // as the go command would name it; --version prints it
-	packaged string // the same for dpkg and rpm, which sort by other rules
+	version  string // in the go command's format; printed by --version
+	packaged string // in the format of dpkg and rpm, which sort differently
 	revision string // empty without git
 	time     time.Time
 }
 
-// readRelease asks git. A version or a time in seconds that is given takes the place of git's.
+// readRelease reads the version and commit time from git, unless they are given.
 func readRelease(source, version, epoch string) (r release, err error) {
 	if version != "" && !isVersion(version) {
 		return r, fmt.Errorf("DIST_VERSION is %q; write it as v1.2.0 or v1.2.0-rc.1", version)
@@ -66,7 +66,7 @@ func fromGit(source string) (r release, err error) {
 			fmt.Fprintln(os.Stderr, "dist: warning: a shallow clone gets another version than a full one; run git fetch --unshallow --tags")
 		}
 		r.version = module.PseudoVersion(semver.Major(before), before, r.time, r.revision[:12])
-		// The number of commits orders those of one second, as a rebase makes them.
+		// The commit count orders commits with the same timestamp, as a rebase produces.
 		r.packaged = fmt.Sprintf("%s+git%s.%s.%s", packaged(cmp.Or(before, "v0.0.0")), r.time.Format("20060102150405"), count, r.revision[:12])
 	}
 	if dirty {
@@ -75,7 +75,7 @@ func fromGit(source string) (r release, err error) {
 	return r, nil
 }
 
-// highest returns the highest version among tags; empty when there is none.
+// highest returns the highest version among tags, or "".
 func highest(tags string) (version string) {
 	for tag := range strings.FieldsSeq(tags) {
 		if isVersion(tag) && semver.Compare(tag, version) > 0 {
@@ -87,7 +87,8 @@ func highest(tags string) (version string) {
 
 func isVersion(text string) bool { return semver.Canonical(text) == text }
 
-// packaged spells a version for dpkg and rpm: a tilde sorts before the release, and a hyphen would end the version.
+// packaged converts a version for dpkg and rpm, where a tilde sorts before the release and a hyphen
+// would end the version.
 func packaged(version string) string {
 	return strings.ReplaceAll(strings.Replace(strings.TrimPrefix(version, "v"), "-", "~", 1), "-", ".")
 }

@@ -18,7 +18,7 @@ import (
 	cdx "github.com/CycloneDX/cyclonedx-go"
 )
 
-// sbom lists, as CycloneDX, the modules that the linker has noted in each program.
+// sbom returns a CycloneDX list of the modules that the linker recorded in each binary.
 func (b *builder) sbom(files tree) ([]byte, error) {
 	whole := component(cdx.ComponentTypeApplication, modulePath, b.version)
 	whole.Licenses = &cdx.Licenses{{License: &cdx.License{ID: "Apache-2.0"}}}
@@ -57,7 +57,7 @@ func component(kind cdx.ComponentType, module, version string) cdx.Component {
 	return cdx.Component{BOMRef: url, PackageURL: url, Type: kind, Name: module, Version: version}
 }
 
-// dependency is a package of another module that the programs are built of.
+// A dependency is a package of another module that the binaries include.
 type dependency struct{ module, moduleDir, dir string }
 
 func (b *builder) dependencies(platform string) (deps []dependency, err error) {
@@ -72,7 +72,8 @@ func (b *builder) dependencies(platform string) (deps []dependency, err error) {
 
 var licenceFile = regexp.MustCompile(`(?i)^(licen[cs]e|copying|notice|patents)(-\w+)?(\.txt|\.md)?$`)
 
-// licences joins the project's licence with the licences and notices in and above each dependency. One that has none is an error.
+// licences concatenates the project's licence with the licences and notices in and above each
+// dependency's directory. A dependency without a licence is an error.
 func licences(own []byte, deps []dependency) ([]byte, error) {
 	texts := tree{}
 	for _, d := range deps {
@@ -95,7 +96,7 @@ func licences(own []byte, deps []dependency) ([]byte, error) {
 			return nil, fmt.Errorf("module %s has no licence file", d.module)
 		}
 	}
-	// Not every installation of Go has the file of its own licence.
+	// Some Go installations lack their licence file.
 	out := fmt.Appendf(nil, "The licence of Scribe Ledger, and those of what its programs contain.\n"+
 		"Go's runtime and standard library have the same as golang.org/x/sys.\n\n==== Scribe Ledger\n%s", own)
 	for _, name := range texts.names() {

@@ -7,18 +7,18 @@ import (
 	"testing"
 )
 
-// editUnit does what systemctl edit does.
+// editUnit is equivalent to systemctl edit.
 func (m *machine) editUnit(lines string) {
 	m.run(`d=/etc/systemd/system/scribe.service.d; mkdir -p $d; printf '[Service]\n` + lines + `\n' > $d/override.conf; systemctl daemon-reload`)
 }
 
-// installWatched installs the package, with a watchdog that a test can wait for.
+// installWatched installs the package with a short watchdog timeout.
 func (m *machine) installWatched() {
 	m.run("dpkg -i /dist/1/*.deb")
 	m.editUnit("WatchdogSec=6s")
 }
 
-// outlivesWatchdog waits until the process that runs now has fed the watchdog for twice its timeout.
+// outlivesWatchdog waits until the current process has survived twice the watchdog timeout.
 func (m *machine) outlivesWatchdog() {
 	m.Helper()
 	pid, fed := m.run(show+"MainPID"), m.run(show+"WatchdogTimestampMonotonic")
@@ -40,22 +40,23 @@ func testService(m *machine) {
 	m.run(`sed -i 's/^#level.*/level = "debug"/' ` + toml + "; systemctl reload scribe")
 	m.await("journalctl -u scribe | grep reloaded.*debug")
 
-	// A frozen process is ended with its stacks, and comes back.
+	// A frozen process is killed with a stack dump, and restarted.
 	m.run("kill -STOP $(" + show + "MainPID)")
 	m.await(show + "NRestarts | grep -x 1; systemctl is-active scribe")
 	m.expect("scribe verify k; journalctl -u scribe", `(?s)Watchdog timeout.*runLoop`)
 
-	// What the manual suggests for the unit works.
+	// The unit overrides that the docs suggest work.
 	m.editUnit(`ReadWritePaths=/mnt/ledger\nCapabilityBoundingSet=CAP_NET_BIND_SERVICE\nAmbientCapabilities=CAP_NET_BIND_SERVICE
 Environment=SCRIBE_DATA_DIR=/mnt/ledger SCRIBE_LISTEN_ADDR=127.0.0.1:80 SCRIBE_LOG_FILE=/var/log/scribe/node.log`)
 	m.run("install -d -o scribe /mnt/ledger; systemctl restart scribe; scribe --endpoint 127.0.0.1:80 put k v")
 
 	m.run("echo 'unknown = 1' >> " + toml + "; ! systemctl reload scribe")
 	m.run("systemctl is-active scribe; ! systemctl restart scribe")
-	m.expect(show+"SubState;"+show+"ExecMainStatus", `^failed\n2$`) // and not auto-restart
+	m.expect(show+"SubState;"+show+"ExecMainStatus", `^failed\n2$`) // not auto-restart
 }
 
-// testCluster: the first node holds up neither systemctl nor dpkg, and the watchdog leaves it alone, as it does one without a leader.
+// The first node blocks neither systemctl nor dpkg. The watchdog does not kill it, nor a node
+// without a leader.
 func testCluster(m *machine) {
 	m.installWatched()
 	m.run(`sed -i 's/^#expect.*/initial = "1=127.0.0.1:9001,2=127.0.0.1:9002,3=127.0.0.1:9003"/' ` + toml + "; systemctl start scribe")
@@ -70,7 +71,8 @@ func testCluster(m *machine) {
 	m.outlivesWatchdog()
 }
 
-// testDiscovery: machines with the same file find each other by broadcast, from inside the hardened unit. The first has the bridge.
+// Machines with the same configuration discover each other by broadcast from inside the hardened
+// unit. The first machine hosts the bridge.
 func testDiscovery(t *testing.T, machines ...*machine) {
 	first := machines[0]
 	host(t, `nsenter -n -t $1 ip link add switch up type bridge`, first.pid)
@@ -100,7 +102,8 @@ func testFullDisk(m *machine) {
 	m.await("scribe put k x")
 }
 
-// testRootsFiles: the service opens what root has made in its directory, and gets nothing that a link there points to.
+// The service opens files that root created in its directory, but gains no access to the targets of
+// links there.
 func testRootsFiles(m *machine) {
 	const ofRoot = "find /var/lib/scribe /root/private -user root ! -type l"
 	m.run("dpkg -i /dist/1/*.deb; systemctl start scribe; scribe put k v; scribe backup /root/backup; touch /root/private")

@@ -15,36 +15,37 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 )
 
-// jury checks an answer of GET /verify three times: with sumdb/tlog, with transparency-dev/merkle, and with the ledger's own client.
-type jury struct {
+// A verifierSet checks a /verify response with three implementations: sumdb/tlog,
+// transparency-dev/merkle and the ledger's own client.
+type verifierSet struct {
 	key      *ledgerKey
 	node     *node
 	client   *client.Client
-	segments []segment            // as the manifest has them
-	opened   map[string]tlog.Tree // checkpoints whose signature holds, by their notes
+	segments []segment            // from the manifest
+	opened   map[string]tlog.Tree // checkpoints with a valid signature, by note
 }
 
-func (l *ledger) newJury(t *testing.T, key *ledgerKey) *jury {
+func (l *ledger) newVerifierSet(t *testing.T, key *ledgerKey) *verifierSet {
 	n := l.node(0)
 	c, err := client.New([]string{n.url}, client.Options{Verifiers: []string{key.public}})
 	check(t, err)
-	return &jury{key, n, c, n.segments(t), make(map[string]tlog.Tree)}
+	return &verifierSet{key, n, c, n.segments(t), make(map[string]tlog.Tree)}
 }
 
-func (j *jury) accepts(t *testing.T, a *answer) {
+func (j *verifierSet) accepts(t *testing.T, a *verifyResponse) {
 	if sumdb, merkle, ours := j.verdicts(t, a); sumdb != nil || merkle != nil || ours != nil {
 		t.Fatalf("entry %d: sumdb/tlog says %v, merkle %v, the client %v", a.Seq, sumdb, merkle, ours)
 	}
 }
 
-func (j *jury) refuses(t *testing.T, a *answer, what string) {
+func (j *verifierSet) rejects(t *testing.T, a *verifyResponse, what string) {
 	if sumdb, merkle, ours := j.verdicts(t, a); sumdb == nil || merkle == nil || !client.Refused(ours) {
 		t.Fatalf("entry %d, %s: sumdb/tlog says %v, merkle %v, the client %v", a.Seq, what, sumdb, merkle, ours)
 	}
 }
 
-func (j *jury) verdicts(t *testing.T, a *answer) (sumdb, merkle, ours error) {
-	ours = j.askClient(t, a)
+func (j *verifierSet) verdicts(t *testing.T, a *verifyResponse) (sumdb, merkle, ours error) {
+	ours = j.checkWithClient(t, a)
 	tree, err := j.open(a.Ledger.Checkpoint)
 	if err != nil {
 		return err, err, ours
@@ -63,8 +64,8 @@ func included(record []byte, index int64, path []hexHash, tree tlog.Tree) (sumdb
 		proof.VerifyInclusion(hasher, uint64(index), uint64(tree.N), hasher.HashLeaf(record), forMerkle, tree.Hash[:])
 }
 
-// open has sumdb/note check the signature of a checkpoint.
-func (j *jury) open(signed string) (tlog.Tree, error) {
+// open verifies the signature of a checkpoint with sumdb/note.
+func (j *verifierSet) open(signed string) (tlog.Tree, error) {
 	if tree, ok := j.opened[signed]; ok {
 		return tree, nil
 	}
@@ -80,19 +81,19 @@ func (j *jury) open(signed string) (tlog.Tree, error) {
 	return c.Tree, nil
 }
 
-func (j *jury) segmentTree(t *testing.T, id string) tlog.Tree {
+func (j *verifierSet) segmentTree(t *testing.T, id string) tlog.Tree {
 	for range 2 {
 		if i := slices.IndexFunc(j.segments, func(s segment) bool { return s.ID == id }); i >= 0 {
 			return tlog.Tree{N: j.segments[i].Entries, Hash: tlog.Hash(j.segments[i].Root)}
 		}
-		j.segments = j.node.segments(t) // the memtable may have been sealed for its age
+		j.segments = j.node.segments(t) // The memtable may have been sealed because of its age.
 	}
 	t.Fatalf("the manifest has no segment %s", id)
 	return tlog.Tree{}
 }
 
-// askClient takes the steps of Client.Verify for an answer that is at hand.
-func (j *jury) askClient(t *testing.T, a *answer) error {
+// checkWithClient performs the steps of Client.Verify on an existing response.
+func (j *verifierSet) checkWithClient(t *testing.T, a *verifyResponse) error {
 	text, err := json.Marshal(a)
 	check(t, err)
 	p, err := client.ParseProof(text)
