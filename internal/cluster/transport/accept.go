@@ -8,28 +8,28 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/socket"
 )
 
-// accept takes connections until the listener is closed.
-func (t *Transport) accept() {
+// acceptLoop accepts connections until the listener is closed.
+func (t *Transport) acceptLoop() {
 	const most = time.Second
 	pause := time.Duration(0)
 	for {
 		conn, err := t.o.Listener.Accept()
 		if err == nil {
 			pause = 0
-			t.take(socket.Direct(conn))
+			t.startInbound(socket.Direct(conn))
 			continue
 		}
 		if t.ctx.Err() != nil {
 			return
 		}
 		if errors.Is(err, net.ErrClosed) {
-			t.o.Logger.Error("the listener for peers was closed; no peer can reach this node", "err", err)
+			t.o.Logger.Error("peer listener closed; no peer can reach this node", "err", err)
 			return
 		}
-		// Most likely there are no file descriptors left. That passes.
+		// The process is probably out of file descriptors, which is temporary.
 		pause = min(max(2*pause, 5*time.Millisecond), most)
 		if t.quiet.allow("accept") {
-			t.o.Logger.Error("cannot accept connections of peers", "err", err)
+			t.o.Logger.Error("failed to accept peer connection", "err", err)
 		}
 		timer := time.NewTimer(pause)
 		select {
@@ -41,8 +41,8 @@ func (t *Transport) accept() {
 	}
 }
 
-// take starts the goroutine of a connection, or closes it when there are too many.
-func (t *Transport) take(conn net.Conn) {
+// startInbound starts a connection's goroutine, or closes the connection if there are too many.
+func (t *Transport) startInbound(conn net.Conn) {
 	setNoDelay(conn)
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -50,11 +50,11 @@ func (t *Transport) take(conn net.Conn) {
 		_ = conn.Close()
 		return
 	}
-	if (len(t.conns) >= t.o.MaxConnections || t.ungreeted() >= t.o.MaxStrangers) && !t.makeRoom() {
+	if (len(t.conns) >= t.o.MaxConnections || t.countPendingHellos() >= t.o.MaxStrangers) && !t.evictPending() {
 		_ = conn.Close()
-		t.metrics.refuse(refuse(refusedFull, "too many connections"))
-		if t.strangers.allow("full") {
-			t.o.Logger.Warn("refused a connection: too many", "addr", conn.RemoteAddr(), "most", t.o.MaxConnections)
+		t.metrics.countRejection(newRejection(rejectedFull, "too many connections"))
+		if t.unknownLog.allow("full") {
+			t.o.Logger.Warn("rejected connection: too many connections", "addr", conn.RemoteAddr(), "most", t.o.MaxConnections)
 		}
 		return
 	}
@@ -64,8 +64,9 @@ func (t *Transport) take(conn net.Conn) {
 	t.wg.Go(in.run)
 }
 
-// ungreeted counts the connections that have not said hello. The caller holds t.mu.
-func (t *Transport) ungreeted() (n int) {
+// countPendingHellos returns the number of connections that have not sent a hello. The caller must
+// hold t.mu.
+func (t *Transport) countPendingHellos() (n int) {
 	for in := range t.conns {
 		if !in.greeted {
 			n++
@@ -74,9 +75,9 @@ func (t *Transport) ungreeted() (n int) {
 	return n
 }
 
-// makeRoom ends the oldest connection that has not said hello: a member does that within moments, so a flood of silent
-// ones does not keep it out. The caller holds t.mu.
-func (t *Transport) makeRoom() bool {
+// evictPending closes the oldest connection that has not sent a hello. A member sends its hello
+// immediately, so a flood of silent connections cannot lock it out. The caller must hold t.mu.
+func (t *Transport) evictPending() bool {
 	var oldest *inbound
 	for in := range t.conns {
 		if !in.greeted && (oldest == nil || in.number < oldest.number) {
@@ -86,7 +87,7 @@ func (t *Transport) makeRoom() bool {
 	if oldest == nil {
 		return false
 	}
-	oldest.end(refuse(refusedFull, "gave way to a newer connection before it said hello"))
+	oldest.closeWith(newRejection(rejectedFull, "evicted by a newer connection before sending a hello"))
 	delete(t.conns, oldest)
 	return true
 }

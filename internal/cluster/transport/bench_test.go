@@ -9,14 +9,15 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// window lets so many messages be on their way: each that is received gives back its place.
+// A window limits the messages in flight. Each received message frees a slot.
 type window chan struct{}
 
 func (w window) Receive(raft.Message)        { <-w }
 func (window) ReceiveRequest(uint64, []byte) {}
 func (window) ReceiveBulk(uint64, []byte)    {}
 
-// BenchmarkSend moves messages over loopback; "bare" writes as many bytes into a connection that somebody drains.
+// BenchmarkSend sends messages over loopback. The "bare" variant writes the same bytes to a drained
+// raw connection.
 func BenchmarkSend(b *testing.B) {
 	for _, size := range []int{1 << 10, 64 << 10} {
 		m := heartbeat(1, 2, 0)
@@ -35,7 +36,7 @@ func BenchmarkSend(b *testing.B) {
 				in <- struct{}{}
 				from.Send(m)
 			}
-			for range cap(in) { // all have arrived when every place is free
+			for range cap(in) { // all have arrived once every slot is free
 				in <- struct{}{}
 			}
 		})

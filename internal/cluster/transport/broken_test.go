@@ -5,9 +5,9 @@ import (
 	"testing"
 )
 
-// TestBrokenIsTold: when connections with a peer end that carried messages, the owner hears of it, for each way. The end of
-// a bulk connection is nothing to it.
-func TestBrokenIsTold(t *testing.T) {
+// TestBrokenIsReported checks that Broken is called when a message connection closes in either
+// direction, but not for a bulk connection.
+func TestBrokenIsReported(t *testing.T) {
 	var heard atomic.Int64
 	a := start(t, 1, func(o *Options) {
 		o.Broken = func(peer uint64) {
@@ -25,7 +25,7 @@ func TestBrokenIsTold(t *testing.T) {
 	}
 	p = join(t, a, 2, Messages)
 	_ = p.Close()
-	eventually(t, "the end of what the peer sends on is told", func() bool { return heard.Load() == 1 })
+	eventually(t, "the closed inbound connection is reported", func() bool { return heard.Load() == 1 })
 
 	b := start(t, 2, nil)
 	introduce(a, b)
@@ -35,5 +35,5 @@ func TestBrokenIsTold(t *testing.T) {
 	})
 	before := heard.Load()
 	closeAll(b)
-	eventually(t, "the ends of both ways are told", func() bool { return heard.Load() >= before+2 })
+	eventually(t, "both directions are reported", func() bool { return heard.Load() >= before+2 })
 }

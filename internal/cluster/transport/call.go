@@ -12,27 +12,29 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// A call is one payload and its reply, on a connection of their own, between nodes that need not be of one cluster. Certificates are
-// checked as for any other connection. The payload follows the hello at once, so that it arrives half a round trip after the connection.
+// A call is one request and its reply on a dedicated connection, between nodes that need not be in
+// the same cluster. Certificates are checked as for any other connection. The payload immediately
+// follows the hello, so it arrives half a round trip after the connection opens.
 
 const (
-	// classCall stands in the hello of a call.
+	// classCall is the class in the hello of a call.
 	classCall Class = 128
 	// MaxCallBytes bounds the payload of a call, and that of its reply.
 	MaxCallBytes = 128 << 10
-	// maxCalls bounds the calls that are under way to one address.
+	// maxCalls limits the calls in flight to one address.
 	maxCalls = 48
 )
 
-// CallHandler is a Handler that answers calls, too. ReceiveCall may block for a moment; nil is no reply.
+// A CallHandler is a Handler that also serves calls. ReceiveCall may block briefly, and returns nil
+// to send no reply.
 type CallHandler interface {
 	ReceiveCall(payload []byte) []byte
 }
 
-var errCall = errors.New("a call is too large, or its checksum does not hold")
+var errCall = errors.New("call is too large or has an invalid checksum")
 
-// Call sends a payload to the node with that id at that address, and does not block. It calls done once, within HandshakeTimeout: with the
-// reply, or with nil.
+// Call sends a payload to node to at addr without blocking. It calls done once, within
+// HandshakeTimeout, with the reply or nil.
 func (t *Transport) Call(to uint64, addr string, payload []byte, done func(reply []byte)) {
 	t.mu.Lock()
 	if t.closed || t.calls[addr] >= maxCalls {
@@ -46,7 +48,7 @@ func (t *Transport) Call(to uint64, addr string, payload []byte, done func(reply
 	}
 	t.calls[addr]++
 	t.wg.Go(func() {
-		reply, _ := t.call(to, addr, payload) // calls go to nodes that may be lost; the caller counts those that fail
+		reply, _ := t.doCall(to, addr, payload) // the target may be down; the caller counts failures
 		t.mu.Lock()
 		if t.calls[addr]--; t.calls[addr] == 0 {
 			delete(t.calls, addr)
@@ -56,7 +58,7 @@ func (t *Transport) Call(to uint64, addr string, payload []byte, done func(reply
 	})
 }
 
-func (t *Transport) call(to uint64, addr string, payload []byte) ([]byte, error) {
+func (t *Transport) doCall(to uint64, addr string, payload []byte) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(t.ctx, t.o.HandshakeTimeout)
 	defer cancel()
 	conn, err := t.o.Dial(ctx, addr)
@@ -71,29 +73,29 @@ func (t *Transport) call(to uint64, addr string, payload []byte) ([]byte, error)
 	}
 	defer raw.Close()
 	defer context.AfterFunc(ctx, func() { _ = raw.Close() })()
-	if err := t.verifyDialled(ctx, conn, to); err != nil {
+	if err := t.verifyDialed(ctx, conn, to); err != nil {
 		return nil, err
 	}
 	h := hello{class: classCall, cluster: t.o.Cluster, from: t.o.ID, to: to, instance: t.o.Instance, nonce: rand.Uint64()}
 	if _, err := conn.Write(appendCall(h.append(nil), payload)); err != nil {
 		return nil, err
 	}
-	a, err := readAnswer(conn, h.nonce)
+	a, err := readReply(conn, h.nonce)
 	if err != nil || a.verdict != accepted {
 		return nil, err
 	}
 	return readCall(conn)
 }
 
-// answerCall serves a call whose hello was accepted.
-func (t *Transport) answerCall(conn net.Conn, h hello) error {
+// serveCall serves a call whose hello was accepted.
+func (t *Transport) serveCall(conn net.Conn, h hello) error {
 	payload, err := readCall(conn)
 	handler, ok := t.handler.(CallHandler)
 	if err != nil || !ok {
 		return err
 	}
 	if reply := handler.ReceiveCall(payload); reply != nil {
-		_, err = conn.Write(appendCall(t.answer(h, accepted, "").append(nil, h.nonce), reply))
+		_, err = conn.Write(appendCall(t.newReply(h, accepted, "").append(nil, h.nonce), reply))
 	}
 	return err
 }

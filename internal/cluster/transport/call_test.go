@@ -9,7 +9,8 @@ type echoer struct{ inbox }
 
 func (echoer) ReceiveCall(payload []byte) []byte { return payload }
 
-// TestCall: a call reaches a node of another cluster, but only with the right certificates on both sides.
+// TestCall checks that a call reaches a node of another cluster, but only with valid certificates
+// on both sides.
 func TestCall(t *testing.T) {
 	ca := newAuthority(t)
 	node := func(id, certified uint64) *testNode {

@@ -11,44 +11,47 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// After a frame of kindCompress, the frames of a connection are cut into chunks (docs/reference/format/transport.md):
+// After a kindCompress frame, a connection's byte stream is split into chunks (see
+// docs/reference/format/transport.md):
 //
-//	+0  2  length of the plain bytes, not 0
-//	+2  2  length of the compressed bytes; 0: the plain bytes follow as they are
+//	+0  2  uncompressed length, not 0
+//	+2  2  compressed length, or 0 if the chunk is stored uncompressed
 //	+4     bytes
 //
-// The compressed bytes of all chunks are one zstd stream, so a small append refers to those before it. The frames inside keep their
-// checksums, which therefore cover the compressor, too.
+// The compressed chunks form a single zstd stream, so a small append can refer to earlier ones. The
+// frames inside keep their checksums, which therefore also cover the compressor.
 const (
 	chunkHeader = 4
-	chunkBytes  = 63 << 10  // plain; what zstd makes of so many fits into 16 bits
+	chunkBytes  = 63 << 10  // uncompressed size, chosen so that the zstd output fits in 16 bits
 	windowBytes = 256 << 10 // how far back a chunk may refer
-	// leastCompressed keeps pings and lone heartbeats from the compressor: an idle connection has none.
-	leastCompressed = 128
-	// A chunk of trialBytes or more that does not shrink by a sixteenth is followed by restChunks of that size which are not tried.
+	// minCompressBytes exempts pings and lone heartbeats, so an idle connection needs no
+	// compressor.
+	minCompressBytes = 128
+	// If a chunk of at least trialBytes shrinks by less than 1/16, compression is skipped for the
+	// next skipChunks chunks of that size.
 	trialBytes = 8 << 10
-	restChunks = 7
+	skipChunks = 7
 )
 
-// compressor makes the chunks of one connection.
+// A compressor encodes the chunks of one connection.
 type compressor struct {
-	zstd *zstd.Encoder // nil until a chunk is worth it; it starts no goroutine
+	zstd *zstd.Encoder // created on first use; starts no goroutine
 	out  bytes.Buffer
-	rest int // large chunks that are still to pass untried
+	skip int // large chunks still to be sent uncompressed
 }
 
-// chunk encodes 1 to chunkBytes bytes. What is verbatim stays out of the window, so that no later length depends on it. The result is
-// valid until the next call.
-func (c *compressor) chunk(plain []byte, verbatim bool) (_ []byte, err error) {
+// encodeChunk encodes 1 to chunkBytes bytes. Verbatim data stays out of the window, so no later
+// length depends on it. The result is valid until the next call.
+func (c *compressor) encodeChunk(plain []byte, verbatim bool) (_ []byte, err error) {
 	var head [chunkHeader]byte
 	binary.BigEndian.PutUint16(head[:], uint16(len(plain)))
 	c.out.Reset()
 	c.out.Write(head[:])
 	large := len(plain) >= trialBytes
-	if large && c.rest > 0 {
-		c.rest, verbatim = c.rest-1, true
+	if large && c.skip > 0 {
+		c.skip, verbatim = c.skip-1, true
 	}
-	if verbatim || len(plain) < leastCompressed {
+	if verbatim || len(plain) < minCompressBytes {
 		c.out.Write(plain)
 		return c.out.Bytes(), nil
 	}
@@ -67,36 +70,37 @@ func (c *compressor) chunk(plain []byte, verbatim bool) (_ []byte, err error) {
 	}
 	n := c.out.Len() - chunkHeader
 	if large && n > len(plain)-len(plain)/16 {
-		c.rest = restChunks
+		c.skip = skipChunks
 	}
 	binary.BigEndian.PutUint16(c.out.Bytes()[2:], uint16(n))
 	return c.out.Bytes(), nil
 }
 
-// decompressor reads the plain bytes of chunks. It holds one chunk and the window, whatever the sender claims.
+// A decompressor decodes chunks. It holds only one chunk and the window, whatever the sender
+// claims.
 type decompressor struct {
-	wire   reader // only its fill is used, which shows life while a chunk trickles in
+	wire   reader // used only for fill, which sends keepalives while a chunk arrives slowly
 	within bool   // part of a frame has been read
 	zstd   *zstd.Decoder
-	source bytes.Reader // of zstd: the present chunk, so that it never waits for the next one
+	source bytes.Reader // zstd's input: only the current chunk, so that it never blocks
 
 	head              [chunkHeader]byte
 	compressed, plain []byte
-	unread            []byte // of plain
+	unread            []byte // unread part of plain
 }
 
-// decompress has the reader take all further frames from chunks.
-func (r *reader) decompress() {
+// enableDecompression makes the reader decode all further frames from chunks.
+func (r *reader) enableDecompression() {
 	delete(r.limits, kindCompress) // chunks do not nest
 	d := &decompressor{wire: *r}
 	r.r, r.moved = bufio.NewReader(d), func(int) {}
 	r.arm = func(within bool) error { d.within = within; return nil }
 }
 
-// Read implements io.Reader. Its errors are those of the connection and *frameError.
+// Read implements io.Reader. It returns connection errors and *frameError.
 func (d *decompressor) Read(p []byte) (int, error) {
 	if len(d.unread) == 0 {
-		if err := d.next(); err != nil {
+		if err := d.readChunk(); err != nil {
 			return 0, err
 		}
 		d.unread = d.plain
@@ -106,8 +110,8 @@ func (d *decompressor) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// next reads one chunk into d.plain.
-func (d *decompressor) next() (err error) {
+// readChunk reads one chunk into d.plain.
+func (d *decompressor) readChunk() (err error) {
 	if _, err := d.wire.fill(d.head[:], d.within); err != nil {
 		return err
 	}
@@ -134,9 +138,9 @@ func (d *decompressor) next() (err error) {
 	}
 	switch {
 	case err != nil: // not wrapped: an io.EOF here is not the end of the connection
-		return badFrame(badChunk, "a chunk does not decompress to its %d bytes: %v", plain, err)
+		return badFrame(badChunk, "chunk does not decompress to its declared %d bytes: %v", plain, err)
 	case d.source.Len() > 0:
-		return badFrame(badChunk, "%d bytes of a chunk are left over", d.source.Len())
+		return badFrame(badChunk, "chunk has %d trailing bytes", d.source.Len())
 	}
 	return nil
 }

@@ -27,7 +27,7 @@ func order(i int) []byte {
 
 func chunked(t testing.TB, c *compressor, plain []byte, verbatim bool) (wire []byte) {
 	for part := range slices.Chunk(plain, chunkBytes) {
-		chunk, err := c.chunk(part, verbatim)
+		chunk, err := c.encodeChunk(part, verbatim)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -40,7 +40,7 @@ func unchunked(wire io.Reader) *decompressor {
 	return &decompressor{wire: reader{r: bufio.NewReader(wire), arm: func(bool) error { return nil }, moved: func(int) {}}}
 }
 
-// TestChunksRoundTrip: whatever was written can be read before anything more arrives.
+// TestChunksRoundTrip checks that each written chunk can be read before more data arrives.
 func TestChunksRoundTrip(t *testing.T) {
 	sources := [][]byte{randomBytes(3*chunkBytes, 1), bytes.Repeat(order(1), 2000), make([]byte, 3*chunkBytes)}
 	rapid.Check(t, func(rt *rapid.T) {
@@ -61,15 +61,15 @@ func TestChunksRoundTrip(t *testing.T) {
 func TestNoiseCostsLittle(t *testing.T) {
 	var c compressor
 	noise := randomBytes(17*chunkBytes, 1)
-	if wire := chunked(t, &c, noise, false); len(wire) > len(noise)+len(noise)/5000 || c.rest != restChunks {
-		t.Errorf("%d bytes of noise take %d, and %d chunks will pass untried", len(noise), len(wire), c.rest)
+	if wire := chunked(t, &c, noise, false); len(wire) > len(noise)+len(noise)/5000 || c.skip != skipChunks {
+		t.Errorf("%d bytes of noise take %d, and %d chunks will pass untried", len(noise), len(wire), c.skip)
 	}
-	if wire := chunked(t, &c, make([]byte, 30*chunkBytes), false); len(wire)/chunkBytes != restChunks {
+	if wire := chunked(t, &c, make([]byte, 30*chunkBytes), false); len(wire)/chunkBytes != skipChunks {
 		t.Errorf("30 chunks of zeros after noise take %d bytes", len(wire))
 	}
 }
 
-// Chunks with a zstd frame of one block, which repeats an x five times.
+// Chunks containing a single-block zstd frame that repeats "x" five times.
 const (
 	goodChunk = "\x00\x05\x00\x0a\x28\xb5\x2f\xfd\x00\x40\x2a\x00\x00x"
 	wideChunk = "\x00\x05\x00\x0a\x28\xb5\x2f\xfd\x00\x88\x2a\x00\x00x" // with a window of 128 MiB
@@ -117,7 +117,7 @@ func BenchmarkCompress(b *testing.B) {
 			var c compressor
 			b.SetBytes(chunkBytes)
 			for i := 0; b.Loop(); i++ {
-				if _, err := c.chunk(plain[i%64*chunkBytes:][:chunkBytes], false); err != nil {
+				if _, err := c.encodeChunk(plain[i%64*chunkBytes:][:chunkBytes], false); err != nil {
 					b.Fatal(err)
 				}
 			}

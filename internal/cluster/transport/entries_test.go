@@ -9,7 +9,7 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// appendOf is an append from node 1 to node 2 with an entry of that many bytes.
+// appendOf returns an append from node 1 to node 2 with an entry of the given size.
 func appendOf(index uint64, bytes int) raft.Message {
 	m := heartbeat(1, 2, 0)
 	m.Kind, m.Index, m.LogTerm = raft.MsgAppend, index-1, 1
@@ -17,7 +17,7 @@ func appendOf(index uint64, bytes int) raft.Message {
 	return m
 }
 
-func withEntries(l *line) func(*Options) {
+func withEntries(l *simLink) func(*Options) {
 	return func(o *Options) {
 		o.Level = levelEntries
 		if l != nil {
@@ -27,13 +27,13 @@ func withEntries(l *line) func(*Options) {
 }
 
 func connected(from *testNode, to uint64, c Class) func() bool {
-	return func() bool { return from.table()[to].stream(c).up() }
+	return func() bool { return from.peerTable()[to].stream(c).isConnected() }
 }
 
-// TestSmallMessagesPassLargeOnes: what is small arrives while something large is on its way over the same line, in both
-// kinds; the large ones arrive too, over the connection on which they began.
+// TestSmallMessagesPassLargeOnes checks that small messages and requests overtake large ones on the
+// same link, and that the large ones arrive without a reconnect.
 func TestSmallMessagesPassLargeOnes(t *testing.T) {
-	l := &line{rate: 1 << 20, delay: 5 * time.Millisecond}
+	l := &simLink{rate: 1 << 20, delay: 5 * time.Millisecond}
 	b, a := start(t, 2, withEntries(nil)), start(t, 1, withEntries(l))
 	introduce(a, b)
 	eventually(t, "the connection for entries is there", connected(a, 2, Entries))
@@ -59,18 +59,19 @@ func TestSmallMessagesPassLargeOnes(t *testing.T) {
 	if g := b.inbox.next(t); len(g.payload) != large {
 		t.Fatalf("got a request of %d bytes", len(g.payload))
 	}
-	for _, s := range a.table()[2].streams {
+	for _, s := range a.peerTable()[2].streams {
 		if got := s.connects.Load(); got != 1 {
 			t.Errorf("%d connections for %s", got, s.class)
 		}
 	}
 }
 
-// TestSlowIsNotSilent: a frame may take as long as it needs, on any connection, if only bytes of it arrive.
+// TestSlowIsNotSilent checks that a frame on any connection may take arbitrarily long as long as
+// bytes keep arriving.
 func TestSlowIsNotSilent(t *testing.T) {
 	const idle = 700 * time.Millisecond
 	for _, level := range []uint16{0, levelEntries} {
-		l := &line{rate: 150 << 10}
+		l := &simLink{rate: 150 << 10}
 		edit := func(o *Options) { o.Level, o.IdleTimeout, o.Keepalive = level, idle, idle/5 }
 		b, a := start(t, 2, edit), start(t, 1, func(o *Options) { edit(o); o.Dial = l.dial })
 		introduce(a, b)
@@ -84,18 +85,18 @@ func TestSlowIsNotSilent(t *testing.T) {
 		if g := b.inbox.next(t); len(g.message.Entries) != 1 || len(g.message.Entries[0].Data) != large {
 			t.Fatalf("got %+v", g)
 		}
-		if got := a.table()[2].stream(c).connects.Load(); got != 1 {
+		if got := a.peerTable()[2].stream(c).connects.Load(); got != 1 {
 			t.Errorf("level %d: it took %d connections", level, got)
 		}
 		closeAll(a, b)
 	}
 }
 
-// TestAppendsKeepTheirOrder: no append overtakes another, whatever their sizes, over a long line that loses packets. One
-// that came early would be refused, and all that is under way sent again.
+// TestAppendsKeepTheirOrder checks that appends of any size stay in order over a lossy,
+// high-latency link. An early append would be rejected and force a resend of everything in flight.
 func TestAppendsKeepTheirOrder(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
-	l := &line{rate: 20 << 20, delay: 10 * time.Millisecond, loss: 0.01, again: 30 * time.Millisecond, rng: rng}
+	l := &simLink{rate: 20 << 20, delay: 10 * time.Millisecond, loss: 0.01, again: 30 * time.Millisecond, rng: rng}
 	b, a := start(t, 2, withEntries(nil)), start(t, 1, withEntries(l))
 	introduce(a, b)
 	eventually(t, "the connection for entries is there", connected(a, 2, Entries))
@@ -105,13 +106,13 @@ func TestAppendsKeepTheirOrder(t *testing.T) {
 	}
 	for i := range uint64(n) {
 		if g := b.inbox.next(t); g.message.Index != i {
-			t.Fatalf("the append behind entry %d came in place of that behind %d", g.message.Index, i)
+			t.Fatalf("got the append after entry %d, want the one after %d", g.message.Index, i)
 		}
 	}
 }
 
-// TestOlderPeerGetsAllByMessages: a peer that does not know the class is not bothered with it, also when it was replaced by
-// an older program, and the other way round.
+// TestOlderPeerGetsAllByMessages checks that the Entries class is used only with peers that support
+// it, across downgrades and upgrades.
 func TestOlderPeerGetsAllByMessages(t *testing.T) {
 	a := start(t, 1, withEntries(nil))
 	l := listen(t)
@@ -128,12 +129,12 @@ func TestOlderPeerGetsAllByMessages(t *testing.T) {
 			c = Entries
 		}
 		eventually(t, "they are connected", connected(a, 2, c))
-		before := a.table()[2].stream(c).sent.frames.Load()
+		before := a.peerTable()[2].stream(c).sent.frames.Load()
 		a.Send(appendOf(7, 100<<10))
 		if g := b.inbox.next(t); len(g.message.Entries) != 1 {
 			t.Fatalf("level %d: got %+v", level, g)
 		}
-		eventually(t, "it is counted where it went", func() bool { return a.table()[2].stream(c).sent.frames.Load() == before+1 })
+		eventually(t, "it is counted where it went", func() bool { return a.peerTable()[2].stream(c).sent.frames.Load() == before+1 })
 		closeAll(b)
 		eventually(t, "it is found gone", func() bool { return !connected(a, 2, Messages)() && !connected(a, 2, Entries)() })
 		l = listenAt(t, addr)
@@ -141,11 +142,11 @@ func TestOlderPeerGetsAllByMessages(t *testing.T) {
 	_ = l.Close()
 }
 
-// TestMovingIsTold: while a large frame is on its way both sides hear that the other lives; small ones are no news, and
-// once the sender's connection for messages is gone, bytes of its last words are none either.
-func TestMovingIsTold(t *testing.T) {
+// TestMovingIsReported checks that both sides report progress during a large frame, but not for
+// small frames or after the sender's Messages connection has closed.
+func TestMovingIsReported(t *testing.T) {
 	var atA, atB atomic.Int64
-	l := &line{rate: 1 << 20}
+	l := &simLink{rate: 1 << 20}
 	b := start(t, 2, func(o *Options) { withEntries(nil)(o); o.Moving = func(uint64) { atB.Add(1) } })
 	a := start(t, 1, func(o *Options) { withEntries(l)(o); o.Moving = func(uint64) { atA.Add(1) } })
 	introduce(a, b)
@@ -157,7 +158,7 @@ func TestMovingIsTold(t *testing.T) {
 		b.inbox.next(t)
 	}
 	if atA.Load()+atB.Load() > 0 {
-		t.Error("small frames are told")
+		t.Error("progress reported for small frames")
 	}
 	a.Send(appendOf(30, 1<<20))
 	b.inbox.next(t)
@@ -168,7 +169,7 @@ func TestMovingIsTold(t *testing.T) {
 	p := join(t, b, 9, Entries)
 	before := atB.Load()
 	frames := encode(t, p.out, frame{kindRequest, make([]byte, 1<<20)})
-	for len(frames) > 0 { // each part is a read of its own, over more than one interval
+	for len(frames) > 0 { // each part is a separate read, spanning several intervals
 		n := min(len(frames), 128<<10)
 		if _, err := p.Write(frames[:n]); err != nil {
 			t.Fatal(err)

@@ -6,32 +6,32 @@ import (
 )
 
 var (
-	// ErrClosed says that the transport was closed.
+	// ErrClosed indicates that the transport has been closed.
 	ErrClosed = errors.New("transport: closed")
 	// errReplaced ends a connection whose sender has opened a newer one.
 	errReplaced = errors.New("replaced by a newer connection")
 )
 
-// badReason is why a frame was bad, as the metric names it.
+// A badReason is the metric label for an invalid frame.
 type badReason string
 
 const (
-	badHeader  badReason = "header"  // its header's checksum does not hold
-	badPayload badReason = "payload" // its payload's checksum does not hold
-	badChunk   badReason = "chunk"   // it cannot be decompressed
-	badNumber  badReason = "number"  // replayed or skipped
-	badKind    badReason = "kind"    // unknown, or of another class
-	badLength  badReason = "length"  // over the limit of its kind
-	badHalf    badReason = "half"    // the connection ended within it
-	badMessage badReason = "message" // not a raft message
-	badSender  badReason = "sender"  // a raft message of another node or cluster, or for another node
+	badHeader    badReason = "header"  // header checksum mismatch
+	badPayload   badReason = "payload" // payload checksum mismatch
+	badChunk     badReason = "chunk"   // it cannot be decompressed
+	badNumber    badReason = "number"  // replayed or skipped
+	badKind      badReason = "kind"    // unknown, or not allowed in this class
+	badLength    badReason = "length"  // exceeds the limit for its kind
+	badTruncated badReason = "half"    // the connection closed mid-frame
+	badMessage   badReason = "message" // not a Raft message
+	badSender    badReason = "sender"  // a Raft message with the wrong sender, recipient or cluster
 )
 
 var badReasons = [...]badReason{
-	badHeader, badPayload, badNumber, badKind, badLength, badHalf, badMessage, badSender, badChunk,
+	badHeader, badPayload, badNumber, badKind, badLength, badTruncated, badMessage, badSender, badChunk,
 }
 
-// frameError is a frame that ends its connection.
+// A frameError describes an invalid frame, which closes its connection.
 type frameError struct {
 	reason badReason
 	text   string
@@ -51,79 +51,79 @@ func badFrame(reason badReason, format string, args ...any) *frameError {
 	return &frameError{reason: reason, text: fmt.Sprintf(format, args...)}
 }
 
-// refusal is the verdict of a node on a hello.
-type refusal uint8
+// A verdictCode is a node's decision on a hello. Its values are part of the wire format.
+type verdictCode uint8
 
 const (
-	accepted       refusal = 0
-	refusedMagic   refusal = 1 // not our protocol, or not readable; the only one that is not answered
-	refusedVers    refusal = 2
-	refusedCluster refusal = 3
-	refusedTo      refusal = 4
-	refusedOwnID   refusal = 5
-	refusedAdmit   refusal = 6
-	refusedCert    refusal = 7
-	refusedFull    refusal = 8
-	refusedTLS     refusal = 9 // no TLS handshake; there is nobody to answer
-	refusedSlow    refusal = 10
-	// refusedFounding is the answer of a node that belongs to no cluster yet (Lobby).
-	refusedFounding refusal = 11
+	accepted        verdictCode = 0
+	rejectedMagic   verdictCode = 1 // wrong protocol or unreadable hello; no reply is sent
+	rejectedVersion verdictCode = 2
+	rejectedCluster verdictCode = 3
+	rejectedTo      verdictCode = 4
+	rejectedOwnID   verdictCode = 5
+	rejectedAdmit   verdictCode = 6
+	rejectedCert    verdictCode = 7
+	rejectedFull    verdictCode = 8
+	rejectedTLS     verdictCode = 9 // the TLS handshake failed, so no reply is possible
+	rejectedSlow    verdictCode = 10
+	// rejectedBootstrap is the verdict of a node that has not joined a cluster yet (see Lobby).
+	rejectedBootstrap verdictCode = 11
 
-	lastRefusal = refusedFounding
+	lastVerdict = rejectedBootstrap
 )
 
-// String names the refusal as the metric does.
-func (r refusal) String() string {
+// String returns the verdict's metric label.
+func (r verdictCode) String() string {
 	switch r {
 	case accepted:
 		return "accepted"
-	case refusedMagic:
+	case rejectedMagic:
 		return "hello"
-	case refusedVers:
+	case rejectedVersion:
 		return "version"
-	case refusedCluster:
+	case rejectedCluster:
 		return "cluster"
-	case refusedTo:
+	case rejectedTo:
 		return "to"
-	case refusedOwnID:
+	case rejectedOwnID:
 		return "own_id"
-	case refusedAdmit:
+	case rejectedAdmit:
 		return "not_admitted"
-	case refusedCert:
+	case rejectedCert:
 		return "certificate"
-	case refusedFull:
+	case rejectedFull:
 		return "connections"
-	case refusedTLS:
+	case rejectedTLS:
 		return "tls"
-	case refusedSlow:
+	case rejectedSlow:
 		return "slow"
-	case refusedFounding:
+	case rejectedBootstrap:
 		return "founding"
 	}
 	return fmt.Sprintf("refusal(%d)", uint8(r))
 }
 
-// refusedError is a handshake that was refused: by the peer, when byPeer, else by us.
-type refusedError struct {
-	reason refusal
-	text   string
-	byPeer bool
-	asked  bool // by a founder (Lobby), which wanted no more than the answer
+// A rejectedError is a handshake rejected by the peer if byPeer is set, and otherwise by this node.
+type rejectedError struct {
+	reason  verdictCode
+	text    string
+	byPeer  bool
+	isQuery bool // the peer was a bootstrapping node (see Lobby) that only wanted the reply
 }
 
-func (e *refusedError) Error() string {
+func (e *rejectedError) Error() string {
 	if e.byPeer {
 		return "refused us: " + e.text
 	}
 	return e.text
 }
 
-func refuse(reason refusal, format string, args ...any) *refusedError {
-	return &refusedError{reason: reason, text: fmt.Sprintf(format, args...)}
+func newRejection(reason verdictCode, format string, args ...any) *rejectedError {
+	return &rejectedError{reason: reason, text: fmt.Sprintf(format, args...)}
 }
 
-// refusedBelow is the refusal in an error of Options.Secure or Options.Dial, or nil.
-func refusedBelow(err error) *refusedError {
+// asRejection returns the rejection in an error from Options.Secure or Options.Dial, or nil.
+func asRejection(err error) *rejectedError {
 	var below interface {
 		Refused() (reason string, byPeer bool)
 	}
@@ -131,5 +131,5 @@ func refusedBelow(err error) *refusedError {
 		return nil
 	}
 	text, byPeer := below.Refused()
-	return &refusedError{reason: refusedTLS, text: text, byPeer: byPeer}
+	return &rejectedError{reason: rejectedTLS, text: text, byPeer: byPeer}
 }

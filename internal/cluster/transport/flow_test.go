@@ -12,8 +12,8 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// TestStalledBulkDelaysNoMessage: a peer reads its messages and nothing of the bulk; its bulk queue fills up to its
-// bounds and refuses, and messages pass as before.
+// TestStalledBulkDelaysNoMessage has a peer stop reading bulk data. Its bulk queue must fill to its
+// limits and reject frames, while messages still flow.
 func TestStalledBulkDelaysNoMessage(t *testing.T) {
 	reg := prometheus.NewRegistry()
 	const most = 4 << 20
@@ -36,7 +36,7 @@ func TestStalledBulkDelaysNoMessage(t *testing.T) {
 	}
 	payload := make([]byte, 256<<10)
 	taken := 0
-	// The sockets' buffers take some, and then the queue: what the sender has in hand counts too.
+	// The socket buffers fill first and then the queue, which includes the sender's current batch.
 	eventually(t, "the bulk queue is full", func() bool {
 		for a.SendBulk(2, payload) {
 			taken++
@@ -66,7 +66,8 @@ func TestStalledBulkDelaysNoMessage(t *testing.T) {
 	<-ended
 }
 
-// TestQueue is a model test: in order, within its bounds, each frame once, and what is shut away is told.
+// TestQueue checks against a model that the queue is FIFO, respects its limits, returns each frame
+// once and reports discarded frames.
 func TestQueue(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		const maxFrames, maxBytes = 5, 100
@@ -101,7 +102,7 @@ func TestQueue(t *testing.T) {
 					t.Skip("the sender has some")
 				}
 				room := rapid.IntRange(1, 120).Draw(t, "room")
-				for _, it := range q.take(nil, room) {
+				for _, it := range q.takeBatch(nil, room) {
 					if len(waiting) == 0 || it.size != waiting[0] || sizes(inHand) >= room {
 						t.Fatalf("took %d out of order or beyond %d", it.size, room)
 					}
@@ -120,7 +121,7 @@ func TestQueue(t *testing.T) {
 				inHand = nil
 			},
 			"shut": func(t *rapid.T) {
-				if n := q.shut(dropDown); n != len(waiting) {
+				if n := q.rejectAll(dropDown); n != len(waiting) {
 					t.Fatalf("shut threw away %d, %d were waiting", n, len(waiting))
 				}
 				open, waiting = false, nil
@@ -135,20 +136,20 @@ func TestQueue(t *testing.T) {
 	})
 }
 
-// TestQueueForgetsWhatItGaveAway: a queue that is never quite empty does not grow.
-func TestQueueForgetsWhatItGaveAway(t *testing.T) {
+// TestQueueCompacts checks that a queue that never fully drains does not grow.
+func TestQueueCompacts(t *testing.T) {
 	q := newQueue(10, 1000)
 	q.push(item{size: 1})
 	for range 100_000 {
 		q.push(item{size: 1})
-		q.done(q.take(nil, 1))
+		q.done(q.takeBatch(nil, 1))
 	}
 	if frames, _ := q.load(); frames != 1 || cap(q.items) > 8192 {
 		t.Errorf("%d frames in an array of %d", frames, cap(q.items))
 	}
 }
 
-// TestFrameLimits: what no peer would take is not sent.
+// TestFrameLimits checks that oversized frames are not sent.
 func TestFrameLimits(t *testing.T) {
 	reg := prometheus.NewRegistry()
 	b := start(t, 2, func(o *Options) { o.MaxFrameBytes = 64 << 10 })
@@ -172,7 +173,8 @@ func TestFrameLimits(t *testing.T) {
 	}
 }
 
-// TestLargeFrames: entries and payloads of every size arrive as they were, over pieces and buffers of the sender.
+// TestLargeFrames checks that entries and payloads of every size arrive intact across the sender's
+// chunk and buffer boundaries.
 func TestLargeFrames(t *testing.T) {
 	b, a := start(t, 2, nil), start(t, 1, nil)
 	introduce(a, b)
@@ -186,7 +188,7 @@ func TestLargeFrames(t *testing.T) {
 		}
 		return n
 	}
-	for _, n := range []int{1, directBytes - 1, directBytes, pieceBytes - frameHeader, pieceBytes + 1, 20 << 20} {
+	for _, n := range []int{1, directBytes - 1, directBytes, writeChunkBytes - frameHeader, writeChunkBytes + 1, 20 << 20} {
 		m := heartbeat(1, 2, 0)
 		m.Kind, m.Index = raft.MsgAppend, 7
 		m.Entries = []raft.Entry{{Index: 8, Term: 1, Kind: raft.EntryNormal, Data: data[:n]}}
@@ -204,12 +206,12 @@ func TestLargeFrames(t *testing.T) {
 	}
 }
 
-// TestQueueRoomComesBack: what has been written takes no room any more.
-func TestQueueRoomComesBack(t *testing.T) {
+// TestQueueCapacityIsReleased checks that written frames no longer count against the queue.
+func TestQueueCapacityIsReleased(t *testing.T) {
 	b, a := start(t, 2, nil), start(t, 1, func(o *Options) { o.QueueFrames, o.QueueBytes = 4, 1000 })
 	introduce(a, b)
 	for i := range 100 {
-		eventually(t, "there is room", func() bool { return a.SendRequest(2, []byte{byte(i), 300: 0}) })
+		eventually(t, "the queue has capacity", func() bool { return a.SendRequest(2, []byte{byte(i), 300: 0}) })
 		if g := b.inbox.next(t); g.payload[0] != byte(i) {
 			t.Fatalf("got %v, want %d", g.payload[0], i)
 		}
@@ -217,7 +219,7 @@ func TestQueueRoomComesBack(t *testing.T) {
 	eventually(t, "the queue is empty", func() bool { st := a.Peers()[0]; return st.QueuedFrames == 0 && st.QueuedBytes == 0 })
 }
 
-// slowConn is a line that takes a while for each write.
+// A slowConn delays each write.
 type slowConn struct {
 	net.Conn
 	pause time.Duration
@@ -228,8 +230,9 @@ func (c slowConn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// TestLargeFrameOnSlowLine: a frame that takes longer than the idle timeout arrives, since the reader shows that it moves.
-func TestLargeFrameOnSlowLine(t *testing.T) {
+// TestLargeFrameOnSlowLink checks that a frame that takes longer than the idle timeout arrives,
+// because the reader acknowledges progress.
+func TestLargeFrameOnSlowLink(t *testing.T) {
 	const idle = 600 * time.Millisecond
 	b := start(t, 2, nil)
 	a := start(t, 1, func(o *Options) {
@@ -241,13 +244,13 @@ func TestLargeFrameOnSlowLine(t *testing.T) {
 		}
 	})
 	introduce(a, b)
-	if !a.SendRequest(2, make([]byte, 40*pieceBytes)) { // two idle timeouts
+	if !a.SendRequest(2, make([]byte, 40*writeChunkBytes)) { // two idle timeouts
 		t.Fatal("cannot send")
 	}
-	if g := b.inbox.next(t); len(g.payload) != 40*pieceBytes {
+	if g := b.inbox.next(t); len(g.payload) != 40*writeChunkBytes {
 		t.Fatalf("%d bytes arrived", len(g.payload))
 	}
-	if got := a.table()[2].stream(Messages).connects.Load(); got != 1 {
+	if got := a.peerTable()[2].stream(Messages).connects.Load(); got != 1 {
 		t.Errorf("it took %d connections", got)
 	}
 }

@@ -7,52 +7,53 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// A frame, all numbers big-endian (docs/reference/format/transport.md):
+// Frame layout, big-endian (see docs/reference/format/transport.md):
 //
-//	 +0  4  length of the payload
+//	 +0  4  payload length
 //	 +4  1  kind
 //	 +5  3  zero
-//	 +8  8  number on this connection and way, from 0
+//	 +8  8  frame number, from 0 per connection and direction
 //	+16  8  xxhash64 of the payload
 //	+24  8  xxhash64 of the salt (16) and bytes 0-23
 //	+32     payload
 const frameHeader = 32
 
-// kind says what a frame carries.
+// kind is the type of a frame.
 type kind uint8
 
 const (
-	kindMessage  kind = 1  // a raft message
-	kindRequest  kind = 2  // a payload of SendRequest
-	kindBulk     kind = 3  // a payload of SendBulk
-	kindPing     kind = 4  // empty; asks for a pong
-	kindPong     kind = 5  // empty; goes against the stream
-	kindAnswers  kind = 6  // as kindPing, of a sender to which the receiver is no member: it only answers
-	kindSecret   kind = 7  // a payload of SendSecret; only where both sides have shown certificates
-	kindProbe    kind = 8  // asks for its payload back
-	kindEcho     kind = 9  // the payload of a probe; goes against the stream
-	kindCompress kind = 10 // empty; all that follows is in chunks
+	kindMessage kind = 1 // a Raft message
+	kindRequest kind = 2 // a payload of SendRequest
+	kindBulk    kind = 3 // a payload of SendBulk
+	kindPing    kind = 4 // empty; requests a pong
+	kindPong    kind = 5 // empty; sent in the reverse direction
+	// like kindPing, from a sender that only replies because the receiver is not its member
+	kindReplyOnlyPing kind = 6
+	kindSecret        kind = 7  // a payload of SendSecret; only over mutual TLS
+	kindProbe         kind = 8  // requests an echo of its payload
+	kindEcho          kind = 9  // a probe's payload; sent in the reverse direction
+	kindCompress      kind = 10 // empty; the rest of the stream is chunked
 )
 
-// Class is what a connection is for.
+// A Class is the type of traffic that a connection carries.
 type Class uint8
 
 const (
-	// Messages is for raft messages and requests.
+	// Messages carries Raft messages and requests.
 	Messages Class = 1
-	// Bulk is for the content of segments and whatever else is large and can wait.
+	// Bulk carries segment data and other large, low-priority payloads.
 	Bulk Class = 2
-	// Entries is for what is large and cannot wait: appends to the log, whatever their size, so that none overtakes
-	// another, and large requests. Only peers of levelEntries have it; to others, all of that goes by Messages.
+	// Entries carries large, urgent frames: large requests, and log appends of every size so that
+	// they stay in order. Peers below levelEntries receive this traffic as Messages.
 	Entries Class = 3
 )
 
-// levelEntries is the Options.Level from which on a peer accepts connections of the class Entries.
+// levelEntries is the lowest Options.Level that accepts Entries connections.
 const levelEntries = 1
 
 var classes = [...]Class{Messages, Bulk, Entries}
 
-// String returns the class as logs and metrics write it.
+// String returns the class name used in logs and metrics.
 func (c Class) String() string {
 	switch c {
 	case Messages:
@@ -68,20 +69,20 @@ func (c Class) String() string {
 // MaxBulkBytes bounds the payload of a bulk frame.
 const MaxBulkBytes = 1 << 20
 
-// limits are the largest payload by kind that a reader takes; a kind that is not there does not belong on the stream.
+// limits maps each kind that a reader accepts to its maximum payload size.
 type limits map[kind]uint32
 
 func (c Class) limits(maxFrame int) limits {
 	if c == Bulk {
-		return limits{kindBulk: MaxBulkBytes, kindPing: 0, kindAnswers: 0}
+		return limits{kindBulk: MaxBulkBytes, kindPing: 0, kindReplyOnlyPing: 0}
 	}
 	most := uint32(maxFrame)
-	return limits{kindMessage: most, kindRequest: most, kindPing: 0, kindAnswers: 0, kindProbe: probeBytes}
+	return limits{kindMessage: most, kindRequest: most, kindPing: 0, kindReplyOnlyPing: 0, kindProbe: probeBytes}
 }
 
 var pongLimits = limits{kindPong: 0, kindEcho: probeBytes}
 
-// salt binds frames to their connection and to their way on it: half of it was drawn by each side.
+// A salt binds frames to their connection and direction. Each side contributes half of it.
 type salt [16]byte
 
 func newSalt(from, to uint64) salt {
@@ -108,29 +109,29 @@ func headerSum(s salt, h []byte) uint64 {
 	return xxhash.Sum64(b[:])
 }
 
-// header is a frame's header that has been checked.
+// A header is a validated frame header.
 type header struct {
 	kind   kind
 	length uint32
 	sum    uint64
 }
 
-// parseHeader checks everything that a header can tell before a byte of payload is read. The length is within the
-// limit of its kind, else the error is a *frameError.
+// parseHeader validates a header, including the length limit of its kind, before any payload is
+// read. It returns a *frameError on failure.
 func parseHeader(h []byte, s salt, number uint64, lim limits) (header, error) {
 	if headerSum(s, h) != binary.BigEndian.Uint64(h[24:]) {
-		return header{}, badFrame(badHeader, "checksum of frame %d does not hold", number)
+		return header{}, badFrame(badHeader, "header checksum mismatch in frame %d", number)
 	}
 	f := header{kind: kind(h[4]), length: binary.BigEndian.Uint32(h), sum: binary.BigEndian.Uint64(h[16:])}
 	if n := binary.BigEndian.Uint64(h[8:]); n != number {
-		return header{}, badFrame(badNumber, "frame %d where %d is next", n, number)
+		return header{}, badFrame(badNumber, "got frame %d, expected %d", n, number)
 	}
 	most, ok := lim[f.kind]
 	if !ok || h[5]|h[6]|h[7] != 0 {
-		return header{}, badFrame(badKind, "frame %d of kind %d", number, f.kind)
+		return header{}, badFrame(badKind, "frame %d has unexpected kind %d", number, f.kind)
 	}
 	if f.length > most {
-		return header{}, badFrame(badLength, "frame %d of kind %d claims %d bytes, at most %d",
+		return header{}, badFrame(badLength, "frame %d of kind %d declares %d bytes, limit is %d",
 			number, f.kind, f.length, most)
 	}
 	return f, nil

@@ -17,7 +17,7 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// sink is the writing half of a connection that keeps what is written.
+// A sink is a connection that records what is written.
 type sink struct {
 	net.Conn
 	bytes.Buffer
@@ -40,7 +40,7 @@ func encode(t testing.TB, s salt, frames ...frame) []byte {
 	var out sink
 	w := &writer{conn: &out, salt: s, bytes: new(atomic.Uint64)}
 	for _, f := range frames {
-		if err := w.payload(f.kind, f.payload); err != nil {
+		if err := w.writePayload(f.kind, f.payload); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -60,7 +60,7 @@ func newReader(b []byte, s salt, lim limits) *reader {
 	}
 }
 
-// decode reads frames until the end or the first error; io.EOF is none.
+// decode reads frames until the first error, treating io.EOF as success.
 func decode(b []byte, s salt, lim limits) ([]frame, error) {
 	r := newReader(b, s, lim)
 	var frames []frame
@@ -106,7 +106,8 @@ func sameFrames(a, b []frame) bool {
 	return true
 }
 
-// TestFramesRoundTrip: whatever is written is read, whole and in order; whatever is changed on the way is not.
+// TestFramesRoundTrip checks that frames are read intact and in order, and that modified frames are
+// rejected.
 func TestFramesRoundTrip(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		frames := genFrames(rt)
@@ -130,7 +131,7 @@ func TestFramesRoundTrip(t *testing.T) {
 	})
 }
 
-// badReasonOf is the reason why err was a bad frame.
+// badReasonOf returns the reason of a *frameError.
 func badReasonOf(err error) badReason {
 	var bad *frameError
 	if errors.As(err, &bad) {
@@ -163,9 +164,9 @@ func TestFramesOutOfPlace(t *testing.T) {
 		{"another connection", all, newSalt(17, 5), 0, badHeader},
 		{"the other way", all, newSalt(4, 17), 0, badHeader},
 		{"payloads swapped", cat(all[:frameHeader], all[n+frameHeader:2*n]), testSalt, 0, badPayload},
-		{"half a header", all[:n+5], testSalt, 1, badHalf},
-		{"no payload", all[:n+frameHeader], testSalt, 1, badHalf},
-		{"half a payload", all[:2*n-1], testSalt, 1, badHalf},
+		{"half a header", all[:n+5], testSalt, 1, badTruncated},
+		{"no payload", all[:n+frameHeader], testSalt, 1, badTruncated},
+		{"half a payload", all[:2*n-1], testSalt, 1, badTruncated},
 		{"unknown kind", forge(func(h []byte) { h[4] = 77 }), testSalt, 0, badKind},
 		{"kind of the way back", forge(func(h []byte) { h[4] = byte(kindPong) }), testSalt, 0, badKind},
 		{"reserved byte", forge(func(h []byte) { h[6] = 1 }), testSalt, 0, badKind},
@@ -181,14 +182,15 @@ func TestFramesOutOfPlace(t *testing.T) {
 	}
 }
 
-// TestClassLimits: a connection takes the kinds of its class only, and of them no more than they may have.
+// TestClassLimits checks that a connection accepts only the kinds of its class, within their size
+// limits.
 func TestClassLimits(t *testing.T) {
 	for c, takes := range map[Class]map[kind]int{
-		Messages: {kindMessage: raft.MaxMessageBytes, kindRequest: raft.MaxMessageBytes, kindPing: 0, kindAnswers: 0},
-		Bulk:     {kindBulk: MaxBulkBytes, kindPing: 0, kindAnswers: 0},
+		Messages: {kindMessage: raft.MaxMessageBytes, kindRequest: raft.MaxMessageBytes, kindPing: 0, kindReplyOnlyPing: 0},
+		Bulk:     {kindBulk: MaxBulkBytes, kindPing: 0, kindReplyOnlyPing: 0},
 	} {
 		lim := c.limits(raft.MaxMessageBytes)
-		for k := range kindAnswers + 2 {
+		for k := range kindReplyOnlyPing + 2 {
 			var h [frameHeader]byte
 			most, ok := takes[k]
 			for _, n := range []int{most, most + 1} {
@@ -203,7 +205,7 @@ func TestClassLimits(t *testing.T) {
 	}
 }
 
-// allocated is how many bytes f allocates.
+// allocated returns the number of bytes that f allocates.
 func allocated(f func()) uint64 {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
@@ -212,7 +214,8 @@ func allocated(f func()) uint64 {
 	return after.TotalAlloc - before.TotalAlloc
 }
 
-// TestClaimedLengthCostsNothing: memory grows with what arrives, not with what a header claims.
+// TestClaimedLengthCostsNothing checks that memory grows with the bytes received, not with the
+// declared length.
 func TestClaimedLengthCostsNothing(t *testing.T) {
 	const claim = raft.MaxMessageBytes
 	for _, arrive := range []int{0, 1, 100 << 10, 3 << 20} {
@@ -222,18 +225,18 @@ func TestClaimedLengthCostsNothing(t *testing.T) {
 		binary.BigEndian.PutUint64(b[24:], headerSum(testSalt, b))
 		var err error
 		n := allocated(func() { _, err = decode(b, testSalt, Messages.limits(claim)) })
-		if badReasonOf(err) != badHalf {
+		if badReasonOf(err) != badTruncated {
 			t.Fatalf("%d of %d bytes: %v", arrive, claim, err)
 		}
-		// Grown by doubling: all pieces together are less than four times what arrived.
+		// With doubling, all buffers together are less than four times the bytes received.
 		if most := uint64(4*arrive + firstAlloc + 64<<10); n > most {
 			t.Errorf("%d bytes arrived, %d were allocated, over %d", arrive, n, most)
 		}
 	}
 }
 
-// FuzzReadFrame: any bytes give frames or an error, within the memory that arrived; what passes is what a writer would
-// have written.
+// FuzzReadFrame checks that any input yields frames or an error, with memory proportional to the
+// input, and that accepted frames re-encode identically.
 func FuzzReadFrame(f *testing.F) {
 	f.Add(encode(f, testSalt, frame{kindRequest, []byte("request")}, frame{kindPing, nil}))
 	f.Add(encode(f, testSalt, frame{kindBulk, make([]byte, 300)}, frame{kindMessage, []byte{1}}))

@@ -10,34 +10,38 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// Guest serves a connection that was opened with Visit, and has passed Secure. A guest has claimed no id, so VerifyPeer has not seen
-// it. The deadline is set, the connection counts among those of strangers, and it is closed afterwards.
+// A Guest serves a connection that was opened with Visit and has passed Secure. A guest claims no
+// node ID, so VerifyPeer has not checked it. The connection has a deadline, counts toward
+// Options.MaxPendingHellos, and is closed afterwards.
 type Guest func(ctx context.Context, conn net.Conn) error
 
-// guestWords are the reason in an answer after which the connection is the guest's.
-const guestWords = "guests are welcome"
+// guestReason is the reason in a reply that passes the connection to the Guest. It is part of the
+// wire format.
+const guestReason = "guests are welcome"
 
-// isGuest says that a hello is of no cluster, and for whoever is there. A node that takes no guests answers it as that of a founder.
+// isGuest reports whether a hello names no cluster and no recipient. A node without a Guest treats
+// it as a hello from a bootstrapping node.
 func (h hello) isGuest() bool { return h.cluster == raft.ClusterID{} && h.to == 0 }
 
-// Visit says hello as a guest. Nodes of every version say what they are; one that welcomes guests hands the connection to its Guest.
+// Visit sends a guest hello. Nodes of every version reply with their identity, and one that accepts
+// guests passes the connection to its Guest.
 func Visit(conn net.Conn) (host Presence, welcome bool, err error) {
 	h := hello{class: Messages, from: math.MaxUint64, nonce: rand.Uint64()}
 	if _, err := conn.Write(h.append(nil)); err != nil {
 		return host, false, fmt.Errorf("hello: %w", err)
 	}
-	a, err := readAnswer(conn, h.nonce)
+	a, err := readReply(conn, h.nonce)
 	if err != nil {
 		return host, false, err
 	}
-	return Presence{ID: a.from, Instance: a.instance, Cluster: a.cluster, Founding: a.verdict == refusedFounding}, a.reason == guestWords, nil
+	return Presence{ID: a.from, Instance: a.instance, Cluster: a.cluster, Founding: a.verdict == rejectedBootstrap}, a.reason == guestReason, nil
 }
 
-// serve welcomes a guest with an answer, and hands it the connection.
-func (g Guest) serve(ctx context.Context, conn net.Conn, h hello, a answer) error {
-	a.reason = guestWords
+// serve sends the welcoming reply and runs g on the connection.
+func (g Guest) serve(ctx context.Context, conn net.Conn, h hello, a helloReply) error {
+	a.reason, a.agreement = guestReason, agreement{}
 	if _, err := conn.Write(a.append(nil, h.nonce)); err != nil {
-		return fmt.Errorf("answer to hello: %w", err)
+		return fmt.Errorf("reply to hello: %w", err)
 	}
 	return g(ctx, conn)
 }

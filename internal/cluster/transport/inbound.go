@@ -12,106 +12,106 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// source is who sends on a connection, and what.
+// A source identifies a connection's sender and class.
 type source struct {
 	from  uint64
 	class Class
 }
 
-// inbound is a connection that was accepted. Its goroutine reads it.
+// An inbound is an accepted connection, read by its own goroutine.
 type inbound struct {
 	t       *Transport
-	conn    net.Conn // the raw one; closing it ends all
+	conn    net.Conn // the raw connection; closing it stops everything
 	number  uint64
-	done    chan struct{} // closed when its goroutine delivers nothing more
+	done    chan struct{} // closed once its goroutine has stopped delivering
 	greeted bool          // guarded by t.mu
 
-	// The goroutine's own.
-	from source // known once the hello was read
-	// instance of the sender, known with from.
+	// Owned by the connection's goroutine.
+	from source // set once the hello has been read
+	// instance is the sender's data instance, set together with from.
 	instance uint64
-	addr     string // where the sender says it listens
-	peer     *peer  // the sender, while it counts us as a member
-	told     bool   // report has been called
+	addr     string // the sender's advertised address
+	peer     *peer  // the sender, while it considers this node a member
+	reported bool   // reportEnd has been called
 
 	once sync.Once
 	why  error // set once
 }
 
-// end closes the connection, for that reason, unless it has ended.
-func (in *inbound) end(why error) {
+// closeWith closes the connection and records the reason, unless it is already closed.
+func (in *inbound) closeWith(why error) {
 	in.once.Do(func() {
 		in.why = why
-		_ = in.conn.Close() // its reader sees it
+		_ = in.conn.Close() // unblocks the reader
 	})
 }
 
-// run is the life of the connection.
+// run serves the connection until it closes.
 func (in *inbound) run() {
 	t := in.t
-	err := in.session()
+	err := in.serveSession()
 	close(in.done)
 	ended := true
 	in.once.Do(func() { in.why, ended = err, false })
-	in.report(in.why) // when we had ended it before, err is but the consequence
+	in.reportEnd(in.why) // if closeWith ran first, err is only a consequence
 	if !ended {
-		_ = in.conn.Close() // after the report: when the other side sees the end, it is counted
+		_ = in.conn.Close() // after reportEnd, so that the metric is updated before the peer sees the close
 	}
 	t.mu.Lock()
 	delete(t.conns, in)
 	t.mu.Unlock()
 }
 
-// session shakes hands and reads frames until the connection ends.
-func (in *inbound) session() error {
+// serveSession performs the handshake and reads frames until the connection closes.
+func (in *inbound) serveSession() error {
 	t := in.t
 	if err := in.conn.SetDeadline(time.Now().Add(t.o.HandshakeTimeout)); err != nil {
 		return err
 	}
-	conn, err := in.secure()
+	conn, err := in.secureConn()
 	if err != nil {
 		return err
 	}
-	h, err := in.welcome(conn)
+	h, err := in.receiveHello(conn)
 	if err != nil {
 		return err
 	}
-	defer t.broken(in.from.from, in.from.class)
-	defer in.leave()
-	if err := in.settle(); err != nil {
+	defer t.notifyBroken(in.from.from, in.from.class)
+	defer in.unregister()
+	if err := in.becomeCurrent(); err != nil {
 		return err
 	}
-	a := t.answer(h, accepted, "")
+	a := t.newReply(h, accepted, "")
 	if _, err := conn.Write(a.append(nil, h.nonce)); err != nil {
-		return fmt.Errorf("answer to hello: %w", err)
+		return fmt.Errorf("reply to hello: %w", err)
 	}
 	if err := conn.SetDeadline(time.Time{}); err != nil {
 		return err
 	}
-	if p := t.table()[h.from]; p != nil {
-		p.heard(in.addr)
+	if p := t.peerTable()[h.from]; p != nil {
+		p.noteContact(in.addr)
 	}
-	return in.read(conn, newSalt(h.nonce, a.nonce), newSalt(a.nonce, h.nonce))
+	return in.readFrames(conn, newSalt(h.nonce, a.nonce), newSalt(a.nonce, h.nonce))
 }
 
-// counts notes whether the sender counts us as a member. The error is *refusedError when there are too many that
-// nobody named, or ErrClosed.
-func (in *inbound) counts(us bool) error {
+// setCountsUs records whether the sender considers this node a member. It returns a *rejectedError
+// if there are too many unlisted peers, or ErrClosed.
+func (in *inbound) setCountsUs(us bool) error {
 	if us == (in.peer != nil) {
 		return nil
 	}
 	if !us {
-		in.t.leave(in.peer)
+		in.t.releasePeer(in.peer)
 		in.peer = nil
 		return nil
 	}
 	var err error
-	in.peer, err = in.t.arrive(in.from.from, in.addr)
+	in.peer, err = in.t.retainPeer(in.from.from, in.addr)
 	return err
 }
 
-// leave undoes counts and settle.
-func (in *inbound) leave() {
+// unregister undoes setCountsUs and becomeCurrent.
+func (in *inbound) unregister() {
 	t := in.t
 	t.mu.Lock()
 	if t.current[in.from] == in {
@@ -119,13 +119,14 @@ func (in *inbound) leave() {
 	}
 	t.mu.Unlock()
 	if in.peer != nil {
-		t.leave(in.peer)
+		t.releasePeer(in.peer)
 	}
 }
 
-// settle makes this the connection of its source. An older one is ended first, and its reader gone. The error is
-// errReplaced when this is itself the older one, whose hello came to be read late.
-func (in *inbound) settle() error {
+// becomeCurrent makes this the current connection of its source, after closing any older one and
+// waiting for its reader. It returns errReplaced if this is the older connection and its hello was
+// read late.
+func (in *inbound) becomeCurrent() error {
 	t, from := in.t, in.from
 	t.mu.Lock()
 	old := t.current[from]
@@ -137,27 +138,27 @@ func (in *inbound) settle() error {
 	in.greeted = true
 	t.mu.Unlock()
 	if old != nil {
-		old.end(errReplaced)
+		old.closeWith(errReplaced)
 		<-old.done
 	}
 	return nil
 }
 
-// read delivers frames until the connection ends.
-func (in *inbound) read(conn net.Conn, out, back salt) error {
+// readFrames delivers frames until the connection closes.
+func (in *inbound) readFrames(conn net.Conn, out, back salt) error {
 	t, from := in.t, in.from
-	got := t.received(from)
+	got := t.receivedCounts(from)
 	w := &writer{conn: conn, salt: back, timeout: t.o.WriteTimeout, bytes: new(atomic.Uint64)}
 	var shown time.Time // when the last pong was written
 	pong := func() error {
 		shown = time.Now()
-		if err := w.payload(kindPong, nil); err != nil {
+		if err := w.writePayload(kindPong, nil); err != nil {
 			return err
 		}
 		return w.flush()
 	}
 	lim := from.class.limits(t.o.MaxFrameBytes)
-	if from.class == Messages && t.mutual(conn) {
+	if from.class == Messages && t.isMutualTLS(conn) {
 		lim[kindSecret] = MaxSecretBytes
 	}
 	if t.o.Level >= levelRegions {
@@ -168,7 +169,7 @@ func (in *inbound) read(conn net.Conn, out, back salt) error {
 		arm: func(within bool) error {
 			if within && time.Since(shown) >= t.o.Keepalive/5 {
 				if from.class == Entries {
-					t.moving(from.from)
+					t.notifyMoving(from.from)
 				}
 				if err := pong(); err != nil {
 					return fmt.Errorf("write: %w", err)
@@ -181,41 +182,42 @@ func (in *inbound) read(conn net.Conn, out, back salt) error {
 	for {
 		k, payload, err := r.next()
 		if err != nil {
-			return ending(err, t.o.IdleTimeout)
+			return describeClose(err, t.o.IdleTimeout)
 		}
-		if k == kindPing || k == kindAnswers {
-			if err := in.counts(k == kindPing); errors.Is(err, ErrClosed) {
-				return err // else it is not answered, and tries again
+		if k == kindPing || k == kindReplyOnlyPing {
+			if err := in.setCountsUs(k == kindPing); errors.Is(err, ErrClosed) {
+				return err // on other errors the peer gets no replies, and retries with its next ping
 			}
-			got = t.received(from)
+			got = t.receivedCounts(from)
 			if err := pong(); err != nil {
 				return fmt.Errorf("write: %w", err)
 			}
 			continue
 		}
 		if k == kindProbe {
-			if err := w.payload(kindEcho, payload); err != nil { // it leaves with the pong for the ping that follows
+			// flushed with the pong for the following ping
+			if err := w.writePayload(kindEcho, payload); err != nil {
 				return fmt.Errorf("write: %w", err)
 			}
 			continue
 		}
 		got.frames.Add(1)
-		if err := t.deliver(k, payload, from.from); err != nil {
+		if err := t.deliverFrame(k, payload, from.from); err != nil {
 			return err
 		}
 	}
 }
 
-// received is where to count what comes from a source; that of a node which is no peer goes nowhere.
-func (t *Transport) received(from source) *counts {
-	if p := t.table()[from.from]; p != nil {
+// receivedCounts returns the counters for a source, or throwaway ones if it is not a peer.
+func (t *Transport) receivedCounts(from source) *counts {
+	if p := t.peerTable()[from.from]; p != nil {
 		return &p.received[from.class-Messages]
 	}
 	return new(counts)
 }
 
-// deliver gives a frame to the handler.
-func (t *Transport) deliver(k kind, payload []byte, from uint64) error {
+// deliverFrame passes a frame to the handler.
+func (t *Transport) deliverFrame(k kind, payload []byte, from uint64) error {
 	switch k {
 	case kindRequest:
 		t.handler.ReceiveRequest(from, payload)
@@ -224,7 +226,7 @@ func (t *Transport) deliver(k kind, payload []byte, from uint64) error {
 	case kindSecret:
 		h, ok := t.handler.(SecretHandler)
 		if !ok {
-			return badFrame(badKind, "a secret, and nobody takes any here")
+			return badFrame(badKind, "received a secret, but this node accepts none")
 		}
 		h.ReceiveSecret(from, payload)
 	default:

@@ -6,9 +6,9 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// TestPeersTellTheirLevel: a node knows the level of each peer that has answered it, and again after the peer was
-// replaced by an older program.
-func TestPeersTellTheirLevel(t *testing.T) {
+// TestPeersReportTheirLevel checks that a node learns each peer's feature level, and learns it
+// again after the peer is downgraded.
+func TestPeersReportTheirLevel(t *testing.T) {
 	newer := start(t, 1, func(o *Options) { o.Level = 7 })
 	older := start(t, 2, nil)
 	if _, heard := newer.PeerLevel(2); heard {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,27 +14,30 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// Lobby is the place of a node that belongs to no cluster yet: it asks other nodes what they are, and answers those who ask.
-// Nothing but hellos and their answers goes over the wire, so nodes of every version understand it.
+// A Lobby serves a node that has not joined a cluster yet. It queries the identity of other nodes
+// and replies to their queries. It exchanges only hellos and replies, so it works with nodes of
+// every version.
 type Lobby struct {
 	o       LobbyOptions
-	words   atomic.Pointer[string]
+	agreed  atomic.Pointer[agreement]
 	mu      sync.Mutex
 	conns   map[net.Conn]struct{}
 	closing bool
 	wg      sync.WaitGroup
 }
 
-// LobbyOptions say who the node is. All fields but Heard, Guest and Dial are required.
+// LobbyOptions identifies the node. All fields except OnContact, Guest and Dial are required.
 type LobbyOptions struct {
-	ID       uint64 // 0 while the node has none: then whoever looks for a node at this address is heard
+	ID       uint64 // 0 if not yet assigned; hellos for any node ID are then reported
 	Instance uint64
-	// Cluster stands for the cluster that is to be: nodes which found the same one have the same.
+	// Cluster identifies the future cluster. Nodes that bootstrap the same cluster use the same
+	// value.
 	Cluster raft.ClusterID
-	// Listener takes connections. Close leaves it open, for the transport that comes after.
+	// Listener accepts connections. Close leaves it open for the transport that follows.
 	Listener  net.Listener
 	Advertise string
-	// Heard hears of each node that looks for this one, from any goroutine. It must not block.
+	// OnContact is called for each node that dials this one. It may be called from any goroutine
+	// and must not block.
 	Heard func(Presence)
 	// Guest is as in Options.
 	Guest Guest
@@ -46,47 +48,47 @@ type LobbyOptions struct {
 	VerifyPeer func(id uint64, state tls.ConnectionState) error
 }
 
-// Presence is what a node says of itself.
+// Presence is the identity that a node reports.
 type Presence struct {
 	ID       uint64
 	Instance uint64
-	Addr     string // at which it listens; empty in an answer
-	// Cluster is what it belongs to, or what stands for the cluster that it founds; zero of a founder that asks.
+	Addr     string // listen address; empty in a reply
+	// Cluster is the node's cluster, or the one that it is bootstrapping. It is zero in a query
+	// from a bootstrapping node.
 	Cluster raft.ClusterID
-	// Founding says that it belongs to no cluster yet; Agreed is then what it last gave to Lobby.Say.
+	// Bootstrapping indicates that the node has no cluster yet. Agreed is then the last value that
+	// it passed to Lobby.SetAgreed.
 	Founding bool
 	Agreed   string
 }
 
 const (
-	// lobbyTimeout bounds one question, and the time that a connection has for its hello.
+	// lobbyTimeout limits one query, and the wait for a connection's hello.
 	lobbyTimeout = time.Second
-	// maxLobbyConns bounds the connections that are served at once; more are closed.
+	// maxLobbyConns limits concurrent connections. Excess connections are closed.
 	maxLobbyConns = 64
-	// foundingWords stand before what is agreed on in the reason of an answer, for the log of a node that does not know more.
-	foundingWords = "it belongs to no cluster yet, and founds one: "
-	// MaxAgreed bounds the text for Lobby.Say.
-	MaxAgreed = maxReason - len(foundingWords)
+	// MaxAgreed is the maximum length of the text for Lobby.SetAgreed.
+	MaxAgreed = maxReason - len(agreementPrefix)
 )
 
-// OpenLobby begins to answer.
+// OpenLobby starts serving queries.
 func OpenLobby(o LobbyOptions) *Lobby {
 	if o.Dial == nil {
 		o.Dial = dialTCP
 	}
 	l := &Lobby{o: o, conns: make(map[net.Conn]struct{})}
 	l.Say("")
-	l.wg.Go(l.accept)
+	l.wg.Go(l.acceptLoop)
 	return l
 }
 
-// Say sets what the node tells from now on of the cluster that it founds: at most MaxAgreed bytes.
+// SetAgreed sets the text that the node reports about the cluster it is bootstrapping, truncated to
+// MaxAgreed bytes.
 func (l *Lobby) Say(agreed string) {
-	words := foundingWords + agreed[:min(len(agreed), MaxAgreed)]
-	l.words.Store(&words)
+	l.agreed.Store(&agreement{present: true, text: agreed[:min(len(agreed), MaxAgreed)]})
 }
 
-// Ask asks the node at addr what it is.
+// Query returns the identity of the node at addr.
 func (l *Lobby) Ask(ctx context.Context, id uint64, addr string) (Presence, error) {
 	ctx, cancel := context.WithTimeout(ctx, lobbyTimeout)
 	defer cancel()
@@ -96,7 +98,7 @@ func (l *Lobby) Ask(ctx context.Context, id uint64, addr string) (Presence, erro
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Unix(1, 0)) })()
-	if err := l.verify(conn, id); err != nil {
+	if err := l.verifyCertificate(conn, id); err != nil {
 		return Presence{}, err
 	}
 	h := hello{class: Messages, from: l.o.ID, to: id, instance: l.o.Instance, nonce: rand.Uint64(),
@@ -104,22 +106,22 @@ func (l *Lobby) Ask(ctx context.Context, id uint64, addr string) (Presence, erro
 	if _, err := conn.Write(h.append(nil)); err != nil {
 		return Presence{}, fmt.Errorf("hello: %w", err)
 	}
-	a, err := readAnswer(conn, h.nonce)
+	a, err := readReply(conn, h.nonce)
 	if err != nil {
 		return Presence{}, err
 	}
 	if a.from != id {
-		return Presence{}, refuse(refusedTo, "it is node %d, not node %d", a.from, id)
+		return Presence{}, newRejection(rejectedTo, "it is node %d, not node %d", a.from, id)
 	}
-	p := Presence{ID: a.from, Instance: a.instance, Cluster: a.cluster, Founding: a.verdict == refusedFounding}
+	p := Presence{ID: a.from, Instance: a.instance, Cluster: a.cluster, Founding: a.verdict == rejectedBootstrap}
 	if p.Founding {
-		p.Agreed, _ = strings.CutPrefix(a.reason, foundingWords)
+		p.Agreed = a.agreement.text
 	}
 	return p, nil
 }
 
-// accept takes connections until Close.
-func (l *Lobby) accept() {
+// acceptLoop accepts connections until Close.
+func (l *Lobby) acceptLoop() {
 	for {
 		conn, err := l.o.Listener.Accept()
 		l.mu.Lock()
@@ -133,22 +135,22 @@ func (l *Lobby) accept() {
 		full := len(l.conns) >= maxLobbyConns
 		if err == nil && !full {
 			l.conns[conn] = struct{}{}
-			l.wg.Go(func() { l.serve(conn) })
+			l.wg.Go(func() { l.serveHello(conn) })
 		}
 		l.mu.Unlock()
 		switch {
 		case errors.Is(err, net.ErrClosed):
 			return
 		case err != nil:
-			time.Sleep(10 * time.Millisecond) // most likely there are no file descriptors left; that passes
+			time.Sleep(10 * time.Millisecond) // probably out of file descriptors, which is temporary
 		case full:
 			_ = conn.Close()
 		}
 	}
 }
 
-// serve answers one hello.
-func (l *Lobby) serve(raw net.Conn) {
+// serveHello replies to one hello.
+func (l *Lobby) serveHello(raw net.Conn) {
 	defer func() {
 		_ = raw.Close()
 		l.mu.Lock()
@@ -162,40 +164,40 @@ func (l *Lobby) serve(raw net.Conn) {
 	if l.o.Secure != nil {
 		var err error
 		if conn, err = l.o.Secure(context.Background(), raw); err != nil {
-			return // the other side sees it, and says it
+			return // the peer sees and reports the error
 		}
 	}
 	h, err := readHello(conn)
-	if err != nil || !h.isGuest() && l.verify(conn, h.from) != nil {
+	if err != nil || !h.isGuest() && l.verifyCertificate(conn, h.from) != nil {
 		return
 	}
-	a := answer{verdict: refusedFounding, reason: *l.words.Load(), nonce: rand.Uint64(), cluster: l.o.Cluster, from: l.o.ID,
+	a := helloReply{verdict: rejectedBootstrap, agreement: *l.agreed.Load(), nonce: rand.Uint64(), cluster: l.o.Cluster, from: l.o.ID,
 		to: h.from, instance: l.o.Instance}
 	if h.isGuest() && l.o.Guest != nil {
-		_ = l.o.Guest.serve(context.Background(), conn, h, a) // the other side sees it, and says it
+		_ = l.o.Guest.serve(context.Background(), conn, h, a) // the peer sees and reports the error
 		return
 	}
 	if _, err := conn.Write(a.append(nil, h.nonce)); err != nil {
 		return
 	}
 	if l.o.Heard != nil && (h.to == l.o.ID || l.o.ID == 0) {
-		l.o.Heard(Presence{ID: h.from, Instance: h.instance, Cluster: h.cluster, Addr: reachable(h.addr, conn.RemoteAddr())})
+		l.o.Heard(Presence{ID: h.from, Instance: h.instance, Cluster: h.cluster, Addr: resolveAdvertised(h.addr, conn.RemoteAddr())})
 	}
 }
 
-// verify checks the certificate of a connection against the node's id.
-func (l *Lobby) verify(conn net.Conn, id uint64) error {
+// verifyCertificate checks a connection's certificate against the node ID.
+func (l *Lobby) verifyCertificate(conn net.Conn, id uint64) error {
 	tc, ok := conn.(*tls.Conn)
 	if !ok || l.o.VerifyPeer == nil {
 		return nil
 	}
 	if err := l.o.VerifyPeer(id, tc.ConnectionState()); err != nil {
-		return refuse(refusedCert, "certificate of node %d: %v", id, err)
+		return newRejection(rejectedCert, "certificate of node %d: %v", id, err)
 	}
 	return nil
 }
 
-// Close ends all connections and returns when no goroutine uses the listener any more.
+// Close closes all connections and returns once no goroutine is using the listener.
 func (l *Lobby) Close() error {
 	l.mu.Lock()
 	l.closing = true
@@ -205,7 +207,7 @@ func (l *Lobby) Close() error {
 	l.mu.Unlock()
 	listener, ok := l.o.Listener.(interface{ SetDeadline(time.Time) error })
 	if !ok {
-		return errors.Join(l.o.Listener.Close(), errors.New("transport: a listener without deadlines ends with its lobby"))
+		return errors.Join(l.o.Listener.Close(), errors.New("transport: the listener does not support deadlines, so it was closed with the lobby"))
 	}
 	if err := listener.SetDeadline(time.Unix(1, 0)); err != nil {
 		return err

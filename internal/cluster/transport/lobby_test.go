@@ -24,7 +24,8 @@ func lobbyOf(t *testing.T, id uint64, heard chan Presence) *Lobby {
 	return l
 }
 
-// TestLobby: founders learn of each other what they are, and the listener serves on when the lobby has closed.
+// TestLobby checks that bootstrapping nodes learn each other's identity, and that the listener
+// stays usable after the lobby closes.
 func TestLobby(t *testing.T) {
 	heard := make(chan Presence, 8)
 	a, b := lobbyOf(t, 1, heard), lobbyOf(t, 2, nil)
@@ -58,8 +59,9 @@ func TestLobby(t *testing.T) {
 	}
 }
 
-// TestLobbyBesideAMember: a founder and a member of a cluster find each other out, whoever dials.
-func TestLobbyBesideAMember(t *testing.T) {
+// TestLobbyWithMember checks that a bootstrapping node and a cluster member identify each other,
+// whichever dials.
+func TestLobbyWithMember(t *testing.T) {
 	heard := make(chan Presence, 64)
 	l := lobbyOf(t, 1, heard)
 	defer l.Close()
@@ -82,10 +84,10 @@ func TestLobbyBesideAMember(t *testing.T) {
 	if got, want := <-heard, (Presence{ID: 2, Instance: 20, Cluster: raft.ClusterID{7}, Addr: listener.Addr().String()}); got != want {
 		t.Errorf("heard %+v, want %+v", got, want)
 	}
-	<-heard // it has been answered, and tries again
+	<-heard // it got a reply and is retrying
 	select {
 	case reason := <-refusals:
-		t.Errorf("a founder's answer counts as a refusal: %s", reason)
+		t.Errorf("a bootstrapping node's reply was reported as a rejection: %s", reason)
 	default:
 	}
 }

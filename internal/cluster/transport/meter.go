@@ -7,11 +7,12 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/quota"
 )
 
-// meter is the bound on bytes a second that all connections to one region share.
+// A meter is the rate limit shared by all connections to one region.
 //
-// A connection that may wait books one slice at a time, a fiftieth of Keepalive long. What may not wait is booked too, but no further
-// ahead than Keepalive. So a wait lasts at most Keepalive and a slice for each connection: 1.8 s with the most members that a cluster
-// can have, which IdleTimeout does not take for silence.
+// A connection that can wait reserves one slice at a time, worth 1/50 of Keepalive. Traffic that
+// cannot wait is also charged, but at most Keepalive ahead. A wait therefore lasts at most
+// Keepalive plus one slice per connection. That is 1.8 s at the maximum cluster size, which is
+// below IdleTimeout.
 type meter struct {
 	sliceBytes int
 	ahead      time.Duration
@@ -23,14 +24,14 @@ type meter struct {
 func newMeter(bytesPerSecond int64, keepalive time.Duration) *meter {
 	rate := float64(bytesPerSecond)
 	return &meter{
-		sliceBytes: int(min(max(rate*keepalive.Seconds()/50, 1), pieceBytes)),
+		sliceBytes: int(min(max(rate*keepalive.Seconds()/50, 1), writeChunkBytes)),
 		ahead:      keepalive,
 		limiter:    quota.Bandwidth{BytesPerSecond: rate, Burst: keepalive / 10},
 	}
 }
 
-// book takes the next turn for at most sliceBytes, and returns how long it is until then.
-func (m *meter) book(now time.Time, bytes int) time.Duration {
+// reserveSlice reserves the next slot for up to sliceBytes and returns the wait until it starts.
+func (m *meter) reserveSlice(now time.Time, bytes int) time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	wait := m.limiter.Wait(now)
@@ -38,8 +39,8 @@ func (m *meter) book(now time.Time, bytes int) time.Duration {
 	return wait
 }
 
-// charge books bytes that leave at once, and returns how many of them exceed the bound.
-func (m *meter) charge(now time.Time, bytes int) (excess int) {
+// chargeNow charges bytes that are sent immediately and returns how many of them exceed the limit.
+func (m *meter) chargeNow(now time.Time, bytes int) (excess int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	room := max(0, m.ahead-m.limiter.Wait(now)).Seconds() * m.limiter.BytesPerSecond

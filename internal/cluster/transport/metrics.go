@@ -9,14 +9,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// metrics are counted where things happen and put together when they are asked for. The label "peer" is a node id; a
-// peer that is dropped takes its metrics along.
+// metrics collects counters that are maintained where the events occur. The "peer" label is a node
+// ID, and a peer's metrics disappear when it is removed.
 type metrics struct {
-	t        *Transport
-	noPeer   [len(classes)]atomic.Uint64
-	refused  [lastRefusal + 1]atomic.Uint64 // by us
-	refusing [lastRefusal + 1]atomic.Uint64 // us, by peers
-	bad      [len(badReasons)]atomic.Uint64
+	t              *Transport
+	noPeer         [len(classes)]atomic.Uint64
+	rejected       [lastVerdict + 1]atomic.Uint64 // rejected by this node
+	rejectedByPeer [lastVerdict + 1]atomic.Uint64 // rejected by peers
+	bad            [len(badReasons)]atomic.Uint64
 }
 
 var (
@@ -28,12 +28,12 @@ var (
 	descFrames     = desc("received_frames_total", "Messages, requests and bulk payloads read from peers.", byPeer...)
 	descDropped    = desc("dropped_frames_total", "Frames that were not sent.", "peer", "class", "reason")
 	descConnects   = desc("connects_total", "Connections to peers that were opened.", byPeer...)
-	descQueue      = desc("queue_bytes", "Bytes that wait to be written to peers.", byPeer...)
+	descQueue      = desc("queue_bytes", "Bytes queued for peers.", byPeer...)
 	descConnected  = desc("connected", "1 while this node has a connection to the peer.", byPeer...)
-	descRefused    = desc("refused_total", "Connections that this node refused.", "reason")
-	descRefusing   = desc("refused_by_peer_total", "Connections that a peer refused to this node.", "reason")
-	descBad        = desc("bad_frames_total", "Frames that ended their connection.", "reason")
-	descInbound    = desc("accepted_connections", "Connections of peers to this node that are open.")
+	descRefused    = desc("refused_total", "Connections that this node rejected.", "reason")
+	descRefusing   = desc("refused_by_peer_total", "Connections from this node that a peer rejected.", "reason")
+	descBad        = desc("bad_frames_total", "Invalid frames, each of which closed its connection.", "reason")
+	descInbound    = desc("accepted_connections", "Open inbound connections from peers.")
 )
 
 func desc(name, help string, labels ...string) *prometheus.Desc {
@@ -57,12 +57,12 @@ func (m *metrics) unregister() {
 	}
 }
 
-// refuse counts a refusal.
-func (m *metrics) refuse(no *refusedError) {
+// countRejection counts a rejected handshake.
+func (m *metrics) countRejection(no *rejectedError) {
 	if no.byPeer {
-		m.refusing[no.reason].Add(1)
+		m.rejectedByPeer[no.reason].Add(1)
 	} else {
-		m.refused[no.reason].Add(1)
+		m.rejected[no.reason].Add(1)
 	}
 }
 
@@ -95,16 +95,16 @@ func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 	value := func(d *prometheus.Desc, t prometheus.ValueType, v uint64, labels ...string) {
 		ch <- prometheus.MustNewConstMetric(d, t, float64(v), labels...)
 	}
-	table := m.t.table()
-	for _, id := range ids(table) {
+	table := m.t.peerTable()
+	for _, id := range sortedIDs(table) {
 		p := table[id]
-		p.quality().collect(ch)
+		p.linkStats().collect(ch)
 		peer := strconv.FormatUint(id, 10)
 		for i, c := range classes {
 			s, class := p.streams[i], c.String()
 			_, queued := s.queue.load()
 			var up uint64
-			if s.up() {
+			if s.isConnected() {
 				up = 1
 			}
 			value(descSent, prometheus.CounterValue, s.sent.bytes.Load(), peer, class)
@@ -122,12 +122,12 @@ func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 	for i, c := range classes {
 		value(descDropped, prometheus.CounterValue, m.noPeer[i].Load(), "none", c.String(), dropPeer.String())
 	}
-	for r := refusedMagic; r <= lastRefusal; r++ {
-		value(descRefused, prometheus.CounterValue, m.refused[r].Load(), r.String())
-		value(descRefusing, prometheus.CounterValue, m.refusing[r].Load(), r.String())
+	for r := rejectedMagic; r <= lastVerdict; r++ {
+		value(descRefused, prometheus.CounterValue, m.rejected[r].Load(), r.String())
+		value(descRefusing, prometheus.CounterValue, m.rejectedByPeer[r].Load(), r.String())
 	}
 	for i, r := range badReasons {
 		value(descBad, prometheus.CounterValue, m.bad[i].Load(), string(r))
 	}
-	value(descInbound, prometheus.GaugeValue, uint64(m.t.inbound()))
+	value(descInbound, prometheus.GaugeValue, uint64(m.t.inboundCount()))
 }

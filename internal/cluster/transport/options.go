@@ -15,92 +15,103 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// Handler receives what peers send. Its methods are called by the goroutines that read connections, one call at a time
-// for each sender and class, and must not block. What they are given belongs to them.
+// A Handler receives frames from peers. Its methods are called by the connection readers, one call
+// at a time per sender and class, and must not block. The Handler takes ownership of its arguments.
 type Handler interface {
 	Receive(m raft.Message)
 	ReceiveRequest(from uint64, payload []byte)
 	ReceiveBulk(from uint64, payload []byte)
 }
 
-// Options say who this node is and how it talks. Zero fields stand for the defaults.
+// Options configures a Transport. A zero field selects its default.
 type Options struct {
-	// ID is this node, Cluster the cluster it belongs to. Required.
+	// ID and Cluster identify this node and its cluster. Required.
 	ID      uint64
 	Cluster raft.ClusterID
-	// Instance of this node's data, told to peers.
+	// Instance identifies this node's data directory and is reported to peers.
 	Instance uint64
-	// Level is what this node's program understands, in the caller's count. Peers are told, and PeerLevel tells theirs.
+	// Level is the feature level that this binary supports, as defined by the caller. It is
+	// reported to peers, and PeerLevel returns theirs.
 	Level uint16
-	// Listener takes connections; Close closes it. Required.
+	// Listener accepts connections and is closed by Close. Required.
 	Listener net.Listener
-	// Advertise is the address at which peers reach the Listener. A peer that does not know this node, or knows an older
-	// address, answers there. Default: the Listener's address.
+	// Advertise is the address at which peers reach Listener. A peer that does not know this node,
+	// or has an outdated address, replies to it. Default: Listener's address.
 	Advertise string
-	// Handler receives what arrives. Default: nothing is accepted until Serve is called.
+	// Handler receives incoming frames. If it is nil, no connections are accepted until Start.
 	Handler Handler
-	// Regions say how to send to other regions. Default: as to any peer.
+	// Regions configures traffic to other regions. Default: no special treatment.
 	Regions Regions
 
-	// TLS secures all connections, both those accepted and those dialled; it has the certificates and, for mutual
-	// authentication, ClientAuth, ClientCAs and RootCAs. TLS 1.3 unless its MinVersion says otherwise. Default: plain TCP.
+	// TLS secures both inbound and outbound connections. It holds the certificates and, for mutual
+	// authentication, ClientAuth, ClientCAs and RootCAs. MinVersion defaults to TLS 1.3. Default:
+	// plain TCP.
 	TLS *tls.Config
-	// Secure takes the place of TLS on connections that were accepted, and may do without it; Dial does on the others. What is a
-	// *tls.Conn goes through VerifyPeer. The deadline is set. An error of either that has a method Refused() (reason string, byPeer bool)
-	// is logged as the refusal that it is. Default: as TLS says.
+	// Secure replaces the TLS handshake on inbound connections, as Dial can for outbound ones, and
+	// may skip TLS. The connection's deadline is already set. A returned *tls.Conn is checked with
+	// VerifyPeer. An error from either function that has a method Refused() (reason string, byPeer
+	// bool) is logged as a rejection. Default: use TLS.
 	Secure func(ctx context.Context, conn net.Conn) (net.Conn, error)
-	// Guest serves those that Visit. Default: they are told what this node is, as founders are.
+	// Guest serves connections opened with Visit. By default they receive only this node's
+	// identity, as bootstrapping nodes do.
 	Guest Guest
-	// VerifyPeer checks the certificate of a connection against the node id that the peer claims. Default: any
-	// certificate that TLS accepts may speak for any id.
+	// VerifyPeer checks a connection's certificate against the node ID that the peer claims. By
+	// default any certificate that TLS accepts is valid for any ID.
 	VerifyPeer func(id uint64, state tls.ConnectionState) error
-	// Admit may refuse a node of this cluster, by an error that both sides log. It is asked about both who dials and who
-	// is dialled, from any goroutine, and must not block. Default: all are admitted.
+	// Admit may reject a node of this cluster by returning an error, which both sides log. It is
+	// called for inbound and outbound connections, from any goroutine, and must not block. Default:
+	// admit all.
 	Admit func(id, instance uint64) error
-	// Refused hears that a peer refused this node for who it is, and why. It is called from any goroutine, again at
-	// every attempt, and must not block. Default: it is only logged.
+	// OnRejected is called when a peer rejects this node's identity. It is called for every
+	// attempt, from any goroutine, and must not block. By default the rejection is only logged.
 	Refused func(peer uint64, reason string)
-	// Broken hears that a connection of the class Messages or Entries, to or from a peer, has ended, or that what waited for one was
-	// dropped: frames that were sent may be lost. It is called from any goroutine and must not block.
+	// Broken is called when frames to or from a peer may have been lost, because a Messages or
+	// Entries connection closed or its queue was dropped. It may be called from any goroutine and
+	// must not block.
 	Broken func(peer uint64)
-	// Moving hears, five times in each Keepalive, that a large message or request to or from a peer is on its way and that
-	// bytes of it arrive: what it then says besides may be late on a busy line. It is called from any goroutine and must not
-	// block.
+	// Moving is called five times per Keepalive while a large message or request to or from a peer
+	// is making progress. The peer's other messages may then be delayed by the busy link. It may be
+	// called from any goroutine and must not block.
 	Moving func(peer uint64)
-	// Dial opens a connection. Default: TCP. On what it, or Secure, returns as a *tls.Conn, this side has shown a certificate, too.
+	// Dial opens a connection. If it or Secure returns a *tls.Conn, this side must have presented a
+	// certificate on it. Default: TCP.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
 
-	// MaxFrameBytes bounds the payload of a message or request. Default and most: raft.MaxMessageBytes.
+	// MaxFrameBytes limits the payload of a message or request. Default and maximum:
+	// raft.MaxMessageBytes.
 	MaxFrameBytes int
-	// QueueFrames and QueueBytes bound what waits for one peer in one class; one frame of any size is let through while
-	// nothing waits. Default 8192 and 64 MiB.
+	// QueueFrames and QueueBytes limit the queue for each peer and class. An empty queue accepts
+	// one frame of any size. Default 8192 and 64 MiB.
 	QueueFrames int
 	QueueBytes  int
-	// BackoffMin and BackoffMax bound the pause between attempts to connect. It doubles, less a random part of up to a
-	// half, and begins anew when the peer shows itself. Default 20 ms and 500 ms.
+	// BackoffMin and BackoffMax bound the delay between connection attempts. It doubles on each
+	// failure, with up to half subtracted as jitter, and resets when the peer connects to this
+	// node. Default 20 ms and 500 ms.
 	BackoffMin time.Duration
 	BackoffMax time.Duration
-	// Seed of that random part. Default 0: drawn at random.
+	// Seed seeds the jitter. Zero selects a random seed.
 	Seed uint64
 	// DialTimeout bounds the opening of a connection. Default 1 s.
 	DialTimeout time.Duration
 	// HandshakeTimeout bounds TLS and hello, on both sides. Default 3 s.
 	HandshakeTimeout time.Duration
-	// WriteTimeout ends a connection on which a sign of life cannot be written for so long. Default 5 s.
+	// WriteTimeout closes a connection if a keepalive reply cannot be written for this long.
+	// Default 5 s.
 	WriteTimeout time.Duration
-	// Keepalive is how often an open connection shows that it lives. Default 500 ms.
+	// Keepalive is the interval between pings. Default 500 ms.
 	Keepalive time.Duration
-	// IdleTimeout ends a connection that showed no life for so long. Default 3 s.
+	// IdleTimeout closes a connection that has received nothing for this long. Default 3 s.
 	IdleTimeout time.Duration
-	// MaxConnections bounds the connections accepted. Beyond it, the one that has been silent longest before its hello
-	// gives way. Default 256.
+	// MaxConnections limits inbound connections. At the limit, the oldest connection that has not
+	// sent a hello is evicted. Default 256.
 	MaxConnections int
-	// MaxStrangers bounds those among them that have not said hello, in the same way. Default MaxConnections.
+	// MaxPendingHellos limits, in the same way, the connections that have not sent a hello. Default
+	// MaxConnections.
 	MaxStrangers int
 
-	// Logger takes who came, went and was refused. Default: nothing is written.
+	// Logger logs connections, disconnections and rejections. Default: discard.
 	Logger *slog.Logger
-	// Registerer takes the metrics. Default: they are not exported.
+	// Registerer registers the metrics. Default: they are not exported.
 	Registerer prometheus.Registerer
 }
 
@@ -110,7 +121,7 @@ func (o Options) withDefaults() (Options, error) {
 	}
 	for _, v := range []int{o.MaxFrameBytes, o.QueueFrames, o.QueueBytes, o.MaxConnections, o.MaxStrangers} {
 		if v < 0 {
-			return o, errors.New("transport: a bound in Options is negative")
+			return o, errors.New("transport: a limit in Options is negative")
 		}
 	}
 	setInt := func(v *int, d int) {

@@ -17,7 +17,7 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// pipeNet is a network of net.Pipe: no buffers, no half-closed connections, no addresses.
+// A pipeNet is a network of net.Pipe connections, without buffers, half-close or addresses.
 type pipeNet struct {
 	conns chan net.Conn
 	gone  chan struct{}
@@ -88,12 +88,12 @@ func TestOptions(t *testing.T) {
 	}
 }
 
-// TestStart: without a handler nothing is accepted; with one, what waited is.
+// TestStart checks that connections wait until a handler is set and are then accepted.
 func TestStart(t *testing.T) {
 	b := start(t, 2, func(o *Options) { o.Handler = nil })
 	a := start(t, 1, nil)
 	introduce(a, b)
-	b.Send(heartbeat(2, 1, 1)) // a transport that is not started sends all the same
+	b.Send(heartbeat(2, 1, 1)) // a transport can send before Start
 	a.inbox.next(t)
 	if !a.SendRequest(2, []byte("x")) {
 		t.Fatal("cannot queue")
@@ -114,7 +114,7 @@ func TestStart(t *testing.T) {
 	}
 }
 
-// TestClosed: a transport that is closed does nothing more, whatever it is told, and does not fall over.
+// TestClosed checks that calls on a closed transport are harmless no-ops.
 func TestClosed(t *testing.T) {
 	a, b := start(t, 1, nil), start(t, 2, nil)
 	introduce(a, b)
@@ -131,7 +131,8 @@ func TestClosed(t *testing.T) {
 	}
 }
 
-// TestMetrics: well formed, complete, and gone with the peer and the transport.
+// TestMetrics checks that metrics are well formed and complete, and are removed with the peer and
+// the transport.
 func TestMetrics(t *testing.T) {
 	reg := prometheus.NewRegistry()
 	a := start(t, 1, func(o *Options) { o.Registerer = reg })
@@ -156,7 +157,8 @@ func TestMetrics(t *testing.T) {
 		"connected":             1,
 		"queue_bytes":           0,
 	} {
-		eventually(t, fmt.Sprintf("%s is at least %v", name, least), func() bool { // what has arrived is counted where it was sent, too
+		// the sender counts the frame too
+		eventually(t, fmt.Sprintf("%s is at least %v", name, least), func() bool {
 			return metric(t, reg, name, "peer=2", "class=messages") >= least
 		})
 	}
@@ -183,7 +185,7 @@ func TestMetrics(t *testing.T) {
 	}
 }
 
-// TestBackoff: it doubles up to its maximum, less a part of up to a half, and begins anew.
+// TestBackoff checks that the backoff doubles up to its maximum, with up to 50% jitter, and resets.
 func TestBackoff(t *testing.T) {
 	s := newStream(start(t, 1, nil).Transport, &peer{id: 2}, Messages)
 	for range 3 {

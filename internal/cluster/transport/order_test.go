@@ -16,11 +16,11 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// cutter makes connections that break after a given number of bytes, those for messages.
+// A cutter dials Messages connections that break after a given number of bytes.
 type cutter struct {
 	mu     sync.Mutex
-	budget []int // of the connections to come; then they live
-	whole  int   // cuts to come
+	budget []int // byte budgets of the next connections; later ones do not break
+	whole  int   // cuts remaining
 }
 
 func (c *cutter) dial(ctx context.Context, addr string) (net.Conn, error) {
@@ -29,7 +29,7 @@ func (c *cutter) dial(ctx context.Context, addr string) (net.Conn, error) {
 	return &cutConn{Conn: conn, cutter: c}, err
 }
 
-// next is the budget of a connection that begins with that hello.
+// next returns the budget of the connection that starts with this hello.
 func (c *cutter) next(hello []byte) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -74,8 +74,8 @@ func (c *cutConn) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// TestAtMostOnceInOrder: connections break anywhere, also within a frame; what arrives is in order, each once, messages
-// and requests in one order, and each frame is counted as written or as dropped.
+// TestAtMostOnceInOrder breaks connections at arbitrary points. Messages and requests must arrive
+// in one order and at most once, and each frame must be counted as written or dropped.
 func TestAtMostOnceInOrder(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		budget := rapid.SliceOfN(rapid.OneOf(rapid.IntRange(80, 600), rapid.IntRange(80, 20_000)), 1, 6).Draw(rt, "cuts")
@@ -125,29 +125,29 @@ func TestAtMostOnceInOrder(t *testing.T) {
 			burst()
 		}
 		eventually(t, "all connections that are to break have broken", func() bool { burst(); return c.broken() })
-		// The last connection lives: what is sent now arrives.
+		// The last connection does not break, so this frame arrives.
 		sent++
 		final := make([]byte, 8)
 		binary.BigEndian.PutUint64(final, sent)
-		eventually(t, "the last connection stands", func() bool { drain(); return a.Peers()[0].Connected })
+		eventually(t, "the last connection is up", func() bool { drain(); return a.Peers()[0].Connected })
 		tries := uint64(0)
 		eventually(t, "the last frame is taken", func() bool { drain(); tries++; return a.SendRequest(2, final) })
 		for last < sent {
 			check(b.inbox.next(t))
 			arrived++
 		}
-		// What was written before a connection broke may be lost too; nobody can know.
+		// Frames written just before a break may also be lost undetectably.
 		eventually(t, "each frame is counted as written or as dropped", func() bool {
-			written, dropped := a.table()[2].stream(Messages).sent.frames.Load(), a.Peers()[0].DroppedFrames
+			written, dropped := a.peerTable()[2].stream(Messages).sent.frames.Load(), a.Peers()[0].DroppedFrames
 			return written+dropped == sent-1+tries && dropped >= uint64(refused) && arrived >= 1
 		})
 	})
 }
 
-// heldInbox blocks in the class that is held.
+// A heldInbox blocks bulk delivery until it is released.
 type heldInbox struct {
 	inbox
-	bulk chan struct{} // bulk is delivered when it is closed
+	bulk chan struct{} // closed to release bulk delivery
 }
 
 func (h heldInbox) ReceiveBulk(from uint64, p []byte) {
@@ -155,7 +155,8 @@ func (h heldInbox) ReceiveBulk(from uint64, p []byte) {
 	h.inbox.ReceiveBulk(from, p)
 }
 
-// TestNewConnectionWaitsForTheOldReader: what an older connection still delivers comes before anything of a newer one.
+// TestNewConnectionWaitsForTheOldReader checks that an older connection's frames are delivered
+// before any from a newer one.
 func TestNewConnectionWaitsForTheOldReader(t *testing.T) {
 	held := heldInbox{make(inbox, 16), make(chan struct{})}
 	n := start(t, 1, func(o *Options) { o.Handler = held })
@@ -175,12 +176,12 @@ func TestNewConnectionWaitsForTheOldReader(t *testing.T) {
 		p, err := greet(t, conn, hello{class: Bulk, cluster: testCluster, from: 2, to: 1})
 		greeted <- result{p, err}
 	}()
-	old.awaitEnd(t) // the newer one is there, and has ended the older
+	old.awaitEnd(t) // the newer connection has closed the older
 	select {
 	case <-greeted:
 		close(held.bulk)
 		t.Fatal("the newer connection was accepted while the older one's reader was at work")
-	case <-time.After(50 * time.Millisecond): // time for what is wrong to happen; what is right needs none
+	case <-time.After(50 * time.Millisecond): // long enough for a violation to show
 	}
 	close(held.bulk)
 	r := <-greeted
@@ -197,8 +198,8 @@ func TestNewConnectionWaitsForTheOldReader(t *testing.T) {
 	}
 }
 
-// TestLateHelloReplacesNothing: a connection that was opened before another one does not end it, though its hello is
-// read after the other's.
+// TestLateHelloReplacesNothing checks that an older connection does not replace a newer one, even
+// if its hello is read later.
 func TestLateHelloReplacesNothing(t *testing.T) {
 	n := start(t, 1, nil)
 	late := rawPeer{Conn: dialRaw(t, n.Addr().String())}
@@ -206,7 +207,7 @@ func TestLateHelloReplacesNothing(t *testing.T) {
 	if _, err := late.Write(h[:len(h)-1]); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the first one is accepted", func() bool { return n.inbound() == 1 })
+	eventually(t, "the first one is accepted", func() bool { return n.inboundCount() == 1 })
 	p := join(t, n, 2, Messages)
 	if _, err := late.Write(h[len(h)-1:]); err != nil {
 		t.Fatal(err)

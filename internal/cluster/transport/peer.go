@@ -8,71 +8,72 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// peer is a node to which frames go: one that SetPeers named, or one that counts us as a member and wants answers.
+// A peer is a node to which frames are sent: either one listed by SetPeers, or one that considers
+// this node a member and expects replies.
 type peer struct {
 	id      uint64
 	streams [len(classes)]*stream
-	stop    context.CancelFunc // ends the streams
+	stop    context.CancelFunc // stops the streams
 
 	received [len(classes)]counts
-	level    atomic.Uint32         // 1 more than it told in its latest answer; 0 before the first
-	where    atomic.Pointer[place] // nil until SetPeers names it
+	level    atomic.Uint32             // its last reported feature level plus 1; 0 if unknown
+	location atomic.Pointer[placement] // nil until SetPeers lists it
 
 	// Guarded by Transport.mu.
-	listed  bool // SetPeers named it
-	inbound int  // connections on which it counts us as a member
+	listed  bool // listed by SetPeers
+	inbound int  // connections on which it considers this node a member
 }
 
-// counts are frames and bytes of one class.
+// counts holds the frame and byte counters of one class.
 type counts struct {
 	frames, bytes atomic.Uint64
 }
 
 func (p *peer) stream(c Class) *stream { return p.streams[c-Messages] }
 
-// told notes the level that the peer has told.
-func (p *peer) told(level uint16) {
+// setLevel records the feature level that the peer reported.
+func (p *peer) setLevel(level uint16) {
 	if now := uint32(level) + 1; p.level.Swap(now) != now {
 		p.stream(Entries).wake()
 	}
 }
 
-// takes says whether the peer accepts connections of a class, as far as is known.
-func (p *peer) takes(c Class) bool { return c != Entries || p.level.Load() >= levelEntries+1 }
+// supportsClass reports whether the peer is known to accept connections of class c.
+func (p *peer) supportsClass(c Class) bool { return c != Entries || p.level.Load() >= levelEntries+1 }
 
-// list notes that SetPeers named the peer, and where it listens.
-func (p *peer) list(addr string) {
+// markListed records that SetPeers listed the peer at addr.
+func (p *peer) markListed(addr string) {
 	p.listed = true
 	for _, s := range p.streams {
 		s.setAddr(addr)
-		s.setAnswers(false)
+		s.setReplyOnly(false)
 	}
 }
 
-// unlist notes that SetPeers did not name the peer.
-func (p *peer) unlist() {
+// markUnlisted records that SetPeers omitted the peer.
+func (p *peer) markUnlisted() {
 	p.listed = false
 	for _, s := range p.streams {
-		s.setAnswers(true)
+		s.setReplyOnly(true)
 	}
 }
 
-// heard tells the streams that the peer is there, and at which address it says it listens.
-func (p *peer) heard(addr string) {
+// noteContact tells the streams that the peer has connected and advertised addr.
+func (p *peer) noteContact(addr string) {
 	for _, s := range p.streams {
-		s.heardFrom(addr)
+		s.setAdvertised(addr)
 	}
 }
 
-// addPeer starts the streams of a peer that is to be dialled at one of two addresses: where SetPeers says it listens, or
-// where it says so itself. The caller holds t.mu, and t is not closed.
-func (t *Transport) addPeer(id uint64, listed bool, addr, said string) *peer {
+// addPeer starts the streams of a peer, to be dialed at its address from SetPeers or at the one it
+// advertised. The caller must hold t.mu, and t must not be closed.
+func (t *Transport) addPeer(id uint64, listed bool, addr, advertised string) *peer {
 	ctx, stop := context.WithCancel(context.Background())
 	p := &peer{id: id, stop: stop, listed: listed}
 	for i, c := range classes {
 		s := newStream(t, p, c)
-		s.addr, s.said = addr, said
-		s.answers.Store(!listed)
+		s.addr, s.advertised = addr, advertised
+		s.replyOnly.Store(!listed)
 		p.streams[i] = s
 	}
 	for _, s := range p.streams {
@@ -82,18 +83,18 @@ func (t *Transport) addPeer(id uint64, listed bool, addr, said string) *peer {
 	return p
 }
 
-// dropPeer ends the streams of a peer; what they hold is dropped. The caller holds t.mu.
+// dropPeer stops a peer's streams and drops their queues. The caller must hold t.mu.
 func (t *Transport) dropPeer(p *peer) {
 	t.setTable(func(m map[uint64]*peer) { delete(m, p.id) })
 	p.stop()
 	for _, s := range p.streams {
-		s.drop(dropClosed, s.queue.shut(dropClosed))
+		s.countDropped(dropClosed, s.queue.rejectAll(dropClosed))
 	}
 }
 
-// setTable publishes a changed copy of the peers. The caller holds t.mu.
+// setTable publishes a modified copy of the peer table. The caller must hold t.mu.
 func (t *Transport) setTable(change func(map[uint64]*peer)) {
-	m := maps.Clone(t.table())
+	m := maps.Clone(t.peerTable())
 	if m == nil {
 		m = make(map[uint64]*peer)
 	}
@@ -101,27 +102,28 @@ func (t *Transport) setTable(change func(map[uint64]*peer)) {
 	t.peers.Store(&m)
 }
 
-// table is the peers as they are; nobody changes the map.
-func (t *Transport) table() map[uint64]*peer {
+// peerTable returns the current peers. The map must not be modified.
+func (t *Transport) peerTable() map[uint64]*peer {
 	if m := t.peers.Load(); m != nil {
 		return *m
 	}
 	return nil
 }
 
-// arrive counts a connection on which a node counts us as a member. One that nobody named becomes a peer for as long as
-// it has such a connection, so that it can be answered: it may have members that we have not heard of yet, or we may.
-// If connections that only answer counted too, two nodes could keep each other for ever.
-func (t *Transport) arrive(id uint64, addr string) (*peer, error) {
+// retainPeer counts a connection on which a node considers this node a member. An unlisted node
+// becomes a peer while it has such a connection, so that it can receive replies: either side may
+// have a newer membership. Reply-only connections do not count, or two nodes could keep each other
+// as peers forever.
+func (t *Transport) retainPeer(id uint64, addr string) (*peer, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.closed {
 		return nil, ErrClosed
 	}
-	p := t.table()[id]
+	p := t.peerTable()[id]
 	if p == nil {
-		if n := t.unlisted(); n >= maxUnlisted {
-			return nil, refuse(refusedFull, "%d nodes that are not members are connected to node %d", n, t.o.ID)
+		if n := t.countUnlisted(); n >= maxUnlisted {
+			return nil, newRejection(rejectedFull, "%d nodes that are not members are connected to node %d", n, t.o.ID)
 		}
 		p = t.addPeer(id, false, "", addr)
 	}
@@ -129,13 +131,13 @@ func (t *Transport) arrive(id uint64, addr string) (*peer, error) {
 	return p, nil
 }
 
-// maxUnlisted bounds the peers that nobody named.
+// maxUnlisted limits the peers that SetPeers did not list.
 const maxUnlisted = raft.MaxMembers
 
-// unlisted counts them. The caller holds t.mu.
-func (t *Transport) unlisted() int {
+// countUnlisted returns the number of unlisted peers. The caller must hold t.mu.
+func (t *Transport) countUnlisted() int {
 	n := 0
-	for _, p := range t.table() {
+	for _, p := range t.peerTable() {
 		if !p.listed {
 			n++
 		}
@@ -143,11 +145,11 @@ func (t *Transport) unlisted() int {
 	return n
 }
 
-// leave takes back an arrive.
-func (t *Transport) leave(p *peer) {
+// releasePeer undoes retainPeer.
+func (t *Transport) releasePeer(p *peer) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if p.inbound--; p.inbound == 0 && !p.listed && t.table()[p.id] == p {
+	if p.inbound--; p.inbound == 0 && !p.listed && t.peerTable()[p.id] == p {
 		t.dropPeer(p)
 	}
 }

@@ -8,43 +8,45 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// levelRegions is the Options.Level from which on a peer takes the frames that serve regions. They go only to a peer with a region,
-// which no member has before its whole cluster speaks that level.
+// levelRegions is the lowest Options.Level that accepts the frames used between regions. They are
+// sent only to a peer with a region, and no member has one until the whole cluster supports this
+// level.
 const levelRegions = 4
 
-// probeBytes is the payload of a probe and of its echo: the age of the connection when the probe left, in nanoseconds.
+// probeBytes is the payload size of a probe and its echo: the connection's age when the probe was
+// sent, in nanoseconds.
 const probeBytes = 8
 
-// Link is the quality of the line to one peer. Its counts begin when the node becomes a peer.
+// Link describes the link to one peer. Its counters start when the node becomes a peer.
 type Link struct {
 	Peer      uint64
-	Region    string // as SetPeers says
+	Region    string // as set by SetPeers
 	Connected bool   // messages reach the peer
-	// RoundTrip and Variation are the smoothed mean and mean deviation of what a heartbeat takes there and back. Both are 0 without a
-	// connection, before its first echo, and for a peer without a region.
+	// RoundTrip and Variation are the smoothed mean and mean deviation of the round-trip time. Both
+	// are 0 while disconnected, before the first echo, and for a peer without a region.
 	RoundTrip, Variation time.Duration
-	Broken               uint64 // connections to the peer that were open and have ended, of all classes
-	SentBytes            uint64 // of frames as they are on the wire
+	Broken               uint64 // established connections of any class that have closed
+	SentBytes            uint64 // bytes on the wire
 	ReceivedBytes        uint64
 
-	// The rest is counted only for a peer in another region.
+	// The remaining fields are counted only for a peer in another region.
 	PlainBytes  uint64        // sent, before compression
 	ExcessBytes uint64        // sent beyond Regions.BytesPerSecond
-	Throttled   time.Duration // the sum of its connections' waits for that bound
+	Throttled   time.Duration // total time that its connections waited for that limit
 }
 
-// Links tells the quality of the line to each peer, by ascending id.
+// Links returns the link statistics of each peer, by ascending ID.
 func (t *Transport) Links() []Link {
-	table := t.table()
+	table := t.peerTable()
 	links := make([]Link, 0, len(table))
-	for _, id := range ids(table) {
-		links = append(links, table[id].quality())
+	for _, id := range sortedIDs(table) {
+		links = append(links, table[id].linkStats())
 	}
 	return links
 }
 
-func (p *peer) quality() Link {
-	q := Link{Peer: p.id, Region: p.place().region}
+func (p *peer) linkStats() Link {
+	q := Link{Peer: p.id, Region: p.placement().region}
 	for i, s := range p.streams {
 		q.Broken += s.breaks.Load()
 		q.PlainBytes += s.plain.Load()
@@ -62,7 +64,8 @@ func (p *peer) quality() Link {
 	return q
 }
 
-// roundTrip smooths samples as TCP does (RFC 6298 §2), except that the variation begins at 0: it sets no timeout here.
+// roundTrip smooths samples as TCP does (RFC 6298 §2), except that the variation starts at 0
+// because it does not set a timeout.
 type roundTrip struct{ mean, variation time.Duration }
 
 func (r *roundTrip) add(sample time.Duration) {
@@ -74,16 +77,18 @@ func (r *roundTrip) add(sample time.Duration) {
 	r.mean += (sample - r.mean) / 8
 }
 
-// probe asks for an echo, where the peer gives one. A pong cannot serve for that: pongs also come unasked, within frames.
-func (s *stream) probe(w *writer, l *link) error {
-	if s.class != Messages || l.level < levelRegions || s.peer.place().region == "" {
+// sendProbe requests an echo if the peer supports it. Pongs cannot measure the round trip, because
+// they are also sent unsolicited in the middle of frames.
+func (s *stream) sendProbe(w *writer, l *link) error {
+	if s.class != Messages || l.level < levelRegions || s.peer.placement().region == "" {
 		return nil
 	}
-	return w.payload(kindProbe, binary.BigEndian.AppendUint64(nil, uint64(time.Since(l.opened))))
+	return w.writePayload(kindProbe, binary.BigEndian.AppendUint64(nil, uint64(time.Since(l.opened))))
 }
 
-// echoed takes the sample of an echo. One that no probe of this connection can have caused is ignored.
-func (s *stream) echoed(l *link, payload []byte) {
+// recordEcho records a round-trip sample. It ignores an echo that cannot match a probe on this
+// connection.
+func (s *stream) recordEcho(l *link, payload []byte) {
 	age := time.Since(l.opened)
 	if len(payload) != probeBytes || binary.BigEndian.Uint64(payload) > uint64(age) {
 		return
@@ -93,27 +98,28 @@ func (s *stream) echoed(l *link, payload []byte) {
 	l.trip.add(age - time.Duration(binary.BigEndian.Uint64(payload)))
 }
 
-// The label is not "region", which Prometheus often attaches for the node that it scrapes.
+// The label is not "region", because Prometheus often attaches that label to the scraped node.
 var (
 	byRegion = []string{"peer", "peer_region"}
 
 	descRoundTrip    = desc("link_round_trip_seconds", "Smoothed round trip to a peer, while it is connected.", byRegion...)
 	descVariation    = desc("link_variation_seconds", "Mean deviation of the round trip to a peer.", byRegion...)
-	descLinkBroken   = desc("link_broken_total", "Connections to a peer that were open and have ended.", byRegion...)
+	descLinkBroken   = desc("link_broken_total", "Established connections to a peer that have closed.", byRegion...)
 	descLinkSent     = desc("link_sent_bytes_total", "Bytes written to a peer that has a region.", byRegion...)
 	descLinkReceived = desc("link_received_bytes_total", "Bytes read from a peer that has a region.", byRegion...)
 	descPlain        = desc("link_plain_bytes_total", "Bytes for a peer in another region, before compression.", byRegion...)
-	descExcess       = desc("link_excess_bytes_total", "Bytes that could not wait, and went beyond regions.bytes_per_second.", byRegion...)
+	descExcess       = desc("link_excess_bytes_total", "Bytes that could not be delayed and exceeded regions.bytes_per_second.", byRegion...)
 	descThrottled    = desc("link_throttled_seconds_total", "Time that connections waited for regions.bytes_per_second.", byRegion...)
 )
 
-// collect gives the metrics of a link to a peer that has a region.
+// collect emits the metrics of a link to a peer that has a region.
 func (q Link) collect(ch chan<- prometheus.Metric) {
 	if q.Region == "" {
 		return
 	}
 	value := func(d *prometheus.Desc, t prometheus.ValueType, v float64) {
-		if m, err := prometheus.NewConstMetric(d, t, v, strconv.FormatUint(q.Peer, 10), q.Region); err == nil { // else it is no UTF-8
+		// fails if the region is not valid UTF-8
+		if m, err := prometheus.NewConstMetric(d, t, v, strconv.FormatUint(q.Peer, 10), q.Region); err == nil {
 			ch <- m
 		}
 	}

@@ -19,7 +19,7 @@ func TestLinkQuality(t *testing.T) {
 	const delay = 30 * time.Millisecond
 	reg := prometheus.NewRegistry()
 	a := start(t, 1, func(o *Options) {
-		o.Registerer, o.Keepalive, o.Dial = reg, 10*time.Millisecond, (&line{rate: 1 << 30, delay: delay}).dial
+		o.Registerer, o.Keepalive, o.Dial = reg, 10*time.Millisecond, (&simLink{rate: 1 << 30, delay: delay}).dial
 	})
 	b, old := start(t, 2, knowsRegions), start(t, 3, nil)
 	a.SetPeers([]raft.Member{b.in("us", raft.Learner), old.in("us", raft.Learner)})

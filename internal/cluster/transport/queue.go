@@ -6,7 +6,7 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// dropReason is why a frame was not sent, as the metric names it.
+// A dropReason is the metric label for a frame that was not sent.
 type dropReason uint8
 
 const (
@@ -14,10 +14,10 @@ const (
 	dropPeer              // there is no such peer
 	dropFull              // the queue is full
 	dropDown              // the peer cannot be reached
-	dropLarge             // over the limit of a frame
-	dropBroken            // the connection broke before the frame was written whole; part of it may have arrived
+	dropLarge             // the frame is too large
+	dropBroken            // the connection broke during the write; part of the frame may have arrived
 	dropClosed            // the transport or the peer was closed
-	dropPlain             // a secret, and there is no connection that is for one
+	dropPlain             // a secret, without a mutual TLS connection
 
 	dropReasons
 )
@@ -26,38 +26,39 @@ func (r dropReason) String() string {
 	return [...]string{"none", "no_peer", "full", "down", "too_large", "broken", "closed", "plain"}[r]
 }
 
-// item is a frame that waits: a message when kind says so, else a payload.
+// An item is a queued frame: a message or a payload, depending on kind.
 type item struct {
 	kind    kind
-	size    int // what it counts against the queue's bounds
+	size    int // bytes charged against the queue's limit
 	message raft.Message
 	payload []byte
 }
 
-// queue holds the frames for one peer and class, oldest first. Any goroutine pushes, the sender takes.
+// A queue holds the frames for one peer and class in FIFO order. Any goroutine may push, and the
+// sender takes.
 type queue struct {
 	maxFrames, maxBytes int
-	ready               chan struct{} // holds a token when something was pushed since the sender looked
+	ready               chan struct{} // signaled when a frame is pushed
 
-	mu     sync.Mutex
-	items  []item // from head on
-	head   int
-	bytes  int // of what waits and of what was taken and is not done
-	frames int
-	refuse dropReason // why nothing is taken in; dropNone while it is
+	mu           sync.Mutex
+	items        []item // valid from head on
+	head         int
+	bytes        int // size of the queued frames and of those taken but not done
+	frames       int
+	rejectReason dropReason // why pushes are rejected, or dropNone
 }
 
 func newQueue(frames, bytes int) *queue {
 	return &queue{maxFrames: frames, maxBytes: bytes, ready: make(chan struct{}, 1)}
 }
 
-// push takes it in, or says why not.
+// push queues it, or returns the reason that it cannot.
 func (q *queue) push(it item) dropReason {
 	q.mu.Lock()
 	switch {
-	case q.refuse != dropNone:
+	case q.rejectReason != dropNone:
 		defer q.mu.Unlock()
-		return q.refuse
+		return q.rejectReason
 	case q.frames > 0 && (q.frames >= q.maxFrames || it.size > q.maxBytes-q.bytes):
 		q.mu.Unlock()
 		return dropFull
@@ -73,8 +74,9 @@ func (q *queue) push(it item) dropReason {
 	return dropNone
 }
 
-// take appends to dst the oldest frames, until they have that many bytes. They count until done says that they are.
-func (q *queue) take(dst []item, bytes int) []item {
+// takeBatch appends the oldest frames to dst until they total at least bytes. They count against
+// the limits until they are passed to done.
+func (q *queue) takeBatch(dst []item, bytes int) []item {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for q.head < len(q.items) && bytes > 0 {
@@ -95,7 +97,7 @@ func (q *queue) take(dst []item, bytes int) []item {
 	return dst
 }
 
-// done gives back the room of frames that were taken.
+// done releases the capacity of frames returned by takeBatch.
 func (q *queue) done(items []item) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -105,21 +107,22 @@ func (q *queue) done(items []item) {
 	}
 }
 
-// open lets frames in again.
+// open accepts frames again.
 func (q *queue) open() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.refuse != dropClosed {
-		q.refuse = dropNone
+	if q.rejectReason != dropClosed {
+		q.rejectReason = dropNone
 	}
 }
 
-// shut lets no more frames in, for that reason, and throws away what waits. It returns how many that were.
-func (q *queue) shut(why dropReason) int {
+// rejectAll discards the queued frames, returns their number, and rejects further pushes with the
+// given reason.
+func (q *queue) rejectAll(why dropReason) int {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.refuse != dropClosed {
-		q.refuse = why
+	if q.rejectReason != dropClosed {
+		q.rejectReason = why
 	}
 	n := len(q.items) - q.head
 	for _, it := range q.items[q.head:] {

@@ -13,14 +13,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// rawPeer speaks the protocol by hand, so that it can break it.
+// A rawPeer implements the protocol manually, so that tests can violate it.
 type rawPeer struct {
 	net.Conn
 	out, back salt
-	answer    answer
+	answer    helloReply
 }
 
-// greet sends a hello and reads the answer.
+// greet sends a hello and reads the reply.
 func greet(t testing.TB, conn net.Conn, h hello) (*rawPeer, error) {
 	t.Helper()
 	t.Cleanup(func() { _ = conn.Close() })
@@ -30,7 +30,7 @@ func greet(t testing.TB, conn net.Conn, h hello) (*rawPeer, error) {
 	if _, err := conn.Write(h.append(nil)); err != nil {
 		return nil, err
 	}
-	a, err := readAnswer(conn, h.nonce)
+	a, err := readReply(conn, h.nonce)
 	if err != nil {
 		return nil, err
 	}
@@ -61,10 +61,11 @@ func join(t testing.TB, to *testNode, from uint64, c Class) *rawPeer {
 	return p
 }
 
-// rawClasses is how many connections a node opens to a raw peer: it tells no level, so there is none for entries.
+// rawClasses is the number of connections opened to a raw peer. It reports no feature level, so
+// there is none for Entries.
 const rawClasses = 2
 
-// welcomeRaw accepts one connection by hand.
+// welcomeRaw accepts one connection manually.
 func welcomeRaw(t testing.TB, l net.Listener, id uint64) (*rawPeer, hello) {
 	t.Helper()
 	conn, err := l.Accept()
@@ -79,18 +80,19 @@ func welcomeRaw(t testing.TB, l net.Listener, id uint64) (*rawPeer, hello) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	a := answer{cluster: testCluster, from: id, to: h.from, instance: 100 + id, nonce: 6}
+	a := helloReply{cluster: testCluster, from: id, to: h.from, instance: 100 + id, nonce: 6}
 	if _, err := conn.Write(a.append(nil, h.nonce)); err != nil {
 		t.Fatal(err)
 	}
 	return &rawPeer{Conn: conn, answer: a, out: newSalt(a.nonce, h.nonce), back: newSalt(h.nonce, a.nonce)}, h
 }
 
-// frames reads what a sender sends, answers its pings, and hands the rest on until the connection ends.
+// frames reads a sender's frames until the connection closes, answering pings and forwarding the
+// rest.
 func (p *rawPeer) frames(each func(frame)) error {
 	r := &reader{
 		r: bufio.NewReader(p.Conn), salt: p.back, limits: limits{kindMessage: 1 << 20, kindRequest: 1 << 20,
-			kindBulk: MaxBulkBytes, kindPing: 0, kindAnswers: 0},
+			kindBulk: MaxBulkBytes, kindPing: 0, kindReplyOnlyPing: 0},
 		arm: func(bool) error { return nil }, moved: func(int) {},
 	}
 	w := &writer{conn: p.Conn, salt: p.out, timeout: 10 * time.Second, bytes: new(atomic.Uint64)}
@@ -103,7 +105,7 @@ func (p *rawPeer) frames(each func(frame)) error {
 			each(frame{k, payload})
 			continue
 		}
-		if err := w.payload(kindPong, nil); err != nil {
+		if err := w.writePayload(kindPong, nil); err != nil {
 			return err
 		}
 		if err := w.flush(); err != nil {
@@ -112,7 +114,7 @@ func (p *rawPeer) frames(each func(frame)) error {
 	}
 }
 
-// awaitEnd waits until the other side has ended the connection.
+// awaitEnd waits until the other side closes the connection.
 func (p *rawPeer) awaitEnd(t *testing.T) {
 	t.Helper()
 	if _, err := io.Copy(io.Discard, p.Conn); err != nil && isTimeout(err) {
@@ -120,7 +122,7 @@ func (p *rawPeer) awaitEnd(t *testing.T) {
 	}
 }
 
-// metric is the sum of a metric over the label values given as name=value.
+// metric returns the sum of a metric over the labels given as name=value.
 func metric(t testing.TB, reg *prometheus.Registry, name string, labels ...string) float64 {
 	t.Helper()
 	families, err := reg.Gather()
@@ -158,13 +160,13 @@ func containsAll(s string, parts []string) bool {
 	return true
 }
 
-// eventually waits for what must become true by itself. It looks again and again; nothing depends on how often.
+// eventually polls until the condition holds. No test depends on the polling rate.
 func eventually(t testing.TB, what string, is func() bool) {
 	t.Helper()
 	deadline := time.Now().Add(15 * time.Second)
 	for !is() {
 		if time.Now().After(deadline) {
-			t.Fatalf("never: %s", what)
+			t.Fatalf("timed out waiting until %s", what)
 		}
 		time.Sleep(time.Millisecond)
 	}

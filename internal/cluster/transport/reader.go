@@ -12,10 +12,10 @@ import (
 
 const (
 	readBuffer = 64 << 10
-	firstAlloc = 257 << 10 // a payload gets at most so much before any of it has arrived; a piece of a segment, all it needs
+	firstAlloc = 257 << 10 // most allocated for a payload before it arrives; fits a segment chunk
 )
 
-// reader reads the frames of one way of a connection. One goroutine uses it.
+// A reader reads the frames of one direction of a connection. It is not safe for concurrent use.
 type reader struct {
 	r      *bufio.Reader
 	salt   salt
@@ -23,51 +23,52 @@ type reader struct {
 	number uint64
 	head   [frameHeader]byte
 
-	// arm is called before each read from the connection, and sets its deadline; within says that part of a frame has
-	// come. moved is told how many bytes have come. Neither is nil.
+	// arm is called before each read from the connection and sets its deadline. within indicates
+	// that part of a frame has arrived. moved is called with the number of bytes read. Neither may
+	// be nil.
 	arm   func(within bool) error
 	moved func(n int)
 }
 
-// next returns the next frame, whose payload belongs to the caller. The error is io.EOF when the connection ended
-// between two frames, *frameError for a frame that must not be, or that of the connection.
+// next returns the next frame, whose payload the caller owns. The error is io.EOF if the connection
+// closed between frames, a *frameError for an invalid frame, or a connection error.
 func (r *reader) next() (kind, []byte, error) {
 	if n, err := r.fill(r.head[:], false); err != nil {
 		switch {
-		case !ended(err):
+		case !isEOF(err):
 			return 0, nil, err
 		case n == 0:
 			return 0, nil, io.EOF
 		}
-		return 0, nil, &frameError{reason: badHalf, text: "half a header", cause: err}
+		return 0, nil, &frameError{reason: badTruncated, text: "truncated header", cause: err}
 	}
 	h, err := parseHeader(r.head[:], r.salt, r.number, r.limits)
 	if err != nil {
 		return 0, nil, err
 	}
 	r.number++
-	payload, err := r.payload(int(h.length))
+	payload, err := r.readPayload(int(h.length))
 	if err != nil {
-		if ended(err) {
-			return 0, nil, &frameError{reason: badHalf, text: "half a payload", cause: err}
+		if isEOF(err) {
+			return 0, nil, &frameError{reason: badTruncated, text: "truncated payload", cause: err}
 		}
 		return 0, nil, err
 	}
 	if xxhash.Sum64(payload) != h.sum {
-		return 0, nil, badFrame(badPayload, "checksum of the payload of frame %d does not hold", r.number-1)
+		return 0, nil, badFrame(badPayload, "payload checksum mismatch in frame %d", r.number-1)
 	}
 	if h.kind == kindCompress {
-		r.decompress()
+		r.enableDecompression()
 		return r.next()
 	}
 	return h.kind, payload, nil
 }
 
-// ended says whether err is that of a connection which was closed; over TLS, it may say so in either way.
-func ended(err error) bool { return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) }
+// isEOF reports whether err indicates a closed connection. TLS may return either error.
+func isEOF(err error) bool { return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) }
 
-// payload reads n bytes into memory that grows with what arrives.
-func (r *reader) payload(n int) ([]byte, error) {
+// readPayload reads n bytes into a buffer that grows as they arrive.
+func (r *reader) readPayload(n int) ([]byte, error) {
 	if n == 0 {
 		return nil, nil
 	}
@@ -84,7 +85,7 @@ func (r *reader) payload(n int) ([]byte, error) {
 	}
 }
 
-// fill reads all of b. Each byte that comes puts the deadline off.
+// fill reads all of b, extending the deadline whenever bytes arrive.
 func (r *reader) fill(b []byte, within bool) (got int, err error) {
 	for got < len(b) {
 		if r.r.Buffered() == 0 {

@@ -1,22 +1,23 @@
 package transport
 
-// readmit ends the connections from and to a member whose other end Admit refuses by now: its id has gone to another
-// machine, and while the old one runs, its connections would keep the new one's out. The caller holds t.mu.
-func (t *Transport) readmit(id uint64) {
+// recheckAdmission closes the connections to and from a member whose remote end Admit now rejects.
+// This happens when the member's ID has moved to a new machine, which the old machine's connections
+// would lock out. The caller must hold t.mu.
+func (t *Transport) recheckAdmission(id uint64) {
 	for in := range t.conns {
 		if !in.greeted || in.from.from != id {
 			continue
 		}
-		if err := t.admit(id, in.instance); err != nil {
-			in.end(err)
+		if err := t.checkAdmitted(id, in.instance); err != nil {
+			in.closeWith(err)
 		}
 	}
-	for _, s := range t.table()[id].streams {
+	for _, s := range t.peerTable()[id].streams {
 		s.mu.Lock()
 		l := s.link
 		s.mu.Unlock()
-		if l != nil && t.admit(id, l.instance) != nil {
-			_ = l.raw.Close() // the sender sees it, and dials anew
+		if l != nil && t.checkAdmitted(id, l.instance) != nil {
+			_ = l.raw.Close() // the sender notices and redials
 		}
 	}
 }

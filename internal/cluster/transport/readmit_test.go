@@ -8,9 +8,9 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// TestConnectionsEndWithTheMachine: a member is replaced by a new machine under its id, at another address, while the old
-// one runs and is connected. From then on frames go to the new one, and only its own arrive.
-func TestConnectionsEndWithTheMachine(t *testing.T) {
+// TestReplacedMachineIsDisconnected moves a member's ID to a new machine while the old one is still
+// connected. Frames must then be exchanged only with the new machine.
+func TestReplacedMachineIsDisconnected(t *testing.T) {
 	var replaced atomic.Bool
 	a := start(t, 1, func(o *Options) {
 		o.Admit = func(id, instance uint64) error {
@@ -30,7 +30,7 @@ func TestConnectionsEndWithTheMachine(t *testing.T) {
 	fresh := start(t, 2, func(o *Options) { o.Instance = 202 })
 	replaced.Store(true)
 	a.SetPeers([]raft.Member{{ID: 2, RaftAddr: fresh.Addr().String(), Role: raft.Joining}})
-	eventually(t, "the new machine is reached", func() bool { return fresh.inbound() == 2 && a.Peers()[0].Connected })
+	eventually(t, "the new machine is reached", func() bool { return fresh.inboundCount() == 2 && a.Peers()[0].Connected })
 	a.Send(heartbeat(1, 2, 2))
 	fresh.inbox.next(t)
 	eventually(t, "the old one is refused", func() bool { return !old.Peers()[0].Connected })

@@ -9,40 +9,43 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// Regions say how this node sends to members of other regions. Nothing of it applies where either side has no region.
+// Regions configures traffic to members in other regions. It has no effect if either side has no
+// region.
 type Regions struct {
 	Own string
-	// Compress has all frames compressed but secrets.
+	// Compress enables compression of all frames except secrets.
 	Compress bool
-	// BytesPerSecond bounds what goes to each other region, after compression; 0 is no bound. All frames count, but only Entries and Bulk
-	// to learners wait: no heartbeat does, and nothing that a commit may need.
+	// BytesPerSecond limits the compressed traffic to each other region, or is 0 for no limit. All
+	// frames count, but only Entries and Bulk traffic to learners is delayed. Heartbeats and
+	// anything that a commit may need are never delayed.
 	BytesPerSecond int64
 }
 
-// place is where a peer stands.
-type place struct {
+// A placement is a peer's region and role.
+type placement struct {
 	region  string
-	far     bool   // the region is another than this node's
+	far     bool   // the region differs from this node's
 	learner bool   // no commit waits for it
-	meter   *meter // of the region; nil without a bound
+	meter   *meter // the region's rate limit; nil if there is none
 }
 
-func (p *peer) place() place {
-	if at := p.where.Load(); at != nil {
+func (p *peer) placement() placement {
+	if at := p.location.Load(); at != nil {
 		return *at
 	}
-	return place{}
+	return placement{}
 }
 
-// placeOf returns the place of a member. A meter lives as long as a peer of its region. The caller holds t.mu.
-func (t *Transport) placeOf(m raft.Member) *place {
+// placementOf returns a member's placement. A meter lives as long as its region has a peer. The
+// caller must hold t.mu.
+func (t *Transport) placementOf(m raft.Member) *placement {
 	o := t.o.Regions
-	at := &place{region: m.Region, far: o.Own != "" && m.Region != "" && m.Region != o.Own, learner: m.Role == raft.Learner}
+	at := &placement{region: m.Region, far: o.Own != "" && m.Region != "" && m.Region != o.Own, learner: m.Role == raft.Learner}
 	if !at.far || o.BytesPerSecond <= 0 {
 		return at
 	}
-	for _, p := range t.table() {
-		if other := p.place(); other.region == at.region {
+	for _, p := range t.peerTable() {
+		if other := p.placement(); other.region == at.region {
 			at.meter = other.meter
 			return at
 		}
@@ -51,25 +54,27 @@ func (t *Transport) placeOf(m raft.Member) *place {
 	return at
 }
 
-// farWriter stands between a writer and its connection once the peer is known to be in another region. It compresses, then meters.
+// A farWriter sits between a writer and its connection once the peer is known to be in another
+// region. It compresses and then rate limits.
 type farWriter struct {
-	ctx        context.Context // of the stream
+	ctx        context.Context // the stream's context
 	s          *stream
 	conn       net.Conn
-	compressor *compressor // nil: frames go as they are
+	compressor *compressor // nil if compression is off
 	secret     bool        // a secret is being written
 }
 
-// goFar gives the writer a farWriter when that is due. A connection is often older than the news of its peer's region.
-func (s *stream) goFar(ctx context.Context, w *writer, l *link) error {
-	if w.far != nil || !s.peer.place().far {
+// maybeEnableFar installs a farWriter if the peer is in another region. The region often becomes
+// known only after the connection has opened.
+func (s *stream) maybeEnableFar(ctx context.Context, w *writer, l *link) error {
+	if w.far != nil || !s.peer.placement().far {
 		return nil
 	}
 	w.far = &farWriter{ctx: ctx, s: s, conn: l.conn}
 	if !s.t.o.Regions.Compress || l.level < levelRegions {
 		return nil
 	}
-	if err := w.payload(kindCompress, nil); err != nil {
+	if err := w.writePayload(kindCompress, nil); err != nil {
 		return err
 	}
 	err := w.flush()
@@ -77,8 +82,9 @@ func (s *stream) goFar(ctx context.Context, w *writer, l *link) error {
 	return err
 }
 
-// secret writes a secret apart from other frames, and uncompressed: the length of what is compressed shows even through TLS.
-func (w *writer) secret(p []byte) error {
+// writeSecret writes a secret separately and uncompressed, because compressed lengths leak
+// information even through TLS.
+func (w *writer) writeSecret(p []byte) error {
 	if err := w.flush(); err != nil {
 		return err
 	}
@@ -86,7 +92,7 @@ func (w *writer) secret(p []byte) error {
 		w.far.secret = true
 		defer func() { w.far.secret = false }()
 	}
-	if err := w.payload(kindSecret, p); err != nil {
+	if err := w.writePayload(kindSecret, p); err != nil {
 		return err
 	}
 	return w.flush()
@@ -98,11 +104,11 @@ func (f *farWriter) write(buffers ...[]byte) (err error) {
 		for plain := range slices.Chunk(b, chunkBytes) {
 			wire := plain
 			if f.compressor != nil {
-				if wire, err = f.compressor.chunk(plain, f.secret || !f.s.peer.place().far); err != nil {
+				if wire, err = f.compressor.encodeChunk(plain, f.secret || !f.s.peer.placement().far); err != nil {
 					return err
 				}
 			}
-			if err := f.send(wire); err != nil {
+			if err := f.sendMetered(wire); err != nil {
 				return err
 			}
 			f.s.plain.Add(uint64(len(plain)))
@@ -111,19 +117,20 @@ func (f *farWriter) write(buffers ...[]byte) (err error) {
 	return nil
 }
 
-// send writes bytes as the meter lets them go. The place is read anew for each slice: a learner may be given a vote meanwhile.
-func (f *farWriter) send(b []byte) error {
+// sendMetered writes bytes subject to the rate limit. It reloads the placement for each slice,
+// because a learner may be promoted meanwhile.
+func (f *farWriter) sendMetered(b []byte) error {
 	for len(b) > 0 {
-		at, n := f.s.peer.place(), len(b)
+		at, n := f.s.peer.placement(), len(b)
 		switch {
 		case at.meter == nil:
 		case at.learner && f.s.class != Messages:
 			n = min(n, at.meter.sliceBytes)
-			if err := f.wait(at.meter.book(time.Now(), n)); err != nil {
+			if err := f.wait(at.meter.reserveSlice(time.Now(), n)); err != nil {
 				return err
 			}
 		default:
-			f.exceeded(at.region, at.meter.charge(time.Now(), n))
+			f.recordExcess(at.region, at.meter.chargeNow(time.Now(), n))
 		}
 		n, err := f.conn.Write(b[:n])
 		f.s.sent.bytes.Add(uint64(n))
@@ -148,14 +155,14 @@ func (f *farWriter) wait(d time.Duration) error {
 	}
 }
 
-// exceeded counts and logs bytes that went beyond the bound.
-func (f *farWriter) exceeded(region string, bytes int) {
+// recordExcess counts and logs bytes sent beyond the limit.
+func (f *farWriter) recordExcess(region string, bytes int) {
 	if bytes == 0 {
 		return
 	}
 	f.s.excess.Add(uint64(bytes))
 	if t := f.s.t; t.quiet.allow("exceeded " + region) {
-		t.o.Logger.Warn("more than regions.bytes_per_second goes to a region, since heartbeats, small requests and all that is for "+
-			"voters never wait; raise it, or write less", "peer_region", region, "bytes_per_second", t.o.Regions.BytesPerSecond)
+		t.o.Logger.Warn("traffic to a region exceeds regions.bytes_per_second, because heartbeats, small "+
+			"requests and traffic to voters are never delayed; raise the limit or write less", "peer_region", region, "bytes_per_second", t.o.Regions.BytesPerSecond)
 	}
 }

@@ -9,9 +9,9 @@ import (
 )
 
 func (n *testNode) awaitStreams(t *testing.T) {
-	for _, p := range n.table() {
+	for _, p := range n.peerTable() {
 		for _, s := range p.streams {
-			eventually(t, "a connection of each class", s.up)
+			eventually(t, "a connection of each class", s.isConnected)
 		}
 	}
 }
@@ -21,8 +21,9 @@ func appendFor(to uint64, data []byte) raft.Message {
 		Entries: []raft.Entry{{Index: 1, Term: 1, Kind: raft.EntryNormal, Data: data}}}
 }
 
-// TestWhatIsCompressed sends appends one at a time, each too small to shrink by itself, on connections older than the peer's region.
-func TestWhatIsCompressed(t *testing.T) {
+// TestCompressionConditions sends appends that are each too small to compress alone, on connections
+// opened before the peer's region was known.
+func TestCompressionConditions(t *testing.T) {
 	for name, c := range map[string]struct {
 		region        string
 		level         uint16
@@ -30,7 +31,7 @@ func TestWhatIsCompressed(t *testing.T) {
 	}{
 		"another region": {"us", levelRegions, true, true}, "switched off": {"us", levelRegions, false, false},
 		"the same region": {"eu", levelRegions, true, false}, "no region": {"", levelRegions, true, false},
-		"an older program": {"us", levelRegions - 1, true, false},
+		"an older binary": {"us", levelRegions - 1, true, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			a := start(t, 1, func(o *Options) { o.Regions = Regions{Own: "eu", Compress: c.compress} })
@@ -46,7 +47,7 @@ func TestWhatIsCompressed(t *testing.T) {
 				}
 				values += uint64(len(order(i)))
 			}
-			if wire := b.received(source{1, Entries}).bytes.Load(); wire < values/2 != c.got {
+			if wire := b.receivedCounts(source{1, Entries}).bytes.Load(); wire < values/2 != c.got {
 				t.Errorf("%d bytes of values took %d", values, wire)
 			}
 		})
@@ -62,9 +63,9 @@ func TestSecretsAreNotCompressed(t *testing.T) {
 	a.SetPeers([]raft.Member{b.in("us", raft.Learner)})
 	a.awaitStreams(t)
 	secret := randomBytes(MaxSecretBytes, 1)
-	// Neither the same secret again nor a right guess of it is shorter. A guess that is repeated is.
+	// Neither a repeated secret nor a correct guess of it compresses, but a repeated guess does.
 	for i, send := range []func(uint64, []byte) bool{a.SendSecret, a.SendSecret, a.SendRequest, a.SendRequest} {
-		wire := &b.received(source{1, Messages}).bytes
+		wire := &b.receivedCounts(source{1, Messages}).bytes
 		before := wire.Load()
 		if !send(2, secret) || !bytes.Equal(b.inbox.next(t).payload, secret) {
 			t.Fatalf("frame %d does not arrive", i)
@@ -75,14 +76,15 @@ func TestSecretsAreNotCompressed(t *testing.T) {
 	}
 }
 
-// TestWhatWaitsForTheBound has a bound under which no payload would arrive within minutes.
-func TestWhatWaitsForTheBound(t *testing.T) {
+// TestRateLimitDelaysOnlyLearners uses a limit under which no delayed payload would arrive within
+// minutes.
+func TestRateLimitDelaysOnlyLearners(t *testing.T) {
 	a := start(t, 1, func(o *Options) { o.Regions = Regions{Own: "eu", BytesPerSecond: 200} })
 	replica, voter, near, other := start(t, 2, knowsRegions), start(t, 3, knowsRegions), start(t, 4, knowsRegions), start(t, 5, knowsRegions)
 	members := []raft.Member{replica.in("us", raft.Learner), voter.in("us", raft.Voter), near.in("eu", raft.Learner), other.in("ap", raft.Learner)}
 	a.SetPeers(members)
 	a.awaitStreams(t)
-	if m := a.table(); m[2].place().meter != m[3].place().meter || m[2].place().meter == m[5].place().meter {
+	if m := a.peerTable(); m[2].placement().meter != m[3].placement().meter || m[2].placement().meter == m[5].placement().meter {
 		t.Error("there is not one meter for each region")
 	}
 	data := make([]byte, 60<<10)
@@ -105,8 +107,8 @@ func TestWhatWaitsForTheBound(t *testing.T) {
 	replica.inbox.next(t)
 }
 
-// TestABoundIsNoSilence: one chunk takes longer than IdleTimeout.
-func TestABoundIsNoSilence(t *testing.T) {
+// TestThrottlingDoesNotTimeOut uses a limit under which one chunk takes longer than IdleTimeout.
+func TestThrottlingDoesNotTimeOut(t *testing.T) {
 	t.Parallel()
 	const rate = 15 << 10
 	a := start(t, 1, func(o *Options) { o.Regions = Regions{Own: "eu", Compress: true, BytesPerSecond: rate} })
@@ -120,14 +122,15 @@ func TestABoundIsNoSilence(t *testing.T) {
 	}
 }
 
-// TestMeterBoundsEveryWait: neither a flood that cannot wait nor the most connections keep one of them silent for long.
+// TestMeterBoundsEveryWait checks that waits stay short despite a flood of undelayed traffic and
+// the maximum number of connections.
 func TestMeterBoundsEveryWait(t *testing.T) {
 	m, now := newMeter(1_000_000, 500*time.Millisecond), time.Unix(1, 0)
-	if excess := m.charge(now, 100_000_000); excess != 99_500_000 {
+	if excess := m.chargeNow(now, 100_000_000); excess != 99_500_000 {
 		t.Errorf("the excess is %d bytes", excess)
 	}
 	for i := range 2 * raft.MaxMembers {
-		if wait, want := m.book(now, m.sliceBytes), time.Duration(450+10*i)*time.Millisecond; wait != want {
+		if wait, want := m.reserveSlice(now, m.sliceBytes), time.Duration(450+10*i)*time.Millisecond; wait != want {
 			t.Fatalf("connection %d waits %v, want %v", i, wait, want)
 		}
 	}

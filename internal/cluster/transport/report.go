@@ -9,46 +9,47 @@ import (
 	"time"
 )
 
-// report counts and logs why the connection ends, if that is worth a line. Only the first call counts.
-func (in *inbound) report(err error) {
-	if in.told {
+// reportEnd counts and, if noteworthy, logs the reason that the connection is closing. Only the
+// first call has an effect.
+func (in *inbound) reportEnd(err error) {
+	if in.reported {
 		return
 	}
-	in.told = true
+	in.reported = true
 	t, from := in.t, in.from
 	t.metrics.badFrame(err)
 	log := t.o.Logger.With("addr", in.conn.RemoteAddr())
 	if from.from != 0 {
 		log = log.With("peer", from.from)
 	}
-	var no *refusedError
+	var no *rejectedError
 	var bad *frameError
 	switch {
-	case errors.As(err, &no) && no.asked:
-		log.Debug("told a founder what this is", "reason", no.text)
+	case errors.As(err, &no) && no.isQuery:
+		log.Debug("answered identity query from a bootstrapping node", "reason", no.text)
 	case errors.As(err, &no):
-		t.metrics.refuse(no)
-		if t.strangers.allow("refused " + strconv.FormatUint(from.from, 10) + host(in.conn.RemoteAddr()) + no.text) {
-			msg := "refused a peer"
+		t.metrics.countRejection(no)
+		if t.unknownLog.allow("refused " + strconv.FormatUint(from.from, 10) + hostOf(in.conn.RemoteAddr()) + no.text) {
+			msg := "rejected a peer"
 			if no.byPeer {
-				msg = "a peer that dialled refused us"
+				msg = "inbound peer rejected this node"
 			}
 			log.Warn(msg, "reason", no.text)
 		}
-	case errors.As(err, &bad) && bad.reason != badHalf:
-		if t.strangers.allow("bad frame " + strconv.FormatUint(from.from, 10) + string(bad.reason)) {
-			log.Warn("ended a peer's connection", "class", from.class.String(), "err", err)
+	case errors.As(err, &bad) && bad.reason != badTruncated:
+		if t.unknownLog.allow("bad frame " + strconv.FormatUint(from.from, 10) + string(bad.reason)) {
+			log.Warn("closed peer connection after an invalid frame", "class", from.class.String(), "err", err)
 		}
 	default:
-		log.Debug("a peer's connection ended", "class", from.class.String(), "err", err)
+		log.Debug("peer connection closed", "class", from.class.String(), "err", err)
 	}
 }
 
-// ending gives the end of a connection its meaning.
-func ending(err error, idle time.Duration) error {
+// describeClose adds context to the error that closed a connection.
+func describeClose(err error, idle time.Duration) error {
 	switch {
 	case isTimeout(err):
-		return fmt.Errorf("no sign of life for %v: %w", idle, err)
+		return fmt.Errorf("nothing received for %v: %w", idle, err)
 	case errors.Is(err, io.EOF):
 		return fmt.Errorf("the peer closed the connection: %w", err)
 	}
@@ -64,8 +65,8 @@ func isClosed(err error) bool {
 	return errors.Is(err, net.ErrClosed) || errors.Is(err, io.ErrClosedPipe)
 }
 
-// host is an address without its port, which differs from one connection to the next.
-func host(addr net.Addr) string {
+// hostOf returns addr without its port, which differs for each connection.
+func hostOf(addr net.Addr) string {
 	h, _, err := net.SplitHostPort(addr.String())
 	if err != nil {
 		return addr.String()

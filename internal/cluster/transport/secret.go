@@ -5,7 +5,8 @@ import (
 	"net"
 )
 
-// SecretHandler is a Handler that takes secrets, too. Who takes none ends the connection on which one comes.
+// A SecretHandler is a Handler that also receives secrets. With any other Handler, a secret closes
+// its connection.
 type SecretHandler interface {
 	ReceiveSecret(from uint64, payload []byte)
 }
@@ -13,14 +14,15 @@ type SecretHandler interface {
 // MaxSecretBytes bounds the payload of a secret.
 const MaxSecretBytes = 4 << 10
 
-// levelSecrets is the Options.Level from which on a peer takes secrets.
+// levelSecrets is the lowest Options.Level that accepts secrets.
 const levelSecrets = 3
 
-// SendSecret queues what nobody but the peer may read. It goes out only on a connection on which both sides have shown their
-// certificates, and VerifyPeer has agreed to the peer's. On any other it is dropped and counted, also when that took the place of a good
-// one while the secret waited. False means that it was not and will not be sent. It belongs to the transport from now on.
+// SendSecret queues a payload that only the peer may read, and takes ownership of it. The payload
+// is sent only on a mutual TLS connection whose peer passed VerifyPeer. Otherwise it is dropped and
+// counted, even if the connection was replaced while it was queued. A false result means that it
+// will not be sent.
 func (t *Transport) SendSecret(to uint64, payload []byte) bool {
-	p := t.table()[to]
+	p := t.peerTable()[to]
 	if p == nil {
 		t.metrics.noPeer[0].Add(1)
 		return false
@@ -30,14 +32,14 @@ func (t *Transport) SendSecret(to uint64, payload []byte) bool {
 	fit := s.link != nil && s.link.mutual && p.level.Load() > levelSecrets && len(payload) <= MaxSecretBytes
 	s.mu.Unlock()
 	if !fit {
-		s.drop(dropPlain, 1)
+		s.countDropped(dropPlain, 1)
 		return false
 	}
 	return s.send(item{kind: kindSecret, size: len(payload) + frameHeader, payload: payload})
 }
 
-// permitted drops the secrets from a batch that is about to go out on a connection which is not for them.
-func (s *stream) permitted(batch []item, l *link) []item {
+// dropUnsafeSecrets removes the secrets from a batch if the connection does not use mutual TLS.
+func (s *stream) dropUnsafeSecrets(batch []item, l *link) []item {
 	if l.mutual {
 		return batch
 	}
@@ -45,7 +47,7 @@ func (s *stream) permitted(batch []item, l *link) []item {
 	for i := range batch {
 		if batch[i].kind == kindSecret {
 			s.queue.done(batch[i : i+1])
-			s.drop(dropPlain, 1)
+			s.countDropped(dropPlain, 1)
 			continue
 		}
 		kept = append(kept, batch[i])
@@ -54,9 +56,10 @@ func (s *stream) permitted(batch []item, l *link) []item {
 	return kept
 }
 
-// mutual says whether both sides of a connection have shown a certificate, and VerifyPeer has agreed to that of the other one.
-func (t *Transport) mutual(conn net.Conn) bool {
+// isMutualTLS reports whether both sides presented a certificate and the peer's passed VerifyPeer.
+func (t *Transport) isMutualTLS(conn net.Conn) bool {
 	secure, ok := conn.(*tls.Conn)
-	shown := t.o.TLS == nil || t.o.TLS.ClientAuth == tls.RequireAndVerifyClientCert // else Dial and Secure see to it
+	// without Options.TLS, Dial and Secure ensure this
+	shown := t.o.TLS == nil || t.o.TLS.ClientAuth == tls.RequireAndVerifyClientCert
 	return ok && shown && t.o.VerifyPeer != nil && len(secure.ConnectionState().PeerCertificates) > 0
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// tap is a proxy before a node that keeps all that is sent to it, and can end its connections.
+// A tap is a proxy in front of a node that records its inbound traffic and can cut its connections.
 type tap struct {
 	listener net.Listener
 	mu       sync.Mutex
@@ -84,8 +84,8 @@ func (p *tap) saw(text string) bool {
 
 const secretText = "PRIVATE+KEY+the ledger's"
 
-// TestSecretsOverMutualTLS: a secret arrives where both sides have shown certificates, and cannot be read on the way. An older program
-// gets none.
+// TestSecretsOverMutualTLS checks that a secret arrives encrypted over mutual TLS and is not sent
+// to an older binary.
 func TestSecretsOverMutualTLS(t *testing.T) {
 	ca := newAuthority(t)
 	secure := func(id uint64, level uint16) func(*Options) {
@@ -99,25 +99,26 @@ func TestSecretsOverMutualTLS(t *testing.T) {
 		t.Fatalf("got %+v", g)
 	}
 	if line.saw(secretText) {
-		t.Error("it can be read on the way")
+		t.Error("the secret is readable on the wire")
 	}
 	eventually(t, "all are connected", func() bool { return a.Peers()[1].Connected })
 	if a.SendSecret(3, []byte(secretText)) || a.SendSecret(4, []byte(secretText)) || a.SendSecret(2, make([]byte, MaxSecretBytes+1)) {
-		t.Error("it is sent to an older program, or to nobody, or is too long")
+		t.Error("a secret was accepted for an older binary or an unknown peer, or despite its size")
 	}
 }
 
-// waiting has a secret wait that was handed over while there was a good connection.
-func (n *testNode) waiting(to uint64) {
-	n.table()[to].stream(Messages).send(item{kind: kindSecret, size: len(secretText) + frameHeader, payload: []byte(secretText)})
+// queueSecret queues a secret as if a mutual TLS connection had existed at the time.
+func (n *testNode) queueSecret(to uint64) {
+	n.peerTable()[to].stream(Messages).send(item{kind: kindSecret, size: len(secretText) + frameHeader, payload: []byte(secretText)})
 }
 
-// TestSecretsStayOffOtherConnections: whatever the connection lacks, the secret does not leave, and what is no secret does.
+// TestSecretsStayOffOtherConnections checks that a connection without full mutual TLS carries
+// ordinary frames but no secrets.
 func TestSecretsStayOffOtherConnections(t *testing.T) {
 	ca := newAuthority(t)
 	for name, change := range map[string]func(o *Options, id uint64){
 		"plain": func(*Options, uint64) {},
-		"nobody asks for the certificate": func(o *Options, id uint64) {
+		"no client certificate is required": func(o *Options, id uint64) {
 			o.TLS, o.VerifyPeer = ca.config(t, id), func(uint64, tls.ConnectionState) error { return nil }
 			o.TLS.ClientAuth = tls.NoClientCert
 		},
@@ -129,7 +130,7 @@ func TestSecretsStayOffOtherConnections(t *testing.T) {
 			b := start(t, 2, func(o *Options) { change(o, 2); o.Level = levelSecrets })
 			line := newTap(t, b.Addr().String())
 			a.SetPeers([]raft.Member{{ID: 2, RaftAddr: line.listener.Addr().String()}})
-			a.waiting(2)
+			a.queueSecret(2)
 			a.SendRequest(2, []byte("no secret"))
 			if g := b.inbox.next(t); string(g.payload) != "no secret" {
 				t.Fatalf("got %+v", g)
@@ -141,18 +142,18 @@ func TestSecretsStayOffOtherConnections(t *testing.T) {
 				t.Errorf("%v are dropped", got)
 			}
 			if line.saw(secretText) {
-				t.Error("it has left")
+				t.Error("the secret was sent")
 			}
 			eventually(t, "nothing counts as waiting", func() bool {
-				_, bytes := a.table()[2].stream(Messages).queue.load()
+				_, bytes := a.peerTable()[2].stream(Messages).queue.load()
 				return bytes == 0
 			})
 		})
 	}
 }
 
-// TestSecretsOverAChangingConnection: as with cluster.tls = "accept", the peer speaks TLS on one connection and not on the next. What
-// waited for the first is not sent on the second.
+// TestSecretsOverAChangingConnection has a peer use TLS on one connection but not the next, as with
+// cluster.tls = "accept". A secret queued for the first must not be sent on the second.
 func TestSecretsOverAChangingConnection(t *testing.T) {
 	ca := newAuthority(t)
 	var plain atomic.Bool
@@ -182,13 +183,13 @@ func TestSecretsOverAChangingConnection(t *testing.T) {
 	line := newTap(t, b.Addr().String())
 	a.SetPeers([]raft.Member{{ID: 2, RaftAddr: line.listener.Addr().String()}})
 	eventually(t, "all are connected", func() bool {
-		return a.Peers()[0].Connected && a.Peers()[0].Bulk && a.table()[2].stream(Entries).up()
+		return a.Peers()[0].Connected && a.Peers()[0].Bulk && a.peerTable()[2].stream(Entries).isConnected()
 	})
 	plain.Store(true)
 	line.cut()
 	eventually(t, "they are connected without TLS", func() bool {
 		a.SendSecret(2, []byte(secretText))
-		a.waiting(2)
+		a.queueSecret(2)
 		a.SendRequest(2, []byte("no secret"))
 		select {
 		case g := <-b.inbox:
@@ -201,6 +202,6 @@ func TestSecretsOverAChangingConnection(t *testing.T) {
 		}
 	})
 	if line.saw(secretText) {
-		t.Error("it has left")
+		t.Error("the secret was sent")
 	}
 }

@@ -1,30 +1,30 @@
 package transport
 
-// PeerStatus is how things stand with one peer.
+// PeerStatus describes the connections to one peer.
 type PeerStatus struct {
 	ID        uint64
-	Addr      string // where SetPeers says it listens; empty when it is only answered
-	Connected bool   // messages reach it
-	Bulk      bool   // so does bulk
-	Inbound   int    // connections that it has to us
-	LastError string // why there is no connection for messages; empty while there is one, and before the first attempt
+	Addr      string // address from SetPeers; empty for a reply-only peer
+	Connected bool   // the Messages connection is up
+	Bulk      bool   // the Bulk connection is up
+	Inbound   int    // number of connections from the peer
+	LastError string // why the Messages connection is down; empty while it is up and before the first attempt
 
-	SentBytes     uint64 // of both classes, as all that follows
+	SentBytes     uint64 // this and the following fields cover all classes
 	ReceivedBytes uint64
 	QueuedFrames  int
 	QueuedBytes   int
 	DroppedFrames uint64
 }
 
-// Peers tells how things stand with the peers, by ascending id.
+// Peers returns the status of each peer, by ascending ID.
 func (t *Transport) Peers() []PeerStatus {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	var all []PeerStatus
-	table := t.table()
-	for _, id := range ids(table) {
+	table := t.peerTable()
+	for _, id := range sortedIDs(table) {
 		p := table[id]
-		st := PeerStatus{ID: id, Inbound: p.inbound, Bulk: p.stream(Bulk).up()}
+		st := PeerStatus{ID: id, Inbound: p.inbound, Bulk: p.stream(Bulk).isConnected()}
 		for i, s := range p.streams {
 			st.SentBytes += s.sent.bytes.Load()
 			st.ReceivedBytes += p.received[i].bytes.Load()
@@ -47,10 +47,11 @@ func (t *Transport) Peers() []PeerStatus {
 	return all
 }
 
-// PeerLevel returns the Options.Level that a peer told when it last accepted a connection, which it does anew after every
-// start. False: it has accepted none since it became a peer.
-func (t *Transport) PeerLevel(id uint64) (level uint16, heard bool) {
-	p := t.table()[id]
+// PeerLevel returns the Options.Level that a peer reported when it last accepted a connection,
+// which it does after every restart. known is false if it has not accepted one since it became a
+// peer.
+func (t *Transport) PeerLevel(id uint64) (level uint16, known bool) {
+	p := t.peerTable()[id]
 	if p == nil {
 		return 0, false
 	}
@@ -58,8 +59,8 @@ func (t *Transport) PeerLevel(id uint64) (level uint16, heard bool) {
 	return uint16(max(v, 1) - 1), v > 0
 }
 
-// inbound is how many accepted connections are open.
-func (t *Transport) inbound() int {
+// inboundCount returns the number of open inbound connections.
+func (t *Transport) inboundCount() int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return len(t.conns)

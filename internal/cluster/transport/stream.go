@@ -13,49 +13,50 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/backoff"
 )
 
-// stream is what goes to one peer in one class: the queue, and the sender that owns the connection.
+// A stream is the outbound traffic to one peer in one class: its queue and the sender that owns the
+// connection.
 type stream struct {
-	t     *Transport
-	peer  *peer
-	id    uint64
-	class Class
-	log   *slog.Logger
-	queue *queue
-	nudge chan struct{} // holds a token when the peer may be within reach now
+	t      *Transport
+	peer   *peer
+	id     uint64
+	class  Class
+	log    *slog.Logger
+	queue  *queue
+	wakeup chan struct{} // signaled when the peer may have become reachable
 
 	// Owned by the sender goroutine.
 	failures int // consecutive failed connection attempts
 	rng      *rand.Rand
 
-	answers atomic.Bool // the peer is no member to us; it is only answered
-	large   atomic.Bool // something large is being written
+	replyOnly atomic.Bool // the peer is not a member and only receives replies
+	large     atomic.Bool // a large batch is being written
 
 	sent     counts
 	connects atomic.Uint64
 	breaks   atomic.Uint64
 	dropped  [dropReasons]atomic.Uint64
 
-	// Counts of the farWriter.
+	// Counters maintained by the farWriter.
 	plain, excess atomic.Uint64 // bytes
 	throttled     atomic.Int64  // nanoseconds
 
-	mu        sync.Mutex
-	addr      string // where SetPeers says the peer listens
-	said      string // where the peer itself says so
-	useSaid   bool   // which of the two comes next
-	connected bool
-	link      *link // while connected
-	lastErr   error
+	mu            sync.Mutex
+	addr          string // address from SetPeers
+	advertised    string // address that the peer advertised
+	useAdvertised bool   // which address to dial next
+	connected     bool
+	link          *link // while connected
+	lastErr       error
 }
 
 func newStream(t *Transport, p *peer, c Class) *stream {
 	id := p.id
 	return &stream{
 		t: t, peer: p, id: id, class: c,
-		log:   t.o.Logger.With("peer", id, "class", c.String()),
-		queue: newQueue(t.o.QueueFrames, t.o.QueueBytes),
-		nudge: make(chan struct{}, 1),
-		rng:   rand.New(rand.NewPCG(t.o.Seed^id<<8, uint64(c))),
+		log:    t.o.Logger.With("peer", id, "class", c.String()),
+		queue:  newQueue(t.o.QueueFrames, t.o.QueueBytes),
+		wakeup: make(chan struct{}, 1),
+		rng:    rand.New(rand.NewPCG(t.o.Seed^id<<8, uint64(c))),
 	}
 }
 
@@ -70,16 +71,16 @@ func (s *stream) send(it item) bool {
 		why = s.queue.push(it)
 	}
 	if why != dropNone {
-		s.drop(why, 1)
+		s.countDropped(why, 1)
 	}
 	return why == dropNone
 }
 
-func (s *stream) drop(why dropReason, frames int) { s.dropped[why].Add(uint64(frames)) }
+func (s *stream) countDropped(why dropReason, frames int) { s.dropped[why].Add(uint64(frames)) }
 
 func (s *stream) wake() {
 	select {
-	case s.nudge <- struct{}{}:
+	case s.wakeup <- struct{}{}:
 	default:
 	}
 }
@@ -88,105 +89,106 @@ func (s *stream) setAddr(addr string) {
 	s.mu.Lock()
 	changed := s.addr != addr
 	s.addr = addr
-	s.useSaid = s.useSaid && !changed
+	s.useAdvertised = s.useAdvertised && !changed
 	s.mu.Unlock()
 	if changed {
 		s.wake()
 	}
 }
 
-func (s *stream) setAnswers(yes bool) {
-	if s.answers.Swap(yes) != yes {
-		s.wake() // a ping tells the peer
+func (s *stream) setReplyOnly(yes bool) {
+	if s.replyOnly.Swap(yes) != yes {
+		s.wake() // the next ping informs the peer
 	}
 }
 
-func (s *stream) heardFrom(addr string) {
+func (s *stream) setAdvertised(addr string) {
 	s.mu.Lock()
-	s.said = addr
+	s.advertised = addr
 	s.mu.Unlock()
 	s.wake()
 }
 
-// target is the address to dial next, empty when none is known. After a failure it is the other one's turn: a member
-// that moved says so in its hello before the membership does.
-func (s *stream) target(failed bool) string {
+// nextAddr returns the address to dial, or "" if none is known. It alternates after each failure,
+// because a member that has moved advertises its new address before the membership reflects it.
+func (s *stream) nextAddr(failed bool) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if failed {
-		s.useSaid = !s.useSaid
+		s.useAdvertised = !s.useAdvertised
 	}
-	if s.said != "" && (s.useSaid || s.addr == "") {
-		return s.said
+	if s.advertised != "" && (s.useAdvertised || s.addr == "") {
+		return s.advertised
 	}
 	return s.addr
 }
 
-// run connects, sends and connects again until ctx ends. What waits is kept over one broken connection; when the peer
-// then cannot be reached, it is dropped, and so is what comes until it can.
+// run connects, sends and reconnects until ctx ends. Queued frames survive one broken connection.
+// If the peer is then unreachable, they are dropped, as are new frames until it is reachable again.
 func (s *stream) run(ctx context.Context) {
-	defer func() { s.drop(dropClosed, s.queue.shut(dropClosed)) }()
+	defer func() { s.countDropped(dropClosed, s.queue.rejectAll(dropClosed)) }()
 	for failed := false; ctx.Err() == nil; {
-		if !s.peer.takes(s.class) {
-			s.rest(ctx)
+		if !s.peer.supportsClass(s.class) {
+			s.waitForSupport(ctx)
 			continue
 		}
 		began := time.Now()
 		err := errNoAddress
-		addr := s.target(failed)
+		addr := s.nextAddr(failed)
 		if addr != "" {
-			err = s.session(ctx, addr)
+			err = s.dialAndSend(ctx, addr)
 		}
 		if ctx.Err() != nil {
 			return
 		}
-		failed = !s.up()
+		failed = !s.isConnected()
 		lasted := !failed && time.Since(began) > s.t.o.BackoffMax
-		s.ended(addr, err, lasted)
+		s.recordDisconnect(addr, err, lasted)
 		if lasted {
-			s.failures = 0 // it was a good connection: look at once whether the peer is back
+			s.failures = 0 // the connection was healthy, so redial immediately
 			continue
 		}
 		if failed {
-			s.giveUp()
+			s.dropUntilConnected()
 		}
-		s.pause(ctx)
+		s.waitToRetry(ctx)
 	}
 }
 
-// giveUp drops what waits, and what comes until there is a connection.
-func (s *stream) giveUp() {
-	dropped := s.queue.shut(dropDown)
-	s.drop(dropDown, dropped)
+// dropUntilConnected drops the queued frames and rejects new ones until there is a connection.
+func (s *stream) dropUntilConnected() {
+	dropped := s.queue.rejectAll(dropDown)
+	s.countDropped(dropDown, dropped)
 	if dropped > 0 {
-		s.t.broken(s.id, s.class)
+		s.t.notifyBroken(s.id, s.class)
 	}
 }
 
-// rest waits for news of a peer that does not take this class. Until then nothing comes here.
-func (s *stream) rest(ctx context.Context) {
-	s.giveUp()
-	s.queue.open() // for what comes once the peer takes it
+// waitForSupport waits for news of a peer that does not support this class. No frames are queued
+// meanwhile.
+func (s *stream) waitForSupport(ctx context.Context) {
+	s.dropUntilConnected()
+	s.queue.open() // accept frames as soon as the peer supports the class
 	select {
-	case <-s.nudge:
+	case <-s.wakeup:
 	case <-ctx.Done():
 	}
 }
 
 var errNoAddress = errors.New("no address is known")
 
-// session is the life of one connection, from dialling to its end.
-func (s *stream) session(ctx context.Context, addr string) error {
+// dialAndSend dials a connection and uses it until it closes.
+func (s *stream) dialAndSend(ctx context.Context, addr string) error {
 	l, err := s.t.dial(ctx, s, addr)
 	if err != nil {
 		return err
 	}
 	select {
-	case <-s.nudge: // answered by this connection
+	case <-s.wakeup: // this connection satisfies the wakeup
 	default:
 	}
-	s.setUp(l)
-	return s.pump(ctx, l)
+	s.markConnected(l)
+	return s.runConnection(ctx, l)
 }
 
 // nextRetryDelay counts a failed connection attempt and returns the time to wait before the next.
@@ -195,18 +197,18 @@ func (s *stream) nextRetryDelay() time.Duration {
 	return backoff.Delay(s.t.o.BackoffMin, s.t.o.BackoffMax, s.failures, s.rng.Float64())
 }
 
-func (s *stream) pause(ctx context.Context) {
+func (s *stream) waitToRetry(ctx context.Context) {
 	timer := time.NewTimer(s.nextRetryDelay())
 	defer timer.Stop()
 	select {
 	case <-timer.C:
-	case <-s.nudge:
+	case <-s.wakeup:
 		s.failures = 0
 	case <-ctx.Done():
 	}
 }
 
-func (s *stream) setUp(l *link) {
+func (s *stream) markConnected(l *link) {
 	s.connects.Add(1)
 	s.mu.Lock()
 	s.connected, s.link, s.lastErr = true, l, nil
@@ -220,33 +222,33 @@ func (s *stream) setUp(l *link) {
 	s.log.Log(context.Background(), level, "connected to peer", "addr", l.addr)
 }
 
-func (s *stream) up() bool {
+func (s *stream) isConnected() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.connected
 }
 
-// ended notes why there is no connection, and logs what is news.
-func (s *stream) ended(addr string, err error, lasted bool) {
+// recordDisconnect records why there is no connection, and logs the reason if it is new.
+func (s *stream) recordDisconnect(addr string, err error, lasted bool) {
 	s.mu.Lock()
 	was := s.connected
 	s.connected, s.link, s.lastErr = false, nil, err
 	s.mu.Unlock()
 	if was {
 		s.breaks.Add(1)
-		s.t.broken(s.id, s.class)
+		s.t.notifyBroken(s.id, s.class)
 	}
-	var no *refusedError
+	var no *rejectedError
 	switch {
 	case errors.As(err, &no):
-		s.t.metrics.refuse(no)
-		if no.byPeer && (no.reason == refusedAdmit || no.reason == refusedCluster) && s.t.o.Refused != nil {
+		s.t.metrics.countRejection(no)
+		if no.byPeer && (no.reason == rejectedAdmit || no.reason == rejectedCluster) && s.t.o.Refused != nil {
 			s.t.o.Refused(s.id, no.text)
 		}
 		if s.t.quiet.allow("refused " + strconv.FormatUint(s.id, 10) + no.Error()) {
-			msg := "we refuse a peer"
+			msg := "rejected a dialed peer"
 			if no.byPeer {
-				msg = "peer refused us"
+				msg = "peer rejected this node"
 			}
 			s.log.Warn(msg, "addr", addr, "reason", no.text)
 		}

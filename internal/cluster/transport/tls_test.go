@@ -19,7 +19,7 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// authority is a CA made for a test.
+// authority is a test CA.
 type authority struct {
 	cert *x509.Certificate
 	key  *ecdsa.PrivateKey
@@ -58,7 +58,7 @@ func newAuthority(t *testing.T) authority {
 	return authority{cert, key, pool}
 }
 
-// config is for a node whose certificate says that it is that node; both sides show one.
+// config returns a mutual TLS configuration with a certificate for the given node.
 func (a authority) config(t *testing.T, id uint64) *tls.Config {
 	cert, key := issue(t, &x509.Certificate{
 		Subject:     pkix.Name{CommonName: fmt.Sprintf("node-%d", id)},
@@ -101,32 +101,32 @@ func TestTLS(t *testing.T) {
 	}
 }
 
-// TestTLSRefuses: who has no certificate, one of another authority, one of another node, or no TLS, is not talked to;
-// neither side falls back.
-func TestTLSRefuses(t *testing.T) {
+// TestTLSRejects checks that a node is rejected if it has no certificate, one from another CA or
+// for another node, or no TLS, and that neither side falls back.
+func TestTLSRejects(t *testing.T) {
 	ca, foreign := newAuthority(t), newAuthority(t)
 	for _, tc := range []struct {
 		name string
 		peer func(*Options) // how node 1 differs
-		want refusal        // on node 2, which has TLS
+		want verdictCode    // on node 2, which has TLS
 	}{
-		{"plain", func(*Options) {}, refusedTLS},
-		{"no certificate", func(o *Options) { o.TLS = &tls.Config{RootCAs: ca.pool} }, refusedTLS},
+		{"plain", func(*Options) {}, rejectedTLS},
+		{"no certificate", func(o *Options) { o.TLS = &tls.Config{RootCAs: ca.pool} }, rejectedTLS},
 		{"another authority", func(o *Options) {
 			o.TLS = foreign.config(t, 1)
 			o.TLS.RootCAs = ca.pool
-		}, refusedTLS},
-		{"another node's certificate", func(o *Options) { o.TLS = ca.config(t, 3) }, refusedCert},
+		}, rejectedTLS},
+		{"another node's certificate", func(o *Options) { o.TLS = ca.config(t, 3) }, rejectedCert},
 		{"TLS 1.2", func(o *Options) {
 			o.TLS = ca.config(t, 1)
 			o.TLS.MinVersion, o.TLS.MaxVersion = tls.VersionTLS12, tls.VersionTLS12
-		}, refusedTLS},
+		}, rejectedTLS},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			reg := prometheus.NewRegistry()
 			b := start(t, 2, func(o *Options) { o.TLS, o.VerifyPeer, o.Registerer = ca.config(t, 2), verifyName, reg })
 			a := start(t, 1, func(o *Options) {
-				o.Handler = nil // so that node 2 meets it only here, as who accepts
+				o.Handler = nil // so that it is only ever the dialer
 				tc.peer(o)
 			})
 			a.SetPeers([]raft.Member{{ID: 2, RaftAddr: b.Addr().String()}})
@@ -153,7 +153,7 @@ func TestTLSRefuses(t *testing.T) {
 		b := start(t, 2, func(o *Options) { o.TLS = ca.config(t, 3) })
 		a := start(t, 1, func(o *Options) {
 			o.TLS, o.VerifyPeer, o.Registerer = ca.config(t, 1), verifyName, reg
-			o.Handler = nil // so that it meets the other one only as who dials
+			o.Handler = nil // so that it is only ever the dialer
 		})
 		a.SetPeers([]raft.Member{{ID: 2, RaftAddr: b.Addr().String()}})
 		eventually(t, "it is left", func() bool {
@@ -162,9 +162,9 @@ func TestTLSRefuses(t *testing.T) {
 	})
 }
 
-// TestResetsAreOneLine: connections that are reset during the handshake, as port scans do, are logged once.
+// TestResetsAreOneLine checks that handshake resets, as from port scans, are logged once.
 func TestResetsAreOneLine(t *testing.T) {
-	var log logBook
+	var log logRecorder
 	reg := prometheus.NewRegistry()
 	n := start(t, 1, func(o *Options) { o.TLS, o.Logger, o.Registerer = newAuthority(t).config(t, 1), log.logger(), reg })
 	const resets = 5

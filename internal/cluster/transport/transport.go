@@ -12,28 +12,30 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// Transport is one node's connections to its peers. Its methods may be called from any goroutine.
+// A Transport manages one node's connections to its peers. It is safe for concurrent use.
 type Transport struct {
 	o       Options
-	quiet   quiet // of lines about peers and this node
+	quiet   logLimiter // limits log lines about peers and this node
 	metrics metrics
-	// strangers keeps lines apart that anybody can cause, so that they cannot keep out the others.
-	strangers quiet
-	peers     atomic.Pointer[map[uint64]*peer] // changed by setTable only
-	wg        sync.WaitGroup                   // all goroutines
-	ctx       context.Context                  // ends with Close
-	stop      context.CancelFunc
+	// unknownLog separately limits the log lines that anyone can trigger, so that they cannot
+	// suppress the others.
+	unknownLog logLimiter
+	peers      atomic.Pointer[map[uint64]*peer] // modified only by setTable
+	wg         sync.WaitGroup                   // all goroutines
+	ctx        context.Context                  // canceled by Close
+	stop       context.CancelFunc
 
 	mu       sync.Mutex
-	handler  Handler // nil until something may be accepted
+	handler  Handler // nil until Start
 	closed   bool
-	conns    map[*inbound]struct{} // all that were accepted and are not gone
-	accepted uint64                // counts them
-	current  map[source]*inbound   // those whose hello was accepted
-	calls    map[string]int        // that are under way, by address
+	conns    map[*inbound]struct{} // open inbound connections
+	accepted uint64                // total inbound connections so far
+	current  map[source]*inbound   // connections whose hello was accepted
+	calls    map[string]int        // calls in flight, by address
 }
 
-// New makes a transport. With Options.Handler it accepts connections from now on. Until SetPeers it dials nobody.
+// New returns a Transport. If Options.Handler is set, it starts accepting connections. It dials no
+// peer until SetPeers.
 func New(o Options) (*Transport, error) {
 	o, err := o.withDefaults()
 	if err != nil {
@@ -57,7 +59,8 @@ func New(o Options) (*Transport, error) {
 	return t, nil
 }
 
-// Start begins to accept connections, for a transport that was made without a Handler. It is called once.
+// Start starts accepting connections on a Transport that was created without a Handler. It may be
+// called only once.
 func (t *Transport) Start(h Handler) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -65,18 +68,19 @@ func (t *Transport) Start(h Handler) error {
 	case t.closed:
 		return ErrClosed
 	case h == nil || t.handler != nil:
-		return errors.New("transport: Start needs one Handler, once")
+		return errors.New("transport: Start requires a Handler and may be called only once")
 	}
 	t.handler = h
-	t.wg.Go(t.accept)
+	t.wg.Go(t.acceptLoop)
 	return nil
 }
 
-// Addr is the address of the listener.
+// Addr returns the listener's address.
 func (t *Transport) Addr() net.Addr { return t.o.Listener.Addr() }
 
-// SetPeers says who the members are. This node is left out, others than those named are dropped, with what waits for
-// them; but a node that counts this one as a member, and is connected, can be answered for as long as it is.
+// SetPeers sets the members, ignoring this node. Other peers are removed and their queues dropped,
+// except that a node that considers this one a member can receive replies for as long as it stays
+// connected.
 func (t *Transport) SetPeers(members []raft.Member) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -89,26 +93,26 @@ func (t *Transport) SetPeers(members []raft.Member) {
 			continue
 		}
 		named[m.ID] = true
-		if p := t.table()[m.ID]; p != nil {
-			p.list(m.RaftAddr)
+		if p := t.peerTable()[m.ID]; p != nil {
+			p.markListed(m.RaftAddr)
 		} else {
 			t.addPeer(m.ID, true, m.RaftAddr, "")
 		}
-		t.table()[m.ID].where.Store(t.placeOf(m))
-		t.readmit(m.ID)
+		t.peerTable()[m.ID].location.Store(t.placementOf(m))
+		t.recheckAdmission(m.ID)
 	}
-	for id, p := range t.table() {
+	for id, p := range t.peerTable() {
 		switch {
 		case named[id]:
 		case p.inbound == 0:
 			t.dropPeer(p)
 		default:
-			p.unlist()
+			p.markUnlisted()
 		}
 	}
 }
 
-// Send queues a message for the node that it is for. What cannot be queued is dropped and counted.
+// Send queues a message for m.To. A message that cannot be queued is dropped and counted.
 func (t *Transport) Send(m raft.Message) {
 	c := Messages
 	if m.Kind.CarriesEntries() {
@@ -117,8 +121,8 @@ func (t *Transport) Send(m raft.Message) {
 	t.send(m.To, c, item{kind: kindMessage, size: messageBytes(m), message: m})
 }
 
-// SendRequest queues a request. One of raft.LargeBytes or more may arrive later than smaller ones that were sent after it.
-// False means that it was not and will not be sent. It belongs to the transport from now on.
+// SendRequest queues a request and takes ownership of payload. A request of at least
+// raft.LargeBytes may be overtaken by smaller ones. A false result means that it will not be sent.
 func (t *Transport) SendRequest(to uint64, payload []byte) bool {
 	c := Messages
 	if len(payload) >= raft.LargeBytes {
@@ -127,25 +131,25 @@ func (t *Transport) SendRequest(to uint64, payload []byte) bool {
 	return t.send(to, c, item{kind: kindRequest, size: len(payload) + frameHeader, payload: payload})
 }
 
-// SendBulk queues a bulk payload of at most MaxBulkBytes. False means that it was not and will not be sent: the queue is
-// full, or the peer unknown or out of reach. It belongs to the transport from now on.
+// SendBulk queues a payload of at most MaxBulkBytes and takes ownership of it. A false result means
+// that it will not be sent, because the queue is full or the peer is unknown or unreachable.
 func (t *Transport) SendBulk(to uint64, payload []byte) bool {
 	return t.send(to, Bulk, item{kind: kindBulk, size: len(payload) + frameHeader, payload: payload})
 }
 
 func (t *Transport) send(to uint64, c Class, it item) bool {
-	p := t.table()[to]
+	p := t.peerTable()[to]
 	if p == nil {
 		t.metrics.noPeer[c-Messages].Add(1)
 		return false
 	}
-	if !p.takes(c) {
+	if !p.supportsClass(c) {
 		c = Messages
 	}
 	return p.stream(c).send(it)
 }
 
-// Close ends all connections and returns when all goroutines are gone. What is queued is dropped.
+// Close closes all connections, drops queued frames, and waits for all goroutines to exit.
 func (t *Transport) Close() error {
 	t.mu.Lock()
 	if t.closed {
@@ -157,9 +161,9 @@ func (t *Transport) Close() error {
 	t.stop()
 	err := t.o.Listener.Close()
 	for in := range t.conns {
-		in.end(ErrClosed)
+		in.closeWith(ErrClosed)
 	}
-	for _, p := range t.table() {
+	for _, p := range t.peerTable() {
 		t.dropPeer(p)
 	}
 	t.mu.Unlock()
@@ -168,21 +172,22 @@ func (t *Transport) Close() error {
 	return err
 }
 
-// ids are those of a table, ascending.
-func ids(table map[uint64]*peer) []uint64 {
+// sortedIDs returns the IDs in a peer table in ascending order.
+func sortedIDs(table map[uint64]*peer) []uint64 {
 	return slices.Sorted(maps.Keys(table))
 }
 
-// broken passes on that frames of a class, to or from a peer, may be lost.
-func (t *Transport) broken(peer uint64, c Class) {
+// notifyBroken reports that frames of class c to or from a peer may have been lost.
+func (t *Transport) notifyBroken(peer uint64, c Class) {
 	if c != Bulk && t.o.Broken != nil {
 		t.o.Broken(peer)
 	}
 }
 
-// moving passes on that a large frame, to or from a peer, is getting on. It says nothing once the peer's connection for
-// messages has ended: the network may go on for a while to deliver what a process sent before its end.
-func (t *Transport) moving(peer uint64) {
+// notifyMoving reports that a large frame to or from a peer is making progress. It does nothing
+// once the peer's Messages connection has closed, because the network may keep delivering data from
+// a process that has exited.
+func (t *Transport) notifyMoving(peer uint64) {
 	if t.o.Moving == nil {
 		return
 	}

@@ -20,7 +20,7 @@ func heartbeat(from, to, context uint64) raft.Message {
 	}
 }
 
-// got is what a handler received, in order.
+// got is one frame received by a handler.
 type got struct {
 	from    uint64
 	kind    kind
@@ -28,7 +28,7 @@ type got struct {
 	payload []byte
 }
 
-// inbox is a Handler that hands on what it receives.
+// An inbox is a Handler that forwards frames to a channel.
 type inbox chan got
 
 func (h inbox) Receive(m raft.Message) { h <- got{from: m.From, kind: kindMessage, message: m} }
@@ -41,7 +41,7 @@ func (h inbox) ReceiveSecret(from uint64, p []byte) {
 	h <- got{from: from, kind: kindSecret, payload: p}
 }
 
-// next waits for what comes next.
+// next waits for the next frame.
 func (h inbox) next(t *testing.T) got {
 	t.Helper()
 	select {
@@ -130,6 +130,6 @@ func TestThreeNodesTalk(t *testing.T) {
 
 func closeAll(nodes ...*testNode) {
 	for _, n := range nodes {
-		_ = n.Close() // the cleanup of start reports errors
+		_ = n.Close() // the cleanup registered by start reports errors
 	}
 }

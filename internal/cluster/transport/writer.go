@@ -10,28 +10,29 @@ import (
 )
 
 const (
-	flushBytes  = 128 << 10 // frames gather in the buffer up to here
-	keepBytes   = 1 << 20   // a larger buffer is given back after use
-	directBytes = 32 << 10  // a payload from here on is written from where it lies
-	pieceBytes  = 256 << 10 // written at once, and then counted
+	flushBytes      = 128 << 10 // the buffer is flushed at this size
+	keepBytes       = 1 << 20   // a larger buffer is released after use
+	directBytes     = 32 << 10  // payloads of at least this size are written without copying
+	writeChunkBytes = 256 << 10 // bytes per write; counters are updated after each
 )
 
-// writer writes the frames of one way of a connection. One goroutine uses it.
+// A writer writes the frames of one direction of a connection. It is not safe for concurrent use.
 type writer struct {
 	conn    net.Conn
 	salt    salt
-	timeout time.Duration // 0: whoever reads the other way ends the connection when nothing moves
+	timeout time.Duration // if 0, the reader of the reverse direction detects stalls
 	number  uint64
 	buf     []byte
 	bytes   *atomic.Uint64
-	far     *farWriter // takes the place of conn and bytes, unless it is nil
+	far     *farWriter // if set, replaces conn and bytes
 }
 
-// message gathers a message, which it encodes straight into the buffer.
-func (w *writer) message(m raft.Message) error {
+// writeMessage encodes a message directly into the buffer.
+func (w *writer) writeMessage(m raft.Message) error {
 	at := len(w.buf)
 	if need := at + frameHeader + messageBytes(m); need > cap(w.buf) {
-		w.buf = raft.AppendData(make([]byte, 0, need), w.buf) // slices.Grow would clear a large buffer in one piece
+		// slices.Grow would clear a large buffer without yielding
+		w.buf = raft.AppendData(make([]byte, 0, need), w.buf)
 	}
 	w.buf = w.buf[:at+frameHeader]
 	w.buf = raft.AppendMessage(w.buf, m)
@@ -40,8 +41,8 @@ func (w *writer) message(m raft.Message) error {
 	return w.flushFrom(flushBytes)
 }
 
-// payload gathers any other frame. A large payload is not copied.
-func (w *writer) payload(k kind, p []byte) error {
+// writePayload buffers any other frame. A large payload is written without copying.
+func (w *writer) writePayload(k kind, p []byte) error {
 	at := len(w.buf)
 	w.buf = slices.Grow(w.buf, frameHeader)[:at+frameHeader]
 	putHeader(w.buf[at:], w.salt, k, w.number, p)
@@ -53,7 +54,7 @@ func (w *writer) payload(k kind, p []byte) error {
 	return w.flushFrom(flushBytes)
 }
 
-// flush writes what has gathered.
+// flush writes the buffered frames.
 func (w *writer) flush() error { return w.flushFrom(1) }
 
 func (w *writer) flushFrom(bytes int) error {
@@ -63,7 +64,7 @@ func (w *writer) flushFrom(bytes int) error {
 	return w.write(nil)
 }
 
-// write writes what has gathered and p behind it, piece by piece.
+// write writes the buffer followed by p, in chunks.
 func (w *writer) write(p []byte) error {
 	defer w.reset()
 	if w.far != nil {
@@ -75,7 +76,7 @@ func (w *writer) write(p []byte) error {
 				return err
 			}
 		}
-		n, err := w.send(nextPiece(&rest))
+		n, err := w.writeChunk(nextChunk(&rest))
 		w.bytes.Add(uint64(n))
 		if err != nil {
 			return err
@@ -90,8 +91,9 @@ func (w *writer) reset() {
 	}
 }
 
-// send writes a piece with one system call. Package socket makes that of a single buffer cheaper.
-func (w *writer) send(piece net.Buffers) (int64, error) {
+// writeChunk writes a chunk with one system call. Package socket has a faster path for a single
+// buffer.
+func (w *writer) writeChunk(piece net.Buffers) (int64, error) {
 	if len(piece) != 1 {
 		return piece.WriteTo(w.conn)
 	}
@@ -99,10 +101,10 @@ func (w *writer) send(piece net.Buffers) (int64, error) {
 	return int64(n), err
 }
 
-// nextPiece cuts the first pieceBytes, or what there is, from the buffers.
-func nextPiece(rest *net.Buffers) net.Buffers {
+// nextChunk removes and returns up to writeChunkBytes from the buffers.
+func nextChunk(rest *net.Buffers) net.Buffers {
 	var piece net.Buffers
-	room := pieceBytes
+	room := writeChunkBytes
 	for len(*rest) > 0 && room > 0 {
 		b := (*rest)[0]
 		n := min(len(b), room)
@@ -118,14 +120,14 @@ func nextPiece(rest *net.Buffers) net.Buffers {
 	return piece
 }
 
-// messageBytes is at least what m takes when encoded.
+// messageBytes returns an upper bound on the encoded size of m.
 func messageBytes(m raft.Message) int {
 	n := 256
 	for i := range m.Entries {
 		n += 32 + len(m.Entries[i].Data)
 	}
 	if m.Snapshot != nil {
-		// A membership: the most that its members and those that left can take.
+		// An upper bound for a membership, including removed members.
 		n += 4096 + len(m.Snapshot.Members.Members)*(64+2*raft.MaxAddrBytes)
 	}
 	return n

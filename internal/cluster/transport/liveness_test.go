@@ -11,8 +11,9 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// TestSilentPeerIsLeft: a peer that takes everything and shows no life is left and dialled again.
-func TestSilentPeerIsLeft(t *testing.T) {
+// TestSilentPeerIsRedialed checks that a peer that reads everything but sends no pongs is
+// disconnected and redialed.
+func TestSilentPeerIsRedialed(t *testing.T) {
 	l := listen(t)
 	defer func() { _ = l.Close() }()
 	a := start(t, 1, func(o *Options) { o.Keepalive, o.IdleTimeout = 5*time.Millisecond, 100*time.Millisecond })
@@ -30,9 +31,9 @@ func TestSilentPeerIsLeft(t *testing.T) {
 	}
 }
 
-// TestSilentSenderIsLeft: a connection on which nothing comes, not even a sign of life, is ended; so is one that stops
-// within a frame.
-func TestSilentSenderIsLeft(t *testing.T) {
+// TestSilentSenderIsDropped checks that an inbound connection is closed if it sends nothing or
+// stalls mid-frame.
+func TestSilentSenderIsDropped(t *testing.T) {
 	n := start(t, 1, func(o *Options) { o.Keepalive, o.IdleTimeout = 5*time.Millisecond, 60*time.Millisecond })
 	p := join(t, n, 2, Messages)
 	p.awaitEnd(t)
@@ -48,8 +49,9 @@ func TestSilentSenderIsLeft(t *testing.T) {
 	}
 }
 
-// TestIdleConnectionsLive: with nothing to send, keepalives carry all connections over many idle timeouts.
-func TestIdleConnectionsLive(t *testing.T) {
+// TestIdleConnectionsStayOpen checks that keepalives hold idle connections open for many idle
+// timeouts.
+func TestIdleConnectionsStayOpen(t *testing.T) {
 	idle := func(o *Options) {
 		o.Level = levelEntries
 		o.Keepalive, o.IdleTimeout = 2*time.Millisecond, 400*time.Millisecond
@@ -60,7 +62,7 @@ func TestIdleConnectionsLive(t *testing.T) {
 	eventually(t, "all six are up", func() bool { return up(a) && up(b) })
 	eventually(t, "several idle timeouts have passed", func() bool { return a.Peers()[0].SentBytes > 2*500*frameHeader })
 	for _, n := range []*testNode{a, b} {
-		for _, s := range n.table()[3-n.id].streams {
+		for _, s := range n.peerTable()[3-n.id].streams {
 			if got := s.connects.Load(); got != 1 {
 				t.Errorf("node %d connected %d times for %s", n.id, got, s.class)
 			}
@@ -68,8 +70,9 @@ func TestIdleConnectionsLive(t *testing.T) {
 	}
 }
 
-// TestRestartedPeerIsReachedAtOnce: with an hour between attempts, only the peer's own hello can be why it is dialled.
-func TestRestartedPeerIsReachedAtOnce(t *testing.T) {
+// TestRestartedPeerIsReachedImmediately uses a one-hour backoff, so only the peer's own hello can
+// trigger the dial.
+func TestRestartedPeerIsReachedImmediately(t *testing.T) {
 	slow := func(o *Options) { o.BackoffMin, o.BackoffMax = time.Hour, time.Hour }
 	a := start(t, 1, slow)
 	l := listen(t)
@@ -88,7 +91,8 @@ func TestRestartedPeerIsReachedAtOnce(t *testing.T) {
 	t.Logf("reached after %v", time.Since(began))
 }
 
-// TestUnreachablePeer: what cannot be sent is refused rather than kept, so that nothing old leaves when it is back.
+// TestUnreachablePeer checks that frames for an unreachable peer are rejected, so that nothing
+// stale is sent when it returns.
 func TestUnreachablePeer(t *testing.T) {
 	down := make(chan struct{}, 100)
 	var up chan struct{}
@@ -124,8 +128,9 @@ func TestUnreachablePeer(t *testing.T) {
 	}
 }
 
-// TestAnswerToUnknownNode: a node that nobody named can be answered while it is connected, and no longer.
-func TestAnswerToUnknownNode(t *testing.T) {
+// TestReplyToUnknownNode checks that an unlisted node can receive replies only while it is
+// connected.
+func TestReplyToUnknownNode(t *testing.T) {
 	a, b := start(t, 1, nil), start(t, 2, nil)
 	a.SetPeers([]raft.Member{{ID: 2, RaftAddr: b.Addr().String()}})
 	a.Send(heartbeat(1, 2, 1))
@@ -136,7 +141,7 @@ func TestAnswerToUnknownNode(t *testing.T) {
 	if g := a.inbox.next(t); g.from != 2 || g.message.Context != 2 {
 		t.Fatalf("got %+v", g)
 	}
-	b.SetPeers(nil) // says nothing about a node that is connected
+	b.SetPeers(nil) // does not affect a connected node
 	if !b.SendRequest(1, []byte("answer")) {
 		t.Fatal("a connected node cannot be answered")
 	}
@@ -148,22 +153,24 @@ func TestAnswerToUnknownNode(t *testing.T) {
 	}
 }
 
-// TestStrangersAreBounded: only so many nodes that nobody named are answered; members always get in.
-func TestStrangersAreBounded(t *testing.T) {
+// TestUnlistedPeersAreBounded checks the limit on unlisted peers, and that members are always
+// admitted.
+func TestUnlistedPeersAreBounded(t *testing.T) {
 	n := start(t, 1, func(o *Options) { o.Dial = func(context.Context, string) (net.Conn, error) { return nil, errCut } })
 	for id := uint64(2); id < 2+maxUnlisted; id++ {
 		join(t, n, id, Messages)
 	}
 	say := hello{class: Messages, cluster: testCluster, from: 1000, to: 1}
 	p, err := greet(t, dialRaw(t, n.Addr().String()), say)
-	if err != nil || p.answer.verdict != refusedFull {
+	if err != nil || p.answer.verdict != rejectedFull {
 		t.Fatalf("%+v, %v", p, err)
 	}
 	n.SetPeers([]raft.Member{{ID: 1000}})
 	join(t, n, 1000, Messages)
 }
 
-// TestMovedPeerIsFound: a member that says it listens elsewhere than SetPeers knows is found there.
+// TestMovedPeerIsFound checks that a member is reached at its advertised address if the one from
+// SetPeers is stale.
 func TestMovedPeerIsFound(t *testing.T) {
 	gone := listen(t)
 	_ = gone.Close()
@@ -175,8 +182,8 @@ func TestMovedPeerIsFound(t *testing.T) {
 	eventually(t, "the new one is found", func() bool { return a.Peers()[0].Connected && a.Peers()[0].Bulk })
 }
 
-// TestNewAddressIsDialled: SetPeers with another address ends the wait for the next attempt.
-func TestNewAddressIsDialled(t *testing.T) {
+// TestNewAddressIsDialed checks that SetPeers with a new address interrupts the backoff.
+func TestNewAddressIsDialed(t *testing.T) {
 	a := start(t, 1, func(o *Options) { o.BackoffMin, o.BackoffMax = time.Hour, time.Hour })
 	b := start(t, 2, nil)
 	a.SetPeers([]raft.Member{{ID: 2}})
@@ -197,14 +204,14 @@ func TestReachable(t *testing.T) {
 		"":                 "",
 		"nonsense":         "nonsense",
 	} {
-		if got := reachable(addr, remote); got != want {
+		if got := resolveAdvertised(addr, remote); got != want {
 			t.Errorf("%q from %v: %q, want %q", addr, remote, got, want)
 		}
 	}
 }
 
-// TestMembersForgetEachOther: two members that drop each other are rid of each other; as long as one still counts on the
-// other, it is answered.
+// TestMembersForgetEachOther checks that two members that remove each other disconnect, and that a
+// member receives replies while it still lists the other.
 func TestMembersForgetEachOther(t *testing.T) {
 	a, b := start(t, 1, nil), start(t, 2, nil)
 	introduce(a, b)
@@ -216,7 +223,7 @@ func TestMembersForgetEachOther(t *testing.T) {
 	a.SetPeers(nil)
 	eventually(t, "the other side knows that it is no member", func() bool { return b.Peers()[0].Inbound == 0 })
 	if !a.SendRequest(2, []byte("answer")) {
-		t.Fatal("who counts on this node cannot be answered")
+		t.Fatal("cannot reply to a node that lists this one")
 	}
 	b.inbox.next(t)
 	introduce(a, b)

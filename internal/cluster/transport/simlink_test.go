@@ -8,13 +8,13 @@ import (
 	"time"
 )
 
-// line is what connections share on their way to another node: so many bytes a second, a length, and packets that are
-// lost and sent again, which hold up what follows on their connection.
-type line struct {
-	rate  int           // bytes a second
+// A simLink simulates a network link shared by connections, with limited bandwidth, latency, and
+// packet loss whose retransmission blocks the rest of that connection.
+type simLink struct {
+	rate  int           // bytes per second
 	delay time.Duration // one way
-	loss  float64       // of packets
-	again time.Duration // after which a lost one comes again
+	loss  float64       // packet loss probability
+	again time.Duration // retransmission delay
 
 	mu   sync.Mutex
 	free time.Time // when the next packet may leave
@@ -23,16 +23,16 @@ type line struct {
 
 const (
 	packetBytes = 1448
-	wireBytes   = 64 << 10 // what a connection has on its way before a writer must wait
+	wireBytes   = 64 << 10 // bytes in flight per connection before a writer blocks
 )
 
-// dial is an Options.Dial over the line. The way back is neither slow nor long.
-func (l *line) dial(ctx context.Context, addr string) (net.Conn, error) {
+// dial is an Options.Dial over the link. The reverse direction has no limit or delay.
+func (l *simLink) dial(ctx context.Context, addr string) (net.Conn, error) {
 	conn, err := dialTCP(ctx, addr)
 	if err != nil {
 		return nil, err
 	}
-	c := &lineConn{Conn: conn, line: l, packets: make(chan packet, wireBytes/packetBytes), closed: make(chan struct{})}
+	c := &simLinkConn{Conn: conn, simLink: l, packets: make(chan packet, wireBytes/packetBytes), closed: make(chan struct{})}
 	go c.carry()
 	return c, nil
 }
@@ -42,20 +42,20 @@ type packet struct {
 	due  time.Time
 }
 
-type lineConn struct {
+type simLinkConn struct {
 	net.Conn
-	line    *line
+	simLink *simLink
 	packets chan packet
 	closed  chan struct{}
 	once    sync.Once
 }
 
-func (c *lineConn) Write(b []byte) (int, error) {
+func (c *simLinkConn) Write(b []byte) (int, error) {
 	for n := 0; n < len(b); {
 		p := packet{data: append([]byte(nil), b[n:min(len(b), n+packetBytes)]...)}
 		var leaves time.Time
-		leaves, p.due = c.line.book(len(p.data))
-		time.Sleep(time.Until(leaves)) // the narrowness of the line
+		leaves, p.due = c.simLink.reserveSlot(len(p.data))
+		time.Sleep(time.Until(leaves)) // simulates bandwidth
 		select {
 		case c.packets <- p:
 			n += len(p.data)
@@ -66,8 +66,8 @@ func (c *lineConn) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// book takes the next turn on the line, for whoever comes next.
-func (l *line) book(bytes int) (leaves, due time.Time) {
+// reserveSlot reserves the next transmission slot on the link.
+func (l *simLink) reserveSlot(bytes int) (leaves, due time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if now := time.Now(); l.free.Before(now) {
@@ -82,11 +82,11 @@ func (l *line) book(bytes int) (leaves, due time.Time) {
 	return leaves, due
 }
 
-func (c *lineConn) carry() {
+func (c *simLinkConn) carry() {
 	for {
 		select {
 		case p := <-c.packets:
-			time.Sleep(time.Until(p.due)) // the length of the line
+			time.Sleep(time.Until(p.due)) // simulates latency
 			if _, err := c.Conn.Write(p.data); err != nil {
 				_ = c.Close()
 				return
@@ -97,7 +97,7 @@ func (c *lineConn) carry() {
 	}
 }
 
-func (c *lineConn) Close() error {
+func (c *simLinkConn) Close() error {
 	c.once.Do(func() { close(c.closed) })
 	return c.Conn.Close()
 }

@@ -20,19 +20,19 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// logBook keeps log lines.
-type logBook struct {
+// A logRecorder records log lines.
+type logRecorder struct {
 	mu  sync.Mutex
 	buf bytes.Buffer
 }
 
-func (l *logBook) Write(b []byte) (int, error) {
+func (l *logRecorder) Write(b []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.buf.Write(b)
 }
 
-func (l *logBook) count(parts ...string) int {
+func (l *logRecorder) count(parts ...string) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	n := 0
@@ -48,24 +48,24 @@ line:
 	return n
 }
 
-func (l *logBook) logger() *slog.Logger { return slog.New(slog.NewTextHandler(l, nil)) }
+func (l *logRecorder) logger() *slog.Logger { return slog.New(slog.NewTextHandler(l, nil)) }
 
-// TestRefusals: who must not be talked to is refused, counted, told why, and named in one line on both sides; attempts
-// that repeat add none.
-func TestRefusals(t *testing.T) {
+// TestRejections checks that an unacceptable node is rejected, counted and told why, and that each
+// side logs one line however often it retries.
+func TestRejections(t *testing.T) {
 	other := raft.ClusterID{9}
 	for _, tc := range []struct {
 		name     string
 		acceptor func(*Options)
 		dialler  func(*Options)
-		as       uint64 // the id under which node 1 looks for node 2
-		want     refusal
+		as       uint64 // the ID that node 1 uses for node 2
+		want     verdictCode
 		says     string
 	}{
-		{"other cluster", nil, func(o *Options) { o.Cluster = other }, 2, refusedCluster,
+		{"other cluster", nil, func(o *Options) { o.Cluster = other }, 2, rejectedCluster,
 			"node 2 belongs to cluster " + testCluster.String() + ", node 1 to cluster " + other.String()},
-		{"other node", nil, nil, 3, refusedTo, "this is node 2, not node 3"},
-		{"own id", nil, func(o *Options) { o.ID = 2 }, 2, refusedOwnID, ""},
+		{"other node", nil, nil, 3, rejectedTo, "this is node 2, not node 3"},
+		{"own id", nil, func(o *Options) { o.ID = 2 }, 2, rejectedOwnID, ""},
 		{"not admitted", func(o *Options) {
 			o.Admit = func(id, instance uint64) error {
 				if id != 1 || instance != 101 {
@@ -73,11 +73,11 @@ func TestRefusals(t *testing.T) {
 				}
 				return errors.New("its data was replaced; remove node 1 and join it anew")
 			}
-		}, nil, 2, refusedAdmit, "its data was replaced; remove node 1 and join it anew"},
+		}, nil, 2, rejectedAdmit, "its data was replaced; remove node 1 and join it anew"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			var log1, log2 logBook
-			var heard atomic.Value // what the one that was refused was told of it
+			var log1, log2 logRecorder
+			var heard atomic.Value // the reason reported to the rejected node
 			reg1, reg2 := prometheus.NewRegistry(), prometheus.NewRegistry()
 			b := start(t, 2, func(o *Options) {
 				o.Logger, o.Registerer = log2.logger(), reg2
@@ -92,10 +92,10 @@ func TestRefusals(t *testing.T) {
 					tc.dialler(o)
 				}
 			})
-			if tc.want == refusedOwnID {
-				// It would never dial itself: say by hand that it is node 2.
+			if tc.want == rejectedOwnID {
+				// A transport never dials its own ID, so send the hello manually.
 				p, err := greet(t, dialRaw(t, b.Addr().String()), hello{class: Messages, cluster: testCluster, from: 2, to: 2})
-				if err != nil || p.answer.verdict != refusedOwnID {
+				if err != nil || p.answer.verdict != rejectedOwnID {
 					t.Fatalf("%+v, %v", p, err)
 				}
 				eventually(t, "it is counted", func() bool {
@@ -109,9 +109,9 @@ func TestRefusals(t *testing.T) {
 				return metric(t, reg1, "refused_by_peer_total", reason) > 5 &&
 					metric(t, reg2, "refused_total", reason) > 5
 			})
-			// One connection may be counted and about to be told of while others are counted after it.
-			toldTo := func() int { return log1.count("peer refused us", b.Addr().String(), tc.says) }
-			toldBy := func() int { return log2.count("refused a peer", "peer=1", tc.says) }
+			// A connection may be counted but not yet logged while later ones are counted.
+			toldTo := func() int { return log1.count("peer rejected this node", b.Addr().String(), tc.says) }
+			toldBy := func() int { return log2.count("rejected a peer", "peer=1", tc.says) }
 			eventually(t, "both sides tell of it", func() bool { return toldTo() > 0 && toldBy() > 0 })
 			if n := toldTo(); n != 1 {
 				t.Errorf("%d lines on the side that was refused:\n%s", n, log1.buf.String())
@@ -124,7 +124,7 @@ func TestRefusals(t *testing.T) {
 				return !st.Connected && strings.Contains(st.LastError, "refused us")
 			})
 			told, _ := heard.Load().(string)
-			if forWhoItIs := tc.want == refusedAdmit || tc.want == refusedCluster; forWhoItIs != (told != "") ||
+			if forWhoItIs := tc.want == rejectedAdmit || tc.want == rejectedCluster; forWhoItIs != (told != "") ||
 				forWhoItIs && (!strings.HasPrefix(told, "2 ") || !strings.Contains(told, tc.says)) {
 				t.Errorf("it was told %q", told)
 			}
@@ -135,17 +135,18 @@ func TestRefusals(t *testing.T) {
 	}
 }
 
-// TestDiallerJudgesToo: a node that answers as another one, or of another cluster, or that is not admitted, is left.
-func TestDiallerJudgesToo(t *testing.T) {
+// TestDialerValidatesReply checks that the dialer disconnects from a node with the wrong ID or
+// cluster, or one that is not admitted.
+func TestDialerValidatesReply(t *testing.T) {
 	for _, tc := range []struct {
 		name   string
-		answer answer
-		want   refusal
+		answer helloReply
+		want   verdictCode
 	}{
-		{"another node", answer{cluster: testCluster, from: 3, to: 1}, refusedTo},
-		{"for another node", answer{cluster: testCluster, from: 2, to: 7}, refusedTo},
-		{"another cluster", answer{cluster: raft.ClusterID{8}, from: 2, to: 1}, refusedCluster},
-		{"not admitted", answer{cluster: testCluster, from: 2, to: 1, instance: 666}, refusedAdmit},
+		{"another node", helloReply{cluster: testCluster, from: 3, to: 1}, rejectedTo},
+		{"for another node", helloReply{cluster: testCluster, from: 2, to: 7}, rejectedTo},
+		{"another cluster", helloReply{cluster: raft.ClusterID{8}, from: 2, to: 1}, rejectedCluster},
+		{"not admitted", helloReply{cluster: testCluster, from: 2, to: 1, instance: 666}, rejectedAdmit},
 	} {
 		reg := prometheus.NewRegistry()
 		l := listen(t)
@@ -184,7 +185,8 @@ func TestDiallerJudgesToo(t *testing.T) {
 	}
 }
 
-// TestHostileBytes: whatever a connection sends that a sender would not send ends it, is counted, and reaches nobody.
+// TestHostileBytes checks that any invalid input closes the connection, is counted and is not
+// delivered.
 func TestHostileBytes(t *testing.T) {
 	reg := prometheus.NewRegistry()
 	n := start(t, 1, func(o *Options) { o.Registerer, o.MaxFrameBytes = reg, 1<<20 })
@@ -230,7 +232,7 @@ func TestHostileBytes(t *testing.T) {
 		}, badHeader},
 		{"half a frame", Messages, func(p *rawPeer) []byte {
 			return encode(t, p.out, frame{kindRequest, make([]byte, 5000)})[:3000]
-		}, badHalf},
+		}, badTruncated},
 		{"changed on the way", Messages, func(p *rawPeer) []byte {
 			b := encode(t, p.out, frame{kindRequest, make([]byte, 5000)})
 			b[3000] ^= 4
@@ -241,11 +243,12 @@ func TestHostileBytes(t *testing.T) {
 			before := metric(t, reg, "bad_frames_total", "reason="+string(tc.want))
 			p := join(t, n, 2, tc.class)
 			_, err := p.Write(tc.bytes(p))
-			if err != nil && !errors.Is(err, syscall.EPIPE) && !errors.Is(err, syscall.ECONNRESET) { // it ends at the header
+			// the connection is closed after the header
+			if err != nil && !errors.Is(err, syscall.EPIPE) && !errors.Is(err, syscall.ECONNRESET) {
 				t.Fatal(err)
 			}
-			if tc.want == badHalf {
-				// An end, and no reset, which it would be if a sign of life has come and is not read.
+			if tc.want == badTruncated {
+				// Half-close, because a full close with an unread pong would send a reset.
 				if err := p.Conn.(*net.TCPConn).CloseWrite(); err != nil {
 					t.Fatal(err)
 				}
@@ -259,7 +262,7 @@ func TestHostileBytes(t *testing.T) {
 			}
 		})
 	}
-	// A good peer is heard all the same.
+	// A valid peer is unaffected.
 	p := join(t, n, 2, Messages)
 	if _, err := p.Write(encode(t, p.out, frame{kindRequest, []byte("good")})); err != nil {
 		t.Fatal(err)
@@ -269,7 +272,8 @@ func TestHostileBytes(t *testing.T) {
 	}
 }
 
-// TestReplayAcrossConnections: what was taken on one connection is not taken on another, though all else is the same.
+// TestReplayAcrossConnections checks that a frame from one connection is rejected on another,
+// otherwise identical one.
 func TestReplayAcrossConnections(t *testing.T) {
 	n := start(t, 1, nil)
 	p := join(t, n, 2, Messages)
@@ -288,7 +292,8 @@ func TestReplayAcrossConnections(t *testing.T) {
 	}
 }
 
-// TestFloodOfSilentConnections: they do not keep a member out, and neither do they stay.
+// TestFloodOfSilentConnections checks that silent connections neither lock out a member nor stay
+// open.
 func TestFloodOfSilentConnections(t *testing.T) {
 	reg := prometheus.NewRegistry()
 	const most = 6
@@ -307,14 +312,14 @@ func TestFloodOfSilentConnections(t *testing.T) {
 	eventually(t, "all but the newest have given way", func() bool {
 		return metric(t, reg, "refused_total", "reason=connections") == 5*most+1-most
 	})
-	if got := n.inbound(); got > most {
+	if got := n.inboundCount(); got > most {
 		t.Errorf("%d connections are open, at most %d", got, most)
 	}
-	// Those that said hello stay: with no silent one left, a newcomer is closed.
+	// Connections that sent a hello are never evicted, so a new one is closed.
 	for _, c := range silent {
 		_ = c.Close()
 	}
-	eventually(t, "the silent ones are gone", func() bool { return n.inbound() == 1 })
+	eventually(t, "the silent ones are gone", func() bool { return n.inboundCount() == 1 })
 	for id := uint64(3); id < 2+most; id++ {
 		join(t, n, id, Messages)
 	}
@@ -328,8 +333,9 @@ func TestFloodOfSilentConnections(t *testing.T) {
 	}
 }
 
-// TestStrangersHaveTheirOwnBound: silent connections take few file descriptors, and members do not count among them.
-func TestStrangersHaveTheirOwnBound(t *testing.T) {
+// TestPendingHellosHaveTheirOwnLimit checks that silent connections use few file descriptors and
+// that members do not count toward that limit.
+func TestPendingHellosHaveTheirOwnLimit(t *testing.T) {
 	n := start(t, 1, func(o *Options) { o.MaxStrangers, o.HandshakeTimeout = 2, time.Hour })
 	for id := uint64(2); id < 5; id++ {
 		join(t, n, id, Messages)
@@ -341,10 +347,10 @@ func TestStrangersHaveTheirOwnBound(t *testing.T) {
 	for _, p := range silent[:8] {
 		p.awaitEnd(t)
 	}
-	eventually(t, "three members and two strangers are left", func() bool { return n.inbound() == 5 })
+	eventually(t, "three members and two silent connections are left", func() bool { return n.inboundCount() == 5 })
 }
 
-// TestSlowHello: a connection that never finishes its hello is ended, though it sends a byte now and then.
+// TestSlowHello checks that a connection that trickles its hello is closed.
 func TestSlowHello(t *testing.T) {
 	reg := prometheus.NewRegistry()
 	n := start(t, 1, func(o *Options) { o.Registerer, o.HandshakeTimeout = reg, 50*time.Millisecond })
@@ -352,7 +358,7 @@ func TestSlowHello(t *testing.T) {
 	b := hello{class: Messages, cluster: testCluster, from: 2, to: 1}.append(nil)
 	for i := range b[:len(b)-1] {
 		if _, err := p.Write(b[i : i+1]); err != nil {
-			break // ended meanwhile, which is right
+			break // closed by the node, as expected
 		}
 		if i%8 == 7 {
 			time.Sleep(10 * time.Millisecond) // the slowness under test
@@ -362,19 +368,19 @@ func TestSlowHello(t *testing.T) {
 	eventually(t, "it is counted", func() bool { return metric(t, reg, "refused_total", "reason=slow") == 1 })
 }
 
-// TestStrangersCannotFillTheLog: however many things there are to say about strangers, few are said, and they do not keep
-// out what there is to say about peers.
-func TestStrangersCannotFillTheLog(t *testing.T) {
-	var log logBook
+// TestUnknownPeersCannotFillTheLog checks that log lines about unknown peers are limited and do not
+// suppress lines about members.
+func TestUnknownPeersCannotFillTheLog(t *testing.T) {
+	var log logRecorder
 	n := start(t, 1, func(o *Options) { o.Logger, o.BackoffMin, o.BackoffMax = log.logger(), time.Hour, time.Hour })
 	for id := uint64(2); id < 2*quietKeys; id++ {
 		p, err := greet(t, dialRaw(t, n.Addr().String()), hello{class: Messages, cluster: raft.ClusterID{9}, from: id, to: 1})
-		if err != nil || p.answer.verdict != refusedCluster {
+		if err != nil || p.answer.verdict != rejectedCluster {
 			t.Fatalf("%+v, %v", p, err)
 		}
 		_ = p.Close()
 	}
-	if got := log.count("refused a peer"); got != quietKeys {
+	if got := log.count("rejected a peer"); got != quietKeys {
 		t.Errorf("%d lines, want %d", got, quietKeys)
 	}
 	n.SetPeers([]raft.Member{{ID: 2}})

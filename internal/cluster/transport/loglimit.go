@@ -11,14 +11,15 @@ const (
 	quietKeys = 256
 )
 
-// quiet keeps lines that repeat out of the log: the same one at most once, and no more than quietKeys in quietFor.
-type quiet struct {
+// A logLimiter suppresses repeated log lines. In each quietFor it allows a key once, and at most
+// quietKeys distinct keys.
+type logLimiter struct {
 	mu   sync.Mutex
 	seen map[string]time.Time
 }
 
-// allow says whether the line with that key may be written now.
-func (q *quiet) allow(key string) bool {
+// allow reports whether the line with this key may be logged now.
+func (q *logLimiter) allow(key string) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	now := time.Now()
@@ -38,8 +39,8 @@ func (q *quiet) allow(key string) bool {
 	return true
 }
 
-// forget lets the line be written when it comes next.
-func (q *quiet) forget(key string) {
+// forget allows the next line with this key.
+func (q *logLimiter) forget(key string) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	delete(q.seen, key)

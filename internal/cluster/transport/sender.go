@@ -8,27 +8,27 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// pump sends what the queue holds until the connection ends, and returns why it did.
-func (s *stream) pump(ctx context.Context, l *link) error {
+// runConnection sends queued frames until the connection closes, and returns the reason.
+func (s *stream) runConnection(ctx context.Context, l *link) error {
 	stop := context.AfterFunc(ctx, func() { _ = l.raw.Close() })
 	defer stop()
 	dead := make(chan error, 1)
-	go func() { dead <- s.listen(l) }()
+	go func() { dead <- s.readPongs(l) }()
 
-	err := s.write(ctx, l, dead)
-	_ = l.raw.Close() // ends listen
+	err := s.writeLoop(ctx, l, dead)
+	_ = l.raw.Close() // stops readPongs
 	if err == nil {
 		return <-dead
 	}
 	if was := <-dead; ctx.Err() == nil && !isClosed(was) {
-		return was // what ended the connection, rather than that it was found closed
+		return was // the root cause, rather than the resulting write error
 	}
 	return err
 }
 
-// write takes from the queue and writes; several frames leave in one write when they have gathered. It returns nil
-// when listen has ended.
-func (s *stream) write(ctx context.Context, l *link, dead chan error) error {
+// writeLoop writes queued frames, batching those that have accumulated. It returns nil when
+// readPongs has returned.
+func (s *stream) writeLoop(ctx context.Context, l *link, dead chan error) error {
 	w := &writer{conn: l.conn, salt: l.out, bytes: &s.sent.bytes}
 	ticker := time.NewTicker(s.t.o.Keepalive)
 	defer ticker.Stop()
@@ -38,33 +38,33 @@ func (s *stream) write(ctx context.Context, l *link, dead chan error) error {
 		select {
 		case <-ticker.C:
 			ping = true
-		case <-s.nudge: // it dialled us; is it still the same at the other end of this connection?
+		case <-s.wakeup: // the peer dialed this node, so check that this connection is still alive
 			ping = true
 		default:
 		}
-		if batch = s.queue.take(batch[:0], flushBytes); len(batch) == 0 && !ping {
+		if batch = s.queue.takeBatch(batch[:0], flushBytes); len(batch) == 0 && !ping {
 			select {
 			case <-s.queue.ready:
 				continue
 			case <-ticker.C:
-			case <-s.nudge:
+			case <-s.wakeup:
 			case err := <-dead:
 				dead <- err
 				return nil
 			case <-ctx.Done():
 				return ctx.Err()
 			}
-			if batch = s.queue.take(batch[:0], flushBytes); len(batch) == 0 {
+			if batch = s.queue.takeBatch(batch[:0], flushBytes); len(batch) == 0 {
 				ping = true
 			}
 		}
-		batch = s.permitted(batch, l)
+		batch = s.dropUnsafeSecrets(batch, l)
 		s.large.Store(bytesOf(batch) >= raft.LargeBytes)
 		err := s.writeBatch(ctx, w, l, batch, ping)
 		s.large.Store(false)
 		s.queue.done(batch)
 		if err != nil {
-			s.drop(dropBroken, len(batch))
+			s.countDropped(dropBroken, len(batch))
 			return fmt.Errorf("write: %w", err)
 		}
 		s.sent.frames.Add(uint64(len(batch)))
@@ -80,40 +80,40 @@ func bytesOf(batch []item) (sum int) {
 }
 
 func (s *stream) writeBatch(ctx context.Context, w *writer, l *link, batch []item, ping bool) error {
-	if err := s.goFar(ctx, w, l); err != nil {
+	if err := s.maybeEnableFar(ctx, w, l); err != nil {
 		return err
 	}
 	for i := range batch {
 		var err error
 		switch it := &batch[i]; it.kind {
 		case kindMessage:
-			err = w.message(it.message)
+			err = w.writeMessage(it.message)
 		case kindSecret:
-			err = w.secret(it.payload)
+			err = w.writeSecret(it.payload)
 		default:
-			err = w.payload(it.kind, it.payload)
+			err = w.writePayload(it.kind, it.payload)
 		}
 		if err != nil {
 			return err
 		}
 	}
 	if ping {
-		if err := s.probe(w, l); err != nil {
+		if err := s.sendProbe(w, l); err != nil {
 			return err
 		}
 		k := kindPing
-		if s.answers.Load() {
-			k = kindAnswers
+		if s.replyOnly.Load() {
+			k = kindReplyOnlyPing
 		}
-		if err := w.payload(k, nil); err != nil {
+		if err := w.writePayload(k, nil); err != nil {
 			return err
 		}
 	}
 	return w.flush()
 }
 
-// listen reads the peer's signs of life, and returns when they stay away or the connection ends.
-func (s *stream) listen(l *link) error {
+// readPongs reads the peer's keepalive replies until they time out or the connection closes.
+func (s *stream) readPongs(l *link) error {
 	r := &reader{
 		r: l.r, salt: l.back, limits: pongLimits,
 		arm:   func(bool) error { return l.conn.SetReadDeadline(time.Now().Add(s.t.o.IdleTimeout)) },
@@ -123,14 +123,14 @@ func (s *stream) listen(l *link) error {
 		k, payload, err := r.next()
 		if err != nil {
 			s.t.metrics.badFrame(err)
-			_ = l.raw.Close() // a write that hangs must end
-			return ending(err, s.t.o.IdleTimeout)
+			_ = l.raw.Close() // unblock a pending write
+			return describeClose(err, s.t.o.IdleTimeout)
 		}
 		if k == kindEcho {
-			s.echoed(l, payload)
+			s.recordEcho(l, payload)
 		}
 		if s.class == Entries && s.large.Load() {
-			s.t.moving(s.id)
+			s.t.notifyMoving(s.id)
 		}
 	}
 }
