@@ -13,7 +13,7 @@ import (
 // compactions pass all of their errors to it.
 type corruptionReporter struct {
 	dir          *directory
-	file, object func(error) // Options.Damaged and Options.ObjectDamaged; may be nil
+	file, object func(error) // the corruption callbacks of Options; may be nil
 
 	mu    sync.Mutex
 	files map[string]bool // files already reported, so bounded by the file count; guarded by mu

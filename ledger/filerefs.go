@@ -16,7 +16,8 @@ type fileRefs struct {
 	pins     map[string]int // number of stagings and moves, by segment ID; guarded by mu
 }
 
-// newFileRefs returns an empty table. It calls wake, which must not block, when a file may have become removable.
+// newFileRefs returns an empty table. It calls wake, which must not block, when a file may have
+// become removable.
 func newFileRefs(wake func()) *fileRefs {
 	return &fileRefs{wake: wake, held: make(map[string]int), pins: make(map[string]int)}
 }

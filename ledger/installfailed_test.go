@@ -24,7 +24,8 @@ func TestNoFlushAfterFailedInstall(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	for len(l.peekView().sealed) == 0 || l.peekView().sealed[0].recorded == nil { // the second segment waits for its flush
+	// the second segment waits for its flush
+	for len(l.peekView().sealed) == 0 || l.peekView().sealed[0].recorded == nil {
 		mustApply(t, l, l.AppliedIndex()+1, c.log[l.AppliedIndex()])
 	}
 	s := stage(t, leader.l, l, StageOptions{})

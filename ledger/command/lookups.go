@@ -37,9 +37,9 @@ const lookupsVersion = 1
 
 // Encoded lookup states.
 const (
-	foundNothing byte = iota
-	foundTombstone
-	foundLive
+	lookupAbsent byte = iota
+	lookupTombstone
+	lookupLive
 )
 
 var errLookups = errors.New("ledger: lookups do not match the command")
@@ -90,12 +90,12 @@ func (f *Findings) append(b []byte) []byte {
 	for _, x := range f.Newest {
 		switch {
 		case !x.Exists:
-			b = append(b, foundNothing)
+			b = append(b, lookupAbsent)
 			continue
 		case x.Live:
-			b = append(b, foundLive)
+			b = append(b, lookupLive)
 		default:
-			b = append(b, foundTombstone)
+			b = append(b, lookupTombstone)
 		}
 		b = binary.AppendUvarint(b, x.Seq)
 	}
@@ -122,11 +122,11 @@ func decodeLookups(d *wire.Decoder, ops []Op) (f Findings) {
 
 func decodeLookup(d *wire.Decoder, size uint64) (x Finding) {
 	state := d.U8()
-	if state == foundNothing {
+	if state == lookupAbsent {
 		return x
 	}
-	x = Finding{Exists: true, Live: state == foundLive, Seq: d.Uvarint()}
-	if state > foundLive || x.Seq >= size {
+	x = Finding{Exists: true, Live: state == lookupLive, Seq: d.Uvarint()}
+	if state > lookupLive || x.Seq >= size {
 		d.Fail()
 	}
 	return x

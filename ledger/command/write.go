@@ -76,7 +76,8 @@ type ConditionKind uint8
 const (
 	// IfMatch holds when the key's newest version is live and Any is set or its seq is among Seqs.
 	IfMatch ConditionKind = 1
-	// IfNoneMatch holds when the key has no live version or, unless Any is set, its seq is not among Seqs.
+	// IfNoneMatch holds when the key has no live version or, unless Any is set, its seq is not
+	// among Seqs.
 	IfNoneMatch ConditionKind = 2
 	// IfUnchanged holds when the key has no version or tombstone at or after the single seq in
 	// Seqs.

@@ -58,7 +58,8 @@ func (t *Table) Seq(r Ref) uint64 { return t.first + uint64(r-1) }
 // Op returns an entry's operation.
 func (t *Table) Op(r Ref) tlog.Op { return t.version(r).op }
 
-// Load fills rec with an entry's record, and returns its value and its leaf hash. Hashes are zero until FinishHashes.
+// Load fills rec with an entry's record, and returns its value and its leaf hash. Hashes are zero
+// until FinishHashes.
 func (t *Table) Load(r Ref, rec *tlog.Record) (value []byte, leaf merkle.Hash) {
 	v := t.version(r)
 	rec.Op, rec.Seq, rec.Time = v.op, t.Seq(r), v.time

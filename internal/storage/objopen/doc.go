@@ -1,8 +1,8 @@
-// Package objopen makes the object store that a configuration or a bucket URL names.
+// Package objopen opens the object store named by a configuration or a bucket URL.
 //
-// A store is opened without a word to it: that it is away, refuses the credentials or has no such bucket shows with its
-// first use, and is then the business of whoever uses it. So a node starts, and takes writes, without its store. What
-// can never work (a bucket without a name, a prefix that is none) is refused here.
+// Opening a store sends no request. An outage, rejected credentials or a missing bucket is reported
+// on first use, so a node can start and accept writes without its store. Settings that can never
+// work, such as an empty bucket name or an invalid prefix, are rejected immediately.
 //
-// The package owns no goroutine. The caller ends a store with Close once nothing uses it any more.
+// The package starts no goroutines. The caller must call Close once a store is no longer in use.
 package objopen

@@ -8,15 +8,15 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// folder is an objstore.Dir that is opened by its first use. When that fails, the next use tries again. So neither the start of a
-// node nor its local files wait for a disk that is not mounted.
+// A folder is an objstore.Dir that is opened on first use, and retried on the next use if that
+// fails. An unmounted disk therefore blocks neither node startup nor access to local files.
 type folder struct {
 	fs   vfs.FS
 	root string
 	opts objstore.DirOptions
 
 	mu  sync.Mutex
-	dir *objstore.Dir // guarded by mu; nil until it was opened
+	dir *objstore.Dir // guarded by mu; nil until opened
 }
 
 var _ objstore.Store = (*folder)(nil)

@@ -12,28 +12,30 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// Options are the settings that no configuration has. Zero values mean the defaults given.
+// Options holds the settings that are not part of the configuration. Zero values select the
+// defaults.
 type Options struct {
-	FS      vfs.FS // of backend dir. nil: the system's
-	DataDir string // that has the folder "cold", which backend dir uses unless it is told another
-	// Existing refuses a folder that is not there with objstore.ErrNoBucket, at once: for those who only read. Otherwise it
-	// is made when something is put there.
+	FS      vfs.FS // file system for the dir backend; default: the OS
+	DataDir string // parent of the dir backend's default directory, "cold"
+	// Existing makes opening fail with objstore.ErrNoBucket if the directory does not exist. It is
+	// meant for read-only users. By default the directory is created on the first put.
 	Existing bool
-	// Found makes no folder, either, and refuses none: all uses of one that is not there fail with objstore.ErrNoBucket, until
-	// it is. For those who can wait for it.
+	// AwaitDir neither creates the directory nor requires it when opening. Every operation fails
+	// with objstore.ErrNoBucket until it exists.
 	Found bool
-	// Now is the clock for retention and for the objects of a folder. nil: the system's.
+	// Now is the clock for retention and for the folder store's objects. The default is the system
+	// clock.
 	Now func() time.Time
 }
 
-// coldDir is the store of a node that was told nothing.
+// coldDir is the name of the default store directory.
 const coldDir = "cold"
 
-// ColdDir is the folder of backend dir where none is named.
+// ColdDir returns the dir backend's default directory.
 func ColdDir(dataDir string) string { return filepath.Join(dataDir, coldDir) }
 
-// Store returns the store of a configuration; nil for backend none. An error that is objstore.ErrInvalid is a mistake in the
-// configuration.
+// Store returns the configured store, or nil for backend none. An error that wraps
+// objstore.ErrInvalid indicates a configuration mistake.
 func Store(t config.Tier, opts Options) (objstore.Store, error) {
 	switch t.Backend {
 	case "none":
@@ -47,11 +49,11 @@ func Store(t config.Tier, opts Options) (objstore.Store, error) {
 	case "dir":
 		return newFolder(t.Dir, opts)
 	}
-	return nil, fmt.Errorf("%w: there is no tier.backend %q", objstore.ErrInvalid, t.Backend)
+	return nil, fmt.Errorf("%w: unknown tier.backend %q", objstore.ErrInvalid, t.Backend)
 }
 
-// URL returns the store that a bucket URL names (see config.Tier.At). What the URL does not say, the endpoint and the
-// credentials among it, is as in the configuration.
+// URL returns the store named by a bucket URL (see config.Tier.At). Settings that the URL omits,
+// such as the endpoint and credentials, come from t.
 func URL(url string, t config.Tier, opts Options) (objstore.Store, error) {
 	t, err := t.At(url)
 	if err != nil {
@@ -60,14 +62,15 @@ func URL(url string, t config.Tier, opts Options) (objstore.Store, error) {
 	return Store(t, opts)
 }
 
-// RenewCredentials gives a store that this package has opened the credentials of a configuration, if it has any use for them.
+// RenewCredentials updates a store opened by this package with the credentials in t, if the store
+// uses credentials.
 func RenewCredentials(s objstore.Store, t config.Tier) {
 	if s, ok := s.(*s3store.Store); ok {
 		s.SetCredentials(t.S3.AccessKeyID, t.S3.SecretAccessKey.Reveal(), "")
 	}
 }
 
-// Close ends a store that this package has opened, or nil.
+// Close closes a store opened by this package. s may be nil.
 func Close(s objstore.Store) error {
 	if c, ok := s.(io.Closer); ok {
 		return c.Close()

@@ -46,7 +46,7 @@ func TestStore(t *testing.T) {
 	}
 }
 
-func TestMistakes(t *testing.T) {
+func TestInvalidConfig(t *testing.T) {
 	s3 := config.Default().Tier
 	s3.Backend, s3.S3.Bucket = "s3", "b"
 	for what, change := range map[string]func(*config.Tier){
@@ -81,7 +81,7 @@ func TestURL(t *testing.T) {
 	}
 }
 
-// A folder that can be made later is a store like any other.
+// TestFolder runs the conformance suite on a lazily opened folder store.
 func TestFolder(t *testing.T) {
 	storetest.Run(t, storetest.Kit{Large: 150_000, Open: func(t testing.TB) objstore.Store {
 		s, err := objopen.Store(config.Default().Tier, objopen.Options{FS: vfs.NewMem(), DataDir: "/data"})
@@ -92,10 +92,11 @@ func TestFolder(t *testing.T) {
 	}})
 }
 
-// While its folder cannot be made, every method of a store fails, and none says that there is no such object; then all work.
-func TestFolderComesLater(t *testing.T) {
+// TestFolderAvailableLater checks that every method fails, never with "not found", while the
+// directory cannot be created, and works once it can.
+func TestFolderAvailableLater(t *testing.T) {
 	fsys := vfs.NewMem()
-	f, err := fsys.Create("/mnt") // a file stands where the folder's parent is to be
+	f, err := fsys.Create("/mnt") // a file blocks the parent directory
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -142,8 +143,9 @@ func TestFolderComesLater(t *testing.T) {
 	}
 }
 
-// A folder that is to be found is not made, and found once it is there.
-func TestFolderIsFound(t *testing.T) {
+// TestFolderIsAwaited checks that Options.AwaitDir does not create the directory and uses it once
+// it exists.
+func TestFolderIsAwaited(t *testing.T) {
 	fsys := vfs.NewMem()
 	c := config.Default().Tier
 	c.Dir = "/mnt/cold"

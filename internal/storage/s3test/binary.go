@@ -12,26 +12,26 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// program is a server that tests can run: a main package that a module of tools pins.
-type program struct {
-	name   string // of the binary in .bin
+// A serverBinary is a server that tests can run: a main package pinned by a tools module.
+type serverBinary struct {
+	name   string // file name in .bin
 	module string // directory of the module
 	main   string // import path
 }
 
-// programs is read only.
-var programs = map[string]program{
+// serverBinaries must not be modified.
+var serverBinaries = map[string]serverBinary{
 	VersityGW: {"versitygw", "internal/tools", "github.com/versity/versitygw/cmd/versitygw"},
 	MinIO:     {"minio", "internal/tools/minio", "github.com/minio/minio"},
 }
 
-// The servers there are.
+// The available servers.
 const (
 	VersityGW = "versitygw"
 	MinIO     = "minio"
 )
 
-// Root returns the directory of this module: the working directory, or one above it.
+// Root returns the root directory of this module, which is the working directory or an ancestor.
 func Root() (string, error) {
 	dir, err := os.Getwd()
 	if err != nil {
@@ -48,12 +48,13 @@ func Root() (string, error) {
 	}
 }
 
-// Binary returns the path of a server's program, in .bin of the module, after building it if it is older than the go.mod
-// that pins it. Tests of several packages may ask at once: one builds, the others wait for it.
+// Binary returns the path of a server's binary in the module's .bin directory, building it if it is
+// older than the go.mod that pins it. If several test processes call it concurrently, one builds
+// and the others wait.
 func Binary(kind string) (string, error) {
-	p, ok := programs[kind]
+	p, ok := serverBinaries[kind]
 	if !ok {
-		return "", fmt.Errorf("s3test: there is no server %q", kind)
+		return "", fmt.Errorf("s3test: unknown server %q", kind)
 	}
 	root, err := Root()
 	if err != nil {
@@ -61,7 +62,7 @@ func Binary(kind string) (string, error) {
 	}
 	bin := filepath.Join(root, ".bin")
 	path, pin := filepath.Join(bin, p.name), filepath.Join(root, p.module, "go.mod")
-	if current(path, pin) {
+	if isUpToDate(path, pin) {
 		return path, nil
 	}
 	if err := os.MkdirAll(bin, 0o755); err != nil {
@@ -72,14 +73,14 @@ func Binary(kind string) (string, error) {
 		return "", err
 	}
 	defer lock.Close()
-	if current(path, pin) { // whoever had the lock has built it
+	if isUpToDate(path, pin) { // the previous lock holder built it
 		return path, nil
 	}
-	return path, build(filepath.Join(root, p.module), p.main, path)
+	return path, buildBinary(filepath.Join(root, p.module), p.main, path)
 }
 
-// current says whether the binary is there, and not older than what pins it.
-func current(path, pin string) bool {
+// isUpToDate reports whether the binary exists and is not older than the go.mod that pins it.
+func isUpToDate(path, pin string) bool {
 	bin, err := os.Stat(path)
 	if err != nil {
 		return false
@@ -88,8 +89,9 @@ func current(path, pin string) bool {
 	return err == nil && !bin.ModTime().Before(pinned.ModTime())
 }
 
-// build makes the binary under another name and renames it, so that nobody starts half of one.
-func build(module, pkg, path string) error {
+// buildBinary builds to a temporary name and renames the result, so that no test runs a partial
+// binary.
+func buildBinary(module, pkg, path string) error {
 	temp := fmt.Sprintf("%s.%d", path, os.Getpid())
 	defer os.Remove(temp)
 	cmd := exec.Command("go", "build", "-o", temp, pkg)
@@ -97,14 +99,14 @@ func build(module, pkg, path string) error {
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("s3test: build %s: %w\n%s", pkg, err, out)
 	}
-	now := time.Now() // the linker may take what it wrote from the build cache, with an old time
+	now := time.Now() // output from the build cache may have an old timestamp
 	if err := os.Chtimes(temp, now, now); err != nil {
 		return err
 	}
 	return os.Rename(temp, path)
 }
 
-// waitLock takes a lock that another process holds for as long as it builds.
+// waitLock acquires the build lock, waiting for any other process that holds it.
 func waitLock(name string) (closer interface{ Close() error }, err error) {
 	for end := time.Now().Add(20 * time.Minute); ; time.Sleep(200 * time.Millisecond) {
 		lock, err := vfs.NewOS().Lock(name)

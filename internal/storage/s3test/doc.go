@@ -1,4 +1,5 @@
-// Package s3test gives tests a real S3 server, on a loopback port, with data in a directory of the test: versitygw, which
-// tools/go.mod pins, or MinIO (tools/minio/go.mod) for those who ask for it. The program is built when it is not there
-// yet, which takes some minutes the first time; a test that cannot have it fails, it never skips.
+// Package s3test runs a real S3 server for tests, on a loopback port with its data in a test
+// directory. The server is versitygw, pinned by internal/tools/go.mod, or optionally MinIO, pinned
+// by internal/tools/minio/go.mod. The binary is built on demand, which takes a few minutes the
+// first time. If it is unavailable, the test fails rather than skips.
 package s3test

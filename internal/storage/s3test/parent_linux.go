@@ -5,7 +5,7 @@ import (
 	"syscall"
 )
 
-// endWithParent makes the server end when the test's process does, however that ends.
-func endWithParent(cmd *exec.Cmd) {
+// killWithParent kills the server when the test process exits for any reason.
+func killWithParent(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 }

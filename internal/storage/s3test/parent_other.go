@@ -4,4 +4,4 @@ package s3test
 
 import "os/exec"
 
-func endWithParent(*exec.Cmd) {}
+func killWithParent(*exec.Cmd) {}

@@ -26,36 +26,38 @@ type Server struct {
 	Endpoint             string // URL
 	AccessKey, SecretKey string
 	Region               string
-	Bucket               string // without Object Lock and versions
-	LockedBucket         string // with Object Lock, and so with versions
+	Bucket               string // has neither Object Lock nor versioning
+	LockedBucket         string // has Object Lock, and therefore versioning
 
 	cmd  *exec.Cmd
 	log  *bytes.Buffer
-	done chan struct{} // closed when the process has ended
+	done chan struct{} // closed when the process has exited
 }
 
 const (
-	startTries   = 5 // ports that others may take before the server does
+	startTries   = 5 // another process may take the chosen port first
 	startTimeout = 30 * time.Second
 )
 
-// Start starts a server with empty buckets that ends with the test. The test fails when it cannot be had.
+// Start starts a server with empty buckets and stops it when the test ends. It fails the test on
+// error.
 func Start(t testing.TB) *Server {
 	t.Helper()
 	s, err := Run(VersityGW, t.TempDir(), 0)
 	if err != nil {
-		t.Fatalf("an S3 server: %v", err)
+		t.Fatalf("start S3 server: %v", err)
 	}
 	t.Cleanup(func() {
 		s.Stop()
 		if t.Failed() && s.log.Len() > 0 {
-			t.Logf("the S3 server said: %s", s.log)
+			t.Logf("S3 server output: %s", s.log)
 		}
 	})
 	return s
 }
 
-// Run starts a server of the kind that keeps its data in dir, an absolute path, and makes its buckets. Port 0 means one that is free.
+// Run starts a server of the given kind with its data in the absolute path dir, and creates its
+// buckets. Port 0 selects a free port.
 func Run(kind, dir string, port int) (*Server, error) {
 	binary, err := Binary(kind)
 	if err != nil {
@@ -68,22 +70,22 @@ func Run(kind, dir string, port int) (*Server, error) {
 		}
 	}
 	if port != 0 {
-		return start(kind, binary, data, versions, port)
+		return startServer(kind, binary, data, versions, port)
 	}
 	for range startTries {
 		var s *Server
 		if port, err = freePort(); err != nil {
 			return nil, err
 		}
-		if s, err = start(kind, binary, data, versions, port); err == nil {
+		if s, err = startServer(kind, binary, data, versions, port); err == nil {
 			return s, nil
 		}
 	}
 	return nil, err
 }
 
-// start starts the server and waits until it answers.
-func start(kind, binary, data, versions string, port int) (*Server, error) {
+// startServer starts the server and waits until it responds.
+func startServer(kind, binary, data, versions string, port int) (*Server, error) {
 	s := &Server{
 		Endpoint: fmt.Sprintf("http://127.0.0.1:%d", port), AccessKey: "scribe", SecretKey: "scribe-secret",
 		Region: "us-east-1", Bucket: "scribe", LockedBucket: "scribe-locked",
@@ -94,24 +96,25 @@ func start(kind, binary, data, versions string, port int) (*Server, error) {
 	case MinIO:
 		s.cmd = exec.Command(binary, "server", "--address", address, "--quiet", data)
 		s.cmd.Env = append(os.Environ(), "MINIO_ROOT_USER="+s.AccessKey, "MINIO_ROOT_PASSWORD="+s.SecretKey,
-			"MINIO_BROWSER=off", "MINIO_UPDATE=off", "MINIO_CI_CD=1") // the last: data beside the system is all right
+			// MINIO_CI_CD allows data on the root disk
+			"MINIO_BROWSER=off", "MINIO_UPDATE=off", "MINIO_CI_CD=1")
 	default:
 		s.cmd = exec.Command(binary, "--port", address, "--region", s.Region, "--quiet", "--keep-alive",
 			"posix", "--versioning-dir", versions, data)
 		s.cmd.Env = append(os.Environ(), "ROOT_ACCESS_KEY="+s.AccessKey, "ROOT_SECRET_KEY="+s.SecretKey)
 	}
 	s.cmd.Stdout, s.cmd.Stderr = s.log, s.log
-	endWithParent(s.cmd)
+	killWithParent(s.cmd)
 	if err := s.cmd.Start(); err != nil {
 		return nil, err
 	}
 	go func() { // owned by the Server; Stop waits for it
 		defer close(s.done)
-		_ = s.cmd.Wait() // it ends by a signal
+		_ = s.cmd.Wait() // it is killed by a signal
 	}()
-	if err := s.ready(); err != nil {
+	if err := s.waitReady(); err != nil {
 		s.Stop()
-		return nil, fmt.Errorf("%w; it said: %s", err, s.log)
+		return nil, fmt.Errorf("%w; server output: %s", err, s.log)
 	}
 	return s, nil
 }
@@ -125,8 +128,8 @@ func freePort() (int, error) {
 	return l.Addr().(*net.TCPAddr).Port, nil
 }
 
-// ready waits until the server answers, and makes the buckets.
-func (s *Server) ready() error {
+// waitReady waits until the server responds, and creates the buckets.
+func (s *Server) waitReady() error {
 	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
 	defer cancel()
 	for {
@@ -136,7 +139,7 @@ func (s *Server) ready() error {
 		}
 		select {
 		case <-s.done:
-			return fmt.Errorf("the server ended: %w", err)
+			return fmt.Errorf("the server exited: %w", err)
 		case <-ctx.Done():
 			return fmt.Errorf("not ready in %v: %w", startTimeout, err)
 		case <-time.After(10 * time.Millisecond):
@@ -151,7 +154,7 @@ func (s *Server) makeBuckets(ctx context.Context) error {
 	return s.MakeBucket(ctx, s.LockedBucket, true)
 }
 
-// MakeBucket makes a bucket, if there is none of the name.
+// MakeBucket creates a bucket unless it already exists.
 func (s *Server) MakeBucket(ctx context.Context, name string, locked bool) error {
 	_, err := s.Client().CreateBucket(ctx, &s3.CreateBucketInput{
 		Bucket: aws.String(name), ObjectLockEnabledForBucket: aws.Bool(locked),
@@ -164,7 +167,7 @@ func (s *Server) MakeBucket(ctx context.Context, name string, locked bool) error
 	return err
 }
 
-// Client is a plain client of the SDK, for what a test does behind the back of a store.
+// Client returns a plain SDK client, for tests that bypass the store.
 func (s *Server) Client() *s3.Client {
 	return s3.New(s3.Options{
 		Region: s.Region, BaseEndpoint: aws.String(s.Endpoint), UsePathStyle: true, Retryer: aws.NopRetryer{},
@@ -172,8 +175,8 @@ func (s *Server) Client() *s3.Client {
 	})
 }
 
-// Stall stops the server's process (SIGSTOP) and waits until all its threads stand: on a busy machine the signal alone
-// leaves them time to answer another request.
+// Stall sends SIGSTOP and waits until all of the server's threads have stopped. On a busy machine
+// they could otherwise serve another request after the signal.
 func (s *Server) Stall() error {
 	if err := s.cmd.Process.Signal(syscall.SIGSTOP); err != nil {
 		return err
@@ -189,19 +192,19 @@ func (s *Server) Stall() error {
 // Resume ends a stall.
 func (s *Server) Resume() error { return s.cmd.Process.Signal(syscall.SIGCONT) }
 
-// Done is closed when the server's process has ended.
+// Done returns a channel that is closed when the server process has exited.
 func (s *Server) Done() <-chan struct{} { return s.done }
 
-// Log is what the server said; it is to be read once the server has ended.
+// Log returns the server's output. Call it only after the server has exited.
 func (s *Server) Log() string { return s.log.String() }
 
-// Stop ends the server and waits for its end. It may be called again.
+// Stop kills the server and waits for it to exit. It may be called more than once.
 func (s *Server) Stop() {
-	_ = s.cmd.Process.Kill() // it may have ended
+	_ = s.cmd.Process.Kill() // it may have exited already
 	<-s.done
 }
 
-// Environ configures a node for the server, as NAME=value.
+// Environ returns the NAME=value settings that configure a node to use the server.
 func (s *Server) Environ() []string {
 	return []string{
 		"SCRIBE_TIER_BACKEND=s3", "SCRIBE_TIER_S3_BUCKET=" + s.Bucket, "SCRIBE_TIER_S3_ENDPOINT=" + s.Endpoint,
@@ -210,7 +213,7 @@ func (s *Server) Environ() []string {
 	}
 }
 
-// String says how to reach the server.
+// String returns the server's connection details.
 func (s *Server) String() string {
 	return strings.Join([]string{
 		"endpoint           " + s.Endpoint,

@@ -1,5 +1,5 @@
-// Package storetest is the suite of tests that every object store passes: what package objstore promises of a Store, shown
-// on one. Tests of stores run it; nothing else imports it.
+// Package storetest is the conformance suite for implementations of objstore.Store. Only the tests
+// of stores import it.
 package storetest
 
 import (
@@ -14,15 +14,17 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// Kit is the store under test.
+// A Kit describes the store under test.
 type Kit struct {
-	// Open returns an empty store, which ends with the test.
+	// Open returns an empty store that is closed when the test ends.
 	Open func(t testing.TB) objstore.Store
-	// OpenLocked returns an empty store that locks sealed objects for at least a minute; nil when it has no Object Lock.
+	// OpenLocked returns an empty store that locks sealed objects for at least a minute. It is nil
+	// if the store has no Object Lock.
 	OpenLocked func(t testing.TB) objstore.Store
-	// ExactUploads: the server lists the uploads of one key when asked for it by its whole name, and no others.
+	// ExactUploads indicates that listing uploads by a full key returns only that key's uploads.
 	ExactUploads bool
-	// Large is the size of a body that goes up in several parts, the last one shorter, where the store has parts.
+	// Large is a body size that needs a multipart upload with a short last part, if the store has
+	// multipart uploads.
 	Large int
 }
 
@@ -32,31 +34,31 @@ func Run(t *testing.T, kit Kit) {
 		name string
 		run  func(*testing.T, Kit, objstore.Store)
 	}{
-		{"PutAndGet", putAndGet},
-		{"Ranges", ranges},
-		{"NeverOverwrites", neverOverwrites},
-		{"PutInstead", putInstead},
-		{"OneOfManyPuts", oneOfManyPuts},
-		{"WrongHash", wrongHash},
-		{"ChangedBody", changedBody},
-		{"BrokenBody", brokenBody},
-		{"ReadOnce", readOnce},
-		{"Replace", replace},
-		{"CompareAndSwap", compareAndSwap},
-		{"ReplaceIsWhole", replaceIsWhole},
-		{"List", list},
-		{"Delete", deletes},
-		{"Uploads", uploads},
-		{"ManyUploads", manyUploads},
-		{"Keys", keys},
-		{"Directories", directories},
-		{"Metadata", metadata},
-		{"Contexts", contexts},
+		{"PutAndGet", testPutAndGet},
+		{"Ranges", testRanges},
+		{"NeverOverwrites", testNeverOverwrites},
+		{"ConditionalPut", testConditionalPut},
+		{"ConcurrentPuts", testConcurrentPuts},
+		{"WrongHash", testWrongHash},
+		{"ChangedBody", testChangedBody},
+		{"BrokenBody", testBrokenBody},
+		{"ReadOnce", testBodyReadOnce},
+		{"Replace", testReplace},
+		{"CompareAndSwap", testCompareAndSwap},
+		{"ReplaceIsAtomic", testReplaceIsAtomic},
+		{"List", testList},
+		{"Delete", testDelete},
+		{"Uploads", testUploads},
+		{"ManyUploads", testManyUploads},
+		{"Keys", testInvalidKeys},
+		{"Directories", testDirectoryKeys},
+		{"Metadata", testMetadata},
+		{"Contexts", testCanceledContext},
 	} {
 		t.Run(test.name, func(t *testing.T) { test.run(t, kit, kit.Open(t)) })
 	}
 	if kit.OpenLocked != nil {
-		t.Run("Locked", func(t *testing.T) { locked(t, kit, kit.OpenLocked(t)) })
+		t.Run("Locked", func(t *testing.T) { testObjectLock(t, kit, kit.OpenLocked(t)) })
 	}
 }
 
@@ -67,24 +69,25 @@ func bytesOf(seed uint64, n int) []byte {
 	return b
 }
 
-// deadline returns a context that ends well after any request, and with the test.
+// deadline returns a context that outlasts any request and is canceled when the test ends.
 func deadline(t testing.TB) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	t.Cleanup(cancel)
 	return ctx
 }
 
-// insist repeats a call while its failure is temporary, as every user of a store does.
-func insist(t testing.TB, call func() error) error {
+// retryTemporary repeats a call while it fails with a temporary error, as every user of a store
+// does.
+func retryTemporary(t testing.TB, call func() error) error {
 	t.Helper()
 	for range 100 {
 		err := call()
 		if _, again := objstore.Temporary(err); !again {
 			return err
 		}
-		time.Sleep(5 * time.Millisecond) // between tries, not for anything to have happened
+		time.Sleep(5 * time.Millisecond) // retry delay, not a wait for an event
 	}
-	t.Fatal("temporary failures without end")
+	t.Fatal("temporary failures did not stop")
 	return nil
 }
 
@@ -104,7 +107,7 @@ func wantIs(t testing.TB, what string, err, want error) {
 	}
 	var e *objstore.Error
 	if err != nil && !errors.As(err, &e) {
-		t.Errorf("%s: error %v is no *objstore.Error", what, err)
+		t.Errorf("%s: error %v is not an *objstore.Error", what, err)
 	}
 }
 
@@ -143,12 +146,12 @@ func wantNoUploads(t testing.TB, s objstore.Store) {
 	}
 }
 
-// bodyFunc is a body that is made as it is read.
+// A bodyFunc is a body that is generated as it is read.
 type bodyFunc func(p []byte, off int64) (int, error)
 
 func (f bodyFunc) ReadAt(p []byte, off int64) (int, error) { return f(p, off) }
 
-// failingAt gives data up to off, and then an error.
+// failingAt returns a body that yields data up to off and then an error.
 func failingAt(data []byte, off int, fail error) bodyFunc {
 	return func(p []byte, at int64) (int, error) {
 		n := copy(p, data[min(int(at), off):off])

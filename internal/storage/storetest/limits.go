@@ -11,7 +11,7 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-func keys(t *testing.T, _ Kit, s objstore.Store) {
+func testInvalidKeys(t *testing.T, _ Kit, s objstore.Store) {
 	long := strings.Repeat(strings.Repeat("k", 200)+"/", 2) + strings.Repeat("x", 110)
 	for i, key := range []string{"A", "a-a", "_", "@", "~", "a.b", "a..b", "-x/+/,", "=x=/!", "x001/x002/003.p/17", "%41a"[1:], long} {
 		put(t, s, key, bytesOf(uint64(i), 50))
@@ -33,8 +33,9 @@ func keys(t *testing.T, _ Kit, s objstore.Store) {
 	}
 }
 
-// A key that is a directory of another may be refused, and harms none of the two.
-func directories(t *testing.T, _ Kit, s objstore.Store) {
+// testDirectoryKeys checks that a key that is a directory prefix of another may be rejected but
+// harms neither.
+func testDirectoryKeys(t *testing.T, _ Kit, s objstore.Store) {
 	put(t, s, "a", []byte("file"))
 	put(t, s, "d/x/y", []byte("below"))
 	for _, key := range []string{"a/b", "a/b/c", "d", "d/x"} {
@@ -42,7 +43,7 @@ func directories(t *testing.T, _ Kit, s objstore.Store) {
 		if err == nil {
 			wantContent(t, s, key, []byte("other"))
 		} else if _, again := objstore.Temporary(err); again {
-			t.Errorf("put of %s: %v says that a retry can help", key, err)
+			t.Errorf("put of %s: %v is reported as retryable", key, err)
 		} else {
 			wantNone(t, s, key)
 		}
@@ -57,7 +58,7 @@ func directories(t *testing.T, _ Kit, s objstore.Store) {
 	wantNoUploads(t, s)
 }
 
-func metadata(t *testing.T, _ Kit, s objstore.Store) {
+func testMetadata(t *testing.T, _ Kit, s objstore.Store) {
 	full := objstore.Metadata{}
 	for i := range 16 {
 		full[fmt.Sprintf("name-%02d", i)] = strings.Repeat(string(rune('!'+i)), 80)
@@ -85,7 +86,7 @@ func metadata(t *testing.T, _ Kit, s objstore.Store) {
 	}
 }
 
-func contexts(t *testing.T, kit Kit, s objstore.Store) {
+func testCanceledContext(t *testing.T, kit Kit, s objstore.Store) {
 	put(t, s, "k", bytesOf(1, 1000))
 	canceled, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -107,7 +108,7 @@ func contexts(t *testing.T, kit Kit, s objstore.Store) {
 			"list": ierr, "delete": derr} {
 			wantIs(t, what, err, c.want)
 			if _, again := objstore.Temporary(err); again != c.again {
-				t.Errorf("%s: %v, a retry can help: %v", what, err, again)
+				t.Errorf("%s: %v, retryable: %v", what, err, again)
 			}
 		}
 	}
@@ -117,8 +118,9 @@ func contexts(t *testing.T, kit Kit, s objstore.Store) {
 	wantNoUploads(t, s)
 }
 
-// With Object Lock a sealed object can be neither deleted nor overwritten; others can.
-func locked(t *testing.T, kit Kit, s objstore.Store) {
+// testObjectLock checks that with Object Lock a sealed object cannot be deleted or overwritten,
+// while others can.
+func testObjectLock(t *testing.T, kit Kit, s objstore.Store) {
 	ok, err := s.(objstore.Locking).LockAvailable(deadline(t))
 	if err != nil || !ok {
 		t.Fatalf("lock available: %v, %v", ok, err)

@@ -29,20 +29,21 @@ func listAll(t testing.TB, s objstore.Store, prefix, after string, limit int) []
 			return got
 		}
 		if len(page.Objects) == 0 || page.Next != page.Objects[len(page.Objects)-1].Key {
-			t.Fatalf("a page of %d objects goes on after %q", len(page.Objects), page.Next)
+			t.Fatalf("a page of %d objects continues after %q", len(page.Objects), page.Next)
 		}
 		after = page.Next
 	}
 }
 
-func list(t *testing.T, _ Kit, s objstore.Store) {
+func testList(t *testing.T, _ Kit, s objstore.Store) {
 	if got := listAll(t, s, "", "", 0); len(got) != 0 {
 		t.Fatalf("the empty store lists %q", got)
 	}
-	// "-" sorts before "/" and "0" behind it, so an order by directories would be another one.
+	// "-" sorts before "/" and "0" after it, so directory order would differ from key order.
 	keys := []string{"a-b", "a/b", "a/b-c", "a/c/d/e", "a/c-", "a0", "b", "seg/000001.seg", "seg/000002.seg", "seg/000010.seg",
 		"seg-2/x", "seg", "t/x001/002", "t/x001/003.p-5", "z~"}
-	keys = slices.DeleteFunc(keys, func(k string) bool { return k == "seg" }) // a directory of others
+	// a directory prefix of other keys
+	keys = slices.DeleteFunc(keys, func(k string) bool { return k == "seg" })
 	for i, key := range keys {
 		put(t, s, key, bytesOf(1, i))
 	}
@@ -68,7 +69,7 @@ func list(t *testing.T, _ Kit, s objstore.Store) {
 				}
 			}
 			for _, limit := range []int{0, 1, 3, 5000} {
-				if limit == 1 && after != "" { // the small pages once for each prefix: they are many requests
+				if limit == 1 && after != "" { // small pages need many requests, so use them once per prefix
 					continue
 				}
 				if got := listAll(t, s, prefix, after, limit); !slices.Equal(got, want) {
@@ -83,10 +84,10 @@ func list(t *testing.T, _ Kit, s objstore.Store) {
 	}
 }
 
-func deletes(t *testing.T, _ Kit, s objstore.Store) {
+func testDelete(t *testing.T, _ Kit, s objstore.Store) {
 	put(t, s, "a/b", []byte("1"))
 	put(t, s, "a/c", []byte("2"))
-	for range 2 { // the second time there is none
+	for range 2 { // the second delete finds nothing
 		if err := s.Delete(deadline(t), "a/b"); err != nil {
 			t.Fatal(err)
 		}
@@ -94,7 +95,7 @@ func deletes(t *testing.T, _ Kit, s objstore.Store) {
 	}
 	for _, none := range []string{"a", "a/c/d", "x/y/z"} {
 		if err := s.Delete(deadline(t), none); err != nil {
-			t.Errorf("delete of %q, which is none: %v", none, err)
+			t.Errorf("delete of missing key %q: %v", none, err)
 		}
 	}
 	put(t, s, "a/b", []byte("3"))
@@ -102,15 +103,16 @@ func deletes(t *testing.T, _ Kit, s objstore.Store) {
 	wantContent(t, s, "a/c", []byte("2"))
 }
 
-// What is being uploaded is listed, and can be ended from outside: the object never appears.
-func uploads(t *testing.T, kit Kit, s objstore.Store) {
+// testUploads checks that an upload in progress is listed and can be aborted externally, after
+// which the object never appears.
+func testUploads(t *testing.T, kit Kit, s objstore.Store) {
 	wantNoUploads(t, s)
 	data := bytesOf(1, kit.Large)
 	body := objstore.BytesBody(data)
 	aborted := false
 	body.Again = bytes.NewReader(data)
 	body.Bytes = bodyFunc(func(p []byte, off int64) (int, error) {
-		if off+int64(len(p)) == int64(len(data)) { // the last read: something was begun
+		if off+int64(len(p)) == int64(len(data)) { // the last read, so the upload has started
 			prefix := "up/"
 			if kit.ExactUploads {
 				prefix = "up/k"
@@ -129,11 +131,11 @@ func uploads(t *testing.T, kit Kit, s objstore.Store) {
 			}
 			behind, err := s.Uploads(deadline(t), "", u, 0)
 			if err != nil || len(behind.Uploads) != 0 {
-				t.Errorf("uploads behind the last: %+v, %v", behind, err)
+				t.Errorf("uploads after the last: %+v, %v", behind, err)
 			}
-			for range 2 { // the second time there is none
-				// A server may have to wait for a part under way, and say so by a temporary failure.
-				if err := insist(t, func() error { return s.AbortUpload(deadline(t), u) }); err != nil {
+			for range 2 { // the second abort finds nothing
+				// A server may return a temporary error while a part is in flight.
+				if err := retryTemporary(t, func() error { return s.AbortUpload(deadline(t), u) }); err != nil {
 					t.Fatalf("abort: %v", err)
 				}
 			}
@@ -147,13 +149,13 @@ func uploads(t *testing.T, kit Kit, s objstore.Store) {
 	if !aborted {
 		t.Fatal("the body was not read to its end")
 	}
-	// Parts that were under way may outlive an abort; who sweeps aborts again what is listed again.
+	// Parts in flight may outlive an abort, so a sweeper aborts again whatever is still listed.
 	left, err := s.Uploads(deadline(t), "up/", objstore.Upload{}, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, u := range left.Uploads {
-		if err := insist(t, func() error { return s.AbortUpload(deadline(t), u) }); err != nil {
+		if err := retryTemporary(t, func() error { return s.AbortUpload(deadline(t), u) }); err != nil {
 			t.Fatalf("abort: %v", err)
 		}
 	}
@@ -164,10 +166,11 @@ func uploads(t *testing.T, kit Kit, s objstore.Store) {
 	wantNoUploads(t, s)
 }
 
-// Uploads are found in pages. Several are under way at once here, each of which holds a buffer of the store.
-func manyUploads(t *testing.T, kit Kit, s objstore.Store) {
+// testManyUploads checks the paging of uploads. Several are in progress concurrently, each holding
+// one of the store's buffers.
+func testManyUploads(t *testing.T, kit Kit, s objstore.Store) {
 	const n = 4
-	// Each body lists and begins the next one, so that all are under way at the deepest.
+	// Each body lists the uploads and starts the next, so all are in progress at the deepest level.
 	var begin func(i int)
 	seen := map[string]bool{}
 	begin = func(i int) {
@@ -179,7 +182,7 @@ func manyUploads(t *testing.T, kit Kit, s objstore.Store) {
 					prefixes = []string{"m/0", "m/1"}
 				}
 				for _, prefix := range prefixes {
-					pages(t, s, prefix, limit, got)
+					collectUploads(t, s, prefix, limit, got)
 				}
 				if len(got) != n {
 					t.Fatalf("%d uploads of %d in pages of %d", len(got), n, limit)
@@ -196,7 +199,7 @@ func manyUploads(t *testing.T, kit Kit, s objstore.Store) {
 			}
 			return copy(p, data[off:]), nil
 		})
-		put := fmt.Sprintf("m/%d", i/2) // two of each key
+		put := fmt.Sprintf("m/%d", i/2) // two per key
 		if _, err := s.Put(deadline(t), put, body, objstore.PutOptions{}); err != nil && i%2 == 1 {
 			t.Errorf("put of %s: %v", put, err)
 		}
@@ -205,8 +208,8 @@ func manyUploads(t *testing.T, kit Kit, s objstore.Store) {
 	wantNoUploads(t, s)
 }
 
-// pages adds the ids of all uploads under the prefix to got.
-func pages(t *testing.T, s objstore.Store, prefix string, limit int, got map[string]bool) {
+// collectUploads adds the IDs of all uploads under the prefix to got.
+func collectUploads(t *testing.T, s objstore.Store, prefix string, limit int, got map[string]bool) {
 	t.Helper()
 	var after objstore.Upload
 	for more := true; more; {
@@ -221,7 +224,7 @@ func pages(t *testing.T, s objstore.Store, prefix string, limit int, got map[str
 			got[u.ID], after = true, u
 		}
 		if more = page.More; more && len(page.Uploads) == 0 {
-			t.Fatal("an empty page that says there is more")
+			t.Fatal("an empty page reports more results")
 		}
 	}
 }

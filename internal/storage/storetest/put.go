@@ -12,7 +12,7 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-func putAndGet(t *testing.T, kit Kit, s objstore.Store) {
+func testPutAndGet(t *testing.T, kit Kit, s objstore.Store) {
 	for i, size := range []int{0, 1, 4095, 4096, 4097, 100_000, kit.Large} {
 		key := fmt.Sprintf("d/%d.seg", size)
 		data := bytesOf(uint64(i), size)
@@ -44,7 +44,7 @@ func putAndGet(t *testing.T, kit Kit, s objstore.Store) {
 	wantNoUploads(t, s)
 }
 
-func ranges(t *testing.T, kit Kit, s objstore.Store) {
+func testRanges(t *testing.T, kit Kit, s objstore.Store) {
 	data := bytesOf(1, kit.Large)
 	size := int64(len(data))
 	put(t, s, "k", data)
@@ -84,7 +84,7 @@ func ranges(t *testing.T, kit Kit, s objstore.Store) {
 	wantIs(t, "no object", err, objstore.ErrNotFound)
 }
 
-func neverOverwrites(t *testing.T, kit Kit, s objstore.Store) {
+func testNeverOverwrites(t *testing.T, kit Kit, s objstore.Store) {
 	for _, size := range []int{10, kit.Large} {
 		key := fmt.Sprintf("k%d", size)
 		first, second := objstore.BytesBody(bytesOf(1, size)), objstore.BytesBody(bytesOf(2, size))
@@ -93,7 +93,7 @@ func neverOverwrites(t *testing.T, kit Kit, s objstore.Store) {
 			_, err := s.Put(deadline(t), key, body, objstore.PutOptions{})
 			wantIs(t, "second put", err, objstore.ErrExists)
 			if _, again := objstore.Temporary(err); again {
-				t.Errorf("%v says that a retry can help", err)
+				t.Errorf("%v is reported as retryable", err)
 			}
 		}
 		if after := wantContent(t, s, key, bytesOf(1, size)); after.ETag != before.ETag {
@@ -113,8 +113,9 @@ func neverOverwrites(t *testing.T, kit Kit, s objstore.Store) {
 	wantNoUploads(t, s)
 }
 
-// Two puts of one key at once, from anywhere, make one object, and exactly one is told so.
-func oneOfManyPuts(t *testing.T, kit Kit, s objstore.Store) {
+// testConcurrentPuts checks that concurrent puts of one key create one object and that exactly one
+// succeeds.
+func testConcurrentPuts(t *testing.T, kit Kit, s objstore.Store) {
 	for round, size := range []int{1, 100, 5000, 70_000, kit.Large} {
 		key := fmt.Sprintf("race/%d", round)
 		const n = 4
@@ -122,7 +123,7 @@ func oneOfManyPuts(t *testing.T, kit Kit, s objstore.Store) {
 		var wg sync.WaitGroup
 		for i := range n {
 			wg.Go(func() {
-				errs[i] = insist(t, func() error {
+				errs[i] = retryTemporary(t, func() error {
 					_, err := s.Put(deadline(t), key, objstore.BytesBody(bytesOf(uint64(i), size)), objstore.PutOptions{})
 					return err
 				})
@@ -141,16 +142,16 @@ func oneOfManyPuts(t *testing.T, kit Kit, s objstore.Store) {
 			}
 		}
 		if winner < 0 {
-			t.Fatalf("%d bytes: nobody made the object", size)
+			t.Fatalf("%d bytes: no put created the object", size)
 		}
 		wantContent(t, s, key, bytesOf(uint64(winner), size))
 	}
 	wantNoUploads(t, s)
 }
 
-// A body that is read once for its hash and then gives other bytes becomes no object, and neither does one whose hash was
-// changed since.
-func changedBody(t *testing.T, kit Kit, s objstore.Store) {
+// testChangedBody checks that no object is created if the body changes after it was hashed, or if
+// its hash was altered.
+func testChangedBody(t *testing.T, kit Kit, s objstore.Store) {
 	for _, size := range []int{1, 10_000, kit.Large} {
 		key, data := fmt.Sprintf("k%d", size), bytesOf(1, size)
 		for _, spoil := range []func(*objstore.Body){
@@ -170,7 +171,7 @@ func changedBody(t *testing.T, kit Kit, s objstore.Store) {
 	wantNoUploads(t, s)
 }
 
-func wrongHash(t *testing.T, kit Kit, s objstore.Store) {
+func testWrongHash(t *testing.T, kit Kit, s objstore.Store) {
 	for _, size := range []int{0, 1, 10_000, kit.Large} {
 		key := fmt.Sprintf("k%d", size)
 		body := objstore.BytesBody(bytesOf(1, size))
@@ -187,7 +188,7 @@ func wrongHash(t *testing.T, kit Kit, s objstore.Store) {
 	wantNoUploads(t, s)
 }
 
-func brokenBody(t *testing.T, kit Kit, s objstore.Store) {
+func testBrokenBody(t *testing.T, kit Kit, s objstore.Store) {
 	broken := errors.New("the disk is gone")
 	for _, size := range []int{10_000, kit.Large} {
 		data := bytesOf(1, size)
@@ -205,8 +206,9 @@ func brokenBody(t *testing.T, kit Kit, s objstore.Store) {
 	}
 }
 
-// A body is read once, front to back: what limits its rate or counts it sees every byte once.
-func readOnce(t *testing.T, kit Kit, s objstore.Store) {
+// testBodyReadOnce checks that a body is read once, sequentially, so that a rate limiter or counter
+// sees each byte once.
+func testBodyReadOnce(t *testing.T, kit Kit, s objstore.Store) {
 	for _, size := range []int{10_000, kit.Large} {
 		data := bytesOf(1, size)
 		body := objstore.BytesBody(data)

@@ -10,13 +10,13 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-func replace(t *testing.T, _ Kit, s objstore.Store) {
+func testReplace(t *testing.T, _ Kit, s objstore.Store) {
 	swap := func(text, ifMatch string) (objstore.Object, error) {
 		return s.Replace(deadline(t), "p/latest", objstore.BytesBody([]byte(text)), ifMatch,
 			objstore.PutOptions{Metadata: objstore.Metadata{"v": text}})
 	}
 	_, err := swap("x", "an-etag")
-	wantIs(t, "replace of none that must match", err, objstore.ErrChanged)
+	wantIs(t, "conditional replace of a missing object", err, objstore.ErrChanged)
 	wantNone(t, s, "p/latest")
 	one, err := swap("one", "")
 	if err != nil {
@@ -32,7 +32,7 @@ func replace(t *testing.T, _ Kit, s objstore.Store) {
 	_, err = swap("three", one.ETag)
 	wantIs(t, "replace of an older one", err, objstore.ErrChanged)
 	if o := wantContent(t, s, "p/latest", []byte("two")); o.ETag != two.ETag || o.Metadata["v"] != "two" {
-		t.Errorf("a refused replace left %+v", o)
+		t.Errorf("a rejected replace left %+v", o)
 	}
 	if _, err = swap("four", ""); err != nil {
 		t.Fatal(err)
@@ -41,22 +41,23 @@ func replace(t *testing.T, _ Kit, s objstore.Store) {
 	_, err = s.Put(deadline(t), "p/latest", objstore.BytesBody([]byte("five")), objstore.PutOptions{})
 	wantIs(t, "put over a pointer", err, objstore.ErrExists)
 	_, err = s.Replace(deadline(t), "p/latest", objstore.BytesBody(make([]byte, objstore.MaxReplaceBytes+1)), "", objstore.PutOptions{})
-	wantIs(t, "replace by too much", err, objstore.ErrTooLarge)
+	wantIs(t, "oversized replace", err, objstore.ErrTooLarge)
 	if err := s.Delete(deadline(t), "p/latest"); err != nil {
 		t.Fatal(err)
 	}
 	wantNone(t, s, "p/latest")
 }
 
-// A put in place of an object takes that one's place and no other's, however large it is.
-func putInstead(t *testing.T, kit Kit, s objstore.Store) {
+// testConditionalPut checks that a conditional put of any size replaces only the expected version
+// of an object.
+func testConditionalPut(t *testing.T, kit Kit, s objstore.Store) {
 	for _, size := range []int{10, kit.Large} {
 		key := "k" + strconv.Itoa(size)
 		instead := func(seed uint64, etag string) (objstore.Object, error) {
 			return s.Put(deadline(t), key, objstore.BytesBody(bytesOf(seed, size)), objstore.PutOptions{Instead: etag})
 		}
 		_, err := instead(1, "an-etag")
-		wantIs(t, "put in place of none", err, objstore.ErrChanged)
+		wantIs(t, "conditional put of a missing object", err, objstore.ErrChanged)
 		wantNone(t, s, key)
 		one := put(t, s, key, bytesOf(1, size))
 		two, err := instead(2, one.ETag)
@@ -66,14 +67,14 @@ func putInstead(t *testing.T, kit Kit, s objstore.Store) {
 		_, err = instead(3, one.ETag)
 		wantIs(t, "put in place of an older one", err, objstore.ErrChanged)
 		if o := wantContent(t, s, key, bytesOf(2, size)); o.ETag != two.ETag {
-			t.Errorf("a refused put left %+v", o)
+			t.Errorf("a rejected put left %+v", o)
 		}
 	}
 	wantNoUploads(t, s)
 }
 
-// A counter that several add to by compare and swap loses nothing.
-func compareAndSwap(t *testing.T, _ Kit, s objstore.Store) {
+// testCompareAndSwap checks that concurrent compare-and-swap increments lose no update.
+func testCompareAndSwap(t *testing.T, _ Kit, s objstore.Store) {
 	put(t, s, "counter", []byte("0"))
 	const adders, each = 3, 5
 	add := func() error {
@@ -94,7 +95,7 @@ func compareAndSwap(t *testing.T, _ Kit, s objstore.Store) {
 			for range each {
 				err := objstore.ErrChanged
 				for errors.Is(err, objstore.ErrChanged) {
-					err = insist(t, add)
+					err = retryTemporary(t, add)
 				}
 				if err != nil {
 					t.Errorf("add: %v", err)
@@ -106,8 +107,9 @@ func compareAndSwap(t *testing.T, _ Kit, s objstore.Store) {
 	wantContent(t, s, "counter", []byte(strconv.Itoa(adders*each)))
 }
 
-// Who reads while an object is replaced finds one version whole, under the hash that is its own.
-func replaceIsWhole(t *testing.T, _ Kit, s objstore.Store) {
+// testReplaceIsAtomic checks that a read during a replace returns one complete version with its own
+// hash.
+func testReplaceIsAtomic(t *testing.T, _ Kit, s objstore.Store) {
 	versions := [][]byte{bytes.Repeat([]byte("a"), 300_000), bytes.Repeat([]byte("b"), 200_000), []byte("c")}
 	put(t, s, "p", versions[0])
 	done := make(chan struct{})
@@ -116,7 +118,7 @@ func replaceIsWhole(t *testing.T, _ Kit, s objstore.Store) {
 		defer close(done)
 		for i := range 30 {
 			body := objstore.BytesBody(versions[i%len(versions)])
-			err := insist(t, func() error {
+			err := retryTemporary(t, func() error {
 				_, err := s.Replace(deadline(t), "p", body, "", objstore.PutOptions{})
 				return err
 			})
@@ -133,8 +135,8 @@ func replaceIsWhole(t *testing.T, _ Kit, s objstore.Store) {
 		}
 		var data []byte
 		var o objstore.Object
-		err := insist(t, func() (err error) {
-			data, o, err = objstore.ReadAll(deadline(t), s, "p", 1<<20) // which compares the SHA-256
+		err := retryTemporary(t, func() (err error) {
+			data, o, err = objstore.ReadAll(deadline(t), s, "p", 1<<20) // ReadAll verifies the SHA-256
 			return err
 		})
 		if err != nil || int64(len(data)) != o.Size || len(bytes.Trim(data, string(data[:1]))) != 0 {
