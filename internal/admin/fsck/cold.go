@@ -41,7 +41,7 @@ func (s *metaSource) ReadAt(p []byte, off int64) (int, error) {
 // segment and ledger roots. It does not access the object store.
 func (c *checker) checkCold(s *manifest.Segment) {
 	name := c.metaFile(s)
-	c.addNotice(KindNotChecked, name, "", "the entries of segment %s, which are in the object store, as %s", idOf(s), s.Object.Name)
+	c.addNotice(KindNotChecked, name, "", "not checked: the entries of segment %s, which are in the object store, as %s", idOf(s), s.Object.Name)
 	c.records.incomplete = true
 	src, err := openSource(c.opts.FS, name, c.advanceProgress)
 	if errors.Is(err, fs.ErrNotExist) && c.installMarked {

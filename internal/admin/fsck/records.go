@@ -72,7 +72,7 @@ func (c *checker) checkRecords() {
 		}
 	}
 	if r.incomplete {
-		c.addNotice(KindNotChecked, file, "", "the records of all segments, because not all segments could be read")
+		c.addNotice(KindNotChecked, file, "", "not checked: the records of all segments, because not all segments could be read")
 		return
 	}
 	c.compareRecorded(line)

@@ -156,7 +156,7 @@ func (b *bucketChecker) checkTiles() error {
 		return nil
 	}
 	if b.tree.broken != "" {
-		b.addNotice(KindNotChecked, objstore.TilePrefix, "", "tiles from there on, because %s", b.tree.broken)
+		b.addNotice(KindNotChecked, objstore.TilePrefix, "", "not checked: tiles from there on, because %s", b.tree.broken)
 		return nil
 	}
 	b.walk.finish()

@@ -159,7 +159,7 @@ func (t *treeCheck) reportMismatch(at ledgerRoot) {
 func (t *treeCheck) finish() {
 	c, state := t.c, t.c.state
 	if t.broken != "" {
-		c.addNotice(KindNotChecked, c.places.manifest, "", "the root of the whole ledger, because %s", t.broken)
+		c.addNotice(KindNotChecked, c.places.manifest, "", "not checked: the root of the whole ledger, because %s", t.broken)
 		return
 	}
 	c.report.Root = t.frontier.Root().String()
