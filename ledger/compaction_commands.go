@@ -10,16 +10,53 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// planCache caches the compaction plan for one state and partition, because DueMerges is called
-// more often than they change.
-type planCache struct {
+// A compactionPlanner decides which merges a leader proposes. It is safe for concurrent use.
+type compactionPlanner struct {
+	opts *Options
+	pace compactionPace
+
+	// The last plan and its inputs are cached, because a plan is requested more often than the
+	// inputs change.
 	mu        sync.Mutex
 	state     *manifest.State
 	partition *partition
 	fanIn     int
 	ranges    []manifest.Range
+}
 
-	missing missingCache
+// planDue returns the merges that are due under the current write load.
+func (c *compactionPlanner) planDue(p *partition, state *manifest.State) []manifest.Range {
+	limits := c.limits()
+	if c.pace.isBusy(c.opts.Now()) {
+		limits.FanIn = min(busyFanIn*limits.FanIn, limits.MaxFanIn)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.state != state || c.partition != p || c.fanIn != limits.FanIn {
+		c.state, c.partition, c.fanIn = state, p, limits.FanIn
+		c.ranges = planCompaction(p.planSegments(state), limits, manifest.MaxMerges-len(p.merges))
+	}
+	return c.ranges
+}
+
+// planRemaining returns the merges that remain regardless of write load. If all is set, it plans a
+// full compaction.
+func (c *compactionPlanner) planRemaining(p *partition, state *manifest.State, all bool) []manifest.Range {
+	plan := planCompaction
+	if all {
+		plan = planFullCompaction
+	}
+	return plan(p.planSegments(state), c.limits(), manifest.MaxMerges-len(p.merges))
+}
+
+func (c *compactionPlanner) limits() compactionLimits {
+	fanIn := c.opts.CompactFanIn
+	if fanIn < 0 {
+		fanIn = DefaultFanIn // for MergesLeft
+	}
+	fanIn = max(fanIn, 2)
+	return compactionLimits{FanIn: fanIn, MaxFanIn: MaxFanIn, MaxBytes: uint64(c.opts.CompactMaxBytes),
+		MaxEntries: sstable.MaxEntries}
 }
 
 // DueMerges returns the merge commands to propose, most useful first. Under heavy write load a
@@ -29,38 +66,13 @@ func (l *Ledger) WantedMerges() []Want {
 	if l.opts.CompactFanIn < 0 || l.rebuilding.Load() {
 		return nil
 	}
-	p, state, limits := l.partition.Load(), l.peekView().state, l.planLimits()
-	if l.pace.isBusy(l.opts.Now()) {
-		limits.FanIn = min(busyFanIn*limits.FanIn, limits.MaxFanIn)
-	}
-	c := &l.plans
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.state != state || c.partition != p || c.fanIn != limits.FanIn {
-		c.state, c.partition, c.fanIn = state, p, limits.FanIn
-		c.ranges = planCompaction(p.planSegments(state), limits, manifest.MaxMerges-len(p.merges))
-	}
-	return mergeCommands(c.ranges)
-}
-
-func (l *Ledger) planLimits() compactionLimits {
-	fanIn := l.opts.CompactFanIn
-	if fanIn < 0 {
-		fanIn = DefaultFanIn // for MergesLeft
-	}
-	fanIn = max(fanIn, 2)
-	return compactionLimits{FanIn: fanIn, MaxFanIn: MaxFanIn, MaxBytes: uint64(l.opts.CompactMaxBytes),
-		MaxEntries: sstable.MaxEntries}
+	return mergeCommands(l.planner.planDue(l.partition.Load(), l.peekView().state))
 }
 
 // MergesLeft returns the commands for merges that are needed but not pending. It uses the normal
 // plan or, if all is set, a plan that leaves as few segments as the limits allow.
 func (l *Ledger) MergesLeft(all bool) []Want {
-	p, limits, plan := l.partition.Load(), l.planLimits(), planCompaction
-	if all {
-		plan = planFullCompaction
-	}
-	return mergeCommands(plan(p.planSegments(l.peekView().state), limits, manifest.MaxMerges-len(p.merges)))
+	return mergeCommands(l.planner.planRemaining(l.partition.Load(), l.peekView().state, all))
 }
 
 // mergeCommands encodes new commands on every call, because the log takes ownership of proposed

@@ -37,8 +37,8 @@ type Ledger struct {
 	mover     mover
 	progress  progress
 	checks    rootChecks
-	plans     planCache
-	pace      compactionPace
+	planner   compactionPlanner
+	missing   missingCache
 
 	dir        *directory
 	files      *fileRefs
@@ -83,6 +83,7 @@ func newLedger(opts Options) *Ledger {
 	l.closing, l.interrupt = context.WithCancel(context.Background())
 	l.progress.changed = make(chan struct{})
 	l.applier.l, l.mover.l = l, l
+	l.planner.opts = &l.opts
 	l.flusher = flusher{l: l, worker: newFlusher(l)}
 	l.compactor.l, l.compactor.worker = l, newCompactor(l)
 	l.dir = &directory{fs: opts.FS, path: opts.Dir, cluster: opts.ClusterID, logger: opts.Logger}

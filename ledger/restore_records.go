@@ -31,7 +31,7 @@ func (l *Ledger) Unsettled() (out []Want) {
 		return nil
 	}
 	p, state := l.partition.Load(), l.peekView().state
-	u := &l.plans.missing
+	u := &l.missing
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.state != state || u.partition != p {

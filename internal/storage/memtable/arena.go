@@ -16,10 +16,10 @@ type arena struct {
 	free   []byte // its unused part
 }
 
-// put copies b into the arena.
-func (a *arena) put(b []byte) location {
+// copyIn copies b into the arena.
+func (a *arena) copyIn(b []byte) location {
 	if len(b) > len(a.free) || a.chunks.n == 0 {
-		a.grow(len(b))
+		a.addChunk(len(b))
 	}
 	chunk := *a.chunks.at(a.open)
 	at := location{a.open, uint32(len(chunk) - len(a.free))}
@@ -28,9 +28,9 @@ func (a *arena) put(b []byte) location {
 	return at
 }
 
-// grow starts a new chunk that is twice the size of the last, within limits, and holds at least
+// addChunk starts a new chunk that is twice the size of the last, within limits, and holds at least
 // size bytes.
-func (a *arena) grow(size int) {
+func (a *arena) addChunk(size int) {
 	next := arenaChunkMin
 	if a.chunks.n > 0 {
 		next = min(2*len(*a.chunks.at(a.open)), arenaChunkMax)

@@ -88,7 +88,7 @@ func (c *Cursor) nextSlot() (slot int, ok bool) {
 // isInBounds reports whether the key in slot is before the stopping bound.
 func (c *Cursor) isInBounds(slot int) bool {
 	if c.Reverse {
-		return len(c.Start) == 0 || c.t.order.compare(c.at.leaf, slot, &c.bound, &c.t.data) >= 0
+		return len(c.Start) == 0 || c.t.order.compareSlot(c.at.leaf, slot, &c.bound, &c.t.data) >= 0
 	}
-	return c.End == nil || c.t.order.compare(c.at.leaf, slot, &c.bound, &c.t.data) < 0
+	return c.End == nil || c.t.order.compareSlot(c.at.leaf, slot, &c.bound, &c.t.data) < 0
 }

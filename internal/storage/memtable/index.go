@@ -23,8 +23,8 @@ func (x *keyIndex) init(expected int) {
 	x.slots.Store(&slots)
 }
 
-// find returns a key's number. A slot is stored only after its key has been initialized.
-func (x *keyIndex) find(o *keyOrder, d *arena, hash uint64, key []byte) (number uint32, known bool) {
+// findKey returns a key's number. A slot is stored only after its key has been initialized.
+func (x *keyIndex) findKey(o *keyOrder, d *arena, hash uint64, key []byte) (number uint32, known bool) {
 	slots := *x.slots.Load()
 	mask := uint32(len(slots) - 1)
 	for i := uint32(hash) & mask; ; i = (i + 1) & mask {
@@ -38,17 +38,18 @@ func (x *keyIndex) find(o *keyOrder, d *arena, hash uint64, key []byte) (number 
 	}
 }
 
-// add adds a key that is not already present.
-func (x *keyIndex) add(hash uint64, number uint32) {
+// addKey adds a key that is not already present.
+func (x *keyIndex) addKey(hash uint64, number uint32) {
 	slots := *x.slots.Load()
 	if x.keys++; x.keys > len(slots)/4*3 {
-		slots = x.grow(slots)
+		slots = x.doubleSlots(slots)
 	}
 	insertSlot(slots, hash<<32|uint64(number))
 }
 
-// grow doubles the slot array. Readers may continue with the old one, which is no longer modified.
-func (x *keyIndex) grow(old []atomic.Uint64) []atomic.Uint64 {
+// doubleSlots doubles the slot array. Readers may continue with the old one, which is no longer
+// modified.
+func (x *keyIndex) doubleSlots(old []atomic.Uint64) []atomic.Uint64 {
 	slots := make([]atomic.Uint64, 2*len(old))
 	for i := range old {
 		if s := old[i].Load(); s != 0 {

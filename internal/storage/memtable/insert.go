@@ -95,10 +95,10 @@ func (o *keyOrder) linkKeys(fresh []freshKey, d *arena) {
 	var bound pathStep
 	for _, f := range fresh {
 		h := head{f.hi, f.lo, o.keyBytesOf(f.number, d)}
-		if leaf == nil || bound.n != nil && o.compare(bound.n, bound.slot, &h, d) <= 0 {
+		if leaf == nil || bound.n != nil && o.compareSlot(bound.n, bound.slot, &h, d) <= 0 {
 			leaf, bound = o.findLeaf(&h, d)
 		}
-		if !o.insert(leaf, &h, f.number, d) {
+		if !o.insertKey(leaf, &h, f.number, d) {
 			leaf = nil
 		}
 	}
@@ -111,7 +111,7 @@ func (o *keyOrder) findLeaf(h *head, d *arena) (leaf *node, bound pathStep) {
 	n := o.root.Load()
 	for n.children != nil {
 		order, slot := n.order.Load(), firstChild
-		i := o.search(n, order, h, true, d)
+		i := o.searchNode(n, order, h, true, d)
 		if i < countOf(order) {
 			bound = pathStep{n, slotOf(order, i)}
 		}
@@ -124,12 +124,12 @@ func (o *keyOrder) findLeaf(h *head, d *arena) (leaf *node, bound pathStep) {
 	return n, bound
 }
 
-// insert adds a key to the leaf at the end of the path. It returns false if that required a new
+// insertKey adds a key to the leaf at the end of the path. It returns false if that required a new
 // leaf.
-func (o *keyOrder) insert(leaf *node, h *head, number uint32, d *arena) bool {
+func (o *keyOrder) insertKey(leaf *node, h *head, number uint32, d *arena) bool {
 	s := slotEntry{hi: h.hi, lo: h.lo, key: number}
 	order := leaf.order.Load()
-	i := o.search(leaf, order, h, false, d)
+	i := o.searchNode(leaf, order, h, false, d)
 	switch {
 	case countOf(order) < nodeSlots:
 		leaf.insertSlot(i, s)

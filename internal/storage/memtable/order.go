@@ -82,7 +82,7 @@ func (o *keyOrder) init() {
 func (o *keyOrder) newKey(key []byte, d *arena) (number uint32) {
 	number, k := o.keys.add()
 	k.size = uint16(len(key))
-	k.at = d.put(key)
+	k.at = d.copyIn(key)
 	return number
 }
 
@@ -91,8 +91,8 @@ func (o *keyOrder) keyBytesOf(number uint32, d *arena) []byte {
 	return d.get(k.at, uint32(k.size))
 }
 
-// compare compares the key in a slot with h.
-func (o *keyOrder) compare(n *node, slot int, h *head, d *arena) int {
+// compareSlot compares the key in a slot with h.
+func (o *keyOrder) compareSlot(n *node, slot int, h *head, d *arena) int {
 	if hi := n.hi[slot]; hi != h.hi {
 		if hi < h.hi {
 			return -1
@@ -112,12 +112,12 @@ func (o *keyOrder) compare(n *node, slot int, h *head, d *arena) int {
 	return bytes.Compare(d.get(k.at, uint32(k.size)), h.key)
 }
 
-// search returns the index of the first key in n that is >= h, or > h if past is set.
-func (o *keyOrder) search(n *node, order uint64, h *head, past bool, d *arena) int {
+// searchNode returns the index of the first key in n that is >= h, or > h if past is set.
+func (o *keyOrder) searchNode(n *node, order uint64, h *head, past bool, d *arena) int {
 	lo, end := 0, countOf(order)
 	for lo < end {
 		mid := (lo + end) / 2
-		if c := o.compare(n, slotOf(order, mid), h, d); c < 0 || past && c == 0 {
+		if c := o.compareSlot(n, slotOf(order, mid), h, d); c < 0 || past && c == 0 {
 			lo = mid + 1
 		} else {
 			end = mid
@@ -142,13 +142,13 @@ func (o *keyOrder) seek(key []byte, d *arena) position {
 	n := o.root.Load()
 	for n.children != nil {
 		order, slot := n.order.Load(), firstChild
-		if i := o.search(n, order, &h, true, d); i > 0 {
+		if i := o.searchNode(n, order, &h, true, d); i > 0 {
 			slot = slotOf(order, i-1)
 		}
 		n = n.children[slot].Load()
 	}
 	s := positionAt(n, 0)
-	s.i = o.search(n, s.order, &h, false, d)
+	s.i = o.searchNode(n, s.order, &h, false, d)
 	return s
 }
 

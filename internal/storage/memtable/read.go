@@ -17,7 +17,7 @@ func (t *Table) version(r Ref) *version { return t.versions.at(uint32(r) - 1) }
 // Find returns the newest version of key with seq <= maxSeq, including tombstones, or zero. The
 // writer can also find unpublished versions.
 func (t *Table) Find(key []byte, maxSeq uint64) Ref {
-	k, known := t.index.find(&t.order, &t.data, maphash.Bytes(t.seed, key), key)
+	k, known := t.index.findKey(&t.order, &t.data, maphash.Bytes(t.seed, key), key)
 	if !known {
 		return 0
 	}

@@ -18,14 +18,14 @@ type slab[T any] struct {
 func (s *slab[T]) add() (number uint32, element *T) {
 	number = s.n
 	if number%slabChunk == 0 {
-		s.grow()
+		s.addChunk()
 	}
 	s.n++
 	return number, s.at(number)
 }
 
-// grow adds a chunk. Older slice headers held by readers remain valid.
-func (s *slab[T]) grow() {
+// addChunk adds a chunk. Older slice headers held by readers remain valid.
+func (s *slab[T]) addChunk() {
 	var chunks []*[slabChunk]T
 	if old := s.chunks.Load(); old != nil {
 		chunks = *old

@@ -99,7 +99,7 @@ func (t *Table) Add(r *tlog.Record, value []byte, retain bool) {
 	if retain && len(value) >= AliasBytes {
 		v.value = t.data.addAlias(value)
 	} else {
-		v.value = t.data.put(value)
+		v.value = t.data.copyIn(value)
 	}
 	size := int64(len(value)) + versionBytes + t.names.takeCost()
 	if r.Op == tlog.OpSegment {
@@ -118,7 +118,7 @@ func (t *Table) Add(r *tlog.Record, value []byte, retain bool) {
 // the key is new.
 func (t *Table) addToKey(r *tlog.Record, number uint32, v *version) (size int64) {
 	hash := maphash.Bytes(t.seed, r.Key)
-	k, known := t.index.find(&t.order, &t.data, hash, r.Key)
+	k, known := t.index.findKey(&t.order, &t.data, hash, r.Key)
 	if !known {
 		k = t.order.newKey(r.Key, &t.data)
 		size = int64(len(r.Key)) + keyBytes
@@ -127,7 +127,7 @@ func (t *Table) addToKey(r *tlog.Record, number uint32, v *version) (size int64)
 	t.linkVersion(Ref(number+1), v, k)
 	if !known {
 		t.fresh = append(t.fresh, freshKeyOf(r.Key, k))
-		t.index.add(hash, k)
+		t.index.addKey(hash, k)
 	}
 	if t.client.Load() == 0 {
 		t.oldestSeq.Store(r.Seq)
