@@ -78,7 +78,7 @@ func TestKeyFiles(t *testing.T) {
 	}{
 		"loose": {client.DrawSecret(), 0o644, "chmod 600"},
 		"short": {"scribe_secret", 0o600, "not a key"},
-		"none":  {"", 0o600, "must hold a key"},
+		"none":  {"", 0o600, "must contain only an access key"},
 	} {
 		file := filepath.Join(dir, name)
 		if err := os.WriteFile(file, []byte(tc.text), 0o600); err != nil {

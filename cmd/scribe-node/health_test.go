@@ -31,7 +31,7 @@ func TestHealthPrintsResponse(t *testing.T) {
 	}{
 		{"health", "/health", 200, `{"status":"ok","node_id":2,"role":"leader"}`, 0, "ok (node 2, leader)\n"},
 		{"health", "/health", 200, `{"status":"degraded","detail":"the disk"}`, 0, "degraded: the disk"},
-		{"health", "/health", 503, `{"status":"failed"}`, 1, "failed: scribe doctor"},
+		{"health", "/health", 503, `{"status":"failed"}`, 1, "failed: run scribe doctor"},
 		{"health", "/health", 200, `<html>`, 1, "not a node's health report"},
 		{"health", "/health", 200, `{"status":"UP"}`, 1, "not a node's health report"},
 		{"health ready", "/readyz", 503, `{"status":503,"detail":"told to stop"}`, 1, "503 Service Unavailable: told to stop"},

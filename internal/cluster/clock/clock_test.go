@@ -10,12 +10,12 @@ const (
 	unset = -1_800_000_000 * time.Second
 )
 
-// at is a reading of a wall clock that is wrong by so much.
+// at returns a reading whose wall clock is off by wrong.
 func at(elapsed, wrong time.Duration) Reading {
 	return Reading{elapsed, time.Unix(1_800_000_000, 0).Add(elapsed + wrong)}
 }
 
-// surveyed knows voters from 1 on, whose clocks are wrong by so much.
+// surveyed returns a survey of voters 1, 2, ... whose clocks have the given offsets.
 func surveyed(others ...time.Duration) *Survey {
 	s := new(Survey)
 	var peers []Peer
@@ -28,7 +28,7 @@ func surveyed(others ...time.Duration) *Survey {
 }
 
 func TestVerdicts(t *testing.T) {
-	type clocks = []time.Duration // this member's is the first
+	type clocks = []time.Duration // the local clock is first
 	for name, c := range map[string]struct {
 		clocks       clocks
 		newest, want time.Duration
@@ -55,7 +55,7 @@ func TestVerdicts(t *testing.T) {
 	}
 }
 
-func TestSlowAnswerIsNoWrongClock(t *testing.T) {
+func TestSlowResponseIsNotSkew(t *testing.T) {
 	for _, took := range []time.Duration{9 * time.Second, time.Hour} {
 		s, now := surveyed(0), at(took, 0)
 		s.Answer(1, 0, at(0, 0).Wall, now)
@@ -81,7 +81,7 @@ func TestSilentMembers(t *testing.T) {
 }
 
 func TestAgesAreBoundedAndNeverTooHigh(t *testing.T) {
-	const entries = 100_000 // one a second
+	const entries = 100_000 // one per second
 	var a Ages
 	for seq := range uint64(entries) {
 		a.Note(seq+1, time.Duration(seq)*time.Second)
@@ -97,11 +97,11 @@ func TestAgesAreBoundedAndNeverTooHigh(t *testing.T) {
 	}
 }
 
-func TestLeapIsDoubtedUntilAnswersCome(t *testing.T) {
+func TestClockJumpIsSuspectUntilSampled(t *testing.T) {
 	s, now := surveyed(0, 0), at(time.Second, day)
 	s.Observe(at(0, 0))
-	if !s.Observe(now) || s.Settled(now, time.Time{}) || !s.Settled(at(time.Second+Patience, day), time.Time{}) {
-		t.Error("the wait does not begin, or does not end")
+	if !s.Observe(now) || s.Settled(now, time.Time{}) || !s.Settled(at(time.Second+SettleTimeout, day), time.Time{}) {
+		t.Error("settle timeout does not start or does not expire")
 	}
 	if s.Answer(1, now.Elapsed, now.Wall, now); !s.Settled(now, time.Time{}) {
 		t.Error("a majority does not settle it")

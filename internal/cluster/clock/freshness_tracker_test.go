@@ -13,14 +13,14 @@ func second(n int) Reading {
 	return Reading{Elapsed: time.Duration(n) * time.Second, Wall: time.Unix(1_800_000_000+int64(n), 0)}
 }
 
-// answer comes from a leader whose clock is an hour ahead.
-func answer(asked int, size uint64) *FreshnessMessage {
+// response returns a response from a leader whose clock is an hour ahead.
+func response(asked int, size uint64) *FreshnessMessage {
 	return &FreshnessMessage{Kind: KindFreshnessResponse, FreshnessQuery: FreshnessQuery{1, second(asked)}, At: second(asked + 3600).Wall, Size: size, Note: "note"}
 }
 
-func TestNoClockLowersAnAge(t *testing.T) {
+func TestClockStepNeverLowersStaleness(t *testing.T) {
 	var k FreshnessTracker
-	k.Reach(answer(10, 5))
+	k.Reach(response(10, 5))
 	for step, want := range map[time.Duration]time.Duration{0: 2 * time.Second, -time.Hour: 2 * time.Second, time.Minute: 62 * time.Second} {
 		now := second(12)
 		now.Wall = now.Wall.Add(step)
@@ -30,14 +30,14 @@ func TestNoClockLowersAnAge(t *testing.T) {
 	}
 }
 
-func TestAnswerCountsOnceApplied(t *testing.T) {
+func TestResponseTakesEffectOnceApplied(t *testing.T) {
 	var k FreshnessTracker
-	if k.Take(answer(99, 1), 2); k.Waits() {
-		t.Fatal("the answer to another process is kept")
+	if k.Take(response(99, 1), 2); k.Waits() {
+		t.Fatal("kept a response addressed to another incarnation")
 	}
-	k.Take(answer(10, 5), 1)
-	k.Take(answer(11, 9), 1)
-	k.Take(answer(9, 3), 1)
+	k.Take(response(10, 5), 1)
+	k.Take(response(11, 9), 1)
+	k.Take(response(9, 3), 1)
 	if a := k.Age(4, second(12)); k.Next(4) != nil || a.Known || a.Behind != 5 {
 		t.Fatal(a)
 	}
@@ -49,7 +49,7 @@ func TestAnswerCountsOnceApplied(t *testing.T) {
 
 func TestSignedTimeNeedsItsCheckpointAndKeys(t *testing.T) {
 	var k FreshnessTracker
-	m := answer(10, 9)
+	m := response(10, 9)
 	k.Hold(m, sign.Time{Checkpoint: tlog.Checkpoint{Size: 5}, At: m.At.Add(-3 * time.Second)}, 1)
 	now := second(11)
 	if s := k.Signed(5, 1, now); s.Age.AtMost != 4*time.Second || k.Signed(4, 1, now).Note != "" || k.Signed(5, 2, now).Note != "" {
@@ -57,20 +57,20 @@ func TestSignedTimeNeedsItsCheckpointAndKeys(t *testing.T) {
 	}
 }
 
-func TestFullListsErrTowardsOlder(t *testing.T) {
+func TestThinningOverestimatesStaleness(t *testing.T) {
 	var k FreshnessTracker
 	for i := range 3 * maxFreshnessMarks {
-		k.Take(answer(i, uint64(i)), 1)
-		k.Reach(answer(i, uint64(i)))
+		k.Take(response(i, uint64(i)), 1)
+		k.Reach(response(i, uint64(i)))
 	}
 	at, ok := k.LastWithin(5001)
-	if !ok || at.After(answer(5001, 0).At) || len(k.marks) > maxFreshnessMarks || len(k.waiting) > maxWaiting {
+	if !ok || at.After(response(5001, 0).At) || len(k.marks) > maxFreshnessMarks || len(k.waiting) > maxWaiting {
 		t.Fatal(at, len(k.marks), len(k.waiting))
 	}
 }
 
 func FuzzParse(f *testing.F) {
-	f.Add(answer(1, 2).Encode())
+	f.Add(response(1, 2).Encode())
 	f.Add((&FreshnessMessage{Kind: KindFreshnessQuery}).Encode())
 	f.Add([]byte{KindSignature, 'n'})
 	f.Fuzz(func(t *testing.T, b []byte) {

@@ -6,51 +6,51 @@ import (
 )
 
 const (
-	// askEvery is how often a member that answers is asked.
-	askEvery = time.Second
-	// A member that does not answer is asked after pauses that grow from minPause to maxPause. Its program may be an older one, which
-	// logs each question.
+	// pollInterval is the time between queries to a responsive member.
+	pollInterval = time.Second
+	// An unresponsive member is queried with a backoff from minPause to maxPause, because it may
+	// run an older binary that logs every query.
 	minPause = 200 * time.Millisecond
 	maxPause = 10 * time.Minute
-	// maxRoundTrip is the longest that an answer may take to be of use.
+	// maxRoundTrip is the longest round trip for which a response is used.
 	maxRoundTrip = 10 * time.Second
-	// maxMissed is after how many questions without an answer a member's clock is forgotten.
+	// maxMissed is the number of unanswered queries after which a member's clock is forgotten.
 	maxMissed = 60
-	// Patience is how long a leader waits for answers when it doubts its clock.
-	Patience = time.Second
+	// SettleTimeout is how long a leader waits for responses while its own clock is suspect.
+	SettleTimeout = time.Second
 )
 
 // Peer is another member.
 type Peer struct {
 	ID    uint64
-	Voter bool // only voters' clocks count; a learner's is known for when it becomes one
+	Voter bool // only voters' clocks are compared; a learner's is tracked in case it is promoted
 }
 
 type peer struct {
 	Peer
 	sample
-	known   bool          // there is a sample
-	askedAt time.Duration // of the question that the sample answers
-	missed  int           // questions since
-	next    time.Duration // when it is asked again
-	pause   time.Duration // between questions, while it is not known
+	known   bool          // sample is valid
+	askedAt time.Duration // when the sample's query was sent
+	missed  int           // unanswered queries since then
+	next    time.Duration // time of the next query
+	pause   time.Duration // current backoff, while there is no sample
 }
 
-// Survey is what a member knows of the others' clocks. The zero value has no peers.
+// A Survey tracks the other members' clocks. The zero value has no peers.
 type Survey struct {
-	peers      []peer
-	origin     time.Time     // of the last reading
-	leaptAt    time.Duration // when the wall clock last leapt
-	doubtUntil time.Duration
+	peers        []peer
+	origin       time.Time     // origin of the last reading
+	jumpedAt     time.Duration // when the wall clock last jumped
+	suspectUntil time.Duration
 }
 
-// SetPeers says who the other members are.
+// SetPeers sets the other members.
 func (s *Survey) SetPeers(peers []Peer) {
 	s.peers = slices.DeleteFunc(s.peers, func(p peer) bool {
 		return !slices.ContainsFunc(peers, func(q Peer) bool { return q.ID == p.ID })
 	})
 	for _, q := range peers {
-		if p := s.find(q.ID); p != nil {
+		if p := s.findPeer(q.ID); p != nil {
 			p.Peer = q
 		} else {
 			s.peers = append(s.peers, peer{Peer: q})
@@ -58,45 +58,47 @@ func (s *Survey) SetPeers(peers []Peer) {
 	}
 }
 
-func (s *Survey) find(id uint64) *peer {
+func (s *Survey) findPeer(id uint64) *peer {
 	if i := slices.IndexFunc(s.peers, func(p peer) bool { return p.ID == id }); i >= 0 {
 		return &s.peers[i]
 	}
 	return nil
 }
 
-// Observe says whether the wall clock has leapt since the last call, and then doubts it. Either it was set, or the machine has slept
-// and all samples are behind by that long: only new answers tell which.
+// Observe reports whether the wall clock has jumped since the last call, and if so marks it
+// suspect. Either the clock was set, or the machine slept and all samples are that far behind. Only
+// new responses can distinguish the two.
 func (s *Survey) Observe(now Reading) (leapt bool) {
 	origin := now.origin()
 	leapt = !s.origin.IsZero() && origin.Sub(s.origin).Abs() > Tolerance
 	s.origin = origin
 	if leapt {
-		s.leaptAt = now.Elapsed
+		s.jumpedAt = now.Elapsed
 		s.Doubt(now)
 	}
 	return leapt
 }
 
-// Doubt has all members asked at once, and begins the wait of Settled. A member calls it when it begins to lead.
+// MarkSuspect schedules an immediate query to every member and starts the timeout of Settled. A
+// member calls it when it becomes leader.
 func (s *Survey) Doubt(now Reading) {
-	s.doubtUntil = now.Elapsed + Patience
+	s.suspectUntil = now.Elapsed + SettleTimeout
 	for i := range s.peers {
 		s.peers[i].next, s.peers[i].pause = now.Elapsed, 0
 	}
 }
 
-// Settled says whether a leader may give entries their time: a majority's clocks are known since its own last leapt, or the newest
-// entry bears its own out, or it has waited long enough.
+// Settled reports whether a leader may timestamp entries: it has sampled a majority's clocks since
+// its own last jumped, the newest entry agrees with its clock, or the timeout has expired.
 func (s *Survey) Settled(now Reading, newest time.Time) bool {
-	if now.Elapsed >= s.doubtUntil || now.Wall.Sub(newest).Abs() <= Tolerance {
+	if now.Elapsed >= s.suspectUntil || now.Wall.Sub(newest).Abs() <= Tolerance {
 		return true
 	}
 	voters, known := 1, 1
 	for _, p := range s.peers {
 		if p.Voter {
 			voters++
-			if p.known && p.askedAt >= s.leaptAt {
+			if p.known && p.askedAt >= s.jumpedAt {
 				known++
 			}
 		}
@@ -104,8 +106,8 @@ func (s *Survey) Settled(now Reading, newest time.Time) bool {
 	return known > voters/2
 }
 
-// Ask calls send for each member whose turn it is; send says whether the question has left. Without inTouch this member is the one
-// that is cut off, and it forgets no clock.
+// Poll calls send for each member that should be queried now; send reports whether the query was
+// sent. If inTouch is false, this member is the one that is partitioned, and it forgets no clocks.
 func (s *Survey) Ask(now Reading, inTouch bool, send func(id uint64) bool) {
 	for i := range s.peers {
 		p := &s.peers[i]
@@ -118,7 +120,7 @@ func (s *Survey) Ask(now Reading, inTouch bool, send func(id uint64) bool) {
 			if inTouch {
 				p.missed++
 			}
-			p.next, p.known = now.Elapsed+askEvery, p.missed <= maxMissed
+			p.next, p.known = now.Elapsed+pollInterval, p.missed <= maxMissed
 		case sent:
 			p.pause = min(max(3*p.pause, minPause), maxPause)
 			p.next = now.Elapsed + p.pause
@@ -126,24 +128,24 @@ func (s *Survey) Ask(now Reading, inTouch bool, send func(id uint64) bool) {
 	}
 }
 
-// AskedBy notes that a member has asked, and so is there and can answer.
+// NoteQueryFrom records that a member sent a query, which shows that it is up and can respond.
 func (s *Survey) AskedBy(id uint64) {
-	if p := s.find(id); p != nil && !p.known {
+	if p := s.findPeer(id); p != nil && !p.known {
 		p.next, p.pause = 0, 0
 	}
 }
 
-// Answer takes a member's wall clock, as it was at some moment between askedAt and now.
+// AddSample records a member's wall clock, read at some moment between askedAt and now.
 func (s *Survey) Answer(id uint64, askedAt time.Duration, wall time.Time, now Reading) {
-	p := s.find(id)
+	p := s.findPeer(id)
 	if p == nil || askedAt < p.askedAt || askedAt > now.Elapsed || now.Elapsed-askedAt > maxRoundTrip {
 		return
 	}
 	*p = peer{Peer: p.Peer, sample: sample{wall.Add(-now.Elapsed), now.Elapsed - askedAt}, known: true, askedAt: askedAt,
-		next: min(p.next, askedAt+askEvery)}
+		next: min(p.next, askedAt+pollInterval)}
 }
 
-// Verdict compares the clocks. The ledger's newest entry has the time newest.
+// Verdict compares the clocks. newest is the timestamp of the ledger's newest entry.
 func (s *Survey) Verdict(now Reading, newest time.Time) Verdict {
 	var others []sample
 	for _, p := range s.peers {
@@ -151,5 +153,5 @@ func (s *Survey) Verdict(now Reading, newest time.Time) Verdict {
 			others = append(others, p.sample)
 		}
 	}
-	return judge(now, others, newest)
+	return compareClocks(now, others, newest)
 }

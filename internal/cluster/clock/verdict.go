@@ -6,46 +6,51 @@ import (
 )
 
 const (
-	// Tolerance is how far two times may differ and still agree.
+	// Tolerance is the largest difference at which two times still agree.
 	Tolerance = 5 * time.Second
-	// refuted is how far a clock must be behind the newest entry to lose a tie. Clocks that agree never cause so much.
-	refuted = time.Minute
-	// firstSetSecond is the beginning of 2020. A clock before it was never set, as on a board without a battery.
+	// tieBreakLag is how far a clock must be behind the newest entry to lose a tie. Clocks that
+	// agree never differ by that much.
+	tieBreakLag = time.Minute
+	// firstSetSecond is the start of 2020. An earlier clock was never set, as on a board without a
+	// battery.
 	firstSetSecond = 1_577_836_800
 )
 
-// Reading is what the two clocks of a machine show at one moment.
+// A Reading holds a machine's two clocks at one moment.
 type Reading struct {
-	Elapsed time.Duration // by the monotonic clock, since the process began
-	Wall    time.Time     // without a monotonic part
+	Elapsed time.Duration // monotonic time since the process started
+	Wall    time.Time     // without a monotonic reading
 }
 
-// origin is when the process began by this wall clock. It changes only when the clock is set, or the machine has slept.
+// origin returns the process's start time by the wall clock. It changes only if the clock is set or
+// the machine sleeps.
 func (r Reading) origin() time.Time { return r.Wall.Add(-r.Elapsed) }
 
 func isSet(t time.Time) bool { return t.Unix() >= firstSetSecond }
 
-// sample is a member's wall clock. By that clock this process began at origin, or up to spread later.
+// A sample describes a member's wall clock. By that clock, this process started between origin and
+// origin+spread.
 type sample struct {
 	origin time.Time
-	spread time.Duration // the round trip of the question
+	spread time.Duration // round-trip time of the query
 }
 
-func (s sample) agrees(o sample) bool {
+func (s sample) agreesWith(o sample) bool {
 	d := o.origin.Sub(s.origin)
 	return -Tolerance-o.spread <= d && d <= Tolerance+s.spread
 }
 
-// Verdict is the outcome of comparing clocks. The zero value goes by the member's own clock.
+// A Verdict is the result of comparing clocks. The zero value uses the local clock.
 type Verdict struct {
-	Others   int  // how many clocks of other voters were compared
+	Others   int  // number of other voters' clocks compared
 	Disputed bool // no majority of the compared clocks agrees with the median
 	median   sample
 }
 
-// judge finds the median of this member's clock and the others. Clocks that were never set have no say. Of two in the middle the
-// earlier one counts, unless the ledger's newest entry is far ahead of it.
-func judge(now Reading, others []sample, newest time.Time) Verdict {
+// compareClocks finds the median of the local clock and the others, ignoring clocks that were never
+// set. Of two middle clocks it picks the earlier, unless the ledger's newest entry is far ahead of
+// it.
+func compareClocks(now Reading, others []sample, newest time.Time) Verdict {
 	all := slices.DeleteFunc(others, func(s sample) bool { return !isSet(s.origin.Add(now.Elapsed)) })
 	v := Verdict{Others: len(all)}
 	if v.Others == 0 {
@@ -56,12 +61,12 @@ func judge(now Reading, others []sample, newest time.Time) Verdict {
 	}
 	slices.SortStableFunc(all, func(a, b sample) int { return a.origin.Compare(b.origin) })
 	v.median = all[(len(all)-1)/2]
-	if newest.Sub(v.median.origin.Add(now.Elapsed)) > refuted {
+	if newest.Sub(v.median.origin.Add(now.Elapsed)) > tieBreakLag {
 		v.median = all[len(all)/2]
 	}
 	agreeing := 0
 	for _, s := range all {
-		if v.median.agrees(s) {
+		if v.median.agreesWith(s) {
 			agreeing++
 		}
 	}
@@ -69,15 +74,15 @@ func judge(now Reading, others []sample, newest time.Time) Verdict {
 	return v
 }
 
-// Time is the cluster's time. It does not follow a wall clock that has leapt since the verdict.
+// Time returns the cluster time. It ignores a wall clock that has jumped since the verdict.
 func (v Verdict) Time(now Reading) time.Time {
-	if v.Others == 0 || v.median.agrees(sample{origin: now.origin()}) {
+	if v.Others == 0 || v.median.agreesWith(sample{origin: now.origin()}) {
 		return now.Wall
 	}
 	return v.median.origin.Add(now.Elapsed)
 }
 
-// Report compares the times of a member whose ledger's newest entry has the time newest.
+// Report returns the member's report. newest is the timestamp of the ledger's newest entry.
 func (v Verdict) Report(now Reading, newest time.Time) Report {
 	return Report{Wall: now.Wall, Cluster: v.Time(now), Newest: newest, Others: v.Others, Disputed: v.Disputed}
 }

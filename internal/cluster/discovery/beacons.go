@@ -6,40 +6,43 @@ import (
 )
 
 const (
-	// BeaconPause is the least time between two beacons of a node, whatever it receives.
+	// BeaconPause is the minimum time between a node's beacons, regardless of what it receives.
 	BeaconPause = 100 * time.Millisecond
-	// idlePause is that time from eagerFor after the start on, while nobody waits to hear this node.
+	// idlePause is the time between beacons once eagerFor has passed and no peer is waiting for
+	// one.
 	idlePause = time.Second
 	eagerFor  = 3 * time.Second
-	// maxSenders bounds the processes whose counters are remembered.
+	// maxSenders limits the processes whose counters are remembered.
 	maxSenders = 256
 )
 
-// Beacons makes and judges the datagrams of one process. A beacon counts only if it echoes the receiver's life, which proves that it
-// was made after the receiver started, and if its counter is the highest of its sender. So no clock is needed to tell a replay.
-// Nothing is ever sent to where a datagram came from.
+// Beacons creates and validates one process's datagrams. A beacon is accepted only if it echoes the
+// receiver's incarnation, which proves that it was created after the receiver started, and has its
+// sender's highest counter so far. Replays are thus detected without clocks. No reply is ever sent
+// to a datagram's source address.
 type Beacons struct {
 	own     beacon
 	draw    func() uint64
-	senders []sender // the one that was heard last is last
+	senders []sender // least recently seen first
 	sent    time.Duration
-	awaited bool // somebody waits to hear this node
+	awaited bool // a peer is waiting for this node's beacon
 }
 
 type sender struct {
-	life, counter uint64
-	confirmed     bool // one of its beacons has echoed the present life of this process
+	incarnation, counter uint64
+	confirmed            bool // one of its beacons echoed this process's current incarnation
 }
 
-// NewBeacons begins a life of the node with a raft address. draw gives numbers that never come twice.
+// NewBeacons starts an incarnation of the node with raft address addr. draw must never repeat a
+// value.
 func NewBeacons(name, addr string, draw func() uint64) *Beacons {
-	return &Beacons{own: beacon{name: hashName(name), life: draw(), addr: addr}, draw: draw, sent: -idlePause}
+	return &Beacons{own: beacon{name: hashName(name), incarnation: draw(), addr: addr}, draw: draw, sent: -idlePause}
 }
 
-// Joined has the beacons say that this node is a member.
+// Joined marks future beacons as coming from a member.
 func (b *Beacons) Joined() { b.own.member = true }
 
-// Due returns the datagram to send now; nil for none. There are at most four keys.
+// Due returns the datagram to send now, or nil. keys has at most four elements.
 func (b *Beacons) Due(now time.Duration, keys [][]byte) []byte {
 	pause := idlePause
 	if b.awaited || now < eagerFor {
@@ -52,32 +55,32 @@ func (b *Beacons) Due(now time.Duration, keys [][]byte) []byte {
 	b.own.counter++
 	b.own.echoes = b.own.echoes[:0]
 	for _, s := range b.senders[max(0, len(b.senders)-maxEchoes):] {
-		b.own.echoes = append(b.own.echoes, s.life)
+		b.own.echoes = append(b.own.echoes, s.incarnation)
 	}
 	return b.own.encode(keys)
 }
 
-// Receive judges a datagram. One that is Accepted suggests an address.
+// Receive validates a datagram. If it is Accepted, addr is a suggested address.
 func (b *Beacons) Receive(data []byte, keys [][]byte) (addr string, hint Hint, v Verdict) {
 	got, v := decode(data, b.own.name, keys)
 	if v != Accepted {
 		return "", Unproven, v
 	}
-	if got.life == b.own.life {
+	if got.incarnation == b.own.incarnation {
 		return "", Unproven, Own
 	}
 	var confirmed bool
-	if i := slices.IndexFunc(b.senders, func(s sender) bool { return s.life == got.life }); i >= 0 {
+	if i := slices.IndexFunc(b.senders, func(s sender) bool { return s.incarnation == got.incarnation }); i >= 0 {
 		if got.counter <= b.senders[i].counter {
 			return "", Unproven, Replayed
 		}
 		confirmed = b.senders[i].confirmed
 		b.senders = slices.Delete(b.senders, i, i+1)
 	} else if len(b.senders) == maxSenders {
-		b.evict()
+		b.evictSender()
 	}
-	fresh := slices.Contains(got.echoes, b.own.life)
-	b.senders = append(b.senders, sender{got.life, got.counter, confirmed || fresh})
+	fresh := slices.Contains(got.echoes, b.own.incarnation)
+	b.senders = append(b.senders, sender{got.incarnation, got.counter, confirmed || fresh})
 	b.awaited = b.awaited || !confirmed || b.own.member && !got.member
 	switch {
 	case !fresh:
@@ -90,10 +93,11 @@ func (b *Beacons) Receive(data []byte, keys [][]byte) (addr string, hint Hint, v
 	return got.addr, OfNode, Accepted
 }
 
-// evict forgets the sender that was silent longest. Its beacons could then count again, so a new life makes them all old.
-func (b *Beacons) evict() {
+// evictSender forgets the least recently seen sender. Its old beacons could then be replayed, so a
+// new incarnation invalidates them.
+func (b *Beacons) evictSender() {
 	if b.senders[0].confirmed {
-		b.own.life = b.draw()
+		b.own.incarnation = b.draw()
 		for i := range b.senders {
 			b.senders[i].confirmed = false
 		}

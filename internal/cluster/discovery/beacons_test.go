@@ -33,7 +33,7 @@ func TestReplays(t *testing.T) {
 	for range 2 * maxSenders {
 		wantVerdict(t, a, NewBeacons("n", "c:1", rand.Uint64).Due(0, someKeys), Unconfirmed)
 	}
-	wantVerdict(t, a, second, Unconfirmed) // after its sender is forgotten
+	wantVerdict(t, a, second, Unconfirmed) // after its sender was evicted
 	if len(a.senders) > maxSenders || a.Due(BeaconPause-1, someKeys) != nil {
 		t.Fatalf("%d senders are kept, or a beacon is due early", len(a.senders))
 	}
@@ -41,7 +41,7 @@ func TestReplays(t *testing.T) {
 
 func TestForeignDatagrams(t *testing.T) {
 	a := NewBeacons("n", "a:1", rand.Uint64)
-	b := beacon{name: hashName("n"), life: 1, counter: 1, echoes: []uint64{a.own.life}, addr: "b:1"}
+	b := beacon{name: hashName("n"), incarnation: 1, counter: 1, echoes: []uint64{a.own.incarnation}, addr: "b:1"}
 	wantVerdict(t, a, b.encode(nil), OtherSecret)
 	wantVerdict(t, a, b.encode([][]byte{{1}}), OtherSecret)
 	wantVerdict(t, a, NewBeacons("m", "b:1", rand.Uint64).Due(0, someKeys), OtherName)
@@ -57,7 +57,7 @@ func TestForeignDatagrams(t *testing.T) {
 	if len(a.senders) > 0 || a.awaited {
 		t.Fatal("a foreign datagram has left a trace")
 	}
-	wantVerdict(t, a, b.encode([][]byte{{1}, someKeys[0]}), Accepted) // while the secret is replaced
+	wantVerdict(t, a, b.encode([][]byte{{1}, someKeys[0]}), Accepted) // during secret rotation
 }
 
 func TestBeaconRoundTrip(t *testing.T) {
@@ -101,6 +101,6 @@ func TestStateFile(t *testing.T) {
 	}
 	var corrupt *vfs.CorruptError
 	if _, err := ReadState(fsys, dir); !errors.As(err, &corrupt) {
-		t.Fatalf("a damaged record passes for none: %v", err)
+		t.Fatalf("corrupt state was not reported: %v", err)
 	}
 }

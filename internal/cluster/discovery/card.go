@@ -10,32 +10,32 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// Card is what a node says of itself in a call.
+// A Card is a node's description of itself, exchanged in a call.
 type Card struct {
 	Name    string `json:"name"`
 	Addr    string `json:"raft_addr"`
-	NodeID  uint64 `json:"node_id,omitempty"` // 0 while it has none
+	NodeID  uint64 `json:"node_id,omitempty"` // 0 if not yet assigned
 	Expect  int    `json:"expect,omitempty"`
 	Learner bool   `json:"learner,omitempty"`
 	Region  string `json:"region,omitempty"`
-	// Cluster is the one that the node is a member of; empty for none.
+	// Cluster is the ID of the node's cluster, or empty.
 	Cluster string `json:"cluster_id,omitempty"`
-	// Fenced says that a fail-over has left the node behind: its ledger exists, and goes on in another cluster.
+	// Fenced indicates that a failover excluded the node: its ledger continues in another cluster.
 	Fenced bool `json:"fenced,omitempty"`
 	State
-	// Peers are addresses at which nodes of this name have answered.
+	// Peers are addresses at which nodes with the same cluster name have responded.
 	Peers []string `json:"peers,omitempty"`
-	// Closed marks a card that the caller has made for a node without discovery, from what that node tells every founder.
+	// Closed marks a card that the caller built from the handshake of a node without discovery.
 	Closed bool `json:"-"`
 }
 
-// Proposal names the founders of a cluster. It never changes.
+// A Proposal names the initial members of a cluster. It is immutable.
 type Proposal struct {
-	By       uint64    `json:"by,string"` // instance of the founder that made it, and promised first
-	Founders []Founder `json:"founders"`  // ascending by id
+	By       uint64    `json:"by,string"` // instance ID of the proposer, which promises first
+	Founders []Founder `json:"founders"`  // sorted by node ID
 }
 
-// Founder is one node of a proposal.
+// A ProposedMember is one node of a proposal.
 type Founder struct {
 	NodeID   uint64 `json:"node_id"`
 	Addr     string `json:"raft_addr"`
@@ -43,31 +43,31 @@ type Founder struct {
 	Ticket   uint64 `json:"ticket"`
 }
 
-// Check refuses a card that no node would show.
+// Check returns an error if the card is malformed.
 func (c *Card) Check() error {
-	if !validAddr(c.Addr) || c.Expect < 0 || c.Expect > bootstrap.MaxFounders || len(c.Peers) > maxPeers || !c.State.valid() ||
-		!validCluster(c.Cluster) || !raft.ValidRegion(c.Region) {
+	if !isValidAddr(c.Addr) || c.Expect < 0 || c.Expect > bootstrap.MaxFounders || len(c.Peers) > maxPeers || !c.State.isValid() ||
+		!isValidCluster(c.Cluster) || !raft.ValidRegion(c.Region) {
 		return errors.New("discovery: malformed card")
 	}
 	return nil
 }
 
-func validAddr(addr string) bool {
+func isValidAddr(addr string) bool {
 	host, port, err := net.SplitHostPort(addr)
 	return err == nil && host != "" && port != "" && len(addr) <= raft.MaxAddrBytes &&
 		!strings.ContainsFunc(addr, func(r rune) bool { return r <= ' ' || r > '~' })
 }
 
-func validCluster(id string) bool {
+func isValidCluster(id string) bool {
 	_, err := raft.ParseClusterID(id)
 	return id == "" || err == nil
 }
 
-// mayFound says that the node's settings let it be a founder.
-func (c *Card) mayFound() bool { return c.Expect > 0 && !c.Learner }
+// canBootstrap reports whether the node's settings allow it to be an initial member.
+func (c *Card) canBootstrap() bool { return c.Expect > 0 && !c.Learner }
 
-// same says that a card has no news compared with another.
-func (c *Card) same(o *Card) bool {
+// hasSameState reports whether two cards have the same discovery state.
+func (c *Card) hasSameState(o *Card) bool {
 	return c.Instance == o.Instance && c.Ticket == o.Ticket && c.Backs == o.Backs && c.Cluster == o.Cluster && c.Seen == o.Seen &&
 		c.Promise.equal(o.Promise)
 }
@@ -79,7 +79,7 @@ func (p *Proposal) equal(o *Proposal) bool {
 	return p.By == o.By && slices.Equal(p.Founders, o.Founders)
 }
 
-// Founder returns the founder with an instance; its NodeID is 0 where there is none.
+// Member returns the member with the given instance ID, or the zero value.
 func (p *Proposal) Founder(instance uint64) Founder {
 	for _, f := range p.Founders {
 		if f.Instance == instance {
@@ -89,7 +89,7 @@ func (p *Proposal) Founder(instance uint64) Founder {
 	return Founder{}
 }
 
-// Agreement is the proposal as package founding has it.
+// Agreement converts the proposal to the types of package bootstrap.
 func (p *Proposal) Agreement() (plan bootstrap.Plan, instances []uint64) {
 	for _, f := range p.Founders {
 		plan.Founders = append(plan.Founders, bootstrap.Founder{NodeID: f.NodeID, RaftAddr: f.Addr})
@@ -98,19 +98,19 @@ func (p *Proposal) Agreement() (plan bootstrap.Plan, instances []uint64) {
 	return plan, instances
 }
 
-// Cluster is the id of the cluster that the proposal makes.
+// Cluster returns the ID of the proposed cluster.
 func (p *Proposal) Cluster() raft.ClusterID {
 	plan, instances := p.Agreement()
 	return plan.Cluster(instances)
 }
 
-func (p *Proposal) valid() bool {
+func (p *Proposal) isValid() bool {
 	if len(p.Founders) > bootstrap.MaxFounders {
 		return false
 	}
 	var last uint64
 	for _, f := range p.Founders {
-		if f.NodeID <= last || f.Instance == 0 || !validAddr(f.Addr) || p.Founder(f.Instance) != f {
+		if f.NodeID <= last || f.Instance == 0 || !isValidAddr(f.Addr) || p.Founder(f.Instance) != f {
 			return false
 		}
 		last = f.NodeID

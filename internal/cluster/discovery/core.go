@@ -5,35 +5,36 @@ import (
 	"time"
 )
 
-// Core is one node's view of the others, and its part in a founding.
+// Core is the discovery state machine: one node's view of its peers and its part in a bootstrap.
 type Core struct {
 	self    Card
-	targets []*target // ascending by address; at most MaxAddresses
+	targets []*target // sorted by address; at most MaxAddresses
 	listing Listing
 
-	draft   *Proposal // what this node will propose if all still back it; nil for none
+	draft   *Proposal // what this node proposes if all peers still back it, or nil
 	drafted time.Duration
 }
 
-// Listing is what seeds and DNS say at one time.
+// A Listing is a snapshot of the seeds and DNS results.
 type Listing struct {
-	// Addrs have one node each, which may be down.
+	// Addrs has one address per node, which may be down.
 	Addrs []string
-	// Unknown are names that stand for a node, and have no address now.
+	// Unknown lists names that represent a node but currently have no address.
 	Unknown []string
-	// Blind says why the listing cannot be relied on; then nothing is founded. Empty when it can.
+	// Blind, if set, explains why the listing is unreliable, and prevents a bootstrap.
 	Blind string
 }
 
-// NewCore begins with a node's own card, whose State is durable. Nothing is founded before the first call of List.
+// NewCore returns a Core for the node's own card, whose State must be durable. It does not
+// bootstrap before the first call to List.
 func NewCore(self Card) *Core {
 	return &Core{self: self, listing: Listing{Blind: "the other nodes have not been looked up yet"}}
 }
 
-// maxPeers bounds the addresses on a card.
+// maxPeers limits the addresses on a card.
 const maxPeers = 64
 
-// Card is what this node shows now.
+// Card returns this node's current card.
 func (c *Core) Card() Card {
 	card := c.self
 	for _, t := range c.targets {
@@ -44,34 +45,36 @@ func (c *Core) Card() Card {
 	return card
 }
 
-// Recorded says that the state of a Step is durable.
+// Recorded reports that the state from Step.Record is durable.
 func (c *Core) Recorded(s State) {
 	c.self.State, c.draft = s, nil
-	c.hurry()
+	c.expediteCalls()
 }
 
-// Joined says that this node is a member from now on. Next is not called any more.
+// Joined records that this node is now a member. Next must not be called afterwards.
 func (c *Core) Joined(cluster string, id, instance uint64) {
 	c.self.Cluster, c.self.NodeID, c.self.State = cluster, id, State{Instance: instance}
-	c.hurry()
+	c.expediteCalls()
 }
 
-// isPeer says that another node of this name was the last to answer at an address.
+// isPeer reports whether the last response at t came from another node with this cluster name.
 func (c *Core) isPeer(t *target) bool {
 	return t.card != nil && t.card.Name == c.self.Name && (t.card.Instance != c.self.Instance || t.card.Addr != c.self.Addr)
 }
 
-// peers are the cards of the other nodes of this name that answer. A node with several addresses is there several times.
-func (c *Core) peers(now time.Duration) (cards []*Card) {
+// responsivePeers returns the cards of the responsive peers. A node with several addresses appears
+// several times.
+func (c *Core) responsivePeers(now time.Duration) (cards []*Card) {
 	for _, t := range c.targets {
-		if c.isPeer(t) && t.answers(now) {
+		if c.isPeer(t) && t.isResponsive(now) {
 			cards = append(cards, t.card)
 		}
 	}
 	return cards
 }
 
-// Rivals has one member of each other cluster of this name that a member hears.
+// Rivals returns one reachable member of each other cluster with the same name, if this node is a
+// member.
 func (c *Core) Rivals() (rivals []Card) {
 	for _, t := range c.targets {
 		if c.self.Cluster == "" || !c.isPeer(t) || t.failure != "" || t.card.Closed || t.card.Fenced {
@@ -85,5 +88,5 @@ func (c *Core) Rivals() (rivals []Card) {
 	return rivals
 }
 
-// Addresses counts the addresses that are called.
+// Addresses returns the number of addresses being called.
 func (c *Core) Addresses() int { return len(c.targets) }

@@ -10,10 +10,11 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// A beacon, all numbers big-endian (docs/reference/format/discovery.md):
+// A beacon has this big-endian encoding (docs/reference/format/discovery.md):
 //
-//	"SCRD" · version u8 = 1 · member u8 · name u64 · life u64 · counter u64 · count u8, echoes u64 each · length u8, address
-//	· for each key, the first 16 bytes of the HMAC-SHA-256 of all before the first tag
+//	"SCRD" · version u8 = 1 · member u8 · name u64 · incarnation u64 · counter u64
+//	· count u8, echoes u64 each · length u8, address
+//	· for each key, the first 16 bytes of the HMAC-SHA-256 of everything before the first tag
 const (
 	magic     = "SCRD"
 	version   = 1
@@ -21,11 +22,11 @@ const (
 	maxTags   = 4
 	tagBytes  = 16
 
-	// MaxDatagram bounds a beacon.
+	// MaxDatagram is the maximum size of a beacon.
 	MaxDatagram = 32 + 8*maxEchoes + raft.MaxAddrBytes + maxTags*tagBytes
 )
 
-// Verdict is what became of a datagram; a label of a metric.
+// A Verdict is the result of validating a datagram. It is used as a metric label.
 type Verdict string
 
 // Only an Accepted datagram suggests an address.
@@ -36,22 +37,22 @@ const (
 	OtherVersion Verdict = "other_version"
 	OtherName    Verdict = "other_name"
 	OtherSecret  Verdict = "other_secret"
-	Replayed     Verdict = "replayed"    // not newer than another of its sender: doubled, late or replayed
-	Unconfirmed  Verdict = "unconfirmed" // it may be older than this process: a first contact, or a replay
+	Replayed     Verdict = "replayed"    // not newer than its sender's last: duplicated, delayed or replayed
+	Unconfirmed  Verdict = "unconfirmed" // may predate this process: a first contact or a replay
 )
 
-// Verdicts lists all of them.
+// Verdicts returns all verdicts.
 func Verdicts() []Verdict {
 	return []Verdict{Accepted, Own, Malformed, OtherVersion, OtherName, OtherSecret, Replayed, Unconfirmed}
 }
 
 type beacon struct {
-	member  bool
-	name    uint64   // hashName of the cluster's
-	life    uint64   // drawn by the sending process
-	counter uint64   // rises with each beacon
-	echoes  []uint64 // lives that the sender has heard
-	addr    string
+	member      bool
+	name        uint64   // hashName of the cluster name
+	incarnation uint64   // chosen at random by the sending process
+	counter     uint64   // increases with each beacon
+	echoes      []uint64 // incarnations that the sender has seen
+	addr        string
 }
 
 func hashName(name string) uint64 {
@@ -59,7 +60,7 @@ func hashName(name string) uint64 {
 	return binary.BigEndian.Uint64(sum[:])
 }
 
-func tag(key, body []byte) []byte {
+func computeTag(key, body []byte) []byte {
 	mac := hmac.New(sha256.New, key)
 	_, _ = mac.Write(body) // never fails
 	return mac.Sum(nil)[:tagBytes]
@@ -71,7 +72,7 @@ func (b *beacon) encode(keys [][]byte) []byte {
 		member = 1
 	}
 	out := append([]byte(magic), version, member)
-	for _, v := range []uint64{b.name, b.life, b.counter} {
+	for _, v := range []uint64{b.name, b.incarnation, b.counter} {
 		out = binary.BigEndian.AppendUint64(out, v)
 	}
 	out = append(out, byte(len(b.echoes)))
@@ -81,12 +82,13 @@ func (b *beacon) encode(keys [][]byte) []byte {
 	out = append(append(out, byte(len(b.addr))), b.addr...)
 	body := out
 	for _, key := range keys {
-		out = append(out, tag(key, body)...)
+		out = append(out, computeTag(key, body)...)
 	}
 	return out
 }
 
-// decode accepts a beacon of the name that has a tag by one of the keys or, where there are no keys, no tag.
+// decode parses a beacon. It must have the given name and a tag from one of the keys, or no tag if
+// there are no keys.
 func decode(data []byte, name uint64, keys [][]byte) (b beacon, v Verdict) {
 	d := wire.NewDecoder(data)
 	if string(d.Take(uint64(len(magic)))) != magic || d.Left() == 0 {
@@ -95,13 +97,13 @@ func decode(data []byte, name uint64, keys [][]byte) (b beacon, v Verdict) {
 	if d.U8() != version {
 		return b, OtherVersion
 	}
-	b = beacon{member: d.Bool(), name: d.BE64(), life: d.BE64(), counter: d.BE64()}
+	b = beacon{member: d.Bool(), name: d.BE64(), incarnation: d.BE64(), counter: d.BE64()}
 	for range d.Count(uint64(d.U8()), 8) {
 		b.echoes = append(b.echoes, d.BE64())
 	}
 	b.addr = string(d.Take(uint64(d.U8())))
 	switch {
-	case d.Failed(), len(b.echoes) > maxEchoes, !validAddr(b.addr), d.Left()%tagBytes != 0, d.Left() > maxTags*tagBytes:
+	case d.Failed(), len(b.echoes) > maxEchoes, !isValidAddr(b.addr), d.Left()%tagBytes != 0, d.Left() > maxTags*tagBytes:
 		return b, Malformed
 	case b.name != name:
 		return b, OtherName
@@ -109,7 +111,7 @@ func decode(data []byte, name uint64, keys [][]byte) (b beacon, v Verdict) {
 		return b, Accepted
 	}
 	for _, key := range keys {
-		want := tag(key, data[:d.Offset()])
+		want := computeTag(key, data[:d.Offset()])
 		for got := range slices.Chunk(data[d.Offset():], tagBytes) {
 			if hmac.Equal(got, want) {
 				return b, Accepted

@@ -10,58 +10,58 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 )
 
-// Step is what an empty node is to do. Exactly one field is set.
+// A Step is an empty node's next action. Exactly one field is set.
 type Step struct {
-	// Record is the state to make durable. After Core.Recorded, Next has more to say.
+	// Record is a state to persist. Call Core.Recorded and then Next again.
 	Record *State
-	// Found is the cluster that begins, with this node among its founders.
+	// Bootstrap is the cluster to start, with this node as an initial member.
 	Found *Proposal
-	// Join has addresses of members of one cluster, any of which may be asked to take this node in.
+	// Join lists the addresses of one cluster's members, any of which can admit this node.
 	Join []string
-	// Wait says why nothing can be done yet, and what helps.
+	// Wait explains why the node must wait, and the remedy.
 	Wait string
 }
 
-func wait(format string, args ...any) Step { return Step{Wait: fmt.Sprintf(format, args...)} }
+func waitStep(format string, args ...any) Step { return Step{Wait: fmt.Sprintf(format, args...)} }
 
-// Next says what is to be done by what was heard.
+// Next returns the next step, based on the responses so far.
 func (c *Core) Next(now time.Duration) Step {
 	if c.self.Promise != nil {
-		return c.keepPromise(now)
+		return c.promisedStep(now)
 	}
-	if step, exists := c.join(now); exists {
+	if step, exists := c.joinStep(now); exists {
 		return step
 	}
-	peers := c.peers(now)
-	if offer := c.offer(peers); offer != nil && c.ledgerSign(now, peers) == "" {
-		return c.promise(offer)
+	peers := c.responsivePeers(now)
+	if offer := c.acceptableProposal(peers); offer != nil && c.ledgerEvidence(now, peers) == "" {
+		return c.promiseStep(offer)
 	}
-	candidates := c.candidates(peers)
-	why := c.obstacle(now, peers, candidates)
+	candidates := c.bootstrapCandidates(peers)
+	why := c.bootstrapBlocker(now, peers, candidates)
 	var backs uint64
 	if why == "" {
 		backs = candidates[0].Instance
 	}
 	switch {
 	case backs != c.self.Backs:
-		return Step{Record: c.self.backing(backs)}
+		return Step{Record: c.self.withBacking(backs)}
 	case why != "":
 		return Step{Wait: why}
 	case backs != c.self.Instance:
-		return wait("the node at %s is to name the founders; its /health says what it waits for", candidates[0].Addr)
+		return waitStep("waiting for the node at %s to propose the initial members; see its /health for details", candidates[0].Addr)
 	}
-	return c.propose(now, candidates)
+	return c.proposeStep(now, candidates)
 }
 
-// join is the step of a node that knows of a ledger.
-func (c *Core) join(now time.Duration) (step Step, exists bool) {
+// joinStep returns the step for a node that knows of an existing ledger, and whether it does.
+func (c *Core) joinStep(now time.Duration) (step Step, exists bool) {
 	var first *Card
 	for _, t := range c.targets {
-		if !c.isPeer(t) || !t.answers(now) || t.card.Cluster == "" || t.card.Closed {
+		if !c.isPeer(t) || !t.isResponsive(now) || t.card.Cluster == "" || t.card.Closed {
 			continue
 		}
 		if c.self.Seen == "" {
-			step.Record = c.self.backing(0)
+			step.Record = c.self.withBacking(0)
 			step.Record.Seen = t.card.Cluster
 			return step, true
 		}
@@ -69,26 +69,27 @@ func (c *Core) join(now time.Duration) (step Step, exists bool) {
 			continue
 		}
 		if first = cmp.Or(first, t.card); first.Cluster != t.card.Cluster {
-			return wait("two ledgers have the name %s: cluster %s at %s, and cluster %s at %s. This node joins neither; stop one, or give "+
+			return waitStep("two ledgers have the name %s: cluster %s at %s, and cluster %s at %s. This node joins neither; stop one, or give "+
 				"it another cluster.name", c.self.Name, first.Cluster, first.Addr, t.card.Cluster, t.card.Addr), true
 		}
 		step.Join = append(step.Join, t.addr)
 	}
 	if first == nil {
-		step = wait("this node has met cluster %s, and none of its members answers now. Start them; if that ledger is gone for good, "+
-			"stop this node and empty its data directory", c.self.Seen)
+		step = waitStep("this node has seen cluster %s, but none of its members responds. Start them; if that "+
+			"ledger is permanently lost, stop this node and empty its data directory", c.self.Seen)
 	}
 	return step, c.self.Seen != ""
 }
 
-// offer returns the proposal that this node may promise itself to: it names this ticket, and no peer has promised another.
-func (c *Core) offer(peers []*Card) (offer *Proposal) {
+// acceptableProposal returns a proposal that this node may promise to: it names the current ticket,
+// and no peer has promised to another.
+func (c *Core) acceptableProposal(peers []*Card) (offer *Proposal) {
 	for _, p := range peers {
 		if offer = cmp.Or(offer, p.Promise); p.Promise != nil && !p.Promise.equal(offer) {
 			return nil
 		}
 	}
-	if offer == nil || !c.self.mayFound() || len(offer.Founders) != c.self.Expect || offer.By != c.self.Backs {
+	if offer == nil || !c.self.canBootstrap() || len(offer.Founders) != c.self.Expect || offer.By != c.self.Backs {
 		return nil
 	}
 	own := offer.Founder(c.self.Instance)
@@ -98,42 +99,44 @@ func (c *Core) offer(peers []*Card) (offer *Proposal) {
 	return offer
 }
 
-func (c *Core) promise(p *Proposal) Step {
+func (c *Core) promiseStep(p *Proposal) Step {
 	s := c.self.State
 	s.Promise = p
 	return Step{Record: &s}
 }
 
-// candidates are the nodes that may be founders, this one included: each once, ascending by instance.
-func (c *Core) candidates(peers []*Card) []*Card {
-	all := slices.DeleteFunc(append([]*Card{&c.self}, peers...), func(p *Card) bool { return !p.mayFound() })
+// bootstrapCandidates returns the potential initial members, including this node, sorted by
+// instance ID and without duplicates.
+func (c *Core) bootstrapCandidates(peers []*Card) []*Card {
+	all := slices.DeleteFunc(append([]*Card{&c.self}, peers...), func(p *Card) bool { return !p.canBootstrap() })
 	slices.SortStableFunc(all, func(a, b *Card) int { return cmp.Compare(a.Instance, b.Instance) })
 	return slices.CompactFunc(all, func(a, b *Card) bool { return a.Instance == b.Instance })
 }
 
-// propose is the step of a node that backs itself.
-func (c *Core) propose(now time.Duration, candidates []*Card) Step {
-	for _, p := range c.peers(now) {
+// proposeStep returns the step for a node that backs itself.
+func (c *Core) proposeStep(now time.Duration, candidates []*Card) Step {
+	for _, p := range c.responsivePeers(now) {
 		if p.Backs != c.self.Instance {
 			c.draft = nil
-			return wait("the node at %s does not agree to a founding yet; its /health says why", p.Addr)
+			return waitStep("the node at %s has not agreed to bootstrap yet; see its /health for the reason", p.Addr)
 		}
 	}
-	if draft := c.choose(candidates, c.peers(now)); !draft.equal(c.draft) {
+	if draft := c.draftProposal(candidates, c.responsivePeers(now)); !draft.equal(c.draft) {
 		c.draft, c.drafted = draft, now
-		c.hurry()
+		c.expediteCalls()
 	}
 	for _, t := range c.targets {
-		if c.isPeer(t) && t.answers(now) && t.asked <= c.drafted {
+		if c.isPeer(t) && t.isResponsive(now) && t.asked <= c.drafted {
 			t.urgent = t.urgent || t.called <= c.drafted
-			return wait("the node at %s has yet to confirm the founding", t.addr)
+			return waitStep("the node at %s has not confirmed the bootstrap yet", t.addr)
 		}
 	}
-	return c.promise(c.draft)
+	return c.promiseStep(c.draft)
 }
 
-// choose makes founders of the first candidates. Those without an id get the lowest that no peer has, in the order of addresses.
-func (c *Core) choose(candidates, peers []*Card) *Proposal {
+// draftProposal proposes the first Expect candidates. Those without an ID get the lowest unused
+// ones, in address order.
+func (c *Core) draftProposal(candidates, peers []*Card) *Proposal {
 	p := &Proposal{By: c.self.Instance}
 	for _, f := range candidates[:c.self.Expect] {
 		p.Founders = append(p.Founders, Founder{f.NodeID, f.Addr, f.Instance, f.Ticket})
@@ -151,8 +154,9 @@ func (c *Core) choose(candidates, peers []*Card) *Proposal {
 	return p
 }
 
-// keepPromise is the step of a node that has promised itself. No answer is too old here: what follows from it stays true.
-func (c *Core) keepPromise(now time.Duration) Step {
+// promisedStep returns the step for a node that has promised. Responses never go stale here:
+// conclusions drawn from them remain true.
+func (c *Core) promisedStep(now time.Duration) Step {
 	p := c.self.Promise
 	plan, instances := p.Agreement()
 	cluster := p.Cluster().String()
@@ -173,7 +177,7 @@ func (c *Core) keepPromise(now time.Duration) Step {
 		}
 	}
 	if void {
-		return Step{Record: c.self.backing(0)}
+		return Step{Record: c.self.withBacking(0)}
 	}
 	step := bootstrap.Decide(plan, p.Founder(c.self.Instance).NodeID, bootstrap.State{Instance: c.self.Instance, Agreed: instances}, heard)
 	if step.Begin {
@@ -181,10 +185,11 @@ func (c *Core) keepPromise(now time.Duration) Step {
 	}
 	var missing []string
 	for _, f := range p.Founders {
-		if c.suggest(now, f.Addr, OfNode); slices.Contains(step.Waits, f.NodeID) {
+		if c.addTarget(now, f.Addr, OfNode); slices.Contains(step.Waits, f.NodeID) {
 			missing = append(missing, f.Addr)
 		}
 	}
-	return wait("this node has promised to found a cluster, and waits for the promise of %s. If the data directory there is gone for "+
-		"good, and no node serves yet, stop all nodes and empty their data directories", c.describe(missing))
+	return waitStep("this node has committed to bootstrapping a cluster and is waiting for %s to commit. If "+
+		"that data directory is permanently lost and no node is serving yet, stop all nodes and "+
+		"empty their data directories", c.describeAddrs(missing))
 }

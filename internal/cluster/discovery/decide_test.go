@@ -11,7 +11,8 @@ import (
 
 var seeds = flag.Uint64("seeds", 60, "worlds of each simulation")
 
-// Up to five machines, or any number that are all listed, found one cluster whatever the network and the processes do.
+// Up to five machines, or any number that are all listed, bootstrap exactly one cluster despite
+// network faults and crashes.
 func TestSimulatedFaults(t *testing.T) {
 	for seed := range *seeds {
 		w := newWorld(t, seed, 3+int(seed%5), 3)
@@ -26,7 +27,7 @@ func TestSimulatedFaults(t *testing.T) {
 		for w.now < 20*time.Second {
 			apart := w.rand.Float64()
 			w.split(slices.DeleteFunc(slices.Clone(w.machines), func(*machine) bool { return w.chance(apart) })...)
-			for range w.rand.IntN(4) { // single directions, which cut or bridge
+			for range w.rand.IntN(4) { // one-way links that cut or bridge the partition
 				link := [2]*machine{w.machines[w.rand.IntN(len(w.machines))], w.machines[w.rand.IntN(len(w.machines))]}
 				w.cut[link] = !w.cut[link]
 			}
@@ -38,7 +39,7 @@ func TestSimulatedFaults(t *testing.T) {
 	}
 }
 
-// Two or three times as many machines as are expected found one cluster by broadcast, however bad that is.
+// Two or three times the expected number of machines bootstrap one cluster over lossy broadcast.
 func TestSimulatedCrowd(t *testing.T) {
 	for seed := range *seeds {
 		w := newWorld(t, seed, 6+int(seed%4), 3)
@@ -50,15 +51,15 @@ func TestSimulatedCrowd(t *testing.T) {
 	}
 }
 
-func TestWhatHoldsAFoundingUp(t *testing.T) {
+func TestBootstrapBlockers(t *testing.T) {
 	for want, prepare := range map[string]func(w *world){
-		"cluster.expect is":           func(w *world) { w.machines[1].disk.Expect = 2 },
-		"node.id is 7 at both":        func(w *world) { w.machines[1].disk.NodeID, w.machines[2].disk.NodeID = 7, 7 },
-		"if one is a copy":            func(w *world) { w.machines[1].disk.State = w.machines[0].disk.State },
-		"2 of the 3":                  func(w *world) { w.machines[1].disk.Learner = true },
-		"2 of the 3 empty":            func(w *world) { w.listAll(); w.machines[1].disk.Name = "other" },
-		"3 known nodes do not answer": func(w *world) { w.seeds = []string{"x:1", "y:1", "z:1"} },
-		"has met cluster":             func(w *world) { w.machines[1].disk.Seen = strings.Repeat("ab", 16) },
+		"cluster.expect is":            func(w *world) { w.machines[1].disk.Expect = 2 },
+		"node.id is 7 at both":         func(w *world) { w.machines[1].disk.NodeID, w.machines[2].disk.NodeID = 7, 7 },
+		"if one is a copy":             func(w *world) { w.machines[1].disk.State = w.machines[0].disk.State },
+		"2 of the 3":                   func(w *world) { w.machines[1].disk.Learner = true },
+		"2 of the 3 empty":             func(w *world) { w.listAll(); w.machines[1].disk.Name = "other" },
+		"3 known nodes do not respond": func(w *world) { w.seeds = []string{"x:1", "y:1", "z:1"} },
+		"has seen cluster":             func(w *world) { w.machines[1].disk.Seen = strings.Repeat("ab", 16) },
 	} {
 		w := newWorld(t, 1, 3, 3)
 		prepare(w)
@@ -69,12 +70,12 @@ func TestWhatHoldsAFoundingUp(t *testing.T) {
 	}
 }
 
-func TestBlindListingFoundsNothing(t *testing.T) {
+func TestUnreliableListingBlocksBootstrap(t *testing.T) {
 	w := newWorld(t, 1, 1, 1)
 	w.start(w.machines...)
 	w.machines[0].core.List(0, Listing{Blind: "no answer"})
 	if w.run(5 * time.Second); len(w.begun) > 0 {
-		t.Fatal("a cluster was founded")
+		t.Fatal("a cluster was bootstrapped")
 	}
 	w.machines[0].core.List(w.now, Listing{})
 	w.wantOne(time.Second, w.machines...)
@@ -92,7 +93,8 @@ func TestFreeIDsAndSeedsThatAreDown(t *testing.T) {
 	}
 }
 
-// New machines that have met a survivor found nothing, also when it dies and they are restarted.
+// New machines that have seen a surviving member never bootstrap, even after it dies and they
+// restart.
 func TestSurvivor(t *testing.T) {
 	w := newWorld(t, 1, 6, 3)
 	old, fresh := w.machines[:3], w.machines[3:]
@@ -107,14 +109,14 @@ func TestSurvivor(t *testing.T) {
 	old[0].core = nil
 	w.start(fresh...)
 	w.run(20 * time.Second)
-	if !strings.Contains(fresh[0].waits, "this node has met cluster") {
+	if !strings.Contains(fresh[0].waits, "this node has seen cluster") {
 		t.Errorf("a new machine says %q", fresh[0].waits)
 	}
 	w.start(old[:2]...)
 	w.wantOne(5*time.Second, fresh...)
 }
 
-// The others get their cluster whenever the proposer dies, and it is a member of that when it is back.
+// The others form a cluster whenever the proposer dies, and the proposer joins it on return.
 func TestProposerDies(t *testing.T) {
 	for at := listenFor; at < listenFor+20*tick; at += tick {
 		w := newWorld(t, uint64(at), 4, 3)
@@ -128,7 +130,7 @@ func TestProposerDies(t *testing.T) {
 	}
 }
 
-// script answers all calls of a core with the same card.
+// script responds to all of a core's calls with the same card.
 type script struct {
 	*Core
 	now time.Duration
@@ -140,7 +142,7 @@ func newScript(instance uint64) *script {
 	return s
 }
 
-func (s *script) hear(state State) State {
+func (s *script) respond(state State) State {
 	s.now += seekPause
 	for _, addr := range s.Due(s.now) {
 		s.Answered(s.now, addr, Card{Name: "n", Addr: "b:1", Expect: 2, State: state})
@@ -151,25 +153,25 @@ func (s *script) hear(state State) State {
 	return s.self.State
 }
 
-func TestProposerAsksAgainAfterItsDraft(t *testing.T) {
+func TestProposerPollsAfterDraft(t *testing.T) {
 	s := newScript(1)
 	for i, other := range []State{{Instance: 2}, {Instance: 2}, {Instance: 2, Backs: 1}, {Instance: 2, Backs: 1, Ticket: 2}} {
-		if s.hear(other).Promise != nil {
+		if s.respond(other).Promise != nil {
 			t.Fatalf("a promise after answer %d", i)
 		}
 	}
-	if s.hear(State{Instance: 2, Backs: 1, Ticket: 2}).Promise == nil {
+	if s.respond(State{Instance: 2, Backs: 1, Ticket: 2}).Promise == nil {
 		t.Fatal("no promise")
 	}
 }
 
 func TestSpentTicketPromisesNothing(t *testing.T) {
 	s := newScript(2)
-	s.hear(State{Instance: 1})
-	s.hear(State{Instance: 3})
-	s.hear(State{Instance: 1})
+	s.respond(State{Instance: 1})
+	s.respond(State{Instance: 3})
+	s.respond(State{Instance: 1})
 	late := &Proposal{By: 1, Founders: []Founder{{1, "a:1", 2, 0}, {2, "b:1", 1, 0}}}
-	if s.hear(State{Instance: 1, Backs: 1, Promise: late}).Promise != nil {
+	if s.respond(State{Instance: 1, Backs: 1, Promise: late}).Promise != nil {
 		t.Fatal("a promise to a proposal that others may have given up")
 	}
 }
@@ -188,7 +190,7 @@ func TestTwoLedgersAreReported(t *testing.T) {
 	}
 }
 
-func TestStrangersHoldNothingUp(t *testing.T) {
+func TestUnprovenHintsDoNotBlock(t *testing.T) {
 	w := newWorld(t, 1, 3, 3)
 	w.start(w.machines...)
 	for core := w.machines[0].core; w.now < 2*time.Second; w.run(tick) {

@@ -1,47 +1,44 @@
-// Package discovery decides which cluster an empty node belongs to: it joins the one that exists, or founds one with others.
-// docs/reference/format/discovery.md has the bytes, and package finder is the shell with sockets, clock and goroutines.
+// Package discovery finds the cluster for an empty node: the node joins the cluster that exists, or
+// bootstraps one with other empty nodes. See docs/reference/format/discovery.md for the wire
+// format.
 //
-// Datagrams (Beacons), seeds and DNS only suggest addresses. A node calls each address over the members' authenticated connections, and
-// the two show each other their Card. Core decides by the cards that answer its calls:
+// UDP beacons, seeds and DNS only suggest addresses. A node calls each address over the members'
+// authenticated transport, and the two exchange Cards. Core decides from the cards that it receives
+// in response to its own calls:
 //
-//  1. A node that hears of a member records that, joins, and never founds anything.
-//  2. Otherwise it backs the empty node with the lowest instance, unless something speaks against a founding (Core.obstacle).
-//  3. A node that is backed by all that it hears drafts a Proposal, asks all of them again, and then promises itself to it.
-//  4. The other founders promise themselves when they see the proposal. A promise is the agreement of package founding, whose rule
-//     says when the cluster begins: when all founders have recorded it.
+//  1. A node that learns of a cluster member records that fact, joins, and never bootstraps.
+//  2. Otherwise it backs the empty node with the lowest instance ID, unless something blocks a
+//     bootstrap (blockers.go).
+//  3. A node that all its peers back drafts a Proposal, polls them again, and then promises to it.
+//  4. The other initial members promise when they see the proposal. A promise is the agreement of
+//     package bootstrap, so the cluster starts once all initial members have recorded it.
 //
 // # Invariants
 //
-//   - A State is durable before any card shows it.
-//   - A proposal names a ticket of each founder. A ticket backs one node and makes at most one promise, and tickets only rise.
-//   - A promise is given up only when a founder has spent its ticket otherwise. Such a proposal has not begun and never will. So a
-//     directory founds at most one cluster, and fewer than 2×Expect directories never found two.
-//   - Of two proposals that both begin, at least one was made without an answer from any founder of the other. A founder backs its
-//     proposer from before the draft until it promises, so it could have backed the other proposer only before that draft. Each
-//     proposer asks after its own draft, so each draft would be older than the other.
-//   - No node proposes while Expect listed addresses are silent. So nodes that are all listed never found two clusters.
+//   - A State is durable before it appears on a card.
+//   - A proposal names one ticket of each initial member. A ticket backs one node and makes at most
+//     one promise, and tickets only increase.
+//   - A promise is abandoned only if an initial member has spent its ticket on something else. Such
+//     a proposal has not started and never will. A directory therefore bootstraps at most one
+//     cluster, and fewer than 2×Expect directories never bootstrap two.
+//   - If two proposals both start, at least one was made without a response from any member of the
+//     other. A member backs its proposer from before the draft until it promises, so it could have
+//     backed the other proposer only before that draft. Each proposer polls after its own draft, so
+//     each draft would have to precede the other.
+//   - No node proposes while Expect listed addresses are unresponsive, so nodes that are all listed
+//     never bootstrap two clusters.
 //
-// No invariant rests on a clock. Times are durations since the start of the process, and never leave it.
+// No invariant depends on a clock. Times are durations since process start and are never sent.
 //
-// # The caller's loop
+// # Structure
 //
-//	Suggest, List, Called, Answered, Failed    what has happened
-//	Due                                        the addresses to call now
-//	Next                                       what to do; after Step.Record: WriteState, Recorded, and Next again
+// Core and Beacons are state machines without I/O or locks. The caller reports events to Core
+// (Suggest, List, Called, Answered, Failed), calls the addresses that Due returns, and acts on
+// Next. If Next returns Step.Record, the caller runs WriteState, Recorded and Next again.
 //
-// Core and Beacons do no I/O and have no lock.
-//
-// # Finder
-//
-// This part runs discovery for one process: it sends and receives beacons, looks names up, calls the addresses that package
-// discovery wants called, answers the calls of others, and asks for or grants a join.
-//
-//	Start ─→ Seek (an empty node only) ─→ Joined ─→ Close
-//
-// Calls arrive on the raft port, whose owner hands them to Finder.Guest.
-//
-// # Goroutines
-//
-// One starts the calls that are due, and each call has one. One looks names up. With broadcast or multicast one sends, and one for
-// each socket receives. Close joins all of them. One mutex guards both cores; nothing waits for the network or the disk under it.
+// Finder drives both for one process: StartFinder, Seek (empty nodes only), Joined, Close. Incoming
+// calls arrive on the raft port, whose owner passes them to Finder.Guest. Finder runs one goroutine
+// that schedules calls, one per call, one for DNS and, with broadcast or multicast, one sender and
+// one receiver per socket. Close waits for all of them. One mutex guards both state machines and is
+// never held during I/O.
 package discovery

@@ -16,72 +16,73 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
-// FinderOptions say who the node is and where it looks. Self, Bound, Admit and Logger are required.
+// FinderOptions configures a Finder. Self, Bound, Admit and Logger are required.
 type FinderOptions struct {
 	Self Card
-	// Fenced gives Card.Fenced of this node; nil for never. It is called without a lock, and must not call the Finder.
+	// Fenced supplies this node's Card.Fenced; nil means false. It is called without the lock and
+	// must not call the Finder.
 	Fenced func() bool
-	// Bound is where the raft port listens. A node on loopback sends and calls on loopback alone.
+	// Bound is the raft port's listen address. A node on loopback sends and calls only on loopback.
 	Bound netip.AddrPort
 
 	Seeds     []string
 	DNS       []string
 	Broadcast bool
-	Multicast netip.Addr // zero for none
+	Multicast netip.Addr // zero to disable
 	Port      uint16     // UDP
-	// More adds to what seeds and DNS list, until the node is a member. Default: nothing.
+	// More, if set, adds to the seeds and DNS results until the node is a member.
 	More func(context.Context, *Listing)
-	// Resolver looks up the names in DNS. Default: the system's.
+	// Resolver resolves the names in DNS. The default is the system resolver.
 	Resolver Resolver
 
-	// Guard secures calls and beacons. Default: plain TCP, and beacons without tags.
+	// Guard secures calls and beacons. The default is plain TCP and untagged beacons.
 	Guard Guard
-	// Admit makes a node a member that has asked for it in a call.
+	// Admit adds a node that has requested to join.
 	Admit func(ctx context.Context, r nodeapi.JoinRequest, authenticated bool) (nodeapi.JoinResult, error)
 
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
 }
 
-// Guard is what certs.Members does for discovery.
+// Guard is the subset of certs.Members that discovery uses.
 type Guard interface {
 	DialAny(ctx context.Context, addr string) (net.Conn, error)
 	Verify(id uint64, state tls.ConnectionState) error
 	Keys(purpose string) [][]byte
 }
 
-// Finder is the discovery of one process. It is safe for concurrent use.
+// A Finder runs discovery for one process. It is safe for concurrent use.
 type Finder struct {
 	o       FinderOptions
 	began   time.Time
 	metrics *metrics
 	stop    context.CancelFunc
 	wg      sync.WaitGroup
-	// These have capacity 1, and say that the core has news: for the goroutine that starts calls, and for Seek.
-	callNews, seekNews chan struct{}
+	// These channels have capacity 1. They wake the call scheduler and Seek when the core changes.
+	callWake, seekWake chan struct{}
 
 	mu      sync.Mutex
 	core    *Core
 	beacons *Beacons
 	member  bool
-	logged  map[string]time.Time // by message, of which there are a few
+	logged  map[string]time.Time // by message, from a small fixed set
 }
 
 const (
-	// The times between two looks at the core without news.
+	// Intervals at which the core is polled without a wakeup.
 	seekTick   = 20 * time.Millisecond
 	memberTick = time.Second
-	// logPause is the time between two lines with the same message.
+	// logPause is the minimum time between log lines with the same message.
 	logPause = time.Minute
 )
 
-// StartFinder begins to look for other nodes.
+// StartFinder starts looking for other nodes.
 func StartFinder(o FinderOptions) (*Finder, error) {
 	if o.Resolver == nil {
 		o.Resolver = net.DefaultResolver
 	}
 	ctx, stop := context.WithCancel(context.Background())
-	f := &Finder{o: o, began: time.Now(), stop: stop, callNews: make(chan struct{}, 1), seekNews: make(chan struct{}, 1),
+	f := &Finder{o: o, began: time.Now(), stop: stop, callWake: make(chan struct{}, 1), seekWake: make(chan struct{}, 1),
 		core: NewCore(o.Self), beacons: NewBeacons(o.Self.Name, o.Self.Addr, rand.Uint64), logged: map[string]time.Time{}}
 	if o.Self.Cluster != "" {
 		f.Joined(o.Self.Cluster, o.Self.NodeID, o.Self.Instance)
@@ -95,29 +96,30 @@ func StartFinder(o FinderOptions) (*Finder, error) {
 		f.Close()
 		return nil, err
 	}
-	f.wg.Go(func() { f.keepListing(ctx) })
-	f.wg.Go(func() { f.keepCalling(ctx) })
+	f.wg.Go(func() { f.listLoop(ctx) })
+	f.wg.Go(func() { f.callLoop(ctx) })
 	return f, nil
 }
 
-// Close ends all that Start began.
+// Close stops the Finder and waits for its goroutines.
 func (f *Finder) Close() {
 	f.stop()
 	f.wg.Wait()
 	f.metrics.Unregister()
 }
 
-// locked runs a function that uses the cores. The time is taken under the lock, so that it never goes back for them.
-func (f *Finder) locked(use func(now time.Duration)) {
+// withLock runs use under the lock. It reads the time under the lock too, so that the state
+// machines never see it decrease.
+func (f *Finder) withLock(use func(now time.Duration)) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	use(time.Since(f.began))
 }
 
-// update is locked for a function that gives the core news.
-func (f *Finder) update(change func(now time.Duration)) {
-	f.locked(change)
-	for _, news := range []chan struct{}{f.callNews, f.seekNews} {
+// updateAndWake is like withLock, and then wakes the goroutines that watch the core.
+func (f *Finder) updateAndWake(change func(now time.Duration)) {
+	f.withLock(change)
+	for _, news := range []chan struct{}{f.callWake, f.seekWake} {
 		select {
 		case news <- struct{}{}:
 		default:
@@ -125,38 +127,38 @@ func (f *Finder) update(change func(now time.Duration)) {
 	}
 }
 
-// Joined says that the node is a member from now on.
+// Joined records that the node is now a member.
 func (f *Finder) Joined(cluster string, id, instance uint64) {
-	f.update(func(time.Duration) {
+	f.updateAndWake(func(time.Duration) {
 		f.member = true
 		f.core.Joined(cluster, id, instance)
 		f.beacons.Joined()
 	})
 }
 
-// HeardMember suggests the address of a member that was heard in another way.
+// SuggestMember suggests the address of a member that was seen outside discovery.
 func (f *Finder) HeardMember(addr string) {
-	f.update(func(now time.Duration) { f.core.Suggest(now, addr, OfMember) })
+	f.updateAndWake(func(now time.Duration) { f.core.Suggest(now, addr, OfMember) })
 }
 
 func (f *Finder) isMember() (is bool) {
-	f.locked(func(time.Duration) { is = f.member })
+	f.withLock(func(time.Duration) { is = f.member })
 	return is
 }
 
-func (f *Finder) fenced() bool { return f.o.Fenced != nil && f.o.Fenced() }
+func (f *Finder) isFenced() bool { return f.o.Fenced != nil && f.o.Fenced() }
 
-func (f *Finder) rivals() (rivals []Card) {
-	if f.fenced() {
+func (f *Finder) rivalClusters() (rivals []Card) {
+	if f.isFenced() {
 		return nil
 	}
-	f.locked(func(time.Duration) { rivals = f.core.Rivals() })
+	f.withLock(func(time.Duration) { rivals = f.core.Rivals() })
 	return rivals
 }
 
-// Warning says that another ledger has the name of this one; empty when none is heard.
+// Warning returns a message if another ledger with the same name is reachable, or "".
 func (f *Finder) Warning() string {
-	rivals := f.rivals()
+	rivals := f.rivalClusters()
 	if len(rivals) == 0 {
 		return ""
 	}
@@ -164,16 +166,16 @@ func (f *Finder) Warning() string {
 		"give it another cluster.name", f.o.Self.Name, rivals[0].Addr, rivals[0].Cluster)
 }
 
-// keepCalling starts the calls that are due.
-func (f *Finder) keepCalling(ctx context.Context) {
-	for tick := seekTick; sleep(ctx, tick, f.callNews); {
+// callLoop starts the calls that the core schedules.
+func (f *Finder) callLoop(ctx context.Context) {
+	for tick := seekTick; sleep(ctx, tick, f.callWake); {
 		var due []string
-		f.locked(func(now time.Duration) { due = f.core.Due(now) })
+		f.withLock(func(now time.Duration) { due = f.core.Due(now) })
 		for _, addr := range due {
 			f.wg.Go(func() { f.exchangeCards(ctx, addr) })
 		}
 		if warning := f.Warning(); warning != "" {
-			f.logRarely(slog.LevelError, "another ledger has the name of this one", "detail", warning)
+			f.logThrottled(slog.LevelError, "another ledger has the same cluster name", "detail", warning)
 		}
 		if f.isMember() {
 			tick = memberTick
@@ -181,7 +183,7 @@ func (f *Finder) keepCalling(ctx context.Context) {
 	}
 }
 
-// sleep waits for a time or for news; false: ctx has ended.
+// sleep waits for d or a wakeup. It returns false if ctx is done.
 func sleep(ctx context.Context, d time.Duration, news <-chan struct{}) bool {
 	select {
 	case <-time.After(d):
@@ -191,10 +193,10 @@ func sleep(ctx context.Context, d time.Duration, news <-chan struct{}) bool {
 	return ctx.Err() == nil
 }
 
-// logRarely logs a constant message unless it was logged lately.
-func (f *Finder) logRarely(level slog.Level, message string, args ...any) {
+// logThrottled logs a constant message at most once per logPause.
+func (f *Finder) logThrottled(level slog.Level, message string, args ...any) {
 	var due bool
-	f.locked(func(time.Duration) {
+	f.withLock(func(time.Duration) {
 		if due = time.Since(f.logged[message]) >= logPause; due {
 			f.logged[message] = time.Now()
 		}

@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// linksPause is the time between two looks at the machine's networks, which may come up after the node.
+// linksPause is the time between scans of the network interfaces, which may come up after the node.
 const linksPause = 2 * time.Second
 
-// startBeacons opens the sockets of broadcast and multicast, which close with ctx.
+// startBeacons opens the broadcast and multicast sockets. They close when ctx is done.
 func (f *Finder) startBeacons(ctx context.Context) error {
 	var s sockets
 	for _, family := range []struct {
@@ -28,49 +28,50 @@ func (f *Finder) startBeacons(ctx context.Context) error {
 		}
 		*family.conn = conn
 		context.AfterFunc(ctx, func() { _ = conn.Close() })
-		f.wg.Go(func() { f.keepReceiving(ctx, conn) })
+		f.wg.Go(func() { f.receiveLoop(ctx, conn) })
 	}
 	if s != (sockets{}) {
-		f.wg.Go(func() { f.keepSending(ctx, s) })
+		f.wg.Go(func() { f.sendLoop(ctx, s) })
 	}
 	return nil
 }
 
-// keys follow the secret, which may be replaced while the node runs.
-func (f *Finder) keys() [][]byte {
+// beaconKeys derives the keys from the current secret, which may be rotated at run time.
+func (f *Finder) beaconKeys() [][]byte {
 	if f.o.Guard == nil {
 		return nil
 	}
 	return f.o.Guard.Keys("discovery")
 }
 
-func (f *Finder) keepSending(ctx context.Context, s sockets) {
+func (f *Finder) sendLoop(ctx context.Context, s sockets) {
 	var routes []route
 	var looked time.Time
 	for pause := time.Duration(0); sleep(ctx, pause, nil); pause = BeaconPause {
 		if time.Since(looked) >= linksPause {
 			links, err := machineLinks()
-			if routes, looked = f.o.routes(links), time.Now(); len(routes) == 0 {
-				f.logRarely(slog.LevelWarn, "no network of the raft address takes broadcast or multicast; use discovery.seeds", "error", err)
+			if routes, looked = f.o.beaconRoutes(links), time.Now(); len(routes) == 0 {
+				f.logThrottled(slog.LevelWarn, "no network of the raft address supports broadcast or multicast; use discovery.seeds", "error", err)
 			}
 		}
 		var beacon []byte
-		f.locked(func(now time.Duration) { beacon = f.beacons.Due(now, f.keys()) })
+		f.withLock(func(now time.Duration) { beacon = f.beacons.Due(now, f.beaconKeys()) })
 		if beacon == nil {
 			continue
 		}
 		for _, r := range routes {
-			if err := s.send(beacon, r, f.o.Port); err == nil {
+			if err := s.sendBeacon(beacon, r, f.o.Port); err == nil {
 				f.metrics.sent.Inc()
 			} else if ctx.Err() == nil {
-				f.logRarely(slog.LevelWarn, "a beacon of discovery cannot be sent", "to", r.to, "error", err)
+				f.logThrottled(slog.LevelWarn, "cannot send discovery beacon", "to", r.to, "error", err)
 			}
 		}
 	}
 }
 
-func (f *Finder) keepReceiving(ctx context.Context, conn *net.UDPConn) {
-	buffer := make([]byte, MaxDatagram+1) // one byte more, so that a longer datagram is not cut to a good one
+func (f *Finder) receiveLoop(ctx context.Context, conn *net.UDPConn) {
+	// one extra byte, so that truncation cannot make a long datagram valid
+	buffer := make([]byte, MaxDatagram+1)
 	for ctx.Err() == nil {
 		n, from, err := conn.ReadFromUDPAddrPort(buffer)
 		if err != nil {
@@ -78,20 +79,21 @@ func (f *Finder) keepReceiving(ctx context.Context, conn *net.UDPConn) {
 			continue
 		}
 		if from.Addr().IsLoopback() != f.o.Bound.Addr().IsLoopback() {
-			continue // for other nodes on this machine, which share the port
+			continue // meant for other nodes that share the port on this machine
 		}
-		verdict := f.judge(buffer[:n])
+		verdict := f.handleDatagram(buffer[:n])
 		f.metrics.received.WithLabelValues(string(verdict)).Inc()
 		if verdict == OtherSecret {
-			f.logRarely(slog.LevelWarn, "a datagram has this cluster.name and not this node's secret; it is ignored", "from", from.Addr())
+			f.logThrottled(slog.LevelWarn, "ignoring datagram with this cluster.name but a different secret", "from", from.Addr())
 		}
 	}
 }
 
-// judge hands a datagram to the cores. It wakes nobody, so datagrams do not set the pace of calls.
-func (f *Finder) judge(datagram []byte) (verdict Verdict) {
-	keys := f.keys()
-	f.locked(func(now time.Duration) {
+// handleDatagram passes a datagram to the state machines. It wakes no goroutine, so datagrams
+// cannot drive the call rate.
+func (f *Finder) handleDatagram(datagram []byte) (verdict Verdict) {
+	keys := f.beaconKeys()
+	f.withLock(func(now time.Duration) {
 		addr, hint, v := f.beacons.Receive(datagram, keys)
 		if verdict = v; v == Accepted {
 			f.core.Suggest(now, addr, hint)

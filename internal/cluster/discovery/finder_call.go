@@ -18,26 +18,27 @@ import (
 
 const (
 	callTimeout = 2 * time.Second
-	// joinTimeout is how long a member works at a join. The caller waits longer, to hear why it failed.
+	// joinTimeout is how long a member spends on a join. The caller waits longer, to receive the
+	// error.
 	joinTimeout     = 5 * time.Second
 	maxMessageBytes = 64 << 10
 )
 
-// message is what each side of a call sends, once.
+// Each side of a call sends one message.
 type message struct {
-	Card    Card         `json:"card"`
-	Join    *application `json:"join,omitempty"`
-	Joined  *admission   `json:"joined,omitempty"`
-	Refusal string       `json:"refusal,omitempty"` // of the join
+	Card    Card          `json:"card"`
+	Join    *joinRequest  `json:"join,omitempty"`
+	Joined  *joinResponse `json:"joined,omitempty"`
+	Refusal string        `json:"refusal,omitempty"` // why the join was rejected
 }
 
-// application asks that the node on the card become a member.
-type application struct {
+// joinRequest asks to add the node on the card to the cluster.
+type joinRequest struct {
 	HTTPAddr string `json:"http_addr"`
 }
 
-// admission says that the caller is a member of the cluster on the card.
-type admission struct {
+// joinResponse confirms that the caller is a member of the cluster on the card.
+type joinResponse struct {
 	NodeID   uint64            `json:"node_id"`
 	LedgerID string            `json:"ledger_id"`
 	Members  map[uint64]string `json:"members"` // raft addresses
@@ -50,8 +51,8 @@ func readMessage(r io.Reader) (m message, err error) {
 	return m, m.Card.Check()
 }
 
-// receive reads a message, and holds its card to the certificate of the connection.
-func (f *Finder) receive(conn net.Conn) (message, error) {
+// receiveMessage reads a message and checks its card against the connection's certificate.
+func (f *Finder) receiveMessage(conn net.Conn) (message, error) {
 	m, err := readMessage(conn)
 	if secure, ok := conn.(*tls.Conn); ok && err == nil {
 		err = f.o.Guard.Verify(m.Card.NodeID, secure.ConnectionState())
@@ -59,28 +60,28 @@ func (f *Finder) receive(conn net.Conn) (message, error) {
 	return m, err
 }
 
-// send writes a message with this node's present card.
-func (f *Finder) send(conn net.Conn, m message) error {
-	f.locked(func(time.Duration) { m.Card = f.core.Card() })
-	m.Card.Fenced = f.fenced()
+// sendMessage writes a message with this node's current card.
+func (f *Finder) sendMessage(conn net.Conn, m message) error {
+	f.withLock(func(time.Duration) { m.Card = f.core.Card() })
+	m.Card.Fenced = f.isFenced()
 	return json.NewEncoder(conn).Encode(m)
 }
 
-// exchangeCards makes a call that the core has asked for.
+// exchangeCards makes a call that the core has scheduled.
 func (f *Finder) exchangeCards(ctx context.Context, addr string) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	answer, err := f.call(ctx, addr, message{})
+	answer, err := f.callPeer(ctx, addr, message{})
 	f.metrics.calls.Inc()
 	if err != nil {
 		f.metrics.failedCalls.Inc()
-		f.update(func(time.Duration) { f.core.Failed(addr, err) })
+		f.updateAndWake(func(time.Duration) { f.core.Failed(addr, err) })
 		return
 	}
-	f.update(func(now time.Duration) { f.core.Answered(now, addr, answer.Card) })
+	f.updateAndWake(func(now time.Duration) { f.core.Answered(now, addr, answer.Card) })
 }
 
-func (f *Finder) call(ctx context.Context, addr string, m message) (message, error) {
+func (f *Finder) callPeer(ctx context.Context, addr string, m message) (message, error) {
 	conn, err := f.dial(ctx, addr)
 	if err != nil {
 		return message{}, err
@@ -96,19 +97,19 @@ func (f *Finder) call(ctx context.Context, addr string, m message) (message, err
 		if !host.Founding {
 			card.Cluster = host.Cluster.String()
 		}
-		return message{Card: card, Refusal: "it has discovery off"}, nil
+		return message{Card: card, Refusal: "it has discovery disabled"}, nil
 	}
-	if err := f.send(conn, m); err != nil {
+	if err := f.sendMessage(conn, m); err != nil {
 		return message{}, err
 	}
-	return f.receive(conn)
+	return f.receiveMessage(conn)
 }
 
-var errBeyondLoopback = errors.New("this node listens on loopback, and calls nobody beyond it; set network.raft_addr")
+var errBeyondLoopback = errors.New("this node listens on loopback and does not call other addresses; set network.raft_addr")
 
 func (f *Finder) dial(ctx context.Context, addr string) (net.Conn, error) {
 	if f.o.Bound.Addr().IsLoopback() && config.Loopback(f.o.Self.Addr) && !config.Loopback(addr) {
-		host, _, _ := net.SplitHostPort(addr) // the core has checked it
+		host, _, _ := net.SplitHostPort(addr) // validated by the core
 		ips, err := f.o.Resolver.LookupNetIP(ctx, "ip", host)
 		if err != nil {
 			return nil, err
@@ -123,23 +124,23 @@ func (f *Finder) dial(ctx context.Context, addr string) (net.Conn, error) {
 	return new(net.Dialer).DialContext(ctx, "tcp", addr)
 }
 
-// Guest answers a call. It is a transport.Guest.
+// Guest serves an incoming call. It is a transport.Guest.
 func (f *Finder) Guest(ctx context.Context, conn net.Conn) error {
-	m, err := f.receive(conn)
+	m, err := f.receiveMessage(conn)
 	if err != nil {
 		return err
 	}
-	f.update(func(now time.Duration) { f.core.Called(now, m.Card) })
+	f.updateAndWake(func(now time.Duration) { f.core.Called(now, m.Card) })
 	var answer message
 	if m.Join != nil {
-		if answer.Joined, err = f.admit(ctx, conn, &m); err != nil {
+		if answer.Joined, err = f.handleJoin(ctx, conn, &m); err != nil {
 			answer.Refusal = err.Error()
 		}
 	}
-	return f.send(conn, answer)
+	return f.sendMessage(conn, answer)
 }
 
-func (f *Finder) admit(ctx context.Context, conn net.Conn, m *message) (*admission, error) {
+func (f *Finder) handleJoin(ctx context.Context, conn net.Conn, m *message) (*joinResponse, error) {
 	if m.Card.Name != f.o.Self.Name {
 		return nil, errors.New("it has another cluster.name")
 	}
@@ -154,7 +155,7 @@ func (f *Finder) admit(ctx context.Context, conn net.Conn, m *message) (*admissi
 	if err != nil {
 		return nil, err
 	}
-	a := &admission{NodeID: result.NodeID, LedgerID: result.LedgerID, Members: map[uint64]string{}}
+	a := &joinResponse{NodeID: result.NodeID, LedgerID: result.LedgerID, Members: map[uint64]string{}}
 	for _, v := range result.Members {
 		a.Members[v.NodeID] = v.RaftAddr
 	}

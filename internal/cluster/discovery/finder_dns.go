@@ -13,30 +13,30 @@ import (
 	"time"
 )
 
-// Resolver is what a *net.Resolver does for discovery.
+// Resolver is the subset of *net.Resolver that discovery uses.
 type Resolver interface {
 	LookupNetIP(ctx context.Context, network, host string) ([]netip.Addr, error)
 	LookupSRV(ctx context.Context, service, proto, name string) (string, []*net.SRV, error)
 }
 
 const (
-	// The pauses between two lookups of a name.
+	// Intervals between lookups of a name.
 	seekLookups   = 500 * time.Millisecond
 	memberLookups = 10 * time.Second
-	// lookupTimeout leaves the resolver time to turn to its second server.
+	// lookupTimeout gives the resolver time to try its second server.
 	lookupTimeout = 12 * time.Second
 )
 
-// keepListing tells the core what seeds and DNS say, as that changes.
-func (f *Finder) keepListing(ctx context.Context) {
+// listLoop periodically passes the seeds and DNS results to the core.
+func (f *Finder) listLoop(ctx context.Context) {
 	for pause := time.Duration(0); sleep(ctx, pause, nil); {
-		listing, aliases := f.list(ctx)
+		listing, aliases := f.buildListing(ctx)
 		if pause = seekLookups; f.isMember() {
 			pause = memberLookups
 		} else if f.o.More != nil {
 			f.o.More(ctx, &listing)
 		}
-		f.update(func(now time.Duration) {
+		f.updateAndWake(func(now time.Duration) {
 			f.core.List(now, listing)
 			for _, addr := range aliases {
 				f.core.Suggest(now, addr, OfNode)
@@ -45,17 +45,18 @@ func (f *Finder) keepListing(ctx context.Context) {
 	}
 }
 
-// records are the answer for one name.
+// records is the result of looking up one name.
 type records struct {
 	addrs []string
-	// aliases are the AAAA records of a name that has A records too. They are called, but are most likely the same nodes again.
+	// aliases are the AAAA records of a name that also has A records. They are called, but are
+	// probably the same nodes.
 	aliases []string
 	err     error
 }
 
-// list looks all names up. A name without records counts as one node that is down, unless all are without. A lookup that fails
-// may hide any number of nodes.
-func (f *Finder) list(ctx context.Context) (l Listing, aliases []string) {
+// buildListing resolves all names. A name without records is treated as one node that is down,
+// unless no name has records. A failed lookup could hide any number of nodes.
+func (f *Finder) buildListing(ctx context.Context) (l Listing, aliases []string) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	answers := make([]records, len(f.o.DNS))
@@ -75,11 +76,11 @@ func (f *Finder) list(ctx context.Context) (l Listing, aliases []string) {
 		if r.err == nil || errors.As(r.err, &dns) && dns.IsNotFound {
 			l.Unknown = append(l.Unknown, f.o.DNS[i])
 		} else {
-			l.Blind = fmt.Sprintf("DNS does not say which nodes there are (discovery.dns): %v", r.err)
+			l.Blind = fmt.Sprintf("DNS lookup failed (discovery.dns): %v", r.err)
 		}
 	}
 	if len(answers) > 0 && len(l.Unknown) == len(answers) {
-		l.Blind = "DNS has no address for " + strings.Join(l.Unknown, ", ") + " (discovery.dns), and an empty answer founds nothing"
+		l.Blind = "DNS has no address for " + strings.Join(l.Unknown, ", ") + " (discovery.dns), and an empty result is not enough to bootstrap a cluster"
 	}
 	return l, aliases
 }
@@ -88,7 +89,8 @@ func (f *Finder) lookUp(ctx context.Context, name string) (r records) {
 	if strings.HasPrefix(name, "_") {
 		_, found, err := f.o.Resolver.LookupSRV(ctx, "", "", name)
 		for _, srv := range found {
-			if host := strings.TrimSuffix(srv.Target, "."); host != "" { // a dot alone says that there is no such service
+			// a single dot means that the service does not exist
+			if host := strings.TrimSuffix(srv.Target, "."); host != "" {
 				r.addrs = append(r.addrs, net.JoinHostPort(host, strconv.Itoa(int(srv.Port))))
 			}
 		}

@@ -16,20 +16,20 @@ type metrics struct {
 
 func newMetrics(f *Finder) *metrics {
 	m := &metrics{received: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "scribe_discovery_datagrams_received_total",
-		Help: "Datagrams on the port of discovery, by what became of them."}, []string{"result"})}
+		Help: "Datagrams received on the discovery port, by result."}, []string{"result"})}
 	for _, v := range Verdicts() {
 		m.received.WithLabelValues(string(v))
 	}
 	m.Add(m.received)
-	m.sent = m.Counter("scribe_discovery_datagrams_sent_total", "Beacons that were sent, on each network.")
-	m.calls = m.Counter("scribe_discovery_calls_total", "Calls to addresses that discovery has suggested.")
-	m.failedCalls = m.Counter("scribe_discovery_call_failures_total", "Such calls that got no answer, or were refused.")
-	m.failedLookups = m.Counter("scribe_discovery_lookup_failures_total", "DNS lookups that failed, or had an empty answer.")
+	m.sent = m.Counter("scribe_discovery_datagrams_sent_total", "Beacons sent, counted once per network.")
+	m.calls = m.Counter("scribe_discovery_calls_total", "Calls to addresses suggested by discovery.")
+	m.failedCalls = m.Counter("scribe_discovery_call_failures_total", "Discovery calls that got no response or were rejected.")
+	m.failedLookups = m.Counter("scribe_discovery_lookup_failures_total", "DNS lookups that failed or returned no records.")
 	m.GaugeFunc("scribe_discovery_addresses", "Addresses that discovery calls; at most 256.", func() (n float64) {
-		f.locked(func(time.Duration) { n = float64(f.core.Addresses()) })
+		f.withLock(func(time.Duration) { n = float64(f.core.Addresses()) })
 		return n
 	})
-	m.GaugeFunc("scribe_discovery_other_ledgers", "Other ledgers with the cluster.name of this one that this member hears.",
-		func() float64 { return float64(len(f.rivals())) })
+	m.GaugeFunc("scribe_discovery_other_ledgers", "Other ledgers with the same cluster.name that this member can reach.",
+		func() float64 { return float64(len(f.rivalClusters())) })
 	return m
 }

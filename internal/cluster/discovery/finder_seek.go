@@ -11,39 +11,40 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
-// Seeker is an empty node.
+// Seeker describes the empty node that Seek acts for.
 type Seeker struct {
 	HTTPAddr string
-	// Save makes a state durable.
+	// Save persists a state.
 	Save func(State) error
-	// Waits is told why the node has no cluster yet, again and again.
+	// Waits is called repeatedly with the reason that the node has no cluster yet.
 	Waits func(why string)
 }
 
-// Outcome is the cluster of an empty node. One field is set.
+// Outcome is the cluster that Seek found. Exactly one field is set.
 type Outcome struct {
 	Found  *Proposal
 	Joined *nodeapi.JoinResult
 }
 
-// The pauses between two tries to join.
+// Backoff between join attempts.
 const (
-	leastJoinPause = 100 * time.Millisecond
-	mostJoinPause  = 2 * time.Second
+	minJoinPause = 100 * time.Millisecond
+	maxJoinPause = 2 * time.Second
 )
 
-// Seek returns when the node has founded or joined a cluster, a state cannot be saved, or ctx ends. A join that is refused is tried
-// again: the cluster may get a leader, or forget the member whose address this node has.
+// Seek returns when the node can bootstrap or has joined a cluster, when Save fails, or when ctx is
+// done. It retries a rejected join, because the cluster may elect a leader or remove the member
+// that had this node's address.
 func (f *Finder) Seek(ctx context.Context, s Seeker) (Outcome, error) {
 	for tries := 0; ctx.Err() == nil; {
 		var step Step
-		f.locked(func(now time.Duration) { step = f.core.Next(now) })
+		f.withLock(func(now time.Duration) { step = f.core.Next(now) })
 		switch {
 		case step.Record != nil:
 			if err := s.Save(*step.Record); err != nil {
 				return Outcome{}, err
 			}
-			f.update(func(time.Duration) { f.core.Recorded(*step.Record) })
+			f.updateAndWake(func(time.Duration) { f.core.Recorded(*step.Record) })
 		case step.Found != nil:
 			return Outcome{Found: step.Found}, nil
 		case step.Join != nil:
@@ -51,31 +52,31 @@ func (f *Finder) Seek(ctx context.Context, s Seeker) (Outcome, error) {
 			if tries++; tries == 1 {
 				s.Waits("a ledger exists, and this node is joining it at " + addr)
 			}
-			joined, err := f.join(ctx, addr, s.HTTPAddr)
+			joined, err := f.requestJoin(ctx, addr, s.HTTPAddr)
 			if err == nil {
 				return Outcome{Joined: joined}, nil
 			}
-			s.Waits(fmt.Sprintf("a ledger exists, and its member at %s has not taken this node in: %v", addr, err))
-			sleep(ctx, min(time.Duration(tries)*leastJoinPause, mostJoinPause), nil)
+			s.Waits(fmt.Sprintf("a ledger exists, but its member at %s has not admitted this node: %v", addr, err))
+			sleep(ctx, min(time.Duration(tries)*minJoinPause, maxJoinPause), nil)
 		default:
 			s.Waits(step.Wait)
-			sleep(ctx, seekTick, f.seekNews)
+			sleep(ctx, seekTick, f.seekWake)
 		}
 	}
 	return Outcome{}, context.Cause(ctx)
 }
 
-func (f *Finder) join(ctx context.Context, addr, httpAddr string) (*nodeapi.JoinResult, error) {
+func (f *Finder) requestJoin(ctx context.Context, addr, httpAddr string) (*nodeapi.JoinResult, error) {
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout+callTimeout)
 	defer cancel()
-	answer, err := f.call(ctx, addr, message{Join: &application{httpAddr}})
+	answer, err := f.callPeer(ctx, addr, message{Join: &joinRequest{httpAddr}})
 	switch {
 	case err != nil:
 		return nil, err
 	case answer.Refusal != "":
 		return nil, errors.New(answer.Refusal)
 	case answer.Joined == nil || answer.Joined.NodeID == 0 || answer.Card.Cluster == "":
-		return nil, errors.New("its answer is malformed")
+		return nil, errors.New("malformed response")
 	}
 	result := &nodeapi.JoinResult{NodeID: answer.Joined.NodeID, ClusterID: answer.Card.Cluster, LedgerID: answer.Joined.LedgerID}
 	for _, id := range slices.Sorted(maps.Keys(answer.Joined.Members)) {

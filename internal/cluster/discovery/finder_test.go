@@ -17,7 +17,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// zone is a resolver with fixed answers.
+// zone is a resolver with fixed records.
 type zone map[string]string
 
 func (z zone) LookupNetIP(_ context.Context, _, host string) (ips []netip.Addr, err error) {
@@ -46,7 +46,7 @@ func TestListing(t *testing.T) {
 		f := &Finder{o: FinderOptions{DNS: strings.Fields(names), Bound: netip.MustParseAddrPort("127.0.0.1:9"),
 			Resolver: zone{"both": "::1 ::ffff:127.0.0.2", "six": "::1"}}}
 		f.metrics = newMetrics(f)
-		l, aliases := f.list(t.Context())
+		l, aliases := f.buildListing(t.Context())
 		if got := fmt.Sprint(l.Addrs, aliases, l.Unknown, l.Blind != ""); got != want {
 			t.Errorf("%s: %s, want %s", names, got, want)
 		}
@@ -63,7 +63,7 @@ func TestRoutes(t *testing.T) {
 		"[::]:1":      "2 10.0.3.255, 2 239.1.1.1, 3 239.1.1.1, ",
 	} {
 		o, got := FinderOptions{Bound: netip.MustParseAddrPort(bound), Broadcast: true, Multicast: netip.MustParseAddr("239.1.1.1")}, ""
-		for _, r := range o.routes(links) {
+		for _, r := range o.beaconRoutes(links) {
 			got += fmt.Sprintf("%d %s, ", r.index, r.to)
 		}
 		if got != want {
@@ -72,8 +72,8 @@ func TestRoutes(t *testing.T) {
 	}
 }
 
-// The context has ended, so nothing is dialled even if the check is missing.
-func TestLoopbackCallsNobodyBeyond(t *testing.T) {
+// The context is canceled, so nothing is dialed even if the check is missing.
+func TestLoopbackNodeDialsOnlyLoopback(t *testing.T) {
 	f := &Finder{o: FinderOptions{Self: Card{Addr: "127.0.0.1:9"}, Bound: netip.MustParseAddrPort("127.0.0.1:9"),
 		Resolver: zone{"192.0.2.1": "192.0.2.1"}}}
 	ctx, cancel := context.WithCancel(t.Context())
@@ -83,7 +83,7 @@ func TestLoopbackCallsNobodyBeyond(t *testing.T) {
 	}
 }
 
-func TestStateThatIsNotSavedIsNotShown(t *testing.T) {
+func TestUnsavedStateIsNotAnnounced(t *testing.T) {
 	self := Card{Addr: "127.0.0.1:9", Expect: 1, State: State{Instance: 1}}
 	f, err := StartFinder(FinderOptions{Self: self, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
@@ -96,7 +96,7 @@ func TestStateThatIsNotSavedIsNotShown(t *testing.T) {
 	}
 }
 
-// No message that passes readMessage upsets the core.
+// No message that readMessage accepts can corrupt the core.
 func FuzzMessage(f *testing.F) {
 	f.Add([]byte(`{"card":{"raft_addr":"b:1","expect":2,"instance":"3","backs":"2","peers":["b:1"]}}`))
 	f.Add([]byte(`{"card":{"raft_addr":"b:1","instance":"1","promise":{"by":"1","founders":[{"node_id":1,"raft_addr":"b:1","instance":"1"}]}}}`))

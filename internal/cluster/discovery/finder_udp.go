@@ -13,17 +13,17 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// link is an address of this machine, on an interface that is up.
+// A link is a local address on an interface that is up.
 type link struct {
 	index  int
 	flags  net.Flags
-	prefix netip.Prefix // with the machine's own address
+	prefix netip.Prefix // includes the local address
 }
 
 func machineLinks() (links []link, err error) {
 	interfaces, err := net.Interfaces()
 	for _, i := range interfaces {
-		addrs, _ := i.Addrs() // an interface that has just gone has none
+		addrs, _ := i.Addrs() // an interface that was just removed has none
 		for _, addr := range addrs {
 			if prefix, err := netip.ParsePrefix(addr.String()); err == nil && i.Flags&net.FlagUp != 0 {
 				links = append(links, link{i.Index, i.Flags, prefix})
@@ -33,14 +33,15 @@ func machineLinks() (links []link, err error) {
 	return links, err
 }
 
-// route is where a beacon goes, and by which link.
+// A route is a beacon's destination and outgoing link.
 type route struct {
 	link
 	to netip.Addr
 }
 
-// routes picks the interface of the raft address or, where that is every interface, all but loopback.
-func (o *FinderOptions) routes(links []link) (routes []route) {
+// beaconRoutes selects the interface of the raft address, or all but loopback for a wildcard
+// address.
+func (o *FinderOptions) beaconRoutes(links []link) (routes []route) {
 	bound := o.Bound.Addr().Unmap()
 	add := func(l link, to netip.Addr) {
 		if !slices.ContainsFunc(routes, func(r route) bool { return r.index == l.index && r.to == to }) {
@@ -63,7 +64,7 @@ func (o *FinderOptions) routes(links []link) (routes []route) {
 	return routes
 }
 
-// lastAddr is the broadcast address of an IPv4 network.
+// lastAddr returns the broadcast address of an IPv4 network.
 func lastAddr(p netip.Prefix) netip.Addr {
 	b := p.Addr().As4()
 	for i, mask := range net.CIDRMask(p.Bits(), 32) {
@@ -72,13 +73,14 @@ func lastAddr(p netip.Prefix) netip.Addr {
 	return netip.AddrFrom4(b)
 }
 
-// sockets are nil where their family is not needed. One goroutine sends.
+// sockets holds one socket per address family, or nil if unused. Only one goroutine sends.
 type sockets struct{ v4, v6 *net.UDPConn }
 
-// listenShared opens a port on which every node of this machine gets each broadcast and multicast.
+// listenShared opens a port on which every node on this machine receives each broadcast and
+// multicast.
 func listenShared(ctx context.Context, network string, port uint16) (*net.UDPConn, error) {
 	config := net.ListenConfig{Control: func(_, _ string, raw syscall.RawConn) error {
-		return control(raw, func(fd int) error {
+		return controlFD(raw, func(fd int) error {
 			return errors.Join(unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEADDR, 1),
 				unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEPORT, 1))
 		})
@@ -90,14 +92,14 @@ func listenShared(ctx context.Context, network string, port uint16) (*net.UDPCon
 	return conn.(*net.UDPConn), nil
 }
 
-func control(raw syscall.RawConn, set func(fd int) error) (err error) {
+func controlFD(raw syscall.RawConn, set func(fd int) error) (err error) {
 	if closed := raw.Control(func(fd uintptr) { err = set(int(fd)) }); closed != nil {
 		return closed
 	}
 	return err
 }
 
-func (s sockets) send(beacon []byte, r route, port uint16) error {
+func (s sockets) sendBeacon(beacon []byte, r route, port uint16) error {
 	conn := s.v4
 	if r.to.Is6() {
 		conn = s.v6
@@ -105,7 +107,7 @@ func (s sockets) send(beacon []byte, r route, port uint16) error {
 	if r.to.IsMulticast() {
 		raw, err := conn.SyscallConn()
 		if err == nil {
-			err = control(raw, r.joinGroup)
+			err = controlFD(raw, r.joinGroup)
 		}
 		if err != nil {
 			return err
@@ -115,7 +117,8 @@ func (s sockets) send(beacon []byte, r route, port uint16) error {
 	return err
 }
 
-// joinGroup has a socket receive the route's group, and send its next multicast by the route's link.
+// joinGroup subscribes a socket to the route's group and selects the route's link for its next
+// multicast.
 func (r route) joinGroup(fd int) error {
 	var joined, chosen error
 	if r.to.Is4() {
@@ -126,7 +129,7 @@ func (r route) joinGroup(fd int) error {
 		joined = unix.SetsockoptIPv6Mreq(fd, unix.IPPROTO_IPV6, unix.IPV6_JOIN_GROUP, &unix.IPv6Mreq{Multiaddr: r.to.As16(), Interface: uint32(r.index)})
 		chosen = unix.SetsockoptInt(fd, unix.IPPROTO_IPV6, unix.IPV6_MULTICAST_IF, r.index)
 	}
-	if errors.Is(joined, unix.EADDRINUSE) { // it has joined before
+	if errors.Is(joined, unix.EADDRINUSE) { // already joined
 		joined = nil
 	}
 	return errors.Join(joined, chosen)

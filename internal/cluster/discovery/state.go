@@ -10,26 +10,28 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// State is what an empty node must not forget.
+// State is an empty node's durable discovery state.
 type State struct {
-	// Instance tells this directory from all others, and stays its instance as a member.
+	// Instance identifies this directory, and remains its instance ID as a member.
 	Instance uint64 `json:"instance,string"`
-	// Ticket rises whenever the node stops backing somebody, which voids the proposals that name the ticket before.
+	// Ticket increases whenever the node stops backing a proposer, which voids proposals that name
+	// an earlier ticket.
 	Ticket uint64 `json:"ticket,omitempty"`
-	// Backs is the instance whose proposal the node would take; 0 for none.
+	// Backs is the instance whose proposal the node would accept, or 0.
 	Backs uint64 `json:"backs,omitempty,string"`
-	// Promise is the only cluster that the node may found; nil for none.
+	// Promise is the only cluster that the node may bootstrap, or nil.
 	Promise *Proposal `json:"promise,omitempty"`
-	// Seen is a cluster of this name that the node has met. Once it is set, the node founds nothing.
+	// Seen is a cluster with this name that the node has encountered. Once it is set, the node
+	// never bootstraps.
 	Seen string `json:"seen,omitempty"`
 }
 
-func (s *State) valid() bool {
-	return s.Instance != 0 && validCluster(s.Seen) && (s.Promise == nil || s.Promise.valid() && s.Promise.Founder(s.Instance).NodeID != 0)
+func (s *State) isValid() bool {
+	return s.Instance != 0 && isValidCluster(s.Seen) && (s.Promise == nil || s.Promise.isValid() && s.Promise.Founder(s.Instance).NodeID != 0)
 }
 
-// backing is the state in which the node backs another instance, or none, and has promised nothing.
-func (s State) backing(instance uint64) *State {
+// withBacking returns a state that backs the given instance (0 for none) and has no promise.
+func (s State) withBacking(instance uint64) *State {
 	if s.Backs != 0 {
 		s.Ticket++
 	}
@@ -37,7 +39,7 @@ func (s State) backing(instance uint64) *State {
 	return &s
 }
 
-// StateName is the file in which a data directory keeps its State until it is a member's.
+// StateName is the file that holds a data directory's State until the node is a member.
 const StateName = "DISCOVERY"
 
 const (
@@ -50,7 +52,7 @@ type stateFile struct {
 	State
 }
 
-// ReadState returns what a directory has recorded; the zero State when it has nothing.
+// ReadState returns the directory's state, or the zero State if there is none.
 func ReadState(fsys vfs.FS, dir string) (State, error) {
 	name := path.Join(dir, StateName)
 	b, err := vfs.ReadFile(fsys, name, maxStateBytes)
@@ -63,15 +65,15 @@ func ReadState(fsys vfs.FS, dir string) (State, error) {
 	var f stateFile
 	err = json.Unmarshal(b, &f)
 	if f.Format > stateFormat {
-		return State{}, fmt.Errorf("%s has format %d, this program knows %d; start the version that wrote it", name, f.Format, stateFormat)
+		return State{}, fmt.Errorf("%s has format %d, but this binary supports %d; start the version that wrote it", name, f.Format, stateFormat)
 	}
-	if err != nil || f.Format != stateFormat || !f.valid() {
-		return State{}, &vfs.CorruptError{File: name, Reason: "no record of discovery"}
+	if err != nil || f.Format != stateFormat || !f.isValid() {
+		return State{}, &vfs.CorruptError{File: name, Reason: "invalid discovery state"}
 	}
 	return f.State, nil
 }
 
-// WriteState makes a state durable.
+// WriteState persists s.
 func WriteState(fsys vfs.FS, dir string, s State) error {
 	b, err := json.MarshalIndent(stateFile{stateFormat, s}, "", "  ")
 	if err != nil {

@@ -7,83 +7,87 @@ import (
 	"time"
 )
 
-// MaxAddresses bounds the addresses that a node knows. Half of them may be listed.
+// MaxAddresses limits the addresses that a node tracks. At most half may come from a Listing.
 const MaxAddresses = 256
 
 const (
-	maxCalls     = 32 // at a time
-	maxWeakCalls = 4  // of these, to addresses that only an Unproven hint stands for
+	maxCalls     = 32 // concurrent calls
+	maxWeakCalls = 4  // of which to addresses with only an Unproven hint
 
-	// The pauses between two calls to an address.
-	leastPause  = 10 * time.Millisecond // when there is news
-	seekPause   = 300 * time.Millisecond
-	memberPause = 5 * time.Second
-	fellowPause = 30 * time.Second // between members of one cluster
+	// Intervals between calls to an address.
+	urgentPause      = 10 * time.Millisecond // after a state change
+	seekPause        = 300 * time.Millisecond
+	memberPause      = 5 * time.Second
+	sameClusterPause = 30 * time.Second // between members of one cluster
 
-	answerLasts = 3 * time.Second  // a node counts as there for so long after a call that it answered
-	hintLasts   = 10 * time.Second // a member that was heard and does not answer holds a founding up for so long
-	forgetAfter = time.Minute      // an address that is not listed, not suggested and silent
+	responseTTL   = 3 * time.Second  // how long a node is considered up after a successful call
+	memberHintTTL = 10 * time.Second // how long a detected but unresponsive member blocks a bootstrap
+	forgetAfter   = time.Minute      // for an address that is unlisted, not suggested and unresponsive
 )
 
-// Hint says how much is known of an address that is suggested.
+// A Hint describes the source of a suggested address.
 type Hint uint8
 
 const (
-	// Unproven may come from a stranger. It costs calls, and holds nothing up.
+	// Unproven may come from an unknown peer. It causes calls but blocks nothing.
 	Unproven Hint = iota
-	// OfNode comes from a node of this name. A founding waits for the first call.
+	// OfNode comes from a node with this cluster name. A bootstrap waits for the first call.
 	OfNode
-	// OfMember comes from a member. A founding waits for an answer.
+	// OfMember comes from a member. A bootstrap waits for a response.
 	OfMember
 )
 
-// target is an address that is called.
+// A target is an address to call.
 type target struct {
 	addr        string
 	listed      bool
-	proven      bool          // more than an Unproven hint stands for it
-	wanted      time.Duration // when it was last suggested, or a peer answered
-	memberUntil time.Duration // until then a member is taken to be there, unless a later call is answered
+	proven      bool          // has a hint stronger than Unproven
+	wanted      time.Duration // when it was last suggested or a peer responded
+	memberUntil time.Duration // assume a member is there until then, unless a later call succeeds
 
 	calling bool
-	urgent  bool          // there is news for it, or of it
-	called  time.Duration // when the last call began
-	failure string        // of the last call that ended
-	card    *Card         // the last answer; nil for none
-	asked   time.Duration // when the call began that card answered
+	urgent  bool          // its state or this node's has changed
+	called  time.Duration // when the last call started
+	failure string        // error of the last completed call
+	card    *Card         // the last response, or nil
+	asked   time.Duration // when the call that returned card started
 }
 
-func (t *target) answers(now time.Duration) bool { return t.card != nil && now-t.asked < answerLasts }
+func (t *target) isResponsive(now time.Duration) bool {
+	return t.card != nil && now-t.asked < responseTTL
+}
 
-func (t *target) tried() bool { return t.card != nil || t.failure != "" }
+func (t *target) wasTried() bool { return t.card != nil || t.failure != "" }
 
-func (c *Core) find(addr string) (int, bool) {
+func (c *Core) findTarget(addr string) (int, bool) {
 	return slices.BinarySearchFunc(c.targets, addr, func(t *target, addr string) int { return strings.Compare(t.addr, addr) })
 }
 
-// Suggest adds an address to those that are called.
-func (c *Core) Suggest(now time.Duration, addr string, hint Hint) { c.suggest(now, addr, hint) }
+// Suggest adds an address to call.
+func (c *Core) Suggest(now time.Duration, addr string, hint Hint) { c.addTarget(now, addr, hint) }
 
-// suggest returns nil for this node's own address, and for one that is malformed or finds no room.
-func (c *Core) suggest(now time.Duration, addr string, hint Hint) *target {
-	i, known := c.find(addr)
+// addTarget returns the target for addr, or nil if it is this node's own, is malformed or does not
+// fit.
+func (c *Core) addTarget(now time.Duration, addr string, hint Hint) *target {
+	i, known := c.findTarget(addr)
 	if !known {
-		if addr == c.self.Addr || !validAddr(addr) || len(c.targets) == MaxAddresses && !c.evict(hint) {
+		if addr == c.self.Addr || !isValidAddr(addr) || len(c.targets) == MaxAddresses && !c.evictTarget(hint) {
 			return nil
 		}
-		i, _ = c.find(addr)
+		i, _ = c.findTarget(addr)
 		c.targets = slices.Insert(c.targets, i, &target{addr: addr})
 	}
 	t := c.targets[i]
 	t.wanted, t.proven = now, t.proven || hint != Unproven
 	if hint == OfMember {
-		t.memberUntil = now + hintLasts
+		t.memberUntil = now + memberHintTTL
 	}
 	return t
 }
 
-// evict drops the oldest address at which no peer answers. A stranger's hint displaces only its like.
-func (c *Core) evict(hint Hint) bool {
+// evictTarget drops the oldest address without a responsive peer. An Unproven hint displaces only
+// unproven addresses.
+func (c *Core) evictTarget(hint Hint) bool {
 	oldest := -1
 	for i, t := range c.targets {
 		kept := t.listed || t.calling || c.isPeer(t) && t.failure == "" || t.proven && hint == Unproven
@@ -97,7 +101,7 @@ func (c *Core) evict(hint Hint) bool {
 	return oldest >= 0
 }
 
-// List replaces what seeds and DNS say.
+// List replaces the seeds and DNS results.
 func (c *Core) List(now time.Duration, l Listing) {
 	for _, t := range c.targets {
 		t.listed = false
@@ -107,7 +111,7 @@ func (c *Core) List(now time.Duration, l Listing) {
 			l.Blind = "seeds and DNS list more addresses than a node can call"
 			break
 		}
-		if t := c.suggest(now, addr, OfNode); t != nil {
+		if t := c.addTarget(now, addr, OfNode); t != nil {
 			t.listed = true
 		} else if addr != c.self.Addr {
 			l.Unknown = append(slices.Clip(l.Unknown), addr)
@@ -116,7 +120,7 @@ func (c *Core) List(now time.Duration, l Listing) {
 	c.listing = l
 }
 
-// Due returns the addresses to call now. Each call ends in Answered or Failed.
+// Due returns the addresses to call now. The caller must end each call with Answered or Failed.
 func (c *Core) Due(now time.Duration) (addrs []string) {
 	c.targets = slices.DeleteFunc(c.targets, func(t *target) bool { return !t.listed && !t.calling && now-t.wanted > forgetAfter })
 	var due []*target
@@ -129,7 +133,7 @@ func (c *Core) Due(now time.Duration) (addrs []string) {
 	for _, t := range c.targets {
 		if t.calling {
 			count(t)
-		} else if !t.tried() || now-t.called >= c.pause(t) {
+		} else if !t.wasTried() || now-t.called >= c.callInterval(t) {
 			due = append(due, t)
 		}
 	}
@@ -144,62 +148,64 @@ func (c *Core) Due(now time.Duration) (addrs []string) {
 	return addrs
 }
 
-func (c *Core) pause(t *target) time.Duration {
+func (c *Core) callInterval(t *target) time.Duration {
 	switch {
 	case t.urgent:
-		return leastPause
+		return urgentPause
 	case c.self.Cluster == "":
 		return seekPause
 	case t.failure == "" && t.card.Cluster == c.self.Cluster:
-		return fellowPause
+		return sameClusterPause
 	}
 	return memberPause
 }
 
-// hurry has every peer called soon.
-func (c *Core) hurry() {
+// expediteCalls schedules an early call to every peer.
+func (c *Core) expediteCalls() {
 	for _, t := range c.targets {
 		t.urgent = t.urgent || c.isPeer(t)
 	}
 }
 
-// Answered ends a call with the card of the other side.
+// Answered completes a call with the peer's card.
 func (c *Core) Answered(now time.Duration, addr string, card Card) {
-	i, _ := c.find(addr) // an address stays while it is called
+	i, _ := c.findTarget(addr) // a target is never removed during a call
 	t := c.targets[i]
 	t.calling, t.failure, t.card, t.asked = false, "", &card, t.called
-	if t.asked > t.memberUntil-hintLasts {
+	if t.asked > t.memberUntil-memberHintTTL {
 		t.memberUntil = 0
 	}
 	if c.isPeer(t) {
 		t.proven = true
-		c.meet(now, &card)
+		c.suggestFromCard(now, &card)
 	}
 }
 
-// Failed ends a call that got no answer.
+// Failed completes a call that got no response.
 func (c *Core) Failed(addr string, why error) {
-	i, _ := c.find(addr)
+	i, _ := c.findTarget(addr)
 	c.targets[i].calling, c.targets[i].failure = false, why.Error()
 }
 
-// Called takes the card of a node that calls. The age of such a card is not known, so its news only cause a call back.
+// Called handles the card of an incoming call. The card's age is unknown, so a change only triggers
+// a call back.
 func (c *Core) Called(now time.Duration, card Card) {
 	if card.Name != c.self.Name {
 		return
 	}
-	if t := c.meet(now, &card); t != nil && t.failure == "" && (t.card == nil || !t.card.same(&card)) {
+	if t := c.suggestFromCard(now, &card); t != nil && t.failure == "" && (t.card == nil || !t.card.hasSameState(&card)) {
 		t.urgent = true
 	}
 }
 
-// meet suggests the addresses on a card, and returns the target of its own.
-func (c *Core) meet(now time.Duration, card *Card) *target {
+// suggestFromCard suggests the addresses on a card and returns the target for the card's own
+// address.
+func (c *Core) suggestFromCard(now time.Duration, card *Card) *target {
 	for _, addr := range card.Peers {
-		c.suggest(now, addr, OfNode)
+		c.addTarget(now, addr, OfNode)
 	}
 	if card.Cluster != "" {
-		return c.suggest(now, card.Addr, OfMember)
+		return c.addTarget(now, card.Addr, OfMember)
 	}
-	return c.suggest(now, card.Addr, OfNode)
+	return c.addTarget(now, card.Addr, OfNode)
 }

@@ -16,7 +16,7 @@ var (
 	errSilent = errors.New("no answer")
 )
 
-// world runs the cores of some machines under one seed.
+// world is a deterministic simulation of several machines' cores.
 type world struct {
 	t        *testing.T
 	seed     uint64
@@ -27,17 +27,17 @@ type world struct {
 
 	seeds     []string
 	broadcast bool
-	noise     float64       // share of datagrams that are lost; as many are doubled, and as many late
-	callLoss  float64       // of each direction of a call
-	delay     time.Duration // the most, of each direction
-	crashes   float64       // share of durable writes before or after which the process dies
+	noise     float64       // probability that a datagram is lost, and likewise duplicated or delayed
+	callLoss  float64       // per direction of a call
+	delay     time.Duration // maximum per direction
+	crashes   float64       // probability of a crash before or after a durable write
 	cut       map[[2]*machine]bool
 
 	begun map[string]*Proposal // by cluster
 }
 
 type machine struct {
-	disk    Card  // settings, and what is durable
+	disk    Card  // settings and durable state
 	core    *Core // nil while it is down
 	beacons *Beacons
 	started time.Duration
@@ -54,7 +54,7 @@ func newWorld(t *testing.T, seed uint64, machines, expect int) *world {
 	return w
 }
 
-// listAll has the machines find each other by seeds alone.
+// listAll makes the machines use only seeds.
 func (w *world) listAll() {
 	w.broadcast = false
 	for _, m := range w.machines {
@@ -64,7 +64,7 @@ func (w *world) listAll() {
 
 func (w *world) chance(p float64) bool { return w.rand.Float64() < p }
 
-// within has something happen in a later tick.
+// within schedules f for a random later tick.
 func (w *world) within(most time.Duration, f func()) {
 	at := w.now + tick*time.Duration(1+w.rand.Int64N(int64(most/tick)+1))
 	w.events[at] = append(w.events[at], f)
@@ -80,7 +80,7 @@ func (w *world) start(machines ...*machine) {
 	}
 }
 
-// mayCrash says whether the process has died. It is started again.
+// mayCrash crashes the process at random, schedules its restart, and reports whether it is down.
 func (w *world) mayCrash(m *machine, chance float64) bool {
 	if w.chance(chance) {
 		m.core = nil
@@ -89,7 +89,7 @@ func (w *world) mayCrash(m *machine, chance float64) bool {
 	return m.core == nil
 }
 
-// split cuts some machines off from the rest.
+// split partitions some machines from the rest.
 func (w *world) split(some ...*machine) {
 	for _, a := range w.machines {
 		for _, b := range w.machines {
@@ -157,7 +157,7 @@ func (w *world) beacon(from *machine) {
 	}
 }
 
-// call goes on with the core that began it, which nobody looks at after a crash.
+// call completes on the core that started it, which is discarded after a crash.
 func (w *world) call(from *machine, addr string) {
 	core, started, card, to := from.core, from.started, from.core.Card(), w.at(addr)
 	if err := card.Check(); err != nil {
@@ -220,7 +220,7 @@ func (m *machine) become(cluster string, id uint64) {
 	m.beacons.Joined()
 }
 
-// wantOne runs until the machines are members, and wants no second cluster to have begun.
+// wantOne runs until the machines are members and checks that exactly one cluster started.
 func (w *world) wantOne(within time.Duration, machines ...*machine) {
 	w.t.Helper()
 	end := w.now + within

@@ -8,20 +8,21 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// Serve answers a call of another node; nil for no reply. It may wait for the disk.
+// Serve handles a call from another node and returns the reply, or nil for none. It may block on
+// disk I/O.
 func (a *Agent) Serve(payload []byte) []byte {
 	m, err := parseMessage(payload)
 	a.mu.Lock()
 	defer a.unlock()
-	if err != nil || m.Ledger != a.host.Identity.LedgerID() || a.belowLevel() {
+	if err != nil || m.Ledger != a.host.Identity.LedgerID() || a.isBelowLevel() {
 		a.metrics.calls.WithLabelValues("refused").Inc()
 		return nil
 	}
-	if a.learn(m.Failover); a.leaving {
+	if a.handleFailover(m.Failover); a.leaving {
 		return nil
 	}
 	id := a.id.Load()
-	reply := message{Ledger: m.Ledger, Cluster: id.ClusterID, Failover: newsFor(id, m.Cluster), Fenced: id.Fenced != nil && !a.unsaved}
+	reply := message{Ledger: m.Ledger, Cluster: id.ClusterID, Failover: failoverFor(id, m.Cluster), Fenced: id.Fenced != nil && !a.unsaved}
 	switch {
 	case m.Cluster != id.ClusterID || id.Fenced != nil:
 	case m.Step == stepNews:
@@ -29,28 +30,29 @@ func (a *Agent) Serve(payload []byte) []byte {
 		if until := a.host.Now().Add(m.Lease + m.Lease/clockDrift); reply.Granted && until.After(a.granted) {
 			a.granted = until
 		}
-	case a.fit:
-		if err := a.take(m); err != nil {
+	case a.eligible:
+		if err := a.handleStep(m); err != nil {
 			reply.Problem = err.Error()
 		}
-		reply.Report = a.report()
+		reply.Report = a.buildReport()
 	}
 	return reply.encode()
 }
 
-// belowLevel says that the cluster may still go back to a program that knows no fail-over.
-func (a *Agent) belowLevel() bool {
+// isBelowLevel reports whether the cluster can still be downgraded to a binary without failover
+// support.
+func (a *Agent) isBelowLevel() bool {
 	m := a.host.Status().Members
 	return len(m.Members) > 0 && m.Level < identity.LevelRegions && a.Failover() == nil
 }
 
-// clockDrift says by which part the clock of a leader may run slower than that of a member which grants it a lease.
+// A lease is extended by 1/clockDrift, in case the leader's clock runs slower than the grantor's.
 const clockDrift = 20
 
-var errOvertaken = errors.New("it is promised to a later attempt")
+var errStaleBallot = errors.New("it has promised to a later attempt")
 
-// take does a step of an attempt.
-func (a *Agent) take(m *message) error {
+// handleStep performs one step of an attempt as an acceptor.
+func (a *Agent) handleStep(m *message) error {
 	was := a.id.Load().Promise
 	next := was
 	switch {
@@ -63,76 +65,77 @@ func (a *Agent) take(m *message) error {
 		a.leading = m.Decision
 		return nil
 	case m.Ballot.Compare(was.Ballot) < 0:
-		return errOvertaken
+		return errStaleBallot
 	case m.Step == stepPromise && m.Ballot == was.Ballot:
-		return nil // a repeated call must not halt a member that the same attempt has released
+		return nil // a duplicate call must not halt a member that the same attempt has released
 	case m.Step == stepPromise:
 		next.Ballot, next.Halted = m.Ballot, true
 	case m.Step != stepAccept:
 		return errMessage
 	case a.leading != nil && (m.Decision == nil || m.Decision.Cluster != a.leading.Cluster):
-		return errors.New("it carries out another decision")
+		return errors.New("it is executing another decision")
 	default:
 		next = identity.Promise{Ballot: m.Ballot, Accepted: m.Ballot, Decision: m.Decision, Halted: m.Decision != nil}
 	}
-	if err := a.amend(func(id *identity.Record) { id.Promise = next }); err != nil || next.Halted == was.Halted {
+	if err := a.amendIdentity(func(id *identity.Record) { id.Promise = next }); err != nil || next.Halted == was.Halted {
 		return err
 	}
 	if a.own.Final = false; next.Halted {
 		a.host.Logger.Warn(a.Fault().Message, "asked_by", m.Ballot.Node)
 	} else {
-		a.host.Logger.Warn("the fail-over was aborted; this node follows its leader again", "asked_by", m.Ballot.Node)
+		a.host.Logger.Warn("failover aborted; following the leader again", "asked_by", m.Ballot.Node)
 	}
 	return nil
 }
 
-func (a *Agent) report() *report {
+func (a *Agent) buildReport() *report {
 	r, signing := a.own, a.host.Signing()
 	r.Promise, r.Lease = a.id.Load().Promise, max(0, a.granted.Sub(a.host.Now()))
 	r.Final = r.Final && r.Lease == 0
 	if r.Size, r.Signed = a.host.Ledger.NextSeq(), signing.Signed; r.Size > 0 {
 		r.Newest = a.host.Ledger.Time().UTC()
 	}
-	if !r.HeardAt.IsZero() { // else the time is that of the node's start
+	if !r.HeardAt.IsZero() { // otherwise the time would be that of the node's start
 		r.SignedAt = signing.SignedAt.UTC()
 	}
 	return &r
 }
 
-// lead begins the new cluster, once the head has applied all of its log.
-func (a *Agent) lead(st *raft.Status) {
+// maybeStartCluster starts the new cluster once the head has applied its whole log.
+func (a *Agent) maybeStartCluster(st *raft.Status) {
 	if d := a.leading; d != nil && a.Fenced() == nil && a.own.Final && st.Applied == d.Index {
 		size, root := a.host.Ledger.Root()
-		a.enter(succeed(a.host.Identity.ClusterID, d, st.Members, size, root))
+		a.switchCluster(buildFailover(a.host.Identity.ClusterID, d, st.Members, size, root))
 	}
 }
 
-// enter gives the directory to the cluster of a fail-over, and ends the node. The agent stays halted. After an error the file may name
-// either cluster, so the node ends then, too.
-func (a *Agent) enter(f *identity.Failover, due *identity.MembersEntry) {
+// switchCluster moves the directory to the failover's cluster and stops the node. The agent stays
+// halted. After an error the file may name either cluster, so the node stops then too.
+func (a *Agent) switchCluster(f *identity.Failover, due *identity.MembersEntry) {
 	a.leaving = true
 	a.advanceAttempts()
 	if err := a.host.Amend(func(id *identity.Record) { *id = *id.FailOver(f, due) }); err != nil {
 		a.host.Fail(err)
 		return
 	}
-	a.host.Logger.Warn("fail-over: the ledger goes on in a new cluster", "cluster_id", f.Cluster, "region", f.Region, "tree_size", f.Size,
-		"root", f.Root.String(), "lost", roll(f.Lost).String())
+	a.host.Logger.Warn("failover: the ledger continues in a new cluster", "cluster_id", f.Cluster, "region", f.Region, "tree_size", f.Size,
+		"root", f.Root.String(), "lost", memberList(f.Lost).String())
 	a.host.Fail(ErrReopen)
 }
 
-// learn acts on a fail-over that another node has told of; f may be nil.
-func (a *Agent) learn(f *identity.Failover) {
+// handleFailover acts on a failover that another node reported. f may be nil.
+func (a *Agent) handleFailover(f *identity.Failover) {
 	id := a.id.Load()
 	switch {
 	case f == nil || a.leaving || id.Fenced != nil || slices.Contains(id.Former(), f.Cluster):
 	case f.Cluster == id.ClusterID:
-		if id.Failover == nil { // this member has joined since
-			_ = a.amend(func(id *identity.Record) { id.Failover = f }) // the next call tells it again
+		if id.Failover == nil { // this member joined after the failover
+			_ = a.amendIdentity(func(id *identity.Record) { id.Failover = f }) // retried on the next call
 		}
-	case id.Promise.Halted && roll(f.Members).has(id.NodeID) && !a.own.Final: // it is told again, when it knows where its log ends
-	case follows(id, a.own.Position, f):
-		a.enter(f, nil)
+	case id.Promise.Halted && memberList(f.Members).has(id.NodeID) && !a.own.Final:
+		// wait for a later call, when the log is final
+	case canFollow(id, a.own.Position, f):
+		a.switchCluster(f, nil)
 	default:
 		fenced := *id
 		if fenced.Fenced = fenceBy(id, f); fenced.Fenced != nil {
@@ -140,22 +143,23 @@ func (a *Agent) learn(f *identity.Failover) {
 			a.host.Logger.Error(a.Fault().Message)
 			a.unsaved = true
 			a.saveFence()
-			a.spread(a.host.Status())
+			a.gossipFailovers(a.host.Status())
 		}
 	}
 }
 
-// saveFence makes the fence durable. On a full disk it holds in memory, and each tick tries again.
+// saveFence persists the fence. If the disk is full, the fence holds in memory and each tick
+// retries.
 func (a *Agent) saveFence() {
 	if f := a.Fenced(); a.unsaved {
-		a.unsaved = a.amend(func(id *identity.Record) { id.Fenced = f }) != nil
+		a.unsaved = a.amendIdentity(func(id *identity.Record) { id.Fenced = f }) != nil
 	}
 }
 
-// forgetInterim notes that the head is a replica again. An operator may give it a vote from then on.
-func (a *Agent) forgetInterim(st *raft.Status) {
+// clearInterim records that the head is a learner again, after which an operator may promote it.
+func (a *Agent) clearInterim(st *raft.Status) {
 	head := a.id.Load().Interim
 	if m, ok := st.Members.Get(head); head != 0 && !a.leaving && !a.Passive() && !st.MembersPending && (!ok || m.Role == raft.Learner) {
-		_ = a.amend(func(id *identity.Record) { id.Interim = 0 }) // the next tick tries again
+		_ = a.amendIdentity(func(id *identity.Record) { id.Interim = 0 }) // retried on the next tick
 	}
 }

@@ -17,15 +17,16 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// Options are the settings of an Agent.
+// Options configures an Agent.
 type Options struct {
-	// FenceAfter is how long a leader takes writes without an answer from the other regions; at most MaxLease. Default: for ever.
+	// FenceAfter is how long a leader accepts writes without a response from the other regions, at
+	// most MaxLease. Zero means no limit.
 	FenceAfter time.Duration
 }
 
-// Host is the member that an Agent works for. Its functions are called from any goroutine.
+// Host is the Agent's interface to its node. Its functions must be safe for concurrent use.
 type Host struct {
-	Identity   identity.Record // as the node was opened with it
+	Identity   identity.Record // as of when the node was opened
 	Now        func() time.Time
 	TimeOfDay  func() time.Time
 	Logger     *slog.Logger
@@ -36,57 +37,61 @@ type Host struct {
 	Status  func() *raft.Status
 	Signing func() nodeapi.SigningStatus
 	Ready   func() bool
-	// LogTerm returns the term of an entry, or an error while the log does not have it on disk. Only Tick calls it.
+	// LogTerm returns the term of an entry, or an error if the entry is not on disk yet. Only Tick
+	// calls it.
 	LogTerm func(index uint64) (uint64, error)
-	// Amend changes IDENTITY durably.
+	// Amend durably modifies IDENTITY.
 	Amend func(edit func(*identity.Record)) error
-	// Fail ends the node.
+	// Fail stops the node.
 	Fail func(error)
-	// Call sends a payload to a node of any cluster, without blocking. It calls done once, within CallTimeout: with nil for no reply.
+	// Call sends a payload to a node of any cluster without blocking. It calls done once, within
+	// CallTimeout, with nil if there was no reply.
 	Call func(to uint64, addr string, payload []byte, done func(reply []byte))
 }
 
-// CallTimeout is how long a reply is waited for.
+// CallTimeout is how long a call waits for a reply.
 const CallTimeout = 3 * time.Second
 
-// ErrReopen ends a node whose directory belongs to the new cluster now. It is to be opened again at once.
-var ErrReopen = errors.New("this node goes on in the cluster of a fail-over")
+// ErrReopen stops a node whose directory now belongs to the new cluster. The caller should reopen
+// it immediately.
+var ErrReopen = errors.New("this node is switching to the new cluster of a fail-over")
 
-// Agent is a member's part in fail-overs.
+// An Agent runs the failover protocol on one member.
 type Agent struct {
 	host    Host
 	opts    Options
 	metrics *metrics
 
-	// id has what IDENTITY says of fail-overs. It is replaced under mu. A fence is here before it is in the file.
+	// id mirrors the failover state in IDENTITY and is replaced under mu. A fence appears here
+	// before it is written.
 	id       atomic.Pointer[identity.Record]
-	regional atomic.Bool // the members stand in several regions
+	regional atomic.Bool // the members span several regions
 	gate     gate
 
-	// Of the raft loop.
+	// Owned by the raft loop.
 	heardCommit uint64
-	heard       bool // a leader, since the last tick
+	heard       bool // a leader's message arrived since the last tick
 
 	mu       sync.Mutex
-	outbox   []func() // calls, which are made when mu is released
-	members  roll
+	outbox   []func() // calls to make after releasing mu
+	members  memberList
 	own      report             // as of the last tick
-	fit      bool               // the member has a state, and its log lists it
-	unsaved  bool               // the fence is not in the file yet
-	granted  time.Time          // when the last lease that this member has granted ends
-	leading  *identity.Decision // that this member carries out as the head
+	eligible bool               // the member has state and is in its log's membership
+	unsaved  bool               // the fence is not yet persisted
+	granted  time.Time          // expiry of the last lease that this member granted
+	leading  *identity.Decision // the decision that this member is executing as head
 	leaving  bool               // IDENTITY names the new cluster
 	contacts map[contactKey]*contact
 	attempts []*Attempt
-	round    uint64 // of the last ballot that an attempt here has used
+	round    uint64 // round of the last ballot proposed here
 }
 
-// New makes the agent of a node that is being opened.
+// New returns the agent for a node that is being opened.
 func New(host Host, opts Options) *Agent {
 	a := &Agent{host: host, opts: opts, contacts: map[contactKey]*contact{}}
 	a.id.Store(&host.Identity)
 	a.gate.opened = host.Now()
-	a.granted = a.gate.opened.Add(opts.FenceAfter) // the life before may have granted one
+	a.granted = a.gate.opened.Add(opts.FenceAfter) // the previous incarnation may have granted a lease
 	a.metrics = newMetrics(a)
 	if fault := a.Fault().Message; fault != "" {
 		host.Logger.Error(fault)
@@ -94,7 +99,7 @@ func New(host Host, opts Options) *Agent {
 	return a
 }
 
-// Close ends the attempts and unregisters the metrics. Nothing is written afterwards. The agent may be nil.
+// Close ends all attempts and unregisters the metrics. Nothing is written afterwards. a may be nil.
 func (a *Agent) Close() {
 	if a != nil {
 		a.mu.Lock()
@@ -114,33 +119,35 @@ func (a *Agent) unlock() {
 	}
 }
 
-// Halted says that the member takes no part in its cluster: it is promised to a fail-over, or fenced.
+// Halted reports whether the member has stopped participating in its cluster, because it promised
+// to a failover or is fenced.
 func (a *Agent) Halted() bool {
 	id := a.id.Load()
 	return id.Promise.Halted || id.Fenced != nil
 }
 
-// Failover is the fail-over that the cluster came of; nil for none.
+// Failover returns the failover that created the cluster, or nil.
 func (a *Agent) Failover() *identity.Failover { return a.id.Load().Failover }
 
-// Fenced is the fail-over by which the ledger went on without this member; nil for none.
+// Fenced returns the failover that excluded this member, or nil.
 func (a *Agent) Fenced() *identity.Failover { return a.id.Load().Fenced }
 
-// TailsOutstanding says that objects which this cluster does not need may be the only copy of a lost region's writes.
+// TailsOutstanding reports whether objects that this cluster does not need may be the only copy of
+// a lost region's writes.
 func (a *Agent) TailsOutstanding() bool {
-	return a.Failover() != nil && tailsOutstanding(a.id.Load(), rollOf(a.host.Status().Members), a.host.TimeOfDay())
+	return a.Failover() != nil && tailsOutstanding(a.id.Load(), memberListOf(a.host.Status().Members), a.host.TimeOfDay())
 }
 
-// Fault says why the member has halted; empty when it has not.
+// Fault returns the reason that the member has halted, or the zero Report.
 func (a *Agent) Fault() condition.Report {
 	id := a.id.Load()
 	if f := id.Fenced; f != nil {
 		at := ""
-		if voters := roll(f.Members).voters(); len(voters) > 0 {
+		if voters := memberList(f.Members).voters(); len(voters) > 0 {
 			at = " at " + voters[0].HTTPAddr
 		}
-		message := fmt.Sprintf("this node is fenced: after %d entries the ledger went on without it, as cluster %s in region %s%s; "+
-			"scribe region failback brings it back", f.Size, f.Cluster, f.Region, at)
+		message := fmt.Sprintf("this node is fenced: after %d entries the ledger continued without it, as cluster %s in "+
+			"region %s%s; run scribe region failback to rejoin", f.Size, f.Cluster, f.Region, at)
 		return condition.Report{Code: condition.Fenced, Message: message}
 	}
 	if id.Promise.Halted {
@@ -150,30 +157,33 @@ func (a *Agent) Fault() condition.Report {
 	return condition.Report{}
 }
 
-// Passive says that the raft core must not stand for election. A survivor's log has the former voters until the head's has reached it.
+// Passive reports whether the raft core must not campaign. A survivor's log lists the former voters
+// until it has received the head's log.
 func (a *Agent) Passive() bool {
 	f := a.host.Identity.Failover
 	return a.Halted() || f != nil && a.host.Identity.Recovered != nil && a.host.Status().MembersIndex <= f.Index
 }
 
-// Hear notes a raft message. For the raft loop.
+// ObserveMessage records a received raft message. Only the raft loop may call it.
 func (a *Agent) Hear(m *raft.Message) {
 	if m.Kind == raft.MsgAppend || m.Kind == raft.MsgRelay || m.Kind == raft.MsgHeartbeat {
 		a.heard, a.heardCommit = true, max(a.heardCommit, m.Commit)
 	}
 }
 
-// NextMembers is the membership that a leader is to propose for the sake of a fail-over; the present one for none.
+// NextMembers returns the membership that the leader should propose to complete a failover, or the
+// current one.
 func (a *Agent) NextMembers(st *raft.Status) raft.Membership {
 	return withoutInterim(st, a.id.Load().Interim)
 }
 
-// Tick does what is due. withdrawn says that the raft loop has seen Halted and stopped its core. The result says that the whole log is to
-// count as committed: any entry of it may have been acknowledged, and no leader will tell.
+// Tick performs periodic work. withdrawn indicates that the raft loop has seen Halted and stopped
+// its core. Tick reports whether the whole log must be treated as committed: any entry may have
+// been acknowledged, and no leader will confirm it.
 func (a *Agent) Tick(withdrawn bool) (commitAll bool) {
 	st := a.host.Status()
 	a.regional.Store(spansRegions(st.Members))
-	if !a.regional.Load() && !a.Halted() && len(known(a.id.Load())) == 0 {
+	if !a.regional.Load() && !a.Halted() && len(knownFailovers(a.id.Load())) == 0 {
 		return false
 	}
 	a.mu.Lock()
@@ -181,11 +191,11 @@ func (a *Agent) Tick(withdrawn bool) (commitAll bool) {
 	if a.leaving {
 		return false
 	}
-	a.observe(st, withdrawn)
+	a.updateOwnReport(st, withdrawn)
 	a.saveFence()
-	a.lead(st)
-	a.forgetInterim(st)
-	a.spread(st)
+	a.maybeStartCluster(st)
+	a.clearInterim(st)
+	a.gossipFailovers(st)
 	a.advanceAttempts()
 	return withdrawn && (a.leading != nil || a.Fenced() != nil && !a.unsaved)
 }
@@ -199,14 +209,14 @@ func spansRegions(m raft.Membership) bool {
 	return false
 }
 
-// observe notes how the member is.
-func (a *Agent) observe(st *raft.Status, withdrawn bool) {
+// updateOwnReport records the member's current state.
+func (a *Agent) updateOwnReport(st *raft.Status, withdrawn bool) {
 	id, own := a.id.Load(), &a.own
-	a.members = rollOf(st.Members)
-	a.fit = a.members.has(id.NodeID) && st.Members.Means(id.NodeID, uint64(id.Instance))
+	a.members = memberListOf(st.Members)
+	a.eligible = a.members.has(id.NodeID) && st.Members.Means(id.NodeID, uint64(id.Instance))
 	lastTerm, err := a.host.LogTerm(st.Last)
 	if err != nil {
-		lastTerm = st.Term // for a plan; a decision waits for Final
+		lastTerm = st.Term // good enough for a plan; a decision waits for Final
 	}
 	own.Position = Position{Term: st.Term, Last: st.Last, LastTerm: lastTerm, Commit: st.Commit}
 	own.Leader, own.HeardCommit, own.Members, own.MembersIndex = st.Leader, a.heardCommit, a.members, st.MembersIndex
@@ -216,8 +226,8 @@ func (a *Agent) observe(st *raft.Status, withdrawn bool) {
 	}
 }
 
-// amend changes IDENTITY, and then what the agent goes by.
-func (a *Agent) amend(edit func(*identity.Record)) error {
+// amendIdentity modifies IDENTITY and then the agent's copy.
+func (a *Agent) amendIdentity(edit func(*identity.Record)) error {
 	err := a.host.Amend(func(id *identity.Record) {
 		id.Format = max(id.Format, identity.FormatOf(identity.LevelRegions))
 		edit(id)

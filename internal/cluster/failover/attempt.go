@@ -12,13 +12,13 @@ import (
 
 const (
 	maxAttempts = 8
-	// lostPatience is how long a survey waits for the region that is to be left.
-	lostPatience = 400 * time.Millisecond
-	// finalPatience is how long a member may take to halt, beyond the leases that it has granted.
-	finalPatience = 5 * time.Second
+	// lostRegionTimeout is how long a survey waits for the region that is presumed lost.
+	lostRegionTimeout = 400 * time.Millisecond
+	// haltTimeout is how long a member may take to halt after its leases expire.
+	haltTimeout = 5 * time.Second
 )
 
-// Attempt is one run through the steps of a fail-over. Agent.mu guards it until done is closed.
+// An Attempt is one run of the failover protocol. Agent.mu guards it until done is closed.
 type Attempt struct {
 	agent   *Agent
 	request Request
@@ -28,11 +28,11 @@ type Attempt struct {
 
 	survey
 	membersIndex uint64
-	call         message // of the present step
+	call         message // the request of the current step
 	began        time.Time
-	asked        roll
+	asked        memberList
 	waiting      map[uint64]bool
-	again        roll // have promised, and are not final yet
+	retry        memberList // members that have promised but are not final yet
 }
 
 // Begin starts an attempt.
@@ -43,50 +43,52 @@ func (a *Agent) Begin(r Request) *Attempt {
 	self, _ := st.Members.Get(st.ID)
 	named := r.Region
 	r.Region = cmp.Or(r.Region, self.Region)
-	t := &Attempt{agent: a, request: r, done: make(chan struct{}), survey: survey{members: rollOf(st.Members)}, membersIndex: st.MembersIndex}
-	home, _ := t.members.home()
+	t := &Attempt{agent: a, request: r, done: make(chan struct{}), survey: survey{members: memberListOf(st.Members)}, membersIndex: st.MembersIndex}
+	home, _ := t.members.homeRegion()
 	f := a.Failover()
-	// A request is for the fail-over that has happened if it says so, or asks for nothing else.
+	// A request repeats the completed failover if it names the former cluster or asks for nothing
+	// different.
 	repeated := f != nil && !r.Abort && (r.Cluster == f.Former || r.Cluster == "" && !a.Halted() && (!r.Force || st.Leader != 0) &&
 		(r.Region == f.Region || named == "" && !r.Force && st.Leader != 0) && (home == f.Region || a.Passive() || a.id.Load().Interim != 0))
 	switch {
 	case a.Fenced() != nil:
-		t.end(nil, refused("%s", a.Fault().Message))
+		t.finish(nil, conflictError("%s", a.Fault().Message))
 	case repeated && a.host.Ready():
-		t.end(planOf(f, Done), nil)
+		t.finish(planOf(f, Done), nil)
 	case repeated:
-		t.end(planOf(f, Decided), nil)
+		t.finish(planOf(f, Decided), nil)
 	case r.Cluster != "" && r.Cluster != a.host.Identity.ClusterID:
-		t.end(nil, refused("this node is of cluster %s, not of %q", a.host.Identity.ClusterID, r.Cluster))
+		t.finish(nil, conflictError("this node belongs to cluster %s, not %q", a.host.Identity.ClusterID, r.Cluster))
 	case !spansRegions(st.Members) && r.Abort:
-		t.show(nil, Aborted, nil)
-		t.end(t.plan, nil)
+		t.setPlan(nil, Aborted, nil)
+		t.finish(t.plan, nil)
 	case !spansRegions(st.Members):
-		t.end(nil, refused("the members do not stand in several regions (node.region); scribe recover helps when a majority is lost"))
-	case len(t.members.in(r.Region)) == 0:
-		t.end(nil, refused("no member stands in region %q; name another region by --to", r.Region))
-	case a.leaving || !a.fit:
-		t.end(nil, interrupted("this node is starting, or is no member"))
+		t.finish(nil, conflictError("the members do not span several regions (node.region); use scribe recover if a majority is lost"))
+	case len(t.members.inRegion(r.Region)) == 0:
+		t.finish(nil, conflictError("no member is in region %q; choose another region with --to", r.Region))
+	case a.leaving || !a.eligible:
+		t.finish(nil, interruptedError("this node is starting or is not a member"))
 	case len(a.attempts) >= maxAttempts:
-		t.end(nil, &nodeapi.Unavailable{Reason: nodeapi.Overloaded, Detail: "too many fail-overs are asked for at once"})
+		t.finish(nil, &nodeapi.Unavailable{Reason: nodeapi.Overloaded, Detail: "too many concurrent failover requests"})
 	default:
 		a.attempts = append(a.attempts, t)
-		t.begin(message{Step: stepSurvey}, t.members)
+		t.startStep(message{Step: stepSurvey}, t.members)
 	}
 	return t
 }
 
-// Wait returns the outcome. The attempt goes on when the context ends. Errors: *nodeapi.ChangeError, *nodeapi.Unavailable.
+// Wait returns the outcome. The attempt continues if ctx is done. Errors are *nodeapi.ChangeError
+// or *nodeapi.Unavailable.
 func (t *Attempt) Wait(ctx context.Context) (*Plan, error) {
 	select {
 	case <-t.done:
 		return t.plan, t.err
 	case <-ctx.Done():
-		return nil, interrupted("the members have not agreed yet")
+		return nil, interruptedError("the members have not agreed yet")
 	}
 }
 
-// Ended says that Wait returns at once.
+// Ended reports whether Wait would return immediately.
 func (t *Attempt) Ended() bool {
 	select {
 	case <-t.done:
@@ -96,54 +98,54 @@ func (t *Attempt) Ended() bool {
 	}
 }
 
-func (t *Attempt) end(p *Plan, err error) {
+func (t *Attempt) finish(p *Plan, err error) {
 	t.plan, t.err = p, err
 	close(t.done)
 }
 
-// advanceAttempts does what time has made due.
+// advanceAttempts retries calls and handles timeouts.
 func (a *Agent) advanceAttempts() {
 	for _, t := range a.attempts {
-		t.ask(t.again)
-		t.again = nil
-		t.advance()
+		t.callMembers(t.retry)
+		t.retry = nil
+		t.advanceStep()
 	}
 	a.attempts = slices.DeleteFunc(a.attempts, (*Attempt).Ended)
 }
 
-// begin starts a step.
-func (t *Attempt) begin(call message, to roll) {
+// startStep starts a step.
+func (t *Attempt) startStep(call message, to memberList) {
 	t.call, t.began, t.asked = call, t.agent.host.Now(), to
 	t.reports, t.waiting = map[uint64]*report{}, map[uint64]bool{}
-	t.ask(to)
+	t.callMembers(to)
 }
 
-func (t *Attempt) ask(members roll) {
+func (t *Attempt) callMembers(members memberList) {
 	step := t.call.Step
 	for _, m := range members {
 		t.waiting[m.NodeID] = true
-		t.agent.call(m.Member, t.call, func(reply *message) {
+		t.agent.queueCall(m.Member, t.call, func(reply *message) {
 			if !t.Ended() && t.call.Step == step {
-				t.take(m, reply)
-				t.advance()
+				t.handleReply(m, reply)
+				t.advanceStep()
 			}
 		})
 	}
 }
 
-// take notes a member's reply; nil for none.
-func (t *Attempt) take(from identity.RegionMember, reply *message) {
+// handleReply records a member's reply, which is nil if there was none.
+func (t *Attempt) handleReply(from identity.RegionMember, reply *message) {
 	now := t.agent.host.Now()
 	switch {
 	case reply == nil || reply.Report == nil:
 	case reply.Problem != "":
-		t.end(nil, interrupted("node %d refuses: %s", from.NodeID, reply.Problem))
+		t.finish(nil, interruptedError("node %d rejected the request: %s", from.NodeID, reply.Problem))
 	case t.call.Step == stepPromise && !reply.Report.Final && !t.request.Abort:
 		if reply.Report.Lease > 0 {
 			t.began = now
 		}
-		if now.Sub(t.began) < finalPatience {
-			t.again = append(t.again, from)
+		if now.Sub(t.began) < haltTimeout {
+			t.retry = append(t.retry, from)
 			return
 		}
 	default:
@@ -152,49 +154,49 @@ func (t *Attempt) take(from identity.RegionMember, reply *message) {
 			t.members, t.membersIndex = r.Members, r.MembersIndex
 			more := t.members.without(t.asked)
 			t.asked = slices.Concat(t.asked, more)
-			t.ask(more)
+			t.callMembers(more)
 		}
 	}
 	delete(t.waiting, from.NodeID)
 }
 
-// advance ends the present step, if all have answered that it waits for.
-func (t *Attempt) advance() {
+// advanceStep completes the current step once all required members have responded.
+func (t *Attempt) advanceStep() {
 	a := t.agent
 	switch {
 	case t.Ended():
 	case t.call.Step == stepLead && (a.leaving || len(t.waiting) == 0):
-		t.end(t.plan, nil)
+		t.finish(t.plan, nil)
 	case a.leaving:
-		t.end(nil, interrupted("this node changes its cluster, or stops"))
+		t.finish(nil, interruptedError("this node is switching clusters or stopping"))
 	case a.Fenced() != nil:
-		t.end(nil, refused("%s", a.Fault().Message))
+		t.finish(nil, conflictError("%s", a.Fault().Message))
 	case t.call.Step == stepSurvey:
-		needed := t.members.candidates(t.request.Region).where(func(m identity.RegionMember) bool { return t.waiting[m.NodeID] })
-		if len(t.waiting) == 0 || len(needed) == 0 && a.host.Now().Sub(t.began) >= lostPatience {
-			t.surveyed()
+		needed := t.members.candidatesFor(t.request.Region).filter(func(m identity.RegionMember) bool { return t.waiting[m.NodeID] })
+		if len(t.waiting) == 0 || len(needed) == 0 && a.host.Now().Sub(t.began) >= lostRegionTimeout {
+			t.finishSurvey()
 		}
 	case len(t.waiting) > 0:
-	case len(t.reports) < len(t.asked): // going on would fence a member that the plan has shown as a survivor
-		t.end(nil, interrupted("no answer any more from %s", t.asked.without(t.answered())))
+	case len(t.reports) < len(t.asked): // continuing would fence a member that the plan listed as a survivor
+		t.finish(nil, interruptedError("no longer getting a response from %s", t.asked.without(t.respondingMembers())))
 	case t.call.Step == stepPromise:
-		t.promised()
+		t.finishPromise()
 	case t.request.Abort:
-		t.end(t.plan, nil)
+		t.finish(t.plan, nil)
 	default:
-		t.begin(message{Step: stepLead, Decision: t.call.Decision}, t.members.among([]uint64{t.call.Decision.Head}))
+		t.startStep(message{Step: stepLead, Decision: t.call.Decision}, t.members.withIDs([]uint64{t.call.Decision.Head}))
 	}
 }
 
-func (t *Attempt) surveyed() {
+func (t *Attempt) finishSurvey() {
 	a := t.agent
-	d, overruled, err := t.decide(t.request)
+	d, overruled, err := t.makeDecision(t.request)
 	if err != nil {
-		t.end(nil, err)
+		t.finish(nil, err)
 		return
 	}
-	if t.show(d, Planned, overruled); !t.request.Confirm {
-		t.end(t.plan, nil)
+	if t.setPlan(d, Planned, overruled); !t.request.Confirm {
+		t.finish(t.plan, nil)
 		return
 	}
 	for _, r := range t.reports {
@@ -202,16 +204,16 @@ func (t *Attempt) surveyed() {
 	}
 	a.round++
 	electorate := t.members.electorate()
-	t.begin(message{Step: stepPromise, Ballot: identity.Ballot{Round: a.round, Node: a.host.Identity.NodeID}},
-		t.answered().where(func(m identity.RegionMember) bool {
+	t.startStep(message{Step: stepPromise, Ballot: identity.Ballot{Round: a.round, Node: a.host.Identity.NodeID}},
+		t.respondingMembers().filter(func(m identity.RegionMember) bool {
 			return electorate.has(m.NodeID) || t.reports[m.NodeID].Promise.Halted || d != nil && slices.Contains(d.Members, m.NodeID)
 		}))
 }
 
-func (t *Attempt) promised() {
-	d, _, err := t.decide(t.request)
+func (t *Attempt) finishPromise() {
+	d, _, err := t.makeDecision(t.request)
 	if err != nil {
-		t.end(nil, err)
+		t.finish(nil, err)
 		return
 	}
 	state := Decided
@@ -219,18 +221,18 @@ func (t *Attempt) promised() {
 		state = Aborted
 	} else if d.Cluster == "" {
 		d.Cluster, d.Time = t.agent.host.NewCluster().String(), t.agent.host.TimeOfDay().UTC()
-		if replaced := t.accepted(); replaced != nil && !d.Time.After(replaced.Time) {
-			d.Time = replaced.Time.Add(time.Microsecond) // the later one holds, whatever the clocks say
+		if replaced := t.acceptedDecision(); replaced != nil && !d.Time.After(replaced.Time) {
+			d.Time = replaced.Time.Add(time.Microsecond) // the later decision must win, regardless of clocks
 		}
 	}
-	t.show(d, state, t.plan.Warnings)
-	t.begin(message{Step: stepAccept, Ballot: t.call.Ballot, Decision: d}, t.asked)
+	t.setPlan(d, state, t.plan.Warnings)
+	t.startStep(message{Step: stepAccept, Ballot: t.call.Ballot, Decision: d}, t.asked)
 }
 
-// show makes the plan that the attempt ends with, if all goes well.
-func (t *Attempt) show(d *identity.Decision, state State, warnings []string) {
-	if t.plan = (&Plan{Survivors: []Survivor{}, Lost: roll{}}); d != nil {
-		t.plan = t.survey.plan(d)
+// setPlan sets the plan that the attempt returns on success.
+func (t *Attempt) setPlan(d *identity.Decision, state State, warnings []string) {
+	if t.plan = (&Plan{Survivors: []Survivor{}, Lost: memberList{}}); d != nil {
+		t.plan = t.survey.buildPlan(d)
 	}
 	t.plan.State, t.plan.Cluster, t.plan.Warnings = state, t.agent.host.Identity.ClusterID, warnings
 }

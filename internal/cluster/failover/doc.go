@@ -1,28 +1,36 @@
-// Package failover makes the surviving members the ledger when the region of its voters is lost, and fences those that were left behind.
+// Package failover moves a ledger to its surviving members when the voters' region is lost, and
+// fences the members that were left behind.
 //
-// The survivors have no leader, so they agree by single-decree Paxos. Any of them runs an attempt:
+// The survivors have no leader, so they agree using single-decree Paxos. Any of them can run an
+// attempt, which has four steps:
 //
-//	survey   who answers, and how far is each? Nothing changes; the operator is shown the Plan.
-//	promise  each records the ballot and halts: it follows nobody, so its log is final.
-//	accept   each records the decision: the new cluster's id, its members, and the head, whose log goes on.
-//	lead     the head applies all of its log, and recovers into the new cluster (identity.Record.Recover).
+//	survey   Collect each reachable member's log position and show the operator a Plan.
+//	promise  Each member records the ballot and stops following any leader, so its log is final.
+//	accept   Each member records the decision: the new cluster's ID, its members, and the head,
+//	         which is the member whose log the new cluster takes over.
+//	lead     The head applies its whole log and recovers into the new cluster.
 //
-// From then on the head's identity.Failover spreads by calls, which cross the borders of clusters. A member of the former cluster that
-// hears of it follows, with the data that it has, if it is listed. Any other is fenced.
+// The head's identity.Failover then spreads through calls that work across clusters. A member of
+// the former cluster that is listed in it switches to the new cluster with its existing data. Any
+// other member is fenced.
 //
 // # Invariants
 //
-//   - Unless it is forced, a decision takes a majority of the electorate: the members outside the region of the voters. So two attempts
-//     make one cluster, and an attempt that was cut short is finished by the next.
-//   - A promise, an acceptance and a fence are in IDENTITY before anybody is told of them.
-//   - The head's log has every entry that a survivor knows to be committed.
-//   - A member that has granted a lease (Options.FenceAfter) lets no decision be made before the lease is over.
+//   - Unless forced, a decision needs a majority of the electorate: the members outside the voters'
+//     region. Concurrent attempts therefore produce one cluster, and an interrupted attempt is
+//     completed by the next.
+//   - Promises, acceptances and fences are written to IDENTITY before they are announced.
+//   - The head's log contains every entry that a survivor knows to be committed.
+//   - A member that granted a lease (Options.FenceAfter) blocks any decision until the lease
+//     expires.
 //
-// rule.go and succession.go are pure. An Agent starts no goroutine, and reaches files, time and network through its Host. Its methods are
-// safe for concurrent use; Tick is for the raft loop alone.
+// rule.go and succession.go perform no I/O. An Agent starts no goroutines and accesses files, time
+// and the network through its Host. Its methods are safe for concurrent use, except that only the
+// raft loop may call Tick.
 //
-// # What the caller must not do
+// # Caller obligations
 //
-//   - Give the raft core a message while the Agent is Halted, or let it campaign while the Agent is Passive.
-//   - Force a fail-over without an operator who knows that no other one is made.
+//   - Do not deliver messages to the raft core while the Agent is Halted, or let it campaign while
+//     the Agent is Passive.
+//   - Force a failover only if an operator has established that no other one is in progress.
 package failover

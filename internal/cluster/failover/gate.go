@@ -12,32 +12,35 @@ import (
 )
 
 const (
-	// askPatience is how long the writes at a node that has woken wait for members that do not answer.
-	askPatience = 2 * time.Second
-	// longestTick is the pause between ticks after which a node counts as woken: a fail-over may have happened meanwhile.
+	// wakeCheckTimeout is how long writes on a node that has just woken wait for unresponsive
+	// members.
+	wakeCheckTimeout = 2 * time.Second
+	// longestTick is the gap between ticks after which a node is considered to have slept. A
+	// failover may have happened meanwhile.
 	longestTick = time.Second
-	// leasePatience is how long the writes at a new leader wait for its first lease.
-	leasePatience = time.Second
+	// firstLeaseTimeout is how long writes on a new leader wait for its first lease.
+	firstLeaseTimeout = time.Second
 )
 
-// gate says whether a leader may take writes. It is written under Agent.mu; the atomic fields are read without it, and count from opened.
+// gate decides whether a leader may accept writes. It is written under Agent.mu. The atomic fields
+// are read without the lock, and their times are relative to opened.
 type gate struct {
 	opened  time.Time
-	woken   time.Time // the first tick, or the first after the process stood still
-	elected time.Time // the first tick as the leader; zero on others
+	woken   time.Time // the first tick, or the first after a process pause
+	elected time.Time // the first tick as leader; zero if not leading
 
 	ticked   atomic.Int64
-	followed atomic.Int64 // the last tick in which this node did not lead
-	asked    atomic.Bool  // the other regions were asked since woken
-	leased   atomic.Int64 // the end of the lease
+	followed atomic.Int64 // the last tick at which this node was not the leader
+	asked    atomic.Bool  // the other regions were queried since woken
+	leased   atomic.Int64 // lease expiry
 }
 
 func (g *gate) since(now time.Time) int64 { return int64(now.Sub(g.opened)) }
 
-func (g *gate) slept(now time.Time) bool { return g.since(now)-g.ticked.Load() > int64(longestTick) }
+func (g *gate) hasSlept(now time.Time) bool { return g.since(now)-g.ticked.Load() > int64(longestTick) }
 
 func (g *gate) tick(now time.Time, leads bool) {
-	if g.woken.IsZero() || g.slept(now) {
+	if g.woken.IsZero() || g.hasSlept(now) {
 		g.woken = now
 		g.asked.Store(false)
 		g.followed.Store(g.since(now))
@@ -51,7 +54,8 @@ func (g *gate) tick(now time.Time, leads bool) {
 	}
 }
 
-// updateGate goes by the replies so far. A lease takes half of the electorate, since the rest is no majority.
+// updateGate updates the gate from the replies so far. A lease needs half of the electorate, so
+// that the rest is not a majority.
 func (a *Agent) updateGate() {
 	g, now, all := &a.gate, a.host.Now(), true
 	var grants []time.Time
@@ -64,7 +68,7 @@ func (a *Agent) updateGate() {
 		}
 		all, grants = all && !c.ended.Before(g.woken), append(grants, c.granted)
 	}
-	if all || now.Sub(g.woken) >= askPatience {
+	if all || now.Sub(g.woken) >= wakeCheckTimeout {
 		g.asked.Store(true)
 	}
 	if slices.SortFunc(grants, time.Time.Compare); len(grants) > 0 {
@@ -74,18 +78,18 @@ func (a *Agent) updateGate() {
 	}
 }
 
-// Admit says whether the writes at a leader have to wait, or why they are refused. It takes no lock.
+// Admit reports whether writes on a leader must wait, or why they are rejected. It takes no lock.
 func (a *Agent) Admit() (wait bool, refusal *nodeapi.Unavailable) {
 	if st := a.host.Status(); st.Role != raft.Leader || !spansRegions(st.Members) {
 		return false, nil
 	}
 	g, now := &a.gate, a.host.Now()
 	switch {
-	case a.Halted() || !g.asked.Load() || g.slept(now):
+	case a.Halted() || !g.asked.Load() || g.hasSlept(now):
 		return true, nil
-	case !a.leaseOver():
+	case !a.isLeaseExpired():
 		return false, nil
-	case g.since(now)-g.followed.Load() < int64(leasePatience):
+	case g.since(now)-g.followed.Load() < int64(firstLeaseTimeout):
 		return true, nil
 	}
 	return false, &nodeapi.Unavailable{Reason: nodeapi.NotReady, Cause: condition.LeaseExpired,
@@ -93,19 +97,20 @@ func (a *Agent) Admit() (wait bool, refusal *nodeapi.Unavailable) {
 			"leader within %s (regions.fence_after), so the ledger may have failed over", a.opts.FenceAfter)}
 }
 
-// Unleased says that this node leads without the lease that it needs. It must confirm no read, and so no signed time: another cluster may
-// have newer versions.
+// Unleased reports whether this node leads without a required lease. It must then confirm no reads
+// or signed timestamps, because another cluster may have newer data.
 func (a *Agent) Unleased() bool {
-	return a.regional.Load() && a.leaseOver() && a.host.Status().Role == raft.Leader
+	return a.regional.Load() && a.isLeaseExpired() && a.host.Status().Role == raft.Leader
 }
 
-func (a *Agent) leaseOver() bool {
+func (a *Agent) isLeaseExpired() bool {
 	return a.opts.FenceAfter > 0 && a.gate.leased.Load() != 0 && a.gate.since(a.host.Now()) >= a.gate.leased.Load()
 }
 
-// Withheld returns what the caller of a committed write is told in place of its receipt; nil when it may be acknowledged.
+// Withheld returns the error to report instead of a committed write's receipt, or nil if the write
+// may be acknowledged.
 func (a *Agent) Withheld() error {
-	if a.Halted() || a.regional.Load() && a.leaseOver() {
+	if a.Halted() || a.regional.Load() && a.isLeaseExpired() {
 		return &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: "the ledger may have failed over before the write was confirmed"}
 	}
 	return nil

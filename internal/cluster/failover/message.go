@@ -9,37 +9,37 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// step is what a call asks for (docs/reference/format/failover.md).
+// step is the type of a call (docs/reference/format/failover.md).
 type step string
 
 const (
-	stepNews    step = "news" // both sides tell of the fail-overs that concern the other
+	stepNews    step = "news" // both sides exchange the failovers that concern the other
 	stepSurvey  step = "survey"
 	stepPromise step = "promise"
 	stepAccept  step = "accept"
 	stepLead    step = "lead"
 )
 
-// message is a call, or its reply.
+// message is a call or a reply.
 type message struct {
 	Ledger   string             `json:"ledger"`
-	Cluster  string             `json:"cluster"` // the sender's
+	Cluster  string             `json:"cluster"` // the sender's cluster
 	Failover *identity.Failover `json:"failover,omitempty"`
 
-	// Of a call.
+	// Set in calls.
 	Step     step               `json:"step,omitempty"`
 	Ballot   identity.Ballot    `json:"ballot,omitzero"`
 	Decision *identity.Decision `json:"decision,omitempty"`
 	Lease    time.Duration      `json:"lease_ns,omitempty"`
 
-	// Of a reply.
+	// Set in replies.
 	Granted bool    `json:"granted,omitempty"`
 	Fenced  bool    `json:"fenced,omitempty"`
 	Problem string  `json:"problem,omitempty"`
 	Report  *report `json:"report,omitempty"`
 }
 
-// report is what a member tells an attempt of itself.
+// report is the state that a member reports to an attempt.
 type report struct {
 	Position
 	Progress
@@ -48,12 +48,13 @@ type report struct {
 	Members      []identity.RegionMember `json:"members"`
 	MembersIndex uint64                  `json:"members_index"`
 	Promise      identity.Promise        `json:"promise"`
-	// Final says that the member has halted, all of its log is durable, and no lease that it has granted lasts.
+	// Final indicates that the member has halted, its whole log is durable, and its leases have
+	// expired.
 	Final bool          `json:"final"`
-	Lease time.Duration `json:"lease_ns"` // how long one lasts
+	Lease time.Duration `json:"lease_ns"` // remaining time of a granted lease
 }
 
-// Position says how far a raft log is.
+// Position describes the progress of a raft log.
 type Position struct {
 	Term     uint64 `json:"term"`
 	Last     uint64 `json:"last"`
@@ -61,17 +62,17 @@ type Position struct {
 	Commit   uint64 `json:"commit"`
 }
 
-// MaxLease bounds Options.FenceAfter, and so how long a fail-over waits.
+// MaxLease limits Options.FenceAfter, and thus how long a failover waits.
 const MaxLease = 20 * time.Second
 
 var errMessage = errors.New("failover: malformed message")
 
 func (m *message) encode() []byte {
-	b, _ := json.Marshal(m) // only a time beyond the year 9999 fails, and the receiver refuses what is empty
+	b, _ := json.Marshal(m) // fails only for times after the year 9999; the receiver rejects an empty message
 	return b
 }
 
-// parseMessage reads a message, whose length the transport has bounded.
+// parseMessage decodes a message. The transport limits its length.
 func parseMessage(b []byte) (*message, error) {
 	m := new(message)
 	if err := json.Unmarshal(b, m); err != nil {

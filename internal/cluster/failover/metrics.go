@@ -13,7 +13,8 @@ type metrics struct {
 
 func newMetrics(a *Agent) *metrics {
 	m := &metrics{calls: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "scribe_failover_calls_total",
-		Help: "Calls about fail-overs that were answered or unanswered, and those of others that were refused."}, []string{"outcome"})}
+		Help: "Failover calls by outcome: outgoing calls that were answered or unanswered, and " +
+			"incoming calls that were rejected."}, []string{"outcome"})}
 	for _, outcome := range []string{"answered", "unanswered", "refused"} {
 		m.calls.WithLabelValues(outcome)
 	}
@@ -27,7 +28,7 @@ func newMetrics(a *Agent) *metrics {
 		})
 	}
 	flag("scribe_failover_fenced", "1 when the ledger has failed over without this node.", func() bool { return a.Fenced() != nil })
-	flag("scribe_failover_promised", "1 while this node waits for a fail-over to be finished.", func() bool { return a.Halted() && a.Fenced() == nil })
+	flag("scribe_failover_promised", "1 while this node is waiting for a failover to finish.", func() bool { return a.Halted() && a.Fenced() == nil })
 	m.set.MustRegister(a.host.Registerer)
 	return m
 }

@@ -8,42 +8,45 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
-// Request is what an operator asks for.
+// Request is an operator's failover request.
 type Request struct {
-	Region  string `json:"region"`  // whose members are to vote; default: that of the node which is asked
-	Cluster string `json:"cluster"` // that is to be left, as a plan has shown it; empty for the present one
-	Confirm bool   `json:"confirm"` // false only makes the plan
-	Force   bool   `json:"force"`   // goes on beside a leader, without a majority, and without a head that was decided on
-	Finish  bool   `json:"finish"`  // never replaces a decision, whatever Force says
-	Abort   bool   `json:"abort"`   // releases the members of a fail-over that is not decided
-	// Survivors are those of the plan that was agreed to. Without one of them, less might be kept than that plan has said.
+	Region  string `json:"region"`  // the new voters' region; defaults to that of the receiving node
+	Cluster string `json:"cluster"` // the cluster to leave, as shown in a plan; empty for the current one
+	Confirm bool   `json:"confirm"` // if false, only compute the plan
+	Force   bool   `json:"force"`   // proceed despite a leader, a missing majority or a missing decided head
+	Finish  bool   `json:"finish"`  // never replace a decision, even with Force
+	Abort   bool   `json:"abort"`   // release the members from an undecided failover
+	// Survivors are those of the approved plan. Without one of them, fewer entries might be kept
+	// than the plan stated.
 	Survivors []uint64 `json:"survivors"`
 }
 
-// State says how far a fail-over is.
+// State is the progress of a failover.
 type State string
 
 // The states of a Plan.
 const (
 	Planned State = "planned" // nothing was changed
-	Decided State = "decided" // the new cluster does not serve yet; the same request goes on with it
-	Done    State = "done"    // the node that was asked serves in the new cluster
+	Decided State = "decided" // the new cluster is not serving yet; repeat the request to continue
+	Done    State = "done"    // the receiving node is serving in the new cluster
 	Aborted State = "aborted" // the members follow their leader again
 )
 
-// Plan is a fail-over as an operator sees it.
+// A Plan describes a failover for the operator.
 type Plan struct {
 	State      State  `json:"state"`
 	Region     string `json:"region"`
-	Cluster    string `json:"cluster"` // the former one
+	Cluster    string `json:"cluster"` // the former cluster
 	NewCluster string `json:"new_cluster,omitempty"`
-	Head       uint64 `json:"head,omitempty"` // the survivor whose log goes on
-	// Size is the number of entries that are certain to be kept. With Root it is exactly where the histories part.
+	Head       uint64 `json:"head,omitempty"` // the survivor whose log is taken over
+	// Size is the number of entries guaranteed to be kept. If Root is set, it is exactly where the
+	// histories diverge.
 	Size      uint64                  `json:"tree_size"`
 	Root      string                  `json:"root,omitempty"`
 	Survivors []Survivor              `json:"survivors"`
 	Lost      []identity.RegionMember `json:"lost"`
-	Warnings  []string                `json:"warnings,omitempty"` // what Request.Force has overruled
+	// the objections that Request.Force overrode
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // Survivor is a member of the new cluster.
@@ -52,17 +55,18 @@ type Survivor struct {
 	*Progress // nil once the cluster exists
 }
 
-// Progress says how far a member has come.
+// Progress describes a member's replication progress.
 type Progress struct {
 	Size     uint64    `json:"tree_size"`
-	Newest   time.Time `json:"newest,omitzero"` // when its last entry was written
-	Signed   uint64    `json:"signed_size"`     // entries that its newest signed checkpoint covers
+	Newest   time.Time `json:"newest,omitzero"` // timestamp of its last entry
+	Signed   uint64    `json:"signed_size"`     // entries covered by its newest signed checkpoint
 	SignedAt time.Time `json:"signed_at,omitzero"`
-	HeardAt  time.Time `json:"heard_at,omitzero"` // when it last heard a leader; zero if not since its start
-	Behind   uint64    `json:"behind"`            // log entries that it lacks of those which any survivor has heard to be committed
+	HeardAt  time.Time `json:"heard_at,omitzero"` // last contact with a leader; zero if none since it started
+	// log entries it lacks that some survivor knows to be committed
+	Behind uint64 `json:"behind"`
 }
 
-// planOf describes a fail-over that has happened.
+// planOf describes a completed failover.
 func planOf(f *identity.Failover, state State) *Plan {
 	p := &Plan{State: state, Region: f.Region, Cluster: f.Former, NewCluster: f.Cluster, Size: f.Size, Root: f.Root.String(), Lost: f.Lost}
 	for _, m := range f.Members {
@@ -71,12 +75,12 @@ func planOf(f *identity.Failover, state State) *Plan {
 	return p
 }
 
-// refused is the error of a request that cannot be granted as things are.
-func refused(format string, args ...any) error {
+// conflictError returns the error for a request that the current state does not allow.
+func conflictError(format string, args ...any) error {
 	return &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: fmt.Sprintf(format, args...)}
 }
 
-// interrupted is the error of an attempt that another one can finish.
-func interrupted(format string, args ...any) error {
+// interruptedError returns the error for an attempt that a retry can complete.
+func interruptedError(format string, args ...any) error {
 	return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: fmt.Sprintf(format, args...) + "; repeat scribe region failover"}
 }

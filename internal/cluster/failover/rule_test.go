@@ -10,7 +10,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 )
 
-// surveyOf has a member for each letter, which is its region; capitals vote.
+// surveyOf creates one member per letter. The letter is its region, and capitals are voters.
 func surveyOf(layout string, reports map[uint64]*report) *survey {
 	s := &survey{reports: reports}
 	for i, c := range layout {
@@ -36,38 +36,38 @@ func TestDecide(t *testing.T) {
 		head    uint64
 		refusal string
 	}{
-		"among equals the region":             {layout: "Eau", reports: reports{2: same, 3: same}, head: 3},
-		"a longer log that knows less":        {layout: "Eau", reports: reports{2: at(1, 1, 12, 8), 3: same}, head: 2},
-		"a later leader's log":                {layout: "Eau", reports: reports{2: at(2, 2, 10, 8), 3: at(1, 1, 12, 9)}, head: 2},
-		"figure 8 of the Raft paper":          {layout: "Eau", reports: reports{2: at(3, 3, 9, 8), 3: at(4, 2, 9, 9)}, head: 3},
-		"a voter of the lost region is left":  {layout: "EEEu", reports: reports{1: at(1, 1, 12, 12), 4: same}, head: 4},
-		"the last voter of the chosen region": {layout: "UUUa", reports: reports{1: same, 4: same}, head: 1},
-		"half":                                {layout: "Eau", reports: reports{3: same}, refusal: "only 1 of the 2"},
-		"spread voters":                       {layout: "EAU", reports: reports{3: same}, refusal: "only 1 of the 3"},
-		"spread voters and replicas":          {layout: "EAUuu", reports: reports{3: same, 4: same, 5: same}, head: 3},
-		"an election":                         {layout: "EEEu", reports: reports{1: same, 2: same, 4: same}, refusal: "may elect"},
-		"a silent region":                     {layout: "Eaau", reports: reports{2: same, 3: same}, refusal: "no member of region"},
-		"what is accepted holds":              {layout: "Eau", reports: reports{2: accepted(1, byTwo), 3: same}, head: 2},
-		"unless it was aborted":               {layout: "Eau", reports: reports{2: accepted(1, byTwo), 3: accepted(2, nil)}, head: 3},
-		"no abort of it":                      {"Eau", reports{2: accepted(1, byTwo), 3: same}, Request{Abort: true, Force: true}, 0, "cannot be aborted"},
-		"its head is gone":                    {"Eauu", reports{3: accepted(1, byTwo), 4: same}, Request{}, 0, "does not answer"},
-		"and is given up":                     {"Eauu", reports{3: accepted(1, byTwo), 4: same}, Request{Force: true}, 4, ""},
-		"but not by a repetition":             {"Eauu", reports{3: accepted(1, byTwo), 4: same}, Request{Force: true, Finish: true}, 0, "does not answer"},
+		"tie prefers the target region":        {layout: "Eau", reports: reports{2: same, 3: same}, head: 3},
+		"longer log with a lower commit index": {layout: "Eau", reports: reports{2: at(1, 1, 12, 8), 3: same}, head: 2},
+		"a later leader's log":                 {layout: "Eau", reports: reports{2: at(2, 2, 10, 8), 3: at(1, 1, 12, 9)}, head: 2},
+		"figure 8 of the Raft paper":           {layout: "Eau", reports: reports{2: at(3, 3, 9, 8), 3: at(4, 2, 9, 9)}, head: 3},
+		"a voter of the lost region is left":   {layout: "EEEu", reports: reports{1: at(1, 1, 12, 12), 4: same}, head: 4},
+		"the last voter of the chosen region":  {layout: "UUUa", reports: reports{1: same, 4: same}, head: 1},
+		"half":                                 {layout: "Eau", reports: reports{3: same}, refusal: "only 1 of the 2"},
+		"spread voters":                        {layout: "EAU", reports: reports{3: same}, refusal: "only 1 of the 3"},
+		"spread voters and replicas":           {layout: "EAUuu", reports: reports{3: same, 4: same, 5: same}, head: 3},
+		"an election":                          {layout: "EEEu", reports: reports{1: same, 2: same, 4: same}, refusal: "may elect"},
+		"a silent region":                      {layout: "Eaau", reports: reports{2: same, 3: same}, refusal: "no member of region"},
+		"accepted decision is kept":            {layout: "Eau", reports: reports{2: accepted(1, byTwo), 3: same}, head: 2},
+		"aborted decision is dropped":          {layout: "Eau", reports: reports{2: accepted(1, byTwo), 3: accepted(2, nil)}, head: 3},
+		"accepted decision cannot be aborted":  {"Eau", reports{2: accepted(1, byTwo), 3: same}, Request{Abort: true, Force: true}, 0, "cannot be aborted"},
+		"decided head is down":                 {"Eauu", reports{3: accepted(1, byTwo), 4: same}, Request{}, 0, "does not respond"},
+		"force replaces a missing head":        {"Eauu", reports{3: accepted(1, byTwo), 4: same}, Request{Force: true}, 4, ""},
+		"finish never replaces the head":       {"Eauu", reports{3: accepted(1, byTwo), 4: same}, Request{Force: true, Finish: true}, 0, "does not respond"},
 	} {
 		tc.request.Region = "u"
-		d, _, err := surveyOf(tc.layout, tc.reports).decide(tc.request)
+		d, _, err := surveyOf(tc.layout, tc.reports).makeDecision(tc.request)
 		if err == nil && (d == nil || d.Head != tc.head) || err != nil && (tc.refusal == "" || !strings.Contains(err.Error(), tc.refusal)) {
 			t.Errorf("%s: %+v, %v", name, d, err)
 		}
 	}
 }
 
-func TestPlanSaysWhatIsMissing(t *testing.T) {
+func TestPlanReportsLag(t *testing.T) {
 	s := surveyOf("Eau", map[uint64]*report{
 		2: {Position: Position{Last: 5}, Progress: Progress{Size: 3}, HeardCommit: 12},
 		3: {Position: Position{Last: 9}, Progress: Progress{Size: 7}},
 	})
-	p := s.plan(&identity.Decision{Region: "u", Members: []uint64{2, 3}})
+	p := s.buildPlan(&identity.Decision{Region: "u", Members: []uint64{2, 3}})
 	if p.Size != 7 || p.Survivors[0].Behind != 7 || p.Survivors[1].Behind != 3 || !p.Survivors[1].Voter || len(p.Lost) != 1 {
 		t.Errorf("%+v", p)
 	}
@@ -88,7 +88,7 @@ func FuzzMessage(f *testing.F) {
 	})
 }
 
-func TestAPlaceThatIsKeptDecidesNothing(t *testing.T) {
+func TestPlaceholderIsNotInElectorate(t *testing.T) {
 	members := surveyOf("UUe", nil).members
 	members[2].Region = ""
 	if got := members.electorate(); len(got) != 0 {
@@ -109,14 +109,14 @@ func TestTailsOutstanding(t *testing.T) {
 	id, kept := &identity.Record{Failover: &identity.Failover{Time: then, Lost: all[:2]}}, slices.Clone(all)
 	kept[0].Region = ""
 	for name, c := range map[string]struct {
-		members roll
+		members memberList
 		after   time.Duration
 		want    bool
 	}{
-		"one is away":            {all[1:], time.Hour, true},
-		"one has only its place": {kept, time.Hour, true},
-		"all are back":           {all, time.Hour, false},
-		"it was long ago":        {all[1:], tailPatience, false},
+		"one is away":               {all[1:], time.Hour, true},
+		"one is only a placeholder": {kept, time.Hour, true},
+		"all are back":              {all, time.Hour, false},
+		"it was long ago":           {all[1:], tailRetention, false},
 	} {
 		if got := tailsOutstanding(id, c.members, then.Add(c.after)); got != c.want {
 			t.Errorf("%s: %t", name, got)
@@ -126,10 +126,10 @@ func TestTailsOutstanding(t *testing.T) {
 
 func TestNoDecisionWithoutASurvivorOfThePlan(t *testing.T) {
 	s := surveyOf("Euuu", map[uint64]*report{2: {}, 3: {}})
-	if _, _, err := s.decide(Request{Region: "u", Survivors: []uint64{2, 3}}); err != nil {
+	if _, _, err := s.makeDecision(Request{Region: "u", Survivors: []uint64{2, 3}}); err != nil {
 		t.Error(err)
 	}
-	if d, _, err := s.decide(Request{Region: "u", Force: true, Survivors: []uint64{2, 3, 4}}); err == nil || !strings.Contains(err.Error(), "node 4") {
+	if d, _, err := s.makeDecision(Request{Region: "u", Force: true, Survivors: []uint64{2, 3, 4}}); err == nil || !strings.Contains(err.Error(), "node 4") {
 		t.Errorf("node 4 may have had the most entries: %+v, %v", d, err)
 	}
 }

@@ -10,12 +10,12 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// succeed returns the fail-over that the head makes of a decision, and the entry with which its log goes on. The head votes in any case:
-// only a leader can bring the others its log.
-func succeed(former string, d *identity.Decision, members raft.Membership, size uint64, root merkle.Hash) (*identity.Failover, *identity.MembersEntry) {
+// buildFailover returns the failover record for a decision, and the membership entry to append to
+// the head's log. The head is always a voter at first, because only a leader can replicate its log.
+func buildFailover(former string, d *identity.Decision, members raft.Membership, size uint64, root merkle.Hash) (*identity.Failover, *identity.MembersEntry) {
 	f := &identity.Failover{Former: former, Cluster: d.Cluster, Region: d.Region, Time: d.Time, Size: size, Root: root, Index: d.Index,
-		Term: d.Term, Head: d.Head, Members: rollOf(members).among(d.Members)}
-	f.Lost = rollOf(members).without(f.Members)
+		Term: d.Term, Head: d.Head, Members: memberListOf(members).withIDs(d.Members)}
+	f.Lost = memberListOf(members).without(f.Members)
 	var stay []raft.Member
 	for i := range f.Members {
 		m, _ := members.Get(f.Members[i].NodeID)
@@ -28,8 +28,8 @@ func succeed(former string, d *identity.Decision, members raft.Membership, size 
 	return f, &identity.MembersEntry{Index: d.Index + 1, Term: d.Term, Members: raft.AppendMembership(nil, members.Only(stay))}
 }
 
-// withoutInterim is the next membership on the way of a head that votes outside the chosen region, back to a replica. It loses its vote
-// once the other voters have the log.
+// withoutInterim returns the next membership in demoting a head outside the chosen region to a
+// learner. It loses its vote once the other voters have the log.
 func withoutInterim(st *raft.Status, head uint64) raft.Membership {
 	next := st.Members
 	at := slices.IndexFunc(next.Members, func(m raft.Member) bool { return m.ID == head })
@@ -42,26 +42,27 @@ func withoutInterim(st *raft.Status, head uint64) raft.Membership {
 			able = append(able, p.ID)
 		}
 	}
-	others := rollOf(next).voters().where(func(m identity.RegionMember) bool { return m.NodeID != head })
+	others := memberListOf(next).voters().filter(func(m identity.RegionMember) bool { return m.NodeID != head })
 	next.Members = slices.Clone(next.Members)
 	switch m := &next.Members[at]; {
 	case m.Role == raft.Joining:
 		m.Role = raft.Learner
-	case m.Role == raft.Voter && others.hasMajority(others.among(able)):
+	case m.Role == raft.Voter && others.hasMajority(others.withIDs(able)):
 		m.Role = raft.Joining
 	}
 	return next
 }
 
-// follows says whether a member can go on in the cluster of a fail-over with the log that it has.
-func follows(id *identity.Record, at Position, f *identity.Failover) bool {
-	return f.Former == id.ClusterID && roll(f.Members).has(id.NodeID) && id.Promise.Halted && at.Term < f.Term && at.Commit <= f.Index
+// canFollow reports whether a member can join a failover's cluster with its existing log.
+func canFollow(id *identity.Record, at Position, f *identity.Failover) bool {
+	return f.Former == id.ClusterID && memberList(f.Members).has(id.NodeID) && id.Promise.Halted && at.Term < f.Term && at.Commit <= f.Index
 }
 
-// fenceBy returns what a member that does not follow records of a fail-over; nil when it is not concerned. Of two fail-overs that were
-// forced out of one cluster the later one holds, and their histories part where the shorter one began.
+// fenceBy returns the fence that a member which cannot follow f must record, or nil if f does not
+// affect it. If two failovers were forced from one cluster, the later one wins, and their histories
+// diverge where the shorter one started.
 func fenceBy(id *identity.Record, f *identity.Failover) *identity.Failover {
-	own := newsFor(id, f.Former)
+	own := failoverFor(id, f.Former)
 	switch {
 	case f.Former == id.ClusterID:
 		return f
@@ -75,15 +76,16 @@ func fenceBy(id *identity.Record, f *identity.Failover) *identity.Failover {
 	return &fence
 }
 
-// known are the fail-overs that a directory has recorded, the newest first.
-func known(id *identity.Record) []*identity.Failover {
+// knownFailovers returns the failovers that a directory has recorded, newest first.
+func knownFailovers(id *identity.Record) []*identity.Failover {
 	return slices.DeleteFunc(append([]*identity.Failover{id.Fenced, id.Failover}, id.EarlierFailovers...),
 		func(f *identity.Failover) bool { return f == nil })
 }
 
-// newsFor returns what a member of a cluster is told: the fail-over that has ended that cluster, else the one that the own came of.
-func newsFor(id *identity.Record, cluster string) *identity.Failover {
-	for _, f := range known(id) {
+// failoverFor returns the failover to report to a member of cluster: the one that ended that
+// cluster, or otherwise the one that created this node's.
+func failoverFor(id *identity.Record, cluster string) *identity.Failover {
+	for _, f := range knownFailovers(id) {
 		if f.Former == cluster {
 			return f
 		}
@@ -91,13 +93,14 @@ func newsFor(id *identity.Record, cluster string) *identity.Failover {
 	return id.Failover
 }
 
-// tailPatience is how long the object store keeps what only lost voters may need.
-const tailPatience = 90 * 24 * time.Hour
+// tailRetention is how long the object store keeps objects that only lost voters may need.
+const tailRetention = 90 * 24 * time.Hour
 
-// tailsOutstanding says whether a voter that a recent fail-over has left behind has not come back. It saves its tail before it does.
-func tailsOutstanding(id *identity.Record, members roll, now time.Time) bool {
-	return slices.ContainsFunc(known(id), func(f *identity.Failover) bool {
-		back := members.where(func(m identity.RegionMember) bool { return m.Region != "" })
-		return now.Sub(f.Time) < tailPatience && len(roll(f.Lost).voters().without(back)) > 0
+// tailsOutstanding reports whether a voter lost in a recent failover has not rejoined. It saves its
+// unreplicated writes before it rejoins.
+func tailsOutstanding(id *identity.Record, members memberList, now time.Time) bool {
+	return slices.ContainsFunc(knownFailovers(id), func(f *identity.Failover) bool {
+		back := members.filter(func(m identity.RegionMember) bool { return m.Region != "" })
+		return now.Sub(f.Time) < tailRetention && len(memberList(f.Lost).voters().without(back)) > 0
 	})
 }

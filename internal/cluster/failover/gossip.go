@@ -7,27 +7,29 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// The pauses between two calls to one node. Calls overlap: one that began while the line was down may wait for a second after it is back.
+// Intervals between calls to one node. Calls overlap, because one that started while the link was
+// down may stall for a second after it is back.
 const (
-	urgentPause = 50 * time.Millisecond // which is each tick
+	urgentPause = 50 * time.Millisecond // every tick
 	usualPause  = time.Second
-	idlePause   = time.Minute // a fenced directory may be put back from a copy
+	idlePause   = time.Minute // a fenced directory may be restored from an old copy
 )
 
-// contactKey names a node, and the cluster of the fail-over that it is told of; none for a member that is asked.
+// contactKey identifies a node and the failover cluster announced to it. about is empty for a
+// query.
 type contactKey struct {
 	node  identity.Member
 	about string
 }
 
-// contact is what came of the calls to a node. Times are those at which a call began.
+// contact records the results of calls to a node. Times are call start times.
 type contact struct {
 	called, ended, granted time.Time
-	knows                  bool // it is fenced, or has left the former cluster
+	knows                  bool // the node is fenced or has left the former cluster
 }
 
-// call sends a message. done runs under the lock, with nil for no reply.
-func (a *Agent) call(to identity.Member, m message, done func(*message)) {
+// queueCall queues a message. done runs under the lock, with nil if there was no reply.
+func (a *Agent) queueCall(to identity.Member, m message, done func(*message)) {
 	id := &a.host.Identity
 	m.Ledger, m.Cluster = id.LedgerID(), id.ClusterID
 	payload := m.encode()
@@ -41,7 +43,7 @@ func (a *Agent) call(to identity.Member, m message, done func(*message)) {
 			return
 		}
 		a.metrics.calls.WithLabelValues("answered").Inc()
-		a.learn(reply.Failover)
+		a.handleFailover(reply.Failover)
 		done(reply)
 	}
 	a.outbox = append(a.outbox, func() {
@@ -53,8 +55,8 @@ func (a *Agent) call(to identity.Member, m message, done func(*message)) {
 	})
 }
 
-// spread makes the calls that are due, by which fail-overs get known.
-func (a *Agent) spread(st *raft.Status) {
+// gossipFailovers makes the periodic calls that spread knowledge of failovers.
+func (a *Agent) gossipFailovers(st *raft.Status) {
 	id, now := a.id.Load(), a.host.Now()
 	for key, c := range a.contacts {
 		if now.Sub(c.called) > 2*idlePause {
@@ -63,24 +65,24 @@ func (a *Agent) spread(st *raft.Status) {
 	}
 	if f := id.Fenced; f != nil {
 		for _, m := range a.members.without(f.Members) {
-			a.tell(m.Member, f, usualPause)
+			a.announceFailover(m.Member, f, usualPause)
 		}
 		return
 	}
-	for _, f := range known(id) {
+	for _, f := range knownFailovers(id) {
 		for _, m := range f.Lost {
 			if back, ok := st.Members.Get(m.NodeID); ok && back.RaftAddr == m.RaftAddr && !a.Passive() {
 				continue
 			}
-			a.tell(m.Member, f, pauseIf(m.Voter && (st.Role == raft.Leader || st.Leader == 0)))
+			a.announceFailover(m.Member, f, pauseIf(m.Voter && (st.Role == raft.Leader || st.Leader == 0)))
 		}
 	}
 	if f := id.Failover; f != nil && st.Leader == 0 {
 		for _, m := range f.Members {
-			a.tell(m.Member, f, pauseIf(f.Head == id.NodeID))
+			a.announceFailover(m.Member, f, pauseIf(f.Head == id.NodeID))
 		}
 	}
-	a.askAround(st)
+	a.pollMembers(st)
 }
 
 func pauseIf(urgent bool) time.Duration {
@@ -90,8 +92,9 @@ func pauseIf(urgent bool) time.Duration {
 	return usualPause
 }
 
-// due returns a contact if it is to be called now, and notes the call; else nil.
-func (a *Agent) due(key contactKey, pause time.Duration) *contact {
+// contactIfDue returns the contact and records a call if one should be made now. Otherwise it
+// returns nil.
+func (a *Agent) contactIfDue(key contactKey, pause time.Duration) *contact {
 	c, now := a.contacts[key], a.host.Now()
 	if c == nil {
 		c = new(contact)
@@ -107,25 +110,26 @@ func (a *Agent) due(key contactKey, pause time.Duration) *contact {
 	return c
 }
 
-func (a *Agent) tell(to identity.Member, f *identity.Failover, pause time.Duration) {
-	c := a.due(contactKey{to, f.Cluster}, pause)
+func (a *Agent) announceFailover(to identity.Member, f *identity.Failover, pause time.Duration) {
+	c := a.contactIfDue(contactKey{to, f.Cluster}, pause)
 	if c == nil {
 		return
 	}
-	a.call(to, message{Step: stepNews, Failover: f}, func(reply *message) {
+	a.queueCall(to, message{Step: stepNews, Failover: f}, func(reply *message) {
 		if reply == nil {
 			return
 		}
 		if reply.Fenced && !c.knows {
-			a.host.Logger.Info("a member of the former cluster knows that it is fenced", "node", to.NodeID)
+			a.host.Logger.Info("member of the former cluster acknowledged that it is fenced", "node", to.NodeID)
 		}
 		c.knows = reply.Fenced || reply.Cluster != f.Former
 	})
 }
 
-// askAround asks the members that would know of a fail-over, where there is a reason: this node has just woken, has no leader, leads and
-// does not hear them, or needs a lease. A cluster that is well makes no calls but for leases.
-func (a *Agent) askAround(st *raft.Status) {
+// pollMembers queries the members that would know of a failover if this node has just woken, has no
+// leader, leads without contact to them, or needs a lease. A healthy cluster makes calls only for
+// leases.
+func (a *Agent) pollMembers(st *raft.Status) {
 	now, leads := a.host.Now(), st.Role == raft.Leader
 	a.gate.tick(now, leads)
 	silent := map[uint64]bool{}
@@ -145,8 +149,8 @@ func (a *Agent) askAround(st *raft.Status) {
 		if leads {
 			ask.Lease = a.opts.FenceAfter
 		}
-		if c := a.due(key, pause); c != nil {
-			a.call(m.Member, ask, func(reply *message) {
+		if c := a.contactIfDue(key, pause); c != nil {
+			a.queueCall(m.Member, ask, func(reply *message) {
 				if now.After(c.ended) {
 					c.ended = now
 				}
