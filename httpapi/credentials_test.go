@@ -43,12 +43,12 @@ func TestAuthorizationFormats(t *testing.T) {
 		"Authorization: Basic":    "contains no access key",
 		bearer(key[:40]):          "52 letters and digits",
 		bearer(key + "a"):         "52 letters and digits",
-		bearer("$KEY"):            "begins with scribe_",
+		bearer("$KEY"):            "invalid access key: expected",
 		bearer("scribe_" + strings.Repeat("b", 52)): "unknown access key",
 		"Authorization: Digest " + key:              "Bearer KEY, or Basic",
 		"Authorization: Basic reader:" + key:        "base64",
 		basicAuth("writer:" + key):                  "does not match the name",
-		basicAuth("reader:"):                        "begins with scribe_",
+		basicAuth("reader:"):                        "invalid access key: expected",
 		basicAuth(key + ":writer"):                  "does not match the name",
 	} {
 		p := doRequest(api, "GET /v1/range", "", header)

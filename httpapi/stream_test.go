@@ -63,7 +63,7 @@ func TestStream(t *testing.T) {
 	s.sendChunks(large(1<<20+1)+"\n"+large(1<<20), "").expectLines(`"value_too_large"`, `^{"seq":6,.*"size":1048576}`).expectEnd()
 	r.waitIdle()
 	r.openStream("", mediaBinaryBatch).sendChunks("\x01\x01", "h\x02v", "v\x02\x01h\x00\x02\x01a\x01v\x09").
-		expectLines(`^{"seq":7,.*"size":2}`, `^{"seq":8,`, `a delete has no value"}`, `^{"status":400,.*"resume":3}`).expectEnd()
+		expectLines(`^{"seq":7,.*"size":2}`, `^{"seq":8,`, `a delete must not have a value"}`, `^{"status":400,.*"resume":3}`).expectEnd()
 	r.waitIdle()
 }
 
@@ -72,7 +72,7 @@ func TestStreamEnds(t *testing.T) {
 	r.openStream("?stop_on_error=1", mediaNDJSON).sendChunks(putLine("a", "")+putLine("a", `,"if_match":9`)+putLine("b", "")).
 		expectLines(`^{"seq":0,`, `^{"status":412`).expectEnd()
 	r.openStream("", mediaNDJSON).offerBody(strings.Repeat("x", 2<<20) + "\n" + putLine("b", "")).expectLines(`^{"status":413,.*"resume":0}`).expectEnd()
-	r.openStream("", mediaBinaryBatch).sendChunks("\x01\x01b\x05v", "").expectLines(`cut short.*"resume":0}`).expectEnd()
+	r.openStream("", mediaBinaryBatch).sendChunks("\x01\x01b\x05v", "").expectLines(`truncated.*"resume":0}`).expectEnd()
 	r.openStream("", mediaNDJSON).sendChunks(strings.TrimSpace(putLine("b", ""))).conn.Close()
 	r.waitIdle()
 	r.get("/v1/kv/b").wantStatus(t, 404)

@@ -32,7 +32,7 @@ func TestRecoverTakesOverArchive(t *testing.T) {
 		_, err := c.runRound(n, false)
 		now := c.latest()
 		if behind {
-			if err == nil || !strings.Contains(err.Error(), "they have parted") || now != before {
+			if err == nil || !strings.Contains(err.Error(), "have diverged") || now != before {
 				t.Errorf("a lagging survivor left the archive at %+v, was %+v: %v", now, before, err)
 			}
 			continue

@@ -217,7 +217,7 @@ func TestTierProblems(t *testing.T) {
 	}{
 		{"no bucket", func(c *tierCluster, o *tier.Options) {
 			c.faults = func(objstore.Request) objstore.Fault { return objstore.Fault{Kind: objstore.Refused} }
-		}, "the store refuses access", func(c *tierCluster) { c.faults = nil }},
+		}, "the store denied access", func(c *tierCluster) { c.faults = nil }},
 		{"unconditional", func(c *tierCluster, o *tier.Options) { o.Store = &unconditionalStore{Store: o.Store} },
 			"mem lacks conditional puts", nil},
 		{"no lock", func(c *tierCluster, o *tier.Options) { o.LockWanted = true }, "mem lacks Object Lock", nil},
@@ -323,7 +323,7 @@ func TestTierDiverged(t *testing.T) {
 	other.restart(o.id)
 	other.tick(100)
 	st := o.node.TierStatus()
-	if st.Usable || !strings.Contains(st.Problem, "they have parted") || st.Waiting == 0 {
+	if st.Usable || !strings.Contains(st.Problem, "have diverged") || st.Waiting == 0 {
 		t.Fatalf("%+v", st)
 	}
 	if _, err := other.runRound(o.node, true); !errors.Is(err, objstore.ErrUnavailable) {
