@@ -77,7 +77,7 @@ func TestKeyFiles(t *testing.T) {
 		says string
 	}{
 		"loose": {client.DrawSecret(), 0o644, "chmod 600"},
-		"short": {"scribe_secret", 0o600, "not a key"},
+		"short": {"scribe_secret", 0o600, "invalid access key"},
 		"none":  {"", 0o600, "must contain only an access key"},
 	} {
 		file := filepath.Join(dir, name)

@@ -9,19 +9,20 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// KindChange is the first byte of a Change on its way to the leader.
+// KindChange is the first byte of a Change sent to the leader.
 const KindChange = 5
 
-// levelKeyed is the level from which on a leader reads Change.Keyed.
+// levelKeyed is the lowest feature level that reads Change.Keyed.
 const levelKeyed = 2
 
-var errChange = errors.New("roster: malformed change")
+var errChange = errors.New("membership: malformed change")
 
-// Encode is the request to a leader of that level. All numbers are big-endian:
+// Encode encodes the change for a leader at the given feature level. All numbers are big-endian:
 //
-//	kind u8 = 5 · life u64 · number u64 · op u8 · node u64 · learner u8 · raft address text · HTTP address text
-//	· of a join that names it: instance u64 · from level 2 on: keyed u8
-//	· from level 4 on, of a join that names one: region text; the instance is then there, too, and may be 0
+//	kind u8 = 5 · incarnation u64 · number u64 · op u8 · node u64 · learner u8
+//	· raft address text · HTTP address text
+//	· for a join with an instance: instance u64 · from level 2: keyed u8
+//	· from level 4, for a join with a region: region text; instance is then present, and may be 0
 func (c Change) Encode(level uint16) []byte {
 	b := binary.BigEndian.AppendUint64([]byte{KindChange}, c.Life)
 	b = binary.BigEndian.AppendUint64(b, c.Number)
@@ -41,7 +42,7 @@ func (c Change) Encode(level uint16) []byte {
 	return b
 }
 
-// ParseChange reads what Encode has made of a valid change.
+// ParseChange decodes and validates the output of Encode.
 func ParseChange(b []byte) (Change, error) {
 	d := wire.NewDecoder(b)
 	kind := d.U8()

@@ -11,39 +11,40 @@ import (
 )
 
 const (
-	// reportEvery is the time between two reports of a member, unless its ticks are further apart.
-	reportEvery = time.Second
-	// missedReports is after how many reports that did not come a member counts as silent.
+	// reportInterval is the time between a member's reports, unless its ticks are further apart.
+	reportInterval = time.Second
+	// missedReports is the number of missed reports after which a member is considered silent.
 	missedReports = 3
 )
 
-// Detector is what one member knows of when the others were last heard, by itself or by any other. Its time is that of the last
-// Tick. The zero value knows no members. Its methods are safe for concurrent use.
+// A Detector tracks the last contact that any member had with each of the others. Its current time
+// is that of the last Tick. The zero value knows no members. It is safe for concurrent use.
 type Detector struct {
 	mu       sync.Mutex
 	self     uint64
 	term     uint64
-	now      time.Duration // by the owner's monotonic clock, like all moments here
-	limit    time.Duration // of silence, from which on a member is not taken for alive
+	now      time.Duration // the owner's monotonic time, like all times here
+	limit    time.Duration // silence after which a member is not considered alive
 	reportAt time.Duration
-	members  []watched // by id, this one too
+	members  []memberState // sorted by ID, including this member
 }
 
-// watched is one member as a Detector knows it.
-type watched struct {
+// memberState is the Detector's state for one member.
+type memberState struct {
 	id, instance uint64
-	since        time.Duration            // from when the Detector knows of the member
-	heard        map[uint64]time.Duration // when each other member has last heard it
-	missed       time.Duration            // of its silence, how much this node has ticked through as the leader of this term
-	alone        time.Duration            // of that, how much without a break while another member of its region was heard
+	since        time.Duration            // when the Detector learned of the member
+	heard        map[uint64]time.Duration // each other member's last contact with it
+	// the part of its silence that this node ticked through as leader of this term
+	missed time.Duration
+	alone  time.Duration // the unbroken part of missed during which its region was reachable
 
-	reported time.Duration // when its last report came, which has told the next two
+	reported time.Duration // when its last report arrived, which set the next two fields
 	version  string
 	hasKeys  bool
 }
 
-// last is when anybody has last heard the member; if nobody has, since when that is so.
-func (w *watched) last() (at time.Duration, ever bool) {
+// lastContact returns the latest contact by any member. If there was none, it returns w.since.
+func (w *memberState) lastContact() (at time.Duration, ever bool) {
 	at = w.since
 	for _, t := range w.heard {
 		if !ever || t > at {
@@ -53,7 +54,7 @@ func (w *watched) last() (at time.Duration, ever bool) {
 	return at, ever
 }
 
-func (d *Detector) find(id uint64) *watched {
+func (d *Detector) findMember(id uint64) *memberState {
 	for i := range d.members {
 		if d.members[i].id == id {
 			return &d.members[i]
@@ -62,54 +63,56 @@ func (d *Detector) find(id uint64) *watched {
 	return nil
 }
 
-// Tick notes that one heartbeat has gone by, and says whether a report is due. What a member has missed grows by heartbeats and
-// not by the clock: a leader that was paused has heard nobody, which says nothing of the others.
+// Tick advances by one heartbeat and reports whether a report should be sent. Silence is measured
+// in heartbeats instead of clock time, because a paused leader's lack of contact says nothing about
+// the other members.
 func (d *Detector) Tick(now, heartbeat time.Duration, st *raft.Status) (report bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.self, d.now, d.limit = st.ID, now, missedReports*max(reportEvery, heartbeat)
+	d.self, d.now, d.limit = st.ID, now, missedReports*max(reportInterval, heartbeat)
 	d.setMembers(st.Members)
 	for i := range d.members {
 		w := &d.members[i]
 		if w.missed += heartbeat; st.Role != raft.Leader || st.Term != d.term {
 			w.missed = 0
 		}
-		last, _ := w.last()
+		last, _ := w.lastContact()
 		w.missed = min(w.missed, now-last)
-		if w.alone = min(w.alone+heartbeat, w.missed); w.alone > 0 && !d.hearsRegion(st.Members, st.Members.Members[i].Region) {
+		if w.alone = min(w.alone+heartbeat, w.missed); w.alone > 0 && !d.isRegionReachable(st.Members, st.Members.Members[i].Region) {
 			w.alone = 0
 		}
 	}
 	d.term = st.Term
 	if report = now >= d.reportAt; report {
-		d.reportAt = now + reportEvery
+		d.reportAt = now + reportInterval
 	}
 	return report
 }
 
-// hearsRegion says whether a member of a region has just been heard. Members that are cut off together were last heard up to a report
-// apart, so the bound is well below the limit: the last of them must not vouch for the line when the first counts as silent.
-func (d *Detector) hearsRegion(members raft.Membership, region string) bool {
+// isRegionReachable reports whether any member of a region had recent contact. The last contacts of
+// members that are partitioned together differ by up to one report, so the threshold is well below
+// the limit: the last of them must not vouch for the link once the first is considered silent.
+func (d *Detector) isRegionReachable(members raft.Membership, region string) bool {
 	for i, m := range members.Members {
 		if region == "" || m.Region != region {
 			continue
 		}
-		if last, ever := d.members[i].last(); m.ID == d.self || ever && d.now-last < d.limit/2 {
+		if last, ever := d.members[i].lastContact(); m.ID == d.self || ever && d.now-last < d.limit/2 {
 			return true
 		}
 	}
 	return false
 }
 
-// setMembers forgets who has left, and begins anew with other data under an id.
+// setMembers forgets removed members and resets those whose instance changed.
 func (d *Detector) setMembers(members raft.Membership) {
-	if slices.EqualFunc(d.members, members.Members, func(w watched, m raft.Member) bool { return w.id == m.ID && w.instance == m.Instance }) {
+	if slices.EqualFunc(d.members, members.Members, func(w memberState, m raft.Member) bool { return w.id == m.ID && w.instance == m.Instance }) {
 		return
 	}
-	next := make([]watched, 0, len(members.Members))
+	next := make([]memberState, 0, len(members.Members))
 	for _, m := range members.Members {
-		w := watched{id: m.ID, since: d.now, heard: make(map[uint64]time.Duration)}
-		if old := d.find(m.ID); old != nil && (old.instance == m.Instance || old.instance == 0) {
+		w := memberState{id: m.ID, since: d.now, heard: make(map[uint64]time.Duration)}
+		if old := d.findMember(m.ID); old != nil && (old.instance == m.Instance || old.instance == 0) {
 			w = *old
 		}
 		w.instance = m.Instance
@@ -119,32 +122,32 @@ func (d *Detector) setMembers(members raft.Membership) {
 	d.members = next
 }
 
-// Hear notes that something has come from a member.
+// NoteContact records that a message arrived from a member.
 func (d *Detector) Hear(from uint64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if w := d.find(from); w != nil {
+	if w := d.findMember(from); w != nil {
 		w.heard[d.self], w.missed = d.now, 0
 	}
 }
 
-// Take notes another member's report. That of a stranger changes nothing.
+// HandleReport records another member's report. Reports from non-members are ignored.
 func (d *Detector) Take(from uint64, r Report) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	sender := d.find(from)
+	sender := d.findMember(from)
 	if sender == nil {
 		return
 	}
 	sender.reported, sender.version, sender.hasKeys = d.now, r.Version, r.HasKeys
 	for _, c := range r.Heard {
-		if w := d.find(c.ID); w != nil && w.instance == c.Instance {
+		if w := d.findMember(c.ID); w != nil && w.instance == c.Instance {
 			w.heard[from], w.missed = d.now-c.Ago, min(w.missed, c.Ago)
 		}
 	}
 }
 
-// Contacts is what this member has heard itself, for its report.
+// Contacts returns this member's own contacts, for its report.
 func (d *Detector) Contacts() (out []Contact) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -156,12 +159,13 @@ func (d *Detector) Contacts() (out []Contact) {
 	return out
 }
 
-// Liveness says how a member is heard, and which version it has told last. wall is the time of day.
+// Liveness returns a member's liveness and its last reported version. wall is the current time of
+// day.
 func (d *Detector) Liveness(id uint64, wall time.Time) (l nodeapi.Liveness, version string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	l.State = nodeapi.Unheard
-	w := d.find(id)
+	w := d.findMember(id)
 	if w == nil {
 		return l, ""
 	}
@@ -170,7 +174,7 @@ func (d *Detector) Liveness(id uint64, wall time.Time) (l nodeapi.Liveness, vers
 			l.HeardBy = append(l.HeardBy, by.id)
 		}
 	}
-	last, ever := w.last()
+	last, ever := w.lastContact()
 	if id == d.self {
 		last, ever = d.now, true
 	}
@@ -183,7 +187,8 @@ func (d *Detector) Liveness(id uint64, wall time.Time) (l nodeapi.Liveness, vers
 	return l, w.version
 }
 
-// Evidence is what a leader goes by when it replaces members. needsKey says that the ledger has a key which this node lacks.
+// Evidence returns the basis on which a leader replaces members. needsKey indicates that this node
+// lacks one of the ledger's signing keys.
 func (d *Detector) Evidence(needsKey bool) Evidence {
 	d.mu.Lock()
 	defer d.mu.Unlock()

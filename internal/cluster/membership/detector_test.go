@@ -11,7 +11,8 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// TestEvidence: a leader holds against node 3 exactly the heartbeats of this term since anybody has heard that data.
+// The evidence against node 3 is exactly this term's heartbeats since any member had contact with
+// that instance.
 func TestEvidence(t *testing.T) {
 	const heartbeat = time.Second
 	rapid.Check(t, func(t *rapid.T) {
@@ -47,8 +48,9 @@ func TestEvidence(t *testing.T) {
 	})
 }
 
-// TestRegionThatIsCutOffStays: nodes 4 and 5 fall silent, and come back, a moment apart. Only one that stays silent alone is replaced.
-func TestRegionThatIsCutOffStays(t *testing.T) {
+// Nodes 4 and 5 fall silent and return at slightly different times. Only a node that stays silent
+// alone is replaced.
+func TestPartitionedRegionIsNotReplaced(t *testing.T) {
 	const heartbeat = 100 * time.Millisecond
 	st := &raft.Status{ID: 1, Term: 1, Role: raft.Leader}
 	for i, region := range []string{"eu", "eu", "eu", "us", "us"} {

@@ -1,16 +1,21 @@
-// Package membership decides who is a member of the cluster, and with which role. A Change is what somebody asks for, a Policy what
-// the leader does by itself. Both turn the leader's raft.Status into the next membership, which package node proposes.
+// Package membership decides which nodes are cluster members and with which roles. A Change is a
+// requested change; a Policy describes the changes that the leader makes on its own. Both compute
+// the next membership from the leader's raft.Status, and package node proposes it.
 //
-// Every member has a Detector, which it tells of ticks, of whatever comes from another member, and of their Reports. A leader takes
-// Evidence from it. Levels judges upgrades.
+// Every member runs a Detector, a failure detector fed with ticks, peer messages and peer Reports.
+// The leader takes Evidence from it. Levels evaluates upgrades.
 //
 // # Invariants
 //
-//   - A member is replaced only after one leader has watched, in one term, that no member heard it for Policy.ReplaceAfter.
-//   - A member with a region is replaced only if another one there was heard all that time, or a new directory claims its place.
-//   - The members that are up are a majority of the voters before and after, and one of them has the ledger's signing key.
-//   - A learner by choice gets no vote, and is not removed, unless somebody asks for it.
-//   - Above level 3 a cluster rises only by a confirmation, or when no older program has had a part in it.
+//   - A member is replaced only after one leader, within one term, has observed that no member had
+//     contact with it for Policy.ReplaceAfter.
+//   - A member with a region is replaced only if another member of that region was reachable
+//     throughout, or a new directory claims its place.
+//   - The live members are a majority of the voters before and after a replacement, and one of them
+//     holds the signing key.
+//   - A permanent learner is never promoted or removed automatically.
+//   - The feature level rises above 3 only on confirmation, or if no older binary has ever been a
+//     member.
 //
-// The package is pure: it does no I/O, reads no clock and starts no goroutine.
+// The package performs no I/O, reads no clock and starts no goroutines.
 package membership

@@ -8,27 +8,29 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// joined is members with the node that joins. The member of its id is at that position; -1 when the id is free.
-func (c Change) joined(members raft.Membership, at int) (raft.Membership, error) {
+// afterJoin returns members with the joining node added. at is the index of the member with its ID,
+// or -1 if the ID is free.
+func (c Change) afterJoin(members raft.Membership, at int) (raft.Membership, error) {
 	if at >= 0 {
 		m := members.Members[at]
 		others := c.Instance != 0 && c.Instance != m.Instance
 		switch {
 		case others && !m.Role.Learns():
-			return members, conflict("node %d is a member already, and its data is not that of the node which is to join; remove node %d from "+
-				"the cluster first (scribe leave %d), or use another id", c.NodeID, c.NodeID, c.NodeID)
+			return members, conflictError("node %d is already a member, with a different data directory than the joining node; "+
+				"remove node %d from the cluster first (scribe leave %d), or use another id", c.NodeID, c.NodeID, c.NodeID)
 		case !others && (m.RaftAddr != c.RaftAddr || (m.HTTPAddr != c.HTTPAddr && m.HTTPAddr != "" && c.HTTPAddr != "")):
-			return members, conflict("node %d is a member already, at %s and %s", c.NodeID, m.RaftAddr, m.HTTPAddr)
+			return members, conflictError("node %d is already a member, at %s and %s", c.NodeID, m.RaftAddr, m.HTTPAddr)
 		case !others:
 			return members, nil
 		}
-		// One without a vote has promised nothing, so that other data may take its place: a first start was cut short.
+		// A non-voter has made no promises, so another directory may replace it, as after an
+		// interrupted first start.
 	}
 	if at < 0 && len(members.Members) == raft.MaxMembers {
-		return members, conflict("the cluster has %d members, and may have no more", raft.MaxMembers)
+		return members, conflictError("the cluster already has the maximum of %d members", raft.MaxMembers)
 	}
 	if c.Instance != 0 && slices.Contains(members.Removed, raft.Departed{ID: c.NodeID, Instance: c.Instance}) {
-		return members, conflict("node %d was removed from the cluster with the data that it has; use an empty directory", c.NodeID)
+		return members, conflictError("node %d was removed from the cluster with the data that it has; use an empty directory", c.NodeID)
 	}
 	joins := raft.Member{ID: c.NodeID, Instance: c.Instance, Role: raft.Joining, RaftAddr: c.RaftAddr, HTTPAddr: c.HTTPAddr}
 	if members.Level >= identity.LevelRegions {
@@ -38,7 +40,7 @@ func (c Change) joined(members raft.Membership, at int) (raft.Membership, error)
 		joins.Role = raft.Learner
 	}
 	if at >= 0 && members.Members[at].Instance == 0 {
-		joins.Role = members.Members[at].Role // as whoever kept the place for it has said
+		joins.Role = members.Members[at].Role // keep the role that was reserved for it
 	}
 	all := []raft.Member{joins}
 	for _, m := range members.Members {
@@ -46,7 +48,7 @@ func (c Change) joined(members raft.Membership, at int) (raft.Membership, error)
 			continue
 		}
 		if m.RaftAddr == c.RaftAddr {
-			return members, conflict("%s is the address of node %d", m.RaftAddr, m.ID)
+			return members, conflictError("%s is the address of node %d", m.RaftAddr, m.ID)
 		}
 		all = append(all, m)
 	}
@@ -58,34 +60,35 @@ func (c Change) joined(members raft.Membership, at int) (raft.Membership, error)
 	return target, nil
 }
 
-// joinedWithoutID is joined for a node that is known by its instance alone. The leader makes one change at a time and chooses
-// the id as it proposes, so two nodes never get the same.
-func (c Change) joinedWithoutID(members raft.Membership) (raft.Membership, error) {
+// afterJoinWithoutID is like afterJoin for a node identified only by its instance. The leader makes
+// one change at a time and assigns the ID when it proposes, so two nodes never get the same one.
+func (c Change) afterJoinWithoutID(members raft.Membership) (raft.Membership, error) {
 	for _, d := range members.Removed {
 		if d.Instance == c.Instance {
-			return members, conflict("node %d was removed from the cluster with the data that it has; use an empty directory", d.ID)
+			return members, conflictError("node %d was removed from the cluster with the data that it has; use an empty directory", d.ID)
 		}
 	}
 	at := slices.IndexFunc(members.Members, func(m raft.Member) bool { return m.Instance == c.Instance })
 	if at < 0 {
-		// A place without a vote at this address was kept for the node, or is that of a first start which was cut short.
+		// A non-voter at this address is a reservation for the node, or left from an interrupted
+		// first start.
 		at = slices.IndexFunc(members.Members, func(m raft.Member) bool { return m.RaftAddr == c.RaftAddr })
 	}
 	if at < 0 {
 		c.NodeID = freeID(members)
-		return c.joined(members, at)
+		return c.afterJoin(members, at)
 	}
 	m := members.Members[at]
 	if m.Instance != c.Instance && !m.Role.Learns() {
-		return members, conflict("%s is the address of node %d, which has other data; if that is lost, remove node %d from the "+
-			"cluster first (scribe leave %d)", m.RaftAddr, m.ID, m.ID, m.ID)
+		return members, conflictError("%s is the address of node %d, which has a different data directory; if that is lost, "+
+			"remove node %d from the cluster first (scribe leave %d)", m.RaftAddr, m.ID, m.ID, m.ID)
 	}
 	c.NodeID = m.ID
-	return c.joined(members, at)
+	return c.afterJoin(members, at)
 }
 
-// freeID is an id that no member has and no remembered one had. It lies above them all where it can, since a gap may be the id
-// of a removed member that is forgotten.
+// freeID returns an ID that no current or remembered member has. It prefers one above them all,
+// because a gap may be the ID of a removed member that was forgotten.
 func freeID(members raft.Membership) uint64 {
 	used := []uint64{0}
 	for _, m := range members.Members {
@@ -96,12 +99,13 @@ func freeID(members raft.Membership) uint64 {
 	}
 	id := slices.Max(used)
 	for slices.Contains(used, id) {
-		id++ // wraps around behind the highest number
+		id++ // wraps around after the maximum
 	}
 	return id
 }
 
-// IDIn is the id of the node that has joined: the one that it asked for, or the one of its instance. 0 when it has none.
+// IDIn returns the joined node's ID: the requested one or that of its instance. It returns 0 if
+// there is none.
 func (c Change) IDIn(members raft.Membership) uint64 {
 	for _, m := range members.Members {
 		if c.NodeID == 0 && m.Instance == c.Instance {

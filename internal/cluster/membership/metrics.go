@@ -10,7 +10,8 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// Metrics collects what a Detector and Levels say of the members of the moment, so that one that has left has no series.
+// Metrics exports the liveness and feature levels of the current members. Removed members have no
+// series.
 type Metrics struct {
 	members  func() raft.Membership
 	detector *Detector
@@ -19,15 +20,15 @@ type Metrics struct {
 	silent, level, waiting, unconfirmed *prometheus.Desc
 }
 
-// NewMetrics returns the collector. Whoever gathers calls members and levels.
+// NewMetrics returns the collector. It calls members and levels during collection.
 func NewMetrics(members func() raft.Membership, d *Detector, levels Levels) *Metrics {
 	desc := func(name, help string, labels ...string) *prometheus.Desc {
 		return prometheus.NewDesc(name, help, labels, nil)
 	}
 	return &Metrics{members: members, detector: d, levels: levels,
-		silent:      desc("scribe_member_silent_seconds", "Time since any member within this node's reach has heard that member.", "member"),
-		level:       desc("scribe_cluster_level", "Level of formats and messages that the cluster speaks."),
-		waiting:     desc("scribe_upgrade_waiting_members", "Members that are not known to run the version that the cluster is being upgraded to."),
+		silent:      desc("scribe_member_silent_seconds", "Time since the last contact with that member by any member that this node can reach.", "member"),
+		level:       desc("scribe_cluster_level", "Feature level of the cluster."),
+		waiting:     desc("scribe_upgrade_waiting_members", "Members not known to run the version that the cluster is being upgraded to."),
 		unconfirmed: desc("scribe_upgrade_unconfirmed", "1 while all members are upgraded and the upgrade is not confirmed."),
 	}
 }

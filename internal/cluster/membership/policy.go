@@ -7,40 +7,41 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// Policy is what a leader does to the members without being asked.
+// Policy configures the membership changes that a leader makes automatically.
 type Policy struct {
-	// Voters is the number of voters up to which members that have joined get a vote. The others stand by. Nobody loses a vote
-	// for it, and an operator may promote beyond it. 0 is no bound.
+	// Voters is the number of voters up to which joining members are promoted; the rest become
+	// standbys. It never demotes a voter, and an operator may exceed it. Zero means no limit.
 	Voters int
-	// ReplaceAfter is for how long of a leader's term no member must have heard another before that one is replaced. 0 is never.
+	// ReplaceAfter is how long a member must be silent, within one leader's term, before it is
+	// replaced. Zero means never.
 	ReplaceAfter time.Duration
 	// AutoConfirm confirms an upgrade as soon as every member runs the new version.
 	AutoConfirm bool
 }
 
-// Promoted is the membership with a vote for one more member that has joined and caught up; the present one when there is no
-// such member, or no place.
+// Promoted returns the membership with one caught-up standby promoted. It returns the current one
+// if there is no such member or no free slot.
 func (p Policy) Promoted(st *raft.Status) raft.Membership {
-	if p.Voters > 0 && voters(st.Members) >= p.Voters {
+	if p.Voters > 0 && countVoters(st.Members) >= p.Voters {
 		return st.Members
 	}
-	if at := slices.IndexFunc(st.Members.Members, func(m raft.Member) bool { return standsBy(st, m) }); at >= 0 {
+	if at := slices.IndexFunc(st.Members.Members, func(m raft.Member) bool { return isReadyStandby(st, m) }); at >= 0 {
 		return WithRole(st.Members, at, raft.Voter)
 	}
 	return st.Members
 }
 
-// standsBy says whether a member waits for a vote and could use it now.
-func standsBy(st *raft.Status, m raft.Member) bool {
-	return m.Role == raft.Joining && m.Instance != 0 && caughtUp(st, m.ID)
+// isReadyStandby reports whether a member is waiting for promotion and has caught up.
+func isReadyStandby(st *raft.Status, m raft.Member) bool {
+	return m.Role == raft.Joining && m.Instance != 0 && isCaughtUp(st, m.ID)
 }
 
-func caughtUp(st *raft.Status, id uint64) bool {
+func isCaughtUp(st *raft.Status, id uint64) bool {
 	lag, ok := lagOf(st, id)
 	return ok && lag <= caughtUpEntries
 }
 
-func voters(members raft.Membership) (count int) {
+func countVoters(members raft.Membership) (count int) {
 	for _, m := range members.Members {
 		if !m.Role.Learns() {
 			count++

@@ -16,7 +16,7 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// drawCluster is what leader 1 knows of a cluster, and who is up in it.
+// drawCluster generates leader 1's view of a cluster and the set of live members.
 func drawCluster(t *rapid.T) (st *raft.Status, e Evidence, up map[uint64]bool) {
 	rarely := func(what string) bool { return rapid.IntRange(0, 7).Draw(t, what) == 5 }
 	st = &raft.Status{ID: 1, Role: raft.Leader, Term: 2, Last: 1000, MembersPending: rarely("pending")}
@@ -40,7 +40,7 @@ func drawCluster(t *rapid.T) (st *raft.Status, e Evidence, up map[uint64]bool) {
 	return st, e, up
 }
 
-// checkVotes fails unless whoever has got a vote had waited for one, is up and has caught up.
+// checkVotes checks that every promoted member was a live, caught-up standby.
 func checkVotes(t *rapid.T, st *raft.Status, next raft.Membership, up map[uint64]bool) {
 	for _, m := range next.Members {
 		if was, _ := st.Members.Get(m.ID); was != m && (was.Role != raft.Joining || !up[m.ID] || st.Peers[m.ID-2].Match < 990) {
@@ -53,14 +53,14 @@ func TestPromotion(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		st, _, up := drawCluster(t)
 		p := Policy{Voters: rapid.IntRange(0, 5).Draw(t, "voters")}
-		next, want := p.Promoted(st), voters(st.Members)
+		next, want := p.Promoted(st), countVoters(st.Members)
 		checkVotes(t, st, next, up)
 		ready := func(m raft.Member) bool { return m.Role == raft.Joining && up[m.ID] && st.Peers[m.ID-2].Match >= 990 }
 		if (p.Voters == 0 || want < p.Voters) && slices.ContainsFunc(st.Members.Members, ready) {
 			want++
 		}
-		if voters(next) != want {
-			t.Fatalf("%d voters, want %d", voters(next), want)
+		if countVoters(next) != want {
+			t.Fatalf("%d voters, want %d", countVoters(next), want)
 		}
 	})
 }
@@ -75,7 +75,7 @@ func TestReplacementIsSafe(t *testing.T) {
 		}
 		p.ReplaceAfter = time.Minute
 		next, gone := p.Replaced(st, e)
-		least := min(voters(st.Members), cmp.Or(p.Voters, 3))
+		least := min(countVoters(st.Members), cmp.Or(p.Voters, 3))
 		if rapid.Bool().Draw(t, "a new directory wants the address of node 2") {
 			next, gone = p.Vacated(st, e, joinOf(99, "2"))
 			least--
@@ -89,7 +89,7 @@ func TestReplacementIsSafe(t *testing.T) {
 		replaced++
 		checkVotes(t, st, next, up)
 		switch was, _ := st.Members.Get(gone); {
-		case next.Validate() != nil || len(next.Members) != len(st.Members.Members)-1 || voters(next) < least:
+		case next.Validate() != nil || len(next.Members) != len(st.Members.Members)-1 || countVoters(next) < least:
 			t.Fatalf("the members become %+v", next)
 		case up[gone] || e.Missed[gone] < p.ReplaceAfter || e.Term != st.Term || st.MembersPending || was.Role == raft.Learner:
 			t.Fatalf("%+v goes", was)
@@ -115,7 +115,7 @@ func TestJoinWithoutID(t *testing.T) {
 	for _, c := range []struct {
 		what          string
 		join          Change
-		removed, want uint64 // 0 is a refusal
+		removed, want uint64 // want is 0 for a rejection
 	}{
 		{"above the removed", joinOf(99, "new"), 7, 8},
 		{"behind the highest number", joinOf(99, "new"), math.MaxUint64, 2},
@@ -138,7 +138,7 @@ func TestNewestLevelHasAName(t *testing.T) {
 	}
 }
 
-func TestOnlyAJoinThatTimeHelpsIsPostponed(t *testing.T) {
+func TestJoinIsPostponedOnlyIfSlotWillFree(t *testing.T) {
 	st := &raft.Status{ID: 1, Peers: []raft.PeerStatus{{ID: 2, Active: true, Match: 1}, {ID: 3}}}
 	for id := uint64(1); id <= 3; id++ {
 		st.Members.Members = append(st.Members.Members, raft.Member{ID: id, Instance: id, Role: raft.Voter, RaftAddr: fmt.Sprint(id)})
@@ -161,7 +161,8 @@ func TestOnlyAJoinThatTimeHelpsIsPostponed(t *testing.T) {
 	}
 }
 
-// A follower answers a join without an id as its older leader would, upon which the node asks for id 1.
+// A follower rejects a join without an ID as its older leader would, after which the node requests
+// ID 1.
 func TestOlderLeaderNeedsAnID(t *testing.T) {
 	var refusal *nodeapi.ChangeError
 	if err := joinOf(99, "new").KnownTo(2, Level-1); !errors.As(err, &refusal) || refusal.Problem != nodeapi.Invalid {

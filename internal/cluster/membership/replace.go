@@ -10,42 +10,45 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// leastVoters is how many voters stay without successors where Policy.Voters says nothing: the fewest that outlast a failure.
-const leastVoters = 3
+// minVoters is the number of voters kept without successors if Policy.Voters is 0: the fewest that
+// tolerate a failure.
+const minVoters = 3
 
-// Evidence is what a leader knows of the members beyond raft.
+// Evidence is the leader's knowledge of the members beyond raft.
 type Evidence struct {
-	Term     uint64                   // in which it was gathered
-	Missed   map[uint64]time.Duration // of silent members: for how long of this term no member has heard them
-	Alone    map[uint64]time.Duration // of the same: for how long of that their regions were heard
-	NeedsKey bool                     // the ledger has a signing key that the leader lacks
-	Holders  []uint64                 // the members that have just said that they have it
+	Term     uint64                   // the term in which it was gathered
+	Missed   map[uint64]time.Duration // for silent members: how long they have been silent in this term
+	Alone    map[uint64]time.Duration // for silent members: how long their regions were reachable meanwhile
+	NeedsKey bool                     // the leader lacks one of the ledger's signing keys
+	Holders  []uint64                 // members that recently reported holding the keys
 }
 
-// Replaced is the membership without one member that is dead for long, and that member; the present one and 0 when none can go.
+// Replaced returns the membership without one long-dead member, and that member's ID. If none can
+// be removed, it returns the current membership and 0.
 func (p Policy) Replaced(st *raft.Status, e Evidence) (next raft.Membership, gone uint64) {
 	for _, m := range st.Members.Members {
-		if !p.overdue(st, e, m) {
+		if !p.isOverdue(st, e, m) {
 			continue
 		}
-		if next, obstacle := p.replace(st, e, m, false); obstacle == "" {
+		if next, obstacle := p.planReplacement(st, e, m, false); obstacle == "" {
 			return next, m.ID
 		}
 	}
 	return st.Members, 0
 }
 
-// Vacated is Replaced for the voter whose id or address a new directory wants, as a machine does that has lost its disk. That node
-// is the successor, though it cannot stand by before the voter has gone.
+// Vacated is like Replaced for a voter whose ID or address a new directory requests, as after the
+// loss of a disk. That node is the successor, although it cannot be a standby until the voter is
+// removed.
 func (p Policy) Vacated(st *raft.Status, e Evidence, c Change) (next raft.Membership, gone uint64) {
 	if c.Op != Join || c.Instance == 0 || c.Learner {
 		return st.Members, 0
 	}
 	for _, m := range st.Members.Members {
-		if (m.ID != c.NodeID && m.RaftAddr != c.RaftAddr) || m.Instance == c.Instance || !p.overdue(st, e, m) {
+		if (m.ID != c.NodeID && m.RaftAddr != c.RaftAddr) || m.Instance == c.Instance || !p.isOverdue(st, e, m) {
 			continue
 		}
-		next, obstacle := p.replace(st, e, m, true)
+		next, obstacle := p.planReplacement(st, e, m, true)
 		if _, err := c.Target(&raft.Status{Members: next}); obstacle == "" && err == nil {
 			return next, m.ID
 		}
@@ -53,87 +56,91 @@ func (p Policy) Vacated(st *raft.Status, e Evidence, c Change) (next raft.Member
 	return st.Members, 0
 }
 
-// Postponed turns the refusal of a join into a *nodeapi.Unavailable where Vacated will make room in time, so that the node asks again.
-// A voter at the node's own address may still count as present: it has only just gone.
+// Postponed turns a join rejection into a *nodeapi.Unavailable if Vacated will eventually free the
+// slot, so that the node retries. A voter at the node's own address may still appear present,
+// because it has only just stopped.
 func (p Policy) Postponed(st *raft.Status, c Change, refusal error) error {
 	if p.ReplaceAfter <= 0 || c.Op != Join || c.Instance == 0 || c.Learner {
 		return refusal
 	}
 	for _, m := range st.Members.Members {
-		wanted := m.RaftAddr == c.RaftAddr || m.ID == c.NodeID && !present(st, m.ID)
+		wanted := m.RaftAddr == c.RaftAddr || m.ID == c.NodeID && !isPresent(st, m.ID)
 		if !wanted || m.Role != raft.Voter || m.ID == st.ID || m.Instance == c.Instance {
 			continue
 		}
-		if _, err := c.Target(&raft.Status{Members: without(st.Members, m.ID)}); err == nil {
-			return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: fmt.Sprintf("node %d has this id or address, with other data; it can "+
-				"be replaced after %v of silence (cluster.replace_after), or be removed now (scribe leave %[1]d)", m.ID, p.ReplaceAfter)}
+		if _, err := c.Target(&raft.Status{Members: withoutMember(st.Members, m.ID)}); err == nil {
+			return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: fmt.Sprintf("node %d has this id or address with a different data directory; it can be replaced "+
+				"after %v of silence (cluster.replace_after), or removed now (scribe leave %[1]d)", m.ID, p.ReplaceAfter)}
 		}
 	}
 	return refusal
 }
 
-// Obstacle says why a member that is dead for long stays; empty when it is not, or is about to go.
+// Obstacle explains why a long-dead member is not replaced. It returns "" if the member is not
+// overdue or is about to be replaced.
 func (p Policy) Obstacle(st *raft.Status, e Evidence, m raft.Member) string {
-	if !p.overdue(st, e, m) {
+	if !p.isOverdue(st, e, m) {
 		return ""
 	}
-	if _, obstacle := p.replace(st, e, m, false); obstacle != "" {
-		return "it is silent for longer than cluster.replace_after, and is not replaced: " + obstacle
+	if _, obstacle := p.planReplacement(st, e, m, false); obstacle != "" {
+		return "it has been silent for longer than cluster.replace_after, but is not replaced: " + obstacle
 	}
 	return ""
 }
 
-// overdue says whether a member is to be replaced. Learners by choice and places that are kept for a node are an operator's.
-func (p Policy) overdue(st *raft.Status, e Evidence, m raft.Member) bool {
+// isOverdue reports whether a member should be replaced. Permanent learners and reserved slots are
+// left to the operator.
+func (p Policy) isOverdue(st *raft.Status, e Evidence, m raft.Member) bool {
 	if p.ReplaceAfter <= 0 || st.Role != raft.Leader || st.MembersPending || e.Term != st.Term {
 		return false
 	}
-	return (m.Role == raft.Voter || m.Role == raft.Joining && m.Instance != 0) && e.Missed[m.ID] >= p.ReplaceAfter && !present(st, m.ID)
+	return (m.Role == raft.Voter || m.Role == raft.Joining && m.Instance != 0) && e.Missed[m.ID] >= p.ReplaceAfter && !isPresent(st, m.ID)
 }
 
-// replace is the membership without a member, and with a vote for its successor in the same change. awaited says that a successor
-// is about to join.
-func (p Policy) replace(st *raft.Status, e Evidence, dead raft.Member, awaited bool) (next raft.Membership, obstacle string) {
-	if e.NeedsKey && !slices.ContainsFunc(e.Holders, func(id uint64) bool { return present(st, id) }) {
-		return st.Members, "no member that is up is known to have the ledger's signing key; start it again, or give another member the key"
+// planReplacement returns the membership with a member removed and its successor promoted in the
+// same change. awaited indicates that a successor is about to join.
+func (p Policy) planReplacement(st *raft.Status, e Evidence, dead raft.Member, awaited bool) (next raft.Membership, obstacle string) {
+	if e.NeedsKey && !slices.ContainsFunc(e.Holders, func(id uint64) bool { return isPresent(st, id) }) {
+		return st.Members, "no live member is known to have the ledger's signing key; restart it, or give the key to another member"
 	}
 	if dead.Region != "" && !awaited && e.Alone[dead.ID] < p.ReplaceAfter {
-		return st.Members, "all of region " + dead.Region + " was silent with it, and may only be cut off; if it is gone for good, use scribe leave"
+		return st.Members, "all of region " + dead.Region + " was silent too and may only be partitioned; if it is permanently lost, use scribe leave"
 	}
-	next = without(st.Members, dead.ID)
-	if dead.Role == raft.Voter && voters(next) < cmp.Or(p.Voters, leastVoters) {
-		if at := successor(st, next, dead.Region); at >= 0 {
+	next = withoutMember(st.Members, dead.ID)
+	if dead.Role == raft.Voter && countVoters(next) < cmp.Or(p.Voters, minVoters) {
+		if at := findSuccessor(st, next, dead.Region); at >= 0 {
 			next = WithRole(next, at, raft.Voter)
 		} else if !awaited {
-			return st.Members, "no member that has caught up stands by; start a new node that joins"
+			return st.Members, "no standby has caught up; join a new node"
 		}
 	}
-	// The voters that are present stay, and a successor is present: a majority before the change is one after it.
+	// The present voters stay and the successor is present, so a majority before the change is one
+	// after it.
 	there := make(map[uint64]bool)
 	for _, m := range st.Members.Members {
-		there[m.ID] = present(st, m.ID)
+		there[m.ID] = isPresent(st, m.ID)
 	}
 	if st.Members.Tally(there) != raft.VoteWon {
-		return st.Members, "too few voters are up to decide it"
+		return st.Members, "too few voters are up to commit the change"
 	}
 	return next, ""
 }
 
-// successor is the position of a member that stands by, in that region if there is one; -1 for none.
-func successor(st *raft.Status, members raft.Membership, region string) int {
-	if at := slices.IndexFunc(members.Members, func(m raft.Member) bool { return standsBy(st, m) && m.Region == region }); at >= 0 {
+// findSuccessor returns the index of a ready standby, preferably in region, or -1.
+func findSuccessor(st *raft.Status, members raft.Membership, region string) int {
+	if at := slices.IndexFunc(members.Members, func(m raft.Member) bool { return isReadyStandby(st, m) && m.Region == region }); at >= 0 {
 		return at
 	}
-	return slices.IndexFunc(members.Members, func(m raft.Member) bool { return standsBy(st, m) })
+	return slices.IndexFunc(members.Members, func(m raft.Member) bool { return isReadyStandby(st, m) })
 }
 
-// present says whether a member is the leader, or answers it.
-func present(st *raft.Status, id uint64) bool {
+// isPresent reports whether a member is the leader or responds to it.
+func isPresent(st *raft.Status, id uint64) bool {
 	_, ok := lagOf(st, id)
 	return ok || id == st.ID
 }
 
-func without(members raft.Membership, id uint64) raft.Membership {
+func withoutMember(members raft.Membership, id uint64) raft.Membership {
 	members.Members = slices.DeleteFunc(slices.Clone(members.Members), func(m raft.Member) bool { return m.ID == id })
 	return members
 }

@@ -19,24 +19,26 @@ const (
 	maxAgo = 100 * 365 * 24 * time.Hour
 )
 
-var errReport = errors.New("roster: malformed report")
+var errReport = errors.New("membership: malformed report")
 
-// Report is what a member tells each of the others about once a second, with or without a leader.
+// A Report is sent by each member to all others about once a second, with or without a leader.
 type Report struct {
-	Version string    // of its program
-	HasKeys bool      // it has the private part of every key that signs for the ledger
-	Heard   []Contact // only what it has heard itself, so that no rumour keeps a dead member alive
+	Version string    // version of its binary
+	HasKeys bool      // it holds every active signing key
+	Heard   []Contact // direct contacts only, so that gossip cannot keep a dead member alive
 }
 
-// Contact says when a member was last heard. It is an age, so that clocks need not agree.
+// A Contact gives the time since the last contact with a member. It is an age, so clocks need not
+// agree.
 type Contact struct {
 	ID, Instance uint64
 	Ago          time.Duration
 }
 
-// Encode is the request, for members of Level or more. All numbers are big-endian:
+// Encode encodes the report for members at Level or above. All numbers are big-endian:
 //
-//	kind u8 = 21 · version text · has keys u8 · count u8 · contacts (id u64 · instance u64 · nanoseconds ago u64)
+//	kind u8 = 21 · version text · has keys u8 · count u8
+//	· contacts (id u64 · instance u64 · nanoseconds ago u64)
 func (r Report) Encode() []byte {
 	b := wire.AppendBool(wire.AppendText([]byte{KindReport}, r.Version, maxVersionBytes), r.HasKeys)
 	b = append(b, byte(len(r.Heard)))
@@ -48,7 +50,7 @@ func (r Report) Encode() []byte {
 	return b
 }
 
-// ParseReport reads what Encode has made.
+// ParseReport decodes the output of Encode.
 func ParseReport(b []byte) (Report, error) {
 	d := wire.NewDecoder(b)
 	kind := d.U8()
@@ -66,10 +68,10 @@ func ParseReport(b []byte) (Report, error) {
 	return r, nil
 }
 
-// ReportOf is the report of a leader that sends none, out of what it tells of its followers.
+// ReportOf derives a report from the peer status of a leader that sends none.
 func ReportOf(peers []raft.PeerStatus, members raft.Membership) (r Report) {
 	for _, p := range peers {
-		if m, ok := members.Get(p.ID); ok && answers(p) {
+		if m, ok := members.Get(p.ID); ok && isResponsive(p) {
 			r.Heard = append(r.Heard, Contact{ID: m.ID, Instance: m.Instance})
 		}
 	}

@@ -9,13 +9,13 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// lastUnasked is the highest level to which a cluster rises without a confirmation.
-const lastUnasked = 3
+// maxAutoLevel is the highest feature level that a cluster reaches without confirmation.
+const maxAutoLevel = 3
 
-// Levels says what the program of a member has told that it understands, this node's too.
+// Levels returns the feature level that a member, including this node, has reported.
 type Levels func(id uint64) (level uint16, told bool)
 
-// Understood is the level that every member understands; the cluster's own at least.
+// Understood returns the highest level that every member supports, and at least the cluster's.
 func (l Levels) Understood(members raft.Membership) uint16 {
 	least := uint16(identity.Level)
 	for _, m := range members.Members {
@@ -25,7 +25,8 @@ func (l Levels) Understood(members raft.Membership) uint16 {
 	return max(least, members.Level)
 }
 
-// KeepsBack says why the cluster does not speak a level, and whether that is because of an older version.
+// Blocker explains why the cluster is not at a level, and reports whether an older version is the
+// cause.
 func (l Levels) KeepsBack(members raft.Membership, level uint16) (older bool, why string) {
 	why = "the members are about to agree on it; try again"
 	for _, m := range members.Members {
@@ -33,21 +34,21 @@ func (l Levels) KeepsBack(members raft.Membership, level uint16) (older bool, wh
 		case told && has < level:
 			return true, fmt.Sprintf("node %d at %s runs an older one; upgrade it first", m.ID, m.RaftAddr)
 		case !told:
-			why = fmt.Sprintf("node %d at %s has not told which one it runs; start it, or remove it from the cluster", m.ID, m.RaftAddr)
+			why = fmt.Sprintf("node %d at %s has not reported its version; start it, or remove it from the cluster", m.ID, m.RaftAddr)
 		}
 	}
 	return false, why
 }
 
-// StaysNew says of a ledger that this program has founded whether no older one is known to have a part in it. With an older one
-// the cluster has stopped at that one's level.
+// StaysNew reports, for a ledger that this binary bootstrapped, whether no older binary is known to
+// be a member. With an older one, the cluster stops at that binary's level.
 func (l Levels) StaysNew(members raft.Membership) bool {
 	older, _ := l.KeepsBack(members, identity.Level)
-	return !older && members.Level < lastUnasked
+	return !older && members.Level < maxAutoLevel
 }
 
-// newest is the highest level that the cluster speaks or any member understands.
-func (l Levels) newest(members raft.Membership) uint16 {
+// highestLevel returns the highest level of the cluster or any member.
+func (l Levels) highestLevel(members raft.Membership) uint16 {
 	most := members.Level
 	for _, m := range members.Members {
 		level, _ := l(m.ID)
@@ -56,33 +57,35 @@ func (l Levels) newest(members raft.Membership) uint16 {
 	return most
 }
 
-// Confirmed is the level that a confirmation raises the cluster to, on the leader. Every member must be up: one that is down may be
-// on its way back to the older version. wait says that the leader is new, and gives a member time to answer. Errors:
+// Confirmed returns the level that a confirmation raises the cluster to. It runs on the leader.
+// Every member must be up, because one that is down may be in the middle of a downgrade. wait
+// indicates that the leader is new and is giving a member time to respond. Errors are
 // *nodeapi.ChangeError.
 func (l Levels) Confirmed(st *raft.Status) (level uint16, wait bool, err error) {
-	if level = l.newest(st.Members); level == st.Members.Level {
+	if level = l.highestLevel(st.Members); level == st.Members.Level {
 		return level, false, nil
 	}
 	const not = "the upgrade is not confirmed: node %d at %s "
 	for _, m := range st.Members.Members {
 		switch has, told := l(m.ID); {
 		case told && has < level:
-			return 0, false, conflict(not+"runs an older version; upgrade it first", m.ID, m.RaftAddr)
-		case !told || !hears(st, m.ID):
-			return 0, false, conflict(not+"does not answer the leader; start it, or remove it (scribe leave %d)", m.ID, m.RaftAddr, m.ID)
-		case !present(st, m.ID):
+			return 0, false, conflictError(not+"runs an older version; upgrade it first", m.ID, m.RaftAddr)
+		case !told || !isActive(st, m.ID):
+			return 0, false, conflictError(not+"does not respond to the leader; start it, or remove it (scribe leave %d)", m.ID, m.RaftAddr, m.ID)
+		case !isPresent(st, m.ID):
 			wait = true
 		}
 	}
 	return level, wait, nil
 }
 
-func hears(st *raft.Status, id uint64) bool {
+func isActive(st *raft.Status, id uint64) bool {
 	return id == st.ID || slices.ContainsFunc(st.Peers, func(p raft.PeerStatus) bool { return p.ID == id && p.Active })
 }
 
-// NextLevel is the level that a leader raises the cluster to by itself. granted needs no confirmation: it is the newest in a new
-// ledger, and else the one that the leader's directory is marked for, by a confirmation that was cut short.
+// NextLevel returns the level that the leader raises the cluster to automatically. granted needs no
+// confirmation: it is the newest level in a new ledger, and otherwise the one that an interrupted
+// confirmation marked in the leader's directory.
 func (p Policy) NextLevel(st *raft.Status, l Levels, granted uint16) uint16 {
 	understood := l.Understood(st.Members)
 	if p.AutoConfirm && understood > st.Members.Level {
@@ -90,10 +93,10 @@ func (p Policy) NextLevel(st *raft.Status, l Levels, granted uint16) uint16 {
 			return level
 		}
 	}
-	return min(understood, max(st.Members.Level, lastUnasked, granted))
+	return min(understood, max(st.Members.Level, maxAutoLevel, granted))
 }
 
-// Upgrade says how far the cluster is on its way to the newest level that a member understands.
+// Upgrade returns the cluster's progress towards the highest level that any member supports.
 func (l Levels) Upgrade(members raft.Membership) nodeapi.Upgrade {
 	below := func(level uint16) (ids []uint64) {
 		for _, m := range members.Members {
@@ -103,7 +106,7 @@ func (l Levels) Upgrade(members raft.Membership) nodeapi.Upgrade {
 		}
 		return ids
 	}
-	u := nodeapi.Upgrade{State: nodeapi.UpgradeDone, Target: l.newest(members)}
+	u := nodeapi.Upgrade{State: nodeapi.UpgradeDone, Target: l.highestLevel(members)}
 	if u.Target == members.Level {
 		return u
 	}
@@ -118,7 +121,7 @@ func (l Levels) Upgrade(members raft.Membership) nodeapi.Upgrade {
 
 const unknownFeature = "what a newer version adds"
 
-// featureOf names what a level brings, for operators.
+// featureOf describes, for operators, the feature that a level enables.
 func featureOf(level uint16) string {
 	switch level {
 	case 1:

@@ -11,16 +11,17 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// Plan is what a recovery will do, and what whoever decides on it should know.
+// A Plan describes what a recovery will do and what the operator should know.
 type Plan struct {
-	// Nothing is to be done: the directory is what was asked for already.
+	// Nothing indicates that the directory is already in the requested state.
 	Nothing bool
-	// ClusterID names the new cluster.
+	// ClusterID is the ID of the new cluster.
 	ClusterID string
-	// Alone says that the node becomes the only member; else all members stay, at the addresses in Members.
+	// Alone indicates that the node becomes the only member. Otherwise all members stay, at the
+	// addresses in Members.
 	Alone   bool
 	Members []bootstrap.Founder
-	// Lost are the members that the new cluster does not have.
+	// Lost are the members that are not in the new cluster.
 	Lost  []raft.Member
 	Notes []string
 
@@ -28,19 +29,20 @@ type Plan struct {
 	moved []identity.MovedMember
 }
 
-// makePlan decides what becomes of a survivor. With members, which are sorted and have this node among them, it is about
-// new addresses, unless this node is the only one of them. fresh names the cluster of a node that is left alone. It does no
-// I/O. The error is a *identity.RefusedError without a directory.
+// makePlan plans a survivor's recovery without I/O. members must be sorted; if it lists other nodes
+// besides this one, the plan changes addresses. fresh is the cluster ID for a node that is left
+// alone. Errors are *identity.RefusedError with an empty Dir.
 func makePlan(s *Survivor, members []bootstrap.Founder, fresh raft.ClusterID) (*Plan, error) {
 	self := slices.IndexFunc(members, func(f bootstrap.Founder) bool { return f.NodeID == s.Identity.NodeID })
 	switch {
 	case len(members) > 0 && self < 0:
-		return nil, refused("it is node %d's, and the members %s are without that; give the list of all members", s.Identity.NodeID,
+		return nil, refusedError("it belongs to node %d, which is not among the members %s; list all members", s.Identity.NodeID,
 			bootstrap.List(members))
 	case s.Last == 0:
-		return nil, refused("it holds nothing of the ledger yet; recover another member, or start this node as it was meant to")
+		return nil, refusedError("it holds no ledger data yet; recover another member, or start this node normally")
 	case s.Identity.Unfinished() && len(members) > 1:
-		return nil, refused("its recovery into a cluster of one was cut short; start the node, or finish it without a list of members")
+		return nil, refusedError("its recovery into a single-node cluster was interrupted; start the node, or finish the " +
+			"recovery without a list of members")
 	case len(members) > 1:
 		return planMove(s, members)
 	}
@@ -51,15 +53,15 @@ func makePlan(s *Survivor, members []bootstrap.Founder, fresh raft.ClusterID) (*
 	return planAlone(s, addr, len(members) == 1, fresh)
 }
 
-const originNote = "checkpoints get a new origin and key, unless a node that has the ledger's key is first started with --last-checkpoint: " +
-	"the newest one that anybody was shown"
+const originNote = "checkpoints get a new origin and signing key, unless a node that has the ledger's key " +
+	"is first started with --last-checkpoint set to the newest checkpoint ever served"
 
-func refused(format string, args ...any) error {
+func refusedError(format string, args ...any) error {
 	return &identity.RefusedError{Reason: "it cannot be recovered: " + fmt.Sprintf(format, args...)}
 }
 
-// planAlone makes a cluster of one. All of the log counts: each entry may have been acknowledged by a leader that had it from
-// a majority, and nobody is left to tell.
+// planAlone plans a single-node cluster. The whole log is kept, because a leader may have
+// acknowledged any entry and no member is left to confirm it.
 func planAlone(s *Survivor, addr string, listed bool, fresh raft.ClusterID) (*Plan, error) {
 	id := s.Identity.NodeID
 	p := &Plan{ClusterID: fresh.String(), Alone: true, Members: []bootstrap.Founder{{NodeID: id, RaftAddr: addr}}}
@@ -69,7 +71,7 @@ func planAlone(s *Survivor, addr string, listed bool, fresh raft.ClusterID) (*Pl
 		return p, nil
 	}
 	if s.Last >= raft.MaxIndex || s.Term >= raft.MaxTerm {
-		return nil, refused("no entry can follow entry %d of term %d", s.Last, s.Term)
+		return nil, refusedError("no entry can follow entry %d of term %d", s.Last, s.Term)
 	}
 	switch {
 	case !known:
@@ -78,7 +80,7 @@ func planAlone(s *Survivor, addr string, listed bool, fresh raft.ClusterID) (*Pl
 	case self.Role.Learns():
 		p.Notes = append(p.Notes, fmt.Sprintf("node %d is a %s and had no vote: it may have been behind", id, self.Role))
 	case self.Instance != 0 && self.Instance != uint64(s.Identity.Instance):
-		p.Notes = append(p.Notes, fmt.Sprintf("the members knew node %d with other data than this: it may lack much", id))
+		p.Notes = append(p.Notes, fmt.Sprintf("the members knew node %d with a different data directory: this one may lack many entries", id))
 	}
 	if listed {
 		p.moved = []identity.MovedMember{{NodeID: id, RaftAddr: addr}}
@@ -92,23 +94,24 @@ func planAlone(s *Survivor, addr string, listed bool, fresh raft.ClusterID) (*Pl
 		}
 	}
 	if s.Commit < s.Last {
-		p.Notes = append(p.Notes, fmt.Sprintf("what is in the log behind entry %d may never have been confirmed to anybody: it is kept, so a write "+
-			"whose outcome was unknown may turn out to be there", s.Commit))
+		p.Notes = append(p.Notes, fmt.Sprintf("the log after entry %d may never have been acknowledged; it is kept, so a write with an "+
+			"unknown outcome may take effect", s.Commit))
 	}
 	if len(p.Lost) > 0 {
-		p.Notes = append(p.Notes, fmt.Sprintf("the others may have had more than entry %d of term %d, and that is lost; where another "+
-			"member's directory is left, recover the one whose log ends in the higher term, or in the same one with the higher entry", s.Last, s.LastTerm))
+		p.Notes = append(p.Notes, fmt.Sprintf("the others may have had more than entry %d of term %d, and those entries are lost; if "+
+			"another member's directory survives, recover the one whose log ends in the higher term, "+
+			"or at the higher index in the same term", s.Last, s.LastTerm))
 	}
 	p.Notes = append(p.Notes, originNote)
 	return p, nil
 }
 
-// planMove keeps the members and gives them addresses. The log stays as it is, with every vote: the members elect a leader as
-// ever, whose log holds all that was committed, and record the addresses through it. So each of them may be recovered by
-// itself, and one that is not yet is like one that is down.
+// planMove plans new addresses for the members. The log and votes are unchanged: the members elect
+// a leader as usual, whose log holds all committed entries, and record the addresses through it.
+// Each member can therefore be recovered separately, and until then it appears to be down.
 func planMove(s *Survivor, members []bootstrap.Founder) (*Plan, error) {
 	p := &Plan{ClusterID: recoveredCluster(s.Identity.ClusterID, members).String(), Members: members}
-	if s.Identity.Recovered != nil && slices.Equal(s.Identity.Listed(), members) && s.dials(members) {
+	if s.Identity.Recovered != nil && slices.Equal(s.Identity.Listed(), members) && s.hasAddresses(members) {
 		p.Nothing, p.ClusterID = true, s.Identity.ClusterID
 		return p, nil
 	}
@@ -120,13 +123,13 @@ func planMove(s *Survivor, members []bootstrap.Founder) (*Plan, error) {
 		}
 	}
 	if s.Members.Tally(votes) != raft.VoteWon {
-		return nil, refused("its members are %s, and those of the list are no majority of the voters among them; recover one alone, without "+
-			"a list, and have the others join it with empty directories", idList(s.Members.Members))
+		return nil, refusedError("its members are %s, and the list does not include a majority of the voters; recover one "+
+			"member without a list, and join the others with empty directories", idList(s.Members.Members))
 	}
 	for _, f := range members {
 		m, known := s.Members.Get(f.NodeID)
 		if !known {
-			p.Notes = append(p.Notes, fmt.Sprintf("node %d is no member as far as is known here: that is right if it joined while this node was away",
+			p.Notes = append(p.Notes, fmt.Sprintf("node %d is not a known member, which is expected if it joined while this node was down",
 				f.NodeID))
 		}
 		to := identity.MovedMember{NodeID: f.NodeID, RaftAddr: f.RaftAddr}
@@ -136,22 +139,23 @@ func planMove(s *Survivor, members []bootstrap.Founder) (*Plan, error) {
 		p.moved = append(p.moved, to)
 	}
 	if len(p.Lost) > 0 {
-		p.Notes = append(p.Notes, fmt.Sprintf("the list is without %s, a member still: remove it when the others have a leader", idList(p.Lost)))
+		p.Notes = append(p.Notes, fmt.Sprintf("the list omits %s, still a member: remove it once the others have a leader", idList(p.Lost)))
 	}
-	p.Notes = append(p.Notes, "run this with the same list on the directory of each member: the id of the cluster follows from the list, and must be "+
-		"the same everywhere", originNote)
+	p.Notes = append(p.Notes, "run this with the same list on each member's directory: the cluster id is derived from "+
+		"the list and must be the same everywhere", originNote)
 	return p, nil
 }
 
-// dials says whether the node looks for each of these members at that address already.
-func (s *Survivor) dials(members []bootstrap.Founder) bool {
+// hasAddresses reports whether the node already dials each member at the given address.
+func (s *Survivor) hasAddresses(members []bootstrap.Founder) bool {
 	return !slices.ContainsFunc(s.dialled, func(m raft.Member) bool {
 		return slices.ContainsFunc(members, func(f bootstrap.Founder) bool { return f.NodeID == m.ID && f.RaftAddr != m.RaftAddr })
 	})
 }
 
-// recoveredCluster is the id of the cluster that members make who are given new addresses: the same on each of them, without a
-// word between them, and another one than that of a copy which lives on at the old addresses.
+// recoveredCluster returns the cluster ID for members that get new addresses. Each computes the
+// same ID without communication, and it differs from that of a copy still running at the old
+// addresses.
 func recoveredCluster(before string, members []bootstrap.Founder) raft.ClusterID {
 	sum := sha256.Sum256([]byte("scribe cluster\n" + bootstrap.List(members) + "\nrecovered " + before))
 	return raft.ClusterID(sum[:16])

@@ -15,7 +15,7 @@ const before = "00000000000000000000000000000001"
 
 var fresh = raft.ClusterID{15: 2}
 
-// survivor is node 1 of three, whose log ends at entry 9 of term 2, in term 4.
+// survivor returns node 1 of three, in term 4, whose log ends at entry 9 of term 2.
 func survivor(t *testing.T) *Survivor {
 	t.Helper()
 	members, err := raft.NewMembership(raft.Member{ID: 1, Role: raft.Voter, RaftAddr: "a:1", Instance: 7},
@@ -27,7 +27,8 @@ func survivor(t *testing.T) *Survivor {
 		First: 1, Last: 9, LastTerm: 2, Term: 4, Commit: 9, dialled: members.Members}
 }
 
-// TestAlone: the new cluster has another id, and its configuration a place and a term that no other leader can have used.
+// The new cluster has a new ID, and its configuration has an index and term that no other leader
+// can have used.
 func TestAlone(t *testing.T) {
 	s := survivor(t)
 	p, err := makePlan(s, nil, fresh)
@@ -46,13 +47,13 @@ func TestAlone(t *testing.T) {
 	}
 }
 
-// TestNotes: whoever decides is told what may be missing.
+// The plan's notes describe what may be missing.
 func TestNotes(t *testing.T) {
 	for says, change := range map[string]func(*Survivor){
-		"the others may have had more":        func(*Survivor) {},
-		"may never have been confirmed":       func(s *Survivor) { s.Commit = 8 },
-		"knew node 1 with other data":         func(s *Survivor) { s.Identity.Instance = 8 },
-		"node 4 was removed from the cluster": func(s *Survivor) { s.Identity.NodeID = 4 },
+		"the others may have had more":                func(*Survivor) {},
+		"may never have been acknowledged":            func(s *Survivor) { s.Commit = 8 },
+		"knew node 1 with a different data directory": func(s *Survivor) { s.Identity.Instance = 8 },
+		"node 4 was removed from the cluster":         func(s *Survivor) { s.Identity.NodeID = 4 },
 	} {
 		s := survivor(t)
 		change(s)
@@ -63,7 +64,7 @@ func TestNotes(t *testing.T) {
 	}
 }
 
-// TestMoved: each member that gets the same list comes to the same cluster, which is another one than before.
+// Members given the same list derive the same new cluster ID.
 func TestMoved(t *testing.T) {
 	list := []bootstrap.Founder{{NodeID: 1, RaftAddr: "x:1"}, {NodeID: 2, RaftAddr: "b:1"}, {NodeID: 3, RaftAddr: "z:1"}}
 	clusters := make(map[string]bool)
@@ -85,7 +86,7 @@ func TestMoved(t *testing.T) {
 	}
 }
 
-// TestMovedWithoutAMajority: new addresses for fewer than a majority of the voters are refused, since they could decide nothing.
+// A list without a majority of the voters is rejected, because it could commit nothing.
 func TestMovedWithoutAMajority(t *testing.T) {
 	for second, ok := range map[uint64]bool{2: true, 4: false} {
 		_, err := makePlan(survivor(t), []bootstrap.Founder{{NodeID: 1, RaftAddr: "a:1"}, {NodeID: second, RaftAddr: "b:1"}}, fresh)

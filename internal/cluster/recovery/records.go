@@ -11,22 +11,23 @@ import (
 	"github.com/scribe-ledger/scribe/wal"
 )
 
-// liveRecords says which records of a log still count. A log is only appended to: when a new leader has another entry at an index,
-// that entry is a new record, and the older records of this index and of all behind it are void (Raft §5.3). Records are told
-// apart by their ordinal, their place among all records of entries from the beginning of the log.
+// liveRecords tracks which log records are current. The log is append-only: when a new leader
+// overwrites an index, the new record supersedes the older records for that and all later indexes
+// (Raft §5.3). A record is identified by its ordinal, its position among all entry records.
 type liveRecords struct {
 	owner   wal.Owner
-	first   uint64       // the index that records[0] is of
-	records []int        // by index: the ordinal of the record that counts
-	members []raft.Entry // the configurations among the entries that count
+	first   uint64       // the index of records[0]
+	records []int        // ordinal of the current record, by index
+	members []raft.Entry // the current configuration entries
 }
 
-// read reads the whole log. Damage in it is an error: what it holds cannot be told from what was lost.
-func (l *liveRecords) read(fsys vfs.FS, dir string) (*wal.Inspection, error) {
+// readLog reads the whole log. Corruption is an error, because it is impossible to tell what was
+// lost.
+func (l *liveRecords) readLog(fsys vfs.FS, dir string) (*wal.Inspection, error) {
 	ordinal := 0
 	visit := func(r *wal.Record) error {
 		if len(l.records) == 0 || r.Index < l.first || r.Index > l.first+uint64(len(l.records)) {
-			l.first, l.records = r.Index, nil // the log begins, or begins anew behind a snapshot
+			l.first, l.records = r.Index, nil // the log starts, or restarts after a snapshot
 		}
 		l.records = append(l.records[:r.Index-l.first], ordinal)
 		l.members = slices.DeleteFunc(l.members, func(e raft.Entry) bool { return e.Index >= r.Index })
@@ -36,7 +37,7 @@ func (l *liveRecords) read(fsys vfs.FS, dir string) (*wal.Inspection, error) {
 		ordinal++
 		return nil
 	}
-	in, err := l.inspect(fsys, dir, visit)
+	in, err := l.inspectLog(fsys, dir, visit)
 	if err != nil {
 		return nil, err
 	}
@@ -45,25 +46,25 @@ func (l *liveRecords) read(fsys vfs.FS, dir string) (*wal.Inspection, error) {
 		if f.Err != nil {
 			return nil, f.Err
 		}
-		return nil, &vfs.CorruptError{File: f.File, Offset: f.Offset, Reason: f.Reason + "; scribe fsck says what is lost; recover another " +
+		return nil, &vfs.CorruptError{File: f.File, Offset: f.Offset, Reason: f.Reason + "; run scribe fsck to see what is lost; recover another " +
 			"member, or restore the ledger from its archive"}
 	}
 	if len(in.Files) == 0 {
-		return nil, refused("its log, the folder %s, has no file", identity.LogDir)
+		return nil, refusedError("its log directory %s is empty", identity.LogDir)
 	}
 	if in.Owner != l.owner {
-		return nil, refused("its log is that of %s, and its %s says %s", in.Owner, identity.FileName, l.owner)
+		return nil, refusedError("its log belongs to %s, but its %s says %s", in.Owner, identity.FileName, l.owner)
 	}
 	return in, nil
 }
 
-// visit shows the entries of the log in the order in which they were written, those that do not count any more too.
-func (l *liveRecords) visit(fsys vfs.FS, dir string, visit func(*wal.Record) error) error {
-	_, err := l.inspect(fsys, dir, visit)
+// visitEntries calls visit for every entry record in write order, including superseded ones.
+func (l *liveRecords) visitEntries(fsys vfs.FS, dir string, visit func(*wal.Record) error) error {
+	_, err := l.inspectLog(fsys, dir, visit)
 	return err
 }
 
-func (l *liveRecords) inspect(fsys vfs.FS, dir string, visit func(*wal.Record) error) (*wal.Inspection, error) {
+func (l *liveRecords) inspectLog(fsys vfs.FS, dir string, visit func(*wal.Record) error) (*wal.Inspection, error) {
 	in, err := wal.Inspect(wal.InspectOptions{FS: fsys, Dir: path.Join(dir, identity.LogDir), Owner: &l.owner, Visit: func(r *wal.Record) error {
 		if r.Type != "entry" || r.Torn {
 			return nil
@@ -76,7 +77,7 @@ func (l *liveRecords) inspect(fsys vfs.FS, dir string, visit func(*wal.Record) e
 	return in, nil
 }
 
-// counts says whether the record with an ordinal holds the entry of its index.
-func (l *liveRecords) counts(index uint64, ordinal int) bool {
+// isLive reports whether the record with that ordinal is the current one for its index.
+func (l *liveRecords) isLive(index uint64, ordinal int) bool {
 	return index >= l.first && index-l.first < uint64(len(l.records)) && l.records[index-l.first] == ordinal
 }

@@ -14,29 +14,31 @@ import (
 	"github.com/scribe-ledger/scribe/wal"
 )
 
-// Options say what is to be recovered.
+// Options describes a recovery.
 type Options struct {
 	FS  vfs.FS
 	Dir string
-	// Members are those that stay, at the addresses that they have now. Empty: only the node of this directory is left.
+	// Members are the remaining members at their current addresses. If empty, only this directory's
+	// node remains.
 	Members []bootstrap.Founder
-	// FromCopy says that the directory was put back from a copy. Then the only member of a cluster is recovered, too: it may have signed
-	// entries that the copy lacks.
+	// FromCopy indicates that the directory was restored from an old copy. Then even a cluster's
+	// only member is recovered, because it may have signed entries that the copy lacks.
 	FromCopy bool
 }
 
-// Recovery is a directory that is locked, was read and can be recovered.
+// A Recovery is a locked directory with a recovery plan.
 type Recovery struct {
 	Survivor *Survivor
 	Plan     *Plan
 
 	opts Options
-	id   *identity.Record // as it stands in the file; Survivor has it as it was found
+	id   *identity.Record // the file's current content; Survivor holds the original
 	lock io.Closer
 }
 
-// Prepare locks a directory, reads all that a recovery goes by, and plans it. But for the lock it changes nothing. The
-// caller closes what it returns. Errors: *identity.RefusedError, *vfs.CorruptError, vfs.ErrLocked, and the file system's.
+// Prepare locks and reads a directory and plans its recovery. It changes only the lock file. The
+// caller must close the result. It returns *identity.RefusedError, *vfs.CorruptError, vfs.ErrLocked
+// or a file system error.
 func Prepare(opts Options) (_ *Recovery, err error) {
 	r := &Recovery{opts: opts}
 	defer func() {
@@ -48,13 +50,14 @@ func Prepare(opts Options) (_ *Recovery, err error) {
 			err = errors.Join(err, r.Close())
 		}
 	}()
-	if _, err := readRecoverable(opts.FS, opts.Dir); err != nil { // else a lock's file would be made in a directory that is none
+	// avoid creating a lock file in an unrelated directory
+	if _, err := readRecoverable(opts.FS, opts.Dir); err != nil {
 		return nil, err
 	}
 	if r.lock, err = opts.FS.Lock(path.Join(opts.Dir, identity.LockName)); err != nil {
 		return nil, err
 	}
-	if r.Survivor, err = look(opts.FS, opts.Dir); err != nil {
+	if r.Survivor, err = loadSurvivor(opts.FS, opts.Dir); err != nil {
 		return nil, err
 	}
 	id := r.Survivor.Identity
@@ -62,27 +65,28 @@ func Prepare(opts Options) (_ *Recovery, err error) {
 	r.Survivor.fromCopy = opts.FromCopy
 	r.Plan, err = makePlan(r.Survivor, bootstrap.NewPlan(opts.Members, merkle.Hash{}).Founders, identity.DrawCluster(identity.SystemRand()))
 	if f := id.Fenced; f != nil && err == nil {
-		r.Plan.Notes = append(r.Plan.Notes, fmt.Sprintf("this node is fenced, and a recovery lifts that: the ledger went on as cluster %s; "+
-			"unless that is lost too, use scribe region failback", f.Cluster))
+		r.Plan.Notes = append(r.Plan.Notes, fmt.Sprintf("this node is fenced, and a recovery lifts the fence: the ledger continued as cluster "+
+			"%s; unless that is lost too, use scribe region failback", f.Cluster))
 	}
 	return r, err
 }
 
-// Do carries the plan out. After an error the directory is as it was, or is finished by the next recovery or start.
+// Do executes the plan. After an error the directory is either unchanged, or the next recovery or
+// start finishes the job.
 func (r *Recovery) Do() error {
 	unfinished := r.id.Unfinished()
 	if r.Plan.Nothing && !unfinished {
 		return nil
 	}
 	if r.Plan.entry == nil && !unfinished {
-		return r.decide()
+		return r.commitIdentity()
 	}
 	log, err := r.openLog()
 	if err != nil {
 		return err
 	}
 	if !unfinished {
-		err = r.decide()
+		err = r.commitIdentity()
 	}
 	if err == nil {
 		err = r.id.FinishRecovery(r.opts.FS, r.opts.Dir, log)
@@ -90,8 +94,8 @@ func (r *Recovery) Do() error {
 	return errors.Join(err, log.Close())
 }
 
-// decide writes the identity that the plan gives the directory.
-func (r *Recovery) decide() error {
+// commitIdentity writes the new identity.
+func (r *Recovery) commitIdentity() error {
 	next := r.id.Recover(r.Plan.ClusterID, r.Plan.moved, r.Plan.entry)
 	if err := next.Write(r.opts.FS, r.opts.Dir); err != nil {
 		return fmt.Errorf("write identity: %w", err)
@@ -100,7 +104,7 @@ func (r *Recovery) decide() error {
 	return nil
 }
 
-// openLog opens the log and makes sure that there is room for the entry, before anything is decided.
+// openLog opens the log and reserves space for the entry before the recovery is committed.
 func (r *Recovery) openLog() (*wal.Log, error) {
 	owner, err := r.id.LogOwner()
 	if err != nil {
@@ -117,13 +121,13 @@ func (r *Recovery) openLog() (*wal.Log, error) {
 	}
 	if log.Room() < wal.BatchBytes([]raft.Entry{{Data: entry.Members}}) {
 		if err := log.Prepare(); err != nil {
-			return nil, errors.Join(fmt.Errorf("make room in the log: %w", err), log.Close())
+			return nil, errors.Join(fmt.Errorf("reserve space in the log: %w", err), log.Close())
 		}
 	}
 	return log, nil
 }
 
-// keepSpares is how many spare log files, which the node uses again, survive that a recovery opens the log.
+// keepSpares is the number of recyclable spare log files that a recovery preserves.
 const keepSpares = 64
 
 // Close unlocks the directory.

@@ -17,9 +17,9 @@ import (
 	"github.com/scribe-ledger/scribe/wal"
 )
 
-// What a recovered node does in a cluster, and what becomes of a power cut, is tested where clusters are: in package node.
+// Package node tests recovered nodes in a cluster, and power loss during a recovery.
 
-// stopped is the directory of a node that was alone, wrote ten entries and was stopped, with the ledger that it had.
+// stopped returns the directory, size and root of a single node that wrote ten entries and stopped.
 func stopped(t *testing.T) (fsys *vfs.Mem, size uint64, root merkle.Hash) {
 	t.Helper()
 	fsys = vfs.NewMem()
@@ -40,7 +40,7 @@ func stopped(t *testing.T) (fsys *vfs.Mem, size uint64, root merkle.Hash) {
 	return fsys, size, root
 }
 
-// contents are the files of a directory and those below it, but for the lock's.
+// contents returns all files below dir, except the lock file.
 func contents(t *testing.T, fsys vfs.FS, dir string) map[string][]byte {
 	t.Helper()
 	out := make(map[string][]byte)
@@ -61,7 +61,7 @@ func contents(t *testing.T, fsys vfs.FS, dir string) map[string][]byte {
 	return out
 }
 
-// TestPrepareChangesNothing, and knows the whole ledger, with what is in the log alone.
+// Prepare changes nothing, and sees the entries that exist only in the log.
 func TestPrepareChangesNothing(t *testing.T) {
 	fsys, size, root := stopped(t)
 	was := contents(t, fsys, "data")
@@ -89,8 +89,8 @@ func TestPrepareChangesNothing(t *testing.T) {
 	}
 }
 
-// TestRefusals: what is no survivor's directory is refused in words that say what it is, and gets no lock's file.
-func TestRefusals(t *testing.T) {
+// An unrecoverable directory is rejected with the reason, and gets no lock file.
+func TestUnrecoverableDirectories(t *testing.T) {
 	fsys, _, _ := stopped(t)
 	note := func(name string) func(t *testing.T, fsys *vfs.Mem) {
 		return func(t *testing.T, fsys *vfs.Mem) {

@@ -20,13 +20,13 @@ import (
 
 const tailSuffix = ".tail"
 
-// history is a member's ledger with all of its log applied.
+// history is a member's ledger with its whole log applied.
 type history struct {
 	*Survivor
 	ledger *ledger.Ledger
 }
 
-func (h history) header(from uint64) (*TailHeader, error) {
+func (h history) buildHeader(from uint64) (*TailHeader, error) {
 	l, id := h.ledger, &h.Identity
 	from = min(from, h.Entries)
 	root, err := l.RootAt(from)
@@ -36,7 +36,7 @@ func (h history) header(from uint64) (*TailHeader, error) {
 	out := &TailHeader{LedgerID: id.LedgerID(), ClusterID: id.ClusterID, NodeID: id.NodeID, Origin: l.Origin(), Reserved: l.Access().Prefix(),
 		LastTerm: h.LastTerm, LastIndex: h.Last, Members: raft.AppendMembership(nil, h.Members),
 		From: from, FromRoot: root.String(), Size: h.Entries, Root: h.Root.String(), Committed: h.Committed}
-	if id.Fenced != nil { // the fence has counted all of the log as committed, so only a signed checkpoint tells
+	if id.Fenced != nil { // fencing marked the whole log committed, so rely on the signed checkpoint
 		out.Committed = 0
 	}
 	if s := l.Signing(); s != nil {
@@ -45,7 +45,7 @@ func (h history) header(from uint64) (*TailHeader, error) {
 	if from == h.Entries {
 		return out, nil
 	}
-	// The proof of a tree's last leaf is the frontier before that leaf, from right to left.
+	// The proof of a tree's last leaf is the frontier before that leaf, in reverse order.
 	proof, err := l.Inclusion(from, from+1)
 	out.Frontier = binary.BigEndian.AppendUint64(nil, from)
 	for _, node := range slices.Backward(proof) {
@@ -54,7 +54,7 @@ func (h history) header(from uint64) (*TailHeader, error) {
 	return out, err
 }
 
-func (h history) write(ctx context.Context, to io.Writer, header *TailHeader) error {
+func (h history) writeTail(ctx context.Context, to io.Writer, header *TailHeader) error {
 	if err := WriteTailHeader(to, header); err != nil {
 		return err
 	}
@@ -74,9 +74,9 @@ func (h history) write(ctx context.Context, to io.Writer, header *TailHeader) er
 	return errors.Join(ctx.Err(), it.Err(), w.Flush())
 }
 
-// open is a TailSource. A goroutine writes until the reader is closed.
-func (h history) open(ctx context.Context, from uint64) (io.ReadCloser, error) {
-	header, err := h.header(from)
+// openTail is a TailSource. A goroutine writes until the reader is closed.
+func (h history) openTail(ctx context.Context, from uint64) (io.ReadCloser, error) {
+	header, err := h.buildHeader(from)
 	if err != nil {
 		return nil, err
 	}
@@ -84,22 +84,22 @@ func (h history) open(ctx context.Context, from uint64) (io.ReadCloser, error) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		w.CloseWithError(h.write(ctx, w, header))
+		w.CloseWithError(h.writeTail(ctx, w, header))
 	}()
-	return closing{r, func() error {
+	return readCloser{r, func() error {
 		err := r.Close()
 		<-done
 		return err
 	}}, nil
 }
 
-// closing is a reader with what ends it.
-type closing struct {
+// readCloser pairs a reader with a close function.
+type readCloser struct {
 	io.Reader
 	close func() error
 }
 
-func (c closing) Close() error { return c.close() }
+func (c readCloser) Close() error { return c.close() }
 
 func savedName(dir, cluster string) string {
 	return path.Join(dir, identity.TailDir, cluster+tailSuffix)
@@ -110,10 +110,11 @@ func openFile(fsys vfs.FS, name string) (io.ReadCloser, error) {
 	if err != nil {
 		return nil, err
 	}
-	return closing{io.NewSectionReader(f, 0, math.MaxInt64), f.Close}, nil
+	return readCloser{io.NewSectionReader(f, 0, math.MaxInt64), f.Close}, nil
 }
 
-// SaveTail makes a file of a tail. The name shows a tail only once that is durable, and was read back whole.
+// SaveTail writes a tail to a file. The file appears under name only after it is durable and
+// verified.
 func SaveTail(fsys vfs.FS, name string, from io.Reader) (h *TailHeader, err error) {
 	tmp := name + ".tmp"
 	if err := fsys.Remove(tmp); err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -16,12 +16,13 @@ import (
 
 const maxDecisionBytes = 1 << 20
 
-// decision is the content of the file FAILBACK.
+// decision is the content of the FAILBACK file.
 type decision struct {
-	Former  string          `json:"former_cluster"`
-	Private bool            `json:"private_store"` // see Options.Private
-	Moved   bool            `json:"moved"`         // the former state is set aside, so a log in the directory is the new one
-	Next    identity.Record `json:"identity"`
+	Former  string `json:"former_cluster"`
+	Private bool   `json:"private_store"` // see RejoinOptions.Private
+	// the old state was moved aside, so any log in the directory is the new one
+	Moved bool            `json:"moved"`
+	Next  identity.Record `json:"identity"`
 }
 
 func (d *decision) write(fsys vfs.FS, dir string) error {
@@ -32,8 +33,9 @@ func (d *decision) write(fsys vfs.FS, dir string) error {
 	return vfs.WriteFileAtomic(fsys, dir, identity.FailbackName, append(b, '\n'))
 }
 
-// successor is the identity of a node that has joined the new cluster, and whose settings may still list the founders of the old one.
-func successor(was *identity.Record, order *RejoinOrder, fenced *identity.Failover) identity.Record {
+// rejoinedIdentity returns the identity of a node that has joined the new cluster, but whose
+// settings may still list the old cluster's initial members.
+func rejoinedIdentity(was *identity.Record, order *RejoinOrder, fenced *identity.Failover) identity.Record {
 	next := identity.Record{Format: max(was.Format, identity.FormatOf(identity.LevelRegions)), NodeID: was.NodeID, ClusterID: order.ClusterID,
 		FirstCluster: was.LedgerID(), Origin: was.Origin, Instance: order.Instance, Founding: []identity.Member{}, Failover: fenced,
 		EarlierFailovers: was.FailOver(fenced, nil).EarlierFailovers}
@@ -48,8 +50,8 @@ func successor(was *identity.Record, order *RejoinOrder, fenced *identity.Failov
 	return next
 }
 
-// FinishRejoin carries out the fail-back that a directory has begun, and returns the folder that has its former state; "" if it has begun
-// none. log has the node's settings for its log.
+// FinishRejoin completes a failback that was started in dir, and returns the directory that holds
+// the previous state, or "" if none was started. log holds the node's WAL options.
 func FinishRejoin(fsys vfs.FS, dir string, log wal.Options) (aside string, err error) {
 	name := path.Join(dir, identity.FailbackName)
 	if _, err := fsys.Stat(name); errors.Is(err, fs.ErrNotExist) || vfs.IsNotDir(err) {
@@ -64,7 +66,7 @@ func FinishRejoin(fsys vfs.FS, dir string, log wal.Options) (aside string, err e
 	if err != nil {
 		return "", err
 	}
-	// The process before may have ended between the file's rename and this sync.
+	// The previous process may have crashed between the rename and this sync.
 	if err := fsys.SyncDir(dir); err != nil {
 		return "", err
 	}
@@ -74,7 +76,7 @@ func FinishRejoin(fsys vfs.FS, dir string, log wal.Options) (aside string, err e
 			return "", err
 		}
 	}
-	if err := beginLog(fsys, dir, &d.Next, log); err != nil {
+	if err := createLog(fsys, dir, &d.Next, log); err != nil {
 		return "", err
 	}
 	if err := d.Next.Write(fsys, dir); err != nil {
@@ -101,17 +103,18 @@ func readDecision(fsys vfs.FS, name string) (*decision, error) {
 	return d, nil
 }
 
-// setAside leaves a data directory of the fenced member in aside. Keys that sign, the place of the object store, and whatever an
-// operator keeps in the directory stay. So does the mark of a protected ledger, which guards the saved tail until the keys are here again.
+// setAside moves the fenced member's state to aside, forming a data directory there. Signing keys,
+// the object store record and the operator's own files stay. So does the protection marker, which
+// guards the saved tail until the access keys are replicated again.
 func (d *decision) setAside(fsys vfs.FS, dir, aside string) error {
 	state := []string{identity.LogDir, identity.SegmentDir, identity.ManifestName, identity.RebuildName,
 		bootstrap.RecordName, "COMMIT", "INSTALL", "incoming", "damaged"}
-	if err := move(fsys, dir, aside, state); err != nil {
+	if err := moveTrees(fsys, dir, aside, state); err != nil {
 		return err
 	}
-	// A node takes even an empty folder of this name for its store.
+	// A node treats even an empty directory of this name as its store.
 	if d.Private && fsys.Rename(path.Join(dir, "cold"), path.Join(aside, "cold")) != nil {
-		if err := move(fsys, dir, aside, []string{"cold"}); err != nil {
+		if err := moveTrees(fsys, dir, aside, []string{"cold"}); err != nil {
 			return err
 		}
 	}
@@ -126,8 +129,9 @@ func (d *decision) setAside(fsys vfs.FS, dir, aside string) error {
 	return d.write(fsys, dir)
 }
 
-// move moves the files of these names, and all files below the folders among them. The folders stay: they may be mount points or links.
-func move(fsys vfs.FS, from, to string, names []string) error {
+// moveTrees moves the named files, and all files below the named directories. The directories stay,
+// because they may be mount points or links.
+func moveTrees(fsys vfs.FS, from, to string, names []string) error {
 	if err := fsys.MkdirAll(to); err != nil {
 		return err
 	}
@@ -140,7 +144,7 @@ func move(fsys vfs.FS, from, to string, names []string) error {
 		case err == nil && info.IsDir:
 			var below []string
 			if below, err = fsys.List(old); err == nil {
-				err = move(fsys, old, next, below)
+				err = moveTrees(fsys, old, next, below)
 			}
 		case err == nil:
 			err = moveFile(fsys, old, next)
@@ -155,9 +159,9 @@ func move(fsys vfs.FS, from, to string, names []string) error {
 	return fsys.SyncDir(from)
 }
 
-// moveFile renames a file, or copies one that cannot be renamed, as that of a log on a disk of its own.
+// moveFile renames a file, or copies it if that fails, as for a log on a separate disk.
 func moveFile(fsys vfs.FS, old, next string) error {
-	// A crash may have left both names, and then a rename would do nothing.
+	// A crash may have left both names, in which case a rename would do nothing.
 	if err := fsys.Remove(next); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -180,8 +184,8 @@ func moveFile(fsys vfs.FS, old, next string) error {
 	return fsys.Remove(old)
 }
 
-// beginLog makes an empty log. A node refuses an identity beside none.
-func beginLog(fsys vfs.FS, dir string, id *identity.Record, opts wal.Options) (err error) {
+// createLog creates an empty log. A node rejects an identity without one.
+func createLog(fsys vfs.FS, dir string, id *identity.Record, opts wal.Options) (err error) {
 	opts.FS, opts.Dir = fsys, path.Join(dir, identity.LogDir)
 	if opts.Owner, err = id.LogOwner(); err != nil {
 		return err
@@ -190,8 +194,8 @@ func beginLog(fsys vfs.FS, dir string, id *identity.Record, opts wal.Options) (e
 	if err != nil {
 		return err
 	}
-	if log.Room() == 0 { // on a full disk a log opens without a file
-		err = errors.Join(errors.New("the first file of the new log could not be made"), log.Prepare())
+	if log.Room() == 0 { // on a full disk, a log opens without a file
+		err = errors.Join(errors.New("cannot create the first file of the new log"), log.Prepare())
 	}
 	return errors.Join(err, log.Close())
 }

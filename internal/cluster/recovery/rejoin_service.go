@@ -19,7 +19,7 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// RejoinState is the answer of GET /v1/admin/failback.
+// RejoinState is the response to GET /v1/admin/failback.
 type RejoinState struct {
 	NodeID    uint64             `json:"node_id"`
 	ClusterID string             `json:"cluster_id"`
@@ -27,45 +27,49 @@ type RejoinState struct {
 	Reserved  string             `json:"reserved_prefix,omitempty"`
 	Failover  *identity.Failover `json:"failover,omitempty"`
 	Fenced    *identity.Failover `json:"fenced,omitempty"`
-	Instance  identity.Instance  `json:"instance,omitempty"` // with which a fenced member would return
-	Tails     []string           `json:"tails,omitempty"`    // the clusters of which a tail is saved
+	// the instance ID with which a fenced member would rejoin
+	Instance identity.Instance `json:"instance,omitempty"`
+	Tails    []string          `json:"tails,omitempty"` // the clusters for which a tail is saved
 }
 
-// RejoinOrder is the body of POST /v1/admin/failback: the new cluster has made this member a learner.
+// RejoinOrder is the body of POST /v1/admin/failback, sent after the new cluster has added this
+// member as a learner.
 type RejoinOrder struct {
 	ClusterID string            `json:"cluster_id"`
 	Instance  identity.Instance `json:"instance"`
 	Members   []identity.Member `json:"members"`
-	// From and FromRoot are a size and a root that the new cluster's ledger has had. All behind them is saved.
+	// From and FromRoot are a past size and root of the new cluster's ledger. All later entries are
+	// saved.
 	From     uint64 `json:"from"`
 	FromRoot string `json:"from_root"`
 }
 
-// RejoinOptions are what a Service needs of its node.
+// RejoinOptions is a RejoinService's interface to its node.
 type RejoinOptions struct {
 	FS      vfs.FS
 	Dir     string
-	Private bool           // the object store is the folder in Dir, and is set aside with the state
-	Ledger  *ledger.Ledger // which has all of the log applied once Status says that the member is fenced
+	Private bool           // the object store is inside Dir and is moved aside with the state
+	Ledger  *ledger.Ledger // has the whole log applied once Status reports the member as fenced
 	Status  func() nodeapi.Status
 	// LogEnd returns the log's last entry and configuration.
 	LogEnd func() (index, term uint64, members raft.Membership, err error)
 }
 
-// RejoinService answers for one life of a node. It is safe for concurrent use.
+// RejoinService serves failback requests for one open node. It is safe for concurrent use.
 type RejoinService struct {
 	opts     RejoinOptions
 	instance identity.Instance
-	deciding sync.Mutex // held while an order is made durable
+	deciding sync.Mutex // held while an order is persisted
 	begun    chan struct{}
 }
 
-// NewRejoinService returns a service that holds nothing that needs closing.
+// NewRejoinService returns a new service. It does not need to be closed.
 func NewRejoinService(opts RejoinOptions) *RejoinService {
 	return &RejoinService{opts: opts, instance: identity.DrawInstance(identity.SystemRand()), begun: make(chan struct{})}
 }
 
-// Begun is closed once an order is durable. The owner then closes the node, calls Finish, and opens it again.
+// Begun returns a channel that is closed once an order is durable. The owner then closes the node,
+// calls FinishRejoin and reopens it.
 func (s *RejoinService) Begun() <-chan struct{} { return s.begun }
 
 func (s *RejoinService) hasBegun() bool {
@@ -77,11 +81,11 @@ func (s *RejoinService) hasBegun() bool {
 	}
 }
 
-func conflict(format string, args ...any) error {
+func conflictError(format string, args ...any) error {
 	return &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: fmt.Sprintf(format, args...)}
 }
 
-// State returns the member's State in JSON.
+// State returns the member's RejoinState as JSON.
 func (s *RejoinService) State() ([]byte, error) {
 	st := s.opts.Status()
 	out := RejoinState{NodeID: st.NodeID, ClusterID: st.ClusterID, LedgerID: st.LedgerID, Reserved: s.opts.Ledger.Access().Prefix(),
@@ -101,27 +105,28 @@ func (s *RejoinService) State() ([]byte, error) {
 	return json.Marshal(out)
 }
 
-// Tail opens what this member has of a former cluster's history. Errors: *nodeapi.ChangeError, and the disk's.
+// Tail opens this member's tail of a former cluster. It returns *nodeapi.ChangeError or a disk
+// error.
 func (s *RejoinService) Tail(ctx context.Context, cluster string, from uint64) (io.ReadCloser, error) {
 	if _, err := raft.ParseClusterID(cluster); err != nil {
-		return nil, &nodeapi.ChangeError{Problem: nodeapi.Invalid, Reason: "a cluster's id has 32 hex digits"}
+		return nil, &nodeapi.ChangeError{Problem: nodeapi.Invalid, Reason: "a cluster id has 32 hex digits"}
 	}
 	st := s.opts.Status()
 	if st.Fenced == nil || st.ClusterID != cluster || s.hasBegun() {
 		r, err := openFile(s.opts.FS, savedName(s.opts.Dir, cluster))
 		if errors.Is(err, fs.ErrNotExist) {
-			err = conflict("node %d is no fenced member of cluster %s, and has saved no tail of it", st.NodeID, cluster)
+			err = conflictError("node %d is not a fenced member of cluster %s and has no saved tail of it", st.NodeID, cluster)
 		}
 		return r, err
 	}
-	h, err := s.history()
+	h, err := s.loadHistory()
 	if err != nil {
 		return nil, err
 	}
-	return h.open(ctx, from)
+	return h.openTail(ctx, from)
 }
 
-func (s *RejoinService) history() (history, error) {
+func (s *RejoinService) loadHistory() (history, error) {
 	id, err := identity.Read(s.opts.FS, s.opts.Dir)
 	if id == nil {
 		return history{}, cmp.Or(err, fmt.Errorf("%s: %w", identity.FileName, fs.ErrNotExist))
@@ -132,11 +137,12 @@ func (s *RejoinService) history() (history, error) {
 	return h, err
 }
 
-// Begin takes an Order in JSON, and returns once tail and order are durable. To ask twice does no harm. Errors as for Tail.
+// Begin accepts a RejoinOrder in JSON and returns once the tail and the order are durable. It is
+// idempotent. Errors are as for Tail.
 func (s *RejoinService) Begin(ctx context.Context, body []byte) error {
 	var order RejoinOrder
 	if err := json.Unmarshal(body, &order); err != nil || len(order.Members) == 0 || len(order.Members) > raft.MaxMembers {
-		return &nodeapi.ChangeError{Problem: nodeapi.Invalid, Reason: "the body is no order to return; scribe region failback makes one"}
+		return &nodeapi.ChangeError{Problem: nodeapi.Invalid, Reason: "invalid failback request; use scribe region failback"}
 	}
 	s.deciding.Lock()
 	defer s.deciding.Unlock()
@@ -145,32 +151,32 @@ func (s *RejoinService) Begin(ctx context.Context, body []byte) error {
 	case st.Fenced == nil && st.ClusterID == order.ClusterID:
 		return nil
 	case st.Fenced == nil:
-		return conflict("node %d is not fenced, and keeps its state", st.NodeID)
+		return conflictError("node %d is not fenced, and keeps its state", st.NodeID)
 	case st.Fenced.Cluster != order.ClusterID:
-		return conflict("node %d was fenced by cluster %s, and returns to no other", st.NodeID, st.Fenced.Cluster)
+		return conflictError("node %d was fenced by cluster %s and can rejoin only that cluster", st.NodeID, st.Fenced.Cluster)
 	case order.Instance != s.instance:
-		return conflict("node %d has started again since it was asked; repeat scribe region failback", st.NodeID)
+		return conflictError("node %d has restarted since it was queried; repeat scribe region failback", st.NodeID)
 	case s.hasBegun():
 		return nil
 	}
-	h, err := s.history()
+	h, err := s.loadHistory()
 	if err != nil {
 		return err
 	}
-	return s.decide(ctx, h, &order, st.Fenced)
+	return s.commitOrder(ctx, h, &order, st.Fenced)
 }
 
-func (s *RejoinService) decide(ctx context.Context, h history, order *RejoinOrder, fenced *identity.Failover) error {
+func (s *RejoinService) commitOrder(ctx context.Context, h history, order *RejoinOrder, fenced *identity.Failover) error {
 	fsys, dir, was := s.opts.FS, s.opts.Dir, &h.Identity
-	if header, err := h.header(order.From); err != nil {
+	if header, err := h.buildHeader(order.From); err != nil {
 		return err
 	} else if header.From != order.From || header.FromRoot != order.FromRoot {
-		return conflict("the first %d entries of node %d are not those of the new cluster, so its tail would lack some", order.From, was.NodeID)
+		return conflictError("the first %d entries of node %d differ from the new cluster's, so its tail would be incomplete", order.From, was.NodeID)
 	}
 	if err := fsys.MkdirAll(path.Join(dir, identity.TailDir)); err != nil {
 		return err
 	}
-	r, err := h.open(ctx, order.From)
+	r, err := h.openTail(ctx, order.From)
 	if err != nil {
 		return err
 	}
@@ -178,7 +184,7 @@ func (s *RejoinService) decide(ctx context.Context, h history, order *RejoinOrde
 	if _, err := SaveTail(fsys, savedName(dir, was.ClusterID), r); err != nil {
 		return fmt.Errorf("save the tail: %w", err)
 	}
-	d := decision{Former: was.ClusterID, Private: s.opts.Private, Next: successor(was, order, fenced)}
+	d := decision{Former: was.ClusterID, Private: s.opts.Private, Next: rejoinedIdentity(was, order, fenced)}
 	if err := d.write(fsys, dir); err != nil {
 		return err
 	}

@@ -11,16 +11,16 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// StoredLedger is a tail that no node serves.
+// StoredLedger is a tail source that needs no running node.
 type StoredLedger struct {
 	Source TailSource
-	From   *uint64 // where the tail is known to begin; nil for a member that has not learnt of a fail-over
+	From   *uint64 // the tail's known start; nil if the member has not learned of a failover
 	Close  func() error
 }
 
-// OpenStoredLedger opens the file of a tail, or the data directory of a stopped member, which stays locked until Close. present is the
-// cluster that has gone on, if that is known. Only a member of it gives the tail that it saved when it returned: any other has been
-// lost again since, and gives its own history.
+// OpenStoredLedger opens a tail file or a stopped member's data directory, which stays locked until
+// Close. present is the surviving cluster, if known. Only a member of that cluster yields the tail
+// that it saved on rejoining. Any other has been lost again since, and yields its own history.
 func OpenStoredLedger(fsys vfs.FS, name, present string) (*StoredLedger, error) {
 	info, err := fsys.Stat(name)
 	if err != nil {
@@ -35,7 +35,7 @@ func OpenStoredLedger(fsys vfs.FS, name, present string) (*StoredLedger, error) 
 		return nil, err
 	}
 	if id == nil {
-		return nil, fmt.Errorf("it is no data directory: it has no %s file", identity.FileName)
+		return nil, fmt.Errorf("not a data directory: it has no %s file", identity.FileName)
 	}
 	switch _, err := fsys.Stat(path.Join(name, identity.FailbackName)); {
 	case id.Fenced != nil && err == nil:
@@ -60,7 +60,7 @@ func openStopped(fsys vfs.FS, dir string, id *identity.Record) (*StoredLedger, e
 	if h.Survivor, h.ledger, err = Replay(fsys, dir); err != nil {
 		return nil, errors.Join(err, lock.Close())
 	}
-	s := &StoredLedger{Source: h.open, Close: func() error { return errors.Join(h.ledger.Close(), lock.Close()) }}
+	s := &StoredLedger{Source: h.openTail, Close: func() error { return errors.Join(h.ledger.Close(), lock.Close()) }}
 	if id.Fenced != nil {
 		s.From = &id.Fenced.Size
 	}

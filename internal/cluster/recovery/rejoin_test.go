@@ -34,10 +34,11 @@ func put(key string) *command.Write {
 	return &command.Write{Ops: []command.Op{{Op: tlog.OpPut, Key: []byte(key), Value: []byte(key)}}}
 }
 
-// lostKeys are behind the three entries that both sides have: one in a segment, one in the log, and one not known to be committed.
+// lostKeys follow the three shared entries: one in a segment, one in the log, and one not known to
+// be committed.
 const lostKeys = "sealed logged unconfirmed"
 
-// fenced makes the directory of a fenced member.
+// fenced creates the directory of a fenced member.
 func fenced(t *testing.T) (*vfs.Mem, nodeapi.Status) {
 	mem := vfs.NewMem()
 	n, err := node.Open(options(mem))
@@ -109,7 +110,8 @@ func wantTail(t *testing.T, fsys vfs.FS, dir string) {
 	}
 }
 
-// TestPowerCutAnywhere: the tail can be read at every moment, and a start leads to the fenced member or to an empty new one.
+// After power loss at any point, the tail is readable and a start yields either the fenced member
+// or an empty new one.
 func TestPowerCutAnywhere(t *testing.T) {
 	mem, st := fenced(t)
 	var crashes []*vfs.Mem
@@ -145,7 +147,7 @@ func TestPowerCutAnywhere(t *testing.T) {
 	}
 }
 
-func TestRefusedOrders(t *testing.T) {
+func TestRejectedOrders(t *testing.T) {
 	mem, st := fenced(t)
 	for name, edit := range map[string]func(*RejoinOrder, *nodeapi.Status){
 		"not fenced":       func(_ *RejoinOrder, st *nodeapi.Status) { st.Fenced = nil },

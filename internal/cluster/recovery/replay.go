@@ -16,22 +16,22 @@ import (
 	"github.com/scribe-ledger/scribe/wal"
 )
 
-// replayBatch is how many entries are applied at a time.
+// replayBatch is the number of entries applied at a time.
 const replayBatch = 512
 
-// Replay returns a member's ledger with all of its log applied, committed or not, and changes nothing in the directory. The caller
-// has locked the directory, and closes the ledger.
+// Replay returns a member's ledger with its whole log applied, committed or not, without changing
+// the directory. The caller must hold the directory's lock and close the ledger.
 func Replay(fsys vfs.FS, dir string) (*Survivor, *ledger.Ledger, error) {
-	s, err := describe(fsys, dir)
+	s, err := readMetadata(fsys, dir)
 	if refusal, ok := errors.AsType[*identity.RefusedError](err); ok {
 		refusal.Dir = dir
 	}
 	if err != nil {
 		return nil, nil, err
 	}
-	l, err := s.replay(fsys, dir)
+	l, err := s.replayLog(fsys, dir)
 	if err == nil && s.Unread != "" {
-		err = errors.New("the log cannot be applied: " + s.Unread + "; ask the running node while it reaches the store")
+		err = errors.New("the log cannot be applied: " + s.Unread + "; query the running node while it can reach the store")
 	}
 	if err != nil && l != nil {
 		return nil, nil, errors.Join(err, l.Close())
@@ -39,12 +39,12 @@ func Replay(fsys vfs.FS, dir string) (*Survivor, *ledger.Ledger, error) {
 	return s, l, err
 }
 
-// replay computes the ledger with all of the log applied, as the node would after a recovery, in memory. So it is known before
-// anything is changed that the log can be applied. The caller closes a ledger that is not nil, also after an error.
-func (s *Survivor) replay(fsys vfs.FS, dir string) (*ledger.Ledger, error) {
-	l, err := ledger.Open(ledger.Options{FS: unchanged{fsys}, Dir: dir, ClusterID: s.Identity.LedgerID(), Origin: s.Identity.Origin, Cold: unasked{}, Manual: true})
-	if isCold(err) || errors.Is(err, errUnchanged) || errors.Is(err, errUnasked) {
-		s.Unread = "a segment's meta tail is in the object store alone"
+// replayLog applies the whole log in memory, as the node would after a recovery, to prove that this
+// works before anything is changed. The caller must close a non-nil ledger, even after an error.
+func (s *Survivor) replayLog(fsys vfs.FS, dir string) (*ledger.Ledger, error) {
+	l, err := ledger.Open(ledger.Options{FS: readOnlyFS{fsys}, Dir: dir, ClusterID: s.Identity.LedgerID(), Origin: s.Identity.Origin, Cold: offlineStore{}, Manual: true})
+	if isCold(err) || errors.Is(err, errReadOnly) || errors.Is(err, errStoreOffline) {
+		s.Unread = "a segment's meta tail is only in the object store"
 		return nil, nil
 	}
 	if err != nil {
@@ -62,10 +62,10 @@ func (s *Survivor) replay(fsys vfs.FS, dir string) (*ledger.Ledger, error) {
 		return err
 	}
 	ordinal := 0
-	err = live.visit(fsys, dir, func(r *wal.Record) error {
+	err = live.visitEntries(fsys, dir, func(r *wal.Record) error {
 		n := ordinal
 		ordinal++
-		if r.Index <= applied || !live.counts(r.Index, n) || r.Kind != raft.EntryNormal {
+		if r.Index <= applied || !live.isLive(r.Index, n) || r.Kind != raft.EntryNormal {
 			return nil
 		}
 		if r.Index > s.Commit && len(commands) > 0 && commands[0].Index <= s.Commit {
@@ -73,7 +73,8 @@ func (s *Survivor) replay(fsys vfs.FS, dir string) (*ledger.Ledger, error) {
 				return err
 			}
 		}
-		data := append([]byte(nil), r.Data...) // the ledger keeps it, and r.Data is valid during this call only
+		// the ledger retains data, and r.Data is valid only during this call
+		data := append([]byte(nil), r.Data...)
 		if info, err := command.Describe(data); err == nil && len(info.Ops) > 0 {
 			s.Newest = time.UnixMicro(info.Time).UTC()
 		}
@@ -87,44 +88,45 @@ func (s *Survivor) replay(fsys vfs.FS, dir string) (*ledger.Ledger, error) {
 		err = apply()
 	}
 	if isCold(err) {
-		s.Unread, err = "a write in it depends on a segment that is in the object store alone", nil
+		s.Unread, err = "a write in it depends on a segment that is only in the object store", nil
 	}
 	s.Entries, s.Root = l.Root()
 	return l, err
 }
 
-// isCold says that an error is about the object store, not about the directory.
+// isCold reports whether err concerns the object store instead of the directory.
 func isCold(err error) bool { return errors.As(err, new(*ledger.ColdError)) }
 
-// unchanged is a file system for a ledger that is opened to be read only. What an opening ledger removes, makes or syncs as a
-// matter of course is ignored; everything else that would change a file fails.
-type unchanged struct{ vfs.FS }
+// readOnlyFS is a file system for inspecting a ledger. It ignores the routine removals, mkdirs and
+// syncs of opening a ledger, and fails all other writes.
+type readOnlyFS struct{ vfs.FS }
 
-var errUnchanged = errors.New("nothing is written while a directory is only looked at")
+var errReadOnly = errors.New("the directory is opened read-only")
 
-func (unchanged) Create(string) (vfs.File, error) { return nil, errUnchanged }
-func (unchanged) OpenRW(string) (vfs.File, error) { return nil, errUnchanged }
-func (unchanged) Rename(string, string) error     { return errUnchanged }
-func (unchanged) Link(string, string) error       { return errUnchanged }
-func (unchanged) Remove(string) error             { return nil }
-func (unchanged) MkdirAll(string) error           { return nil }
-func (unchanged) SyncDir(string) error            { return nil }
+func (readOnlyFS) Create(string) (vfs.File, error) { return nil, errReadOnly }
+func (readOnlyFS) OpenRW(string) (vfs.File, error) { return nil, errReadOnly }
+func (readOnlyFS) Rename(string, string) error     { return errReadOnly }
+func (readOnlyFS) Link(string, string) error       { return errReadOnly }
+func (readOnlyFS) Remove(string) error             { return nil }
+func (readOnlyFS) MkdirAll(string) error           { return nil }
+func (readOnlyFS) SyncDir(string) error            { return nil }
 
-// unasked stands for the object store, whose address and keys a recovery does not have. Every read of it fails.
-type unasked struct{}
+// offlineStore replaces the object store, for which a recovery has no address or credentials. Every
+// read fails.
+type offlineStore struct{}
 
-var errUnasked = errors.New("the object store is not asked while a directory is only looked at")
+var errStoreOffline = errors.New("the object store is not available during offline inspection")
 
-func (unasked) Open(o manifest.Object, _ io.ReaderAt) (segfile.Source, error) {
-	return unaskedObject{o}, nil
+func (offlineStore) Open(o manifest.Object, _ io.ReaderAt) (segfile.Source, error) {
+	return offlineObject{o}, nil
 }
 
-func (unasked) Fetch(context.Context, manifest.Object, uint64, uint64) (io.ReadCloser, error) {
-	return nil, errUnasked
+func (offlineStore) Fetch(context.Context, manifest.Object, uint64, uint64) (io.ReadCloser, error) {
+	return nil, errStoreOffline
 }
 
-type unaskedObject struct{ manifest.Object }
+type offlineObject struct{ manifest.Object }
 
-func (unaskedObject) ReadAt([]byte, int64) (int, error) { return 0, errUnasked }
-func (o unaskedObject) Size() int64                     { return int64(o.Bytes) }
-func (o unaskedObject) Name() string                    { return "object " + o.Object.Name }
+func (offlineObject) ReadAt([]byte, int64) (int, error) { return 0, errStoreOffline }
+func (o offlineObject) Size() int64                     { return int64(o.Bytes) }
+func (o offlineObject) Name() string                    { return "object " + o.Object.Name }

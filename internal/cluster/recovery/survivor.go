@@ -15,54 +15,56 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// Survivor is what the directory of a stopped member holds, as far as a recovery goes by it.
+// A Survivor summarizes a stopped member's data directory.
 type Survivor struct {
 	Identity identity.Record
-	RaftAddr string          // at which the others dial the node
-	Members  raft.Membership // the last configuration here, committed or not
+	RaftAddr string          // the address at which other members dial the node
+	Members  raft.Membership // the last configuration, committed or not
 
-	// The log: its entries, the term of the last one and the last term known, and what is known to be committed.
+	// The log's index range, last entry's term, current term and commit index.
 	First, Last, LastTerm, Term, Commit uint64
 
-	// Entries and Root are those of the ledger with all of the log applied, Newest is when the last of them was written.
+	// Entries and Root describe the ledger with the whole log applied. Newest is the time of its
+	// last entry.
 	Entries uint64
 	Root    merkle.Hash
 	Newest  time.Time
-	// Committed is how many of the entries are known to be committed.
+	// Committed is the number of entries known to be committed.
 	Committed uint64
-	// Unread is why the log could be applied in part only: it takes a segment from the object store. Empty: all is applied.
+	// Unread explains why only part of the log was applied: it needs a segment from the object
+	// store. It is empty if all was applied.
 	Unread string
 
-	dialled   []raft.Member // the members, at the addresses at which the node dials them
-	live      *liveRecords  // which records of the log count
-	fileBytes int64         // of the log's last file
+	dialled   []raft.Member // the members, with the addresses that the node dials
+	live      *liveRecords  // the log's current records
+	fileBytes int64         // size of the last log file
 	fromCopy  bool          // see Options.FromCopy
 }
 
-// look reads what a survivor's directory holds, and changes nothing in it. The error says why it cannot be recovered:
-// *identity.RefusedError, *vfs.CorruptError, or the file system's.
-func look(fsys vfs.FS, dir string) (*Survivor, error) {
-	s, err := describe(fsys, dir)
+// loadSurvivor reads a directory without changing it. If it cannot be recovered, the error is
+// *identity.RefusedError, *vfs.CorruptError or a file system error.
+func loadSurvivor(fsys vfs.FS, dir string) (*Survivor, error) {
+	s, err := readMetadata(fsys, dir)
 	if err != nil {
 		return nil, err
 	}
-	l, err := s.replay(fsys, dir)
+	l, err := s.replayLog(fsys, dir)
 	if l != nil {
-		_ = l.Close() // it has written nothing
+		_ = l.Close() // nothing was written
 	}
 	return s, err
 }
 
-// describe is look without what only a replay tells.
-func describe(fsys vfs.FS, dir string) (*Survivor, error) {
+// readMetadata is like loadSurvivor without the replay.
+func readMetadata(fsys vfs.FS, dir string) (*Survivor, error) {
 	id, err := readRecoverable(fsys, dir)
 	if err != nil {
 		return nil, err
 	}
-	if id.Instance == 0 { // founded by a version that drew none
+	if id.Instance == 0 { // created by a version without instance IDs
 		id.Instance = identity.DrawInstance(identity.SystemRand())
 	}
-	_ = id.ReadAgreed(fsys, dir) // nothing needs it where the log says who the members are
+	_ = id.ReadAgreed(fsys, dir) // not needed if the log has the membership
 	s := &Survivor{Identity: *id}
 	state, err := readSealed(fsys, dir)
 	if err != nil {
@@ -73,13 +75,13 @@ func describe(fsys vfs.FS, dir string) (*Survivor, error) {
 		return nil, err
 	}
 	live := &liveRecords{owner: owner}
-	log, err := live.read(fsys, dir)
+	log, err := live.readLog(fsys, dir)
 	if err != nil {
 		return nil, err
 	}
 	if log.First > state.AppliedIndex+1 || log.Last < state.AppliedIndex {
-		return nil, refused("its log has the entries %d to %d, and its segments end at entry %d: they do not belong together; scribe fsck "+
-			"says more", log.First, log.Last, state.AppliedIndex)
+		return nil, refusedError("its log has entries %d to %d, but its segments end at entry %d: they do not match; run "+
+			"scribe fsck for details", log.First, log.Last, state.AppliedIndex)
 	}
 	s.First, s.Last, s.Term, s.Commit = log.First, log.Last, log.Hard.Term, max(log.Hard.Commit, state.AppliedIndex)
 	s.fileBytes = log.Files[len(log.Files)-1].Bytes
@@ -102,11 +104,11 @@ func describe(fsys vfs.FS, dir string) (*Survivor, error) {
 	return s, nil
 }
 
-// readRecoverable returns the identity of a directory that a recovery may begin with.
+// readRecoverable returns a directory's identity, or an error if a recovery cannot start from it.
 func readRecoverable(fsys vfs.FS, dir string) (*identity.Record, error) {
 	names, err := fsys.List(dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, refused("there is no such directory")
+		return nil, refusedError("there is no such directory")
 	}
 	if err != nil {
 		return nil, err
@@ -117,27 +119,26 @@ func readRecoverable(fsys vfs.FS, dir string) (*identity.Record, error) {
 	case err != nil:
 		return nil, err
 	case id == nil && len(names) == 0:
-		return nil, refused("it is empty")
+		return nil, refusedError("it is empty")
 	case id == nil && !has(identity.LogDir) && !has(identity.ManifestName):
-		return nil, refused("it is no data directory: it has no %s file", identity.FileName)
+		return nil, refusedError("it is not a data directory: it has no %s file", identity.FileName)
 	case id == nil:
-		return nil, refused("its %s file is missing; restore that first", identity.FileName)
+		return nil, refusedError("its %s file is missing; restore that first", identity.FileName)
 	case has(identity.FailbackName):
-		return nil, refused("its fail-back was cut short; start the node, which finishes that")
+		return nil, refusedError("its failback was interrupted; start the node to finish it")
 	case !has(identity.LogDir):
-		return nil, refused("its log, the folder %s, is missing; recover another member", identity.LogDir)
+		return nil, refusedError("its log directory %s is missing; recover another member", identity.LogDir)
 	case has(identity.RebuildName):
-		return nil, refused("its state is damaged or has diverged, as the file %s says; recover another member, or restore the "+
+		return nil, refusedError("its state is damaged or has diverged, as the file %s says; recover another member, or restore the "+
 			"ledger from its archive", identity.RebuildName)
 	}
 	if _, ok, err := ledger.ReadInstallation(fsys, dir); err != nil || ok {
-		return nil, errors.Join(err, refused("it was taking over another member's state; start the node, which finishes that, stop it, and "+
-			"recover it then"))
+		return nil, errors.Join(err, refusedError("it was installing a snapshot; start the node to finish that, then stop it and recover it"))
 	}
 	return id, nil
 }
 
-// readSealed returns what the manifest holds; the empty state when nothing was sealed yet.
+// readSealed returns the manifest's state, which is empty if nothing was sealed yet.
 func readSealed(fsys vfs.FS, dir string) (*manifest.State, error) {
 	name := path.Join(dir, identity.ManifestName)
 	b, err := vfs.ReadFile(fsys, name, ledger.MaxSnapshotBytes)
@@ -154,8 +155,8 @@ func readSealed(fsys vfs.FS, dir string) (*manifest.State, error) {
 	return state, nil
 }
 
-// lastConfiguration returns the last configuration that a directory knows: in the log, which counts from when it is appended, in the
-// manifest, or that of the founders.
+// lastConfiguration returns the newest known configuration: from the log, where it takes effect
+// when appended, from the manifest, or the initial one.
 func lastConfiguration(id *identity.Record, state *manifest.State, live *liveRecords) (raft.Membership, error) {
 	switch {
 	case len(live.members) > 0:

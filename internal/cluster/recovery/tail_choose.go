@@ -11,36 +11,38 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// TailSource opens a member's tail from a seq on, or from its end if that comes first. A tail that was saved begins where it begins.
+// A TailSource opens a member's tail at a sequence number, or at its end if that is earlier. A
+// saved tail has a fixed start.
 type TailSource func(ctx context.Context, from uint64) (io.ReadCloser, error)
 
-// TailLedger is the history that has gone on.
+// TailLedger describes the surviving ledger.
 type TailLedger struct {
 	ID, ClusterID string
 	Size          uint64
 	RootAt        func(ctx context.Context, size uint64) (merkle.Hash, error) // for 0 < size <= Size
 }
 
-// FoundTail is a tail whose beginning the ledger has too.
+// A FoundTail is a tail that starts within the surviving ledger's history.
 type FoundTail struct {
 	*TailHeader
 	Source TailSource
 }
 
-// SeekTails finds a beginning of a tail at which both histories have the same root. It tries from first, and then goes back in steps that
-// double: an entry that a survivor had may have been replaced in the lost region.
+// SeekTails finds a start at which both histories have the same root. It tries from, and then goes
+// back in doubling steps, because an entry that a survivor had may have been overwritten in the
+// lost region.
 func SeekTails(ctx context.Context, source TailSource, l TailLedger, from uint64) (FoundTail, error) {
 	from = min(from, l.Size)
 	for step := uint64(16); ; step *= 2 {
-		h, err := peek(ctx, source, from)
+		h, err := peekHeader(ctx, source, from)
 		switch {
 		case err != nil:
 			return FoundTail{}, err
 		case h.LedgerID != l.ID:
-			return FoundTail{}, fmt.Errorf("it is of ledger %q, and this is ledger %s", h.LedgerID, l.ID)
+			return FoundTail{}, fmt.Errorf("it belongs to ledger %q, but this is ledger %s", h.LedgerID, l.ID)
 		case h.ClusterID == l.ClusterID:
-			return FoundTail{}, fmt.Errorf("it is of cluster %s, like the endpoint; name a member of the cluster that has gone on by --endpoint, "+
-				"and one of the former by --from", h.ClusterID)
+			return FoundTail{}, fmt.Errorf("it belongs to cluster %s, as does the endpoint; pass a member of the surviving cluster "+
+				"with --endpoint, and one of the former cluster with --from", h.ClusterID)
 		case h.From == 0:
 			return FoundTail{h, source}, nil
 		case h.From <= l.Size:
@@ -49,13 +51,13 @@ func SeekTails(ctx context.Context, source TailSource, l TailLedger, from uint64
 			}
 		}
 		if h.From > from {
-			return FoundTail{}, fmt.Errorf("it begins at seq %d, and the histories part before that; export it again from an earlier seq", h.From)
+			return FoundTail{}, fmt.Errorf("it starts at seq %d, after the histories diverge; export it again from an earlier seq", h.From)
 		}
 		from = h.From - min(step, h.From)
 	}
 }
 
-func peek(ctx context.Context, source TailSource, from uint64) (*TailHeader, error) {
+func peekHeader(ctx context.Context, source TailSource, from uint64) (*TailHeader, error) {
 	r, err := source(ctx, from)
 	if err != nil {
 		return nil, err
@@ -64,16 +66,17 @@ func peek(ctx context.Context, source TailSource, from uint64) (*TailHeader, err
 	return ReadTailHeader(r)
 }
 
-// NewestTail is the tail that has every committed entry that any of them has: that of the longest log among those that end in the highest
-// term (Raft §5.4.1). The log of a deposed leader may be longer, and lack acknowledged writes. There must be at least one tail.
+// NewestTail returns the tail that contains every committed entry of all tails: the longest log
+// among those that end in the highest term (Raft §5.4.1). A deposed leader's log may be longer yet
+// lack acknowledged writes. tails must not be empty.
 func NewestTail(tails []FoundTail) FoundTail {
 	return slices.MaxFunc(tails, func(a, b FoundTail) int {
 		return cmp.Or(cmp.Compare(a.LastTerm, b.LastTerm), cmp.Compare(a.LastIndex, b.LastIndex), cmp.Compare(a.Committed, b.Committed))
 	})
 }
 
-// UnreachedMembers are the voters whose logs were not seen, if they are enough to have acknowledged a write among themselves; else none. The
-// logs of the survivors were seen at the fail-over.
+// UnreachedMembers returns the voters whose logs were not examined, if they are enough to have
+// committed a write by themselves. The survivors' logs were examined at the failover.
 func UnreachedMembers(tails []FoundTail, survivors []uint64) (voters []uint64) {
 	members, votes := NewestTail(tails).Membership(), map[uint64]bool{}
 	for _, m := range members.Members {

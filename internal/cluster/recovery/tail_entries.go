@@ -34,7 +34,7 @@ func WriteTailEntry(w io.Writer, e *TailEntry) error {
 type TailReader struct {
 	*TailHeader
 	in   *bufio.Reader
-	tree *tlog.Frontier // of all entries before the next one; nil in a tail without entries
+	tree *tlog.Frontier // covers all entries before the next; nil for an empty tail
 }
 
 // NewTailReader reads the header.
@@ -47,48 +47,48 @@ func NewTailReader(in io.Reader) (_ *TailReader, err error) {
 		return r, nil
 	}
 	if r.tree, err = tlog.UnmarshalFrontier(r.Frontier); err != nil || r.tree.Size() != r.From || r.tree.Root().String() != r.FromRoot {
-		return nil, damaged("the frontier is not that of its beginning")
+		return nil, corruptError("the frontier does not match the starting root")
 	}
 	return r, nil
 }
 
-// Next returns an entry that is the caller's to keep, and io.EOF at the end of a tail that is whole.
+// Next returns the next entry, which the caller may keep, or io.EOF at the end of a valid tail.
 func (r *TailReader) Next() (*TailEntry, error) {
 	if r.tree == nil || r.tree.Size() == r.Size {
-		return nil, r.end()
+		return nil, r.verifyEnd()
 	}
-	b, err := take(r.in, 2)
+	b, err := readExactly(r.in, 2)
 	if err == nil {
-		b, err = take(r.in, uint64(binary.BigEndian.Uint16(b)))
+		b, err = readExactly(r.in, uint64(binary.BigEndian.Uint16(b)))
 	}
 	if err != nil {
 		return nil, err
 	}
 	e, seq := new(TailEntry), r.tree.Size()
 	if e.Record, err = tlog.ParseRecord(b); err != nil || e.Seq != seq || e.ValueSize > command.MaxValueBytesLimit {
-		return nil, damaged("entry %d has no valid record", seq)
+		return nil, corruptError("entry %d has no valid record", seq)
 	}
-	if e.Value, err = take(r.in, e.ValueSize); err != nil {
+	if e.Value, err = readExactly(r.in, e.ValueSize); err != nil {
 		return nil, err
 	}
 	if sha256.Sum256(e.Value) != e.ValueHash {
-		return nil, damaged("the value of entry %d fails its hash", seq)
+		return nil, corruptError("the value of entry %d does not match its hash", seq)
 	}
 	r.tree.Append(e.LeafHash())
 	return e, nil
 }
 
-func (r *TailReader) end() error {
+func (r *TailReader) verifyEnd() error {
 	if r.tree != nil && r.tree.Root().String() != r.Root {
-		return damaged("its entries do not lead to the root that it names")
+		return corruptError("its entries do not produce the root in its header")
 	}
 	if _, err := r.in.ReadByte(); err != nil {
 		return err
 	}
-	return damaged("there are bytes behind its last entry")
+	return corruptError("trailing bytes after the last entry")
 }
 
-// CheckTail reads a whole tail.
+// CheckTail reads and verifies a whole tail.
 func CheckTail(in io.Reader) (*TailHeader, error) {
 	r, err := NewTailReader(in)
 	for err == nil {

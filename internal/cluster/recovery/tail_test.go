@@ -65,7 +65,7 @@ func TestRoundTrip(t *testing.T) {
 	})
 }
 
-func TestEveryChangeShows(t *testing.T) {
+func TestTailCorruptionIsDetected(t *testing.T) {
 	good := fileOf(strings.Fields("a b c d e f"), 3)
 	for i := range good {
 		flipped := slices.Clone(good)
@@ -104,7 +104,7 @@ func TestSeekGoesBackToACommonRoot(t *testing.T) {
 	}
 }
 
-func TestWhoseTailCounts(t *testing.T) {
+func TestTailSelection(t *testing.T) {
 	of := func(id, term, index uint64) FoundTail {
 		return FoundTail{TailHeader: &TailHeader{NodeID: id, LastTerm: term, LastIndex: index, Size: index, Members: threeVoters()}}
 	}

@@ -15,7 +15,8 @@ const (
 
 type failer interface{ Fatalf(string, ...any) }
 
-// cluster is monitors around a model of raft, in which a transfer succeeds at once. Node 1 leads first.
+// cluster runs monitors on a model of raft in which transfers succeed immediately. Node 1 leads
+// first.
 type cluster struct {
 	t                    failer
 	members              raft.Membership
@@ -30,7 +31,7 @@ type machine struct {
 	*Monitor
 	cut, sick, slow, lonely bool
 	match, matchTerm        uint64
-	good                    time.Duration // for how long it has been neither cut off, sick nor lonely
+	good                    time.Duration // how long it has been neither cut, sick nor lonely
 	logged                  []string
 }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// The first bytes of the requests that Monitor.Take reads.
+// The first byte of each request that a Monitor handles.
 const (
 	KindNote   = 25
 	KindSurvey = 26
@@ -25,39 +25,41 @@ var errRequest = errors.New("regions: malformed request")
 
 // Checkpoint is the newest signed checkpoint that a member has seen.
 type Checkpoint struct {
-	Seen bool // else there is none
+	Seen bool // false if there is none
 	Size uint64
-	Age  time.Duration // since it arrived
+	Age  time.Duration // time since it arrived
 }
 
-// note is what a member tells the leader of itself. All numbers are big-endian, and durations are nanoseconds:
+// A note is a member's report to the leader. Numbers are big-endian and durations are nanoseconds:
 //
-//	kind u8 = 25 · term u64 · preference u64 · rank u8 · fit u8 · chosen u8 · checkpoint (seen u8 · size u64 · age u64)
+//	kind u8 = 25 · term u64 · preference u64 · rank u8 · fit u8 · chosen u8
+//	· checkpoint (seen u8 · size u64 · age u64)
 type note struct {
 	term       uint64
-	preference uint64 // a hash of its Options.Preferred
-	rank       uint8  // of its region in that list
-	fit        bool   // it could lead
-	chosen     bool   // it has handed over to this term's leader because an operator asked for it
+	preference uint64 // hash of its Options.Preferred
+	rank       uint8  // its region's position in that list
+	fit        bool   // it is able to lead
+	chosen     bool   // it transferred leadership to this term's leader at an operator's request
 	checkpoint Checkpoint
 }
 
-// survey is what the leader tells all members:
+// A survey is the leader's report to all members:
 //
 //	kind u8 = 26 · term u64 · commit u64 · held u64 · count u8
-//	rows (id u64 · instance u64 · match u64 · entries u64 · bytes u64 · age u64 · at least u8 · differs u8 · checkpoint)
+//	rows (id u64 · instance u64 · match u64 · entries u64 · bytes u64 · age u64
+//	      · at least u8 · differs u8 · checkpoint)
 type survey struct {
 	term, commit uint64
-	held         time.Duration // see member.Regions
+	held         time.Duration // see Monitor.holdRemaining
 	rows         []row
 }
 
 // row is one member in a survey.
 type row struct {
 	id, instance uint64
-	match        uint64 // the last committed entry that it has acknowledged to any leader; 0 when unknown
+	match        uint64 // the last committed entry it acknowledged to any leader, or 0 if unknown
 	lag          lag
-	differs      bool // it votes, and prefers other regions than the leader
+	differs      bool // it is a voter whose preferred regions differ from the leader's
 	checkpoint   Checkpoint
 }
 

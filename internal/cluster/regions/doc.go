@@ -1,16 +1,19 @@
-// Package regions measures how far each region is behind, and decides in which of them the leader stands.
+// Package regions measures each region's replication lag and decides in which region the leader
+// should be.
 //
-// Every member has a Monitor, which its raft loop tells of ticks, of committed entries and of other members' requests. Once a
-// second each member sends the leader a note on itself, and the leader sends all a survey of the members. So any member can be asked,
-// and a new leader knows how far a region had come that it cannot reach. A cluster without regions sends and keeps nothing.
+// Every member runs a Monitor, which the raft loop feeds with ticks, committed entries and peer
+// requests. Once a second, each member sends the leader a note about itself, and the leader sends
+// everyone a survey of all members. Any member can therefore report lag, and a new leader knows the
+// progress of a region that it cannot reach. A cluster without regions sends and stores nothing.
 //
 // # Invariants
 //
-//   - The lead only moves to a voter of a lower rank, and each voter takes its rank from its own settings. So it never goes round in a
-//     circle, however the settings differ.
-//   - The lead only moves to a voter that was fit and has kept up for Options.ReturnAfter, without a break, in this term.
-//   - A lag that the leader cannot know in full is marked as a lower bound.
-//   - Requests carry ages and no times, so clocks need not agree.
+//   - Leadership moves only to a voter of lower rank, and each voter derives its rank from its own
+//     settings. Leadership therefore never cycles, even if the settings differ.
+//   - Leadership moves only to a voter that has been healthy and caught up continuously for
+//     Options.ReturnAfter in this term.
+//   - A lag that the leader cannot determine exactly is marked as a lower bound.
+//   - Requests carry ages instead of times, so clocks need not agree.
 //
-// The package is pure: it does no I/O, reads no clock and starts no goroutine.
+// The package performs no I/O, reads no clock and starts no goroutines.
 package regions

@@ -8,33 +8,34 @@ import (
 )
 
 const (
-	// Runs are merged while they last no longer than grain and one part in precision of their age.
+	// Runs are merged while they span at most grain plus one part in precision of their age.
 	grain     = time.Millisecond
 	precision = 32
 	// maxRuns is twice what that precision needs for a century.
 	maxRuns = 4096
 )
 
-// history knows the sizes of the committed entries, and when they were committed. The zero value knows of none.
+// history records the sizes and commit times of entries. The zero value is empty.
 type history struct {
-	runs []run // without gaps, oldest first
+	runs []run // contiguous, oldest first
 }
 
-// run is entries that were committed at about the same time. They count as equally large, and evenly spread.
+// A run is a range of entries committed at about the same time. They are treated as equal in size
+// and evenly spaced.
 type run struct {
-	after, last   uint64 // indexes: the one before the run, and its last
-	before, total uint64 // bytes of the history up to these two
+	after, last   uint64 // the index before the run, and its last index
+	before, total uint64 // cumulative bytes at those two indexes
 	from, to      time.Duration
 }
 
-// lag is the committed entries behind an index.
+// lag describes the committed entries after an index.
 type lag struct {
 	entries, bytes uint64
-	age            time.Duration // of the oldest
+	age            time.Duration // age of the oldest
 	atLeast        bool          // the figures are lower bounds
 }
 
-// add notes entries that were committed now. After a gap, which a snapshot leaves, the history begins anew.
+// add records entries committed at now. A gap, which a snapshot causes, resets the history.
 func (h *history) add(entries []raft.Entry, now time.Duration) {
 	r := run{after: entries[0].Index - 1, last: entries[len(entries)-1].Index, from: now, to: now}
 	if n := len(h.runs); n > 0 && h.runs[n-1].last == r.after {
@@ -47,12 +48,12 @@ func (h *history) add(entries []raft.Entry, now time.Duration) {
 		r.total += uint64(len(entries[i].Data))
 	}
 	if len(h.runs) >= maxRuns {
-		h.thin(now)
+		h.mergeRuns(now)
 	}
 	h.runs = append(h.runs, r)
 }
 
-func (h *history) thin(now time.Duration) {
+func (h *history) mergeRuns(now time.Duration) {
 	kept := h.runs[:1]
 	for _, r := range h.runs[1:] {
 		if k := &kept[len(kept)-1]; r.to-k.from <= grain+(now-r.to)/precision {
@@ -64,7 +65,8 @@ func (h *history) thin(now time.Duration) {
 	h.runs = kept
 }
 
-// upTo is how far towards an index the history has come. Raft holds committed entries back while many wait to be applied.
+// upTo limits index to the end of the history. Raft withholds committed entries while many are
+// waiting to be applied.
 func (h *history) upTo(index uint64) uint64 {
 	if n := len(h.runs); n > 0 {
 		return min(index, h.runs[n-1].last)
@@ -72,22 +74,22 @@ func (h *history) upTo(index uint64) uint64 {
 	return index
 }
 
-// between is the entries behind one index, up to another.
-func (h *history) between(after, last uint64, now time.Duration) lag {
+// lagBetween describes the entries in (after, last].
+func (h *history) lagBetween(after, last uint64, now time.Duration) lag {
 	if after >= last {
 		return lag{}
 	}
 	l := lag{entries: last - after, atLeast: len(h.runs) == 0 || after < h.runs[0].after}
 	if len(h.runs) > 0 {
-		before, at := h.behind(after, now)
-		total, _ := h.behind(last, now)
+		before, at := h.positionAt(after, now)
+		total, _ := h.positionAt(last, now)
 		l.bytes, l.age = total-before, max(0, now-at)
 	}
 	return l
 }
 
-// behind returns the bytes up to an index, and when the next entry was committed.
-func (h *history) behind(index uint64, now time.Duration) (bytes uint64, at time.Duration) {
+// positionAt returns the cumulative bytes at index and the commit time of the next entry.
+func (h *history) positionAt(index uint64, now time.Duration) (bytes uint64, at time.Duration) {
 	i := sort.Search(len(h.runs), func(i int) bool { return h.runs[i].last > index })
 	if i == len(h.runs) {
 		return h.runs[i-1].total, now

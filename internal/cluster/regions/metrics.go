@@ -6,7 +6,7 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
-// Metrics collects a Monitor's view of the moment, so that a region which is gone has no series.
+// Metrics exports a Monitor's current view. Removed regions have no series.
 type Metrics struct {
 	region string
 	view   func() *nodeapi.Regions
@@ -15,10 +15,11 @@ type Metrics struct {
 	info, members, voters, heard, leads, entries, bytes, seconds, checkpoint *prometheus.Desc
 }
 
-// NewMetrics returns the collector of a member in that region. No label is called "region", which Prometheus often attaches itself.
+// NewMetrics returns the collector for a member in region. No label is named "region", because
+// Prometheus often attaches that label itself.
 func NewMetrics(region string, view func() *nodeapi.Regions) *Metrics {
 	m := &Metrics{region: region, view: view}
-	m.info = prometheus.NewDesc("scribe_region_info", "1, with the region in which this node stands.", []string{"node_region"}, nil)
+	m.info = prometheus.NewDesc("scribe_region_info", "Always 1. The label gives this node's region.", []string{"node_region"}, nil)
 	m.all = append(m.all, m.info)
 	desc := func(name, help string) *prometheus.Desc {
 		d := prometheus.NewDesc(name, help, []string{"peer_region"}, nil)
@@ -27,12 +28,12 @@ func NewMetrics(region string, view func() *nodeapi.Regions) *Metrics {
 	}
 	m.members = desc("scribe_region_members", "Members in that region.")
 	m.voters = desc("scribe_region_voters", "Voters in that region.")
-	m.heard = desc("scribe_region_heard_members", "Members in that region that any member within this node's reach hears.")
-	m.leads = desc("scribe_region_leads", "1 while the leader stands in that region.")
-	m.entries = desc("scribe_region_lag_entries", "Committed log entries that no member in that region has acknowledged, as the leader tells.")
+	m.heard = desc("scribe_region_heard_members", "Members in that region that are in contact with any member that this node can reach.")
+	m.leads = desc("scribe_region_leads", "1 while the leader is in that region.")
+	m.entries = desc("scribe_region_lag_entries", "Committed log entries that no member in that region has acknowledged, as reported by the leader.")
 	m.bytes = desc("scribe_region_lag_bytes", "Bytes of the committed log entries that no member in that region has acknowledged.")
 	m.seconds = desc("scribe_region_lag_seconds", "Age of the oldest committed log entry that no member in that region has acknowledged.")
-	m.checkpoint = desc("scribe_region_checkpoint_age_seconds", "Time since that region saw a new signed checkpoint. It grows while no entries come.")
+	m.checkpoint = desc("scribe_region_checkpoint_age_seconds", "Time since that region saw a new signed checkpoint. It grows while the ledger is idle.")
 	return m
 }
 
@@ -46,7 +47,8 @@ func (m *Metrics) Describe(to chan<- *prometheus.Desc) {
 // Collect implements prometheus.Collector.
 func (m *Metrics) Collect(to chan<- prometheus.Metric) {
 	gauge := func(d *prometheus.Desc, region string, v float64) {
-		if g, err := prometheus.NewConstMetric(d, prometheus.GaugeValue, v, region); err == nil { // else the name is no UTF-8
+		// fails if the name is not UTF-8
+		if g, err := prometheus.NewConstMetric(d, prometheus.GaugeValue, v, region); err == nil {
 			to <- g
 		}
 	}

@@ -11,81 +11,84 @@ import (
 )
 
 const (
-	// tellEvery is the time between two notes or surveys, unless ticks are further apart.
-	tellEvery = time.Second
-	// missedTellings is after how many that did not come the last one is out of date.
-	missedTellings = 3
+	// reportInterval is the time between notes or surveys, unless ticks are further apart.
+	reportInterval = time.Second
+	// missedReports is the number of missed reports after which the last one is stale.
+	missedReports = 3
 )
 
-// Options of New.
+// Options configures a Monitor.
 type Options struct {
-	// Preferred are the regions in which the leader shall stand, the best first. Default: anywhere.
+	// Preferred lists the regions for the leader, best first. By default the leader may be
+	// anywhere.
 	Preferred []string
-	// ReturnAfter is for how long a voter of a better region must have kept up before it gets the lead. Default 30 s.
+	// ReturnAfter is how long a voter in a better region must stay caught up before it receives
+	// leadership. Default 30 s.
 	ReturnAfter time.Duration
 }
 
-// Self is how a member is at a tick.
+// Self is the member's own state at a tick.
 type Self struct {
-	Healthy    bool // nothing is wrong with its disk or its state
+	Healthy    bool // its disk and state are healthy
 	Heard      []membership.Contact
 	Checkpoint Checkpoint
 }
 
-// Work is what the owner of a Monitor has to do after a tick.
+// Work is what the Monitor's owner must do after a tick.
 type Work struct {
 	Requests []Request
-	Transfer raft.Member // who is to get the lead; the ID is 0 for nobody
-	Notices  []string    // that are new, for the log
+	Transfer raft.Member // the target of a leadership transfer; ID 0 for none
+	Notices  []string    // new notices to log
 }
 
-// Request is a payload for another member's Monitor.Take.
+// A Request is a payload for another member's Monitor.
 type Request struct {
 	To      uint64
 	Payload []byte
 }
 
-// Monitor is what one member knows of the regions. Its time is that of the last Tick. Its methods are safe for concurrent use.
+// A Monitor tracks the regions on one member. Its current time is that of the last Tick. It is safe
+// for concurrent use.
 type Monitor struct {
 	opts       Options
 	heartbeat  time.Duration
 	preference uint64
 
 	mu       sync.Mutex
-	now      time.Duration // by the owner's monotonic clock, like all moments here
+	now      time.Duration // the owner's monotonic time, like all times here
 	history  history
 	own      note          // as of the last tick
-	tellAt   time.Duration // when the next note or survey is due
-	survey   survey        // the newest, of this member or of another leader
-	surveyed time.Duration // when it was made, or came
-	lead     lead
+	reportAt time.Duration // when to send the next note or survey
+	survey   survey        // the newest, from this member or another leader
+	surveyed time.Duration // when it was created or received
+	lead     leaderState
 	backoff  backoff
 	draining bool
-	askedIn  uint64 // the term in which an operator's transfer began here, until its outcome is known
-	chosen   uint64 // the term that came of it
+	askedIn  uint64 // the term of an operator's transfer from here, until the outcome is known
+	chosen   uint64 // the term that resulted from it
 	log      noticeLog
 }
 
-// New returns the Monitor of a member that ticks once in each heartbeat.
+// New returns a Monitor for a member that ticks once per heartbeat.
 func New(opts Options, heartbeat time.Duration) *Monitor {
 	opts.ReturnAfter = cmp.Or(opts.ReturnAfter, 30*time.Second)
 	return &Monitor{opts: opts, heartbeat: heartbeat, preference: hashOf(opts.Preferred)}
 }
 
-// recent says whether something that comes once a second is still up to date at that age.
-func (m *Monitor) recent(age time.Duration) bool {
-	return age < missedTellings*max(tellEvery, m.heartbeat)
+// isRecent reports whether a periodic report of that age is still current.
+func (m *Monitor) isRecent(age time.Duration) bool {
+	return age < missedReports*max(reportInterval, m.heartbeat)
 }
 
-// Committed notes one or more entries that have just been committed. Those that a member catches up with at its start are older, and
-// must be left out.
+// Committed records one or more newly committed entries. The caller must omit entries replayed at
+// startup, which are older.
 func (m *Monitor) Committed(entries []raft.Entry, now time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.history.add(entries, now)
 }
 
-// Tick notes that one heartbeat has gone by in a cluster with regions.
+// Tick advances by one heartbeat in a cluster with regions.
 func (m *Monitor) Tick(now time.Duration, st *raft.Status, self Self) (w Work) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -93,17 +96,18 @@ func (m *Monitor) Tick(now time.Duration, st *raft.Status, self Self) (w Work) {
 	m.followTransfer(st)
 	me, _ := st.Members.Get(st.ID)
 	was := m.own
-	m.own = note{term: st.Term, preference: m.preference, rank: rankOf(m.opts.Preferred, me.Region), fit: m.fit(st, self),
+	m.own = note{term: st.Term, preference: m.preference, rank: rankOf(m.opts.Preferred, me.Region), fit: m.canLead(st, self),
 		chosen: m.chosen == st.Term, checkpoint: self.Checkpoint}
 	if st.Role == raft.Leader {
-		m.enter(st)
-		m.measure(st)
-		w.Transfer = m.steer(st)
+		m.syncLeaderState(st)
+		m.updateSurvey(st)
+		w.Transfer = m.chooseTransferee(st)
 	}
-	if was.checkpoint = self.Checkpoint; now < m.tellAt && was == m.own { // other changes are told at once
+	// other changes are sent immediately
+	if was.checkpoint = self.Checkpoint; now < m.reportAt && was == m.own {
 		return w
 	}
-	m.tellAt, w.Notices = now+tellEvery, m.log.news(m.notices(st), now)
+	m.reportAt, w.Notices = now+reportInterval, m.log.takeUnlogged(m.buildNotices(st), now)
 	if st.Role == raft.Leader {
 		for _, p := range st.Peers {
 			w.Requests = append(w.Requests, Request{p.ID, m.survey.encode()})
@@ -114,7 +118,8 @@ func (m *Monitor) Tick(now time.Duration, st *raft.Status, self Self) (w Work) {
 	return w
 }
 
-// Take reads another member's request. One of another term, or of a stranger, changes nothing. An error says that it is malformed.
+// HandleRequest handles another member's request. It ignores requests from other terms or
+// non-members, and returns an error for malformed ones.
 func (m *Monitor) Take(from uint64, payload []byte, st *raft.Status) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -127,15 +132,15 @@ func (m *Monitor) Take(from uint64, payload []byte, st *raft.Status) error {
 	}
 	n, err := parseNote(payload)
 	if _, known := st.Members.Get(from); err == nil && known && st.Role == raft.Leader && n.term == st.Term {
-		m.enter(st)
-		m.lead.take(from, n, m.now)
+		m.syncLeaderState(st)
+		m.lead.recordNote(from, n, m.now)
 	}
 	return err
 }
 
-// measure makes the leader's next survey out of the last one, which may be another leader's.
-func (m *Monitor) measure(st *raft.Status) {
-	next := survey{term: st.Term, commit: max(m.history.upTo(st.Commit), m.survey.commit), held: m.held(st)}
+// updateSurvey derives the leader's next survey from the last one, which may be another leader's.
+func (m *Monitor) updateSurvey(st *raft.Status) {
+	next := survey{term: st.Term, commit: max(m.history.upTo(st.Commit), m.survey.commit), held: m.holdRemaining(st)}
 	for _, x := range st.Members.Members {
 		r := m.rowOf(x)
 		r.match, r.lag = m.lagOf(st, r, next.commit)
@@ -151,7 +156,8 @@ func (m *Monitor) measure(st *raft.Status) {
 	m.survey, m.surveyed = next, m.now
 }
 
-// rowOf is a member's row in the last survey, with its checkpoint's age of now. Without one, nothing is known of the member.
+// rowOf returns a member's row in the last survey, with the checkpoint age brought up to date, or
+// an empty row.
 func (m *Monitor) rowOf(x raft.Member) row {
 	i := slices.IndexFunc(m.survey.rows, func(r row) bool { return r.id == x.ID && r.instance == x.Instance })
 	if i < 0 {
@@ -162,8 +168,8 @@ func (m *Monitor) rowOf(x raft.Member) row {
 	return r
 }
 
-// lagOf measures one member. The lag of one that has not moved is carried on from its last row, so it stays exact however old it
-// gets, and outlasts leaders.
+// lagOf measures one member's lag. If the member has not advanced, the lag is carried forward from
+// its last row, so it stays exact at any age and across leaders.
 func (m *Monitor) lagOf(st *raft.Status, last row, commit uint64) (match uint64, l lag) {
 	if last.id == st.ID {
 		return commit, lag{}
@@ -172,15 +178,15 @@ func (m *Monitor) lagOf(st *raft.Status, last row, commit uint64) (match uint64,
 	match = min(cmp.Or(p.Match, last.match), commit)
 	switch {
 	case match == last.match && last.lag.entries > 0:
-		l = m.history.between(m.survey.commit, commit, m.now)
+		l = m.history.lagBetween(m.survey.commit, commit, m.now)
 		return match, lag{entries: last.lag.entries + l.entries, bytes: last.lag.bytes + l.bytes,
 			age: last.lag.age + m.now - m.surveyed, atLeast: last.lag.atLeast || l.atLeast}
-	case match == 0: // it may have all that there was before this leader
-		l = m.history.between(m.lead.last, commit, m.now)
+	case match == 0: // it may have every entry from before this leader
+		l = m.history.lagBetween(m.lead.last, commit, m.now)
 		l.atLeast = true
 		return 0, l
 	}
-	return match, m.history.between(match, commit, m.now)
+	return match, m.history.lagBetween(match, commit, m.now)
 }
 
 func peerOf(st *raft.Status, id uint64) raft.PeerStatus {

@@ -60,12 +60,12 @@ func TestHistoryIsBoundedAndPrecise(t *testing.T) {
 	}
 	last := uint64(len(at) - 1)
 	for i := range last {
-		l, age := h.between(i, last, at[last]), at[last]-at[i+1]
+		l, age := h.lagBetween(i, last, at[last]), at[last]-at[i+1]
 		if len(h.runs) > maxRuns || l.atLeast || (l.age-age).Abs() > grain+age/precision || l.bytes/10 != last-i {
 			t.Fatalf("behind %d, of %d runs: %+v, want the age %v", i, len(h.runs), l, age)
 		}
 	}
-	if h.add([]raft.Entry{{Index: last + 2}}, at[last]); !h.between(last, last+2, at[last]).atLeast {
+	if h.add([]raft.Entry{{Index: last + 2}}, at[last]); !h.lagBetween(last, last+2, at[last]).atLeast {
 		t.Error("a gap goes unnoticed")
 	}
 }

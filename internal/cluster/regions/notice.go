@@ -11,11 +11,12 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// settled is how long notices must stay the same before they are logged: members tell their regions one by one.
-const settled = 3 * time.Second
+// noticeDelay is how long notices must be stable before they are logged, because members report
+// their regions one at a time.
+const noticeDelay = 3 * time.Second
 
-// layout counts the members and voters of each region, and the voters of the cluster.
-func layout(members raft.Membership) (list []nodeapi.Region, voters int) {
+// regionLayout counts the members and voters of each region, and the cluster's voters.
+func regionLayout(members raft.Membership) (list []nodeapi.Region, voters int) {
 	for _, x := range members.Members {
 		vote := 1
 		if x.Role.Learns() {
@@ -34,12 +35,12 @@ func layout(members raft.Membership) (list []nodeapi.Region, voters int) {
 	return list, voters
 }
 
-// notices says what follows from the layout and the settings.
-func (m *Monitor) notices(st *raft.Status) (out []nodeapi.RegionNotice) {
+// buildNotices returns the warnings that follow from the layout and the settings.
+func (m *Monitor) buildNotices(st *raft.Status) (out []nodeapi.RegionNotice) {
 	add := func(kind, format string, args ...any) {
 		out = append(out, nodeapi.RegionNotice{Kind: kind, Text: fmt.Sprintf(format, args...)})
 	}
-	list, voters := layout(st.Members)
+	list, voters := regionLayout(st.Members)
 	for _, r := range list {
 		switch {
 		case len(list) == 1:
@@ -50,37 +51,39 @@ func (m *Monitor) notices(st *raft.Status) (out []nodeapi.RegionNotice) {
 			add("majority", "region %s holds half of the votes (%d of %d): if it is lost or cut off, writes stop", r.Name, r.Voters, voters)
 		}
 	}
-	// A region of replicas may stand in the list for the time after a fail-over. So only one that would lead now is worth a word.
+	// A region of replicas may be listed for use after a failover, so warn only about regions that
+	// would lead now.
 	for _, name := range m.opts.Preferred {
 		if slices.ContainsFunc(list, func(r nodeapi.Region) bool { return r.Name == name && r.Voters > 0 }) {
 			break
 		}
-		add("preference", "regions.preferred names %s, where no member votes: the leader cannot stand there", name)
+		add("preference", "regions.preferred names %s, which has no voter: the leader cannot be there", name)
 	}
 	var differing []string
 	for _, r := range m.survey.rows {
-		if r.differs && m.informed(st) {
+		if r.differs && m.hasCurrentSurvey(st) {
 			differing = append(differing, "node "+strconv.FormatUint(r.id, 10))
 		}
 	}
 	if len(differing) > 0 {
-		add("preference", "regions.preferred differs between the leader and %s: each voter is ranked by its own list; give all the same",
+		add("preference", "regions.preferred differs between the leader and %s: each voter is ranked by its own "+
+			"list; use the same list on all",
 			strings.Join(differing, ", "))
 	}
 	return out
 }
 
-// noticeLog picks the notices that the log has not had yet.
+// noticeLog selects the notices that have not been logged yet.
 type noticeLog struct {
 	current, logged []nodeapi.RegionNotice
-	since           time.Duration // of current
+	since           time.Duration // when current was set
 }
 
-func (l *noticeLog) news(notices []nodeapi.RegionNotice, now time.Duration) (out []string) {
+func (l *noticeLog) takeUnlogged(notices []nodeapi.RegionNotice, now time.Duration) (out []string) {
 	if !slices.Equal(notices, l.current) {
 		l.current, l.since = notices, now
 	}
-	if now-l.since < settled {
+	if now-l.since < noticeDelay {
 		return nil
 	}
 	for _, n := range notices {

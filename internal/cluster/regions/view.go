@@ -11,11 +11,11 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// Network is one that measures its lines.
+// Network is a transport that measures its links.
 type Network interface{ Links() []transport.Link }
 
-// View says how the regions are; nil in a cluster without any. Lag and checkpoints are the leader's word, the rest this member's own.
-// The network may be nil.
+// View returns the status of the regions, or nil if there are none. Lag and checkpoints come from
+// the leader; the rest is observed locally. network may be nil.
 func (m *Monitor) View(st *raft.Status, d *membership.Detector, network Network) *nodeapi.Regions {
 	if st == nil || st.Removed || !st.Members.HasRegions() {
 		return nil
@@ -26,26 +26,26 @@ func (m *Monitor) View(st *raft.Status, d *membership.Detector, network Network)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	out := &nodeapi.Regions{Preferred: m.opts.Preferred, Notices: m.notices(st)}
-	if m.informed(st) {
+	out := &nodeapi.Regions{Preferred: m.opts.Preferred, Notices: m.buildNotices(st)}
+	if m.hasCurrentSurvey(st) {
 		out.HeldSeconds = seconds(m.survey.held)
 	}
-	out.List, _ = layout(st.Members)
+	out.List, _ = regionLayout(st.Members)
 	for i := range out.List {
 		r := &out.List[i]
-		m.describe(r, st, d)
+		m.describeRegion(r, st, d)
 		r.Link = linkTo(r.Name, links)
 	}
 	return out
 }
 
-// informed says whether the last survey is of the present leader, and up to date.
-func (m *Monitor) informed(st *raft.Status) bool {
-	return st.Leader != 0 && m.survey.term == st.Term && m.recent(m.now-m.surveyed)
+// hasCurrentSurvey reports whether the last survey is recent and from the current leader.
+func (m *Monitor) hasCurrentSurvey(st *raft.Status) bool {
+	return st.Leader != 0 && m.survey.term == st.Term && m.isRecent(m.now-m.surveyed)
 }
 
-// describe fills in a region by its furthest member, with which a fail-over would go on.
-func (m *Monitor) describe(r *nodeapi.Region, st *raft.Status, d *membership.Detector) {
+// describeRegion fills in r from its most advanced member, whose log a failover would take over.
+func (m *Monitor) describeRegion(r *nodeapi.Region, st *raft.Status, d *membership.Detector) {
 	var rows []row
 	silence := maxAge
 	for _, x := range st.Members.Members {
@@ -63,13 +63,14 @@ func (m *Monitor) describe(r *nodeapi.Region, st *raft.Status, d *membership.Det
 		if x.ID == st.ID {
 			c = m.own.checkpoint
 		}
-		// Of equal checkpoints the first arrival counts: a member that restarts sees its old one anew.
+		// For equal checkpoints use the earliest arrival, because a restarted member sees its old
+		// one again.
 		if have := r.Checkpoint; c.Seen && (have == nil || c.Size > have.Size || c.Size == have.Size && seconds(c.Age) > have.AgeSeconds) {
 			r.Checkpoint = &nodeapi.RegionCheckpoint{Size: c.Size, AgeSeconds: seconds(c.Age)}
 		}
 	}
 	r.SilentSeconds = seconds(silence)
-	if m.informed(st) {
+	if m.hasCurrentSurvey(st) {
 		l := slices.MaxFunc(rows, func(a, b row) int { return cmp.Compare(a.match, b.match) }).lag
 		r.Lag = &nodeapi.RegionLag{Entries: l.entries, Bytes: l.bytes, Seconds: seconds(l.age), AtLeast: l.atLeast}
 	}
@@ -96,5 +97,5 @@ func linkTo(region string, links []transport.Link) (out *nodeapi.RegionLink) {
 	return out
 }
 
-// seconds has whole microseconds, so that JSON shows few digits.
+// seconds truncates d to microseconds, to keep the JSON short.
 func seconds(d time.Duration) float64 { return float64(d.Microseconds()) / 1e6 }

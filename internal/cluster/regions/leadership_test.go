@@ -10,9 +10,9 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// TestLeadComesToRest: after any faults, and with any settings, the lead moves at most once for each rank. With equal settings it ends in
-// the best region that has a voter. The cluster checks each transfer's target.
-func TestLeadComesToRest(t *testing.T) {
+// After any faults and with any settings, leadership moves at most once per rank. With equal
+// settings it ends in the best region that has a voter. The model checks each transfer's target.
+func TestLeadershipConverges(t *testing.T) {
 	region := rapid.SampledFrom([]string{"a", "b", "c"})
 	list := rapid.SliceOfNDistinct(region, 0, 3, rapid.ID)
 	rapid.Check(t, func(t *rapid.T) {
@@ -48,10 +48,10 @@ func TestLeadComesToRest(t *testing.T) {
 	})
 }
 
-func TestWhoGetsTheLead(t *testing.T) {
+func TestTransferTarget(t *testing.T) {
 	for name, x := range map[string]struct {
 		given func(*cluster)
-		want  []uint64 // in the next 18 periods
+		want  []uint64 // transfers in the next 18 periods
 	}{
 		"the best region":          {func(*cluster) {}, []uint64{3}},
 		"the best, a little late":  {func(c *cluster) { c.nodes[3].cut = true; c.run(4 * beat); c.nodes[3].cut = false }, []uint64{3}},
@@ -77,7 +77,7 @@ func TestWhoGetsTheLead(t *testing.T) {
 	}
 }
 
-func TestSuccessorStandsInTheBestRegion(t *testing.T) {
+func TestSuccessorIsInBestRegion(t *testing.T) {
 	c := newCluster(t, []string{"a", "b"}, "a", "c", "b", "a")
 	for _, want := range []uint64{4, 3, 0} {
 		c.run(beat)
