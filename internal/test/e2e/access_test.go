@@ -13,32 +13,32 @@ import (
 	"time"
 )
 
-// keyring is the keys of a ledger under test, made by the command that users have. All of their secrets are known to it.
+// A keyring creates access keys with the CLI and remembers their secrets.
 type keyring struct {
 	t       *testing.T
 	dir     string
-	nodes   []*scribe
+	nodes   []*process
 	secrets []string
-	said    strings.Builder // all that commands have printed, but for what they handed out
+	output  strings.Builder // output of all commands, which write new secrets only to files
 }
 
-// protect makes the first key, at the first of these nodes, and has the harness use it for all of them.
-func protect(t *testing.T, nodes ...*scribe) *keyring {
+// protect creates the first access key through nodes[0] and makes the harness use it for all nodes.
+func protect(t *testing.T, nodes ...*process) *keyring {
 	t.Helper()
 	k := &keyring{t: t, dir: t.TempDir(), nodes: nodes}
 	k.use(k.add("alice", "--role", "admin"))
 	return k
 }
 
-// peersOf are the places of nodes, whatever process is in them.
-func peersOf(nodes []*peer) (out []*scribe) {
+// processesOf returns the process handles of nodes, which stay valid across restarts.
+func processesOf(nodes []*peer) (out []*process) {
 	for _, p := range nodes {
-		out = append(out, p.scribe)
+		out = append(out, p.process)
 	}
 	return out
 }
 
-// use has the harness show a key to all nodes.
+// use makes the harness send secret with requests to all nodes.
 func (k *keyring) use(secret string) {
 	for _, s := range k.nodes {
 		s.key.Store(&secret)
@@ -47,7 +47,7 @@ func (k *keyring) use(secret string) {
 
 func (k *keyring) file(name string) string { return filepath.Join(k.dir, name+".key") }
 
-// scribe runs a command at the first node, as alice once she is there.
+// scribe runs a CLI command against the first node, as alice once her key exists.
 func (k *keyring) scribe(args ...string) (out string, err error) {
 	k.t.Helper()
 	env := []string{"SCRIBE_ENDPOINT=" + k.nodes[0].url("")}
@@ -55,14 +55,14 @@ func (k *keyring) scribe(args ...string) (out string, err error) {
 		env = append(env, "SCRIBE_KEY_FROM="+k.file("alice"))
 	}
 	code, out, errs := run(k.t, env, "scribe", args...)
-	k.said.WriteString(out + errs)
+	k.output.WriteString(out + errs)
 	if code != 0 {
 		return out, fmt.Errorf("scribe %v: exit status %d, %s", args, code, errs)
 	}
 	return out, nil
 }
 
-func (k *keyring) must(args ...string) string {
+func (k *keyring) mustRun(args ...string) string {
 	k.t.Helper()
 	out, err := k.scribe(args...)
 	if err != nil {
@@ -71,10 +71,10 @@ func (k *keyring) must(args ...string) string {
 	return out
 }
 
-// add makes a key and returns its secret.
+// add creates an access key and returns its secret.
 func (k *keyring) add(name string, args ...string) string {
 	k.t.Helper()
-	k.must(append([]string{"key", "add", name, "--to", k.file(name)}, args...)...)
+	k.mustRun(append([]string{"key", "add", name, "--to", k.file(name)}, args...)...)
 	return k.secret(name)
 }
 
@@ -91,8 +91,9 @@ func (k *keyring) secret(name string) string {
 	return secret
 }
 
-// with asks a node with another key than the harness's; none is without.
-func with(s *scribe, key, method, path, body string) (status int) {
+// statusWithKey sends a request with the given access key, or none if key is empty, and returns the
+// status.
+func statusWithKey(s *process, key, method, path, body string) (status int) {
 	s.t.Helper()
 	req, err := http.NewRequest(method, s.url(path), strings.NewReader(body))
 	if err != nil {
@@ -101,22 +102,22 @@ func with(s *scribe, key, method, path, body string) (status int) {
 	if key != "" {
 		req.Header.Set("Authorization", "Bearer "+key)
 	}
-	resp, err := quick.Do(req)
+	resp, err := quickClient.Do(req)
 	if err != nil {
-		return 0 // nobody there, or too late
+		return 0 // unreachable or timed out
 	}
 	resp.Body.Close()
 	return resp.StatusCode
 }
 
-// outsider writes without a key until it is refused.
-type outsider struct {
-	at    *peer
-	seqs  []uint64 // of what it was told is written
-	after int      // status of its last request
+// An anonymousWriter writes without an access key until it is rejected.
+type anonymousWriter struct {
+	at         *peer
+	seqs       []uint64 // of acknowledged writes
+	lastStatus int      // status of its last request
 }
 
-func (w *outsider) write(c *http.Client, id int) {
+func (w *anonymousWriter) write(c *http.Client, id int) {
 	for n := 0; ; n++ {
 		req, err := http.NewRequest("PUT", fmt.Sprintf("http://%s/v1/kv/open/%d-%d", w.at.addr, id, n), strings.NewReader("x"))
 		if err != nil {
@@ -129,26 +130,27 @@ func (w *outsider) write(c *http.Client, id int) {
 		var r receipt
 		err = json.NewDecoder(resp.Body).Decode(&r)
 		resp.Body.Close()
-		switch w.after = resp.StatusCode; {
-		case w.after == 201 && err == nil:
+		switch w.lastStatus = resp.StatusCode; {
+		case w.lastStatus == 201 && err == nil:
 			w.seqs = append(w.seqs, r.Seq)
-		case w.after == 503: // the leader is busy
+		case w.lastStatus == 503: // the leader is busy
 		default:
 			return
 		}
 	}
 }
 
-// TestProtectionBeginsEverywhere: while strangers write at all three nodes, the first key is made. Nothing of theirs is behind it in the
-// ledger, whichever node took it, and all of them are refused. A key that is revoked is refused by every node within a second.
-func TestProtectionBeginsEverywhere(t *testing.T) {
+// TestProtectionAppliesToAllNodes creates the first access key while anonymous clients write to all
+// three nodes. No anonymous write may follow the key in the ledger, whichever node received it, and
+// every client must be rejected. Every node must also reject a revoked key within a second.
+func TestProtectionAppliesToAllNodes(t *testing.T) {
 	c := formCluster(t, clusterOptions{env: []string{"SCRIBE_TIER_DIR=" + t.TempDir()}})
-	var strangers []*outsider
+	var writers []*anonymousWriter
 	var writing sync.WaitGroup
 	for i := range 6 {
-		w := &outsider{at: c.nodes[i%3]}
-		strangers = append(strangers, w)
-		client := clientOf(t)
+		w := &anonymousWriter{at: c.nodes[i%3]}
+		writers = append(writers, w)
+		client := newHTTPClient(t)
 		writing.Go(func() { w.write(client, i) })
 	}
 	eventually(t, func() string {
@@ -158,7 +160,7 @@ func TestProtectionBeginsEverywhere(t *testing.T) {
 		return ""
 	})
 	follower := c.except(c.leader())[0]
-	k := protect(t, append([]*scribe{follower.scribe}, peersOf(c.except(follower))...)...)
+	k := protect(t, append([]*process{follower.process}, processesOf(c.except(follower))...)...)
 	writing.Wait()
 	first := uint64(0)
 	for _, e := range follower.replay() {
@@ -168,15 +170,15 @@ func TestProtectionBeginsEverywhere(t *testing.T) {
 		}
 	}
 	if first == 0 {
-		t.Fatal("the ledger has no entry of the first key")
+		t.Fatal("the ledger has no entry for the first access key")
 	}
-	for i, w := range strangers {
-		if len(w.seqs) == 0 || w.after != 401 {
-			t.Errorf("stranger %d wrote %d entries, and was answered %d at last", i, len(w.seqs), w.after)
+	for i, w := range writers {
+		if len(w.seqs) == 0 || w.lastStatus != 401 {
+			t.Errorf("anonymous writer %d wrote %d entries; last status %d", i, len(w.seqs), w.lastStatus)
 		}
 		for _, seq := range w.seqs {
 			if seq > first {
-				t.Errorf("entry %d was written without a key, behind the first key at %d", seq, first)
+				t.Errorf("anonymous entry %d follows the first access key at %d", seq, first)
 			}
 		}
 	}
@@ -184,40 +186,43 @@ func TestProtectionBeginsEverywhere(t *testing.T) {
 	orders := k.add("orders", "--role", "writer", "--prefix", "orders/")
 	for _, p := range c.nodes {
 		eventually(t, func() string {
-			if got := with(p.scribe, orders, "PUT", "/v1/kv/orders/1", "x"); got != 201 {
-				return fmt.Sprintf("node %d answers the new key with %d", p.id, got)
+			if got := statusWithKey(p.process, orders, "PUT", "/v1/kv/orders/1", "x"); got != 201 {
+				return fmt.Sprintf("node %d: status %d for the new key", p.id, got)
 			}
 			return ""
 		})
-		if got := with(p.scribe, orders, "GET", "/v1/kv/open/0-0", ""); got != 403 {
-			t.Errorf("node %d answers %d for what is outside of the prefix", p.id, got)
+		if got := statusWithKey(p.process, orders, "GET", "/v1/kv/open/0-0", ""); got != 403 {
+			t.Errorf("node %d: status %d outside the key's prefix", p.id, got)
 		}
 	}
-	k.must("key", "revoke", "orders")
+	k.mustRun("key", "revoke", "orders")
 	revoked := time.Now()
 	for _, p := range c.nodes {
 		eventually(t, func() string {
-			if got := with(p.scribe, orders, "GET", "/v1/kv/orders/1?consistency=stale", ""); got != 401 {
-				return fmt.Sprintf("node %d answers the revoked key with %d", p.id, got)
+			if got := statusWithKey(p.process, orders, "GET", "/v1/kv/orders/1?consistency=stale", ""); got != 401 {
+				return fmt.Sprintf("node %d: status %d for the revoked key", p.id, got)
 			}
 			return ""
 		})
 	}
-	within(t, "a revoked key is refused by all", time.Since(revoked), time.Second)
+	wantWithin(t, "time until all nodes reject a revoked key", time.Since(revoked), time.Second)
 	for _, args := range [][]string{{"status"}, {"members"}, {"verify", "open/0-0"}, {"tier", "status"}} {
-		if out := k.must(args...); args[0] == "status" && strings.Count(out, " ok\n") != 3 {
-			t.Errorf("scribe status does not hear all members:\n%s", out)
+		if out := k.mustRun(args...); args[0] == "status" && strings.Count(out, " ok\n") != 3 {
+			t.Errorf("scribe status does not show all members as ok:\n%s", out)
 		}
 	}
 }
 
-// TestCutOffNode: a node that hears no leader goes on with the keys that it knows for as long as it is told, and then serves nobody.
-func TestCutOffNode(t *testing.T) {
+// TestOfflineGrace checks that a node without leader contact keeps accepting the access keys it
+// knows for the configured grace period, and then rejects all requests.
+func TestOfflineGrace(t *testing.T) {
 	c := formCluster(t, clusterOptions{linked: true, env: []string{"SCRIBE_ACCESS_OFFLINE_GRACE=3s"}})
-	protect(t, peersOf(c.nodes)...)
+	protect(t, processesOf(c.nodes)...)
 	c.nodes[0].put("a", "b")
 	cut := c.except(c.leader())[0]
-	stale := func() int { return with(cut.scribe, *cut.key.Load(), "GET", "/v1/kv/a?consistency=stale", "") }
+	stale := func() int {
+		return statusWithKey(cut.process, *cut.key.Load(), "GET", "/v1/kv/a?consistency=stale", "")
+	}
 	eventually(t, func() string {
 		if got := stale(); got != 200 {
 			return fmt.Sprint(got)
@@ -225,40 +230,41 @@ func TestCutOffNode(t *testing.T) {
 		return ""
 	})
 	began := time.Now()
-	c.links.between([]*peer{cut}, c.except(cut), condition{cut: true})
+	c.links.setBetween([]*peer{cut}, c.except(cut), condition{cut: true})
 	if got := stale(); got != 200 {
-		t.Errorf("just cut off, it answers %d", got)
+		t.Errorf("status %d right after the partition", got)
 	}
 	eventually(t, func() string {
 		if got := stale(); got != 503 {
-			return fmt.Sprintf("it still answers %d", got)
+			return fmt.Sprintf("still responding with %d", got)
 		}
 		return ""
 	})
 	if lasted := time.Since(began); lasted < 2*time.Second {
-		t.Errorf("it gave up after %v", lasted)
+		t.Errorf("the grace period ended after only %v", lasted)
 	}
-	if got := with(cut.scribe, "", "GET", "/livez", ""); got != 200 {
+	if got := statusWithKey(cut.process, "", "GET", "/livez", ""); got != 200 {
 		t.Errorf("/livez: %d", got)
 	}
 	c.links.heal()
 	eventually(t, func() string {
 		if got := stale(); got != 200 {
-			return fmt.Sprintf("healed, it answers %d", got)
+			return fmt.Sprintf("status %d after healing", got)
 		}
 		return ""
 	})
 }
 
-// TestCertificateForKey: a client certificate stands for the key of its name, and for no other.
-func TestCertificateForKey(t *testing.T) {
+// TestCertificateAsAccessKey checks that a client certificate authenticates as the access key with
+// the same name, and as no other.
+func TestCertificateAsAccessKey(t *testing.T) {
 	dir := newCA(t)
-	issue(t, dir, "node", "node", "127.0.0.1")
+	issueCert(t, dir, "node", "node", "127.0.0.1")
 	admin := filepath.Join(t.TempDir(), "admin.key")
 	if code, _, errs := run(t, nil, "scribe", "key", "new", admin); code != 0 {
 		t.Fatal(errs)
 	}
-	o := secured(dir, "node")
+	o := tlsOptions(dir, "node")
 	o.args = append(o.args, "--tls-client-ca-file", filepath.Join(dir, "ca.pem"), "--admin-key-file", admin)
 	s := startTLS(t, o)
 	s.awaitLine("the ledger is protected")
@@ -269,7 +275,7 @@ func TestCertificateForKey(t *testing.T) {
 		return code, out + errs
 	}
 	for _, name := range []string{"orders", "stranger"} {
-		issue(t, dir, "client", name)
+		issueCert(t, dir, "client", name)
 	}
 	if code, said := as("orders", "put", "orders/1", "x"); code != 1 || !strings.Contains(said, "unauthenticated") {
 		t.Errorf("before there is a key: %d, %s", code, said)

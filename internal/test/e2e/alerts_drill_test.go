@@ -10,26 +10,26 @@ import (
 	"testing"
 )
 
-// drill is a cluster that a test brings into trouble, under a Prometheus with the shipped rules and short durations. A healthy ledger
-// beside it, in the same job, must neither hide an alert nor get one.
+// A drill injects faults into a cluster that Prometheus monitors with the shipped rules and
+// shortened durations. A healthy ledger in the same job must neither mask an alert nor trigger one.
 type drill struct {
 	t       *testing.T
 	c       *cluster
 	monitor monitor
 	shell   *sample
-	provoke func()            // is repeated while the drill waits for an alert; may be nil
-	system  map[string]func() // stands in for commands that would change this machine
+	provoke func()            // called repeatedly while waiting for an alert; may be nil
+	system  map[string]func() // stubs for commands that would modify this machine
 }
 
-// newDrill watches a cluster that is healthy, and further targets that belong to it.
+// newDrill monitors a healthy cluster and any additional targets that belong to it.
 func newDrill(t *testing.T, c *cluster, targets ...string) *drill {
 	c.awaitReady(c.nodes...)
-	d := &drill{t: t, c: c, system: map[string]func(){}, shell: &sample{scribe: &scribe{t: t}, work: t.TempDir()}}
-	d.shell.env = []string{"PATH=" + programs() + ":" + os.Getenv("PATH"), "XDG_CONFIG_HOME=" + d.shell.work,
+	d := &drill{t: t, c: c, system: map[string]func(){}, shell: &sample{process: &process{t: t}, work: t.TempDir()}}
+	d.shell.env = []string{"PATH=" + binDir() + ":" + os.Getenv("PATH"), "XDG_CONFIG_HOME=" + d.shell.work,
 		"SCRIBE_ENDPOINT=" + strings.Join(addressesOf(c), ","), "HOST=127.0.0.1"}
 	d.system["systemctl start scribe"] = func() {
 		for _, p := range c.nodes {
-			if !p.running() {
+			if !p.isRunning() {
 				p.start()
 			}
 		}
@@ -41,13 +41,13 @@ func newDrill(t *testing.T, c *cluster, targets ...string) *drill {
 			c.awaitReady(p)
 		}
 	}
-	d.monitor = startMonitor(t, shortened(repositoryFile(t, rulesFile)), "1s",
-		map[string][]string{"drill": append(addressesOf(c), targets...), "bystander": {start(t, options{env: small(), quiet: true}).addr}})
+	d.monitor = startMonitor(t, shortenDurations(repositoryFile(t, rulesFile)), "1s",
+		map[string][]string{"drill": append(addressesOf(c), targets...), "bystander": {start(t, options{env: smallFiles(), quiet: true}).addr}})
 	t.Cleanup(func() {
 		d.monitor.wantEvaluated()
-		t.Logf("fired in all: %v", d.monitor.ever("firing", "drill"))
-		if fired := d.monitor.ever("firing", "bystander"); len(fired) > 0 {
-			t.Errorf("for the healthy ledger fired: %v", fired)
+		t.Logf("alerts fired: %v", d.monitor.alertsEverIn("firing", "drill"))
+		if fired := d.monitor.alertsEverIn("firing", "bystander"); len(fired) > 0 {
+			t.Errorf("alerts fired for the healthy ledger: %v", fired)
 		}
 	})
 	return d
@@ -64,13 +64,14 @@ func (d *drill) awaitAlert(alert string) {
 		return texts != nil
 	})
 	if regexp.MustCompile(`^ |  | \.|\(\)|<|%!`).MatchString(texts[0]) {
-		d.t.Errorf("the summary has a gap: %s", texts[0])
+		d.t.Errorf("the summary has an unexpanded value: %s", texts[0])
 	}
 	d.t.Logf("%s fires: %s", alert, texts[0])
 }
 
-// respond waits for an alert, follows its section for the node p, and waits for its end. What the commands print must match says.
-// byHand, unless it is nil, does what the section asks for in words, after the commands that only look.
+// respond waits for an alert, runs its documented commands for node p, and waits for the alert to
+// resolve. The output must match the regexp says. If byHand is not nil, it performs the manual
+// steps of the section after the read-only commands.
 func (d *drill) respond(alert string, p *peer, says string, byHand func()) {
 	d.t.Helper()
 	d.awaitAlert(alert)
@@ -84,7 +85,7 @@ func (d *drill) respond(alert string, p *peer, says string, byHand func()) {
 		}
 		code, out := d.step(line, p)
 		d.t.Logf("$ %s\n%s", line, out[max(0, len(out)-700):])
-		// A look may report the trouble by its exit status, but no mistake on the command line.
+		// A read-only command may report the fault in its exit status, but not a usage error.
 		if code != 0 && (!looks.MatchString(line) || code == 2 || code == 127) {
 			d.t.Fatalf("%s: exit status %d", line, code)
 		}
@@ -94,24 +95,24 @@ func (d *drill) respond(alert string, p *peer, says string, byHand func()) {
 		byHand()
 	}
 	if !regexp.MustCompile(says).MatchString(printed) {
-		d.t.Errorf("the commands for %s do not say %q", alert, says)
+		d.t.Errorf("output of the commands for %s does not match %q", alert, says)
 	}
-	// An alert also ends when its node goes down, which is no remedy.
+	// An alert also resolves when its node goes down, so check that all nodes serve.
 	d.monitor.await(alert+" ends", func() bool {
 		return len(d.monitor.query(`ALERTS{alertname="`+alert+`"}`)) == 0 &&
-			len(d.monitor.query(`scribe_health_problem{cluster="drill", part="serving"} == 0`)) == len(d.c.up())
+			len(d.monitor.query(`scribe_health_problem{cluster="drill", part="serving"} == 0`)) == len(d.c.runningNodes())
 	})
-	d.t.Logf("%s has ended", alert)
+	d.t.Logf("%s resolved", alert)
 }
 
-// step runs a line of the page, or what stands in for it.
+// step runs one documented command, or its stub.
 func (d *drill) step(line string, p *peer) (code int, out string) {
 	switch strings.Fields(line)[0] {
 	case "journalctl":
 		return 0, p.log.tail(8 << 10)
 	case "systemctl", "timedatectl":
 		if d.system[line] == nil {
-			d.t.Fatalf("nothing stands in for %s", line)
+			d.t.Fatalf("no stub for %s", line)
 		}
 		d.system[line]()
 		return 0, ""
@@ -119,8 +120,8 @@ func (d *drill) step(line string, p *peer) (code int, out string) {
 	return d.shell.try(strings.ReplaceAll(line, "/var/lib/scribe", "$DATA"))
 }
 
-// set gives all nodes more variables from their next start on.
-func (d *drill) set(env ...string) { d.c.opts.env = append(d.c.opts.env, env...) }
+// addEnv adds variables to the environment of all nodes from their next start.
+func (d *drill) addEnv(env ...string) { d.c.opts.env = append(d.c.opts.env, env...) }
 
 func (d *drill) check(err error) {
 	d.t.Helper()
@@ -129,7 +130,7 @@ func (d *drill) check(err error) {
 	}
 }
 
-// alertSteps are the commands in an alert's section of "docs/alerts.md".
+// alertSteps returns the commands in an alert's section of "docs/alerts.md".
 func alertSteps(t *testing.T, alert string) (lines []string) {
 	before, section, _ := strings.Cut(repositoryFile(t, alertsPage), "### "+alert+"\n")
 	section, _, _ = strings.Cut(section, "\n##")

@@ -14,9 +14,10 @@ import (
 )
 
 // monitor is a running Prometheus.
-type monitor struct{ *scribe }
+type monitor struct{ *process }
 
-// startMonitor runs Prometheus with these rules. targets are addresses by the name of their cluster; all are of one job.
+// startMonitor runs Prometheus with the given rules. targets maps cluster names to addresses, which
+// all belong to one job.
 func startMonitor(t *testing.T, rules, interval string, targets map[string][]string) monitor {
 	dir, addr := t.TempDir(), freePorts(t, 1)[0]
 	config := fmt.Sprintf("global: {scrape_interval: %s, evaluation_interval: %[1]s}\nrule_files: [%q]\n"+
@@ -24,7 +25,7 @@ func startMonitor(t *testing.T, rules, interval string, targets map[string][]str
 	for name, addrs := range targets {
 		config += fmt.Sprintf("  - {targets: ['%s'], labels: {cluster: %s}}\n", strings.Join(addrs, "', '"), name)
 	}
-	m := monitor{startBeside(t, addr, "prometheus", "--web.listen-address", addr, "--storage.tsdb.path", filepath.Join(dir, "data"),
+	m := monitor{startAuxiliary(t, addr, "prometheus", "--web.listen-address", addr, "--storage.tsdb.path", filepath.Join(dir, "data"),
 		"--config.file", saveText(t, filepath.Join(dir, "prometheus.yml"), config))}
 	m.awaitLine("Server is ready to receive web requests")
 	for name, addrs := range targets {
@@ -33,8 +34,9 @@ func startMonitor(t *testing.T, rules, interval string, targets map[string][]str
 	return m
 }
 
-// shortened turns the minutes and hours of rules into seconds. A range still holds several scrapes, and a retry of what fails.
-func shortened(rules string) string {
+// shortenDurations turns the minutes and hours in rules into seconds. Each range still covers
+// several scrapes and one retry of a failing operation.
+func shortenDurations(rules string) string {
 	duration := regexp.MustCompile(`(for: |offset |\[)(\d+[mh])\b`)
 	rules = duration.ReplaceAllStringFunc(rules, func(text string) string {
 		m := duration.FindStringSubmatch(text)
@@ -44,12 +46,12 @@ func shortened(rules string) string {
 		}
 		return m[1] + min(max(d/30, 10*time.Second), 30*time.Second).String()
 	})
-	return strings.ReplaceAll(rules, "24 * 3600", "120") // a forecast goes four times as far as its range
+	return strings.ReplaceAll(rules, "24 * 3600", "120") // a forecast extends four times as far as its range
 }
 
 func (m monitor) api(path string, data any) {
 	m.t.Helper()
-	if err := json.Unmarshal(m.get("/api/v1/"+path).want(200).body, &struct{ Data any }{data}); err != nil {
+	if err := json.Unmarshal(m.get("/api/v1/"+path).wantStatus(200).body, &struct{ Data any }{data}); err != nil {
 		m.t.Fatal(err)
 	}
 }
@@ -67,7 +69,7 @@ func (m monitor) query(expr string) []series {
 	return data.Result
 }
 
-// summaries are the texts with which an alert fires for a cluster now.
+// summaries returns the summaries of the currently firing instances of alert for cluster.
 func (m monitor) summaries(alert, cluster string) (texts []string) {
 	var data struct {
 		Alerts []struct {
@@ -84,8 +86,9 @@ func (m monitor) summaries(alert, cluster string) (texts []string) {
 	return texts
 }
 
-// ever are the alerts that have been in a state since the start, with the number of evaluations.
-func (m monitor) ever(state, cluster string) map[string]any {
+// alertsEverIn returns the alerts that have ever been in state, each with its number of
+// evaluations.
+func (m monitor) alertsEverIn(state, cluster string) map[string]any {
 	alerts := map[string]any{}
 	for _, s := range m.query(fmt.Sprintf(`max by (alertname) (count_over_time(ALERTS{alertstate=%q, cluster=%q}[1y]))`, state, cluster)) {
 		alerts[s.Metric["alertname"]] = s.Value[1]
@@ -93,19 +96,19 @@ func (m monitor) ever(state, cluster string) map[string]any {
 	return alerts
 }
 
-// wantEvaluated fails a test in which a rule had an error: such a rule is silent.
+// wantEvaluated fails the test if a rule failed to evaluate, since such a rule never fires.
 func (m monitor) wantEvaluated() {
 	if line, _ := m.log.find("Evaluating rule failed"); line != "" {
 		m.t.Error(line)
 	}
 }
 
-// await asks at the pace of the scrapes until done says so.
+// await polls done once per scrape interval until it returns true.
 func (m monitor) await(what string, done func() bool) {
 	m.t.Helper()
-	for tick, late := time.Tick(time.Second), time.Now().Add(3*patience); !done(); <-tick {
+	for tick, late := time.Tick(time.Second), time.Now().Add(3*waitTimeout); !done(); <-tick {
 		if time.Now().After(late) {
-			m.t.Fatalf("waited in vain until %s; alerts: %v", what, m.query("ALERTS"))
+			m.t.Fatalf("timed out waiting until %s; alerts: %v", what, m.query("ALERTS"))
 		}
 	}
 }

@@ -13,17 +13,18 @@ import (
 	"github.com/scribe-ledger/scribe/internal/storage/s3test"
 )
 
-var ordinary = flag.Duration("ordinary", time.Hour, "how long the load of TestNoAlertUnderOrdinaryLoad lasts; two minutes at least")
+var ordinary = flag.Duration("ordinary", time.Hour, "duration of the load in TestNoAlertUnderOrdinaryLoad; at least two minutes")
 
-// TestNoAlertUnderOrdinaryLoad runs three nodes with TLS between them, a witness and an S3 store under the rules as they are shipped.
-// Sizes and ages are small, so that a light load seals, merges, uploads, evicts and scrubs.
+// TestNoAlertUnderOrdinaryLoad monitors three nodes with peer TLS, a witness and an S3 store, using
+// the unmodified rules. Size and age thresholds are low, so that a light load seals, compacts,
+// uploads, evicts and scrubs.
 func TestNoAlertUnderOrdinaryLoad(t *testing.T) {
 	certs := newCA(t)
 	c := newCluster(t, clusterOptions{env: append(s3test.Start(t).Environ(), newCosigner(t).env, "SCRIBE_STORAGE_SEAL_BYTES=512KiB",
 		"SCRIBE_TIER_POLICY_MIN_AGE=10s", "SCRIBE_TIER_POLICY_INTERVAL=10s", "SCRIBE_TIER_POLICY_MAX_LOCAL_BYTES=2MiB",
 		"SCRIBE_TIER_POLICY_DELETE_AFTER=5m", "SCRIBE_TIER_SCRUB_INTERVAL=1m")})
 	for _, p := range c.nodes {
-		// On a shared file system the forecast would be about what other programs write.
+		// On a shared file system, other processes would distort the disk forecast.
 		p.dir = mountSmallDisk(t, "50g").outside("data")
 		p.start(append(p.certify(certs, "365"), "SCRIBE_DISCOVERY_SEEDS="+c.nodes[0].raft, fmt.Sprint("SCRIBE_NODE_REGION=r", p.id/3))...)
 	}
@@ -37,11 +38,11 @@ func TestNoAlertUnderOrdinaryLoad(t *testing.T) {
 			rounds++
 		case <-report:
 			t.Logf("%v: %d rounds, pending so far %v, fired %v", time.Since(began).Round(time.Second), rounds,
-				m.ever("pending", "quiet"), m.ever("firing", "quiet"))
+				m.alertsEverIn("pending", "quiet"), m.alertsEverIn("firing", "quiet"))
 		}
 	}
-	t.Logf("%v: %d rounds; alerts that were pending, with their evaluations: %v", *ordinary, rounds, m.ever("pending", "quiet"))
-	if fired := m.ever("firing", "quiet"); len(fired) > 0 {
+	t.Logf("%v: %d rounds; alerts that were pending, with their evaluations: %v", *ordinary, rounds, m.alertsEverIn("pending", "quiet"))
+	if fired := m.alertsEverIn("firing", "quiet"); len(fired) > 0 {
 		t.Errorf("fired: %v", fired)
 	}
 	m.wantEvaluated()
@@ -62,25 +63,26 @@ func TestNoAlertUnderOrdinaryLoad(t *testing.T) {
 	}
 }
 
-// ordinaryRound writes the nth key, reads an earlier one, and makes one request of another kind, each at any node.
+// ordinaryRound writes the nth key, reads an earlier one and sends one other request, each to a
+// random node.
 func ordinaryRound(c *cluster, rnd *rand.Rand, n int) {
 	node := func() *peer { return c.nodes[rnd.IntN(len(c.nodes))] }
 	value := func(key string) string { return string(noise(4<<10, key)) }
 	key, earlier := fmt.Sprint("orders/", n), fmt.Sprint("orders/", rnd.IntN(n+1))
 	node().put(key, value(key))
-	node().get("/v1/kv/" + earlier).want(200).wantBody(value(earlier))
+	node().get("/v1/kv/" + earlier).wantStatus(200).wantBody(value(earlier))
 	switch p := node(); n % 6 {
 	case 0:
-		p.batch(`{"ops":[{"op":"put","key":"cart","value":"full"},{"op":"put","key":"visit","value":"1"}]}`).want(201)
+		p.batch(`{"ops":[{"op":"put","key":"cart","value":"full"},{"op":"put","key":"visit","value":"1"}]}`).wantStatus(201)
 	case 1:
 		p.del("cart")
 	case 2:
-		p.get("/v1/kv/cart").want(404)
+		p.get("/v1/kv/cart").wantStatus(404)
 	case 3:
-		p.get("/v1/range?limit=5&prefix=" + earlier).want(200)
+		p.get("/v1/range?limit=5&prefix=" + earlier).wantStatus(200)
 	case 4:
-		p.get("/v1/history/visit?limit=5").want(200)
+		p.get("/v1/history/visit?limit=5").wantStatus(200)
 	case 5:
-		p.get("/verify/" + earlier).want(200)
+		p.get("/verify/" + earlier).wantStatus(200)
 	}
 }

@@ -12,10 +12,10 @@ import (
 	"github.com/scribe-ledger/scribe/internal/storage/s3test"
 )
 
-// drillOnDisk watches a ledger of one node on a small disk, whose store is elsewhere.
+// drillOnDisk monitors a single node on a small disk, with its object store on another disk.
 func drillOnDisk(t *testing.T) (*drill, *peer, *smallDisk) {
 	disk := mountSmallDisk(t, "96m")
-	c := newCluster(t, clusterOptions{nodes: 1, env: onFolder(t)})
+	c := newCluster(t, clusterOptions{nodes: 1, env: sharedDirStore(t)})
 	c.nodes[0].dir = disk.outside("data")
 	c.startAll()
 	return newDrill(t, c), c.nodes[0], disk
@@ -41,9 +41,9 @@ func TestDrillDiskFills(t *testing.T) {
 
 func TestDrillFlushes(t *testing.T) {
 	t.Parallel()
-	c := formCluster(t, clusterOptions{nodes: 1, env: small()})
+	c := formCluster(t, clusterOptions{nodes: 1, env: smallFiles()})
 	d, p := newDrill(t, c), c.nodes[0]
-	// The folder becomes a link to a volume that is not mounted.
+	// Replace the directory with a link to an unmounted volume.
 	segments, volume := filepath.Join(p.dir, "segments"), filepath.Join(t.TempDir(), "volume")
 	d.check(os.Remove(segments))
 	d.check(os.Symlink(volume, segments))
@@ -51,55 +51,56 @@ func TestDrillFlushes(t *testing.T) {
 	d.respond("ScribeFlushesFailing", p, "segments cannot be written", func() { d.check(os.Mkdir(volume, 0o700)) })
 }
 
-func TestDrillDamageWithCopies(t *testing.T) {
+func TestDrillCorruptionWithCopies(t *testing.T) {
 	t.Parallel()
-	c := formCluster(t, clusterOptions{env: append(unmerged(), "SCRIBE_STORAGE_BLOCK_CACHE_BYTES=0")})
+	c := formCluster(t, clusterOptions{env: append(noCompaction(), "SCRIBE_STORAGE_BLOCK_CACHE_BYTES=0")})
 	p := c.leader()
 	values := p.fill("one")
 	d := newDrill(t, c)
-	poke(t, p.segmentFiles()[0], rand.New(rand.NewPCG(1, 1)))
-	delete(values, "k007") // fill has deleted it
+	corruptInPlace(t, p.segmentFiles()[0], rand.New(rand.NewPCG(1, 1)))
+	delete(values, "k007") // deleted by fill
 	c.readThrough(p, values)
 	d.respond("ScribeDamageRepaired", p, "0 findings", nil)
 }
 
-func TestDrillDamageWithoutCopies(t *testing.T) {
+func TestDrillCorruptionWithoutCopies(t *testing.T) {
 	t.Parallel()
 	store := filepath.Join(t.TempDir(), "store")
-	c := formCluster(t, clusterOptions{nodes: 1, env: append(unmerged(), "SCRIBE_TIER_DIR="+store, "SCRIBE_TIER_SCRUB_INTERVAL=1s")})
+	c := formCluster(t, clusterOptions{nodes: 1, env: append(noCompaction(), "SCRIBE_TIER_DIR="+store, "SCRIBE_TIER_SCRUB_INTERVAL=1s")})
 	p := c.nodes[0]
 	values := p.fill("one")
 	p.publish()
 	d := newDrill(t, c)
 	d.check(os.Rename(store, store+".away"))
-	poke(t, p.segmentFiles()[0], rand.New(rand.NewPCG(1, 1)))
+	corruptInPlace(t, p.segmentFiles()[0], rand.New(rand.NewPCG(1, 1)))
 	d.respond("ScribeDamageNotRepaired", p, `"damaged"`, func() {
-		d.check(os.RemoveAll(store)) // what a mount would hide
+		d.check(os.RemoveAll(store)) // a mount would hide these files
 		d.check(os.Rename(store+".away", store))
 		d.monitor.await("the node has tried again", func() bool { return p.mustMetric("scribe_scrub_repairs_total", `what="file"`) > 0 })
 	})
-	p.readsBack(values)
+	p.checkValues(values)
 }
 
 func TestDrillStoreStalls(t *testing.T) {
 	t.Parallel()
 	store := s3test.Start(t)
-	c := formCluster(t, clusterOptions{nodes: 1, env: onStore(store, "SCRIBE_TIER_READ_TIMEOUT=1s")})
+	c := formCluster(t, clusterOptions{nodes: 1, env: s3Env(store, "SCRIBE_TIER_READ_TIMEOUT=1s")})
 	p := c.nodes[0]
 	values := p.fill("one")
 	p.evict()
 	d := newDrill(t, c)
 	d.check(store.Stall())
-	d.provoke = func() { _ = p.ask("/v1/kv/k001", nil) } // Prometheus tells how it went
+	d.provoke = func() { _ = p.getJSON("/v1/kv/k001", nil) } // Prometheus observes the result
 	d.respond("ScribeRequestsFailing", p, "cold_unavailable", func() { d.check(store.Resume()) })
-	p.readsBack(values)
+	p.checkValues(values)
 }
 
-// TestDrillStoreAway: no client notices, as all segments are on the disk.
-func TestDrillStoreAway(t *testing.T) {
+// TestDrillStoreUnavailable removes the store. Clients are unaffected, since all segments are
+// local.
+func TestDrillStoreUnavailable(t *testing.T) {
 	t.Parallel()
 	store := filepath.Join(t.TempDir(), "store")
-	c := formCluster(t, clusterOptions{nodes: 1, env: append(onFolder(t), "SCRIBE_TIER_DIR="+store, "SCRIBE_TIER_POLICY_MIN_AGE=0")})
+	c := formCluster(t, clusterOptions{nodes: 1, env: append(sharedDirStore(t), "SCRIBE_TIER_DIR="+store, "SCRIBE_TIER_POLICY_MIN_AGE=0")})
 	d, p := newDrill(t, c), c.nodes[0]
 	d.check(os.Rename(store, store+".away"))
 	p.fill("one")

@@ -9,10 +9,10 @@ import (
 	"testing"
 )
 
-// TestDrillForgery: a value is changed on the disk, with checksums that hold.
+// TestDrillForgery changes a value on disk and keeps the checksums valid.
 func TestDrillForgery(t *testing.T) {
 	t.Parallel()
-	c := formCluster(t, clusterOptions{nodes: 1, env: append(small(), "SCRIBE_TIER_SCRUB_BYTES_PER_SECOND=0")})
+	c := formCluster(t, clusterOptions{nodes: 1, env: append(smallFiles(), "SCRIBE_TIER_SCRUB_BYTES_PER_SECOND=0")})
 	p := c.nodes[0]
 	p.put("account", "100 euros")
 	p.seal()
@@ -32,11 +32,11 @@ func TestDrillForgery(t *testing.T) {
 
 func TestDrillKeyHolderDown(t *testing.T) {
 	t.Parallel()
-	c := formCluster(t, clusterOptions{env: small()})
+	c := formCluster(t, clusterOptions{env: smallFiles()})
 	c.leader().put("k", "signed")
-	c.leader().signedAll()
+	c.leader().awaitSigned()
 	d := newDrill(t, c)
-	c.nodes[slices.IndexFunc(c.nodes, (*peer).hasLedgerKey)].kill()
+	c.nodes[slices.IndexFunc(c.nodes, (*peer).hasSigningKey)].kill()
 	c.leader().put("k", "unsigned")
 	d.respond("ScribeNotSigning", c.leader(), `"problem":"[^"]*key`, nil)
 }
@@ -44,20 +44,20 @@ func TestDrillKeyHolderDown(t *testing.T) {
 func TestDrillWitness(t *testing.T) {
 	t.Parallel()
 	w := newCosigner(t)
-	c := formCluster(t, clusterOptions{nodes: 1, env: append(small(), w.env, "SCRIBE_WITNESS_REQUIRED=true")})
+	c := formCluster(t, clusterOptions{nodes: 1, env: append(smallFiles(), w.env, "SCRIBE_WITNESS_REQUIRED=true")})
 	d, p := newDrill(t, c), c.nodes[0]
 	d.provoke = func() { p.put("k", "v") }
-	w.refusal.Store(http.StatusNotFound)
+	w.failStatus.Store(http.StatusNotFound)
 	d.awaitAlert("ScribeNotSigning")
-	d.respond("ScribeWitnessFailing", p, "does not know", func() { w.refusal.Store(0) })
-	w.refusal.Store(http.StatusUnprocessableEntity)
+	d.respond("ScribeWitnessFailing", p, "does not know", func() { w.failStatus.Store(0) })
+	w.failStatus.Store(http.StatusUnprocessableEntity)
 	d.awaitAlert("ScribeHistoryDisputed")
 }
 
 func TestDrillCertificate(t *testing.T) {
 	t.Parallel()
 	certs := newCA(t)
-	c := newCluster(t, clusterOptions{nodes: 1, env: small()})
+	c := newCluster(t, clusterOptions{nodes: 1, env: smallFiles()})
 	p := c.nodes[0]
 	p.start(p.certify(certs, "13")...)
 	d := newDrill(t, c)
@@ -68,7 +68,7 @@ func TestDrillCertificate(t *testing.T) {
 func TestDrillAuditFile(t *testing.T) {
 	t.Parallel()
 	disk := mountSmallDisk(t, "1m")
-	c := formCluster(t, clusterOptions{nodes: 1, env: append(small(), "SCRIBE_ACCESS_AUDIT_FILE="+disk.outside("audit.log"))})
+	c := formCluster(t, clusterOptions{nodes: 1, env: append(smallFiles(), "SCRIBE_ACCESS_AUDIT_FILE="+disk.outside("audit.log"))})
 	d, p := newDrill(t, c), c.nodes[0]
 	disk.fill(t)
 	p.seal()

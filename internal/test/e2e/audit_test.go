@@ -11,13 +11,13 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// TestAudit follows one ledger as a server, an archive and a directory: over a merge, an edited value, a new key, its first access key
-// and a restore.
+// TestAudit audits one ledger as a server, an archive and a data directory, across a compaction, a
+// forged value, a signing key rotation, the first access key and a restore.
 func TestAudit(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	bucket, state := filepath.Join(dir, "bucket"), filepath.Join(dir, "state")
-	o := options{dir: filepath.Join(dir, "data"), env: append(unmerged(), "SCRIBE_TIER_DIR="+bucket)}
+	o := options{dir: filepath.Join(dir, "data"), env: append(noCompaction(), "SCRIBE_TIER_DIR="+bucket)}
 	n := start(t, o)
 	cli := func(code int, says string, args ...string) string {
 		t.Helper()
@@ -83,11 +83,11 @@ func TestAudit(t *testing.T) {
 	cli(5, "restore", archived...)
 	server[2] = strings.TrimSpace(cli(0, "", "checkpoint", "--key"))
 	archived[2] = server[2]
-	cli(5, "DOES NOT HOLD  history", server...) // it has seen entries that are gone
+	cli(5, "DOES NOT HOLD  history", server...) // the auditor has seen entries that the restore lost
 	cli(0, "all holds", archived...)
 }
 
-// forgeValue edits a value in the only segment of a data directory, with checksums that hold.
+// forgeValue edits a value in the only segment of a data directory and keeps the checksums valid.
 func forgeValue(t *testing.T, dir, key string) (undo func()) {
 	t.Helper()
 	must := func(err error) {

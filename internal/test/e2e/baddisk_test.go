@@ -13,16 +13,16 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 )
 
-// badDisk is a directory on a disk with bad sectors: a file system of this process, which passes everything on but the reads of
-// some places. The page cache does not stand in front of segment files, so that each read of such a place fails, as it does on
-// a disk that is larger than memory. Mounting it takes root and /dev/fuse.
+// A badDisk is an in-process FUSE file system that passes every operation through, except for reads
+// of bad sectors. Segment files bypass the page cache, so every such read fails, as on a disk
+// larger than memory. Mounting requires root and /dev/fuse.
 type badDisk struct {
 	mu   sync.Mutex
 	bad  []uint64 // inodes of files that have a bad sector in the middle
 	hits int      // reads that failed
 }
 
-// newBadDisk mounts one over an empty directory.
+// newBadDisk mounts a badDisk on an empty directory.
 func newBadDisk(t testing.TB, dir string) *badDisk {
 	t.Helper()
 	d, below := &badDisk{}, t.TempDir()
@@ -48,15 +48,15 @@ func newBadDisk(t testing.TB, dir string) *badDisk {
 	return d
 }
 
-// spoil gives the file a bad sector in its middle, until other bytes take its place.
-func (d *badDisk) spoil(t testing.TB, file string) {
+// addBadSector makes the middle of file unreadable until the file is replaced.
+func (d *badDisk) addBadSector(t testing.TB, file string) {
 	t.Helper()
-	if !d.spoilIfThere(file) {
-		t.Fatalf("%s is not there", file)
+	if !d.tryAddBadSector(file) {
+		t.Fatalf("%s does not exist", file)
 	}
 }
 
-func (d *badDisk) spoilIfThere(file string) bool {
+func (d *badDisk) tryAddBadSector(file string) bool {
 	info, err := os.Stat(file)
 	if err != nil {
 		return false
@@ -67,13 +67,13 @@ func (d *badDisk) spoilIfThere(file string) bool {
 	return true
 }
 
-func (d *badDisk) failed() int {
+func (d *badDisk) failedReads() int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.hits
 }
 
-// badDiskNode is a file or a folder there.
+// A badDiskNode is a file or directory on a badDisk.
 type badDiskNode struct {
 	*fs.LoopbackNode
 	disk *badDisk
@@ -113,21 +113,21 @@ func (n *badDiskNode) Read(ctx context.Context, f fs.FileHandle, p []byte, off i
 	return f.(fs.FileReader).Read(ctx, p, off)
 }
 
-// TestBadSector: a sector of a segment cannot be read any more. The reads that need it are told so or wait for the repair, all
-// others go on, and the segment comes back from the object store.
+// TestBadSector makes a sector of a segment unreadable. Reads that need it fail or wait for the
+// repair, other reads continue, and the segment is restored from the object store.
 func TestBadSector(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
 	disk := newBadDisk(t, dir)
-	s := start(t, options{dir: dir, env: append(unmerged(), "SCRIBE_TIER_DIR="+t.TempDir(), "SCRIBE_STORAGE_BLOCK_CACHE_BYTES=0")})
+	s := start(t, options{dir: dir, env: append(noCompaction(), "SCRIBE_TIER_DIR="+t.TempDir(), "SCRIBE_STORAGE_BLOCK_CACHE_BYTES=0")})
 	values := s.fill("one")
 	s.publish()
-	disk.spoil(t, s.segmentFiles()[0])
+	disk.addBadSector(t, s.segmentFiles()[0])
 	if out, err := s.shell(".bin/scribe scrub"); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	if disk.failed() == 0 {
+	if disk.failedReads() == 0 {
 		t.Error("the sector was not read")
 	}
-	s.readsBack(values)
+	s.checkValues(values)
 	s.stop()
 }

@@ -13,7 +13,7 @@ type batchReceipt struct {
 	Time     string `json:"time"`
 }
 
-func (s *scribe) batch(body string, headers ...string) *answer {
+func (s *process) batch(body string, headers ...string) *response {
 	s.t.Helper()
 	return s.do("POST", "/v1/batch", []byte(body), append([]string{"Content-Type", "application/json"}, headers...)...)
 }
@@ -28,14 +28,14 @@ func TestBatchJSON(t *testing.T) {
 		{"op":"put","key":"a","value":"two \u00e9 \ud83d\ude00\n","if_none_match":"*"},
 		{"op":"delete","key":"gone","if_match":0},
 		{"op":"put","key":"bare","value":""}
-	]}`).want(201).wantHeader("Content-Type", "application/json").decode(&r)
+	]}`).wantStatus(201).wantHeader("Content-Type", "application/json").decode(&r)
 	if r.FirstSeq != 1 || r.Count != 5 {
 		t.Fatalf("receipt %+v", r)
 	}
-	// Conditions look at the state before the batch, both versions of a key are kept, in order.
-	s.get("/v1/kv/a").want(200).wantBody("two é 😀\n").wantHeader("Etag", `"3"`)
-	s.get("/v1/kv/a?seq=1").want(200).wantBody("1").wantHeader("Content-Type", "text/plain")
-	s.line("GET", "/v1/kv/%ff", "").want(200).wantBody("\xfe\xff")
+	// Conditions see the state before the batch. Both versions of a key are kept, in order.
+	s.get("/v1/kv/a").wantStatus(200).wantBody("two é 😀\n").wantHeader("Etag", `"3"`)
+	s.get("/v1/kv/a?seq=1").wantStatus(200).wantBody("1").wantHeader("Content-Type", "text/plain")
+	s.sendTarget("GET", "/v1/kv/%ff", "").wantStatus(200).wantBody("\xfe\xff")
 	s.get("/v1/kv/gone").wantHeader("X-Scribe-Seq", "4").wantProblem(404, "key_not_found")
 	entries := s.replay()
 	for _, e := range entries[1:] {
@@ -45,7 +45,7 @@ func TestBatchJSON(t *testing.T) {
 	}
 }
 
-// TestBatchIsAtomic: one op that fails fails them all, and the answer names it.
+// TestBatchIsAtomic checks that one failing op fails the batch and is identified in the response.
 func TestBatchIsAtomic(t *testing.T) {
 	s := start(t, options{})
 	s.put("k", "0")
@@ -89,7 +89,7 @@ func TestBatchIsAtomic(t *testing.T) {
 	}
 }
 
-// appendOp appends one op of the binary form.
+// appendOp appends one op in the binary batch format.
 func appendOp(b []byte, op byte, key, value string) []byte {
 	b = binary.AppendUvarint(append(b, op), uint64(len(key)))
 	b = binary.AppendUvarint(append(b, key...), uint64(len(value)))
@@ -102,13 +102,13 @@ func TestBatchBinary(t *testing.T) {
 	body := appendOp(nil, 1, "a", "1")
 	body = appendOp(body, 1, "a\x00\xff", strings.Repeat("v", 300))
 	var r batchReceipt
-	s.do("POST", "/v1/batch", body, typed...).want(201).decode(&r)
+	s.do("POST", "/v1/batch", body, typed...).wantStatus(201).decode(&r)
 	if r.FirstSeq != 0 || r.Count != 2 {
 		t.Fatalf("receipt %+v", r)
 	}
-	s.do("POST", "/v1/batch", appendOp(nil, 2, "a", ""), typed...).want(201)
+	s.do("POST", "/v1/batch", appendOp(nil, 2, "a", ""), typed...).wantStatus(201)
 	s.get("/v1/kv/a").wantHeader("X-Scribe-Seq", "2").wantProblem(404, "key_not_found")
-	s.line("GET", "/v1/kv/a%00%ff", "").want(200).wantBody(strings.Repeat("v", 300))
+	s.sendTarget("GET", "/v1/kv/a%00%ff", "").wantStatus(200).wantBody(strings.Repeat("v", 300))
 	whole := appendOp(appendOp(nil, 1, "x", "y"), 1, "z", "value")
 	for n := range whole {
 		if n == len(appendOp(nil, 1, "x", "y")) {
@@ -127,7 +127,7 @@ func TestBatchBinary(t *testing.T) {
 	s.replay()
 }
 
-// TestBatchLimits: 10,000 ops and 64 MiB are taken, one more of either is not.
+// TestBatchLimits checks that 10,000 ops and 64 MiB are accepted, and one more of either is not.
 func TestBatchLimits(t *testing.T) {
 	s := start(t, options{})
 	typed := []string{"Content-Type", "application/x-scribe-batch"}
@@ -136,7 +136,7 @@ func TestBatchLimits(t *testing.T) {
 		body = appendOp(body, 1, fmt.Sprintf("k%05d", i), "v")
 	}
 	var r batchReceipt
-	s.do("POST", "/v1/batch", body, typed...).want(201).decode(&r)
+	s.do("POST", "/v1/batch", body, typed...).wantStatus(201).decode(&r)
 	if r.Count != 10_000 {
 		t.Fatalf("receipt %+v", r)
 	}
@@ -147,9 +147,9 @@ func TestBatchLimits(t *testing.T) {
 	if len(full) != 64<<20 {
 		t.Fatalf("the body has %d bytes", len(full))
 	}
-	s.do("POST", "/v1/batch", full, typed...).want(201)
+	s.do("POST", "/v1/batch", full, typed...).wantStatus(201)
 	over := append(full, make([]byte, 64<<20+1-len(full))...)
 	s.do("POST", "/v1/batch", over, typed...).wantProblem(413, "batch_too_large")
-	s.get("/v1/kv/b").want(200).wantBody(half)
+	s.get("/v1/kv/b").wantStatus(200).wantBody(half)
 	s.do("POST", "/v1/batch", appendOp(nil, 1, "k", strings.Repeat("x", 32<<20+1)), typed...).wantProblem(413, "value_too_large")
 }

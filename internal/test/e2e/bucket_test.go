@@ -15,26 +15,26 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// shelf is a bucket as processes are told of it.
-type shelf struct {
-	url   string
-	env   []string       // of the node that publishes there
-	reads []string       // of those who read there
-	store objstore.Store // the test's own way to it
+// A testBucket is a bucket and the settings that processes need to use it.
+type testBucket struct {
+	url       string
+	env       []string       // for the publishing node
+	readerEnv []string       // for readers
+	store     objstore.Store // for direct access by the test
 }
 
-// shelves are a folder and a bucket of an S3 server.
-func shelves(t *testing.T) map[string]shelf {
+// testBuckets returns a directory store and an S3 bucket.
+func testBuckets(t *testing.T) map[string]testBucket {
 	t.Helper()
 	s3 := s3test.Start(t)
 	dir := filepath.Join(t.TempDir(), "shelf")
-	out := map[string]shelf{
-		"dir": {url: "dir:" + dir, env: append(unmerged(), "SCRIBE_TIER_DIR="+dir)},
-		"s3": {url: "s3://" + s3.Bucket + "/some/ledger", env: onStore(s3, "SCRIBE_TIER_S3_PREFIX=some/ledger"),
-			reads: s3.Environ()},
+	out := map[string]testBucket{
+		"dir": {url: "dir:" + dir, env: append(noCompaction(), "SCRIBE_TIER_DIR="+dir)},
+		"s3": {url: "s3://" + s3.Bucket + "/some/ledger", env: s3Env(s3, "SCRIBE_TIER_S3_PREFIX=some/ledger"),
+			readerEnv: s3.Environ()},
 	}
 	for name, s := range out {
-		c, err := config.Load([]string{"--read-only", "--bucket", s.url}, s.reads, os.ReadFile)
+		c, err := config.Load([]string{"--read-only", "--bucket", s.url}, s.readerEnv, os.ReadFile)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -47,24 +47,24 @@ func shelves(t *testing.T) map[string]shelf {
 	return out
 }
 
-// scribe runs the command line on the bucket, with no server.
-func (s *shelf) scribe(t *testing.T, args ...string) (code int, stdout, stderr string) {
+// scribe runs a CLI command directly against the bucket.
+func (s *testBucket) scribe(t *testing.T, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
-	return run(t, s.reads, "scribe", append(args, "--bucket", s.url)...)
+	return run(t, s.readerEnv, "scribe", append(args, "--bucket", s.url)...)
 }
 
-// reader starts a reader of the bucket.
-func (s *shelf) reader(t *testing.T) *scribe {
+// startReader starts a read-only node on the bucket.
+func (s *testBucket) startReader(t *testing.T) *process {
 	t.Helper()
 	return start(t, options{args: []string{"--read-only", "--bucket", s.url},
-		env: append([]string{"SCRIBE_ARCHIVE_REFRESH=30ms"}, s.reads...)})
+		env: append([]string{"SCRIBE_ARCHIVE_REFRESH=30ms"}, s.readerEnv...)})
 }
 
-// publish uploads and publishes all that is sealed.
-func (s *scribe) publish() (size uint64) {
+// publish uploads and publishes all sealed segments.
+func (s *process) publish() (size uint64) {
 	s.t.Helper()
-	var out tierAnswer
-	s.do("POST", "/v1/admin/tier", nil).want(200).decode(&out)
+	var out tierResponse
+	s.do("POST", "/v1/admin/tier", nil).wantStatus(200).decode(&out)
 	segments := s.segments()
 	if through := segments[len(segments)-1].LastSeq + 1; out.Waiting != 0 || out.Published != through {
 		s.t.Fatalf("tier: %+v; %d entries are in segments", out, through)
@@ -72,25 +72,26 @@ func (s *scribe) publish() (size uint64) {
 	return out.Published
 }
 
-// TestReadsFromABucket: what a node publishes, a reader serves and the command line reads, each from the bucket alone,
-// with the same answers and proofs; a reader follows, takes no writes, and goes on when the cluster is gone.
+// TestReadsFromABucket checks that a read-only node and the CLI serve the published values and
+// proofs from the bucket alone. The read-only node follows new publications, rejects writes and
+// keeps serving after the cluster is gone.
 func TestReadsFromABucket(t *testing.T) {
-	for name, shelf := range shelves(t) {
+	for name, shelf := range testBuckets(t) {
 		t.Run(name, func(t *testing.T) {
 			n := start(t, options{env: shelf.env})
-			n.awaitLine("the object store is ready") // a folder is made by whoever puts something there first
+			n.awaitLine("the object store is ready") // the first write creates the directory
 			if code, _, stderr := shelf.scribe(t, "get", "large"); code != 1 || !strings.Contains(stderr,
 				"nothing is published") {
 				t.Errorf("before anything is published: exit %d, %s", code, stderr)
 			}
-			early := launch(t, options{args: []string{"--read-only", "--bucket", shelf.url}, env: shelf.reads})
+			early := launch(t, options{args: []string{"--read-only", "--bucket", shelf.url}, env: shelf.readerEnv})
 			early.awaitLine("nothing is published")
 			first := n.fill("one")
 			n.publish()
-			r := shelf.reader(t)
-			r.readsBack(first)
+			r := shelf.startReader(t)
+			r.checkValues(first)
 			var health struct{ Status, Role string }
-			if err := json.Unmarshal(r.get("/health").want(200).body, &health); err != nil {
+			if err := json.Unmarshal(r.get("/health").wantStatus(200).body, &health); err != nil {
 				t.Fatal(err)
 			}
 			if health.Status != "ok" || health.Role != "reader" {
@@ -114,15 +115,15 @@ func TestReadsFromABucket(t *testing.T) {
 				return ""
 			})
 			n.kill()
-			r.readsBack(second)
-			shelf.commandLine(t, second, state)
+			r.checkValues(second)
+			shelf.checkCLIReads(t, second, state)
 			r.stop()
 		})
 	}
 }
 
-// commandLine reads with scribe what values says.
-func (s *shelf) commandLine(t *testing.T, values map[string]string, state string) {
+// checkCLIReads checks that the CLI reads values from the bucket.
+func (s *testBucket) checkCLIReads(t *testing.T, values map[string]string, state string) {
 	t.Helper()
 	for _, key := range []string{"k000", "k079", "large"} {
 		if code, out, stderr := s.scribe(t, "get", key); code != 0 || out != values[key] {
@@ -150,26 +151,28 @@ func (s *shelf) commandLine(t *testing.T, values map[string]string, state string
 		!strings.Contains(out, "  k079\n") {
 		t.Errorf("inspect: exit %d, %s%s", code, out, stderr)
 	}
-	if code, _, stderr := run(t, s.reads, "scribe", "get", "x", "--bucket", s.url+"/nowhere"); code != 1 || stderr == "" {
+	if code, _, stderr := run(t, s.readerEnv, "scribe", "get", "x", "--bucket", s.url+"/nowhere"); code != 1 || stderr == "" {
 		t.Errorf("another prefix: exit %d, %s", code, stderr)
 	}
 	if code, _, _ := run(t, nil, "scribe", "get", "x", "--bucket", "gs://x"); code != 2 {
-		t.Errorf("a bucket of a kind that is not known: exit %d", code)
+		t.Errorf("unknown bucket scheme: exit %d", code)
 	}
 	if code, _, _ := s.scribe(t, "get", "x", "--endpoint", "http://127.0.0.1:1"); code != 2 {
 		t.Errorf("a bucket and an endpoint: exit %d", code)
 	}
 }
 
-// TestFsckOfABucket plants damage in buckets that a real node has made, and wants it named, with exit status 5.
+// TestFsckOfABucket corrupts buckets written by a real node and checks that fsck reports each fault
+// and exits with status 5.
 func TestFsckOfABucket(t *testing.T) {
-	for name, shelf := range shelves(t) {
+	for name, shelf := range testBuckets(t) {
 		t.Run(name, func(t *testing.T) {
 			n := start(t, options{env: shelf.env})
 			n.fill("one")
 			n.publish()
 			stale := shelf.object(t, objstore.LatestName)
-			for _, more := range []string{"two", "three", "four"} { // more than 256 entries in all: a whole tile
+			// over 256 entries in total, which fills a tile
+			for _, more := range []string{"two", "three", "four"} {
 				n.fill(more)
 			}
 			n.publish()
@@ -187,7 +190,7 @@ func TestFsckOfABucket(t *testing.T) {
 			}
 			for _, c := range []struct {
 				what, object, kind, section string
-				data                        []byte // nil: it is deleted
+				data                        []byte // nil deletes the object
 			}{
 				{"data", object, "segment_damaged", "data", flip(whole, 40)},
 				{"footer", object, "segment_damaged", "footer", flip(whole, len(whole)-30)},
@@ -216,19 +219,19 @@ func TestFsckOfABucket(t *testing.T) {
 				shelf.replace(t, c.object, was)
 			}
 			if code, damages := shelf.fsck(t); code != 0 {
-				t.Fatalf("put right again: exit %d, %+v", code, damages)
+				t.Fatalf("after undoing the corruption: exit %d, %+v", code, damages)
 			}
 		})
 	}
 }
 
-func (s *shelf) fsck(t *testing.T) (code int, damages []finding) {
+func (s *testBucket) fsck(t *testing.T) (code int, damages []finding) {
 	t.Helper()
 	code, out, stderr := s.scribe(t, "fsck", "--json")
-	return code, damagesIn(t, code, out, stderr)
+	return code, parseCorruptions(t, code, out, stderr)
 }
 
-func (s *shelf) object(t *testing.T, key string) []byte {
+func (s *testBucket) object(t *testing.T, key string) []byte {
 	t.Helper()
 	data := s.find(t, key)
 	if data == nil {
@@ -237,8 +240,8 @@ func (s *shelf) object(t *testing.T, key string) []byte {
 	return data
 }
 
-// find is an object's bytes; nil when there is none.
-func (s *shelf) find(t *testing.T, key string) []byte {
+// find returns the contents of an object, or nil if it does not exist.
+func (s *testBucket) find(t *testing.T, key string) []byte {
 	t.Helper()
 	if _, err := s.store.Head(context.Background(), key); err != nil {
 		return nil
@@ -250,8 +253,8 @@ func (s *shelf) find(t *testing.T, key string) []byte {
 	return data
 }
 
-// replace makes data the object, or deletes it.
-func (s *shelf) replace(t *testing.T, key string, data []byte) {
+// replace overwrites an object with data, or deletes it if data is nil.
+func (s *testBucket) replace(t *testing.T, key string, data []byte) {
 	t.Helper()
 	err := s.store.Delete(context.Background(), key)
 	if err == nil && data != nil {

@@ -10,17 +10,19 @@ import (
 	"testing"
 )
 
-// With cgroup v2 a group that has processes gives its children no memory controller, unless it is the root.
-var cgroupParent = flag.String("cgroup-parent", "", "folder of the cgroup below which benchmarks make theirs; empty is that of this process")
+// In cgroup v2, only the root cgroup can have both processes and children with a memory controller.
+var cgroupParent = flag.String("cgroup-parent", "", "parent directory for the cgroups that benchmarks create; empty for the cgroup of this process")
 
-// cgroup is a memory cgroup with a limit and no swap, as a container has. Making one takes privileges, so only benchmarks do.
+// A cgroup is a memory cgroup with a limit and no swap, like a container's. Creating one requires
+// privileges, so only benchmarks use it.
 type cgroup struct {
 	b   *testing.B
 	dir string
 	v1  bool
 }
 
-// newCgroup makes a cgroup of limit bytes. It is removed when the benchmark ends, after the nodes in it.
+// newCgroup creates a cgroup limited to limit bytes. It is removed at the end of the benchmark,
+// after its nodes have stopped.
 func newCgroup(b *testing.B, limit int64) *cgroup {
 	b.Helper()
 	parent := *cgroupParent
@@ -38,20 +40,20 @@ func newCgroup(b *testing.B, limit int64) *cgroup {
 	})
 	g := &cgroup{b: b, dir: dir}
 	memory, swap, swapLimit := "memory.max", "memory.swap.max", int64(0)
-	if g.v1 = g.has("memory.limit_in_bytes"); g.v1 {
+	if g.v1 = g.hasFile("memory.limit_in_bytes"); g.v1 {
 		memory, swap, swapLimit = "memory.limit_in_bytes", "memory.memsw.limit_in_bytes", limit
 	}
-	if !g.has(memory) {
+	if !g.hasFile(memory) {
 		b.Fatalf("%s gives its children no memory controller; name a cgroup that does with -cgroup-parent", parent)
 	}
 	g.set(memory, limit)
-	if g.has(swap) {
+	if g.hasFile(swap) {
 		g.set(swap, swapLimit)
 	}
 	return g
 }
 
-// ownCgroup is the folder of this process's memory cgroup, under the usual mount points.
+// ownCgroup returns the directory of this process's memory cgroup, assuming the usual mount points.
 func ownCgroup(b *testing.B) (dir string) {
 	text, err := os.ReadFile("/proc/self/cgroup")
 	if err != nil {
@@ -71,35 +73,36 @@ func ownCgroup(b *testing.B) (dir string) {
 	return dir
 }
 
-// start runs a node that is in the cgroup from its first instruction on, and waits until it is ready.
-func (g *cgroup) start(o options) *scribe {
+// start launches a node inside the cgroup and waits until it is ready.
+func (g *cgroup) start(o options) *process {
 	g.b.Helper()
 	o.wrap = append(g.wrap(), o.wrap...)
 	return start(g.b, o)
 }
 
-// wrap is the command that runs another in the cgroup, for options.wrap.
+// wrap returns a command prefix for options.wrap that runs a process in the cgroup.
 func (g *cgroup) wrap() []string {
 	return []string{"sh", "-c", `echo $$ > "$0" && exec "$@"`, filepath.Join(g.dir, "cgroup.procs")}
 }
 
-// peak is the most memory that the cgroup has had. That includes cached pages of files, so under a write load it reaches the limit.
-func (g *cgroup) peak() int64 {
+// peakBytes returns the peak memory usage. It includes the page cache, so it reaches the limit
+// under a write load.
+func (g *cgroup) peakBytes() int64 {
 	if g.v1 {
 		return g.read("memory.max_usage_in_bytes", "")
 	}
 	return g.read("memory.peak", "")
 }
 
-// anonymous is the memory that the kernel cannot take back now: heaps and stacks.
-func (g *cgroup) anonymous() int64 {
+// anonymousBytes returns the current unreclaimable memory: heaps and stacks.
+func (g *cgroup) anonymousBytes() int64 {
 	if g.v1 {
 		return g.read("memory.stat", "rss ")
 	}
 	return g.read("memory.stat", "anon ")
 }
 
-// oomKills is how many processes the kernel has killed for the limit.
+// oomKills returns the number of processes killed for exceeding the limit.
 func (g *cgroup) oomKills() int64 {
 	if g.v1 {
 		return g.read("memory.oom_control", "oom_kill ")
@@ -107,7 +110,7 @@ func (g *cgroup) oomKills() int64 {
 	return g.read("memory.events", "oom_kill ")
 }
 
-func (g *cgroup) has(file string) bool {
+func (g *cgroup) hasFile(file string) bool {
 	_, err := os.Stat(filepath.Join(g.dir, file))
 	return err == nil
 }
@@ -118,7 +121,7 @@ func (g *cgroup) set(file string, n int64) {
 	}
 }
 
-// read returns the number behind prefix in a file of the cgroup. Any goroutine may call it.
+// read returns the number after prefix in a cgroup file. It is safe to call from any goroutine.
 func (g *cgroup) read(file, prefix string) int64 {
 	text, err := os.ReadFile(filepath.Join(g.dir, file))
 	for line := range strings.Lines(string(text)) {
@@ -129,6 +132,6 @@ func (g *cgroup) read(file, prefix string) int64 {
 			}
 		}
 	}
-	g.b.Errorf("%s has no number behind %q: %v", file, prefix, err)
+	g.b.Errorf("%s has no number after %q: %v", file, prefix, err)
 	return 0
 }

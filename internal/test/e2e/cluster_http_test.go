@@ -9,8 +9,9 @@ import (
 	"time"
 )
 
-// TestChangesRefused: a change that cannot be is refused with its reason, by any node, and changes nothing.
-func TestChangesRefused(t *testing.T) {
+// TestInvalidMembershipChanges checks that every node rejects an impossible change with a reason
+// and leaves the membership unchanged.
+func TestInvalidMembershipChanges(t *testing.T) {
 	c := formCluster(t, clusterOptions{})
 	c.awaitMembers(c.nodes, c.nodes...)
 	before := c.leader().status()
@@ -44,11 +45,11 @@ func TestChangesRefused(t *testing.T) {
 				t.Errorf("%s: Allow is %q", a.what, a.header.Get("Allow"))
 			}
 		}
-		// What holds already is no error.
+		// Repeating a change that is already in effect is not an error.
 		q := c.nodes[0]
-		p.change("join", fmt.Sprintf(`{"node_id":1,"raft_addr":%q,"http_addr":%q}`, q.raft, q.addr))
-		p.change("leave", `{"node_id":9}`)
-		p.change("promote", `{"node_id":1}`)
+		p.changeMembers("join", fmt.Sprintf(`{"node_id":1,"raft_addr":%q,"http_addr":%q}`, q.raft, q.addr))
+		p.changeMembers("leave", `{"node_id":9}`)
+		p.changeMembers("promote", `{"node_id":1}`)
 	}
 	if st := c.leader().status(); st.Term != before.Term || len(st.Members) != 3 {
 		t.Errorf("term %d and members %+v, before %d and %+v", st.Term, st.Members, before.Term, before.Members)
@@ -58,14 +59,14 @@ func TestChangesRefused(t *testing.T) {
 	a.wantProblem(409, a.code())
 }
 
-// code is the code of a problem, whatever it is.
-func (a *answer) code() string {
+// code returns the code of a problem response.
+func (a *response) code() string {
 	var p problem
 	_ = a.read(&p)
 	return p.Code
 }
 
-// TestClusterCommands drives a cluster by the command line, with a node that is down among its endpoints.
+// TestClusterCommands manages a cluster with the CLI, including with one endpoint down.
 func TestClusterCommands(t *testing.T) {
 	c := formCluster(t, clusterOptions{})
 	c.awaitMembers(c.nodes, c.nodes...)
@@ -75,7 +76,7 @@ func TestClusterCommands(t *testing.T) {
 	}
 	scribe := func(args ...string) string {
 		t.Helper()
-		cmd := exec.Command(filepath.Join(programs(), "scribe"), args...)
+		cmd := exec.Command(filepath.Join(binDir(), "scribe"), args...)
 		cmd.Env = append(cleanEnv(), "SCRIBE_ENDPOINT="+strings.Join(endpoints, ","))
 		out, err := cmd.CombinedOutput()
 		if err != nil {
@@ -100,27 +101,27 @@ func TestClusterCommands(t *testing.T) {
 	if leader := c.leader(); leader != to {
 		t.Errorf("node %d leads, not node %d", leader.id, to.id)
 	}
-	// The first endpoint does not answer any more: the others do.
+	// With the first endpoint down, the CLI uses the others.
 	c.nodes[0].kill()
 	c.leader(c.nodes[1:]...)
 	says(scribe("get", "k"), "v")
 	scribe("put", "k2", "v2")
 	says(scribe("status"), all...)
 	scribe("leave", "1")
-	p := c.place()
+	p := c.addPeer()
 	scribe("join", fmt.Sprint(p.id), "--raft-addr", p.raft, "--http-addr", p.addr)
 	p.args = append(p.args, "--join", c.nodes[1].addr)
 	p.start()
 	c.awaitReady(p)
-	c.awaitMembers(c.up(), c.up()...)
+	c.awaitMembers(c.runningNodes(), c.runningNodes()...)
 	if out := scribe("members"); strings.Contains(out, c.nodes[0].addr) {
 		t.Errorf("node 1 is still there:\n%s", out)
 	}
 	says(scribe("members"), p.addr)
 }
 
-// TestClusterRefusedStarts: what cannot be started is refused with a line that says why.
-func TestClusterRefusedStarts(t *testing.T) {
+// TestClusterStartupErrors checks that a node that cannot start prints the reason on its last line.
+func TestClusterStartupErrors(t *testing.T) {
 	c := formCluster(t, clusterOptions{})
 	p := c.nodes[0]
 	refused := func(code int, o options, says ...string) {
@@ -132,7 +133,7 @@ func TestClusterRefusedStarts(t *testing.T) {
 		lines := strings.Split(strings.TrimSpace(s.log.String()), "\n")
 		for _, text := range append(says, "scribe-node: ") {
 			if !strings.Contains(lines[len(lines)-1], text) {
-				t.Errorf("the line does not say %q: %s", text, lines[len(lines)-1])
+				t.Errorf("the last line does not contain %q: %s", text, lines[len(lines)-1])
 			}
 		}
 	}
@@ -143,16 +144,16 @@ func TestClusterRefusedStarts(t *testing.T) {
 	refused(1, options{dir: p.dir, args: []string{"--initial-cluster", founders, "--node-id", "2"}}, "node 1", "node 2")
 	refused(1, options{dir: p.dir, args: []string{"--initial-cluster", "1=127.0.0.1:1,2=127.0.0.1:2,3=127.0.0.1:3", "--node-id", "1"}},
 		p.dir)
-	// Without the flag the directory still knows where it belongs.
+	// The data directory records its cluster, so the flag is no longer needed.
 	p.args = p.args[:len(p.args)-2]
 	p.start()
 	c.awaitReady(p)
 	c.awaitAgreement(c.nodes...)
 
-	// Nobody to join: it waits, says so, and can be stopped.
+	// With no member to join, the node waits, logs that, and can be stopped.
 	s := launch(t, options{args: []string{"--node-id", "4", "--join", freePorts(t, 1)[0]}})
 	s.awaitLine("join")
 	began := time.Now()
 	s.stop()
-	within(t, "stop of a node that waits to join", time.Since(began), 10*time.Second)
+	wantWithin(t, "stop of a node that waits to join", time.Since(began), 10*time.Second)
 }

@@ -18,41 +18,41 @@ import (
 	"time"
 )
 
-// cluster is some nodes of one ledger, each a process of its own. A node keeps its ports, its directory and its command
-// line over its lives, so that clients and peers find it again.
+// A cluster is a set of node processes that serve one ledger. Each node keeps its ports, directory
+// and arguments across restarts.
 type cluster struct {
 	t     testing.TB
 	opts  clusterOptions
 	dir   string
 	nodes []*peer
-	links *links // the wire between the nodes; nil when they talk to each other directly
+	links *links // proxies between the nodes; nil for direct connections
 }
 
-// clusterOptions are what all nodes of a cluster have in common.
+// clusterOptions are the settings shared by all nodes of a cluster.
 type clusterOptions struct {
-	nodes  int      // founders; 0 for three
-	linked bool     // put a proxy in front of every raft port, so that links can fail
+	nodes  int      // initial members; 0 means three
+	linked bool     // proxy every Raft port, so that links can fail
 	env    []string // SCRIBE_ variables of every node
 	args   []string
 }
 
-// peer is one node of a cluster: its place in it, and the process that fills the place at present.
+// A peer is one node of a cluster: its fixed configuration and its current process.
 type peer struct {
-	*scribe // requests go to the address, whatever process answers there; pid, log and done are the current process's
-	c       *cluster
-	id      uint64
-	raft    string // the address that the others know
-	args    []string
-	ownEnv  []string // SCRIBE_ variables of this node alone
-	lives   []*output
-	// programs is options.programs of the next life.
-	programs string
-	logFile  string
+	*process // the address is fixed; pid, log and done belong to the current process
+	c        *cluster
+	id       uint64
+	raft     string // advertised Raft address
+	args     []string
+	ownEnv   []string // SCRIBE_ variables of this node only
+	logs     []*output
+	// binDir is options.binDir for the next start.
+	binDir  string
+	logFile string
 
-	mu sync.Mutex // over the process, for those who look while another restarts it
+	mu sync.Mutex // guards the process fields against concurrent restarts
 }
 
-// newCluster makes places for the founders of a cluster and starts nothing.
+// newCluster configures the initial members of a cluster without starting them.
 func newCluster(t testing.TB, o clusterOptions) *cluster {
 	t.Helper()
 	if o.nodes == 0 {
@@ -63,7 +63,7 @@ func newCluster(t testing.TB, o clusterOptions) *cluster {
 		c.links = newLinks(t)
 	}
 	for range o.nodes {
-		c.place()
+		c.addPeer()
 	}
 	var list []string
 	for _, p := range c.nodes {
@@ -84,16 +84,16 @@ func formCluster(t testing.TB, o clusterOptions) *cluster {
 	return c
 }
 
-// place makes a place for one more node, under the next number.
-func (c *cluster) place() *peer {
+// addPeer configures one more node with the next ID.
+func (c *cluster) addPeer() *peer {
 	c.t.Helper()
 	id := uint64(len(c.nodes) + 1)
 	ports := freePorts(c.t, 2)
 	p := &peer{c: c, id: id, raft: ports[1], logFile: fmt.Sprintf("node-%d.log", id)}
-	p.scribe = &scribe{t: c.t, dir: filepath.Join(c.dir, fmt.Sprintf("node-%d", id)), addr: ports[0], log: &output{}, member: true}
+	p.process = &process{t: c.t, dir: filepath.Join(c.dir, fmt.Sprintf("node-%d", id)), addr: ports[0], log: &output{}, member: true}
 	p.args = append([]string{"--node-id", fmt.Sprint(id), "--listen", ports[0], "--raft-listen", ports[1]}, c.opts.args...)
 	if c.links != nil {
-		p.raft = c.links.front(id, ports[1])
+		p.raft = c.links.proxyRaft(id, ports[1])
 	}
 	c.nodes = append(c.nodes, p)
 	c.t.Cleanup(func() {
@@ -104,10 +104,10 @@ func (c *cluster) place() *peer {
 	return p
 }
 
-// joiner makes a place for a node that asks through for its membership. More variables may follow.
-func (c *cluster) joiner(through *peer) *peer {
+// addJoiner configures a node that joins through the given member.
+func (c *cluster) addJoiner(through *peer) *peer {
 	c.t.Helper()
-	p := c.place()
+	p := c.addPeer()
 	p.args = append(p.args, "--join", through.addr)
 	return p
 }
@@ -119,20 +119,20 @@ func (c *cluster) startAll() {
 	}
 }
 
-// start runs the node's process and does not wait.
+// start launches the node's process without waiting for it to be ready.
 func (p *peer) start(env ...string) {
 	p.c.t.Helper()
-	s := launch(p.c.t, options{dir: p.dir, programs: p.programs, args: p.args, env: slices.Concat(p.c.opts.env, p.ownEnv, env), quiet: true})
+	s := launch(p.c.t, options{dir: p.dir, binDir: p.binDir, args: p.args, env: slices.Concat(p.c.opts.env, p.ownEnv, env), quiet: true})
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.lives = append(p.lives, s.log)
-	p.scribe.cmd, p.scribe.log, p.scribe.done = s.cmd, s.log, s.done
+	p.logs = append(p.logs, s.log)
+	p.process.cmd, p.process.log, p.process.done = s.cmd, s.log, s.done
 }
 
-// running says whether the node's process is there.
-func (p *peer) running() bool {
+// isRunning reports whether the node's process is running.
+func (p *peer) isRunning() bool {
 	p.mu.Lock()
-	done := p.scribe.done
+	done := p.process.done
 	p.mu.Unlock()
 	if done == nil {
 		return false
@@ -145,22 +145,22 @@ func (p *peer) running() bool {
 	}
 }
 
-// wipe removes the data of a node that is down, and with it what it promised.
+// wipe deletes the data directory of a stopped node, including its Raft state.
 func (p *peer) wipe() {
 	p.c.t.Helper()
-	if p.running() {
-		p.c.t.Fatalf("node %d runs", p.id)
+	if p.isRunning() {
+		p.c.t.Fatalf("node %d is still running", p.id)
 	}
 	if err := os.RemoveAll(p.dir); err != nil {
 		p.c.t.Fatal(err)
 	}
 }
 
-// saveLogs keeps what all lives of the node wrote, and shows the end of the last one.
+// saveLogs saves the output of all the node's runs and logs the end of the last one.
 func (p *peer) saveLogs() {
 	var all bytes.Buffer
-	for i, o := range p.lives {
-		fmt.Fprintf(&all, "=== life %d of node %d\n%s", i+1, p.id, o)
+	for i, o := range p.logs {
+		fmt.Fprintf(&all, "=== run %d of node %d\n%s", i+1, p.id, o)
 	}
 	t, ok := p.c.t.(*testing.T)
 	if !ok {
@@ -170,21 +170,21 @@ func (p *peer) saveLogs() {
 	if err := os.WriteFile(name, all.Bytes(), 0o600); err != nil {
 		t.Log(err)
 	}
-	t.Logf("node %d at %s, raft %s, had %d lives (%s, kept with -artifacts) and wrote last:\n%s", p.id, p.addr, p.raft,
-		len(p.lives), name, p.log.tail(4<<10))
+	t.Logf("node %d at %s, raft %s, ran %d times (%s, kept with -artifacts); last output:\n%s", p.id, p.addr, p.raft,
+		len(p.logs), name, p.log.tail(4<<10))
 }
 
-// quick is the client of the harness itself: it asks and gives up soon.
-var quick = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: 2 * time.Second}
+// quickClient is the harness's own client, with a short timeout.
+var quickClient = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: 2 * time.Second}
 
-// ask gets path from the node and decodes what it answers, if it answers 200.
-func (p *peer) ask(path string, v any) error {
+// getJSON requests path and decodes the response into v. Any status but 200 is an error.
+func (p *peer) getJSON(path string, v any) error {
 	req, err := http.NewRequest(http.MethodGet, "http://"+p.addr+path, nil)
 	if err != nil {
 		return err
 	}
-	p.showKey(req)
-	resp, err := quick.Do(req)
+	p.setAccessKey(req)
+	resp, err := quickClient.Do(req)
 	if err != nil {
 		return err
 	}
@@ -201,15 +201,15 @@ func (p *peer) ask(path string, v any) error {
 	return json.Unmarshal(b, v)
 }
 
-// awaitReady waits until /readyz of each of these nodes says so.
+// awaitReady waits until /readyz succeeds on all the given nodes.
 func (c *cluster) awaitReady(nodes ...*peer) {
 	c.t.Helper()
 	for _, p := range nodes {
 		eventually(c.t, func() string {
-			if !p.running() {
+			if !p.isRunning() {
 				c.t.Fatalf("node %d ended:\n%s", p.id, p.log.tail(8<<10))
 			}
-			if err := p.ask("/readyz", nil); err != nil {
+			if err := p.getJSON("/readyz", nil); err != nil {
 				return err.Error()
 			}
 			return ""
@@ -217,20 +217,20 @@ func (c *cluster) awaitReady(nodes ...*peer) {
 	}
 }
 
-// up are the nodes whose process runs.
-func (c *cluster) up() (out []*peer) {
+// runningNodes returns the nodes whose process is running.
+func (c *cluster) runningNodes() (out []*peer) {
 	for _, p := range c.nodes {
-		if p.running() {
+		if p.isRunning() {
 			out = append(out, p)
 		}
 	}
 	return out
 }
 
-// except are the running nodes without some.
+// except returns the running nodes other than the given ones.
 func (c *cluster) except(not ...*peer) (out []*peer) {
 next:
-	for _, p := range c.up() {
+	for _, p := range c.runningNodes() {
 		for _, n := range not {
 			if p == n {
 				continue next
@@ -241,17 +241,17 @@ next:
 	return out
 }
 
-// leader waits until one of these nodes leads by its own word and all of them agree on it.
+// leader waits until one of the given nodes is the leader and all of them agree on it.
 func (c *cluster) leader(among ...*peer) (leader *peer) {
 	c.t.Helper()
 	if len(among) == 0 {
-		among = c.up()
+		among = c.runningNodes()
 	}
 	eventually(c.t, func() string {
 		leader = nil
 		for _, p := range among {
 			var st clusterStatus
-			if err := p.ask("/cluster/status", &st); err != nil {
+			if err := p.getJSON("/cluster/status", &st); err != nil {
 				return err.Error()
 			}
 			if st.Leader == 0 {
@@ -259,29 +259,30 @@ func (c *cluster) leader(among ...*peer) (leader *peer) {
 			}
 			if st.Role == "leader" {
 				if leader != nil {
-					return fmt.Sprintf("both %d and %d say they lead", leader.id, p.id)
+					return fmt.Sprintf("both %d and %d claim to be the leader", leader.id, p.id)
 				}
 				leader = p
 			}
 			if at := c.nodes[st.Leader-1]; leader != nil && at != leader {
-				return fmt.Sprintf("node %d takes %d for the leader", p.id, st.Leader)
+				return fmt.Sprintf("node %d reports %d as the leader", p.id, st.Leader)
 			}
 		}
 		if leader == nil {
-			return "nobody leads"
+			return "no leader"
 		}
 		return ""
 	})
 	return leader
 }
 
-// awaitAgreement waits until all of these nodes have applied the same and have the same root, and returns it.
+// awaitAgreement waits until the given nodes have the same applied index and root, and returns that
+// status.
 func (c *cluster) awaitAgreement(nodes ...*peer) (st clusterStatus) {
 	c.t.Helper()
 	eventually(c.t, func() string {
 		for i, p := range nodes {
 			var got clusterStatus
-			if err := p.ask("/cluster/status", &got); err != nil {
+			if err := p.getJSON("/cluster/status", &got); err != nil {
 				return err.Error()
 			}
 			if i > 0 && (got.AppliedIndex != st.AppliedIndex || got.TreeSize != st.TreeSize) {
@@ -297,7 +298,7 @@ func (c *cluster) awaitAgreement(nodes ...*peer) (st clusterStatus) {
 	return st
 }
 
-// replayAll reads the whole ledger from every one of these nodes, checks each as replay does, and that all are the same.
+// replayAll calls replay on each node and checks that all ledgers are identical.
 func (c *cluster) replayAll(nodes ...*peer) (entries []entry) {
 	c.t.Helper()
 	for i, p := range nodes {
@@ -306,16 +307,16 @@ func (c *cluster) replayAll(nodes ...*peer) (entries []entry) {
 			entries = got
 			continue
 		}
-		// A leaf hash covers the entry, and replay checked it.
+		// Comparing leaf hashes suffices, since replay has checked them against the entries.
 		for n := range min(len(got), len(entries)) {
 			if got[n].LeafHash != entries[n].LeafHash {
-				c.t.Fatalf("entry %d is another at node %d than at node %d", n, p.id, nodes[0].id)
+				c.t.Fatalf("entry %d differs between nodes %d and %d", n, p.id, nodes[0].id)
 			}
 		}
 		if len(got) < len(entries) {
 			c.t.Fatalf("node %d has %d entries, node %d has %d", p.id, len(got), nodes[0].id, len(entries))
 		}
-		for _, e := range got[len(entries):] { // reading takes a while, in which a segment may be recorded
+		for _, e := range got[len(entries):] { // a segment may have been recorded between the reads
 			if e.Op != "segment" {
 				c.t.Fatalf("entry %d, a %s, is at node %d and not at node %d", e.Seq, e.Op, p.id, nodes[0].id)
 			}
@@ -326,13 +327,13 @@ func (c *cluster) replayAll(nodes ...*peer) (entries []entry) {
 	return entries
 }
 
-// Ports are picked in turn: that of a node which does not run yet, or is down, looks free too.
+// Ports are assigned sequentially, since the port of a stopped or unstarted node also looks free.
 var (
 	firstPort  = rand.Int64N(20_000)
 	portsTried atomic.Int64
 )
 
-// freePorts picks addresses that nobody listens on, below the range from which the system takes ports of its own.
+// freePorts returns n unused addresses below the system's ephemeral port range.
 func freePorts(t testing.TB, n int) (addrs []string) {
 	t.Helper()
 	for len(addrs) < n {

@@ -10,10 +10,10 @@ import (
 	"testing"
 )
 
-// run runs a program to its end.
+// run runs one of the binaries under test to completion.
 func run(t testing.TB, env []string, name string, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
-	cmd := exec.Command(filepath.Join(programs(), name), args...)
+	cmd := exec.Command(filepath.Join(binDir(), name), args...)
 	cmd.Env = append(cleanEnv(), env...)
 	cmd.Dir = t.TempDir()
 	var out, errs bytes.Buffer
@@ -26,8 +26,9 @@ func run(t testing.TB, env []string, name string, args ...string) (code int, std
 	return cmd.ProcessState.ExitCode(), out.String(), errs.String()
 }
 
-// TestWrongConfiguration: exit status 2, and one line that names the source, the key, and what would be right.
-func TestWrongConfiguration(t *testing.T) {
+// TestInvalidConfiguration expects exit status 2 and one line that names the source, the key and
+// the valid values.
+func TestInvalidConfiguration(t *testing.T) {
 	dir := t.TempDir()
 	file := func(name, text string) string {
 		path := filepath.Join(dir, name)
@@ -76,14 +77,15 @@ func TestWrongConfiguration(t *testing.T) {
 			}
 			for _, text := range c.says {
 				if !strings.Contains(stderr, text) {
-					t.Errorf("%v %v: the line does not say %q: %s", c.env, args, text, stderr)
+					t.Errorf("%v %v: the error does not contain %q: %s", c.env, args, text, stderr)
 				}
 			}
 		}
 	}
 }
 
-// TestLogFile: logs go where they are told to, and a file that cannot be written is told before the start.
+// TestLogFile checks that logs go to the configured file and that an unwritable file prevents
+// startup.
 func TestLogFile(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "logs", "scribe.log")
 	s := start(t, options{env: []string{"SCRIBE_LOG_FILE=" + file, "SCRIBE_LOG_FORMAT=json"}})
@@ -99,7 +101,7 @@ func TestLogFile(t *testing.T) {
 	}
 }
 
-// TestPrecedence: flags beat the environment, the environment beats the file.
+// TestPrecedence checks that flags override the environment, which overrides the file.
 func TestPrecedence(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "scribe.toml")
 	if err := os.WriteFile(file, []byte("[node]\nid = 5\n[limits]\nmax_key_bytes = 5\nmax_value_bytes = 50\n"), 0o600); err != nil {
@@ -115,8 +117,8 @@ func TestPrecedence(t *testing.T) {
 	s.do("PUT", "/v1/kv/k", make([]byte, 51)).wantProblem(413, "value_too_large")
 }
 
-// TestModes: what only prints.
-func TestModes(t *testing.T) {
+// TestPrintOnlyModes checks the flags that print something and exit.
+func TestPrintOnlyModes(t *testing.T) {
 	for _, args := range [][]string{{"--version"}, {"--help"}, {"--check-config"}, {"--help", "--node-id", "3"}} {
 		code, stdout, stderr := run(t, nil, "scribe-node", args...)
 		if code != 0 || stdout == "" || stderr != "" {

@@ -10,9 +10,10 @@ import (
 	"time"
 )
 
-// TestIdleConnectionsLeaveRoomForFiles: with more of them than it may have descriptors, a node goes on making log files and segments.
-func TestIdleConnectionsLeaveRoomForFiles(t *testing.T) {
-	s := start(t, options{env: small(), wrap: []string{"sh", "-c", `ulimit -n 256 && exec "$0" "$@"`}})
+// TestIdleConnectionsDoNotExhaustDescriptors checks that a node can still create log files and
+// segments when idle connections outnumber its descriptor limit.
+func TestIdleConnectionsDoNotExhaustDescriptors(t *testing.T) {
+	s := start(t, options{env: smallFiles(), wrap: []string{"sh", "-c", `ulimit -n 256 && exec "$0" "$@"`}})
 	s.awaitLine("open_files=256 connections=112")
 	for range 306 {
 		defer s.dial().Close()
@@ -26,7 +27,8 @@ func TestIdleConnectionsLeaveRoomForFiles(t *testing.T) {
 	s.stop()
 }
 
-// TestDrain: after SIGTERM a node is not ready, and still takes a write on a connection that was idle. Another signal ends that.
+// TestDrain checks that after SIGTERM a node is not ready but still accepts a write on an idle
+// connection. A second signal ends the drain.
 func TestDrain(t *testing.T) {
 	s := start(t, options{env: []string{"SCRIBE_HTTP_DRAIN_TIME=10m"}})
 	conn := s.dial()
@@ -49,7 +51,7 @@ func TestDrain(t *testing.T) {
 		return ""
 	})
 	put(true)
-	s.get("/livez").want(200)
-	time.Sleep(100 * time.Millisecond) // signals that come together count as one
+	s.get("/livez").wantStatus(200)
+	time.Sleep(100 * time.Millisecond) // signals sent close together are coalesced
 	s.stop()
 }

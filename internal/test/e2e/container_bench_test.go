@@ -15,13 +15,13 @@ import (
 
 var (
 	containerMiB   = flag.Int64("container-mib", 512, "memory limit of BenchmarkContainer")
-	containerTime  = flag.Duration("container-time", 30*time.Second, "how long it writes")
-	containerValue = flag.Int("container-value", 256, "bytes of each value; those below 64 KiB go in batches of that size")
-	containerRate  = flag.Int64("container-rate", 0, "most MiB of values a second, so that the disk lasts; 0 is no limit")
+	containerTime  = flag.Duration("container-time", 30*time.Second, "duration of BenchmarkContainer")
+	containerValue = flag.Int("container-value", 256, "value size in bytes; values below 64 KiB are sent in batches of 64 KiB")
+	containerRate  = flag.Int64("container-rate", 0, "maximum MiB of values per second, to avoid filling the disk; 0 is unlimited")
 )
 
-// BenchmarkContainer has 16 clients write random keys and values to a node without settings in a memory cgroup. It fails when the
-// node is killed, or answers with anything but a receipt or 503.
+// BenchmarkContainer has 16 clients write random keys and values to a node with default settings in
+// a memory cgroup. It fails if the node is killed or responds with anything but a receipt or 503.
 func BenchmarkContainer(b *testing.B) {
 	g := newCgroup(b, *containerMiB<<20)
 	s := g.start(options{})
@@ -34,7 +34,7 @@ func BenchmarkContainer(b *testing.B) {
 	for id := range byte(16) {
 		clients.Go(func() {
 			defer cancel()
-			c, random := plain(), rand.NewChaCha8([32]byte{id})
+			c, random := plainClient(), rand.NewChaCha8([32]byte{id})
 			defer c.CloseIdleConnections()
 			for ctx.Err() == nil {
 				method, path, body := randomWrite(random, count, size)
@@ -46,7 +46,7 @@ func BenchmarkContainer(b *testing.B) {
 					entries.Add(int64(count))
 				case a.status == 503:
 					refused.Add(1)
-					time.Sleep(time.Second) // as Retry-After asks
+					time.Sleep(time.Second) // honor Retry-After
 				default:
 					b.Errorf("status %d: %s", a.status, a.body)
 					return
@@ -59,23 +59,23 @@ func BenchmarkContainer(b *testing.B) {
 	}
 	var anonymous int64
 	for tick := time.Tick(20 * time.Millisecond); ctx.Err() == nil; <-tick {
-		anonymous = max(anonymous, g.anonymous())
+		anonymous = max(anonymous, g.anonymousBytes())
 	}
 	clients.Wait()
 	if g.oomKills() > 0 {
-		b.Fatalf("the node was killed for its memory after %d entries", entries.Load())
+		b.Fatalf("the node was OOM-killed after %d entries", entries.Load())
 	}
 	s.stop()
 	b.ReportMetric(float64(entries.Load()), "entries")
 	b.ReportMetric(float64(refused.Load()), "refusals")
 	b.ReportMetric(float64(anonymous>>20), "MiB-anonymous")
-	b.ReportMetric(float64(g.peak()>>20), "MiB-with-page-cache")
+	b.ReportMetric(float64(g.peakBytes()>>20), "MiB-with-page-cache")
 }
 
-// randomWrite is a put of one value, or a binary batch of several.
+// randomWrite returns a put of one value or a binary batch of several.
 func randomWrite(random *rand.ChaCha8, count, size int) (method, path string, body []byte) {
 	values := make([]byte, count*size)
-	_, _ = random.Read(values) // it never fails
+	_, _ = random.Read(values) // never fails
 	if count == 1 {
 		return "PUT", fmt.Sprintf("/v1/kv/%016x", random.Uint64()), values
 	}

@@ -23,17 +23,17 @@ import (
 	"github.com/getkin/kin-openapi/routers"
 )
 
-// contract compares the requests and answers of one node with the openapi.yaml that it serves.
+// A contract validates a node's requests and responses against the openapi.yaml that it serves.
 type contract struct {
 	t     *testing.T
-	node  *scribe
-	proxy *scribe // Prism in front of the node; nil for none
+	node  *process
+	proxy *process // Prism in front of the node; nil for none
 	doc   *openapi3.T
 	seen  map[string]bool // "operation status" and "operation parameter"
 }
 
-func newContract(t *testing.T, s *scribe) *contract {
-	text := s.get("/v1/openapi.yaml").want(200).body
+func newContract(t *testing.T, s *process) *contract {
+	text := s.get("/v1/openapi.yaml").wantStatus(200).body
 	doc, err := openapi3.NewLoader().LoadFromData(text)
 	if err == nil {
 		err = doc.Validate(t.Context())
@@ -41,7 +41,8 @@ func newContract(t *testing.T, s *scribe) *contract {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, schema := range doc.Components.Schemas { // clients are to allow for new fields, but today's must all be described
+	// clients must tolerate new fields, but all current ones must be documented
+	for _, schema := range doc.Components.Schemas {
 		if len(schema.Value.Properties) > 0 {
 			schema.Value.AdditionalProperties.Has = new(false)
 		}
@@ -49,9 +50,10 @@ func newContract(t *testing.T, s *scribe) *contract {
 	return &contract{t: t, node: s, proxy: startPrism(t, s, text), doc: doc, seen: make(map[string]bool)}
 }
 
-// route finds a request's operation. Unlike the library's routers it lets a last parameter have slashes.
+// route finds the operation for a request. Unlike the library's routers, it allows slashes in the
+// last parameter.
 func (c *contract) route(r *http.Request) (*routers.Route, map[string]string) {
-	paths := slices.Sorted(maps.Keys(c.doc.Paths.Map())) // with the short form last
+	paths := slices.Sorted(maps.Keys(c.doc.Paths.Map())) // the short form sorts last
 	for _, path := range paths {
 		pattern := regexp.MustCompile("^" + strings.NewReplacer("{name}", "(?P<name>[^/]+)", "{", "(?P<", "}", ">.*)").Replace(path) + "$")
 		item := c.doc.Paths.Value(path)
@@ -64,8 +66,9 @@ func (c *contract) route(r *http.Request) (*routers.Route, map[string]string) {
 	return nil, nil
 }
 
-// ask sends "METHOD target [body]", and compares both sides with the document. A body is JSON unless the headers say otherwise.
-func (c *contract) ask(status int, request string, headers ...string) *answer {
+// send sends "METHOD target [body]" and validates the request and the response against the
+// document. The body is JSON unless headers set another type.
+func (c *contract) send(status int, request string, headers ...string) *response {
 	c.t.Helper()
 	method, rest, _ := strings.Cut(request, " ")
 	target, body, _ := strings.Cut(rest, " ")
@@ -86,7 +89,7 @@ func (c *contract) ask(status int, request string, headers ...string) *answer {
 			c.checkBody(request, op.RequestBody.Value.Content, r.Header, []byte(body))
 		}
 	}
-	var a *answer
+	var a *response
 	switch {
 	case op.OperationID == "watch" && status == 200:
 		a = c.firstEvent(target, r.Header)
@@ -97,7 +100,7 @@ func (c *contract) ask(status int, request string, headers ...string) *answer {
 	default:
 		a = c.node.do(method, target, []byte(body), headers...)
 	}
-	c.checkAnswer(in, a.want(status))
+	c.checkResponse(in, a.wantStatus(status))
 	c.seen[fmt.Sprint(op.OperationID, " ", status)] = true
 	for name := range r.URL.Query() {
 		c.seen[op.OperationID+" "+name] = true
@@ -112,13 +115,13 @@ func (c *contract) check(what string, err error) {
 	}
 }
 
-func (c *contract) checkAnswer(in *openapi3filter.RequestValidationInput, a *answer) {
+func (c *contract) checkResponse(in *openapi3filter.RequestValidationInput, a *response) {
 	c.t.Helper()
 	c.check(a.what, openapi3filter.ValidateResponse(c.t.Context(), &openapi3filter.ResponseValidationInput{RequestValidationInput: in,
 		Status: a.status, Header: a.header, Options: &openapi3filter.Options{IncludeResponseStatus: true, ExcludeResponseBody: true}}))
 	responses := in.Route.Operation.Responses
 	described := cmp.Or(responses.Status(a.status), responses.Default()).Value
-	for name := range a.header { // X-Scribe-Ignored among them: the walk has no unknown parameters
+	for name := range a.header { // includes X-Scribe-Ignored, since the walk sends no unknown parameters
 		if strings.HasPrefix(name, "X-Scribe-") && described.Headers[name] == nil {
 			c.t.Errorf("%s: %s: %s is not described", a.what, name, a.header.Get(name))
 		}
@@ -131,7 +134,8 @@ func (c *contract) checkAnswer(in *openapi3filter.RequestValidationInput, a *ans
 	}
 }
 
-// checkBody compares a body with the schema of its media type; NDJSON and events line by line.
+// checkBody validates a body against the schema of its media type. NDJSON and events are validated
+// line by line.
 func (c *contract) checkBody(what string, content openapi3.Content, header http.Header, body []byte) {
 	c.t.Helper()
 	media := content.Get(header.Get("Content-Type"))
@@ -151,16 +155,16 @@ func (c *contract) checkBody(what string, content openapi3.Content, header http.
 	}
 }
 
-// firstEvent returns the answer of a watch, with the data of its first event for a body.
-func (c *contract) firstEvent(target string, header http.Header) *answer {
+// firstEvent returns the response to a watch, with the data of the first event as its body.
+func (c *contract) firstEvent(target string, header http.Header) *response {
 	r, err := http.NewRequest("GET", c.node.url(target), nil)
 	if err != nil {
 		c.t.Fatal(err)
 	}
 	r.Header = header
-	a := &answer{t: c.t, what: "GET " + target}
+	a := &response{t: c.t, what: "GET " + target}
 	eventually(c.t, func() string {
-		resp, err := plain().Do(r)
+		resp, err := plainClient().Do(r)
 		if err != nil {
 			c.t.Fatal(err)
 		}
@@ -177,7 +181,8 @@ func (c *contract) firstEvent(target string, header http.Header) *answer {
 	return a
 }
 
-// checkCoverage fails for each success and each query parameter of the document that the walk has left out.
+// checkCoverage reports each documented success status and query parameter that the walk did not
+// exercise.
 func (c *contract) checkCoverage() {
 	for _, item := range c.doc.Paths.Map() {
 		for _, op := range item.Operations() {
@@ -196,8 +201,8 @@ func (c *contract) checkCoverage() {
 	}
 }
 
-// startPrism starts Prism as a validating proxy of a node, where -prism names it.
-func startPrism(t *testing.T, s *scribe, document []byte) *scribe {
+// startPrism starts Prism as a validating proxy for a node, if -prism is set.
+func startPrism(t *testing.T, s *process, document []byte) *process {
 	if *prism == "" {
 		return nil
 	}
@@ -205,18 +210,19 @@ func startPrism(t *testing.T, s *scribe, document []byte) *scribe {
 	if err := os.WriteFile(file, document, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	p := &scribe{t: t, addr: "127.0.0.1:" + port, log: &output{}, member: s.member}
+	p := &process{t: t, addr: "127.0.0.1:" + port, log: &output{}, member: s.member}
 	p.cmd = exec.CommandContext(t.Context(), *prism, "proxy", file, s.url(""), "--errors", "--host", "127.0.0.1", "--port", port)
 	p.cmd.Stdout, p.cmd.Stderr = p.log, p.log
 	if err := p.cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = p.cmd.Wait() }) // it was killed
+	t.Cleanup(func() { _ = p.cmd.Wait() }) // killed with the test's context
 	p.awaitLine("Prism is listening")
 	return p
 }
 
-// prismMatches says whether Prism can judge a request: a well-formed one for JSON, with a key of text and without slashes.
+// prismMatches reports whether Prism can validate a request: it must be well-formed, expect JSON
+// and have a text key without slashes.
 func prismMatches(in *openapi3filter.RequestValidationInput, status int) bool {
 	h, described := in.Request.Header, in.Route.Operation.Responses.Status(status)
 	return status != 400 && status != 415 && !strings.ContainsAny(in.PathParams["key"]+in.PathParams["tile"], "/%") &&

@@ -22,7 +22,7 @@ func writeFiles(t *testing.T, dir string, texts map[string]string) {
 	}
 }
 
-// unpackDebug returns the files of scribe debug, with the profiles unpacked too.
+// unpackDebug returns the files in a scribe debug archive, with the profiles decompressed.
 func unpackDebug(t *testing.T, packed string) map[string]string {
 	unzip := func(r io.Reader) io.Reader {
 		z, err := gzip.NewReader(r)
@@ -51,14 +51,15 @@ func unpackDebug(t *testing.T, packed string) map[string]string {
 	}
 }
 
-// TestDebugHasNoSecrets gives a node every kind of secret, has it log each, and searches the file: while it runs, when it is down, and
-// when its configuration is wrong. Doctor is asked on the way, over TLS and with each kind of key.
+// TestDebugHasNoSecrets gives a node every kind of secret, makes it log each one, and searches the
+// debug archive while the node runs, when it is down, and when its configuration is invalid. It
+// also runs doctor over TLS with each kind of access key.
 func TestDebugHasNoSecrets(t *testing.T) {
 	dir, ports := t.TempDir(), freePorts(t, 2)
 	sh := func(line string) string {
 		t.Helper()
-		out, err := (&scribe{t: t}).shell(fmt.Sprintf("set -e; cd %s; export PATH=%s:$PATH SCRIBE_ENDPOINT=https://%s SCRIBE_CA_FILE=certs/ca.pem; %s",
-			dir, programs(), ports[0], line))
+		out, err := (&process{t: t}).shell(fmt.Sprintf("set -e; cd %s; export PATH=%s:$PATH SCRIBE_ENDPOINT=https://%s SCRIBE_CA_FILE=certs/ca.pem; %s",
+			dir, binDir(), ports[0], line))
 		if err != nil {
 			t.Fatalf("%s: %v, %s", line, err, out)
 		}
@@ -78,7 +79,7 @@ tier.s3 = {access_key_id = "planted-id", secret_access_key_file = "DIR/s3.secret
 `, "DIR", dir)
 	writeFiles(t, dir, map[string]string{"scribe.toml": toml, "s3.secret": "planted-s3\n", "wrong.toml": `log.level = "planted-by-mistake"`})
 	env := []string{"AWS_SESSION_TOKEN=planted-token", "OTHER=planted-variable"}
-	s := launch(t, options{dir: dir + "/data", env: append(small(), env...), args: []string{"--config", dir + "/scribe.toml", "--listen", ports[0]}})
+	s := launch(t, options{dir: dir + "/data", env: append(smallFiles(), env...), args: []string{"--config", dir + "/scribe.toml", "--listen", ports[0]}})
 	s.awaitLine("  API      https://")
 	local := []string{"--config", dir + "/scribe.toml", "--ca-file", dir + "/certs/ca.pem"}
 	with := func(key string) []string { return append([]string{"--key-from", dir + "/" + key}, local...) }
@@ -116,7 +117,7 @@ tier.s3 = {access_key_id = "planted-id", secret_access_key_file = "DIR/s3.secret
 			}
 		}
 	}
-	// Without the configuration scribe knows none of its secrets, so the node has to take them out.
+	// Without the configuration, scribe does not know the secrets, so the node must redact them.
 	search(map[string]string{"node-1/log.txt": "traceparent=[redacted]", "node-1/config.toml": `secret_access_key = "[redacted]"`,
 		"node-1/metrics.txt": "scribe_debug_log_dropped_lines_total", "node-1/status.json": "leader", "node-1/goroutines.txt": "main.",
 		"node-1/heap.pprof": "inuse_space", "node-1/cpu.pprof": "nanoseconds", "missing.txt": ports[1]},
@@ -124,7 +125,7 @@ tier.s3 = {access_key_id = "planted-id", secret_access_key_file = "DIR/s3.secret
 	search(map[string]string{"missing.txt": "role is too small", "node-1/health.json": "ok"}, with("reader.key")...)
 	s.stop()
 	if log, err := os.ReadFile(dir + "/node.log"); !bytes.Contains(log, []byte("planted-s3")) {
-		t.Fatalf("no secret has come into the log: %v", err)
+		t.Fatalf("the node logged no secret, so the search proves nothing: %v", err)
 	}
 	search(map[string]string{"local/log.txt": "stopped", "local/config.toml": "log.level", "doctor.txt": "does not run"}, local...)
 	search(map[string]string{"doctor.txt": "log.level is refused"}, "--config", dir+"/wrong.toml", "--endpoint", ports[0])

@@ -7,12 +7,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// TestOutOfDescriptors lowers the limit of a running node below what it has open, and raises it again.
+// TestOutOfDescriptors lowers a running node's descriptor limit below its current usage, then
+// restores it.
 func TestOutOfDescriptors(t *testing.T) {
-	s := start(t, options{env: small()})
-	c := plain() // keeps its one connection
+	s := start(t, options{env: smallFiles()})
+	c := plainClient() // reuses one connection
 	defer c.CloseIdleConnections()
-	do := func(method, path string, body []byte) *answer {
+	do := func(method, path string, body []byte) *response {
 		t.Helper()
 		a, err := s.try(c, method, path, body)
 		if err != nil {
@@ -25,13 +26,13 @@ func TestOutOfDescriptors(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	do("PUT", "/v1/kv/a", []byte("1")).want(201)
+	do("PUT", "/v1/kv/a", []byte("1")).wantStatus(201)
 	var before unix.Rlimit
 	limit(nil, &before)
 	limit(&unix.Rlimit{Cur: 3, Max: before.Max}, nil)
 	s.awaitLine("ulimit -n")
 	large := noise(2<<20, "needs a log file")
-	for _, a := range []*answer{do("PUT", "/v1/kv/b", large).want(503), do("GET", "/health", nil)} {
+	for _, a := range []*response{do("PUT", "/v1/kv/b", large).wantStatus(503), do("GET", "/health", nil)} {
 		if text := string(a.body); !strings.Contains(text, "ulimit -n") || strings.Contains(text, "disk is full") {
 			t.Errorf("%s: %s", a.what, text)
 		}
@@ -39,5 +40,5 @@ func TestOutOfDescriptors(t *testing.T) {
 	do("GET", "/v1/kv/a", nil).wantBody("1")
 	limit(&before, nil)
 	s.awaitLine("files can be opened again")
-	do("PUT", "/v1/kv/b", large).want(201)
+	do("PUT", "/v1/kv/b", large).wantStatus(201)
 }

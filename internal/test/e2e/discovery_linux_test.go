@@ -15,16 +15,17 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/discovery"
 )
 
-// air is a bad broadcast domain on loopback. Each node has a UDP port of its own, and hears only what is carried over from the others.
-type air struct {
+// A lossyBroadcast is an unreliable broadcast domain on loopback. Each node has its own UDP port
+// and receives only the datagrams forwarded from the others.
+type lossyBroadcast struct {
 	ports []*net.UDPAddr
 	out   *net.UDPConn
 
-	mu   sync.Mutex
-	tape [][]byte // all that the nodes have sent
+	mu       sync.Mutex
+	recorded [][]byte // every datagram sent by the nodes
 }
 
-func newAir(t *testing.T, nodes []*peer) *air {
+func newLossyBroadcast(t *testing.T, nodes []*peer) *lossyBroadcast {
 	listen := func(ip net.IP) *net.UDPConn {
 		conn, err := net.ListenUDP("udp4", &net.UDPAddr{IP: ip})
 		if err != nil {
@@ -33,7 +34,7 @@ func newAir(t *testing.T, nodes []*peer) *air {
 		t.Cleanup(func() { conn.Close() })
 		return conn
 	}
-	a := &air{out: listen(net.IPv4(127, 0, 0, 1))}
+	a := &lossyBroadcast{out: listen(net.IPv4(127, 0, 0, 1))}
 	var conns []*net.UDPConn
 	for i, p := range nodes {
 		conn := listen(net.IPv4(127, 255, 255, 255))
@@ -49,13 +50,13 @@ func newAir(t *testing.T, nodes []*peer) *air {
 		p.ownEnv = append(p.ownEnv, fmt.Sprint("SCRIBE_DISCOVERY_PORT=", a.ports[i].Port))
 	}
 	for i, conn := range conns {
-		go a.carry(conn, i)
+		go a.forward(conn, i)
 	}
 	return a
 }
 
-// carry loses 30% of a node's datagrams. Of the rest it doubles 30%, and delays 30%.
-func (a *air) carry(conn *net.UDPConn, node int) {
+// forward drops 30% of a node's datagrams. Of the rest, it duplicates 30% and delays 30%.
+func (a *lossyBroadcast) forward(conn *net.UDPConn, node int) {
 	draw := rand.New(rand.NewPCG(uint64(node), 0))
 	for {
 		b := make([]byte, discovery.MaxDatagram)
@@ -67,7 +68,7 @@ func (a *air) carry(conn *net.UDPConn, node int) {
 			continue
 		}
 		a.mu.Lock()
-		a.tape = append(a.tape, b[:n])
+		a.recorded = append(a.recorded, b[:n])
 		a.mu.Unlock()
 		for to := range a.ports {
 			if to == node || draw.Float64() < 0.3 {
@@ -84,12 +85,12 @@ func (a *air) carry(conn *net.UDPConn, node int) {
 	}
 }
 
-func (a *air) send(to int, b []byte) { _, _ = a.out.WriteToUDP(b, a.ports[to]) }
+func (a *lossyBroadcast) send(to int, b []byte) { _, _ = a.out.WriteToUDP(b, a.ports[to]) }
 
 func TestDiscoveryByBadBroadcast(t *testing.T) {
 	t.Parallel()
-	c := unlisted(t, 4, expectThree)
-	a, members, foreign := newAir(t, c.nodes), c.nodes[:3], c.nodes[3]
+	c := newDiscoveryCluster(t, 4, expectThree)
+	a, members, foreign := newLossyBroadcast(t, c.nodes), c.nodes[:3], c.nodes[3]
 	foreign.start(foreignSecret)
 	for _, p := range members {
 		p.start(sharedSecret)
@@ -97,7 +98,7 @@ func TestDiscoveryByBadBroadcast(t *testing.T) {
 	c.awaitOneLedger(3, members...)
 	foreign.awaitSeeking("1 of the 3")
 
-	// A new node hears only what was recorded, and rubbish.
+	// A new node receives only replayed and invalid datagrams.
 	for _, p := range c.nodes {
 		p.kill()
 	}
@@ -105,7 +106,7 @@ func TestDiscoveryByBadBroadcast(t *testing.T) {
 	p.wipe()
 	p.start(sharedSecret)
 	a.mu.Lock()
-	tape := append(slices.Clone(a.tape), []byte("rubbish"), make([]byte, 2000), []byte("SCRD\x09"),
+	tape := append(slices.Clone(a.recorded), []byte("rubbish"), make([]byte, 2000), []byte("SCRD\x09"),
 		discovery.NewBeacons("another", p.raft, rand.Uint64).Due(0, nil))
 	a.mu.Unlock()
 	const received = "scribe_discovery_datagrams_received_total"
@@ -115,7 +116,7 @@ func TestDiscoveryByBadBroadcast(t *testing.T) {
 				a.send(0, tape[i])
 			}
 			if n, err := p.metric(received, `result="`+result+`"`); n == 0 {
-				return fmt.Sprintf("no datagram counts as %s (%v)", result, err)
+				return fmt.Sprintf("no datagram counted as %s (%v)", result, err)
 			}
 			return ""
 		})

@@ -17,11 +17,11 @@ const (
 	expectThree   = "SCRIBE_CLUSTER_EXPECT=3"
 )
 
-// unlisted makes places for nodes that have neither an id nor a list of founders.
-func unlisted(t *testing.T, nodes int, env ...string) *cluster {
-	c := &cluster{t: t, dir: t.TempDir(), opts: clusterOptions{env: append(small(), env...)}}
+// newDiscoveryCluster configures nodes that have neither an ID nor a list of initial members.
+func newDiscoveryCluster(t *testing.T, nodes int, env ...string) *cluster {
+	c := &cluster{t: t, dir: t.TempDir(), opts: clusterOptions{env: append(smallFiles(), env...)}}
 	for range nodes {
-		p := c.place()
+		p := c.addPeer()
 		p.args = []string{"--listen", p.addr, "--raft-listen", p.raft}
 	}
 	return c
@@ -33,8 +33,9 @@ func startEach(nodes ...*peer) {
 	}
 }
 
-// oneLedger says what is missing for these to be the statuses of all members of one ledger. A second ledger ends the test.
-func oneLedger(t testing.TB, voters int, all []clusterStatus) (missing string) {
+// checkOneLedger returns "" if all holds the statuses of all members of one ledger, and otherwise
+// describes the difference. A second ledger fails the test.
+func checkOneLedger(t testing.TB, voters int, all []clusterStatus) (missing string) {
 	t.Helper()
 	ledgers, ids := map[string]bool{"": true}, map[uint64]bool{}
 	for _, st := range all {
@@ -50,43 +51,44 @@ func oneLedger(t testing.TB, voters int, all []clusterStatus) (missing string) {
 		}
 	}
 	if len(ledgers) > 2 || missing == "" && len(ids) != len(all) {
-		t.Fatalf("two ledgers, or one id twice: %+v", all)
+		t.Fatalf("two ledgers, or a duplicate node ID: %+v", all)
 	}
 	return missing
 }
 
-// awaitOneLedger waits until these nodes are all members of one ledger, and takes their ids.
+// awaitOneLedger waits until nodes are all the members of one ledger, and records their IDs.
 func (c *cluster) awaitOneLedger(voters int, nodes ...*peer) {
 	c.t.Helper()
 	c.awaitReady(nodes...)
 	eventually(c.t, func() string {
 		all := make([]clusterStatus, len(nodes))
 		for i, p := range nodes {
-			if err := p.ask("/cluster/status", &all[i]); err != nil {
+			if err := p.getJSON("/cluster/status", &all[i]); err != nil {
 				return err.Error()
 			}
 			p.id = all[i].NodeID
 		}
-		return oneLedger(c.t, voters, all)
+		return checkOneLedger(c.t, voters, all)
 	})
 }
 
-// awaitSeeking waits until a node without a cluster gives a reason.
+// awaitSeeking waits until a node reports that it has no cluster for the given reason.
 func (p *peer) awaitSeeking(reason string) {
 	p.t.Helper()
 	eventually(p.t, func() string {
 		var st clusterStatus
-		if err := p.ask("/cluster/status", &st); err != nil || st.ClusterID != "" || !strings.Contains(st.Detail, reason) {
+		if err := p.getJSON("/cluster/status", &st); err != nil || st.ClusterID != "" || !strings.Contains(st.Detail, reason) {
 			return fmt.Sprintf("no %q in %+v (%v)", reason, st, err)
 		}
 		return ""
 	})
 }
 
-// Two new machines meet one survivor of three. One of them has the address of the only seed, whose data is lost.
+// TestDiscoveryMeetsASurvivor has two new nodes find the one survivor of three members. One of them
+// has the address of the only seed, whose data is lost.
 func TestDiscoveryMeetsASurvivor(t *testing.T) {
 	t.Parallel()
-	c := unlisted(t, 4, expectThree)
+	c := newDiscoveryCluster(t, 4, expectThree)
 	seed, survivor, away, fresh := c.nodes[0], c.nodes[1], c.nodes[2], c.nodes[3]
 	c.opts.env = append(c.opts.env, "SCRIBE_DISCOVERY_SEEDS="+seed.raft)
 	startEach(seed, survivor, away)
@@ -102,21 +104,22 @@ func TestDiscoveryMeetsASurvivor(t *testing.T) {
 	lost, kept := seed.id, away.id
 	away.start()
 	seed.awaitSeeking(fmt.Sprintf("scribe leave %d", lost))
-	survivor.do("POST", "/cluster/leave", fmt.Appendf(nil, `{"node_id":%d}`, lost)).want(200)
+	survivor.do("POST", "/cluster/leave", fmt.Appendf(nil, `{"node_id":%d}`, lost)).wantStatus(200)
 	c.awaitOneLedger(4, c.nodes...)
 	if seed.get("/v1/kv/kept").wantBody("yes"); seed.id <= 3 || away.id != kept {
 		t.Errorf("node %d is back as %d, and the lost node %d as %d", kept, away.id, lost, seed.id)
 	}
 }
 
-// A ledger with keys is founded and joined by those that have the secret, and by nobody else.
-func TestDiscoveryTakesTheSecret(t *testing.T) {
+// TestDiscoveryRequiresSecret checks that only nodes with the cluster secret can bootstrap or join
+// a protected ledger.
+func TestDiscoveryRequiresSecret(t *testing.T) {
 	t.Parallel()
 	key, file := client.DrawSecret(), filepath.Join(t.TempDir(), "key")
 	if err := os.WriteFile(file, []byte(key), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	c := unlisted(t, 5, "SCRIBE_CLUSTER_EXPECT=2", "SCRIBE_CLUSTER_VOTERS=2", "SCRIBE_ACCESS_ADMIN_KEY_FILE="+file)
+	c := newDiscoveryCluster(t, 5, "SCRIBE_CLUSTER_EXPECT=2", "SCRIBE_CLUSTER_VOTERS=2", "SCRIBE_ACCESS_ADMIN_KEY_FILE="+file)
 	c.opts.env = append(c.opts.env, "SCRIBE_DISCOVERY_SEEDS="+c.nodes[0].raft)
 	members, foreign, without := c.nodes[:3], c.nodes[3], c.nodes[4]
 	for _, p := range members {
@@ -131,14 +134,14 @@ func TestDiscoveryTakesTheSecret(t *testing.T) {
 	if trail := members[0].list("/v1/history/scribe/audit/members/0"); len(trail.Entries) == 0 {
 		t.Error("the join is not in the audit trail")
 	}
-	for _, p := range members { // connections by the secret are good for the ledger's private key
+	for _, p := range members { // connections authenticated by the secret may carry the signing key
 		eventually(t, func() string {
 			var health struct {
 				Signing struct {
 					HasKey bool `json:"has_key"`
 				}
 			}
-			if err := p.ask("/health", &health); !health.Signing.HasKey {
+			if err := p.getJSON("/health", &health); !health.Signing.HasKey {
 				return fmt.Sprintf("node %d cannot sign (%v)", p.id, err)
 			}
 			return ""
@@ -146,23 +149,24 @@ func TestDiscoveryTakesTheSecret(t *testing.T) {
 	}
 	for _, p := range members {
 		p.stop()
-		if out, err := exec.Command(filepath.Join(programs(), "scribe"), "fsck", p.dir).CombinedOutput(); err != nil {
+		if out, err := exec.Command(filepath.Join(binDir(), "scribe"), "fsck", p.dir).CombinedOutput(); err != nil {
 			t.Errorf("fsck of node %d: %v\n%s", p.id, err, out)
 		}
 	}
 }
 
-// All have the same list of HTTP addresses. With cluster.expect it founds the ledger; without, it is joined.
+// TestJoinList gives all nodes the same list of HTTP addresses. Nodes with cluster.expect bootstrap
+// the ledger, and the others join it.
 func TestJoinList(t *testing.T) {
 	t.Parallel()
-	c := unlisted(t, 4)
+	c := newDiscoveryCluster(t, 4)
 	c.opts.env = append(c.opts.env, "SCRIBE_JOIN="+strings.Join([]string{c.nodes[0].addr, c.nodes[1].addr, c.nodes[2].addr}, ", "))
 	c.nodes[1].start("SCRIBE_CLUSTER_EXPECT=2")
 	c.nodes[2].start("SCRIBE_CLUSTER_EXPECT=2")
 	c.awaitOneLedger(2, c.nodes[1:3]...)
-	c.nodes[3].start() // the first of its list is down
+	c.nodes[3].start() // the first address in its list is down
 	c.awaitOneLedger(3, c.nodes[1:]...)
-	c.nodes[0].start() // the first of its list is itself
+	c.nodes[0].start() // the first address in its list is its own
 	c.awaitOneLedger(4, c.nodes...)
 	c.nodes[0].stop()
 	c.nodes[0].start()
@@ -171,26 +175,26 @@ func TestJoinList(t *testing.T) {
 	}
 }
 
-func TestDiscoveryMeetsALedgerWithoutIt(t *testing.T) {
+func TestDiscoveryDisabledOnSeed(t *testing.T) {
 	t.Parallel()
-	c := unlisted(t, 2)
+	c := newDiscoveryCluster(t, 2)
 	c.nodes[0].start()
 	c.awaitOneLedger(1, c.nodes[0])
 	c.nodes[1].start("SCRIBE_CLUSTER_EXPECT=1", "SCRIBE_DISCOVERY_SEEDS="+c.nodes[0].raft)
 	c.nodes[1].awaitSeeking("has discovery off")
 }
 
-// Certificates stand in place of the secret, and give the nodes their ids.
+// TestDiscoveryByCertificates checks that certificates replace the secret and assign the node IDs.
 func TestDiscoveryByCertificates(t *testing.T) {
 	t.Parallel()
-	dir, c := newCA(t), unlisted(t, 4, "SCRIBE_CLUSTER_EXPECT=2")
+	dir, c := newCA(t), newDiscoveryCluster(t, 4, "SCRIBE_CLUSTER_EXPECT=2")
 	for i, ledger := range []string{"ours", "ours", "ours", "theirs"} {
 		name := fmt.Sprint("n", i)
-		issue(t, dir, "node", name, "127.0.0.1", "--ledger", ledger, "--node-id", fmt.Sprint(10+i))
+		issueCert(t, dir, "node", name, "127.0.0.1", "--ledger", ledger, "--node-id", fmt.Sprint(10+i))
 		c.nodes[i].start(append(memberTLS(dir, name, "require"), "SCRIBE_DISCOVERY_SEEDS="+c.nodes[0].raft)...)
 	}
 	if c.awaitOneLedger(3, c.nodes[:3]...); c.nodes[2].id != 12 {
-		t.Errorf("the certificate of node 12 is that of node %d", c.nodes[2].id)
+		t.Errorf("the node with the certificate of node 12 has ID %d", c.nodes[2].id)
 	}
 	c.nodes[3].awaitSeeking("of ledger theirs")
 }

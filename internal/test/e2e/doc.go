@@ -1,16 +1,17 @@
-// Package e2e tests the programs as an outsider does: it builds scribe-node and scribe, runs them as processes, and
-// talks to them over sockets and files alone. What it expects stands in docs/reference/api.md, docs/reference/configuration.md and
-// docs/reference/format; where hashes, proofs or records are checked, they are computed here from the RFC and the record's table,
-// not by the packages under test.
+// Package e2e contains black-box tests. It builds scribe-node and scribe, runs them as processes,
+// and interacts with them only through sockets and files. The expected behavior is specified in
+// docs/reference/api.md, docs/reference/configuration.md and docs/reference/format. Hashes, proofs
+// and records are recomputed here from the RFCs and the record format, independently of the
+// packages under test.
 //
-// Every node listens on a port that the system picks, and keeps its data in a directory of its test. Tests wait for a
-// condition with a deadline, never for a time. A process that a test leaves behind is killed when the test ends, and
-// what it wrote is shown when the test failed.
+// A standalone node listens on an ephemeral port and keeps its data in the test's temporary
+// directory. Tests poll for a condition with a deadline instead of sleeping. Processes still
+// running at the end of a test are killed, and their output is logged if the test failed.
 //
-// A cluster is three nodes or more on ports that stay theirs over their lives. Where links fail, a proxy of this package
-// stands before every raft port and reads from the hello who dialled. What a test measures it prints; it holds against
-// a limit what a loaded machine can show, too, and with -quiet the rest. The flags are in flags_test.go; `make e2e` runs
-// all of it in full.
+// The nodes of a cluster keep their ports across restarts. To inject network faults, a proxy in
+// front of each Raft port identifies the dialing node from its hello. Tests log their measurements
+// and enforce only the limits that a loaded machine can meet; -quiet enforces the rest. The flags
+// are in flags_test.go, and `make e2e` runs the suite at full size.
 //
-// The programs are built with the race detector when the tests are.
+// When the tests run with the race detector, the binaries are built with it too.
 package e2e

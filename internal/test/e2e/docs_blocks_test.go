@@ -138,7 +138,7 @@ func TestSamplePages(t *testing.T) {
 			s.store = "s3://" + store.Bucket + "/" + page + "/"
 			s.env = append(s.env, "SCRIBE_TIER_S3_ENDPOINT="+store.Endpoint, "SCRIBE_TIER_S3_REGION="+store.Region,
 				"SCRIBE_TIER_S3_ACCESS_KEY_ID="+store.AccessKey, "SCRIBE_TIER_S3_SECRET_ACCESS_KEY="+store.SecretKey)
-			s.must("scribe seal; scribe tier; " + given[page])
+			s.mustRun("scribe seal; scribe tier; " + given[page])
 			// The test store has a fixed region, and any date on a page predates the test ledger.
 			here := strings.NewReplacer("eu-central-1", store.Region, "--as-of-time 20", "--as-of-time 21")
 			for _, b := range blocks {
@@ -146,7 +146,7 @@ func TestSamplePages(t *testing.T) {
 					if line == "scribe fsck ./scribe-data" {
 						s.stop()
 					}
-					t.Logf("%s\n%s", line, s.must(here.Replace(line)))
+					t.Logf("%s\n%s", line, s.mustRun(here.Replace(line)))
 				}
 			}
 		})
@@ -157,13 +157,13 @@ func TestSamplePages(t *testing.T) {
 // as documented.
 func TestLastCheckpointPage(t *testing.T) {
 	s := newSample(t)
-	key := s.must("scribe signing keygen example.com/ledger signing.key")
-	s.scribe = start(t, options{cwd: s.work, args: []string{"--signing-key-file", "signing.key"}})
+	key := s.mustRun("scribe signing keygen example.com/ledger signing.key")
+	s.process = start(t, options{cwd: s.work, args: []string{"--signing-key-file", "signing.key"}})
 	s.env = append(s.env, "SCRIBE_ENDPOINT="+s.url(""))
-	s.must("scribe put k v; scribe verify k; scribe checkpoint > newest.checkpoint")
+	s.mustRun("scribe put k v; scribe verify k; scribe checkpoint > newest.checkpoint")
 	s.stop()
-	s.must("scribe recover --yes " + s.dir)
-	s.scribe = start(t, options{cwd: s.work, dir: s.dir, args: strings.Fields(commands(t, "docs/guides/signing.md", "last-checkpoint")[0])[1:]})
+	s.mustRun("scribe recover --yes " + s.dir)
+	s.process = start(t, options{cwd: s.work, dir: s.dir, args: strings.Fields(commands(t, "docs/guides/signing.md", "last-checkpoint")[0])[1:]})
 	s.env = append(s.env, "SCRIBE_ENDPOINT="+s.url(""))
-	s.must("scribe put k w; scribe verify k --key " + key)
+	s.mustRun("scribe put k w; scribe verify k --key " + key)
 }

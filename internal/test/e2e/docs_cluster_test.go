@@ -28,7 +28,7 @@ func TestClusterPages(t *testing.T) {
 		script := "set -e -x\ncurl() { command curl --silent --show-error --fail-with-body \"$@\"; }\n" +
 			strings.NewReplacer(addrs...).Replace(strings.Join(lines, "\n"))
 		cmd := exec.Command("bash", "-c", script)
-		cmd.Dir, cmd.Env = filepath.Dir(programs()), cleanEnv()
+		cmd.Dir, cmd.Env = filepath.Dir(binDir()), cleanEnv()
 		out, err := cmd.CombinedOutput()
 		if err != nil {
 			t.Errorf("%s: %v\n%s", page, err, out)
@@ -47,7 +47,7 @@ func TestClusterPages(t *testing.T) {
 // documented addresses with loopback addresses.
 func TestBootstrapPages(t *testing.T) {
 	blocks, ports := shellBlocks(t), freePorts(t, 2)
-	var nodes []*scribe
+	var nodes []*process
 	for i, page := range []string{"docs/getting-started/first-cluster.md", "docs/operations/cluster.md", firstClusterPage} {
 		at := slices.IndexFunc(blocks[page], func(b shellBlock) bool { return b.test == "founding" })
 		if at < 0 || len(blocks[page][at].lines) != 1 {
@@ -58,7 +58,7 @@ func TestBootstrapPages(t *testing.T) {
 			":8001", strings.TrimPrefix(ports[0], "127.0.0.1"), ":9001", strings.TrimPrefix(ports[1], "127.0.0.1")).Replace(line)
 		wantLoopback(t, line)
 		// The shell drops the flags that the harness adds.
-		nodes = append(nodes, launch(t, options{cwd: t.TempDir(), env: small(), wrap: []string{"sh", "-c", "exec " + programs() + "/" + line}}))
+		nodes = append(nodes, launch(t, options{cwd: t.TempDir(), env: smallFiles(), wrap: []string{"sh", "-c", "exec " + binDir() + "/" + line}}))
 	}
 	for _, s := range nodes {
 		s.awaitReady()

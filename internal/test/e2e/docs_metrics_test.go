@@ -11,7 +11,7 @@ import (
 // the right type.
 func TestMetricsPage(t *testing.T) {
 	const page = "docs/reference/metrics.md"
-	c := formCluster(t, clusterOptions{env: append(onFolder(t), "SCRIBE_NODE_REGION=eu")})
+	c := formCluster(t, clusterOptions{env: append(sharedDirStore(t), "SCRIBE_NODE_REGION=eu")})
 	c.leader().put("k", "v")
 	exported, err := fetchText(http.DefaultClient, c.leader().url("/metrics/prometheus"))
 	if err != nil {

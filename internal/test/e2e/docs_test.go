@@ -38,18 +38,19 @@ func commands(t *testing.T, page, name string) (out []string) {
 }
 
 // shell runs a documented command line against the node under test.
-func (s *scribe) shell(line string) (out string, err error) {
+func (s *process) shell(line string) (out string, err error) {
 	s.t.Helper()
 	line = strings.ReplaceAll(line, "http://127.0.0.1:8001", "http://"+s.addr)
 	line = strings.ReplaceAll(line, "http://localhost:8001", "http://"+s.addr)
 	cmd := exec.Command("bash", "-c", line)
-	cmd.Dir = filepath.Dir(programs()) // where .bin is
+	cmd.Dir = filepath.Dir(binDir()) // where .bin is
 	cmd.Env = append(cleanEnv(), "SCRIBE_ENDPOINT=http://"+s.addr)
 	b, err := cmd.CombinedOutput()
 	return string(b), err
 }
 
-// TestQuickstart runs the commands of the quickstart and checks that the README shows the same ones.
+// TestQuickstart runs the commands of the quickstart and checks that the README shows the same
+// ones.
 func TestQuickstart(t *testing.T) {
 	s := start(t, options{})
 	curl := commands(t, quickstartPage, "curl")

@@ -11,6 +11,6 @@ import (
 
 func TestRegionsFailback(t *testing.T) {
 	for _, choice := range []reconcile.Choice{reconcile.All, reconcile.Unchanged, reconcile.None} {
-		t.Run(string(choice), func(t *testing.T) { failBackUnderLoad(t, choice, 40, 5000, ocean(80*time.Millisecond)) })
+		t.Run(string(choice), func(t *testing.T) { failBackUnderLoad(t, choice, 40, 5000, wanLink(80*time.Millisecond)) })
 	}
 }

@@ -9,18 +9,19 @@ import (
 	"testing"
 )
 
-// TestFailbackOfAProtectedLedger has TLS on both ports and keys. The lost node founded the ledger alone, with a cold tier of its own.
+// TestFailbackOfAProtectedLedger uses access keys and TLS on both ports. The lost node bootstrapped
+// the ledger alone and has its own cold tier.
 func TestFailbackOfAProtectedLedger(t *testing.T) {
 	t.Parallel()
 	dir := newCA(t)
 	in := func(name string) string { return filepath.Join(dir, name) }
 	c := newCluster(t, clusterOptions{nodes: 1})
-	eu, us := c.nodes[0], c.place()
+	eu, us := c.nodes[0], c.addPeer()
 	for _, p := range c.nodes {
 		name := fmt.Sprint("node", p.id)
-		issue(t, dir, "node", name, "127.0.0.1", "--ledger", "payments", "--node-id", fmt.Sprint(p.id))
+		issueCert(t, dir, "node", name, "127.0.0.1", "--ledger", "payments", "--node-id", fmt.Sprint(p.id))
 		p.ownEnv = memberTLS(dir, name, "require")
-		p.args = append(p.args, secured(dir, name).args...)
+		p.args = append(p.args, tlsOptions(dir, name).args...)
 	}
 	eu.args = append(eu.args, "--region", "eu")
 	us.args = append(us.args, "--region", "us", "--join", "https://"+eu.addr)
@@ -31,41 +32,41 @@ func TestFailbackOfAProtectedLedger(t *testing.T) {
 	eu.start()
 	us.start("SCRIBE_CLUSTER_LEARNER=true")
 	untilOK(t, atUS[:2], "put", "order", "1")
-	wantSaid(t, atUS[:2], 0, "key add alice --role admin --to "+in("alice"))
-	wantSaid(t, atUS, 0, "key add bob --role writer --to "+in("bob"))
+	wantOutput(t, atUS[:2], 0, "key add alice --role admin --to "+in("alice"))
+	wantOutput(t, atUS, 0, "key add bob --role writer --to "+in("bob"))
 	us.kill()
-	wantSaid(t, at(eu, "bob"), 0, "put order 2")
-	wantSaid(t, atEU, 0, "key revoke bob")
+	wantOutput(t, at(eu, "bob"), 0, "put order 2")
+	wantOutput(t, atEU, 0, "key revoke bob")
 	eu.kill()
 	us.start()
 	untilOK(t, atUS, "region", "failover", "--yes")
 	untilOK(t, atUS, "put", "order", "3")
-	wantSaid(t, atUS, 0, "key add carol --role admin --to "+in("carol"))
+	wantOutput(t, atUS, 0, "key add carol --role admin --to "+in("carol"))
 	eu.start()
 	untilOK(t, atUS, "reconcile")
 
 	asCarol, former := at(us, "carol"), " --former-key-from "+in("alice")
-	wantSaid(t, asCarol, 1, "reconcile", "--former-key-from")
-	wantSaid(t, at(us, "bob"), 1, "region tail https://"+eu.addr+" tail", "401")
-	wantSaid(t, asCarol, 0, "reconcile"+former, `put "2" by bob`, `put "3" by alice`, "does NOT hold here: delete scribe/audit/keys/bob")
-	wantSaid(t, atEU, 0, "reconcile --append all --yes", "1 appended", "CHANGES OF KEYS")
-	// A file in the place of a folder stops the node while it sets its state aside.
+	wantOutput(t, asCarol, 1, "reconcile", "--former-key-from")
+	wantOutput(t, at(us, "bob"), 1, "region tail https://"+eu.addr+" tail", "401")
+	wantOutput(t, asCarol, 0, "reconcile"+former, `put "2" by bob`, `put "3" by alice`, "does NOT hold here: delete scribe/audit/keys/bob")
+	wantOutput(t, atEU, 0, "reconcile --append all --yes", "1 appended", "CHANGES OF KEYS")
+	// A file in place of this directory stops the node while it moves its state aside.
 	obstacle := filepath.Join(eu.dir, "former")
 	if err := os.WriteFile(obstacle, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	first := exec.CommandContext(t.Context(), filepath.Join(programs(), "scribe"), strings.Fields("region failback --yes"+former)...)
+	first := exec.CommandContext(t.Context(), filepath.Join(binDir(), "scribe"), strings.Fields("region failback --yes"+former)...)
 	first.Env = append(cleanEnv(), asCarol...)
 	if err := first.Start(); err != nil {
 		t.Fatal(err)
 	}
 	eu.wait()
 	_, _, _ = first.Process.Kill(), first.Wait(), os.Remove(obstacle)
-	wantSaid(t, asCarol, 0, "reconcile --from "+eu.dir, "1 reconciled")
+	wantOutput(t, asCarol, 0, "reconcile --from "+eu.dir, "1 reconciled")
 	eu.start()
 	untilOK(t, at(eu, "carol"), "get", "order")
-	wantSaid(t, asCarol, 0, "region failback --yes --timeout 1m"+former, "is done")
-	wantSaid(t, asCarol, 0, "reconcile --json", `"principal":"bob"`, `"reconciled":1`)
+	wantOutput(t, asCarol, 0, "region failback --yes --timeout 1m"+former, "is done")
+	wantOutput(t, asCarol, 0, "reconcile --json", `"principal":"bob"`, `"reconciled":1`)
 
 	us.kill()
 	eu.kill()
@@ -73,5 +74,5 @@ func TestFailbackOfAProtectedLedger(t *testing.T) {
 	if got := untilOK(t, at(eu, "carol"), "get", "order"); got != "2" {
 		t.Errorf("the order is %q", got)
 	}
-	wantSaid(t, at(eu, "bob"), 0, "put order 4")
+	wantOutput(t, at(eu, "bob"), 0, "put order 4")
 }

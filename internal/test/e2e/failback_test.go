@@ -14,13 +14,14 @@ import (
 	"github.com/scribe-ledger/scribe/internal/admin/reconcile"
 )
 
-// sideWrites are the acknowledged writes to one side of a fail-over. Each value is written once, and both sides share some keys.
+// sideWrites records the acknowledged writes to one side of a failover. Each value is unique, and
+// the two sides share some keys.
 type sideWrites struct {
 	t    *testing.T
 	end  func()
 	mu   sync.Mutex
 	acks map[string]client.Receipt // by value
-	// longest is the time that the slowest write took.
+	// longest is the latency of the slowest write.
 	longest time.Duration
 }
 
@@ -68,13 +69,13 @@ func (s *sideWrites) awaitMore(n int) {
 	})
 }
 
-// untilOK repeats a command until the cluster is ready for it.
+// untilOK retries a CLI command until it succeeds.
 func untilOK(t *testing.T, env []string, args ...string) (said string) {
 	t.Helper()
 	eventually(t, func() string {
 		code, out, errs := run(t, env, "scribe", args...)
 		if said = out + errs; code != 0 {
-			time.Sleep(200 * time.Millisecond) // each try costs a process
+			time.Sleep(200 * time.Millisecond) // each attempt spawns a process
 			return fmt.Sprintf("scribe %v: %s", args, said)
 		}
 		return ""
@@ -82,8 +83,8 @@ func untilOK(t *testing.T, env []string, args ...string) (said string) {
 	return said
 }
 
-// wantSaid runs a command once, and looks at its exit status and for texts in what it says.
-func wantSaid(t *testing.T, env []string, status int, command string, texts ...string) {
+// wantOutput runs a CLI command once and checks its exit status and output.
+func wantOutput(t *testing.T, env []string, status int, command string, texts ...string) {
 	t.Helper()
 	code, out, errs := run(t, env, "scribe", strings.Fields(command)...)
 	t.Logf("scribe %s\n%s%s", command, errs, out)
@@ -99,15 +100,16 @@ func TestFailbackAndReconcile(t *testing.T) {
 	failBackUnderLoad(t, reconcile.Unchanged, 3, 60, condition{})
 }
 
-// failBackUnderLoad cuts off and kills a region that takes writes, fails over, fails back, reconciles, and reads the whole history.
+// failBackUnderLoad partitions and kills a region during writes, fails over, fails back, reconciles
+// and checks the whole history.
 func failBackUnderLoad(t *testing.T, choice reconcile.Choice, writers, lostWrites int, line condition) {
-	w := formWorld(t, []string{"SCRIBE_TIER_DIR=" + t.TempDir()}, site{"eu", 3}, site{"us", 2})
+	w := formMultiRegion(t, []string{"SCRIBE_TIER_DIR=" + t.TempDir()}, site{"eu", 3}, site{"us", 2})
 	eu, us := w.regions["eu"], w.regions["us"]
 	env := []string{"SCRIBE_ENDPOINT=" + us[0].url("")}
 	lost := writeToSide(t, "eu", eu, writers)
 	lost.awaitMore(10)
 	eu[0].seal()
-	w.around("us", condition{cut: true})
+	w.setLinksOf("us", condition{cut: true})
 	lost.awaitMore(lostWrites / 2)
 	eu[0].seal()
 	lost.awaitMore(lostWrites / 2)
@@ -115,7 +117,7 @@ func failBackUnderLoad(t *testing.T, choice reconcile.Choice, writers, lostWrite
 		p.kill()
 	}
 	lost.end()
-	if choice == reconcile.None { // the members that come back must not cost the leader its lease
+	if choice == reconcile.None { // returning members must not make the leader lose its lease
 		for _, p := range us {
 			p.stop()
 			p.start("SCRIBE_REGIONS_FENCE_AFTER=3s")
@@ -126,13 +128,13 @@ func failBackUnderLoad(t *testing.T, choice reconcile.Choice, writers, lostWrite
 	since.awaitMore(lostWrites / 2)
 
 	file := filepath.Join(t.TempDir(), "tail")
-	wantSaid(t, env, 1, "region failback --yes", "--without 1")
-	wantSaid(t, env, 1, "region failback --yes --without 9", "node 9")
-	wantSaid(t, env, 0, "region tail --from-seq 0 "+eu[0].dir+" "+file)
-	wantSaid(t, env, 1, "reconcile --append all --yes --from "+file, "--incomplete")
-	wantSaid(t, env, 0, "reconcile --limit 2 --from "+file+" --from "+eu[1].dir, "missing: ", "Nothing was changed")
+	wantOutput(t, env, 1, "region failback --yes", "--without 1")
+	wantOutput(t, env, 1, "region failback --yes --without 9", "node 9")
+	wantOutput(t, env, 0, "region tail --from-seq 0 "+eu[0].dir+" "+file)
+	wantOutput(t, env, 1, "reconcile --append all --yes --from "+file, "--incomplete")
+	wantOutput(t, env, 0, "reconcile --limit 2 --from "+file+" --from "+eu[1].dir, "missing: ", "Nothing was changed")
 
-	w.around("us", line)
+	w.setLinksOf("us", line)
 	for _, p := range eu {
 		p.start()
 	}
@@ -140,28 +142,28 @@ func failBackUnderLoad(t *testing.T, choice reconcile.Choice, writers, lostWrite
 		untilOK(t, env, "reconcile", "--from", p.url(""))
 	}
 	began := time.Now()
-	wantSaid(t, env, 0, "region failback --yes --timeout 1m", "is done")
+	wantOutput(t, env, 0, "region failback --yes --timeout 1m", "is done")
 	back := time.Now()
-	wantSaid(t, env, 0, "reconcile --yes --append "+string(choice), "is recorded")
-	t.Logf("fail-back took %v, reconcile %v", back.Sub(began), time.Since(back))
-	wantSaid(t, env, 0, "reconcile --yes --append "+string(choice))
-	wantSaid(t, env, 0, "region failback", "nothing to do")
+	wantOutput(t, env, 0, "reconcile --yes --append "+string(choice), "is recorded")
+	t.Logf("failback took %v, reconcile %v", back.Sub(began), time.Since(back))
+	wantOutput(t, env, 0, "reconcile --yes --append "+string(choice))
+	wantOutput(t, env, 0, "region failback", "nothing to do")
 	since.awaitMore(10)
 	since.end()
 	t.Logf("%d writes to the lost region, %d since, the slowest of them in %v", lost.count(), since.count(), since.longest)
 
 	eu[0].kill()
-	wantSaid(t, nil, 0, "fsck "+eu[0].dir)
+	wantOutput(t, nil, 0, "fsck "+eu[0].dir)
 	eu[0].start()
 	w.awaitReady(w.nodes...)
 	w.awaitRegions()
 	var now client.Membership
-	if err := eu[0].ask("/cluster/members", &now); err != nil {
+	if err := eu[0].getJSON("/cluster/members", &now); err != nil {
 		t.Fatal(err)
 	}
 	for _, m := range now.Members {
 		if m.Voter != (m.Region == "eu") || m.Standby {
-			t.Errorf("after the fail-back: %+v", m)
+			t.Errorf("after the failback: %+v", m)
 		}
 	}
 	checkReconciled(t, w.replayAll(w.nodes...), choice, lost.acks, since.acks)
@@ -179,7 +181,7 @@ func checkReconciled(t *testing.T, history []entry, choice reconcile.Choice, los
 			continue
 		}
 		if _, twice := at[value]; twice {
-			t.Errorf("%s is there twice", value)
+			t.Errorf("%s is duplicated", value)
 		}
 		if at[value] = uint64(seq); strings.HasPrefix(value, "us") {
 			newer[key] = true

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// fileSize is the size of a file, 0 when there is none.
+// fileSize returns the size of a file, or 0 if it does not exist.
 func fileSize(name string) int64 {
 	info, err := os.Stat(name)
 	if err != nil {
@@ -44,8 +44,8 @@ func copyDir(t testing.TB, from string) string {
 	return to
 }
 
-// files lists the files of a directory that match a pattern.
-func files(t testing.TB, dir, pattern string) []string {
+// globFiles returns the files in dir that match pattern. It fails the test if there are none.
+func globFiles(t testing.TB, dir, pattern string) []string {
 	t.Helper()
 	names, err := filepath.Glob(filepath.Join(dir, pattern))
 	if err != nil {
@@ -57,8 +57,8 @@ func files(t testing.TB, dir, pattern string) []string {
 	return names
 }
 
-// change lets edit change the bytes of a file.
-func change(t testing.TB, name string, edit func([]byte) []byte) {
+// editFile replaces the contents of a file with the result of edit.
+func editFile(t testing.TB, name string, edit func([]byte) []byte) {
 	t.Helper()
 	b, err := os.ReadFile(name)
 	if err != nil {

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// TestClusterForms: three processes are a cluster that takes writes within two seconds of the last one's start, and every
-// node knows all of it.
+// TestClusterForms checks that three nodes accept writes within two seconds of the last start and
+// that each node knows all members.
 func TestClusterForms(t *testing.T) {
 	rounds := 5
 	if raceEnabled {
@@ -20,7 +20,7 @@ func TestClusterForms(t *testing.T) {
 		f := c.startTraffic("form", 3, 100, c.nodes...)
 		took := f.awaitAck(started).done.Sub(started)
 		t.Logf("written %v after the last start", took.Round(time.Millisecond))
-		within(t, "from the last start to the first write", took, 2*time.Second)
+		wantWithin(t, "from the last start to the first write", took, 2*time.Second)
 		f.end()
 		if round+1 < rounds {
 			for _, p := range c.nodes {
@@ -33,7 +33,7 @@ func TestClusterForms(t *testing.T) {
 		st := c.awaitAgreement(c.nodes...)
 		for _, p := range c.nodes {
 			if got := p.status(); got.ClusterID != st.ClusterID || got.ClusterID == "" || got.NodeID != p.id {
-				t.Errorf("node %d says it is node %d of cluster %s, node %d that it is of %s", p.id, got.NodeID, got.ClusterID,
+				t.Errorf("node %d reports ID %d and cluster %s; node %d reports cluster %s", p.id, got.NodeID, got.ClusterID,
 					st.NodeID, st.ClusterID)
 			}
 		}
@@ -44,8 +44,8 @@ func TestClusterForms(t *testing.T) {
 	}
 }
 
-// awaitMembers waits until all of these nodes know the same voters and where to reach them, and the leader that all of
-// them are well, which nobody else knows.
+// awaitMembers waits until all nodes know the voters and their addresses, and the leader, which
+// alone tracks this, reports them all healthy.
 func (c *cluster) awaitMembers(voters []*peer, nodes ...*peer) {
 	c.t.Helper()
 	eventually(c.t, func() string {
@@ -68,12 +68,12 @@ func (c *cluster) awaitMembers(voters []*peer, nodes ...*peer) {
 	})
 }
 
-// members are the members that a node knows, by their ids.
+// members returns the members that a node knows, keyed by ID.
 func (p *peer) members() (map[uint64]member, error) {
 	var got struct {
 		Members []member `json:"members"`
 	}
-	err := p.ask("/cluster/members", &got)
+	err := p.getJSON("/cluster/members", &got)
 	out := make(map[uint64]member)
 	for _, m := range got.Members {
 		out[m.NodeID] = m

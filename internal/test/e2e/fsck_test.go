@@ -9,26 +9,26 @@ import (
 	"testing"
 )
 
-// offline runs the command-line client on files.
-func offline(t *testing.T, args ...string) (code int, stdout, stderr string) {
+// runOffline runs a CLI command without an endpoint.
+func runOffline(t *testing.T, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	return run(t, nil, "scribe", args...)
 }
 
-// finding is one line of fsck's report, as it is documented.
+// finding is one item of the fsck report, as documented.
 type finding struct {
 	Severity, Kind, File, Section, Problem, Lost, Do string
 	Offset                                           int64
 }
 
-func fsck(t *testing.T, dir string) (code int, damages []finding) {
+func runFsck(t *testing.T, dir string) (code int, damages []finding) {
 	t.Helper()
-	code, out, stderr := offline(t, "fsck", dir, "--json")
-	return code, damagesIn(t, code, out, stderr)
+	code, out, stderr := runOffline(t, "fsck", dir, "--json")
+	return code, parseCorruptions(t, code, out, stderr)
 }
 
-// damagesIn reads the report of fsck --json.
-func damagesIn(t *testing.T, code int, out, stderr string) (damages []finding) {
+// parseCorruptions returns the corruption findings in the output of fsck --json.
+func parseCorruptions(t *testing.T, code int, out, stderr string) (damages []finding) {
 	t.Helper()
 	var report struct {
 		Clean    bool
@@ -45,25 +45,25 @@ func damagesIn(t *testing.T, code int, out, stderr string) (damages []finding) {
 	return damages
 }
 
-// TestFsck checks what a real node has left: clean after a kill, and after it, each damage is named that the node would
-// refuse or serve as corrupt.
+// TestFsck checks that the directory of a killed node is clean, and that fsck reports each
+// corruption that would prevent startup or fail a read.
 func TestFsck(t *testing.T) {
-	s := start(t, options{dir: filepath.Join(t.TempDir(), "data"), env: small()})
+	s := start(t, options{dir: filepath.Join(t.TempDir(), "data"), env: smallFiles()})
 	s.put("a", "1")
-	if code, _, stderr := offline(t, "fsck", s.dir); code != 1 || !strings.Contains(stderr, "a node uses this directory") {
-		t.Errorf("beside a running node: exit %d, %s", code, stderr)
+	if code, _, stderr := runOffline(t, "fsck", s.dir); code != 1 || !strings.Contains(stderr, "a node uses this directory") {
+		t.Errorf("fsck with the node running: exit %d, %s", code, stderr)
 	}
-	if code, out, stderr := offline(t, "inspect", s.dir); code != 0 || !strings.Contains(out, "in use") {
-		t.Errorf("inspect beside a running node: exit %d, %s, %s", code, out, stderr)
+	if code, out, stderr := runOffline(t, "inspect", s.dir); code != 0 || !strings.Contains(out, "in use") {
+		t.Errorf("inspect with the node running: exit %d, %s, %s", code, out, stderr)
 	}
 	s.kill()
 
 	dir, _ := makeLedger(t)
-	before := listing(t, dir)
-	if code, damages := fsck(t, dir); code != 0 {
+	before := listDir(t, dir)
+	if code, damages := runFsck(t, dir); code != 0 {
 		t.Fatalf("a killed node's directory: exit %d, %+v", code, damages)
 	}
-	code, out, stderr := offline(t, "inspect", dir, "--records", "--entries", "--blocks", "--json")
+	code, out, stderr := runOffline(t, "inspect", dir, "--records", "--entries", "--blocks", "--json")
 	if code != 0 || stderr != "" {
 		t.Errorf("inspect: exit %d, %s", code, stderr)
 	}
@@ -80,7 +80,7 @@ func TestFsck(t *testing.T) {
 			t.Errorf("inspect shows no %s: %v", kind, kinds)
 		}
 	}
-	if after := listing(t, dir); after != before {
+	if after := listDir(t, dir); after != before {
 		t.Errorf("fsck or inspect changed the directory:\n%s\nwas\n%s", after, before)
 	}
 
@@ -99,11 +99,11 @@ func TestFsck(t *testing.T) {
 		}
 		for _, at := range []int64{20, 300, fileSize(name) - 30} {
 			if strings.HasSuffix(name, ".log") && at > 300 {
-				continue // nothing that counts
+				continue // unused preallocated space
 			}
 			damaged := copyDir(t, dir)
-			flip(t, filepath.Join(damaged, rel), at)
-			code, damages := fsck(t, damaged)
+			flipBit(t, filepath.Join(damaged, rel), at)
+			code, damages := runFsck(t, damaged)
 			if code != 5 || len(damages) == 0 || damages[0].File != rel || damages[0].Do == "" {
 				t.Errorf("%s at %d: exit %d, %+v", rel, at, code, damages)
 			}
@@ -112,14 +112,14 @@ func TestFsck(t *testing.T) {
 		if err := os.Remove(filepath.Join(damaged, rel)); err != nil {
 			t.Fatal(err)
 		}
-		if code, damages := fsck(t, damaged); code != 5 || len(damages) == 0 {
+		if code, damages := runFsck(t, damaged); code != 5 || len(damages) == 0 {
 			t.Errorf("%s is missing: exit %d, %+v", rel, code, damages)
 		}
 	}
 }
 
-// listing is what stands in a directory: names, sizes and times.
-func listing(t *testing.T, dir string) string {
+// listDir returns the names, sizes and times of the files in dir.
+func listDir(t *testing.T, dir string) string {
 	t.Helper()
 	out, err := exec.Command("find", dir, "-type", "f", "-printf", "%P %s %T@ %C@\n").Output()
 	if err != nil {

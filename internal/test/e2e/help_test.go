@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// manual has the --help of scribe-node and of every command of scribe, under names such as "scribe key add".
+// A manual maps each command, such as "scribe key add" or "scribe-node", to its --help output.
 type manual map[string]string
 
 func readManual(t *testing.T) manual {
@@ -43,8 +43,8 @@ func (m manual) section(command, heading string) (lines []string) {
 	return lines
 }
 
-// mistakes names the commands and flags in a line of shell that the programs do not have.
-func (m manual) mistakes(line string) (wrong []string) {
+// findMistakes returns the commands and flags in a shell line that do not exist.
+func (m manual) findMistakes(line string) (wrong []string) {
 	line = regexp.MustCompile(`'[^']*'|"[^"]*"| #.*`).ReplaceAllString(line, " _")
 	for _, call := range regexp.MustCompile(`(?:^|[ (]|\.bin/)(scribe(?:-node)?) ([^|;&)]*)`).FindAllStringSubmatch(line, -1) {
 		command, words := call[1], strings.Fields(call[2])
@@ -68,22 +68,22 @@ func (m manual) mistakes(line string) (wrong []string) {
 	return wrong
 }
 
-// prepare provides what the example of a command takes for granted.
+// prepare sets up the state that a command's examples assume.
 func (s *sample) prepare(command string) {
 	switch strings.TrimPrefix(command, "scribe ") {
 	case "certs node", "certs client", "certs operator":
-		s.must("scribe certs ca")
+		s.mustRun("scribe certs ca")
 	case "context use", "context remove", "context list":
-		s.must("scribe context add local")
+		s.mustRun("scribe context add local")
 	case "key list", "key rotate", "key revoke":
-		s.must("scribe key add alice --role admin --to alice.key; scribe login --key-from alice.key; scribe key add orders --role writer")
+		s.mustRun("scribe key add alice --role admin --to alice.key; scribe login --key-from alice.key; scribe key add orders --role writer")
 	case "fsck", "region tail":
 		s.stop()
 	case "recover":
 		s.stop()
-		s.must("mkdir -p /var/lib; mv scribe-data /var/lib/scribe")
+		s.mustRun("mkdir -p /var/lib; mv scribe-data /var/lib/scribe")
 	case "tier copy":
-		s.must("scribe seal; scribe tier; mkdir -p /mnt/archive")
+		s.mustRun("scribe seal; scribe tier; mkdir -p /mnt/archive")
 	case "region failover":
 		s.loseRegion()
 	case "transfer", "demote":
@@ -95,18 +95,18 @@ func (s *sample) prepare(command string) {
 	}
 }
 
-// TestHelpExamples walks all commands. It runs the examples of each up to the first that calls the command, as they are and with
-// --json, and checks the commands and flags of all.
+// TestHelpExamples checks the commands and flags in all help examples. For each command, it also
+// runs the examples up to the first that invokes the command, with and without --json.
 func TestHelpExamples(t *testing.T) {
 	m := readManual(t)
-	if wrong := m.mistakes("date | scribe put k --nope && scribe key ad"); len(wrong) != 2 {
-		t.Errorf("of two mistakes these are found: %q", wrong)
+	if wrong := m.findMistakes("date | scribe put k --nope && scribe key ad"); len(wrong) != 2 {
+		t.Errorf("want two mistakes, found %q", wrong)
 	}
 	ran, all := 0, 0
 	for _, command := range slices.Sorted(maps.Keys(m)) {
 		examples := m.section(command, "Examples")
 		for _, line := range examples {
-			if wrong := m.mistakes(line); wrong != nil {
+			if wrong := m.findMistakes(line); wrong != nil {
 				t.Errorf("%s --help: %s: there is no %q", command, line, wrong)
 			}
 		}
@@ -115,7 +115,7 @@ func TestHelpExamples(t *testing.T) {
 			t.Errorf("%s --help has no example of it", command)
 			continue
 		}
-		if command == "scribe recover" { // its first example asks on a terminal
+		if command == "scribe recover" { // its first example prompts on a terminal
 			examples, all = examples[1:], all+1
 		}
 		ran, all = ran+own+1, all+len(examples)
@@ -124,11 +124,11 @@ func TestHelpExamples(t *testing.T) {
 			s := newSample(t)
 			s.prepare(command)
 			for _, line := range examples[:own] {
-				s.must(line)
+				s.mustRun(line)
 			}
 			return s
 		}
-		t.Run(command, func(t *testing.T) { ready(t).must(examples[own]) })
+		t.Run(command, func(t *testing.T) { ready(t).mustRun(examples[own]) })
 		if command != "scribe-node" {
 			t.Run(command+" json", func(t *testing.T) { ready(t).wantJSON(examples[own]) })
 		}
@@ -136,7 +136,7 @@ func TestHelpExamples(t *testing.T) {
 	t.Logf("%d commands with %d lines of examples, of which %d run", len(m), all, ran)
 }
 
-// wantJSON runs a line with --json, which has to be obeyed or refused.
+// wantJSON runs a line with --json, which must either print JSON or reject the flag.
 func (s *sample) wantJSON(line string) {
 	s.t.Helper()
 	code, out := s.try(`scribe() { command scribe --json "$@" | tee -a printed; }; ` + line)
@@ -150,7 +150,7 @@ func (s *sample) wantJSON(line string) {
 	}
 	for object := range strings.Lines(string(printed)) {
 		if json.Unmarshal([]byte(object), new(map[string]any)) != nil {
-			s.t.Fatalf("%s prints a line that is no JSON object: %s", line, object)
+			s.t.Fatalf("%s printed a line that is not a JSON object: %s", line, object)
 		}
 	}
 }

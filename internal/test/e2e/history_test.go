@@ -13,15 +13,15 @@ import (
 	"time"
 )
 
-// history is what clients did to some keys and what they were told. Every attempt that writes leaves a mark in the
-// ledger that nothing else leaves: a value, or the key of a put beside a deletion. So the ledger itself tells afterwards
-// which of the unclear attempts took effect.
+// A history records client operations and their results. Every write leaves a unique mark in the
+// ledger: its value or, for a deletion, the key of an accompanying put. The ledger therefore shows
+// which indeterminate attempts took effect.
 type history struct {
-	c     *cluster
-	nodes []*peer
-	keys  int
-	began time.Time
-	over  atomic.Int64 // operations that are over
+	c         *cluster
+	nodes     []*peer
+	keys      int
+	began     time.Time
+	completed atomic.Int64 // completed operations
 
 	mu  sync.Mutex
 	ops []*action
@@ -33,22 +33,22 @@ const (
 	read     kind = 'r'
 	put      kind = 'p'
 	replace  kind = 'c' // a put with If-Match
-	deletion kind = 'd' // a batch of a deletion and a put of the mark
+	deletion kind = 'd' // a batch that deletes the key and puts the mark
 )
 
-// action is one operation of a client, with all its attempts.
+// An action is one client operation, including its retries.
 type action struct {
 	kind   kind
 	client int
 	key    string
-	mark   string // of writes
-	idem   bool   // sent again until the outcome is clear
+	mark   string // writes only
+	idem   bool   // has an idempotency key and is retried until the outcome is known
 	match  int64  // seq of If-Match
 
-	// What came of it. Times are nanoseconds from the beginning.
-	call, last, ret int64 // first attempt sent, last attempt sent, answer
-	clear           bool  // the last attempt was answered
-	unsure          bool  // an attempt has an unclear outcome
+	// The result. Times are in nanoseconds since the start of the history.
+	call, last, ret int64 // first attempt sent, last attempt sent, response
+	resolved        bool  // the last attempt had a definite outcome
+	unsure          bool  // some attempt had an indeterminate outcome
 	sent            int   // attempts that may have reached a node
 	status          int
 	seq             int64 // of the receipt, or of the version that was read; -1 for none
@@ -56,12 +56,13 @@ type action struct {
 	node            uint64
 }
 
-// run lets clients do operations through all nodes until stop is closed, and returns when the last is over.
+// run has clients send operations to random nodes until stop is closed and the last operation
+// completes.
 func (h *history) run(clients int, stop <-chan struct{}, seed uint64) {
 	h.began = time.Now()
 	var running sync.WaitGroup
 	for id := range clients {
-		client := clientOf(h.c.t)
+		client := newHTTPClient(h.c.t)
 		rnd := rand.New(rand.NewPCG(seed, uint64(id)))
 		running.Go(func() {
 			var known sync.Map // the newest seq that this client saw, by key
@@ -78,10 +79,10 @@ func (h *history) run(clients int, stop <-chan struct{}, seed uint64) {
 	running.Wait()
 }
 
-// done is how many operations are over.
-func (h *history) done() int { return int(h.over.Load()) }
+// done returns the number of completed operations.
+func (h *history) done() int { return int(h.completed.Load()) }
 
-// count says what became of the operations.
+// count tallies the outcomes of the operations.
 func (h *history) count() (acked, refused, unsure, reads int) {
 	for _, a := range h.ops {
 		switch {
@@ -89,7 +90,7 @@ func (h *history) count() (acked, refused, unsure, reads int) {
 			reads++
 		case a.acked():
 			acked++
-		case a.clear:
+		case a.resolved:
 			refused++
 		default:
 			unsure++
@@ -100,7 +101,7 @@ func (h *history) count() (acked, refused, unsure, reads int) {
 
 func (h *history) now() int64 { return int64(time.Since(h.began)) }
 
-// next makes up an operation.
+// next generates a random operation.
 func (h *history) next(rnd *rand.Rand, client, n int, known *sync.Map) *action {
 	a := &action{kind: put, client: client, key: fmt.Sprintf("key-%03d", rnd.IntN(h.keys)), seq: -1,
 		mark: fmt.Sprintf("c%d-%d", client, n), idem: rnd.IntN(2) == 0}
@@ -117,49 +118,49 @@ func (h *history) next(rnd *rand.Rand, client, n int, known *sync.Map) *action {
 	return a
 }
 
-// attemptPatience is how long a client of a history waits for an answer. It is longer than a pause, so that what was
-// queued at a node that is paused is answered by it afterwards.
-const attemptPatience = 5 * time.Second
+// attemptTimeout is how long a client waits for a response. It exceeds the length of a pause, so
+// that a paused node gets to respond to its queued requests.
+const attemptTimeout = 5 * time.Second
 
-// do does one operation and keeps it. Attempts that were certainly not applied are made again, unclear ones when the
-// operation has an idempotency key.
+// do performs and records one operation. It retries attempts that were definitely not applied, and
+// indeterminate ones if the operation is idempotent.
 func (h *history) do(client *http.Client, a *action, rnd *rand.Rand, known *sync.Map) {
 	method, path, body, headers := a.request()
-	deadline := time.Now().Add(patience)
+	deadline := time.Now().Add(waitTimeout)
 	a.call = h.now()
 	for {
 		p := h.nodes[rnd.IntN(len(h.nodes))]
 		a.last, a.node = h.now(), p.id
-		ans, v, err := p.attempt(client, attemptPatience, method, path, body, headers...)
+		ans, v, err := p.attempt(client, attemptTimeout, method, path, body, headers...)
 		a.ret = h.now()
 		if v != notApplied {
 			a.sent++
 		}
 		switch v {
-		case answered:
-			a.clear = true
-			if err := a.take(ans); err != nil {
+		case definite:
+			a.resolved = true
+			if err := a.recordResponse(ans); err != nil {
 				h.c.t.Errorf("%s: %v: status %d: %.300s", ans.what, err, ans.status, ans.body)
 			}
 			if a.seq >= 0 {
 				known.Store(a.key, a.seq)
 			}
-		case unclear:
+		case indeterminate:
 			a.unsure = true
-		case nonsense:
+		case malformed:
 			a.unsure = true
 			h.c.t.Errorf("%s: status %d: %.300s (%v)", ans.what, ans.status, ans.body, err)
 		}
-		again := v == notApplied || v == unclear && (a.idem || a.kind == read)
+		again := v == notApplied || v == indeterminate && (a.idem || a.kind == read)
 		if !again || time.Now().After(deadline) {
 			break
 		}
-		time.Sleep(time.Duration(1+rnd.IntN(20)) * time.Millisecond) // a client's manners, no synchronisation
+		time.Sleep(time.Duration(1+rnd.IntN(20)) * time.Millisecond) // backoff, not synchronization
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.ops = append(h.ops, a)
-	h.over.Add(1)
+	h.completed.Add(1)
 }
 
 func (a *action) request() (method, path string, body []byte, headers []string) {
@@ -183,8 +184,8 @@ func (a *action) request() (method, path string, body []byte, headers []string) 
 	return method, path, body, headers
 }
 
-// take reads an answer.
-func (a *action) take(ans *answer) error {
+// recordResponse stores the result of a response in the action.
+func (a *action) recordResponse(ans *response) error {
 	a.status = ans.status
 	header := func(name string) error {
 		text := strings.Trim(ans.header.Get(name), `"`)
@@ -214,18 +215,18 @@ func (a *action) take(ans *answer) error {
 		a.seq = int64(r.Seq)
 		return err
 	}
-	return fmt.Errorf("no answer to such a request")
+	return fmt.Errorf("unexpected response for this request")
 }
 
-// acked says whether the write was acknowledged.
+// acked reports whether the action is an acknowledged write.
 func (a *action) acked() bool {
-	return a.clear && a.kind != read && (a.status == 200 || a.status == 201)
+	return a.resolved && a.kind != read && (a.status == 200 || a.status == 201)
 }
 
-// settle holds the history against the ledger, read at rest: every acknowledged write stands there under its seq, none
-// stands there twice, none that was refused stands there, and nothing does that nobody sent. It returns by their marks
-// where the writes stand.
-func (h *history) settle(t testing.TB, entries []entry) map[string]int64 {
+// checkAgainstLedger compares the history with the quiescent ledger. Every acknowledged write must
+// be at its seq, and the ledger must contain no duplicate, rejected or unknown write. It returns
+// the seq of each write, keyed by mark.
+func (h *history) checkAgainstLedger(t testing.TB, entries []entry) map[string]int64 {
 	t.Helper()
 	at := make(map[string]int64)
 	for i := range entries {
@@ -238,17 +239,17 @@ func (h *history) settle(t testing.TB, entries []entry) map[string]int64 {
 		case e.Op == "put" && strings.HasPrefix(key, "mark/"):
 			mark = strings.TrimPrefix(key, "mark/")
 			if i == 0 || entries[i-1].Op != "delete" {
-				t.Fatalf("entry %d, %s, does not stand behind its deletion", e.Seq, key)
+				t.Fatalf("entry %d, %s, does not follow its deletion", e.Seq, key)
 			}
 		default:
 			continue
 		}
 		if first, ok := at[mark]; ok {
-			t.Fatalf("%s stands twice: entries %d and %d", mark, first, e.Seq)
+			t.Fatalf("%s is duplicated: entries %d and %d", mark, first, e.Seq)
 		}
 		at[mark] = int64(e.Seq)
 		if strings.HasPrefix(key, "mark/") {
-			at[mark]-- // the deletion is what counts
+			at[mark]-- // use the seq of the deletion
 		}
 	}
 	known := make(map[string]bool)
@@ -264,12 +265,12 @@ func (h *history) settle(t testing.TB, entries []entry) map[string]int64 {
 		case a.acked() && seq != a.seq:
 			t.Fatalf("%s was acknowledged as entry %d by node %d and is entry %d", a, a.seq, a.node, seq)
 		case !a.acked() && !a.unsure && there:
-			t.Fatalf("%s was refused by node %d with status %d, and is entry %d", a, a.node, a.status, seq)
+			t.Fatalf("%s was rejected by node %d with status %d, but is entry %d", a, a.node, a.status, seq)
 		}
 	}
 	for mark, seq := range at {
 		if !known[mark] {
-			t.Fatalf("entry %d holds %s, which nobody wrote", seq, mark)
+			t.Fatalf("entry %d holds %s, which no client wrote", seq, mark)
 		}
 	}
 	return at
@@ -281,5 +282,5 @@ func (a *action) String() string {
 		time.Duration(a.last), time.Duration(a.ret), a.match)
 }
 
-// never is the return of an operation whose client was never told.
+// never is the return time of an operation that got no response.
 const never = math.MaxInt64

@@ -17,8 +17,8 @@ import (
 	"time"
 )
 
-// answer is a whole response.
-type answer struct {
+// A response is an HTTP response with its body fully read.
+type response struct {
 	t      testing.TB
 	what   string // the request, for messages
 	status int
@@ -26,30 +26,30 @@ type answer struct {
 	body   []byte
 }
 
-// plain is a client that does nothing on its own: no redirects, no compression.
-func plain() *http.Client {
+// plainClient returns a client that follows no redirects and uses no compression.
+func plainClient() *http.Client {
 	return &http.Client{
 		Transport:     &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 64},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-		Timeout:       patience,
+		Timeout:       waitTimeout,
 	}
 }
 
-// do sends one request; headers are pairs of name and value. The path goes out as it stands. At a member of a cluster
-// the leader may change at any moment: what was not done for that, or may not have been, is sent again, writes under
-// one idempotency key, as a client would.
-func (s *scribe) do(method, path string, body []byte, headers ...string) *answer {
+// do sends a request with path unchanged; headers are name-value pairs. Because a cluster's leader
+// can change at any time, a request to a member is retried after a failed or indeterminate attempt,
+// with one idempotency key for all attempts of a write.
+func (s *process) do(method, path string, body []byte, headers ...string) *response {
 	s.t.Helper()
 	if s.member && method != http.MethodGet && !slices.Contains(headers, "Idempotency-Key") {
 		headers = append(slices.Clip(headers), "Idempotency-Key", rand.Text())
 	}
-	var a *answer
+	var a *response
 	eventually(s.t, func() string {
 		var err error
 		if a, err = s.try(http.DefaultClient, method, path, body, headers...); err != nil {
 			s.t.Fatal(err)
 		}
-		if !s.member || a.verdict() == answered || a.verdict() == nonsense {
+		if !s.member || a.verdict() == definite || a.verdict() == malformed {
 			return ""
 		}
 		return fmt.Sprintf("%s: status %d: %.500s", a.what, a.status, a.body)
@@ -57,13 +57,13 @@ func (s *scribe) do(method, path string, body []byte, headers ...string) *answer
 	return a
 }
 
-// try is do for those who expect that the node may be gone.
-func (s *scribe) try(c *http.Client, method, path string, body []byte, headers ...string) (*answer, error) {
+// try is like do, but sends the request once and returns transport errors.
+func (s *process) try(c *http.Client, method, path string, body []byte, headers ...string) (*response, error) {
 	req, err := http.NewRequest(method, s.url(path), bytes.NewReader(body))
 	if err != nil {
 		return nil, err
 	}
-	s.showKey(req)
+	s.setAccessKey(req)
 	for i := 0; i < len(headers); i += 2 {
 		req.Header[http.CanonicalHeaderKey(headers[i])] = []string{headers[i+1]}
 	}
@@ -76,66 +76,66 @@ func (s *scribe) try(c *http.Client, method, path string, body []byte, headers .
 	if err != nil {
 		return nil, err
 	}
-	return &answer{t: s.t, what: method + " " + path, status: resp.StatusCode, header: resp.Header, body: got}, nil
+	return &response{t: s.t, what: method + " " + path, status: resp.StatusCode, header: resp.Header, body: got}, nil
 }
 
-// showKey gives a request the key of the node's harness.
-func (s *scribe) showKey(req *http.Request) {
+// setAccessKey adds the harness's access key for this node to req.
+func (s *process) setAccessKey(req *http.Request) {
 	if key := s.key.Load(); key != nil {
 		req.Header.Set("Authorization", "Bearer "+*key)
 	}
 }
 
-func (s *scribe) get(path string, headers ...string) *answer {
+func (s *process) get(path string, headers ...string) *response {
 	s.t.Helper()
 	return s.do("GET", path, nil, headers...)
 }
 
-// put appends a version of key, which must be plain, and returns its receipt.
-func (s *scribe) put(key, value string, headers ...string) receipt {
+// put writes a version of key, which must need no escaping, and returns its receipt.
+func (s *process) put(key, value string, headers ...string) receipt {
 	s.t.Helper()
-	a := s.do("PUT", "/v1/kv/"+key, []byte(value), headers...).want(201)
+	a := s.do("PUT", "/v1/kv/"+key, []byte(value), headers...).wantStatus(201)
 	var r receipt
 	a.decode(&r)
 	return r
 }
 
-func (s *scribe) del(key string) receipt {
+func (s *process) del(key string) receipt {
 	s.t.Helper()
 	var r receipt
-	s.do("DELETE", "/v1/kv/"+key, nil).want(200).decode(&r)
+	s.do("DELETE", "/v1/kv/"+key, nil).wantStatus(200).decode(&r)
 	return r
 }
 
-// seal makes segments of all that is committed.
-func (s *scribe) seal() (out struct {
+// seal writes all committed entries to segments.
+func (s *process) seal() (out struct {
 	Segments      []string `json:"segments"`
 	SealedThrough *uint64  `json:"sealed_through"`
 }) {
 	s.t.Helper()
-	s.do("POST", "/v1/admin/seal", nil).want(200).decode(&out)
+	s.do("POST", "/v1/admin/seal", nil).wantStatus(200).decode(&out)
 	return out
 }
 
-// compact merges until there is nothing left to merge.
-func (s *scribe) compact() {
+// compact runs compactions until none is due.
+func (s *process) compact() {
 	s.t.Helper()
-	s.do("POST", "/v1/admin/compact", nil).want(200)
+	s.do("POST", "/v1/admin/compact", nil).wantStatus(200)
 }
 
-// want checks the status.
-func (a *answer) want(status int) *answer {
+// wantStatus checks the status.
+func (a *response) wantStatus(status int) *response {
 	a.t.Helper()
 	if a.status != status {
-		a.t.Fatalf("%s: status %d, not %d: %.500s", a.what, a.status, status, a.body)
+		a.t.Fatalf("%s: status %d, want %d: %.500s", a.what, a.status, status, a.body)
 	}
 	return a
 }
 
-// wantProblem checks an error: its status, its code and the shape of its body (RFC 9457).
-func (a *answer) wantProblem(status int, code string) problem {
+// wantProblem checks the status, code and RFC 9457 body of an error response.
+func (a *response) wantProblem(status int, code string) problem {
 	a.t.Helper()
-	a.want(status)
+	a.wantStatus(status)
 	if got := a.header.Get("Content-Type"); got != "application/problem+json" {
 		a.t.Fatalf("%s: content type %q of an error", a.what, got)
 	}
@@ -151,33 +151,33 @@ func (a *answer) wantProblem(status int, code string) problem {
 }
 
 // wantHeader checks one header.
-func (a *answer) wantHeader(name, value string) *answer {
+func (a *response) wantHeader(name, value string) *response {
 	a.t.Helper()
 	if got := a.header.Get(name); got != value {
-		a.t.Fatalf("%s: %s is %q, not %q", a.what, name, got, value)
+		a.t.Fatalf("%s: %s is %q, want %q", a.what, name, got, value)
 	}
 	return a
 }
 
 // wantBody checks the whole body.
-func (a *answer) wantBody(body string) *answer {
+func (a *response) wantBody(body string) *response {
 	a.t.Helper()
 	if string(a.body) != body {
-		a.t.Fatalf("%s: body %.200q, not %.200q", a.what, a.body, body)
+		a.t.Fatalf("%s: body %.200q, want %.200q", a.what, a.body, body)
 	}
 	return a
 }
 
-// decode reads a JSON body into v and refuses what v does not know.
-func (a *answer) decode(v any) {
+// decode decodes a JSON body into v and fails the test on unknown fields.
+func (a *response) decode(v any) {
 	a.t.Helper()
 	if err := a.read(v); err != nil {
 		a.t.Fatalf("%s: %v in %.500s", a.what, err, a.body)
 	}
 }
 
-// read is decode for other goroutines than the test's own.
-func (a *answer) read(v any) error {
+// read is like decode but returns the error, for use outside the test's goroutine.
+func (a *response) read(v any) error {
 	d := json.NewDecoder(bytes.NewReader(a.body))
 	d.DisallowUnknownFields()
 	return d.Decode(v)
@@ -223,12 +223,12 @@ type list struct {
 	Next    string  `json:"next"`
 }
 
-// eitherForm returns the bytes of a field that stands as text or as base64.
-func eitherForm(t testing.TB, text, b64 *string) []byte {
+// decodeTextOrBase64 returns the bytes of a field that is encoded as either text or base64.
+func decodeTextOrBase64(t testing.TB, text, b64 *string) []byte {
 	t.Helper()
 	switch {
 	case text != nil && b64 != nil:
-		t.Fatalf("a field stands both as text %q and as base64 %q", *text, *b64)
+		t.Fatalf("a field is present both as text %q and as base64 %q", *text, *b64)
 	case text != nil:
 		return []byte(*text)
 	case b64 != nil:
@@ -241,13 +241,13 @@ func eitherForm(t testing.TB, text, b64 *string) []byte {
 	return nil
 }
 
-func (e *entry) key(t testing.TB) string   { return string(eitherForm(t, e.Key, e.KeyB64)) }
-func (e *entry) value(t testing.TB) string { return string(eitherForm(t, e.Value, e.ValueB64)) }
+func (e *entry) key(t testing.TB) string   { return string(decodeTextOrBase64(t, e.Key, e.KeyB64)) }
+func (e *entry) value(t testing.TB) string { return string(decodeTextOrBase64(t, e.Value, e.ValueB64)) }
 
 // list reads one page of a list.
-func (s *scribe) list(path string) list {
+func (s *process) list(path string) list {
 	s.t.Helper()
-	a := s.get(path).want(200).wantHeader("Content-Type", "application/json")
+	a := s.get(path).wantStatus(200).wantHeader("Content-Type", "application/json")
 	var l list
 	a.decode(&l)
 	if l.Entries == nil {
@@ -256,10 +256,10 @@ func (s *scribe) list(path string) list {
 	return l
 }
 
-// lines reads an NDJSON answer.
-func (s *scribe) lines(path string) []entry {
+// getNDJSON reads a list as NDJSON.
+func (s *process) getNDJSON(path string) []entry {
 	s.t.Helper()
-	a := s.get(path, "Accept", "application/x-ndjson").want(200).wantHeader("Content-Type", "application/x-ndjson")
+	a := s.get(path, "Accept", "application/x-ndjson").wantStatus(200).wantHeader("Content-Type", "application/x-ndjson")
 	var out []entry
 	d := json.NewDecoder(bytes.NewReader(a.body))
 	d.DisallowUnknownFields()
@@ -276,8 +276,8 @@ func (s *scribe) lines(path string) []entry {
 	}
 }
 
-// raw sends bytes as they are and reads one response to them. The request line says the method.
-func (s *scribe) raw(request string) *answer {
+// sendRaw sends request verbatim and reads one response.
+func (s *process) sendRaw(request string) *response {
 	s.t.Helper()
 	conn := s.dial()
 	defer conn.Close()
@@ -286,11 +286,11 @@ func (s *scribe) raw(request string) *answer {
 	}
 	line, _, _ := strings.Cut(request, "\r\n")
 	method, _, _ := strings.Cut(line, " ")
-	return s.readAnswer(bufio.NewReader(conn), method, line)
+	return s.readResponse(bufio.NewReader(conn), method, line)
 }
 
-// line sends a request with nothing but its request line, a body and headers.
-func (s *scribe) line(method, target, body string, headers ...string) *answer {
+// sendTarget sends a request with target verbatim in the request line.
+func (s *process) sendTarget(method, target, body string, headers ...string) *response {
 	s.t.Helper()
 	var b strings.Builder
 	b.WriteString(method + " " + target + " HTTP/1.1\r\nHost: " + s.addr + "\r\nConnection: close\r\n")
@@ -300,22 +300,22 @@ func (s *scribe) line(method, target, body string, headers ...string) *answer {
 	for i := 0; i < len(headers); i += 2 {
 		b.WriteString(headers[i] + ": " + headers[i+1] + "\r\n")
 	}
-	return s.raw(b.String() + "\r\n" + body)
+	return s.sendRaw(b.String() + "\r\n" + body)
 }
 
-func (s *scribe) dial() net.Conn {
+func (s *process) dial() net.Conn {
 	s.t.Helper()
-	conn, err := net.DialTimeout("tcp", s.addr, patience)
+	conn, err := net.DialTimeout("tcp", s.addr, waitTimeout)
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	if err := conn.SetDeadline(time.Now().Add(patience)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(waitTimeout)); err != nil {
 		s.t.Fatal(err)
 	}
 	return conn
 }
 
-func (s *scribe) readAnswer(r *bufio.Reader, method, what string) *answer {
+func (s *process) readResponse(r *bufio.Reader, method, what string) *response {
 	s.t.Helper()
 	resp, err := http.ReadResponse(r, &http.Request{Method: method})
 	if err != nil {
@@ -326,5 +326,5 @@ func (s *scribe) readAnswer(r *bufio.Reader, method, what string) *answer {
 	if err != nil {
 		s.t.Fatalf("%.100s: %v", what, err)
 	}
-	return &answer{t: s.t, what: what, status: resp.StatusCode, header: resp.Header, body: body}
+	return &response{t: s.t, what: what, status: resp.StatusCode, header: resp.Header, body: body}
 }

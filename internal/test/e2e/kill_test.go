@@ -13,27 +13,27 @@ import (
 
 const connections = 32
 
-// TestKill kills the node again and again under load. Whatever was acknowledged is there afterwards, with the seq and the
-// time that were acknowledged; whatever was not is there as a whole or not at all; and the root is the one that the
-// entries give.
+// TestKill repeatedly kills a node under load. Every acknowledged write must survive with its seq
+// and time, every other write must be applied fully or not at all, and the root must match the
+// entries.
 func TestKill(t *testing.T) {
 	const seed = 20
 	kills := 20
 	if raceEnabled {
-		kills = 6 // for races, not for luck
+		kills = 6 // enough to detect data races
 	}
 	rnd := rand.New(rand.NewPCG(seed, 1))
 	writers := make([]*writer, connections)
 	for i := range writers {
 		writers[i] = &writer{id: i, rnd: rand.New(rand.NewPCG(seed, uint64(100+i)))}
 	}
-	o := options{dir: t.TempDir(), env: append(small(), "SCRIBE_LOG_LEVEL=error")}
+	o := options{dir: t.TempDir(), env: append(smallFiles(), "SCRIBE_LOG_LEVEL=error")}
 	for n := range kills {
 		s := start(t, o)
 		verifyHistory(t, s, writers)
-		load(t, s, writers, 1+rnd.Int64N(1200))
+		writeUntilKill(t, s, writers, 1+rnd.Int64N(1200))
 		if n%5 == 4 {
-			// Once more, while it recovers.
+			// Kill it again during recovery.
 			launch(t, o).awaitRecovery(rnd.IntN(3)).kill()
 		}
 	}
@@ -45,7 +45,7 @@ func TestKill(t *testing.T) {
 	if st := s.status(); st.FirstIndex == 1 {
 		t.Error("no log file was ever dropped: the load is too small to show anything")
 	}
-	if n := count(entries, func(e *entry) bool { return e.Op == "segment" }); n < kills {
+	if n := countMatching(entries, func(e *entry) bool { return e.Op == "segment" }); n < kills {
 		t.Errorf("only %d segments were made: the load is too small to show anything", n)
 	}
 	acked, lost := 0, 0
@@ -58,11 +58,12 @@ func TestKill(t *testing.T) {
 			}
 		}
 	}
-	t.Logf("%d kills: %d writes acknowledged, %d cut off, %d entries", kills, acked, lost, len(entries))
+	t.Logf("%d kills: %d writes acknowledged, %d interrupted, %d entries", kills, acked, lost, len(entries))
 }
 
-// awaitRecovery waits until the node has got somewhere on its way up: not at all, to its lock, or to its port.
-func (s *scribe) awaitRecovery(stage int) *scribe {
+// awaitRecovery waits until the node reaches a stage of startup: launched (0), locked (1) or
+// listening (2).
+func (s *process) awaitRecovery(stage int) *process {
 	s.t.Helper()
 	switch stage {
 	case 1:
@@ -78,12 +79,13 @@ func (s *scribe) awaitRecovery(stage int) *scribe {
 	return s
 }
 
-// load lets all writers write until so many writes are acknowledged, and then kills the node under them.
-func load(t *testing.T, s *scribe, writers []*writer, until int64) {
+// writeUntilKill runs the writers until the given number of writes is acknowledged, then kills the
+// node.
+func writeUntilKill(t *testing.T, s *process, writers []*writer, until int64) {
 	t.Helper()
 	var acks atomic.Int64
 	enough := make(chan struct{})
-	client := plain()
+	client := plainClient()
 	defer client.CloseIdleConnections()
 	var running sync.WaitGroup
 	for _, w := range writers {
@@ -102,11 +104,11 @@ func load(t *testing.T, s *scribe, writers []*writer, until int64) {
 	}()
 	select {
 	case <-enough:
-	case <-stopped: // the node ended, or answered wrongly; either is told below
+	case <-stopped: // the node exited or responded wrongly; both are reported below
 	}
 	select {
 	case <-s.done:
-		t.Fatalf("the node ended by itself: %v\n%s", s.cmd.ProcessState, s.log.tail(8<<10))
+		t.Fatalf("the node exited unexpectedly: %v\n%s", s.cmd.ProcessState, s.log.tail(8<<10))
 	default:
 	}
 	s.kill()
@@ -116,8 +118,8 @@ func load(t *testing.T, s *scribe, writers []*writer, until int64) {
 	}
 }
 
-// verifyHistory checks the whole ledger against what every writer knows.
-func verifyHistory(t *testing.T, s *scribe, writers []*writer) []entry {
+// verifyHistory checks the whole ledger against the operations of every writer.
+func verifyHistory(t *testing.T, s *process, writers []*writer) []entry {
 	t.Helper()
 	entries := s.replay()
 	of := make([][]*entry, len(writers))
@@ -128,7 +130,7 @@ func verifyHistory(t *testing.T, s *scribe, writers []*writer) []entry {
 		}
 		var id int
 		if _, err := fmt.Sscanf(e.key(t), "w%d/", &id); err != nil || id >= len(writers) {
-			t.Fatalf("entry %d has a key that nobody wrote: %q", e.Seq, e.key(t))
+			t.Fatalf("entry %d has a key that no writer used: %q", e.Seq, e.key(t))
 		}
 		of[id] = append(of[id], e)
 	}
@@ -139,7 +141,7 @@ func verifyHistory(t *testing.T, s *scribe, writers []*writer) []entry {
 }
 
 // checkProofs verifies the proofs of a few entries.
-func checkProofs(t *testing.T, s *scribe, entries []entry, rnd *rand.Rand) {
+func checkProofs(t *testing.T, s *process, entries []entry, rnd *rand.Rand) {
 	t.Helper()
 	for range 50 {
 		e := &entries[rnd.IntN(len(entries))]
@@ -147,7 +149,7 @@ func checkProofs(t *testing.T, s *scribe, entries []entry, rnd *rand.Rand) {
 			continue
 		}
 		var p proof
-		s.get(fmt.Sprintf("/verify/%s?seq=%d", e.key(t), e.Seq)).want(200).decode(&p)
+		s.get(fmt.Sprintf("/verify/%s?seq=%d", e.key(t), e.Seq)).wantStatus(200).decode(&p)
 		p.check(t, e)
 		if p.Segment == nil {
 			t.Fatalf("entry %d is in no segment after a seal", e.Seq)
@@ -155,8 +157,8 @@ func checkProofs(t *testing.T, s *scribe, entries []entry, rnd *rand.Rand) {
 	}
 }
 
-// writer is one connection's worth of load. It works on keys of its own, one operation at a time, and no operation is
-// like another, so the ledger can be held against what it remembers.
+// A writer generates the load of one connection. It sends one operation at a time on its own keys.
+// Each operation is unique, so the ledger can be checked against the writer's record.
 type writer struct {
 	id   int
 	rnd  *rand.Rand
@@ -164,7 +166,7 @@ type writer struct {
 	live []string // acknowledged keys that were not touched since
 }
 
-// operation is one write and what became of it.
+// An operation is one write request and its outcome.
 type operation struct {
 	writes []write
 	idem   string // Idempotency-Key; empty for none
@@ -178,7 +180,7 @@ type operation struct {
 
 type write struct{ op, key, value string }
 
-// next makes up an operation: after a kill the one that was cut off, if it can be repeated safely.
+// next generates an operation. After a kill, it repeats the interrupted one if that is safe.
 func (w *writer) next() *operation {
 	if n := len(w.ops); n > 0 && !w.ops[n-1].acked && w.ops[n-1].idem != "" {
 		return w.ops[n-1]
@@ -194,13 +196,13 @@ func (w *writer) next() *operation {
 	fresh := fmt.Sprintf("w%d/%d", w.id, n)
 	switch roll := w.rnd.IntN(10); {
 	case roll < 2 && len(w.live) > 0:
-		op.method, op.path = "DELETE", "/v1/kv/"+w.take()
+		op.method, op.path = "DELETE", "/v1/kv/"+w.takeLiveKey()
 		op.writes = []write{{"delete", strings.TrimPrefix(op.path, "/v1/kv/"), ""}}
 	case roll < 4:
 		op.method, op.path = "POST", "/v1/batch"
 		op.writes = []write{{"put", fresh + "/a", value()}, {"put", fresh + "/b", value()}}
 		if len(w.live) > 0 {
-			op.writes = append(op.writes, write{"delete", w.take(), ""})
+			op.writes = append(op.writes, write{"delete", w.takeLiveKey(), ""})
 		}
 		var ops []string
 		for _, x := range op.writes {
@@ -223,8 +225,8 @@ func (w *writer) next() *operation {
 	return op
 }
 
-// take removes a live key for good: whatever becomes of its deletion, it is not used again.
-func (w *writer) take() string {
+// takeLiveKey removes a key from the live set permanently, whatever the outcome of its deletion.
+func (w *writer) takeLiveKey() string {
 	i := w.rnd.IntN(len(w.live))
 	key := w.live[i]
 	w.live[i] = w.live[len(w.live)-1]
@@ -232,8 +234,8 @@ func (w *writer) take() string {
 	return key
 }
 
-// write does one operation and says whether it was acknowledged.
-func (w *writer) write(t *testing.T, s *scribe, c *http.Client) bool {
+// write performs one operation and reports whether it was acknowledged.
+func (w *writer) write(t *testing.T, s *process, c *http.Client) bool {
 	op := w.next()
 	var headers []string
 	if op.idem != "" {
@@ -244,11 +246,11 @@ func (w *writer) write(t *testing.T, s *scribe, c *http.Client) bool {
 	}
 	a, err := s.try(c, op.method, op.path, []byte(op.body), headers...)
 	for err == nil && a.status == http.StatusServiceUnavailable && a.header.Get("Retry-After") != "" {
-		time.Sleep(time.Duration(1+w.rnd.IntN(5)) * time.Millisecond) // not applied: make room, try again
+		time.Sleep(time.Duration(1+w.rnd.IntN(5)) * time.Millisecond) // not applied; back off and retry
 		a, err = s.try(c, op.method, op.path, []byte(op.body), headers...)
 	}
 	if err != nil {
-		return false // cut off
+		return false // interrupted by the kill
 	}
 	var got struct {
 		receipt
@@ -272,8 +274,8 @@ func (w *writer) write(t *testing.T, s *scribe, c *http.Client) bool {
 	return true
 }
 
-// readBack reads the first put of an acknowledged operation, which nobody else writes.
-func (w *writer) readBack(t *testing.T, s *scribe, c *http.Client, op *operation) bool {
+// readBack reads the first put of an acknowledged operation. No other writer uses its key.
+func (w *writer) readBack(t *testing.T, s *process, c *http.Client, op *operation) bool {
 	x := op.writes[0]
 	if x.op != "put" {
 		return true
@@ -289,12 +291,12 @@ func (w *writer) readBack(t *testing.T, s *scribe, c *http.Client, op *operation
 	return true
 }
 
-// verify walks the ledger's entries of this writer beside its operations. Both are in order, since one operation ends
-// before the next begins.
+// verify matches the writer's ledger entries with its operations. Both are in the same order, since
+// operations are sequential.
 func (w *writer) verify(t *testing.T, entries []*entry) {
 	t.Helper()
 	for n, op := range w.ops {
-		why := op.foundAt(t, entries)
+		why := op.mismatch(t, entries)
 		if why == "" {
 			entries = entries[len(op.writes):]
 			continue
@@ -305,13 +307,13 @@ func (w *writer) verify(t *testing.T, entries []*entry) {
 	}
 	if len(entries) > 0 {
 		e := entries[0]
-		t.Fatalf("writer %d: entry %d (%s %s) belongs to no operation, or is there twice, or in part", w.id, e.Seq, e.Op,
+		t.Fatalf("writer %d: entry %d (%s %s) is unknown, duplicated or part of an incomplete batch", w.id, e.Seq, e.Op,
 			e.key(t))
 	}
 }
 
-// foundAt says why the first entries are not this operation; "" when they are.
-func (op *operation) foundAt(t *testing.T, entries []*entry) string {
+// mismatch describes why entries do not start with this operation, or returns "" if they do.
+func (op *operation) mismatch(t *testing.T, entries []*entry) string {
 	if len(entries) < len(op.writes) {
 		return "it is missing"
 	}
@@ -319,17 +321,17 @@ func (op *operation) foundAt(t *testing.T, entries []*entry) string {
 		e := entries[i]
 		switch {
 		case e.Op != x.op || e.key(t) != x.key || e.value(t) != x.value:
-			return fmt.Sprintf("entry %d, %s %s of %d bytes, stands where %s %s should", e.Seq, e.Op, e.key(t), e.Size, x.op, x.key)
+			return fmt.Sprintf("entry %d is %s %s of %d bytes, want %s %s", e.Seq, e.Op, e.key(t), e.Size, x.op, x.key)
 		case e.Seq != entries[0].Seq+uint64(i):
-			return fmt.Sprintf("entry %d of the batch is torn from entry %d", e.Seq, entries[0].Seq)
+			return fmt.Sprintf("entry %d is not contiguous with its batch at entry %d", e.Seq, entries[0].Seq)
 		case op.acked && (entries[0].Seq != op.seq || e.Time != op.time):
-			return fmt.Sprintf("it stands at entry %d, %s", entries[0].Seq, e.Time)
+			return fmt.Sprintf("it is at entry %d, %s", entries[0].Seq, e.Time)
 		}
 	}
 	return ""
 }
 
-func count(entries []entry, is func(*entry) bool) (n int) {
+func countMatching(entries []entry, is func(*entry) bool) (n int) {
 	for i := range entries {
 		if is(&entries[i]) {
 			n++

@@ -7,12 +7,12 @@ import (
 	"time"
 )
 
-// TestLinearizable lets clients read and write through random nodes while nodes are killed and paused and links fail.
-// Then all heals, and the history must be linearizable, nothing acknowledged lost, nothing refused there, and the ledger
-// the same on every node.
+// TestLinearizable has clients read and write through random nodes while nodes are killed or paused
+// and links fail. After healing, the history must be linearizable, and all nodes must have the same
+// ledger, with every acknowledged write and no rejected one.
 func TestLinearizable(t *testing.T) {
-	// With so little log kept, a node that was away for a while is given the segments.
-	c := formCluster(t, clusterOptions{linked: true, env: append(small(), "SCRIBE_STORAGE_KEEP_LOG_BYTES=1MiB")})
+	// With so little log retained, a node that was down catches up from segments.
+	c := formCluster(t, clusterOptions{linked: true, env: append(smallFiles(), "SCRIBE_STORAGE_KEEP_LOG_BYTES=1MiB")})
 	h := &history{c: c, nodes: c.nodes, keys: 100}
 	n := &nemesis{c: c, t: t, rnd: rand.New(rand.NewPCG(*faultSeed, 1)), count: make(map[string]int)}
 	wanted, clients := *operations, 32
@@ -26,7 +26,8 @@ func TestLinearizable(t *testing.T) {
 		defer close(over)
 		h.run(clients, stop, *faultSeed)
 	}()
-	// Between two faults the clients get so much done; and all faults have struck before one strikes again.
+	// Clients complete this many operations between faults. Every fault is injected once before any
+	// repeats.
 	const between = 1500
 	var order []int
 	for least := between; h.done() < wanted; least += between {
@@ -37,9 +38,9 @@ func TestLinearizable(t *testing.T) {
 			return ""
 		})
 		if len(order) == 0 {
-			order = n.order()
+			order = n.faultOrder()
 		}
-		n.strike(faults[order[0]])
+		n.inject(faults[order[0]])
 		order = order[1:]
 		least = max(least, h.done())
 		if t.Failed() {
@@ -54,44 +55,44 @@ func TestLinearizable(t *testing.T) {
 	n.reading.Wait()
 	took := time.Since(began)
 	acked, refused, unsure, reads := h.count()
-	t.Logf("seed %d: %d operations in %v: %d writes acknowledged, %d refused by their conditions, %d with an unclear outcome, "+
-		"%d reads", *faultSeed, len(h.ops), took.Round(time.Millisecond), acked, refused, unsure, reads)
-	t.Logf("faults: %v; %d reads were queued at paused leaders, %d of them answered with the new value", n.count, n.queued.Load(),
+	t.Logf("seed %d: %d operations in %v: %d writes acknowledged, %d failed preconditions, %d indeterminate, %d reads", *faultSeed, len(h.ops), took.Round(time.Millisecond), acked, refused, unsure, reads)
+	t.Logf("faults: %v; %d reads were queued at paused leaders, %d of them returned the new value", n.count, n.queued.Load(),
 		n.fresh.Load())
-	at := h.settle(t, c.replayAll(c.nodes...))
-	h.check(t, at)
+	at := h.checkAgainstLedger(t, c.replayAll(c.nodes...))
+	h.checkLinearizable(t, at)
 }
 
-// order is an order of all faults: those that any test must have seen, and the others at random.
-func (n *nemesis) order() (out []int) {
-	for i := range foremost {
+// faultOrder returns the indexes of all faults: the mandatory ones first, then the others in random
+// order.
+func (n *nemesis) faultOrder() (out []int) {
+	for i := range mandatoryFaults {
 		out = append(out, i)
 	}
-	for _, i := range n.rnd.Perm(len(faults) - foremost) {
-		out = append(out, foremost+i)
+	for _, i := range n.rnd.Perm(len(faults) - mandatoryFaults) {
+		out = append(out, mandatoryFaults+i)
 	}
 	return out
 }
 
-// strike lets one fault happen and heal, and waits until all nodes are well again.
-func (n *nemesis) strike(f fault) {
+// inject injects one fault, heals it and waits until all nodes are ready.
+func (n *nemesis) inject(f fault) {
 	n.t.Helper()
 	n.count[f.name]++
 	began := time.Now()
-	f.strike(n)
+	f.inject(n)
 	n.c.links.heal()
 	for _, p := range n.c.nodes {
-		if !p.running() {
+		if !p.isRunning() {
 			p.start()
 		}
 	}
 	healed := time.Now()
 	n.c.awaitReady(n.c.nodes...)
-	n.t.Logf("%-22s for %v, well again %v later", f.name, healed.Sub(began).Round(time.Millisecond),
+	n.t.Logf("%-22s for %v, recovered %v later", f.name, healed.Sub(began).Round(time.Millisecond),
 		time.Since(healed).Round(time.Millisecond))
 }
 
-// hold lets a fault last for a while: its length is a part of the experiment.
+// hold keeps a fault in place for a random duration.
 func (n *nemesis) hold(least, most time.Duration) {
 	<-time.After(least + time.Duration(n.rnd.Int64N(int64(most-least))))
 }

@@ -13,38 +13,40 @@ import (
 	"time"
 )
 
-// links is the wire of a cluster: a proxy stands in front of every node's raft port, and learns from the first bytes of
-// a connection who dialled. So every direction between two nodes can fail by itself.
+// links simulates the network of a cluster. A proxy in front of each Raft port identifies the
+// dialer from the first bytes of a connection, so each direction between two nodes can fail
+// independently.
 //
-// A connection is dialled by the node that sends on it, and carries nothing back but signs of life (docs/reference/format/transport.md).
-// So the direction from a to b is the connections that a dialled to b, and a one-way fault is one of those alone.
+// A node sends only on connections that it dialed, and receives only keepalives on them
+// (docs/reference/format/transport.md). The direction from a to b is therefore the set of
+// connections that a dialed to b.
 type links struct {
 	t       testing.TB
 	mu      sync.Mutex
 	state   map[direction]condition
-	site    map[uint64]uint64       // for a node in a region, the first node there
-	carried map[direction]int64     // bytes, by line
-	free    map[direction]time.Time // by line: when the next bytes may leave, where the rate is bounded
+	site    map[uint64]uint64       // maps a node to the first node of its region
+	carried map[direction]int64     // bytes per shared link
+	free    map[direction]time.Time // per rate-limited link, the earliest time for the next bytes
 	changed chan struct{}           // closed when a state changes
-	conns   map[*wire]struct{}
+	conns   map[*proxiedConn]struct{}
 	closed  bool
 	running sync.WaitGroup
 }
 
 type direction struct{ from, to uint64 }
 
-// condition is how a direction fares. The zero condition is a healthy one.
+// A condition describes the faults of a direction. The zero value is healthy.
 type condition struct {
-	stalled bool // bytes wait, as packets do that are lost and sent again
-	cut     bool // connections end, and new ones end at once
+	stalled bool // bytes are held, like packets awaiting retransmission
+	cut     bool // connections are closed, and new ones close immediately
 	delay   time.Duration
-	jitter  time.Duration // up to so much more
-	loss    float64       // the share of parcels that come a round trip late, and hold up those behind them, as with TCP
-	rate    int           // bytes a second, which all connections of the line share; 0 is no bound
+	jitter  time.Duration // maximum additional delay
+	loss    float64       // fraction of packets delayed by a round trip, with head-of-line blocking as in TCP
+	rate    int           // bytes per second, shared by all connections of the link; 0 is unlimited
 }
 
-// travel draws the time that one parcel takes.
-func (c condition) travel() time.Duration {
+// sampleDelay returns a random transit time for one packet.
+func (c condition) sampleDelay() time.Duration {
 	took := c.delay + rand.N(c.jitter+1)
 	if rand.Float64() < c.loss {
 		took += 2 * c.delay
@@ -52,20 +54,21 @@ func (c condition) travel() time.Duration {
 	return took
 }
 
-// line is what a direction shares with all others between the same two regions. The lock is held.
-func (l *links) line(d direction) direction {
+// sharedLink returns the link that d shares with all directions between the same two regions. l.mu
+// must be held.
+func (l *links) sharedLink(d direction) direction {
 	return direction{cmp.Or(l.site[d.from], d.from), cmp.Or(l.site[d.to], d.to)}
 }
 
-// wire is one proxied connection.
-type wire struct {
+// A proxiedConn is one connection through a proxy.
+type proxiedConn struct {
 	direction
 	near, far net.Conn
 	ended     chan struct{} // closed when either side has ended
 	once      sync.Once
 }
 
-func (w *wire) end() {
+func (w *proxiedConn) end() {
 	w.once.Do(func() { close(w.ended) })
 	w.near.Close()
 	w.far.Close()
@@ -74,7 +77,7 @@ func (w *wire) end() {
 func newLinks(t testing.TB) *links {
 	l := &links{t: t, state: make(map[direction]condition), free: make(map[direction]time.Time),
 		site: make(map[uint64]uint64), carried: make(map[direction]int64),
-		changed: make(chan struct{}), conns: make(map[*wire]struct{})}
+		changed: make(chan struct{}), conns: make(map[*proxiedConn]struct{})}
 	t.Cleanup(func() {
 		l.mu.Lock()
 		l.closed = true
@@ -87,20 +90,20 @@ func newLinks(t testing.TB) *links {
 	return l
 }
 
-// front puts a proxy in front of a raft port, and returns the address of the proxy.
-func (l *links) front(id uint64, target string) string {
+// proxyRaft starts a proxy for a Raft port and returns its address.
+func (l *links) proxyRaft(id uint64, target string) string {
 	return l.listen(func(near net.Conn) {
-		_ = near.SetReadDeadline(time.Now().Add(patience))
-		if dialler, first, err := readDialler(near); err == nil {
+		_ = near.SetReadDeadline(time.Now().Add(waitTimeout))
+		if dialler, first, err := readDialer(near); err == nil {
 			_ = near.SetReadDeadline(time.Time{})
-			l.carry(direction{dialler, id}, target, near, first)
+			l.forward(direction{dialler, id}, target, near, first)
 		}
 	})
 }
 
-// beside returns the address at which a client that stands beside one node reaches the HTTP port of another.
-func (l *links) beside(from, to *peer) string {
-	return l.listen(func(near net.Conn) { l.carry(direction{from.id, to.id}, to.addr, near, nil) })
+// proxyHTTP returns an address through which a client located at from reaches the HTTP port of to.
+func (l *links) proxyHTTP(from, to *peer) string {
+	return l.listen(func(near net.Conn) { l.forward(direction{from.id, to.id}, to.addr, near, nil) })
 }
 
 func (l *links) listen(serve func(net.Conn)) string {
@@ -125,14 +128,15 @@ func (l *links) listen(serve func(net.Conn)) string {
 	return listener.Addr().String()
 }
 
-// carry is the life of one connection. That of a node has begun with hello, that of a client with nothing.
-func (l *links) carry(d direction, target string, near net.Conn, hello []byte) {
-	// The dial goes to a process of this machine: it is answered or refused at once.
+// forward proxies one connection until it closes. hello is the data already read from a node, or
+// nil for a client.
+func (l *links) forward(d direction, target string, near net.Conn, hello []byte) {
+	// The target is local, so the dial succeeds or fails immediately.
 	far, err := net.DialTimeout("tcp", target, time.Second)
 	if err != nil {
 		return
 	}
-	w := &wire{direction: d, near: near, far: far, ended: make(chan struct{})}
+	w := &proxiedConn{direction: d, near: near, far: far, ended: make(chan struct{})}
 	if !l.admit(w) {
 		w.end()
 		return
@@ -145,7 +149,7 @@ func (l *links) carry(d direction, target string, near net.Conn, hello []byte) {
 			return
 		}
 		defer w.end()
-		_, _ = io.Copy(wayBack{l, w}, far)
+		_, _ = io.Copy(returnPath{l, w}, far)
 	})
 	pumps.Wait()
 	l.mu.Lock()
@@ -153,21 +157,22 @@ func (l *links) carry(d direction, target string, near net.Conn, hello []byte) {
 	l.mu.Unlock()
 }
 
-// wayBack carries a node's signs of life. They are delayed only on an ocean, whose round trip the nodes measure by them.
-type wayBack struct {
+// returnPath carries a node's keepalives. They are delayed only on a WAN link, where nodes use them
+// to measure the round-trip time.
+type returnPath struct {
 	l *links
-	w *wire
+	w *proxiedConn
 }
 
-func (b wayBack) Write(p []byte) (int, error) {
-	if c := b.l.of(b.w.direction); c.jitter > 0 {
-		time.Sleep(c.travel()) // the length of the wire
+func (b returnPath) Write(p []byte) (int, error) {
+	if c := b.l.conditionOf(b.w.direction); c.jitter > 0 {
+		time.Sleep(c.sampleDelay()) // propagation delay
 	}
 	return b.w.near.Write(p)
 }
 
-// admit takes a connection into the books, unless its link is cut.
-func (l *links) admit(w *wire) bool {
+// admit registers a connection, unless its link is cut.
+func (l *links) admit(w *proxiedConn) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.closed || l.state[w.direction].cut {
@@ -177,22 +182,23 @@ func (l *links) admit(w *wire) bool {
 	return true
 }
 
-type parcel struct {
+type packet struct {
 	data []byte
 	due  time.Time
 }
 
-// pump carries what one side sends, first the bytes that were read already.
-func (l *links) pump(w *wire, to, from net.Conn, first []byte) {
+// pump copies data in one direction, starting with the bytes in first.
+func (l *links) pump(w *proxiedConn, to, from net.Conn, first []byte) {
 	defer w.end()
-	parcels := make(chan parcel, 256+l.of(w.direction).delay/(50*time.Microsecond)) // what is on the wire; the sender has to wait when it is full
+	// data in flight; the sender blocks when it is full
+	parcels := make(chan packet, 256+l.conditionOf(w.direction).delay/(50*time.Microsecond))
 	l.running.Go(func() {
-		defer close(parcels) // what was sent before the end still arrives
+		defer close(parcels) // data sent before the close is still delivered
 		buf, b := first, make([]byte, 32<<10)
 		for {
 			if len(buf) > 0 {
 				select {
-				case parcels <- parcel{buf, time.Now().Add(l.of(w.direction).travel())}:
+				case parcels <- packet{buf, time.Now().Add(l.conditionOf(w.direction).sampleDelay())}:
 				case <-w.ended:
 					return
 				}
@@ -203,7 +209,7 @@ func (l *links) pump(w *wire, to, from net.Conn, first []byte) {
 			}
 			buf = bytes.Clone(b[:n])
 			select {
-			case <-time.After(time.Until(l.turn(w.direction, n))): // the narrowness of the wire
+			case <-time.After(time.Until(l.reserveBandwidth(w.direction, n))): // bandwidth limit
 			case <-w.ended:
 				return
 			}
@@ -212,7 +218,7 @@ func (l *links) pump(w *wire, to, from net.Conn, first []byte) {
 	for p := range parcels {
 		if wait := time.Until(p.due); wait > 0 {
 			select {
-			case <-time.After(wait): // the length of the wire
+			case <-time.After(wait): // propagation delay
 			case <-w.ended:
 				return
 			}
@@ -226,12 +232,13 @@ func (l *links) pump(w *wire, to, from net.Conn, first []byte) {
 	}
 }
 
-// turn says when the next bytes of a direction may leave. Whoever asks next comes next.
-func (l *links) turn(d direction, bytes int) time.Time {
+// reserveBandwidth returns the time at which the next bytes of a direction may be sent. Callers are
+// served in order.
+func (l *links) reserveBandwidth(d direction, bytes int) time.Time {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	rate := l.state[d].rate
-	d = l.line(d)
+	d = l.sharedLink(d)
 	l.carried[d] += int64(bytes)
 	if rate == 0 {
 		return time.Time{}
@@ -244,14 +251,15 @@ func (l *links) turn(d direction, bytes int) time.Time {
 	return at
 }
 
-func (l *links) of(d direction) condition {
+func (l *links) conditionOf(d direction) condition {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.state[d]
 }
 
-// awaitOpen waits until the direction is not stalled; false when the connection has ended.
-func (l *links) awaitOpen(w *wire) bool {
+// awaitOpen waits until the direction is not stalled. It returns false if the connection closes
+// first.
+func (l *links) awaitOpen(w *proxiedConn) bool {
 	for {
 		l.mu.Lock()
 		stalled, changed := l.state[w.direction].stalled, l.changed
@@ -267,7 +275,7 @@ func (l *links) awaitOpen(w *wire) bool {
 	}
 }
 
-// set changes the condition of one direction, from now on.
+// set changes the condition of one direction.
 func (l *links) set(from, to *peer, now condition) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -275,8 +283,8 @@ func (l *links) set(from, to *peer, now condition) {
 	l.apply()
 }
 
-// between sets both directions between two groups.
-func (l *links) between(a, b []*peer, now condition) {
+// setBetween sets the condition of both directions between two groups.
+func (l *links) setBetween(a, b []*peer, now condition) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, x := range a {
@@ -296,7 +304,7 @@ func (l *links) heal() {
 	l.apply()
 }
 
-// apply ends what is cut and wakes what is stalled. The lock is held.
+// apply closes cut connections and wakes stalled ones. l.mu must be held.
 func (l *links) apply() {
 	for w := range l.conns {
 		if l.state[w.direction].cut {
@@ -307,10 +315,11 @@ func (l *links) apply() {
 	l.changed = make(chan struct{})
 }
 
-const helloHeader = 64 // of a hello; its address and its checksum follow
+const helloHeader = 64 // fixed part of a hello; the address and checksum follow
 
-// readDialler reads the hello that opens a connection between nodes, and returns who dialled, with the bytes read.
-func readDialler(conn net.Conn) (from uint64, read []byte, err error) {
+// readDialer reads the hello that opens a peer connection and returns the dialer's ID and the bytes
+// read.
+func readDialer(conn net.Conn) (from uint64, read []byte, err error) {
 	read = make([]byte, helloHeader)
 	if _, err := io.ReadFull(conn, read); err != nil {
 		return 0, nil, err

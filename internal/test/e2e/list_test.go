@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// keysOf are the keys of a list.
+// keysOf returns the keys of entries.
 func keysOf(t *testing.T, entries []entry) []string {
 	var out []string
 	for i := range entries {
@@ -17,8 +17,8 @@ func keysOf(t *testing.T, entries []entry) []string {
 	return out
 }
 
-// walk follows the cursors of a list to its end.
-func (s *scribe) walk(query string) (all []entry) {
+// listAll follows the cursors of a list to its end.
+func (s *process) listAll(query string) (all []entry) {
 	s.t.Helper()
 	path := query
 	for {
@@ -34,7 +34,7 @@ func (s *scribe) walk(query string) (all []entry) {
 	}
 }
 
-// TestRange walks keys in segments and in memory, in both directions and in pages of every size.
+// TestRange scans keys in segments and in memory, in both directions and with various page sizes.
 func TestRange(t *testing.T) {
 	s := start(t, options{})
 	if l := s.list("/v1/range"); len(l.Entries) != 0 || l.Next != "" {
@@ -67,10 +67,10 @@ func TestRange(t *testing.T) {
 	backward := slices.Clone(keys)
 	slices.Reverse(backward)
 	for _, limit := range []int{1, 2, 7, 29, 30, 31, 10_000, 99_999_999} {
-		if got := keysOf(t, s.walk(fmt.Sprintf("/v1/range?prefix=k/&limit=%d", limit))); !slices.Equal(got, keys) {
+		if got := keysOf(t, s.listAll(fmt.Sprintf("/v1/range?prefix=k/&limit=%d", limit))); !slices.Equal(got, keys) {
 			t.Errorf("limit %d: %v", limit, got)
 		}
-		if got := keysOf(t, s.walk(fmt.Sprintf("/v1/range?prefix=k/&reverse=1&limit=%d", limit))); !slices.Equal(got, backward) {
+		if got := keysOf(t, s.listAll(fmt.Sprintf("/v1/range?prefix=k/&reverse=1&limit=%d", limit))); !slices.Equal(got, backward) {
 			t.Errorf("limit %d, reverse: %v", limit, got)
 		}
 	}
@@ -107,7 +107,8 @@ func TestRange(t *testing.T) {
 	s.get("/v1/range?prefix=k/&reverse=1&cursor="+url.QueryEscape(first.Next)).wantProblem(400, "bad_request")
 }
 
-// TestCursorIsPinned: what is written, deleted, sealed or restarted behind the first page does not show.
+// TestCursorIsPinned checks that writes, deletes, seals and restarts after the first page do not
+// affect later pages.
 func TestCursorIsPinned(t *testing.T) {
 	for _, reverse := range []string{"", "&reverse=1"} {
 		o := options{dir: t.TempDir()}
@@ -141,7 +142,7 @@ func TestCursorIsPinned(t *testing.T) {
 		}
 		for i := range got {
 			if got[i].value(t) != "before" || got[i].Seq >= 40 {
-				t.Errorf("entry %d, key %s, was written behind the first page", got[i].Seq, got[i].key(t))
+				t.Errorf("entry %d, key %s, was written after the first page", got[i].Seq, got[i].key(t))
 			}
 		}
 	}
@@ -176,7 +177,7 @@ func TestHistory(t *testing.T) {
 			}
 		}
 		for _, limit := range []int{1, 2, 3, 4, 5} {
-			all := s.walk(fmt.Sprintf("/v1/history/k?limit=%d", limit))
+			all := s.listAll(fmt.Sprintf("/v1/history/k?limit=%d", limit))
 			if len(all) != 4 || all[3].Seq != 0 {
 				t.Errorf("limit %d: %d versions", limit, len(all))
 			}
@@ -187,7 +188,7 @@ func TestHistory(t *testing.T) {
 		if got := s.list("/v1/history/k?before=0").Entries; len(got) != 0 {
 			t.Errorf("before 0: %+v", got)
 		}
-		if got := s.lines("/v1/history/k"); len(got) != 4 {
+		if got := s.getNDJSON("/v1/history/k"); len(got) != 4 {
 			t.Errorf("%d lines", len(got))
 		}
 	}
@@ -227,7 +228,7 @@ func TestEntries(t *testing.T) {
 		t.Fatalf("the first page has %d entries", len(l.Entries))
 	}
 	for _, limit := range []int{1, 99, 1000} {
-		got := s.walk(fmt.Sprintf("/v1/entries?from=100&limit=%d", limit))
+		got := s.listAll(fmt.Sprintf("/v1/entries?from=100&limit=%d", limit))
 		if len(got) != len(all)-100 || got[0].Seq != 100 {
 			t.Errorf("limit %d: %d entries", limit, len(got))
 		}
@@ -240,7 +241,7 @@ func TestEntries(t *testing.T) {
 	if l := s.list(fmt.Sprintf("/v1/entries?from=%d", len(all))); len(l.Entries) != 0 || l.Next != "" {
 		t.Errorf("beyond the end: %+v", l)
 	}
-	if got := s.lines("/v1/entries?from=5&limit=7"); len(got) != 7 || got[0].Seq != 5 {
+	if got := s.getNDJSON("/v1/entries?from=5&limit=7"); len(got) != 7 || got[0].Seq != 5 {
 		t.Errorf("%d lines of 7", len(got))
 	}
 	s.get("/v1/entries?from=-1").wantProblem(400, "bad_request")

@@ -11,20 +11,20 @@ import (
 )
 
 var (
-	built   string   // where the binaries under test are. TestMain sets it, and sources.
-	sources []string // the files and folders that they are built from
+	built   string   // directory of the binaries under test; set by TestMain
+	sources []string // their source files and directories; set by TestMain
 )
 
-// programs returns where the binaries under test are: scribe-node and scribe. The first test that asks looks at their
-// sources: what a test looks at, go test holds against the present state before it repeats a result from its cache.
-var programs = sync.OnceValue(func() string {
+// binDir returns the directory that holds scribe-node and scribe. The first call stats their
+// sources, so that go test invalidates its cached results when a source changes.
+var binDir = sync.OnceValue(func() string {
 	for _, name := range sources {
 		_, _ = os.Stat(name)
 	}
 	return built
 })
 
-// sourcesFormat has go list print, for each package of this module, its folder and its files.
+// sourcesFormat makes go list print the directory and files of each package in this module.
 const sourcesFormat = `{{if and .Module .Module.Main}}{{$dir := .Dir}}{{.Module.GoMod}}
 {{$dir}}{{range .GoFiles}}
 {{$dir}}/{{.}}{{end}}{{range .EmbedFiles}}
@@ -53,14 +53,14 @@ func buildAndRun(m *testing.M) int {
 	build := exec.Command("go", append(args, "./cmd/scribe-node", "./cmd/scribe")...)
 	build.Dir = "../../.."
 	if out, err := build.CombinedOutput(); err != nil {
-		fmt.Fprintf(os.Stderr, "build the programs: %v\n%s", err, out)
+		fmt.Fprintf(os.Stderr, "build the binaries: %v\n%s", err, out)
 		return 1
 	}
 	list := exec.Command("go", "list", "-deps", "-f", sourcesFormat, "./cmd/scribe-node", "./cmd/scribe")
 	list.Dir = "../../.."
 	out, err := list.Output()
 	if err != nil {
-		fmt.Fprintf(os.Stderr, "list the sources of the programs: %v\n", err)
+		fmt.Fprintf(os.Stderr, "list the sources of the binaries: %v\n", err)
 		return 1
 	}
 	sources = strings.FieldsFunc(string(out), func(r rune) bool { return r == '\n' })

@@ -11,15 +11,15 @@ import (
 	"testing"
 )
 
-// maxRSS is the memory that a node may take under any load here, with every setting at its default. What is held for
-// requests (256 MiB), memtables and the block cache come to about that.
+// maxRSS is the memory limit for a node with default settings under any load here. It is roughly
+// the sum of the request budget (256 MiB), the memtables and the block cache.
 const maxRSS = 600 << 20
 
-// TestMemory puts many times the memtable's size in from many connections, reads it back in every way, and watches the
-// node's memory.
+// TestMemory writes many memtables' worth of data over many connections, reads it back through
+// every route and checks the node's memory.
 func TestMemory(t *testing.T) {
 	if raceEnabled {
-		t.Log("the race detector takes memory of its own; this runs for races alone, with little data")
+		t.Log("the race detector adds memory overhead; checking only for races, with little data")
 	}
 	const clients, size = 16, 1 << 20
 	values := 256
@@ -30,12 +30,12 @@ func TestMemory(t *testing.T) {
 		values = 32
 	}
 	s := start(t, options{})
-	// One body of noise, told apart by its first bytes, so that the test has little to compute.
+	// Values share one random body and differ in their first bytes, to keep the test cheap.
 	body := noise(size, "memory")
 	value := func(i int) []byte { return append([]byte(fmt.Sprintf("%08d", i)), body[8:]...) }
 	each := func(do func(c *http.Client, i int)) {
 		t.Helper()
-		c := plain()
+		c := plainClient()
 		defer c.CloseIdleConnections()
 		var running sync.WaitGroup
 		for id := range clients {
@@ -53,7 +53,7 @@ func TestMemory(t *testing.T) {
 	flat := func(doing string) {
 		t.Helper()
 		peak := s.rss("VmHWM")
-		// The log is mapped: its pages count as resident and can go at any moment.
+		// The log is memory-mapped, so its pages count as resident although they are reclaimable.
 		file := s.rss("RssFile")
 		t.Logf("after %s: %d MiB resident at most, %d MiB now, of them %d MiB of files", doing, peak>>20, s.rss("VmRSS")>>20, file>>20)
 		if anonymous := s.rss("RssAnon"); anonymous > maxRSS && !raceEnabled {
@@ -69,7 +69,7 @@ func TestMemory(t *testing.T) {
 			if err != nil {
 				t.Error(err)
 			} else if a.status == 503 {
-				return string(a.body) // too fast for the flusher; it was not applied
+				return string(a.body) // not applied, because the flusher is behind
 			} else if a.status != 201 {
 				t.Errorf("%s: status %d: %s", a.what, a.status, a.body)
 			}
@@ -84,7 +84,7 @@ func TestMemory(t *testing.T) {
 		}
 	})
 	flat("reading")
-	// Streams of the whole ledger, side by side; one of them by a client that takes its time.
+	// Stream the whole ledger several times concurrently.
 	var streams sync.WaitGroup
 	for _, path := range []string{"/v1/range", "/v1/range?reverse=1", "/v1/entries"} {
 		streams.Go(func() {
@@ -109,8 +109,8 @@ func TestMemory(t *testing.T) {
 	flat("paging")
 }
 
-// countLines reads an NDJSON answer line by line and keeps none.
-func countLines(t *testing.T, s *scribe, path string) (n int) {
+// countLines counts the lines of an NDJSON response without retaining them.
+func countLines(t *testing.T, s *process, path string) (n int) {
 	req, err := http.NewRequest("GET", s.url(path), nil)
 	if err != nil {
 		t.Error(err)

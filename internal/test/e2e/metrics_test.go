@@ -9,10 +9,10 @@ import (
 	"strings"
 )
 
-// metric adds up all values of a metric whose labels hold all of these texts, such as `class="bulk"`. It is an error that
-// there is none.
+// metric sums the series of a metric whose labels contain all the given strings, such as
+// `class="bulk"`. It returns an error if no series matches.
 func (p *peer) metric(name string, labels ...string) (float64, error) {
-	resp, err := quick.Get("http://" + p.addr + "/metrics/prometheus")
+	resp, err := quickClient.Get("http://" + p.addr + "/metrics/prometheus")
 	if err != nil {
 		return 0, err
 	}
@@ -46,7 +46,7 @@ next:
 	return sum, lines.Err()
 }
 
-// mustMetric is metric for the test's own goroutine and a node that answers.
+// mustMetric is like metric but fails the test on error. Call it only from the test's goroutine.
 func (p *peer) mustMetric(name string, labels ...string) float64 {
 	p.c.t.Helper()
 	v, err := p.metric(name, labels...)

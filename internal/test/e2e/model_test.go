@@ -17,7 +17,8 @@ type register struct {
 	mark string
 }
 
-// registers is the sequential specification of keys: each key is a register whose writes take ever higher seqs.
+// registers is the sequential specification: each key is a register whose writes have increasing
+// seqs.
 var registers = porcupine.Model{
 	Partition: func(ops []porcupine.Operation) [][]porcupine.Operation {
 		byKey := make(map[string][]porcupine.Operation)
@@ -33,20 +34,20 @@ var registers = porcupine.Model{
 	},
 	Init: func() any { return register{seq: -1} },
 	Step: func(state, input, output any) (bool, any) {
-		return step(state.(register), input.(*action), output.(effect))
+		return stepRegister(state.(register), input.(*action), output.(effect))
 	},
 	DescribeOperation: func(input, output any) string { return fmt.Sprintf("%s: %+v", input, output) },
 	DescribeState:     func(state any) string { return fmt.Sprintf("%+v", state) },
 }
 
-// effect is what an operation did or was told, as far as the model looks at it.
+// An effect is the part of an operation's result that the model checks.
 type effect struct {
 	status int
 	seq    int64
 	got    string
 }
 
-func step(s register, a *action, e effect) (bool, any) {
+func stepRegister(s register, a *action, e effect) (bool, any) {
 	written := e.status == 201
 	switch {
 	case a.kind == read && e.status == 200:
@@ -67,13 +68,14 @@ func step(s register, a *action, e effect) (bool, any) {
 	return false, s
 }
 
-// operations are the history as the model reads it. A write with an unclear outcome that stands in the ledger took effect
-// at some time after it was sent first; one that does not never will, since the ledger was read at rest.
+// operations converts the history for the model. An indeterminate write that is in the ledger took
+// effect at some time after its first attempt. One that is not never will, since the ledger was
+// quiescent when read.
 func (h *history) operations(at map[string]int64) (out []porcupine.Operation, unclear int) {
 	for _, a := range h.ops {
 		seq, there := at[a.mark]
 		switch {
-		case a.kind == read && !a.clear:
+		case a.kind == read && !a.resolved:
 			continue
 		case a.kind == read:
 			out = append(out, porcupine.Operation{ClientId: a.client, Input: a, Call: a.last, Return: a.ret,
@@ -81,12 +83,12 @@ func (h *history) operations(at map[string]int64) (out []porcupine.Operation, un
 		case a.acked():
 			call := a.last
 			if a.unsure {
-				call = a.call // whichever attempt it was
+				call = a.call // any attempt may have taken effect
 			}
 			out = append(out, porcupine.Operation{ClientId: a.client, Input: a, Call: call, Return: a.ret,
 				Output: effect{201, a.seq, ""}})
 		default:
-			if a.clear {
+			if a.resolved {
 				out = append(out, porcupine.Operation{ClientId: a.client, Input: a, Call: a.last, Return: a.ret,
 					Output: effect{a.status, a.seq, ""}})
 			}
@@ -100,18 +102,18 @@ func (h *history) operations(at map[string]int64) (out []porcupine.Operation, un
 	return out, unclear
 }
 
-// check lets porcupine judge the history. It shows what it found where it found something.
-func (h *history) check(t *testing.T, at map[string]int64) {
+// checkLinearizable checks the history with porcupine and reports any violation.
+func (h *history) checkLinearizable(t *testing.T, at map[string]int64) {
 	t.Helper()
 	ops, unclear := h.operations(at)
 	began := time.Now()
 	result, info := porcupine.CheckOperationsVerbose(registers, ops, 5*time.Minute)
-	t.Logf("porcupine judged %d operations, %d of them unclear but done, in %v: %s", len(ops), unclear,
+	t.Logf("porcupine checked %d operations, %d of them indeterminate but applied, in %v: %s", len(ops), unclear,
 		time.Since(began).Round(time.Millisecond), result)
 	if result == porcupine.Ok {
 		return
 	}
-	explain(t, ops)
+	explainViolation(t, ops)
 	name := filepath.Join(t.ArtifactDir(), "history.html")
 	if err := porcupine.VisualizePath(registers, info, name); err != nil {
 		t.Log(err)
@@ -119,9 +121,9 @@ func (h *history) check(t *testing.T, at map[string]int64) {
 	t.Errorf("the history is not linearizable: %s; see %s (kept with -artifacts)", result, name)
 }
 
-// explain shows, for each key whose history is wrong, how far its operations can be put in order, and what was under way
-// where they cannot.
-func explain(t *testing.T, ops []porcupine.Operation) {
+// explainViolation logs, for each key with a non-linearizable history, the longest valid order and
+// the operations that do not fit into it.
+func explainViolation(t *testing.T, ops []porcupine.Operation) {
 	t.Helper()
 	one := registers
 	one.Partition = nil
@@ -144,7 +146,7 @@ func explain(t *testing.T, ops []porcupine.Operation) {
 		for _, op := range longest[max(0, len(longest)-12):] {
 			t.Logf("    %v to %v: %s: %+v", time.Duration(op.Call), time.Duration(op.Return), op.Input, op.Output)
 		}
-		t.Logf("what stands behind them:")
+		t.Logf("remaining operations:")
 		sort.Slice(part, func(i, j int) bool { return part[i].Call < part[j].Call })
 		shown := 0
 		for _, op := range part {
@@ -158,7 +160,8 @@ func explain(t *testing.T, ops []porcupine.Operation) {
 	}
 }
 
-// TestModel: the model refuses what it should. Without this a check of a history shows nothing.
+// TestModel checks that the model rejects invalid histories. Otherwise the linearizability check
+// would pass vacuously.
 func TestModel(t *testing.T) {
 	write := func(mark string, call, ret, seq int64) porcupine.Operation {
 		return porcupine.Operation{Input: &action{kind: put, key: "k", mark: mark}, Call: call, Return: ret, Output: effect{201, seq, ""}}

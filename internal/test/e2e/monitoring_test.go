@@ -17,7 +17,7 @@ const (
 
 func repositoryFile(t *testing.T, name string) string { return readFiles(t, name)[name] }
 
-// alertRule is a rule as it is shipped.
+// An alertRule is a rule from the shipped rules file.
 type alertRule struct{ name, expr, wait, severity, runbook string }
 
 func alertRules(t *testing.T) (rules []alertRule) {
@@ -25,7 +25,7 @@ func alertRules(t *testing.T) (rules []alertRule) {
 	for _, text := range strings.Split(repositoryFile(t, rulesFile), "- alert: ")[1:] {
 		m := fields.FindStringSubmatch(text)
 		if m == nil {
-			t.Fatalf("a rule has expr, for, a severity and a runbook_url, in this order:\n%s", text)
+			t.Fatalf("a rule must have expr, for, severity and runbook_url, in this order:\n%s", text)
 		}
 		rules = append(rules, alertRule{m[1], m[2], m[3], m[4], m[5]})
 	}
@@ -50,7 +50,8 @@ func dashboardQueries(t *testing.T) (queries []string) {
 	return queries
 }
 
-// TestMonitoringCoversEveryAlert: an alert has a row and a section on its page, a rule test and a drill.
+// TestMonitoringCoversEveryAlert checks that each alert has a table row and a section in the docs,
+// a rule test and a drill.
 func TestMonitoringCoversEveryAlert(t *testing.T) {
 	page, tests, rules, drills := repositoryFile(t, alertsPage), repositoryFile(t, ruleTestsFile), alertRules(t), ""
 	for _, source := range readFiles(t, "internal/test/e2e/alerts_*_test.go") {
@@ -76,16 +77,17 @@ func TestMonitoringCoversEveryAlert(t *testing.T) {
 	}
 }
 
-// TestMonitoringQueriesWhatExists: a leader with all features, or its auditor, has every metric and label value that is asked for.
-func TestMonitoringQueriesWhatExists(t *testing.T) {
+// TestMonitoringQueriesExistingMetrics checks that every metric and label value in the rules and
+// the dashboard is exported by a leader with all features or by its auditor.
+func TestMonitoringQueriesExistingMetrics(t *testing.T) {
 	certs := newCA(t)
-	c := newCluster(t, clusterOptions{env: append(onFolder(t), newCosigner(t).env, "SCRIBE_NODE_REGION=eu")})
+	c := newCluster(t, clusterOptions{env: append(sharedDirStore(t), newCosigner(t).env, "SCRIBE_NODE_REGION=eu")})
 	for _, p := range c.nodes {
 		p.start(append(p.certify(certs, "365"), "SCRIBE_DISCOVERY_SEEDS="+c.nodes[0].raft)...)
 	}
 	c.awaitReady(c.nodes...)
 	c.leader().put("k", "v")
-	secure := startTLS(t, secured(certs, "node1"))
+	secure := startTLS(t, tlsOptions(certs, "node1"))
 	queries := dashboardQueries(t)
 	for _, r := range alertRules(t) {
 		queries = append(queries, r.expr)
@@ -94,7 +96,7 @@ func TestMonitoringQueriesWhatExists(t *testing.T) {
 	eventually(t, func() string {
 		exposed := ""
 		for _, url := range []string{c.leader().url("/metrics/prometheus"), "https://" + secure.addr + "/metrics/prometheus", auditor.url("/metrics")} {
-			text, err := fetchText(trusting(t, certs, false), url)
+			text, err := fetchText(clientTrusting(t, certs, false), url)
 			if err != nil {
 				return err.Error()
 			}
@@ -104,10 +106,11 @@ func TestMonitoringQueriesWhatExists(t *testing.T) {
 	})
 }
 
-// missingSeries are the metrics, and values of their own labels, that queries name and exposed lacks.
+// missingSeries returns the metrics and label values that queries use but exposed lacks.
 func missingSeries(queries, exposed string) (missing []string) {
 	selector := regexp.MustCompile(`\b((?:scribe|process|go)_\w+)(\{[^}]*\})?`)
-	matcher := regexp.MustCompile(`(\w+)[=!~]+"([\w|]+)"`) // not those of targets, which have variables or wildcards
+	// skips target labels, which use variables or wildcards
+	matcher := regexp.MustCompile(`(\w+)[=!~]+"([\w|]+)"`)
 	for _, s := range selector.FindAllStringSubmatch(queries, -1) {
 		series := ""
 		for line := range strings.Lines(exposed) {

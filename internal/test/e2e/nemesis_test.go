@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// nemesis makes things fail.
+// A nemesis injects faults.
 type nemesis struct {
 	c     *cluster
 	t     *testing.T
@@ -25,14 +25,15 @@ type nemesis struct {
 	queued, fresh atomic.Int64
 }
 
-// fault is one way to fail. strike ends with the fault still there, or healed; who called it heals all.
+// A fault is one kind of failure. inject may return with the fault still active; the caller heals
+// it.
 type fault struct {
 	name   string
-	strike func(n *nemesis)
+	inject func(n *nemesis)
 }
 
-// foremost is how many of the faults come first in every run.
-const foremost = 3
+// mandatoryFaults is the number of faults that come first in every run.
+const mandatoryFaults = 3
 
 var faults = []fault{
 	{"kill leader", func(n *nemesis) { n.c.leader().kill(); n.hold(700*time.Millisecond, 1200*time.Millisecond) }},
@@ -46,7 +47,7 @@ var faults = []fault{
 	}},
 	{"kill two", func(n *nemesis) {
 		n.c.leader().kill()
-		n.c.up()[n.rnd.IntN(2)].kill()
+		n.c.runningNodes()[n.rnd.IntN(2)].kill()
 		n.hold(100*time.Millisecond, 500*time.Millisecond)
 	}},
 	{"pause follower", func(n *nemesis) {
@@ -73,19 +74,19 @@ var faults = []fault{
 	}},
 	{"one link cut", func(n *nemesis) {
 		leader := n.c.leader()
-		n.c.links.between([]*peer{leader}, []*peer{n.follower()}, condition{cut: true})
+		n.c.links.setBetween([]*peer{leader}, []*peer{n.follower()}, condition{cut: true})
 		n.hold(time.Second, 2*time.Second)
 	}},
 	{"slow links", func(n *nemesis) {
 		for _, p := range n.c.nodes {
-			n.c.links.between([]*peer{p}, n.c.except(p), condition{delay: time.Duration(n.rnd.Int64N(int64(60 * time.Millisecond)))})
+			n.c.links.setBetween([]*peer{p}, n.c.except(p), condition{delay: time.Duration(n.rnd.Int64N(int64(60 * time.Millisecond)))})
 		}
 		n.hold(time.Second, 2*time.Second)
 	}},
 	{"flapping link", func(n *nemesis) {
 		p := n.follower()
 		for range 5 {
-			n.c.links.between([]*peer{p}, n.c.except(p), condition{cut: n.rnd.IntN(2) == 0, stalled: true})
+			n.c.links.setBetween([]*peer{p}, n.c.except(p), condition{cut: n.rnd.IntN(2) == 0, stalled: true})
 			n.hold(20*time.Millisecond, 300*time.Millisecond)
 			n.c.links.heal()
 			n.hold(20*time.Millisecond, 300*time.Millisecond)
@@ -100,22 +101,23 @@ func (n *nemesis) follower() *peer {
 }
 
 func (n *nemesis) isolate(p *peer, how condition, least time.Duration) {
-	n.c.links.between([]*peer{p}, n.c.except(p), how)
+	n.c.links.setBetween([]*peer{p}, n.c.except(p), how)
 	n.hold(least, least+500*time.Millisecond)
 }
 
-// pauseLeader stops the leader's process until the others have gone on without it, queues reads at it, and lets it go on.
-// It still believes that it leads, and must not answer a single one of them from what it knew.
+// pauseLeader suspends the leader until the others have committed a write without it, queues reads
+// on it and resumes it. It still believes that it is the leader, but must not serve any of the
+// reads from stale state.
 func (n *nemesis) pauseLeader() {
 	leader := n.c.leader()
 	others := n.c.except(leader)
 	key := fmt.Sprintf("pause/%d", n.count["pause leader"])
-	client := clientOf(n.t)
+	client := newHTTPClient(n.t)
 	write := func(value string, nodes ...*peer) {
 		eventually(n.t, func() string {
-			a, v, err := nodes[0].attempt(client, attemptPatience, "PUT", "/v1/kv/"+key, []byte(value))
+			a, v, err := nodes[0].attempt(client, attemptTimeout, "PUT", "/v1/kv/"+key, []byte(value))
 			nodes = append(nodes[1:], nodes[0])
-			if v != answered || a.status != 201 {
+			if v != definite || a.status != 201 {
 				return fmt.Sprintf("write %s: %+v, %v", value, a, err)
 			}
 			return ""
@@ -133,10 +135,10 @@ func (n *nemesis) pauseLeader() {
 	leader.signal(syscall.SIGCONT)
 }
 
-// readQueued reads at a node that is paused, and calls sent once the request is in the node's hands.
+// readQueued sends a read to a paused node and calls sent once the request is written.
 func (n *nemesis) readQueued(p *peer, key string, sent func()) {
 	defer sent()
-	ctx, cancel := context.WithTimeout(context.Background(), attemptPatience)
+	ctx, cancel := context.WithTimeout(context.Background(), attemptTimeout)
 	defer cancel()
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{WroteRequest: func(httptrace.WroteRequestInfo) { sent() }})
 	req, err := http.NewRequestWithContext(ctx, "GET", "http://"+p.addr+"/v1/kv/"+key, nil)
@@ -145,9 +147,9 @@ func (n *nemesis) readQueued(p *peer, key string, sent func()) {
 		return
 	}
 	n.queued.Add(1)
-	resp, err := quick.Transport.RoundTrip(req)
+	resp, err := quickClient.Transport.RoundTrip(req)
 	if err != nil {
-		return // no answer is a right answer
+		return // no response is acceptable
 	}
 	defer resp.Body.Close()
 	body, err := io.ReadAll(resp.Body)
@@ -156,7 +158,7 @@ func (n *nemesis) readQueued(p *peer, key string, sent func()) {
 	case resp.StatusCode == 200 && string(body) == "new":
 		n.fresh.Add(1)
 	default:
-		n.t.Errorf("node %d, which led before it was paused, answers %d %.200q to a read that came when the others had gone on",
+		n.t.Errorf("former leader %d returned %d %.200q to a read sent after a newer write",
 			p.id, resp.StatusCode, body)
 	}
 }

@@ -22,7 +22,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// lan is some hosts, each a network namespace, at two bridges in one more. Nothing connects it with the machine's own network.
+// A lan is a set of hosts, each a network namespace, attached to two bridges in another namespace.
+// It is isolated from the machine's network.
 type lan struct {
 	t     *testing.T
 	name  string // of the namespace with the bridges, which has the address 10.77.0.254
@@ -30,25 +31,26 @@ type lan struct {
 }
 
 type lanHost struct {
-	*scribe
+	*process
 	name, data, resolvConf string
 }
 
-// newLAN puts the hosts at 10.77.0.1 and on: the first left of them at one bridge, the others at the second.
+// newLAN numbers the hosts from 10.77.0.1. The first left hosts are on one bridge, and the rest are
+// on the other.
 func newLAN(t *testing.T, hosts, left int) *lan {
 	l, dir := &lan{t: t, name: fmt.Sprintf("scribe-%x", rand.Uint32())}, t.TempDir()
 	resolvConf := filepath.Join(dir, "resolv.conf")
 	if err := os.WriteFile(resolvConf, []byte("nameserver 10.77.0.254\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	l.namespace(l.name)
+	l.addNamespace(l.name)
 	for _, args := range []string{"link add br0 up type bridge", "link add br1 up type bridge", "link add trunk0 type veth peer name trunk1",
 		"link set trunk0 master br0 up", "link set trunk1 master br1 up", "addr add 10.77.0.254/24 dev br0"} {
 		l.ip("-n %s %s", l.name, args)
 	}
 	for i := range hosts {
 		h := &lanHost{name: fmt.Sprintf("%s-%d", l.name, i), data: filepath.Join(dir, fmt.Sprint(i)), resolvConf: resolvConf}
-		l.namespace(h.name)
+		l.addNamespace(h.name)
 		l.ip("-n %s link add port%d type veth peer name eth0 netns %s", l.name, i, h.name)
 		l.ip("-n %s link set port%d master br%d up", l.name, i, min(i/left, 1))
 		l.ip("-n %s addr add 10.77.0.%d/24 dev eth0", h.name, i+1)
@@ -66,16 +68,17 @@ func (l *lan) ip(format string, args ...any) {
 	}
 }
 
-func (l *lan) namespace(name string) {
+func (l *lan) addNamespace(name string) {
 	l.ip("netns add %s", name)
 	l.t.Cleanup(func() { l.ip("netns delete %s", name) })
 	l.ip("-n %s link set lo up", name)
 }
 
-// trunk sets the link between the bridges "up" or "down".
-func (l *lan) trunk(state string) { l.ip("-n %s link set trunk0 %s", l.name, state) }
+// setTrunk sets the link between the bridges "up" or "down".
+func (l *lan) setTrunk(state string) { l.ip("-n %s link set trunk0 %s", l.name, state) }
 
-// inNamespace opens sockets in a namespace. The thread that has entered it ends with its goroutine.
+// inNamespace calls open in a network namespace. The thread that enters it exits with its
+// goroutine.
 func inNamespace(name string, open func() error) error {
 	f, err := os.Open("/var/run/netns/" + name)
 	if err != nil {
@@ -94,14 +97,15 @@ func inNamespace(name string, open func() error) error {
 	return <-done
 }
 
-// start runs a node with the settings of all others. ip netns exec gives it mounts of its own.
+// start runs a node with the same settings as all others. ip netns exec gives it a private mount
+// namespace.
 func (h *lanHost) start(t *testing.T, env ...string) {
-	h.scribe = launch(t, options{dir: h.data, args: []string{"--listen", "0.0.0.0:8001", "--raft-listen", "0.0.0.0:9001"},
+	h.process = launch(t, options{dir: h.data, args: []string{"--listen", "0.0.0.0:8001", "--raft-listen", "0.0.0.0:9001"},
 		wrap: []string{"ip", "netns", "exec", h.name, "sh", "-c", `mount --bind "$0" /etc/resolv.conf && exec "$@"`, h.resolvConf},
 		env:  append([]string{sharedSecret, expectThree}, env...)})
 }
 
-// status has the error as its Detail where the node does not answer.
+// status returns the node's status. If the request fails, Detail holds the error.
 func (h *lanHost) status() (st clusterStatus) {
 	c := http.Client{Timeout: 2 * time.Second, Transport: &http.Transport{DisableKeepAlives: true,
 		DialContext: func(_ context.Context, network, addr string) (conn net.Conn, err error) {
@@ -119,8 +123,8 @@ func (h *lanHost) status() (st clusterStatus) {
 	return st
 }
 
-// serveDNS answers for the namespaces. With base above 0, all.test has the A records 10.77.0.base+0 to +2, n0.test to n2.test one
-// of them each, and _raft._tcp.test these names.
+// serveDNS runs a DNS server for the namespaces. If base is positive, all.test has the A records
+// 10.77.0.base+0 to +2, n0.test to n2.test have one each, and _raft._tcp.test lists those names.
 func (l *lan) serveDNS() (base *atomic.Uint32) {
 	base = new(atomic.Uint32)
 	var conn net.PacketConn
@@ -140,7 +144,7 @@ func (l *lan) serveDNS() (base *atomic.Uint32) {
 	return base
 }
 
-// answerDNS makes a response of a query (RFC 1035 §4.1).
+// answerDNS builds the response to a query (RFC 1035 §4.1).
 func answerDNS(query []byte, base byte) []byte {
 	const header, typeA, typeSRV = 12, 1, 33
 	name, rest, _ := strings.Cut(string(query[header:]), "\x00")

@@ -14,8 +14,8 @@ import (
 )
 
 var (
-	formings   = flag.Int("formings", 100, "times that three nodes in network namespaces form a ledger, in each way")
-	formWithin = flag.Duration("form-within", 3*time.Second, "time that this may take from the last start")
+	formings   = flag.Int("formings", 100, "number of ledgers that TestNetnsThree forms with each discovery method")
+	formWithin = flag.Duration("form-within", 3*time.Second, "time limit for forming a ledger, from the last start")
 )
 
 // lanSeeds lists the first n addresses of a lan.
@@ -27,7 +27,8 @@ func lanSeeds(n int) string {
 	return "SCRIBE_DISCOVERY_SEEDS=" + strings.Join(seeds, ",")
 }
 
-// startAtRandom starts empty nodes in any order, each up to most after the one before. It returns when the last one was started.
+// startAtRandom starts empty nodes in random order, at most most apart, and returns the time of the
+// last start.
 func (l *lan) startAtRandom(t *testing.T, most time.Duration, env ...string) (last time.Time) {
 	for n, i := range rand.Perm(len(l.hosts)) {
 		if err := os.RemoveAll(l.hosts[i].data); err != nil {
@@ -52,7 +53,7 @@ func awaitHosts(t *testing.T, voters int, hosts []*lanHost) {
 		for _, h := range hosts {
 			all = append(all, h.status())
 		}
-		return oneLedger(t, voters, all)
+		return checkOneLedger(t, voters, all)
 	})
 }
 
@@ -114,7 +115,7 @@ func TestNetnsHalves(t *testing.T) {
 	for name, c := range map[string]struct {
 		hosts, left int
 		env         []string
-		apart       string // what the right half says meanwhile
+		apart       string // status of the right half during the partition
 	}{
 		"two and two":             {4, 2, nil, "2 of the 3"},
 		"three and two":           {5, 3, nil, "2 of the 3"},
@@ -122,30 +123,32 @@ func TestNetnsHalves(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := newLAN(t, c.hosts, c.left)
-			l.trunk("down")
+			l.setTrunk("down")
 			l.startAtRandom(t, 50*time.Millisecond, c.env...)
 			if awaitDetail(t, c.apart, l.hosts[c.left:]); c.hosts == 5 {
 				awaitHosts(t, 3, l.hosts[:3])
 			}
-			l.trunk("up")
+			l.setTrunk("up")
 			awaitHosts(t, c.hosts, l.hosts)
 		})
 	}
 }
 
-// Three and three that know nothing of each other found two ledgers, and all say so when they meet.
+// TestNetnsTwoLedgersAreReported checks that two isolated groups of three bootstrap two ledgers,
+// and that all nodes report this once the groups are connected.
 func TestNetnsTwoLedgersAreReported(t *testing.T) {
 	l := newLAN(t, 6, 3)
-	l.trunk("down")
+	l.setTrunk("down")
 	l.startAtRandom(t, 50*time.Millisecond)
 	awaitHosts(t, 3, l.hosts[:3])
 	awaitHosts(t, 3, l.hosts[3:])
-	l.trunk("up")
+	l.setTrunk("up")
 	awaitDetail(t, "two ledgers have the name scribe", l.hosts)
 	l.hosts[0].awaitLine("another ledger has the name of this one")
 }
 
-// Pods of a headless service: DNS is empty at first, and after a restart all have other addresses under the same names.
+// TestNetnsDNS models the pods of a headless service: DNS is empty at first, and after a restart
+// the same names have new addresses.
 func TestNetnsDNS(t *testing.T) {
 	for _, name := range []string{"all.test", "_raft._tcp.test"} {
 		t.Run(name, func(t *testing.T) {

@@ -10,7 +10,8 @@ import (
 	"github.com/scribe-ledger/scribe/sign"
 )
 
-// TestVerifyNewest: the command line proves newest versions, absence and ranges at each stage of a ledger's life.
+// TestVerifyNewest checks that the CLI proves newest versions, absence and ranges in memory, in
+// evicted segments and in a bucket.
 func TestVerifyNewest(t *testing.T) {
 	bucket, state := filepath.Join(t.TempDir(), "bucket"), filepath.Join(t.TempDir(), "state")
 	n := start(t, options{env: []string{"SCRIBE_TIER_DIR=" + bucket}})
@@ -20,7 +21,7 @@ func TestVerifyNewest(t *testing.T) {
 		}
 		return ""
 	})
-	key := strings.TrimSpace(string(n.get("/checkpoint/key").want(200).body))
+	key := strings.TrimSpace(string(n.get("/checkpoint/key").wantStatus(200).body))
 	against := []string{"verify", "--endpoint", n.url(""), "--key", key, "--state", state}
 	verify := func(wantCode int, want string, args ...string) {
 		t.Helper()
@@ -32,9 +33,9 @@ func TestVerifyNewest(t *testing.T) {
 	verify(0, "has 0 live and 0 deleted keys", "--prefix", "")
 
 	for _, k := range []string{"a", "a", "gone", "%ff%fe"} {
-		n.do("PUT", "/v1/kv/"+k, []byte("v")).want(201)
+		n.do("PUT", "/v1/kv/"+k, []byte("v")).wantStatus(201)
 	}
-	n.do("DELETE", "/v1/kv/gone", nil).want(200)
+	n.do("DELETE", "/v1/kv/gone", nil).wantStatus(200)
 	all := func() {
 		t.Helper()
 		verify(0, "verified: entry 1, a put, is the newest version of a in the ledger of", "a", "--latest", "--value", "v")
@@ -50,12 +51,12 @@ func TestVerifyNewest(t *testing.T) {
 		for j := range 300 {
 			ops = append(ops, fmt.Sprintf(`{"op":"put","key":"many/%d-%d","value":"v"}`, j, i))
 		}
-		n.do("POST", "/v1/batch", []byte(`{"ops":[`+strings.Join(ops, ",")+`]}`), "Content-Type", "application/json").want(201)
-		n.do("POST", "/v1/admin/seal", nil).want(200)
+		n.do("POST", "/v1/batch", []byte(`{"ops":[`+strings.Join(ops, ",")+`]}`), "Content-Type", "application/json").wantStatus(201)
+		n.do("POST", "/v1/admin/seal", nil).wantStatus(200)
 	}
-	n.do("POST", "/v1/admin/compact?full=1", nil).want(200)
-	n.do("POST", "/v1/admin/seal", nil).want(200)
-	n.do("POST", "/v1/admin/tier?evict=1", nil).want(200)
+	n.do("POST", "/v1/admin/compact?full=1", nil).wantStatus(200)
+	n.do("POST", "/v1/admin/seal", nil).wantStatus(200)
+	n.do("POST", "/v1/admin/tier?evict=1", nil).wantStatus(200)
 	all()
 	verify(0, "has 1500 live and 0 deleted keys", "--prefix", "many/") // two pages
 

@@ -14,11 +14,12 @@ import (
 	"time"
 )
 
-// patience is how long a test waits for what should happen at once. A quiet machine needs a hundredth of it.
-const patience = 30 * time.Second
+// waitTimeout is how long a test waits for something that should happen immediately. An idle
+// machine needs a hundredth of it.
+const waitTimeout = 30 * time.Second
 
-// scribe is one process of scribe-node under test.
-type scribe struct {
+// A process is a running binary under test, usually scribe-node.
+type process struct {
 	t    testing.TB
 	dir  string // data directory
 	addr string // of the HTTP API, once it is ready
@@ -26,56 +27,58 @@ type scribe struct {
 	log  *output
 	done chan struct{} // closed when the process has ended
 
-	member bool // of a cluster: see do
+	member bool // whether it is a cluster member; see do
 
-	key atomic.Pointer[string] // that its requests show; nil for none
+	key atomic.Pointer[string] // access key for requests; nil for none
 }
 
-// options are what a node is started with besides its data directory and a port of its own.
+// options configure a node under test.
 type options struct {
 	dir  string   // data directory; empty for a new one
-	args []string // more flags, behind the others
+	args []string // additional flags, which override the defaults
 	env  []string // SCRIBE_ variables, as NAME=value
-	wrap []string // a command that runs the node: the node's own command line follows it
-	cwd  string   // where it runs; empty for here
+	wrap []string // command prefix that runs the node
+	cwd  string   // working directory; empty for the current one
 
-	programs string // where scribe-node is; empty for the one that TestMain built
+	binDir string // directory of scribe-node; empty for the one that TestMain built
 
-	quiet bool // leave it to the test to show what the node wrote
+	quiet bool // do not log the node's output on failure
 }
 
-// small keeps log files and memtables small, so that little data makes many of them.
-func small() []string {
+// smallFiles returns settings that make little data produce many log files and segments.
+func smallFiles() []string {
 	return []string{"SCRIBE_STORAGE_SEAL_BYTES=256KiB", "SCRIBE_STORAGE_WAL_FILE_BYTES=1MiB"}
 }
 
-// unmerged makes small segments too, and leaves them as they are: for tests that name segments, or count them.
-func unmerged() []string {
-	return append(small(), "SCRIBE_STORAGE_COMPACT_FAN_IN=0")
+// noCompaction is like smallFiles but also disables compaction, for tests that name or count
+// segments.
+func noCompaction() []string {
+	return append(smallFiles(), "SCRIBE_STORAGE_COMPACT_FAN_IN=0")
 }
 
-// start runs a node and waits until it says that it is ready.
-func start(t testing.TB, o options) *scribe {
+// start launches a node and waits until it is ready.
+func start(t testing.TB, o options) *process {
 	t.Helper()
 	s := launch(t, o)
 	s.awaitReady()
 	return s
 }
 
-// launch runs a node and does not wait. The node is killed when the test ends.
-func launch(t testing.TB, o options) *scribe {
+// launch starts a node without waiting. The node is killed when the test ends.
+func launch(t testing.TB, o options) *process {
 	t.Helper()
 	if o.dir == "" {
 		o.dir = filepath.Join(t.TempDir(), "data")
 	}
-	if o.programs == "" {
-		o.programs = programs()
-		o.env = append([]string{"SCRIBE_HTTP_DRAIN_TIME=0"}, o.env...) // a second for each of hundreds of stops
+	if o.binDir == "" {
+		o.binDir = binDir()
+		// saves a second on each of hundreds of stops
+		o.env = append([]string{"SCRIBE_HTTP_DRAIN_TIME=0"}, o.env...)
 	}
-	args := append(append([]string{}, o.wrap...), filepath.Join(o.programs, "scribe-node"),
+	args := append(append([]string{}, o.wrap...), filepath.Join(o.binDir, "scribe-node"),
 		"--data-dir", o.dir, "--listen", "127.0.0.1:0", "--raft-listen", "127.0.0.1:0")
 	args = append(args, o.args...)
-	s := &scribe{t: t, dir: o.dir, log: &output{}, done: make(chan struct{})}
+	s := &process{t: t, dir: o.dir, log: &output{}, done: make(chan struct{})}
 	s.cmd = exec.Command(args[0], args[1:]...)
 	s.cmd.Env, s.cmd.Dir = append(cleanEnv(), o.env...), o.cwd
 	s.cmd.Stdout, s.cmd.Stderr = s.log, s.log
@@ -83,7 +86,7 @@ func launch(t testing.TB, o options) *scribe {
 		t.Fatal(err)
 	}
 	go func() {
-		_ = s.cmd.Wait() // the state says what became of it
+		_ = s.cmd.Wait() // the result is in ProcessState
 		close(s.done)
 	}()
 	t.Cleanup(func() {
@@ -100,7 +103,7 @@ func launch(t testing.TB, o options) *scribe {
 	return s
 }
 
-// cleanEnv is the environment without what would configure a node.
+// cleanEnv returns the environment without SCRIBE_ variables.
 func cleanEnv() []string {
 	var out []string
 	for _, v := range os.Environ() {
@@ -111,21 +114,22 @@ func cleanEnv() []string {
 	return out
 }
 
-func (s *scribe) url(path string) string { return "http://" + s.addr + path }
+func (s *process) url(path string) string { return "http://" + s.addr + path }
 
-func (s *scribe) pid() int { return s.cmd.Process.Pid }
+func (s *process) pid() int { return s.cmd.Process.Pid }
 
-// awaitReady waits for the banner, which a node prints when it is ready, and takes the address from it.
-func (s *scribe) awaitReady() {
+// awaitReady waits for the banner that a node prints when it is ready, and reads the address from
+// it.
+func (s *process) awaitReady() {
 	s.t.Helper()
 	banner := s.awaitLine("  API      http://")
 	s.addr = strings.TrimSuffix(strings.TrimPrefix(banner, "  API      http://"), "/")
 }
 
-// awaitLine waits until the process writes a line that holds text, and returns that line.
-func (s *scribe) awaitLine(text string) string {
+// awaitLine waits until the process prints a line that contains text, and returns the line.
+func (s *process) awaitLine(text string) string {
 	s.t.Helper()
-	deadline := time.After(patience)
+	deadline := time.After(waitTimeout)
 	for {
 		line, grown := s.log.find(text)
 		if grown == nil {
@@ -137,28 +141,28 @@ func (s *scribe) awaitLine(text string) string {
 			if line, grown := s.log.find(text); grown == nil {
 				return line
 			}
-			s.t.Fatalf("the process ended (%v) without writing %q:\n%s", s.cmd.ProcessState, text, s.log.tail(8<<10))
+			s.t.Fatalf("the process exited (%v) without writing %q:\n%s", s.cmd.ProcessState, text, s.log.tail(8<<10))
 		case <-deadline:
 			s.t.Fatalf("the process did not write %q:\n%s", text, s.log.tail(8<<10))
 		}
 	}
 }
 
-// kill ends the process without a chance to tidy up, and waits until it is gone.
-func (s *scribe) kill() {
+// kill sends SIGKILL and waits for the process to exit.
+func (s *process) kill() {
 	_ = s.cmd.Process.Kill()
 	<-s.done
 }
 
-func (s *scribe) signal(sig syscall.Signal) {
+func (s *process) signal(sig syscall.Signal) {
 	s.t.Helper()
 	if err := s.cmd.Process.Signal(sig); err != nil {
 		s.t.Fatal(err)
 	}
 }
 
-// stop ends the process as an operator does, and expects exit status 0.
-func (s *scribe) stop() {
+// stop sends SIGTERM and expects exit status 0.
+func (s *process) stop() {
 	s.t.Helper()
 	s.signal(syscall.SIGTERM)
 	if code := s.wait(); code != 0 {
@@ -166,20 +170,20 @@ func (s *scribe) stop() {
 	}
 }
 
-// wait waits for the end of the process and returns its exit status, -1 for a signal.
-func (s *scribe) wait() int {
+// wait waits for the process to exit and returns its exit status, or -1 if a signal killed it.
+func (s *process) wait() int {
 	s.t.Helper()
 	select {
 	case <-s.done:
 		return s.cmd.ProcessState.ExitCode()
-	case <-time.After(patience):
-		s.t.Fatalf("the process does not end:\n%s", s.log.tail(8<<10))
+	case <-time.After(waitTimeout):
+		s.t.Fatalf("the process did not exit:\n%s", s.log.tail(8<<10))
 		return -1
 	}
 }
 
-// rss is the resident memory of the process in bytes: now (VmRSS), and the most it ever had (VmHWM).
-func (s *scribe) rss(field string) int64 {
+// rss returns a memory field of /proc/PID/status in bytes, such as VmRSS (current) or VmHWM (peak).
+func (s *process) rss(field string) int64 {
 	s.t.Helper()
 	b, err := os.ReadFile("/proc/" + strconv.Itoa(s.pid()) + "/status")
 	if err != nil {
@@ -203,15 +207,15 @@ func (s *scribe) rss(field string) int64 {
 // eventually waits until check returns "".
 func eventually(t testing.TB, check func() (missing string)) {
 	t.Helper()
-	eventuallyIn(t, patience, check)
+	eventuallyIn(t, waitTimeout, check)
 }
 
-// eventuallyIn is eventually with a patience of its own.
-func eventuallyIn(t testing.TB, patience time.Duration, check func() (missing string)) {
+// eventuallyIn is like eventually with a custom timeout.
+func eventuallyIn(t testing.TB, timeout time.Duration, check func() (missing string)) {
 	t.Helper()
 	ticker := time.NewTicker(5 * time.Millisecond)
 	defer ticker.Stop()
-	deadline := time.After(patience)
+	deadline := time.After(timeout)
 	for {
 		missing := check()
 		if missing == "" {
@@ -220,16 +224,16 @@ func eventuallyIn(t testing.TB, patience time.Duration, check func() (missing st
 		select {
 		case <-ticker.C:
 		case <-deadline:
-			t.Fatalf("waited %v in vain: %s", patience, missing)
+			t.Fatalf("timed out after %v: %s", timeout, missing)
 		}
 	}
 }
 
-// output keeps what a process writes.
+// output collects the output of a process.
 type output struct {
 	mu    sync.Mutex
 	text  bytes.Buffer
-	grown chan struct{} // closed with the next write; nil when nobody waits
+	grown chan struct{} // closed on the next write; nil if there is no waiter
 }
 
 func (o *output) Write(b []byte) (int, error) {
@@ -243,7 +247,8 @@ func (o *output) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// find returns the first whole line that holds text, or a channel that is closed when there is more to look at.
+// find returns the first complete line that contains text. If there is none, it returns a channel
+// that is closed when more output arrives.
 func (o *output) find(text string) (line string, grown <-chan struct{}) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -266,7 +271,7 @@ func (o *output) String() string {
 	return o.text.String()
 }
 
-// tail is the end of the output.
+// tail returns at most the last most bytes of the output.
 func (o *output) tail(most int) string {
 	all := o.String()
 	return all[max(0, len(all)-most):]

@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// The hashes of RFC 6962 §2.1 and the canonical record, computed from their definitions.
+// This file computes the hashes of RFC 6962 §2.1 and the canonical record from their definitions.
 
 type hash = [32]byte
 
@@ -37,7 +37,7 @@ func treeRoot(leaves []hash) hash {
 	}
 }
 
-// record is the canonical record of an entry.
+// encodeRecord returns the canonical record of an entry.
 func record(op byte, seq uint64, micros int64, key, contentType, principal string, value []byte) []byte {
 	b := []byte{1, op}
 	b = binary.BigEndian.AppendUint64(b, seq)
@@ -51,7 +51,7 @@ func record(op byte, seq uint64, micros int64, key, contentType, principal strin
 	return append(b, sum[:]...)
 }
 
-// record computes the entry's record from what the list says of it, which must include the value.
+// record computes the canonical record of a listed entry, which must include its value.
 func (e *entry) record(t testing.TB) []byte {
 	t.Helper()
 	op := map[string]byte{"put": 1, "delete": 2, "segment": 3}[e.Op]
@@ -62,11 +62,11 @@ func (e *entry) record(t testing.TB) []byte {
 	if e.Size != len(value) {
 		t.Fatalf("entry %d: size %d with a value of %d bytes", e.Seq, e.Size, len(value))
 	}
-	return record(op, e.Seq, micros(t, e.Time), e.key(t), e.ContentType, e.Principal, []byte(value))
+	return record(op, e.Seq, parseMicros(t, e.Time), e.key(t), e.ContentType, e.Principal, []byte(value))
 }
 
-// micros reads a time as the ledger writes it: six digits and Z.
-func micros(t testing.TB, text string) int64 {
+// parseMicros parses a ledger timestamp, which has six fractional digits and ends in Z.
+func parseMicros(t testing.TB, text string) int64 {
 	t.Helper()
 	at, err := time.Parse("2006-01-02T15:04:05.000000Z", text)
 	if err != nil {
@@ -79,7 +79,7 @@ func unhex(t testing.TB, text string) (h hash) {
 	t.Helper()
 	b, err := hex.DecodeString(text)
 	if err != nil || len(b) != len(h) || strings.ToLower(text) != text {
-		t.Fatalf("%q is no hash", text)
+		t.Fatalf("%q is not a hash", text)
 	}
 	return hash(b)
 }
@@ -93,7 +93,7 @@ func unhexAll(t testing.TB, texts []string) []hash {
 	return out
 }
 
-// rootFromInclusion is the root that a proof leads to (RFC 9162 §2.1.3.2).
+// rootFromInclusion computes the root from an inclusion proof (RFC 9162 §2.1.3.2).
 func rootFromInclusion(index, size uint64, leaf hash, proof []hash) (hash, error) {
 	if index >= size {
 		return hash{}, fmt.Errorf("index %d of %d", index, size)
@@ -157,8 +157,9 @@ func checkConsistency(from, to uint64, fromRoot, toRoot hash, proof []hash) erro
 	return nil
 }
 
-// checkpoint reads the size and the root of a checkpoint note: origin, size, root in base64, a line each.
-func checkpoint(t testing.TB, note string) (size uint64, root hash) {
+// parseCheckpoint returns the size and root of a checkpoint note, whose lines are the origin, the
+// size and the base64 root.
+func parseCheckpoint(t testing.TB, note string) (size uint64, root hash) {
 	t.Helper()
 	lines := strings.Split(note, "\n")
 	if len(lines) < 4 || lines[0] == "" {
@@ -199,10 +200,10 @@ type proof struct {
 	} `json:"segment"`
 }
 
-// check verifies a proof against the entry that it should be of.
+// check verifies that p proves e.
 func (p *proof) check(t testing.TB, e *entry) {
 	t.Helper()
-	if got := string(eitherForm(t, p.Key, p.KeyB64)); got != e.key(t) || p.Seq != e.Seq || !p.Verified {
+	if got := string(decodeTextOrBase64(t, p.Key, p.KeyB64)); got != e.key(t) || p.Seq != e.Seq || !p.Verified {
 		t.Fatalf("the proof is of key %q, seq %d, verified %v; want %q, %d", got, p.Seq, p.Verified, e.key(t), e.Seq)
 	}
 	want := e.record(t)
@@ -221,7 +222,7 @@ func (p *proof) check(t testing.TB, e *entry) {
 	if err != nil || l.Index != e.Seq || root != unhex(t, l.Root) {
 		t.Fatalf("ledger proof of entry %d at %d of %d: root %x, not %s (%v)", e.Seq, l.Index, l.TreeSize, root, l.Root, err)
 	}
-	if size, noted := checkpoint(t, l.Checkpoint); size != l.TreeSize || noted != root || size <= e.Seq {
+	if size, noted := parseCheckpoint(t, l.Checkpoint); size != l.TreeSize || noted != root || size <= e.Seq {
 		t.Fatalf("the checkpoint says %d entries, root %x; the proof %d, %x", size, noted, l.TreeSize, root)
 	}
 	if s := p.Segment; s != nil {
@@ -232,7 +233,7 @@ func (p *proof) check(t testing.TB, e *entry) {
 	}
 }
 
-// clusterStatus is the part of /cluster/status that says how long the ledger is.
+// clusterStatus is the response of /cluster/status.
 type clusterStatus struct {
 	NodeID       uint64   `json:"node_id"`
 	ClusterID    string   `json:"cluster_id"`
@@ -263,7 +264,7 @@ type member struct {
 	MatchIndex uint64 `json:"match_index"`
 	Lag        uint64 `json:"lag"`
 	Detail     string `json:"detail"`
-	Level      *int   `json:"level"` // nil while it is not known
+	Level      *int   `json:"level"` // nil while unknown
 
 	Region        string   `json:"region"`
 	Version       string   `json:"version"`
@@ -274,22 +275,22 @@ type member struct {
 	HeardBy       []uint64 `json:"heard_by"`
 }
 
-func (s *scribe) status() (st clusterStatus) {
+func (s *process) status() (st clusterStatus) {
 	s.t.Helper()
-	s.get("/cluster/status").want(200).decode(&st)
+	s.get("/cluster/status").wantStatus(200).decode(&st)
 	return st
 }
 
-// replay reads the whole ledger at rest and checks that it is dense, that times never decrease, that every leaf is its
-// entry's, and that the root is the one of /cluster/status. A segment that is being recorded adds an entry of its own, so
-// the ledger is at rest when it was as long before as after; what has come meanwhile is read then.
-func (s *scribe) replay() []entry {
+// replay reads the whole quiescent ledger. It checks that seqs are contiguous, times never
+// decrease, each leaf hash matches its entry and the root matches /cluster/status. Recording a
+// segment appends an entry, so replay keeps reading until the size is stable.
+func (s *process) replay() []entry {
 	s.t.Helper()
-	entries := s.lines("/v1/entries")
+	entries := s.getNDJSON("/v1/entries")
 	var st clusterStatus
 	eventually(s.t, func() string {
 		st = s.status()
-		entries = append(entries, s.lines(fmt.Sprintf("/v1/entries?from=%d", len(entries)))...)
+		entries = append(entries, s.getNDJSON(fmt.Sprintf("/v1/entries?from=%d", len(entries)))...)
 		if uint64(len(entries)) != st.TreeSize || s.status().TreeSize != st.TreeSize {
 			return fmt.Sprintf("the ledger grows beyond %d", st.TreeSize)
 		}
@@ -300,11 +301,11 @@ func (s *scribe) replay() []entry {
 	for i := range entries {
 		e := &entries[i]
 		if e.Seq != uint64(i) {
-			s.t.Fatalf("entry %d stands at place %d", e.Seq, i)
+			s.t.Fatalf("entry %d is at position %d", e.Seq, i)
 		}
-		at := micros(s.t, e.Time)
+		at := parseMicros(s.t, e.Time)
 		if at < last {
-			s.t.Fatalf("entry %d was made before entry %d", e.Seq, e.Seq-1)
+			s.t.Fatalf("entry %d has an earlier time than entry %d", e.Seq, e.Seq-1)
 		}
 		last = at
 		leaves[i] = leafHash(e.record(s.t))

@@ -6,9 +6,10 @@ import (
 	"testing"
 )
 
-// TestPlacement: three regions share a store and one setting. The key range of each segment spans all prefixes.
+// TestPlacement runs three regions with a shared store and one placement setting. The key range of
+// each segment spans all prefixes.
 func TestPlacement(t *testing.T) {
-	w := formWorld(t, append(unmerged(), "SCRIBE_TIER_DIR="+t.TempDir(), "SCRIBE_TIER_POLICY_MIN_AGE=0", "SCRIBE_TIER_POLICY_INTERVAL=100ms",
+	w := formMultiRegion(t, append(noCompaction(), "SCRIBE_TIER_DIR="+t.TempDir(), "SCRIBE_TIER_POLICY_MIN_AGE=0", "SCRIBE_TIER_POLICY_INTERVAL=100ms",
 		"SCRIBE_TIER_POLICY_FETCH_READS=1", "SCRIBE_REGIONS_PLACEMENT=us=orders/us/,ap="), site{"eu", 1}, site{"us", 1}, site{"ap", 1})
 	eu, us, ap := w.nodes[0], w.nodes[1], w.nodes[2]
 	values := map[string]string{}
@@ -34,7 +35,7 @@ func TestPlacement(t *testing.T) {
 		})
 		p.replay()
 		for key, value := range values {
-			p.get("/v1/kv/" + key).want(200).wantBody(value)
+			p.get("/v1/kv/" + key).wantStatus(200).wantBody(value)
 		}
 	}
 	holds(us, "cold both cold")

@@ -15,17 +15,17 @@ import (
 	"time"
 )
 
-// TestReadySoon: a node on an empty directory, with every setting at its default, is ready within a second. A busy
-// machine gets a few tries.
-func TestReadySoon(t *testing.T) {
+// TestStartupTime checks that a node with default settings and an empty directory is ready within a
+// second. It allows a few attempts for busy machines.
+func TestStartupTime(t *testing.T) {
 	if raceEnabled {
-		t.Log("the race detector makes the programs slow; only that they become ready is checked")
+		t.Log("the race detector slows the binaries down; checking only that they become ready")
 	}
 	best := time.Hour
 	for range 5 {
 		began := time.Now()
 		s := start(t, options{})
-		s.get("/readyz").want(200)
+		s.get("/readyz").wantStatus(200)
 		best = min(best, time.Since(began))
 		s.stop()
 		if best < time.Second {
@@ -37,7 +37,7 @@ func TestReadySoon(t *testing.T) {
 	}
 }
 
-// TestBanner: the lines that a person sees can be pasted.
+// TestBanner checks that the commands in the startup banner can be pasted as they are.
 func TestBanner(t *testing.T) {
 	s := start(t, options{})
 	for _, line := range []string{
@@ -51,14 +51,15 @@ func TestBanner(t *testing.T) {
 	}
 }
 
-// TestStop: SIGTERM and SIGINT end a node with status 0, after the request that is under way.
+// TestStop checks that on SIGTERM and SIGINT a node completes the request in flight and exits with
+// status 0.
 func TestStop(t *testing.T) {
 	for _, sig := range []syscall.Signal{syscall.SIGTERM, syscall.SIGINT} {
 		o := options{dir: t.TempDir()}
 		s := start(t, o)
 		s.put("before", "x")
 		conn := s.dial()
-		// The continuation says that the handler has the request.
+		// The 100 Continue shows that the handler has received the request.
 		fmt.Fprintf(conn, "PUT /v1/kv/late HTTP/1.1\r\nHost: x\r\nContent-Length: 10\r\nExpect: 100-continue\r\n\r\n")
 		r := bufio.NewReader(conn)
 		if line, err := r.ReadString('\n'); err != nil || !strings.Contains(line, "100") {
@@ -79,20 +80,20 @@ func TestStop(t *testing.T) {
 		if _, err := io.WriteString(conn, "0123456789"); err != nil {
 			t.Fatal(err)
 		}
-		s.readAnswer(r, "PUT", "the request under way").want(201)
+		s.readResponse(r, "PUT", "the request in flight").wantStatus(201)
 		conn.Close()
 		if code := s.wait(); code != 0 {
 			t.Fatalf("exit status %d after %v:\n%s", code, sig, s.log.tail(8<<10))
 		}
 		s = start(t, o)
-		s.get("/v1/kv/late").want(200).wantBody("0123456789")
-		s.get("/v1/kv/before").want(200)
+		s.get("/v1/kv/late").wantStatus(200).wantBody("0123456789")
+		s.get("/v1/kv/before").wantStatus(200)
 		s.stop()
 	}
 }
 
-// TestStopCutsOff: a request that never ends holds the stop up for as long as it is configured to, and no longer.
-func TestStopCutsOff(t *testing.T) {
+// TestShutdownTimeout checks that a stalled request delays shutdown only for the configured time.
+func TestShutdownTimeout(t *testing.T) {
 	s := start(t, options{env: []string{"SCRIBE_HTTP_SHUTDOWN_TIMEOUT=100ms"}})
 	conn := s.dial()
 	defer conn.Close()
@@ -103,7 +104,7 @@ func TestStopCutsOff(t *testing.T) {
 	s.stop()
 }
 
-// TestReload: SIGHUP takes the log level from the file again; a file that is wrong by then changes nothing.
+// TestReload checks that SIGHUP reloads the log level and that an invalid file changes nothing.
 func TestReload(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "scribe.toml")
 	write := func(text string) {
@@ -114,18 +115,18 @@ func TestReload(t *testing.T) {
 	}
 	write("[log]\nlevel = \"warn\"\n")
 	s := start(t, options{args: []string{"--config", file}})
-	s.get("/v1/kv/x", "X-Request-ID", "quiet-request").want(404)
+	s.get("/v1/kv/x", "X-Request-ID", "quiet-request").wantStatus(404)
 	write("[log]\nlevel = \"debug\"\n")
 	s.signal(syscall.SIGHUP)
 	s.awaitLine("msg=reloaded")
-	s.get("/v1/kv/x", "X-Request-ID", "loud-request").want(404)
+	s.get("/v1/kv/x", "X-Request-ID", "loud-request").wantStatus(404)
 	s.awaitLine("loud-request")
 	write("[log]\nlevel = \"noisy\"\n")
 	s.signal(syscall.SIGHUP)
 	if line := s.awaitLine("reload:"); !strings.Contains(line, "noisy") {
-		t.Errorf("the line of the reload does not say what is wrong: %s", line)
+		t.Errorf("the reload error does not name the invalid value: %s", line)
 	}
-	s.get("/v1/kv/x", "X-Request-ID", "still-loud").want(404)
+	s.get("/v1/kv/x", "X-Request-ID", "still-loud").wantStatus(404)
 	s.awaitLine("still-loud")
 	if strings.Contains(s.log.String(), "quiet-request") {
 		t.Error("a request was logged below the level")
@@ -133,7 +134,8 @@ func TestReload(t *testing.T) {
 	s.stop()
 }
 
-// TestSignalsWhileStarting: neither a reload nor a stop that comes early is lost or kills the node.
+// TestSignalsWhileStarting checks that a reload or stop signal during startup is handled and does
+// not kill the node.
 func TestSignalsWhileStarting(t *testing.T) {
 	o := options{dir: t.TempDir()}
 	s := launch(t, o)
@@ -148,8 +150,8 @@ func TestSignalsWhileStarting(t *testing.T) {
 	s.stop()
 }
 
-// TestRefusedStarts: exit status 1 and a last line that says what to do.
-func TestRefusedStarts(t *testing.T) {
+// TestStartupErrors expects exit status 1 and a last line that gives the remedy.
+func TestStartupErrors(t *testing.T) {
 	o := options{dir: t.TempDir()}
 	s := start(t, o)
 	refused := func(o options, says ...string) {
@@ -162,7 +164,7 @@ func TestRefusedStarts(t *testing.T) {
 		last := lines[len(lines)-1]
 		for _, text := range append(says, "scribe-node: ") {
 			if !strings.Contains(last, text) {
-				t.Errorf("the line does not say %q: %s", text, last)
+				t.Errorf("the last line does not contain %q: %s", text, last)
 			}
 		}
 	}
@@ -173,29 +175,29 @@ func TestRefusedStarts(t *testing.T) {
 	refused(options{dir: o.dir, args: []string{"--node-id", "2"}}, o.dir, "node 1", "node 2")
 	refused(options{dir: o.dir, env: []string{"SCRIBE_NODE_ID=3"}}, "node 3")
 	refused(options{dir: filepath.Join(o.dir, "IDENTITY")}, "IDENTITY")
-	start(t, o).get("/v1/kv/k").want(200).wantBody("v")
+	start(t, o).get("/v1/kv/k").wantStatus(200).wantBody("v")
 	sealed, _ := makeLedger(t)
 	for _, missing := range []string{"wal", "IDENTITY", "MANIFEST", "segments", "wal/origin"} {
 		dir := copyDir(t, sealed)
 		if err := os.RemoveAll(filepath.Join(dir, missing)); err != nil {
 			t.Fatal(err)
 		}
-		refused(options{dir: dir, env: small()}, dir)
+		refused(options{dir: dir, env: smallFiles()}, dir)
 	}
 	for _, pattern := range []string{"wal/0*.log", "segments/*"} {
-		for i := range files(t, sealed, pattern) {
+		for i := range globFiles(t, sealed, pattern) {
 			dir := copyDir(t, sealed)
-			name := files(t, dir, pattern)[i]
+			name := globFiles(t, dir, pattern)[i]
 			if err := os.Remove(name); err != nil {
 				t.Fatal(err)
 			}
-			refused(options{dir: dir, env: small()}, dir)
+			refused(options{dir: dir, env: smallFiles()}, dir)
 		}
 	}
 }
 
-// TestLockOutlivesNobody: a node that was killed leaves no lock behind.
-func TestLockOutlivesNobody(t *testing.T) {
+// TestKillReleasesLock checks that a killed node leaves no lock behind.
+func TestKillReleasesLock(t *testing.T) {
 	o := options{dir: t.TempDir()}
 	for range 3 {
 		s := start(t, o)

@@ -24,16 +24,16 @@ type segment struct {
 	Object     string `json:"object"`
 }
 
-func (s *scribe) segments() []segment {
+func (s *process) segments() []segment {
 	s.t.Helper()
 	var out struct {
 		Segments []segment `json:"segments"`
 	}
-	s.get("/v1/segments").want(200).decode(&out)
+	s.get("/v1/segments").wantStatus(200).decode(&out)
 	return out.Segments
 }
 
-// TestProofs verifies the proof of every version, before and behind its seal, with the code of this package.
+// TestProofs independently verifies the proof of every version, before and after it is sealed.
 func TestProofs(t *testing.T) {
 	s := start(t, options{})
 	s.put("bin%01", "\x00\xff", "Content-Type", "application/x-test")
@@ -56,15 +56,15 @@ func TestProofs(t *testing.T) {
 			}
 			newest[e.key(t)] = e
 			var p proof
-			s.line("GET", fmt.Sprintf("/verify/%s?seq=%d", strings.ReplaceAll(e.key(t), "\x01", "%01"), e.Seq), "").want(200).decode(&p)
+			s.sendTarget("GET", fmt.Sprintf("/verify/%s?seq=%d", strings.ReplaceAll(e.key(t), "\x01", "%01"), e.Seq), "").wantStatus(200).decode(&p)
 			p.check(t, e)
 			if (p.Segment != nil) != (e.Seq < sealed) {
 				t.Fatalf("entry %d, with all below %d sealed: segment proof %+v", e.Seq, sealed, p.Segment)
 			}
 		}
-		for key, e := range newest { // a tombstone proves itself too
+		for key, e := range newest { // tombstones have proofs too
 			var p proof
-			s.line("GET", "/verify/"+strings.ReplaceAll(key, "\x01", "%01"), "").want(200).decode(&p)
+			s.sendTarget("GET", "/verify/"+strings.ReplaceAll(key, "\x01", "%01"), "").wantStatus(200).decode(&p)
 			p.check(t, e)
 		}
 	}
@@ -78,14 +78,14 @@ func TestProofs(t *testing.T) {
 	s.get("/verify/k0?seq=x").wantProblem(400, "bad_request")
 	r := s.put("late", "x")
 	var p proof
-	s.get("/verify/late").want(200).decode(&p)
+	s.get("/verify/late").wantStatus(200).decode(&p)
 	if p.Ledger.TreeSize <= r.Seq {
-		t.Fatalf("the proof of entry %d stands on a checkpoint of %d entries", r.Seq, p.Ledger.TreeSize)
+		t.Fatalf("the proof of entry %d uses a checkpoint of %d entries", r.Seq, p.Ledger.TreeSize)
 	}
 }
 
-// checkSegments recomputes the root of every segment from the entries, and the entries that record the segments.
-func checkSegments(t *testing.T, s *scribe) {
+// checkSegments recomputes the root of every segment and the entry that records it.
+func checkSegments(t *testing.T, s *process) {
 	t.Helper()
 	type manifest struct {
 		Version      uint64            `json:"version"`
@@ -98,12 +98,12 @@ func checkSegments(t *testing.T, s *scribe) {
 	var m manifest
 	var entries []entry
 	var segments []segment
-	eventually(t, func() string { // merges go on meanwhile
+	eventually(t, func() string { // compactions may run concurrently
 		var before manifest
-		s.get("/v1/manifest").want(200).decode(&before)
+		s.get("/v1/manifest").wantStatus(200).decode(&before)
 		entries, segments = s.replay(), s.segments()
 		m = manifest{}
-		if s.get("/v1/manifest").want(200).decode(&m); m.Version != before.Version {
+		if s.get("/v1/manifest").wantStatus(200).decode(&m); m.Version != before.Version {
 			return fmt.Sprintf("the manifest of version %d became %d", before.Version, m.Version)
 		}
 		return ""
@@ -118,7 +118,7 @@ func checkSegments(t *testing.T, s *scribe) {
 	for _, g := range segments {
 		if g.FirstSeq != next || g.ID != fmt.Sprintf("%016x-%016x", g.FirstSeq, g.LastSeq) ||
 			g.Entries != g.LastSeq-g.FirstSeq+1 || g.Bytes == 0 || g.Tier != "local" {
-			t.Fatalf("segment %+v, behind entry %d", g, next)
+			t.Fatalf("segment %+v, want first seq %d", g, next)
 		}
 		next = g.LastSeq + 1
 		part := entries[g.FirstSeq : g.LastSeq+1]
@@ -190,7 +190,7 @@ func TestConsistency(t *testing.T) {
 				ToRoot   string   `json:"to_root"`
 				Proof    []string `json:"proof"`
 			}
-			s.get(fmt.Sprintf("/v1/proof/consistency?from=%d&to=%d", from, to)).want(200).decode(&p)
+			s.get(fmt.Sprintf("/v1/proof/consistency?from=%d&to=%d", from, to)).wantStatus(200).decode(&p)
 			fromRoot, toRoot := treeRoot(leaves[:from]), treeRoot(leaves[:to])
 			if p.From != uint64(from) || p.To != uint64(to) || unhex(t, p.FromRoot) != fromRoot || unhex(t, p.ToRoot) != toRoot {
 				t.Fatalf("from %d to %d: %+v", from, to, p)
@@ -207,6 +207,6 @@ func TestConsistency(t *testing.T) {
 		s.get("/v1/proof/consistency?"+query).wantProblem(400, "bad_request")
 	}
 	if empty := sha256.Sum256(nil); treeRoot(nil) != empty {
-		t.Fatal("the root of nothing")
+		t.Fatal("wrong root for the empty tree")
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// TestProtectPage does what docs/operations/security.md tells, from no ledger to a protected one: on one node, and on three. The page's machines are
-// addresses of this one here.
+// TestProtectPage follows docs/operations/security.md to set up a protected ledger with one node
+// and with three. The documented addresses are mapped to loopback.
 func TestProtectPage(t *testing.T) {
 	const page = "docs/operations/security.md"
 	for _, nodes := range []int{1, 3} {
@@ -24,7 +24,7 @@ func TestProtectPage(t *testing.T) {
 			script := "set -e\ncurl() { command curl --silent --show-error --fail-with-body \"$@\"; }\n" + here.Replace(strings.Join(lines, "\n"))
 			cmd := exec.Command("bash", "-c", script)
 			cmd.Dir = work
-			cmd.Env = append(cleanEnv(), "PATH="+programs()+":"+os.Getenv("PATH"), "HOME="+work, "XDG_CONFIG_HOME="+work)
+			cmd.Env = append(cleanEnv(), "PATH="+binDir()+":"+os.Getenv("PATH"), "HOME="+work, "XDG_CONFIG_HOME="+work)
 			out, err := cmd.CombinedOutput()
 			if err != nil {
 				t.Fatalf("%v\n%s\n%s", err, script, out)
@@ -36,7 +36,7 @@ func TestProtectPage(t *testing.T) {
 			t.Fatalf("from open to protected takes %d commands: %q", len(lines), lines)
 		}
 		shell(lines[:3]...)
-		var running []*scribe
+		var running []*process
 		for n := 1; n <= nodes; n++ {
 			args := strings.Fields(here.Replace(strings.ReplaceAll(lines[3], "$n", fmt.Sprint(n))))[1:]
 			o := options{cwd: work, args: args}
@@ -48,7 +48,8 @@ func TestProtectPage(t *testing.T) {
 				if err := os.WriteFile(filepath.Join(o.cwd, "secure.toml"), []byte(toml), 0o600); err != nil {
 					t.Fatal(err)
 				}
-				o.args = append(o.args, "--raft-listen", fmt.Sprintf("127.0.77.%d:%s", n, raft)) // which the harness has set otherwise
+				// overrides the harness's default
+				o.args = append(o.args, "--raft-listen", fmt.Sprintf("127.0.77.%d:%s", n, raft))
 			}
 			running = append(running, launch(t, o))
 		}

@@ -13,7 +13,8 @@ import (
 	"testing"
 )
 
-// proxyConfigs returns the configurations that the page has for a program: at the root, and below /ledger.
+// proxyConfigs returns the documented configurations for a proxy: one at the root and one under
+// /ledger.
 func proxyConfigs(t *testing.T, program string) (root, prefixed string) {
 	const page = "docs/operations/proxies.md"
 	blocks := regexp.MustCompile("(?s)```"+program+"\n(.*?)```").FindAllStringSubmatch(readFiles(t, page)[page], -1)
@@ -27,19 +28,19 @@ func proxyConfigs(t *testing.T, program string) (root, prefixed string) {
 	return root, root + prefixed
 }
 
-// withDefaults takes out of a configuration what it says about nodes that fail.
+// withDefaults removes the settings for failing nodes from a configuration.
 func withDefaults(config string) string {
 	return regexp.MustCompile(`max_fails=0|(proxy_next_upstream|retries|retry-on|option redispatch|inter) .*`).ReplaceAllString(config, "")
 }
 
-// nginxFrame keeps nginx in one process, and all of its files in its own folder.
+// nginxFrame keeps nginx in one process and all its files in its own directory.
 const nginxFrame = `daemon off; master_process off; pid pid; error_log stderr; events {}
 http { access_log off; client_body_temp_path body; proxy_temp_path proxy; fastcgi_temp_path f; uwsgi_temp_path u; scgi_temp_path s;
 %s}`
 
-// behind starts a proxy in front of the cluster, and waits until it answers at this path.
-func (c *cluster) behind(t *testing.T, program, config, path string) *scribe {
-	p := &scribe{t: t, dir: t.TempDir(), addr: freePorts(t, 1)[0], log: &output{}, done: make(chan struct{})}
+// startProxy starts a proxy for the cluster and waits until it responds under path.
+func (c *cluster) startProxy(t *testing.T, program, config, path string) *process {
+	p := &process{t: t, dir: t.TempDir(), addr: freePorts(t, 1)[0], log: &output{}, done: make(chan struct{})}
 	config = strings.ReplaceAll(config, "127.0.0.1:8080", p.addr)
 	for _, n := range c.nodes {
 		config = strings.ReplaceAll(config, fmt.Sprintf("10.0.0.%d:8001", n.id), n.addr)
@@ -58,13 +59,13 @@ func (c *cluster) behind(t *testing.T, program, config, path string) *scribe {
 		t.Fatal(err)
 	}
 	go func() {
-		_ = p.cmd.Wait() // its log says what became of it
+		_ = p.cmd.Wait() // its log shows the result
 		close(p.done)
 	}()
 	t.Cleanup(p.kill)
 	p.addr += path
 	eventually(t, func() string {
-		if a, err := p.try(quick, "GET", "/readyz", nil); err != nil || a.status != 200 {
+		if a, err := p.try(quickClient, "GET", "/readyz", nil); err != nil || a.status != 200 {
 			return fmt.Sprintf("%s is not ready: %v\n%s", program, err, p.log.tail(2<<10))
 		}
 		return ""

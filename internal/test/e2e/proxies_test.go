@@ -18,26 +18,27 @@ import (
 	"time"
 )
 
-// TestProxiesPassAll: what a client can do at a node, it can do through the proxies of docs/operations/proxies.md.
+// TestProxiesPassAll checks that all client features work through the proxies in
+// docs/operations/proxies.md.
 func TestProxiesPassAll(t *testing.T) {
 	c := formCluster(t, clusterOptions{})
 	try := func(name, program, config, path string) {
 		t.Run(name, func(t *testing.T) {
-			d := desk{c.behind(t, program, config, path), t.TempDir()}
+			d := workspace{c.startProxy(t, program, config, path), t.TempDir()}
 			for _, key := range []string{".", "..", "a//b", "a/../b", "a b+%2F?#", strings.Repeat("é", 2048)} {
-				d.says(fmt.Sprintf("k='%s'; scribe put \"$k\" %[2]s; scribe verify \"$k\" --value %[2]s; scribe history \"$k\"", key, name))
+				d.wantOutput(fmt.Sprintf("k='%s'; scribe put \"$k\" %[2]s; scribe verify \"$k\" --value %[2]s; scribe history \"$k\"", key, name))
 			}
-			if at := d.do("PUT", "/v1/kv/k", nil).want(201).header.Get("Location"); !strings.Contains(at, path+"/v1/kv/k?seq=") {
+			if at := d.do("PUT", "/v1/kv/k", nil).wantStatus(201).header.Get("Location"); !strings.Contains(at, path+"/v1/kv/k?seq=") {
 				t.Errorf("Location: %s", at)
 			}
 			for _, key := range []string{"%00", "..%2F..%2F..%2F..%2Fk"} {
-				d.do("PUT", "/v1/kv/"+key, nil).want(map[string]int{"nginx": 400, "haproxy": 201}[program])
+				d.do("PUT", "/v1/kv/"+key, nil).wantStatus(map[string]int{"nginx": 400, "haproxy": 201}[program])
 			}
-			d.says("head -c 3000000 /dev/urandom > large; scribe put large @large; scribe get large | cmp - large")
-			d.says("timeout 9 scribe watch k --from 0 --limit 1; scribe backup ./backup")
-			d.says("curl -s $SCRIBE_ENDPOINT/", `"`+path+`/v1/range"`)
-			d.orders(5000)
-			d.says(importOrders+" --prefix "+name, "5000 added")
+			d.wantOutput("head -c 3000000 /dev/urandom > large; scribe put large @large; scribe get large | cmp - large")
+			d.wantOutput("timeout 9 scribe watch k --from 0 --limit 1; scribe backup ./backup")
+			d.wantOutput("curl -s $SCRIBE_ENDPOINT/", `"`+path+`/v1/range"`)
+			d.writeOrders(5000)
+			d.wantOutput(importOrders+" --prefix "+name, "5000 added")
 		})
 	}
 	for _, program := range []string{"nginx", "haproxy"} {
@@ -50,14 +51,14 @@ func TestProxiesPassAll(t *testing.T) {
 	}
 }
 
-// proxiedLoad is clients that send each write once, to a key of its own: PUTs and batches in turn.
+// A proxiedLoad sends each write once, to a unique key, alternating between PUTs and batches.
 type proxiedLoad struct {
 	name, program string
-	proxy         *scribe
-	tuned, keyed  bool // by the page's settings; with Idempotency-Key
+	proxy         *process
+	tuned, keyed  bool // uses the documented settings; sends Idempotency-Key
 
 	sent     atomic.Int64
-	statuses sync.Map // by key; 0 for no answer
+	statuses sync.Map // by key; 0 for no response
 }
 
 func (l *proxiedLoad) write(web *http.Client) {
@@ -77,8 +78,8 @@ func (l *proxiedLoad) write(web *http.Client) {
 	l.statuses.Store(key, status)
 }
 
-// judge holds the answers against how often the ledger has each key.
-func (l *proxiedLoad) judge(t *testing.T, versions map[string]int, graceful bool) {
+// checkVersions compares the responses with the number of versions of each key in the ledger.
+func (l *proxiedLoad) checkVersions(t *testing.T, versions map[string]int, graceful bool) {
 	failed, lost, doubled := map[int]int{}, 0, 0
 	for key, status := range l.statuses.Range {
 		n := versions[key.(string)]
@@ -93,7 +94,7 @@ func (l *proxiedLoad) judge(t *testing.T, versions map[string]int, graceful bool
 	if lost > 0 || doubled > 0 && (l.keyed || l.program == "haproxy") || graceful && l.tuned && len(failed)+doubled > 0 {
 		report = t.Errorf
 	}
-	report("%-25s %6d writes, %d acknowledged and lost, %d doubled, failed by status: %v", l.name, l.sent.Load(), lost, doubled, failed)
+	report("%-25s %6d writes, %d acknowledged and lost, %d duplicated, failed by status: %v", l.name, l.sent.Load(), lost, doubled, failed)
 }
 
 // TestProxiesRollingRestart restarts each node twice, while clients write through all proxies.
@@ -108,7 +109,7 @@ func restartBehindProxies(t *testing.T, graceful bool) {
 	for _, program := range []string{"nginx", "haproxy"} {
 		page, _ := proxyConfigs(t, program)
 		for _, setup := range [][2]string{{"page", page}, {"defaults", withDefaults(page)}} {
-			proxy := c.behind(t, program, setup[1], "")
+			proxy := c.startProxy(t, program, setup[1], "")
 			for _, kind := range []string{"key", "no-key"} {
 				loads = append(loads, &proxiedLoad{name: program + "/" + setup[0] + "/" + kind, program: program, proxy: proxy,
 					tuned: setup[0] == "page", keyed: kind == "key"})
@@ -120,7 +121,7 @@ func restartBehindProxies(t *testing.T, graceful bool) {
 	var clients sync.WaitGroup
 	for _, l := range slices.Repeat(loads, 4) {
 		clients.Go(func() {
-			web := &http.Client{Transport: &http.Transport{}, Timeout: patience}
+			web := &http.Client{Transport: &http.Transport{}, Timeout: waitTimeout}
 			defer web.CloseIdleConnections()
 			for pace := time.Tick(10 * time.Millisecond); ctx.Err() == nil; <-pace {
 				l.write(web)
@@ -131,7 +132,7 @@ func restartBehindProxies(t *testing.T, graceful bool) {
 		goal := loads[0].sent.Load() + 200
 		eventually(t, func() string {
 			if loads[0].sent.Load() < goal {
-				return "the writes stand still"
+				return "writes are stalled"
 			}
 			return ""
 		})
@@ -150,11 +151,12 @@ func restartBehindProxies(t *testing.T, graceful bool) {
 		versions[e.key(t)]++
 	}
 	for _, l := range loads {
-		l.judge(t, versions, graceful)
+		l.checkVersions(t, versions, graceful)
 	}
 }
 
-// TestProxiesRepeat: the connection to the node breaks after a PUT was applied, and before its answer.
+// TestProxiesRepeat breaks the connection to the node after a PUT is applied but before its
+// response.
 func TestProxiesRepeat(t *testing.T) {
 	s := start(t, options{})
 	relay := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: s.addr})
@@ -177,7 +179,7 @@ func TestProxiesRepeat(t *testing.T) {
 			config = withDefaults(config)
 		}
 		config = regexp.MustCompile(`10\.0\.0\.\d:8001`).ReplaceAllString(config, lossy.Listener.Addr().String())
-		a, err := new(cluster).behind(t, tc.program, config, "").try(quick, "PUT", fmt.Sprint("/v1/kv/", i), []byte("v"), tc.headers...)
+		a, err := new(cluster).startProxy(t, tc.program, config, "").try(quickClient, "PUT", fmt.Sprint("/v1/kv/", i), []byte("v"), tc.headers...)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -2,5 +2,5 @@
 
 package e2e
 
-// raceEnabled says that the tests, and so the programs under test, run under the race detector.
+// raceEnabled reports whether the tests and the binaries under test use the race detector.
 const raceEnabled = true

@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-// recover runs the command on the directory of a node that is down, which must succeed.
+// recover runs scribe recover on the directory of a stopped node and requires success.
 func (c *cluster) recover(p *peer, args ...string) (out string) {
 	c.t.Helper()
 	code, out, stderr := run(c.t, nil, "scribe", append([]string{"recover", p.dir}, args...)...)
@@ -22,17 +22,17 @@ func (c *cluster) recover(p *peer, args ...string) (out string) {
 	return out
 }
 
-// onFolder has all nodes of a cluster share a folder as their object store.
-func onFolder(t *testing.T) []string {
-	return append(unmerged(), "SCRIBE_TIER_DIR="+filepath.Join(t.TempDir(), "store"), "SCRIBE_TIER_POLICY_INTERVAL=50ms")
+// sharedDirStore returns settings that make all nodes share a directory as their object store.
+func sharedDirStore(t *testing.T) []string {
+	return append(noCompaction(), "SCRIBE_TIER_DIR="+filepath.Join(t.TempDir(), "store"), "SCRIBE_TIER_POLICY_INTERVAL=50ms")
 }
 
-// published waits until the archive has all that the node has sealed.
-func (p *peer) published() {
+// awaitPublished waits until the archive has all the entries that fill has sealed.
+func (p *peer) awaitPublished() {
 	p.c.t.Helper()
 	eventually(p.c.t, func() string {
-		var round tierAnswer
-		p.do("POST", "/v1/admin/tier", nil).want(200).decode(&round)
+		var round tierResponse
+		p.do("POST", "/v1/admin/tier", nil).wantStatus(200).decode(&round)
 		if round.Published < 121 {
 			return fmt.Sprintf("%d entries are published", round.Published)
 		}
@@ -40,32 +40,32 @@ func (p *peer) published() {
 	})
 }
 
-// sameBeginning fails unless a ledger begins with these entries.
-func sameBeginning(t testing.TB, was, is []entry) {
+// wantEntriesPrefix checks that was is a prefix of is.
+func wantEntriesPrefix(t testing.TB, was, is []entry) {
 	t.Helper()
 	if len(is) < len(was) {
 		t.Fatalf("%d entries of %d", len(is), len(was))
 	}
 	for i := range was {
 		if was[i].LeafHash != is[i].LeafHash {
-			t.Fatalf("entry %d is another one", i)
+			t.Fatalf("entry %d differs", i)
 		}
 	}
 }
 
-// TestRecoverAlone: two of three are lost, and the runbook brings the ledger back, with its archive. When the lost ones come
-// back after all, they are told that they do not belong here, and leave the archive alone.
+// TestRecoverAlone loses two of three members and recovers the ledger and its archive by the
+// runbook. When the lost members return, they must be rejected and must not modify the archive.
 func TestRecoverAlone(t *testing.T) {
-	c := formCluster(t, clusterOptions{env: onFolder(t)})
+	c := formCluster(t, clusterOptions{env: sharedDirStore(t)})
 	values := c.nodes[0].fill("one")
 	c.nodes[0].put("late", "in the log alone")
 	values["late"] = "in the log alone"
 	before := c.awaitAgreement(c.nodes...)
-	c.nodes[0].published()
-	entries, was := c.nodes[0].replay(), c.nodes[0].cluster()
+	c.nodes[0].awaitPublished()
+	entries, was := c.nodes[0].replay(), c.nodes[0].clusterID()
 
 	if code, _, stderr := run(t, nil, "scribe", "recover", c.nodes[0].dir, "--yes"); code != 1 || !strings.Contains(stderr, "stop it first") {
-		t.Errorf("beside its node: exit %d, %s", code, stderr)
+		t.Errorf("with the node running: exit %d, %s", code, stderr)
 	}
 	for _, p := range c.nodes {
 		p.kill()
@@ -83,12 +83,12 @@ func TestRecoverAlone(t *testing.T) {
 	c.nodes[0].start()
 	c.runbook("recover-alone", "A majority is lost", 0, c.nodes[0]).run()
 
-	if now := c.nodes[0].cluster(); now == was {
+	if now := c.nodes[0].clusterID(); now == was {
 		t.Error("the cluster has its old id")
 	}
 	for _, p := range c.nodes {
-		sameBeginning(t, entries, p.replay())
-		p.readsBack(values)
+		wantEntriesPrefix(t, entries, p.replay())
+		p.checkValues(values)
 	}
 	c.nodes[2].put("after", "x")
 	eventually(t, func() string {
@@ -98,7 +98,7 @@ func TestRecoverAlone(t *testing.T) {
 		return ""
 	})
 
-	// The lost machines come back, at their old addresses.
+	// The lost nodes return at their old addresses.
 	for i, p := range lost {
 		p.stop()
 		p.dir, p.args = dirs[i], olds[i]
@@ -106,43 +106,44 @@ func TestRecoverAlone(t *testing.T) {
 	lost[0].start()
 	eventually(t, func() string {
 		var health struct{ Detail string }
-		resp, err := quick.Get("http://" + lost[0].addr + "/health")
+		resp, err := quickClient.Get("http://" + lost[0].addr + "/health")
 		if err != nil {
 			return err.Error()
 		}
 		defer resp.Body.Close()
 		b, err := io.ReadAll(resp.Body)
 		if err != nil || json.Unmarshal(b, &health) != nil || resp.StatusCode != 503 ||
-			!strings.Contains(health.Detail, "the cluster refuses this node: node 1 belongs to cluster "+c.nodes[0].cluster()) {
+			!strings.Contains(health.Detail, "the cluster refuses this node: node 1 belongs to cluster "+c.nodes[0].clusterID()) {
 			return fmt.Sprintf("status %d, %v: %s", resp.StatusCode, err, b)
 		}
 		return ""
 	})
 	lost[1].start()
-	eventually(t, func() string { // two of them are a majority of what was
+	eventually(t, func() string { // the two form a majority of the old cluster
 		var st clusterStatus
-		if err := lost[1].ask("/cluster/status", &st); err != nil || st.Leader == 0 {
+		if err := lost[1].getJSON("/cluster/status", &st); err != nil || st.Leader == 0 {
 			return fmt.Sprintf("leader %d, %v", st.Leader, err)
 		}
 		return ""
 	})
 	c.awaitReady(lost[1])
 	eventually(t, func() string {
-		if _, h := lost[1].tierHealth(); !strings.Contains(h.Problem, "belongs to cluster "+c.nodes[0].cluster()) {
+		if _, h := lost[1].tierHealth(); !strings.Contains(h.Problem, "belongs to cluster "+c.nodes[0].clusterID()) {
 			return "the old cluster's archive: " + h.Problem
 		}
 		return ""
 	})
 }
 
-// TestRecoverMoved: all three get new addresses by "docs/runbook.md", and go on with everything.
+// TestRecoverMoved follows "docs/runbook.md" to give all three members new addresses without losing
+// data.
 func TestRecoverMoved(t *testing.T) {
-	c := formCluster(t, clusterOptions{env: onFolder(t)})
+	c := formCluster(t, clusterOptions{env: sharedDirStore(t)})
 	values := c.nodes[1].fill("one")
 	c.nodes[1].put("late", "in the log alone")
 	values["late"] = "in the log alone"
 	c.awaitAgreement(c.nodes...)
-	entries, was := c.nodes[0].replay(), c.nodes[0].cluster()
+	entries, was := c.nodes[0].replay(), c.nodes[0].clusterID()
 	for _, p := range c.nodes {
 		p.kill()
 		ports := freePorts(t, 2)
@@ -157,20 +158,20 @@ func TestRecoverMoved(t *testing.T) {
 	}
 	c.runbook("recover-moved", "All addresses changed", 1, c.nodes...).run()
 	for _, p := range c.nodes {
-		if p.cluster() == was {
+		if p.clusterID() == was {
 			t.Errorf("node %d is of the old cluster", p.id)
 		}
-		sameBeginning(t, entries, p.replay())
-		p.readsBack(values)
+		wantEntriesPrefix(t, entries, p.replay())
+		p.checkValues(values)
 	}
 	c.nodes[2].put("after", "x")
-	c.nodes[2].published()
+	c.nodes[2].awaitPublished()
 }
 
-// TestRecoverKilled kills the command at the moment when it has said what it will do and begins to do it. The directory then
-// starts as it was or as it is to be, and the command ends well when it is run again.
+// TestRecoverKilled kills scribe recover right after it prints its plan. Running the command again
+// must succeed and preserve the ledger.
 func TestRecoverKilled(t *testing.T) {
-	c := formCluster(t, clusterOptions{env: small()})
+	c := formCluster(t, clusterOptions{env: smallFiles()})
 	c.nodes[0].put("k", "v")
 	before := c.awaitAgreement(c.nodes...)
 	for _, p := range c.nodes {
@@ -179,7 +180,7 @@ func TestRecoverKilled(t *testing.T) {
 	p, whole := c.nodes[0], c.nodes[0].dir
 	for range 8 {
 		p.dir = copyDir(t, whole)
-		cmd := exec.Command(filepath.Join(programs(), "scribe"), "recover", p.dir, "--yes", "--json")
+		cmd := exec.Command(filepath.Join(binDir(), "scribe"), "recover", p.dir, "--yes", "--json")
 		pipe, err := cmd.StdoutPipe()
 		if err != nil {
 			t.Fatal(err)
@@ -191,7 +192,7 @@ func TestRecoverKilled(t *testing.T) {
 		if err != nil || !strings.Contains(line, before.Root) {
 			t.Fatalf("%s, %v", line, err)
 		}
-		_ = cmd.Process.Kill() // it may have ended
+		_ = cmd.Process.Kill() // it may have exited already
 		_ = cmd.Wait()
 		c.recover(p, "--yes")
 		p.start()
@@ -199,13 +200,14 @@ func TestRecoverKilled(t *testing.T) {
 		if st := c.awaitAgreement(p); st.Root != before.Root || st.TreeSize != before.TreeSize {
 			t.Fatalf("%+v, before %+v", st, before)
 		}
-		p.get("/v1/kv/k").want(200).wantBody("v")
+		p.get("/v1/kv/k").wantStatus(200).wantBody("v")
 		p.kill()
 	}
 }
 
-// TestRecoverRubbish: what is no data directory is refused in one line, and stays as it is.
-func TestRecoverRubbish(t *testing.T) {
+// TestRecoverInvalidDirectory checks that anything but a data directory is rejected in one line and
+// left unchanged.
+func TestRecoverInvalidDirectory(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{"IDENTITY": "rubbish", "notes": "mine"} {
 		sub := filepath.Join(dir, name)

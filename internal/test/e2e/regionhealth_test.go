@@ -10,29 +10,29 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 )
 
-// awaitRegion waits until the node tells of a region what is wanted.
+// awaitRegion waits until the node's status for a region satisfies wanted.
 func (p *peer) awaitRegion(name string, wanted func(client.Region) bool) {
 	p.t.Helper()
 	eventually(p.t, func() string {
 		var s struct{ Regions client.Regions }
-		err := p.ask("/cluster/status", &s)
+		err := p.getJSON("/cluster/status", &s)
 		for _, r := range s.Regions.List {
 			if r.Name == name && wanted(r) {
 				return ""
 			}
 		}
 		told, _ := json.Marshal(s)
-		return fmt.Sprintf("node %d tells %s, %v", p.id, told, err)
+		return fmt.Sprintf("node %d reports %s, %v", p.id, told, err)
 	})
 }
 
 func upToDate(r client.Region) bool { return r.Lag != nil && *r.Lag == client.RegionLag{} }
 
-// TestLagOfARegion follows a far replica through a cut, in which the leader changes.
+// TestLagOfARegion tracks the lag of a remote replica through a partition and a leader change.
 func TestLagOfARegion(t *testing.T) {
 	t.Parallel()
-	w := formWorld(t, small(), site{"eu", 2}, site{"us", 1})
-	w.apart("eu", "us", ocean(80*time.Millisecond))
+	w := formMultiRegion(t, smallFiles(), site{"eu", 2}, site{"us", 1})
+	w.setLink("eu", "us", wanLink(80*time.Millisecond))
 	first := w.leader()
 	next := w.except(first)[0]
 	shows := func(code int, command, want string) {
@@ -51,7 +51,7 @@ func TestLagOfARegion(t *testing.T) {
 	shows(0, "status", `(?s)NODE +REGION.*\n3 +us +learner.*region eu holds a majority of the votes \(2 of 2\)`)
 	shows(0, "members", `\n3 +us +learner`)
 
-	w.around("us", condition{cut: true})
+	w.setLinksOf("us", condition{cut: true})
 	first.put("k", string(noise(100<<10, "missed")))
 	first.transfer(next)
 	next.awaitRegion("us", func(r client.Region) bool {
@@ -60,17 +60,18 @@ func TestLagOfARegion(t *testing.T) {
 	shows(0, "region", `\nus +0 +0 of 1 +\d+ +10\S+ KiB .* silent for`)
 	shows(1, "doctor", `(?s)region us is silent.*it lacks.*node 3: it runs.*NOTICE.*holds a majority`)
 	if got := next.mustMetric("scribe_region_lag_bytes", `peer_region="us"`); got < 100<<10 {
-		t.Errorf("the metric tells of %v bytes", got)
+		t.Errorf("the lag metric is %v bytes", got)
 	}
 	next.awaitLine("region eu holds a majority")
 	w.links.heal()
 	next.awaitRegion("us", upToDate)
 }
 
-// TestPreferredRegion: the lead goes to the second region while the first is away, comes back, and stays where an operator puts it.
+// TestPreferredRegion checks that leadership moves to the second preferred region while the first
+// is down, moves back, and stays where an operator transfers it.
 func TestPreferredRegion(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, clusterOptions{env: append(small(), "SCRIBE_REGIONS_PREFERRED=eu,us", "SCRIBE_REGIONS_RETURN_AFTER=1s")})
+	c := newCluster(t, clusterOptions{env: append(smallFiles(), "SCRIBE_REGIONS_PREFERRED=eu,us", "SCRIBE_REGIONS_RETURN_AFTER=1s")})
 	for i, region := range []string{"asia", "us", "eu"} {
 		c.nodes[i].args = append(c.nodes[i].args, "--region", region)
 	}
@@ -85,8 +86,8 @@ func TestPreferredRegion(t *testing.T) {
 	eventually(t, func() string {
 		asia.transfer(asia)
 		var s struct{ Regions client.Regions }
-		if err := asia.ask("/cluster/status", &s); err != nil || s.Regions.HeldSeconds == 0 {
-			return fmt.Sprint("the operator's choice does not hold: ", err)
+		if err := asia.getJSON("/cluster/status", &s); err != nil || s.Regions.HeldSeconds == 0 {
+			return fmt.Sprint("the manual transfer is not pinned: ", err)
 		}
 		return ""
 	})

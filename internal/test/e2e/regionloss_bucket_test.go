@@ -8,12 +8,13 @@ import (
 	"time"
 )
 
-// TestFailOverBesideASharedStore: the region that is cut off has published more than the survivor has. It loses the archive all the same,
-// so that it deletes nothing there. The new cluster publishes once the other history is moved aside.
-func TestFailOverBesideASharedStore(t *testing.T) {
+// TestFailOverWithSharedStore covers a partitioned region that has published more than the survivor
+// has. It must still lose ownership of the archive, so that it deletes nothing there. The new
+// cluster publishes once the diverged history is moved aside.
+func TestFailOverWithSharedStore(t *testing.T) {
 	t.Parallel()
 	store, aside := t.TempDir(), t.TempDir()
-	w := formWorld(t, append(small(), "SCRIBE_TIER_BACKEND=dir", "SCRIBE_TIER_DIR="+store, "SCRIBE_TIER_POLICY_INTERVAL=100ms",
+	w := formMultiRegion(t, append(smallFiles(), "SCRIBE_TIER_BACKEND=dir", "SCRIBE_TIER_DIR="+store, "SCRIBE_TIER_POLICY_INTERVAL=100ms",
 		"SCRIBE_TIER_POLICY_DELETE_AFTER=1s"), site{"eu", 1}, site{"us", 1})
 	eu, us := w.nodes[0], w.nodes[1]
 	awaitTier := func(p *peer, status int, text string) {
@@ -28,17 +29,17 @@ func TestFailOverBesideASharedStore(t *testing.T) {
 	eu.put("common", "1")
 	eu.seal()
 	awaitTier(us, 200, "")
-	w.around("eu", condition{cut: true})
+	w.setLinksOf("eu", condition{cut: true})
 	eu.put("lost", "2")
 	eu.seal()
 	awaitTier(eu, 200, "")
 	awaitNoLeader(us)
-	f := parseFailedOver(t, us.cli(0, "region", "failover", "--yes", "--json"))
+	f := parseFailoverReport(t, us.cli(0, "region", "failover", "--yes", "--json"))
 	us.put("new", "3")
 	us.seal()
 	awaitTier(us, 502, "they have parted")
 	awaitTier(eu, 502, "belongs to cluster "+f.NewCluster)
-	us.get("/v1/kv/common").want(200)
+	us.get("/v1/kv/common").wantStatus(200)
 
 	eu.kill()
 	for _, name := range []string{"tiles", "checkpoints", "manifests", "checkpoint", "latest"} {
@@ -47,17 +48,18 @@ func TestFailOverBesideASharedStore(t *testing.T) {
 		}
 	}
 	awaitTier(us, 200, "")
-	us.get("/v1/kv/common").want(200)
+	us.get("/v1/kv/common").wantStatus(200)
 
-	// The store has the only copy of the lost write, and keeps it for longer than delete_after.
+	// The store has the only copy of the lost write and must keep it beyond delete_after.
 	time.Sleep(3 * time.Second)
 	w.links.heal()
 	eu.start()
 	eu.awaitHealthWith(f.NewCluster)
-	untilOK(t, []string{"SCRIBE_ENDPOINT=" + us.url("")}, "region", "failback", "--yes") // refused until eu has applied its log
+	// rejected until eu has applied its log
+	untilOK(t, []string{"SCRIBE_ENDPOINT=" + us.url("")}, "region", "failback", "--yes")
 	us.cli(0, "reconcile", "--append", "all", "--yes")
-	us.get("/v1/kv/lost").want(200)
-	eventually(t, func() string { // now the sweep takes the segments of the other history
+	us.get("/v1/kv/lost").wantStatus(200)
+	eventually(t, func() string { // the sweep now deletes the segments of the diverged history
 		if code, out, errs := run(t, nil, "scribe", "fsck", "--bucket", store); code != 0 {
 			return out + errs
 		}

@@ -5,11 +5,12 @@ import (
 	"testing"
 )
 
-// TestFencedMemberIsNoSecondLedger: a new node that hears both sides of a fail-over joins the one that goes on.
-func TestFencedMemberIsNoSecondLedger(t *testing.T) {
+// TestDiscoveryIgnoresFencedMember checks that a new node that discovers both sides of a failover
+// joins the new cluster.
+func TestDiscoveryIgnoresFencedMember(t *testing.T) {
 	t.Parallel()
 	c := &cluster{t: t, dir: t.TempDir()}
-	eu, us, late := c.place(), c.place(), c.place()
+	eu, us, late := c.addPeer(), c.addPeer(), c.addPeer()
 	for _, p := range c.nodes {
 		p.args = append(p.args, "--expect", "1", "--seeds", eu.raft)
 		p.ownEnv = []string{"SCRIBE_NODE_REGION=us", "SCRIBE_CLUSTER_LEARNER=true"}
@@ -19,19 +20,19 @@ func TestFencedMemberIsNoSecondLedger(t *testing.T) {
 	eu.start()
 	us.start()
 	c.awaitReady(eu, us)
-	(&world{cluster: c, regions: map[string][]*peer{"eu": {eu}, "us": {us}}}).awaitRegions()
+	(&multiRegion{cluster: c, regions: map[string][]*peer{"eu": {eu}, "us": {us}}}).awaitRegions()
 	us.put("a", "1")
-	eu.signedAll()
+	eu.awaitSigned()
 	eu.kill()
 	if out := us.cli(0, "fsck", eu.dir); strings.Contains(out, "signing-key") {
-		t.Errorf("fsck takes the ledger's key for a stray file:\n%s", out)
+		t.Errorf("fsck reports the signing key as a stray file:\n%s", out)
 	}
 	awaitNoLeader(us)
-	f := parseFailedOver(t, us.cli(0, "region", "failover", "--yes", "--json"))
+	f := parseFailoverReport(t, us.cli(0, "region", "failover", "--yes", "--json"))
 	eu.start()
 	eu.awaitHealthWith(f.NewCluster)
 	late.start()
 	c.awaitReady(late)
-	late.get("/v1/kv/a").want(200)
+	late.get("/v1/kv/a").wantStatus(200)
 	late.awaitHealthWith(`"status":"ok"`)
 }

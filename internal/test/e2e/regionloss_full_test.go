@@ -12,7 +12,8 @@ import (
 
 var failovers = flag.Int("failovers", 20, "runs of TestRegionsFailover for each fault")
 
-// TestRegionsFailover loses one of three regions in each way. Every second run has regions.fence_after, and so no window at all.
+// TestRegionsFailover loses one of three regions to each kind of fault. Every second run sets
+// regions.fence_after, which leaves no window for lost writes.
 func TestRegionsFailover(t *testing.T) {
 	for _, fault := range []string{"cut off", "slow", "flapping", "lost for good"} {
 		var took, windows []time.Duration
@@ -35,8 +36,8 @@ func TestRegionsFailover(t *testing.T) {
 			}
 		})
 		if slices.Sort(took); len(took) > 0 {
-			t.Logf("%s, %d runs: a write %v after the command at the median, %v at most; the lost side acknowledged for at most %v after "+
-				"the line was back", fault, len(took), quantile(took, 0.5), slices.Max(took), slices.Max(windows))
+			t.Logf("%s, %d runs: first write %v after the command (median), %v at most; the lost side "+
+				"acknowledged writes for at most %v after the link recovered", fault, len(took), quantile(took, 0.5), slices.Max(took), slices.Max(windows))
 		}
 	}
 }

@@ -11,19 +11,19 @@ import (
 	"time"
 )
 
-// failedOver is what scribe region failover --json prints.
-type failedOver struct {
+// failoverReport is the output of scribe region failover --json.
+type failoverReport struct {
 	State      string
 	NewCluster string `json:"new_cluster"`
 	TreeSize   uint64 `json:"tree_size"`
 	Root       string
-	Plan       *failedOver
+	Plan       *failoverReport
 }
 
-func parseFailedOver(t testing.TB, text string) (f failedOver) {
+func parseFailoverReport(t testing.TB, text string) (f failoverReport) {
 	t.Helper()
 	if err := json.Unmarshal([]byte(text), &f); err != nil || f.State != "done" {
-		t.Fatalf("the fail-over says %s (%v)", text, err)
+		t.Fatalf("failover output: %s (%v)", text, err)
 	}
 	return f
 }
@@ -37,22 +37,22 @@ func awaitNoLeader(nodes ...*peer) {
 func (p *peer) awaitHealthWith(text string) {
 	p.t.Helper()
 	eventually(p.t, func() string {
-		a, err := p.try(plain(), "GET", "/health", nil, "Connection", "close")
+		a, err := p.try(plainClient(), "GET", "/health", nil, "Connection", "close")
 		if err != nil {
 			return err.Error()
 		}
 		if !strings.Contains(string(a.body), text) {
-			return fmt.Sprintf("node %d does not say %q: %s", p.id, text, a.body)
+			return fmt.Sprintf("/health of node %d does not contain %q: %s", p.id, text, a.body)
 		}
 		return ""
 	})
 }
 
-// wantFenced checks that a node takes no write and serves no read, and says why.
+// wantFenced checks that a node rejects writes and reads because it is fenced.
 func (p *peer) wantFenced() {
 	p.t.Helper()
 	for method, path := range map[string]string{"PUT": "/v1/kv/late", "GET": "/v1/kv/late?consistency=stale"} {
-		a, err := p.try(plain(), method, path, nil, "Connection", "close")
+		a, err := p.try(plainClient(), method, path, nil, "Connection", "close")
 		if err != nil {
 			p.t.Fatal(err)
 		}
@@ -62,8 +62,8 @@ func (p *peer) wantFenced() {
 	}
 }
 
-// bystanders write at each node and read its checkpoints, whatever happens to it.
-type bystanders struct {
+// observers keep writing to each node and reading its checkpoints throughout a test.
+type observers struct {
 	end func()
 
 	mu          sync.Mutex
@@ -77,8 +77,8 @@ type timedReceipt struct {
 	at   time.Time
 }
 
-func standBy(t *testing.T, nodes []*peer) *bystanders {
-	b, stop, all := &bystanders{checkpoints: map[string]bool{}}, make(chan struct{}), new(sync.WaitGroup)
+func startObservers(t *testing.T, nodes []*peer) *observers {
+	b, stop, all := &observers{checkpoints: map[string]bool{}}, make(chan struct{}), new(sync.WaitGroup)
 	b.end = sync.OnceFunc(func() { close(stop); all.Wait() })
 	t.Cleanup(b.end)
 	repeat := func(pause time.Duration, do func()) {
@@ -94,7 +94,7 @@ func standBy(t *testing.T, nodes []*peer) *bystanders {
 		})
 	}
 	for _, p := range nodes {
-		c := plain()
+		c := plainClient()
 		repeat(40*time.Millisecond, func() {
 			var r receipt
 			if a, err := p.try(c, "PUT", fmt.Sprint("/v1/kv/", rand.Uint64()), nil); err == nil && a.status == 201 && a.read(&r) == nil {
@@ -114,8 +114,8 @@ func standBy(t *testing.T, nodes []*peer) *bystanders {
 	return b
 }
 
-// awaitWrite waits until a node has acknowledged a write from now on.
-func (b *bystanders) awaitWrite(p *peer) {
+// awaitWrite waits until a node acknowledges a new write.
+func (b *observers) awaitWrite(p *peer) {
 	from := time.Now()
 	eventually(p.t, func() string {
 		b.mu.Lock()
@@ -127,13 +127,13 @@ func (b *bystanders) awaitWrite(p *peer) {
 	})
 }
 
-// strike has a fault befall the region eu, and returns what ends it.
-func (w *world) strike(fault string) (mend func()) {
+// injectFault injects a fault into the region eu and returns a function that heals it.
+func (w *multiRegion) injectFault(fault string) (heal func()) {
 	switch fault {
 	case "cut off":
-		w.around("eu", condition{stalled: true})
+		w.setLinksOf("eu", condition{stalled: true})
 	case "slow":
-		w.around("eu", condition{delay: 2 * time.Second, rate: 4 << 10})
+		w.setLinksOf("eu", condition{delay: 2 * time.Second, rate: 4 << 10})
 	case "lost for good":
 		for _, p := range w.regions["eu"] {
 			p.kill()
@@ -142,7 +142,7 @@ func (w *world) strike(fault string) (mend func()) {
 		stop, flaps := make(chan struct{}), new(sync.WaitGroup)
 		flaps.Go(func() {
 			for down := true; ; down = !down {
-				w.around("eu", condition{cut: down, delay: 40 * time.Millisecond})
+				w.setLinksOf("eu", condition{cut: down, delay: 40 * time.Millisecond})
 				select {
 				case <-stop:
 					return
@@ -152,50 +152,50 @@ func (w *world) strike(fault string) (mend func()) {
 		})
 		end := sync.OnceFunc(func() { close(stop); flaps.Wait() })
 		w.t.Cleanup(end)
-		return func() { end(); w.around("eu", ocean(80*time.Millisecond)) }
+		return func() { end(); w.setLinksOf("eu", wanLink(80*time.Millisecond)) }
 	}
-	return func() { w.around("eu", ocean(80*time.Millisecond)) }
+	return func() { w.setLinksOf("eu", wanLink(80*time.Millisecond)) }
 }
 
-// loseRegion fails over from eu to us under load. It returns the time from the command to a write, and that from the return of the line to
-// the last write that eu has acknowledged.
+// loseRegion fails over from eu to us under load. It returns the time from the command to the first
+// write, and the time from the link's recovery to the last write that eu acknowledged.
 func loseRegion(t *testing.T, fault string, lease bool, sites ...site) (took, window time.Duration) {
-	env := small()
+	env := smallFiles()
 	if lease {
 		env = append(env, "SCRIBE_REGIONS_FENCE_AFTER=2s")
 	}
-	w := formWorld(t, env, sites...)
+	w := formMultiRegion(t, env, sites...)
 	eu, us := w.regions["eu"], w.regions["us"]
 	survivors := w.except(eu...)
-	oldOrigin, _, _ := strings.Cut(us[0].signedAll(), "\n")
-	w.around("us", ocean(150*time.Millisecond))
-	w.around("eu", ocean(80*time.Millisecond))
-	b := standBy(t, w.nodes)
+	oldOrigin, _, _ := strings.Cut(us[0].awaitSigned(), "\n")
+	w.setLinksOf("us", wanLink(150*time.Millisecond))
+	w.setLinksOf("eu", wanLink(80*time.Millisecond))
+	b := startObservers(t, w.nodes)
 	b.awaitWrite(us[0])
 
-	mend, args := w.strike(fault), []string{"region", "failover", "--yes", "--json"}
+	heal, args := w.injectFault(fault), []string{"region", "failover", "--yes", "--json"}
 	if fault == "slow" || fault == "flapping" {
 		args = append(args, "--force")
 	} else {
 		awaitNoLeader(survivors...)
 	}
 	began := time.Now()
-	f := parseFailedOver(t, us[0].cli(0, args...))
+	f := parseFailoverReport(t, us[0].cli(0, args...))
 	done := time.Now()
 	b.awaitWrite(us[0])
 	took = time.Since(began)
 	for _, p := range eu {
 		if lease && fault == "cut off" {
-			if err := p.ask("/v1/kv/written-in-us", nil); err == nil || strings.Contains(err.Error(), "key_not_found") {
-				t.Errorf("node %d has no lease, and answers a linearizable read: %v", p.id, err)
+			if err := p.getJSON("/v1/kv/written-in-us", nil); err == nil || strings.Contains(err.Error(), "key_not_found") {
+				t.Errorf("node %d served a linearizable read without a lease: %v", p.id, err)
 			}
 		}
 	}
 
-	mend()
+	heal()
 	back := time.Now()
 	for _, p := range eu {
-		if p.running() {
+		if p.isRunning() {
 			p.awaitHealthWith(f.NewCluster)
 			p.wantFenced()
 		}
@@ -203,7 +203,7 @@ func loseRegion(t *testing.T, fault string, lease bool, sites ...site) (took, wi
 	b.end()
 	w.awaitReady(survivors...)
 	w.awaitVotersIn("us")
-	newOrigin, _, _ := strings.Cut(us[0].signedAll(), "\n")
+	newOrigin, _, _ := strings.Cut(us[0].awaitSigned(), "\n")
 	if f.Plan.TreeSize == 0 || f.TreeSize < f.Plan.TreeSize || newOrigin == oldOrigin {
 		t.Errorf("%d entries were to be kept, and %d are; the origin was %s, and is %s", f.Plan.TreeSize, f.TreeSize, oldOrigin, newOrigin)
 	}
@@ -215,7 +215,7 @@ func loseRegion(t *testing.T, fault string, lease bool, sites ...site) (took, wi
 		case r.Seq < f.TreeSize:
 			t.Errorf("entry %d is not what node %d has acknowledged, and %d were to be kept", r.Seq, r.node.id, f.TreeSize)
 		case r.at.After(done) && (lease || !slices.Contains(eu, r.node)):
-			t.Errorf("node %d has acknowledged entry %d after the fail-over, and the ledger does not have it", r.node.id, r.Seq)
+			t.Errorf("node %d acknowledged entry %d after the failover, but the ledger does not have it", r.node.id, r.Seq)
 		default:
 			window = max(window, r.at.Sub(back))
 		}
@@ -224,24 +224,24 @@ func loseRegion(t *testing.T, fault string, lease bool, sites ...site) (took, wi
 	return took, window
 }
 
-// compareCheckpoints holds all checkpoints against the ledger that goes on. Those of the former origin behind the point where the histories
-// part must be of the other history.
-func (b *bystanders) compareCheckpoints(t *testing.T, entries []entry, former string, parted uint64) {
+// compareCheckpoints checks all observed checkpoints against the surviving ledger. Exactly those of
+// the former origin beyond the divergence point must not match it.
+func (b *observers) compareCheckpoints(t *testing.T, entries []entry, former string, parted uint64) {
 	var leaves []hash
 	for _, e := range entries {
 		leaves = append(leaves, unhex(t, e.LeafHash))
 	}
 	for text := range b.checkpoints {
-		size, root := checkpoint(t, text)
+		size, root := parseCheckpoint(t, text)
 		ours := size <= uint64(len(entries)) && treeRoot(leaves[:size]) == root
 		if ours == (strings.HasPrefix(text, former+"\n") && size > parted) {
-			t.Errorf("the histories part at %d; that this checkpoint is of the new one is %t:\n%s", parted, ours, text)
+			t.Errorf("the histories diverge at %d; checkpoint matches the new history: %t\n%s", parted, ours, text)
 		}
 	}
 }
 
 // awaitVotersIn waits until exactly the members of a region vote.
-func (w *world) awaitVotersIn(region string) {
+func (w *multiRegion) awaitVotersIn(region string) {
 	eventually(w.t, func() string {
 		var answer struct {
 			Members []struct {
@@ -249,7 +249,7 @@ func (w *world) awaitVotersIn(region string) {
 				Voter, Standby bool
 			}
 		}
-		if err := w.regions[region][0].ask("/cluster/members", &answer); err != nil {
+		if err := w.regions[region][0].getJSON("/cluster/members", &answer); err != nil {
 			return err.Error()
 		}
 		for _, m := range answer.Members {
@@ -266,7 +266,7 @@ func TestLoseARegion(t *testing.T) {
 		t.Run(fault, func(t *testing.T) {
 			t.Parallel()
 			took, window := loseRegion(t, fault, false, site{"eu", 1}, site{"us", 2})
-			t.Logf("a write %v after the command; eu acknowledged for %v after the line was back", took, window)
+			t.Logf("first write %v after the command; eu acknowledged writes for %v after the link recovered", took, window)
 		})
 	}
 }

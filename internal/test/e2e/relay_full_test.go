@@ -16,17 +16,18 @@ import (
 
 var (
 	backlogMiB  = flag.Int("backlog-mib", 1024, "size of the backlog in TestRegionsBacklog")
-	backlogMbit = flag.Int("backlog-mbit", 100, "rate of the line in TestRegionsBacklog")
+	backlogMbit = flag.Int("backlog-mbit", 100, "link rate in TestRegionsBacklog")
 	lagSeconds  = flag.Int("lag-seconds", 30, "duration of the load in TestRegionsLag")
 	lagRate     = flag.Int("lag-rate", 2000, "writes a second in TestRegionsLag")
 )
 
-// TestRegionsBacklog: a backlog crosses 100 Mbit/s once, at 80% of that rate or more.
+// TestRegionsBacklog checks that a backlog crosses a 100 Mbit/s link once, at 80% of that rate or
+// more.
 func TestRegionsBacklog(t *testing.T) {
 	for _, form := range []string{"log", "segments"} {
 		for _, who := range []string{"returning", "new"} {
 			if form == "log" && who == "new" {
-				continue // an empty member begins with the segments, once there are any
+				continue // an empty member starts from segments if there are any
 			}
 			for _, replicas := range []int{1, 3} {
 				t.Run(fmt.Sprintf("%s/%s/%d", form, who, replicas), func(t *testing.T) {
@@ -38,7 +39,7 @@ func TestRegionsBacklog(t *testing.T) {
 }
 
 func crossBacklog(t *testing.T, asLog, fresh bool, replicas int) {
-	bytes, line := *backlogMiB<<20, ocean(150*time.Millisecond)
+	bytes, line := *backlogMiB<<20, wanLink(150*time.Millisecond)
 	line.rate = *backlogMbit * 1_000_000 / 8
 	env := []string{"SCRIBE_STORAGE_KEEP_LOG_BYTES=0"}
 	if bytes < 256<<20 {
@@ -51,7 +52,7 @@ func crossBacklog(t *testing.T, asLog, fresh bool, replicas int) {
 	if fresh {
 		away.nodes = 0
 	}
-	w := formWorld(t, env, site{"eu", 3}, away)
+	w := formMultiRegion(t, env, site{"eu", 3}, away)
 	for _, p := range w.regions[away.name] {
 		p.stop()
 	}
@@ -67,11 +68,11 @@ func crossBacklog(t *testing.T, asLog, fresh bool, replicas int) {
 		})
 	}
 	for len(w.regions["us"]) < replicas {
-		w.replica("us")
+		w.addReplica("us")
 	}
 	us := w.regions["us"]
-	w.apart("eu", "us", line)
-	before, term, began := w.carried("eu", "us"), leader.status().Term, time.Now()
+	w.setLink("eu", "us", line)
+	before, term, began := w.bytesSent("eu", "us"), leader.status().Term, time.Now()
 	for _, p := range us {
 		p.start()
 	}
@@ -91,15 +92,15 @@ func crossBacklog(t *testing.T, asLog, fresh bool, replicas int) {
 			}
 		}
 	})
-	w.awaitApplied(patience+3*time.Duration(bytes/line.rate)*time.Second, us...)
+	w.awaitApplied(waitTimeout+3*time.Duration(bytes/line.rate)*time.Second, us...)
 	took := time.Since(began)
 	stop()
-	w.awaitAgreement(w.up()...)
-	copies, share := float64(w.carried("eu", "us")-before)/float64(bytes), float64(bytes)/took.Seconds()/float64(line.rate)
+	w.awaitAgreement(w.runningNodes()...)
+	copies, share := float64(w.bytesSent("eu", "us")-before)/float64(bytes), float64(bytes)/took.Seconds()/float64(line.rate)
 	slices.Sort(latencies)
 	t.Logf("%d MiB applied by all %.1f s after their start: %.0f%% of the rate, %.3f copies; the leader served %.0f MiB of segments, "+
 		"and writes at p99 %v", *backlogMiB, took.Seconds(), 100*share, copies,
-		leader.scribe.metric("scribe_node_snapshot_served_bytes_total")/(1<<20), latencies[len(latencies)*99/100])
+		leader.process.metric("scribe_node_snapshot_served_bytes_total")/(1<<20), latencies[len(latencies)*99/100])
 	if copies > 1.05 || share < 0.8 {
 		t.Error("want 1.05 copies at most, and 80% of the rate at least")
 	}
@@ -107,24 +108,25 @@ func crossBacklog(t *testing.T, asLog, fresh bool, replicas int) {
 		t.Errorf("the term went from %d to %d", term, now)
 	}
 	for _, p := range us {
-		if installed := p.scribe.metric("scribe_node_snapshots_installed_total"); (installed == 0) != asLog {
+		if installed := p.process.metric("scribe_node_snapshots_installed_total"); (installed == 0) != asLog {
 			t.Errorf("node %d has installed %v snapshots", p.id, installed)
 		}
 	}
 }
 
-// TestRegionsLag measures from the acknowledgement of a write to its event in a watch at each replica, which follows its apply.
+// TestRegionsLag measures the time from a write's acknowledgement to its watch event, which follows
+// the apply, at each replica.
 func TestRegionsLag(t *testing.T) {
 	const watchedEach, writers = 10, 64
 	trips := map[string]time.Duration{"us": 80 * time.Millisecond, "ap": 150 * time.Millisecond}
-	w := formWorld(t, nil, site{"eu", 3}, site{"us", 2}, site{"ap", 2})
-	w.around("ap", ocean(trips["ap"]))
-	w.apart("eu", "us", ocean(trips["us"]))
+	w := formMultiRegion(t, nil, site{"eu", 3}, site{"us", 2}, site{"ap", 2})
+	w.setLinksOf("ap", wanLink(trips["ap"]))
+	w.setLink("eu", "us", wanLink(trips["us"]))
 	leader, total := w.leader(w.regions["eu"]...), *lagRate**lagSeconds
 	acked, seen := make([]time.Time, total/watchedEach), map[*peer][]time.Time{}
 	var watchers, load sync.WaitGroup
 	for name := range trips {
-		w.relayOf(w.regions[name]...)
+		w.awaitRelay(w.regions[name]...)
 		for _, p := range w.regions[name] {
 			times := make([]time.Time, len(acked))
 			seen[p] = times
@@ -165,7 +167,7 @@ func TestRegionsLag(t *testing.T) {
 			}
 			slices.Sort(lags)
 			p99 := lags[len(lags)*99/100]
-			t.Logf("node %d, %v away, relay %v: lag p50 %v, p99 %v, max %v", p.id, trip, p.scribe.metric("scribe_node_relay"), lags[len(lags)/2],
+			t.Logf("node %d, %v away, relay %v: lag p50 %v, p99 %v, max %v", p.id, trip, p.process.metric("scribe_node_relay"), lags[len(lags)/2],
 				p99, lags[len(lags)-1])
 			if p99 >= trip+100*time.Millisecond {
 				t.Errorf("node %d: p99 is not below the round trip plus 100 ms", p.id)
@@ -174,10 +176,11 @@ func TestRegionsLag(t *testing.T) {
 	}
 }
 
-// watchArrivals opens a watch, and returns the function that notes when the keys lag0/0, lag0/1, … show in it.
+// watchArrivals opens a watch and returns a function that records when the keys lag0/0, lag0/1, …
+// appear in it.
 func watchArrivals(t *testing.T, p *peer, times []time.Time) func() {
 	body, conn := p.openWatch("prefix=lag0/")
-	_ = conn.SetDeadline(time.Now().Add(patience + time.Duration(*lagSeconds)*time.Second))
+	_ = conn.SetDeadline(time.Now().Add(waitTimeout + time.Duration(*lagSeconds)*time.Second))
 	return func() {
 		defer conn.Close()
 		left := len(times)

@@ -12,11 +12,12 @@ import (
 	"testing"
 )
 
-// TestDamagedFollower damages the files of one node in every way that its peers can make good. What is read through it is
-// right or an error throughout, never wrong and never absent, and it repairs itself without a word from an operator.
-func TestDamagedFollower(t *testing.T) {
-	// Without a cache of blocks every read reads the file.
-	c := formCluster(t, clusterOptions{env: append(small(), "SCRIBE_STORAGE_BLOCK_CACHE_BYTES=0")})
+// TestCorruptFollower corrupts one node's files in every way that its peers can repair. Reads
+// through it must return the right value or an error, never a wrong value or 404, and the node must
+// repair itself automatically.
+func TestCorruptFollower(t *testing.T) {
+	// Without a block cache, every read goes to the file.
+	c := formCluster(t, clusterOptions{env: append(smallFiles(), "SCRIBE_STORAGE_BLOCK_CACHE_BYTES=0")})
 	values := make(map[string]string)
 	for i := range 20 {
 		key := fmt.Sprintf("k%02d", i)
@@ -33,22 +34,22 @@ func TestDamagedFollower(t *testing.T) {
 	}{
 		{"bits flipped in a segment", func() {
 			victim.stop()
-			name := files(t, victim.dir, "segments/*")[0]
+			name := globFiles(t, victim.dir, "segments/*")[0]
 			for range 20 {
-				flip(t, name, rnd.Int64N(fileSize(name)))
+				flipBit(t, name, rnd.Int64N(fileSize(name)))
 			}
 			victim.start()
 		}},
 		{"a segment cut short", func() {
 			victim.stop()
-			if err := os.Truncate(files(t, victim.dir, "segments/*")[0], 1000); err != nil {
+			if err := os.Truncate(globFiles(t, victim.dir, "segments/*")[0], 1000); err != nil {
 				t.Fatal(err)
 			}
 			victim.start()
 		}},
 		{"all segments gone", func() {
 			victim.kill()
-			for _, name := range files(t, victim.dir, "segments/*") {
+			for _, name := range globFiles(t, victim.dir, "segments/*") {
 				if err := os.Remove(name); err != nil {
 					t.Fatal(err)
 				}
@@ -57,13 +58,13 @@ func TestDamagedFollower(t *testing.T) {
 		}},
 		{"the manifest damaged", func() {
 			victim.kill()
-			name := files(t, victim.dir, "MANIFEST")[0]
-			flip(t, name, fileSize(name)/2)
+			name := globFiles(t, victim.dir, "MANIFEST")[0]
+			flipBit(t, name, fileSize(name)/2)
 			victim.start()
 		}},
 		{"every segment damaged while the node runs", func() {
-			for _, name := range files(t, victim.dir, "segments/*") {
-				poke(t, name, rnd)
+			for _, name := range globFiles(t, victim.dir, "segments/*") {
+				corruptInPlace(t, name, rnd)
 			}
 		}},
 	} {
@@ -72,13 +73,13 @@ func TestDamagedFollower(t *testing.T) {
 		c.readThrough(victim, values)
 		c.awaitReady(victim)
 		c.awaitAgreement(c.nodes...)
-		c.sameSegments(victim, c.except(victim)[0])
+		c.awaitSameSegments(victim, c.except(victim)[0])
 	}
 	c.replayAll(c.nodes...)
 }
 
-// poke changes bits of a file that a process has open, within the file as it is.
-func poke(t *testing.T, name string, rnd *rand.Rand) {
+// corruptInPlace flips bits in a file that a process has open.
+func corruptInPlace(t *testing.T, name string, rnd *rand.Rand) {
 	t.Helper()
 	f, err := os.OpenFile(name, os.O_RDWR, 0)
 	if err != nil {
@@ -99,11 +100,11 @@ func poke(t *testing.T, name string, rnd *rand.Rand) {
 	}
 }
 
-// readThrough reads every key through a node, in every way, until all of it is read rightly. A read may fail on the way,
-// with 500 corrupt or 503, or because nobody listens; it is never wrong and never 404.
+// readThrough reads every key through a node by every route until all reads succeed. A read may
+// fail meanwhile with 500 corrupt, 503 or a connection error, but never with a wrong value or 404.
 func (c *cluster) readThrough(p *peer, values map[string]string) {
 	c.t.Helper()
-	client := clientOf(c.t)
+	client := newHTTPClient(c.t)
 	var mu sync.Mutex
 	failed := make(map[string]int)
 	var reading sync.WaitGroup
@@ -112,7 +113,7 @@ func (c *cluster) readThrough(p *peer, values map[string]string) {
 			"/verify/" + key, "/v1/entries"} {
 			reading.Go(func() {
 				eventually(c.t, func() string {
-					a, _, err := p.attempt(client, patience, "GET", path, nil)
+					a, _, err := p.attempt(client, waitTimeout, "GET", path, nil)
 					switch {
 					case err != nil:
 					case a.status == 200 && (!strings.HasPrefix(path, "/v1/kv/") || string(a.body) == value):
@@ -139,12 +140,12 @@ func (c *cluster) readThrough(p *peer, values map[string]string) {
 	}
 }
 
-// sameSegments waits until a node has the same segment files as another, byte for byte.
-func (c *cluster) sameSegments(p, other *peer) {
+// awaitSameSegments waits until a node has byte-identical copies of another node's segment files.
+func (c *cluster) awaitSameSegments(p, other *peer) {
 	c.t.Helper()
-	want := digests(c.t, other.dir)
+	want := segmentDigests(c.t, other.dir)
 	eventually(c.t, func() string {
-		got := digests(c.t, p.dir)
+		got := segmentDigests(c.t, p.dir)
 		for name, sum := range want {
 			if got[name] != sum {
 				return fmt.Sprintf("node %d has %s as %.8s, node %d as %.8s", p.id, name, got[name], other.id, sum)
@@ -154,7 +155,7 @@ func (c *cluster) sameSegments(p, other *peer) {
 	})
 }
 
-func digests(t testing.TB, dir string) map[string]string {
+func segmentDigests(t testing.TB, dir string) map[string]string {
 	out := make(map[string]string)
 	names, err := filepath.Glob(filepath.Join(dir, "segments/*"))
 	if err != nil {

@@ -9,16 +9,17 @@ import (
 	"github.com/scribe-ledger/scribe/internal/storage/s3test"
 )
 
-// TestRestore: an empty directory and the bucket make the ledger that was published, with its segments left in the bucket or
-// fetched before anything is served. The ledger goes on from there, and never contradicts what was published.
+// TestRestore restores the published ledger from a bucket into an empty directory, either leaving
+// the segments in the bucket or fetching them before serving. The ledger must accept new writes and
+// stay consistent with what was published.
 func TestRestore(t *testing.T) {
 	store := s3test.Start(t)
-	s := start(t, options{env: onStore(store, "SCRIBE_TIER_S3_PREFIX=p")})
+	s := start(t, options{env: s3Env(store, "SCRIBE_TIER_S3_PREFIX=p")})
 	values := s.fill("one")
-	var round tierAnswer
-	s.do("POST", "/v1/admin/tier", nil).want(200).decode(&round)
-	eventually(t, func() string { // the archive is published behind the uploads
-		s.do("POST", "/v1/admin/tier", nil).want(200).decode(&round)
+	var round tierResponse
+	s.do("POST", "/v1/admin/tier", nil).wantStatus(200).decode(&round)
+	eventually(t, func() string { // publication follows the uploads
+		s.do("POST", "/v1/admin/tier", nil).wantStatus(200).decode(&round)
 		if round.Published < 121 {
 			return fmt.Sprintf("%d entries are published", round.Published)
 		}
@@ -30,7 +31,7 @@ func TestRestore(t *testing.T) {
 
 	for _, fetch := range []bool{false, true} {
 		url := "s3://" + store.Bucket + "/p"
-		o := options{dir: filepath.Join(t.TempDir(), "data"), env: onStore(store, "SCRIBE_TIER_S3_BUCKET="), args: []string{"--restore-from", url}}
+		o := options{dir: filepath.Join(t.TempDir(), "data"), env: s3Env(store, "SCRIBE_TIER_S3_BUCKET="), args: []string{"--restore-from", url}}
 		if fetch {
 			o.args = append(o.args, "--restore-fetch")
 		}
@@ -38,30 +39,31 @@ func TestRestore(t *testing.T) {
 		if local := len(r.segmentFiles()) > 0; local != fetch {
 			t.Errorf("fetch %v: segment files %v", fetch, r.segmentFiles())
 		}
-		r.readsBack(values)
+		r.checkValues(values)
 		after := r.replay()
 		if len(after) < len(before) {
 			t.Fatalf("%d entries, of %d that were published", len(after), len(before))
 		}
 		for i := range before {
 			if before[i].LeafHash != after[i].LeafHash {
-				t.Fatalf("entry %d is another one than published", i)
+				t.Fatalf("entry %d differs from the published one", i)
 			}
 		}
 		if line := r.awaitLine("the ledger is restored from its archive"); !strings.Contains(line, fmt.Sprint(len(before))) {
-			t.Errorf("it does not say how far: %s", line)
+			t.Errorf("the log line lacks the number of entries: %s", line)
 		}
-		r.kill() // and the flag does nothing to a ledger that is there
+		r.kill() // the flag has no effect on an existing ledger
 		r = start(t, o)
-		r.readsBack(values)
+		r.checkValues(values)
 		r.put("late", fmt.Sprint(fetch))
-		r.get("/v1/kv/late").want(200).wantBody(fmt.Sprint(fetch))
+		r.get("/v1/kv/late").wantStatus(200).wantBody(fmt.Sprint(fetch))
 		r.stop()
 	}
 }
 
-// TestRestoreRefused: what cannot be restored is said in one line, and nothing is left behind that a second try would trip on.
-func TestRestoreRefused(t *testing.T) {
+// TestRestoreErrors checks that a failed restore is reported in one line and leaves nothing behind
+// that would block another start.
+func TestRestoreErrors(t *testing.T) {
 	store := s3test.Start(t)
 	dir := filepath.Join(t.TempDir(), "data")
 	refused := func(env []string, url string, says ...string) {
@@ -73,15 +75,15 @@ func TestRestoreRefused(t *testing.T) {
 		lines := strings.Split(strings.TrimSpace(s.log.String()), "\n")
 		for _, text := range append(says, "scribe-node: cannot restore from "+url) {
 			if last := lines[len(lines)-1]; !strings.Contains(last, text) {
-				t.Errorf("the line does not say %q: %s", text, last)
+				t.Errorf("the last line does not contain %q: %s", text, last)
 			}
 		}
 	}
 	empty := "s3://" + store.Bucket + "/nothing/here"
-	refused(onStore(store, "SCRIBE_TIER_S3_BUCKET="), empty, "nothing is published there")
-	refused(onStore(store, "SCRIBE_TIER_S3_BUCKET="), "s3://nowhere/p", "no such bucket", "tier.s3.bucket")
-	refused(onStore(store, "SCRIBE_TIER_S3_BUCKET=", "SCRIBE_TIER_S3_SECRET_ACCESS_KEY=hunter2"), empty, "credentials")
-	s := start(t, options{dir: dir, env: small()}) // as if nothing had happened
+	refused(s3Env(store, "SCRIBE_TIER_S3_BUCKET="), empty, "nothing is published there")
+	refused(s3Env(store, "SCRIBE_TIER_S3_BUCKET="), "s3://nowhere/p", "no such bucket", "tier.s3.bucket")
+	refused(s3Env(store, "SCRIBE_TIER_S3_BUCKET=", "SCRIBE_TIER_S3_SECRET_ACCESS_KEY=hunter2"), empty, "credentials")
+	s := start(t, options{dir: dir, env: smallFiles()}) // the directory is still usable
 	s.put("k", "v")
 	s.stop()
 }

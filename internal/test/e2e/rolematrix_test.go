@@ -8,10 +8,12 @@ import (
 	"testing"
 )
 
-// roleMatrix is what each key gets from a protected ledger: a request, the status for each column, and the body that is sent or, of a GET,
-// a text that every 200 has in it. A column is the role of a key; one with a slash is for orders/ alone. A GET is a HEAD too, and another
-// method on these paths is 405, or 401 without a key. Of orders/1 and other/1 there is a value, of orders/0, other/0 and nobody there is
-// nothing. PAGE is where a reader of the whole ledger goes on behind the first key of a range.
+// roleMatrix lists the status that each access key gets from a protected ledger. A row has a
+// request, one status per column, and then the request body or, for a GET, text that every 200
+// response must contain. A column is a role; a trailing slash restricts the key to orders/. Each
+// GET is also sent as HEAD, and any other method on these paths must get 405, or 401 without a key.
+// orders/1 and other/1 exist; orders/0, other/0 and the access key "nobody" do not. PAGE is an
+// unrestricted reader's cursor after the first key of a range.
 const roleMatrix = `
                                      none revoked  reader reader/  writer writer/  auditor auditor/  operator admin
 GET    /v1/kv/orders/1               401  401      200    200      200    200      403     403       403      200 value of
@@ -102,12 +104,12 @@ type roleRow struct {
 	status             map[string]string // by column
 }
 
-// roleRows reads the matrix, and adds what it says of other methods.
+// roleRows parses the matrix and adds the implied rows for other methods.
 func roleRows() (columns []string, rows []roleRow) {
 	lines := strings.Split(strings.ReplaceAll(strings.TrimSpace(roleMatrix), "\n\n", "\n"), "\n")
 	columns = strings.Fields(lines[0])
 	has := map[string]bool{}
-	var refused map[string]string // a method that a path does not have
+	var refused map[string]string // statuses for an unsupported method
 	for _, line := range lines[1:] {
 		fields := strings.Fields(line)
 		r := roleRow{method: fields[0], path: fields[1], body: strings.Join(fields[2+len(columns):], " "), status: map[string]string{}}
@@ -124,14 +126,15 @@ func roleRows() (columns []string, rows []roleRow) {
 	for _, r := range slices.Clone(rows) {
 		routed := true
 		if r.method == "GET" {
-			routed = r.status["operator"] != "404" // the role sees no keys, so that it is the route that is not there
+			// an operator cannot see keys, so 404 means an unknown route
+			routed = r.status["operator"] != "404"
 			head := r
 			head.method, head.body = "HEAD", ""
 			rows = append(rows, head)
 		}
 		path, _, _ := strings.Cut(r.path, "?")
 		if !routed || strings.HasPrefix(path, "/v1/kv/") || strings.Contains(path, "%2F") {
-			continue // the methods of values have rows of their own
+			continue // value routes list their methods explicitly
 		}
 		for _, method := range []string{"GET", "PUT", "POST", "DELETE", "PATCH"} {
 			if !has[method+path] {
@@ -143,11 +146,11 @@ func roleRows() (columns []string, rows []roleRow) {
 	return columns, rows
 }
 
-// TestRoleMatrix asks the leader and a follower for everything, with every kind of key.
+// TestRoleMatrix sends every request with every kind of access key to the leader and to a follower.
 func TestRoleMatrix(t *testing.T) {
 	c := formCluster(t, clusterOptions{})
 	leader := c.leader()
-	k := protect(t, peersOf(append([]*peer{leader}, c.except(leader)...))...)
+	k := protect(t, processesOf(append([]*peer{leader}, c.except(leader)...))...)
 	for _, key := range []string{"orders", "orders/1", "orders0", "other/1"} {
 		leader.put(key, "value of "+key)
 	}
@@ -162,34 +165,34 @@ func TestRoleMatrix(t *testing.T) {
 		}
 		secrets[name] = k.add(strings.ReplaceAll(name, "/", "-orders"), args...)
 	}
-	k.must("key", "revoke", "revoked")
+	k.mustRun("key", "revoke", "revoked")
 	for _, p := range []*peer{leader, c.except(leader)[0]} {
-		holders := map[string]*scribe{}
+		holders := map[string]*process{}
 		for name, secret := range secrets {
-			s := &scribe{t: t, addr: p.addr, member: true}
+			s := &process{t: t, addr: p.addr, member: true}
 			if secret != "" {
 				s.key.Store(&secret)
 			}
 			holders[name] = s
 			want := map[bool]int{true: 401, false: 200}[name == "none" || name == "revoked"]
 			eventually(t, func() string {
-				if got := with(p.scribe, secret, "GET", "/", ""); got != want {
-					return fmt.Sprintf("node %d answers the key %s with %d", p.id, name, got)
+				if got := statusWithKey(p.process, secret, "GET", "/", ""); got != want {
+					return fmt.Sprintf("node %d, key %s: status %d", p.id, name, got)
 				}
 				return ""
 			})
 		}
 		for _, r := range rows {
 			for _, name := range columns {
-				a := r.ask(holders[name], strings.ReplaceAll(r.path, "PAGE", page))
+				a := r.send(holders[name], strings.ReplaceAll(r.path, "PAGE", page))
 				if got := fmt.Sprint(a.status); got != r.status[name] {
 					t.Errorf("node %d, %s with the key %s: %s, want %s: %.200s", p.id, a.what, name, got, r.status[name], a.body)
 				}
 				if a.status == 200 && r.method == "GET" && !strings.Contains(string(a.body), r.body) {
 					t.Errorf("node %d, %s with the key %s: no %s in %.300s", p.id, a.what, name, r.body, a.body)
 				}
-				if told := k.tells(name, a); told != "" {
-					t.Errorf("node %d, %s with the key %s tells %s: %.300s", p.id, a.what, name, told, a.body)
+				if told := k.findLeak(name, a); told != "" {
+					t.Errorf("node %d, %s with the key %s leaks %s: %.300s", p.id, a.what, name, told, a.body)
 				}
 				if a.status == 200 && r.method == "DELETE" {
 					leader.put(strings.TrimPrefix(r.path, "/v1/kv/"), "value of the next one")
@@ -198,15 +201,15 @@ func TestRoleMatrix(t *testing.T) {
 				if twin == r.path || a.status != 401 && a.status != 403 {
 					continue
 				}
-				if b := r.ask(holders[name], twin); b.timeless() != a.timeless() {
-					t.Errorf("node %d, the key %s can tell what exists:\n%s: %s\n%s: %s", p.id, name, a.what, a.timeless(), b.what, b.timeless())
+				if b := r.send(holders[name], twin); b.withoutDate() != a.withoutDate() {
+					t.Errorf("node %d, the key %s can probe for existence:\n%s: %s\n%s: %s", p.id, name, a.what, a.withoutDate(), b.what, b.withoutDate())
 				}
 			}
 		}
 	}
 	writers := map[string]string{"": "scribe/audit/keys/alice", "alice": "", "admin": "", "writer": "", "writer-orders": "orders/",
 		"operator": "scribe/audit/members/"}
-	for _, e := range leader.replay() { // what was refused has left nothing behind
+	for _, e := range leader.replay() { // rejected requests wrote nothing
 		own, writes := writers[e.Principal]
 		if e.Op != "segment" && !(writes && strings.HasPrefix(e.key(t), own)) {
 			t.Errorf("%q has written %s", e.Principal, e.key(t))
@@ -214,7 +217,7 @@ func TestRoleMatrix(t *testing.T) {
 	}
 }
 
-func (r *roleRow) ask(s *scribe, path string) *answer {
+func (r *roleRow) send(s *process, path string) *response {
 	s.t.Helper()
 	headers := []string{"X-Request-Id", "matrix", "Content-Type", "application/json"}
 	if strings.HasSuffix(path, "ndjson") {
@@ -226,15 +229,15 @@ func (r *roleRow) ask(s *scribe, path string) *answer {
 	return s.do(r.method, path, []byte(r.body), headers...)
 }
 
-// timeless is an answer without its date.
-func (a *answer) timeless() string {
+// withoutDate formats a response without its Date header.
+func (a *response) withoutDate() string {
 	header := maps.Clone(a.header)
 	header.Del("Date")
 	return fmt.Sprint(a.status, header, string(a.body))
 }
 
-// tells returns what an answer shows that the holder of a key may not know.
-func (k *keyring) tells(name string, a *answer) string {
+// findLeak describes anything in a response that the holder of the named key must not see.
+func (k *keyring) findLeak(name string, a *response) string {
 	text := fmt.Sprint(a.header) + string(a.body)
 	shows := func(parts ...string) bool {
 		return slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(text, part) })
@@ -246,13 +249,13 @@ func (k *keyring) tells(name string, a *answer) string {
 	case shows(k.secrets...):
 		return "a secret"
 	case outside && shows("other/", "orders0", "min_key", "audit/keys"):
-		return "keys of others"
+		return "keys outside its prefix"
 	case outside && !own && shows("orders/"):
 		return "keys"
 	case (outside && !own || role == "auditor") && shows("value of"):
 		return "values"
 	case public && role != "operator" && role != "admin" && strings.Count(string(a.body), `":`) > 4:
-		return "how the node is"
+		return "health details"
 	}
 	return ""
 }

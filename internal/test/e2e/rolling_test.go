@@ -5,13 +5,13 @@ import (
 	"time"
 )
 
-// TestRollingRestart restarts every node in turn by SIGTERM, under load at all of them. Every write succeeds when it is
-// sent again with its idempotency key, and at no step writes stand still for long.
+// TestRollingRestart restarts each node in turn with SIGTERM, with writers on all nodes. Every
+// write must succeed when retried with its idempotency key, and writes must never stall for long.
 func TestRollingRestart(t *testing.T) {
 	const longest = 300 * time.Millisecond
 	c := formCluster(t, clusterOptions{})
 	f := c.startTraffic("rolling", 9, 500, c.nodes...)
-	// The leader last: a node that was restarted has to lead then, or one that was not twice.
+	// Restart the leader last, so that leadership must pass to a restarted node.
 	leader := c.leader()
 	order := append(c.except(leader), leader)
 	for _, p := range order {
@@ -24,15 +24,15 @@ func TestRollingRestart(t *testing.T) {
 		c.awaitReady(p)
 		ready := time.Now()
 		end := f.awaitAck(ready).done
-		gap, at := f.gap(began, end)
-		t.Logf("node %d, %s: stopped in %v, ready %v later; writes stood still for %v at most, %v into it", p.id, role,
+		gap, at := f.longestGap(began, end)
+		t.Logf("node %d, %s: stopped in %v, ready %v later; longest write stall %v, starting at %v", p.id, role,
 			stopped.Sub(began).Round(time.Millisecond), ready.Sub(stopped).Round(time.Millisecond), gap.Round(time.Millisecond),
 			at.Round(time.Millisecond))
-		within(t, "longest time without an acknowledged write", gap, longest)
-		within(t, "stop", stopped.Sub(began), 10*time.Second)
+		wantWithin(t, "longest time without an acknowledged write", gap, longest)
+		wantWithin(t, "stop", stopped.Sub(began), 10*time.Second)
 	}
 	f.end()
-	acks := f.since(time.Time{})
+	acks := f.acksSince(time.Time{})
 	attempts := 0
 	for _, a := range acks {
 		attempts += a.attempts

@@ -11,20 +11,20 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 )
 
-// visitor is a client with a line of its own to each node of a world.
-type visitor struct {
+// A remoteClient has its own simulated link to each node of a multi-region cluster.
+type remoteClient struct {
 	*client.Client
-	w         *world
-	place     *peer // the end of its lines; no node
+	w         *multiRegion
+	location  *peer // the client's end of the links; not a real node
 	endpoints []string
 	transport http.Transport
-	served    atomic.Value // the region that has last served a key
+	served    atomic.Value // the region that served the last key
 }
 
-func (w *world) visitor(o client.Options) *visitor {
-	v := &visitor{w: w, place: &peer{id: 1000}}
+func (w *multiRegion) newRemoteClient(o client.Options) *remoteClient {
+	v := &remoteClient{w: w, location: &peer{id: 1000}}
 	for _, p := range w.nodes {
-		v.endpoints = append(v.endpoints, "http://"+w.links.beside(v.place, p))
+		v.endpoints = append(v.endpoints, "http://"+w.links.proxyHTTP(v.location, p))
 	}
 	o.HTTPClient = &http.Client{Transport: v}
 	var err error
@@ -35,7 +35,7 @@ func (w *world) visitor(o client.Options) *visitor {
 	return v
 }
 
-func (v *visitor) RoundTrip(r *http.Request) (*http.Response, error) {
+func (v *remoteClient) RoundTrip(r *http.Request) (*http.Response, error) {
 	resp, err := v.transport.RoundTrip(r)
 	if err == nil && resp.StatusCode/100 == 2 && strings.HasPrefix(r.URL.Path, "/v1/kv/") {
 		v.served.Store(resp.Header.Get("X-Scribe-Region"))
@@ -43,25 +43,25 @@ func (v *visitor) RoundTrip(r *http.Request) (*http.Response, error) {
 	return resp, err
 }
 
-func (v *visitor) line(region string, line condition) {
-	v.w.links.between([]*peer{v.place}, v.w.regions[region], line)
+func (v *remoteClient) setLink(region string, line condition) {
+	v.w.links.setBetween([]*peer{v.location}, v.w.regions[region], line)
 }
 
-func (v *visitor) write() error {
+func (v *remoteClient) write() error {
 	_, err := v.Put(v.w.t.Context(), "visit", []byte("v"), client.PutOptions{})
 	return err
 }
 
-// reads returns a stale read with that bound.
-func (v *visitor) reads(bound time.Duration) func() error {
+// staleRead returns a function that performs a stale read with the given bound.
+func (v *remoteClient) staleRead(bound time.Duration) func() error {
 	return func() error {
 		_, err := v.Get(v.w.t.Context(), "visit", client.GetOptions{Consistency: client.Consistency{Stale: true, MaxStaleness: bound}})
 		return err
 	}
 }
 
-// reaches repeats a request until a region serves it, and returns how long that took.
-func (v *visitor) reaches(region string, request func() error) time.Duration {
+// awaitServedBy repeats a request until region serves it, and returns the elapsed time.
+func (v *remoteClient) awaitServedBy(region string, request func() error) time.Duration {
 	v.w.t.Helper()
 	began := time.Now()
 	eventually(v.w.t, func() string {
@@ -75,33 +75,33 @@ func (v *visitor) reaches(region string, request func() error) time.Duration {
 
 func TestRouting(t *testing.T) {
 	t.Parallel()
-	w := formWorld(t, nil, site{"eu", 1}, site{"us", 1})
+	w := formMultiRegion(t, nil, site{"eu", 1}, site{"us", 1})
 	eu, us := w.regions["eu"][0], w.regions["us"][0]
-	protect(t, peersOf(w.nodes)...)
+	protect(t, processesOf(w.nodes)...)
 	w.awaitAgreement(w.nodes...)
-	w.around("us", ocean(80*time.Millisecond))
+	w.setLinksOf("us", wanLink(80*time.Millisecond))
 
-	// Plain HTTP. The leader answers its own write before the replica can have it.
+	// Use plain HTTP. The leader acknowledges its own write before the replica can have it.
 	us.put("visit", "through us")
-	if got := string(eu.get("/v1/kv/visit").want(200).body); got != "through us" {
+	if got := string(eu.get("/v1/kv/visit").wantStatus(200).body); got != "through us" {
 		t.Errorf("the leader has %q", got)
 	}
 	eu.put("visit", "through eu")
-	if got := string(us.get("/v1/kv/visit").want(200).body); got != "through eu" {
+	if got := string(us.get("/v1/kv/visit").wantStatus(200).body); got != "through eu" {
 		t.Errorf("a linearizable read at the replica gives %q", got)
 	}
 
-	v := w.visitor(client.Options{Key: *eu.key.Load()})
-	v.line("eu", ocean(80*time.Millisecond))
-	v.reaches("us", v.reads(0))
-	v.reaches("eu", v.write)
-	v.line("us", condition{stalled: true})
-	v.reaches("eu", v.reads(0))
-	v.line("us", condition{})
-	v.reaches("us", v.reads(time.Minute))
+	v := w.newRemoteClient(client.Options{Key: *eu.key.Load()})
+	v.setLink("eu", wanLink(80*time.Millisecond))
+	v.awaitServedBy("us", v.staleRead(0))
+	v.awaitServedBy("eu", v.write)
+	v.setLink("us", condition{stalled: true})
+	v.awaitServedBy("eu", v.staleRead(0))
+	v.setLink("us", condition{})
+	v.awaitServedBy("us", v.staleRead(time.Minute))
 
 	w.awaitAgreement(w.nodes...)
-	w.around("us", condition{stalled: true})
+	w.setLinksOf("us", condition{stalled: true})
 	eu.put("visit", "only in eu")
 	env := []string{"SCRIBE_ENDPOINT=" + strings.Join(v.endpoints, ","), "SCRIBE_KEY=" + *eu.key.Load()}
 	for _, c := range []struct{ variable, flag, want string }{{"", "", "v"}, {"ap,eu", "", "only in eu"}, {"eu", "us", "v"}} {
@@ -113,5 +113,5 @@ func TestRouting(t *testing.T) {
 			return ""
 		})
 	}
-	v.reaches("eu", v.reads(time.Second))
+	v.awaitServedBy("eu", v.staleRead(time.Second))
 }

@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// rudeness is a request that no node serves. Its body goes on for ever, where it has one.
-type rudeness struct {
+// A rudeRequest is a request that a node must reject. Its body, if any, repeats forever.
+type rudeRequest struct {
 	name, head, body string
 	status           int
 }
@@ -19,15 +19,15 @@ type rudeness struct {
 const rudePut = "PUT /v1/kv/rude HTTP/1.1\r\nHost: x\r\n"
 
 var (
-	slowBody   = rudeness{"a slow body", rudePut + "Content-Length: 1000\r\n\r\nx", "", 408}
-	rudenesses = []rudeness{
+	slowBody     = rudeRequest{"a slow body", rudePut + "Content-Length: 1000\r\n\r\nx", "", 408}
+	rudeRequests = []rudeRequest{
 		{"1 MiB of headers", rudePut + "X-Long: " + strings.Repeat("x", 1<<20) + "\r\n\r\n", "", 431},
 		{"an endless body", rudePut + "Transfer-Encoding: chunked\r\n\r\n", "10000\r\n" + strings.Repeat("x", 0x10000) + "\r\n", 413},
 		{"two lengths", rudePut + "Content-Length: 1\r\nContent-Length: 2\r\n\r\nxx", "", 400},
 	}
 )
 
-func (r *rudeness) send(s *scribe) {
+func (r *rudeRequest) send(s *process) {
 	conn := s.dial()
 	var sending sync.WaitGroup
 	defer sending.Wait()
@@ -38,17 +38,18 @@ func (r *rudeness) send(s *scribe) {
 		}
 	})
 	if line, err := bufio.NewReader(conn).ReadString('\n'); !strings.HasPrefix(line, fmt.Sprint("HTTP/1.1 ", r.status)) {
-		s.t.Errorf("%s is answered with %q, %v; want %d", r.name, line, err, r.status)
+		s.t.Errorf("%s: got %q, %v; want %d", r.name, line, err, r.status)
 	}
 }
 
-// beRude opens 500 slow connections, and sends each other rudeness once a second. It returns what waits for the end of that.
-func (s *scribe) beRude() (wait func()) {
+// startRudeClients opens 500 slow connections and sends each of rudeRequests once per second. It
+// returns a function that waits for them to finish.
+func (s *process) startRudeClients() (wait func()) {
 	var rude sync.WaitGroup
 	for range 500 {
 		rude.Go(func() { slowBody.send(s) })
 	}
-	for _, r := range rudenesses {
+	for _, r := range rudeRequests {
 		rude.Go(func() {
 			for range 3 {
 				second := time.After(time.Second)
@@ -60,13 +61,14 @@ func (s *scribe) beRude() (wait func()) {
 	return rude.Wait
 }
 
-// BenchmarkRudeClients is what they cost 1,000 writes a second and the node's memory. That is held against a second node on the same
-// processors, which gets the same writes and nothing else, while the first one has the rude clients.
+// BenchmarkRudeClients measures the effect of abusive clients on 1,000 writes per second and on the
+// node's memory. The baseline is a second node on the same processors, which receives only the
+// writes while the first is under attack.
 func BenchmarkRudeClients(b *testing.B) {
 	s, calm := start(b, options{env: []string{"SCRIBE_HTTP_BODY_TIMEOUT=3s"}}), start(b, options{})
-	b.Run("neighbour", func(b *testing.B) { compareTurns(b, calm, 1000, s.beRude) })
+	b.Run("neighbour", func(b *testing.B) { compareTurns(b, calm, 1000, s.startRudeClients) })
 	b.Run("same", func(b *testing.B) {
-		compareTurns(b, s, 1000, s.beRude)
+		compareTurns(b, s, 1000, s.startRudeClients)
 		b.ReportMetric(float64(s.rss("VmHWM")-calm.rss("VmHWM"))/(1<<20), "MiB-more")
 	})
 }

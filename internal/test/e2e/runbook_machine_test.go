@@ -11,11 +11,12 @@ import (
 	"testing"
 )
 
-// The drills of "docs/runbook.md" that need root, or a program of their own: make runbook.
+// The drills in this file cover the parts of "docs/runbook.md" that need root or a special build.
+// Run them with make runbook.
 
 func TestRunbookFullDisk(t *testing.T) {
 	disk := mountSmallDisk(t, "64m")
-	c := newCluster(t, clusterOptions{env: append(onFolder(t), "SCRIBE_STORAGE_DISK_RESERVE_BYTES=20MiB", "SCRIBE_STORAGE_KEEP_LOG_BYTES=0")})
+	c := newCluster(t, clusterOptions{env: append(sharedDirStore(t), "SCRIBE_STORAGE_DISK_RESERVE_BYTES=20MiB", "SCRIBE_STORAGE_KEEP_LOG_BYTES=0")})
 	full := c.nodes[0]
 	full.dir = disk.outside("data")
 	c.startAll()
@@ -24,13 +25,14 @@ func TestRunbookFullDisk(t *testing.T) {
 		full.put(fmt.Sprint("k", i), string(noise(512<<10, fmt.Sprint(i))))
 	}
 	full.seal()
-	disk.take(t, 34<<20) // with 12 MiB of segments, less than the reserve is left
+	disk.consume(t, 34<<20) // with 12 MiB of segments, less than the reserve is left
 	c.runbook("full-disk", "A full disk", 0, full).run()
 	full.put("after", "x")
-	full.get("/v1/kv/k0").want(200)
+	full.get("/v1/kv/k0").wantStatus(200)
 }
 
-// buildWithWrongClock builds a scribe-node whose clock is an hour ahead while a file exists. Go reads the clock past libfaketime.
+// buildWithWrongClock builds a scribe-node whose clock is an hour ahead while a file exists.
+// libfaketime has no effect on Go binaries.
 func buildWithWrongClock(t *testing.T) (programs, file string) {
 	dir := t.TempDir()
 	file = filepath.Join(dir, "wrong")
@@ -50,12 +52,12 @@ func buildWithWrongClock(t *testing.T) (programs, file string) {
 }
 
 func TestRunbookWrongClock(t *testing.T) {
-	c := formCluster(t, clusterOptions{env: small()})
+	c := formCluster(t, clusterOptions{env: smallFiles()})
 	wrong := c.nodes[2]
 	programs, file := buildWithWrongClock(t)
 	wrong.stop()
 	c.leader(c.nodes[:2]...)
-	wrong.programs = programs
+	wrong.binDir = programs
 	wrong.start()
 	r := c.runbook("wrong-clock", "A wrong clock", 0, wrong)
 	r.setClock = func() {
@@ -67,7 +69,7 @@ func TestRunbookWrongClock(t *testing.T) {
 }
 
 func TestRunbookWrongOwner(t *testing.T) {
-	s := start(t, options{env: small()})
+	s := start(t, options{env: smallFiles()})
 	s.stop()
 	if err := os.Chown(s.dir, 12345, -1); err != nil {
 		t.Fatal(err)

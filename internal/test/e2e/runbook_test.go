@@ -12,17 +12,17 @@ import (
 	"testing"
 )
 
-// runbook runs what docs/runbook.md marks with a name, on a cluster whose nodes have the page's addresses: node n is
-// 10.NET.0.n there. Commands that work on a directory are run on that of each node of on.
+// A runbook runs the marked commands of docs/runbook.md against a cluster. Node n stands in for the
+// documented address 10.NET.0.n. Commands on a data directory run once for each node in on.
 type runbook struct {
 	c     *cluster
 	lines []string
 	net   int
 	on    []*peer
 
-	state    string // the heading that the next scribe doctor must name first; empty: it must find all well
-	backup   string // in place of /mnt/backup
-	setClock func() // in place of timedatectl
+	state    string // heading that the next scribe doctor must report first; empty if healthy
+	backup   string // replaces /mnt/backup
+	setClock func() // replaces timedatectl
 }
 
 func (c *cluster) runbook(name, state string, net int, on ...*peer) *runbook {
@@ -34,7 +34,7 @@ func (c *cluster) runbook(name, state string, net int, on ...*peer) *runbook {
 	return &runbook{c: c, lines: strings.Split(strings.ReplaceAll(text, "\\\n", ""), "\n"), net: net, on: on, state: state}
 }
 
-// run runs all of it, one line after the other. Its nodes are ready, and agree, when it returns.
+// run executes the lines in order, then waits until the nodes are ready and agree.
 func (r *runbook) run() {
 	r.c.t.Helper()
 	for _, line := range r.lines {
@@ -52,25 +52,25 @@ func (r *runbook) run() {
 			r.step(p, strings.Fields(strings.NewReplacer(pairs...).Replace(line)))
 		}
 	}
-	r.c.awaitReady(r.c.up()...)
-	r.c.awaitAgreement(r.c.up()...)
+	r.c.awaitReady(r.c.runningNodes()...)
+	r.c.awaitAgreement(r.c.runningNodes()...)
 }
 
-// step runs one command on the machine of p.
+// step runs one command as if on the machine of p.
 func (r *runbook) step(p *peer, args []string) {
 	t := r.c.t
 	t.Helper()
 	switch {
 	case args[0] == "scribe-node":
 		if slices.Contains(args, "--join") {
-			r.c.awaitReady(r.c.up()...)
+			r.c.awaitReady(r.c.runningNodes()...)
 		}
 		p.args = append([]string{"--raft-listen", p.raft}, args[1:]...)
 		p.start()
 	case args[0] == "timedatectl":
 		r.setClock()
 	case slices.Contains([]string{"df", "du", "date", "mv"}, args[0]):
-		eventually(t, func() string { // du fails for a file that the node removes meanwhile
+		eventually(t, func() string { // du fails if the node removes a file concurrently
 			if out, err := exec.Command(args[0], args[1:]...).CombinedOutput(); err != nil {
 				return fmt.Sprintf("%s: %v, %s", args, err, out)
 			}
@@ -80,12 +80,12 @@ func (r *runbook) step(p *peer, args []string) {
 		awaitDiagnosis(t, r.state, args[2:]...)
 		r.state = ""
 	case args[1] == "recover":
-		for _, p := range r.c.up() {
+		for _, p := range r.c.runningNodes() {
 			p.kill()
 		}
 		r.c.recover(p, args[3:]...)
 	default:
-		r.c.awaitReady(r.c.up()...)
+		r.c.awaitReady(r.c.runningNodes()...)
 		want := 0
 		if slices.Equal(args[1:], []string{"fsck", p.dir}) {
 			want = 5
@@ -96,7 +96,8 @@ func (r *runbook) step(p *peer, args []string) {
 	}
 }
 
-// awaitDiagnosis waits until scribe doctor names a heading first, and beside it only notices; for "" only those.
+// awaitDiagnosis waits until scribe doctor reports heading first and otherwise only notices. If
+// heading is empty, it must report only notices.
 func awaitDiagnosis(t testing.TB, heading string, args ...string) (out string) {
 	t.Helper()
 	eventually(t, func() string {
@@ -122,24 +123,24 @@ func awaitDiagnosis(t testing.TB, heading string, args ...string) (out string) {
 	return out
 }
 
-func TestRunbookDamagedDisk(t *testing.T) {
-	c := formCluster(t, clusterOptions{env: small()})
+func TestRunbookCorruptDisk(t *testing.T) {
+	c := formCluster(t, clusterOptions{env: smallFiles()})
 	for i := range 20 {
 		c.nodes[2].put(fmt.Sprint("k", i), string(noise(1<<10, "v")))
 	}
 	victim := c.nodes[2]
 	victim.stop()
 	awaitDiagnosis(t, "A member is down", "--endpoint", c.nodes[0].addr, "--data-dir", victim.dir)
-	flip(t, files(t, victim.dir, "wal/0*.log")[0], 200)
+	flipBit(t, globFiles(t, victim.dir, "wal/0*.log")[0], 200)
 	if victim.start(); victim.wait() != 1 {
-		t.Fatal("the node does not refuse its log")
+		t.Fatal("the node started with a corrupt log")
 	}
 	c.runbook("damaged-disk", "A damaged disk", 0, victim).run()
 	c.awaitMembers(c.nodes, c.nodes...)
-	victim.get("/v1/kv/k19").want(200)
+	victim.get("/v1/kv/k19").wantStatus(200)
 }
 
-func TestRunbookStoreAway(t *testing.T) {
+func TestRunbookStoreUnavailable(t *testing.T) {
 	store := filepath.Join(t.TempDir(), "store")
 	folder := t.TempDir()
 	mount := func(target string) {
@@ -148,7 +149,7 @@ func TestRunbookStoreAway(t *testing.T) {
 		}
 	}
 	mount(folder)
-	c := formCluster(t, clusterOptions{env: append(small(), "SCRIBE_TIER_DIR="+store, "SCRIBE_TIER_POLICY_INTERVAL=50ms", "SCRIBE_TIER_POLICY_MIN_AGE=0")})
+	c := formCluster(t, clusterOptions{env: append(smallFiles(), "SCRIBE_TIER_DIR="+store, "SCRIBE_TIER_POLICY_INTERVAL=50ms", "SCRIBE_TIER_POLICY_MIN_AGE=0")})
 	first := c.nodes[0]
 	first.put("before", "v")
 	first.seal()
@@ -165,7 +166,7 @@ func TestRunbookStoreAway(t *testing.T) {
 }
 
 func TestRunbookRestoreElsewhere(t *testing.T) {
-	old, c := start(t, options{env: small()}), newCluster(t, clusterOptions{env: small()})
+	old, c := start(t, options{env: smallFiles()}), newCluster(t, clusterOptions{env: smallFiles()})
 	old.put("k", "v")
 	r := c.runbook("restore-elsewhere", "A restore elsewhere", 1, c.nodes[0])
 	r.backup = filepath.Join(t.TempDir(), "backup")
@@ -174,6 +175,6 @@ func TestRunbookRestoreElsewhere(t *testing.T) {
 	}
 	old.kill()
 	r.run()
-	c.nodes[2].get("/v1/kv/k").want(200).wantBody("v")
+	c.nodes[2].get("/v1/kv/k").wantStatus(200).wantBody("v")
 	c.nodes[2].put("after", "x")
 }

@@ -11,21 +11,22 @@ import (
 	"time"
 )
 
-// sightings are all signed checkpoints that any node has shown.
-type sightings struct {
+// A checkpointSet collects the signed checkpoints that any node has served.
+type checkpointSet struct {
 	mu    sync.Mutex
 	notes map[string]bool
 }
 
-// watch asks a node for checkpoints until the context ends, and has them signed on demand. So a kill finds signing at any of its steps.
-func (s *sightings) watch(ctx context.Context, p *peer) {
+// collect requests checkpoints from a node until ctx ends. It triggers signing on demand, so that a
+// kill can hit any step of signing.
+func (s *checkpointSet) collect(ctx context.Context, p *peer) {
 	for ctx.Err() == nil {
 		var receipt struct{ Proof string }
-		if a, err := p.try(quick, "PUT", "/v1/kv/watched?wait=checkpoint", nil); err == nil && a.status == 201 && a.read(&receipt) == nil {
+		if a, err := p.try(quickClient, "PUT", "/v1/kv/watched?wait=checkpoint", nil); err == nil && a.status == 201 && a.read(&receipt) == nil {
 			_, text, _ := strings.Cut(receipt.Proof, "\n\n")
 			s.add(text)
 		}
-		if a, err := p.try(quick, "GET", "/checkpoint?consistency=stale", nil); err == nil && a.status == 200 {
+		if a, err := p.try(quickClient, "GET", "/checkpoint?consistency=stale", nil); err == nil && a.status == 200 {
 			s.add(string(a.body))
 		} else {
 			time.Sleep(10 * time.Millisecond) // the node is down
@@ -33,7 +34,7 @@ func (s *sightings) watch(ctx context.Context, p *peer) {
 	}
 }
 
-func (s *sightings) add(text string) {
+func (s *checkpointSet) add(text string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if text != "" {
@@ -41,14 +42,14 @@ func (s *sightings) add(text string) {
 	}
 }
 
-func (s *sightings) count() int {
+func (s *checkpointSet) count() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.notes)
 }
 
-// awaitMore waits until so many new checkpoints were seen.
-func (s *sightings) awaitMore(t *testing.T, more int) {
+// awaitMore waits until the given number of new checkpoints has been seen.
+func (s *checkpointSet) awaitMore(t *testing.T, more int) {
 	t.Helper()
 	want := s.count() + more
 	eventually(t, func() string {
@@ -59,27 +60,27 @@ func (s *sightings) awaitMore(t *testing.T, more int) {
 	})
 }
 
-// TestKillsSignNoFork: the key reaches all members over TLS. Then leaders, and whole clusters, are killed while they sign, and every
-// checkpoint that anybody was shown is a prefix of the ledger that is left.
-func TestKillsSignNoFork(t *testing.T) {
+// TestKillsNeverSignAFork distributes the signing key over TLS, then kills leaders and whole
+// clusters while they sign. Every checkpoint ever served must be a prefix of the final ledger.
+func TestKillsNeverSignAFork(t *testing.T) {
 	ca := newCA(t)
 	c := newCluster(t, clusterOptions{})
 	begin := func(p *peer) { p.start(memberTLS(ca, fmt.Sprint("node", p.id), "require")...) }
 	for _, p := range c.nodes {
-		issue(t, ca, "node", fmt.Sprint("node", p.id), "127.0.0.1", "--ledger", "payments", "--node-id", fmt.Sprint(p.id))
+		issueCert(t, ca, "node", fmt.Sprint("node", p.id), "127.0.0.1", "--ledger", "payments", "--node-id", fmt.Sprint(p.id))
 		begin(p)
 	}
 	c.awaitReady(c.nodes...)
-	key := c.nodes[0].ledgerKeys()[0]
-	seen := &sightings{notes: make(map[string]bool)}
+	key := c.nodes[0].verifierKeys()[0]
+	seen := &checkpointSet{notes: make(map[string]bool)}
 	ctx, cancel := context.WithCancel(t.Context())
 	var watchers sync.WaitGroup
 	defer watchers.Wait()
 	defer cancel()
 	for _, p := range c.nodes {
-		watchers.Go(func() { seen.watch(ctx, p) })
+		watchers.Go(func() { seen.collect(ctx, p) })
 		eventually(t, func() string {
-			if !p.hasLedgerKey() {
+			if !p.hasSigningKey() {
 				return fmt.Sprintf("node %d lacks the key", p.id)
 			}
 			return ""
@@ -112,25 +113,26 @@ func TestKillsSignNoFork(t *testing.T) {
 		leaves = append(leaves, leafHash(e.record(t)))
 	}
 	for text := range seen.notes {
-		if size, root := checkpoint(t, text); size > uint64(len(leaves)) || treeRoot(leaves[:size]) != root || len(signedBy(text, key)) == 0 {
-			t.Fatalf("a checkpoint was shown that is not of the ledger's %d entries, or not signed by its key:\n%s", len(leaves), text)
+		if size, root := parseCheckpoint(t, text); size > uint64(len(leaves)) || treeRoot(leaves[:size]) != root || len(signedBy(text, key)) == 0 {
+			t.Fatalf("a served checkpoint does not match the ledger's %d entries or lacks its signature:\n%s", len(leaves), text)
 		}
 	}
 	t.Logf("%d checkpoints of %d entries", len(seen.notes), len(leaves))
 }
 
-// TestWaysBackSignNoFork: a ledger that is restored or recovered keeps its origin only if it has all that was signed, though it has
-// the key. Its archive is signed under either origin.
-func TestWaysBackSignNoFork(t *testing.T) {
+// TestRecoveryNeverSignsAFork checks that a restored or recovered ledger, even with the signing
+// key, keeps its origin only if it has every signed entry. Its archive must be signed in either
+// case.
+func TestRecoveryNeverSignsAFork(t *testing.T) {
 	const origin = "example.com/ledger"
 	file, key := keygen(t, origin)
 	store := filepath.Join(t.TempDir(), "store")
 	on := func(store, dir string, args ...string) options {
-		return options{dir: dir, env: append(small(), "SCRIBE_TIER_DIR="+store), args: append(args, "--signing-key-file", file)}
+		return options{dir: dir, env: append(smallFiles(), "SCRIBE_TIER_DIR="+store), args: append(args, "--signing-key-file", file)}
 	}
 	s := start(t, on(store, ""))
 	s.put("a", "one")
-	early := s.signedAll()
+	early := s.awaitSigned()
 	s.kill()
 	lagging := copyDir(t, s.dir)
 	s = start(t, on(store, s.dir))
@@ -140,7 +142,7 @@ func TestWaysBackSignNoFork(t *testing.T) {
 	published := s.cli(0, "checkpoint", "--bucket", store) + "\n"
 	s.cli(0, "verify", "a", "--bucket", store, "--key", key)
 	s.put("a", "three")
-	last := s.signedAll()
+	last := s.awaitSigned()
 	s.kill()
 
 	for _, c := range []struct {
@@ -159,7 +161,7 @@ func TestWaysBackSignNoFork(t *testing.T) {
 			o := on(store, "", "--restore-from", store)
 			if c.survivor != "" {
 				o = on(store, copyDir(t, c.survivor))
-				(&scribe{t: t}).cli(0, "recover", o.dir, "--from-copy", "--yes")
+				(&process{t: t}).cli(0, "recover", o.dir, "--from-copy", "--yes")
 			}
 			if c.known != "" {
 				known := filepath.Join(t.TempDir(), "last.checkpoint")
@@ -169,20 +171,20 @@ func TestWaysBackSignNoFork(t *testing.T) {
 				o.args = append(o.args, "--last-checkpoint", known)
 			}
 			r := start(t, o)
-			r.kill() // about when it decides
+			r.kill() // roughly when it chooses its origin
 			o.dir = r.dir
 			r = start(t, o)
 			r.put("a", "another")
-			now := r.ledgerKeys()[0]
-			if keeps := len(signedBy(r.signedAll(), key)) > 0; keeps != c.keeps || !keeps && !strings.HasPrefix(now, origin+"/") {
-				t.Fatalf("it goes on with %s:\n%s", now, r.signedAll())
+			now := r.verifierKeys()[0]
+			if keeps := len(signedBy(r.awaitSigned(), key)) > 0; keeps != c.keeps || !keeps && !strings.HasPrefix(now, origin+"/") {
+				t.Fatalf("the ledger continues with key %s:\n%s", now, r.awaitSigned())
 			}
 			if !c.keeps {
 				if said := r.cli(5, "verify", "a", "--key", key); !strings.Contains(said, "restored") {
-					t.Errorf("a client with the old key is told: %s", said)
+					t.Errorf("verify with the old key: %s", said)
 				}
 			}
-			if c.survivor != lagging { // whose archive contradicts it
+			if c.survivor != lagging { // the archive contradicts the lagging copy
 				r.seal()
 				r.publish()
 				r.cli(0, "verify", "a", "--bucket", store, "--key", now, "--value", "another")

@@ -14,22 +14,23 @@ import (
 	"golang.org/x/mod/sumdb/note"
 )
 
-// ledgerKeys waits until the ledger has signed a checkpoint of all that this node has, and returns the keys that sign.
-func (s *scribe) ledgerKeys() []string {
+// verifierKeys waits until all of the node's entries are signed and returns the current verifier
+// keys.
+func (s *process) verifierKeys() []string {
 	s.t.Helper()
-	s.signedAll()
-	return strings.Fields(string(s.get("/checkpoint/key").want(200).body))
+	s.awaitSigned()
+	return strings.Fields(string(s.get("/checkpoint/key").wantStatus(200).body))
 }
 
-// signedAll waits for a signed checkpoint of all that this node has.
-func (s *scribe) signedAll() (text string) {
+// awaitSigned waits for a signed checkpoint that covers all of the node's entries.
+func (s *process) awaitSigned() (text string) {
 	s.t.Helper()
 	eventually(s.t, func() string {
 		a := s.get("/checkpoint")
 		if text = string(a.body); a.status != 200 {
 			return text
 		}
-		if size, _ := checkpoint(s.t, text); size != s.status().TreeSize {
+		if size, _ := parseCheckpoint(s.t, text); size != s.status().TreeSize {
 			return "the checkpoint lags: " + text
 		}
 		return ""
@@ -37,7 +38,7 @@ func (s *scribe) signedAll() (text string) {
 	return text
 }
 
-// signedBy returns those of the keys that have signed a note.
+// signedBy returns the keys that have signed a note.
 func signedBy(text string, keys ...string) []string {
 	return slices.DeleteFunc(slices.Clone(keys), func(key string) bool {
 		v, err := note.NewVerifier(key)
@@ -48,8 +49,9 @@ func signedBy(text string, keys ...string) []string {
 	})
 }
 
-// cli runs scribe, against this node unless it is to read a bucket, and returns its output; of a failure the message.
-func (s *scribe) cli(code int, args ...string) string {
+// cli runs a CLI command with this node as the default endpoint and checks its exit status. It
+// returns stdout, or stderr if code is not 0.
+func (s *process) cli(code int, args ...string) string {
 	s.t.Helper()
 	got, out, errs := run(s.t, []string{"SCRIBE_ENDPOINT=" + s.url("")}, "scribe", args...)
 	if got != code {
@@ -61,14 +63,14 @@ func (s *scribe) cli(code int, args ...string) string {
 	return strings.TrimSpace(out)
 }
 
-// keygen makes a key file, and returns it with the public key.
+// keygen creates a signing key file and returns its name and verifier key.
 func keygen(t *testing.T, origin string) (file, public string) {
 	t.Helper()
 	file = filepath.Join(t.TempDir(), "signing.key")
-	return file, (&scribe{t: t}).cli(0, "signing", "keygen", origin, file)
+	return file, (&process{t: t}).cli(0, "signing", "keygen", origin, file)
 }
 
-func (s *scribe) hasLedgerKey() bool {
+func (s *process) hasSigningKey() bool {
 	var h struct {
 		Signing struct {
 			HasKey bool `json:"has_key"`
@@ -80,9 +82,10 @@ func (s *scribe) hasLedgerKey() bool {
 	return h.Signing.HasKey
 }
 
-// TestNewLedgerKey: old and new key sign side by side, clients follow from the first key to the last, an old proof holds under the key
-// of its time, and no private key stands anywhere but in its file.
-func TestNewLedgerKey(t *testing.T) {
+// TestSigningKeyRotation checks that both keys sign during the overlap, clients follow from the
+// first key to the last, an old proof verifies under its original key, and signing keys appear only
+// in their file.
+func TestSigningKeyRotation(t *testing.T) {
 	const origin = "example.com/ledger"
 	file, first := keygen(t, origin)
 	s := start(t, options{args: []string{"--signing-key-file", file, "--log-level", "trace"}, env: []string{"SCRIBE_TIER_POLICY_MIN_AGE=1h"}})
@@ -90,12 +93,12 @@ func TestNewLedgerKey(t *testing.T) {
 	s.put("a", "one")
 	s.seal()
 	saved := filepath.Join(t.TempDir(), "a.tlog-proof")
-	s.signedAll()
+	s.awaitSigned()
 	s.cli(0, "verify", "a", "--key", first, "--save", saved)
 
 	second := s.cli(0, "signing", "rotate", "--overlap", "1d")
-	if both := []string{second, first}; !slices.Equal(s.ledgerKeys(), both) || !slices.Equal(signedBy(s.signedAll(), both...), both) {
-		t.Errorf("the keys are %q, and the checkpoint is %s", s.ledgerKeys(), s.signedAll())
+	if both := []string{second, first}; !slices.Equal(s.verifierKeys(), both) || !slices.Equal(signedBy(s.awaitSigned(), both...), both) {
+		t.Errorf("the keys are %q, and the checkpoint is %s", s.verifierKeys(), s.awaitSigned())
 	}
 
 	next, third := keygen(t, origin)
@@ -106,7 +109,7 @@ func TestNewLedgerKey(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	change(t, file, func(b []byte) []byte { return append(b, secret...) })
+	editFile(t, file, func(b []byte) []byte { return append(b, secret...) })
 	s.signal(syscall.SIGHUP)
 	eventually(t, func() string {
 		if code, _, said := run(t, nil, "scribe", "signing", "rotate", "--to", third, "--overlap", "0s", "--endpoint", s.url("")); code != 0 {
@@ -114,8 +117,8 @@ func TestNewLedgerKey(t *testing.T) {
 		}
 		return ""
 	})
-	if got := signedBy(s.signedAll(), first, second, third); !slices.Equal(got, []string{third}) || !slices.Equal(s.ledgerKeys(), got) {
-		t.Errorf("%q sign, of the keys %q", got, s.ledgerKeys())
+	if got := signedBy(s.awaitSigned(), first, second, third); !slices.Equal(got, []string{third}) || !slices.Equal(s.verifierKeys(), got) {
+		t.Errorf("%q sign, of the keys %q", got, s.verifierKeys())
 	}
 	s.do("POST", "/v1/admin/signing/rotate", []byte(`{"replaces":"`+second+`"}`), "Content-Type", "application/json").
 		wantProblem(409, "signing_key_conflict")
@@ -123,7 +126,7 @@ func TestNewLedgerKey(t *testing.T) {
 	s.cli(0, "verify", "--proof", saved, "--key", first)
 	s.cli(5, "verify", "--proof", saved, "--key", third)
 
-	s.publish() // of entries from before the new keys
+	s.publish() // covers entries from before the rotations
 	archive := filepath.Join(s.dir, "cold")
 	s.cli(0, "verify", "a", "--bucket", archive, "--key", first)
 	s.cli(0, "audit", "--bucket", archive, "--key", first)
@@ -148,9 +151,10 @@ func TestNewLedgerKey(t *testing.T) {
 	}
 }
 
-// TestLostLedgerKey: without TLS the key stays with one member, which signs for whoever leads. When that one is gone the others serve
-// all the same, until the operator starts a new key, to which no client follows by itself.
-func TestLostLedgerKey(t *testing.T) {
+// TestLostSigningKey runs without TLS, so one member holds the signing key and signs for any
+// leader. Without that member the others keep serving, and the operator can start a new key, which
+// clients do not follow automatically.
+func TestLostSigningKey(t *testing.T) {
 	file, first := keygen(t, "example.com/ledger")
 	c := newCluster(t, clusterOptions{args: []string{"--signing-origin", "example.com/ledger"}})
 	holder, other := c.nodes[0], c.nodes[1]
@@ -158,8 +162,8 @@ func TestLostLedgerKey(t *testing.T) {
 	c.startAll()
 	c.awaitReady(c.nodes...)
 	other.cli(0, "transfer", "2")
-	if keys := other.ledgerKeys(); keys[0] != first || other.hasLedgerKey() || !holder.hasLedgerKey() {
-		t.Fatalf("the keys are %q; node 2 has a private one: %v", keys, other.hasLedgerKey())
+	if keys := other.verifierKeys(); keys[0] != first || other.hasSigningKey() || !holder.hasSigningKey() {
+		t.Fatalf("the keys are %q; node 2 has a private one: %v", keys, other.hasSigningKey())
 	}
 	eventually(t, func() string {
 		if said := c.nodes[2].cli(1, "signing", "rotate"); !strings.Contains(said, holder.addr) {
@@ -168,16 +172,16 @@ func TestLostLedgerKey(t *testing.T) {
 		return ""
 	})
 	other.cli(0, "put", "a", "one")
-	other.signedAll()
+	other.awaitSigned()
 
 	holder.kill()
 	other.cli(0, "put", "a", "two")
 	other.cli(0, "verify", "a")
 	second := other.cli(0, "signing", "rotate", "--lost")
-	other.signedAll()
+	other.awaitSigned()
 	other.cli(0, "verify", "a", "--key", second)
 	other.cli(5, "verify", "a", "--key", first)
-	if changes := other.get("/checkpoint/key/changes").want(200).body; !bytes.Contains(changes, []byte("reason lost")) {
-		t.Errorf("the ledger does not say that its key was lost: %s", changes)
+	if changes := other.get("/checkpoint/key/changes").wantStatus(200).body; !bytes.Contains(changes, []byte("reason lost")) {
+		t.Errorf("the ledger does not record the lost key: %s", changes)
 	}
 }

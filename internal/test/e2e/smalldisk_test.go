@@ -16,13 +16,13 @@ import (
 
 // smallDisk is a tmpfs of a few megabytes.
 type smallDisk struct {
-	holder *exec.Cmd // lives as long as the test, and the mount namespace with it; nil when the mount is in the test's own
-	mount  string    // where it is, in that namespace
-	enter  []string  // the command that runs another one in there
+	holder *exec.Cmd // keeps the mount namespace alive; nil if the mount is in the test's namespace
+	mount  string    // mount point in that namespace
+	enter  []string  // command prefix that enters the namespace
 }
 
-// mountSmallDisk mounts a tmpfs in whatever way this machine allows: in a mount namespace of its own, in one of a user
-// namespace, or with sudo. Where none of them is, the test fails: what it is about would go untested.
+// mountSmallDisk mounts a tmpfs in a new mount namespace, in a user namespace or with sudo,
+// whichever the machine allows. If none works, the test fails instead of being skipped.
 func mountSmallDisk(t *testing.T, size string) *smallDisk {
 	t.Helper()
 	d, alone := holdSmallDisk(t, size)
@@ -43,7 +43,7 @@ func mountSmallDisk(t *testing.T, size string) *smallDisk {
 	return nil
 }
 
-// holdSmallDisk mounts one in a mount namespace, which a process holds that ends with the test.
+// holdSmallDisk mounts a tmpfs in a mount namespace that a process holds until the test ends.
 func holdSmallDisk(t *testing.T, size string, flags ...string) (*smallDisk, error) {
 	t.Helper()
 	d := &smallDisk{mount: t.TempDir()}
@@ -85,7 +85,7 @@ func holdSmallDisk(t *testing.T, size string, flags ...string) (*smallDisk, erro
 	return d, nil
 }
 
-// sudoSmallDisk mounts one where all processes see it, until the test ends.
+// sudoSmallDisk mounts a tmpfs visible to all processes until the test ends.
 func sudoSmallDisk(t *testing.T, size string) (*smallDisk, error) {
 	t.Helper()
 	d := &smallDisk{mount: t.TempDir()}
@@ -107,10 +107,10 @@ func sudoSmallDisk(t *testing.T, size string) (*smallDisk, error) {
 	return d, nil
 }
 
-// inside is a path on the disk, as those see it who are in there.
+// inside returns a path on the disk as seen from its namespace.
 func (d *smallDisk) inside(name string) string { return filepath.Join(d.mount, name) }
 
-// outside is a path on the disk as the test sees it.
+// outside returns a path on the disk as seen from the test.
 func (d *smallDisk) outside(name string) string {
 	if d.holder == nil {
 		return d.inside(name)
@@ -118,7 +118,7 @@ func (d *smallDisk) outside(name string) string {
 	return filepath.Join("/proc", fmt.Sprint(d.holder.Process.Pid), "root", d.mount, name)
 }
 
-// fill takes all space that is left.
+// fill uses up all free space.
 func (d *smallDisk) fill(t *testing.T) {
 	t.Helper()
 	f, err := os.OpenFile(d.outside("ballast"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
@@ -135,8 +135,8 @@ func (d *smallDisk) fill(t *testing.T) {
 	}
 }
 
-// take takes some space, and returns the file that does.
-func (d *smallDisk) take(t *testing.T, bytes int) string {
+// consume creates a file of the given size and returns its name.
+func (d *smallDisk) consume(t *testing.T, bytes int) string {
 	t.Helper()
 	name := d.outside("other")
 	if err := os.WriteFile(name, make([]byte, bytes), 0o600); err != nil {
@@ -145,8 +145,8 @@ func (d *smallDisk) take(t *testing.T, bytes int) string {
 	return name
 }
 
-// space is what is free.
-func (d *smallDisk) space(t *testing.T) uint64 {
+// freeBytes returns the free space.
+func (d *smallDisk) freeBytes(t *testing.T) uint64 {
 	t.Helper()
 	var st unix.Statfs_t
 	if err := unix.Statfs(d.outside("."), &st); err != nil {
@@ -155,7 +155,7 @@ func (d *smallDisk) space(t *testing.T) uint64 {
 	return st.Bavail * uint64(st.Bsize)
 }
 
-// free gives the space back.
+// free releases the space that fill used.
 func (d *smallDisk) free(t *testing.T) {
 	t.Helper()
 	if err := os.Remove(d.outside("ballast")); err != nil {

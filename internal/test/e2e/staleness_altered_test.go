@@ -14,12 +14,12 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 )
 
-// alteration changes a replica's answers, by the beginning of their paths.
-type alteration map[string]func(*answer)
+// An alteration maps path prefixes to functions that tamper with a replica's responses.
+type alteration map[string]func(*response)
 
-// alteredReplica serves what s answers, after the alteration that is in force.
-func alteredReplica(t *testing.T, s *scribe, now *atomic.Pointer[alteration]) string {
-	direct := plain()
+// alteredReplica proxies s and applies the current alteration to its responses.
+func alteredReplica(t *testing.T, s *process, now *atomic.Pointer[alteration]) string {
+	direct := plainClient()
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		a, err := s.try(direct, r.Method, r.RequestURI, nil)
 		if err != nil {
@@ -42,14 +42,14 @@ func alteredReplica(t *testing.T, s *scribe, now *atomic.Pointer[alteration]) st
 	return proxy.URL
 }
 
-func TestAlteredReplicaIsCaughtAtOnce(t *testing.T) {
+func TestAlteredReplicaIsDetected(t *testing.T) {
 	t.Parallel()
-	w := formWorld(t, nil, site{"eu", 1}, site{"us", 1})
+	w := formMultiRegion(t, nil, site{"eu", 1}, site{"us", 1})
 	eu, us := w.nodes[0], w.nodes[1]
-	key := eu.publicKey()
-	replay := func(target string) func(*answer) {
+	key := eu.verifierKey()
+	replay := func(target string) func(*response) {
 		kept := us.get(target)
-		return func(a *answer) { a.status, a.header, a.body = kept.status, kept.header.Clone(), kept.body }
+		return func(a *response) { a.status, a.header, a.body = kept.status, kept.header.Clone(), kept.body }
 	}
 	missing := replay("/v1/kv/a/1")
 	eu.put("a/1", "oldest")
@@ -63,7 +63,7 @@ func TestAlteredReplicaIsCaughtAtOnce(t *testing.T) {
 
 	const header = "X-Scribe-Signed-Time"
 	frozen := func(shownTime func(old, newest string) string) alteration {
-		return alteration{"/v1/kv/": oldValue, "/verify/": oldProof, "/v1/proof/latest/": oldLatest, "/checkpoint": func(a *answer) {
+		return alteration{"/v1/kv/": oldValue, "/verify/": oldProof, "/v1/proof/latest/": oldLatest, "/checkpoint": func(a *response) {
 			newest := a.header.Get(header)
 			oldCheckpoint(a)
 			a.header.Del("X-Scribe-Staleness")
@@ -75,11 +75,11 @@ func TestAlteredReplicaIsCaughtAtOnce(t *testing.T) {
 		return base64.StdEncoding.EncodeToString(bytes.Replace(note, []byte("\ntime "), []byte("\ntime 1"), 1))
 	}
 	timeless := frozen(func(_, _ string) string { return "" })
-	hideKey := func(a *answer) { a.body = bytes.ReplaceAll(a.body, []byte("a/1"), []byte("b/1")) }
+	hideKey := func(a *response) { a.body = bytes.ReplaceAll(a.body, []byte("a/1"), []byte("b/1")) }
 
 	var now atomic.Pointer[alteration]
-	url := alteredReplica(t, us.scribe, &now)
-	// By this clock the frozen state has just become too old, and the present one has not.
+	url := alteredReplica(t, us.process, &now)
+	// By this clock, the frozen state has just become too old but the current state has not.
 	o := client.Options{RequireSignedTime: true, Now: func() time.Time { return frozenAt.Add(time.Hour) }}
 	for name, lie := range map[string]struct {
 		alteration
@@ -91,14 +91,14 @@ func TestAlteredReplicaIsCaughtAtOnce(t *testing.T) {
 		"frozen, newest time":         {frozen(func(_, newest string) string { return newest }), "entries then"},
 		"frozen, time changed":        {frozen(redated), "no time that a trusted key"},
 		"frozen, time left out":       {timeless, "shows no signed time"},
-		"wrong value":                 {alteration{"/v1/kv/": func(a *answer) { a.body = []byte("wen") }}, "does not hash"},
+		"wrong value":                 {alteration{"/v1/kv/": func(a *response) { a.body = []byte("wen") }}, "does not hash"},
 		"missing key":                 {alteration{"/v1/kv/": missing, "/verify/": missing}, "proven to be a put"},
 		"range without its first key": {alteration{"/v1/range": replay("/v1/range?start=a/2")}, "not what the record"},
 		"range without its last key":  {alteration{"/v1/range": replay("/v1/range?end=a/3")}, "leaves out"},
 	} {
 		now.Store(&lie.alteration)
 		var err error
-		if c := checkingClient(t, url, key, o); strings.HasPrefix(name, "range") {
+		if c := verifyingClient(t, url, key, o); strings.HasPrefix(name, "range") {
 			_, err = listAccounts(t, c)
 		} else {
 			_, err = c.Get(t.Context(), "a/1", client.GetOptions{Consistency: anHourOld})
@@ -109,11 +109,11 @@ func TestAlteredReplicaIsCaughtAtOnce(t *testing.T) {
 	}
 
 	o.RequireSignedTime = false
-	c := checkingClient(t, url, key, o)
+	c := verifyingClient(t, url, key, o)
 	now.Store(&alteration{})
-	provesAccounts(t, c)
+	checkProvenAccounts(t, c)
 	now.Store(&timeless)
 	if _, err := c.Get(t.Context(), "a/1", client.GetOptions{Consistency: anHourOld}); !client.Refused(err) {
-		t.Errorf("a client that has seen a signed time does without: %v", err)
+		t.Errorf("a client that has seen a signed time accepted a response without one: %v", err)
 	}
 }

@@ -21,13 +21,13 @@ import (
 
 var staleReadsFor = flag.Duration("stale-reads-for", 30*time.Second, "how long TestRegionsStaleReads reads")
 
-// countedAnswers adds up the declared lengths of answers.
-type countedAnswers struct {
+// countingTransport sums the declared lengths of responses.
+type countingTransport struct {
 	http.RoundTripper
 	bytes atomic.Int64
 }
 
-func (c *countedAnswers) RoundTrip(r *http.Request) (*http.Response, error) {
+func (c *countingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	resp, err := c.RoundTripper.RoundTrip(r)
 	if err == nil {
 		c.bytes.Add(max(0, resp.ContentLength))
@@ -35,22 +35,23 @@ func (c *countedAnswers) RoundTrip(r *http.Request) (*http.Response, error) {
 	return resp, err
 }
 
-// TestRegionsStaleReads reads at a replica 150 ms from the leader of a protected ledger, under 2,000 writes a second.
+// TestRegionsStaleReads reads from a replica 150 ms from the leader of a protected ledger, under
+// 2,000 writes per second.
 func TestRegionsStaleReads(t *testing.T) {
-	w := formWorld(t, nil, site{"eu", 3}, site{"us", 2}, site{"ap", 2})
-	ap, key, secret := w.regions["ap"][1], w.nodes[0].publicKey(), client.DrawSecret()
+	w := formMultiRegion(t, nil, site{"eu", 3}, site{"us", 2}, site{"ap", 2})
+	ap, key, secret := w.regions["ap"][1], w.nodes[0].verifierKey(), client.DrawSecret()
 	first := client.NewAccessKey{AccessKey: client.AccessKey{Name: "root", Role: "admin"}, Secret: secret}
 	leader := w.leader().url("")
 	w.leader().put("still", "v")
 	w.leader().put("hot", "v")
-	if _, err := checkingClient(t, leader, key, client.Options{}).AddKey(t.Context(), first); err != nil {
+	if _, err := verifyingClient(t, leader, key, client.Options{}).AddKey(t.Context(), first); err != nil {
 		t.Fatal(err)
 	}
 	for _, p := range w.nodes {
 		p.key.Store(&secret)
 	}
-	w.around("us", ocean(80*time.Millisecond))
-	w.around("ap", ocean(150*time.Millisecond))
+	w.setLinksOf("us", wanLink(80*time.Millisecond))
+	w.setLinksOf("ap", wanLink(150*time.Millisecond))
 	ap.awaitSignedTime(key)
 
 	ctx, stop := context.WithTimeout(t.Context(), *staleReadsFor)
@@ -59,7 +60,7 @@ func TestRegionsStaleReads(t *testing.T) {
 	defer stop()
 	var mu sync.Mutex
 	acked := map[uint64]time.Time{} // versions of "hot"
-	writer, tick := checkingClient(t, leader, key, client.Options{Key: secret}), time.Tick(10*time.Millisecond)
+	writer, tick := verifyingClient(t, leader, key, client.Options{Key: secret}), time.Tick(10*time.Millisecond)
 	for range 16 {
 		writers.Go(func() {
 			for ctx.Err() == nil {
@@ -80,13 +81,13 @@ func TestRegionsStaleReads(t *testing.T) {
 		defer mu.Unlock()
 		for seq, when := range acked {
 			if seq > read && when.Before(at) {
-				t.Fatalf("entry %d passes for the newest at %v, and entry %d was acknowledged at %v", read, at, seq, when)
+				t.Fatalf("entry %d was reported as the newest at %v, but entry %d was acknowledged at %v", read, at, seq, when)
 			}
 		}
 	}
 
 	took := map[string][]time.Duration{}
-	counted := &countedAnswers{RoundTripper: plain().Transport}
+	counted := &countingTransport{RoundTripper: plainClient().Transport}
 	proven := func(name string, c *client.Client, key string) *client.Value {
 		began := time.Now()
 		v, err := c.Get(t.Context(), key, client.GetOptions{Consistency: client.Consistency{Stale: true, MaxStaleness: 5 * time.Second}})
@@ -96,7 +97,7 @@ func TestRegionsStaleReads(t *testing.T) {
 		took[name] = append(took[name], time.Since(began))
 		return v
 	}
-	lasting, direct := checkingClient(t, ap.url(""), key, client.Options{Key: secret, RequireSignedTime: true}), plain()
+	lasting, direct := verifyingClient(t, ap.url(""), key, client.Options{Key: secret, RequireSignedTime: true}), plainClient()
 	var most int64
 	for round, pace := 0, time.Tick(20*time.Millisecond); ctx.Err() == nil; round++ {
 		<-pace
@@ -107,7 +108,7 @@ func TestRegionsStaleReads(t *testing.T) {
 				t.Fatal(err)
 			}
 			took[query] = append(took[query], time.Since(began))
-			age, _ := time.ParseDuration(a.want(200).header.Get("X-Scribe-Staleness") + "s")
+			age, _ := time.ParseDuration(a.wantStatus(200).header.Get("X-Scribe-Staleness") + "s")
 			seq, _ := strconv.ParseUint(a.header.Get("X-Scribe-Seq"), 10, 64)
 			newestAt(began.Add(-age), seq)
 			took["age"] = append(took["age"], age)
@@ -115,7 +116,7 @@ func TestRegionsStaleReads(t *testing.T) {
 		v := proven("proven", lasting, "hot")
 		newestAt(v.NewestAt, v.Seq)
 		if round%25 == 24 {
-			proven("proven by a new client", checkingClient(t, ap.url(""), key, client.Options{Key: secret, HTTPClient: &http.Client{Transport: counted}}), "still")
+			proven("proven by a new client", verifyingClient(t, ap.url(""), key, client.Options{Key: secret, HTTPClient: &http.Client{Transport: counted}}), "still")
 			most = max(most, counted.bytes.Swap(0))
 		}
 	}
@@ -132,24 +133,24 @@ func TestRegionsStaleReads(t *testing.T) {
 	}
 }
 
-// TestRegionsSignedTimesOverTLS has a client follow a change of the ledger's key at a replica.
+// TestRegionsSignedTimesOverTLS has a client follow a signing key rotation through a replica.
 func TestRegionsSignedTimesOverTLS(t *testing.T) {
 	dir, c := newCA(t), newCluster(t, clusterOptions{nodes: 2})
 	for _, p := range c.nodes {
 		name := fmt.Sprint("node", p.id)
-		issue(t, dir, "node", name, "127.0.0.1", "--ledger", "payments", "--node-id", fmt.Sprint(p.id))
+		issueCert(t, dir, "node", name, "127.0.0.1", "--ledger", "payments", "--node-id", fmt.Sprint(p.id))
 		p.start(append(memberTLS(dir, name, "require"), "SCRIBE_NODE_REGION="+name)...)
 	}
 	c.awaitReady(c.nodes...)
 	leader := c.leader()
-	replica, key := c.except(leader)[0], leader.publicKey()
+	replica, key := c.except(leader)[0], leader.verifierKey()
 	leader.writeAccounts()
 	replica.awaitSignedTime(key)
-	reader := checkingClient(t, replica.url(""), key, client.Options{RequireSignedTime: true})
-	provesAccounts(t, reader)
-	leader.do("POST", "/v1/admin/signing/rotate", []byte("{}")).want(200)
-	for _, key := range strings.Fields(leader.publicKey()) {
+	reader := verifyingClient(t, replica.url(""), key, client.Options{RequireSignedTime: true})
+	checkProvenAccounts(t, reader)
+	leader.do("POST", "/v1/admin/signing/rotate", []byte("{}")).wantStatus(200)
+	for _, key := range strings.Fields(leader.verifierKey()) {
 		replica.awaitSignedTime(key)
 	}
-	provesAccounts(t, reader)
+	checkProvenAccounts(t, reader)
 }

@@ -19,8 +19,8 @@ const withinAnHour = "?consistency=stale&max_staleness=1h"
 
 var anHourOld = client.Consistency{Stale: true, MaxStaleness: time.Hour}
 
-// checkingClient has only the ledger's public key, and tries nothing twice.
-func checkingClient(t testing.TB, url, verifier string, o client.Options) *client.Client {
+// verifyingClient returns a client that trusts only the given verifier key and never retries.
+func verifyingClient(t testing.TB, url, verifier string, o client.Options) *client.Client {
 	o.Verifiers, o.Rounds = []string{verifier}, 1
 	c, err := client.New([]string{url}, o)
 	if err != nil {
@@ -30,7 +30,7 @@ func checkingClient(t testing.TB, url, verifier string, o client.Options) *clien
 	return c
 }
 
-func (s *scribe) publicKey() (key string) {
+func (s *process) verifierKey() (key string) {
 	eventually(s.t, func() string {
 		a := s.get("/checkpoint/key")
 		if key = strings.TrimSpace(string(a.body)); a.status != 200 {
@@ -41,13 +41,13 @@ func (s *scribe) publicKey() (key string) {
 	return key
 }
 
-func (a *answer) signedTime(verifier string) (sign.Time, error) {
+func (a *response) signedTime(verifier string) (sign.Time, error) {
 	note, _ := base64.StdEncoding.DecodeString(a.header.Get("X-Scribe-Signed-Time"))
 	return sign.OpenTime(string(note), verifier)
 }
 
-// awaitSignedTime waits for a time that is signed after the call.
-func (s *scribe) awaitSignedTime(verifier string) (signed sign.Time) {
+// awaitSignedTime waits for a signed time later than the call.
+func (s *process) awaitSignedTime(verifier string) (signed sign.Time) {
 	s.t.Helper()
 	began := time.Now()
 	eventually(s.t, func() string {
@@ -60,11 +60,11 @@ func (s *scribe) awaitSignedTime(verifier string) (signed sign.Time) {
 	return signed
 }
 
-// awaitRefusal waits until a read with a short bound is refused with its age.
-func (s *scribe) awaitRefusal(key string) {
+// awaitTooStale waits until a read with a short staleness bound is rejected with the replica's age.
+func (s *process) awaitTooStale(key string) {
 	s.t.Helper()
 	eventually(s.t, func() string {
-		a, err := s.try(quick, "GET", "/v1/kv/"+key+"?consistency=stale&max_staleness=300ms", nil)
+		a, err := s.try(quickClient, "GET", "/v1/kv/"+key+"?consistency=stale&max_staleness=300ms", nil)
 		if err != nil {
 			return err.Error()
 		}
@@ -73,14 +73,14 @@ func (s *scribe) awaitRefusal(key string) {
 			s.t.Fatalf("%d at an age of %v: %v", a.status, age, err)
 		}
 		if !strings.Contains(string(a.body), "s old") {
-			return "no refusal names the age: " + string(a.body)
+			return "no rejection with the age: " + string(a.body)
 		}
 		return ""
 	})
 }
 
-// writeAccounts leaves versions both in a segment and behind it.
-func (s *scribe) writeAccounts() {
+// writeAccounts writes some versions to a segment and some after it.
+func (s *process) writeAccounts() {
 	for _, key := range []string{"a/1", "a/2", "a/gone"} {
 		s.put(key, "old")
 	}
@@ -100,8 +100,8 @@ func listAccounts(t testing.TB, c *client.Client) (got []string, _ error) {
 	return got, nil
 }
 
-// provesAccounts reads what writeAccounts has written.
-func provesAccounts(t testing.TB, c *client.Client) {
+// checkProvenAccounts reads and verifies what writeAccounts wrote.
+func checkProvenAccounts(t testing.TB, c *client.Client) {
 	t.Helper()
 	for key, want := range map[string]string{"a/1": "new", "a/2": "old", "a/gone": "", "a/never": ""} {
 		v, err := c.Get(t.Context(), key, client.GetOptions{Consistency: anHourOld})
@@ -126,22 +126,22 @@ func provesAccounts(t testing.TB, c *client.Client) {
 
 func TestReplicaProvesItselfWithoutTheLeader(t *testing.T) {
 	t.Parallel()
-	w := formWorld(t, nil, site{"eu", 2}, site{"us", 1})
-	us, key := w.regions["us"][0], w.nodes[0].publicKey()
+	w := formMultiRegion(t, nil, site{"eu", 2}, site{"us", 1})
+	us, key := w.regions["us"][0], w.nodes[0].verifierKey()
 	w.nodes[0].writeAccounts()
 	size := us.awaitSignedTime(key).Checkpoint.Size
-	other := w.except(w.leader(), us)[0] // without TLS only one of the two has the key
-	other.do("POST", "/cluster/transfer", fmt.Appendf(nil, `{"node_id":%d}`, other.id)).want(200)
+	other := w.except(w.leader(), us)[0] // without TLS, only one of the two has the signing key
+	other.do("POST", "/cluster/transfer", fmt.Appendf(nil, `{"node_id":%d}`, other.id)).wantStatus(200)
 	if now := us.awaitSignedTime(key).Checkpoint.Size; now != size {
 		t.Errorf("an idle ledger has grown from %d to %d entries", size, now)
 	}
 
-	// A leader without a quorum vouches for nothing, although the replica still reaches it.
-	w.links.between(w.nodes[:1], w.nodes[1:2], condition{cut: true})
+	// A leader without a quorum signs no time, although the replica can still reach it.
+	w.links.setBetween(w.nodes[:1], w.nodes[1:2], condition{cut: true})
 	cut := time.Now()
-	us.awaitRefusal("a/1")
-	w.around("us", condition{cut: true})
-	a := us.get("/v1/kv/a/1" + withinAnHour + "&proof=1").want(200).wantBody("new")
+	us.awaitTooStale("a/1")
+	w.setLinksOf("us", condition{cut: true})
+	a := us.get("/v1/kv/a/1" + withinAnHour + "&proof=1").wantStatus(200).wantBody("new")
 	if signed, err := a.signedTime(key); err != nil || signed.At.After(cut) {
 		t.Errorf("%v is signed, and the quorum was lost at %v: %v", signed.At, cut, err)
 	}
@@ -153,11 +153,11 @@ func TestReplicaProvesItselfWithoutTheLeader(t *testing.T) {
 	if code, _, stderr := run(t, nil, "scribe", "verify", "--proof", file, "--key", key, "--value", "new"); code != 0 {
 		t.Errorf("X-Scribe-Proof: %s", stderr)
 	}
-	provesAccounts(t, checkingClient(t, us.url(""), key, client.Options{}))
+	checkProvenAccounts(t, verifyingClient(t, us.url(""), key, client.Options{}))
 	if _, out, stderr := run(t, nil, "scribe", "get", "a/1", "--endpoint", us.url(""), "--key", key, "--max-staleness", "1h"); out != "new" {
 		t.Errorf("scribe get: %s%s", out, stderr)
 	}
-	if a, err := us.try(quick, "GET", "/health", nil); err != nil || !strings.Contains(string(a.body), `"staleness_seconds":`) {
+	if a, err := us.try(quickClient, "GET", "/health", nil); err != nil || !strings.Contains(string(a.body), `"staleness_seconds":`) {
 		t.Errorf("/health has no age: %v", err)
 	}
 }
@@ -165,16 +165,17 @@ func TestReplicaProvesItselfWithoutTheLeader(t *testing.T) {
 func TestArchiveReaderProvesItsAge(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	n := start(t, options{args: []string{"--region", "eu"}, env: append(unmerged(), "SCRIBE_TIER_DIR="+dir, "SCRIBE_TIER_POLICY_INTERVAL=1s")})
-	key, store := n.publicKey(), shelf{url: "dir:" + dir}
+	n := start(t, options{args: []string{"--region", "eu"}, env: append(noCompaction(), "SCRIBE_TIER_DIR="+dir, "SCRIBE_TIER_POLICY_INTERVAL=1s")})
+	key, store := n.verifierKey(), testBucket{url: "dir:" + dir}
 	n.awaitSignedTime(key)
 	n.put("first", "")
 	n.seal()
 	n.publish()
-	r := store.reader(t)
+	r := store.startReader(t)
 	r.awaitSignedTime(key)
-	c := checkingClient(t, r.url(""), key, client.Options{RequireSignedTime: true})
-	if got, err := listAccounts(t, c); err != nil || got != nil { // no entry of the archive records its only segment
+	c := verifyingClient(t, r.url(""), key, client.Options{RequireSignedTime: true})
+	// no entry in the archive records its only segment
+	if got, err := listAccounts(t, c); err != nil || got != nil {
 		t.Errorf("%v, %v", got, err)
 	}
 	if _, err := c.Get(t.Context(), "first", client.GetOptions{Consistency: anHourOld}); err != nil {
@@ -184,29 +185,29 @@ func TestArchiveReaderProvesItsAge(t *testing.T) {
 	n.seal()
 	n.publish()
 	r.awaitSignedTime(key)
-	provesAccounts(t, c)
+	checkProvenAccounts(t, c)
 
 	n.put("a/1", "unpublished")
 	written := time.Now()
 	n.awaitSignedTime(key)
 	n.publish()
-	r = store.reader(t)
+	r = store.startReader(t)
 	if signed, err := r.get("/checkpoint").signedTime(key); err != nil || signed.At.After(written) {
 		t.Errorf("the archive lacks a write of %v, and is signed for %v: %v", written, signed.At, err)
 	}
-	r.awaitRefusal("a/1")
+	r.awaitTooStale("a/1")
 }
 
 func TestMaxStalenessWithoutRegions(t *testing.T) {
 	t.Parallel()
 	n := start(t, options{})
 	n.put("k", "v")
-	n.get("/v1/kv/k"+withinAnHour).want(200).wantHeader("X-Scribe-Staleness", "")
-	v, err := checkingClient(t, n.url(""), n.publicKey(), client.Options{}).Get(t.Context(), "k", client.GetOptions{Consistency: anHourOld})
+	n.get("/v1/kv/k"+withinAnHour).wantStatus(200).wantHeader("X-Scribe-Staleness", "")
+	v, err := verifyingClient(t, n.url(""), n.verifierKey(), client.Options{}).Get(t.Context(), "k", client.GetOptions{Consistency: anHourOld})
 	if err != nil || !v.NewestAt.IsZero() {
 		t.Errorf("%+v, %v", v, err)
 	}
-	code, _, stderr := run(t, nil, "scribe", "get", "k", "--endpoint", n.url(""), "--key", n.publicKey(), "--max-staleness", "1h")
+	code, _, stderr := run(t, nil, "scribe", "get", "k", "--endpoint", n.url(""), "--key", n.verifierKey(), "--max-staleness", "1h")
 	if code == 0 || !strings.Contains(stderr, "node.region") {
 		t.Errorf("exit %d: %s", code, stderr)
 	}

@@ -12,32 +12,33 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 )
 
-// TestSuccession: the leader's region is cut off and goes on signing, while the other one takes over. Which of two survivors leads is
-// open, so each has the old key once.
+// TestSuccession partitions the leader's region, which keeps signing, and fails over to the other
+// region. Either of two survivors may become the leader, so each holds the old signing key in one
+// subtest.
 func TestSuccession(t *testing.T) {
 	for name, holder := range map[string]int{"the first has the key": 0, "the second has the key": 1, "nobody has the key": -1} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			succeed(t, holder)
+			testSuccession(t, holder)
 		})
 	}
 }
 
-func succeed(t *testing.T, holder int) {
-	w := formWorld(t, nil, site{"eu", 1}, site{"us", 2})
+func testSuccession(t *testing.T, holder int) {
+	w := formMultiRegion(t, nil, site{"eu", 1}, site{"us", 2})
 	eu, us, dir := w.regions["eu"][0], w.regions["us"][0], t.TempDir()
 	eu.put("kept", "1")
-	key := eu.ledgerKeys()[0]
+	key := eu.verifierKeys()[0]
 	if holder >= 0 {
 		p := w.regions["us"][holder]
 		p.kill()
 		p.start("SCRIBE_SIGNING_KEY_FILE=" + filepath.Join(eu.dir, "signing-key"))
 		w.awaitReady(p)
 	}
-	// check has scribe verify and scribe audit look at a node, each with the state that it keeps under a name.
+	// check runs scribe verify and scribe audit against a node, each with its own named state file.
 	check := func(p *peer, state string, code int, says string) {
 		t.Helper()
-		p.signedAll()
+		p.awaitSigned()
 		for _, args := range [][]string{{"verify", "kept"}, {"audit"}} {
 			args = append(args, "--key", key, "--state", filepath.Join(dir, state+"."+args[0]), "--endpoint", p.url(""))
 			got, out, errs := run(t, nil, "scribe", args...)
@@ -46,12 +47,12 @@ func succeed(t *testing.T, holder int) {
 			}
 		}
 	}
-	v := w.visitor(client.Options{Rounds: 2, Measure: true})
-	v.line("eu", ocean(40*time.Millisecond))
-	v.reaches("eu", v.write)
+	v := w.newRemoteClient(client.Options{Rounds: 2, Measure: true})
+	v.setLink("eu", wanLink(40*time.Millisecond))
+	v.awaitServedBy("eu", v.write)
 	check(eu, "early", 0, "")
 	end := w.awaitAgreement(w.nodes...).TreeSize
-	w.around("eu", condition{cut: true})
+	w.setLinksOf("eu", condition{cut: true})
 	eu.put("lost", "2")
 	check(eu, "late", 0, "")
 
@@ -62,18 +63,18 @@ func succeed(t *testing.T, holder int) {
 	us.put("new", "4")
 	if holder < 0 {
 		check(us, "early", 5, fmt.Sprintf("it says that it has failed over with the first %d entries", end))
-		key = us.ledgerKeys()[0]
+		key = us.verifierKeys()[0]
 	}
 	check(us, "early", 0, "")
 	check(us, "early", 0, "")
 	check(us, "late", 5, "scribe reconcile")
 	check(eu, "early", 5, "from before a fail-over or restore: ask a member of the new cluster")
 
-	v.reaches("us", v.write)
-	v.line("us", condition{cut: true})
+	v.awaitServedBy("us", v.write)
+	v.setLink("us", condition{cut: true})
 	before := eu.status().TreeSize
 	if err := v.write(); err == nil || eu.status().TreeSize != before {
-		t.Errorf("a client has gone back to the leader before the fail-over: %v", err)
+		t.Errorf("the client fell back to the pre-failover leader: %v", err)
 	}
 	eu.put("not fenced", "5")
 
@@ -86,42 +87,43 @@ func succeed(t *testing.T, holder int) {
 		if _, err := c.Get(t.Context(), "new", client.GetOptions{}); err != nil {
 			t.Error(err)
 		}
-		if _, err := c.Accept(t.Context(), eu.signedAll()); !errors.As(err, new(*client.EndedError)) {
+		if _, err := c.Accept(t.Context(), eu.awaitSigned()); !errors.As(err, new(*client.EndedError)) {
 			t.Errorf("a checkpoint of the lost region: %v", err)
 		}
 	}
 }
 
-// TestSuccessionTwiceWithAWitness: a client with a policy sleeps through two fail-overs and a new key between them.
+// TestSuccessionTwiceWithAWitness checks that a client with a witness policy can catch up across
+// two failovers and a key rotation between them.
 func TestSuccessionTwiceWithAWitness(t *testing.T) {
 	t.Parallel()
 	witness := newCosigner(t)
 	file, key := keygen(t, "example.com/ledger")
-	w := formWorld(t, []string{witness.env, "SCRIBE_SIGNING_KEY_FILE=" + file}, site{"eu", 1}, site{"us", 1}, site{"ap", 1})
+	w := formMultiRegion(t, []string{witness.env, "SCRIBE_SIGNING_KEY_FILE=" + file}, site{"eu", 1}, site{"us", 1}, site{"ap", 1})
 	eu, us, ap := w.nodes[0], w.nodes[1], w.nodes[2]
 	_, policy, _ := strings.Cut(witness.env, "=")
 	verify := []string{"verify", "a", "--key", key, "--policy", policy, "--state", filepath.Join(t.TempDir(), "state")}
 	failOver := func(from, to *peer) {
-		w.awaitAgreement(w.up()...)
+		w.awaitAgreement(w.runningNodes()...)
 		from.kill()
-		awaitNoLeader(w.up()...)
+		awaitNoLeader(w.runningNodes()...)
 		to.cli(0, "region", "failover", "--yes")
-		w.awaitReady(w.up()...)
+		w.awaitReady(w.runningNodes()...)
 		to.put("a", to.addr)
 	}
 	eu.put("a", "1")
 	eu.cli(0, verify...)
 
-	witness.refusal.Store(http.StatusNotFound)
+	witness.failStatus.Store(http.StatusNotFound)
 	failOver(eu, us)
 	us.awaitHealthWith("does not know")
-	witness.refusal.Store(0)
+	witness.failStatus.Store(0)
 	us.cli(0, "signing", "rotate", "--overlap", "0s")
 	ap.kill()
 	ap.start("SCRIBE_SIGNING_KEY_FILE=" + filepath.Join(us.dir, "signing-key"))
 	w.awaitReady(ap)
 
 	failOver(us, ap)
-	ap.signedAll()
+	ap.awaitSigned()
 	ap.cli(0, verify...)
 }

@@ -7,11 +7,12 @@ import (
 	"github.com/scribe-ledger/scribe/internal/storage/s3test"
 )
 
-// TestTierOfACluster: three nodes share a bucket. Each gives up its files by itself, any of them has the leader upload, also
-// after the leader was killed; every node serves all of it, and the bucket has one object for each segment.
+// TestTierOfACluster has three nodes share a bucket. Each node evicts independently and can make
+// the leader upload, even after a leader change. Every node must serve all data, and the bucket
+// must have one object per segment.
 func TestTierOfACluster(t *testing.T) {
 	store := s3test.Start(t)
-	c := formCluster(t, clusterOptions{env: onStore(store)})
+	c := formCluster(t, clusterOptions{env: s3Env(store)})
 	follower := func() *peer { return c.except(c.leader())[0] }
 	values := follower().fill("one")
 	for _, p := range c.nodes {
@@ -19,7 +20,7 @@ func TestTierOfACluster(t *testing.T) {
 	}
 	c.awaitAgreement(c.nodes...)
 	for _, p := range c.nodes {
-		p.readsBack(values)
+		p.checkValues(values)
 	}
 
 	killed := c.leader()
@@ -35,11 +36,11 @@ func TestTierOfACluster(t *testing.T) {
 	c.awaitReady(c.nodes...)
 	c.awaitAgreement(c.nodes...)
 	for _, p := range c.nodes {
-		p.readsBack(values)
+		p.checkValues(values)
 	}
 	follower().evict()
 
-	objects, _ := bucketHas(t, store)
+	objects, _ := listBucket(t, store)
 	for _, g := range follower().segments() {
 		if !objects[g.Object] {
 			t.Errorf("segment %s has no object %q", g.ID, g.Object)

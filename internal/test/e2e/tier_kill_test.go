@@ -14,8 +14,9 @@ import (
 	"github.com/scribe-ledger/scribe/internal/storage/s3test"
 )
 
-// bucketHas are the objects of segments in the server's bucket, and the keys of uploads that were begun and not ended.
-func bucketHas(t *testing.T, s *s3test.Server) (objects map[string]bool, uploads []string) {
+// listBucket returns the segment objects in the server's bucket and the keys of incomplete
+// multipart uploads.
+func listBucket(t *testing.T, s *s3test.Server) (objects map[string]bool, uploads []string) {
 	t.Helper()
 	objects = make(map[string]bool)
 	pages := s3.NewListObjectsV2Paginator(s.Client(), &s3.ListObjectsV2Input{Bucket: aws.String(s.Bucket),
@@ -39,32 +40,32 @@ func bucketHas(t *testing.T, s *s3test.Server) (objects map[string]bool, uploads
 	return objects, uploads
 }
 
-// TestTierKilled: a node that is killed in the midst of an upload in parts, before its object is recorded, behind a
-// publication, an eviction or a merge, goes on where it was: it has lost nothing, and in the end there is one object for each
-// segment, and no upload that was not ended.
+// TestTierKilled kills a node during a multipart upload, before an object is recorded, and after a
+// publication, an eviction and a compaction. The node must lose nothing, and must end with one
+// object per segment and no incomplete upload.
 func TestTierKilled(t *testing.T) {
 	store := s3test.Start(t)
-	env := onStore(store, "SCRIBE_TIER_POLICY_MIN_AGE=100h", "SCRIBE_TIER_POLICY_DELETE_AFTER=1s",
+	env := s3Env(store, "SCRIBE_TIER_POLICY_MIN_AGE=100h", "SCRIBE_TIER_POLICY_DELETE_AFTER=1s",
 		"SCRIBE_TIER_S3_PART_BYTES=5MiB")
 	o := options{dir: t.TempDir(), env: env}
 	values := make(map[string]string)
 	for i, step := range []struct {
 		name, path string
 		env        []string
-		reached    func(s *scribe)
+		reached    func(s *process)
 	}{
-		{"an upload in parts", "tier?evict=1", []string{"SCRIBE_TIER_UPLOAD_BYTES_PER_SECOND=4MiB"}, func(s *scribe) {
+		{"an upload in parts", "tier?evict=1", []string{"SCRIBE_TIER_UPLOAD_BYTES_PER_SECOND=4MiB"}, func(s *process) {
 			eventually(t, func() string {
-				if _, uploads := bucketHas(t, store); len(uploads) == 0 {
+				if _, uploads := listBucket(t, store); len(uploads) == 0 {
 					return "no upload has begun"
 				}
 				return ""
 			})
 		}},
-		{"an object", "tier?evict=1", nil, func(s *scribe) { s.awaitLine("segment uploaded and read back") }},
-		{"a publication", "tier?evict=1", nil, func(s *scribe) { s.awaitLine("archive published") }},
-		{"an eviction", "tier?evict=1", nil, func(s *scribe) { s.awaitLine("segment evicted") }},
-		{"a merge", "compact?full=1", nil, func(s *scribe) { s.awaitLine("merged segment built") }},
+		{"an object", "tier?evict=1", nil, func(s *process) { s.awaitLine("segment uploaded and read back") }},
+		{"a publication", "tier?evict=1", nil, func(s *process) { s.awaitLine("archive published") }},
+		{"an eviction", "tier?evict=1", nil, func(s *process) { s.awaitLine("segment evicted") }},
+		{"a merge", "compact?full=1", nil, func(s *process) { s.awaitLine("merged segment built") }},
 	} {
 		with := o
 		with.env = append(slices.Clone(env), step.env...)
@@ -75,7 +76,7 @@ func TestTierKilled(t *testing.T) {
 		s.put(huge, values[huge])
 		s.seal()
 		asked := make(chan struct{})
-		go func() { // nobody waits for the answer: the node does not live to give one
+		go func() { // the node is killed before it responds
 			defer close(asked)
 			if resp, err := http.Post(s.url("/v1/admin/"+step.path), "", nil); err == nil {
 				resp.Body.Close()
@@ -87,9 +88,9 @@ func TestTierKilled(t *testing.T) {
 	}
 	s := start(t, o)
 	s.evict()
-	s.readsBack(values)
+	s.checkValues(values)
 	eventually(t, func() string {
-		objects, uploads := bucketHas(t, store)
+		objects, uploads := listBucket(t, store)
 		var lacking []string
 		for _, g := range s.segments() {
 			if !objects[g.Object] {

@@ -13,8 +13,9 @@ import (
 	"github.com/scribe-ledger/scribe/internal/storage/s3test"
 )
 
-// TestTierMoves: a cold tier goes from the node's own folder to a bucket and from there to another folder, each time as the
-// help of the command says, and all that was given up is read from the new place.
+// TestTierMoves moves a cold tier from the node's own directory to a bucket and then to another
+// directory, as the command's help describes. All evicted data must be readable from each new
+// location.
 func TestTierMoves(t *testing.T) {
 	store := s3test.Start(t)
 	dir, last := filepath.Join(t.TempDir(), "data"), filepath.Join(t.TempDir(), "last")
@@ -29,15 +30,15 @@ func TestTierMoves(t *testing.T) {
 	from := filepath.Join(dir, "cold")
 	for _, place := range []struct {
 		env []string
-		to  string // what the node's store is copied to
+		to  string // destination of the copy
 	}{
-		{env: small(), to: url},
-		{env: append(small(), onStore(store, "SCRIBE_TIER_S3_PREFIX=moved")...), to: last},
-		{env: append(small(), "SCRIBE_TIER_DIR="+last)},
+		{env: smallFiles(), to: url},
+		{env: append(smallFiles(), s3Env(store, "SCRIBE_TIER_S3_PREFIX=moved")...), to: last},
+		{env: append(smallFiles(), "SCRIBE_TIER_DIR="+last)},
 	} {
 		s := start(t, options{dir: dir, env: place.env})
 		if values != nil {
-			s.readsBack(values)
+			s.checkValues(values)
 		}
 		s.fill("on " + filepath.Base(from))
 		s.evict()
@@ -46,7 +47,7 @@ func TestTierMoves(t *testing.T) {
 		}
 		values = s.fill("since")
 		s.evict()
-		s.readsBack(values)
+		s.checkValues(values)
 		s.stop()
 		if place.to != "" {
 			copyTier(from, place.to)
@@ -55,15 +56,16 @@ func TestTierMoves(t *testing.T) {
 	}
 }
 
-// TestTierCopiedAsFiles: a folder's files that another program has put into a bucket are no objects of a ledger. The node says
-// so, and how it is done, and does not call its data damaged.
+// TestTierCopiedAsFiles uploads the files of a directory store to a bucket with another tool, which
+// does not produce valid objects. The node must point to scribe tier copy instead of reporting
+// corruption.
 func TestTierCopiedAsFiles(t *testing.T) {
 	store, dir := s3test.Start(t), filepath.Join(t.TempDir(), "data")
-	s := start(t, options{dir: dir, env: small()})
+	s := start(t, options{dir: dir, env: smallFiles()})
 	s.fill("one")
 	s.evict()
 	s.stop()
-	for _, file := range append(files(t, filepath.Join(dir, "cold"), "segments/*.seg"), filepath.Join(dir, "cold", "ledger.json")) {
+	for _, file := range append(globFiles(t, filepath.Join(dir, "cold"), "segments/*.seg"), filepath.Join(dir, "cold", "ledger.json")) {
 		b, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
@@ -77,7 +79,7 @@ func TestTierCopiedAsFiles(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	other := launch(t, options{dir: dir, env: onStore(store)})
+	other := launch(t, options{dir: dir, env: s3Env(store)})
 	if code := other.wait(); code != 1 || !strings.Contains(other.log.String(), "scribe tier copy") {
 		t.Fatalf("exit status %d\n%s", code, other.log)
 	}

@@ -7,29 +7,30 @@ import (
 	"testing"
 )
 
-// TestTierOfItsOwn: the folder in its data directory is a node's cold tier while it is alone. A member that joins has none,
-// and gets what is in that folder from the first one, which leaves the folder as it is from then on and says why; also after
-// another start. What is written then stays on the disks.
-func TestTierOfItsOwn(t *testing.T) {
-	c := newCluster(t, clusterOptions{nodes: 1, env: append(unmerged(), "SCRIBE_STORAGE_KEEP_LOG_BYTES=0")})
+// TestPrivateTier checks that a node uses the cold tier in its data directory only while it is the
+// sole member. A joining member has no cold tier and fetches those segments from the first. From
+// then on, even after a restart, the first leaves its tier unchanged and reports why, and new data
+// stays local.
+func TestPrivateTier(t *testing.T) {
+	c := newCluster(t, clusterOptions{nodes: 1, env: append(noCompaction(), "SCRIBE_STORAGE_KEEP_LOG_BYTES=0")})
 	first := c.nodes[0]
-	first.args = first.args[:len(first.args)-2] // a list of one
+	first.args = first.args[:len(first.args)-2] // drop --initial-cluster
 	first.start()
 	c.awaitReady(first)
 	values := first.fill("one")
 	if out := first.evict(); len(out.Evicted) == 0 {
 		t.Fatalf("%+v", out)
 	}
-	objects := files(t, filepath.Join(first.dir, "cold"), "segments/*.seg")
+	objects := globFiles(t, filepath.Join(first.dir, "cold"), "segments/*.seg")
 
-	second := c.joiner(first)
+	second := c.addJoiner(first)
 	second.start()
 	c.awaitReady(first, second)
 	c.awaitAgreement(first, second)
 	if line := second.awaitLine("no cold tier"); !strings.Contains(line, "INFO") || !strings.Contains(line, "tier.dir") {
 		t.Error(line)
 	}
-	second.readsBack(values)
+	second.checkValues(values)
 	if got := second.segmentFiles(); len(got) < len(objects) {
 		t.Errorf("the second member has %d files, %d objects are recorded", len(got), len(objects))
 	}
@@ -57,9 +58,9 @@ func TestTierOfItsOwn(t *testing.T) {
 	c.awaitAgreement(first, second)
 	withheld()
 	for _, p := range c.nodes {
-		p.readsBack(values)
+		p.checkValues(values)
 	}
-	if now := files(t, filepath.Join(first.dir, "cold"), "segments/*.seg"); len(now) != len(objects) {
+	if now := globFiles(t, filepath.Join(first.dir, "cold"), "segments/*.seg"); len(now) != len(objects) {
 		t.Errorf("the folder has %d objects now, %d before", len(now), len(objects))
 	}
 	for _, p := range c.nodes {

@@ -15,15 +15,15 @@ import (
 	"github.com/scribe-ledger/scribe/internal/storage/s3test"
 )
 
-// onStore is the environment of a node on an S3 server. What it reads of the store it keeps nowhere, and it never brings a
-// segment back by itself, so that every read of a cold segment is one of the store.
-func onStore(s *s3test.Server, more ...string) []string {
-	return append(append(unmerged(), s.Environ()...), append([]string{"SCRIBE_TIER_POLICY_INTERVAL=50ms",
+// s3Env returns the environment of a node that uses an S3 server. Caching and automatic fetching
+// are off, so every read of a cold segment goes to the store.
+func s3Env(s *s3test.Server, more ...string) []string {
+	return append(append(noCompaction(), s.Environ()...), append([]string{"SCRIBE_TIER_POLICY_INTERVAL=50ms",
 		"SCRIBE_TIER_POLICY_FETCH_READS=0", "SCRIBE_TIER_CACHE_BYTES=0", "SCRIBE_STORAGE_BLOCK_CACHE_BYTES=0"}, more...)...)
 }
 
-// tierAnswer is the answer of POST /v1/admin/tier.
-type tierAnswer struct {
+// tierResponse is the response of POST /v1/admin/tier.
+type tierResponse struct {
 	Uploaded      []string `json:"uploaded"`
 	UploadedBytes uint64   `json:"uploaded_bytes"`
 	Evicted       []string `json:"evicted"`
@@ -32,29 +32,29 @@ type tierAnswer struct {
 	Waiting       int      `json:"waiting"`
 }
 
-// evict uploads every segment and gives up every file, and checks that there is none left.
-func (s *scribe) evict() (out tierAnswer) {
+// evict uploads and evicts every segment and checks that no local file remains.
+func (s *process) evict() (out tierResponse) {
 	s.t.Helper()
-	s.do("POST", "/v1/admin/tier?evict=1", nil).want(200).decode(&out)
+	s.do("POST", "/v1/admin/tier?evict=1", nil).wantStatus(200).decode(&out)
 	if out.Waiting != 0 {
 		s.t.Fatalf("tier?evict=1: %+v", out)
 	}
 	for _, g := range s.segments() {
 		if g.Tier != "cold" || g.Object == "" {
-			s.t.Fatalf("behind tier?evict=1: segment %+v", g)
+			s.t.Fatalf("after tier?evict=1: segment %+v", g)
 		}
 	}
-	eventually(s.t, func() string { // a file goes with its last reader
+	eventually(s.t, func() string { // a file is removed when its last reader finishes
 		if left := s.segmentFiles(); len(left) != 0 {
-			return fmt.Sprintf("behind tier?evict=1 there are %v", left)
+			return fmt.Sprintf("files left after tier?evict=1: %v", left)
 		}
 		return ""
 	})
 	return out
 }
 
-// segmentFiles are the files of segments that the node has.
-func (s *scribe) segmentFiles() []string {
+// segmentFiles returns the node's local segment files.
+func (s *process) segmentFiles() []string {
 	s.t.Helper()
 	names, err := filepath.Glob(filepath.Join(s.dir, "segments", "*.seg"))
 	if err != nil {
@@ -63,10 +63,10 @@ func (s *scribe) segmentFiles() []string {
 	return names
 }
 
-// metric is one figure without labels.
-func (s *scribe) metric(name string) float64 {
+// metric returns the value of a metric without labels.
+func (s *process) metric(name string) float64 {
 	s.t.Helper()
-	for line := range strings.Lines(string(s.get("/metrics/prometheus").want(200).body)) {
+	for line := range strings.Lines(string(s.get("/metrics/prometheus").wantStatus(200).body)) {
 		if text, ok := strings.CutPrefix(line, name+" "); ok {
 			v, err := strconv.ParseFloat(strings.TrimSpace(text), 64)
 			if err != nil {
@@ -79,8 +79,8 @@ func (s *scribe) metric(name string) float64 {
 	return 0
 }
 
-// tierHealth is what /health says of the store.
-func (s *scribe) tierHealth() (status string, h struct {
+// tierHealth returns the node's status and the tier section of /health.
+func (s *process) tierHealth() (status string, h struct {
 	Store   string `json:"store"`
 	Usable  bool   `json:"usable"`
 	Problem string `json:"problem"`
@@ -90,18 +90,18 @@ func (s *scribe) tierHealth() (status string, h struct {
 		Status string          `json:"status"`
 		Tier   json.RawMessage `json:"tier"`
 	}
-	if err := json.Unmarshal(s.get("/health").want(200).body, &out); err != nil {
+	if err := json.Unmarshal(s.get("/health").wantStatus(200).body, &out); err != nil {
 		s.t.Fatal(err)
 	}
 	if err := json.Unmarshal(out.Tier, &h); err != nil {
-		s.t.Fatalf("/health tells nothing of the tier: %v", err)
+		s.t.Fatalf("/health has no tier section: %v", err)
 	}
 	return out.Status, h
 }
 
-// fill writes some segments' worth of keys with several versions, tombstones, and a value that is read in pieces, and
-// returns the newest value of every key, "" for a deleted one.
-func (s *scribe) fill(round string) map[string]string {
+// fill writes several segments' worth of keys, including multiple versions, a tombstone and a value
+// that is read in chunks. It returns the newest value of each key, or "" if deleted.
+func (s *process) fill(round string) map[string]string {
 	s.t.Helper()
 	values := make(map[string]string)
 	for i := range 120 {
@@ -117,8 +117,8 @@ func (s *scribe) fill(round string) map[string]string {
 	return values
 }
 
-// readsBack reads everything in every way, and proves it.
-func (s *scribe) readsBack(values map[string]string) {
+// checkValues reads values through every route and verifies their proofs.
+func (s *process) checkValues(values map[string]string) {
 	s.t.Helper()
 	entries := s.replay()
 	newest := make(map[string]*entry)
@@ -132,7 +132,7 @@ func (s *scribe) readsBack(values map[string]string) {
 	live := 0
 	for key, value := range values {
 		var p proof
-		s.get("/verify/" + key).want(200).decode(&p)
+		s.get("/verify/" + key).wantStatus(200).decode(&p)
 		p.check(s.t, newest[key])
 		if h := s.list("/v1/history/" + key); len(h.Entries) != versions[key] {
 			s.t.Fatalf("%s has %d versions in its history and %d in the ledger", key, len(h.Entries), versions[key])
@@ -142,20 +142,20 @@ func (s *scribe) readsBack(values map[string]string) {
 			continue
 		}
 		live++
-		s.get("/v1/kv/" + key).want(200).wantBody(value)
+		s.get("/v1/kv/" + key).wantStatus(200).wantBody(value)
 	}
-	s.get("/v1/kv/large", "Range", "bytes=100000-100009").want(206).wantBody(values["large"][100000:100010])
+	s.get("/v1/kv/large", "Range", "bytes=100000-100009").wantStatus(206).wantBody(values["large"][100000:100010])
 	s.get("/v1/kv/never").wantProblem(404, "key_not_found")
-	if got := s.walk("/v1/range?limit=7"); len(got) != live {
+	if got := s.listAll("/v1/range?limit=7"); len(got) != live {
 		s.t.Fatalf("a scan gives %d keys, want %d", len(got), live)
 	}
 }
 
-// TestTierOnS3: a node uploads what it seals, gives up every file, and serves all of it from the store: keys, versions,
-// parts of values, histories, scans, the ledger in order, proofs; also after it was killed.
+// TestTierOnS3 checks that a node uploads sealed segments, evicts all files and serves values,
+// ranges of values, histories, scans, entries and proofs from the store, also after a kill.
 func TestTierOnS3(t *testing.T) {
 	store := s3test.Start(t)
-	o := options{dir: filepath.Join(t.TempDir(), "data"), env: onStore(store, "SCRIBE_TIER_S3_PREFIX=a/b",
+	o := options{dir: filepath.Join(t.TempDir(), "data"), env: s3Env(store, "SCRIBE_TIER_S3_PREFIX=a/b",
 		"SCRIBE_TIER_POLICY_MIN_AGE=0")}
 	s := start(t, o)
 	values := s.fill("one")
@@ -164,15 +164,15 @@ func TestTierOnS3(t *testing.T) {
 	if before == 0 || len(got.Evicted) < before || got.EvictedBytes == 0 {
 		t.Fatalf("%d segment files, and %+v", before, got)
 	}
-	s.readsBack(values)
+	s.checkValues(values)
 	if s.metric("scribe_tier_read_requests_total") == 0 {
 		t.Error("nothing was read from the store")
 	}
 	s.kill()
 	s = start(t, o)
-	s.readsBack(values)
+	s.checkValues(values)
 
-	// More comes on top, by itself this time, and stays here.
+	// New segments are uploaded automatically and stay local.
 	for key, value := range s.fill("two") {
 		values[key] = value
 	}
@@ -191,14 +191,14 @@ func TestTierOnS3(t *testing.T) {
 		}
 	}
 	if both == 0 || len(s.segmentFiles()) == 0 {
-		t.Errorf("files went though none had to: %+v", s.segments())
+		t.Errorf("files were evicted needlessly: %+v", s.segments())
 	}
-	s.readsBack(values)
+	s.checkValues(values)
 	if status, h := s.tierHealth(); status != "ok" || !h.Usable || h.Problem != "" || h.Store != "s3://"+store.Bucket+"/a/b" {
 		t.Errorf("health %s, %+v", status, h)
 	}
 
-	// The command line.
+	// Check the CLI.
 	for command, says := range map[string]string{
 		"tier status":        "s3://" + store.Bucket + "/a/b",
 		"tier status --json": `"usable":true`,
@@ -212,19 +212,19 @@ func TestTierOnS3(t *testing.T) {
 			t.Errorf("scribe %s: %v\n%s", command, err, out)
 		}
 	}
-	s.readsBack(values)
+	s.checkValues(values)
 	s.stop()
 }
 
-// TestTierByDefault: a node that was told nothing has its cold tier in its data directory, and one that shall have none
-// says so.
+// TestTierByDefault checks that the default cold tier is in the data directory, and that a node
+// with tiering disabled reports that.
 func TestTierByDefault(t *testing.T) {
-	s := start(t, options{env: small()})
+	s := start(t, options{env: smallFiles()})
 	values := s.fill("one")
 	s.evict()
-	s.readsBack(values)
+	s.checkValues(values)
 	for _, name := range []string{"ledger.json", "segments/*.seg"} {
-		files(t, filepath.Join(s.dir, "cold"), name)
+		globFiles(t, filepath.Join(s.dir, "cold"), name)
 	}
 	s.stop()
 
@@ -239,18 +239,18 @@ func TestTierByDefault(t *testing.T) {
 	s.stop()
 }
 
-// TestTierInTrouble: a store that cannot be used is told of, in one line of the log and in /health, and takes nothing from
-// the node: it starts, takes writes, seals, and keeps every file.
-func TestTierInTrouble(t *testing.T) {
+// TestUnusableStore checks that an unusable store is reported in /health and once in the log, and
+// that the node still starts, accepts writes, seals and keeps every file.
+func TestUnusableStore(t *testing.T) {
 	store := s3test.Start(t)
-	foreign := start(t, options{env: onStore(store, "SCRIBE_TIER_S3_PREFIX=taken")})
+	foreign := start(t, options{env: s3Env(store, "SCRIBE_TIER_S3_PREFIX=taken")})
 	eventually(t, func() string {
 		if _, h := foreign.tierHealth(); !h.Usable {
 			return "the store is not usable yet: " + h.Problem
 		}
 		return ""
 	})
-	web := httpServer(t)
+	web := startNonS3Server(t)
 	for _, c := range []struct {
 		name string
 		env  []string
@@ -267,7 +267,7 @@ func TestTierInTrouble(t *testing.T) {
 		{"a file for a folder", []string{"SCRIBE_TIER_BACKEND=dir", "SCRIBE_TIER_DIR=/dev/null/cold"}, "/dev/null/cold"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s := start(t, options{env: onStore(store, append([]string{"SCRIBE_TIER_POLICY_MIN_AGE=0"}, c.env...)...)})
+			s := start(t, options{env: s3Env(store, append([]string{"SCRIBE_TIER_POLICY_MIN_AGE=0"}, c.env...)...)})
 			values := s.fill("one")
 			problem := ""
 			eventually(t, func() string {
@@ -278,7 +278,7 @@ func TestTierInTrouble(t *testing.T) {
 				return ""
 			})
 			if !strings.Contains(problem, c.says) || strings.ContainsAny(problem, "\r\n") || strings.Contains(problem, "hunter2") {
-				t.Errorf("the problem does not say %q: %s", c.says, problem)
+				t.Errorf("the problem does not contain %q: %s", c.says, problem)
 			}
 			before := len(s.segmentFiles())
 			s.do("POST", "/v1/admin/tier?evict=1", nil).wantProblem(502, "cold_unavailable")
@@ -290,7 +290,7 @@ func TestTierInTrouble(t *testing.T) {
 					t.Errorf("segment %+v", g)
 				}
 			}
-			s.readsBack(values)
+			s.checkValues(values)
 			lines := 0
 			for line := range strings.Lines(s.log.String()) {
 				if strings.Contains(line, "object store cannot be used") || strings.Contains(line, "archive is not this cluster's") {
@@ -298,7 +298,7 @@ func TestTierInTrouble(t *testing.T) {
 				}
 			}
 			if lines != 1 {
-				t.Errorf("%d lines of the log tell of it:\n%s", lines, s.log)
+				t.Errorf("the problem was logged %d times, want once:\n%s", lines, s.log)
 			}
 			s.stop()
 		})
@@ -306,14 +306,14 @@ func TestTierInTrouble(t *testing.T) {
 	foreign.stop()
 }
 
-// httpServer is a web server that is no object store, and gives its URL.
-func httpServer(t *testing.T) string {
+// startNonS3Server starts a web server that is not an object store and returns its URL.
+func startNonS3Server(t *testing.T) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	server := &http.Server{Handler: http.NotFoundHandler(), ReadHeaderTimeout: patience}
+	server := &http.Server{Handler: http.NotFoundHandler(), ReadHeaderTimeout: waitTimeout}
 	ended := make(chan struct{})
 	go func() {
 		_ = server.Serve(l) // until Close
@@ -326,10 +326,11 @@ func httpServer(t *testing.T) string {
 	return "http://" + l.Addr().String()
 }
 
-// TestStoreGone: while the store stalls, and while it is gone, what is here is read and written as before, what is there is
-// 502 or 504 cold_unavailable within the deadline and never "not found"; when the store is back it is read again.
+// TestStoreGone stalls and then stops the store. Local data must stay readable and writable.
+// Requests for evicted data must fail within the deadline with 502 or 504 cold_unavailable, never
+// 404, and succeed once the store is back.
 func TestStoreGone(t *testing.T) {
-	t.Parallel() // most of its time it waits
+	t.Parallel() // mostly idle
 	dir, port := t.TempDir(), freePort(t)
 	run := func() *s3test.Server {
 		t.Helper()
@@ -342,7 +343,7 @@ func TestStoreGone(t *testing.T) {
 	}
 	store := run()
 	const deadline = time.Second
-	s := start(t, options{env: onStore(store, "SCRIBE_TIER_READ_TIMEOUT="+deadline.String())})
+	s := start(t, options{env: s3Env(store, "SCRIBE_TIER_READ_TIMEOUT="+deadline.String())})
 	values := s.fill("cold")
 	s.evict()
 	s.put("hot", "here")
@@ -353,20 +354,21 @@ func TestStoreGone(t *testing.T) {
 			for _, path := range []string{"/v1/kv/k001", "/v1/kv/large", "/v1/range", "/v1/kv/k002?consistency=stale"} {
 				began := time.Now()
 				a := s.get(path)
-				if took := time.Since(began); took > deadline+5*time.Second { // what a loaded machine adds
+				if took := time.Since(began); took > deadline+5*time.Second { // slack for a loaded machine
 					t.Errorf("%s: %s took %v", what, path, took)
 				}
-				a.wantCold()
+				a.wantColdUnavailable()
 			}
-			s.do("PUT", "/v1/kv/k003", []byte("x"), "If-None-Match", "*").wantCold() // whether it is live is in the store
-			s.do("DELETE", "/v1/kv/k003", nil).wantCold()
-			s.batch(`{"ops":[{"op":"put","key":"new","value":"x"},{"op":"delete","key":"k003"}]}`).wantCold()
+			// the precondition needs the store
+			s.do("PUT", "/v1/kv/k003", []byte("x"), "If-None-Match", "*").wantColdUnavailable()
+			s.do("DELETE", "/v1/kv/k003", nil).wantColdUnavailable()
+			s.batch(`{"ops":[{"op":"put","key":"new","value":"x"},{"op":"delete","key":"k003"}]}`).wantColdUnavailable()
 			began := time.Now()
-			s.get("/v1/kv/hot").want(200).wantBody("here")
+			s.get("/v1/kv/hot").wantStatus(200).wantBody("here")
 			s.put("new", what)
-			s.get("/v1/kv/new").want(200).wantBody(what)
+			s.get("/v1/kv/new").wantStatus(200).wantBody(what)
 			if took := time.Since(began); took > 5*time.Second {
-				t.Errorf("%s: reading and writing what is here took %v", what, took)
+				t.Errorf("%s: local reads and writes took %v", what, took)
 			}
 		}
 		s.seal()
@@ -387,7 +389,7 @@ func TestStoreGone(t *testing.T) {
 		}
 		for key, value := range values {
 			if value != "" {
-				s.get("/v1/kv/" + key).want(200).wantBody(value)
+				s.get("/v1/kv/" + key).wantStatus(200).wantBody(value)
 			}
 		}
 	}
@@ -401,22 +403,22 @@ func TestStoreGone(t *testing.T) {
 	back()
 	store.Stop()
 	gone("the store is gone")
-	s.kill() // a node starts without its store, too
-	s = start(t, options{dir: s.dir, env: onStore(store, "SCRIBE_TIER_READ_TIMEOUT="+deadline.String())})
+	s.kill() // a node can start without its store
+	s = start(t, options{dir: s.dir, env: s3Env(store, "SCRIBE_TIER_READ_TIMEOUT="+deadline.String())})
 	gone("the store is still gone")
 	store = run()
 	back()
 	if err := store.Stall(); err != nil {
 		t.Fatal(err)
 	}
-	s.stop() // and ends while it stalls
+	s.stop() // and can stop while the store stalls
 	if err := store.Resume(); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// wantCold checks that the answer says that the store does not give what is needed.
-func (a *answer) wantCold() {
+// wantColdUnavailable checks for a 502 or 504 cold_unavailable response.
+func (a *response) wantColdUnavailable() {
 	a.t.Helper()
 	if a.status == 504 {
 		a.wantProblem(504, "cold_unavailable")
@@ -425,7 +427,7 @@ func (a *answer) wantCold() {
 	a.wantProblem(502, "cold_unavailable")
 }
 
-// freePort is the number of a port that nobody has.
+// freePort returns an unused port number.
 func freePort(t *testing.T) int {
 	t.Helper()
 	_, text, err := net.SplitHostPort(freePorts(t, 1)[0])
@@ -439,7 +441,8 @@ func freePort(t *testing.T) int {
 	return port
 }
 
-// TestTierCredentialsFromFiles: credentials come from files, and from the SDK's own chain, too.
+// TestTierCredentialsFromFiles checks that credentials can come from files and from the SDK's
+// default chain.
 func TestTierCredentialsFromFiles(t *testing.T) {
 	store := s3test.Start(t)
 	dir := t.TempDir()
@@ -449,7 +452,7 @@ func TestTierCredentialsFromFiles(t *testing.T) {
 		}
 	}
 	var env []string
-	for _, v := range onStore(store) {
+	for _, v := range s3Env(store) {
 		if !strings.Contains(v, "ACCESS_KEY") {
 			env = append(env, v)
 		}
@@ -464,7 +467,7 @@ func TestTierCredentialsFromFiles(t *testing.T) {
 		s.put("k", what)
 		s.seal()
 		s.evict()
-		s.get("/v1/kv/k").want(200).wantBody(what)
+		s.get("/v1/kv/k").wantStatus(200).wantBody(what)
 		s.stop()
 	}
 }

@@ -7,10 +7,11 @@ import (
 	"testing"
 )
 
-// TestUnmountedStoreGetsNoSegments: what is sealed while the store's folder is an empty mount point goes to the real store later.
+// TestUnmountedStoreGetsNoSegments checks that segments sealed while the store is an empty mount
+// point are uploaded to the real store later.
 func TestUnmountedStoreGetsNoSegments(t *testing.T) {
 	store := filepath.Join(t.TempDir(), "store")
-	s := start(t, options{env: append(onFolder(t), "SCRIBE_TIER_DIR="+store, "SCRIBE_TIER_POLICY_MIN_AGE=0")})
+	s := start(t, options{env: append(sharedDirStore(t), "SCRIBE_TIER_DIR="+store, "SCRIBE_TIER_POLICY_MIN_AGE=0")})
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -27,35 +28,36 @@ func TestUnmountedStoreGetsNoSegments(t *testing.T) {
 	must(os.Rename(store+".volume", store))
 	s.awaitLine("segment uploaded and read back")
 	s.evict()
-	s.get("/v1/kv/k").want(200).wantBody("v")
+	s.get("/v1/kv/k").wantStatus(200).wantBody("v")
 }
 
-// TestStartOnAnEmptyMountPoint: neither a restart, a scrub nor a new member takes it for the store, until the operator says so.
+// TestStartOnAnEmptyMountPoint checks that a restart, a scrub and a new member all refuse to use an
+// empty mount point as the store until the operator claims it.
 func TestStartOnAnEmptyMountPoint(t *testing.T) {
 	store := filepath.Join(t.TempDir(), "store")
-	o := options{dir: t.TempDir(), env: append(onFolder(t), "SCRIBE_TIER_DIR="+store, "SCRIBE_TIER_POLICY_MIN_AGE=0")}
+	o := options{dir: t.TempDir(), env: append(sharedDirStore(t), "SCRIBE_TIER_DIR="+store, "SCRIBE_TIER_POLICY_MIN_AGE=0")}
 	s := start(t, o)
 	s.put("k", "v")
 	s.seal()
-	s.do("POST", "/v1/admin/tier", nil).want(200)
+	s.do("POST", "/v1/admin/tier", nil).wantStatus(200)
 	s.stop()
 	if err := os.RemoveAll(store); err != nil {
 		t.Fatal(err)
 	}
 	s = start(t, o)
 	s.awaitLine("mount the folder")
-	s.get("/v1/kv/k").want(200)
-	s.do("POST", "/v1/admin/scrub", nil).want(502)
+	s.get("/v1/kv/k").wantStatus(200)
+	s.do("POST", "/v1/admin/scrub", nil).wantStatus(502)
 	joined := start(t, options{env: append(o.env, "SCRIBE_CLUSTER_LEARNER=true"), args: []string{"--join", s.url("")}})
 	joined.awaitLine("mount the folder")
-	joined.get("/v1/kv/k").want(200)
+	joined.get("/v1/kv/k").wantStatus(200)
 	if out := joined.cli(0, "scrub"); !strings.Contains(out, "1 object was NOT checked") {
-		t.Errorf("a follower's scrub says: %s", out)
+		t.Errorf("scrub on a follower: %s", out)
 	}
 	joined.stop()
 	s.stop()
 	if put, _ := filepath.Glob(filepath.Join(store, "[a-z]*")); len(put) > 0 {
-		t.Fatalf("the mount point has got %q", put)
+		t.Fatalf("files were written to the mount point: %q", put)
 	}
 
 	name := filepath.Join(o.dir, "STORE")
@@ -68,8 +70,8 @@ func TestStartOnAnEmptyMountPoint(t *testing.T) {
 	}
 	s = start(t, o)
 	s.awaitLine("the object store is ready")
-	s.get("/v1/kv/k").want(200)
-	s.do("POST", "/v1/admin/scrub", nil).want(200)
+	s.get("/v1/kv/k").wantStatus(200)
+	s.do("POST", "/v1/admin/scrub", nil).wantStatus(200)
 	s.evict()
-	s.get("/v1/kv/k").want(200).wantBody("v")
+	s.get("/v1/kv/k").wantStatus(200).wantBody("v")
 }

@@ -20,28 +20,28 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/certs"
 )
 
-// newCA makes a CA by the command that users have.
+// newCA creates a CA with the CLI.
 func newCA(t *testing.T) (dir string) {
 	t.Helper()
 	dir = filepath.Join(t.TempDir(), "certs")
-	issue(t, dir, "ca")
+	issueCert(t, dir, "ca")
 	return dir
 }
 
-func issue(t *testing.T, dir string, args ...string) {
+func issueCert(t *testing.T, dir string, args ...string) {
 	t.Helper()
 	if code, _, errs := run(t, nil, "scribe", append(append([]string{"certs"}, args...), "--dir", dir, "--overwrite")...); code != 0 {
 		t.Fatalf("scribe certs %v: exit status %d, %s", args, code, errs)
 	}
 }
 
-// secured is what a node with a certificate of dir is started with.
-func secured(dir, name string) options {
+// tlsOptions returns the options of a node that serves HTTPS with a certificate from dir.
+func tlsOptions(dir, name string) options {
 	return options{args: []string{"--tls-cert-file", filepath.Join(dir, name+".pem"), "--tls-key-file", filepath.Join(dir, name+"-key.pem")}}
 }
 
-// startTLS is start for a node that serves https.
-func startTLS(t *testing.T, o options) *scribe {
+// startTLS is like start for a node that serves HTTPS.
+func startTLS(t *testing.T, o options) *process {
 	t.Helper()
 	const line = "  API      https://"
 	s := launch(t, o)
@@ -49,18 +49,19 @@ func startTLS(t *testing.T, o options) *scribe {
 	return s
 }
 
-// TestTLS: a value goes in and out over https; who does not trust the node, or whom it does not let in, is told why in one line.
+// TestTLS writes and reads a value over HTTPS, and checks that each kind of TLS failure is
+// explained in one line.
 func TestTLS(t *testing.T) {
 	dir, other := newCA(t), newCA(t)
-	issue(t, dir, "node", "node", "127.0.0.1")
-	issue(t, dir, "client", "client")
-	issue(t, other, "client", "client")
+	issueCert(t, dir, "node", "node", "127.0.0.1")
+	issueCert(t, dir, "client", "client")
+	issueCert(t, other, "client", "client")
 	file := func(dir, name string) string { return filepath.Join(dir, name) }
-	o := secured(dir, "node")
+	o := tlsOptions(dir, "node")
 	o.args = append(o.args, "--tls-client-ca-file", file(dir, "ca.pem"))
 	s := startTLS(t, o)
-	issue(t, dir, "node", "elsewhere", "10.0.0.1")
-	misnamed := startTLS(t, secured(dir, "elsewhere"))
+	issueCert(t, dir, "node", "elsewhere", "10.0.0.1")
+	misnamed := startTLS(t, tlsOptions(dir, "elsewhere"))
 	ask := func(endpoint, ca, client string, args ...string) (int, string, string) {
 		t.Helper()
 		env := []string{"SCRIBE_ENDPOINT=" + endpoint}
@@ -100,7 +101,7 @@ func TestTLS(t *testing.T) {
 		}
 		for _, text := range tc.says {
 			if !strings.Contains(errs, text) {
-				t.Errorf("%s: the line does not say %q: %s", name, text, errs)
+				t.Errorf("%s: the error does not contain %q: %s", name, text, errs)
 			}
 		}
 	}
@@ -116,18 +117,19 @@ func TestTLS(t *testing.T) {
 		}
 	}
 	if code, _, errs := ask(url, dir, dir, "get", "wrong"); code != 1 || !strings.Contains(errs, "key_not_found") {
-		t.Errorf("a refused write: %d, %s", code, errs)
+		t.Errorf("get after the rejected writes: %d, %s", code, errs)
 	}
 	s.stop()
 
 	plain := start(t, options{})
 	if code, _, errs := ask("https://"+plain.addr, dir, dir, "get", "a"); code != 1 || !strings.Contains(errs, "speaks no TLS there") {
-		t.Errorf("TLS on a port without: %d, %s", code, errs)
+		t.Errorf("TLS to a plaintext port: %d, %s", code, errs)
 	}
 }
 
-// trusting is a client that knows a CA. Without keep, each request has a connection of its own.
-func trusting(t *testing.T, dir string, keep bool) *http.Client {
+// clientTrusting returns a client that trusts the CA in dir. Unless keep is set, each request uses
+// a new connection.
+func clientTrusting(t *testing.T, dir string, keep bool) *http.Client {
 	t.Helper()
 	b, err := os.ReadFile(filepath.Join(dir, "ca.pem"))
 	if err != nil {
@@ -135,22 +137,23 @@ func trusting(t *testing.T, dir string, keep bool) *http.Client {
 	}
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(b)
-	c := plain()
+	c := plainClient()
 	c.Transport = &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, DisableKeepAlives: !keep, ForceAttemptHTTP2: keep}
 	t.Cleanup(c.CloseIdleConnections)
 	return c
 }
 
-// TestNewCertificateUnderLoad: certificates are replaced, by files alone and by SIGHUP, and one of them is bad; no request fails.
+// TestNewCertificateUnderLoad replaces the certificate with and without SIGHUP, and once with an
+// invalid file. No request may fail.
 func TestNewCertificateUnderLoad(t *testing.T) {
 	dir := newCA(t)
-	issue(t, dir, "node", "node", "127.0.0.1")
-	s := startTLS(t, secured(dir, "node"))
+	issueCert(t, dir, "node", "node", "127.0.0.1")
+	s := startTLS(t, tlsOptions(dir, "node"))
 	var stop atomic.Bool
 	var written atomic.Int64
 	var load sync.WaitGroup
 	for i := range 4 {
-		c := trusting(t, dir, i%2 == 0)
+		c := clientTrusting(t, dir, i%2 == 0)
 		load.Go(func() {
 			for n := 0; !stop.Load(); n++ {
 				req, err := http.NewRequest("PUT", fmt.Sprintf("https://%s/v1/kv/%d-%d", s.addr, i, n), bytes.NewReader([]byte("x")))
@@ -165,7 +168,7 @@ func TestNewCertificateUnderLoad(t *testing.T) {
 				}
 				resp.Body.Close()
 				if resp.StatusCode != 201 {
-					t.Errorf("a write was answered %d", resp.StatusCode)
+					t.Errorf("write: status %d", resp.StatusCode)
 				}
 				written.Add(1)
 			}
@@ -173,7 +176,7 @@ func TestNewCertificateUnderLoad(t *testing.T) {
 	}
 	defer load.Wait()
 	defer stop.Store(true)
-	fresh := trusting(t, dir, false)
+	fresh := clientTrusting(t, dir, false)
 	served := func() string {
 		resp, err := fresh.Get("https://" + s.addr + "/health")
 		if err != nil {
@@ -184,7 +187,7 @@ func TestNewCertificateUnderLoad(t *testing.T) {
 	}
 	for _, signal := range []bool{false, true} {
 		before, count := served(), written.Load()
-		issue(t, dir, "node", "node", "127.0.0.1")
+		issueCert(t, dir, "node", "node", "127.0.0.1")
 		if signal {
 			s.signal(syscall.SIGHUP)
 		}
@@ -201,12 +204,12 @@ func TestNewCertificateUnderLoad(t *testing.T) {
 	}
 	s.awaitLine("the new certificate is not used")
 	if served() != before {
-		t.Error("a bad file took the place of a certificate")
+		t.Error("an invalid file replaced the certificate")
 	}
 }
 
-// TestExpiredCertificate: a node does not start with one; one that expires while it is served is named on both sides, and a new one
-// mends that without a restart.
+// TestExpiredCertificate checks that a node does not start with an expired certificate, that both
+// sides report one that expires in use, and that a new one takes effect without a restart.
 func TestExpiredCertificate(t *testing.T) {
 	dir := newCA(t)
 	ca, err := certs.OpenAuthority(dir, time.Now())
@@ -219,7 +222,7 @@ func TestExpiredCertificate(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	o := secured(dir, "node")
+	o := tlsOptions(dir, "node")
 	lasting(time.Hour, time.Now().Add(-2*time.Hour))
 	for _, flag := range []string{"--bootstrap", "--check-config"} {
 		code, _, errs := run(t, nil, "scribe-node", append([]string{flag, "--listen", "127.0.0.1:0", "--raft-listen", "127.0.0.1:0"}, o.args...)...)
@@ -243,7 +246,8 @@ func TestExpiredCertificate(t *testing.T) {
 	})
 }
 
-// TestSecurityPage runs what docs/operations/security.md tells, in its order: first with TLS alone, then with certificates on both sides.
+// TestSecurityPage runs the commands in docs/operations/security.md in order: first with server
+// TLS, then with mutual TLS.
 func TestSecurityPage(t *testing.T) {
 	const page = "docs/operations/security.md"
 	work := t.TempDir()
@@ -252,7 +256,7 @@ func TestSecurityPage(t *testing.T) {
 		script := "set -e\ncurl() { command curl --silent --show-error --fail-with-body \"$@\"; }\n" +
 			strings.NewReplacer("10.0.0.1:8001", addr, "10.0.0.1", "127.0.0.2").Replace(strings.Join(lines, "\n"))
 		cmd := exec.Command("bash", "-c", script)
-		cmd.Dir, cmd.Env = work, append(cleanEnv(), "PATH="+programs()+":"+os.Getenv("PATH"))
+		cmd.Dir, cmd.Env = work, append(cleanEnv(), "PATH="+binDir()+":"+os.Getenv("PATH"))
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Fatalf("%v\n%s\n%s", err, script, out)
 		}
@@ -266,17 +270,18 @@ func TestSecurityPage(t *testing.T) {
 	}
 	for i, lines := range [][]string{use[:second], use[second:]} {
 		args := strings.Fields(strings.ReplaceAll(nodes[i], "certs/", work+"/certs/"))
-		s := startTLS(t, options{args: args[3:]}) // without the program and its address
+		s := startTLS(t, options{args: args[3:]}) // skip the binary and its address
 		shell(s.addr, lines)
 		s.stop()
 	}
 }
 
-// TestJoinOverTLS: a node becomes a member through a member that serves https and asks for a certificate.
+// TestJoinOverTLS joins a node through a member that serves HTTPS and requires a client
+// certificate.
 func TestJoinOverTLS(t *testing.T) {
 	dir := newCA(t)
-	issue(t, dir, "node", "node", "127.0.0.1")
-	o := secured(dir, "node")
+	issueCert(t, dir, "node", "node", "127.0.0.1")
+	o := tlsOptions(dir, "node")
 	ca := filepath.Join(dir, "ca.pem")
 	o.args = append(o.args, "--tls-client-ca-file", ca)
 	first := startTLS(t, o)

@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// traffic is a steady load of writes that must all succeed. Every writer sends one write at a time, with an idempotency
-// key of its own, and sends it again, to the next node, until it is acknowledged.
+// traffic is a steady load of writes that must all succeed. Each writer sends one write at a time
+// with a unique idempotency key, and retries it on the next node until it is acknowledged.
 type traffic struct {
 	c       *cluster
 	name    string
@@ -22,9 +22,9 @@ type traffic struct {
 	running sync.WaitGroup
 
 	mu     sync.Mutex
-	nodes  []*peer       // where writes go
-	pause  time.Duration // of each writer after a write
-	period time.Duration // from one write of a writer to its next, on average; 0 for none
+	nodes  []*peer       // targets of the writes
+	pause  time.Duration // after each write
+	period time.Duration // average interval between a writer's writes; 0 for unpaced
 	acks   []ack
 }
 
@@ -32,33 +32,34 @@ type traffic struct {
 type ack struct {
 	key, value string
 	seq        uint64
-	call, done time.Time // of the first attempt's sending, and of the acknowledgement
-	last       time.Time // of the sending that was acknowledged
+	call, done time.Time // first attempt sent, acknowledgement received
+	last       time.Time // when the acknowledged attempt was sent
 	attempts   int
 	by         *peer
 }
 
-// startTraffic starts writers against these nodes, each writer beginning at another.
+// startTraffic starts writers against nodes, each beginning with a different node.
 func (c *cluster) startTraffic(name string, writers, size int, nodes ...*peer) *traffic {
 	c.t.Helper()
 	f := &traffic{c: c, name: name, size: size, stop: make(chan struct{}), nodes: nodes}
 	for id := range writers {
-		client := clientOf(c.t)
+		client := newHTTPClient(c.t)
 		f.running.Go(func() { f.write(client, id) })
 	}
 	c.t.Cleanup(func() { f.end() })
 	return f
 }
 
-// use changes the nodes that writes go to.
-func (f *traffic) use(nodes ...*peer) {
+// setTargets changes the nodes that receive writes.
+func (f *traffic) setTargets(nodes ...*peer) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.nodes = nodes
 }
 
-// slow makes each writer pause after a write, so that a long test ends with as many entries as can be read back.
-func (f *traffic) slow(pause time.Duration) {
+// setPause makes each writer pause after a write, so that a long test can still read back all
+// entries.
+func (f *traffic) setPause(pause time.Duration) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.pause = pause
@@ -70,7 +71,7 @@ func (f *traffic) target(turn int) *peer {
 	return f.nodes[turn%len(f.nodes)]
 }
 
-// write is the life of one writer. It ends between two writes, never within one.
+// write runs one writer. It stops only between writes.
 func (f *traffic) write(client *http.Client, id int) {
 	rnd := rand.New(rand.NewPCG(uint64(id), 77))
 	turn, due := id, time.Now()
@@ -82,7 +83,7 @@ func (f *traffic) write(client *http.Client, id int) {
 		}
 		key := fmt.Sprintf("%s/w%d/%d", f.name, id, n)
 		w := ack{key: key, value: fmt.Sprintf("%d of %d %s", n, id, strings.Repeat("x", rnd.IntN(f.size+1))), call: time.Now()}
-		if !f.push(client, &w, &turn, rnd) {
+		if !f.writeUntilAcked(client, &w, &turn, rnd) {
 			return
 		}
 		f.mu.Lock()
@@ -94,15 +95,15 @@ func (f *traffic) write(client *http.Client, id int) {
 	}
 }
 
-// push sends one write until it is acknowledged.
-func (f *traffic) push(client *http.Client, w *ack, turn *int, rnd *rand.Rand) bool {
-	deadline := time.Now().Add(patience)
+// writeUntilAcked retries one write until it is acknowledged.
+func (f *traffic) writeUntilAcked(client *http.Client, w *ack, turn *int, rnd *rand.Rand) bool {
+	deadline := time.Now().Add(waitTimeout)
 	for {
 		w.attempts++
 		w.by, w.last = f.target(*turn), time.Now()
-		a, v, err := w.by.attempt(client, patience, "PUT", "/v1/kv/"+url.PathEscape(w.key), []byte(w.value), "Idempotency-Key", w.key)
+		a, v, err := w.by.attempt(client, waitTimeout, "PUT", "/v1/kv/"+url.PathEscape(w.key), []byte(w.value), "Idempotency-Key", w.key)
 		switch {
-		case v == answered && a.status == 201:
+		case v == definite && a.status == 201:
 			w.done = time.Now()
 			var r receipt
 			if err := a.read(&r); err != nil {
@@ -111,23 +112,23 @@ func (f *traffic) push(client *http.Client, w *ack, turn *int, rnd *rand.Rand) b
 			}
 			w.seq = r.Seq
 			return true
-		case v == answered || v == nonsense:
+		case v == definite || v == malformed:
 			f.c.t.Errorf("%s: status %d: %.300s (%v)", a.what, a.status, a.body, err)
 			return false
 		case time.Now().After(deadline):
 			if a != nil {
 				err = fmt.Errorf("status %d: %.300s", a.status, a.body)
 			}
-			f.c.t.Errorf("the write of %s was not acknowledged in %v and %d attempts; last, at node %d: %v", w.key, patience,
+			f.c.t.Errorf("the write of %s was not acknowledged in %v and %d attempts; last, at node %d: %v", w.key, waitTimeout,
 				w.attempts, w.by.id, err)
 			return false
 		}
 		*turn++
-		time.Sleep(time.Duration(1+rnd.IntN(10)) * time.Millisecond) // a client's manners, no synchronisation
+		time.Sleep(time.Duration(1+rnd.IntN(10)) * time.Millisecond) // backoff, not synchronization
 	}
 }
 
-// end stops the writers and waits for the writes that are under way.
+// end stops the writers and waits for the writes in flight.
 func (f *traffic) end() {
 	select {
 	case <-f.stop:
@@ -137,8 +138,8 @@ func (f *traffic) end() {
 	f.running.Wait()
 }
 
-// since returns the acknowledged writes that were done after a time, by the time of their acknowledgement.
-func (f *traffic) since(from time.Time) []ack {
+// acksSince returns the writes acknowledged after from, in order of acknowledgement.
+func (f *traffic) acksSince(from time.Time) []ack {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	var out []ack
@@ -151,7 +152,7 @@ func (f *traffic) since(from time.Time) []ack {
 	return out
 }
 
-// awaitAck waits until a write that was sent for the first time after from has been acknowledged, and returns it.
+// awaitAck waits until a write first sent after from is acknowledged, and returns it.
 func (f *traffic) awaitAck(from time.Time) (first ack) {
 	f.c.t.Helper()
 	eventually(f.c.t, func() string {
@@ -171,8 +172,9 @@ func (f *traffic) awaitAck(from time.Time) (first ack) {
 	return first
 }
 
-// gap is the longest time between two acknowledgements from one time to another.
-func (f *traffic) gap(from, to time.Time) (longest time.Duration, at time.Duration) {
+// longestGap returns the longest time without an acknowledgement between from and to, and its
+// offset from from.
+func (f *traffic) longestGap(from, to time.Time) (longest time.Duration, at time.Duration) {
 	last := from
 	look := func(next time.Time) {
 		if d := next.Sub(last); d > longest {
@@ -180,7 +182,7 @@ func (f *traffic) gap(from, to time.Time) (longest time.Duration, at time.Durati
 		}
 		last = next
 	}
-	for _, a := range f.since(from) {
+	for _, a := range f.acksSince(from) {
 		if a.done.After(to) {
 			break
 		}
@@ -190,8 +192,8 @@ func (f *traffic) gap(from, to time.Time) (longest time.Duration, at time.Durati
 	return longest, at
 }
 
-// verify checks that the ledger has every acknowledged write once, under its seq, and nothing of this traffic that was
-// not acknowledged.
+// verify checks that the ledger has every acknowledged write exactly once at its seq, and no other
+// write of this traffic.
 func (f *traffic) verify(t testing.TB, entries []entry) {
 	t.Helper()
 	at := make(map[string]*entry)
@@ -202,7 +204,7 @@ func (f *traffic) verify(t testing.TB, entries []entry) {
 			continue
 		}
 		if at[key] != nil {
-			t.Fatalf("the write of %s stands twice: entries %d and %d", key, at[key].Seq, e.Seq)
+			t.Fatalf("the write of %s is duplicated: entries %d and %d", key, at[key].Seq, e.Seq)
 		}
 		at[key] = e
 	}
@@ -222,7 +224,7 @@ func (f *traffic) verify(t testing.TB, entries []entry) {
 	}
 }
 
-// latencies are the times that the writes took, sorted.
+// latencies returns the sorted latencies of acks.
 func latencies(acks []ack) []time.Duration {
 	out := make([]time.Duration, len(acks))
 	for i, a := range acks {
@@ -232,7 +234,7 @@ func latencies(acks []ack) []time.Duration {
 	return out
 }
 
-// quantile is a value of a sorted list; 0 of none.
+// quantile returns the q-quantile of a sorted list, or 0 if it is empty.
 func quantile(sorted []time.Duration, q float64) time.Duration {
 	if len(sorted) == 0 {
 		return 0

@@ -12,25 +12,27 @@ import (
 	"time"
 )
 
-// TestUpgradeAndBack takes a cluster of the release in -older up, back and up again under load, and confirms. A fourth member joins
-// with today's program, and goes back with the others. `make upgrade` runs it.
+// TestUpgradeAndBack upgrades a cluster from the release in -older, downgrades it, upgrades it
+// again and confirms, all under load. A fourth member joins with the current binary and is
+// downgraded with the others. `make upgrade` runs it.
 func TestUpgradeAndBack(t *testing.T) {
 	const writers, perSecond, longest = 100, 2000, 1500 * time.Millisecond
 	if *older == "" {
-		t.Fatal("-older names no folder with the programs of the release before")
+		t.Fatal("set -older to the directory with the previous release's binaries")
 	}
-	// Each program reads segments and manifests of the other. Regions are what must stay out of them until the end.
+	// Each version reads the other's segments and manifests, which must not mention regions until
+	// the upgrade is confirmed.
 	c := newCluster(t, clusterOptions{env: []string{"SCRIBE_STORAGE_SEAL_BYTES=1MiB", "SCRIBE_HTTP_DRAIN_TIME=200ms"}})
 	const region = "SCRIBE_NODE_REGION=north"
 	for _, p := range c.nodes {
-		p.programs = *older
+		p.binDir = *older
 	}
 	c.startAll()
 	c.awaitReady(c.nodes...)
 	first := c.nodes[0]
-	first.signedAll()
+	first.awaitSigned()
 	level := first.status().Level
-	first.awaitSaying("run an older version", "upgrade")
+	first.awaitOutput("run an older version", "upgrade")
 
 	f := c.startTraffic("upgrade", writers, 300, c.nodes...)
 	f.mu.Lock()
@@ -40,13 +42,13 @@ func TestUpgradeAndBack(t *testing.T) {
 	reads := f.checkReads()
 	restart := func(p *peer, programs string, env ...string) {
 		p.stop()
-		p.programs = programs
+		p.binDir = programs
 		p.start(env...)
 		c.awaitReady(p)
 		f.awaitAck(time.Now().Add(time.Second))
 		p.cli(0, "verify", "upgrade/w0/0")
 		if got := p.status().Level; got != level {
-			t.Fatalf("node %d speaks level %d without a confirmation", p.id, got)
+			t.Fatalf("node %d uses feature level %d before confirmation", p.id, got)
 		}
 	}
 
@@ -55,16 +57,16 @@ func TestUpgradeAndBack(t *testing.T) {
 		restart(p, "", region)
 		for _, asked := range []*peer{p, leader} {
 			if why := asked.cli(1, "upgrade", "confirm"); !strings.Contains(why, "older version") {
-				t.Errorf("node %d refuses with: %s", asked.id, why)
+				t.Errorf("node %d rejected the confirmation with: %s", asked.id, why)
 			}
 		}
 	}
-	leader.awaitSaying(fmt.Sprintf("start the new version on node %d.", leader.id), "upgrade")
+	leader.awaitOutput(fmt.Sprintf("start the new version on node %d.", leader.id), "upgrade")
 	restart(leader, "", region)
-	c.joiner(first).start(region)
+	c.addJoiner(first).start(region)
 	c.awaitMembers(c.nodes, c.nodes...)
-	f.use(c.nodes...)
-	first.awaitSaying("Next: scribe upgrade confirm", "status")
+	f.setTargets(c.nodes...)
+	first.awaitOutput("Next: scribe upgrade confirm", "status")
 	first.seal()
 
 	leader = c.leader()
@@ -74,18 +76,18 @@ func TestUpgradeAndBack(t *testing.T) {
 	for _, p := range c.nodes {
 		restart(p, "", region)
 	}
-	first.awaitSaying("Next: scribe upgrade confirm", "upgrade")
+	first.awaitOutput("Next: scribe upgrade confirm", "upgrade")
 	if first.metricOr0("scribe_upgrade_unconfirmed") != 1 {
-		t.Error("no metric says that the upgrade is not confirmed")
+		t.Error("no metric reports the unconfirmed upgrade")
 	}
 	c.except(c.leader())[0].cli(0, "upgrade", "confirm")
-	first.awaitSaying("nothing to confirm", "upgrade")
-	first.awaitSaying(`"region":"north"`, "members", "--json")
+	first.awaitOutput("nothing to confirm", "upgrade")
+	first.awaitOutput(`"region":"north"`, "members", "--json")
 	end := f.awaitAck(time.Now()).done
 	f.end()
 
-	gap, at := f.gap(began, end)
-	acks := f.since(began)
+	gap, at := f.longestGap(began, end)
+	acks := f.acksSince(began)
 	rate := float64(len(acks)) / end.Sub(began).Seconds()
 	t.Logf("%d writes, %.0f a second, %d checked reads; longest pause %v, %v into it; slowest write %v", len(acks), rate, reads.Load(),
 		gap.Round(time.Millisecond), at.Round(time.Millisecond), quantile(latencies(acks), 1).Round(time.Millisecond))
@@ -96,21 +98,21 @@ func TestUpgradeAndBack(t *testing.T) {
 
 	for _, p := range c.nodes {
 		p.stop()
-		p.programs = *older
+		p.binDir = *older
 		p.start()
 		code := p.wait()
 		if said := strings.TrimSpace(p.log.String()); code == 0 || strings.Contains(said, "\n") || !strings.Contains(said, "or a newer one") {
-			t.Errorf("the older program ends with status %d on node %d, and says:\n%s", code, p.id, said)
+			t.Errorf("the older binary exited with status %d on node %d:\n%s", code, p.id, said)
 		}
 	}
 	t.Log(first.log.String())
 }
 
-// checkReads reads at all nodes in turn until the traffic ends, and counts the answers. Each must have the value of a write that was
-// acknowledged before: the newest, or any.
+// checkReads reads from each node in turn until the traffic ends, and counts the responses. Each
+// read must return the value of a previously acknowledged write, either the newest or a random one.
 func (f *traffic) checkReads() *atomic.Int64 {
 	var count atomic.Int64
-	client := clientOf(f.c.t)
+	client := newHTTPClient(f.c.t)
 	f.running.Go(func() {
 		for turn := 0; ; turn++ {
 			select {
@@ -121,10 +123,10 @@ func (f *traffic) checkReads() *atomic.Int64 {
 			f.mu.Lock()
 			w := f.acks[min(rand.IntN(2*len(f.acks)), len(f.acks)-1)]
 			f.mu.Unlock()
-			switch a, v, err := f.target(turn).attempt(client, patience, "GET", "/v1/kv/"+url.PathEscape(w.key), nil); {
-			case v == answered && a.status == 200 && string(a.body) == w.value:
+			switch a, v, err := f.target(turn).attempt(client, waitTimeout, "GET", "/v1/kv/"+url.PathEscape(w.key), nil); {
+			case v == definite && a.status == 200 && string(a.body) == w.value:
 				count.Add(1)
-			case v == answered || v == nonsense:
+			case v == definite || v == malformed:
 				f.c.t.Errorf("%s: status %d: %.300s (%v)", a.what, a.status, a.body, err)
 				return
 			}

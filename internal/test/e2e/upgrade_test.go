@@ -5,12 +5,13 @@ import (
 	"time"
 )
 
-// TestRollingUpgrade: a cluster of an older release is upgraded node by node, under load at all of them. Each member may be of
-// either release for a while, and what all of them understand is spoken in the end. -older has the programs of the release.
+// TestRollingUpgrade upgrades a cluster from the binaries in -older, one node at a time, with
+// writers on all nodes. The cluster must work with mixed versions and end at a feature level that
+// all members support.
 func TestRollingUpgrade(t *testing.T) {
 	c := newCluster(t, clusterOptions{})
 	for _, p := range c.nodes {
-		p.programs = *older
+		p.binDir = *older
 	}
 	c.startAll()
 	c.awaitReady(c.nodes...)
@@ -19,7 +20,7 @@ func TestRollingUpgrade(t *testing.T) {
 	for _, p := range append(c.except(leader), leader) {
 		f.awaitAck(time.Now())
 		p.stop()
-		p.programs = ""
+		p.binDir = ""
 		p.start()
 		c.awaitReady(p)
 		f.awaitAck(time.Now())
@@ -27,15 +28,15 @@ func TestRollingUpgrade(t *testing.T) {
 	eventually(t, func() string {
 		for _, p := range c.nodes {
 			var st clusterStatus
-			if err := p.ask("/cluster/status", &st); err != nil {
+			if err := p.getJSON("/cluster/status", &st); err != nil {
 				return err.Error()
 			}
 			if st.Level == 0 {
-				return "an old level is spoken"
+				return "the feature level is still 0"
 			}
 			for _, m := range st.Members {
 				if m.Level == nil || *m.Level < st.Level {
-					return "a member has told no level"
+					return "a member has not reported the cluster's feature level"
 				}
 			}
 		}

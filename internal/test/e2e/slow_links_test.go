@@ -5,13 +5,15 @@ import (
 	"time"
 )
 
-// TestLargeValuesOverNarrowLinks: a value of 32 MiB needs longer from node to node than any election timeout. It gets
-// through, written at the leader or at another node. Nobody campaigns meanwhile, and the writes of others go on: beside it
-// as long as a majority has wide links, else behind it.
-func TestLargeValuesOverNarrowLinks(t *testing.T) {
+// TestLargeValuesOverSlowLinks writes a 32 MiB value, through the leader and through a follower,
+// over links on which it takes longer than any election timeout. No election may occur. Other
+// writes proceed concurrently while a majority has fast links, and otherwise queue behind the
+// value.
+func TestLargeValuesOverSlowLinks(t *testing.T) {
 	const rate, large = 6 << 20, 32 << 20
 	c := formCluster(t, clusterOptions{linked: true,
-		env: []string{"SCRIBE_RAFT_ELECTION_MIN=2s", "SCRIBE_RAFT_ELECTION_MAX=3s"}}) // a busy machine alone costs no leader
+		// avoids elections on a busy machine
+		env: []string{"SCRIBE_RAFT_ELECTION_MIN=2s", "SCRIBE_RAFT_ELECTION_MAX=3s"}})
 	lead := c.leader()
 	others := c.except(lead)
 	before := lead.status()
@@ -21,14 +23,14 @@ func TestLargeValuesOverNarrowLinks(t *testing.T) {
 	write := func(at *peer, key string) {
 		t.Helper()
 		began := time.Now()
-		a, _, err := at.attempt(clientOf(t), patience, "PUT", "/v1/kv/"+key, noise(large, key), "Idempotency-Key", key)
+		a, _, err := at.attempt(newHTTPClient(t), waitTimeout, "PUT", "/v1/kv/"+key, noise(large, key), "Idempotency-Key", key)
 		if err != nil || a.status != 201 {
 			t.Fatalf("%d MiB at node %d: %+v, %v", large>>20, at.id, a, err)
 		}
 		took := time.Since(began)
 		f.awaitAck(time.Now())
-		gap, _ := f.gap(began, time.Now())
-		t.Logf("%s: written in %v; other writes stood still for %v at most", key, took, gap)
+		gap, _ := f.longestGap(began, time.Now())
+		t.Logf("%s: written in %v; longest stall of other writes %v", key, took, gap)
 		for _, p := range c.nodes {
 			if st := p.status(); st.Term != before.Term || st.Leader != before.Leader {
 				t.Errorf("node %d after %s: term %d, leader %d; it was %d, %d", p.id, key, st.Term, st.Leader,
@@ -36,9 +38,9 @@ func TestLargeValuesOverNarrowLinks(t *testing.T) {
 			}
 		}
 	}
-	c.links.between([]*peer{lead}, others[:1], condition{rate: rate})
+	c.links.setBetween([]*peer{lead}, others[:1], condition{rate: rate})
 	write(lead, "one-narrow-link")
-	c.links.between([]*peer{lead}, others, condition{rate: rate})
+	c.links.setBetween([]*peer{lead}, others, condition{rate: rate})
 	write(others[1], "only-narrow-links")
 	c.links.heal()
 	f.end()

@@ -18,24 +18,24 @@ import (
 	"github.com/scribe-ledger/scribe/internal/storage/s3test"
 )
 
-// badStore stands in front of an S3 server, and some segments' objects cannot be had through it: of these, half are refused, and
-// half come with a wrong byte. All else goes through.
+// A badStore is an S3 proxy that makes some segment objects unreadable: half of them are denied,
+// and half have a corrupt byte. All other requests pass through.
 type badStore struct {
-	url string
-	one int // of so many objects is bad
+	url   string
+	every int // one in this many objects is bad
 
-	mu     sync.Mutex
-	lifted bool
-	seen   map[string]int // objects, in the order in which they were first asked for
-	hits   int            // requests for bad ones
+	mu      sync.Mutex
+	cleared bool
+	seen    map[string]int // the order in which objects were first requested
+	hits    int            // requests for bad objects
 }
 
 type badKind int
 
 const (
-	soundObject badKind = iota
-	refusedObject
-	wrongObject
+	intactObject badKind = iota
+	deniedObject
+	corruptObject
 )
 
 func newBadStore(t testing.TB, behind string, one int) *badStore {
@@ -44,18 +44,18 @@ func newBadStore(t testing.TB, behind string, one int) *badStore {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &badStore{one: one, seen: make(map[string]int)}
+	s := &badStore{every: one, seen: make(map[string]int)}
 	proxy := &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
 		r.SetURL(target)
-		r.Out.Host = r.In.Host // it is signed
+		r.Out.Host = r.In.Host // the host is part of the signature
 	}, ModifyResponse: func(r *http.Response) error {
-		if r.Request.Method == http.MethodGet && r.StatusCode/100 == 2 && s.ask(r.Request.URL.Path) == wrongObject {
+		if r.Request.Method == http.MethodGet && r.StatusCode/100 == 2 && s.classify(r.Request.URL.Path) == corruptObject {
 			r.Body = &wrongByte{ReadCloser: r.Body}
 		}
 		return nil
-	}, ErrorLog: log.New(io.Discard, "", 0)} // clients give up requests
+	}, ErrorLog: log.New(io.Discard, "", 0)} // clients abandon requests
 	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if (r.Method == http.MethodGet || r.Method == http.MethodHead) && s.ask(r.URL.Path) == refusedObject {
+		if (r.Method == http.MethodGet || r.Method == http.MethodHead) && s.classify(r.URL.Path) == deniedObject {
 			w.WriteHeader(http.StatusForbidden)
 			return
 		}
@@ -66,13 +66,13 @@ func newBadStore(t testing.TB, behind string, one int) *badStore {
 	return s
 }
 
-// ask says how an object is.
-func (s *badStore) ask(path string) badKind {
+// classify records a request for the object at path and returns its fault.
+func (s *badStore) classify(path string) badKind {
 	_, name, segment := strings.Cut(path, "/segments/")
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !segment || s.lifted {
-		return soundObject
+	if !segment || s.cleared {
+		return intactObject
 	}
 	n, known := s.seen[name]
 	if !known {
@@ -80,7 +80,7 @@ func (s *badStore) ask(path string) badKind {
 		s.seen[name] = n
 	}
 	kind := s.kind(n)
-	if kind != soundObject {
+	if kind != intactObject {
 		s.hits++
 	}
 	return kind
@@ -88,39 +88,39 @@ func (s *badStore) ask(path string) badKind {
 
 func (s *badStore) kind(n int) badKind {
 	switch {
-	case n%s.one != 1:
-		return soundObject
-	case n/s.one%2 == 0:
-		return wrongObject
+	case n%s.every != 1:
+		return intactObject
+	case n/s.every%2 == 0:
+		return corruptObject
 	}
-	return refusedObject
+	return deniedObject
 }
 
-func (s *badStore) lift() {
+func (s *badStore) clearFaults() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.lifted = true
+	s.cleared = true
 }
 
-func (s *badStore) asked() int {
+func (s *badStore) badRequests() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.hits
 }
 
-// has says whether a segment has a bad object.
-func (s *badStore) has(segment string) bool {
+// isBad reports whether a segment has a bad object.
+func (s *badStore) isBad(segment string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for name, n := range s.seen {
-		if strings.HasPrefix(name, segment) && s.kind(n) != soundObject {
+		if strings.HasPrefix(name, segment) && s.kind(n) != intactObject {
 			return true
 		}
 	}
 	return false
 }
 
-// wrongByte changes the first byte.
+// wrongByte corrupts the first byte of a body.
 type wrongByte struct {
 	io.ReadCloser
 	begun bool
@@ -135,11 +135,12 @@ func (w *wrongByte) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// damagedCopy is one of `damaged` in /health.
+// damagedCopy is an element of `damaged` in /health.
 type damagedCopy struct{ Segment, What, Problem string }
 
-// damaged is what /health lists; healthy is false while the node does not serve, as without a leader.
-func (s *scribe) damaged() (out []damagedCopy, healthy bool) {
+// damaged returns the corrupt copies that /health lists. healthy is false while the node is not
+// serving, for example without a leader.
+func (s *process) damaged() (out []damagedCopy, healthy bool) {
 	s.t.Helper()
 	var h struct{ Damaged []damagedCopy }
 	a := s.get("/health")
@@ -149,20 +150,20 @@ func (s *scribe) damaged() (out []damagedCopy, healthy bool) {
 	return h.Damaged, a.status == 200
 }
 
-// TestBadPieces: each member has a disk with a bad sector, and some objects of the store are refused or come damaged. Writes,
-// uploads, evictions, scrubbing and all other reads go on, /health lists what is bad and nothing else, and once the faults are
-// over all is mended without a hand.
-func TestBadPieces(t *testing.T) {
-	t.Parallel() // most of its time it waits
+// TestPartialCorruption gives each member a bad sector and makes some objects denied or corrupt.
+// Writes, uploads, evictions, scrubbing and all other reads must continue, /health must list only
+// bad copies, and everything must be repaired automatically once the faults end.
+func TestPartialCorruption(t *testing.T) {
+	t.Parallel() // mostly idle
 	store := s3test.Start(t)
 	front := newBadStore(t, store.Endpoint, *badObjects)
-	c := newCluster(t, clusterOptions{env: append(onStore(store), "SCRIBE_TIER_S3_ENDPOINT="+front.url, "SCRIBE_TIER_POLICY_MIN_AGE=0",
+	c := newCluster(t, clusterOptions{env: append(s3Env(store), "SCRIBE_TIER_S3_ENDPOINT="+front.url, "SCRIBE_TIER_POLICY_MIN_AGE=0",
 		"SCRIBE_TIER_POLICY_MAX_LOCAL_BYTES=32KiB", "SCRIBE_TIER_SCRUB_BYTES_PER_SECOND=32MiB", "SCRIBE_TIER_SCRUB_INTERVAL=1s")})
 	disks := make(map[*peer]*badDisk)
 	for _, p := range c.nodes {
 		disks[p] = newBadDisk(t, p.dir)
-		t.Cleanup(func() { // before the disk goes
-			if p.running() {
+		t.Cleanup(func() { // runs before the disk is unmounted
+			if p.isRunning() {
 				p.kill()
 			}
 		})
@@ -170,14 +171,15 @@ func TestBadPieces(t *testing.T) {
 	c.startAll()
 	c.awaitReady(c.nodes...)
 	f := c.startTraffic("load", 4, 8<<10, c.nodes...)
-	f.slow(*badPieces / 6000)
+	f.setPause(*badPieces / 6000)
 
 	spoiled := make(map[string]bool)
 	for _, p := range c.nodes {
 		eventually(t, func() string {
 			for _, file := range p.segmentFiles() {
 				segment := strings.TrimSuffix(file[strings.LastIndex(file, "/")+1:], ".seg")
-				if !spoiled[segment] && disks[p].spoilIfThere(file) { // what no member can read is lost
+				// a segment that no member can read would be lost
+				if !spoiled[segment] && disks[p].tryAddBadSector(file) {
 					spoiled[segment] = true
 					return ""
 				}
@@ -186,36 +188,36 @@ func TestBadPieces(t *testing.T) {
 		})
 	}
 
-	// What was acknowledged is read, or said to be damaged or away where that is so.
+	// A read of an acknowledged write returns its value or fails; it is never wrong.
 	var reads, refused int
 	moved := func(name string) (sum float64) {
 		for _, p := range c.nodes {
-			sum += p.scribe.metric(name)
+			sum += p.process.metric(name)
 		}
 		return sum
 	}
 	progress := []string{"scribe_tier_uploads_total", "scribe_ledger_evictions_total", `scribe_scrub_copies_total{what="file"}`}
-	client, rnd := clientOf(t), rand.New(rand.NewPCG(1, 9))
-	for turn := range 4 { // in each of them everything gets on
+	client, rnd := newHTTPClient(t), rand.New(rand.NewPCG(1, 9))
+	for turn := range 4 { // all activities must make progress in each turn
 		before := make([]float64, len(progress))
 		for i, name := range progress {
 			before[i] = moved(name)
 		}
-		acked := len(f.since(time.Time{}))
+		acked := len(f.acksSince(time.Time{}))
 		for until := time.Now().Add(*badPieces / 4); time.Now().Before(until); {
-			all := f.since(time.Time{})
+			all := f.acksSince(time.Time{})
 			if len(all) == 0 {
 				continue
 			}
 			w, p := all[rnd.IntN(len(all))], c.nodes[rnd.IntN(len(c.nodes))]
-			a, _, err := p.attempt(client, patience, "GET", "/v1/kv/"+url.PathEscape(w.key), nil)
+			a, _, err := p.attempt(client, waitTimeout, "GET", "/v1/kv/"+url.PathEscape(w.key), nil)
 			switch {
 			case err != nil:
 				t.Fatal(err)
 			case a.status == 200 && string(a.body) == w.value:
 				reads++
 			case a.status == 200 || a.status == 404:
-				t.Fatalf("%s: status %d with other bytes than were written", a.what, a.status)
+				t.Fatalf("%s: status %d without the written value", a.what, a.status)
 			default:
 				refused++
 			}
@@ -226,16 +228,16 @@ func TestBadPieces(t *testing.T) {
 					return fmt.Sprintf("turn %d: %s stays at %v", turn, name, before[i])
 				}
 			}
-			if len(f.since(time.Time{})) == acked {
-				return "writes stand still"
+			if len(f.acksSince(time.Time{})) == acked {
+				return "writes are stalled"
 			}
 			return ""
 		})
 		for _, p := range c.nodes {
 			damaged, _ := p.damaged()
 			for _, d := range damaged {
-				if !spoiled[d.Segment] && !front.has(d.Segment) {
-					t.Errorf("node %d lists %+v, which is good", p.id, d)
+				if !spoiled[d.Segment] && !front.isBad(d.Segment) {
+					t.Errorf("node %d lists the intact copy %+v as corrupt", p.id, d)
 				}
 			}
 		}
@@ -243,17 +245,17 @@ func TestBadPieces(t *testing.T) {
 	f.end()
 	sectors := 0
 	for _, d := range disks {
-		sectors += d.failed()
+		sectors += d.failedReads()
 	}
-	t.Logf("%d writes, %d reads, %d refused; %d reads of bad sectors and %d of bad objects", len(f.since(time.Time{})), reads, refused,
-		sectors, front.asked())
-	if reads < 10*refused || front.asked() == 0 || sectors == 0 {
-		t.Errorf("%d of %d reads were refused", refused, reads+refused)
+	t.Logf("%d writes, %d reads, %d failed; %d reads of bad sectors and %d of bad objects", len(f.acksSince(time.Time{})), reads, refused,
+		sectors, front.badRequests())
+	if reads < 10*refused || front.badRequests() == 0 || sectors == 0 {
+		t.Errorf("%d of %d reads failed", refused, reads+refused)
 	}
 
-	front.lift()
-	// What has failed again and again is tried after a pause that is about as long as the faults have lasted.
-	eventuallyIn(t, 5*patience+2**badPieces, func() string {
+	front.clearFaults()
+	// The backoff after repeated failures is about as long as the faults lasted.
+	eventuallyIn(t, 5*waitTimeout+2**badPieces, func() string {
 		for _, p := range c.nodes {
 			if d, healthy := p.damaged(); len(d) > 0 || !healthy {
 				return fmt.Sprintf("node %d: %+v", p.id, d)

@@ -11,12 +11,12 @@ import (
 func TestHealthAndCluster(t *testing.T) {
 	s := start(t, options{args: []string{"--node-id", "7"}})
 	var health map[string]any
-	s.get("/health").want(200).wantHeader("Content-Type", "application/json").decode(&health)
+	s.get("/health").wantStatus(200).wantHeader("Content-Type", "application/json").decode(&health)
 	if health["status"] != "ok" || health["node_id"] != 7.0 || health["role"] != "leader" || health["leader"] != 7.0 {
 		t.Errorf("health %v", health)
 	}
-	s.get("/livez").want(200)
-	s.get("/readyz").want(200)
+	s.get("/livez").wantStatus(200)
+	s.get("/readyz").wantStatus(200)
 	for i := range 5 {
 		s.put(fmt.Sprintf("k%d", i), "v")
 	}
@@ -39,7 +39,7 @@ func TestHealthAndCluster(t *testing.T) {
 	var members struct {
 		Members []member `json:"members"`
 	}
-	s.get("/cluster/members").want(200).decode(&members)
+	s.get("/cluster/members").wantStatus(200).decode(&members)
 	check(members.Members)
 	var leader struct {
 		Leader   uint64 `json:"leader"`
@@ -47,19 +47,19 @@ func TestHealthAndCluster(t *testing.T) {
 		RaftAddr string `json:"raft_addr"`
 		HTTPAddr string `json:"http_addr"`
 	}
-	s.get("/cluster/leader").want(200).decode(&leader)
+	s.get("/cluster/leader").wantStatus(200).decode(&leader)
 	if leader.Leader != 7 || leader.Term != st.Term || leader.HTTPAddr != s.addr {
 		t.Errorf("leader %+v", leader)
 	}
-	s.signedAll()
+	s.awaitSigned()
 	var index map[string]any
-	s.get("/").want(200).wantHeader("Content-Type", "application/json").decode(&index)
+	s.get("/").wantStatus(200).wantHeader("Content-Type", "application/json").decode(&index)
 	if a := s.get("/", "Accept", "text/html,application/xhtml+xml"); a.status != 200 || !strings.Contains(string(a.body), "<html") {
-		t.Errorf("/ shows a browser %.100q", a.body)
+		t.Errorf("/ for a browser: %.100q", a.body)
 	}
 }
 
-func TestSealAnswer(t *testing.T) {
+func TestSealResponse(t *testing.T) {
 	s := start(t, options{})
 	if got := s.seal(); got.Segments == nil || len(got.Segments) != 0 || got.SealedThrough != nil {
 		t.Errorf("seal of an empty ledger: %+v", got)
@@ -80,7 +80,7 @@ func TestSealAnswer(t *testing.T) {
 	next := uint64(0)
 	for _, g := range s.segments() {
 		if g.FirstSeq != next {
-			t.Fatalf("segment %+v, behind entry %d", g, next)
+			t.Fatalf("segment %+v, want first seq %d", g, next)
 		}
 		next = g.LastSeq + 1
 	}
@@ -91,11 +91,11 @@ func TestMetrics(t *testing.T) {
 	s := start(t, options{})
 	for i := range 20 {
 		s.put(fmt.Sprintf("key-%d", i), "v")
-		s.get(fmt.Sprintf("/v1/kv/key-%d", i)).want(200)
+		s.get(fmt.Sprintf("/v1/kv/key-%d", i)).wantStatus(200)
 	}
-	digest := s.get("/metrics").want(200).wantHeader("Content-Type", "application/json")
+	digest := s.get("/metrics").wantStatus(200).wantHeader("Content-Type", "application/json")
 	if !json.Valid(digest.body) {
-		t.Fatalf("the digest is no JSON: %s", digest.body)
+		t.Fatalf("the digest is not JSON: %s", digest.body)
 	}
 	for _, want := range []string{"p50", "p95", "p99"} {
 		if !strings.Contains(string(digest.body), want) {
@@ -103,8 +103,8 @@ func TestMetrics(t *testing.T) {
 		}
 	}
 	const scraper = "application/openmetrics-text;version=1.0.0;q=0.5,text/plain;version=0.0.4;q=0.3,*/*;q=0.1"
-	for _, a := range []*answer{s.get("/metrics/prometheus").want(200), s.get("/metrics", "Accept", scraper).want(200),
-		s.get("/metrics", "Accept", "text/plain").want(200)} {
+	for _, a := range []*response{s.get("/metrics/prometheus").wantStatus(200), s.get("/metrics", "Accept", scraper).wantStatus(200),
+		s.get("/metrics", "Accept", "text/plain").wantStatus(200)} {
 		if !strings.HasPrefix(a.header.Get("Content-Type"), "text/plain") && !strings.HasPrefix(a.header.Get("Content-Type"), "application/openmetrics-text") {
 			t.Errorf("%s: content type %s", a.what, a.header.Get("Content-Type"))
 		}

@@ -15,8 +15,8 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 )
 
-// patientClient is a client of all nodes that outlasts an election.
-func (c *cluster) patientClient() *client.Client {
+// retryingClient returns a client for all nodes that retries for longer than an election takes.
+func (c *cluster) retryingClient() *client.Client {
 	var urls []string
 	for _, p := range c.nodes {
 		urls = append(urls, p.url(""))
@@ -29,11 +29,12 @@ func (c *cluster) patientClient() *client.Client {
 	return api
 }
 
-// TestStreamAndWatchOutlastKills: every node is killed once, and the leader once more, under a writer and a watcher. Each write is
-// in the ledger once, in its order and at the seq of its receipt, and the watcher has seen the whole ledger.
-func TestStreamAndWatchOutlastKills(t *testing.T) {
+// TestStreamAndWatchSurviveKills kills every node once, and then the leader, while a writer and a
+// watcher run. Each write must be in the ledger once, in order and at the seq of its receipt, and
+// the watcher must see the whole ledger.
+func TestStreamAndWatchSurviveKills(t *testing.T) {
 	c := formCluster(t, clusterOptions{})
-	api := c.patientClient()
+	api := c.retryingClient()
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -70,7 +71,8 @@ func TestStreamAndWatchOutlastKills(t *testing.T) {
 			}
 			flushed <- cmp.Or(err, w.Flush(ctx))
 		})
-		for victim.status().TreeSize == before && len(flushed) == 0 { // until the first group is applied, and not the last
+		// spin until the first group is applied, but not the last
+		for victim.status().TreeSize == before && len(flushed) == 0 {
 		}
 		victim.kill()
 		if err := <-flushed; err != nil {
@@ -88,11 +90,11 @@ func TestStreamAndWatchOutlastKills(t *testing.T) {
 	puts := 0
 	for seq, e := range seen {
 		if e.Seq != uint64(seq) {
-			t.Fatalf("the watcher sees entry %d in place of %d", e.Seq, seq)
+			t.Fatalf("the watcher got entry %d, want %d", e.Seq, seq)
 		}
 		if e.Op == client.OpPut && e.Key != "last" {
 			if string(e.Value) != fmt.Sprint(puts) || receipts[puts] != e.Seq {
-				t.Fatalf("entry %d has write %s, where write %d is due", seq, e.Value, puts)
+				t.Fatalf("entry %d has write %s, want write %d", seq, e.Value, puts)
 			}
 			puts++
 		}
@@ -102,10 +104,10 @@ func TestStreamAndWatchOutlastKills(t *testing.T) {
 	}
 }
 
-// TestWatchIsResumed: a watcher loses its connection 50 times, on its way from cold segments over local ones and memory to what is
-// written meanwhile, and sees each entry once.
+// TestWatchIsResumed reconnects a watcher 50 times as it moves through cold segments, local
+// segments, memory and live writes. It must see each entry once.
 func TestWatchIsResumed(t *testing.T) {
-	s := start(t, options{env: onFolder(t)})
+	s := start(t, options{env: sharedDirStore(t)})
 	s.fill("cold")
 	s.evict()
 	s.fill("local")
@@ -123,7 +125,7 @@ func TestWatchIsResumed(t *testing.T) {
 		for next < end && lines.Scan() {
 			if id, ok := strings.CutPrefix(lines.Text(), "id: "); ok {
 				if last = id; id != fmt.Sprint(next) {
-					t.Fatalf("entry %s comes in place of %d", id, next)
+					t.Fatalf("got entry %s, want %d", id, next)
 				}
 				next++
 			}
@@ -143,6 +145,6 @@ func TestWatchIsResumed(t *testing.T) {
 	answer.Peek(1)
 	s.stop()
 	if rest, _ := io.ReadAll(answer); !bytes.Contains(rest, []byte("event: end")) || strings.Contains(s.log.String(), "cut off") {
-		t.Errorf("a node that stops tells its watcher: %s", rest)
+		t.Errorf("the watch did not end cleanly on shutdown: %s", rest)
 	}
 }

@@ -13,15 +13,16 @@ import (
 	"time"
 )
 
-// crowd is clients that are slow, or gone, and keep their connections until the benchmark ends.
-type crowd struct {
-	s       *scribe
+// slowClients are slow or stalled clients that hold their connections until the benchmark ends.
+type slowClients struct {
+	s       *process
 	clients sync.WaitGroup
-	dropped atomic.Int64 // of those that made progress
+	dropped atomic.Int64 // clients disconnected despite making progress
 }
 
-// join sends the beginning of a request. With a step, the client then takes that four times a second.
-func (c *crowd) join(request string, step func(net.Conn) error) {
+// add sends the start of a request. If step is not nil, the client then calls it four times per
+// second.
+func (c *slowClients) add(request string, step func(net.Conn) error) {
 	conn, ctx := c.s.dial(), c.s.t.Context()
 	conn.SetDeadline(time.Time{})
 	context.AfterFunc(ctx, func() { conn.Close() })
@@ -38,8 +39,9 @@ func (c *crowd) join(request string, step func(net.Conn) error) {
 	}
 }
 
-// honestP99 is the median of some turns of 1,000 writes a second, in milliseconds.
-func honestP99(s *scribe) float64 {
+// medianP99 returns the median p99 latency, in milliseconds, of several turns at 1,000 writes per
+// second.
+func medianP99(s *process) float64 {
 	var p99 []float64
 	for range turns {
 		_, took := s.pacedPuts(1000)
@@ -49,23 +51,24 @@ func honestP99(s *scribe) float64 {
 	return p99[turns/2]
 }
 
-// BenchmarkEverythingAtOnce is what 20 slow streams, 40 clients that stop reading, 40 uploads that trickle and 500 idle connections cost
-// honest clients, and the memory of a node in a container of 1 GiB.
+// BenchmarkEverythingAtOnce measures the effect of 20 slow streams, 40 clients that stop reading,
+// 40 trickling uploads and 500 idle connections on well-behaved clients and on the memory of a node
+// in a 1 GiB container.
 func BenchmarkEverythingAtOnce(b *testing.B) {
 	g := newCgroup(b, 1<<30)
 	s := g.start(options{env: []string{"SCRIBE_TIER_BACKEND=none"}})
-	c := &crowd{s: s}
+	c := &slowClients{s: s}
 	b.Cleanup(c.clients.Wait)
 	mebibyte := strings.Repeat("x", 1<<20)
 	get := func(target string) string { return "GET " + target + " HTTP/1.1\r\nHost: x\r\n" }
 	s.put("big", strings.Repeat(mebibyte, 32))
-	before := honestP99(s)
+	before := medianP99(s)
 
-	for stream := range 20 { // each begins in a memtable of its own
+	for stream := range 20 { // each stream starts in a different memtable
 		for i := range 56 {
 			s.put(fmt.Sprintf("fill/%02d/%02d", stream, i), mebibyte)
 		}
-		c.join(get("/v1/range?prefix=fill/")+"Accept: application/x-ndjson\r\n\r\n", func(conn net.Conn) error {
+		c.add(get("/v1/range?prefix=fill/")+"Accept: application/x-ndjson\r\n\r\n", func(conn net.Conn) error {
 			_, err := io.CopyN(io.Discard, conn, 64<<10)
 			return err
 		})
@@ -74,18 +77,18 @@ func BenchmarkEverythingAtOnce(b *testing.B) {
 	s.compact()
 	unread := []string{"/v1/kv/big", "/v1/range?prefix=big", "/v1/range?prefix=fill/", "/v1/watch?from=0"}
 	for i := range 40 {
-		c.join(get("/livez")+"\r\n"+get(unread[i%len(unread)])+"\r\n", nil)
-		c.join(fmt.Sprintf("%sContent-Length: %d\r\n\r\n", rudePut, 32<<20), func(conn net.Conn) error {
+		c.add(get("/livez")+"\r\n"+get(unread[i%len(unread)])+"\r\n", nil)
+		c.add(fmt.Sprintf("%sContent-Length: %d\r\n\r\n", rudePut, 32<<20), func(conn net.Conn) error {
 			_, err := io.WriteString(conn, mebibyte[:16<<10])
 			return err
 		})
 	}
 	for range 500 {
-		c.join(get("/livez")+"\r\n", nil)
+		c.add(get("/livez")+"\r\n", nil)
 	}
-	during := honestP99(s)
+	during := medianP99(s)
 	s.put("honest", mebibyte)
-	s.get("/v1/kv/honest").want(200).wantBody(mebibyte)
+	s.get("/v1/kv/honest").wantStatus(200).wantBody(mebibyte)
 	s.list("/v1/range?prefix=big")
 
 	b.ReportMetric(before, "p99-ms-before")
@@ -94,6 +97,6 @@ func BenchmarkEverythingAtOnce(b *testing.B) {
 	b.ReportMetric(s.metric("scribe_http_in_flight_bytes")/(1<<20), "MiB-in-flight")
 	b.ReportMetric(float64(s.rss("VmHWM"))/(1<<20), "MiB-peak")
 	if kills := g.oomKills(); kills > 0 {
-		b.Errorf("%d processes were killed for memory", kills)
+		b.Errorf("%d processes were OOM-killed", kills)
 	}
 }

@@ -9,29 +9,31 @@ import (
 	"time"
 )
 
-// change asks a node for a change of the members and waits until it is committed. What is certainly not done, or may be,
-// is asked for again: joins and leaves that hold already are no error.
-func (p *peer) change(what, body string) {
+// changeMembers requests a membership change and waits until it is committed. It retries after a
+// failed or indeterminate attempt, which is safe because joins and leaves are idempotent.
+func (p *peer) changeMembers(what, body string) {
 	p.c.t.Helper()
-	client := clientOf(p.c.t)
+	client := newHTTPClient(p.c.t)
 	eventually(p.c.t, func() string {
-		a, v, err := p.attempt(client, patience, "POST", "/cluster/"+what, []byte(body), "Content-Type", "application/json")
-		if v == nonsense || v == answered && a.status != 200 {
+		a, v, err := p.attempt(client, waitTimeout, "POST", "/cluster/"+what, []byte(body), "Content-Type", "application/json")
+		if v == malformed || v == definite && a.status != 200 {
 			p.c.t.Fatalf("%s %s at node %d: status %d: %.300s (%v)", what, body, p.id, a.status, a.body, err)
 		}
-		if v != answered {
+		if v != definite {
 			return fmt.Sprintf("%s %s at node %d: %+v, %v", what, body, p.id, a, err)
 		}
 		return ""
 	})
 }
 
-func (p *peer) leave(gone *peer)   { p.change("leave", fmt.Sprintf(`{"node_id":%d}`, gone.id)) }
-func (p *peer) promote(who *peer)  { p.change("promote", fmt.Sprintf(`{"node_id":%d}`, who.id)) }
-func (p *peer) transfer(who *peer) { p.change("transfer", fmt.Sprintf(`{"node_id":%d}`, who.id)) }
+func (p *peer) leave(gone *peer)  { p.changeMembers("leave", fmt.Sprintf(`{"node_id":%d}`, gone.id)) }
+func (p *peer) promote(who *peer) { p.changeMembers("promote", fmt.Sprintf(`{"node_id":%d}`, who.id)) }
+func (p *peer) transfer(who *peer) {
+	p.changeMembers("transfer", fmt.Sprintf(`{"node_id":%d}`, who.id))
+}
 
-// TestMembership takes a cluster from three members to five and back to three, other ones, with writers at all nodes.
-// Every write succeeds when it is sent again.
+// TestMembership grows a cluster from three members to five and shrinks it to a different three,
+// with writers on all nodes. Every write must succeed when retried.
 func TestMembership(t *testing.T) {
 	c := formCluster(t, clusterOptions{env: []string{"SCRIBE_CLUSTER_LEARNER=false"}})
 	n := func(id int) *peer { return c.nodes[id-1] }
@@ -43,8 +45,8 @@ func TestMembership(t *testing.T) {
 		began := time.Now()
 		do()
 		f.awaitAck(time.Now())
-		gap, at := f.gap(began, time.Now())
-		t.Logf("%-40s %6v; writes stood still for %v at most, %v into it", what, time.Since(began).Round(time.Millisecond),
+		gap, at := f.longestGap(began, time.Now())
+		t.Logf("%-40s %6v; longest write stall %v, starting at %v", what, time.Since(began).Round(time.Millisecond),
 			gap.Round(time.Millisecond), at.Round(time.Millisecond))
 		if t.Failed() {
 			t.FailNow()
@@ -52,11 +54,11 @@ func TestMembership(t *testing.T) {
 	}
 	step("two join", func() {
 		for _, through := range c.nodes[:2:2] {
-			c.joiner(through).start()
+			c.addJoiner(through).start()
 		}
 		c.awaitReady(n(4), n(5))
 		c.awaitMembers(c.nodes, c.nodes...)
-		f.use(c.nodes...)
+		f.setTargets(c.nodes...)
 	})
 	step("leadership goes to a new member", func() {
 		c.except(c.leader(), n(4))[0].transfer(n(4))
@@ -67,13 +69,13 @@ func TestMembership(t *testing.T) {
 	step("a dead member is replaced", func() {
 		n(2).kill()
 		c.except()[0].leave(n(2))
-		c.joiner(n(3)).start()
+		c.addJoiner(n(3)).start()
 		c.awaitReady(n(6))
-		c.awaitMembers(c.up(), c.up()...)
-		f.use(c.up()...)
+		c.awaitMembers(c.runningNodes(), c.runningNodes()...)
+		f.setTargets(c.runningNodes()...)
 	})
 	step("a learner joins and is promoted", func() {
-		p := c.joiner(n(1))
+		p := c.addJoiner(n(1))
 		p.start("SCRIBE_CLUSTER_LEARNER=true")
 		c.awaitReady(p)
 		members, err := p.members()
@@ -81,7 +83,7 @@ func TestMembership(t *testing.T) {
 			t.Errorf("the learner is %+v, %v", m, err)
 		}
 		p.promote(p)
-		c.awaitMembers(c.up(), c.up()...)
+		c.awaitMembers(c.runningNodes(), c.runningNodes()...)
 	})
 	var gone []*peer
 	step("the leader leaves", func() {
@@ -91,18 +93,18 @@ func TestMembership(t *testing.T) {
 	})
 	step("two others leave", func() {
 		gone = append(gone, c.except(c.leader(c.except(gone...)...), gone[0])[:2]...)
-		gone[1].leave(gone[1]) // asked itself
+		gone[1].leave(gone[1]) // sent to the departing node
 		c.except(gone...)[0].leave(gone[2])
 		c.awaitMembers(c.except(gone...), c.except(gone...)...)
 	})
-	f.use(c.except(gone...)...)
-	step("those who left hear of it", func() {
+	f.setTargets(c.except(gone...)...)
+	step("removed nodes learn of their removal", func() {
 		for _, p := range gone {
 			c.awaitRemoved(p)
 		}
 	})
 	step("one of them is started again", func() {
-		c.holdTerm(f, c.except(gone...), func() {
+		c.wantStableTerm(f, c.except(gone...), func() {
 			gone[1].kill()
 			gone[1].start()
 			c.awaitRemoved(gone[1])
@@ -110,11 +112,11 @@ func TestMembership(t *testing.T) {
 		for _, p := range gone {
 			began := time.Now()
 			p.stop()
-			within(t, "stop of a node that was removed", time.Since(began), 3*time.Second)
+			wantWithin(t, "stop of a node that was removed", time.Since(began), 3*time.Second)
 		}
 	})
 	f.end()
-	members := c.up()
+	members := c.runningNodes()
 	if len(members) != 3 {
 		t.Fatalf("%d nodes are left", len(members))
 	}
@@ -122,17 +124,17 @@ func TestMembership(t *testing.T) {
 	f.verify(t, c.replayAll(members...))
 }
 
-// awaitRemoved waits until a node says that it is no member any more, in /health, and in its log.
+// awaitRemoved waits until a node reports its removal in /health and in its log.
 func (c *cluster) awaitRemoved(p *peer) {
 	c.t.Helper()
 	p.awaitFault("removed from the cluster")
 }
 
-// awaitFault waits until /health answers 503 with this text, and until the log has it too.
+// awaitFault waits until /health returns 503 with text and the log contains text too.
 func (p *peer) awaitFault(text string) {
 	p.c.t.Helper()
 	eventually(p.c.t, func() string {
-		a, err := p.try(quick, "GET", "/health", nil)
+		a, err := p.try(quickClient, "GET", "/health", nil)
 		switch {
 		case err != nil:
 			return err.Error()
@@ -144,9 +146,9 @@ func (p *peer) awaitFault(text string) {
 	p.awaitLine(text)
 }
 
-// holdTerm does something that must not disturb these nodes: for that long and 1.5 seconds more, which is more than an
-// election timeout, their term stays, and writes go on.
-func (c *cluster) holdTerm(f *traffic, nodes []*peer, do func()) {
+// wantStableTerm calls do, which must not disturb nodes. Until 1.5 seconds after it returns, which
+// exceeds the election timeout, their term must not change and writes must continue.
+func (c *cluster) wantStableTerm(f *traffic, nodes []*peer, do func()) {
 	c.t.Helper()
 	c.leader(nodes...)
 	before := nodes[0].status()
@@ -155,30 +157,31 @@ func (c *cluster) holdTerm(f *traffic, nodes []*peer, do func()) {
 	for end := time.Now().Add(1500 * time.Millisecond); time.Now().Before(end); {
 		f.awaitAck(time.Now())
 	}
-	gap, _ := f.gap(began, time.Now())
+	gap, _ := f.longestGap(began, time.Now())
 	for _, p := range nodes {
 		if st := p.status(); st.Term != before.Term || st.Leader != before.Leader {
 			c.t.Errorf("node %d: term %d, leader %d; it was %d, %d", p.id, st.Term, st.Leader, before.Term, before.Leader)
 		}
 	}
-	c.t.Logf("undisturbed in term %d for %v; writes stood still for %v at most", before.Term,
+	c.t.Logf("stable in term %d for %v; longest write stall %v", before.Term,
 		time.Since(began).Round(time.Millisecond), gap.Round(time.Millisecond))
-	within(c.t, "longest time without an acknowledged write", gap, 500*time.Millisecond)
+	wantWithin(c.t, "longest time without an acknowledged write", gap, 500*time.Millisecond)
 }
 
-// TestWiped: a member that comes back without its data is kept out, since it may have promised what it does not know, and
-// says why. Once it was removed it may join under its old number.
-func TestWiped(t *testing.T) {
+// TestWipedMember checks that a member that returns without its data is kept out and reports why,
+// since it may have forgotten votes and acknowledgements. Once removed, it can rejoin with its old
+// ID.
+func TestWipedMember(t *testing.T) {
 	c := formCluster(t, clusterOptions{})
 	f := c.startTraffic("wiped", 4, 500, c.nodes...)
 	f.awaitAck(time.Now())
 	c.awaitMembers(c.nodes, c.nodes...)
 	wiped := c.except(c.leader())[0]
 	others := c.except(wiped)
-	f.use(others...)
+	f.setTargets(others...)
 	wiped.kill()
 	wiped.wipe()
-	c.holdTerm(f, others, func() {
+	c.wantStableTerm(f, others, func() {
 		wiped.start()
 		wiped.awaitFault(fmt.Sprintf("scribe leave %d", wiped.id))
 	})
@@ -193,22 +196,22 @@ func TestWiped(t *testing.T) {
 	wiped.start()
 	c.awaitReady(wiped)
 	c.awaitMembers(c.nodes, c.nodes...)
-	f.use(c.nodes...)
+	f.setTargets(c.nodes...)
 	f.awaitAck(time.Now())
 	f.end()
 	f.verify(t, c.replayAll(c.nodes...))
 }
 
-// TestPutBack: the directory of a member is put back from a copy, which lacks what the member has acknowledged since. It says
-// so, and comes back by itself with all entries and a vote.
-func TestPutBack(t *testing.T) {
+// TestRolledBackMember restores a member's directory from a copy that lacks entries it has since
+// acknowledged. The member must report this and recover all entries and its vote automatically.
+func TestRolledBackMember(t *testing.T) {
 	c := formCluster(t, clusterOptions{})
 	f := c.startTraffic("put back", 4, 500, c.nodes...)
 	f.awaitAck(time.Now())
 	c.awaitMembers(c.nodes, c.nodes...)
 	m := c.except(c.leader())[0]
 	others := c.except(m)
-	f.use(others...)
+	f.setTargets(others...)
 	m.stop()
 	older := copyDir(t, m.dir)
 	m.start()
@@ -223,7 +226,7 @@ func TestPutBack(t *testing.T) {
 	m.awaitLine("its directory was put back from an older copy")
 	c.awaitReady(m)
 	c.awaitMembers(c.nodes, c.nodes...)
-	f.use(c.nodes...)
+	f.setTargets(c.nodes...)
 	f.awaitAck(time.Now())
 	f.end()
 	f.verify(t, c.replayAll(c.nodes...))

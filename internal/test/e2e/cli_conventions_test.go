@@ -10,8 +10,8 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 )
 
-// TestHabits types what people are used to from other tools.
-func TestHabits(t *testing.T) {
+// TestCLIConventions runs command lines that follow the conventions of other tools.
+func TestCLIConventions(t *testing.T) {
 	s := newSample(t, "SCRIBE_LIMITS_MAX_BATCH_OPS=3")
 	for _, c := range []struct {
 		line string
@@ -48,7 +48,7 @@ func TestHabits(t *testing.T) {
 	}
 }
 
-// TestClientStreamsValues sends values of known and unknown length through a node, and one whose reader fails.
+// TestClientStreamsValues writes values of known and unknown length, and one from a failing reader.
 func TestClientStreamsValues(t *testing.T) {
 	c, err := client.New([]string{start(t, options{}).url("")}, client.Options{})
 	if err != nil {
@@ -56,7 +56,7 @@ func TestClientStreamsValues(t *testing.T) {
 	}
 	defer c.CloseIdleConnections()
 	if _, err := c.PutReader(t.Context(), "k", iotest.TimeoutReader(strings.NewReader("half")), client.PutOptions{}); err == nil {
-		t.Fatal("a reader that fails has made a value")
+		t.Fatal("PutReader succeeded with a failing reader")
 	}
 	seq := uint64(0)
 	for _, value := range [][]byte{nil, bytes.Repeat([]byte("large"), 1<<20)} {

@@ -19,10 +19,10 @@ import (
 	"time"
 )
 
-// cosigner stands in for a witness. It cosigns whatever it is sent.
+// A cosigner is a fake witness that cosigns every checkpoint.
 type cosigner struct {
-	env     string       // names a policy with it
-	refusal atomic.Int32 // the status that it answers with instead; 0 for none
+	env        string       // configures a policy with this witness
+	failStatus atomic.Int32 // error status to respond with; 0 for none
 }
 
 func newCosigner(t *testing.T) *cosigner {
@@ -31,7 +31,7 @@ func newCosigner(t *testing.T) *cosigner {
 	public := append([]byte{4}, private.Public().(ed25519.PublicKey)...)
 	id := sha256.Sum256(append([]byte("north\n"), public...))
 	server := httptest.NewServer(http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
-		if status := w.refusal.Load(); status != 0 {
+		if status := w.failStatus.Load(); status != 0 {
 			rw.WriteHeader(int(status))
 			return
 		}
@@ -48,24 +48,25 @@ func newCosigner(t *testing.T) *cosigner {
 	return w
 }
 
-// startAuditor saves the ledger's public key in keyFile, and runs an auditor of a node. Its address is that of its metrics.
-func startAuditor(t *testing.T, of *peer, keyFile string) *scribe {
-	of.signedAll()
+// startAuditor saves the ledger's verifier key in keyFile and starts an auditor for a node. The
+// result's address serves the auditor's metrics.
+func startAuditor(t *testing.T, of *peer, keyFile string) *process {
+	of.awaitSigned()
 	saveText(t, keyFile, of.cli(0, "checkpoint", "--key"))
 	addr := freePorts(t, 1)[0]
-	return startBeside(t, addr, filepath.Join(programs(), "scribe"), "audit", "--endpoint", of.addr, "--key", keyFile,
+	return startAuxiliary(t, addr, filepath.Join(binDir(), "scribe"), "audit", "--endpoint", of.addr, "--key", keyFile,
 		"--state", keyFile+".audit", "--follow", "1s", "--metrics", addr)
 }
 
-// startBeside runs a program that is no node, and listens on addr, until the test ends.
-func startBeside(t *testing.T, addr, program string, args ...string) *scribe {
-	s := &scribe{t: t, addr: addr, cmd: exec.Command(program, args...), log: &output{}, done: make(chan struct{})}
+// startAuxiliary runs a process other than a node, listening on addr, until the test ends.
+func startAuxiliary(t *testing.T, addr, program string, args ...string) *process {
+	s := &process{t: t, addr: addr, cmd: exec.Command(program, args...), log: &output{}, done: make(chan struct{})}
 	s.cmd.Env, s.cmd.Stdout, s.cmd.Stderr = cleanEnv(), s.log, s.log
 	if err := s.cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
 	go func() {
-		_ = s.cmd.Wait() // the state says what became of it
+		_ = s.cmd.Wait() // the result is in ProcessState
 		close(s.done)
 	}()
 	t.Cleanup(func() {
@@ -77,14 +78,15 @@ func startBeside(t *testing.T, addr, program string, args ...string) *scribe {
 	return s
 }
 
-// certify has the CA in dir make the member's certificate, and returns the variables that name it.
+// certify issues the member's certificate from the CA in dir and returns the variables that
+// configure it.
 func (p *peer) certify(dir, days string) []string {
 	name := fmt.Sprint("node", p.id)
-	issue(p.t.(*testing.T), dir, "node", name, "127.0.0.1", "--ledger", "payments", "--node-id", fmt.Sprint(p.id), "--days", days)
+	issueCert(p.t.(*testing.T), dir, "node", name, "127.0.0.1", "--ledger", "payments", "--node-id", fmt.Sprint(p.id), "--days", days)
 	return memberTLS(dir, name, "require")
 }
 
-// saveText writes a file, and returns its name.
+// saveText writes a file and returns its name.
 func saveText(t *testing.T, name, text string) string {
 	t.Helper()
 	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {

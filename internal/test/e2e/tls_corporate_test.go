@@ -16,22 +16,22 @@ import (
 	"time"
 )
 
-// company is a CA that knows nothing of ledgers.
-type company struct {
+// A corporateCA is a general-purpose CA whose certificates name no ledger or node.
+type corporateCA struct {
 	t    *testing.T
 	cert *x509.Certificate
 	key  *ecdsa.PrivateKey
 }
 
-func newCompany(t *testing.T, name string) *company {
-	c := &company{t: t}
+func newCorporateCA(t *testing.T, name string) *corporateCA {
+	c := &corporateCA{t: t}
 	c.cert = &x509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: name}, NotBefore: time.Now().Add(-time.Hour),
 		NotAfter: time.Now().Add(time.Hour), IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign}
 	c.cert.Raw, c.key = c.sign(c.cert)
 	return c
 }
 
-func (c *company) sign(x *x509.Certificate) ([]byte, *ecdsa.PrivateKey) {
+func (c *corporateCA) sign(x *x509.Certificate) ([]byte, *ecdsa.PrivateKey) {
 	c.t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -48,13 +48,13 @@ func (c *company) sign(x *x509.Certificate) ([]byte, *ecdsa.PrivateKey) {
 	return der, key
 }
 
-// pem is its certificate.
-func (c *company) pem() []byte {
+// pem returns the CA certificate.
+func (c *corporateCA) pem() []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.cert.Raw})
 }
 
-// issue makes a certificate for servers, under the one name that all of them have.
-func (c *company) issue(p *papers, lifetime time.Duration) {
+// issue creates a server certificate for the wildcard name that all nodes share.
+func (c *corporateCA) issue(p *peerCredentials, lifetime time.Duration) {
 	c.t.Helper()
 	der, key := c.sign(&x509.Certificate{SerialNumber: big.NewInt(time.Now().UnixNano()), DNSNames: []string{"*.ledger.test"},
 		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(lifetime), ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}})
@@ -66,13 +66,14 @@ func (c *company) issue(p *papers, lifetime time.Duration) {
 	p.write("cert.pem", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
 }
 
-// papers are what one node shows to the others, in a folder of its own.
-type papers struct {
+// peerCredentials is the directory with one node's certificate, TLS key, CA file and cluster
+// secrets.
+type peerCredentials struct {
 	t   *testing.T
 	dir string
 }
 
-func (p *papers) write(name string, data []byte) {
+func (p *peerCredentials) write(name string, data []byte) {
 	p.t.Helper()
 	name = filepath.Join(p.dir, name)
 	if err := os.WriteFile(name+".new", data, 0o600); err != nil {
@@ -83,9 +84,11 @@ func (p *papers) write(name string, data []byte) {
 	}
 }
 
-func (p *papers) secrets(lines ...string) { p.write("secret", []byte(strings.Join(lines, "\n")+"\n")) }
+func (p *peerCredentials) writeSecrets(lines ...string) {
+	p.write("secret", []byte(strings.Join(lines, "\n")+"\n"))
+}
 
-func (p *papers) env() []string {
+func (p *peerCredentials) env() []string {
 	return []string{"SCRIBE_CLUSTER_TLS=require", "SCRIBE_CLUSTER_TLS_CA_FILE=" + filepath.Join(p.dir, "ca.pem"),
 		"SCRIBE_CLUSTER_TLS_CERT_FILE=" + filepath.Join(p.dir, "cert.pem"), "SCRIBE_CLUSTER_TLS_KEY_FILE=" + filepath.Join(p.dir, "key.pem"),
 		"SCRIBE_CLUSTER_SECRET_FILE=" + filepath.Join(p.dir, "secret"), "SCRIBE_CLUSTER_TLS_SERVER_NAME=any.ledger.test"}
@@ -93,28 +96,29 @@ func (p *papers) env() []string {
 
 var ledgerSecrets = []string{strings.Repeat("0f1e2d3c", 8), strings.Repeat("9a8b7c6d", 8)}
 
-// TestCompanyCertificates: three nodes go from certificates that name them to those of a company, then to those of another CA and to
-// another secret, all one node at a time and under load: every write succeeds when it is sent again. Who lacks the secret is refused.
-// With -older, the first of these steps is the upgrade too.
-func TestCompanyCertificates(t *testing.T) {
-	t.Parallel() // most of its time it waits
+// TestCorporateCertificates migrates three nodes from per-node certificates to those of a corporate
+// CA, then to another CA and another secret, one node at a time and under load. Every write must
+// succeed when retried, and a node without the secret must be rejected. With -older, the first step
+// is also an upgrade.
+func TestCorporateCertificates(t *testing.T) {
+	t.Parallel() // mostly idle
 	own := newCA(t)
-	c := formNamed(t, own)
-	first, second := newCompany(t, "first"), newCompany(t, "second")
+	c := formWithNodeCerts(t, own)
+	first, second := newCorporateCA(t, "first"), newCorporateCA(t, "second")
 	both := append(first.pem(), second.pem()...)
 	private, err := os.ReadFile(filepath.Join(own, "ca.pem"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	all := make([]*papers, len(c.nodes))
+	all := make([]*peerCredentials, len(c.nodes))
 	f := c.startTraffic("company", 3, 500, c.nodes...)
-	f.slow(5 * time.Millisecond)
-	restart := func(do func(*papers)) {
+	f.setPause(5 * time.Millisecond)
+	restart := func(do func(*peerCredentials)) {
 		t.Helper()
 		for i, p := range c.nodes {
 			f.awaitAck(time.Now())
 			p.stop()
-			p.programs = ""
+			p.binDir = ""
 			if do != nil {
 				do(all[i])
 			}
@@ -124,7 +128,7 @@ func TestCompanyCertificates(t *testing.T) {
 		f.awaitAck(time.Now())
 	}
 	// replace changes files while the nodes run.
-	replace := func(do func(*papers)) {
+	replace := func(do func(*peerCredentials)) {
 		t.Helper()
 		for i, p := range c.nodes {
 			before := strings.Count(p.log.String(), "the certificate was read")
@@ -139,7 +143,7 @@ func TestCompanyCertificates(t *testing.T) {
 		}
 	}
 	for i, p := range c.nodes {
-		all[i] = &papers{t, t.TempDir()}
+		all[i] = &peerCredentials{t, t.TempDir()}
 		for to, from := range map[string]string{"cert.pem": "node%d.pem", "key.pem": "node%d-key.pem"} {
 			data, err := os.ReadFile(filepath.Join(own, fmt.Sprintf(from, p.id)))
 			if err != nil {
@@ -148,37 +152,37 @@ func TestCompanyCertificates(t *testing.T) {
 			all[i].write(to, data)
 		}
 	}
-	restart(func(p *papers) {
+	restart(func(p *peerCredentials) {
 		p.write("ca.pem", append(private, first.pem()...))
-		p.secrets(ledgerSecrets[0])
+		p.writeSecrets(ledgerSecrets[0])
 	})
-	replace(func(p *papers) { first.issue(p, time.Hour) })
-	replace(func(p *papers) {
+	replace(func(p *peerCredentials) { first.issue(p, time.Hour) })
+	replace(func(p *peerCredentials) {
 		p.write("ca.pem", both)
-		p.secrets(ledgerSecrets...)
+		p.writeSecrets(ledgerSecrets...)
 	})
-	restart(nil) // all connections are new
-	replace(func(p *papers) { second.issue(p, time.Hour) })
-	replace(func(p *papers) {
+	restart(nil) // forces new connections
+	replace(func(p *peerCredentials) { second.issue(p, time.Hour) })
+	replace(func(p *peerCredentials) {
 		p.write("ca.pem", second.pem())
-		p.secrets(ledgerSecrets[1])
+		p.writeSecrets(ledgerSecrets[1])
 	})
 	restart(nil)
 	f.end()
 	f.verify(t, c.replayAll(c.nodes...))
 
-	stranger := c.nodes[2]
-	stranger.stop()
-	all[2].secrets(ledgerSecrets[0])
-	stranger.start(all[2].env()...)
-	stranger.awaitLine("no secret in common")
+	rejected := c.nodes[2]
+	rejected.stop()
+	all[2].writeSecrets(ledgerSecrets[0])
+	rejected.start(all[2].env()...)
+	rejected.awaitLine("no secret in common")
 	c.nodes[0].awaitLine("no secret in common")
-	all[2].secrets(ledgerSecrets[1])
-	c.awaitReady(stranger)
+	all[2].writeSecrets(ledgerSecrets[1])
+	c.awaitReady(rejected)
 	for _, p := range c.nodes {
-		for _, life := range p.lives {
+		for _, runLog := range p.logs {
 			for _, secret := range ledgerSecrets {
-				if strings.Contains(life.String(), secret[:16]) {
+				if strings.Contains(runLog.String(), secret[:16]) {
 					t.Errorf("node %d has logged a secret", p.id)
 				}
 			}
@@ -186,14 +190,14 @@ func TestCompanyCertificates(t *testing.T) {
 	}
 }
 
-// formNamed starts a cluster whose members have certificates that name them, with the programs of -older.
-func formNamed(t *testing.T, dir string) *cluster {
+// formWithNodeCerts starts a cluster with per-node certificates, using the binaries of -older.
+func formWithNodeCerts(t *testing.T, dir string) *cluster {
 	t.Helper()
 	c := newCluster(t, clusterOptions{})
 	for _, p := range c.nodes {
 		name := fmt.Sprintf("node%d", p.id)
-		issue(t, dir, "node", name, "127.0.0.1", "--ledger", "payments", "--node-id", fmt.Sprint(p.id))
-		p.programs = *older
+		issueCert(t, dir, "node", name, "127.0.0.1", "--ledger", "payments", "--node-id", fmt.Sprint(p.id))
+		p.binDir = *older
 		p.start(memberTLS(dir, name, "require")...)
 	}
 	c.awaitReady(c.nodes...)

@@ -12,8 +12,8 @@ import (
 	"testing"
 )
 
-// TestLargeValuesInParallel gets values of 32 MiB from many connections at once: 2 GiB on their way, and hardly any of it
-// in the node's memory.
+// TestLargeValuesInParallel reads a 32 MiB value over many connections concurrently. Of the 2 GiB
+// in flight, the node may buffer very little.
 func TestLargeValuesInParallel(t *testing.T) {
 	readers, size := 64, 32<<20
 	if testing.Short() || raceEnabled {
@@ -36,7 +36,7 @@ func TestLargeValuesInParallel(t *testing.T) {
 		}
 		return nil
 	}
-	c := plain()
+	c := plainClient()
 	defer c.CloseIdleConnections()
 	if err := get(c); err != nil {
 		t.Fatal(err)
@@ -66,7 +66,7 @@ func TestLargeValuesInParallel(t *testing.T) {
 	close(done)
 	watch.Wait()
 	t.Logf("%d readers of %d MiB: %d MiB of memory before, %d at most", readers, size>>20, before>>20, most>>20)
-	// A piece and a block for each, what net/http takes, and what of it is garbage for a while.
+	// Allow a chunk and a block per reader, net/http's buffers and some garbage.
 	if grown := most - int64(before); grown > 128<<20 {
 		t.Errorf("memory grew by %d MiB", grown>>20)
 	}
@@ -79,9 +79,9 @@ func TestLargeValuesInParallel(t *testing.T) {
 	}
 }
 
-// TestDamagedLargeValue flips a byte in the last part of a large value: what is sent before it is found is never taken for
-// the whole, and a part that does not touch it is served.
-func TestDamagedLargeValue(t *testing.T) {
+// TestCorruptLargeValue flips a byte near the end of a large value. The truncated response must not
+// look complete, and a range that avoids the corruption must be served.
+func TestCorruptLargeValue(t *testing.T) {
 	s := start(t, options{dir: filepath.Join(t.TempDir(), "data")})
 	value := noise(4<<20, "damaged")
 	s.put("large", string(value))
@@ -106,7 +106,7 @@ func TestDamagedLargeValue(t *testing.T) {
 		}
 	}
 	if hurt == 0 {
-		t.Fatal("the value is in no segment as it is")
+		t.Fatal("no segment contains the uncompressed value")
 	}
 	s = start(t, options{dir: s.dir})
 	resp, err := http.Get(s.url("/v1/kv/large"))
@@ -119,5 +119,5 @@ func TestDamagedLargeValue(t *testing.T) {
 		t.Errorf("status %d, %d of %d bytes, error %v", resp.StatusCode, len(got), len(value), err)
 	}
 	s.do("GET", "/v1/kv/large", nil, "Range", "bytes=-1").wantProblem(500, "corrupt")
-	s.do("GET", "/v1/kv/large", nil, "Range", "bytes=0-99").want(206).wantBody(string(value[:100]))
+	s.do("GET", "/v1/kv/large", nil, "Range", "bytes=0-99").wantStatus(206).wantBody(string(value[:100]))
 }

@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-func TestMovedLogFileIsOpenedAnew(t *testing.T) {
+func TestRotatedLogFileIsReopened(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "log")
 	s := start(t, options{env: []string{"SCRIBE_LOG_FILE=" + file}})
 	if err := os.Rename(file, file+".1"); err != nil {
@@ -20,19 +20,20 @@ func TestMovedLogFileIsOpenedAnew(t *testing.T) {
 	s.signal(syscall.SIGHUP)
 	eventually(t, func() string {
 		if text, _ := os.ReadFile(file); !strings.Contains(string(text), "msg=reloaded") {
-			return "no new file tells of the reload"
+			return "the reload was not logged to a new file"
 		}
 		return ""
 	})
 }
 
-// TestLogCollectorGoes: the reader of standard error ends behind the line with the address.
-func TestLogCollectorGoes(t *testing.T) {
+// TestLogCollectorExits checks that a node survives when the reader of its stderr exits after the
+// banner.
+func TestLogCollectorExits(t *testing.T) {
 	const collector = `mkfifo "$0"; { sed '/  API  /q' <"$0"; echo the collector has gone; } & exec "$@" 2>"$0"`
 	s := start(t, options{wrap: []string{"sh", "-c", collector, filepath.Join(t.TempDir(), "pipe")}})
 	s.awaitLine("the collector has gone")
 	s.put("a", "1")
-	s.seal() // which logs
+	s.seal() // writes to the log
 	s.put("a", "2")
 }
 
@@ -44,7 +45,7 @@ func TestStoreCredentialsAreReloaded(t *testing.T) {
 	}))
 	defer store.Close()
 	file := filepath.Join(t.TempDir(), "id")
-	var s *scribe
+	var s *process
 	for _, id := range []string{"first", "second"} {
 		if err := os.WriteFile(file, []byte(id), 0o600); err != nil {
 			t.Fatal(err)

@@ -15,9 +15,9 @@ import (
 )
 
 // snapshotFiles returns the files of a node's snapshot, and its manifest.
-func (s *scribe) snapshotFiles() (map[string][]byte, *manifest.State) {
+func (s *process) snapshotFiles() (map[string][]byte, *manifest.State) {
 	out := make(map[string][]byte)
-	files := tar.NewReader(bytes.NewReader(s.do("POST", "/v1/admin/backup", nil).want(200).body))
+	files := tar.NewReader(bytes.NewReader(s.do("POST", "/v1/admin/backup", nil).wantStatus(200).body))
 	for h, err := files.Next(); err == nil; h, err = files.Next() {
 		out[h.Name], _ = io.ReadAll(files)
 	}
@@ -28,16 +28,17 @@ func (s *scribe) snapshotFiles() (map[string][]byte, *manifest.State) {
 	return out, state
 }
 
-// TestBackupOfAMemberThatLags: a member may have yet to build a merge that the log has recorded. Its snapshot makes a good backup, but
-// does not replace one that has the merge: the next endpoint is asked then. The moment is short, so the snapshot is put together here.
-func TestBackupOfAMemberThatLags(t *testing.T) {
-	s := start(t, options{env: small()})
+// TestBackupOfLaggingMember covers a member that has not yet built a compaction recorded in the
+// log. Its snapshot is a valid backup but must not replace one that includes the compaction; the
+// next endpoint is tried instead. The window is short, so the test assembles the snapshot itself.
+func TestBackupOfLaggingMember(t *testing.T) {
+	s := start(t, options{env: smallFiles()})
 	for _, key := range []string{"a", "b"} {
 		s.put(key, "1")
 		s.seal()
 	}
 	files, unmerged := s.snapshotFiles()
-	s.do("POST", "/v1/admin/compact?full=1", nil).want(200)
+	s.do("POST", "/v1/admin/compact?full=1", nil).wantStatus(200)
 	s.put("c", "1")
 	later, state := s.snapshotFiles()
 	maps.Copy(files, later)
@@ -60,20 +61,20 @@ func TestBackupOfAMemberThatLags(t *testing.T) {
 	}))
 	defer lagging.Close()
 
-	place, dir := shelf{url: t.TempDir()}, t.TempDir()
-	place.restore(t, dir, place.report(t, "backup", place.url, "--endpoint", lagging.URL))
+	place, dir := testBucket{url: t.TempDir()}, t.TempDir()
+	place.restore(t, dir, place.runJSON(t, "backup", place.url, "--endpoint", lagging.URL))
 	key := strings.TrimSpace(string(s.get("/checkpoint/key").body))
-	place.ends(t, 0, "", "audit", "--key", key, "--bucket", place.url)
-	place.ends(t, 0, "", "verify", "a", "--latest", "--key", key, "--bucket", place.url)
+	place.wantExit(t, 0, "", "audit", "--key", key, "--bucket", place.url)
+	place.wantExit(t, 0, "", "verify", "a", "--latest", "--key", key, "--bucket", place.url)
 	for _, o := range []options{{dir: dir}, {args: []string{"--restore-from", place.url}}} {
 		r := start(t, o)
 		r.put("d", "1")
-		r.do("POST", "/v1/admin/compact?full=1", nil).want(200)
+		r.do("POST", "/v1/admin/compact?full=1", nil).wantStatus(200)
 		r.get("/v1/kv/a").wantBody("1")
-		r.get("/v1/proof/latest/a").want(200)
+		r.get("/v1/proof/latest/a").wantStatus(200)
 	}
 
-	place.report(t, "backup", place.url, "--endpoint", s.url(""))
-	place.ends(t, 1, "has been merged", "backup", place.url, "--endpoint", lagging.URL)
-	place.ends(t, 0, "trying again", "backup", place.url, "--endpoint", lagging.URL+","+s.url(""))
+	place.runJSON(t, "backup", place.url, "--endpoint", s.url(""))
+	place.wantExit(t, 1, "has been merged", "backup", place.url, "--endpoint", lagging.URL)
+	place.wantExit(t, 0, "trying again", "backup", place.url, "--endpoint", lagging.URL+","+s.url(""))
 }

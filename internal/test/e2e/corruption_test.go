@@ -11,19 +11,19 @@ import (
 	"testing"
 )
 
-// makeLedger makes a data directory with segments, a log whose beginning was dropped, and entries that are in the log
-// alone; the node was killed. It returns the entries.
+// makeLedger returns the data directory and entries of a killed node that has segments, a trimmed
+// log and unsealed entries.
 func makeLedger(t *testing.T) (dir string, entries []entry) {
 	t.Helper()
-	// Without merges: one that is cut short leaves a file that nobody misses.
-	o := options{dir: filepath.Join(t.TempDir(), "data"), env: unmerged()}
+	// Disable compaction, since an interrupted one leaves an unreferenced file.
+	o := options{dir: filepath.Join(t.TempDir(), "data"), env: noCompaction()}
 	s := start(t, o)
 	for i := range 60 {
 		value := fmt.Sprintf("value %d ", i)
 		if i%3 > 0 {
 			value += string(noise(40<<10, fmt.Sprint(i)))
 		}
-		s.do("PUT", fmt.Sprintf("/v1/kv/k%02d", i%25), []byte(value)).want(201)
+		s.do("PUT", fmt.Sprintf("/v1/kv/k%02d", i%25), []byte(value)).wantStatus(201)
 	}
 	s.seal()
 	for i := range 12 {
@@ -38,26 +38,26 @@ func makeLedger(t *testing.T) (dir string, entries []entry) {
 	return o.dir, entries
 }
 
-// flip changes one bit.
-func flip(t *testing.T, name string, offset int64) {
+// flipBit flips one bit of a file.
+func flipBit(t *testing.T, name string, offset int64) {
 	t.Helper()
-	change(t, name, func(b []byte) []byte {
+	editFile(t, name, func(b []byte) []byte {
 		b[offset] ^= 1 << (offset % 8)
 		return b
 	})
 }
 
-// outcome says how a node took a damage: by a refusal to start, or by the reads that failed.
+// outcome records how a node reacted to corruption: by refusing to start, or with failed reads.
 type outcome struct {
-	refusal string
-	corrupt int
+	startErr string
+	corrupt  int
 }
 
-// survey starts a node on a damaged directory and reads everything in every way. An answer is right, or it is 500
-// corrupt; it is never wrong, never 404, and never another error.
-func survey(t *testing.T, dir string, entries []entry) (out outcome) {
+// readCorruptDir starts a node on a corrupt directory and reads every entry through every route.
+// Each response must be correct or 500 corrupt: never wrong data, 404 or another error.
+func readCorruptDir(t *testing.T, dir string, entries []entry) (out outcome) {
 	t.Helper()
-	s := launch(t, options{dir: dir, env: small()})
+	s := launch(t, options{dir: dir, env: smallFiles()})
 	up := make(chan struct{})
 	go func() {
 		defer close(up)
@@ -79,13 +79,13 @@ func survey(t *testing.T, dir string, entries []entry) (out outcome) {
 			t.Fatalf("exit status %d:\n%s", code, s.log)
 		}
 		lines := strings.Split(strings.TrimSpace(s.log.String()), "\n")
-		out.refusal = lines[len(lines)-1]
+		out.startErr = lines[len(lines)-1]
 		return out
 	}
 	s.awaitReady()
 	defer s.kill()
-	// ok says that the answer is to be looked at; a corrupt one is counted.
-	ok := func(a *answer) bool {
+	// ok reports whether the response should be checked. It counts corruption errors.
+	ok := func(a *response) bool {
 		t.Helper()
 		if a.status == 500 {
 			p := a.wantProblem(500, "corrupt")
@@ -95,7 +95,7 @@ func survey(t *testing.T, dir string, entries []entry) (out outcome) {
 			out.corrupt++
 			return false
 		}
-		a.want(200)
+		a.wantStatus(200)
 		return true
 	}
 	newest := make(map[string]*entry)
@@ -128,7 +128,7 @@ func survey(t *testing.T, dir string, entries []entry) (out outcome) {
 		if a := s.get("/v1/history/" + key); ok(a) {
 			var l list
 			a.decode(&l)
-			want := count(entries, func(e *entry) bool { return e.key(t) == key })
+			want := countMatching(entries, func(e *entry) bool { return e.key(t) == key })
 			if len(l.Entries) != want {
 				t.Fatalf("%d versions of %s, not %d", len(l.Entries), key, want)
 			}
@@ -144,7 +144,7 @@ func survey(t *testing.T, dir string, entries []entry) (out outcome) {
 			for i := range l.Entries {
 				e := &l.Entries[i]
 				if e.value(t) != newest[e.key(t)].value(t) {
-					t.Fatalf("key %s has another value", e.key(t))
+					t.Fatalf("key %s has the wrong value", e.key(t))
 				}
 			}
 		}
@@ -154,12 +154,12 @@ func survey(t *testing.T, dir string, entries []entry) (out outcome) {
 			var l list
 			a.decode(&l)
 			if !bytes.Equal(l.Entries[0].record(t), entries[from].record(t)) {
-				t.Fatalf("entry %d is another", from)
+				t.Fatalf("entry %d differs", from)
 			}
 		}
 	}
-	// A stream that has begun is cut off at the damage, with nothing wrong before it.
-	resp, err := s.try(plain(), "GET", "/v1/entries", nil, "Accept", "application/x-ndjson")
+	// A stream in progress is aborted at the corruption, and everything before that is correct.
+	resp, err := s.try(plainClient(), "GET", "/v1/entries", nil, "Accept", "application/x-ndjson")
 	switch {
 	case err != nil:
 		out.corrupt++
@@ -175,13 +175,13 @@ func survey(t *testing.T, dir string, entries []entry) (out outcome) {
 	return out
 }
 
-// TestFlippedBitInSegment flips bits all over a segment file.
+// TestFlippedBitInSegment flips bits throughout a segment file.
 func TestFlippedBitInSegment(t *testing.T) {
 	dir, entries := makeLedger(t)
 	rnd := rand.New(rand.NewPCG(7, 7))
-	segments := files(t, dir, "segments/*")
+	segments := globFiles(t, dir, "segments/*")
 	size := fileSize(segments[0])
-	// The data blocks, evenly; the meta tail at the end of the file more closely.
+	// Sample the data blocks evenly and the metadata at the end of the file more densely.
 	var offsets []int64
 	for i := range int64(8) {
 		offsets = append(offsets, size*i/8+rnd.Int64N(size/8))
@@ -195,16 +195,16 @@ func TestFlippedBitInSegment(t *testing.T) {
 			continue
 		}
 		damaged := copyDir(t, dir)
-		name := files(t, damaged, "segments/*")[0]
-		flip(t, name, offset)
-		got := survey(t, damaged, entries)
-		if got.refusal != "" {
+		name := globFiles(t, damaged, "segments/*")[0]
+		flipBit(t, name, offset)
+		got := readCorruptDir(t, damaged, entries)
+		if got.startErr != "" {
 			refusals++
-			if !strings.Contains(got.refusal, filepath.Base(name)) || !strings.Contains(got.refusal, "offset") {
-				t.Errorf("offset %d: the refusal does not say where: %s", offset, got.refusal)
+			if !strings.Contains(got.startErr, filepath.Base(name)) || !strings.Contains(got.startErr, "offset") {
+				t.Errorf("offset %d: the startup error has no location: %s", offset, got.startErr)
 			}
 		} else if got.corrupt == 0 {
-			t.Errorf("offset %d of %d: nobody noticed", offset, size)
+			t.Errorf("offset %d of %d: corruption not detected", offset, size)
 		}
 		if t.Failed() {
 			t.FailNow()
@@ -213,16 +213,18 @@ func TestFlippedBitInSegment(t *testing.T) {
 	t.Logf("%d flips in %d bytes: %d refusals to start", len(offsets), size, refusals)
 }
 
-// lastUsed is the end of what was written to a preallocated log file, rounded up to a record's alignment.
+// lastUsed returns the end of the data in a preallocated log file, rounded up to the record
+// alignment.
 func lastUsed(b []byte) int {
 	return (len(bytes.TrimRight(b, "\x00")) + 7) &^ 7
 }
 
-// TestFlippedBitInLog flips bits all over the log files, the last batch left out: a node refuses to start, and says where.
+// TestFlippedBitInLog flips bits throughout the log files, except in the last batch. The node must
+// refuse to start and report the location.
 func TestFlippedBitInLog(t *testing.T) {
 	dir, _ := makeLedger(t)
 	rnd := rand.New(rand.NewPCG(8, 8))
-	for i, name := range files(t, dir, "wal/0*.log") {
+	for i, name := range globFiles(t, dir, "wal/0*.log") {
 		b, err := os.ReadFile(name)
 		if err != nil {
 			t.Fatal(err)
@@ -233,20 +235,21 @@ func TestFlippedBitInLog(t *testing.T) {
 		}
 		for _, offset := range []int{rnd.IntN(128), 128 + rnd.IntN(200), used / 3, used / 2, used * 2 / 3, rnd.IntN(used), used} {
 			damaged := copyDir(t, dir)
-			file := files(t, damaged, "wal/0*.log")[i]
-			flip(t, file, int64(offset))
-			got := survey(t, damaged, nil)
-			if !strings.Contains(got.refusal, filepath.Base(file)) || !strings.Contains(got.refusal, "offset") {
-				t.Fatalf("%s, offset %d of %d: %q", filepath.Base(file), offset, used, got.refusal)
+			file := globFiles(t, damaged, "wal/0*.log")[i]
+			flipBit(t, file, int64(offset))
+			got := readCorruptDir(t, damaged, nil)
+			if !strings.Contains(got.startErr, filepath.Base(file)) || !strings.Contains(got.startErr, "offset") {
+				t.Fatalf("%s, offset %d of %d: %q", filepath.Base(file), offset, used, got.startErr)
 			}
 		}
 	}
 }
 
-// TestTornTail: what a write that never finished leaves behind is cut off, and everything acknowledged is there.
+// TestTornTail checks that the remains of an incomplete write are truncated and that all
+// acknowledged entries survive.
 func TestTornTail(t *testing.T) {
 	dir, entries := makeLedger(t)
-	names := files(t, dir, "wal/0*.log")
+	names := globFiles(t, dir, "wal/0*.log")
 	name := filepath.Base(names[len(names)-1])
 	for what, tail := range map[string]func(used []byte) []byte{
 		"noise":                func([]byte) []byte { return noise(300, "tail") },
@@ -256,21 +259,21 @@ func TestTornTail(t *testing.T) {
 		"a page far behind":    func([]byte) []byte { return append(make([]byte, 8192), noise(100, "page")...) },
 	} {
 		torn := copyDir(t, dir)
-		change(t, filepath.Join(torn, "wal", name), func(b []byte) []byte {
+		editFile(t, filepath.Join(torn, "wal", name), func(b []byte) []byte {
 			end := lastUsed(b)
 			copy(b[end:], tail(b[:end]))
 			return b
 		})
-		got := survey(t, torn, entries)
-		if got.refusal != "" || got.corrupt != 0 {
-			t.Fatalf("%s: refusal %q, %d answers corrupt", what, got.refusal, got.corrupt)
+		got := readCorruptDir(t, torn, entries)
+		if got.startErr != "" || got.corrupt != 0 {
+			t.Fatalf("%s: startup error %q, %d corruption errors", what, got.startErr, got.corrupt)
 		}
-		// It goes on from there.
-		s := start(t, options{dir: torn, env: small()})
+		// The node can append after the truncation.
+		s := start(t, options{dir: torn, env: smallFiles()})
 		r := s.put("after", what)
 		s.kill()
-		s = start(t, options{dir: torn, env: small()})
-		s.get("/v1/kv/after").want(200).wantHeader("X-Scribe-Seq", fmt.Sprint(r.Seq))
+		s = start(t, options{dir: torn, env: smallFiles()})
+		s.get("/v1/kv/after").wantStatus(200).wantHeader("X-Scribe-Seq", fmt.Sprint(r.Seq))
 		s.replay()
 		s.kill()
 	}

@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// world is a cluster whose nodes stand in regions. The nodes of the first region found it and vote; the others are replicas.
-type world struct {
+// A multiRegion is a cluster spread over regions. The nodes of the first region bootstrap it and
+// vote; the others are replicas.
+type multiRegion struct {
 	*cluster
 	names   []string
 	regions map[string][]*peer
@@ -20,18 +21,19 @@ type site struct {
 	nodes int
 }
 
-// formWorld starts all nodes, without distances, and waits until each knows where all stand.
-func formWorld(t testing.TB, env []string, sites ...site) *world {
+// formMultiRegion starts all nodes, without link delays, and waits until each knows the region of
+// every member.
+func formMultiRegion(t testing.TB, env []string, sites ...site) *multiRegion {
 	t.Helper()
-	w := &world{cluster: newCluster(t, clusterOptions{nodes: sites[0].nodes, linked: true, env: env}), regions: map[string][]*peer{}}
+	w := &multiRegion{cluster: newCluster(t, clusterOptions{nodes: sites[0].nodes, linked: true, env: env}), regions: map[string][]*peer{}}
 	for _, p := range w.nodes {
-		w.settle(p, sites[0].name)
+		w.assignRegion(p, sites[0].name)
 	}
 	w.startAll()
 	w.awaitReady(w.nodes...)
 	for _, s := range sites[1:] {
 		for range s.nodes {
-			w.replica(s.name).start()
+			w.addReplica(s.name).start()
 		}
 	}
 	w.awaitReady(w.nodes...)
@@ -39,15 +41,15 @@ func formWorld(t testing.TB, env []string, sites ...site) *world {
 	return w
 }
 
-// replica makes a place for a learner in a region.
-func (w *world) replica(region string) *peer {
-	p := w.joiner(w.nodes[0])
+// addReplica configures a learner in a region.
+func (w *multiRegion) addReplica(region string) *peer {
+	p := w.addJoiner(w.nodes[0])
 	p.ownEnv = append(p.ownEnv, "SCRIBE_CLUSTER_LEARNER=true", "SCRIBE_NETWORK_ADVERTISE_RAFT="+p.raft)
-	w.settle(p, region)
+	w.assignRegion(p, region)
 	return p
 }
 
-func (w *world) settle(p *peer, region string) {
+func (w *multiRegion) assignRegion(p *peer, region string) {
 	if len(w.regions[region]) == 0 {
 		w.names = append(w.names, region)
 	}
@@ -59,7 +61,7 @@ func (w *world) settle(p *peer, region string) {
 }
 
 // awaitRegions waits until every running node shows each member in its region.
-func (w *world) awaitRegions() {
+func (w *multiRegion) awaitRegions() {
 	w.t.Helper()
 	want := map[uint64]string{}
 	for name, nodes := range w.regions {
@@ -67,7 +69,7 @@ func (w *world) awaitRegions() {
 			want[p.id] = name
 		}
 	}
-	for _, p := range w.up() {
+	for _, p := range w.runningNodes() {
 		eventually(w.t, func() string {
 			var answer struct {
 				Members []struct {
@@ -75,7 +77,7 @@ func (w *world) awaitRegions() {
 					Region string
 				}
 			}
-			if err := p.ask("/cluster/members", &answer); err != nil {
+			if err := p.getJSON("/cluster/members", &answer); err != nil {
 				return err.Error()
 			}
 			got := map[uint64]string{}
@@ -90,25 +92,27 @@ func (w *world) awaitRegions() {
 	}
 }
 
-// ocean is a line with that round trip, some jitter and some loss.
-func ocean(roundTrip time.Duration) condition {
+// wanLink returns a link condition with the given round-trip time, some jitter and some loss.
+func wanLink(roundTrip time.Duration) condition {
 	return condition{delay: roundTrip / 2, jitter: 5 * time.Millisecond, loss: 0.001}
 }
 
-// apart sets the line between two regions, both ways.
-func (w *world) apart(a, b string, line condition) { w.links.between(w.regions[a], w.regions[b], line) }
+// setLink sets the condition of both directions between two regions.
+func (w *multiRegion) setLink(a, b string, line condition) {
+	w.links.setBetween(w.regions[a], w.regions[b], line)
+}
 
-// around sets the lines between one region and all others.
-func (w *world) around(region string, line condition) {
+// setLinksOf sets the condition of the links between one region and all others.
+func (w *multiRegion) setLinksOf(region string, line condition) {
 	for _, other := range w.names {
 		if other != region {
-			w.apart(region, other, line)
+			w.setLink(region, other, line)
 		}
 	}
 }
 
-// carried is how many bytes have gone from one region to another.
-func (w *world) carried(from, to string) int64 {
+// bytesSent returns the number of bytes sent from one region to another.
+func (w *multiRegion) bytesSent(from, to string) int64 {
 	w.links.mu.Lock()
 	defer w.links.mu.Unlock()
 	return w.links.carried[direction{w.regions[from][0].id, w.regions[to][0].id}]

@@ -13,8 +13,9 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// stranger speaks the protocol between nodes from docs/reference/format/transport.md, as well or as badly as a test wants.
-type stranger struct {
+// A fakePeer implements the peer protocol of docs/reference/format/transport.md and can violate it
+// at will.
+type fakePeer struct {
 	t    testing.TB
 	conn net.Conn
 
@@ -32,10 +33,10 @@ const (
 	frameMessage, frameRequest, frameBulk = 1, 2, 3
 )
 
-// stranger makes one that says it is node 99 of this cluster and wants to talk to p.
-func (p *peer) stranger() *stranger {
+// newFakePeer returns a fakePeer that claims to be node 99 of p's cluster and addresses p.
+func (p *peer) newFakePeer() *fakePeer {
 	p.c.t.Helper()
-	s := &stranger{t: p.c.t, from: 99, to: p.id, instance: 4711, version: 1, class: classMessages}
+	s := &fakePeer{t: p.c.t, from: 99, to: p.id, instance: 4711, version: 1, class: classMessages}
 	b, err := hex.DecodeString(p.status().ClusterID)
 	if err != nil || len(b) != len(s.cluster) {
 		p.c.t.Fatalf("cluster id %q: %v", p.status().ClusterID, err)
@@ -44,22 +45,22 @@ func (p *peer) stranger() *stranger {
 	return s
 }
 
-// dial opens the connection and says nothing yet.
-func (s *stranger) dial(p *peer) {
+// dial opens the connection without sending anything.
+func (s *fakePeer) dial(p *peer) {
 	s.t.Helper()
-	conn, err := net.DialTimeout("tcp", p.raft, patience)
+	conn, err := net.DialTimeout("tcp", p.raft, waitTimeout)
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	if err := conn.SetDeadline(time.Now().Add(patience)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(waitTimeout)); err != nil {
 		s.t.Fatal(err)
 	}
 	s.conn, s.number = conn, 0
 	s.t.Cleanup(func() { conn.Close() })
 }
 
-// hello is the first thing that a node says.
-func (s *stranger) hello() []byte {
+// hello encodes the first message of a connection.
+func (s *fakePeer) hello() []byte {
 	b := binary.BigEndian.AppendUint16([]byte("SCRIBETP"), s.version)
 	b = append(b, s.class, 0, 0, 0, 0, 0)
 	b = append(b, s.cluster[:]...)
@@ -69,14 +70,14 @@ func (s *stranger) hello() []byte {
 	return binary.BigEndian.AppendUint64(b, xxhash.Sum64(b))
 }
 
-// greet dials and says hello. It returns why it was refused; "" when it was accepted.
-func (s *stranger) greet(p *peer) (refusal string) {
+// handshake dials and sends the hello. It returns the reason for a rejection, or "" if accepted.
+func (s *fakePeer) handshake(p *peer) (refusal string) {
 	s.t.Helper()
 	s.dial(p)
 	s.send(s.hello())
 	head := make([]byte, 64)
 	if _, err := io.ReadFull(s.conn, head); err != nil {
-		s.t.Fatalf("no answer to the hello: %v", err)
+		s.t.Fatalf("no response to the hello: %v", err)
 	}
 	reason := make([]byte, binary.BigEndian.Uint16(head[12:])+8)
 	if _, err := io.ReadFull(s.conn, reason); err != nil {
@@ -93,18 +94,18 @@ func (s *stranger) greet(p *peer) (refusal string) {
 	return string(reason[:len(reason)-8])
 }
 
-// send writes; the other side may have closed already, since it judges as it reads.
-func (s *stranger) send(b []byte) {
+// send ignores errors, since the node may close the connection as soon as it sees invalid data.
+func (s *fakePeer) send(b []byte) {
 	_, _ = s.conn.Write(b)
 }
 
-// frame is a whole frame with the next number.
-func (s *stranger) frame(kind byte, payload []byte) []byte {
-	return s.frameOf(kind, uint32(len(payload)), payload)
+// frame encodes a complete frame with the next number.
+func (s *fakePeer) frame(kind byte, payload []byte) []byte {
+	return s.frameWithLength(kind, uint32(len(payload)), payload)
 }
 
-// frameOf is a frame whose header claims a length.
-func (s *stranger) frameOf(kind byte, length uint32, payload []byte) []byte {
+// frameWithLength encodes a frame whose header claims the given length.
+func (s *fakePeer) frameWithLength(kind byte, length uint32, payload []byte) []byte {
 	b := binary.BigEndian.AppendUint32(nil, length)
 	b = append(b, kind, 0, 0, 0)
 	b = binary.BigEndian.AppendUint64(b, s.number)
@@ -114,18 +115,18 @@ func (s *stranger) frameOf(kind byte, length uint32, payload []byte) []byte {
 	return append(b, payload...)
 }
 
-// awaitEnd waits until the other side has ended the connection.
-func (s *stranger) awaitEnd() {
+// awaitClose waits until the node closes the connection.
+func (s *fakePeer) awaitClose() {
 	s.t.Helper()
 	_, err := io.Copy(io.Discard, s.conn)
 	var timeout net.Error
 	if errors.As(err, &timeout) && timeout.Timeout() {
-		s.t.Errorf("the connection is still open after %v", patience)
+		s.t.Errorf("the connection is still open after %v", waitTimeout)
 	}
 }
 
-// message is a raft message of a kind without entries (docs/reference/format/raft-message.md).
-func (s *stranger) message(kind byte, term uint64) []byte {
+// message encodes a Raft message without entries (docs/reference/format/raft-message.md).
+func (s *fakePeer) message(kind byte, term uint64) []byte {
 	b := append([]byte{2, kind, 0, 0}, s.cluster[:]...)
 	for _, v := range []uint64{s.from, s.to, s.instance, term, 1 << 40, term, 1 << 40, 0, 0, 0} {
 		b = binary.BigEndian.AppendUint64(b, v)
@@ -133,6 +134,6 @@ func (s *stranger) message(kind byte, term uint64) []byte {
 	return binary.BigEndian.AppendUint32(b, 0)
 }
 
-func (s *stranger) String() string {
+func (s *fakePeer) String() string {
 	return fmt.Sprintf("node %d of cluster %x to node %d, class %d", s.from, s.cluster, s.to, s.class)
 }

@@ -24,7 +24,8 @@ var (
 	watched  = flag.Int("watched", 10_000_000, "entries of BenchmarkWatchHistory")
 )
 
-// streamForms append operation i, with a key of 16 bytes and a value of 256.
+// streamForms are the stream encodings. add appends operation i, with a 16-byte key and a 256-byte
+// value.
 var streamForms = []struct {
 	name, media string
 	add         func(b []byte, i uint64) []byte
@@ -46,7 +47,7 @@ func appendPut(b []byte, i uint64) []byte {
 }
 
 // streamAll writes over one connection, and counts the receipts.
-func (s *scribe) streamAll(media string, n int, add func([]byte, uint64) []byte) {
+func (s *process) streamAll(media string, n int, add func([]byte, uint64) []byte) {
 	body, w := io.Pipe()
 	go func() {
 		out := bufio.NewWriterSize(w, 64<<10)
@@ -75,7 +76,7 @@ func countEntries(t testing.TB, r io.Reader, n int) {
 	}
 }
 
-// BenchmarkStream is durable writes over one connection to the leader.
+// BenchmarkStream measures durable writes over one connection to the leader.
 func BenchmarkStream(b *testing.B) {
 	for _, nodes := range []int{1, 3} {
 		for _, form := range streamForms {
@@ -89,8 +90,8 @@ func BenchmarkStream(b *testing.B) {
 	}
 }
 
-// openWatch begins a watch as NDJSON.
-func (s *scribe) openWatch(query string) (io.Reader, net.Conn) {
+// openWatch starts an NDJSON watch.
+func (s *process) openWatch(query string) (io.Reader, net.Conn) {
 	conn := s.dial()
 	conn.SetDeadline(time.Time{})
 	fmt.Fprintf(conn, "GET /v1/watch?%s HTTP/1.1\r\nHost: x\r\nAccept: application/x-ndjson\r\n\r\n", query)
@@ -101,7 +102,8 @@ func (s *scribe) openWatch(query string) (io.Reader, net.Conn) {
 	return resp.Body, conn
 }
 
-// BenchmarkWatchHistory is what a watch over all entries adds to the memory of a node that has just started.
+// BenchmarkWatchHistory measures the memory that a watch of the whole ledger adds to a newly
+// started node.
 func BenchmarkWatchHistory(b *testing.B) {
 	o := options{env: []string{"SCRIBE_TIER_BACKEND=none"}}
 	s := start(b, o)
@@ -120,9 +122,9 @@ func BenchmarkWatchHistory(b *testing.B) {
 	b.ReportMetric(float64(s.rss("VmHWM")-before)/(1<<20), "MiB-more")
 }
 
-// pacedPuts sends PUTs at a steady rate for some seconds, below a thousand prefixes. It returns the rate that was reached, and the sorted
-// times from sending to the receipt.
-func (s *scribe) pacedPuts(rate int) (reached float64, took []time.Duration) {
+// pacedPuts sends PUTs under 1,000 prefixes at a steady rate for a few seconds. It returns the
+// achieved rate and the sorted latencies.
+func (s *process) pacedPuts(rate int) (reached float64, took []time.Duration) {
 	const conns, seconds = 100, 3
 	took = make([]time.Duration, rate*seconds)
 	value, began := strings.Repeat("v", 256), time.Now()
@@ -152,8 +154,9 @@ func (s *scribe) pacedPuts(rate int) (reached float64, took []time.Duration) {
 
 const turns = 5
 
-// compareTurns has writers take turns without and with others beside them, and reports the medians.
-func compareTurns(b *testing.B, s *scribe, rate int, others func() (end func())) {
+// compareTurns alternates between writing with and without the load started by others, and reports
+// the medians.
+func compareTurns(b *testing.B, s *process, rate int, others func() (end func())) {
 	figures := make(map[string][]float64)
 	turn := func(name string) {
 		reached, took := s.pacedPuts(rate)
@@ -173,7 +176,8 @@ func compareTurns(b *testing.B, s *scribe, rate int, others func() (end func()))
 	}
 }
 
-// BenchmarkWatchers is what 1,000 watchers, each of a thousandth of the keys, cost 10,000 writes a second.
+// BenchmarkWatchers measures the effect of 1,000 watchers, each on a thousandth of the keys, on
+// 10,000 writes per second.
 func BenchmarkWatchers(b *testing.B) {
 	s := start(b, options{})
 	compareTurns(b, s, 10_000, func() func() {

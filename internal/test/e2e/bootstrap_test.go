@@ -11,10 +11,10 @@ import (
 	"time"
 )
 
-// TestEmptiedFoundersFoundNothing: two of three founders lose their directories, at any time and in any order, and start with
-// the flags that they always had. They never answer for the ledger that was, nor take a write.
-func TestEmptiedFoundersFoundNothing(t *testing.T) {
-	t.Parallel() // most of its time it waits
+// TestWipedMembersDoNotBootstrap wipes two of three initial members in random order and restarts
+// them with their original flags. They must never serve a read or accept a write.
+func TestWipedMembersDoNotBootstrap(t *testing.T) {
+	t.Parallel() // mostly idle
 	random := rand.New(rand.NewPCG(*faultSeed, 15))
 	for round := range *foundings {
 		c := formCluster(t, clusterOptions{})
@@ -22,7 +22,7 @@ func TestEmptiedFoundersFoundNothing(t *testing.T) {
 		mustPut(t, kept, "a", 201)
 		pause := func() { time.Sleep(time.Duration(random.IntN(300)) * time.Millisecond) }
 		order := random.Perm(3)
-		alone := random.IntN(2) == 0 // whether the third is down as well, and comes back in any order
+		alone := random.IntN(2) == 0 // whether the third node is restarted too
 		for _, i := range order {
 			if p := c.nodes[i]; p != kept {
 				pause()
@@ -34,27 +34,27 @@ func TestEmptiedFoundersFoundNothing(t *testing.T) {
 		}
 		order = random.Perm(3)
 		for _, i := range order {
-			if p := c.nodes[i]; !p.running() {
+			if p := c.nodes[i]; !p.isRunning() {
 				pause()
 				p.start()
 			}
-			emptied(t, c, kept)
+			wantWipedNodesUnavailable(t, c, kept)
 		}
 		for _, p := range c.nodes {
 			if p == kept {
 				continue
 			}
 			eventually(t, func() string {
-				_, body, err := says(p, http.MethodGet, "/health")
+				_, body, err := quickRequest(p, http.MethodGet, "/health")
 				if !strings.Contains(body, fmt.Sprintf("scribe leave %d", p.id)) {
-					return fmt.Sprintf("node %d does not say what to do: %s, %v", p.id, body, err)
+					return fmt.Sprintf("node %d does not report the remedy: %s, %v", p.id, body, err)
 				}
 				return ""
 			})
 		}
-		emptied(t, c, kept)
-		if status, body, err := says(kept, http.MethodGet, "/v1/kv/a?consistency=stale"); err != nil || status != 200 && status != 503 {
-			t.Errorf("the one that kept its data answers %d %s, %v", status, body, err)
+		wantWipedNodesUnavailable(t, c, kept)
+		if status, body, err := quickRequest(kept, http.MethodGet, "/v1/kv/a?consistency=stale"); err != nil || status != 200 && status != 503 {
+			t.Errorf("the node that kept its data returned %d %s, %v", status, body, err)
 		}
 		for _, p := range c.nodes {
 			p.kill()
@@ -62,35 +62,36 @@ func TestEmptiedFoundersFoundNothing(t *testing.T) {
 	}
 }
 
-// emptied holds what nodes without data answer against what was acknowledged.
-func emptied(t *testing.T, c *cluster, kept *peer) {
+// wantWipedNodesUnavailable checks that all nodes but kept respond to reads and writes with 503.
+func wantWipedNodesUnavailable(t *testing.T, c *cluster, kept *peer) {
 	t.Helper()
 	for _, p := range c.nodes {
 		for _, path := range []string{"/v1/kv/a", "/v1/kv/a?consistency=stale", "/v1/entries?from=0"} {
-			if status, body, err := says(p, http.MethodGet, path); p != kept && err == nil && status != 503 {
-				t.Fatalf("node %d, which is empty, answers %s: %d %s", p.id, path, status, body)
+			if status, body, err := quickRequest(p, http.MethodGet, path); p != kept && err == nil && status != 503 {
+				t.Fatalf("wiped node %d served %s: %d %s", p.id, path, status, body)
 			}
 		}
-		if status, body, err := says(p, http.MethodPut, "/v1/kv/b"); p != kept && err == nil && status != 503 {
-			t.Fatalf("node %d, which is empty, takes a write: %d %s", p.id, status, body)
+		if status, body, err := quickRequest(p, http.MethodPut, "/v1/kv/b"); p != kept && err == nil && status != 503 {
+			t.Fatalf("wiped node %d accepted a write: %d %s", p.id, status, body)
 		}
 	}
 }
 
 func mustPut(t *testing.T, p *peer, key string, want int) {
 	t.Helper()
-	if status, body, err := says(p, http.MethodPut, "/v1/kv/"+key); err != nil || status != want {
+	if status, body, err := quickRequest(p, http.MethodPut, "/v1/kv/"+key); err != nil || status != want {
 		t.Fatalf("node %d: %d %s, %v", p.id, status, body, err)
 	}
 }
 
-// says is what a node says within a moment. No node does to wait for the end of it.
-func says(p *peer, method, path string) (status int, body string, err error) {
+// quickRequest sends a request with a short timeout, since a node that cannot serve may hold it for
+// long.
+func quickRequest(p *peer, method, path string) (status int, body string, err error) {
 	r, err := http.NewRequest(method, "http://"+p.addr+path, strings.NewReader(map[string]string{http.MethodPut: "v"}[method]))
 	if err != nil {
 		return 0, "", err
 	}
-	resp, err := quick.Do(r)
+	resp, err := quickClient.Do(r)
 	if err != nil {
 		return 0, "", err
 	}
@@ -99,20 +100,20 @@ func says(p *peer, method, path string) (status int, body string, err error) {
 	return resp.StatusCode, string(b), err
 }
 
-// TestEmptiedBootstrap: the founder of a cluster that others have joined comes back with an empty directory, and founds no
-// second one beside them.
-func TestEmptiedBootstrap(t *testing.T) {
+// TestWipedBootstrapNode checks that a --bootstrap node that restarts with an empty directory does
+// not create a second cluster after others have joined its first.
+func TestWipedBootstrapNode(t *testing.T) {
 	c := newCluster(t, clusterOptions{nodes: 1})
 	first := c.nodes[0]
 	first.args = append(first.args[:len(first.args)-2], "--bootstrap")
 	first.start()
 	c.awaitReady(first)
-	joined := c.joiner(first)
+	joined := c.addJoiner(first)
 	joined.start()
 	c.awaitReady(joined)
 	eventually(t, func() string {
 		var st clusterStatus
-		if err := first.ask("/cluster/status", &st); err != nil || len(st.Members) != 2 {
+		if err := first.getJSON("/cluster/status", &st); err != nil || len(st.Members) != 2 {
 			return fmt.Sprintf("%+v, %v", st, err)
 		}
 		return ""
@@ -122,22 +123,23 @@ func TestEmptiedBootstrap(t *testing.T) {
 	first.wipe()
 	first.start()
 	eventually(t, func() string {
-		status, body, err := says(first, http.MethodGet, "/health")
+		status, body, err := quickRequest(first, http.MethodGet, "/health")
 		if status != 503 || !strings.Contains(body, "scribe leave 1") {
 			return fmt.Sprintf("%d %s, %v", status, body, err)
 		}
 		return ""
 	})
-	emptied(t, c, joined)
+	wantWipedNodesUnavailable(t, c, joined)
 }
 
-// TestAbsentFounder: founders wait for each other, say for whom, and begin without one that is said to be absent. It joins later.
-func TestAbsentFounder(t *testing.T) {
+// TestInitialMemberAbsent checks that initial members wait for each other, report who is missing,
+// and start without a member declared absent, which joins later.
+func TestInitialMemberAbsent(t *testing.T) {
 	c := newCluster(t, clusterOptions{})
 	c.nodes[0].start()
 	c.nodes[1].start()
 	eventually(t, func() string {
-		status, body, err := says(c.nodes[0], http.MethodGet, "/readyz")
+		status, body, err := quickRequest(c.nodes[0], http.MethodGet, "/readyz")
 		if status != 503 || !strings.Contains(body, "missing: node 3 (") || !strings.Contains(body, "--initial-absent") {
 			return fmt.Sprintf("%d %s, %v", status, body, err)
 		}
@@ -154,14 +156,14 @@ func TestAbsentFounder(t *testing.T) {
 	late.args = append(late.args[:len(late.args)-2], "--join", c.nodes[1].addr)
 	late.start()
 	c.awaitReady(late)
-	_, body, err := says(late, http.MethodGet, "/v1/kv/a")
+	_, body, err := quickRequest(late, http.MethodGet, "/v1/kv/a")
 	if err != nil || body != "v" {
 		t.Errorf("%q, %v", body, err)
 	}
 	var st struct {
 		Members []json.RawMessage `json:"members"`
 	}
-	if err := late.ask("/cluster/status", &st); err != nil || len(st.Members) != 3 {
+	if err := late.getJSON("/cluster/status", &st); err != nil || len(st.Members) != 3 {
 		t.Errorf("%+v, %v", st, err)
 	}
 }
