@@ -13,6 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -129,7 +130,7 @@ func TestArchiveAndRestore(t *testing.T) {
 				for _, g := range r.l.Untiered() {
 					if rapid.IntRange(0, 3).Draw(rt, "uploaded") > 0 {
 						o, err := store.upload(r.mem, r.l.dir.segmentFile(infoOf(g).ID), g)
-						must(t, err)
+						testkit.NoError(t, err)
 						c.add(TieredWant(g, o).Data)
 						c.feed(r.l)
 					}
@@ -145,17 +146,17 @@ func TestArchiveAndRestore(t *testing.T) {
 				}
 			},
 			"compact": func() {
-				must(t, compactAll(r.l))
+				testkit.NoError(t, compactAll(r.l))
 				for _, d := range r.l.MergedRoots() {
 					c.add(RecordWant(d).Data)
 				}
 				c.feed(r.l)
-				must(t, compactAll(r.l))
+				testkit.NoError(t, compactAll(r.l))
 			},
 			"grow":      func() { c.write(3, 60); c.seal(r.l) },
 			"candidate": func() { candidate = r.l.Candidate() },
 			"restart": func() {
-				must(t, r.l.Close())
+				testkit.NoError(t, r.l.Close())
 				r = r.reopen(t, vfs.CrashOptions{Keep: vfs.KeepAll})
 				c.feed(r.l)
 				candidate = nil
@@ -176,7 +177,7 @@ func TestArchiveAndRestore(t *testing.T) {
 				continue
 			}
 			state, swallowed, err := r.l.Archive(candidate)
-			must(t, err)
+			testkit.NoError(t, err)
 			if swallowed {
 				candidate, swallows = r.l.Candidate(), swallows+1
 			}
@@ -209,7 +210,7 @@ func checkRestored(rt *rapid.T, t *testing.T, origin *Ledger, state *manifest.St
 	}
 	size, root := a.l.Root()
 	was, err := origin.RootAt(state.TreeSize)
-	must(t, err)
+	testkit.NoError(t, err)
 	if size != state.TreeSize || root != was {
 		rt.Fatalf("restored are %d entries with root %s, published %d with %s", size, root, state.TreeSize, was)
 	}
@@ -252,15 +253,15 @@ func checkRestored(rt *rapid.T, t *testing.T, origin *Ledger, state *manifest.St
 		c.add(w.Data)
 	}
 	c.feed(a.l)
-	must(t, compactAll(a.l))
+	testkit.NoError(t, compactAll(a.l))
 	for _, d := range a.l.MergedRoots() {
 		c.add(RecordWant(d).Data)
 	}
 	c.feed(a.l)
-	must(t, compactAll(a.l))
+	testkit.NoError(t, compactAll(a.l))
 	c.tier(store, a)
 	next, swallowed, err := a.l.Archive(a.l.Candidate())
-	if must(t, err); next == nil || swallowed || next.TreeSize <= state.TreeSize {
+	if testkit.NoError(t, err); next == nil || swallowed || next.TreeSize <= state.TreeSize {
 		rt.Fatalf("the restored ledger publishes %+v", next)
 	}
 	checkRecords(t, a.l)
@@ -281,13 +282,6 @@ func checkRestored(rt *rapid.T, t *testing.T, origin *Ledger, state *manifest.St
 		if wants := r.l.Unsettled(); len(wants) > 0 {
 			rt.Fatalf("restore commands remain: %+v", wants)
 		}
-	}
-}
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
 	}
 }
 
@@ -323,7 +317,7 @@ func TestArchiveWaits(t *testing.T) {
 	}
 	store.setUnavailable(true)
 	mem := vfs.NewMem()
-	must(t, PutRestored(mem, "data", state, nil))
+	testkit.NoError(t, PutRestored(mem, "data", state, nil))
 	opts := testOptions(mem)
 	opts.Cold = store
 	if _, err := Open(opts); !errors.Is(err, errUnavailable) {
@@ -331,7 +325,7 @@ func TestArchiveWaits(t *testing.T) {
 	}
 	store.setUnavailable(false)
 	l, err := Open(opts)
-	must(t, err)
+	testkit.NoError(t, err)
 	defer l.Close()
 	if size, root := l.Root(); size != state.TreeSize {
 		t.Fatal(size, root)
@@ -365,8 +359,8 @@ func TestFetchAll(t *testing.T) {
 		t.Fatal(err)
 	}
 	store.setUnavailable(false)
-	must(t, r.l.FetchAll(t.Context(), 0, tell))
-	must(t, compactAll(r.l))
+	testkit.NoError(t, r.l.FetchAll(t.Context(), 0, tell))
+	testkit.NoError(t, compactAll(r.l))
 	if n, m := r.files(t); n != 9 || m != 0 || last.Segments != last.SegmentsDone || last.Bytes != last.BytesDone || last.Bytes == 0 {
 		t.Fatalf("%d files and %d meta tails: %+v", n, m, last)
 	}
@@ -389,7 +383,7 @@ func TestTileHashes(t *testing.T) {
 	}
 	size := r.l.NextSeq()
 	leaves := make([]merkle.Hash, size)
-	must(t, r.l.ReadLeaves(0, leaves))
+	testkit.NoError(t, r.l.ReadLeaves(0, leaves))
 	for i := uint64(0); ; i++ {
 		w := merkle.TileWidthAt(0, i, size)
 		for _, width := range []int{w, 1, w + 1, 257, 0} {
@@ -446,20 +440,20 @@ func TestRecordAcrossSegments(t *testing.T) {
 func TestRestoreConcurrently(t *testing.T) {
 	_, store, r := newTiered(t, 20)
 	state, _, err := r.l.Archive(r.l.Candidate())
-	must(t, err)
+	testkit.NoError(t, err)
 	open := func() (*Ledger, error) {
 		mem := vfs.NewMem()
-		must(t, PutRestored(mem, "data", state, nil))
+		testkit.NoError(t, PutRestored(mem, "data", state, nil))
 		opts := testOptions(mem)
 		opts.Cold, opts.Manual = store, false
 		return Open(opts)
 	}
 	l, err := open()
-	must(t, err)
+	testkit.NoError(t, err)
 	if size, root := l.Root(); size != state.TreeSize || root == (merkle.Hash{}) {
 		t.Fatal(size, root)
 	}
-	must(t, l.Close())
+	testkit.NoError(t, l.Close())
 	delete(store.held, state.Segments[7].Object.Name)
 	var cold *ColdError
 	if _, err := open(); !errors.As(err, &cold) || cold.Object != state.Segments[7].Object.Name ||

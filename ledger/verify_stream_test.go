@@ -7,6 +7,7 @@ import (
 	"io"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -32,8 +33,8 @@ func TestFetchAllDetectsCorruption(t *testing.T) {
 		}
 	}
 	store.held[g.Object.Name] = good
-	must(t, r.l.FetchAll(t.Context(), 2, nil))
-	must(t, compactAll(r.l))
+	testkit.NoError(t, r.l.FetchAll(t.Context(), 2, nil))
+	testkit.NoError(t, compactAll(r.l))
 	if f, m := r.files(t); f != 2 || m != 0 {
 		t.Fatalf("%d files, %d meta tails", f, m)
 	}
@@ -61,22 +62,22 @@ func TestStreamVerifier(t *testing.T) {
 		{"another first byte", append([]byte{data[0] ^ 1}, data[1:]...), len(data), false},
 	} {
 		name := "data/incoming/early"
-		must(t, r.mem.MkdirAll("data/incoming"))
+		testkit.NoError(t, r.mem.MkdirAll("data/incoming"))
 		f, err := r.mem.Create(name)
-		must(t, err)
+		testkit.NoError(t, err)
 		e := r.l.segments.startStreamVerifier(context.Background(), meta, g, name)
 		for at := 0; at < test.size; {
 			n := min(1000, test.size-at)
 			_, err := f.WriteAt(test.data[at:at+n], int64(at))
-			must(t, err)
+			testkit.NoError(t, err)
 			at += n
 			e.setArrived(uint64(at))
 		}
 		if got := e.finish(io.ErrUnexpectedEOF); got != test.good {
 			t.Errorf("%s: the verdict is %v: %v", test.name, got, e.result)
 		}
-		must(t, f.Close())
-		must(t, r.mem.Remove(name))
+		testkit.NoError(t, f.Close())
+		testkit.NoError(t, r.mem.Remove(name))
 	}
 	if e := r.l.segments.startStreamVerifier(context.Background(), nil, g, "x"); e.finish(io.EOF) {
 		t.Error("a nil verifier reported a valid file")
@@ -102,7 +103,7 @@ func TestEvictVerifiesMetaTail(t *testing.T) {
 		}
 	}
 	store.held[g.Object.Name] = good
-	must(t, r.l.Evict(t.Context(), ids(r.l)[0]))
+	testkit.NoError(t, r.l.Evict(t.Context(), ids(r.l)[0]))
 	if tiers(r.l) != "cold" {
 		t.Fatal(tiers(r.l))
 	}

@@ -3,6 +3,8 @@ package raft
 import (
 	"fmt"
 	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 // BenchmarkProposeCommit measures batches of 300-byte commands on a single-node cluster, from
@@ -11,10 +13,10 @@ func BenchmarkProposeCommit(b *testing.B) {
 	for _, batch := range []int{1, 16, 256} {
 		b.Run(fmt.Sprintf("batch=%d", batch), func(b *testing.B) {
 			members, err := NewMembership(Member{ID: 1, Role: Voter})
-			noErr(b, err)
+			testkit.NoError(b, err)
 			c, err := New(Config{ID: 1, ClusterID: testCluster}, HardState{}, Snapshot{Members: members}, &testDisk{})
-			noErr(b, err)
-			noErr(b, c.Tick())
+			testkit.NoError(b, err)
+			testkit.NoError(b, c.Tick())
 			drainReadys(b, c)
 			cmds := make([][]byte, batch)
 			for i := range cmds {
@@ -24,7 +26,7 @@ func BenchmarkProposeCommit(b *testing.B) {
 			b.SetBytes(int64(300 * batch))
 			for b.Loop() {
 				_, err := c.Propose(cmds)
-				noErr(b, err)
+				testkit.NoError(b, err)
 				drainReadys(b, c)
 			}
 			b.ReportMetric(float64(batch)*float64(b.N)/b.Elapsed().Seconds(), "entries/s")
@@ -35,12 +37,12 @@ func BenchmarkProposeCommit(b *testing.B) {
 func drainReadys(b *testing.B, c *Core) {
 	for c.HasReady() {
 		rd, err := c.Ready()
-		noErr(b, err)
+		testkit.NoError(b, err)
 		p := Progress{Persisted: rd.Number}
 		if n := len(rd.Committed); n > 0 {
 			p.Applied = rd.Committed[n-1].Index
 		}
-		noErr(b, c.Advance(p))
+		testkit.NoError(b, c.Advance(p))
 	}
 }
 
@@ -53,7 +55,7 @@ func BenchmarkThreeVoters(b *testing.B) {
 		cfg := Config{ID: id, ClusterID: testCluster, Seed: id}
 		disks = append(disks, &testDisk{})
 		c, err := New(cfg, HardState{}, Snapshot{Members: mustMembers(b, voters(1, 2, 3)...)}, disks[id-1])
-		noErr(b, err)
+		testkit.NoError(b, err)
 		nodes = append(nodes, c)
 	}
 	settle := func() {
@@ -63,20 +65,20 @@ func BenchmarkThreeVoters(b *testing.B) {
 				for c.HasReady() {
 					moved = true
 					rd, err := c.Ready()
-					noErr(b, err)
-					noErr(b, disks[i].write(rd.HardState, rd.Entries))
-					noErr(b, c.Advance(Progress{Persisted: rd.Number}))
+					testkit.NoError(b, err)
+					testkit.NoError(b, disks[i].write(rd.HardState, rd.Entries))
+					testkit.NoError(b, c.Advance(Progress{Persisted: rd.Number}))
 					if n := len(rd.Committed); n > 0 {
-						noErr(b, c.Advance(Progress{Applied: rd.Committed[n-1].Index}))
+						testkit.NoError(b, c.Advance(Progress{Applied: rd.Committed[n-1].Index}))
 					}
 					for _, m := range append(rd.Messages, rd.AfterSync...) {
-						noErr(b, nodes[m.To-1].Step(m))
+						testkit.NoError(b, nodes[m.To-1].Step(m))
 					}
 				}
 			}
 		}
 	}
-	noErr(b, nodes[0].Campaign())
+	testkit.NoError(b, nodes[0].Campaign())
 	settle()
 	cmds := make([][]byte, 256)
 	for i := range cmds {
@@ -85,7 +87,7 @@ func BenchmarkThreeVoters(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		_, err := nodes[0].Propose(cmds)
-		noErr(b, err)
+		testkit.NoError(b, err)
 		settle()
 	}
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*len(cmds)), "ns/command")

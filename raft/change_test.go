@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 // TestTransitionTo checks that every change reaches its target in one or two entries and records
@@ -88,7 +90,7 @@ func TestRemovedIsBounded(t *testing.T) {
 			{Members: append(voters(1), Member{ID: id, Instance: id, Role: Learner})}, {Members: voters(1)},
 		} {
 			next, err := m.transitionTo(target)
-			noErr(t, err)
+			testkit.NoError(t, err)
 			m = next
 		}
 	}
@@ -114,8 +116,8 @@ func TestChangesWait(t *testing.T) {
 	if _, err := n.core.ProposeMembers(target); !errors.Is(err, ErrMembershipPending) {
 		t.Fatalf("before the first commit: %v", err)
 	}
-	noErr(t, n.core.Step(appendReply(2, 1)))
-	noErr(t, n.core.Transfer(3))
+	testkit.NoError(t, n.core.Step(appendReply(2, 1)))
+	testkit.NoError(t, n.core.Transfer(3))
 	if _, err := n.core.ProposeMembers(target); !errors.Is(err, ErrOverloaded) {
 		t.Fatalf("during a transfer: %v", err)
 	}
@@ -141,33 +143,33 @@ func TestRemovedNodesAreRejected(t *testing.T) {
 		members[i].Instance = members[i].ID
 	}
 	n, err := newTestNode(Config{ID: 1, Instance: 1, ClusterID: testCluster}, mustMembers(t, members...))
-	noErr(t, err)
+	testkit.NoError(t, err)
 	from := func(id uint64, m Message) Message {
 		m.From, m.Instance = id, id
 		return m
 	}
-	noErr(t, n.core.Campaign())
+	testkit.NoError(t, n.core.Campaign())
 	n.run(t)
 	granted := Message{Kind: MsgVoteReply, ClusterID: testCluster, To: 1, Term: 1, Context: 1}
-	noErr(t, n.core.Step(from(2, granted)))
+	testkit.NoError(t, n.core.Step(from(2, granted)))
 	n.run(t)
-	noErr(t, n.core.Step(from(2, appendReply(2, 1))))
+	testkit.NoError(t, n.core.Step(from(2, appendReply(2, 1))))
 	_, err = n.core.ProposeMembers(Membership{Members: members[:2]})
-	noErr(t, err)
+	testkit.NoError(t, err)
 	n.run(t)
-	noErr(t, n.core.Step(from(2, appendReply(2, 2))))
+	testkit.NoError(t, n.core.Step(from(2, appendReply(2, 2))))
 	n.run(t)
-	noErr(t, n.core.Step(from(3, vote(3, 1, 9, 1)))) // not committed
-	noErr(t, n.core.Step(from(2, appendReply(2, 3))))
+	testkit.NoError(t, n.core.Step(from(3, vote(3, 1, 9, 1)))) // not committed
+	testkit.NoError(t, n.core.Step(from(2, appendReply(2, 3))))
 	n.run(t)
 	later := Message{Kind: MsgHeartbeatReply, ClusterID: testCluster, To: 1, Term: 9, Reject: true}
 	if err := n.core.Step(from(3, later)); !errors.Is(err, ErrRefused) {
 		t.Fatalf("a removed node's term: %v", err)
 	}
-	noErr(t, n.core.Step(from(3, appendReply(3, 3))))
+	testkit.NoError(t, n.core.Step(from(3, appendReply(3, 3))))
 	for range 2 * n.core.cfg.ElectionTicks {
-		noErr(t, n.core.Step(from(2, Message{Kind: MsgHeartbeatReply, ClusterID: testCluster, To: 1, Term: 1})))
-		noErr(t, n.core.Tick())
+		testkit.NoError(t, n.core.Step(from(2, Message{Kind: MsgHeartbeatReply, ClusterID: testCluster, To: 1, Term: 1})))
+		testkit.NoError(t, n.core.Tick())
 		n.run(t)
 	}
 	if n.core.findPeer(3) != nil || n.core.Status().Role != Leader {
@@ -178,7 +180,7 @@ func TestRemovedNodesAreRejected(t *testing.T) {
 	}
 	other := from(3, vote(3, 1, 9, 1))
 	other.Instance = 33 // same ID, new instance
-	noErr(t, n.core.Step(other))
+	testkit.NoError(t, n.core.Step(other))
 }
 
 // membersEntry returns a configuration entry in term 1.
@@ -191,12 +193,12 @@ func membersEntry(index uint64, m Membership) Entry {
 func TestRemovedVoterCampaignsUntilCommit(t *testing.T) {
 	from := Membership{Members: voters(1, 2, 3)}
 	joint, err := from.transitionTo(Membership{Members: voters(2, 3)})
-	noErr(t, err)
+	testkit.NoError(t, err)
 	for commit := uint64(0); commit <= 2; commit++ {
 		n := startNode(t, voters(1, 2, 3)...)
 		m := appendMsg(2, 1, 0, 0, membersEntry(1, joint), membersEntry(2, joint.leaveJoint()))
 		m.Commit = commit
-		noErr(t, n.core.Step(m))
+		testkit.NoError(t, n.core.Step(m))
 		n.run(t)
 		if err := n.core.Campaign(); errors.Is(err, ErrNotVoter) != (commit == 2) {
 			t.Errorf("with %d of 2 entries committed: %v", commit, err)
@@ -216,7 +218,7 @@ func TestReadmittedNodeIsAccepted(t *testing.T) {
 			m.Entries = append(m.Entries, membersEntry(2, joint))
 		}
 		m.Commit = 1
-		noErr(t, n.core.Step(m))
+		testkit.NoError(t, n.core.Step(m))
 		n.run(t)
 		ask := vote(4, 1, 9, 1)
 		ask.Instance = 4

@@ -3,6 +3,8 @@ package raft
 import (
 	"errors"
 	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 func mustMembers(t testing.TB, members ...Member) Membership {
@@ -14,20 +16,13 @@ func mustMembers(t testing.TB, members ...Member) Membership {
 	return m
 }
 
-func noErr(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // errOf returns only the error of a two-value call.
 func errOf[T any](_ T, err error) error { return err }
 
 func startNode(t testing.TB, members ...Member) *testNode {
 	t.Helper()
 	n, err := newTestNode(Config{ID: 1, ClusterID: testCluster, Seed: 1}, mustMembers(t, members...))
-	noErr(t, err)
+	testkit.NoError(t, err)
 	return n
 }
 
@@ -37,11 +32,11 @@ func (n *testNode) run(t testing.TB) []Message {
 	var out []Message
 	for n.core.HasReady() {
 		rd, err := n.ready()
-		noErr(t, err)
+		testkit.NoError(t, err)
 		msgs, err := n.sync(len(n.queue))
-		noErr(t, err)
+		testkit.NoError(t, err)
 		out = append(append(out, rd.Messages...), msgs...)
-		noErr(t, n.apply(n.lastDispatched()))
+		testkit.NoError(t, n.apply(n.lastDispatched()))
 	}
 	return out
 }
@@ -141,7 +136,7 @@ func TestAdvanceRejectsFalseReports(t *testing.T) {
 		"applied beyond commit":  {Applied: 100},
 	} {
 		n := startNode(t, voters(1)...)
-		noErr(t, n.core.Tick())
+		testkit.NoError(t, n.core.Tick())
 		n.run(t)
 		if err := n.core.Advance(p); !errors.Is(err, ErrInvalidState) {
 			t.Errorf("%s: %v", name, err)
@@ -164,10 +159,10 @@ func TestAdvanceRejectsFalseReports(t *testing.T) {
 // being skipped.
 func TestLogReaderErrorIsPermanent(t *testing.T) {
 	n := startNode(t, voters(1)...)
-	noErr(t, n.core.Tick())
+	testkit.NoError(t, n.core.Tick())
 	n.run(t)
-	noErr(t, n.crash(0))
-	noErr(t, n.core.Campaign())
+	testkit.NoError(t, n.crash(0))
+	testkit.NoError(t, n.core.Campaign())
 	n.disk.broken = errors.New("bad sector")
 	var err error
 	for err == nil && n.core.HasReady() {
@@ -186,7 +181,7 @@ func TestLogReaderErrorIsPermanent(t *testing.T) {
 
 func TestCompactRequiresAppliedEntry(t *testing.T) {
 	n := startNode(t, voters(1)...)
-	noErr(t, n.core.Tick())
+	testkit.NoError(t, n.core.Tick())
 	n.run(t)
 	if err := n.core.Compact(Snapshot{Index: 2, Term: 1}); !errors.Is(err, ErrInvalidState) {
 		t.Fatalf("got %v", err)
@@ -196,7 +191,7 @@ func TestCompactRequiresAppliedEntry(t *testing.T) {
 func TestProposeAndReadNeedALeader(t *testing.T) {
 	n := startNode(t, voters(1, 2, 3)...)
 	append1 := Message{Kind: MsgAppend, ClusterID: testCluster, From: 3, To: 1, Term: 1}
-	noErr(t, n.core.Step(append1))
+	testkit.NoError(t, n.core.Step(append1))
 	var notLeader *NotLeaderError
 	_, err := n.core.Propose([][]byte{{1}})
 	if !errors.As(err, &notLeader) || notLeader.Leader != 3 || !errors.Is(err, ErrNotLeader) {
@@ -210,7 +205,7 @@ func TestProposeAndReadNeedALeader(t *testing.T) {
 
 func TestProposeRejectsEmptyAndOversized(t *testing.T) {
 	n := startNode(t, voters(1)...)
-	noErr(t, n.core.Tick())
+	testkit.NoError(t, n.core.Tick())
 	n.run(t)
 	if _, err := n.core.Propose(nil); err == nil {
 		t.Error("no commands: accepted")
@@ -226,14 +221,14 @@ func TestProposeRejectsEmptyAndOversized(t *testing.T) {
 func TestPendingReadsAreBoundedAndNotForgotten(t *testing.T) {
 	members := mustMembers(t, voters(1)...)
 	n, err := newTestNode(Config{ID: 1, ClusterID: testCluster, MaxPendingReads: 2}, members)
-	noErr(t, err)
-	noErr(t, n.core.Tick())
+	testkit.NoError(t, err)
+	testkit.NoError(t, n.core.Tick())
 	_, err = n.ready()
-	noErr(t, err)
+	testkit.NoError(t, err)
 	_, err = n.sync(1)
-	noErr(t, err)
-	noErr(t, n.core.ReadIndex(1))
-	noErr(t, n.core.ReadIndex(2))
+	testkit.NoError(t, err)
+	testkit.NoError(t, n.core.ReadIndex(1))
+	testkit.NoError(t, n.core.ReadIndex(2))
 	if err := n.core.ReadIndex(3); !errors.Is(err, ErrOverloaded) {
 		t.Fatalf("third read: %v", err)
 	}
@@ -250,19 +245,19 @@ func TestPendingReadsAreBoundedAndNotForgotten(t *testing.T) {
 // commands alive.
 func TestTailReleasesDispatchedEntries(t *testing.T) {
 	n := startNode(t, voters(1)...)
-	noErr(t, n.core.Tick())
+	testkit.NoError(t, n.core.Tick())
 	n.run(t)
 	// dispatch in small batches, so that live and freed entries share the array
 	n.core.cfg.MaxCommittedBytes = 2
 	_, err := n.core.Propose([][]byte{{1}, {2}, {3}, {4}, {5}})
-	noErr(t, err)
+	testkit.NoError(t, err)
 	_, err = n.ready()
-	noErr(t, err)
+	testkit.NoError(t, err)
 	_, err = n.sync(1)
-	noErr(t, err)
+	testkit.NoError(t, err)
 	for n.core.HasReady() {
 		_, err = n.ready()
-		noErr(t, err)
+		testkit.NoError(t, err)
 		held := 0
 		for _, e := range n.core.log.tail[:cap(n.core.log.tail)] {
 			if e.Data != nil {

@@ -3,13 +3,15 @@ package raft
 import (
 	"slices"
 	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 // restartFromCopy restarts a node from an older copy of its disk.
 func (n *testNode) restartFromCopy(t *testing.T, copied testDisk) {
 	t.Helper()
 	*n.disk = copied
-	noErr(t, n.start())
+	testkit.NoError(t, n.start())
 }
 
 func (d *testDisk) clone() testDisk {
@@ -84,9 +86,9 @@ func TestStaleRejectionIsNotDataLoss(t *testing.T) {
 	fresh := s.replaceNode(t, 3)
 	_, err := lead.ProposeMembers(Membership{Members: append(slices.Clone(lead.members.Members),
 		Member{ID: 3, Instance: fresh.cfg.Instance, Role: Joining})})
-	noErr(t, err)
+	testkit.NoError(t, err)
 	s.must(t, "settle", "members 1 1 2 3", "settle", "pass 1")
-	noErr(t, lead.Step(stale)) // the reply to a heartbeat meant for the old instance
+	testkit.NoError(t, lead.Step(stale)) // the reply to a heartbeat meant for the old instance
 	if isLost(lead, 3) {
 		t.Error("the new machine is taken for the old one")
 	}

@@ -1,6 +1,10 @@
 package raft
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
+)
 
 func heartbeatReply(from, round uint64) Message {
 	return Message{Kind: MsgHeartbeatReply, ClusterID: testCluster, From: from, To: 1, Term: 1, Context: round}
@@ -25,19 +29,19 @@ func TestLargeEntryIsSentOnce(t *testing.T) {
 	for _, matched := range []bool{true, false} {
 		n := newLeader(t)
 		if matched {
-			noErr(t, n.core.Step(appendReply(2, 1)))
+			testkit.NoError(t, n.core.Step(appendReply(2, 1)))
 			n.run(t)
 		}
 		_, err := n.core.Propose([][]byte{make([]byte, LargeBytes)})
-		noErr(t, err)
+		testkit.NoError(t, err)
 		if !matched { // reject the first append of the term, as a peer with an empty log would
 			rejected := appendReply(2, 0)
 			rejected.Reject = true
-			noErr(t, n.core.Step(rejected))
+			testkit.NoError(t, n.core.Step(rejected))
 		}
 		sent, probes := 0, 0
 		for range 50 {
-			noErr(t, n.core.Tick())
+			testkit.NoError(t, n.core.Tick())
 			messages := n.run(t)
 			sent += countLargeEntries(messages)
 			for _, m := range messages {
@@ -46,7 +50,7 @@ func TestLargeEntryIsSentOnce(t *testing.T) {
 				case m.Kind == MsgAppend && len(m.Entries) == 0:
 					probes++
 				case m.Kind == MsgHeartbeat && m.Context != 0:
-					noErr(t, n.core.Step(heartbeatReply(2, m.Context)))
+					testkit.NoError(t, n.core.Step(heartbeatReply(2, m.Context)))
 				}
 			}
 		}
@@ -59,13 +63,13 @@ func TestLargeEntryIsSentOnce(t *testing.T) {
 		if matched {
 			lost := appendReply(2, 2)
 			lost.Reject, lost.Hint, lost.HintTerm = true, 1, 1
-			noErr(t, n.core.Step(lost))
+			testkit.NoError(t, n.core.Step(lost))
 			if countLargeEntries(n.run(t)) > 0 {
 				t.Error("the entry is sent again before it is known where the logs agree")
 			}
-			noErr(t, n.core.Step(appendReply(2, 1)))
+			testkit.NoError(t, n.core.Step(appendReply(2, 1)))
 		} else {
-			noErr(t, n.core.Step(appendReply(2, 0)))
+			testkit.NoError(t, n.core.Step(appendReply(2, 0)))
 		}
 		if got := countLargeEntries(n.run(t)); got != 1 {
 			t.Errorf("logs agree: %v; the lost entry was sent %d times", matched, got)
@@ -78,11 +82,11 @@ func TestLargeEntryIsSentOnce(t *testing.T) {
 // active but confirms no reads.
 func TestReportActivityOnlyProvesLiveness(t *testing.T) {
 	f := startNode(t, voters(1, 2, 3)...)
-	noErr(t, f.core.Step(appendMsg(2, 1, 0, 0)))
+	testkit.NoError(t, f.core.Step(appendMsg(2, 1, 0, 0)))
 	wait := func(from uint64) {
 		for range 5 * f.core.cfg.ElectionMaxTicks {
 			f.core.Heard(from)
-			noErr(t, f.core.Tick())
+			testkit.NoError(t, f.core.Tick())
 			f.run(t)
 		}
 	}
@@ -94,12 +98,12 @@ func TestReportActivityOnlyProvesLiveness(t *testing.T) {
 	}
 
 	n := newLeader(t)
-	noErr(t, n.core.Step(appendReply(2, 1)))
+	testkit.NoError(t, n.core.Step(appendReply(2, 1)))
 	n.run(t)
-	noErr(t, n.core.ReadIndex(7))
+	testkit.NoError(t, n.core.ReadIndex(7))
 	for range 5 * n.core.cfg.ElectionTicks {
 		n.core.Heard(2)
-		noErr(t, n.core.Tick())
+		testkit.NoError(t, n.core.Tick())
 		n.run(t)
 	}
 	if n.core.SoftState().Role != Leader {

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 // must runs scenario commands and fails the test if any returns an error.
@@ -20,7 +22,7 @@ func (s *scenario) must(t *testing.T, lines ...string) {
 func (s *scenario) replaceNode(t *testing.T, id uint64) *testNode {
 	t.Helper()
 	n, err := newTestNode(Config{ID: id, ClusterID: testCluster, Instance: 100 + id, Seed: 100 + id}, Membership{})
-	noErr(t, err)
+	testkit.NoError(t, err)
 	s.nodes[id] = n
 	delete(s.partitioned, id)
 	return n
@@ -46,7 +48,7 @@ func TestOldInstanceRepliesAreNotCredited(t *testing.T) {
 			join.Instance = fresh.cfg.Instance
 		}
 		_, err := lead.ProposeMembers(Membership{Members: append(slices.Clone(lead.members.Members), join)})
-		noErr(t, err)
+		testkit.NoError(t, err)
 		if err := lead.Step(late); err == nil {
 			t.Error("a reply from the removed node was accepted")
 		}
@@ -55,7 +57,7 @@ func TestOldInstanceRepliesAreNotCredited(t *testing.T) {
 			target := Membership{Members: slices.Clone(lead.members.Members)}
 			target.Members[2].Instance = fresh.cfg.Instance
 			_, err = lead.ProposeMembers(target)
-			noErr(t, err)
+			testkit.NoError(t, err)
 		}
 		s.must(t, "pass 20", "members 1 1 2 3", "settle", "cut 2")
 		before := lead.log.commit
@@ -89,7 +91,7 @@ func TestVoteIsBoundToInstance(t *testing.T) {
 		t.Helper()
 		m := vote(2, 4, 9, 3)
 		m.Instance = instance
-		noErr(t, n.core.Step(m))
+		testkit.NoError(t, n.core.Step(m))
 		msgs := n.run(t)
 		if len(msgs) != 1 || msgs[0].Context != instance {
 			t.Fatalf("answers %+v", msgs)
@@ -101,7 +103,7 @@ func TestVoteIsBoundToInstance(t *testing.T) {
 	if !first || !again || other {
 		t.Error("the vote was not granted exclusively to the first instance")
 	}
-	noErr(t, n.crash(0)) // the instance that received the vote is forgotten
+	testkit.NoError(t, n.crash(0)) // the instance that received the vote is forgotten
 	if ask(n, 2) || ask(n, 102) {
 		t.Error("a vote is renewed after a restart")
 	}
@@ -117,7 +119,7 @@ func TestNewInstanceResetsProgress(t *testing.T) {
 	target := Membership{Members: slices.Clone(lead.members.Members)}
 	target.Members[2].Instance = fresh.cfg.Instance
 	_, err := lead.ProposeMembers(target)
-	noErr(t, err)
+	testkit.NoError(t, err)
 	if match := lead.findPeer(3).match; match != 0 {
 		t.Errorf("the new instance has match index %d", match)
 	}

@@ -3,6 +3,8 @@ package raft
 import (
 	"errors"
 	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 func beatReply(from, round uint64) Message {
@@ -13,7 +15,7 @@ func beatReply(from, round uint64) Message {
 func establishedLeader(t *testing.T) *testNode {
 	t.Helper()
 	n := newLeader(t)
-	noErr(t, n.core.Step(appendReply(2, 1)))
+	testkit.NoError(t, n.core.Step(appendReply(2, 1)))
 	n.run(t)
 	return n
 }
@@ -22,17 +24,17 @@ func establishedLeader(t *testing.T) *testNode {
 // sent, do not confirm a read.
 func TestReadNeedsARoundBegunAfterIt(t *testing.T) {
 	n := establishedLeader(t)
-	noErr(t, n.core.Tick()) // round 1
+	testkit.NoError(t, n.core.Tick()) // round 1
 	n.run(t)
-	noErr(t, n.core.ReadIndex(1))
+	testkit.NoError(t, n.core.ReadIndex(1))
 	// the first reply starts round 2; the others are bogus or duplicates
 	for _, round := range []uint64{1, 99, 1} {
-		noErr(t, n.core.Step(beatReply(2, round)))
+		testkit.NoError(t, n.core.Step(beatReply(2, round)))
 		if n.run(t); len(n.reads) > 0 {
 			t.Fatalf("answered after round %d: %+v", round, n.reads)
 		}
 	}
-	noErr(t, n.core.Step(beatReply(2, 2)))
+	testkit.NoError(t, n.core.Step(beatReply(2, 2)))
 	if n.run(t); len(n.reads) != 1 || n.reads[0] != (ReadState{Context: 1, Index: 1}) {
 		t.Fatalf("answers: %+v", n.reads)
 	}
@@ -42,7 +44,7 @@ func TestReadNeedsARoundBegunAfterIt(t *testing.T) {
 func TestManyReadsShareARound(t *testing.T) {
 	n := establishedLeader(t)
 	for i := uint64(1); i <= 9; i++ {
-		noErr(t, n.core.ReadIndex(i))
+		testkit.NoError(t, n.core.ReadIndex(i))
 	}
 	beats := 0
 	for i := uint64(1); i <= 2; i++ {
@@ -51,7 +53,7 @@ func TestManyReadsShareARound(t *testing.T) {
 				beats++
 			}
 		}
-		noErr(t, n.core.Step(beatReply(2, i)))
+		testkit.NoError(t, n.core.Step(beatReply(2, i)))
 	}
 	if n.run(t); len(n.reads) != 9 || beats != 2 {
 		t.Fatalf("%d answers by %d rounds", len(n.reads), beats)
@@ -62,19 +64,19 @@ func TestManyReadsShareARound(t *testing.T) {
 // confirm reads or leadership.
 func TestLearnersConfirmNothing(t *testing.T) {
 	n := startNode(t, Member{ID: 1, Role: Voter}, Member{ID: 2, Role: Voter}, Member{ID: 3, Role: Learner})
-	noErr(t, n.core.Campaign())
+	testkit.NoError(t, n.core.Campaign())
 	n.run(t)
-	noErr(t, n.core.Step(Message{Kind: MsgVoteReply, ClusterID: testCluster, From: 2, To: 1, Term: 1}))
+	testkit.NoError(t, n.core.Step(Message{Kind: MsgVoteReply, ClusterID: testCluster, From: 2, To: 1, Term: 1}))
 	n.run(t)
-	noErr(t, n.core.Step(appendReply(2, 1)))
-	noErr(t, n.core.ReadIndex(1))
-	noErr(t, n.core.Step(beatReply(3, 1)))
+	testkit.NoError(t, n.core.Step(appendReply(2, 1)))
+	testkit.NoError(t, n.core.ReadIndex(1))
+	testkit.NoError(t, n.core.Step(beatReply(3, 1)))
 	if n.run(t); len(n.reads) > 0 {
 		t.Fatalf("answered: %+v", n.reads)
 	}
 	for range n.core.cfg.ElectionTicks {
-		noErr(t, n.core.Tick())
-		noErr(t, n.core.Step(beatReply(3, 1)))
+		testkit.NoError(t, n.core.Tick())
+		testkit.NoError(t, n.core.Step(beatReply(3, 1)))
 	}
 	if n.core.Status().Role == Leader {
 		t.Fatal("leads by the answers of a learner")
@@ -92,23 +94,23 @@ func readIndexReply(context, index uint64, reject bool) Message {
 // new message, because the earlier reply may predate it.
 func TestFollowerBatchesReads(t *testing.T) {
 	n := startNode(t, voters(1, 2, 3)...)
-	noErr(t, n.core.Step(appendMsg(2, 1, 0, 0)))
+	testkit.NoError(t, n.core.Step(appendMsg(2, 1, 0, 0)))
 	n.run(t)
-	noErr(t, n.core.ReadIndex(1))
-	noErr(t, n.core.ReadIndex(2))
+	testkit.NoError(t, n.core.ReadIndex(1))
+	testkit.NoError(t, n.core.ReadIndex(2))
 	first := n.run(t)
-	noErr(t, n.core.ReadIndex(3))
+	testkit.NoError(t, n.core.ReadIndex(3))
 	second := n.run(t)
 	if len(first) != 1 || len(second) != 1 || first[0].Context == second[0].Context {
 		t.Fatalf("asks %+v and %+v", first, second)
 	}
-	noErr(t, n.core.Step(readIndexReply(first[0].Context, 5, false)))
-	noErr(t, n.core.Step(readIndexReply(first[0].Context, 6, false))) // duplicate
+	testkit.NoError(t, n.core.Step(readIndexReply(first[0].Context, 5, false)))
+	testkit.NoError(t, n.core.Step(readIndexReply(first[0].Context, 6, false))) // duplicate
 	n.run(t)
 	if len(n.reads) != 2 || n.reads[1] != (ReadState{Context: 2, Index: 5}) {
 		t.Fatalf("answers: %+v", n.reads)
 	}
-	noErr(t, n.core.Step(readIndexReply(second[0].Context, 0, true)))
+	testkit.NoError(t, n.core.Step(readIndexReply(second[0].Context, 0, true)))
 	if n.run(t); len(n.reads) != 3 || !n.reads[2].Lost {
 		t.Fatalf("refused: %+v", n.reads)
 	}
@@ -118,13 +120,13 @@ func TestFollowerBatchesReads(t *testing.T) {
 // timeout or a leader change.
 func TestForwardedReadsExpire(t *testing.T) {
 	n := startNode(t, voters(1, 2, 3)...)
-	noErr(t, n.core.Step(appendMsg(2, 1, 0, 0)))
+	testkit.NoError(t, n.core.Step(appendMsg(2, 1, 0, 0)))
 	n.run(t)
-	noErr(t, n.core.ReadIndex(1))
+	testkit.NoError(t, n.core.ReadIndex(1))
 	asks := 0
 	for range n.core.cfg.ElectionTicks {
-		noErr(t, n.core.Step(appendMsg(2, 1, 0, 0)))
-		noErr(t, n.core.Tick())
+		testkit.NoError(t, n.core.Step(appendMsg(2, 1, 0, 0)))
+		testkit.NoError(t, n.core.Tick())
 		for _, m := range n.run(t) {
 			if m.Kind == MsgReadIndex {
 				asks++
@@ -134,8 +136,8 @@ func TestForwardedReadsExpire(t *testing.T) {
 	if asks != 2 || len(n.reads) != 1 || !n.reads[0].Lost {
 		t.Fatalf("asked %d times, %+v", asks, n.reads)
 	}
-	noErr(t, n.core.ReadIndex(2))
-	noErr(t, n.core.Step(appendMsg(3, 2, 0, 0)))
+	testkit.NoError(t, n.core.ReadIndex(2))
+	testkit.NoError(t, n.core.Step(appendMsg(3, 2, 0, 0)))
 	if n.run(t); len(n.reads) != 2 || !n.reads[1].Lost {
 		t.Fatalf("another leader: %+v", n.reads)
 	}
@@ -146,16 +148,16 @@ func TestForwardedReadsExpire(t *testing.T) {
 func TestReadsAreBounded(t *testing.T) {
 	n := startNode(t, voters(1, 2, 3)...)
 	n.core.cfg.MaxPendingReads = 2
-	noErr(t, n.core.Step(appendMsg(2, 1, 0, 0)))
-	noErr(t, n.core.ReadIndex(1))
-	noErr(t, n.core.ReadIndex(2))
+	testkit.NoError(t, n.core.Step(appendMsg(2, 1, 0, 0)))
+	testkit.NoError(t, n.core.ReadIndex(1))
+	testkit.NoError(t, n.core.ReadIndex(2))
 	if err := n.core.ReadIndex(3); !errors.Is(err, ErrOverloaded) {
 		t.Fatalf("a third on a follower: %v", err)
 	}
 	n = establishedLeader(t)
 	n.core.cfg.MaxPendingReads = 2
 	for i := uint64(1); i <= 3; i++ {
-		noErr(t, n.core.Step(Message{Kind: MsgReadIndex, ClusterID: testCluster, From: 3, To: 1, Term: 1, Context: i}))
+		testkit.NoError(t, n.core.Step(Message{Kind: MsgReadIndex, ClusterID: testCluster, From: 3, To: 1, Term: 1, Context: i}))
 	}
 	for _, m := range n.run(t) {
 		if m.Kind == MsgReadIndexReply && (!m.Reject || m.Context != 3) {
@@ -172,8 +174,8 @@ func TestReadsAreBounded(t *testing.T) {
 func TestReadReplyFromBeforeRestartIsIgnored(t *testing.T) {
 	n := startNode(t, voters(1, 2, 3)...)
 	ask := func() uint64 {
-		noErr(t, n.core.Step(appendMsg(2, 1, 0, 0)))
-		noErr(t, n.core.ReadIndex(1))
+		testkit.NoError(t, n.core.Step(appendMsg(2, 1, 0, 0)))
+		testkit.NoError(t, n.core.ReadIndex(1))
 		for _, m := range n.run(t) {
 			if m.Kind == MsgReadIndex {
 				return m.Context
@@ -183,9 +185,9 @@ func TestReadReplyFromBeforeRestartIsIgnored(t *testing.T) {
 		return 0
 	}
 	old := ask()
-	noErr(t, n.crash(0))
+	testkit.NoError(t, n.crash(0))
 	ask()
-	noErr(t, n.core.Step(readIndexReply(old, 1, false)))
+	testkit.NoError(t, n.core.Step(readIndexReply(old, 1, false)))
 	if n.run(t); len(n.reads) > 0 {
 		t.Fatalf("answered: %+v", n.reads)
 	}

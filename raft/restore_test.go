@@ -3,6 +3,8 @@ package raft
 import (
 	"errors"
 	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 func snapshotOf(index, term uint64) Snapshot {
@@ -21,7 +23,7 @@ func TestOfferIsReportedOnce(t *testing.T) {
 		offer(3, 3, snapshotOf(7, 2)), offer(3, 3, snapshotOf(7, 2)),
 	} {
 		n.offer = nil
-		noErr(t, n.core.Step(m))
+		testkit.NoError(t, n.core.Step(m))
 		if msgs := n.run(t); len(msgs) > 0 {
 			t.Fatalf("answers %+v", msgs)
 		}
@@ -38,9 +40,9 @@ func TestOfferIsReportedOnce(t *testing.T) {
 // the snapshot's last entry.
 func TestOfferCoveredByLogIsAcknowledged(t *testing.T) {
 	n := startNode(t, voters(1, 2, 3)...)
-	noErr(t, n.core.Step(appendMsg(2, 1, 0, 0, entries(1, 1, 1, 1)...)))
+	testkit.NoError(t, n.core.Step(appendMsg(2, 1, 0, 0, entries(1, 1, 1, 1)...)))
 	n.run(t)
-	noErr(t, n.core.Step(offer(2, 1, snapshotOf(2, 1))))
+	testkit.NoError(t, n.core.Step(offer(2, 1, snapshotOf(2, 1))))
 	msgs := n.run(t)
 	if len(msgs) != 1 || msgs[0].Kind != MsgAppendReply || msgs[0].Index != 2 || n.offer != nil {
 		t.Fatalf("answers %+v, offer %+v", msgs, n.offer)
@@ -54,16 +56,16 @@ func TestOfferCoveredByLogIsAcknowledged(t *testing.T) {
 // snapshot is not credited to later entries at the same indexes.
 func TestOldWritesDoNotCountAfterARestore(t *testing.T) {
 	n := startNode(t, voters(1, 2, 3)...)
-	noErr(t, n.core.Step(appendMsg(2, 1, 0, 0, entries(1, 1, 1, 1, 1, 1)...)))
+	testkit.NoError(t, n.core.Step(appendMsg(2, 1, 0, 0, entries(1, 1, 1, 1, 1, 1)...)))
 	_, err := n.ready()
-	noErr(t, err)
-	noErr(t, errOf(n.core.Restore(snapshotOf(3, 2))))
-	noErr(t, n.core.Step(appendMsg(3, 2, 3, 2, entries(4, 2, 2)...)))
+	testkit.NoError(t, err)
+	testkit.NoError(t, errOf(n.core.Restore(snapshotOf(3, 2))))
+	testkit.NoError(t, n.core.Step(appendMsg(3, 2, 3, 2, entries(4, 2, 2)...)))
 	_, err = n.ready()
-	noErr(t, err)
+	testkit.NoError(t, err)
 	for i, want := range []uint64{3, 5} {
 		_, err = n.sync(1)
-		noErr(t, err)
+		testkit.NoError(t, err)
 		if got := n.core.Status().Durable; got != want {
 			t.Fatalf("durable is %d after write %d, want %d", got, i+1, want)
 		}
@@ -79,17 +81,17 @@ func TestOldWritesDoNotCountAfterARestore(t *testing.T) {
 func TestAcknowledgedSuffixSurvivesARestore(t *testing.T) {
 	for _, durable := range []bool{false, true} {
 		n := startNode(t, voters(1, 2, 3)...)
-		noErr(t, n.core.Step(appendMsg(2, 1, 0, 0, entries(1, 1, 1, 1, 1, 1)...)))
+		testkit.NoError(t, n.core.Step(appendMsg(2, 1, 0, 0, entries(1, 1, 1, 1, 1, 1)...)))
 		_, err := n.ready()
-		noErr(t, err)
+		testkit.NoError(t, err)
 		if durable {
 			_, err = n.sync(1)
-			noErr(t, err)
+			testkit.NoError(t, err)
 		}
-		noErr(t, errOf(n.core.Restore(snapshotOf(3, 1))))
+		testkit.NoError(t, errOf(n.core.Restore(snapshotOf(3, 1))))
 		if !durable {
 			_, err = n.sync(1)
-			noErr(t, err)
+			testkit.NoError(t, err)
 		}
 		n.run(t)
 		if s := n.core.Status(); s.Last != 5 || s.Durable != 5 || s.Applied != 3 || !n.disk.holds(Position{5, 1}) {
@@ -102,12 +104,12 @@ func TestAcknowledgedSuffixSurvivesARestore(t *testing.T) {
 // after it, wait until it is durable.
 func TestNothingIsPromisedWhileInstalling(t *testing.T) {
 	n := startNode(t, voters(1, 2, 3)...)
-	noErr(t, n.core.Step(offer(2, 2, snapshotOf(5, 2))))
+	testkit.NoError(t, n.core.Step(offer(2, 2, snapshotOf(5, 2))))
 	n.run(t)
 	taken, err := n.core.Restore(snapshotOf(5, 2))
-	noErr(t, err)
+	testkit.NoError(t, err)
 	rd, err := n.ready()
-	noErr(t, err)
+	testkit.NoError(t, err)
 	if !taken || rd.Install == nil || rd.InstallKeepsLog || len(rd.Messages) > 0 || len(rd.AfterSync) != 1 {
 		t.Fatalf("%+v", rd)
 	}
@@ -116,15 +118,15 @@ func TestNothingIsPromisedWhileInstalling(t *testing.T) {
 	}
 	m := appendMsg(2, 2, 5, 2, entries(6, 2)...)
 	m.Commit = 6
-	noErr(t, n.core.Step(offer(2, 2, snapshotOf(5, 2))))
-	noErr(t, n.core.Step(m))
+	testkit.NoError(t, n.core.Step(offer(2, 2, snapshotOf(5, 2))))
+	testkit.NoError(t, n.core.Step(m))
 	rd, err = n.ready()
-	noErr(t, err)
+	testkit.NoError(t, err)
 	if len(rd.Messages) > 0 || len(rd.AfterSync) != 2 || len(rd.Committed) > 0 {
 		t.Fatalf("%+v", rd)
 	}
 	_, err = n.sync(2)
-	noErr(t, err)
+	testkit.NoError(t, err)
 	n.run(t)
 	if s := n.core.Status(); s.Applied != 6 || s.First != 6 {
 		t.Fatalf("%+v", s)
@@ -141,8 +143,8 @@ func TestRestoreIgnoresUnneededSnapshots(t *testing.T) {
 	if n.run(t); n.core.Status().Role != Leader || n.core.Status().Commit != 0 {
 		t.Fatalf("%+v", n.core.Status())
 	}
-	noErr(t, n.core.Step(appendReply(2, 1)))
-	noErr(t, n.core.Step(appendMsg(3, 2, 1, 1, entries(2, 2)...)))
+	testkit.NoError(t, n.core.Step(appendReply(2, 1)))
+	testkit.NoError(t, n.core.Step(appendMsg(3, 2, 1, 1, entries(2, 2)...)))
 	n.run(t)
 	if taken, err := n.core.Restore(snapshotOf(1, 1)); taken || err != nil || n.core.HasReady() {
 		t.Fatal("installs what is applied")
@@ -163,11 +165,11 @@ func TestRestoreAdoptsMembers(t *testing.T) {
 	for _, term := range []uint64{1, 2} { // the snapshot's term determines whether the log is kept
 		n := startNode(t, voters(1, 2, 3)...)
 		log := append(entries(1, 1, 1, 1), change)
-		noErr(t, n.core.Step(appendMsg(2, 1, 0, 0, log...)))
+		testkit.NoError(t, n.core.Step(appendMsg(2, 1, 0, 0, log...)))
 		n.run(t)
 		s := snapshotOf(3, term)
 		s.Members.Members = append(s.Members.Members, Member{ID: 4, Role: Learner})
-		noErr(t, errOf(n.core.Restore(s)))
+		testkit.NoError(t, errOf(n.core.Restore(s)))
 		n.run(t)
 		got, want := len(n.core.Status().Members.Members), map[uint64]int{1: 2, 2: 4}[term]
 		if got != want {
@@ -190,22 +192,22 @@ func TestCompactRejectsMismatchedMembers(t *testing.T) {
 // durable and committed, wait until the snapshot is applied.
 func TestSnapshotIsAppliedBeforeLaterEntries(t *testing.T) {
 	n := startNode(t, voters(1, 2, 3)...)
-	noErr(t, n.core.Step(appendMsg(2, 1, 0, 0, entries(1, 1, 1, 1, 1, 1)...)))
+	testkit.NoError(t, n.core.Step(appendMsg(2, 1, 0, 0, entries(1, 1, 1, 1, 1, 1)...)))
 	n.run(t)
-	noErr(t, errOf(n.core.Restore(snapshotOf(3, 1))))
+	testkit.NoError(t, errOf(n.core.Restore(snapshotOf(3, 1))))
 	more := appendMsg(2, 1, 5, 1)
 	more.Commit = 5
-	noErr(t, n.core.Step(more))
+	testkit.NoError(t, n.core.Step(more))
 	rd, err := n.ready()
-	noErr(t, err)
+	testkit.NoError(t, err)
 	if rd.Install == nil || !rd.InstallKeepsLog || len(rd.Committed) > 0 {
 		t.Fatalf("%+v", rd)
 	}
-	noErr(t, n.core.Advance(Progress{Persisted: rd.Number}))
+	testkit.NoError(t, n.core.Advance(Progress{Persisted: rd.Number}))
 	if rd, err := n.core.Ready(); err != nil || len(rd.Committed) > 0 {
 		t.Fatalf("%+v, %v", rd, err)
 	}
-	noErr(t, n.core.Advance(Progress{Applied: 3}))
+	testkit.NoError(t, n.core.Advance(Progress{Applied: 3}))
 	if rd, err := n.core.Ready(); err != nil || len(rd.Committed) != 2 || rd.Committed[0].Index != 4 {
 		t.Fatalf("%+v, %v", rd, err)
 	}

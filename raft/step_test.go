@@ -3,6 +3,8 @@ package raft
 import (
 	"errors"
 	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 func vote(from, term, index, logTerm uint64) Message {
@@ -64,7 +66,7 @@ func TestStepRejectsInvalidMessages(t *testing.T) {
 		}
 	}
 	n := startNode(t, voters(1, 2, 3)...)
-	noErr(t, n.core.Step(base))
+	testkit.NoError(t, n.core.Step(base))
 	if s := n.core.Status(); s.Term != 5 || s.Leader != 2 {
 		t.Errorf("the message they were made from is not accepted: %+v", s)
 	}
@@ -73,10 +75,10 @@ func TestStepRejectsInvalidMessages(t *testing.T) {
 // TestVoteIsKeptThroughAStepDown checks that a vote lasts for the term, regardless of role.
 func TestVoteIsKeptThroughAStepDown(t *testing.T) {
 	n := startNode(t, voters(1, 2, 3)...)
-	noErr(t, n.core.Campaign()) // votes for itself in term 1
+	testkit.NoError(t, n.core.Campaign()) // votes for itself in term 1
 	n.run(t)
-	noErr(t, n.core.Step(appendMsg(2, 1, 0, 0))) // node 2 leads term 1
-	noErr(t, n.core.Step(vote(3, 1, 9, 1)))
+	testkit.NoError(t, n.core.Step(appendMsg(2, 1, 0, 0))) // node 2 leads term 1
+	testkit.NoError(t, n.core.Step(vote(3, 1, 9, 1)))
 	for _, m := range n.run(t) {
 		if m.Kind == MsgVoteReply && !m.Reject {
 			t.Fatal("a second vote in term 1")
@@ -96,10 +98,10 @@ func TestVoteNeedsACompleteLog(t *testing.T) {
 		"earlier term, longer": {9, 1, false},
 	} {
 		n := startNode(t, voters(1, 2, 3)...)
-		noErr(t, n.core.Step(appendMsg(2, 2, 0, 0, entries(1, 1, 2, 2)...)))
+		testkit.NoError(t, n.core.Step(appendMsg(2, 2, 0, 0, entries(1, 1, 2, 2)...)))
 		n.run(t)
 		n.core.elapsed = n.core.cfg.ElectionTicks // expire the leader lease
-		noErr(t, n.core.Step(vote(3, 5, c.index, c.term)))
+		testkit.NoError(t, n.core.Step(vote(3, 5, c.index, c.term)))
 		msgs := n.run(t)
 		if len(msgs) != 1 || msgs[0].Reject == c.granted || msgs[0].Term != 5 {
 			t.Errorf("%s: %+v", name, msgs)
@@ -111,20 +113,20 @@ func TestVoteNeedsACompleteLog(t *testing.T) {
 // one is repeated.
 func TestRepeatedVoteReplyCountsOnce(t *testing.T) {
 	n := startNode(t, voters(1, 2, 3, 4, 5)...)
-	noErr(t, n.core.Campaign())
+	testkit.NoError(t, n.core.Campaign())
 	n.run(t)
 	reply := Message{Kind: MsgVoteReply, ClusterID: testCluster, From: 2, To: 1, Term: 1}
 	for range 5 {
-		noErr(t, n.core.Step(reply))
+		testkit.NoError(t, n.core.Step(reply))
 	}
 	if r := n.core.Status().Role; r != Candidate {
 		t.Fatalf("is %s by two votes of five", r)
 	}
 	rejection := reply
 	rejection.Reject = true
-	noErr(t, n.core.Step(rejection)) // a vote cannot be retracted either
+	testkit.NoError(t, n.core.Step(rejection)) // a vote cannot be retracted either
 	reply.From = 3
-	noErr(t, n.core.Step(reply))
+	testkit.NoError(t, n.core.Step(reply))
 	if r := n.core.Status().Role; r != Leader {
 		t.Fatalf("is %s by three votes of five", r)
 	}
@@ -134,9 +136,9 @@ func TestRepeatedVoteReplyCountsOnce(t *testing.T) {
 // rest.
 func TestLateAppendRemovesNothing(t *testing.T) {
 	n := startNode(t, voters(1, 2, 3)...)
-	noErr(t, n.core.Step(appendMsg(2, 1, 0, 0, entries(1, 1, 1, 1)...)))
-	noErr(t, n.core.Step(appendMsg(2, 1, 0, 0, entries(1, 1)...)))
-	noErr(t, n.core.Step(appendMsg(2, 1, 0, 0)))
+	testkit.NoError(t, n.core.Step(appendMsg(2, 1, 0, 0, entries(1, 1, 1, 1)...)))
+	testkit.NoError(t, n.core.Step(appendMsg(2, 1, 0, 0, entries(1, 1)...)))
+	testkit.NoError(t, n.core.Step(appendMsg(2, 1, 0, 0)))
 	if s := n.core.Status(); s.Last != 3 {
 		t.Fatalf("the log ends at %d", s.Last)
 	}
@@ -146,10 +148,10 @@ func TestLateAppendRemovesNothing(t *testing.T) {
 // previous leader, are not committed.
 func TestCommitStopsAtVerifiedPrefix(t *testing.T) {
 	n := startNode(t, voters(1, 2, 3)...)
-	noErr(t, n.core.Step(appendMsg(2, 1, 0, 0, entries(1, 1, 1, 1)...)))
+	testkit.NoError(t, n.core.Step(appendMsg(2, 1, 0, 0, entries(1, 1, 1, 1)...)))
 	heartbeat := appendMsg(3, 2, 1, 1)
 	heartbeat.Commit = 3 // refers to node 3's log, which has different entries 2 and 3
-	noErr(t, n.core.Step(heartbeat))
+	testkit.NoError(t, n.core.Step(heartbeat))
 	if s := n.core.Status(); s.Commit != 1 {
 		t.Fatalf("commit is %d", s.Commit)
 	}
@@ -159,9 +161,9 @@ func TestCommitStopsAtVerifiedPrefix(t *testing.T) {
 // leader has not sent and may replace.
 func TestReplyReportsVerifiedPrefix(t *testing.T) {
 	n := startNode(t, voters(1, 2, 3)...)
-	noErr(t, n.core.Step(appendMsg(2, 1, 0, 0, entries(1, 1, 1, 1)...)))
+	testkit.NoError(t, n.core.Step(appendMsg(2, 1, 0, 0, entries(1, 1, 1, 1)...)))
 	n.run(t)
-	noErr(t, n.core.Step(appendMsg(3, 2, 1, 1)))
+	testkit.NoError(t, n.core.Step(appendMsg(3, 2, 1, 1)))
 	msgs := n.run(t)
 	if len(msgs) != 1 || msgs[0].Reject || msgs[0].Index != 1 {
 		t.Fatalf("answers %+v", msgs)
@@ -172,9 +174,9 @@ func TestReplyReportsVerifiedPrefix(t *testing.T) {
 // this node's data was replaced.
 func TestHeartbeatCommitsOnlyMatchingEntry(t *testing.T) {
 	n := startNode(t, voters(1, 2, 3)...)
-	noErr(t, n.core.Step(appendMsg(2, 1, 0, 0, entries(1, 1, 1, 1)...)))
+	testkit.NoError(t, n.core.Step(appendMsg(2, 1, 0, 0, entries(1, 1, 1, 1)...)))
 	for _, c := range []struct{ commit, term, want uint64 }{{9, 2, 0}, {3, 2, 0}, {2, 1, 2}, {1, 1, 2}} {
-		noErr(t, n.core.Step(Message{Kind: MsgHeartbeat, ClusterID: testCluster, From: 3, To: 1, Term: 2,
+		testkit.NoError(t, n.core.Step(Message{Kind: MsgHeartbeat, ClusterID: testCluster, From: 3, To: 1, Term: 2,
 			Commit: c.commit, LogTerm: c.term}))
 		if got := n.core.Status().Commit; got != c.want {
 			t.Fatalf("commit is %d after a heartbeat with %d/%d", got, c.commit, c.term)
@@ -187,11 +189,11 @@ func TestHeartbeatCommitsOnlyMatchingEntry(t *testing.T) {
 func TestHeartbeatCommitIsCappedAtMatch(t *testing.T) {
 	n := newLeader(t)
 	_, err := n.core.Propose([][]byte{{1}, {2}})
-	noErr(t, err)
+	testkit.NoError(t, err)
 	n.run(t)
-	noErr(t, n.core.Step(appendReply(2, 3)))
-	noErr(t, n.core.Step(appendReply(3, 1)))
-	noErr(t, n.core.Tick())
+	testkit.NoError(t, n.core.Step(appendReply(2, 3)))
+	testkit.NoError(t, n.core.Step(appendReply(3, 1)))
+	testkit.NoError(t, n.core.Tick())
 	for _, m := range n.run(t) {
 		if want := map[uint64]uint64{2: 3, 3: 1}[m.To]; m.Kind == MsgHeartbeat && m.Commit != want {
 			t.Errorf("tells node %d of %d", m.To, m.Commit)
@@ -205,11 +207,11 @@ func TestConflictWithCommittedEntryIsFatal(t *testing.T) {
 	n := startNode(t, voters(1, 2, 3)...)
 	first := appendMsg(2, 1, 0, 0, entries(1, 1, 1)...)
 	first.Commit = 1
-	noErr(t, n.core.Step(first))
-	noErr(t, n.core.Step(appendMsg(3, 2, 1, 1, entries(2, 2)...))) // entry 2 is not committed
+	testkit.NoError(t, n.core.Step(first))
+	testkit.NoError(t, n.core.Step(appendMsg(3, 2, 1, 1, entries(2, 2)...))) // entry 2 is not committed
 	bad := appendMsg(3, 2, 1, 1, entries(2, 2)...)
 	bad.Commit = 2
-	noErr(t, n.core.Step(bad))
+	testkit.NoError(t, n.core.Step(bad))
 	if err := n.core.appendFromLeader(entries(2, 3)); !errors.Is(err, ErrInvalidState) {
 		t.Fatalf("got %v", err)
 	}
@@ -220,18 +222,18 @@ func TestConflictWithCommittedEntryIsFatal(t *testing.T) {
 // the second and third would leave the second on disk.
 func TestReplacedAndRestoredEntryIsNotCountedEarly(t *testing.T) {
 	n := startNode(t, voters(1, 2, 3)...)
-	noErr(t, n.core.Step(appendMsg(2, 1, 0, 0, entries(1, 1, 1)...)))
+	testkit.NoError(t, n.core.Step(appendMsg(2, 1, 0, 0, entries(1, 1, 1)...)))
 	_, err := n.ready()
-	noErr(t, err)
-	noErr(t, n.core.Step(appendMsg(3, 2, 1, 1, entries(2, 2)...)))
+	testkit.NoError(t, err)
+	testkit.NoError(t, n.core.Step(appendMsg(3, 2, 1, 1, entries(2, 2)...)))
 	_, err = n.ready()
-	noErr(t, err)
-	noErr(t, n.core.Step(appendMsg(2, 3, 1, 1, entries(2, 1)...)))
+	testkit.NoError(t, err)
+	testkit.NoError(t, n.core.Step(appendMsg(2, 3, 1, 1, entries(2, 1)...)))
 	_, err = n.ready()
-	noErr(t, err)
+	testkit.NoError(t, err)
 	for _, want := range []uint64{1, 1, 2} {
 		_, err = n.sync(1)
-		noErr(t, err)
+		testkit.NoError(t, err)
 		if got := n.core.Status().Durable; got != want {
 			t.Fatalf("durable is %d, want %d", got, want)
 		}
@@ -244,20 +246,20 @@ func TestReplacedAndRestoredEntryIsNotCountedEarly(t *testing.T) {
 func TestSlowFollowerBoundsItsMemory(t *testing.T) {
 	cfg := Config{ID: 1, ClusterID: testCluster, MaxUncommittedBytes: 1000, MaxApplyingBytes: 100}
 	n, err := newTestNode(cfg, mustMembers(t, voters(1, 2, 3)...))
-	noErr(t, err)
+	testkit.NoError(t, err)
 	for i := range uint64(100) {
 		m := appendMsg(2, 1, i, min(i, 1), entries(i+1, 1)...)
 		m.Commit = i
-		noErr(t, n.core.Step(m))
+		testkit.NoError(t, n.core.Step(m))
 		_, err := n.ready()
-		noErr(t, err)
+		testkit.NoError(t, err)
 		_, err = n.sync(1)
-		noErr(t, err)
+		testkit.NoError(t, err)
 		if s := n.core.Status(); s.TailBytes > cfg.MaxUncommittedBytes+entryOverhead {
 			t.Fatalf("%d bytes in memory", s.TailBytes)
 		}
 	}
-	noErr(t, n.apply(n.lastDispatched())) // the apply loop was stalled until now, which paused dispatch
+	testkit.NoError(t, n.apply(n.lastDispatched())) // the apply loop was stalled until now, which paused dispatch
 	n.run(t)
 	if s := n.core.Status(); s.Applied != 99 {
 		t.Fatalf("applied %d of 99 committed", s.Applied)
@@ -269,9 +271,9 @@ func TestSlowFollowerBoundsItsMemory(t *testing.T) {
 func newLeader(t *testing.T) *testNode {
 	t.Helper()
 	n := startNode(t, voters(1, 2, 3)...)
-	noErr(t, n.core.Campaign())
+	testkit.NoError(t, n.core.Campaign())
 	n.run(t)
-	noErr(t, n.core.Step(Message{Kind: MsgVoteReply, ClusterID: testCluster, From: 2, To: 1, Term: 1}))
+	testkit.NoError(t, n.core.Step(Message{Kind: MsgVoteReply, ClusterID: testCluster, From: 2, To: 1, Term: 1}))
 	n.run(t)
 	return n
 }
@@ -284,15 +286,15 @@ func appendReply(from, index uint64) Message {
 func TestOldRepliesMoveNothing(t *testing.T) {
 	n := newLeader(t)
 	_, err := n.core.Propose([][]byte{{1}, {2}, {3}})
-	noErr(t, err)
-	noErr(t, n.core.Step(appendReply(2, 1)))
+	testkit.NoError(t, err)
+	testkit.NoError(t, n.core.Step(appendReply(2, 1)))
 	n.run(t)
-	noErr(t, n.core.Step(appendReply(2, 4)))
+	testkit.NoError(t, n.core.Step(appendReply(2, 4)))
 	old := appendReply(2, 2)
 	rejected := appendReply(2, 1)
 	rejected.Reject = true
 	for _, m := range []Message{old, rejected, appendReply(2, 400)} {
-		noErr(t, n.core.Step(m))
+		testkit.NoError(t, n.core.Step(m))
 		if p := n.core.Status().Peers[0]; p.Match != 4 || p.Next != 5 {
 			t.Fatalf("after %+v: %+v", m, p)
 		}
@@ -300,17 +302,17 @@ func TestOldRepliesMoveNothing(t *testing.T) {
 	// probing moved down from 5; a rejection of the append after 4 arrives late
 	n.core.findPeer(3).becomeProbe(3)
 	rejected.From, rejected.Index, rejected.Hint = 3, 4, 0
-	noErr(t, n.core.Step(rejected))
+	testkit.NoError(t, n.core.Step(rejected))
 	if p := n.core.Status().Peers[1]; p.Next != 3 {
 		t.Fatalf("a rejection of another append moved next: %+v", p)
 	}
 	rejected.Index, rejected.Hint, rejected.HintTerm = 2, 9, 1 // a useless hint
-	noErr(t, n.core.Step(rejected))
+	testkit.NoError(t, n.core.Step(rejected))
 	if p := n.core.Status().Peers[1]; p.Next != 2 {
 		t.Fatalf("a rejection did not move next back: %+v", p)
 	}
 	rejected.Index = 0
-	noErr(t, n.core.Step(rejected)) // next stays above 0
+	testkit.NoError(t, n.core.Step(rejected)) // next stays above 0
 	if p := n.core.Status().Peers[1]; p.Next == 0 || p.Match >= p.Next {
 		t.Fatalf("%+v", p)
 	}
@@ -322,16 +324,16 @@ func TestOldRepliesMoveNothing(t *testing.T) {
 func TestPeerThatNeedsASnapshot(t *testing.T) {
 	n := newLeader(t)
 	_, err := n.core.Propose([][]byte{{1}, {2}, {3}})
-	noErr(t, err)
+	testkit.NoError(t, err)
 	n.run(t)
-	noErr(t, n.core.Step(appendReply(2, 4)))
+	testkit.NoError(t, n.core.Step(appendReply(2, 4)))
 	n.run(t)
-	noErr(t, n.snapshot(3))
+	testkit.NoError(t, n.snapshot(3))
 	reject := appendReply(3, 0)
 	n.core.findPeer(3).becomeProbe(4)
 	n.core.findPeer(3).paused = true
 	reject.Reject, reject.Index = true, 3
-	noErr(t, n.core.Step(reject))
+	testkit.NoError(t, n.core.Step(reject))
 	sent := func() (offers, beats int) {
 		for _, m := range n.run(t) {
 			switch {
@@ -350,18 +352,18 @@ func TestPeerThatNeedsASnapshot(t *testing.T) {
 		t.Fatalf("%d offers, %+v", offers, n.core.Status().Peers[1])
 	}
 	_, err = n.core.Propose([][]byte{{4}})
-	noErr(t, err)
+	testkit.NoError(t, err)
 	sum, beats := 0, 0
 	for range n.core.cfg.ElectionTicks {
-		noErr(t, n.core.Tick())
-		noErr(t, n.core.Step(Message{Kind: MsgHeartbeatReply, ClusterID: testCluster, From: 2, To: 1, Term: 1}))
+		testkit.NoError(t, n.core.Tick())
+		testkit.NoError(t, n.core.Step(Message{Kind: MsgHeartbeatReply, ClusterID: testCluster, From: 2, To: 1, Term: 1}))
 		o, b := sent()
 		sum, beats = sum+o, beats+b
 	}
 	if sum != 1 || beats != n.core.cfg.ElectionTicks {
 		t.Fatalf("%d offers and %d heartbeats in an election timeout", sum, beats)
 	}
-	noErr(t, n.core.Step(appendReply(3, 3)))
+	testkit.NoError(t, n.core.Step(appendReply(3, 3)))
 	if p := n.core.Status().Peers[1]; p.State != PeerReplicate || p.Match != 3 || p.Next != 4 {
 		t.Fatalf("it has the snapshot: %+v", p)
 	}
@@ -376,7 +378,7 @@ func TestOnlyVotersCampaign(t *testing.T) {
 	} {
 		n := startNode(t, members...)
 		for range 100 {
-			noErr(t, n.core.Tick())
+			testkit.NoError(t, n.core.Tick())
 		}
 		if err := n.core.Campaign(); !errors.Is(err, ErrNotVoter) || n.core.HasReady() {
 			t.Errorf("%s: %v, %+v", name, err, n.core.Status())
@@ -388,9 +390,9 @@ func TestOnlyVotersCampaign(t *testing.T) {
 // leader.
 func TestLearnerForgetsASilentLeader(t *testing.T) {
 	n := startNode(t, Member{ID: 1, Role: Learner}, Member{ID: 2, Role: Voter})
-	noErr(t, n.core.Step(appendMsg(2, 1, 0, 0)))
+	testkit.NoError(t, n.core.Step(appendMsg(2, 1, 0, 0)))
 	for range 2 * n.core.cfg.ElectionTicks {
-		noErr(t, n.core.Tick())
+		testkit.NoError(t, n.core.Tick())
 	}
 	if s := n.core.Status(); s.Leader != 0 || s.Role != Follower {
 		t.Fatalf("%+v", s)
@@ -401,10 +403,10 @@ func TestLearnerForgetsASilentLeader(t *testing.T) {
 func TestTimeoutsAreSeeded(t *testing.T) {
 	draw := func(seed uint64) (out [20]int) {
 		n, err := newTestNode(Config{ID: 1, ClusterID: testCluster, Seed: seed}, mustMembers(t, voters(1, 2)...))
-		noErr(t, err)
+		testkit.NoError(t, err)
 		for i := range out {
 			for len(n.run(t)) == 0 { // until it requests votes
-				noErr(t, n.core.Tick())
+				testkit.NoError(t, n.core.Tick())
 				out[i]++
 			}
 			if out[i] < 10 || out[i] > 20 {

@@ -1,19 +1,23 @@
 package raft
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
+)
 
 // TestVoteInAKnownTermIsWritten checks that a vote is persisted even if its term is already
 // durable.
 func TestVoteInAKnownTermIsWritten(t *testing.T) {
 	n := startNode(t, voters(1, 2, 3)...)
-	noErr(t, n.core.Step(vote(3, 4, 0, 0))) // grants the vote, then learns a later term from a reply
+	testkit.NoError(t, n.core.Step(vote(3, 4, 0, 0))) // grants the vote, then learns a later term from a reply
 	n.run(t)
-	noErr(t, n.core.Step(Message{Kind: MsgAppendReply, ClusterID: testCluster, From: 3, To: 1, Term: 6}))
+	testkit.NoError(t, n.core.Step(Message{Kind: MsgAppendReply, ClusterID: testCluster, From: 3, To: 1, Term: 6}))
 	n.run(t)
 	if h := n.disk.hard; h.Term != 6 || h.Vote != 0 {
 		t.Fatalf("%+v is durable", h)
 	}
-	noErr(t, n.core.Step(vote(2, 6, 0, 0)))
+	testkit.NoError(t, n.core.Step(vote(2, 6, 0, 0)))
 	msgs := n.run(t)
 	if len(msgs) != 1 || msgs[0].Reject {
 		t.Fatalf("answers %+v", msgs)
@@ -21,8 +25,8 @@ func TestVoteInAKnownTermIsWritten(t *testing.T) {
 	if h := n.disk.hard; h.Vote != 2 {
 		t.Fatalf("%+v is durable", h)
 	}
-	noErr(t, n.crash(0))
-	noErr(t, n.core.Step(vote(3, 6, 9, 5)))
+	testkit.NoError(t, n.crash(0))
+	testkit.NoError(t, n.core.Step(vote(3, 6, 9, 5)))
 	if msgs := n.run(t); len(msgs) != 1 || !msgs[0].Reject {
 		t.Fatalf("a second vote after a crash: %+v", msgs)
 	}
@@ -32,20 +36,20 @@ func TestVoteInAKnownTermIsWritten(t *testing.T) {
 // term, except during a leadership transfer.
 func TestNoVoteWhileLeaderIsActive(t *testing.T) {
 	follower := startNode(t, voters(1, 2, 3)...)
-	noErr(t, follower.core.Step(appendMsg(2, 1, 0, 0, entries(1, 1)...)))
+	testkit.NoError(t, follower.core.Step(appendMsg(2, 1, 0, 0, entries(1, 1)...)))
 	follower.run(t)
 	for name, n := range map[string]*testNode{"follower": follower, "leader": newLeader(t)} {
 		for _, kind := range []MessageKind{MsgVote, MsgPreVote} {
 			m := vote(3, 2, 9, 1)
 			m.Kind = kind
-			noErr(t, n.core.Step(m))
+			testkit.NoError(t, n.core.Step(m))
 			if msgs := n.run(t); len(msgs) > 0 || n.core.Status().Term != 1 {
 				t.Errorf("%s: answers a %s with %+v", name, kind, msgs)
 			}
 		}
 		m := vote(3, 2, 9, 1)
 		m.Transfer = true
-		noErr(t, n.core.Step(m))
+		testkit.NoError(t, n.core.Step(m))
 		if msgs := n.run(t); len(msgs) != 1 || msgs[0].Reject {
 			t.Errorf("%s: answers the leader's choice with %+v", name, msgs)
 		}
@@ -55,17 +59,17 @@ func TestNoVoteWhileLeaderIsActive(t *testing.T) {
 // TestLeaseEnds checks that a node votes again after an election timeout without leader contact.
 func TestLeaseEnds(t *testing.T) {
 	n := startNode(t, voters(1, 2, 3)...)
-	noErr(t, n.core.Step(appendMsg(2, 1, 0, 0)))
+	testkit.NoError(t, n.core.Step(appendMsg(2, 1, 0, 0)))
 	n.run(t)
 	n.core.timeout = 1 << 20 // keep it from campaigning
 	for i := range n.core.cfg.ElectionTicks {
-		noErr(t, n.core.Step(vote(3, 2, 0, 0)))
+		testkit.NoError(t, n.core.Step(vote(3, 2, 0, 0)))
 		if n.core.Status().Term != 1 {
 			t.Fatalf("votes after %d ticks", i)
 		}
-		noErr(t, n.core.Tick())
+		testkit.NoError(t, n.core.Tick())
 	}
-	noErr(t, n.core.Step(vote(3, 2, 0, 0)))
+	testkit.NoError(t, n.core.Step(vote(3, 2, 0, 0)))
 	if msgs := n.run(t); len(msgs) != 1 || msgs[0].Reject {
 		t.Fatalf("answers %+v", msgs)
 	}
@@ -76,21 +80,21 @@ func TestLeaseEnds(t *testing.T) {
 func TestPreVoteChangesNothing(t *testing.T) {
 	n := startNode(t, voters(1, 2, 3, 4, 5)...)
 	n.core.elapsed = 2 * n.core.cfg.ElectionTicks
-	noErr(t, n.core.Tick())
+	testkit.NoError(t, n.core.Tick())
 	if msgs := n.run(t); len(msgs) != 4 || msgs[0].Kind != MsgPreVote {
 		t.Fatalf("asks %+v", msgs)
 	}
 	reply := Message{Kind: MsgPreVoteReply, ClusterID: testCluster, From: 2, To: 1}
 	for range 3 {
-		noErr(t, n.core.Step(reply))
+		testkit.NoError(t, n.core.Step(reply))
 	}
 	wrong := reply
 	wrong.From, wrong.Kind, wrong.Term = 3, MsgVoteReply, 1 // a reply of the wrong kind
-	noErr(t, n.core.Step(wrong))
+	testkit.NoError(t, n.core.Step(wrong))
 	other := startNode(t, voters(1, 2, 3)...)
 	ask := vote(2, 1, 0, 0)
 	ask.Kind, ask.Term = MsgPreVote, 0
-	noErr(t, other.core.Step(ask))
+	testkit.NoError(t, other.core.Step(ask))
 	if msgs := other.run(t); len(msgs) != 1 || msgs[0].Reject || other.disk.hard != (HardState{}) {
 		t.Fatalf("answers %+v, writes %+v", msgs, other.disk.hard)
 	}
@@ -102,11 +106,11 @@ func TestPreVoteChangesNothing(t *testing.T) {
 // TestVoteForAnotherInstanceDoesNotCount covers a vote granted to this node's previous instance.
 func TestVoteForAnotherInstanceDoesNotCount(t *testing.T) {
 	n, err := newTestNode(Config{ID: 1, Instance: 7, ClusterID: testCluster}, mustMembers(t, voters(1, 2, 3)...))
-	noErr(t, err)
-	noErr(t, n.core.Campaign())
+	testkit.NoError(t, err)
+	testkit.NoError(t, n.core.Campaign())
 	n.run(t)
 	for _, instance := range []uint64{6, 7} {
-		noErr(t, n.core.Step(Message{
+		testkit.NoError(t, n.core.Step(Message{
 			Kind: MsgVoteReply, ClusterID: testCluster, From: 2, To: 1, Term: 1, Context: instance,
 		}))
 		if leads := n.core.Status().Role == Leader; leads != (instance == 7) {
@@ -120,9 +124,9 @@ func TestReplacedInstanceDoesNotCampaign(t *testing.T) {
 	members := voters(1, 2, 3)
 	members[0].Instance = 6
 	n, err := newTestNode(Config{ID: 1, Instance: 7, ClusterID: testCluster}, mustMembers(t, members...))
-	noErr(t, err)
+	testkit.NoError(t, err)
 	for range 50 {
-		noErr(t, n.core.Tick())
+		testkit.NoError(t, n.core.Tick())
 	}
 	if n.core.HasReady() || n.core.Campaign() != ErrNotVoter {
 		t.Fatalf("%+v", n.core.Status())

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -18,13 +19,6 @@ func eachFS(t *testing.T, test func(t *testing.T, fsys vfs.FS, dir string)) {
 	t.Run("OS", func(t *testing.T) { test(t, vfs.NewOS(), t.TempDir()) })
 	t.Run("Mem", func(t *testing.T) { test(t, vfs.NewMem(), "/") })
 	t.Run("Inject", func(t *testing.T) { test(t, vfs.NewInject(vfs.NewMem(), nil), "/") })
-}
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func wantError(t testing.TB, what string, err, want error) {
@@ -38,11 +32,11 @@ func wantError(t testing.TB, what string, err, want error) {
 func create(t testing.TB, fsys vfs.FS, name string, data []byte) vfs.File {
 	t.Helper()
 	f, err := fsys.Create(name)
-	must(t, err)
+	testkit.NoError(t, err)
 	t.Cleanup(func() { _ = f.Close() }) // the test may have closed it already
 	if len(data) > 0 {
 		_, err = f.WriteAt(data, 0)
-		must(t, err)
+		testkit.NoError(t, err)
 	}
 	return f
 }
@@ -50,7 +44,7 @@ func create(t testing.TB, fsys vfs.FS, name string, data []byte) vfs.File {
 func content(t testing.TB, fsys vfs.FS, name string) []byte {
 	t.Helper()
 	data, err := vfs.ReadFile(fsys, name, 1<<30)
-	must(t, err)
+	testkit.NoError(t, err)
 	return data
 }
 
@@ -71,32 +65,32 @@ func TestNames(t *testing.T) {
 		wantError(t, "List of no directory", err, fs.ErrNotExist)
 		wantError(t, "SyncDir of no directory", fsys.SyncDir(none), fs.ErrNotExist)
 
-		must(t, create(t, fsys, a, []byte("one")).Close())
+		testkit.NoError(t, create(t, fsys, a, []byte("one")).Close())
 		_, err = fsys.Create(a)
 		wantError(t, "Create of a taken name", err, fs.ErrExist)
 		create(t, fsys, b, []byte("two!"))
 		if names, err := fsys.List(dir); err != nil || !slices.Equal(names, []string{"a", "b"}) {
 			t.Errorf("List = %v, %v", names, err)
 		}
-		must(t, fsys.Rename(b, a)) // b is still open
+		testkit.NoError(t, fsys.Rename(b, a)) // b is still open
 		if got := content(t, fsys, a); string(got) != "two!" {
 			t.Errorf("after Rename the file holds %q", got)
 		}
 		if info, err := fsys.Stat(a); err != nil || info != (vfs.Info{Size: 4, Perm: 0o600}) {
 			t.Errorf("Stat = %+v, %v", info, err)
 		}
-		must(t, create(t, fsys, b, []byte("three")).Close())
+		testkit.NoError(t, create(t, fsys, b, []byte("three")).Close())
 		wantError(t, "Link of nothing", fsys.Link(none, path.Join(dir, "c")), fs.ErrNotExist)
 		wantError(t, "Link into no directory", fsys.Link(a, path.Join(none, "a")), fs.ErrNotExist)
 		wantError(t, "Link to a taken name", fsys.Link(a, b), fs.ErrExist)
-		must(t, fsys.Remove(b))
-		must(t, fsys.Link(a, b))
-		must(t, fsys.Remove(a))
+		testkit.NoError(t, fsys.Remove(b))
+		testkit.NoError(t, fsys.Link(a, b))
+		testkit.NoError(t, fsys.Remove(a))
 		if got := content(t, fsys, b); string(got) != "two!" {
 			t.Errorf("the second name has %q", got)
 		}
-		must(t, fsys.SyncDir(dir))
-		must(t, fsys.Remove(b))
+		testkit.NoError(t, fsys.SyncDir(dir))
+		testkit.NoError(t, fsys.Remove(b))
 		if names, err := fsys.List(dir); err != nil || len(names) != 0 {
 			t.Errorf("List after Remove = %v, %v", names, err)
 		}
@@ -106,8 +100,8 @@ func TestNames(t *testing.T) {
 func TestDirectories(t *testing.T) {
 	eachFS(t, func(t *testing.T, fsys vfs.FS, dir string) {
 		deep := path.Join(dir, "x/y/z")
-		must(t, fsys.MkdirAll(deep))
-		must(t, fsys.MkdirAll(deep))
+		testkit.NoError(t, fsys.MkdirAll(deep))
+		testkit.NoError(t, fsys.MkdirAll(deep))
 		if info, err := fsys.Stat(deep); err != nil || !info.IsDir {
 			t.Errorf("Stat = %+v, %v", info, err)
 		}
@@ -128,7 +122,7 @@ func TestDirectories(t *testing.T) {
 		if err := fsys.MkdirAll(file); err == nil {
 			t.Error("MkdirAll over a file succeeded")
 		}
-		must(t, fsys.Rename(file, path.Join(deep, "moved")))
+		testkit.NoError(t, fsys.Rename(file, path.Join(deep, "moved")))
 		if names, err := fsys.List(deep); err != nil || !slices.Equal(names, []string{"moved"}) {
 			t.Errorf("List = %v, %v", names, err)
 		}
@@ -162,37 +156,37 @@ func TestReadWrite(t *testing.T) {
 			t.Error("WriteAt before the start succeeded")
 		}
 		_, err := f.WriteAt([]byte("end"), 10_000) // across a hole, and pages
-		must(t, err)
+		testkit.NoError(t, err)
 		want := append(make([]byte, 0, 10_003), "0123456789"...)
 		want = append(want[:10_000], "end"...)
 		if got := content(t, fsys, name); !bytes.Equal(got, want) {
 			t.Error("a write past the end does not leave zeros before it")
 		}
-		must(t, f.Truncate(5))
-		must(t, f.Truncate(9))
+		testkit.NoError(t, f.Truncate(5))
+		testkit.NoError(t, f.Truncate(9))
 		if got := content(t, fsys, name); string(got) != "01234\x00\x00\x00\x00" {
 			t.Errorf("after Truncate down and up: %q", got)
 		}
 		if err := f.Truncate(-1); err == nil {
 			t.Error("Truncate to less than nothing succeeded")
 		}
-		must(t, f.Preallocate(6)) // shorter than the file: nothing changes
+		testkit.NoError(t, f.Preallocate(6)) // shorter than the file: nothing changes
 		if size, err := f.Size(); err != nil || size != 9 {
 			t.Errorf("Size = %d, %v", size, err)
 		}
-		must(t, f.Preallocate(100_000))
+		testkit.NoError(t, f.Preallocate(100_000))
 		want = append(make([]byte, 0, 100_000), "01234"...)[:100_000]
 		if got := content(t, fsys, name); !bytes.Equal(got, want) {
 			t.Error("Preallocate changes content")
 		}
-		must(t, f.Preallocate(0))
+		testkit.NoError(t, f.Preallocate(0))
 		if err := f.Preallocate(-1); err == nil {
 			t.Error("Preallocate of less than nothing succeeded")
 		}
-		must(t, f.Sync())
-		must(t, f.StartSync(0, 8))
-		must(t, f.StartSync(1<<20, 8))
-		must(t, f.DropCache())
+		testkit.NoError(t, f.Sync())
+		testkit.NoError(t, f.StartSync(0, 8))
+		testkit.NoError(t, f.StartSync(1<<20, 8))
+		testkit.NoError(t, f.DropCache())
 	})
 }
 
@@ -201,7 +195,7 @@ func TestHandles(t *testing.T) {
 		name := path.Join(dir, "f")
 		f := create(t, fsys, name, []byte("data"))
 		r, err := fsys.Open(name)
-		must(t, err)
+		testkit.NoError(t, err)
 		if _, err := r.WriteAt([]byte("x"), 0); err == nil {
 			t.Error("WriteAt on a file opened for reading succeeded")
 		}
@@ -214,13 +208,13 @@ func TestHandles(t *testing.T) {
 		if _, err := r.Map(4, true); err == nil {
 			t.Error("writable Map of a file opened for reading succeeded")
 		}
-		must(t, fsys.Remove(name))
+		testkit.NoError(t, fsys.Remove(name))
 		buf := make([]byte, 4)
 		if _, err := r.ReadAt(buf, 0); err != nil || string(buf) != "data" {
 			t.Errorf("reading a removed file: %v, %q", err, buf)
 		}
-		must(t, r.Close())
-		must(t, f.Close())
+		testkit.NoError(t, r.Close())
+		testkit.NoError(t, f.Close())
 		wantError(t, "second Close", f.Close(), fs.ErrClosed)
 		_, err = f.ReadAt(buf, 0)
 		wantError(t, "ReadAt after Close", err, fs.ErrClosed)
@@ -242,23 +236,23 @@ func TestMapping(t *testing.T) {
 	eachFS(t, func(t *testing.T, fsys vfs.FS, dir string) {
 		const length = 3*4096 + 100
 		f := create(t, fsys, path.Join(dir, "f"), []byte("written"))
-		must(t, f.Preallocate(length))
+		testkit.NoError(t, f.Preallocate(length))
 		for _, bad := range []int64{0, -1, length + 1} {
 			if _, err := f.Map(bad, false); err == nil {
 				t.Errorf("Map of %d bytes of %d succeeded", bad, length)
 			}
 		}
 		w, err := f.Map(length, true)
-		must(t, err)
+		testkit.NoError(t, err)
 		r, err := f.Map(length-200, false)
-		must(t, err)
+		testkit.NoError(t, err)
 		if len(w.Bytes()) != length || string(r.Bytes()[:7]) != "written" {
 			t.Fatalf("mapping shows %d bytes, %q", len(w.Bytes()), r.Bytes()[:7])
 		}
 		// Stores, writes and reads see each other, in one page and in another.
 		copy(w.Bytes()[5000:], "stored")
 		_, err = f.WriteAt([]byte("again"), 5002)
-		must(t, err)
+		testkit.NoError(t, err)
 		if got := string(r.Bytes()[5000:5007]); got != "stagain" {
 			t.Errorf("second mapping shows %q", got)
 		}
@@ -266,21 +260,21 @@ func TestMapping(t *testing.T) {
 		if _, err := f.ReadAt(buf, 5000); err != nil || string(buf) != "stagain" {
 			t.Errorf("ReadAt shows %q, %v", buf, err)
 		}
-		must(t, w.Sync(5001, 3))
-		must(t, w.Sync(0, length))
-		must(t, w.Sync(length, 0))
-		must(t, r.Sync(0, 1))
+		testkit.NoError(t, w.Sync(5001, 3))
+		testkit.NoError(t, w.Sync(0, length))
+		testkit.NoError(t, w.Sync(length, 0))
+		testkit.NoError(t, r.Sync(0, 1))
 		for _, bad := range [][2]int64{{-1, 2}, {0, length + 1}, {length + 1, 0}, {1, -1}, {1, 1<<63 - 1}} {
 			if err := w.Sync(bad[0], bad[1]); err == nil {
 				t.Errorf("Sync(%d, %d) succeeded", bad[0], bad[1])
 			}
 		}
-		must(t, f.Close()) // the mappings remain valid
+		testkit.NoError(t, f.Close()) // the mappings remain valid
 		copy(w.Bytes()[length-3:], "end")
-		must(t, w.Close())
+		testkit.NoError(t, w.Close())
 		wantError(t, "second Close of a mapping", w.Close(), fs.ErrClosed)
 		wantError(t, "Sync of a closed mapping", w.Sync(0, 1), fs.ErrClosed)
-		must(t, r.Close())
+		testkit.NoError(t, r.Close())
 		if got := content(t, fsys, path.Join(dir, "f")); string(got[length-3:]) != "end" {
 			t.Errorf("after the last Close the file ends in %q", got[length-3:])
 		}
@@ -292,10 +286,10 @@ func TestGrowMapped(t *testing.T) {
 	eachFS(t, func(t *testing.T, fsys vfs.FS, dir string) {
 		f := create(t, fsys, path.Join(dir, "f"), bytes.Repeat([]byte("a"), 6000))
 		m, err := f.Map(6000, false)
-		must(t, err)
+		testkit.NoError(t, err)
 		defer m.Close()
 		_, err = f.WriteAt(bytes.Repeat([]byte("b"), 50_000), 5000)
-		must(t, err)
+		testkit.NoError(t, err)
 		want := append(bytes.Repeat([]byte("a"), 5000), bytes.Repeat([]byte("b"), 1000)...)
 		if !bytes.Equal(m.Bytes(), want) {
 			t.Error("the mapping does not show a write that grew the file")
@@ -310,19 +304,19 @@ func TestLock(t *testing.T) {
 	eachFS(t, func(t *testing.T, fsys vfs.FS, dir string) {
 		name := path.Join(dir, "LOCK")
 		l, err := fsys.Lock(name)
-		must(t, err)
+		testkit.NoError(t, err)
 		for range 2 {
 			_, err = fsys.Lock(name)
 			wantError(t, "second Lock", err, vfs.ErrLocked)
 		}
 		other, err := fsys.Lock(path.Join(dir, "OTHER"))
-		must(t, err)
-		must(t, other.Close())
-		must(t, l.Close())
+		testkit.NoError(t, err)
+		testkit.NoError(t, other.Close())
+		testkit.NoError(t, l.Close())
 		wantError(t, "second Close of a lock", l.Close(), fs.ErrClosed)
 		l, err = fsys.Lock(name)
-		must(t, err)
-		must(t, l.Close())
+		testkit.NoError(t, err)
+		testkit.NoError(t, l.Close())
 		if _, err := fsys.Lock(path.Join(dir, "none/LOCK")); err == nil {
 			t.Error("Lock in no directory succeeded")
 		}
@@ -334,7 +328,7 @@ func TestConcurrentUse(t *testing.T) {
 	eachFS(t, func(t *testing.T, fsys vfs.FS, dir string) {
 		const part, parts = 3000, 8
 		f := create(t, fsys, path.Join(dir, "f"), nil)
-		must(t, f.Preallocate(part*parts))
+		testkit.NoError(t, f.Preallocate(part*parts))
 		var wg sync.WaitGroup
 		for i := range parts {
 			wg.Go(func() {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/vfs"
 	"golang.org/x/sys/unix"
 )
@@ -61,7 +62,7 @@ func everyOp(fsys vfs.FS) map[vfs.OpKind]error {
 func stage(t *testing.T) *vfs.Mem {
 	m := vfs.NewMem()
 	for _, name := range []string{"f", "from", "gone"} {
-		must(t, create(t, m, name, []byte("0123")).Close())
+		testkit.NoError(t, create(t, m, name, []byte("0123")).Close())
 	}
 	return m
 }
@@ -132,7 +133,7 @@ func TestFailedAndPersisted(t *testing.T) {
 			}
 		}
 		names, err := m.List("/")
-		must(t, err)
+		testkit.NoError(t, err)
 		want := "d f from gone LOCK"
 		head := "0123"
 		if persisted {
@@ -160,7 +161,7 @@ func TestFailedSync(t *testing.T) {
 		}
 		x := vfs.NewInject(m, fault.Hook)
 		f := create(t, x, "f", []byte("data"))
-		must(t, x.SyncDir("/"))
+		testkit.NoError(t, x.SyncDir("/"))
 		wantError(t, "Sync", f.Sync(), vfs.ErrInjected)
 		want := ""
 		if persisted {
@@ -169,7 +170,7 @@ func TestFailedSync(t *testing.T) {
 		if got := content(t, crashKeepNone(m), "f"); string(got) != want {
 			t.Errorf("persisted %v: %q survives", persisted, got)
 		}
-		must(t, f.Sync())
+		testkit.NoError(t, f.Sync())
 	}
 }
 
@@ -230,15 +231,15 @@ func TestFailedCloseCloses(t *testing.T) {
 	x := vfs.NewInject(m, vfs.FailFrom(0, nil).Kinds(vfs.OpClose, vfs.OpUnlock, vfs.OpUnmap).Hook)
 	f := create(t, x, "f", []byte("x"))
 	mapping, err := f.Map(1, true)
-	must(t, err)
+	testkit.NoError(t, err)
 	l, err := x.Lock("LOCK")
-	must(t, err)
+	testkit.NoError(t, err)
 	wantError(t, "Close of a mapping", mapping.Close(), vfs.ErrInjected)
 	wantError(t, "Close", f.Close(), vfs.ErrInjected)
 	wantError(t, "Close of a lock", l.Close(), vfs.ErrInjected)
 	_, err = m.Lock("LOCK")
-	must(t, err)
-	must(t, m.Remove("f"))
+	testkit.NoError(t, err)
+	testkit.NoError(t, m.Remove("f"))
 	if used := m.Used(); used != 0 {
 		t.Errorf("%d bytes are still held", used)
 	}
@@ -254,8 +255,8 @@ func TestPersistedOpenIsClosed(t *testing.T) {
 	_, err = x.Lock("LOCK")
 	wantError(t, "Lock", err, vfs.ErrInjected)
 	_, err = m.Lock("LOCK")
-	must(t, err)
-	must(t, m.Remove("f"))
+	testkit.NoError(t, err)
+	testkit.NoError(t, m.Remove("f"))
 	if used := m.Used(); used != 0 {
 		t.Errorf("%d bytes are still held", used)
 	}
@@ -276,11 +277,11 @@ func TestHooks(t *testing.T) {
 // Operations for which Mutates is false do not affect crash states, so crash tests may skip them.
 func TestMutates(t *testing.T) {
 	m := stage(t)
-	must(t, m.SyncDir("/"))
+	testkit.NoError(t, m.SyncDir("/"))
 	state := func() (s string) {
 		for _, clone := range []*vfs.Mem{crashKeepNone(m), crashKeepAll(m)} {
 			names, err := clone.List("/")
-			must(t, err)
+			testkit.NoError(t, err)
 			for _, name := range names {
 				s += name
 				if info, err := clone.Stat(name); err == nil && !info.IsDir {

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/vfs"
 	"golang.org/x/sys/unix"
 	"pgregory.net/rapid"
@@ -168,7 +169,7 @@ func TestFullDisk(t *testing.T) {
 	m := vfs.NewMem()
 	m.SetLimit(limit)
 	f := create(t, m, "f", nil)
-	must(t, f.Preallocate(4*memPage))
+	testkit.NoError(t, f.Preallocate(4*memPage))
 	if s, err := m.Space("/"); err != nil || s.Free != 6*memPage || s.Total != limit {
 		t.Errorf("Space = %+v, %v", s, err)
 	}
@@ -192,61 +193,61 @@ func TestFullDisk(t *testing.T) {
 	}
 	// Preallocated space can be written, both directly and through a mapping.
 	_, err = f.WriteAt(make([]byte, memPage), 3*memPage)
-	must(t, err)
+	testkit.NoError(t, err)
 	w, err := f.Map(4*memPage, true)
-	must(t, err)
-	must(t, w.Close())
+	testkit.NoError(t, err)
+	testkit.NoError(t, w.Close())
 
-	must(t, m.Remove("g")) // still open, so its blocks stay allocated
+	testkit.NoError(t, m.Remove("g")) // still open, so its blocks stay allocated
 	if s, _ := m.Space("/"); s.Free != 0 {
 		t.Errorf("Space = %+v while the removed file is open", s)
 	}
-	must(t, g.Close())
+	testkit.NoError(t, g.Close())
 	if s, _ := m.Space("/"); s.Free != 6*memPage {
 		t.Errorf("Space = %+v after the removed file was closed", s)
 	}
-	must(t, f.Truncate(1))
+	testkit.NoError(t, f.Truncate(1))
 	if used := m.Used(); used != memPage {
 		t.Errorf("Used = %d after Truncate", used)
 	}
 	h := create(t, m, "h", make([]byte, memPage))
-	must(t, m.Rename("h", "f"))
-	must(t, f.Close())
+	testkit.NoError(t, m.Rename("h", "f"))
+	testkit.NoError(t, f.Close())
 	if used := m.Used(); used != memPage {
 		t.Errorf("Used = %d after a file was replaced", used)
 	}
-	must(t, h.Sync())
-	must(t, m.SyncDir("/"))
+	testkit.NoError(t, h.Sync())
+	testkit.NoError(t, m.SyncDir("/"))
 	if used := crashKeepNone(m).Used(); used != memPage {
 		t.Errorf("Used = %d after a crash", used)
 	}
 	m.SetLimit(0)
-	must(t, h.Preallocate(100*memPage))
+	testkit.NoError(t, h.Preallocate(100*memPage))
 }
 
 // A writable mapping of a sparse file risks SIGBUS, so Mem rejects it.
 func TestMemRejectsSparseStores(t *testing.T) {
 	m := vfs.NewMem()
 	f := create(t, m, "f", nil)
-	must(t, f.Truncate(2*memPage))
+	testkit.NoError(t, f.Truncate(2*memPage))
 	if _, err := f.Map(2*memPage, true); err == nil || !strings.Contains(err.Error(), "sparse") {
 		t.Errorf("writable Map of a sparse file: %v", err)
 	}
 	r, err := f.Map(2*memPage, false)
-	must(t, err)
-	must(t, r.Close())
-	must(t, f.Preallocate(2*memPage))
+	testkit.NoError(t, err)
+	testkit.NoError(t, r.Close())
+	testkit.NoError(t, f.Preallocate(2*memPage))
 	w, err := f.Map(2*memPage, true)
-	must(t, err)
+	testkit.NoError(t, err)
 	// The memory of a live mapping cannot move, so a longer mapping is rejected.
-	must(t, f.Preallocate(4*memPage))
+	testkit.NoError(t, f.Preallocate(4*memPage))
 	if _, err := f.Map(4*memPage, true); err == nil {
 		t.Error("a longer Map beside a live one succeeded")
 	}
-	must(t, w.Close())
+	testkit.NoError(t, w.Close())
 	w, err = f.Map(4*memPage, true)
-	must(t, err)
-	must(t, w.Close())
+	testkit.NoError(t, err)
+	testkit.NoError(t, w.Close())
 }
 
 func TestMemBounds(t *testing.T) {
@@ -271,13 +272,13 @@ func TestMemBounds(t *testing.T) {
 func TestMemCountsOps(t *testing.T) {
 	m := vfs.NewMem()
 	f := create(t, m, "f", []byte("x")) // 2
-	must(t, f.Sync())                   // 3
-	must(t, m.SyncDir("/"))             // 4
+	testkit.NoError(t, f.Sync())        // 3
+	testkit.NoError(t, m.SyncDir("/"))  // 4
 	_, err := m.Open("none")            // 5
 	wantError(t, "Open", err, fs.ErrNotExist)
 	w, err := f.Map(1, true) // 6
-	must(t, err)
-	must(t, w.Sync(0, 1)) // 7
+	testkit.NoError(t, err)
+	testkit.NoError(t, w.Sync(0, 1)) // 7
 	if n := m.Ops(); n != 7 {
 		t.Errorf("Ops = %d, want 7", n)
 	}

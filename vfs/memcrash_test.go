@@ -8,6 +8,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/vfs"
 	"pgregory.net/rapid"
 )
@@ -218,9 +219,9 @@ func TestRandomCrashesVary(t *testing.T) {
 	const size = 40 * sector
 	m := vfs.NewMem()
 	f := create(t, m, "f", nil)
-	must(t, m.SyncDir("/"))
+	testkit.NoError(t, m.SyncDir("/"))
 	_, err := f.WriteAt(bytes.Repeat([]byte("a"), size), 0)
-	must(t, err)
+	testkit.NoError(t, err)
 	seen := map[string]int{}
 	for seed := range uint64(300) {
 		got := content(t, crashKeepRandom(m, seed), "f")
@@ -257,24 +258,24 @@ func TestRandomCrashesVary(t *testing.T) {
 func TestCloneIsIndependent(t *testing.T) {
 	m := vfs.NewMem()
 	f := create(t, m, "f", bytes.Repeat([]byte("a"), 2*memPage))
-	must(t, f.Sync())
-	must(t, m.SyncDir("/"))
+	testkit.NoError(t, f.Sync())
+	testkit.NoError(t, m.SyncDir("/"))
 	clone := crashKeepNone(m)
 	_, err := f.WriteAt([]byte("origin"), 0)
-	must(t, err)
-	must(t, f.Sync())
+	testkit.NoError(t, err)
+	testkit.NoError(t, f.Sync())
 	w, err := f.Map(2*memPage, true)
-	must(t, err)
+	testkit.NoError(t, err)
 	copy(w.Bytes()[memPage:], "origin")
-	must(t, w.Sync(0, 2*memPage))
+	testkit.NoError(t, w.Sync(0, 2*memPage))
 	want := bytes.Repeat([]byte("a"), 2*memPage)
 	if !bytes.Equal(content(t, clone, "f"), want) {
 		t.Error("the clone sees writes to its origin")
 	}
 	g, err := clone.OpenRW("f")
-	must(t, err)
+	testkit.NoError(t, err)
 	_, err = g.WriteAt([]byte("clone"), 100)
-	must(t, err)
+	testkit.NoError(t, err)
 	copy(want[100:], "clone")
 	if !bytes.Equal(content(t, clone, "f"), want) {
 		t.Error("the clone cannot be written")
@@ -286,7 +287,7 @@ func TestCloneIsIndependent(t *testing.T) {
 		t.Error("the origin sees writes to its clone")
 	}
 	l, err := m.Lock("LOCK")
-	must(t, err)
+	testkit.NoError(t, err)
 	defer l.Close()
 	if _, err := crashKeepAll(m).Lock("LOCK"); err != nil {
 		t.Errorf("a lock outlives a crash: %v", err)
@@ -298,11 +299,11 @@ func TestCloneIsIndependent(t *testing.T) {
 func TestCloneDuringStores(t *testing.T) {
 	m := vfs.NewMem()
 	f := create(t, m, "f", nil)
-	must(t, f.Preallocate(8*memPage))
-	must(t, f.Sync())
-	must(t, m.SyncDir("/"))
+	testkit.NoError(t, f.Preallocate(8*memPage))
+	testkit.NoError(t, f.Sync())
+	testkit.NoError(t, m.SyncDir("/"))
 	w, err := f.Map(8*memPage, true)
-	must(t, err)
+	testkit.NoError(t, err)
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		for i := range 200 {
@@ -330,16 +331,16 @@ func BenchmarkCrashClone(b *testing.B) {
 	m := vfs.NewMem()
 	for i := range 16 {
 		f := create(b, m, fmt.Sprintf("f%d", i), bytes.Repeat([]byte{1}, 16<<10))
-		must(b, f.Sync())
+		testkit.NoError(b, f.Sync())
 		_, err := f.WriteAt([]byte("unsynced"), int64(i)*1000)
-		must(b, err)
+		testkit.NoError(b, err)
 	}
 	log := create(b, m, "log", nil)
-	must(b, log.Preallocate(1<<20))
-	must(b, log.Sync())
-	must(b, m.SyncDir("/"))
+	testkit.NoError(b, log.Preallocate(1<<20))
+	testkit.NoError(b, log.Sync())
+	testkit.NoError(b, m.SyncDir("/"))
 	w, err := log.Map(1<<20, true)
-	must(b, err)
+	testkit.NoError(b, err)
 	copy(w.Bytes()[10_000:], bytes.Repeat([]byte{2}, 10_000))
 	for _, keep := range []vfs.Keep{vfs.KeepNone, vfs.KeepAll, vfs.KeepRandom} {
 		b.Run([]string{"none", "all", "random"}[keep], func(b *testing.B) {

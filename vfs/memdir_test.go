@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/vfs"
 	"pgregory.net/rapid"
 )
@@ -143,10 +144,10 @@ func TestCrashMove(t *testing.T) {
 func TestRenameUndone(t *testing.T) {
 	m := vfs.NewMem()
 	for _, name := range []string{"old", "new"} {
-		must(t, create(t, m, name, []byte(name)).Sync())
+		testkit.NoError(t, create(t, m, name, []byte(name)).Sync())
 	}
-	must(t, m.SyncDir("/"))
-	must(t, m.Rename("new", "old"))
+	testkit.NoError(t, m.SyncDir("/"))
+	testkit.NoError(t, m.Rename("new", "old"))
 	if got := content(t, crashKeepNone(m), "old"); string(got) != "old" {
 		t.Errorf("a rename survived without SyncDir: %q", got)
 	}
@@ -157,7 +158,7 @@ func TestRenameUndone(t *testing.T) {
 	if !seen["old"] || !seen["new"] {
 		t.Errorf("random crashes produced only %v", seen)
 	}
-	must(t, m.SyncDir("/"))
+	testkit.NoError(t, m.SyncDir("/"))
 	clone := crashKeepNone(m)
 	if got := content(t, clone, "old"); string(got) != "new" {
 		t.Errorf("a rename with SyncDir is gone: %q", got)
@@ -168,11 +169,11 @@ func TestRenameUndone(t *testing.T) {
 
 func TestFileWithoutNameIsGone(t *testing.T) {
 	m := vfs.NewMem()
-	must(t, create(t, m, "f", []byte("synced")).Sync())
+	testkit.NoError(t, create(t, m, "f", []byte("synced")).Sync())
 	_, err := crashKeepNone(m).Stat("f")
 	wantError(t, "Stat of a file that no SyncDir named", err, fs.ErrNotExist)
-	must(t, m.SyncDir("/"))
-	must(t, m.Remove("f"))
+	testkit.NoError(t, m.SyncDir("/"))
+	testkit.NoError(t, m.Remove("f"))
 	if got := content(t, crashKeepNone(m), "f"); string(got) != "synced" {
 		t.Errorf("a removal without SyncDir leaves %q", got)
 	}

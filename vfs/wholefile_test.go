@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -13,7 +14,7 @@ func TestWriteFileAtomic(t *testing.T) {
 		name := path.Join(dir, "MANIFEST")
 		create(t, fsys, name+".tmp", []byte("left by a crash")).Close()
 		for _, want := range []string{"one", "", "a longer one"} {
-			must(t, vfs.WriteFileAtomic(fsys, dir, "MANIFEST", []byte(want)))
+			testkit.NoError(t, vfs.WriteFileAtomic(fsys, dir, "MANIFEST", []byte(want)))
 			if got := content(t, fsys, name); string(got) != want {
 				t.Errorf("the file holds %q, want %q", got, want)
 			}
@@ -27,7 +28,7 @@ func TestWriteFileAtomic(t *testing.T) {
 // atomicStage returns a Mem whose file MANIFEST durably contains "old".
 func atomicStage(t *testing.T) *vfs.Mem {
 	m := vfs.NewMem()
-	must(t, vfs.WriteFileAtomic(m, "/", "MANIFEST", []byte("old")))
+	testkit.NoError(t, vfs.WriteFileAtomic(m, "/", "MANIFEST", []byte("old")))
 	return m
 }
 
@@ -46,10 +47,10 @@ func TestWriteFileAtomicCrash(t *testing.T) {
 				t.Errorf("crash before %v leaves %q", op, got)
 			}
 			states[got] = true
-			must(t, vfs.WriteFileAtomic(clone, "/", "MANIFEST", []byte("next")))
+			testkit.NoError(t, vfs.WriteFileAtomic(clone, "/", "MANIFEST", []byte("next")))
 		}
 	}
-	must(t, vfs.WriteFileAtomic(vfs.NewInject(m, vfs.OnOp(check)), "/", "MANIFEST", []byte("new")))
+	testkit.NoError(t, vfs.WriteFileAtomic(vfs.NewInject(m, vfs.OnOp(check)), "/", "MANIFEST", []byte("new")))
 	if !states["old"] || !states["new"] {
 		t.Errorf("of the crash states only %v came up", states)
 	}
@@ -73,7 +74,7 @@ func TestWriteFileAtomicFailure(t *testing.T) {
 			fault := fail(n)
 			err := vfs.WriteFileAtomic(vfs.NewInject(m, fault.Hook), "/", "MANIFEST", []byte("new"))
 			if fault.Fired() == 0 {
-				must(t, err)
+				testkit.NoError(t, err)
 				if n < 7 {
 					t.Errorf("%s: only %d operations", mode, n)
 				}
@@ -84,7 +85,7 @@ func TestWriteFileAtomicFailure(t *testing.T) {
 				t.Errorf("%s at %d: the file holds %q", mode, n, got)
 			}
 			names, err := m.List("/")
-			must(t, err)
+			testkit.NoError(t, err)
 			if len(names) != 1 && mode != "forever" {
 				t.Errorf("%s at %d: files %v", mode, n, names)
 			}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -189,35 +190,35 @@ func TestInspectFindsFiles(t *testing.T) {
 		change func(t *testing.T, mem *vfs.Mem, logs []string) (file string)
 	}{
 		"missing in the middle": {func(t *testing.T, mem *vfs.Mem, logs []string) string {
-			must(t, mem.Remove(at(logs[1])))
+			testkit.NoError(t, mem.Remove(at(logs[1])))
 			return logs[1]
 		}},
 		"missing at the beginning": {func(t *testing.T, mem *vfs.Mem, logs []string) string {
-			must(t, mem.Remove(at(logs[0])))
+			testkit.NoError(t, mem.Remove(at(logs[0])))
 			return logs[0]
 		}},
 		"no origin": {func(t *testing.T, mem *vfs.Mem, logs []string) string {
-			must(t, mem.Remove(at(originName)))
+			testkit.NoError(t, mem.Remove(at(originName)))
 			return logName(1)
 		}},
 		"swapped": {func(t *testing.T, mem *vfs.Mem, logs []string) string {
-			must(t, mem.Rename(at(logs[0]), at("x")))
-			must(t, mem.Rename(at(logs[1]), at(logs[0])))
-			must(t, mem.Rename(at("x"), at(logs[1])))
+			testkit.NoError(t, mem.Rename(at(logs[0]), at("x")))
+			testkit.NoError(t, mem.Rename(at(logs[1]), at(logs[0])))
+			testkit.NoError(t, mem.Rename(at("x"), at(logs[1])))
 			return logs[0]
 		}},
 		"short": {func(t *testing.T, mem *vfs.Mem, logs []string) string {
 			f, err := mem.OpenRW(at(logs[1]))
-			must(t, err)
+			testkit.NoError(t, err)
 			defer f.Close()
-			must(t, f.Truncate(1000))
+			testkit.NoError(t, f.Truncate(1000))
 			return logs[1]
 		}},
 		"empty": {func(t *testing.T, mem *vfs.Mem, logs []string) string {
 			f, err := mem.OpenRW(at(logs[1]))
-			must(t, err)
+			testkit.NoError(t, err)
 			defer f.Close()
-			must(t, f.Truncate(0))
+			testkit.NoError(t, f.Truncate(0))
 			return logs[1]
 		}},
 	} {
@@ -235,7 +236,7 @@ func TestInspectFindsFiles(t *testing.T) {
 	}
 	mem, _ := writeSampleLog(t, ByPwrite, true)
 	f, err := mem.Create(at("notes.txt"))
-	must(t, err)
+	testkit.NoError(t, err)
 	f.Close()
 	if in, _ := inspectLog(t, mem); len(in.Faults) > 0 || len(in.Foreign) != 1 || in.Foreign[0] != "notes.txt" {
 		t.Errorf("a foreign file: %+v, %v", in.Faults, in.Foreign)
@@ -248,13 +249,6 @@ func TestInspectFindsFiles(t *testing.T) {
 	}
 	if _, err := Inspect(InspectOptions{FS: mem, Dir: "nowhere"}); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("no directory: %v", err)
-	}
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
 	}
 }
 
@@ -271,10 +265,10 @@ func TestInspectTorn(t *testing.T) {
 		t.Fatal(err)
 	}
 	f, err := mem.OpenRW(last.File)
-	must(t, err)
+	testkit.NoError(t, err)
 	_, err = f.WriteAt(make([]byte, markerSize+noteSize), last.Offset)
-	must(t, err)
-	must(t, f.Close())
+	testkit.NoError(t, err)
+	testkit.NoError(t, f.Close())
 	torn := 0
 	in, err := Inspect(InspectOptions{FS: mem, Dir: testDir, Visit: func(r *Record) error {
 		if r.Torn {
@@ -295,18 +289,18 @@ func TestInspectFileOfOtherOwner(t *testing.T) {
 	mem, _ := writeSampleLog(t, ByPwrite, true)
 	name := testDir + "/" + logFiles(t, mem)[1]
 	f, err := mem.OpenRW(name)
-	must(t, err)
+	testkit.NoError(t, err)
 	defer f.Close()
 	size, err := f.Size()
-	must(t, err)
+	testkit.NoError(t, err)
 	b := make([]byte, size)
 	_, err = f.ReadAt(b, 0)
-	must(t, err)
+	testkit.NoError(t, err)
 	h, err := decodeHeader(name, b)
-	must(t, err)
+	testkit.NoError(t, err)
 	h.owner.Node++
 	_, err = f.WriteAt(h.encode(), 0)
-	must(t, err)
+	testkit.NoError(t, err)
 	in, _ := inspectLog(t, mem)
 	if !slices.ContainsFunc(in.Faults, func(f Fault) bool { return f.File == name && f.Offset == ownerOffset }) {
 		t.Errorf("%+v", in.Faults)

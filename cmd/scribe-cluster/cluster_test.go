@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"crypto/rand"
 	"fmt"
@@ -13,13 +12,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/security/signer"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -85,39 +83,12 @@ search:
 	return 0
 }
 
-// output collects the program's output.
-type output struct {
-	mu  sync.Mutex
-	buf bytes.Buffer
-}
-
-func (o *output) Write(b []byte) (int, error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.buf.Write(b)
-}
-
-func (o *output) String() string {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.buf.String()
-}
-
-func (o *output) await(t *testing.T, text string) {
-	t.Helper()
-	for deadline := time.Now().Add(20 * time.Second); !strings.Contains(o.String(), text); <-time.After(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("no %q in\n%s", text, o)
-		}
-	}
-}
-
 // start runs the program. The returned function stops it and returns its exit status.
-func start(t *testing.T, does string, port int, data string, more ...string) (out *output, end func() int) {
+func start(t *testing.T, does string, port int, data string, more ...string) (out *testkit.Output, end func() int) {
 	t.Helper()
 	t.Setenv(fakeNode, does)
 	ctx, cancel := context.WithCancel(context.Background())
-	out = &output{}
+	out = &testkit.Output{}
 	code := make(chan int, 1)
 	go func() {
 		code <- run(ctx, append([]string{"--node", os.Args[0], "--data", data, "--http-port", strconv.Itoa(port),
@@ -135,8 +106,8 @@ func TestCluster(t *testing.T) {
 	port, data := freePort(t), filepath.Join(t.TempDir(), "data")
 	for range 2 { // The second run reuses the data.
 		out, end := start(t, "serve", port, data)
-		out.await(t, "3 local nodes, node 2 leads")
-		out.await(t, "Ctrl-C")
+		out.Await(t, "3 local nodes, node 2 leads")
+		out.Await(t, "Ctrl-C")
 		if code := end(); code != 0 {
 			t.Errorf("exit status %d\n%s", code, out)
 		}
@@ -212,8 +183,8 @@ func TestSecureCluster(t *testing.T) {
 	before := ""
 	for _, args := range [][]string{{"--secure"}, nil} { // The second run is secure without the flag.
 		out, end := start(t, "serve", port, data, args...)
-		out.await(t, "SCRIBE_KEY_FROM="+data+"/admin.key")
-		out.await(t, "Ctrl-C")
+		out.Await(t, "SCRIBE_KEY_FROM="+data+"/admin.key")
+		out.Await(t, "Ctrl-C")
 		if code := end(); code != 0 || !strings.Contains(out.String(), "https://127.0.0.1:") {
 			t.Errorf("exit status %d\n%s", code, out)
 		}
@@ -246,17 +217,17 @@ func TestStoreFromEnvironment(t *testing.T) {
 func TestNodeExit(t *testing.T) {
 	port := freePort(t)
 	out, end := start(t, "serve", port, t.TempDir())
-	out.await(t, "Ctrl-C")
+	out.Await(t, "Ctrl-C")
 	if resp, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/end", port+2)); err == nil {
 		resp.Body.Close()
 	}
-	out.await(t, "node 3 has exited")
-	out.await(t, "--node-id 3 ")
+	out.Await(t, "node 3 has exited")
+	out.Await(t, "--node-id 3 ")
 	if code := end(); code != 0 {
 		t.Errorf("exit status %d\n%s", code, out)
 	}
 	out, end = start(t, "end", port, t.TempDir())
-	out.await(t, "node 2 exited before it was ready (exit status 3):\nthe node says --node-id 2")
+	out.Await(t, "node 2 exited before it was ready (exit status 3):\nthe node says --node-id 2")
 	if code := end(); code != 1 || !strings.Contains(out.String(), "all nodes are stopped") {
 		t.Errorf("exit status %d\n%s", code, out)
 	}
@@ -264,12 +235,12 @@ func TestNodeExit(t *testing.T) {
 
 func TestUsage(t *testing.T) {
 	for _, args := range []string{"--nodes 0", "--nodes 10", "--http-port 0", "--raft-port 65530", "serve", "--nope"} {
-		var out output
+		var out testkit.Output
 		if code := run(context.Background(), strings.Fields(args), &out, &out); code != 2 || out.String() == "" {
 			t.Errorf("%s: exit status %d\n%s", args, code, &out)
 		}
 	}
-	var out output
+	var out testkit.Output
 	if code := run(context.Background(), []string{"--node", "/nonexistent", "--data", t.TempDir()}, &out, &out); code != 1 ||
 		!strings.Contains(out.String(), "start node 1") {
 		t.Errorf("exit status %d\n%s", code, &out)

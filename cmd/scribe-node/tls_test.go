@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"crypto/tls"
 	"log/slog"
@@ -9,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -20,38 +18,14 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/transport"
 	"github.com/scribe-ledger/scribe/internal/security/certs"
 	"github.com/scribe-ledger/scribe/internal/server/config"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
 // logBuffer is a log that can be read while it is being written.
-type logBuffer struct {
-	mu  sync.Mutex
-	buf bytes.Buffer
-}
-
-func (b *logBuffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.buf.Write(p)
-}
+type logBuffer struct{ testkit.Output }
 
 func (b *logBuffer) logger() *slog.Logger { return slog.New(slog.NewTextHandler(b, nil)) }
-
-// await waits until the log contains text.
-func (b *logBuffer) await(t *testing.T, text string) {
-	t.Helper()
-	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(time.Millisecond) {
-		b.mu.Lock()
-		all := b.buf.String()
-		b.mu.Unlock()
-		if strings.Contains(all, text) {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("no line says %q:\n%s", text, all)
-		}
-	}
-}
 
 // testCA issues certificates in its own directory.
 type testCA struct {
@@ -159,11 +133,11 @@ func TestRejectedMemberConnections(t *testing.T) {
 			a := open(1, tc.accepts, 0, &logs[0])
 			b := open(2, tc.dials, tc.clock, &logs[1])
 			b.SetPeers([]raft.Member{{ID: 1, RaftAddr: a.Addr().String()}})
-			logs[0].await(t, tc.says)
+			logs[0].Await(t, tc.says)
 			if tc.saysDialler != "" {
 				tc.says = tc.saysDialler
 			}
-			logs[1].await(t, tc.says)
+			logs[1].Await(t, tc.says)
 		})
 	}
 }
@@ -192,7 +166,7 @@ func TestOldTLSBetweenMembers(t *testing.T) {
 	if _, err := tls.Dial("tcp", l.Addr().String(), config); err == nil || !strings.Contains(err.Error(), "protocol version not supported") {
 		t.Errorf("the client says %v", err)
 	}
-	log.await(t, "client offered only unsupported versions")
+	log.Await(t, "client offered only unsupported versions")
 }
 
 func ptr(f certs.Files) *certs.Files { return &f }
@@ -265,7 +239,7 @@ func TestRejectedClientConnections(t *testing.T) {
 			if _, err = c.Put(ctx, "a", []byte("b"), client.PutOptions{}); err == nil || !strings.Contains(err.Error(), tc.says) || strings.Contains(err.Error(), "\n") {
 				t.Errorf("the client says %v, want %q", err, tc.says)
 			}
-			log.await(t, tc.saysNode)
+			log.Await(t, tc.saysNode)
 		})
 	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/admin/inspect"
 	"github.com/scribe-ledger/scribe/internal/storage/readonly/buckettest"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -84,11 +85,11 @@ func TestInspectBucket(t *testing.T) {
 	l := s.writer.Node.Ledger()
 	size := s.State.Segments[2].LastSeq + 1
 	root, err := l.RootAt(size)
-	must(t, err)
+	testkit.NoError(t, err)
 	note, _, err := objstore.ReadAll(t.Context(), s.store, objstore.CheckpointName, tlog.MaxCheckpointBytes)
-	must(t, err)
+	testkit.NoError(t, err)
 	sealed, _, err := objstore.ReadAll(t.Context(), s.store, a.Manifest, 1<<20)
-	must(t, err)
+	testkit.NoError(t, err)
 	id := s.writer.Node.Status().ClusterID
 	if want := (inspect.ArchiveJSON{Kind: "archive", Store: s.url, LedgerID: id, Origin: "scribe/" + id, Version: 2,
 		Manifest: s.Name, ManifestSHA256: merkle.Hash(sha256.Sum256(sealed)).String(), CheckpointSize: size,
@@ -104,7 +105,7 @@ func TestInspectBucket(t *testing.T) {
 		t.Errorf("%s names an owner", text)
 	}
 	taken, err := archive.TakeOver(t.Context(), s.store, func(archive.Latest) string { return id })
-	must(t, err)
+	testkit.NoError(t, err)
 	if owned := s.mustRun("inspect", "--bucket", s.url); taken.Version != 3 ||
 		!strings.Contains(owned, fmt.Sprintf("owner          cluster %s, since version 3\n", id)) {
 		t.Errorf("%s lacks the owner", owned)
@@ -126,9 +127,9 @@ func TestInspectBucket(t *testing.T) {
 	next := uint64(0)
 	for i, g := range m.Segments {
 		o, err := s.store.Head(t.Context(), g.Object)
-		must(t, err)
+		testkit.NoError(t, err)
 		meta, err := objstore.ParseSegmentMetadata(o.Metadata)
-		must(t, err)
+		testkit.NoError(t, err)
 		if g.FirstSeq != next || g.LastSeq != meta.LastSeq || g.Entries != g.LastSeq-g.FirstSeq+1 ||
 			g.Root != meta.Root.String() || g.ObjectBytes != uint64(o.Size) || g.ObjectSHA256 != fmt.Sprintf("%x", o.SHA256) ||
 			g.ID != tlog.SegmentID(next, meta.LastSeq) || g.Tier != "cold" {
@@ -153,9 +154,9 @@ func TestInspectBucketSegment(t *testing.T) {
 		id := tlog.SegmentID(g.FirstSeq, g.LastSeq)
 		file := id + ".seg"
 		data, _, err := objstore.ReadAll(t.Context(), s.store, g.Object.Name, 1<<30)
-		must(t, err)
+		testkit.NoError(t, err)
 		f, err := s.fs.Create(file)
-		must(t, err)
+		testkit.NoError(t, err)
 		if _, err := f.WriteAt(data, 0); err != nil {
 			t.Fatal(err)
 		}
@@ -201,11 +202,11 @@ func TestInspectBucketCorrupt(t *testing.T) {
 	g := s.State.Segments[0]
 	name := filepath.Join(s.dir, g.Object.Name)
 	good, err := os.ReadFile(name)
-	must(t, err)
+	testkit.NoError(t, err)
 	change := func(file string, data []byte) {
 		t.Helper()
-		must(t, os.Chmod(file, 0o600))
-		must(t, os.WriteFile(file, data, 0o600))
+		testkit.NoError(t, os.Chmod(file, 0o600))
+		testkit.NoError(t, os.WriteFile(file, data, 0o600))
 	}
 	flipped := slices.Clone(good)
 	flipped[100] ^= 4 // within the first block
@@ -217,15 +218,15 @@ func TestInspectBucketCorrupt(t *testing.T) {
 		strings.Count(out, "ORDINAL") != 3 {
 		t.Errorf("exit %d, %s, %s", code, out, stderr)
 	}
-	must(t, os.Remove(name))
+	testkit.NoError(t, os.Remove(name))
 	code, out, stderr = s.run("inspect", "--bucket", s.url, g.Object.Name)
 	if code != exitFailure || !strings.Contains(out, "missing") || !strings.Contains(stderr, "1 corruption finding;") {
 		t.Errorf("without its object: exit %d, %s, %s", code, out, stderr)
 	}
 	// Replace the object with a different segment.
 	other, err := os.ReadFile(filepath.Join(s.dir, s.State.Segments[1].Object.Name))
-	must(t, err)
-	must(t, os.WriteFile(name, other, 0o600))
+	testkit.NoError(t, err)
+	testkit.NoError(t, os.WriteFile(name, other, 0o600))
 	if code, out, _ := s.run("inspect", "--bucket", s.url, g.Object.Name); code != exitFailure || !strings.Contains(out, "DAMAGE") {
 		t.Errorf("another object: exit %d, %s", code, out)
 	}
@@ -254,12 +255,5 @@ func TestInspectBucketRejects(t *testing.T) {
 			!strings.Contains(stderr, c.says) {
 			t.Errorf("%s: exit %d, %s, %s", what, code, out, stderr)
 		}
-	}
-}
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
 	}
 }

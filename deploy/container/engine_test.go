@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 var archive = flag.String("image", "../../.bin/scribe-image.tar", "the OCI archive to test")
@@ -62,17 +64,17 @@ func sh(t *testing.T, script string, args ...string) string {
 
 func decode[T any](t *testing.T, text string) (v T) {
 	t.Helper()
-	check(t, json.Unmarshal([]byte(text), &v))
+	testkit.NoError(t, json.Unmarshal([]byte(text), &v))
 	return v
 }
 
 // background starts a server that is stopped when the test ends.
 func background(t *testing.T, name string, cmd *exec.Cmd) (stop func(os.Signal) error) {
 	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
-	check(t, err)
+	testkit.NoError(t, err)
 	defer log.Close()
 	cmd.Stdout, cmd.Stderr = log, log
-	check(t, cmd.Start())
+	testkit.NoError(t, cmd.Start())
 	wait := sync.OnceValue(cmd.Wait)
 	stop = func(s os.Signal) error {
 		cmd.Process.Signal(s)
@@ -175,7 +177,7 @@ func (f *sandbox) start() {
 // its connections close.
 func (f *sandbox) stop(s os.Signal) {
 	if s != syscall.SIGKILL {
-		check(f.e.T, f.signal(s))
+		testkit.NoError(f.e.T, f.signal(s))
 	}
 	sh(f.e.T, `ip -n $1 link set eth0 down`, f.ip)
 	f.signal(syscall.SIGKILL)
@@ -190,7 +192,7 @@ func (e *engine) publish() {
 			hosts += f.ip + " " + strings.Join(f.names, " ") + "\n"
 		}
 	}
-	check(e.T, os.WriteFile("/run/hosts", []byte(hosts), 0o644))
+	testkit.NoError(e.T, os.WriteFile("/run/hosts", []byte(hosts), 0o644))
 }
 
 // must runs a command in the container.

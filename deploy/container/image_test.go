@@ -7,6 +7,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 func TestImageAlone(t *testing.T) {
@@ -24,7 +26,7 @@ func TestImageAlone(t *testing.T) {
 	eventually(t, f.ready)
 	t.Log(f.must("scribe-node --version"), f.must("scribe-node health"))
 	sh(t, `"$1/usr/bin/scribe" --endpoint "http://$2:8001" put greeting hello`, e.root, f.ip)
-	check(t, f.signal(syscall.SIGTERM))
+	testkit.NoError(t, f.signal(syscall.SIGTERM))
 	if err := f.ready(); err == nil || !strings.Contains(err.Error(), "exit status 1: scribe-node: nothing listens") {
 		t.Errorf("the health of a stopped node: %v", err)
 	}

@@ -9,6 +9,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 // kubernetes is a real API server without nodes or controllers. It validates and stores what Helm
@@ -25,7 +27,7 @@ func startKubernetes(t *testing.T) kubernetes {
 	server.Dir = dir
 	background(t, "kube-apiserver", server)
 	t.Setenv("KUBECONFIG", dir+"/kubeconfig")
-	check(t, os.WriteFile(dir+"/kubeconfig", fmt.Appendf(nil, `current-context: test
+	testkit.NoError(t, os.WriteFile(dir+"/kubeconfig", fmt.Appendf(nil, `current-context: test
 contexts: [{name: test, context: {cluster: test, user: test, namespace: ledger}}]
 clusters: [{name: test, cluster: {server: "https://127.0.0.1:6443", certificate-authority: apiserver.crt}}]
 users: [{name: test, user: {token: %q}}]`, token), 0o600))
@@ -96,8 +98,8 @@ func (k kubernetes) pods(e *engine, name string, replicas int) {
 			for _, v := range spec.Volumes {
 				if v.Name == mount.Name && v.Secret != nil {
 					for file, content := range k.secret(v.Secret.SecretName) {
-						check(k.T, os.WriteFile(dir+"/"+file, content, 0))
-						check(k.T, os.Chmod(dir+"/"+file, v.Secret.DefaultMode))
+						testkit.NoError(k.T, os.WriteFile(dir+"/"+file, content, 0))
+						testkit.NoError(k.T, os.Chmod(dir+"/"+file, v.Secret.DefaultMode))
 					}
 				}
 			}

@@ -10,19 +10,13 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/internal/server/config"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func read(t *testing.T, name string) string {
 	t.Helper()
 	b, err := os.ReadFile(name)
-	check(t, err)
+	testkit.NoError(t, err)
 	return string(b)
 }
 

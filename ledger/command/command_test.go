@@ -5,11 +5,11 @@ import (
 	"errors"
 	"math"
 	"reflect"
-	"runtime"
 	"testing"
 
 	"pgregory.net/rapid"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -239,15 +239,6 @@ func TestInvalidLookupsRejected(t *testing.T) {
 	}
 }
 
-// allocated returns an upper bound on the bytes that fn allocates. It includes other goroutines.
-func allocated(fn func()) uint64 {
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	fn()
-	runtime.ReadMemStats(&after)
-	return after.TotalAlloc - before.TotalAlloc
-}
-
 func FuzzDecode(f *testing.F) {
 	full := Write{Principal: "app", IdempotencyKey: "id", RequestHash: merkle.Hash{1}, Ops: []Op{
 		{Op: tlog.OpPut, Key: []byte("k"), ContentType: "text/plain", Value: []byte("v"),
@@ -280,7 +271,7 @@ func FuzzDecode(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		var c Command
 		var err error
-		if n := allocated(func() { c, err = Decode(data) }); n > uint64(len(data))+1<<20 {
+		if n := testkit.Allocated(func() { c, err = Decode(data) }); n > uint64(len(data))+1<<20 {
 			t.Fatalf("%d bytes allocated for %d", n, len(data))
 		}
 		if err != nil {
@@ -326,7 +317,7 @@ func TestDecodeCommandIsBounded(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if n := allocated(func() { _, err = Decode(data) }); err != nil || n > uint64(len(data))+1<<20 {
+		if n := testkit.Allocated(func() { _, err = Decode(data) }); err != nil || n > uint64(len(data))+1<<20 {
 			t.Errorf("%s: %d bytes allocated for %d, %v", name, n, len(data), err)
 		}
 	}

@@ -3,11 +3,11 @@ package manifest
 import (
 	"bytes"
 	"reflect"
-	"runtime"
 	"testing"
 
 	"pgregory.net/rapid"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
@@ -61,20 +61,11 @@ func FuzzDecodeKeyedWrites(f *testing.F) {
 		var m *IdempotencyWindow
 		var err error
 		// A write takes at least 97 bytes of input, and somewhat more in memory with its map entry.
-		if n := allocated(func() { m, err = DecodeKeyedWrites(b, IdempotencyWindowSize) }); n > 8*uint64(len(b))+1<<20 {
+		if n := testkit.Allocated(func() { m, err = DecodeKeyedWrites(b, IdempotencyWindowSize) }); n > 8*uint64(len(b))+1<<20 {
 			t.Fatalf("%d bytes allocated for %d", n, len(b))
 		}
 		if err == nil && !bytes.Equal(EncodeKeyedWrites(m.Snapshot()), b) {
 			t.Fatalf("%x decodes to what encodes as %x", b, EncodeKeyedWrites(m.Snapshot()))
 		}
 	})
-}
-
-// allocated returns an upper bound on the bytes that fn allocates. It includes other goroutines.
-func allocated(fn func()) uint64 {
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	fn()
-	runtime.ReadMemStats(&after)
-	return after.TotalAlloc - before.TotalAlloc
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/internal/storage/readonly/buckettest"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -62,7 +63,7 @@ func newArchive(t testing.TB, opts objstore.MemOptions) (*objstore.Mem, *buckett
 func newDirStore(t testing.TB) *objstore.Dir {
 	t.Helper()
 	d, err := objstore.NewDir(vfs.NewMem(), "store", objstore.DirOptions{})
-	must(t, err)
+	testkit.NoError(t, err)
 	return d
 }
 
@@ -74,9 +75,9 @@ func sameObjects(t testing.TB, a, b objstore.Store) {
 	}
 	for _, name := range names(a) {
 		x, _, err := objstore.ReadAll(context.Background(), a, name, 1<<30)
-		must(t, err)
+		testkit.NoError(t, err)
 		y, o, err := objstore.ReadAll(context.Background(), b, name, 1<<30)
-		must(t, err)
+		testkit.NoError(t, err)
 		if !bytes.Equal(x, y) || o.SHA256 == nil {
 			t.Errorf("%s differs", name)
 		}
@@ -88,7 +89,7 @@ func TestCopy(t *testing.T) {
 	from, w := newArchive(t, objstore.MemOptions{})
 	to := newDirStore(t)
 	sum, err := runCopy(t, from, to)
-	must(t, err)
+	testkit.NoError(t, err)
 	if sum.Objects < 5 || sum.Bytes < 2<<20 || sum.Present != 0 || len(sum.Failed) != 0 || sum.Published.Version != 2 {
 		t.Errorf("%+v", sum)
 	}
@@ -96,7 +97,7 @@ func TestCopy(t *testing.T) {
 	w.Fill(100)
 	w.Publish()
 	more, err := runCopy(t, from, to)
-	must(t, err)
+	testkit.NoError(t, err)
 	if more.Present != sum.Objects || more.Objects == 0 || more.Published.Version != 3 {
 		t.Errorf("%+v, then %+v", sum, more)
 	}
@@ -128,7 +129,7 @@ func TestCopyInterrupted(t *testing.T) {
 		sum, err := runCopy(t, from, to)
 		end = -1
 		if !died {
-			must(t, err)
+			testkit.NoError(t, err)
 			if at < 20 {
 				t.Fatalf("only %d requests", at)
 			}
@@ -160,7 +161,7 @@ func TestCopyCorruptObject(t *testing.T) {
 	from.Tamper(bad, func(b []byte) []byte { b[len(b)/2] ^= 1; return b })
 	to := newDirStore(t)
 	sum, err := runCopy(t, from, to)
-	must(t, err)
+	testkit.NoError(t, err)
 	if len(sum.Failed) != 1 || sum.Failed[0].Object != bad || !errors.As(sum.Failed[0].Err, new(*vfs.CorruptError)) || sum.Published.Version != 0 {
 		t.Errorf("%+v", sum)
 	}
@@ -171,7 +172,7 @@ func TestCopyCorruptObject(t *testing.T) {
 	if had, has := len(contents(t, from)), len(contents(t, to)); has != had-3 {
 		t.Errorf("%d of %d objects are there", has, had)
 	}
-	must(t, from.Delete(context.Background(), bad))
+	testkit.NoError(t, from.Delete(context.Background(), bad))
 	if _, err := runCopy(t, from, to); !errors.As(err, new(*vfs.CorruptError)) || !strings.Contains(err.Error(), bad) {
 		t.Errorf("an object that is gone: %v", err)
 	}
@@ -193,7 +194,7 @@ func TestCopyReadsBack(t *testing.T) {
 		return objstore.Fault{Kind: objstore.Flipped, At: 1000}
 	}})
 	sum, err := runCopy(t, from, to)
-	must(t, err)
+	testkit.NoError(t, err)
 	if len(away) == 0 || len(sum.Failed) != len(away) || sum.Published.Version != 0 {
 		t.Errorf("%d objects are corrupt: %+v", len(away), sum)
 	}
@@ -209,13 +210,13 @@ func TestCopyObjectDeletedAfterListing(t *testing.T) {
 	}
 	to, swept := newDirStore(t), first(objstore.ManifestPrefix) // the previous state's manifest
 	sum, err := runCopy(t, vanishingStore{from, swept}, to)
-	must(t, err)
+	testkit.NoError(t, err)
 	if len(sum.Failed) != 0 || sum.Published.Version != 2 || len(contents(t, to)) != len(names)-1 {
 		t.Errorf("swept object: %+v", sum)
 	}
 	to, needed := newDirStore(t), first(objstore.SegmentPrefix)
 	sum, err = runCopy(t, vanishingStore{from, needed}, to)
-	must(t, err)
+	testkit.NoError(t, err)
 	if len(sum.Failed) != 1 || sum.Failed[0].Object != needed || sum.Published.Version != 0 || mustRead(t, to) != 0 {
 		t.Errorf("needed object: %+v", sum)
 	}

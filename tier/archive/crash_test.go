@@ -8,6 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
@@ -54,13 +55,13 @@ func TestCrashAtEveryRequest(t *testing.T) {
 					return objstore.Fault{Kind: objstore.Refused}
 				}})
 				if from > 0 {
-					must(t, h.publish(s, from, 300))
+					testkit.NoError(t, h.publish(s, from, 300))
 				}
 				end = requestCount(s) + at
 				err := h.publish(s, 1000, from, 800)
 				end = -1
 				if !died {
-					must(t, err)
+					testkit.NoError(t, err)
 					if at < 10 {
 						t.Fatalf("only %d requests", at)
 					}
@@ -69,7 +70,7 @@ func TestCrashAtEveryRequest(t *testing.T) {
 				if got := mustRead(t, s); got != from && got != 1000 {
 					t.Fatalf("request %d: published are %d entries", at, got)
 				}
-				must(t, h.publish(s, 1000, from, 800))
+				testkit.NoError(t, h.publish(s, 1000, from, 800))
 				if got := mustRead(t, s); got != 1000 {
 					t.Fatalf("request %d: published are %d entries at last", at, got)
 				}
@@ -90,9 +91,9 @@ func requestCount(s *objstore.Mem) (n int64) {
 func checkPointer(t testing.TB, s objstore.Store, size uint64) {
 	t.Helper()
 	now, _, err := objstore.ReadAll(context.Background(), s, objstore.CheckpointName, 1000)
-	must(t, err)
+	testkit.NoError(t, err)
 	want, _, err := objstore.ReadAll(context.Background(), s, objstore.CheckpointNameAt(size), 1000)
-	must(t, err)
+	testkit.NoError(t, err)
 	if string(now) != string(want) {
 		t.Fatalf("the newest checkpoint is %q, want %q", now, want)
 	}
@@ -123,7 +124,7 @@ func TestFaultyStore(t *testing.T) {
 			}
 			published = got
 		}
-		must(t, h.publish(s, uint64(len(h.leaves)), 200))
+		testkit.NoError(t, h.publish(s, uint64(len(h.leaves)), 200))
 		checkPointer(t, s, uint64(len(h.leaves)))
 	})
 }
@@ -179,7 +180,7 @@ func TestTwoPublishers(t *testing.T) {
 					h := newHistory().grow(1000, 0)
 					s := newClaimedStore(t, objstore.MemOptions{})
 					if begun > 0 {
-						must(t, h.publish(s, begun))
+						testkit.NoError(t, h.publish(s, begun))
 					}
 					before, other := uint64(0), error(nil)
 					b := &interleavingStore{Store: s, at: at}

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tier/archive"
@@ -110,13 +111,6 @@ func newClaimedStore(t testing.TB, opts objstore.MemOptions) *objstore.Mem {
 	return s
 }
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // mustRead reads the archive and returns the published size, or 0 if nothing is published.
 func mustRead(t testing.TB, s objstore.Store) uint64 {
 	t.Helper()
@@ -124,7 +118,7 @@ func mustRead(t testing.TB, s objstore.Store) uint64 {
 	if errors.Is(err, archive.ErrNothingPublished) {
 		return 0
 	}
-	must(t, err)
+	testkit.NoError(t, err)
 	checkTiles(t, s, p.Checkpoint)
 	return p.State.TreeSize
 }
@@ -178,7 +172,7 @@ func contents(t testing.TB, s objstore.Store) map[string]string {
 	out := map[string]string{}
 	for after := ""; ; {
 		page, err := s.List(context.Background(), "", after, 0)
-		must(t, err)
+		testkit.NoError(t, err)
 		for _, o := range page.Objects {
 			out[o.Key] = o.ETag
 		}

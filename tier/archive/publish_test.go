@@ -9,6 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tier/archive"
@@ -33,9 +34,9 @@ func TestPublishAndRead(t *testing.T) {
 				version--
 			}
 			h.grow(size, 0)
-			must(t, h.publish(s, size, ends...))
+			testkit.NoError(t, h.publish(s, size, ends...))
 			p, err := archive.Read(t.Context(), s)
-			must(t, err)
+			testkit.NoError(t, err)
 			want := h.state(size, ends...)
 			root, _ := h.RootAt(size)
 			if !reflect.DeepEqual(p.State.Encode(), want.Encode()) || p.Version != version || p.Identity != identity ||
@@ -57,15 +58,15 @@ func TestPublishAndRead(t *testing.T) {
 func TestPublishOnlyWhatIsNew(t *testing.T) {
 	s := newClaimedStore(t, objstore.MemOptions{})
 	h := newHistory().grow(100_000, 0)
-	must(t, h.publish(s, 99_000))
+	testkit.NoError(t, h.publish(s, 99_000))
 	before := s.Count(objstore.OpPut)
-	must(t, h.publish(s, 99_010, 99_000))
+	testkit.NoError(t, h.publish(s, 99_010, 99_000))
 	// One partial leaf tile, a checkpoint and a manifest.
 	if got := s.Count(objstore.OpPut) - before; got != 3 {
 		t.Errorf("%d puts", got)
 	}
 	before = s.Count(objstore.OpPut) + s.Count(objstore.OpReplace)
-	must(t, h.publish(s, 99_010, 99_000))
+	testkit.NoError(t, h.publish(s, 99_010, 99_000))
 	if got := s.Count(objstore.OpPut) + s.Count(objstore.OpReplace) - before; got != 0 {
 		t.Errorf("%d puts for what is published", got)
 	}
@@ -80,7 +81,7 @@ func TestParallel(t *testing.T) {
 	h := newHistory().grow(70_000, 0)
 	p := h.publication(h.state(70_000, 5, 6))
 	p.Parallel = 8
-	must(t, archive.Publish(t.Context(), s, p))
+	testkit.NoError(t, archive.Publish(t.Context(), s, p))
 	if got := mustRead(t, s); got != 70_000 {
 		t.Error(got)
 	}
@@ -103,7 +104,7 @@ func (failing) TileHashes(merkle.Tile) ([]merkle.Hash, error) { return nil, errT
 func TestPublishMustExtend(t *testing.T) {
 	s := newClaimedStore(t, objstore.MemOptions{})
 	h := newHistory().grow(600, 0)
-	must(t, h.publish(s, 500, 100, 200, 400))
+	testkit.NoError(t, h.publish(s, 500, 100, 200, 400))
 	before := contents(t, s)
 	other := identity
 	other.LedgerID, other.Origin = "ledger-2", "scribe/ledger-2"
@@ -144,9 +145,9 @@ func TestPublishMustExtend(t *testing.T) {
 	if after := contents(t, s); !maps.Equal(before, after) {
 		t.Errorf("the store has changed: %v, %v", before, after)
 	}
-	must(t, archive.Claim(t.Context(), s, identity))
-	must(t, h.publish(s, 500, 200, 400))
-	must(t, h.publish(s, 600, 400, 550))
+	testkit.NoError(t, archive.Claim(t.Context(), s, identity))
+	testkit.NoError(t, h.publish(s, 500, 200, 400))
+	testkit.NoError(t, h.publish(s, 600, 400, 550))
 }
 
 // TestDivergedAfterPublishedSize has two ledgers diverge after the published size. When one has
@@ -154,7 +155,7 @@ func TestPublishMustExtend(t *testing.T) {
 func TestDivergedAfterPublishedSize(t *testing.T) {
 	s := newClaimedStore(t, objstore.MemOptions{})
 	h := newHistory().grow(900, 0)
-	must(t, h.publish(s, 500))
+	testkit.NoError(t, h.publish(s, 500))
 	other := h.fork(500).grow(900, 1)
 	for _, name := range []string{"tiles/tile/0/002", objstore.CheckpointNameAt(800)} {
 		broken := &broken{Store: s, after: name}
@@ -169,7 +170,7 @@ func TestDivergedAfterPublishedSize(t *testing.T) {
 			t.Fatal(got)
 		}
 	}
-	must(t, other.publish(s, 800))
+	testkit.NoError(t, other.publish(s, 800))
 }
 
 // TestRejectsInconsistentPublication checks that a mismatched state, checkpoint and tree are not

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -17,19 +18,19 @@ func TestReadReportsCorruptObject(t *testing.T) {
 	h := newHistory().grow(700, 0)
 	fill := func() *objstore.Mem {
 		s := newClaimedStore(t, objstore.MemOptions{})
-		must(t, h.publish(s, 500, 300))
-		must(t, h.publish(s, 600, 500))
+		testkit.NoError(t, h.publish(s, 500, 300))
+		testkit.NoError(t, h.publish(s, 600, 500))
 		return s
 	}
 	latest, err := archive.ReadLatest(t.Context(), fill())
-	must(t, err)
+	testkit.NoError(t, err)
 	body := func(s objstore.Store, name string) []byte {
 		b, _, err := objstore.ReadAll(t.Context(), s, name, 1<<20)
-		must(t, err)
+		testkit.NoError(t, err)
 		return b
 	}
 	other := objstore.NewMem(objstore.MemOptions{})
-	must(t, archive.Claim(t.Context(), other, archive.Identity{LedgerID: "other", Origin: "scribe/other"}))
+	testkit.NoError(t, archive.Claim(t.Context(), other, archive.Identity{LedgerID: "other", Origin: "scribe/other"}))
 	older := body(fillTo(t, h, 500), objstore.LatestName)
 	for _, name := range []string{objstore.LedgerName, objstore.LatestName, latest.Manifest, objstore.CheckpointNameAt(600)} {
 		changes := map[string]func([]byte) []byte{
@@ -53,9 +54,9 @@ func TestReadReportsCorruptObject(t *testing.T) {
 				s := fill()
 				if sealed {
 					b := change(body(s, name))
-					must(t, s.Delete(t.Context(), name))
+					testkit.NoError(t, s.Delete(t.Context(), name))
 					_, err := s.Put(t.Context(), name, objstore.BytesBody(b), objstore.PutOptions{})
-					must(t, err)
+					testkit.NoError(t, err)
 				} else if !s.Tamper(name, change) {
 					t.Fatal("there is no", name)
 				}
@@ -73,7 +74,7 @@ func TestReadReportsCorruptObject(t *testing.T) {
 			}
 		}
 		s := fill()
-		must(t, s.Delete(t.Context(), name))
+		testkit.NoError(t, s.Delete(t.Context(), name))
 		_, err := archive.Read(t.Context(), s)
 		if corrupt := (*vfs.CorruptError)(nil); name == objstore.LatestName {
 			if !errors.Is(err, archive.ErrNothingPublished) {
@@ -89,9 +90,9 @@ func TestReadReportsCorruptObject(t *testing.T) {
 	if _, err := archive.Read(t.Context(), s); err == nil {
 		t.Error("content that does not match its SHA-256 was accepted")
 	}
-	must(t, s.Delete(t.Context(), objstore.LatestName))
+	testkit.NoError(t, s.Delete(t.Context(), objstore.LatestName))
 	_, err = s.Put(t.Context(), objstore.LatestName, objstore.BytesBody(older), objstore.PutOptions{})
-	must(t, err)
+	testkit.NoError(t, err)
 	if got := mustRead(t, s); got != 500 {
 		t.Error(got)
 	}
@@ -99,7 +100,7 @@ func TestReadReportsCorruptObject(t *testing.T) {
 
 func fillTo(t *testing.T, h *history, size uint64) *objstore.Mem {
 	s := newClaimedStore(t, objstore.MemOptions{})
-	must(t, h.publish(s, size, 300))
+	testkit.NoError(t, h.publish(s, size, 300))
 	return s
 }
 
@@ -116,7 +117,7 @@ func TestReadFromFailingStore(t *testing.T) {
 				}
 				return faults(q)
 			}})
-			must(t, h.publish(s, 700))
+			testkit.NoError(t, h.publish(s, 700))
 			from := requestCount(s)
 			faults = func(q objstore.Request) objstore.Fault {
 				if q.N == from+at {
@@ -141,10 +142,10 @@ func TestPublishRepairs(t *testing.T) {
 	h := newHistory().grow(900, 0)
 	for _, name := range []string{objstore.CheckpointName, ""} {
 		s := newClaimedStore(t, objstore.MemOptions{})
-		must(t, h.publish(s, 500))
+		testkit.NoError(t, h.publish(s, 500))
 		if name == "" {
 			latest, err := archive.ReadLatest(t.Context(), s)
-			must(t, err)
+			testkit.NoError(t, err)
 			name = latest.Manifest
 		}
 		for _, change := range []func([]byte) []byte{
@@ -153,7 +154,7 @@ func TestPublishRepairs(t *testing.T) {
 			if !s.Tamper(name, change) {
 				t.Fatal("there is no", name)
 			}
-			must(t, h.publish(s, 900, 500))
+			testkit.NoError(t, h.publish(s, 900, 500))
 			if got := mustRead(t, s); got != 900 {
 				t.Fatal(got)
 			}

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
@@ -25,7 +26,7 @@ func takeOver(s objstore.Store, cluster string) (archive.Latest, error) {
 func mustOwn(t testing.TB, s objstore.Store, cluster string, since uint64) archive.Latest {
 	t.Helper()
 	now, err := archive.ReadLatest(context.Background(), s)
-	must(t, err)
+	testkit.NoError(t, err)
 	if now.Owner.Cluster != cluster || now.Owner.Since != since {
 		t.Fatalf("the owner is %+v, want %s since %d", now.Owner, cluster, since)
 	}
@@ -37,12 +38,12 @@ func mustOwn(t testing.TB, s objstore.Store, cluster string, since uint64) archi
 func TestOwner(t *testing.T) {
 	s := newClaimedStore(t, objstore.MemOptions{})
 	h := newHistory().grow(900, 0)
-	must(t, h.publish(s, 100)) // no cluster, as before ownership existed
+	testkit.NoError(t, h.publish(s, 100)) // no cluster, as before ownership existed
 	mustOwn(t, s, "", 0)
-	must(t, h.publishAs("old", s, 100)) // republishing the same state also claims ownership
+	testkit.NoError(t, h.publishAs("old", s, 100)) // republishing the same state also claims ownership
 	mustOwn(t, s, "old", 2)
-	must(t, h.publishAs("old", s, 100))
-	must(t, h.publishAs("old", s, 500, 100))
+	testkit.NoError(t, h.publishAs("old", s, 100))
+	testkit.NoError(t, h.publishAs("old", s, 500, 100))
 	before := mustOwn(t, s, "old", 2)
 	if before.Version != 3 {
 		t.Fatalf("%+v", before)
@@ -65,26 +66,26 @@ func TestOwner(t *testing.T) {
 		t.Error("the store has changed")
 	}
 	taken, err := takeOver(s, "new")
-	must(t, err)
+	testkit.NoError(t, err)
 	want := before
 	want.Version, want.Owner = 4, archive.Owner{Cluster: "new", Since: 4, Restored: before.ManifestSHA256}
 	if taken != want || mustOwn(t, s, "new", 4) != want {
 		t.Fatalf("%+v, want %+v", taken, want)
 	}
 	again, err := takeOver(s, "new")
-	must(t, err)
+	testkit.NoError(t, err)
 	if again != taken || mustOwn(t, s, "new", 4) != taken {
 		t.Fatalf("%+v", again)
 	}
 	p, err := archive.Read(t.Context(), s)
-	must(t, err)
+	testkit.NoError(t, err)
 	if p.State.TreeSize != 500 || p.Version != 4 || p.Owner != want.Owner {
 		t.Fatalf("%+v", p)
 	}
 	if err := h.publishAs("old", s, 900, 100, 500); !errors.As(err, &owned) || owned.Owner.Cluster != "new" || owned.Own != "old" {
 		t.Fatal(err)
 	}
-	must(t, h.publishAs("new", s, 800, 100, 500))
+	testkit.NoError(t, h.publishAs("new", s, 800, 100, 500))
 	mustOwn(t, s, "new", 4)
 	if left, err := takeOver(s, ""); err != nil || left.Owner.Cluster != "new" {
 		t.Fatalf("%+v, %v", left, err)
@@ -100,12 +101,12 @@ func TestTakeOverWhilePublishing(t *testing.T) {
 	for at := 0; ; at++ {
 		h := newHistory().grow(1000, 0)
 		s := newClaimedStore(t, objstore.MemOptions{})
-		must(t, h.publishAs("old", s, 400))
+		testkit.NoError(t, h.publishAs("old", s, 400))
 		var taken archive.Latest
 		b := &interleavingStore{Store: s, at: at, do: func() {
 			var err error
 			taken, err = takeOver(s, "new")
-			must(t, err)
+			testkit.NoError(t, err)
 		}}
 		err := h.publishAs("old", b, 800, 400, 600)
 		if b.at >= 0 {
@@ -140,14 +141,14 @@ func TestTakeOverInterrupted(t *testing.T) {
 					}
 					return objstore.Fault{}
 				}})
-				must(t, newHistory().grow(400, 0).publishAs("old", s, 400))
+				testkit.NoError(t, newHistory().grow(400, 0).publishAs("old", s, 400))
 				end = requestCount(s) + at
 				if _, err := takeOver(s, "new"); err == nil {
 					t.Fatal("the takeover was not interrupted")
 				}
 				end = -1
 				now, err := takeOver(s, "new")
-				must(t, err)
+				testkit.NoError(t, err)
 				if mustOwn(t, s, "new", 2) != now || now.Version != 2 {
 					t.Fatalf("%+v", now)
 				}
@@ -157,11 +158,11 @@ func TestTakeOverInterrupted(t *testing.T) {
 	for _, second := range []string{"published", "new", "other"} {
 		h := newHistory().grow(800, 0)
 		s := newClaimedStore(t, objstore.MemOptions{})
-		must(t, h.publishAs("old", s, 400))
+		testkit.NoError(t, h.publishAs("old", s, 400))
 		asked := 0
 		b := &interleavingStore{Store: s, at: 1, do: func() {
 			if second == "published" {
-				must(t, h.publishAs("old", s, 800, 400))
+				testkit.NoError(t, h.publishAs("old", s, 800, 400))
 			} else if _, err := takeOver(s, second); err != nil {
 				t.Fatal(err)
 			}
@@ -170,7 +171,7 @@ func TestTakeOverInterrupted(t *testing.T) {
 			asked++
 			return "new"
 		})
-		must(t, err)
+		testkit.NoError(t, err)
 		if now.Owner.Cluster != "new" || asked != 2 || second == "published" && now.TreeSize != 800 || mustOwn(t, s, "new",
 			now.Owner.Since) != now {
 			t.Fatalf("%s between: %+v, asked %d times", second, now, asked)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/sstable"
@@ -20,7 +21,7 @@ func archiveInFolder(t testing.TB) (*testLedger, vfs.FS) {
 	t.Helper()
 	fs := vfs.NewMem()
 	store, err := objstore.NewDir(fs, "a", objstore.DirOptions{})
-	must(t, err)
+	testkit.NoError(t, err)
 	return newLedgerIn(t, store), fs
 }
 
@@ -28,7 +29,7 @@ func archiveInFolder(t testing.TB) (*testLedger, vfs.FS) {
 func (l *testLedger) segmentObject(fs vfs.FS) *faultyCopy {
 	l.t.Helper()
 	page, err := l.Store.List(l.t.Context(), objstore.SegmentPrefix, "", 0)
-	must(l.t, err)
+	testkit.NoError(l.t, err)
 	key := page.Objects[0].Key
 	return &faultyCopy{t: l.t, fs: fs, file: "a/" + key, data: get(l.t, l.Store, key)}
 }
@@ -76,7 +77,7 @@ func TestArchiveFaults(t *testing.T) {
 		{"the last tile of leaves", func(l *testLedger, _ vfs.FS) { l.edit(objstore.TileName(merkle.Tile{Index: 4, Width: 76}), 99) }, KindTree, "tile/0/004"},
 		{"an edited tile above", func(l *testLedger, _ vfs.FS) { l.edit(objstore.TileName(merkle.Tile{Level: 1, Width: 4}), 40) }, KindTree, "root"},
 		{"a missing tile", func(l *testLedger, _ vfs.FS) {
-			must(l.t, l.Store.Delete(l.t.Context(), objstore.TileName(merkle.Tile{Index: 2, Width: 256})))
+			testkit.NoError(l.t, l.Store.Delete(l.t.Context(), objstore.TileName(merkle.Tile{Index: 2, Width: 256})))
 		}, KindTree, "tile/0/002"},
 		{"an unsigned checkpoint", func(l *testLedger, _ vfs.FS) {
 			name := objstore.CheckpointNameAt(1100)
@@ -87,12 +88,12 @@ func TestArchiveFaults(t *testing.T) {
 			l.key = nil
 			origin := "scribe/" + l.Node.Ledger().Candidate().ClusterID
 			k, err := sign.NewKey(origin, rand.NewChaCha8([32]byte{9}))
-			must(l.t, err)
+			testkit.NoError(l.t, err)
 			root, err := l.Node.Ledger().RootAt(1100)
-			must(l.t, err)
+			testkit.NoError(l.t, err)
 			c := checkpoint(origin, 1100, root)
 			note, err := sign.Checkpoint(&c, k)
-			must(l.t, err)
+			testkit.NoError(l.t, err)
 			put(l.t, l.Store, objstore.CheckpointNameAt(1100), []byte(note))
 			l.sign(1100)
 		}, KindCheckpoint, "not signed"},
@@ -101,7 +102,7 @@ func TestArchiveFaults(t *testing.T) {
 			p.data = p.data[:3000]
 			p.write()
 		}, KindFile, "bytes"},
-		{"a segment that is missing", func(l *testLedger, fs vfs.FS) { must(l.t, fs.Remove(l.segmentObject(fs).file)) }, KindFile, ""},
+		{"a segment that is missing", func(l *testLedger, fs vfs.FS) { testkit.NoError(l.t, fs.Remove(l.segmentObject(fs).file)) }, KindFile, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			l, fs := archiveInFolder(t)

@@ -3,6 +3,7 @@ package audit
 import (
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -68,12 +69,12 @@ func TestDirectory(t *testing.T) {
 	l.Seal()
 	for _, size := range []uint64{1, 255, 700, 702, 1100, 1301} {
 		d, err := OpenDirectory(l.directory(size), "d")
-		must(t, err)
+		testkit.NoError(t, err)
 		r, state := auditCopy(t, nil, Options{Keys: d.Keys()}, d)
 		requireClean(t, r)
 		if r.Checkpoint.Size != size || r.Uncovered != 1301-size || state.Audited() != size {
 			t.Errorf("%d entries: %+v", size, r)
 		}
-		must(t, d.Close())
+		testkit.NoError(t, d.Close())
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/segfile"
@@ -40,17 +41,17 @@ func newCopyFactory(t testing.TB) func(testing.TB) *faultyCopy {
 	l.Seal()
 	from := l.directory(2206)
 	names, err := from.List("d/segments")
-	must(t, err)
+	testkit.NoError(t, err)
 	return func(t testing.TB) *faultyCopy {
 		p := &faultyCopy{t: t, fs: vfs.NewMem(), file: "d/segments/" + names[0]}
-		must(t, p.fs.MkdirAll("d/segments"))
+		testkit.NoError(t, p.fs.MkdirAll("d/segments"))
 		for _, name := range append([]string{"../MANIFEST"}, names...) {
 			b, err := vfs.ReadFile(from, "d/segments/"+name, 1<<30)
-			must(t, err)
-			must(t, vfs.WriteFileAtomic(p.fs, "d/segments", name, b))
+			testkit.NoError(t, err)
+			testkit.NoError(t, vfs.WriteFileAtomic(p.fs, "d/segments", name, b))
 		}
 		p.data, err = vfs.ReadFile(p.fs, p.file, 1<<30)
-		must(t, err)
+		testkit.NoError(t, err)
 		return p
 	}
 }
@@ -62,17 +63,17 @@ func (p *faultyCopy) writeResealed() {
 }
 
 func (p *faultyCopy) write() {
-	must(p.t, p.fs.Remove(p.file))
+	testkit.NoError(p.t, p.fs.Remove(p.file))
 	f, err := p.fs.Create(p.file)
-	must(p.t, err)
+	testkit.NoError(p.t, err)
 	_, err = f.WriteAt(p.data, 0)
-	must(p.t, err)
-	must(p.t, f.Close())
+	testkit.NoError(p.t, err)
+	testkit.NoError(p.t, f.Close())
 }
 
 func (p *faultyCopy) table() *sstable.Table {
 	t, err := sstable.Open(segfile.NewBytesSource("f", bytes.Clone(p.data)), sstable.Options{})
-	must(p.t, err)
+	testkit.NoError(p.t, err)
 	return t
 }
 
@@ -95,19 +96,19 @@ func (p *faultyCopy) rewrite(change func([]sstable.Entry) []sstable.Entry) {
 	info := t.Info()
 	var out bytes.Buffer
 	w, err := sstable.NewWriter(&out, info.FirstSeq, info.LastSeq, sstable.WriterOptions{})
-	must(p.t, err)
+	testkit.NoError(p.t, err)
 	for i := range entries {
 		e := &entries[i]
 		e.ValueSize, e.ValueHash = uint64(len(e.Value)), merkle.Hash{}
 		e.Sum()
 		e.Leaf = e.LeafHash()
-		must(p.t, w.Add(e))
+		testkit.NoError(p.t, w.Add(e))
 	}
 	nodes, err := t.LedgerNodes()
-	must(p.t, err)
+	testkit.NoError(p.t, err)
 	w.SetLedgerNodes(nodes)
 	_, err = w.Finish()
-	must(p.t, err)
+	testkit.NoError(p.t, err)
 	p.data = out.Bytes()
 	p.write()
 }
@@ -136,11 +137,11 @@ func (p *faultyCopy) rehash() {
 
 func (p *faultyCopy) manifest(change func(*manifest.State)) {
 	b, err := vfs.ReadFile(p.fs, "d/MANIFEST", 1<<30)
-	must(p.t, err)
+	testkit.NoError(p.t, err)
 	s, err := manifest.Decode(b)
-	must(p.t, err)
+	testkit.NoError(p.t, err)
 	change(s)
-	must(p.t, vfs.WriteFileAtomic(p.fs, "d", "MANIFEST", s.Encode()))
+	testkit.NoError(p.t, vfs.WriteFileAtomic(p.fs, "d", "MANIFEST", s.Encode()))
 }
 
 // section returns the section of the given kind from the meta tail.
@@ -180,7 +181,7 @@ func TestFaults(t *testing.T) {
 		says  string // substring of the finding
 	}{
 		{"an edited value", func(p *faultyCopy) { p.replace(value, "pay 900 to bob"); p.writeResealed() }, KindEntry, `key "a short one"`},
-		{"a forged value", func(p *faultyCopy) { _, err := Forge(p.data, []byte(key)); must(p.t, err); p.write() }, KindEntry, `key "a short one"`},
+		{"a forged value", func(p *faultyCopy) { _, err := Forge(p.data, []byte(key)); testkit.NoError(p.t, err); p.write() }, KindEntry, `key "a short one"`},
 		{"an edited value with a stale checksum", func(p *faultyCopy) { p.replace(value, "pay 900 to bob"); p.write() }, KindFile, "checksum"},
 		{"an edited key", func(p *faultyCopy) {
 			copy(p.data[bytes.Index(p.data, []byte("lamp one")):], "lamp owl")
@@ -209,7 +210,7 @@ func TestFaults(t *testing.T) {
 		{"edited properties", func(p *faultyCopy) { p.section(4)[32]++; p.writeResealed() }, KindFile, "keys"},
 		{"a damaged footer", func(p *faultyCopy) { p.data[len(p.data)-20] ^= 1; p.write() }, KindFile, "footer"},
 		{"a file that was cut", func(p *faultyCopy) { p.data = p.data[:len(p.data)/2]; p.write() }, KindFile, "truncated"},
-		{"a missing file", func(p *faultyCopy) { must(p.t, p.fs.Remove(p.file)) }, KindFile, "missing"},
+		{"a missing file", func(p *faultyCopy) { testkit.NoError(p.t, p.fs.Remove(p.file)) }, KindFile, "missing"},
 		{"an edited root in the manifest", func(p *faultyCopy) { p.manifest(func(s *manifest.State) { s.Segments[0].Root[3] ^= 1 }) }, KindFile, "lists"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -217,7 +218,7 @@ func TestFaults(t *testing.T) {
 			whole := p.table().Info()
 			c.plant(p)
 			d, err := OpenDirectory(p.fs, "d")
-			must(t, err)
+			testkit.NoError(t, err)
 			defer d.Close()
 			r, saved := auditCopy(t, nil, Options{Keys: d.Keys()}, d)
 			text := ""

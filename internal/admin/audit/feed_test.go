@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/sstable"
@@ -35,7 +36,7 @@ func (l *testLedger) feed(change func(*sstable.Entry)) *memoryFeed {
 	l.t.Helper()
 	f := &memoryFeed{t: l.t}
 	it, err := l.Node.Ledger().Entries(0, false)
-	must(l.t, err)
+	testkit.NoError(l.t, err)
 	defer it.Close()
 	for it.Next() {
 		e := *it.Entry()
@@ -47,9 +48,9 @@ func (l *testLedger) feed(change func(*sstable.Entry)) *memoryFeed {
 		f.entries = append(f.entries, e)
 		f.leafTree = append(f.leafTree, e.LeafHash())
 	}
-	must(l.t, it.Err())
+	testkit.NoError(l.t, it.Err())
 	f.key, err = sign.NewKey("test", rand.NewChaCha8([32]byte{1}))
-	must(l.t, err)
+	testkit.NoError(l.t, err)
 	return f
 }
 
@@ -98,14 +99,14 @@ func (f *memoryFeed) Entries(_ context.Context, from, to uint64) iter.Seq2[*ssta
 func (f *memoryFeed) runAudit(a *Auditor) *Report {
 	f.t.Helper()
 	r, err := a.Feed(f.t.Context(), f)
-	must(f.t, err)
+	testkit.NoError(f.t, err)
 	return r
 }
 
 func (f *memoryFeed) auditor(was *State, o Options) *Auditor {
 	o.Scratch, o.Keys = scratchIn(f.t), []string{f.key.Verifier()}
 	a := New(was, o)
-	f.t.Cleanup(func() { must(f.t, a.Close()) })
+	f.t.Cleanup(func() { testkit.NoError(f.t, a.Close()) })
 	return a
 }
 
@@ -224,10 +225,10 @@ func TestWrongRecord(t *testing.T) {
 func TestExport(t *testing.T) {
 	f := mergedLedger(t).feed(nil)
 	fs := vfs.NewMem()
-	must(t, Export(t.Context(), f, []string{f.key.Verifier()}, fs, "d"))
+	testkit.NoError(t, Export(t.Context(), f, []string{f.key.Verifier()}, fs, "d"))
 	audited := func() *Report {
 		d, err := OpenDirectory(fs, "d")
-		must(t, err)
+		testkit.NoError(t, err)
 		defer d.Close()
 		r, _ := auditCopy(t, nil, Options{Keys: d.Keys()}, d)
 		return r

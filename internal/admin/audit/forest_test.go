@@ -8,6 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
@@ -78,9 +79,9 @@ func TestRuns(t *testing.T) {
 	r := &runStore{newScratch: scratchIn(t), memory: 3000, maxFileBytes: 12_000}
 	keys := []string{"a", "b", "", "bb", "a"}
 	for seq := range uint64(500) {
-		must(t, r.add(2, seq, []byte(keys[seq%5]), merkle.LeafHash([]byte{byte(seq), byte(seq >> 8)})))
+		testkit.NoError(t, r.add(2, seq, []byte(keys[seq%5]), merkle.LeafHash([]byte{byte(seq), byte(seq >> 8)})))
 	}
-	must(t, r.dropOldest())
+	testkit.NoError(t, r.dropOldest())
 	_, missing := r.openStreams(span{0, 499})
 	if missing == nil || missing.first != 0 || missing.last < 50 || missing.last > 450 {
 		t.Fatalf("%v is missing", missing)
@@ -92,8 +93,8 @@ func TestRuns(t *testing.T) {
 		}
 		var seqs []uint64
 		f, err := newForest([]span{want})
-		must(t, err)
-		must(t, mergeStreams(t.Context(), from, want, f, func(seq uint64, leaf *merkle.Hash) error {
+		testkit.NoError(t, err)
+		testkit.NoError(t, mergeStreams(t.Context(), from, want, f, func(seq uint64, leaf *merkle.Hash) error {
 			seqs = append(seqs, seq)
 			if *leaf != merkle.LeafHash([]byte{byte(seq), byte(seq >> 8)}) {
 				t.Errorf("entry %d has another leaf", seq)
@@ -106,5 +107,5 @@ func TestRuns(t *testing.T) {
 			t.Errorf("%v gives %v", want, seqs)
 		}
 	}
-	must(t, r.close())
+	testkit.NoError(t, r.close())
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/internal/storage/readonly/buckettest"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -40,15 +41,15 @@ func (l *testLedger) publish() {
 func (l *testLedger) sign(size uint64) string {
 	l.t.Helper()
 	root, err := l.Node.Ledger().RootAt(size)
-	must(l.t, err)
+	testkit.NoError(l.t, err)
 	origin := "scribe/" + l.Node.Ledger().Candidate().ClusterID
 	if l.key == nil {
 		l.key, err = sign.NewKey(origin, rand.NewChaCha8([32]byte{1}))
-		must(l.t, err)
+		testkit.NoError(l.t, err)
 	}
 	c := checkpoint(origin, size, root)
 	note, err := sign.Checkpoint(&c, l.key)
-	must(l.t, err)
+	testkit.NoError(l.t, err)
 	return note
 }
 
@@ -57,25 +58,25 @@ func (l *testLedger) sign(size uint64) string {
 func (l *testLedger) directory(size uint64) vfs.FS {
 	l.t.Helper()
 	fs := vfs.NewMem()
-	must(l.t, fs.MkdirAll("d/segments"))
+	testkit.NoError(l.t, fs.MkdirAll("d/segments"))
 	note := l.sign(size)
 	state := l.Node.Ledger().Candidate()
 	c, err := sign.Open(note, l.key.Verifier())
-	must(l.t, err)
+	testkit.NoError(l.t, err)
 	signing := &sign.State{Cluster: state.ClusterID, Origin: l.key.Origin(), Keys: []sign.Public{{Verifier: l.key.Verifier()}}, Changes: 1,
 		Newest: sign.Signed{Checkpoint: c, Note: note}}
 	state, err = state.WithSetting(signingSetting, signing.Encode())
-	must(l.t, err)
+	testkit.NoError(l.t, err)
 	for _, g := range state.Segments {
 		f, err := l.Node.Ledger().OpenSegment(segmentPart(&g))
-		must(l.t, err)
+		testkit.NoError(l.t, err)
 		b := make([]byte, g.Bytes)
 		_, err = f.ReadAt(b, 0)
-		must(l.t, err)
-		must(l.t, f.Close())
-		must(l.t, vfs.WriteFileAtomic(fs, "d/segments", segmentName(&g), b))
+		testkit.NoError(l.t, err)
+		testkit.NoError(l.t, f.Close())
+		testkit.NoError(l.t, vfs.WriteFileAtomic(fs, "d/segments", segmentName(&g), b))
 	}
-	must(l.t, vfs.WriteFileAtomic(fs, "d", "MANIFEST", state.Encode()))
+	testkit.NoError(l.t, vfs.WriteFileAtomic(fs, "d", "MANIFEST", state.Encode()))
 	return fs
 }
 
@@ -83,7 +84,7 @@ func (l *testLedger) directory(size uint64) vfs.FS {
 func (l *testLedger) audit(was *State, o Options) (*Report, *State) {
 	l.t.Helper()
 	b, err := OpenBucket(l.t.Context(), l.Store)
-	must(l.t, err)
+	testkit.NoError(l.t, err)
 	defer b.Close()
 	o.Keys = []string{l.key.Verifier()}
 	return auditCopy(l.t, was, o, b)
@@ -108,7 +109,7 @@ func auditCopy(t testing.TB, was *State, o Options, c Copy) (*Report, *State) {
 		return nil
 	}
 	r, err := New(was, o).Copy(t.Context(), c)
-	must(t, err)
+	testkit.NoError(t, err)
 	return r, saved
 }
 
@@ -123,26 +124,19 @@ func scratchIn(t testing.TB) func() (Scratch, error) {
 // put stores an object, replacing any existing one.
 func put(t testing.TB, store objstore.Store, key string, data []byte) {
 	t.Helper()
-	must(t, store.Delete(context.Background(), key))
+	testkit.NoError(t, store.Delete(context.Background(), key))
 	_, err := store.Put(context.Background(), key, objstore.BytesBody(data), objstore.PutOptions{})
-	must(t, err)
+	testkit.NoError(t, err)
 }
 
 func get(t testing.TB, store objstore.Store, key string) []byte {
 	t.Helper()
 	r, err := store.Get(context.Background(), key, 0, objstore.Rest)
-	must(t, err)
+	testkit.NoError(t, err)
 	defer r.Close()
 	b, err := io.ReadAll(r)
-	must(t, err)
+	testkit.NoError(t, err)
 	return b
-}
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func requireClean(t testing.TB, r *Report) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
@@ -16,11 +17,11 @@ import (
 // rotate returns a new key and the signed change from old to it.
 func rotate(t *testing.T, old *sign.Key) (*sign.Key, string) {
 	next, err := sign.NewKey(old.Origin(), rand.NewChaCha8(sha256.Sum256([]byte(old.Verifier()))))
-	must(t, err)
+	testkit.NoError(t, err)
 	c := sign.Change{Origin: old.Origin(), After: 1, Cluster: "c", Reason: sign.Replaced,
 		Keys: []sign.Public{{Verifier: next.Verifier()}, {Verifier: old.Verifier(), Until: 1}}}
 	change, err := c.Sign(old, next)
-	must(t, err)
+	testkit.NoError(t, err)
 	return next, change
 }
 
@@ -45,7 +46,7 @@ func TestKeysOfState(t *testing.T) {
 			t.Errorf("new keys: %v", r.NewKeys)
 		}
 		second, err := DecodeState(second.Encode())
-		must(t, err)
+		testkit.NoError(t, err)
 		f.key, f.changes = old, nil
 		r, _ = audit(second, given...)
 		wantKind(t, r, KindCheckpoint)
@@ -65,7 +66,7 @@ func TestNewKeysInArchive(t *testing.T) {
 		l.publish()
 	}
 	r, err := New(nil, Options{Keys: []string{first}}).Archive(t.Context(), l.Store)
-	must(t, err)
+	testkit.NoError(t, err)
 	requireClean(t, r)
 }
 
@@ -85,7 +86,7 @@ func TestAuditAcrossFailover(t *testing.T) {
 	f := mergedLedger(t).feed(nil)
 	old := f.key
 	next, err := sign.NewKey("test/us", rand.NewChaCha8([32]byte{1}))
-	must(t, err)
+	testkit.NoError(t, err)
 	last, rotation := rotate(t, next)
 	root := merkle.RootOf(f.leafTree[:10])
 	for _, c := range []struct {
@@ -105,7 +106,7 @@ func TestAuditAcrossFailover(t *testing.T) {
 		change := sign.Change{Origin: next.Origin(), Cluster: "d", Reason: sign.Restored,
 			Former: sign.Former{Origin: "test", Size: 10, Root: c.root}, Keys: []sign.Public{{Verifier: next.Verifier()}}}
 		text, err := change.Sign(c.by...)
-		must(t, err)
+		testkit.NoError(t, err)
 		f.key, f.size, f.changes = last, 15, []string{rotation, text}
 		if r := f.runAudit(a); c.finding == "" {
 			requireClean(t, r)

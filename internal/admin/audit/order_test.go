@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
@@ -13,7 +14,7 @@ func allLeaves(t testing.TB, run leafRun) (out []merkle.Hash) {
 	t.Helper()
 	for run.rewind(); ; {
 		leaves, err := run.nextBucket()
-		must(t, err)
+		testkit.NoError(t, err)
 		if len(leaves) == 0 {
 			return out
 		}
@@ -29,9 +30,9 @@ func TestSeqSorter(t *testing.T) {
 	for _, memory := range []uint64{1000, 1 << 20} {
 		o.memory = memory
 		for _, n := range []int{len(leaves), 1, bucketEntries} {
-			must(t, o.startSegment(5, uint64(n)))
+			testkit.NoError(t, o.startSegment(5, uint64(n)))
 			for _, i := range rand.New(rand.NewPCG(1, 2)).Perm(n) {
-				must(t, o.addLeaf(uint64(5+i), &leaves[i]))
+				testkit.NoError(t, o.addLeaf(uint64(5+i), &leaves[i]))
 			}
 			for range 2 {
 				if got := allLeaves(t, o); !slices.Equal(got, leaves[:n]) {
@@ -40,7 +41,7 @@ func TestSeqSorter(t *testing.T) {
 			}
 		}
 	}
-	must(t, o.close())
+	testkit.NoError(t, o.close())
 }
 
 // TestSeqSorterRejectsInvalidSeqs covers out-of-range and duplicate seqs.
@@ -48,15 +49,15 @@ func TestSeqSorterRejectsInvalidSeqs(t *testing.T) {
 	leaves := testLeaves(3)
 	for _, memory := range []uint64{1, 100} {
 		o := &seqSorter{newScratch: scratchIn(t), memory: memory}
-		must(t, o.startSegment(5, 3))
+		testkit.NoError(t, o.startSegment(5, 3))
 		if o.addLeaf(4, &leaves[0]) == nil || o.addLeaf(8, &leaves[0]) == nil {
 			t.Error("an out-of-range entry was accepted")
 		}
-		must(t, o.addLeaf(6, &leaves[0]))
-		must(t, o.addLeaf(6, &leaves[1]))
+		testkit.NoError(t, o.addLeaf(6, &leaves[0]))
+		testkit.NoError(t, o.addLeaf(6, &leaves[1]))
 		if _, err := o.nextBucket(); err == nil {
 			t.Error("a duplicate entry was accepted")
 		}
-		must(t, o.close())
+		testkit.NoError(t, o.close())
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/segfile"
 	"github.com/scribe-ledger/scribe/sstable"
@@ -53,7 +54,7 @@ func (c oneProof) Consistency(ctx context.Context, from, to uint64) (merkle.Hash
 
 func (l *testLedger) open(fs vfs.FS) *Directory {
 	d, err := OpenDirectory(fs, "d")
-	must(l.t, err)
+	testkit.NoError(l.t, err)
 	l.t.Cleanup(func() { d.Close() })
 	return d
 }
@@ -113,7 +114,7 @@ func TestMergeOfEditedFiles(t *testing.T) {
 	p := &faultyCopy{t: t, fs: fs, file: before.Segments()[0].File}
 	var err error
 	p.data, err = vfs.ReadFile(fs, p.file, 1<<30)
-	must(t, err)
+	testkit.NoError(t, err)
 	p.replace("pay 100", "pay 900")
 	p.writeResealed()
 	r, _ = auditCopy(t, state, Options{}, c)
@@ -170,7 +171,7 @@ func TestOlderValues(t *testing.T) {
 	f.modify = withoutValue
 	requireClean(t, f.runAudit(records))
 	state, err := DecodeState(records.State().Encode())
-	must(t, err)
+	testkit.NoError(t, err)
 	f.modify = editing(7)
 	wantKind(t, f.runAudit(f.auditor(whole.State(), Options{All: true})), KindEntry)
 	wantKind(t, f.runAudit(f.auditor(state, Options{})), KindEntry)
@@ -183,7 +184,7 @@ func (fullScratch) WriteAt([]byte, int64) (int, error) { return 0, syscall.ENOSP
 // TestFullDiskIsNoFinding checks that a full scratch disk is an error, not a finding.
 func TestFullDiskIsNoFinding(t *testing.T) {
 	leaves := &seqSorter{memory: 1, newScratch: func() (Scratch, error) { return fullScratch{}, nil }}
-	must(t, leaves.startSegment(0, 5000))
+	testkit.NoError(t, leaves.startSegment(0, 5000))
 	var w chunkWalker
 	for seq := range uint64(5000) {
 		w.add(seq, merkle.Hash{1})
@@ -202,15 +203,15 @@ func TestArchiveSweptMeanwhile(t *testing.T) {
 		l.publish()
 	}
 	old, err := l.Store.List(t.Context(), objstore.SegmentPrefix, "", 0)
-	must(t, err)
+	testkit.NoError(t, err)
 	sweep := sync.OnceFunc(func() {
 		l.Merge()
 		l.Fill(10)
 		l.publish()
-		must(t, l.Store.Delete(t.Context(), old.Objects[0].Key))
+		testkit.NoError(t, l.Store.Delete(t.Context(), old.Objects[0].Key))
 	})
 	a := New(nil, Options{Keys: []string{l.key.Verifier()}, Save: func(*State) error { sweep(); return nil }})
 	r, err := a.Archive(t.Context(), l.Store)
-	must(t, err)
+	testkit.NoError(t, err)
 	requireClean(t, r)
 }

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/internal/storage/readonly/buckettest"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/segfile"
@@ -51,10 +52,10 @@ func dump(t testing.TB, store objstore.Store) map[string][]byte {
 	all := map[string][]byte{}
 	for after := ""; ; {
 		page, err := store.List(context.Background(), "", after, 0)
-		must(t, err)
+		testkit.NoError(t, err)
 		for _, o := range page.Objects {
 			all[o.Key], _, err = objstore.ReadAll(context.Background(), store, o.Key, 1<<30)
-			must(t, err)
+			testkit.NoError(t, err)
 		}
 		if after = page.Next; after == "" {
 			return all
@@ -73,14 +74,14 @@ func copyTo(t testing.TB, store objstore.Store, objects map[string][]byte) {
 // put stores an object, replacing any existing one.
 func put(t testing.TB, store objstore.Store, key string, data []byte) {
 	t.Helper()
-	must(t, store.Delete(context.Background(), key))
+	testkit.NoError(t, store.Delete(context.Background(), key))
 	_, err := store.Put(context.Background(), key, objstore.BytesBody(data), objstore.PutOptions{})
-	must(t, err)
+	testkit.NoError(t, err)
 }
 
 func drop(t testing.TB, store objstore.Store, key string) {
 	t.Helper()
-	must(t, store.Delete(context.Background(), key))
+	testkit.NoError(t, store.Delete(context.Background(), key))
 }
 
 func checkStore(t testing.TB, store objstore.Store) *Report {
@@ -92,7 +93,7 @@ func checkStore(t testing.TB, store objstore.Store) *Report {
 		}
 		last, total = done, of
 	}})
-	must(t, err)
+	testkit.NoError(t, err)
 	if r.Clean && last != total {
 		t.Errorf("progress ends at %d of %d", last, total)
 	}
@@ -261,7 +262,7 @@ func TestBucketCorruption(t *testing.T) {
 			// the other sections are read the same way from both stores
 			if d.section == "" || d.section == "data" {
 				dir, err := objstore.NewDir(vfs.NewMem(), "/bucket", objstore.DirOptions{})
-				must(t, err)
+				testkit.NoError(t, err)
 				copyTo(t, dir, whole)
 				stores = append(stores, dir)
 			}
@@ -283,7 +284,7 @@ func TestBucketCorruption(t *testing.T) {
 // rewritten returns a modified manifest with a valid checksum.
 func rewritten(t testing.TB, data []byte) []byte {
 	s, err := manifest.Decode(data)
-	must(t, err)
+	testkit.NoError(t, err)
 	s.AppliedIndex++
 	return s.Encode()
 }
@@ -314,7 +315,7 @@ func republish(t *testing.T, s objstore.Store, state *manifest.State, b *bucket)
 	name := objstore.ManifestName(state.TreeSize, merkle.Hash(sum))
 	put(t, s, name, data)
 	old, _, err := objstore.ReadAll(context.Background(), s, objstore.LatestName, 1<<20)
-	must(t, err)
+	testkit.NoError(t, err)
 	text := strings.ReplaceAll(string(old), b.Name, name)
 	size := func(s *manifest.State) string { return fmt.Sprintf(`"manifest_bytes": %d,`, len(s.Encode())) }
 	text = strings.ReplaceAll(text, size(b.State), size(state))
@@ -379,7 +380,7 @@ func TestTilesReplaceLostSegment(t *testing.T) {
 	}
 	above := partialOf(t, dump(t, b.store), b.Checkpoint.Size, 1)
 	was, _, err := objstore.ReadAll(context.Background(), b.store, above, 1<<20)
-	must(t, err)
+	testkit.NoError(t, err)
 	drop(t, b.store, above)
 	if r := checkStore(t, b.store); r.Damaged != 2 || !r.has(Damage, KindTile, above) || r.Root != b.Checkpoint.Root.String() {
 		t.Errorf("without the tile above: root %s%s", r.Root, r.text())
@@ -515,7 +516,7 @@ func TestBucketFaults(t *testing.T) {
 		faulty = true
 		r, err := CheckBucket(t.Context(), BucketOptions{Store: s, Retry: objstore.Retry{Backoff: objstore.Backoff{Base: 1,
 			Max: 1}}})
-		must(t, err)
+		testkit.NoError(t, err)
 		return r
 	}
 	object := b.State.Segments[1].Object.Name

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/segfile"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -16,7 +17,7 @@ func evict(t *testing.T, mem *vfs.Mem, i int) string {
 	name := list(t, mem, "segments", segmentSuffix)[i]
 	file := read(t, mem, name)
 	r, err := segfile.Open(segfile.NewBytesSource(name, file))
-	must(t, err)
+	testkit.NoError(t, err)
 	rewriteManifest(t, mem, func(s *manifest.State) {
 		s.Segments[i].Tier = manifest.Cold
 		s.Segments[i].Object = manifest.Object{Name: name, Bytes: uint64(len(file)), SHA256: sha256.Sum256(file),

@@ -9,6 +9,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -22,7 +23,7 @@ import (
 func rewriteManifest(t *testing.T, mem *vfs.Mem, change func(*manifest.State)) {
 	t.Helper()
 	s, err := manifest.Decode(read(t, mem, "MANIFEST"))
-	must(t, err)
+	testkit.NoError(t, err)
 	change(s)
 	write(t, mem, "MANIFEST", s.Encode())
 }
@@ -30,14 +31,14 @@ func rewriteManifest(t *testing.T, mem *vfs.Mem, change func(*manifest.State)) {
 func truncate(t *testing.T, mem *vfs.Mem, name string, size int64) {
 	t.Helper()
 	f, err := mem.OpenRW(path.Join(testDir, name))
-	must(t, err)
+	testkit.NoError(t, err)
 	defer f.Close()
-	must(t, f.Truncate(size))
+	testkit.NoError(t, f.Truncate(size))
 }
 
 func remove(t *testing.T, mem *vfs.Mem, name string) {
 	t.Helper()
-	must(t, mem.Remove(path.Join(testDir, name)))
+	testkit.NoError(t, mem.Remove(path.Join(testDir, name)))
 }
 
 // TestCorruption injects each kind of corruption and checks the reported kind and file.
@@ -190,7 +191,7 @@ func TestHarmlessAnomalies(t *testing.T) {
 		}, "", ""},
 		"to be rebuilt": {func(t *testing.T, mem *vfs.Mem) { write(t, mem, "REBUILD", []byte("diverged\n")) }, KindNote, "REBUILD"},
 		"snapshot half installed": {func(t *testing.T, mem *vfs.Mem) {
-			must(t, mem.MkdirAll(testDir+"/incoming"))
+			testkit.NoError(t, mem.MkdirAll(testDir+"/incoming"))
 			m := read(t, mem, "MANIFEST")
 			write(t, mem, "incoming/MANIFEST", m)
 			write(t, mem, "incoming/"+path.Base(segments[1]), read(t, mem, segments[1]))
@@ -215,9 +216,9 @@ func TestHarmlessAnomalies(t *testing.T) {
 
 func note(t *testing.T, encoded []byte) string {
 	s, err := manifest.Decode(encoded)
-	must(t, err)
+	testkit.NoError(t, err)
 	b, err := json.Marshal(ledger.Installation{Index: s.AppliedIndex, Term: s.AppliedTerm, Manifest: xxhash.Sum64(encoded)})
-	must(t, err)
+	testkit.NoError(t, err)
 	return string(b)
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -153,22 +154,22 @@ func read(t testing.TB, mem *vfs.Mem, name string) []byte {
 func write(t testing.TB, mem *vfs.Mem, name string, data []byte) {
 	t.Helper()
 	dir, base := path.Split(path.Join(testDir, name))
-	must(t, vfs.WriteFileAtomic(mem, path.Clean(dir), base, data))
+	testkit.NoError(t, vfs.WriteFileAtomic(mem, path.Clean(dir), base, data))
 }
 
 func edit(t testing.TB, mem *vfs.Mem, name string, off int64, change func([]byte)) {
 	t.Helper()
 	f, err := mem.OpenRW(path.Join(testDir, name))
-	must(t, err)
+	testkit.NoError(t, err)
 	defer f.Close()
 	size, err := f.Size()
-	must(t, err)
+	testkit.NoError(t, err)
 	b := make([]byte, min(size-off, 64))
 	_, err = f.ReadAt(b, off)
-	must(t, err)
+	testkit.NoError(t, err)
 	change(b)
 	_, err = f.WriteAt(b, off)
-	must(t, err)
+	testkit.NoError(t, err)
 }
 
 func flip(t testing.TB, mem *vfs.Mem, name string, off int64) {
@@ -178,20 +179,13 @@ func flip(t testing.TB, mem *vfs.Mem, name string, off int64) {
 func list(t testing.TB, mem *vfs.Mem, dir, suffix string) (names []string) {
 	t.Helper()
 	all, err := mem.List(path.Join(testDir, dir))
-	must(t, err)
+	testkit.NoError(t, err)
 	for _, name := range all {
 		if strings.HasSuffix(name, suffix) && !strings.HasPrefix(name, "spare") {
 			names = append(names, path.Join(dir, name))
 		}
 	}
 	return names
-}
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func TestClean(t *testing.T) {
@@ -289,7 +283,7 @@ func TestCompaction(t *testing.T) {
 			crashed = append(crashed, mem.CrashClone(vfs.CrashOptions{Keep: vfs.Keep(i % 3), Rand: rng}))
 		}
 	}
-	must(t, n.Close())
+	testkit.NoError(t, n.Close())
 	crashed = append(crashed, mem)
 	for i, mem := range crashed {
 		if r := check(t, mem); !r.Clean {
@@ -298,7 +292,7 @@ func TestCompaction(t *testing.T) {
 	}
 	// Use only listed segments: a compaction's inputs may still exist.
 	state, err := manifest.Decode(read(t, mem, "MANIFEST"))
-	must(t, err)
+	testkit.NoError(t, err)
 	var names []string
 	for _, g := range state.Segments {
 		names = append(names, "segments/"+tlog.SegmentID(g.FirstSeq, g.LastSeq)+".seg")
@@ -327,9 +321,9 @@ func TestCompaction(t *testing.T) {
 func withWrongNodes(t *testing.T, file []byte) ([]byte, bool) {
 	t.Helper()
 	table, err := sstable.Open(segfile.NewBytesSource("segment", file), sstable.Options{})
-	must(t, err)
+	testkit.NoError(t, err)
 	nodes, err := table.LedgerNodes()
-	must(t, err)
+	testkit.NoError(t, err)
 	if len(nodes) == 0 {
 		return nil, false
 	}
@@ -337,19 +331,19 @@ func withWrongNodes(t *testing.T, file []byte) ([]byte, bool) {
 	var out bytes.Buffer
 	info := table.Info()
 	w, err := sstable.NewWriter(&out, info.FirstSeq, info.LastSeq, sstable.WriterOptions{BlockBytes: 1 << 10})
-	must(t, err)
+	testkit.NoError(t, err)
 	for it := table.ByOrdinal(sstable.ScanOptions{Leaves: true}); ; {
 		if !it.Next() {
-			must(t, it.Err())
+			testkit.NoError(t, it.Err())
 			break
 		}
 		e := *it.Entry()
 		e.Sum()
-		must(t, w.Add(&e))
+		testkit.NoError(t, w.Add(&e))
 	}
 	w.SetLedgerNodes(nodes)
 	_, err = w.Finish()
-	must(t, err)
+	testkit.NoError(t, err)
 	return out.Bytes(), true
 }
 
@@ -385,7 +379,7 @@ func TestFlippedBits(t *testing.T) {
 func used(t testing.TB, mem *vfs.Mem, name string) int64 {
 	t.Helper()
 	in, err := wal.Inspect(wal.InspectOptions{FS: mem, Dir: path.Join(testDir, "wal")})
-	must(t, err)
+	testkit.NoError(t, err)
 	for _, f := range in.Files {
 		if f.Name == name {
 			return f.Used
@@ -414,7 +408,7 @@ func TestUnreadable(t *testing.T) {
 
 func TestNoDirectory(t *testing.T) {
 	mem := vfs.NewMem()
-	must(t, mem.MkdirAll("empty"))
+	testkit.NoError(t, mem.MkdirAll("empty"))
 	if _, err := Check(context.Background(), Options{FS: mem, Dir: "empty"}); !errors.Is(err, ErrNoDirectory) {
 		t.Error(err)
 	}
@@ -439,7 +433,7 @@ func TestAgreedRoots(t *testing.T) {
 			if !right {
 				c.commands.checks[1].root[3] ^= 1
 			}
-			must(t, c.run())
+			testkit.NoError(t, c.run())
 			if c.report.Clean != right || c.report.has(Damage, KindLedgerTree, "segments") == right {
 				t.Errorf("size %d, right %v:%s", size, right, c.report.text())
 			}
@@ -451,12 +445,12 @@ func TestAgreedRoots(t *testing.T) {
 func (d *testDirectory) rootAt(t testing.TB, size uint64) merkle.Hash {
 	t.Helper()
 	id, err := identity.Read(d.mem, testDir)
-	must(t, err)
+	testkit.NoError(t, err)
 	l, err := ledger.Open(ledger.Options{FS: clone(d.mem), Dir: testDir, ClusterID: id.ClusterID, Manual: true})
-	must(t, err)
+	testkit.NoError(t, err)
 	defer l.Close()
 	root, err := l.RootAt(size)
-	must(t, err)
+	testkit.NoError(t, err)
 	return root
 }
 

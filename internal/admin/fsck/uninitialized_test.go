@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/tier"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -61,10 +62,10 @@ func TestLedgerWithoutIdentity(t *testing.T) {
 	for _, gone := range []string{identityName, manifestName, logDir} {
 		name := testDir + "/" + gone
 		if names, err := mem.List(name); err != nil {
-			must(t, mem.Remove(name))
+			testkit.NoError(t, mem.Remove(name))
 		} else {
 			for _, file := range names {
-				must(t, mem.Remove(name+"/"+file))
+				testkit.NoError(t, mem.Remove(name+"/"+file))
 			}
 		}
 		if r := check(t, mem); r.Clean {

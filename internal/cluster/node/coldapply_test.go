@@ -207,7 +207,7 @@ func testStuckApply(t *testing.T, breakStore func(*fakeCold)) {
 	breakStore(s)
 	clear(c.member(id).suspended)
 	c.tick(1000)
-	if _, corruption := behind.ledger.ApplyStuck(); corruption == nil || behind.Err() != nil || behind.copier.Progress() != "asking for the manifest" {
+	if _, corruption := behind.ledger.ApplyStuck(); corruption == nil || behind.Err() != nil || behind.copier.Progress() != "requesting the manifest" {
 		t.Fatalf("%v, %v, %q", corruption, behind.Err(), behind.copier.Progress())
 	}
 	for i := range 3 {

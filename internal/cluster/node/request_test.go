@@ -3,10 +3,10 @@ package node
 import (
 	"bytes"
 	"reflect"
-	"runtime"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -135,19 +135,11 @@ func TestHostileCounts(t *testing.T) {
 		for at := 1; at+4 <= len(b); at++ {
 			hostile := bytes.Clone(b)
 			copy(hostile[at:], []byte{0xff, 0xff, 0xff, 0xff})
-			if grown := allocatedBytes(func() { reencode(hostile) }); grown > 64<<10 {
+			if grown := testkit.Allocated(func() { reencode(hostile) }); grown > 64<<10 {
 				t.Fatalf("a request of %d bytes and kind %d makes its parser allocate %d", len(hostile), b[0], grown)
 			}
 		}
 	}
-}
-
-func allocatedBytes(do func()) uint64 {
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	do()
-	runtime.ReadMemStats(&after)
-	return after.TotalAlloc - before.TotalAlloc
 }
 
 // FuzzRequests checks that no request makes a parser panic, and that every accepted request

@@ -204,7 +204,7 @@ func TestScrubFindsMissingFiles(t *testing.T) {
 	if err := c.fsys(n).Remove(c.fileOf(n, 0)); err != nil {
 		t.Fatal(err)
 	}
-	if f := c.scrubOneFinding(n); !strings.Contains(f.Reason, "gone from its directory") {
+	if f := c.scrubOneFinding(n); !strings.Contains(f.Reason, "deleted while open") {
 		t.Fatalf("%+v", f)
 	}
 	c.until("the repair", func() bool { return repairCount(n, whatFile, "member") == 1 })
@@ -456,7 +456,7 @@ func TestScrubDeletesNothingOverFaultyLink(t *testing.T) {
 		}
 		return objstore.Fault{}
 	})
-	if f := c.scrubOneFinding(n); f.Repaired || deleted() || !strings.Contains(f.Reason, "on the way") {
+	if f := c.scrubOneFinding(n); f.Repaired || deleted() || !strings.Contains(f.Reason, "in transit") {
 		t.Fatalf("%+v", f)
 	}
 	trialUploads := 0

@@ -10,6 +10,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
@@ -17,13 +18,6 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 	"github.com/scribe-ledger/scribe/wal"
 )
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func options(fsys vfs.FS) node.Options {
 	return node.Options{FS: fsys, Dir: "data", NodeID: 1, RaftAddr: "a:1", Initial: []node.Founder{{NodeID: 1, RaftAddr: "a:1"}},
@@ -42,37 +36,37 @@ const lostKeys = "sealed logged unconfirmed"
 func fenced(t *testing.T) (*vfs.Mem, nodeapi.Status) {
 	mem := vfs.NewMem()
 	n, err := node.Open(options(mem))
-	must(t, err)
+	testkit.NoError(t, err)
 	<-n.Ready()
 	for _, key := range strings.Fields("a b c sealed logged") {
 		_, err = n.Write(t.Context(), put(key))
-		if must(t, err); key == "sealed" {
+		if testkit.NoError(t, err); key == "sealed" {
 			_, err = n.Seal(t.Context())
-			must(t, err)
+			testkit.NoError(t, err)
 		}
 	}
 	st := n.Status()
 	st.Fenced = &identity.Failover{Former: st.ClusterID, Cluster: strings.Repeat("b", 32), Size: 3}
 	st.Fenced.Root, err = n.Ledger().RootAt(3)
-	must(t, errors.Join(err, n.Close()))
+	testkit.NoError(t, errors.Join(err, n.Close()))
 
 	id, err := identity.Read(mem, "data")
-	must(t, err)
+	testkit.NoError(t, err)
 	id.Fenced = st.Fenced
 	owner, err := id.LogOwner()
-	must(t, errors.Join(err, id.Write(mem, "data")))
+	testkit.NoError(t, errors.Join(err, id.Write(mem, "data")))
 	log, err := wal.Open(wal.Options{FS: mem, Dir: "data/wal", Owner: owner, FileBytes: 64 << 10})
-	must(t, err)
+	testkit.NoError(t, err)
 	data, err := command.EncodeWrite(put("unconfirmed"))
-	must(t, err)
-	must(t, log.Append(nil, []raft.Entry{{Index: log.LastIndex() + 1, Term: log.HardState().Term, Kind: raft.EntryNormal, Data: data}}))
-	must(t, log.Close())
+	testkit.NoError(t, err)
+	testkit.NoError(t, log.Append(nil, []raft.Entry{{Index: log.LastIndex() + 1, Term: log.HardState().Term, Kind: raft.EntryNormal, Data: data}}))
+	testkit.NoError(t, log.Close())
 	return mem, st
 }
 
 func begin(t *testing.T, fsys vfs.FS, st nodeapi.Status, edit func(*RejoinOrder, *nodeapi.Status)) error {
 	was, l, err := Replay(fsys, "data")
-	must(t, err)
+	testkit.NoError(t, err)
 	defer l.Close()
 	if was.Committed < 4 || was.Committed >= was.Entries {
 		t.Errorf("%d of %d entries count as committed", was.Committed, was.Entries)
@@ -85,23 +79,23 @@ func begin(t *testing.T, fsys vfs.FS, st nodeapi.Status, edit func(*RejoinOrder,
 		edit(&order, &st)
 	}
 	body, err := json.Marshal(order)
-	must(t, err)
+	testkit.NoError(t, err)
 	return s.Begin(t.Context(), body)
 }
 
 func wantTail(t *testing.T, fsys vfs.FS, dir string) {
 	t.Helper()
 	stored, err := OpenStoredLedger(fsys, dir, strings.Repeat("b", 32))
-	must(t, err)
+	testkit.NoError(t, err)
 	defer stored.Close()
 	in, err := stored.Source(t.Context(), *stored.From)
-	must(t, err)
+	testkit.NoError(t, err)
 	defer in.Close()
 	r, err := NewTailReader(in)
-	must(t, err)
+	testkit.NoError(t, err)
 	var keys []string
 	for e, err := r.Next(); err != io.EOF; e, err = r.Next() {
-		if must(t, err); e.Op == tlog.OpPut {
+		if testkit.NoError(t, err); e.Op == tlog.OpPut {
 			keys = append(keys, string(e.Value))
 		}
 	}
@@ -124,26 +118,26 @@ func TestPowerCutAnywhere(t *testing.T) {
 			crash()
 		}
 	}))
-	must(t, begin(t, watched, st, nil))
+	testkit.NoError(t, begin(t, watched, st, nil))
 	answered := len(crashes)
 	aside, err := FinishRejoin(watched, "data", options(nil).WAL)
-	must(t, err)
+	testkit.NoError(t, err)
 	crash()
 	for i, disk := range crashes {
 		wantTail(t, disk, "data")
 		_, err := FinishRejoin(disk, "data", options(nil).WAL)
-		must(t, err)
+		testkit.NoError(t, err)
 		wantTail(t, disk, "data")
 		if cluster, _ := identity.ClusterOf(disk, "data"); cluster == st.ClusterID && i < answered {
 			continue
 		}
 		wantTail(t, disk, aside)
 		n, err := node.Open(options(disk))
-		must(t, err)
+		testkit.NoError(t, err)
 		if now := n.Status(); now.ClusterID != st.Fenced.Cluster || now.LedgerID != st.LedgerID || now.TreeSize+now.LastIndex > 0 {
 			t.Errorf("crash %d: %+v", i, now)
 		}
-		must(t, n.Close())
+		testkit.NoError(t, n.Close())
 	}
 }
 
@@ -168,15 +162,15 @@ func TestRejectedOrders(t *testing.T) {
 func TestLostAgainGivesNoEarlierTail(t *testing.T) {
 	mem, st := fenced(t)
 	id, err := identity.Read(mem, "data")
-	must(t, err)
+	testkit.NoError(t, err)
 	id.Fenced, id.Failover = nil, &identity.Failover{Former: strings.Repeat("e", 32), Cluster: id.ClusterID}
-	must(t, errors.Join(id.Write(mem, "data"), mem.MkdirAll("data/tails")))
-	must(t, vfs.WriteFileAtomic(mem, "data/tails", id.Failover.Former+tailSuffix, []byte("earlier")))
+	testkit.NoError(t, errors.Join(id.Write(mem, "data"), mem.MkdirAll("data/tails")))
+	testkit.NoError(t, vfs.WriteFileAtomic(mem, "data/tails", id.Failover.Former+tailSuffix, []byte("earlier")))
 	stored, err := OpenStoredLedger(mem, "data", st.Fenced.Cluster)
-	must(t, err)
+	testkit.NoError(t, err)
 	defer stored.Close()
 	in, err := stored.Source(t.Context(), 3)
-	must(t, err)
+	testkit.NoError(t, err)
 	defer in.Close()
 	if h, err := CheckTail(in); err != nil || h.ClusterID != st.ClusterID {
 		t.Errorf("%+v, %v", h, err)

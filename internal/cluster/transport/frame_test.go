@@ -7,13 +7,13 @@ import (
 	"errors"
 	"io"
 	"net"
-	"runtime"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"pgregory.net/rapid"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
@@ -205,15 +205,6 @@ func TestClassLimits(t *testing.T) {
 	}
 }
 
-// allocated returns the number of bytes that f allocates.
-func allocated(f func()) uint64 {
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	f()
-	runtime.ReadMemStats(&after)
-	return after.TotalAlloc - before.TotalAlloc
-}
-
 // TestClaimedLengthCostsNothing checks that memory grows with the bytes received, not with the
 // declared length.
 func TestClaimedLengthCostsNothing(t *testing.T) {
@@ -224,7 +215,7 @@ func TestClaimedLengthCostsNothing(t *testing.T) {
 		b[4] = byte(kindRequest)
 		binary.BigEndian.PutUint64(b[24:], headerSum(testSalt, b))
 		var err error
-		n := allocated(func() { _, err = decode(b, testSalt, Messages.limits(claim)) })
+		n := testkit.Allocated(func() { _, err = decode(b, testSalt, Messages.limits(claim)) })
 		if badReasonOf(err) != badTruncated {
 			t.Fatalf("%d of %d bytes: %v", arrive, claim, err)
 		}

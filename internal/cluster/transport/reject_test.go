@@ -1,7 +1,6 @@
 package transport
 
 import (
-	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -9,7 +8,6 @@ import (
 	"log/slog"
 	"net"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -17,27 +15,17 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
 // A logRecorder records log lines.
-type logRecorder struct {
-	mu  sync.Mutex
-	buf bytes.Buffer
-}
-
-func (l *logRecorder) Write(b []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.buf.Write(b)
-}
+type logRecorder struct{ testkit.Output }
 
 func (l *logRecorder) count(parts ...string) int {
-	l.mu.Lock()
-	defer l.mu.Unlock()
 	n := 0
 line:
-	for line := range strings.Lines(l.buf.String()) {
+	for line := range strings.Lines(l.String()) {
 		for _, p := range parts {
 			if !strings.Contains(line, p) {
 				continue line
@@ -114,10 +102,10 @@ func TestRejections(t *testing.T) {
 			toldBy := func() int { return log2.count("rejected a peer", "peer=1", tc.says) }
 			eventually(t, "both sides tell of it", func() bool { return toldTo() > 0 && toldBy() > 0 })
 			if n := toldTo(); n != 1 {
-				t.Errorf("%d lines on the side that was refused:\n%s", n, log1.buf.String())
+				t.Errorf("%d lines on the side that was refused:\n%s", n, log1.String())
 			}
 			if n := toldBy(); n != 1 {
-				t.Errorf("%d lines on the side that refused:\n%s", n, log2.buf.String())
+				t.Errorf("%d lines on the side that refused:\n%s", n, log2.String())
 			}
 			eventually(t, "the status tells it", func() bool {
 				st := a.Peers()[0]

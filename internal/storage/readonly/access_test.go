@@ -11,6 +11,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/storage/readonly"
 	"github.com/scribe-ledger/scribe/internal/storage/readonly/buckettest"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
@@ -27,12 +28,12 @@ func TestKeysOfAnArchive(t *testing.T) {
 	secrets := map[string]string{}
 	add := func(k access.Key) {
 		secret, err := access.NewSecret(rand.NewChaCha8([32]byte{byte(len(secrets))}))
-		must(t, err)
+		testkit.NoError(t, err)
 		hash, err := access.HashSecret(secret)
-		must(t, err)
+		testkit.NoError(t, err)
 		secrets[k.Name], k.Secrets = "Bearer "+secret, []access.Secret{{SHA256: hash}}
 		c, err := keys.Add(k, "", time.Now())
-		must(t, err)
+		testkit.NoError(t, err)
 		keys = keys.With(c.Prefix, uint64(2+len(secrets)), c.Key, c.Value)
 	}
 	publish := func(encoded []byte) {
@@ -60,7 +61,7 @@ func TestKeysOfAnArchive(t *testing.T) {
 	add(access.Key{Name: "own", Role: access.Reader, Prefixes: []string{"own/"}})
 	publish(keys.Encode())
 	_, err := a.Refresh(t.Context())
-	must(t, err)
+	testkit.NoError(t, err)
 	ask(a, "", "/v1/kv/b", 401)
 	ask(a, "root", "/v1/kv/b", 200)
 	ask(a, "own", "/v1/kv/b", 403)
@@ -77,7 +78,7 @@ func TestKeysOfAnArchive(t *testing.T) {
 
 	publish(keys.Encode())
 	bucket, err := readonly.Open(t.Context(), store, readonly.Options{Interval: -1, Open: true})
-	must(t, err)
-	defer func() { must(t, bucket.Close()) }()
+	testkit.NoError(t, err)
+	defer func() { testkit.NoError(t, bucket.Close()) }()
 	ask(bucket, "", "/v1/kv/own/a", 200)
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/internal/storage/readonly"
 	"github.com/scribe-ledger/scribe/internal/storage/readonly/buckettest"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tier/archive"
@@ -30,18 +31,11 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // An Archive is what the HTTP layer serves.
 var _ httpapi.Backend = (*readonly.Archive)(nil)
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func open(t testing.TB, store objstore.Store) *readonly.Archive {
 	t.Helper()
 	a, err := readonly.Open(context.Background(), store, readonly.Options{Interval: -1})
-	must(t, err)
-	t.Cleanup(func() { must(t, a.Close()) })
+	testkit.NoError(t, err)
+	t.Cleanup(func() { testkit.NoError(t, a.Close()) })
 	return a
 }
 
@@ -62,7 +56,7 @@ func TestReadsAsTheLedger(t *testing.T) {
 	}
 	scan := func(r httpapi.Reader, o ledger.ScanOptions) string {
 		it, err := r.Scan(o)
-		must(t, err)
+		testkit.NoError(t, err)
 		return walk(t, it)
 	}
 	for _, asOf := range []uint64{size - 1, 700, 400, 3} {
@@ -72,12 +66,12 @@ func TestReadsAsTheLedger(t *testing.T) {
 		}
 	}
 	it, err := l.Scan(ledger.ScanOptions{AsOf: 600, KeysOnly: true})
-	must(t, err)
+	testkit.NoError(t, err)
 	var keys [][]byte
 	for it.Next() {
 		keys = append(keys, bytes.Clone(it.Entry().Key))
 	}
-	must(t, it.Close())
+	testkit.NoError(t, it.Close())
 	for _, key := range append(keys[:min(40, len(keys))], []byte("large"), []byte("none")) {
 		for _, sel := range []ledger.Selector{{}, {Kind: ledger.AsOfSeq, Seq: 600}, {Kind: ledger.BySeq, Seq: 12}} {
 			got, err1 := a.Get(key, sel)
@@ -88,17 +82,17 @@ func TestReadsAsTheLedger(t *testing.T) {
 			}
 		}
 		h1, err := a.History(key, size, true)
-		must(t, err)
+		testkit.NoError(t, err)
 		h2, err := l.History(key, size, true)
-		must(t, err)
+		testkit.NoError(t, err)
 		if got, want := walk(t, h1), walk(t, h2); got != want {
 			t.Fatalf("history of %q:\n%s\nwant\n%s", key, got, want)
 		}
 	}
 	e1, err := a.Entries(0, false)
-	must(t, err)
+	testkit.NoError(t, err)
 	e2, err := l.Entries(0, false)
-	must(t, err)
+	testkit.NoError(t, err)
 	entries := walk(t, e2)
 	if i := strings.Index(entries, fmt.Sprintf("%d ", size)); i > 0 && strings.Count(entries, "\n") > int(size) {
 		entries = strings.Join(strings.SplitAfter(entries, "\n")[:size], "")
@@ -108,7 +102,7 @@ func TestReadsAsTheLedger(t *testing.T) {
 	}
 	for _, at := range []int64{0, 1_790_000_000_000_000, 1_800_000_000_000_000} {
 		got, err := a.SeqAtTime(at)
-		must(t, err)
+		testkit.NoError(t, err)
 		if want := uint64(0); at >= 1_790_000_000_000_000 && got != size || at == 0 && got != want {
 			t.Errorf("%d entries at %d", got, at)
 		}
@@ -122,8 +116,8 @@ func walk(t testing.TB, it ledger.Iterator) string {
 		e := it.Entry()
 		fmt.Fprintf(&b, "%d %d %q %d %x %s\n", e.Seq, e.Op, e.Key, e.ValueSize, merkle.LeafHash(e.Value), e.ContentType)
 	}
-	must(t, it.Err())
-	must(t, it.Close())
+	testkit.NoError(t, it.Err())
+	testkit.NoError(t, it.Close())
 	return b.String()
 }
 
@@ -140,20 +134,20 @@ func TestProofs(t *testing.T) {
 	a := open(t, store)
 	for _, sel := range []ledger.Selector{{}, {Kind: ledger.BySeq, Seq: first}} {
 		proof, err := a.Prove([]byte("a"), sel, nil)
-		must(t, err)
+		testkit.NoError(t, err)
 		if proof.Checkpoint != string(p.Note) || proof.TreeSize != p.Checkpoint.Size || proof.Root != p.Checkpoint.Root {
 			t.Errorf("a proof under %q, published is %q", proof.Checkpoint, p.Note)
 		}
-		must(t, merkle.VerifyInclusion(proof.Leaf, proof.Entry.Seq, proof.TreeSize, proof.Inclusion, p.Checkpoint.Root))
-		must(t, merkle.VerifyInclusion(proof.Leaf, proof.Segment.Ordinal, proof.Segment.Entries, proof.Segment.Inclusion,
+		testkit.NoError(t, merkle.VerifyInclusion(proof.Leaf, proof.Entry.Seq, proof.TreeSize, proof.Inclusion, p.Checkpoint.Root))
+		testkit.NoError(t, merkle.VerifyInclusion(proof.Leaf, proof.Segment.Ordinal, proof.Segment.Entries, proof.Segment.Inclusion,
 			proof.Segment.Root))
 	}
 	from, to, proof, err := a.Consistency(before.Checkpoint.Size, p.Checkpoint.Size)
-	must(t, err)
+	testkit.NoError(t, err)
 	if from != before.Checkpoint.Root || to != p.Checkpoint.Root {
 		t.Errorf("roots %s and %s, published were %s and %s", from, to, before.Checkpoint.Root, p.Checkpoint.Root)
 	}
-	must(t, merkle.VerifyConsistency(before.Checkpoint.Size, p.Checkpoint.Size, from, to, proof))
+	testkit.NoError(t, merkle.VerifyConsistency(before.Checkpoint.Size, p.Checkpoint.Size, from, to, proof))
 }
 
 // TestFollows: a publication shows with the next look, iterators of the one before go on, and merges change nothing.
@@ -164,7 +158,7 @@ func TestFollows(t *testing.T) {
 	old := w.Publish()
 	a := open(t, store)
 	it, err := a.Entries(0, true)
-	must(t, err)
+	testkit.NoError(t, err)
 	if !it.Next() {
 		t.Fatal(it.Err())
 	}
@@ -192,7 +186,7 @@ func TestFollows(t *testing.T) {
 			t.Errorf("%d requests for one new segment", asked)
 		}
 		e, err := a.Get([]byte(key), ledger.Selector{})
-		must(t, err)
+		testkit.NoError(t, err)
 		if string(e.Value) != key || a.Status().TreeSize != p.Checkpoint.Size || a.Status().Role != "reader" {
 			t.Errorf("%+v %+v", e, a.Status())
 		}
@@ -201,7 +195,7 @@ func TestFollows(t *testing.T) {
 	for it.Next() {
 		n++
 	}
-	must(t, it.Close())
+	testkit.NoError(t, it.Close())
 	if n != old.Checkpoint.Size {
 		t.Errorf("an iterator that was begun at %d entries went over %d", old.Checkpoint.Size, n)
 	}
@@ -216,7 +210,7 @@ func TestFollowsByItself(t *testing.T) {
 	ticks := make(chan time.Time)
 	a, err := readonly.Open(t.Context(), store, readonly.Options{Interval: time.Hour,
 		After: func(time.Duration) <-chan time.Time { return ticks }})
-	must(t, err)
+	testkit.NoError(t, err)
 	defer a.Close()
 	w.Fill(100)
 	p := w.Publish()
@@ -269,17 +263,17 @@ func TestMergedAndDeleted(t *testing.T) {
 			w.Fill(400)
 			old := w.Publish()
 			a, err := readonly.Open(context.Background(), store, readonly.Options{Interval: -1, BlockCacheBytes: -1})
-			must(t, err)
-			defer func() { must(t, a.Close()) }()
+			testkit.NoError(t, err)
+			defer func() { testkit.NoError(t, a.Close()) }()
 			for _, g := range old.State.Segments {
-				must(t, store.Delete(context.Background(), g.Object.Name))
+				testkit.NoError(t, store.Delete(context.Background(), g.Object.Name))
 			}
 			if err := ask(a); !errors.As(err, new(*vfs.CorruptError)) {
 				t.Fatalf("nothing newer is published, and the error is %v", err)
 			}
 			w.Merge()
 			now := w.Publish()
-			must(t, ask(a))
+			testkit.NoError(t, ask(a))
 			if a.Published().Name != now.Name {
 				t.Fatalf("%s is served, %s was published", a.Published().Name, now.Name)
 			}
@@ -324,23 +318,23 @@ func TestContradictions(t *testing.T) {
 func objects(t testing.TB, store objstore.Store) map[string][]byte {
 	t.Helper()
 	page, err := store.List(context.Background(), "", "", 0)
-	must(t, err)
+	testkit.NoError(t, err)
 	if page.Next != "" {
 		t.Fatal("more than one page")
 	}
 	all := map[string][]byte{}
 	for _, o := range page.Objects {
 		all[o.Key], _, err = objstore.ReadAll(context.Background(), store, o.Key, 1<<30)
-		must(t, err)
+		testkit.NoError(t, err)
 	}
 	return all
 }
 
 func put(t testing.TB, store objstore.Store, key string, data []byte) {
 	t.Helper()
-	must(t, store.Delete(context.Background(), key))
+	testkit.NoError(t, store.Delete(context.Background(), key))
 	_, err := store.Put(context.Background(), key, objstore.BytesBody(data), objstore.PutOptions{})
-	must(t, err)
+	testkit.NoError(t, err)
 }
 
 // TestDamage: what is damaged is not served, and not taken for the absence of anything.
@@ -384,19 +378,19 @@ func TestDamage(t *testing.T) {
 		flip(object.Name, at)
 	}
 	e, err := a.Get([]byte("key"), ledger.Selector{})
-	must(t, err)
+	testkit.NoError(t, err)
 	// Without its tiles, or with bad ones, proofs are made out of the segments.
 	for key := range objects(t, store) {
 		if strings.HasPrefix(key, objstore.TilePrefix) && len(key)%2 == 0 {
 			flip(key, 3)
 		} else if strings.HasPrefix(key, objstore.TilePrefix) {
-			must(t, store.Delete(t.Context(), key))
+			testkit.NoError(t, store.Delete(t.Context(), key))
 		}
 	}
 	b := open(t, store)
 	proof, err := b.Prove([]byte("key"), ledger.Selector{}, nil)
-	must(t, err)
-	must(t, merkle.VerifyInclusion(proof.Leaf, e.Seq, proof.TreeSize, proof.Inclusion, p.Checkpoint.Root))
+	testkit.NoError(t, err)
+	testkit.NoError(t, merkle.VerifyInclusion(proof.Leaf, e.Seq, proof.TreeSize, proof.Inclusion, p.Checkpoint.Root))
 }
 
 // TestRequests: opening costs a few requests a segment, a read one, a proof a handful.
@@ -418,13 +412,13 @@ func TestRequests(t *testing.T) {
 	}
 	gets = store.Count(objstore.OpGet)
 	e, err := a.Get([]byte("last"), ledger.Selector{})
-	must(t, err)
+	testkit.NoError(t, err)
 	if asked := store.Count(objstore.OpGet) - gets; asked != 1 || e.Seq != last {
 		t.Errorf("%d requests for a point read", asked)
 	}
 	gets = store.Count(objstore.OpGet)
 	_, err = a.Prove([]byte("last"), ledger.Selector{}, nil)
-	must(t, err)
+	testkit.NoError(t, err)
 	if asked := store.Count(objstore.OpGet) - gets; asked > 4 {
 		t.Errorf("%d requests for a proof", asked)
 	}
@@ -472,7 +466,7 @@ func TestNothingPublished(t *testing.T) {
 	if _, err := readonly.Open(t.Context(), store, readonly.Options{}); !errors.Is(err, archive.ErrNothingPublished) {
 		t.Error(err)
 	}
-	must(t, archive.Claim(t.Context(), store, archive.Identity{LedgerID: "x", Origin: "scribe/x"}))
+	testkit.NoError(t, archive.Claim(t.Context(), store, archive.Identity{LedgerID: "x", Origin: "scribe/x"}))
 	if _, err := readonly.Open(t.Context(), store, readonly.Options{}); !errors.Is(err, archive.ErrNothingPublished) {
 		t.Error(err)
 	}
@@ -503,7 +497,7 @@ func TestHTTP(t *testing.T) {
 		Status, Role string
 		TreeSize     uint64 `json:"tree_size"`
 	}
-	must(t, json.Unmarshal([]byte(body), &health))
+	testkit.NoError(t, json.Unmarshal([]byte(body), &health))
 	if r.StatusCode != 200 || health.Status != "ok" || health.Role != "reader" || health.TreeSize != p.Checkpoint.Size {
 		t.Errorf("%s %s", r.Status, body)
 	}
@@ -563,6 +557,6 @@ func TestReadersOverAChange(t *testing.T) {
 	}
 	close(done)
 	for range cap(failed) {
-		must(t, <-failed)
+		testkit.NoError(t, <-failed)
 	}
 }
