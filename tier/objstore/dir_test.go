@@ -232,7 +232,7 @@ func TestDirMustExist(t *testing.T) {
 	if !errors.Is(err, objstore.ErrNoBucket) {
 		t.Errorf("missing directory: %v", err)
 	}
-	r, err := objstore.Preflight(t.Context(), openDir(t, vfs.NewMem()), "n1", false)
+	r, err := objstore.Preflight(t.Context(), openDir(t, vfs.NewMem()), "n1", false, nil)
 	if err != nil || r.String() != "dir:/cold has all that is needed" || !r.Usable() {
 		t.Errorf("%s, %v", r, err)
 	}

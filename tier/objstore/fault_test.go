@@ -231,7 +231,7 @@ func TestPreflightDetectsMissingCapabilities(t *testing.T) {
 		{deficientStore{hides: true}, "lacks consistent listings, Object Lock", false},
 	} {
 		c.store.Mem = objstore.NewMem(objstore.MemOptions{})
-		r, err := objstore.PreflightIn(t.Context(), &c.store, "n", true, noSleep)
+		r, err := objstore.Preflight(t.Context(), &c.store, "n", true, noSleep)
 		if err != nil || r.String() != "mem "+c.want || r.Usable() != c.usable {
 			t.Errorf("%+v: %s, usable %v, %v", c.store, r, r.Usable(), err)
 		}
@@ -240,17 +240,17 @@ func TestPreflightDetectsMissingCapabilities(t *testing.T) {
 		}
 	}
 	locked := objstore.NewMem(objstore.MemOptions{Retention: time.Hour})
-	if r, err := objstore.PreflightIn(t.Context(), locked, "n", true, noSleep); err != nil || !r.Usable() || len(r.Lacks()) > 0 {
+	if r, err := objstore.Preflight(t.Context(), locked, "n", true, noSleep); err != nil || !r.Usable() || len(r.Lacks()) > 0 {
 		t.Errorf("%s, %v", r, err)
 	}
 	for _, kind := range []objstore.FaultKind{objstore.Refused, objstore.Overloaded, objstore.Stalled} {
 		f := newFaultyStore()
 		f.next = always(objstore.Fault{Kind: kind})
-		if r, err := objstore.PreflightIn(t.Context(), f, "n", false, noSleep); err == nil {
+		if r, err := objstore.Preflight(t.Context(), f, "n", false, noSleep); err == nil {
 			t.Errorf("fault %d: %s", kind, r)
 		}
 	}
-	_, err := objstore.PreflightIn(t.Context(), newFaultyStore(), "../n", false, noSleep)
+	_, err := objstore.Preflight(t.Context(), newFaultyStore(), "../n", false, noSleep)
 	if !errors.Is(err, objstore.ErrInvalid) {
 		t.Error(fmt.Errorf("token with a parent directory: %w", err))
 	}
@@ -305,11 +305,11 @@ func (s *rateLimitedStore) sleep(_ context.Context, d time.Duration) error {
 // and that missing conditional puts are named in the error.
 func TestPreflightRateLimitedStore(t *testing.T) {
 	s := &rateLimitedStore{Mem: objstore.NewMem(objstore.MemOptions{}), last: map[string]time.Duration{}}
-	if r, err := objstore.PreflightIn(t.Context(), s, "n", false, s.sleep); err != nil || r.String() != "mem has all that is needed" {
+	if r, err := objstore.Preflight(t.Context(), s, "n", false, s.sleep); err != nil || r.String() != "mem has all that is needed" {
 		t.Errorf("%s, %v", r, err)
 	}
 	s.none = true
-	if _, err := objstore.PreflightIn(t.Context(), s, "m", false, s.sleep); err == nil || !strings.Contains(objstore.Trouble(err), "conditional puts") {
+	if _, err := objstore.Preflight(t.Context(), s, "m", false, s.sleep); err == nil || !strings.Contains(objstore.Trouble(err), "conditional puts") {
 		t.Error(err)
 	}
 }

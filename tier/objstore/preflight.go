@@ -28,13 +28,8 @@ type Probing interface {
 // then deletes. token is part of their keys and must be unique to the call. An error means that the
 // store is unreachable, denied access or failed. A missing capability is not an error. Retries wait
 // at least a second, because some stores allow only one write per second to a key.
-func Preflight(ctx context.Context, s Store, token string, wantLock bool) (Report, error) {
-	return PreflightIn(ctx, s, token, wantLock, nil)
-}
-
-// PreflightIn is like Preflight but waits with sleep, for simulated time. If sleep is nil it uses
-// real time.
-func PreflightIn(ctx context.Context, s Store, token string, wantLock bool, sleep func(context.Context, time.Duration) error,
+// It waits by calling sleep, or in real time if sleep is nil.
+func Preflight(ctx context.Context, s Store, token string, wantLock bool, sleep func(context.Context, time.Duration) error,
 ) (Report, error) {
 	p := preflight{s: s, retry: Retry{Tries: 4, Backoff: Backoff{Base: 2 * time.Second}, Sleep: sleep}, dir: ScratchPrefix + token, report: Report{Store: s.Name(), LockWanted: wantLock}}
 	err := CheckKey(p.dir + "/x")

@@ -52,16 +52,6 @@ func Store(t config.Tier, opts Options) (objstore.Store, error) {
 	return nil, fmt.Errorf("%w: unknown tier.backend %q", objstore.ErrInvalid, t.Backend)
 }
 
-// URL returns the store named by a bucket URL (see config.Tier.At). Settings that the URL omits,
-// such as the endpoint and credentials, come from t.
-func URL(url string, t config.Tier, opts Options) (objstore.Store, error) {
-	t, err := t.At(url)
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", objstore.ErrInvalid, err)
-	}
-	return Store(t, opts)
-}
-
 // RenewCredentials updates a store opened by this package with the credentials in t, if the store
 // uses credentials.
 func RenewCredentials(s objstore.Store, t config.Tier) {

@@ -2,6 +2,7 @@ package objopen_test
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -60,19 +61,28 @@ func TestInvalidConfig(t *testing.T) {
 			t.Errorf("%s: %v, %v", what, s, err)
 		}
 	}
-	if s, err := objopen.URL("gs://b", s3, objopen.Options{}); s != nil || !errors.Is(err, objstore.ErrInvalid) {
+	if s, err := openURL("gs://b", s3, objopen.Options{}); s != nil || !errors.Is(err, objstore.ErrInvalid) {
 		t.Errorf("%v, %v", s, err)
 	}
 }
 
+// openURL opens a bucket URL in the same two steps as the commands do.
+func openURL(url string, t config.Tier, opts objopen.Options) (objstore.Store, error) {
+	t, err := t.At(url)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", objstore.ErrInvalid, err)
+	}
+	return objopen.Store(t, opts)
+}
+
 func TestURL(t *testing.T) {
 	for url, name := range map[string]string{"s3://b/p/": "s3://b/p", "dir:/x": "dir:/x", "/x": "dir:/x"} {
-		s, err := objopen.URL(url, config.Default().Tier, objopen.Options{FS: vfs.NewMem()})
+		s, err := openURL(url, config.Default().Tier, objopen.Options{FS: vfs.NewMem()})
 		if err != nil || s.Name() != name {
 			t.Errorf("%s: %v, %v", url, s, err)
 		}
 	}
-	s, err := objopen.URL("/nowhere", config.Default().Tier, objopen.Options{FS: vfs.NewMem(), Existing: true})
+	s, err := openURL("/nowhere", config.Default().Tier, objopen.Options{FS: vfs.NewMem(), Existing: true})
 	if s != nil || !errors.Is(err, objstore.ErrNoBucket) {
 		t.Errorf("%v, %v", s, err)
 	}

@@ -128,7 +128,7 @@ func TestNotS3(t *testing.T) {
 		if _, err := s.Head(t.Context(), "k"); what == "404 of a web server" && (err == nil || errors.Is(err, objstore.ErrNotFound)) {
 			t.Errorf("%s: head: %v", what, err)
 		}
-		if r, err := objstore.PreflightIn(t.Context(), s, "n", false, noSleep); err == nil && r.Usable() {
+		if r, err := objstore.Preflight(t.Context(), s, "n", false, noSleep); err == nil && r.Usable() {
 			t.Errorf("%s passes the preflight: %s", what, r)
 		}
 	}

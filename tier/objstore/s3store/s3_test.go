@@ -155,7 +155,7 @@ func TestPreflight(t *testing.T) {
 			opts.Bucket = server.LockedBucket
 		}
 		s := open(t, opts)
-		r, err := objstore.Preflight(t.Context(), s, "node-1", true)
+		r, err := objstore.Preflight(t.Context(), s, "node-1", true, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -175,12 +175,12 @@ func TestPreflight(t *testing.T) {
 	}
 	opts := options()
 	opts.Bucket = "nothere"
-	if r, err := objstore.Preflight(t.Context(), open(t, opts), "node-1", false); !errors.Is(err, objstore.ErrNoBucket) {
+	if r, err := objstore.Preflight(t.Context(), open(t, opts), "node-1", false, nil); !errors.Is(err, objstore.ErrNoBucket) {
 		t.Errorf("no bucket: %s, %v", r, err)
 	}
 	opts = options()
 	opts.Endpoint = "http://127.0.0.1:1" // nothing listens there
-	_, err := objstore.Preflight(t.Context(), open(t, opts), "node-1", false)
+	_, err := objstore.Preflight(t.Context(), open(t, opts), "node-1", false, nil)
 	if _, again := objstore.Temporary(err); !again {
 		t.Errorf("no server: %v", err)
 	}
