@@ -72,7 +72,7 @@ func TestAudit(t *testing.T) {
 	write("lost", "by the restore")
 	cli(1, "--no-values", "audit", "--key-from", keys.file("eve"))
 	cli(0, "values were not checked", "audit", "--key-from", keys.file("eve"), "--no-values", "--state", state, "--all")
-	cli(1, "not for the whole ledger", "audit", "--key-from", keys.file("part"))
+	cli(1, "requires an access key that covers the whole ledger", "audit", "--key-from", keys.file("part"))
 	cli(1, "it lags", "audit", "--state", state, "--bucket", bucket)
 	n.stop()
 

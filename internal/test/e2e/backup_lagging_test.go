@@ -75,6 +75,6 @@ func TestBackupOfLaggingMember(t *testing.T) {
 	}
 
 	place.runJSON(t, "backup", place.url, "--endpoint", s.url(""))
-	place.wantExit(t, 1, "has been merged", "backup", place.url, "--endpoint", lagging.URL)
-	place.wantExit(t, 0, "trying again", "backup", place.url, "--endpoint", lagging.URL+","+s.url(""))
+	place.wantExit(t, 1, "has been compacted", "backup", place.url, "--endpoint", lagging.URL)
+	place.wantExit(t, 0, "retrying", "backup", place.url, "--endpoint", lagging.URL+","+s.url(""))
 }

@@ -134,7 +134,7 @@ func TestBackupCopiesWhatIsMissing(t *testing.T) {
 			s.evict()
 			values := s.fill("two")
 			place.killHalfWay(t, s)
-			place.wantExit(t, 1, "no finished backup", "restore", place.url, t.TempDir())
+			place.wantExit(t, 1, "no completed backup", "restore", place.url, t.TempDir())
 			there := len(place.segmentNames(t))
 
 			keys := protect(t, s)
@@ -162,7 +162,7 @@ func TestBackupCopiesWhatIsMissing(t *testing.T) {
 			}
 			copies(1)
 			place.restore(t, dir, copies(0, "--recheck"))
-			place.wantExit(t, 1, "holds a ledger", "restore", place.url, dir)
+			place.wantExit(t, 1, "already contains a ledger", "restore", place.url, dir)
 
 			r := start(t, options{dir: dir})
 			r.get("/v1/kv/large").wantStatus(401)
@@ -256,7 +256,7 @@ func TestBackupLifecycle(t *testing.T) {
 	}
 	before = fingerprintDir(t, folder)
 	s.fill("two")
-	if place.wantExit(t, 1, "parted", of(s)...); !maps.Equal(before, fingerprintDir(t, folder)) {
+	if place.wantExit(t, 1, "diverged", of(s)...); !maps.Equal(before, fingerprintDir(t, folder)) {
 		t.Fatal("a diverged ledger changed the backup")
 	}
 	place.runJSON(t, "fsck", "--bucket", place.url)

@@ -20,7 +20,7 @@ func TestCLIConventions(t *testing.T) {
 	}{
 		{`scribe put -1 -5 --endpoint 127.0.0.1:8001; scribe --json get -1`, 0, `"key":"-1","value":"-5"`},
 		{`scribe put k '-----BEGIN x' --content-type -1; scribe get k -oout; cat out`, 0, "-----BEGIN x"},
-		{`scribe put k --jsno`, 2, "behind --"},
+		{`scribe put k --jsno`, 2, "put -- before"},
 		{`printf '\xff' | scribe put k; scribe get k --json`, 0, `"value_b64":"/w=="`},
 		{`scribe get nothing`, 1, "key_not_found"},
 		{`SCRIBE_DETAILED_EXIT_CODES=1 scribe get nothing`, 3, "key_not_found"},
@@ -28,7 +28,7 @@ func TestCLIConventions(t *testing.T) {
 		{`scribe put k v --if-match 0 --detailed-exit-codes`, 4, "precondition_failed"},
 		{`echo '[{"op":"put","key":"a","value":""},{"op":"delete","key":"k","if_match":0}]' | scribe batch`, 1, "precondition_failed"},
 		{`scribe get a`, 1, "key_not_found"},
-		{`scribe bench -n 10`, 1, "10 entries with 2.5 KiB of values below bench/, which can never be removed"},
+		{`scribe bench -n 10`, 1, "10 entries with 2.5 KiB of values under bench/, which can never be removed"},
 		{`scribe bench get --detailed-exit-codes`, 3, "no live key"},
 		{`scribe bench -n 10 --yes`, 0, "10 puts by 10 clients"},
 		{`scribe put 'a$(b)' v >out; scribe __complete get ''`, 0, "-1\nbench/\ndocs/\ngreeting\nk\nlogs/\norders/\n:6\n"},

@@ -90,7 +90,7 @@ tier.s3 = {access_key_id = "planted-id", secret_access_key_file = "DIR/s3.secret
 			$(cat admin.key op.key reader.key; grep PRIVATE signing.key) "$(tr -d '\n' < certs/n-key.pem)"; do
 			curl -sS --cacert certs/ca.pem -H "Traceparent: $s" $SCRIBE_ENDPOINT/v1/kv/k
 		done`)
-	for says, args := range map[string][]string{"role is too small": with("reader.key"), "no valid key": local, "name the CA": local[:2]} {
+	for says, args := range map[string][]string{"role is too small": with("reader.key"), "no valid key": local, "specify the CA": local[:2]} {
 		if out := awaitDiagnosis(t, "A node cannot be asked", args...); !strings.Contains(out, says) {
 			t.Errorf("%q is not in %s", says, out)
 		}

@@ -181,7 +181,7 @@ func TestDiscoveryDisabledOnSeed(t *testing.T) {
 	c.nodes[0].start()
 	c.awaitOneLedger(1, c.nodes[0])
 	c.nodes[1].start("SCRIBE_CLUSTER_EXPECT=1", "SCRIBE_DISCOVERY_SEEDS="+c.nodes[0].raft)
-	c.nodes[1].awaitSeeking("has discovery off")
+	c.nodes[1].awaitSeeking("has discovery disabled")
 }
 
 // TestDiscoveryByCertificates checks that certificates replace the secret and assign the node IDs.

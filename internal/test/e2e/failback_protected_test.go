@@ -48,8 +48,8 @@ func TestFailbackOfAProtectedLedger(t *testing.T) {
 	asCarol, former := at(us, "carol"), " --former-key-from "+in("alice")
 	wantOutput(t, asCarol, 1, "reconcile", "--former-key-from")
 	wantOutput(t, at(us, "bob"), 1, "region tail https://"+eu.addr+" tail", "401")
-	wantOutput(t, asCarol, 0, "reconcile"+former, `put "2" by bob`, `put "3" by alice`, "does NOT hold here: delete scribe/audit/keys/bob")
-	wantOutput(t, atEU, 0, "reconcile --append all --yes", "1 appended", "CHANGES OF KEYS")
+	wantOutput(t, asCarol, 0, "reconcile"+former, `put "2" by bob`, `put "3" by alice`, "is NOT in effect here: delete scribe/audit/keys/bob")
+	wantOutput(t, atEU, 0, "reconcile --append all --yes", "1 appended", "KEY CHANGES")
 	// A file in place of this directory stops the node while it moves its state aside.
 	obstacle := filepath.Join(eu.dir, "former")
 	if err := os.WriteFile(obstacle, nil, 0o600); err != nil {

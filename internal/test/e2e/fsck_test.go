@@ -50,7 +50,7 @@ func parseCorruptions(t *testing.T, code int, out, stderr string) (damages []fin
 func TestFsck(t *testing.T) {
 	s := start(t, options{dir: filepath.Join(t.TempDir(), "data"), env: smallFiles()})
 	s.put("a", "1")
-	if code, _, stderr := runOffline(t, "fsck", s.dir); code != 1 || !strings.Contains(stderr, "a node uses this directory") {
+	if code, _, stderr := runOffline(t, "fsck", s.dir); code != 1 || !strings.Contains(stderr, "a node is using this directory") {
 		t.Errorf("fsck with the node running: exit %d, %s", code, stderr)
 	}
 	if code, out, stderr := runOffline(t, "inspect", s.dir); code != 0 || !strings.Contains(out, "in use") {

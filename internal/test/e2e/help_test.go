@@ -23,7 +23,7 @@ func readManual(t *testing.T) manual {
 			t.Fatalf("%s --help: exit status %d: %s", todo[0], code, stderr)
 		}
 		m[todo[0]] = help
-		for _, line := range m.section(todo[0], "Available Commands") {
+		for _, line := range m.subcommands(todo[0]) {
 			todo = append(todo, todo[0]+" "+strings.Fields(line)[0])
 		}
 	}
@@ -43,6 +43,14 @@ func (m manual) section(command, heading string) (lines []string) {
 	return lines
 }
 
+// subcommands returns the lines of all command groups in a command's help.
+func (m manual) subcommands(command string) (lines []string) {
+	for _, heading := range regexp.MustCompile(`(?m)^(\w+ Commands):$`).FindAllStringSubmatch(m[command], -1) {
+		lines = append(lines, m.section(command, heading[1])...)
+	}
+	return lines
+}
+
 // findMistakes returns the commands and flags in a shell line that do not exist.
 func (m manual) findMistakes(line string) (wrong []string) {
 	line = regexp.MustCompile(`'[^']*'|"[^"]*"| #.*`).ReplaceAllString(line, " _")
@@ -51,7 +59,7 @@ func (m manual) findMistakes(line string) (wrong []string) {
 		for len(words) > 0 && m[command+" "+words[0]] != "" {
 			command, words = command+" "+words[0], words[1:]
 		}
-		if len(words) > 0 && !strings.ContainsAny(words[0][:1], "-_>") && m.section(command, "Available Commands") != nil {
+		if len(words) > 0 && !strings.ContainsAny(words[0][:1], "-_>") && m.subcommands(command) != nil {
 			wrong = append(wrong, command+" "+words[0])
 		}
 		flags := strings.Join(append(m.section(command, "Flags"), m.section(command, "Global Flags")...), "\n")

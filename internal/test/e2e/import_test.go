@@ -135,7 +135,7 @@ func TestImportConflicts(t *testing.T) {
 	cmd, _, release := d.startPausedImport(1)
 	d.put("orders/2", "theirs")
 	release()
-	if err := cmd.Wait(); err == nil || !strings.Contains(fmt.Sprint(cmd.Stdout), `line 3 of orders.csv: the key "orders/2" is not written`) {
+	if err := cmd.Wait(); err == nil || !strings.Contains(fmt.Sprint(cmd.Stdout), `line 3 of orders.csv: the key "orders/2" was not written`) {
 		t.Fatalf("%v: %s", err, cmd.Stdout)
 	}
 	d.wantOutput(importOrders+" --keep-existing", "2 unchanged, 1 kept")
@@ -155,15 +155,15 @@ func TestExportAnyKey(t *testing.T) {
 	for _, key := range []string{"a", "a/b", "a/b/c", "../x", "/x", "b//c", "b/./c", "b/", ".", "nul\x00", "\xff", "c/d e", strings.Repeat("n", 300)} {
 		d.do("PUT", "/v1/kv/"+url.PathEscape("f/"+key), []byte("="+key), "Content-Type", "text/x-test").wantStatus(201)
 	}
-	d.wantOutput("! scribe export f/ --dir out", "11 of 13 keys are left out", `"f/../x" is left out`, "in its way", "too long")
+	d.wantOutput("! scribe export f/ --dir out", "11 of 13 keys were skipped", `skipped the key "f/../x"`, "conflicts with the file of another key", "too long")
 	d.wantOutput("echo [ $(find . -type f | sort) ]", "[ ./out/a ./out/c/d e ]")
 	d.wantOutput("! scribe export f/ --dir out", "not empty")
-	d.wantOutput("ln -s a out/link; scribe import out --prefix f/", "2 records: 0 added, 0 updated, 2 unchanged", `"link" is left out`)
+	d.wantOutput("ln -s a out/link; scribe import out --prefix f/", "2 records: 0 added, 0 updated, 2 unchanged", `skipped "link"`)
 	d.wantOutput("scribe range --json | scribe import -", "13 unchanged")
 	for _, file := range []string{"all.ndjson", "all.json", "all.CSV", "all.tsv"} {
 		d.wantOutput("scribe export --exact -o "+file+"; scribe import "+file, "13 unchanged")
 	}
-	d.wantOutput("! scribe export --rows -o all.json", "no JSON object")
+	d.wantOutput("! scribe export --rows -o all.json", "not a JSON object")
 	other := workspace{start(t, options{}), d.workDir}
 	other.wantOutput("scribe import all.json; scribe export | cmp - all.ndjson; ! ls *.partial")
 }
@@ -178,7 +178,7 @@ func TestImportWithAccessKeys(t *testing.T) {
 	d.wantOutput(importOrders+shop, "3 added")
 	d.wantOutput(importOrders+shop, "3 unchanged")
 	d.wantOutput("! "+importOrders+shop+" --prefix other/", "forbidden")
-	d.wantOutput("! scribe export --key-from "+keys.file("check"), "a role that reads values")
+	d.wantOutput("! scribe export --key-from "+keys.file("check"), "a role that can read values")
 	if out := keys.mustRun("export"); strings.Count(out, `{"key":`) != 3 {
 		t.Errorf("the export of an admin: %s", out)
 	}

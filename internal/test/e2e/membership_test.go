@@ -112,7 +112,7 @@ func TestMembership(t *testing.T) {
 		for _, p := range gone {
 			began := time.Now()
 			p.stop()
-			wantWithin(t, "stop of a node that was removed", time.Since(began), 3*time.Second)
+			wantWithin(t, "shutdown of a removed node", time.Since(began), 3*time.Second)
 		}
 	})
 	f.end()

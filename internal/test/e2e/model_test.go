@@ -180,11 +180,11 @@ func TestModel(t *testing.T) {
 	}{
 		{"a read after a write", []porcupine.Operation{write("a", 1, 2, 0), see("a", 3, 4, 0)}, true},
 		{"a stale read", []porcupine.Operation{write("a", 1, 2, 0), write("b", 3, 4, 1), see("a", 5, 6, 0)}, false},
-		{"a read beside a write", []porcupine.Operation{write("a", 1, 2, 0), write("b", 3, 6, 1), see("a", 4, 5, 0)}, true},
-		{"a value that goes away again", []porcupine.Operation{write("a", 1, 2, 0), write("b", 3, never, 1),
+		{"a read concurrent with a write", []porcupine.Operation{write("a", 1, 2, 0), write("b", 3, 6, 1), see("a", 4, 5, 0)}, true},
+		{"a value that disappears", []porcupine.Operation{write("a", 1, 2, 0), write("b", 3, never, 1),
 			see("b", 4, 5, 1), see("a", 6, 7, 0)}, false},
 		{"a lost write", []porcupine.Operation{write("a", 1, 2, 0), see("", 3, 4, -1)}, false},
-		{"seqs against time", []porcupine.Operation{write("a", 1, 2, 5), write("b", 3, 4, 4)}, false},
+		{"seqs out of time order", []porcupine.Operation{write("a", 1, 2, 5), write("b", 3, 4, 4)}, false},
 		{"the right value of another version", []porcupine.Operation{write("a", 1, 2, 0), see("a", 3, 4, 1)}, false},
 	} {
 		if got := porcupine.CheckOperations(registers, c.ops); got != c.good {

@@ -58,14 +58,14 @@ var faults = []fault{
 	}},
 	{"cut leader's links", func(n *nemesis) { n.isolate(n.c.leader(), condition{cut: true}, time.Second) }},
 	{"cut follower's links", func(n *nemesis) { n.isolate(n.follower(), condition{cut: true}, time.Second) }},
-	{"leader deaf", func(n *nemesis) {
+	{"stall leader's inbound links", func(n *nemesis) {
 		leader := n.c.leader()
 		for _, p := range n.c.except(leader) {
 			n.c.links.set(p, leader, condition{stalled: true})
 		}
 		n.hold(time.Second, 2*time.Second)
 	}},
-	{"follower deaf", func(n *nemesis) {
+	{"stall follower's inbound links", func(n *nemesis) {
 		p := n.follower()
 		for _, q := range n.c.except(p) {
 			n.c.links.set(q, p, condition{stalled: true})

@@ -97,7 +97,7 @@ func TestNetnsMore(t *testing.T) {
 		hosts, voters int
 		env           string
 	}{
-		"five founders":  {5, 5, "SCRIBE_CLUSTER_EXPECT=5"},
+		"five initial members":  {5, 5, "SCRIBE_CLUSTER_EXPECT=5"},
 		"five by seeds":  {5, 5, lanSeeds(2)},
 		"six at once":    {6, 3, "SCRIBE_CLUSTER_VOTERS=3"},
 		"multicast":      {3, 3, "SCRIBE_DISCOVERY_MULTICAST=true"},
@@ -119,7 +119,7 @@ func TestNetnsHalves(t *testing.T) {
 	}{
 		"two and two":             {4, 2, nil, "2 of the 3"},
 		"three and two":           {5, 3, nil, "2 of the 3"},
-		"three and three, listed": {6, 3, []string{lanSeeds(6)}, "3 known nodes do not answer"},
+		"three and three, listed": {6, 3, []string{lanSeeds(6)}, "3 known nodes do not respond"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := newLAN(t, c.hosts, c.left)
@@ -144,7 +144,7 @@ func TestNetnsTwoLedgersAreReported(t *testing.T) {
 	awaitHosts(t, 3, l.hosts[3:])
 	l.setTrunk("up")
 	awaitDetail(t, "two ledgers have the name scribe", l.hosts)
-	l.hosts[0].awaitLine("another ledger has the name of this one")
+	l.hosts[0].awaitLine("another ledger has the same cluster name")
 }
 
 // TestNetnsDNS models the pods of a headless service: DNS is empty at first, and after a restart
@@ -160,7 +160,7 @@ func TestNetnsDNS(t *testing.T) {
 				}
 			}
 			start()
-			awaitDetail(t, "an empty answer founds nothing", l.hosts)
+			awaitDetail(t, "an empty result is not enough to bootstrap", l.hosts)
 			base.Store(1)
 			awaitHosts(t, 3, l.hosts)
 			before := l.hosts[2].status()

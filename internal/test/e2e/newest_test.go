@@ -62,7 +62,7 @@ func TestVerifyNewest(t *testing.T) {
 
 	verify(5, "its SHA-256 is", "a", "--latest", "--value", "w")
 	verify(5, "the key has no version", "b", "--latest", "--value", "v")
-	verify(2, "no key can lie", "--start", "b", "--end", "a")
+	verify(2, "the range is empty", "--start", "b", "--end", "a")
 	verify(2, "accepts 0 arg", "a", "--prefix", "a")
 	verify(2, "latest", "a", "--latest", "--seq", "0")
 	origin, _, _ := strings.Cut(key, "+")
@@ -71,8 +71,8 @@ func TestVerifyNewest(t *testing.T) {
 		t.Fatal(err)
 	}
 	against = []string{"verify", "--endpoint", n.url(""), "--key", other.Verifier()}
-	verify(5, "by no key that is trusted", "b", "--latest")
-	verify(5, "by no key that is trusted", "--prefix", "a")
+	verify(5, "not by a trusted key", "b", "--latest")
+	verify(5, "not by a trusted key", "--prefix", "a")
 
 	against = []string{"verify", "--bucket", bucket}
 	verify(0, "is the newest version of a among the first ", "a", "--latest")

@@ -218,7 +218,7 @@ func TestRecoverInvalidDirectory(t *testing.T) {
 			t.Fatal(err)
 		}
 		code, out, stderr := run(t, nil, "scribe", "recover", sub, "--yes")
-		if code != 1 || out != "" || strings.Count(stderr, "\n") != 1 || !strings.Contains(stderr, name) && !strings.Contains(stderr, "no data directory") {
+		if code != 1 || out != "" || strings.Count(stderr, "\n") != 1 || !strings.Contains(stderr, name) && !strings.Contains(stderr, "not a data directory") {
 			t.Errorf("%s: exit %d, %s%s", name, code, out, stderr)
 		}
 		if left, err := os.ReadDir(sub); err != nil || len(left) != 1 {

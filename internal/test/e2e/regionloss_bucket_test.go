@@ -37,7 +37,7 @@ func TestFailOverWithSharedStore(t *testing.T) {
 	f := parseFailoverReport(t, us.cli(0, "region", "failover", "--yes", "--json"))
 	us.put("new", "3")
 	us.seal()
-	awaitTier(us, 502, "they have parted")
+	awaitTier(us, 502, "the two have diverged")
 	awaitTier(eu, 502, "belongs to cluster "+f.NewCluster)
 	us.get("/v1/kv/common").wantStatus(200)
 

@@ -15,7 +15,7 @@ var failovers = flag.Int("failovers", 20, "runs of TestRegionsFailover for each 
 // TestRegionsFailover loses one of three regions to each kind of fault. Every second run sets
 // regions.fence_after, which leaves no window for lost writes.
 func TestRegionsFailover(t *testing.T) {
-	for _, fault := range []string{"cut off", "slow", "flapping", "lost for good"} {
+	for _, fault := range []string{"cut off", "slow", "flapping", "killed"} {
 		var took, windows []time.Duration
 		t.Run(fault, func(t *testing.T) {
 			results := make(chan [2]time.Duration, *failovers)

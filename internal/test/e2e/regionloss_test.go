@@ -134,7 +134,7 @@ func (w *multiRegion) injectFault(fault string) (heal func()) {
 		w.setLinksOf("eu", condition{stalled: true})
 	case "slow":
 		w.setLinksOf("eu", condition{delay: 2 * time.Second, rate: 4 << 10})
-	case "lost for good":
+	case "killed":
 		for _, p := range w.regions["eu"] {
 			p.kill()
 		}
@@ -262,7 +262,7 @@ func (w *multiRegion) awaitVotersIn(region string) {
 }
 
 func TestLoseARegion(t *testing.T) {
-	for _, fault := range []string{"cut off", "slow", "flapping", "lost for good"} {
+	for _, fault := range []string{"cut off", "slow", "flapping", "killed"} {
 		t.Run(fault, func(t *testing.T) {
 			t.Parallel()
 			took, window := loseRegion(t, fault, false, site{"eu", 1}, site{"us", 2})

@@ -39,7 +39,7 @@ func TestReplaceAfter(t *testing.T) {
 		}
 		return ""
 	})
-	other.awaitOutput("start a new node that joins", "status")
+	other.awaitOutput("join a new node", "status")
 	other.awaitOutput("s ago", "members")
 	var list struct {
 		Members []struct {

@@ -26,7 +26,7 @@ func TestRestore(t *testing.T) {
 		return ""
 	})
 	before := s.replay()[:round.Published]
-	s.put("k000", "written behind what is published, and lost with the disk")
+	s.put("k000", "unpublished, and lost with the disk")
 	s.kill()
 
 	for _, fetch := range []bool{false, true} {

@@ -150,8 +150,8 @@ func TestRecoveryNeverSignsAFork(t *testing.T) {
 		keeps                 bool
 	}{
 		{"restored, nothing known", "", "", false},
-		{"restored, more was shown", "", last, false},
-		{"restored, no more was shown", "", published, true},
+		{"restored, more was served", "", last, false},
+		{"restored, no more was served", "", published, true},
 		{"recovered, nothing known", s.dir, "", false},
 		{"recovered whole", s.dir, last, true},
 		{"recovered, the archive has more", lagging, early, false},

@@ -16,7 +16,7 @@ import (
 // region. Either of two survivors may become the leader, so each holds the old signing key in one
 // subtest.
 func TestSuccession(t *testing.T) {
-	for name, holder := range map[string]int{"the first has the key": 0, "the second has the key": 1, "nobody has the key": -1} {
+	for name, holder := range map[string]int{"the first has the key": 0, "the second has the key": 1, "neither has the key": -1} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			testSuccession(t, holder)
@@ -35,15 +35,17 @@ func testSuccession(t *testing.T, holder int) {
 		p.start("SCRIBE_SIGNING_KEY_FILE=" + filepath.Join(eu.dir, "signing-key"))
 		w.awaitReady(p)
 	}
-	// check runs scribe verify and scribe audit against a node, each with its own named state file.
-	check := func(p *peer, state string, code int, says string) {
+	// check runs scribe verify and scribe audit against a node, each with its own named state
+	// file. says is the output expected of both, or of verify and then of audit.
+	check := func(p *peer, state string, code int, says ...string) {
 		t.Helper()
 		p.awaitSigned()
-		for _, args := range [][]string{{"verify", "kept"}, {"audit"}} {
+		for i, args := range [][]string{{"verify", "kept"}, {"audit"}} {
+			want := says[min(i, len(says)-1)]
 			args = append(args, "--key", key, "--state", filepath.Join(dir, state+"."+args[0]), "--endpoint", p.url(""))
 			got, out, errs := run(t, nil, "scribe", args...)
-			if got != code || !strings.Contains(out+errs, says) {
-				t.Errorf("scribe %s with the %s state at node %d: exit status %d, want %d and %q\n%s%s", args[0], state, p.id, got, code, says, out, errs)
+			if got != code || !strings.Contains(out+errs, want) {
+				t.Errorf("scribe %s with the %s state at node %d: exit status %d, want %d and %q\n%s%s", args[0], state, p.id, got, code, want, out, errs)
 			}
 		}
 	}
@@ -62,13 +64,15 @@ func testSuccession(t *testing.T, holder int) {
 	us.put("new", "3")
 	us.put("new", "4")
 	if holder < 0 {
-		check(us, "early", 5, fmt.Sprintf("it says that it has failed over with the first %d entries", end))
+		check(us, "early", 5, fmt.Sprintf("that kept the first %d entries", end),
+			fmt.Sprintf("it claims that it has failed over with the first %d entries", end))
 		key = us.verifierKeys()[0]
 	}
 	check(us, "early", 0, "")
 	check(us, "early", 0, "")
 	check(us, "late", 5, "scribe reconcile")
-	check(eu, "early", 5, "from before a fail-over or restore: ask a member of the new cluster")
+	check(eu, "early", 5, "predates a fail-over or restore: use a member of the new cluster",
+		"from before a failover or restore: query a member of the new cluster")
 
 	v.awaitServedBy("us", v.write)
 	v.setLink("us", condition{cut: true})

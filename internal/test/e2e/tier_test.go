@@ -260,11 +260,11 @@ func TestUnusableStore(t *testing.T) {
 		{"wrong secret", []string{"SCRIBE_TIER_S3_SECRET_ACCESS_KEY=hunter2"}, "credentials"},
 		{"unknown access key", []string{"SCRIBE_TIER_S3_ACCESS_KEY_ID=nobody"}, "credentials"},
 		{"wrong region", []string{"SCRIBE_TIER_S3_REGION=eu-central-1"}, "tier.s3.region"},
-		{"nobody listens", []string{"SCRIBE_TIER_S3_ENDPOINT=http://" + freePorts(t, 1)[0]}, "tier.s3.endpoint"},
+		{"connection refused", []string{"SCRIBE_TIER_S3_ENDPOINT=http://" + freePorts(t, 1)[0]}, "tier.s3.endpoint"},
 		{"no S3", []string{"SCRIBE_TIER_S3_ENDPOINT=" + web}, "tier.s3.endpoint"},
 		{"a bucket of another ledger", []string{"SCRIBE_TIER_S3_PREFIX=taken"}, "is the archive of ledger"},
 		{"no Object Lock", []string{"SCRIBE_TIER_S3_OBJECT_LOCK=true"}, "Object Lock"},
-		{"a file for a folder", []string{"SCRIBE_TIER_BACKEND=dir", "SCRIBE_TIER_DIR=/dev/null/cold"}, "/dev/null/cold"},
+		{"a file instead of a directory", []string{"SCRIBE_TIER_BACKEND=dir", "SCRIBE_TIER_DIR=/dev/null/cold"}, "/dev/null/cold"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := start(t, options{env: s3Env(store, append([]string{"SCRIBE_TIER_POLICY_MIN_AGE=0"}, c.env...)...)})

@@ -18,7 +18,7 @@ func TestUnmountedStoreGetsNoSegments(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	s.awaitLine("the object store is ready")
+	s.awaitLine("object store is ready")
 	must(os.Rename(store, store+".volume"))
 	must(os.MkdirAll(store, 0o700))
 	s.put("k", "v")
@@ -69,7 +69,7 @@ func TestStartOnAnEmptyMountPoint(t *testing.T) {
 		t.Fatal(err)
 	}
 	s = start(t, o)
-	s.awaitLine("the object store is ready")
+	s.awaitLine("object store is ready")
 	s.get("/v1/kv/k").wantStatus(200)
 	s.do("POST", "/v1/admin/scrub", nil).wantStatus(200)
 	s.evict()

@@ -122,7 +122,7 @@ func TestTLS(t *testing.T) {
 	s.stop()
 
 	plain := start(t, options{})
-	if code, _, errs := ask("https://"+plain.addr, dir, dir, "get", "a"); code != 1 || !strings.Contains(errs, "speaks no TLS there") {
+	if code, _, errs := ask("https://"+plain.addr, dir, dir, "get", "a"); code != 1 || !strings.Contains(errs, "does not use TLS on this port") {
 		t.Errorf("TLS to a plaintext port: %d, %s", code, errs)
 	}
 }
