@@ -13,30 +13,30 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// pendingCall is a call of a node that was begun: a *node.Pending.
+// pendingCall is a request in progress on a node. It is implemented by *node.Pending.
 type pendingCall interface {
 	Outcome() (receipt ledger.Receipt, err error, done bool)
 }
 
-// client does one operation after the other.
+// A client performs one operation at a time.
 type client struct {
-	w     *World
-	index int32
-	op    int32    // under way; -1 for none
-	tries int      // of op
-	open  *attempt // under way
-	call  uint32   // counts what it waits for: older events mean nothing any more
+	w       *World
+	index   int32
+	op      int32    // current operation; -1 for none
+	tries   int      // attempts made for op
+	open    *attempt // attempt in flight
+	wakeGen uint32   // wake-up generation; older events are ignored
 }
 
 const (
-	requestTime = 3 * time.Second        // deadline that a request carries
-	patience    = 4 * time.Second        // until a client takes a silent node for dead
-	backoff     = 200 * time.Millisecond // mean pause before another try
-	maxTries    = 6
-	keyOps      = 40 // operations after which a key is left
+	requestTimeout = 3 * time.Second        // request deadline
+	clientTimeout  = 4 * time.Second        // time after which a client gives up on a silent node
+	backoff        = 200 * time.Millisecond // mean pause before a retry
+	maxTries       = 6
+	keyOps         = 40 // operations after which a key is retired
 )
 
-func (w *World) beginClients() {
+func (w *World) startClients() {
 	w.clients = make([]client, w.plan.Clients)
 	for i := range w.plan.Keys {
 		w.history.newKey(i)
@@ -51,36 +51,36 @@ func (h *history) newKey(slot int) {
 	h.keys = append(h.keys, keyInfo{name: fmt.Appendf(nil, "key/%02d/%04d", slot, len(h.keys))})
 }
 
-// sleep lets the client go on after a while. What it waited for before does not wake it any more.
+// sleep schedules the client to wake after d and cancels any earlier wake-up.
 func (c *client) sleep(d time.Duration) {
-	c.call++
-	c.w.add(event{at: c.w.now + d, kind: evClient, arg: c.index, life: c.call, node: -1})
+	c.wakeGen++
+	c.w.push(event{at: c.w.now + d, kind: evClient, arg: c.index, incarnation: c.wakeGen, node: -1})
 }
 
-// wake goes on: with the next try, or the next operation, or because a node has been silent for too long.
+// wake retries, starts the next operation, or times out the attempt in flight.
 func (c *client) wake(call uint32) {
-	if call != c.call {
+	if call != c.wakeGen {
 		return
 	}
 	w := c.w
 	if a := c.open; a != nil {
-		a.at.forget(a)
-		c.settle(a, attemptUnknown)
+		a.at.removePending(a)
+		c.failAttempt(a, attemptUnknown)
 		return
 	}
 	if c.op < 0 {
 		if !w.faults {
-			return // the heal has begun
+			return // the heal phase has begun
 		}
-		c.op, c.tries = w.history.draw(w, c.index), 0
+		c.op, c.tries = w.history.drawOperation(w, c.index), 0
 	}
-	c.try()
+	c.sendAttempt()
 }
 
-// draw makes up an operation.
-func (h *history) draw(w *World, client int32) int32 {
+// drawOperation generates a random operation.
+func (h *history) drawOperation(w *World, client int32) int32 {
 	r := w.rand
-	o := operation{client: client, begin: w.now, floor: h.floor, keyCount: 1}
+	o := operation{client: client, begin: w.now, observedSize: h.observedSize, keyCount: 1}
 	switch k := r.IntN(20); {
 	case k < 8:
 		o.kind = opPut
@@ -105,14 +105,14 @@ func (h *history) draw(w *World, client int32) int32 {
 		k := (first + int(i)) % w.plan.Keys
 		o.keys[i] = int32(len(h.keys) - w.plan.Keys + k)
 	}
-	if w.bucket != nil && o.kind != opBatch && r.IntN(5) == 0 { // one that is in old segments by now
+	if w.bucket != nil && o.kind != opBatch && r.IntN(5) == 0 { // a key that is likely in old segments
 		o.keys[0] = int32(r.IntN(len(h.keys)))
 	}
 	for _, k := range o.keys[:o.keyCount] {
 		h.keys[k].ops = append(h.keys[k].ops, op)
 	}
 	if o.kind == opPut || o.kind == opDelete {
-		o.idem = r.IntN(4) == 0
+		o.idempotent = r.IntN(4) == 0
 		switch last := h.keys[o.keys[0]].last; {
 		case r.IntN(8) == 0 && o.kind == opPut:
 			o.condition = ifAbsent
@@ -122,13 +122,13 @@ func (h *history) draw(w *World, client int32) int32 {
 	}
 	h.ops = append(h.ops, o)
 	if oldest := len(live[0].ops); oldest >= keyOps {
-		h.newKey(len(h.keys) % w.plan.Keys) // and the oldest is not written any more
+		h.newKey(len(h.keys) % w.plan.Keys) // retires the oldest key
 	}
 	return op
 }
 
-// try sends the operation to a node, or waits for one.
-func (c *client) try() {
+// sendAttempt sends the operation to a random node, or backs off if that node is down.
+func (c *client) sendAttempt() {
 	w := c.w
 	r := w.nodes[w.rand.IntN(len(w.nodes))]
 	if c.tries++; c.tries > maxTries {
@@ -136,16 +136,16 @@ func (c *client) try() {
 		return
 	}
 	if r.node == nil {
-		c.sleep(w.about(backoff))
+		c.sleep(w.drawExp(backoff))
 		return
 	}
 	o := &w.history.ops[c.op]
-	if !o.uncertain { // nothing of it can have happened yet
-		o.begin, o.floor = w.now, w.history.floor
+	if !o.uncertain { // no earlier attempt can have taken effect
+		o.begin, o.observedSize = w.now, w.history.observedSize
 	}
 	if o.kind == opStale {
 		if r.node.Probe().Rebuilding {
-			c.sleep(w.about(backoff))
+			c.sleep(w.drawExp(backoff))
 			return
 		}
 		c.read(r)
@@ -153,28 +153,28 @@ func (c *client) try() {
 	}
 	a := &attempt{op: c.op, number: int32(len(w.history.attempts)), at: r, client: c}
 	w.history.attempts = append(w.history.attempts, a)
-	deadline := r.clock().Add(requestTime)
+	deadline := r.clock().Add(requestTimeout)
 	if o.kind == opGet {
-		a.asked = r.node.BeginBarrier(deadline)
+		a.request = r.node.BeginBarrier(deadline)
 	} else {
-		a.asked = r.node.Begin(w.history.command(a), deadline)
+		a.request = r.node.Begin(w.history.buildCommand(a), deadline)
 		r.observed.writes = append(r.observed.writes, timedWrite{attempt: a, deadline: deadline})
 	}
 	c.open = a
 	r.pending = append(r.pending, a)
-	if w.tracing() {
-		w.trace("client %d asks node %d: %s %s, attempt %d", c.index, r.id, o.kind, w.history.keys[o.keys[0]].name, a.number)
+	if w.isTracing() {
+		w.trace("client %d sends to node %d: %s %s, attempt %d", c.index, r.id, o.kind, w.history.keys[o.keys[0]].name, a.number)
 	}
-	c.sleep(patience)
-	r.soon(evTurn)
+	c.sleep(clientTimeout)
+	r.scheduleStep(evTurn)
 }
 
-// command is what an attempt asks of the ledger. Its principal names the attempt, so that the ledger tells in the end
-// what came of each.
-func (h *history) command(a *attempt) *ledger.Command {
+// buildCommand returns the ledger command for an attempt. Its principal is the attempt number, so
+// the final ledger shows the outcome of each attempt.
+func (h *history) buildCommand(a *attempt) *ledger.Command {
 	o := &h.ops[a.op]
 	cmd := &ledger.Command{Principal: strconv.Itoa(int(a.number)), Ops: make([]ledger.WriteOp, o.keyCount)}
-	if o.idem {
+	if o.idempotent {
 		cmd.IdempotencyKey = "op" + strconv.Itoa(int(a.op))
 		cmd.RequestHash = merkle.Hash{byte(a.op), byte(a.op >> 8), byte(a.op >> 16), 1}
 	}
@@ -196,21 +196,21 @@ func (h *history) command(a *attempt) *ledger.Command {
 	return cmd
 }
 
-// answer gives the clients that wait at a node what has come for them.
-func (r *replica) answer() {
+// deliverResponses delivers completed requests to the clients waiting on the node.
+func (r *replica) deliverResponses() {
 	for i := 0; i < len(r.pending); {
 		a := r.pending[i]
-		receipt, err, done := a.asked.Outcome()
+		receipt, err, done := a.request.Outcome()
 		if !done {
 			i++
 			continue
 		}
 		r.pending = append(r.pending[:i], r.pending[i+1:]...)
-		a.client.answered(a, receipt, err)
+		a.client.handleResponse(a, receipt, err)
 	}
 }
 
-func (r *replica) forget(a *attempt) {
+func (r *replica) removePending(a *attempt) {
 	for i := range r.pending {
 		if r.pending[i] == a {
 			r.pending = append(r.pending[:i], r.pending[i+1:]...)
@@ -219,15 +219,15 @@ func (r *replica) forget(a *attempt) {
 	}
 }
 
-// hangUp tells the client that the connection has broken.
-func (a *attempt) hangUp() { a.client.settle(a, attemptUnknown) }
+// disconnect notifies the client that its connection broke.
+func (a *attempt) disconnect() { a.client.failAttempt(a, attemptUnknown) }
 
-// answered takes the answer of a node.
-func (c *client) answered(a *attempt, receipt ledger.Receipt, err error) {
+// handleResponse handles a node's response to an attempt.
+func (c *client) handleResponse(a *attempt, receipt ledger.Receipt, err error) {
 	w := c.w
 	o := &w.history.ops[a.op]
-	if w.tracing() {
-		w.trace("client %d hears of attempt %d: %+v, %v", c.index, a.number, receipt, err)
+	if w.isTracing() {
+		w.trace("client %d receives the result of attempt %d: %+v, %v", c.index, a.number, receipt, err)
 	}
 	var refused *nodeapi.Unavailable
 	var failed *ledger.PreconditionError
@@ -235,58 +235,58 @@ func (c *client) answered(a *attempt, receipt ledger.Receipt, err error) {
 	var damaged *vfs.CorruptError
 	switch {
 	case err == nil && o.kind == opGet:
-		a.state, c.open = attemptAnswered, nil
+		a.state, c.open = attemptCompleted, nil
 		c.read(a.at)
 	case err == nil:
 		o.seq = receipt.FirstSeq
-		w.history.wrote(w, a, o, receipt)
+		w.history.checkReceipt(w, a, o, receipt)
 		c.finish(a, opDone)
 	case errors.As(err, &failed):
 		o.found, o.seq = failed.Exists, failed.Seq
 		c.finish(a, opNotMet)
 	case errors.As(err, &missing):
-		o.found, o.gone, o.seq = missing.Tombstone, missing.Tombstone, missing.Seq
+		o.found, o.deleted, o.seq = missing.Tombstone, missing.Tombstone, missing.Seq
 		c.finish(a, opNotMet)
 	case errors.As(err, &refused) && refused.Reason == nodeapi.OutcomeUnknown:
-		c.settle(a, attemptUnknown)
+		c.failAttempt(a, attemptUnknown)
 	case errors.As(err, &refused):
 		if refused.Reason == nodeapi.DiskFull {
 			w.stats.NoSpace++
 			if w.plan.Rate[NoFiles] > 0 && w.plan.Rate[FullDisk] == 0 {
-				w.violated("node %d tells of a full disk, and none ever was: %w", a.at.id, err)
+				w.failf("node %d reports a full disk, but no disk was ever full: %w", a.at.id, err)
 			}
 		}
-		c.settle(a, attemptRefused)
-	case errors.As(err, &damaged) && a.at.rotten, a.at.disk.bad.blamed(err), w.bucket.excuses(err):
-		if w.bucket.excuses(err) {
+		c.failAttempt(a, attemptRejected)
+	case errors.As(err, &damaged) && a.at.hasBitRot, a.at.disk.bad.explainsError(err), w.bucket.explainsError(err):
+		if w.bucket.explainsError(err) {
 			w.stats.Unavailable++
 		}
-		c.settle(a, attemptRefused) // nothing was appended (node.Write)
+		c.failAttempt(a, attemptRejected) // nothing was appended (see node.Write)
 	default:
-		w.violated("attempt %d of a %s of client %d at node %d: %w", a.number, o.kind, c.index, a.at.id, err)
+		w.failf("attempt %d of a %s of client %d at node %d: %w", a.number, o.kind, c.index, a.at.id, err)
 	}
 }
 
-// wrote checks a receipt against what others were told before.
-func (h *history) wrote(w *World, a *attempt, o *operation, receipt ledger.Receipt) {
+// checkReceipt checks a receipt against the responses that preceded the request.
+func (h *history) checkReceipt(w *World, a *attempt, o *operation, receipt ledger.Receipt) {
 	if receipt.Count != uint64(o.keyCount) {
-		w.violated("attempt %d wrote %d keys, and its receipt counts %d", a.number, o.keyCount, receipt.Count)
+		w.failf("attempt %d wrote %d keys, but its receipt counts %d", a.number, o.keyCount, receipt.Count)
 	}
-	if receipt.FirstSeq < o.floor {
-		w.violated("attempt %d got seq %d, and before it began somebody knew of %d entries", a.number, receipt.FirstSeq,
-			o.floor)
+	if receipt.FirstSeq < o.observedSize {
+		w.failf("attempt %d got seq %d, but %d entries were observed before it began", a.number, receipt.FirstSeq,
+			o.observedSize)
 	}
-	if receipt.Replayed && !o.idem {
-		w.violated("attempt %d has no idempotency key, and its receipt is a replay", a.number)
+	if receipt.Replayed && !o.idempotent {
+		w.failf("attempt %d has no idempotency key, but its receipt is a replay", a.number)
 	}
-	h.floor = max(h.floor, receipt.FirstSeq+receipt.Count)
+	h.observedSize = max(h.observedSize, receipt.FirstSeq+receipt.Count)
 	for i := range o.keyCount {
 		k := &h.keys[o.keys[i]]
 		k.last = max(k.last, receipt.FirstSeq+uint64(i)+1)
 	}
 }
 
-// read reads the operation's key at a node as it is now.
+// read reads the operation's key from the node's current state.
 func (c *client) read(r *replica) {
 	w := c.w
 	h := &w.history
@@ -305,52 +305,52 @@ func (c *client) read(r *replica) {
 		o.found, o.seq = true, e.Seq
 		h.checkRead(w, o, e)
 	case errors.As(err, &missing):
-		o.gone, o.seq = missing.Tombstone, missing.Seq
-	case w.bucket.excuses(err):
+		o.deleted, o.seq = missing.Tombstone, missing.Seq
+	case w.bucket.explainsError(err):
 		w.stats.Unavailable++
-		c.sleep(w.about(backoff))
+		c.sleep(w.drawExp(backoff))
 		return
-	case r.rotten, r.disk.bad.blamed(err):
-		c.sleep(w.about(backoff))
+	case r.hasBitRot, r.disk.bad.explainsError(err):
+		c.sleep(w.drawExp(backoff))
 		return
 	default:
-		w.violated("read of %s at node %d: %w", key.name, r.id, err)
+		w.failf("read of %s at node %d: %w", key.name, r.id, err)
 	}
 	if o.kind == opGet {
-		if o.view < o.floor {
-			w.violated("node %d answered a linearizable read of client %d from %d entries, and before it began somebody "+
-				"knew of %d", r.id, c.index, o.view, o.floor)
+		if o.view < o.observedSize {
+			w.failf("node %d answered a linearizable read of client %d from %d entries, but %d were observed before it began", r.id, c.index, o.view, o.observedSize)
 		}
-		h.floor = max(h.floor, o.view)
-		if o.found || o.gone {
+		h.observedSize = max(h.observedSize, o.view)
+		if o.found || o.deleted {
 			key.last = max(key.last, o.seq+1)
 		}
 	}
-	if w.tracing() {
+	if w.isTracing() {
 		w.trace("client %d reads %s at node %d: entry %d of %d, found %t", c.index, key.name, r.id, o.seq, o.view, o.found)
 	}
 	c.finish(nil, opDone)
 }
 
-// settle takes note that an attempt has ended without an answer, and goes on.
-func (c *client) settle(a *attempt, state attemptState) {
+// failAttempt records that an attempt was rejected or has an unknown outcome, then retries or
+// abandons the operation.
+func (c *client) failAttempt(a *attempt, state attemptState) {
 	a.state, c.open = state, nil
 	w := c.w
 	o := &w.history.ops[a.op]
 	if state == attemptUnknown {
 		w.stats.Unknown++
-		if o.kind != opGet && (!o.idem || w.rand.IntN(4) == 0) {
+		if o.kind != opGet && (!o.idempotent || w.rand.IntN(4) == 0) {
 			c.giveUp(opUncertain)
 			return
 		}
 		o.uncertain = o.kind != opGet
 	} else {
-		w.stats.Refused++
+		w.stats.Rejected++
 	}
-	c.sleep(w.about(backoff))
+	c.sleep(w.drawExp(backoff))
 }
 
-// giveUp ends the operation without success.
+// giveUp abandons the operation.
 func (c *client) giveUp(state opState) {
 	if c.w.history.ops[c.op].uncertain {
 		state = opUncertain
@@ -361,16 +361,16 @@ func (c *client) giveUp(state opState) {
 func (c *client) finish(a *attempt, state opState) {
 	w := c.w
 	if a != nil {
-		a.state = attemptAnswered
+		a.state = attemptCompleted
 	}
 	o := &w.history.ops[c.op]
 	o.state, o.end = state, w.now
 	w.stats.Operations[state]++
-	w.note(uint64(c.op)<<8|uint64(state), o.seq)
+	w.mixHash(uint64(c.op)<<8|uint64(state), o.seq)
 	c.open, c.op = nil, -1
 	if w.faults {
-		c.sleep(w.about(w.plan.Think))
+		c.sleep(w.drawExp(w.plan.Think))
 	} else {
-		c.call++
+		c.wakeGen++
 	}
 }

@@ -8,73 +8,75 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// WrongClocks says whose wall clocks may be wrong by a day or more. The others jump by seconds.
+// WrongClocks selects the wall clocks that may be wrong by a day or more. The others jump by
+// seconds.
 type WrongClocks uint8
 
-// What a seed may draw.
+// Values of WrongClocks.
 const (
 	NoClock  WrongClocks = iota
-	OneClock             // that of one founder's machine
-	AnyClock             // of all machines: the ledger's time may be led away
+	OneClock             // the clock of one initial member
+	AnyClock             // any clock, so the ledger time may be wrong too
 )
 
 const (
 	day = 24 * time.Hour
-	// ledAway is more than small jumps and drift add up to, and less than any wrong clock is off.
-	ledAway = 12 * time.Hour
-	// lateTicks is how many ticks behind its deadline a write may be without an outcome.
+	// maxLedgerSkew exceeds the sum of small jumps and drift, and is below the error of any wrong
+	// clock.
+	maxLedgerSkew = 12 * time.Hour
+	// lateTicks is the number of ticks by which a write may outlast its deadline.
 	lateTicks = 10
 )
 
-// drawClocks draws from a source of its own.
+// drawClocks selects the clock faults from its own random source.
 func drawClocks(r *rand.Rand, p *Plan) {
 	if p.Clocks = pick(r, NoClock, OneClock, OneClock, AnyClock); p.Clocks != NoClock {
 		p.Rate[ClockJump] = 0.05 + 0.2*r.Float64()
 	}
 }
 
-// clocks is what a world knows of the time of day.
+// clocks is the wall clock state of a world.
 type clocks struct {
-	passed  time.Duration // at once, after the heal
-	excused bool          // a clock that was ahead has led without another one to compare it with
+	skipped time.Duration // time skipped after the heal
+	excused bool          // a leader's clock was ahead, with no other clock to compare it to
 }
 
-// wallClock is a machine's time of day. Its monotonic clock is replica.clock.
+// A wallClock is a machine's time of day. Its monotonic clock is replica.clock.
 type wallClock struct {
-	bad           bool // it may be wrong
+	bad           bool // may be wrong by a day or more
 	jumped, wrong time.Duration
 }
 
-// timeOfDay is what a right clock shows.
-func (w *World) timeOfDay() time.Time { return time.Unix(0, int64(epoch+w.now+w.clocks.passed)) }
+// timeOfDay returns the true wall time.
+func (w *World) timeOfDay() time.Time { return time.Unix(0, int64(epoch+w.now+w.clocks.skipped)) }
 
 func (r *replica) wallTime() time.Time { return r.w.timeOfDay().Add(r.wall.jumped + r.wall.wrong) }
 
-// beginClocks chooses the bad clocks. They may be wrong from the start.
-func (w *World) beginClocks() {
+// initClocks selects the bad clocks, which may be wrong from the start.
+func (w *World) initClocks() {
 	if w.plan.Clocks == NoClock || w.plan.Rate[ClockJump] == 0 {
 		return
 	}
 	one := pick(w.rand, w.nodes...)
 	for _, r := range w.nodes {
 		if r.wall.bad = r == one || w.plan.Clocks == AnyClock; r.wall.bad {
-			w.jump(r)
+			w.jumpClock(r)
 		}
 	}
 }
 
-// jump sets a machine's wall clock.
-func (w *World) jump(r *replica) {
-	w.fault(ClockJump)
+// jumpClock steps a machine's wall clock.
+func (w *World) jumpClock(r *replica) {
+	w.countFault(ClockJump)
 	r.wall.jumped = w.upTo(8*time.Second) - 4*time.Second
 	if r.wall.bad {
 		r.wall.wrong = pick(w.rand, 0, 0, day, 3650*day, -day, -3650*day, -epoch)
 	}
-	w.tell("the clock of node %d is off by %v", r.id, r.wall.jumped+r.wall.wrong)
+	w.traceFault("the clock of node %d is off by %v", r.id, r.wall.jumped+r.wall.wrong)
 }
 
-// excuseClock is called after each turn, in which alone entries get their times. A leader that knows no other voter's clock has to go
-// by its own.
+// excuseClock is called after each Raft loop turn, the only step that timestamps entries. A leader
+// that knows no other voter's clock has to trust its own.
 func (r *replica) excuseClock() {
 	if r.wall.wrong <= 0 {
 		return
@@ -84,34 +86,36 @@ func (r *replica) excuseClock() {
 	}
 }
 
-// timedWrite is a write that must get an outcome, also when its client has stopped waiting.
+// A timedWrite is a write that must complete even if its client has stopped waiting.
 type timedWrite struct {
 	*attempt
 	deadline time.Time
-	late     int // ticks since
+	late     int // ticks since the deadline
 }
 
-// checkClocks is called after each tick: no write outlasts its deadline, and one wrong clock does not lead the ledger's time away.
+// checkClocks checks after each tick that no write outlasts its deadline and that a single wrong
+// clock has not skewed the ledger time.
 func (r *replica) checkClocks() {
 	w, o := r.w, &r.observed
 	o.writes = slices.DeleteFunc(o.writes, func(x timedWrite) bool {
-		_, _, done := x.asked.Outcome()
+		_, _, done := x.request.Outcome()
 		return done
 	})
 	for i := range o.writes {
 		if x := &o.writes[i]; r.clock().After(x.deadline) {
 			if x.late++; x.late > lateTicks {
-				w.violated("attempt %d at node %d has no outcome %d ticks behind its deadline", x.number, r.id, x.late)
+				w.failf("attempt %d at node %d has no outcome %d ticks after its deadline", x.number, r.id, x.late)
 			}
 		}
 	}
-	if ahead := r.node.Ledger().Time().Sub(w.timeOfDay()); ahead > ledAway && w.plan.Clocks != AnyClock && !w.clocks.excused {
-		w.violated("one wrong clock has led the ledger's time %v ahead, at node %d", ahead, r.id)
+	if ahead := r.node.Ledger().Time().Sub(w.timeOfDay()); ahead > maxLedgerSkew && w.plan.Clocks != AnyClock && !w.clocks.excused {
+		w.failf("a single wrong clock moved the ledger time %v ahead on node %d", ahead, r.id)
 	}
 }
 
-// sealedByAge says whether the writes of the heal are in segments, for which nobody has asked. The clocks are right by then, and the
-// ledger's time may be years ahead. settleStore expects the same of uploads.
+// sealedByAge reports whether the writes of the heal phase were sealed without an explicit request.
+// By then the clocks are correct, but the ledger time may be years ahead. settleStore expects the
+// same of uploads.
 func (w *World) sealedByAge() bool {
 	return slices.ContainsFunc(w.nodes, func(r *replica) bool {
 		return r.node != nil && r.node.Ledger().Unsealed([]byte("healed/"), []byte("healed0")) == 0

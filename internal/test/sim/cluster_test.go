@@ -15,7 +15,7 @@ var (
 	simulate = flag.Duration("simulate", 100*time.Second, "simulated time of each seed of TestCluster")
 )
 
-// fixedSeeds are those that every test run goes through: what a change breaks, it mostly breaks for one of these.
+// fixedSeeds is the number of seeds in every test run. Most regressions fail at least one of them.
 const fixedSeeds = 100
 
 // TestCluster runs whole clusters under faults. `go run ./internal/test/sim/run` runs more of them.
@@ -24,7 +24,7 @@ func TestCluster(t *testing.T) {
 	if testing.Short() || raceDetector {
 		seeds = fixedSeeds / 20
 	}
-	// A run allocates much and holds little.
+	// A run allocates heavily but retains little.
 	defer debug.SetGCPercent(debug.SetGCPercent(800))
 	t.Run("seed", func(t *testing.T) {
 		if *oneSeed != 0 {
@@ -33,7 +33,7 @@ func TestCluster(t *testing.T) {
 		}
 		var mu sync.Mutex
 		var total Stats
-		unmerged := 0 // seeds in which no segments were merged
+		unmerged := 0 // seeds without a compaction
 		next := make(chan uint64)
 		var workers sync.WaitGroup
 		for range runtime.GOMAXPROCS(0) {
@@ -42,7 +42,7 @@ func TestCluster(t *testing.T) {
 					stats := runSeed(t, seed, duration)
 					mu.Lock()
 					total.Add(stats)
-					if stats.Merges == 0 {
+					if stats.Compactions == 0 {
 						unmerged++
 					}
 					mu.Unlock()
@@ -55,10 +55,10 @@ func TestCluster(t *testing.T) {
 		close(next)
 		workers.Wait()
 		if testing.Verbose() {
-			t.Logf("%s; %d seeds without a merge", total.String(), unmerged)
+			t.Logf("%s; %d seeds without a compaction", total.String(), unmerged)
 		}
 		if duration >= 100*time.Second && 10*unmerged > seeds {
-			t.Errorf("in %d of %d seeds nothing was merged: too many", unmerged, seeds)
+			t.Errorf("too many seeds without a compaction: %d of %d", unmerged, seeds)
 		}
 		if seeds == fixedSeeds && duration >= 100*time.Second && total.KeyChanges == 0 {
 			t.Error("no cluster was protected")
@@ -78,7 +78,7 @@ func runSeed(t *testing.T, seed uint64, duration time.Duration) Stats {
 	return result.Stats
 }
 
-// TestSameSeedSameRun: what happens follows from the seed alone.
+// TestSameSeedSameRun checks that the seed alone determines a run.
 func TestSameSeedSameRun(t *testing.T) {
 	for seed := range uint64(8) {
 		var runs [2]string

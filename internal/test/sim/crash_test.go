@@ -14,20 +14,21 @@ import (
 	"github.com/scribe-ledger/scribe/wal"
 )
 
-// oneCase is the case that a failure named; all others are passed over.
+// oneCase selects a single case, as printed by a failure.
 var oneCase = flag.String("case", "", "the only case to run, as a failed test printed it")
 
-// wanted says whether a case is to be run.
-func wanted(name string) bool { return *oneCase == "" || *oneCase == name }
+// isSelected reports whether a case should run.
+func isSelected(name string) bool { return *oneCase == "" || *oneCase == name }
 
-// failCase fails a test and says how to repeat the case alone.
+// failCase fails the test and prints the command that repeats the case.
 func failCase(t *testing.T, name string, err error) {
 	t.Helper()
 	test, _, _ := strings.Cut(t.Name(), "/")
 	t.Fatalf("%v\nrepeat with: go test ./internal/test/sim -run '^%s$' -args -case '%s'", err, test, name)
 }
 
-// smallOptions make a script of some hundred entries fill several log files and segments.
+// smallOptions returns options with which a few hundred entries fill several log files and
+// segments.
 func smallOptions(fs vfs.FS, method wal.AppendMethod) Options {
 	return Options{
 		FS:  fs,
@@ -38,24 +39,25 @@ func smallOptions(fs vfs.FS, method wal.AppendMethod) Options {
 	}
 }
 
-// survival is one way in which a power cut may leave the disk.
-type survival struct {
+// A crashMode selects the unsynced data that survives a power cut.
+type crashMode struct {
 	name string
 	opts vfs.CrashOptions
 }
 
-// survivals are none, all, and some random subsets of what was not synced. op makes the subsets differ.
-func survivals(op int64, subsets int) []survival {
-	out := []survival{{"none", vfs.CrashOptions{Keep: vfs.KeepNone}}, {"all", vfs.CrashOptions{Keep: vfs.KeepAll}}}
+// crashModes returns modes that keep none, all, and random subsets of the unsynced data. op seeds
+// the subsets.
+func crashModes(op int64, subsets int) []crashMode {
+	out := []crashMode{{"none", vfs.CrashOptions{Keep: vfs.KeepNone}}, {"all", vfs.CrashOptions{Keep: vfs.KeepAll}}}
 	for i := range subsets {
-		out = append(out, survival{fmt.Sprintf("random%d", i),
+		out = append(out, crashMode{fmt.Sprintf("random%d", i),
 			vfs.CrashOptions{Keep: vfs.KeepRandom, Rand: rand.New(rand.NewPCG(uint64(op), uint64(i)))}})
 	}
 	return out
 }
 
-// survives opens what a crash left of a player's disk, holds it against the model, and goes on with it.
-func (p *Player) survives(left vfs.FS) error {
+// checkRecovery opens the disk left by a crash, checks it against the model, and writes to it.
+func (p *Player) checkRecovery(left vfs.FS) error {
 	o := p.Options
 	o.FS, o.Proposed, o.Applied = left, nil, nil
 	o.Clock = &Clock{micros: p.Options.Clock.micros}
@@ -70,11 +72,11 @@ func (p *Player) survives(left vfs.FS) error {
 	if err := p.Model.Check(s.Ledger(), p.Acked); err != nil {
 		return fmt.Errorf("after the crash: %w", err)
 	}
-	return goOn(s)
+	return checkWritable(s)
 }
 
-// goOn writes and seals once more, as a node must be able to at any time.
-func goOn(s *Stack) error {
+// checkWritable writes and seals once more, which must always be possible.
+func checkWritable(s *Stack) error {
 	before := s.Ledger().NextSeq()
 	if _, err := s.Write(&ledger.Command{Ops: []ledger.WriteOp{{Op: tlog.OpPut, Key: []byte("after"),
 		Value: []byte("the crash")}}}); err != nil {
@@ -97,11 +99,11 @@ func goOn(s *Stack) error {
 	if string(e.Value) != "the crash" || e.Seq < before {
 		return fmt.Errorf("get after the crash: %q of entry %d", e.Value, e.Seq)
 	}
-	return agreesWithItself(l)
+	return checkRootMatchesEntries(l)
 }
 
-// agreesWithItself computes the root from the entries.
-func agreesWithItself(l *ledger.Ledger) error {
+// checkRootMatchesEntries recomputes the root from the entries and compares it.
+func checkRootMatchesEntries(l *ledger.Ledger) error {
 	it, err := l.Entries(0, true)
 	if err != nil {
 		return err
@@ -115,12 +117,12 @@ func agreesWithItself(l *ledger.Ledger) error {
 		return it.Err()
 	}
 	if size, root := l.Root(); f.Size() != size || f.Root() != root {
-		return fmt.Errorf("%d entries give root %v; the ledger says %d and %v", f.Size(), f.Root(), size, root)
+		return fmt.Errorf("%d entries give root %v; the ledger reports %d and %v", f.Size(), f.Root(), size, root)
 	}
 	return nil
 }
 
-// crashScript is a script to crash, and how large the log's files are for it.
+// A crashScript is a script for crash testing, with its log file size.
 type crashScript struct {
 	name      string
 	method    wal.AppendMethod
@@ -128,19 +130,20 @@ type crashScript struct {
 	steps     []Step
 }
 
-// crashScripts are the long script, by both ways of appending, and a short one in which most entries have a log file of
-// their own, so that a trim that goes one entry too far shows.
+// crashScripts returns the long script for both append methods, and a short one in which most
+// entries have their own log file, which exposes a trim that goes one entry too far.
 func crashScripts() []crashScript {
 	long := Script(1, 200, Sizes{Small: 600, Large: 65 << 10, Every: 60})
 	return []crashScript{
 		{"pwrite", wal.ByPwrite, 16 << 10, long},
 		{"stores", wal.ByStores, 16 << 10, long},
-		{"files", wal.ByPwrite, 4 << 10, fileEach(5)},
+		{"files", wal.ByPwrite, 4 << 10, filePerEntryScript(5)},
 	}
 }
 
-// fileEach is a script whose entries behind each seal have a log file each when it is trimmed.
-func fileEach(rounds int) (steps []Step) {
+// filePerEntryScript returns a script in which each entry after a seal has its own log file at the
+// time of the trim.
+func filePerEntryScript(rounds int) (steps []Step) {
 	put := func(i int) {
 		steps = append(steps, Step{Kind: StepWrite, Write: &ledger.Command{Ops: []ledger.WriteOp{{Op: tlog.OpPut,
 			Key: fmt.Appendf(nil, "k/%d", i), Value: bytes.Repeat([]byte{byte(i)}, 3700)}}}}, Step{Kind: StepRun})
@@ -176,18 +179,18 @@ func crashEverywhere(t *testing.T, script crashScript, stride int64) {
 	var p *Player
 	points, clones := int64(0), 0
 	crash := func(op vfs.Op) {
-		// Operations that change nothing stand for the state before the next one that does.
+		// A crash at a read-only operation is equivalent to one before the next mutation.
 		if !op.Kind.Mutates() || op.N%stride != 0 {
 			return
 		}
 		points++
-		for _, s := range survivals(op.N, 5) {
+		for _, s := range crashModes(op.N, 5) {
 			name := fmt.Sprintf("%s/%d/%s", script.name, op.N, s.name)
-			if !wanted(name) {
+			if !isSelected(name) {
 				continue
 			}
 			clones++
-			if err := p.survives(mem.CrashClone(s.opts)); err != nil {
+			if err := p.checkRecovery(mem.CrashClone(s.opts)); err != nil {
 				failCase(t, name, fmt.Errorf("crash before %v: %w", op, err))
 			}
 		}
@@ -206,8 +209,8 @@ func crashEverywhere(t *testing.T, script crashScript, stride int64) {
 		t.Fatal(err)
 	}
 	m := p.Model
-	if first := p.Stack.Log().FirstIndex(); m.recorded == 0 || m.Merged < 2 || first == 1 {
-		t.Fatalf("the script merges %d times, its log begins at %d: too little to crash in", m.Merged, first)
+	if first := p.Stack.Log().FirstIndex(); m.recorded == 0 || m.Compacted < 2 || first == 1 {
+		t.Fatalf("the script is too short to test crashes: %d compactions, log begins at %d", m.Compacted, first)
 	}
 	if testing.Verbose() {
 		t.Logf("%d crash points, %d states of the disk, %d entries", points, clones, p.Model.Size())

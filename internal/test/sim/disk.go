@@ -8,23 +8,23 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// disk is the disk of a machine.
+// A disk is the simulated disk of a machine.
 type disk struct {
-	w        *World
-	r        *replica
-	mem      *vfs.Mem
-	fail     fault    // what is to happen to a call
-	left     *vfs.Mem // set when the power was cut in the middle of a step: what that left
-	bad      sector   // what the disk does not give
-	shortage shortage // of file descriptors
-	// installs is set when a snapshot begins to take the place of the state.
+	w          *World
+	r          *replica
+	mem        *vfs.Mem
+	fail       fault    // fault scheduled for a later call
+	afterCrash *vfs.Mem // surviving contents after a power cut in the middle of a step
+	bad        sector   // unreadable sector
+	shortage   shortage // of file descriptors
+	// installs is set when a snapshot installation begins.
 	installs bool
 }
 
-// fault is a failure that waits for its call.
+// A fault is a failure scheduled for a later file system call.
 type fault struct {
 	kind  faultKind
-	after int // calls that change something, or syncs, until then
+	after int // mutating calls, or syncs, to let pass first
 	keep  vfs.Keep
 }
 
@@ -33,28 +33,28 @@ type faultKind uint8
 const (
 	noFault  faultKind = iota
 	failSync           // a sync fails
-	failCall           // a call that changes something fails
-	cutPower           // the power is cut before a call that changes something
+	failCall           // a mutating call fails
+	cutPower           // power is cut before a mutating call
 )
 
 func newDisk(w *World, r *replica) disk { return disk{w: w, r: r, mem: vfs.NewMem()} }
 
-// fs is the disk as the next process sees it.
+// fs returns the file system for the next process.
 func (d *disk) fs() vfs.FS { return vfs.NewInject(d.mem, d.hook) }
 
-// hook lets the fault strike when its call has come. After the power was cut the step goes on to its end, on a disk that
-// nobody will look at, and nothing that it says is heard (replica.cut).
+// hook injects the scheduled fault. After a power cut, the step runs to completion on a disk that
+// is then discarded, and its messages are dropped (see replica.handlePowerCut).
 func (d *disk) hook(op vfs.Op) vfs.Decision {
-	if d.w.bucket != nil && d.left == nil && segmentGoes(op) {
-		d.w.bucket.watch.fileGoes(d, op.Name)
+	if d.w.bucket != nil && d.afterCrash == nil && removesSegment(op) {
+		d.w.bucket.watch.checkEviction(d, op.Name)
 	}
 	if op.Kind == vfs.OpRename && op.NewName == "data/INSTALL" {
 		d.installs = true
 	}
-	if op.Kind.Opens() && d.refusesOpen() {
+	if op.Kind.Opens() && d.shouldFailOpen() {
 		return vfs.Decision{Err: d.shortage.err}
 	}
-	if d.bad.hit(op) {
+	if d.bad.failsOp(op) {
 		return vfs.Decision{Err: syscall.EIO}
 	}
 	f := &d.fail
@@ -69,36 +69,38 @@ func (d *disk) hook(op vfs.Op) vfs.Decision {
 	kind := f.kind
 	f.kind = noFault
 	if kind == cutPower {
-		d.cut()
+		d.losePower()
 		return vfs.Decision{}
 	}
-	d.w.fault(DiskError)
-	d.w.tell("node %d: %v fails", d.r.id, op)
-	d.r.excused = d.w.now + excuseTime
+	d.w.countFault(DiskError)
+	d.w.traceFault("node %d: %v fails", d.r.id, op)
+	d.r.mayFailUntil = d.w.now + failureGrace
 	return vfs.Decision{Err: vfs.ErrInjected, Done: d.w.rand.IntN(2) == 0}
 }
 
-// cut cuts the power.
-func (d *disk) cut() {
-	d.w.fault(Crash)
-	d.left = d.mem.CrashClone(vfs.CrashOptions{Keep: d.fail.keep, Rand: d.w.rand})
+// losePower cuts the power.
+func (d *disk) losePower() {
+	d.w.countFault(Crash)
+	d.afterCrash = d.mem.CrashClone(vfs.CrashOptions{Keep: d.fail.keep, Rand: d.w.rand})
 }
 
-// powered says whether the machine has power for a request to the object store: that is a place for a power cut, too.
-func (d *disk) powered() bool {
-	if f := &d.fail; f.kind == cutPower && d.left == nil {
+// hasPower reports whether the machine has power for an object store request. A scheduled power cut
+// can occur at such a request too.
+func (d *disk) hasPower() bool {
+	if f := &d.fail; f.kind == cutPower && d.afterCrash == nil {
 		if f.after > 0 {
 			f.after--
 		} else {
 			f.kind = noFault
-			d.cut()
+			d.losePower()
 		}
 	}
-	return d.left == nil
+	return d.afterCrash == nil
 }
 
-// segmentGoes says that with this call the file of a segment is gone for good. One that is put aside is damaged.
-func segmentGoes(op vfs.Op) bool {
+// removesSegment reports whether op permanently removes a segment file. Quarantining a corrupt file
+// does not count.
+func removesSegment(op vfs.Op) bool {
 	return (op.Kind == vfs.OpRemove || op.Kind == vfs.OpRename && path.Dir(op.NewName) != "data/damaged") &&
 		path.Dir(op.Name) == segmentDir && path.Ext(op.Name) == ".seg"
 }
@@ -109,25 +111,25 @@ const (
 	manifestFile = dataDir + "/MANIFEST"
 )
 
-// crash leaves of the disk what a power cut would.
+// crash reduces the disk to the contents that survive a power cut.
 func (d *disk) crash(keep vfs.Keep) {
-	if d.left == nil {
-		d.left = d.mem.CrashClone(vfs.CrashOptions{Keep: keep, Rand: d.w.rand})
+	if d.afterCrash == nil {
+		d.afterCrash = d.mem.CrashClone(vfs.CrashOptions{Keep: keep, Rand: d.w.rand})
 	}
-	d.mem, d.left, d.fail, d.installs = d.left, nil, fault{}, false
+	d.mem, d.afterCrash, d.fail, d.installs = d.afterCrash, nil, fault{}, false
 }
 
-// fill leaves little or no space.
+// fill leaves little or no free space.
 func (d *disk) fill() { d.mem.SetLimit(d.mem.Used() + int64(d.w.rand.IntN(64<<10))) }
 
-// empty makes all the space there ever was free again.
-func (d *disk) empty() { d.mem.SetLimit(0) }
+// clearLimit removes the space limit.
+func (d *disk) clearLimit() { d.mem.SetLimit(0) }
 
-// wipe puts an empty disk in this one's place.
+// wipe replaces the disk with an empty one.
 func (d *disk) wipe() { *d = newDisk(d.w, d.r) }
 
-// segments lists the segment files, and the meta tails of those that have gone.
-func (d *disk) segments() []string {
+// listSegments lists the segment files and the meta tails of evicted segments.
+func (d *disk) listSegments() []string {
 	names, err := d.mem.List(segmentDir)
 	if err != nil {
 		return nil
@@ -141,8 +143,8 @@ func (d *disk) segments() []string {
 	return out
 }
 
-// rot flips a bit of a file, as the disk holds it.
-func (d *disk) rot(name string) bool {
+// flipBit flips a random bit of a file at rest.
+func (d *disk) flipBit(name string) bool {
 	f, err := d.mem.OpenRW(name)
 	if err != nil {
 		return false

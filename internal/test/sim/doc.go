@@ -1,37 +1,50 @@
-// Package sim runs production code without goroutines and without a clock, so that one seed, or one script, decides the
-// order of everything and a run can be repeated exactly.
+// Package sim is a deterministic simulator. It runs production code without goroutines or a real
+// clock, so that a seed or a script determines the order of all events and every run is
+// reproducible.
 //
-// # One node's storage
+// # Single-node storage
 //
-// Stack is the raft core, write-ahead log and ledger of one node, moved piece by piece. Model says what its ledger
-// must hold, in the simplest way that can be written down. Script is a list of operations that a seed gives; Player
-// plays one on a Stack and tells the Model. The tests crash the stack at every file system operation, fail every one
-// of its calls, and damage every byte it wrote.
+// A [Stack] is the Raft core, write-ahead log and ledger of one node, driven step by step. A
+// [Model] is a minimal reference implementation of the ledger. [Script] generates operations from a
+// seed, and a [Player] applies them to both. The tests crash the stack at every file system
+// operation, fail each of its calls, and corrupt every byte that it wrote.
 //
-// # A cluster
+// # Cluster
 //
-// World is a whole cluster under one seed: package node as production runs it, moved by its steps, on disks in memory
-// that know what a power cut takes, with clocks that differ, over a network that encodes every message. The seed first
-// draws a Plan: which classes of faults strike, and how often; how many nodes there are; how small their files are, so
-// that seals, flushes, snapshots and trims happen all the time. Clients write and read through random nodes; an
-// operator adds, removes and replaces members, moves the leadership, and replaces nodes whose disk was wiped.
+// A [World] is a whole cluster. It steps the production node package on in-memory disks that model
+// power loss, with skewed clocks, over a network that encodes every message. The seed first selects
+// a [Plan]: the fault classes and their rates, the number of nodes, and file sizes small enough
+// that seals, flushes, snapshots and log trims happen constantly. Clients read and write through
+// random nodes. An operator adds, removes and replaces members, transfers leadership, and replaces
+// nodes whose disk was wiped.
 //
-// In some worlds founders lose their directories in any order, a majority of them too, while the cluster is founded or after it
-// (forgotten.go): there is never a second cluster beside the one that a directory still knows, and what is left of it
-// answers nothing that only a majority can know. In some, links are narrow and values large (narrow.go). In some, a sector or
-// an object is bad for good, and all else must go on beside it (badend.go). Some get keys half-way (keys.go).
+// Some seeds add further scenarios:
 //
-// An auditor keeps every signed checkpoint that a node shows at any time (signatures.go). In the end a cluster is made out of a disk that
-// was copied meanwhile, or out of the archive (survivor.go, storerestore.go): what it signs must not contradict those.
+//   - Initial members, possibly a majority, lose their data directories during or after bootstrap
+//     (bootstrap_faults.go). No second cluster may form while any directory records the first, and
+//     the remaining nodes must not serve requests that need a quorum.
+//   - Links have limited bandwidth and values are large (bandwidth.go).
+//   - A sector or an object is persistently unreadable, which must not block other work
+//     (badmedia_check.go).
+//   - Access keys are enabled during the run (keys.go).
 //
-// What is checked while it runs (raftcheck.go): Raft's five safety properties, roots that are equal at equal sizes, no
-// node that fails without a reason, and that what a client is told reflects all that any client was told before it
-// began. In the end all faults cease; the cluster must converge and answer in bounded time, and then (check.go,
-// linear.go) nothing acknowledged is lost, nothing refused is there, no request has taken effect twice, seqs are
-// dense, every read gave what its node can have had, and the history of every key is linearizable.
+// An auditor records every signed checkpoint that any node serves (signatures.go). At the end, a
+// new cluster is created from a disk copied during the run, or from the archive (recover.go,
+// store_restore.go). Its checkpoints must not contradict the recorded ones.
 //
-// Run runs one seed; the command sim/run runs many. A failure prints the command that repeats it.
+// # Invariants
 //
-// Nothing here may read the clock, draw from an unseeded source of randomness, start a goroutine or iterate over a map
-// where order shows. No other package imports this one, but for its own command.
+// During the run (raftcheck.go), the simulator checks Raft's five safety properties, that ledgers
+// of equal size have equal roots, that no node fails without an injected fault, and that each
+// response reflects all responses that preceded its request. Then all faults stop, and the cluster
+// must converge and serve requests in bounded time. The final checks (check.go, linear.go) verify
+// that no acknowledged write is lost, no rejected write was applied, no request took effect twice,
+// seqs are dense, every read matches the state of its node, and the history of every key is
+// linearizable.
+//
+// [Run] runs one seed, and the command sim/run runs many. A failure prints the command that
+// reproduces it.
+//
+// Code in this package must not read the real clock, use unseeded randomness, start goroutines or
+// depend on map iteration order. Only sim/run imports it.
 package sim

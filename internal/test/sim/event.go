@@ -2,27 +2,27 @@ package sim
 
 import "time"
 
-// eventKind says what an event of the cluster does when its time has come.
+// eventKind identifies the action of an event.
 type eventKind uint8
 
 const (
-	evTick    eventKind = iota + 1 // node: its clock ticks
-	evTurn                         // node: the raft loop turns
-	evPersist                      // node: the log writer writes
-	evApply                        // node: the apply loop applies
-	evKeep                         // node: flushing, and the keeper's work
-	evFetch                        // node: the receiver of snapshots
-	evServe                        // node: the sender of snapshots
-	evTier                         // node: the tier daemon, and the scrubber
-	evSign                         // node: the signer
-	evDeliver                      // node: a frame arrives; arg is its place among the frames
-	evMoving                       // node: a large frame to or from another gets on; arg is the other's index
-	evStart                        // node: the process starts
-	evClient                       // a client goes on; arg is which
-	evNemesis                      // a fault strikes; arg is its class
-	evAdmin                        // the operator looks after the membership
-	evLater                        // the nemesis ends what it began; arg is its place among World.laters
-	lastEvent = evLater
+	evTick     eventKind = iota + 1 // node: clock tick
+	evTurn                          // node: Raft loop turn
+	evPersist                       // node: log writer step
+	evApply                         // node: apply loop step
+	evMaintain                      // node: flush, compaction and log maintenance
+	evFetch                         // node: snapshot receiver step
+	evServe                         // node: snapshot sender step
+	evTier                          // node: tier daemon and scrubber step
+	evSign                          // node: signer step
+	evDeliver                       // node: a frame arrives; arg is its slot
+	evProgress                      // node: a large frame makes progress; arg is the peer's index
+	evStart                         // node: the process starts
+	evClient                        // a client wakes; arg is its index
+	evNemesis                       // a fault is injected; arg is its class
+	evAdmin                         // the operator takes its next step
+	evLater                         // a deferred function runs; arg indexes World.deferred
+	lastEvent  = evLater
 )
 
 func (k eventKind) String() string {
@@ -30,26 +30,26 @@ func (k eventKind) String() string {
 		"nemesis", "operator", "later"}[min(k, lastEvent)]
 }
 
-// event is something that will happen. Events of one time happen in the order in which they were scheduled.
+// An event is a scheduled action. Events with equal times run in the order in which they were
+// scheduled.
 type event struct {
-	at   time.Duration
-	seq  uint64
-	arg  int32
-	life uint32 // of the node it is for: a crash ends a life, and with it all of its events
-	node int8   // index of the node; -1 for none
-	kind eventKind
+	at          time.Duration
+	seq         uint64
+	arg         int32
+	incarnation uint32 // incarnation of the target node; a crash invalidates its events
+	node        int8   // index of the node; -1 for none
+	kind        eventKind
 }
 
 func (e *event) before(o *event) bool { return e.at < o.at || e.at == o.at && e.seq < o.seq }
 
-// agenda is what will happen, the next first: a heap with four children to a node, which is shallow and holds no
-// pointers.
-type agenda struct {
+// eventQueue is a priority queue of events: a 4-ary heap, which is shallow and holds no pointers.
+type eventQueue struct {
 	heap []event
 	seq  uint64
 }
 
-func (a *agenda) add(e event) {
+func (a *eventQueue) push(e event) {
 	a.seq++
 	e.seq = a.seq
 	h := append(a.heap, e)
@@ -66,8 +66,8 @@ func (a *agenda) add(e event) {
 	a.heap = h
 }
 
-// next takes the event that comes first. The agenda is not empty.
-func (a *agenda) next() event {
+// pop removes and returns the earliest event. The queue must not be empty.
+func (a *eventQueue) pop() event {
 	h := a.heap
 	first, last := h[0], h[len(h)-1]
 	h = h[:len(h)-1]

@@ -11,7 +11,7 @@ import (
 	"github.com/scribe-ledger/scribe/wal"
 )
 
-// faultSizes have small values: a large one would need no other operations.
+// faultSizes keeps values small, since larger ones would exercise no further operations.
 var faultSizes = Sizes{Small: 500, Large: 20 << 10, Every: 15}
 
 const faultOps = 60
@@ -40,7 +40,8 @@ func failures() []failure {
 	}
 }
 
-// TestFaults fails every call of a script, once and from there on, in each way that its kind can fail.
+// TestFaults fails every call of a script, once and permanently, in each way that the call can
+// fail.
 func TestFaults(t *testing.T) {
 	stride := 1
 	if testing.Short() || raceDetector {
@@ -49,12 +50,12 @@ func TestFaults(t *testing.T) {
 	for _, method := range []wal.AppendMethod{wal.ByPwrite, wal.ByStores} {
 		t.Run(method.String(), func(t *testing.T) {
 			t.Parallel()
-			ops := operations(t, method)
+			ops := listOperations(t, method)
 			cases := 0
 			for n := 0; n < len(ops); n += stride {
 				for _, f := range failures() {
 					name := fmt.Sprintf("%v/%d/%s", method, n, f.name)
-					if !f.applies(ops[n].Kind) || !wanted(name) {
+					if !f.applies(ops[n].Kind) || !isSelected(name) {
 						continue
 					}
 					cases++
@@ -70,8 +71,8 @@ func TestFaults(t *testing.T) {
 	}
 }
 
-// operations lists what a script does when nothing fails.
-func operations(t *testing.T, method wal.AppendMethod) (ops []vfs.Op) {
+// listOperations lists the file system operations of a script without faults.
+func listOperations(t *testing.T, method wal.AppendMethod) (ops []vfs.Op) {
 	note := vfs.OnOp(func(op vfs.Op) { ops = append(ops, op) })
 	p := NewPlayer(smallOptions(vfs.NewInject(vfs.NewMem(), note), method))
 	err := p.Open()
@@ -82,7 +83,7 @@ func operations(t *testing.T, method wal.AppendMethod) (ops []vfs.Op) {
 		t.Fatal(err)
 	}
 	if n, first := len(p.Stack.Ledger().Manifest().Segments), p.Stack.Log().FirstIndex(); n < 2 || first == 1 {
-		t.Fatalf("the script makes %d segments, its log begins at %d: too little to fail in", n, first)
+		t.Fatalf("the script is too short to test faults: %d segments, log begins at %d", n, first)
 	}
 	if err := p.Stack.Close(); err != nil {
 		t.Fatal(err)
@@ -90,10 +91,10 @@ func operations(t *testing.T, method wal.AppendMethod) (ops []vfs.Op) {
 	return ops
 }
 
-// playWithFault plays a script as far as a node would, and looks at what is durable then.
+// playWithFault plays a script as far as a node would, then checks the durable state.
 func playWithFault(method wal.AppendMethod, fault *vfs.Fault) error {
 	mem := vfs.NewMem()
-	looking := false // at what the stack answers: a full disk can be read
+	looking := false // suspends the fault for the check; a full disk is still readable
 	p := NewPlayer(smallOptions(vfs.NewInject(mem, func(op vfs.Op) vfs.Decision {
 		if looking {
 			return vfs.Decision{}
@@ -102,42 +103,42 @@ func playWithFault(method wal.AppendMethod, fault *vfs.Fault) error {
 	}), method))
 	ended := p.Open()
 	if ended == nil {
-		ended = p.playOn(Script(2, faultOps, faultSizes))
+		ended = p.playUntilFatal(Script(2, faultOps, faultSizes))
 	}
 	switch {
 	case errors.Is(ended, ErrWrong):
 		return ended
 	case ended == nil && p.Acked != p.Model.Size():
-		// The only writes that wait are those that wait for space.
+		// A write may remain pending only because it waits for space.
 		if err := p.Stack.Log().Err(); err != nil {
-			return fmt.Errorf("the script came to its end with a poisoned log: %w", err)
+			return fmt.Errorf("the script finished with a poisoned log: %w", err)
 		}
 	case ended != nil && !errors.Is(ended, vfs.ErrInjected) && !errors.Is(ended, unix.ENOSPC):
 		return fmt.Errorf("the error does not name its cause: %w", ended)
 	}
-	for _, s := range survivals(0, 1) {
-		if err := p.survives(mem.CrashClone(s.opts)); err != nil {
-			return fmt.Errorf("the stack ended with %v, and keeping %s: %w", ended, s.name, err)
+	for _, s := range crashModes(0, 1) {
+		if err := p.checkRecovery(mem.CrashClone(s.opts)); err != nil {
+			return fmt.Errorf("the stack stopped with %v; after a crash keeping %s: %w", ended, s.name, err)
 		}
 	}
 	if p.Stack != nil {
 		if ended == nil {
 			looking = true
 			if err := p.Model.Check(p.Stack.Ledger(), p.Acked); err != nil {
-				return fmt.Errorf("the stack went on, and: %w", err)
+				return fmt.Errorf("the stack continued after the fault: %w", err)
 			}
 		}
 		looking = false
-		_ = p.Stack.Close() // it may meet the fault again
+		_ = p.Stack.Close() // it may hit the fault again
 	}
 	if fault.Fired() == 0 {
-		return errors.New("the fault did not come to pass")
+		return errors.New("the fault never fired")
 	}
 	return nil
 }
 
-// playOn plays all steps, over failures in the background, until an error ends the node.
-func (p *Player) playOn(steps []Step) error {
+// playUntilFatal plays steps, ignoring background failures, until an error would stop the node.
+func (p *Player) playUntilFatal(steps []Step) error {
 	for _, step := range steps {
 		if err := p.Do(step); err != nil && !errors.Is(err, ErrBackground) {
 			return err
@@ -149,8 +150,8 @@ func (p *Player) playOn(steps []Step) error {
 	return nil
 }
 
-// TestFullDisk fills the disk at every step of a script and makes space some steps later: the stack refuses, or goes on
-// with the space it has, and at last everything is there.
+// TestFullDisk fills the disk at every step of a script and frees space some steps later. The stack
+// must reject work or continue with the remaining space, and must finally hold all entries.
 func TestFullDisk(t *testing.T) {
 	stride := 1
 	if testing.Short() || raceDetector {
@@ -162,7 +163,7 @@ func TestFullDisk(t *testing.T) {
 		for at := 0; at < len(script); at += stride {
 			for _, free := range []int64{0, 6 << 10, 40 << 10} {
 				name := fmt.Sprintf("%v/%d/%d", method, at, free)
-				if !wanted(name) {
+				if !isSelected(name) {
 					continue
 				}
 				n, err := playFull(method, script, at, free)
@@ -173,12 +174,13 @@ func TestFullDisk(t *testing.T) {
 			}
 		}
 		if refused == 0 && *oneCase == "" {
-			t.Errorf("%v: nothing was ever refused: the disk was not full", method)
+			t.Errorf("%v: no step was rejected, so the disk was never full", method)
 		}
 	}
 }
 
-// playFull leaves free bytes on the disk from step at on, for 40 steps, and returns how many steps were refused.
+// playFull limits the disk to free bytes for 40 steps, starting at step at, and returns the number
+// of rejected steps.
 func playFull(method wal.AppendMethod, script []Step, at int, free int64) (refused int, err error) {
 	mem := vfs.NewMem()
 	p := NewPlayer(smallOptions(mem, method))
@@ -202,10 +204,10 @@ func playFull(method wal.AppendMethod, script []Step, at int, free int64) (refus
 			return refused, fmt.Errorf("step %d: %w", i, err)
 		}
 	}
-	for _, s := range survivals(int64(at), 1) {
+	for _, s := range crashModes(int64(at), 1) {
 		left := mem.CrashClone(s.opts)
 		left.SetLimit(0)
-		if err := p.survives(left); err != nil {
+		if err := p.checkRecovery(left); err != nil {
 			return refused, fmt.Errorf("keeping %s: %w", s.name, err)
 		}
 	}

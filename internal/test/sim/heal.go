@@ -12,64 +12,66 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// healTime bounds how long a healed cluster may take until all its members hold the same and answer, and mergeTime, until
-// they have done what merges there are: each takes a good part of a second, and a long run may leave hundreds.
+// healTime bounds the time for a healed cluster to converge and serve requests. compactionTime
+// bounds the time to finish pending compactions: each takes a large fraction of a second, and a
+// long run may leave hundreds.
 const (
-	healTime  = 120 * time.Second // twice what a node waits that is stuck
-	mergeTime = 600 * time.Second
+	healTime       = 120 * time.Second // twice the timeout of a stuck node
+	compactionTime = 600 * time.Second
 )
 
-// heal ends all faults, starts all that is down, and waits until the cluster has converged; then every node must take a
-// write and a linearizable read, and what the clients were told is held against what the ledger has.
+// heal stops all faults, starts all stopped nodes and waits for convergence. Every node must then
+// serve a write and a linearizable read, and the client history is checked against the ledger.
 func (w *World) heal() {
 	if w.failed != nil {
 		return
 	}
 	w.faults = false
 	w.links = [maxReplicas][maxReplicas]link{}
-	w.widen()
+	w.flushLinks()
 	for _, r := range w.nodes {
-		r.disk.empty()
+		r.disk.clearLimit()
 		r.wall = wallClock{}
 		r.disk.fail = fault{}
-		w.at(0, evStart, r, 0)
+		w.schedule(0, evStart, r, 0)
 	}
 	if w.bucket != nil {
 		w.bucket.healed, w.bucket.bad = w.now, badObject{}
 	}
-	w.tell("all faults end")
-	if w.plan.Founding.Strikes > 0 && !w.healFounding() {
+	w.traceFault("all faults end")
+	if w.plan.Bootstrap.Faults > 0 && !w.healBootstrap() {
 		if w.failed == nil {
-			w.checkRemains()
+			w.checkWithoutQuorum()
 		}
 		return
 	}
 	deadline := w.now + healTime
-	if !w.await(deadline, "converge", w.converged) {
+	if !w.await(deadline, "converge", w.hasConverged) {
 		return
 	}
-	if w.answers() && w.await(deadline+healTime, "converge", w.converged) && w.await(w.now+healTime, "sign", w.signatures.settled) {
-		w.bear()
+	if w.checkAllServe() && w.await(deadline+healTime, "converge", w.hasConverged) && w.await(w.now+healTime, "sign", w.signatures.allSigned) {
+		w.runWithBadMedia()
 		w.settleStore()
-		w.await(w.now+mergeTime, "seal by age", w.sealedByAge)
-		if w.await(w.now+mergeTime, "converge", func() bool { return w.converged() && w.merged() && w.mended() }) {
-			w.check()
-			w.signatures.recover()
+		w.await(w.now+compactionTime, "seal by age", w.sealedByAge)
+		if w.await(w.now+compactionTime, "converge", func() bool { return w.hasConverged() && w.compactionsDone() && w.isRepaired() }) {
+			w.checkFinalState()
+			w.signatures.checkRecovery()
 		}
 	}
 }
 
-// answers has every node take a write and a linearizable read, and says whether they all did.
-func (w *World) answers() bool {
+// checkAllServe sends every node a write and a linearizable read, and reports whether all
+// succeeded.
+func (w *World) checkAllServe() bool {
 	writes := make([]*node.Pending, len(w.nodes))
 	reads := make([]*node.Pending, len(w.nodes))
-	asked := make([]*node.Node, len(w.nodes)) // the process that was
+	asked := make([]*node.Node, len(w.nodes)) // the process that received the requests
 	ask := func(i int, r *replica) {
 		asked[i] = r.node
 		writes[i] = r.node.Begin(&ledger.Command{Principal: "heal", Ops: []ledger.WriteOp{{Op: tlog.OpPut, Key: []byte("healed/" +
-			strconv.FormatUint(r.id, 10)), Value: []byte("yes")}}}, r.clock().Add(requestTime))
-		reads[i] = r.node.BeginBarrier(r.clock().Add(requestTime))
-		r.soon(evTurn)
+			strconv.FormatUint(r.id, 10)), Value: []byte("yes")}}}, r.clock().Add(requestTimeout))
+		reads[i] = r.node.BeginBarrier(r.clock().Add(requestTimeout))
+		r.scheduleStep(evTurn)
 	}
 	for i, r := range w.nodes {
 		if r.node != nil {
@@ -79,7 +81,8 @@ func (w *World) answers() bool {
 	answered := func() bool {
 		all := true
 		for i, r := range w.nodes {
-			if asked[i] != nil && asked[i] != r.node { // it ended, to rebuild its state, and does not remember
+			// it restarted to rebuild its state and lost the requests
+			if asked[i] != nil && asked[i] != r.node {
 				if all = false; r.node != nil {
 					ask(i, r)
 				}
@@ -93,10 +96,10 @@ func (w *World) answers() bool {
 				var refused *nodeapi.Unavailable
 				switch {
 				case errors.As(err, &refused) && (refused.Reason == nodeapi.DiskFull || refused.Reason == nodeapi.NotReady):
-					ask(i, r) // it looks at its disk only now and then, or is being rebuilt
+					ask(i, r) // free space is polled only periodically, or the node is rebuilding
 					all = false
 				case err != nil:
-					w.violated("after the heal, node %d does not answer: %w", r.id, err)
+					w.failf("after the heal, node %d fails a request: %w", r.id, err)
 				case !done:
 					all = false
 				}
@@ -107,7 +110,8 @@ func (w *World) answers() bool {
 	return w.await(w.now+healTime, "answer", answered)
 }
 
-// await runs until a condition holds, which is looked at every now and then. It is a violation if it never does.
+// await runs the simulation until the condition holds, polling it periodically. Reaching the
+// deadline is a violation.
 func (w *World) await(deadline time.Duration, what string, holds func() bool) bool {
 	next := w.now
 	ok := false
@@ -119,14 +123,15 @@ func (w *World) await(deadline time.Duration, what string, holds func() bool) bo
 		return ok || w.now >= deadline
 	})
 	if w.failed == nil && !ok {
-		w.violated("the healed cluster does not %s: %s", what, w.describe())
+		w.failf("the healed cluster does not %s: %s", what, w.describe())
 	}
 	return ok && w.failed == nil
 }
 
-// converged says whether the operator and the clients are through, and all machines hold the same as the leader.
-func (w *World) converged() bool {
-	if !w.admin.idle() {
+// hasConverged reports whether the operator and the clients are idle and all nodes match the
+// leader.
+func (w *World) hasConverged() bool {
+	if !w.admin.isIdle() {
 		return false
 	}
 	for i := range w.clients {
@@ -136,7 +141,7 @@ func (w *World) converged() bool {
 	}
 	var first node.Probe
 	for _, r := range w.nodes {
-		if r.id == 0 || r.outside() {
+		if r.id == 0 || r.isExcluded() {
 			continue
 		}
 		if r.node == nil || r.pausedUntil > w.now {
@@ -154,9 +159,10 @@ func (w *World) converged() bool {
 	return true
 }
 
-// merged says whether every machine has done the merges that it knows of. One that is behind by more than the time for which the
-// objects of their inputs stay, as all are that have just leapt over hours, cannot read those until then.
-func (w *World) merged() bool {
+// compactionsDone reports whether every node has finished its pending compactions. A node that lags
+// by more than the retention of the input objects, as all do after a jump of hours, cannot read the
+// inputs until it has finished.
+func (w *World) compactionsDone() bool {
 	for _, r := range w.nodes {
 		if w.bucket != nil && r.node != nil && !r.node.Ledger().MergesDone() {
 			return false
@@ -165,7 +171,7 @@ func (w *World) merged() bool {
 	return true
 }
 
-// describe says how every machine is.
+// describe summarizes the state of every machine.
 func (w *World) describe() string {
 	var out []byte
 	for _, r := range w.nodes {
@@ -180,7 +186,7 @@ func (w *World) describe() string {
 		out = fmt.Appendf(out, "node %d: %s of term %d, leader %d, commit %d, applied %d, last %d, fault %q; ", r.id, p.Role,
 			p.Term, p.Leader, p.Commit, p.Applied, p.Last, r.node.Status().Fault)
 		if l := r.node.Ledger(); l != nil && !l.MergesDone() {
-			out = fmt.Appendf(out[:len(out)-2], ", merges not done: %v; ", l.CompactError())
+			out = fmt.Appendf(out[:len(out)-2], ", compactions pending: %v; ", l.CompactError())
 		}
 	}
 	for i := range w.clients {
@@ -188,7 +194,7 @@ func (w *World) describe() string {
 			out = fmt.Appendf(out, "client %d at %s; ", i, w.history.ops[c.op].kind)
 		}
 	}
-	if !w.admin.idle() {
+	if !w.admin.isIdle() {
 		out = fmt.Appendf(out, "the operator at %s", w.admin.steps[0].name)
 	}
 	return string(out)

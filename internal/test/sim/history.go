@@ -5,22 +5,22 @@ import (
 	"time"
 )
 
-// opKind is what a client wants.
+// opKind is the type of a client operation.
 type opKind uint8
 
 const (
 	opPut   opKind = iota + 1 // one key
-	opBatch                   // several keys, all or none
+	opBatch                   // several keys, atomically
 	opDelete
 	opGet   // linearizable
-	opStale // whatever the node has
+	opStale // served from local state
 )
 
 func (k opKind) String() string {
 	return [...]string{"", "put", "batch", "delete", "get", "stale get"}[min(k, opStale)]
 }
 
-// condition is what a put or delete asks of its key.
+// condition is the precondition of a put or delete.
 type condition uint8
 
 const (
@@ -29,81 +29,83 @@ const (
 	ifSeq                 // If-Match with one version
 )
 
-// opState is what is known of an operation.
+// opState is the outcome of an operation as known to its client.
 type opState uint8
 
 const (
-	opUnderWay  opState = iota
-	opDone              // it has taken effect, or the read has its answer
+	opInFlight  opState = iota
+	opDone              // the write took effect, or the read returned
 	opNotMet            // a condition failed, or the key to delete had no live version
-	opNotDone           // refused for certain, and given up
-	opUncertain         // given up without an answer
+	opNotDone           // definitely rejected, then abandoned
+	opUncertain         // abandoned without a response
 )
 
 const maxBatchKeys = 4
 
-// operation is one operation of a client: with an idempotency key one or more attempts, without one exactly one that
-// was not refused for certain.
+// An operation is one client operation. With an idempotency key it may have several attempts.
+// Without one, at most one attempt is not definitely rejected.
 type operation struct {
-	kind      opKind
-	state     opState
-	condition condition
-	keyCount  uint8
-	client    int32
-	keys      [maxBatchKeys]int32 // into history.keys
-	size      int32               // of the values
-	idem      bool
-	uncertain bool   // an attempt ended without an answer, so another may find its effect
-	expect    uint64 // ifSeq: the version
-	begin     time.Duration
-	end       time.Duration
-	floor     uint64 // entries that whoever had been answered before it began knew of
+	kind         opKind
+	state        opState
+	condition    condition
+	keyCount     uint8
+	client       int32
+	keys         [maxBatchKeys]int32 // indexes into history.keys
+	size         int32               // size of each value
+	idempotent   bool
+	uncertain    bool   // an attempt had no response, so a later one may observe its effect
+	expect       uint64 // expected version, for ifSeq
+	begin        time.Duration
+	end          time.Duration
+	observedSize uint64 // ledger size that clients had observed before the operation began
 
-	seq    uint64 // of the first entry written; of the version read, or that stood against it
-	view   uint64 // reads: entries that the node had
-	found  bool   // reads: there was a live version; opNotMet: the key had been written
-	gone   bool   // reads, deletes: the version is a tombstone
-	effect bool   // writes: it is in the ledger in the end
+	seq     uint64 // first entry written, version read, or conflicting version
+	view    uint64 // reads: ledger size on the node
+	found   bool   // reads: there was a live version; opNotMet: the key had been written
+	deleted bool   // reads, deletes: the version is a tombstone
+	effect  bool   // writes: present in the final ledger
 }
 
-// attempt is one request of an operation, to one node.
+// An attempt is one request of an operation to one node.
 type attempt struct {
 	op      int32
-	number  int32 // of all attempts; its commands carry it as their principal
+	number  int32 // unique among all attempts; used as the command's principal
 	at      *replica
 	state   attemptState
-	asked   pendingCall
+	request pendingCall
 	client  *client
-	applied int    // entries found at the end
-	seq     uint64 // of the first of them
+	applied int    // number of entries in the final ledger
+	seq     uint64 // seq of the first of those entries
 }
 
 type attemptState uint8
 
 const (
-	attemptUnderWay attemptState = iota
-	attemptAnswered              // took effect, or a condition failed
-	attemptRefused               // certainly without effect
+	attemptInFlight  attemptState = iota
+	attemptCompleted              // took effect, or a condition failed
+	attemptRejected               // definitely not applied
 	attemptUnknown
 )
 
-// keyInfo is one key. A key is written for a while and then left for good, so that its history stays short.
+// keyInfo describes one key. A key is written for a while and then retired, which keeps its history
+// short.
 type keyInfo struct {
 	name []byte
-	ops  []int32 // that touch it, in the order of their begin
+	ops  []int32 // operations on the key, in start order
 	last uint64  // the newest version that a client has seen, plus 1
 }
 
-// history is all that the clients did.
+// history records all client operations.
 type history struct {
-	ops      []operation
-	attempts []*attempt
-	keys     []keyInfo
-	scratch  []byte
-	floor    uint64 // entries that some client has been told of, by a receipt or a linearizable read
+	ops          []operation
+	attempts     []*attempt
+	keys         []keyInfo
+	scratch      []byte
+	observedSize uint64 // largest ledger size observed in a receipt or a linearizable read
 }
 
-// value makes the value that an operation writes to one of its keys: it names both, and fills up to its size.
+// value returns the value that an operation writes to one of its keys. It encodes both indexes and
+// is padded to the operation's size.
 func (h *history) value(b []byte, op int32, key int) []byte {
 	size := int(h.ops[op].size)
 	b = binary.BigEndian.AppendUint32(b[:0], uint32(op))

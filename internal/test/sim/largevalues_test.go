@@ -11,11 +11,11 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// largeValues writes some values that get blocks of their own: the first ones into segments, the last ones into the log
-// alone. Half of each compresses.
+// largeValues writes half-compressible values that get their own blocks. The first ones end up in
+// segments, the last ones only in the log.
 func largeValues(t *testing.T) (*Player, *vfs.Mem) {
 	mem := vfs.NewMem()
-	p := NewPlayer(damageOptions(mem))
+	p := NewPlayer(corruptionOptions(mem))
 	err := p.Open()
 	g := generator{r: rand.New(rand.NewPCG(9, 7)), sizes: Sizes{Small: 50, Large: 66 << 10, Every: 2}}
 	for i := 0; i < 8 && err == nil; i++ {
@@ -39,8 +39,8 @@ func largeValues(t *testing.T) (*Player, *vfs.Mem) {
 	return p, mem
 }
 
-// TestFlippedBitsOfLargeValues flips bits all over files that are mostly large values, the blocks that such a value is cut
-// into and their heads: what is read is what was written, or names the file.
+// TestFlippedBitsOfLargeValues flips bits throughout files of large values, including their blocks
+// and block headers. Each read must return the written data or an error that names the file.
 func TestFlippedBitsOfLargeValues(t *testing.T) {
 	stride := int64(353)
 	if testing.Short() || raceDetector {
@@ -48,18 +48,18 @@ func TestFlippedBitsOfLargeValues(t *testing.T) {
 	}
 	p, mem := largeValues(t)
 	flips, refused := 0, 0
-	for _, file := range files(t, mem, "data") {
+	for _, file := range listFiles(t, mem, "data") {
 		info, err := mem.Stat(file)
 		if err != nil {
 			t.Fatal(err)
 		}
 		for off := int64(0); off < info.Size; off += stride {
 			name := fmt.Sprintf("%s/%d", file, off)
-			if !wanted(name) {
+			if !isSelected(name) {
 				continue
 			}
 			flips++
-			r, err := p.readDamaged(mem, file, off)
+			r, err := p.readCorrupted(mem, file, off)
 			if err != nil {
 				failCase(t, name, fmt.Errorf("bit flipped in byte %d of %s: %w", off, file, err))
 			}
@@ -69,11 +69,11 @@ func TestFlippedBitsOfLargeValues(t *testing.T) {
 		}
 	}
 	if testing.Verbose() {
-		t.Logf("%d damaged bytes, %d refused at the start", flips, refused)
+		t.Logf("%d corrupted bytes, %d rejected at startup", flips, refused)
 	}
 }
 
-// TestLargeValuesSurvive cuts the power at calls that write, seal, flush and merge large values.
+// TestLargeValuesSurvive cuts the power at calls that write, seal, flush and compact large values.
 func TestLargeValuesSurvive(t *testing.T) {
 	value := bytes.Repeat([]byte("0123456789abcdef"), 5<<9)
 	var steps []Step

@@ -8,7 +8,8 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// registerState is the newest version of a key: its seq plus 1, twice, plus 1 when it is live; 0 for none.
+// registerState encodes the newest version of a key as (seq+1)<<1, plus 1 if it is live. Zero means
+// that there is none.
 type registerState uint64
 
 func stateOf(seq uint64, live bool) registerState {
@@ -21,20 +22,20 @@ func stateOf(seq uint64, live bool) registerState {
 
 func (s registerState) live() bool { return s&1 == 1 }
 
-// registerOp is one operation on one key, with what it came to.
+// A registerOp is an operation on one key, with its result.
 type registerOp struct {
 	write     bool
 	remove    bool
 	condition condition
 	expect    uint64
 	met       bool
-	after     registerState // writes that took effect: what they left
-	before    registerState // and what stood there, by the order of the seqs
-	saw       registerState // reads, and conditions that did not hold: what stood there
+	after     registerState // applied writes: the resulting state
+	before    registerState // applied writes: the preceding state, in seq order
+	saw       registerState // reads and failed conditions: the observed state
 }
 
-// register is the sequential model that the history of a key is held against.
-func register() porcupine.Model {
+// registerModel returns the sequential specification of a key.
+func registerModel() porcupine.Model {
 	return porcupine.Model{
 		Init: func() any { return registerState(0) },
 		Step: func(state, input, _ any) (bool, any) {
@@ -42,7 +43,7 @@ func register() porcupine.Model {
 			if !o.write {
 				return s == o.saw, s
 			}
-			if o.holds(s) != o.met {
+			if o.canApply(s) != o.met {
 				return false, s
 			}
 			if !o.met {
@@ -53,8 +54,8 @@ func register() porcupine.Model {
 	}
 }
 
-// holds says whether a write may take effect on a state.
-func (o *registerOp) holds(s registerState) bool {
+// canApply reports whether the write's preconditions hold in state s.
+func (o *registerOp) canApply(s registerState) bool {
 	switch {
 	case o.remove && !s.live():
 		return false
@@ -66,9 +67,9 @@ func (o *registerOp) holds(s registerState) bool {
 	return true
 }
 
-// checkLinear lets porcupine look for an order of the operations on a key that explains every answer. What became of
-// an operation without an answer is known from the ledger by now: it has taken effect at some time after its begin, or
-// never.
+// checkLinear uses porcupine to find an order of the operations on a key that explains every
+// response. The outcome of an operation without a response is taken from the ledger: it took effect
+// at some time after it began, or never.
 func (w *World) checkLinear(k int32, versions []version) {
 	h := &w.history
 	var ops []porcupine.Operation
@@ -80,7 +81,7 @@ func (w *World) checkLinear(k int32, versions []version) {
 		case o.kind == opStale:
 			continue
 		case o.kind == opGet && o.state == opDone:
-			if o.found || o.gone {
+			if o.found || o.deleted {
 				x.saw = stateOf(o.seq, o.found)
 			}
 		case x.write && o.effect:
@@ -95,37 +96,38 @@ func (w *World) checkLinear(k int32, versions []version) {
 			}
 			at, ok := slices.BinarySearchFunc(versions, o.seq, version.compare)
 			if !ok {
-				w.violated("entry %d stood against a %s of %s, and there is none", o.seq, o.kind, h.keys[k].name)
+				w.failf("entry %d conflicted with a %s of %s, but does not exist", o.seq, o.kind, h.keys[k].name)
 				return
 			}
-			x.saw = stateOf(o.seq, !versions[at].gone)
+			x.saw = stateOf(o.seq, !versions[at].deleted)
 		default:
-			continue // without effect, and without an answer that says anything
+			continue // no effect and no informative response
 		}
 		ops = append(ops, porcupine.Operation{ClientId: len(ops), Input: &x, Call: int64(o.begin), Return: end})
 	}
 	w.stats.Checked += uint64(len(ops))
-	if !narrow(ops) || !porcupine.CheckOperations(register(), ops) {
-		w.violated("the history of %s is not linearizable", h.keys[k].name)
+	if !narrowIntervals(ops) || !porcupine.CheckOperations(registerModel(), ops) {
+		w.failf("the history of %s is not linearizable", h.keys[k].name)
 	}
 }
 
-// place orders the operations on a key by the seqs alone: each write, and behind it what saw its version.
-func (o *registerOp) place() uint64 {
+// rank orders the operations on a key by seq: each write, followed by the operations that observed
+// its version.
+func (o *registerOp) rank() uint64 {
 	if o.met {
 		return uint64(o.after>>1) << 1
 	}
 	return uint64(o.saw>>1)<<1 | 1
 }
 
-// narrow cuts the times of operations to those at which they can have happened in the order that the seqs tell: none
-// before all with smaller places have begun, none after one with a larger place has ended. That takes nothing from the
-// check, and all the searching from it where many operations were long without an answer. It says whether every
-// operation has some time left.
-func narrow(ops []porcupine.Operation) bool {
-	place := func(op *porcupine.Operation) uint64 { return op.Input.(*registerOp).place() }
+// narrowIntervals shrinks the interval of each operation to the times that the seq order permits:
+// not before all lower-ranked operations have begun, and not after a higher-ranked one has ended.
+// This does not weaken the check, and it avoids a long search when many operations had no response.
+// It reports whether every interval is still non-empty.
+func narrowIntervals(ops []porcupine.Operation) bool {
+	place := func(op *porcupine.Operation) uint64 { return op.Input.(*registerOp).rank() }
 	slices.SortStableFunc(ops, func(a, b porcupine.Operation) int { return cmp.Compare(place(&a), place(&b)) })
-	// One group of equal places after the other, forwards for the begins and backwards for the ends.
+	// Process groups of equal rank, forwards for the start times and backwards for the end times.
 	for from, begun := 0, int64(math.MinInt64); from < len(ops); {
 		to, last := from, begun
 		for ; to < len(ops) && place(&ops[to]) == place(&ops[from]); to++ {

@@ -17,8 +17,9 @@ var (
 	metaOps  = flag.Int("metamorphic.ops", 0, "operations of TestMetamorphic; default a number that takes seconds")
 )
 
-// TestMetamorphic does the same random operations to ledgers that are set up in different ways, through restarts and
-// power cuts, and compares every answer. There is no model that could be wrong: what must not make a difference, does not.
+// TestMetamorphic applies the same random operations, including restarts and power cuts, to
+// differently configured ledgers and compares every response. It needs no model: the configuration
+// must not affect any result.
 //
 //	go test ./internal/test/sim -run '^TestMetamorphic$' -args -metamorphic.ops 10000    # as many as `make metamorphic`
 func TestMetamorphic(t *testing.T) {
@@ -36,33 +37,34 @@ func TestMetamorphic(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			began := time.Now()
-			p, err := playParty(plan(seed, ops))
+			p, err := runOps(plan(seed, ops))
 			if err != nil {
-				n, err := shorten(seed, p.done, err)
+				n, err := shrink(seed, p.done, err)
 				t.Fatalf("seed %d, operation %d: %v\n%vrepeat with: go test ./internal/test/sim -run '^TestMetamorphic$' -args "+
-					"-metamorphic.seed %d -metamorphic.ops %d", seed, n, err, tail(plan(seed, n)), seed, n)
+					"-metamorphic.seed %d -metamorphic.ops %d", seed, n, err, formatLastOps(plan(seed, n)), seed, n)
 			}
 			if testing.Verbose() {
 				t.Logf("%d operations in %.1f s: %v", ops, time.Since(began).Seconds(), p)
 			}
-			if err := p.exercised(ops); err != nil {
+			if err := p.checkCoverage(ops); err != nil {
 				t.Fatal(err)
 			}
 		})
 	}
 }
 
-// maxShorten bounds the search for a shorter run that fails.
-const maxShorten = time.Minute
+// maxShrink bounds the search for a shorter failing run.
+const maxShrink = time.Minute
 
-// shorten looks for the shortest prefix of a seed's operations that fails when everything is read behind it: what an
-// operation broke shows often only in a later one. It returns its length and its error.
-func shorten(seed uint64, n int, err error) (int, error) {
-	until := time.Now().Add(maxShorten)
-	lo := 0 // bisection; a failure that comes and goes with the length leaves a longer one than there is, and no wrong one
+// shrink searches for the shortest prefix of a seed's operations that fails when followed by a full
+// read, since corruption often surfaces only in a later operation. It returns the prefix length and
+// its error.
+func shrink(seed uint64, n int, err error) (int, error) {
+	until := time.Now().Add(maxShrink)
+	lo := 0 // bisection; a non-monotonic failure yields a longer prefix, but never a passing one
 	for lo+1 < n && time.Now().Before(until) {
 		mid := (lo + n) / 2
-		if p, e := playParty(plan(seed, mid)); e != nil {
+		if p, e := runOps(plan(seed, mid)); e != nil {
 			n, err = min(mid, p.done), e
 		} else {
 			lo = mid
@@ -71,8 +73,8 @@ func shorten(seed uint64, n int, err error) (int, error) {
 	return n, err
 }
 
-// tail prints the last operations.
-func tail(ops []metaOp) string {
+// formatLastOps formats the last operations.
+func formatLastOps(ops []metaOp) string {
 	const n = 12
 	var b strings.Builder
 	for i := max(0, len(ops)-n); i < len(ops); i++ {
@@ -81,47 +83,47 @@ func tail(ops []metaOp) string {
 	return b.String()
 }
 
-// party is all the subjects, and the lineages that they are of.
-type party struct {
-	subjects []*subject
-	lines    []*lineage
-	done     int // operations
-	restarts int
-	crashes  int
-	answers  int
+// A harness holds all subjects and their lineages.
+type harness struct {
+	subjects  []*subject
+	lines     []*lineage
+	done      int // operations completed
+	restarts  int
+	crashes   int
+	responses int
 }
 
-func (p *party) String() string {
+func (p *harness) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%d answers compared, %d restarts, %d power cuts", p.answers, p.restarts, p.crashes)
+	fmt.Fprintf(&b, "%d responses compared, %d restarts, %d power cuts", p.responses, p.restarts, p.crashes)
 	for _, s := range p.subjects {
 		m := s.stack.Ledger().Manifest()
 		fmt.Fprintf(&b, "\n  %-30s %6d entries, %4d segments with %6d, %4d recorded", s.name, s.stack.Ledger().NextSeq(),
-			len(m.Segments), m.TreeSize, s.recorded())
+			len(m.Segments), m.TreeSize, s.countRecorded())
 	}
 	return b.String()
 }
 
-// playParty does operations to all subjects, and reads everything at the end.
-func playParty(ops []metaOp) (p *party, err error) {
-	p = &party{}
+// runOps applies the operations to all subjects and finally reads everything.
+func runOps(ops []metaOp) (p *harness, err error) {
+	p = &harness{}
 	defer func() {
 		for _, s := range p.subjects {
-			for _, h := range s.held {
+			for _, h := range s.openIters {
 				h.it.Close()
 			}
 			if s.stack != nil && err != nil {
-				_ = s.close() // it has failed already
+				_ = s.close() // the run has already failed
 			}
 		}
 	}()
 	for i, v := range variants() {
-		v.options = sized(v.options, ops[0].b, uint64(i))
+		v.options = withRandomBlockSize(v.options, ops[0].b, uint64(i))
 		leads := v.lineage == len(p.lines)
 		if leads {
 			p.lines = append(p.lines, newLineage())
 		}
-		s := &subject{variant: v, line: p.lines[v.lineage], leads: leads, mem: vfs.NewMem(), clock: &Clock{}}
+		s := &subject{variant: v, line: p.lines[v.lineage], isLeader: leads, mem: vfs.NewMem(), clock: &Clock{}}
 		p.subjects = append(p.subjects, s)
 		if err := s.open(); err != nil {
 			return p, fmt.Errorf("%s: %w", s.name, err)
@@ -137,9 +139,9 @@ func playParty(ops []metaOp) (p *party, err error) {
 	return p, nil
 }
 
-// sized gives each life of a subject a block size of its own, from the least to the greatest that can be configured, and
-// smaller ones.
-func sized(options func(life int) Options, seed, subject uint64) func(life int) Options {
+// withRandomBlockSize gives each incarnation of a subject a random block size, covering the
+// configurable range and smaller sizes.
+func withRandomBlockSize(options func(life int) Options, seed, subject uint64) func(life int) Options {
 	r := rand.New(rand.NewPCG(seed, subject))
 	return func(life int) Options {
 		o := options(life)
@@ -148,11 +150,11 @@ func sized(options func(life int) Options, seed, subject uint64) func(life int) 
 	}
 }
 
-// tick is the time between two operations, microseconds: more than the looks at the clock that one takes, so that what
-// clients write has the same times in all lineages.
+// tick is the time between operations in microseconds. It exceeds the number of clock reads in one
+// operation, so client writes have the same timestamps in all lineages.
 const tick = 1000
 
-func (p *party) do(o metaOp) error {
+func (p *harness) do(o metaOp) error {
 	now := int64(p.done) * tick
 	for _, s := range p.subjects {
 		s.clock.micros = now
@@ -161,33 +163,33 @@ func (p *party) do(o metaOp) error {
 	case doWrite, doSeal:
 		for _, g := range p.lines {
 			if o.do == doSeal {
-				g.seal(now)
-			} else if err := g.ask(o.cmd, now); err != nil {
+				g.appendSeal(now)
+			} else if err := g.appendWrite(o.cmd, now); err != nil {
 				return err
 			}
 		}
 		if !o.run {
-			return p.each(^uint64(0), (*subject).feed)
+			return p.forEach(^uint64(0), (*subject).proposeMissing)
 		}
 		return p.run()
 	case doFlush:
-		return p.each(o.who, (*subject).flush)
+		return p.forEach(o.who, (*subject).flush)
 	case doCompact:
-		return p.each(o.who, (*subject).compact)
+		return p.forEach(o.who, (*subject).compact)
 	case doTrim:
-		return p.each(o.who, func(s *subject) error {
+		return p.forEach(o.who, func(s *subject) error {
 			_, err := s.stack.Trim()
 			return err
 		})
 	case doPrepare:
-		return p.each(o.who, func(s *subject) error { return s.stack.Prepare() })
+		return p.forEach(o.who, func(s *subject) error { return s.stack.Prepare() })
 	case doRestart:
-		return p.each(o.who, func(s *subject) error {
+		return p.forEach(o.who, func(s *subject) error {
 			p.restarts++
 			return s.restart()
 		})
 	case doCrash:
-		return p.each(o.who, func(s *subject) error {
+		return p.forEach(o.who, func(s *subject) error {
 			p.crashes++
 			return s.crash(o)
 		})
@@ -195,11 +197,11 @@ func (p *party) do(o metaOp) error {
 	if err := p.run(); err != nil {
 		return err
 	}
-	return p.compare(o)
+	return p.compareRead(o)
 }
 
-// each does something to the subjects that are named.
-func (p *party) each(who uint64, do func(*subject) error) error {
+// forEach calls do for the subjects selected by the bit mask who.
+func (p *harness) forEach(who uint64, do func(*subject) error) error {
 	for i, s := range p.subjects {
 		if who>>i&1 == 0 {
 			continue
@@ -211,44 +213,44 @@ func (p *party) each(who uint64, do func(*subject) error) error {
 	return nil
 }
 
-// run has all commands applied everywhere, and compares what became of those of clients.
-func (p *party) run() error {
-	if err := p.each(^uint64(0), (*subject).run); err != nil {
+// run applies all commands on all subjects and compares the results of client commands.
+func (p *harness) run() error {
+	if err := p.forEach(^uint64(0), (*subject).run); err != nil {
 		return err
 	}
-	first := p.lines[0].settle()
+	first := p.lines[0].collectResults()
 	for i, g := range p.lines[1:] {
-		if got, want := strings.Join(g.settle(), "\n"), strings.Join(first, "\n"); got != want {
+		if got, want := strings.Join(g.collectResults(), "\n"), strings.Join(first, "\n"); got != want {
 			return fmt.Errorf("writes to lineage %d give %s\nand to the first %s", i+1, got, want)
 		}
 	}
-	p.answers += len(first)
+	p.responses += len(first)
 	return nil
 }
 
-// compare has all subjects answer a read.
-func (p *party) compare(o metaOp) error {
-	first := make([]*answer, len(p.lines))
+// compareRead runs a read on all subjects and compares the responses.
+func (p *harness) compareRead(o metaOp) error {
+	first := make([]*response, len(p.lines))
 	for i, s := range p.subjects {
-		a, err := s.ask(o)
+		a, err := s.query(o)
 		if err != nil {
 			return fmt.Errorf("%s: %w", s.name, err)
 		}
-		p.answers++
+		p.responses++
 		if first[s.lineage] == nil {
 			first[s.lineage] = a
-		} else if err := differ(&first[s.lineage].exact, &a.exact); err != nil {
+		} else if err := firstDifference(&first[s.lineage].exact, &a.exact); err != nil {
 			return fmt.Errorf("%s differs from the leader of its lineage: %w", s.name, err)
 		}
-		if err := differ(&first[0].common, &a.common); err != nil && i > 0 {
+		if err := firstDifference(&first[0].common, &a.common); err != nil && i > 0 {
 			return fmt.Errorf("%s differs from %s: %w", s.name, p.subjects[0].name, err)
 		}
 	}
 	return nil
 }
 
-// differ names the first line in which two answers differ.
-func differ(want, got *bytes.Buffer) error {
+// firstDifference returns an error that describes the first differing line of two responses.
+func firstDifference(want, got *bytes.Buffer) error {
 	if bytes.Equal(want.Bytes(), got.Bytes()) {
 		return nil
 	}
@@ -260,17 +262,18 @@ func differ(want, got *bytes.Buffer) error {
 	return fmt.Errorf("in line %d of %d and %d\n%s\nand not\n%s", i+1, len(a), len(b), b[i], a[i])
 }
 
-// recorded is how many segments the log has recorded, merged ones too.
-func (s *subject) recorded() int {
+// countRecorded returns the number of segment records in the log, including compactions.
+func (s *subject) countRecorded() int {
 	size := s.stack.Ledger().NextSeq()
-	return int(size) - s.line.before(size)
+	return int(size) - s.line.countBefore(size)
 }
 
-// exercised says whether the operations have brought the subjects where it matters.
-func (p *party) exercised(ops int) error {
+// checkCoverage returns an error if the operations exercised too few seals, trims, compactions or
+// restarts.
+func (p *harness) checkCoverage(ops int) error {
 	trimmed, merged := 0, 0
 	for _, s := range p.subjects {
-		segments, recorded := len(s.stack.Ledger().Manifest().Segments), s.recorded()
+		segments, recorded := len(s.stack.Ledger().Manifest().Segments), s.countRecorded()
 		if segments == 0 || recorded < ops/250 {
 			return fmt.Errorf("%s has %d segments, and %d are recorded, after %d operations", s.name, segments, recorded, ops)
 		}
@@ -285,7 +288,7 @@ func (p *party) exercised(ops int) error {
 		}
 	}
 	if ops >= 600 && (trimmed < 5 || merged == 0) {
-		return fmt.Errorf("of %d subjects %d have trimmed their logs and %d have merged their segments: too few", len(p.subjects),
+		return fmt.Errorf("of %d subjects, only %d trimmed their logs and %d compacted their segments", len(p.subjects),
 			trimmed, merged)
 	}
 	if p.restarts == 0 || p.crashes == 0 || p.restarts+p.crashes < ops/50 {

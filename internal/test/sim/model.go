@@ -13,61 +13,62 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// Model is what a ledger must hold after a list of commands: all entries in a slice, and the root at every size.
+// A Model is a reference implementation of the ledger. It holds all entries in a slice, and the
+// root at every size.
 type Model struct {
-	entries []ledger.Entry
-	roots   []merkle.Hash   // roots[n] is that of the first n entries
-	whole   map[uint64]bool // sizes between two commands; a command is never half there
-	tree    tlog.Frontier
+	entries    []ledger.Entry
+	roots      []merkle.Hash   // roots[n] is the root of the first n entries
+	boundaries map[uint64]bool // sizes at command boundaries; commands are atomic
+	tree       tlog.Frontier
 
 	newest   map[string]int // key to its newest version's seq
 	time     int64
 	active   uint64 // first seq that is not sealed
-	recorded uint64 // first seq that the ledger has no record of
+	recorded uint64 // first seq not covered by a segment record
 
-	parts  [][2]uint64 // the recorded segments
-	merges [][2]uint64 // decided and not recorded
-	Merged int         // merges recorded
+	parts       [][2]uint64 // the recorded segments
+	compactions [][2]uint64 // compactions decided but not yet recorded
+	Compacted   int         // number of recorded compactions
 }
 
-// NewModel is the model of an empty ledger.
+// NewModel returns the model of an empty ledger.
 func NewModel() *Model {
-	return &Model{roots: []merkle.Hash{merkle.EmptyRoot()}, whole: map[uint64]bool{0: true}, newest: make(map[string]int)}
+	return &Model{roots: []merkle.Hash{merkle.EmptyRoot()}, boundaries: map[uint64]bool{0: true}, newest: make(map[string]int)}
 }
 
-// commandHeader is what stands before the body of a command in the log: its kind and its time.
+// commandHeader is the size of a command's header in the log: its kind and timestamp.
 const commandHeader = 1 + 8
 
-const commandMerge = 5
+const commandCompact = 5
 
-// Outcome is what a client must be told of a command.
+// An Outcome is the expected result of a command.
 type Outcome struct {
-	Size  uint64 // of the ledger behind it
+	Size  uint64 // ledger size after the command
 	First uint64
 	Count uint64
 	Time  int64
 	Err   bool // a condition failed, or the deleted key is not live
 }
 
-// Size is the number of entries.
+// Size returns the number of entries.
 func (m *Model) Size() uint64 { return uint64(len(m.entries)) }
 
-// Root is the root of the first n entries.
+// Root returns the root of the first n entries.
 func (m *Model) Root(n uint64) merkle.Hash { return m.roots[n] }
 
-// Apply takes in what is proposed and says what must become of it. In a log with one writer, what is proposed first is
-// applied first.
+// Apply applies a proposal and returns its expected outcome. With a single writer, commands are
+// applied in proposal order.
 func (m *Model) Apply(p Proposal) (Outcome, error) {
 	m.time = max(m.time, p.Time)
 	out := Outcome{First: m.Size(), Time: m.time}
 	switch {
 	case p.Write != nil:
-		out.Err = !m.admits(p.Write)
+		out.Err = !m.canApply(p.Write)
 		if out.Err {
 			break
 		}
 		for _, op := range p.Write.Ops {
-			m.add(ledger.Entry{Record: tlog.Record{Op: op.Op, Key: op.Key, ContentType: op.ContentType,
+			m.appendEntry(ledger.Entry{Record: tlog.Record{Op: op.Op, Key: op.Key, ContentType: op.ContentType,
 				Principal: p.Write.Principal}, Value: op.Value})
 		}
 		out.Count = uint64(len(p.Write.Ops))
@@ -75,53 +76,54 @@ func (m *Model) Apply(p Proposal) (Outcome, error) {
 		if first := binary.BigEndian.Uint64(p.Data[commandHeader:]); first == ^uint64(0) || first == m.active {
 			m.active = m.Size()
 		}
-	case p.Data[0] == commandMerge:
+	case p.Data[0] == commandCompact:
 		body := p.Data[commandHeader:]
-		m.merge([2]uint64{binary.BigEndian.Uint64(body), binary.BigEndian.Uint64(body[8:])})
+		m.planCompaction([2]uint64{binary.BigEndian.Uint64(body), binary.BigEndian.Uint64(body[8:])})
 	default:
 		d, err := tlog.ParseDescriptor(p.Data[commandHeader:])
 		if err != nil {
 			return out, err
 		}
-		if m.record([2]uint64{d.FirstSeq, d.LastSeq}) {
-			m.add(ledger.Entry{Record: tlog.Record{Op: tlog.OpSegment, Key: []byte(d.ID())}, Value: p.Data[commandHeader:]})
+		if m.recordSegment([2]uint64{d.FirstSeq, d.LastSeq}) {
+			m.appendEntry(ledger.Entry{Record: tlog.Record{Op: tlog.OpSegment, Key: []byte(d.ID())}, Value: p.Data[commandHeader:]})
 		}
 	}
 	out.Size = m.Size()
-	m.whole[out.Size] = true
+	m.boundaries[out.Size] = true
 	return out, nil
 }
 
-// merge takes in that recorded segments are to become one.
-func (m *Model) merge(r [2]uint64) {
+// planCompaction records the decision to compact a range of recorded segments.
+func (m *Model) planCompaction(r [2]uint64) {
 	begins := slices.IndexFunc(m.parts, func(x [2]uint64) bool { return x[0] == r[0] })
 	ends := slices.IndexFunc(m.parts, func(x [2]uint64) bool { return x[1] == r[1] })
-	busy := slices.ContainsFunc(m.merges, func(x [2]uint64) bool { return x[0] <= r[1] && x[1] >= r[0] })
-	if begins >= 0 && ends > begins && !busy && len(m.merges) < 4 {
-		m.merges = append(m.merges, r)
+	busy := slices.ContainsFunc(m.compactions, func(x [2]uint64) bool { return x[0] <= r[1] && x[1] >= r[0] })
+	if begins >= 0 && ends > begins && !busy && len(m.compactions) < 4 {
+		m.compactions = append(m.compactions, r)
 	}
 }
 
-// record says whether a segment is one to be recorded: the next one of a memtable, or one of a merge that was decided.
-func (m *Model) record(r [2]uint64) bool {
+// recordSegment records a segment if it is the next flushed memtable or the output of a decided
+// compaction, and reports whether it did.
+func (m *Model) recordSegment(r [2]uint64) bool {
 	if r[0] == m.recorded && r[1] < m.active {
 		m.recorded = r[1] + 1
 		m.parts = append(m.parts, r)
 		return true
 	}
-	i := slices.Index(m.merges, r)
+	i := slices.Index(m.compactions, r)
 	if i < 0 {
 		return false
 	}
-	m.merges = slices.Delete(m.merges, i, i+1)
-	m.Merged++
+	m.compactions = slices.Delete(m.compactions, i, i+1)
+	m.Compacted++
 	begins := slices.IndexFunc(m.parts, func(x [2]uint64) bool { return x[0] == r[0] })
 	ends := slices.IndexFunc(m.parts, func(x [2]uint64) bool { return x[1] == r[1] })
 	m.parts = slices.Replace(m.parts, begins, ends+1, r)
 	return true
 }
 
-func (m *Model) add(e ledger.Entry) {
+func (m *Model) appendEntry(e ledger.Entry) {
 	e.Seq, e.Time = m.Size(), m.time
 	e.ValueSize, e.ValueHash = uint64(len(e.Value)), sha256.Sum256(e.Value)
 	e.Leaf = e.LeafHash()
@@ -133,8 +135,8 @@ func (m *Model) add(e ledger.Entry) {
 	m.entries = append(m.entries, e)
 }
 
-// admits says whether a command appends anything: conditions, and that what is deleted is live.
-func (m *Model) admits(w *ledger.Command) bool {
+// canApply reports whether a command's conditions hold and the keys that it deletes are live.
+func (m *Model) canApply(w *ledger.Command) bool {
 	for _, op := range w.Ops {
 		seq, written := m.newest[string(op.Key)]
 		live := written && m.entries[seq].Op == tlog.OpPut
@@ -154,8 +156,8 @@ func (m *Model) admits(w *ledger.Command) bool {
 	return true
 }
 
-// Check holds a ledger against the model: it must hold the first acked entries, whole commands, and nothing else than
-// the model's entries, with their roots.
+// Check verifies that l holds at least the first acked entries, only whole commands, and only the
+// model's entries, with matching roots.
 func (m *Model) Check(l *ledger.Ledger, acked uint64) error {
 	size, root := l.Root()
 	switch {
@@ -163,7 +165,7 @@ func (m *Model) Check(l *ledger.Ledger, acked uint64) error {
 		return fmt.Errorf("%d entries were acknowledged, the ledger has %d", acked, size)
 	case size > m.Size():
 		return fmt.Errorf("%d entries were proposed, the ledger has %d", m.Size(), size)
-	case !m.whole[size]:
+	case !m.boundaries[size]:
 		return fmt.Errorf("the ledger's %d entries end inside a batch", size)
 	case root != m.roots[size]:
 		return fmt.Errorf("root of %d entries is %v, not %v", size, root, m.roots[size])
@@ -185,7 +187,7 @@ func (m *Model) checkEntries(l *ledger.Ledger, size uint64) error {
 	defer it.Close()
 	n := uint64(0)
 	for ; it.Next(); n++ {
-		if err := m.same(it.Entry(), n); err != nil {
+		if err := m.compareEntry(it.Entry(), n); err != nil {
 			return err
 		}
 		if it.Entry().Leaf != m.entries[n].Leaf {
@@ -198,8 +200,8 @@ func (m *Model) checkEntries(l *ledger.Ledger, size uint64) error {
 	return it.Err()
 }
 
-// same compares an entry with the model's.
-func (m *Model) same(e *ledger.Entry, seq uint64) error {
+// compareEntry compares e with the model's entry at seq.
+func (m *Model) compareEntry(e *ledger.Entry, seq uint64) error {
 	want := &m.entries[seq]
 	if e.Seq != want.Seq || e.Op != want.Op || e.Time != want.Time || !bytes.Equal(e.Key, want.Key) ||
 		e.ContentType != want.ContentType || e.Principal != want.Principal || !bytes.Equal(e.Value, want.Value) {
@@ -209,7 +211,7 @@ func (m *Model) same(e *ledger.Entry, seq uint64) error {
 	return nil
 }
 
-// checkKeys reads the newest version of each key that the first size entries write, by key.
+// checkKeys reads the newest version of each key written by the first size entries.
 func (m *Model) checkKeys(l *ledger.Ledger, size uint64) error {
 	seen := make(map[string]bool)
 	for seq := int(size) - 1; seq >= 0; seq-- {
@@ -232,7 +234,7 @@ func (m *Model) checkGet(l *ledger.Ledger, key []byte, seq uint64) error {
 		if err != nil {
 			return fmt.Errorf("get %q: %w", key, err)
 		}
-		return m.same(e, seq)
+		return m.compareEntry(e, seq)
 	}
 	var absent *ledger.NotFoundError
 	if errors.As(err, &absent) && absent.Tombstone && absent.Seq == seq {
@@ -241,7 +243,7 @@ func (m *Model) checkGet(l *ledger.Ledger, key []byte, seq uint64) error {
 	return fmt.Errorf("get %q, which entry %d deleted: %w", key, seq, err)
 }
 
-// checkRoots proves some acknowledged sizes to be prefixes of what is there.
+// checkRoots verifies consistency proofs from several acknowledged sizes to the current size.
 func (m *Model) checkRoots(l *ledger.Ledger, acked, size uint64) error {
 	for _, from := range []uint64{0, acked / 3, acked - min(acked, 1), acked} {
 		old, now, proof, err := l.Consistency(from, size)

@@ -7,28 +7,28 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// beginNemesis schedules the first strike of every class that is on.
-func (w *World) beginNemesis() {
-	for c := Partition; c < struckByNemesis; c++ {
-		w.schedule(c)
+// startNemesis schedules the first fault of every enabled class.
+func (w *World) startNemesis() {
+	for c := Partition; c < endOfNemesisClasses; c++ {
+		w.scheduleFault(c)
 	}
-	w.admin.begin(w)
+	w.admin.start(w)
 }
 
-// schedule schedules the next strike of a class.
-func (w *World) schedule(c Class) {
+// scheduleFault schedules the next fault of a class.
+func (w *World) scheduleFault(c Class) {
 	if rate := w.plan.Rate[c]; rate > 0 {
-		w.at(time.Second+w.about(time.Duration(float64(time.Second)/rate)), evNemesis, nil, int32(c))
+		w.schedule(time.Second+w.drawExp(time.Duration(float64(time.Second)/rate)), evNemesis, nil, int32(c))
 	}
 }
 
-// strike lets a fault of a class strike.
-func (w *World) strike(c Class) {
+// injectFault injects a fault of class c.
+func (w *World) injectFault(c Class) {
 	if !w.faults {
 		return
 	}
-	w.schedule(c)
-	r := w.victim()
+	w.scheduleFault(c)
+	r := w.pickRunning()
 	if leader := w.leader(); leader != nil && w.rand.IntN(3) == 0 {
 		r = leader
 	}
@@ -41,68 +41,69 @@ func (w *World) strike(c Class) {
 	case SlowLink:
 		w.slowLink(r)
 	case Pause:
-		w.fault(Pause)
-		r.pausedUntil = w.now + w.about(pickMillis(w.rand, 100, 1000, 4000))
-		w.tell("node %d pauses until %v", r.id, r.pausedUntil)
+		w.countFault(Pause)
+		r.pausedUntil = w.now + w.drawExp(pickMillis(w.rand, 100, 1000, 4000))
+		w.traceFault("node %d pauses until %v", r.id, r.pausedUntil)
 	case Crash:
 		keep := pick(w.rand, vfs.KeepNone, vfs.KeepRandom, vfs.KeepRandom, vfs.KeepAll)
-		if w.rand.IntN(2) == 0 { // in the middle of a step; counted when it is met
+		if w.rand.IntN(2) == 0 { // in the middle of a step; counted when it triggers
 			r.disk.fail = fault{kind: cutPower, after: w.rand.IntN(12), keep: keep}
 			return
 		}
-		w.fault(Crash)
-		w.tell("node %d loses power, keep %d", r.id, keep)
+		w.countFault(Crash)
+		w.traceFault("node %d loses power, keep %d", r.id, keep)
 		r.crash(keep)
-		w.at(w.downtime(), evStart, r, 0)
-		if w.rand.IntN(8) == 0 { // the others too: what was acknowledged is on their disks alone
+		w.schedule(w.drawDowntime(), evStart, r, 0)
+		if w.rand.IntN(8) == 0 { // crash all nodes, so that acknowledged writes survive only on disk
 			for _, x := range w.nodes {
 				if x.node != nil {
-					w.fault(Crash)
+					w.countFault(Crash)
 					x.crash(keep)
-					w.at(w.downtime(), evStart, x, 0)
+					w.schedule(w.drawDowntime(), evStart, x, 0)
 				}
 			}
 		}
 	case Restart:
-		w.fault(Restart)
-		w.tell("node %d restarts", r.id)
-		r.end()
-		w.at(w.downtime(), evStart, r, 0)
+		w.countFault(Restart)
+		w.traceFault("node %d restarts", r.id)
+		r.stop()
+		w.schedule(w.drawDowntime(), evStart, r, 0)
 	case DiskError:
-		r.disk.fail = fault{kind: pick(w.rand, failSync, failCall), after: w.rand.IntN(6)} // counted when it is met
+		// counted when it triggers
+		r.disk.fail = fault{kind: pick(w.rand, failSync, failCall), after: w.rand.IntN(6)}
 	case FullDisk:
-		w.fault(FullDisk)
-		w.tell("the disk of node %d is full", r.id)
+		w.countFault(FullDisk)
+		w.traceFault("the disk of node %d is full", r.id)
 		r.disk.fill()
-		w.later(w.about(2*time.Second), func() { r.disk.empty() })
+		w.runAfter(w.drawExp(2*time.Second), func() { r.disk.clearLimit() })
 	case NoFiles:
-		r.disk.exhaust()
+		r.disk.exhaustDescriptors()
 	case Rot:
-		w.rotSomewhere(r)
+		w.injectBitRot(r)
 	case BadSector:
-		w.spoilSector(r)
+		w.injectBadSector(r)
 	case Wipe:
 		w.admin.wipe(r)
-	case PutBack:
-		w.admin.putBack(r)
+	case Rollback:
+		w.admin.rollBackDisk(r)
 	case ClockJump:
-		w.jump(r)
+		w.jumpClock(r)
 	case Members:
-		w.admin.change()
+		w.admin.changeMembership()
 	case Transfer:
-		w.admin.transfer()
+		w.admin.transferLeadership()
 	default:
-		w.bucket.strike(c, r)
+		w.bucket.injectFault(c, r)
 	}
 }
 
-// downtime is how long a machine stays down.
-func (w *World) downtime() time.Duration {
-	return w.about(pickMillis(w.rand, 20, 200, 1000, 4000))
+// drawDowntime returns a random time for a machine to stay down.
+func (w *World) drawDowntime() time.Duration {
+	return w.drawExp(pickMillis(w.rand, 20, 200, 1000, 4000))
 }
 
-// victim picks a machine that runs.
-func (w *World) victim() *replica {
+// pickRunning returns a random running machine, or nil.
+func (w *World) pickRunning() *replica {
 	n := 0
 	for _, r := range w.nodes {
 		if r.node != nil {
@@ -124,7 +125,7 @@ func (w *World) victim() *replica {
 	return nil
 }
 
-// leader returns a machine whose node takes itself for the leader.
+// leader returns a machine whose node considers itself the leader, or nil.
 func (w *World) leader() *replica {
 	for _, r := range w.nodes {
 		if r.node != nil {
@@ -136,20 +137,20 @@ func (w *World) leader() *replica {
 	return nil
 }
 
-// tell traces what the nemesis does.
-func (w *World) tell(format string, args ...any) {
-	if w.tracing() {
+// traceFault writes an action of the nemesis to the trace.
+func (w *World) traceFault(format string, args ...any) {
+	if w.isTracing() {
 		w.trace("nemesis: "+format, args...)
 	}
 }
 
-// later does something after a while, whatever has become of the nodes meanwhile.
-func (w *World) later(after time.Duration, do func()) {
-	w.laters = append(w.laters, do)
-	w.at(after, evLater, nil, int32(len(w.laters)-1))
+// runAfter schedules do to run after a delay, regardless of node restarts.
+func (w *World) runAfter(after time.Duration, do func()) {
+	w.deferred = append(w.deferred, do)
+	w.schedule(after, evLater, nil, int32(len(w.deferred)-1))
 }
 
-// partition cuts some nodes off from the others: in both directions or in one, once or again and again.
+// partition cuts some nodes off from the others, in one or both directions, once or repeatedly.
 func (w *World) partition(r *replica) {
 	var side [maxReplicas]bool
 	switch w.rand.IntN(3) {
@@ -160,34 +161,34 @@ func (w *World) partition(r *replica) {
 			side[i] = w.rand.IntN(2) == 0
 		}
 	}
-	if !w.divides(side) {
+	if !w.splitsCluster(side) {
 		return
 	}
-	w.fault(Partition)
+	w.countFault(Partition)
 	oneWay := w.rand.IntN(3) == 0
-	lasts := w.about(pickMillis(w.rand, 500, 3000, 8000))
+	lasts := w.drawExp(pickMillis(w.rand, 500, 3000, 8000))
 	flaps := w.rand.IntN(3) == 0
-	w.tell("partition of %v for %v, one way %t, flapping %t", side[:len(w.nodes)], lasts, oneWay, flaps)
-	w.cut(side, oneWay, true)
+	w.traceFault("partition of %v for %v, one way %t, flapping %t", side[:len(w.nodes)], lasts, oneWay, flaps)
+	w.setPartition(side, oneWay, true)
 	until := w.now + lasts
 	if !flaps {
-		w.later(lasts, func() { w.cut(side, oneWay, false) })
+		w.runAfter(lasts, func() { w.setPartition(side, oneWay, false) })
 		return
 	}
 	var flap func(cut bool)
 	flap = func(cut bool) {
-		w.cut(side, oneWay, cut)
+		w.setPartition(side, oneWay, cut)
 		if w.now < until && w.faults {
-			w.later(w.about(300*time.Millisecond), func() { flap(!cut) })
+			w.runAfter(w.drawExp(300*time.Millisecond), func() { flap(!cut) })
 		} else {
-			w.cut(side, oneWay, false)
+			w.setPartition(side, oneWay, false)
 		}
 	}
-	w.later(w.about(300*time.Millisecond), func() { flap(false) })
+	w.runAfter(w.drawExp(300*time.Millisecond), func() { flap(false) })
 }
 
-// divides says whether machines in use stand on both sides.
-func (w *World) divides(side [maxReplicas]bool) bool {
+// splitsCluster reports whether both sides contain a machine that is in use.
+func (w *World) splitsCluster(side [maxReplicas]bool) bool {
 	var found [2]bool
 	for i, r := range w.nodes {
 		if r.id != 0 && side[i] {
@@ -199,8 +200,9 @@ func (w *World) divides(side [maxReplicas]bool) bool {
 	return found[0] && found[1]
 }
 
-// cut cuts, or mends, the links from one side to the other. Partitions may overlap; the first to end mends what it cut.
-func (w *World) cut(side [maxReplicas]bool, oneWay, cut bool) {
+// setPartition cuts or restores the links between the two sides. Partitions may overlap; the first
+// to end restores all links that it cut.
+func (w *World) setPartition(side [maxReplicas]bool, oneWay, cut bool) {
 	for i := range maxReplicas {
 		for j := range maxReplicas {
 			if side[i] && !side[j] {
@@ -218,31 +220,31 @@ func (w *World) slowLink(r *replica) {
 	if to == r {
 		return
 	}
-	w.fault(SlowLink)
+	w.countFault(SlowLink)
 	l := &w.links[r.index][to.index]
-	l.slow = w.about(pickMillis(w.rand, 20, 100, 400))
-	w.later(w.about(5*time.Second), func() { l.slow = 0 })
+	l.slow = w.drawExp(pickMillis(w.rand, 20, 100, 400))
+	w.runAfter(w.drawExp(5*time.Second), func() { l.slow = 0 })
 }
 
-// rotSomewhere flips a bit of a segment, of which no other copy is damaged: one machine has bad disks, the others do
-// not.
-func (w *World) rotSomewhere(r *replica) {
+// injectBitRot flips a bit of a segment file. Only one machine has bit rot at a time, so the other
+// copies are intact.
+func (w *World) injectBitRot(r *replica) {
 	if r.observed.rebuilding {
-		return // what it has read whole counts as sound when it is through
+		return // files already verified would be considered intact when the rebuild ends
 	}
 	for _, x := range w.nodes {
-		if x.rotten && x != r {
+		if x.hasBitRot && x != r {
 			return
 		}
 	}
-	files := r.disk.segments()
-	if len(files) == 0 || w.voters() < 3 || w.bucket.ailing() {
+	files := r.disk.listSegments()
+	if len(files) == 0 || w.countVoters() < 3 || w.bucket.hasCorruptObject() {
 		return
 	}
 	name := files[w.rand.IntN(len(files))]
-	if r.disk.rot(name) {
-		w.fault(Rot)
-		w.tell("a bit of %s of node %d flips", name, r.id)
-		r.rotten = true
+	if r.disk.flipBit(name) {
+		w.countFault(Rot)
+		w.traceFault("a bit of %s of node %d flips", name, r.id)
+		r.hasBitRot = true
 	}
 }

@@ -11,7 +11,8 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// frameClass is how a frame travels: messages and requests share a connection, bulk has one of its own.
+// frameClass is the type of a frame. Messages and requests share a connection, and bulk data has
+// its own.
 type frameClass uint8
 
 const (
@@ -25,19 +26,19 @@ func (c frameClass) String() string {
 	return [...]string{"", "message", "request", "bulk", "secret"}[min(c, secretFrame)]
 }
 
-// frame is something on its way. Raft messages are encoded when they are sent and decoded when they arrive.
+// A frame is a payload in flight. Raft messages are encoded when sent and decoded on arrival.
 type frame struct {
-	class    frameClass
-	from, to uint64
-	sender   *replica
-	instance uint64 // of the sender
-	life     uint32 // of the sender
-	payload  []byte
-	lane     lane
-	begins   time.Duration // when the last byte before it is on its way, on a narrow link
+	class       frameClass
+	from, to    uint64
+	sender      *replica
+	instance    uint64 // of the sender
+	incarnation uint32 // of the sender
+	payload     []byte
+	lane        lane
+	begins      time.Duration // when transmission starts, on a link with limited bandwidth
 }
 
-// frames are those under way, by the number that their event carries.
+// frames holds the frames in flight, indexed by the arg of their delivery event.
 type frames struct {
 	slots []frame
 	free  []int32
@@ -61,28 +62,29 @@ func (f *frames) take(i int32) frame {
 	return x
 }
 
-// link is one direction between two nodes.
+// A link is one direction between two nodes.
 type link struct {
-	cut   bool                 // a partition: nothing passes
-	slow  time.Duration        // added to everything
-	until [lanes]time.Duration // when the last frame that was not disturbed arrives
-	busy  [lanes]time.Duration // until when frames are sent, on a narrow link
+	cut   bool                 // partitioned
+	slow  time.Duration        // extra latency
+	until [lanes]time.Duration // arrival time of the last in-order frame
+	busy  [lanes]time.Duration // end of the current transmission, if bandwidth is limited
 }
 
-// port is the network as one node sees it (node.Network). As a transport does, it knows its peers by what the node told
-// it, and can answer those that run and count this node among theirs; to others nothing can be sent. A connection lasts as long
-// as both processes do, whoever has the id by then; only when the id is a member's again is it ended for a node that has left.
+// A port implements node.Network for one node. Like the real transport, it can send only to the
+// peers that the node has set and to running nodes that list this node as a peer. A connection
+// lasts as long as both processes, even if the node ID is reassigned. A connection to a removed
+// node is closed only when its ID belongs to a member again.
 type port struct {
 	r     *replica
 	peers []uint64
 	links map[uint64]connection
 }
 
-// connection is one to a process.
+// A connection leads to one process.
 type connection struct {
-	to       *replica
-	life     uint32
-	instance uint64
+	to          *replica
+	incarnation uint32
+	instance    uint64
 }
 
 // SetPeers implements node.Network.
@@ -96,19 +98,19 @@ func (p *port) SetPeers(peers []raft.Member) {
 	}
 }
 
-// PeerLevel says what the program of a peer understands, as its transport would have told.
-func (p *port) PeerLevel(id uint64) (level uint16, heard bool) {
+// PeerLevel returns the feature level of a peer's binary, as its transport would report it.
+func (p *port) PeerLevel(id uint64) (level uint16, known bool) {
 	c, ok := p.links[id]
-	if !ok || c.to.dated {
+	if !ok || c.to.oldBinary {
 		return 0, ok
 	}
 	return identity.Level, true
 }
 
-// target returns the machine that frames for a node go to, nil when they go nowhere.
-func (p *port) target(id uint64) *replica {
+// resolvePeer returns the machine that receives frames for a node ID, or nil.
+func (p *port) resolvePeer(id uint64) *replica {
 	c, ok := p.links[id]
-	if !ok || c.to.life != c.life {
+	if !ok || c.to.incarnation != c.incarnation {
 		delete(p.links, id)
 		if c, ok = p.dial(id); !ok {
 			return nil
@@ -120,7 +122,7 @@ func (p *port) target(id uint64) *replica {
 	return c.to
 }
 
-// dial connects to one of the machines with an id, if each side admits the other.
+// dial connects to one of the machines with the ID, if each side admits the other.
 func (p *port) dial(id uint64) (connection, bool) {
 	var found []*replica
 	for _, r := range p.r.w.nodes {
@@ -135,7 +137,7 @@ func (p *port) dial(id uint64) (connection, bool) {
 	if len(found) > 1 {
 		to = found[p.r.w.rand.IntN(len(found))]
 	}
-	c := connection{to: to, life: to.life, instance: to.node.Instance()}
+	c := connection{to: to, incarnation: to.incarnation, instance: to.node.Instance()}
 	if err := to.node.Admit(p.r.id, p.r.node.Instance()); err != nil {
 		p.r.node.Refused(id, err.Error())
 		return c, false
@@ -150,43 +152,44 @@ func (p *port) dial(id uint64) (connection, bool) {
 	return c, true
 }
 
-// hears says whether a connection from a node is still open: not when the id is a member's and that node has left.
-func (p *port) hears(from, instance uint64) bool {
+// acceptsFrom reports whether a connection from a node is still open. It is closed if that node was
+// removed and its ID belongs to a member.
+func (p *port) acceptsFrom(from, instance uint64) bool {
 	return !slices.Contains(p.peers, from) || p.r.node.Admit(from, instance) == nil
 }
 
 // Send implements node.Network.
 func (p *port) Send(m raft.Message) {
 	w := p.r.w
-	if p.r.disk.left == nil {
-		w.raft.sent(w, p.r, &m)
+	if p.r.disk.afterCrash == nil {
+		w.raft.checkMessage(w, p.r, &m)
 	}
-	if to := p.target(m.To); to != nil {
+	if to := p.resolvePeer(m.To); to != nil {
 		size := 128
 		for i := range m.Entries {
 			size += 16 + len(m.Entries[i].Data)
 		}
 		f := frame{class: messageFrame, payload: raft.AppendMessage(make([]byte, 0, size), m)}
-		f.lane = f.laneOf(m.Kind, to.dated)
+		f.lane = f.laneOf(m.Kind, to.oldBinary)
 		w.send(p.r, to, f)
 	}
 }
 
 // SendRequest implements node.Network.
 func (p *port) SendRequest(to uint64, payload []byte) bool {
-	target := p.target(to)
+	target := p.resolvePeer(to)
 	if target == nil {
 		return false
 	}
 	f := frame{class: requestFrame, payload: payload}
-	f.lane = f.laneOf(0, target.dated)
+	f.lane = f.laneOf(0, target.oldBinary)
 	p.r.w.send(p.r, target, f)
 	return true
 }
 
-// SendSecret sends private keys, in worlds in which members have a safe way to each other.
+// SendSecret sends signing keys, in runs whose members have a secure channel.
 func (p *port) SendSecret(to uint64, payload []byte) bool {
-	target := p.target(to)
+	target := p.resolvePeer(to)
 	if target == nil || !p.r.w.plan.Private {
 		return false
 	}
@@ -194,12 +197,12 @@ func (p *port) SendSecret(to uint64, payload []byte) bool {
 	return true
 }
 
-// maxBulk bounds the bulk frames that are under way from a node: beyond it the queue is full.
+// maxBulk is the capacity of a node's queue of bulk frames.
 const maxBulk = 64
 
 // SendBulk implements node.Network.
 func (p *port) SendBulk(to uint64, payload []byte) bool {
-	target := p.target(to)
+	target := p.resolvePeer(to)
 	if target == nil || p.r.bulk >= maxBulk {
 		return false
 	}
@@ -207,26 +210,26 @@ func (p *port) SendBulk(to uint64, payload []byte) bool {
 	return true
 }
 
-// send puts a frame on its way, and decides what is to become of it there.
+// send sends a frame and decides whether it is lost or duplicated.
 func (w *World) send(from, to *replica, f frame) {
-	if from.disk.left != nil {
-		return // the power is off, the step only does not know it yet
+	if from.disk.afterCrash != nil {
+		return // the power was cut earlier in this step
 	}
-	f.from, f.to, f.sender, f.instance, f.life = from.id, to.id, from, from.node.Instance(), from.life
+	f.from, f.to, f.sender, f.instance, f.incarnation = from.id, to.id, from, from.node.Instance(), from.incarnation
 	w.stats.Frames++
 	if w.links[from.index][to.index].cut {
-		w.fault(Cut)
+		w.countFault(Cut)
 		return
 	}
 	if w.faults {
 		if w.chance(w.plan.Rate[Loss]) {
-			w.fault(Loss)
+			w.countFault(Loss)
 			return
 		}
 		if w.chance(w.plan.Rate[Duplicate]) {
-			w.fault(Duplicate)
+			w.countFault(Duplicate)
 			twin := f
-			twin.payload = bytes.Clone(f.payload) // who gets it may write into it
+			twin.payload = bytes.Clone(f.payload) // the receiver may modify the payload
 			w.dispatch(from, to, twin)
 		}
 	}
@@ -242,41 +245,41 @@ func (w *World) dispatch(from, to *replica, f frame) {
 	}
 	switch {
 	case w.faults && w.chance(w.plan.Rate[Reorder]):
-		w.fault(Reorder)
+		w.countFault(Reorder)
 		arrives += w.upTo(20 * w.plan.Latency)
 	case w.faults && w.chance(w.plan.Rate[Delay]):
-		w.fault(Delay)
-		arrives += w.about(pickMillis(w.rand, 10, 10, 50, 200))
-	default: // frames that nothing disturbs keep their order, as on a connection
+		w.countFault(Delay)
+		arrives += w.drawExp(pickMillis(w.rand, 10, 10, 50, 200))
+	default: // frames without a fault keep their order, as on a TCP connection
 		arrives = max(arrives, l.until[f.lane])
 		l.until[f.lane] = arrives
 	}
-	w.add(event{at: arrives, kind: evDeliver, node: int8(to.index), arg: w.frames.add(f)})
+	w.push(event{at: arrives, kind: evDeliver, node: int8(to.index), arg: w.frames.add(f)})
 }
 
-// deliver hands a frame to the node it is for.
+// deliver passes a frame to its destination.
 func (w *World) deliver(i int32, r *replica) {
 	f := w.frames.take(i)
 	from := f.sender
 	if f.class == bulkFrame && from.id == f.from {
 		from.bulk--
 	}
-	if r.node == nil || f.unsent() || r.id != f.to || from.id != f.from || !r.port.hears(f.from, f.instance) {
-		return // nobody listens
+	if r.node == nil || f.isUnsent() || r.id != f.to || from.id != f.from || !r.port.acceptsFrom(f.from, f.instance) {
+		return // no receiver
 	}
 	if w.links[from.index][r.index].cut {
-		w.fault(Cut)
+		w.countFault(Cut)
 		return
 	}
-	w.note(xxhash.Sum64(f.payload), f.from)
-	if w.tracing() {
+	w.mixHash(xxhash.Sum64(f.payload), f.from)
+	if w.isTracing() {
 		w.traceFrame(&f)
 	}
 	switch f.class {
 	case messageFrame:
 		m, err := raft.ParseMessage(f.payload)
 		if err != nil {
-			w.violated("node %d sent node %d a message that cannot be read: %w", f.from, f.to, err)
+			w.failf("node %d sent node %d a malformed message: %w", f.from, f.to, err)
 			return
 		}
 		r.node.Receive(m)
@@ -286,10 +289,10 @@ func (w *World) deliver(i int32, r *replica) {
 		r.node.ReceiveSecret(f.from, f.payload)
 	case bulkFrame:
 		r.node.ReceiveBulk(f.from, f.payload)
-		r.soon(evServe)
-		r.soon(evFetch)
+		r.scheduleStep(evServe)
+		r.scheduleStep(evFetch)
 	}
-	r.soon(evTurn)
+	r.scheduleStep(evTurn)
 }
 
 func (w *World) traceFrame(f *frame) {

@@ -10,82 +10,83 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// operator is the person who looks after the members: one task at a time, each as a list of steps that are repeated
-// until they hold. What it asks goes to any node that runs.
+// The operator manages membership, one procedure at a time. A procedure is a list of tasks, each
+// retried until it succeeds. Requests go to a random running node.
 type operator struct {
-	w        *World
-	steps    []task // still to do, the next first
-	asked    *node.PendingChange
-	patience int
-	nextID   uint64
+	w         *World
+	steps     []task // remaining tasks, in order
+	pending   *node.PendingChange
+	pollsLeft int
+	nextID    uint64
 }
 
-// task is one step: it is done when do says so.
+// A task is one step of a procedure. It is complete when do returns true or change succeeds.
 type task struct {
 	name string
-	// change asks a node; nil for a step of the operator's own.
+	// change sends a request to a node. It is nil for local steps.
 	change func(n *node.Node, deadline time.Time) *node.PendingChange
 	do     func() bool
-	until  time.Duration // given up after that; 0: never
+	until  time.Duration // deadline; 0 for none
 }
 
-const operatorLooks = 150 * time.Millisecond
+const operatorPollInterval = 150 * time.Millisecond
 
-func (o *operator) begin(w *World) {
+func (o *operator) start(w *World) {
 	o.w, o.nextID = w, uint64(w.plan.Nodes)
 	o.addReplicas()
-	w.at(operatorLooks, evAdmin, nil, 0)
+	w.schedule(operatorPollInterval, evAdmin, nil, 0)
 }
 
-// idle says whether all that was begun is done.
-func (o *operator) idle() bool { return len(o.steps) == 0 }
+// isIdle reports whether all tasks are complete.
+func (o *operator) isIdle() bool { return len(o.steps) == 0 }
 
-// look goes on with the task at hand.
-func (o *operator) look() {
+// poll advances the current task.
+func (o *operator) poll() {
 	w := o.w
-	w.at(operatorLooks, evAdmin, nil, 0)
-	if o.idle() {
+	w.schedule(operatorPollInterval, evAdmin, nil, 0)
+	if o.isIdle() {
 		return
 	}
 	t := o.steps[0]
 	if t.until > 0 && w.now > t.until {
-		o.asked = nil
-		o.done()
+		o.pending = nil
+		o.finishTask()
 		return
 	}
 	if t.change == nil {
 		if t.do() {
-			o.done()
+			o.finishTask()
 		}
 		return
 	}
-	if o.asked == nil {
-		if r := w.victim(); r != nil && w.member(r) {
-			o.asked, o.patience = t.change(r.node, r.clock().Add(requestTime)), operatorPatience
-			r.soon(evTurn)
+	if o.pending == nil {
+		if r := w.pickRunning(); r != nil && w.isMember(r) {
+			o.pending, o.pollsLeft = t.change(r.node, r.clock().Add(requestTimeout)), operatorMaxPolls
+			r.scheduleStep(evTurn)
 		}
 		return
 	}
-	err, done := o.asked.Outcome()
+	err, done := o.pending.Outcome()
 	if !done {
-		if o.patience--; o.patience > 0 {
+		if o.pollsLeft--; o.pollsLeft > 0 {
 			return
 		}
-		err = errors.New("no answer")
+		err = errors.New("no response")
 	}
-	o.asked = nil
-	w.tell("operator: %s: %v", t.name, err)
+	o.pending = nil
+	w.traceFault("operator: %s: %v", t.name, err)
 	if err == nil {
-		o.done()
+		o.finishTask()
 	}
 }
 
-// operatorPatience is how many looks the operator waits for an answer: its node may have crashed.
-const operatorPatience = 40
+// operatorMaxPolls is the number of polls that the operator waits for a response, since the node
+// may have crashed.
+const operatorMaxPolls = 40
 
-func (o *operator) done() { o.steps = o.steps[1:] }
+func (o *operator) finishTask() { o.steps = o.steps[1:] }
 
-// members returns the configuration of the node that knows the newest one.
+// members returns the newest configuration known to any node.
 func (w *World) members() raft.Membership {
 	var newest node.Probe
 	for _, r := range w.nodes {
@@ -98,7 +99,7 @@ func (w *World) members() raft.Membership {
 	return newest.Members
 }
 
-func (w *World) voters() (n int) {
+func (w *World) countVoters() (n int) {
 	for _, m := range w.members().Members {
 		if !m.Role.Learns() {
 			n++
@@ -107,19 +108,19 @@ func (w *World) voters() (n int) {
 	return n
 }
 
-// member says whether a machine's node is one.
-func (w *World) member(r *replica) bool {
+// isMember reports whether the machine's node is a member.
+func (w *World) isMember(r *replica) bool {
 	_, ok := w.members().Get(r.id)
 	return ok && !r.old
 }
 
-// change begins a change of the members that leaves the cluster able to bear the loss of one.
-func (o *operator) change() {
-	if !o.idle() || o.w.bucket.ailing() {
+// changeMembership starts a membership change after which the cluster still tolerates one failure.
+func (o *operator) changeMembership() {
+	if !o.isIdle() || o.w.bucket.hasCorruptObject() {
 		return
 	}
 	w := o.w
-	voters, machines := w.voters(), 0
+	voters, machines := w.countVoters(), 0
 	for _, r := range w.nodes {
 		if r.id != 0 {
 			machines++
@@ -129,24 +130,24 @@ func (o *operator) change() {
 	switch {
 	case machines >= 8:
 	case grow:
-		w.fault(Members)
+		w.countFault(Members)
 		o.addMember(o.freshID(), w.rand.IntN(3) == 0)
 	case voters >= 3:
-		w.fault(Members)
+		w.countFault(Members)
 		m := w.members().Members
 		out := m[w.rand.IntN(len(m))].ID
 		if w.rand.IntN(3) == 0 && w.replica(out) != nil {
-			o.replace(out, voters)
+			o.planReplacement(out, voters)
 			return
 		}
 		if w.rand.IntN(2) == 0 {
 			o.addMember(o.freshID(), false)
 		}
-		o.remove(out)
+		o.planRemoval(out)
 	}
 }
 
-// freshID returns an id for a new member: a new one, or one that has left.
+// freshID returns an ID for a new member: either unused or that of a removed member.
 func (o *operator) freshID() uint64 {
 	o.nextID++
 	if back := 1 + o.w.rand.Uint64N(o.nextID); o.w.replica(back) == nil {
@@ -157,17 +158,17 @@ func (o *operator) freshID() uint64 {
 	return o.nextID
 }
 
-// join plans that a node on an empty machine joins.
-func (o *operator) join(id uint64, learner bool) {
+// planJoin plans the join of a node on an empty machine.
+func (o *operator) planJoin(id uint64, learner bool) {
 	w := o.w
 	instance := w.rand.Uint64() | 1
 	if w.rand.IntN(4) == 0 {
-		instance = 0 // asked for by hand, before anybody knows the directory
+		instance = 0 // added manually, before the directory's instance is known
 	}
 	var info *node.JoinInfo
-	o.plan(task{name: "ask about the cluster", do: func() bool {
-		r := w.victim()
-		if r == nil || !w.member(r) {
+	o.addTasks(task{name: "query the cluster", do: func() bool {
+		r := w.pickRunning()
+		if r == nil || !w.isMember(r) {
 			return false
 		}
 		info = &node.JoinInfo{ClusterID: r.node.ClusterID(), Members: r.node.Status().Members, Instance: instance}
@@ -176,8 +177,8 @@ func (o *operator) join(id uint64, learner bool) {
 	start := task{name: "start", do: func() bool {
 		r := w.addReplica(id)
 		r.join = info
-		w.tell("node %d is to join", id)
-		w.at(0, evStart, r, 0)
+		w.traceFault("node %d will join", id)
+		w.schedule(0, evStart, r, 0)
 		return true
 	}}
 	request := nodeapi.JoinRequest{NodeID: id, Instance: instance, RaftAddr: address(id, "raft"), HTTPAddr: address(id, "http"), Learner: learner,
@@ -186,115 +187,118 @@ func (o *operator) join(id uint64, learner bool) {
 		return n.BeginJoin(request, deadline)
 	}}
 	if w.rand.IntN(2) == 0 {
-		o.plan(start, join)
+		o.addTasks(start, join)
 	} else {
-		o.plan(join, start)
+		o.addTasks(join, start)
 	}
 }
 
-// addMember plans a join, and that a node which joins as a learner is promoted or stays one.
+// addMember plans a join. A node that joins as a learner is either promoted or remains one.
 func (o *operator) addMember(id uint64, learner bool) {
 	w := o.w
-	o.join(id, learner)
+	o.planJoin(id, learner)
 	if learner && w.rand.IntN(2) == 0 {
-		o.plan(task{name: "promote", change: func(n *node.Node, deadline time.Time) *node.PendingChange {
+		o.addTasks(task{name: "promote", change: func(n *node.Node, deadline time.Time) *node.PendingChange {
 			return n.BeginPromote(id, deadline)
 		}})
 	}
 	if !learner {
-		o.plan(task{name: "wait until it votes", do: func() bool {
-			o.stopNameless(id)
+		o.addTasks(task{name: "wait until it votes", do: func() bool {
+			o.stopUnidentified(id)
 			m, ok := w.members().Get(id)
 			return !ok || !m.Role.Learns()
 		}})
 	}
 }
 
-// stopNameless stops a machine that was removed before the cluster had recorded its instance, once the faults are over. Nobody can
-// refuse it, so connections to the address that it shares with its successor may stay with it (docs/operations/cluster.md).
-func (o *operator) stopNameless(id uint64) {
+// stopUnidentified stops, once faults have ended, a machine that was removed before the cluster
+// recorded its instance. Peers cannot reject it, so connections to the address that it shares with
+// its successor may keep reaching it (docs/operations/cluster.md).
+func (o *operator) stopUnidentified(id uint64) {
 	w := o.w
 	for _, r := range w.nodes {
 		if !w.faults && r.id == id && r.old && r.node != nil && w.members().HasLeft(id, 0) && !w.members().HasLeft(id, r.node.Instance()) {
-			w.tell("the old machine of node %d is stopped", id)
-			r.end()
+			w.traceFault("the old machine of node %d is stopped", id)
+			r.stop()
 		}
 	}
 }
 
-// remove plans that a member leaves and its machine is taken away, at once or after a while in which it may disturb.
-func (o *operator) remove(id uint64) {
+// planRemoval plans the removal of a member. Its machine is shut down immediately, or after a delay
+// in which it may disrupt the cluster.
+func (o *operator) planRemoval(id uint64) {
 	w := o.w
 	stays := w.now + w.upTo(5*time.Second)
-	o.plan(task{name: "leave", change: func(n *node.Node, deadline time.Time) *node.PendingChange {
+	o.addTasks(task{name: "leave", change: func(n *node.Node, deadline time.Time) *node.PendingChange {
 		return n.BeginLeave(id, deadline)
-	}}, task{name: "take away", do: func() bool {
+	}}, task{name: "decommission", do: func() bool {
 		r := w.replica(id)
 		if r != nil && w.now < stays {
 			return false
 		}
 		if r != nil {
-			w.tell("the machine of node %d is taken away", id)
-			r.end()
+			w.traceFault("the machine of node %d is decommissioned", id)
+			r.stop()
 			r.id = 0
 		}
 		return true
 	}})
 }
 
-// replace gives the id of a member to a new machine while the old one runs, and perhaps while another member is away, which
-// cannot know of it when it comes back.
-func (o *operator) replace(id uint64, voters int) {
+// planReplacement assigns a member's ID to a new machine while the old one still runs. Another
+// member may be down meanwhile, and returns unaware of the change.
+func (o *operator) planReplacement(id uint64, voters int) {
 	w := o.w
 	old := w.replica(id)
 	var away *replica
-	if x := w.victim(); voters >= 4 && x != nil && x != old && w.member(x) {
+	if x := w.pickRunning(); voters >= 4 && x != nil && x != old && w.isMember(x) {
 		away = x
-		o.plan(task{name: "take down", do: func() bool {
-			w.tell("node %d is away while node %d is replaced", away.id, id)
-			away.end()
+		o.addTasks(task{name: "take down", do: func() bool {
+			w.traceFault("node %d is down while node %d is replaced", away.id, id)
+			away.stop()
 			return true
 		}})
 	}
-	o.plan(task{name: "leave", change: func(n *node.Node, deadline time.Time) *node.PendingChange {
+	o.addTasks(task{name: "leave", change: func(n *node.Node, deadline time.Time) *node.PendingChange {
 		return n.BeginLeave(id, deadline)
 	}})
 	o.addMember(id, false)
-	o.plan(task{name: "take the old machine away", do: func() bool {
-		old.end()
+	o.addTasks(task{name: "decommission the old machine", do: func() bool {
+		old.stop()
 		old.id, old.old = 0, false
 		if away != nil {
-			w.at(0, evStart, away, 0)
+			w.schedule(0, evStart, away, 0)
 		}
 		return true
 	}})
 }
 
-// putBack puts the disk of a member back as it was a while ago. It forgets entries that it has acknowledged, so the others
-// must have them; that it forgets a vote is nothing that the cluster can bear, so the term is to be the same.
-func (o *operator) putBack(r *replica) {
+// rollBackDisk restores a member's disk from an earlier copy. The member loses entries that it
+// acknowledged, so the others must have them. Raft does not tolerate a lost vote, so the term must
+// be unchanged.
+func (o *operator) rollBackDisk(r *replica) {
 	w := o.w
-	if !o.idle() || r.old || w.voters() < 3 || !w.sound(r) || w.bucket.ailing() {
+	if !o.isIdle() || r.old || w.countVoters() < 3 || !w.canLoseDisk(r) || w.bucket.hasCorruptObject() {
 		return
 	}
 	if r.node.Probe().Leader == 0 {
-		return // it may yet give its vote for this term
+		return // it may still vote in this term
 	}
-	term, life := r.node.Probe().Term, r.life
+	term, life := r.node.Probe().Term, r.incarnation
 	copied := r.disk.mem.CrashClone(vfs.CrashOptions{Keep: vfs.KeepNone})
 	until := w.now + w.upTo(3*time.Second)
-	o.plan(task{name: "put back", do: func() bool {
+	o.addTasks(task{name: "roll back", do: func() bool {
 		switch {
-		case r.life != life || r.node.Probe().Term != term || w.now > until+10*time.Second:
-			return true // not this time
-		case w.now < until || !w.sound(r) || !w.shared(r):
+		case r.incarnation != life || r.node.Probe().Term != term || w.now > until+10*time.Second:
+			return true // skip the rollback
+		case w.now < until || !w.canLoseDisk(r) || !w.isFullyReplicated(r):
 			return false
 		}
-		w.fault(PutBack)
-		w.tell("the disk of node %d is put back from a copy", r.id)
-		r.end()
-		r.disk.mem, r.putBack = copied, true
-		w.at(w.upTo(500*time.Millisecond), evStart, r, 0)
+		w.countFault(Rollback)
+		w.traceFault("the disk of node %d is restored from an old copy", r.id)
+		r.stop()
+		r.disk.mem, r.rolledBack = copied, true
+		w.schedule(w.upTo(500*time.Millisecond), evStart, r, 0)
 		return true
 	}}, task{name: "wait until it votes again", do: func() bool {
 		m, ok := w.members().Get(r.id)
@@ -302,15 +306,15 @@ func (o *operator) putBack(r *replica) {
 	}})
 }
 
-func (o *operator) plan(steps ...task) { o.steps = append(o.steps, steps...) }
+func (o *operator) addTasks(steps ...task) { o.steps = append(o.steps, steps...) }
 
-// transfer moves the leadership to a voter, or to any.
-func (o *operator) transfer() {
-	if !o.idle() || o.w.voters() < 2 {
+// transferLeadership transfers leadership to a given voter or to any voter.
+func (o *operator) transferLeadership() {
+	if !o.isIdle() || o.w.countVoters() < 2 {
 		return
 	}
 	w := o.w
-	w.fault(Transfer)
+	w.countFault(Transfer)
 	members := w.members().Members
 	to := members[w.rand.IntN(len(members))]
 	if to.Role.Learns() || w.rand.IntN(3) == 0 {
@@ -318,39 +322,39 @@ func (o *operator) transfer() {
 	}
 	t := task{name: "transfer", until: w.now + 5*time.Second}
 	t.change = func(n *node.Node, deadline time.Time) *node.PendingChange { return n.BeginTransfer(to.ID, deadline) }
-	o.plan(t)
+	o.addTasks(t)
 }
 
-// wipe puts an empty disk into a machine. The node that starts on it is refused, under its old id; so it is removed,
-// and joins anew, under the same id or another. The cluster must be able to bear it: a write that only this node and
-// one that is down had is lost with it, as in any system.
+// wipe replaces a machine's disk with an empty one. The cluster rejects the restarted node, so the
+// operator removes it and joins it again, under the same or another ID. The cluster must be healthy
+// first: as in any system, a write held only by this node and a failed one would be lost.
 func (o *operator) wipe(r *replica) {
 	w := o.w
-	if !o.idle() || w.voters() < 3 || !w.sound(r) || w.bucket.ailing() {
+	if !o.isIdle() || w.countVoters() < 3 || !w.canLoseDisk(r) || w.bucket.hasCorruptObject() {
 		return
 	}
-	w.fault(Wipe)
-	w.tell("the disk of node %d is wiped", r.id)
-	r.end()
+	w.countFault(Wipe)
+	w.traceFault("the disk of node %d is wiped", r.id)
+	r.stop()
 	r.disk.wipe()
-	r.rotten, r.wiped = false, true
-	if r.join != nil { // a start with an empty directory draws an instance of its own
+	r.hasBitRot, r.wiped = false, true
+	if r.join != nil { // a node that starts on an empty directory generates a new instance
 		info := *r.join
 		info.Instance = 0
 		r.join = &info
 	}
-	w.at(w.downtime(), evStart, r, 0)
+	w.schedule(w.drawDowntime(), evStart, r, 0)
 	id := r.id
-	o.remove(id)
+	o.planRemoval(id)
 	if w.rand.IntN(2) == 0 {
 		id = o.freshID()
 	}
 	o.addMember(id, false)
 }
 
-// shared says whether all members have on disk what one has there. An entry that it has acknowledged may be committed by that, though
-// nobody has applied it yet.
-func (w *World) shared(r *replica) bool {
+// isFullyReplicated reports whether all members have r's last entry on disk. r's acknowledgement
+// may have committed an entry that no node has applied yet.
+func (w *World) isFullyReplicated(r *replica) bool {
 	last := r.node.Probe().Last
 	term, err := r.node.LogReader().Term(last)
 	for _, m := range w.members().Members {
@@ -365,9 +369,9 @@ func (w *World) shared(r *replica) bool {
 	return err == nil
 }
 
-// sound says whether every member runs, has all that was applied, and knows the instance of the one that is to go, and
-// whether no change of the members is under way: in its midst a disk may be half of the older voters.
-func (w *World) sound(gone *replica) bool {
+// canLoseDisk reports whether every member is running, is caught up and knows the instance of gone,
+// and no membership change is in progress. During a change, one disk may be half of the old voters.
+func (w *World) canLoseDisk(gone *replica) bool {
 	members := w.members()
 	if members.Joint() {
 		return false
@@ -375,7 +379,7 @@ func (w *World) sound(gone *replica) bool {
 	most := uint64(len(w.raft.applied))
 	for _, m := range members.Members {
 		r := w.replica(m.ID)
-		if r == nil || r.node == nil || r.rotten || r.disk.bad.there || r.wiped || r.putBack {
+		if r == nil || r.node == nil || r.hasBitRot || r.disk.bad.active || r.wiped || r.rolledBack {
 			return false
 		}
 		p := r.node.Probe()

@@ -5,99 +5,102 @@ import (
 	"time"
 )
 
-// Class is a class of faults. A seed switches each on or off.
+// A Class is a class of faults. Each seed enables a subset.
 type Class uint8
 
-// The classes. The first ones strike single messages and writes, the last ones single requests to the object store, the
-// others strike every now and then.
+// Fault classes. The first affect single messages and writes, the last affect single object store
+// requests, and the rest are injected at random times.
 const (
 	Loss      Class = iota // a message is lost
 	Duplicate              // a message arrives twice
 	Reorder                // a message is overtaken by later ones
-	Delay                  // a message is long under way, perhaps seconds
+	Delay                  // a message is delayed, possibly by seconds
 	Cut                    // a message is lost at a partition
-	SlowSync               // a write to the log takes long
+	SlowSync               // a log write is slow
 	LateApply              // applying falls behind
-	Partition              // some nodes are cut off from the others, in both directions or in one, for good or flapping
-	SlowLink               // all messages of a link take long
-	Pause                  // a node takes no step for a while, and then all at once
-	Crash                  // a node's power is cut, and with it what was not synced
-	Restart                // a node's process ends and starts again, nothing is lost
-	DiskError              // a sync or another call of the disk fails: the node may end, and its disk keeps what it likes
+	Partition              // nodes are cut off, in one or both directions, steadily or flapping
+	SlowLink               // a link has high latency
+	Pause                  // a node is suspended, then runs all delayed steps
+	Crash                  // a node loses power and its unsynced data
+	Restart                // a process restarts without data loss
+	DiskError              // a sync or other disk call fails; the node may exit and lose unsynced data
 	FullDisk               // a disk is full for a while
 	Rot                    // a bit of a segment file flips at rest
 	Wipe                   // a node's disk is replaced by an empty one
-	PutBack                // a node's disk is put back from an older copy
-	ClockJump              // a node's wall clock is set, by seconds or by years
+	Rollback               // a node's disk is restored from an older copy
+	ClockJump              // a wall clock jumps by seconds or years
 	Members                // the operator adds, promotes, removes or replaces a member
-	Transfer               // the operator moves the leadership
-	BadSector              // a sector of a file cannot be read, until another file takes its place
-	NoFiles                // a process has no file descriptors left for a while, or one now and then
+	Transfer               // the operator transfers leadership
+	BadSector              // a sector is unreadable until its file is replaced
+	NoFiles                // a process temporarily runs out of file descriptors
 
-	// Those of the object store.
-	Tiering         // the operator asks a node for a round of tiering
-	StoreOutage     // the object store fails for a while, in one way, for all
-	StoreParted     // a node does not reach it for a while
-	StoreRot        // a bit of an object flips at rest
-	BadObject       // one object is refused, or read with a wrong bit, for long
-	StoreSpoils     // an object is damaged as it is put, and the store says that all is well
-	StoreOverload   // a request is refused with 503
-	StoreStall      // a request is not answered, and nothing was done
-	StoreAnswerLost // a request is done and not answered
-	StoreSlow       // a body takes long
-	StoreCut        // a body ends early
-	StoreFlip       // a bit of a body flips on the way
-	StoreRefusal    // a request is refused for want of permission
+	// Object store faults.
+	Tiering            // the operator requests a tiering round
+	StoreOutage        // the store fails in one way for all nodes
+	StorePartition     // a node cannot reach the store
+	StoreRot           // a bit of an object flips at rest
+	BadObject          // an object is persistently denied or served with a flipped bit
+	StoreCorruptUpload // an upload succeeds but stores corrupt data
+	StoreOverload      // a request is rejected with 503
+	StoreStall         // a request times out without effect
+	StoreResponseLost  // a request takes effect but its response is lost
+	StoreSlow          // a body is transferred slowly
+	StoreCut           // a body is truncated
+	StoreFlip          // a bit of a body flips in transit
+	StoreDenied        // a request is denied for lack of permission
 	classes
 )
 
-// struckByNemesis ends the classes that strike every now and then. The first of them is Partition.
-const struckByNemesis = StoreSpoils
+// endOfNemesisClasses ends the range of classes that the nemesis injects at random times. The range
+// starts at Partition.
+const endOfNemesisClasses = StoreCorruptUpload
 
-// String names the class in the report.
+// String returns the name of the class in reports.
 func (c Class) String() string {
 	return [...]string{"lost", "duplicated", "reordered", "delayed", "cut off", "slow syncs", "late applies", "partitions",
-		"slow links", "pauses", "crashes", "restarts", "disk errors", "full disks", "bits rotted", "wipes", "copies put back", "clock jumps",
-		"member changes", "transfers", "bad sectors", "shortages of descriptors",
-		"rounds of tiering", "outages of the store", "nodes parted from the store", "objects rotted",
-		"bad objects", "objects spoiled", "requests overloaded", "stalled", "unanswered", "slow", "cut", "flipped", "forbidden"}[min(c, classes-1)]
+		"slow links", "pauses", "crashes", "restarts", "disk errors", "full disks", "bit flips", "wipes", "disk rollbacks", "clock jumps",
+		"member changes", "transfers", "bad sectors", "descriptor shortages",
+		"tiering rounds", "store outages", "store partitions", "objects corrupted at rest",
+		"bad objects", "corrupt uploads", "requests overloaded", "stalled", "unanswered", "slow", "cut", "flipped", "forbidden"}[min(c, classes-1)]
 }
 
-// Plan is what a seed draws before the first step: which faults strike and how often, how large the cluster is, and how
-// small its files are.
+// A Plan holds the parameters that a seed selects before the first step: fault rates, cluster size
+// and file sizes.
 type Plan struct {
-	Nodes int // founders
-	Older int // one new machine in so many has a program that tells no level, until it is started anew; 0: none
-	// Rate is, for the classes up to LateApply, the probability for a message or a write, and for those from StoreSpoils on
-	// for a request; for the others the mean number of strikes in a simulated second. 0: the class is off.
+	Nodes int // initial members
+	Older int // one in Older new machines runs an old binary until it restarts; 0 for none
+	// Rate is a probability per message or write for the classes up to LateApply, and per request
+	// for the classes from StoreCorruptUpload on. For the others it is the mean number of faults
+	// per simulated second. Zero disables a class.
 	Rate [classes]float64
 
 	Clients   int
-	Think     time.Duration // mean pause of a client between two operations
-	Keys      int           // that clients write to at a time
-	LargeSize int           // bytes of the values that fill log files and segments quickly
-	LogBytes  int64         // of a log file
+	Think     time.Duration // mean pause between a client's operations
+	Keys      int           // keys in use at a time
+	LargeSize int           // size of the large values that fill logs and segments quickly
+	LogBytes  int64         // size of a log file
 	SealBytes int64
-	FanIn     int   // fewest segments that are merged
-	KeepLog   int64 // bytes of the flushed log kept for members that lag
-	// Reserve of disk space, where disks get full. With the default, 0, writes are refused as soon as one does; with a small
-	// one a disk is used up, and what is in the log already waits for space.
+	FanIn     int   // minimum number of segments in a compaction
+	KeepLog   int64 // bytes of flushed log retained for lagging members
+	// Reserve is the disk space reserve in runs with full disks. With the default, 0, writes are
+	// rejected as soon as a disk fills. With a small reserve the disk is exhausted, and entries
+	// already in the log wait for space.
 	Reserve   int64
 	Latency   time.Duration
-	Bandwidth int64 // of each connection, in bytes a second; 0: whatever is sent
-	Election  int   // ticks of the shortest election timeout: few make candidates collide
+	Bandwidth int64 // bytes per second per connection; 0 for unlimited
+	Election  int   // minimum election timeout in ticks; low values cause split votes
 	SyncTime  time.Duration
 	ApplyTime time.Duration
-	Skew      float64 // clocks run faster or slower by up to this part
+	Skew      float64 // maximum relative clock drift
 	Clocks    WrongClocks
 	Store     StorePlan
-	Founding  FoundingPlan
+	Bootstrap BootstrapPlan
 	Relays    RelayPlan
 	Protect   KeysPlan
-	Private   bool // members have a way on which they give each other the ledger's key
+	Private   bool // members have a secure channel for the signing key
 }
 
-// drawPlan draws the plan of a seed.
+// drawPlan selects the plan of a seed.
 func drawPlan(r *rand.Rand) Plan {
 	p := Plan{
 		Nodes:     pick(r, 3, 3, 3, 3, 3, 3, 3, 5, 5, 5, 1),
@@ -116,7 +119,8 @@ func drawPlan(r *rand.Rand) Plan {
 		Skew:      pick(r, 0, 0.001, 0.05),
 	}
 	p.FanIn = pick(r, 2, 2, 3, 4)
-	// Messages are always hit, by drawn parts of one total: it is they that make up the number of faults.
+	// Message faults are always enabled, as random shares of one total rate. They account for most
+	// of the injected faults.
 	total := 0.55 + 0.3*r.Float64()
 	share := [4]float64{0.3 * r.Float64(), r.Float64(), r.Float64(), r.Float64()}
 	sum := share[0] + share[1] + share[2] + share[3]
@@ -142,13 +146,14 @@ func drawPlan(r *rand.Rand) Plan {
 	}
 	often(Rot, 0.3, 0.1)
 	often(Wipe, 0.3, 0.1)
-	often(PutBack, 0.5, 0.3)
+	often(Rollback, 0.5, 0.3)
 	often(ClockJump, 0.4, 0.1)
 	often(Members, 0.5, 0.2)
 	often(Transfer, 0.5, 0.3)
 	if p.Nodes == 1 {
-		// What only the others could make good is left out, and so is growing: half of these seeds stay alone.
-		for _, c := range []Class{Rot, Wipe, PutBack} {
+		// A single node cannot recover from these faults. Half of these seeds also never add
+		// members.
+		for _, c := range []Class{Rot, Wipe, Rollback} {
 			p.Rate[c] = 0
 		}
 		if r.IntN(2) == 0 {

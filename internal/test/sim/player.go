@@ -9,25 +9,25 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// Player plays a script on a stack and keeps the model of it, of everything that was proposed and of how much of that
-// was acknowledged. It outlives the stacks it opens, as clients outlive a node.
+// A Player plays a script on a stack and maintains a model of everything proposed and acknowledged.
+// It outlives the stacks that it opens, as clients outlive a node.
 type Player struct {
 	Options Options
 	Model   *Model
 	Stack   *Stack
-	Acked   uint64 // entries that were acknowledged, or stand before one that was
+	Acked   uint64 // entries up to the last acknowledged one
 
-	waiting []Outcome // of what is proposed and not applied
-	wrong   error     // the first answer that was not the model's
+	waiting  []Outcome // outcomes of commands proposed but not applied
+	mismatch error     // first result that differed from the model
 }
 
-// NewPlayer makes a player of a new ledger.
+// NewPlayer returns a player for a new ledger.
 func NewPlayer(o Options) *Player {
 	p := &Player{Options: o, Model: NewModel()}
 	if p.Options.Clock == nil {
 		p.Options.Clock = &Clock{}
 	}
-	p.Options.Proposed, p.Options.Applied = p.proposed, p.applied
+	p.Options.Proposed, p.Options.Applied = p.onProposed, p.onApplied
 	return p
 }
 
@@ -39,18 +39,18 @@ func (p *Player) Open() (err error) {
 	return p.Stack.Run()
 }
 
-func (p *Player) proposed(x Proposal) {
+func (p *Player) onProposed(x Proposal) {
 	out, err := p.Model.Apply(x)
-	if err != nil && p.wrong == nil {
-		p.wrong = err
+	if err != nil && p.mismatch == nil {
+		p.mismatch = err
 	}
 	p.waiting = append(p.waiting, out)
 }
 
-// applied compares an answer with the model's. Here a client learns of its write.
-func (p *Player) applied(at raft.Position, r ledger.Result) {
+// onApplied compares a result with the model. This is the point at which a write is acknowledged.
+func (p *Player) onApplied(at raft.Position, r ledger.Result) {
 	if len(p.waiting) == 0 {
-		p.wrong = fmt.Errorf("entry %d of the log was applied, nothing was proposed there", at.Index)
+		p.mismatch = fmt.Errorf("log entry %d was applied but never proposed", at.Index)
 		return
 	}
 	want := p.waiting[0]
@@ -61,24 +61,25 @@ func (p *Player) applied(at raft.Position, r ledger.Result) {
 		same = same && rec.FirstSeq == want.First && rec.Count == want.Count && rec.Time == want.Time &&
 			rec.LeafHash == p.Model.entries[want.First].Leaf
 	}
-	if !same && p.wrong == nil {
-		p.wrong = fmt.Errorf("entry %d of the log gave %+v, not %+v", at.Index, r, want)
+	if !same && p.mismatch == nil {
+		p.mismatch = fmt.Errorf("log entry %d returned %+v, want %+v", at.Index, r, want)
 	}
 	p.Acked = want.Size
 }
 
 var (
-	// ErrWrong is in errors of Do that tell of a wrong answer, which no failure of the disk excuses.
-	ErrWrong = errors.New("sim: wrong answer")
-	// ErrBackground is in errors of Do after which a node goes on: what failed is tried again later.
+	// ErrWrong is wrapped by errors of Do that report a wrong result, which no disk failure
+	// excuses.
+	ErrWrong = errors.New("sim: wrong result")
+	// ErrBackground is wrapped by errors of Do that a node survives by retrying later.
 	ErrBackground = errors.New("sim: background work failed")
 )
 
-// Do plays one step. Wants of the ledger are proposed in StepFlush and StepCompact, which make new ones.
+// Do plays one step. StepFlush and StepCompact also propose the resulting maintenance commands.
 func (p *Player) Do(step Step) error {
 	err := p.do(step)
-	if p.wrong != nil {
-		return fmt.Errorf("%w: %w", ErrWrong, p.wrong)
+	if p.mismatch != nil {
+		return fmt.Errorf("%w: %w", ErrWrong, p.mismatch)
 	}
 	if err != nil {
 		return fmt.Errorf("%v: %w", step.Kind, err)
@@ -98,19 +99,19 @@ func (p *Player) do(step Step) error {
 	case StepRun:
 		err := s.Run()
 		if err != nil && vfs.IsNoSpace(err) && s.Log().Err() == nil {
-			err = fmt.Errorf("%w: %w", ErrBackground, err) // what was to be written waits for space
+			err = fmt.Errorf("%w: %w", ErrBackground, err) // the pending write waits for space
 		}
 		return err
 	case StepFlush:
 		if _, err := s.Flush(); err != nil {
 			return fmt.Errorf("%w: %w", ErrBackground, err)
 		}
-		return s.Wants()
+		return s.ProposeMaintenance()
 	case StepCompact:
 		if _, err := s.Compact(); err != nil {
 			return fmt.Errorf("%w: %w", ErrBackground, err)
 		}
-		return s.Wants()
+		return s.ProposeMaintenance()
 	case StepTrim:
 		if _, err := s.Trim(); err != nil {
 			return fmt.Errorf("%w: %w", ErrBackground, err)

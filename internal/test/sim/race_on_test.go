@@ -2,5 +2,6 @@
 
 package sim
 
-// raceDetector thins out the cases: these tests are single-threaded, and the detector makes them ten times slower.
+// raceDetector reduces the number of cases: these tests are single-threaded, and the detector makes
+// them ten times slower.
 const raceDetector = true

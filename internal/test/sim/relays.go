@@ -2,22 +2,23 @@ package sim
 
 import "math/rand/v2"
 
-// RelayPlan puts the machines of a seed into regions, so that entries and snapshots are relayed under all its faults.
+// RelayPlan assigns machines to regions, so that entries and snapshots are relayed under all
+// faults.
 type RelayPlan struct {
-	Replicas int  // learners that join in a second region at the beginning; 0: there are no regions
-	Spread   bool // one founder stands there, too
+	Replicas int  // learners that join a second region at the start; 0 disables regions
+	Spread   bool // one initial member is in the second region too
 }
 
-// drawRelays draws the regions, from a source of its own.
+// drawRelays selects the regions from its own random source.
 func drawRelays(r *rand.Rand, p *Plan) {
-	if p.Nodes != 3 || p.Founding.Strikes > 0 || r.IntN(5) > 0 {
+	if p.Nodes != 3 || p.Bootstrap.Faults > 0 || r.IntN(5) > 0 {
 		return
 	}
 	p.Relays = RelayPlan{Replicas: 2 + r.IntN(2), Spread: r.IntN(3) == 0}
-	p.Older = 0 // regions take the newest level
+	p.Older = 0 // regions require the newest feature level
 }
 
-// regionOf is where the machine with that id stands.
+// regionOf returns the region of the machine with the given ID.
 func (p *Plan) regionOf(id uint64) string {
 	switch founders := uint64(p.Nodes); {
 	case p.Relays.Replicas == 0:
@@ -28,10 +29,10 @@ func (p *Plan) regionOf(id uint64) string {
 	return "home"
 }
 
-// addReplicas plans that the learners of the second region join.
+// addReplicas plans the joins of the second region's learners.
 func (o *operator) addReplicas() {
 	for range o.w.plan.Relays.Replicas {
 		o.nextID++
-		o.join(o.nextID, true)
+		o.planJoin(o.nextID, true)
 	}
 }

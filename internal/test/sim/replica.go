@@ -15,41 +15,42 @@ import (
 	"github.com/scribe-ledger/scribe/wal"
 )
 
-// replica is a machine: its disk, its clock, and the node that runs on it, if it does. It moves the node by its steps,
-// as the goroutines of a process would, each after a time that chance and the plan give.
+// A replica is a machine: a disk, a clock and, while it runs, a node. It calls the node's step
+// functions in place of the goroutines of a real process, after random delays set by the plan.
 type replica struct {
-	w       *World
-	index   int    // of World.nodes
-	id      uint64 // of the node
-	disk    disk
-	port    port
-	node    *node.Node    // nil while it is down
-	lobby   *lobby        // of a founder whose cluster has not begun
-	life    uint32        // counts the starts and ends of the process
-	endedAt time.Duration // when the last one did
+	w             *World
+	index         int    // in World.nodes
+	id            uint64 // node ID
+	disk          disk
+	port          port
+	node          *node.Node      // nil while it is down
+	bootstrapping *bootstrapState // set for an initial member until the cluster starts
+	incarnation   uint32          // incremented at each process exit
+	endedAt       time.Duration   // time of the last exit
 
-	wiped   bool           // its disk was replaced, and the cluster does not take it back as it is
-	old     bool           // another machine has its id since, and it still runs
-	putBack bool           // its disk was put back from an older copy, and it has not joined anew since
-	founder bool           // starts with the list of founders
-	dated   bool           // its program tells no level, until it is started anew
-	join    *node.JoinInfo // set for one that joins
-	excused time.Duration  // until then it may fail: a call of its disk has failed
-	rotten  bool           // a bit of its disk has flipped, and it has not been rebuilt since
+	wiped        bool           // its disk was replaced, so the cluster rejects it
+	old          bool           // its ID was reassigned while it still runs
+	rolledBack   bool           // its disk was rolled back and it has not rejoined yet
+	isInitial    bool           // starts with the list of initial members
+	oldBinary    bool           // reports no feature level until it restarts
+	join         *node.JoinInfo // set for a joining node
+	mayFailUntil time.Duration  // it may fail until then, because a disk call failed
+	hasBitRot    bool           // it has a flipped bit and has not been rebuilt since
 
-	scheduled   [lastEvent + 1]bool // step events that are under way
-	pausedUntil time.Duration
-	logWaits    bool          // its log writer gets no further until the power fails
-	parted      time.Duration // until then it does not reach the object store
-	rate        float64       // of its clock
-	offset      time.Duration // of its clock
-	wall        wallClock
-	bulk        int        // bulk frames under way from it
-	pending     []*attempt // what clients wait for here
-	observed    observed   // what the checks saw of this life
+	scheduled             [lastEvent + 1]bool // step events already queued
+	pausedUntil           time.Duration
+	logBlocked            bool          // its log writer is blocked until a power cut
+	storeUnreachableUntil time.Duration // it cannot reach the object store until then
+	rate                  float64       // clock rate
+	offset                time.Duration // clock offset
+	wall                  wallClock
+	bulk                  int        // outgoing bulk frames in flight
+	pending               []*attempt // client requests in flight
+	observed              observed   // checker state for this incarnation
 }
 
-// addReplica makes a machine for a node with this id, on an empty disk. It reuses one that is out of use.
+// addReplica returns a machine with an empty disk for the given node ID. It reuses a decommissioned
+// machine if there is one.
 func (w *World) addReplica(id uint64) *replica {
 	var r *replica
 	for _, x := range w.nodes {
@@ -62,15 +63,15 @@ func (w *World) addReplica(id uint64) *replica {
 		r = &replica{w: w, index: len(w.nodes)}
 		w.nodes = append(w.nodes, r)
 	}
-	life := r.life + 1
+	life := r.incarnation + 1
 	rate := 1 + w.plan.Skew*(2*w.rand.Float64()-1)
-	*r = replica{w: w, index: r.index, id: id, life: life, rate: rate, offset: w.upTo(time.Second), dated: w.plan.Older > 0 && w.rand.IntN(w.plan.Older) == 0}
+	*r = replica{w: w, index: r.index, id: id, incarnation: life, rate: rate, offset: w.upTo(time.Second), oldBinary: w.plan.Older > 0 && w.rand.IntN(w.plan.Older) == 0}
 	r.port.r = r
 	r.disk = newDisk(w, r)
 	return r
 }
 
-// replica returns the machine of a node, the latest with its id; nil when there is none.
+// replica returns the newest machine with the given node ID, or nil.
 func (w *World) replica(id uint64) *replica {
 	for _, r := range w.nodes {
 		if r.id == id && !r.old {
@@ -80,7 +81,7 @@ func (w *World) replica(id uint64) *replica {
 	return nil
 }
 
-// clock is the machine's monotonic clock.
+// clock reads the machine's monotonic clock.
 func (r *replica) clock() time.Time {
 	return time.Unix(0, int64(epoch+r.offset+time.Duration(float64(r.w.now)*r.rate)))
 }
@@ -97,20 +98,20 @@ func (r *replica) options() node.Options {
 	}
 	o.Region = p.regionOf(r.id)
 	o.AwaitDescriptor = r.disk.awaitDescriptor
-	o.Signing = keptKeys(r.disk.fs())
-	if r.w.tracing() {
+	o.Signing = signerOptions(r.disk.fs())
+	if r.w.isTracing() {
 		o.Logger = r.logger()
 	}
 	if r.w.bucket != nil {
-		r.w.bucket.options(r, &o)
+		r.w.bucket.configureNode(r, &o)
 	}
-	if r.founder {
-		o.Initial = r.w.founders()
+	if r.isInitial {
+		o.Initial = r.w.initialMembers()
 	}
 	return o
 }
 
-// logger writes the node's log into the trace.
+// logger returns a logger that writes to the trace.
 func (r *replica) logger() *slog.Logger {
 	drop := func(groups []string, a slog.Attr) slog.Attr {
 		if len(groups) == 0 && a.Key == slog.TimeKey {
@@ -136,49 +137,50 @@ func (r *replica) start() {
 		return
 	}
 	w := r.w
-	founded, err := r.founds()
+	founded, err := r.stepBootstrap()
 	if err == nil && founded {
 		r.node, err = node.Open(r.options())
 	}
-	if r.cut() {
+	if r.handlePowerCut() {
 		return
 	}
 	if err != nil {
-		r.refused(err)
+		r.handleStartError(err)
 		return
 	}
 	if r.node == nil {
 		return
 	}
 	r.observed = observed{}
-	w.belongs(r)
+	w.checkSingleCluster(r)
 	w.stats.Starts++
-	if w.tracing() {
+	if w.isTracing() {
 		w.trace("node %d starts", r.id)
 	}
-	w.at(w.upTo(100*time.Millisecond), evTick, r, 0)
-	r.soon(evTurn)
-	r.soon(evKeep)
-	r.soon(evFetch)
-	r.soon(evTier)
-	r.look()
+	w.schedule(w.upTo(100*time.Millisecond), evTick, r, 0)
+	r.scheduleStep(evTurn)
+	r.scheduleStep(evMaintain)
+	r.scheduleStep(evFetch)
+	r.scheduleStep(evTier)
+	r.afterStep()
 }
 
-// refused deals with a start that failed: it is tried again if something stands in its way that passes.
-func (r *replica) refused(err error) {
+// handleStartError retries a failed start if the cause is transient. Any other failure is a
+// violation.
+func (r *replica) handleStartError(err error) {
 	w := r.w
-	if w.tracing() {
+	if w.isTracing() {
 		w.trace("node %d cannot start: %v", r.id, err)
 	}
-	if vfs.IsShortage(err) || errors.Is(err, vfs.ErrInjected) || w.bucket.excuses(err) || r.disk.bad.blamed(err) {
-		w.at(time.Second+w.upTo(time.Second), evStart, r, 0)
+	if vfs.IsShortage(err) || errors.Is(err, vfs.ErrInjected) || w.bucket.explainsError(err) || r.disk.bad.explainsError(err) {
+		w.schedule(time.Second+w.upTo(time.Second), evStart, r, 0)
 		return
 	}
-	w.violated("node %d cannot start: %w", r.id, err)
+	w.failf("node %d cannot start: %w", r.id, err)
 }
 
-// soon schedules a step of the node, unless it is scheduled already.
-func (r *replica) soon(kind eventKind) {
+// scheduleStep schedules a step of the node, unless one of that kind is already queued.
+func (r *replica) scheduleStep(kind eventKind) {
 	if r.scheduled[kind] || r.node == nil || kind == evTier && r.w.bucket == nil {
 		return
 	}
@@ -191,66 +193,66 @@ func (r *replica) soon(kind eventKind) {
 	case evPersist:
 		after = p.SyncTime/2 + w.upTo(p.SyncTime)
 		if w.faults && w.chance(p.Rate[SlowSync]) {
-			w.fault(SlowSync)
-			after += w.about(pickMillis(w.rand, 20, 100, 500))
+			w.countFault(SlowSync)
+			after += w.drawExp(pickMillis(w.rand, 20, 100, 500))
 		}
 	case evApply:
-		after = w.upTo(p.ApplyTime) + w.bucket.slept()
+		after = w.upTo(p.ApplyTime) + w.bucket.takeLatency()
 		if w.faults && w.chance(p.Rate[LateApply]) {
-			w.fault(LateApply)
-			after += w.about(pickMillis(w.rand, 10, 100, 500))
+			w.countFault(LateApply)
+			after += w.drawExp(pickMillis(w.rand, 10, 100, 500))
 		}
-	case evKeep:
+	case evMaintain:
 		after = w.upTo(200 * time.Millisecond)
 	case evTier:
-		after = w.upTo(50*time.Millisecond) + w.bucket.slept()
+		after = w.upTo(50*time.Millisecond) + w.bucket.takeLatency()
 	}
-	w.at(after, kind, r, 0)
+	w.schedule(after, kind, r, 0)
 }
 
-// step does one step of the node.
+// step runs one step of the node.
 func (r *replica) step(kind eventKind) {
 	r.scheduled[kind] = false
 	if r.node == nil {
 		return
 	}
-	r.w.bucket.slept()
+	r.w.bucket.takeLatency()
 	var worked bool
 	var err error
 	switch kind {
 	case evTick:
 		r.scheduled[evTick] = true
-		r.w.at(time.Duration(float64(heartbeat)/r.rate), evTick, r, 0)
+		r.w.schedule(time.Duration(float64(heartbeat)/r.rate), evTick, r, 0)
 		err = r.node.Tick()
-		r.soon(evTurn)
-		r.soon(evPersist)
-		r.soon(evFetch)
-		r.soon(evServe)
-		r.soon(evKeep)
+		r.scheduleStep(evTurn)
+		r.scheduleStep(evPersist)
+		r.scheduleStep(evFetch)
+		r.scheduleStep(evServe)
+		r.scheduleStep(evMaintain)
 	case evTurn:
 		if worked, err = r.node.Turn(); worked {
-			r.soon(evPersist)
-			r.soon(evApply)
+			r.scheduleStep(evPersist)
+			r.scheduleStep(evApply)
 		}
 		r.excuseClock()
 	case evPersist:
-		if r.logWaits {
+		if r.logBlocked {
 			return
 		}
 		if worked, err = r.node.PersistStep(); errors.Is(err, node.ErrBlocked) {
 			err = nil
 			r.w.stats.Waits++
-			r.w.at(blockedRetry, evPersist, r, 0)
+			r.w.schedule(blockedRetry, evPersist, r, 0)
 			r.scheduled[evPersist] = true
 		}
 	case evApply:
 		if worked, err = r.node.ApplyStep(); errors.Is(err, node.ErrBlocked) {
 			err = nil
 			r.w.stats.Waits++
-			r.w.at(blockedRetry, evApply, r, 0)
+			r.w.schedule(blockedRetry, evApply, r, 0)
 			r.scheduled[evApply] = true
 		}
-	case evKeep:
+	case evMaintain:
 		if worked, err = r.node.KeepStep(); err == nil {
 			var flushed bool
 			flushed, err = r.node.FlushStep()
@@ -271,16 +273,16 @@ func (r *replica) step(kind eventKind) {
 		if worked, err = r.node.TierStep(); err == nil && !worked {
 			worked, err = r.node.ScrubStep()
 		}
-		if !worked && err == nil && r.node != nil && r.disk.left == nil {
+		if !worked && err == nil && r.node != nil && r.disk.afterCrash == nil {
 			r.scheduled[evTier] = true
-			r.w.at(tierPoll/2+r.w.upTo(tierPoll), evTier, r, 0)
+			r.w.schedule(tierPoll/2+r.w.upTo(tierPoll), evTier, r, 0)
 		}
 	}
-	if r.cut() {
+	if r.handlePowerCut() {
 		return
 	}
 	if err != nil {
-		r.ended(err)
+		r.handleFatalError(err)
 		return
 	}
 	if kind == evTick {
@@ -288,127 +290,129 @@ func (r *replica) step(kind eventKind) {
 	}
 	if r.disk.installs && kind == evApply {
 		r.disk.installs = false
-		r.holdLog()
+		r.crashBeforeLogReset()
 	}
 	if kind == evTick || worked && (kind == evTurn || kind == evApply) {
-		r.soon(evSign)
+		r.scheduleStep(evSign)
 	}
 	if worked && kind != evTurn {
-		r.soon(kind)
-		r.soon(evTurn)
+		r.scheduleStep(kind)
+		r.scheduleStep(evTurn)
 	}
-	if kind == evTurn || kind == evApply || kind == evFetch { // other steps decide nothing
-		r.look()
+	if kind == evTurn || kind == evApply || kind == evFetch { // other steps change no checked state
+		r.afterStep()
 	}
 }
 
 const (
 	heartbeat    = 100 * time.Millisecond
-	excuseTime   = 5 * time.Second // what failed may show later than at once
+	failureGrace = 5 * time.Second // a failure may surface with a delay
 	blockedRetry = 250 * time.Millisecond
-	tierPoll     = 500 * time.Millisecond // about how often the tier daemon looks whether there is something to do
+	tierPoll     = 500 * time.Millisecond // approximate poll interval of the tier daemon
 )
 
-// look looks at what the last step has brought: for the checks, and for the clients that wait.
-func (r *replica) look() {
+// afterStep runs the checks and delivers responses to waiting clients.
+func (r *replica) afterStep() {
 	r.w.raft.observe(r.w, r)
 	r.w.signatures.observe(r)
-	r.answer()
+	r.deliverResponses()
 }
 
-// ended deals with an error after which a node must not go on: the process ends and is started again.
-func (r *replica) ended(err error) {
+// handleFatalError handles an error that stops the node: the process exits and restarts.
+func (r *replica) handleFatalError(err error) {
 	w := r.w
-	if w.tracing() {
+	if w.isTracing() {
 		w.trace("node %d has failed: %v", r.id, err)
 	}
-	if errors.Is(err, node.ErrPutBack) && r.putBack {
-		r.putBack = false
-		r.end()
-		w.at(w.upTo(time.Second), evStart, r, 0)
+	if errors.Is(err, node.ErrPutBack) && r.rolledBack {
+		r.rolledBack = false
+		r.stop()
+		w.schedule(w.upTo(time.Second), evStart, r, 0)
 		return
 	}
 	if vfs.IsNoDescriptor(err) {
-		w.violated("node %d has failed for want of a file descriptor: %w", r.id, err)
+		w.failf("node %d failed for lack of a file descriptor: %w", r.id, err)
 		return
 	}
-	full := r.observed.rebuilding && vfs.IsNoSpace(err) // there is nothing to go on with until there is space
-	if !r.rotten && r.excused < w.now && !errors.Is(err, vfs.ErrInjected) && !w.bucket.forlorn(r, err) && !full &&
-		!r.disk.bad.blamed(err) { // what failed may be met late
-		w.violated("node %d has failed, and nothing was done to it: %w", r.id, err)
+	full := r.observed.rebuilding && vfs.IsNoSpace(err) // a rebuild cannot continue without space
+	if !r.hasBitRot && r.mayFailUntil < w.now && !errors.Is(err, vfs.ErrInjected) && !w.bucket.isUnrecoverable(r, err) && !full &&
+		!r.disk.bad.explainsError(err) { // the error may surface late
+		w.failf("node %d failed without an injected fault: %w", r.id, err)
 		return
 	}
 	w.stats.Failures++
-	r.crash(vfs.KeepRandom) // after a sync that failed, its disk holds what it likes
-	w.at(w.upTo(3*time.Second), evStart, r, 0)
+	r.crash(vfs.KeepRandom) // after a failed sync, any subset of unsynced data may survive
+	w.schedule(w.upTo(3*time.Second), evStart, r, 0)
 }
 
-// holdLog lets the power fail between the installation of a snapshot and the new beginning of the log, which a full disk can
-// delay for long. The keeper goes on meanwhile, and drops what the snapshot covers.
-func (r *replica) holdLog() {
+// crashBeforeLogReset may cut the power between a snapshot installation and the log reset, a window
+// that a full disk can prolong. The log cleaner keeps running meanwhile and drops the entries that
+// the snapshot covers.
+func (r *replica) crashBeforeLogReset() {
 	w := r.w
 	if !w.faults || w.plan.Rate[Crash] == 0 || w.rand.IntN(3) > 0 {
 		return
 	}
-	r.logWaits = true
-	life, keep := r.life, pick(w.rand, vfs.KeepNone, vfs.KeepRandom, vfs.KeepAll)
-	w.later(w.about(time.Second), func() {
-		if r.life != life {
+	r.logBlocked = true
+	life, keep := r.incarnation, pick(w.rand, vfs.KeepNone, vfs.KeepRandom, vfs.KeepAll)
+	w.runAfter(w.drawExp(time.Second), func() {
+		if r.incarnation != life {
 			return
 		}
-		w.fault(Crash)
-		w.tell("node %d loses power, and its log does not begin behind the snapshot yet", r.id)
+		w.countFault(Crash)
+		w.traceFault("node %d loses power before its log is reset to the snapshot", r.id)
 		r.crash(keep)
-		w.at(w.downtime(), evStart, r, 0)
+		w.schedule(w.drawDowntime(), evStart, r, 0)
 	})
 }
 
-// cut says whether the power was cut in the middle of the step that has just ended. Nothing that came of the step has
-// left the machine.
-func (r *replica) cut() bool {
-	if r.disk.left == nil {
+// handlePowerCut reports whether the power was cut during the last step, and crashes the node if
+// so. No output of that step left the machine.
+func (r *replica) handlePowerCut() bool {
+	if r.disk.afterCrash == nil {
 		return false
 	}
-	r.w.tell("node %d has lost power in the middle of a step", r.id)
-	r.crash(vfs.KeepNone) // what is left is there already
-	r.w.at(r.w.downtime(), evStart, r, 0)
+	r.w.traceFault("node %d has lost power in the middle of a step", r.id)
+	r.crash(vfs.KeepNone) // the surviving contents were already captured
+	r.w.schedule(r.w.drawDowntime(), evStart, r, 0)
 	return true
 }
 
-// crash cuts the power: what the process knew is gone, and of the disk remains what keep says.
+// crash cuts the power. The process state is lost, and keep selects the unsynced data that
+// survives.
 func (r *replica) crash(keep vfs.Keep) {
 	r.disk.crash(keep)
-	r.end()
+	r.stop()
 }
 
-// end ends the process. What it does while it ends goes to a disk that nobody will look at, unless the disk is kept.
-func (r *replica) end() {
-	r.life++
-	if r.life == math.MaxUint32 {
-		panic("sim: a machine has had too many lives")
+// stop stops the process. Writes made during shutdown are discarded if the disk has crashed.
+func (r *replica) stop() {
+	r.incarnation++
+	if r.incarnation == math.MaxUint32 {
+		panic("sim: incarnation counter overflow")
 	}
 	n := r.node
-	r.lobby, r.endedAt = nil, r.w.now
+	r.bootstrapping, r.endedAt = nil, r.w.now
 	for i := range r.w.links[r.index] {
 		r.w.links[r.index][i].busy = [lanes]time.Duration{}
 	}
 	if n == nil {
 		return
 	}
-	r.dated = false
+	r.oldBinary = false
 	r.node = nil
 	r.port.peers = r.port.peers[:0]
 	clear(r.port.links)
 	clear(r.scheduled[:])
-	r.pausedUntil, r.logWaits = 0, false
+	r.pausedUntil, r.logBlocked = 0, false
 	for _, a := range r.pending {
-		a.hangUp()
+		a.disconnect()
 	}
 	r.pending = r.pending[:0]
-	if err := n.Close(); err != nil && r.w.tracing() {
+	if err := n.Close(); err != nil && r.w.isTracing() {
 		r.w.trace("node %d closes: %v", r.id, err)
 	}
-	if r.disk.left != nil { // the power was cut while it closed
+	if r.disk.afterCrash != nil { // the power was cut during shutdown
 		r.disk.crash(vfs.KeepNone)
 	}
 }

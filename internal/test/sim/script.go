@@ -8,39 +8,39 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// Step is one operation of a script: a command, a seal, or work in the background that stands in the place of time.
+// A Step is one operation of a script: a command, a seal, or a unit of background work.
 type Step struct {
 	Kind  StepKind
 	Write *ledger.Command // StepWrite
 }
 
-// StepKind says what a step does.
+// StepKind identifies the action of a step.
 type StepKind uint8
 
 const (
 	StepWrite   StepKind = iota + 1
-	StepSeal             // seals what is in memory
-	StepRun              // makes what was proposed durable as one batch, and applies it
-	StepFlush            // one step of flushing, and what it makes the ledger want
+	StepSeal             // seals the active memtable
+	StepRun              // persists the proposals as one batch and applies them
+	StepFlush            // one flush step, plus the resulting maintenance commands
 	StepTrim             // drops log files
-	StepPrepare          // makes a log file ready
-	StepCompact          // one step of compaction, and what it makes the ledger want
+	StepPrepare          // preallocates a log file
+	StepCompact          // one compaction step, plus the resulting maintenance commands
 )
 
 func (k StepKind) String() string {
 	return [...]string{"", "write", "seal", "run", "flush", "trim", "prepare", "compact"}[min(k, StepCompact)]
 }
 
-// Sizes say how large the values of a script are.
+// Sizes configures the value sizes of a script.
 type Sizes struct {
-	Small int // most values have up to so many bytes
-	Large int // LargeEvery-th writes have so many and some more; 0 for none
+	Small int // maximum size of most values
+	Large int // minimum size of the values of one write in Every
 	Every int
 }
 
-// Script returns n operations that a seed gives: puts, deletes, batches, conditions that hold and that fail, a seal now
-// and then. Between them come the steps that move the stack, so that batches of several commands, memtables in every
-// state of their flush, and trims show up at all places.
+// Script generates n operations from a seed: puts, deletes, batches, conditions that hold or fail,
+// and occasional seals. It interleaves steps that drive the stack, so that multi-command batches,
+// memtables at every flush stage and trims occur throughout.
 func Script(seed uint64, n int, sizes Sizes) []Step {
 	g := generator{r: rand.New(rand.NewPCG(seed, 7)), sizes: sizes}
 	var steps []Step
@@ -112,7 +112,7 @@ func (g *generator) value(i int) []byte {
 	}
 	b := make([]byte, size)
 	for j := range b {
-		if j%64 < 32 { // half of it compresses
+		if j%64 < 32 { // half of the value is compressible
 			b[j] = byte(g.r.Uint32())
 		} else {
 			b[j] = byte(i)

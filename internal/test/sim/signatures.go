@@ -15,80 +15,82 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// An auditor asks nodes for signed checkpoints while faults strike, and keeps every one that any node showed at any time. Those of one
-// origin must be of one history, that of the cluster which signs under it, and whoever leads next must know of them. Some are asked for
-// while keys get lost, since members keep them on their disks, and in some worlds give them to each other.
+// An auditor requests signed checkpoints while faults are injected, and records every checkpoint
+// that any node serves. All checkpoints of one origin must belong to the history of the cluster
+// that signs under it, and each later leader must know of them. Signing keys can be lost meanwhile,
+// because members store them on their disks and share them only in some runs.
 
-// signatures are all checkpoints that were ever shown.
+// signatures records all checkpoints that were ever served.
 type signatures struct {
-	w     *World
-	rand  *rand.Rand
-	asked []signingDeed
-	shown map[string]map[uint64]merkle.Hash // by origin and size
-	last  sign.Signed                       // the newest one of the cluster
-	terms map[uint64]uint64                 // its size, by the term of the node that showed it
+	w       *World
+	rand    *rand.Rand
+	pending []checkpointRequest
+	served  map[string]map[uint64]merkle.Hash // by origin and size
+	last    sign.Signed                       // the cluster's newest checkpoint
+	terms   map[uint64]uint64                 // largest size served, by the serving node's term
 
-	copied     *vfs.Mem // a member's disk, as it was at some moment
+	copied     *vfs.Mem // copy of a member's disk, taken during the run
 	copiedFrom uint64
 }
 
-// signingDeed is a demand of the auditor.
-type signingDeed struct {
-	at    *replica
-	life  uint32
-	size  uint64
-	asked *signer.Pending
+// A checkpointRequest is a pending request of the auditor.
+type checkpointRequest struct {
+	at          *replica
+	incarnation uint32
+	size        uint64
+	request     *signer.Pending
 }
 
-// auditorAsks is the mean time between two demands.
-const auditorAsks = 300 * time.Millisecond
+// auditInterval is the mean time between requests.
+const auditInterval = 300 * time.Millisecond
 
-func (s *signatures) begin(w *World) {
+func (s *signatures) start(w *World) {
 	s.w, s.rand = w, rand.New(rand.NewPCG(w.cfg.Seed, 0x516e))
-	s.shown, s.terms = make(map[string]map[uint64]merkle.Hash), make(map[uint64]uint64)
-	w.later(s.pause(), s.look)
-	if w.bucket == nil && w.plan.Founding.Strikes == 0 {
-		w.later(time.Duration(s.rand.Int64N(int64(100*time.Second))), s.copyDisk)
+	s.served, s.terms = make(map[string]map[uint64]merkle.Hash), make(map[uint64]uint64)
+	w.runAfter(s.drawPause(), s.poll)
+	if w.bucket == nil && w.plan.Bootstrap.Faults == 0 {
+		w.runAfter(time.Duration(s.rand.Int64N(int64(100*time.Second))), s.copyDisk)
 	}
 }
 
-func (s *signatures) pause() time.Duration {
-	return time.Duration(s.rand.ExpFloat64() * float64(auditorAsks))
+func (s *signatures) drawPause() time.Duration {
+	return time.Duration(s.rand.ExpFloat64() * float64(auditInterval))
 }
 
-// look hears what became of earlier demands, and makes another one.
-func (s *signatures) look() {
+// poll collects the outcomes of earlier requests and starts another.
+func (s *signatures) poll() {
 	w := s.w
-	s.asked = slices.DeleteFunc(s.asked, func(d signingDeed) bool {
-		if d.at.life != d.life || d.at.node == nil || d.at.node.Probe().Rebuilding {
+	s.pending = slices.DeleteFunc(s.pending, func(d checkpointRequest) bool {
+		if d.at.incarnation != d.incarnation || d.at.node == nil || d.at.node.Probe().Rebuilding {
 			return true
 		}
-		signed, err, done := d.asked.Outcome()
+		signed, err, done := d.request.Outcome()
 		var refused *nodeapi.Unavailable
 		switch {
 		case !done:
 		case err == nil && signed.Size < d.size:
-			w.violated("node %d shows %d entries to somebody who asked for %d", d.at.id, signed.Size, d.size)
+			w.failf("node %d returned a checkpoint of %d entries for a request of %d", d.at.id, signed.Size, d.size)
 		case err == nil:
-			s.see(d.at, signed)
+			s.observeCheckpoint(d.at, signed)
 		case !errors.Is(err, sign.ErrNoSigner) && !errors.Is(err, merkle.ErrRange) && !errors.As(err, &refused):
-			w.violated("node %d is asked for a signed checkpoint: %w", d.at.id, err)
+			w.failf("signed checkpoint request to node %d: %w", d.at.id, err)
 		}
 		return done
 	})
 	if !w.faults {
 		return
 	}
-	w.later(s.pause(), s.look)
+	w.runAfter(s.drawPause(), s.poll)
 	if r := w.nodes[s.rand.IntN(len(w.nodes))]; r.node != nil && !r.node.Probe().Rebuilding {
 		size := r.node.Ledger().NextSeq()
 		size -= s.rand.Uint64N(min(size, 20) + 1)
-		s.asked = append(s.asked, signingDeed{at: r, life: r.life, size: size, asked: r.node.BeginCovering(size, time.Time{})})
-		r.soon(evSign)
+		s.pending = append(s.pending, checkpointRequest{at: r, incarnation: r.incarnation, size: size, request: r.node.BeginCovering(size, time.Time{})})
+		r.scheduleStep(evSign)
 	}
 }
 
-// observe sees what a node shows to whoever comes, and whether a leader knows of all that was shown.
+// observe records the checkpoint that a node currently serves, and checks that a leader knows of
+// all checkpoints served earlier.
 func (s *signatures) observe(r *replica) {
 	if r.node == nil || s.w.failed != nil {
 		return
@@ -100,32 +102,32 @@ func (s *signatures) observe(r *replica) {
 	state := r.node.Ledger().Signing()
 	if state != nil && state != r.observed.signing {
 		r.observed.signing = state
-		s.see(r, state.Shown)
+		s.observeCheckpoint(r, state.Shown)
 	}
-	if soft.Role != raft.Leader || r.observed.knows == soft.Term || applied == 0 || s.w.raft.term[applied-1] != soft.Term {
+	if soft.Role != raft.Leader || r.observed.checkedTerm == soft.Term || applied == 0 || s.w.raft.term[applied-1] != soft.Term {
 		return
 	}
-	r.observed.knows = soft.Term
+	r.observed.checkedTerm = soft.Term
 	for term, size := range s.terms {
 		if term < soft.Term && (state == nil || state.Newest.Size < size) {
-			s.w.violated("node %d leads term %d, and does not know that %d entries are signed, as was shown in term %d", r.id, soft.Term, size, term)
+			s.w.failf("node %d leads term %d but does not know of the checkpoint of %d entries served in term %d", r.id, soft.Term, size, term)
 			return
 		}
 	}
 }
 
-// see keeps a checkpoint that a node shows.
-func (s *signatures) see(r *replica, signed sign.Signed) {
+// observeCheckpoint records a checkpoint that a node serves.
+func (s *signatures) observeCheckpoint(r *replica, signed sign.Signed) {
 	w := s.w
 	if signed.Note == "" {
 		return
 	}
-	if err := s.keep(signed, r.node.Ledger()); err != nil {
-		w.violated("node %d: %w", r.id, err)
+	if err := s.verifyAndRecord(signed, r.node.Ledger()); err != nil {
+		w.failf("node %d: %w", r.id, err)
 		return
 	}
 	if size := signed.Size; size < uint64(len(w.raft.roots)) && w.raft.roots[size] != (merkle.Hash{}) && w.raft.roots[size] != signed.Root {
-		w.violated("node %d shows %d entries with root %v, and they have %v", r.id, size, signed.Root, w.raft.roots[size])
+		w.failf("node %d serves %d entries with root %v, want %v", r.id, size, signed.Root, w.raft.roots[size])
 	}
 	soft, _, _ := r.node.Glance()
 	s.terms[soft.Term] = max(s.terms[soft.Term], signed.Size)
@@ -134,20 +136,21 @@ func (s *signatures) see(r *replica, signed sign.Signed) {
 	}
 }
 
-// keep checks that a checkpoint is signed, and that there is no other one of its size.
-func (s *signatures) keep(signed sign.Signed, l *ledger.Ledger) error {
+// verifyAndRecord checks that a checkpoint is signed and that no other of its size and origin
+// exists.
+func (s *signatures) verifyAndRecord(signed sign.Signed, l *ledger.Ledger) error {
 	var verifiers []string
 	for _, k := range l.Signing().Keys {
 		verifiers = append(verifiers, k.Verifier)
 	}
 	c, err := sign.Open(signed.Note, verifiers...)
 	if err != nil || c != signed.Checkpoint {
-		return errors.Join(errors.New("it shows a checkpoint that clients do not take"), err)
+		return errors.Join(errors.New("clients would reject its checkpoint"), err)
 	}
-	of := s.shown[c.Origin]
+	of := s.served[c.Origin]
 	if of == nil {
 		of = make(map[uint64]merkle.Hash)
-		s.shown[c.Origin] = of
+		s.served[c.Origin] = of
 	}
 	if root, ok := of[c.Size]; ok && root != c.Root {
 		return errors.New("two signed checkpoints of one size and origin have different roots: " + signed.Note)
@@ -159,13 +162,13 @@ func (s *signatures) keep(signed sign.Signed, l *ledger.Ledger) error {
 	return nil
 }
 
-// hold says why a ledger cannot have signed all that was shown under its origin.
-func (s *signatures) hold(l *ledger.Ledger) error {
+// checkLedger returns an error if l contradicts a checkpoint served under its origin.
+func (s *signatures) checkLedger(l *ledger.Ledger) error {
 	state := l.Signing()
 	if state == nil {
 		return nil
 	}
-	of := s.shown[state.Origin]
+	of := s.served[state.Origin]
 	sizes := make([]uint64, 0, len(of))
 	for size := range of {
 		sizes = append(sizes, size)
@@ -174,17 +177,18 @@ func (s *signatures) hold(l *ledger.Ledger) error {
 	for _, size := range sizes {
 		root, err := l.RootAt(size)
 		if err != nil && !errors.Is(err, merkle.ErrRange) {
-			continue // what it takes cannot be read
+			continue // the required data is unreadable
 		}
 		if err != nil || root != of[size] {
-			return errors.Join(errors.New("a checkpoint that was shown under its origin "+state.Origin+" is not of its history"), err)
+			return errors.Join(errors.New("a checkpoint served under its origin "+state.Origin+" does not match its history"), err)
 		}
 	}
 	return nil
 }
 
-// settled says whether every node shows a checkpoint of all that there is, if somebody can sign.
-func (s *signatures) settled() bool {
+// allSigned reports whether every node serves a checkpoint of the whole ledger, or no node can
+// sign.
+func (s *signatures) allSigned() bool {
 	able, all := false, true
 	for _, r := range s.w.nodes {
 		if r.node == nil || r.node.Probe().Rebuilding {
@@ -197,8 +201,8 @@ func (s *signatures) settled() bool {
 	return all || !able
 }
 
-// keptKeys are what a node has to sign with: the keys on its disk, where it also puts new ones.
-func keptKeys(disk vfs.FS) signer.Options {
-	keys, _ := signer.ReadOwnKeyFile(disk, dataDir) // one that cannot read them now goes on without
+// signerOptions returns signer options that load signing keys from disk and store new ones there.
+func signerOptions(disk vfs.FS) signer.Options {
+	keys, _ := signer.ReadOwnKeyFile(disk, dataDir) // a node that cannot read its keys starts without them
 	return signer.Options{Keys: keys, Store: func(key *sign.Key) error { return signer.AddToKeyFile(disk, dataDir, key) }}
 }

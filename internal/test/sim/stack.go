@@ -12,48 +12,51 @@ import (
 	"github.com/scribe-ledger/scribe/wal"
 )
 
-// Options of OpenStack. FS and Dir have no default; FS, Dir, ClusterID and Manual of the parts are filled in.
+// Options configures OpenStack. FS and Dir are required. OpenStack sets FS, Dir, ClusterID and
+// Manual in the nested options.
 type Options struct {
 	FS     vfs.FS
 	Dir    string
 	WAL    wal.Options
 	Ledger ledger.Options
-	Clock  *Clock // default a new one
+	Clock  *Clock // defaults to a new Clock
 
-	// Proposed is told of every command that enters the log, in log order, before anything of it is written.
+	// Proposed is called for every command that enters the log, in log order, before it is written.
 	Proposed func(Proposal)
-	// Applied is told what became of an applied command: the moment at which a client would be answered.
+	// Applied is called with the result of each applied command, at the point where a client would
+	// receive its response.
 	Applied func(at raft.Position, r ledger.Result)
 }
 
-// Proposal is a command on its way into the log.
+// A Proposal is a command that is about to enter the log.
 type Proposal struct {
-	Write *ledger.Command // nil for the ledger's own commands
-	Data  []byte          // as the log has it
-	Time  int64           // stamped on it, microseconds
+	Write *ledger.Command // nil for maintenance commands
+	Data  []byte          // encoded as in the log
+	Time  int64           // timestamp in microseconds
 }
 
-// Clock counts microseconds, one for each look at it.
+// A Clock advances by one microsecond each time it is read.
 type Clock struct{ micros int64 }
 
-// Now moves the clock on.
+// Now advances the clock and returns its value.
 func (c *Clock) Now() int64 {
 	c.micros++
 	return c.micros
 }
 
-// Stack is the storage of one node and the core that drives it: a sole voter. Its methods do one piece of work each, and
-// between two of them the caller may do anything. After an error that Persist, Apply or Turn returns, the node would
-// end: only Close may follow. Errors of Flush and Trim leave the stack usable, as they leave a node.
+// A Stack is the storage of one node and the Raft core, a sole voter, that drives it. Each method
+// does one unit of work, and calls may be interleaved freely. An error from Persist, Apply or Turn
+// would stop a node, so only Close may follow. The stack remains usable after errors from Flush and
+// Trim, as a node does.
 type Stack struct {
 	opts   Options
 	log    *wal.Log
 	ledger *ledger.Ledger
 	core   *raft.Core
 
-	writes    []raft.Ready              // handed out and not durable
-	committed []raft.Entry              // handed out and not applied
-	underWay  map[ledger.WantKey]uint64 // the ledger's wants in the log, and where
+	writes    []raft.Ready              // not yet durable
+	committed []raft.Entry              // not yet applied
+	inFlight  map[ledger.WantKey]uint64 // log indexes of pending maintenance commands
 	trimmed   uint64
 }
 
@@ -62,13 +65,13 @@ const (
 	clusterID = "000000000000000000000000000000c1"
 )
 
-// OpenStack opens what a directory holds, or founds it, and campaigns. Run makes it leader and replays what the log
-// holds beyond the last recorded seal.
+// OpenStack opens or initializes a directory and campaigns. Run then makes the stack leader and
+// replays the log after the last recorded seal.
 func OpenStack(o Options) (*Stack, error) {
 	if o.Clock == nil {
 		o.Clock = &Clock{}
 	}
-	s := &Stack{opts: o, underWay: make(map[ledger.WantKey]uint64)}
+	s := &Stack{opts: o, inFlight: make(map[ledger.WantKey]uint64)}
 	if err := s.open(); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
@@ -83,7 +86,7 @@ func (s *Stack) open() error {
 		return err
 	}
 	o.Ledger.FS, o.Ledger.Dir, o.Ledger.ClusterID, o.Ledger.Manual = o.FS, o.Dir, clusterID, true
-	o.Ledger.Now = func() time.Time { return time.UnixMicro(0) } // it times flushes, for the metrics
+	o.Ledger.Now = func() time.Time { return time.UnixMicro(0) } // used only to time flushes for metrics
 	if s.ledger, err = ledger.Open(o.Ledger); err != nil {
 		return err
 	}
@@ -108,10 +111,10 @@ func (s *Stack) open() error {
 	return s.core.Campaign()
 }
 
-// Ledger is the applied state.
+// Ledger returns the applied state.
 func (s *Stack) Ledger() *ledger.Ledger { return s.ledger }
 
-// Log is the write-ahead log.
+// Log returns the write-ahead log.
 func (s *Stack) Log() *wal.Log { return s.log }
 
 // Write proposes a client's command.
@@ -126,7 +129,7 @@ func (s *Stack) Write(cmd *ledger.Command) (raft.Position, error) {
 // Seal proposes to seal the active memtable, whatever its size.
 func (s *Stack) Seal() (raft.Position, error) { return s.propose(nil, ledger.SealNow()) }
 
-// Repeat proposes a command that another stack has proposed, with the time that it has.
+// Repeat proposes a command from another stack, keeping its timestamp.
 func (s *Stack) Repeat(data []byte) error {
 	_, err := s.core.Propose([][]byte{data})
 	return err
@@ -142,22 +145,22 @@ func (s *Stack) propose(cmd *ledger.Command, data []byte) (raft.Position, error)
 	return at, err
 }
 
-// Wants proposes what the ledger wants and is not under way.
-func (s *Stack) Wants() error {
+// ProposeMaintenance proposes the ledger's maintenance commands that are not already in flight.
+func (s *Stack) ProposeMaintenance() error {
 	for _, w := range s.ledger.Wanted(time.UnixMicro(0)) {
-		if _, ok := s.underWay[w.Key]; ok {
+		if _, ok := s.inFlight[w.Key]; ok {
 			continue
 		}
 		at, err := s.propose(nil, w.Data)
 		if err != nil {
 			return err
 		}
-		s.underWay[w.Key] = at.Index
+		s.inFlight[w.Key] = at.Index
 	}
 	return nil
 }
 
-// Turn takes the core's work and queues it. It says whether there was any.
+// Turn queues the core's pending work and reports whether there was any.
 func (s *Stack) Turn() (bool, error) {
 	if !s.core.HasReady() {
 		return false, nil
@@ -212,15 +215,15 @@ func (s *Stack) Apply() (bool, error) {
 	} else if e.Kind == raft.EntryMembers {
 		s.ledger.SetMembers(e.Data)
 	}
-	for key, at := range s.underWay {
+	for key, at := range s.inFlight {
 		if at == e.Index {
-			delete(s.underWay, key)
+			delete(s.inFlight, key)
 		}
 	}
 	return true, s.core.Advance(raft.Progress{Applied: e.Index})
 }
 
-// Run turns, persists and applies until nothing is left of these.
+// Run calls Turn, Persist and Apply until none has work left.
 func (s *Stack) Run() error {
 	for {
 		worked := false
@@ -237,13 +240,13 @@ func (s *Stack) Run() error {
 	}
 }
 
-// Flush does one step of the ledger's flushing.
+// Flush runs one flush step.
 func (s *Stack) Flush() (bool, error) { return s.ledger.FlushStep() }
 
-// Compact does one step of the ledger's compaction.
+// Compact runs one compaction step.
 func (s *Stack) Compact() (bool, error) { return s.ledger.CompactStep() }
 
-// Trim drops log files that the ledger does not need any more.
+// Trim drops log files that the ledger no longer needs.
 func (s *Stack) Trim() (bool, error) {
 	index, term, encoded := s.ledger.SealPoint()
 	if index == s.trimmed {
@@ -263,17 +266,17 @@ func (s *Stack) Trim() (bool, error) {
 	return true, nil
 }
 
-// Prepare makes the next log file ready.
+// Prepare preallocates the next log file.
 func (s *Stack) Prepare() error { return s.log.Prepare() }
 
-// Settle goes on with everything until nothing is left to do: all that was sealed is recorded and in the manifest, and
-// the log is as short as it can be.
+// Settle runs all work to completion: every sealed memtable is recorded and in the manifest, and
+// the log is fully trimmed.
 func (s *Stack) Settle() error {
 	for {
 		if err := s.Run(); err != nil {
 			return err
 		}
-		if err := s.Wants(); err != nil {
+		if err := s.ProposeMaintenance(); err != nil {
 			return err
 		}
 		flushed, err := s.Flush()
@@ -294,7 +297,7 @@ func (s *Stack) Settle() error {
 	}
 }
 
-// Close lets go of the files, as far as they are open. Nothing is written but the log's last note.
+// Close closes the open files. It writes nothing except the log's closing record.
 func (s *Stack) Close() error {
 	var errs []error
 	if s.ledger != nil {

@@ -16,36 +16,36 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// bucket is the object store of a world: a store in memory, with a clock of its own. Its faults are drawn request by
-// request; an outage makes all requests fail. A request passes no time for the others: what it waits delays only
-// the next step of the loop that has made it.
+// A bucket is the in-memory object store of a world, with its own clock. Faults are drawn per
+// request, and an outage fails all requests. Requests do not advance simulated time: their latency
+// delays only the next step of the calling loop.
 type bucket struct {
 	w     *World
 	mem   *objstore.Mem
-	rand  *rand.Rand    // of its faults alone: the order of requests decides them
-	rate  float64       // of its clock
-	ahead time.Duration // its clock is
+	rand  *rand.Rand    // used only for store faults, which thus depend only on request order
+	rate  float64       // clock rate
+	ahead time.Duration // clock offset
 
-	quiet   bool               // it is the simulator that asks
-	waited  time.Duration      // by requests of the step under way
-	until   time.Duration      // of an outage
-	how     objstore.FaultKind // of what kind the outage is
-	healed  time.Duration      // when all faults ended
-	rotten  map[string]bool    // recorded objects that were damaged at rest
-	spoiled map[string]bool    // objects that were damaged as they were put
-	bad     badObject
-	watch   storeWatch
+	direct         bool               // set while the simulator itself accesses the store
+	waited         time.Duration      // latency accumulated in the current step
+	outageEnd      time.Duration      // end of the outage
+	outageKind     objstore.FaultKind // kind of the outage
+	healed         time.Duration      // when all faults ended
+	corruptAtRest  map[string]bool    // recorded objects corrupted at rest
+	corruptUploads map[string]bool    // objects corrupted during upload
+	bad            badObject
+	watch          storeWatch
 }
 
-// newBucket makes an empty store.
+// newBucket returns an empty store.
 func newBucket(w *World) *bucket {
 	p := &w.plan.Store
-	b := &bucket{w: w, rand: rand.New(rand.NewPCG(w.cfg.Seed, 0x0b1ec75)), rotten: make(map[string]bool),
-		spoiled: make(map[string]bool)}
+	b := &bucket{w: w, rand: rand.New(rand.NewPCG(w.cfg.Seed, 0x0b1ec75)), corruptAtRest: make(map[string]bool),
+		corruptUploads: make(map[string]bool)}
 	b.rate, b.ahead = 1+p.Skew*(2*b.rand.Float64()-1), time.Duration(b.rand.Int64N(int64(time.Minute)))
 	b.mem = objstore.NewMem(objstore.MemOptions{PartBytes: p.PartBytes, Retention: p.Retention, Timeout: p.Timeout,
-		Faults: b.fault, Now: b.clock, Sleep: b.sleep})
-	b.watch.begin(b)
+		Faults: b.drawFault, Now: b.clock, Sleep: b.sleep})
+	b.watch.init(b)
 	return b
 }
 
@@ -53,34 +53,34 @@ func (b *bucket) clock() time.Time {
 	return time.Unix(0, int64(epoch+b.ahead+time.Duration(float64(b.w.now)*b.rate)))
 }
 
-// sleep is how requests, and tries of requests, wait.
+// sleep accounts for the latency of a request or a retry backoff.
 func (b *bucket) sleep(ctx context.Context, d time.Duration) error {
 	b.waited += d
 	return ctx.Err()
 }
 
-// slept is how long the requests of a step have waited. Without a store it is nothing.
-func (b *bucket) slept() time.Duration {
+// takeLatency returns and resets the latency accumulated in a step. It returns 0 if b is nil.
+func (b *bucket) takeLatency() time.Duration {
 	if b == nil {
 		return 0
 	}
-	d := min(b.waited, 10*time.Second) // a loop that waits for longer is no more of a test
+	d := min(b.waited, 10*time.Second) // longer delays would not test anything more
 	b.waited = 0
 	return d
 }
 
-// options has a node use the store.
-func (b *bucket) options(r *replica, o *node.Options) {
+// configureNode sets the options that make a node use the store.
+func (b *bucket) configureNode(r *replica, o *node.Options) {
 	p := &b.w.plan.Store
-	up := &uplink{b: b, r: r, life: r.life}
+	up := &uplink{b: b, r: r, incarnation: r.incarnation}
 	local := p.MaxLocalBytes
-	if b.hoards(r) {
+	if b.neverEvicts(r) {
 		local = 0
 	}
 	draw := rand.New(rand.NewPCG(b.rand.Uint64(), r.id))
 	o.Tier = &tier.Options{Store: up, MinAge: p.MinAge, MaxLocalBytes: local, Interval: p.Interval,
-		DeleteAfter: p.DeleteAfter, FetchReads: p.FetchReads, LockWanted: p.Retention > 0, Ranges: b.ranges(up, r.clock, draw)}
-	o.Ledger.ColdTimeout = 24 * time.Hour // of the wall clock
+		DeleteAfter: p.DeleteAfter, FetchReads: p.FetchReads, LockWanted: p.Retention > 0, Ranges: b.newRanges(up, r.clock, draw)}
+	o.Ledger.ColdTimeout = 24 * time.Hour // real time
 	o.ScrubBytesPerSecond, o.ScrubObjectsInterval = -1, -1
 	if p.ScrubFiles+p.ScrubObjects > 0 {
 		o.ScrubBytesPerSecond = 4 << 20
@@ -93,46 +93,48 @@ func (b *bucket) options(r *replica, o *node.Options) {
 	}
 }
 
-// ranges reads cold segments, in the goroutine of its caller.
-func (b *bucket) ranges(s objstore.Store, clock func() time.Time, draw *rand.Rand) *objstore.Ranges {
+// newRanges returns a reader of cold segments that runs on the caller's goroutine.
+func (b *bucket) newRanges(s objstore.Store, clock func() time.Time, draw *rand.Rand) *objstore.Ranges {
 	return objstore.NewRanges(s, objstore.RangesOptions{Inline: true, HedgeShare: -1, AheadBytes: -1,
-		Deadline: 24 * time.Hour, // of the wall clock
+		Deadline: 24 * time.Hour, // real time
 		Now:      clock, Sleep: b.sleep, Random: draw.Float64})
 }
 
-// hoards says that a node gives up no file: objects may be damaged then, and some file must be left to repair them from.
-func (b *bucket) hoards(r *replica) bool { return b.w.plan.Rate[StoreRot] > 0 && r.id%2 == 1 }
+// neverEvicts reports whether a node keeps all its files. In runs that corrupt objects, some file
+// must remain to repair them from.
+func (b *bucket) neverEvicts(r *replica) bool { return b.w.plan.Rate[StoreRot] > 0 && r.id%2 == 1 }
 
-// raw lets the simulator ask the store, without faults and unseen.
-func (b *bucket) raw(do func(s objstore.Store)) {
-	b.quiet = true
+// accessDirectly gives the simulator access to the store without faults or accounting.
+func (b *bucket) accessDirectly(do func(s objstore.Store)) {
+	b.direct = true
 	do(b.mem)
-	b.quiet = false
+	b.direct = false
 }
 
-// isRace says of a key that a preflight puts it from several goroutines at a time. Nothing may depend on their order.
+// isRace reports whether the preflight check writes key from several goroutines concurrently.
+// Nothing may depend on their order.
 func isRace(key string) bool {
 	return strings.HasPrefix(key, objstore.ScratchPrefix) && strings.Contains(key, "-race-")
 }
 
-// fault decides what becomes of a request.
-func (b *bucket) fault(q objstore.Request) (f objstore.Fault) {
+// drawFault returns the fault to inject into a request.
+func (b *bucket) drawFault(q objstore.Request) (f objstore.Fault) {
 	w := b.w
-	if b.quiet || isRace(q.Key) {
+	if b.direct || isRace(q.Key) {
 		return f
 	}
-	if f = b.bad.fault(q); f.Kind != objstore.NoFault || !w.faults {
+	if f = b.bad.faultFor(q); f.Kind != objstore.NoFault || !w.faults {
 		return f
 	}
-	if w.now < b.until {
-		f.Kind = b.how
-		w.fault(classOf(b.how))
+	if w.now < b.outageEnd {
+		f.Kind = b.outageKind
+		w.countFault(classOf(b.outageKind))
 	} else {
 		at := b.rand.Float64()
-		for c := StoreOverload; c <= StoreRefusal; c++ {
+		for c := StoreOverload; c <= StoreDenied; c++ {
 			if at < w.plan.Rate[c] {
 				f.Kind = kindOf(c)
-				w.fault(c)
+				w.countFault(c)
 				break
 			}
 			at -= w.plan.Rate[c]
@@ -158,80 +160,82 @@ func (b *bucket) fault(q objstore.Request) (f objstore.Fault) {
 	return f
 }
 
-// kindOf is what strikes a request, of a class.
+// kindOf returns the request fault of a class.
 func kindOf(c Class) objstore.FaultKind {
 	return [...]objstore.FaultKind{objstore.Overloaded, objstore.Stalled, objstore.AnswerLost, objstore.Slow, objstore.Cut, objstore.Flipped,
 		objstore.Refused}[c-StoreOverload]
 }
 
 func classOf(k objstore.FaultKind) Class {
-	for c := StoreOverload; c < StoreRefusal; c++ {
+	for c := StoreOverload; c < StoreDenied; c++ {
 		if kindOf(c) == k {
 			return c
 		}
 	}
-	return StoreRefusal
+	return StoreDenied
 }
 
-// strike lets a fault of the store strike.
-func (b *bucket) strike(c Class, r *replica) {
+// injectFault injects an object store fault.
+func (b *bucket) injectFault(c Class, r *replica) {
 	w := b.w
 	switch c {
 	case StoreOutage:
-		w.fault(c)
-		lasts := w.about(pickMillis(w.rand, 1000, 5000, 20_000, 120_000))
-		b.how = pick(w.rand, objstore.Overloaded, objstore.Stalled, objstore.Refused, objstore.AnswerLost, objstore.Cut)
-		b.until = w.now + lasts
-		w.tell("the object store fails for %v, in way %d", lasts, b.how)
-	case StoreParted:
-		w.fault(c)
-		lasts := w.about(pickMillis(w.rand, 1000, 5000, 20_000))
-		r.parted = w.now + lasts
-		w.tell("node %d does not reach the object store for %v", r.id, lasts)
+		w.countFault(c)
+		lasts := w.drawExp(pickMillis(w.rand, 1000, 5000, 20_000, 120_000))
+		b.outageKind = pick(w.rand, objstore.Overloaded, objstore.Stalled, objstore.Refused, objstore.AnswerLost, objstore.Cut)
+		b.outageEnd = w.now + lasts
+		w.traceFault("the object store fails for %v, fault kind %d", lasts, b.outageKind)
+	case StorePartition:
+		w.countFault(c)
+		lasts := w.drawExp(pickMillis(w.rand, 1000, 5000, 20_000))
+		r.storeUnreachableUntil = w.now + lasts
+		w.traceFault("node %d cannot reach the object store for %v", r.id, lasts)
 	case StoreRot:
-		b.rot()
+		b.injectBitRot()
 	case BadObject:
-		b.spoilObject()
+		b.injectBadObject()
 	case Tiering:
-		if b.hoards(r) {
+		if b.neverEvicts(r) {
 			return
 		}
-		w.fault(c)
-		w.tell("node %d is asked for a round of tiering", r.id)
+		w.countFault(c)
+		w.traceFault("a tiering round is requested on node %d", r.id)
 		r.node.BeginTier(w.rand.IntN(2) == 0, r.clock().Add(10*time.Second))
-		r.soon(evTier)
+		r.scheduleStep(evTier)
 	}
 }
 
-// excuses says that an error is about the store, whose faults strike: whatever met it is to be tried again. Without a
-// store there is no such error.
-func (b *bucket) excuses(err error) bool {
+// explainsError reports whether an injected store fault explains err, in which case the operation
+// should be retried. It returns false if b is nil.
+func (b *bucket) explainsError(err error) bool {
 	if b == nil || err == nil {
 		return false
 	}
-	if b.blames(err) {
+	if b.isBadObjectError(err) {
 		return true
 	}
 	striking := b.w.faults || b.w.now < b.healed+storeGrace
 	var damaged *vfs.CorruptError
 	if errors.As(err, &damaged) {
 		name, ok := strings.CutPrefix(damaged.File, b.mem.Name()+"/")
-		return ok && (striking || b.rotten[name]) // it may have been damaged on the way
+		return ok && (striking || b.corruptAtRest[name]) // it may have been corrupted in transit
 	}
-	// A segment that was merged elsewhere is read from the store until the merge is here, as far as the store has it.
+	// A segment compacted on another node is read from the store, if it is there, until the
+	// compaction finishes locally.
 	var cold *ledger.ColdError
 	return striking && (errors.Is(err, objstore.ErrUnavailable) || errors.As(err, &cold))
 }
 
-// forlorn says that an error is damage of an object that nobody but a member which lags behind a merge still needs, so that
-// nobody makes it good, or that this member cannot apply what comes next without: it ends, to take the others' state.
-func (b *bucket) forlorn(r *replica, err error) bool {
+// isUnrecoverable reports whether err is a corrupt object that forces the member to exit and fetch
+// a peer's state. Either only a member that lags behind a compaction needs the object, so no node
+// repairs it, or this member cannot apply its next entry without it.
+func (b *bucket) isUnrecoverable(r *replica, err error) bool {
 	var damaged *vfs.CorruptError
 	if b == nil || !errors.As(err, &damaged) {
 		return false
 	}
 	name, ok := strings.CutPrefix(damaged.File, b.mem.Name()+"/")
-	if bad := b.blames(err); !bad && (!ok || b.sound(name)) {
+	if bad := b.isBadObjectError(err); !bad && (!ok || b.isIntact(name)) {
 		return false
 	}
 	if l := r.node.Ledger(); l != nil {
@@ -239,8 +243,8 @@ func (b *bucket) forlorn(r *replica, err error) bool {
 			return true
 		}
 	}
-	return !slices.ContainsFunc(b.recorded(), func(r manifest.Recorded) bool { return r.Object.Name == name })
+	return !slices.ContainsFunc(b.recordedSegments(), func(r manifest.Recorded) bool { return r.Object.Name == name })
 }
 
-// storeGrace is how long after the end of all faults a node may still take the store for down.
+// storeGrace is how long after all faults end a node may still consider the store down.
 const storeGrace = 10 * time.Second

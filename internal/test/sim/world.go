@@ -8,58 +8,58 @@ import (
 	"time"
 )
 
-// Config of a run.
+// Config configures a run.
 type Config struct {
 	Seed     uint64
-	Duration time.Duration // under faults, before the heal; default 100 s
-	Trace    io.Writer     // takes a line for every event; nil takes none
-	Alter    func(*Plan)   // changes what the seed drew; nil leaves it
+	Duration time.Duration // length of the fault phase; default 100 s
+	Trace    io.Writer     // receives one line per event; may be nil
+	Alter    func(*Plan)   // modifies the drawn plan; may be nil
 }
 
-// World is a cluster under one seed: nodes, their disks, the network, clients, an operator, and faults. Everything
-// happens in one goroutine, at times of a clock of its own. A World runs once.
+// A World is a simulated cluster for one seed: nodes, disks, network, clients, operator and faults.
+// It runs once, on a single goroutine and a simulated clock.
 type World struct {
 	cfg  Config
 	plan Plan
 	now  time.Duration
-	agenda
+	eventQueue
 	rand *rand.Rand
 
-	nodes      []*replica // by index; those that left stay, without a node
+	nodes      []*replica // by index; removed machines remain, without a node
 	frames     frames
 	links      [maxReplicas][maxReplicas]link
 	clients    []client
 	admin      operator
-	keys       keyholder
+	keys       keyAdmin
 	signatures signatures
 	clocks     clocks
 	history    history
 	raft       raftCheck
-	bucket     *bucket // nil: there is no object store
+	bucket     *bucket // nil without an object store
 	stats      Stats
-	laters     []func() // what ends by itself, each once
-	cluster    string   // the id of the one that there is, once a node of it was opened
+	deferred   []func() // functions scheduled by runAfter
+	cluster    string   // cluster ID, set when the first node opens
 
-	faults bool   // they strike; off in the heal
-	hash   uint64 // of all that happened
-	failed error  // the first violation: the run ends
+	faults bool   // faults are enabled; false in the heal phase
+	hash   uint64 // hash of all events
+	failed error  // first violation, which ends the run
 }
 
-// maxReplicas bounds the nodes that run at one time.
+// maxReplicas limits the number of machines.
 const maxReplicas = 10
 
-// epoch is where the clocks of the nodes begin.
+// epoch is the initial time of the nodes' clocks.
 const epoch = 1_700_000_000 * time.Second
 
-// Result is what a run came to.
+// Result is the outcome of a run.
 type Result struct {
 	Seed  uint64
 	Plan  Plan
 	Stats Stats
-	Hash  uint64 // of every event: two runs of one seed have the same
+	Hash  uint64 // hash of all events; identical for runs of the same seed
 }
 
-// Run runs a seed. The error says what was violated, and when.
+// Run runs one seed. The error describes the violation and its simulated time.
 func Run(cfg Config) (Result, error) {
 	if cfg.Duration == 0 {
 		cfg.Duration = 100 * time.Second
@@ -67,23 +67,23 @@ func Run(cfg Config) (Result, error) {
 	w := &World{cfg: cfg, rand: rand.New(rand.NewPCG(cfg.Seed, 0x5c71be)), faults: true}
 	w.plan = drawPlan(w.rand)
 	drawStore(rand.New(rand.NewPCG(cfg.Seed, 0x0b1ec7)), &w.plan)
-	drawFounding(rand.New(rand.NewPCG(cfg.Seed, 0xf0d1e5)), &w.plan)
+	drawBootstrap(rand.New(rand.NewPCG(cfg.Seed, 0xf0d1e5)), &w.plan)
 	drawLinks(rand.New(rand.NewPCG(cfg.Seed, 0x11a4e5)), &w.plan)
-	drawBad(rand.New(rand.NewPCG(cfg.Seed, 0xbad1)), &w.plan)
+	drawBadMedia(rand.New(rand.NewPCG(cfg.Seed, 0xbad1)), &w.plan)
 	drawClocks(rand.New(rand.NewPCG(cfg.Seed, 0xc10c5)), &w.plan)
 	drawDescriptors(rand.New(rand.NewPCG(cfg.Seed, 0xf11e5)), &w.plan)
 	drawKeys(rand.New(rand.NewPCG(cfg.Seed, 0x4e75)), &w.plan)
 	w.plan.Private = rand.New(rand.NewPCG(cfg.Seed, 0x516e5)).IntN(2) == 0
 	if cfg.Alter != nil {
 		cfg.Alter(&w.plan)
-	} else { // a scenario has the machines that it names
+	} else { // a scenario defines its own machines
 		drawRelays(rand.New(rand.NewPCG(cfg.Seed, 0x4e1a7)), &w.plan)
 	}
-	w.begin()
+	w.start()
 	w.run(func() bool { return w.now >= cfg.Duration })
 	w.heal()
 	for _, r := range w.nodes {
-		r.end()
+		r.stop()
 	}
 	w.stats.Simulated = w.now
 	w.raft.report(&w.stats)
@@ -94,9 +94,9 @@ func Run(cfg Config) (Result, error) {
 	return out, nil
 }
 
-// begin founds the cluster.
-func (w *World) begin() {
-	w.raft.begin()
+// start creates the cluster and starts all actors.
+func (w *World) start() {
+	w.raft.init()
 	if w.plan.Store.On {
 		w.bucket = newBucket(w)
 	}
@@ -104,85 +104,85 @@ func (w *World) begin() {
 		w.addReplica(uint64(i + 1))
 	}
 	for _, r := range w.nodes {
-		r.founder = true
-		w.at(w.upTo(max(100*time.Millisecond, w.plan.Founding.Starts)), evStart, r, 0)
+		r.isInitial = true
+		w.schedule(w.upTo(max(100*time.Millisecond, w.plan.Bootstrap.Starts)), evStart, r, 0)
 	}
-	w.beginClocks()
-	w.beginFounding()
-	w.beginClients()
-	w.beginNemesis()
-	w.keys.begin(w)
-	w.signatures.begin(w)
+	w.initClocks()
+	w.scheduleBootstrapFaults()
+	w.startClients()
+	w.startNemesis()
+	w.keys.start(w)
+	w.signatures.start(w)
 }
 
-// run goes on until the end is reached, or a violation.
+// run processes events until end returns true or a violation occurs.
 func (w *World) run(end func() bool) {
 	for w.failed == nil && len(w.heap) > 0 && !end() {
-		e := w.next()
+		e := w.pop()
 		w.now = e.at
 		var r *replica
 		if e.node >= 0 {
-			if r = w.nodes[e.node]; r.life != e.life && e.kind != evDeliver {
+			if r = w.nodes[e.node]; r.incarnation != e.incarnation && e.kind != evDeliver {
 				continue
 			}
 			if r.pausedUntil > w.now {
-				e.at = r.pausedUntil // events keep their order, as they are taken and added in it
-				w.add(e)
+				e.at = r.pausedUntil // requeueing preserves the order of events
+				w.push(e)
 				continue
 			}
 		}
 		w.stats.Events++
-		w.note(uint64(e.kind)<<32|uint64(uint32(e.arg)), uint64(e.at)<<8|uint64(uint8(e.node)))
-		w.happen(e, r)
+		w.mixHash(uint64(e.kind)<<32|uint64(uint32(e.arg)), uint64(e.at)<<8|uint64(uint8(e.node)))
+		w.handleEvent(e, r)
 	}
 }
 
-func (w *World) happen(e event, r *replica) {
+func (w *World) handleEvent(e event, r *replica) {
 	switch e.kind {
 	case evDeliver:
 		w.deliver(e.arg, r)
-	case evTick, evTurn, evPersist, evApply, evKeep, evFetch, evServe, evTier, evSign:
+	case evTick, evTurn, evPersist, evApply, evMaintain, evFetch, evServe, evTier, evSign:
 		r.step(e.kind)
-	case evMoving:
-		w.moves(r, w.nodes[e.arg])
+	case evProgress:
+		w.notifyProgress(r, w.nodes[e.arg])
 	case evStart:
 		r.start()
 	case evClient:
-		w.clients[e.arg].wake(e.life)
+		w.clients[e.arg].wake(e.incarnation)
 	case evNemesis:
-		w.strike(Class(e.arg))
+		w.injectFault(Class(e.arg))
 	case evAdmin:
-		w.admin.look()
+		w.admin.poll()
 	case evLater:
-		w.laters[e.arg]()
-		w.laters[e.arg] = nil
+		w.deferred[e.arg]()
+		w.deferred[e.arg] = nil
 	}
 }
 
-// at schedules an event for a node in its present life, or for none.
-func (w *World) at(after time.Duration, kind eventKind, r *replica, arg int32) {
+// schedule schedules an event for the current incarnation of r, which may be nil.
+func (w *World) schedule(after time.Duration, kind eventKind, r *replica, arg int32) {
 	e := event{at: w.now + after, kind: kind, arg: arg, node: -1}
 	if r != nil {
-		e.node, e.life = int8(r.index), r.life
+		e.node, e.incarnation = int8(r.index), r.incarnation
 	}
-	w.add(e)
+	w.push(e)
 }
 
-// upTo draws a time below limit.
+// upTo returns a uniformly random duration below limit.
 func (w *World) upTo(limit time.Duration) time.Duration {
 	return time.Duration(w.rand.Float64() * float64(limit))
 }
 
-// about draws a time with this mean, mostly near it or below, now and then several times as long.
-func (w *World) about(mean time.Duration) time.Duration {
+// drawExp returns an exponentially distributed duration with the given mean.
+func (w *World) drawExp(mean time.Duration) time.Duration {
 	return time.Duration(w.rand.ExpFloat64() * float64(mean))
 }
 
-// chance is true with that probability.
+// chance returns true with probability p.
 func (w *World) chance(p float64) bool { return p > 0 && w.rand.Float64() < p }
 
-// note takes two numbers into the hash of the run.
-func (w *World) note(a, b uint64) {
+// mixHash mixes two numbers into the hash of the run.
+func (w *World) mixHash(a, b uint64) {
 	const prime = 0x9e3779b97f4a7c15
 	h := (w.hash ^ a) * prime
 	h ^= h >> 29
@@ -190,8 +190,8 @@ func (w *World) note(a, b uint64) {
 	w.hash = h ^ h>>32
 }
 
-// tracing says whether somebody reads along. Callers ask before they make a line.
-func (w *World) tracing() bool { return w.cfg.Trace != nil }
+// isTracing reports whether tracing is enabled. Callers check it before formatting a line.
+func (w *World) isTracing() bool { return w.cfg.Trace != nil }
 
 func (w *World) trace(format string, args ...any) {
 	fmt.Fprintf(w.cfg.Trace, "%12.6f  ", w.now.Seconds())
@@ -199,18 +199,18 @@ func (w *World) trace(format string, args ...any) {
 	fmt.Fprintln(w.cfg.Trace)
 }
 
-// ErrViolation is what Run's error wraps: the cluster has broken a promise.
+// ErrViolation is wrapped by the error that Run returns when an invariant is violated.
 var ErrViolation = errors.New("violation")
 
-// violated ends the run. The first violation counts.
-func (w *World) violated(format string, args ...any) {
+// failf records a violation, which ends the run. Only the first is kept.
+func (w *World) failf(format string, args ...any) {
 	if w.failed == nil {
 		w.failed = fmt.Errorf("%w: %w", ErrViolation, fmt.Errorf(format, args...))
-		if w.tracing() {
+		if w.isTracing() {
 			w.trace("%v", w.failed)
 		}
 	}
 }
 
-// fault counts an injected fault.
-func (w *World) fault(c Class) { w.stats.Faults[c]++ }
+// countFault counts an injected fault.
+func (w *World) countFault(c Class) { w.stats.Faults[c]++ }

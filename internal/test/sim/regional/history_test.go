@@ -13,11 +13,11 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// history is what clients were told.
+// history records the responses that clients received.
 type history struct {
 	acks        []ack
 	checkpoints []tlog.Checkpoint
-	shown       [8]tlog.Checkpoint // last, by node
+	shown       [8]tlog.Checkpoint // last checkpoint, by node
 }
 
 type ack struct {
@@ -27,7 +27,7 @@ type ack struct {
 	at           time.Duration
 }
 
-// startClients has a client write at each node, for ever.
+// startClients starts a client on each node that writes continuously.
 func (w *world) startClients() {
 	for _, p := range w.all {
 		var write *node.Pending
@@ -35,7 +35,7 @@ func (w *world) startClients() {
 		var key string
 		var step func()
 		step = func() {
-			w.later(instant, step)
+			w.runAfter(timeStep, step)
 			switch {
 			case p.Node == nil || p.paused:
 			case write != nil && life == p.Node:
@@ -55,14 +55,14 @@ func (w *world) startClients() {
 	}
 }
 
-func (w *world) noteCheckpoint(p *process) {
+func (w *world) recordCheckpoint(p *process) {
 	if s, last := p.Ledger().Signing(), &w.shown[p.id]; s != nil && (s.Newest.Size != last.Size || s.Newest.Origin != last.Origin) {
 		*last = s.Newest.Checkpoint
 		w.checkpoints = append(w.checkpoints, *last)
 	}
 }
 
-// lastAck is when a cluster has last acknowledged a write.
+// lastAck returns the time of a cluster's last acknowledged write.
 func (w *world) lastAck(cluster string) (at time.Duration) {
 	for _, a := range w.acks {
 		if a.cluster == cluster {
@@ -75,27 +75,28 @@ func (w *world) lastAck(cluster string) (at time.Duration) {
 func (w *world) awaitWrite(cluster string) {
 	w.t.Helper()
 	from := w.now
-	w.until("a write", func() bool { return w.lastAck(cluster) > from })
+	w.runUntil("a write", func() bool { return w.lastAck(cluster) > from })
 }
 
-func (p *process) has(a ack) bool {
+func (p *process) hasEntry(a ack) bool {
 	e, err := p.Ledger().Get([]byte(a.key), ledger.Selector{})
 	return err == nil && e.Seq == a.seq
 }
 
-// check holds all that clients were told against a node of the new cluster, and against the lost members, which are fenced.
-func (w *world) check(survivor *process, lost ...*process) {
+// checkHistory checks all acknowledged writes and checkpoints against a node of the new cluster and
+// against the fenced members of the lost region.
+func (w *world) checkHistory(survivor *process, lost ...*process) {
 	w.t.Helper()
-	w.pass(time.Second)
+	w.runFor(time.Second)
 	told, f := w.history, survivor.Status().Failover
-	w.pass(2 * time.Second) // so that the survivor has all of it
+	w.runFor(2 * time.Second) // let the survivor catch up
 	for _, a := range told.acks {
-		ok := survivor.has(a)
+		ok := survivor.hasEntry(a)
 		for _, p := range lost {
-			ok = ok || a.cluster == f.Former && a.seq >= f.Size && p.has(a)
+			ok = ok || a.cluster == f.Former && a.seq >= f.Size && p.hasEntry(a)
 		}
 		if !ok {
-			w.t.Fatalf("entry %d, which node %d has acknowledged at %v, is missing; the histories part at %d", a.seq, a.by.id, a.at, f.Size)
+			w.t.Fatalf("entry %d, acknowledged by node %d at %v, is missing; the histories diverge at %d", a.seq, a.by.id, a.at, f.Size)
 		}
 	}
 	old := lost[0]
@@ -126,8 +127,9 @@ type command struct {
 	ended bool
 }
 
-// command repeats a request at a node as scribe does, and as an operator would when the node has crashed.
-func (w *world) command(p *process, r failover.Request) *command {
+// startCommand retries a request on a node as scribe does, and as an operator would after a crash
+// of the node.
+func (w *world) startCommand(p *process, r failover.Request) *command {
 	c := new(command)
 	var attempt *failover.Attempt
 	var step func()
@@ -136,35 +138,35 @@ func (w *world) command(p *process, r failover.Request) *command {
 			attempt = p.BeginFailover(r)
 		}
 		if attempt == nil || !attempt.Ended() {
-			w.later(instant, step)
+			w.runAfter(timeStep, step)
 			return
 		}
 		c.plan, c.err = attempt.Wait(context.Background())
 		decided := c.err == nil && c.plan.State == failover.Decided
 		if c.ended = !decided && !errors.As(c.err, new(*nodeapi.Unavailable)); !c.ended {
 			attempt, r.Finish = nil, r.Finish || decided
-			w.later(heartbeat+w.upTo(5*heartbeat), step)
+			w.runAfter(heartbeat+w.upTo(5*heartbeat), step)
 		}
 	}
 	step()
 	return c
 }
 
-func (w *world) end(c *command) *command {
+func (w *world) awaitCommand(c *command) *command {
 	w.t.Helper()
-	w.until("the end of the command", func() bool { return c.ended })
+	w.runUntil("the end of the command", func() bool { return c.ended })
 	return c
 }
 
-// failOver plans a fail-over at a node, and makes it.
+// failOver plans a failover on a node and then confirms it.
 func (w *world) failOver(p *process, force bool) *failover.Plan {
 	w.t.Helper()
-	planned := w.end(w.command(p, failover.Request{Force: force}))
+	planned := w.awaitCommand(w.startCommand(p, failover.Request{Force: force}))
 	w.must(planned.err)
-	made := w.end(w.command(p, failover.Request{Force: force, Confirm: true, Cluster: planned.plan.Cluster}))
+	made := w.awaitCommand(w.startCommand(p, failover.Request{Force: force, Confirm: true, Cluster: planned.plan.Cluster}))
 	w.must(made.err)
 	if planned.plan.Size == 0 || made.plan.Size < planned.plan.Size {
-		w.t.Fatalf("%d entries were to be kept, and %d are", planned.plan.Size, made.plan.Size)
+		w.t.Fatalf("the plan keeps %d entries, but the failover kept %d", planned.plan.Size, made.plan.Size)
 	}
 	return made.plan
 }

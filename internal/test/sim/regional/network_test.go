@@ -9,23 +9,24 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// line is one direction between two nodes.
-type line struct {
+// A link is one direction between two nodes.
+type link struct {
 	cut  bool
 	slow time.Duration
-	last time.Duration // when its last frame arrives
+	last time.Duration // arrival time of the last frame
 }
 
-func (w *world) between(a, b []*process, now line) {
+func (w *world) setLinks(a, b []*process, now link) {
 	for _, x := range a {
 		for _, y := range b {
-			w.lines[x.id][y.id], w.lines[y.id][x.id] = now, now
+			w.links[x.id][y.id], w.links[y.id][x.id] = now, now
 		}
 	}
 }
 
-// delay draws the time of one way: us is 80 ms from eu, and ap 150 ms from both. What is lost comes a round trip late.
-func (w *world) delay(from, to *process) time.Duration {
+// drawDelay returns a one-way latency. The round trip is 80 ms between us and eu, and 150 ms
+// between ap and both. A lost packet arrives one round trip late.
+func (w *world) drawDelay(from, to *process) time.Duration {
 	d := 40 * time.Millisecond
 	switch {
 	case from.region == to.region:
@@ -36,13 +37,14 @@ func (w *world) delay(from, to *process) time.Duration {
 	if w.rand.IntN(200) == 0 {
 		d *= 3
 	}
-	return d + w.upTo(2*instant) + w.lines[from.id][to.id].slow
+	return d + w.upTo(2*timeStep) + w.links[from.id][to.id].slow
 }
 
-// carry has something arrive at the process that runs now, unless the line is cut meanwhile.
-func (w *world) carry(from, to *process, after time.Duration, arrive func()) {
-	if l, life := &w.lines[from.id][to.id], to.Node; !l.cut && life != nil {
-		w.later(after, func() {
+// deliverAfter delivers to the currently running process after a delay, unless the link is cut
+// meanwhile.
+func (w *world) deliverAfter(from, to *process, after time.Duration, arrive func()) {
+	if l, life := &w.links[from.id][to.id], to.Node; !l.cut && life != nil {
+		w.runAfter(after, func() {
 			if !l.cut && to.Node == life && !to.paused {
 				to.woken = true
 				arrive()
@@ -51,21 +53,21 @@ func (w *world) carry(from, to *process, after time.Duration, arrive func()) {
 	}
 }
 
-// port is the network as one node sees it.
+// A port is the network as seen by one node.
 type port struct{ p *process }
 
 func (port) SetPeers([]raft.Member)          {}
 func (port) PeerLevel(uint64) (uint16, bool) { return identity.Level, true }
 
-// send carries a frame in order, within one cluster.
+// send delivers a frame in order, within one cluster.
 func (n port) send(id uint64, payload []byte, receive func(to *process, from uint64, payload []byte)) bool {
 	w, to, payload := n.p.w, n.p.w.all[id-1], bytes.Clone(payload)
 	if n.p.Node == nil || to.Node == nil || to.ClusterID() != n.p.ClusterID() {
 		return false
 	}
-	l := &w.lines[n.p.id][id]
-	l.last = max(l.last, w.now+w.delay(n.p, to))
-	w.carry(n.p, to, l.last-w.now, func() { receive(to, n.p.id, payload) })
+	l := &w.links[n.p.id][id]
+	l.last = max(l.last, w.now+w.drawDelay(n.p, to))
+	w.deliverAfter(n.p, to, l.last-w.now, func() { receive(to, n.p.id, payload) })
 	return true
 }
 
@@ -85,7 +87,7 @@ func (n port) SendBulk(to uint64, b []byte) bool {
 	return n.send(to, b, (*process).ReceiveBulk)
 }
 
-// Call takes a round trip for its connection. A node that is down is silent.
+// Call spends a round trip on connecting. A node that is down does not respond.
 func (n port) Call(id uint64, _ string, payload []byte, done func([]byte)) {
 	w, from, to, life := n.p.w, n.p, n.p.w.all[id-1], n.p.Node
 	end := func(reply []byte) {
@@ -94,9 +96,9 @@ func (n port) Call(id uint64, _ string, payload []byte, done func([]byte)) {
 			done(reply)
 		}
 	}
-	w.later(failover.CallTimeout, func() { end(nil) })
-	w.carry(from, to, 2*w.delay(from, to)+w.delay(to, from), func() {
+	w.runAfter(failover.CallTimeout, func() { end(nil) })
+	w.deliverAfter(from, to, 2*w.drawDelay(from, to)+w.drawDelay(to, from), func() {
 		reply := to.ReceiveCall(payload)
-		w.carry(to, from, w.delay(to, from), func() { end(reply) })
+		w.deliverAfter(to, from, w.drawDelay(to, from), func() { end(reply) })
 	})
 }

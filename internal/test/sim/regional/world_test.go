@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	instant   = 10 * time.Millisecond // the step of time
+	timeStep  = 10 * time.Millisecond // resolution of simulated time
 	heartbeat = 100 * time.Millisecond
 	dataDir   = "/data"
 )
@@ -29,11 +29,11 @@ type world struct {
 	t      *testing.T
 	rand   *rand.Rand
 	now    time.Duration
-	agenda map[time.Duration][]func()
+	events map[time.Duration][]func()
 	lease  time.Duration
 
 	all, eu, us, ap, survivors []*process
-	lines                      [8][8]line
+	links                      [8][8]link
 	history
 }
 
@@ -45,14 +45,14 @@ type process struct {
 	region     string
 	disk       *vfs.Mem
 	join       *node.JoinInfo
-	phase      time.Duration // of its ticks
+	phase      time.Duration // offset of its ticks
 	paused     bool
 	woken      bool
-	bulk       int // frames of segments and snapshots that it has sent
+	bulk       int // segment and snapshot frames sent
 }
 
 func newWorld(t *testing.T, seed int, lease time.Duration) *world {
-	w := &world{t: t, rand: rand.New(rand.NewPCG(uint64(seed), 24)), agenda: map[time.Duration][]func(){}, lease: lease}
+	w := &world{t: t, rand: rand.New(rand.NewPCG(uint64(seed), 24)), events: map[time.Duration][]func(){}, lease: lease}
 	for i, region := range []string{"eu", "eu", "eu", "us", "us", "ap", "ap"} {
 		w.all = append(w.all, &process{w: w, id: uint64(i + 1), region: region, disk: vfs.NewMem(), phase: w.upTo(heartbeat)})
 	}
@@ -64,7 +64,7 @@ func newWorld(t *testing.T, seed int, lease time.Duration) *world {
 	for _, p := range w.all[1:] {
 		r := nodeapi.JoinRequest{NodeID: p.id, Instance: p.id, RaftAddr: p.addr("raft"), HTTPAddr: p.addr("http"), Learner: p.region != "eu"}
 		join := first.BeginJoin(r, time.Time{})
-		w.until("a join", func() bool {
+		w.runUntil("a join", func() bool {
 			err, done := join.Outcome()
 			w.must(err)
 			return done
@@ -75,7 +75,7 @@ func newWorld(t *testing.T, seed int, lease time.Duration) *world {
 	}
 	w.awaitVoters("eu", w.all...)
 	w.startClients()
-	w.pass(time.Second + w.upTo(time.Second))
+	w.runFor(time.Second + w.upTo(time.Second))
 	return w
 }
 
@@ -87,32 +87,32 @@ func (w *world) must(err error) {
 }
 
 func (w *world) upTo(d time.Duration) time.Duration {
-	return time.Duration(w.rand.Int64N(int64(d))).Truncate(instant)
+	return time.Duration(w.rand.Int64N(int64(d))).Truncate(timeStep)
 }
 
 func (w *world) clock() time.Time { return time.Unix(1_800_000_000, 0).Add(w.now) }
 
-func (w *world) later(d time.Duration, do func()) {
-	at := w.now + max(d.Round(instant), instant)
-	w.agenda[at] = append(w.agenda[at], do)
+func (w *world) runAfter(d time.Duration, do func()) {
+	at := w.now + max(d.Round(timeStep), timeStep)
+	w.events[at] = append(w.events[at], do)
 }
 
-func (w *world) pass(d time.Duration) {
+func (w *world) runFor(d time.Duration) {
 	for end := w.now + d; w.now < end; {
-		w.now += instant
-		for _, do := range w.agenda[w.now] {
+		w.now += timeStep
+		for _, do := range w.events[w.now] {
 			do()
 		}
-		delete(w.agenda, w.now)
+		delete(w.events, w.now)
 		for _, p := range w.all {
-			p.work()
+			p.runSteps()
 		}
 	}
 }
 
-func (w *world) until(what string, holds func() bool) {
+func (w *world) runUntil(what string, holds func() bool) {
 	w.t.Helper()
-	for end := w.now + time.Minute; !holds(); w.pass(instant) {
+	for end := w.now + time.Minute; !holds(); w.runFor(timeStep) {
 		if w.now > end {
 			for _, p := range w.all {
 				if p.Node != nil {
@@ -120,15 +120,15 @@ func (w *world) until(what string, holds func() bool) {
 					w.t.Logf("node %d of %.8s: %s, leader %d, term %d, applied %d of %d: %s", p.id, s.ClusterID, s.Role, s.Leader, s.Term, s.AppliedIndex, s.LastIndex, s.Fault)
 				}
 			}
-			w.t.Fatalf("at %v: waited in vain for %s", w.now, what)
+			w.t.Fatalf("at %v: timed out waiting for %s", w.now, what)
 		}
 	}
 }
 
-// await waits until something holds at all of some nodes.
+// await waits until the condition holds on all given nodes.
 func (w *world) await(what string, nodes []*process, holds func(nodeapi.Status) bool) {
 	w.t.Helper()
-	w.until(what, func() bool {
+	w.runUntil(what, func() bool {
 		return !slices.ContainsFunc(nodes, func(p *process) bool { return p.Node == nil || !holds(p.Status()) })
 	})
 }
@@ -143,7 +143,7 @@ func (w *world) awaitFenced(nodes ...*process) {
 	w.await("the fence", nodes, func(s nodeapi.Status) bool { return s.Fenced != nil && !s.Ready })
 }
 
-// awaitVoters waits until these nodes are the members, and exactly those of a region vote.
+// awaitVoters waits until the given nodes are the members and exactly those in region are voters.
 func (w *world) awaitVoters(region string, nodes ...*process) {
 	w.t.Helper()
 	w.await("the voters of "+region, nodes, func(s nodeapi.Status) bool {
@@ -177,8 +177,8 @@ func crash(nodes ...*process) {
 	}
 }
 
-// work runs the node's steps, and opens it again after a fail-over, as scribe-node does.
-func (p *process) work() {
+// runSteps runs the node's steps, and reopens the node after a failover as scribe-node does.
+func (p *process) runSteps() {
 	if p.Node == nil || p.paused {
 		return
 	}
@@ -188,7 +188,7 @@ func (p *process) work() {
 	for p.woken && p.Err() == nil {
 		p.woken = false
 		for _, step := range []func() (bool, error){p.Turn, p.PersistStep, p.ApplyStep, p.KeepStep, p.FlushStep, p.FetchStep, p.ServeStep, p.SignStep} {
-			worked, _ := step() // Err has it
+			worked, _ := step() // checked through Err below
 			p.woken = p.woken || worked
 		}
 	}
@@ -197,5 +197,5 @@ func (p *process) work() {
 		p.start()
 	}
 	p.w.must(p.Err())
-	p.w.noteCheckpoint(p)
+	p.w.recordCheckpoint(p)
 }

@@ -28,7 +28,7 @@ func main() {
 	}
 }
 
-// options are the command line.
+// options holds the command-line flags.
 type options struct {
 	seed, from uint64
 	seeds      int
@@ -41,20 +41,20 @@ type options struct {
 	nodes      int
 }
 
-func parse(args []string, errs io.Writer) (options, error) {
+func parseFlags(args []string, errs io.Writer) (options, error) {
 	var o options
 	f := flag.NewFlagSet("run", flag.ContinueOnError)
 	f.SetOutput(errs)
-	f.Uint64Var(&o.seed, "seed", 0, "the only seed to run")
-	f.Uint64Var(&o.from, "from", 1, "the first of many seeds")
-	f.IntVar(&o.seeds, "seeds", 100, "how many seeds to run")
+	f.Uint64Var(&o.seed, "seed", 0, "run only this seed")
+	f.Uint64Var(&o.from, "from", 1, "first seed to run")
+	f.IntVar(&o.seeds, "seeds", 100, "number of seeds to run")
 	f.DurationVar(&o.duration, "duration", 100*time.Second, "simulated time under faults, for each seed")
-	f.IntVar(&o.workers, "workers", runtime.GOMAXPROCS(0), "seeds that run at a time")
+	f.IntVar(&o.workers, "workers", runtime.GOMAXPROCS(0), "number of seeds to run concurrently")
 	f.BoolVar(&o.verbose, "v", false, "print every event")
-	f.BoolVar(&o.keepGoing, "k", false, "go on after a seed that fails")
+	f.BoolVar(&o.keepGoing, "k", false, "continue after a seed fails")
 	f.StringVar(&o.profile, "cpuprofile", "", "write a CPU profile to this file")
 	f.StringVar(&o.allocs, "memprofile", "", "write a profile of all allocations to this file")
-	f.IntVar(&o.nodes, "nodes", 0, "founders, in place of the drawn number")
+	f.IntVar(&o.nodes, "nodes", 0, "number of initial members, overriding the seed's choice")
 	if err := f.Parse(args); err != nil {
 		return o, err
 	}
@@ -62,18 +62,18 @@ func parse(args []string, errs io.Writer) (options, error) {
 		o.from, o.seeds, o.workers = o.seed, 1, 1
 	}
 	if o.seeds < 1 || o.workers < 1 || f.NArg() > 0 {
-		return o, errors.New("run: -seeds and -workers are at least 1, and there are no other arguments")
+		return o, errors.New("run: -seeds and -workers must be at least 1, and positional arguments are not accepted")
 	}
 	return o, nil
 }
 
 func run(args []string, out, errs io.Writer) error {
-	o, err := parse(args, errs)
+	o, err := parseFlags(args, errs)
 	if err != nil {
 		return err
 	}
-	// A run allocates much and holds little: with the usual setting the collector would run all the time, and without one
-	// every page is touched for the first time.
+	// A run allocates heavily but retains little. With the default setting the collector would run
+	// constantly, and with no collector every allocation would fault in a new page.
 	debug.SetGCPercent(400)
 	if o.profile != "" {
 		f, err := os.Create(o.profile)
@@ -93,7 +93,7 @@ func run(args []string, out, errs io.Writer) error {
 	return writeAllocations(o.allocs)
 }
 
-// writeAllocations writes the profile of what was allocated since the start.
+// writeAllocations writes a profile of all allocations since the start.
 func writeAllocations(name string) error {
 	f, err := os.Create(name)
 	if err != nil {
@@ -107,7 +107,7 @@ type runner struct {
 	options
 	out io.Writer
 
-	mu     sync.Mutex // guards what follows
+	mu     sync.Mutex // guards the fields below
 	next   uint64
 	total  sim.Stats
 	passed int
@@ -123,7 +123,7 @@ func (r *runner) run() error {
 	r.next = r.from
 	var workers sync.WaitGroup
 	for range min(r.workers, r.seeds) {
-		workers.Go(r.work)
+		workers.Go(r.runWorker)
 	}
 	workers.Wait()
 	took := time.Since(began)
@@ -135,8 +135,8 @@ func (r *runner) run() error {
 	return nil
 }
 
-// work runs one seed after the other.
-func (r *runner) work() {
+// runWorker runs seeds until none are left.
+func (r *runner) runWorker() {
 	for {
 		r.mu.Lock()
 		seed := r.next
@@ -157,18 +157,18 @@ func (r *runner) work() {
 		}
 		result, err := sim.Run(cfg)
 		if trace != nil {
-			_ = trace.Flush() // a trace that cannot be written is seen to be cut off
+			_ = trace.Flush() // a failed write shows as a truncated trace
 		}
-		r.done(result, err)
+		r.recordResult(result, err)
 	}
 }
 
-func (r *runner) done(result sim.Result, err error) {
+func (r *runner) recordResult(result sim.Result, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.total.Add(result.Stats)
 	if r.bar != nil {
-		_ = r.bar.Add(1) // it is only for the eyes
+		_ = r.bar.Add(1) // the progress bar is cosmetic
 	}
 	if r.seeds == 1 {
 		fmt.Fprintf(r.out, "plan %+v\ntrace hash %016x\n", result.Plan, result.Hash)

@@ -29,37 +29,37 @@ func main() {
 	}
 }
 
-// options are the command line.
+// options holds the command-line flags.
 type options struct {
-	only    []string
-	from    int
-	to      int
-	list    bool
-	first   bool
-	seeds   int
-	seedFor time.Duration
-	testFor time.Duration
-	workers int
-	control bool
-	tests   bool
-	verbose bool
+	only        []string
+	from        int
+	to          int
+	list        bool
+	first       bool
+	seeds       int
+	seedTimeout time.Duration
+	testTimeout time.Duration
+	workers     int
+	control     bool
+	tests       bool
+	verbose     bool
 }
 
-func parse(args []string, errs io.Writer) (options, error) {
+func parseFlags(args []string, errs io.Writer) (options, error) {
 	var o options
 	f := flag.NewFlagSet("run", flag.ContinueOnError)
 	f.SetOutput(errs)
-	only := f.String("only", "", "names of the mutations to run, with commas between them; all when empty")
-	bugs := f.String("bugs", "", "numbers of the bugs whose mutations to run, as 29-53; all when empty")
-	f.BoolVar(&o.list, "list", false, "print the mutations and who is to notice each, and run nothing")
-	f.BoolVar(&o.first, "first", false, "leave a mutant once a test has killed it; the simulator gets those that are left")
-	f.IntVar(&o.seeds, "seeds", 150, "how many seeds of the simulator each mutant is given")
-	f.DurationVar(&o.seedFor, "seed-timeout", time.Minute, "a seed that takes longer hangs")
-	f.DurationVar(&o.testFor, "test-timeout", 3*time.Minute, "tests of a package that take longer hang")
-	f.IntVar(&o.workers, "workers", runtime.GOMAXPROCS(0), "mutants at a time")
-	f.BoolVar(&o.control, "control", true, "run the commands without a bug first")
-	f.BoolVar(&o.tests, "tests", true, "run the tests too, not the simulator alone")
-	f.BoolVar(&o.verbose, "v", false, "print what each mutant says as it dies")
+	only := f.String("only", "", "comma-separated names of the mutations to run (default all)")
+	bugs := f.String("bugs", "", "range of bug numbers to run, such as 29-53 (default all)")
+	f.BoolVar(&o.list, "list", false, "list the mutations and their expected killers without running them")
+	f.BoolVar(&o.first, "first", false, "stop at the first failing test, and simulate only the surviving mutants")
+	f.IntVar(&o.seeds, "seeds", 150, "number of simulator seeds per mutant")
+	f.DurationVar(&o.seedTimeout, "seed-timeout", time.Minute, "time limit for one seed")
+	f.DurationVar(&o.testTimeout, "test-timeout", 3*time.Minute, "time limit for the tests of one package")
+	f.IntVar(&o.workers, "workers", runtime.GOMAXPROCS(0), "number of mutants to run concurrently")
+	f.BoolVar(&o.control, "control", true, "first run the commands on the unmodified code")
+	f.BoolVar(&o.tests, "tests", true, "run the package tests as well as the simulator")
+	f.BoolVar(&o.verbose, "v", false, "print the failure of each mutant")
 	if err := f.Parse(args); err != nil {
 		return o, err
 	}
@@ -69,26 +69,26 @@ func parse(args []string, errs io.Writer) (options, error) {
 	}
 	if *bugs != "" {
 		if n, err := fmt.Sscanf(*bugs, "%d-%d", &o.from, &o.to); n != 2 || err != nil {
-			return o, fmt.Errorf("run: -bugs is two numbers with a dash between them, not %q", *bugs)
+			return o, fmt.Errorf("run: -bugs must be a range such as 29-53, got %q", *bugs)
 		}
 	}
 	if o.workers < 1 || o.seeds < 0 || f.NArg() > 0 {
-		return o, errors.New("run: -workers is at least 1, -seeds at least 0, and there are no other arguments")
+		return o, errors.New("run: -workers must be at least 1, -seeds must not be negative, and positional arguments are not accepted")
 	}
 	return o, nil
 }
 
 func run(args []string, out, errs io.Writer) error {
-	o, err := parse(args, errs)
+	o, err := parseFlags(args, errs)
 	if err != nil {
 		return err
 	}
-	chosen, err := choose(&o)
+	chosen, err := selectMutations(&o)
 	if err != nil {
 		return err
 	}
 	if o.list {
-		printTable(out, &o, chosen, func(i int) string { return expected(&chosen[i]) })
+		printTable(out, &o, chosen, func(i int) string { return describeExpected(&chosen[i]) })
 		return nil
 	}
 	root, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}").Output()
@@ -104,12 +104,12 @@ func run(args []string, out, errs io.Writer) error {
 	return r.run(chosen)
 }
 
-// covers says whether the bug of that number is asked for.
-func (o *options) covers(bug int) bool { return o.to == 0 || o.from <= bug && bug <= o.to }
+// includesBug reports whether the bug number is selected.
+func (o *options) includesBug(bug int) bool { return o.to == 0 || o.from <= bug && bug <= o.to }
 
-func choose(o *options) ([]mutations.Mutation, error) {
+func selectMutations(o *options) ([]mutations.Mutation, error) {
 	all := mutations.All()
-	all = slices.DeleteFunc(all, func(m mutations.Mutation) bool { return !o.covers(m.Bug) })
+	all = slices.DeleteFunc(all, func(m mutations.Mutation) bool { return !o.includesBug(m.Bug) })
 	if len(o.only) == 0 {
 		return all, nil
 	}
@@ -117,7 +117,7 @@ func choose(o *options) ([]mutations.Mutation, error) {
 	for _, name := range o.only {
 		i := slices.IndexFunc(all, func(m mutations.Mutation) bool { return m.Name == name })
 		if i < 0 {
-			return nil, fmt.Errorf("run: there is no mutation %q", name)
+			return nil, fmt.Errorf("run: unknown mutation %q", name)
 		}
 		out = append(out, all[i])
 	}
@@ -127,8 +127,8 @@ func choose(o *options) ([]mutations.Mutation, error) {
 // runner runs mutants.
 type runner struct {
 	options
-	root string // of the module
-	dir  string // for what is built
+	root string // module root
+	dir  string // build directory
 	out  io.Writer
 
 	mu  sync.Mutex // guards out and bar
@@ -139,7 +139,7 @@ func (r *runner) run(chosen []mutations.Mutation) error {
 	began := time.Now()
 	if r.control {
 		if err := r.runControl(chosen); err != nil {
-			return fmt.Errorf("without any bug: %w", err)
+			return fmt.Errorf("control run without mutations: %w", err)
 		}
 	}
 	if term.IsTerminal(int(os.Stderr.Fd())) {
@@ -151,8 +151,8 @@ func (r *runner) run(chosen []mutations.Mutation) error {
 	for range min(r.workers, len(chosen)) {
 		workers.Go(func() {
 			for i := range next {
-				verdicts[i] = r.judge(&chosen[i])
-				r.done(&verdicts[i])
+				verdicts[i] = r.evaluateMutant(&chosen[i])
+				r.reportVerdict(&verdicts[i])
 			}
 		})
 	}
@@ -161,11 +161,11 @@ func (r *runner) run(chosen []mutations.Mutation) error {
 	}
 	close(next)
 	workers.Wait()
-	printTable(r.out, &r.options, chosen, func(i int) string { return verdicts[i].fate() })
+	printTable(r.out, &r.options, chosen, func(i int) string { return verdicts[i].describeOutcome() })
 	return summarize(r.out, verdicts, time.Since(began))
 }
 
-// runControl runs on the code as it is what the mutants are run on: nothing of it may fail.
+// runControl runs the selected tests and seeds on the unmodified code, where all must pass.
 func (r *runner) runControl(chosen []mutations.Mutation) error {
 	m := mutations.Mutation{Name: "control", Unseen: chosen[0].Unseen}
 	for i := range chosen {
@@ -178,28 +178,28 @@ func (r *runner) runControl(chosen []mutations.Mutation) error {
 			}
 		}
 	}
-	v := r.judge(&m)
+	v := r.evaluateMutant(&m)
 	switch {
 	case v.err != nil:
 		return v.err
 	case v.seed != 0:
-		return fmt.Errorf("seed %d fails: %s", v.seed, v.says)
+		return fmt.Errorf("seed %d fails: %s", v.seed, v.message)
 	case len(v.tests) > 0:
 		return fmt.Errorf("tests fail: %s", strings.Join(v.tests, ", "))
 	}
 	return nil
 }
 
-func (r *runner) done(v *verdict) {
+func (r *runner) reportVerdict(v *verdict) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.bar != nil {
-		_ = r.bar.Add(1) // it is only for the eyes
+		_ = r.bar.Add(1) // the progress bar is cosmetic
 	}
 	if r.verbose || v.survived() || v.err != nil {
 		fmt.Fprintln(r.out, v.String())
 	}
 }
 
-// path is a file of the module.
+// path returns the absolute path of a file in the module.
 func (r *runner) path(file string) string { return filepath.Join(r.root, filepath.FromSlash(file)) }

@@ -12,35 +12,35 @@ import (
 	"github.com/scribe-ledger/scribe/internal/test/sim/mutations"
 )
 
-// width is how far the lines of the table go before they are broken.
+// width is the column at which the table wraps.
 const width = 120
 
-// printTable prints the bugs that the options choose, and below each its mutations: the name, what the program then does
-// wrong, and what fate says of the mutation of that index.
-func printTable(out io.Writer, o *options, chosen []mutations.Mutation, fate func(i int) string) {
+// printTable prints the selected bugs, each followed by its mutations: the name, the faulty
+// behavior, and the text that outcome returns for the mutation's index.
+func printTable(out io.Writer, o *options, chosen []mutations.Mutation, outcome func(i int) string) {
 	names := 0
 	for i := range chosen {
 		names = max(names, len(chosen[i].Name))
 	}
 	for _, b := range mutations.Bugs() {
 		planted := slices.ContainsFunc(chosen, func(m mutations.Mutation) bool { return m.Bug == b.Number })
-		if !planted && (b.Nowhere == "" || !o.covers(b.Number) || len(o.only) > 0) {
+		if !planted && (b.Nowhere == "" || !o.includesBug(b.Number) || len(o.only) > 0) {
 			continue
 		}
 		printWrapped(out, fmt.Sprintf("\n%2d. ", b.Number), 4, b.What)
 		if b.Nowhere != "" {
-			printWrapped(out, "    ", 4, "not planted: "+b.Nowhere)
+			printWrapped(out, "    ", 4, "no mutation: "+b.Nowhere)
 		}
 		for i := range chosen {
 			if m := &chosen[i]; m.Bug == b.Number {
 				printWrapped(out, fmt.Sprintf("    %-*s  ", names, m.Name), names+6, m.What)
-				printWrapped(out, strings.Repeat(" ", names+6), names+6, fate(i))
+				printWrapped(out, strings.Repeat(" ", names+6), names+6, outcome(i))
 			}
 		}
 	}
 }
 
-// printWrapped prints a text behind a prefix, and the lines that it is broken into below its beginning.
+// printWrapped prints text after a prefix, wrapping it with the given indent.
 func printWrapped(out io.Writer, prefix string, indent int, text string) {
 	fmt.Fprint(out, prefix)
 	column := indent
@@ -60,8 +60,8 @@ func printWrapped(out io.Writer, prefix string, indent int, text string) {
 	fmt.Fprintln(out)
 }
 
-// expected says who is to notice a mutation.
-func expected(m *mutations.Mutation) string {
+// describeExpected describes what is expected to kill a mutation.
+func describeExpected(m *mutations.Mutation) string {
 	tests := "the tests of " + strings.Join(m.Tests, ", ")
 	if m.Unseen != "" {
 		return "to be killed by " + tests + "; not by the simulator: " + m.Unseen
@@ -69,20 +69,20 @@ func expected(m *mutations.Mutation) string {
 	return "to be killed by the simulator or " + tests
 }
 
-// maxTests bounds the tests that the table names for a mutation.
+// maxTests limits the number of tests that the table lists per mutation.
 const maxTests = 3
 
-// fate says what killed the mutant.
-func (v *verdict) fate() string {
+// describeOutcome describes what killed the mutant.
+func (v *verdict) describeOutcome() string {
 	switch {
 	case v.err != nil:
-		return "CANNOT BE JUDGED"
+		return "CANNOT BE EVALUATED"
 	case v.survived():
 		return "SURVIVES"
 	}
 	var killers []string
 	if v.seed != 0 {
-		killers = append(killers, fmt.Sprintf("seed %d (%s)", v.seed, checker(v.says)))
+		killers = append(killers, fmt.Sprintf("seed %d (%s)", v.seed, classifyFailure(v.message)))
 	}
 	killers = append(killers, v.tests[:min(len(v.tests), maxTests)]...)
 	out := "killed by " + strings.Join(killers, ", ")
@@ -95,7 +95,7 @@ func (v *verdict) fate() string {
 	return out
 }
 
-// checkers name what the simulator says by the check that it comes from. The first that fits counts.
+// checkers maps phrases of the simulator's messages to the check that failed. The first match wins.
 var checkers = []struct{ says, name string }{
 	{"election safety", "election safety"},
 	{"leader append-only", "leader append-only"},
@@ -106,22 +106,22 @@ var checkers = []struct{ says, name string }{
 	{"is not linearizable", "linearizability"},
 	{"has taken effect twice", "a write took effect twice"},
 	{"was acknowledged as entry", "an acknowledged write is lost"},
-	{"was refused as not applied", "a refused write was applied"},
-	{"was given up as not done", "a refused write was applied"},
-	{"which is not what they hold", "a wrong read"},
+	{"was rejected as not applied", "a rejected write was applied"},
+	{"was abandoned as not applied", "a rejected write was applied"},
+	{"which does not match the ledger", "a wrong read"},
 	{"got seq", "an old seq"},
 	{"with root", "roots differ"},
 	{", roots ", "roots differ"},
-	{"has gone back", "state goes back"},
+	{"regressed from", "state regresses"},
 	{"cannot start", "a node cannot start"},
-	{"has failed, and nothing was done to it", "a node fails"},
+	{"failed without an injected fault", "a node fails"},
 	{"the healed cluster does not", "the healed cluster does not recover"},
 	{"after the heal", "the healed cluster does not recover"},
-	{"its log cannot give it", "an applied entry is not in the log"},
+	{"cannot read it from its log", "an applied entry is not in the log"},
 	{"panic: ", "panic"},
 }
 
-func checker(says string) string {
+func classifyFailure(says string) string {
 	i := slices.IndexFunc(checkers, func(c struct{ says, name string }) bool { return strings.Contains(says, c.says) })
 	if i < 0 {
 		return says
@@ -129,7 +129,7 @@ func checker(says string) string {
 	return checkers[i].name
 }
 
-// summarize says how many died, and fails unless all did.
+// summarize prints the kill counts and returns an error unless all mutants were killed.
 func summarize(out io.Writer, verdicts []verdict, took time.Duration) error {
 	var simulated, tested, both int
 	var errs []error

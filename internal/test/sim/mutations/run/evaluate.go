@@ -19,14 +19,14 @@ import (
 	"github.com/scribe-ledger/scribe/internal/test/sim/mutations"
 )
 
-// verdict is what became of a mutant.
+// A verdict is the result of testing a mutant.
 type verdict struct {
 	mutation *mutations.Mutation
-	seeds    int      // that it was run on
-	seed     int      // the first that killed it; 0: none
-	says     string   // what that one said
-	tests    []string // that failed
-	err      error    // it could not be judged
+	seeds    int      // number of seeds run
+	seed     int      // first seed that killed it; 0 for none
+	message  string   // failure message of that seed
+	tests    []string // failed tests
+	err      error    // set if the mutant could not be evaluated
 }
 
 func (v *verdict) survived() bool { return v.err == nil && v.seed == 0 && len(v.tests) == 0 }
@@ -35,25 +35,25 @@ func (v *verdict) String() string {
 	name := v.mutation.Name
 	switch {
 	case v.err != nil:
-		return fmt.Sprintf("%s cannot be judged: %v", name, v.err)
+		return fmt.Sprintf("%s cannot be evaluated: %v", name, v.err)
 	case v.survived():
 		return fmt.Sprintf("%s SURVIVES %d seeds and the tests of %s", name, v.seeds, strings.Join(v.mutation.Tests, ", "))
 	case v.seed == 0:
-		return fmt.Sprintf("%s: no seed of %d; tests: %s", name, v.seeds, strings.Join(v.tests, ", "))
+		return fmt.Sprintf("%s: survives %d seeds; tests: %s", name, v.seeds, strings.Join(v.tests, ", "))
 	}
-	return fmt.Sprintf("%s: seed %d: %s; tests: %s", name, v.seed, v.says, strings.Join(v.tests, ", "))
+	return fmt.Sprintf("%s: seed %d: %s; tests: %s", name, v.seed, v.message, strings.Join(v.tests, ", "))
 }
 
-// errHangs says that something did not end in time.
-var errHangs = errors.New("it hangs")
+// errTimeout indicates that a seed or a test run did not finish in time.
+var errTimeout = errors.New("timed out")
 
-// judge plants a mutation and runs the tests and the simulator on it.
-func (r *runner) judge(m *mutations.Mutation) verdict {
+// evaluateMutant injects a mutation and runs the tests and the simulator on it.
+func (r *runner) evaluateMutant(m *mutations.Mutation) verdict {
 	v := verdict{mutation: m}
-	overlay, err := r.plant(m)
+	overlay, err := r.writeOverlay(m)
 	for _, pkg := range m.Tests {
 		if err == nil && r.tests && !(r.first && len(v.tests) > 0) {
-			err = r.test(&v, pkg, overlay)
+			err = r.runTests(&v, pkg, overlay)
 		}
 	}
 	if err == nil && m.Unseen == "" && r.seeds > 0 && !(r.first && len(v.tests) > 0) {
@@ -63,8 +63,8 @@ func (r *runner) judge(m *mutations.Mutation) verdict {
 	return v
 }
 
-// plant writes the changed files and the overlay that has them take the place of the real ones.
-func (r *runner) plant(m *mutations.Mutation) (overlay string, err error) {
+// writeOverlay writes the mutated files and an overlay that substitutes them for the originals.
+func (r *runner) writeOverlay(m *mutations.Mutation) (overlay string, err error) {
 	files, err := m.Files(func(file string) (string, error) {
 		b, err := os.ReadFile(r.path(file))
 		return string(b), err
@@ -92,35 +92,36 @@ func (r *runner) plant(m *mutations.Mutation) (overlay string, err error) {
 	return overlay, os.WriteFile(overlay, b, 0o600)
 }
 
-// simulate runs the simulator on seeds from 1 on, each in a process of its own, until one kills the mutant.
+// simulate runs the simulator on seeds from 1 up, each in its own process, until one kills the
+// mutant.
 func (r *runner) simulate(v *verdict, overlay string) error {
 	binary := filepath.Join(filepath.Dir(overlay), "sim")
 	if out, err := r.command(context.Background(), "go", "build", "-overlay", overlay, "-ldflags=-w", "-o", binary, "./internal/test/sim/run").
 		CombinedOutput(); err != nil {
-		return fmt.Errorf("it does not build: %w\n%s", err, out)
+		return fmt.Errorf("build failed: %w\n%s", err, out)
 	}
 	defer os.Remove(binary)
 	for seed := 1; seed <= r.seeds; seed++ {
 		v.seeds = seed
 		says, err := r.runSeed(binary, seed)
-		if errors.Is(err, errHangs) && v.mutation.Hangs {
-			v.seed, v.says = seed, errHangs.Error()
+		if errors.Is(err, errTimeout) && v.mutation.Hangs {
+			v.seed, v.message = seed, errTimeout.Error()
 			return nil
 		}
 		if err != nil {
 			return fmt.Errorf("seed %d: %w", seed, err)
 		}
 		if says != "" {
-			v.seed, v.says = seed, says
+			v.seed, v.message = seed, says
 			return nil
 		}
 	}
 	return nil
 }
 
-// runSeed returns what the simulator said of a seed that failed; empty when it passed.
-func (r *runner) runSeed(binary string, seed int) (says string, err error) {
-	ctx, cancel := context.WithTimeout(context.Background(), r.seedFor)
+// runSeed returns the simulator's failure message for a seed, or "" if the seed passed.
+func (r *runner) runSeed(binary string, seed int) (message string, err error) {
+	ctx, cancel := context.WithTimeout(context.Background(), r.seedTimeout)
 	defer cancel()
 	out, err := r.command(ctx, binary, "-seed", strconv.Itoa(seed)).CombinedOutput()
 	var failed *exec.ExitError
@@ -128,7 +129,7 @@ func (r *runner) runSeed(binary string, seed int) (says string, err error) {
 	case err == nil:
 		return "", nil
 	case ctx.Err() != nil:
-		return "", errHangs
+		return "", errTimeout
 	case !errors.As(err, &failed):
 		return "", err
 	}
@@ -143,30 +144,31 @@ func (r *runner) runSeed(binary string, seed int) (says string, err error) {
 			return line, nil
 		}
 	}
-	return "", fmt.Errorf("it failed without a reason:\n%s", out)
+	return "", fmt.Errorf("the simulator failed without reporting a violation:\n%s", out)
 }
 
-// Of the simulator's package, the tests of one stack of storage are run as tests; its clusters are run by seed.
+// Only the single-node storage tests of package sim run as tests. Its cluster simulations run by
+// seed.
 const (
 	storageTests   = "./internal/test/sim"
 	storagePattern = "^Test(CrashPoints|Faults|FullDisk|FlippedBits|TornTail|Metamorphic)$"
 )
 
-// maxReport bounds what is told of a run that cannot be judged.
+// maxReport limits the output reported for a run that cannot be evaluated.
 const maxReport = 4 << 10
 
-// drawsProperties says whether the tests of a package take the flags of rapid.
-func (r *runner) drawsProperties(ctx context.Context, pkg string) (bool, error) {
+// usesRapid reports whether the tests of a package accept rapid's flags.
+func (r *runner) usesRapid(ctx context.Context, pkg string) (bool, error) {
 	out, err := r.command(ctx, "go", "list", "-f", "{{.TestImports}}{{.XTestImports}}", pkg).Output()
 	return bytes.Contains(out, []byte("pgregory.net/rapid")), err
 }
 
-// test runs the tests of a package and notes those that fail.
-func (r *runner) test(v *verdict, pkg, overlay string) error {
-	ctx, cancel := context.WithTimeout(context.Background(), r.testFor+time.Minute)
+// runTests runs the tests of a package and records those that fail.
+func (r *runner) runTests(v *verdict, pkg, overlay string) error {
+	ctx, cancel := context.WithTimeout(context.Background(), r.testTimeout+time.Minute)
 	defer cancel()
 	args := []string{"test", "-overlay", overlay, "-ldflags=-w", "-json", "-vet=off", "-count=1", "-short", "-timeout",
-		r.testFor.String()}
+		r.testTimeout.String()}
 	if r.first {
 		args = append(args, "-failfast")
 	}
@@ -174,9 +176,9 @@ func (r *runner) test(v *verdict, pkg, overlay string) error {
 		args = append(args, "-run", storagePattern)
 	}
 	args = append(args, pkg)
-	if uses, err := r.drawsProperties(ctx, pkg); err != nil {
+	if uses, err := r.usesRapid(ctx, pkg); err != nil {
 		return err
-	} else if uses { // the same cases in every run, and nothing is written into the tree when they fail
+	} else if uses { // use fixed cases, and write no failure files into the tree
 		args = append(args, "-rapid.seed=1", "-rapid.nofailfile")
 	}
 	out, err := r.command(ctx, "go", args...).CombinedOutput()
@@ -194,18 +196,18 @@ func (r *runner) test(v *verdict, pkg, overlay string) error {
 	for lines.Scan() {
 		var e struct{ Action, Test, Output string }
 		if json.Unmarshal(lines.Bytes(), &e) != nil {
-			continue // of the compiler
+			continue // compiler output
 		}
 		test, _, sub := strings.Cut(e.Test, "/")
 		switch {
 		case e.Action == "build-fail":
 			return fmt.Errorf("%s does not build:\n%s", pkg, out)
 		case strings.HasPrefix(e.Output, "panic: test timed out") && !v.mutation.Hangs:
-			return fmt.Errorf("%s: %w", pkg, errHangs)
+			return fmt.Errorf("%s: %w", pkg, errTimeout)
 		case strings.HasPrefix(e.Output, "panic: ") && e.Test == "":
 			panicked = pkg + " panics"
 		case strings.HasPrefix(e.Output, "fatal error: ") || strings.HasPrefix(e.Output, "unexpected fault address"):
-			panicked = cmp.Or(test, pkg) + " (the process ends)"
+			panicked = cmp.Or(test, pkg) + " (the process exits)"
 		case e.Action == "fail" && test != "" && !sub && !slices.Contains(v.tests, test):
 			v.tests = append(v.tests, test)
 		}
@@ -219,7 +221,7 @@ func (r *runner) test(v *verdict, pkg, overlay string) error {
 	return nil
 }
 
-// command makes a command that runs at the root of the module. What it started ends with it.
+// command returns a command that runs in the module root and is killed when ctx ends.
 func (r *runner) command(ctx context.Context, name string, args ...string) *exec.Cmd {
 	c := exec.CommandContext(ctx, name, args...)
 	c.Dir = r.root

@@ -12,18 +12,18 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// action is what an operation of the metamorphic test does.
+// action is the type of a metamorphic test operation.
 type action uint8
 
 const (
 	doWrite   action = iota
-	doSeal           // seals what is in memory, in every log
-	doFlush          // some steps of flushing, of the subjects of who
-	doCompact        // some steps of merging
+	doSeal           // seals the active memtable in every lineage
+	doFlush          // flush steps on the subjects in who
+	doCompact        // compaction steps
 	doTrim           // drops log files
-	doPrepare        // makes a log file ready
+	doPrepare        // preallocates a log file
 	doRestart        // closes and opens
-	doCrash          // cuts the power in the middle of its work
+	doCrash          // cuts the power during work
 	doGet
 	doPeek
 	doExists
@@ -33,8 +33,8 @@ const (
 	doEntries
 	doProve
 	doConsistency
-	doDrain // reads iterators to their end that an earlier operation left open
-	doAll   // reads everything in every way
+	doDrain // drains the iterators that earlier operations left open
+	doAll   // reads everything through every read path
 	actions
 )
 
@@ -43,22 +43,22 @@ func (a action) String() string {
 		"history", "entries", "prove", "consistency", "drain", "all"}[a]
 }
 
-// weights are how often the actions come.
+// weights holds the relative frequency of each action.
 var weights = [actions]int{doWrite: 80, doSeal: 3, doFlush: 24, doCompact: 16, doTrim: 5, doPrepare: 2, doRestart: 3, doCrash: 3, doGet: 26,
 	doPeek: 4, doExists: 3, doTime: 5, doScan: 14, doHistory: 8, doEntries: 6, doProve: 8, doConsistency: 5, doDrain: 3, doAll: 1}
 
-// metaOp is one operation. What it draws of the ledger (seqs, times, sizes) it draws as a number, which each log
-// resolves among the entries that it has then; so an operation means something whatever stands before it.
+// A metaOp is one operation. Seqs, times and sizes are random draws that each lineage resolves
+// against its current entries, so an operation is valid after any prefix.
 type metaOp struct {
 	do   action
 	cmd  *ledger.Command // doWrite; the seqs of its conditions are draws
-	run  bool            // doWrite: apply it at once, and not together with the next ones
+	run  bool            // doWrite: apply immediately instead of batching
 	who  uint64          // doFlush to doCrash: the subjects, one bit each
 	keep vfs.Keep        // doCrash
 
 	key, end        []byte
-	prefix          bool   // doScan: of what begins with key, and no end
-	seek            []byte // doScan: where to go on after some entries; nil to go on where the scan is
+	prefix          bool   // doScan: treat key as a prefix and ignore end
+	seek            []byte // doScan: key to seek to after a few entries; nil for no seek
 	kind            ledger.SelectorKind
 	a, b            uint64 // draws
 	reverse, values bool
@@ -83,14 +83,14 @@ func (o metaOp) String() string {
 		o.prefix, o.seek, o.kind, o.a, o.b, o.reverse, o.values, o.hold)
 }
 
-// planner draws operations. The first n operations of a seed are the same whatever n is.
+// A planner generates operations. The first n operations of a seed do not depend on the total.
 type planner struct {
-	r     *rand.Rand
-	again int // batches of many versions of long keys so far
+	r             *rand.Rand
+	repeatBatches int // batches so far with many versions of long keys
 }
 
-// maxAgain bounds them: to read everything again and again would take most of the time.
-const maxAgain = 6
+// maxRepeatBatches limits those batches, which would otherwise dominate the time spent reading.
+const maxRepeatBatches = 6
 
 func plan(seed uint64, n int) []metaOp {
 	p := planner{r: rand.New(rand.NewPCG(seed, 17))}
@@ -137,7 +137,8 @@ func (p *planner) action() action {
 	return doAll
 }
 
-// key draws one of few keys, some of them prefixes of others or hard to order, or long, or one of many.
+// key returns a random key: one of a few edge cases (prefixes of others, hard to order, long), or
+// one of many ordinary keys.
 func (p *planner) key() []byte {
 	odd := []string{"a", "a\x00", "a/", "a/b", "ab", "\x00", "\xff", "\xff\xff", "a/\xff", strings.Repeat("long/", 300)}
 	switch p.r.IntN(5) {
@@ -152,14 +153,15 @@ func (p *planner) key() []byte {
 	}
 }
 
-// longKey draws one of some keys of up to the greatest length, which begin alike for long, for short, or not at all.
+// longKey returns a key of up to the maximum length that shares a long, short or empty prefix with
+// the others.
 func (p *planner) longKey() []byte {
 	common := []int{0, 1, 40, 1000, ledger.MaxKeyBytes - 8}[p.r.IntN(5)]
 	length := []int{common + 8, (common + ledger.MaxKeyBytes) / 2, ledger.MaxKeyBytes, ledger.MaxKeyBytes}[p.r.IntN(4)]
 	return append(bytes.Repeat([]byte{'l'}, common), bytes.Repeat([]byte{byte('a' + p.r.IntN(6))}, length-common)...)
 }
 
-// bounds draws those of a scan: everything, a prefix, or from a key on, perhaps to another.
+// bounds returns random scan bounds: everything, a prefix, or a start key with an optional end.
 func (p *planner) bounds() (start, end []byte) {
 	switch p.r.IntN(4) {
 	case 0:
@@ -169,7 +171,7 @@ func (p *planner) bounds() (start, end []byte) {
 	case 2:
 		return p.key(), nil
 	}
-	return p.key(), p.key() // in the wrong order half of the time: then nothing is between them
+	return p.key(), p.key() // reversed half of the time, which gives an empty range
 }
 
 func (p *planner) command() *ledger.Command {
@@ -185,9 +187,10 @@ func (p *planner) command() *ledger.Command {
 	case 4:
 		n += p.r.IntN(300)
 	}
-	again := n > 8 && p.r.IntN(3) > 0 && p.again < maxAgain // and again: many versions of few keys of the greatest length
+	// many versions of a few maximum-length keys
+	again := n > 8 && p.r.IntN(3) > 0 && p.repeatBatches < maxRepeatBatches
 	if again {
-		p.again++
+		p.repeatBatches++
 	}
 	for range n {
 		op := p.op(n > 8)
@@ -218,7 +221,8 @@ func (p *planner) op(small bool) ledger.WriteOp {
 	return op
 }
 
-// value draws one that compresses by half: most are empty, many small, some take a data block, few blocks of their own.
+// value returns a half-compressible value. Most are empty, many are small, some fill a data block,
+// and a few need their own blocks.
 func (p *planner) value(small bool) []byte {
 	size := p.r.IntN(200)
 	switch draw := p.r.IntN(200); {

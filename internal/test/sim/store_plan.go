@@ -5,30 +5,30 @@ import (
 	"time"
 )
 
-// StorePlan is what a seed draws about the object store: whether there is one, what the nodes do with it, and which of
-// its faults strike, but for those that Plan.Rate has.
+// StorePlan holds the object store parameters of a seed, other than the fault rates in Plan.Rate.
 type StorePlan struct {
 	On bool
 
-	// Of every node. Where objects are damaged at rest, every second node evicts nothing.
+	// Node settings. In runs that corrupt objects at rest, every second node evicts nothing.
 	MaxLocalBytes int64
 	MinAge        time.Duration
 	Interval      time.Duration
 	DeleteAfter   time.Duration
 	FetchReads    int
 
-	// Of the store.
-	PartBytes int64         // larger objects go up in parts
-	Retention time.Duration // Object Lock; 0: none
-	Timeout   time.Duration // of a request that stalls
-	Skew      float64       // its clock runs faster or slower by up to this part
+	// Store settings.
+	PartBytes int64         // larger objects use multipart uploads
+	Retention time.Duration // Object Lock retention; 0 for none
+	Timeout   time.Duration // timeout of a stalled request
+	Skew      float64       // maximum relative clock drift
 
-	// How long a node takes to read all its files again, and the leader all objects. 0: they are not read again.
+	// Scrub intervals for each node's files and for the leader's scrub of all objects. Zero
+	// disables the scrub.
 	ScrubFiles, ScrubObjects time.Duration
 }
 
-// drawStore draws what concerns the store, from a source of its own: seeds without one are what they would be if there were
-// no stores.
+// drawStore selects the store parameters from its own random source, so that seeds without a store
+// are unaffected.
 func drawStore(r *rand.Rand, p *Plan) {
 	if r.IntN(2) == 0 {
 		return
@@ -59,20 +59,20 @@ func drawStore(r *rand.Rand, p *Plan) {
 	}
 	often(StoreOverload, 0.5, 0.2)
 	often(StoreStall, 0.4, 0.05)
-	often(StoreAnswerLost, 0.5, 0.15)
+	often(StoreResponseLost, 0.5, 0.15)
 	often(StoreSlow, 0.3, 0.1)
 	often(StoreCut, 0.5, 0.15)
 	often(StoreFlip, 0.5, 0.1)
-	often(StoreRefusal, 0.3, 0.05)
+	often(StoreDenied, 0.3, 0.05)
 	often(StoreOutage, 0.5, 0.06)
-	often(StoreParted, 0.4, 0.06)
-	often(StoreSpoils, 0.4, 0.3)
+	often(StorePartition, 0.4, 0.06)
+	often(StoreCorruptUpload, 0.4, 0.3)
 	often(Tiering, 0.5, 0.2)
 	often(StoreRot, 0.4, 0.3)
 	if p.Rate[StoreRot] > 0 {
 		s.ScrubObjects = time.Duration(20+r.IntN(60)) * time.Second
 	}
-	if p.Nodes == 1 { // there is no other copy to repair it from
+	if p.Nodes == 1 { // there is no other copy to repair from
 		p.Rate[StoreRot] = 0
 	}
 }

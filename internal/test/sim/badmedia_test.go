@@ -5,8 +5,9 @@ import (
 	"time"
 )
 
-// TestGoesOnBesideBadThings: sectors and objects that are bad for good hold up nothing else, while other faults strike and after.
-func TestGoesOnBesideBadThings(t *testing.T) {
+// TestBadMediaDoesNotBlockProgress checks that persistently bad sectors and objects block no other
+// work, during and after other faults.
+func TestBadMediaDoesNotBlockProgress(t *testing.T) {
 	var total Stats
 	for seed := range uint64(4) {
 		result, err := Run(Config{Seed: seed + 1, Duration: 20 * time.Second, Alter: func(p *Plan) {

@@ -12,17 +12,17 @@ import (
 	"github.com/scribe-ledger/scribe/wal"
 )
 
-// variant is one way to set up a ledger, which must make no difference to anybody.
+// A variant is a ledger configuration. It must not affect any result.
 type variant struct {
 	name     string
 	lineage  int
 	flushes  int // steps of each flush
 	compacts int // steps of each compaction
-	// options in the n-th life of the subject.
+	// options returns the options for an incarnation of the subject.
 	options func(life int) Options
 }
 
-// knobs are what the variants differ in.
+// knobs holds the settings in which variants differ.
 type knobs struct {
 	method      wal.AppendMethod
 	fileBytes   int64
@@ -39,8 +39,9 @@ func (k knobs) options(life int) Options {
 			SealBytes: 1 << 50, CheckEvery: 500, CompactFanIn: 2, CompactBytesPerSecond: -1}}
 }
 
-// leading has the ledger want seals of its own at a size, and merges of at least so many segments.
-func (k knobs) leading(seal int64, fanIn int) func(int) Options {
+// leaderOptions returns options with which the ledger requests seals at the given size and
+// compactions of at least fanIn segments.
+func (k knobs) leaderOptions(seal int64, fanIn int) func(int) Options {
 	return func(life int) Options {
 		o := k.options(life)
 		o.Ledger.SealBytes, o.Ledger.CompactFanIn = seal, fanIn
@@ -48,67 +49,68 @@ func (k knobs) leading(seal int64, fanIn int) func(int) Options {
 	}
 }
 
-// variants are in three lineages: memtables of 24 KiB, of which two segments are merged into one, of 6 KiB, of which four
-// are, and as large as they get until the plan has them sealed, with no merging. The first of each leads: it decides what
-// is sealed, merged and recorded. In a lineage the subjects differ in everything that is not in the log, and in how far
-// behind it they are.
+// variants returns three lineages: 24 KiB memtables compacted in pairs, 6 KiB memtables compacted
+// in fours, and unbounded memtables that are sealed only by the plan and never compacted. The first
+// variant of each lineage is its leader and decides seals, compactions and records. Subjects of one
+// lineage differ in every setting that is not in the log, and in how far their background work
+// lags.
 func variants() []variant {
 	plain := knobs{wal.ByPwrite, 64 << 10, 0, 4 << 10, segfile.S2, 1 << 20}
 	coarse := knobs{wal.ByStores, 128 << 10, -1, 16 << 10, segfile.Zstd, 64 << 20}
 	fine := knobs{wal.ByPwrite, 16 << 10, 1, 300, segfile.NoCompression, 1}
 	odd := knobs{wal.ByStores, 4 << 10, 4, 1 << 10, segfile.Zstd, 20 << 10}
 	all := []knobs{plain, coarse, fine, odd}
-	// changing takes other settings in each life.
+	// changing uses different settings in each incarnation.
 	changing := func(life int) Options { return all[life%len(all)].options(life) }
 	return []variant{
-		{"plain", 0, 4, 3, plain.leading(24<<10, 2)},
+		{"plain", 0, 4, 3, plain.leaderOptions(24<<10, 2)},
 		{"coarse", 0, 3, 1, coarse.options},
 		{"fine", 0, 2, 4, fine.options},
 		{"changing", 0, 4, 2, changing},
-		{"behind, merges nothing", 0, 1, 0, plain.options},
-		{"small memtables", 1, 4, 4, odd.leading(6<<10, 4)},
+		{"lagging, no compaction", 0, 1, 0, plain.options},
+		{"small memtables", 1, 4, 4, odd.leaderOptions(6<<10, 4)},
 		{"small memtables, small blocks", 1, 4, 2, fine.options},
-		{"large memtables", 2, 4, 1, fine.leading(1<<50, -1)},
+		{"large memtables", 2, 4, 1, fine.leaderOptions(1<<50, -1)},
 		{"large memtables, changing", 2, 2, 1, changing},
 	}
 }
 
-// subject is a ledger that is set up as a variant says, through all its lives.
+// A subject is a ledger configured by a variant, across all its restarts.
 type subject struct {
 	variant
-	line  *lineage
-	leads bool
+	line     *lineage
+	isLeader bool
 
-	mem   *vfs.Mem
-	clock *Clock
-	stack *Stack
-	life  int
+	mem         *vfs.Mem
+	clock       *Clock
+	stack       *Stack
+	incarnation int
 
-	sent    int      // commands of the lineage that were proposed in this life or are in the log
-	indexes []uint64 // where the log has those that were applied
-	next    int      // the command that is applied next
-	wrong   error    // what Applied has met
-	held    []held
+	sent      int      // lineage commands proposed in this incarnation or already in the log
+	indexes   []uint64 // log indexes of the applied commands
+	next      int      // next command to apply
+	mismatch  error    // first error found by onApplied
+	openIters []openIterator
 
-	countdown int      // calls that change something until the power is cut; 0 for never
-	cut       func()   // takes what that leaves
-	left      *vfs.Mem // what that left
-	acked     int      // commands that were applied before
+	countdown  int      // mutating calls until the power cut; 0 for never
+	cut        func()   // captures the disk at the power cut
+	afterCrash *vfs.Mem // disk contents after the power cut
+	acked      int      // commands applied before the power cut
 }
 
-// held is an iterator that is left open, and what it stands for.
-type held struct {
+// An openIterator is an iterator left open for doDrain, with its limit.
+type openIterator struct {
 	it    ledger.Iterator
 	limit int
 }
 
 func (s *subject) open() error {
-	o := s.options(s.life)
-	s.life++
+	o := s.options(s.incarnation)
+	s.incarnation++
 	o.FS = vfs.NewInject(s.mem, s.hook)
 	o.Clock = s.clock
-	o.Applied = s.applied
-	if s.leads {
+	o.Applied = s.onApplied
+	if s.isLeader {
 		o.Proposed = func(p Proposal) {
 			s.line.add(p.Data)
 			s.sent++
@@ -123,15 +125,15 @@ func (s *subject) open() error {
 	if err := s.stack.Run(); err != nil {
 		return err
 	}
-	if s.wrong == nil && s.next < len(s.indexes) {
+	if s.mismatch == nil && s.next < len(s.indexes) {
 		return fmt.Errorf("%d commands were applied, the log has %d", len(s.indexes), s.next)
 	}
 	s.sent = s.next
-	return s.wrong
+	return s.mismatch
 }
 
-// applied takes in what became of a command.
-func (s *subject) applied(at raft.Position, r ledger.Result) {
+// onApplied checks the result of a command.
+func (s *subject) onApplied(at raft.Position, r ledger.Result) {
 	n := s.next
 	s.next++
 	var err error
@@ -139,18 +141,18 @@ func (s *subject) applied(at raft.Position, r ledger.Result) {
 	case n == len(s.indexes):
 		s.indexes = append(s.indexes, at.Index)
 	case s.indexes[n] != at.Index:
-		err = fmt.Errorf("command %d stands at %d of the log, it stood at %d", n, at.Index, s.indexes[n])
+		err = fmt.Errorf("command %d is at log index %d, previously %d", n, at.Index, s.indexes[n])
 	}
 	if err == nil {
-		err = s.line.result(n, r)
+		err = s.line.checkResult(n, r)
 	}
-	if s.wrong == nil {
-		s.wrong = err
+	if s.mismatch == nil {
+		s.mismatch = err
 	}
 }
 
-// feed proposes what the log of the lineage has and this one has not.
-func (s *subject) feed() error {
+// proposeMissing proposes the lineage's commands that the subject's log lacks.
+func (s *subject) proposeMissing() error {
 	for ; s.sent < len(s.line.commands); s.sent++ {
 		if err := s.stack.Repeat(s.line.commands[s.sent]); err != nil {
 			return err
@@ -161,35 +163,35 @@ func (s *subject) feed() error {
 
 // run brings the subject to the end of its lineage's log.
 func (s *subject) run() error {
-	err := s.feed()
+	err := s.proposeMissing()
 	if err == nil {
 		err = s.stack.Run()
 	}
 	if err == nil {
-		err = s.wrong
+		err = s.mismatch
 	}
 	return err
 }
 
-// flush does some steps of flushing.
-func (s *subject) flush() error { return s.work(s.flushes, s.stack.Flush) }
+// flush runs some flush steps.
+func (s *subject) flush() error { return s.runBackground(s.flushes, s.stack.Flush) }
 
-// compact does some steps of merging.
-func (s *subject) compact() error { return s.work(s.compacts, s.stack.Compact) }
+// compact runs some compaction steps.
+func (s *subject) compact() error { return s.runBackground(s.compacts, s.stack.Compact) }
 
-// work does some steps of work in the background; the leader proposes what comes of each.
-func (s *subject) work(steps int, step func() (bool, error)) error {
+// runBackground runs background steps. The leader proposes the maintenance commands that result.
+func (s *subject) runBackground(steps int, step func() (bool, error)) error {
 	for range steps {
 		if _, err := step(); err != nil {
 			return err
 		}
-		if !s.leads {
+		if !s.isLeader {
 			continue
 		}
-		if err := s.feed(); err != nil {
+		if err := s.proposeMissing(); err != nil {
 			return err
 		}
-		if err := s.stack.Wants(); err != nil {
+		if err := s.stack.ProposeMaintenance(); err != nil {
 			return err
 		}
 	}
@@ -209,13 +211,13 @@ func (s *subject) restart() error {
 	return s.open()
 }
 
-// crash cuts the power before some call of some work that the subject does, and goes on with what that leaves.
+// crash cuts the power at a random call during the subject's work, and reopens the surviving disk.
 func (s *subject) crash(o metaOp) error {
 	s.countdown, s.acked = 1+int(o.a%40), 0
-	s.left = nil
+	s.afterCrash = nil
 	r := rand.New(rand.NewPCG(o.b, 0))
 	cut := func() {
-		s.left = s.mem.CrashClone(vfs.CrashOptions{Keep: o.keep, Rand: r})
+		s.afterCrash = s.mem.CrashClone(vfs.CrashOptions{Keep: o.keep, Rand: r})
 		s.acked = len(s.indexes)
 	}
 	s.cut = cut
@@ -236,18 +238,18 @@ func (s *subject) crash(o metaOp) error {
 	if err != nil {
 		return err
 	}
-	if s.left == nil {
+	if s.afterCrash == nil {
 		cut()
 	}
 	if err := s.close(); err != nil {
 		return err
 	}
-	s.mem, s.left = s.left, nil
+	s.mem, s.afterCrash = s.afterCrash, nil
 	s.indexes = s.indexes[:s.acked]
 	return s.open()
 }
 
-// hook cuts the power when the countdown is over. What the subject does then is on a disk that is gone.
+// hook cuts the power when the countdown expires. Later writes go to a disk that is discarded.
 func (s *subject) hook(op vfs.Op) vfs.Decision {
 	if s.countdown > 0 && op.Kind.Mutates() {
 		if s.countdown--; s.countdown == 0 {

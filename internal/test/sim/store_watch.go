@@ -16,71 +16,71 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// storeWatch holds what nodes do with the store, and with their files on account of it, against the rules of the cold tier
-// while the run goes on:
+// storeWatch checks the invariants of the cold tier during the run:
 //
-//   - A file goes only when the manifest on disk lists the object of its segment, the meta tail is there, both durable,
-//     and the object has the bytes that are recorded.
-//   - An object that is recorded or published is deleted only by a node that has its bytes in a file, to put it again.
-//   - What is published verifies as a whole, and never goes back.
+//   - A file is evicted only if the manifest on disk lists its object, the manifest and the meta
+//     tail are durable, and the object has the recorded bytes.
+//   - A recorded or published object is deleted only by a node that has its bytes in a file, in
+//     order to upload it again.
+//   - The published state verifies as a whole and never regresses.
 type storeWatch struct {
 	b         *bucket
 	published []publication
-	pointer   uint64 // size that the newest checkpoint is of
+	pointer   uint64 // size of the newest checkpoint
 	newest    *archive.Published
-	right     map[string]string // objects whose bytes were found right, and their ETags
-	gone      int               // files that went for their objects
+	verified  map[string]string // ETags of verified objects
+	evictions int               // number of evicted files
 }
 
-// publication is a state that was the newest published one for a while.
+// A publication is a state that was once the newest published one.
 type publication struct {
 	size uint64
 	root merkle.Hash
 }
 
-func (c *storeWatch) begin(b *bucket) { c.b, c.right = b, make(map[string]string) }
+func (c *storeWatch) init(b *bucket) { c.b, c.verified = b, make(map[string]string) }
 
-// fileGoes looks at the file of a segment that is about to go from a disk for good.
-func (c *storeWatch) fileGoes(d *disk, name string) {
+// checkEviction checks a segment file that is about to be removed.
+func (c *storeWatch) checkEviction(d *disk, name string) {
 	if _, err := d.mem.Stat("data/INSTALL"); err == nil {
-		return // another state is about to be put in this one's place, and its segments are in a directory of their own
+		return // a snapshot is being installed, and its segments are in a separate directory
 	}
 	id := strings.TrimSuffix(path.Base(name), ".seg")
 	g, listed := listedSegment(d.mem, id)
 	if !listed {
-		return // it was merged, or was never listed
+		return // compacted, or never listed
 	}
-	c.gone++
+	c.evictions++
 	c.b.w.stats.Evictions++
 	left := vfs.FS(d.mem)
-	if c.gone%4 == 0 { // what a power cut would leave now is looked at more seldom, for it takes longer
+	if c.evictions%4 == 0 { // cloning the disk is slow, so durability is only sampled
 		left = d.mem.CrashClone(vfs.CrashOptions{Keep: vfs.KeepNone})
 		if g, listed = listedSegment(left, id); !listed {
-			c.b.w.violated("node %d: the file of segment %s goes, and after a power cut its manifest would not list it", d.r.id, id)
+			c.b.w.failf("node %d evicts segment %s, which its manifest would not list after a power cut", d.r.id, id)
 			return
 		}
 	}
 	if !g.Object.Exists() {
-		c.b.w.violated("node %d: the file of segment %s goes, and the manifest on disk lists no object", d.r.id, id)
+		c.b.w.failf("node %d evicts segment %s, but the manifest on disk lists no object", d.r.id, id)
 		return
 	}
 	f, err := left.Open(strings.TrimSuffix(name, ".seg") + ".meta")
 	if err != nil {
-		c.b.w.violated("node %d: the file of segment %s goes, and its meta tail is not there: %w", d.r.id, id, err)
+		c.b.w.failf("node %d evicts segment %s, but its meta tail is missing: %w", d.r.id, id, err)
 		return
 	}
 	size, err := f.Size()
 	if cerr := f.Close(); err != nil || cerr != nil || uint64(size) != g.Object.Bytes-g.Object.MetaOffset {
-		c.b.w.violated("node %d: the file of segment %s goes, and %d bytes of its meta tail are there: %v", d.r.id, id, size,
+		c.b.w.failf("node %d evicts segment %s, but its meta tail has %d bytes: %v", d.r.id, id, size,
 			errors.Join(err, cerr))
 		return
 	}
-	if !c.b.rotten[g.Object.Name] {
-		c.object(g.Object)
+	if !c.b.corruptAtRest[g.Object.Name] {
+		c.checkObject(g.Object)
 	}
 }
 
-// listedSegment returns a segment of the manifest on a disk.
+// listedSegment looks up a segment in the manifest on a disk.
 func listedSegment(disk vfs.FS, id string) (g manifest.Segment, listed bool) {
 	encoded, err := vfs.ReadFile(disk, "data/MANIFEST", 1<<30)
 	if err != nil {
@@ -98,34 +98,34 @@ func listedSegment(disk vfs.FS, id string) (g manifest.Segment, listed bool) {
 	return g, false
 }
 
-// object holds the bytes of an object against what is recorded of it.
-func (c *storeWatch) object(o manifest.Object) {
-	c.b.raw(func(s objstore.Store) {
+// checkObject checks the bytes of an object against its record.
+func (c *storeWatch) checkObject(o manifest.Object) {
+	c.b.accessDirectly(func(s objstore.Store) {
 		head, err := s.Head(context.Background(), o.Name)
-		if err == nil && c.right[o.Name] == head.ETag && bytes.Equal(head.SHA256, o.SHA256[:]) {
+		if err == nil && c.verified[o.Name] == head.ETag && bytes.Equal(head.SHA256, o.SHA256[:]) {
 			return
 		}
 		data, head, err := objstore.ReadAll(context.Background(), s, o.Name, 1<<30)
 		if err != nil || uint64(len(data)) != o.Bytes || sha256.Sum256(data) != o.SHA256 {
-			c.b.w.violated("object %s is recorded with %d bytes and SHA-256 %s, and has %d: %v", o.Name, o.Bytes, o.SHA256,
+			c.b.w.failf("object %s is recorded with %d bytes and SHA-256 %s, and has %d: %v", o.Name, o.Bytes, o.SHA256,
 				len(data), err)
 			return
 		}
-		c.right[o.Name] = head.ETag
+		c.verified[o.Name] = head.ETag
 	})
 }
 
-// written looks at what a node has written, whatever it was told of that.
-func (c *storeWatch) written(r *replica, key string) {
+// checkWrite checks the store after a node's write, regardless of the result that the node saw.
+func (c *storeWatch) checkWrite(r *replica, key string) {
 	switch key {
 	case objstore.LatestName:
-		c.b.raw(func(s objstore.Store) { c.movedLatest(s, r) })
+		c.b.accessDirectly(func(s objstore.Store) { c.checkLatest(s, r) })
 	case objstore.CheckpointName:
-		c.b.raw(func(s objstore.Store) { c.movedCheckpoint(s, r) })
+		c.b.accessDirectly(func(s objstore.Store) { c.checkCheckpoint(s, r) })
 	}
 }
 
-func (c *storeWatch) movedLatest(s objstore.Store, r *replica) {
+func (c *storeWatch) checkLatest(s objstore.Store, r *replica) {
 	w := c.b.w
 	latest, err := archive.ReadLatest(context.Background(), s)
 	if errors.Is(err, archive.ErrNothingPublished) && c.newest == nil || err == nil && c.newest != nil &&
@@ -134,46 +134,46 @@ func (c *storeWatch) movedLatest(s objstore.Store, r *replica) {
 	}
 	p, err := archive.Read(context.Background(), s)
 	if err != nil {
-		w.violated("what node %d has published does not verify: %w", r.id, err)
+		w.failf("the state published by node %d does not verify: %w", r.id, err)
 		return
 	}
 	if c.newest != nil && (p.State.TreeSize < c.newest.State.TreeSize || p.Version <= c.newest.Version) {
-		w.violated("node %d has published %d entries as version %d, and %d were published as version %d", r.id,
+		w.failf("node %d has published %d entries as version %d, and %d were published as version %d", r.id,
 			p.State.TreeSize, p.Version, c.newest.State.TreeSize, c.newest.Version)
 	}
 	for i := range p.State.Segments {
 		o := p.State.Segments[i].Object
-		if _, err := s.Head(context.Background(), o.Name); err != nil && !c.b.rotten[o.Name] {
-			w.violated("node %d has published a state of %d entries, whose object %s is not there: %w", r.id, p.State.TreeSize,
+		if _, err := s.Head(context.Background(), o.Name); err != nil && !c.b.corruptAtRest[o.Name] {
+			w.failf("node %d published a state of %d entries whose object %s is missing: %w", r.id, p.State.TreeSize,
 				o.Name, err)
 		}
 	}
 	c.newest = p
 	c.published = append(c.published, publication{p.State.TreeSize, p.Checkpoint.Root})
 	w.stats.Published++
-	w.tell("node %d has published %d entries", r.id, p.State.TreeSize)
+	w.traceFault("node %d has published %d entries", r.id, p.State.TreeSize)
 }
 
-func (c *storeWatch) movedCheckpoint(s objstore.Store, r *replica) {
+func (c *storeWatch) checkCheckpoint(s objstore.Store, r *replica) {
 	data, _, err := objstore.ReadAll(context.Background(), s, objstore.CheckpointName, tlog.MaxCheckpointBytes)
 	if errors.Is(err, objstore.ErrNotFound) {
 		return
 	}
 	note, _, perr := tlog.ParseCheckpoint(string(data))
 	if err != nil || perr != nil || note.Size < c.pointer {
-		c.b.w.violated("node %d has written a checkpoint of %d entries behind one of %d: %v", r.id, note.Size, c.pointer,
+		c.b.w.failf("node %d wrote a checkpoint of %d entries after one of %d: %v", r.id, note.Size, c.pointer,
 			errors.Join(err, perr))
 	}
 	c.pointer = note.Size
 }
 
-// deletes looks at an object that a node is about to delete.
-func (c *storeWatch) deletes(r *replica, key string) {
+// checkDelete checks an object that a node is about to delete.
+func (c *storeWatch) checkDelete(r *replica, key string) {
 	p, err := objstore.ParseSegmentName(key)
 	if err != nil {
 		return
 	}
-	o, needed := c.needed(key)
+	o, needed := c.findReferenced(key)
 	if !needed {
 		c.b.w.stats.Swept++
 		return
@@ -181,15 +181,16 @@ func (c *storeWatch) deletes(r *replica, key string) {
 	name := path.Join(segmentDir, tlog.SegmentID(p.FirstSeq, p.LastSeq)+".seg")
 	if data, err := vfs.ReadFile(r.disk.mem, name, 1<<30); err == nil && sha256.Sum256(data) == o.SHA256 {
 		c.b.w.stats.Repairs++
-		c.b.rotten[key] = true // until it is there again
+		c.b.corruptAtRest[key] = true // until it is uploaded again
 		return
 	}
-	c.b.w.violated("node %d deletes object %s, which is needed, and has no file of it", r.id, key)
+	c.b.w.failf("node %d deletes referenced object %s without having a local copy", r.id, key)
 }
 
-// needed says whether an object is recorded, as far as any node has applied the log, or published.
-func (c *storeWatch) needed(name string) (manifest.Object, bool) {
-	for _, r := range c.b.recorded() {
+// findReferenced looks up an object among those recorded by the most advanced node and those
+// published.
+func (c *storeWatch) findReferenced(name string) (manifest.Object, bool) {
+	for _, r := range c.b.recordedSegments() {
 		if r.Object.Name == name {
 			return r.Object, true
 		}
@@ -204,8 +205,8 @@ func (c *storeWatch) needed(name string) (manifest.Object, bool) {
 	return manifest.Object{}, false
 }
 
-// recorded are the recorded segments, of the node that has applied most.
-func (b *bucket) recorded() []manifest.Recorded {
+// recordedSegments returns the recorded segments of the node that has applied the most entries.
+func (b *bucket) recordedSegments() []manifest.Recorded {
 	var most *replica
 	for _, r := range b.w.nodes {
 		if r.node == nil {

@@ -11,28 +11,28 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// answer is what a subject says to a read. Every subject must say the same in common; those of a lineage in exact too,
-// where seqs, hashes and proofs stand.
-type answer struct {
+// A response is a subject's result for a read. All subjects must agree on common. Subjects of one
+// lineage must also agree on exact, which holds seqs, hashes and proofs.
+type response struct {
 	line   *lineage
 	common bytes.Buffer
 	exact  bytes.Buffer
 }
 
-// entry notes one. Entries of the ledger itself are not common.
-func (a *answer) entry(e *ledger.Entry) {
+// addEntry records an entry. Segment records are left out of common.
+func (a *response) addEntry(e *ledger.Entry) {
 	if e.Op != tlog.OpSegment {
-		fmt.Fprintf(&a.common, "%s op %d at %d %q %q %q %d bytes\n", a.line.name(e.Seq), e.Op, e.Time, e.Key, e.ContentType,
+		fmt.Fprintf(&a.common, "%s op %d at %d %q %q %q %d bytes\n", a.line.formatSeq(e.Seq), e.Op, e.Time, e.Key, e.ContentType,
 			e.Principal, e.ValueSize)
 	}
 	fmt.Fprintf(&a.exact, "%d\n", e.Seq)
 }
 
-// value notes the bytes of an entry's value.
-func (a *answer) value(e *ledger.Entry) error {
+// addValue records the hash of an entry's value.
+func (a *response) addValue(e *ledger.Entry) error {
 	sum := merkle.Hash(sha256.Sum256(e.Value))
 	if e.ValueHash != (merkle.Hash{}) && e.ValueHash != sum || e.ValueSize != uint64(len(e.Value)) {
-		return fmt.Errorf("entry %d has a value of %d bytes with hash %v, and says %d and %v", e.Seq, len(e.Value), sum, e.ValueSize,
+		return fmt.Errorf("entry %d has a value of %d bytes with hash %v, but declares %d and %v", e.Seq, len(e.Value), sum, e.ValueSize,
 			e.ValueHash)
 	}
 	fmt.Fprintf(&a.exact, "value %v\n", sum)
@@ -42,9 +42,9 @@ func (a *answer) value(e *ledger.Entry) error {
 	return nil
 }
 
-// failed notes an error that an answer may be.
-func (a *answer) failed(err error) error {
-	words := a.line.inWords(err)
+// addError records an expected error, and returns any other.
+func (a *response) addError(err error) error {
+	words := a.line.formatError(err)
 	if words == "" {
 		return err
 	}
@@ -53,17 +53,17 @@ func (a *answer) failed(err error) error {
 	return nil
 }
 
-// ask has a subject answer a read.
-func (s *subject) ask(o metaOp) (*answer, error) {
-	a := &answer{line: s.line}
-	err := s.answer(a, o)
+// query runs a read on the subject.
+func (s *subject) query(o metaOp) (*response, error) {
+	a := &response{line: s.line}
+	err := s.response(a, o)
 	size, root := s.stack.Ledger().Root()
 	fmt.Fprintf(&a.exact, "%d entries with root %v\n", size, root)
-	fmt.Fprintf(&a.common, "%d entries of clients\n", s.line.before(size))
+	fmt.Fprintf(&a.common, "%d entries of clients\n", s.line.countBefore(size))
 	return a, err
 }
 
-func (s *subject) answer(a *answer, o metaOp) error {
+func (s *subject) response(a *response, o metaOp) error {
 	l := s.stack.Ledger()
 	sel := ledger.Selector{Kind: o.kind, Seq: s.line.seqOf(o.a), Time: s.line.timeOf(o.a)}
 	switch o.do {
@@ -74,22 +74,22 @@ func (s *subject) answer(a *answer, o metaOp) error {
 		}
 		e, err := look(o.key, sel)
 		if err != nil {
-			return a.failed(err)
+			return a.addError(err)
 		}
-		a.entry(e)
-		if e.Value == nil && o.do == doPeek { // a large one that is in a segment
+		a.addEntry(e)
+		if e.Value == nil && o.do == doPeek { // a large value stored in a segment
 			fmt.Fprintf(&a.common, "value %v\n", e.ValueHash)
 			fmt.Fprintf(&a.exact, "value %v\n", e.ValueHash)
 			return nil
 		}
-		return a.value(e)
+		return a.addValue(e)
 	case doExists:
 		is, err := l.Exists(o.key)
 		fmt.Fprintln(&a.common, is)
 		return err
 	case doTime:
 		n, err := l.SeqAtTime(sel.Time)
-		fmt.Fprintf(&a.common, "%d\n", s.line.before(n))
+		fmt.Fprintf(&a.common, "%d\n", s.line.countBefore(n))
 		fmt.Fprintf(&a.exact, "%d\n", n)
 		return err
 	case doProve:
@@ -97,21 +97,21 @@ func (s *subject) answer(a *answer, o metaOp) error {
 	case doConsistency:
 		return s.consistency(a, o)
 	case doDrain:
-		for _, h := range s.held {
+		for _, h := range s.openIters {
 			if err := a.walk(h.it, h.limit); err != nil {
 				return err
 			}
 		}
-		s.held = nil
+		s.openIters = nil
 		return nil
 	case doAll:
-		return s.everything(a)
+		return s.readAll(a)
 	}
 	return s.iterate(a, o)
 }
 
-// iterate walks, or leaves an iterator for doDrain.
-func (s *subject) iterate(a *answer, o metaOp) error {
+// iterate walks an iterator, or leaves it open for doDrain.
+func (s *subject) iterate(a *response, o metaOp) error {
 	l := s.stack.Ledger()
 	var it ledger.Iterator
 	var err error
@@ -126,7 +126,7 @@ func (s *subject) iterate(a *answer, o metaOp) error {
 		it, err = s.scan(a, opts, o.seek)
 	case doHistory:
 		it, err = l.History(o.key, s.line.seqOf(o.a), o.values)
-	default: // doEntries; limits count what is common
+	default: // doEntries; limits count only client entries
 		it, err = l.Entries(min(s.line.seqOf(o.a), l.NextSeq()), !o.values)
 	}
 	if err != nil {
@@ -136,14 +136,14 @@ func (s *subject) iterate(a *answer, o metaOp) error {
 		limit = -limit - 1
 	}
 	if o.hold {
-		s.held = append(s.held, held{it, limit})
+		s.openIters = append(s.openIters, openIterator{it, limit})
 		return nil
 	}
 	return a.walk(it, limit)
 }
 
-// scan begins one and, where it is to go on elsewhere, notes its first entries and goes there.
-func (s *subject) scan(a *answer, opts ledger.ScanOptions, seek []byte) (ledger.Iterator, error) {
+// scan starts a scan. If seek is set, it records the first entries and then seeks.
+func (s *subject) scan(a *response, opts ledger.ScanOptions, seek []byte) (ledger.Iterator, error) {
 	l := s.stack.Ledger()
 	if seek == nil {
 		return l.Scan(opts)
@@ -154,17 +154,17 @@ func (s *subject) scan(a *answer, opts ledger.ScanOptions, seek []byte) (ledger.
 	}
 	for range 3 {
 		if it.Next() {
-			a.entry(it.Entry())
+			a.addEntry(it.Entry())
 		}
 	}
 	if it.Seek(seek) {
-		a.entry(it.Entry())
+		a.addEntry(it.Entry())
 	}
 	return it, it.Err()
 }
 
-// walk notes the first entries that an iterator gives, and their values unless the limit is negative.
-func (a *answer) walk(it ledger.Iterator, limit int) error {
+// walk records the first entries of an iterator, with their values unless limit is negative.
+func (a *response) walk(it ledger.Iterator, limit int) error {
 	defer it.Close()
 	values := limit >= 0
 	if !values {
@@ -175,10 +175,10 @@ func (a *answer) walk(it ledger.Iterator, limit int) error {
 		if e.Op != tlog.OpSegment {
 			limit--
 		}
-		a.entry(e)
+		a.addEntry(e)
 		if values {
 			fmt.Fprintf(&a.exact, "leaf %v\n", e.Leaf)
-			if err := a.value(e); err != nil {
+			if err := a.addValue(e); err != nil {
 				return err
 			}
 		}
@@ -186,28 +186,28 @@ func (a *answer) walk(it ledger.Iterator, limit int) error {
 	return it.Err()
 }
 
-func (s *subject) prove(a *answer, key []byte, sel ledger.Selector) error {
+func (s *subject) prove(a *response, key []byte, sel ledger.Selector) error {
 	p, err := s.stack.Ledger().Prove(key, sel, nil)
 	if err != nil {
-		return a.failed(err)
+		return a.addError(err)
 	}
-	a.entry(p.Entry)
+	a.addEntry(p.Entry)
 	fmt.Fprintf(&a.exact, "record %x leaf %v %v in %d with root %v\n%s", p.Record, p.Leaf, p.Inclusion, p.TreeSize, p.Root, p.Checkpoint)
 	if err := merkle.VerifyInclusion(p.Leaf, p.Entry.Seq, p.TreeSize, p.Inclusion, p.Root); err != nil {
 		return err
 	}
-	g := p.Segment // whether it is there yet, and in which segment, depends on the subject
+	g := p.Segment // whether the entry is in a segment yet, and in which, depends on the subject
 	if g == nil {
 		return nil
 	}
-	if err := s.segment(g.ID, g.Root); err != nil {
+	if err := s.checkSegmentRoot(g.ID, g.Root); err != nil {
 		return err
 	}
 	return merkle.VerifyInclusion(p.Leaf, g.Ordinal, g.Entries, g.Inclusion, g.Root)
 }
 
-// segment holds the root of a segment against that which others have built.
-func (s *subject) segment(id string, root merkle.Hash) error {
+// checkSegmentRoot compares a segment's root with the one that other subjects built.
+func (s *subject) checkSegmentRoot(id string, root merkle.Hash) error {
 	if other, ok := s.line.roots[id]; ok && other != root {
 		return fmt.Errorf("segment %s has root %v here, %v elsewhere", id, root, other)
 	}
@@ -215,7 +215,7 @@ func (s *subject) segment(id string, root merkle.Hash) error {
 	return nil
 }
 
-func (s *subject) consistency(a *answer, o metaOp) error {
+func (s *subject) consistency(a *response, o metaOp) error {
 	size := s.stack.Ledger().NextSeq()
 	from, to := min(s.line.seqOf(o.a), size), min(s.line.seqOf(o.b), size)
 	old, now, proof, err := s.stack.Ledger().Consistency(from, to)
@@ -229,14 +229,14 @@ func (s *subject) consistency(a *answer, o metaOp) error {
 	return merkle.VerifyConsistency(from, to, old, now, proof)
 }
 
-// everything reads all there is, in every way.
-func (s *subject) everything(a *answer) error {
+// readAll reads the whole ledger through every read path.
+func (s *subject) readAll(a *response) error {
 	l := s.stack.Ledger()
-	if err := agreesWithItself(l); err != nil {
+	if err := checkRootMatchesEntries(l); err != nil {
 		return err
 	}
 	for _, g := range l.Manifest().Segments {
-		if err := s.segment(g.ID, g.Root); err != nil {
+		if err := s.checkSegmentRoot(g.ID, g.Root); err != nil {
 			return err
 		}
 	}
@@ -256,19 +256,19 @@ func (s *subject) everything(a *answer) error {
 			return err
 		}
 	}
-	return s.everyKey(a)
+	return s.readEveryKey(a)
 }
 
-func (s *subject) everyKey(a *answer) error {
+func (s *subject) readEveryKey(a *response) error {
 	l := s.stack.Ledger()
-	for i, asked := range s.line.asked {
+	for i, asked := range s.line.requests {
 		key := asked.cmd.Ops[0].Key
 		if seq := s.line.newest[string(key)]; i%23 != 0 && s.line.results[asked.at].Receipt.FirstSeq != seq {
-			continue // a few of the old ones, and the newest of each
+			continue // check a few old keys and the newest version of each
 		}
 		if e, err := l.Get(key, ledger.Selector{}); err == nil {
-			a.entry(e)
-		} else if err := a.failed(err); err != nil {
+			a.addEntry(e)
+		} else if err := a.addError(err); err != nil {
 			return err
 		}
 		it, err := l.History(key, ^uint64(0), false)

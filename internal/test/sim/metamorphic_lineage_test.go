@@ -10,24 +10,24 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-// lineage is one log of commands, and what has become of each. Its subjects all apply it, so that they agree on every
-// seq, receipt and root. Between two lineages the ledger's own records of segments stand at different seqs; what they
-// must agree on are the entries that clients wrote, by number.
+// A lineage is one log of commands and their results. All its subjects apply that log, so they
+// agree on every seq, receipt and root. Different lineages have segment records at different seqs,
+// so they are compared by the ordinal numbers of client entries.
 type lineage struct {
 	commands [][]byte
-	results  []*ledger.Result // by command; nil while nobody has applied it
+	results  []*ledger.Result // by command; nil until first applied
 
-	asked   []asked                // the commands that clients sent, in order
-	settled int                    // of asked: what they did stands in the fields below
-	seqs    []uint64               // of the entries that clients wrote
-	times   []int64                // of the same
-	numbers map[uint64]int         // the way back
-	newest  map[string]uint64      // seq of each key's last entry
-	roots   map[string]merkle.Hash // of segments, by id
+	requests []clientRequest        // client commands, in order
+	settled  int                    // number of requests reflected in the fields below
+	seqs     []uint64               // seqs of client entries
+	times    []int64                // timestamps of client entries
+	numbers  map[uint64]int         // inverse of seqs
+	newest   map[string]uint64      // seq of each key's last entry
+	roots    map[string]merkle.Hash // segment roots, by ID
 }
 
-// asked is a command that a client sent, and its place in the log.
-type asked struct {
+// A clientRequest is a client command and its position in the log.
+type clientRequest struct {
 	cmd *ledger.Command
 	at  int
 }
@@ -36,14 +36,14 @@ func newLineage() *lineage {
 	return &lineage{numbers: make(map[uint64]int), newest: make(map[string]uint64), roots: make(map[string]merkle.Hash)}
 }
 
-// ask puts a client's command into the log.
-func (g *lineage) ask(cmd *ledger.Command, now int64) error {
+// appendWrite appends a client command to the log.
+func (g *lineage) appendWrite(cmd *ledger.Command, now int64) error {
 	own := *cmd
 	own.Ops = nil
 	for _, op := range cmd.Ops {
 		var conditions []ledger.Condition
 		for _, c := range op.Conditions {
-			c.Seqs = g.tags(op.Key, c.Seqs)
+			c.Seqs = g.resolveSeqs(op.Key, c.Seqs)
 			conditions = append(conditions, c)
 		}
 		op.Conditions = conditions
@@ -54,13 +54,13 @@ func (g *lineage) ask(cmd *ledger.Command, now int64) error {
 		return err
 	}
 	command.StampTime(data, now)
-	g.asked = append(g.asked, asked{&own, len(g.commands)})
+	g.requests = append(g.requests, clientRequest{&own, len(g.commands)})
 	g.add(data)
 	return nil
 }
 
-// seal puts the command into the log that seals what is in memory.
-func (g *lineage) seal(now int64) {
+// appendSeal appends a seal command to the log.
+func (g *lineage) appendSeal(now int64) {
 	data := ledger.SealNow()
 	command.StampTime(data, now)
 	g.add(data)
@@ -71,8 +71,8 @@ func (g *lineage) add(data []byte) {
 	g.results = append(g.results, nil)
 }
 
-// tags are the seqs that draws stand for: the newest version of the key, or that of any.
-func (g *lineage) tags(key []byte, draws []uint64) (out []uint64) {
+// resolveSeqs maps random draws to seqs: the key's newest version, or any client entry.
+func (g *lineage) resolveSeqs(key []byte, draws []uint64) (out []uint64) {
 	for _, d := range draws {
 		if seq, ok := g.newest[string(key)]; ok && d%2 == 0 {
 			out = append(out, seq)
@@ -83,8 +83,8 @@ func (g *lineage) tags(key []byte, draws []uint64) (out []uint64) {
 	return out
 }
 
-// result holds what became of a command against what became of it elsewhere, or here in an earlier life.
-func (g *lineage) result(at int, r ledger.Result) error {
+// checkResult compares a command's result with that of other subjects and earlier incarnations.
+func (g *lineage) checkResult(at int, r ledger.Result) error {
 	if g.results[at] == nil {
 		g.results[at] = &r
 		return nil
@@ -96,10 +96,11 @@ func (g *lineage) result(at int, r ledger.Result) error {
 	return nil
 }
 
-// settle takes in the results that have come, and returns each in words that are the same for all lineages.
-func (g *lineage) settle() (answers []string) {
-	for ; g.settled < len(g.asked); g.settled++ {
-		a := g.asked[g.settled]
+// collectResults processes new results and returns them in a form that is independent of the
+// lineage.
+func (g *lineage) collectResults() (answers []string) {
+	for ; g.settled < len(g.requests); g.settled++ {
+		a := g.requests[g.settled]
 		r := g.results[a.at]
 		if r == nil {
 			return answers
@@ -114,45 +115,45 @@ func (g *lineage) settle() (answers []string) {
 			}
 		}
 		if r.Err != nil {
-			answers = append(answers, g.inWords(r.Err))
+			answers = append(answers, g.formatError(r.Err))
 		} else {
-			answers = append(answers, fmt.Sprintf("%d entries from %s at %d, replayed %v", rec.Count, g.name(rec.FirstSeq),
+			answers = append(answers, fmt.Sprintf("%d entries from %s at %d, replayed %v", rec.Count, g.formatSeq(rec.FirstSeq),
 				rec.Time, rec.Replayed))
 		}
 	}
 	return answers
 }
 
-// name is a seq in words that are the same for all lineages.
-func (g *lineage) name(seq uint64) string {
+// formatSeq formats a seq independently of the lineage.
+func (g *lineage) formatSeq(seq uint64) string {
 	if n, ok := g.numbers[seq]; ok {
 		return fmt.Sprintf("#%d", n)
 	}
 	return "another entry"
 }
 
-// inWords is an error in words that are the same for all lineages; empty for one that no read or write may meet.
-func (g *lineage) inWords(err error) string {
+// formatError formats an error independently of the lineage. It returns "" for an unexpected error.
+func (g *lineage) formatError(err error) string {
 	var absent *ledger.NotFoundError
 	var failed *ledger.PreconditionError
 	switch {
 	case errors.As(err, &absent) && absent.Tombstone:
-		return fmt.Sprintf("op %d: deleted by %s", absent.OpIndex, g.name(absent.Seq))
+		return fmt.Sprintf("op %d: deleted by %s", absent.OpIndex, g.formatSeq(absent.Seq))
 	case errors.As(err, &absent):
 		return fmt.Sprintf("op %d: never written", absent.OpIndex)
 	case errors.As(err, &failed) && failed.Exists:
-		return fmt.Sprintf("op %d: the newest version is %s", failed.OpIndex, g.name(failed.Seq))
+		return fmt.Sprintf("op %d: the newest version is %s", failed.OpIndex, g.formatSeq(failed.Seq))
 	case errors.As(err, &failed):
 		return fmt.Sprintf("op %d: there is no version", failed.OpIndex)
 	case errors.Is(err, ledger.ErrVersionNotFound):
 		return "no such version"
 	case errors.Is(err, ledger.ErrIdempotencyMismatch):
-		return "the idempotency key stands for another request"
+		return "the idempotency key belongs to another request"
 	}
 	return ""
 }
 
-// seqOf is the seq of the entry that a draw stands for, or, now and then, one beyond the end.
+// seqOf maps a random draw to the seq of a client entry, or occasionally to one past the end.
 func (g *lineage) seqOf(draw uint64) uint64 {
 	n := uint64(len(g.seqs))
 	if draw%(n+2) >= n {
@@ -161,7 +162,7 @@ func (g *lineage) seqOf(draw uint64) uint64 {
 	return g.seqs[draw%(n+2)]
 }
 
-// timeOf is a time at, before or behind that of the entry that a draw stands for.
+// timeOf maps a random draw to a time at, just before or just after that of an entry.
 func (g *lineage) timeOf(draw uint64) int64 {
 	if len(g.times) == 0 {
 		return 1
@@ -169,8 +170,8 @@ func (g *lineage) timeOf(draw uint64) int64 {
 	return g.times[draw/3%uint64(len(g.times))] + int64(draw%3) - 1
 }
 
-// before is how many of the first seqs' entries clients wrote.
-func (g *lineage) before(seqs uint64) (n int) {
+// countBefore returns the number of client entries with a seq below seqs.
+func (g *lineage) countBefore(seqs uint64) (n int) {
 	for n < len(g.seqs) && g.seqs[n] < seqs {
 		n++
 	}

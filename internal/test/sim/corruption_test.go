@@ -17,23 +17,24 @@ import (
 	"github.com/scribe-ledger/scribe/wal"
 )
 
-// damageOptions keep the files small, so that every byte of each can be damaged.
-func damageOptions(fs vfs.FS) Options {
+// corruptionOptions keeps the files small enough to corrupt every byte.
+func corruptionOptions(fs vfs.FS) Options {
 	o := smallOptions(fs, wal.ByPwrite)
 	o.WAL.FileBytes = 4 << 10
 	o.Ledger.SealBytes, o.Ledger.BlockBytes = 8<<10, 512
 	return o
 }
 
-// closedStack plays a script, with entries in segments and in the log at its end, and closes the stack.
+// closedStack plays a script that leaves entries both in segments and in the log, and closes the
+// stack.
 func closedStack(t *testing.T) (*Player, *vfs.Mem) {
 	mem := vfs.NewMem()
-	p := NewPlayer(damageOptions(mem))
+	p := NewPlayer(corruptionOptions(mem))
 	err := p.Open()
 	if err == nil {
 		err = p.Play(Script(5, 60, Sizes{Small: 120, Large: 900, Every: 20}))
 	}
-	// Batches whose loss would show: the log ends with puts.
+	// End the log with puts, so that a lost batch is detected.
 	for i := 0; i < 12 && err == nil; i++ {
 		err = p.Play([]Step{{Kind: StepWrite, Write: &ledger.Command{Ops: []ledger.WriteOp{{Op: tlog.OpPut,
 			Key: fmt.Appendf(nil, "last/%d", i), Value: bytes.Repeat([]byte{byte(i)}, 100)}}}}, {Kind: StepRun}})
@@ -43,7 +44,7 @@ func closedStack(t *testing.T) (*Player, *vfs.Mem) {
 	}
 	m := p.Stack.Ledger().Manifest()
 	if n := len(m.Segments); n < 2 || m.TreeSize+8 > p.Model.Size() || p.Stack.Log().FirstIndex() == 1 {
-		t.Fatalf("the script makes %d segments of %d entries of %d, its log begins at %d: too little to damage", n,
+		t.Fatalf("the script is too short to test corruption: %d segments hold %d of %d entries, log begins at %d", n,
 			m.TreeSize, p.Model.Size(), p.Stack.Log().FirstIndex())
 	}
 	if err := p.Stack.Close(); err != nil {
@@ -52,8 +53,8 @@ func closedStack(t *testing.T) (*Player, *vfs.Mem) {
 	return p, mem
 }
 
-// files lists all files below a directory.
-func files(t *testing.T, fs vfs.FS, dir string) (out []string) {
+// listFiles lists all files under a directory.
+func listFiles(t *testing.T, fs vfs.FS, dir string) (out []string) {
 	names, err := fs.List(dir)
 	if err != nil {
 		t.Fatal(err)
@@ -65,7 +66,7 @@ func files(t *testing.T, fs vfs.FS, dir string) (out []string) {
 			t.Fatal(err)
 		}
 		if info.IsDir {
-			out = append(out, files(t, fs, name)...)
+			out = append(out, listFiles(t, fs, name)...)
 		} else {
 			out = append(out, name)
 		}
@@ -73,8 +74,8 @@ func files(t *testing.T, fs vfs.FS, dir string) (out []string) {
 	return out
 }
 
-// TestFlippedBits flips a bit of every byte of every file. The stack refuses to open with an error that names the file,
-// or every read of it gives what was written or such an error.
+// TestFlippedBits flips a bit in every byte of every file. Opening and every read must either
+// return the written data or fail with an error that names the file.
 func TestFlippedBits(t *testing.T) {
 	stride := int64(1)
 	if testing.Short() || raceDetector {
@@ -93,7 +94,7 @@ func TestFlippedBits(t *testing.T) {
 		workers.Go(func() {
 			for f := range flips {
 				name := fmt.Sprintf("%s/%d", f.file, f.off)
-				refused, err := p.readDamaged(mem, f.file, f.off)
+				refused, err := p.readCorrupted(mem, f.file, f.off)
 				mu.Lock()
 				if err != nil && !t.Failed() {
 					t.Errorf("bit flipped in byte %d of %s: %v\nrepeat with: go test ./internal/test/sim -run '^TestFlippedBits$' "+
@@ -107,13 +108,13 @@ func TestFlippedBits(t *testing.T) {
 			}
 		})
 	}
-	for _, file := range files(t, mem, "data") {
+	for _, file := range listFiles(t, mem, "data") {
 		info, err := mem.Stat(file)
 		if err != nil {
 			t.Fatal(err)
 		}
 		for off := int64(0); off < info.Size; off += stride {
-			if wanted(fmt.Sprintf("%s/%d", file, off)) {
+			if isSelected(fmt.Sprintf("%s/%d", file, off)) {
 				flips <- flip{file, off}
 			}
 		}
@@ -121,12 +122,12 @@ func TestFlippedBits(t *testing.T) {
 	close(flips)
 	workers.Wait()
 	if testing.Verbose() {
-		t.Logf("%d damaged bytes, %d refused at the start", counts[0], counts[1])
+		t.Logf("%d corrupted bytes, %d rejected at startup", counts[0], counts[1])
 	}
 }
 
-// readDamaged flips a bit of one byte, opens the stack and reads everything.
-func (p *Player) readDamaged(mem *vfs.Mem, file string, off int64) (refused bool, err error) {
+// readCorrupted flips a bit of one byte, opens the stack and reads everything.
+func (p *Player) readCorrupted(mem *vfs.Mem, file string, off int64) (refused bool, err error) {
 	left := mem.CrashClone(vfs.CrashOptions{Keep: vfs.KeepAll})
 	if err := flipBit(left, file, off); err != nil {
 		return false, err
@@ -140,10 +141,10 @@ func (p *Player) readDamaged(mem *vfs.Mem, file string, off int64) (refused bool
 	}
 	r := reader{m: p.Model, file: file}
 	if err != nil {
-		return true, r.excuse(err)
+		return true, r.ignoreExpected(err)
 	}
 	r.l = s.Ledger()
-	return false, r.everything(uint64(off))
+	return false, r.readAll(uint64(off))
 }
 
 func flipBit(fs vfs.FS, name string, off int64) error {
@@ -161,15 +162,15 @@ func flipBit(fs vfs.FS, name string, off int64) error {
 	return err
 }
 
-// reader reads a ledger one file of which is damaged.
+// A reader reads a ledger with one corrupt file.
 type reader struct {
 	l    *ledger.Ledger
 	m    *Model
 	file string
 }
 
-// excuse lets an error pass that names the damaged file.
-func (r *reader) excuse(err error) error {
+// ignoreExpected returns nil for an error that names the corrupt file, and err otherwise.
+func (r *reader) ignoreExpected(err error) error {
 	var corrupt *vfs.CorruptError
 	switch {
 	case err == nil:
@@ -179,52 +180,53 @@ func (r *reader) excuse(err error) error {
 	case corrupt.File == r.file:
 		return nil
 	case r.file == "data/wal/origin" && path.Dir(corrupt.File) == "data/wal":
-		// With one record of the oldest file damaged, the older one counts: it asks for files that were trimmed.
+		// If the newer record of the oldest file is corrupt, the older record applies, and it
+		// refers to files that were trimmed.
 		return nil
 	}
 	return err
 }
 
-// everything reads all entries in every way, and proves some of them.
-func (r *reader) everything(salt uint64) error {
+// readAll reads all entries through every read path, and proves some of them.
+func (r *reader) readAll(salt uint64) error {
 	size, root := r.l.Root()
 	if size != r.m.Size() || root != r.m.Root(size) {
 		return fmt.Errorf("%d entries with root %v, not %d with %v", size, root, r.m.Size(), r.m.Root(r.m.Size()))
 	}
-	if err := r.excuse(r.m.checkEntries(r.l, size)); err != nil {
+	if err := r.ignoreExpected(r.m.checkEntries(r.l, size)); err != nil {
 		return err
 	}
 	for _, reverse := range []bool{false, true} {
-		if err := r.excuse(r.scan(reverse)); err != nil {
+		if err := r.ignoreExpected(r.checkScan(reverse)); err != nil {
 			return err
 		}
 	}
 	for key, newest := range r.m.newest {
-		if err := r.excuse(r.m.checkGet(r.l, []byte(key), uint64(newest))); err != nil {
+		if err := r.ignoreExpected(r.m.checkGet(r.l, []byte(key), uint64(newest))); err != nil {
 			return err
 		}
-		if err := r.excuse(r.history([]byte(key))); err != nil {
+		if err := r.ignoreExpected(r.checkHistory([]byte(key))); err != nil {
 			return err
 		}
 	}
 	for seq := range size {
-		if err := r.excuse(r.bySeq(seq)); err != nil {
+		if err := r.ignoreExpected(r.bySeq(seq)); err != nil {
 			return err
 		}
 		if (seq+salt)%16 != 0 {
 			continue
 		}
-		if err := r.excuse(r.prove(seq)); err != nil {
+		if err := r.ignoreExpected(r.checkProof(seq)); err != nil {
 			return err
 		}
-		if err := r.excuse(r.time(seq)); err != nil {
+		if err := r.ignoreExpected(r.checkTime(seq)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (r *reader) time(seq uint64) error {
+func (r *reader) checkTime(seq uint64) error {
 	n, err := r.l.SeqAtTime(r.m.entries[seq].Time)
 	if want := r.m.endOfTime(seq); err == nil && n != want {
 		return fmt.Errorf("%d entries until the time of entry %d, not %d", n, seq, want)
@@ -232,7 +234,7 @@ func (r *reader) time(seq uint64) error {
 	return err
 }
 
-// endOfTime is how many entries have a time at or before that of entry seq.
+// endOfTime returns the number of entries with a timestamp at or before that of entry seq.
 func (m *Model) endOfTime(seq uint64) uint64 {
 	n := seq
 	for n < m.Size() && m.entries[n].Time <= m.entries[seq].Time {
@@ -241,7 +243,7 @@ func (m *Model) endOfTime(seq uint64) uint64 {
 	return n
 }
 
-func (r *reader) scan(reverse bool) error {
+func (r *reader) checkScan(reverse bool) error {
 	it, err := r.l.Scan(ledger.ScanOptions{Reverse: reverse, AsOf: ^uint64(0)})
 	if err != nil {
 		return err
@@ -259,21 +261,21 @@ func (r *reader) scan(reverse bool) error {
 		if !written {
 			return fmt.Errorf("scan gives %q, which was never written", e.Key)
 		}
-		if err := r.m.same(e, uint64(newest)); err != nil {
+		if err := r.m.compareEntry(e, uint64(newest)); err != nil {
 			return fmt.Errorf("scan: %w", err)
 		}
 	}
 	if it.Err() != nil {
 		return it.Err()
 	}
-	if want := r.m.live(); n != want {
+	if want := r.m.countLive(); n != want {
 		return fmt.Errorf("scan gives %d keys of %d", n, want)
 	}
 	return nil
 }
 
-// live counts the keys whose newest version is a put.
-func (m *Model) live() (n int) {
+// countLive counts the keys whose newest version is a put.
+func (m *Model) countLive() (n int) {
 	for _, seq := range m.newest {
 		if m.entries[seq].Op == tlog.OpPut {
 			n++
@@ -282,7 +284,7 @@ func (m *Model) live() (n int) {
 	return n
 }
 
-func (r *reader) history(key []byte) error {
+func (r *reader) checkHistory(key []byte) error {
 	it, err := r.l.History(key, ^uint64(0), true)
 	if err != nil {
 		return err
@@ -299,12 +301,12 @@ func (r *reader) history(key []byte) error {
 			}
 			return fmt.Errorf("history of %q ends before entry %d", key, seq)
 		}
-		if err := r.m.same(it.Entry(), uint64(seq)); err != nil {
+		if err := r.m.compareEntry(it.Entry(), uint64(seq)); err != nil {
 			return fmt.Errorf("history: %w", err)
 		}
 	}
 	if it.Next() {
-		return fmt.Errorf("history of %q goes on with entry %d", key, it.Entry().Seq)
+		return fmt.Errorf("history of %q has extra entry %d", key, it.Entry().Seq)
 	}
 	return it.Err()
 }
@@ -316,15 +318,15 @@ func (r *reader) bySeq(seq uint64) error {
 		if errors.Is(err, ledger.ErrVersionNotFound) {
 			return nil
 		}
-		return fmt.Errorf("get entry %d, which is no put: %w", seq, err)
+		return fmt.Errorf("get entry %d, which is not a put: %w", seq, err)
 	}
 	if err != nil {
 		return err
 	}
-	return r.m.same(e, seq)
+	return r.m.compareEntry(e, seq)
 }
 
-func (r *reader) prove(seq uint64) error {
+func (r *reader) checkProof(seq uint64) error {
 	want := &r.m.entries[seq]
 	if want.Op == tlog.OpSegment {
 		return nil
@@ -334,9 +336,9 @@ func (r *reader) prove(seq uint64) error {
 		return err
 	}
 	if p.Entry.Value == nil && p.Entry.ValueHash == want.ValueHash {
-		p.Entry.Value = want.Value // a large one is not read for a proof
+		p.Entry.Value = want.Value // a proof does not read a large value
 	}
-	if err := r.m.same(p.Entry, seq); err != nil {
+	if err := r.m.compareEntry(p.Entry, seq); err != nil {
 		return err
 	}
 	if p.Leaf != want.Leaf || p.Root != r.m.Root(p.TreeSize) {
@@ -351,11 +353,11 @@ func (r *reader) prove(seq uint64) error {
 	return nil
 }
 
-// TestTornTail damages what no sync has covered: the stack starts, with everything that was acknowledged.
+// TestTornTail corrupts unsynced data. The stack must start with all acknowledged entries.
 func TestTornTail(t *testing.T) {
 	for seed := range uint64(60) {
 		name := fmt.Sprint(seed)
-		if !wanted(name) {
+		if !isSelected(name) {
 			continue
 		}
 		if err := tornTail(seed); err != nil {
@@ -366,7 +368,7 @@ func TestTornTail(t *testing.T) {
 
 func tornTail(seed uint64) error {
 	mem := vfs.NewMem()
-	p := NewPlayer(damageOptions(mem))
+	p := NewPlayer(corruptionOptions(mem))
 	if err := p.Open(); err != nil {
 		return err
 	}
@@ -374,7 +376,7 @@ func tornTail(seed uint64) error {
 	if err := p.Play(script); err != nil {
 		return err
 	}
-	// Garbage where the next batch would stand: it may begin like one, and end anywhere.
+	// Write garbage at the position of the next batch. It may begin like a batch and end anywhere.
 	left := mem.CrashClone(vfs.CrashOptions{Keep: vfs.KeepNone})
 	names, err := left.List("data/wal")
 	if err != nil {
@@ -406,10 +408,10 @@ func tornTail(seed uint64) error {
 		garbage[i] = byte(r.Uint32())
 	}
 	if len(garbage) > 128 && seed%2 == 0 {
-		copy(garbage, b[64:][:128]) // records of the same file, in another place
+		copy(garbage, b[64:][:128]) // records of the same file at another offset
 	}
 	if _, err := f.WriteAt(garbage, min(end, size)); err != nil {
 		return err
 	}
-	return p.survives(left)
+	return p.checkRecovery(left)
 }
