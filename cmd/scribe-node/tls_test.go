@@ -92,7 +92,7 @@ func TestRejectedMemberConnections(t *testing.T) {
 		"another secret":     {accepts: ptr(with(common, first)), dials: ptr(with(common, second)), common: true, says: "no secret in common"},
 		"no secret":          {accepts: ptr(with(common, first)), dials: &good, common: true, says: "the node that dials proves no secret"},
 		"no TLS":             {accepts: &one, dials: nil, says: "it speaks without TLS, which this node requires", saysDialler: "it speaks TLS, we do not"},
-		"TLS to one without": {accepts: nil, dials: &good, says: "it speaks TLS, we do not", saysDialler: "it hangs up on TLS, which this node requires"},
+		"TLS to one without": {accepts: nil, dials: &good, says: "it speaks TLS, we do not", saysDialler: "it closes TLS connections, but this node requires TLS"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			open := func(id uint64, files *certs.Files, clock time.Duration, log *logBuffer) *transport.Transport {
@@ -202,8 +202,8 @@ func TestRejectedClientConnections(t *testing.T) {
 		"no certificate":        {node: &node, client: certs.Files{CA: node.CA}, says: "certificate required", saysNode: "client didn't provide a certificate"},
 		"one of another CA":     {node: &node, client: certs.Files{CA: node.CA, Cert: foreign.Cert, Key: foreign.Key}, says: "unknown certificate authority", saysNode: "signed by unknown authority"},
 		"one that has expired":  {node: &node, client: lapsed, says: "expired certificate", saysNode: "certificate has expired"},
-		"no TLS":                {node: &node, plain: true, says: "use https://", saysNode: "the client speaks plain HTTP, and this port takes TLS"},
-		"TLS on a port without": {client: known, says: "server gave HTTP response to HTTPS client", saysNode: "speaks TLS, and this port has none"},
+		"no TLS":                {node: &node, plain: true, says: "use https://", saysNode: "the client speaks plain HTTP, but this port requires TLS"},
+		"TLS on a port without": {client: known, says: "server gave HTTP response to HTTPS client", saysNode: "speaks TLS, but this port does not"},
 		"an old protocol":       {node: &node, client: known, old: true, says: "protocol version not supported", saysNode: "client offered only unsupported versions"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -279,7 +279,7 @@ func TestUnusableTLSFiles(t *testing.T) {
 	}{
 		"a key that others read":    {func(c *config.Config) { c.Cluster.TLSKeyFile = readable }, []string{"cluster.tls_key_file", "others can read"}},
 		"a secret that others read": {func(c *config.Config) { c.Cluster.SecretFile = readable }, []string{"cluster.secret_file", "others can read"}},
-		"no key":                    {func(c *config.Config) { c.Cluster.TLSKeyFile = here.file("absent") }, []string{"cluster.tls_key_file", "is not there"}},
+		"no key":                    {func(c *config.Config) { c.Cluster.TLSKeyFile = here.file("absent") }, []string{"cluster.tls_key_file", "does not exist"}},
 		"another's key":             {func(c *config.Config) { c.Cluster.TLSKeyFile = another.Key }, []string{"cluster.tls_key_file", "is not the key of the certificate in"}},
 		"a name and no secret":      {func(c *config.Config) { c.Cluster.TLSCertFile, c.Cluster.TLSKeyFile = another.Cert, another.Key }, []string{"cluster.tls_cert_file", "cluster.secret_file"}},
 		"a client's key":            {func(c *config.Config) { c.TLS.CertFile, c.TLS.KeyFile = good.Cert, another.Key }, []string{"tls.key_file", "is not the key"}},

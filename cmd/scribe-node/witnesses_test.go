@@ -21,8 +21,8 @@ func TestPolicyIsCheckedAtStartup(t *testing.T) {
 		"good":        {"quorum none\n", 0o644, ""},
 		"writable":    {"quorum none\n", 0o664, "can be changed by others (mode 0664)"},
 		"no quorum":   {"# nothing\n", 0o600, "no quorum: witness.policy_file: the policy has no quorum line"},
-		"a bad line":  {"\nquorum all\n", 0o600, `a bad line:2: witness.policy_file: no line before this one names a witness or a group "all"`},
-		"key of none": {"witness w " + key + "\nquorum w\n", 0o600, "key of none:1: witness.policy_file: witness \"w\": the name, the id and the key do not belong together"},
+		"a bad line":  {"\nquorum all\n", 0o600, `a bad line:2: witness.policy_file: no earlier line defines the witness or group "all"`},
+		"key of none": {"witness w " + key + "\nquorum w\n", 0o600, "key of none:1: witness.policy_file: witness \"w\": the key's name, id and key data do not match"},
 		"missing":     {"", 0, "missing does not exist"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -16,25 +16,27 @@ import (
 )
 
 const (
-	maxNodes       = 128
-	maxAnswerBytes = 16 << 20
+	maxNodes         = 128
+	maxResponseBytes = 16 << 20
 )
 
-// Options say how nodes are asked.
+// Options configures the requests to nodes.
 type Options struct {
 	Client client.Options
-	// Timeout bounds all of Ask, and in Pack the parts of each node beside its CPU profile. It has no default.
+	// Timeout limits all of Ask and, in Pack, each node's requests apart from the CPU profile. It
+	// is required.
 	Timeout time.Duration
-	// TLSAdvice is appended to a failure of TLS, and returns "" for other errors. Default: none.
+	// TLSAdvice, if set, returns advice to append to a TLS error, or "" for other errors.
 	TLSAdvice func(error) string
-	// CPUSeconds is the length of Pack's CPU profiles; 0 for none.
+	// CPUSeconds is the duration of Pack's CPU profiles; 0 disables them.
 	CPUSeconds int
 }
 
-// dial makes a client of one node. Where the key must not go, the client has none, and withheld says so.
-func (o Options) dial(url string) (c *client.Client, withheld bool, err error) {
+// newClient returns a client for one node. If the access key must not be sent there, the client has
+// none and withheld is true.
+func (o Options) newClient(url string) (c *client.Client, withheld bool, err error) {
 	opts := o.Client
-	opts.Rounds, opts.MaxResponseBytes = 1, maxAnswerBytes
+	opts.Rounds, opts.MaxResponseBytes = 1, maxResponseBytes
 	if c, err = client.New([]string{url}, opts); errors.Is(err, client.ErrKeyInClear) {
 		opts.Key, withheld = "", true
 		c, err = client.New([]string{url}, opts)
@@ -42,12 +44,13 @@ func (o Options) dial(url string) (c *client.Client, withheld bool, err error) {
 	return c, withheld, err
 }
 
-// Ask asks all endpoints at once, and each member as soon as an answer names it, so that a node which hangs holds up no other.
+// Ask queries all endpoints concurrently, and each member as soon as a response names it, so that
+// one hanging node delays no other.
 func Ask(ctx context.Context, endpoints []string, o Options) []Node {
 	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
 	defer cancel()
 	var (
-		mu    sync.Mutex // guards the list, and not its nodes
+		mu    sync.Mutex // guards the slice, not the nodes in it
 		nodes []*Node
 		asked sync.WaitGroup
 		visit func(urls []string)
@@ -59,7 +62,7 @@ func Ask(ctx context.Context, endpoints []string, o Options) []Node {
 			n := &Node{URL: strings.TrimRight(strings.TrimSpace(url), "/")}
 			if len(nodes) < maxNodes && !slices.ContainsFunc(nodes, func(other *Node) bool { return other.URL == n.URL }) {
 				nodes = append(nodes, n)
-				asked.Go(func() { o.ask(ctx, n, visit) })
+				asked.Go(func() { o.queryNode(ctx, n, visit) })
 			}
 		}
 	}
@@ -72,9 +75,9 @@ func Ask(ctx context.Context, endpoints []string, o Options) []Node {
 	return out
 }
 
-// ask fills in one node, and passes on where it has the other members.
-func (o Options) ask(ctx context.Context, n *Node, visit func([]string)) {
-	c, withheld, err := o.dial(n.URL)
+// queryNode fills in n and passes the members' addresses to visit.
+func (o Options) queryNode(ctx context.Context, n *Node, visit func([]string)) {
+	c, withheld, err := o.newClient(n.URL)
 	if err != nil {
 		n.Failure = err.Error()
 		return
@@ -82,18 +85,19 @@ func (o Options) ask(ctx context.Context, n *Node, visit func([]string)) {
 	defer c.CloseIdleConnections()
 	body, err := c.Document(ctx, "/health")
 	if err != nil {
-		n.Failure, n.Barred = o.explain(err, withheld)
+		n.Failure, n.Barred = o.explainFailure(err, withheld)
 		return
 	}
 	if json.Unmarshal(body, &n.Health) != nil || n.Health == nil || n.Health.Status == "" || n.Health.Role == "" {
-		n.Health, n.Failure = nil, "its answer is not that of a node"
+		n.Health, n.Failure = nil, "the response is not from a Scribe node"
 		return
 	}
 	if n.Status, err = c.Status(ctx); err != nil {
-		n.Failure, n.Barred = o.explain(err, withheld)
+		n.Failure, n.Barred = o.explainFailure(err, withheld)
 		return
 	}
-	// The node's own address is asked too: the endpoint may be a load balancer, which gives each request to another node.
+	// Query the node's own address too: the endpoint may be a load balancer that sends each request
+	// to a different node.
 	scheme, _, _ := strings.Cut(n.URL, "://")
 	for _, m := range n.Status.Members {
 		if m.HTTPAddr != "" {
@@ -101,43 +105,43 @@ func (o Options) ask(ctx context.Context, n *Node, visit func([]string)) {
 		}
 	}
 	if metrics, err := c.Document(ctx, "/metrics/prometheus"); err == nil {
-		n.FreeBytes, n.ReserveBytes = gauge(metrics, "scribe_node_disk_free_bytes"), gauge(metrics, "scribe_node_disk_reserve_bytes")
+		n.FreeBytes, n.ReserveBytes = parseGauge(metrics, "scribe_node_disk_free_bytes"), parseGauge(metrics, "scribe_node_disk_reserve_bytes")
 	}
 }
 
-// explain says why a request has failed, and whether for its key or TLS.
-func (o Options) explain(err error, withheld bool) (text string, barred bool) {
+// explainFailure describes a failed request and reports whether the access key or TLS caused it.
+func (o Options) explainFailure(err error, withheld bool) (text string, barred bool) {
 	var answer *client.Error
 	switch refused := errors.As(err, &answer); {
 	case refused && answer.Status == http.StatusUnauthorized && withheld:
-		return "the key would cross the network without TLS, and was not sent; use https://, or --key-in-clear", true
+		return "the access key was not sent because the connection has no TLS; use https://, or --key-in-clear", true
 	case refused && answer.Status == http.StatusUnauthorized:
-		return "no valid key was given; give an operator's or an admin's with --key-from", true
+		return "no valid access key was given; pass an operator or admin key with --key-from", true
 	case refused && answer.Status == http.StatusForbidden:
-		return "the key's role is too small; give an operator's or an admin's with --key-from", true
+		return "the access key's role is insufficient; pass an operator or admin key with --key-from", true
 	case o.TLSAdvice != nil && o.TLSAdvice(err) != "":
 		return err.Error() + o.TLSAdvice(err), true
 	case errors.Is(err, context.DeadlineExceeded):
-		return "no answer within " + o.Timeout.String(), false
+		return "no response within " + o.Timeout.String(), false
 	case refused:
-		return strings.TrimSpace(fmt.Sprintf("it answers %d %s", answer.Status, answer.Detail)), false
+		return strings.TrimSpace(fmt.Sprintf("it returned %d %s", answer.Status, answer.Detail)), false
 	}
-	for errors.Unwrap(err) != nil { // the outer ones repeat the address
+	for errors.Unwrap(err) != nil { // the outer errors repeat the address
 		err = errors.Unwrap(err)
 	}
 	return err.Error(), false
 }
 
-// gauge returns the value of a metric without labels; 0 where there is none.
-func gauge(metrics []byte, name string) uint64 {
+// parseGauge returns the value of an unlabeled metric, or 0 if it is missing.
+func parseGauge(metrics []byte, name string) uint64 {
 	_, rest, _ := strings.Cut(string(metrics), "\n"+name+" ")
 	text, _, _ := strings.Cut(rest, "\n")
 	value, _ := strconv.ParseFloat(text, 64)
 	return uint64(max(value, 0))
 }
 
-// distinct returns the nodes that have answered, each once, with the answer from its own address where there is one.
-func distinct(nodes []Node) (out []*Node) {
+// distinctNodes returns each responding node once, preferring the response from its own address.
+func distinctNodes(nodes []Node) (out []*Node) {
 	for i := range nodes {
 		n := &nodes[i]
 		if n.Health == nil {
@@ -148,7 +152,7 @@ func distinct(nodes []Node) (out []*Node) {
 		})
 		if at < 0 {
 			out = append(out, n)
-		} else if n.isAt(n.member(n.Health.NodeID).HTTPAddr) {
+		} else if n.isAt(n.memberByID(n.Health.NodeID).HTTPAddr) {
 			out[at] = n
 		}
 	}
@@ -157,8 +161,8 @@ func distinct(nodes []Node) (out []*Node) {
 
 func (n *Node) isAt(addr string) bool { return strings.HasSuffix(n.URL, "://"+addr) }
 
-// member returns a member as this node sees it; the zero one where it does not.
-func (n *Node) member(id uint64) client.Member {
+// memberByID returns this node's view of a member, or the zero value.
+func (n *Node) memberByID(id uint64) client.Member {
 	if n.Status != nil {
 		for _, m := range n.Status.Members {
 			if m.NodeID == id {

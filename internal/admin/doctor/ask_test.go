@@ -15,7 +15,8 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 )
 
-// oldCluster answers in memory as three members without the debug routes. Node 2 is on another machine, and node 3 hangs.
+// oldCluster simulates three members without the debug routes. Node 2 is on another machine, and
+// node 3 hangs.
 type oldCluster struct{ keyed sync.Map }
 
 func (c *oldCluster) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -54,7 +55,7 @@ func TestAskAndPack(t *testing.T) {
 		if err != nil || contents.Nodes != 2 || len(contents.Missing) != 3 {
 			t.Fatalf("%+v, %v", contents, err)
 		}
-		for i, want := range []string{"older versions", "was not sent", "no answer within 5s"} {
+		for i, want := range []string{"older versions", "was not sent", "no response within 5s"} {
 			if !strings.Contains(contents.Missing[i], want) {
 				t.Errorf("%q lacks %q", contents.Missing[i], want)
 			}

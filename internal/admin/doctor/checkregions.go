@@ -10,61 +10,63 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/runbook"
 )
 
-// regionBehind is the lag, in seconds, that no region has behind a line that is fast enough. The alert has the same.
+// regionBehind is a lag, in seconds, that no region reaches on an adequate link. The alert uses the
+// same threshold.
 const regionBehind = 30
 
-// regions are as best has them; empty in a cluster without any.
-func (d *diagnosis) regions() client.Regions {
+// regionStatus returns the best node's view of the regions, or the zero value.
+func (d *diagnosis) regionStatus() client.Regions {
 	if d.best == nil || d.best.Status.Regions == nil {
 		return client.Regions{}
 	}
 	return *d.best.Status.Regions
 }
 
-// checkRegions finds the regions that a cluster with a leader lacks. A silent one is one finding, and not one for each member.
+// checkRegions reports silent or lagging regions of a cluster that has a leader. A silent region is
+// one finding, not one per member.
 func (d *diagnosis) checkRegions() {
 	if d.best == nil || d.best.Status.Leader == 0 {
 		return
 	}
-	look := "scribe region --endpoint " + word(d.best.URL)
-	for _, r := range d.regions().List {
+	look := "scribe region --endpoint " + shellQuote(d.best.URL)
+	for _, r := range d.regionStatus().List {
 		switch {
 		case r.Heard == 0:
-			d.silentRegion(r, look)
+			d.reportSilentRegion(r, look)
 		case r.Lag != nil && r.Lag.Seconds > regionBehind:
-			d.add(Warning, runbook.RegionBehind, "a region is far behind", "region "+r.Name+" is heard"+regionFigures(r),
-				Step{"See whether LAG shrinks; if not, its line or its disks are too slow for the writes", look})
+			d.addFinding(Warning, runbook.RegionBehind, "a region is far behind", "region "+r.Name+" is reachable"+regionFigures(r),
+				Step{"Check whether LAG shrinks; if not, its link or disks are too slow for the write load", look})
 		}
 	}
-	for _, n := range d.regions().Notices {
-		problem := "the leader may not stand where regions.preferred says"
+	for _, n := range d.regionStatus().Notices {
+		problem := "the leader may not be in the region that regions.preferred names"
 		if n.Kind == "majority" {
 			problem = "the loss of one region would stop writes"
 		}
-		d.add(Notice, runbook.RegionLayout, problem, n.Text, Step{"See where the votes are, and how far the other regions are behind", look})
+		d.addFinding(Notice, runbook.RegionLayout, problem, n.Text, Step{"Check where the voters are and how far the other regions lag", look})
 	}
 }
 
-func (d *diagnosis) silentRegion(r client.Region, look string) {
-	evidence := []string{"region " + r.Name + " is silent for " + humanize.Seconds(r.SilentSeconds) + regionFigures(r)}
+func (d *diagnosis) reportSilentRegion(r client.Region, look string) {
+	evidence := []string{"region " + r.Name + " has been silent for " + humanize.Seconds(r.SilentSeconds) + regionFigures(r)}
 	for _, m := range d.members {
 		if m.Region != r.Name || d.explained[m.NodeID] || d.local.Stopped && d.local.NodeID == m.NodeID {
 			continue
 		}
-		state := d.attempt(m).Failure
-		if d.node(m.NodeID) != nil {
-			state = "it runs, and answers here"
+		state := d.failedAttempt(m).Failure
+		if d.nodeByID(m.NodeID) != nil {
+			state = "it is running and responds here"
 		}
 		evidence, d.explained[m.NodeID] = append(evidence, fmt.Sprintf("node %d: %s", m.NodeID, state)), true
 	}
 	for _, e := range evidence {
-		d.add(Warning, runbook.RegionBehind, "no member of a region is heard", e,
-			Step{"On a machine there, see whether the node runs, and what keeps it from the others' raft ports", logCommand},
-			Step{"Once it is back, see it catch up", look})
+		d.addFinding(Warning, runbook.RegionBehind, "no member of a region is reachable", e,
+			Step{"On a machine there, check whether the node is running and why it cannot reach the other raft ports", logCommand},
+			Step{"Once it is back, watch it catch up", look})
 	}
 }
 
-// regionFigures adds what is known of a region's lag, checkpoint and line.
+// regionFigures describes a region's lag, checkpoint and link, as far as they are known.
 func regionFigures(r client.Region) (text string) {
 	if l := r.Lag; l != nil && l.Entries > 0 {
 		text = "; it lacks "
@@ -83,10 +85,10 @@ func regionFigures(r client.Region) (text string) {
 	return text
 }
 
-// lostRegion names a region with voters that is silent, and of which no member answers here; empty for none.
+// lostRegion returns a silent region with voters of which no member responds here, or "".
 func (d *diagnosis) lostRegion() string {
-	for _, r := range d.regions().List {
-		answers := func(m client.Member) bool { return m.Region == r.Name && d.node(m.NodeID) != nil }
+	for _, r := range d.regionStatus().List {
+		answers := func(m client.Member) bool { return m.Region == r.Name && d.nodeByID(m.NodeID) != nil }
 		if r.Voters > 0 && r.Heard == 0 && !slices.ContainsFunc(d.members, answers) {
 			return r.Name
 		}
@@ -94,25 +96,25 @@ func (d *diagnosis) lostRegion() string {
 	return ""
 }
 
-// reportFailover reports a node that a fail-over keeps from serving, and says whether it is one.
+// reportFailover adds a finding if a failover keeps n from serving, and reports whether it did.
 func (d *diagnosis) reportFailover(n *Node) bool {
-	detail, at := n.Health.Detail, " --endpoint "+word(n.URL)
+	detail, at := n.Health.Detail, " --endpoint "+shellQuote(n.URL)
 	add := func(u Urgency, problem string, steps ...Step) {
-		d.add(u, runbook.Failover, problem, n.name()+": "+detail, steps...)
+		d.addFinding(u, runbook.Failover, problem, n.name()+": "+detail, steps...)
 	}
 	switch n.Health.condition() {
 	case condition.Fenced:
 		if at = " --endpoint SURVIVOR"; d.leader != 0 && d.best != nil && d.best.cluster() != n.cluster() {
-			at = " --endpoint " + word(d.best.URL)
+			at = " --endpoint " + shellQuote(d.best.URL)
 		}
 		add(Warning, "the ledger has failed over without a node", Step{"Keep its data, and see which writes only it has", "scribe reconcile" + at},
-			Step{"Once the line is steady, bring its region back", "scribe region failback" + at})
+			Step{"Once the link is stable, bring its region back", "scribe region failback" + at})
 	case condition.FailoverPending:
-		add(d.outage(), "a fail-over is not finished", Step{"Only if nobody is running it now: finish it, or add --abort", "scribe region failover" + at})
+		add(d.outageUrgency(), "a failover is unfinished", Step{"Only if no one is running it now: finish it, or add --abort", "scribe region failover" + at})
 	case condition.FailoverSwitch:
-		add(d.outage(), "a node changes to the cluster of a fail-over", Step{"That takes seconds, so ask again", "scribe doctor" + at})
+		add(d.outageUrgency(), "a node is switching to the new cluster after a failover", Step{"That takes a few seconds, so run again", "scribe doctor" + at})
 	case condition.LeaseExpired:
-		add(Critical, "the leader hears too little of the other regions", Step{"See which are silent, and mend their lines", "scribe region" + at})
+		add(Critical, "the leader has too little contact with the other regions", Step{"See which are silent, and repair their links", "scribe region" + at})
 	default:
 		return false
 	}

@@ -8,13 +8,13 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/runbook"
 )
 
-// Diagnose returns what is wrong, the most urgent first.
+// Diagnose returns the findings, most urgent first.
 func Diagnose(f Facts) Report {
 	d := newDiagnosis(f)
-	// Causes come before their effects: a check passes over the nodes that an earlier one has explained, and findings of equal
-	// urgency stay in this order.
+	// Causes come before effects: a check skips nodes that an earlier check has explained, and
+	// findings of equal urgency keep this order.
 	for _, check := range []func(){
-		d.checkClusters, d.checkAddresses, d.checkLocal, d.checkAccess, d.checkSilence, d.checkDetails, d.checkMajority, d.checkRegions,
+		d.checkClusters, d.checkAddresses, d.checkLocal, d.checkAccess, d.checkNoResponse, d.checkDetails, d.checkMajority, d.checkRegions,
 		d.checkMembers, d.checkSections, d.checkUpgrade,
 	} {
 		check()
@@ -27,17 +27,17 @@ func Diagnose(f Facts) Report {
 	return r
 }
 
-// diagnosis is the facts put together, and what was found so far.
+// diagnosis holds the combined facts and the findings so far.
 type diagnosis struct {
-	asked     []Node
-	local     Local
-	nodes     []*Node         // that have answered, but for strangers
-	strangers []*Node         // of another cluster than best
-	best      *Node           // whose view counts: the leader, else the one that is furthest; nil where none gave its status
-	members   []client.Member // as best has them
-	leader    uint64          // 0 where no node knows of one
+	asked   []Node
+	local   Local
+	nodes   []*Node         // responding nodes, except foreign ones
+	foreign []*Node         // nodes of a different cluster than best
+	best    *Node           // the authoritative view: the leader's, or the most advanced; nil if none
+	members []client.Member // according to best
+	leader  uint64          // 0 if no node knows of one
 
-	explained map[uint64]bool // the nodes for whose absence a cause was found
+	explained map[uint64]bool // nodes whose absence has a known cause
 	findings  []Finding
 }
 
@@ -46,15 +46,15 @@ func newDiagnosis(f Facts) *diagnosis {
 	if f.Local != nil {
 		d.local = *f.Local
 	}
-	answered := distinct(f.Nodes)
+	answered := distinctNodes(f.Nodes)
 	for _, n := range answered {
-		if n.cluster() != "" && (d.best == nil || knowsBetter(n.Status, d.best.Status)) {
+		if n.cluster() != "" && (d.best == nil || hasBetterView(n.Status, d.best.Status)) {
 			d.best = n
 		}
 	}
 	for _, n := range answered {
 		if n.cluster() != "" && n.cluster() != d.best.cluster() && n.Health.NodeID != 0 {
-			d.strangers = append(d.strangers, n)
+			d.foreign = append(d.foreign, n)
 			continue
 		}
 		if d.nodes = append(d.nodes, n); n.Health.Status != "failed" && (d.leader == 0 || n == d.best) {
@@ -68,8 +68,8 @@ func newDiagnosis(f Facts) *diagnosis {
 	return d
 }
 
-// knowsBetter says whether a's view of the cluster counts before b's.
-func knowsBetter(a, b *client.Status) bool {
+// hasBetterView reports whether a's view of the cluster takes precedence over b's.
+func hasBetterView(a, b *client.Status) bool {
 	rank := func(s *client.Status) int {
 		switch {
 		case s.Status == "failed" || len(s.Members) == 0:
@@ -87,8 +87,8 @@ func knowsBetter(a, b *client.Status) bool {
 	return cmp.Or(cmp.Compare(a.Term, b.Term), cmp.Compare(a.CommitIndex, b.CommitIndex)) > 0
 }
 
-// add records evidence of a problem. All evidence of the same problem makes one finding.
-func (d *diagnosis) add(u Urgency, h runbook.Heading, problem, evidence string, steps ...Step) {
+// addFinding records evidence of a problem. All evidence for the same problem forms one finding.
+func (d *diagnosis) addFinding(u Urgency, h runbook.Heading, problem, evidence string, steps ...Step) {
 	at := slices.IndexFunc(d.findings, func(f Finding) bool { return f.Problem == problem })
 	if at < 0 {
 		at, d.findings = len(d.findings), append(d.findings, Finding{Heading: h, Runbook: h.Link(), Problem: problem})
@@ -104,42 +104,42 @@ func (d *diagnosis) add(u Urgency, h runbook.Heading, problem, evidence string, 
 	}
 }
 
-// found says whether there is a finding under a heading that is at least so urgent.
-func (d *diagnosis) found(u Urgency, h runbook.Heading) bool {
+// hasFinding reports whether there is a finding under h with at least urgency u.
+func (d *diagnosis) hasFinding(u Urgency, h runbook.Heading) bool {
 	return slices.ContainsFunc(d.findings, func(f Finding) bool { return f.Heading == h && f.Urgency >= u })
 }
 
-// outage is the urgency of a node that does not serve.
-func (d *diagnosis) outage() Urgency {
+// outageUrgency returns the urgency of a node that is not serving.
+func (d *diagnosis) outageUrgency() Urgency {
 	if d.leader == 0 {
 		return Critical
 	}
 	return Warning
 }
 
-// node returns the answer of a member; nil for none.
-func (d *diagnosis) node(id uint64) *Node {
+// nodeByID returns a member's response, or nil.
+func (d *diagnosis) nodeByID(id uint64) *Node {
 	if at := slices.IndexFunc(d.nodes, func(n *Node) bool { return n.Health.NodeID == id }); at >= 0 {
 		return d.nodes[at]
 	}
 	return nil
 }
 
-// attempt returns what came of asking a member that has not answered.
-func (d *diagnosis) attempt(m client.Member) Node {
+// failedAttempt returns the result of querying a member that did not respond.
+func (d *diagnosis) failedAttempt(m client.Member) Node {
 	for _, n := range d.asked {
 		if n.isAt(m.HTTPAddr) {
-			n.Failure = n.URL + ": " + cmp.Or(n.Failure, "another node answers there")
+			n.Failure = n.URL + ": " + cmp.Or(n.Failure, "another node responds there")
 			return n
 		}
 	}
 	return Node{Failure: "its HTTP address is not known"}
 }
 
-// dir is the data directory of a node as a word of a command; a placeholder for one on another machine.
-func (d *diagnosis) dir(id uint64) string {
+// dirArg returns a node's data directory as a shell argument, or a placeholder for a remote node.
+func (d *diagnosis) dirArg(id uint64) string {
 	if d.local.Dir != "" && d.local.NodeID == id {
-		return word(d.local.Dir)
+		return shellQuote(d.local.Dir)
 	}
 	return "DATA_DIR"
 }

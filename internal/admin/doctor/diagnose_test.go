@@ -9,7 +9,7 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 )
 
-// healthy is a cluster of three that node 1 leads.
+// healthy returns a cluster of three with node 1 as leader.
 func healthy() *Facts {
 	f := &Facts{}
 	for id := uint64(1); id <= 3; id++ {
@@ -23,7 +23,7 @@ func healthy() *Facts {
 	return f
 }
 
-func (f *Facts) says(id int, status, detail string) *Health {
+func (f *Facts) setStatus(id int, status, detail string) *Health {
 	n := f.Nodes[id-1]
 	n.Health.Status, n.Status.Status, n.Health.Detail = status, status, detail
 	return n.Health
@@ -31,7 +31,7 @@ func (f *Facts) says(id int, status, detail string) *Health {
 
 func (f *Facts) leaderless(ids ...int) {
 	for _, id := range ids {
-		h := f.says(id, "not_ready", "this node knows of no leader")
+		h := f.setStatus(id, "not_ready", "this node knows of no leader")
 		h.Leader, f.Nodes[id-1].Status.Leader, h.Signing.Problem = 0, 0, "nobody signs"
 	}
 }
@@ -53,8 +53,8 @@ func (f *Facts) damaged(cluster string) {
 	f.Local = &Local{Dir: "/d", NodeID: 3, ClusterID: cluster, Stopped: true, Damage: []string{"a", "b"}}
 }
 
-// abroad puts nodes into a region, which node 1 sees so.
-func (f *Facts) abroad(r client.Region, ids ...int) {
+// setRegion moves nodes to a region, with r as node 1's view of it.
+func (f *Facts) setRegion(r client.Region, ids ...int) {
 	r.Name, r.Voters = "us", len(ids)
 	for _, id := range ids {
 		f.Nodes[0].Status.Members[id-1].Region = r.Name
@@ -67,7 +67,7 @@ func TestDiagnose(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		change func(*Facts)
-		want   string // the findings, and the destructive steps among them
+		want   string // the findings and their destructive steps
 	}{
 		{"all is well", func(*Facts) {}, ""},
 		{"one is down", func(f *Facts) { f.down(3) }, "warning A member is down;"},
@@ -81,25 +81,25 @@ func TestDiagnose(t *testing.T) {
 			f.leaderless(1)
 			f.Nodes[0].Status.Members[1].Liveness = "alive"
 		}, "critical A majority is lost;"},
-		{"a far region", func(f *Facts) { f.abroad(client.Region{Heard: 1, Lag: &client.RegionLag{Seconds: 1}}, 3) }, "notice Votes and regions;"},
-		{"a region lags", func(f *Facts) { f.abroad(client.Region{Heard: 1, Lag: &client.RegionLag{Seconds: 31}}, 3) },
+		{"a far region", func(f *Facts) { f.setRegion(client.Region{Heard: 1, Lag: &client.RegionLag{Seconds: 1}}, 3) }, "notice Votes and regions;"},
+		{"a region lags", func(f *Facts) { f.setRegion(client.Region{Heard: 1, Lag: &client.RegionLag{Seconds: 31}}, 3) },
 			"warning A region is behind;notice Votes and regions;"},
-		{"a region is cut off", func(f *Facts) { f.leaderless(3); f.abroad(client.Region{}, 3) }, "warning A region is behind;notice Votes and regions;"},
-		{"the voters' region is lost", func(f *Facts) { f.down(2, 3); f.leaderless(1); f.abroad(client.Region{}, 2, 3) }, "critical A majority is lost;failover"},
+		{"a region is cut off", func(f *Facts) { f.leaderless(3); f.setRegion(client.Region{}, 3) }, "warning A region is behind;notice Votes and regions;"},
+		{"the voters' region is lost", func(f *Facts) { f.down(2, 3); f.leaderless(1); f.setRegion(client.Region{}, 2, 3) }, "critical A majority is lost;failover"},
 		{"a fenced node, on its machine", func(f *Facts) {
 			f.Nodes = append(f.Nodes, healthy().Nodes[0])
-			f.says(4, "failed", "this node is fenced")
+			f.setStatus(4, "failed", "this node is fenced")
 			f.Nodes[3].Status.ClusterID, f.Local = "x", &Local{Dir: "/d", NodeID: 1, ClusterID: "x"}
 		}, "warning A fail-over;"},
-		{"a fail-over was cut short", func(f *Facts) { f.says(3, "failed", "this node is promised to a fail-over") }, "warning A fail-over;failover"},
+		{"a fail-over was cut short", func(f *Facts) { f.setStatus(3, "failed", "this node is promised to a fail-over") }, "warning A fail-over;failover"},
 		{"codes decide, whatever the messages say", func(f *Facts) {
-			h := f.says(1, "degraded", "this node is fenced")
+			h := f.setStatus(1, "degraded", "this node is fenced")
 			h.Code, h.WritesRejected = "disk_full", true
 			h.Tier.Section = Section{Problem: "reworded", Code: "disk_full"}
-			f.says(2, "failed", "reworded").Code = "failover_pending"
+			f.setStatus(2, "failed", "reworded").Code = "failover_pending"
 			f.Nodes[2].Health.Tier.Section = Section{Problem: "reworded", Code: "store_is_backup"}
 		}, "critical A full disk;warning A fail-over;failoverwarning A restore elsewhere;"},
-		{"a code of a newer version", func(f *Facts) { f.says(3, "degraded", "the disk is full").Code = "new" }, "warning Any other fault;"},
+		{"a code of a newer version", func(f *Facts) { f.setStatus(3, "degraded", "the disk is full").Code = "new" }, "warning Any other fault;"},
 		{"an upgrade waits", func(f *Facts) { f.Nodes[0].Status.Upgrade = &client.Upgrade{State: "unconfirmed"} }, "notice An upgrade is not finished;confirm"},
 		{"all run without a leader", func(f *Facts) { f.leaderless(1, 2, 3) }, "critical A majority is lost;"},
 		{"nobody answers", func(f *Facts) { f.silent(1, 2, 3) }, "critical A node cannot be asked;"},
@@ -120,8 +120,8 @@ func TestDiagnose(t *testing.T) {
 			}
 		}, "critical A certificate expires;"},
 		{"full disks with their effects, and lesser things", func(f *Facts) {
-			f.says(1, "degraded", "writes are refused: the disk is full").Clock.Problem = "wrong"
-			f.says(2, "degraded", "no space for the next log file").Tier.Problem = "fetch: no space left on device"
+			f.setStatus(1, "degraded", "writes are refused: the disk is full").Clock.Problem = "wrong"
+			f.setStatus(2, "degraded", "no space for the next log file").Tier.Problem = "fetch: no space left on device"
 			f.Nodes[2].Health.Signing.Problem, f.Nodes[2].Health.Open = "nobody signs", "open"
 		}, "critical A full disk;warning A wrong clock;notice A port is open;"},
 		{"damage beside a leader", func(f *Facts) { f.down(3); f.damaged("c") }, "warning A damaged disk;leave"},
@@ -129,8 +129,8 @@ func TestDiagnose(t *testing.T) {
 		{"damage of another cluster", func(f *Facts) { f.down(3); f.damaged("x") }, "warning A damaged disk;warning Two clusters answer;warning A member is down;"},
 		{"an empty directory beside a cluster", func(f *Facts) { f.Local = &Local{Dir: "/d", Empty: true, Stopped: true} }, ""},
 		{"two clusters", func(f *Facts) { f.Nodes = append(f.Nodes, healthy().Nodes[0]); f.Nodes[3].Status.ClusterID = "x" }, "critical Two clusters answer;"},
-		{"a rival is heard", func(f *Facts) { f.says(2, "degraded", "two ledgers have the name x") }, "critical Two clusters answer;"},
-		{"an unknown fault", func(f *Facts) { f.says(2, "failed", "odd\x1b[2J") }, "warning Any other fault;"},
+		{"a rival is heard", func(f *Facts) { f.setStatus(2, "degraded", "two ledgers have the name x") }, "critical Two clusters answer;"},
+		{"an unknown fault", func(f *Facts) { f.setStatus(2, "failed", "odd\x1b[2J") }, "warning Any other fault;"},
 	} {
 		f := healthy()
 		c.change(f)

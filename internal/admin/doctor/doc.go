@@ -1,16 +1,18 @@
-// Package doctor finds out what is wrong with a cluster, for scribe doctor, and packs the evidence, for scribe debug.
+// Package doctor diagnoses a cluster for scribe doctor and collects a support bundle for scribe
+// debug.
 //
-//	ReadLocal ─┐
-//	           ├→ Facts → Diagnose → findings, the most urgent first
-//	Ask ───────┘      └─→ Pack
-//
-// ReadLocal, Ask and Pack do all I/O, change nothing of a node, and join the goroutines that they start. Diagnose is pure. A new check
-// is a function in the list of Diagnose, with a heading in package runbook.
+// ReadLocal and Ask gather Facts from this machine and from the nodes. Diagnose turns them into
+// findings, most urgent first, and Pack archives them. ReadLocal, Ask and Pack do all the I/O,
+// never modify a node, and wait for their goroutines. To add a check, add a function to the list in
+// Diagnose and a heading to package runbook.
 //
 // # Invariants
 //
-//   - A finding says only what the Facts show. A node that does not answer here is down only if the cluster misses it, too.
-//   - No step removes a member or data, or recovers or restores a ledger, unless it names the condition that only a person can check.
-//   - Every request is made by package client, so a key goes only where that sends one.
-//   - Nothing that a node says becomes part of a command or of a file's name without being quoted or checked.
+//   - A finding states only what the Facts show. A node that does not respond here is reported as
+//     down only if the cluster has lost contact with it too.
+//   - A step that removes a member or data, or recovers or restores a ledger, states the
+//     precondition that a person must check.
+//   - All requests go through package client, so an access key is sent only where that package
+//     allows.
+//   - Text from a node is quoted or validated before it is used in a command or a file name.
 package doctor

@@ -8,25 +8,26 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 )
 
-// Facts are all that a diagnosis goes by.
+// Facts is the input of a diagnosis.
 type Facts struct {
-	Nodes []Node // those at the endpoints first
-	Local *Local // nil where this machine has no node
+	Nodes []Node // the endpoints' nodes come first
+	Local *Local // nil if this machine has no node
 }
 
-// Node is what came of asking at one URL.
+// Node is the result of querying one URL.
 type Node struct {
 	URL    string
-	Health *Health        // nil without an answer
-	Status *client.Status // nil without an answer, or without the right to one
-	// Failure is why one of the two is missing. Barred says that the cause is the key or TLS, and not the node.
+	Health *Health        // nil without a response
+	Status *client.Status // nil without a response or without permission
+	// Failure explains why Health or Status is missing. Barred indicates that the access key or TLS
+	// is the cause, not the node.
 	Failure string
 	Barred  bool
 
-	FreeBytes, ReserveBytes uint64 // of its disk; 0 where unknown
+	FreeBytes, ReserveBytes uint64 // disk space; 0 if unknown
 }
 
-// Health is the answer of /health, as far as a diagnosis reads it.
+// Health is the part of the /health response that a diagnosis uses.
 type Health struct {
 	client.Health
 	WritesRejected bool `json:"writes_rejected"`
@@ -46,7 +47,7 @@ type Health struct {
 	}
 }
 
-// Section is a part of /health that may have a problem.
+// A Section is a part of /health that may report a problem.
 type Section struct {
 	Problem string
 	Code    string
@@ -69,7 +70,7 @@ func conditionOf(code, message string) condition.Code {
 	return condition.Code(code)
 }
 
-// name is what a finding calls a node that has answered.
+// name returns the name that findings use for a responding node.
 func (n *Node) name() string {
 	if n.Health.NodeID == 0 {
 		return n.URL
@@ -77,7 +78,7 @@ func (n *Node) name() string {
 	return fmt.Sprintf("node %d", n.Health.NodeID)
 }
 
-// cluster is the id of the node's cluster; empty where unknown.
+// cluster returns the node's cluster ID, or "" if unknown.
 func (n *Node) cluster() string {
 	if n.Status == nil {
 		return ""
@@ -85,40 +86,42 @@ func (n *Node) cluster() string {
 	return n.Status.ClusterID
 }
 
-// Local is what this machine has of a node. Texts are empty where nothing is wrong.
+// Local describes the node on this machine. Problem fields are empty if there is no problem.
 type Local struct {
 	ConfigFile  string `json:"config_file,omitempty"`
 	ConfigError string `json:"config_error,omitempty"`
-	Unreadable  string `json:"unreadable,omitempty"` // what this user may not read
+	Unreadable  string `json:"unreadable,omitempty"` // a permission error for this user
 
 	Dir       string `json:"data_dir,omitempty"`
 	Empty     bool   `json:"empty"`   // Dir holds no ledger
 	Stopped   bool   `json:"stopped"` // no process holds Dir's lock
 	NodeID    uint64 `json:"node_id,omitempty"`
 	ClusterID string `json:"cluster_id,omitempty"`
-	Mismatch  string `json:"mismatch,omitempty"` // why Dir does not fit the configuration
-	Moved     string `json:"moved,omitempty"`    // what shows that addresses have changed
+	Mismatch  string `json:"mismatch,omitempty"` // why Dir does not match the configuration
+	Moved     string `json:"moved,omitempty"`    // evidence that addresses have changed
 
-	Owner        string `json:"owner,omitempty"`   // the node's user
-	Foreign      string `json:"foreign,omitempty"` // a file of another user
-	FreeBytes    uint64 `json:"free_bytes"`
-	ReserveBytes uint64 `json:"reserve_bytes"` // the least that the node keeps free; 0 where the space is unknown
+	Owner     string `json:"owner,omitempty"`   // the node's user
+	Foreign   string `json:"foreign,omitempty"` // a file owned by another user
+	FreeBytes uint64 `json:"free_bytes"`
+	// minimum free space that the node keeps; 0 if the space is unknown
+	ReserveBytes uint64 `json:"reserve_bytes"`
 
 	Damage    []string `json:"damage,omitempty"`
-	Unchecked bool     `json:"unchecked,omitempty"` // the search for damage did not end in time
+	Unchecked bool     `json:"unchecked,omitempty"` // the corruption check did not finish in time
 
 	BadCertificates      []string `json:"bad_certificates,omitempty"`
 	ExpiringCertificates []string `json:"expiring_certificates,omitempty"`
 
-	// Endpoints are where the node listens, and where Dir has the other members.
+	// Endpoints are the node's own address and the member addresses recorded in Dir.
 	Endpoints []string `json:"endpoints,omitempty"`
 
 	settings, logFile string
 	secrets           []string
-	configWhere       string // ConfigError without the value that it quotes
+	configWhere       string // ConfigError without the quoted value
 }
 
-// LocalIsForeign says that nodes have told their clusters, and that the local node is of none of them.
+// LocalIsForeign reports whether some nodes reported their clusters and the local node belongs to
+// none of them.
 func (f Facts) LocalIsForeign() bool {
 	told := false
 	for _, n := range f.Nodes {

@@ -17,16 +17,16 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/config"
 )
 
-// Where says where this machine has its node.
+// Where locates the node on this machine.
 type Where struct {
-	ConfigFile string // empty for none
-	Dir        string // empty for that of the configuration
-	User       string // of the package's service; empty for the owner of Dir
+	ConfigFile string // optional
+	Dir        string // defaults to the configured directory
+	User       string // the service's user; defaults to the owner of Dir
 	Environ    []string
 }
 
-// ReadLocal reads a node's configuration, certificates and data directory. The directory of a node that is down is searched for damage
-// until ctx ends.
+// ReadLocal reads a node's configuration, certificates and data directory. It checks a stopped
+// node's directory for corruption until ctx is done.
 func ReadLocal(ctx context.Context, w Where) *Local {
 	l := &Local{ConfigFile: w.ConfigFile, Dir: w.Dir}
 	c, loaded := l.readConfig(w)
@@ -46,7 +46,7 @@ func ReadLocal(ctx context.Context, w Where) *Local {
 		addrs = recordedAddrs(l.Dir, record)
 	}
 	if record != nil && loaded && l.Stopped {
-		l.compare(c, record)
+		l.checkConfigMatch(c, record)
 	}
 	if own := config.Dialable(cmp.Or(c.Network.AdvertiseHTTP, c.Network.ListenAddr)); len(addrs) == 0 || w.ConfigFile != "" || isSet(c, "network.listen_addr") {
 		addrs = slices.Insert(addrs, 0, own)
@@ -61,9 +61,9 @@ func ReadLocal(ctx context.Context, w Where) *Local {
 	return l
 }
 
-// readConfig returns the defaults where the configuration cannot be loaded.
+// readConfig loads the configuration, or returns the defaults if it cannot.
 func (l *Local) readConfig(w Where) (c config.Config, loaded bool) {
-	args := []string{"config", "print"} // which tells where each value is from
+	args := []string{"config", "print"} // this mode records the origin of each value
 	if w.ConfigFile != "" {
 		args = append(args, "--config="+w.ConfigFile)
 	}
@@ -78,14 +78,15 @@ func (l *Local) readConfig(w Where) (c config.Config, loaded bool) {
 	if err == nil {
 		return c, true
 	}
-	if wrong := new(config.Error); !l.denied(last) && errors.As(err, &wrong) {
-		l.ConfigError, l.configWhere = wrong.Error(), wrong.Source+": "+wrong.Key+" is refused"
+	if wrong := new(config.Error); !l.notePermissionError(last) && errors.As(err, &wrong) {
+		l.ConfigError, l.configWhere = wrong.Error(), wrong.Source+": "+wrong.Key+" is invalid"
 	}
 	return config.Default(), false
 }
 
-// denied notes an error that says nothing about the node, because it is about this user's permissions.
-func (l *Local) denied(err error) bool {
+// notePermissionError records err and returns true if it is a permission error, which concerns this
+// user and not the node.
+func (l *Local) notePermissionError(err error) bool {
 	if !errors.Is(err, fs.ErrPermission) {
 		return false
 	}
@@ -100,7 +101,7 @@ func (l *Local) readCertificate(files certs.Files) {
 	for _, name := range []string{files.Cert, files.Key, files.CA} {
 		if f, err := os.Open(name); err == nil {
 			f.Close()
-		} else if l.denied(err) {
+		} else if l.notePermissionError(err) {
 			return
 		}
 	}
@@ -111,9 +112,9 @@ func (l *Local) readCertificate(files certs.Files) {
 	}
 }
 
-// compare finds where the configuration no longer fits the directory or the machine.
-func (l *Local) compare(c config.Config, record *identity.Record) {
-	id := record.NodeID // unless it is set here, the node may get it by a flag
+// checkConfigMatch detects a configuration that no longer matches the directory or the machine.
+func (l *Local) checkConfigMatch(c config.Config, record *identity.Record) {
+	id := record.NodeID // unless configured here, the ID may come from a flag
 	if isSet(c, "node.id") {
 		id = c.Node.ID
 	}
@@ -124,12 +125,12 @@ func (l *Local) compare(c config.Config, record *identity.Record) {
 	moved := func(a, b bootstrap.Founder) bool { return a.NodeID == b.NodeID && a.RaftAddr != b.RaftAddr }
 	if err := record.Check(l.Dir, id, listed); err != nil {
 		if id == record.NodeID && slices.EqualFunc(listed, record.Listed(), moved) {
-			l.Moved = fmt.Sprintf("%s has the members at %s, and cluster.initial at %s", l.Dir, bootstrap.List(record.Listed()), bootstrap.List(listed))
+			l.Moved = fmt.Sprintf("%s records the members at %s, but cluster.initial lists %s", l.Dir, bootstrap.List(record.Listed()), bootstrap.List(listed))
 		} else {
 			l.Mismatch = err.Error()
 		}
 	} else if c.Node.ID == id && isElsewhere(c.Network.RaftAddr) {
-		l.Moved = fmt.Sprintf("node %d is to listen on %s, and this machine has no such address", id, c.Network.RaftAddr)
+		l.Moved = fmt.Sprintf("node %d is configured to listen on %s, but this machine has no such address", id, c.Network.RaftAddr)
 	}
 }
 
@@ -137,7 +138,7 @@ func isSet(c config.Config, key string) bool {
 	return slices.ContainsFunc(c.Settings, func(s config.Setting) bool { return s.Key == key && s.Origin != "default" })
 }
 
-// isElsewhere says that the host of addr is an IP address which no interface of this machine has.
+// isElsewhere reports whether addr's host is an IP address that no local interface has.
 func isElsewhere(addr string) bool {
 	host, _, _ := net.SplitHostPort(addr)
 	ip := net.ParseIP(host)

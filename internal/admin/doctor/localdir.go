@@ -20,7 +20,7 @@ import (
 
 const maxManifestBytes = 256 << 20
 
-// readDir looks at the data directory, and returns its identity; nil where it has none that can be read.
+// readDir inspects the data directory and returns its identity, or nil if none is readable.
 func (l *Local) readDir(ctx context.Context, storage config.Storage, username string) *identity.Record {
 	fsys := vfs.NewOS()
 	if space, err := fsys.Space(l.Dir); err == nil {
@@ -33,7 +33,7 @@ func (l *Local) readDir(ctx context.Context, storage config.Storage, username st
 		err = identity.CheckNew(fsys, l.Dir)
 	}
 	switch {
-	case l.denied(err):
+	case l.notePermissionError(err):
 	case vfs.IsCorrupt(err):
 		l.Damage = []string{err.Error()}
 	case err != nil:
@@ -42,26 +42,27 @@ func (l *Local) readDir(ctx context.Context, storage config.Storage, username st
 		l.Empty = true
 	default:
 		if l.NodeID, l.ClusterID = record.NodeID, record.ClusterID; l.Stopped {
-			l.findDamage(ctx)
+			l.findCorruption(ctx)
 		}
 		return record
 	}
 	return nil
 }
 
-// isStopped lets go of the lock at once, so that a node can start while its directory is being read.
+// isStopped releases the lock immediately, so that a node can start while its directory is being
+// read.
 func (l *Local) isStopped() bool {
 	held, err := vfs.NewOS().LockShared(filepath.Join(l.Dir, identity.LockName))
 	if err == nil {
 		held.Close()
 	}
-	return !l.denied(err) && (err == nil || errors.Is(err, fs.ErrNotExist))
+	return !l.notePermissionError(err) && (err == nil || errors.Is(err, fs.ErrNotExist))
 }
 
-func (l *Local) findDamage(ctx context.Context) {
+func (l *Local) findCorruption(ctx context.Context) {
 	report, err := fsck.Check(ctx, fsck.Options{FS: vfs.NewOS(), Dir: l.Dir})
 	if l.Stopped = l.isStopped(); !l.Stopped {
-		return // a node has started, and the files that it changes look damaged
+		return // a node has started, and files that it is changing look corrupt
 	}
 	if l.Unchecked = err != nil || report.Unread > 0; err != nil {
 		return
@@ -73,7 +74,7 @@ func (l *Local) findDamage(ctx context.Context) {
 	}
 }
 
-// findForeign looks for a file that the node's user cannot write, because it is another user's alone.
+// findForeign looks for a file that the node's user cannot write because another user owns it.
 func (l *Local) findForeign(ctx context.Context, username string) {
 	info, err := os.Stat(l.Dir)
 	if err != nil {
@@ -88,12 +89,14 @@ func (l *Local) findForeign(ctx context.Context, username string) {
 	if uid == "0" {
 		return
 	}
-	_ = fs.WalkDir(os.DirFS(l.Dir), ".", func(name string, d fs.DirEntry, err error) error { // what cannot be listed shows elsewhere
+	// listing errors surface elsewhere
+	_ = fs.WalkDir(os.DirFS(l.Dir), ".", func(name string, d fs.DirEntry, err error) error {
 		if err != nil || name == "lost+found" || name == "damaged" {
 			return fs.SkipDir
 		}
 		info, err := d.Info()
-		if err != nil || ownerOf(info) == "0" && username != "" && l.Stopped { // the service takes root's files over when it starts
+		// the service takes ownership of root's files at startup
+		if err != nil || ownerOf(info) == "0" && username != "" && l.Stopped {
 			return ctx.Err()
 		}
 		if ownerOf(info) != uid && info.Mode().Perm()&0o022 == 0 {
@@ -104,7 +107,8 @@ func (l *Local) findForeign(ctx context.Context, username string) {
 	})
 }
 
-// recordedAddrs returns the members' HTTP addresses as of the last segment, or else as of the node's first start.
+// recordedAddrs returns the members' HTTP addresses as of the last segment, or otherwise as of the
+// node's first start.
 func recordedAddrs(dir string, record *identity.Record) (addrs []string) {
 	b, _ := vfs.ReadFile(vfs.NewOS(), filepath.Join(dir, identity.ManifestName), maxManifestBytes)
 	if state, err := manifest.Decode(b); err == nil {

@@ -4,5 +4,5 @@ package doctor
 
 import "io/fs"
 
-// ownerOf takes every file for root's where files have no user id, so that none is foreign.
+// ownerOf treats every file as root's on systems without user IDs, so that none is foreign.
 func ownerOf(fs.FileInfo) string { return "0" }

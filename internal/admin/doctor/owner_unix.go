@@ -8,5 +8,5 @@ import (
 	"syscall"
 )
 
-// ownerOf returns the user id of a file of the operating system.
+// ownerOf returns the user ID of a file's owner.
 func ownerOf(info fs.FileInfo) string { return fmt.Sprint(info.Sys().(*syscall.Stat_t).Uid) }

@@ -23,35 +23,36 @@ import (
 
 const debugRoute = "/v1/admin/debug/"
 
-// Contents say what Pack has written.
+// Contents summarizes what Pack wrote.
 type Contents struct {
 	Nodes   int      `json:"nodes"`
 	Files   int      `json:"files"`
-	Missing []string `json:"missing"` // what could not be had, and why
+	Missing []string `json:"missing"` // what could not be collected, and why
 }
 
-// packer writes the files of an archive, from several goroutines.
+// packer writes the files of a bundle. It is safe for concurrent use.
 type packer struct {
 	scrubber diag.Scrubber
 
-	mu       sync.Mutex // guards what is below
+	mu       sync.Mutex // guards the fields below
 	out      *tar.Writer
-	err      error // the first of out
+	err      error // the first error from out
 	contents Contents
 }
 
-// Pack writes a tar.gz with the diagnosis, what is local, and the parts of all nodes that have answered. Only w and the end of ctx make it
-// fail: what a node does not give is listed.
+// Pack writes a tar.gz with the diagnosis, the local facts, and the debug data of all responding
+// nodes. It fails only if w fails or ctx is done; anything that a node does not provide is listed
+// as missing.
 func Pack(ctx context.Context, w io.Writer, f Facts, o Options) (Contents, error) {
 	secrets := []string{o.Client.Key}
 	if f.Local != nil {
 		local := *f.Local
-		local.ConfigError = local.configWhere // the value that it quotes may be a secret under the wrong key
+		local.ConfigError = local.configWhere // the quoted value may be a secret under the wrong setting
 		f.Local, secrets = &local, append(secrets, local.secrets...)
 	}
-	zip, nodes := gzip.NewWriter(w), distinct(f.Nodes)
+	zip, nodes := gzip.NewWriter(w), distinctNodes(f.Nodes)
 	p := &packer{scrubber: diag.NewScrubber(secrets), out: tar.NewWriter(zip), contents: Contents{Nodes: len(nodes), Missing: []string{}}}
-	p.add("doctor.txt", []byte(Diagnose(f).String()))
+	p.addFile("doctor.txt", []byte(Diagnose(f).String()))
 	var asked sync.WaitGroup
 	taken := map[uint64]int{}
 	for _, n := range nodes {
@@ -67,11 +68,11 @@ func Pack(ctx context.Context, w io.Writer, f Facts, o Options) (Contents, error
 		p.addLocal(f.Local)
 	}
 	slices.Sort(p.contents.Missing)
-	p.add("missing.txt", []byte(strings.Join(append(p.contents.Missing, ""), "\n")))
+	p.addFile("missing.txt", []byte(strings.Join(append(p.contents.Missing, ""), "\n")))
 	return p.contents, cmp.Or(ctx.Err(), p.err, p.out.Close(), zip.Close())
 }
 
-func (p *packer) add(name string, body []byte) {
+func (p *packer) addFile(name string, body []byte) {
 	if !strings.HasSuffix(name, ".pprof") {
 		body = []byte(p.scrubber.Scrub(string(body)))
 	}
@@ -85,13 +86,14 @@ func (p *packer) add(name string, body []byte) {
 	p.contents.Files++
 }
 
-func (p *packer) miss(what, why string) {
+func (p *packer) addMissing(what, why string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.contents.Missing = append(p.contents.Missing, printable(p.scrubber.Scrub(what+": "+why)))
+	p.contents.Missing = append(p.contents.Missing, sanitizeText(p.scrubber.Scrub(what+": "+why)))
 }
 
-// addNode asks no route that shows entries. The manifest and the list of segments are left out too: they name keys.
+// addNode queries no route that exposes entries. It also omits the manifest and the segment list,
+// which contain keys.
 func (p *packer) addNode(ctx context.Context, folder, url string, o Options) {
 	parts := [][2]string{
 		{"health.json", "/health"}, {"status.json", "/cluster/status"}, {"metrics.txt", "/metrics/prometheus"}, {"metrics.json", "/metrics"},
@@ -103,71 +105,72 @@ func (p *packer) addNode(ctx context.Context, folder, url string, o Options) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, o.Timeout+time.Duration(o.CPUSeconds)*time.Second)
 	defer cancel()
-	c, withheld, err := o.dial(url)
+	c, withheld, err := o.newClient(url)
 	if err != nil {
-		p.miss(folder, err.Error())
+		p.addMissing(folder, err.Error())
 		return
 	}
 	defer c.CloseIdleConnections()
-	missing := map[string][]string{} // by the reason
+	missing := map[string][]string{} // by reason
 	for _, part := range parts {
 		body, err := c.Document(ctx, part[1])
 		if err == nil {
-			p.add(folder+"/"+part[0], body)
+			p.addFile(folder+"/"+part[0], body)
 			continue
 		}
-		why, _ := o.explain(err, withheld)
+		why, _ := o.explainFailure(err, withheld)
 		if answer := new(client.Error); errors.As(err, &answer) && answer.Status == http.StatusNotFound {
 			why = "it has no such route, as in older versions"
 		}
 		missing[why] = append(missing[why], part[0])
 	}
 	for why, names := range missing {
-		p.miss(folder+" ("+strings.Join(names, ", ")+")", why)
+		p.addMissing(folder+" ("+strings.Join(names, ", ")+")", why)
 	}
 }
 
-// listSilent lists the members and the endpoints that have not answered.
+// listSilent lists the members and endpoints that did not respond.
 func (p *packer) listSilent(d *diagnosis) {
 	for _, m := range d.members {
-		if d.node(m.NodeID) == nil {
-			p.miss(fmt.Sprintf("node-%d", m.NodeID), d.attempt(m).Failure)
+		if d.nodeByID(m.NodeID) == nil {
+			p.addMissing(fmt.Sprintf("node-%d", m.NodeID), d.failedAttempt(m).Failure)
 		}
 	}
 	for _, n := range d.asked {
 		if n.Health == nil && !slices.ContainsFunc(d.members, func(m client.Member) bool { return n.isAt(m.HTTPAddr) }) {
-			p.miss(n.URL, n.Failure)
+			p.addMissing(n.URL, n.Failure)
 		}
 	}
 }
 
 func (p *packer) addLocal(l *Local) {
-	facts, _ := json.MarshalIndent(l, "", "  ") // texts and numbers always have an encoding
-	p.add("local/facts.json", append(facts, '\n'))
+	facts, _ := json.MarshalIndent(l, "", "  ") // strings and numbers always encode
+	p.addFile("local/facts.json", append(facts, '\n'))
 	if l.settings == "" {
-		p.miss("local (config.toml, log.txt)", cmp.Or(l.ConfigError, l.Unreadable))
+		p.addMissing("local (config.toml, log.txt)", cmp.Or(l.ConfigError, l.Unreadable))
 		return
 	}
-	p.add("local/config.toml", []byte(l.settings))
+	p.addFile("local/config.toml", []byte(l.settings))
 	if l.logFile == "" {
 		if l.Stopped {
-			p.miss("local (log.txt)", "the node does not run, and log.file is not set; see "+logCommand)
+			p.addMissing("local (log.txt)", "the node is not running and log.file is not set; see "+logCommand)
 		}
 	} else if lines, err := lastLines(l.logFile); err != nil {
-		p.miss("local (log.txt)", err.Error())
+		p.addMissing("local (log.txt)", err.Error())
 	} else {
-		p.add("local/log.txt", lines)
+		p.addFile("local/log.txt", lines)
 	}
 }
 
-// lastLines returns the end of a log file in whole lines: the scrubber would not know half a secret.
+// lastLines returns the end of a log file in whole lines, because the scrubber would not recognize
+// a partial secret.
 func lastLines(name string) ([]byte, error) {
 	info, err := os.Stat(name)
 	if err != nil {
 		return nil, err
 	}
 	if !info.Mode().IsRegular() {
-		return nil, fmt.Errorf("%s is no regular file", name)
+		return nil, fmt.Errorf("%s is not a regular file", name)
 	}
 	f, err := os.Open(name)
 	if err != nil {

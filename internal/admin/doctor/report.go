@@ -8,25 +8,26 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/runbook"
 )
 
-// Urgency says how soon somebody has to act.
+// Urgency indicates how soon an operator must act.
 type Urgency int
 
-// The urgencies, the least first.
+// The urgencies, in increasing order.
 const (
-	OK       Urgency = iota // of a Report without findings
-	Notice                  // nothing fails
-	Warning                 // something fails or could not be checked, and the ledger is not known to refuse requests
-	Critical                // the ledger refuses requests, or may have forked
+	OK     Urgency = iota // no findings
+	Notice                // nothing is failing
+	// something is failing or unchecked, but the ledger is not known to reject requests
+	Warning
+	Critical // the ledger rejects requests, or may have forked
 )
 
 func (u Urgency) String() string { return [...]string{"ok", "notice", "warning", "critical"}[u] }
 
-// MarshalText writes the name.
+// MarshalText returns the urgency's name.
 func (u Urgency) MarshalText() ([]byte, error) { return []byte(u.String()), nil }
 
 // Report is the result of a diagnosis.
 type Report struct {
-	Status   Urgency   `json:"status"` // that of the first finding
+	Status   Urgency   `json:"status"` // the urgency of the first finding
 	Members  int       `json:"members"`
 	Answered int       `json:"answered"`
 	Leader   uint64    `json:"leader"`
@@ -34,7 +35,7 @@ type Report struct {
 	Findings []Finding `json:"findings"`
 }
 
-// Finding is one cause, with all that shows it.
+// A Finding is one cause with all of its evidence.
 type Finding struct {
 	Urgency  Urgency         `json:"urgency"`
 	Heading  runbook.Heading `json:"heading"`
@@ -44,19 +45,19 @@ type Finding struct {
 	Steps    []Step          `json:"steps"`
 }
 
-// Step is something to do, and the command for it.
+// A Step is an action and the command that performs it.
 type Step struct {
 	Do      string `json:"do"`
 	Command string `json:"command"`
 }
 
-// shownEvidence bounds the lines of one finding on a terminal.
+// shownEvidence limits the evidence lines printed per finding.
 const shownEvidence = 8
 
-// String is the report for a terminal.
+// String formats the report for a terminal.
 func (r Report) String() string {
 	var b strings.Builder
-	line := func(format string, args ...any) { b.WriteString(printable(fmt.Sprintf(format, args...)) + "\n") }
+	line := func(format string, args ...any) { b.WriteString(sanitizeText(fmt.Sprintf(format, args...)) + "\n") }
 	for _, f := range r.Findings {
 		line("%s: %s", strings.ToUpper(f.Urgency.String()), f.Problem)
 		for _, e := range f.Evidence[:min(len(f.Evidence), shownEvidence)] {
@@ -89,8 +90,8 @@ func (r Report) String() string {
 	return b.String()
 }
 
-// printable keeps what a node says from steering the terminal.
-func printable(text string) string {
+// sanitizeText replaces unprintable characters, so that a node cannot send terminal escapes.
+func sanitizeText(text string) string {
 	return strings.Map(func(r rune) rune {
 		if !unicode.IsPrint(r) {
 			return ' '
@@ -99,8 +100,8 @@ func printable(text string) string {
 	}, text)
 }
 
-// word quotes a text as one word of a shell, where it needs that.
-func word(text string) string {
+// shellQuote quotes text as one shell word if necessary.
+func shellQuote(text string) string {
 	if !strings.ContainsFunc(text, func(r rune) bool {
 		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("/:.,=_-", r)
 	}) {

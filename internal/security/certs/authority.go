@@ -19,21 +19,21 @@ import (
 	"time"
 )
 
-// Role is what a certificate is for.
+// Role is the purpose of a certificate.
 type Role string
 
-// The roles. It stands in the certificate as the organizational unit.
+// The roles. A certificate carries its role as the organizational unit.
 const (
-	Node     Role = "node"     // a server, which is a client of other nodes too
-	Client   Role = "client"   // a program that reads and writes
-	Operator Role = "operator" // a person who runs the ledger
+	Node     Role = "node"     // a server that is also a client of other nodes
+	Client   Role = "client"   // an application that reads and writes
+	Operator Role = "operator" // a person who operates the ledger
 )
 
-// caName is the file name of a CA, without its ending.
+// caName is the base name of a CA's files.
 const caName = "ca"
 
-// early is how long before its making a certificate is valid: the clocks of machines differ.
-const early = time.Hour
+// backdate is how long before its creation a certificate becomes valid, to allow for clock skew.
+const backdate = time.Hour
 
 // Authority is a private CA whose certificate and key are in a directory.
 type Authority struct {
@@ -42,39 +42,39 @@ type Authority struct {
 	key  crypto.Signer
 }
 
-// NewAuthority makes a CA in dir, which is made too.
+// NewAuthority creates a CA in dir, creating dir if needed.
 func NewAuthority(dir, name string, lifetime time.Duration, now time.Time, overwrite bool) (expires time.Time, err error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return expires, err
 	}
-	x := &x509.Certificate{Subject: pkix.Name{CommonName: name}, NotBefore: now.Add(-early), NotAfter: now.Add(lifetime),
+	x := &x509.Certificate{Subject: pkix.Name{CommonName: name}, NotBefore: now.Add(-backdate), NotAfter: now.Add(lifetime),
 		IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign}
 	der, err := x509.CreateCertificate(rand.Reader, x, x, key.Public(), key)
 	if err != nil {
 		return expires, err
 	}
-	return x.NotAfter, write(dir, caName, der, key, overwrite)
+	return x.NotAfter, writeKeyPair(dir, caName, der, key, overwrite)
 }
 
 // OpenAuthority reads the CA in dir.
 func OpenAuthority(dir string, now time.Time) (*Authority, error) {
 	f := Files{Cert: filepath.Join(dir, caName+".pem"), Key: filepath.Join(dir, caName+"-key.pem")}
 	if _, err := os.Stat(f.Cert); errors.Is(err, os.ErrNotExist) {
-		return nil, fmt.Errorf("%s holds no CA; make one with scribe certs ca", dir)
+		return nil, fmt.Errorf("%s holds no CA; create one with scribe certs ca", dir)
 	}
-	c, err := f.read()
+	c, err := f.readAll()
 	if err != nil {
 		return nil, err
 	}
-	m, err := f.parse(&c, x509.ExtKeyUsageAny, now)
+	m, err := f.parseContents(&c, x509.ExtKeyUsageAny, now)
 	if err != nil {
 		return nil, err
 	}
 	if !m.certificate.Leaf.IsCA {
-		return nil, fmt.Errorf("%s is no certificate of a CA", f.Cert)
+		return nil, fmt.Errorf("%s is not a CA certificate", f.Cert)
 	}
-	key, _ := m.certificate.PrivateKey.(crypto.Signer) // parse made it
+	key, _ := m.certificate.PrivateKey.(crypto.Signer) // parse returns only signers
 	return &Authority{dir: dir, cert: m.certificate.Leaf, key: key}, nil
 }
 
@@ -83,16 +83,17 @@ var (
 	fileName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9._-]{0,63}$`)
 )
 
-// Issue makes a certificate and its key in the directory of the CA, as NAME.pem and NAME-key.pem. A node is reached at hosts:
-// names, wildcards or IP addresses; the text of a Member among them says who it is. The certificate expires with the CA at the latest.
+// Issue writes a certificate and its key to NAME.pem and NAME-key.pem in the CA's directory. hosts
+// lists a node's names, wildcards and IP addresses, and may include a Member URI that identifies
+// it. The certificate expires no later than the CA.
 func (a *Authority) Issue(role Role, name string, hosts []string, lifetime time.Duration, now time.Time, overwrite bool,
 ) (expires time.Time, err error) {
 	if !fileName.MatchString(name) || name == caName || strings.HasSuffix(name, "-key") {
-		return expires, fmt.Errorf("%q cannot name a certificate: it becomes a file's name, of letters, digits, dots, dashes and "+
-			"underscores, and is neither ca nor ends in -key", name)
+		return expires, fmt.Errorf("invalid certificate name %q: it is used as a file name, so it must consist of letters, "+
+			"digits, dots, dashes and underscores, and must not be ca or end in -key", name)
 	}
 	x := &x509.Certificate{Subject: pkix.Name{CommonName: name, OrganizationalUnit: []string{string(role)}},
-		NotBefore: now.Add(-early), NotAfter: now.Add(lifetime), BasicConstraintsValid: true,
+		NotBefore: now.Add(-backdate), NotAfter: now.Add(lifetime), BasicConstraintsValid: true,
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}
 	if role == Node {
 		x.ExtKeyUsage = append(x.ExtKeyUsage, x509.ExtKeyUsageServerAuth)
@@ -105,18 +106,18 @@ func (a *Authority) Issue(role Role, name string, hosts []string, lifetime time.
 		switch ip := net.ParseIP(strings.Trim(host, "[]")); {
 		case err == nil && uri.Scheme == memberScheme:
 			if _, ok := memberOf(uri); !ok {
-				return expires, fmt.Errorf("%s names no member: a ledger's name has small letters, digits, dots and dashes, and a node's id "+
-					"is 1 or more", host)
+				return expires, fmt.Errorf("invalid member URI %s: a ledger name consists of lowercase letters, digits, dots and "+
+					"dashes, and a node id is at least 1", host)
 			}
 			x.URIs = append(x.URIs, uri)
 		case ip != nil && ip.IsUnspecified():
-			return expires, fmt.Errorf("%s is no address that a client asks for; give those of the machine", host)
+			return expires, fmt.Errorf("%s is not an address that clients connect to; give the machine's addresses", host)
 		case ip != nil:
 			x.IPAddresses = append(x.IPAddresses, ip)
 		case len(host) <= 253 && hostName.MatchString(host):
 			x.DNSNames = append(x.DNSNames, strings.ToLower(host))
 		default:
-			return expires, fmt.Errorf("%q is no host; give names or IP addresses, without a port", host)
+			return expires, fmt.Errorf("invalid host %q; give names or IP addresses, without a port", host)
 		}
 	}
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -127,11 +128,11 @@ func (a *Authority) Issue(role Role, name string, hosts []string, lifetime time.
 	if err != nil {
 		return expires, err
 	}
-	return x.NotAfter, write(a.dir, name, der, key, overwrite)
+	return x.NotAfter, writeKeyPair(a.dir, name, der, key, overwrite)
 }
 
-// write makes the two files of a certificate, the key first: whoever waits for the certificate finds both.
-func write(dir, name string, der []byte, key crypto.Signer, overwrite bool) error {
+// writeKeyPair writes the key first, so that a watcher that sees the certificate finds both files.
+func writeKeyPair(dir, name string, der []byte, key crypto.Signer, overwrite bool) error {
 	keyDER, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
 		return err
@@ -145,7 +146,7 @@ func write(dir, name string, der []byte, key crypto.Signer, overwrite bool) erro
 	}{{name + "-key.pem", pem.Block{Type: "PRIVATE KEY", Bytes: keyDER}}, {name + ".pem", pem.Block{Type: "CERTIFICATE", Bytes: der}}}
 	for _, f := range files {
 		if _, err := os.Lstat(filepath.Join(dir, f.name)); err == nil && !overwrite {
-			return fmt.Errorf("%s is there already; --overwrite replaces it", filepath.Join(dir, f.name))
+			return fmt.Errorf("%s already exists; use --overwrite to replace it", filepath.Join(dir, f.name))
 		}
 	}
 	for _, f := range files {
@@ -156,7 +157,8 @@ func write(dir, name string, der []byte, key crypto.Signer, overwrite bool) erro
 	return nil
 }
 
-// replaceFile puts a file in place as a whole, for its owner alone. A node may be reading the one before it.
+// replaceFile atomically replaces a file with one that only its owner can read. A node may be
+// reading the old one.
 func replaceFile(dir, name string, data []byte) error {
 	f, err := os.CreateTemp(dir, name+".new-") // mode 0600
 	if err != nil {
@@ -168,7 +170,7 @@ func replaceFile(dir, name string, data []byte) error {
 		err = os.Rename(f.Name(), filepath.Join(dir, name))
 	}
 	if err != nil {
-		_ = os.Remove(f.Name()) // what failed is said
+		_ = os.Remove(f.Name()) // best effort; err is reported
 	}
 	return err
 }

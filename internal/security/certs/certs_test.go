@@ -19,7 +19,7 @@ var now = time.Date(2026, 12, 1, 12, 0, 0, 0, time.UTC)
 
 const day = 24 * time.Hour
 
-// issuer is a CA in a directory of the test.
+// issuer is a CA in a test directory.
 type issuer struct {
 	t   *testing.T
 	dir string
@@ -53,8 +53,8 @@ func (i *issuer) files(name string) Files {
 
 func at(t time.Time) func() time.Time { return func() time.Time { return t } }
 
-// TestRefusedFiles: every wrong file is named in one line that says what is wrong.
-func TestRefusedFiles(t *testing.T) {
+// Each invalid file is reported in one line that names the file and the problem.
+func TestInvalidFiles(t *testing.T) {
 	i := newIssuer(t)
 	good := i.issue(Node, "good", now, 90*day)
 	file := func(name, text string, mode os.FileMode) string {
@@ -62,7 +62,7 @@ func TestRefusedFiles(t *testing.T) {
 		if err := os.WriteFile(path, []byte(text), mode); err != nil {
 			t.Fatal(err)
 		}
-		if err := os.Chmod(path, mode); err != nil { // whatever the umask is
+		if err := os.Chmod(path, mode); err != nil { // override the umask
 			t.Fatal(err)
 		}
 		return path
@@ -79,7 +79,7 @@ func TestRefusedFiles(t *testing.T) {
 		"expired":         {i.issue(Node, "old", now.Add(-10*day), 9*day), Cert, "expired on 2026-11-30T12:00:00Z"},
 		"not yet valid":   {i.issue(Node, "new", now.Add(2*day), 9*day), Cert, "not valid before 2026-12-03T11:00:00Z"},
 		"a client's":      {i.issue(Client, "client", now, 9*day), Cert, "not for servers"},
-		"absent":          {Files{Cert: filepath.Join(i.dir, "absent"), Key: good.Key}, Cert, "is not there"},
+		"absent":          {Files{Cert: filepath.Join(i.dir, "absent"), Key: good.Key}, Cert, "does not exist"},
 		"a directory":     {Files{Cert: i.dir, Key: good.Key}, Cert, "is a directory"},
 		"no certificate":  {Files{Cert: good.Key, Key: good.Key}, Cert, "holds no certificate"},
 		"without the key": {Files{Cert: good.Cert, Key: good.Cert}, Key, "holds no private key"},
@@ -87,7 +87,7 @@ func TestRefusedFiles(t *testing.T) {
 		"open to all":     {Files{Cert: good.Cert, Key: file("open.pem", string(key), 0o604)}, Key, "others can read"},
 		"group may write": {Files{Cert: good.Cert, Key: file("group.pem", string(key), 0o660)}, Key, "others can read or change"},
 		"locked key": {Files{Cert: good.Cert, Key: file("locked.pem", "-----BEGIN ENCRYPTED PRIVATE KEY-----\nAAAA\n-----END ENCRYPTED PRIVATE KEY-----\n", 0o600)},
-			Key, "under a password"},
+			Key, "password-protected"},
 		"garbled key": {Files{Cert: good.Cert, Key: file("garbled.pem", "-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n", 0o600)}, Key, "cannot be read"},
 		"no CA":       {Files{Cert: good.Cert, Key: good.Key, CA: file("empty.pem", "", 0o644)}, CA, "holds no certificate"},
 	} {
@@ -102,8 +102,8 @@ func TestRefusedFiles(t *testing.T) {
 	}
 }
 
-// TestReplacedFiles: new files are used once both are in place; bad ones change nothing and are named once; one that is not valid
-// yet is used when it is.
+// New files are used once both are in place. Invalid ones change nothing and are logged once. A
+// certificate that is not yet valid is used when it becomes valid.
 func TestReplacedFiles(t *testing.T) {
 	i := newIssuer(t)
 	var log bytes.Buffer
@@ -115,7 +115,7 @@ func TestReplacedFiles(t *testing.T) {
 	}
 	looks := func(n int) {
 		for range n {
-			s.look()
+			s.pollFiles()
 		}
 	}
 	expect := func(what string, expires time.Time, says string, lines int) {
@@ -137,13 +137,13 @@ func TestReplacedFiles(t *testing.T) {
 	expect("seen once", expires, "", 0)
 	looks(3)
 	expires = now.Add(100 * day)
-	expect("replaced", expires, "the certificate was read", 1)
+	expect("replaced", expires, "loaded certificate", 1)
 
 	if err := os.Remove(s.opt.Files.Key); err != nil {
 		t.Fatal(err)
 	}
 	looks(5)
-	expect("without its key", expires, "is not there", 1)
+	expect("without its key", expires, "does not exist", 1)
 
 	i.issue(Node, "node", now.Add(2*day), 200*day)
 	looks(5)
@@ -153,10 +153,11 @@ func TestReplacedFiles(t *testing.T) {
 	clock = now.Add(2 * day)
 	looks(5)
 	expires = now.Add(202 * day)
-	expect("valid now", expires, "the certificate was read", 1)
+	expect("valid now", expires, "loaded certificate", 1)
 }
 
-// TestExpiryWarnings: one line 30 days before, 7 days before, and at the end, and none for a new certificate.
+// One warning is logged 30 days before expiry, 7 days before, and at expiry, and none for a new
+// certificate.
 func TestExpiryWarnings(t *testing.T) {
 	i := newIssuer(t)
 	var log bytes.Buffer
@@ -175,11 +176,11 @@ func TestExpiryWarnings(t *testing.T) {
 		{61 * day, "", "in 29 days"},
 		{83*day + time.Hour, "WARN msg=\"the certificate expires in 6 days\"", "in 6 days"},
 		{89 * day, "", "in 24 hours"},
-		{91 * day, "ERROR msg=\"the certificate expired on 2027-03-01T12:00:00Z", "clients refuse it"},
-		{92 * day, "", "clients refuse it"},
+		{91 * day, "ERROR msg=\"the certificate expired on 2027-03-01T12:00:00Z", "clients reject it"},
+		{92 * day, "", "clients reject it"},
 	} {
 		clock = now.Add(tc.after)
-		s.look()
+		s.pollFiles()
 		if got := log.String(); (got == "") != (tc.log == "") || !strings.Contains(got, tc.log) {
 			t.Errorf("after %v the log has %q, want %q", tc.after, got, tc.log)
 		}
@@ -195,8 +196,8 @@ func TestExpiryWarnings(t *testing.T) {
 	}
 }
 
-// shake makes a connection and sends a byte over it. The error is what the client sees.
-func shake(t *testing.T, s *Server, config *tls.Config) (tls.ConnectionState, error) {
+// connectTLS connects to s and reads one byte. It returns the client's error.
+func connectTLS(t *testing.T, s *Server, config *tls.Config) (tls.ConnectionState, error) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -216,7 +217,7 @@ func shake(t *testing.T, s *Server, config *tls.Config) (tls.ConnectionState, er
 		if c.Handshake() == nil {
 			_, _ = c.Write([]byte{1})
 		}
-		_, _ = io.Copy(io.Discard, raw) // until the client has read all
+		_, _ = io.Copy(io.Discard, raw) // until the client has read everything
 	}()
 	raw, err := net.Dial("tcp", l.Addr().String())
 	if err != nil {
@@ -230,10 +231,10 @@ func shake(t *testing.T, s *Server, config *tls.Config) (tls.ConnectionState, er
 	return c.ConnectionState(), err
 }
 
-// TestWhoIsLetIn: with a CA for clients, those with a certificate of it; and only over the versions that are set.
-func TestWhoIsLetIn(t *testing.T) {
+// With a client CA, only its certificates are accepted, and only configured TLS versions.
+func TestClientAuthentication(t *testing.T) {
 	i, other := newIssuer(t), newIssuer(t)
-	clock := time.Now() // the client's handshake has no other
+	clock := time.Now() // the client's handshake uses the real clock
 	for _, x := range []*issuer{i, other} {
 		x.issue(Client, "client", clock, day)
 		x.issue(Node, "node", clock, day)
@@ -266,7 +267,7 @@ func TestWhoIsLetIn(t *testing.T) {
 	for name, tc := range map[string]struct {
 		server *Server
 		client *tls.Config
-		says   string // "" is let in
+		says   string // empty if accepted
 	}{
 		"with a certificate":         {strict, client(i, "127.0.0.1", 0), ""},
 		"without one":                {strict, client(nil, "127.0.0.1", 0), "certificate required"},
@@ -276,7 +277,7 @@ func TestWhoIsLetIn(t *testing.T) {
 		"under a name it has not":    {lax, client(nil, "example.com", 0), "not example.com"},
 		"over the newest by default": {lax, client(nil, "127.0.0.1", 0), ""},
 	} {
-		state, err := shake(t, tc.server, tc.client)
+		state, err := connectTLS(t, tc.server, tc.client)
 		if (err == nil) != (tc.says == "") || err != nil && !strings.Contains(err.Error(), tc.says) {
 			t.Errorf("%s: %v, want %q", name, err, tc.says)
 		}
@@ -286,7 +287,7 @@ func TestWhoIsLetIn(t *testing.T) {
 	}
 }
 
-// TestIssue: the names and files of certificates, and what is refused.
+// TestIssue checks issued files and names, and the rejection of invalid arguments.
 func TestIssue(t *testing.T) {
 	i := newIssuer(t)
 	f := i.issue(Node, "node", now, 90*day)
@@ -295,11 +296,11 @@ func TestIssue(t *testing.T) {
 			t.Errorf("%s: %v, %v", name, info.Mode(), err)
 		}
 	}
-	c, err := f.read()
+	c, err := f.readAll()
 	if err != nil {
 		t.Fatal(err)
 	}
-	chain, err := certificates(Cert, f.Cert, c.cert)
+	chain, err := parseCertificates(Cert, f.Cert, c.cert)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -313,7 +314,7 @@ func TestIssue(t *testing.T) {
 	if _, err := i.ca.Issue(Node, "node", []string{"h"}, day, now, false); err == nil || !strings.Contains(err.Error(), "--overwrite") {
 		t.Errorf("files that are there: %v", err)
 	}
-	if after, err := f.read(); err != nil || !bytes.Equal(after.cert, c.cert) || !bytes.Equal(after.key, c.key) {
+	if after, err := f.readAll(); err != nil || !bytes.Equal(after.cert, c.cert) || !bytes.Equal(after.key, c.key) {
 		t.Errorf("a refused command changed the files (%v)", err)
 	}
 	if expires, err := i.ca.Issue(Client, "long", nil, 9999*day, now, false); err != nil || !expires.Equal(i.ca.cert.NotAfter) {
@@ -321,12 +322,12 @@ func TestIssue(t *testing.T) {
 	}
 	for _, host := range []string{"h:80", "0.0.0.0", "::", "a b", "", "https://h", "-h", "a..b", "*.*.h", "h*"} {
 		if _, err := i.ca.Issue(Node, "wrong", []string{host}, day, now, false); err == nil {
-			t.Errorf("host %q is taken", host)
+			t.Errorf("host %q was accepted", host)
 		}
 	}
 	for _, name := range []string{"", "ca", "a/b", "../a", ".a", "a-key", strings.Repeat("a", 65)} {
 		if _, err := i.ca.Issue(Client, name, nil, day, now, false); err == nil {
-			t.Errorf("name %q is taken", name)
+			t.Errorf("name %q was accepted", name)
 		}
 	}
 	if _, err := OpenAuthority(t.TempDir(), now); err == nil || !strings.Contains(err.Error(), "scribe certs ca") {

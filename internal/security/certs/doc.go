@@ -1,13 +1,14 @@
-// Package certs reads, watches and issues the certificates of TLS connections.
+// Package certs loads, watches and issues TLS certificates.
 //
-// A server's certificate comes from files that may change while it serves (Server). Every file is checked as a whole before it is
-// used: a certificate that has expired, that is not valid yet, or whose key is missing or readable by others is an *Error of one
-// line. A server that runs keeps what it has until good files are in place; nothing here falls back to a connection without TLS.
+// A Server loads its certificate from files that may change while it runs. The files are validated
+// together before use: a certificate that is expired or not yet valid, or whose key is missing or
+// readable by others, yields a one-line *Error. A running server keeps its current certificate
+// until valid files are in place, and never falls back to plaintext.
 //
-// Between the members of a ledger (Members) each side finds out who the other is, by the member that its certificate names or by a
-// secret that both know, before a byte of it reaches the caller.
+// Members authenticates connections between cluster members, by the member that a certificate names
+// or by a shared secret, before the caller sees any data.
 //
-// An Authority is a private CA, in files of its own, for those who have none.
+// An Authority is a file-based private CA for deployments that have none.
 //
-// Server.Watch is the only goroutine, and belongs to whoever calls it.
+// The package starts no goroutines; the caller runs Server.Watch.
 package certs

@@ -18,19 +18,19 @@ import (
 	"time"
 )
 
-// Files name the PEM files of one side of a connection. Cert and Key are both set or both empty.
+// Files names the PEM files of one side of a connection. Cert and Key are both set or both empty.
 type Files struct {
-	Cert string // the certificate of this side, with the intermediate ones behind it
+	Cert string // this side's certificate, followed by any intermediates
 	Key  string // its private key
-	CA   string // the CAs that the certificate of the other side may be from; empty for none in particular
-	// Secret has what the members of a ledger know and nobody else, a line each; see Members. Empty for none.
+	CA   string // CAs trusted for the peer's certificate; optional
+	// Secret is an optional file with the cluster secrets, one per line. See Members.
 	Secret string
 }
 
-// Part is one of the Files.
+// Part identifies one of the Files.
 type Part uint8
 
-// The parts that an Error may be about.
+// The parts that an Error can refer to.
 const (
 	Cert Part = iota
 	Key
@@ -39,7 +39,7 @@ const (
 	SecretText // MembersOptions.Secret
 )
 
-// Error says in one line what is wrong with a file.
+// An Error describes a problem with a file in one line.
 type Error struct {
 	Part    Part
 	File    string
@@ -48,17 +48,17 @@ type Error struct {
 
 func (e *Error) Error() string { return e.File + " " + e.Problem }
 
-// maxFileBytes bounds a PEM file: the largest bundles of public CAs have 300 KiB.
+// maxFileBytes limits a PEM file. The largest public CA bundles are 300 KiB.
 const maxFileBytes = 4 << 20
 
-// contents are the bytes of all Files.
+// contents holds the bytes of all Files.
 type contents struct{ cert, key, ca, secret []byte }
 
 func (c *contents) sum() [sha256.Size]byte {
 	return sha256.Sum256(bytes.Join([][]byte{c.cert, c.key, c.ca, c.secret}, []byte{0}))
 }
 
-func (f Files) read() (c contents, err error) {
+func (f Files) readAll() (c contents, err error) {
 	for _, part := range []struct {
 		part Part
 		name string
@@ -78,27 +78,27 @@ func readFile(part Part, name string) ([]byte, error) {
 	wrong := func(problem string) error { return &Error{Part: part, File: name, Problem: problem} }
 	f, err := os.Open(name)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, wrong("is not there")
+		return nil, wrong("does not exist")
 	}
 	if err != nil {
-		return nil, wrong("cannot be read: " + reason(err))
+		return nil, wrong("cannot be read: " + reasonOf(err))
 	}
 	defer f.Close()
 	info, err := f.Stat()
 	switch {
 	case err != nil:
-		return nil, wrong("cannot be read: " + reason(err))
+		return nil, wrong("cannot be read: " + reasonOf(err))
 	case info.IsDir():
 		return nil, wrong("is a directory")
-	// A group may read a key, as secret stores mount it, but not put another one in its place.
+	// A key may be group-readable, as secret stores mount it, but not group-writable.
 	case (part == Key || part == Secret) && runtime.GOOS != "windows" && info.Mode().Perm()&0o027 != 0:
 		what := map[Part]string{Key: "private key", Secret: "secret"}[part]
-		return nil, wrong(fmt.Sprintf("is a %s that others can read or change (mode %04o): chmod 600 it, and replace it "+
-			"if they may have read it", what, info.Mode().Perm()))
+		return nil, wrong(fmt.Sprintf("is a %s that others can read or change (mode %04o): run chmod 600 on it, and replace it "+
+			"if it may have been read", what, info.Mode().Perm()))
 	}
 	b, err := io.ReadAll(io.LimitReader(f, maxFileBytes+1))
 	if err != nil {
-		return nil, wrong("cannot be read: " + reason(err))
+		return nil, wrong("cannot be read: " + reasonOf(err))
 	}
 	if len(b) > maxFileBytes {
 		return nil, wrong("is too large to be a PEM file")
@@ -106,8 +106,8 @@ func readFile(part Part, name string) ([]byte, error) {
 	return b, nil
 }
 
-// reason is an error without the path, which is said already.
-func reason(err error) string {
+// reasonOf strips the path from err, because Error already names the file.
+func reasonOf(err error) string {
 	var path *fs.PathError
 	if errors.As(err, &path) {
 		err = path.Err
@@ -115,19 +115,19 @@ func reason(err error) string {
 	return err.Error()
 }
 
-// material is what Files hold, checked.
+// material is the validated content of Files.
 type material struct {
 	certificate tls.Certificate
-	cas         *x509.CertPool // nil for none
+	cas         *x509.CertPool // may be nil
 	secrets     []secret
-	expires     time.Time // the first of the certificate and those that are sent with it
+	expires     time.Time // earliest expiry in the chain
 }
 
-// parse checks the contents of f. The certificate must be valid now, and for use.
-func (f Files) parse(c *contents, use x509.ExtKeyUsage, now time.Time) (*material, error) {
+// parseContents validates the contents of f. The certificate must be valid now and permit use.
+func (f Files) parseContents(c *contents, use x509.ExtKeyUsage, now time.Time) (*material, error) {
 	m := &material{}
 	if f.CA != "" {
-		cas, err := certificates(CA, f.CA, c.ca)
+		cas, err := parseCertificates(CA, f.CA, c.ca)
 		if err != nil {
 			return nil, err
 		}
@@ -138,19 +138,19 @@ func (f Files) parse(c *contents, use x509.ExtKeyUsage, now time.Time) (*materia
 	}
 	if f.Secret != "" {
 		var problem string
-		if m.secrets, problem = secrets(c.secret); problem != "" {
+		if m.secrets, problem = parseSecrets(c.secret); problem != "" {
 			return nil, &Error{Part: Secret, File: f.Secret, Problem: problem}
 		}
 	}
 	if f.Cert == "" {
 		return m, nil
 	}
-	chain, err := certificates(Cert, f.Cert, c.cert)
+	chain, err := parseCertificates(Cert, f.Cert, c.cert)
 	if err != nil {
 		return nil, err
 	}
 	leaf := chain[0]
-	if problem := unfit(leaf, use, now); problem != "" {
+	if problem := certProblem(leaf, use, now); problem != "" {
 		return nil, &Error{Part: Cert, File: f.Cert, Problem: problem}
 	}
 	key, problem := privateKey(c.key)
@@ -171,27 +171,27 @@ func (f Files) parse(c *contents, use x509.ExtKeyUsage, now time.Time) (*materia
 	return m, nil
 }
 
-// unfit says why a certificate cannot be used, or "".
-func unfit(x *x509.Certificate, use x509.ExtKeyUsage, now time.Time) string {
+// certProblem explains why a certificate cannot be used, or returns "".
+func certProblem(x *x509.Certificate, use x509.ExtKeyUsage, now time.Time) string {
 	everything := slices.Contains(x.ExtKeyUsage, x509.ExtKeyUsageAny) || len(x.ExtKeyUsage) == 0 && len(x.UnknownExtKeyUsage) == 0
 	switch {
 	case now.After(x.NotAfter):
-		return fmt.Sprintf("holds a certificate that expired on %s; put a new one in its place", moment(x.NotAfter))
+		return fmt.Sprintf("holds a certificate that expired on %s; replace it", formatTime(x.NotAfter))
 	case now.Before(x.NotBefore):
-		return fmt.Sprintf("holds a certificate that is not valid before %s, and it is %s here; is the clock right?",
-			moment(x.NotBefore), moment(now))
+		return fmt.Sprintf("holds a certificate that is not valid before %s, but the local time is %s; check the clock",
+			formatTime(x.NotBefore), formatTime(now))
 	case everything || slices.Contains(x.ExtKeyUsage, use):
 		return ""
 	case use == x509.ExtKeyUsageServerAuth:
-		return "holds a certificate that is not for servers; one from scribe certs node is"
+		return "holds a certificate that is not for servers; create one with scribe certs node"
 	}
-	return "holds a certificate that is not for clients; one from scribe certs client is"
+	return "holds a certificate that is not for clients; create one with scribe certs client"
 }
 
-func moment(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05Z") }
+func formatTime(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05Z") }
 
-// certificates are all that a PEM file holds: at least one.
-func certificates(part Part, name string, data []byte) (out []*x509.Certificate, err error) {
+// parseCertificates returns the certificates in PEM data. There must be at least one.
+func parseCertificates(part Part, name string, data []byte) (out []*x509.Certificate, err error) {
 	for block, rest := pem.Decode(data); block != nil; block, rest = pem.Decode(rest) {
 		if block.Type != "CERTIFICATE" {
 			continue
@@ -208,14 +208,14 @@ func certificates(part Part, name string, data []byte) (out []*x509.Certificate,
 	return out, nil
 }
 
-// privateKey is the first key in PEM data, or what is wrong with it.
+// privateKey returns the first key in PEM data, or a description of the problem.
 func privateKey(data []byte) (key crypto.Signer, problem string) {
 	for block, rest := pem.Decode(data); block != nil; block, rest = pem.Decode(rest) {
 		if !strings.HasSuffix(block.Type, "PRIVATE KEY") {
 			continue
 		}
 		if block.Type == "ENCRYPTED PRIVATE KEY" || block.Headers["DEK-Info"] != "" {
-			return nil, "is a key under a password; nobody is there to type it, so store it without one"
+			return nil, "is a password-protected key, which is not supported; store it without a password"
 		}
 		for _, parse := range []func([]byte) (any, error){x509.ParsePKCS8PrivateKey,
 			func(b []byte) (any, error) { return x509.ParseECPrivateKey(b) },

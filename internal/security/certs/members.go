@@ -11,9 +11,9 @@ import (
 	"strings"
 )
 
-// Member is who a certificate says that a node is. It stands there as a URI, scribe://LEDGER/node/ID.
+// A Member is the identity that a certificate gives a node, as the URI scribe://LEDGER/node/ID.
 type Member struct {
-	Ledger string // a name that the members share
+	Ledger string // a name shared by all members
 	ID     uint64
 }
 
@@ -26,14 +26,14 @@ func (m Member) String() string { return fmt.Sprintf("%s://%s/node/%d", memberSc
 func memberOf(uri *url.URL) (m Member, ok bool) {
 	id, found := strings.CutPrefix(uri.Path, "/node/")
 	m.Ledger = uri.Host
-	m.ID, _ = strconv.ParseUint(id, 10, 64) // 0 is nobody
+	m.ID, _ = strconv.ParseUint(id, 10, 64) // 0 on error, which is invalid
 	return m, found && m.ID != 0 && ledgerName.MatchString(m.Ledger) && uri.String() == m.String()
 }
 
-var errNamesNone = errors.New("the certificate names no member of a ledger")
+var errNoMemberURI = errors.New("the certificate names no member of a ledger")
 
-// named is the one member that a certificate names.
-func named(x *x509.Certificate) (m Member, err error) {
+// memberInCert returns the single member that a certificate names.
+func memberInCert(x *x509.Certificate) (m Member, err error) {
 	found := false
 	for _, uri := range x.URIs {
 		if uri.Scheme != memberScheme {
@@ -41,51 +41,52 @@ func named(x *x509.Certificate) (m Member, err error) {
 		}
 		is, ok := memberOf(uri)
 		if !ok || found {
-			return Member{}, errors.New("the certificate does not name one member")
+			return Member{}, errors.New("the certificate does not name exactly one member")
 		}
 		m, found = is, true
 	}
 	if !found {
-		return m, errNamesNone
+		return m, errNoMemberURI
 	}
 	return m, nil
 }
 
-// Members secures the connections between the members of a ledger. Both sides show a certificate. One that names a member is of that
-// member and no other. One that names none, as a company's CA makes them, says nothing of who shows it: then both sides prove that
-// they know a secret of the ledger, and which member it is rests on the instance of its data, which the others have recorded.
+// Members secures connections between a ledger's members. Both sides present a certificate. One
+// that names a member authenticates exactly that member. One that names none, as is typical for a
+// corporate CA, does not identify its holder. Both sides then prove knowledge of a cluster secret,
+// and the member is identified by its instance ID, which the others have recorded.
 type Members struct {
 	*Server
 	name  string
 	plain bool
 }
 
-// MembersOptions say how a node meets the other members.
+// MembersOptions configures Members.
 type MembersOptions struct {
-	ServerOptions // Files have a CA, and a Secret unless the certificate names this node; or a Secret alone
-	// ID is the node that the certificate may name; 0 takes the one that it names at the start.
+	ServerOptions // Files needs a CA, plus a Secret unless the certificate names this node; or only a Secret
+	// ID is the node that the certificate may name. If 0, it is taken from the first certificate.
 	ID uint64
-	// Secret stands in place of Files.Secret.
+	// Secret is an inline alternative to Files.Secret.
 	Secret string
-	// Name is what certificates of members are for, where they name none; default: the host in the address that is dialled, as it is
-	// written there.
+	// Name is the host name expected in certificates that name no member. The default is the host
+	// of the dialed address.
 	Name string
-	// Plain takes connections without TLS too, and makes them to members that have none.
+	// Plain also accepts plaintext connections, and dials members without TLS in plaintext.
 	Plain bool
 }
 
 // NewMembers reads the files.
 func NewMembers(opt MembersOptions) (*Members, error) {
 	m := &Members{name: opt.Name, plain: opt.Plain}
-	opt.add = opt.complete
+	opt.add = opt.completeMaterial
 	opt.check = func(new *material) string {
-		is, err := named(new.certificate.Leaf)
+		is, err := memberInCert(new.certificate.Leaf)
 		switch {
-		case err != nil && len(new.secrets) > 0 && errors.Is(err, errNamesNone):
+		case err != nil && len(new.secrets) > 0 && errors.Is(err, errNoMemberURI):
 			return ""
 		case err != nil:
-			return "cannot be used between members: " + err.Error() + "; one from scribe certs node with --ledger and --node-id does, and " +
-				"any other takes a secret that the members share (cluster.secret_file)"
+			return "cannot be used between members: " + err.Error() + "; create one with scribe certs node --ledger --node-id, or " +
+				"configure a secret that the members share (cluster.secret_file)"
 		case opt.ID == 0:
 			opt.ID = is.ID
 		case is.ID != opt.ID:
@@ -94,8 +95,8 @@ func NewMembers(opt MembersOptions) (*Members, error) {
 		if m.Server == nil {
 			return ""
 		}
-		if was, err := named(m.used.Load().certificate.Leaf); err == nil && was.Ledger != is.Ledger {
-			return fmt.Sprintf("is a certificate of ledger %s, and this node is of ledger %s", is.Ledger, was.Ledger)
+		if was, err := memberInCert(m.used.Load().certificate.Leaf); err == nil && was.Ledger != is.Ledger {
+			return fmt.Sprintf("is a certificate of ledger %s, but this node belongs to ledger %s", is.Ledger, was.Ledger)
 		}
 		return ""
 	}
@@ -104,22 +105,22 @@ func NewMembers(opt MembersOptions) (*Members, error) {
 	return m, err
 }
 
-// Verify says why the other side of a connection, which Secure or Dial made, is not node id of this ledger, if so. A certificate that
-// names nobody got there by a proof.
+// Verify returns an error if the peer of a connection from Secure or Dial is not node id of this
+// ledger. A certificate that names no member passes, because its holder has proved a secret.
 func (m *Members) Verify(id uint64, state tls.ConnectionState) error {
 	if len(state.PeerCertificates) == 0 {
-		return errors.New("it shows none")
+		return errors.New("it presented none")
 	}
 	used := m.used.Load()
-	is, err := named(state.PeerCertificates[0])
-	if errors.Is(err, errNamesNone) && len(used.secrets) > 0 {
+	is, err := memberInCert(state.PeerCertificates[0])
+	if errors.Is(err, errNoMemberURI) && len(used.secrets) > 0 {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
 	want := Member{is.Ledger, id}
-	if self, err := named(used.certificate.Leaf); err == nil {
+	if self, err := memberInCert(used.certificate.Leaf); err == nil {
 		want.Ledger = self.Ledger
 	}
 	if is != want {

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// member is node id with a certificate for ledger, from a CA.
+// member returns node id with a CA-issued certificate for ledger.
 func member(t *testing.T, from *issuer, ledger string, id uint64, plain bool) *Members {
 	t.Helper()
 	name := Member{ledger, id}.String()
@@ -27,8 +27,9 @@ func member(t *testing.T, from *issuer, ledger string, id uint64, plain bool) *M
 	return m
 }
 
-// meet has node 2 dial node 1, nil for a node without TLS. It says whether their connection has TLS, and why there is none.
-func meet(t *testing.T, one, two *Members) (secure bool, err error) {
+// dialMember makes node 2 dial node 1; nil is a node without TLS. It reports whether the connection
+// uses TLS.
+func dialMember(t *testing.T, one, two *Members) (secure bool, err error) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -73,7 +74,7 @@ func meet(t *testing.T, one, two *Members) (secure bool, err error) {
 	return secure, err
 }
 
-// serveOne is node 1: it sends back a hello, and one without TLS hangs up on everything else.
+// serveOne acts as node 1. It echoes a hello and, without TLS, hangs up on anything else.
 func serveOne(raw net.Conn, one *Members) error {
 	defer raw.Close()
 	_ = raw.SetDeadline(time.Now().Add(10 * time.Second))
@@ -97,8 +98,9 @@ func serveOne(raw net.Conn, one *Members) error {
 	return err
 }
 
-// TestMembersMeet: who has TLS uses it, who only accepts it talks to those without, and nobody talks to a stranger.
-func TestMembersMeet(t *testing.T) {
+// Members use TLS when both have it, "accept" members also talk to those without, and unknown peers
+// are rejected.
+func TestMemberTLSModes(t *testing.T) {
 	i, other := newIssuer(t), newIssuer(t)
 	of := func(from *issuer, ledger string, id uint64, plain bool) *Members {
 		return member(t, from, ledger, id, plain)
@@ -121,14 +123,14 @@ func TestMembersMeet(t *testing.T) {
 		"another CA":                    {of(other, "a", 1, false), of(i, "a", 2, false), false, true},
 		"another CA, where both accept": {of(other, "a", 1, true), of(i, "a", 2, true), false, true},
 	} {
-		secure, err := meet(t, tc.one, tc.two)
+		secure, err := dialMember(t, tc.one, tc.two)
 		if (err != nil) != tc.refused || secure != tc.secure {
 			t.Errorf("%s: TLS %v, error %v", name, secure, err)
 		}
 	}
 }
 
-// TestMemberCertificates: one that names nobody, another node or, later, another ledger is not used.
+// A certificate is not used if it names no member, another node or, on reload, another ledger.
 func TestMemberCertificates(t *testing.T) {
 	i := newIssuer(t)
 	m := member(t, i, "payments", 1, false)
@@ -150,12 +152,12 @@ func TestMemberCertificates(t *testing.T) {
 	for _, name := range []string{"scribe://a/node/0", "scribe://a/node/x", "scribe://a/node/01", "scribe:///node/1", "scribe://A/node/1",
 		"scribe://a/node/1?x", "scribe://u@a/node/1", "scribe://a:1/node/1", "scribe://a/1"} {
 		if _, err := i.ca.Issue(Node, "wrong", []string{name}, day, time.Now(), true); err == nil {
-			t.Errorf("%s is taken", name)
+			t.Errorf("%s was accepted", name)
 		}
 	}
 }
 
-// TestKilledPeerIsNoRefusal: a process that ends in the handshake is not said to lack TLS.
+// A process that exits during the handshake is not reported as lacking TLS.
 func TestKilledPeerIsNoRefusal(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -173,7 +175,7 @@ func TestKilledPeerIsNoRefusal(t *testing.T) {
 	}
 }
 
-// TestCommentIsNoSecret: without certificates, whoever guessed the comment would be a member.
+// Without certificates, anyone who guessed the comment could become a member.
 func TestCommentIsNoSecret(t *testing.T) {
 	const random = "#6f1c0e9a47d2b8355ac07e1d9b24f68a"
 	for text, refused := range map[string]bool{random: false, "# This file is generated. Do not edit it.\n" + random: true} {

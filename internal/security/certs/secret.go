@@ -8,28 +8,29 @@ import (
 	"fmt"
 )
 
-// secret is a line of the file that Files.Secret names. It is never sent, logged or part of an error.
+// A secret is one line of the Files.Secret file. It is never sent, logged or included in an error.
 type secret []byte
 
 const (
-	// maxSecrets lets a new secret stand beside the one that it replaces, with room for a mistake.
+	// maxSecrets allows old and new secrets to coexist during rotation, with room to spare.
 	maxSecrets = 4
-	// A proof can be tried against guesses by who received it, so a secret must be beyond guessing.
+	// The recipient of a proof can test guesses offline, so a secret must be unguessable.
 	minSecretBytes = 32
 	maxSecretBytes = 1024
 )
 
-// secrets are the lines of a file, or what is wrong with them.
-func secrets(data []byte) (all []secret, problem string) {
+// parseSecrets returns the secrets in a file, or a description of the problem.
+func parseSecrets(data []byte) (all []secret, problem string) {
 	for line := range bytes.Lines(data) {
 		line = bytes.TrimSpace(line)
 		switch {
 		case len(line) == 0:
 		case len(line) < minSecretBytes || len(line) > maxSecretBytes:
-			return nil, fmt.Sprintf("holds a secret of %d characters; it takes %d to %d random ones, such as openssl rand -hex 32 makes",
+			return nil, fmt.Sprintf("holds a secret of %d characters; expected %d to %d random characters, such as the "+
+				"output of openssl rand -hex 32",
 				len(line), minSecretBytes, maxSecretBytes)
 		case len(all) == maxSecrets:
-			return nil, fmt.Sprintf("holds more than %d secrets; one is enough, and two while it is replaced", maxSecrets)
+			return nil, fmt.Sprintf("holds more than %d secrets; one is enough, or two during rotation", maxSecrets)
 		default:
 			all = append(all, secret(line))
 		}
@@ -40,10 +41,10 @@ func secrets(data []byte) (all []secret, problem string) {
 	return all, ""
 }
 
-// isComment says that a line looks like the head that a tool gives to each of its files, which anybody can guess.
+// isComment reports whether a line looks like a tool-generated header, which anyone could guess.
 func (s secret) isComment() bool { return s[0] == '#' && bytes.ContainsRune(s, ' ') }
 
-// side is one end of a connection.
+// side is one end of a connection. Its values are hashed into proofs and must not change.
 type side string
 
 const (
@@ -58,15 +59,15 @@ func (s side) other() side {
 	return dials
 }
 
-// proof shows that a side of a connection knows a secret.
+// A proof shows that one side of a connection knows a secret.
 type proof [sha256.Size]byte
 
-// exporterLabel makes keys of a connection that are for proofs alone (RFC 5705, RFC 8446 §7.5).
+// exporterLabel derives per-connection keys used only for proofs (RFC 5705, RFC 8446 §7.5).
 const exporterLabel = "EXPORTER-scribe-member"
 
-// prove makes a proof for each secret. Both ends of a connection have the same exported key, and no other connection has it: a proof
-// that is passed on, or sent back, is worth nothing.
-func prove(all []secret, of side, state *tls.ConnectionState) ([]proof, error) {
+// makeProofs computes a proof for each secret. The exported key is unique to the connection and the
+// side is included, so a relayed or reflected proof is worthless.
+func makeProofs(all []secret, of side, state *tls.ConnectionState) ([]proof, error) {
 	key, err := state.ExportKeyingMaterial(exporterLabel, nil, sha256.Size)
 	if err != nil {
 		return nil, err
@@ -81,8 +82,8 @@ func prove(all []secret, of side, state *tls.ConnectionState) ([]proof, error) {
 	return proofs, nil
 }
 
-// common says whether one of the proofs is one that is expected.
-func common(expected, got []proof) bool {
+// hasCommonProof reports whether any received proof is among those expected.
+func hasCommonProof(expected, got []proof) bool {
 	found := false
 	for _, e := range expected {
 		for _, g := range got {

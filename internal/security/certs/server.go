@@ -14,40 +14,42 @@ import (
 	"time"
 )
 
-// ServerOptions say what a Server serves with. Zero values mean the defaults named here.
+// ServerOptions configures a Server. Zero values select the defaults.
 type ServerOptions struct {
-	// Files have a certificate and its key. With a CA, only clients are let in that have a certificate of it.
+	// Files must include a certificate and its key. With a CA, clients must present a certificate
+	// that it issued.
 	Files Files
 	// MinVersion is tls.VersionTLS13, the default, or tls.VersionTLS12.
 	MinVersion uint16
-	// Protocols are offered by ALPN, the best one first; default none.
+	// Protocols are offered through ALPN, in order of preference.
 	Protocols []string
 	Logger    *slog.Logger     // default: discards
 	Now       func() time.Time // default: time.Now
 
-	check func(*material) (problem string) // of the certificate, beside what holds for all; may be nil
-	add   func(*material) error            // what the files do not have; may be nil
+	check func(*material) (problem string) // additional certificate validation; may be nil
+	add   func(*material) error            // adds material that is not in the files; may be nil
 }
 
-// Server has the certificate of a server, and takes a new one when the files change. It is safe for concurrent use.
+// A Server holds a server certificate and reloads it when the files change. It is safe for
+// concurrent use.
 type Server struct {
 	opt  ServerOptions
-	used atomic.Pointer[served]
+	used atomic.Pointer[activeConfig]
 
 	mu     sync.Mutex
-	last   [sha256.Size]byte // contents at the last look; guarded by mu
-	tried  [sha256.Size]byte // contents that were taken or refused; guarded by mu
-	failed bool              // they were refused; guarded by mu
-	warned int               // how many of the warnings of the certificate in use were given; guarded by mu
+	last   [sha256.Size]byte // hash of the files at the last poll; guarded by mu
+	tried  [sha256.Size]byte // hash of the last files accepted or rejected; guarded by mu
+	failed bool              // those files were rejected; guarded by mu
+	warned int               // expiry warnings logged for the current certificate; guarded by mu
 }
 
-// served is what new connections get.
-type served struct {
+// activeConfig is the material that new connections use.
+type activeConfig struct {
 	*material
 	config *tls.Config
 }
 
-// NewServer reads the files. Its error is an *Error.
+// NewServer loads the files. Errors are of type *Error.
 func NewServer(opt ServerOptions) (*Server, error) {
 	if opt.MinVersion == 0 {
 		opt.MinVersion = tls.VersionTLS13
@@ -59,49 +61,50 @@ func NewServer(opt ServerOptions) (*Server, error) {
 		opt.Now = time.Now
 	}
 	s := &Server{opt: opt}
-	c, err := opt.Files.read()
+	c, err := opt.Files.readAll()
 	if err != nil {
 		return nil, err
 	}
-	if err := s.take(&c); err != nil {
+	if err := s.installContents(&c); err != nil {
 		return nil, err
 	}
-	s.remind()
+	s.warnOfExpiry()
 	return s, nil
 }
 
-// Config is for a listener. Each connection gets the certificate that is in use when it begins.
+// Config returns the configuration for a listener. Each connection uses the certificate that is
+// current when it starts.
 func (s *Server) Config() *tls.Config {
 	return &tls.Config{MinVersion: s.opt.MinVersion, NextProtos: s.opt.Protocols,
 		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return s.used.Load().config, nil }}
 }
 
-// Expires says when the certificate in use, or one that is sent with it, is no longer valid.
+// Expires returns the earliest expiry in the current certificate chain.
 func (s *Server) Expires() time.Time { return s.used.Load().expires }
 
-// String tells what clients see of the certificate in use: for whom it is, from whom, and when.
+// String describes the current certificate's names, issuer and validity period.
 func (s *Server) String() string {
 	x := s.used.Load().certificate.Leaf
 	names := slices.Clone(x.DNSNames)
 	for _, ip := range x.IPAddresses {
 		names = append(names, ip.String())
 	}
-	return fmt.Sprintf("for %s, from %s, valid from %s to %s", strings.Join(names, ", "), x.Issuer, moment(x.NotBefore), moment(x.NotAfter))
+	return fmt.Sprintf("for %s, from %s, valid from %s to %s", strings.Join(names, ", "), x.Issuer, formatTime(x.NotBefore), formatTime(x.NotAfter))
 }
 
-// Problem says that the certificate in use expires soon, or has expired; else "".
+// Problem returns a warning if the current certificate has expired or expires soon, or "".
 func (s *Server) Problem() string {
-	problem, _ := s.problem()
+	problem, _ := s.expiryWarning()
 	return problem
 }
 
 // HasExpired reports whether the certificate in use has expired.
 func (s *Server) HasExpired() bool { return !s.opt.Now().Before(s.Expires()) }
 
-// warnings are the times before the end at which the log warns.
+// warnings are the times before expiry at which a warning is logged.
 var warnings = [...]time.Duration{30 * 24 * time.Hour, 7 * 24 * time.Hour, 0}
 
-func (s *Server) problem() (text string, due int) {
+func (s *Server) expiryWarning() (text string, due int) {
 	left := s.Expires().Sub(s.opt.Now())
 	for _, before := range warnings {
 		if left <= before {
@@ -112,18 +115,18 @@ func (s *Server) problem() (text string, due int) {
 	case due == 0:
 		return "", 0
 	case due == len(warnings):
-		return "the certificate expired on " + moment(s.Expires()) + ", and clients refuse it", due
+		return "the certificate expired on " + formatTime(s.Expires()) + ", and clients reject it", due
 	case left < 48*time.Hour:
 		return fmt.Sprintf("the certificate expires in %d hours", left/time.Hour), due
 	}
 	return fmt.Sprintf("the certificate expires in %d days", left/(24*time.Hour)), due
 }
 
-// take puts contents to use, if they are good.
-func (s *Server) take(c *contents) error {
+// installContents validates c and makes it current.
+func (s *Server) installContents(c *contents) error {
 	s.tried = c.sum()
 	s.last = s.tried
-	m, err := s.opt.Files.parse(c, x509.ExtKeyUsageServerAuth, s.opt.Now())
+	m, err := s.opt.Files.parseContents(c, x509.ExtKeyUsageServerAuth, s.opt.Now())
 	if err == nil && s.opt.add != nil {
 		err = s.opt.add(m)
 	}
@@ -137,17 +140,19 @@ func (s *Server) take(c *contents) error {
 	}
 	config := &tls.Config{MinVersion: s.opt.MinVersion, NextProtos: s.opt.Protocols, CipherSuites: suites12(),
 		Certificates: []tls.Certificate{m.certificate}, Time: s.opt.Now,
-		// A session that is resumed would outlive the certificates of both sides, and the keys of tickets forward secrecy.
+		// A resumed session would outlive both sides' certificates, and ticket keys would weaken
+		// forward secrecy.
 		SessionTicketsDisabled: true}
 	if m.cas != nil {
 		config.ClientAuth, config.ClientCAs = tls.RequireAndVerifyClientCert, m.cas
 	}
-	s.used.Store(&served{m, config})
+	s.used.Store(&activeConfig{m, config})
 	s.warned = 0
 	return nil
 }
 
-// suites12 are those of TLS 1.2 with forward secrecy and authenticated encryption. TLS 1.3 has no others.
+// suites12 returns the TLS 1.2 suites with forward secrecy and authenticated encryption. All TLS
+// 1.3 suites have both.
 func suites12() []uint16 {
 	return []uint16{
 		tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256, tls.TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256,
@@ -156,34 +161,35 @@ func suites12() []uint16 {
 	}
 }
 
-// Reload reads the files now. When they are not good, the certificate in use stays, and the log says why.
+// Reload loads the files immediately. If they are invalid, it logs the reason and keeps the current
+// certificate.
 func (s *Server) Reload() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	c, err := s.opt.Files.read()
-	s.replace(&c, err)
+	c, err := s.opt.Files.readAll()
+	s.installAndLog(&c, err)
 }
 
-func (s *Server) replace(c *contents, err error) {
+func (s *Server) installAndLog(c *contents, err error) {
 	if err == nil {
-		err = s.take(c)
+		err = s.installContents(c)
 	}
 	s.failed = err != nil
 	if err != nil {
-		s.opt.Logger.Error("the new certificate is not used, and the one before it stays", "error", err, "expires", moment(s.Expires()))
+		s.opt.Logger.Error("cannot use the new certificate; keeping the current one", "error", err, "expires", formatTime(s.Expires()))
 		return
 	}
-	s.opt.Logger.Info("the certificate was read", "file", s.opt.Files.Cert, "expires", moment(s.Expires()))
-	s.remind()
+	s.opt.Logger.Info("loaded certificate", "file", s.opt.Files.Cert, "expires", formatTime(s.Expires()))
+	s.warnOfExpiry()
 }
 
-// look takes files that have changed. They must be the same at two looks, as a certificate and its key are seldom replaced at one
-// moment.
-func (s *Server) look() {
+// pollFiles loads changed files once they are the same in two consecutive polls, because a
+// certificate and its key are rarely replaced at the same moment.
+func (s *Server) pollFiles() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	defer s.remind()
-	c, err := s.opt.Files.read()
+	defer s.warnOfExpiry()
+	c, err := s.opt.Files.readAll()
 	sum := c.sum()
 	if err != nil {
 		sum = sha256.Sum256([]byte(err.Error()))
@@ -193,16 +199,16 @@ func (s *Server) look() {
 	switch {
 	case !settled:
 	case sum != s.tried:
-		s.replace(&c, err)
+		s.installAndLog(&c, err)
 		s.tried, s.last = sum, sum
-	case s.failed && err == nil && s.take(&c) == nil: // it was not valid yet
-		s.replace(&c, nil)
+	case s.failed && err == nil && s.installContents(&c) == nil: // it was not yet valid earlier
+		s.installAndLog(&c, nil)
 	}
 }
 
-// remind logs that the certificate expires, once for each of the warnings.
-func (s *Server) remind() {
-	problem, due := s.problem()
+// warnOfExpiry logs each expiry warning once.
+func (s *Server) warnOfExpiry() {
+	problem, due := s.expiryWarning()
 	if due <= s.warned {
 		return
 	}
@@ -211,10 +217,10 @@ func (s *Server) remind() {
 	if due == len(warnings) {
 		level = slog.LevelError
 	}
-	s.opt.Logger.Log(context.Background(), level, problem, "file", s.opt.Files.Cert, "expires", moment(s.Expires()))
+	s.opt.Logger.Log(context.Background(), level, problem, "file", s.opt.Files.Cert, "expires", formatTime(s.Expires()))
 }
 
-// Watch looks at the files every interval until ctx ends.
+// Watch polls the files every interval until ctx is done.
 func (s *Server) Watch(ctx context.Context, interval time.Duration) {
 	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
@@ -223,18 +229,19 @@ func (s *Server) Watch(ctx context.Context, interval time.Duration) {
 		case <-ctx.Done():
 			return
 		case <-ticker.C:
-			s.look()
+			s.pollFiles()
 		}
 	}
 }
 
-// ClientConfig is for a client. Without a CA it trusts those of the system; without a certificate it has none to show.
+// ClientConfig returns a client configuration. Without a CA it trusts the system roots; without a
+// certificate it presents none.
 func ClientConfig(f Files) (*tls.Config, error) {
-	c, err := f.read()
+	c, err := f.readAll()
 	if err != nil {
 		return nil, err
 	}
-	m, err := f.parse(&c, x509.ExtKeyUsageClientAuth, time.Now())
+	m, err := f.parseContents(&c, x509.ExtKeyUsageClientAuth, time.Now())
 	if err != nil {
 		return nil, err
 	}

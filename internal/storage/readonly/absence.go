@@ -7,18 +7,24 @@ import (
 	"github.com/scribe-ledger/scribe/sign"
 )
 
-// cover gives proofs of the edition the checkpoint that was published, which is the only one.
-func (e *edition) cover(uint64) (sign.Signed, error) { return e.published(), nil }
+// coveringCheckpoint supplies proofs with the published checkpoint, which is the only one.
+func (e *publication) coveringCheckpoint(uint64) (sign.Signed, error) {
+	return e.signedCheckpoint(), nil
+}
 
-// ProveLatest is Ledger.ProveLatest, under the checkpoint that was published.
+// ProveLatest is like Ledger.ProveLatest, using the published checkpoint.
 func (a *Archive) ProveLatest(key []byte, _ ledger.Cover) (*ledger.LatestProof, error) {
-	return read(a, func(e *edition) (*ledger.LatestProof, error) { return e.ledger.ProveLatest(key, e.cover) })
+	return readCurrent(a, func(e *publication) (*ledger.LatestProof, error) {
+		return e.ledger.ProveLatest(key, e.coveringCheckpoint)
+	})
 }
 
-// ProveRange is Ledger.ProveRange, under the checkpoint that was published.
+// ProveRange is like Ledger.ProveRange, using the published checkpoint.
 func (a *Archive) ProveRange(opts ledger.RangeProofOptions, _ ledger.Cover) (*ledger.RangeProof, error) {
-	return read(a, func(e *edition) (*ledger.RangeProof, error) { return e.ledger.ProveRange(opts, e.cover) })
+	return readCurrent(a, func(e *publication) (*ledger.RangeProof, error) {
+		return e.ledger.ProveRange(opts, e.coveringCheckpoint)
+	})
 }
 
-// Provable has nothing to prepare: all that is published is sealed.
+// Provable does nothing, because all published entries are sealed.
 func (a *Archive) Provable(context.Context, []byte, []byte, uint64) error { return nil }

@@ -15,8 +15,8 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// TestKeysOfAnArchive: a reader asks for the keys that were published with the ledger, and goes back to no older ones.
-func TestKeysOfAnArchive(t *testing.T) {
+// A reader enforces the published access keys and never reverts to older ones.
+func TestArchiveAccessKeys(t *testing.T) {
 	store := objstore.NewMem(objstore.MemOptions{})
 	w := buckettest.New(t, store, buckettest.Options{})
 	w.Put("own/a", []byte("mine"))

@@ -16,19 +16,22 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// Options of Open. Zero fields mean the default named beside them.
+// Options configures an Archive. Zero values select the defaults.
 type Options struct {
-	// Interval is the time between two looks for a newer publication. Default 30 s; negative: only Refresh looks.
+	// Interval is the time between polls for a newer publication. Default 30 s. If negative, only
+	// Refresh polls.
 	Interval time.Duration
-	// Ranges reads the segments. It stays the caller's, who closes it after the Archive. Default one of its own.
+	// Ranges reads the segments. The caller must close it after the Archive. By default the Archive
+	// creates its own.
 	Ranges *objstore.Ranges
-	// ReadTimeout bounds the read of a tile, and of a range without Ranges. Default 10 s.
+	// ReadTimeout limits the read of a tile and, if Ranges is nil, of a range. Default 10 s.
 	ReadTimeout time.Duration
-	// BlockCacheBytes bounds the decoded blocks in memory. Default 64 MiB; negative: none.
+	// BlockCacheBytes limits the decoded blocks in memory. Default 64 MiB; negative disables the
+	// cache.
 	BlockCacheBytes int64
-	// Open leaves the keys of the archive's state aside: whoever reads has the bucket, and so all that is in it.
+	// Open ignores the archive's access keys, for callers that can read the bucket anyway.
 	Open bool
-	// After is the clock of the goroutine. Default time.After.
+	// After is the polling goroutine's timer. Default time.After.
 	After      func(time.Duration) <-chan time.Time
 	Now        func() time.Time      // default time.Now
 	Logger     *slog.Logger          // default discards
@@ -37,39 +40,39 @@ type Options struct {
 
 const defaultInterval = 30 * time.Second
 
-// Archive is a ledger as it was published last. It has the methods of an httpapi.Backend. All are safe for concurrent
-// use.
+// An Archive serves a ledger's latest publication. It implements httpapi.Backend and is safe for
+// concurrent use.
 type Archive struct {
 	store   objstore.Store
 	opts    Options
 	ranges  *objstore.Ranges
 	metrics *metrics
 
-	current atomic.Pointer[edition] // never nil
-	trouble atomic.Pointer[trouble] // why the last look failed; nil when it did not
+	current atomic.Pointer[publication]    // never nil
+	failure atomic.Pointer[refreshFailure] // the last refresh's failure, or nil
 
-	time atomic.Pointer[signedTime] // nil until one was read
+	time atomic.Pointer[signedTime] // nil until one has been read
 
-	looking sync.Mutex     // held through Refresh
-	latest  archive.Latest // what names the current edition; guarded by looking
+	refreshMu sync.Mutex     // held during Refresh
+	latest    archive.Latest // identifies the current publication; guarded by refreshMu
 
-	ctx    context.Context // ended by Close
+	ctx    context.Context // canceled by Close
 	cancel context.CancelFunc
-	follow sync.WaitGroup
+	poller sync.WaitGroup
 	once   sync.Once
 }
 
-// trouble is a look that failed.
-type trouble struct {
-	since time.Time // of the first one in a row
+// refreshFailure describes a failed refresh.
+type refreshFailure struct {
+	since time.Time // time of the first consecutive failure
 	err   error
 }
 
-// ErrContradiction says that what is published now does not continue what was published before.
+// ErrContradiction indicates that the latest publication does not extend the previous one.
 var ErrContradiction = errors.New("readonly: the archive contradicts what it published before")
 
-// Open reads what is published in the store, opens and verifies it. Errors are those of package archive and of the
-// store, and a *vfs.CorruptError for damage.
+// Open reads, opens and verifies the latest publication. It returns errors from package archive and
+// the store, and *vfs.CorruptError for corruption.
 func Open(ctx context.Context, store objstore.Store, opts Options) (*Archive, error) {
 	opts.Interval = cmp.Or(opts.Interval, defaultInterval)
 	if opts.After == nil {
@@ -87,47 +90,47 @@ func Open(ctx context.Context, store objstore.Store, opts Options) (*Archive, er
 		a.ranges = objstore.NewRanges(store, objstore.RangesOptions{Deadline: opts.ReadTimeout, Registerer: opts.Registerer})
 	}
 	a.ctx, a.cancel = context.WithCancel(context.Background())
-	if _, err := a.refresh(ctx); err != nil {
+	if _, err := a.loadLatest(ctx); err != nil {
 		a.cancel()
-		return nil, errors.Join(err, a.endReads())
+		return nil, errors.Join(err, a.closeRanges())
 	}
 	a.refreshTime(ctx)
 	a.metrics = newMetrics(a, opts.Registerer)
 	if opts.Interval > 0 {
-		a.follow.Go(a.run)
+		a.poller.Go(a.run)
 	}
 	return a, nil
 }
 
-// Close ends all reads and lets everything go.
+// Close cancels all reads and releases all resources.
 func (a *Archive) Close() error {
 	var err error
 	a.once.Do(func() {
 		a.cancel()
-		a.follow.Wait()
-		a.looking.Lock()
-		defer a.looking.Unlock()
-		err = errors.Join(a.current.Load().ledger.Close(), a.endReads())
+		a.poller.Wait()
+		a.refreshMu.Lock()
+		defer a.refreshMu.Unlock()
+		err = errors.Join(a.current.Load().ledger.Close(), a.closeRanges())
 		a.metrics.Unregister()
 	})
 	return err
 }
 
-// endReads ends those of Ranges, unless it is the caller's.
-func (a *Archive) endReads() error {
+// closeRanges closes the range reader unless the caller owns it.
+func (a *Archive) closeRanges() error {
 	if a.ranges == a.opts.Ranges {
 		return nil
 	}
 	return a.ranges.Close()
 }
 
-// Published is what is served: whose ledger it is, and the checkpoint as it was published.
+// Published returns the identity and checkpoint of the publication being served.
 func (a *Archive) Published() *archive.Published { return a.current.Load().Published }
 
-// Store is the name of the store.
+// Store returns the name of the store.
 func (a *Archive) Store() string { return a.store.Name() }
 
-// run looks for publications until Close.
+// run polls for publications until Close.
 func (a *Archive) run() {
 	for {
 		select {
@@ -136,47 +139,47 @@ func (a *Archive) run() {
 		case <-a.opts.After(a.opts.Interval):
 		}
 		if _, err := a.Refresh(a.ctx); err != nil && a.ctx.Err() == nil {
-			a.opts.Logger.Warn("what is published now cannot be served; what was is served on", "error", err)
+			a.opts.Logger.Warn("cannot serve the latest publication; still serving the previous one", "error", err)
 		}
 	}
 }
 
-// Refresh looks for a newer publication and serves it. It says whether there was one. On an error what was served is
-// served on.
+// Refresh switches to a newer publication and reports whether there was one. On error, the current
+// one is still served.
 func (a *Archive) Refresh(ctx context.Context) (bool, error) {
-	a.looking.Lock()
-	defer a.looking.Unlock()
+	a.refreshMu.Lock()
+	defer a.refreshMu.Unlock()
 	if a.ctx.Err() != nil {
 		return false, errClosed
 	}
-	changed, err := a.refresh(ctx)
+	changed, err := a.loadLatest(ctx)
 	if err == nil {
 		a.refreshTime(ctx)
 	}
-	a.metrics.looked(err)
-	switch before := a.trouble.Load(); {
+	a.metrics.recordPoll(err)
+	switch before := a.failure.Load(); {
 	case err == nil:
-		a.trouble.Store(nil)
+		a.failure.Store(nil)
 	case before != nil:
-		a.trouble.Store(&trouble{since: before.since, err: err})
+		a.failure.Store(&refreshFailure{since: before.since, err: err})
 	default:
-		a.trouble.Store(&trouble{since: a.opts.Now(), err: err})
+		a.failure.Store(&refreshFailure{since: a.opts.Now(), err: err})
 	}
 	return changed, err
 }
 
 var errClosed = errors.New("readonly: closed")
 
-func (a *Archive) refresh(ctx context.Context) (bool, error) {
+func (a *Archive) loadLatest(ctx context.Context) (bool, error) {
 	latest, err := archive.ReadLatest(ctx, a.store)
 	if err != nil {
 		return false, err
 	}
-	before := a.current.Load() // nil at the beginning
+	before := a.current.Load() // nil during Open
 	if before != nil && latest == a.latest {
 		return false, nil
 	}
-	e, err := a.open(ctx, latest, before)
+	e, err := a.openPublication(ctx, latest, before)
 	if err != nil {
 		return false, err
 	}
@@ -185,25 +188,25 @@ func (a *Archive) refresh(ctx context.Context) (bool, error) {
 	if before == nil {
 		return true, nil
 	}
-	a.opts.Logger.Info("a newer publication is served", "manifest", e.Name, "entries", e.Checkpoint.Size,
+	a.opts.Logger.Info("serving a newer publication", "manifest", e.Name, "entries", e.Checkpoint.Size,
 		"root", e.Checkpoint.Root)
-	return true, before.ledger.Close() // who reads from it goes on, or asks again
+	return true, before.ledger.Close() // its readers finish or retry
 }
 
-// continues says whether a later edition has the entries of an earlier one.
-func (e *edition) continues(before *edition) error {
+// checkExtends returns an error unless e contains the entries of an earlier publication.
+func (e *publication) checkExtends(before *publication) error {
 	old, now := before.Checkpoint, e.Checkpoint
 	contradiction := func(format string, args ...any) error {
 		return fmt.Errorf("%w: %s, after %s: %s", ErrContradiction, e.Name, before.Name, fmt.Sprintf(format, args...))
 	}
 	switch {
 	case e.Identity != before.Identity:
-		return contradiction("it is of ledger %s, %s was served", e.Identity.LedgerID, before.Identity.LedgerID)
+		return contradiction("it belongs to ledger %s, but %s was being served", e.Identity.LedgerID, before.Identity.LedgerID)
 	case now.Size < old.Size:
-		return contradiction("it has %d entries, %d were served", now.Size, old.Size)
+		return contradiction("it has %d entries, but %d were being served", now.Size, old.Size)
 	}
 	if e.ledger.Access().Basis() < before.ledger.Access().Basis() {
-		return contradiction("its keys of clients are older than those by which requests were judged")
+		return contradiction("its access keys are older than those already in use")
 	}
 	root, _, _, err := e.ledger.Consistency(old.Size, now.Size)
 	if err == nil && root != old.Root {

@@ -28,7 +28,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// An Archive is what the HTTP layer serves.
+// Archive implements the HTTP backend.
 var _ httpapi.Backend = (*readonly.Archive)(nil)
 
 func open(t testing.TB, store objstore.Store) *readonly.Archive {
@@ -39,8 +39,8 @@ func open(t testing.TB, store objstore.Store) *readonly.Archive {
 	return a
 }
 
-// TestReadsAsTheLedger: an archive answers every read as the ledger does that was published.
-func TestReadsAsTheLedger(t *testing.T) {
+// An archive returns the same results as the ledger that was published.
+func TestReadsMatchLedger(t *testing.T) {
 	store := objstore.NewMem(objstore.MemOptions{})
 	w := buckettest.New(t, store, buckettest.Options{})
 	w.Fill(700)
@@ -121,7 +121,7 @@ func walk(t testing.TB, it ledger.Iterator) string {
 	return b.String()
 }
 
-// TestProofs: every proof is under the published checkpoint, and holds.
+// Every proof verifies against the published checkpoint.
 func TestProofs(t *testing.T) {
 	store := objstore.NewMem(objstore.MemOptions{})
 	w := buckettest.New(t, store, buckettest.Options{})
@@ -150,8 +150,9 @@ func TestProofs(t *testing.T) {
 	testkit.NoError(t, merkle.VerifyConsistency(before.Checkpoint.Size, p.Checkpoint.Size, from, to, proof))
 }
 
-// TestFollows: a publication shows with the next look, iterators of the one before go on, and merges change nothing.
-func TestFollows(t *testing.T) {
+// A refresh picks up a new publication, old iterators keep working, and compaction changes no
+// result.
+func TestRefresh(t *testing.T) {
 	store := objstore.NewMem(objstore.MemOptions{})
 	w := buckettest.New(t, store, buckettest.Options{})
 	w.Fill(300)
@@ -175,7 +176,7 @@ func TestFollows(t *testing.T) {
 		}
 		p := w.Publish()
 		if _, err := a.Get([]byte(key), ledger.Selector{}); !errors.As(err, new(*ledger.NotFoundError)) {
-			t.Fatalf("before the look: %v", err)
+			t.Fatalf("before the refresh: %v", err)
 		}
 		gets := store.Count(objstore.OpGet)
 		if changed, err := a.Refresh(t.Context()); !changed || err != nil {
@@ -201,8 +202,8 @@ func TestFollows(t *testing.T) {
 	}
 }
 
-// TestFollowsByItself: the goroutine looks when its clock says so.
-func TestFollowsByItself(t *testing.T) {
+// The goroutine polls when its timer fires.
+func TestPeriodicRefresh(t *testing.T) {
 	store := objstore.NewMem(objstore.MemOptions{})
 	w := buckettest.New(t, store, buckettest.Options{})
 	w.Fill(100)
@@ -215,15 +216,15 @@ func TestFollowsByItself(t *testing.T) {
 	w.Fill(100)
 	p := w.Publish()
 	ticks <- time.Time{}
-	ticks <- time.Time{} // it is back from the first look
+	ticks <- time.Time{} // received only after the first poll has finished
 	if a.NextSeq() != p.Checkpoint.Size {
 		t.Errorf("%d entries, published are %d", a.NextSeq(), p.Checkpoint.Size)
 	}
 }
 
-// TestMergedAndDeleted: between two looks of a reader the cluster merges segments, publishes that, and deletes their
-// objects. Reads are answered from the newer publication; a list that has begun ends, and the next one is.
-func TestMergedAndDeleted(t *testing.T) {
+// Between two polls, the cluster compacts, publishes and deletes the old objects. Reads use the
+// newer publication. A running scan fails, and the next one succeeds.
+func TestReadAfterCompaction(t *testing.T) {
 	for name, ask := range map[string]func(a *readonly.Archive) error{
 		"get": func(a *readonly.Archive) error {
 			e, err := a.Get([]byte("mine"), ledger.Selector{})
@@ -281,7 +282,7 @@ func TestMergedAndDeleted(t *testing.T) {
 	}
 }
 
-// TestContradictions: an archive that does not continue what is served is not served.
+// A publication that does not extend the current one is not served.
 func TestContradictions(t *testing.T) {
 	store := objstore.NewMem(objstore.MemOptions{})
 	w := buckettest.New(t, store, buckettest.Options{})
@@ -337,8 +338,8 @@ func put(t testing.TB, store objstore.Store, key string, data []byte) {
 	testkit.NoError(t, err)
 }
 
-// TestDamage: what is damaged is not served, and not taken for the absence of anything.
-func TestDamage(t *testing.T) {
+// Corrupt data is neither served nor reported as not found.
+func TestCorruption(t *testing.T) {
 	store := objstore.NewMem(objstore.MemOptions{})
 	w := buckettest.New(t, store, buckettest.Options{})
 	w.Fill(600)
@@ -372,14 +373,14 @@ func TestDamage(t *testing.T) {
 	}
 	_, err := a.Get([]byte("key"), ledger.Selector{})
 	if errors.As(err, new(*ledger.NotFoundError)) || !errors.As(err, new(*vfs.CorruptError)) {
-		t.Errorf("a damaged block: %v", err)
+		t.Errorf("corrupt block: %v", err)
 	}
 	for at := 0; at < int(object.MetaOffset); at += 700 {
 		flip(object.Name, at)
 	}
 	e, err := a.Get([]byte("key"), ledger.Selector{})
 	testkit.NoError(t, err)
-	// Without its tiles, or with bad ones, proofs are made out of the segments.
+	// With missing or corrupt tiles, proofs are built from the segments.
 	for key := range objects(t, store) {
 		if strings.HasPrefix(key, objstore.TilePrefix) && len(key)%2 == 0 {
 			flip(key, 3)
@@ -393,7 +394,7 @@ func TestDamage(t *testing.T) {
 	testkit.NoError(t, merkle.VerifyInclusion(proof.Leaf, e.Seq, proof.TreeSize, proof.Inclusion, p.Checkpoint.Root))
 }
 
-// TestRequests: opening costs a few requests a segment, a read one, a proof a handful.
+// Opening takes a few requests per segment, a read takes one, and a proof a handful.
 func TestRequests(t *testing.T) {
 	store := objstore.NewMem(objstore.MemOptions{})
 	w := buckettest.New(t, store, buckettest.Options{})
@@ -424,7 +425,7 @@ func TestRequests(t *testing.T) {
 	}
 }
 
-// TestOpensInParallel: the segments of an archive are opened many at a time.
+// Segments are opened concurrently.
 func TestOpensInParallel(t *testing.T) {
 	var under, most atomic.Int64
 	var counting atomic.Bool
@@ -460,7 +461,7 @@ func TestOpensInParallel(t *testing.T) {
 	}
 }
 
-// TestNothingPublished: an empty bucket, and one that holds nothing published, say so.
+// An empty or merely claimed bucket yields ErrNothingPublished.
 func TestNothingPublished(t *testing.T) {
 	store := objstore.NewMem(objstore.MemOptions{})
 	if _, err := readonly.Open(t.Context(), store, readonly.Options{}); !errors.Is(err, archive.ErrNothingPublished) {
@@ -472,7 +473,7 @@ func TestNothingPublished(t *testing.T) {
 	}
 }
 
-// TestHTTP: what a client sees of a reader.
+// TestHTTP checks a reader through the HTTP API.
 func TestHTTP(t *testing.T) {
 	store := objstore.NewMem(objstore.MemOptions{})
 	w := buckettest.New(t, store, buckettest.Options{})
@@ -510,7 +511,7 @@ func TestHTTP(t *testing.T) {
 		method, path, _ := strings.Cut(target, " ")
 		r, body := ask(method, path)
 		if path == "/cluster/transfer" && r.StatusCode == 400 {
-			continue // the body names nobody
+			continue // the body names no node
 		}
 		if r.StatusCode != 405 || !strings.Contains(body, `"code":"read_only"`) || r.Header.Get("Allow") == "" {
 			t.Errorf("%s: %s %s", target, r.Status, body)
@@ -518,8 +519,8 @@ func TestHTTP(t *testing.T) {
 	}
 }
 
-// TestReadersOverAChange reads while publications change, under the race detector.
-func TestReadersOverAChange(t *testing.T) {
+// TestReadsDuringRefresh reads while publications change, for the race detector.
+func TestReadsDuringRefresh(t *testing.T) {
 	store := objstore.NewMem(objstore.MemOptions{})
 	w := buckettest.New(t, store, buckettest.Options{})
 	w.Put("key", []byte("value"))

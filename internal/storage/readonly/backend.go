@@ -17,41 +17,43 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// Role is what Status says of a server like this one.
+// Role is the role that Status reports.
 const Role = "reader"
 
-// refused is the error of all that changes something.
-func refused(what string) error {
+// readOnlyError returns the error for a request that would modify something.
+func readOnlyError(what string) error {
 	return &nodeapi.Unavailable{Reason: nodeapi.ReadOnly,
 		Detail: "this server reads a ledger's archive in an object store, and " + what}
 }
 
 const (
-	noWrites  = "takes no writes; send them to a member of the cluster"
-	noMembers = "belongs to no cluster; ask a member"
+	noWrites  = "accepts no writes; send them to a member of the cluster"
+	noMembers = "belongs to no cluster; send the request to a member"
 )
 
-// read does with the current edition what reads its ledger. When another one has taken its place meanwhile, and it was
-// closed, or when one can because this one's segments are gone, it does so again.
-func read[T any](a *Archive, do func(*edition) (T, error)) (T, error) {
+// readCurrent runs do on the current publication. It retries if that publication was closed because
+// a newer one replaced it, or if its segments are gone and a newer one exists.
+func readCurrent[T any](a *Archive, do func(*publication) (T, error)) (T, error) {
 	for {
 		e := a.current.Load()
 		v, err := do(e)
 		switch {
 		case errors.Is(err, ledger.ErrClosed) && a.current.Load() != e:
 			continue
-		case a.outdated(e, err):
+		case a.refreshOnCorruption(e, err):
 			continue
-		case errors.Is(err, merkle.ErrRange) && a.current.Load() != e: // a newer checkpoint than this edition has
+		case errors.Is(err, merkle.ErrRange) && a.current.Load() != e:
+			// the checkpoint is newer than this publication
 			continue
 		}
 		return v, err
 	}
 }
 
-// outdated looks, when a read of an edition has met damage, for a newer one, and says whether there is one: the cluster
-// may have merged segments, published that, and deleted their objects. The next look by the clock may be too late for it.
-func (a *Archive) outdated(e *edition, err error) bool {
+// refreshOnCorruption looks for a newer publication if a read of e hit corruption, and reports
+// whether there is one. The cluster may have compacted segments, published the result and deleted
+// the old objects before the next scheduled poll.
+func (a *Archive) refreshOnCorruption(e *publication, err error) bool {
 	if !errors.As(err, new(*vfs.CorruptError)) {
 		return false
 	}
@@ -59,36 +61,37 @@ func (a *Archive) outdated(e *edition, err error) bool {
 		ctx, cancel := context.WithTimeout(a.ctx, a.opts.ReadTimeout)
 		defer cancel()
 		if _, err := a.Refresh(ctx); err != nil && a.ctx.Err() == nil {
-			a.opts.Logger.Warn("what is published now cannot be served; what was is served on", "error", err)
+			a.opts.Logger.Warn("cannot serve the latest publication; still serving the previous one", "error", err)
 		}
 	}
 	return a.current.Load() != e
 }
 
-// iterator is one over an edition. What has begun cannot go on with a newer one, but what is asked for next begins there.
+// iterator iterates over one publication. It cannot switch to a newer one, but its errors trigger a
+// refresh for the next request.
 type iterator struct {
 	ledger.Iterator
 	archive *Archive
-	edition *edition
+	pub     *publication
 }
 
 // Err implements ledger.Iterator.
 func (it *iterator) Err() error {
 	err := it.Iterator.Err()
-	it.archive.outdated(it.edition, err)
+	it.archive.refreshOnCorruption(it.pub, err)
 	return err
 }
 
 // Value implements ledger.Iterator.
 func (it *iterator) Value() ([]byte, error) {
 	value, err := it.Iterator.Value()
-	it.archive.outdated(it.edition, err)
+	it.archive.refreshOnCorruption(it.pub, err)
 	return value, err
 }
 
-// iterate is read of what begins a list.
-func iterate(a *Archive, begin func(*edition) (ledger.Iterator, error)) (ledger.Iterator, error) {
-	return read(a, func(e *edition) (ledger.Iterator, error) {
+// openIterator is like readCurrent for operations that return an iterator.
+func openIterator(a *Archive, begin func(*publication) (ledger.Iterator, error)) (ledger.Iterator, error) {
+	return readCurrent(a, func(e *publication) (ledger.Iterator, error) {
 		it, err := begin(e)
 		if err != nil {
 			return nil, err
@@ -97,55 +100,55 @@ func iterate(a *Archive, begin func(*edition) (ledger.Iterator, error)) (ledger.
 	})
 }
 
-// NextSeq is the published size.
+// NextSeq returns the published size.
 func (a *Archive) NextSeq() uint64 { return a.current.Load().ledger.NextSeq() }
 
-// Get is Ledger.Get as of what is published.
+// Get is like Ledger.Get, as of the publication.
 func (a *Archive) Get(key []byte, sel ledger.Selector) (*ledger.Entry, error) {
-	return read(a, func(e *edition) (*ledger.Entry, error) { return e.ledger.Get(key, sel) })
+	return readCurrent(a, func(e *publication) (*ledger.Entry, error) { return e.ledger.Get(key, sel) })
 }
 
-// Peek is Ledger.Peek as of what is published.
+// Peek is like Ledger.Peek, as of the publication.
 func (a *Archive) Peek(key []byte, sel ledger.Selector) (*ledger.Entry, error) {
-	return read(a, func(e *edition) (*ledger.Entry, error) { return e.ledger.Peek(key, sel) })
+	return readCurrent(a, func(e *publication) (*ledger.Entry, error) { return e.ledger.Peek(key, sel) })
 }
 
 // OpenValue is Ledger.OpenValue.
 func (a *Archive) OpenValue(seq uint64) (ledger.Value, error) {
-	return read(a, func(e *edition) (ledger.Value, error) { return e.ledger.OpenValue(seq) })
+	return readCurrent(a, func(e *publication) (ledger.Value, error) { return e.ledger.OpenValue(seq) })
 }
 
-// History is Ledger.History as of what is published.
+// History is like Ledger.History, as of the publication.
 func (a *Archive) History(key []byte, before uint64, values bool) (ledger.Iterator, error) {
-	return iterate(a, func(e *edition) (ledger.Iterator, error) { return e.ledger.History(key, before, values) })
+	return openIterator(a, func(e *publication) (ledger.Iterator, error) { return e.ledger.History(key, before, values) })
 }
 
-// Exists is Ledger.Exists as of what is published.
+// Exists is like Ledger.Exists, as of the publication.
 func (a *Archive) Exists(key []byte) (bool, error) {
-	return read(a, func(e *edition) (bool, error) { return e.ledger.Exists(key) })
+	return readCurrent(a, func(e *publication) (bool, error) { return e.ledger.Exists(key) })
 }
 
 // Scan is Ledger.Scan.
 func (a *Archive) Scan(opts ledger.ScanOptions) (ledger.Iterator, error) {
-	return iterate(a, func(e *edition) (ledger.Iterator, error) { return e.ledger.Scan(opts) })
+	return openIterator(a, func(e *publication) (ledger.Iterator, error) { return e.ledger.Scan(opts) })
 }
 
 // Entries is Ledger.Entries up to the published size.
 func (a *Archive) Entries(from uint64, keysOnly bool) (ledger.Iterator, error) {
-	return iterate(a, func(e *edition) (ledger.Iterator, error) { return e.ledger.Entries(from, keysOnly) })
+	return openIterator(a, func(e *publication) (ledger.Iterator, error) { return e.ledger.Entries(from, keysOnly) })
 }
 
 // SeqAtTime is Ledger.SeqAtTime.
 func (a *Archive) SeqAtTime(t int64) (uint64, error) {
-	return read(a, func(e *edition) (uint64, error) { return e.ledger.SeqAtTime(t) })
+	return readCurrent(a, func(e *publication) (uint64, error) { return e.ledger.SeqAtTime(t) })
 }
 
-// Prove is Ledger.Prove, without cover under the checkpoint that was published.
+// Prove is like Ledger.Prove. A nil cover selects the published checkpoint.
 func (a *Archive) Prove(key []byte, sel ledger.Selector, cover ledger.Cover) (*ledger.Proof, error) {
-	return read(a, func(e *edition) (*ledger.Proof, error) {
+	return readCurrent(a, func(e *publication) (*ledger.Proof, error) {
 		under := cover
 		if under == nil {
-			under = func(uint64) (sign.Signed, error) { return e.published(), nil }
+			under = func(uint64) (sign.Signed, error) { return e.signedCheckpoint(), nil }
 		}
 		return e.ledger.Prove(key, sel, under)
 	})
@@ -153,28 +156,30 @@ func (a *Archive) Prove(key []byte, sel ledger.Selector, cover ledger.Cover) (*l
 
 // TileHashes is Ledger.TileHashes.
 func (a *Archive) TileHashes(t merkle.Tile) ([]merkle.Hash, error) {
-	return read(a, func(e *edition) ([]merkle.Hash, error) { return e.ledger.TileHashes(t) })
+	return readCurrent(a, func(e *publication) ([]merkle.Hash, error) { return e.ledger.TileHashes(t) })
 }
 
 // AppendBundle is Ledger.AppendBundle.
 func (a *Archive) AppendBundle(dst []byte, index uint64, width int) ([]byte, error) {
-	return read(a, func(e *edition) ([]byte, error) { return e.ledger.AppendBundle(dst, index, width) })
+	return readCurrent(a, func(e *publication) ([]byte, error) { return e.ledger.AppendBundle(dst, index, width) })
 }
 
-// Signing is what was known of the ledger's signatures, with what is published for the newest checkpoint if that is signed.
+// Signing returns the ledger's signing state, with the published checkpoint as the newest if it is
+// signed.
 func (a *Archive) Signing() *sign.State { return a.current.Load().signing }
 
-// KeyChanges is Ledger.KeyChanges, with those that came between the last entry and the publication.
+// KeyChanges is like Ledger.KeyChanges, and includes changes between the last entry and the
+// publication.
 func (a *Archive) KeyChanges() ([]string, error) {
-	return read(a, func(e *edition) ([]string, error) {
+	return readCurrent(a, func(e *publication) ([]string, error) {
 		notes, err := e.ledger.KeyChanges()
 		return e.KeyChanges(notes), err
 	})
 }
 
-// Covering returns the checkpoint that was published, whether it is signed or not.
+// Covering returns the published checkpoint, signed or not.
 func (a *Archive) Covering(_ context.Context, size uint64) (sign.Signed, error) {
-	p := a.current.Load().published()
+	p := a.current.Load().signedCheckpoint()
 	if size > p.Size {
 		return sign.Signed{}, fmt.Errorf("%w: %d of %d entries", merkle.ErrRange, size, p.Size)
 	}
@@ -183,31 +188,31 @@ func (a *Archive) Covering(_ context.Context, size uint64) (sign.Signed, error) 
 
 // Consistency is Ledger.Consistency.
 func (a *Archive) Consistency(from, to uint64) (fromRoot, toRoot merkle.Hash, proof []merkle.Hash, err error) {
-	_, err = read(a, func(e *edition) (struct{}, error) {
+	_, err = readCurrent(a, func(e *publication) (struct{}, error) {
 		fromRoot, toRoot, proof, err = e.ledger.Consistency(from, to)
 		return struct{}{}, err
 	})
 	return fromRoot, toRoot, proof, err
 }
 
-// Manifest is what is published.
+// Manifest returns the published manifest.
 func (a *Archive) Manifest() ledger.ManifestInfo { return a.current.Load().ledger.Manifest() }
 
-// Archived marks a backend that knows only what its ledger has published.
+// Archived marks a backend that knows only the published part of its ledger.
 func (a *Archive) Archived() {}
 
-// Barrier has nothing to wait for: reads are as of the publication that is served.
+// Barrier returns immediately, because reads are as of the current publication.
 func (a *Archive) Barrier(context.Context) error { return nil }
 
-// Undecided has nothing to doubt: what is published is committed.
+// Undecided returns nil, because all published entries are committed.
 func (a *Archive) Undecided(start, end []byte) error { return nil }
 
-// Status says what is served, and in Warning why nothing newer is.
+// Status describes the current publication. Warning explains why no newer one is served.
 func (a *Archive) Status() nodeapi.Status {
 	e := a.current.Load()
 	s := nodeapi.Status{ClusterID: e.State.ClusterID, Role: Role, TreeSize: e.Checkpoint.Size, Root: e.Checkpoint.Root,
 		CommitIndex: e.State.AppliedIndex, AppliedIndex: e.State.AppliedIndex, Ready: true}
-	if t := a.trouble.Load(); t != nil {
+	if t := a.failure.Load(); t != nil {
 		s.WarningCode = condition.StoreUnavailable
 		s.Warning = fmt.Sprintf("newer publications cannot be served, since %s: %v",
 			t.since.UTC().Format(time.RFC3339), t.err)
@@ -215,15 +220,15 @@ func (a *Archive) Status() nodeapi.Status {
 	return s
 }
 
-// SigningStatus is empty: a reader shows what others have signed.
+// SigningStatus is empty, because a reader does not sign.
 func (a *Archive) SigningStatus() nodeapi.SigningStatus { return nodeapi.SigningStatus{} }
 
-// Clock compares this machine's clock with the newest entry of the archive.
+// Clock compares the local clock with the archive's newest entry.
 func (a *Archive) Clock() clock.Report {
 	return clock.Alone(a.opts.Now(), time.UnixMicro(a.current.Load().State.LastTime))
 }
 
-// TierStatus says where the archive is. All of it is in the store.
+// TierStatus describes the store, which holds all segments.
 func (a *Archive) TierStatus() nodeapi.TierStatus {
 	e := a.current.Load()
 	s := nodeapi.TierStatus{Store: a.store.Name(), Usable: true, Published: e.Checkpoint.Size,
@@ -231,58 +236,58 @@ func (a *Archive) TierStatus() nodeapi.TierStatus {
 	for i := range e.State.Segments {
 		s.ColdBytes += e.State.Segments[i].Object.Bytes
 	}
-	if t := a.trouble.Load(); t != nil {
+	if t := a.failure.Load(); t != nil {
 		s.Code, s.Problem = condition.Of(t.err, condition.StoreUnavailable), t.err.Error()
 	}
 	return s
 }
 
-// Tier is refused.
+// Tier is not supported by a reader.
 func (a *Archive) Tier(context.Context, bool) (nodeapi.TierResult, error) {
-	return nodeapi.TierResult{}, refused(noMembers)
+	return nodeapi.TierResult{}, readOnlyError(noMembers)
 }
 
-// Scrub is refused.
+// Scrub is not supported by a reader.
 func (a *Archive) Scrub(context.Context) (nodeapi.ScrubResult, error) {
-	return nodeapi.ScrubResult{}, refused(noMembers)
+	return nodeapi.ScrubResult{}, readOnlyError(noMembers)
 }
 
-// Write is refused, as is all that follows.
+// Write is not supported by a reader.
 func (a *Archive) Write(context.Context, *ledger.Command) (ledger.Receipt, error) {
-	return ledger.Receipt{}, refused(noWrites)
+	return ledger.Receipt{}, readOnlyError(noWrites)
 }
 
-// Seal is refused.
+// Seal is not supported by a reader.
 func (a *Archive) Seal(context.Context) (nodeapi.SealResult, error) {
-	return nodeapi.SealResult{}, refused(noWrites)
+	return nodeapi.SealResult{}, readOnlyError(noWrites)
 }
 
-// Compact is refused.
+// Compact is not supported by a reader.
 func (a *Archive) Compact(context.Context, bool) (nodeapi.CompactResult, error) {
-	return nodeapi.CompactResult{}, refused(noWrites)
+	return nodeapi.CompactResult{}, readOnlyError(noWrites)
 }
 
-// Join is refused.
+// Join is not supported by a reader.
 func (a *Archive) Join(context.Context, nodeapi.JoinRequest) (nodeapi.JoinResult, error) {
-	return nodeapi.JoinResult{}, refused(noMembers)
+	return nodeapi.JoinResult{}, readOnlyError(noMembers)
 }
 
-// Leave is refused.
-func (a *Archive) Leave(context.Context, uint64) error { return refused(noMembers) }
+// Leave is not supported by a reader.
+func (a *Archive) Leave(context.Context, uint64) error { return readOnlyError(noMembers) }
 
-// Promote is refused.
-func (a *Archive) Promote(context.Context, uint64) error { return refused(noMembers) }
+// Promote is not supported by a reader.
+func (a *Archive) Promote(context.Context, uint64) error { return readOnlyError(noMembers) }
 
-// Demote is refused.
-func (a *Archive) Demote(context.Context, uint64) error { return refused(noMembers) }
+// Demote is not supported by a reader.
+func (a *Archive) Demote(context.Context, uint64) error { return readOnlyError(noMembers) }
 
-// ConfirmUpgrade is refused.
-func (a *Archive) ConfirmUpgrade(context.Context) error { return refused(noMembers) }
+// ConfirmUpgrade is not supported by a reader.
+func (a *Archive) ConfirmUpgrade(context.Context) error { return readOnlyError(noMembers) }
 
-// Transfer is refused.
-func (a *Archive) Transfer(context.Context, uint64) error { return refused(noMembers) }
+// Transfer is not supported by a reader.
+func (a *Archive) Transfer(context.Context, uint64) error { return readOnlyError(noMembers) }
 
-// Access returns the keys as of what is published: a key that was revoked ends here with the next publication.
+// Access returns the published access keys. A revocation takes effect with the next publication.
 func (a *Archive) Access() (*access.Table, error) {
 	if a.opts.Open {
 		return nil, nil
@@ -290,23 +295,25 @@ func (a *Archive) Access() (*access.Table, error) {
 	return a.current.Load().ledger.Access(), nil
 }
 
-// AwaitLeader has nobody to wait for.
+// AwaitLeader returns immediately.
 func (a *Archive) AwaitLeader(context.Context) {}
 
-// WriteAll is refused.
+// WriteAll is not supported by a reader.
 func (a *Archive) WriteAll(_ context.Context, cmds []*ledger.Command) []ledger.Result {
-	return slices.Repeat([]ledger.Result{{Err: refused(noWrites)}}, len(cmds))
+	return slices.Repeat([]ledger.Result{{Err: readOnlyError(noWrites)}}, len(cmds))
 }
 
-// ChangeKeys is refused.
+// ChangeKeys is not supported by a reader.
 func (a *Archive) ChangeKeys(context.Context, string, func(*access.Table) (access.Change, error)) error {
-	return refused(noWrites)
+	return readOnlyError(noWrites)
 }
 
-// ReplaceKey is refused.
+// ReplaceKey is not supported by a reader.
 func (a *Archive) ReplaceKey(context.Context, string, nodeapi.KeyReplacement) (nodeapi.ReplacedKey, error) {
-	return nodeapi.ReplacedKey{}, refused(noWrites)
+	return nodeapi.ReplacedKey{}, readOnlyError(noWrites)
 }
 
-// Record is refused.
-func (a *Archive) Record(context.Context, string, string, []byte) error { return refused(noWrites) }
+// Record is not supported by a reader.
+func (a *Archive) Record(context.Context, string, string, []byte) error {
+	return readOnlyError(noWrites)
+}

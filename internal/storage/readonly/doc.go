@@ -1,19 +1,22 @@
-// Package readonly serves a ledger out of its archive in an object store, with nothing else: no members, no log, no
-// data directory. It reads and proves what was published, as of the publication, and takes no writes.
+// Package readonly serves a ledger from its archive in an object store, without members, a log or a
+// data directory. It serves reads and proofs as of the latest publication and rejects writes.
 //
-// Invariants:
-//   - What is served is one publication at a time, whole: its size, its root, and its checkpoint as it was published, which
-//     is what proofs show. The root that follows from the segments is the checkpoint's, or the publication is not served.
-//   - A later publication takes its place once it is open and was found to continue the one before: as many entries or more,
-//     and the same root at the earlier size. One that does not, or cannot be read, leaves what is served as it is, and
-//     shows in Status.
-//   - Nothing that comes from the store is trusted unseen: blocks are checked against checksums, segments against their
-//     roots, tiles against the tree, the tree against the checkpoint. Who the checkpoint comes from is for those who have a
-//     signature, or another checkpoint, to tell.
-//   - Who may read is as in the ledger: the keys of its clients are part of what is published.
+// # Invariants
 //
-// An Archive owns a goroutine that looks for publications, unless Options.Interval is negative. Close ends and joins
-// it. The store stays the caller's, and must outlast it.
+//   - Exactly one complete publication is served at a time, and proofs use its checkpoint as
+//     published. A publication is served only if the root computed from its segments matches that
+//     checkpoint.
+//   - A newer publication replaces the current one once it is open and verified to extend it: it
+//     has at least as many entries and the same root at the earlier size. Otherwise the current one
+//     stays, and Status reports the problem.
+//   - All data from the store is verified: blocks against checksums, segments against their roots,
+//     tiles against the tree, and the tree against the checkpoint. Authenticating the checkpoint is
+//     left to clients, by signature or by another checkpoint.
+//   - Access control is the same as in the ledger, because the access keys are part of the
+//     publication.
 //
-// Iterators and values go on over a change of publications, and end with Close. Callers must close them.
+// An Archive runs a goroutine that polls for publications, unless Options.Interval is negative.
+// Close stops it. The caller owns the store, which must outlive the Archive.
+//
+// Iterators and values remain valid across publications until Close. Callers must close them.
 package readonly

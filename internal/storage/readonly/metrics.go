@@ -7,26 +7,26 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/clock"
 )
 
-// metrics of one Archive.
+// metrics holds one Archive's metrics.
 type metrics struct {
 	metricset.Set
-	looks *prometheus.CounterVec
+	polls *prometheus.CounterVec
 }
 
 func newMetrics(a *Archive, r prometheus.Registerer) *metrics {
-	m := &metrics{looks: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "scribe_reader_looks_total",
-		Help: "Looks for a newer publication, by what came of them."}, []string{"result"})}
+	m := &metrics{polls: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "scribe_reader_looks_total",
+		Help: "Polls for a newer publication, by result."}, []string{"result"})}
 	for _, result := range []string{"ok", "failed"} {
-		m.looks.WithLabelValues(result)
+		m.polls.WithLabelValues(result)
 	}
-	m.Add(m.looks)
-	m.GaugeFunc("scribe_reader_published_entries", "Entries of the publication that is served.",
+	m.Add(m.polls)
+	m.GaugeFunc("scribe_reader_published_entries", "Entries in the publication being served.",
 		func() float64 { return float64(a.current.Load().Checkpoint.Size) })
-	m.GaugeFunc("scribe_reader_published_version", "Version of the manifest that is served.",
+	m.GaugeFunc("scribe_reader_published_version", "Version of the manifest being served.",
 		func() float64 { return float64(a.current.Load().Version) })
 	m.GaugeFunc("scribe_reader_behind_seconds",
-		"For how long looks for a newer publication have failed; 0 while they do not.", func() float64 {
-			if t := a.trouble.Load(); t != nil {
+		"Time for which polls for a newer publication have been failing; 0 if the last one succeeded.", func() float64 {
+			if t := a.failure.Load(); t != nil {
 				return a.opts.Now().Sub(t.since).Seconds()
 			}
 			return 0
@@ -36,10 +36,10 @@ func newMetrics(a *Archive, r prometheus.Registerer) *metrics {
 	return m
 }
 
-func (m *metrics) looked(err error) {
+func (m *metrics) recordPoll(err error) {
 	result := "ok"
 	if err != nil {
 		result = "failed"
 	}
-	m.looks.WithLabelValues(result).Inc()
+	m.polls.WithLabelValues(result).Inc()
 }

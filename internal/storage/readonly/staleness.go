@@ -10,20 +10,21 @@ import (
 	"github.com/scribe-ledger/scribe/tier/archive"
 )
 
-// signedTime is the archive's signed time, which the edition that is served covers.
+// signedTime is the archive's signed timestamp, which the current publication covers.
 type signedTime struct {
 	sign.Time
 	note string
 	read time.Time // when it was first read
 }
 
-// hasRegions says whether the ledger had regions at the seal point of a publication.
+// hasRegions reports whether the ledger had regions at a publication's seal point.
 func hasRegions(p *archive.Published) bool {
 	m, err := raft.ParseMembership(p.State.Members)
 	return err == nil && m.HasRegions()
 }
 
-// refreshTime reads the signed time. One that does not fit the edition leaves the earlier one in place, which stays true.
+// refreshTime reads the signed timestamp. If it does not match the publication, the previous one is
+// kept, which remains true.
 func (a *Archive) refreshTime(ctx context.Context) {
 	e := a.current.Load()
 	if !e.regions {
@@ -31,7 +32,7 @@ func (a *Archive) refreshTime(ctx context.Context) {
 	}
 	note, err := archive.ReadTime(ctx, a.store)
 	if err != nil && ctx.Err() == nil {
-		a.opts.Logger.Warn("the archive's signed time cannot be read, so reads with max_staleness may be refused", "error", err)
+		a.opts.Logger.Warn("cannot read the archive's signed timestamp; reads with max_staleness may be rejected", "error", err)
 	}
 	had, now := a.time.Load(), a.opts.Now()
 	t, err := sign.OpenTime(note, e.signing.Verifiers(now.UnixMicro())...)
@@ -40,11 +41,13 @@ func (a *Archive) refreshTime(ctx context.Context) {
 	}
 }
 
-// maxAhead is how far a signed time may lie ahead when it is first read. More shows that a clock is wrong.
+// maxAhead is how far in the future a timestamp may be when first read. More indicates a wrong
+// clock.
 const maxAhead = 100 * time.Millisecond
 
-// age has to compare this machine's clock with the leader's, as a reader cannot ask. A clock that is set back does not lower it.
-func (t *signedTime) age(now time.Time) clock.Staleness {
+// stalenessAt compares the local clock with the leader's timestamp, because a reader cannot query
+// the leader. Setting the clock back does not lower the result.
+func (t *signedTime) stalenessAt(now time.Time) clock.Staleness {
 	then := t.read.Sub(t.At)
 	if then < -maxAhead {
 		return clock.Staleness{Measured: true}
@@ -52,19 +55,19 @@ func (t *signedTime) age(now time.Time) clock.Staleness {
 	return clock.Staleness{Measured: true, Known: !now.Before(t.read), AtMost: max(max(then, 0)+now.Sub(t.read), now.Sub(t.At))}
 }
 
-// Staleness returns the age of what is served.
+// Staleness returns the age of the data being served.
 func (a *Archive) Staleness() clock.Staleness {
 	if t := a.time.Load(); t != nil {
-		return t.age(a.opts.Now())
+		return t.stalenessAt(a.opts.Now())
 	}
 	return clock.Staleness{Measured: a.current.Load().regions}
 }
 
-// SignedTime returns the archive's signed time, if a checkpoint of size entries covers it.
+// SignedTime returns the archive's signed timestamp, if a checkpoint of size entries covers it.
 func (a *Archive) SignedTime(size uint64) clock.SignedTime {
 	t := a.time.Load()
 	if t == nil || t.Checkpoint.Size > size {
 		return clock.SignedTime{}
 	}
-	return clock.SignedTime{Note: t.note, Size: t.Checkpoint.Size, Age: t.age(a.opts.Now())}
+	return clock.SignedTime{Note: t.note, Size: t.Checkpoint.Size, Age: t.stalenessAt(a.opts.Now())}
 }

@@ -1,3 +1,4 @@
-// Package buckettest makes archives for tests: a ledger of one node in memory, whose segments it puts into a store and
-// publishes there. The node knows nothing of the store, so what is published is this package's doing alone.
+// Package buckettest builds archives for tests. It runs a single-node ledger in memory, and itself
+// uploads and publishes the segments. The node has no object store, so the test controls everything
+// that is published.
 package buckettest

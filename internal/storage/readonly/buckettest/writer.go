@@ -19,14 +19,14 @@ import (
 	"github.com/scribe-ledger/scribe/wal"
 )
 
-// Options of New. Zero fields mean the default named beside them.
+// Options configures a Writer. Zero values select the defaults.
 type Options struct {
-	ClusterSeed uint64 // another one makes another ledger; default 0
-	BlockBytes  int    // of data blocks; default 1 KiB
+	ClusterSeed uint64 // different seeds produce different ledgers
+	BlockBytes  int    // data block size; default 1 KiB
 	Compression segfile.Compression
 }
 
-// Writer is a ledger and where it is published. It is for one goroutine.
+// A Writer is a ledger and the store that it is published to. It is not safe for concurrent use.
 type Writer struct {
 	Store objstore.Store
 	Node  *node.Node
@@ -36,7 +36,7 @@ type Writer struct {
 	id  archive.Identity
 }
 
-// New opens an empty ledger that ends with the test.
+// New opens an empty ledger that is closed when the test ends.
 func New(t testing.TB, store objstore.Store, o Options) *Writer {
 	t.Helper()
 	if o.BlockBytes == 0 {
@@ -87,7 +87,7 @@ func (w *Writer) Delete(key string) uint64 {
 	return w.Write(ledger.WriteOp{Op: tlog.OpDelete, Key: []byte(key)}).FirstSeq
 }
 
-// Noise is bytes that do not compress.
+// Noise returns n incompressible bytes.
 func (w *Writer) Noise(n int) []byte {
 	b := make([]byte, n)
 	for i := range b {
@@ -110,7 +110,7 @@ func (w *Writer) Fill(n int) {
 	}
 }
 
-// Seal puts all entries into segments, and returns the state that the manifest on disk holds.
+// Seal seals all entries and returns the resulting manifest state.
 func (w *Writer) Seal() *manifest.State {
 	w.t.Helper()
 	if _, err := w.Node.Seal(context.Background()); err != nil {
@@ -119,7 +119,7 @@ func (w *Writer) Seal() *manifest.State {
 	return w.Node.Ledger().Candidate()
 }
 
-// Merge makes one segment of all.
+// Compact compacts all segments into one.
 func (w *Writer) Merge() {
 	w.t.Helper()
 	if _, err := w.Node.Compact(context.Background(), true); err != nil {
@@ -127,7 +127,7 @@ func (w *Writer) Merge() {
 	}
 }
 
-// Publish seals, uploads what has no object yet, publishes, and returns what a reader finds.
+// Publish seals, uploads and publishes the ledger, and returns the publication as a reader sees it.
 func (w *Writer) Publish() *archive.Published {
 	w.t.Helper()
 	return w.PublishState(w.Seal())
@@ -147,7 +147,7 @@ func (w *Writer) PublishState(sealed *manifest.State) *archive.Published {
 	state.Segments = append([]manifest.Segment(nil), state.Segments...)
 	for i := range state.Segments {
 		g := &state.Segments[i]
-		g.Object, g.Tier = w.upload(*g), manifest.Cold
+		g.Object, g.Tier = w.uploadSegment(*g), manifest.Cold
 		g.Bytes = g.Object.Bytes
 	}
 	if w.id.LedgerID == "" {
@@ -166,8 +166,8 @@ func (w *Writer) PublishState(sealed *manifest.State) *archive.Published {
 	return p
 }
 
-// upload puts a segment, unless it is there.
-func (w *Writer) upload(g manifest.Segment) manifest.Object {
+// uploadSegment uploads a segment unless it already exists.
+func (w *Writer) uploadSegment(g manifest.Segment) manifest.Object {
 	w.t.Helper()
 	f, err := w.Node.Ledger().OpenSegment(ledger.SegmentPart{FirstSeq: g.FirstSeq, LastSeq: g.LastSeq, Bytes: g.Bytes,
 		Root: g.Root})

@@ -6,11 +6,12 @@ import (
 	"testing"
 )
 
-// FuzzCard: a card is read as it was written, and not a byte more; what nobody would write is refused.
-func FuzzCard(f *testing.F) {
-	for _, c := range []card{{}, {proofs: make([]proof, maxSecrets)}, {reason: "no"}, {make([]proof, 1), strings.Repeat("x", maxReason+9)}} {
+// FuzzAuthFrame checks that frames round-trip, that no extra byte is read, and that invalid frames
+// are rejected.
+func FuzzAuthFrame(f *testing.F) {
+	for _, c := range []authFrame{{}, {proofs: make([]proof, maxSecrets)}, {reason: "no"}, {make([]proof, 1), strings.Repeat("x", maxReason+9)}} {
 		var b bytes.Buffer
-		if err := c.write(&b); err != nil {
+		if err := c.writeTo(&b); err != nil {
 			f.Fatal(err)
 		}
 		f.Add(b.Bytes())
@@ -19,7 +20,7 @@ func FuzzCard(f *testing.F) {
 	f.Add([]byte{0, 0, 0, 3, 'a', '\n', 'b'})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		r := bytes.NewReader(b)
-		c, err := readCard(r)
+		c, err := readAuthFrame(r)
 		if err != nil {
 			return
 		}
@@ -27,11 +28,11 @@ func FuzzCard(f *testing.F) {
 			t.Fatalf("read %+v", c)
 		}
 		var again bytes.Buffer
-		if err := c.write(&again); err != nil {
+		if err := c.writeTo(&again); err != nil {
 			t.Fatal(err)
 		}
 		read := b[:len(b)-r.Len()]
-		if printable(string(read[cardHeader+len(c.proofs)*32:])) == string(read[cardHeader+len(c.proofs)*32:]) && !bytes.Equal(again.Bytes(), read) {
+		if sanitizeLine(string(read[authFrameHeader+len(c.proofs)*32:])) == string(read[authFrameHeader+len(c.proofs)*32:]) && !bytes.Equal(again.Bytes(), read) {
 			t.Fatalf("%x was read, and is written as %x", read, again.Bytes())
 		}
 	})

@@ -23,8 +23,9 @@ const (
 	secretB = "a90d7b6e5c4f3a2b1c0d9e8f7a6b5c4d"
 )
 
-// company makes a certificate as a company's CA gives it: for servers alone, under names of DNS, and of no member unless a URI says so.
-func (i *issuer) company(file string, x x509.Certificate) Files {
+// corporateCert issues a certificate as a corporate CA would: server use only, with DNS names, and
+// naming no member unless x has a URI.
+func (i *issuer) corporateCert(file string, x x509.Certificate) Files {
 	i.t.Helper()
 	x.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
 	if x.NotAfter.IsZero() {
@@ -38,7 +39,7 @@ func (i *issuer) company(file string, x x509.Certificate) Files {
 	if err != nil {
 		i.t.Fatal(err)
 	}
-	if err := write(i.dir, file, der, key, true); err != nil {
+	if err := writeKeyPair(i.dir, file, der, key, true); err != nil {
 		i.t.Fatal(err)
 	}
 	f := i.files(file)
@@ -46,7 +47,7 @@ func (i *issuer) company(file string, x x509.Certificate) Files {
 	return f
 }
 
-// secretFile is one with these lines; empty for none.
+// secretFile writes a file with these lines and returns its path, or "" for no lines.
 func (i *issuer) secretFile(name string, lines ...string) string {
 	i.t.Helper()
 	if len(lines) == 0 {
@@ -68,8 +69,8 @@ func newMembers(t *testing.T, opt MembersOptions) *Members {
 	return m
 }
 
-// encounter has one node dial another, and returns what each says of it. Each is nil for a node that is content.
-func encounter(t *testing.T, dial func(context.Context, string) (net.Conn, error), accept func(context.Context, net.Conn) (net.Conn, error),
+// runHandshake makes one node dial another and returns each side's error.
+func runHandshake(t *testing.T, dial func(context.Context, string) (net.Conn, error), accept func(context.Context, net.Conn) (net.Conn, error),
 ) (dialled, accepted error) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -105,23 +106,24 @@ func encounter(t *testing.T, dial func(context.Context, string) (net.Conn, error
 	return err, <-there
 }
 
-// old is a node whose program knows no cards.
-type old struct{ *Members }
+// oldMembers is a node whose binary predates auth frames.
+type oldMembers struct{ *Members }
 
-func (o old) Dial(ctx context.Context, addr string) (net.Conn, error) {
+func (o oldMembers) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	host, _, _ := net.SplitHostPort(addr)
 	used := o.used.Load()
 	d := tls.Dialer{Config: &tls.Config{ServerName: host, RootCAs: used.cas, Certificates: used.config.Certificates}}
 	return d.DialContext(ctx, "tcp", addr)
 }
 
-func (o old) Secure(ctx context.Context, conn net.Conn) (net.Conn, error) {
+func (o oldMembers) Secure(ctx context.Context, conn net.Conn) (net.Conn, error) {
 	c := tls.Server(conn, o.Config())
 	return c, c.HandshakeContext(ctx)
 }
 
-// TestWhoIsAMember: by a certificate that names it, or by a secret. Every refusal names its cause on both sides.
-func TestWhoIsAMember(t *testing.T) {
+// A member is authenticated by its certificate or by a secret. Both sides report the cause of every
+// rejection.
+func TestMemberAuthentication(t *testing.T) {
 	i, other := newIssuer(t), newIssuer(t)
 	one, two := i.secretFile("one", secretA), i.secretFile("two", secretB, "", secretA)
 	foreign := i.secretFile("foreign", secretB)
@@ -129,19 +131,19 @@ func TestWhoIsAMember(t *testing.T) {
 		files.Secret = secret
 		return newMembers(t, MembersOptions{ServerOptions: ServerOptions{Files: files}, ID: id, Name: name})
 	}
-	common := i.company("common", x509.Certificate{DNSNames: []string{"*.ledger.test", "ledger.test"}})
-	local := i.company("local", x509.Certificate{DNSNames: []string{"localhost"}})
-	address := i.company("address", x509.Certificate{IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}})
-	elsewhere := other.company("common", x509.Certificate{DNSNames: []string{"ledger.test"}})
+	common := i.corporateCert("common", x509.Certificate{DNSNames: []string{"*.ledger.test", "ledger.test"}})
+	local := i.corporateCert("local", x509.Certificate{DNSNames: []string{"localhost"}})
+	address := i.corporateCert("address", x509.Certificate{IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}})
+	elsewhere := other.corporateCert("common", x509.Certificate{DNSNames: []string{"ledger.test"}})
 	elsewhere.CA = common.CA
 	uri := func(s string) []*url.URL { u, _ := url.Parse(s); return []*url.URL{u} }
 	names := func(id string) Files {
-		return i.company("named"+id, x509.Certificate{DNSNames: []string{"localhost"}, URIs: uri("scribe://payments/node/" + id)})
+		return i.corporateCert("named"+id, x509.Certificate{DNSNames: []string{"localhost"}, URIs: uri("scribe://payments/node/" + id)})
 	}
 	if _, err := i.ca.Issue(Node, "full", []string{"localhost", "scribe://payments/node/2"}, day, time.Now(), true); err != nil {
 		t.Fatal(err)
 	}
-	full := i.files("full") // with the client usage that older programs ask for
+	full := i.files("full") // with the client usage that older binaries require
 	full.CA = common.CA
 	const needs = "proves no secret of the ledger (cluster.secret_file)"
 	type node interface {
@@ -150,7 +152,7 @@ func TestWhoIsAMember(t *testing.T) {
 	}
 	for name, tc := range map[string]struct {
 		accepts, dials node
-		says           string // on both sides; empty is let in
+		says           string // expected on both sides; empty if accepted
 	}{
 		"a common name":                  {member(1, common, one, "ledger.test"), member(2, common, one, "ledger.test"), ""},
 		"a common wildcard":              {member(1, common, one, "a.ledger.test"), member(2, common, one, "*.ledger.test"), ""},
@@ -167,35 +169,35 @@ func TestWhoIsAMember(t *testing.T) {
 		"a common name, and named":       {member(1, common, one, "ledger.test"), member(2, names("2"), one, "ledger.test"), ""},
 		"named, without the secret":      {member(1, common, one, "ledger.test"), member(2, names("2"), "", "ledger.test"), "the node that dials " + needs},
 		"named, dialled by a common one": {member(1, names("1"), "", "ledger.test"), member(2, common, one, "ledger.test"), "the node that was dialled " + needs},
-		"an older program dials":         {member(1, names("1"), one, ""), old{member(2, full, "", "")}, ""},
-		"an older program is dialled":    {old{member(2, full, "", "")}, member(2, full, one, ""), ""},
+		"an older program dials":         {member(1, names("1"), one, ""), oldMembers{member(2, full, "", "")}, ""},
+		"an older program is dialled":    {oldMembers{member(2, full, "", "")}, member(2, full, one, ""), ""},
 	} {
-		dialled, accepted := encounter(t, tc.dials.Dial, tc.accepts.Secure)
+		dialled, accepted := runHandshake(t, tc.dials.Dial, tc.accepts.Secure)
 		for side, err := range map[string]error{"who dials": dialled, "who is dialled": accepted} {
 			if (err != nil) != (tc.says != "") || err != nil && (!strings.Contains(err.Error(), tc.says) || strings.Contains(err.Error(), "\n")) {
 				t.Errorf("%s: %s says %v, want %q", name, side, err, tc.says)
 			}
 		}
 	}
-	// What answers without asking who dials is no member, whatever it shows.
+	// A server that requests no client certificate is not a member, whatever it presents.
 	indifferent := func(ctx context.Context, raw net.Conn) (net.Conn, error) {
 		conn := tls.Server(raw, &tls.Config{Certificates: member(1, names("1"), one, "").used.Load().config.Certificates})
 		return conn, conn.HandshakeContext(ctx)
 	}
-	if err, _ := encounter(t, member(2, names("2"), one, "").Dial, indifferent); err == nil || !strings.Contains(err.Error(), "asks for no certificate") {
+	if err, _ := runHandshake(t, member(2, names("2"), one, "").Dial, indifferent); err == nil || !strings.Contains(err.Error(), "did not request a client certificate") {
 		t.Errorf("a server that asks for no certificate: %v", err)
 	}
-	// An older program cannot prove a secret, whatever its certificate says.
-	if _, err := encounter(t, old{member(2, full, "", "")}.Dial, member(1, local, one, "").Secure); err == nil || !strings.Contains(err.Error(), needs) {
+	// An older binary cannot prove a secret, whatever its certificate says.
+	if _, err := runHandshake(t, oldMembers{member(2, full, "", "")}.Dial, member(1, local, one, "").Secure); err == nil || !strings.Contains(err.Error(), needs) {
 		t.Errorf("an older program at a node whose certificate names nobody: %v", err)
 	}
 }
 
-// TestProofsBelongToTheirConnection: who has a certificate of the CA and no secret gets in neither with what a member has shown to
-// it, nor with what it was sent itself.
+// A peer with a valid certificate but no secret cannot authenticate by relaying or reflecting a
+// proof.
 func TestProofsBelongToTheirConnection(t *testing.T) {
 	i := newIssuer(t)
-	files := i.company("common", x509.Certificate{DNSNames: []string{"ledger.test"}})
+	files := i.corporateCert("common", x509.Certificate{DNSNames: []string{"ledger.test"}})
 	files.Secret = i.secretFile("one", secretA)
 	m := newMembers(t, MembersOptions{ServerOptions: ServerOptions{Files: files}, ID: 1, Name: "ledger.test"})
 	pair, err := tls.LoadX509KeyPair(files.Cert, files.Key)
@@ -205,40 +207,40 @@ func TestProofsBelongToTheirConnection(t *testing.T) {
 	config := &tls.Config{Certificates: []tls.Certificate{pair}, ClientAuth: tls.RequireAnyClientCert, NextProtos: []string{memberProtocol},
 		InsecureSkipVerify: true}
 
-	dialled, _ := encounter(t, m.Dial, func(_ context.Context, raw net.Conn) (net.Conn, error) {
+	dialled, _ := runHandshake(t, m.Dial, func(_ context.Context, raw net.Conn) (net.Conn, error) {
 		from := tls.Server(raw, config)
-		got, err := readCard(from)
+		got, err := readAuthFrame(from)
 		if err != nil || len(got.proofs) != 1 {
 			return from, fmt.Errorf("%d proofs: %w", len(got.proofs), err)
 		}
-		_, passedOn := encounter(t, func(ctx context.Context, addr string) (net.Conn, error) {
+		_, passedOn := runHandshake(t, func(ctx context.Context, addr string) (net.Conn, error) {
 			to, err := (&tls.Dialer{Config: config}).DialContext(ctx, "tcp", addr)
 			if err == nil {
-				err = got.write(to)
+				err = got.writeTo(to)
 			}
 			return to, err
 		}, m.Secure)
 		if passedOn == nil || !strings.Contains(passedOn.Error(), "no secret in common") {
 			t.Errorf("a proof that is passed on: %v", passedOn)
 		}
-		return from, got.write(from)
+		return from, got.writeTo(from)
 	})
 	if dialled == nil || !strings.Contains(dialled.Error(), "no secret in common") {
 		t.Errorf("a proof that is sent back: %v", dialled)
 	}
 }
 
-// TestSecretFiles: a bad one is named in one line that does not show what is in it.
+// An invalid secret file is reported in one line that does not reveal its contents.
 func TestSecretFiles(t *testing.T) {
 	i := newIssuer(t)
-	files := i.company("common", x509.Certificate{DNSNames: []string{"ledger.test"}})
+	files := i.corporateCert("common", x509.Certificate{DNSNames: []string{"ledger.test"}})
 	open := i.secretFile("open", secretA)
 	if err := os.Chmod(open, 0o644); err != nil {
 		t.Fatal(err)
 	}
 	for name, tc := range map[string]struct{ file, says string }{
 		"none":     {"", "cluster.secret_file"},
-		"absent":   {filepath.Join(i.dir, "absent"), "is not there"},
+		"absent":   {filepath.Join(i.dir, "absent"), "does not exist"},
 		"empty":    {i.secretFile("empty", "", " "), "holds no secret"},
 		"short":    {i.secretFile("short", secretA[1:]), "holds a secret of 31 characters"},
 		"too many": {i.secretFile("many", secretA, secretB, secretA, secretB, secretA), "more than 4"},
@@ -252,7 +254,7 @@ func TestSecretFiles(t *testing.T) {
 	}
 }
 
-// A member without a CA takes any certificate, so the proof must decide, on both sides.
+// A member without a CA accepts any certificate, so the proof must decide on both sides.
 func TestSecretAlone(t *testing.T) {
 	ours := newMembers(t, MembersOptions{Secret: secretA})
 	for name, c := range map[string]struct {
@@ -263,23 +265,23 @@ func TestSecretAlone(t *testing.T) {
 		"another secret":  {newMembers(t, MembersOptions{Secret: secretB}), false},
 	} {
 		for _, pair := range [][2]*Members{{ours, c.other}, {c.other, ours}} {
-			if dialled, accepted := encounter(t, pair[0].DialAny, pair[1].Secure); (dialled == nil) != c.meets || (accepted == nil) != c.meets {
+			if dialled, accepted := runHandshake(t, pair[0].DialAny, pair[1].Secure); (dialled == nil) != c.meets || (accepted == nil) != c.meets {
 				t.Errorf("%s: %v, %v", name, dialled, accepted)
 			}
 		}
 	}
 	without := newMembers(t, MembersOptions{Secret: secretB})
 	without.used.Load().secrets = nil
-	if _, accepted := encounter(t, without.Dial, ours.Secure); accepted == nil || !strings.Contains(accepted.Error(), "proves no secret") {
+	if _, accepted := runHandshake(t, without.Dial, ours.Secure); accepted == nil || !strings.Contains(accepted.Error(), "proves no secret") {
 		t.Errorf("a node without a proof: %v", accepted)
 	}
 	plainTLS := func(ctx context.Context, addr string) (net.Conn, error) {
 		return (&tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true}}).DialContext(ctx, "tcp", addr)
 	}
-	if _, accepted := encounter(t, plainTLS, ours.Secure); accepted == nil {
-		t.Error("a client without a card is taken")
+	if _, accepted := runHandshake(t, plainTLS, ours.Secure); accepted == nil {
+		t.Error("a client without an auth frame was accepted")
 	}
 	if _, err := NewMembers(MembersOptions{Secret: "short"}); err == nil {
-		t.Error("a short secret is taken")
+		t.Error("a short secret was accepted")
 	}
 }

@@ -15,21 +15,21 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// edition is one publication, open.
-type edition struct {
+// publication is an open publication.
+type publication struct {
 	*archive.Published
 	ledger  *ledger.Ledger
 	signing *sign.State // see Archive.Signing
-	regions bool        // and so signed times
+	regions bool        // the ledger has regions, and therefore signed timestamps
 }
 
-// published is the checkpoint as it stands in the store, signed or not.
-func (e *edition) published() sign.Signed {
+// signedCheckpoint returns the checkpoint as stored, signed or not.
+func (e *publication) signedCheckpoint() sign.Signed {
 	return sign.Signed{Checkpoint: e.Checkpoint, Note: string(e.Note)}
 }
 
-// signatures returns what Archive.Signing does.
-func (e *edition) signatures() *sign.State {
+// signingState computes the result of Archive.Signing.
+func (e *publication) signingState() *sign.State {
 	state := e.ledger.Signing()
 	if _, signatures, _ := tlog.ParseCheckpoint(string(e.Note)); signatures == "" {
 		return state
@@ -45,32 +45,33 @@ func (e *edition) signatures() *sign.State {
 			}
 		}
 	}
-	next.Origin, next.Newest, next.Shown = e.Checkpoint.Origin, e.published(), e.published()
+	next.Origin, next.Newest, next.Shown = e.Checkpoint.Origin, e.signedCheckpoint(), e.signedCheckpoint()
 	return &next
 }
 
-// Where the ledger finds its manifest: in a file system of its own, in memory.
+// The ledger reads its manifest from a private in-memory file system.
 const (
 	ledgerDir    = "/archive"
 	manifestName = "MANIFEST"
 )
 
-// open reads a publication and opens it, with what an earlier edition has open; nil is none.
-func (a *Archive) open(ctx context.Context, latest archive.Latest, before *edition) (*edition, error) {
+// openPublication reads and opens a publication, reusing the open segments of before, which may be
+// nil.
+func (a *Archive) openPublication(ctx context.Context, latest archive.Latest, before *publication) (*publication, error) {
 	p, err := archive.ReadVersion(ctx, a.store, latest)
 	if err != nil {
 		return nil, err
 	}
 	state := *p.State
-	state.Idempotency = nil // which is for those who write, and may be large
+	state.Idempotency = nil // needed only for writes, and may be large
 	p.State = &state
-	e := &edition{Published: p, regions: hasRegions(p)}
+	e := &publication{Published: p, regions: hasRegions(p)}
 	if e.ledger, err = a.openLedger(p, before); err != nil {
 		return nil, fmt.Errorf("open %s: %w", p.Name, err)
 	}
-	e.signing = e.signatures()
-	if err = e.verify(); err == nil && before != nil {
-		err = e.continues(before)
+	e.signing = e.signingState()
+	if err = e.verifyRoot(); err == nil && before != nil {
+		err = e.checkExtends(before)
 	}
 	if err != nil {
 		e.ledger.Close()
@@ -79,7 +80,7 @@ func (a *Archive) open(ctx context.Context, latest archive.Latest, before *editi
 	return e, nil
 }
 
-func (a *Archive) openLedger(p *archive.Published, before *edition) (*ledger.Ledger, error) {
+func (a *Archive) openLedger(p *archive.Published, before *publication) (*ledger.Ledger, error) {
 	fs := vfs.NewMem()
 	if err := fs.MkdirAll(ledgerDir); err != nil {
 		return nil, err
@@ -95,24 +96,24 @@ func (a *Archive) openLedger(p *archive.Published, before *edition) (*ledger.Led
 	}
 	l, err := ledger.Open(opts)
 	if err == nil {
-		err = fs.Remove(path.Join(ledgerDir, manifestName)) // it is decoded, and may be large
+		err = fs.Remove(path.Join(ledgerDir, manifestName)) // already decoded, and may be large
 	}
 	return l, err
 }
 
-// verify compares what follows from the segments with what was published.
-func (e *edition) verify() error {
+// verifyRoot checks the root computed from the segments against the published checkpoint.
+func (e *publication) verifyRoot() error {
 	size, root := e.ledger.Root()
 	if size != e.Checkpoint.Size || root != e.Checkpoint.Root {
 		return &vfs.CorruptError{File: e.Name, Reason: fmt.Sprintf(
-			"its segments hold %d entries with root %s, the checkpoint published with it says %d entries with root %s",
+			"its segments hold %d entries with root %s, but its checkpoint has %d entries with root %s",
 			size, root, e.Checkpoint.Size, e.Checkpoint.Root)}
 	}
 	return nil
 }
 
-// readTile reads leaves of the ledger tree from the archive's own tiles: one request, where they are spread over as
-// many tiles of their segment as there are leaves.
+// readTile reads tree leaves from the archive's tiles. That takes one request, whereas within a
+// segment each leaf may be in a different tile.
 func (a *Archive) readTile(first uint64, dst []merkle.Hash) error {
 	tile := merkle.Tile{Index: first / merkle.TileWidth, Width: len(dst)}
 	ctx, cancel := context.WithTimeout(a.ctx, a.opts.ReadTimeout)

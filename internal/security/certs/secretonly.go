@@ -11,8 +11,9 @@ import (
 	"time"
 )
 
-// selfSigned makes the certificate of a member that has a secret and no CA. TLS needs one for its handshake, and nobody trusts it:
-// the proofs of the secret are bound to the connection, and they alone say who is a member.
+// selfSigned creates the certificate of a member that has a secret but no CA. TLS needs one, but it
+// is not trusted: only the proofs of the secret, which are bound to the connection, authenticate a
+// member.
 func selfSigned() (tls.Certificate, error) {
 	public, private, err := ed25519.GenerateKey(nil)
 	if err != nil {
@@ -27,11 +28,12 @@ func selfSigned() (tls.Certificate, error) {
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: private, Leaf: leaf}, err
 }
 
-// complete adds what no file has: a secret that was given as text, and the certificate of a member that has none.
-func (opt *MembersOptions) complete(m *material) (err error) {
+// completeMaterial adds what the files lack: an inline secret, and a self-signed certificate if
+// none is configured.
+func (opt *MembersOptions) completeMaterial(m *material) (err error) {
 	if opt.Secret != "" {
 		var problem string
-		if m.secrets, problem = secrets([]byte(opt.Secret)); problem != "" {
+		if m.secrets, problem = parseSecrets([]byte(opt.Secret)); problem != "" {
 			return &Error{Part: SecretText, File: "the setting", Problem: problem}
 		}
 	}
@@ -39,7 +41,7 @@ func (opt *MembersOptions) complete(m *material) (err error) {
 		return nil
 	}
 	if slices.ContainsFunc(m.secrets, secret.isComment) {
-		const problem = "holds a comment; every line is a secret that lets a node join, so take that line out"
+		const problem = "holds a comment; every line is a secret that lets a node join, so remove that line"
 		if opt.Secret != "" {
 			return &Error{Part: SecretText, File: "the setting", Problem: problem}
 		}
@@ -51,16 +53,16 @@ func (opt *MembersOptions) complete(m *material) (err error) {
 	return err
 }
 
-// SecretAlone says that this member has no certificate of a CA.
+// SecretAlone reports whether this member has no CA-issued certificate.
 func (m *Members) SecretAlone() bool { return m.opt.Files.Cert == "" }
 
-// ID is the node that this member's certificate names; 0 for none.
+// ID returns the node that this member's certificate names, or 0.
 func (m *Members) ID() uint64 {
-	is, _ := named(m.used.Load().certificate.Leaf) // zero with an error
+	is, _ := memberInCert(m.used.Load().certificate.Leaf) // zero on error
 	return is.ID
 }
 
-// Keys derives a key for a purpose from each secret that is in use. The secrets themselves stay in this package.
+// Keys derives a key for purpose from each active secret. The secrets never leave this package.
 func (m *Members) Keys(purpose string) (keys [][]byte) {
 	for _, s := range m.used.Load().secrets {
 		mac := hmac.New(sha256.New, s)

@@ -6,13 +6,14 @@ import (
 	"time"
 )
 
-// Kept are the contents of Files that a client keeps together in one file of its own, which errors call Name.
+// A Bundle holds the contents of Files that a client stores together in one file. Errors refer to
+// it as Name.
 type Kept struct {
 	Name          string
 	Cert, Key, CA []byte
 }
 
-// Config is ClientConfig for them.
+// Config is like ClientConfig for the bundle.
 func (k Kept) Config() (*tls.Config, error) {
 	f, c := Files{}, contents{cert: k.Cert, key: k.Key, ca: k.CA}
 	if len(k.Cert) > 0 {
@@ -21,7 +22,7 @@ func (k Kept) Config() (*tls.Config, error) {
 	if len(k.CA) > 0 {
 		f.CA = k.Name
 	}
-	m, err := f.parse(&c, x509.ExtKeyUsageClientAuth, time.Now())
+	m, err := f.parseContents(&c, x509.ExtKeyUsageClientAuth, time.Now())
 	if err != nil {
 		return nil, err
 	}
