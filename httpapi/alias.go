@@ -13,14 +13,14 @@ type (
 	AccessChange     = access.Change
 	AccessHash       = access.Hash
 	AccessKey        = access.Key
-	AccessNeed       = access.Need
+	AccessNeed       = access.Permission
 	AccessPrincipal  = access.Principal
 	AccessRole       = access.Role
 	AccessSecret     = access.Secret
 	AccessSpan       = access.Span
 	AccessTable      = access.Table
 	ClockReport      = clock.Report
-	ClockTrouble     = clock.Trouble
+	ClockTrouble     = clock.Fault
 	DebugRecorder    = diag.Recorder
 	FailoverAttempt  = failover.Attempt
 	FailoverPlan     = failover.Plan

@@ -28,7 +28,7 @@ type API struct {
 	keyRoutes      map[string]*route
 	fallbackRoutes map[string]*route
 
-	needs     map[string][]access.Need // see routePermissions
+	needs     map[string][]access.Permission // see routePermissions
 	callers   callers
 	origins   *corsPolicy
 	preflight *route // serves CORS preflight requests
@@ -60,16 +60,16 @@ type route struct {
 
 	params []string // accepted query parameters
 
-	needs          []access.Need // the caller must have one of these permissions
-	public         bool          // requires no authentication
-	administrative bool          // changes the cluster, the node or the access keys
+	needs          []access.Permission // the caller must have one of these permissions
+	public         bool                // requires no authentication
+	administrative bool                // changes the cluster, the node or the access keys
 }
 
 // New returns the handler for opt.Backend and registers its metrics. Like prometheus.MustRegister,
 // it panics if another API has already used the same Registerer.
 func New(opt Options) *API { return newAPI(opt, routePermissions()) }
 
-func newAPI(opt Options, needs map[string][]access.Need) *API {
+func newAPI(opt Options, needs map[string][]access.Permission) *API {
 	opt = opt.withDefaults()
 	a := &API{
 		opt:            opt,
@@ -88,7 +88,7 @@ func newAPI(opt Options, needs map[string][]access.Need) *API {
 	a.closing, a.cancelClosing = context.WithCancel(context.Background())
 	a.origins = newCORSPolicy(opt.Origins)
 	a.preflight = &route{class: classOther, method: http.MethodOptions, handler: servePreflight}
-	a.prepareRoute(a.preflight, []access.Need{access.Nothing})
+	a.prepareRoute(a.preflight, []access.Permission{access.Nothing})
 	// Only Lookup is used, which neither redirects nor cleans paths. These settings document that.
 	a.router.RedirectTrailingSlash = false
 	a.router.RedirectFixedPath = false
@@ -198,7 +198,7 @@ func (a *API) registerRoutes() {
 }
 
 // prepareRoute sets a route's metrics and required permissions.
-func (a *API) prepareRoute(rt *route, needs []access.Need) {
+func (a *API) prepareRoute(rt *route, needs []access.Permission) {
 	a.metrics.registerRoute(rt)
 	rt.needs = needs
 	rt.public = slices.Contains(needs, access.Nothing)

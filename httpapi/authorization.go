@@ -106,7 +106,7 @@ func (az *authorization) authorize(keys *access.Table) (*access.Principal, error
 }
 
 // missingPermission returns a 403 problem that describes which access keys satisfy needs.
-func missingPermission(who *access.Principal, needs []access.Need) *problem {
+func missingPermission(who *access.Principal, needs []access.Permission) *problem {
 	var roles []string
 	for _, role := range access.Roles() {
 		if slices.ContainsFunc(needs, (&access.Principal{Role: role}).May) {

@@ -26,7 +26,7 @@ func authenticate(keys *access.Table, r *http.Request, now time.Time) (*access.P
 	case r.TLS == nil || len(r.TLS.VerifiedChains) == 0:
 		return nil, unauthenticated("this ledger requires an access key; send Authorization: Bearer KEY, or use curl -u NAME:KEY")
 	}
-	who, err := keys.Certified(r.TLS.VerifiedChains[0][0].Subject.CommonName, now)
+	who, err := keys.AuthenticateCertificate(r.TLS.VerifiedChains[0][0].Subject.CommonName, now)
 	if err != nil {
 		return nil, unauthenticated("the client certificate does not match an access key, and the request has no Authorization header")
 	}

@@ -125,7 +125,7 @@ func (f *filteredWalk) Next() bool {
 		if f.filter == nil {
 			return true
 		}
-		if f.inOrder && f.filter.Past(&f.Entry().Record) {
+		if f.inOrder && f.filter.IsPastEnd(&f.Entry().Record) {
 			return false
 		}
 		if f.matchEntry(f.Entry()) {
@@ -137,14 +137,14 @@ func (f *filteredWalk) Next() bool {
 
 // matchEntry reports whether e passes the filter. It loads the value if necessary.
 func (f *filteredWalk) matchEntry(e *ledger.Entry) bool {
-	if !f.filter.Record(&e.Record) || f.c.auth.hasPrefixes() && (e.Op == tlog.OpSegment || !f.c.auth.principal.Covers(e.Key)) {
+	if !f.filter.MatchesRecord(&e.Record) || f.c.auth.hasPrefixes() && (e.Op == tlog.OpSegment || !f.c.auth.principal.Covers(e.Key)) {
 		return false
 	}
 	if len(f.filter.Fields) == 0 {
 		return true
 	}
 	f.err, f.bytes = f.Load(), f.bytes+int(e.ValueSize)
-	return f.err == nil && f.filter.Value(e.Value)
+	return f.err == nil && f.filter.MatchesValue(e.Value)
 }
 
 // Err returns the error that ended the walk early, if any.

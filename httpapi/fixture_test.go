@@ -110,7 +110,7 @@ func (x *ledgerFixture) runMaintenance(steps int) {
 		if err := errors.Join(err, err2); err != nil {
 			x.t.Fatal(err)
 		}
-		wants := x.l.Wanted(time.UnixMicro(0))
+		wants := x.l.DueCommands(time.UnixMicro(0))
 		for _, w := range wants {
 			x.applyCommand(w.Data)
 		}

@@ -44,7 +44,7 @@ func parsePage(c *call, q *query, keysParam string) (page, error) {
 // itself is streamed. NDJSON is always sent in chunks, and an error aborts it.
 func (h listHandler) sendList(c *call, it *filteredWalk, p page) error {
 	defer it.Close()
-	if it.filter != nil && (!it.filter.All() || c.auth.hasPrefixes()) {
+	if it.filter != nil && (!it.filter.MatchesAll() || c.auth.hasPrefixes()) {
 		c.resp.head.add("X-Scribe-Filtered", "1")
 		if !p.ndjson {
 			it.scanLimit = maxScanned

@@ -78,7 +78,7 @@ func (w *listWriter) addValue() error {
 	}
 	var err error
 	if f.chunked != nil {
-		err = f.chunked.Pieces(4*valueChunkSize, func(p []byte) error { return w.encodeValue(p, text) })
+		err = f.chunked.ForEachChunk(4*valueChunkSize, func(p []byte) error { return w.encodeValue(p, text) })
 	} else {
 		err = w.encodeValue(whole, text)
 	}

@@ -109,7 +109,7 @@ var accessMatrix = []struct{ request, body, in string }{
 
 // checkMatrix sends every request with every access key and returns the violations. If route is
 // set, it starts with the requests that resemble that route and stops at the first violation.
-func checkMatrix(t testing.TB, needs map[string][]access.Need, route string) (wrong []string) {
+func checkMatrix(t testing.TB, needs map[string][]access.Permission, route string) (wrong []string) {
 	rows := slices.Clone(accessMatrix)
 	if route != "" {
 		like, _, _ := strings.Cut(route, "*")
@@ -216,7 +216,7 @@ func TestMatrixDetectsWrongPermissions(t *testing.T) {
 			holders = append(holders, &access.Principal{Role: role, Prefixes: []string{"own/"}})
 		}
 	}
-	lets := func(needs []access.Need) (in string) {
+	lets := func(needs []access.Permission) (in string) {
 		for _, who := range holders {
 			in += fmt.Sprint(slices.ContainsFunc(needs, who.May))
 		}
@@ -224,9 +224,9 @@ func TestMatrixDetectsWrongPermissions(t *testing.T) {
 	}
 	planted := 0
 	for route, right := range routePermissions() {
-		for hole := access.Need(0); hole <= access.Administer; hole++ {
+		for hole := access.Permission(0); hole <= access.Administer; hole++ {
 			needs := routePermissions()
-			needs[route] = []access.Need{hole}
+			needs[route] = []access.Permission{hole}
 			if lets(needs[route]) == lets(right) {
 				continue
 			}

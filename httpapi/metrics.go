@@ -103,7 +103,7 @@ func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 	}
 	ch <- prometheus.MustNewConstMetric(m.inFlight, prometheus.GaugeValue, float64(m.api.inFlight.Load()))
 	ch <- prometheus.MustNewConstMetric(m.bytes, prometheus.GaugeValue, float64(m.api.budget.Held()))
-	ch <- prometheus.MustNewConstMetric(m.rejected, prometheus.CounterValue, float64(m.api.budget.Refused()))
+	ch <- prometheus.MustNewConstMetric(m.rejected, prometheus.CounterValue, float64(m.api.budget.Rejected()))
 }
 
 // latencyJSON summarizes one route class. Latencies are in milliseconds, cover the time since

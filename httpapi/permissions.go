@@ -14,8 +14,8 @@ const unroutedPattern = "*"
 // route that is not listed is denied to everyone, even if the ledger is unprotected.
 //
 // Access to individual keys is checked by the handlers.
-func routePermissions() map[string][]access.Need {
-	return map[string][]access.Need{
+func routePermissions() map[string][]access.Permission {
+	return map[string][]access.Permission{
 		"GET /v1/kv/*key":    {access.Read},
 		"PUT /v1/kv/*key":    {access.Write},
 		"DELETE /v1/kv/*key": {access.Write},
@@ -80,7 +80,7 @@ func routePermissions() map[string][]access.Need {
 }
 
 // permissionsFor returns the permissions that a route requires.
-func (a *API) permissionsFor(method, path string) []access.Need {
+func (a *API) permissionsFor(method, path string) []access.Permission {
 	if method == http.MethodHead {
 		method = http.MethodGet
 	}

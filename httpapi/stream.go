@@ -41,7 +41,7 @@ type writeStream struct {
 	h           streamHandler
 	c           *call
 	conn        *http.ResponseController
-	splitter    request.Cutter
+	splitter    request.Splitter
 	stopOnError bool
 
 	intake  context.Context   // done once no more operations are accepted
@@ -93,9 +93,9 @@ func (h streamHandler) prepareStream(c *call) (*writeStream, error) {
 	}
 	switch media, _, _ := mime.ParseMediaType(c.req.Header.Get("Content-Type")); media {
 	case mediaNDJSON:
-		s.splitter = &request.LineCutter{}
+		s.splitter = &request.LineSplitter{}
 	case mediaBinaryBatch:
-		s.splitter = request.BinaryCutter{}
+		s.splitter = request.BinarySplitter{}
 	default:
 		return nil, &problem{status: http.StatusUnsupportedMediaType, code: codeMediaType,
 			detail: "the Content-Type of a stream must be " + mediaNDJSON + " or " + mediaBinaryBatch}

@@ -39,15 +39,15 @@ type commitStep struct {
 // canAdd reports whether op fits in the group. If single is set, the group is limited to one step,
 // so that nothing is applied after a failure.
 func (g *commitGroup) canAdd(op *request.StreamOp, single bool) bool {
-	joins := g.open && op.Plain()
+	joins := g.open && op.IsUnconditional()
 	return len(g.steps) == 0 ||
 		len(g.ops) < maxGroupOps && g.bytes+len(op.Value) < maxGroupBytes && (joins || !single && len(g.steps) < maxGroupCommands)
 }
 
 func (g *commitGroup) addOp(op *request.StreamOp) {
-	joins := g.open && op.Plain()
-	if g.open = op.Plain(); op.Refused != nil {
-		g.steps = append(g.steps, commitStep{rejected: op.Refused})
+	joins := g.open && op.IsUnconditional()
+	if g.open = op.IsUnconditional(); op.Rejected != nil {
+		g.steps = append(g.steps, commitStep{rejected: op.Rejected})
 		return
 	}
 	if !joins {

@@ -97,7 +97,7 @@ func (b *bodyBuffer) readAll() error {
 		if b.claim.Evicted() {
 			return budgetExhausted()
 		}
-		n, ops, malformed := s.splitter.Whole(b.buf, readErr == io.EOF)
+		n, ops, malformed := s.splitter.CompletePrefix(b.buf, readErr == io.EOF)
 		if err := cmp.Or(b.emitChunk(n, ops), malformed); err != nil {
 			return err
 		}
@@ -189,8 +189,8 @@ func (b *bodyBuffer) emitChunk(n, ops int) error {
 	p.ops = s.splitter.Decode(make([]request.StreamOp, 0, ops), whole)
 	limits := b.s.h.opt.requestLimits()
 	for i := range p.ops {
-		if op := &p.ops[i]; op.Refused == nil {
-			op.Refused = cmp.Or(limits.Check(&op.Op), s.c.auth.checkWritable(op.Key))
+		if op := &p.ops[i]; op.Rejected == nil {
+			op.Rejected = cmp.Or(limits.Check(&op.Op), s.c.auth.checkWritable(op.Key))
 		}
 	}
 	s.chunks <- p

@@ -114,7 +114,7 @@ func TestColdUnavailable(t *testing.T) {
 		{&ledger.ColdError{Segment: "s", Object: "o", Err: timeout}, 504, codeCold, ""},
 		{fmt.Errorf("deep: %w", &objstore.UnavailableError{Object: "o", RetryAfter: 250 * time.Millisecond,
 			Err: errors.New("secret.example refuses")}), 502, codeCold, "1"},
-		{&ledger.ColdError{Segment: "s", Object: "o", Err: &objstore.UnavailableError{Object: "o", Err: objstore.ErrRefused,
+		{&ledger.ColdError{Segment: "s", Object: "o", Err: &objstore.UnavailableError{Object: "o", Err: objstore.ErrAccessDenied,
 			RetryAfter: 3 * time.Second}}, 502, codeCold, "3"},
 		{&ledger.ColdError{Segment: "s", Object: "o", Err: &objstore.Error{Op: "get", Err: objstore.ErrNotFound}}, 502, codeCold, ""},
 		{&ledger.ColdError{Segment: "s", Object: "o", Err: fs.ErrNotExist}, 502, codeCold, ""},

@@ -15,7 +15,7 @@ func (h proofHandler) getTile(c *call) error {
 		return noRoute()
 	}
 	if t.Level == merkle.EntryBundle && c.auth.principal != nil && !c.auth.principal.May(access.InspectAll) {
-		return missingPermission(c.auth.principal, []access.Need{access.InspectAll}) // entries reveal their keys
+		return missingPermission(c.auth.principal, []access.Permission{access.InspectAll}) // entries reveal their keys
 	}
 	q, err := c.req.parseQuery()
 	if err != nil {

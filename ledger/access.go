@@ -51,14 +51,14 @@ func (a *applier) applyReserved(c *command.Command, now int64, commandBytes int,
 func validateReserved(keys *access.Table, w *Command, r *command.Reserved) error {
 	changes := false
 	for i := range w.Ops {
-		changes = changes || access.Concerns(r.Prefix, w.Ops[i].Key)
+		changes = changes || access.IsKeyEntry(r.Prefix, w.Ops[i].Key)
 	}
 	switch {
 	case keys.Protected() && w.Principal == "":
 		return ErrAnonymous // only the first access key can be created anonymously
 	case keys.Protected() && r.Prefix != keys.Prefix():
 		return ErrKeysChanged // lost a race to enable protection
-	case changes && r.Basis != keys.Basis():
+	case changes && r.Basis != keys.Revision():
 		return ErrKeysChanged
 	case !changes && !keys.Protected():
 		return ErrReserved // an unprotected ledger has no audit trail

@@ -24,7 +24,7 @@ func keyCommand(t testing.TB, by *access.Table, principal, name string, role acc
 		}
 		op.Op, op.Value = tlog.OpPut, value
 	}
-	data, err := command.EncodeReserved(&Command{Principal: principal, Ops: []WriteOp{op}}, command.Reserved{Prefix: "sys/", Basis: by.Basis()})
+	data, err := command.EncodeReserved(&Command{Principal: principal, Ops: []WriteOp{op}}, command.Reserved{Prefix: "sys/", Basis: by.Revision()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -124,7 +124,7 @@ func TestAccessKeysAtSealPoint(t *testing.T) {
 	c.feed(r.l)
 	c.flush(r.l)
 	for _, d := range r.l.BuiltRoots() {
-		c.add(RecordWant(d).Data)
+		c.add(RecordCommand(d).Data)
 	}
 	c.feed(r.l)
 	c.flush(r.l)

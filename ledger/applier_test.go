@@ -89,7 +89,7 @@ func TestBatchedApplyMatchesSingle(t *testing.T) {
 			if err := flushAll(single.l); err != nil {
 				rt.Fatal(err)
 			}
-			for _, w := range append(single.l.Wanted(time.UnixMicro(0)), single.l.dueChecks()...) {
+			for _, w := range append(single.l.DueCommands(time.UnixMicro(0)), single.l.dueChecks()...) {
 				add(w.Data)
 				add(drawNext(rt, single.l.NextSeq()))
 			}
@@ -110,9 +110,9 @@ func TestBatchedApplyMatchesSingle(t *testing.T) {
 }
 
 // dueChecks returns the root check commands that a sole voter would propose.
-func (l *Ledger) dueChecks() (wants []Want) {
+func (l *Ledger) dueChecks() (wants []MaintenanceCommand) {
 	for _, c := range l.PendingChecks() {
-		wants = append(wants, CheckWant(c))
+		wants = append(wants, CheckCommand(c))
 	}
 	return wants
 }

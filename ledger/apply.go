@@ -18,7 +18,7 @@ func (a *applier) applyCommand(committed *Committed, res *Result) error {
 	now := max(c.Time, a.lastTime)
 	switch c.Kind {
 	case command.KindWrite:
-		return a.applyWrite(&c.Write, c.Findings, now, len(committed.Data), res)
+		return a.applyWrite(&c.Write, c.Lookups, now, len(committed.Data), res)
 	case command.KindReserved:
 		a.applyReserved(c, now, len(committed.Data), res)
 		return nil
@@ -52,7 +52,7 @@ func (a *applier) applyCommand(committed *Committed, res *Result) error {
 	return nil
 }
 
-func (a *applier) applyWrite(w *Command, found Findings, now int64, commandBytes int, res *Result) error {
+func (a *applier) applyWrite(w *Command, found Lookups, now int64, commandBytes int, res *Result) error {
 	if res.Err = a.authorizeWrite(w); res.Err != nil {
 		return nil
 	}

@@ -42,7 +42,7 @@ func openRestored(t testing.TB, state *manifest.State, store *memStore) (*cluste
 func (c *cluster) recordRestored(l *Ledger) (commands int) {
 	c.t.Helper()
 	for {
-		wants := l.Unsettled()
+		wants := l.RestoreCommands()
 		if len(wants) == 0 {
 			return commands
 		}
@@ -120,7 +120,7 @@ func TestArchiveAndRestore(t *testing.T) {
 				c.flush(r.l)
 				for _, d := range r.l.BuiltRoots() {
 					if rapid.Bool().Draw(rt, "recorded") {
-						c.add(RecordWant(d).Data)
+						c.add(RecordCommand(d).Data)
 						c.feed(r.l)
 					}
 				}
@@ -131,7 +131,7 @@ func TestArchiveAndRestore(t *testing.T) {
 					if rapid.IntRange(0, 3).Draw(rt, "uploaded") > 0 {
 						o, err := store.upload(r.mem, r.l.dir.segmentFile(infoOf(g).ID), g)
 						testkit.NoError(t, err)
-						c.add(TieredWant(g, o).Data)
+						c.add(TieredCommand(g, o).Data)
 						c.feed(r.l)
 					}
 				}
@@ -148,7 +148,7 @@ func TestArchiveAndRestore(t *testing.T) {
 			"compact": func() {
 				testkit.NoError(t, compactAll(r.l))
 				for _, d := range r.l.MergedRoots() {
-					c.add(RecordWant(d).Data)
+					c.add(RecordCommand(d).Data)
 				}
 				c.feed(r.l)
 				testkit.NoError(t, compactAll(r.l))
@@ -160,7 +160,7 @@ func TestArchiveAndRestore(t *testing.T) {
 				r = r.reopen(t, vfs.CrashOptions{Keep: vfs.KeepAll})
 				c.feed(r.l)
 				candidate = nil
-				if wants := r.l.Unsettled(); len(wants) > 0 {
+				if wants := r.l.RestoreCommands(); len(wants) > 0 {
 					rt.Fatalf("a ledger with its log wants %+v", wants)
 				}
 			},
@@ -255,7 +255,7 @@ func checkRestored(rt *rapid.T, t *testing.T, origin *Ledger, state *manifest.St
 	c.feed(a.l)
 	testkit.NoError(t, compactAll(a.l))
 	for _, d := range a.l.MergedRoots() {
-		c.add(RecordWant(d).Data)
+		c.add(RecordCommand(d).Data)
 	}
 	c.feed(a.l)
 	testkit.NoError(t, compactAll(a.l))
@@ -279,7 +279,7 @@ func checkRestored(rt *rapid.T, t *testing.T, origin *Ledger, state *manifest.St
 		if s, h := r.l.Root(); s != size || h != root {
 			rt.Fatalf("one replica has %d entries with root %s, another %d with %s", size, root, s, h)
 		}
-		if wants := r.l.Unsettled(); len(wants) > 0 {
+		if wants := r.l.RestoreCommands(); len(wants) > 0 {
 			rt.Fatalf("restore commands remain: %+v", wants)
 		}
 	}
@@ -427,7 +427,7 @@ func TestRecordAcrossSegments(t *testing.T) {
 		t.Fatalf("built are %+v", built)
 	}
 	across := tlog.Descriptor{LastSeq: built[0].LastSeq, Entries: built[0].LastSeq + 1}
-	data := RecordWant(across).Data
+	data := RecordCommand(across).Data
 	command.StampTime(data, 1)
 	_, err := r.l.Apply(uint64(len(c.log))+1, 1, data)
 	if diverged := (*DivergedError)(nil); !errors.As(err, &diverged) {

@@ -84,7 +84,7 @@ func benchFlush(b *testing.B, l *Ledger, index uint64) uint64 {
 		if err != nil {
 			b.Fatal(err)
 		}
-		wants := l.Wanted(time.UnixMicro(0))
+		wants := l.DueCommands(time.UnixMicro(0))
 		for _, w := range wants {
 			benchApply(b, l, index, w.Data)
 			index++

@@ -31,7 +31,7 @@ func TestEveryBoundary(t *testing.T) {
 				t.Fatal(err)
 			}
 			for _, d := range l.BuiltRoots() {
-				apply(RecordWant(d).Data)
+				apply(RecordCommand(d).Data)
 			}
 		}
 	}
@@ -156,7 +156,7 @@ func TestSeekToCurrentKey(t *testing.T) {
 				t.Fatal(err)
 			}
 			for _, d := range r.l.BuiltRoots() {
-				apply(RecordWant(d).Data)
+				apply(RecordCommand(d).Data)
 			}
 		}
 	}

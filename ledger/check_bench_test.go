@@ -37,14 +37,14 @@ func BenchmarkConditional(b *testing.B) {
 func benchConditional(b *testing.B, l *Ledger, commands []*Command, found bool) {
 	encoded := make([][]byte, len(commands))
 	for i, cmd := range commands {
-		var f Findings
+		var f Lookups
 		var err error
 		if found {
 			if f, err = l.Check(b.Context(), cmd); err != nil {
 				b.Fatal(err)
 			}
 		}
-		if encoded[i], err = command.EncodeFound(cmd, f); err != nil {
+		if encoded[i], err = command.EncodeWithLookups(cmd, f); err != nil {
 			b.Fatal(err)
 		}
 	}
@@ -54,7 +54,7 @@ func benchConditional(b *testing.B, l *Ledger, commands []*Command, found bool) 
 		if err := c.Decode(encoded[i%len(encoded)]); err != nil {
 			b.Fatal(err)
 		}
-		if out, err := l.applier.checkPreconditionsWithRetry(&c.Write, c.Findings); out != nil || err != nil {
+		if out, err := l.applier.checkPreconditionsWithRetry(&c.Write, c.Lookups); out != nil || err != nil {
 			b.Fatal(out, err)
 		}
 		c.Reset()

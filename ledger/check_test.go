@@ -27,7 +27,7 @@ type tieredPair struct {
 // A pendingWrite is a command that has been checked but not applied.
 type pendingWrite struct {
 	cmd   *Command
-	found Findings
+	found Lookups
 }
 
 func newTieredPair(t testing.TB) *tieredPair {
@@ -58,9 +58,9 @@ func (x *tieredPair) apply(t testing.TB, data []byte) (res Result, stalled bool)
 	return res, stalled
 }
 
-func (x *tieredPair) write(t testing.TB, cmd *Command, found Findings) (res Result, stalled bool) {
+func (x *tieredPair) write(t testing.TB, cmd *Command, found Lookups) (res Result, stalled bool) {
 	t.Helper()
-	data, err := command.EncodeFound(cmd, found)
+	data, err := command.EncodeWithLookups(cmd, found)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -72,7 +72,7 @@ func (x *tieredPair) write(t testing.TB, cmd *Command, found Findings) (res Resu
 }
 
 // check runs Check on both ledgers, on the far one both with and without Options.Manual.
-func (x *tieredPair) check(t testing.TB, cmd *Command) Findings {
+func (x *tieredPair) check(t testing.TB, cmd *Command) Lookups {
 	t.Helper()
 	found, err := x.near.l.Check(t.Context(), cmd)
 	if err != nil {
@@ -99,7 +99,7 @@ func (x *tieredPair) flushAndEvict(t testing.TB) {
 	x.seal(t)
 	x.flush(t)
 	for _, d := range x.near.l.BuiltRoots() {
-		x.apply(t, RecordWant(d).Data)
+		x.apply(t, RecordCommand(d).Data)
 		x.m.record(d, int64(x.index))
 		x.cold = d.LastSeq + 1
 	}
@@ -109,7 +109,7 @@ func (x *tieredPair) flushAndEvict(t testing.TB) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		x.apply(t, TieredWant(g, o).Data)
+		x.apply(t, TieredCommand(g, o).Data)
 	}
 	evictAll(t, x.far.l)
 }
@@ -164,7 +164,7 @@ func TestLookupsDecideOutcome(t *testing.T) {
 			case 1:
 				x.seal(t)
 			case 2:
-				x.write(t, &Command{Ops: []WriteOp{op(fmt.Sprintf("k/%d", rapid.IntRange(0, 9).Draw(rt, "key")))}}, Findings{})
+				x.write(t, &Command{Ops: []WriteOp{op(fmt.Sprintf("k/%d", rapid.IntRange(0, 9).Draw(rt, "key")))}}, Lookups{})
 			case 3, 4, 5:
 				cmd := x.drawConditional(rt)
 				x.waiting = append(x.waiting, pendingWrite{cmd, x.check(t, cmd)})
@@ -213,13 +213,13 @@ func TestLookupsCoverOnlyTheirSize(t *testing.T) {
 	anyone := []Condition{{Kind: IfMatch, Any: true}}
 	nobody := []Condition{{Kind: IfNoneMatch, Any: true}}
 	is := func(seq uint64) []Condition { return []Condition{{Kind: IfMatch, Seqs: []uint64{seq}}} }
-	found := func(size uint64, newest ...Lookup) Findings { return Findings{Size: size, Newest: newest} }
+	found := func(size uint64, newest ...Lookup) Lookups { return Lookups{Size: size, Newest: newest} }
 	live := func(seq uint64) Lookup { return Lookup{Exists: true, Live: true, Seq: seq} }
 	dead := func(seq uint64) Lookup { return Lookup{Exists: true, Seq: seq} }
 	for name, c := range map[string]struct {
 		since []WriteOp // appended after the lookups, starting at entry 3
 		ops   []WriteOp
-		found Findings
+		found Lookups
 		want  error
 	}{
 		"nothing new":                      {nil, []WriteOp{op("k", is(0)...)}, found(3, live(0)), nil},
@@ -243,18 +243,18 @@ func TestLookupsCoverOnlyTheirSize(t *testing.T) {
 		run := func(t *testing.T, sealed bool) {
 			r := newReplica(t, nil)
 			index := uint64(0)
-			apply := func(ops []WriteOp, f Findings) Result {
+			apply := func(ops []WriteOp, f Lookups) Result {
 				index++
-				data, err := command.EncodeFound(&Command{Ops: ops}, f)
+				data, err := command.EncodeWithLookups(&Command{Ops: ops}, f)
 				if err != nil {
 					t.Fatal(err)
 				}
 				return mustApply(t, r.l, index, data)
 			}
-			apply([]WriteOp{op("k"), op("gone")}, Findings{})
-			apply([]WriteOp{deletion("gone")}, Findings{})
+			apply([]WriteOp{op("k"), op("gone")}, Lookups{})
+			apply([]WriteOp{deletion("gone")}, Lookups{})
 			if c.since != nil {
-				if res := apply(c.since, Findings{}); res.Err != nil {
+				if res := apply(c.since, Lookups{}); res.Err != nil {
 					t.Fatal(res.Err)
 				}
 			}
@@ -279,12 +279,12 @@ func TestCheck(t *testing.T) {
 	if err != nil || empty.Newest != nil {
 		t.Fatalf("an empty ledger finds %+v, %v", empty, err)
 	}
-	x.write(t, &Command{Ops: []WriteOp{op("a"), op("b"), op("c")}}, Findings{})
-	x.write(t, &Command{Ops: []WriteOp{deletion("b")}}, Findings{})
+	x.write(t, &Command{Ops: []WriteOp{op("a"), op("b"), op("c")}}, Lookups{})
+	x.write(t, &Command{Ops: []WriteOp{deletion("b")}}, Lookups{})
 	x.flushAndEvict(t) // and a record, entry 4
-	x.write(t, &Command{Ops: []WriteOp{op("c")}}, Findings{})
+	x.write(t, &Command{Ops: []WriteOp{op("c")}}, Lookups{})
 	all := &Command{Ops: []WriteOp{op("a"), deletion("a"), deletion("b"), deletion("c"), op("c"), deletion("never")}}
-	want := Findings{Size: 6, Newest: []Lookup{{Exists: true, Live: true, Seq: 0}, {Exists: true, Seq: 3}, {Exists: true, Live: true, Seq: 5}, {}}}
+	want := Lookups{Size: 6, Newest: []Lookup{{Exists: true, Live: true, Seq: 0}, {Exists: true, Seq: 3}, {Exists: true, Live: true, Seq: 5}, {}}}
 	if got := x.check(t, all); !reflect.DeepEqual(got, want) {
 		t.Fatalf("found %+v, want %+v", got, want)
 	}
@@ -318,10 +318,10 @@ func TestLookupsWithNewerSegment(t *testing.T) {
 	for last, stalls := range map[string]bool{"z": false, "k": true} {
 		x := newTieredPair(t)
 		x.write(t, &Command{Ops: []WriteOp{{Op: tlog.OpPut, Key: []byte("k"), Value: valueOf(1, 500)},
-			{Op: tlog.OpPut, Key: []byte("z"), Value: valueOf(2, 500)}}}, Findings{})
+			{Op: tlog.OpPut, Key: []byte("z"), Value: valueOf(2, 500)}}}, Lookups{})
 		cmd := &Command{Ops: []WriteOp{op("k", Condition{Kind: IfMatch, Seqs: []uint64{0}})}}
 		found := x.check(t, cmd)
-		x.write(t, &Command{Ops: []WriteOp{op(last)}}, Findings{})
+		x.write(t, &Command{Ops: []WriteOp{op(last)}}, Lookups{})
 		x.flushAndEvict(t)
 		if res, stalled := x.write(t, cmd, found); stalled != stalls {
 			t.Errorf("with %q written meanwhile: %+v (%v), and it waits: %v", last, res.Receipt, res.Err, stalled)

@@ -22,7 +22,7 @@ func TestStagingsPinOnce(t *testing.T) {
 	index := uint64(6)
 	for _, d := range r.l.BuiltRoots() {
 		index++
-		mustApply(t, r.l, index, RecordWant(d).Data)
+		mustApply(t, r.l, index, RecordCommand(d).Data)
 	}
 	if err := flushAll(r.l); err != nil {
 		t.Fatal(err)

@@ -40,7 +40,7 @@ func TestReadersKeepSegments(t *testing.T) {
 			}
 			older = append(older, it)
 			for _, d := range l.BuiltRoots() {
-				apply(RecordWant(d).Data)
+				apply(RecordCommand(d).Data)
 			}
 		}
 	}

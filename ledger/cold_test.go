@@ -106,7 +106,7 @@ func (c *cluster) tier(store *memStore, by *replica) {
 		if err != nil {
 			c.t.Fatal(err)
 		}
-		c.add(TieredWant(g, o).Data)
+		c.add(TieredCommand(g, o).Data)
 	}
 	c.feed(by.l)
 }
@@ -238,7 +238,7 @@ func TestEvictRejects(t *testing.T) {
 	}
 	other := g
 	other.Root[0] ^= 1
-	c.add(TieredWant(other, o).Data)
+	c.add(TieredCommand(other, o).Data)
 	c.feed(r.l)
 	if err := r.l.Evict(ctx, all[0]); !errors.Is(err, ErrNoObject) || len(r.l.Objects()) != 0 {
 		t.Fatalf("evict with an object of another root: %v", err)
@@ -265,7 +265,7 @@ func TestEvictRejects(t *testing.T) {
 	// A second proposal with a different object has no effect.
 	again := o
 	again.Name = "another"
-	c.add(TieredWant(g, again).Data)
+	c.add(TieredCommand(g, again).Data)
 	c.feed(r.l)
 	if got := r.l.Objects(); len(got) != 3 || got[0].Object != o {
 		t.Fatalf("objects are %+v", got)

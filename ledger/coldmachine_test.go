@@ -58,7 +58,7 @@ func (x *machine) tieredAny(t *rapid.T) {
 
 func (x *machine) tiered(t *rapid.T, g manifest.Segment, o manifest.Object) {
 	span := manifest.Range{FirstSeq: g.FirstSeq, LastSeq: g.LastSeq}
-	x.apply(t, TieredWant(g, o).Data, func(int64) (res Result) {
+	x.apply(t, TieredCommand(g, o).Data, func(int64) (res Result) {
 		for _, p := range x.m.parts {
 			if p == span && x.m.ever[p] == g.Root && x.objects[p] == (manifest.Object{}) {
 				x.objects[p], res.Receipt.Count = o, 1

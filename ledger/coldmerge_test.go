@@ -37,7 +37,7 @@ func (c *replicaPair) upload(store *memStore, by *replica) {
 		if err != nil {
 			c.t.Fatal(err)
 		}
-		c.apply(TieredWant(g, o).Data)
+		c.apply(TieredCommand(g, o).Data)
 	}
 }
 

@@ -71,10 +71,10 @@ func (s forwardingSource) Prefetch(off, n int64) bool {
 	return !ok || p.Prefetch(off, n)
 }
 
-// Coming implements segfile.Prefetcher.
-func (s forwardingSource) Coming(off int64) bool {
+// IsPrefetched implements segfile.Prefetcher.
+func (s forwardingSource) IsPrefetched(off int64) bool {
 	p, ok := s.Source.(segfile.Prefetcher)
-	return ok && p.Coming(off)
+	return ok && p.IsPrefetched(off)
 }
 
 // ReadFresh implements segfile.Refresher.

@@ -62,7 +62,7 @@ func (c *compactionPlanner) limits() compactionLimits {
 // DueMerges returns the merge commands to propose, most useful first. Under heavy write load a
 // merge needs four times CompactFanIn segments, so that each entry is rewritten fewer times.
 // Smaller merges are deferred until the load drops.
-func (l *Ledger) WantedMerges() []Want {
+func (l *Ledger) DueMerges() []MaintenanceCommand {
 	if l.opts.CompactFanIn < 0 || l.rebuilding.Load() {
 		return nil
 	}
@@ -71,15 +71,15 @@ func (l *Ledger) WantedMerges() []Want {
 
 // MergesLeft returns the commands for merges that are needed but not pending. It uses the normal
 // plan or, if all is set, a plan that leaves as few segments as the limits allow.
-func (l *Ledger) MergesLeft(all bool) []Want {
+func (l *Ledger) MergesLeft(all bool) []MaintenanceCommand {
 	return mergeCommands(l.planner.planRemaining(l.partition.Load(), l.peekView().state, all))
 }
 
 // mergeCommands encodes new commands on every call, because the log takes ownership of proposed
 // data.
-func mergeCommands(ranges []manifest.Range) (out []Want) {
+func mergeCommands(ranges []manifest.Range) (out []MaintenanceCommand) {
 	for _, r := range ranges {
-		out = append(out, Want{Key: WantKey{Kind: command.KindMerge, First: r.FirstSeq, Last: r.LastSeq},
+		out = append(out, MaintenanceCommand{Key: MaintenanceKey{Kind: command.KindMerge, First: r.FirstSeq, Last: r.LastSeq},
 			Data: command.EncodeMerge(r)})
 	}
 	return out

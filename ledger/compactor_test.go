@@ -32,7 +32,7 @@ func newReplicaPair(t testing.TB) *replicaPair {
 func (c *replicaPair) record(r *replica) {
 	c.t.Helper()
 	for _, d := range r.l.MergedRoots() {
-		c.apply(RecordWant(d).Data)
+		c.apply(RecordCommand(d).Data)
 	}
 	if err := compactAll(r.l); err != nil {
 		c.t.Fatal(err)
@@ -62,7 +62,7 @@ func (c *replicaPair) apply(data []byte) {
 
 func (c *replicaPair) proposeDue() {
 	c.t.Helper()
-	for _, w := range c.leader.l.Wanted(time.UnixMicro(0)) {
+	for _, w := range c.leader.l.DueCommands(time.UnixMicro(0)) {
 		c.apply(w.Data)
 	}
 }
@@ -84,7 +84,7 @@ func (c *replicaPair) segment(i int, flush bool) {
 			}
 		}
 		for _, d := range c.leader.l.BuiltRoots() {
-			c.apply(RecordWant(d).Data)
+			c.apply(RecordCommand(d).Data)
 		}
 	}
 }
@@ -175,7 +175,7 @@ func TestCompactFinished(t *testing.T) {
 	for i := range 2 {
 		c.segment(i, true)
 	}
-	a, b := c.leader.l.WantedMerges(), c.leader.l.WantedMerges()
+	a, b := c.leader.l.DueMerges(), c.leader.l.DueMerges()
 	if len(a) != 1 || len(b) != 1 || &a[0].Data[0] == &b[0].Data[0] {
 		t.Fatalf("commands %v and %v must not share memory, because the log owns proposed data", a, b)
 	}
@@ -309,7 +309,7 @@ func TestCompactCorrupt(t *testing.T) {
 	var damaged error
 	mem := vfs.NewMem()
 	o := testOptions(mem)
-	o.CompactFanIn, o.Damaged = 2, func(err error) { damaged = err }
+	o.CompactFanIn, o.OnCorruptFile = 2, func(err error) { damaged = err }
 	l, err := Open(o)
 	if err != nil {
 		t.Fatal(err)

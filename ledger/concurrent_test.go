@@ -76,7 +76,7 @@ func TestConcurrentReadsAndWrites(t *testing.T) {
 			acknowledged[puts%37].Store(seq)
 			puts++
 		}
-		for _, w := range r.l.Wanted(time.UnixMicro(0)) {
+		for _, w := range r.l.DueCommands(time.UnixMicro(0)) {
 			index++
 			mustApply(t, r.l, index, w.Data)
 		}
@@ -99,7 +99,7 @@ func TestConcurrentReadsAndWrites(t *testing.T) {
 			break
 		}
 		<-wake
-		for _, w := range r.l.Wanted(time.UnixMicro(0)) {
+		for _, w := range r.l.DueCommands(time.UnixMicro(0)) {
 			mustApply(t, r.l, index, w.Data)
 			index++
 		}

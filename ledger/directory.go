@@ -61,7 +61,7 @@ func (d *directory) readManifest() (*manifest.State, error) {
 		return &manifest.State{ClusterID: d.cluster}, nil
 	}
 	if err != nil {
-		return nil, vfs.Damage(name, 0, err)
+		return nil, vfs.ClassifyReadError(name, 0, err)
 	}
 	state, err := manifest.Decode(b)
 	if err != nil {

@@ -92,7 +92,7 @@ func TestSpaceToMerge(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, d := range r.l.BuiltRoots() {
-		apply(RecordWant(d).Data)
+		apply(RecordCommand(d).Data)
 	}
 	if err := flushAll(r.l); err != nil {
 		t.Fatal(err)

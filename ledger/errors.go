@@ -43,7 +43,7 @@ var (
 	ErrNoSegment = errors.New("ledger: segment not found on this node")
 	// ErrNoSpace means that there is no disk space for the installation marker. The installation
 	// has not started.
-	ErrNoRoom = errors.New("ledger: no space to begin the installation of a snapshot")
+	ErrNoSpace = errors.New("ledger: no space to begin the installation of a snapshot")
 	// ErrUnrecorded means that a ledger restored from an archive has not yet recorded its segments.
 	// Proofs of absence depend on those records.
 	ErrUnrecorded = errors.New("ledger: segments are not recorded yet")

@@ -30,7 +30,7 @@ func (l *Ledger) Install(s *Staging) error {
 		Manifest: xxhash.Sum64(s.encoded)}
 	dir := l.waitingDirectory()
 	if err := marker.write(dir.fs, l.opts.Dir); vfs.IsNoSpace(err) {
-		return fmt.Errorf("%w: %w", ErrNoRoom, err)
+		return fmt.Errorf("%w: %w", ErrNoSpace, err)
 	} else if err != nil {
 		return fmt.Errorf("ledger: install snapshot at %d: %w", marker.Index, err)
 	}

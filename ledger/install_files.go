@@ -111,7 +111,7 @@ func (d *directory) sameFile(a, b string) (bool, error) {
 // ignoreCorruption returns a read error, or nil if it indicates corruption. A corrupt file is
 // treated as different from every other file.
 func ignoreCorruption(f vfs.File, err error) error {
-	if err = vfs.Damage(f.Name(), 0, err); errors.As(err, new(*vfs.CorruptError)) {
+	if err = vfs.ClassifyReadError(f.Name(), 0, err); errors.As(err, new(*vfs.CorruptError)) {
 		return nil
 	}
 	return err

@@ -205,7 +205,7 @@ func TestInstallWaitsForSpace(t *testing.T) {
 	copyAll(t, leader.l, s)
 	old := digest(t, l)
 	follower.mem.SetLimit(follower.mem.Used())
-	if err := l.Install(s); !errors.Is(err, ErrNoRoom) || !vfs.IsNoSpace(err) {
+	if err := l.Install(s); !errors.Is(err, ErrNoSpace) || !vfs.IsNoSpace(err) {
 		t.Fatalf("on a full disk: %v", err)
 	}
 	if got := digest(t, l); got != old {
@@ -363,7 +363,7 @@ func TestRepair(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := stage(t, follower.l, follower.l, StageOptions{Doubt: map[string]bool{segments[1].ID: true, segments[2].ID: true}})
+	s := stage(t, follower.l, follower.l, StageOptions{Suspect: map[string]bool{segments[1].ID: true, segments[2].ID: true}})
 	missing := examine(t, s)
 	if len(missing) != 1 || missing[0].ID() != segments[1].ID {
 		t.Fatalf("missing are %+v", missing)

@@ -99,6 +99,6 @@ func RestoredSegment(dir string, g *manifest.Segment) string {
 }
 
 // IsInstallationFile reports whether a name in a ledger's directory belongs to an installation.
-func IsOfInstallation(name string) bool {
+func IsInstallationFile(name string) bool {
 	return name == installName || name == incomingName || name == installName+temporarySuffix
 }

@@ -73,7 +73,7 @@ type Placed struct {
 
 // Placements returns the segments of the manifest in seq order. It returns nil while there is no
 // state and after Close.
-func (l *Ledger) Placed() []Placed {
+func (l *Ledger) Placements() []Placed {
 	p := l.partition.Load()
 	v, err := l.acquire()
 	if err != nil {
@@ -119,7 +119,7 @@ func (l *Ledger) HasPrefix(r manifest.Range, prefixes [][]byte) (bool, error) {
 func (l *Ledger) Recorded() []manifest.Recorded { return l.partition.Load().recorded }
 
 // SegmentContaining returns the recorded segment that contains all of r, or false if there is none.
-func (l *Ledger) Holder(r manifest.Range) (manifest.Recorded, bool) {
+func (l *Ledger) SegmentContaining(r manifest.Range) (manifest.Recorded, bool) {
 	p := l.partition.Load()
 	if r.FirstSeq > r.LastSeq || r.LastSeq >= p.size() {
 		return manifest.Recorded{}, false

@@ -88,7 +88,7 @@ func newLedger(opts Options) *Ledger {
 	l.compactor.l, l.compactor.worker = l, newCompactor(l)
 	l.dir = &directory{fs: opts.FS, path: opts.Dir, cluster: opts.ClusterID, logger: opts.Logger}
 	l.files = newFileRefs(l.compactor.wake)
-	l.corruption = &corruptionReporter{dir: l.dir, file: opts.Damaged, object: opts.ObjectDamaged}
+	l.corruption = &corruptionReporter{dir: l.dir, file: opts.OnCorruptFile, object: opts.OnCorruptObject}
 	l.segments = &segments{opts: &l.opts, dir: l.dir, files: l.files, corruption: l.corruption, cache: l.cache, closing: l.closing,
 		partition: &l.partition}
 	return l

@@ -45,7 +45,7 @@ func (c *cluster) merge(l *Ledger) {
 			c.t.Fatal(err)
 		}
 		for _, d := range l.MergedRoots() {
-			c.add(RecordWant(d).Data)
+			c.add(RecordCommand(d).Data)
 		}
 		c.feed(l)
 	}

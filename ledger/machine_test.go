@@ -183,10 +183,10 @@ func (x *machine) bulk(t *rapid.T) {
 	x.submit(t, cmd)
 }
 
-func (x *machine) submit(t *rapid.T, cmd *Command) { x.submitFound(t, cmd, Findings{}) }
+func (x *machine) submit(t *rapid.T, cmd *Command) { x.submitFound(t, cmd, Lookups{}) }
 
-func (x *machine) submitFound(t *rapid.T, cmd *Command, found Findings) {
-	data, err := command.EncodeFound(cmd, found)
+func (x *machine) submitFound(t *rapid.T, cmd *Command, found Lookups) {
+	data, err := command.EncodeWithLookups(cmd, found)
 	if err != nil {
 		t.Fatalf("encode: %v", err)
 	}
@@ -204,7 +204,7 @@ func (x *machine) seal(t *rapid.T) {
 
 // propose appends some or all of the due maintenance commands to the log.
 func (x *machine) propose(t *rapid.T) {
-	for _, w := range x.l.Wanted(time.UnixMicro(x.clock)) {
+	for _, w := range x.l.DueCommands(time.UnixMicro(x.clock)) {
 		if rapid.IntRange(0, 3).Draw(t, "lost") == 0 {
 			continue
 		}

@@ -10,40 +10,40 @@ import (
 
 // A MaintenanceCommand is a background operation, such as a seal or a compaction, for the leader to
 // propose. Applying a duplicate or stale command has no effect.
-type Want struct {
+type MaintenanceCommand struct {
 	// Key identifies the operation, so that the proposer can track which commands are in flight.
-	Key  WantKey
+	Key  MaintenanceKey
 	Data []byte // the encoded command, with a zero timestamp
 }
 
 // A MaintenanceKey identifies a MaintenanceCommand.
-type WantKey struct {
+type MaintenanceKey struct {
 	Kind  command.Kind
 	First uint64 // first seq of the memtable or segment, or the size of a root check
 	Last  uint64 // last seq of the segment to record or build
 }
 
 // IsMerge reports whether k identifies a merge command.
-func (k WantKey) IsMerge() bool { return k.Kind == command.KindMerge }
+func (k MaintenanceKey) IsMerge() bool { return k.Kind == command.KindMerge }
 
 // DueCommands returns the commands that a sole voter should propose now: those from DueSeals and
 // DueMerges, a record for each built but unrecorded segment, and a check of the newest pending
 // root. With other voters, the members must first agree on the roots (see BuiltRoots, MergedRoots
 // and PendingChecks).
-func (l *Ledger) Wanted(now time.Time) []Want {
-	out := append(l.WantedSeals(now), l.WantedMerges()...)
+func (l *Ledger) DueCommands(now time.Time) []MaintenanceCommand {
+	out := append(l.DueSeals(now), l.DueMerges()...)
 	for _, d := range append(l.BuiltRoots(), l.MergedRoots()...) {
-		out = append(out, RecordWant(d))
+		out = append(out, RecordCommand(d))
 	}
 	if pending := l.PendingChecks(); len(pending) > 0 {
-		out = append(out, CheckWant(pending[len(pending)-1]))
+		out = append(out, CheckCommand(pending[len(pending)-1]))
 	}
 	return out
 }
 
 // DueSeals returns a seal command if the active memtable is large or old enough. A memtable that
 // contains only the ledger's own records never ages out, or an idle ledger would seal forever.
-func (l *Ledger) WantedSeals(now time.Time) []Want {
+func (l *Ledger) DueSeals(now time.Time) []MaintenanceCommand {
 	active := l.peekView().active
 	seq, micros, clients := active.Oldest()
 	old := l.opts.SealAge > 0 && clients && l.opts.Overdue(now, seq, micros, l.opts.SealAge) >= 0
@@ -55,7 +55,7 @@ func (l *Ledger) WantedSeals(now time.Time) []Want {
 
 // DueEarlySeals returns a seal command if the active memtable has reached both the given entry
 // count and the given age.
-func (l *Ledger) WantedEarlySeals(now time.Time, entries uint64, age time.Duration) []Want {
+func (l *Ledger) DueEarlySeals(now time.Time, entries uint64, age time.Duration) []MaintenanceCommand {
 	active := l.peekView().active
 	seq, micros, clients := active.Oldest()
 	if !clients || l.NextSeq() < active.First()+entries || l.opts.Overdue(now, seq, micros, age) < 0 {
@@ -64,8 +64,8 @@ func (l *Ledger) WantedEarlySeals(now time.Time, entries uint64, age time.Durati
 	return sealCommands(active.First())
 }
 
-func sealCommands(first uint64) []Want {
-	return []Want{{Key: WantKey{Kind: command.KindSeal, First: first}, Data: command.EncodeSeal(first)}}
+func sealCommands(first uint64) []MaintenanceCommand {
+	return []MaintenanceCommand{{Key: MaintenanceKey{Kind: command.KindSeal, First: first}, Data: command.EncodeSeal(first)}}
 }
 
 // SealNow returns a command that seals the active memtable regardless of size. Its receipt's
@@ -135,11 +135,11 @@ func (l *Ledger) MergedRoots() []tlog.Descriptor {
 
 // RecordCommand returns the command that records a segment. The leader proposes it, like
 // CheckCommand, after the members have agreed on the root.
-func RecordWant(d tlog.Descriptor) Want {
-	return Want{Key: WantKey{Kind: command.KindRecord, First: d.FirstSeq, Last: d.LastSeq}, Data: command.EncodeRecord(d)}
+func RecordCommand(d tlog.Descriptor) MaintenanceCommand {
+	return MaintenanceCommand{Key: MaintenanceKey{Kind: command.KindRecord, First: d.FirstSeq, Last: d.LastSeq}, Data: command.EncodeRecord(d)}
 }
 
 // CheckCommand returns the command that makes every replica compare its root with the agreed one.
-func CheckWant(c RootCheck) Want {
-	return Want{Key: WantKey{Kind: command.KindCheck, First: c.Size}, Data: command.EncodeCheck(c)}
+func CheckCommand(c RootCheck) MaintenanceCommand {
+	return MaintenanceCommand{Key: MaintenanceKey{Kind: command.KindCheck, First: c.Size}, Data: command.EncodeCheck(c)}
 }

@@ -24,9 +24,9 @@ func (a *applier) applyTiered(t *command.Tiered) bool {
 
 // TieredCommand returns the command that records a segment's object. Propose it only after
 // uploading the object and reading all of it back, because members may then remove their files.
-func TieredWant(g manifest.Segment, object manifest.Object) Want {
+func TieredCommand(g manifest.Segment, object manifest.Object) MaintenanceCommand {
 	t := command.Tiered{Range: manifest.Range{FirstSeq: g.FirstSeq, LastSeq: g.LastSeq}, Root: g.Root, Object: object}
-	return Want{Key: WantKey{Kind: command.KindTiered, First: t.FirstSeq, Last: t.LastSeq}, Data: command.EncodeTiered(&t)}
+	return MaintenanceCommand{Key: MaintenanceKey{Kind: command.KindTiered, First: t.FirstSeq, Last: t.LastSeq}, Data: command.EncodeTiered(&t)}
 }
 
 // Untiered returns, in seq order, the segments that this node can upload: those that have no

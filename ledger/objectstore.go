@@ -119,5 +119,5 @@ type tailReader struct {
 
 func (t tailReader) ReadAt(p []byte, off int64) (int, error) {
 	n, err := t.file.ReadAt(p, off)
-	return n, vfs.Damage(t.file.Name(), t.base+off+int64(n), err)
+	return n, vfs.ClassifyReadError(t.file.Name(), t.base+off+int64(n), err)
 }

@@ -36,7 +36,7 @@ func (s *segments) openAs(name string, info sstable.Info, expect *sstable.Info) 
 			info.FirstSeq, info.LastSeq)}
 	}
 	if err != nil {
-		return nil, vfs.Damage(name, 0, err)
+		return nil, vfs.ClassifyReadError(name, 0, err)
 	}
 	t.file = f
 	t.refs.Store(1)

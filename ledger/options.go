@@ -69,10 +69,10 @@ type Options struct {
 	Notify func()
 	// OnCorruptFile is called once for each corrupt file, with a *vfs.CorruptError. It may be
 	// called from any goroutine and must not block.
-	Damaged func(error)
+	OnCorruptFile func(error)
 	// OnCorruptObject is called on every read of a corrupt object or metadata tail, with an error
 	// that wraps a *vfs.CorruptError. It must not block.
-	ObjectDamaged func(error)
+	OnCorruptObject func(error)
 	// Superseded, if set, is polled while ApplyBatch waits for the object store. It returns true if
 	// a snapshot will replace this state, which makes ApplyBatch return its error.
 	Superseded func() bool

@@ -11,7 +11,7 @@ import (
 // checkPreconditions evaluates a command's conditions and checks that each deleted key is live. It
 // examines the entries added since the command's lookups and relies on the lookups for older ones.
 // outcome is the reason that the command appends nothing, if any.
-func (a *applier) checkPreconditions(w *Command, found Findings) (outcome, err error) {
+func (a *applier) checkPreconditions(w *Command, found Lookups) (outcome, err error) {
 	older := found.Newest
 	for i := range w.Ops {
 		op := &w.Ops[i]
@@ -47,9 +47,9 @@ func (a *applier) checkPreconditions(w *Command, found Findings) (outcome, err e
 // not be guessed, so this replica retries indefinitely and falls behind without blocking others.
 // With Options.Manual it returns the error, and the owner calls ApplyBatch again with the remaining
 // commands.
-func (a *applier) checkPreconditionsWithRetry(w *Command, found Findings) (outcome, err error) {
+func (a *applier) checkPreconditionsWithRetry(w *Command, found Lookups) (outcome, err error) {
 	if found.Size > a.next {
-		found = Findings{} // lookups cannot cover entries that were never committed
+		found = Lookups{} // lookups cannot cover entries that were never committed
 	}
 	defer a.endWait()
 	for pause := retryMin; ; pause = min(2*pause, retryMax) {

@@ -35,7 +35,7 @@ func (l *Ledger) Repair(s *Staging) error {
 	state := l.peekView().state
 	for _, p := range s.parts {
 		id := tlog.SegmentID(p.want.FirstSeq, p.want.LastSeq)
-		if !p.incoming && !s.opts.Doubt[id] {
+		if !p.incoming && !s.opts.Suspect[id] {
 			continue
 		}
 		g, ok := state.Segment(p.want.FirstSeq)

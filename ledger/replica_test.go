@@ -114,7 +114,7 @@ func TestReplicasAgree(t *testing.T) {
 				if _, err := leader.l.FlushStep(); err != nil {
 					rt.Fatal(err)
 				}
-				for _, w := range leader.l.Wanted(time.UnixMicro(0)) {
+				for _, w := range leader.l.DueCommands(time.UnixMicro(0)) {
 					both(w.Data)
 				}
 			}
@@ -132,7 +132,7 @@ func TestReplicasAgree(t *testing.T) {
 			if err := flushAll(leader.l); err != nil {
 				rt.Fatal(err)
 			}
-			for _, w := range leader.l.Wanted(time.UnixMicro(0)) {
+			for _, w := range leader.l.DueCommands(time.UnixMicro(0)) {
 				both(w.Data)
 			}
 			if err := flushAll(follower.l); err != nil {
@@ -221,7 +221,7 @@ func TestDivergence(t *testing.T) {
 		if _, err := r.l.FlushStep(); err != nil {
 			t.Fatal(err)
 		}
-		mustApply(t, r.l, 3, r.l.Wanted(time.UnixMicro(0))[0].Data)
+		mustApply(t, r.l, 3, r.l.DueCommands(time.UnixMicro(0))[0].Data)
 		if err := flushAll(r.l); err != nil {
 			t.Fatal(err)
 		}
@@ -253,7 +253,7 @@ func TestDivergenceStopsFlusher(t *testing.T) {
 	if _, err := r.l.Apply(3, 1, command.EncodeRecord(tlog.Descriptor{Entries: 1})); !errors.As(err, &diverged) {
 		t.Fatalf("record of another root: %v", err)
 	}
-	mustApply(t, r.l, 3, r.l.Wanted(time.UnixMicro(0))[0].Data)
+	mustApply(t, r.l, 3, r.l.DueCommands(time.UnixMicro(0))[0].Data)
 	<-told // it is installed
 	mustApply(t, r.l, 4, SealNow())
 	mustApply(t, r.l, 5, command.EncodeRecord(tlog.Descriptor{FirstSeq: 1, LastSeq: 1, Entries: 1}))
@@ -270,7 +270,7 @@ func TestDivergenceStopsFlusher(t *testing.T) {
 // only the ledger's own entries never ages out.
 func TestSealByAge(t *testing.T) {
 	r := newReplica(t, func(o *Options) { o.SealBytes, o.SealAge = 1<<20, time.Second })
-	at := func(micros int64) []Want { return r.l.Wanted(time.UnixMicro(micros)) }
+	at := func(micros int64) []MaintenanceCommand { return r.l.DueCommands(time.UnixMicro(micros)) }
 	index := uint64(0)
 	apply := func(data []byte, micros int64) {
 		index++

@@ -26,7 +26,7 @@ type missingCache struct {
 // RestoreCommands returns the commands that a restored ledger needs in order to record its segments
 // and their objects. Call it only after applying everything that was committed before this node
 // became leader. It then returns nil for a ledger that was not restored.
-func (l *Ledger) Unsettled() (out []Want) {
+func (l *Ledger) RestoreCommands() (out []MaintenanceCommand) {
 	if l.rebuilding.Load() {
 		return nil
 	}
@@ -39,10 +39,10 @@ func (l *Ledger) Unsettled() (out []Want) {
 	}
 	out = mergeCommands(u.todo.Merges)
 	for _, g := range u.todo.Records {
-		out = append(out, RecordWant(descriptorOf(infoOf(g))))
+		out = append(out, RecordCommand(descriptorOf(infoOf(g))))
 	}
 	for _, g := range u.todo.Objects {
-		out = append(out, TieredWant(g, g.Object))
+		out = append(out, TieredCommand(g, g.Object))
 	}
 	return out
 }

@@ -44,15 +44,15 @@ func TestChecks(t *testing.T) {
 		}
 	}
 	it.Close()
-	wants := a.l.Wanted(time.UnixMicro(0))
-	if len(wants) == 0 || wants[len(wants)-1].Key != (WantKey{Kind: command.KindCheck, First: 30}) {
+	wants := a.l.DueCommands(time.UnixMicro(0))
+	if len(wants) == 0 || wants[len(wants)-1].Key != (MaintenanceKey{Kind: command.KindCheck, First: 30}) {
 		t.Fatalf("due commands: %+v", wants)
 	}
 	c.feed(b.l)
 	diverge(b.l, 12)
 	b.l.tree.Store(rehash(t, b.l))
 	size, _ := a.l.Root()
-	c.add(CheckWant(pending[1]).Data)
+	c.add(CheckCommand(pending[1]).Data)
 	c.feed(a.l)
 	if left := a.l.PendingChecks(); len(left) != 1 || left[0].Size != 30 {
 		t.Fatalf("pending are %+v", left)
@@ -65,13 +65,13 @@ func TestChecks(t *testing.T) {
 		t.Fatalf("a replica with another root: %v", err)
 	}
 	// Check a size that has not been reached, and one far in the past.
-	if _, err := a.l.Apply(a.l.AppliedIndex()+1, 1, CheckWant(RootCheck{Size: 35}).Data); !errors.As(err, &diverged) {
+	if _, err := a.l.Apply(a.l.AppliedIndex()+1, 1, CheckCommand(RootCheck{Size: 35}).Data); !errors.As(err, &diverged) {
 		t.Fatalf("a size beyond the end: %v", err)
 	}
-	if _, err := a.l.Apply(a.l.AppliedIndex()+1, 1, CheckWant(pending[0]).Data); err != nil {
+	if _, err := a.l.Apply(a.l.AppliedIndex()+1, 1, CheckCommand(pending[0]).Data); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := a.l.Apply(a.l.AppliedIndex()+1, 1, CheckWant(RootCheck{Size: 7, Root: merkle.Hash{1}}).Data); !errors.As(err, &diverged) {
+	if _, err := a.l.Apply(a.l.AppliedIndex()+1, 1, CheckCommand(RootCheck{Size: 7, Root: merkle.Hash{1}}).Data); !errors.As(err, &diverged) {
 		t.Fatalf("a wrong root of a size that is no multiple: %v", err)
 	}
 }
@@ -122,14 +122,14 @@ func TestRootsAreNotAgreedOnAlone(t *testing.T) {
 	c.add(SealNow())
 	c.feed(r.l)
 	c.flush(r.l)
-	if wants := r.l.WantedSeals(time.UnixMicro(0)); len(wants) != 0 {
+	if wants := r.l.DueSeals(time.UnixMicro(0)); len(wants) != 0 {
 		t.Fatalf("due commands: %+v", wants)
 	}
 	built := r.l.BuiltRoots()
 	if len(built) != 1 || built[0].LastSeq != 29 {
 		t.Fatalf("built are %+v", built)
 	}
-	c.add(RecordWant(built[0]).Data)
+	c.add(RecordCommand(built[0]).Data)
 	c.feed(r.l)
 	if built := r.l.BuiltRoots(); len(built) != 0 {
 		t.Fatalf("built and not recorded are %+v", built)

@@ -44,7 +44,7 @@ type SegmentFile struct {
 // Options.OnCorruptFile.
 func (f *SegmentFile) ReadAt(p []byte, off int64) (int, error) {
 	n, err := f.File.ReadAt(p, off)
-	err = vfs.Damage(f.Name(), off+int64(n), err)
+	err = vfs.ClassifyReadError(f.Name(), off+int64(n), err)
 	f.reportError(err)
 	return n, err
 }
@@ -82,7 +82,7 @@ func (l *Ledger) openSegmentFile(part SegmentPart) (*SegmentFile, error) {
 		return nil, fmt.Errorf("%w: %s", ErrNoSegment, part.ID())
 	}
 	if err != nil {
-		err = vfs.Damage(name, 0, err)
+		err = vfs.ClassifyReadError(name, 0, err)
 		l.corruption.report(err)
 		return nil, err
 	}

@@ -99,7 +99,7 @@ func TestSigningAtSealPoint(t *testing.T) {
 	c.feed(r.l)
 	c.flush(r.l)
 	for _, d := range r.l.BuiltRoots() {
-		c.add(RecordWant(d).Data)
+		c.add(RecordCommand(d).Data)
 	}
 	c.feed(r.l)
 	c.flush(r.l)

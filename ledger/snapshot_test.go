@@ -54,7 +54,7 @@ func (c *cluster) seal(leader *Ledger) {
 	c.feed(leader)
 	c.flush(leader)
 	for _, d := range leader.BuiltRoots() {
-		c.add(RecordWant(d).Data)
+		c.add(RecordCommand(d).Data)
 	}
 	c.feed(leader)
 	c.flush(leader)

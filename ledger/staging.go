@@ -14,7 +14,7 @@ type StageOptions struct {
 	// Suspect lists the IDs of current segments whose files must be fully verified before use.
 	// Other files of the current state are trusted. For an evicted segment the object is suspect,
 	// so the file must come from a member.
-	Doubt map[string]bool
+	Suspect map[string]bool
 	// SyncBytes is the number of bytes written between syncs. A power loss discards less than twice
 	// this amount. The default is 512 KiB.
 	SyncBytes uint64
@@ -79,7 +79,7 @@ func (l *Ledger) Stage(encoded []byte, opts StageOptions) (*Staging, error) {
 		return nil, fmt.Errorf("ledger: %w", err)
 	}
 	state = withRecordedObjects(state)
-	return &Staging{l: l, opts: opts, state: state, parts: l.planParts(state, opts.Doubt),
+	return &Staging{l: l, opts: opts, state: state, parts: l.planParts(state, opts.Suspect),
 		cold: partsForStore(state.Segments, opts)}, nil
 }
 
@@ -100,7 +100,7 @@ func (s *Staging) Missing() []SegmentPart {
 }
 
 // Suspects returns StageOptions.Suspect.
-func (s *Staging) Doubted() map[string]bool { return s.opts.Doubt }
+func (s *Staging) Suspects() map[string]bool { return s.opts.Suspect }
 
 // Offset returns the number of bytes received for a missing part.
 func (s *Staging) Offset(part SegmentPart) uint64 {

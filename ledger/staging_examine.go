@@ -41,7 +41,7 @@ func (s *Staging) locatePart(p *stagedPart) error {
 		p.pin = id
 		s.l.files.pin(id)
 	}
-	if !s.opts.Doubt[id] {
+	if !s.opts.Suspect[id] {
 		if p.table = s.l.acquireMatching(p.want); p.table != nil {
 			return nil
 		}

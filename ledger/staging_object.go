@@ -48,7 +48,7 @@ func (s *Staging) IsCold(part SegmentPart) bool {
 
 // isObjectSuspect reports whether a part is missing because its object is corrupt.
 func (s *Staging) isObjectSuspect(p *stagedPart) bool {
-	return p.want.Tier == manifest.Cold && s.opts.Doubt[infoOf(p.want).ID]
+	return p.want.Tier == manifest.Cold && s.opts.Suspect[infoOf(p.want).ID]
 }
 
 // FetchObject downloads up to n more bytes of a missing part's object. done reports that the object

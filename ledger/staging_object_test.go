@@ -54,7 +54,7 @@ func TestRepairFromObject(t *testing.T) {
 	want := content(t, r.l)
 	id := ids(r.l)[1]
 	flipByte(t, r.mem, r.l.dir.segmentFile(id), 50)
-	doubt := StageOptions{Doubt: map[string]bool{id: true}, SyncBytes: 128}
+	doubt := StageOptions{Suspect: map[string]bool{id: true}, SyncBytes: 128}
 	s := stage(t, r.l, r.l, doubt)
 	missing := examine(t, s)
 	if len(missing) != 1 || missing[0].ID() != id || !s.HasObject(missing[0]) || s.IsCold(missing[0]) {
@@ -130,7 +130,7 @@ func TestRepairFromForgottenObject(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, d := range maker.l.MergedRoots() {
-		c.add(RecordWant(d).Data)
+		c.add(RecordCommand(d).Data)
 	}
 	c.feed(r.l)
 	want := content(t, r.l)
@@ -138,7 +138,7 @@ func TestRepairFromForgottenObject(t *testing.T) {
 		t.Fatalf("the log knows %d objects, the manifest %+v", n, r.l.Manifest().Segments[1])
 	}
 	flipByte(t, r.mem, r.l.dir.segmentFile(id), 50)
-	s := stage(t, r.l, r.l, StageOptions{Doubt: map[string]bool{id: true}})
+	s := stage(t, r.l, r.l, StageOptions{Suspect: map[string]bool{id: true}})
 	if _, err := fetchObject(t, s, examine(t, s)[0], 1000); err != nil {
 		t.Fatal(err)
 	}
@@ -161,7 +161,7 @@ func TestRepairFromCorruptObject(t *testing.T) {
 	_, store, r := newForeignTiered(t, 2)
 	id := ids(r.l)[0]
 	flipByte(t, r.mem, r.l.dir.segmentFile(id), 50)
-	s := stage(t, r.l, r.l, StageOptions{Doubt: map[string]bool{id: true}})
+	s := stage(t, r.l, r.l, StageOptions{Suspect: map[string]bool{id: true}})
 	part := examine(t, s)[0]
 	name := r.l.Objects()[0].Object.Name
 	good := store.held[name]
@@ -200,7 +200,7 @@ func TestRepairCrashes(t *testing.T) {
 		if err := l.ListObject(id); err != nil {
 			return err
 		}
-		s := stage(t, l, l, StageOptions{Doubt: map[string]bool{id: true}})
+		s := stage(t, l, l, StageOptions{Suspect: map[string]bool{id: true}})
 		for _, part := range examine(t, s) {
 			if _, err := fetchObject(t, s, part, 700); err != nil {
 				return err
@@ -265,7 +265,7 @@ func TestSuspectObject(t *testing.T) {
 	evictAll(t, follower.l)
 	id := ids(follower.l)[1]
 	store.setUnavailable(true)
-	s := stage(t, follower.l, follower.l, StageOptions{Doubt: map[string]bool{id: true}})
+	s := stage(t, follower.l, follower.l, StageOptions{Suspect: map[string]bool{id: true}})
 	missing := examine(t, s)
 	if len(missing) != 1 || missing[0].ID() != id || s.HasObject(missing[0]) || !s.IsCold(missing[0]) {
 		t.Fatalf("missing are %+v", missing)
@@ -339,7 +339,7 @@ func TestStagedObjectsAreKept(t *testing.T) {
 	_, _, r := newForeignTiered(t, 2)
 	id := ids(r.l)[0]
 	flipByte(t, r.mem, r.l.dir.segmentFile(id), 50)
-	doubt := StageOptions{Doubt: map[string]bool{id: true}, SyncBytes: 64}
+	doubt := StageOptions{Suspect: map[string]bool{id: true}, SyncBytes: 64}
 	s := stage(t, r.l, r.l, doubt)
 	part := examine(t, s)[0]
 	if _, _, err := s.FetchObject(context.Background(), part, 500); err != nil {

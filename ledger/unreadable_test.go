@@ -54,7 +54,7 @@ func TestUnreadableSectorIsCorruption(t *testing.T) {
 		var told error
 		opts := r.l.opts
 		opts.FS = badSectors(r.mem.CrashClone(vfs.CrashOptions{Keep: vfs.KeepAll}), name, 0, 200)
-		opts.Damaged = func(err error) { told = err }
+		opts.OnCorruptFile = func(err error) { told = err }
 		l, err := Open(opts)
 		if err != nil {
 			t.Fatal(err)

@@ -48,7 +48,7 @@ func TestOpenValue(t *testing.T) {
 		t.Fatal(err)
 	}
 	index := uint64(5)
-	for _, w := range r.l.Wanted(r.l.opts.Now()) {
+	for _, w := range r.l.DueCommands(r.l.opts.Now()) {
 		mustApply(t, r.l, index, w.Data)
 		index++
 	}

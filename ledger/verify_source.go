@@ -102,7 +102,7 @@ func (s *verifySource) ReadAt(p []byte, off int64) (int, error) {
 	}
 	n, err := s.file.ReadAt(p, off-s.base)
 	s.unpaced += n
-	return n, vfs.Damage(s.name, off+int64(n), err)
+	return n, vfs.ClassifyReadError(s.name, off+int64(n), err)
 }
 
 // stopReason returns the reason to stop reading, or nil to continue.

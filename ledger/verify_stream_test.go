@@ -16,7 +16,7 @@ import (
 func TestFetchAllDetectsCorruption(t *testing.T) {
 	_, store, r := newTiered(t, 2)
 	evictAll(t, r.l)
-	g := r.l.Placed()[1]
+	g := r.l.Placements()[1]
 	good := store.held[g.Object.Name]
 	for at := 0; at < len(good); at += 1 + len(good)/97 {
 		bad := bytes.Clone(good)
@@ -45,7 +45,7 @@ func TestFetchAllDetectsCorruption(t *testing.T) {
 func TestStreamVerifier(t *testing.T) {
 	_, store, r := newTiered(t, 1)
 	evictAll(t, r.l)
-	g := r.l.Placed()[0].Segment
+	g := r.l.Placements()[0].Segment
 	data := store.held[g.Object.Name]
 	meta := r.l.peekView().tables[0].file
 	for _, test := range []struct {
@@ -88,7 +88,7 @@ func TestStreamVerifier(t *testing.T) {
 // does not match the segment.
 func TestEvictVerifiesMetaTail(t *testing.T) {
 	_, store, r := newTiered(t, 1)
-	g := r.l.Placed()[0]
+	g := r.l.Placements()[0]
 	good := store.held[g.Object.Name]
 	for at := int(g.Object.MetaOffset); at < len(good); at += 1 + (len(good)-int(g.Object.MetaOffset))/61 {
 		bad := bytes.Clone(good)

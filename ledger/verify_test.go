@@ -139,7 +139,7 @@ func TestVerifyCopyDuringRemoval(t *testing.T) {
 		"evicted": func(_ *testing.T, l *Ledger, id string) error { return l.Evict(ctx, id) },
 		"fetched": func(_ *testing.T, l *Ledger, id string) error { return errors.Join(l.Evict(ctx, id), l.Fetch(ctx, id)) },
 		"repaired": func(t *testing.T, l *Ledger, id string) error {
-			s := stage(t, l, l, StageOptions{Doubt: map[string]bool{id: true}})
+			s := stage(t, l, l, StageOptions{Suspect: map[string]bool{id: true}})
 			_, err := fetchObject(t, s, examine(t, s)[0], 1000)
 			return errors.Join(err, l.Repair(s))
 		},

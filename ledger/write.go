@@ -16,8 +16,8 @@ type (
 	WriteOp       = command.Op
 	Condition     = command.Condition
 	ConditionKind = command.ConditionKind
-	Findings      = command.Findings
-	Lookup        = command.Finding
+	Lookups       = command.Lookups
+	Lookup        = command.Lookup
 	RootCheck     = command.RootCheck
 )
 

@@ -17,7 +17,7 @@ func TestWriteDelay(t *testing.T) {
 	for full := false; !full; full, _ = r.l.Backlog() {
 		index++
 		mustApply(t, r.l, index, putCommand(t, fmt.Sprint("key ", index), make([]byte, 500)))
-		for _, w := range r.l.WantedSeals(time.UnixMicro(0)) {
+		for _, w := range r.l.DueSeals(time.UnixMicro(0)) {
 			index++
 			mustApply(t, r.l, index, w.Data)
 		}
@@ -48,7 +48,7 @@ func TestWriteDelay(t *testing.T) {
 		if err := flushAll(r.l); err != nil {
 			t.Fatal(err)
 		}
-		for _, w := range r.l.Wanted(time.UnixMicro(0)) {
+		for _, w := range r.l.DueCommands(time.UnixMicro(0)) {
 			index++
 			mustApply(t, r.l, index, w.Data)
 		}

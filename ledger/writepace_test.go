@@ -20,7 +20,7 @@ func TestMergesDeferredUnderLoad(t *testing.T) {
 	})
 	c := &replicaPair{t: t, leader: r, follower: newReplica(t, nil)}
 	wants := func() (n []int) {
-		for _, w := range r.l.WantedMerges() {
+		for _, w := range r.l.DueMerges() {
 			from, to, _ := r.l.partition.Load().findRange(manifest.Range{FirstSeq: w.Key.First, LastSeq: w.Key.Last})
 			n = append(n, to-from+1)
 		}

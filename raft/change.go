@@ -116,7 +116,7 @@ func (m Membership) transitionTo(target Membership) (Membership, error) {
 			return Membership{}, err
 		}
 		switch {
-		case mb.Role != Voter && !mb.Role.Learns():
+		case mb.Role != Voter && !mb.Role.IsNonVoting():
 			return Membership{}, fmt.Errorf("raft: membership: node %d: role %s cannot be requested", mb.ID, mb.Role)
 		case known && old.Role == Voter && mb.Role == Learner:
 			return Membership{}, fmt.Errorf("raft: membership: node %d: a voter can be demoted only to joining", mb.ID)
@@ -151,9 +151,9 @@ func (m Membership) transitionTo(target Membership) (Membership, error) {
 //     before they have introduced themselves.)
 func (m Membership) checkTransition(old, mb Member) error {
 	switch {
-	case mb.Instance != old.Instance && old.Instance != 0 && !(old.Role.Learns() && mb.Role.Learns() && mb.Instance != 0):
+	case mb.Instance != old.Instance && old.Instance != 0 && !(old.Role.IsNonVoting() && mb.Role.IsNonVoting() && mb.Instance != 0):
 		return fmt.Errorf("raft: membership: node %d: the recorded instance cannot change", mb.ID)
-	case mb.Instance != old.Instance && slices.Contains(m.Removed, Departed{ID: mb.ID, Instance: mb.Instance}):
+	case mb.Instance != old.Instance && slices.Contains(m.Removed, RemovedMember{ID: mb.ID, Instance: mb.Instance}):
 		return fmt.Errorf("raft: membership: node %d: instance %x was removed and cannot rejoin", mb.ID, mb.Instance)
 	case mb.Role == Voter && old.Role != Voter && mb.Instance == 0:
 		return fmt.Errorf("raft: membership: node %d: cannot become a voter until its instance is known", mb.ID)
@@ -181,13 +181,13 @@ func (m Membership) leaveJoint() Membership {
 }
 
 // removedAfter returns the list of removed members for a transition from m to next, oldest first.
-func (m Membership) removedAfter(next Membership) []Departed {
+func (m Membership) removedAfter(next Membership) []RemovedMember {
 	out := slices.Clone(m.Removed)
 	for _, mb := range m.Members {
 		is, stays := next.Get(mb.ID)
 		if !stays || (mb.Instance != 0 && is.Instance != mb.Instance) {
-			d := Departed{ID: mb.ID, Instance: mb.Instance}
-			out = append(slices.DeleteFunc(out, func(o Departed) bool { return o == d }), d)
+			d := RemovedMember{ID: mb.ID, Instance: mb.Instance}
+			out = append(slices.DeleteFunc(out, func(o RemovedMember) bool { return o == d }), d)
 		}
 	}
 	return out[max(0, len(out)-MaxRemoved):]

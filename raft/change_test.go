@@ -50,7 +50,7 @@ func TestTransitionTo(t *testing.T) {
 		}
 		for _, mb := range from.Members {
 			_, stays := target.Get(mb.ID)
-			if gone := slices.Contains(final.Removed, Departed{ID: mb.ID, Instance: mb.Instance}); gone == stays {
+			if gone := slices.Contains(final.Removed, RemovedMember{ID: mb.ID, Instance: mb.Instance}); gone == stays {
 				t.Fatalf("%v to %v: removed %v", from, target, final.Removed)
 			}
 		}
@@ -94,7 +94,7 @@ func TestRemovedIsBounded(t *testing.T) {
 			m = next
 		}
 	}
-	last := Departed{ID: 1 + 2*MaxRemoved, Instance: 1 + 2*MaxRemoved}
+	last := RemovedMember{ID: 1 + 2*MaxRemoved, Instance: 1 + 2*MaxRemoved}
 	if len(m.Removed) != MaxRemoved || m.Removed[MaxRemoved-1] != last {
 		t.Fatalf("%d removed, the last %v", len(m.Removed), m.Removed[len(m.Removed)-1])
 	}
@@ -163,7 +163,7 @@ func TestRemovedNodesAreRejected(t *testing.T) {
 	testkit.NoError(t, n.core.Step(from(2, appendReply(2, 3))))
 	n.run(t)
 	later := Message{Kind: MsgHeartbeatReply, ClusterID: testCluster, To: 1, Term: 9, Reject: true}
-	if err := n.core.Step(from(3, later)); !errors.Is(err, ErrRefused) {
+	if err := n.core.Step(from(3, later)); !errors.Is(err, ErrRejected) {
 		t.Fatalf("a removed node's term: %v", err)
 	}
 	testkit.NoError(t, n.core.Step(from(3, appendReply(3, 3))))
@@ -175,7 +175,7 @@ func TestRemovedNodesAreRejected(t *testing.T) {
 	if n.core.findPeer(3) != nil || n.core.Status().Role != Leader {
 		t.Fatalf("node 3 was never dropped: %+v", n.core.Status())
 	}
-	if err := n.core.Step(from(3, appendReply(3, 3))); !errors.Is(err, ErrRefused) {
+	if err := n.core.Step(from(3, appendReply(3, 3))); !errors.Is(err, ErrRejected) {
 		t.Fatalf("a removed node: %v", err)
 	}
 	other := from(3, vote(3, 1, 9, 1))
@@ -209,7 +209,7 @@ func TestRemovedVoterCampaignsUntilCommit(t *testing.T) {
 // TestReadmittedNodeIsAccepted covers logs from earlier versions, whose leaders readmitted removed
 // nodes. The removal is committed, and the node's vote may be needed to commit its readmission.
 func TestReadmittedNodeIsAccepted(t *testing.T) {
-	gone := Membership{Members: voters(1, 2, 3), Removed: []Departed{{ID: 4, Instance: 4}}}
+	gone := Membership{Members: voters(1, 2, 3), Removed: []RemovedMember{{ID: 4, Instance: 4}}}
 	joint := mustMembers(t, append(voters(1, 2, 3), Member{ID: 4, Instance: 4, Role: IncomingVoter})...)
 	for _, back := range []bool{false, true} {
 		n := startNode(t, voters(1, 2, 3)...)
@@ -222,7 +222,7 @@ func TestReadmittedNodeIsAccepted(t *testing.T) {
 		n.run(t)
 		ask := vote(4, 1, 9, 1)
 		ask.Instance = 4
-		if err := n.core.Step(ask); errors.Is(err, ErrRefused) == back || n.core.isRemoved(4, 4) == back {
+		if err := n.core.Step(ask); errors.Is(err, ErrRejected) == back || n.core.isRemoved(4, 4) == back {
 			t.Errorf("back: %v: %v", back, err)
 		}
 	}

@@ -180,7 +180,7 @@ func (m *clusterModel) checkQuorumStored(c *Core, at Position) error {
 		held = map[uint64]bool{}
 		for _, n := range m.nodes {
 			// A wiped node had the entry when it acknowledged it.
-			if n == m.wiped || cf.members.Means(n.cfg.ID, n.cfg.Instance) && (n.snap.Index >= at.Index || n.disk.holds(at)) {
+			if n == m.wiped || cf.members.HasInstance(n.cfg.ID, n.cfg.Instance) && (n.snap.Index >= at.Index || n.disk.holds(at)) {
 				held[n.cfg.ID] = true
 			}
 		}

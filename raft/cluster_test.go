@@ -267,7 +267,7 @@ func (m *clusterModel) cut(t *rapid.T) {
 func (m *clusterModel) step(t *rapid.T, n *testNode, msg Message) {
 	parsed, err := ParseMessage(AppendMessage(nil, msg)) // also exercises the codec
 	check(t, err)
-	if err := n.core.Step(parsed); !errors.Is(err, ErrRefused) {
+	if err := n.core.Step(parsed); !errors.Is(err, ErrRejected) {
 		check(t, err)
 	}
 	check(t, n.observe())

@@ -32,7 +32,7 @@ func drawMembership(t *rapid.T) Membership {
 	m.Members[0].Role = Voter
 	m.Level = rapid.SampledFrom([]uint16{0, 1, 1 << 15}).Draw(t, "level")
 	for range rapid.IntRange(0, 3).Draw(t, "removed") {
-		d := Departed{ID: rapid.Uint64Min(1).Draw(t, "removed id"), Instance: rapid.Uint64().Draw(t, "its instance")}
+		d := RemovedMember{ID: rapid.Uint64Min(1).Draw(t, "removed id"), Instance: rapid.Uint64().Draw(t, "its instance")}
 		m.Removed = append(m.Removed, d)
 	}
 	return m
@@ -140,7 +140,7 @@ func goldenMessages() map[string]Message {
 		{ID: 2, Instance: 78, Role: DemotedVoter, RaftAddr: "10.0.0.2:9001"},
 		{ID: 3, Role: Learner},
 		{ID: 5, Role: Joining},
-	}, Removed: []Departed{{ID: 4, Instance: 79}}}
+	}, Removed: []RemovedMember{{ID: 4, Instance: 79}}}
 	return map[string]Message{
 		"vote": {Kind: MsgVote, Transfer: true, ClusterID: testCluster, From: 1, To: 2, Instance: 77, Term: 7,
 			Index: 40, LogTerm: 6},

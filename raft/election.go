@@ -23,9 +23,9 @@ func (c *Core) Campaign() error {
 func (c *Core) canCampaign() bool {
 	for i := len(c.configs) - 1; i >= 0; i-- {
 		members := c.configs[i].members
-		if mb, ok := members.Get(c.cfg.ID); ok && !members.Means(c.cfg.ID, c.cfg.Instance) {
+		if mb, ok := members.Get(c.cfg.ID); ok && !members.HasInstance(c.cfg.ID, c.cfg.Instance) {
 			return false
-		} else if ok && !mb.Role.Learns() {
+		} else if ok && !mb.Role.IsNonVoting() {
 			return true
 		}
 		if c.configs[i].index <= c.log.commit {
@@ -72,7 +72,7 @@ func (c *Core) requestVotes(kind MessageKind, transfer bool) error {
 		return err
 	}
 	for _, mb := range c.members.Members {
-		if mb.Role.Learns() || mb.ID == c.cfg.ID {
+		if mb.Role.IsNonVoting() || mb.ID == c.cfg.ID {
 			continue
 		}
 		m := c.newMessage(kind, mb.ID)
@@ -97,7 +97,7 @@ func (c *Core) hasLeader() bool {
 // member, so not even a node that is waiting to join votes for it. Members added later receive the
 // log first, so an unrecognized empty log belongs to an initial member that has lost its data.
 func (c *Core) isUpToDate(m Message) (bool, error) {
-	if m.Index == 0 && !c.members.Means(m.From, m.Instance) {
+	if m.Index == 0 && !c.members.HasInstance(m.From, m.Instance) {
 		return false, nil
 	}
 	last, err := c.log.lastPosition()

@@ -17,7 +17,7 @@ var (
 	// ErrRejected indicates that a message was discarded, for example because it came from another
 	// cluster or from a wiped or removed member, or has a field out of range. The Core is
 	// unchanged.
-	ErrRefused = errors.New("raft: message rejected")
+	ErrRejected = errors.New("raft: message rejected")
 	// ErrMembershipPending indicates that a membership change is in progress, or that the leader
 	// has not yet committed an entry of its term. The call may be retried.
 	ErrMembershipPending = errors.New("raft: a membership change is in progress")
@@ -50,5 +50,5 @@ func invalidStateError(format string, args ...any) error {
 }
 
 func rejectedError(format string, args ...any) error {
-	return fmt.Errorf("%w: %s", ErrRefused, fmt.Sprintf(format, args...))
+	return fmt.Errorf("%w: %s", ErrRejected, fmt.Sprintf(format, args...))
 }

@@ -6,20 +6,20 @@ import "slices"
 // the only voter and the others are removed. No majority approves it, so it must never be proposed.
 // It is written to the log of a stopped node under a new cluster ID, which excludes members of the
 // old cluster from all later decisions.
-func (m Membership) Alone(self Member) Membership {
+func (m Membership) WithSoleVoter(self Member) Membership {
 	self.Role = Voter
 	next := m
 	next.Members = []Member{self}
 	// self may have been removed earlier and be returning with the same data.
-	next.Removed = slices.DeleteFunc(m.removedAfter(next), func(d Departed) bool {
-		return d == Departed{ID: self.ID, Instance: self.Instance}
+	next.Removed = slices.DeleteFunc(m.removedAfter(next), func(d RemovedMember) bool {
+		return d == RemovedMember{ID: self.ID, Instance: self.Instance}
 	})
 	return next
 }
 
 // WithSurvivors is like WithSoleVoter for several survivors. They must be members of m, sorted by
 // ID, with their new roles set.
-func (m Membership) Only(survivors []Member) Membership {
+func (m Membership) WithSurvivors(survivors []Member) Membership {
 	next := m
 	next.Members = survivors
 	next.Removed = m.removedAfter(next)

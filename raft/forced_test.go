@@ -4,11 +4,11 @@ import "testing"
 
 func TestWithSoleVoter(t *testing.T) {
 	self := Member{ID: 2, Instance: 12, Role: Learner, RaftAddr: "b:1"}
-	old := Membership{Removed: []Departed{{ID: 9, Instance: 19}, {ID: 2, Instance: 12}}, Members: []Member{
+	old := Membership{Removed: []RemovedMember{{ID: 9, Instance: 19}, {ID: 2, Instance: 12}}, Members: []Member{
 		{ID: 1, Instance: 11, Role: LeavingVoter}, self, {ID: 3, Role: IncomingVoter}}}
-	got := old.Alone(self)
+	got := old.WithSoleVoter(self)
 	self.Role = Voter
-	want := Membership{Members: []Member{self}, Removed: []Departed{{ID: 9, Instance: 19}, {ID: 1, Instance: 11}, {ID: 3}}}
+	want := Membership{Members: []Member{self}, Removed: []RemovedMember{{ID: 9, Instance: 19}, {ID: 1, Instance: 11}, {ID: 3}}}
 	if !got.Equal(want) || !got.SoleVoter(2) || got.Joint() || got.Validate() != nil {
 		t.Errorf("%+v, not %+v", got, want)
 	}

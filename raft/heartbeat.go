@@ -127,7 +127,7 @@ func (c *Core) onHeartbeatReply(m Message) error {
 // ReportActivity records that a partially transferred message to or from a peer is making progress.
 // On a busy link such a message can delay heartbeats and their replies, so the progress counts as
 // contact with the peer. It does not confirm reads or acknowledge entries.
-func (c *Core) Heard(id uint64) {
+func (c *Core) ReportActivity(id uint64) {
 	if p := c.findPeer(id); p != nil {
 		p.silent = 0
 	}

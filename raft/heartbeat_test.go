@@ -85,7 +85,7 @@ func TestReportActivityOnlyProvesLiveness(t *testing.T) {
 	testkit.NoError(t, f.core.Step(appendMsg(2, 1, 0, 0)))
 	wait := func(from uint64) {
 		for range 5 * f.core.cfg.ElectionMaxTicks {
-			f.core.Heard(from)
+			f.core.ReportActivity(from)
 			testkit.NoError(t, f.core.Tick())
 			f.run(t)
 		}
@@ -102,7 +102,7 @@ func TestReportActivityOnlyProvesLiveness(t *testing.T) {
 	n.run(t)
 	testkit.NoError(t, n.core.ReadIndex(7))
 	for range 5 * n.core.cfg.ElectionTicks {
-		n.core.Heard(2)
+		n.core.ReportActivity(2)
 		testkit.NoError(t, n.core.Tick())
 		n.run(t)
 	}

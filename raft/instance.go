@@ -9,23 +9,23 @@ import "slices"
 
 // HasInstance reports whether the node with the given ID and instance is a member. If the
 // configuration records no instance for the ID, any instance that has not been removed matches.
-func (m Membership) Means(id, instance uint64) bool {
+func (m Membership) HasInstance(id, instance uint64) bool {
 	mb, ok := m.Get(id)
 	if !ok || mb.Instance != 0 {
 		return ok && mb.Instance == instance
 	}
-	return instance == 0 || !slices.Contains(m.Removed, Departed{ID: id, Instance: instance})
+	return instance == 0 || !slices.Contains(m.Removed, RemovedMember{ID: id, Instance: instance})
 }
 
 // HasLeft reports whether the given instance was removed and is not currently a member.
 func (m Membership) HasLeft(id, instance uint64) bool {
-	return slices.Contains(m.Removed, Departed{ID: id, Instance: instance}) && !m.Means(id, instance)
+	return slices.Contains(m.Removed, RemovedMember{ID: id, Instance: instance}) && !m.HasInstance(id, instance)
 }
 
 // isRemoved reports whether a committed configuration lists the instance as removed. An uncommitted
 // removal is ignored, because it may be rolled back and the node may then become the leader.
 func (c *Core) isRemoved(id, instance uint64) bool {
-	return c.membersAt(c.log.commit).HasLeft(id, instance) && !c.members.Means(id, instance)
+	return c.membersAt(c.log.commit).HasLeft(id, instance) && !c.members.HasInstance(id, instance)
 }
 
 // checkSender rejects messages from removed or replaced instances.
@@ -55,7 +55,7 @@ func (c *Core) checkResponder(m Message) error {
 	mb, member := c.members.Get(m.From)
 	p := c.findPeer(m.From)
 	switch {
-	case member && c.members.Means(m.From, m.Instance):
+	case member && c.members.HasInstance(m.From, m.Instance):
 		return nil
 	case member:
 		return rejectedError("%s from node %d with instance %x, but the member is instance %x", m.Kind, m.From, m.Instance,

@@ -47,7 +47,7 @@ func (r MemberRole) String() string {
 }
 
 // IsNonVoting reports whether the role receives the log without voting.
-func (r MemberRole) Learns() bool { return r == Learner || r == Joining }
+func (r MemberRole) IsNonVoting() bool { return r == Learner || r == Joining }
 
 func (r MemberRole) isIncoming() bool { return r == Voter || r == IncomingVoter }
 func (r MemberRole) isOutgoing() bool { return r == Voter || r == LeavingVoter || r == DemotedVoter }
@@ -78,14 +78,14 @@ type Member struct {
 // modified in place. A node that is waiting to join a cluster has an empty Membership.
 type Membership struct {
 	Members []Member
-	Removed []Departed // the last MaxRemoved removed members, oldest first; maintained by the Core
+	Removed []RemovedMember // the last MaxRemoved removed members, oldest first; maintained by the Core
 	// Level is the feature level that all members have agreed to support. The caller defines its
 	// meaning. It never decreases.
 	Level uint16
 }
 
 // A RemovedMember identifies an instance that was removed and is permanently rejected.
-type Departed struct {
+type RemovedMember struct {
 	ID       uint64
 	Instance uint64 // 0 if the node never introduced itself
 }
@@ -170,13 +170,13 @@ func (m Membership) HasRegions() bool {
 // IsVoter reports whether the node belongs to either voter set.
 func (m Membership) IsVoter(id uint64) bool {
 	mb, ok := m.Get(id)
-	return ok && !mb.Role.Learns()
+	return ok && !mb.Role.IsNonVoting()
 }
 
 // SoleVoter reports whether the node is the only voter.
 func (m Membership) SoleVoter(id uint64) bool {
 	for _, mb := range m.Members {
-		if !mb.Role.Learns() && mb.ID != id {
+		if !mb.Role.IsNonVoting() && mb.ID != id {
 			return false
 		}
 	}

@@ -100,7 +100,7 @@ func ParseMembership(b []byte) (Membership, error) {
 	}
 	if version > membershipVersionOld {
 		for range r.readByte() {
-			m.Removed = append(m.Removed, Departed{ID: r.readUint64(), Instance: r.readUint64()})
+			m.Removed = append(m.Removed, RemovedMember{ID: r.readUint64(), Instance: r.readUint64()})
 		}
 	}
 	switch {

@@ -60,7 +60,7 @@ func (c *Core) setRegions() {
 		if at < 0 {
 			at, c.regions = len(c.regions), append(c.regions, &region{name: mb.Region})
 		}
-		p.region, p.remoteLearner, p.announceIn = c.regions[at], mb.Role.Learns(), 0
+		p.region, p.remoteLearner, p.announceIn = c.regions[at], mb.Role.IsNonVoting(), 0
 		p.region.peers = append(p.region.peers, p)
 	}
 	c.regions = slices.DeleteFunc(c.regions, func(r *region) bool { return len(r.peers) == 0 })

@@ -73,7 +73,7 @@ func TestRelayOnSlowLinkIsKept(t *testing.T) {
 	w.drop = func(m Message) bool { return m.To == 3 && m.Kind == MsgAppend }
 	w.write(1)
 	for range 50 {
-		w.core(3).Heard(1)
+		w.core(3).ReportActivity(1)
 		w.tick(1)
 	}
 	if w.crossed > 0 {

@@ -30,32 +30,32 @@ func TestStepRejectsInvalidMessages(t *testing.T) {
 		m    Message
 		want error
 	}{
-		"other cluster":       {change(func(m *Message) { m.ClusterID[15] = 1 }), ErrRefused},
-		"other node":          {change(func(m *Message) { m.To = 2 }), ErrRefused},
-		"own id":              {change(func(m *Message) { m.From = 1 }), ErrRefused},
-		"no kind":             {change(func(m *Message) { m.Kind = 0 }), ErrRefused},
-		"unknown kind":        {change(func(m *Message) { m.Kind = lastKind + 1 }), ErrRefused},
-		"term 0":              {change(func(m *Message) { m.Term = 0 }), ErrRefused},
-		"last term":           {change(func(m *Message) { m.Term = ^uint64(0) }), ErrRefused},
-		"last index":          {change(func(m *Message) { m.Index = ^uint64(0) }), ErrRefused},
-		"last commit":         {change(func(m *Message) { m.Commit = ^uint64(0) }), ErrRefused},
-		"log term ahead":      {change(func(m *Message) { m.LogTerm = 6 }), ErrRefused},
-		"entry out of order":  {change(func(m *Message) { m.Entries = entries(2, 5) }), ErrRefused},
-		"entry of later term": {change(func(m *Message) { m.Entries = entries(1, 6) }), ErrRefused},
-		"entry terms go back": {change(func(m *Message) { m.Entries = entries(1, 5, 4) }), ErrRefused},
+		"other cluster":       {change(func(m *Message) { m.ClusterID[15] = 1 }), ErrRejected},
+		"other node":          {change(func(m *Message) { m.To = 2 }), ErrRejected},
+		"own id":              {change(func(m *Message) { m.From = 1 }), ErrRejected},
+		"no kind":             {change(func(m *Message) { m.Kind = 0 }), ErrRejected},
+		"unknown kind":        {change(func(m *Message) { m.Kind = lastKind + 1 }), ErrRejected},
+		"term 0":              {change(func(m *Message) { m.Term = 0 }), ErrRejected},
+		"last term":           {change(func(m *Message) { m.Term = ^uint64(0) }), ErrRejected},
+		"last index":          {change(func(m *Message) { m.Index = ^uint64(0) }), ErrRejected},
+		"last commit":         {change(func(m *Message) { m.Commit = ^uint64(0) }), ErrRejected},
+		"log term ahead":      {change(func(m *Message) { m.LogTerm = 6 }), ErrRejected},
+		"entry out of order":  {change(func(m *Message) { m.Entries = entries(2, 5) }), ErrRejected},
+		"entry of later term": {change(func(m *Message) { m.Entries = entries(1, 6) }), ErrRejected},
+		"entry terms go back": {change(func(m *Message) { m.Entries = entries(1, 5, 4) }), ErrRejected},
 		"beyond the last index": {change(func(m *Message) {
 			m.Index, m.LogTerm, m.Entries = MaxIndex, 5, entries(MaxIndex+1, 5)
-		}), ErrRefused},
-		"entry of no kind":     {change(func(m *Message) { m.Entries = []Entry{{Index: 1, Term: 5}} }), ErrRefused},
-		"entries in a vote":    {change(func(m *Message) { m.Kind, m.Entries = MsgVote, entries(1, 5) }), ErrRefused},
-		"snapshot in a vote":   {change(func(m *Message) { m.Kind, m.Snapshot = MsgVote, &Snapshot{} }), ErrRefused},
-		"snapshot without one": {change(func(m *Message) { m.Kind = MsgSnapshot }), ErrRefused},
-		"empty snapshot":       {change(func(m *Message) { m.Kind, m.Snapshot = MsgSnapshot, &Snapshot{} }), ErrRefused},
-		"no sender":            {change(func(m *Message) { m.From = 0 }), ErrRefused},
-		"leap of the term":     {change(func(m *Message) { m.Term = maxTermStep + 1 }), ErrRefused},
+		}), ErrRejected},
+		"entry of no kind":     {change(func(m *Message) { m.Entries = []Entry{{Index: 1, Term: 5}} }), ErrRejected},
+		"entries in a vote":    {change(func(m *Message) { m.Kind, m.Entries = MsgVote, entries(1, 5) }), ErrRejected},
+		"snapshot in a vote":   {change(func(m *Message) { m.Kind, m.Snapshot = MsgVote, &Snapshot{} }), ErrRejected},
+		"snapshot without one": {change(func(m *Message) { m.Kind = MsgSnapshot }), ErrRejected},
+		"empty snapshot":       {change(func(m *Message) { m.Kind, m.Snapshot = MsgSnapshot, &Snapshot{} }), ErrRejected},
+		"no sender":            {change(func(m *Message) { m.From = 0 }), ErrRejected},
+		"leap of the term":     {change(func(m *Message) { m.Term = maxTermStep + 1 }), ErrRejected},
 		"malformed membership": {change(func(m *Message) {
 			m.Entries = []Entry{{Index: 1, Term: 5, Kind: EntryMembers}}
-		}), ErrRefused},
+		}), ErrRejected},
 	} {
 		n := startNode(t, voters(1, 2, 3)...)
 		if err := n.core.Step(c.m); !errors.Is(err, c.want) {

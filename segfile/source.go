@@ -40,7 +40,7 @@ type Prefetcher interface {
 	Prefetch(off, n int64) bool
 	// IsPrefetched reports whether the byte at off has been or is being prefetched. A prefetched
 	// range may be dropped if it is not read in time.
-	Coming(off int64) bool
+	IsPrefetched(off int64) bool
 }
 
 // A Refresher is a Source that may serve cached copies. ReadFresh is like ReadAt but bypasses all
@@ -111,7 +111,7 @@ func NewFileSource(name string, file vfs.File) (*FileSource, error) {
 // ReadAt reads from the file. A device read error is reported as a *vfs.CorruptError.
 func (s *FileSource) ReadAt(p []byte, off int64) (int, error) {
 	n, err := s.file.ReadAt(p, off)
-	return n, vfs.Damage(s.name, off+int64(n), err)
+	return n, vfs.ClassifyReadError(s.name, off+int64(n), err)
 }
 
 // Size returns the file's size when the source was created.

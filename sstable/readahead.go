@@ -60,7 +60,7 @@ func (a *readAhead) beforeRead(t *Table, at blockRef) {
 	switch {
 	case a.throttled && a.outstanding == 0:
 		a.next = at
-	case a.outstanding > 0 && !t.prefetcher.Coming(int64(at.handle().Offset)) && !t.cache.contains(t.cacheKey(at)):
+	case a.outstanding > 0 && !t.prefetcher.IsPrefetched(int64(at.handle().Offset)) && !t.cache.contains(t.cacheKey(at)):
 		a.next, a.outstanding, a.window = at, 0, shrinkWindow(a.window)
 	}
 	if a.outstanding <= a.window/4*3 {

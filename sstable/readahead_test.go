@@ -19,7 +19,7 @@ func (s *fullSource) Prefetch(off, n int64) bool {
 	return len(s.requests) > s.reject
 }
 
-func (s *fullSource) Coming(int64) bool { return true }
+func (s *fullSource) IsPrefetched(int64) bool { return true }
 
 // TestReadAheadWhenSourceIsFull checks that a scan with rejected requests continues, requests less,
 // and requests from its current position.

@@ -144,7 +144,7 @@ func (t *Daemon) Close() {
 
 // IsLeader reports whether this node is the leader and has applied an entry from its own term. Only
 // then does it know all recorded segments and objects.
-func (t *Daemon) Leads() bool {
+func (t *Daemon) IsLeader() bool {
 	st := t.host.Status()
 	return st.Role == raft.Leader && t.host.AppliedTerm() == st.Term
 }

@@ -49,7 +49,7 @@ func (t *Daemon) planRequestedEvictions(ctx context.Context, r *request) {
 	case err != nil:
 		r.err = errors.Join(r.err, &nodeapi.TierError{Problem: t.problems[jobCheckOwner].Message, Err: err})
 	default:
-		for _, p := range t.evictableSegments(t.host.Ledger().Placed()) {
+		for _, p := range t.evictableSegments(t.host.Ledger().Placements()) {
 			if t.opts.Region != nil && t.verdictOn(p) != released {
 				continue
 			}
@@ -75,7 +75,7 @@ func (t *Daemon) evictableSegments(placed []ledger.Placed) (out []*ledger.Placed
 }
 
 func (t *Daemon) canEvict(p *ledger.Placed) bool {
-	return !p.Cold && p.Object.Exists() && !t.isPinned(p) && !t.scrubber.HasDamagedObject(tlog.SegmentID(p.FirstSeq, p.LastSeq))
+	return !p.Cold && p.Object.Exists() && !t.isPinned(p) && !t.scrubber.HasCorruptObject(tlog.SegmentID(p.FirstSeq, p.LastSeq))
 }
 
 // isPinned reports whether a segment may contain keys with a pinned prefix.
@@ -145,7 +145,7 @@ func (t *Daemon) evictFile(ctx context.Context, p placement, r *request) {
 	t.metrics.errors[jobEvict].Inc()
 	t.host.Logger.Warn("failed to evict segment file; will retry", "segment", p.id, "error", err, "retry_in", d)
 	if vfs.IsCorrupt(err) {
-		t.scrubber.ObjectDamaged(err)
+		t.scrubber.ReportCorruptObject(err)
 	}
 	waited := r != nil && r.stage != stageEnded
 	if waited && r.err == nil {

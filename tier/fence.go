@@ -50,7 +50,7 @@ func (t *Daemon) fence(job job, err error) {
 	if owned := (*archive.OwnerError)(nil); errors.As(err, &owned) {
 		owner = owned.Owner.Cluster
 	}
-	o := storeAccess{report: t.access.report, problem: nodeapi.Line(objstore.Trouble(err)), backoff: t.access.backoff}
+	o := storeAccess{report: t.access.report, problem: nodeapi.Line(objstore.Describe(err)), backoff: t.access.backoff}
 	o.recordFailure(t.host.Now(), err, t.rand.Float64())
 	t.access = o
 	if t.fencedOwner != owner {

@@ -29,7 +29,7 @@ func (t *Daemon) newPlacement(p *ledger.Placed, now time.Time) placement {
 // planMoves chooses the files to evict and the objects to fetch in this round. The caller must hold
 // mu.
 func (t *Daemon) planMoves(now time.Time) {
-	placed := t.host.Ledger().Placed()
+	placed := t.host.Ledger().Placements()
 	t.heat.addReads(placed, now)
 	t.evictions, t.excessBytes, t.fetches = nil, 0, nil
 	var local uint64

@@ -66,7 +66,7 @@ func (t *Daemon) checkOwner(ctx context.Context) (archive.Latest, error) {
 	if own := t.archiveIdentity(); err == nil && now.LedgerID != own.LedgerID {
 		return now, &archive.ForeignError{Store: t.opts.Store.Name(), Has: archive.Identity{LedgerID: now.LedgerID}, Want: own}
 	}
-	if err == nil && !now.Owner.Lets(t.host.ClusterID) {
+	if err == nil && !now.Owner.Allows(t.host.ClusterID) {
 		now, err = t.takeOver(ctx, now)
 	}
 	if err != nil {
@@ -87,7 +87,7 @@ func (t *Daemon) checkOwner(ctx context.Context) (archive.Latest, error) {
 // committed entry, so published entries beyond its own come from a different history. A deposed
 // leader may report a false conflict until it learns of the new term.
 func (t *Daemon) checkExtends(manifest string, size uint64, root merkle.Hash) (known bool, err error) {
-	isLeader := t.Leads() // read first, since a follower may catch up while the root is computed
+	isLeader := t.IsLeader() // read first, since a follower may catch up while the root is computed
 	own, err := t.host.Ledger().RootAt(size)
 	switch {
 	case errors.Is(err, merkle.ErrRange) && !isLeader:
@@ -107,7 +107,7 @@ func (t *Daemon) checkExtends(manifest string, size uint64, root merkle.Hash) (k
 func (t *Daemon) takeOver(ctx context.Context, now archive.Latest) (archive.Latest, error) {
 	own := t.host.ClusterID
 	if t.host.MayTakeOver(&now) {
-		if !t.Leads() {
+		if !t.IsLeader() {
 			return now, errNotTakenOver
 		}
 		// A partitioned region may have published more. It must still lose ownership, or it would
@@ -127,7 +127,7 @@ func (t *Daemon) takeOver(ctx context.Context, now archive.Latest) (archive.Late
 		}
 		now = taken
 	}
-	if !now.Owner.Lets(own) {
+	if !now.Owner.Allows(own) {
 		return now, &archive.OwnerError{Store: t.opts.Store.Name(), Owner: now.Owner, Own: own}
 	}
 	return now, nil

@@ -36,7 +36,7 @@ type published struct {
 
 func (t *Daemon) nextPublication(now time.Time) *task {
 	a := &t.archive
-	if !t.Leads() {
+	if !t.IsLeader() {
 		a.known = false
 		return nil
 	}

@@ -71,7 +71,7 @@ func (t *Daemon) nextBackup(now time.Time) *task {
 // it.
 func (t *Daemon) checkBackup(ctx context.Context) {
 	cold := 0
-	for _, p := range t.host.Ledger().Placed() {
+	for _, p := range t.host.Ledger().Placements() {
 		if p.Cold {
 			cold++
 		}
@@ -92,6 +92,6 @@ func (t *Daemon) checkBackup(ctx context.Context) {
 	}
 	if err != nil && ctx.Err() == nil {
 		t.host.Logger.Warn("some segments exist only in the backup; will retry", "store", t.opts.Store.Name(), "problem",
-			objstore.Trouble(err))
+			objstore.Describe(err))
 	}
 }

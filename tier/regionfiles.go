@@ -29,7 +29,7 @@ func (t *Daemon) classifySegments(ctx context.Context) {
 	if rule == nil {
 		return
 	}
-	placed := t.host.Ledger().Placed()
+	placed := t.host.Ledger().Placements()
 	verdicts := make(map[manifest.Range]verdict, len(placed))
 	end := t.host.Now().Add(classifyTimeLimit)
 	// random start, so that a stalled object cannot use up every round
@@ -109,7 +109,7 @@ func (m *metrics) addRegionGauges(t *Daemon) {
 		m.set.Add(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "scribe_tier_placement_segments",
 			Help: "Segments by regions.placement state: kept (local, as required), missing (required but " +
 				"not local), released (only in the store), surplus (not required but still local) or undecided.", ConstLabels: prometheus.Labels{"state": state}}, func() (n float64) {
-			placed := t.host.Ledger().Placed()
+			placed := t.host.Ledger().Placements()
 			t.mu.Lock()
 			defer t.mu.Unlock()
 			for i := range placed {

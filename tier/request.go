@@ -64,7 +64,7 @@ type Pending struct {
 }
 
 // Rejected returns a Pending that has already failed with err.
-func Refused(err error) *Pending { return &Pending{err: err} }
+func Rejected(err error) *Pending { return &Pending{err: err} }
 
 // Begin starts a request. The leader uploads every recorded segment that has no object, regardless
 // of age, and publishes the archive. If evict is set, this node then evicts every evictable file. A

@@ -38,13 +38,13 @@ func (t *Daemon) advanceRequest(r *request, now time.Time) (moved bool) {
 	case stageUpload:
 		return t.awaitUploads(r, now)
 	case stagePublish:
-		if t.Leads() && t.access.usable && t.archive.attempts <= r.attemptsBefore {
+		if t.IsLeader() && t.access.usable && t.archive.attempts <= r.attemptsBefore {
 			if t.running[jobPublish] == 0 { // retry a failed publication immediately
 				t.archive.due, t.archive.until = true, time.Time{}
 			}
 			return false
 		}
-		if p := t.problems[jobPublish].Message; r.problem == "" && t.Leads() && p != "" {
+		if p := t.problems[jobPublish].Message; r.problem == "" && t.IsLeader() && p != "" {
 			r.problem = jobPublish.String() + ": " + p
 		}
 		t.beginEvictions(r)
@@ -71,7 +71,7 @@ func (t *Daemon) findLeader(r *request, now time.Time) (moved bool) {
 	st := t.host.Status()
 	patience := t.host.LeaderPatience
 	switch {
-	case t.Leads():
+	case t.IsLeader():
 		r.stage, r.failuresBefore = stageUpload, t.uploadFailures
 		for _, g := range t.host.Ledger().Recorded() {
 			r.throughSeq = g.LastSeq + 1
@@ -113,7 +113,7 @@ func (t *Daemon) requestedThrough() (through uint64) {
 // awaitUploads ends the upload stage once all of the request's segments have objects or an upload
 // has failed.
 func (t *Daemon) awaitUploads(r *request, now time.Time) (moved bool) {
-	if !t.Leads() {
+	if !t.IsLeader() {
 		r.stage, r.leaderSeenAt = stageFindLeader, now
 		return true
 	}

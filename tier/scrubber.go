@@ -94,7 +94,7 @@ func NewScrubber(host *Host, d *Daemon, o ScrubOptions) *Scrubber {
 // ReadsObjects reports whether this node scrubs objects, which requires that it is the leader and
 // that its cluster owns the archive.
 func (s *Scrubber) ReadsObjects() bool {
-	return s.daemon != nil && !s.daemon.fenced.Load() && s.daemon.Leads()
+	return s.daemon != nil && !s.daemon.fenced.Load() && s.daemon.IsLeader()
 }
 
 // Cancel cancels all work in progress. s may be nil.

@@ -86,7 +86,7 @@ func (s *Scrubber) forgetCompactedObjects() {
 
 // HasCorruptObject reports whether a segment's object is corrupt and not yet repaired, in which
 // case the segment's files must be kept. It is safe for concurrent use.
-func (s *Scrubber) HasDamagedObject(id string) bool {
+func (s *Scrubber) HasCorruptObject(id string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.corruptObjects[id] != nil
@@ -99,7 +99,7 @@ func (s *Scrubber) lockEviction(id string) (done func(), ok bool) {
 	if !s.repairMu.TryLock() {
 		return nil, false
 	}
-	if s.HasDamagedObject(id) {
+	if s.HasCorruptObject(id) {
 		s.repairMu.Unlock()
 		return nil, false
 	}

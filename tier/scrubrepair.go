@@ -92,7 +92,7 @@ func (s *Scrubber) repairObject(ctx context.Context, r manifest.Recorded, f *nod
 		s.updateCorrupt(r, func(b *corruptObject) { b.fileRequested = true })
 		s.host.Repair(id, "its object is corrupt, and the file is being fetched to rebuild it")
 		s.log.Warn("object of evicted segment is corrupt", "segment", id, "repair", err)
-	case errors.Is(err, objstore.ErrRefused): // the credentials lack a permission
+	case errors.Is(err, objstore.ErrAccessDenied): // the credentials lack a permission
 		s.updateCorrupt(r, func(b *corruptObject) { b.retryAt = s.host.Now().Add(trialValidity) })
 		s.log.Error("store denied access needed to repair corrupt object; will retry", "segment", id, "error", err,
 			"retry_in", trialValidity)

@@ -20,7 +20,7 @@ import (
 
 // ReportCorruptObject reports corruption that a read found in an object. It is safe for concurrent
 // use.
-func (s *Scrubber) ObjectDamaged(err error) {
+func (s *Scrubber) ReportCorruptObject(err error) {
 	if id := corruptSegmentID(err, s.store); id != "" {
 		s.addSuspect(id)
 	}
@@ -122,11 +122,11 @@ func (s *Scrubber) hasIntactCompaction(id string) bool {
 	if err != nil {
 		return false
 	}
-	now, ok := s.host.Ledger().Holder(manifest.Range{FirstSeq: first, LastSeq: last})
+	now, ok := s.host.Ledger().SegmentContaining(manifest.Range{FirstSeq: first, LastSeq: last})
 	if !ok || !now.Object.Exists() {
 		return false
 	}
-	if !s.ReadsObjects() || !s.HasDamagedObject(objectID(now)) {
+	if !s.ReadsObjects() || !s.HasCorruptObject(objectID(now)) {
 		return true
 	}
 	corruption, err := s.readObject(s.ctx, now.Object, s.throttleRead)

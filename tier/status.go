@@ -35,7 +35,7 @@ func (t *Daemon) Status(rebuilding bool) nodeapi.TierStatus {
 			out.WaitingAge = max(out.WaitingAge, age)
 		}
 	}
-	for _, p := range t.host.Ledger().Placed() {
+	for _, p := range t.host.Ledger().Placements() {
 		if p.Cold {
 			out.ColdSegments++
 			out.ColdBytes += p.Bytes
@@ -111,7 +111,7 @@ func (t *Daemon) problemOf(job job) condition.Report {
 // Damaged appends the corrupt objects and failed uploads known to this node. Only the leader
 // reports any. t may be nil.
 func (t *Daemon) Damaged(out []nodeapi.Damage) []nodeapi.Damage {
-	if t == nil || !t.Leads() {
+	if t == nil || !t.IsLeader() {
 		return out
 	}
 	return t.appendFailedUploads(t.scrubber.appendCorruptObjects(out))

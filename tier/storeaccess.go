@@ -37,12 +37,12 @@ func (t *Daemon) openStore(ctx context.Context, token string) {
 	}
 	switch {
 	case err != nil:
-		problem = objstore.Trouble(err)
+		problem = objstore.Describe(err)
 	case !report.Usable():
 		problem = line
 	default:
 		if err = t.claimStore(ctx); err != nil {
-			problem = objstore.Trouble(err)
+			problem = objstore.Describe(err)
 		}
 	}
 	t.mu.Lock()
@@ -98,7 +98,7 @@ func (t *Daemon) CheckStore() (problem string) {
 	store := t.opts.Store
 	ctx, cancel := context.WithTimeout(context.Background(), checkStoreTimeout)
 	defer cancel()
-	for _, g := range t.host.Ledger().Placed() {
+	for _, g := range t.host.Ledger().Placements() {
 		if !g.Cold {
 			continue
 		}
@@ -113,7 +113,7 @@ func (t *Daemon) CheckStore() (problem string) {
 		}
 		if err != nil {
 			t.host.Logger.Warn("could not verify that the object store has this ledger's segments", "store",
-				store.Name(), "problem", objstore.Trouble(err))
+				store.Name(), "problem", objstore.Describe(err))
 		}
 		return "" // one segment is enough to identify the store
 	}

@@ -25,7 +25,7 @@ type sweepState struct {
 const sweepsPerDeleteAfter = 4
 
 func (t *Daemon) nextSweep(now time.Time) *task {
-	if !t.Leads() { // only the leader sweeps and reports sweep problems
+	if !t.IsLeader() { // only the leader sweeps and reports sweep problems
 		t.problems[jobSweep], t.sweep.recordedSince = condition.Report{}, nil
 		return nil
 	}
@@ -118,11 +118,11 @@ func (t *Daemon) isNeeded(name string) bool {
 	defer t.mu.Unlock()
 	p, err := objstore.ParseSegmentName(name)
 	a := &t.archive
-	if err != nil || !t.Leads() || !a.known || a.published.objects[name] || t.uploads[p.First()] != nil {
+	if err != nil || !t.IsLeader() || !a.known || a.published.objects[name] || t.uploads[p.First()] != nil {
 		return true
 	}
 	span := manifest.Range{FirstSeq: p.FirstSeq, LastSeq: p.LastSeq}
-	now, ok := t.host.Ledger().Holder(span)
+	now, ok := t.host.Ledger().SegmentContaining(span)
 	if !ok {
 		return span.LastSeq >= a.published.size || !t.crossesRecorded(span)
 	}
@@ -146,7 +146,7 @@ func (t *Daemon) compactedObject(name string) string {
 	if err != nil {
 		return ""
 	}
-	now, ok := t.host.Ledger().Holder(manifest.Range{FirstSeq: p.FirstSeq, LastSeq: p.LastSeq})
+	now, ok := t.host.Ledger().SegmentContaining(manifest.Range{FirstSeq: p.FirstSeq, LastSeq: p.LastSeq})
 	if !ok || now.FirstSeq == p.FirstSeq && now.LastSeq == p.LastSeq {
 		return ""
 	}

@@ -43,7 +43,7 @@ func (t *Daemon) isDue(g *manifest.Segment, now time.Time) bool {
 // nextUpload returns the upload with the fewest failures, so that one that always fails does not
 // delay the others.
 func (t *Daemon) nextUpload(now time.Time) *task {
-	if !t.Leads() {
+	if !t.IsLeader() {
 		t.cancelUploads()
 		return nil
 	}
@@ -166,7 +166,7 @@ func (t *Daemon) dropRecordedUploads() {
 		if u.cancel == nil && !t.host.Ledger().LacksObject(&u.segment) {
 			delete(t.uploads, name)
 			forgotten = true
-			if u.verified && t.Leads() {
+			if u.verified && t.IsLeader() {
 				t.sweep.noteRecorded(u.object.Name, t.host.Now())
 			}
 		}
@@ -189,7 +189,7 @@ func (t *Daemon) updateVerified() {
 }
 
 // Wants returns the objects to record in the log. The leader's raft loop calls it. t may be nil.
-func (t *Daemon) Wants() (wants []ledger.Want) {
+func (t *Daemon) Wants() (wants []ledger.MaintenanceCommand) {
 	if t == nil {
 		return nil
 	}
@@ -199,7 +199,7 @@ func (t *Daemon) Wants() (wants []ledger.Want) {
 	}
 	for _, u := range *list {
 		if t.host.Ledger().LacksObject(&u.segment) {
-			wants = append(wants, ledger.TieredWant(u.segment, u.object))
+			wants = append(wants, ledger.TieredCommand(u.segment, u.object))
 		}
 	}
 	return wants

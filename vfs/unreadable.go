@@ -8,7 +8,7 @@ import (
 // ClassifyReadError converts a device error (EIO, most likely a bad sector) from reading file at
 // off into a *CorruptError, because unreadable bytes are as bad as wrong ones. It returns other
 // errors unchanged.
-func Damage(file string, off int64, err error) error {
+func ClassifyReadError(file string, off int64, err error) error {
 	if !errors.Is(err, syscall.EIO) || errors.As(err, new(*CorruptError)) {
 		return err
 	}

@@ -155,7 +155,7 @@ func (l *Log) rollFile(need int64, restart *restartPoint) (*logFile, error) {
 	var err error
 	if recycled {
 		file, err = l.openSpare(sp)
-	} else if sp, file, err = l.makeSpare(size, false); vfs.IsNoSpace(err) && l.GiveBack() > 0 {
+	} else if sp, file, err = l.makeSpare(size, false); vfs.IsNoSpace(err) && l.RemoveSurplus() > 0 {
 		sp, file, err = l.makeSpare(size, false)
 	}
 	if err != nil {

@@ -23,7 +23,7 @@ func BenchmarkAppend(b *testing.B) {
 				b.SetBytes(int64(c.n * c.size))
 				b.ResetTimer()
 				for range b.N {
-					if l.Room() < BatchBytes(batch) {
+					if l.Capacity() < BatchBytes(batch) {
 						// Trimming and preparing files are not the appender's work, so exclude them
 						// from the timing.
 						b.StopTimer()

@@ -190,8 +190,8 @@ func TestFullDisk(t *testing.T) {
 				want.append(nil, batch)
 				continue
 			}
-			if !vfs.IsNoSpace(err) || l.Err() != nil || l.Room() >= BatchBytes(batch) {
-				t.Fatalf("append %d: %v, poisoned by %v, room %d", i, err, l.Err(), l.Room())
+			if !vfs.IsNoSpace(err) || l.Err() != nil || l.Capacity() >= BatchBytes(batch) {
+				t.Fatalf("append %d: %v, poisoned by %v, room %d", i, err, l.Err(), l.Capacity())
 			}
 			if err := l.Prepare(); !vfs.IsNoSpace(err) {
 				t.Fatalf("prepare on a full disk: %v", err)

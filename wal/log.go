@@ -106,11 +106,11 @@ func (l *Log) LastIndex() uint64 {
 
 // Capacity returns the size, in BatchBytes, of the largest batch that can be appended without
 // creating a file, using either the active file or a ready spare.
-func (l *Log) Room() int64 { return max(l.spares.largestSize()-headerSize, l.Rest()) }
+func (l *Log) Capacity() int64 { return max(l.spares.largestSize()-headerSize, l.ActiveCapacity()) }
 
 // ActiveCapacity returns the size, in BatchBytes, of the largest batch that fits in the active
 // file.
-func (l *Log) Rest() int64 {
+func (l *Log) ActiveCapacity() int64 {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	if f := l.activeFile(); f != nil && !f.sealed {

@@ -107,8 +107,8 @@ func TestModel(t *testing.T) {
 					if err := l.Prepare(); err != nil {
 						t.Fatal(err)
 					}
-					if l.Room() < 4096-headerSize {
-						t.Fatalf("room for %d bytes with a spare ready", l.Room())
+					if l.Capacity() < 4096-headerSize {
+						t.Fatalf("room for %d bytes with a spare ready", l.Capacity())
 					}
 				},
 				"reset": func(t *rapid.T) {

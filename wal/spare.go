@@ -205,7 +205,7 @@ func (l *Log) Surplus() (bytes int64) {
 
 // RemoveSurplus removes all spares except the one needed for the next log file and returns the
 // number of bytes freed. It may run concurrently with all other methods.
-func (l *Log) GiveBack() (bytes int64) {
+func (l *Log) RemoveSurplus() (bytes int64) {
 	for _, sp := range l.spares.surplusSpares(l.opts.FileBytes, true) {
 		if err := l.opts.FS.Remove(sp.path); err != nil { // the next Open finds the file
 			l.opts.Logger.Warn("failed to remove spare log file", "file", sp.path, "error", err)

@@ -171,7 +171,7 @@ func TestSurplusSparesAreFreedForLargeBatch(t *testing.T) {
 	}
 	mem.SetLimit(mem.Used())
 	mustAppend(t, l, nil, makeEntries(21, 1, 1, 6000))
-	if l.Spares() != 1 || l.Surplus() != 0 || l.GiveBack() != 0 {
+	if l.Spares() != 1 || l.Surplus() != 0 || l.RemoveSurplus() != 0 {
 		t.Fatalf("%d spares are left", l.Spares())
 	}
 }

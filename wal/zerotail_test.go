@@ -41,7 +41,7 @@ func TestContinuesInLastFileOnFullDisk(t *testing.T) {
 
 		sealed := full()
 		crashed := open(t, sealed, m)
-		if crashed.Rest() == 0 {
+		if crashed.ActiveCapacity() == 0 {
 			t.Fatal("a full disk leaves the log without a place to append to")
 		}
 		grown := want

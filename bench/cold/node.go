@@ -124,7 +124,7 @@ func (m *benchNode) get(i uint64) error {
 
 // allCold fails unless every segment is only in the store.
 func (m *benchNode) allCold() error {
-	for _, g := range m.Ledger().Placed() {
+	for _, g := range m.Ledger().Placements() {
 		if !g.Cold {
 			return fmt.Errorf("the segment of seqs %d to %d is here", g.FirstSeq, g.LastSeq)
 		}

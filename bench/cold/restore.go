@@ -32,7 +32,7 @@ func runFetch(p plan) (out figures, err error) {
 	if err := errors.Join(err, stop(), m.check(p)); err != nil {
 		return nil, err
 	}
-	for _, g := range m.Ledger().Placed() {
+	for _, g := range m.Ledger().Placements() {
 		if g.Cold {
 			return nil, fmt.Errorf("segment of seqs %d to %d is not here", g.FirstSeq, g.LastSeq)
 		}

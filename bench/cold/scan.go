@@ -24,7 +24,7 @@ func runScan(p plan) (out figures, err error) {
 		return nil, err
 	}
 	var stored int64
-	for _, g := range m.Ledger().Placed() {
+	for _, g := range m.Ledger().Placements() {
 		stored += int64(g.Object.MetaOffset)
 	}
 	stop, err := p.profile()

@@ -39,9 +39,9 @@ const (
 // A bootstrapper prevents a new directory from impersonating an existing ledger. Before the node is
 // opened, it probes the other initial members and every node that contacts this one.
 type bootstrapper struct {
-	self      bootstrap.Founder
+	self      bootstrap.InitialMember
 	directory *bootstrap.Directory // nil when bootstrapping alone
-	others    []bootstrap.Founder
+	others    []bootstrap.InitialMember
 	slot      *backendSlot
 	logger    *slog.Logger
 
@@ -50,7 +50,7 @@ type bootstrapper struct {
 	results  chan probeResult
 	triggers map[uint64]probeTriggers // by node ID
 
-	responses map[uint64]bootstrap.Answer
+	responses map[uint64]bootstrap.Response
 	addrs     map[uint64]string // the address at which each node was probed
 	probeErrs map[uint64]error  // the error of each node's last probe
 
@@ -74,7 +74,7 @@ func trySignal(c chan struct{}) {
 
 // probeResult is the outcome of a probe.
 type probeResult struct {
-	peer     bootstrap.Founder
+	peer     bootstrap.InitialMember
 	presence transport.Presence
 	err      error
 }
@@ -94,19 +94,19 @@ func (p *process) bootstrapCluster(opts *node.Options) error {
 		return explainOpenError(p.config, err)
 	}
 	defer lock.Close()
-	f := &bootstrapper{self: bootstrap.Founder{NodeID: opts.NodeID, RaftAddr: opts.RaftAddr}, slot: p.slot, logger: p.logs.Logger,
+	f := &bootstrapper{self: bootstrap.InitialMember{NodeID: opts.NodeID, RaftAddr: opts.RaftAddr}, slot: p.slot, logger: p.logs.Logger,
 		callers: make(chan transport.Presence, maxCallers), results: make(chan probeResult), triggers: map[uint64]probeTriggers{},
-		responses: map[uint64]bootstrap.Answer{}, addrs: map[uint64]string{}, probeErrs: map[uint64]error{}, began: time.Now()}
+		responses: map[uint64]bootstrap.Response{}, addrs: map[uint64]string{}, probeErrs: map[uint64]error{}, began: time.Now()}
 	plan := opts.Plan()
 	instance := rand.Uint64()
-	if len(plan.Founders) > 1 {
+	if len(plan.Members) > 1 {
 		if f.directory, err = bootstrap.OpenDirectory(opts.FS, opts.Dir, plan, opts.NodeID, rand.Uint64); err != nil {
 			return explainOpenError(p.config, err)
 		}
 		instance = f.directory.State().Instance
-		f.others = slices.DeleteFunc(slices.Clone(plan.Founders), func(o bootstrap.Founder) bool { return o.NodeID == opts.NodeID })
+		f.others = slices.DeleteFunc(slices.Clone(plan.Members), func(o bootstrap.InitialMember) bool { return o.NodeID == opts.NodeID })
 	}
-	f.lobby = p.openLobby(transport.LobbyOptions{ID: opts.NodeID, Instance: instance, Cluster: plan.ID(), Heard: f.noteCaller})
+	f.lobby = p.openLobby(transport.LobbyOptions{ID: opts.NodeID, Instance: instance, Cluster: plan.ID(), OnContact: f.noteCaller})
 	err = p.runInterruptible(f.run)
 	return errors.Join(err, f.lobby.Close())
 }
@@ -176,7 +176,7 @@ func (f *bootstrapper) nextStep() (bootstrap.Step, error) {
 // publishAgreement includes this node's agreement in its responses to probes.
 func (f *bootstrapper) publishAgreement() {
 	if f.directory != nil {
-		f.lobby.Say(bootstrap.FormatAgreed(f.directory.State().Agreed))
+		f.lobby.SetAgreed(bootstrap.FormatAgreed(f.directory.State().Agreed))
 	}
 }
 
@@ -199,7 +199,7 @@ func (f *bootstrapper) handleProbeResult(a probeResult) {
 		return
 	}
 	was, known := f.responses[id]
-	is := bootstrap.Answer{Instance: a.presence.Instance, Member: !a.presence.Founding, Cluster: a.presence.Cluster, Agreed: agreed}
+	is := bootstrap.Response{Instance: a.presence.Instance, Member: !a.presence.Bootstrapping, Cluster: a.presence.Cluster, Agreed: agreed}
 	f.responses[id] = is
 	if !known || was.Instance != is.Instance || was.Member != is.Member || was.Cluster != is.Cluster || len(was.Agreed) != len(agreed) {
 		f.probeAllNow()
@@ -207,7 +207,7 @@ func (f *bootstrapper) handleProbeResult(a probeResult) {
 }
 
 // probeLoop probes an initial member until ctx is done.
-func (f *bootstrapper) probeLoop(ctx context.Context, who bootstrap.Founder, p probeTriggers) {
+func (f *bootstrapper) probeLoop(ctx context.Context, who bootstrap.InitialMember, p probeTriggers) {
 	for wait := probeMinWait; f.probeNode(ctx, who) && ctx.Err() == nil; wait = min(2*wait, probeMaxWait) {
 		if p.waitForProbe(ctx, wait) {
 			wait = probeMinWait / 2
@@ -237,8 +237,8 @@ func (p probeTriggers) waitForProbe(ctx context.Context, wait time.Duration) (ne
 }
 
 // probeNode probes a node once. It returns false if ctx is done.
-func (f *bootstrapper) probeNode(ctx context.Context, who bootstrap.Founder) bool {
-	is, err := f.lobby.Ask(ctx, who.NodeID, who.RaftAddr)
+func (f *bootstrapper) probeNode(ctx context.Context, who bootstrap.InitialMember) bool {
+	is, err := f.lobby.Query(ctx, who.NodeID, who.RaftAddr)
 	select {
 	case f.results <- probeResult{who, is, err}:
 		return true
@@ -255,7 +255,7 @@ func (f *bootstrapper) probeCallers(ctx context.Context) {
 			if p, founder := f.triggers[by.ID]; founder {
 				trySignal(p.called)
 			} else if by.Addr != "" && by.ID != f.self.NodeID {
-				f.probeNode(ctx, bootstrap.Founder{NodeID: by.ID, RaftAddr: by.Addr})
+				f.probeNode(ctx, bootstrap.InitialMember{NodeID: by.ID, RaftAddr: by.Addr})
 			}
 		case <-ctx.Done():
 			return

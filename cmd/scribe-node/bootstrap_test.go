@@ -15,10 +15,10 @@ import (
 
 // A new directory does not bootstrap alone once a member of an existing cluster contacts it.
 func TestNoBootstrapWhenMemberCalls(t *testing.T) {
-	f := bootstrapper{self: bootstrap.Founder{NodeID: 1, RaftAddr: "a:1"}, triggers: map[uint64]probeTriggers{},
-		responses: map[uint64]bootstrap.Answer{}, addrs: map[uint64]string{}, probeErrs: map[uint64]error{}}
-	from := bootstrap.Founder{NodeID: 7, RaftAddr: "b:1"}
-	f.handleProbeResult(probeResult{peer: from, presence: transport.Presence{ID: 7, Instance: 70, Cluster: raft.ClusterID{1}, Founding: true}})
+	f := bootstrapper{self: bootstrap.InitialMember{NodeID: 1, RaftAddr: "a:1"}, triggers: map[uint64]probeTriggers{},
+		responses: map[uint64]bootstrap.Response{}, addrs: map[uint64]string{}, probeErrs: map[uint64]error{}}
+	from := bootstrap.InitialMember{NodeID: 7, RaftAddr: "b:1"}
+	f.handleProbeResult(probeResult{peer: from, presence: transport.Presence{ID: 7, Instance: 70, Cluster: raft.ClusterID{1}, Bootstrapping: true}})
 	if step, err := f.nextStep(); step.Member != 0 || err != nil {
 		t.Errorf("another bootstrapping node: %+v, %v", step, err)
 	}
@@ -51,7 +51,7 @@ func TestMutualProbesAreRateLimited(t *testing.T) {
 			}})}
 		ended := make(chan struct{})
 		go func() {
-			f.probeLoop(ctx, bootstrap.Founder{NodeID: 2}, p)
+			f.probeLoop(ctx, bootstrap.InitialMember{NodeID: 2}, p)
 			close(ended)
 		}()
 		over := time.After(10 * time.Second)

@@ -80,7 +80,7 @@ func (p *process) findCluster(opts *node.Options, join *joiner) error {
 	})
 }
 
-func randomInstance() uint64 { return uint64(identity.DrawInstance(identity.SystemRand())) }
+func randomInstance() uint64 { return uint64(identity.NewInstance(identity.SystemRand())) }
 
 // startFinder starts discovery if it is enabled.
 func (p *process) startFinder(state discovery.State, cluster string) (err error) {
@@ -164,9 +164,9 @@ func (p *process) discoverCluster(opts *node.Options) error {
 		return err
 	}
 	p.logs.Info("discovering other nodes", "name", p.config.Cluster.Name, "expect", p.config.Cluster.Expect, "raft_addr", opts.RaftAddr)
-	lobby := p.openLobby(transport.LobbyOptions{Instance: state.Instance, Heard: func(by transport.Presence) {
+	lobby := p.openLobby(transport.LobbyOptions{Instance: state.Instance, OnContact: func(by transport.Presence) {
 		if by.Cluster != (raft.ClusterID{}) { // a member is contacting a former member at this address
-			p.finder.HeardMember(by.Addr)
+			p.finder.SuggestMember(by.Addr)
 		}
 	}})
 	var outcome discovery.Outcome
@@ -184,10 +184,10 @@ func (p *process) discoverCluster(opts *node.Options) error {
 		opts.Join = &node.JoinInfo{ClusterID: j.ClusterID, LedgerID: j.LedgerID, Instance: state.Instance, Members: j.Members}
 		return nil
 	}
-	plan, instances := outcome.Found.Agreement()
-	opts.NodeID, opts.Initial = outcome.Found.Founder(state.Instance).NodeID, plan.Founders
-	opts.Eager = outcome.Found.By == state.Instance
-	p.logs.Info("bootstrapping cluster", "node_id", opts.NodeID, "founders", bootstrap.List(plan.Founders))
+	plan, instances := outcome.Bootstrap.Agreement()
+	opts.NodeID, opts.Initial = outcome.Bootstrap.Member(state.Instance).NodeID, plan.Members
+	opts.Eager = outcome.Bootstrap.By == state.Instance
+	p.logs.Info("bootstrapping cluster", "node_id", opts.NodeID, "founders", bootstrap.List(plan.Members))
 	if len(instances) == 1 {
 		opts.Initial = nil
 		return nil
@@ -203,7 +203,7 @@ func loadDiscoveryState(opts *node.Options) (discovery.State, error) {
 		return state, err
 	}
 	if state.Promise != nil {
-		if id := state.Promise.Founder(state.Instance).NodeID; opts.NodeID != 0 && opts.NodeID != id {
+		if id := state.Promise.Member(state.Instance).NodeID; opts.NodeID != 0 && opts.NodeID != id {
 			err = &identity.RefusedError{Dir: opts.Dir, Reason: fmt.Sprintf("it has committed to bootstrapping a cluster as node %d, but this is node %d; unset node.id", id, opts.NodeID)}
 		}
 		return state, err

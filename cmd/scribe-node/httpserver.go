@@ -74,7 +74,7 @@ func (p *process) maxConnections() int {
 // connectionsWithin returns the connection limit for a number of file descriptors. It reserves a
 // quarter of them for the node's files, peers and object store: at least 512, but at most half.
 func connectionsWithin(files int) int {
-	return httpserver.SeatsFor(files - min(files/2, max(files/4, 512)))
+	return httpserver.MaxConnsFor(files - min(files/2, max(files/4, 512)))
 }
 
 // duplicateSignalWindow is how long after the start of a drain further signals are ignored. Some

@@ -86,8 +86,8 @@ func newTransport(n *node.Node, o node.Options, regions transport.Regions, liste
 		return nil, err
 	}
 	opts := transport.Options{ID: o.NodeID, Cluster: cluster, Instance: n.Instance(), Level: identity.Level,
-		Listener: listener, Advertise: o.RaftAddr, Admit: n.Admit, Refused: n.Refused, Broken: n.Broken, Moving: n.Moving,
-		Guest: guest, Regions: regions, MaxStrangers: maxUnidentifiedConns(), QueueBytes: int(o.MaxPendingBytes),
+		Listener: listener, Advertise: o.RaftAddr, Admit: n.Admit, OnRejected: n.Refused, Broken: n.Broken, Moving: n.Moving,
+		Guest: guest, Regions: regions, MaxPendingHellos: maxUnidentifiedConns(), QueueBytes: int(o.MaxPendingBytes),
 		Logger: logger, Registerer: reg}
 	if members != nil {
 		opts.Dial, opts.Secure, opts.VerifyPeer = members.Dial, members.Secure, members.Verify

@@ -25,12 +25,12 @@ import (
 func nodeOptions(c config.Config, a *addresses, logger *slog.Logger, registry prometheus.Registerer) node.Options {
 	opts := node.Options{
 		FS: vfs.NewOS(), Dir: c.Node.DataDir, NodeID: c.Node.ID, RaftAddr: a.advertiseRaft, HTTPAddr: a.advertiseHTTP, Region: c.Node.Region,
-		Bootstrap: c.Cluster.Bootstrap,
-		Roster:    membership.Policy{Voters: c.Cluster.Voters, ReplaceAfter: c.Cluster.ReplaceAfter, AutoConfirm: c.Cluster.AutoConfirm},
-		Regions:   regions.Options{Preferred: c.Regions.Preferred, ReturnAfter: c.Regions.ReturnAfter},
-		Version:   version(),
-		Heartbeat: c.Raft.Heartbeat,
-		WAL:       wal.Options{FileBytes: c.Storage.WALFileBytes, Method: wal.ByPwrite},
+		Bootstrap:        c.Cluster.Bootstrap,
+		MembershipPolicy: membership.Policy{Voters: c.Cluster.Voters, ReplaceAfter: c.Cluster.ReplaceAfter, AutoConfirm: c.Cluster.AutoConfirm},
+		Regions:          regions.Options{Preferred: c.Regions.Preferred, ReturnAfter: c.Regions.ReturnAfter},
+		Version:          version(),
+		Heartbeat:        c.Raft.Heartbeat,
+		WAL:              wal.Options{FileBytes: c.Storage.WALFileBytes, Method: wal.ByPwrite},
 		Ledger: ledger.Options{SealBytes: c.Storage.SealBytes, SealAge: c.Storage.SealAge,
 			BlockCacheBytes: orNone(c.Storage.BlockCacheBytes), BlockBytes: int(min(c.Storage.BlockBytes, config.MaxBlockBytes)),
 			CompactFanIn: c.Storage.CompactFanIn, CompactMaxBytes: c.Storage.CompactMaxBytes,
@@ -46,7 +46,7 @@ func nodeOptions(c config.Config, a *addresses, logger *slog.Logger, registry pr
 	}
 	scaleNodeLimits(&opts, c.Memory)
 	opts.ElectionTicks, opts.ElectionMaxTicks = electionTicks(c.Raft)
-	for _, p := range c.Cluster.Founders() {
+	for _, p := range c.Cluster.InitialMembers() {
 		opts.Initial = append(opts.Initial, node.Founder{NodeID: p.ID, RaftAddr: p.RaftAddr})
 	}
 	opts.Ledger.SealAge = orNone(opts.Ledger.SealAge)

@@ -44,7 +44,7 @@ func (p *process) prepareRestore(opts *node.Options) error {
 	var refused *identity.RefusedError
 	err = p.runInterruptible(func(ctx context.Context) error {
 		return takeOverArchive(ctx, opts, func(err error) {
-			p.logs.Warn("cannot read archive yet; retrying", "store", from, "problem", objstore.Trouble(err))
+			p.logs.Warn("cannot read archive yet; retrying", "store", from, "problem", objstore.Describe(err))
 		})
 	})
 	switch {
@@ -55,7 +55,7 @@ func (p *process) prepareRestore(opts *node.Options) error {
 	case errors.Is(err, archive.ErrNothingPublished):
 		return fmt.Errorf("cannot restore from %s: nothing is published there; specify the bucket and prefix of a ledger", from)
 	}
-	return fmt.Errorf("cannot restore from %s: %s", from, objstore.Trouble(err))
+	return fmt.Errorf("cannot restore from %s: %s", from, objstore.Describe(err))
 }
 
 // checkRestored rejects a data directory whose ledger differs from that of the archive to restore.
@@ -88,7 +88,7 @@ func takeOverArchive(ctx context.Context, opts *node.Options, retry func(error))
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		if text := objstore.Trouble(err); text != told {
+		if text := objstore.Describe(err); text != told {
 			told = text
 			retry(err)
 		}
@@ -120,7 +120,7 @@ func (p *process) fetchAll(ctx context.Context) error {
 		case errors.As(err, new(*vfs.CorruptError)), vfs.IsNoSpace(err), !errors.Is(err, objstore.ErrUnavailable):
 			return fmt.Errorf("cannot fetch all segments: %w", err)
 		}
-		p.logs.Warn("cannot fetch segment yet; retrying", "problem", objstore.Trouble(err))
+		p.logs.Warn("cannot fetch segment yet; retrying", "problem", objstore.Describe(err))
 		if err := sleepContext(ctx, restoreRetry); err != nil {
 			return err
 		}

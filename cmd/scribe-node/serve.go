@@ -200,7 +200,7 @@ func (p *process) run(join *joiner) error {
 			}
 			continue
 		}
-		if !p.node.WantsRebuild() {
+		if !p.node.NeedsRebuild() {
 			return err
 		}
 		if wait = min(2*wait, rebuildMaxWait); time.Since(opened) > rebuildMaxWait {

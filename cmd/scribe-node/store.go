@@ -99,7 +99,7 @@ func (p *process) openStore() error {
 // a read-only backup, and whether it may differ from the recorded one.
 func (p *process) findStore() (backup, moved bool, err error) {
 	c := &p.config
-	restores, takesOver := c.Archive.RestoreFrom != "", c.Archive.GoOnThere
+	restores, takesOver := c.Archive.RestoreFrom != "", c.Archive.ContinueInArchive
 	cluster, err := identity.ClusterOf(vfs.NewOS(), c.Node.DataDir)
 	if errors.As(err, new(*identity.RefusedError)) { // fail before creating anything in the directory
 		return false, false, err

@@ -281,8 +281,8 @@ func TestTakeOverArchive(t *testing.T) {
 	if !errors.Is(err, archive.ErrNothingPublished) || told != 1 || len(store.errs) != 0 {
 		t.Errorf("%v, reported %d times", err, told)
 	}
-	store.errs = []error{&objstore.Error{Op: "get", Key: "latest", Err: objstore.ErrRefused}}
-	if err := take(t.Context(), func(error) { told++ }); !errors.Is(err, objstore.ErrRefused) || told != 1 {
+	store.errs = []error{&objstore.Error{Op: "get", Key: "latest", Err: objstore.ErrAccessDenied}}
+	if err := take(t.Context(), func(error) { told++ }); !errors.Is(err, objstore.ErrAccessDenied) || told != 1 {
 		t.Errorf("%v", err)
 	}
 	ctx, cancel := context.WithCancelCause(t.Context())

@@ -133,8 +133,8 @@ func (ac *auditCmd) runAudit(ctx context.Context) error {
 		}
 	}
 	if len(opts.Keys) == 0 && (state == nil || len(state.Keys) == 0) {
-		if opts.Keys, err = from.verifierKeys(ctx); audit.Damaged(err) != nil {
-			return ac.finishAudit(from.name(), "", "", audit.Damaged(err))
+		if opts.Keys, err = from.verifierKeys(ctx); audit.CorruptionReport(err) != nil {
+			return ac.finishAudit(from.name(), "", "", audit.CorruptionReport(err))
 		} else if err != nil {
 			return err
 		}
@@ -193,7 +193,7 @@ func auditScratch() (audit.Scratch, error) {
 // auditOnce runs one audit. A source that is too corrupt to open also produces a report.
 func auditOnce(ctx context.Context, from auditSource, auditor *audit.Auditor) (*audit.Report, error) {
 	r, err := from.auditStep(ctx, auditor)
-	if corrupt := audit.Damaged(err); corrupt != nil {
+	if corrupt := audit.CorruptionReport(err); corrupt != nil {
 		return corrupt, nil
 	}
 	return r, err

@@ -34,7 +34,7 @@ func openAuditSource(env *environment, conn *connector, exit *exitPolicy, o *aud
 	switch {
 	case o.dir != "":
 		dir := filepath.ToSlash(filepath.Clean(o.dir))
-		if err := inspect.NotArchive(env.fs, "audit", dir); err != nil {
+		if err := inspect.RejectArchive(env.fs, "audit", dir); err != nil {
 			exit.started = true
 			return nil, err
 		}

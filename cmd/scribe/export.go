@@ -90,9 +90,9 @@ func (o *exportFlags) resolveFormat(json bool) error {
 		return &usageError{"--dir writes values unchanged and cannot be combined with file format flags"}
 	case o.entries && (o.rows || file.KeyColumn != ""):
 		return &usageError{"--entries cannot be combined with --rows or --key-column"}
-	case !file.Format.Table() && (file.Separator != 0 || file.KeyColumn != ""):
+	case !file.Format.IsTable() && (file.Separator != 0 || file.KeyColumn != ""):
 		return &usageError{"--separator and --key-column require --csv or --tsv"}
-	case file.Format.Table() && json && o.output == "-":
+	case file.Format.IsTable() && json && o.output == "-":
 		return &usageError{"--json cannot be combined with a table on standard output"}
 	case o.rows:
 		file.Shape = bulk.ShapeRows
@@ -108,7 +108,7 @@ func (ec *exportCmd) writeExport(ctx context.Context, c *client.Client) (err err
 	var n int64
 	switch {
 	case ec.flags.dir != "":
-		n, err = bulk.ExportFolder(ctx, c, ec.flags.dir, ec.flags.ExportOptions)
+		n, err = bulk.ExportDirectory(ctx, c, ec.flags.dir, ec.flags.ExportOptions)
 	case ec.flags.output != "-":
 		n, err = bulk.ExportFile(ctx, c, ec.flags.output, ec.flags.ExportOptions)
 	default:

@@ -101,7 +101,7 @@ func (rc *regionFailbackCmd) run(ctx context.Context, c *client.Client, _ []stri
 			return err
 		}
 	}
-	survey, err := failback.Look(ctx, c, rc.fenced.dial)
+	survey, err := failback.Inspect(ctx, c, rc.fenced.dial)
 	if err != nil {
 		return err
 	}
@@ -114,11 +114,11 @@ func (rc *regionFailbackCmd) run(ctx context.Context, c *client.Client, _ []stri
 			return fmt.Errorf("--without lists node %d, which was not lost in the failover", id)
 		}
 	}
-	plan, err := survey.Plan(survey.AskLost(ctx, ids))
+	plan, err := survey.Plan(survey.QueryLost(ctx, ids))
 	if err != nil {
 		return err
 	}
-	if plan.Nothing() {
+	if plan.IsEmpty() {
 		return rc.out.printResult(plan, "The members have already returned and have their votes. There is nothing to do.")
 	}
 	if err := rc.prompt.confirmChange(rc.yes, describeFailback(plan)); err != nil {

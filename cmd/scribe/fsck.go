@@ -104,7 +104,7 @@ func (fc *fsckCmd) checkDirectory(ctx context.Context, dir string) error {
 	case !errors.Is(err, fs.ErrNotExist):
 		return err
 	}
-	if err := inspect.NotArchive(fc.env.fs, "fsck", dir); err != nil {
+	if err := inspect.RejectArchive(fc.env.fs, "fsck", dir); err != nil {
 		return err
 	}
 	progress, done := fc.out.startProgress("checking")

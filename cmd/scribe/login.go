@@ -55,7 +55,7 @@ func normalizeURL(endpoint string) string {
 func (l *savedLogin) hasTLS() bool { return l.CA != "" || l.Cert != "" }
 
 func (l *savedLogin) tlsConfig() (*tls.Config, error) {
-	config, err := certs.Kept{Name: l.file, CA: []byte(l.CA), Cert: []byte(l.Cert), Key: []byte(l.CertKey)}.Config()
+	config, err := certs.Bundle{Name: l.file, CA: []byte(l.CA), Cert: []byte(l.Cert), Key: []byte(l.CertKey)}.Config()
 	if err != nil {
 		err = fmt.Errorf("%w; run scribe login again", err)
 	}

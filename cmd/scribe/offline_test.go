@@ -42,7 +42,7 @@ func newOfflineCLI(t *testing.T) (*vfs.Mem, *testCLI) {
 	settle := func() {
 		for worked := true; worked; {
 			worked = false
-			for _, step := range []func() (bool, error){n.Turn, n.PersistStep, n.ApplyStep, n.KeepStep, n.FlushStep} {
+			for _, step := range []func() (bool, error){n.Turn, n.PersistStep, n.ApplyStep, n.CleanLogStep, n.FlushStep} {
 				w, err := step()
 				if err != nil {
 					t.Fatal(err)

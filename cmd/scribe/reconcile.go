@@ -64,7 +64,7 @@ func (r *reconcileCmd) run(ctx context.Context, c *client.Client, _ []string) er
 	if !slices.Contains([]reconcile.Choice{"", reconcile.All, reconcile.Unchanged, reconcile.None}, r.choice) {
 		return &usageError{"--append must be all, unchanged or none"}
 	}
-	survey, err := failback.Look(ctx, c, r.dial)
+	survey, err := failback.Inspect(ctx, c, r.dial)
 	if err != nil {
 		return err
 	}
@@ -112,7 +112,7 @@ func (r *reconcileCmd) openNewestTail(ctx context.Context, survey *failback.Surv
 		}
 	}
 	if len(r.from) == 0 {
-		for _, l := range survey.AskLost(ctx, nil) {
+		for _, l := range survey.QueryLost(ctx, nil) {
 			if l.Err != nil {
 				r.printWarning("cannot get the tail of node %d: %v", l.NodeID, l.Err)
 				continue

@@ -78,7 +78,7 @@ func (rc *recoverCmd) run(cmd *cobra.Command, args []string) error {
 			return &usageError{"--members " + err.Error()}
 		}
 		for _, p := range peers {
-			opts.Members = append(opts.Members, bootstrap.Founder{NodeID: p.ID, RaftAddr: p.RaftAddr})
+			opts.Members = append(opts.Members, bootstrap.InitialMember{NodeID: p.ID, RaftAddr: p.RaftAddr})
 		}
 	}
 	rc.exit.started = true

@@ -20,11 +20,11 @@ func (f *fencedDialer) openSource(ctx context.Context, name, present string) (*r
 	if !isURL(name) {
 		return recovery.OpenStoredLedger(f.env.fs, filepath.ToSlash(name), present)
 	}
-	contact, err := failback.Ask(ctx, f.dial, name)
+	contact, err := failback.QueryNode(ctx, f.dial, name)
 	if err != nil {
 		return nil, err
 	}
-	left, err := contact.Left(present)
+	left, err := contact.MissedFailover(present)
 	if err != nil {
 		return nil, err
 	}

@@ -33,7 +33,7 @@ type Command struct {
 	Kind     Kind
 	Time     int64           // microseconds since the epoch; 0 until the leader stamps it
 	Write    Write           // KindWrite, KindReserved
-	Findings Findings        // KindWrite
+	Lookups  Lookups         // KindWrite
 	First    uint64          // KindSeal: first seq of the memtable, or SealAny
 	Record   tlog.Descriptor // KindRecord
 	Check    RootCheck       // KindCheck

@@ -44,14 +44,14 @@ func drawCommand(t *rapid.T) *Write {
 }
 
 // drawLookups draws valid lookups for a command, or none.
-func drawLookups(t *rapid.T, cmd *Write) (f Findings) {
+func drawLookups(t *rapid.T, cmd *Write) (f Lookups) {
 	n := Dependent(cmd.Ops)
 	if n == 0 || !rapid.Bool().Draw(t, "checked") {
 		return f
 	}
 	f.Size = rapid.Uint64Range(1, math.MaxUint64).Draw(t, "size")
 	for range n {
-		var x Finding
+		var x Lookup
 		if x.Exists = rapid.Bool().Draw(t, "exists"); x.Exists {
 			x.Live, x.Seq = rapid.Bool().Draw(t, "live"), rapid.Uint64Range(0, f.Size-1).Draw(t, "version")
 		}
@@ -83,7 +83,7 @@ func TestCommandRoundTrip(t *testing.T) {
 			t.Fatal(err)
 		}
 		found := drawLookups(t, cmd)
-		data, err := EncodeFound(cmd, found)
+		data, err := EncodeWithLookups(cmd, found)
 		if err != nil || !bytes.HasPrefix(data, bare) || len(found.Newest) == 0 && len(data) != len(bare) {
 			t.Fatalf("%d bytes with lookups, %d without, %v", len(data), len(bare), err)
 		}
@@ -94,7 +94,7 @@ func TestCommandRoundTrip(t *testing.T) {
 			t.Fatal(err)
 		}
 		if c.Kind != KindWrite || c.Time != at || !reflect.DeepEqual(normalize(c.Write), normalize(*cmd)) ||
-			!reflect.DeepEqual(c.Findings, found) {
+			!reflect.DeepEqual(c.Lookups, found) {
 			t.Fatalf("encoded %+v at %d, decoded %+v at %d", *cmd, at, c.Write, c.Time)
 		}
 		if cut := rapid.IntRange(0, len(data)-1).Draw(t, "cut"); cut != len(bare) {
@@ -202,39 +202,39 @@ func TestEncodeWriteRejects(t *testing.T) {
 func TestInvalidLookupsRejected(t *testing.T) {
 	put := Op{Op: tlog.OpPut, Key: []byte("k")}
 	del := Op{Op: tlog.OpDelete, Key: []byte("k")}
-	live := func(seq uint64) Finding { return Finding{Exists: true, Live: true, Seq: seq} }
+	live := func(seq uint64) Lookup { return Lookup{Exists: true, Live: true, Seq: seq} }
 	for name, c := range map[string]struct {
 		ops   []Op
-		found Findings
+		found Lookups
 		bytes []byte // the bytes after the ops, as an unchecked encoder would write them
 		good  bool
 	}{
-		"good":                    {[]Op{put, del}, Findings{7, []Finding{live(6)}}, []byte{1, 7, 2, 6}, true},
-		"tombstone":               {[]Op{del, put}, Findings{7, []Finding{{Exists: true}}}, []byte{1, 7, 1, 0}, true},
-		"nothing":                 {[]Op{del}, Findings{Size: 1, Newest: []Finding{{}}}, []byte{1, 1, 0}, true},
-		"beyond":                  {[]Op{put, del}, Findings{7, []Finding{live(7)}}, []byte{1, 7, 2, 7}, false},
-		"too many":                {[]Op{put, del}, Findings{7, []Finding{{}, {}}}, []byte{1, 7, 0, 0}, false},
-		"too few":                 {[]Op{del, del}, Findings{7, []Finding{{}}}, []byte{1, 7, 0}, false},
-		"for an unconditional op": {[]Op{put}, Findings{7, []Finding{{}}}, []byte{1, 7, 0}, false},
-		"zero size":               {[]Op{del}, Findings{0, []Finding{{}}}, []byte{1, 0, 0}, false},
-		"unknown version":         {[]Op{del}, Findings{}, []byte{2, 7, 0}, false},
-		"unknown state":           {[]Op{del}, Findings{}, []byte{1, 7, 3, 0}, false},
-		"no size":                 {[]Op{del}, Findings{}, []byte{1}, false},
+		"good":                    {[]Op{put, del}, Lookups{7, []Lookup{live(6)}}, []byte{1, 7, 2, 6}, true},
+		"tombstone":               {[]Op{del, put}, Lookups{7, []Lookup{{Exists: true}}}, []byte{1, 7, 1, 0}, true},
+		"nothing":                 {[]Op{del}, Lookups{Size: 1, Newest: []Lookup{{}}}, []byte{1, 1, 0}, true},
+		"beyond":                  {[]Op{put, del}, Lookups{7, []Lookup{live(7)}}, []byte{1, 7, 2, 7}, false},
+		"too many":                {[]Op{put, del}, Lookups{7, []Lookup{{}, {}}}, []byte{1, 7, 0, 0}, false},
+		"too few":                 {[]Op{del, del}, Lookups{7, []Lookup{{}}}, []byte{1, 7, 0}, false},
+		"for an unconditional op": {[]Op{put}, Lookups{7, []Lookup{{}}}, []byte{1, 7, 0}, false},
+		"zero size":               {[]Op{del}, Lookups{0, []Lookup{{}}}, []byte{1, 0, 0}, false},
+		"unknown version":         {[]Op{del}, Lookups{}, []byte{2, 7, 0}, false},
+		"unknown state":           {[]Op{del}, Lookups{}, []byte{1, 7, 3, 0}, false},
+		"no size":                 {[]Op{del}, Lookups{}, []byte{1}, false},
 	} {
 		bare, err := EncodeWrite(&Write{Ops: c.ops})
 		if err != nil {
 			t.Fatal(err)
 		}
 		want := append(bytes.Clone(bare), c.bytes...)
-		if got, err := EncodeFound(&Write{Ops: c.ops}, c.found); len(c.found.Newest) > 0 &&
+		if got, err := EncodeWithLookups(&Write{Ops: c.ops}, c.found); len(c.found.Newest) > 0 &&
 			(c.good && !bytes.Equal(got, want) || c.good != (err == nil) || !c.good && !errors.Is(err, errLookups)) {
 			t.Errorf("%s: encoded as %x, %v, want %x", name, got, err, want)
 		}
 		switch got, err := Decode(want); {
-		case c.good && (err != nil || !reflect.DeepEqual(got.Findings, c.found)):
-			t.Errorf("%s: decoded as %+v, %v", name, got.Findings, err)
+		case c.good && (err != nil || !reflect.DeepEqual(got.Lookups, c.found)):
+			t.Errorf("%s: decoded as %+v, %v", name, got.Lookups, err)
 		case !c.good && !errors.Is(err, ErrMalformed):
-			t.Errorf("%s: decoded as %+v, %v", name, got.Findings, err)
+			t.Errorf("%s: decoded as %+v, %v", name, got.Lookups, err)
 		}
 	}
 }
@@ -246,8 +246,8 @@ func FuzzDecode(f *testing.F) {
 		{Op: tlog.OpDelete, Key: []byte("k")},
 	}}
 	for _, cmd := range []Write{full, {Ops: full.Ops[1:]}} {
-		for _, found := range []Findings{{}, {9, []Finding{{true, true, 8}, {}}[:len(cmd.Ops)]}} {
-			data, err := EncodeFound(&cmd, found)
+		for _, found := range []Lookups{{}, {9, []Lookup{{true, true, 8}, {}}[:len(cmd.Ops)]}} {
+			data, err := EncodeWithLookups(&cmd, found)
 			if err != nil {
 				f.Fatal(err)
 			}
@@ -283,7 +283,7 @@ func FuzzDecode(f *testing.F) {
 		var again []byte
 		switch c.Kind {
 		case KindWrite:
-			again, err = EncodeFound(&c.Write, c.Findings)
+			again, err = EncodeWithLookups(&c.Write, c.Lookups)
 		case KindReserved:
 			again, err = EncodeReserved(&c.Write, c.Reserved)
 		default:

@@ -38,7 +38,7 @@ func (c *Command) Decode(data []byte) error {
 	switch c.Kind {
 	case KindWrite:
 		decodeWrite(&d, &c.Write)
-		c.Findings = decodeLookups(&d, c.Write.Ops)
+		c.Lookups = decodeLookups(&d, c.Write.Ops)
 	case KindReserved:
 		c.Reserved = Reserved{Prefix: string(d.Take(uint64(d.BE16()))), Basis: d.BE64()}
 		decodeWrite(&d, &c.Write)

@@ -29,8 +29,8 @@ func Describe(data []byte) (Info, error) {
 	case KindWrite:
 		out.Kind, out.Ops = "write", c.Write.Ops
 		out.Summary = describeWrite(&c.Write)
-		if len(c.Findings.Newest) > 0 {
-			out.Summary += fmt.Sprintf(", checked at size %d", c.Findings.Size)
+		if len(c.Lookups.Newest) > 0 {
+			out.Summary += fmt.Sprintf(", checked at size %d", c.Lookups.Size)
 		}
 	case KindReserved:
 		out.Kind, out.Ops = "reserved", c.Write.Ops

@@ -34,11 +34,11 @@ import (
 // encoded.
 
 // EncodeWrite encodes a write without lookups.
-func EncodeWrite(w *Write) ([]byte, error) { return EncodeFound(w, Findings{}) }
+func EncodeWrite(w *Write) ([]byte, error) { return EncodeWithLookups(w, Lookups{}) }
 
 // EncodeWithLookups encodes a write and its lookups, with a zero timestamp. It rejects a write that
 // exceeds an API limit. The caller must enforce any lower configured limits.
-func EncodeFound(w *Write, found Findings) ([]byte, error) {
+func EncodeWithLookups(w *Write, found Lookups) ([]byte, error) {
 	size, err := w.validate()
 	if err != nil {
 		return nil, err

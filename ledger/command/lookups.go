@@ -9,7 +9,7 @@ import (
 )
 
 // A Lookup is the result of looking up a key's newest version.
-type Finding struct {
+type Lookup struct {
 	Exists bool // the key has a version
 	Live   bool // the version is a put, not a tombstone
 	Seq    uint64
@@ -27,9 +27,9 @@ type Finding struct {
 // Lookups are trusted, because they come from a cluster member and Raft tolerates only crash
 // faults, not Byzantine ones. A member with undetected divergence would mislead all replicas
 // equally.
-type Findings struct {
+type Lookups struct {
 	Size   uint64
-	Newest []Finding // one per op that depends on its key, in order; empty if there are no lookups
+	Newest []Lookup // one per op that depends on its key, in order; empty if there are no lookups
 }
 
 // lookupsVersion is the version of the lookups encoding. A command without lookups omits it.
@@ -55,7 +55,7 @@ func Dependent(ops []Op) (n int) {
 }
 
 // validate checks that f is valid for a command with these ops.
-func (f *Findings) validate(ops []Op) error {
+func (f *Lookups) validate(ops []Op) error {
 	if len(f.Newest) == 0 {
 		return nil
 	}
@@ -74,14 +74,14 @@ func (f *Findings) validate(ops []Op) error {
 }
 
 // maxBytes returns an upper bound on the encoded size of f.
-func (f *Findings) maxBytes() int {
+func (f *Lookups) maxBytes() int {
 	if len(f.Newest) == 0 {
 		return 0
 	}
 	return 1 + binary.MaxVarintLen64 + len(f.Newest)*(1+binary.MaxVarintLen64)
 }
 
-func (f *Findings) append(b []byte) []byte {
+func (f *Lookups) append(b []byte) []byte {
 	if len(f.Newest) == 0 {
 		return b
 	}
@@ -103,7 +103,7 @@ func (f *Findings) append(b []byte) []byte {
 }
 
 // decodeLookups decodes the rest of the input, which may be empty, as the lookups for ops.
-func decodeLookups(d *wire.Decoder, ops []Op) (f Findings) {
+func decodeLookups(d *wire.Decoder, ops []Op) (f Lookups) {
 	if d.Left() == 0 {
 		return f
 	}
@@ -111,21 +111,21 @@ func decodeLookups(d *wire.Decoder, ops []Op) (f Findings) {
 	f.Size = d.Uvarint()
 	if n = d.Count(uint64(n), 1); version != lookupsVersion || f.Size == 0 || n == 0 {
 		d.Fail()
-		return Findings{}
+		return Lookups{}
 	}
-	f.Newest = make([]Finding, n)
+	f.Newest = make([]Lookup, n)
 	for i := range f.Newest {
 		f.Newest[i] = decodeLookup(d, f.Size)
 	}
 	return f
 }
 
-func decodeLookup(d *wire.Decoder, size uint64) (x Finding) {
+func decodeLookup(d *wire.Decoder, size uint64) (x Lookup) {
 	state := d.U8()
 	if state == lookupAbsent {
 		return x
 	}
-	x = Finding{Exists: true, Live: state == lookupLive, Seq: d.Uvarint()}
+	x = Lookup{Exists: true, Live: state == lookupLive, Seq: d.Uvarint()}
 	if state > lookupLive || x.Seq >= size {
 		d.Fail()
 	}

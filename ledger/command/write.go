@@ -118,7 +118,7 @@ func (op *Op) validate() error {
 }
 
 // Holds reports whether the condition holds, given the newest version of its key.
-func (c *Condition) Holds(newest Finding) bool {
+func (c *Condition) Holds(newest Lookup) bool {
 	switch c.Kind {
 	case IfMatch:
 		return newest.Live && (c.Any || slices.Contains(c.Seqs, newest.Seq))

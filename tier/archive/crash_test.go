@@ -22,7 +22,7 @@ type broken struct {
 
 func (b *broken) Put(ctx context.Context, key string, body objstore.Body, o objstore.PutOptions) (objstore.Object, error) {
 	if b.done {
-		return objstore.Object{}, &objstore.Error{Op: "put", Key: key, Err: objstore.ErrRefused}
+		return objstore.Object{}, &objstore.Error{Op: "put", Key: key, Err: objstore.ErrAccessDenied}
 	}
 	b.done = key == b.after
 	return b.Store.Put(ctx, key, body, o)
@@ -30,7 +30,7 @@ func (b *broken) Put(ctx context.Context, key string, body objstore.Body, o objs
 
 func (b *broken) Replace(ctx context.Context, key string, body objstore.Body, m string, o objstore.PutOptions) (objstore.Object, error) {
 	if b.done {
-		return objstore.Object{}, &objstore.Error{Op: "replace", Key: key, Err: objstore.ErrRefused}
+		return objstore.Object{}, &objstore.Error{Op: "replace", Key: key, Err: objstore.ErrAccessDenied}
 	}
 	return b.Store.Replace(ctx, key, body, m, o)
 }

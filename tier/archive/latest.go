@@ -36,7 +36,7 @@ type Owner struct {
 }
 
 // Allows reports whether cluster may publish, because it is the owner or there is none.
-func (o Owner) Lets(cluster string) bool { return o.Cluster == "" || o.Cluster == cluster }
+func (o Owner) Allows(cluster string) bool { return o.Cluster == "" || o.Cluster == cluster }
 
 // latestJSON is the stored form of Latest.
 type latestJSON struct {

@@ -70,7 +70,7 @@ func TestLatestWithoutOwner(t *testing.T) {
 	latest := goldenLatest()
 	latest.Owner = Owner{}
 	got, err := decodeLatest(was)
-	if err != nil || got != latest || !got.Owner.Lets("anybody") {
+	if err != nil || got != latest || !got.Owner.Allows("anybody") {
 		t.Fatalf("%+v, %v", got, err)
 	}
 	if b, err := got.encode(); err != nil || !bytes.Equal(b, was) {

@@ -152,7 +152,7 @@ func (w *publisher) checkExtends(ctx context.Context, now *Latest) error {
 		has := Identity{Format: format, LedgerID: now.LedgerID, Origin: w.p.Identity.Origin}
 		return &ForeignError{Store: w.store.Name(), Has: has, Want: w.p.Identity}
 	}
-	if !now.Owner.Lets(w.p.Cluster) {
+	if !now.Owner.Allows(w.p.Cluster) {
 		return &OwnerError{Store: w.store.Name(), Owner: now.Owner, Own: w.p.Cluster}
 	}
 	own, err := w.p.Tree.RootAt(now.TreeSize)

@@ -159,7 +159,7 @@ func TestDivergedAfterPublishedSize(t *testing.T) {
 	other := h.fork(500).grow(900, 1)
 	for _, name := range []string{"tiles/tile/0/002", objstore.CheckpointNameAt(800)} {
 		broken := &broken{Store: s, after: name}
-		if err := other.publish(broken, 800); !errors.Is(err, objstore.ErrRefused) {
+		if err := other.publish(broken, 800); !errors.Is(err, objstore.ErrAccessDenied) {
 			t.Fatal(err)
 		}
 		var conflict *archive.ConflictError

@@ -19,7 +19,7 @@ func Advice(err error) string {
 		return "; create the bucket or directory, or correct tier.s3.bucket or tier.dir"
 	case errors.Is(err, ErrRegion):
 		return "; correct tier.s3.region"
-	case errors.Is(err, ErrRefused):
+	case errors.Is(err, ErrAccessDenied):
 		return "; check the credentials and their read, put, list and delete permissions"
 	case errors.Is(err, ErrUnsupported):
 		return "; use a store that supports conditional puts (If-None-Match)"
@@ -41,7 +41,7 @@ func Advice(err error) string {
 
 // Describe formats a store error as one line for an operator, with the cause and the remedy. The
 // text is stable across attempts.
-func Trouble(err error) string {
+func Describe(err error) string {
 	text := err.Error()
 	var storeErr *Error
 	if errors.As(err, &storeErr) {

@@ -21,7 +21,7 @@ func TestAdvice(t *testing.T) {
 	}{
 		{of(fmt.Errorf("%w: HTTP status 404", objstore.ErrNoBucket)), "tier.s3.bucket"},
 		{of(objstore.ErrRegion), "tier.s3.region"},
-		{of(objstore.ErrRefused), "credentials"},
+		{of(objstore.ErrAccessDenied), "credentials"},
 		{of(objstore.ErrNoStore), "tier.s3.endpoint"},
 		{of(objstore.ErrInvalid), "under tier"},
 		{of(&net.OpError{Op: "dial", Net: "tcp", Err: &net.DNSError{Err: "no such host", Name: "b.h"}}), "path_style"},
@@ -30,7 +30,7 @@ func TestAdvice(t *testing.T) {
 		{of(errors.New("HTTP status 503")), ""},
 		{errors.New("something else"), ""},
 	} {
-		advice, trouble := objstore.Advice(c.err), objstore.Trouble(c.err)
+		advice, trouble := objstore.Advice(c.err), objstore.Describe(c.err)
 		if (advice == "") != (c.want == "") || !strings.Contains(advice, c.want) || advice != "" && !strings.HasPrefix(advice, "; ") {
 			t.Errorf("%v: %q", c.err, advice)
 		}

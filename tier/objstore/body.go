@@ -90,7 +90,7 @@ func (b Body) ReadFull(p []byte, off int64) error {
 
 // Chunks yields the n bytes at off sequentially, reusing buf for each chunk. It stops after
 // yielding an error.
-func (b Body) Pieces(buf []byte, off, n int64) iter.Seq2[[]byte, error] {
+func (b Body) Chunks(buf []byte, off, n int64) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
 		for end := off + n; off < end; off += int64(len(buf)) {
 			buf = buf[:min(int64(len(buf)), end-off)]

@@ -78,11 +78,11 @@ func (d *Dir) wrapError(op, key string, err error) error {
 	case errors.As(err, &known):
 		return err
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
-		return Ended(op, key, err)
+		return ContextError(op, key, err)
 	case errors.Is(err, fs.ErrNotExist):
 		err = fmt.Errorf("%w: %w", ErrNotFound, err)
 	case errors.Is(err, fs.ErrPermission):
-		err = fmt.Errorf("%w: %w", ErrRefused, err)
+		err = fmt.Errorf("%w: %w", ErrAccessDenied, err)
 	}
 	return &Error{Op: op, Key: key, Temporary: vfs.IsShortage(err), Err: err}
 }
@@ -127,7 +127,7 @@ func readObjectInfo(f vfs.File, key string) (Object, error) {
 	}
 	b := make([]byte, trailerBytes)
 	if n, err := f.ReadAt(b, size-trailerBytes); n < len(b) {
-		return Object{}, fmt.Errorf("read the trailer: %w", vfs.Damage(f.Name(), size-trailerBytes, err))
+		return Object{}, fmt.Errorf("read the trailer: %w", vfs.ClassifyReadError(f.Name(), size-trailerBytes, err))
 	}
 	t, err := decodeTrailer(b)
 	if err == nil && t.size != size-trailerBytes {
@@ -177,11 +177,11 @@ type dirBody struct {
 
 func (b *dirBody) Read(p []byte) (int, error) {
 	if err := b.ctx.Err(); err != nil {
-		return 0, Ended("get", b.key, err)
+		return 0, ContextError("get", b.key, err)
 	}
 	n, err := b.r.Read(p)
 	if b.off += int64(n); err != nil && !errors.Is(err, io.EOF) {
-		err = b.d.wrapError("get", b.key, vfs.Damage(b.file.Name(), b.off, err))
+		err = b.d.wrapError("get", b.key, vfs.ClassifyReadError(b.file.Name(), b.off, err))
 	}
 	return n, err
 }

@@ -189,7 +189,7 @@ func (d *Dir) createTemp(name string, micros int64) (vfs.File, string, error) {
 func writeBody(ctx context.Context, f vfs.File, body Body, t trailer) error {
 	h := sha256.New()
 	off := int64(0)
-	for p, err := range body.Pieces(make([]byte, min(dirBuffer, body.Size)), 0, body.Size) {
+	for p, err := range body.Chunks(make([]byte, min(dirBuffer, body.Size)), 0, body.Size) {
 		if err == nil {
 			err = ctx.Err()
 		}

@@ -23,7 +23,7 @@ var (
 	// ErrChanged means that the current object is not the one that was to be replaced.
 	ErrChanged = errors.New("the object has changed")
 	// ErrAccessDenied means that the credentials are unknown or lack permission.
-	ErrRefused = errors.New("the store denied access")
+	ErrAccessDenied = errors.New("the store denied access")
 	// ErrLocked means that Object Lock retention forbids deleting or overwriting the object.
 	ErrLocked = errors.New("the object is locked")
 	// ErrMismatch means that the content does not match its SHA-256.
@@ -75,6 +75,6 @@ func permanentError(op, key string, err error) error {
 
 // ContextError wraps a context error for a Store implementation. An exceeded deadline is temporary,
 // and cancellation is not.
-func Ended(op, key string, err error) error {
+func ContextError(op, key string, err error) error {
 	return &Error{Op: op, Key: key, Temporary: errors.Is(err, context.DeadlineExceeded), Err: err}
 }

@@ -133,14 +133,14 @@ func (m *Mem) serveRequest(ctx context.Context, q Request, invalid error, work f
 	}
 	if f.Delay > 0 {
 		if err := m.opts.Sleep(ctx, min(f.Delay, m.opts.Timeout)); err != nil {
-			return f, Ended(op, q.Key, err)
+			return f, ContextError(op, q.Key, err)
 		}
 	}
 	if f.Delay >= m.opts.Timeout {
-		return f, Ended(op, q.Key, context.DeadlineExceeded)
+		return f, ContextError(op, q.Key, context.DeadlineExceeded)
 	}
 	if err := ctx.Err(); err != nil {
-		return f, Ended(op, q.Key, err)
+		return f, ContextError(op, q.Key, err)
 	}
 	if err := f.rejectionError(q); err != nil {
 		return f, err
@@ -150,7 +150,7 @@ func (m *Mem) serveRequest(ctx context.Context, q Request, invalid error, work f
 	m.mu.Unlock()
 	switch {
 	case f.Kind == AnswerLost:
-		return f, Ended(op, q.Key, context.DeadlineExceeded)
+		return f, ContextError(op, q.Key, context.DeadlineExceeded)
 	case err != nil:
 		return f, permanentError(op, q.Key, err)
 	}
@@ -166,7 +166,7 @@ func (f Fault) rejectionError(q Request) error {
 	case f.Kind == Overloaded:
 		e.RetryAfter, e.Err = f.RetryAfter, errOverloaded
 	case f.Kind == Refused:
-		e.Temporary, e.Err = false, ErrRefused
+		e.Temporary, e.Err = false, ErrAccessDenied
 	case f.Kind == Cut && sends:
 		e.Err = io.ErrUnexpectedEOF
 	case f.Kind == Flipped && sends:
@@ -221,7 +221,7 @@ func (b *faultyBody) Read(p []byte) (int, error) {
 	if b.fault.Kind == Slow && n > 0 {
 		d := time.Duration(int64(n) * int64(time.Second) / b.fault.BytesPerSecond)
 		if serr := b.mem.opts.Sleep(b.ctx, d); serr != nil {
-			return 0, Ended("get", "", serr)
+			return 0, ContextError("get", "", serr)
 		}
 	}
 	return n, err

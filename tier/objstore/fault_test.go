@@ -93,7 +93,7 @@ func TestMemDeniedAccessAndBitFlips(t *testing.T) {
 	}
 	f.next = always(objstore.Fault{Kind: objstore.Refused})
 	_, err := f.Head(t.Context(), "k")
-	if _, again := objstore.Temporary(err); !errors.Is(err, objstore.ErrRefused) || again {
+	if _, again := objstore.Temporary(err); !errors.Is(err, objstore.ErrAccessDenied) || again {
 		t.Errorf("refused: %v", err)
 	}
 	f.next = always(objstore.Fault{Kind: objstore.Flipped, At: 8*123 + 2})
@@ -309,7 +309,7 @@ func TestPreflightRateLimitedStore(t *testing.T) {
 		t.Errorf("%s, %v", r, err)
 	}
 	s.none = true
-	if _, err := objstore.Preflight(t.Context(), s, "m", false, s.sleep); err == nil || !strings.Contains(objstore.Trouble(err), "conditional puts") {
+	if _, err := objstore.Preflight(t.Context(), s, "m", false, s.sleep); err == nil || !strings.Contains(objstore.Describe(err), "conditional puts") {
 		t.Error(err)
 	}
 }

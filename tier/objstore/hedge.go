@@ -68,7 +68,7 @@ func (r *Ranges) readHedged(ctx context.Context, o *SealedObject, off, n int64) 
 				r.metrics.hedged.Inc()
 			}
 		case <-ctx.Done():
-			return nil, Ended("get", o.Name, ctx.Err())
+			return nil, ContextError("get", o.Name, ctx.Err())
 		}
 	}
 }

@@ -38,7 +38,7 @@ var systemFileNames = [...]string{"lost+found", "@eaDir", "__MACOSX", "Thumbs.db
 
 // IsListable reports whether a store lists name, that is, whether it is a valid key that contains
 // no system file name.
-func Listed(name string) bool {
+func IsListable(name string) bool {
 	if CheckKey(name) != nil {
 		return false
 	}

@@ -89,7 +89,7 @@ func (p *preflight) checkWriteOnce(ctx context.Context, name string, put putFunc
 		_, err := put(ctx, key, BytesBody([]byte("second")), PutOptions{})
 		return err
 	})
-	if _, again := Temporary(err); again || errors.Is(err, ErrRefused) {
+	if _, again := Temporary(err); again || errors.Is(err, ErrAccessDenied) {
 		return false, err
 	}
 	if !errors.Is(err, ErrExists) {

@@ -82,7 +82,7 @@ func (r *Ranges) canceledError(ctx context.Context, o *SealedObject) error {
 	if r.ctx.Err() != nil {
 		return &UnavailableError{Object: o.Name, Err: errClosed}
 	}
-	return Unavailable(o.Name, Ended("get", o.Name, ctx.Err()))
+	return Unavailable(o.Name, ContextError("get", o.Name, ctx.Err()))
 }
 
 // errQueued means that a request timed out because it waited behind other requests. It does not
@@ -100,7 +100,7 @@ func (r *Ranges) withSlot(ctx context.Context, o *SealedObject, request func() e
 	sent := r.opts.Now()
 	err = request()
 	if errors.Is(err, context.DeadlineExceeded) && r.opts.Now().Sub(sent) < sent.Sub(begun) {
-		err = Ended("get", o.Name, fmt.Errorf("%w: %w", errQueued, context.DeadlineExceeded))
+		err = ContextError("get", o.Name, fmt.Errorf("%w: %w", errQueued, context.DeadlineExceeded))
 	}
 	return err
 }
@@ -111,7 +111,7 @@ func (r *Ranges) acquireSlot(ctx context.Context, o *SealedObject) error {
 	case r.slots <- struct{}{}:
 		return nil
 	case <-ctx.Done():
-		return Ended("get", o.Name, fmt.Errorf("%w: %w", errQueued, ctx.Err()))
+		return ContextError("get", o.Name, fmt.Errorf("%w: %w", errQueued, ctx.Err()))
 	}
 }
 

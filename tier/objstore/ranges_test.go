@@ -101,7 +101,7 @@ func after(ctx context.Context, d time.Duration) error {
 	case <-time.After(d):
 		return nil
 	case <-ctx.Done():
-		return objstore.Ended("get", "", ctx.Err())
+		return objstore.ContextError("get", "", ctx.Err())
 	}
 }
 
@@ -431,9 +431,9 @@ func TestRetries(t *testing.T) {
 		if err := s.read(t, cold, 0, 1000); err != nil || s.count() != 3 {
 			t.Fatal(err, s.count())
 		}
-		s.setIntercept(func(context.Context, int, int64) error { return &objstore.Error{Err: objstore.ErrRefused} })
+		s.setIntercept(func(context.Context, int, int64) error { return &objstore.Error{Err: objstore.ErrAccessDenied} })
 		err := s.read(t, cold, 0, 1000)
-		if !errors.Is(err, objstore.ErrRefused) || !errors.Is(err, objstore.ErrUnavailable) || s.count() != 1 {
+		if !errors.Is(err, objstore.ErrAccessDenied) || !errors.Is(err, objstore.ErrUnavailable) || s.count() != 1 {
 			t.Fatal(err, s.count())
 		}
 	})

@@ -38,7 +38,7 @@ func TestBackoffDelay(t *testing.T) {
 
 func TestRetry(t *testing.T) {
 	temporary := &objstore.Error{Op: "get", Temporary: true, RetryAfter: 3 * time.Second, Err: errors.New("busy")}
-	final := &objstore.Error{Op: "get", Err: objstore.ErrRefused}
+	final := &objstore.Error{Op: "get", Err: objstore.ErrAccessDenied}
 	for _, c := range []struct {
 		what   string
 		answer []error // result of each call; the last one repeats

@@ -36,7 +36,7 @@ func TestSweepSkipsFailures(t *testing.T) {
 	opts := objstore.SweepOptions{Keep: func(string) bool { return false }}
 	var at objstore.SweepCursor
 	r, err := objstore.Sweep(t.Context(), store, opts, &at)
-	if !errors.Is(err, objstore.ErrRefused) || !r.Done || r.Deleted != 5 || r.Failed != 15 {
+	if !errors.Is(err, objstore.ErrAccessDenied) || !r.Done || r.Deleted != 5 || r.Failed != 15 {
 		t.Fatalf("%+v, %v", r, err)
 	}
 	clear(bad)

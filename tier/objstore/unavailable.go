@@ -33,7 +33,7 @@ func (e *UnavailableError) Error() string {
 func (e *UnavailableError) Unwrap() error { return e.Err }
 
 // Refused reports whether the store denied these credentials access to the object.
-func (e *UnavailableError) Refused() bool { return errors.Is(e.Err, ErrRefused) }
+func (e *UnavailableError) Refused() bool { return errors.Is(e.Err, ErrAccessDenied) }
 
 // Is makes every UnavailableError match ErrUnavailable.
 func (e *UnavailableError) Is(target error) bool { return target == ErrUnavailable }

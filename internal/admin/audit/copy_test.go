@@ -39,7 +39,7 @@ func TestBucketStepByStep(t *testing.T) {
 	if r.Entries != 501 || r.Records != 1 || r.Before != 701 {
 		t.Errorf("%+v", r)
 	}
-	l.Merge()
+	l.Compact()
 	l.Fill(100)
 	l.publish()
 	r, state = l.audit(state, Options{})

@@ -52,7 +52,7 @@ func OpenDirectory(fsys vfs.FS, dir string) (*Directory, error) {
 	name := path.Join(dir, identity.ManifestName)
 	b, err := vfs.ReadFile(fsys, name, maxManifestBytes)
 	if err != nil {
-		return nil, vfs.Damage(name, 0, err)
+		return nil, vfs.ClassifyReadError(name, 0, err)
 	}
 	d := &Directory{fs: fsys, dir: dir, tables: make(map[uint64]*sstable.Table)}
 	if d.state, err = manifest.Decode(b); err != nil {

@@ -34,7 +34,7 @@ func newCopyFactory(t testing.TB) func(testing.TB) *faultyCopy {
 	l.Seal()
 	l.Fill(900)
 	l.Seal()
-	l.Merge()
+	l.Compact()
 	l.Fill(200)
 	l.Seal()
 	l.Fill(200)

@@ -117,7 +117,7 @@ func mergedLedger(t testing.TB) *testLedger {
 		l.Fill(300)
 		l.Seal()
 	}
-	l.Merge()
+	l.Compact()
 	return l
 }
 

@@ -84,7 +84,7 @@ func (r *Report) Clean() bool { return len(r.Findings) == 0 }
 
 // CorruptionReport returns the report for a source that could not be opened because it is corrupt.
 // It returns nil for any other error.
-func Damaged(err error) *Report {
+func CorruptionReport(err error) *Report {
 	var damage *vfs.CorruptError
 	if !errors.As(err, &damage) {
 		return nil
@@ -98,7 +98,7 @@ func Damaged(err error) *Report {
 func (r *Report) finishWithError(err error) (*Report, error) {
 	switch {
 	case isCorruption(err):
-		r.Findings, r.More = append(r.Findings, Damaged(err).Findings...), true
+		r.Findings, r.More = append(r.Findings, CorruptionReport(err).Findings...), true
 	case err != nil && !r.Clean():
 		r.Stopped, r.More = err, true
 	default:

@@ -105,7 +105,7 @@ func TestMergeOfEditedFiles(t *testing.T) {
 	fs := l.directory(602)
 	before := l.open(fs)
 	_, state := auditCopy(t, nil, Options{Keys: before.Keys()}, before)
-	l.Merge()
+	l.Compact()
 	l.Fill(10)
 	c := splitCopy{l.open(l.directory(l.Seal().TreeSize)), before}
 	r, _ := auditCopy(t, state, Options{}, c)
@@ -205,7 +205,7 @@ func TestArchiveSweptMeanwhile(t *testing.T) {
 	old, err := l.Store.List(t.Context(), objstore.SegmentPrefix, "", 0)
 	testkit.NoError(t, err)
 	sweep := sync.OnceFunc(func() {
-		l.Merge()
+		l.Compact()
 		l.Fill(10)
 		l.publish()
 		testkit.NoError(t, l.Store.Delete(t.Context(), old.Objects[0].Key))

@@ -53,7 +53,7 @@ func readDirectory(dir string, note func(string), each func(Record) error) error
 // ExportDirectory writes each value to a file under dir, which must be new or empty, and returns
 // their number. A file's path is its key without the directory part of the range's prefix. Keys
 // that are not valid paths are reported and skipped, and cause an error at the end.
-func ExportFolder(ctx context.Context, c *client.Client, dir string, o ExportOptions) (written int64, err error) {
+func ExportDirectory(ctx context.Context, c *client.Client, dir string, o ExportOptions) (written int64, err error) {
 	root, err := openEmpty(dir)
 	if err != nil {
 		return 0, err

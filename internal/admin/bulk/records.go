@@ -40,7 +40,7 @@ func FormatNamed(name string) Format {
 func FormatOf(file string) Format { return FormatNamed(strings.TrimPrefix(filepath.Ext(file), ".")) }
 
 // IsTable reports whether the format has columns.
-func (f Format) Table() bool { return f == CSV || f == TSV }
+func (f Format) IsTable() bool { return f == CSV || f == TSV }
 
 // Record is the desired state of one key.
 type Record struct {
@@ -97,7 +97,7 @@ func ReadRecords(in io.Reader, name string, o ReadOptions, each func(Record) err
 	case len(text) == 0 && len(head) < headBytes:
 	case bytes.HasPrefix(text, []byte("```")):
 		return errors.New("it begins with a Markdown code fence; remove the lines with ```")
-	case r.Format.Table(), r.Format == "" && bytes.IndexAny(text, "[{") != 0:
+	case r.Format.IsTable(), r.Format == "" && bytes.IndexAny(text, "[{") != 0:
 		err = r.readTable(head)
 	case r.HeaderLine > 0 || r.LastLine > 0 || r.Columns != nil:
 		return errors.New("it is read as JSON, and --header-line, --last-line and --columns are for tables")

@@ -67,7 +67,7 @@ func NewWriter(out io.Writer, o WriteOptions) *Writer {
 	if o.KeyColumn != "" {
 		w.o.Shape = ShapeRows
 		w.columns.addColumn(o.KeyColumn)
-	} else if o.Shape == ShapeDefault && !o.Format.Table() {
+	} else if o.Shape == ShapeDefault && !o.Format.IsTable() {
 		w.o.Shape = ShapeEntries
 	}
 	return w
@@ -88,7 +88,7 @@ func (w *Writer) Survey(rec Record) (err error) {
 		err = errors.New("is not a JSON object")
 	case w.o.KeyColumn != "" && !utf8.ValidString(rec.Key):
 		err = errors.New("has a key that is not UTF-8")
-	case w.o.Format.Table():
+	case w.o.Format.IsTable():
 		err = w.columns.addFields(object, w.o.KeyColumn)
 	}
 	if err != nil && w.o.Shape == ShapeRows {
@@ -113,7 +113,7 @@ func (w *Writer) Write(rec Record) error {
 		w.text = appendEntry(w.text[:0], rec)
 		object = w.text
 	}
-	if w.o.Format.Table() {
+	if w.o.Format.IsTable() {
 		cells := w.columns.cellsOf(gjson.ParseBytes(object))
 		if w.o.KeyColumn != "" {
 			cells[0] = rec.Key
@@ -142,7 +142,7 @@ func (w *Writer) writePreamble() {
 	if w.o.Format == JSON {
 		w.out.WriteString("[" + w.newline)
 	}
-	if !w.o.Format.Table() {
+	if !w.o.Format.IsTable() {
 		return
 	}
 	if w.o.Shape == ShapeEntries {

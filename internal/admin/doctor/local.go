@@ -118,11 +118,11 @@ func (l *Local) checkConfigMatch(c config.Config, record *identity.Record) {
 	if isSet(c, "node.id") {
 		id = c.Node.ID
 	}
-	var listed []bootstrap.Founder
-	for _, p := range c.Cluster.Founders() {
-		listed = append(listed, bootstrap.Founder{NodeID: p.ID, RaftAddr: p.RaftAddr})
+	var listed []bootstrap.InitialMember
+	for _, p := range c.Cluster.InitialMembers() {
+		listed = append(listed, bootstrap.InitialMember{NodeID: p.ID, RaftAddr: p.RaftAddr})
 	}
-	moved := func(a, b bootstrap.Founder) bool { return a.NodeID == b.NodeID && a.RaftAddr != b.RaftAddr }
+	moved := func(a, b bootstrap.InitialMember) bool { return a.NodeID == b.NodeID && a.RaftAddr != b.RaftAddr }
 	if err := record.Check(l.Dir, id, listed); err != nil {
 		if id == record.NodeID && slices.EqualFunc(listed, record.Listed(), moved) {
 			l.Moved = fmt.Sprintf("%s records the members at %s, but cluster.initial lists %s", l.Dir, bootstrap.List(record.Listed()), bootstrap.List(listed))

@@ -21,7 +21,7 @@ type Plan struct {
 }
 
 // IsEmpty reports whether the failback is already complete.
-func (p *Plan) Nothing() bool { return len(p.Return)+len(p.Promote)+len(p.Demote) == 0 }
+func (p *Plan) IsEmpty() bool { return len(p.Return)+len(p.Promote)+len(p.Demote) == 0 }
 
 // Plan computes the steps that restore the former cluster's roles, given the lost members. It
 // performs no I/O.

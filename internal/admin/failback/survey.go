@@ -41,7 +41,7 @@ type Contact struct {
 }
 
 // QueryNode queries one node for its rejoin state.
-func Ask(ctx context.Context, dial Dial, addr string) (c *Contact, err error) {
+func QueryNode(ctx context.Context, dial Dial, addr string) (c *Contact, err error) {
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	for _, former := range []bool{false, true} {
@@ -74,7 +74,7 @@ func (c *Contact) Source(cluster string) recovery.TailSource {
 
 // MissedFailover returns the last failover that excluded this node. present is the ID of the
 // surviving cluster, or empty if unknown.
-func (c *Contact) Left(present string) (*identity.Failover, error) {
+func (c *Contact) MissedFailover(present string) (*identity.Failover, error) {
 	switch {
 	case c.Fenced != nil:
 		return c.Fenced, nil
@@ -88,7 +88,7 @@ func (c *Contact) Left(present string) (*identity.Failover, error) {
 
 // Inspect queries the cluster for the failover that created it. If c reaches a fenced node, Inspect
 // continues with the surviving cluster.
-func Look(ctx context.Context, c *client.Client, dial Dial) (*Survey, error) {
+func Inspect(ctx context.Context, c *client.Client, dial Dial) (*Survey, error) {
 	first, err := queryState(ctx, c)
 	if err != nil {
 		return nil, err
@@ -114,7 +114,7 @@ func Look(ctx context.Context, c *client.Client, dial Dial) (*Survey, error) {
 	s.Ledger = recovery.TailLedger{ID: first.LedgerID, ClusterID: first.ClusterID, Size: status.TreeSize, RootAt: s.rootAt}
 	for _, m := range s.members { // a member that joined later does not know
 		if s.Failover == nil && m.NodeID != first.NodeID {
-			if other, err := Ask(ctx, dial, m.HTTPAddr); err == nil && other.ClusterID == first.ClusterID {
+			if other, err := QueryNode(ctx, dial, m.HTTPAddr); err == nil && other.ClusterID == first.ClusterID {
 				s.Failover = other.Failover
 			}
 		}
@@ -128,7 +128,7 @@ func Look(ctx context.Context, c *client.Client, dial Dial) (*Survey, error) {
 // findSurvivor returns a member of the cluster that excluded the fenced node.
 func findSurvivor(ctx context.Context, dial Dial, fenced *Contact) (*Contact, error) {
 	for _, m := range fenced.Fenced.Members {
-		if c, err := Ask(ctx, dial, m.HTTPAddr); err == nil && c.ClusterID == fenced.Fenced.Cluster && c.Fenced == nil {
+		if c, err := QueryNode(ctx, dial, m.HTTPAddr); err == nil && c.ClusterID == fenced.Fenced.Cluster && c.Fenced == nil {
 			return c, nil
 		}
 	}
@@ -153,7 +153,7 @@ type Lost struct {
 }
 
 // QueryLost concurrently queries the excluded members for their tails, skipping the IDs in without.
-func (s *Survey) AskLost(ctx context.Context, without []uint64) (all []*Lost) {
+func (s *Survey) QueryLost(ctx context.Context, without []uint64) (all []*Lost) {
 	var asked sync.WaitGroup
 	for _, m := range s.Failover.Lost {
 		if !slices.Contains(without, m.NodeID) {
@@ -167,9 +167,9 @@ func (s *Survey) AskLost(ctx context.Context, without []uint64) (all []*Lost) {
 }
 
 func (s *Survey) queryTail(ctx context.Context, l *Lost) error {
-	c, err := Ask(ctx, s.dial, l.HTTPAddr)
+	c, err := QueryNode(ctx, s.dial, l.HTTPAddr)
 	if now := findMember(s.members, l.NodeID); err != nil && now != nil && now.HTTPAddr != l.HTTPAddr {
-		c, err = Ask(ctx, s.dial, now.HTTPAddr)
+		c, err = QueryNode(ctx, s.dial, now.HTTPAddr)
 	}
 	if err != nil {
 		return err
@@ -178,7 +178,7 @@ func (s *Survey) queryTail(ctx context.Context, l *Lost) error {
 		return fmt.Errorf("the node at %s is node %d of ledger %s", l.HTTPAddr, c.NodeID, c.LedgerID)
 	}
 	l.Contact = c
-	if _, err := c.Left(s.Ledger.ClusterID); err != nil {
+	if _, err := c.MissedFailover(s.Ledger.ClusterID); err != nil {
 		return err
 	}
 	l.Tail, err = recovery.SeekTails(ctx, c.Source(s.Failover.Former), s.Ledger, s.Failover.Size)

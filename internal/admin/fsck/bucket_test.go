@@ -423,7 +423,7 @@ func TestCompactionDuringCheck(t *testing.T) {
 		old := w.Publish().State.Segments
 		r := checkStore(t, &hookedStore{Store: mem, do: func() {
 			if merges {
-				w.Merge()
+				w.Compact()
 			}
 			w.Fill(50)
 			w.Publish()
@@ -448,7 +448,7 @@ func TestSweepDuringCheck(t *testing.T) {
 	first := w.Publish()
 	w.Fill(300)
 	w.Publish()
-	w.Merge()
+	w.Compact()
 	w.Publish()
 	r := checkStore(t, &hookedStore{Store: mem, do: func() { drop(t, mem, first.State.Segments[0].Object.Name) }})
 	if !r.Clean {
@@ -464,7 +464,7 @@ func TestBucketNotices(t *testing.T) {
 	first := w.Publish()
 	w.Fill(300)
 	w.Publish()
-	w.Merge()
+	w.Compact()
 	w.Publish()
 	merged := first.State.Segments[0].Object.Name
 	w.Fill(50)

@@ -16,7 +16,7 @@ func (c *checker) isUninitialized() bool {
 
 // noteUninitialized reports how to finish initializing the directory.
 func (c *checker) noteUninitialized(names []string) {
-	if slices.ContainsFunc(names, ledger.IsOfInstallation) {
+	if slices.ContainsFunc(names, ledger.IsInstallationFile) {
 		c.addNotice(KindNote, c.opts.Dir, "run the restore again: it resumes where it stopped", "a restore into this directory was interrupted")
 		return
 	}

@@ -145,7 +145,7 @@ func (in *inspection) showIdentity(dir string) error {
 	if id.LedgerID() != id.ClusterID {
 		doc.LedgerID = id.LedgerID()
 	}
-	for _, f := range id.Founders() {
+	for _, f := range id.InitialMembers() {
 		doc.Founders = append(doc.Founders, fmt.Sprintf("%d=%s", f.NodeID, f.RaftAddr))
 	}
 	if in.JSON {

@@ -129,7 +129,7 @@ func (in *inspection) kindOf(name string) (pathKind, error) {
 		case slices.ContainsFunc(names, func(n string) bool { return n == "origin" || strings.HasSuffix(n, ".log") }):
 			return kindLog, nil
 		}
-		if err := NotArchive(in.FS, "inspect", name); err != nil {
+		if err := RejectArchive(in.FS, "inspect", name); err != nil {
 			return "", err
 		}
 		return "", fmt.Errorf("%s: not a data directory or a log directory", humanize.Key(name))
@@ -244,7 +244,7 @@ func (in *inspection) isLocked(dir string) (bool, error) {
 }
 
 // RejectArchive returns an error if dir is an archive instead of a data directory.
-func NotArchive(fsys vfs.FS, command, dir string) error {
+func RejectArchive(fsys vfs.FS, command, dir string) error {
 	names, err := fsys.List(dir)
 	if err != nil || !slices.Contains(names, objstore.LedgerName) || slices.Contains(names, "IDENTITY") {
 		return nil //nolint:nilerr // what else is wrong with it shows later

@@ -123,7 +123,7 @@ func (t *Tail) forEachWindow(visit func([]*Row) error) error {
 func (t *Tail) initialState(e *recovery.TailEntry) State {
 	below := func(prefix string) bool { return prefix != "" && strings.HasPrefix(string(e.Key), prefix) }
 	switch {
-	case below(t.Reserved) && access.Concerns(t.Reserved, e.Key), t.changesSigners(e):
+	case below(t.Reserved) && access.IsKeyEntry(t.Reserved, e.Key), t.changesSigners(e):
 		return KeyChange
 	case below(t.Reserved), below(t.reserved):
 		return Reserved

@@ -50,7 +50,7 @@ func NewBudget(size int64, wait time.Duration) *Budget {
 func (b *Budget) Held() int64 { return b.held.Load() }
 
 // Rejected returns the number of failed waits and evicted uploads.
-func (b *Budget) Refused() uint64 { return b.rejected.Load() }
+func (b *Budget) Rejected() uint64 { return b.rejected.Load() }
 
 // ceilingFor returns the level up to which a claim of the given size may fill the budget.
 func (b *Budget) ceilingFor(bytes int64) int64 {

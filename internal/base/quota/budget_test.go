@@ -24,8 +24,8 @@ func TestShares(t *testing.T) {
 				t.Errorf("claims of %d bytes fill the budget to %d, not %d", kind.each, b.Held(), kind.upTo)
 			}
 		}
-		if b.Refused() != 4 {
-			t.Errorf("%d rejections", b.Refused())
+		if b.Rejected() != 4 {
+			t.Errorf("%d rejections", b.Rejected())
 		}
 	})
 }

@@ -27,8 +27,8 @@ func ParseAgreed(text string) ([]uint64, error) {
 	if text == "" {
 		return nil, nil
 	}
-	if len(text) > agreedText.EncodedLen(8*MaxFounders) {
-		return nil, fmt.Errorf("%w: more than %d initial members", errAgreed, MaxFounders)
+	if len(text) > agreedText.EncodedLen(8*MaxInitialMembers) {
+		return nil, fmt.Errorf("%w: more than %d initial members", errAgreed, MaxInitialMembers)
 	}
 	b, err := agreedText.Strict().DecodeString(text)
 	if err != nil || len(b)%8 != 0 {

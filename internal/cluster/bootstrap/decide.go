@@ -16,7 +16,7 @@ type State struct {
 }
 
 // A Response is the state that a node last reported.
-type Answer struct {
+type Response struct {
 	Instance uint64
 	// Member indicates that the node already belongs to Cluster. Otherwise it is bootstrapping, and
 	// Cluster is the ID of its plan.
@@ -44,7 +44,7 @@ type Step struct {
 
 // Decide returns an initial member's next step, given its recorded state and the others' last
 // responses. Responses never go stale: conclusions drawn from them remain true.
-func Decide(p Plan, self uint64, s State, responses map[uint64]Answer) Step {
+func Decide(p Plan, self uint64, s State, responses map[uint64]Response) Step {
 	if s.Agreed != nil {
 		return p.checkStart(self, s, responses)
 	}
@@ -52,12 +52,12 @@ func Decide(p Plan, self uint64, s State, responses map[uint64]Answer) Step {
 }
 
 // findAgreement looks for an agreement to record.
-func (p Plan) findAgreement(self uint64, s State, responses map[uint64]Answer) (step Step) {
+func (p Plan) findAgreement(self uint64, s State, responses map[uint64]Response) (step Step) {
 	own := p.indexOf(self)
-	instances := make([]uint64, len(p.Founders))
+	instances := make([]uint64, len(p.Members))
 	instances[own] = s.Instance
 	var offered []uint64
-	for i, f := range p.Founders {
+	for i, f := range p.Members {
 		a, ok := responses[f.NodeID]
 		switch {
 		case i == own:
@@ -79,16 +79,16 @@ func (p Plan) findAgreement(self uint64, s State, responses map[uint64]Answer) (
 	case len(step.Waits) == 0 && own == 0:
 		return Step{Record: instances}
 	case len(step.Waits) == 0:
-		step.Waits = []uint64{p.Founders[0].NodeID}
+		step.Waits = []uint64{p.Members[0].NodeID}
 	}
 	return step
 }
 
 // checkStart decides whether the agreed cluster may start.
-func (p Plan) checkStart(self uint64, s State, responses map[uint64]Answer) (step Step) {
+func (p Plan) checkStart(self uint64, s State, responses map[uint64]Response) (step Step) {
 	cluster := p.Cluster(s.Agreed)
 	var replaced []uint64
-	for i, f := range p.Founders {
+	for i, f := range p.Members {
 		a, ok := responses[f.NodeID]
 		switch {
 		case f.NodeID == self:
@@ -103,7 +103,7 @@ func (p Plan) checkStart(self uint64, s State, responses map[uint64]Answer) (ste
 		}
 	}
 	switch {
-	case len(p.Founders)-len(replaced) < len(p.Founders)/2+1:
+	case len(p.Members)-len(replaced) < len(p.Members)/2+1:
 		return Step{Replaced: replaced}
 	case len(step.Waits) > 0:
 		return step

@@ -11,9 +11,9 @@ import (
 )
 
 func planOf(n int) Plan {
-	var founders []Founder
+	var founders []InitialMember
 	for id := n; id >= 1; id-- {
-		founders = append(founders, Founder{uint64(id), fmt.Sprintf("h%d:1", id)})
+		founders = append(founders, InitialMember{uint64(id), fmt.Sprintf("h%d:1", id)})
 	}
 	return NewPlan(founders, [32]byte{})
 }
@@ -24,21 +24,21 @@ type machine struct {
 	id       uint64
 	state    State
 	begun    raft.ClusterID // zero while bootstrapping
-	heard    map[uint64]Answer
+	heard    map[uint64]Response
 	last     Step
 	inFlight []response // responses in flight to it
 }
 
 type response struct {
 	from uint64
-	a    Answer
+	a    Response
 }
 
-func (m *machine) report(p Plan) Answer {
+func (m *machine) report(p Plan) Response {
 	if m.begun != (raft.ClusterID{}) {
-		return Answer{Instance: m.state.Instance, Member: true, Cluster: m.begun}
+		return Response{Instance: m.state.Instance, Member: true, Cluster: m.begun}
 	}
-	return Answer{Instance: m.state.Instance, Cluster: p.ID(), Agreed: m.state.Agreed}
+	return Response{Instance: m.state.Instance, Cluster: p.ID(), Agreed: m.state.Agreed}
 }
 
 type world struct {
@@ -55,7 +55,7 @@ type world struct {
 func newWorld(t *testing.T, n int, seed uint64) *world {
 	w := &world{t: t, p: planOf(n), r: rand.New(rand.NewPCG(seed, 1)), knew: map[raft.ClusterID][]uint64{},
 		ever: map[raft.ClusterID]map[uint64]bool{}}
-	for _, f := range w.p.Founders {
+	for _, f := range w.p.Members {
 		m := &machine{id: f.NodeID}
 		w.machines = append(w.machines, m)
 		w.wipe(m)
@@ -64,7 +64,7 @@ func newWorld(t *testing.T, n int, seed uint64) *world {
 }
 
 func (w *world) wipe(m *machine) {
-	*m = machine{id: m.id, state: State{Instance: w.r.Uint64() | 1}, heard: map[uint64]Answer{}}
+	*m = machine{id: m.id, state: State{Instance: w.r.Uint64() | 1}, heard: map[uint64]Response{}}
 }
 
 // step runs Decide on a machine and checks the safety property.
@@ -92,7 +92,7 @@ func (w *world) step(m *machine) {
 	// exists, no other cluster of the same plan may reach a majority.
 	var able []raft.ClusterID
 	for cluster, begun := range w.ever {
-		if len(begun) <= len(w.p.Founders)/2 {
+		if len(begun) <= len(w.p.Members)/2 {
 			continue
 		}
 		for i, instance := range w.knew[cluster] {
@@ -103,7 +103,7 @@ func (w *world) step(m *machine) {
 		}
 	}
 	if len(able) > 1 {
-		w.t.Fatalf("%d members: two ledgers from one plan: %v", len(w.p.Founders), able)
+		w.t.Fatalf("%d members: two ledgers from one plan: %v", len(w.p.Members), able)
 	}
 }
 
@@ -131,7 +131,7 @@ func TestOneLedger(t *testing.T) {
 				m.inFlight = slices.Delete(m.inFlight, i, i+1)
 				w.step(m)
 			case k < 82: // restart the process
-				m.heard, m.inFlight = map[uint64]Answer{}, nil
+				m.heard, m.inFlight = map[uint64]Response{}, nil
 			case k < 83:
 				w.wipe(m)
 			}
@@ -173,34 +173,34 @@ func TestBootstrapTerminates(t *testing.T) {
 
 func TestDecide(t *testing.T) {
 	p := planOf(3)
-	empty := func(i uint64) Answer { return Answer{Instance: i, Cluster: p.ID()} }
-	agreed := func(i uint64, of ...uint64) Answer { return Answer{Instance: i, Cluster: p.ID(), Agreed: of} }
-	member := func(i uint64, c raft.ClusterID) Answer { return Answer{Instance: i, Member: true, Cluster: c} }
+	empty := func(i uint64) Response { return Response{Instance: i, Cluster: p.ID()} }
+	agreed := func(i uint64, of ...uint64) Response { return Response{Instance: i, Cluster: p.ID(), Agreed: of} }
+	member := func(i uint64, c raft.ClusterID) Response { return Response{Instance: i, Member: true, Cluster: c} }
 	for name, c := range map[string]struct {
 		self  uint64
 		state State
-		heard map[uint64]Answer
+		heard map[uint64]Response
 		want  Step
 	}{
 		"no responses":                      {1, State{11, nil}, nil, Step{Waits: []uint64{2, 3}}},
-		"one is missing":                    {1, State{11, nil}, map[uint64]Answer{2: empty(22)}, Step{Waits: []uint64{3}}},
-		"all are empty":                     {1, State{11, nil}, map[uint64]Answer{2: empty(22), 3: empty(33)}, Step{Record: []uint64{11, 22, 33}}},
-		"lowest ID creates the agreement":   {2, State{22, nil}, map[uint64]Answer{1: empty(11), 3: empty(33)}, Step{Waits: []uint64{1}}},
-		"adopted from another member":       {3, State{33, nil}, map[uint64]Answer{2: agreed(22, 11, 22, 33)}, Step{Record: []uint64{11, 22, 33}}},
-		"agreement names another directory": {3, State{34, nil}, map[uint64]Answer{1: empty(11), 2: agreed(22, 11, 22, 33)}, Step{Waits: []uint64{2}}},
-		"another list":                      {1, State{11, nil}, map[uint64]Answer{2: {Instance: 22}, 3: empty(33)}, Step{Waits: []uint64{2}}},
-		"a member":                          {1, State{11, nil}, map[uint64]Answer{3: member(33, p.ID())}, Step{Member: 3}},
-		"not all know":                      {1, State{11, []uint64{11, 22, 33}}, map[uint64]Answer{2: agreed(22, 11, 22, 33), 3: empty(33)}, Step{Waits: []uint64{3}}},
-		"all know":                          {1, State{11, []uint64{11, 22, 33}}, map[uint64]Answer{2: agreed(22, 11, 22, 33), 3: agreed(33, 11, 22, 33)}, Step{Begin: true}},
-		"one was replaced":                  {1, State{11, []uint64{11, 22, 33}}, map[uint64]Answer{2: agreed(22, 11, 22, 33), 3: empty(34)}, Step{Begin: true}},
-		"two were replaced":                 {1, State{11, []uint64{11, 22, 33}}, map[uint64]Answer{2: empty(23), 3: empty(34)}, Step{Replaced: []uint64{2, 3}}},
-		"already started elsewhere":         {1, State{11, []uint64{11, 22, 33}}, map[uint64]Answer{3: member(33, p.Cluster([]uint64{11, 22, 33}))}, Step{Begin: true}},
+		"one is missing":                    {1, State{11, nil}, map[uint64]Response{2: empty(22)}, Step{Waits: []uint64{3}}},
+		"all are empty":                     {1, State{11, nil}, map[uint64]Response{2: empty(22), 3: empty(33)}, Step{Record: []uint64{11, 22, 33}}},
+		"lowest ID creates the agreement":   {2, State{22, nil}, map[uint64]Response{1: empty(11), 3: empty(33)}, Step{Waits: []uint64{1}}},
+		"adopted from another member":       {3, State{33, nil}, map[uint64]Response{2: agreed(22, 11, 22, 33)}, Step{Record: []uint64{11, 22, 33}}},
+		"agreement names another directory": {3, State{34, nil}, map[uint64]Response{1: empty(11), 2: agreed(22, 11, 22, 33)}, Step{Waits: []uint64{2}}},
+		"another list":                      {1, State{11, nil}, map[uint64]Response{2: {Instance: 22}, 3: empty(33)}, Step{Waits: []uint64{2}}},
+		"a member":                          {1, State{11, nil}, map[uint64]Response{3: member(33, p.ID())}, Step{Member: 3}},
+		"not all know":                      {1, State{11, []uint64{11, 22, 33}}, map[uint64]Response{2: agreed(22, 11, 22, 33), 3: empty(33)}, Step{Waits: []uint64{3}}},
+		"all know":                          {1, State{11, []uint64{11, 22, 33}}, map[uint64]Response{2: agreed(22, 11, 22, 33), 3: agreed(33, 11, 22, 33)}, Step{Begin: true}},
+		"one was replaced":                  {1, State{11, []uint64{11, 22, 33}}, map[uint64]Response{2: agreed(22, 11, 22, 33), 3: empty(34)}, Step{Begin: true}},
+		"two were replaced":                 {1, State{11, []uint64{11, 22, 33}}, map[uint64]Response{2: empty(23), 3: empty(34)}, Step{Replaced: []uint64{2, 3}}},
+		"already started elsewhere":         {1, State{11, []uint64{11, 22, 33}}, map[uint64]Response{3: member(33, p.Cluster([]uint64{11, 22, 33}))}, Step{Begin: true}},
 	} {
 		before := maps.Clone(c.heard)
 		if got := Decide(p, c.self, c.state, c.heard); fmt.Sprint(got) != fmt.Sprint(c.want) {
 			t.Errorf("%s: %+v, want %+v", name, got, c.want)
 		}
-		if !maps.EqualFunc(before, c.heard, func(a, b Answer) bool { return fmt.Sprint(a) == fmt.Sprint(b) }) {
+		if !maps.EqualFunc(before, c.heard, func(a, b Response) bool { return fmt.Sprint(a) == fmt.Sprint(b) }) {
 			t.Errorf("%s: Decide modified the responses", name)
 		}
 	}

@@ -20,10 +20,10 @@ type Directory struct {
 // returns an error if the record belongs to a different plan.
 func OpenDirectory(fsys vfs.FS, dir string, p Plan, self uint64, draw func() uint64) (*Directory, error) {
 	if p.indexOf(self) < 0 {
-		return nil, fmt.Errorf("node %d is not among the initial members %s", self, List(p.Founders))
+		return nil, fmt.Errorf("node %d is not among the initial members %s", self, List(p.Members))
 	}
-	if len(p.Founders) > MaxFounders {
-		return nil, fmt.Errorf("%d initial members, but the limit is %d; add the others by joining", len(p.Founders), MaxFounders)
+	if len(p.Members) > MaxInitialMembers {
+		return nil, fmt.Errorf("%d initial members, but the limit is %d; add the others by joining", len(p.Members), MaxInitialMembers)
 	}
 	d := &Directory{fsys: fsys, dir: dir, plan: p, self: self}
 	r, err := ReadRecord(fsys, dir)
@@ -38,7 +38,7 @@ func OpenDirectory(fsys vfs.FS, dir string, p Plan, self uint64, draw func() uin
 			return nil, err
 		}
 		return d, WriteRecord(fsys, dir, p, d.state)
-	case !r.Founds(p):
+	case !r.MatchesPlan(p):
 		return nil, fmt.Errorf("data directory %s: %s", dir, OtherPlan)
 	}
 	d.state = r.State
@@ -53,7 +53,7 @@ func (d *Directory) State() State { return d.state }
 
 // Next returns the next step for the given responses. It persists an agreement itself, so
 // Step.Record is never set.
-func (d *Directory) Next(heard map[uint64]Answer) (Step, error) {
+func (d *Directory) Next(heard map[uint64]Response) (Step, error) {
 	step := Decide(d.plan, d.self, d.state, heard)
 	if step.Record == nil {
 		return step, nil

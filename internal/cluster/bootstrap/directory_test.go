@@ -23,7 +23,7 @@ func TestDirectoryIsDurable(t *testing.T) {
 	if first, again := open().State(), open().State(); first.Instance == 0 || first.Instance != again.Instance {
 		t.Errorf("it was %d, and is %d now", first.Instance, again.Instance)
 	}
-	step, err := open().Next(map[uint64]Answer{2: {Instance: 12, Cluster: p.ID()}, 3: {Instance: 13, Cluster: p.ID()}})
+	step, err := open().Next(map[uint64]Response{2: {Instance: 12, Cluster: p.ID()}, 3: {Instance: 13, Cluster: p.ID()}})
 	if err != nil || step.Record != nil || len(step.Waits) != 2 {
 		t.Errorf("%+v, %v", step, err)
 	}

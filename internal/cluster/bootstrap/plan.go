@@ -13,26 +13,26 @@ import (
 
 // MaxInitialMembers limits a plan so that its agreement fits in a handshake. More members can join
 // later.
-const MaxFounders = 40
+const MaxInitialMembers = 40
 
 // An InitialMember is a member that takes part in bootstrapping a cluster.
-type Founder struct {
+type InitialMember struct {
 	NodeID   uint64
 	RaftAddr string
 }
 
 // A Plan is the bootstrap configuration. It must be identical on every initial member.
 type Plan struct {
-	Founders []Founder // sorted by ID, without duplicates
+	Members []InitialMember // sorted by ID, without duplicates
 	// Restored is the SHA-256 of the archive publication that the ledger starts from, or zero for
 	// an empty ledger.
 	Restored [32]byte
 }
 
 // NewPlan returns a plan with the members sorted by ID.
-func NewPlan(founders []Founder, restored [32]byte) Plan {
-	byID := func(a, b Founder) int { return cmp.Compare(a.NodeID, b.NodeID) }
-	return Plan{Founders: slices.SortedFunc(slices.Values(founders), byID), Restored: restored}
+func NewPlan(founders []InitialMember, restored [32]byte) Plan {
+	byID := func(a, b InitialMember) int { return cmp.Compare(a.NodeID, b.NodeID) }
+	return Plan{Members: slices.SortedFunc(slices.Values(founders), byID), Restored: restored}
 }
 
 // ID identifies the plan. It serves as the cluster ID until the cluster exists.
@@ -44,7 +44,7 @@ func (p Plan) Cluster(agreed []uint64) raft.ClusterID {
 }
 
 func (p Plan) hash(what string, instances []uint64) raft.ClusterID {
-	text := fmt.Appendf(nil, "%s\n%s\n%x\n", what, List(p.Founders), p.Restored)
+	text := fmt.Appendf(nil, "%s\n%s\n%x\n", what, List(p.Members), p.Restored)
 	for _, i := range instances {
 		text = binary.BigEndian.AppendUint64(text, i)
 	}
@@ -54,11 +54,11 @@ func (p Plan) hash(what string, instances []uint64) raft.ClusterID {
 
 // indexOf returns the position of a member in the plan, or -1.
 func (p Plan) indexOf(id uint64) int {
-	return slices.IndexFunc(p.Founders, func(f Founder) bool { return f.NodeID == id })
+	return slices.IndexFunc(p.Members, func(f InitialMember) bool { return f.NodeID == id })
 }
 
 // List formats members in configuration syntax: 1=host:port,2=…
-func List(founders []Founder) string {
+func List(founders []InitialMember) string {
 	parts := make([]string, len(founders))
 	for i, f := range founders {
 		parts[i] = fmt.Sprintf("%d=%s", f.NodeID, f.RaftAddr)

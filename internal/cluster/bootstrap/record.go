@@ -34,8 +34,8 @@ const OtherPlan = "it has agreed to bootstrap a cluster with a different list of
 	"initial members"
 
 // MatchesPlan reports whether the record has no agreement or one for p.
-func (r *Record) Founds(p Plan) bool {
-	return r.Agreed == nil || len(r.Agreed) == len(p.Founders) && r.Cluster == p.Cluster(r.Agreed).String()
+func (r *Record) MatchesPlan(p Plan) bool {
+	return r.Agreed == nil || len(r.Agreed) == len(p.Members) && r.Cluster == p.Cluster(r.Agreed).String()
 }
 
 type recordFile struct {

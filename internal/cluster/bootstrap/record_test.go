@@ -16,7 +16,7 @@ func TestRecordIsReadBack(t *testing.T) {
 		if err := fsys.MkdirAll("d"); err != nil {
 			t.Fatal(err)
 		}
-		n := rapid.IntRange(1, MaxFounders).Draw(t, "founders")
+		n := rapid.IntRange(1, MaxInitialMembers).Draw(t, "founders")
 		s := State{Instance: rapid.Uint64Min(1).Draw(t, "instance")}
 		cluster := ""
 		if rapid.Bool().Draw(t, "agreed") {
@@ -30,7 +30,7 @@ func TestRecordIsReadBack(t *testing.T) {
 		if err != nil || !reflect.DeepEqual(got, &Record{s, cluster}) {
 			t.Fatalf("%+v, %v; want %+v", got, err, s)
 		}
-		if !got.Founds(planOf(n)) || s.Agreed != nil && got.Founds(planOf(n+1)) {
+		if !got.MatchesPlan(planOf(n)) || s.Agreed != nil && got.MatchesPlan(planOf(n+1)) {
 			t.Errorf("%+v is on another plan", got)
 		}
 	})
@@ -63,7 +63,7 @@ func FuzzParseAgreed(f *testing.F) {
 		if err == nil && FormatAgreed(agreed) != text {
 			t.Errorf("%q is read as %v", text, agreed)
 		}
-		if len(agreed) > MaxFounders {
+		if len(agreed) > MaxInitialMembers {
 			t.Errorf("%d founders", len(agreed))
 		}
 	})

@@ -139,12 +139,12 @@ func TestFetchOfMergedSegments(t *testing.T) {
 	c.now = c.now.Add(2 * keepManifestFor) // as after a restart, the sender no longer retains the segments
 	c.step()
 	merged = true
-	for _, w := range leader.l.WantedMerges() {
+	for _, w := range leader.l.DueMerges() {
 		c.apply(w.Data, leader, other)
 	}
 	c.compact(leader, other)
 	for _, d := range leader.l.MergedRoots() {
-		c.apply(ledger.RecordWant(d).Data, leader, other)
+		c.apply(ledger.RecordCommand(d).Data, leader, other)
 	}
 	c.compact(leader, other)
 	if n := len(leader.l.Manifest().Segments); n != 1 {

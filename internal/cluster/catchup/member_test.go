@@ -43,7 +43,7 @@ func (m *copyMember) open() {
 	now := func() time.Time { return m.net.now }
 	var err error
 	m.l, err = ledger.Open(ledger.Options{FS: vfs.NewInject(m.mem, m.hook), Dir: "data", ClusterID: copyCluster, SealAge: -1, Manual: true,
-		BlockBytes: 300, BlockCacheBytes: 1, Now: now, Rebuild: m.rebuild, Damaged: func(err error) {
+		BlockBytes: 300, BlockCacheBytes: 1, Now: now, Rebuild: m.rebuild, OnCorruptFile: func(err error) {
 			if m.s != nil {
 				var corrupt *vfs.CorruptError
 				if errors.As(err, &corrupt) {
@@ -143,7 +143,7 @@ func (c *copyNet) segment(size int, at ...*copyMember) {
 	c.apply(ledger.SealNow(), at...)
 	c.flush(at...)
 	for _, d := range at[0].l.BuiltRoots() {
-		c.apply(ledger.RecordWant(d).Data, at...)
+		c.apply(ledger.RecordCommand(d).Data, at...)
 	}
 	c.flush(at...)
 }

@@ -40,7 +40,7 @@ func (s *Copier) beginRepair() bool {
 	if err != nil {
 		return false
 	}
-	staging, err := s.opts.Ledger.Stage(encoded, ledger.StageOptions{Doubt: map[string]bool{s.repairing: true},
+	staging, err := s.opts.Ledger.Stage(encoded, ledger.StageOptions{Suspect: map[string]bool{s.repairing: true},
 		SyncBytes: s.syncBytes()})
 	if err != nil {
 		s.opts.Logger.Warn("cannot repair corrupt segment yet; retrying", "segment", s.repairing, "error", err,
@@ -83,7 +83,7 @@ func (s *Copier) repairableSegments(members bool) map[string]bool {
 
 // finishRepair replaces the corrupt files with the fetched ones.
 func (s *Copier) finishRepair() error {
-	repaired, origins := s.staging.Doubted(), s.origins
+	repaired, origins := s.staging.Suspects(), s.origins
 	if err := s.opts.Ledger.Repair(s.staging); err != nil {
 		return err
 	}
@@ -145,7 +145,7 @@ func (s *Copier) AwaitsRepair(id string) bool {
 
 // PendingRepairs returns the segments that need repair and the problem with each. The caller must
 // not modify the map.
-func (s *Copier) Damaged() map[string]string {
+func (s *Copier) PendingRepairs() map[string]string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.damaged

@@ -22,7 +22,7 @@ func surveyed(others ...time.Duration) *Survey {
 	for i, wrong := range others {
 		peers = append(peers, Peer{uint64(i + 1), true})
 		s.SetPeers(peers)
-		s.Answer(uint64(i+1), 0, at(0, wrong).Wall, at(0, 0))
+		s.AddSample(uint64(i+1), 0, at(0, wrong).Wall, at(0, 0))
 	}
 	return s
 }
@@ -32,7 +32,7 @@ func TestVerdicts(t *testing.T) {
 	for name, c := range map[string]struct {
 		clocks       clocks
 		newest, want time.Duration
-		trouble      Trouble
+		trouble      Fault
 	}{
 		"alone":                 {clocks{day}, 0, day, None},
 		"alone, set back":       {clocks{0}, day, 0, Ahead},
@@ -49,7 +49,7 @@ func TestVerdicts(t *testing.T) {
 	} {
 		now, newest := at(time.Hour, c.clocks[0]), at(time.Hour, c.newest).Wall
 		r := surveyed(c.clocks[1:]...).Verdict(now, newest).Report(now, newest)
-		if !r.Now().Equal(at(time.Hour, c.want).Wall) || r.Trouble() != c.trouble || (r.Warning() == "") != (c.trouble == None) {
+		if !r.Now().Equal(at(time.Hour, c.want).Wall) || r.Fault() != c.trouble || (r.Warning() == "") != (c.trouble == None) {
 			t.Errorf("%s: %+v: %q", name, r, r.Warning())
 		}
 	}
@@ -58,8 +58,8 @@ func TestVerdicts(t *testing.T) {
 func TestSlowResponseIsNotSkew(t *testing.T) {
 	for _, took := range []time.Duration{9 * time.Second, time.Hour} {
 		s, now := surveyed(0), at(took, 0)
-		s.Answer(1, 0, at(0, 0).Wall, now)
-		if r := s.Verdict(now, time.Time{}).Report(now, time.Time{}); r.Trouble() != None {
+		s.AddSample(1, 0, at(0, 0).Wall, now)
+		if r := s.Verdict(now, time.Time{}).Report(now, time.Time{}); r.Fault() != None {
 			t.Errorf("%v: %s", took, r.Warning())
 		}
 	}
@@ -68,7 +68,7 @@ func TestSlowResponseIsNotSkew(t *testing.T) {
 func TestSilentMembers(t *testing.T) {
 	hour := func(s *Survey, inTouch bool) (asked, known int) {
 		for d := time.Duration(0); d < time.Hour; d += time.Second {
-			s.Ask(at(d, 0), inTouch, func(uint64) bool { asked++; return true })
+			s.Poll(at(d, 0), inTouch, func(uint64) bool { asked++; return true })
 		}
 		return asked, s.Verdict(at(time.Hour, 0), time.Time{}).Others
 	}
@@ -103,7 +103,7 @@ func TestClockJumpIsSuspectUntilSampled(t *testing.T) {
 	if !s.Observe(now) || s.Settled(now, time.Time{}) || !s.Settled(at(time.Second+SettleTimeout, day), time.Time{}) {
 		t.Error("settle timeout does not start or does not expire")
 	}
-	if s.Answer(1, now.Elapsed, now.Wall, now); !s.Settled(now, time.Time{}) {
+	if s.AddSample(1, now.Elapsed, now.Wall, now); !s.Settled(now, time.Time{}) {
 		t.Error("a majority does not settle it")
 	}
 }

@@ -22,8 +22,8 @@ var errMessage = errors.New("freshness: malformed message")
 // A FreshnessQuery identifies the querying process and the time of the query. The response echoes
 // it.
 type FreshnessQuery struct {
-	Life  uint64 // distinguishes the process from earlier ones, whose monotonic clocks differ
-	Asked Reading
+	Incarnation uint64 // distinguishes the process from earlier ones, whose monotonic clocks differ
+	Asked       Reading
 }
 
 // FreshnessMessage is the union of the three kinds. See docs/reference/format/signed-time.md for
@@ -45,7 +45,7 @@ type FreshnessMessage struct {
 func (m *FreshnessMessage) Encode() []byte {
 	b := []byte{m.Kind}
 	if m.Kind != KindSignature {
-		b = binary.BigEndian.AppendUint64(b, m.Life)
+		b = binary.BigEndian.AppendUint64(b, m.Incarnation)
 		b = binary.BigEndian.AppendUint64(b, uint64(m.Asked.Elapsed))
 		b = binary.BigEndian.AppendUint64(b, uint64(m.Asked.Wall.UnixMicro()))
 	}
@@ -65,7 +65,7 @@ func ParseFreshnessMessage(b []byte) (*FreshnessMessage, error) {
 	r := wire.NewDecoder(b)
 	m := &FreshnessMessage{Kind: r.U8()}
 	if m.Kind != KindSignature {
-		m.Life = r.BE64()
+		m.Incarnation = r.BE64()
 		m.Asked = Reading{Elapsed: time.Duration(r.BE64()), Wall: time.UnixMicro(int64(r.BE64()))}
 	}
 	if m.Kind == KindFreshnessResponse {

@@ -57,14 +57,14 @@ func (t *FreshnessTracker) newestResponse() *FreshnessMessage {
 
 // AddResponse queues a response until its entries are applied. It drops one that is out of order or
 // addressed to another incarnation.
-func (t *FreshnessTracker) Take(m *FreshnessMessage, incarnation uint64) {
-	if last := t.newestResponse(); m.Life == incarnation && (last == nil || m.Asked.Elapsed > last.Asked.Elapsed) {
+func (t *FreshnessTracker) AddResponse(m *FreshnessMessage, incarnation uint64) {
+	if last := t.newestResponse(); m.Incarnation == incarnation && (last == nil || m.Asked.Elapsed > last.Asked.Elapsed) {
 		t.waiting = appendThinned(t.waiting, m, maxWaiting)
 	}
 }
 
 // HasPending reports whether a response is waiting for entries.
-func (t *FreshnessTracker) Waits() bool { return len(t.waiting) > 0 }
+func (t *FreshnessTracker) HasPending() bool { return len(t.waiting) > 0 }
 
 // Next removes the responses that size entries satisfy and returns the newest, or nil. The caller
 // must verify its root.
@@ -76,7 +76,7 @@ func (t *FreshnessTracker) Next(size uint64) (m *FreshnessMessage) {
 }
 
 // MarkReached records that the entries of a response are applied.
-func (t *FreshnessTracker) Reach(m *FreshnessMessage) {
+func (t *FreshnessTracker) MarkReached(m *FreshnessMessage) {
 	t.reached = m
 	if n := len(t.marks); n > 0 && t.marks[n-1].size == m.Size {
 		t.marks = t.marks[:n-1]
@@ -86,7 +86,7 @@ func (t *FreshnessTracker) Reach(m *FreshnessMessage) {
 
 // StoreNote stores the note of a reached response. signed is its parsed content, and keys is the
 // number of key changes at the time of verification.
-func (t *FreshnessTracker) Hold(m *FreshnessMessage, signed sign.Time, keys uint64) {
+func (t *FreshnessTracker) StoreNote(m *FreshnessMessage, signed sign.Time, keys uint64) {
 	if n := len(t.notes); n > 0 && t.notes[n-1].text == m.Note {
 		return
 	}

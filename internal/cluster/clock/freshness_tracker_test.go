@@ -20,7 +20,7 @@ func response(asked int, size uint64) *FreshnessMessage {
 
 func TestClockStepNeverLowersStaleness(t *testing.T) {
 	var k FreshnessTracker
-	k.Reach(response(10, 5))
+	k.MarkReached(response(10, 5))
 	for step, want := range map[time.Duration]time.Duration{0: 2 * time.Second, -time.Hour: 2 * time.Second, time.Minute: 62 * time.Second} {
 		now := second(12)
 		now.Wall = now.Wall.Add(step)
@@ -32,16 +32,16 @@ func TestClockStepNeverLowersStaleness(t *testing.T) {
 
 func TestResponseTakesEffectOnceApplied(t *testing.T) {
 	var k FreshnessTracker
-	if k.Take(response(99, 1), 2); k.Waits() {
+	if k.AddResponse(response(99, 1), 2); k.HasPending() {
 		t.Fatal("kept a response addressed to another incarnation")
 	}
-	k.Take(response(10, 5), 1)
-	k.Take(response(11, 9), 1)
-	k.Take(response(9, 3), 1)
+	k.AddResponse(response(10, 5), 1)
+	k.AddResponse(response(11, 9), 1)
+	k.AddResponse(response(9, 3), 1)
 	if a := k.Age(4, second(12)); k.Next(4) != nil || a.Known || a.Behind != 5 {
 		t.Fatal(a)
 	}
-	k.Reach(k.Next(8))
+	k.MarkReached(k.Next(8))
 	if got := k.Age(8, second(12)).String(); got != "up to 2.000s old and at least 1 entries behind" {
 		t.Fatal(got)
 	}
@@ -50,7 +50,7 @@ func TestResponseTakesEffectOnceApplied(t *testing.T) {
 func TestSignedTimeNeedsItsCheckpointAndKeys(t *testing.T) {
 	var k FreshnessTracker
 	m := response(10, 9)
-	k.Hold(m, sign.Time{Checkpoint: tlog.Checkpoint{Size: 5}, At: m.At.Add(-3 * time.Second)}, 1)
+	k.StoreNote(m, sign.Time{Checkpoint: tlog.Checkpoint{Size: 5}, At: m.At.Add(-3 * time.Second)}, 1)
 	now := second(11)
 	if s := k.Signed(5, 1, now); s.Age.AtMost != 4*time.Second || k.Signed(4, 1, now).Note != "" || k.Signed(5, 2, now).Note != "" {
 		t.Fatal(s)
@@ -60,8 +60,8 @@ func TestSignedTimeNeedsItsCheckpointAndKeys(t *testing.T) {
 func TestThinningOverestimatesStaleness(t *testing.T) {
 	var k FreshnessTracker
 	for i := range 3 * maxFreshnessMarks {
-		k.Take(response(i, uint64(i)), 1)
-		k.Reach(response(i, uint64(i)))
+		k.AddResponse(response(i, uint64(i)), 1)
+		k.MarkReached(response(i, uint64(i)))
 	}
 	at, ok := k.LastWithin(5001)
 	if !ok || at.After(response(5001, 0).At) || len(k.marks) > maxFreshnessMarks || len(k.waiting) > maxWaiting {

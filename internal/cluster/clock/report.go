@@ -46,19 +46,19 @@ func (r Report) MeansNewest(t time.Time) bool {
 }
 
 // A Fault is a kind of clock disagreement.
-type Trouble uint8
+type Fault uint8
 
 // The kinds of fault.
 const (
-	None     Trouble = iota
-	Unset            // no known clock has been set
-	Disputed         // the clocks differ and no majority agrees
-	Outvoted         // this member's clock differs from the cluster time
-	Ahead            // the newest entry is ahead of the cluster time
+	None     Fault = iota
+	Unset          // no known clock has been set
+	Disputed       // the clocks differ and no majority agrees
+	Outvoted       // this member's clock differs from the cluster time
+	Ahead          // the newest entry is ahead of the cluster time
 )
 
 // Fault returns the first kind of fault that applies.
-func (r Report) Trouble() Trouble {
+func (r Report) Fault() Fault {
 	switch {
 	case !isSet(r.Cluster):
 		return Unset
@@ -76,7 +76,7 @@ func (r Report) Trouble() Trouble {
 func (r Report) Warning() string {
 	const runbook = ` (see "A wrong clock" in docs/runbook.md)`
 	text := func(t time.Time) string { return t.UTC().Format(time.RFC3339) }
-	switch r.Trouble() {
+	switch r.Fault() {
 	case Unset:
 		return fmt.Sprintf("this node's clock shows %s: set it", text(r.Wall)) + runbook
 	case Disputed:

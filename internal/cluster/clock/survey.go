@@ -74,14 +74,14 @@ func (s *Survey) Observe(now Reading) (leapt bool) {
 	s.origin = origin
 	if leapt {
 		s.jumpedAt = now.Elapsed
-		s.Doubt(now)
+		s.MarkSuspect(now)
 	}
 	return leapt
 }
 
 // MarkSuspect schedules an immediate query to every member and starts the timeout of Settled. A
 // member calls it when it becomes leader.
-func (s *Survey) Doubt(now Reading) {
+func (s *Survey) MarkSuspect(now Reading) {
 	s.suspectUntil = now.Elapsed + SettleTimeout
 	for i := range s.peers {
 		s.peers[i].next, s.peers[i].pause = now.Elapsed, 0
@@ -108,7 +108,7 @@ func (s *Survey) Settled(now Reading, newest time.Time) bool {
 
 // Poll calls send for each member that should be queried now; send reports whether the query was
 // sent. If inTouch is false, this member is the one that is partitioned, and it forgets no clocks.
-func (s *Survey) Ask(now Reading, inTouch bool, send func(id uint64) bool) {
+func (s *Survey) Poll(now Reading, inTouch bool, send func(id uint64) bool) {
 	for i := range s.peers {
 		p := &s.peers[i]
 		if now.Elapsed < p.next {
@@ -129,14 +129,14 @@ func (s *Survey) Ask(now Reading, inTouch bool, send func(id uint64) bool) {
 }
 
 // NoteQueryFrom records that a member sent a query, which shows that it is up and can respond.
-func (s *Survey) AskedBy(id uint64) {
+func (s *Survey) NoteQueryFrom(id uint64) {
 	if p := s.findPeer(id); p != nil && !p.known {
 		p.next, p.pause = 0, 0
 	}
 }
 
 // AddSample records a member's wall clock, read at some moment between askedAt and now.
-func (s *Survey) Answer(id uint64, askedAt time.Duration, wall time.Time, now Reading) {
+func (s *Survey) AddSample(id uint64, askedAt time.Duration, wall time.Time, now Reading) {
 	p := s.findPeer(id)
 	if p == nil || askedAt < p.askedAt || askedAt > now.Elapsed || now.Elapsed-askedAt > maxRoundTrip {
 		return

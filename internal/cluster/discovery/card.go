@@ -31,12 +31,12 @@ type Card struct {
 
 // A Proposal names the initial members of a cluster. It is immutable.
 type Proposal struct {
-	By       uint64    `json:"by,string"` // instance ID of the proposer, which promises first
-	Founders []Founder `json:"founders"`  // sorted by node ID
+	By       uint64           `json:"by,string"` // instance ID of the proposer, which promises first
+	Founders []ProposedMember `json:"founders"`  // sorted by node ID
 }
 
 // A ProposedMember is one node of a proposal.
-type Founder struct {
+type ProposedMember struct {
 	NodeID   uint64 `json:"node_id"`
 	Addr     string `json:"raft_addr"`
 	Instance uint64 `json:"instance,string"`
@@ -45,7 +45,7 @@ type Founder struct {
 
 // Check returns an error if the card is malformed.
 func (c *Card) Check() error {
-	if !isValidAddr(c.Addr) || c.Expect < 0 || c.Expect > bootstrap.MaxFounders || len(c.Peers) > maxPeers || !c.State.isValid() ||
+	if !isValidAddr(c.Addr) || c.Expect < 0 || c.Expect > bootstrap.MaxInitialMembers || len(c.Peers) > maxPeers || !c.State.isValid() ||
 		!isValidCluster(c.Cluster) || !raft.ValidRegion(c.Region) {
 		return errors.New("discovery: malformed card")
 	}
@@ -80,19 +80,19 @@ func (p *Proposal) equal(o *Proposal) bool {
 }
 
 // Member returns the member with the given instance ID, or the zero value.
-func (p *Proposal) Founder(instance uint64) Founder {
+func (p *Proposal) Member(instance uint64) ProposedMember {
 	for _, f := range p.Founders {
 		if f.Instance == instance {
 			return f
 		}
 	}
-	return Founder{}
+	return ProposedMember{}
 }
 
 // Agreement converts the proposal to the types of package bootstrap.
 func (p *Proposal) Agreement() (plan bootstrap.Plan, instances []uint64) {
 	for _, f := range p.Founders {
-		plan.Founders = append(plan.Founders, bootstrap.Founder{NodeID: f.NodeID, RaftAddr: f.Addr})
+		plan.Members = append(plan.Members, bootstrap.InitialMember{NodeID: f.NodeID, RaftAddr: f.Addr})
 		instances = append(instances, f.Instance)
 	}
 	return plan, instances
@@ -105,15 +105,15 @@ func (p *Proposal) Cluster() raft.ClusterID {
 }
 
 func (p *Proposal) isValid() bool {
-	if len(p.Founders) > bootstrap.MaxFounders {
+	if len(p.Founders) > bootstrap.MaxInitialMembers {
 		return false
 	}
 	var last uint64
 	for _, f := range p.Founders {
-		if f.NodeID <= last || f.Instance == 0 || !isValidAddr(f.Addr) || p.Founder(f.Instance) != f {
+		if f.NodeID <= last || f.Instance == 0 || !isValidAddr(f.Addr) || p.Member(f.Instance) != f {
 			return false
 		}
 		last = f.NodeID
 	}
-	return p.Founder(p.By).NodeID != 0
+	return p.Member(p.By).NodeID != 0
 }

@@ -15,7 +15,7 @@ type Step struct {
 	// Record is a state to persist. Call Core.Recorded and then Next again.
 	Record *State
 	// Bootstrap is the cluster to start, with this node as an initial member.
-	Found *Proposal
+	Bootstrap *Proposal
 	// Join lists the addresses of one cluster's members, any of which can admit this node.
 	Join []string
 	// Wait explains why the node must wait, and the remedy.
@@ -92,8 +92,8 @@ func (c *Core) acceptableProposal(peers []*Card) (offer *Proposal) {
 	if offer == nil || !c.self.canBootstrap() || len(offer.Founders) != c.self.Expect || offer.By != c.self.Backs {
 		return nil
 	}
-	own := offer.Founder(c.self.Instance)
-	if own != (Founder{cmp.Or(c.self.NodeID, own.NodeID), c.self.Addr, c.self.Instance, c.self.Ticket}) {
+	own := offer.Member(c.self.Instance)
+	if own != (ProposedMember{cmp.Or(c.self.NodeID, own.NodeID), c.self.Addr, c.self.Instance, c.self.Ticket}) {
 		return nil
 	}
 	return offer
@@ -139,9 +139,9 @@ func (c *Core) proposeStep(now time.Duration, candidates []*Card) Step {
 func (c *Core) draftProposal(candidates, peers []*Card) *Proposal {
 	p := &Proposal{By: c.self.Instance}
 	for _, f := range candidates[:c.self.Expect] {
-		p.Founders = append(p.Founders, Founder{f.NodeID, f.Addr, f.Instance, f.Ticket})
+		p.Founders = append(p.Founders, ProposedMember{f.NodeID, f.Addr, f.Instance, f.Ticket})
 	}
-	slices.SortFunc(p.Founders, func(a, b Founder) int { return strings.Compare(a.Addr, b.Addr) })
+	slices.SortFunc(p.Founders, func(a, b ProposedMember) int { return strings.Compare(a.Addr, b.Addr) })
 	var id uint64
 	for i := range p.Founders {
 		for p.Founders[i].NodeID == 0 {
@@ -150,7 +150,7 @@ func (c *Core) draftProposal(candidates, peers []*Card) *Proposal {
 			}
 		}
 	}
-	slices.SortFunc(p.Founders, func(a, b Founder) int { return cmp.Compare(a.NodeID, b.NodeID) })
+	slices.SortFunc(p.Founders, func(a, b ProposedMember) int { return cmp.Compare(a.NodeID, b.NodeID) })
 	return p
 }
 
@@ -160,18 +160,18 @@ func (c *Core) promisedStep(now time.Duration) Step {
 	p := c.self.Promise
 	plan, instances := p.Agreement()
 	cluster := p.Cluster().String()
-	heard := map[uint64]bootstrap.Answer{p.Founder(p.By).NodeID: {Instance: p.By, Agreed: instances}}
+	heard := map[uint64]bootstrap.Response{p.Member(p.By).NodeID: {Instance: p.By, Agreed: instances}}
 	void := false
 	for _, t := range c.targets {
 		if t.card == nil {
 			continue
 		}
-		switch card, f := t.card, p.Founder(t.card.Instance); {
+		switch card, f := t.card, p.Member(t.card.Instance); {
 		case card.Cluster == cluster:
-			return Step{Found: p}
+			return Step{Bootstrap: p}
 		case f.NodeID == 0:
 		case card.Promise.equal(p):
-			heard[f.NodeID] = bootstrap.Answer{Instance: f.Instance, Agreed: instances}
+			heard[f.NodeID] = bootstrap.Response{Instance: f.Instance, Agreed: instances}
 		case card.Cluster != "", card.Ticket > f.Ticket, card.Ticket == f.Ticket && card.Promise != nil:
 			void = true
 		}
@@ -179,9 +179,9 @@ func (c *Core) promisedStep(now time.Duration) Step {
 	if void {
 		return Step{Record: c.self.withBacking(0)}
 	}
-	step := bootstrap.Decide(plan, p.Founder(c.self.Instance).NodeID, bootstrap.State{Instance: c.self.Instance, Agreed: instances}, heard)
+	step := bootstrap.Decide(plan, p.Member(c.self.Instance).NodeID, bootstrap.State{Instance: c.self.Instance, Agreed: instances}, heard)
 	if step.Begin {
-		return Step{Found: p}
+		return Step{Bootstrap: p}
 	}
 	var missing []string
 	for _, f := range p.Founders {

@@ -170,7 +170,7 @@ func TestSpentTicketPromisesNothing(t *testing.T) {
 	s.respond(State{Instance: 1})
 	s.respond(State{Instance: 3})
 	s.respond(State{Instance: 1})
-	late := &Proposal{By: 1, Founders: []Founder{{1, "a:1", 2, 0}, {2, "b:1", 1, 0}}}
+	late := &Proposal{By: 1, Founders: []ProposedMember{{1, "a:1", 2, 0}, {2, "b:1", 1, 0}}}
 	if s.respond(State{Instance: 1, Backs: 1, Promise: late}).Promise != nil {
 		t.Fatal("a promise to a proposal that others may have given up")
 	}

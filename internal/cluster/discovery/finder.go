@@ -137,7 +137,7 @@ func (f *Finder) Joined(cluster string, id, instance uint64) {
 }
 
 // SuggestMember suggests the address of a member that was seen outside discovery.
-func (f *Finder) HeardMember(addr string) {
+func (f *Finder) SuggestMember(addr string) {
 	f.updateAndWake(func(now time.Duration) { f.core.Suggest(now, addr, OfMember) })
 }
 

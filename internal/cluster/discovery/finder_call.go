@@ -94,7 +94,7 @@ func (f *Finder) callPeer(ctx context.Context, addr string, m message) (message,
 	}
 	if !welcome {
 		card := Card{Name: f.o.Self.Name, Addr: addr, NodeID: host.ID, State: State{Instance: host.Instance}, Closed: true}
-		if !host.Founding {
+		if !host.Bootstrapping {
 			card.Cluster = host.Cluster.String()
 		}
 		return message{Card: card, Refusal: "it has discovery disabled"}, nil

@@ -22,8 +22,8 @@ type Seeker struct {
 
 // Outcome is the cluster that Seek found. Exactly one field is set.
 type Outcome struct {
-	Found  *Proposal
-	Joined *nodeapi.JoinResult
+	Bootstrap *Proposal
+	Joined    *nodeapi.JoinResult
 }
 
 // Backoff between join attempts.
@@ -45,8 +45,8 @@ func (f *Finder) Seek(ctx context.Context, s Seeker) (Outcome, error) {
 				return Outcome{}, err
 			}
 			f.updateAndWake(func(time.Duration) { f.core.Recorded(*step.Record) })
-		case step.Found != nil:
-			return Outcome{Found: step.Found}, nil
+		case step.Bootstrap != nil:
+			return Outcome{Bootstrap: step.Bootstrap}, nil
 		case step.Join != nil:
 			addr := step.Join[tries%len(step.Join)]
 			if tries++; tries == 1 {

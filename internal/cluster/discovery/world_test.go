@@ -188,15 +188,15 @@ func (w *world) decide(m *machine) {
 		if m.disk.State = *step.Record; !w.mayCrash(m, w.crashes) {
 			m.core.Recorded(*step.Record)
 		}
-	case step.Found != nil:
-		cluster := step.Found.Cluster().String()
-		for _, f := range step.Found.Founders {
-			if disk := w.at(f.Addr).disk; disk.Cluster != cluster && !disk.Promise.equal(step.Found) {
+	case step.Bootstrap != nil:
+		cluster := step.Bootstrap.Cluster().String()
+		for _, f := range step.Bootstrap.Founders {
+			if disk := w.at(f.Addr).disk; disk.Cluster != cluster && !disk.Promise.equal(step.Bootstrap) {
 				w.t.Fatalf("seed %d: %s begins without the promise of %s", w.seed, m.disk.Addr, f.Addr)
 			}
 		}
-		w.begun[cluster] = step.Found
-		m.become(cluster, step.Found.Founder(m.disk.Instance).NodeID)
+		w.begun[cluster] = step.Bootstrap
+		m.become(cluster, step.Bootstrap.Member(m.disk.Instance).NodeID)
 	default:
 		if by := w.at(step.Join[w.rand.IntN(len(step.Join))]); w.reaches(m, by) && w.hasMajority(by) {
 			m.become(by.disk.Cluster, 0)

@@ -165,7 +165,7 @@ func (a *Agent) Passive() bool {
 }
 
 // ObserveMessage records a received raft message. Only the raft loop may call it.
-func (a *Agent) Hear(m *raft.Message) {
+func (a *Agent) ObserveMessage(m *raft.Message) {
 	if m.Kind == raft.MsgAppend || m.Kind == raft.MsgRelay || m.Kind == raft.MsgHeartbeat {
 		a.heard, a.heardCommit = true, max(a.heardCommit, m.Commit)
 	}
@@ -213,7 +213,7 @@ func spansRegions(m raft.Membership) bool {
 func (a *Agent) updateOwnReport(st *raft.Status, withdrawn bool) {
 	id, own := a.id.Load(), &a.own
 	a.members = memberListOf(st.Members)
-	a.eligible = a.members.has(id.NodeID) && st.Members.Means(id.NodeID, uint64(id.Instance))
+	a.eligible = a.members.has(id.NodeID) && st.Members.HasInstance(id.NodeID, uint64(id.Instance))
 	lastTerm, err := a.host.LogTerm(st.Last)
 	if err != nil {
 		lastTerm = st.Term // good enough for a plan; a decision waits for Final

@@ -16,7 +16,7 @@ type memberList []identity.RegionMember
 func memberListOf(members raft.Membership) (out memberList) {
 	for _, m := range members.Members {
 		out = append(out, identity.RegionMember{Member: identity.Member{NodeID: m.ID, RaftAddr: m.RaftAddr, HTTPAddr: m.HTTPAddr},
-			Region: m.Region, Voter: !m.Role.Learns()})
+			Region: m.Region, Voter: !m.Role.IsNonVoting()})
 	}
 	return out
 }

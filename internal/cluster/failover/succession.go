@@ -25,7 +25,7 @@ func buildFailover(former string, d *identity.Decision, members raft.Membership,
 		}
 		stay = append(stay, m)
 	}
-	return f, &identity.MembersEntry{Index: d.Index + 1, Term: d.Term, Members: raft.AppendMembership(nil, members.Only(stay))}
+	return f, &identity.MembersEntry{Index: d.Index + 1, Term: d.Term, Members: raft.AppendMembership(nil, members.WithSurvivors(stay))}
 }
 
 // withoutInterim returns the next membership in demoting a head outside the chosen region to a

@@ -20,7 +20,7 @@ func (e *RefusedError) Error() string { return fmt.Sprintf("data directory %s: %
 
 // Check returns a *RefusedError if dir belongs to another node, or to a cluster with other initial
 // members than those configured. An empty list matches every cluster.
-func (r *Record) Check(dir string, node uint64, configured []bootstrap.Founder) error {
+func (r *Record) Check(dir string, node uint64, configured []bootstrap.InitialMember) error {
 	refuse := func(format string, args ...any) error {
 		return &RefusedError{Dir: dir, Reason: fmt.Sprintf(format, args...)}
 	}
@@ -28,7 +28,7 @@ func (r *Record) Check(dir string, node uint64, configured []bootstrap.Founder) 
 		return refuse("it belongs to node %d, and this is node %d; use another directory, or node id %d", r.NodeID, node, r.NodeID)
 	}
 	switch own := r.Listed(); {
-	case len(configured) == 0 || slices.Equal(bootstrap.NewPlan(configured, [32]byte{}).Founders, own):
+	case len(configured) == 0 || slices.Equal(bootstrap.NewPlan(configured, [32]byte{}).Members, own):
 	case len(own) == 0:
 		return refuse("it belongs to a node that joined cluster %s, but the configuration lists the initial "+
 			"members %s; use another directory, or remove the list", r.ClusterID, bootstrap.List(configured))
@@ -44,20 +44,20 @@ func (r *Record) Check(dir string, node uint64, configured []bootstrap.Founder) 
 
 // Listed returns the members that the configuration may list for this directory: those set by a
 // recovery, or otherwise the initial members.
-func (r *Record) Listed() []bootstrap.Founder {
+func (r *Record) Listed() []bootstrap.InitialMember {
 	if r.Recovered == nil || len(r.Recovered.Members) == 0 {
-		return append(r.Founders(), toInitialMembers(r.FormerFounders)...) // at most one of the two is non-empty
+		return append(r.InitialMembers(), toInitialMembers(r.FormerFounders)...) // at most one of the two is non-empty
 	}
-	out := make([]bootstrap.Founder, len(r.Recovered.Members))
+	out := make([]bootstrap.InitialMember, len(r.Recovered.Members))
 	for i, m := range r.Recovered.Members {
-		out[i] = bootstrap.Founder{NodeID: m.NodeID, RaftAddr: m.RaftAddr}
+		out[i] = bootstrap.InitialMember{NodeID: m.NodeID, RaftAddr: m.RaftAddr}
 	}
 	return out
 }
 
 // initialAbsentHint returns the missing --initial-absent flag if configured consists of the actual
 // initial members plus some that were declared absent. Otherwise it returns "".
-func initialAbsentHint(configured, founded []bootstrap.Founder) string {
+func initialAbsentHint(configured, founded []bootstrap.InitialMember) string {
 	var absent []string
 	for _, f := range configured {
 		if !slices.Contains(founded, f) {

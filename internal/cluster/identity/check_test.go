@@ -11,11 +11,11 @@ import (
 // TestCheck compares a directory with the configured node and initial members. Each rejection gives
 // a remedy.
 func TestCheck(t *testing.T) {
-	a, b, c := bootstrap.Founder{NodeID: 1, RaftAddr: "a:1"}, bootstrap.Founder{NodeID: 2, RaftAddr: "b:1"}, bootstrap.Founder{NodeID: 3, RaftAddr: "c:1"}
+	a, b, c := bootstrap.InitialMember{NodeID: 1, RaftAddr: "a:1"}, bootstrap.InitialMember{NodeID: 2, RaftAddr: "b:1"}, bootstrap.InitialMember{NodeID: 3, RaftAddr: "c:1"}
 	founded := &Record{NodeID: 1, ClusterID: first, Founding: []Member{{1, "a:1", ""}, {2, "b:1", ""}}}
 	joined := &Record{NodeID: 1, ClusterID: first}
 	moved := founded.Recover(second, []MovedMember{{NodeID: 1, RaftAddr: "c:1"}}, nil)
-	type list = []bootstrap.Founder
+	type list = []bootstrap.InitialMember
 	for name, tc := range map[string]struct {
 		has    *Record
 		node   uint64

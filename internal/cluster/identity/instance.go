@@ -29,7 +29,7 @@ func (i *Instance) UnmarshalText(b []byte) error {
 }
 
 // NewInstance returns a random instance ID for a new directory.
-func DrawInstance(draw *rand.Rand) Instance {
+func NewInstance(draw *rand.Rand) Instance {
 	for {
 		if i := Instance(draw.Uint64()); i != 0 {
 			return i
@@ -38,7 +38,7 @@ func DrawInstance(draw *rand.Rand) Instance {
 }
 
 // NewClusterID returns a random ID for a new cluster.
-func DrawCluster(draw *rand.Rand) (id raft.ClusterID) {
+func NewClusterID(draw *rand.Rand) (id raft.ClusterID) {
 	binary.BigEndian.PutUint64(id[:8], draw.Uint64())
 	binary.BigEndian.PutUint64(id[8:], draw.Uint64())
 	return id

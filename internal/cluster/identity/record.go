@@ -169,12 +169,12 @@ func (r *Record) LogOwner() (wal.Owner, error) {
 }
 
 // InitialMembers returns the members that bootstrapped the cluster, or none for a node that joined.
-func (r *Record) Founders() []bootstrap.Founder { return toInitialMembers(r.Founding) }
+func (r *Record) InitialMembers() []bootstrap.InitialMember { return toInitialMembers(r.Founding) }
 
-func toInitialMembers(members []Member) []bootstrap.Founder {
-	out := make([]bootstrap.Founder, len(members))
+func toInitialMembers(members []Member) []bootstrap.InitialMember {
+	out := make([]bootstrap.InitialMember, len(members))
 	for i, f := range members {
-		out[i] = bootstrap.Founder{NodeID: f.NodeID, RaftAddr: f.RaftAddr}
+		out[i] = bootstrap.InitialMember{NodeID: f.NodeID, RaftAddr: f.RaftAddr}
 	}
 	return out
 }

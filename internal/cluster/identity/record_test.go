@@ -120,7 +120,7 @@ func TestNewerFormatIsRejected(t *testing.T) {
 // The instance IDs in FOUNDING apply only to the cluster that was agreed on.
 func TestAgreementMustMatchCluster(t *testing.T) {
 	fsys := newDir(t)
-	plan := bootstrap.NewPlan([]bootstrap.Founder{{NodeID: 1, RaftAddr: "a:1"}, {NodeID: 2, RaftAddr: "b:1"}}, [32]byte{})
+	plan := bootstrap.NewPlan([]bootstrap.InitialMember{{NodeID: 1, RaftAddr: "a:1"}, {NodeID: 2, RaftAddr: "b:1"}}, [32]byte{})
 	agreed := []uint64{5, 6}
 	if err := bootstrap.WriteRecord(fsys, "d", plan, bootstrap.State{Instance: 5, Agreed: agreed}); err != nil {
 		t.Fatal(err)

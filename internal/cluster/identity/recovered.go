@@ -134,7 +134,7 @@ func (r *Record) FinishRecovery(fsys vfs.FS, dir string, log *wal.Log) error {
 		}
 		hs := raft.HardState{Term: e.Term, Vote: r.NodeID, Commit: e.Index}
 		entry := raft.Entry{Index: e.Index, Term: e.Term, Kind: raft.EntryMembers, Data: e.Members}
-		if log.Room() < wal.BatchBytes([]raft.Entry{entry}) {
+		if log.Capacity() < wal.BatchBytes([]raft.Entry{entry}) {
 			if err := log.Prepare(); err != nil {
 				return fmt.Errorf("finish the recovery of %s: %w", dir, err)
 			}

@@ -36,9 +36,9 @@ type Change struct {
 	Op                  Op
 	nodeapi.JoinRequest // only a join uses more than NodeID
 	// the receiving node knew that the ledger is protected, so it checked an access key
-	Keyed  bool
-	Life   uint64 // identifies the receiving process
-	Number uint64 // distinguishes that process's changes
+	Keyed       bool
+	Incarnation uint64 // identifies the receiving process
+	Number      uint64 // distinguishes that process's changes
 }
 
 // Validate returns a *nodeapi.ChangeError if the change is invalid in any cluster.
@@ -59,7 +59,7 @@ func (c Change) Validate() error {
 
 // CheckSupportedBy returns a *nodeapi.ChangeError if a leader at that feature level would drop the
 // change.
-func (c Change) KnownTo(leader uint64, level uint16) error {
+func (c Change) CheckSupportedBy(leader uint64, level uint16) error {
 	if level < Level && c.Op == Confirm {
 		return conflictError("the upgrade is not confirmed: the leader, node %d, runs an older version; upgrade it first", leader)
 	}
@@ -103,7 +103,7 @@ func (c Change) Target(st *raft.Status) (raft.Membership, error) {
 		return st.Members, Unknown(c.NodeID)
 	case c.Op == Demote:
 		return afterDemote(st, at)
-	case !st.Members.Members[at].Role.Learns():
+	case !st.Members.Members[at].Role.IsNonVoting():
 		return st.Members, nil
 	case st.Members.Members[at].Instance == 0:
 		return st.Members, conflictError("node %d has not connected yet; promote it once it is running", c.NodeID)
@@ -126,7 +126,7 @@ func afterDemote(st *raft.Status, at int) (raft.Membership, error) {
 	if m.ID == st.ID {
 		return st.Members, conflictError("node %d is the leader; transfer leadership to another voter first (scribe transfer)", m.ID)
 	}
-	if m.Role.Learns() {
+	if m.Role.IsNonVoting() {
 		return WithRole(st.Members, at, raft.Learner), nil
 	}
 	next, heard := WithRole(st.Members, at, raft.Joining), map[uint64]bool{st.ID: true}

@@ -24,7 +24,7 @@ var errChange = errors.New("membership: malformed change")
 //	· for a join with an instance: instance u64 · from level 2: keyed u8
 //	· from level 4, for a join with a region: region text; instance is then present, and may be 0
 func (c Change) Encode(level uint16) []byte {
-	b := binary.BigEndian.AppendUint64([]byte{KindChange}, c.Life)
+	b := binary.BigEndian.AppendUint64([]byte{KindChange}, c.Incarnation)
 	b = binary.BigEndian.AppendUint64(b, c.Number)
 	b = binary.BigEndian.AppendUint64(append(b, byte(c.Op)), c.NodeID)
 	b = wire.AppendText(wire.AppendBool(b, c.Learner), c.RaftAddr, raft.MaxAddrBytes)
@@ -46,7 +46,7 @@ func (c Change) Encode(level uint16) []byte {
 func ParseChange(b []byte) (Change, error) {
 	d := wire.NewDecoder(b)
 	kind := d.U8()
-	c := Change{Life: d.BE64(), Number: d.BE64(), Op: Op(d.U8())}
+	c := Change{Incarnation: d.BE64(), Number: d.BE64(), Op: Op(d.U8())}
 	c.NodeID, c.Learner, c.RaftAddr, c.HTTPAddr = d.BE64(), d.Bool(), d.Text(raft.MaxAddrBytes), d.Text(raft.MaxAddrBytes)
 	long := c.Op == Join && d.Left() >= 8
 	if long {

@@ -38,7 +38,7 @@ func TestVotesMoveBetweenRegions(t *testing.T) {
 			t.Errorf("%s: %v, %v", c.why, next, err)
 		}
 	}
-	if (Change{Op: Demote}).KnownTo(1, Level-1) == nil {
+	if (Change{Op: Demote}).CheckSupportedBy(1, Level-1) == nil {
 		t.Error("an older leader is asked to demote")
 	}
 }

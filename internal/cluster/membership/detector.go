@@ -123,7 +123,7 @@ func (d *Detector) setMembers(members raft.Membership) {
 }
 
 // NoteContact records that a message arrived from a member.
-func (d *Detector) Hear(from uint64) {
+func (d *Detector) NoteContact(from uint64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if w := d.findMember(from); w != nil {
@@ -132,7 +132,7 @@ func (d *Detector) Hear(from uint64) {
 }
 
 // HandleReport records another member's report. Reports from non-members are ignored.
-func (d *Detector) Take(from uint64, r Report) {
+func (d *Detector) HandleReport(from uint64, r Report) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	sender := d.findMember(from)

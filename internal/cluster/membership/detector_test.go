@@ -28,7 +28,9 @@ func TestEvidence(t *testing.T) {
 			}
 		}
 		anew := func() { tick(heartbeat); want = 0 }
-		tell := func(from, instance uint64) { d.Take(from, Report{Heard: []Contact{{ID: 3, Instance: instance}}}) }
+		tell := func(from, instance uint64) {
+			d.HandleReport(from, Report{Heard: []Contact{{ID: 3, Instance: instance}}})
+		}
 		anew()
 		t.Repeat(map[string]func(*rapid.T){
 			"ticks":      func(*rapid.T) { tick(heartbeat); tick(heartbeat) },
@@ -36,7 +38,7 @@ func TestEvidence(t *testing.T) {
 			"elected":    func(*rapid.T) { st.Term, st.Role = st.Term+1, raft.Leader; anew() },
 			"deposed":    func(*rapid.T) { st.Role = raft.Follower; anew() },
 			"other data": func(*rapid.T) { third.Instance++; anew() },
-			"heard":      func(*rapid.T) { d.Hear(3); want = 0 },
+			"heard":      func(*rapid.T) { d.NoteContact(3); want = 0 },
 			"heard by 2": func(*rapid.T) { tell(2, third.Instance); want = 0 },
 			"no witness": func(*rapid.T) { tell(9, third.Instance); tell(2, third.Instance-1) },
 			"": func(t *rapid.T) {
@@ -75,7 +77,7 @@ func TestPartitionedRegionIsNotReplaced(t *testing.T) {
 			d.Tick(now, heartbeat, st)
 			st.Peers = nil
 			for _, id := range phase.heard {
-				d.Hear(id)
+				d.NoteContact(id)
 				st.Peers = append(st.Peers, raft.PeerStatus{ID: id, Active: true, Match: 1})
 			}
 			_, gone = Policy{ReplaceAfter: time.Second}.Replaced(st, d.Evidence(false))

@@ -15,7 +15,7 @@ func (c Change) afterJoin(members raft.Membership, at int) (raft.Membership, err
 		m := members.Members[at]
 		others := c.Instance != 0 && c.Instance != m.Instance
 		switch {
-		case others && !m.Role.Learns():
+		case others && !m.Role.IsNonVoting():
 			return members, conflictError("node %d is already a member, with a different data directory than the joining node; "+
 				"remove node %d from the cluster first (scribe leave %d), or use another id", c.NodeID, c.NodeID, c.NodeID)
 		case !others && (m.RaftAddr != c.RaftAddr || (m.HTTPAddr != c.HTTPAddr && m.HTTPAddr != "" && c.HTTPAddr != "")):
@@ -29,7 +29,7 @@ func (c Change) afterJoin(members raft.Membership, at int) (raft.Membership, err
 	if at < 0 && len(members.Members) == raft.MaxMembers {
 		return members, conflictError("the cluster already has the maximum of %d members", raft.MaxMembers)
 	}
-	if c.Instance != 0 && slices.Contains(members.Removed, raft.Departed{ID: c.NodeID, Instance: c.Instance}) {
+	if c.Instance != 0 && slices.Contains(members.Removed, raft.RemovedMember{ID: c.NodeID, Instance: c.Instance}) {
 		return members, conflictError("node %d was removed from the cluster with the data that it has; use an empty directory", c.NodeID)
 	}
 	joins := raft.Member{ID: c.NodeID, Instance: c.Instance, Role: raft.Joining, RaftAddr: c.RaftAddr, HTTPAddr: c.HTTPAddr}
@@ -79,7 +79,7 @@ func (c Change) afterJoinWithoutID(members raft.Membership) (raft.Membership, er
 		return c.afterJoin(members, at)
 	}
 	m := members.Members[at]
-	if m.Instance != c.Instance && !m.Role.Learns() {
+	if m.Instance != c.Instance && !m.Role.IsNonVoting() {
 		return members, conflictError("%s is the address of node %d, which has a different data directory; if that is lost, "+
 			"remove node %d from the cluster first (scribe leave %d)", m.RaftAddr, m.ID, m.ID, m.ID)
 	}

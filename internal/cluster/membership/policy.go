@@ -43,7 +43,7 @@ func isCaughtUp(st *raft.Status, id uint64) bool {
 
 func countVoters(members raft.Membership) (count int) {
 	for _, m := range members.Members {
-		if !m.Role.Learns() {
+		if !m.Role.IsNonVoting() {
 			count++
 		}
 	}

@@ -124,7 +124,7 @@ func TestJoinWithoutID(t *testing.T) {
 		{"the address of a voter", joinOf(99, "a"), 7, 0},
 		{"data that was removed", joinOf(77, "new"), 7, 0},
 	} {
-		next, err := c.join.Target(&raft.Status{Members: raft.Membership{Removed: []raft.Departed{{ID: c.removed, Instance: 77}},
+		next, err := c.join.Target(&raft.Status{Members: raft.Membership{Removed: []raft.RemovedMember{{ID: c.removed, Instance: 77}},
 			Members: []raft.Member{{ID: 1, Instance: 11, Role: raft.Voter, RaftAddr: "a"}, {ID: 3, Instance: 33, Role: raft.Joining, RaftAddr: "b"}}}})
 		if got := c.join.IDIn(next); got != c.want || (err == nil) != (c.want != 0) {
 			t.Errorf("%s: id %d, %v; want %d", c.what, got, err, c.want)
@@ -165,7 +165,7 @@ func TestJoinIsPostponedOnlyIfSlotWillFree(t *testing.T) {
 // ID 1.
 func TestOlderLeaderNeedsAnID(t *testing.T) {
 	var refusal *nodeapi.ChangeError
-	if err := joinOf(99, "new").KnownTo(2, Level-1); !errors.As(err, &refusal) || refusal.Problem != nodeapi.Invalid {
+	if err := joinOf(99, "new").CheckSupportedBy(2, Level-1); !errors.As(err, &refusal) || refusal.Problem != nodeapi.Invalid {
 		t.Fatal(err)
 	}
 }

@@ -27,7 +27,7 @@ func (l Levels) Understood(members raft.Membership) uint16 {
 
 // Blocker explains why the cluster is not at a level, and reports whether an older version is the
 // cause.
-func (l Levels) KeepsBack(members raft.Membership, level uint16) (older bool, why string) {
+func (l Levels) Blocker(members raft.Membership, level uint16) (older bool, why string) {
 	why = "the members are about to agree on it; try again"
 	for _, m := range members.Members {
 		switch has, told := l(m.ID); {
@@ -43,7 +43,7 @@ func (l Levels) KeepsBack(members raft.Membership, level uint16) (older bool, wh
 // StaysNew reports, for a ledger that this binary bootstrapped, whether no older binary is known to
 // be a member. With an older one, the cluster stops at that binary's level.
 func (l Levels) StaysNew(members raft.Membership) bool {
-	older, _ := l.KeepsBack(members, identity.Level)
+	older, _ := l.Blocker(members, identity.Level)
 	return !older && members.Level < maxAutoLevel
 }
 

@@ -63,7 +63,7 @@ func (a *admission) checkBatch(size, count int) *nodeapi.Unavailable {
 
 // checkDescriptors rejects a batch that needs a new log file while no file can be opened.
 func (a *admission) checkDescriptors(size, count int) *nodeapi.Unavailable {
-	if a.disk.logBytesNeeded(size, count) <= a.log.Rest() {
+	if a.disk.logBytesNeeded(size, count) <= a.log.ActiveCapacity() {
 		return nil
 	}
 	err := a.descriptors.probe()
@@ -118,7 +118,7 @@ func (a *admission) spaceFault() condition.Report {
 	if st := a.status.Load(); st.Leader != 0 && st.Role != raft.Leader {
 		return condition.Report{} // writes go to the leader
 	}
-	if a.descriptors.exhausted.Load() && a.disk.logBytesNeeded(smallWriteBytes, 1) > a.log.Rest() {
+	if a.descriptors.exhausted.Load() && a.disk.logBytesNeeded(smallWriteBytes, 1) > a.log.ActiveCapacity() {
 		return condition.Report{Code: condition.TooManyOpenFiles, Message: a.descriptors.describeFault()}
 	}
 	if a.disk.logFull.Load() && !a.disk.fitsInLog(smallWriteBytes, 1) {

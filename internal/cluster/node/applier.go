@@ -105,7 +105,7 @@ func (a *applier) step() (worked bool, err error) {
 		a.applyQueue.coalesce(&b) // no waiter is delayed by a larger batch
 	}
 	if b.install != nil {
-		if err = a.applySnapshot(*b.install); errors.Is(err, ledger.ErrNoRoom) {
+		if err = a.applySnapshot(*b.install); errors.Is(err, ledger.ErrNoSpace) {
 			a.applyQueue.pushFront(b)
 			a.opts.Logger.Warn("snapshot installation is waiting for disk space", "error", err, "retry_in", spaceRetry)
 			return false, ErrBlocked
@@ -193,7 +193,7 @@ func (a *applier) applyEntries(entries []raft.Entry) (left []raft.Entry, err err
 
 // applyRuns applies each run of entries between membership changes as one batch. It returns the
 // entries that it could not apply, and the keys of the maintenance commands that it applied.
-func (a *applier) applyRuns(entries []raft.Entry) (left []raft.Entry, maintenance []ledger.WantKey, err error) {
+func (a *applier) applyRuns(entries []raft.Entry) (left []raft.Entry, maintenance []ledger.MaintenanceKey, err error) {
 	for len(entries) > 0 {
 		run := entries
 		if i := slices.IndexFunc(entries, isMembersEntry); i == 0 {
@@ -248,7 +248,7 @@ func indexOfCommand(entries []raft.Entry, n int) int {
 
 // resolveWaiters resolves the waiters of applied entries, and appends the keys of their maintenance
 // commands to maintenance.
-func (a *applier) resolveWaiters(entries []raft.Entry, maintenance []ledger.WantKey) []ledger.WantKey {
+func (a *applier) resolveWaiters(entries []raft.Entry, maintenance []ledger.MaintenanceKey) []ledger.MaintenanceKey {
 	if len(entries) == 0 {
 		return maintenance
 	}

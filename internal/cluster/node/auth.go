@@ -109,7 +109,7 @@ func (a *authState) recordLeaderRevision(revision uint64) {
 
 // updateLag updates laggingSince.
 func (a *authState) updateLag(now time.Time) {
-	switch lags := a.ledger.Access().Basis() < a.newestRevision.Load(); {
+	switch lags := a.ledger.Access().Revision() < a.newestRevision.Load(); {
 	case !lags:
 		a.laggingSince.Store(0)
 	case a.laggingSince.Load() == 0:
@@ -134,7 +134,7 @@ func (a *authState) checkFresh(keys *access.Table) error {
 		return nil
 	}
 	now, leaderSeen, laggingSince := a.elapsed(a.opts.Now()), a.leaderSeen.Load(), a.laggingSince.Load()
-	lags := keys.Basis() < a.newestRevision.Load()
+	lags := keys.Revision() < a.newestRevision.Load()
 	switch {
 	case a.failover.Fenced() != nil:
 		return reject(nodeapi.NotReady,

@@ -20,7 +20,7 @@ func writeAgreement(t testing.TB, fsys vfs.FS, opts Options) {
 	}
 	plan := opts.Plan()
 	var s bootstrap.State
-	for _, f := range plan.Founders {
+	for _, f := range plan.Members {
 		s.Agreed = append(s.Agreed, initialInstance(opts.Seed, f.NodeID))
 	}
 	s.Instance = initialInstance(opts.Seed, opts.NodeID)

@@ -159,7 +159,7 @@ func TestAgesAdvanceWhenLedgerIsAhead(t *testing.T) {
 			t.Fatalf("%d segments, %d of them cold, objects %v; want %+v", sealed, c.coldCount(n), c.objects(), want)
 		}
 	}
-	if n.Clock().Trouble() != clock.Ahead || strings.Count(log.String(), "is ahead of the clock") != 1 {
+	if n.Clock().Fault() != clock.Ahead || strings.Count(log.String(), "is ahead of the clock") != 1 {
 		t.Errorf("%+v\n%s", n.Clock(), &log)
 	}
 }

@@ -59,9 +59,9 @@ type clockSurveyor struct {
 
 	// Owned by the raft loop.
 	survey     clock.Survey
-	ledTerm    uint64        // the last term in which this node was the leader
-	logged     clock.Trouble // the fault that was last logged
-	quietUntil instant       // no fault is logged before this time
+	ledTerm    uint64      // the last term in which this node was the leader
+	logged     clock.Fault // the fault that was last logged
+	quietUntil instant     // no fault is logged before this time
 }
 
 // pollClocks queries the members whose turn it is, and updates the verdict from the responses so
@@ -72,12 +72,12 @@ func (cs *clockSurveyor) pollClocks() {
 	for _, m := range cs.status.Load().Members.Members {
 		level, isKnown := cs.net.peerLevel(m.ID)
 		if m.ID != cs.opts.NodeID && (!isKnown || level >= levelClocks) && !cs.health.removed.Load() {
-			peers = append(peers, clock.Peer{ID: m.ID, Voter: !m.Role.Learns()})
+			peers = append(peers, clock.Peer{ID: m.ID, Voter: !m.Role.IsNonVoting()})
 		}
 	}
 	s.SetPeers(peers)
 	cs.markSuspect(now)
-	s.Ask(now, cs.raft.soft.Leader != 0, func(id uint64) bool {
+	s.Poll(now, cs.raft.soft.Leader != 0, func(id uint64) bool {
 		return cs.net.SendRequest(id, clockMessage{incarnation: cs.raft.incarnation, sentAt: now.Elapsed}.encode())
 	})
 	cs.updateVerdict(now)
@@ -90,7 +90,7 @@ func (cs *clockSurveyor) markSuspect(now clock.Reading) bool {
 	elected := known.Role == raft.Leader && known.Term != cs.ledTerm
 	if elected {
 		cs.ledTerm = known.Term
-		cs.survey.Doubt(now)
+		cs.survey.MarkSuspect(now)
 	}
 	return cs.survey.Observe(now) || elected
 }
@@ -109,9 +109,9 @@ func (cs *clockSurveyor) handleMessage(from uint64, payload []byte) error {
 	case !m.isResponse:
 		m.isResponse, m.wall = true, now.Wall.UnixMicro()
 		cs.net.SendRequest(from, m.encode())
-		cs.survey.AskedBy(from)
+		cs.survey.NoteQueryFrom(from)
 	case m.incarnation == cs.raft.incarnation:
-		cs.survey.Answer(from, m.sentAt, time.UnixMicro(m.wall), now)
+		cs.survey.AddSample(from, m.sentAt, time.UnixMicro(m.wall), now)
 		cs.updateVerdict(now)
 	}
 	return nil
@@ -132,10 +132,10 @@ func (cs *clockSurveyor) entryTime() (micros int64, ok bool) {
 // logFaults logs when a clock fault starts, changes or ends.
 func (cs *clockSurveyor) logFaults(now instant) {
 	report := cs.clock.report()
-	if report.Trouble() == cs.logged || now < cs.quietUntil {
+	if report.Fault() == cs.logged || now < cs.quietUntil {
 		return
 	}
-	cs.logged, cs.quietUntil = report.Trouble(), now+instant(clockLogInterval)
+	cs.logged, cs.quietUntil = report.Fault(), now+instant(clockLogInterval)
 	if cs.logged == clock.None {
 		cs.opts.Logger.Info("clocks agree with the ledger's time again")
 		return

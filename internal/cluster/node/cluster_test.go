@@ -257,7 +257,7 @@ func (c *cluster) step(m *machine) (worked bool) {
 		name string
 		do   func() (bool, error)
 	}{{"turn", n.Turn}, {"persist", n.PersistStep}, {"apply", n.ApplyStep}, {"flush", n.FlushStep},
-		{"compact", n.CompactStep}, {"keep", n.KeepStep}, {"fetch", n.FetchStep}, {"serve", n.ServeStep},
+		{"compact", n.CompactStep}, {"keep", n.CleanLogStep}, {"fetch", n.FetchStep}, {"serve", n.ServeStep},
 		{"tier", n.TierStep}, {"sign", n.SignStep}} {
 		if m.suspended[s.name] || m.node != n {
 			continue

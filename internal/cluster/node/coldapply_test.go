@@ -57,7 +57,7 @@ func (x *fakeColdObject) ReadAt(p []byte, off int64) (int, error) {
 		return 0, errStoreDown
 	}
 	if x.s.deniesAccess {
-		return 0, &objstore.UnavailableError{Object: x.o.Name, Err: objstore.ErrRefused}
+		return 0, &objstore.UnavailableError{Object: x.o.Name, Err: objstore.ErrAccessDenied}
 	}
 	return copy(p, x.s.held[x.o.Name][off:]), nil
 }
@@ -104,7 +104,7 @@ func (c *cluster) moveToCold(s *fakeCold) {
 		}
 		o := manifest.Object{Name: id, Bytes: uint64(len(b)), SHA256: sha256.Sum256(b), MetaOffset: r.MetaOffset()}
 		s.held[id] = b
-		if _, err := c.awaitOutcome(c.beginCommand(lead, ledger.TieredWant(g, o).Data)); err != nil {
+		if _, err := c.awaitOutcome(c.beginCommand(lead, ledger.TieredCommand(g, o).Data)); err != nil {
 			c.t.Fatal(err)
 		}
 	}
@@ -217,7 +217,7 @@ func testStuckApply(t *testing.T, breakStore func(*fakeCold)) {
 		}
 	}
 	c.until("the node fails", func() bool { c.tick(10); return behind.Err() != nil })
-	if !vfs.IsCorrupt(behind.Err()) || !behind.WantsRebuild() {
+	if !vfs.IsCorrupt(behind.Err()) || !behind.NeedsRebuild() {
 		t.Fatal(behind.Err())
 	}
 	least := behind.rebuilder.minIndex.Load()

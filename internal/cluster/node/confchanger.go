@@ -52,14 +52,14 @@ type finishedChange struct {
 }
 
 func (e *finishedChange) matches(c *confChange) bool {
-	return e.from == c.from && e.incarnation == c.Life && e.number == c.Number
+	return e.from == c.from && e.incarnation == c.Incarnation && e.number == c.Number
 }
 
 // addLocal numbers and queues the changes that local callers have requested.
 func (cc *confChanger) addLocal(changes []*confChange) {
 	for _, c := range changes {
 		cc.lastNumber++
-		c.Life, c.Number = cc.raft.incarnation, cc.lastNumber
+		c.Incarnation, c.Number = cc.raft.incarnation, cc.lastNumber
 		cc.addChange(c)
 	}
 }
@@ -92,7 +92,7 @@ func (cc *confChanger) handleRequest(from uint64, payload []byte) error {
 	if i := slices.IndexFunc(cc.finished, func(e finishedChange) bool { return e.matches(c) }); i >= 0 {
 		cc.sendResponse(c, cc.finished[i].err)
 	} else if !slices.ContainsFunc(cc.waiting, func(x *confChange) bool {
-		return x.from == from && x.Life == c.Life && x.Number == c.Number
+		return x.from == from && x.Incarnation == c.Incarnation && x.Number == c.Number
 	}) {
 		cc.addChange(c)
 	}
@@ -125,7 +125,7 @@ func (cc *confChanger) finishChange(c *confChange, err error) {
 	if c.from != 0 {
 		if !errors.Is(err, errNotLeader) {
 			old := cc.finished
-			cc.finished = append(old[max(0, len(old)-maxChanges+1):], finishedChange{c.from, c.Life, c.Number, err})
+			cc.finished = append(old[max(0, len(old)-maxChanges+1):], finishedChange{c.from, c.Incarnation, c.Number, err})
 		}
 		cc.sendResponse(c, err)
 		return
@@ -138,7 +138,7 @@ func (cc *confChanger) finishChange(c *confChange, err error) {
 
 // sendResponse sends the outcome of c to the requesting node.
 func (cc *confChanger) sendResponse(c *confChange, err error) {
-	out := changeResponse{incarnation: c.Life, number: c.Number, members: cc.status.Load().Members, err: err}
+	out := changeResponse{incarnation: c.Incarnation, number: c.Number, members: cc.status.Load().Members, err: err}
 	cc.net.SendRequest(c.from, out.encode())
 }
 
@@ -236,7 +236,7 @@ func (cc *confChanger) advanceChange(c *confChange, st *raft.Status) (finished b
 func (cc *confChanger) forwardChange(c *confChange, st *raft.Status) (rejection error) {
 	_, isKnown := cc.net.peerLevel(st.Leader)
 	level, request := cc.net.effectiveLevel(st.Leader, st.Members), c.Change
-	if rejection := c.KnownTo(st.Leader, level); rejection != nil {
+	if rejection := c.CheckSupportedBy(st.Leader, level); rejection != nil {
 		if isKnown && !c.tried {
 			return rejection
 		}
@@ -294,7 +294,7 @@ func (cc *confChanger) advanceTransfer(c *confChange, st *raft.Status) (finished
 	}
 	switch err := cc.raft.core.Transfer(cmp.Or(c.NodeID, cc.regions.Successor(st))); {
 	case err == nil:
-		cc.regions.Asked(st.Term)
+		cc.regions.NoteRequestedTransfer(st.Term)
 		c.started, c.tried, c.startTerm = true, true, st.Term
 	case errors.Is(err, raft.ErrOverloaded), errors.Is(err, raft.ErrNotLeader): // retried later
 	default:
@@ -323,14 +323,14 @@ func (cc *confChanger) advanceUpgrade(c *confChange, st *raft.Status) (finished 
 // advanceMembership is advanceChange for a membership change, on the leader.
 func (cc *confChanger) advanceMembership(c *confChange, st *raft.Status) (finished bool, err error) {
 	target, err := c.Target(st)
-	vacated, replaced := cc.opts.Roster.Vacated(st, cc.peers.evidence(), c.Change)
+	vacated, replaced := cc.opts.MembershipPolicy.Vacated(st, cc.peers.evidence(), c.Change)
 	switch {
 	case c.started && st.MembersPending:
 		return false, nil
 	case replaced != 0:
 		target, c.started = vacated, true
 	case err != nil:
-		return true, cc.opts.Roster.Postponed(st, c.Change, err)
+		return true, cc.opts.MembershipPolicy.Postponed(st, c.Change, err)
 	case st.MembersPending: // the pending change may be c itself
 		return false, nil
 	case target.Equal(st.Members):
@@ -369,8 +369,8 @@ func (cc *confChanger) proposeAutomatic() error {
 	var replaced uint64
 	if target.Equal(st.Members) && cc.promoteAt <= cc.raft.ticks {
 		cc.promoteAt = cc.raft.ticks + 1
-		if target = cc.opts.Roster.Promoted(&st); target.Equal(st.Members) {
-			target, replaced = cc.opts.Roster.Replaced(&st, cc.peers.evidence())
+		if target = cc.opts.MembershipPolicy.Promoted(&st); target.Equal(st.Members) {
+			target, replaced = cc.opts.MembershipPolicy.Replaced(&st, cc.peers.evidence())
 		}
 	}
 	if target.Equal(st.Members) {
@@ -409,7 +409,7 @@ func (cc *confChanger) nextLevel(st *raft.Status) uint16 {
 	if cc.isNewLedger && cc.net.levels().StaysNew(st.Members) {
 		granted = identity.Level
 	}
-	return cc.prepareLevel(st.Members, cc.opts.Roster.NextLevel(st, cc.net.levels(), granted))
+	return cc.prepareLevel(st.Members, cc.opts.MembershipPolicy.NextLevel(st, cc.net.levels(), granted))
 }
 
 // prepareLevel returns level once the leader may propose it, and the cluster's current level until

@@ -52,7 +52,7 @@ func (d *dirOpener) open() (*identity.Record, error) {
 		err = id.FinishRecovery(opts.FS, opts.Dir, d.log)
 	}
 	if err == nil && id.Instance == 0 { // created by a version without instances
-		id.Instance = identity.DrawInstance(d.rand)
+		id.Instance = identity.NewInstance(d.rand)
 		err = id.Write(opts.FS, opts.Dir)
 	}
 	if err := id.ReadAgreed(opts.FS, opts.Dir); err != nil {
@@ -67,7 +67,7 @@ func checkDirectory(id *identity.Record, opts Options, names []string) error {
 	if id != nil {
 		return id.Check(opts.Dir, opts.NodeID, opts.Initial)
 	}
-	if opts.Restore == nil && slices.ContainsFunc(names, ledger.IsOfInstallation) {
+	if opts.Restore == nil && slices.ContainsFunc(names, ledger.IsInstallationFile) {
 		return &RefusedError{Dir: opts.Dir,
 			Reason: "a restore into it was interrupted; run the restore again, or use an empty directory"}
 	}
@@ -120,7 +120,7 @@ func (d *dirOpener) initDirectory() (*identity.Record, error) {
 func (d *dirOpener) newIdentity() (*identity.Record, error) {
 	opts := d.opts
 	id := &identity.Record{Format: identity.FormatOf(0), NodeID: opts.NodeID,
-		Instance: identity.DrawInstance(d.rand), Founding: []identity.Member{}}
+		Instance: identity.NewInstance(d.rand), Founding: []identity.Member{}}
 	switch {
 	case opts.Join != nil:
 		cluster, err := raft.ParseClusterID(opts.Join.ClusterID)
@@ -142,7 +142,7 @@ func (d *dirOpener) newIdentity() (*identity.Record, error) {
 	case len(opts.Initial) > 1:
 		return id, d.loadAgreement(id)
 	default:
-		cluster := identity.DrawCluster(d.rand)
+		cluster := identity.NewClusterID(d.rand)
 		if opts.BootstrapClusterID != "" {
 			var err error
 			if cluster, err = raft.ParseClusterID(opts.BootstrapClusterID); err != nil {
@@ -164,21 +164,21 @@ func (d *dirOpener) loadAgreement(id *identity.Record) error {
 		return &RefusedError{Dir: opts.Dir, Reason: fmt.Sprintf(format, args...)}
 	}
 	plan := opts.Plan()
-	own := slices.IndexFunc(plan.Founders, func(f Founder) bool { return f.NodeID == opts.NodeID })
+	own := slices.IndexFunc(plan.Members, func(f Founder) bool { return f.NodeID == opts.NodeID })
 	if own < 0 {
-		return reject("node %d is not among the initial members %s", opts.NodeID, bootstrap.List(plan.Founders))
+		return reject("node %d is not among the initial members %s", opts.NodeID, bootstrap.List(plan.Members))
 	}
 	record, err := bootstrap.ReadRecord(opts.FS, opts.Dir)
 	switch {
 	case err != nil:
 		return err
 	case record == nil || record.Agreed == nil:
-		return reject("the initial members %s have not agreed on a cluster yet", bootstrap.List(plan.Founders))
-	case !record.Founds(plan):
+		return reject("the initial members %s have not agreed on a cluster yet", bootstrap.List(plan.Members))
+	case !record.MatchesPlan(plan):
 		return reject("%s", bootstrap.OtherPlan)
 	}
 	id.ClusterID, id.Instance, id.Agreed = record.Cluster, identity.Instance(record.Instance), record.Agreed
-	for _, f := range plan.Founders {
+	for _, f := range plan.Members {
 		// This list must be identical on all initial members. The leader adds the other details
 		// when a member introduces itself.
 		id.Founding = append(id.Founding, identity.Member{NodeID: f.NodeID, RaftAddr: f.RaftAddr})

@@ -165,8 +165,8 @@ func (d *diskMonitor) logBytesNeeded(size, count int) int64 {
 // one and may find no other space.
 func (d *diskMonitor) fitsInLog(size, count int) bool {
 	need := d.logBytesNeeded(size, count)
-	return need <= d.log.Rest() ||
-		need <= d.log.Room() && (d.log.Spares() > 1 || d.checkSpaceForFile(d.log.FileBytes()) == nil)
+	return need <= d.log.ActiveCapacity() ||
+		need <= d.log.Capacity() && (d.log.Spares() > 1 || d.checkSpaceForFile(d.log.FileBytes()) == nil)
 }
 
 // checkSpaceForFile returns an error if a log file of the given size would leave too little space

@@ -145,7 +145,7 @@ func TestLogLeavesSpaceForSegments(t *testing.T) {
 			t.Fatalf("on a full disk: %v", err)
 		}
 	}
-	if room := n.log.Room(); room < 2<<10 {
+	if room := n.log.Capacity(); room < 2<<10 {
 		t.Errorf("%d bytes of the log are left for seals", room)
 	}
 	full, _ := n.Ledger().Root()

@@ -154,7 +154,7 @@ func (p *statusPublisher) publish() {
 	// An initial member has held its ID from the start. A member that joined later may still be
 	// replaying configurations in which another node had its ID.
 	if m, ok := st.Members.Get(p.opts.NodeID); ok && m.Instance != 0 && m.Instance != p.identity.instance() &&
-		len(p.identity.record.Founding) > 0 && !m.Role.Learns() {
+		len(p.identity.record.Founding) > 0 && !m.Role.IsNonVoting() {
 		p.health.setRejected(wipedReason(p.opts.NodeID))
 	}
 	if st.Removed && !p.health.removed.Swap(true) {

@@ -42,7 +42,7 @@
 //
 // # Steps and goroutines
 //
-// The node does all its work in steps: Tick, Turn, PersistStep, ApplyStep, KeepStep, FetchStep,
+// The node does all its work in steps: Tick, Turn, PersistStep, ApplyStep, CleanLogStep, FetchStep,
 // ServeStep, SignStep, TierStep and ScrubStep. Steps block only on the disk, except that the last
 // two also block on the object store in manual mode. They depend only on the node's inputs,
 // Options.Now and Options.Seed. With Options.Manual, the caller runs all steps from one goroutine,
@@ -52,7 +52,7 @@
 //   - The raft loop (Tick, Turn) is the only goroutine that uses the core.
 //   - The log writer (PersistStep) is the only goroutine that appends to the log.
 //   - The apply loop (ApplyStep) is the only goroutine that calls ledger.ApplyBatch.
-//   - The log cleaner (KeepStep) preallocates log files and removes obsolete ones.
+//   - The log cleaner (CleanLogStep) preallocates log files and removes obsolete ones.
 //   - The fetcher and the snapshot server (FetchStep, ServeStep) copy snapshots from and to other
 //     members.
 //   - The signer (SignStep) requests signatures for checkpoints, and never blocks on one.
@@ -83,7 +83,7 @@
 //     confirmation.
 //   - The first error from the log, the core or the apply loop is fatal, as is a flusher error that
 //     shows that this replica has diverged. The node acknowledges nothing more and closes the
-//     Failed channel. The process should then exit, or reopen the node if WantsRebuild returns
+//     Failed channel. The process should then exit, or reopen the node if NeedsRebuild returns
 //     true.
 //   - A full disk is not fatal. New writes are rejected before they enter the log, entries already
 //     in the log wait for space, and a leader transfers leadership to a member that has space.

@@ -48,7 +48,7 @@ type progress struct {
 	mu          sync.Mutex // guards the other fields
 	persisted   uint64
 	applied     uint64
-	maintenance []ledger.WantKey // the maintenance commands that were applied
+	maintenance []ledger.MaintenanceKey // the maintenance commands that were applied
 }
 
 func (m *inboxBatch) isEmpty() bool {
@@ -133,7 +133,7 @@ func (b *inbox) addPeer(list *[]uint64, peer uint64) {
 }
 
 // reportProgress records progress of the log writer or the apply loop, and wakes the raft loop.
-func (b *inbox) reportProgress(persisted, applied uint64, maintenance []ledger.WantKey) {
+func (b *inbox) reportProgress(persisted, applied uint64, maintenance []ledger.MaintenanceKey) {
 	p := &b.progress
 	p.mu.Lock()
 	p.persisted = max(p.persisted, persisted)
@@ -144,7 +144,7 @@ func (b *inbox) reportProgress(persisted, applied uint64, maintenance []ledger.W
 }
 
 // takeProgress returns and resets the recorded progress.
-func (b *inbox) takeProgress() (done raft.Progress, maintenance []ledger.WantKey) {
+func (b *inbox) takeProgress() (done raft.Progress, maintenance []ledger.MaintenanceKey) {
 	p := &b.progress
 	p.mu.Lock()
 	defer p.mu.Unlock()

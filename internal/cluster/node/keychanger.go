@@ -101,7 +101,7 @@ func (kc *keyChanger) changeAccessKeys(ctx context.Context, principal string, ch
 
 // beginAccessKeyChange implements [Node.BeginKeys].
 func (kc *keyChanger) beginAccessKeyChange(principal string, deadline time.Time, change func(*access.Table) (access.Change, error)) *Pending {
-	_, reason := kc.net.levels().KeepsBack(kc.status.Load().Members, levelKeys)
+	_, reason := kc.net.levels().Blocker(kc.status.Load().Members, levelKeys)
 	if kc.status.Load().Members.Level < levelKeys {
 		return &Pending{done: true, err: keysUnsupportedError(reason)}
 	}
@@ -159,7 +159,7 @@ func (kc *keyChanger) awaitLevel(ctx context.Context, level uint16) error {
 		if st.Members.Level >= level {
 			return nil
 		}
-		older, reason := kc.net.levels().KeepsBack(st.Members, level)
+		older, reason := kc.net.levels().Blocker(st.Members, level)
 		if older || time.Now().After(deadline) {
 			return keysUnsupportedError(reason)
 		}
@@ -180,7 +180,7 @@ func (kc *keyChanger) writeAuditEntry(ctx context.Context, principal, name strin
 		return nil
 	}
 	key := []byte(keys.Prefix() + name)
-	if access.Concerns(keys.Prefix(), key) {
+	if access.IsKeyEntry(keys.Prefix(), key) {
 		return fmt.Errorf("node: %s is an access key entry, not an audit trail entry", key)
 	}
 	p, err := newReservedProposal(principal,

@@ -85,7 +85,7 @@ func (e *leaderStatusExchange) broadcast() {
 	if st.Role != raft.Leader || len(st.Peers) == 0 || e.raft.ticks%uint64(e.opts.ElectionTicks) != 0 {
 		return
 	}
-	ls := leaderStatus{term: st.Term, last: st.Last, low: e.space.low.Load(), keyRevision: e.ledger.Access().Basis(),
+	ls := leaderStatus{term: st.Term, last: st.Last, low: e.space.low.Load(), keyRevision: e.ledger.Access().Revision(),
 		members: st.Peers[:min(len(st.Peers), raft.MaxMembers)]}
 	for _, m := range ls.members {
 		ls.memberDiskLow = append(ls.memberDiskLow, e.isDiskLow(m.ID))
@@ -106,7 +106,7 @@ func (e *leaderStatusExchange) handleStatus(from uint64, payload []byte) error {
 		e.latest.Store(ls)
 		e.auth.recordLeaderRevision(ls.keyRevision)
 		if members := e.status.Load().Members; e.net.effectiveLevel(from, members) < membership.Level {
-			e.detector.Take(from, membership.ReportOf(ls.members, members))
+			e.detector.HandleReport(from, membership.ReportOf(ls.members, members))
 		}
 	}
 	return nil

@@ -92,7 +92,7 @@ func TestDirectoryIsMarkedFirst(t *testing.T) {
 		if i == 1000 {
 			t.Fatal("the node never tried to raise the level")
 		}
-		for _, step := range []func() (bool, error){func() (bool, error) { return false, n.Tick() }, n.Turn, n.PersistStep, n.ApplyStep, n.KeepStep} {
+		for _, step := range []func() (bool, error){func() (bool, error) { return false, n.Tick() }, n.Turn, n.PersistStep, n.ApplyStep, n.CleanLogStep} {
 			_, _ = step() // errors are checked through Err
 		}
 	}

@@ -75,7 +75,7 @@ func (c *logCleaner) run() {
 	}
 }
 
-// step implements [Node.KeepStep].
+// step implements [Node.CleanLogStep].
 func (c *logCleaner) step() (worked bool, err error) {
 	if err := c.lifecycle.err(); err != nil {
 		return false, err
@@ -136,7 +136,7 @@ func (c *logCleaner) trimLog() bool {
 // there were any.
 func (c *logCleaner) reclaimSpace() bool {
 	dropped := c.removeFilesThrough(retention{}.trimIndex(c.compacted.Load(), c.log.Spans()))
-	return c.log.GiveBack() > 0 || dropped
+	return c.log.RemoveSurplus() > 0 || dropped
 }
 
 // removeFilesThrough removes the log files up to index and reports whether there were any.

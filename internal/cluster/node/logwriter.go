@@ -266,7 +266,7 @@ func (w *logWriter) resetLog(snap raft.Snapshot, hs raft.HardState, keepsLog boo
 // the leader, which checked before it accepted the writes.
 func (w *logWriter) checkFollowerSpace(g *writeGroup) error {
 	need := wal.BatchBytes(g.entries)
-	if need <= w.log.Room() || w.status.Load().Role == raft.Leader ||
+	if need <= w.log.Capacity() || w.status.Load().Role == raft.Leader ||
 		!slices.ContainsFunc(g.entries,
 			func(e raft.Entry) bool { return e.Kind == raft.EntryNormal && command.IsWrite(e.Data) }) {
 		return nil

@@ -33,7 +33,7 @@ type maintenanceProposer struct {
 	roots    *rootAgreement
 
 	// Owned by the raft loop.
-	inFlight map[ledger.WantKey]any // commands that are in the log and not applied yet
+	inFlight map[ledger.MaintenanceKey]any // commands that are in the log and not applied yet
 	hold     compactionHold
 }
 
@@ -44,20 +44,20 @@ func (m *maintenanceProposer) proposeCommands() error {
 	if m.raft.core.SoftState().Role != raft.Leader {
 		return m.roots.sendReport()
 	}
-	var cmds []ledger.Want
+	var cmds []ledger.MaintenanceCommand
 	if m.status.Load().Members.SoleVoter(m.opts.NodeID) {
-		cmds = m.ledger.Wanted(m.opts.Now())
+		cmds = m.ledger.DueCommands(m.opts.Now())
 	} else {
 		agreed, err := m.roots.agreedCommands()
 		if err != nil {
 			return err
 		}
-		cmds = append(m.ledger.WantedSeals(m.opts.Now()), agreed...)
-		cmds = append(cmds, m.ledger.WantedMerges()...)
+		cmds = append(m.ledger.DueSeals(m.opts.Now()), agreed...)
+		cmds = append(cmds, m.ledger.DueMerges()...)
 	}
 	if m.applied.term.Load() == m.raft.core.SoftState().Term {
 		// All entries of earlier terms are applied.
-		cmds = append(cmds, m.ledger.Unsettled()...)
+		cmds = append(cmds, m.ledger.RestoreCommands()...)
 	}
 	cmds = append(cmds, m.tier.Wants()...)
 	cmds = append(cmds, m.earlySeals()...)
@@ -79,7 +79,7 @@ func (m *maintenanceProposer) proposeCommands() error {
 }
 
 // markApplied records that the commands with the given keys are no longer in flight.
-func (m *maintenanceProposer) markApplied(keys []ledger.WantKey) {
+func (m *maintenanceProposer) markApplied(keys []ledger.MaintenanceKey) {
 	for _, key := range keys {
 		delete(m.inFlight, key)
 	}
@@ -90,11 +90,11 @@ func (m *maintenanceProposer) markApplied(keys []ledger.WantKey) {
 func (m *maintenanceProposer) forgetInFlight() { clear(m.inFlight) }
 
 // earlySeals returns the seals that keep the unsealed entries few in a ledger with signed times.
-func (m *maintenanceProposer) earlySeals() []ledger.Want {
+func (m *maintenanceProposer) earlySeals() []ledger.MaintenanceCommand {
 	if !signer.SignsTimes(m.status.Load().Members) {
 		return nil
 	}
-	return m.ledger.WantedEarlySeals(m.opts.Now(), earlySealEntries, earlySealAge)
+	return m.ledger.DueEarlySeals(m.opts.Now(), earlySealEntries, earlySealAge)
 }
 
 // updateHold starts or ends the compaction hold, depending on whether this leader sees a member
@@ -115,11 +115,11 @@ func (m *maintenanceProposer) updateHold() {
 }
 
 // dropHeldCompactions removes the compactions from cmds while the hold is in effect.
-func (m *maintenanceProposer) dropHeldCompactions(cmds []ledger.Want) []ledger.Want {
+func (m *maintenanceProposer) dropHeldCompactions(cmds []ledger.MaintenanceCommand) []ledger.MaintenanceCommand {
 	if !m.hold.isHolding(m.raft.ticks, m.ticksIn) {
 		return cmds
 	}
-	return slices.DeleteFunc(cmds, func(cmd ledger.Want) bool { return cmd.Key.IsMerge() })
+	return slices.DeleteFunc(cmds, func(cmd ledger.MaintenanceCommand) bool { return cmd.Key.IsMerge() })
 }
 
 // ticksIn converts d to ticks.

@@ -9,7 +9,7 @@ import (
 )
 
 func wantsCompaction(l *ledger.Ledger) bool {
-	return slices.ContainsFunc(l.WantedMerges(), func(w ledger.Want) bool { return w.Key.IsMerge() })
+	return slices.ContainsFunc(l.DueMerges(), func(w ledger.MaintenanceCommand) bool { return w.Key.IsMerge() })
 }
 
 // TestNoCompactionsWhileMemberCopies checks that the leader postpones planned compactions until the

@@ -127,8 +127,8 @@ func (n *Node) Probe() Probe {
 		Last: st.Last, Members: st.Members}
 }
 
-// Glance returns a cheap subset of Probe: the core's soft state and the ledger's applied index.
-func (n *Node) Glance() (soft raft.SoftState, applied uint64, rebuilding bool) {
+// QuickProbe returns a cheap subset of Probe: the core's soft state and the ledger's applied index.
+func (n *Node) QuickProbe() (soft raft.SoftState, applied uint64, rebuilding bool) {
 	if n.raft.core == nil {
 		return soft, 0, true
 	}

@@ -123,7 +123,7 @@ func (d *memberDisks) updateQuorum() {
 		r := d.reports[p.ID]
 		low[p.ID] = r.low
 		votes[p.ID] = p.Active && !r.low
-		if m, ok := st.Members.Get(p.ID); r.low && ok && !m.Role.Learns() {
+		if m, ok := st.Members.Get(p.ID); r.low && ok && !m.Role.IsNonVoting() {
 			details = append(details,
 				fmt.Sprintf("%d bytes are free on the disk of node %d, which reserves %d for segments and its log", r.free, p.ID, r.reserve))
 		}
@@ -143,7 +143,7 @@ func (d *memberDisks) pickTransferee(st *raft.Status) (id uint64) {
 	for _, p := range st.Peers {
 		m, ok := st.Members.Get(p.ID)
 		r, reported := d.reports[p.ID]
-		if !ok || m.Role.Learns() || m.Role == raft.LeavingVoter || m.Role == raft.DemotedVoter ||
+		if !ok || m.Role.IsNonVoting() || m.Role == raft.LeavingVoter || m.Role == raft.DemotedVoter ||
 			!p.Active || !reported || r.low {
 			continue
 		}

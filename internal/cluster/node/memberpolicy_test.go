@@ -107,7 +107,7 @@ func TestUpgradeWaitsForConfirmation(t *testing.T) {
 // and the others only if the policy allows it.
 func TestUpgradeFromLevel0(t *testing.T) {
 	for _, auto := range []bool{false, true} {
-		c := newCluster(t, 3, func(o *Options) { o.Roster.AutoConfirm = auto })
+		c := newCluster(t, 3, func(o *Options) { o.MembershipPolicy.AutoConfirm = auto })
 		c.expectLevel(0, nodeapi.UpgradeRolling)
 		for _, m := range c.nodes {
 			c.kill(m.id)
@@ -154,7 +154,7 @@ func TestLivenessWithoutLeader(t *testing.T) {
 // newReplacingCluster returns three voters that replace a dead member after 100 ticks. Only the
 // leader has the signing key.
 func newReplacingCluster(t *testing.T) *cluster {
-	c := newSigningCluster(t, 3, func(o *Options) { o.Roster = membership.Policy{Voters: 3, ReplaceAfter: 10 * time.Second} })
+	c := newSigningCluster(t, 3, func(o *Options) { o.MembershipPolicy = membership.Policy{Voters: 3, ReplaceAfter: 10 * time.Second} })
 	c.upgradeAll()
 	c.awaitSigning()
 	return c
@@ -167,7 +167,7 @@ func (c *cluster) addStandby(id uint64, addr string) error {
 		return err
 	}
 	m := c.addMachine(id)
-	m.opts.Roster, m.opts.RaftAddr = lead.opts.Roster, addr
+	m.opts.MembershipPolicy, m.opts.RaftAddr = lead.opts.MembershipPolicy, addr
 	m.opts.Join = &JoinInfo{ClusterID: lead.ClusterID(), Members: lead.Status().Members, Instance: 100 + id}
 	c.open(m)
 	c.tick(20)
@@ -206,7 +206,7 @@ func TestOnlySigningKeyHolderIsNotReplaced(t *testing.T) {
 	if v := c.view(c.leader(), holder); !v.Voter || !strings.Contains(v.Detail, "signing key") {
 		t.Fatalf("%+v", v)
 	}
-	c.follower().signer.Use(func([]*sign.Key) []*sign.Key { return c.member(holder).opts.Signing.Keys })
+	c.follower().signer.ReloadKeys(func([]*sign.Key) []*sign.Key { return c.member(holder).opts.Signing.Keys })
 	c.until("the member is replaced once another has the signing key", func() bool { return c.view(c.leader(), holder).NodeID == 0 })
 }
 

@@ -64,7 +64,7 @@ func (c *cluster) awaitIntroductions() {
 func (c *cluster) join(through *Node, id uint64, learner bool) *machine {
 	c.t.Helper()
 	m := c.addMachine(id)
-	instance := uint64(identity.DrawInstance(identity.SystemRand()))
+	instance := uint64(identity.NewInstance(identity.SystemRand()))
 	p := through.BeginJoin(nodeapi.JoinRequest{NodeID: id, Instance: instance, RaftAddr: raftAddr(id), HTTPAddr: httpAddr(id),
 		Learner: learner}, c.now.Add(10*time.Second))
 	if err := c.awaitChange(p); err != nil {

@@ -178,7 +178,7 @@ func (n *Node) ReceiveRequest(from uint64, payload []byte) {
 // ReceiveBulk delivers a payload that a peer sent with SendBulk. The node takes ownership of
 // payload.
 func (n *Node) ReceiveBulk(from uint64, payload []byte) {
-	n.detector.Hear(from) // a rebuilding member sends nothing else
+	n.detector.NoteContact(from) // a rebuilding member sends nothing else
 	n.copier.Receive(from, payload)
 }
 
@@ -188,7 +188,7 @@ func (n *Node) ReceiveSecret(from uint64, payload []byte) {
 	if _, isMember := n.status.Load().Members.Get(from); n.rebuilding.Load() || !isMember {
 		return
 	}
-	if err := n.signer.TakeSecret(from, payload); err != nil {
+	if err := n.signer.DeliverSecret(from, payload); err != nil {
 		n.metrics.badRequests.Inc()
 		n.opts.Logger.Warn("received an invalid signing key from a peer", "from", from)
 	}

@@ -69,7 +69,7 @@ func (n *Node) open() error {
 	lo.Now, lo.Logger, lo.Registerer, lo.Manual = opts.Now, opts.Logger, opts.Registerer, opts.Manual
 	lo.TimeOfDay, lo.Overdue = n.clock.timeOfDay, n.clock.overdue
 	lo.Superseded, lo.Notify = n.applyQueue.hasSnapshot, n.handleLedgerChange
-	lo.Damaged, lo.ObjectDamaged = n.repairer.reportCorruption, n.scrubber.ObjectDamaged
+	lo.OnCorruptFile, lo.OnCorruptObject = n.repairer.reportCorruption, n.scrubber.ReportCorruptObject
 	if n.tier != nil {
 		lo.Cold = n.tier.Cold()
 	}

@@ -54,9 +54,9 @@ type Options struct {
 	// several members that start at the same time.
 	Eager bool
 
-	// Roster is the policy for the membership changes that this node makes automatically while it
-	// is the leader.
-	Roster membership.Policy
+	// MembershipPolicy is the policy for the membership changes that this node makes automatically
+	// while it is the leader.
+	MembershipPolicy membership.Policy
 	// Regions configures the preferred regions for the leader.
 	Regions regions.Options
 	// Failover configures how a leader guards against a failover that it is unaware of.
@@ -198,7 +198,7 @@ func (o *Options) Plan() bootstrap.Plan {
 }
 
 // A Founder is an initial member of a cluster.
-type Founder = bootstrap.Founder
+type Founder = bootstrap.InitialMember
 
 // JoinInfo is what a joining node needs to know about the cluster. It comes from the result of Join
 // on an existing member.

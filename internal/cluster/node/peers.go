@@ -75,14 +75,14 @@ func (t *peerTracker) tick(now instant) {
 func (t *peerTracker) handleReport(from uint64, payload []byte) error {
 	report, err := membership.ParseReport(payload)
 	if err == nil {
-		t.detector.Take(from, report)
+		t.detector.HandleReport(from, report)
 	}
 	return err
 }
 
 // evidence returns the failure detector's input for the automatic replacement of members.
 func (t *peerTracker) evidence() membership.Evidence {
-	if t.opts.Roster.ReplaceAfter == 0 || t.rebuilding.Load() {
+	if t.opts.MembershipPolicy.ReplaceAfter == 0 || t.rebuilding.Load() {
 		return membership.Evidence{}
 	}
 	return t.detector.Evidence(t.ledger.Signing() != nil && !t.signer.HasKeys())

@@ -19,7 +19,7 @@ const (
 // caller keeps using only state and done.
 type proposal struct {
 	data           []byte
-	maintenanceKey *ledger.WantKey // set for a maintenance command, which has no waiter
+	maintenanceKey *ledger.MaintenanceKey // set for a maintenance command, which has no waiter
 	state          atomic.Int32
 	remote         *forwardOrigin // set if another node awaits the outcome; done is then nil
 	queuedAt       uint64         // the tick at which the raft loop received it

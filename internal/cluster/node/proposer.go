@@ -114,7 +114,7 @@ func (pr *proposer) proposeSignatures() error {
 	for len(pr.signatures.commands) > 0 {
 		data := pr.signatures.commands[0]
 		if command.NeedsLevel(data) <= pr.raft.core.Status().Members.Level {
-			err := pr.propose([]*proposal{{data: data, maintenanceKey: &ledger.WantKey{Kind: command.KindSigned}}})
+			err := pr.propose([]*proposal{{data: data, maintenanceKey: &ledger.MaintenanceKey{Kind: command.KindSigned}}})
 			if errors.Is(err, raft.ErrOverloaded) {
 				return nil // retried on the next turn
 			}

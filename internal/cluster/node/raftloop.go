@@ -212,8 +212,8 @@ func (l *raftLoop) turn() (worked bool, err error) {
 		return false, err
 	}
 	for _, peer := range l.batch.transferring {
-		l.raft.core.Heard(peer)
-		l.detector.Hear(peer)
+		l.raft.core.ReportActivity(peer)
+		l.detector.NoteContact(peer)
 	}
 	l.clock.recordAges()
 	l.forwarder.resolveApplied()

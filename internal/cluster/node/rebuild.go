@@ -212,10 +212,10 @@ func (r *rebuilder) lastKnownMembers() []raft.Member {
 	return out
 }
 
-// WantsRebuild reports whether a failed node needs to rebuild its state or rejoin the cluster. The
+// NeedsRebuild reports whether a failed node needs to rebuild its state or rejoin the cluster. The
 // next Open does either.
-func (n *Node) WantsRebuild() bool {
-	if errors.Is(n.Err(), ErrPutBack) {
+func (n *Node) NeedsRebuild() bool {
+	if errors.Is(n.Err(), ErrRolledBack) {
 		return true
 	}
 	// Stat needs no file descriptor.

@@ -76,7 +76,7 @@ func TestRecoverSingleSurvivor(t *testing.T) {
 	rejected := 0
 	c.edit = func(p packet) packet {
 		if p.message.ClusterID != (raft.ClusterID{}) && p.to == 1 {
-			if err := n.raft.core.Step(p.message); errors.Is(err, raft.ErrRefused) {
+			if err := n.raft.core.Step(p.message); errors.Is(err, raft.ErrRejected) {
 				rejected++
 			}
 		}

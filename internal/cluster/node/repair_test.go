@@ -15,7 +15,7 @@ func TestCorruptionFoundDuringOpen(t *testing.T) {
 	r.reportCorruption(&vfs.CorruptError{File: "data/segments/early.seg"})
 	r.setCopier(catchup.New(catchup.Options{}))
 	r.reportCorruption(&vfs.CorruptError{File: "data/segments/late.seg"})
-	if d := r.copier.Damaged(); len(d) != 2 || d["early"] == "" || d["late"] == "" {
+	if d := r.copier.PendingRepairs(); len(d) != 2 || d["early"] == "" || d["late"] == "" {
 		t.Fatalf("segments awaiting repair: %v", d)
 	}
 }

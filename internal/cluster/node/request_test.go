@@ -18,9 +18,9 @@ import (
 func exampleRequests() [][]byte {
 	f := forwardBatch{term: 7, incarnation: 1 << 63, id: 3, commands: []forwardCommand{{remainingMillis: 0, data: []byte("a")}, {remainingMillis: 1500, data: nil}, {remainingMillis: 1, data: bytes.Repeat([]byte("x"), 300)}}}
 	intro := introduction{instance: 9, raftAddr: "a:1", httpAddr: "a:2"}
-	join := membership.Change{Op: membership.Join, Keyed: true, Life: 6, Number: 2,
+	join := membership.Change{Op: membership.Join, Keyed: true, Incarnation: 6, Number: 2,
 		JoinRequest: nodeapi.JoinRequest{NodeID: 4, RaftAddr: "d:1", HTTPAddr: "d:2", Learner: true}}
-	transfer := membership.Change{Op: membership.Transfer, Life: 7, Number: 3}
+	transfer := membership.Change{Op: membership.Transfer, Incarnation: 7, Number: 3}
 	members, _ := raft.NewMembership(raft.Member{ID: 1, Role: raft.Voter, RaftAddr: "a:1"}, raft.Member{ID: 2, Role: raft.Joining})
 	report := rootReport{term: 4, segments: []tlog.Descriptor{{FirstSeq: 0, LastSeq: 9, Entries: 10, Root: merkle.Hash{1}}},
 		checks: []ledger.RootCheck{{Size: 65536, Root: merkle.Hash{2}}}}

@@ -107,7 +107,7 @@ func TakeArchive(ctx context.Context, opts Options) (Options, error) {
 		return opts, nil
 	}
 	if opts.BootstrapClusterID == "" {
-		opts.BootstrapClusterID = identity.DrawCluster(newRand(&opts)).String()
+		opts.BootstrapClusterID = identity.NewClusterID(newRand(&opts)).String()
 	}
 	if opts.Tier.Backup {
 		return opts, nil

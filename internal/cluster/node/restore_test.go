@@ -52,7 +52,7 @@ func (c *cluster) upload(n *Node, store objstore.Store) {
 			c.t.Fatal(err)
 		}
 		f.Close()
-		w := ledger.TieredWant(g, manifest.Object{Name: o.Name, Bytes: uint64(o.Bytes), SHA256: o.SHA256, MetaOffset: uint64(o.MetaOffset)})
+		w := ledger.TieredCommand(g, manifest.Object{Name: o.Name, Bytes: uint64(o.Bytes), SHA256: o.SHA256, MetaOffset: uint64(o.MetaOffset)})
 		if err := n.loop.proposer.propose([]*proposal{{data: w.Data, maintenanceKey: &w.Key}}); err != nil {
 			c.t.Fatal(err)
 		}
@@ -192,7 +192,7 @@ func TestRestoreCluster(t *testing.T) {
 		if err != nil || !r.Replayed || r.FirstSeq >= published.Checkpoint.Size {
 			t.Fatalf("replay of a write from before the restore: %+v, %v", r, err)
 		}
-		c.until("all segments recorded, with objects", func() bool { return len(lead.ledger.Unsettled()) == 0 })
+		c.until("all segments recorded, with objects", func() bool { return len(lead.ledger.RestoreCommands()) == 0 })
 		name := fmt.Sprintf("restored %d", round)
 		c.writeSealed(lead, name, 20)
 		c.awaitEqualLedgers()
@@ -312,7 +312,7 @@ func TestCrashAtEveryStepOfRestore(t *testing.T) {
 		}
 		p := n.Begin(put("more", "value"), time.Time{})
 		for range 1000 {
-			for _, step := range []func() (bool, error){n.Turn, n.PersistStep, n.ApplyStep, n.FlushStep, n.KeepStep} {
+			for _, step := range []func() (bool, error){n.Turn, n.PersistStep, n.ApplyStep, n.FlushStep, n.CleanLogStep} {
 				if _, err := step(); err != nil {
 					t.Fatalf("%s: %v", when, err)
 				}

@@ -62,7 +62,7 @@ func TestRepeatedRestores(t *testing.T) {
 	c.writeMore()
 	c.until("all is recorded and published", func() bool {
 		lead := c.leader()
-		return c.allUploaded() && len(lead.ledger.Unsettled()) == 0 && lead.ledger.MergesDone() &&
+		return c.allUploaded() && len(lead.ledger.RestoreCommands()) == 0 && lead.ledger.MergesDone() &&
 			lead.TierStatus().Published == lead.ledger.Candidate().TreeSize
 	})
 	first.now = first.now.Add(time.Hour) // the store's clock, which has not advanced since the first restore
@@ -151,7 +151,7 @@ func TestRestoreWhileOldClusterRuns(t *testing.T) {
 	c.writeMore()
 	c.until("the new cluster has published and compacted everything", func() bool {
 		lead := c.leader()
-		return c.allUploaded() && len(lead.ledger.Unsettled()) == 0 && lead.ledger.MergesDone() &&
+		return c.allUploaded() && len(lead.ledger.RestoreCommands()) == 0 && lead.ledger.MergesDone() &&
 			lead.TierStatus().Published == lead.ledger.Candidate().TreeSize
 	})
 	if r, err := c.runRound(c.follower(), true); err != nil || len(r.Evicted) == 0 {

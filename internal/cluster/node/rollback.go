@@ -44,9 +44,9 @@ func parseRollbackNotice(b []byte) (rollbackNotice, error) {
 	return p, r.end(requestRollback)
 }
 
-// ErrPutBack is the fatal error of a node whose directory was restored from an older copy. The node
-// already has a new instance and should be reopened.
-var ErrPutBack = errors.New("the directory of this node was put back from an older copy, so the node must rejoin the cluster")
+// ErrRolledBack is the fatal error of a node whose directory was restored from an older copy. The
+// node already has a new instance and should be reopened.
+var ErrRolledBack = errors.New("the directory of this node was put back from an older copy, so the node must rejoin the cluster")
 
 func rollbackReason(id uint64) string {
 	return fmt.Sprintf("node %d has lost entries that it had acknowledged: its directory was put back from an older copy", id)
@@ -92,13 +92,13 @@ func (in *introducer) handleRollbackNotice(from uint64, payload []byte) error {
 		return nil
 	}
 	err = in.identity.update(func(id *identity.Record) {
-		id.Instance = identity.DrawInstance(in.rand)
+		id.Instance = identity.NewInstance(in.rand)
 	})
 	if err != nil {
 		in.opts.Logger.Error("failed to write this node's new instance; will retry", "error", err)
 		return nil
 	}
-	in.fail(ErrPutBack)
+	in.fail(ErrRolledBack)
 	return nil
 }
 
@@ -147,6 +147,6 @@ func hasIntactQuorum(st *raft.Status) bool {
 func (in *introducer) reclaimID(leader uint64, m raft.Member) {
 	c := newJoin(nodeapi.JoinRequest{NodeID: m.ID, Instance: in.identity.instance(),
 		RaftAddr: in.opts.RaftAddr, HTTPAddr: in.opts.HTTPAddr})
-	c.Life, c.Keyed = in.raft.incarnation, true // not a client request, so it needs no access key
+	c.Incarnation, c.Keyed = in.raft.incarnation, true // not a client request, so it needs no access key
 	in.net.SendRequest(leader, c.Encode(in.net.effectiveLevel(leader, in.status.Load().Members)))
 }

@@ -13,7 +13,7 @@ import (
 // reopen reopens m's node if it wants a rebuild, and reports whether it did.
 func (c *cluster) reopen(m *machine) bool {
 	c.t.Helper()
-	if m.node == nil || !m.node.WantsRebuild() {
+	if m.node == nil || !m.node.NeedsRebuild() {
 		return false
 	}
 	if err := m.node.Close(); err != nil {

@@ -139,7 +139,7 @@ func (ra *rootAgreement) handleReport(from uint64, payload []byte) error {
 // agreedCommands returns the commands that record the roots on which a quorum, including this
 // leader, agrees. If a quorum agrees on a different root, this leader has diverged, and
 // agreedCommands returns a *ledger.DivergedError.
-func (ra *rootAgreement) agreedCommands() (cmds []ledger.Want, err error) {
+func (ra *rootAgreement) agreedCommands() (cmds []ledger.MaintenanceCommand, err error) {
 	if !ra.rootsChanged.Swap(false) {
 		return nil, nil
 	}
@@ -167,7 +167,7 @@ func (ra *rootAgreement) agreedCommands() (cmds []ledger.Want, err error) {
 			return nil, &ledger.DivergedError{What: fmt.Sprintf("the ledger's first %d entries", c.Size),
 				Detail: fmt.Sprintf("a quorum has root %v, but the local root is %v", root.Root, c.Root)}
 		case agreed: // this check covers the earlier ones
-			return append(cmds, ledger.CheckWant(c)), nil
+			return append(cmds, ledger.CheckCommand(c)), nil
 		}
 	}
 	return cmds, nil
@@ -175,13 +175,13 @@ func (ra *rootAgreement) agreedCommands() (cmds []ledger.Want, err error) {
 
 // appendAgreed appends the command that records own if a quorum agrees on it. If the quorum agrees
 // on another descriptor, it returns a *ledger.DivergedError.
-func appendAgreed(cmds []ledger.Want, own, quorum tlog.Descriptor, agreed bool) ([]ledger.Want, error) {
+func appendAgreed(cmds []ledger.MaintenanceCommand, own, quorum tlog.Descriptor, agreed bool) ([]ledger.MaintenanceCommand, error) {
 	switch {
 	case agreed && quorum != own:
 		return nil, &ledger.DivergedError{What: "segment " + own.ID(), Detail: fmt.Sprintf(
 			"a quorum has root %v over %d entries, but the local root is %v over %d", quorum.Root, quorum.Entries, own.Root, own.Entries)}
 	case agreed:
-		cmds = append(cmds, ledger.RecordWant(own))
+		cmds = append(cmds, ledger.RecordCommand(own))
 	}
 	return cmds, nil
 }

@@ -103,7 +103,7 @@ func testQuorumDisagrees(t *testing.T, edit func(*Options)) {
 	if !errors.As(lead.Err(), &diverged) {
 		t.Fatalf("leader error = %v, want a DivergedError", lead.Err())
 	}
-	if !lead.WantsRebuild() {
+	if !lead.NeedsRebuild() {
 		t.Error("the leader does not want a rebuild")
 	}
 	if st := lead.Status(); st.Ready || st.Fault == "" {

@@ -42,7 +42,7 @@ type frameRouter struct {
 func (r *frameRouter) handleFrames(frames []frame) error {
 	for i := range frames {
 		f := &frames[i]
-		r.detector.Hear(f.from)
+		r.detector.NoteContact(f.from)
 		if f.message.Kind == 0 {
 			if err := r.handleRequest(f.from, f.request); err != nil {
 				r.metrics.badRequests.Inc()
@@ -50,13 +50,13 @@ func (r *frameRouter) handleFrames(frames []frame) error {
 			}
 			continue
 		}
-		r.failover.Hear(&f.message)
+		r.failover.ObserveMessage(&f.message)
 		if f.message.Kind == raft.MsgReadIndex && r.failover.Unleased() {
 			continue
 		}
 		err := r.raft.core.Step(f.message)
 		switch {
-		case errors.Is(err, raft.ErrRefused), errors.Is(err, raft.ErrUnsupported):
+		case errors.Is(err, raft.ErrRejected), errors.Is(err, raft.ErrUnsupported):
 			r.metrics.rejectedMessages.Inc()
 		case err != nil:
 			return err
@@ -100,13 +100,13 @@ func (r *frameRouter) handleRequest(from uint64, payload []byte) error {
 	case requestReport:
 		return r.peers.handleReport(from, payload)
 	case regions.KindNote, regions.KindSurvey:
-		return r.regions.Take(from, payload, r.status.Load())
+		return r.regions.HandleRequest(from, payload, r.status.Load())
 	case requestRollback:
 		return r.introducer.handleRollbackNotice(from, payload)
 	}
 	if kind := requestKind(payload[0]); kind >= firstSigningRequest && kind <= lastSigningRequest ||
 		clock.IsFreshnessKind(payload[0]) {
-		return r.signer.Take(from, payload)
+		return r.signer.Deliver(from, payload)
 	}
 	return fmt.Errorf("%w: kind %d", errMalformedRequest, payload[0])
 }

@@ -246,7 +246,7 @@ func TestScrubSingleNode(t *testing.T) {
 		}
 	}
 	c.tick(100)
-	if n.Err() != nil || repairCount(n, whatFile, "object_store") != 1 || !n.scrubber.HasDamagedObject(r.Findings[1].Segment) {
+	if n.Err() != nil || repairCount(n, whatFile, "object_store") != 1 || !n.scrubber.HasCorruptObject(r.Findings[1].Segment) {
 		t.Fatalf("after a while: %v, %d repairs", n.Err(), repairCount(n, whatFile, "object_store"))
 	}
 	if gets == 0 || gets > 10 {
@@ -260,7 +260,7 @@ func TestScrubSingleNode(t *testing.T) {
 	if d := n.Status().Damaged; len(d) != 0 {
 		t.Errorf("the status lists %+v after all repairs", d)
 	}
-	if n.scrubber.HasDamagedObject(r.Findings[1].Segment) || id == "" {
+	if n.scrubber.HasCorruptObject(r.Findings[1].Segment) || id == "" {
 		t.Fatal("the object is still marked as corrupt")
 	}
 }
@@ -500,7 +500,7 @@ func TestRepairKeepsItsFile(t *testing.T) {
 	c.store.Tamper(r.Object.Name, func(b []byte) []byte { b[77] ^= 1; return b })
 	evict := func() {
 		n.tier.Evict(context.Background(), id)
-		if n.ledger.Placed()[0].Cold {
+		if n.ledger.Placements()[0].Cold {
 			t.Fatal("the last file of the segment was evicted")
 		}
 	}
@@ -525,7 +525,7 @@ func TestRepairKeepsItsFile(t *testing.T) {
 		return objstore.Fault{}
 	}
 	c.onRequest = func(_ *machine, q objstore.Request, _ bool) {
-		if q.Op != objstore.OpHead && n.scrubber.HasDamagedObject(id) { // the repair is in progress
+		if q.Op != objstore.OpHead && n.scrubber.HasCorruptObject(id) { // the repair is in progress
 			tried++
 			evict()
 		}
@@ -538,7 +538,7 @@ func TestRepairKeepsItsFile(t *testing.T) {
 	c.until("the object is repaired", func() bool {
 		c.tick(20)
 		n.ScrubStep()
-		return !n.scrubber.HasDamagedObject(id)
+		return !n.scrubber.HasCorruptObject(id)
 	})
 	c.checkAll()
 	c.expectCleanScrub()
@@ -594,7 +594,7 @@ func TestScrubRepairsObjectsOfEvictedSegments(t *testing.T) {
 	r := lead.ledger.Objects()[0]
 	c.store.Tamper(r.Object.Name, func(b []byte) []byte { b[50] ^= 4; return b })
 	f := c.scrubOneFinding(lead)
-	if f.Repaired || !strings.Contains(f.Reason, "from a member") || !lead.scrubber.HasDamagedObject(f.Segment) {
+	if f.Repaired || !strings.Contains(f.Reason, "from a member") || !lead.scrubber.HasCorruptObject(f.Segment) {
 		t.Fatalf("%+v", f)
 	}
 	c.until("a file of the segment", func() bool { return !lead.ledger.Copies()[0].Meta })
@@ -613,7 +613,7 @@ func TestScrubRepairsObjectsOfEvictedSegments(t *testing.T) {
 		}
 		c.tick(1)
 	}
-	if repairCount(lead, whatObject, "local_file") != 1 || lead.scrubber.HasDamagedObject(f.Segment) {
+	if repairCount(lead, whatObject, "local_file") != 1 || lead.scrubber.HasCorruptObject(f.Segment) {
 		t.Fatal("the object is not repaired")
 	}
 	if requests == 0 || inProgress != requests { // otherwise a caller that waits for the repair would give up
@@ -637,7 +637,7 @@ func TestScrubRepairsObjectsOfEvictedSegments(t *testing.T) {
 			t.Fatal(m.node.Err())
 		}
 	}
-	if !lead.scrubber.HasDamagedObject(f.Segment) || repairCount(lead, whatObject, "local_file") != 1 {
+	if !lead.scrubber.HasCorruptObject(f.Segment) || repairCount(lead, whatObject, "local_file") != 1 {
 		t.Fatal("the object is marked as intact")
 	}
 }
@@ -674,7 +674,7 @@ func TestScrubReportsLockedObject(t *testing.T) {
 			t.Fatalf("%+v after %d trial uploads", f, trialUploads)
 		}
 	}
-	if got := c.objects(); !slices.Contains(got, name) || !n.scrubber.HasDamagedObject(f.Segment) {
+	if got := c.objects(); !slices.Contains(got, name) || !n.scrubber.HasCorruptObject(f.Segment) {
 		t.Fatalf("the store has %q", got)
 	}
 	r, err := c.runRound(n, true)

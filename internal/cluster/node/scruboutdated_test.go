@@ -49,7 +49,7 @@ func TestLaggingCompactionWithoutInputs(t *testing.T) {
 				}
 			}
 			c.until("the other members have compacted", func() bool { return c.leader().ledger.MergesDone() })
-			outdated := behind.ledger.Placed()[0].Segment
+			outdated := behind.ledger.Placements()[0].Segment
 			if _, ok := behind.ledger.Outdated(tlog.SegmentID(outdated.FirstSeq, outdated.LastSeq)); !ok {
 				t.Fatalf("%+v is not outdated", outdated)
 			}
@@ -80,7 +80,7 @@ func TestLaggingCompactionWithoutInputs(t *testing.T) {
 				c.tick(10)
 				return behind.Err() != nil
 			})
-			if !vfs.IsCorrupt(behind.Err()) || !behind.WantsRebuild() {
+			if !vfs.IsCorrupt(behind.Err()) || !behind.NeedsRebuild() {
 				t.Fatal(behind.Err())
 			}
 			c.kill(id)
@@ -102,7 +102,7 @@ func TestLaggingCompactionUsesOutputObject(t *testing.T) {
 	c := newScrubCluster(t, 3, 2, nil, nil)
 	behind := c.followerBehindCompaction()
 	id := behind.opts.NodeID
-	outdated := behind.ledger.Placed()[0].Segment
+	outdated := behind.ledger.Placements()[0].Segment
 	if _, ok := behind.ledger.Outdated(tlog.SegmentID(outdated.FirstSeq, outdated.LastSeq)); !ok {
 		t.Fatalf("%+v is not outdated", outdated)
 	}
@@ -140,7 +140,7 @@ func TestLeaderWithCorruptCompactionOutput(t *testing.T) {
 	c := newScrubCluster(t, 3, 2, nil, nil)
 	behind := c.followerBehindCompaction()
 	id := behind.opts.NodeID
-	outdated := behind.ledger.Placed()[0].Segment
+	outdated := behind.ledger.Placements()[0].Segment
 	if err := c.awaitChange(c.leader().BeginTransfer(id, c.now.Add(1e10))); err != nil {
 		t.Fatal(err)
 	}
@@ -151,7 +151,7 @@ func TestLeaderWithCorruptCompactionOutput(t *testing.T) {
 	if merge == outdated.Object.Name || !c.store.Tamper(merge, func(b []byte) []byte { b[50] ^= 4; return b }) {
 		t.Fatal("the compacted segment has no object")
 	}
-	if f := c.scrubOneFinding(behind); f.Repaired || !behind.scrubber.HasDamagedObject(f.Segment) {
+	if f := c.scrubOneFinding(behind); f.Repaired || !behind.scrubber.HasCorruptObject(f.Segment) {
 		t.Fatalf("%+v", f)
 	}
 	for key := range c.wrote { // the failed reads trigger a check of the missing object
@@ -164,7 +164,7 @@ func TestLeaderWithCorruptCompactionOutput(t *testing.T) {
 		c.tick(10)
 		return behind.Err() != nil
 	})
-	if !vfs.IsCorrupt(behind.Err()) || !behind.WantsRebuild() {
+	if !vfs.IsCorrupt(behind.Err()) || !behind.NeedsRebuild() {
 		t.Fatal(behind.Err())
 	}
 	c.kill(id)
@@ -187,7 +187,7 @@ func TestFollowerWithCorruptCompactionOutput(t *testing.T) {
 	behind := c.followerBehindCompaction()
 	id := behind.opts.NodeID
 	merge := behind.ledger.Objects()[0]
-	if err := c.store.Delete(t.Context(), behind.ledger.Placed()[0].Segment.Object.Name); err != nil {
+	if err := c.store.Delete(t.Context(), behind.ledger.Placements()[0].Segment.Object.Name); err != nil {
 		t.Fatal(err)
 	}
 	if !c.store.Tamper(merge.Object.Name, func(b []byte) []byte { b[len(b)-300] ^= 4; return b }) {
@@ -208,7 +208,7 @@ func TestFollowerWithCorruptCompactionOutput(t *testing.T) {
 		}
 	}
 	meet()
-	if !behind.scrubber.HasDamagedObject(segmentID(merge)) {
+	if !behind.scrubber.HasCorruptObject(segmentID(merge)) {
 		t.Fatal("the follower did not detect the corruption")
 	}
 	if f := c.scrubOneFinding(c.leader()); !f.Repaired {

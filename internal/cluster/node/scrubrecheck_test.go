@@ -23,10 +23,10 @@ func TestFollowerDetectsRepair(t *testing.T) {
 			}
 			c.tick(1)
 		}
-		return n.scrubber.HasDamagedObject(segmentID(object))
+		return n.scrubber.HasCorruptObject(segmentID(object))
 	}
 	flip()
-	n.scrubber.ObjectDamaged(&ledger.ColdError{Segment: segmentID(object)})
+	n.scrubber.ReportCorruptObject(&ledger.ColdError{Segment: segmentID(object)})
 	if !isCorruptAfter(0) || !isCorruptAfter(7*time.Hour) {
 		t.Fatal("the corruption was not detected")
 	}

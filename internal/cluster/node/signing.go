@@ -56,7 +56,7 @@ func (n *Node) SignedTime(size uint64) clock.SignedTime { return n.signer.Signed
 
 // UseKeys replaces the node's private signing keys with those that read returns. Call it when the
 // stored keys have been changed externally. Options.Signing.Store is not called while read runs.
-func (n *Node) UseKeys(read func(had []*sign.Key) []*sign.Key) { n.signer.Use(read) }
+func (n *Node) UseKeys(read func(had []*sign.Key) []*sign.Key) { n.signer.ReloadKeys(read) }
 
 // signingKeyRandom returns the source of randomness for private signing keys. It is derived from
 // the seed only in a simulation.

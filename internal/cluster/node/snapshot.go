@@ -49,7 +49,7 @@ func (si *snapshotInstaller) install(snap raft.Snapshot) error {
 	si.steps.installing.Store(true)
 	defer si.steps.installing.Store(false)
 	if err := si.descriptors.retry(func() error { return si.markDirectory(snap) }); vfs.IsNoSpace(err) {
-		return fmt.Errorf("%w: %w", ledger.ErrNoRoom, err)
+		return fmt.Errorf("%w: %w", ledger.ErrNoSpace, err)
 	} else if err != nil {
 		return err
 	}

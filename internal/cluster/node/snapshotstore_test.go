@@ -136,7 +136,7 @@ func TestSnapshotSkipsEvictableSegments(t *testing.T) {
 			tune.MaxLocalBytes, tune.Pins, tune.MinAge = 6000, pins, 1000*time.Hour
 			lag.opts.Tier = &tune
 			c.restartAndCatchUp(lag)
-			placed := lag.node.ledger.Placed()
+			placed := lag.node.ledger.Placements()
 			var local uint64
 			for i, p := range placed {
 				if !p.Cold {
@@ -179,7 +179,7 @@ func TestRepairTriesAllSources(t *testing.T) {
 	flipBit(t, c.fsys(n), c.fileOf(n, 0), 100)
 	c.scrubOneFinding(n)
 	c.until("the node fails", func() bool { return n.Err() != nil })
-	if !vfs.IsCorrupt(n.Err()) || !n.WantsRebuild() {
+	if !vfs.IsCorrupt(n.Err()) || !n.NeedsRebuild() {
 		t.Fatal(n.Err())
 	}
 }

@@ -101,7 +101,7 @@ func (r *statusReporter) memberStatus(st *raft.Status, m raft.Member, own nodeap
 	}
 	out.Liveness, out.Version = r.detector.Liveness(m.ID, r.clock.reading().Wall)
 	if out.Liveness.State == nodeapi.Silent {
-		out.Detail = r.opts.Roster.Obstacle(st, r.peers.evidence(), m)
+		out.Detail = r.opts.MembershipPolicy.Obstacle(st, r.peers.evidence(), m)
 		if out.Detail != "" {
 			out.Code = condition.Other
 		}
@@ -147,7 +147,7 @@ func (r *statusReporter) fencingFailover(st *raft.Status) *nodeapi.Failover {
 func (r *statusReporter) listCorruptions() []nodeapi.Damage {
 	var out []nodeapi.Damage
 	if c := r.copier; c != nil {
-		for id, problem := range c.Damaged() {
+		for id, problem := range c.PendingRepairs() {
 			out = append(out, nodeapi.Damage{Segment: id, What: "file", Problem: problem,
 				Code: condition.Corrupt})
 		}
@@ -162,15 +162,15 @@ func (r *statusReporter) listCorruptions() []nodeapi.Damage {
 // memberView returns the parts of a member's status that follow from the membership.
 func memberView(m raft.Member) nodeapi.View {
 	out := nodeapi.View{NodeID: m.ID, RaftAddr: m.RaftAddr, HTTPAddr: m.HTTPAddr, Region: m.Region,
-		Voter: !m.Role.Learns(), Role: "follower"}
-	if m.Role.Learns() {
+		Voter: !m.Role.IsNonVoting(), Role: "follower"}
+	if m.Role.IsNonVoting() {
 		out.Role, out.Standby = "learner", m.Role == raft.Joining
 	}
 	return out
 }
 
 func roleName(st *raft.Status, id uint64) string {
-	if m, ok := st.Members.Get(id); ok && m.Role.Learns() {
+	if m, ok := st.Members.Get(id); ok && m.Role.IsNonVoting() {
 		return "learner"
 	}
 	return st.Role.String()

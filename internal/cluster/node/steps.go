@@ -2,7 +2,7 @@ package node
 
 import "errors"
 
-// The steps of a node are Tick, Turn, PersistStep, ApplyStep, KeepStep, FlushStep, CompactStep,
+// The steps of a node are Tick, Turn, PersistStep, ApplyStep, CleanLogStep, FlushStep, CompactStep,
 // FetchStep, ServeStep, SignStep, TierStep and ScrubStep. In production, goroutines run them. With
 // Options.Manual, the caller runs them in any order and at any time, and nothing else happens. Each
 // step reports whether it did any work. Its effect depends only on the node's earlier inputs,
@@ -31,9 +31,9 @@ func (n *Node) PersistStep() (worked bool, err error) { return n.writer.step() }
 // ApplyStep runs one step of the apply loop, which applies the next batch of committed entries.
 func (n *Node) ApplyStep() (worked bool, err error) { return n.applier.step() }
 
-// KeepStep runs one step of the log cleaner, which removes obsolete log files and preallocates the
-// next one.
-func (n *Node) KeepStep() (worked bool, err error) { return n.cleaner.step() }
+// CleanLogStep runs one step of the log cleaner, which removes obsolete log files and preallocates
+// the next one.
+func (n *Node) CleanLogStep() (worked bool, err error) { return n.cleaner.step() }
 
 // FlushStep builds or installs the next segment. In production, the ledger's own flusher does this.
 func (n *Node) FlushStep() (worked bool, err error) {

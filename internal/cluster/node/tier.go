@@ -29,10 +29,10 @@ func (n *Node) Tier(ctx context.Context, evict bool) (nodeapi.TierResult, error)
 // BeginTier is the non-blocking form of Tier, for manual mode. A zero deadline means no deadline.
 func (n *Node) BeginTier(evict bool, deadline time.Time) *tier.Pending {
 	if n.tier == nil {
-		return tier.Refused(ledger.ErrNoCold)
+		return tier.Rejected(ledger.ErrNoCold)
 	}
 	if err := n.health.checkDaemonsAvailable(); err != nil {
-		return tier.Refused(err)
+		return tier.Rejected(err)
 	}
 	return n.tier.Begin(evict, deadline)
 }

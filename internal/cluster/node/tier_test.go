@@ -33,7 +33,7 @@ func TestTierUploadsOnce(t *testing.T) {
 	if err := c.awaitChange(lead.BeginTransfer(other.opts.NodeID, c.now.Add(10*time.Second))); err != nil {
 		t.Fatal(err)
 	}
-	c.until("the other node is the leader", func() bool { return other.tier.Leads() })
+	c.until("the other node is the leader", func() bool { return other.tier.IsLeader() })
 	c.tick(30)
 	if now := c.store.Count(objstore.OpPut); now > puts+8 { // only the sweep's clock probes
 		t.Fatalf("%d puts by the next leader", now-puts)
@@ -150,7 +150,7 @@ func TestTierPolicy(t *testing.T) {
 	c.fill(5)
 	c.until("objects", c.allUploaded)
 	n := c.nodes[0].node
-	placed := n.ledger.Placed()
+	placed := n.ledger.Placements()
 	read := func(segment, times int) {
 		for range times {
 			if _, err := n.ledger.Get(placed[segment].MaxKey, ledger.Selector{}); err != nil {
@@ -175,7 +175,7 @@ func TestTierPolicy(t *testing.T) {
 	c.tick(30)
 	// Segments 3 and 4 are never read, 2 is read less than 1, and 0 is pinned.
 	got := ""
-	for _, p := range n.ledger.Placed()[:5] {
+	for _, p := range n.ledger.Placements()[:5] {
 		got += map[bool]string{true: "c", false: "."}[p.Cold]
 	}
 	if got != "...cc" {
@@ -190,8 +190,8 @@ func TestTierPolicy(t *testing.T) {
 		t.Fatalf("%d are cold after 19 reads", got)
 	}
 	read(4, 1)
-	c.until("the segment is downloaded", func() bool { return !n.ledger.Placed()[4].Cold })
-	if !n.ledger.Placed()[3].Cold {
+	c.until("the segment is downloaded", func() bool { return !n.ledger.Placements()[4].Cold })
+	if !n.ledger.Placements()[3].Cold {
 		t.Fatal("another segment was downloaded")
 	}
 	r, err := c.runRound(n, true)
@@ -199,7 +199,7 @@ func TestTierPolicy(t *testing.T) {
 		t.Fatalf("%+v, %v", r, err)
 	}
 	c.tick(30)
-	if p := n.ledger.Placed(); p[0].Cold || !p[1].Cold || !p[2].Cold || !p[4].Cold {
+	if p := n.ledger.Placements(); p[0].Cold || !p[1].Cold || !p[2].Cold || !p[4].Cold {
 		t.Fatal("the pinned segment was evicted, or another one was downloaded")
 	}
 	c.checkAll()

@@ -292,7 +292,7 @@ func (c *tierCluster) checkAll() {
 			}
 		}
 	}
-	for _, p := range c.leader().ledger.Placed() {
+	for _, p := range c.leader().ledger.Placements() {
 		if p.Object.Exists() {
 			c.checkObject(&p.Segment)
 		}
@@ -330,7 +330,7 @@ func (c *tierCluster) checkOneEach() {
 }
 
 func (c *tierCluster) coldCount(n *Node) (cold int) {
-	for _, p := range n.ledger.Placed() {
+	for _, p := range n.ledger.Placements() {
 		if p.Cold {
 			cold++
 		}

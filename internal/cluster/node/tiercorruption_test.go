@@ -74,7 +74,7 @@ func TestTierReadsBack(t *testing.T) {
 		t.Fatalf("%q was corrupted, but the records are %+v", corrupted, lead.ledger.Recorded())
 	}
 	for _, m := range c.nodes {
-		if p := m.node.ledger.Placed(); p[0].Cold || !p[1].Cold {
+		if p := m.node.ledger.Placements(); p[0].Cold || !p[1].Cold {
 			t.Fatalf("node %d: %+v", m.id, p)
 		}
 	}
@@ -115,7 +115,7 @@ func TestTierObjectCorruptedBeforeRecord(t *testing.T) {
 		n := c.node(1)
 		c.nodes[0].suspended["tier"] = true
 		c.fill(2)
-		g := n.ledger.Placed()[0]
+		g := n.ledger.Placements()[0]
 		if err := n.tier.UploadSegment(t.Context(), &g.Segment); err != nil {
 			t.Fatal(err)
 		}
@@ -146,7 +146,7 @@ func TestTierImpostorObject(t *testing.T) {
 	m := c.nodes[0]
 	m.suspended["tier"] = true
 	c.fill(2)
-	placed := m.node.ledger.Placed()
+	placed := m.node.ledger.Placements()
 	other, err := vfs.ReadFile(m.fsys, "data/segments/"+tlog.SegmentID(placed[1].FirstSeq, placed[1].LastSeq)+".seg", 1<<30)
 	if err != nil {
 		t.Fatal(err)
@@ -176,7 +176,7 @@ func TestScrubKeepsObjectName(t *testing.T) {
 	m := c.nodes[0]
 	m.suspended["tier"] = true
 	c.fill(2)
-	g := m.node.ledger.Placed()[0]
+	g := m.node.ledger.Placements()[0]
 	first := objstore.SegmentName(g.FirstSeq, g.LastSeq, g.Root)
 	if _, err := c.store.Put(t.Context(), first, objstore.BytesBody([]byte("another thing")), objstore.PutOptions{}); err != nil {
 		t.Fatal(err)

@@ -178,7 +178,7 @@ func runTierSteps(t *testing.T, what, step string) *stepper {
 			t.Fatal(err)
 		}
 	}
-	c.until("the leader is ready", func() bool { return c.node(lead).tier.Leads() })
+	c.until("the leader is ready", func() bool { return c.node(lead).tier.IsLeader() })
 	for _, m := range c.nodes {
 		clear(m.suspended)
 	}

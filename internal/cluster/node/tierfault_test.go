@@ -47,7 +47,7 @@ func TestTierFaults(t *testing.T) {
 					t.Fatalf("node %d has evicted more segments than have objects", m.id)
 				}
 			}
-			for _, p := range c.leader().ledger.Placed() {
+			for _, p := range c.leader().ledger.Placements() {
 				if p.Object.Exists() {
 					c.checkObject(&p.Segment)
 				}
@@ -234,17 +234,17 @@ func (c *tierCluster) checkDeletion(name string) {
 				c.t.Fatalf("node %d: %s is being deleted, but is or will be recorded", m.id, name)
 			}
 		}
-		for _, g := range m.node.ledger.Placed() {
+		for _, g := range m.node.ledger.Placements() {
 			if g.Cold && g.Object.Name == name {
 				c.t.Errorf("node %d: %s is being deleted, but is in use", m.id, name)
 			}
 		}
 	}
 	for _, m := range c.nodes {
-		if m.node == nil || !m.node.tier.Leads() {
+		if m.node == nil || !m.node.tier.IsLeader() {
 			continue
 		}
-		h, ok := m.node.ledger.Holder(manifest.Range{FirstSeq: p.FirstSeq, LastSeq: p.LastSeq})
+		h, ok := m.node.ledger.SegmentContaining(manifest.Range{FirstSeq: p.FirstSeq, LastSeq: p.LastSeq})
 		if !ok || !h.Object.Exists() || c.published[name] {
 			c.t.Fatalf("%s is being deleted, but the compacted segment is not uploaded or not published", name)
 		}

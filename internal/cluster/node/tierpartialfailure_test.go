@@ -121,7 +121,7 @@ func TestEvictsPastFailures(t *testing.T) {
 	}
 	c.failRequests(objstore.OpGet, names...)
 	var all uint64
-	for _, p := range n.ledger.Placed() {
+	for _, p := range n.ledger.Placements() {
 		all += p.Bytes
 	}
 	n.tier.Tune(func(o *tier.Options) { o.MaxLocalBytes = int64(all) * 8 / 10 })
@@ -144,7 +144,7 @@ func TestEvictsPastFailures(t *testing.T) {
 func TestEvictionTriggersRepair(t *testing.T) {
 	c := newScrubCluster(t, 3, 5, nil, func(o *Options) { o.ScrubObjectsInterval = 1000 * time.Hour })
 	n := c.follower()
-	name := n.ledger.Placed()[0].Object.Name
+	name := n.ledger.Placements()[0].Object.Name
 	if err := c.store.Delete(context.Background(), name); err != nil {
 		t.Fatal(err)
 	}

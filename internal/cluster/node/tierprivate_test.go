@@ -28,7 +28,7 @@ func TestPrivateStore(t *testing.T) {
 	if second.opts.Tier != nil || counterValue(t, second.node, "scribe_node_snapshots_installed_total") != 1 {
 		t.Fatal("the other member did not take a snapshot, or has a store")
 	}
-	if n := c.coldCount(second.node); n != 0 || len(second.node.ledger.Placed()) < 5 {
+	if n := c.coldCount(second.node); n != 0 || len(second.node.ledger.Placements()) < 5 {
 		t.Fatalf("the other member has %d cold segments", n)
 	}
 	c.kill(second.id)

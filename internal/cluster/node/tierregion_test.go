@@ -21,13 +21,13 @@ func TestTierRegionRule(t *testing.T) {
 			c.mustWrite(n, key, "value")
 		}
 		c.sealAll(n)
-		c.until("a segment", func() bool { return len(n.ledger.Placed()) > i })
+		c.until("a segment", func() bool { return len(n.ledger.Placements()) > i })
 	}
 	expect := func(when, want string) {
 		t.Helper()
 		c.tick(60)
 		got := ""
-		for _, p := range n.ledger.Placed() {
+		for _, p := range n.ledger.Placements() {
 			got += map[bool]string{true: "c", false: "."}[p.Cold]
 		}
 		if got != want {
@@ -62,6 +62,6 @@ func TestSnapshotFollowsRegionRule(t *testing.T) {
 	lag.opts.Tier.Interval = time.Hour // so that no round evicts the copied segments
 	c.restartAndCatchUp(lag)
 	if cold := c.coldCount(lag.node); cold < 3 {
-		t.Errorf("%d of %d segments were left in the store", cold, len(lag.node.ledger.Placed()))
+		t.Errorf("%d of %d segments were left in the store", cold, len(lag.node.ledger.Placements()))
 	}
 }

@@ -173,7 +173,7 @@ func (n *Node) newRaftLoop() *raftLoop {
 	l.maintenance = &maintenanceProposer{
 		opts: &n.opts, ledger: n.ledger, status: &n.status, applied: &n.applied, tier: n.tier,
 		raft: n.raft, proposer: l.proposer, roots: roots,
-		inFlight: make(map[ledger.WantKey]any),
+		inFlight: make(map[ledger.MaintenanceKey]any),
 	}
 	l.introducer = &introducer{
 		opts: &n.opts, rand: n.rand, status: &n.status, net: n.net, raft: n.raft,
@@ -270,7 +270,7 @@ func (n *Node) openFailover() {
 	}
 	n.failover = failover.New(failover.Host{
 		Identity: *n.identity.record, Now: o.Now, TimeOfDay: n.clock.timeOfDay, Logger: o.Logger, Registerer: o.Registerer,
-		NewCluster: func() raft.ClusterID { return identity.DrawCluster(rng) },
+		NewCluster: func() raft.ClusterID { return identity.NewClusterID(rng) },
 		Ledger:     n.ledger, Status: n.status.Load, Signing: n.SigningStatus,
 		Ready:   func() bool { return n.health.isReady() },
 		LogTerm: n.raft.durableTerm, Amend: n.identity.update, Fail: n.fail,

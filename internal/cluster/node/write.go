@@ -122,7 +122,7 @@ func (s *submitter) prepareWrite(ctx context.Context, cmd *ledger.Command) (*pro
 		}
 		return nil, err
 	}
-	data, err := command.EncodeFound(cmd, found)
+	data, err := command.EncodeWithLookups(cmd, found)
 	if err != nil {
 		return nil, err
 	}

@@ -20,7 +20,7 @@ type Plan struct {
 	// Alone indicates that the node becomes the only member. Otherwise all members stay, at the
 	// addresses in Members.
 	Alone   bool
-	Members []bootstrap.Founder
+	Members []bootstrap.InitialMember
 	// Lost are the members that are not in the new cluster.
 	Lost  []raft.Member
 	Notes []string
@@ -32,8 +32,8 @@ type Plan struct {
 // makePlan plans a survivor's recovery without I/O. members must be sorted; if it lists other nodes
 // besides this one, the plan changes addresses. fresh is the cluster ID for a node that is left
 // alone. Errors are *identity.RefusedError with an empty Dir.
-func makePlan(s *Survivor, members []bootstrap.Founder, fresh raft.ClusterID) (*Plan, error) {
-	self := slices.IndexFunc(members, func(f bootstrap.Founder) bool { return f.NodeID == s.Identity.NodeID })
+func makePlan(s *Survivor, members []bootstrap.InitialMember, fresh raft.ClusterID) (*Plan, error) {
+	self := slices.IndexFunc(members, func(f bootstrap.InitialMember) bool { return f.NodeID == s.Identity.NodeID })
 	switch {
 	case len(members) > 0 && self < 0:
 		return nil, refusedError("it belongs to node %d, which is not among the members %s; list all members", s.Identity.NodeID,
@@ -64,7 +64,7 @@ func refusedError(format string, args ...any) error {
 // acknowledged any entry and no member is left to confirm it.
 func planAlone(s *Survivor, addr string, listed bool, fresh raft.ClusterID) (*Plan, error) {
 	id := s.Identity.NodeID
-	p := &Plan{ClusterID: fresh.String(), Alone: true, Members: []bootstrap.Founder{{NodeID: id, RaftAddr: addr}}}
+	p := &Plan{ClusterID: fresh.String(), Alone: true, Members: []bootstrap.InitialMember{{NodeID: id, RaftAddr: addr}}}
 	self, known := s.Members.Get(id)
 	if s.Identity.Unfinished() || (!s.fromCopy && len(s.Members.Members) == 1 && s.Members.SoleVoter(id) && (!listed || addr == self.RaftAddr)) {
 		p.Nothing, p.ClusterID = true, s.Identity.ClusterID
@@ -77,7 +77,7 @@ func planAlone(s *Survivor, addr string, listed bool, fresh raft.ClusterID) (*Pl
 	case !known:
 		p.Notes = append(p.Notes, fmt.Sprintf("node %d was removed from the cluster, or never a member: what was written without it is missing",
 			id))
-	case self.Role.Learns():
+	case self.Role.IsNonVoting():
 		p.Notes = append(p.Notes, fmt.Sprintf("node %d is a %s and had no vote: it may have been behind", id, self.Role))
 	case self.Instance != 0 && self.Instance != uint64(s.Identity.Instance):
 		p.Notes = append(p.Notes, fmt.Sprintf("the members knew node %d with a different data directory: this one may lack many entries", id))
@@ -85,7 +85,7 @@ func planAlone(s *Survivor, addr string, listed bool, fresh raft.ClusterID) (*Pl
 	if listed {
 		p.moved = []identity.MovedMember{{NodeID: id, RaftAddr: addr}}
 	}
-	next := s.Members.Alone(raft.Member{ID: id, Instance: uint64(s.Identity.Instance), RaftAddr: addr, HTTPAddr: self.HTTPAddr,
+	next := s.Members.WithSoleVoter(raft.Member{ID: id, Instance: uint64(s.Identity.Instance), RaftAddr: addr, HTTPAddr: self.HTTPAddr,
 		Region: self.Region})
 	p.entry = &identity.MembersEntry{Index: s.Last + 1, Term: s.Term + 1, Members: raft.AppendMembership(nil, next)}
 	for _, m := range s.Members.Members {
@@ -109,7 +109,7 @@ func planAlone(s *Survivor, addr string, listed bool, fresh raft.ClusterID) (*Pl
 // planMove plans new addresses for the members. The log and votes are unchanged: the members elect
 // a leader as usual, whose log holds all committed entries, and record the addresses through it.
 // Each member can therefore be recovered separately, and until then it appears to be down.
-func planMove(s *Survivor, members []bootstrap.Founder) (*Plan, error) {
+func planMove(s *Survivor, members []bootstrap.InitialMember) (*Plan, error) {
 	p := &Plan{ClusterID: recoveredCluster(s.Identity.ClusterID, members).String(), Members: members}
 	if s.Identity.Recovered != nil && slices.Equal(s.Identity.Listed(), members) && s.hasAddresses(members) {
 		p.Nothing, p.ClusterID = true, s.Identity.ClusterID
@@ -117,7 +117,7 @@ func planMove(s *Survivor, members []bootstrap.Founder) (*Plan, error) {
 	}
 	votes := make(map[uint64]bool)
 	for _, m := range s.Members.Members {
-		votes[m.ID] = slices.ContainsFunc(members, func(f bootstrap.Founder) bool { return f.NodeID == m.ID })
+		votes[m.ID] = slices.ContainsFunc(members, func(f bootstrap.InitialMember) bool { return f.NodeID == m.ID })
 		if !votes[m.ID] {
 			p.Lost = append(p.Lost, m)
 		}
@@ -147,16 +147,16 @@ func planMove(s *Survivor, members []bootstrap.Founder) (*Plan, error) {
 }
 
 // hasAddresses reports whether the node already dials each member at the given address.
-func (s *Survivor) hasAddresses(members []bootstrap.Founder) bool {
+func (s *Survivor) hasAddresses(members []bootstrap.InitialMember) bool {
 	return !slices.ContainsFunc(s.dialled, func(m raft.Member) bool {
-		return slices.ContainsFunc(members, func(f bootstrap.Founder) bool { return f.NodeID == m.ID && f.RaftAddr != m.RaftAddr })
+		return slices.ContainsFunc(members, func(f bootstrap.InitialMember) bool { return f.NodeID == m.ID && f.RaftAddr != m.RaftAddr })
 	})
 }
 
 // recoveredCluster returns the cluster ID for members that get new addresses. Each computes the
 // same ID without communication, and it differs from that of a copy still running at the old
 // addresses.
-func recoveredCluster(before string, members []bootstrap.Founder) raft.ClusterID {
+func recoveredCluster(before string, members []bootstrap.InitialMember) raft.ClusterID {
 	sum := sha256.Sum256([]byte("scribe cluster\n" + bootstrap.List(members) + "\nrecovered " + before))
 	return raft.ClusterID(sum[:16])
 }

@@ -66,7 +66,7 @@ func TestNotes(t *testing.T) {
 
 // Members given the same list derive the same new cluster ID.
 func TestMoved(t *testing.T) {
-	list := []bootstrap.Founder{{NodeID: 1, RaftAddr: "x:1"}, {NodeID: 2, RaftAddr: "b:1"}, {NodeID: 3, RaftAddr: "z:1"}}
+	list := []bootstrap.InitialMember{{NodeID: 1, RaftAddr: "x:1"}, {NodeID: 2, RaftAddr: "b:1"}, {NodeID: 3, RaftAddr: "z:1"}}
 	clusters := make(map[string]bool)
 	for id := uint64(1); id <= 3; id++ {
 		s := survivor(t)
@@ -89,7 +89,7 @@ func TestMoved(t *testing.T) {
 // A list without a majority of the voters is rejected, because it could commit nothing.
 func TestMovedWithoutAMajority(t *testing.T) {
 	for second, ok := range map[uint64]bool{2: true, 4: false} {
-		_, err := makePlan(survivor(t), []bootstrap.Founder{{NodeID: 1, RaftAddr: "a:1"}, {NodeID: second, RaftAddr: "b:1"}}, fresh)
+		_, err := makePlan(survivor(t), []bootstrap.InitialMember{{NodeID: 1, RaftAddr: "a:1"}, {NodeID: second, RaftAddr: "b:1"}}, fresh)
 		if errors.As(err, new(*identity.RefusedError)) == ok || ok && err != nil {
 			t.Errorf("nodes 1 and %d: %v", second, err)
 		}

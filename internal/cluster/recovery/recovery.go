@@ -20,7 +20,7 @@ type Options struct {
 	Dir string
 	// Members are the remaining members at their current addresses. If empty, only this directory's
 	// node remains.
-	Members []bootstrap.Founder
+	Members []bootstrap.InitialMember
 	// FromCopy indicates that the directory was restored from an old copy. Then even a cluster's
 	// only member is recovered, because it may have signed entries that the copy lacks.
 	FromCopy bool
@@ -63,7 +63,7 @@ func Prepare(opts Options) (_ *Recovery, err error) {
 	id := r.Survivor.Identity
 	r.id = &id
 	r.Survivor.fromCopy = opts.FromCopy
-	r.Plan, err = makePlan(r.Survivor, bootstrap.NewPlan(opts.Members, merkle.Hash{}).Founders, identity.DrawCluster(identity.SystemRand()))
+	r.Plan, err = makePlan(r.Survivor, bootstrap.NewPlan(opts.Members, merkle.Hash{}).Members, identity.NewClusterID(identity.SystemRand()))
 	if f := id.Fenced; f != nil && err == nil {
 		r.Plan.Notes = append(r.Plan.Notes, fmt.Sprintf("this node is fenced, and a recovery lifts the fence: the ledger continued as cluster "+
 			"%s; unless that is lost too, use scribe region failback", f.Cluster))
@@ -119,7 +119,7 @@ func (r *Recovery) openLog() (*wal.Log, error) {
 	if r.id.Unfinished() {
 		entry = r.id.Recovered.Entry
 	}
-	if log.Room() < wal.BatchBytes([]raft.Entry{{Data: entry.Members}}) {
+	if log.Capacity() < wal.BatchBytes([]raft.Entry{{Data: entry.Members}}) {
 		if err := log.Prepare(); err != nil {
 			return nil, errors.Join(fmt.Errorf("reserve space in the log: %w", err), log.Close())
 		}

@@ -65,7 +65,7 @@ func contents(t *testing.T, fsys vfs.FS, dir string) map[string][]byte {
 func TestPrepareChangesNothing(t *testing.T) {
 	fsys, size, root := stopped(t)
 	was := contents(t, fsys, "data")
-	r, err := Prepare(Options{FS: fsys, Dir: "data", Members: []bootstrap.Founder{{NodeID: 1, RaftAddr: "b:1"}}})
+	r, err := Prepare(Options{FS: fsys, Dir: "data", Members: []bootstrap.InitialMember{{NodeID: 1, RaftAddr: "b:1"}}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -194,7 +194,7 @@ func createLog(fsys vfs.FS, dir string, id *identity.Record, opts wal.Options) (
 	if err != nil {
 		return err
 	}
-	if log.Room() == 0 { // on a full disk, a log opens without a file
+	if log.Capacity() == 0 { // on a full disk, a log opens without a file
 		err = errors.Join(errors.New("cannot create the first file of the new log"), log.Prepare())
 	}
 	return errors.Join(err, log.Close())

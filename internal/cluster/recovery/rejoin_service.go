@@ -65,7 +65,7 @@ type RejoinService struct {
 
 // NewRejoinService returns a new service. It does not need to be closed.
 func NewRejoinService(opts RejoinOptions) *RejoinService {
-	return &RejoinService{opts: opts, instance: identity.DrawInstance(identity.SystemRand()), begun: make(chan struct{})}
+	return &RejoinService{opts: opts, instance: identity.NewInstance(identity.SystemRand()), begun: make(chan struct{})}
 }
 
 // Begun returns a channel that is closed once an order is durable. The owner then closes the node,

@@ -62,7 +62,7 @@ func readMetadata(fsys vfs.FS, dir string) (*Survivor, error) {
 		return nil, err
 	}
 	if id.Instance == 0 { // created by a version without instance IDs
-		id.Instance = identity.DrawInstance(identity.SystemRand())
+		id.Instance = identity.NewInstance(identity.SystemRand())
 	}
 	_ = id.ReadAgreed(fsys, dir) // not needed if the log has the membership
 	s := &Survivor{Identity: *id}

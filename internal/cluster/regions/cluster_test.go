@@ -112,7 +112,7 @@ func (c *cluster) tick(id uint64) {
 		if n.cut || c.nodes[r.To].cut {
 			continue
 		}
-		if err := c.nodes[r.To].Take(id, r.Payload, c.status(r.To)); err != nil {
+		if err := c.nodes[r.To].HandleRequest(id, r.Payload, c.status(r.To)); err != nil {
 			c.t.Fatalf("%v", err)
 		}
 	}

@@ -173,7 +173,7 @@ func (m *Monitor) Drain() {
 
 // NoteRequestedTransfer records that this leader started a requested transfer. The transfer of a
 // draining member is not treated as an operator's choice.
-func (m *Monitor) Asked(term uint64) {
+func (m *Monitor) NoteRequestedTransfer(term uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if !m.draining {

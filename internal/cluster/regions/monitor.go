@@ -120,7 +120,7 @@ func (m *Monitor) Tick(now time.Duration, st *raft.Status, self Self) (w Work) {
 
 // HandleRequest handles another member's request. It ignores requests from other terms or
 // non-members, and returns an error for malformed ones.
-func (m *Monitor) Take(from uint64, payload []byte, st *raft.Status) error {
+func (m *Monitor) HandleRequest(from uint64, payload []byte, st *raft.Status) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if len(payload) > 0 && payload[0] == KindSurvey {
@@ -146,7 +146,7 @@ func (m *Monitor) updateSurvey(st *raft.Status) {
 		r.match, r.lag = m.lagOf(st, r, next.commit)
 		r.differs = false
 		if f, told := m.lead.followers[x.ID]; told {
-			r.differs, r.checkpoint = !x.Role.Learns() && f.preference != m.preference, f.checkpoint
+			r.differs, r.checkpoint = !x.Role.IsNonVoting() && f.preference != m.preference, f.checkpoint
 			r.checkpoint.Age += m.now - f.at
 		} else if x.ID == st.ID {
 			r.checkpoint = m.own.checkpoint

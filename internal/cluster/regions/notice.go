@@ -19,7 +19,7 @@ const noticeDelay = 3 * time.Second
 func regionLayout(members raft.Membership) (list []nodeapi.Region, voters int) {
 	for _, x := range members.Members {
 		vote := 1
-		if x.Role.Learns() {
+		if x.Role.IsNonVoting() {
 			vote = 0
 		}
 		if voters += vote; x.Region == "" {

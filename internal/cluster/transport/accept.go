@@ -50,7 +50,7 @@ func (t *Transport) startInbound(conn net.Conn) {
 		_ = conn.Close()
 		return
 	}
-	if (len(t.conns) >= t.o.MaxConnections || t.countPendingHellos() >= t.o.MaxStrangers) && !t.evictPending() {
+	if (len(t.conns) >= t.o.MaxConnections || t.countPendingHellos() >= t.o.MaxPendingHellos) && !t.evictPending() {
 		_ = conn.Close()
 		t.metrics.countRejection(newRejection(rejectedFull, "too many connections"))
 		if t.unknownLog.allow("full") {

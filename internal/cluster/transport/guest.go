@@ -34,7 +34,7 @@ func Visit(conn net.Conn) (host Presence, welcome bool, err error) {
 	if err != nil {
 		return host, false, err
 	}
-	return Presence{ID: a.from, Instance: a.instance, Cluster: a.cluster, Founding: a.verdict == rejectedBootstrap}, a.reason == guestReason, nil
+	return Presence{ID: a.from, Instance: a.instance, Cluster: a.cluster, Bootstrapping: a.verdict == rejectedBootstrap}, a.reason == guestReason, nil
 }
 
 // serve sends the welcoming reply and runs g on the connection.

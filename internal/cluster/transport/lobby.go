@@ -38,7 +38,7 @@ type LobbyOptions struct {
 	Advertise string
 	// OnContact is called for each node that dials this one. It may be called from any goroutine
 	// and must not block.
-	Heard func(Presence)
+	OnContact func(Presence)
 	// Guest is as in Options.
 	Guest Guest
 	// Dial opens a connection. Default: TCP.
@@ -58,8 +58,8 @@ type Presence struct {
 	Cluster raft.ClusterID
 	// Bootstrapping indicates that the node has no cluster yet. Agreed is then the last value that
 	// it passed to Lobby.SetAgreed.
-	Founding bool
-	Agreed   string
+	Bootstrapping bool
+	Agreed        string
 }
 
 const (
@@ -77,19 +77,19 @@ func OpenLobby(o LobbyOptions) *Lobby {
 		o.Dial = dialTCP
 	}
 	l := &Lobby{o: o, conns: make(map[net.Conn]struct{})}
-	l.Say("")
+	l.SetAgreed("")
 	l.wg.Go(l.acceptLoop)
 	return l
 }
 
 // SetAgreed sets the text that the node reports about the cluster it is bootstrapping, truncated to
 // MaxAgreed bytes.
-func (l *Lobby) Say(agreed string) {
+func (l *Lobby) SetAgreed(agreed string) {
 	l.agreed.Store(&agreement{present: true, text: agreed[:min(len(agreed), MaxAgreed)]})
 }
 
 // Query returns the identity of the node at addr.
-func (l *Lobby) Ask(ctx context.Context, id uint64, addr string) (Presence, error) {
+func (l *Lobby) Query(ctx context.Context, id uint64, addr string) (Presence, error) {
 	ctx, cancel := context.WithTimeout(ctx, lobbyTimeout)
 	defer cancel()
 	conn, err := l.o.Dial(ctx, addr)
@@ -113,8 +113,8 @@ func (l *Lobby) Ask(ctx context.Context, id uint64, addr string) (Presence, erro
 	if a.from != id {
 		return Presence{}, newRejection(rejectedTo, "it is node %d, not node %d", a.from, id)
 	}
-	p := Presence{ID: a.from, Instance: a.instance, Cluster: a.cluster, Founding: a.verdict == rejectedBootstrap}
-	if p.Founding {
+	p := Presence{ID: a.from, Instance: a.instance, Cluster: a.cluster, Bootstrapping: a.verdict == rejectedBootstrap}
+	if p.Bootstrapping {
 		p.Agreed = a.agreement.text
 	}
 	return p, nil
@@ -180,8 +180,8 @@ func (l *Lobby) serveHello(raw net.Conn) {
 	if _, err := conn.Write(a.append(nil, h.nonce)); err != nil {
 		return
 	}
-	if l.o.Heard != nil && (h.to == l.o.ID || l.o.ID == 0) {
-		l.o.Heard(Presence{ID: h.from, Instance: h.instance, Cluster: h.cluster, Addr: resolveAdvertised(h.addr, conn.RemoteAddr())})
+	if l.o.OnContact != nil && (h.to == l.o.ID || l.o.ID == 0) {
+		l.o.OnContact(Presence{ID: h.from, Instance: h.instance, Cluster: h.cluster, Addr: resolveAdvertised(h.addr, conn.RemoteAddr())})
 	}
 }
 

@@ -17,7 +17,7 @@ func lobbyOf(t *testing.T, id uint64, heard chan Presence) *Lobby {
 	}
 	o := LobbyOptions{ID: id, Instance: 10 * id, Cluster: raft.ClusterID{9}, Listener: listener, Advertise: listener.Addr().String()}
 	if heard != nil {
-		o.Heard = func(p Presence) { heard <- p }
+		o.OnContact = func(p Presence) { heard <- p }
 	}
 	l := OpenLobby(o)
 	t.Cleanup(func() { listener.Close() })
@@ -30,26 +30,26 @@ func TestLobby(t *testing.T) {
 	heard := make(chan Presence, 8)
 	a, b := lobbyOf(t, 1, heard), lobbyOf(t, 2, nil)
 	for _, agreed := range []string{"", strings.Repeat("x", MaxAgreed)} {
-		a.Say(agreed)
-		got, err := b.Ask(t.Context(), 1, a.o.Advertise)
-		if want := (Presence{ID: 1, Instance: 10, Cluster: raft.ClusterID{9}, Founding: true, Agreed: agreed}); err != nil || got != want {
+		a.SetAgreed(agreed)
+		got, err := b.Query(t.Context(), 1, a.o.Advertise)
+		if want := (Presence{ID: 1, Instance: 10, Cluster: raft.ClusterID{9}, Bootstrapping: true, Agreed: agreed}); err != nil || got != want {
 			t.Errorf("%+v, %v; want %+v", got, err, want)
 		}
 		if got, want := <-heard, (Presence{ID: 2, Instance: 20, Addr: b.o.Advertise}); got != want {
 			t.Errorf("heard %+v, want %+v", got, want)
 		}
 	}
-	if _, err := b.Ask(t.Context(), 3, a.o.Advertise); err == nil || !strings.Contains(err.Error(), "node 1") {
+	if _, err := b.Query(t.Context(), 3, a.o.Advertise); err == nil || !strings.Contains(err.Error(), "node 1") {
 		t.Errorf("asked for another node: %v", err)
 	}
 	if err := a.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := b.Ask(context.Background(), 1, a.o.Advertise); err == nil {
+	if _, err := b.Query(context.Background(), 1, a.o.Advertise); err == nil {
 		t.Error("a closed lobby answers")
 	}
 	again := OpenLobby(a.o)
-	if _, err := b.Ask(t.Context(), 1, a.o.Advertise); err != nil {
+	if _, err := b.Query(t.Context(), 1, a.o.Advertise); err != nil {
 		t.Errorf("on the same listener: %v", err)
 	}
 	for _, l := range []*Lobby{again, b} {
@@ -71,12 +71,12 @@ func TestLobbyWithMember(t *testing.T) {
 	}
 	refusals := make(chan string, 64)
 	member, err := New(Options{ID: 2, Cluster: raft.ClusterID{7}, Instance: 20, Listener: listener, Handler: ignore{},
-		Refused: func(_ uint64, reason string) { refusals <- reason }})
+		OnRejected: func(_ uint64, reason string) { refusals <- reason }})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer member.Close()
-	got, err := l.Ask(t.Context(), 2, listener.Addr().String())
+	got, err := l.Query(t.Context(), 2, listener.Addr().String())
 	if want := (Presence{ID: 2, Instance: 20, Cluster: raft.ClusterID{7}}); err != nil || got != want {
 		t.Errorf("%+v, %v; want %+v", got, err, want)
 	}

@@ -64,7 +64,7 @@ type Options struct {
 	Admit func(id, instance uint64) error
 	// OnRejected is called when a peer rejects this node's identity. It is called for every
 	// attempt, from any goroutine, and must not block. By default the rejection is only logged.
-	Refused func(peer uint64, reason string)
+	OnRejected func(peer uint64, reason string)
 	// Broken is called when frames to or from a peer may have been lost, because a Messages or
 	// Entries connection closed or its queue was dropped. It may be called from any goroutine and
 	// must not block.
@@ -107,7 +107,7 @@ type Options struct {
 	MaxConnections int
 	// MaxPendingHellos limits, in the same way, the connections that have not sent a hello. Default
 	// MaxConnections.
-	MaxStrangers int
+	MaxPendingHellos int
 
 	// Logger logs connections, disconnections and rejections. Default: discard.
 	Logger *slog.Logger
@@ -119,7 +119,7 @@ func (o Options) withDefaults() (Options, error) {
 	if o.ID == 0 || o.Cluster == (raft.ClusterID{}) || o.Listener == nil {
 		return o, errors.New("transport: Options need ID, Cluster and Listener")
 	}
-	for _, v := range []int{o.MaxFrameBytes, o.QueueFrames, o.QueueBytes, o.MaxConnections, o.MaxStrangers} {
+	for _, v := range []int{o.MaxFrameBytes, o.QueueFrames, o.QueueBytes, o.MaxConnections, o.MaxPendingHellos} {
 		if v < 0 {
 			return o, errors.New("transport: a limit in Options is negative")
 		}
@@ -138,7 +138,7 @@ func (o Options) withDefaults() (Options, error) {
 	setInt(&o.QueueFrames, 8192)
 	setInt(&o.QueueBytes, 64<<20)
 	setInt(&o.MaxConnections, 256)
-	setInt(&o.MaxStrangers, o.MaxConnections)
+	setInt(&o.MaxPendingHellos, o.MaxConnections)
 	setTime(&o.BackoffMin, 20*time.Millisecond)
 	setTime(&o.BackoffMax, 500*time.Millisecond)
 	setTime(&o.DialTimeout, time.Second)

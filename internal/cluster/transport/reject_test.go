@@ -75,7 +75,7 @@ func TestRejections(t *testing.T) {
 			})
 			a := start(t, 1, func(o *Options) {
 				o.Logger, o.Registerer, o.BackoffMin, o.BackoffMax = log1.logger(), reg1, 1, time.Millisecond
-				o.Refused = func(peer uint64, reason string) { heard.Store(fmt.Sprint(peer, " ", reason)) }
+				o.OnRejected = func(peer uint64, reason string) { heard.Store(fmt.Sprint(peer, " ", reason)) }
 				if tc.dialler != nil {
 					tc.dialler(o)
 				}
@@ -324,7 +324,7 @@ func TestFloodOfSilentConnections(t *testing.T) {
 // TestPendingHellosHaveTheirOwnLimit checks that silent connections use few file descriptors and
 // that members do not count toward that limit.
 func TestPendingHellosHaveTheirOwnLimit(t *testing.T) {
-	n := start(t, 1, func(o *Options) { o.MaxStrangers, o.HandshakeTimeout = 2, time.Hour })
+	n := start(t, 1, func(o *Options) { o.MaxPendingHellos, o.HandshakeTimeout = 2, time.Hour })
 	for id := uint64(2); id < 5; id++ {
 		join(t, n, id, Messages)
 	}

@@ -242,8 +242,8 @@ func (s *stream) recordDisconnect(addr string, err error, lasted bool) {
 	switch {
 	case errors.As(err, &no):
 		s.t.metrics.countRejection(no)
-		if no.byPeer && (no.reason == rejectedAdmit || no.reason == rejectedCluster) && s.t.o.Refused != nil {
-			s.t.o.Refused(s.id, no.text)
+		if no.byPeer && (no.reason == rejectedAdmit || no.reason == rejectedCluster) && s.t.o.OnRejected != nil {
+			s.t.o.OnRejected(s.id, no.text)
 		}
 		if s.t.quiet.allow("refused " + strconv.FormatUint(s.id, 10) + no.Error()) {
 			msg := "rejected a dialed peer"

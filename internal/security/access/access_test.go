@@ -41,8 +41,8 @@ func (l *fakeLedger) apply(t testing.TB, c Change, err error) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if c.Basis != l.table.Basis() {
-		t.Fatalf("revision is %d, the table has %d", c.Basis, l.table.Basis())
+	if c.Basis != l.table.Revision() {
+		t.Fatalf("revision is %d, the table has %d", c.Basis, l.table.Revision())
 	}
 	l.table = l.table.With(c.Prefix, l.seq, c.Key, c.Value)
 	l.seq++

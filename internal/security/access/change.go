@@ -37,7 +37,7 @@ func (t *Table) Add(k Key, prefix string, now time.Time) (Change, error) {
 		return Change{}, fmt.Errorf("the name looks like a secret; names are shown to others")
 	}
 	switch {
-	case k.Ended(now):
+	case k.HasExpired(now):
 		return Change{}, fmt.Errorf("the access key would already have expired at %s", k.Expires.UTC().Format(time.RFC3339))
 	case len(k.Secrets) == 0 && !k.Certificate:
 		return Change{}, fmt.Errorf("the access key has neither a secret nor a certificate")

@@ -92,7 +92,7 @@ func validateName(name string) error {
 }
 
 // HasExpired reports whether the access key has expired.
-func (k *Key) Ended(now time.Time) bool { return hasExpired(k.Expires, now) }
+func (k *Key) HasExpired(now time.Time) bool { return hasExpired(k.Expires, now) }
 
 func hasExpired(expires, now time.Time) bool { return !expires.IsZero() && !now.Before(expires) }
 

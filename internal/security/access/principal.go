@@ -18,7 +18,7 @@ type Principal struct {
 
 // May reports whether the principal's role grants a permission. For a request on a specific key,
 // the caller must also check Covers.
-func (p *Principal) May(need Need) bool {
+func (p *Principal) May(need Permission) bool {
 	return slices.Contains(grants[p.Role], need) && (need != InspectAll || p.Prefixes == nil)
 }
 

@@ -31,21 +31,21 @@ func ParseRole(s string) (Role, error) {
 
 // Permission is the privilege that a request requires. No role grants the zero value, so a route
 // that does not declare a permission is denied.
-type Need uint8
+type Permission uint8
 
 const (
-	Nothing    Need = iota + 1 // no access key required
-	AnyKey                     // any valid access key
-	Inspect                    // proofs of keys, and entries without their values
-	Read                       // values
-	Write                      // puts and deletes
-	InspectAll                 // Inspect, for data that reveals keys anywhere in the ledger
-	Operate                    // members, metrics, admin tasks
-	Administer                 // access key management
+	Nothing    Permission = iota + 1 // no access key required
+	AnyKey                           // any valid access key
+	Inspect                          // proofs of keys, and entries without their values
+	Read                             // values
+	Write                            // puts and deletes
+	InspectAll                       // Inspect, for data that reveals keys anywhere in the ledger
+	Operate                          // members, metrics, admin tasks
+	Administer                       // access key management
 )
 
 // grants lists the permissions of each role.
-var grants = map[Role][]Need{
+var grants = map[Role][]Permission{
 	Reader:   {Nothing, AnyKey, Inspect, InspectAll, Read},
 	Writer:   {Nothing, AnyKey, Inspect, InspectAll, Read, Write},
 	Auditor:  {Nothing, AnyKey, Inspect, InspectAll},

@@ -56,7 +56,7 @@ func (t *Table) Reserved(key []byte) bool {
 
 // Revision returns a number that increases with every change to the table. It is 0 for an
 // unprotected ledger.
-func (t *Table) Basis() uint64 {
+func (t *Table) Revision() uint64 {
 	if t == nil {
 		return 0
 	}
@@ -76,7 +76,7 @@ func (t *Table) Authenticate(secret string, now time.Time) (*Principal, error) {
 		return nil, ErrUnknown
 	}
 	for _, s := range h.key.Secrets {
-		if s.SHA256 == hash && !hasExpired(s.Expires, now) && !h.key.Ended(now) {
+		if s.SHA256 == hash && !hasExpired(s.Expires, now) && !h.key.HasExpired(now) {
 			return h.who, nil
 		}
 	}
@@ -85,12 +85,12 @@ func (t *Table) Authenticate(secret string, now time.Time) (*Principal, error) {
 
 // AuthenticateCertificate returns the principal for the common name of a verified client
 // certificate. It fails with ErrUnknown or ErrExpired.
-func (t *Table) Certified(name string, now time.Time) (*Principal, error) {
+func (t *Table) AuthenticateCertificate(name string, now time.Time) (*Principal, error) {
 	h := t.keys[name]
 	switch {
 	case h == nil || !h.key.Certificate:
 		return nil, ErrUnknown
-	case h.key.Ended(now):
+	case h.key.HasExpired(now):
 		return nil, ErrExpired
 	}
 	return h.who, nil
@@ -119,7 +119,7 @@ func (t *Table) totalBytes() (sum int) {
 
 // IsKeyEntry reports whether the entry with the given key creates, updates or revokes an access
 // key.
-func Concerns(prefix string, key []byte) bool {
+func IsKeyEntry(prefix string, key []byte) bool {
 	_, ok := nameOf(prefix, key)
 	return ok
 }

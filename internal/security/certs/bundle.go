@@ -8,13 +8,13 @@ import (
 
 // A Bundle holds the contents of Files that a client stores together in one file. Errors refer to
 // it as Name.
-type Kept struct {
+type Bundle struct {
 	Name          string
 	Cert, Key, CA []byte
 }
 
 // Config is like ClientConfig for the bundle.
-func (k Kept) Config() (*tls.Config, error) {
+func (k Bundle) Config() (*tls.Config, error) {
 	f, c := Files{}, contents{cert: k.Cert, key: k.Key, ca: k.CA}
 	if len(k.Cert) > 0 {
 		f.Cert, f.Key = k.Name, k.Name

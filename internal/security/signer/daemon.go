@@ -143,7 +143,7 @@ func (d *Daemon) Step() (worked bool) {
 	if SignsTimes(st.Members) {
 		d.stepTimes(st, now)
 	}
-	d.wakeOnApply.Store(!unsigned || d.rootRequest.kind != 0 || d.times.tracker.Waits())
+	d.wakeOnApply.Store(!unsigned || d.rootRequest.kind != 0 || d.times.tracker.HasPending())
 	return worked
 }
 

@@ -43,7 +43,7 @@ func (b *inbox) drain() []envelope {
 
 // Deliver queues a message that another member sent with Host.Send. The raft loop calls it. It
 // returns an error if the message is malformed.
-func (d *Daemon) Take(from uint64, payload []byte) (err error) {
+func (d *Daemon) Deliver(from uint64, payload []byte) (err error) {
 	m := envelope{from: from}
 	if len(payload) > 0 && clock.IsFreshnessKind(payload[0]) {
 		m.time, err = clock.ParseFreshnessMessage(payload)
@@ -59,7 +59,7 @@ func (d *Daemon) Take(from uint64, payload []byte) (err error) {
 
 // DeliverSecret queues a key that another member sent with Host.SendSecret. The caller must have
 // checked that the sender is authenticated and the connection encrypted.
-func (d *Daemon) TakeSecret(from uint64, payload []byte) error {
+func (d *Daemon) DeliverSecret(from uint64, payload []byte) error {
 	if len(payload) == 0 || payload[0] != KindSecret {
 		return errMessage
 	}

@@ -36,7 +36,7 @@ func (d *Daemon) privateKey(verifier string) *sign.Key {
 
 // ReloadKeys replaces the node's private keys with those that read returns. Options.Store is not
 // called while read runs. It is safe for concurrent use.
-func (d *Daemon) Use(read func(had []*sign.Key) []*sign.Key) {
+func (d *Daemon) ReloadKeys(read func(had []*sign.Key) []*sign.Key) {
 	d.keysMu.Lock()
 	defer d.keysMu.Unlock()
 	keys := read(slices.Clone(*d.keys.Load()))

@@ -59,7 +59,7 @@ func (d *Daemon) handleFreshness(from uint64, m *clock.FreshnessMessage) {
 	case clock.KindFreshnessResponse:
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		t.tracker.Take(m, d.host.Incarnation())
+		t.tracker.AddResponse(m, d.host.Incarnation())
 	case clock.KindSignature:
 		verifiers := d.activeVerifiers(d.host.Ledger().Signing())
 		had, _ := sign.OpenTime(t.note, verifiers...) // on error, the zero Time is older than any other
@@ -83,7 +83,7 @@ func (d *Daemon) stepTimes(st *raft.Status, now time.Time) {
 	t := &d.times
 	if now.Sub(t.asked).Abs() >= freshnessQueryInterval {
 		t.asked = now
-		q := clock.FreshnessQuery{Life: d.host.Incarnation(), Asked: d.host.Reading()}
+		q := clock.FreshnessQuery{Incarnation: d.host.Incarnation(), Asked: d.host.Reading()}
 		d.sendFreshness(st.Leader, &clock.FreshnessMessage{Kind: clock.KindFreshnessQuery, FreshnessQuery: q})
 	}
 	d.wakeWithin(freshnessQueryInterval - now.Sub(t.asked))
@@ -173,8 +173,8 @@ func (d *Daemon) adoptFreshness(st *raft.Status) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.tracker.Reach(m)
+	t.tracker.MarkReached(m)
 	if err == nil {
-		t.tracker.Hold(m, signed, state.Changes)
+		t.tracker.StoreNote(m, signed, state.Changes)
 	}
 }

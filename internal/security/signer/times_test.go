@@ -31,7 +31,7 @@ func TestTimeIsReadBeforeQuorumConfirms(t *testing.T) {
 	}, Options{})
 	ask := func(life uint64, answers int) {
 		t.Helper()
-		d.handleFreshness(2, &clock.FreshnessMessage{Kind: clock.KindFreshnessQuery, FreshnessQuery: clock.FreshnessQuery{Life: life}})
+		d.handleFreshness(2, &clock.FreshnessMessage{Kind: clock.KindFreshnessQuery, FreshnessQuery: clock.FreshnessQuery{Incarnation: life}})
 		if d.confirmTime(st, now); len(sent) != answers {
 			t.Fatalf("%d responses after query %d, want %d", len(sent), life, answers)
 		}
@@ -40,7 +40,7 @@ func TestTimeIsReadBeforeQuorumConfirms(t *testing.T) {
 	ask(1, 0)
 	done = true
 	ask(2, 1)
-	if m, err := clock.ParseFreshnessMessage(sent[0]); err != nil || !m.At.Equal(began) || m.Life != 1 {
+	if m, err := clock.ParseFreshnessMessage(sent[0]); err != nil || !m.At.Equal(began) || m.Incarnation != 1 {
 		t.Fatalf("%+v, %v", m, err)
 	}
 	refusal = errors.New("no quorum")

@@ -101,7 +101,7 @@ type Cluster struct {
 }
 
 // InitialMembers returns the members of Initial that take part in the bootstrap.
-func (c *Cluster) Founders() []Peer {
+func (c *Cluster) InitialMembers() []Peer {
 	return slices.DeleteFunc(slices.Clone(c.Initial), func(p Peer) bool { return slices.Contains(c.InitialAbsent, p.ID) })
 }
 
@@ -281,12 +281,12 @@ type Policy struct {
 // Archive configures reading a ledger from a bucket, either to restore a new node or to serve it
 // read-only.
 type Archive struct {
-	RestoreFrom  string // URL; see Tier.At
-	GoOnThere    bool   // the tier is also RestoreFrom, so the ledger continues writing to that archive
-	RestoreFetch bool   // fetch every segment before serving
-	ReadOnly     bool   // serve Bucket and reject writes
-	Bucket       string // URL
-	Refresh      time.Duration
+	RestoreFrom       string // URL; see Tier.At
+	ContinueInArchive bool   // the tier is also RestoreFrom, so the ledger continues writing to that archive
+	RestoreFetch      bool   // fetch every segment before serving
+	ReadOnly          bool   // serve Bucket and reject writes
+	Bucket            string // URL
+	Refresh           time.Duration
 }
 
 // Witness configures the witnesses that cosign checkpoints.

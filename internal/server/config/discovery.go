@@ -75,7 +75,7 @@ func discoveryFields(c *Discovery) []field {
 func bootstrapFields(c *Cluster) []field {
 	return []field{
 		{key: "cluster.name", flag: "cluster-name", to: nameValue{&c.Name}, help: "cluster name; discovery finds only nodes with the same name"},
-		{key: "cluster.expect", flag: "expect", to: countValue{&c.Expect, 0, bootstrap.MaxFounders},
+		{key: "cluster.expect", flag: "expect", to: countValue{&c.Expect, 0, bootstrap.MaxInitialMembers},
 			help: "number of empty nodes that bootstrap a new ledger if discovery finds no existing one; " +
 				"later nodes join it; 0 never bootstraps by discovery"},
 		{key: "cluster.secret", to: secretValue{&c.Secret},

@@ -182,7 +182,7 @@ func TestEveryFieldIsInTheTable(t *testing.T) {
 			t.Errorf("%s has no help", f.key)
 		}
 	}
-	// except Mode, File, Settings, GoOnThere, AnyID and Memory's two fields
+	// except Mode, File, Settings, ContinueInArchive, AnyID and Memory's two fields
 	if leaves := countLeaves(reflect.TypeOf(c)) - 7; leaves != count {
 		t.Fatalf("Config has %d settings, the table %d", leaves, count)
 	}
@@ -368,7 +368,7 @@ func TestPeersAndDurations(t *testing.T) {
 func TestAbsentInitialMembers(t *testing.T) {
 	args := []string{"--node-id", "2", "--initial-cluster", "1=a:1,2=b:2,3=c:3", "--initial-absent"}
 	c := mustLoad(t, append(args, "3, 1"), nil, "")
-	if got := c.Cluster.Founders(); len(c.Cluster.Initial) != 3 || len(got) != 1 || got[0].ID != 2 {
+	if got := c.Cluster.InitialMembers(); len(c.Cluster.Initial) != 3 || len(got) != 1 || got[0].ID != 2 {
 		t.Errorf("founders are %v", got)
 	}
 	for absent, want := range map[string]string{"2": "names this node", "4": "node 4, which is not in", "1,1": "each once"} {

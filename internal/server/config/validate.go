@@ -210,7 +210,7 @@ func (l *loader) useRestoreBucket(url string) error {
 		return err
 	}
 	now := l.c.Tier
-	l.c.Archive.GoOnThere = was.Named()
+	l.c.Archive.ContinueInArchive = was.Named()
 	elsewhere := was.Place() != now.Place()
 	for _, c := range []struct {
 		key     string

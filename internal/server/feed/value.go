@@ -50,7 +50,7 @@ func (v *Value) ReadAt(p []byte, off int64) (int, error) {
 
 // ForEachChunk calls visit for each chunk of up to n bytes of the value. A chunk is valid until
 // visit returns.
-func (v *Value) Pieces(n int, visit func([]byte) error) error {
+func (v *Value) ForEachChunk(n int, visit func([]byte) error) error {
 	buf := make([]byte, n)
 	for at := int64(0); at < v.size; at += int64(n) {
 		piece := buf[:min(int64(n), v.size-at)]
@@ -69,7 +69,7 @@ func (v *Value) Pieces(n int, visit func([]byte) error) error {
 func (v *Value) IsUTF8() (bool, error) {
 	valid := true
 	var rest []byte // the last rune, which may continue in the next chunk
-	err := v.Pieces(32<<10, func(p []byte) error {
+	err := v.ForEachChunk(32<<10, func(p []byte) error {
 		rest = append(rest, p...)
 		last := len(rest) - 1
 		for last > max(0, len(rest)-utf8.UTFMax) && !utf8.RuneStart(rest[last]) {

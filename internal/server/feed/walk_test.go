@@ -41,7 +41,7 @@ func (l churningLedger) flush() {
 	l.apply(ledger.SealNow(), nil)
 	for range 3 {
 		_, err := l.FlushStep()
-		for _, w := range l.Wanted(time.UnixMicro(0)) {
+		for _, w := range l.DueCommands(time.UnixMicro(0)) {
 			l.apply(w.Data, err)
 		}
 	}

@@ -131,7 +131,7 @@ func TestRejectsWhileAllSlotsAreBusy(t *testing.T) {
 
 func TestMaxConnsFor(t *testing.T) {
 	for descriptors := 2; descriptors < 3000; descriptors++ {
-		if seats := SeatsFor(descriptors); seats+seats/8+1 > descriptors || seats < descriptors*8/9-9 {
+		if seats := MaxConnsFor(descriptors); seats+seats/8+1 > descriptors || seats < descriptors*8/9-9 {
 			t.Fatalf("%d slots for %d descriptors", seats, descriptors)
 		}
 	}

@@ -21,7 +21,7 @@ const firstRequestGrace = 500 * time.Millisecond
 
 // MaxConnsFor returns the largest Options.MaxConns that needs at most the given number of file
 // descriptors.
-func SeatsFor(descriptors int) int { return max(1, (descriptors-1)/9*8) }
+func MaxConnsFor(descriptors int) int { return max(1, (descriptors-1)/9*8) }
 
 // slotTable limits the number of connections. Each open connection is in exactly one of its queues.
 type slotTable struct {

@@ -55,27 +55,27 @@ func (f *FieldFilter) matchesJSON(value []byte) bool {
 }
 
 // MatchesAll reports whether the filter has no conditions.
-func (f *Filter) All() bool {
+func (f *Filter) MatchesAll() bool {
 	return len(f.Prefix) == 0 && f.Op == 0 && f.From == nil && f.To == nil && len(f.Fields) == 0
 }
 
 // MatchesRecord reports whether r meets the conditions that can be checked without the value.
-func (f *Filter) Record(r *tlog.Record) bool {
+func (f *Filter) MatchesRecord(r *tlog.Record) bool {
 	switch {
 	case f.Op != 0 && r.Op != f.Op, len(f.Fields) > 0 && r.Op != tlog.OpPut:
 		return false
-	case f.From != nil && r.Time < *f.From, f.Past(r):
+	case f.From != nil && r.Time < *f.From, f.IsPastEnd(r):
 		return false
 	}
 	return len(f.Prefix) == 0 || r.Op != tlog.OpSegment && bytes.HasPrefix(r.Key, f.Prefix)
 }
 
 // IsPastEnd reports whether r, and therefore every later entry, is beyond the time range.
-func (f *Filter) Past(r *tlog.Record) bool { return f.To != nil && r.Time >= *f.To }
+func (f *Filter) IsPastEnd(r *tlog.Record) bool { return f.To != nil && r.Time >= *f.To }
 
 // MatchesValue reports whether value meets all field conditions. A value that is not valid JSON has
 // no fields, regardless of its content type.
-func (f *Filter) Value(value []byte) bool {
+func (f *Filter) MatchesValue(value []byte) bool {
 	value = bytes.TrimPrefix(value, []byte("\ufeff"))
 	for i := range f.Fields {
 		if !f.Fields[i].matchesJSON(value) {

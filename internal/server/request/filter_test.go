@@ -24,7 +24,7 @@ func TestFilterFields(t *testing.T) {
 		{`[1,` + strings.Repeat("[", 1<<20), "0:1", false},
 	} {
 		field, err := ParseFieldFilter(c.condition)
-		if f := (Filter{Fields: []FieldFilter{field}}); err != nil || f.Value([]byte(c.value)) != c.want {
+		if f := (Filter{Fields: []FieldFilter{field}}); err != nil || f.MatchesValue([]byte(c.value)) != c.want {
 			t.Errorf("%s in %.30s: want %v; %v", c.condition, c.value, c.want, err)
 		}
 	}
@@ -46,7 +46,7 @@ func TestFilterRecord(t *testing.T) {
 		{tlog.OpPut, "0a", 10, true}, {tlog.OpDelete, "0", 19, true},
 		{tlog.OpPut, "0a", 9, false}, {tlog.OpPut, "0a", 20, false}, {tlog.OpPut, "a0", 10, false}, {tlog.OpSegment, "00", 10, false},
 	} {
-		if f.Record(&tlog.Record{Op: c.op, Key: []byte(c.key), Time: c.time}) != c.want {
+		if f.MatchesRecord(&tlog.Record{Op: c.op, Key: []byte(c.key), Time: c.time}) != c.want {
 			t.Errorf("%+v", c)
 		}
 	}

@@ -136,12 +136,12 @@ func FuzzCutters(f *testing.F) {
 	f.Add([]byte(`{"op":"put","key":"a\n","value":"v","if_match":1}`+"\n\n{\n"+`{"op":"put","key":"b","value":"v"}`), uint8(2))
 	f.Add([]byte("\x01\x01a\x80\x01"+strings.Repeat("v", 128)+"\x02\x01a\x00\x01\x81\x00"), uint8(0))
 	f.Fuzz(func(t *testing.T, body []byte, step uint8) {
-		read := func(c Cutter, step int) (ops []StreamOp, malformed bool) {
+		read := func(c Splitter, step int) (ops []StreamOp, malformed bool) {
 			var buf []byte
 			for rest := body; len(rest) > 0 && !malformed; {
 				more := min(step, len(rest))
 				buf, rest = append(buf, rest[:more]...), rest[more:]
-				n, most, err := c.Whole(buf, len(rest) == 0)
+				n, most, err := c.CompletePrefix(buf, len(rest) == 0)
 				found := c.Decode(nil, bytes.Clone(buf[:n]))
 				if len(found) > most {
 					t.Fatalf("%d operations, of at most %d", len(found), most)
@@ -150,7 +150,7 @@ func FuzzCutters(f *testing.F) {
 			}
 			return ops, malformed
 		}
-		for _, c := range []Cutter{&LineCutter{}, BinaryCutter{}} {
+		for _, c := range []Splitter{&LineSplitter{}, BinarySplitter{}} {
 			want, bad := read(c, len(body))
 			if got, malformed := read(c, int(step)+1); malformed != bad || !reflect.DeepEqual(got, want) {
 				t.Fatalf("%T: %+v in chunks, but %+v in one read", c, got, want)

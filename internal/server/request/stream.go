@@ -12,34 +12,34 @@ import (
 type StreamOp struct {
 	command.Op
 	IdempotencyKey string
-	Refused        error // if set, why the operation is not attempted
+	Rejected       error // if set, why the operation is not attempted
 }
 
 // IsUnconditional reports whether op cannot fail on its own, so that it can share a command with
 // other operations.
-func (op *StreamOp) Plain() bool {
-	return op.Refused == nil && op.IdempotencyKey == "" && !op.DependsOnKey()
+func (op *StreamOp) IsUnconditional() bool {
+	return op.Rejected == nil && op.IdempotencyKey == "" && !op.DependsOnKey()
 }
 
 // Splitter finds the operations in a body that arrives in chunks.
-type Cutter interface {
+type Splitter interface {
 	// CompletePrefix returns the length of the prefix of b that holds complete operations, and an
 	// upper bound on their number. b must begin with the bytes left over from the previous call,
 	// and last indicates the end of the body. An error means that nothing after the prefix can be
 	// decoded.
-	Whole(b []byte, last bool) (n, ops int, err error)
+	CompletePrefix(b []byte, last bool) (n, ops int, err error)
 	// Decode appends the complete operations in b to ops. The operations alias b.
 	Decode(ops []StreamOp, b []byte) []StreamOp
 }
 
 // LineSplitter splits NDJSON. It skips empty lines, and a malformed line does not affect the
 // others.
-type LineCutter struct {
+type LineSplitter struct {
 	searched int // length of the previous call's leftover, known to have no newline
 }
 
 // CompletePrefix implements Splitter.
-func (l *LineCutter) Whole(b []byte, last bool) (n, ops int, err error) {
+func (l *LineSplitter) CompletePrefix(b []byte, last bool) (n, ops int, err error) {
 	if last {
 		n = len(b)
 	} else if i := bytes.LastIndexByte(b[l.searched:], '\n'); i >= 0 {
@@ -50,7 +50,7 @@ func (l *LineCutter) Whole(b []byte, last bool) (n, ops int, err error) {
 }
 
 // Decode implements Splitter.
-func (*LineCutter) Decode(ops []StreamOp, b []byte) []StreamOp {
+func (*LineSplitter) Decode(ops []StreamOp, b []byte) []StreamOp {
 	var s Scanner
 	for line := range bytes.Lines(b) {
 		if s = (Scanner{b: bytes.TrimPrefix(line, []byte("\ufeff")), source: "line"}); s.atEnd() {
@@ -58,18 +58,18 @@ func (*LineCutter) Decode(ops []StreamOp, b []byte) []StreamOp {
 		}
 		ops = append(ops, StreamOp{})
 		op := &ops[len(ops)-1]
-		if op.Op, op.Refused = decodeOp(&s, &op.IdempotencyKey); op.Refused == nil && !s.atEnd() {
-			op.Refused = s.Errorf("unexpected data after the operation; a line must have exactly one")
+		if op.Op, op.Rejected = decodeOp(&s, &op.IdempotencyKey); op.Rejected == nil && !s.atEnd() {
+			op.Rejected = s.Errorf("unexpected data after the operation; a line must have exactly one")
 		}
 	}
 	return ops
 }
 
 // BinarySplitter splits operations in the format of DecodeBinary.
-type BinaryCutter struct{}
+type BinarySplitter struct{}
 
 // CompletePrefix implements Splitter.
-func (BinaryCutter) Whole(b []byte, last bool) (n, ops int, err error) {
+func (BinarySplitter) CompletePrefix(b []byte, last bool) (n, ops int, err error) {
 	for rest := b; len(rest) > 0; n, ops = len(b)-len(rest), ops+1 {
 		if op := tlog.Op(rest[0]); op != tlog.OpPut && op != tlog.OpDelete {
 			return n, ops, errMalformed("the op must be 1 for a put or 2 for a delete")
@@ -89,13 +89,13 @@ func (BinaryCutter) Whole(b []byte, last bool) (n, ops int, err error) {
 }
 
 // Decode implements Splitter.
-func (BinaryCutter) Decode(ops []StreamOp, b []byte) []StreamOp {
+func (BinarySplitter) Decode(ops []StreamOp, b []byte) []StreamOp {
 	for len(b) > 0 {
 		op := StreamOp{Op: command.Op{Op: tlog.Op(b[0])}}
 		op.Key, b, _ = cutSized(b[1:])
 		op.Value, b, _ = cutSized(b)
 		if op.Op.Op == tlog.OpDelete && len(op.Value) > 0 {
-			op.Refused = errMalformed("a delete must not have a value")
+			op.Rejected = errMalformed("a delete must not have a value")
 		}
 		ops = append(ops, op)
 	}

@@ -22,7 +22,7 @@ type Options struct {
 	Existing bool
 	// AwaitDir neither creates the directory nor requires it when opening. Every operation fails
 	// with objstore.ErrNoBucket until it exists.
-	Found bool
+	AwaitDir bool
 	// Now is the clock for retention and for the folder store's objects. The default is the system
 	// clock.
 	Now func() time.Time
@@ -93,6 +93,6 @@ func newFolder(root string, opts Options) (objstore.Store, error) {
 		}
 		return d, nil
 	}
-	o.Existing = opts.Found
+	o.Existing = opts.AwaitDir
 	return &folder{fs: opts.FS, root: root, opts: o}, nil
 }

@@ -159,7 +159,7 @@ func TestFolderIsAwaited(t *testing.T) {
 	fsys := vfs.NewMem()
 	c := config.Default().Tier
 	c.Dir = "/mnt/cold"
-	s, err := objopen.Store(c, objopen.Options{FS: fsys, Found: true})
+	s, err := objopen.Store(c, objopen.Options{FS: fsys, AwaitDir: true})
 	if err != nil {
 		t.Fatal(err)
 	}

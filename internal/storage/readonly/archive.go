@@ -205,7 +205,7 @@ func (e *publication) checkExtends(before *publication) error {
 	case now.Size < old.Size:
 		return contradiction("it has %d entries, but %d were being served", now.Size, old.Size)
 	}
-	if e.ledger.Access().Basis() < before.ledger.Access().Basis() {
+	if e.ledger.Access().Revision() < before.ledger.Access().Revision() {
 		return contradiction("its access keys are older than those already in use")
 	}
 	root, _, _, err := e.ledger.Consistency(old.Size, now.Size)

@@ -172,7 +172,7 @@ func TestRefresh(t *testing.T) {
 		w.Fill(200)
 		if round == 2 {
 			w.Seal()
-			w.Merge()
+			w.Compact()
 		}
 		p := w.Publish()
 		if _, err := a.Get([]byte(key), ledger.Selector{}); !errors.As(err, new(*ledger.NotFoundError)) {
@@ -272,7 +272,7 @@ func TestReadAfterCompaction(t *testing.T) {
 			if err := ask(a); !errors.As(err, new(*vfs.CorruptError)) {
 				t.Fatalf("nothing newer is published, and the error is %v", err)
 			}
-			w.Merge()
+			w.Compact()
 			now := w.Publish()
 			testkit.NoError(t, ask(a))
 			if a.Published().Name != now.Name {

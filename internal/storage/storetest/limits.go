@@ -132,7 +132,7 @@ func testObjectLock(t *testing.T, kit Kit, s objstore.Store) {
 		}
 		err := s.Delete(deadline(t), key)
 		wantIs(t, "delete of a locked object", err, objstore.ErrLocked)
-		if errors.Is(err, objstore.ErrRefused) {
+		if errors.Is(err, objstore.ErrAccessDenied) {
 			t.Errorf("%v looks like bad credentials", err)
 		}
 		_, err = s.Put(deadline(t), key, objstore.BytesBody([]byte("other")), objstore.PutOptions{Sealed: true})

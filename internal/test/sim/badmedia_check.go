@@ -130,7 +130,7 @@ func (b *bucket) describeUnevicted(r *replica) string {
 		return ""
 	}
 	local, other := int64(0), ""
-	for _, p := range r.node.Ledger().Placed() {
+	for _, p := range r.node.Ledger().Placements() {
 		if p.Cold {
 			continue
 		}

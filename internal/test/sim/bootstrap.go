@@ -12,9 +12,9 @@ import (
 // the initial members have not agreed.
 type bootstrapState struct {
 	directory *bootstrap.Directory
-	responses map[uint64]bootstrap.Answer
-	inFlight  map[uint64]bootstrap.Answer // responses in flight
-	rejected  bool                        // too many of the members that agreed were wiped
+	responses map[uint64]bootstrap.Response
+	inFlight  map[uint64]bootstrap.Response // responses in flight
+	rejected  bool                          // too many of the members that agreed were wiped
 }
 
 const bootstrapRetry = 100 * time.Millisecond
@@ -32,7 +32,7 @@ func (r *replica) stepBootstrap() (bool, error) {
 		if err != nil {
 			return false, err
 		}
-		r.bootstrapping = &bootstrapState{directory: d, responses: map[uint64]bootstrap.Answer{}}
+		r.bootstrapping = &bootstrapState{directory: d, responses: map[uint64]bootstrap.Response{}}
 	}
 	for id, a := range r.bootstrapping.inFlight {
 		r.bootstrapping.responses[id] = a
@@ -49,10 +49,10 @@ func (r *replica) stepBootstrap() (bool, error) {
 }
 
 // queryPeers queries the state of the other initial members. Some do not respond.
-func (r *replica) queryPeers(plan bootstrap.Plan) map[uint64]bootstrap.Answer {
+func (r *replica) queryPeers(plan bootstrap.Plan) map[uint64]bootstrap.Response {
 	w := r.w
-	answers := map[uint64]bootstrap.Answer{}
-	for _, f := range plan.Founders {
+	answers := map[uint64]bootstrap.Response{}
+	for _, f := range plan.Members {
 		x := w.replica(f.NodeID)
 		if x == nil || x == r || w.links[r.index][x.index].cut || w.links[x.index][r.index].cut || w.faults && w.rand.IntN(8) == 0 {
 			continue
@@ -63,20 +63,20 @@ func (r *replica) queryPeers(plan bootstrap.Plan) map[uint64]bootstrap.Answer {
 			if err != nil {
 				w.failf("node %d belongs to cluster %q: %w", x.id, x.node.ClusterID(), err)
 			}
-			answers[x.id] = bootstrap.Answer{Instance: x.node.Instance(), Member: true, Cluster: cluster}
+			answers[x.id] = bootstrap.Response{Instance: x.node.Instance(), Member: true, Cluster: cluster}
 		case x.bootstrapping != nil:
 			s := x.bootstrapping.directory.State()
-			answers[x.id] = bootstrap.Answer{Instance: s.Instance, Cluster: plan.ID(), Agreed: s.Agreed}
+			answers[x.id] = bootstrap.Response{Instance: s.Instance, Cluster: plan.ID(), Agreed: s.Agreed}
 		}
 	}
 	return answers
 }
 
-func (w *World) initialMembers() []bootstrap.Founder {
-	out := make([]bootstrap.Founder, w.plan.Nodes)
+func (w *World) initialMembers() []bootstrap.InitialMember {
+	out := make([]bootstrap.InitialMember, w.plan.Nodes)
 	for i := range out {
 		id := uint64(i + 1)
-		out[i] = bootstrap.Founder{NodeID: id, RaftAddr: address(id, "raft")}
+		out[i] = bootstrap.InitialMember{NodeID: id, RaftAddr: address(id, "raft")}
 	}
 	return out
 }

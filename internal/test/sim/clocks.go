@@ -81,7 +81,7 @@ func (r *replica) excuseClock() {
 	if r.wall.wrong <= 0 {
 		return
 	}
-	if soft, _, _ := r.node.Glance(); soft.Role == raft.Leader && r.node.Clock().Others == 0 {
+	if soft, _, _ := r.node.QuickProbe(); soft.Role == raft.Leader && r.node.Clock().Others == 0 {
 		r.w.clocks.excused = true
 	}
 }

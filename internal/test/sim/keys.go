@@ -142,7 +142,7 @@ func (h *keyAdmin) drawChange(t *access.Table, number int) (access.Change, error
 // observeEntry processes the next ledger entry and checks that it was authorized.
 func (h *keyAdmin) observeEntry(e *ledger.Entry) {
 	w := h.w
-	if !access.Concerns(access.DefaultPrefix, e.Key) {
+	if !access.IsKeyEntry(access.DefaultPrefix, e.Key) {
 		if h.table.Protected() && (e.Principal == "" || h.table.Reserved(e.Key)) {
 			w.failf("forbidden entry %d, %s by %q, follows the first access key", e.Seq, e.Key, e.Principal)
 		}
@@ -153,9 +153,9 @@ func (h *keyAdmin) observeEntry(e *ledger.Entry) {
 	case !h.table.Protected() && e.Principal == "":
 	case err != nil || number >= len(h.revisions):
 		w.failf("entry %d changes access key %s, but its principal is %q", e.Seq, e.Key, e.Principal)
-	case h.revisions[number] != h.table.Basis():
+	case h.revisions[number] != h.table.Revision():
 		w.failf("entry %d changes access key %s based on revision %d, but the current revision is %d", e.Seq, e.Key,
-			h.revisions[number], h.table.Basis())
+			h.revisions[number], h.table.Revision())
 	}
 	var value []byte
 	if e.Op == tlog.OpPut {

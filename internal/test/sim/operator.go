@@ -101,7 +101,7 @@ func (w *World) members() raft.Membership {
 
 func (w *World) countVoters() (n int) {
 	for _, m := range w.members().Members {
-		if !m.Role.Learns() {
+		if !m.Role.IsNonVoting() {
 			n++
 		}
 	}
@@ -206,7 +206,7 @@ func (o *operator) addMember(id uint64, learner bool) {
 		o.addTasks(task{name: "wait until it votes", do: func() bool {
 			o.stopUnidentified(id)
 			m, ok := w.members().Get(id)
-			return !ok || !m.Role.Learns()
+			return !ok || !m.Role.IsNonVoting()
 		}})
 	}
 }
@@ -302,7 +302,7 @@ func (o *operator) rollBackDisk(r *replica) {
 		return true
 	}}, task{name: "wait until it votes again", do: func() bool {
 		m, ok := w.members().Get(r.id)
-		return !ok || !m.Role.Learns()
+		return !ok || !m.Role.IsNonVoting()
 	}})
 }
 
@@ -317,7 +317,7 @@ func (o *operator) transferLeadership() {
 	w.countFault(Transfer)
 	members := w.members().Members
 	to := members[w.rand.IntN(len(members))]
-	if to.Role.Learns() || w.rand.IntN(3) == 0 {
+	if to.Role.IsNonVoting() || w.rand.IntN(3) == 0 {
 		to.ID = 0
 	}
 	t := task{name: "transfer", until: w.now + 5*time.Second}
@@ -384,7 +384,7 @@ func (w *World) canLoseDisk(gone *replica) bool {
 		}
 		p := r.node.Probe()
 		known, ok := p.Members.Get(gone.id)
-		if p.Applied < most || !p.Members.Equal(members) || !ok || known.Instance != gone.node.Instance() || m.Role.Learns() {
+		if p.Applied < most || !p.Members.Equal(members) || !ok || known.Instance != gone.node.Instance() || m.Role.IsNonVoting() {
 			return false
 		}
 	}

@@ -116,7 +116,7 @@ func (c *raftCheck) observe(w *World, r *replica) {
 		return
 	}
 	o := &r.observed
-	soft, applied, rebuilding := r.node.Glance()
+	soft, applied, rebuilding := r.node.QuickProbe()
 	if rebuilding {
 		if !o.rebuilding {
 			w.stats.Rebuilds++

@@ -94,7 +94,7 @@ func (l *soloNode) runUntil(what string, holds func() bool) {
 	for range 1000 {
 		for worked := true; worked; {
 			worked = false
-			for _, step := range []func() (bool, error){l.n.Turn, l.n.PersistStep, l.n.ApplyStep, l.n.KeepStep, l.n.FlushStep, l.n.SignStep} {
+			for _, step := range []func() (bool, error){l.n.Turn, l.n.PersistStep, l.n.ApplyStep, l.n.CleanLogStep, l.n.FlushStep, l.n.SignStep} {
 				did, err := step()
 				if err != nil {
 					l.w.failf("the solo node fails: %w", err)

@@ -253,7 +253,7 @@ func (r *replica) step(kind eventKind) {
 			r.scheduled[evApply] = true
 		}
 	case evMaintain:
-		if worked, err = r.node.KeepStep(); err == nil {
+		if worked, err = r.node.CleanLogStep(); err == nil {
 			var flushed bool
 			flushed, err = r.node.FlushStep()
 			worked = worked || flushed
@@ -324,7 +324,7 @@ func (r *replica) handleFatalError(err error) {
 	if w.isTracing() {
 		w.trace("node %d has failed: %v", r.id, err)
 	}
-	if errors.Is(err, node.ErrPutBack) && r.rolledBack {
+	if errors.Is(err, node.ErrRolledBack) && r.rolledBack {
 		r.rolledBack = false
 		r.stop()
 		w.schedule(w.upTo(time.Second), evStart, r, 0)

@@ -95,7 +95,7 @@ func (s *signatures) observe(r *replica) {
 	if r.node == nil || s.w.failed != nil {
 		return
 	}
-	soft, applied, rebuilding := r.node.Glance()
+	soft, applied, rebuilding := r.node.QuickProbe()
 	if rebuilding {
 		return
 	}
@@ -129,7 +129,7 @@ func (s *signatures) observeCheckpoint(r *replica, signed sign.Signed) {
 	if size := signed.Size; size < uint64(len(w.raft.roots)) && w.raft.roots[size] != (merkle.Hash{}) && w.raft.roots[size] != signed.Root {
 		w.failf("node %d serves %d entries with root %v, want %v", r.id, size, signed.Root, w.raft.roots[size])
 	}
-	soft, _, _ := r.node.Glance()
+	soft, _, _ := r.node.QuickProbe()
 	s.terms[soft.Term] = max(s.terms[soft.Term], signed.Size)
 	if signed.Size >= s.last.Size {
 		s.last = signed

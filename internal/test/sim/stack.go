@@ -54,9 +54,9 @@ type Stack struct {
 	ledger *ledger.Ledger
 	core   *raft.Core
 
-	writes    []raft.Ready              // not yet durable
-	committed []raft.Entry              // not yet applied
-	inFlight  map[ledger.WantKey]uint64 // log indexes of pending maintenance commands
+	writes    []raft.Ready                     // not yet durable
+	committed []raft.Entry                     // not yet applied
+	inFlight  map[ledger.MaintenanceKey]uint64 // log indexes of pending maintenance commands
 	trimmed   uint64
 }
 
@@ -71,7 +71,7 @@ func OpenStack(o Options) (*Stack, error) {
 	if o.Clock == nil {
 		o.Clock = &Clock{}
 	}
-	s := &Stack{opts: o, inFlight: make(map[ledger.WantKey]uint64)}
+	s := &Stack{opts: o, inFlight: make(map[ledger.MaintenanceKey]uint64)}
 	if err := s.open(); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
@@ -147,7 +147,7 @@ func (s *Stack) propose(cmd *ledger.Command, data []byte) (raft.Position, error)
 
 // ProposeMaintenance proposes the ledger's maintenance commands that are not already in flight.
 func (s *Stack) ProposeMaintenance() error {
-	for _, w := range s.ledger.Wanted(time.UnixMicro(0)) {
+	for _, w := range s.ledger.DueCommands(time.UnixMicro(0)) {
 		if _, ok := s.inFlight[w.Key]; ok {
 			continue
 		}

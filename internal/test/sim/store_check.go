@@ -170,7 +170,7 @@ func (b *bucket) checkPlacement(r *replica, recorded []manifest.Recorded) {
 			b.w.failf("node %d has recorded %+v, another one %+v", r.id, own[i], recorded[i])
 		}
 	}
-	for _, p := range r.node.Ledger().Placed() {
+	for _, p := range r.node.Ledger().Placements() {
 		if p.Cold && !p.Object.Exists() {
 			b.w.failf("node %d has neither a file nor an object for entries %d to %d", r.id, p.FirstSeq, p.LastSeq)
 		}

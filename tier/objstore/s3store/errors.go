@@ -26,12 +26,12 @@ func (s *Store) classifyError(ctx context.Context, op, key string, err error) er
 		return err
 	}
 	if cerr := ctx.Err(); cerr != nil {
-		return objstore.Ended(op, key, cerr)
+		return objstore.ContextError(op, key, cerr)
 	}
 	e := &objstore.Error{Op: op, Key: key, Err: err}
 	var credErr *credentialsError
 	if errors.As(err, &credErr) {
-		e.Err = fmt.Errorf("%w: %w", objstore.ErrRefused, credErr.err)
+		e.Err = fmt.Errorf("%w: %w", objstore.ErrAccessDenied, credErr.err)
 		return e
 	}
 	resp, status := responseOf(err)
@@ -115,7 +115,7 @@ func interpretStatus(status int, code string) (cause error, temporary bool) {
 		return objstore.ErrRegion, false
 	case "ExpiredToken", "InvalidToken", "TokenRefreshRequired", "XAdminUserNotFound":
 		// the last is specific to versitygw
-		return objstore.ErrRefused, false
+		return objstore.ErrAccessDenied, false
 	case "ConditionalRequestConflict", "OperationAborted", "RequestTimeout", "IncompleteBody", "SlowDown", "Throttling",
 		"InternalError", "ServiceUnavailable":
 		return nil, true
@@ -126,7 +126,7 @@ func interpretStatus(status int, code string) (cause error, temporary bool) {
 	}
 	switch status {
 	case http.StatusUnauthorized, http.StatusForbidden:
-		return objstore.ErrRefused, false
+		return objstore.ErrAccessDenied, false
 	case http.StatusPreconditionFailed:
 		return errPrecondition, false
 	case http.StatusRequestedRangeNotSatisfiable:

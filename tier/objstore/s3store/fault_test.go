@@ -67,10 +67,10 @@ func TestErrorResponses(t *testing.T) {
 		{409, "ConditionalRequestConflict", "", nil, true, 0},
 		{400, "RequestTimeout", "", nil, true, 0},
 		{400, "BadDigest", "", objstore.ErrMismatch, true, 0},
-		{400, "ExpiredToken", "", objstore.ErrRefused, false, 0},
-		{403, "AccessDenied", "", objstore.ErrRefused, false, 0},
-		{403, "InvalidAccessKeyId", "", objstore.ErrRefused, false, 0},
-		{401, "", "", objstore.ErrRefused, false, 0},
+		{400, "ExpiredToken", "", objstore.ErrAccessDenied, false, 0},
+		{403, "AccessDenied", "", objstore.ErrAccessDenied, false, 0},
+		{403, "InvalidAccessKeyId", "", objstore.ErrAccessDenied, false, 0},
+		{401, "", "", objstore.ErrAccessDenied, false, 0},
 		{404, "NoSuchBucket", "", objstore.ErrNoBucket, false, 0},
 		{404, "NoSuchKey", "", objstore.ErrNotFound, false, 0},
 		// Backblaze B2's response to a conditional put
@@ -96,7 +96,7 @@ func TestErrorResponses(t *testing.T) {
 			if err == nil || again != c.again || after != c.after {
 				t.Errorf("%s: %d %s: %v, a retry can help: %v after %v", op, c.status, c.code, err, again, after)
 			}
-			for _, known := range []error{objstore.ErrNotFound, objstore.ErrNoBucket, objstore.ErrRefused, objstore.ErrMismatch, objstore.ErrExists,
+			for _, known := range []error{objstore.ErrNotFound, objstore.ErrNoBucket, objstore.ErrAccessDenied, objstore.ErrMismatch, objstore.ErrExists,
 				objstore.ErrRegion, objstore.ErrNoStore, objstore.ErrUnsupported, objstore.ErrArchived} {
 				if errors.Is(err, known) != (known == c.want) {
 					t.Errorf("%s: %d %s: %v", op, c.status, c.code, err)

@@ -46,7 +46,7 @@ func (s *Store) Get(ctx context.Context, key string, off, n int64) (*objstore.Re
 	if err != nil {
 		end()
 		if context.Cause(rctx) == context.DeadlineExceeded {
-			err = objstore.Ended("get", key, context.DeadlineExceeded)
+			err = objstore.ContextError("get", key, context.DeadlineExceeded)
 		}
 		err = s.classifyError(ctx, "get", key, err)
 		if errors.Is(err, objstore.ErrRange) && n == objstore.Rest {
@@ -127,9 +127,9 @@ func (b *body) Read(p []byte) (int, error) {
 	}
 	switch {
 	case b.caller.Err() != nil:
-		err = objstore.Ended("get", b.key, b.caller.Err())
+		err = objstore.ContextError("get", b.key, b.caller.Err())
 	case b.ctx.Err() != nil:
-		err = objstore.Ended("get", b.key, context.Cause(b.ctx))
+		err = objstore.ContextError("get", b.key, context.Cause(b.ctx))
 	default:
 		err = &objstore.Error{Op: "get", Key: b.key, Temporary: true, Err: err}
 	}

@@ -59,7 +59,7 @@ func (s *Store) listPage(ctx context.Context, prefix, after string, limit int) (
 			return objstore.Page{}, permanentError("list", prefix, objstore.ErrNoStore)
 		}
 		last = key
-		if objstore.Listed(key) {
+		if objstore.IsListable(key) {
 			page.Objects = append(page.Objects, s.newObject(key, aws.ToInt64(o.Size), o.ETag, o.LastModified, nil))
 		}
 	}

@@ -38,7 +38,7 @@ func (s *Store) ProbeChecksum(ctx context.Context, key string) (bool, error) {
 // isStoreFailure reports whether err concerns the store and not the content sent.
 func isStoreFailure(err error) bool {
 	_, temporary := objstore.Temporary(err)
-	return temporary || errors.Is(err, objstore.ErrRefused) || errors.Is(err, objstore.ErrNoBucket) || errors.Is(err, objstore.ErrNoStore)
+	return temporary || errors.Is(err, objstore.ErrAccessDenied) || errors.Is(err, objstore.ErrNoBucket) || errors.Is(err, objstore.ErrNoStore)
 }
 
 // PutInParts implements [objstore.Probing].

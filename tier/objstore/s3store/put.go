@@ -152,7 +152,7 @@ type requestBody struct{ io.ReadSeeker }
 // hashRange writes n bytes of body at off to w through a small buffer. The bytes are read again for
 // sending, and if they have changed, the server rejects the checksum.
 func hashRange(w io.Writer, body objstore.Body, off, n int64) error {
-	for p, err := range body.Pieces(make([]byte, min(n, objstore.LimiterBytes)), off, n) {
+	for p, err := range body.Chunks(make([]byte, min(n, objstore.LimiterBytes)), off, n) {
 		if err == nil {
 			_, err = w.Write(p)
 		}

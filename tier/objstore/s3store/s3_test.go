@@ -108,8 +108,8 @@ func TestBadBucketOrCredentials(t *testing.T) {
 		want  error
 	}{
 		{"no bucket", bad(func(o *s3store.Options) { o.Bucket = "nothere" }), objstore.ErrNoBucket},
-		{"a wrong secret", bad(func(o *s3store.Options) { o.SecretAccessKey = "wrong" }), objstore.ErrRefused},
-		{"an unknown key id", bad(func(o *s3store.Options) { o.AccessKeyID = "nobody" }), objstore.ErrRefused},
+		{"a wrong secret", bad(func(o *s3store.Options) { o.SecretAccessKey = "wrong" }), objstore.ErrAccessDenied},
+		{"an unknown key id", bad(func(o *s3store.Options) { o.AccessKeyID = "nobody" }), objstore.ErrAccessDenied},
 	} {
 		ctx := t.Context()
 		_, gerr := c.store.Get(ctx, "k", 0, 10)

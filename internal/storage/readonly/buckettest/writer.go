@@ -120,7 +120,7 @@ func (w *Writer) Seal() *manifest.State {
 }
 
 // Compact compacts all segments into one.
-func (w *Writer) Merge() {
+func (w *Writer) Compact() {
 	w.t.Helper()
 	if _, err := w.Node.Compact(context.Background(), true); err != nil {
 		w.t.Fatal(err)

@@ -187,7 +187,7 @@ func (p *process) runSteps() {
 	}
 	for p.woken && p.Err() == nil {
 		p.woken = false
-		for _, step := range []func() (bool, error){p.Turn, p.PersistStep, p.ApplyStep, p.KeepStep, p.FlushStep, p.FetchStep, p.ServeStep, p.SignStep} {
+		for _, step := range []func() (bool, error){p.Turn, p.PersistStep, p.ApplyStep, p.CleanLogStep, p.FlushStep, p.FetchStep, p.ServeStep, p.SignStep} {
 			worked, _ := step() // checked through Err below
 			p.woken = p.woken || worked
 		}
