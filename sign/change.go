@@ -107,7 +107,7 @@ func (c *Change) validate() error {
 		}
 	}
 	if end, ok := c.End(); ok && (c.Reason != Restored || end.Origin == c.Origin) {
-		return errors.New("sign: only a restored ledger that goes on under a new origin can end the former one")
+		return errors.New("sign: only a restored ledger that continues under a new origin can end the previous one")
 	}
 	switch c.Reason {
 	case Founded, Replaced, Lost, Restored:

@@ -10,11 +10,11 @@ import (
 
 const (
 	// privateProblem is the status message for Options.Private.
-	privateProblem = "this node's own folder is no store for a ledger of several members: what is in it is read, and " +
-		"nothing is uploaded, published or evicted; name a store all members reach: tier.backend, tier.dir or tier.s3"
+	privateProblem = "this node's own folder is no store for a ledger of several members: it is read-only, and " +
+		"nothing is uploaded, published or evicted; configure a shared store: tier.backend, tier.dir or tier.s3"
 	// backupProblem is the status message for Options.Backup.
-	backupProblem = "the ledger was restored from this store, which is read and never written, so nothing is uploaded, published " +
-		"or evicted; to go on in it, or in a copy of it, name that one: tier.dir or tier.s3.bucket"
+	backupProblem = "the ledger was restored from this store, which is therefore read-only: nothing is " +
+		"uploaded, published or evicted; to write to it or to a copy, set tier.dir or tier.s3.bucket"
 )
 
 // readOnlyReason returns why the store is read-only, or "" if it is writable.

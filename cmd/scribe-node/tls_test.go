@@ -91,8 +91,8 @@ func TestRejectedMemberConnections(t *testing.T) {
 		"another node":       {accepts: &one, dials: ptr(here.issue(certs.Node, "three", 0, "127.0.0.1", "scribe://test/node/3")), is: 3, says: "it names node 3 of ledger test, not node 2"},
 		"another secret":     {accepts: ptr(with(common, first)), dials: ptr(with(common, second)), common: true, says: "no secret in common"},
 		"no secret":          {accepts: ptr(with(common, first)), dials: &good, common: true, says: "the node that dials proves no secret"},
-		"no TLS":             {accepts: &one, dials: nil, says: "it speaks without TLS, which this node requires", saysDialler: "it speaks TLS, we do not"},
-		"TLS to one without": {accepts: nil, dials: &good, says: "it speaks TLS, we do not", saysDialler: "it closes TLS connections, but this node requires TLS"},
+		"no TLS":             {accepts: &one, dials: nil, says: "it speaks without TLS, which this node requires", saysDialler: "the peer uses TLS, but this node does not"},
+		"TLS to one without": {accepts: nil, dials: &good, says: "the peer uses TLS, but this node does not", saysDialler: "it closes TLS connections, but this node requires TLS"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			open := func(id uint64, files *certs.Files, clock time.Duration, log *logBuffer) *transport.Transport {

@@ -234,7 +234,7 @@ func (pr *printer) printMemberNotes(members []client.Member) {
 			notes = append(notes, note+".")
 		case m.Standby:
 			notes = append(notes,
-				fmt.Sprintf("Node %d stands by: it gets a vote when it has caught up and a place is free.", m.NodeID))
+				fmt.Sprintf("Node %d is a standby: it becomes a voter once it has caught up and a vote is free.", m.NodeID))
 		}
 	}
 	if len(notes) > 0 {

@@ -48,7 +48,7 @@ func (rc *regionStatusCmd) run(ctx context.Context, c *client.Client, _ []string
 	case s.Regions != nil:
 		return rc.printTable(s)
 	}
-	fmt.Fprintln(rc.out.stdout, "No member is known to stand in a region; node.region names one.")
+	fmt.Fprintln(rc.out.stdout, "No member has a region; set node.region to assign one.")
 	if s.Upgrade != nil && s.Upgrade.State != "done" {
 		fmt.Fprintln(rc.out.stdout, upgradeSummary(s))
 	}

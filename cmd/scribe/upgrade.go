@@ -120,7 +120,7 @@ func (uc *upgradeCmd) printTable(s *client.Status) error {
 func upgradeSummary(s *client.Status) string {
 	switch u := s.Upgrade; {
 	case u == nil:
-		return fmt.Sprintf("The cluster speaks level %d. All members that answer run an older version than this command.", s.Level)
+		return fmt.Sprintf("The cluster is at feature level %d. All reachable members run an older version than this command.", s.Level)
 	case u.State == "rolling":
 		return fmt.Sprintf("Upgrade from level %d to %d: %d of %d members are upgraded. Next: start the new version on %s.", s.Level,
 			u.TargetLevel, len(s.Members)-len(u.WaitsFor), len(s.Members), nodeNames(u.WaitsFor))
@@ -128,7 +128,7 @@ func upgradeSummary(s *client.Status) string {
 		return fmt.Sprintf("Upgrade from level %d to %d: all members are upgraded, and can still go back. Next: scribe upgrade confirm",
 			s.Level, u.TargetLevel)
 	}
-	return fmt.Sprintf("The cluster speaks level %d. No feature waits, and there is nothing to confirm.", s.Level)
+	return fmt.Sprintf("The cluster is at feature level %d. There is nothing to confirm.", s.Level)
 }
 
 func nodeNames(ids []uint64) string {

@@ -36,7 +36,7 @@ func Describe(data []byte) (Info, error) {
 		out.Kind, out.Ops = "reserved", c.Write.Ops
 		out.Summary = describeWrite(&c.Write)
 		if c.Reserved.Basis > 0 {
-			out.Summary += fmt.Sprintf(", judged by the keys as of size %d", c.Reserved.Basis)
+			out.Summary += fmt.Sprintf(", validated against the access keys as of size %d", c.Reserved.Basis)
 		}
 	case KindSeal:
 		out.Kind, out.Summary = "seal", fmt.Sprintf("the memtable from seq %d", c.First)

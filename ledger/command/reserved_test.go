@@ -85,7 +85,7 @@ func TestDescribeReserved(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const want = `delete "p/keys/bob", judged by the keys as of size 12`
+	const want = `delete "p/keys/bob", validated against the access keys as of size 12`
 	if info, err := Describe(data); err != nil || info.Kind != "reserved" || info.Summary != want || len(info.Ops) != 1 {
 		t.Errorf("described as %+v, %v", info, err)
 	}

@@ -83,7 +83,7 @@ func (b *bucketChecker) checkManifests() error {
 			b.places.manifest = named
 			if root, ok := frontierRoot(b.state); !ok || b.state.TreeSize != b.latest.TreeSize || root != b.latest.Root {
 				b.addCorruption(KindPointer, objstore.LatestName, 0, "", remedyPointer,
-					"it says that %s has %d entries with root %s, but it has %d with %s",
+					"it records that %s has %d entries with root %s, but it has %d with %s",
 					named, b.latest.TreeSize, b.latest.Root, b.state.TreeSize, root)
 			}
 		}
@@ -131,7 +131,7 @@ func (b *bucketChecker) checkManifests() error {
 }
 
 // interrupted lists the possible causes of a stale pointer.
-const interrupted = "a publication was interrupted, or an older object was put back"
+const interrupted = "a publication was interrupted, or an older object was restored"
 
 // reportStale reports that latest points to a manifest of the given size although there are more
 // entries.
@@ -157,7 +157,7 @@ func (b *bucketChecker) readManifest(name string) *manifest.State {
 	b.report.Archive.Manifests++
 	if name == b.latest.Manifest && uint64(len(data)) != b.latest.ManifestBytes {
 		b.addCorruption(KindPointer, objstore.LatestName, 0, "which segments the ledger has", remedyPointer,
-			"it says that %s has %d bytes, but it has %d", name, b.latest.ManifestBytes, len(data))
+			"it records that %s has %d bytes, but it has %d", name, b.latest.ManifestBytes, len(data))
 	}
 	parsed, _ := objstore.ParseManifestName(name) // the name has been validated already
 	sum := merkle.Hash(sha256.Sum256(data))

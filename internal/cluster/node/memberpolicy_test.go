@@ -217,7 +217,7 @@ func TestWipedMachineReplacesItself(t *testing.T) {
 	if c.tick(50); c.addStandby(4, raftAddr(victim)) == nil {
 		t.Fatal("the replacement was admitted too early")
 	}
-	if c.tick(100); !strings.Contains(c.view(c.leader(), victim).Detail, "stands by") {
+	if c.tick(100); !strings.Contains(c.view(c.leader(), victim).Detail, "no standby has caught up") {
 		t.Fatalf("wrong status without a standby:\n%s", c)
 	}
 	if err := c.addStandby(4, raftAddr(victim)); err != nil || !c.view(c.leader(), 4).Voter {

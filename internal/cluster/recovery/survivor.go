@@ -129,7 +129,7 @@ func readRecoverable(fsys vfs.FS, dir string) (*identity.Record, error) {
 	case !has(identity.LogDir):
 		return nil, refusedError("its log directory %s is missing; recover another member", identity.LogDir)
 	case has(identity.RebuildName):
-		return nil, refusedError("its state is damaged or has diverged, as the file %s says; recover another member, or restore the "+
+		return nil, refusedError("its state is corrupt or has diverged, according to the file %s; recover another member, or restore the "+
 			"ledger from its archive", identity.RebuildName)
 	}
 	if _, ok, err := ledger.ReadInstallation(fsys, dir); err != nil || ok {

@@ -113,7 +113,7 @@ type rejectedError struct {
 
 func (e *rejectedError) Error() string {
 	if e.byPeer {
-		return "refused us: " + e.text
+		return "rejected this node: " + e.text
 	}
 	return e.text
 }

@@ -87,7 +87,7 @@ func readHello(r io.Reader) (hello, error) {
 	}
 	if string(b[:8]) != helloMagic {
 		if b[0] == tlsHandshake {
-			return hello{}, newRejection(rejectedTLS, "it speaks TLS, we do not")
+			return hello{}, newRejection(rejectedTLS, "the peer uses TLS, but this node does not")
 		}
 		return hello{}, newRejection(rejectedMagic, "it does not speak our protocol")
 	}
@@ -191,7 +191,7 @@ func readReply(r io.Reader, nonce uint64) (helloReply, error) {
 	var b [maxReply]byte
 	if n, err := io.ReadFull(r, b[:helloHeader]); err != nil {
 		if n > 0 && b[0] == tlsAlert {
-			return helloReply{}, newRejection(rejectedTLS, "it speaks TLS, we do not")
+			return helloReply{}, newRejection(rejectedTLS, "the peer uses TLS, but this node does not")
 		}
 		return helloReply{}, fmt.Errorf("no reply to hello: %w", err)
 	}

@@ -109,7 +109,7 @@ func TestRejections(t *testing.T) {
 			}
 			eventually(t, "the status tells it", func() bool {
 				st := a.Peers()[0]
-				return !st.Connected && strings.Contains(st.LastError, "refused us")
+				return !st.Connected && strings.Contains(st.LastError, "rejected this node")
 			})
 			told, _ := heard.Load().(string)
 			if forWhoItIs := tc.want == rejectedAdmit || tc.want == rejectedCluster; forWhoItIs != (told != "") ||

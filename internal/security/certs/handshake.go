@@ -25,7 +25,7 @@ type Refusal struct {
 
 func (r *Refusal) Error() string {
 	if r.ByPeer {
-		return "refused us: " + r.Reason
+		return "rejected this node: " + r.Reason
 	}
 	return r.Reason
 }

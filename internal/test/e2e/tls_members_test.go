@@ -45,7 +45,7 @@ func TestMembersMoveToTLS(t *testing.T) {
 	}
 	rejected.stop()
 	rejected.start("SCRIBE_CLUSTER_TLS=off")
-	rejected.awaitLine("it speaks TLS, we do not")
+	rejected.awaitLine("the peer uses TLS, but this node does not")
 	rejected.stop()
 	rejected.start(memberTLS(dir, fmt.Sprintf("node%d", rejected.id), "require")...)
 	c.awaitReady(rejected)
