@@ -16,7 +16,7 @@ func read(file string) (string, error) {
 	return string(b), err
 }
 
-// TestEditsApply: the code that each mutation changes still stands where it says, and what comes out is Go.
+// TestEditsApply checks that every edit still matches the source and yields parseable Go.
 func TestEditsApply(t *testing.T) {
 	for _, m := range All() {
 		files, err := m.Files(read)
@@ -32,18 +32,19 @@ func TestEditsApply(t *testing.T) {
 	}
 }
 
-// TestEveryBugIsCovered: each bug of the list has a mutation or a reason, and each mutation what it needs.
+// TestEveryBugIsCovered checks that each bug has a mutation or a reason for having none, and that
+// each mutation is complete.
 func TestEveryBugIsCovered(t *testing.T) {
-	planted := make(map[int]int)
+	injected := make(map[int]int)
 	names := make(map[string]bool)
 	for _, m := range All() {
-		planted[m.Bug]++
+		injected[m.Bug]++
 		if names[m.Name] {
-			t.Errorf("two mutations are called %s", m.Name)
+			t.Errorf("two mutations are named %s", m.Name)
 		}
 		names[m.Name] = true
 		if m.Name == "" || m.What == "" || len(m.Edits) == 0 || len(m.Tests) == 0 {
-			t.Errorf("mutation %q of bug %d lacks something", m.Name, m.Bug)
+			t.Errorf("mutation %q of bug %d is incomplete", m.Name, m.Bug)
 		}
 		for _, pkg := range m.Tests {
 			if _, err := os.Stat(filepath.Join(root, filepath.FromSlash(pkg))); err != nil {
@@ -53,14 +54,14 @@ func TestEveryBugIsCovered(t *testing.T) {
 	}
 	for i, b := range Bugs() {
 		if b.Number != i+1 || b.What == "" {
-			t.Errorf("bug %d stands at place %d", b.Number, i+1)
+			t.Errorf("bug %d is at position %d", b.Number, i+1)
 		}
-		if (planted[b.Number] > 0) == (b.Nowhere != "") {
-			t.Errorf("bug %d has %d mutations, and as a reason for none: %q", b.Number, planted[b.Number], b.Nowhere)
+		if (injected[b.Number] > 0) == (b.NotApplicable != "") {
+			t.Errorf("bug %d has %d mutations and NotApplicable %q, want exactly one of the two", b.Number, injected[b.Number], b.NotApplicable)
 		}
-		delete(planted, b.Number)
+		delete(injected, b.Number)
 	}
-	for number := range planted {
+	for number := range injected {
 		t.Errorf("bug %d is not in the list", number)
 	}
 }
@@ -69,7 +70,7 @@ func TestApplyFindsOneText(t *testing.T) {
 	const source = "package p\n\nfunc a() {\n\tx()\n}\n\nfunc b() { x() }\n\nfunc c() {\n\tx()\n\tx()\n}\n"
 	for _, c := range []struct {
 		in, old string
-		want    string // empty: an error
+		want    string // empty if an error is expected
 	}{
 		{"func a(", "x()", "func a() {\n\ty()\n}"},
 		{"func b(", "x()", "func b() { y() }"},

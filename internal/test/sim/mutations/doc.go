@@ -1,18 +1,19 @@
-// Package mutations is a catalogue of bugs that systems like this one have had, each as an edit of the production code
-// that plants it, and the question that it answers is whether the tests would notice.
+// Package mutations is a catalogue of known bugs in systems like this one, each expressed as an
+// edit of the production code. It measures whether the tests would detect them.
 //
-// The command sim/mutations/run (`make mutants`) plants them one at a time. It runs the simulator and the tests of the
-// packages concerned with each, and prints which seed and which test kills it. One that survives is a hole in the tests.
+// The command sim/mutations/run (`make mutants`) injects the mutations one at a time. For each, it
+// runs the simulator and the tests of the affected packages, and prints the seed and the tests that
+// kill the mutant. A surviving mutant is a gap in the tests.
 //
-// # How a bug is planted
+// # Injection
 //
-// A copy of the file is edited and given to the compiler in place of the file (go build -overlay). The tree is never
-// touched, and the production code knows nothing of this: it has no switch, tag or hook for it.
+// The runner edits a copy of the file and passes it to the compiler with go build -overlay. The
+// source tree is never modified, and the production code has no switch, tag or hook for mutations.
 //
-// # What holds
+// # Invariants
 //
-//   - The old text of every edit stands exactly once in the function that it names, so that the catalogue cannot rot
-//     unnoticed: a test of the normal suite looks.
-//   - Every bug of the list has a mutation, or a line that says why this code has no place for it.
-//   - A mutation is a mistake that a programmer could make, not one that anything at all would notice.
+//   - The old text of every edit occurs exactly once in the named function. The normal test suite
+//     checks this, so the catalogue cannot go stale unnoticed.
+//   - Every listed bug has a mutation, or a reason why it cannot occur in this code.
+//   - A mutation is a plausible programming mistake, not one that any test would trivially detect.
 package mutations

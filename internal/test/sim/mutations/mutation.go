@@ -6,52 +6,53 @@ import (
 	"strings"
 )
 
-// Mutation is one way to make one of the bugs.
+// A Mutation is a source change that injects one of the bugs.
 type Mutation struct {
-	Bug   int    // its number in Bugs
-	Name  string // short, unique
-	What  string // what the program then does wrong
+	Bug   int    // number in Bugs
+	Name  string // short and unique
+	What  string // the resulting faulty behavior
 	Edits []Edit
-	Tests []string // packages whose tests may notice, the likeliest first
+	Tests []string // packages whose tests may detect it, most likely first
 
-	// Unseen says why the simulator cannot notice; it then gets no seeds. Empty: it may.
-	Unseen string
-	// Hangs: it may show as something that never ends. Else a run that does not end is a mistake of the catalogue.
+	// SkipSim explains why the cluster simulator is not expected to detect the mutation. If it is
+	// set, no seeds are run.
+	SkipSim string
+	// Hangs indicates that a timeout kills the mutant. Otherwise a timeout is an error.
 	Hangs bool
 }
 
-// Edit replaces a text that stands exactly once in a function, or in the whole file when In is empty.
+// An Edit replaces text that occurs exactly once in a function, or in the file if In is empty.
 type Edit struct {
-	File string // from the root of the module
-	In   string // how the function's first line begins: func (c *Core) onVote(
+	File string // relative to the module root
+	In   string // prefix of the function's declaration, such as "func (c *Core) Tick("
 	Old  string
 	New  string
 }
 
-// Apply returns the source with the edit made.
+// Apply returns the source with the edit applied.
 func (e *Edit) Apply(source string) (string, error) {
 	from, to := 0, len(source)
 	if e.In != "" {
 		at := "\n" + e.In
 		if n := strings.Count(source, at); n != 1 {
-			return "", fmt.Errorf("%s: %q begins %d functions, not one", e.File, e.In, n)
+			return "", fmt.Errorf("%s: %q matches %d functions, want 1", e.File, e.In, n)
 		}
 		from = strings.Index(source, at)
 		body := source[from+1:]
 		length := strings.Index(body, "\n}\n")
-		if line := strings.Index(body, "\n"); length < 0 || strings.HasSuffix(body[:line], "}") { // all in one line
+		if line := strings.Index(body, "\n"); length < 0 || strings.HasSuffix(body[:line], "}") { // one-line function
 			length = line
 		}
 		to = from + 1 + length + 1
 	}
 	if n := strings.Count(source[from:to], e.Old); n != 1 || e.Old == "" {
-		return "", fmt.Errorf("%s: %s: the text stands there %d times, not once: %q", e.File, e.In, n, e.Old)
+		return "", fmt.Errorf("%s: %s: the text occurs %d times, want 1: %q", e.File, e.In, n, e.Old)
 	}
 	at := from + strings.Index(source[from:to], e.Old)
 	return source[:at] + e.New + source[at+len(e.Old):], nil
 }
 
-// Files returns the files that the mutation changes, as they are with it; read gives them as they are.
+// Files returns the mutated contents of the affected files. read supplies the originals.
 func (m *Mutation) Files(read func(file string) (string, error)) (map[string]string, error) {
 	out := make(map[string]string)
 	for i := range m.Edits {
@@ -72,9 +73,32 @@ func (m *Mutation) Files(read func(file string) (string, error)) (map[string]str
 	return out, nil
 }
 
-// All is the catalogue, by bug.
+// All returns the whole catalogue.
 func All() []Mutation {
-	return slices.Concat(elections(), replication(), members(), snapshots(), reads(), clients(), bounds(), mappedLog(),
-		proofs(), segments(), objectStore(), restarts(), foundings(), levels(), recoveries(), narrowLinks(), coldTier(), badPieces(), clientKeys(), witnesses(), signatures(),
-		clocks(), descriptors(), httpPort(), relays(), discoveries(), failovers())
+	return slices.Concat(
+		electionMutations(),
+		replicationMutations(),
+		membershipMutations(),
+		snapshotMutations(),
+		readMutations(),
+		writeMutations(),
+		boundsMutations(),
+		walMutations(),
+		proofMutations(),
+		segmentMutations(),
+		objectStoreMutations(),
+		restartMutations(),
+		lifecycleMutations(),
+		coldTierMutations(),
+		diskFaultMutations(),
+		accessKeyMutations(),
+		witnessMutations(),
+		signatureMutations(),
+		clockMutations(),
+		descriptorMutations(),
+		httpServerMutations(),
+		relayMutations(),
+		discoveryMutations(),
+		failoverMutations(),
+	)
 }

@@ -211,7 +211,7 @@ func TestPausedRegionChecksForFailover(t *testing.T) {
 func TestAbort(t *testing.T) {
 	w := newWorld(t, 1, 0)
 	w.wantRejection(w.us[0], failover.Request{Confirm: true}, "the ledger has a leader")
-	w.wantRejection(w.us[0], failover.Request{Region: "moon"}, "no member stands in")
+	w.wantRejection(w.us[0], failover.Request{Region: "moon"}, "no member is in region")
 	w.cutOff()
 	w.us[0].BeginFailover(failover.Request{Confirm: true})
 	promised := func(s nodeapi.Status) bool { return strings.Contains(s.Fault, "promised") && s.Leader == 0 }

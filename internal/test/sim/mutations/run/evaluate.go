@@ -56,7 +56,7 @@ func (r *runner) evaluateMutant(m *mutations.Mutation) verdict {
 			err = r.runTests(&v, pkg, overlay)
 		}
 	}
-	if err == nil && m.Unseen == "" && r.seeds > 0 && !(r.first && len(v.tests) > 0) {
+	if err == nil && m.SkipSim == "" && r.seeds > 0 && !(r.first && len(v.tests) > 0) {
 		err = r.simulate(&v, overlay)
 	}
 	v.err = err

@@ -167,10 +167,10 @@ func (r *runner) run(chosen []mutations.Mutation) error {
 
 // runControl runs the selected tests and seeds on the unmodified code, where all must pass.
 func (r *runner) runControl(chosen []mutations.Mutation) error {
-	m := mutations.Mutation{Name: "control", Unseen: chosen[0].Unseen}
+	m := mutations.Mutation{Name: "control", SkipSim: chosen[0].SkipSim}
 	for i := range chosen {
-		if chosen[i].Unseen == "" {
-			m.Unseen = ""
+		if chosen[i].SkipSim == "" {
+			m.SkipSim = ""
 		}
 		for _, pkg := range chosen[i].Tests {
 			if !slices.Contains(m.Tests, pkg) {

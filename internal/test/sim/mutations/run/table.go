@@ -23,13 +23,13 @@ func printTable(out io.Writer, o *options, chosen []mutations.Mutation, outcome 
 		names = max(names, len(chosen[i].Name))
 	}
 	for _, b := range mutations.Bugs() {
-		planted := slices.ContainsFunc(chosen, func(m mutations.Mutation) bool { return m.Bug == b.Number })
-		if !planted && (b.Nowhere == "" || !o.includesBug(b.Number) || len(o.only) > 0) {
+		injected := slices.ContainsFunc(chosen, func(m mutations.Mutation) bool { return m.Bug == b.Number })
+		if !injected && (b.NotApplicable == "" || !o.includesBug(b.Number) || len(o.only) > 0) {
 			continue
 		}
 		printWrapped(out, fmt.Sprintf("\n%2d. ", b.Number), 4, b.What)
-		if b.Nowhere != "" {
-			printWrapped(out, "    ", 4, "no mutation: "+b.Nowhere)
+		if b.NotApplicable != "" {
+			printWrapped(out, "    ", 4, "no mutation: "+b.NotApplicable)
 		}
 		for i := range chosen {
 			if m := &chosen[i]; m.Bug == b.Number {
@@ -63,8 +63,8 @@ func printWrapped(out io.Writer, prefix string, indent int, text string) {
 // describeExpected describes what is expected to kill a mutation.
 func describeExpected(m *mutations.Mutation) string {
 	tests := "the tests of " + strings.Join(m.Tests, ", ")
-	if m.Unseen != "" {
-		return "to be killed by " + tests + "; not by the simulator: " + m.Unseen
+	if m.SkipSim != "" {
+		return "to be killed by " + tests + "; not by the simulator: " + m.SkipSim
 	}
 	return "to be killed by the simulator or " + tests
 }
