@@ -78,7 +78,7 @@ func TestAccessKeysSurviveNodeLoss(t *testing.T) {
 	again.kill()
 	fresh := c.addJoiner(c.except(again)[0])
 	fresh.start()
-	if line := fresh.awaitLine("rejected this node's join request"); !strings.Contains(line, "--join-key-file") {
+	if line := fresh.awaitLine("rejected the request to join as node"); !strings.Contains(line, "--join-key-file") {
 		t.Errorf("joining without an access key: %s", line)
 	}
 	fresh.wait()

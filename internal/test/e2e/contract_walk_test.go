@@ -198,7 +198,7 @@ func TestIgnoredWarning(t *testing.T) {
 		fmt.Fprint(w, `{"entries":[]}`)
 	}))
 	defer server.Close()
-	if code, _, errs := run(t, nil, "scribe", "range", "--reverse", "--endpoint", server.URL); code != 0 || !strings.Contains(errs, "not know reverse") {
+	if code, _, errs := run(t, nil, "scribe", "range", "--reverse", "--endpoint", server.URL); code != 0 || !strings.Contains(errs, "does not support reverse") {
 		t.Errorf("exit status %d, %q", code, errs)
 	}
 }

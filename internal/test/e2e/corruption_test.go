@@ -256,7 +256,7 @@ func TestTornTail(t *testing.T) {
 		"a length of 4 GiB":    func([]byte) []byte { return bytes.Repeat([]byte{0xff}, 16) },
 		"a record from before": func(used []byte) []byte { return bytes.Clone(used[128:][:4096]) },
 		"half a record":        func(used []byte) []byte { return bytes.Clone(used[len(used)-200:][:100]) },
-		"a distant page":    func([]byte) []byte { return append(make([]byte, 8192), noise(100, "page")...) },
+		"a distant page":       func([]byte) []byte { return append(make([]byte, 8192), noise(100, "page")...) },
 	} {
 		torn := copyDir(t, dir)
 		editFile(t, filepath.Join(torn, "wal", name), func(b []byte) []byte {

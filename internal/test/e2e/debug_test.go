@@ -90,7 +90,7 @@ tier.s3 = {access_key_id = "planted-id", secret_access_key_file = "DIR/s3.secret
 			$(cat admin.key op.key reader.key; grep PRIVATE signing.key) "$(tr -d '\n' < certs/n-key.pem)"; do
 			curl -sS --cacert certs/ca.pem -H "Traceparent: $s" $SCRIBE_ENDPOINT/v1/kv/k
 		done`)
-	for says, args := range map[string][]string{"role is too small": with("reader.key"), "no valid key": local, "specify the CA": local[:2]} {
+	for says, args := range map[string][]string{"role is insufficient": with("reader.key"), "no valid access key": local, "specify the CA": local[:2]} {
 		if out := awaitDiagnosis(t, "A node cannot be asked", args...); !strings.Contains(out, says) {
 			t.Errorf("%q is not in %s", says, out)
 		}
@@ -122,13 +122,13 @@ tier.s3 = {access_key_id = "planted-id", secret_access_key_file = "DIR/s3.secret
 		"node-1/metrics.txt": "scribe_debug_log_dropped_lines_total", "node-1/status.json": "leader", "node-1/goroutines.txt": "main.",
 		"node-1/heap.pprof": "inuse_space", "node-1/cpu.pprof": "nanoseconds", "missing.txt": ports[1]},
 		"--endpoint", ports[0]+","+ports[1], "--ca-file", local[3], "--key-from", dir+"/op.key")
-	search(map[string]string{"missing.txt": "role is too small", "node-1/health.json": "ok"}, with("reader.key")...)
+	search(map[string]string{"missing.txt": "role is insufficient", "node-1/health.json": "ok"}, with("reader.key")...)
 	s.stop()
 	if log, err := os.ReadFile(dir + "/node.log"); !bytes.Contains(log, []byte("planted-s3")) {
 		t.Fatalf("the node logged no secret, so the search proves nothing: %v", err)
 	}
-	search(map[string]string{"local/log.txt": "stopped", "local/config.toml": "log.level", "doctor.txt": "does not run"}, local...)
-	search(map[string]string{"doctor.txt": "log.level is refused"}, "--config", dir+"/wrong.toml", "--endpoint", ports[0])
+	search(map[string]string{"local/log.txt": "stopped", "local/config.toml": "log.level", "doctor.txt": "is not running"}, local...)
+	search(map[string]string{"doctor.txt": "log.level is invalid"}, "--config", dir+"/wrong.toml", "--endpoint", ports[0])
 	sh("chmod 644 certs/n-key.pem")
 	awaitDiagnosis(t, "A node does not start", local...)
 }

@@ -130,7 +130,7 @@ func TestDiscoveryRequiresSecret(t *testing.T) {
 	without.start()
 	c.awaitOneLedger(2, members...)
 	foreign.awaitSeeking("no secret in common")
-	without.awaitSeeking("speaks TLS")
+	without.awaitSeeking("the peer uses TLS")
 	if trail := members[0].list("/v1/history/scribe/audit/members/0"); len(trail.Entries) == 0 {
 		t.Error("the join is not in the audit trail")
 	}

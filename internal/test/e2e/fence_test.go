@@ -76,7 +76,7 @@ func testRestoreFencesOldCluster(t *testing.T, shelf testBucket) {
 	if status, h := restored.tierHealth(); status != "ok" || !h.Usable || h.Problem != "" {
 		t.Errorf("the restored one's health is %s, %+v", status, h)
 	}
-	if lines := strings.Count(old.log.String(), "the archive is not this cluster's"); lines != 1 {
+	if lines := strings.Count(old.log.String(), "archive is not owned by this cluster"); lines != 1 {
 		t.Errorf("the old cluster logged the conflict %d times, want once", lines)
 	}
 	if old.metric("scribe_tier_usable") != 0 || restored.metric("scribe_tier_usable") != 1 {

@@ -97,11 +97,11 @@ func TestNetnsMore(t *testing.T) {
 		hosts, voters int
 		env           string
 	}{
-		"five initial members":  {5, 5, "SCRIBE_CLUSTER_EXPECT=5"},
-		"five by seeds":  {5, 5, lanSeeds(2)},
-		"six at once":    {6, 3, "SCRIBE_CLUSTER_VOTERS=3"},
-		"multicast":      {3, 3, "SCRIBE_DISCOVERY_MULTICAST=true"},
-		"IPv6 multicast": {3, 3, "SCRIBE_DISCOVERY_MULTICAST=ff02::9001"},
+		"five initial members": {5, 5, "SCRIBE_CLUSTER_EXPECT=5"},
+		"five by seeds":        {5, 5, lanSeeds(2)},
+		"six at once":          {6, 3, "SCRIBE_CLUSTER_VOTERS=3"},
+		"multicast":            {3, 3, "SCRIBE_DISCOVERY_MULTICAST=true"},
+		"IPv6 multicast":       {3, 3, "SCRIBE_DISCOVERY_MULTICAST=ff02::9001"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := newLAN(t, c.hosts, c.hosts)

@@ -239,6 +239,7 @@ type clusterStatus struct {
 	ClusterID    string   `json:"cluster_id"`
 	Status       string   `json:"status"`
 	Detail       string   `json:"detail"`
+	Code         string   `json:"code"`
 	Role         string   `json:"role"`
 	Leader       uint64   `json:"leader"`
 	Term         uint64   `json:"term"`
@@ -264,6 +265,7 @@ type member struct {
 	MatchIndex uint64 `json:"match_index"`
 	Lag        uint64 `json:"lag"`
 	Detail     string `json:"detail"`
+	Code       string `json:"code"`
 	Level      *int   `json:"level"` // nil while unknown
 
 	Region        string   `json:"region"`

@@ -58,7 +58,7 @@ func TestLagOfARegion(t *testing.T) {
 		return r.Heard == 0 && r.Lag != nil && !r.Lag.AtLeast && r.Lag.Bytes/(10<<10) == 10 && r.Lag.Seconds > 2 && r.Checkpoint.AgeSeconds > 2
 	})
 	shows(0, "region", `\nus +0 +0 of 1 +\d+ +10\S+ KiB .* silent for`)
-	shows(1, "doctor", `(?s)region us is silent.*it lacks.*node 3: it runs.*NOTICE.*holds a majority`)
+	shows(1, "doctor", `(?s)region us has been silent.*it lacks.*node 3: it is running.*NOTICE.*holds a majority`)
 	if got := next.mustMetric("scribe_region_lag_bytes", `peer_region="us"`); got < 100<<10 {
 		t.Errorf("the lag metric is %v bytes", got)
 	}

@@ -293,7 +293,7 @@ func TestUnusableStore(t *testing.T) {
 			s.checkValues(values)
 			lines := 0
 			for line := range strings.Lines(s.log.String()) {
-				if strings.Contains(line, "object store cannot be used") || strings.Contains(line, "archive is not this cluster's") {
+				if strings.Contains(line, "object store is unusable") || strings.Contains(line, "archive is not owned by this cluster") {
 					lines++
 				}
 			}

@@ -131,10 +131,10 @@ func TestCorporateCertificates(t *testing.T) {
 	replace := func(do func(*peerCredentials)) {
 		t.Helper()
 		for i, p := range c.nodes {
-			before := strings.Count(p.log.String(), "the certificate was read")
+			before := strings.Count(p.log.String(), "loaded certificate")
 			do(all[i])
 			eventually(t, func() string {
-				if strings.Count(p.log.String(), "the certificate was read") == before {
+				if strings.Count(p.log.String(), "loaded certificate") == before {
 					return fmt.Sprintf("node %d has not read its files again", p.id)
 				}
 				return ""

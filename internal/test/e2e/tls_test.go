@@ -202,7 +202,7 @@ func TestNewCertificateUnderLoad(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "node.pem"), []byte("nothing"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	s.awaitLine("the new certificate is not used")
+	s.awaitLine("cannot use the new certificate")
 	if served() != before {
 		t.Error("an invalid file replaced the certificate")
 	}

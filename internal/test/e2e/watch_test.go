@@ -144,7 +144,7 @@ func TestWatchIsResumed(t *testing.T) {
 	answer := bufio.NewReader(conn)
 	answer.Peek(1)
 	s.stop()
-	if rest, _ := io.ReadAll(answer); !bytes.Contains(rest, []byte("event: end")) || strings.Contains(s.log.String(), "cut off") {
+	if rest, _ := io.ReadAll(answer); !bytes.Contains(rest, []byte("event: end")) || strings.Contains(s.log.String(), "aborted in-flight requests") {
 		t.Errorf("the watch did not end cleanly on shutdown: %s", rest)
 	}
 }
