@@ -39,9 +39,9 @@ func (v *verdict) String() string {
 	case v.survived():
 		return fmt.Sprintf("%s SURVIVES %d seeds and the tests of %s", name, v.seeds, strings.Join(v.mutation.Tests, ", "))
 	case v.seed == 0:
-		return fmt.Sprintf("%s: survives %d seeds; tests: %s", name, v.seeds, strings.Join(v.tests, ", "))
+		return fmt.Sprintf("%s: %d seeds passed; failed tests: %s", name, v.seeds, strings.Join(v.tests, ", "))
 	}
-	return fmt.Sprintf("%s: seed %d: %s; tests: %s", name, v.seed, v.message, strings.Join(v.tests, ", "))
+	return fmt.Sprintf("%s: seed %d: %s; failed tests: %s", name, v.seed, v.message, strings.Join(v.tests, ", "))
 }
 
 // errTimeout indicates that a seed or a test run did not finish in time.
