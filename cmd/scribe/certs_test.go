@@ -33,7 +33,7 @@ func TestCerts(t *testing.T) {
 		{"ca", exitFailure, "--overwrite"},
 		{"node n2", exitUsage, "arg"},
 		{"node n2 10.0.0.1:8001", exitFailure, "without a port"},
-		{"client a/b", exitFailure, "a file's name"},
+		{"client a/b", exitFailure, "used as a file name"},
 		{"client x --days 0", exitUsage, "--days must be"},
 		{"client x --days 99999999", exitUsage, "--days must be"},
 	} {

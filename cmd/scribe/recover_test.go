@@ -95,8 +95,8 @@ func TestRecoverRejects(t *testing.T) {
 		t.Fatal(err)
 	}
 	refused(exitFailure, "no such directory", "nowhere")
-	refused(exitFailure, "no data directory", "data/wal")
-	refused(exitFailure, "give the list of all members", "data", "--members", "2=b:1,3=c:1")
+	refused(exitFailure, "not a data directory", "data/wal")
+	refused(exitFailure, "list all members", "data", "--members", "2=b:1,3=c:1")
 	refused(exitUsage, "--members", "data", "--members", "1:9001")
 	refused(exitUsage, "--members", "data", "--members", "")
 	refused(exitUsage, "arg")

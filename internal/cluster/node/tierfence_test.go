@@ -150,7 +150,7 @@ func TestArchiveTakenOver(t *testing.T) {
 				}
 			}
 			c.checkAll()
-			if n := strings.Count(log.String(), "not this cluster's"); n != 1 {
+			if n := strings.Count(log.String(), "not owned by this cluster"); n != 1 {
 				t.Errorf("the takeover was logged %d times, want 1:\n%s", n, &log)
 			}
 			c.onRequest = nil

@@ -105,7 +105,7 @@ func TestUnrecoverableDirectories(t *testing.T) {
 				t.Fatal(err)
 			}
 		},
-		"as the file REBUILD says": note(identity.RebuildName),
+		"according to the file REBUILD": note(identity.RebuildName),
 	} {
 		disk := fsys.CrashClone(vfs.CrashOptions{Keep: vfs.KeepAll})
 		if err := disk.Remove("data/" + identity.LockName); err != nil {
