@@ -86,12 +86,12 @@ func TestAlteredReplicaIsDetected(t *testing.T) {
 		why string
 	}{
 		"old version with its proofs": {alteration{"/v1/kv/": oldValue, "/verify/": oldProof, "/v1/proof/latest/": oldLatest}, "the newest version is"},
-		"new version hidden":          {alteration{"/tile/entries/": hideKey}, "refused: ledger"},
+		"new version hidden":          {alteration{"/tile/entries/": hideKey}, "invalid proof: ledger"},
 		"frozen, time replayed":       {frozen(func(old, _ string) string { return old }), "may be older than"},
 		"frozen, newest time":         {frozen(func(_, newest string) string { return newest }), "signed time covers"},
 		"frozen, time changed":        {frozen(redated), "not a time signed by a trusted key"},
 		"frozen, time left out":       {timeless, "returned no signed time"},
-		"wrong value":                 {alteration{"/v1/kv/": func(a *response) { a.body = []byte("wen") }}, "does not hash"},
+		"wrong value":                 {alteration{"/v1/kv/": func(a *response) { a.body = []byte("wen") }}, "does not match the record's hash"},
 		"missing key":                 {alteration{"/v1/kv/": missing, "/verify/": missing}, "proven to be a put"},
 		"range without its first key": {alteration{"/v1/range": replay("/v1/range?start=a/2")}, "does not match the record"},
 		"range without its last key":  {alteration{"/v1/range": replay("/v1/range?end=a/3")}, "list omits key"},
