@@ -290,7 +290,7 @@ func (f *bootstrapper) describeStep(step bootstrap.Step) (why string, refused bo
 			"instead of the list of initial members. For a separate ledger, use other addresses. If "+
 			"a majority of the members have lost their data, no leader can be elected: see scribe recover", step.Member, f.addrs[step.Member], f.responses[step.Member].Cluster, f.self.NodeID), true
 	case len(step.Replaced) > 0:
-		return fmt.Sprintf("it agreed to bootstrap a cluster with nodes whose data directories have since been "+
+		return fmt.Sprintf("it has agreed to found a cluster with nodes whose data directories have since been "+
 			"lost: %s. Nothing was written here: remove this data directory too, and restart all "+
 			"initial members", formatNodes(step.Replaced)), true
 	case f.directory == nil:
