@@ -8,9 +8,9 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// ErrUnprovable is returned by a client with Options.Verifiers for a read that the ledger cannot
-// prove, or will not prove to this caller. It does not imply that the server has lied. A client
-// without Verifiers can perform the same read unverified.
+// ErrUnprovable indicates that the ledger cannot prove a read, or does not allow this caller to
+// fetch the proof. Only a client with Options.Verifiers returns it. It does not imply that the
+// server has lied. A client without Verifiers can perform the same read unverified.
 var ErrUnprovable = errors.New("client: this read cannot be proven")
 
 func isNotFound(err error) bool { return IsCode(err, CodeKeyNotFound, CodeVersionNotFound) }
@@ -28,9 +28,9 @@ func proofRequestError(what string, err error) error {
 	return err
 }
 
-// checkNotFound verifies a "not found" response to Get and returns notFound if it is true. If the
-// proof shows a value, which may have been written since the response, checkNotFound returns that
-// version's seq instead.
+// checkNotFound verifies a "not found" response to Get and returns notFound if the proof confirms
+// the response. A value may have been written since the response. If the proof shows a value,
+// checkNotFound returns that version's seq instead.
 func (c *Client) checkNotFound(ctx context.Context, key string, o GetOptions, notFound error) (uint64, error) {
 	r, err := c.proveSelected(ctx, key, o)
 	if err != nil {
@@ -48,8 +48,8 @@ func (c *Client) checkNotFound(ctx context.Context, key string, o GetOptions, no
 	return 0, notFound
 }
 
-// proveSelected returns the proven record that a read selects, which may be a delete. It returns
-// nil if there is none.
+// proveSelected returns the proven record of the version that a read selects. The record may be a
+// delete. It returns nil if there is no such version.
 func (c *Client) proveSelected(ctx context.Context, key string, o GetOptions) (*tlog.Record, error) {
 	if o.Version.isExact() {
 		return c.proveVersionAt(ctx, key, o.Version.seq)

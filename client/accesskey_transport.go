@@ -34,8 +34,8 @@ func (d *dispatcher) useKey() error {
 	return nil
 }
 
-// rejectRedirect follows no redirects. The API has none, and following one would send a write to an
-// arbitrary host.
+// rejectRedirect keeps the HTTP client from following redirects. The API never redirects, and
+// following a redirect would send a write to an arbitrary host.
 func rejectRedirect(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 
 // isPlain reports whether traffic to endpoint leaves the machine unencrypted.

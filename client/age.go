@@ -29,8 +29,8 @@ const (
 	maxTail = 32
 )
 
-// recordTime remembers the timestamp of a proven entry if it is the newest one known, or if useful
-// is set.
+// recordTime remembers the timestamp of a proven entry if it is the newest timestamp known. If
+// useful is set, it remembers the timestamp regardless.
 func (h *history) recordTime(r *tlog.Record, useful bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -96,8 +96,8 @@ func (c *Client) isRecent(d provenTime) bool {
 	return d.time != 0 && c.opts.Now().Sub(time.UnixMicro(d.time)).Abs() <= c.opts.MaxAge
 }
 
-// proveLastTime proves the timestamp of the last client-written entry that is among the first size
-// entries and is visible to this client.
+// proveLastTime proves the timestamp of the last client-written entry among the first size entries.
+// It considers only entries that this client can see.
 func (c *Client) proveLastTime(ctx context.Context, size uint64) error {
 	n := min(size, maxTail)
 	w := &entriesWalk{o: EntriesOptions{From: size - n, KeysOnly: true}}

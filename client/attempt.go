@@ -106,9 +106,9 @@ func (d *dispatcher) readResponse(endpoint string, r *call, resp *http.Response)
 	return a, nil
 }
 
-// disableAutoRetry prevents net/http from retrying req, which it does for a request with an
-// Idempotency-Key and a replayable body. If such a retry failed to connect, its error would wrongly
-// suggest that nothing was sent.
+// disableAutoRetry prevents net/http from retrying req. By default, net/http retries a request with
+// an Idempotency-Key and a replayable body. If such a retry failed to connect, its error would
+// wrongly suggest that nothing was sent.
 func disableAutoRetry(req *http.Request) {
 	req.GetBody = nil
 	if req.Body == nil || req.Body == http.NoBody {

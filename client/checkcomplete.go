@@ -165,14 +165,14 @@ func (p *Complete) addRun(w *wireRun, d *tlog.Descriptor) error {
 	return nil
 }
 
-// startsAfter reports whether no record before r can be a newest version in the range. If r has the
-// range's first key, earlier records are newer versions past AsOf.
+// startsAfter reports whether a run that starts at r misses no newest version in the range. If r
+// has the range's first key, any earlier records of that key are versions past AsOf.
 func (p *Complete) startsAfter(r *tlog.Record) bool {
 	return isBefore(r, p.Start) || string(r.Key) == p.Start && r.Seq >= p.AsOf
 }
 
-// endsBefore reports whether no record after r can be a newest version in the range. If r has the
-// range's last possible key, later records are older versions.
+// endsBefore reports whether a run that ends at r misses no newest version in the range. If r has
+// the range's last possible key, any later records of that key are older versions.
 func (p *Complete) endsBefore(r *tlog.Record) bool {
 	if r.Op == tlog.OpSegment || p.End == "" {
 		return false

@@ -33,8 +33,8 @@ type Status struct {
 	Regions *Regions `json:"regions,omitempty"` // nil if no member has a region
 }
 
-// A Member is one member of the cluster. Only the leader tracks replication, so a follower's report
-// of Healthy, MatchIndex and Lag is reliable only for the follower itself.
+// A Member is one member of the cluster. Only the leader tracks replication, so when a follower
+// responds, Healthy, MatchIndex and Lag are reliable only for that follower.
 type Member struct {
 	NodeID     uint64 `json:"node_id"`
 	RaftAddr   string `json:"raft_addr"`
@@ -117,8 +117,9 @@ type NewMember struct {
 }
 
 // Any endpoint accepts a membership change and forwards it to the leader. The call returns once the
-// change is committed. A change that is already in effect succeeds, so changes are retried like
-// reads, and the caller can safely retry after CodeOutcomeUnknown or a lost connection.
+// change is committed. Repeating a change that is already in effect succeeds. The client therefore
+// retries changes like reads, and the caller can safely retry after CodeOutcomeUnknown or a lost
+// connection.
 
 // Join adds a node to the cluster. A node started with --join calls this itself.
 func (c *Client) Join(ctx context.Context, m NewMember) (Membership, error) {

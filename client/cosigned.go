@@ -15,8 +15,8 @@ const (
 	cosignPoll = 250 * time.Millisecond
 )
 
-// proveCosigned replaces evidence whose checkpoint does not meet the policy with evidence under the
-// published checkpoint. This is expected for a new entry, which the ledger proves before its
+// proveCosigned proves an entry again under the published checkpoint, because the checkpoint in e
+// does not meet the policy. That is normal for a new entry, which the ledger proves before its
 // witnesses have responded. If no checkpoint is published in time, it returns unmet, the policy's
 // error.
 func (c *Client) proveCosigned(ctx context.Context, e *Evidence, unmet error) error {
@@ -40,9 +40,9 @@ func (c *Client) proveCosigned(ctx context.Context, e *Evidence, unmet error) er
 	return err
 }
 
-// acceptCosigned is like Accept, for a checkpoint that may be too recent to be cosigned. A
-// checkpoint that does not meet the policy must be a prefix of a published checkpoint that does,
-// and acceptCosigned returns the published one.
+// acceptCosigned is like Accept, for a checkpoint that may be too recent to be cosigned. If the
+// checkpoint does not meet the policy, it must be a prefix of a published checkpoint that meets the
+// policy. In that case acceptCosigned returns the published checkpoint.
 func (c *Client) acceptCosigned(ctx context.Context, note string) (tlog.Checkpoint, error) {
 	seen, err := c.Accept(ctx, note)
 	if !errors.As(err, new(*UnwitnessedError)) {

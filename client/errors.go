@@ -99,7 +99,7 @@ func IsCode(err error, codes ...Code) bool {
 }
 
 // An OutcomeUnknownError indicates that a write may or may not have been applied. It is safe to
-// retry the write with the same IdempotencyKey: it is applied at most once.
+// retry the write with the same IdempotencyKey, because the write is applied at most once.
 type OutcomeUnknownError struct {
 	IdempotencyKey string // empty for key management and for a Writer, which can be retried unchanged
 	Err            error  // the error of the last attempt

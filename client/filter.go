@@ -49,7 +49,8 @@ func failedList(err error) iter.Seq2[*Entry, error] {
 	return func(yield func(*Entry, error) bool) { yield(nil, err) }
 }
 
-// checkFiltered rejects the list of an older node, which ignores unknown parameters.
+// checkFiltered returns an error if the node did not apply the filter. Older nodes ignore unknown
+// parameters.
 func checkFiltered(asked, filtered bool) error {
 	if asked && !filtered {
 		return errors.New("the filter was not applied; the node may run an older version")

@@ -33,7 +33,8 @@ func (c *Client) FetchKeyChanges(ctx context.Context) ([]string, error) {
 	return w.Changes, nil
 }
 
-// followKeys fetches the signing key changes and trusts the keys that trusted keys handed over to.
+// followKeys fetches the signing key changes and trusts each new key that an already trusted key
+// has endorsed.
 func (c *Client) followKeys(ctx context.Context) error {
 	changes, err := c.FetchKeyChanges(ctx)
 	if err != nil {
@@ -43,7 +44,7 @@ func (c *Client) followKeys(ctx context.Context) error {
 }
 
 // applyKeyChanges applies the changes that trusted keys have signed. It returns an error if there
-// are none.
+// is no such change.
 func (t *trustedKeys) applyKeyChanges(changes []string) error {
 	t.signersMu.Lock()
 	defer t.signersMu.Unlock()

@@ -48,8 +48,9 @@ func (p *writeProgress) withTrace(ctx context.Context) context.Context {
 	})
 }
 
-// isIncomplete reports whether a failed request was not written completely, so that the server
-// cannot have all of it. After ctx has ended, net/http may still be writing, so it reports false.
+// isIncomplete reports whether a failed request was only partly written, in which case the server
+// cannot have received all of it. It reports false after ctx has ended, because net/http may still
+// be writing.
 func (p *writeProgress) isIncomplete(ctx context.Context) bool {
 	return p.watched.Load() && ctx.Err() == nil && (p.broken.Load() || !p.headers.Load())
 }
@@ -61,7 +62,8 @@ func (e *unsentError) Unwrap() error { return e.error }
 
 // diagnoseWriteError checks whether a write failed because the server rejected the client's
 // handshake. A TLS 1.3 server sends its alert while the client is already writing, so the write
-// error hides it. A request without a body can read the alert.
+// error hides it. diagnoseWriteError therefore sends a request without a body, which can read the
+// alert.
 func (d *dispatcher) diagnoseWriteError(ctx context.Context, endpoint string, err error) error {
 	if isDial(err) || isHandshake(err) {
 		return err

@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// probeInterval is the time after which a waiting request probes its endpoint, and the timeout of a
-// probe.
+// probeInterval is how long a request waits before it probes its endpoint. It is also the timeout
+// of a probe.
 const probeInterval = time.Second
 
 // errHangs ends an attempt whose endpoint fails a probe while another endpoint responds.
@@ -27,9 +27,9 @@ func (timeoutError) Unwrap() error { return context.DeadlineExceeded }
 // Timeout is called by url.Error.Timeout.
 func (timeoutError) Timeout() bool { return true }
 
-// startWatchdog calls cancel with errHangs if endpoint hangs before stop is called and a spare
-// endpoint responds. It probes the endpoint instead of timing the request, because a large value or
-// a compaction may legitimately take until the caller's deadline.
+// startWatchdog monitors endpoint until stop is called. If the endpoint hangs and a spare endpoint
+// responds, it calls cancel with errHangs. It probes the endpoint instead of timing the request,
+// because a large value or a compaction may legitimately take until the caller's deadline.
 func (d *dispatcher) startWatchdog(ctx context.Context, endpoint string, spare []string, cancel context.CancelCauseFunc) (stop func()) {
 	if len(spare) == 0 {
 		return func() {}

@@ -83,8 +83,9 @@ func (h *history) hasAccepted(note string) bool {
 	return ok
 }
 
-// add records seen, which the caller has verified against pin as of era. It reports false if the
-// history changed concurrently and seen must be verified again.
+// add records the checkpoint seen. The caller must have verified it against pin during the given
+// era. add reports false if the history changed concurrently, in which case seen must be verified
+// again.
 func (h *history) add(note string, seen, pin tlog.Checkpoint, era uint64, signed bool) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -111,11 +112,11 @@ func (h *history) add(note string, seen, pin tlog.Checkpoint, era uint64, signed
 	return true
 }
 
-// Accept verifies a checkpoint from any source. It checks the signature, if the client has verifier
-// keys, and consistency with the pin, and then pins the newer of the two. Passing a checkpoint that
-// another client received detects whether the ledger shows both clients the same history.
-// Concurrent calls with the same note share the work. [Refused] reports true for verification
-// errors.
+// Accept verifies a checkpoint from any source. If the client has verifier keys, Accept checks the
+// signature. It then checks that the checkpoint is consistent with the pin, and pins the newer of
+// the two. To check that the ledger shows two clients the same history, pass one client's
+// checkpoint to the other. Concurrent calls with the same note share the work. [Refused] reports
+// true for verification errors.
 func (c *Client) Accept(ctx context.Context, note string) (tlog.Checkpoint, error) {
 	seen, _, err := tlog.ParseCheckpoint(note)
 	if err != nil {

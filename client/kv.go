@@ -29,15 +29,15 @@ const (
 	ifUnchanged
 )
 
-// IfSeq holds if the key is live and its newest version has this seq.
+// IfSeq returns a condition that holds if the key is live and its newest version has this seq.
 func IfSeq(seq uint64) Condition { return Condition{ifSeq, seq} }
 
 // IfAbsent holds if the key has no live version.
 func IfAbsent() Condition { return Condition{kind: ifAbsent} }
 
-// IfUnchangedSince holds if the key has no version or tombstone at or after seq. A Writer does not
-// support it. The cluster must be at feature level 4 or higher (Status.Level); older nodes ignore
-// it in Put and Delete.
+// IfUnchangedSince returns a condition that holds if the key has no version or tombstone at or
+// after seq. A Writer does not support this condition. The cluster must be at feature level 4 or
+// higher (Status.Level). Older nodes ignore the condition in Put and Delete.
 func IfUnchangedSince(seq uint64) Condition { return Condition{ifUnchanged, seq} }
 
 func (c Condition) addTo(header map[string]string) {
@@ -221,8 +221,8 @@ func (a *response) parseValue(target string) (_ *Value, err error) {
 	return v, nil
 }
 
-// checkSum compares the hash of a value with the sha-256 member of a Repr-Digest (RFC 9530 §3), if
-// there is one.
+// checkSum compares the hash of a value with the sha-256 member of a Repr-Digest header (RFC 9530
+// §3). It does nothing if that member is absent.
 func checkSum(digest string, sum []byte) error {
 	for member := range strings.SplitSeq(digest, ",") {
 		text, ok := strings.CutPrefix(strings.TrimSpace(member), "sha-256=:")

@@ -165,9 +165,9 @@ type LatestOptions struct {
 }
 
 // VerifyLatest fetches and verifies the proof of a key's newest version, or of its absence, and
-// accepts the proof's checkpoint as Verify does. The result covers all entries of the pin and of
-// the first checkpoint that the server returns, which may require the server to seal.
-// Options.MaxAge applies to the entries that the result covers.
+// accepts the proof's checkpoint as Verify does. The result covers at least the entries of the pin
+// and those of the first checkpoint that the server returns. The server may have to seal a segment
+// to achieve this. Options.MaxAge applies to the entries that the result covers.
 func (c *Client) VerifyLatest(ctx context.Context, key string, o LatestOptions) (*Latest, error) {
 	ctx, err := c.startBoundedRead(ctx, o.Consistency)
 	if err != nil {

@@ -42,8 +42,8 @@ const defaultPageSize = 1000
 
 // Lists are read in pages instead of as one stream, so that a page can be requested again from
 // another endpoint if a node fails. Iteration stops at the first error. To catch a server that
-// loses or repeats an entry while merging, the client checks that keys and seqs are in order, and
-// that Entries has no gaps unless the server reports filtering.
+// loses or repeats an entry while merging, the client checks that keys and seqs are in order. It
+// also checks that Entries has no gaps, unless the server reports that it filtered the list.
 
 // Range iterates over the live keys of a range in order. Errors are of type *Error or
 // *ProtocolError.

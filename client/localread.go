@@ -113,8 +113,8 @@ func (b *provenBundles) addRun(name bundleName, records []tlog.Record) {
 	})
 }
 
-// reachPin extends the proof of a localRead to the pin, which covers the signed time. It collects
-// the entries of the given keys on the way.
+// reachPin extends the proof of a localRead up to the pin, which covers the signed time. It
+// collects the entries of the given keys that lie between the proof's end and the pin.
 func (c *Client) reachPin(ctx context.Context, x *extent, keys span) error {
 	pin, era := c.history.currentPin()
 	if t := localOf(ctx).signed.Checkpoint; pin.Origin != t.Origin || pin.Origin != x.checkpoint.Origin || pin.Size < t.Size {

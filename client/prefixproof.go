@@ -7,9 +7,9 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-// ConsistencyProof fetches the root of the ledger's first from entries, and the proof that they are
-// a prefix of its first to entries, for 0 < from <= to. It does not verify the proof; pass it to
-// merkle.VerifyConsistency with roots that you trust.
+// ConsistencyProof fetches the root of the ledger's first from entries, and a proof that those
+// entries are a prefix of the ledger at size to. It requires 0 < from <= to. It does not verify the
+// proof; pass it to merkle.VerifyConsistency with roots that you trust.
 func (c *Client) ConsistencyProof(ctx context.Context, from, to uint64) (root merkle.Hash, proof []merkle.Hash, err error) {
 	var q query
 	q.addUint("from", from)

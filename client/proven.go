@@ -57,9 +57,9 @@ func (c *Client) acceptEvidence(ctx context.Context, e *Evidence) error {
 	return nil
 }
 
-// coverUnsigned finds a signed checkpoint for an entry whose proof has an unsigned one, which
-// happens while no node can sign. One checkpoint is a prefix of the other, so an entry below both
-// sizes is in both at the same position.
+// coverUnsigned finds a signed checkpoint that covers an entry whose proof has an unsigned
+// checkpoint. Such proofs are issued while no node can sign. One checkpoint is a prefix of the
+// other, so an entry below both sizes has the same position in both.
 func (c *Client) coverUnsigned(ctx context.Context, e *Evidence, unsigned *UnsignedError) error {
 	signed := c.history.newestSigned()
 	if signed.Size <= e.Record.Seq {
@@ -81,7 +81,7 @@ func (c *Client) coverUnsigned(ctx context.Context, e *Evidence, unsigned *Unsig
 	return nil
 }
 
-// anyBytes is the content type that the server reports for a version that has none.
+// anyBytes is the content type that the server reports for a version that was stored without one.
 const anyBytes = "application/octet-stream"
 
 // getProven implements Get for a client with verifier keys.

@@ -81,8 +81,8 @@ func (c *Client) provenRange(ctx context.Context, o RangeOptions, yield func(*En
 	return nil
 }
 
-// entriesOf lists the entries for live, the proven live records of a range among the first asOf
-// entries.
+// entriesOf lists the entries that correspond to live. live holds the proven live records of a
+// range, as of the first asOf entries.
 func (c *Client) entriesOf(ctx context.Context, live []tlog.Record, asOf uint64, values bool) iter.Seq2[*Entry, error] {
 	return listOf(func(yield func(*Entry) bool) error {
 		if !values || len(live) == 0 {
@@ -110,7 +110,8 @@ func (c *Client) entriesOf(ctx context.Context, live []tlog.Record, asOf uint64,
 	})
 }
 
-// provenHistory proves each version separately, or that the key has none.
+// provenHistory proves each version of a key separately. If the key has no versions, it proves that
+// instead.
 func (c *Client) provenHistory(ctx context.Context, key string, o HistoryOptions, yield func(*Entry) bool) error {
 	ctx, err := c.startBoundedRead(ctx, o.Consistency)
 	if err != nil {

@@ -53,8 +53,8 @@ type response struct {
 	unread   io.ReadCloser // replaces body if call.unread is set
 }
 
-// do sends a call until an endpoint returns a final response, either a 2xx or an *Error, or until
-// the rounds are exhausted.
+// do sends a call until an endpoint returns a final response or the rounds are exhausted. A final
+// response is a 2xx or an *Error.
 func (d *dispatcher) do(ctx context.Context, r *call) (*response, error) {
 	if read := localOf(ctx); read != nil {
 		return d.doLocally(ctx, r, read)
@@ -199,7 +199,8 @@ func rateLimit(err error) time.Duration {
 	return 0
 }
 
-// hasTime reports whether a call that has already waited before for rate limits can wait for more.
+// hasTime reports whether a rate-limited call has time to wait for more. before is how long the
+// call has already waited.
 func (d *dispatcher) hasTime(ctx context.Context, before, more time.Duration) bool {
 	if end, ok := ctx.Deadline(); ok {
 		return more < time.Until(end)

@@ -23,8 +23,8 @@ type requestClass struct {
 	MaxStaleness time.Duration // for kindStaleRead; 0 means no limit
 }
 
-// noise is the difference between two round trips that is ignored, in addition to a fifth of the
-// round trip.
+// noise is the tolerance for comparing round trips. Differences of up to noise plus a fifth of the
+// round trip are ignored.
 const noise = 5 * time.Millisecond
 
 // An availability ranks how likely an endpoint is to serve a request soon. Lower is better.
@@ -98,9 +98,9 @@ func (t *routeTable) regionRank(at int, w requestClass) int {
 	return place
 }
 
-// effectiveLatency returns the round trip, reduced for two endpoints: the leader, which saves a
-// write one hop, and the endpoint that served the last read, because stale reads that alternate
-// between nodes could go back in time.
+// effectiveLatency returns an endpoint's round trip, with a discount for two endpoints. The leader
+// is favored because it saves a write one hop. The endpoint that served the last read is favored
+// because stale reads that alternate between nodes could go back in time.
 func (t *routeTable) effectiveLatency(at int, w requestClass) time.Duration {
 	e := &t.endpoints[at]
 	if w.Kind == kindWrite && e.Leads || w.Kind != kindWrite && t.current[w.Kind] == at {

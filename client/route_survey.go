@@ -17,8 +17,9 @@ const (
 	noEndpoint = -1
 )
 
-// isSurveyDue reports whether a request should start a survey, and whether it should wait for the
-// result because an unmeasured endpoint may suit it better than all measured ones.
+// isSurveyDue reports whether a request should start a survey, and whether the request should wait
+// for the result. It should wait if an unmeasured endpoint may suit it better than all measured
+// endpoints.
 func (t *routeTable) isSurveyDue(w requestClass, now time.Time) (due, first bool) {
 	unknown, ideal := false, w.Kind == kindAny
 	for at := range t.endpoints {
@@ -111,8 +112,8 @@ func (s *latencySurvey) remainingWait(now time.Time) time.Duration {
 	return wait - now.Sub(s.began)
 }
 
-// finish records that each endpoint that has not responded has a round trip of at least the
-// survey's duration.
+// finish ends the survey. For each endpoint that has not responded, it records a round trip of at
+// least the survey's duration.
 func (s *latencySurvey) finish(now time.Time) {
 	took := now.Sub(s.began)
 	// cut short by a deadline, as the next request may be
@@ -127,9 +128,9 @@ func (s *latencySurvey) finish(now time.Time) {
 	}
 }
 
-// shouldAbandon reports whether the request should abandon the suspect endpoint, because it is
-// silent or cannot serve the request while another endpoint can. A failed probe is not sufficient:
-// a node that has closed its port still finishes its requests.
+// shouldAbandon reports whether the request should abandon the suspect endpoint. That is the case
+// if the suspect is silent or unable to serve the request, and another endpoint can serve it. A
+// failed probe is not sufficient: a node that has closed its port still finishes its requests.
 func (s *latencySurvey) shouldAbandon() bool {
 	serves := func(at int) bool {
 		return s.probes[at].answered && !s.t.isOutdated(at) && s.t.endpoints[at].canServe(s.class)

@@ -41,9 +41,9 @@ func (e *endpoint) slowThreshold() time.Duration {
 // A routeTable ranks the endpoints of a ledger with regions. It performs no I/O: the caller sends
 // the probes, reads the clock and serializes access.
 //
-// Endpoints are identified by their index in the configured list; no response adds one. Every
-// ordering includes all endpoints, so one that seems down is tried last but is still tried. The
-// generation only increases, and an endpoint that has not reported the newest generation must
+// Endpoints are identified by their index in the configured list. Responses never add endpoints.
+// Every ordering includes all endpoints, so one that seems down is tried last but is still tried.
+// The generation only increases, and an endpoint that has not reported the newest generation must
 // receive only probes.
 type routeTable struct {
 	endpoints    []endpoint

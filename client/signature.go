@@ -66,8 +66,8 @@ func (t *trustedKeys) verifiesReads() bool {
 	return len(t.signers) > 0
 }
 
-// Verifiers returns the trusted verifier keys: those that were configured, and those that the
-// client has followed key changes to. Save them along with the pin for a later client.
+// Verifiers returns the trusted verifier keys: the configured keys, and the keys that the client
+// has learned from signing key changes. Save them along with the pin for a later client.
 func (c *Client) Verifiers() []string { return c.currentVerifiers() }
 
 func (t *trustedKeys) currentVerifiers() []string {

@@ -28,8 +28,8 @@ type checkedTime struct {
 }
 
 // startBoundedRead starts a verified read with MaxStaleness. It pins a checkpoint that covers a
-// signed time within the bound, and returns a context with a localRead. For other reads, and in a
-// ledger without signed times, it returns ctx unchanged.
+// signed time within the bound, and returns a context with a localRead. It returns ctx unchanged
+// for any other kind of read, or if the ledger has no signed times.
 func (c *Client) startBoundedRead(ctx context.Context, want Consistency) (context.Context, error) {
 	if !want.Stale || want.MaxStaleness <= 0 || localOf(ctx) != nil || !c.verifiesReads() {
 		return ctx, nil

@@ -29,10 +29,10 @@ type SigningKey struct {
 	PreviousExpires time.Time `json:"previous_expires"` // when the previous signing keys stop signing
 }
 
-// RotateSigningKey replaces the ledger's signing key. Unless the old one is lost, the contacted
-// node must hold it; otherwise an *Error with CodeSigningKeyConflict names a node that does. One
-// call rotates at most once. After an *OutcomeUnknownError, use FetchVerifiers to check whether the
-// rotation happened.
+// RotateSigningKey replaces the ledger's signing key. The contacted node must hold the old key,
+// unless that key is declared lost. Otherwise the error is an *Error with CodeSigningKeyConflict,
+// which names a node that holds the key. One call rotates at most once. After an
+// *OutcomeUnknownError, use FetchVerifiers to check whether the rotation happened.
 func (c *Client) RotateSigningKey(ctx context.Context, r SigningRotation) (SigningKey, error) {
 	var out SigningKey
 	if r.Key != "" && !sign.IsVerifier(r.Key) { // Never send a private key.

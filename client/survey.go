@@ -22,12 +22,13 @@ const (
 	headStart = 20 * time.Millisecond
 )
 
-// errUnfit ends an attempt whose endpoint is silent or cannot serve the request while another
-// endpoint can.
+// errUnfit ends an attempt when its endpoint is silent or unable to serve the request, and another
+// endpoint can serve it.
 const errUnfit = timeoutError("no response to this request, and /health does not report it ready")
 
-// surveyIfDue surveys the endpoints if a survey is due: before the call if too little is known,
-// otherwise concurrently with it. The caller must call join before it returns.
+// surveyIfDue surveys the endpoints if a survey is due. If too little is known about the endpoints,
+// the survey runs before the call. Otherwise it runs concurrently with the call. The caller must
+// call join before it returns.
 func (d *dispatcher) surveyIfDue(ctx context.Context, r *call) (join func()) {
 	ahead := d.routing.ahead.Load()
 	if !ahead && !d.routing.on.Load() {
@@ -98,8 +99,8 @@ func (d *dispatcher) shouldLeave(ctx context.Context, endpoint string, want requ
 	})
 }
 
-// errLeave is the result that such calls share. It is not a timeout, which would make each of them
-// survey again.
+// errLeave is the shared result that makes all waiting calls abandon an endpoint. It is not a
+// timeout error, because a timeout would make each call survey again.
 var errLeave = errors.New("leave the endpoint")
 
 // runSurvey probes all endpoints concurrently until the survey ends. If the deadline is near, it

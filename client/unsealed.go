@@ -25,9 +25,9 @@ type span struct{ start, end string }
 // proof's checkpoint and as_of.
 type sealedProof func(atLeast uint64) (note string, asOf uint64, err error)
 
-// extendToPin fetches a proof, accepts its checkpoint and, unless sealedOnly is set, extends it to
-// the pin. The result is checked against Options.MaxAge, and belongs to the last proof that fetch
-// returned.
+// extendToPin fetches a proof and accepts its checkpoint. Unless sealedOnly is set, it then extends
+// the proof to the pin. It checks the result against Options.MaxAge. If fetch is called more than
+// once, the result corresponds to the last proof.
 func (c *Client) extendToPin(ctx context.Context, fetch sealedProof, keys span, atLeast uint64, sealedOnly bool) (x extent, err error) {
 	var note string
 	if note, x.asOf, err = fetch(atLeast); err != nil {
@@ -76,8 +76,8 @@ func isVersionIn(r *tlog.Record, start, end string) bool {
 	return r.Op != tlog.OpSegment && string(r.Key) >= start && (end == "" || string(r.Key) < end)
 }
 
-// addAsOf requests a proof that covers at least size entries. In a localRead, 0 requests that the
-// server not seal.
+// addAsOf requests a proof that covers at least size entries. In a localRead, a size of 0 keeps the
+// server from sealing.
 func (q *query) addAsOf(ctx context.Context, size uint64) {
 	if size > 0 || localOf(ctx) != nil {
 		q.addUint("as_of", size)

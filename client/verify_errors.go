@@ -97,8 +97,8 @@ func (e *RollbackError) Error() string {
 
 func (e *RollbackError) Unwrap() error { return e.Err }
 
-// A StaleError indicates that a response may be too old: either the newest entry that its
-// checkpoint is known to cover is older than Options.MaxAge, or its signed time is older than
+// A StaleError indicates that a response may be too old. There are two causes: the newest entry
+// known to be in the checkpoint is older than Options.MaxAge, or the signed time is older than
 // MaxStaleness.
 type StaleError struct {
 	Checkpoint tlog.Checkpoint

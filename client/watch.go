@@ -218,8 +218,8 @@ func (w *watch) handleLine(line []byte, endpoint string, h http.Header) (more bo
 	return w.yield(e), nil
 }
 
-// An idleTimeoutReader runs a timer only while it waits for bytes, not while the caller processes
-// them.
+// An idleTimeoutReader is a reader that times out while waiting for bytes. Its timer does not run
+// while the caller processes them.
 type idleTimeoutReader struct {
 	io.Reader
 	timer *time.Timer

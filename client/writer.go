@@ -37,8 +37,8 @@ type Written struct {
 //
 // Every operation has an idempotency key. After a lost connection or leader, operations with an
 // unknown outcome are resent and applied once, provided that the ledger still remembers their
-// idempotency keys; it remembers the last 100,000. A Writer is not safe for concurrent use. Its
-// receipts are not verified, even with Options.Verifiers.
+// idempotency keys. The ledger remembers the last 100,000. A Writer is not safe for concurrent use.
+// Its receipts are not verified, even with Options.Verifiers.
 type Writer struct {
 	c    *Client
 	each func(Written) error
@@ -53,8 +53,9 @@ type Writer struct {
 	unknown bool // a failed Flush may have applied some pending operations
 }
 
-// NewWriter returns a Writer. Write and Flush call each with the outcome of every operation, in
-// order, and return the first error from each. If each is nil, they return the first rejection.
+// NewWriter returns a Writer. The callback each receives the outcome of every operation, in order,
+// during Write and Flush. Those methods return the callback's first error. If the callback is nil,
+// they return the first rejection.
 func (c *Client) NewWriter(each func(Written) error) *Writer {
 	if each == nil {
 		each = func(w Written) error { return w.Err }
@@ -86,7 +87,8 @@ func (w *Writer) Write(ctx context.Context, op BatchOp) error {
 }
 
 // Flush returns once every operation is durable or rejected. After an *OutcomeUnknownError, some
-// may have been applied. All of them stay in the Writer, and another Flush applies none twice.
+// operations may have been applied. All operations stay in the Writer, and calling Flush again does
+// not apply any of them twice.
 func (w *Writer) Flush(ctx context.Context) error {
 	if len(w.keys) == 0 {
 		return nil

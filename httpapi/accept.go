@@ -25,9 +25,10 @@ func (rw *responseWriter) addVary(name string) {
 }
 
 // prefersMediaType reports whether the Accept header (RFC 9110 §12.5.1) prefers one of the media
-// types to JSON, which is the default. The type must be named explicitly, with a higher weight than
-// JSON, or with the same weight and listed first. A wildcard that matches JSON contributes only its
-// weight and not its position, because clients that send one have no preference.
+// types to JSON, which is the default. The header must name the type explicitly. The type must have
+// a higher weight than JSON, or have the same weight and be listed first. If JSON is matched by a
+// wildcard, only the wildcard's weight is used. Its position is ignored, because clients that send
+// a wildcard have no preference.
 func prefersMediaType(h http.Header, media ...string) bool {
 	var best, json float64 // weights
 	bestAt, jsonAt, jsonBy := 0, math.MaxInt, -1

@@ -53,8 +53,8 @@ func (h keysHandler) listKeys(c *call) error {
 	}{out})
 }
 
-// addKey serves POST /v1/admin/keys. If the client generated the secret, the request is idempotent,
-// so that losing the response for a ledger's first access key does not lock the client out.
+// addKey serves POST /v1/admin/keys. If the client generated the secret, the request is idempotent.
+// A client that loses the response for a ledger's first access key is therefore not locked out.
 func (h keysHandler) addKey(c *call) error {
 	req, err := readKeyRequest(c, true)
 	if err != nil {
@@ -196,7 +196,8 @@ func isSameKey(existing, requested *access.Key) bool {
 		hasCurrentSecret(existing, requested.Secrets[0].SHA256)
 }
 
-// hasCurrentSecret reports whether k has the secret and no rotation has set an expiry on it.
+// hasCurrentSecret reports whether the secret belongs to k and has not been given an expiry by a
+// rotation.
 func hasCurrentSecret(k *access.Key, secret access.Hash) bool {
 	return slices.Contains(k.Secrets, access.Secret{SHA256: secret})
 }

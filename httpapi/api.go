@@ -276,8 +276,8 @@ func parseShortForm(path string) (rawKey string, ok bool) {
 	return segment, true
 }
 
-// serveUnrouted handles requests that match no route. It responds to OPTIONS, and otherwise returns
-// 405 if the path supports another method, or 404 if it does not.
+// serveUnrouted handles requests that match no route. It serves OPTIONS requests. For other methods
+// it returns 405 if the path exists, and 404 otherwise.
 func (a *API) serveUnrouted(c *call) error {
 	allow := a.allowedMethods(c.req.rawKey)
 	switch {

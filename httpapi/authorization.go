@@ -136,8 +136,8 @@ func (az *authorization) recheckRead() error {
 }
 
 // reauthorize checks the request against the current access keys. Slow requests call it as their
-// data arrives, so that a client cannot delay a body to outlast its access key or the period in
-// which the ledger was unprotected.
+// data arrives. Otherwise a client could delay a body until after its access key was revoked or the
+// ledger became protected.
 func (az *authorization) reauthorize() error {
 	if az.req.route.public {
 		return nil

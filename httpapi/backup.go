@@ -81,8 +81,8 @@ func (h adminHandler) sendBackup(c *call) error {
 	return err
 }
 
-// backupWriter sends a snapshot within the caller's rate limit. It fails once the caller's access
-// key is no longer valid or the server shuts down.
+// backupWriter sends a snapshot within the caller's rate limit. Writes fail once the caller's
+// access key becomes invalid or the server shuts down.
 type backupWriter struct {
 	c            *call
 	closing      context.Context

@@ -30,8 +30,8 @@ type bodyReader struct {
 }
 
 // readAll reads the whole body into a new buffer, which the caller may keep. Memory is reserved as
-// the body arrives. If the body exceeds maxBytes, readAll returns the result of tooLarge, without
-// reading the body if its length was declared.
+// the body arrives. If the body exceeds maxBytes, readAll returns the result of tooLarge. A body
+// whose declared length is too large is not read.
 func (br *bodyReader) readAll(maxBytes int, tooLarge func() error) ([]byte, error) {
 	if err := br.checkEncoding(); err != nil {
 		return nil, err

@@ -2,8 +2,8 @@ package httpapi
 
 import "cmp"
 
-// midResponseWaits is how many multiples of Options.BudgetWait a response may wait for memory after
-// it has started. At that point it can no longer be rejected, only aborted.
+// midResponseWaits is how long a response that has already started may wait for memory, as a
+// multiple of Options.BudgetWait. Such a response can only be aborted, not rejected.
 const midResponseWaits = 10
 
 func budgetExhausted() *problem {

@@ -261,8 +261,8 @@ func (c *call) sendProblem(p *problem) {
 }
 
 // parseVersionRequest parses a request for one version of a key and checks that the caller may
-// access the key. The key is held in scratch space and is valid until the call ends. It is checked
-// against ledger.MaxKeyBytes, so that existing keys stay readable if Options.MaxKeyBytes is
+// access the key. The key is held in scratch space and is valid until the call ends. Its length is
+// checked against ledger.MaxKeyBytes, so that existing keys stay readable if Options.MaxKeyBytes is
 // lowered.
 func (c *call) parseVersionRequest() (key []byte, q query, sel ledger.Selector, err error) {
 	if c.req.key, err = decodeKey(c.req.key[:0], c.req.rawKey, ledger.MaxKeyBytes); err != nil {

@@ -80,9 +80,9 @@ func notSigned(detail string) *problem {
 	return &problem{status: http.StatusNotFound, code: codeNoRoute, detail: detail}
 }
 
-// checkpointFor returns the signed checkpoint to prove entry seq against: the published one, or
-// otherwise one that is signed for this request. It returns the zero value while no member can
-// sign.
+// checkpointFor returns a signed checkpoint that covers entry seq. It uses the published checkpoint
+// if possible, and otherwise has a new one signed for this request. It returns the zero value while
+// no member can sign.
 func (rs *readState) checkpointFor(seq uint64) (sign.Signed, error) {
 	signed, err := rs.awaitCheckpoint(seq)
 	if errors.Is(err, sign.ErrNoSigner) {

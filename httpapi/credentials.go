@@ -10,9 +10,9 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
-// authenticate identifies the caller by the access key in the Authorization header or, if there is
-// no such header, by a verified client certificate. No other part of the request is used. Errors
-// are problems and never echo the credentials, because users paste secrets into the wrong fields.
+// authenticate identifies the caller by the access key in the Authorization header. Without that
+// header, it uses the verified client certificate. No other part of the request is used. Errors are
+// problems and never echo the credentials, because users paste secrets into the wrong fields.
 func authenticate(keys *access.Table, r *http.Request, now time.Time) (*access.Principal, error) {
 	switch fields := r.Header["Authorization"]; {
 	case len(fields) == 1:

@@ -90,8 +90,8 @@ func walkFeed(c *call, r EntryReader, from, end uint64, f *request.Filter, value
 		filter: f, inOrder: true}
 }
 
-// filteredWalk skips the entries of a walk that do not match a filter or that the caller is not
-// allowed to see. It reserves memory for the values that it loads.
+// filteredWalk is a walk that yields only the entries that match a filter and are visible to the
+// caller. It reserves memory for the values that it loads.
 type filteredWalk struct {
 	*feed.Walk
 	c         *call

@@ -13,8 +13,8 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-// headers collects response headers so that together they cost two allocations: one string for all
-// values, and one slice that backs the values in the header map. Keys are in canonical form.
+// headers collects response headers with only two allocations: one string for all values, and one
+// slice that backs the values in the header map. Keys are in canonical form.
 //
 // The map outlives the call, because net/http may write it after the handler returns. It must
 // therefore not point into scratch space.

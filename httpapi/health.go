@@ -111,8 +111,8 @@ func certificateOf(c Certificate) *certificateJSON {
 		runbook.Certificate.LinkFor(c.Problem)}
 }
 
-// getHealth serves /health. It responds with 503 if the node cannot serve requests. A node that
-// serves only reads, or soon will, is reported as degraded with status 200.
+// getHealth serves /health. It responds with 503 if the node cannot serve requests. A node that is
+// read-only, or about to become read-only, is reported as degraded with status 200.
 func (h healthHandler) getHealth(c *call) error {
 	s := h.backend.Status()
 	status, body := healthOf(s)

@@ -112,8 +112,8 @@ func (rw *responseWriter) addVersionHeaders(e *ledger.Entry) {
 	rw.w.Header()["Cache-Control"] = rw.fixed.noCache
 }
 
-// valueSum returns the SHA-256 of the value, computing it if the entry does not have it. The result
-// is not stored, because the entry may be shared with other readers.
+// valueSum returns the SHA-256 of the value, computing the hash if the entry has none stored. The
+// result is not stored, because the entry may be shared with other readers.
 func valueSum(e *ledger.Entry) merkle.Hash {
 	if e.ValueHash == (merkle.Hash{}) {
 		return sha256.Sum256(e.Value)

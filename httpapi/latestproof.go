@@ -13,8 +13,8 @@ import (
 )
 
 // awaitProvable waits until proofs for the keys in [start, end) meet the consistency that q
-// requests, and returns the minimum number of entries that they must cover. pinned is the size that
-// an earlier page covered, or 0.
+// requests. It returns the minimum number of entries that the proofs must cover. pinned is the size
+// that an earlier page covered, or 0.
 func (h proofHandler) awaitProvable(c *call, q *query, start, end []byte, pinned uint64) (size uint64, err error) {
 	if size, _, err = q.getUint("as_of"); err != nil {
 		return 0, err
@@ -42,8 +42,8 @@ func (h proofHandler) awaitProvable(c *call, q *query, start, end []byte, pinned
 	return size, h.backend.Provable(wait, start, end, size)
 }
 
-// proofError converts the errors for a proof that is unavailable, or covers too few entries, to a
-// 503 problem.
+// proofError returns a 503 problem if err means that a proof is unavailable or covers too few
+// entries.
 func proofError(err error) error {
 	if errors.Is(err, ledger.ErrUnrecorded) || errors.Is(err, merkle.ErrRange) {
 		return &problem{status: http.StatusServiceUnavailable, code: codeNotReady, cause: err,

@@ -16,7 +16,7 @@ type page struct {
 }
 
 // parsePage parses the parameters that all lists share. keysParam names the flag that omits values.
-// If it is empty, values are omitted unless the "values" flag is set.
+// If keysParam is empty, values are omitted unless the "values" flag is set.
 func parsePage(c *call, q *query, keysParam string) (page, error) {
 	p := page{ndjson: c.resp.negotiate(mediaNDJSON)}
 	var err error
@@ -40,8 +40,9 @@ func parsePage(c *call, q *query, keysParam string) (page, error) {
 }
 
 // sendList sends the entries of the walk and closes it. A JSON page is fully encoded before its
-// first byte is sent, so that corruption results in a 500; only an entry that fills a page by
-// itself is streamed. NDJSON is always sent in chunks, and an error aborts it.
+// first byte is sent, so that corruption results in a 500. The exception is a single entry that
+// fills a page, which is streamed. NDJSON is always sent in chunks, and an error aborts the
+// response.
 func (h listHandler) sendList(c *call, it *filteredWalk, p page) error {
 	defer it.Close()
 	if it.filter != nil && (!it.filter.MatchesAll() || c.auth.hasPrefixes()) {
@@ -80,7 +81,7 @@ func (h listHandler) sendEmptyList(c *call, p page) error {
 }
 
 // addLines adds up to limit entries as NDJSON, or all entries if limit is 0. NDJSON has no cursor,
-// so it does not look ahead.
+// so addLines does not look ahead.
 func (w *listWriter) addLines(limit int) error {
 	for n := 0; (limit == 0 || n < limit) && w.walk.Next(); n++ {
 		if err := w.addEntry("", "\n"); err != nil {

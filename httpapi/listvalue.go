@@ -36,8 +36,8 @@ func (f *filteredWalk) releaseValue() {
 }
 
 // prepareValue detects errors in the current entry's value before any of it is sent. A large value
-// is loaded if memory is plentiful. Otherwise it is read twice in chunks: now, to check for
-// corruption and choose the encoding, and again as it is sent.
+// is loaded if memory is plentiful. Otherwise the value is read twice, in chunks. The first read
+// checks for corruption and chooses the encoding, and the second read sends the value.
 func (f *filteredWalk) prepareValue() (err error) {
 	size := int(f.Entry().ValueSize)
 	switch {

@@ -14,8 +14,8 @@ import (
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
-// Watches and streams stay open for as long as their clients want. They are therefore limited in
-// number, throttled to their callers' rates while they run, and ended when the server shuts down.
+// Watches and streams stay open for as long as their clients want. The server therefore limits
+// their number, applies the caller's rate limits while they run, and ends them at shutdown.
 
 const mediaNDJSON = "application/x-ndjson"
 

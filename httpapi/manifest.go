@@ -9,8 +9,8 @@ import (
 )
 
 // segmentJSON is a sealed segment in the responses to /v1/segments and /v1/manifest. As in entries,
-// a key is in either the plain or the base64 field. Both are absent if the segment has no puts or
-// deletes.
+// each key is encoded in either a text field or a base64 field. The key fields are absent if the
+// segment has no puts or deletes.
 type segmentJSON struct {
 	ID         string  `json:"id"`
 	FirstSeq   uint64  `json:"first_seq"`

@@ -77,7 +77,7 @@ func (h clusterHandler) changeByID(c *call, what string, do func(context.Context
 	return h.applyChange(c, what, m, func(ctx context.Context) (uint64, error) { return m.NodeID, do(ctx, m.NodeID) })
 }
 
-// changeTransfer names the only change that affects the leader and not the membership.
+// changeTransfer names a leadership transfer, the only change that leaves the membership as it is.
 const changeTransfer = "transfer"
 
 func missingNodeID() *problem {

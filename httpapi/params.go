@@ -20,8 +20,8 @@ func serveOpenAPI(c *call) error {
 	return nil
 }
 
-// paramsOf returns the query parameters of a route, including those that it recognizes only in
-// order to reject them. Handlers never see other parameters, and a test compares this list with
+// paramsOf returns the query parameters of a route, including the parameters that the route
+// explicitly rejects. Handlers never see other parameters. A test compares this list with
 // openapi.yaml, so every parameter that works is documented.
 func paramsOf(method, path string) []string {
 	const (
@@ -65,7 +65,8 @@ const (
 )
 
 // reportIgnoredParams lists the query parameters that the route does not recognize in the
-// X-Scribe-Ignored header, which error responses keep. It allocates only if there are any.
+// X-Scribe-Ignored header. Error responses keep this header. It does not allocate if all parameters
+// are recognized.
 func (rw *responseWriter) reportIgnoredParams() {
 	var ignored []string
 	for n, rest := 0, rw.req.rawQuery(); rest != "" && n < maxParams && len(ignored) < maxIgnored; n++ {

@@ -13,8 +13,8 @@ type Port struct {
 	api *API
 }
 
-// Port returns the server that a node uses for the API. It adds the API's rejection responses and
-// its recognition of key paths to opt.
+// Port returns the server that a node uses for the API. It extends opt with the API's rejection
+// responses and with a function that recognizes key paths.
 func (a *API) Port(opt httpserver.Options) Port {
 	body := appendProblem(nil, badRequest("this port requires TLS; use https:// instead of http://"), nil)
 	opt.NeedsTLS = fmt.Appendf(nil,

@@ -92,7 +92,7 @@ func (p *problem) atOp(i int) *problem {
 }
 
 // problemOf converts any error to a problem. write indicates that the failed request may have
-// appended entries, and batch that the problem should identify the failed operation.
+// appended entries. batch indicates that the problem should identify the failed operation.
 func problemOf(err error, write, batch bool) *problem {
 	p := classifyError(err, write)
 	var notFound *ledger.NotFoundError

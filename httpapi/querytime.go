@@ -10,9 +10,9 @@ import (
 // clusterTime returns the cluster's time, which determines when keys expire.
 func (az *authorization) clusterTime() time.Time { return az.backend.Clock().Now() }
 
-// meansNewest reports whether an as_of_time refers to the present in a ledger whose time is ahead
-// of the clock. Proofs and filters do not use it, because their callers compare the times of the
-// entries that they receive.
+// meansNewest reports whether an as_of_time should select the newest state because it refers to the
+// present and the ledger's time is ahead of the clock. Proofs and filters do not use this rule,
+// because their callers check the times of the entries that they receive.
 func (rs *readState) meansNewest(micros int64) (bool, error) {
 	now := rs.backend.Clock()
 	if !now.MeansNewest(time.UnixMicro(micros)) {
@@ -29,8 +29,7 @@ func (rs *readState) meansNewest(micros int64) (bool, error) {
 }
 
 // getMicros returns a time parameter in microseconds since the epoch, rounded down. Entry times are
-// whole microseconds, so an entry is at or before the given time exactly when it is at or before
-// the rounded one.
+// whole microseconds, so rounding does not change which entries are at or before the time.
 func (q *query) getMicros(name string) (micros int64, ok bool, err error) {
 	t, ok, err := q.getTime(name)
 	if !ok {

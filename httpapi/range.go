@@ -143,8 +143,8 @@ func (q *query) parseReadPoint() (pin, error) {
 	return p, nil
 }
 
-// resolveSize returns the number of entries that the scan sees, and the last seq that was
-// requested, which may be past the end of the ledger.
+// resolveSize returns the number of entries that the scan seesand the last requested seq. That seq
+// may be past the end of the ledger.
 func (p *pin) resolveSize(r EntryReader) (size, wanted uint64, err error) {
 	size = r.NextSeq()
 	switch {
@@ -161,9 +161,9 @@ func (p *pin) resolveSize(r EntryReader) (size, wanted uint64, err error) {
 	return size, size - min(size, 1), nil
 }
 
-// checkQuery returns an error unless the cursor was issued for this query. If the query repeats a
-// read point, it must be the pinned one. A read point that was past the end of the ledger when the
-// scan began was pinned to the end.
+// checkQuery returns an error if the cursor was issued for a different query. If the query includes
+// a read point, the read point must match the one pinned in the cursor. A scan that requested a
+// point past the end of the ledger was pinned to the end.
 func (k *cursor) checkQuery(query *cursor, p *pin, wanted uint64) error {
 	ok := k.reverse == query.reverse && k.bounds == query.bounds
 	switch {

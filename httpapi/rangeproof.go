@@ -59,8 +59,8 @@ func (h proofHandler) proveRange(c *call) error {
 	return nil
 }
 
-// parseRangeProofQuery returns the subrange that q requests, and the cursor for the next subrange
-// without its start key.
+// parseRangeProofQuery returns the subrange that q requests and a cursor for the next subrange. The
+// cursor's start key is not yet set.
 func parseRangeProofQuery(q *query) (opts ledger.RangeProofOptions, position cursor, err error) {
 	if opts.Start, opts.End, err = q.parseBounds(); err != nil {
 		return opts, position, err

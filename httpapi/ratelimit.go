@@ -106,8 +106,8 @@ func (u *usage) admitCaller(who *access.Principal) error {
 	return err
 }
 
-// throttleInvalidKey returns err, or a 429 problem if err is an authentication failure and the
-// address has had too many of them.
+// throttleInvalidKey replaces an authentication failure with a 429 problem if the address has had
+// too many such failures. Otherwise it returns err.
 func (u *usage) throttleInvalidKey(err error) error {
 	var p *problem
 	if !errors.As(err, &p) || p.code != codeUnauthenticated {

@@ -94,8 +94,8 @@ func (rs *readState) checkDecided(start, end []byte) error {
 	return nil
 }
 
-// explainNotFound returns the error to send for a read that failed with err. It reports a key or
-// version as missing only to the extent that this node can know.
+// explainNotFound returns the error to send for a read that failed with err. It claims that a key
+// or version is missing from the ledger only if this node can know that.
 func (rs *readState) explainNotFound(key []byte, sel ledger.Selector, err error) error {
 	p := classifyError(err, false)
 	if p.status != http.StatusNotFound {

@@ -8,8 +8,8 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// waitsForCheckpoint reports whether the query has wait=checkpoint, which delays the response to a
-// write until a signed checkpoint covers it.
+// waitsForCheckpoint reports whether the query has wait=checkpoint. That parameter delays the
+// response until a signed checkpoint covers the write.
 func (q *query) waitsForCheckpoint() (bool, error) {
 	what, ok, err := q.get("wait")
 	if err == nil && ok && what != "checkpoint" {

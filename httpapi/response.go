@@ -36,8 +36,8 @@ type responseWriter struct {
 // in which case it ends the handler by panicking.
 type responseGuard interface{ beforeResponse() }
 
-// netBuffer is the largest body that net/http buffers until the handler returns, in which case it
-// sets Content-Length itself.
+// netBuffer is the size of the largest body that net/http buffers until the handler returns. For
+// such a body, net/http sets Content-Length itself.
 const netBuffer = 2048
 
 // sendJSON sends a complete JSON body.
@@ -58,8 +58,9 @@ func (rw *responseWriter) send(status int, body []byte) {
 	}
 }
 
-// setContentLength sets Content-Length unless the body is short enough for net/http to set it. A
-// header map of at most eight entries costs net/http half as much as a larger one.
+// setContentLength sets Content-Length unless the body is short enough for net/http to set it.
+// Omitting the header helps to keep the header map within eight entries, which halves its cost in
+// net/http.
 func (rw *responseWriter) setContentLength(n int) {
 	if n > netBuffer || rw.req.Method == http.MethodHead {
 		rw.head.addUint("Content-Length", uint64(n))
@@ -111,9 +112,9 @@ func (rw *responseWriter) extendWriteDeadline() {
 	_ = http.NewResponseController(rw.w).SetWriteDeadline(rw.lastWrite.Add(rw.req.opt.WriteTimeout))
 }
 
-// sendChunk sends one chunk of a long response. The time until the next chunk does not count
-// against the client, so in HTTP/2 it clears the deadline, which would otherwise end the response.
-// The caller must call extendWriteDeadline after the last chunk.
+// sendChunk sends one chunk of a long response. In HTTP/2 it then clears the write deadline, which
+// would otherwise end the response if the server were slow to produce the next chunk. The caller
+// must call extendWriteDeadline after the last chunk.
 func (rw *responseWriter) sendChunk(p []byte) error {
 	rw.extendWriteDeadline()
 	_, err := rw.Write(p)
@@ -131,8 +132,8 @@ func (rw *responseWriter) startStreaming(media string) error {
 	return rw.flush()
 }
 
-// flush sends buffered data and clears the write deadline, which in HTTP/2 would end an idle
-// response.
+// flush sends buffered data and clears the write deadline. In HTTP/2, an expired deadline would end
+// an idle response.
 func (rw *responseWriter) flush() error {
 	rc := http.NewResponseController(rw.w)
 	err := rc.Flush()

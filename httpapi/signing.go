@@ -26,8 +26,8 @@ type witnessJSON struct {
 	Runbook    string `json:"runbook,omitempty"`
 }
 
-// signingOf returns nil if there is no signing status yet. A signing or witness problem does not
-// affect the node's ability to serve.
+// signingOf converts the node's signing status to JSON. It returns nil if there is no status yet. A
+// signing or witness problem does not affect the node's ability to serve.
 func signingOf(s nodeapi.SigningStatus) *signingJSON {
 	if s.Origin == "" && s.Problem == "" {
 		return nil

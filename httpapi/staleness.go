@@ -32,7 +32,8 @@ func (rs *readState) currentStaleness() clock.Staleness {
 	return clock.Staleness{}
 }
 
-// enforceStaleness returns an error unless the state is, or can be made, no older than bound.
+// enforceStaleness ensures that the node's state is no older than bound, and returns an error if it
+// cannot.
 func (rs *readState) enforceStaleness(bound time.Duration) error {
 	if !rs.age.Measured { // without signed times, fall back to a linearizable read
 		return rs.backend.Barrier(rs.req.deadlineContext())
@@ -63,8 +64,9 @@ func (rs *readState) addStalenessHeader() {
 	}
 }
 
-// withSignedTime returns a checkpoint whose signed time satisfies max_staleness: either the given
-// one, or one that is signed for this request. It adds the signed time to the response headers.
+// withSignedTime returns a checkpoint whose signed time satisfies max_staleness. If the given
+// checkpoint does not, a new one is signed for this request. withSignedTime adds the signed time to
+// the response headers.
 func (rs *readState) withSignedTime(q *query, under sign.Signed) (sign.Signed, error) {
 	want, err := q.parseConsistency()
 	r, ok := rs.backend.(Replica)

@@ -141,16 +141,16 @@ func (s *writeStream) runRecovered(work func() error) (err error) {
 	return work()
 }
 
-// extendWriteDeadline sets a write deadline once no more operations are accepted. Until then the
-// client does not have to read, because its pending results are bounded.
+// extendWriteDeadline sets a write deadline once no more operations are accepted. Before that, the
+// client is allowed to leave its results unread, because their number is bounded.
 func (s *writeStream) extendWriteDeadline() {
 	if s.intake.Err() != nil {
 		_ = s.conn.SetWriteDeadline(time.Now().Add(s.h.opt.WriteTimeout))
 	}
 }
 
-// sendResults sends a line for each result, and a final line if the stream ends before its body
-// does.
+// sendResults sends a line for each result. If the stream ends before the request body does, it
+// also sends a final line.
 func (s *writeStream) sendResults() {
 	c, lines := s.c, uint64(0)
 	c.resp.out = c.resp.out[:0]

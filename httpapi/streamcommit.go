@@ -62,8 +62,8 @@ func (g *commitGroup) addOp(op *request.StreamOp) {
 	cmd.Ops = g.ops[len(g.ops)-len(cmd.Ops)-1:]
 }
 
-// commitAll runs the committer. It returns the reason why the stream ended before its body, or nil
-// if the body was consumed or stop_on_error applied.
+// commitAll runs the committer. If the stream ends before the request body does, it returns the
+// reason. It returns nil if the whole body was consumed or stop_on_error ended the stream.
 func (s *writeStream) commitAll() error {
 	for {
 		select {

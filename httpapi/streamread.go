@@ -21,7 +21,7 @@ const (
 	lingerTimeout = 250 * time.Millisecond
 )
 
-// A streamChunk holds the operations that one read of the body completed.
+// A streamChunk holds the operations that became complete in one read of the body.
 type streamChunk struct {
 	ops    []request.StreamOp
 	memory int64
@@ -60,8 +60,8 @@ func (s *writeStream) discardBody() {
 	}
 }
 
-// extendReadDeadline gives the client d to send more data, or only lingerTimeout after its last
-// result.
+// extendReadDeadline gives the client d to send more data. After the last result, it allows only
+// lingerTimeout.
 func (s *writeStream) extendReadDeadline(d time.Duration) {
 	_ = s.conn.SetReadDeadline(time.Now().Add(d))
 	if s.finishedAt.Load() != nil {

@@ -81,9 +81,9 @@ func decodeKey(dst []byte, raw string, maxKey int) ([]byte, error) {
 }
 
 // appendEscapedKey appends key, escaped for a URL path. Slashes are left unescaped unless the key
-// has an empty or dot segment. In that case all slashes are escaped, as are the keys "." and "..",
-// so that a client or proxy that resolves the URL (RFC 3986 §5.2.4) cannot arrive at a different
-// key.
+// has an empty or dot segment. In that case all slashes are escaped. The keys "." and ".." are also
+// escaped. This keeps a client or proxy that resolves the URL (RFC 3986 §5.2.4) from arriving at a
+// different key.
 func appendEscapedKey(dst, key []byte) []byte {
 	plain := hasOrdinarySegments(key)
 	dots := string(key) == "." || string(key) == ".."

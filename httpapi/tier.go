@@ -20,8 +20,8 @@ type tierHealthJSON struct {
 	Runbook string            `json:"runbook,omitempty"`
 }
 
-// tierHealthOf returns nil if the node has no cold tier. An object store problem does not make the
-// node unhealthy, because local reads and writes still work.
+// tierHealthOf converts the tier status to JSON. It returns nil if the node has no cold tier. An
+// object store problem does not make the node unhealthy, because local reads and writes still work.
 func tierHealthOf(s nodeapi.TierStatus) *tierHealthJSON {
 	if s.Store == "" {
 		return nil
@@ -145,8 +145,8 @@ func noColdTier() *problem {
 			"and no object store that all of them can reach; set tier.backend, tier.dir or tier.s3"}
 }
 
-// coldProblem returns the problem for a failure to read data that exists only in the object store,
-// or nil for any other error. The problem does not indicate whether the key exists.
+// coldProblem converts a failed read from the object store to a problem. It returns nil for any
+// other error. The problem does not indicate whether the key exists.
 func coldProblem(err error) *problem {
 	var unavailable *objstore.UnavailableError
 	var cold *ledger.ColdError

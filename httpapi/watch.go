@@ -13,8 +13,8 @@ import (
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
-// watchStream is an open watch. Its walk is paused while it waits for the client, and it has no
-// walk while it waits for entries.
+// watchStream is an open watch. While it waits for the client, its walk is paused. While it waits
+// for new entries, it holds no walk.
 type watchStream struct {
 	h      streamHandler
 	c      *call
@@ -170,10 +170,10 @@ func (w *watchStream) sendSpan(s feed.Span) error {
 	return nil
 }
 
-// sendHeartbeat keeps proxies from closing an idle watch. A heartbeat is sent only while silence
-// means that nothing was written, so a node that is partitioned from the quorum ends its watches,
-// unless they allow stale reads. One failed barrier is tolerated, because an election finishes
-// before the next heartbeat.
+// sendHeartbeat keeps proxies from closing an idle watch. A heartbeat promises that nothing was
+// written, so it requires a read barrier unless the watch allows stale reads. A node that is
+// partitioned from the quorum therefore ends its other watches. One failed barrier is tolerated,
+// because an election finishes before the next heartbeat.
 func (w *watchStream) sendHeartbeat() error {
 	c := w.c
 	if w.h.opt.Backend() != w.h.backend {

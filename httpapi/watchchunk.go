@@ -67,8 +67,8 @@ func (w *watchStream) addFraming(text string) {
 	}
 }
 
-// flushChunk sends the buffered data. If the client takes more than half of the write timeout to
-// read it, the watch ends while the client can still be notified.
+// flushChunk sends the buffered data. If the client needs more than half of the write timeout to
+// read the data, flushChunk ends the watch early, while there is still time to send the reason.
 func (w *watchStream) flushChunk() error {
 	if !w.unsent {
 		return nil

@@ -47,8 +47,8 @@ func (s *failure) recordFailure(now time.Time, err error, random float64) time.D
 // failureStreak is the set of segments that have failed since the last success.
 type failureStreak map[string]bool
 
-// recordFailure adds a segment. It reports whether to back off from the whole store, because the
-// store requested that or too many segments have failed.
+// recordFailure adds a segment to the streak. It reports whether to back off from the whole store,
+// which is the case if the store requested a pause or too many segments have failed.
 func (r *failureStreak) recordFailure(id string, err error) (store bool) {
 	if *r == nil {
 		*r = make(failureStreak)

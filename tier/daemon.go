@@ -143,7 +143,7 @@ func (t *Daemon) Close() {
 }
 
 // IsLeader reports whether this node is the leader and has applied an entry from its own term. Only
-// then does it know all recorded segments and objects.
+// such a leader knows all recorded segments and objects.
 func (t *Daemon) IsLeader() bool {
 	st := t.host.Status()
 	return st.Role == raft.Leader && t.host.AppliedTerm() == st.Term

@@ -14,8 +14,9 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// planEvictions orders the evictable files in order to free over bytes, least read first and then
-// oldest first. A file whose eviction failed is skipped during its backoff and then ordered last.
+// planEvictions chooses files to evict. over is the number of bytes to free. Files are ordered
+// least read first, and then oldest first. A file whose eviction failed is skipped during its
+// backoff and then ordered last.
 func (t *Daemon) planEvictions(placed []ledger.Placed, over uint64, now time.Time) {
 	t.excessBytes = over
 	failures := make(map[string]*failure) // drops files that are no longer evictable
@@ -63,8 +64,8 @@ func (t *Daemon) planRequestedEvictions(ctx context.Context, r *request) {
 	}
 }
 
-// evictableSegments returns the unpinned local segments that have an object not known to be
-// corrupt.
+// evictableSegments returns the local segments that are unpinned and have an object. It omits
+// segments whose object is known to be corrupt.
 func (t *Daemon) evictableSegments(placed []ledger.Placed) (out []*ledger.Placed) {
 	for i := range placed {
 		if p := &placed[i]; t.canEvict(p) {
@@ -109,8 +110,9 @@ func (t *Daemon) nextEviction(time.Time) *task {
 	return &task{jobEvict, func(ctx context.Context) { t.evictFile(ctx, p, nil) }}
 }
 
-// evictFile removes a segment's file, on behalf of r if that is not nil. A failure delays only this
-// file, unless the store is failing, since every eviction checks the store first.
+// evictFile removes a segment's file. r is the request that asked for the eviction, or nil. A
+// failure normally delays only this file. A store failure delays all evictions, because each one
+// checks the store first.
 func (t *Daemon) evictFile(ctx context.Context, p placement, r *request) {
 	done, ok := t.scrubber.lockEviction(p.id)
 	if !ok {

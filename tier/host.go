@@ -13,7 +13,7 @@ import (
 )
 
 // Host is the interface from a Daemon and a Scrubber to their node. Its functions may be called
-// from any goroutine. They do not block, except that Repairing may write the manifest and
+// from any goroutine. They do not block, with two exceptions: Repairing may write the manifest, and
 // Checkpoint may wait for a signature.
 type Host struct {
 	NodeID              uint64

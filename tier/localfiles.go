@@ -59,9 +59,9 @@ func (t *Daemon) planMoves(now time.Time) {
 	}
 }
 
-// LocalPolicy returns this node's policy for which segments of a snapshot to keep locally: up to
-// localBytes of them, or all if that is 0, plus the pinned ones, for which keep returns true. While
-// the node is fenced, it keeps every segment.
+// LocalPolicy returns this node's policy for which segments of a snapshot to keep locally. The node
+// keeps up to localBytes of segments, where 0 means no limit. It also keeps the pinned segments,
+// for which keep returns true. A fenced node keeps every segment.
 func (t *Daemon) LocalPolicy() (localBytes uint64, keep func(*manifest.Segment) bool) {
 	if t == nil {
 		return 0, nil

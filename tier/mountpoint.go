@@ -10,9 +10,10 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// An unmounted mount point accepts and returns objects, but they are hidden once the volume is
-// mounted again. Only the claim, ledger.json, distinguishes the real store from it. So objects are
-// never written to a directory without a claim, and only a new directory is claimed.
+// An unmounted mount point works as a store, but objects written there are hidden once the volume
+// is mounted again. Only the claim file, ledger.json, distinguishes the real store from an
+// unmounted mount point. Objects are therefore never written to a directory without a claim, and
+// only a new directory is claimed.
 
 // Claim determines how a node treats a directory that has no claim.
 type Claim string

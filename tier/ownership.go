@@ -12,9 +12,9 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// An archive is owned by the cluster named in `latest`. Several clusters can share a ledger: if one
-// is restored from the archive while the original keeps running, the restored cluster takes the
-// archive over.
+// An archive is owned by the cluster named in `latest`. Several clusters can share a ledger: if a
+// cluster is restored from the archive while the original keeps running, the restored cluster takes
+// the archive over.
 //
 // Every node therefore reads `latest` before each round, publication, sweep page and requested
 // eviction. A node is fenced if another cluster owns the archive or the published entries are not a
@@ -54,8 +54,8 @@ func (t *Daemon) claimStore(ctx context.Context) error {
 	return err
 }
 
-// checkOwner reads `latest` and checks that the archive is unowned or owned by this cluster, and
-// that the published entries are a prefix of this ledger. Otherwise it returns an
+// checkOwner reads `latest` and checks two things: no other cluster owns the archive, and the
+// published entries are a prefix of this ledger. If a check fails, it returns an
 // *archive.ForeignError, *archive.OwnerError, *archive.ConflictError or errNotTakenOver. The zero
 // Latest means that nothing is published.
 func (t *Daemon) checkOwner(ctx context.Context) (archive.Latest, error) {
@@ -101,9 +101,9 @@ func (t *Daemon) checkExtends(manifest string, size uint64, root merkle.Hash) (k
 }
 
 // takeOver takes ownership of another cluster's archive. Only the leader of a restored or recovered
-// cluster may do so, and only while `latest` is the publication that the cluster started from
-// (Host.MayTakeOver). That can happen only once, because a takeover changes `latest`. Usually the
-// restore has already done it (TakeArchive).
+// cluster is allowed to do so. `latest` must still be the publication that the cluster started from
+// (Host.MayTakeOver). A takeover changes `latest`, so it can happen only once. Usually the restore
+// has already taken ownership (TakeArchive).
 func (t *Daemon) takeOver(ctx context.Context, now archive.Latest) (archive.Latest, error) {
 	own := t.host.ClusterID
 	if t.host.MayTakeOver(&now) {

@@ -103,8 +103,8 @@ func (t *Daemon) publishTime(ctx context.Context, size uint64) {
 }
 
 // publishNewest publishes at most one state, and returns the resulting published state and the next
-// candidate. was is the published state known to this leader. If known is false, it is first read
-// from the store.
+// candidate. was is the published state known to this leader. If known is false, the published
+// state is first read from the store.
 func (t *Daemon) publishNewest(ctx context.Context, was published, known bool, candidate *manifest.State,
 ) (published, *manifest.State, error) {
 	latest, err := t.checkOwnerRetrying(ctx)
@@ -151,8 +151,8 @@ func (t *Daemon) publishNewest(ctx context.Context, was published, known bool, c
 	return newPublished(state, objstore.ManifestName(state.TreeSize, sum)), candidate, nil
 }
 
-// withKeyChanges adds the ledger's key changes to state. If the segments that record them are
-// corrupt, it publishes without them.
+// withKeyChanges adds the ledger's key changes to state. If the segments that record the changes
+// are corrupt, the state is published without them.
 func (t *Daemon) withKeyChanges(state *manifest.State) (*manifest.State, error) {
 	out, err := WithKeyChanges(t.host.Ledger(), state)
 	if err != nil {
@@ -190,9 +190,9 @@ func (t *Daemon) readPublished(ctx context.Context, latest archive.Latest) (publ
 	return newPublished(p.State, p.Name), nil
 }
 
-// selectState returns the newest complete state that differs from the published one, or nil, and
-// the next candidate. A candidate is kept until it is complete, because under load the newest state
-// never is.
+// selectState returns the state to publish and the next candidate. The state to publish is the
+// newest complete one, or nil if no complete state differs from the published state. A candidate is
+// kept until it is complete, because under load the newest state is never complete.
 func (t *Daemon) selectState(was published, candidate *manifest.State) (state, next *manifest.State, err error) {
 	newest := t.host.Ledger().Candidate()
 	for _, c := range []*manifest.State{newest, candidate} {

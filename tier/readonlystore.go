@@ -28,10 +28,10 @@ func (t *Daemon) readOnlyReason() string {
 	return ""
 }
 
-// updateReadOnly stops writes when the store becomes read-only and resumes them when it no longer
-// is. A backup is read-only. So is a directory that other members cannot reach, because segments
-// uploaded there would be lost with this node, and each member would hold a different part of the
-// archive. The caller must hold mu.
+// updateReadOnly stops writes when the store becomes read-only and resumes them when it becomes
+// writable. A backup is read-only. A directory that other members cannot reach is also read-only,
+// because segments uploaded there would be lost with this node, and each member would hold a
+// different part of the archive. The caller must hold mu.
 func (t *Daemon) updateReadOnly() {
 	o, why := &t.access, t.readOnlyReason()
 	switch {
@@ -54,9 +54,10 @@ func (t *Daemon) updateReadOnly() {
 	}
 }
 
-// A backup may still be the archive of a running cluster. That cluster is unaware of this node, and
-// deletes objects Options.DeleteAfter after it publishes a state without them. A node restored from
-// a backup therefore polls it, and fetches all its cold segments once a new publication appears.
+// A backup may still be the archive of a running cluster. That cluster is unaware of this node. It
+// deletes an object once the object has been absent from its published state for
+// Options.DeleteAfter. A node restored from a backup therefore polls the backup, and fetches all
+// its cold segments once a new publication appears.
 
 // nextBackup returns a backup check if one is due. The caller must hold mu.
 func (t *Daemon) nextBackup(now time.Time) *task {

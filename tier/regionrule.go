@@ -24,8 +24,8 @@ const (
 )
 
 // classifyRange returns the verdict implied by a segment's smallest and largest keys. Segments are
-// split by seq, so the range often spans a prefix that none of its keys has. open lists the
-// prefixes that still need a lookup.
+// split by seq, so the range often spans a prefix even though no key in the segment has that
+// prefix. open lists the prefixes that still need a lookup.
 func (r *RegionRule) classifyRange(minKey, maxKey []byte) (v verdict, open [][]byte) {
 	v = released
 	for _, prefix := range r.Prefixes {
@@ -39,8 +39,8 @@ func (r *RegionRule) classifyRange(minKey, maxKey []byte) (v verdict, open [][]b
 	return v, open
 }
 
-// spareBytes is the free space, above the node's reserve, below which even kept files are evicted.
-// A fetch must leave twice as much, to avoid thrashing.
+// spareBytes is the free space to maintain on top of the node's reserve. With less free space, even
+// files that the rule keeps are evicted. A fetch must leave twice as much, to avoid thrashing.
 const spareBytes = 64 << 20
 
 // classifiedSegment is a segment as input to planByRule.

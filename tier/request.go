@@ -123,7 +123,7 @@ func (p *Pending) Wait(ctx context.Context) (nodeapi.TierResult, error) {
 }
 
 // abandonRequest ends an unfinished request. For a forwarded request it always sets a problem,
-// because a response without one means success. The caller must hold mu.
+// because a response without a problem means success. The caller must hold mu.
 func (t *Daemon) abandonRequest(r *request) {
 	switch {
 	case r.stage == stageEnded:

@@ -28,8 +28,8 @@ func (t *Daemon) sendResponse(r *request) {
 	t.host.Send(r.origin, a.encode())
 }
 
-// ReceiveRequest handles a request from another node. isLeader is whether this node is the leader.
-// t is nil on a node without a store, which responds with an error.
+// ReceiveRequest handles a request from another node. isLeader indicates whether this node is the
+// leader. t is nil on a node without a store. Such a node responds with an error.
 func (t *Daemon) ReceiveRequest(host *Host, from uint64, payload []byte, isLeader bool) error {
 	msg, err := parseRequest(payload)
 	if err != nil {
@@ -51,8 +51,8 @@ func (t *Daemon) ReceiveRequest(host *Host, from uint64, payload []byte, isLeade
 	return nil
 }
 
-// acceptRequest starts a forwarded request. A duplicate is not restarted, but gets the response
-// again if the request has ended.
+// acceptRequest starts a forwarded request. It does not restart a duplicate request. If the
+// original has ended, it sends the response again.
 func (t *Daemon) acceptRequest(from uint64, msg requestMessage) (problem string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -112,7 +112,8 @@ func (t *Daemon) PublishedMessage(term uint64) []byte {
 	return nil
 }
 
-// CheckPublished validates a ReceivePublished message on a node that does not use it.
+// CheckPublished validates a ReceivePublished message without applying it. It is for nodes that
+// have no use for the message.
 func CheckPublished(payload []byte) error {
 	_, _, err := parsePublished(payload)
 	return err

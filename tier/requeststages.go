@@ -144,7 +144,7 @@ func (t *Daemon) awaitUploads(r *request, now time.Time) (moved bool) {
 	return true
 }
 
-// beginEvictions starts the last stage. It plans evictions only if they were requested and the
+// beginEvictions starts the last stage. It plans evictions only if evictions were requested and the
 // store is usable.
 func (t *Daemon) beginEvictions(r *request) {
 	r.stage = stageEvict

@@ -39,9 +39,9 @@ func (s *Scrubber) updateCorrupt(r manifest.Recorded, edit func(*corruptObject))
 // recheckInterval is how often a follower rereads an object that it could not repair.
 const recheckInterval = 6 * time.Hour
 
-// recheckStep rereads such an object if one is due. Followers do not scrub objects, so they would
-// otherwise never learn of a repair by the leader or an operator, and would keep the segment's file
-// forever.
+// recheckStep rereads a corrupt object that this follower could not repair, once recheckInterval
+// has passed. Followers do not scrub objects, so they would otherwise never learn of a repair by
+// the leader or an operator, and would keep the segment's file forever.
 func (s *Scrubber) recheckStep(now time.Time) bool {
 	if s.ReadsObjects() {
 		return false
@@ -93,8 +93,8 @@ func (s *Scrubber) HasCorruptObject(id string) bool {
 }
 
 // lockEviction starts the eviction of a segment's file. It returns false if the segment's object is
-// corrupt or any object is being repaired, since the file may be the last good copy. Otherwise the
-// caller must call done.
+// corrupt or any object is being repaired, since the file may be the last good copy. If it returns
+// true, the caller must call done.
 func (s *Scrubber) lockEviction(id string) (done func(), ok bool) {
 	if !s.repairMu.TryLock() {
 		return nil, false

@@ -43,9 +43,9 @@ func kindOf(c ledger.Copy) string {
 	return whatFile
 }
 
-// checkFile verifies one local file. If it is corrupt, its repair has started or finished when
-// checkFile returns, and the caller must unwatch the finding. An error means that the file was not
-// read completely.
+// checkFile verifies one local file. If the file is corrupt, checkFile starts its repair and
+// returns a finding, which the caller must unwatch. An error means that the file was not read
+// completely.
 func (s *Scrubber) checkFile(ctx context.Context, c ledger.Copy, pace pacer) (*nodeapi.ScrubFinding, error) {
 	what, f := kindOf(c), &nodeapi.ScrubFinding{Segment: c.ID, File: c.File}
 	s.watchFinding(what, f) // before reading, since a repair may finish immediately

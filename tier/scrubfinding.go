@@ -19,7 +19,8 @@ type findings map[findingKey][]*nodeapi.ScrubFinding
 
 type findingKey struct{ what, segment string }
 
-// watchFinding makes repairs of f's copy update f, until unwatchFinding is called.
+// watchFinding registers f to be updated when the copy that it describes is repaired. Call
+// unwatchFinding to unregister it.
 func (s *Scrubber) watchFinding(what string, f *nodeapi.ScrubFinding) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -29,7 +29,8 @@ const (
 // objectID returns the ID of a recorded segment.
 func objectID(r manifest.Recorded) string { return tlog.SegmentID(r.FirstSeq, r.LastSeq) }
 
-// objectStep scrubs the next object if it is due and this node scrubs objects.
+// objectStep scrubs the next object when its turn comes. It does nothing on a node that does not
+// scrub objects.
 func (s *Scrubber) objectStep(now time.Time) bool {
 	if s.store == nil || s.objects.interval < 0 || !s.ReadsObjects() {
 		return false
@@ -77,8 +78,9 @@ func (s *Scrubber) scrubObject(r manifest.Recorded) {
 	}
 }
 
-// checkObject reads a whole object and repairs it if it differs from its record. The caller must
-// unwatch the finding. An error means that the object's state is unknown.
+// checkObject reads a whole object and compares it with its record. If they differ, it repairs the
+// object and returns a finding, which the caller must unwatch. An error means that the object's
+// state is unknown.
 func (s *Scrubber) checkObject(ctx context.Context, r manifest.Recorded, pace pacer) (*nodeapi.ScrubFinding, error) {
 	corruption, err := s.confirmCorruption(ctx, r.Object, pace)
 	if err != nil {
@@ -105,9 +107,9 @@ func (s *Scrubber) isRecorded(r manifest.Recorded) bool {
 	return slices.Contains(s.host.Ledger().Objects(), r)
 }
 
-// confirmCorruption reads a whole object, and rereads it if it is corrupt to distinguish corruption
-// at rest from corruption in transit. corruption is nil if the object is intact. An error means
-// that its state is unknown.
+// confirmCorruption reads a whole object. If the data is corrupt, it reads the object again to
+// distinguish corruption at rest from corruption in transit. corruption is nil if the object is
+// intact. An error means that the object's state is unknown.
 func (s *Scrubber) confirmCorruption(ctx context.Context, o manifest.Object, pace pacer) (corruption *vfs.CorruptError, err error) {
 	first, err := s.readObject(ctx, o, pace)
 	if first == nil || err != nil {
@@ -124,7 +126,7 @@ func (s *Scrubber) confirmCorruption(ctx context.Context, o manifest.Object, pac
 }
 
 // readObject compares an object with its record. corruption is nil if the object is intact. An
-// error means that it could not be read.
+// error means that the object could not be read.
 func (s *Scrubber) readObject(ctx context.Context, o manifest.Object, pace pacer) (corruption *vfs.CorruptError, err error) {
 	h, etag := sha256.New(), ""
 	for off := uint64(0); off < o.Bytes; off += objectChunkBytes {
@@ -148,7 +150,8 @@ func (s *Scrubber) readObject(ctx context.Context, o manifest.Object, pace pacer
 }
 
 // readChunk hashes the chunk of an object at off and returns the object's ETag. It returns a
-// *vfs.CorruptError if the response does not match the record, but not for store failures.
+// *vfs.CorruptError if the response does not match the record. A store failure is returned as an
+// ordinary error.
 func (s *Scrubber) readChunk(ctx context.Context, h io.Writer, o manifest.Object, off uint64, pace pacer) (etag string, err error) {
 	sealed, n := sealedObject(o), min(objectChunkBytes, o.Bytes-off)
 	body, err := objstore.GetSealed(ctx, s.store, &sealed, int64(off), int64(n))

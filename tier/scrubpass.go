@@ -22,9 +22,9 @@ type passFinding struct {
 }
 
 // Pass verifies all of this member's files and, on the leader, all objects, without a rate limit.
-// It starts repairs and, except in manual mode, waits a limited time for them. On error the result
-// covers what was read so far. An unreadable object is a finding as long as other objects can be
-// read.
+// It starts repairs and waits a limited time for them. In manual mode it does not wait. On error
+// the result covers what was read so far. If some objects are readable and others are not, the
+// unreadable ones are reported as findings.
 //
 // Pass returns the context's error, an *objstore.UnavailableError if the store cannot be read,
 // ledger.ErrClosed, or a *nodeapi.Unavailable if another pass is in progress.

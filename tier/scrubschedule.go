@@ -46,8 +46,8 @@ func firstDue[T any](ids map[string]T, due func(T) bool) string {
 	return ""
 }
 
-// Step reads one copy if one is due and the rate limit allows. It reads the whole copy, and any
-// excess delays the next one.
+// Step reads one copy if one is due and the rate limit allows. It always reads the whole copy.
+// Bytes read above the rate limit delay the next copy.
 func (s *Scrubber) Step() (worked bool) {
 	now := s.host.Now()
 	s.mu.Lock()
@@ -98,7 +98,8 @@ func (s *Scrubber) Wait() time.Duration {
 	return max(next.Sub(now), s.limit.Wait(now), least)
 }
 
-// runsPasses reports whether Step reads all copies in turn, and not only suspects.
+// runsPasses reports whether Step reads all copies in turn, as opposed to only the copies suspected
+// of corruption.
 func (s *Scrubber) runsPasses() bool { return s.limit.BytesPerSecond > 0 }
 
 // pacer is called after each chunk of n bytes is read. It may wait, and an error stops the read.

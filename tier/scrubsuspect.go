@@ -14,9 +14,9 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// When a read finds corruption in an object, it fails and the node's scrubber checks that object
-// and its local meta tail next. Every node does this, because the leader may have the segment's
-// file and never read the object.
+// When a read finds corruption in an object, the read fails. The node's scrubber then checks that
+// object and its local meta tail before anything else. Every node does this, because the leader may
+// have the segment's file and never read the object.
 
 // ReportCorruptObject reports corruption that a read found in an object. It is safe for concurrent
 // use.
@@ -98,9 +98,10 @@ func (s *Scrubber) suspectStep(now time.Time) bool {
 }
 
 // checkOutdated checks an object whose segment the other members have compacted. Only members that
-// lag behind the compaction, like this one, still need it, and no member has the file to repair it
-// from. If it is corrupt, this member adopts the compaction's output object once that is intact. If
-// that is impossible, the member fails, and copies another member's state at its next start.
+// lag behind the compaction still need the object, and no member has a file from which to repair
+// it. If the object is corrupt, this member adopts the compaction's output object once the output
+// is intact. If adoption is impossible, this member fails, and copies another member's state at its
+// next start.
 func (s *Scrubber) checkOutdated(id string, o manifest.Object) {
 	corruption, err := s.confirmCorruption(s.ctx, o, s.throttleRead)
 	switch _, outdated := s.host.Ledger().Outdated(id); {
@@ -115,8 +116,9 @@ func (s *Scrubber) checkOutdated(id string, o manifest.Object) {
 }
 
 // hasIntactCompaction reports whether the compaction that absorbed a segment has an intact object,
-// as far as this member knows. If another member is the leader, it repairs a corrupt object. If
-// this member is, it has no file to repair from, so the object must read back intact now.
+// as far as this member knows. If another member is the leader, that member repairs a corrupt
+// object. If this member is the leader, it has no file to repair from, so the object must read back
+// intact now.
 func (s *Scrubber) hasIntactCompaction(id string) bool {
 	first, last, err := tlog.ParseSegmentID(id)
 	if err != nil {

@@ -47,8 +47,8 @@ func (s *Scrubber) trialUpload(ctx context.Context, file io.ReaderAt, r manifest
 	return nil
 }
 
-// hasTrialUpload reports whether a recent trial upload of the object succeeded. If retention keeps
-// trial uploads, one is enough.
+// hasTrialUpload reports whether a recent trial upload of the object succeeded. If a retention
+// policy prevents deleting trial uploads, one success stays valid indefinitely.
 func (s *Scrubber) hasTrialUpload(id string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -73,7 +73,7 @@ func (s *Scrubber) isUploading(name string) bool {
 }
 
 // varyingCorruptionError returns the error for an object whose two reads showed different
-// corruption. one is nil if the earlier result is unknown.
+// corruption. The parameter one is the earlier result, or nil if that is unknown.
 func varyingCorruptionError(o manifest.Object, one, other *vfs.CorruptError) error {
 	if one == nil {
 		return fmt.Errorf("it will be reread before it is deleted (%s): %w", other.Reason, transferError(o.Name))

@@ -10,8 +10,8 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// storeAccess records whether the daemon may use the store, which requires a passed preflight and
-// an archive that this cluster owns. Until then nothing is uploaded or evicted.
+// storeAccess records whether the daemon may use the store. The store must have passed the
+// preflight, and this cluster must own the archive. Until then nothing is uploaded or evicted.
 type storeAccess struct {
 	usable   bool
 	report   string // preflight report; empty before the first
@@ -72,7 +72,7 @@ func (t *Daemon) openStore(ctx context.Context, token string) {
 }
 
 // runPreflight tests the store's capabilities. It skips a store with another cluster's archive,
-// since the test writes to it.
+// because the test writes to the store.
 func (t *Daemon) runPreflight(ctx context.Context, token string) (objstore.Report, error) {
 	if _, err := t.checkOwner(ctx); isForeign(err) {
 		return objstore.Report{}, err

@@ -109,10 +109,10 @@ func (t *Daemon) forgetUnrecorded() {
 	maps.DeleteFunc(t.sweep.recordedSince, func(name string, _ time.Time) bool { return !recorded[name] })
 }
 
-// isNeeded reports whether an object must be kept. That is true for the object of any recorded
-// segment, even if its upload is not yet recorded, and for any object in the published state. It is
-// also true for a compaction's inputs until its output is published, since the archive consists of
-// the inputs until then and members may read them.
+// isNeeded reports whether an object must be kept. These objects are needed: the object of any
+// recorded segment, even if its upload is not yet recorded; any object in the published state; and
+// the inputs of a compaction whose output is not yet published. The archive consists of those
+// inputs until then, and members may read them.
 func (t *Daemon) isNeeded(name string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -129,9 +129,9 @@ func (t *Daemon) isNeeded(name string) bool {
 	return now.Object.Name == name || !a.published.objects[now.Object.Name]
 }
 
-// crossesRecorded reports whether a range of seqs starts or ends inside a recorded segment. This
-// ledger's segments never do, because compaction only removes boundaries. Such an object belongs to
-// another cluster that was restored from an earlier state.
+// crossesRecorded reports whether a range of seqs starts or ends inside a recorded segment. That is
+// never true of this ledger's own segments, because compaction only removes boundaries. Such an
+// object belongs to another cluster that was restored from an earlier state.
 func (t *Daemon) crossesRecorded(span manifest.Range) bool {
 	return slices.ContainsFunc(t.host.Ledger().Recorded(), func(r manifest.Recorded) bool {
 		return r.FirstSeq < span.FirstSeq && span.FirstSeq <= r.LastSeq || r.FirstSeq <= span.LastSeq && span.LastSeq < r.LastSeq

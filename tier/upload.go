@@ -24,8 +24,8 @@ import (
 //
 // After a crash, the next leader starts from step 1 and finds the existing object.
 
-// upload is the state of one segment's upload. Daemon.mu guards its fields, except that segment and
-// name are immutable, as is object once it is verified.
+// upload is the state of one segment's upload. Daemon.mu guards its fields. The segment and name
+// fields are immutable, and object is immutable once it is verified.
 type upload struct {
 	segment  manifest.Segment
 	name     string // object name, unless a different file of the segment occupies it
@@ -78,8 +78,8 @@ func (t *Daemon) nextUpload(now time.Time) *task {
 }
 
 // compactionWait is how long the upload of a segment that is about to be compacted is deferred. A
-// compaction can stall on an unreadable input, and the other inputs are then uploaded after this
-// time.
+// compaction can stall on an unreadable input, in which case the other inputs are uploaded after
+// this delay.
 const compactionWait = time.Hour
 
 // overdueCompactions returns the segments that this node has seen waiting for a compaction for at

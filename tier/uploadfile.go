@@ -53,8 +53,8 @@ func SegmentFile(g *manifest.Segment, file io.ReaderAt, size uint64, sum [sha256
 
 // hashSegment returns the SHA-256 of a segment's file and the offset of its meta tail. It verifies
 // all checksums, and the leaf hashes against the root. It does not verify entries against their
-// leaf hashes, which would take longer than the upload. That was done when the file was built, and
-// the scrubber repeats it.
+// leaf hashes, which would take longer than the upload. The entries were verified when the file was
+// built, and the scrubber verifies them again.
 func hashSegment(ctx context.Context, src segfile.Source, g *manifest.Segment) (sum [sha256.Size]byte, metaOffset uint64,
 	err error) {
 	file, err := segfile.Open(src)

@@ -65,7 +65,8 @@ func makeLedger(dir string, entries uint64) (plan, error) {
 	return m.plan, m.finish()
 }
 
-// addMemtable adds the entries of one memtable. The next memtable records its segment.
+// addMemtable generates the entries of one memtable. The entry that records its segment is added to
+// the next memtable.
 func (m *maker) addMemtable() {
 	from := len(m.rows)
 	for _, d := range m.records {

@@ -220,7 +220,8 @@ func runTransferManager(p plan) (figures, error) {
 	return p.transferManager("upload: the SDK's transfer manager", "")
 }
 
-// runTransferManagerSHA256 makes it send the same checksums as the uploader.
+// runTransferManagerSHA256 is like runTransferManager, but sends the same SHA-256 checksums as the
+// uploader.
 func runTransferManagerSHA256(p plan) (figures, error) {
 	return p.transferManager("upload: the SDK's transfer manager with SHA-256", types.ChecksumAlgorithmSha256)
 }

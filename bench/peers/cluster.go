@@ -108,8 +108,8 @@ func (c *cluster) checkAlive() error {
 	return nil
 }
 
-// awaitIdle waits, for at most restTime, until the members have finished their background work:
-// they have no child process and use little more CPU than their heartbeats need.
+// awaitIdle waits up to restTime for the members to finish their background work. A member is idle
+// when it has no child process and uses little more CPU than its heartbeats need.
 func (c *cluster) awaitIdle(ctx context.Context) error {
 	const step = 100 * time.Millisecond
 	for began := time.Now(); time.Since(began) < restTime && ctx.Err() == nil; {

@@ -55,7 +55,7 @@ var (
 	contentLength = []byte("\r\nContent-Length: ")
 )
 
-// consume requires a Content-Length in every response, which the node always sends.
+// consume parses the HTTP responses in the input buffer. Each must have a Content-Length.
 func (h *http1) consume(in, out []byte, done func(int, string)) (int, []byte, error) {
 	took := 0
 	for {

@@ -27,8 +27,8 @@ type sample struct {
 	afterCPU time.Duration
 }
 
-// otherLoad returns the fraction of one core used by neither a cluster nor a client. Part of it is
-// the kernel's networking. Large differences between runs indicate other processes.
+// otherLoad returns the fraction of one core that was used outside the clusters and the client.
+// Part of it is the kernel's networking. Large differences between runs indicate other processes.
 func (s sample) otherLoad() float64 {
 	return max(0, (s.machineCPU-s.serverCPU-s.clientCPU-s.idleCPU).Seconds()/s.elapsed.Seconds())
 }
@@ -40,7 +40,8 @@ func (s sample) perOp(d time.Duration) float64 {
 	return float64(d.Microseconds()) / float64(max(s.ops, 1))
 }
 
-// measure runs one window and waits until the system is idle. A rate selects an open loop.
+// measure runs one window and waits until the system is idle. If a rate is given, the load is an
+// open loop.
 func (b *bench) measure(ctx context.Context, round int, r row, name string, rate float64) (sample, error) {
 	s := sample{round: round, row: r, driver: name}
 	if r.name == "raft" {

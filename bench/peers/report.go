@@ -86,8 +86,8 @@ func rowsOf(samples []sample) []row {
 	return slices.Compact(rows)
 }
 
-// report prints the table, and the ratios of Scribe's best driver to each other driver and to
-// etcd's best.
+// report prints the results table. It then compares Scribe's best driver with each other driver,
+// and with etcd's best driver.
 func report(out io.Writer, samples []sample) {
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintln(table, "load\tclient\trequests/s\tlowest\thighest\tp50\tp99\tserver CPU/op\tafter\tclient CPU/op\tpeers\tothers\terrors\t")

@@ -41,7 +41,8 @@ end
 `
 
 // wrk drives HTTP/1.1 with one wrk process per member. It has no warm-up, so its whole run is
-// measured. Its percentiles are the mean and the worst over the members.
+// measured. The median latency is averaged over the members, and the p99 is that of the worst
+// member.
 type wrk struct {
 	dir     string // for the script and the requests
 	gateway bool   // use etcd's JSON gateway instead of a node's HTTP API

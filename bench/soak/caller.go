@@ -67,8 +67,8 @@ func (c *caller) fill(ctx context.Context) error {
 	return nil
 }
 
-// sendMixed sends one request of the steady load. It puts instead of deleting a key that is already
-// deleted.
+// sendMixed sends one request of the steady load. If it draws a delete of a key that is already
+// deleted, it sends a put instead.
 func (c *caller) sendMixed(ctx context.Context) error {
 	switch n, percent := c.randomKey(), c.rng.IntN(100); {
 	case percent < 50:

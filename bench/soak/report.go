@@ -57,8 +57,8 @@ func printLine(out io.Writer, label string, f figures) {
 	printCells(out, label, cells)
 }
 
-// printComparison compares the medians of the last ten periods with those of the first ten, or the
-// two halves of a short run.
+// printComparison compares the medians of the last ten periods with those of the first ten. For a
+// short run, it compares the two halves.
 func printComparison(out io.Writer, periods []figures, period time.Duration) {
 	n := min(10, len(periods)/2)
 	if n == 0 {

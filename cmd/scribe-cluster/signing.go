@@ -16,8 +16,8 @@ import (
 )
 
 // shareKey collects the ledger's signing keys into one file for all nodes, because nodes exchange
-// them only over TLS. For a new ledger, it generates the signing key. It returns "" if the nodes
-// manage their own signing keys, as those of an older version did.
+// signing keys only over TLS. For a new ledger, it generates the signing key. It returns "" if the
+// nodes manage their own signing keys, as nodes of older versions did.
 func (o *options) shareKey() (file string, err error) {
 	if slices.ContainsFunc(os.Environ(), choosesKey) {
 		return "", nil

@@ -70,8 +70,8 @@ func (d *demo) checkCold(ctx context.Context) error {
 // goneWithin is how long a reader may keep an evicted file open.
 const goneWithin = 5 * time.Second
 
-// remainingSegments waits for evicted files to be deleted, which happens when their last reader
-// closes, and lists those that remain.
+// remainingSegments waits for evicted files to be deleted and lists the files that remain. An
+// evicted file is deleted when its last reader closes.
 func (d *demo) remainingSegments(ctx context.Context) ([]string, error) {
 	ticker := time.NewTicker(10 * time.Millisecond)
 	defer ticker.Stop()

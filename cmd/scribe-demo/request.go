@@ -10,8 +10,8 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 )
 
-// keyOfNode returns the access key for the node. The node inherits this process's environment, and
-// is protected if that sets an admin access key.
+// keyOfNode returns the access key for the node. The node inherits this process's environment, so
+// it is protected if the environment sets an admin access key.
 func keyOfNode() (string, error) {
 	if key := os.Getenv("SCRIBE_KEY"); key != "" {
 		return key, nil

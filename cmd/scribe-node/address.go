@@ -41,7 +41,8 @@ func listenAll(c config.Config) (*addresses, error) {
 }
 
 // isRaftPortUnneeded reports whether the raft address is the default and no peer needs to know it.
-// A second single-node ledger on the same machine then uses another port instead of failing.
+// In that case the node picks another port if the default is busy, so that two single-node ledgers
+// can run on one machine.
 func isRaftPortUnneeded(c config.Config) bool {
 	return c.Network.RaftAddr == config.Default().Network.RaftAddr && c.Network.AdvertiseRaft == "" &&
 		len(c.Cluster.Initial) == 0 && c.Cluster.Join == "" && !c.Cluster.Bootstrap && !c.Discovers()
@@ -61,8 +62,9 @@ func (a *addresses) relistenRaft() error {
 	return err
 }
 
-// advertisedAddr returns set if it is not empty, and otherwise the configured host with the bound
-// port. A wildcard host is replaced by the machine's first routable address.
+// advertisedAddr returns the address to advertise. If the parameter set is empty, the address
+// consists of the configured host and the bound port. A wildcard host is replaced by the machine's
+// first routable address.
 func advertisedAddr(set, configured string, bound net.Addr) string {
 	if set != "" {
 		return set

@@ -199,8 +199,8 @@ func (f *auditFile) reopen() {
 	}
 }
 
-// close writes the queued events and stops the writer. Events that aborted requests record later
-// are lost.
+// close writes the queued events and stops the writer. If an aborted request records an event after
+// that, the event is lost.
 func (f *auditFile) close() {
 	if f != nil {
 		close(f.stop)

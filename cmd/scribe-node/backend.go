@@ -58,8 +58,8 @@ func (s *backendSlot) backend() httpapi.Backend { return *s.current.Load() }
 // that clients never see an older state than they saw before.
 func (s *backendSlot) setBackend(b httpapi.Backend) { s.current.Store(&b) }
 
-// setPlaceholder replaces the backend with a. The key table carries over, so that a protected
-// ledger never becomes unprotected while its node is closed.
+// setPlaceholder replaces the backend with the placeholder a. The key table carries over, so that a
+// protected ledger never becomes unprotected while its node is closed.
 func (s *backendSlot) setPlaceholder(a *placeholder) {
 	a.id = s.id
 	if before := s.current.Load(); before != nil {

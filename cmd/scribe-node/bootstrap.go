@@ -58,7 +58,8 @@ type bootstrapper struct {
 	lastReason    string
 }
 
-// probeTriggers bring the next probe of an initial member forward. Both channels have capacity 1.
+// probeTriggers holds the channels that trigger an early probe of an initial member. Both channels
+// have capacity 1.
 type probeTriggers struct {
 	changed chan struct{} // something changed: probe immediately
 	called  chan struct{} // the member probed this node

@@ -24,8 +24,9 @@ import (
 // discoveryLogDelay is how long discovery may run before it logs what it is waiting for.
 const discoveryLogDelay = 2 * time.Second
 
-// resolveNodeID sets the ID of a node without node.id: from its certificate, otherwise from its
-// data directory, otherwise 0 until it bootstraps or joins a cluster.
+// resolveNodeID sets the node's ID if node.id is not configured. It takes the ID from the node's
+// certificate or, failing that, from its data directory. If neither has an ID, the ID stays 0 until
+// the node bootstraps or joins a cluster.
 func (p *process) resolveNodeID() error {
 	if !p.config.Node.AnyID {
 		return nil

@@ -23,7 +23,8 @@ func (e *exposure) isHTTPOpen() bool {
 	return isBeyondLoopback(e.http) && !e.clientCerts && !e.isProtected()
 }
 
-// isRaftOpen reports the same for the raft port, which access keys do not protect.
+// isRaftOpen reports whether the raft port is reachable from other machines without authentication.
+// Access keys do not protect that port.
 func (e *exposure) isRaftOpen() bool { return isBeyondLoopback(e.raft) && e.clusterTLS != "require" }
 
 // hasCleartextKeys reports whether access keys cross the network without TLS.

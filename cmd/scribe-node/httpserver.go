@@ -29,9 +29,9 @@ func (p *process) serveHTTP(l net.Listener) {
 	p.notifier = p.notifySystemd()
 }
 
-// stopListening makes the kernel refuse new connections, unless some are waiting to be accepted,
-// which it would reset. Closing the listener alone would leave the port open until the goroutine in
-// Accept wakes up.
+// stopListening makes the kernel refuse new connections. It does nothing if connections are waiting
+// to be accepted, because the kernel would reset them. Closing the listener alone would leave the
+// port open until the goroutine in Accept wakes up.
 func stopListening(l net.Listener) bool {
 	socket, ok := l.(syscall.Conn)
 	if !ok {
@@ -72,7 +72,8 @@ func (p *process) maxConnections() int {
 }
 
 // connectionsWithin returns the connection limit for a number of file descriptors. It reserves a
-// quarter of them for the node's files, peers and object store: at least 512, but at most half.
+// quarter of the descriptors for the node's files, peers and object store. The reserve is at least
+// 512 descriptors, but never more than half of them.
 func connectionsWithin(files int) int {
 	return httpserver.MaxConnsFor(files - min(files/2, max(files/4, 512)))
 }
@@ -90,8 +91,8 @@ func (p *process) drainHTTP() {
 	p.awaitSignal(ctx, time.Now().Add(duplicateSignalWindow))
 }
 
-// awaitSignal waits for a stop signal that arrives later than after. It returns false if ctx is
-// done first.
+// awaitSignal waits for a stop signal and ignores signals that arrive too early, as set by after.
+// It returns false if ctx is done first.
 func (p *process) awaitSignal(ctx context.Context, after time.Time) bool {
 	for {
 		select {

@@ -79,9 +79,9 @@ func refreshContacts(ctx context.Context, contacts []*contact) {
 	wg.Wait()
 }
 
-// checkJoined returns an error if every node in cluster.join belongs to a different cluster than
-// the data directory. Startup must not depend on other nodes, so the check passes if any contact
-// does not report its cluster.
+// checkJoined checks that the data directory belongs to the cluster in cluster.join. It returns an
+// error only if every listed node reports a different cluster. Startup must not depend on other
+// nodes, so the check passes if any contact does not report its cluster.
 func checkJoined(of config.Config, cluster string, own ...string) (refusal error) {
 	if file := of.Cluster.JoinKeyFile; file != "" && isMissing(file) { // a member no longer needs the file
 		of.Cluster.JoinKeyFile = ""

@@ -53,9 +53,9 @@ func tuneCollector(c config.Config, getenv func(string) string) (stop func()) {
 }
 
 // memoryLimit returns the soft limit at which the collector starts to run more often. It is the sum
-// of five memtables, the block cache, object store read-ahead, and a quarter of the in-flight
-// request budget, which is rarely fully used, or at least 64 MiB of general overhead. Exceeding the
-// limit rejects no requests.
+// of five memtables, the block cache, object store read-ahead and an allowance for requests. The
+// allowance is a quarter of the in-flight request budget, which is rarely fully used. It is at
+// least 64 MiB, to cover general overhead. Exceeding the limit rejects no requests.
 func memoryLimit(c config.Config) int64 {
 	sum := 5*c.Storage.SealBytes + c.Storage.BlockCacheBytes + c.Memory.Scale(objstore.ReadAheadBytes) + max(c.Limits.MaxInflightBytes/4, 64<<20)
 	return min(sum, memoryCeiling(c.Memory))
@@ -94,10 +94,10 @@ func (p *process) reportMemory() {
 	}
 }
 
-// adjustMemoryLimit sets the limit to least, or higher to leave headroom above the live heap. With
-// a limit at or below the live size, the collector would run constantly and use up to half of the
-// CPU without freeing anything. That is still better than being killed, so the limit never exceeds
-// most.
+// adjustMemoryLimit sets the memory limit to a value between least and most that leaves headroom
+// above the live heap. With a limit at or below the live size, the collector would run constantly
+// and use up to half of the CPU without freeing anything. Constant collection is still better than
+// being killed, so the limit never exceeds most.
 func adjustMemoryLimit(least, most int64) {
 	limit := min(max(least, liveMemoryBytes()/4*5), most)
 	// Ignore small decreases, which are not worth repacing the collector.

@@ -22,9 +22,9 @@ const (
 	restoredTimeout = time.Second
 )
 
-// prepareRestore configures a new directory to start from the archive's latest publication, to
-// which no other cluster adds from then on. It leaves an initialized directory unchanged, but
-// rejects one that holds a different ledger.
+// prepareRestore configures a new directory to start from the archive's latest publication. From
+// then on, no other cluster can publish to the archive. If the directory is already initialized,
+// prepareRestore only checks that it holds the same ledger.
 func (p *process) prepareRestore(opts *node.Options) error {
 	if p.config.Archive.RestoreFrom == "" {
 		return nil

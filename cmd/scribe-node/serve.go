@@ -114,7 +114,7 @@ func serveNode(c config.Config, stderr io.Writer) error {
 }
 
 // prepareJoin returns a joiner, or nil if no join is needed. An initialized directory is already a
-// member; as far as can be checked, it must belong to the cluster in cluster.join.
+// member, so prepareJoin only tries to confirm that it belongs to the cluster in cluster.join.
 func (p *process) prepareJoin() (*joiner, error) {
 	if p.config.Cluster.Join == "" {
 		return nil, nil
@@ -137,8 +137,8 @@ func (p *process) prepareJoin() (*joiner, error) {
 	return newJoiner(p.config, p.addrs, p.logs.Logger)
 }
 
-// run joins the cluster, then opens and supervises the node, reopening it after a failover, a
-// failback or a failure that needs a rebuild. It returns errStop on a signal.
+// run joins the cluster, then opens and supervises the node. It reopens the node after a failover,
+// a failback or a failure that needs a rebuild. It returns errStop on a signal.
 func (p *process) run(join *joiner) error {
 	opts := nodeOptions(p.config, p.addrs, p.logs.Logger, p.registry)
 	if want, used := p.config.Storage.BlockBytes, int64(opts.Ledger.BlockBytes); want > used {
@@ -223,12 +223,13 @@ const (
 	rebuildMaxWait = 30 * time.Second
 )
 
-// failoverWait is how long a survivor waits for a leader after a failover before it serves requests
-// without one, so that an operator can reach it.
+// failoverWait is how long a survivor waits for a leader after a failover. After that it serves
+// requests without a leader, so that an operator can reach it.
 const failoverWait = 5 * time.Second
 
 // superviseNode waits until the node stops, and returns the cause or errStop. When the node becomes
-// ready, it prints the banner or, if the node was reopened, starts serving it.
+// ready for the first time, superviseNode prints the banner. When a reopened node becomes ready, it
+// routes requests to that node.
 func (p *process) superviseNode(first, failedOver bool) error {
 	var leaderless <-chan time.Time
 	if failedOver {
@@ -339,7 +340,8 @@ func (p *process) handleSignal(s os.Signal) error {
 	return errStop
 }
 
-// minStopGrace is how long after the first signal a second one does not abort requests.
+// minStopGrace is the time after the first signal during which a second signal does not abort
+// requests.
 const minStopGrace = time.Second
 
 // shutdown drains the HTTP server if it is serving, transfers leadership, finishes requests and

@@ -69,8 +69,8 @@ func readCheckpoint(fsys vfs.FS, file string) (string, error) {
 	return text, nil
 }
 
-// prepareSigning sets the signing options and the origin of a new ledger: signing.origin, or
-// otherwise the origin of the configured key.
+// prepareSigning sets the signing options and the origin of a new ledger. The origin is
+// signing.origin if that is set, and otherwise the origin of the configured key.
 func (p *process) prepareSigning(opts *node.Options) (err error) {
 	if opts.Signing, err = p.readSigning(); err != nil {
 		return err
@@ -84,7 +84,8 @@ func (p *process) prepareSigning(opts *node.Options) (err error) {
 	return nil // directory errors surface when the node is opened
 }
 
-// rereadKeys reloads this node's private keys. If the files are now invalid, it returns before.
+// rereadKeys reloads this node's private keys. If the files are now invalid, it returns the
+// previous keys.
 func (p *process) rereadKeys(before []*sign.Key) []*sign.Key {
 	now, err := p.readSigning()
 	if err != nil {

@@ -33,8 +33,8 @@ type storeRecord struct {
 	Claim tier.Claim `json:"claim,omitempty"` // kept until this node has seen the ledger's claim in the store
 }
 
-// storeOf describes the configured store. It returns false if there is none, or if it is the
-// private one in the data directory, which needs no record.
+// storeOf describes the configured store. It returns false if no store is configured or the store
+// is the node's private store. A private store needs no record.
 func storeOf(t config.Tier) (s storeRecord, ok bool) {
 	switch {
 	case t.Private() || t.Backend == "none":
@@ -95,8 +95,8 @@ func (p *process) openStore() error {
 	return err
 }
 
-// findStore fills in the store settings from the record if needed. It reports whether the store is
-// a read-only backup, and whether it may differ from the recorded one.
+// findStore fills in the store settings from the record if needed. backup reports whether the store
+// is a read-only backup. moved reports whether it may differ from the recorded store.
 func (p *process) findStore() (backup, moved bool, err error) {
 	c := &p.config
 	restores, takesOver := c.Archive.RestoreFrom != "", c.Archive.ContinueInArchive

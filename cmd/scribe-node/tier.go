@@ -73,9 +73,10 @@ func openTier(c config.Config, logger *slog.Logger, registry prometheus.Register
 	return t, nil
 }
 
-// canUsePrivateStore reports whether the node may keep its cold tier inside its data directory.
-// That requires that it bootstrapped the ledger alone; package node handles later joins. A node
-// that already has the directory keeps it, because it may hold the only copy of some segments.
+// canUsePrivateStore reports whether the node may keep its cold tier inside its data directory. The
+// node must have bootstrapped the ledger alone. Package node handles members that join later. A
+// node that already has a private store keeps it, because the store may hold the only copy of some
+// segments.
 func canUsePrivateStore(c config.Config) bool {
 	fsys := vfs.NewOS()
 	if _, err := fsys.Stat(objopen.ColdDir(c.Node.DataDir)); !errors.Is(err, fs.ErrNotExist) {

@@ -15,12 +15,12 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
-// findingsBackoff multiplies the duration of an audit that had findings to get the minimum pause
-// after it, because the next audit rereads the same data.
+// findingsBackoff sets the minimum pause after an audit that had findings, as a multiple of that
+// audit's duration. The pause is needed because the next audit rereads the same data.
 const findingsBackoff = 10
 
 // followLedger repeats the audit until ctx is done. Findings are reported every time and determine
-// the exit status. If there were none, the last audit determines it.
+// the exit status. If there were no findings, the result of the last audit determines the status.
 func (ac *auditCmd) followLedger(ctx context.Context, from auditSource, auditor *persistentAuditor) error {
 	m := newAuditMetrics()
 	if ac.flags.metrics != "" {

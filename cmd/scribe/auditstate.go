@@ -72,7 +72,7 @@ func (k *persistentAuditor) reloadState() error {
 	return err
 }
 
-// readAuditState reads an audit state file. It returns nil if there is none yet.
+// readAuditState reads an audit state file. It returns nil if the file does not exist yet.
 func (env *environment) readAuditState(name string) (*audit.State, error) {
 	if name == "" {
 		return nil, nil

@@ -17,8 +17,8 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/config"
 )
 
-// Limits for a benchmark, which keeps in memory every latency, the keys that it reads, and one
-// value per client.
+// Limits for a benchmark. They bound its memory, because it keeps every latency, the keys that it
+// reads, and one value per client.
 const (
 	maxBenchRequests = 10_000_000
 	maxBenchClients  = 256 // the number of connections that a client keeps open

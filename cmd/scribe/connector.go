@@ -77,8 +77,8 @@ func (cn *connector) resolveTarget() (*target, error) {
 	return r, nil
 }
 
-// addSchemes converts each HOST:PORT to a URL. The scheme is https if certificates are given, the
-// port is 443 or the saved login uses https, and http otherwise.
+// addSchemes converts each HOST:PORT to a URL. The scheme defaults to http. It is https if
+// certificates are given, if the port is 443, or if the saved login uses https.
 func (r *target) addSchemes(saved savedLogin) {
 	for i, e := range r.endpoints {
 		e = strings.TrimRight(strings.TrimSpace(e), "/")
@@ -95,7 +95,7 @@ func (r *target) addSchemes(saved savedLogin) {
 }
 
 // connectionEnv reads an environment variable that holds a connection setting. --context overrides
-// all of them, because they may refer to another ledger.
+// all such variables, because they may refer to another ledger.
 func (cn *connector) connectionEnv(name string) string {
 	if cn.contexts.contextName != "" {
 		return ""
@@ -213,9 +213,9 @@ func (cn *connector) newClient(o client.Options) (*client.Client, error) {
 	return c, nil
 }
 
-// selectLogin returns the context named by --context or its variable, or otherwise the saved login.
-// Endpoints that are not in the context are an error, unless they come from the flag and the
-// context comes from the variable.
+// selectLogin returns the context named by --context or its environment variable. Without a
+// context, it returns the saved login. It is an error to give endpoints that are not in the
+// context. The exception is that --endpoint overrides a context named by the environment variable.
 func (cn *connector) selectLogin(r *target) (savedLogin, error) {
 	name := cmp.Or(cn.contexts.contextName, cn.env.getenv(contextEnv))
 	if name == "" {

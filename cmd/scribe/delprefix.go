@@ -14,8 +14,8 @@ import (
 
 var errNoKeys = errors.New("no live key has this prefix")
 
-// prefixDelete deletes the versions that were counted, and none that were written afterwards. It
-// holds one batch in memory.
+// prefixDelete deletes the keys under a prefix. It deletes only the versions that it counted
+// beforehand, so later writes are kept. It holds one batch in memory.
 type prefixDelete struct {
 	c         *client.Client
 	scan      client.RangeOptions

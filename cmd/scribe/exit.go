@@ -16,8 +16,8 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 )
 
-// Exit codes that replace exitFailure with --detailed-exit-codes. Without that flag, scripts rely
-// on all of these being 1.
+// Exit codes that replace exitFailure with --detailed-exit-codes. Without that flag, the status is
+// 1 in all of these cases, which scripts rely on.
 const (
 	exitNotFound       = 3
 	exitConflict       = 4

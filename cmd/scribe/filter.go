@@ -40,8 +40,8 @@ func (env *environment) parseFilter(f *filterFlags) (out *client.Filter, err err
 
 const timeForms = "2026-11-22, '2026-11-22 10:00' or 2026-11-22T10:00:00Z"
 
-// parseTimeFlag parses the value of a time flag, and returns the zero time if it is empty. A time
-// without a zone is local, and the user is notified of that.
+// parseTimeFlag parses the value of a time flag, and returns the zero time if it is empty. It
+// interprets a time without a zone as local time and prints a note to say so.
 func (env *environment) parseTimeFlag(flag, text string) (time.Time, error) {
 	if text == "" {
 		return time.Time{}, nil
@@ -57,7 +57,8 @@ func (env *environment) parseTimeFlag(flag, text string) (time.Time, error) {
 	return t, nil
 }
 
-// parseTime parses a date, meaning midnight, or a date and time with optional seconds and zone.
+// parseTime parses a date with an optional time of day. Seconds and the zone are optional. A date
+// alone means midnight.
 func parseTime(text string, zone *time.Location) (t time.Time, local, ok bool) {
 	text = strings.ToUpper(strings.TrimSpace(text))
 	if date := len(time.DateOnly); len(text) > date && text[date] == ' ' {

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// How long a command has to exit after a signal. It also gets a short time after a second signal,
-// because timeout(1) sends two in quick succession.
+// How long a command has to exit after a signal. A second signal does not end it immediately
+// either, because timeout(1) sends two signals in quick succession.
 const (
 	firstSignalGrace  = 5 * time.Second
 	secondSignalGrace = 500 * time.Millisecond
@@ -19,8 +19,8 @@ const (
 var errInterrupted = errors.New("interrupted while waiting for input")
 
 // superviseCommand calls run with a context that a signal cancels, and returns its exit status. It
-// abandons a run that is blocked where the context has no effect, such as in a write to a pipe that
-// is not being read.
+// stops waiting for run if run is blocked in a call that ignores the context, such as a write to a
+// pipe that is not being read.
 func superviseCommand(signals <-chan os.Signal, stderr io.Writer, run func(context.Context) int) int {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()

@@ -26,8 +26,8 @@ func (d *keyDestination) addFlag(cmd *cobra.Command) {
 func (d *keyDestination) pendingFile() string { return d.file + ".new" }
 
 // issueKey generates a secret, registers it with the ledger by calling register, and delivers it to
-// the user. There is no other copy, and a ledger's first access key protects it permanently. The
-// secret is therefore saved before the request is sent, and is delivered unless the ledger
+// the user. The secret has no other copy, and the first access key protects a ledger permanently.
+// The secret is therefore saved before the request is sent, and is delivered unless the ledger
 // definitely rejected it.
 func issueKey(env *environment, out *printer, to keyDestination,
 	register func(secret string) (key client.AccessKey, rights string, err error)) error {

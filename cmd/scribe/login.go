@@ -130,8 +130,8 @@ type loginFlow struct {
 	exit     *exitPolicy
 }
 
-// promptAndLogIn completes l from flags, environment variables, the URLs in args and the terminal,
-// and saves it.
+// promptAndLogIn fills in the login l and saves it. The settings come from flags, environment
+// variables, the URLs in args and terminal prompts.
 func (lf *loginFlow) promptAndLogIn(ctx context.Context, l savedLogin, args []string) error {
 	if lf.contexts.contextName != "" {
 		return &usageError{"--context refers to a ledger that is already saved; run scribe context use to make it the login"}

@@ -45,10 +45,10 @@ func readState(files vfs.FS, name string) (tlog.Checkpoint, error) {
 	return c, nil
 }
 
-// saveState writes the client's pinned checkpoint to the state file, which held known when the
-// client started. If another process has updated the file since, the client first checks that both
-// checkpoints belong to the same history. The file therefore keeps the latest checkpoint, and a
-// fork is detected.
+// saveState writes the client's pinned checkpoint to the state file. known is the checkpoint that
+// the file held when the client started. If another process has updated the file since, the client
+// first checks that both checkpoints belong to the same history. The file therefore keeps the
+// latest checkpoint, and a fork is detected.
 func saveState(ctx context.Context, files vfs.FS, name string, c *client.Client, known tlog.Checkpoint) error {
 	for c.Pin() != known {
 		found, err := replaceState(ctx, files, name, c.PinNote(), known)
@@ -65,8 +65,8 @@ func saveState(ctx context.Context, files vfs.FS, name string, c *client.Client,
 	return nil
 }
 
-// replaceState writes note to the state file if the file still holds known, and returns the
-// checkpoint that it held.
+// replaceState writes note to the state file if the file still holds known. It returns the
+// checkpoint that it found in the file.
 func replaceState(ctx context.Context, files vfs.FS, name, note string,
 	known tlog.Checkpoint) (found tlog.Checkpoint, err error) {
 	lock, err := lockState(ctx, files, name)

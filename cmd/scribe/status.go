@@ -227,7 +227,8 @@ func formatState(s *client.Status) string {
 	return humanize.Key(state)
 }
 
-// printJSON prints the leader's response, or the first one, together with each member's own status.
+// printJSON prints the leader's response together with each member's own status. If the leader did
+// not respond, it uses the first response.
 func (sc *statusCmd) printJSON(v clusterView) error {
 	type member struct {
 		client.Member

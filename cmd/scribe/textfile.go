@@ -32,7 +32,8 @@ func readText(name string, limit int) (string, error) {
 	return text, nil
 }
 
-// plainText applies config.PlainText, unless b exceeds limit. Truncated text must stay too long.
+// plainText applies config.PlainText. It leaves b unchanged if b exceeds limit, so that the parser
+// still rejects truncated text as too long.
 func plainText(b []byte, limit int) string {
 	if len(b) > limit {
 		return string(b)

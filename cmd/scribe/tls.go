@@ -44,8 +44,8 @@ func tlsHint(err error) string {
 }
 
 // isCertificateAlert reports whether a TLS alert (RFC 8446 §6.2) means that the server rejected the
-// client's certificate or its absence. The standard library's alert type is unexported, but formats
-// like tls.AlertError.
+// client's certificate, or required one and received none. The standard library's alert type is
+// unexported, but formats like tls.AlertError.
 func isCertificateAlert(alert error) bool {
 	return slices.ContainsFunc([]tls.AlertError{40, 42, 43, 44, 45, 46, 48, 49, 51, 116}, func(a tls.AlertError) bool { return a.Error() == alert.Error() })
 }

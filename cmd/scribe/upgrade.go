@@ -85,8 +85,8 @@ func (uc *upgradeConfirmCmd) run(ctx context.Context, c *client.Client, _ []stri
 	return uc.out.printMembershipChange("the upgrade is confirmed", out, err)
 }
 
-// detailedStatus returns a response that includes upgrade and liveness information: the leader's,
-// unless its version is too old to report them.
+// detailedStatus returns a response that includes upgrade and liveness information. It prefers the
+// leader's response, unless the leader's version is too old to report that information.
 func (v clusterView) detailedStatus() *client.Status {
 	for _, m := range v.leader.Members {
 		if s := v.byNode[m.NodeID]; v.leader.Upgrade == nil && s != nil && s.Upgrade != nil {

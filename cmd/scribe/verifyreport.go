@@ -31,8 +31,8 @@ func (vc *verifyCmd) printEvidence(key string, e *client.Evidence, ok bool) erro
 	return err
 }
 
-// describeVerdict distinguishes a root that was checked against a signature or an earlier root from
-// one that only the server or archive vouches for.
+// describeVerdict returns the verdict to print. The wording shows whether the root was checked
+// against a signature or an earlier root, or only comes from the server or archive.
 func (vc *verifyCmd) describeVerdict(bound bool) string {
 	switch {
 	case bound:

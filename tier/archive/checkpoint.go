@@ -34,8 +34,8 @@ func (w *publisher) putCheckpoint(ctx context.Context) ([]byte, error) {
 	return b, nil
 }
 
-// updateCheckpoint points the checkpoint object at the state's checkpoint, unless it already has
-// that one or a newer one.
+// updateCheckpoint points the checkpoint object at the state's checkpoint. It does nothing if the
+// object already holds the same or a newer checkpoint.
 func (w *publisher) updateCheckpoint(ctx context.Context) error {
 	var b []byte
 	var o objstore.Object

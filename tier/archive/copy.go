@@ -132,8 +132,8 @@ func (c *copier) readNeeded(ctx context.Context) (Latest, error) {
 	return latest, nil
 }
 
-// readTarget returns the target's latest and its ETag. It is an error if that is newer than the
-// source's, since a cluster is then publishing to the target.
+// readTarget returns the target's latest and its ETag. It returns an error if the target's latest
+// is newer than the source's, which means that a cluster is publishing to the target.
 func (c *copier) readTarget(ctx context.Context, latest *Latest) (now Latest, etag string, err error) {
 	now, etag, err = readLatest(ctx, c.to)
 	if errors.Is(err, ErrNothingPublished) {

@@ -18,8 +18,8 @@ const maxInMemoryBytes = 1 << 20
 // errSwept means that the source cluster deleted an object after it was listed.
 var errSwept = errors.New("the object was deleted during the copy")
 
-// copyObject copies one object, unless the target has it, and reads it back. made reports whether
-// this call uploaded it.
+// copyObject copies one object to the target and reads it back to verify it. It skips the upload if
+// the target already has the object. made reports whether this call uploaded the object.
 func (c *copier) copyObject(ctx context.Context, name string) (made bool, err error) {
 	c.mu.Lock()
 	need, needed := c.need[name]

@@ -26,8 +26,8 @@ type Identity struct {
 	Origin   string `json:"origin"` // the ledger's initial origin
 }
 
-// HasOrigin reports whether a checkpoint's origin belongs to this ledger, as its initial origin or
-// one adopted after a restore.
+// HasOrigin reports whether a checkpoint's origin belongs to this ledger. That includes the
+// ledger's initial origin and any origin adopted after a restore.
 func (id *Identity) HasOrigin(origin string) bool { return sign.Descends(id.Origin, origin) }
 
 // Claim makes the store the archive of a ledger by writing ledger.json if it is missing. It returns

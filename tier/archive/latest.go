@@ -35,7 +35,8 @@ type Owner struct {
 	Restored merkle.Hash // SHA-256 of the manifest it took over, or zero if it took over none
 }
 
-// Allows reports whether cluster may publish, because it is the owner or there is none.
+// Allows reports whether cluster may publish. It may if it owns the archive or the archive has no
+// owner.
 func (o Owner) Allows(cluster string) bool { return o.Cluster == "" || o.Cluster == cluster }
 
 // latestJSON is the stored form of Latest.
@@ -111,8 +112,8 @@ func (o *Owner) validate(version uint64) error {
 }
 
 // ReadLatest reads latest with one small request, which makes it suitable for polling. It returns
-// ErrNothingPublished if there is none, a *vfs.CorruptError if it is unreadable, or the store's
-// error.
+// ErrNothingPublished if latest does not exist, a *vfs.CorruptError if latest is unreadable, or the
+// store's error.
 func ReadLatest(ctx context.Context, s objstore.Store) (Latest, error) {
 	l, _, err := readLatest(ctx, s)
 	return l, err

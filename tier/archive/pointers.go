@@ -8,8 +8,8 @@ import (
 )
 
 // updateLatest points latest at the new state and records the publishing cluster as the owner. The
-// update is conditional on etag, or on absence for version 0, so it cannot overwrite a concurrent
-// takeover.
+// update is conditional, so it cannot overwrite a concurrent takeover: latest must still match
+// etag, or must not exist if the version is 0.
 func (w *publisher) updateLatest(ctx context.Context, now *Latest, etag string) error {
 	w.latest.Version, w.latest.Owner = now.Version+1, now.Owner
 	if now.Owner.Cluster != w.p.Cluster {
@@ -23,7 +23,7 @@ func (w *publisher) updateLatest(ctx context.Context, now *Latest, etag string) 
 }
 
 // updatePointer replaces a pointer, or creates it if etag is empty. It returns errPointerChanged if
-// the pointer has changed, including by an earlier attempt whose response was lost.
+// the pointer has changed. The change may come from an earlier attempt whose response was lost.
 func (w *publisher) updatePointer(ctx context.Context, name string, data []byte, etag string) error {
 	err := w.withRetry(ctx, func(ctx context.Context) (err error) {
 		if etag == "" {

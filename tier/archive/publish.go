@@ -115,7 +115,7 @@ func (w *publisher) withRetry(ctx context.Context, call func(context.Context) er
 }
 
 // tryPublish makes one attempt, starting from the currently published state. It returns
-// errPointerChanged if that changes concurrently.
+// errPointerChanged if the published state changes concurrently.
 func (w *publisher) tryPublish(ctx context.Context) error {
 	var now Latest
 	var etag string
@@ -174,8 +174,8 @@ func (w *publisher) checkExtends(ctx context.Context, now *Latest) error {
 	return w.checkCompactions(ctx, now)
 }
 
-// checkCompactions rejects a state with segments that were compacted in the published state, since
-// their objects may have been deleted.
+// checkCompactions returns an error if the new state has a segment that the published state has
+// already compacted. The object of such a segment may have been deleted.
 func (w *publisher) checkCompactions(ctx context.Context, now *Latest) error {
 	var published *manifest.State
 	err := w.withRetry(ctx, func(ctx context.Context) (err error) {
@@ -221,8 +221,8 @@ func (w *publisher) putObjects(ctx context.Context, from uint64) (err error) {
 	return err
 }
 
-// putOnce uploads an object unless it exists. It returns objstore.ErrChanged if a different one
-// does.
+// putOnce uploads an object if it does not exist yet. It returns objstore.ErrChanged if the
+// existing object has different contents.
 func (w *publisher) putOnce(ctx context.Context, name string, data []byte) error {
 	err := w.withRetry(ctx, func(ctx context.Context) error {
 		_, _, err := objstore.PutSame(ctx, w.store, name, objstore.BytesBody(data), objstore.PutOptions{})

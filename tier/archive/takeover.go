@@ -12,8 +12,8 @@ import (
 // from. The previous owner can then no longer publish, so the restored state stays the newest until
 // the new cluster publishes. claimant receives the current latest and returns the new owner, or ""
 // to change nothing. Only the owner and the version are updated, using If-Match. Nothing changes if
-// the cluster is already the owner, so the same or another cluster can rerun an interrupted
-// restore.
+// the cluster is already the owner, so an interrupted restore can be rerun, by the same cluster or
+// by another.
 //
 // TakeOver returns the resulting latest. It does not retry failed requests. It returns the errors
 // of ReadLatest and the store.

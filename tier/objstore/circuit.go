@@ -75,9 +75,9 @@ func (c *circuit) isOpen(object string) bool {
 	return c.store.pause > 0 || b != nil && b.pause > 0
 }
 
-// openCause returns the error that opened the store's breaker or, failing that, the breaker of the
-// most recently failed object. It returns nil if no breaker is open or the failures are older than
-// failureTTL.
+// openCause returns the error that opened a breaker. It checks the store's breaker first, and then
+// the breaker of the most recently failed object. It returns nil if no breaker is open or the
+// failures are older than failureTTL.
 func (c *circuit) openCause(now time.Time) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -129,8 +129,8 @@ func isStoreWide(err error) bool {
 	return temporary || errors.Is(err, ErrNoBucket) || errors.Is(err, ErrRegion) || errors.Is(err, ErrNoStore)
 }
 
-// addBreaker stores an object's breaker, unless the map is full of breakers with current failures.
-// The caller must hold mu.
+// addBreaker stores an object's breaker. It does nothing if the map is full and all of its breakers
+// have recent failures. The caller must hold mu.
 func (c *circuit) addBreaker(object string, b *breaker, now time.Time) {
 	if len(c.objects) >= maxFailingObjects {
 		maps.DeleteFunc(c.objects, func(_ string, b *breaker) bool { return now.Sub(b.lastAt) > failureTTL })

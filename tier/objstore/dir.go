@@ -24,9 +24,9 @@ type DirOptions struct {
 }
 
 // Dir is an object store backed by a directory. Each object is a file whose path is the key and
-// whose content is followed by a 4 KiB trailer. Temporary files have names that start with a dot,
-// which no key element does. Multiple processes may share a directory, on one machine or over a
-// network file system that supports flock.
+// whose content is followed by a 4 KiB trailer. Temporary files have names that start with a dot.
+// Key elements never start with a dot. Multiple processes may share a directory, on one machine or
+// over a network file system that supports flock.
 //
 // A file without a trailer is assumed to have been added by hand, and is treated as an object with
 // no SHA-256 or metadata.

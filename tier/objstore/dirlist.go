@@ -99,7 +99,8 @@ type dirWalk struct {
 }
 
 // walk visits everything under dir, which is empty or ends with a slash. It calls object for each
-// object until that returns false, and temp for each temporary file. Either callback may be nil.
+// object, and stops if object returns false. It calls temp for each temporary file. Either callback
+// may be nil.
 func (w *dirWalk) walk(dir string, object func(key string) (bool, error), temp func(Upload)) error {
 	_, err := w.visitDir(dir, object, temp)
 	return err
@@ -166,7 +167,8 @@ func (w *dirWalk) listDir(dir string, temp func(Upload)) ([]string, error) {
 	return out, nil
 }
 
-// mayMatch reports whether key, or any key under it if it ends with a slash, can be in the result.
+// mayMatch reports whether key can be in the result. If key ends with a slash, it reports whether
+// any key under it can be.
 func (w *dirWalk) mayMatch(key string) bool {
 	if !strings.HasSuffix(key, "/") {
 		return strings.HasPrefix(key, w.prefix) && key > w.after

@@ -1,9 +1,10 @@
 package objstore
 
 // doorkeeper is the cache's admission filter: a range is admitted on its second request. It
-// consists of two fixed-size Bloom filters. The older is discarded when the newer holds
-// doorkeeperKeys keys, so it remembers the last 32,000 to 64,000 keys. The false positive rate is
-// about 1%, and a false positive costs one unnecessary write. It is not safe for concurrent use.
+// consists of two fixed-size Bloom filters. The older filter is discarded when the newer one holds
+// doorkeeperKeys keys, so the doorkeeper remembers the last 32,000 to 64,000 keys. The false
+// positive rate is about 1%, and a false positive costs one unnecessary write. It is not safe for
+// concurrent use.
 type doorkeeper struct {
 	newer, older [doorkeeperWords]uint64
 	count        int // keys in newer

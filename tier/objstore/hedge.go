@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// readHedged sends a request, and a second one if the first is slower than most recent requests.
-// The first success wins and the other request is canceled. An error is returned only when no
+// readHedged reads a range. If the request is slower than most recent requests, it sends a second
+// one. The first success wins and the other request is canceled. An error is returned only when no
 // request is left in flight. The caller must hold a slot for the first request.
 func (r *Ranges) readHedged(ctx context.Context, o *SealedObject, off, n int64) ([]byte, error) {
 	if r.opts.Inline {

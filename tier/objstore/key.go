@@ -16,8 +16,8 @@ const (
 // CheckKey validates an object key. A key consists of elements separated by single slashes.
 // Elements contain letters, digits and "!_.=+@,~-", and do not start with a dot. A key therefore
 // needs no escaping in URLs, XML, paths or logs, and cannot escape a directory. File-based stores
-// create a directory for every element but the last, so if one key is or was a directory of another
-// ("a" and "a/b") they may reject the second.
+// create a directory for every element but the last. Such a store may therefore reject "a" once
+// "a/b" has been written, and vice versa.
 func CheckKey(key string) error {
 	if len(key) == 0 || len(key) > MaxKeyBytes {
 		return fmt.Errorf("%w: key has %d bytes, must have 1 to %d", ErrInvalid, len(key), MaxKeyBytes)
@@ -75,8 +75,8 @@ func isAlnum(c byte) bool {
 
 // Metadata holds caller-defined attributes of an object. It has at most 16 names of 1 to 40
 // lower-case letters, digits and dashes. Values are at most 512 bytes of printable ASCII with no
-// leading or trailing space. The total is at most 1,536 bytes. S3 allows 2,048, which leaves space
-// for the names starting with "scribe-" that are reserved for stores.
+// leading or trailing space. The total is at most 1,536 bytes. S3 allows 2,048 bytes. The
+// difference is reserved for the store's own metadata, whose names start with "scribe-".
 type Metadata map[string]string
 
 // Metadata limits. See Metadata.

@@ -207,8 +207,8 @@ func (m *Mem) Put(ctx context.Context, key string, body Body, opts PutOptions) (
 	return m.putSingle(ctx, OpPut, key, body, opts, precondition)
 }
 
-// replaceCondition returns the precondition for replacing an object: it must not be locked, and
-// must have the ETag ifMatch unless that is empty.
+// replaceCondition returns the precondition for replacing an object. The object must not be locked.
+// If ifMatch is not empty, it must equal the object's ETag.
 func (m *Mem) replaceCondition(ifMatch string) func(old *memObject) error {
 	return func(old *memObject) error {
 		switch {
@@ -242,8 +242,8 @@ func (m *Mem) putSingle(ctx context.Context, op Op, key string, body Body, opts 
 	return made, err
 }
 
-// checkCreate checks the precondition and that neither key nor an existing key is a directory of
-// the other, which file-based stores reject. The caller must hold mu.
+// checkCreate checks the precondition for creating an object. Like a file-based store, it also
+// rejects key if key is a directory of an existing key, or vice versa. The caller must hold mu.
 func (m *Mem) checkCreate(key string, rule func(old *memObject) error) error {
 	if err := rule(m.objects[key]); err != nil {
 		return err

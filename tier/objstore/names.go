@@ -51,7 +51,7 @@ func SegmentName(firstSeq, lastSeq uint64, root merkle.Hash) string {
 const MaxSegmentNames = 10
 
 // SegmentNameN returns the segment's nth name, for n < MaxSegmentNames. Name 0 is SegmentName. A
-// later name is used when the earlier ones hold something other than the segment that cannot be
+// later name is used only if every earlier name is occupied by a wrong object that cannot be
 // replaced.
 func SegmentNameN(firstSeq, lastSeq uint64, root merkle.Hash, n int) string {
 	p := ParsedSegment{FirstSeq: firstSeq, LastSeq: lastSeq, Root: [rootDigits / 2]byte(root[:rootDigits/2]), N: n}
@@ -116,8 +116,8 @@ func ParseTileName(name string) (merkle.Tile, error) {
 }
 
 // ManifestName returns the object name of the manifest with the given tree size and SHA-256. The
-// hash distinguishes manifests published at the same size, by leaders at different stages of
-// compaction or by a cluster and one restored from it.
+// hash distinguishes manifests published at the same size. They can come from leaders at different
+// stages of compaction, or from a cluster and its restored copy.
 func ManifestName(treeSize uint64, sha256 merkle.Hash) string {
 	return fmt.Sprintf("%s%0*d-%s%s", ManifestPrefix, numberDigits, treeSize, hex.EncodeToString(sha256[:rootDigits/2]),
 		manifestSuffix)

@@ -15,8 +15,8 @@ type Locking interface {
 	LockAvailable(ctx context.Context) (bool, error)
 }
 
-// Probing is implemented by stores whose server may not provide the Store guarantees. Other stores
-// provide them on their own.
+// Probing is implemented by stores whose server may not provide the Store guarantees. All other
+// stores enforce the guarantees themselves.
 type Probing interface {
 	// ProbeChecksum sends a body with the wrong SHA-256 and reports whether the server rejected it.
 	ProbeChecksum(ctx context.Context, key string) (refused bool, err error)
@@ -27,8 +27,8 @@ type Probing interface {
 // Preflight tests a store's capabilities using a few small objects under ScratchPrefix, which it
 // then deletes. token is part of their keys and must be unique to the call. An error means that the
 // store is unreachable, denied access or failed. A missing capability is not an error. Retries wait
-// at least a second, because some stores allow only one write per second to a key.
-// It waits by calling sleep, or in real time if sleep is nil.
+// at least a second, because some stores allow only one write per second to a key. Preflight waits
+// by calling sleep, or in real time if sleep is nil.
 func Preflight(ctx context.Context, s Store, token string, wantLock bool, sleep func(context.Context, time.Duration) error,
 ) (Report, error) {
 	p := preflight{s: s, retry: Retry{Tries: 4, Backoff: Backoff{Base: 2 * time.Second}, Sleep: sleep}, dir: ScratchPrefix + token, report: Report{Store: s.Name(), LockWanted: wantLock}}
@@ -62,7 +62,8 @@ func (p *preflight) scratchKey(name string) string {
 
 type putFunc func(context.Context, string, Body, PutOptions) (Object, error)
 
-// checkPuts runs first, so its first put also checks that the store is reachable.
+// checkPuts tests the store's puts. It is the first check, so its first put also checks that the
+// store is reachable.
 func (p *preflight) checkPuts(ctx context.Context) (err error) {
 	p.report.ConditionalPuts, err = p.checkWriteOnce(ctx, "put", p.s.Put)
 	return err

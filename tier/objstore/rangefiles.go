@@ -39,8 +39,8 @@ func (c *RangeCache) writeRecord(f *cacheFile, id cacheID, data []byte) error {
 	return nil
 }
 
-// activeFile returns the active file if n more bytes and its table fit, and otherwise starts a new
-// file. The caller must hold writing.
+// activeFile returns the active file if it has space for n more bytes and the table. Otherwise it
+// starts a new file. The caller must hold writing.
 func (c *RangeCache) activeFile(n int) (*cacheFile, error) {
 	c.mu.Lock()
 	var last *cacheFile

@@ -89,8 +89,8 @@ func (r *Ranges) canceledError(ctx context.Context, o *SealedObject) error {
 // count as a store failure.
 var errQueued = errors.New("too many requests in flight")
 
-// withSlot acquires a slot and calls request, which must release it. If the request times out after
-// running for less time than it was queued, the error is errQueued.
+// withSlot acquires a slot and calls request, which must release the slot. If the request times out
+// after running for less time than it was queued, the error is errQueued.
 func (r *Ranges) withSlot(ctx context.Context, o *SealedObject, request func() error) error {
 	begun := r.opts.Now()
 	err := r.acquireSlot(ctx, o)

@@ -72,9 +72,9 @@ func readAll(r *Reader, key string, limit int64) ([]byte, error) {
 }
 
 // PutSame is an idempotent Put: it also succeeds if an earlier attempt or another uploader already
-// created an object with the same size and stored SHA-256. It returns the object and whether this
-// call created it, or ErrChanged if a different object exists. Callers that depend on the content
-// must read it back.
+// created an object with the same size and stored SHA-256. It returns the object, and made reports
+// whether this call created it. It returns ErrChanged if the existing object has different
+// contents. Callers that depend on the content must read it back.
 func PutSame(ctx context.Context, s Store, key string, body Body, opts PutOptions) (o Object, made bool, err error) {
 	o, err = s.Put(ctx, key, body, opts)
 	if !errors.Is(err, ErrExists) {

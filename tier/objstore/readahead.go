@@ -96,11 +96,12 @@ func (a *readAhead) announce(o *SealedObject, off, n int64) bool {
 	return true
 }
 
-// A remainder of at most 1/slackDivisor of a chunk does not get a chunk of its own.
+// slackDivisor limits how much a chunk may be extended. A remainder of at most 1/slackDivisor of a
+// chunk is added to the previous chunk.
 const slackDivisor = 8
 
-// contains reports whether the byte at off is in a chunk, complete or in flight. It returns true if
-// prefetching is disabled.
+// contains reports whether the byte at off is in a chunk that is complete or in flight. It returns
+// true if prefetching is disabled.
 func (a *readAhead) contains(o *SealedObject, off int64) bool {
 	if a.limit <= 0 || a.r.opts.Inline {
 		return true
@@ -149,8 +150,8 @@ func (a *readAhead) fetchChunk(o *SealedObject, p *prefetchChunk) {
 }
 
 // read fills b from the chunks that cover [off, off+len(b)), waiting for those in flight. It
-// returns false if the range is not covered or a chunk fails or is late. It waits at most half the
-// time until deadline, leaving the rest for the reader's own request.
+// returns false if the range is not covered, or if a chunk fails or does not arrive in time. It
+// waits at most half the time until deadline, leaving the rest for the reader's own request.
 func (a *readAhead) read(o *SealedObject, b []byte, off int64, deadline time.Time) bool {
 	end := off + int64(len(b))
 	var few [2]*prefetchChunk

@@ -33,7 +33,7 @@ func (a *readAhead) takeSpare(at int) []byte {
 }
 
 // dropOldest evicts the least recently used chunk that is consumed or stale. It returns false if
-// there is none. The caller must hold mu.
+// there is no such chunk. The caller must hold mu.
 func (a *readAhead) dropOldest() bool {
 	object, oldest := "", (*prefetchChunk)(nil)
 	for name, pieces := range a.chunks {

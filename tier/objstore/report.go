@@ -37,9 +37,9 @@ func (r Report) Lacks() []string {
 	return out
 }
 
-// Usable reports whether the store is safe for segments: it never overwrites, supports range reads,
-// and supports Object Lock if that is wanted. Reading uploads back compensates for the other
-// capabilities.
+// Usable reports whether the store is safe for segments. It must never overwrite objects and must
+// support range reads. If Object Lock is wanted, it must support that too. Reading uploads back
+// compensates for the other capabilities.
 func (r Report) Usable() bool {
 	return r.ConditionalPuts && r.ConditionalParts && r.Ranges && (r.ObjectLock || !r.LockWanted)
 }

@@ -143,7 +143,7 @@ func (c *Cold) Prefetch(off, n int64) bool {
 }
 
 // IsPrefetched implements segfile.Prefetcher. It reports whether the byte at off is buffered or in
-// flight, and returns true for bytes that are never prefetched.
+// flight. It also returns true for bytes that are never prefetched.
 func (c *Cold) IsPrefetched(off int64) bool {
 	return c.meta != nil && off >= c.object.MetaOffset || c.ranges.ahead.contains(&c.object, off)
 }

@@ -51,8 +51,8 @@ func (m *SegmentMetadata) Metadata() Metadata {
 	return out
 }
 
-// shortBound returns key or, if it exceeds maxBoundBytes, a shorter key that sorts after it. It
-// returns nil if none exists.
+// shortBound returns an upper bound for key of at most maxBoundBytes. That is key itself if it
+// fits, and otherwise a shorter key that sorts after it. It returns nil if there is no such key.
 func shortBound(key []byte) []byte {
 	if len(key) <= maxBoundBytes {
 		return key

@@ -14,9 +14,10 @@ const maxLockedManifests = 16
 // sweepManifestPage sweeps one page of manifests in order of tree size, along with partial tiles
 // that full tiles have superseded. Checkpoints are kept.
 //
-// A manifest is deleted once a larger one is older than Age, which gives its readers that long to
-// reread latest. The published size only grows, so neither latest nor a publisher about to update
-// it can reference a smaller manifest. Manifests of the published size are kept.
+// A manifest is deleted once a manifest of a larger tree is older than Age. Readers of the old
+// manifest therefore have that long to reread latest. The published size only grows, so neither
+// latest nor a publisher about to update it can reference a smaller manifest. Manifests of the
+// published size are kept.
 func (s *sweep) sweepManifestPage(ctx context.Context) error {
 	page, err := s.store.List(ctx, ManifestPrefix, s.at.after, 0)
 	if err != nil {
@@ -57,9 +58,9 @@ func (s *sweep) largestAgedSize(page []Object) (size uint64) {
 	return size
 }
 
-// deletePartialTiles deletes the partial tiles at the right edge of a tree, including those of
-// earlier trees, if a larger tree has the full tile. Until then they are kept, because a C2SP
-// tlog-tiles client may request any of them.
+// deletePartialTiles deletes the partial tiles at the right edge of a tree once a larger tree has
+// the corresponding full tiles. This includes the partial tiles of earlier trees. Until then
+// partial tiles are kept, because a C2SP tlog-tiles client may request any of them.
 func (s *sweep) deletePartialTiles(ctx context.Context, size, next uint64) error {
 	for level, n := 0, size; n > 0; level, n = level+1, n>>merkle.TileHeight {
 		full := merkle.Tile{Level: level, Index: n / merkle.TileWidth, Width: merkle.TileWidth}

@@ -94,8 +94,9 @@ func (u *Uploader) Remake(ctx context.Context, f SegmentFile, name string) (Seal
 	return o, err
 }
 
-// putAndVerify creates or finds a segment's object and reads it back. If instead is set, it
-// replaces the object with that ETag. It returns a *conflictError if the existing object is wrong.
+// putAndVerify creates or finds a segment's object and reads it back. If the parameter instead
+// holds an ETag, the existing object with that ETag is replaced. It returns a *conflictError if the
+// existing object is wrong.
 func (u *Uploader) putAndVerify(ctx context.Context, f SegmentFile, body Body, name, instead string) (o SealedObject, made bool,
 	err error) {
 	o.Name = name
@@ -145,7 +146,8 @@ func (u *Uploader) throttledBody(ctx context.Context, f SegmentFile) (body Body,
 	return body, nil
 }
 
-// inspectExisting fills in o from the existing object. other reports whether it differs from f.
+// inspectExisting fills in o from the existing object. other reports whether the object differs
+// from f.
 func (u *Uploader) inspectExisting(ctx context.Context, f SegmentFile, body Body, o *SealedObject) (other bool, err error) {
 	info, err := u.store.Head(ctx, o.Name)
 	if errors.As(err, new(*vfs.CorruptError)) {
@@ -182,8 +184,8 @@ func (u *Uploader) inspectExisting(ctx context.Context, f SegmentFile, body Body
 	return false, &conflictError{intact: true, err: err}
 }
 
-// retryIfDeleted makes ErrNotFound temporary, since an object that was just deleted can be uploaded
-// again.
+// retryIfDeleted marks ErrNotFound as a temporary error, since an object that was just deleted can
+// be uploaded again.
 func retryIfDeleted(err error) error {
 	var e *Error
 	if errors.As(err, &e) && errors.Is(err, ErrNotFound) {

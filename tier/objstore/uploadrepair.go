@@ -11,10 +11,10 @@ import (
 )
 
 // An object corrupted in transit or at rest occupies the name that the segment needs. Nothing
-// depends on it until it is recorded, so it is replaced once repeated reads show the same
-// corruption. Corruption that varies between reads comes from the download. If the object cannot be
-// replaced, because it is locked or the store lacks conditional overwrites, the segment gets an
-// alternate name. The same applies if the object is intact but is not this segment.
+// depends on an unrecorded object, so the uploader replaces it once repeated reads show the same
+// corruption. Corruption that varies between reads comes from the download. The segment gets an
+// alternate name in two cases: the object is intact but is not this segment, or the object cannot
+// be replaced because it is locked or the store lacks conditional overwrites.
 
 // corruptReadAttempts is the number of reads after which an object is considered corrupt.
 const corruptReadAttempts = 3

@@ -183,7 +183,7 @@ func runOpen(p plan) (out figures, err error) {
 	return out, s.Close()
 }
 
-// unflushed returns settings that prevent the log to recover from being flushed.
+// unflushed returns settings that prevent flushes, so that all data must be recovered from the log.
 func (p plan) unflushed() settings {
 	o := p.settings(64 << 20)
 	o.MemtableBytes = min(8*p.LogBytes, 4<<30-1) // Pebble's maximum

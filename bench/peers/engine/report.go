@@ -9,8 +9,8 @@ import (
 	"github.com/scribe-ledger/scribe/bench/internal/phase"
 )
 
-// goals holds the target ratio of Scribe to Pebble or, if absolute is set, the target for Scribe's
-// own figure.
+// goals holds the target for each figure. A target is a ratio of Scribe to Pebble. If absolute is
+// set, it applies to Scribe's figure directly.
 var goals = map[string]string{
 	"durable writes, 256 writers, entries/s":   "≥ 1.0",
 	"bulk load, entries/s":                     "≥ 0.8",

@@ -106,7 +106,7 @@ func (s *scribeStore) Scan(start []byte, reverse bool, limit int) (n int, err er
 	return n, it.Err()
 }
 
-// Count includes the ledger's own segment entries, if there are any.
+// Count returns the number of entries, including the ledger's own segment entries.
 func (s *scribeStore) Count() int {
 	for begin := time.Now(); time.Since(begin) < time.Second; time.Sleep(time.Millisecond) {
 		if err := s.node.Barrier(context.Background()); err == nil {

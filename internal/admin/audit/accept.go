@@ -21,9 +21,10 @@ type Source interface {
 }
 
 // acceptCheckpoint verifies the source's checkpoint against the trusted keys and the previous
-// checkpoint. It then saves the checkpoint, because the log is bound by its signature whatever the
-// entries turn out to be. It returns nil if there is nothing to audit, with the reason in r. If
-// mayLag is set, a checkpoint older than the previous one is not a finding.
+// checkpoint. It then saves the checkpoint, because the signature commits the log to that
+// checkpoint even if the entries later fail the audit. It returns nil if there is nothing to audit,
+// with the reason in r. If mayLag is set, a checkpoint older than the previous one is not a
+// finding.
 func (a *Auditor) acceptCheckpoint(ctx context.Context, s Source, mayLag bool, r *Report) (*treeCursor, error) {
 	if len(a.state.Keys) == 0 {
 		return nil, ErrNoKey
@@ -79,9 +80,9 @@ func (a *Auditor) acceptCheckpoint(ctx context.Context, s Source, mayLag bool, r
 	return p, a.saveState()
 }
 
-// findInconsistency explains why p's checkpoint does not extend the earlier checkpoint was. It
-// returns "" if they are consistent. The origins may differ, as they do after a restore or
-// failover.
+// findInconsistency explains why p's checkpoint does not extend an earlier checkpoint, which is
+// passed as was. It returns "" if they are consistent. The origins may differ, as they do after a
+// restore or failover.
 func findInconsistency(ctx context.Context, p *treeCursor, was tlog.Checkpoint) (string, error) {
 	c := p.to
 	switch {
@@ -104,8 +105,8 @@ func findInconsistency(ctx context.Context, p *treeCursor, was tlog.Checkpoint) 
 	return "", err
 }
 
-// checkFailover refines the result of findInconsistency using any trusted statement of where a
-// failover ended the earlier checkpoint's origin.
+// checkFailover refines the result of findInconsistency after a failover. It uses a trusted
+// statement of the size at which the earlier checkpoint's origin ended, if there is one.
 func checkFailover(ctx context.Context, s Source, p *treeCursor, was tlog.Checkpoint, trusted []string, problem string) (string, error) {
 	changes, err := s.KeyChanges(ctx)
 	if err != nil && problem == "" {

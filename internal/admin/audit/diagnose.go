@@ -89,8 +89,8 @@ func (x *diagnosis) addFinding(f Finding, ordinal uint64) {
 	x.s.r.add(f)
 }
 
-// reportFindings reports modified entries, then unreadable ranges, then any corruption that neither
-// explains.
+// reportFindings reports modified entries first, then unreadable ranges, and finally any remaining
+// corruption.
 func (x *diagnosis) reportFindings(ctx context.Context, u *mismatches, damage []chunkCorruption) error {
 	// a tile with a gap cannot be verified without proofs
 	x.s.r.More = x.s.r.More || u.more || u.missing && x.s.p.proofMissing

@@ -34,8 +34,8 @@ const maxChanged = 100
 
 // extendRun advances p over run, which starts at seq first, and locates the entries that differ
 // from the signed ledger. Entries past the checkpoint are ignored. Where no proof is available,
-// entries are provisionally accepted until the next provable position; at the checkpoint, the
-// signed root decides.
+// entries are accepted provisionally and verified at the next provable position. At the end of the
+// checkpoint, they are verified against the signed root.
 func (p *treeCursor) extendRun(ctx context.Context, first uint64, run leafRun) (u mismatches, err error) {
 	begin, good, whole := p.frontier, p.provenSize, p.frontier.Size() == first
 	if p.tiles = p.tiles[:0]; whole {
@@ -68,8 +68,8 @@ func (p *treeCursor) extendRun(ctx context.Context, first uint64, run leafRun) (
 	return u, nil
 }
 
-// appendRun advances the frontier over run and reports whether no entries were missing. It hashes
-// one bucket while reading the next.
+// appendRun advances the frontier over run and reports whether run was complete. It hashes one
+// bucket while reading the next.
 func (p *treeCursor) appendRun(run leafRun) (whole bool, err error) {
 	var hashing sync.WaitGroup
 	for {
@@ -86,8 +86,8 @@ func (p *treeCursor) appendRun(run leafRun) (whole bool, err error) {
 	}
 }
 
-// recordVerdict records that the frontier was verified, or that no proof was available. It returns
-// any other error.
+// recordVerdict records whether the frontier was verified or had no proof available. It returns all
+// other errors to the caller.
 func (p *treeCursor) recordVerdict(ok bool, err error) error {
 	if ok {
 		p.provenSize = p.frontier.Size()
@@ -104,8 +104,8 @@ func (p *treeCursor) trimToCheckpoint(leaves []merkle.Hash) []merkle.Hash {
 }
 
 // searchBucket locates the modified entries in a bucket. It first verifies the bucket as a whole,
-// then tile by tile, because tile boundaries are proven by hashes that do not depend on the tile's
-// stored leaves.
+// then tile by tile. This works because tile boundaries are proven by hashes that do not depend on
+// the tile's stored leaves.
 func (p *treeCursor) searchBucket(ctx context.Context, leaves []merkle.Hash, u *mismatches) error {
 	leaves = p.trimToCheckpoint(leaves)
 	if !slices.Contains(leaves, merkle.Hash{}) {

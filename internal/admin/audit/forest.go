@@ -18,9 +18,9 @@ func (s span) String() string { return tlog.SegmentID(s.first, s.last) }
 func (s span) contains(o span) bool { return s.first <= o.first && o.last <= s.last }
 
 // forest computes the roots of many segments in one pass over their entries. A compacted segment's
-// entries are sorted, and so is the subset that came from each input segment, so each input's tree
-// can take its entries as they pass. Segments overlap only across generations of compaction, so the
-// trees form a few levels of disjoint trees.
+// entries are sorted, so the entries from each input segment also appear in sorted order. Each
+// input's tree can therefore be built during the same pass. Segments overlap only across
+// generations of compaction, so the trees form a few levels of disjoint trees.
 type forest struct {
 	levels []level
 }

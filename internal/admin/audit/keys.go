@@ -16,9 +16,10 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// signersOf returns the keys to trust from the checkpoint in note on: the successors of the trusted
-// keys if they signed it, otherwise the trusted keys if one of them did. If neither did, problem
-// describes the checkpoint. An error comes from the source.
+// signersOf returns the keys to trust from now on, given the checkpoint in note. If successors of
+// the trusted keys signed the checkpoint, it returns the successors. If a trusted key signed it, it
+// returns the trusted keys. Otherwise problem explains why the checkpoint is not trusted. An error
+// means that the source could not be read.
 func signersOf(ctx context.Context, s Source, note string, trusted []string) (keys []string, problem string, err error) {
 	_, err = sign.Open(note, trusted...)
 	signed := err == nil
@@ -47,8 +48,9 @@ func signersOf(ctx context.Context, s Source, note string, trusted []string) (ke
 	return nil, fmt.Sprintf("the checkpoint of %s is not signed by a trusted key; %s: ask the ledger's operator for its key", c.Origin, claim), nil
 }
 
-// followKeyChanges follows changes from the trusted keys to the first keys that signed note. If
-// there are none, claim is the unverified explanation that the changes offer.
+// followKeyChanges follows changes from the trusted keys to the first keys that signed note. If no
+// chain of changes leads to a signer, claim holds the unverified explanation that the changes
+// offer.
 func followKeyChanges(changes []string, note string, trusted []string) (keys []string, claim string) {
 	var signers []sign.Public
 	for _, k := range trusted {

@@ -28,8 +28,8 @@ func (s *copyAudit) checkRecords(file string) {
 	})
 }
 
-// unrecordedRoots returns the roots to save in the state: those of segments that the ledger has not
-// recorded in the entries read so far. It returns at most maxSorted, newest first.
+// unrecordedRoots returns the roots to save in the state. They belong to segments for which no
+// record has been read yet. It returns at most maxSorted roots, newest first.
 func (s *copyAudit) unrecordedRoots() (out []tlog.Descriptor) {
 	for at, root := range s.sorted {
 		if !s.settled[at] && at.last < s.p.frontier.Size() {

@@ -116,7 +116,7 @@ func (s span) overlapsAny(others []span) bool {
 }
 
 // seekTo moves the cursor to seq first, or to the next provable position. It returns false if there
-// is none, in which case no further entries can be verified.
+// is no such position, in which case no further entries can be verified.
 func (s *copyAudit) seekTo(ctx context.Context, first uint64) (bool, error) {
 	if first == s.p.frontier.Size() {
 		return true, nil

@@ -14,8 +14,8 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// walkResult is the result of a pass over a segment, apart from the roots in the forest and the
-// sorted leaves.
+// walkResult is the result of a pass over a segment. The pass stores the roots in the forest and
+// the leaves in the sorter.
 type walkResult struct {
 	entries, valueBytes uint64
 	records             []segmentRecord
@@ -114,8 +114,8 @@ type leafHasher struct {
 	record []byte
 }
 
-// hashRecord returns the leaf hash of r. An invalid record gets a hash that is never a leaf, but
-// not the zero hash, which marks a missing entry.
+// hashRecord returns the leaf hash of r. For an invalid record it returns a placeholder that
+// matches no leaf. The placeholder is not the zero hash, because that marks a missing entry.
 func (h *leafHasher) hashRecord(r *tlog.Record) merkle.Hash {
 	var err error
 	if h.record, err = tlog.AppendRecord(h.record[:0], r); err != nil {

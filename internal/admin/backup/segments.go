@@ -181,8 +181,8 @@ func replacementOf(p *archive.Published, name string) string {
 	return ""
 }
 
-// Prune deletes segments and manifests that were superseded, and uploads that were abandoned, at
-// least age ago. It returns the number of bytes freed.
+// Prune deletes superseded segments and manifests, and abandoned uploads. It deletes only those
+// that have been obsolete for at least age. It returns the number of bytes freed.
 func Prune(ctx context.Context, store objstore.Store, p *archive.Published, age time.Duration) (freed int64, err error) {
 	opts := objstore.SweepOptions{Published: p.State.TreeSize, Age: age,
 		Keep:    func(name string) bool { return replacementOf(p, name) == "" },

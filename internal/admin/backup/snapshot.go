@@ -54,8 +54,8 @@ func Open(ctx context.Context, n *node.Node) (*Snapshot, error) {
 // Close releases the segment files.
 func (s *Snapshot) Close() { s.held.Release() }
 
-// Send writes the snapshot to w, for a backup that has published the given number of entries and
-// already has the objects named in have.
+// Send writes the snapshot to w. It omits the data that the backup already has: the given number of
+// entries, and the objects named in have.
 func (s *Snapshot) Send(ctx context.Context, w io.Writer, entries uint64, have []string) error {
 	id, err := json.Marshal(archive.Identity{LedgerID: s.state.ClusterID, Origin: s.ledger.Origin()})
 	if err != nil {

@@ -160,9 +160,9 @@ func (t *backupRun) acceptSnapshot(in receiver, leaves spoolFile) (p archive.Pub
 	return p, err
 }
 
-// assignObjects makes s refer to exactly the given objects: a segment with an object becomes cold,
-// and any other becomes local. As in every archive, pending compactions are dropped and will be
-// planned again.
+// assignObjects makes s refer to exactly the given objects. Segments with an object become cold,
+// and all other segments become local. As in every archive, pending compactions are dropped and
+// will be planned again.
 func assignObjects(s *manifest.State, objects map[string]manifest.Object) {
 	named := make(map[string]manifest.Object, len(s.Segments))
 	for i := range s.Segments {

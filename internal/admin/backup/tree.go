@@ -23,7 +23,7 @@ type tree struct {
 }
 
 // readTree reads the nodes and leaves files for a ledger of size entries, of which the backup
-// already has known.
+// already has the first known entries.
 func (r receiver) readTree(to spoolFile, known, size uint64) (*tree, error) {
 	if size > maxEntries {
 		return nil, fmt.Errorf("the ledger has %d entries, but a backup supports at most %d", size, uint64(maxEntries))

@@ -39,7 +39,7 @@ func (m *importer) compareWithLedger(ctx context.Context) error {
 	return m.planWrite(ctx, live, chosen)
 }
 
-// planWrite queues the selected record of a key if it needs to be written. it may be nil.
+// planWrite queues the selected record of a key if it needs to be written. The item may be nil.
 func (m *importer) planWrite(ctx context.Context, live *cursor, it *item) error {
 	if it == nil {
 		return nil
@@ -58,8 +58,8 @@ func (m *importer) planWrite(ctx context.Context, live *cursor, it *item) error 
 	return m.missing.add(it)
 }
 
-// skipIfSettled reports whether a record needs no write, given its key's live version or nil, and
-// if so counts it.
+// skipIfSettled reports whether a record needs no write, and counts the record if so. It takes the
+// live version of the record's key, which is nil if the key has no value.
 func (m *importer) skipIfSettled(it *item, e *client.Entry) bool {
 	switch {
 	case it.isSatisfiedBy(e):

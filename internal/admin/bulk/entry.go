@@ -45,8 +45,9 @@ func parseEntry(object []byte) (rec Record, wanted bool, err error) {
 	return rec, true, err
 }
 
-// entryFields returns the fields of an entry and rejects any whose content would be lost. It
-// ignores the metadata of an entry that has a seq, since the destination ledger assigns its own.
+// entryFields returns the fields of an entry and returns an error for any field that the import
+// would drop. It ignores the metadata of an entry that has a seq, since the destination ledger
+// assigns its own.
 func entryFields(object gjson.Result) (map[string]gjson.Result, error) {
 	fields := make(map[string]gjson.Result)
 	for typed, value := range object.ForEach {

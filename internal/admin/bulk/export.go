@@ -22,7 +22,8 @@ type ExportOptions struct {
 }
 
 // listLive calls each for every live version, in key order. It skips the ledger's access key
-// records, which cannot be imported into another ledger, unless the prefix selects them explicitly.
+// records, because they cannot be imported into another ledger. A prefix that selects those records
+// explicitly overrides this.
 func (o *ExportOptions) listLive(ctx context.Context, c *client.Client, each func(*item) error) error {
 	step, own := o.beginStage("reading", -1), 0
 	for e, err := range c.Range(ctx, o.Range) {

@@ -24,8 +24,8 @@ type layout struct {
 	even      bool // the following rows have the same number of cells
 }
 
-// findLayout detects the separator and the header. The key's columns distinguish the header from a
-// title; if the key has none, the first row is the header.
+// findLayout detects the separator and the header. The header is the first row that has the columns
+// named in the key template. If the template names no columns, the first row is the header.
 func (r *reader) findLayout(head []byte) (layout, error) {
 	from, candidates := max(r.HeaderLine, 1), separators
 	if len(head) > 5 && bytes.EqualFold(head[:4], []byte("sep=")) && (head[5] == '\r' || head[5] == '\n') { // Excel's hint

@@ -8,7 +8,8 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 )
 
-// maxRejected is the number of rejected records that are reported, and at which an import aborts.
+// maxRejected is the number of rejected records after which an import aborts. Each of them is
+// reported.
 const maxRejected = 100
 
 // Duplicates selects among different records with the same key. The zero value makes them an error.

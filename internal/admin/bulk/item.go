@@ -23,8 +23,8 @@ type item struct {
 	replaces uint64 // 1 + the seq of its key's live version; 0 for none
 }
 
-// isSatisfiedBy reports whether the item needs no write, given its key's live version or nil. A
-// record without a content type matches any type.
+// isSatisfiedBy reports whether the item needs no write. It takes the live version of the item's
+// key, which is nil if the key has no value. A record without a content type matches any type.
 func (it *item) isSatisfiedBy(e *client.Entry) bool {
 	if e == nil || it.Delete {
 		return e == nil && it.Delete
@@ -46,7 +46,8 @@ func (it *item) batchOp() client.BatchOp {
 	return op
 }
 
-// writeTo writes the item in runReader's format and returns its size. out retains any error.
+// writeTo writes the item in runReader's format and returns its size. A write error is stored in
+// out.
 func (it *item) writeTo(out *bufio.Writer) int64 {
 	b, deletes := out.AvailableBuffer(), uint64(0)
 	if it.Delete {

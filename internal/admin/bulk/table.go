@@ -92,8 +92,8 @@ func appendRow(b []byte, names []string, r row) ([]byte, error) {
 	return append(b, '}'), nil
 }
 
-// checkTotals rejects a last row that, unlike the row before it, is labeled as a total. The user
-// must confirm it because nothing can be removed from a ledger.
+// checkTotals returns an error if the last row is labeled as a total and the row before it is not.
+// The user must confirm such a row because nothing can be removed from a ledger.
 func checkTotals(before, last row) error {
 	if before.cells == nil {
 		return nil

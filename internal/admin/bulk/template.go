@@ -113,7 +113,8 @@ func findField(object gjson.Result, name string) (found gjson.Result, matches in
 	return found, matches
 }
 
-// sameName compares names, ignoring case, Unicode normalization and spaces around typed.
+// sameName compares names, ignoring case and Unicode normalization. It also ignores spaces around
+// the name in typed.
 func sameName(typed, name string) bool {
 	return strings.EqualFold(norm.NFC.String(strings.TrimSpace(typed)), norm.NFC.String(name))
 }

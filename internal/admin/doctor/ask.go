@@ -32,8 +32,8 @@ type Options struct {
 	CPUSeconds int
 }
 
-// newClient returns a client for one node. If the access key must not be sent there, the client has
-// none and withheld is true.
+// newClient returns a client for one node. If the access key must not be sent there, the client is
+// created without it and withheld is true.
 func (o Options) newClient(url string) (c *client.Client, withheld bool, err error) {
 	opts := o.Client
 	opts.Rounds, opts.MaxResponseBytes = 1, maxResponseBytes
@@ -44,8 +44,8 @@ func (o Options) newClient(url string) (c *client.Client, withheld bool, err err
 	return c, withheld, err
 }
 
-// Ask queries all endpoints concurrently, and each member as soon as a response names it, so that
-// one hanging node delays no other.
+// Ask queries all endpoints concurrently. It also queries each member as soon as a response names
+// that member, so a hanging node does not delay the others.
 func Ask(ctx context.Context, endpoints []string, o Options) []Node {
 	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
 	defer cancel()

@@ -127,8 +127,8 @@ func (d *diagnosis) checkNoResponse() {
 	}
 }
 
-// checkMajority combines all nodes that are waiting for a leader, and the voters they lack, into
-// one finding.
+// checkMajority reports a cluster without a leader as one finding. The finding lists the nodes that
+// are waiting for a leader and the voters that are missing.
 func (d *diagnosis) checkMajority() {
 	if d.leader != 0 || d.hasFinding(Critical, runbook.AddressesChanged) || !slices.ContainsFunc(d.nodes, d.waitsForLeader) {
 		return

@@ -7,8 +7,8 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/runbook"
 )
 
-// checkLocal reports problems on this machine. For a stopped node, they replace the finding that it
-// is down.
+// checkLocal reports problems on this machine. If the local node is stopped, these problems replace
+// the finding that the node is down.
 func (d *diagnosis) checkLocal() {
 	l := d.local
 	cause := func(h runbook.Heading, problem, evidence string, steps ...Step) {
@@ -65,7 +65,8 @@ func (d *diagnosis) isLocalInCluster() bool {
 	return d.best != nil && d.best.cluster() == d.local.ClusterID
 }
 
-// corruptionSteps suggests replacing the member only if its cluster has a leader without it.
+// corruptionSteps returns the remedies for a corrupt data directory. It suggests replacing the
+// member only if the rest of the cluster has a leader.
 func (d *diagnosis) corruptionSteps() []Step {
 	l := d.local
 	steps := []Step{{"See what is lost and how to repair it", "scribe fsck " + shellQuote(l.Dir)},

@@ -85,7 +85,8 @@ func regionFigures(r client.Region) (text string) {
 	return text
 }
 
-// lostRegion returns a silent region with voters of which no member responds here, or "".
+// lostRegion returns a silent region that has voters and in which no member responds to this
+// command. It returns "" if there is no such region.
 func (d *diagnosis) lostRegion() string {
 	for _, r := range d.regionStatus().List {
 		answers := func(m client.Member) bool { return m.Region == r.Name && d.nodeByID(m.NodeID) != nil }
@@ -96,7 +97,8 @@ func (d *diagnosis) lostRegion() string {
 	return ""
 }
 
-// reportFailover adds a finding if a failover keeps n from serving, and reports whether it did.
+// reportFailover adds a finding if a failover keeps n from serving, and reports whether it added
+// one.
 func (d *diagnosis) reportFailover(n *Node) bool {
 	detail, at := n.Health.Detail, " --endpoint "+shellQuote(n.URL)
 	add := func(u Urgency, problem string, steps ...Step) {

@@ -120,8 +120,8 @@ type Local struct {
 	configWhere       string // ConfigError without the quoted value
 }
 
-// LocalIsForeign reports whether some nodes reported their clusters and the local node belongs to
-// none of them.
+// LocalIsForeign reports whether the local node belongs to a different cluster than all responding
+// nodes. It is false if no node reported its cluster.
 func (f Facts) LocalIsForeign() bool {
 	told := false
 	for _, n := range f.Nodes {

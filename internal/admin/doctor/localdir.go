@@ -49,8 +49,8 @@ func (l *Local) readDir(ctx context.Context, storage config.Storage, username st
 	return nil
 }
 
-// isStopped releases the lock immediately, so that a node can start while its directory is being
-// read.
+// isStopped reports whether the data directory's lock is free. It releases the lock immediately, so
+// that a node can start while its directory is being read.
 func (l *Local) isStopped() bool {
 	held, err := vfs.NewOS().LockShared(filepath.Join(l.Dir, identity.LockName))
 	if err == nil {

@@ -4,5 +4,6 @@ package doctor
 
 import "io/fs"
 
-// ownerOf treats every file as root's on systems without user IDs, so that none is foreign.
+// ownerOf reports root as the owner of every file on systems without user IDs, so that no file is
+// considered foreign.
 func ownerOf(fs.FileInfo) string { return "0" }

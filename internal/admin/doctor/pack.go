@@ -92,8 +92,8 @@ func (p *packer) addMissing(what, why string) {
 	p.contents.Missing = append(p.contents.Missing, sanitizeText(p.scrubber.Scrub(what+": "+why)))
 }
 
-// addNode queries no route that exposes entries. It also omits the manifest and the segment list,
-// which contain keys.
+// addNode adds a node's debug data to the bundle. It queries no route that exposes entries. It also
+// omits the manifest and the segment list, which contain keys.
 func (p *packer) addNode(ctx context.Context, folder, url string, o Options) {
 	parts := [][2]string{
 		{"health.json", "/health"}, {"status.json", "/cluster/status"}, {"metrics.txt", "/metrics/prometheus"}, {"metrics.json", "/metrics"},

@@ -70,8 +70,8 @@ func (s *Survey) Do(ctx context.Context, p *Plan, report func(line string)) erro
 	return nil
 }
 
-// rejoinMember adds the member to the cluster before ordering it to rejoin, so that it never
-// discards its state for a cluster that rejects it.
+// rejoinMember adds the member to the cluster and then orders it to rejoin. This order ensures that
+// the member never discards its state for a cluster that would reject it.
 func (r *execution) rejoinMember(ctx context.Context, l *Lost) error {
 	instance := l.Contact.Instance
 	joined, err := r.client.Join(ctx, client.NewMember{NodeID: l.NodeID, RaftAddr: l.RaftAddr, HTTPAddr: l.HTTPAddr, Learner: true,

@@ -79,8 +79,8 @@ func isNameOf(s *manifest.Segment, name string) bool {
 	return err == nil && p.First() == objstore.SegmentName(s.FirstSeq, s.LastSeq, s.Root)
 }
 
-// sizeOf returns the size of an object. It queries the store for an unlisted one, because a listing
-// does not prove absence.
+// sizeOf returns the size of an object. If the object was not in the listing, it queries the store,
+// because a listing does not prove absence.
 func (b *bucketChecker) sizeOf(name string) (int64, error) {
 	size, ok := b.seen.names[name]
 	if ok {

@@ -40,8 +40,8 @@ func (b *bucketChecker) checkOrphans() error {
 	return nil
 }
 
-// checkOrphan checks a segment that the manifest does not list. If its first and last entries are
-// this ledger's, it was compacted or is not published yet.
+// checkOrphan checks a segment that the manifest does not list. If the segment's first and last
+// entries match this ledger's, the segment has been compacted or is not published yet.
 func (b *bucketChecker) checkOrphan(name string, p objstore.ParsedSegment) error {
 	src := newStream(b.ctx, b.store, name, b.seen.names[name], func(int64) {})
 	defer src.close()

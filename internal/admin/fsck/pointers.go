@@ -74,8 +74,8 @@ func (b *bucketChecker) checkPointers() error {
 	return nil
 }
 
-// checkManifests reads all manifests and selects the reference one: the one that latest points to,
-// or else the newest intact one.
+// checkManifests reads all manifests and selects the reference one. The reference is the manifest
+// that latest points to. If that manifest is unusable, it is the newest intact one.
 func (b *bucketChecker) checkManifests() error {
 	named := b.latest.Manifest
 	if named != "" {
@@ -133,8 +133,8 @@ func (b *bucketChecker) checkManifests() error {
 // interrupted lists the possible causes of a stale pointer.
 const interrupted = "a publication was interrupted, or an older object was restored"
 
-// reportStale reports that latest points to a manifest of the given size although there are more
-// entries.
+// reportStale reports that latest is out of date: it points to a manifest of the given size, but
+// the archive has more entries.
 func (b *bucketChecker) reportStale(size uint64, problem string, args ...any) {
 	lost := fmt.Sprintf("for readers of the archive, the entries from %d on", size)
 	b.addCorruption(KindStale, objstore.LatestName, 0, lost, remedyPointer, problem, args...)
@@ -243,9 +243,10 @@ func (b *bucketChecker) checkCheckpoints() error {
 	return nil
 }
 
-// checkpointSizes returns the ascending sizes of the listed checkpoints and of those that must
-// exist, because a checkpoint is written before its manifest and never deleted. A missing
-// checkpoint for the reference manifest is reported separately.
+// checkpointSizes returns the sizes of all checkpoints to check, in ascending order. These are the
+// listed checkpoints plus one for each manifest. Every manifest must have a checkpoint, because the
+// checkpoint is written first and never deleted. A missing checkpoint for the reference manifest is
+// reported separately.
 func (b *bucketChecker) checkpointSizes() []uint64 {
 	sizes := slices.Clone(b.seen.checkpoints)
 	for _, name := range b.seen.manifests {

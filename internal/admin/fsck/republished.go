@@ -7,8 +7,8 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// compactedSince returns the checked manifest's objects that a newer publication no longer lists,
-// and that a cluster may therefore have deleted.
+// compactedSince returns the objects that the checked manifest lists but a newer publication does
+// not. The cluster may have deleted them.
 func (b *bucketChecker) compactedSince(now archive.Latest) map[string]bool {
 	p, err := archive.ReadVersion(b.ctx, b.store, now)
 	if err != nil || b.state == nil {
@@ -24,8 +24,8 @@ func (b *bucketChecker) compactedSince(now archive.Latest) map[string]bool {
 	return merged
 }
 
-// checkConcurrentPublication withdraws the findings that a publication during the check explains:
-// stale pointers and missing compacted segments.
+// checkConcurrentPublication withdraws findings that were caused by a publication during the check,
+// namely stale pointers and missing compacted segments.
 func (b *bucketChecker) checkConcurrentPublication() error {
 	if b.latest.Version == 0 {
 		return nil

@@ -175,7 +175,7 @@ func (b *bucketChecker) checkTiles() error {
 }
 
 // addTiles takes the leaves of an unreadable segment from the archive's tiles, so that later
-// segments can still be checked. The root shows whether they are correct.
+// segments can still be checked. The root check later shows whether those leaves are correct.
 func (b *bucketChecker) addTiles(s *manifest.Segment) bool {
 	for seq := b.tree.frontier.Size(); seq <= s.LastSeq; {
 		leaves, ok := b.leafTile(seq / merkle.TileWidth)
@@ -195,7 +195,8 @@ func (b *bucketChecker) addTiles(s *manifest.Segment) bool {
 	return true
 }
 
-// leafTile reads a leaf tile and verifies a full one against its parent tile, if that exists.
+// leafTile reads a leaf tile. If the tile is full and its parent tile exists, leafTile verifies the
+// tile against the parent.
 func (b *bucketChecker) leafTile(index uint64) ([]merkle.Hash, bool) {
 	read := func(level int, index uint64) ([]merkle.Hash, string, bool) {
 		t := merkle.Tile{Level: level, Index: index, Width: merkle.TileWidthAt(level, index, b.state.TreeSize)}

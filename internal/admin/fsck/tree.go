@@ -89,8 +89,8 @@ func (t *treeCheck) skipSegment(s *manifest.Segment) {
 	t.c.records.incomplete = true
 }
 
-// addSegment adds a segment's leaves: those computed from its entries if it is intact, otherwise
-// the stored ones.
+// addSegment adds a segment's leaves. For an intact segment it uses the leaves computed from the
+// entries. Otherwise it uses the stored leaves.
 func (t *treeCheck) addSegment(table *sstable.Table, s *manifest.Segment, name string, w *window, whole bool) {
 	if t.broken != "" {
 		return

@@ -200,7 +200,7 @@ func (in *inspection) reportCorruption(file string, offset int64, lost, problem 
 	return in.out.Err
 }
 
-// reportIfCorrupt reports err if it is corruption, and returns it otherwise.
+// reportIfCorrupt prints err as a finding if it indicates corruption. It returns any other error.
 func (in *inspection) reportIfCorrupt(err error) error {
 	var corrupt *vfs.CorruptError
 	if !errors.As(err, &corrupt) {

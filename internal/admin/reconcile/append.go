@@ -22,7 +22,7 @@ func (c Choice) selects(r *Row) bool {
 }
 
 // maxReplans limits how often concurrent writes may invalidate the plan for one window. With
-// Unchanged, each key can do so once.
+// Unchanged, each key can invalidate the plan once.
 const maxReplans = 2 * windowEntries
 
 // Decision is the ledger's record of a choice. It is written before the first version and again

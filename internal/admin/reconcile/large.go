@@ -12,8 +12,9 @@ import (
 )
 
 // writeLarge appends a value that is too large for a batch in three writes: an intent, the version
-// and its companion. resumeLarge completes a run that stops between the last two. An in-flight
-// request from that run, or one from a concurrent run, uses the same idempotency key.
+// and its companion. If a run stops between the last two writes, resumeLarge completes the
+// sequence. A request still in flight from the stopped run, or from a concurrent run, uses the same
+// idempotency key.
 func (t *Tail) writeLarge(ctx context.Context, s *step) error {
 	v := &s.version
 	if v.Op != client.OpPut {
@@ -34,8 +35,8 @@ func (t *Tail) writeLarge(ctx context.Context, s *step) error {
 	return err
 }
 
-// writeCompanion writes the companion of a version that was appended on its own, first under the
-// version's seq and then under the origin's.
+// writeCompanion writes the companion of a version that was appended on its own. It writes the
+// companion twice: first under the version's seq, and then under the origin's seq.
 func (t *Tail) writeCompanion(ctx context.Context, c companion, seq uint64) error {
 	c.Version = &seq
 	for _, key := range []string{t.names.versionKey(seq), t.names.companionKey(&c.Origin)} {

@@ -118,8 +118,8 @@ func (t *Tail) forEachWindow(visit func([]*Row) error) error {
 	}
 }
 
-// initialState distinguishes the ledger's own entries from client entries, which are Missing until
-// they are looked up.
+// initialState returns the state of a tail entry before any lookup. The ledger's own entries have
+// their own states. Client entries start as Missing.
 func (t *Tail) initialState(e *recovery.TailEntry) State {
 	below := func(prefix string) bool { return prefix != "" && strings.HasPrefix(string(e.Key), prefix) }
 	switch {

@@ -60,7 +60,7 @@ type Report struct {
 	Message string
 }
 
-// Of returns the code for the cause of err, or fallback if the cause has none. An error type can
+// Of returns the code for the cause of err, or fallback if the cause has no code. An error type can
 // declare its code with a method Condition() Code.
 func Of(err error, fallback Code) Code {
 	var coded interface{ Condition() Code }

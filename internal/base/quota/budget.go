@@ -30,8 +30,8 @@ type Budget struct {
 	uploads       []*Claim  // oldest first
 }
 
-// charge is an amount of the whole budget, of the share for large claims, and of the share for
-// unread responses.
+// charge is the number of bytes that a claim counts against each of three limits: the whole budget,
+// the share for large claims, and the share for unread responses.
 type charge struct{ all, large, unread int64 }
 
 // waiter is a claim waiting to grow by n bytes.

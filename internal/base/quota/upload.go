@@ -41,9 +41,9 @@ func (c *Claim) EndUpload() bool {
 	return !evicted
 }
 
-// evictFor evicts uploads newer than w's, newest first, until w fits alongside all claims that
-// depend on a client's pace. Other claims end on their own, so w waits for them. The caller must
-// hold mu.
+// evictFor frees capacity for w by evicting newer uploads, newest first. It stops once w fits
+// alongside the claims whose duration depends on a client. All other claims end on their own, so w
+// simply waits for them. The caller must hold mu.
 func (b *Budget) evictFor(w *waiter) {
 	excess := b.unread + w.claim.chargeWith(w.n).large - b.limit.large
 	for _, u := range b.uploads {

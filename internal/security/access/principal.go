@@ -73,8 +73,8 @@ func After(prefix string) []byte {
 	return nil
 }
 
-// normalizePrefixes sorts prefixes and removes those covered by another. It returns nil if there
-// are none or one is empty.
+// normalizePrefixes sorts prefixes and removes those covered by another. It returns nil if the list
+// is empty or contains the empty prefix.
 func normalizePrefixes(prefixes []string) []string {
 	sorted := slices.Sorted(slices.Values(prefixes))
 	var out []string

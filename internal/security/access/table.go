@@ -128,9 +128,9 @@ func nameOf(prefix string, key []byte) (string, bool) {
 	return strings.CutPrefix(string(key), prefix+keysSubprefix)
 }
 
-// With returns the table that results from the ledger's own entry at seq: a put of value, or a
-// delete if value is nil. The first such entry sets the prefix. Every member applies the same
-// entries, and With succeeds whatever value contains.
+// With returns the table that results from applying the access key entry at seq. The entry is a put
+// of value, or a delete if value is nil. The first such entry sets the prefix. Every member applies
+// the same entries, so With never fails, even if value is invalid.
 func (t *Table) With(prefix string, seq uint64, key, value []byte) *Table {
 	name, ok := nameOf(prefix, key)
 	if !ok {

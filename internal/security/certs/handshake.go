@@ -96,8 +96,8 @@ func (m *Members) DialAny(ctx context.Context, addr string) (net.Conn, error) {
 
 var errHungUp = errors.New("it closed the connection during the handshake")
 
-// dialWithRetry tries twice if the peer hangs up: a stopping process does so once, and one without
-// TLS every time.
+// dialWithRetry dials again, once, if the peer hangs up. This distinguishes a stopping process,
+// which hangs up only once, from a peer without TLS, which always hangs up.
 func (m *Members) dialWithRetry(ctx context.Context, addr string, checkHost bool) (net.Conn, error) {
 	for range 2 {
 		if conn, err := m.dialOnce(ctx, addr, checkHost); !errors.Is(err, errHungUp) {

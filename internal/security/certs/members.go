@@ -51,10 +51,11 @@ func memberInCert(x *x509.Certificate) (m Member, err error) {
 	return m, nil
 }
 
-// Members secures connections between a ledger's members. Both sides present a certificate. One
-// that names a member authenticates exactly that member. One that names none, as is typical for a
-// corporate CA, does not identify its holder. Both sides then prove knowledge of a cluster secret,
-// and the member is identified by its instance ID, which the others have recorded.
+// Members secures connections between a ledger's members. Both sides present a certificate. A
+// certificate that names a member authenticates exactly that member. A certificate that names no
+// member, as is typical for a corporate CA, does not identify its holder. In that case both sides
+// prove knowledge of a cluster secret, and the member is identified by its instance ID, which the
+// other members have recorded.
 type Members struct {
 	*Server
 	name  string

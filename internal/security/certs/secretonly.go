@@ -11,9 +11,9 @@ import (
 	"time"
 )
 
-// selfSigned creates the certificate of a member that has a secret but no CA. TLS needs one, but it
-// is not trusted: only the proofs of the secret, which are bound to the connection, authenticate a
-// member.
+// selfSigned creates the certificate of a member that has a secret but no CA. TLS requires a
+// certificate, but peers do not trust this one. Only the proofs of the secret, which are bound to
+// the connection, authenticate a member.
 func selfSigned() (tls.Certificate, error) {
 	public, private, err := ed25519.GenerateKey(nil)
 	if err != nil {

@@ -183,8 +183,8 @@ func (s *Server) installAndLog(c *contents, err error) {
 	s.warnOfExpiry()
 }
 
-// pollFiles loads changed files once they are the same in two consecutive polls, because a
-// certificate and its key are rarely replaced at the same moment.
+// pollFiles reloads the files after they change. It waits until two consecutive polls see the same
+// contents, because a certificate and its key are rarely replaced at the same moment.
 func (s *Server) pollFiles() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -235,7 +235,7 @@ func (s *Server) Watch(ctx context.Context, interval time.Duration) {
 }
 
 // ClientConfig returns a client configuration. Without a CA it trusts the system roots; without a
-// certificate it presents none.
+// certificate it does not authenticate itself.
 func ClientConfig(f Files) (*tls.Config, error) {
 	c, err := f.readAll()
 	if err != nil {

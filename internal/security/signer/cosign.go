@@ -27,8 +27,9 @@ type cosignResult struct {
 	err    error
 }
 
-// advanceCosigning collects cosignatures for the newest checkpoint and then publishes it. Without
-// witnesses it only publishes, which is needed if the previous leader had witnesses configured.
+// advanceCosigning collects cosignatures for the newest checkpoint and then publishes it. If no
+// witnesses are configured, it only publishes the checkpoint. That is needed if the previous leader
+// had witnesses configured.
 func (d *Daemon) advanceCosigning(state *sign.State, now time.Time) (worked bool) {
 	c := &d.cosigning
 	if c.result != nil {

@@ -12,7 +12,8 @@ import (
 	"github.com/scribe-ledger/scribe/sign"
 )
 
-// waiters tracks the callers waiting for a signature, locally or, on the leader, on other members.
+// waiters tracks the callers that are waiting for a signature. On the leader, this includes callers
+// on other members.
 type waiters struct {
 	mu      sync.Mutex
 	changed chan struct{} // closed by notify; nil if there are no subscribers
@@ -124,9 +125,9 @@ func (d *Daemon) servableCheckpoint(s *sign.State, size uint64) sign.Signed {
 	return sign.Signed{}
 }
 
-// Covering returns a servable signed checkpoint that covers the first size entries. If there is
-// none, it requests one and waits up to the signing timeout in Options. It fails immediately while
-// signing is known to be stalled.
+// Covering returns a servable signed checkpoint that covers the first size entries. If no such
+// checkpoint exists yet, it requests one and waits up to the signing timeout in Options. It fails
+// immediately while signing is known to be stalled.
 //
 // It returns sign.ErrNoSigner, *nodeapi.Unavailable, or merkle.ErrRange if this node has fewer than
 // size entries.

@@ -9,11 +9,11 @@ import (
 	"github.com/scribe-ledger/scribe/sign"
 )
 
-// A ledger needs a signing key that belongs to the current cluster. That is its first key, or a new
-// one after a restore or recovery, which may have lost signed entries. A member that holds a
-// suitable key proposes it. The key may come from an operator, or the node may have stored it and
-// stopped before it was committed. The leader polls the other members and generates a key if none
-// has one. The first key in the log wins; later proposals are ignored.
+// A ledger needs a signing key that belongs to the current cluster. A new ledger needs its first
+// key. A restored or recovered ledger needs a new key, because it may have lost signed entries. A
+// member that holds a suitable key proposes it. The key may come from an operator, or the node may
+// have stored it and stopped before it was committed. The leader polls the other members and
+// generates a key if no member has one. The first key in the log wins; later proposals are ignored.
 
 const (
 	// silentMemberTimeout is how long the leader waits for unresponsive members before it generates

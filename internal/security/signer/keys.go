@@ -12,8 +12,8 @@ func (d *Daemon) activeVerifiers(state *sign.State) []string {
 	return state.Verifiers(d.host.TimeOfDay().UnixMicro())
 }
 
-// localSigners returns the active signing keys that this node holds, and whether it holds all of
-// them.
+// localSigners returns the active signing keys that this node holds, and reports whether it holds
+// every active key.
 func (d *Daemon) localSigners(state *sign.State) (own []*sign.Key, all bool) {
 	verifiers := d.activeVerifiers(state)
 	for _, v := range verifiers {

@@ -70,8 +70,8 @@ func (d *Daemon) signerOfLast(state *sign.State, origin string, now time.Time) (
 	return nil, sign.Signed{}
 }
 
-// compareExternal describes externally known entries that this ledger may lack. It returns "" if
-// there are none.
+// compareExternal describes any entries that the archive or the witnesses know of and that this
+// ledger may lack. It returns "" if there are no such entries.
 func (d *Daemon) compareExternal(last sign.Signed) (problem string, err error) {
 	if problem, err = d.checkPrefix("it", last.Checkpoint); problem != "" || err != nil {
 		return problem, err
@@ -88,7 +88,7 @@ func (d *Daemon) compareExternal(last sign.Signed) (problem string, err error) {
 	return problem, err
 }
 
-// checkPrefix explains why c is not a prefix of this ledger, or returns "" if it is.
+// checkPrefix returns "" if c is a prefix of this ledger. Otherwise it returns the reason.
 func (d *Daemon) checkPrefix(whose string, c tlog.Checkpoint) (string, error) {
 	root, err := d.host.Ledger().RootAt(c.Size)
 	switch {

@@ -128,8 +128,8 @@ func (d *Daemon) requestPrefixSignature(ctx context.Context, c *tlog.Checkpoint)
 	}
 }
 
-// lookupOrRegister returns the note received for c. If there is none, it registers c so that
-// storeNote accepts one.
+// lookupOrRegister returns the note received for c. If no note has arrived, it registers c so that
+// storeNote accepts a note for it.
 func (p *prefixRequests) lookupOrRegister(c *tlog.Checkpoint) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -12,9 +12,9 @@ import (
 )
 
 // Replace prepares a key rotation. It returns the new key, which is already stored, the key change,
-// and its signed note. The note is signed by the new key and, unless they are lost, by the previous
-// keys, so a client that trusts one of them can follow the rotation. key is the key returned by an
-// earlier attempt, or nil.
+// and its signed note. The note is signed by the new key. The previous keys also sign it unless
+// they are lost, so a client that trusts one of them can follow the rotation. key is the key
+// returned by an earlier attempt, or nil.
 //
 // It returns sign.ErrNoSigner if the ledger has no key, *nodeapi.KeyElsewhereError,
 // *nodeapi.ChangeError or *nodeapi.Unavailable.
@@ -70,8 +70,8 @@ func retiringKeys(keys []sign.Public, now time.Time, longest time.Duration) (out
 	return out
 }
 
-// newKey returns the configured private key for public. If public is empty, it returns made, or
-// generates and stores a key.
+// newKey returns the configured private key for public. If public is empty, it returns the key made
+// by an earlier attempt. If there is no such key, it generates and stores one.
 func (d *Daemon) newKey(state *sign.State, public string, made *sign.Key) (*sign.Key, error) {
 	reject := func(format string, args ...any) error {
 		return &nodeapi.ChangeError{Problem: nodeapi.Invalid, Reason: fmt.Sprintf(format, args...)}

@@ -10,8 +10,9 @@ import (
 )
 
 // replyWithRoot answers the leader's pending root request once this node has applied enough
-// entries. The reply also reports whether this node has an initial key, so it waits until an entry
-// of the leader's term is applied: only then is the ledger's key state current.
+// entries. The reply also reports whether this node has an initial key. It is therefore delayed
+// until an entry of the leader's term is applied, because only then is the ledger's key state
+// current.
 func (d *Daemon) replyWithRoot(now time.Time) bool {
 	q := d.rootRequest
 	l := d.host.Ledger()

@@ -137,8 +137,9 @@ func (d *Daemon) checkQuorumRoot(r *round, st *raft.Status) bool {
 	return false
 }
 
-// collectSignatures signs the agreed checkpoint, or asks key holders to, and proposes the note. If
-// several keys are active, it waits briefly for those that other members hold.
+// collectSignatures signs the agreed checkpoint, or requests signatures from the key holders, and
+// then proposes the note. If several keys are active, it waits briefly for signatures by the keys
+// that other members hold.
 func (d *Daemon) collectSignatures(r *round, state *sign.State, st *raft.Status, now time.Time) bool {
 	own, all := d.localSigners(state)
 	if len(own) > 0 && r.note == "" {

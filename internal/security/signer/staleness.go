@@ -26,9 +26,10 @@ func (d *Daemon) SignedTime(size uint64) clock.SignedTime {
 	return d.times.tracker.Signed(size, state.Changes, d.host.Reading())
 }
 
-// TimeForArchive signs the latest time at which the first size entries included every put and
-// delete. The note is empty if this member knows no such time or has no key, or if the ledger does
-// not use signed timestamps.
+// TimeForArchive returns a signed time for an archive of the first size entries. It is the latest
+// time at which the ledger had no put or delete beyond those entries. The note is empty in three
+// cases: this member knows no such time, it has no signing key, or the ledger does not use signed
+// timestamps.
 func (d *Daemon) TimeForArchive(size uint64) (note string, err error) {
 	if !SignsTimes(d.host.Status().Members) {
 		return "", nil
@@ -52,7 +53,7 @@ func (d *Daemon) TimeForArchive(size uint64) (note string, err error) {
 }
 
 // nextWrite returns the first sequence number at or after seq that is not a segment record. Segment
-// records put even an idle ledger ahead of its archive.
+// records are skipped because even an idle ledger has some that its archive lacks.
 func (d *Daemon) nextWrite(seq uint64) (uint64, error) {
 	it, err := d.host.Ledger().Entries(seq, true)
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 
 // The first key change after a failover is a succession (sign.Succeed). Clients follow it only if
 // the former origin's key also signed it, so a member that holds the former key generates the new
-// one: the leader if it can, otherwise a member that the leader polls.
+// key. The leader does so if it holds the former key. Otherwise it polls the other members.
 
 // levelSuccession is the feature level that introduces successions
 // (docs/reference/format/levels.md).
@@ -28,7 +28,8 @@ func (d *Daemon) isSuccessor(state *sign.State) bool {
 	return state != nil && state.Cluster == d.host.Failover.Former && d.host.Status().Members.Level >= levelSuccession
 }
 
-// formerKeys returns the local keys that can endorse a succession. Keys with an expiry cannot.
+// formerKeys returns the local keys that can endorse a succession. It excludes keys that have an
+// expiry.
 func (d *Daemon) formerKeys(state *sign.State) (keys []*sign.Key) {
 	if !d.isSuccessor(state) {
 		return nil
@@ -41,7 +42,7 @@ func (d *Daemon) formerKeys(state *sign.State) (keys []*sign.Key) {
 	return keys
 }
 
-// makeSuccessor generates the new key if this node holds the former one.
+// makeSuccessor generates the new key if this node holds the former key.
 func (d *Daemon) makeSuccessor(state *sign.State, now time.Time) (made bool) {
 	return len(d.formerKeys(state)) > 0 && d.makeKey(state, now)
 }

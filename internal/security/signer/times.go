@@ -151,8 +151,8 @@ func (d *Daemon) signTime(at time.Time, c tlog.Checkpoint) string {
 	return note
 }
 
-// adoptFreshness adopts the newest response whose entries are applied, and signs its timestamp if
-// the leader did not.
+// adoptFreshness adopts the newest response whose entries this member has applied. If the leader
+// did not sign the response's timestamp, this member signs it.
 func (d *Daemon) adoptFreshness(st *raft.Status) {
 	t, l := &d.times, d.host.Ledger()
 	t.mu.Lock()

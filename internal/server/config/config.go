@@ -74,7 +74,7 @@ type Network struct {
 }
 
 // Cluster configures how the node finds its cluster. At most one of Initial, Bootstrap and Join is
-// set. With none of them and no discovery, the node runs a single-node ledger.
+// set. If none is set and discovery is off, the node runs a single-node ledger.
 type Cluster struct {
 	Initial []Peer // initial members, including this node, sorted by ID
 	// InitialAbsent lists the members of Initial that do not take part in the bootstrap. They join

@@ -83,7 +83,8 @@ func bootstrapFields(c *Cluster) []field {
 	}
 }
 
-// checkDiscovery must run after checkTLS, which sets the final value of cluster.tls.
+// checkDiscovery validates the discovery settings. It must run after checkTLS, which sets the final
+// value of cluster.tls.
 func (l *loader) checkDiscovery() error {
 	c, d, n := &l.c.Cluster, &l.c.Discovery, &l.c.Network
 	if _, set := l.source["discovery.broadcast"]; !set && c.Expect > 0 && !d.hasSource() && c.Join == "" {

@@ -15,8 +15,8 @@ func clientEnv() []string {
 		"SCRIBE_CONTEXT", "SCRIBE_PREFER_REGIONS", "SCRIBE_DETAILED_EXIT_CODES"}
 }
 
-// serviceLink matches the variables, other than NAME_PORT, that Kubernetes generates for a Service
-// named scribe or scribe-*. It is never modified.
+// serviceLink matches the variables that Kubernetes generates for a Service named scribe or
+// scribe-*. It does not match NAME_PORT. It is never modified.
 var serviceLink = regexp.MustCompile(`_(SERVICE_HOST|SERVICE_PORT(_\w+)?|PORT_\d+_(TCP|UDP|SCTP)(_[A-Z_]+)?)$`)
 
 // isServiceLink reports whether Kubernetes or a Docker link set the variable. SCRIBE_PORT=8001 is

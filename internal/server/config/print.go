@@ -26,8 +26,8 @@ func (l *loader) fieldTexts() []string {
 	return texts
 }
 
-// listSettings lists all fields. given holds their values from before any were derived from other
-// settings.
+// listSettings lists all fields. given holds the values as the user set them, before defaults were
+// derived from other settings.
 func (l *loader) listSettings(given []string) []Setting {
 	all := make([]Setting, len(l.fields))
 	for i, f := range l.fields {

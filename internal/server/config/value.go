@@ -245,8 +245,8 @@ func (v sizeValue) describeValid() string {
 }
 
 // cappedSizeValue is a size whose maximum has been lowered. For compatibility, values up to
-// legacyMax are still accepted and stored unchanged; the node uses max instead and logs that it
-// does.
+// legacyMax are still accepted and stored unchanged; the node uses max instead and logs the
+// substitution.
 type cappedSizeValue struct {
 	sizeValue
 	legacyMax int64

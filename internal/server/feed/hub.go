@@ -92,8 +92,8 @@ func (h *Hub) removeWatcher(w *Watcher) (last bool) {
 	return len(h.byPrefix) == 0
 }
 
-// pollLedger notifies watchers of new entries. Entries whose keys it does not read are announced to
-// all watchers, so a read error reaches a watcher, which can report it to its client.
+// pollLedger notifies watchers of new entries. If it does not read an entry's key, it notifies all
+// watchers. A read error therefore reaches a watcher, which can report the error to its client.
 func (h *Hub) pollLedger() {
 	l := h.ledger()
 	size := l.NextSeq()

@@ -69,8 +69,8 @@ func (o *byVersion) endPart() error {
 	return nil
 }
 
-// Scan walks the keys in spans, which must be ascending and replace the bounds in opts. It retains
-// spans. The ledger must contain seq opts.AsOf.
+// Scan walks the keys in spans. The spans must be ascending, and they override the bounds in opts.
+// It retains spans. The ledger must contain seq opts.AsOf.
 func Scan(l Source, opts ledger.ScanOptions, spans []access.Span) *Walk {
 	if opts.Reverse {
 		slices.Reverse(spans)

@@ -146,8 +146,9 @@ func (l *fastPath) handOver() {
 	}
 }
 
-// deadline is a connection's read or write deadline. Moving a deadline resets a timer, so it is set
-// 1/64 later than requested and left unchanged while it is within that slack.
+// deadline is a connection's read or write deadline. Moving a deadline resets a timer, so the
+// deadline is set 1/64 later than requested. It is not moved again while new requests fall within
+// that slack.
 type deadline struct {
 	set   func(time.Time) error
 	at    time.Time // the deadline currently set

@@ -33,9 +33,9 @@ func (s *Server) newFallback(server *http.Server) fallbackServer {
 // preface is the start of the HTTP/2 client connection preface (RFC 9113 §3.4).
 const preface = "PRI * HTTP/2.0\r\n"
 
-// cleartextHTTP2 returns a server for HTTP/2 without TLS, with the same limits as like. A single
-// server for both versions would accept a preface in the middle of a connection, because it cannot
-// see the requests that the fast path served earlier.
+// cleartextHTTP2 returns a server for HTTP/2 without TLS, with the limits copied from the server
+// like. A single server for both versions would accept a preface in the middle of a connection,
+// because it cannot see the requests that the fast path served earlier.
 func cleartextHTTP2(like *http.Server) *http.Server {
 	s := &http.Server{ReadTimeout: like.ReadTimeout, IdleTimeout: like.IdleTimeout, MaxHeaderBytes: like.MaxHeaderBytes,
 		ErrorLog: like.ErrorLog, HTTP2: like.HTTP2, Protocols: new(http.Protocols)}

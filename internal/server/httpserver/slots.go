@@ -93,8 +93,8 @@ func (s *slotTable) acquireSlot(c *conn) bool {
 }
 
 // pickVictim returns the connection that has been idle the longest. If silent connections hold more
-// than a quarter of the slots, it picks one of those, so that a flood of them does not evict the
-// clients' pooled connections.
+// than a quarter of the slots, it picks a silent connection instead, so that a flood of such
+// connections does not evict the clients' pooled connections.
 func (s *slotTable) pickVictim() *conn {
 	silent, idle := s.silent.first, s.idle.first
 	if idle == nil || silent != nil && (s.silent.len > s.limit/4 || silent.since < idle.since) {

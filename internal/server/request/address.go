@@ -7,8 +7,8 @@ import (
 )
 
 // ClientAddress returns the address that a request originates from. Each proxy appends its client's
-// address to X-Forwarded-For, so the header is read from right to left, and only while the hop that
-// added the item is trusted. The client may have forged anything further left.
+// address to X-Forwarded-For, so the header is read from right to left. Reading stops at the first
+// item that a trusted proxy did not add. The client may have forged anything further left.
 func ClientAddress(remote netip.Addr, header http.Header, trusted []netip.Prefix) netip.Addr {
 	at := remote
 	lines := header["X-Forwarded-For"]

@@ -71,7 +71,7 @@ func parsePosition(s string) (n int, valid bool) {
 }
 
 // RangeApplies evaluates If-Range (RFC 9110 §13.1.5). Only the entry's strong ETag allows a partial
-// response. A date never does, because two versions can be written in the same second.
+// response. A date never allows one, because two versions can be written in the same second.
 func RangeApplies(ifRange []string, seq uint64) bool {
 	if len(ifRange) == 0 {
 		return true

@@ -14,7 +14,8 @@ import (
 // precondition must never be ambiguous.
 //
 // Strings alias body, and escapes are decoded in place, so DecodeJSON modifies body and the
-// operations retain it. Only base64 fields are allocated, at less than their encoded size.
+// operations retain it. Only base64 fields need an allocation, which is smaller than their encoded
+// size.
 func DecodeJSON(body []byte, limits Limits) ([]command.Op, error) {
 	s := &Scanner{b: body}
 	// Every operation has an opening brace. Braces in strings only cause over-allocation.

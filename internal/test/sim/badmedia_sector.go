@@ -32,8 +32,8 @@ func (s *sector) failsOp(op vfs.Op) bool {
 	return false
 }
 
-// explainsError reports whether err concerns the sector's file, or its segment, which the other
-// members have already compacted away.
+// explainsError reports whether the bad sector explains err. The error must concern either the
+// sector's file, or its segment after the other members have compacted that segment.
 func (s *sector) explainsError(err error) bool {
 	var damaged *vfs.CorruptError
 	return s.file != "" && errors.As(err, &damaged) &&

@@ -83,15 +83,16 @@ func (w *World) checkSingleCluster(r *replica) {
 	}
 }
 
-// isExcluded reports whether r is an initial member whose directory was wiped and that waits
-// forever, because the cluster continues without it.
+// isExcluded reports whether r is a wiped initial member that the cluster has continued without.
+// Such a member waits forever.
 func (r *replica) isExcluded() bool {
 	return r.w.plan.Bootstrap.Faults > 0 && r.bootstrapping != nil && !r.w.knowsCluster(r.disk.mem)
 }
 
 // healBootstrap ensures that a cluster exists and reports whether a majority of its initial members
-// remain. If a majority of those that agreed were wiped before the cluster started, the others
-// reject the bootstrap and are wiped too, as their error message advises.
+// remain. A majority of the members that agreed to the bootstrap may have been wiped before the
+// cluster started. The remaining members then reject the bootstrap, so healBootstrap wipes them
+// too, as their error message advises.
 func (w *World) healBootstrap() (hasQuorum bool) {
 	founded := func() bool {
 		for _, r := range w.nodes {
@@ -114,8 +115,8 @@ func (w *World) healBootstrap() (hasQuorum bool) {
 }
 
 // checkWithoutQuorum is the final check of a cluster that lost a majority of its initial members.
-// The remaining nodes must not serve requests that need a quorum, and must hold only client writes,
-// at the acknowledged seqs.
+// The remaining nodes must not serve requests that need a quorum. They must hold only entries that
+// clients wrote, each at its acknowledged seq.
 func (w *World) checkWithoutQuorum() {
 	w.stats.QuorumLost++
 	for _, r := range w.nodes {

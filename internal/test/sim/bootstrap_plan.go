@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// BootstrapPlan describes how initial members, possibly a majority, lose their directories or their
-// power, in any order, during and after bootstrap. Each restarts with its original member list, and
-// no operator repairs the membership.
+// BootstrapPlan describes how initial members lose their directories or their power during and
+// after bootstrap. The faults occur in any order and may affect a majority. Each member restarts
+// with its original member list, and no operator repairs the membership.
 type BootstrapPlan struct {
 	Faults int           // number of faults; 0 disables the scenario
 	Within time.Duration // period after the start in which the faults occur

@@ -75,8 +75,9 @@ func (w *World) jumpClock(r *replica) {
 	w.traceFault("the clock of node %d is off by %v", r.id, r.wall.jumped+r.wall.wrong)
 }
 
-// excuseClock is called after each Raft loop turn, the only step that timestamps entries. A leader
-// that knows no other voter's clock has to trust its own.
+// excuseClock exempts a leader from the clock check if it knows no other voter's clock, because
+// such a leader has to trust its own. It is called after each Raft loop turn, the only step that
+// timestamps entries.
 func (r *replica) excuseClock() {
 	if r.wall.wrong <= 0 {
 		return
@@ -114,8 +115,8 @@ func (r *replica) checkClocks() {
 }
 
 // sealedByAge reports whether the writes of the heal phase were sealed without an explicit request.
-// By then the clocks are correct, but the ledger time may be years ahead. settleStore expects the
-// same of uploads.
+// By then the clocks are correct, but the ledger time may be years ahead. Likewise, settleStore
+// expects uploads to happen without a request.
 func (w *World) sealedByAge() bool {
 	return slices.ContainsFunc(w.nodes, func(r *replica) bool {
 		return r.node != nil && r.node.Ledger().Unsealed([]byte("healed/"), []byte("healed0")) == 0

@@ -159,9 +159,9 @@ func (w *World) hasConverged() bool {
 	return true
 }
 
-// compactionsDone reports whether every node has finished its pending compactions. A node that lags
-// by more than the retention of the input objects, as all do after a jump of hours, cannot read the
-// inputs until it has finished.
+// compactionsDone reports whether every node has finished its pending compactions. A node cannot
+// read a compaction's inputs once their objects have been deleted, so it must finish the compaction
+// first. After a time jump of hours, this applies to all nodes.
 func (w *World) compactionsDone() bool {
 	for _, r := range w.nodes {
 		if w.bucket != nil && r.node != nil && !r.node.Ledger().MergesDone() {

@@ -43,7 +43,7 @@ const (
 const maxBatchKeys = 4
 
 // An operation is one client operation. With an idempotency key it may have several attempts.
-// Without one, at most one attempt is not definitely rejected.
+// Without an idempotency key, it is retried only after a definite rejection.
 type operation struct {
 	kind         opKind
 	state        opState

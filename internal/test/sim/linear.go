@@ -120,10 +120,10 @@ func (o *registerOp) rank() uint64 {
 	return uint64(o.saw>>1)<<1 | 1
 }
 
-// narrowIntervals shrinks the interval of each operation to the times that the seq order permits:
-// not before all lower-ranked operations have begun, and not after a higher-ranked one has ended.
-// This does not weaken the check, and it avoids a long search when many operations had no response.
-// It reports whether every interval is still non-empty.
+// narrowIntervals shrinks the interval of each operation to the times that the seq order permits.
+// An operation cannot take effect before all lower-ranked operations have begun, or after a
+// higher-ranked operation has ended. This does not weaken the check, and it avoids a long search
+// when many operations had no response. It reports whether every interval is still non-empty.
 func narrowIntervals(ops []porcupine.Operation) bool {
 	place := func(op *porcupine.Operation) uint64 { return op.Input.(*registerOp).rank() }
 	slices.SortStableFunc(ops, func(a, b porcupine.Operation) int { return cmp.Compare(place(&a), place(&b)) })

@@ -104,7 +104,7 @@ func (m *Model) planCompaction(r [2]uint64) {
 }
 
 // recordSegment records a segment if it is the next flushed memtable or the output of a decided
-// compaction, and reports whether it did.
+// compaction, and reports whether it recorded the segment.
 func (m *Model) recordSegment(r [2]uint64) bool {
 	if r[0] == m.recorded && r[1] < m.active {
 		m.recorded = r[1] + 1
@@ -156,8 +156,8 @@ func (m *Model) canApply(w *ledger.Command) bool {
 	return true
 }
 
-// Check verifies that l holds at least the first acked entries, only whole commands, and only the
-// model's entries, with matching roots.
+// Check verifies l against the model. l must hold at least the first acked entries and must not end
+// inside a command. Its entries and roots must match the model's.
 func (m *Model) Check(l *ledger.Ledger, acked uint64) error {
 	size, root := l.Root()
 	switch {

@@ -20,7 +20,8 @@ type operator struct {
 	nextID    uint64
 }
 
-// A task is one step of a procedure. It is complete when do returns true or change succeeds.
+// A task is one step of a procedure. It either calls the function do until that returns true, or
+// retries the membership change in change until that succeeds.
 type task struct {
 	name string
 	// change sends a request to a node. It is nil for local steps.
@@ -211,9 +212,10 @@ func (o *operator) addMember(id uint64, learner bool) {
 	}
 }
 
-// stopUnidentified stops, once faults have ended, a machine that was removed before the cluster
-// recorded its instance. Peers cannot reject it, so connections to the address that it shares with
-// its successor may keep reaching it (docs/operations/cluster.md).
+// stopUnidentified stops a machine that was removed before the cluster recorded its instance. It
+// acts only after the faults have ended. Peers cannot reject such a machine, and it shares its
+// address with its successor, so connections may keep reaching the old machine
+// (docs/operations/cluster.md).
 func (o *operator) stopUnidentified(id uint64) {
 	w := o.w
 	for _, r := range w.nodes {
@@ -369,8 +371,9 @@ func (w *World) isFullyReplicated(r *replica) bool {
 	return err == nil
 }
 
-// canLoseDisk reports whether every member is running, is caught up and knows the instance of gone,
-// and no membership change is in progress. During a change, one disk may be half of the old voters.
+// canLoseDisk reports whether it is safe for the machine gone to lose its disk. Every member must
+// be running, be caught up and know that machine's instance. No membership change may be in
+// progress, because during a change one disk may be half of the old voters.
 func (w *World) canLoseDisk(gone *replica) bool {
 	members := w.members()
 	if members.Joint() {

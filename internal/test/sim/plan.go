@@ -8,8 +8,8 @@ import (
 // A Class is a class of faults. Each seed enables a subset.
 type Class uint8
 
-// Fault classes. The first affect single messages and writes, the last affect single object store
-// requests, and the rest are injected at random times.
+// Fault classes. The first classes affect single messages and writes, and the last classes affect
+// single object store requests. The classes in between are injected at random times.
 const (
 	Loss      Class = iota // a message is lost
 	Duplicate              // a message arrives twice

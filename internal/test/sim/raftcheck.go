@@ -16,9 +16,9 @@ import (
 //     index.
 //   - Log matching: an index and a term identify one entry and one predecessor.
 //   - Leader completeness: the leader of a term has every entry applied in an earlier term. This
-//     refers to the term of the node that applied the entry, not the entry's own. A leader elected
-//     late by delayed votes, for a term before the one that committed an entry, need not have that
-//     entry.
+//     refers to the term of the node that applied the entry, not the entry's own. Delayed votes may
+//     elect a leader for a term earlier than the one in which an entry was committed. Such a leader
+//     need not have the entry.
 //   - State machine safety: no two nodes apply different entries at one index.
 //   - Ledgers of equal size have equal roots.
 type raftCheck struct {
@@ -31,7 +31,7 @@ type raftCheck struct {
 	roots     []merkle.Hash            // by size
 }
 
-// A leader includes the instance, because two machines may share an ID.
+// A leader identifies a leader by node ID and instance, because two machines may share an ID.
 type leader struct{ id, instance uint64 }
 
 // content identifies an entry by the hash of its data and kind, and its predecessor's term.

@@ -16,8 +16,8 @@ import (
 
 // At the end of a run, a new cluster is created from a disk copied during the faults, as `scribe
 // recover` does with the last surviving disk. The copy lacks later writes and accepts different
-// ones. It may therefore sign under the old origin only if an operator supplies the newest
-// checkpoint and the copy contains all of it.
+// writes in their place. It may therefore sign under the old origin only if an operator supplies
+// the newest checkpoint and the copy contains every entry that the checkpoint covers.
 
 // copyDisk saves a copy of a member's disk during the run.
 func (s *signatures) copyDisk() {
@@ -33,8 +33,8 @@ func (s *signatures) copyDisk() {
 	}
 }
 
-// isRecoverable returns false for disks that recovery correctly rejects: those installing a
-// snapshot and those without a durable entry.
+// isRecoverable reports whether a cluster can be recovered from a disk. Recovery correctly rejects
+// two kinds of disks: those installing a snapshot and those without a durable entry.
 func isRecoverable(disk vfs.FS) bool {
 	_, installs, _ := ledger.ReadInstallation(disk, dataDir)
 	log, err := wal.Inspect(wal.InspectOptions{FS: disk, Dir: path.Join(dataDir, identity.LogDir)})

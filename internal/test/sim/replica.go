@@ -345,8 +345,8 @@ func (r *replica) handleFatalError(err error) {
 	w.schedule(w.upTo(3*time.Second), evStart, r, 0)
 }
 
-// crashBeforeLogReset may cut the power between a snapshot installation and the log reset, a window
-// that a full disk can prolong. The log cleaner keeps running meanwhile and drops the entries that
+// crashBeforeLogReset may cut the power between a snapshot installation and the log reset. A full
+// disk can prolong that window. The log cleaner keeps running meanwhile and drops the entries that
 // the snapshot covers.
 func (r *replica) crashBeforeLogReset() {
 	w := r.w

@@ -136,8 +136,8 @@ func (s *signatures) observeCheckpoint(r *replica, signed sign.Signed) {
 	}
 }
 
-// verifyAndRecord checks that a checkpoint is signed and that no other of its size and origin
-// exists.
+// verifyAndRecord checks that a checkpoint is signed and that no different checkpoint has the same
+// size and origin.
 func (s *signatures) verifyAndRecord(signed sign.Signed, l *ledger.Ledger) error {
 	var verifiers []string
 	for _, k := range l.Signing().Keys {

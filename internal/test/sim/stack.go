@@ -44,10 +44,10 @@ func (c *Clock) Now() int64 {
 	return c.micros
 }
 
-// A Stack is the storage of one node and the Raft core, a sole voter, that drives it. Each method
-// does one unit of work, and calls may be interleaved freely. An error from Persist, Apply or Turn
-// would stop a node, so only Close may follow. The stack remains usable after errors from Flush and
-// Trim, as a node does.
+// A Stack is the storage of one node together with a single-voter Raft core that drives it. Each
+// method does one unit of work, and calls may be interleaved freely. An error from Persist, Apply
+// or Turn would stop a node, so only Close may follow. The stack remains usable after errors from
+// Flush and Trim, as a node does.
 type Stack struct {
 	opts   Options
 	log    *wal.Log

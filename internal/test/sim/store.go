@@ -227,8 +227,9 @@ func (b *bucket) explainsError(err error) bool {
 }
 
 // isUnrecoverable reports whether err is a corrupt object that forces the member to exit and fetch
-// a peer's state. Either only a member that lags behind a compaction needs the object, so no node
-// repairs it, or this member cannot apply its next entry without it.
+// a peer's state. There are two such cases. The object is needed only by a member that lags behind
+// a compaction, so no node repairs it. Or the member cannot apply its next entry without the
+// object.
 func (b *bucket) isUnrecoverable(r *replica, err error) bool {
 	var damaged *vfs.CorruptError
 	if b == nil || !errors.As(err, &damaged) {

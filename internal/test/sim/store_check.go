@@ -131,8 +131,8 @@ func (b *bucket) describeOrphans(s objstore.Store, objects map[string]bool) stri
 	return ""
 }
 
-// checkFinalState checks the store of the converged cluster against the recorded segments, and the
-// published states and the archive against the ledger.
+// checkFinalState checks the store of the converged cluster against the recorded segments. It also
+// checks the published states and the archive against the ledger.
 func (b *bucket) checkFinalState(first *replica, versions [][]version) {
 	w := b.w
 	recorded := first.node.Ledger().Recorded()

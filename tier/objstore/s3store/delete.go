@@ -117,8 +117,9 @@ func (s *Store) deleteOne(ctx context.Context, key, version string) error {
 	return err
 }
 
-// lockSkew is how recently a retention may have expired and still explain a failed delete. It may
-// expire between the two requests, and a store's servers may have different clocks.
+// lockSkew is how long after its expiry a retention period can still explain a failed delete. The
+// retention may expire between the delete and the query for the lock, and a store's servers may
+// have different clocks.
 const lockSkew = 15 * time.Minute
 
 // isLocked reports whether retention or a legal hold explains a failed delete. It returns false if

@@ -99,8 +99,9 @@ func summarizeResponse(status int, api smithy.APIError) error {
 	return fmt.Errorf("HTTP status %d, %s: %s", status, api.ErrorCode(), api.ErrorMessage())
 }
 
-// interpretStatus returns the objstore error for a response, or nil if none applies, and whether it
-// is temporary. The codes are from "Error responses" in the S3 API reference.
+// interpretStatus maps a response to an objstore error and reports whether the failure is
+// temporary. cause is nil if no objstore error applies. The codes are from "Error responses" in the
+// S3 API reference.
 func interpretStatus(status int, code string) (cause error, temporary bool) {
 	switch code {
 	case "NoSuchKey", "NoSuchUpload", "NoSuchVersion":
@@ -144,7 +145,8 @@ func interpretStatus(status int, code string) (cause error, temporary bool) {
 // errPrecondition means that a request's If-None-Match or If-Match condition failed.
 var errPrecondition = errors.New("precondition failed")
 
-// replaceCause replaces the cause of a classified error with to if it matches from.
+// replaceCause returns a classified error with its cause changed to the error to, if the current
+// cause matches the error from.
 func replaceCause(err, from, to error) error {
 	var e *objstore.Error
 	if !errors.Is(err, from) || !errors.As(err, &e) {

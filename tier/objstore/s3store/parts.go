@@ -28,7 +28,7 @@ type upload struct {
 }
 
 // putParts creates an object with a multipart upload. Parts are read once in order and sent in
-// parallel. A failed upload is aborted, and if the abort fails, Uploads lists it.
+// parallel. A failed upload is aborted. If the abort fails too, Uploads lists the abandoned upload.
 func (s *Store) putParts(ctx context.Context, key string, body objstore.Body, opts objstore.PutOptions) (objstore.Object, error) {
 	n := max(1, (body.Size+s.opts.PartBytes-1)/s.opts.PartBytes)
 	if n > maxParts {
@@ -141,8 +141,8 @@ func (u *upload) sendPart(ctx context.Context, i int, off, n int64) error {
 	})
 }
 
-// completeUpload assembles the parts, on condition that the key does not exist or has the ETag
-// opts.Instead.
+// completeUpload assembles the parts. The request is conditional: the key must not exist or, for a
+// replacement, must have the ETag opts.Instead.
 func (u *upload) completeUpload(ctx context.Context) (*s3.CompleteMultipartUploadOutput, error) {
 	rctx, cancel := u.s.requestContext(ctx, u.body.Size) // some servers copy the parts before responding
 	defer cancel()

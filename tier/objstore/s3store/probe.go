@@ -35,7 +35,8 @@ func (s *Store) ProbeChecksum(ctx context.Context, key string) (bool, error) {
 	return false, err
 }
 
-// isStoreFailure reports whether err concerns the store and not the content sent.
+// isStoreFailure reports whether err is a failure of the store, as opposed to a rejection of the
+// content.
 func isStoreFailure(err error) bool {
 	_, temporary := objstore.Temporary(err)
 	return temporary || errors.Is(err, objstore.ErrAccessDenied) || errors.Is(err, objstore.ErrNoBucket) || errors.Is(err, objstore.ErrNoStore)
