@@ -43,7 +43,7 @@ type Step struct {
 }
 
 // Decide returns an initial member's next step, given its recorded state and the others' last
-// responses. Responses never go stale: conclusions drawn from them remain true.
+// responses. A conclusion drawn from a response remains true however old the response is.
 func Decide(p Plan, self uint64, s State, responses map[uint64]Response) Step {
 	if s.Agreed != nil {
 		return p.checkStart(self, s, responses)

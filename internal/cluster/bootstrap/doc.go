@@ -7,20 +7,21 @@
 //
 //   - A new directory picks a random instance ID and persists it before announcing it (State).
 //   - Once the member with the lowest node ID has seen that all others are empty, it records every
-//     member's instance ID. This list is the agreement. The others adopt it from any member that
-//     has it, provided that it names their own directory.
+//     member's instance ID. This list is the agreement. Each other member adopts the agreement from
+//     any peer, provided that the agreement names the member's own directory.
 //   - The cluster ID is the hash of the plan and the agreement, so it is as random as the instance
 //     IDs.
-//   - A member starts voting and storing entries once every initial member has either recorded the
-//     agreement or lost the directory that it names, and a majority remains.
+//   - A member starts voting and storing entries once two conditions hold. Every initial member has
+//     either recorded the agreement or lost its original directory, and a majority still have their
+//     directories.
 //
 // As a result, once any node has started, every surviving initial directory knows the cluster and
 // refuses to bootstrap another. A member whose directory was replaced learns of the cluster as long
 // as one such directory remains.
 //
 // An agreement is never abandoned, so conclusions drawn from a response stay valid however old it
-// is. If a majority of the directories are replaced before the bootstrap completes, it fails with
-// an error that explains what to do.
+// is. If a majority of the directories are replaced before the bootstrap completes, the bootstrap
+// fails with an error that explains what to do.
 //
 // Decide performs no I/O. The caller polls the other members, persists what Decide returns, and
 // only then announces it.

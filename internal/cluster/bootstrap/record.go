@@ -28,12 +28,14 @@ type Record struct {
 	Cluster string
 }
 
-// OtherPlan is the reason for rejecting a directory whose record belongs to a different plan.
+// OtherPlan is the reason given when a directory is rejected because its record belongs to a
+// different plan.
 const OtherPlan = "it has agreed to bootstrap a cluster with a different list of initial members or a " +
 	"different archive publication; start it as before, or empty the data directories of all " +
 	"initial members"
 
-// MatchesPlan reports whether the record has no agreement or one for p.
+// MatchesPlan reports whether the record is compatible with p. A record without an agreement is
+// compatible with every plan.
 func (r *Record) MatchesPlan(p Plan) bool {
 	return r.Agreed == nil || len(r.Agreed) == len(p.Members) && r.Cluster == p.Cluster(r.Agreed).String()
 }
@@ -73,7 +75,7 @@ func ReadRecord(fsys vfs.FS, dir string) (*Record, error) {
 		return nil, bad("%v", err)
 	}
 	if (r.Agreed == nil) != (r.Cluster == "") {
-		return nil, bad("it must have both a cluster ID and an agreement, or neither")
+		return nil, bad("the record must have both a cluster ID and an agreement, or neither")
 	}
 	return r, nil
 }

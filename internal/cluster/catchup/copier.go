@@ -38,7 +38,8 @@ type Goal struct {
 	beyond bool // the snapshot must include an entry that this member cannot apply (Options.Stuck)
 }
 
-// A Copier fetches snapshots and segments from other members and serves the local ones to them.
+// A Copier fetches snapshots and segments from other members and serves this member's snapshots and
+// segments to other members.
 type Copier struct {
 	opts    Options
 	server  server
@@ -111,7 +112,8 @@ func New(o Options) *Copier {
 }
 
 // SetGoal sets the next snapshot to fetch, either because the leader has offered one or because the
-// member has lost its state. The Raft loop calls it, or the node before that loop starts.
+// member has lost its state. The Raft loop calls SetGoal. The node may also call it before that
+// loop starts.
 func (s *Copier) SetGoal(g Goal) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

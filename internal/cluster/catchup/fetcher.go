@@ -104,8 +104,8 @@ func (s *Copier) pauseAfter(err error) {
 	s.retryAt = s.opts.Now().Add(fetchPause)
 }
 
-// beginGoal starts the newest goal if it is still needed. Without a goal it starts a repair, or
-// fetches a snapshot past an entry that this member cannot apply.
+// beginGoal starts the newest goal if that goal is still needed. If there is no goal, beginGoal
+// starts a repair, or fetches a snapshot that covers an entry that this member cannot apply.
 func (s *Copier) beginGoal() bool {
 	s.mu.Lock()
 	g, damaged := s.goal, s.damaged
@@ -149,8 +149,9 @@ func (s *Copier) setCurrent(g Goal) {
 	}
 }
 
-// startOver restarts after a failure, with a newer goal if there is one and otherwise from the
-// manifest of the current goal. A repair is abandoned in favor of the next one.
+// startOver restarts the fetch after a failure. It switches to a newer goal if there is one, and
+// otherwise fetches the current goal's manifest again. A failed repair is abandoned in favor of the
+// next repair.
 func (s *Copier) startOver() {
 	s.mu.Lock()
 	newer := s.goal != nil

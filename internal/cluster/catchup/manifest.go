@@ -43,8 +43,8 @@ func (s *Copier) requestManifest(now time.Time) bool {
 	return s.sendRequest(m.from, bulkFrame{kind: bulkManifestRequest, sum: m.sum, offset: uint64(len(m.data))}, nil, now)
 }
 
-// isSuperseded reports whether to abandon a goal from goalBeyond, because this member can apply
-// again, a leader has offered a snapshot, or a repair takes priority.
+// isSuperseded reports whether a goal from goalBeyond should be abandoned. That is the case if this
+// member can apply entries again, a leader has offered a snapshot, or a repair takes priority.
 func (s *Copier) isSuperseded() bool {
 	s.mu.Lock()
 	repairs := len(s.damaged) > 0 || s.goal != nil
@@ -52,7 +52,7 @@ func (s *Copier) isSuperseded() bool {
 	return repairs || !s.opts.Stuck()
 }
 
-// handleManifest handles a manifest chunk. It returns false if that is not the requested chunk.
+// handleManifest handles a manifest chunk. It returns false if the chunk is not the one requested.
 func (s *Copier) handleManifest(r *chunkRequest, f bulkFrame) bool {
 	m, now := &s.manifest, s.opts.Now()
 	if s.phase != phaseManifest || r.to != m.from {
@@ -121,12 +121,12 @@ func (s *Copier) stageManifest() error {
 }
 
 // syncBytes returns the number of segment bytes written between syncs. A power loss discards at
-// most twice that, which is one fetchWindow.
+// most twice that amount, which equals one fetchWindow.
 func (s *Copier) syncBytes() uint64 { return fetchWindow / 2 * uint64(s.opts.ChunkBytes) }
 
-// examineNext searches the local files for the snapshot's next segment, and after the last one
-// lists the missing segments. Bytes read are charged as of now, so that the time spent reading
-// counts toward the rate limiter's delay.
+// examineNext searches the local files for the snapshot's next segment. After the last segment, it
+// lists the segments that are missing. The bytes read are charged to the rate limiter at time now,
+// so that the time spent reading is part of the limiter's delay.
 func (s *Copier) examineNext(now time.Time) error {
 	before := s.staging.BytesRead()
 	done, err := s.staging.Examine()

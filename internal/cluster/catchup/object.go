@@ -112,11 +112,12 @@ func (s *Copier) recordOrigin(c *segmentCopy, from string) {
 	}
 }
 
-// giveUpObject abandons the repair of a corrupt object because no member has a file of its length.
-// This node's state does not depend on the object, so the node keeps running.
+// giveUpObject abandons the repair of a corrupt object when no member has a segment file of the
+// same length as the object. This node's state does not depend on the object, so the node keeps
+// running.
 func (s *Copier) giveUpObject(c *segmentCopy) {
 	id := c.part.ID()
-	s.opts.Logger.Error("segment object is corrupt, and no member has a file of its length", "segment", id)
+	s.opts.Logger.Error("segment object is corrupt, and no member has a file of the same length", "segment", id)
 	s.clearCorrupt(map[string]bool{id: true})
 	s.reset() // the next step starts any remaining work
 	s.opts.ObjectLost(id)

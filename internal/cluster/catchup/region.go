@@ -62,8 +62,8 @@ func (s *Copier) timeOut(o *source, now time.Time) {
 	}
 }
 
-// extendDeadlines resets the deadlines of the requests queued after one that a remote member has
-// answered.
+// extendDeadlines is called when a remote member responds to a request. It resets the deadlines of
+// the later requests to that member.
 func (s *Copier) extendDeadlines(answered *chunkRequest) {
 	for _, r := range s.requests {
 		if r.to.far && r.to == answered.to && int64(r.id-answered.id) > 0 {
@@ -72,8 +72,8 @@ func (s *Copier) extendDeadlines(answered *chunkRequest) {
 	}
 }
 
-// activeRelay returns the relay that offered the snapshot, or nil if there is none or it has failed
-// too often.
+// activeRelay returns the relay that offered the snapshot, or nil if no relay offered it. It also
+// returns nil if the relay has failed too often.
 func (s *Copier) activeRelay() *source {
 	for _, o := range s.sources {
 		if s.current.Relayed && o.id == s.current.From && o.failures < maxRelayFailures {
@@ -94,7 +94,7 @@ func (s *Copier) sourceFilter(c *segmentCopy, now time.Time) func(*source) bool 
 	return func(o *source) bool { return o == best }
 }
 
-// farSource returns the best able member in another region, or nil.
+// farSource returns the best member in another region that can supply the segment, or nil.
 func (s *Copier) farSource(able func(*source) bool) (best *source) {
 	for _, o := range s.sources {
 		if o.far && able(o) && (best == nil || o.failures < best.failures || o.failures == best.failures && s.rankSource(o) < s.rankSource(best)) {

@@ -143,8 +143,8 @@ func (s *Copier) AwaitsRepair(id string) bool {
 	return is
 }
 
-// PendingRepairs returns the segments that need repair and the problem with each. The caller must
-// not modify the map.
+// PendingRepairs returns the segments that need repair and the reason for each. The caller must not
+// modify the map.
 func (s *Copier) PendingRepairs() map[string]string {
 	s.mu.Lock()
 	defer s.mu.Unlock()

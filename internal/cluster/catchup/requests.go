@@ -48,7 +48,8 @@ func (s *Copier) sendRequest(to *source, f bulkFrame, c *segmentCopy, now time.T
 	return true
 }
 
-// endRequest removes and returns the request that a response belongs to, or returns nil.
+// endRequest removes and returns the request that a response belongs to. It returns nil if no
+// request matches.
 func (s *Copier) endRequest(from, id uint64) *chunkRequest {
 	for i, r := range s.requests {
 		if r.id == id && r.to.id == from {

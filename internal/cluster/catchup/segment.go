@@ -111,7 +111,7 @@ func (s *Copier) requestChunks(c *segmentCopy, now time.Time) (some bool, err er
 	return some, nil
 }
 
-// handleUnavailable handles a segment that neither any source nor the store has.
+// handleUnavailable handles a segment that is missing from every source and from the object store.
 func (s *Copier) handleUnavailable(c *segmentCopy, now time.Time) {
 	if s.current.repair && c.rejections == len(s.sources) {
 		switch {
@@ -119,7 +119,7 @@ func (s *Copier) handleUnavailable(c *segmentCopy, now time.Time) {
 			s.giveUpObject(c)
 			return
 		case c.rejections > 0: // without other members there is no state to rebuild from
-			s.opts.Irreparable(&vfs.CorruptError{File: c.part.ID(), Reason: "the segment's file is corrupt, and no other member has one of its length"})
+			s.opts.Irreparable(&vfs.CorruptError{File: c.part.ID(), Reason: "the segment's file is corrupt, and no other member has a file of the same length"})
 		}
 	}
 	// The peers may have merged the segment, in which case a newer manifest lists the result.
@@ -128,13 +128,13 @@ func (s *Copier) handleUnavailable(c *segmentCopy, now time.Time) {
 	s.startOver()
 }
 
-// handleUnanswered handles a segment that some sources lack or supplied corrupt, while all others
-// are unresponsive. It reports whether it did anything.
+// handleUnanswered handles a segment that no responsive source can supply: each source lacks the
+// segment, has supplied corrupt data, or is unresponsive. It reports whether it did anything.
 //
-// The unresponsive sources may be gone permanently, and a merge may have removed the file
-// everywhere else, so it requests a newer snapshot. A repair restarts with the current members,
-// after any offered snapshot or other repair. If every excluded source supplied corrupt data, they
-// are tried again, because this node may have caused the corruption.
+// The unresponsive sources may be gone permanently, and a compaction may have removed the file
+// everywhere else, so the fetcher requests a newer snapshot. A repair restarts with the current
+// members, after any offered snapshot or other repair. If every excluded source supplied corrupt
+// data, those sources are tried again, because this node may have caused the corruption.
 func (s *Copier) handleUnanswered(c *segmentCopy, now time.Time) bool {
 	for _, o := range s.sources {
 		if !slices.Contains(c.excluded, o.id) && !now.Before(o.notBefore) {
@@ -160,7 +160,7 @@ func (s *Copier) handleUnanswered(c *segmentCopy, now time.Time) bool {
 	return true
 }
 
-// handleChunk handles a segment chunk. It returns false if that is not the requested chunk.
+// handleChunk handles a segment chunk. It returns false if the chunk is not the one requested.
 func (s *Copier) handleChunk(r *chunkRequest, f bulkFrame) (ok bool, err error) {
 	c := r.segment
 	if s.phase != phaseCopy || r.to != c.from {
@@ -211,7 +211,7 @@ func (s *Copier) handleChunk(r *chunkRequest, f bulkFrame) (ok bool, err error) 
 	return true, nil
 }
 
-// verifySegment verifies a complete segment and adds it to the staged state. A corrupt one is
+// verifySegment verifies a complete segment and adds it to the staged state. A corrupt segment is
 // fetched again, from other sources if possible.
 func (s *Copier) verifySegment(c *segmentCopy) error {
 	err := s.staging.Finish(c.part)

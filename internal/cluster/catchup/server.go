@@ -67,8 +67,8 @@ func (s *server) enqueue(from uint64, f bulkFrame) bool {
 }
 
 // idleTime returns how long to wait for a wakeup before calling step again, or 0 for indefinitely.
-// That is until the rate limit allows the next response or, with no requests, until a kept manifest
-// may expire. Only the goroutine that calls step may call it.
+// If requests are queued, the wait lasts until the rate limit allows the next response. Otherwise
+// it lasts until a kept manifest may expire. Only the goroutine that calls step may call idleTime.
 func (s *server) idleTime() time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()

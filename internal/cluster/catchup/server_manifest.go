@@ -12,8 +12,8 @@ import (
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
-// A keptManifest is a manifest that a member is fetching. Its segments are retained meanwhile, even
-// if they are merged.
+// A keptManifest is a manifest that another member is fetching. Its segments are retained
+// meanwhile, even if they are compacted.
 type keptManifest struct {
 	index   uint64
 	sum     uint64
@@ -22,7 +22,8 @@ type keptManifest struct {
 	held    *ledger.Held
 }
 
-// manifestChunk returns a chunk of a kept manifest, or of the current one, which it then keeps.
+// manifestChunk returns a chunk of the requested manifest, which is either a kept manifest or the
+// current manifest. Serving the current manifest makes it a kept manifest.
 func (s *server) manifestChunk(f bulkFrame, now time.Time) (bulkFrame, error) {
 	k := s.keptManifest(f.sum)
 	if k == nil {

@@ -6,8 +6,8 @@ import (
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
-// shareFor is how long after its last progress a member continues to tell same-region peers to
-// wait.
+// shareFor is how long a member keeps asking same-region peers to wait after its own fetch last
+// made progress.
 const shareFor = time.Minute
 
 // A share is the server's view of a snapshot that this member is fetching from another region.
@@ -67,7 +67,7 @@ func (s *server) readIncoming(sh share, f bulkFrame, now time.Time) (payload []b
 }
 
 // keepLent retains a newly installed snapshot that same-region peers are still copying. Otherwise a
-// merge could remove its segments, and they would have to cross the link again.
+// compaction could remove its segments, and they would have to cross the link again.
 func (s *server) keepLent(sh share, neighbour bool, now time.Time) {
 	switch {
 	case sh.manifest != nil:

@@ -46,7 +46,7 @@ func membersOf(encoded []byte) (raft.Membership, error) {
 }
 
 // Staged returns a complete, verified snapshot, at most once. A member that is rebuilding its state
-// and has no Raft loop yet calls it directly. Otherwise HandOver calls it.
+// and has no Raft loop yet calls Staged directly. All other members use HandOver.
 func (s *Copier) Staged() (raft.Snapshot, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -57,8 +57,9 @@ func (s *Copier) Staged() (raft.Snapshot, bool) {
 	return s.stagedAs, true
 }
 
-// HandOver passes the staged snapshot to Raft's Restore. If Raft rejects it, HandOver closes and
-// returns it, because no repair can start while it is staged. The Raft loop calls it.
+// HandOver passes the staged snapshot to Raft's Restore. If Raft rejects the snapshot, HandOver
+// closes the snapshot and returns it, because no repair can start while a snapshot is staged. The
+// Raft loop calls HandOver.
 func (s *Copier) HandOver(restore func(raft.Snapshot) (taken bool, err error)) (unwanted *raft.Snapshot, err error) {
 	snap, ok := s.Staged()
 	if !ok {
@@ -97,7 +98,7 @@ func (s *Copier) Install(snap raft.Snapshot) error {
 	staging, as := s.staged, s.stagedAs
 	s.mu.Unlock()
 	if staging == nil || as.Index != snap.Index || as.Term != snap.Term {
-		return fmt.Errorf("install snapshot at %d of term %d: it is not staged", snap.Index, snap.Term)
+		return fmt.Errorf("install snapshot at %d of term %d: the snapshot is not staged", snap.Index, snap.Term)
 	}
 	if err := s.opts.Ledger.Install(staging); err != nil {
 		return err

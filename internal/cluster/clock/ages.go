@@ -61,9 +61,9 @@ func (a *Ages) thinMarks(now time.Duration) {
 	a.marks = append(kept, a.marks[last])
 }
 
-// Overdue returns how long ago an entry reached the given age, or a negative duration if it has
-// not. written is the entry's timestamp and now.Wall is the cluster time. An inherited entry with a
-// future timestamp could be of any age, and is treated as old enough.
+// Overdue returns how long ago an entry reached the given age, or a negative duration if the entry
+// is still younger. written is the entry's timestamp and now.Wall is the cluster time. An inherited
+// entry with a future timestamp could be of any age, and is treated as old enough.
 func (a *Ages) Overdue(seq uint64, written time.Time, age time.Duration, now Reading) time.Duration {
 	var here time.Duration
 	if i := sort.Search(len(a.marks), func(i int) bool { return a.marks[i].size > seq }); i < len(a.marks) {

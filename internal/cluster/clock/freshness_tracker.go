@@ -55,8 +55,8 @@ func (t *FreshnessTracker) newestResponse() *FreshnessMessage {
 	return t.reached
 }
 
-// AddResponse queues a response until its entries are applied. It drops one that is out of order or
-// addressed to another incarnation.
+// AddResponse queues a response until its entries are applied. It drops a response that is out of
+// order or addressed to another incarnation.
 func (t *FreshnessTracker) AddResponse(m *FreshnessMessage, incarnation uint64) {
 	if last := t.newestResponse(); m.Incarnation == incarnation && (last == nil || m.Asked.Elapsed > last.Asked.Elapsed) {
 		t.waiting = appendThinned(t.waiting, m, maxWaiting)
@@ -66,8 +66,8 @@ func (t *FreshnessTracker) AddResponse(m *FreshnessMessage, incarnation uint64) 
 // HasPending reports whether a response is waiting for entries.
 func (t *FreshnessTracker) HasPending() bool { return len(t.waiting) > 0 }
 
-// Next removes the responses that size entries satisfy and returns the newest, or nil. The caller
-// must verify its root.
+// Next removes the responses that cover at most size entries and returns the newest of them, or
+// nil. The caller must verify the root in the returned response.
 func (t *FreshnessTracker) Next(size uint64) (m *FreshnessMessage) {
 	for len(t.waiting) > 0 && t.waiting[0].Size <= size {
 		m, t.waiting = t.waiting[0], t.waiting[1:]
@@ -84,8 +84,8 @@ func (t *FreshnessTracker) MarkReached(m *FreshnessMessage) {
 	t.marks = appendThinned(t.marks, freshnessMark{m.Size, m.At}, maxFreshnessMarks)
 }
 
-// StoreNote stores the note of a reached response. signed is its parsed content, and keys is the
-// number of key changes at the time of verification.
+// StoreNote stores the signed note of a response whose entries are applied. signed is the parsed
+// note, and keys is the number of key changes at the time of verification.
 func (t *FreshnessTracker) StoreNote(m *FreshnessMessage, signed sign.Time, keys uint64) {
 	if n := len(t.notes); n > 0 && t.notes[n-1].text == m.Note {
 		return

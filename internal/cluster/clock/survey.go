@@ -65,9 +65,9 @@ func (s *Survey) findPeer(id uint64) *peer {
 	return nil
 }
 
-// Observe reports whether the wall clock has jumped since the last call, and if so marks it
-// suspect. Either the clock was set, or the machine slept and all samples are that far behind. Only
-// new responses can distinguish the two.
+// Observe reports whether the wall clock has jumped since the last call, and if so marks the clock
+// as suspect. Either the clock was set, or the machine slept and all samples lag by the length of
+// the sleep. Only new responses can distinguish the two cases.
 func (s *Survey) Observe(now Reading) (leapt bool) {
 	origin := now.origin()
 	leapt = !s.origin.IsZero() && origin.Sub(s.origin).Abs() > Tolerance
@@ -88,8 +88,11 @@ func (s *Survey) MarkSuspect(now Reading) {
 	}
 }
 
-// Settled reports whether a leader may timestamp entries: it has sampled a majority's clocks since
-// its own last jumped, the newest entry agrees with its clock, or the timeout has expired.
+// Settled reports whether a leader may timestamp entries. Any one of these conditions is
+// sufficient:
+//   - The leader has sampled a majority of the clocks since its own clock last jumped.
+//   - The newest entry's timestamp agrees with the leader's clock.
+//   - The timeout has expired.
 func (s *Survey) Settled(now Reading, newest time.Time) bool {
 	if now.Elapsed >= s.suspectUntil || now.Wall.Sub(newest).Abs() <= Tolerance {
 		return true
@@ -107,7 +110,8 @@ func (s *Survey) Settled(now Reading, newest time.Time) bool {
 }
 
 // Poll calls send for each member that should be queried now; send reports whether the query was
-// sent. If inTouch is false, this member is the one that is partitioned, and it forgets no clocks.
+// sent. If inTouch is false, this member itself is partitioned, so Poll keeps the samples of silent
+// peers.
 func (s *Survey) Poll(now Reading, inTouch bool, send func(id uint64) bool) {
 	for i := range s.peers {
 		p := &s.peers[i]

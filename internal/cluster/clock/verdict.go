@@ -48,8 +48,8 @@ type Verdict struct {
 }
 
 // compareClocks finds the median of the local clock and the others, ignoring clocks that were never
-// set. Of two middle clocks it picks the earlier, unless the ledger's newest entry is far ahead of
-// it.
+// set. If there are two middle clocks, it picks the earlier clock. It picks the later clock only if
+// the ledger's newest entry is far ahead of the earlier one.
 func compareClocks(now Reading, others []sample, newest time.Time) Verdict {
 	all := slices.DeleteFunc(others, func(s sample) bool { return !isSet(s.origin.Add(now.Elapsed)) })
 	v := Verdict{Others: len(all)}

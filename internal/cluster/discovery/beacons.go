@@ -16,10 +16,10 @@ const (
 	maxSenders = 256
 )
 
-// Beacons creates and validates one process's datagrams. A beacon is accepted only if it echoes the
-// receiver's incarnation, which proves that it was created after the receiver started, and has its
-// sender's highest counter so far. Replays are thus detected without clocks. No reply is ever sent
-// to a datagram's source address.
+// Beacons creates and validates one process's datagrams. A beacon must pass two checks. It must
+// echo the receiver's incarnation, which proves that the beacon was created after the receiver
+// started. Its counter must also be the highest seen from its sender. Replays are thus detected
+// without clocks. No reply is ever sent to a datagram's source address.
 type Beacons struct {
 	own     beacon
 	draw    func() uint64
@@ -93,8 +93,8 @@ func (b *Beacons) Receive(data []byte, keys [][]byte) (addr string, hint Hint, v
 	return got.addr, OfNode, Accepted
 }
 
-// evictSender forgets the least recently seen sender. Its old beacons could then be replayed, so a
-// new incarnation invalidates them.
+// evictSender forgets the least recently seen sender. That sender's old beacons could then be
+// replayed, so evictSender starts a new incarnation to invalidate them.
 func (b *Beacons) evictSender() {
 	if b.senders[0].confirmed {
 		b.own.incarnation = b.draw()

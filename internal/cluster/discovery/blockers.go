@@ -87,9 +87,9 @@ func (c *Core) configMismatch(now time.Duration, peers, candidates []*Card) stri
 	return ""
 }
 
-// silentNodes returns the known nodes that do not respond: the listed ones or those that responded
-// earlier, whichever are more. The two sets may be the same nodes under different addresses, so
-// they are not added.
+// silentNodes returns the known nodes that do not respond. There are two sets of such nodes: those
+// that are listed, and those that responded earlier. silentNodes returns the larger set instead of
+// the union, because the sets may hold the same nodes under different addresses.
 func (c *Core) silentNodes(now time.Duration, peers []*Card) []string {
 	listed := slices.Clone(c.listing.Unknown)
 	var met []string

@@ -63,7 +63,7 @@ func (c *Core) isPeer(t *target) bool {
 }
 
 // responsivePeers returns the cards of the responsive peers. A node with several addresses appears
-// several times.
+// once per address.
 func (c *Core) responsivePeers(now time.Duration) (cards []*Card) {
 	for _, t := range c.targets {
 		if c.isPeer(t) && t.isResponsive(now) {

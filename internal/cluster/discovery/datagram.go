@@ -87,8 +87,8 @@ func (b *beacon) encode(keys [][]byte) []byte {
 	return out
 }
 
-// decode parses a beacon. It must have the given name and a tag from one of the keys, or no tag if
-// there are no keys.
+// decode parses a beacon. The beacon must have the given name. It must also have a tag made with
+// one of the keys. If keys is empty, the beacon must have no tag.
 func decode(data []byte, name uint64, keys [][]byte) (b beacon, v Verdict) {
 	d := wire.NewDecoder(data)
 	if string(d.Take(uint64(len(magic)))) != magic || d.Left() == 0 {

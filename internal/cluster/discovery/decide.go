@@ -53,7 +53,8 @@ func (c *Core) Next(now time.Duration) Step {
 	return c.proposeStep(now, candidates)
 }
 
-// joinStep returns the step for a node that knows of an existing ledger, and whether it does.
+// joinStep returns the step for a node that knows of an existing ledger. The boolean is false if
+// the node knows of no ledger.
 func (c *Core) joinStep(now time.Duration) (step Step, exists bool) {
 	var first *Card
 	for _, t := range c.targets {
@@ -81,8 +82,8 @@ func (c *Core) joinStep(now time.Duration) (step Step, exists bool) {
 	return step, c.self.Seen != ""
 }
 
-// acceptableProposal returns a proposal that this node may promise to: it names the current ticket,
-// and no peer has promised to another.
+// acceptableProposal returns a proposal that this node may promise to. Such a proposal names the
+// current ticket, and no peer has promised to a different proposal.
 func (c *Core) acceptableProposal(peers []*Card) (offer *Proposal) {
 	for _, p := range peers {
 		if offer = cmp.Or(offer, p.Promise); p.Promise != nil && !p.Promise.equal(offer) {
@@ -154,8 +155,8 @@ func (c *Core) draftProposal(candidates, peers []*Card) *Proposal {
 	return p
 }
 
-// promisedStep returns the step for a node that has promised. Responses never go stale here:
-// conclusions drawn from them remain true.
+// promisedStep returns the step for a node that has promised. A conclusion drawn from a response
+// remains true however old the response is.
 func (c *Core) promisedStep(now time.Duration) Step {
 	p := c.self.Promise
 	plan, instances := p.Agreement()

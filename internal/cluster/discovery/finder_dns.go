@@ -55,7 +55,8 @@ type records struct {
 }
 
 // buildListing resolves all names. A name without records is treated as one node that is down,
-// unless no name has records. A failed lookup could hide any number of nodes.
+// provided that at least one other name has records. A failed lookup could hide any number of
+// nodes.
 func (f *Finder) buildListing(ctx context.Context) (l Listing, aliases []string) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()

@@ -32,9 +32,9 @@ const (
 	maxJoinPause = 2 * time.Second
 )
 
-// Seek returns when the node can bootstrap or has joined a cluster, when Save fails, or when ctx is
-// done. It retries a rejected join, because the cluster may elect a leader or remove the member
-// that had this node's address.
+// Seek looks for a cluster on behalf of an empty node. It returns once the node can bootstrap a
+// cluster or has joined one. It also returns if Save fails or ctx is done. It retries a rejected
+// join, because the cluster may elect a leader or remove the member that had this node's address.
 func (f *Finder) Seek(ctx context.Context, s Seeker) (Outcome, error) {
 	for tries := 0; ctx.Err() == nil; {
 		var step Step

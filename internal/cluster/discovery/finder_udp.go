@@ -39,8 +39,8 @@ type route struct {
 	to netip.Addr
 }
 
-// beaconRoutes selects the interface of the raft address, or all but loopback for a wildcard
-// address.
+// beaconRoutes returns the routes for beacons. It uses the interface of the raft address. For a
+// wildcard address, it uses all interfaces except loopback.
 func (o *FinderOptions) beaconRoutes(links []link) (routes []route) {
 	bound := o.Bound.Addr().Unmap()
 	add := func(l link, to netip.Addr) {

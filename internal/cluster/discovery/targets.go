@@ -66,8 +66,8 @@ func (c *Core) findTarget(addr string) (int, bool) {
 // Suggest adds an address to call.
 func (c *Core) Suggest(now time.Duration, addr string, hint Hint) { c.addTarget(now, addr, hint) }
 
-// addTarget returns the target for addr, or nil if it is this node's own, is malformed or does not
-// fit.
+// addTarget returns the target for addr, and creates it if necessary. It returns nil if addr is
+// this node's own address or is malformed, or if the list of targets is full.
 func (c *Core) addTarget(now time.Duration, addr string, hint Hint) *target {
 	i, known := c.findTarget(addr)
 	if !known {

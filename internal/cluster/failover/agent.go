@@ -132,8 +132,8 @@ func (a *Agent) Failover() *identity.Failover { return a.id.Load().Failover }
 // Fenced returns the failover that excluded this member, or nil.
 func (a *Agent) Fenced() *identity.Failover { return a.id.Load().Fenced }
 
-// TailsOutstanding reports whether objects that this cluster does not need may be the only copy of
-// a lost region's writes.
+// TailsOutstanding reports whether the object store may hold the only copy of a lost region's
+// writes, in objects that this cluster does not need.
 func (a *Agent) TailsOutstanding() bool {
 	return a.Failover() != nil && tailsOutstanding(a.id.Load(), memberListOf(a.host.Status().Members), a.host.TimeOfDay())
 }
@@ -178,8 +178,8 @@ func (a *Agent) NextMembers(st *raft.Status) raft.Membership {
 }
 
 // Tick performs periodic work. withdrawn indicates that the raft loop has seen Halted and stopped
-// its core. Tick reports whether the whole log must be treated as committed: any entry may have
-// been acknowledged, and no leader will confirm it.
+// its core. Tick reports whether the whole log must be treated as committed. That is necessary when
+// any entry may have been acknowledged and no leader will confirm it.
 func (a *Agent) Tick(withdrawn bool) (commitAll bool) {
 	st := a.host.Status()
 	a.regional.Store(spansRegions(st.Members))

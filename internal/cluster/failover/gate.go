@@ -54,8 +54,8 @@ func (g *gate) tick(now time.Time, leads bool) {
 	}
 }
 
-// updateGate updates the gate from the replies so far. A lease needs half of the electorate, so
-// that the rest is not a majority.
+// updateGate updates the gate from the replies so far. A lease must be granted by at least half of
+// the electorate, so that the remaining members cannot form a majority.
 func (a *Agent) updateGate() {
 	g, now, all := &a.gate, a.host.Now(), true
 	var grants []time.Time
@@ -78,7 +78,8 @@ func (a *Agent) updateGate() {
 	}
 }
 
-// Admit reports whether writes on a leader must wait, or why they are rejected. It takes no lock.
+// Admit reports whether writes on a leader must wait. It returns the reason if they must be
+// rejected instead. It takes no lock.
 func (a *Agent) Admit() (wait bool, refusal *nodeapi.Unavailable) {
 	if st := a.host.Status(); st.Role != raft.Leader || !spansRegions(st.Members) {
 		return false, nil

@@ -7,8 +7,8 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// Intervals between calls to one node. Calls overlap, because one that started while the link was
-// down may stall for a second after it is back.
+// Intervals between calls to one node. Calls overlap, because a call that started while the link
+// was down may stall for a second after the link recovers.
 const (
 	urgentPause = 50 * time.Millisecond // every tick
 	usualPause  = time.Second
@@ -126,9 +126,9 @@ func (a *Agent) announceFailover(to identity.Member, f *identity.Failover, pause
 	})
 }
 
-// pollMembers queries the members that would know of a failover if this node has just woken, has no
-// leader, leads without contact to them, or needs a lease. A healthy cluster makes calls only for
-// leases.
+// pollMembers queries the members that would know of a failover. It does so if this node has just
+// woken, has no leader, is a leader that has lost contact with those members, or needs a lease. A
+// healthy cluster makes calls only for leases.
 func (a *Agent) pollMembers(st *raft.Status) {
 	now, leads := a.host.Now(), st.Role == raft.Leader
 	a.gate.tick(now, leads)

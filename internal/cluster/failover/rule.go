@@ -68,10 +68,10 @@ func (r memberList) homeRegion() (region string, ok bool) {
 	return "", false
 }
 
-// electorate returns the members that decide a failover: those outside the home region, or all if
-// there is none. It does not depend on who responds, so any two majorities of it intersect.
-// Learners without a region are excluded: they may be mere placeholders, as in a failback, and
-// could not grant a lease.
+// electorate returns the members that decide a failover. These are the members outside the home
+// region, or all members if there is no home region. The electorate does not depend on which
+// members respond, so any two of its majorities intersect. Learners without a region are excluded:
+// they may be mere placeholders, as in a failback, and could not grant a lease.
 func (r memberList) electorate() memberList {
 	r = r.filter(func(m identity.RegionMember) bool { return m.Voter || m.Region != "" })
 	if home, ok := r.homeRegion(); ok {
@@ -80,7 +80,7 @@ func (r memberList) electorate() memberList {
 	return r
 }
 
-// hasMajority reports whether some includes more than half of r.
+// hasMajority reports whether the argument some contains more than half of the members of r.
 func (r memberList) hasMajority(some memberList) bool { return 2*len(r.without(some)) < len(r) }
 
 // candidatesFor returns the members that survive a failover to region if they respond. The home
@@ -107,8 +107,8 @@ func (s *survey) survivorsFor(region string) memberList {
 	return s.members.candidatesFor(region).without(s.members.without(s.respondingMembers()))
 }
 
-// acceptedDecision returns the decision accepted with the highest ballot. It is nil if there is
-// none or that ballot aborted.
+// acceptedDecision returns the decision accepted with the highest ballot. It returns nil if no
+// decision was accepted, or if the highest ballot was an abort.
 func (s *survey) acceptedDecision() *identity.Decision {
 	var last identity.Promise
 	for _, m := range s.respondingMembers() {

@@ -28,8 +28,8 @@ func buildFailover(former string, d *identity.Decision, members raft.Membership,
 	return f, &identity.MembersEntry{Index: d.Index + 1, Term: d.Term, Members: raft.AppendMembership(nil, members.WithSurvivors(stay))}
 }
 
-// withoutInterim returns the next membership in demoting a head outside the chosen region to a
-// learner. It loses its vote once the other voters have the log.
+// withoutInterim returns the next membership in demoting the head to a learner, if the head is
+// outside the chosen region. The head loses its vote once the other voters have the log.
 func withoutInterim(st *raft.Status, head uint64) raft.Membership {
 	next := st.Members
 	at := slices.IndexFunc(next.Members, func(m raft.Member) bool { return m.ID == head })
@@ -58,9 +58,9 @@ func canFollow(id *identity.Record, at Position, f *identity.Failover) bool {
 	return f.Former == id.ClusterID && memberList(f.Members).has(id.NodeID) && id.Promise.Halted && at.Term < f.Term && at.Commit <= f.Index
 }
 
-// fenceBy returns the fence that a member which cannot follow f must record, or nil if f does not
-// affect it. If two failovers were forced from one cluster, the later one wins, and their histories
-// diverge where the shorter one started.
+// fenceBy returns the fence to record for a member that cannot follow f. It returns nil if f does
+// not affect the member. If two failovers were forced from one cluster, the later one wins, and
+// their histories diverge where the cluster with the shorter history started.
 func fenceBy(id *identity.Record, f *identity.Failover) *identity.Failover {
 	own := failoverFor(id, f.Former)
 	switch {
@@ -82,8 +82,9 @@ func knownFailovers(id *identity.Record) []*identity.Failover {
 		func(f *identity.Failover) bool { return f == nil })
 }
 
-// failoverFor returns the failover to report to a member of cluster: the one that ended that
-// cluster, or otherwise the one that created this node's.
+// failoverFor returns the failover to report to a member of cluster. That is the failover that
+// ended the member's cluster, if there is one. Otherwise it is the failover that created this
+// node's cluster.
 func failoverFor(id *identity.Record, cluster string) *identity.Failover {
 	for _, f := range knownFailovers(id) {
 		if f.Former == cluster {
@@ -96,8 +97,8 @@ func failoverFor(id *identity.Record, cluster string) *identity.Failover {
 // tailRetention is how long the object store keeps objects that only lost voters may need.
 const tailRetention = 90 * 24 * time.Hour
 
-// tailsOutstanding reports whether a voter lost in a recent failover has not rejoined. It saves its
-// unreplicated writes before it rejoins.
+// tailsOutstanding reports whether a voter lost in a recent failover has not rejoined. Such a voter
+// saves its unreplicated writes before it rejoins.
 func tailsOutstanding(id *identity.Record, members memberList, now time.Time) bool {
 	return slices.ContainsFunc(knownFailovers(id), func(f *identity.Failover) bool {
 		back := members.filter(func(m identity.RegionMember) bool { return m.Region != "" })

@@ -18,14 +18,14 @@ type RefusedError struct {
 
 func (e *RefusedError) Error() string { return fmt.Sprintf("data directory %s: %s", e.Dir, e.Reason) }
 
-// Check returns a *RefusedError if dir belongs to another node, or to a cluster with other initial
-// members than those configured. An empty list matches every cluster.
+// Check returns a *RefusedError if dir belongs to another node, or if its cluster's initial members
+// differ from the configured list. An empty list matches every cluster.
 func (r *Record) Check(dir string, node uint64, configured []bootstrap.InitialMember) error {
 	refuse := func(format string, args ...any) error {
 		return &RefusedError{Dir: dir, Reason: fmt.Sprintf(format, args...)}
 	}
 	if r.NodeID != node {
-		return refuse("it belongs to node %d, and this is node %d; use another directory, or node id %d", r.NodeID, node, r.NodeID)
+		return refuse("it belongs to node %d, but this is node %d; use another directory, or node id %d", r.NodeID, node, r.NodeID)
 	}
 	switch own := r.Listed(); {
 	case len(configured) == 0 || slices.Equal(bootstrap.NewPlan(configured, [32]byte{}).Members, own):
@@ -55,8 +55,9 @@ func (r *Record) Listed() []bootstrap.InitialMember {
 	return out
 }
 
-// initialAbsentHint returns the missing --initial-absent flag if configured consists of the actual
-// initial members plus some that were declared absent. Otherwise it returns "".
+// initialAbsentHint returns the --initial-absent flag that the configuration is missing. That
+// applies if configured lists the actual initial members plus members that were declared absent.
+// Otherwise it returns "".
 func initialAbsentHint(configured, founded []bootstrap.InitialMember) string {
 	var absent []string
 	for _, f := range configured {

@@ -8,10 +8,10 @@
 //
 // # Invariants
 //
-//   - IDENTITY is the last file written to a new directory. A directory without it is new, or its
-//     first start was interrupted, provided that it holds no manifest, segment or used log.
-//     Otherwise it has lost the file and is rejected, because bootstrapping over the remains of a
-//     ledger would destroy that ledger.
+//   - IDENTITY is the last file written to a new directory. A directory without IDENTITY is treated
+//     as new if it holds no manifest, segment or used log. (Its first start may have been
+//     interrupted.) A directory that does hold such data has lost IDENTITY and is rejected, because
+//     bootstrapping over the remains of a ledger would destroy that ledger.
 //   - The file is replaced atomically and is durable when Write returns.
 //   - Its format number is raised before the directory holds anything that older binaries cannot
 //     read (level.go).

@@ -52,7 +52,8 @@ func (d *Decision) WellFormed() bool {
 // maxEarlierFailovers limits Record.EarlierFailovers.
 const maxEarlierFailovers = 4
 
-// FailOver returns a survivor's identity after failover f. Only the head has a pending entry, due.
+// FailOver returns a survivor's identity after failover f. due is the pending log entry, which only
+// the head has.
 func (r *Record) FailOver(f *Failover, due *MembersEntry) *Record {
 	next := r.Recover(f.Cluster, nil, due)
 	next.Format, next.Failover = max(next.Format, FormatOf(LevelRegions)), f

@@ -10,7 +10,7 @@ import (
 )
 
 // Recovered is stored in IDENTITY when a recovery moves the directory to another cluster (package
-// recovery). Writing it commits the recovery. If the log still needs an entry, that is kept in
+// recovery). Writing it commits the recovery. If the log still needs an entry, the entry is kept in
 // Entry, and the next node or recovery to open the directory appends it (FinishRecovery).
 type Recovered struct {
 	// Former lists the directory's previous clusters, oldest first; there is at least one. The log
@@ -40,7 +40,8 @@ type MembersEntry struct {
 	Members []byte `json:"members"` // raft.AppendMembership
 }
 
-// isWellFormed reports whether r is nil or lists only valid former clusters, and at least one.
+// isWellFormed reports whether r is valid. A nil r is valid. Otherwise r must list at least one
+// former cluster, and every listed cluster ID must be valid.
 func (r *Recovered) isWellFormed() bool {
 	return r == nil || len(r.Former) > 0 && !slices.ContainsFunc(r.Former, func(id string) bool {
 		_, err := raft.ParseClusterID(id)
@@ -48,8 +49,8 @@ func (r *Recovered) isWellFormed() bool {
 	})
 }
 
-// Moved returns m with the address to dial: the one set by the recovery, as long as the log still
-// has the old address. r may be nil.
+// Moved returns m with the address to dial. While the log still has the member's old address, that
+// is the address set by the recovery. r may be nil.
 func (r *Recovered) Moved(m raft.Member) raft.Member {
 	if r == nil {
 		return m
@@ -68,8 +69,8 @@ func (to *MovedMember) hasOldAddr(m raft.Member) bool {
 }
 
 // Settled forgets the old address of each member for which the committed configuration has a
-// different one. From then on the log is authoritative, even if the member moves back. It returns r
-// itself if nothing changes.
+// different address. From then on the log is authoritative, even if the member moves back. It
+// returns r itself if nothing changes.
 func (r *Recovered) Settled(committed raft.Membership) *Recovered {
 	next := *r
 	next.Members = slices.Clone(r.Members)
@@ -86,8 +87,8 @@ func (r *Recovered) Settled(committed raft.Membership) *Recovered {
 }
 
 // Recover returns the identity after a recovery: the same node and ledger in another cluster. If
-// members is empty, those of an earlier recovery are kept, so that the node can start with the same
-// list.
+// members is empty, the members from an earlier recovery are kept, so that the node can start with
+// the same list.
 func (r *Record) Recover(cluster string, members []MovedMember, due *MembersEntry) *Record {
 	next := *r
 	next.resetFailoverState()
@@ -118,10 +119,10 @@ func (r *Record) Former() []string {
 // FinishRecovery.
 func (r *Record) Unfinished() bool { return r.Recovered != nil && r.Recovered.Entry != nil }
 
-// FinishRecovery appends the pending entry of an unfinished recovery, unless the log already has
-// it, and records that in IDENTITY. It does nothing if no recovery is unfinished. It is safe to
-// repeat after a crash, because the entry and the vote for its term are written in one atomic
-// batch.
+// FinishRecovery appends the pending entry of an unfinished recovery if the log does not have it
+// yet. It then records in IDENTITY that the recovery is finished. It does nothing if no recovery is
+// unfinished. It is safe to repeat after a crash, because the entry and the vote for its term are
+// written in one atomic batch.
 func (r *Record) FinishRecovery(fsys vfs.FS, dir string, log *wal.Log) error {
 	if !r.Unfinished() {
 		return nil

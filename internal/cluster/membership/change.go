@@ -84,8 +84,8 @@ func Unknown(id uint64) error {
 	return &nodeapi.ChangeError{Problem: nodeapi.Unknown, Reason: fmt.Sprintf("node %d is not a member of the cluster", id)}
 }
 
-// Target returns the membership that results from the change, or the current one if it is already
-// in effect. Errors are *nodeapi.ChangeError.
+// Target returns the membership that results from the change, or the current membership if the
+// change is already in effect. Errors are *nodeapi.ChangeError.
 func (c Change) Target(st *raft.Status) (raft.Membership, error) {
 	at := slices.IndexFunc(st.Members.Members, func(m raft.Member) bool { return m.ID == c.NodeID })
 	switch {
@@ -113,14 +113,15 @@ func (c Change) Target(st *raft.Status) (raft.Membership, error) {
 		most = farEntries
 	}
 	if lag, ok := lagOf(st, c.NodeID); !ok || lag > most {
-		return st.Members, conflictError("node %d has not caught up: it lacks %d entries; promote it when it has", c.NodeID, lag)
+		return st.Members, conflictError("node %d has not caught up: it lacks %d entries; promote it once it has them", c.NodeID, lag)
 	}
 	return WithRole(st.Members, at, raft.Voter), nil
 }
 
-// afterDemote returns the next membership in making the member at index at a permanent learner. A
-// voter leaves joint consensus as a standby. The leader handles requested changes before its own,
-// so it takes the second step before it could promote the member again.
+// afterDemote returns the next membership on the way to making members[at] a permanent learner.
+// Demoting a voter takes two steps, because the voter leaves joint consensus as a standby. The
+// leader handles requested changes before automatic ones, so it takes the second step before it
+// could promote the standby again.
 func afterDemote(st *raft.Status, at int) (raft.Membership, error) {
 	m := st.Members.Members[at]
 	if m.ID == st.ID {
@@ -139,7 +140,7 @@ func afterDemote(st *raft.Status, at int) (raft.Membership, error) {
 	return next, nil
 }
 
-// WithRole returns a copy of members in which the member at index at has the given role.
+// WithRole returns a copy of members in which members[at] has the given role.
 func WithRole(members raft.Membership, at int, role raft.MemberRole) raft.Membership {
 	members.Members = slices.Clone(members.Members)
 	members.Members[at].Role = role
@@ -158,7 +159,7 @@ func lagOf(st *raft.Status, id uint64) (uint64, bool) {
 }
 
 // isResponsive reports whether a peer is active and its acknowledgments are trusted. A new leader
-// initially marks every peer active, so one with no known match has not responded yet.
+// initially marks every peer active, so a peer with no known match has not responded yet.
 func isResponsive(p raft.PeerStatus) bool {
 	return p.Active && p.Match > 0 && !p.Lost
 }

@@ -43,7 +43,8 @@ type memberState struct {
 	hasKeys  bool
 }
 
-// lastContact returns the latest contact by any member. If there was none, it returns w.since.
+// lastContact returns the latest contact by any member. If there has been no contact, it returns
+// w.since.
 func (w *memberState) lastContact() (at time.Duration, ever bool) {
 	at = w.since
 	for _, t := range w.heard {
@@ -91,7 +92,8 @@ func (d *Detector) Tick(now, heartbeat time.Duration, st *raft.Status) (report b
 
 // isRegionReachable reports whether any member of a region had recent contact. The last contacts of
 // members that are partitioned together differ by up to one report, so the threshold is well below
-// the limit: the last of them must not vouch for the link once the first is considered silent.
+// the silence limit. Otherwise the last of those members would make the region appear reachable
+// after the first is considered silent.
 func (d *Detector) isRegionReachable(members raft.Membership, region string) bool {
 	for i, m := range members.Members {
 		if region == "" || m.Region != region {

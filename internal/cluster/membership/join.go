@@ -61,7 +61,7 @@ func (c Change) afterJoin(members raft.Membership, at int) (raft.Membership, err
 }
 
 // afterJoinWithoutID is like afterJoin for a node identified only by its instance. The leader makes
-// one change at a time and assigns the ID when it proposes, so two nodes never get the same one.
+// one change at a time and assigns the ID when it proposes, so two nodes never get the same ID.
 func (c Change) afterJoinWithoutID(members raft.Membership) (raft.Membership, error) {
 	for _, d := range members.Removed {
 		if d.Instance == c.Instance {
@@ -87,8 +87,8 @@ func (c Change) afterJoinWithoutID(members raft.Membership) (raft.Membership, er
 	return c.afterJoin(members, at)
 }
 
-// freeID returns an ID that no current or remembered member has. It prefers one above them all,
-// because a gap may be the ID of a removed member that was forgotten.
+// freeID returns an ID that no current or remembered member has. It prefers an ID above all of
+// those, because a gap may be the ID of a removed member that was forgotten.
 func freeID(members raft.Membership) uint64 {
 	used := []uint64{0}
 	for _, m := range members.Members {
@@ -104,8 +104,8 @@ func freeID(members raft.Membership) uint64 {
 	return id
 }
 
-// IDIn returns the joined node's ID: the requested one or that of its instance. It returns 0 if
-// there is none.
+// IDIn returns the joined node's ID: the requested ID, or the ID of the member with the node's
+// instance. It returns 0 if there is no such member.
 func (c Change) IDIn(members raft.Membership) uint64 {
 	for _, m := range members.Members {
 		if c.NodeID == 0 && m.Instance == c.Instance {

@@ -19,8 +19,8 @@ type Policy struct {
 	AutoConfirm bool
 }
 
-// Promoted returns the membership with one caught-up standby promoted. It returns the current one
-// if there is no such member or no free slot.
+// Promoted returns the membership with one caught-up standby promoted. It returns the current
+// membership if there is no such member or no free slot.
 func (p Policy) Promoted(st *raft.Status) raft.Membership {
 	if p.Voters > 0 && countVoters(st.Members) >= p.Voters {
 		return st.Members

@@ -10,8 +10,8 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// minVoters is the number of voters kept without successors if Policy.Voters is 0: the fewest that
-// tolerate a failure.
+// minVoters is the default lower limit on voters when a dead voter is removed without a successor.
+// It applies if Policy.Voters is 0, and is the smallest number of voters that tolerates a failure.
 const minVoters = 3
 
 // Evidence is the leader's knowledge of the members beyond raft.
@@ -23,8 +23,8 @@ type Evidence struct {
 	Holders  []uint64                 // members that recently reported holding the keys
 }
 
-// Replaced returns the membership without one long-dead member, and that member's ID. If none can
-// be removed, it returns the current membership and 0.
+// Replaced returns the membership without one long-dead member, and that member's ID. If no member
+// can be removed, it returns the current membership and 0.
 func (p Policy) Replaced(st *raft.Status, e Evidence) (next raft.Membership, gone uint64) {
 	for _, m := range st.Members.Members {
 		if !p.isOverdue(st, e, m) {
@@ -37,9 +37,9 @@ func (p Policy) Replaced(st *raft.Status, e Evidence) (next raft.Membership, gon
 	return st.Members, 0
 }
 
-// Vacated is like Replaced for a voter whose ID or address a new directory requests, as after the
-// loss of a disk. That node is the successor, although it cannot be a standby until the voter is
-// removed.
+// Vacated is like Replaced, but removes a voter whose ID or address is requested by a node with a
+// new directory, as after the loss of a disk. The new node is the successor, although it cannot be
+// a standby until the voter is removed.
 func (p Policy) Vacated(st *raft.Status, e Evidence, c Change) (next raft.Membership, gone uint64) {
 	if c.Op != Join || c.Instance == 0 || c.Learner {
 		return st.Members, 0

@@ -15,7 +15,8 @@ const maxAutoLevel = 3
 // Levels returns the feature level that a member, including this node, has reported.
 type Levels func(id uint64) (level uint16, told bool)
 
-// Understood returns the highest level that every member supports, and at least the cluster's.
+// Understood returns the highest level that every member supports. The result is never below the
+// cluster's current level.
 func (l Levels) Understood(members raft.Membership) uint16 {
 	least := uint16(identity.Level)
 	for _, m := range members.Members {
@@ -40,8 +41,9 @@ func (l Levels) Blocker(members raft.Membership, level uint16) (older bool, why 
 	return false, why
 }
 
-// StaysNew reports, for a ledger that this binary bootstrapped, whether no older binary is known to
-// be a member. With an older one, the cluster stops at that binary's level.
+// StaysNew reports whether no member is known to run an older binary. It applies to a ledger that
+// this binary bootstrapped. If a member runs an older binary, the cluster stops at that binary's
+// level.
 func (l Levels) StaysNew(members raft.Membership) bool {
 	older, _ := l.Blocker(members, identity.Level)
 	return !older && members.Level < maxAutoLevel
@@ -58,7 +60,7 @@ func (l Levels) highestLevel(members raft.Membership) uint16 {
 }
 
 // Confirmed returns the level that a confirmation raises the cluster to. It runs on the leader.
-// Every member must be up, because one that is down may be in the middle of a downgrade. wait
+// Every member must be up, because a member that is down may be in the middle of a downgrade. wait
 // indicates that the leader is new and is giving a member time to respond. Errors are
 // *nodeapi.ChangeError.
 func (l Levels) Confirmed(st *raft.Status) (level uint16, wait bool, err error) {
@@ -83,9 +85,9 @@ func isActive(st *raft.Status, id uint64) bool {
 	return id == st.ID || slices.ContainsFunc(st.Peers, func(p raft.PeerStatus) bool { return p.ID == id && p.Active })
 }
 
-// NextLevel returns the level that the leader raises the cluster to automatically. granted needs no
-// confirmation: it is the newest level in a new ledger, and otherwise the one that an interrupted
-// confirmation marked in the leader's directory.
+// NextLevel returns the level that the leader raises the cluster to automatically. granted is a
+// level that needs no confirmation. In a new ledger, it is the newest level. Otherwise it is the
+// level that an interrupted confirmation marked in the leader's directory.
 func (p Policy) NextLevel(st *raft.Status, l Levels, granted uint16) uint16 {
 	understood := l.Understood(st.Members)
 	if p.AutoConfirm && understood > st.Members.Level {

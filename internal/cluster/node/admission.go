@@ -49,8 +49,9 @@ func (a *admission) check() (wait bool, rejection *nodeapi.Unavailable) {
 	return full, nil
 }
 
-// checkBatch rejects a batch of count client commands with a total of size bytes if this node's
-// disk is low, if no quorum has space, or if the log lacks file descriptors or space.
+// checkBatch returns an error if a batch of count client commands, totaling size bytes, must be
+// rejected. The causes are a low local disk, no quorum with free space, and a log that lacks file
+// descriptors or space.
 func (a *admission) checkBatch(size, count int) *nodeapi.Unavailable {
 	if fault := a.lowDiskFault(); fault != "" {
 		return &nodeapi.Unavailable{Reason: nodeapi.DiskFull, Detail: fault}
@@ -92,8 +93,9 @@ func (a *admission) checkLogSpace(size, count int) *nodeapi.Unavailable {
 		Detail: "the disk is full: " + detail + "; free space and retry"}
 }
 
-// lowDiskFault returns the reason why this leader rejects writes because its own disk or those of a
-// quorum are below the reserve. It returns "" otherwise, and does not consider the log.
+// lowDiskFault returns the reason why this leader rejects writes for low disk space, or "". Writes
+// are rejected if the leader's own disk is below the reserve, or if no quorum has space. Log space
+// is not considered.
 func (a *admission) lowDiskFault() string {
 	if a.status.Load().Role != raft.Leader {
 		return ""
@@ -127,8 +129,8 @@ func (a *admission) spaceFault() condition.Report {
 	return condition.Report{}
 }
 
-// writesFault returns the reason why even a small write would be rejected, or the zero Report if it would be
-// accepted or only delayed.
+// writesFault returns the reason why even a small write would be rejected. It returns the zero
+// Report if the write would be accepted or only delayed.
 func (a *admission) writesFault() condition.Report {
 	if _, rejection := a.check(); rejection != nil {
 		return condition.Report{Code: rejection.Cause, Message: rejection.Detail}
@@ -137,7 +139,7 @@ func (a *admission) writesFault() condition.Report {
 }
 
 // warning describes an operation that keeps failing but does not cause rejections yet. It returns
-// "" if there is none.
+// "" if there is no such operation.
 func (a *admission) warning() condition.Report {
 	if a.descriptors.exhausted.Load() {
 		return condition.Report{Code: condition.TooManyOpenFiles, Message: a.descriptors.describeFault()}

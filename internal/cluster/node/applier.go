@@ -274,8 +274,8 @@ func (a *applier) resolveWaiters(entries []raft.Entry, maintenance []ledger.Main
 	return maintenance
 }
 
-// retryProposal resubmits a write whose entry will definitely never be applied, provided that its
-// caller is still waiting.
+// retryProposal resubmits a write whose entry is certain never to be applied. It does so only if
+// the caller is still waiting.
 func (a *applier) retryProposal(p *proposal) {
 	switch {
 	case p.maintenanceKey != nil: // the ledger requests it again if it is still needed

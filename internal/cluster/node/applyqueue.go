@@ -63,15 +63,16 @@ func (q *applyQueue) pushFront(b applyBatch) {
 	q.mu.Unlock()
 }
 
-// hasSnapshot reports whether a snapshot is queued, which supersedes the entries being applied.
+// hasSnapshot reports whether a snapshot is queued. A snapshot supersedes the entries being
+// applied.
 func (q *applyQueue) hasSnapshot() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return q.nextSnapshot() >= 0
 }
 
-// skipToSnapshot discards the batches before the next snapshot, which covers them. It reports
-// whether there is such a snapshot.
+// skipToSnapshot discards the batches before the next snapshot, because the snapshot covers their
+// entries. It reports whether there is such a snapshot.
 func (q *applyQueue) skipToSnapshot() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -26,7 +26,7 @@ func (n *Node) Access() (*access.Table, error) {
 // LastAccess returns this node's copy of the access key table, however old it is.
 func (n *Node) LastAccess() *access.Table { return n.ledger.Access() }
 
-// AwaitLeader gives a newly started node a short time to find its leader, and with it the newest
+// AwaitLeader gives a newly started node a short time to find its leader and obtain the newest
 // access keys.
 func (n *Node) AwaitLeader(ctx context.Context) {
 	if n.lifecycle.caughtUp.Load() || n.opts.Manual || n.rebuilding.Load() {
@@ -117,8 +117,9 @@ func (a *authState) updateLag(now time.Time) {
 	}
 }
 
-// checkFresh returns a *nodeapi.Unavailable if keys, or the absence of keys, may be too outdated to
-// authorize requests. Otherwise it returns an untyped nil.
+// checkFresh returns a *nodeapi.Unavailable if this node's view of the access keys may be too old
+// to authorize requests. keys is nil if the node has no key table. If the view is recent enough,
+// checkFresh returns an untyped nil.
 func (a *authState) checkFresh(keys *access.Table) error {
 	reject := func(reason nodeapi.Reason, format string, args ...any) error {
 		return &nodeapi.Unavailable{Reason: reason, Detail: fmt.Sprintf(format, args...)}

@@ -107,7 +107,7 @@ func (c *clusterClock) inheritAges() {
 }
 
 // overdue returns how long ago the entry with the given seq and timestamp reached age. The result
-// is negative if it has not yet.
+// is negative if the entry is still younger.
 func (c *clusterClock) overdue(now time.Time, seq uint64, micros int64, age time.Duration) time.Duration {
 	at := c.readingAt(now)
 	at.Wall = c.verdict.Load().Time(at)

@@ -64,8 +64,8 @@ type clockSurveyor struct {
 	quietUntil instant     // no fault is logged before this time
 }
 
-// pollClocks queries the members whose turn it is, and updates the verdict from the responses so
-// far.
+// pollClocks queries the members that are due for a query, and updates the verdict from the
+// responses so far.
 func (cs *clockSurveyor) pollClocks() {
 	s, now := &cs.survey, cs.clock.reading()
 	var peers []clock.Peer

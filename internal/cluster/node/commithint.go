@@ -49,8 +49,8 @@ func (h *commitHint) isDue(index uint64, now time.Time) bool {
 	return index > h.index && (now.Sub(h.writtenAt) >= commitHintInterval || now.Before(h.writtenAt))
 }
 
-// write records that index is committed. Errors are only logged, because they cost nothing but the
-// hint.
+// write records that index is committed. Errors are only logged, because a missing hint is
+// harmless.
 func (h *commitHint) write(index uint64, now time.Time) {
 	h.writtenAt = now
 	term, err := h.log.Term(index)

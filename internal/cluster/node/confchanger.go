@@ -252,9 +252,10 @@ func (cc *confChanger) forwardChange(c *confChange, st *raft.Status) (rejection 
 	return nil
 }
 
-// authorizeChange rejects a change that was requested without an access key, on a node that
-// believed the ledger to be unprotected. The change must wait until the leader knows whether the
-// ledger is protected, which is when it has applied all entries of earlier terms.
+// authorizeChange rejects a change to a protected ledger if the request had no access key. That
+// happens when the receiving node believed the ledger to be unprotected. The change must wait until
+// the leader knows whether the ledger is protected. The leader knows once it has applied all
+// entries of earlier terms.
 func (cc *confChanger) authorizeChange(c *confChange, st *raft.Status) (wait bool, rejection error) {
 	switch {
 	case c.Keyed || c.authorized || !cc.identity.mayHoldKeys.Load():
@@ -303,8 +304,8 @@ func (cc *confChanger) advanceTransfer(c *confChange, st *raft.Status) (finished
 	return false, nil
 }
 
-// advanceUpgrade is advanceChange for the confirmation of an upgrade, on the leader. It only has
-// the directory marked; nextLevel then raises the level.
+// advanceUpgrade is advanceChange for the confirmation of an upgrade, on the leader. It only asks
+// the log cleaner to mark the directory. nextLevel then raises the level.
 func (cc *confChanger) advanceUpgrade(c *confChange, st *raft.Status) (finished bool, err error) {
 	level, wait, err := cc.net.levels().Confirmed(st)
 	switch {
@@ -412,9 +413,9 @@ func (cc *confChanger) nextLevel(st *raft.Status) uint16 {
 	return cc.prepareLevel(st.Members, cc.opts.MembershipPolicy.NextLevel(st, cc.net.levels(), granted))
 }
 
-// prepareLevel returns level once the leader may propose it, and the cluster's current level until
-// then. The log cleaner must first mark the leader's own directory. If the log writer had to do
-// that on a full disk, it would block all writes.
+// prepareLevel returns level if the leader may propose it now. Otherwise it returns the cluster's
+// current level. The log cleaner must first mark the leader's own directory. If the log writer had
+// to do that on a full disk, it would block all writes.
 func (cc *confChanger) prepareLevel(members raft.Membership, level uint16) uint16 {
 	if uint32(level) <= cc.identity.level.Load() {
 		return level

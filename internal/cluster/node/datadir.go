@@ -62,7 +62,8 @@ func (d *dirOpener) open() (*identity.Record, error) {
 }
 
 // checkDirectory rejects a directory that belongs to another node or whose parts do not belong
-// together. id is the directory's identity, or nil if it has none, and names lists its files.
+// together. id is the directory's identity, or nil for a directory without IDENTITY. names lists
+// the directory's files.
 func checkDirectory(id *identity.Record, opts Options, names []string) error {
 	if id != nil {
 		return id.Check(opts.Dir, opts.NodeID, opts.Initial)
@@ -245,9 +246,9 @@ func (d *dirOpener) hasLog() (bool, error) {
 	return false, err
 }
 
-// setOrigin records the ledger's origin in a new identity, unless it is the default for the ledger
-// ID. It also raises the format, because older versions would use a different origin in
-// checkpoints.
+// setOrigin records the ledger's origin in a new identity. The default origin for the ledger ID is
+// not recorded. Recording an origin also raises the format, because older versions would use a
+// different origin in checkpoints.
 func setOrigin(id *identity.Record, origin string) {
 	if origin == "" || origin == ledger.DefaultOrigin(id.LedgerID()) {
 		return

@@ -49,8 +49,8 @@ func (d *descriptorMonitor) probe() error {
 	return nil
 }
 
-// record records an open that failed for lack of descriptors or, if err is nil, that descriptors
-// are available.
+// record records the result of an attempt to open a file. A non-nil err indicates a lack of
+// descriptors, and nil indicates that descriptors are available.
 func (d *descriptorMonitor) record(err error) {
 	switch was := d.exhausted.Swap(err != nil); {
 	case err != nil && !was:

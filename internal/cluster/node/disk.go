@@ -63,7 +63,7 @@ func (s *diskSpace) hasOutgrownEstimate() bool {
 }
 
 // spareBytes returns the free space beyond the reserve. If the free space is unknown, it returns
-// the maximum, because treating the disk as full would evict its files.
+// the maximum, because treating the disk as full would cause segment files to be evicted.
 func (s *diskSpace) spareBytes() uint64 {
 	if !s.known.Load() {
 		return ^uint64(0)
@@ -161,8 +161,8 @@ func (d *diskMonitor) logBytesNeeded(size, count int) int64 {
 }
 
 // fitsInLog reports whether a batch fits in the log without allocating a file. The last
-// preallocated file is counted only if it could be replaced, because a restart after a crash needs
-// one and may find no other space.
+// preallocated file is counted only if there is space to replace it. A restart after a crash needs
+// a new file, and may find no other space.
 func (d *diskMonitor) fitsInLog(size, count int) bool {
 	need := d.logBytesNeeded(size, count)
 	return need <= d.log.ActiveCapacity() ||
@@ -170,9 +170,9 @@ func (d *diskMonitor) fitsInLog(size, count int) bool {
 }
 
 // checkSpaceForFile returns an error if a log file of the given size would leave too little space
-// to flush the memtables. Flushing them lets older log files be removed, which makes space for the
-// next. Space that the log could release is counted as free. If the file system does not report its
-// free space, the check passes.
+// to flush the memtables. A flush allows older log files to be removed, which makes space for the
+// next file. Space that the log could release is counted as free. If the file system does not
+// report its free space, the check passes.
 func (d *diskMonitor) checkSpaceForFile(bytes int64) error {
 	space, err := d.opts.FS.Space(d.opts.Dir)
 	segments := minFreeBytes + d.ledger.UnflushedBytes()

@@ -41,7 +41,7 @@ type readyDispatcher struct {
 }
 
 // dispatchReady passes each Ready to the network, the log writer and the apply loop. It reports
-// whether there was any.
+// whether there was a Ready.
 func (d *readyDispatcher) dispatchReady() (dispatched bool, err error) {
 	for d.raft.core.HasReady() {
 		dispatched = true
@@ -144,8 +144,8 @@ type statusPublisher struct {
 	peers    *peerTracker
 }
 
-// publish makes the core's status visible to other goroutines, and reacts if it shows that this
-// node was replaced or removed.
+// publish makes the core's status visible to other goroutines. It also reacts if the status shows
+// that this node was replaced or removed.
 func (p *statusPublisher) publish() {
 	st := p.raft.core.Status()
 	p.status.Store(&st)

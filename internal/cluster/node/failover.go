@@ -30,6 +30,6 @@ func (n *Node) Generation() uint64 {
 	return generation
 }
 
-// Drain announces that the node is about to stop, so that it is not made the leader because of its
-// region. Retire calls Drain.
+// Drain announces that the node is about to stop, so that leadership is not transferred to it for
+// being in a preferred region. Retire calls Drain.
 func (n *Node) Drain() { n.regions.Drain() }

@@ -114,9 +114,9 @@ const (
 	codeSignersNewer outcomeCode = 10
 )
 
-// sentinelOutcomes lists the errors that a response encodes with a code alone. All but the first
-// occur only when every member supports them: the next three in a protected ledger, and the last
-// from feature level 3.
+// sentinelOutcomes lists the errors that a response encodes with a code alone. The first can occur
+// in any cluster. The others occur only when every member supports them: the next three in a
+// protected ledger, and the last from feature level 3.
 var sentinelOutcomes = map[outcomeCode]error{
 	codeMismatch:    ledger.ErrIdempotencyMismatch,
 	codeAnonymous:   ledger.ErrAnonymous,

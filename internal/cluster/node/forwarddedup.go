@@ -40,8 +40,8 @@ func (w *dedupWindows) reset(term uint64) {
 	*w = dedupWindows{term: term, nodes: make(map[uint64][]*dedupWindow)}
 }
 
-// markReceived records a batch and reports whether it is certain to be new. If it is not, the batch
-// must be dropped.
+// markReceived records a batch and reports whether it is certain to be new. The caller must drop a
+// batch that may be a duplicate.
 func (w *dedupWindows) markReceived(from, incarnation, id uint64) bool {
 	windows := w.nodes[from]
 	if i := slices.IndexFunc(windows, func(o *dedupWindow) bool { return o.incarnation == incarnation }); i >= 0 {

@@ -130,7 +130,7 @@ func (fw *forwarder) sendBatch(to raft.SoftState, batch []*proposal) bool {
 	return true
 }
 
-// handleResponses resolves the writes that a leader has responded for.
+// handleResponses resolves the forwarded writes that the leader's responses refer to.
 func (fw *forwarder) handleResponses(from uint64, payload []byte) error {
 	incarnation, responses, err := parseForwardResponses(payload)
 	if err != nil {
@@ -191,8 +191,9 @@ func (fw *forwarder) markBroken(peers []uint64) {
 	}
 }
 
-// expireInFlight resolves forwarded writes with an unknown outcome if their deadline has passed, or
-// if their response is overdue after a leader change or a broken connection.
+// expireInFlight completes overdue forwarded writes with an unknown outcome. A write is overdue if
+// its deadline has passed. It is also overdue if no response arrives soon after a leader change or
+// a broken connection.
 func (fw *forwarder) expireInFlight(now instant) {
 	known := fw.raft.core.SoftState()
 	for _, s := range fw.inFlight {
@@ -232,7 +233,8 @@ func (fw *forwarder) isAppliedLocally(o outcome) bool {
 	return o.err != nil || o.result.Err != nil || r.FirstSeq+r.Count <= fw.ledger.NextSeq() || fw.health.fault().Message != ""
 }
 
-// confirmWrite resolves p with the leader's outcome, either now or once it is applied locally.
+// confirmWrite completes p with the leader's outcome. If this node has not applied the write yet,
+// completion is delayed until it has.
 func (fw *forwarder) confirmWrite(p *proposal, o outcome) {
 	if fw.isAppliedLocally(o) {
 		fw.queue.release(p)
@@ -258,8 +260,8 @@ func (fw *forwarder) resolveApplied() {
 	fw.awaitingApply = kept
 }
 
-// expireAwaitingApply resolves the confirmed writes that are not applied locally in time. Without a
-// leader, it is unknown whether any member still has them.
+// expireAwaitingApply completes writes that the leader confirmed but this node did not apply before
+// their deadline. Without a leader, it is unknown whether any member still has those writes.
 func (fw *forwarder) expireAwaitingApply(now instant) {
 	hasLeader := fw.raft.core.SoftState().Leader != 0
 	for i := range fw.awaitingApply {

@@ -79,9 +79,9 @@ func (f *forwardOrigin) resolve(o outcome) {
 	f.responses.add(f.to, f.incarnation, forwardResponse{id: f.id, ordinal: f.ordinal, result: o.result, err: o.err})
 }
 
-// responseBuffer collects the outcomes of forwarded writes, so that one request carries those of a
-// whole step. The raft loop and the apply loop both add to it, and flush it at the end of each
-// step.
+// responseBuffer collects the outcomes of forwarded writes, so that one request carries all
+// outcomes of a whole step. The raft loop and the apply loop both add to it, and flush it at the
+// end of each step.
 type responseBuffer struct {
 	net     *peerNetwork
 	metrics *metrics

@@ -87,7 +87,7 @@ func (h *health) setReady() {
 	}
 }
 
-// isReady reports whether the node has caught up once and can still serve requests.
+// isReady reports whether the node has caught up since it started and can still serve requests.
 func (h *health) isReady() bool {
 	if h.localReads.Load() {
 		return true
@@ -97,8 +97,8 @@ func (h *health) isReady() bool {
 	return h.lifecycle.caughtUp.Load() && st.Leader != 0 && st.Commit <= applied+readyLag && h.fault().Code == ""
 }
 
-// awaitReady gives a newly started node up to startGrace to find its leader. It does not report the
-// result, which the caller learns from its next operation.
+// awaitReady gives a newly started node up to startGrace to find its leader. It does not report
+// whether a leader was found. The caller learns that from its next operation.
 func (h *health) awaitReady(ctx context.Context) {
 	h.awaitReadyFor(ctx, startGrace)
 }
@@ -125,10 +125,11 @@ func (h *health) awaitReadyFor(ctx context.Context, grace time.Duration) {
 
 // updateLocalReads recomputes whether the applied state can be read without ReadIndex.
 //
-// That is safe if this node is the only member, has applied the entry that made it so, and has
-// applied an entry of its own term, and therefore all earlier entries. Every acknowledged write is
-// then visible, because writes are acknowledged after they are applied. It is not safe with a
-// learner, which may have applied and served a committed entry that this node has not applied yet.
+// Three conditions must hold. This node is the only member. It has applied the entry that made it
+// the only member. It has applied an entry of its own term, and therefore all earlier entries.
+// Every acknowledged write is then visible, because writes are acknowledged after they are applied.
+// Local reads are not safe with a learner, because the learner may have applied and served a
+// committed entry that this node has not applied yet.
 func (h *health) updateLocalReads() {
 	h.localReadsMu.Lock()
 	defer h.localReadsMu.Unlock()

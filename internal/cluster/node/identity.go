@@ -14,7 +14,7 @@ import (
 
 // The cluster's feature level, which is part of its membership, determines what a member may log or
 // send that older versions cannot read. The leader raises the level once every member supports the
-// new one and package membership allows it.
+// new level and package membership allows it.
 const (
 	// levelSegmentNames is the level from which a segment's object can have a numbered name
 	// (objstore.SegmentNameN).
@@ -86,9 +86,10 @@ func (s *identityStore) pruneMovedAddresses(st *raft.Status) {
 	s.recovered.Store(next)
 }
 
-// updateContacts records the other members in IDENTITY, unless they are the initial members, which
-// it lists already. A node needs them to find its peers if the membership has been trimmed from its
-// log and its manifest is unreadable. The log cleaner calls it.
+// updateContacts records the other members in IDENTITY. It skips the write if they are the initial
+// members, which IDENTITY already lists. A node needs these contacts to find its peers if the
+// membership has been trimmed from its log and its manifest is unreadable. The log cleaner calls
+// updateContacts.
 func (s *identityStore) updateContacts(st *raft.Status) {
 	if st.MembersPending || st.Removed || len(st.Members.Members) == 0 {
 		return
@@ -190,9 +191,9 @@ func (s *identityStore) isRestoredFrom(latest *archive.Latest) bool {
 	return r != nil && r.Version == latest.Version && r.Manifest == latest.ManifestSHA256
 }
 
-// canTakeOver reports whether this cluster may take over the archive as published. It may if it was
-// restored from exactly this publication, or if its members belonged to the cluster that owns the
-// archive.
+// canTakeOver reports whether this cluster may take over the archive as published. That is allowed
+// if the cluster was restored from exactly this publication. It is also allowed if the cluster's
+// members belonged to the cluster that owns the archive.
 func (s *identityStore) canTakeOver(latest *archive.Latest) bool {
 	return s.isRestoredFrom(latest) || slices.Contains(s.record.Former(), latest.Owner.Cluster)
 }

@@ -122,8 +122,8 @@ func (b *inbox) noteBroken(peer uint64) { b.addPeer(&b.batch.broken, peer) }
 
 func (b *inbox) noteTransferring(peer uint64) { b.addPeer(&b.batch.transferring, peer) }
 
-// addPeer adds peer to a list of the batch unless it is already there, which bounds the list by the
-// number of peers.
+// addPeer adds peer to one of the batch's peer lists. It skips duplicates, so the list never
+// exceeds the number of peers.
 func (b *inbox) addPeer(list *[]uint64, peer uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

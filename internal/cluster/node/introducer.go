@@ -158,8 +158,8 @@ func (in *introducer) handleIntroduction(from uint64, payload []byte) error {
 	return nil
 }
 
-// withIntroductions returns members updated with the stored introductions, or members itself if it
-// records them all.
+// withIntroductions returns members updated with the stored introductions. It returns members
+// unchanged if there is nothing to update.
 func (in *introducer) withIntroductions(members raft.Membership) raft.Membership {
 	out := members
 	in.received = slices.DeleteFunc(in.received, func(x memberIntroduction) bool {

@@ -35,7 +35,7 @@ func (n *Node) BeginKeys(principal string, deadline time.Time, change func(*acce
 }
 
 // Record writes an audit trail entry, such as members/3, under the reserved prefix. It does nothing
-// if the ledger is unprotected. It returns a *nodeapi.Unavailable.
+// if the ledger is unprotected. Any error is a *nodeapi.Unavailable.
 func (n *Node) Record(ctx context.Context, principal, name string, value []byte) error {
 	return n.keyChanger.writeAuditEntry(ctx, principal, name, value)
 }
@@ -132,9 +132,10 @@ func (kc *keyChanger) prepareChange(principal string, change func(*access.Table)
 	return newReservedProposal(principal, c)
 }
 
-// checkPrefix rejects a reserved prefix that already has client entries under it. They would become
-// immutable and would appear to be the ledger's own. The history of the signing keys is exempt,
-// because it always belongs to the ledger and its readers verify its signatures.
+// checkPrefix rejects a reserved prefix if client entries already exist under it. Those entries
+// would become immutable and would appear to be written by the ledger itself. The history of the
+// signing keys is exempt, because it always belongs to the ledger and its readers verify its
+// signatures.
 func (kc *keyChanger) checkPrefix(prefix string) error {
 	it, err := kc.ledger.Scan(ledger.ScanOptions{Prefix: []byte(prefix), AsOf: ^uint64(0)})
 	if err != nil {
@@ -150,8 +151,8 @@ func (kc *keyChanger) checkPrefix(prefix string) error {
 }
 
 // awaitLevel waits until the cluster reaches a feature level. A new cluster reaches it almost
-// immediately. A cluster with a member on an older version never does, and the error names that
-// member.
+// immediately. A cluster with a member on an older version never reaches it, and the error names
+// that member.
 func (kc *keyChanger) awaitLevel(ctx context.Context, level uint16) error {
 	const pollInterval = 20 * time.Millisecond
 	for deadline := time.Now().Add(startGrace); ; {

@@ -79,7 +79,8 @@ type leaderStatusExchange struct {
 	latest atomic.Pointer[leaderStatus] // the last status received, or nil; set by the raft loop
 }
 
-// broadcast sends the leader's status to the other members, if it is due.
+// broadcast sends the leader's status to the other members if enough time has passed since the last
+// broadcast.
 func (e *leaderStatusExchange) broadcast() {
 	st := e.status.Load()
 	if st.Role != raft.Leader || len(st.Peers) == 0 || e.raft.ticks%uint64(e.opts.ElectionTicks) != 0 {

@@ -8,7 +8,8 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// lifecycle tracks the node from Open to Close, and its goroutines. It is safe for concurrent use.
+// lifecycle tracks the node's state and its goroutines from Open to Close. It is safe for
+// concurrent use.
 type lifecycle struct {
 	ready    chan struct{} // closed when the node first becomes ready
 	caughtUp atomic.Bool   // ready is closed
@@ -60,8 +61,8 @@ func (l *lifecycle) startBackground(step func() (bool, error), wakeup <-chan str
 	})
 }
 
-// runSteps calls step until it has no more work, and again after each wakeup or after the duration
-// that pause returns, unless that is 0. It returns when the node stops or fails.
+// runSteps runs step in a loop until the node stops or fails. When step has no more work, runSteps
+// waits for a wakeup. If pause returns a non-zero duration, the wait also ends after that duration.
 func (l *lifecycle) runSteps(step func() (bool, error), wakeup <-chan struct{}, pause func() time.Duration) {
 	for {
 		for worked := true; worked; {
@@ -115,9 +116,9 @@ type stepCounters struct {
 }
 
 // Steps returns the loops that are currently in a step, each with the number of that step. A loop
-// whose number does not change between calls is stalled. Waits that a restart would not shorten are
-// omitted: those for file descriptors, snapshot installation and the object store. Steps never
-// blocks.
+// whose number does not change between calls is stalled. Steps omits loops that are waiting for
+// file descriptors, a snapshot installation or the object store, because a restart would not
+// shorten those waits. Steps never blocks.
 func (n *Node) Steps() map[string]uint64 {
 	p := &n.steps
 	if n.descriptors.exhausted.Load() || p.installing.Load() {

@@ -19,8 +19,9 @@ const (
 )
 
 // logCleaner preallocates the next log file and removes the files whose entries are in segments, so
-// that the log writer waits for neither. It also monitors free disk space and keeps the IDENTITY
-// file up to date. It is woken by ticks, and by writes that fill a log file or use much space.
+// that the log writer does not have to wait for either task. It also monitors free disk space and
+// keeps the IDENTITY file up to date. It is woken by ticks, and by writes that fill a log file or
+// use much space.
 //
 // Unflushed entries are always kept. Flushed entries let a lagging member catch up without a
 // snapshot, so they are retained within limits on size and age, unless the disk is nearly full.
@@ -132,8 +133,8 @@ func (c *logCleaner) trimLog() bool {
 	return c.removeFilesThrough(c.currentRetention(now).trimIndex(flushed, c.log.Spans()))
 }
 
-// reclaimSpace frees the spare log files and those retained for lagging members. It reports whether
-// there were any.
+// reclaimSpace frees the spare log files and the files retained for lagging members. It reports
+// whether it freed any files.
 func (c *logCleaner) reclaimSpace() bool {
 	dropped := c.removeFilesThrough(retention{}.trimIndex(c.compacted.Load(), c.log.Spans()))
 	return c.log.RemoveSurplus() > 0 || dropped
@@ -179,9 +180,9 @@ type retention struct {
 	aged   uint64 // the entries up to this index exceed the age limit
 }
 
-// trimIndex returns the index up to which log files can be removed: those that are flushed and are
-// unneeded, too old or over the size limit. spans describes the log's files. The last file is never
-// removed.
+// trimIndex returns the index up to which log files can be removed. A file must be flushed before
+// it can be removed. A flushed file is removable if it is unneeded, too old or over the size limit.
+// spans describes the log's files. The last file is never removed.
 func (r retention) trimIndex(flushed uint64, spans []wal.Span) (index uint64) {
 	var kept int64
 	for i := len(spans) - 2; i >= 0; i-- {
@@ -206,7 +207,8 @@ type flushMark struct {
 	at    time.Time
 }
 
-// record notes that the entries up to index are in segments now, and reports whether that is new.
+// record notes that the entries up to index are in segments now, and reports whether the flushed
+// index has advanced.
 func (h *flushHistory) record(index uint64, now time.Time) (isNew bool) {
 	marks := *h
 	if n := len(marks); n > 0 && marks[n-1].index >= index {

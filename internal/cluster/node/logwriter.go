@@ -249,8 +249,9 @@ func (w *logWriter) persistSnapshot(g *writeGroup) error {
 	return nil
 }
 
-// resetLog makes the log start after an installed snapshot, unless the log contains the snapshot's
-// last entry and continues from it. hs is the hard state of the Ready that carried the snapshot.
+// resetLog makes the log start after an installed snapshot. It does nothing if the log already
+// contains the snapshot's last entry and continues from that entry. hs is the hard state of the
+// Ready that carried the snapshot.
 func (w *logWriter) resetLog(snap raft.Snapshot, hs raft.HardState, keepsLog bool) error {
 	if !keepsLog {
 		if err := w.log.Reset(snap.Index, snap.Term, hs); err != nil {
@@ -260,10 +261,10 @@ func (w *logWriter) resetLog(snap raft.Snapshot, hs raft.HardState, keepsLog boo
 	return w.ledger.ForgetInstallation(snap.Index)
 }
 
-// checkFollowerSpace returns an error if a follower must not append g yet, because g needs a new
-// log file that would leave too little space to flush the memtables. Waiting lets the flush
-// proceed, which frees space. A group without client writes is always appended. So is any group on
-// the leader, which checked before it accepted the writes.
+// checkFollowerSpace returns an error if a follower must not append g yet. That is the case if g
+// needs a new log file that would leave too little space to flush the memtables. Waiting lets the
+// flush proceed, which frees space. A group without client writes is always appended. The leader
+// also appends every group, because it checked the space before it accepted the writes.
 func (w *logWriter) checkFollowerSpace(g *writeGroup) error {
 	need := wal.BatchBytes(g.entries)
 	if need <= w.log.Capacity() || w.status.Load().Role == raft.Leader ||

@@ -12,9 +12,9 @@ import (
 	"github.com/scribe-ledger/scribe/tier"
 )
 
-// A client that verifies that a version is the newest must read all unsealed entries, so a ledger
-// with signed times seals early to keep them few. The minimum age keeps segments large under heavy
-// load.
+// These constants control early seals. To verify that a version is the newest, a client must read
+// all unsealed entries. A ledger with signed times therefore seals early, to keep the unsealed
+// entries few. The minimum age keeps segments large under heavy load.
 const (
 	earlySealEntries = 16 << 10
 	earlySealAge     = 5 * time.Second
@@ -85,8 +85,9 @@ func (m *maintenanceProposer) markApplied(keys []ledger.MaintenanceKey) {
 	}
 }
 
-// forgetInFlight is called when this node is not the leader. The commands in flight may be lost, so
-// they must be proposed again if it becomes the leader.
+// forgetInFlight clears the set of commands in flight. It is called when this node is not the
+// leader. Those commands may be lost, so they must be proposed again if the node becomes the
+// leader.
 func (m *maintenanceProposer) forgetInFlight() { clear(m.inFlight) }
 
 // earlySeals returns the seals that keep the unsealed entries few in a ledger with signed times.

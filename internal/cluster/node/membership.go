@@ -10,9 +10,9 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// Join adds a node to the cluster, either as a learner or as a member that becomes a voter once it
-// has caught up. A request with an instance and no ID is assigned a free ID. Joining an existing
-// member with the same addresses is not an error.
+// Join adds a node to the cluster, as a learner or as a future voter. A future voter is promoted
+// once it has caught up. A request with an instance and no ID is assigned a free ID. Joining an
+// existing member with the same addresses is not an error.
 //
 // Like all cluster changes, Join can be called on any node, returns once the change is committed,
 // and fails with a *nodeapi.ChangeError or a *nodeapi.Unavailable.

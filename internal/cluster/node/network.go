@@ -115,10 +115,10 @@ func (n *Node) Connect(to Network) {
 	n.inbox.wake()
 }
 
-// Admit returns an error if a connection from a peer must be rejected because the peer was removed,
-// which is permanent. It admits an unknown peer, and a peer with an unexpected instance, because
-// this node may be behind and unaware of a replacement (Raft thesis §4.1). The transport calls it
-// during the handshake.
+// Admit returns an error if a peer's connection must be rejected because the peer was removed from
+// the cluster. Removal is permanent. It admits an unknown peer, and a peer with an unexpected
+// instance, because this node may be behind and unaware of a replacement (Raft thesis §4.1). The
+// transport calls it during the handshake.
 func (n *Node) Admit(from, instance uint64) error {
 	if n.status.Load().Members.HasLeft(from, instance) {
 		return errors.New(removedReason(from))
@@ -127,9 +127,9 @@ func (n *Node) Admit(from, instance uint64) error {
 }
 
 // Refused notifies the node that a peer has rejected its connection. The leader's verdict takes
-// precedence, so the rejection is recorded only while no leader is known. It is the only
-// information that reaches a node whose data was replaced, or that was removed while it was down.
-// The transport may call Refused from any goroutine.
+// precedence, so the rejection is recorded only while no leader is known. A node has no other way
+// to learn that its data was replaced, or that it was removed while it was down. The transport may
+// call Refused from any goroutine.
 func (n *Node) Refused(_ uint64, reason string) {
 	if f := n.identity.record.Failover; n.failover.Passive() || f != nil && n.status.Load().Term <= f.Term {
 		return // the survivors of a failover switch to the new cluster one at a time

@@ -105,8 +105,8 @@ func (n *Node) ClusterID() string { return n.identity.record.ClusterID }
 // ledger. It outlives that cluster: a restored cluster keeps the ledger ID of the original.
 func (n *Node) LedgerID() string { return n.identity.record.LedgerID() }
 
-// Instance returns the random number that distinguishes this node's data from any other data that
-// has used, or will use, the same node ID.
+// Instance returns the random number that distinguishes this node's data from any other data with
+// the same node ID, past or future.
 func (n *Node) Instance() uint64 { return n.identity.instance() }
 
 // Ready returns a channel that is closed when the node first has a leader and has caught up with
@@ -150,8 +150,8 @@ const retirePoll = 2 * time.Millisecond
 
 // Retire prepares a graceful shutdown. It transfers leadership to another voter, if there is one,
 // and then waits for the requests in flight to complete. Each of the two phases ends when ctx is
-// done, and after two election timeouts at most. The node keeps serving until Close is called.
-// Retire must not be used in manual mode.
+// done or after two election timeouts, whichever is first. The node keeps serving until Close is
+// called. Retire must not be used in manual mode.
 func (n *Node) Retire(ctx context.Context) {
 	n.Drain()
 	timeout := time.Duration(noLeaderTimeouts*2*n.opts.ElectionTicks) * n.opts.Heartbeat

@@ -103,7 +103,7 @@ func (n *Node) open() error {
 }
 
 // openLedger opens the ledger. If the state cannot be trusted and other members have a copy, it
-// opens an empty ledger to rebuild instead.
+// opens an empty ledger instead, which is then rebuilt from that copy.
 func (n *Node) openLedger(lo ledger.Options) error {
 	reason, least, err := n.rebuilder.readMarker()
 	if err != nil {

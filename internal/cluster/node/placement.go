@@ -64,8 +64,8 @@ func (p *leaderPlacement) tickRegions(now instant) {
 // leadership because of low disk space.
 const diskTransferTimeouts = 10
 
-// transferLeadershipIfDiskLow transfers leadership to a voter with free space if this node is
-// rejecting writes for lack of space or file descriptors, or is about to.
+// transferLeadershipIfDiskLow transfers leadership to a voter with free space. It does so if this
+// node is rejecting writes, or is about to, for lack of disk space or file descriptors.
 func (p *leaderPlacement) transferLeadershipIfDiskLow() {
 	st := p.status.Load()
 	if st.Role != raft.Leader || st.Members.SoleVoter(st.ID) || p.raft.ticks < p.nextDiskTransferAt ||

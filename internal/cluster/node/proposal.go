@@ -14,9 +14,9 @@ const (
 	proposalWithdrawn              // the caller gave up before it was proposed
 )
 
-// A proposal is a command on its way into the log. It belongs to its caller until it enters the
-// inbox, then to the raft loop, and to the apply loop once its entry is applied or replaced. The
-// caller keeps using only state and done.
+// A proposal is a command on its way into the log. The caller owns it until it enters the inbox.
+// The raft loop then owns it until its entry is applied or replaced, when it passes to the apply
+// loop. The caller keeps using only state and done.
 type proposal struct {
 	data           []byte
 	maintenanceKey *ledger.MaintenanceKey // set for a maintenance command, which has no waiter
@@ -51,8 +51,8 @@ func (p *proposal) resolve(o outcome) {
 
 func (p *proposal) isExpired(now instant) bool { return p.deadline != 0 && now > p.deadline }
 
-// claim marks the pending proposals as claimed and returns them, except those that were withdrawn.
-// If a caller gives up after this point, the outcome of its write is unknown.
+// claim marks the pending proposals as claimed and returns them. It skips withdrawn proposals. If a
+// caller gives up after this point, the outcome of its write is unknown.
 func claim(pending []*proposal) []*proposal {
 	batch := make([]*proposal, 0, len(pending))
 	for _, p := range pending {

@@ -43,8 +43,8 @@ func (pr *proposer) proposePending() error {
 	return nil
 }
 
-// proposeAsLeader proposes the pending writes in order. Those that the core has no capacity for
-// stay queued, and once the queue is full, new writes are rejected.
+// proposeAsLeader proposes the pending writes in order. Writes stay queued while the core has no
+// capacity for them. Once the queue is full, new writes are rejected.
 func (pr *proposer) proposeAsLeader() error {
 	pr.rejectUnsupported()
 	for len(pr.queue.pending) > 0 {

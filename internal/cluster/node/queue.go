@@ -13,8 +13,9 @@ const (
 	maxBatchBytes     = 8 << 20
 )
 
-// proposalQueue holds the proposals that the raft loop has taken from the inbox and that are
-// waiting for capacity in the core, for a leader, or for the connection to the leader.
+// proposalQueue holds the proposals that the raft loop has taken from the inbox but cannot propose
+// yet. They are waiting for capacity in the core, for a leader, or for the connection to the
+// leader.
 //
 // It also enforces Options.MaxQueue and Options.MaxQueueBytes. These limits cover the pending
 // proposals, those in the inbox, and those that were forwarded and have no response yet.
@@ -68,7 +69,8 @@ func (q *proposalQueue) nextBatch() (count, size int) {
 	return count, size
 }
 
-// releaseFirst removes and releases the first count pending proposals, which were proposed.
+// releaseFirst removes and releases the first count pending proposals after they have been
+// proposed.
 func (q *proposalQueue) releaseFirst(count int) {
 	for _, p := range q.pending[:count] {
 		q.release(p)
@@ -84,7 +86,7 @@ func (q *proposalQueue) removeFirst(count int) {
 }
 
 // filter removes and releases the pending proposals for which keep returns false. keep must resolve
-// them.
+// each proposal that it rejects.
 func (q *proposalQueue) filter(keep func(*proposal) bool) {
 	kept := q.pending[:0]
 	for _, p := range q.pending {
@@ -106,8 +108,8 @@ func (q *proposalQueue) rejectAll(rejection *nodeapi.Unavailable) {
 	})
 }
 
-// returnForwarded returns to their senders the pending proposals that were forwarded to this node,
-// because it is no longer the leader.
+// returnForwarded sends forwarded proposals back to their senders when this node is no longer the
+// leader.
 func (q *proposalQueue) returnForwarded() {
 	q.filter(func(p *proposal) bool {
 		if p.remote == nil {

@@ -161,9 +161,9 @@ func (l *raftLoop) tick() error {
 	return nil
 }
 
-// tickCore ticks the core. On an eager initial member that has seen no election, each of the first
-// ticks advances the core by a whole election timeout. That causes only a pre-vote, which does not
-// disrupt other members.
+// tickCore ticks the core. An eager initial member that has seen no election ticks faster: each of
+// its first ticks advances the core by a whole election timeout. That causes only a pre-vote, which
+// does not disrupt other members.
 func (l *raftLoop) tickCore() error {
 	if l.failover.Passive() {
 		return l.raft.core.TickPassive()
@@ -282,8 +282,8 @@ func (l *raftLoop) advanceCore() (advanced bool, err error) {
 	return true, l.raft.core.Advance(done)
 }
 
-// checkDivergence returns the error of the flusher or the compactor if it shows that this replica
-// has diverged. A retry cannot fix such an error.
+// checkDivergence returns the flusher's or the compactor's error if that error shows that this
+// replica has diverged. A retry cannot fix such an error.
 func (l *raftLoop) checkDivergence() error {
 	if _, err := l.ledger.Installed(); isDiverged(err) {
 		return err

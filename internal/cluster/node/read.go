@@ -15,8 +15,8 @@ import (
 )
 
 // Barrier returns once the local state reflects every write that was acknowledged before the call.
-// It uses ReadIndex (Raft paper §8), or returns immediately if this node is the only member. It
-// returns a *nodeapi.Unavailable.
+// It uses ReadIndex (Raft paper §8), or returns immediately if this node is the only member. Any
+// error is a *nodeapi.Unavailable.
 func (n *Node) Barrier(ctx context.Context) error { return n.reads.barrier(ctx) }
 
 // A readRequest is a linearizable read that is waiting for its read index.
@@ -112,7 +112,7 @@ func (ri *readIndexer) beginPolled(deadline time.Time, notify func()) func() (er
 	}
 }
 
-// enqueue passes r to the raft loop, unless too many reads are waiting. It returns a
+// enqueue passes r to the raft loop, unless too many reads are waiting. Any error is a
 // *nodeapi.Unavailable.
 func (ri *readIndexer) enqueue(r *readRequest) error {
 	if fault := ri.health.fault().Message; fault != "" {
@@ -183,8 +183,8 @@ func (ri *readIndexer) requestReadIndex() error {
 	return err
 }
 
-// handleReadState makes the reads that requested s wait until its index is applied. If the
-// confirmation was lost, it queues them again.
+// handleReadState handles a read index from the core. The reads that requested s now wait until
+// that index is applied. If the confirmation was lost, the reads are queued again.
 func (ri *readIndexer) handleReadState(s raft.ReadState) {
 	i, ok := slices.BinarySearchFunc(ri.inFlight, s.Context, func(a readRound, context uint64) int {
 		return cmp.Compare(a.context, context)

@@ -32,9 +32,9 @@ const (
 //
 // A node that has peers rebuilds such a state when it is opened. Its log is intact and holds
 // everything that the node has acknowledged. The node opens the log and the network, but neither
-// the state nor the core. It fetches a state that its log continues from or that supersedes its
-// log, installs it as a follower would, and then starts normally. Local segments are reused only
-// after they have been verified completely.
+// the state nor the core. It fetches another member's state, which must either connect to the local
+// log or supersede it. The node installs that state as a follower would, and then starts normally.
+// Local segments are reused only after they have been verified completely.
 type rebuilder struct {
 	opts        *Options
 	log         *wal.Log
@@ -48,8 +48,8 @@ type rebuilder struct {
 	minIndex atomic.Uint64
 }
 
-// isStateCorrupt reports whether err means that this node's state, rather than its log or the
-// archive, is corrupt or has diverged.
+// isStateCorrupt reports whether err means that this node's state is corrupt or has diverged. It
+// returns false for corruption of the log or the archive.
 func (r *rebuilder) isStateCorrupt(err error) bool {
 	if isColdError(err) {
 		return false // the local data is intact, so a rebuild would not help
@@ -92,8 +92,8 @@ func (r *rebuilder) writeMarker(reason error) (marked bool, err error) {
 	return true, vfs.WriteFileAtomic(r.descriptors.waitingFS(), r.opts.Dir, identity.RebuildName, []byte(text+"\n"))
 }
 
-// readMarker returns the reason in the rebuild marker, or "" if there is no marker, and the lowest
-// useful snapshot index.
+// readMarker returns the reason recorded in the rebuild marker and the lowest useful snapshot
+// index. The reason is "" if there is no marker.
 func (r *rebuilder) readMarker() (reason string, minIndex uint64, err error) {
 	b, err := vfs.ReadFile(r.opts.FS, path.Join(r.opts.Dir, identity.RebuildName), maxRebuildBytes)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -124,7 +124,7 @@ func (r *rebuilder) removeMarker(name string) error {
 	return r.opts.FS.SyncDir(r.opts.Dir)
 }
 
-// checkLogContinuity returns an error if there is a gap between the manifest and the log, which
+// checkLogContinuity returns an error if there is a gap between the manifest and the log. A gap
 // means that the manifest or all segments are lost.
 func (r *rebuilder) checkLogContinuity() error {
 	index, _, _ := r.ledger().SealPoint()
@@ -136,9 +136,9 @@ func (r *rebuilder) checkLogContinuity() error {
 	return nil
 }
 
-// finishInstallation completes the installation of a snapshot whose state is in place. It resets
-// the log to the snapshot, unless the log continues from it, and removes the markers. The caller
-// must have exclusive use of the log.
+// finishInstallation completes the installation of a snapshot whose state is in place. If the log
+// does not continue from the snapshot, it resets the log to the snapshot. It then removes the
+// markers. The caller must have exclusive use of the log.
 func (r *rebuilder) finishInstallation() error {
 	marker, marked, err := ledger.ReadInstallation(r.opts.FS, r.opts.Dir)
 	if err != nil {
@@ -184,8 +184,9 @@ func (r *rebuilder) knownPeers() []raft.Member {
 	return out
 }
 
-// lastKnownMembers returns the members from the first available source: the configurations in the
-// log, the manifest, or the initial members or contacts in IDENTITY.
+// lastKnownMembers returns the members from the first source that has them. It tries the
+// configurations in the log, then the manifest, and then IDENTITY, which lists the initial members
+// or contacts.
 func (r *rebuilder) lastKnownMembers() []raft.Member {
 	if entries, err := r.log.MembersEntries(); err == nil {
 		for _, e := range slices.Backward(entries) {
@@ -213,7 +214,7 @@ func (r *rebuilder) lastKnownMembers() []raft.Member {
 }
 
 // NeedsRebuild reports whether a failed node needs to rebuild its state or rejoin the cluster. The
-// next Open does either.
+// next Open performs the rebuild or the rejoin.
 func (n *Node) NeedsRebuild() bool {
 	if errors.Is(n.Err(), ErrRolledBack) {
 		return true

@@ -86,11 +86,11 @@ func checkRestore(opts *Options, p *archive.Published, id *identity.Record) erro
 	return nil
 }
 
-// TakeArchive reads the state that is published in the store of opts.Tier and takes over the
-// archive for the new cluster, after which no other cluster can publish to it. It returns opts with
-// Restore set, and with BootstrapClusterID set if this node bootstraps the cluster alone. It does
-// not modify a backup (tier.Options.Backup). Multiple initial members have yet to agree on their
-// cluster, so their leader takes over the archive later.
+// TakeArchive reads the state that is published in the store of opts.Tier. It takes over the
+// archive for the new cluster, so that no other cluster can publish there. It returns opts with
+// Restore set. If this node bootstraps the cluster alone, BootstrapClusterID is set too. It does
+// not modify a backup (tier.Options.Backup). If there are several initial members, the cluster ID
+// is not known yet, so the leader takes over the archive later.
 //
 // TakeArchive can be called again after an interrupted start or any error, preferably with the
 // options that it returned. It returns a *RefusedError, or an error from archive.Read or

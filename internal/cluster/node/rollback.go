@@ -103,20 +103,20 @@ func (in *introducer) handleRollbackNotice(from uint64, payload []byte) error {
 }
 
 // hasAppliedDemotion reports whether this node has applied the change that made it a joining
-// member. Only then will it reclaim its ID after it is reopened. It could not learn of the change
-// later, because the leader ignores responses from the new instance. The leader repeats its notice
-// in the meantime.
+// member. The node must apply that change before it is reopened, or it will not reclaim its ID. It
+// cannot learn of the change afterwards, because the leader ignores responses from the new
+// instance. The leader repeats its notice in the meantime.
 func (in *introducer) hasAppliedDemotion() bool {
 	st := in.raft.core.Status()
 	m, ok := st.Members.Get(in.opts.NodeID)
 	return ok && m.Role == raft.Joining && st.Applied >= st.MembersIndex
 }
 
-// demoteRolledBack returns the membership in which a rolled-back voter is a joining member,
-// provided that the other voters can commit it. This is a single change, which the next leader
-// completes if necessary. It waits until the activity of all other voters has been confirmed after
-// the detection. The same incident may have affected them too, and a change that cannot be
-// committed would block the next leader from repairing the member.
+// demoteRolledBack returns a membership that turns a rolled-back voter into a joining member. It
+// does so only if the other voters can commit the change. This is a single change, which the next
+// leader completes if necessary. The change waits until every other voter has been confirmed active
+// since the rollback was detected. The same incident may have affected those voters too, and a
+// change that cannot be committed would block the next leader from repairing the member.
 func (in *introducer) demoteRolledBack(st *raft.Status) raft.Membership {
 	if in.rollbackSeenAt == 0 || in.raft.ticks < in.rollbackSeenAt+uint64(2*in.opts.ElectionTicks) {
 		return st.Members

@@ -173,8 +173,9 @@ func (ra *rootAgreement) agreedCommands() (cmds []ledger.MaintenanceCommand, err
 	return cmds, nil
 }
 
-// appendAgreed appends the command that records own if a quorum agrees on it. If the quorum agrees
-// on another descriptor, it returns a *ledger.DivergedError.
+// appendAgreed appends the command that records own, this replica's descriptor, if a quorum agrees
+// on that descriptor. If the quorum agrees on another descriptor, appendAgreed returns a
+// *ledger.DivergedError.
 func appendAgreed(cmds []ledger.MaintenanceCommand, own, quorum tlog.Descriptor, agreed bool) ([]ledger.MaintenanceCommand, error) {
 	switch {
 	case agreed && quorum != own:
@@ -186,8 +187,8 @@ func appendAgreed(cmds []ledger.MaintenanceCommand, own, quorum tlog.Descriptor,
 	return cmds, nil
 }
 
-// findQuorum returns the value that a quorum of voters has reported for the same key as own, if
-// there is one.
+// findQuorum looks for a value that a quorum of voters has reported. It considers only values with
+// the same key as the argument own.
 func findQuorum[T, N comparable](ra *rootAgreement, own T, list func(*rootReport) []T, key func(T) N) (root T, agreed bool) {
 	// Never iterated, which keeps the result deterministic.
 	reported := map[uint64]T{ra.opts.NodeID: own}

@@ -12,23 +12,23 @@ import (
 )
 
 // Seal flushes everything committed before the call into durable, recorded segments, and returns
-// the segments that it created. Concurrent calls run one at a time. It returns a
+// the segments that it created. Concurrent calls run one at a time. Any error is a
 // *nodeapi.Unavailable.
 func (n *Node) Seal(ctx context.Context) (nodeapi.SealResult, error) {
 	return n.manualMaintenance.seal(ctx)
 }
 
-// Compact compacts segments until the compaction plan is satisfied or, if all is set, until as few
-// segments remain as the limits allow. It returns once the compactions are complete on this node.
-// Concurrent calls run one at a time. It returns a *nodeapi.Unavailable.
+// Compact compacts segments until the compaction plan is satisfied. If all is set, it continues
+// until as few segments remain as the limits allow. It returns once the compactions are complete on
+// this node. Concurrent calls run one at a time. Any error is a *nodeapi.Unavailable.
 func (n *Node) Compact(ctx context.Context, all bool) (nodeapi.CompactResult, error) {
 	return n.manualMaintenance.compact(ctx, all)
 }
 
 // Provable prepares for proofs of absence, which cover only sealed entries. It seals as needed, and
-// returns once this node's segments cover the ledger's first size entries, the newest versions of
-// the keys in [start, end), and everything that the log had recorded at the time of the call. A nil
-// end means no upper bound. It returns a *nodeapi.Unavailable.
+// returns once this node's segments cover three things: the ledger's first size entries, the newest
+// versions of the keys in [start, end), and everything that the log had recorded at the time of the
+// call. A nil end means no upper bound. Any error is a *nodeapi.Unavailable.
 func (n *Node) Provable(ctx context.Context, start, end []byte, size uint64) error {
 	return n.manualMaintenance.sealForProof(ctx, start, end, size)
 }

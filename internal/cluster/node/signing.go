@@ -54,8 +54,9 @@ func (n *Node) Staleness() clock.Staleness {
 // SignedTime returns the newest signed time that a checkpoint of size entries covers.
 func (n *Node) SignedTime(size uint64) clock.SignedTime { return n.signer.SignedTime(size) }
 
-// UseKeys replaces the node's private signing keys with those that read returns. Call it when the
-// stored keys have been changed externally. Options.Signing.Store is not called while read runs.
+// UseKeys replaces the node's private signing keys with the keys returned by the function read.
+// Call it when the stored keys have been changed externally. Options.Signing.Store is not called
+// while read runs.
 func (n *Node) UseKeys(read func(had []*sign.Key) []*sign.Key) { n.signer.ReloadKeys(read) }
 
 // signingKeyRandom returns the source of randomness for private signing keys. It is derived from

@@ -80,10 +80,11 @@ func (si *snapshotInstaller) isStuck() bool {
 	return corruption != nil && si.opts.Now().Sub(since) >= stuckTimeout
 }
 
-// failIfStuckBefore fails a node that is stuck before snap, which it has just fetched and verified.
-// The core has no use for the snapshot, because the log has all entries up to it, but the next
-// start rebuilds from it. Failing is safe only because another member has this state: members that
-// are all stuck at the same entry never fail this way.
+// failIfStuckBefore fails the node if it is stuck at an entry that snap covers. The node has just
+// fetched and verified snap. The core has no use for the snapshot, because the log already has all
+// entries up to its index, but the next start rebuilds from it. Failing is safe only because
+// another member has this state. If all members are stuck at the same entry, no member fails this
+// way.
 func (si *snapshotInstaller) failIfStuckBefore(snap raft.Snapshot) {
 	_, corruption := si.ledger.ApplyStuck()
 	if !si.isStuck() || snap.Index <= si.applied.index.Load() {

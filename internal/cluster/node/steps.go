@@ -101,8 +101,8 @@ func (n *Node) TierStep() (worked bool, err error) {
 	return n.tier != nil && !n.rebuilding.Load() && !n.failover.Halted() && n.tier.Step(), nil
 }
 
-// ScrubStep verifies the next copy that is scheduled: a local file or, on the leader, an object. It
-// reads the whole copy, and reads no other until the rate limit allows.
+// ScrubStep verifies the next copy that is scheduled. The copy is a local file, or may be an object
+// on the leader. It reads the whole copy. The rate limit determines when the next copy is read.
 func (n *Node) ScrubStep() (worked bool, err error) {
 	if err := n.Err(); err != nil {
 		return false, err

@@ -15,8 +15,8 @@ import (
 )
 
 // Tier makes the leader upload every recorded segment that has no object yet, regardless of age,
-// and publish the archive. If evict is set, this node then evicts every file that it is allowed to.
-// Tier waits until that is complete or ctx is done.
+// and publish the archive. If evict is set, this node then evicts every eligible file. Tier waits
+// until that is complete or ctx is done.
 //
 // It returns ledger.ErrNoCold without Options.Tier, a *nodeapi.TierError, a *nodeapi.Unavailable,
 // or an error from an eviction. After an error, the result describes the work completed so far, and

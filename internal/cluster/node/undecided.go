@@ -37,9 +37,9 @@ type undecidedWrites struct {
 	all  bool      // every key is undecided, because there are too many or the log is unreadable
 }
 
-// Undecided returns a *nodeapi.Unavailable if the log contains a write from before the last restart
-// to a key in [start, end), and the node does not know yet whether that write is committed. A nil
-// end means no upper bound.
+// Undecided returns a *nodeapi.Unavailable if a key in [start, end) has an undecided write. A write
+// is undecided if it entered the log before the last restart and the node does not know yet whether
+// it is committed. A nil end means no upper bound.
 func (n *Node) Undecided(start, end []byte) error { return n.undecided.checkRange(start, end) }
 
 // checkRange implements [Node.Undecided].

@@ -38,9 +38,9 @@ func (w *waiters) add(first raft.Position, batch []*proposal) {
 	}
 }
 
-// pop removes and returns the proposal for the applied entry at the given position, or nil if there
-// is none. It also returns the lost proposals, which will never be applied because another entry
-// was applied at their index.
+// pop removes and returns the proposal for the applied entry at the given position, or nil if no
+// proposal is waiting for that entry. It also returns the lost proposals, which will never be
+// applied because another entry was applied at their index.
 func (w *waiters) pop(at raft.Position) (p *proposal, lost []*proposal) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -86,8 +86,8 @@ func (w *waiters) removeThrough(index uint64) (unknown []*proposal) {
 	return unknown
 }
 
-// expire resolves the local proposals whose deadline has passed, with an unknown outcome. The
-// sender of a forwarded proposal enforces its deadline.
+// expire completes the local proposals whose deadline has passed. Their outcome is unknown. The
+// sender of a forwarded proposal enforces that proposal's deadline.
 func (w *waiters) expire(now instant) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

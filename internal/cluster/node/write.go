@@ -28,8 +28,8 @@ func (n *Node) Write(ctx context.Context, cmd *ledger.Command) (ledger.Receipt, 
 
 // WriteAll proposes cmds and returns one result per command. Commands succeed or fail
 // independently, and those that succeed are applied in order. Once the node cannot accept a
-// command, it accepts none of the later ones. There may be at most 1,024 commands, with a total
-// size of a few MiB unless there is only one.
+// command, it accepts none of the later ones. There may be at most 1,024 commands. Their total size
+// is limited to a few MiB, but a single command may be larger.
 //
 // The commands form a chain, which enters the inbox atomically and is never split across batches,
 // so that it reaches a single leader in one piece. Commands that this leader does not accept are
@@ -78,7 +78,7 @@ func (s *submitter) writeAll(ctx context.Context, cmds []*ledger.Command) []ledg
 			err = rejection
 		default:
 			err = &nodeapi.Unavailable{Reason: nodeapi.NotReady,
-				Detail: "the write was not proposed because an earlier write in the chain was not"}
+				Detail: "the write was not proposed because an earlier write in the chain was rejected"}
 		}
 		out[i].Err = cmp.Or(err, out[i].Err)
 	}
@@ -181,8 +181,8 @@ func (s *submitter) applyBackpressure(ctx context.Context, bytes int) {
 	}
 }
 
-// enqueue passes all proposals to the raft loop, or none if the queue is full. It returns a
-// *nodeapi.Unavailable.
+// enqueue passes the proposals to the raft loop. If the queue is full, it rejects all of them. Any
+// error is a *nodeapi.Unavailable.
 func (s *submitter) enqueue(proposals ...*proposal) error {
 	if fault := s.health.fault().Message; fault != "" {
 		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "this node cannot accept writes: " + fault}
