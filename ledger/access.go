@@ -12,7 +12,7 @@ func (l *Ledger) Access() *access.Table { return l.access.Load() }
 
 // authorizeWrite rejects a client write to a protected ledger if it has no principal or touches a
 // reserved key. The check runs during apply so that protection starts at the same log entry on all
-// members, and a member that has not yet seen that entry cannot let a write through.
+// members. A member that has not yet seen that entry therefore cannot let a write through.
 func (a *applier) authorizeWrite(w *Command) error {
 	keys := a.l.access.Load()
 	if !keys.Protected() {

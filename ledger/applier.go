@@ -28,9 +28,9 @@ type Committed struct {
 // goroutine, in log order, once per index. Its effect depends only on earlier commands, not on a
 // clock, map order or locale.
 //
-// An error means that this replica cannot determine the command's effect, because the command or a
-// segment it reads is corrupt or because the replica has diverged. The node must then stop without
-// applying later entries.
+// An error means that this replica cannot determine the command's effect. The cause is a corrupt
+// command, a corrupt segment, or a diverged replica. The node must then stop without applying later
+// entries.
 func (l *Ledger) Apply(index, term uint64, data []byte) (Result, error) {
 	var result [1]Result
 	_, err := l.ApplyBatch([]Committed{{index, term, data}}, result[:0])

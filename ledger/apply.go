@@ -34,7 +34,7 @@ func (a *applier) applyCommand(committed *Committed, res *Result) error {
 	case command.KindRecord:
 		return a.applyRecord(c.Record, now)
 	case command.KindMerge:
-		if a.applyMerge(c.Merge) {
+		if a.applyCompaction(c.Merge) {
 			res.Receipt.Count = 1
 		}
 	case command.KindTiered:
@@ -106,9 +106,9 @@ func (a *applier) applyReplay(w *Command, r *manifest.KeyedWrite, res *Result) e
 	return nil
 }
 
-// applySeal freezes the active memtable if the command refers to it and it is not empty. It
-// captures the state for the manifest now, so that the state is as of this log entry and not as of
-// the end of the flush.
+// applySeal freezes the active memtable if the command refers to that memtable and the memtable is
+// not empty. applySeal captures the state for the manifest now, so that the state is as of this log
+// entry and not as of the end of the flush.
 func (a *applier) applySeal(first, index, term uint64) {
 	if a.next == a.active.First() || (first != command.SealAny && first != a.active.First()) {
 		return
@@ -136,8 +136,8 @@ func (a *applier) applySeal(first, index, term uint64) {
 }
 
 // applyRecord appends a segment's record to the ledger. Each segment is recorded once: flushed
-// segments in seq order, and a merged segment after its merge was decided. A duplicate proposal has
-// no effect.
+// segments in seq order, and a compacted segment after its compaction was decided. A duplicate
+// proposal has no effect.
 func (a *applier) applyRecord(d tlog.Descriptor, now int64) error {
 	before := a.l.partition.Load()
 	next := before.withRecorded(manifest.Recorded{FirstSeq: d.FirstSeq, LastSeq: d.LastSeq, Root: d.Root})
@@ -164,10 +164,11 @@ func (a *applier) applyRecord(d tlog.Descriptor, now int64) error {
 	return a.l.flusher.setRecorded(s, d)
 }
 
-// compareRecord compares a recorded segment with the local one, which may be built or, during log
-// replay, already installed. A segment that is not built yet is compared later. It returns the
-// segment's memtable, or nil if the segment is installed or is the output of a merge.
-func (a *applier) compareRecord(d tlog.Descriptor, merge bool) (*sealed, error) {
+// compareRecord compares a recorded segment with this replica's copy. The copy may be built or,
+// during log replay, already installed. A segment that is not built yet is compared later.
+// compareRecord returns the segment's memtable, or nil if the segment is installed or is the output
+// of a compaction.
+func (a *applier) compareRecord(d tlog.Descriptor, isCompaction bool) (*sealed, error) {
 	v, err := a.l.acquire()
 	if err != nil {
 		return nil, err
@@ -176,9 +177,9 @@ func (a *applier) compareRecord(d tlog.Descriptor, merge bool) (*sealed, error) 
 	s, installed := v.state.Segment(d.FirstSeq)
 	switch {
 	case installed && s.FirstSeq <= d.FirstSeq && s.LastSeq >= d.LastSeq && s.Entries > d.Entries:
-		return nil, nil // log replay: the segment was compared before it was merged
-	case merge && (!installed || s.LastSeq < d.LastSeq):
-		return nil, a.l.compactor.compareMerge(d)
+		return nil, nil // log replay: the segment was compared before it was compacted
+	case isCompaction && (!installed || s.LastSeq < d.LastSeq):
+		return nil, a.l.compactor.compareCompaction(d)
 	case installed:
 		return nil, sameDescriptor(d, tlog.Descriptor{FirstSeq: s.FirstSeq, LastSeq: s.LastSeq, Entries: s.Entries, Root: s.Root})
 	}
@@ -190,15 +191,15 @@ func (a *applier) compareRecord(d tlog.Descriptor, merge bool) (*sealed, error) 
 	return nil, &DivergedError{What: "segment " + d.ID(), Detail: "recorded, but this replica never sealed it"}
 }
 
-// applyMerge schedules the compaction of adjacent segments and reports whether it did. It ignores a
-// duplicate or stale command, whose range is not a run of recorded segments or overlaps a pending
-// merge.
-func (a *applier) applyMerge(r manifest.Range) bool {
+// applyCompaction schedules the compaction of adjacent segments and reports whether it did. It
+// ignores a duplicate or stale command. A command is stale if its range is not a run of recorded
+// segments, or overlaps a pending compaction.
+func (a *applier) applyCompaction(r manifest.Range) bool {
 	p := a.l.partition.Load()
-	if !p.canMerge(r) {
+	if !p.canCompact(r) {
 		return false
 	}
-	a.l.partition.Store(p.withMerge(r))
+	a.l.partition.Store(p.withCompaction(r))
 	a.l.notifyPartition()
 	return true
 }

@@ -7,16 +7,17 @@ import (
 )
 
 // An archive holds the state at a seal point and the segments that currently store its entries.
-// Those segments may have been merged since, in which case the merges and their objects were
-// recorded after the seal point. A ledger restored from an archive can therefore have segments that
-// its log has not recorded, and it records them again (see restore_records.go).
+// Those segments may have been compacted since, in which case the compactions and their objects
+// were recorded after the seal point. A ledger restored from an archive can therefore have segments
+// that its log has not recorded, and it records them again (see restore_records.go).
 
 // DefaultOrigin returns the checkpoint origin that a ledger uses unless Options sets another.
 func DefaultOrigin(ledgerID string) string { return "scribe/" + ledgerID }
 
-// Candidate returns the state in the manifest on disk, which is the newest seal point whose
-// segments are installed locally, or nil if there is none. The caller keeps it until Archive
-// returns a state to publish, which requires all of its segments to have objects.
+// Candidate returns the state in the manifest on disk, or nil if there is no such state. That state
+// is the newest seal point whose segments are installed locally. The caller keeps the candidate
+// until Archive returns a state to publish, which happens once all of the candidate's segments have
+// objects.
 func (l *Ledger) Candidate() *manifest.State {
 	if l.rebuilding.Load() {
 		return nil
@@ -28,9 +29,9 @@ func (l *Ledger) Candidate() *manifest.State {
 }
 
 // Archive returns the state to publish for candidate: its seal point and the segments that
-// currently store its entries, all marked cold. It returns nil while any of them is unrecorded, has
-// no object or is not installed locally. If superseded is true, a merge spans the seal point, so
-// the candidate can never be published and the caller must take a new one.
+// currently store its entries, all marked cold. It returns nil while any of those segments is
+// unrecorded, has no object or is not installed locally. If superseded is true, a compaction spans
+// the seal point, so the candidate can never be published and the caller must get a new candidate.
 func (l *Ledger) Archive(candidate *manifest.State) (state *manifest.State, superseded bool, err error) {
 	p, installed := l.partition.Load(), l.peekView().state
 	size := candidate.TreeSize
@@ -53,8 +54,8 @@ func (l *Ledger) Archive(candidate *manifest.State) (state *manifest.State, supe
 		objects[manifest.Range{FirstSeq: r.FirstSeq, LastSeq: r.LastSeq}] = r
 	}
 	// Keep the records as of the seal point, to match the entries before it. Omit the objects of
-	// segments merged since then, which may have been deleted. Also omit merges that were pending;
-	// they will be decided again.
+	// segments compacted since then, which may have been deleted. Also omit compactions that were
+	// pending; they will be decided again.
 	for _, r := range candidate.Recorded {
 		r.Object = manifest.Object{}
 		if now, ok := objects[manifest.Range{FirstSeq: r.FirstSeq, LastSeq: r.LastSeq}]; ok && now.Root == r.Root {

@@ -238,7 +238,7 @@ func checkRestored(rt *rapid.T, t *testing.T, origin *Ledger, state *manifest.St
 	}
 	checkRecords(t, a.l)
 	p := a.l.partition.Load()
-	if p.size() != state.TreeSize || len(p.recorded) != len(state.Segments) || len(p.merges) > 0 {
+	if p.size() != state.TreeSize || len(p.recorded) != len(state.Segments) || len(p.compactions) > 0 {
 		rt.Fatalf("recorded are %+v", p)
 	}
 	for i, r := range p.recorded {

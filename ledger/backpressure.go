@@ -57,11 +57,11 @@ func (s *views) memoryBytes() int64 {
 }
 
 const (
-	// mergeMarginBytes is the space that a merge leaves free for the log and the manifest, in
-	// addition to the space needed to flush the memtables.
-	mergeMarginBytes = 16 << 20
-	// mergeScratchBytes is the size of a merge's scratch file per entry, rounded up.
-	mergeScratchBytes = 64
+	// compactionMarginBytes is the space that a compaction leaves free for the log and the
+	// manifest, in addition to the space needed to flush the memtables.
+	compactionMarginBytes = 16 << 20
+	// compactionScratchBytes is the size of a compaction's scratch file per entry, rounded up.
+	compactionScratchBytes = 64
 )
 
 // UnflushedBytes returns an upper bound on the disk space needed to flush the memtables. An entry
@@ -79,18 +79,18 @@ func (l *Ledger) UnflushedBytes() int64 {
 	return sum
 }
 
-// checkSpace returns an error that satisfies vfs.IsNoSpace if there is not enough space to merge
-// inputs. A merge is useless until it completes, so it must not use the space that flushes need. It
-// may use the reserve that client writes cannot. If the file system does not report its free space,
-// the merge is attempted.
+// checkSpace returns an error that satisfies vfs.IsNoSpace if there is not enough space to compact
+// inputs. A compaction is useless until it completes, so it must not use the space that flushes
+// need. Unlike client writes, a compaction may use the reserve. If the file system does not report
+// its free space, the compaction is attempted.
 func (c *compactor) checkSpace(inputs []*table) error {
 	var need int64
 	for _, t := range inputs {
 		info := t.Info()
-		need += int64(info.Bytes) + mergeScratchBytes*int64(info.Entries)
+		need += int64(info.Bytes) + compactionScratchBytes*int64(info.Entries)
 	}
 	space, err := c.l.opts.FS.Space(c.l.opts.Dir)
-	leave := mergeMarginBytes + c.l.UnflushedBytes()
+	leave := compactionMarginBytes + c.l.UnflushedBytes()
 	if err != nil || space.Free >= uint64(need+leave) {
 		return nil
 	}
@@ -98,9 +98,9 @@ func (c *compactor) checkSpace(inputs []*table) error {
 		vfs.ErrReserved, need, leave, space.Free)
 }
 
-// Backlog reports whether writes must wait for the flusher, because there are too many sealed
-// memtables or the active one could not be sealed and has reached twice its limit. cause is the
-// flusher's error, or nil if the flusher is only slow.
+// Backlog reports whether writes must wait for the flusher. They must wait if there are too many
+// sealed memtables. They must also wait if the active memtable could not be sealed and has reached
+// twice its limit. cause is the flusher's error, or nil if the flusher is only slow.
 func (l *Ledger) Backlog() (full bool, cause error) {
 	v := l.peekView()
 	if len(v.sealed) < l.opts.MaxSealed && v.active.Bytes() < 2*l.opts.SealBytes {
@@ -109,9 +109,9 @@ func (l *Ledger) Backlog() (full bool, cause error) {
 	return true, l.flusher.lastError()
 }
 
-// Overfull reports whether the apply loop should pause: the memtables exceed MemtableBytes, and the
-// flusher can make progress on the oldest one without another log entry. It returns false while the
-// flusher is failing, so that reads continue.
+// Overfull reports whether the apply loop should pause. It should pause if the memtables exceed
+// MemtableBytes and the flusher can make progress on the oldest memtable without another log entry.
+// It returns false while the flusher is failing, so that reads continue.
 func (l *Ledger) Overfull() bool {
 	sealed := l.peekView().sealed
 	if l.opts.MemtableBytes == 0 || len(sealed) == 0 || l.memoryBytes() <= l.opts.MemtableBytes {

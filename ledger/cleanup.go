@@ -13,8 +13,8 @@ import (
 // Open removes the files left over from a crash or a compaction.
 
 // removeTemporary removes files that a crash left half-written. It keeps complete segments that the
-// manifest does not list: log replay overwrites flushed segments, and removeMergedInputs handles
-// merged ones.
+// manifest does not list: log replay overwrites flushed segments, and removeCompactedInputs handles
+// compacted ones.
 func (d *directory) removeTemporary() error {
 	for _, dir := range []string{d.path, d.segmentDir()} {
 		names, err := d.fs.List(dir)
@@ -32,10 +32,10 @@ func (d *directory) removeTemporary() error {
 	return nil
 }
 
-// removeMergedInputs removes the files of segments contained in a larger segment of the manifest.
-// It keeps files that could be the output of a future merge, to avoid rebuilding them, and files
-// beyond the end of the manifest, which log replay overwrites.
-func (d *directory) removeMergedInputs(state *manifest.State) error {
+// removeCompactedInputs removes the files of segments contained in a larger segment of the
+// manifest. It keeps files that could be the output of a future compaction, to avoid rebuilding
+// them. It also keeps files beyond the end of the manifest, because log replay overwrites them.
+func (d *directory) removeCompactedInputs(state *manifest.State) error {
 	names, err := d.fs.List(d.segmentDir())
 	if err != nil {
 		return err
@@ -49,7 +49,7 @@ func (d *directory) removeMergedInputs(state *manifest.State) error {
 		if !ok || g.LastSeq < last || g.FirstSeq == first && g.LastSeq == last {
 			continue
 		}
-		d.logger.Info("removing the file of a merged segment", "file", name)
+		d.logger.Info("removing the file of a compacted segment", "file", name)
 		if err := d.fs.Remove(d.segmentFile(strings.TrimSuffix(name, segmentSuffix))); err != nil {
 			return err
 		}
@@ -57,8 +57,8 @@ func (d *directory) removeMergedInputs(state *manifest.State) error {
 	return nil
 }
 
-// removeMetas removes unused metadata tails: those of segments that have a local file or are not in
-// the manifest.
+// removeMetas removes unused metadata tails. A tail is unused if its segment has a local file or is
+// not in the manifest.
 func (d *directory) removeMetas(tables []*table) error {
 	needed := map[string]bool{}
 	for _, t := range tables {

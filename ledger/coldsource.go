@@ -7,15 +7,15 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// errObjectMerged is returned when the object of a segment that has since been merged cannot be
-// read. The object may have been garbage collected.
-var errObjectMerged = errors.New(
-	"the segment was merged and its object deleted; reads resume once this node has the merged object")
+// errObjectCompacted is returned when the object of a segment that has since been compacted cannot
+// be read. The object may have been garbage collected.
+var errObjectCompacted = errors.New(
+	"the segment was compacted and its object deleted; reads resume once this node has the new object")
 
-// A coldSource reads the object of an evicted segment. A missing object means that the archive is
-// corrupt, unless the log has since recorded a merge of the segment. In that case the object is no
-// longer maintained, and the compactor adopts the merged object. Until it does, reads fail as if
-// the store were unavailable.
+// A coldSource reads the object of an evicted segment. A missing object normally means that the
+// archive is corrupt. The exception is a segment whose compaction the log has since recorded. That
+// segment's object is no longer maintained, and the compactor adopts the compacted segment's object
+// instead. Until then, reads fail as if the store were unavailable.
 type coldSource struct {
 	forwardingSource
 	t *table
@@ -34,17 +34,17 @@ func (s coldSource) ReadFresh(p []byte, off int64) (n int, err error) {
 }
 
 // translateError converts a store error to the error returned to readers. It still reports the
-// corruption, because if the store lacks the merged object too, another member must supply it.
+// corruption, because if the store lacks the compacted object too, another member must supply it.
 func (s coldSource) translateError(off int64, err error) error {
-	if err == nil || uint64(off) >= s.t.object.MetaOffset || !errors.As(err, new(*vfs.CorruptError)) || !s.t.isMerged() {
+	if err == nil || uint64(off) >= s.t.object.MetaOffset || !errors.As(err, new(*vfs.CorruptError)) || !s.t.isCompacted() {
 		return err
 	}
 	s.t.owner.corruption.report(err)
-	return s.t.wrapError(errObjectMerged)
+	return s.t.wrapError(errObjectCompacted)
 }
 
-// isMerged reports whether the log has recorded a merge that includes this segment.
-func (t *table) isMerged() bool {
+// isCompacted reports whether the log has recorded a compaction that includes this segment.
+func (t *table) isCompacted() bool {
 	p := t.owner.partition.Load()
 	if p == nil || t.last >= p.size() {
 		return false

@@ -8,11 +8,11 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// adoptableMerges returns the recorded merges that have an evicted input. This replica adopts their
-// objects instead of building them, which costs one metadata tail each. Adoption takes priority
-// even over a larger pending merge, because the inputs' objects may be deleted from the store at
-// any time.
-func (v *view) adoptableMerges(p *partition) (spans []manifest.Range) {
+// adoptableCompactions returns the recorded compactions that have an evicted input. This replica
+// adopts their objects instead of building them, which costs one metadata tail each. Adoption takes
+// priority even over a larger pending compaction, because the inputs' objects may be deleted from
+// the store at any time.
+func (v *view) adoptableCompactions(p *partition) (spans []manifest.Range) {
 	at := 0
 	for _, r := range p.recorded {
 		if !r.Object.Exists() {
@@ -31,8 +31,9 @@ func (v *view) adoptableMerges(p *partition) (spans []manifest.Range) {
 	return spans
 }
 
-// adoptObject opens a recorded merge from its object, if it has one and an input is evicted.
-// Building it would also read from the store, where the inputs may no longer exist.
+// adoptObject opens the output of a recorded compaction from its object instead of building it. It
+// does so only if the output has an object and one of the inputs is evicted. Building the output
+// would also read from the store, where the inputs may no longer exist.
 func (c *compactor) adoptObject(r manifest.Recorded, inputs []*table) (done bool, err error) {
 	if !r.Object.Exists() || !slices.ContainsFunc(inputs, (*table).isCold) {
 		return false, nil
@@ -51,7 +52,7 @@ func (c *compactor) adoptObject(r manifest.Recorded, inputs []*table) (done bool
 		t.release()
 		return true, nil
 	}
-	c.addMerge(&builtMerge{span: span, table: t, info: t.Info()})
-	c.l.opts.Logger.Info("merged segment adopted from the object store", "segment", id, "object", r.Object.Name)
+	c.addCompaction(&builtCompaction{span: span, table: t, info: t.Info()})
+	c.l.opts.Logger.Info("compacted segment adopted from the object store", "segment", id, "object", r.Object.Name)
 	return true, nil
 }

@@ -14,35 +14,36 @@ import (
 )
 
 const (
-	// compactSyncBytes is the number of bytes that a merge writes between syncs. It is small
+	// compactSyncBytes is the number of bytes that a compaction writes between syncs. It is small
 	// because log syncs wait for all earlier disk writes.
 	compactSyncBytes = 4 << 20
-	// mergeYield is like flushYield, for merges. It is larger because a merge mostly copies
-	// entries.
-	mergeYield = 256
-	// checkEvery is the number of entries between a merge's checks for shutdown and flush backlog.
+	// compactionYield is like flushYield, for compactions. It is larger because a compaction mostly
+	// copies entries.
+	compactionYield = 256
+	// checkEvery is the number of entries between a compaction's checks for shutdown and flush
+	// backlog.
 	checkEvery = 1024
 )
 
-// buildNext builds the next merge, or adopts an existing result.
+// buildNext builds the next compaction, or adopts an existing result.
 func (c *compactor) buildNext() (worked bool, err error) {
-	span, inputs, err := c.nextMerge()
+	span, inputs, err := c.nextCompaction()
 	if err != nil || inputs == nil {
 		return false, err
 	}
 	defer releaseAll(inputs)
 	id := tlog.SegmentID(span.FirstSeq, span.LastSeq)
-	if err := c.buildMerge(span, id, inputs); err != nil {
+	if err := c.buildCompaction(span, id, inputs); err != nil {
 		if errors.Is(err, ErrClosed) {
 			return false, err
 		}
 		c.failed = span
-		return true, fmt.Errorf("merge %d segments into %s: %w", len(inputs), id, err)
+		return true, fmt.Errorf("compact %d segments into %s: %w", len(inputs), id, err)
 	}
 	return true, nil
 }
 
-func (c *compactor) buildMerge(span manifest.Range, id string, inputs []*table) error {
+func (c *compactor) buildCompaction(span manifest.Range, id string, inputs []*table) error {
 	if recorded, ok := c.l.partition.Load().findExact(span); ok {
 		if done, err := c.adoptObject(recorded, inputs); done || err != nil {
 			return err
@@ -56,9 +57,9 @@ func (c *compactor) buildMerge(span manifest.Range, id string, inputs []*table) 
 	}
 	began := c.l.opts.Now()
 	temporary := c.l.dir.segmentFile(id) + temporarySuffix
-	info, err := c.writeMerge(temporary, span, inputs)
+	info, err := c.writeCompaction(temporary, span, inputs)
 	if err == nil {
-		err = c.placeMerge(temporary, span, info, inputs)
+		err = c.placeCompaction(temporary, span, info, inputs)
 	}
 	if err != nil {
 		// If the partial file cannot be removed now, the next attempt or the next Open removes it.
@@ -67,13 +68,13 @@ func (c *compactor) buildMerge(span manifest.Range, id string, inputs []*table) 
 	}
 	took := c.l.opts.Now().Sub(began)
 	c.l.metrics.compactSeconds.Observe(took.Seconds())
-	c.l.opts.Logger.Info("merged segment built", "segment", id, "of", len(inputs), "entries", info.Entries, "bytes",
+	c.l.opts.Logger.Info("compacted segment built", "segment", id, "of", len(inputs), "entries", info.Entries, "bytes",
 		info.Bytes, "root", info.Root.String(), "took", took)
 	return nil
 }
 
-// adoptFinished adopts a merged file that was built but not installed, either by an earlier process
-// or before a snapshot was installed. The file was synced before it was renamed.
+// adoptFinished adopts a compacted file that was built but not installed, either by an earlier
+// process or before a snapshot was installed. The file was synced before it was renamed.
 func (c *compactor) adoptFinished(span manifest.Range, id string, inputs []*table) (done bool, err error) {
 	if _, err := c.l.opts.FS.Stat(c.l.dir.segmentFile(id)); errors.Is(err, fs.ErrNotExist) {
 		return false, nil
@@ -93,7 +94,7 @@ func (c *compactor) adoptFinished(span manifest.Range, id string, inputs []*tabl
 		}
 	}
 	if corrupt := (*vfs.CorruptError)(nil); errors.As(err, &corrupt) {
-		c.l.opts.Logger.Warn("existing merged segment is invalid; rebuilding it", "error", err)
+		c.l.opts.Logger.Warn("existing compacted segment is invalid; rebuilding it", "error", err)
 		return false, nil
 	}
 	if err != nil {
@@ -104,14 +105,15 @@ func (c *compactor) adoptFinished(span manifest.Range, id string, inputs []*tabl
 		t.release()
 		return false, err
 	}
-	c.addMerge(&builtMerge{span: span, table: t, info: t.Info()})
-	c.l.opts.Logger.Info("reusing existing merged segment", "segment", id)
+	c.addCompaction(&builtCompaction{span: span, table: t, info: t.Info()})
+	c.l.opts.Logger.Info("reusing existing compacted segment", "segment", id)
 	return true, nil
 }
 
-// placeMerge renames a finished merge to its final name, unless its inputs have been replaced. In
-// that case the name may belong to a file of the new state.
-func (c *compactor) placeMerge(temporary string, span manifest.Range, info sstable.Info, inputs []*table) error {
+// placeCompaction renames the output of a finished compaction to its final name. It skips the
+// rename if the inputs have been replaced, because the name may then belong to a file of the new
+// state.
+func (c *compactor) placeCompaction(temporary string, span manifest.Range, info sstable.Info, inputs []*table) error {
 	c.l.manifestMu.Lock()
 	defer c.l.manifestMu.Unlock()
 	if !c.isStillNeeded(span, inputs) {
@@ -131,20 +133,20 @@ func (c *compactor) placeMerge(temporary string, span manifest.Range, info sstab
 		t.release()
 		return sameDescriptor(recordedDescriptor(recorded), descriptorOf(info))
 	}
-	c.addMerge(&builtMerge{span: span, table: t, info: info})
+	c.addCompaction(&builtCompaction{span: span, table: t, info: info})
 	return nil
 }
 
-// addMerge makes a durable merge available for reporting and installation.
-func (c *compactor) addMerge(m *builtMerge) {
+// addCompaction makes the durable output of a compaction available for reporting and installation.
+func (c *compactor) addCompaction(m *builtCompaction) {
 	c.l.progress.mu.Lock()
-	c.l.progress.merges = append(c.l.progress.merges[:len(c.l.progress.merges):len(c.l.progress.merges)], m)
+	c.l.progress.compactions = append(c.l.progress.compactions[:len(c.l.progress.compactions):len(c.l.progress.compactions)], m)
 	c.l.progress.mu.Unlock()
 	c.l.notify()
 }
 
-// isStillNeeded reports whether exactly these tables should still be merged and no staging is using
-// the output file. The caller must hold manifestMu.
+// isStillNeeded reports whether exactly these tables should still be compacted and no staging is
+// using the output file. The caller must hold manifestMu.
 func (c *compactor) isStillNeeded(span manifest.Range, inputs []*table) bool {
 	v, err := c.l.acquire()
 	if err != nil {
@@ -162,11 +164,11 @@ func (c *compactor) isStillNeeded(span manifest.Range, inputs []*table) bool {
 	}
 	p := c.l.partition.Load()
 	_, recorded := p.findExact(span)
-	return recorded || p.isMergePending(span)
+	return recorded || p.isCompactionPending(span)
 }
 
-// writeMerge writes the segment of a range to a temporary file and syncs it.
-func (c *compactor) writeMerge(temporary string, span manifest.Range, inputs []*table) (info sstable.Info, err error) {
+// writeCompaction writes the segment of a range to a temporary file and syncs it.
+func (c *compactor) writeCompaction(temporary string, span manifest.Range, inputs []*table) (info sstable.Info, err error) {
 	if err := c.l.opts.FS.Remove(temporary); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return info, err
 	}
@@ -192,7 +194,7 @@ func (c *compactor) writeMerge(temporary string, span manifest.Range, inputs []*
 	}
 	m := sstable.NewMerger(tables, c.l.dir.segmentFile)
 	for n := 0; m.Next(); n++ {
-		if n%mergeYield == 0 {
+		if n%compactionYield == 0 {
 			runtime.Gosched()
 		}
 		if n%checkEvery == 0 {

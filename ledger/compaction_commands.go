@@ -10,7 +10,7 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// A compactionPlanner decides which merges a leader proposes. It is safe for concurrent use.
+// A compactionPlanner decides which compactions a leader proposes. It is safe for concurrent use.
 type compactionPlanner struct {
 	opts *Options
 	pace compactionPace
@@ -24,7 +24,7 @@ type compactionPlanner struct {
 	ranges    []manifest.Range
 }
 
-// planDue returns the merges that are due under the current write load.
+// planDue returns the compactions that are due under the current write load.
 func (c *compactionPlanner) planDue(p *partition, state *manifest.State) []manifest.Range {
 	limits := c.limits()
 	if c.pace.isBusy(c.opts.Now()) {
@@ -34,19 +34,19 @@ func (c *compactionPlanner) planDue(p *partition, state *manifest.State) []manif
 	defer c.mu.Unlock()
 	if c.state != state || c.partition != p || c.fanIn != limits.FanIn {
 		c.state, c.partition, c.fanIn = state, p, limits.FanIn
-		c.ranges = planCompaction(p.planSegments(state), limits, manifest.MaxMerges-len(p.merges))
+		c.ranges = planCompaction(p.planSegments(state), limits, manifest.MaxMerges-len(p.compactions))
 	}
 	return c.ranges
 }
 
-// planRemaining returns the merges that remain regardless of write load. If all is set, it plans a
-// full compaction.
+// planRemaining returns the compactions that remain regardless of write load. If all is set, it
+// plans a full compaction.
 func (c *compactionPlanner) planRemaining(p *partition, state *manifest.State, all bool) []manifest.Range {
 	plan := planCompaction
 	if all {
 		plan = planFullCompaction
 	}
-	return plan(p.planSegments(state), c.limits(), manifest.MaxMerges-len(p.merges))
+	return plan(p.planSegments(state), c.limits(), manifest.MaxMerges-len(p.compactions))
 }
 
 func (c *compactionPlanner) limits() compactionLimits {
@@ -59,25 +59,25 @@ func (c *compactionPlanner) limits() compactionLimits {
 		MaxEntries: sstable.MaxEntries}
 }
 
-// DueMerges returns the merge commands to propose, most useful first. Under heavy write load a
-// merge needs four times CompactFanIn segments, so that each entry is rewritten fewer times.
-// Smaller merges are deferred until the load drops.
+// DueMerges returns the compaction commands to propose, most useful first. Under heavy write load a
+// compaction needs four times CompactFanIn segments, so that each entry is rewritten fewer times.
+// Smaller compactions are deferred until the load drops.
 func (l *Ledger) DueMerges() []MaintenanceCommand {
 	if l.opts.CompactFanIn < 0 || l.rebuilding.Load() {
 		return nil
 	}
-	return mergeCommands(l.planner.planDue(l.partition.Load(), l.peekView().state))
+	return compactionCommands(l.planner.planDue(l.partition.Load(), l.peekView().state))
 }
 
-// MergesLeft returns the commands for merges that are needed but not pending. It uses the normal
-// plan or, if all is set, a plan that leaves as few segments as the limits allow.
+// MergesLeft returns the commands for compactions that are needed but not pending. It normally uses
+// the regular plan. If all is set, it uses a plan that leaves as few segments as the limits allow.
 func (l *Ledger) MergesLeft(all bool) []MaintenanceCommand {
-	return mergeCommands(l.planner.planRemaining(l.partition.Load(), l.peekView().state, all))
+	return compactionCommands(l.planner.planRemaining(l.partition.Load(), l.peekView().state, all))
 }
 
-// mergeCommands encodes new commands on every call, because the log takes ownership of proposed
-// data.
-func mergeCommands(ranges []manifest.Range) (out []MaintenanceCommand) {
+// compactionCommands returns one compaction command per range. It encodes new commands on every
+// call, because the log takes ownership of proposed data.
+func compactionCommands(ranges []manifest.Range) (out []MaintenanceCommand) {
 	for _, r := range ranges {
 		out = append(out, MaintenanceCommand{Key: MaintenanceKey{Kind: command.KindMerge, First: r.FirstSeq, Last: r.LastSeq},
 			Data: command.EncodeMerge(r)})
@@ -85,11 +85,11 @@ func mergeCommands(ranges []manifest.Range) (out []MaintenanceCommand) {
 	return out
 }
 
-// MergesDone reports whether every merge that the log has decided is recorded and installed
+// MergesDone reports whether every compaction that the log has decided is recorded and installed
 // locally.
 func (l *Ledger) MergesDone() bool {
 	p, v := l.partition.Load(), l.peekView()
-	if len(p.merges) > 0 {
+	if len(p.compactions) > 0 {
 		return false
 	}
 	segments := v.state.Segments
@@ -115,9 +115,9 @@ func (l *Ledger) CompactError() error {
 	return l.compactor.lastError()
 }
 
-// SegmentsOf returns the IDs of the segments produced by merging segments in before, and the number
-// of those inputs.
-func (l *Ledger) SegmentsOf(before []SegmentInfo) (ids []string, merged int) {
+// SegmentsOf returns the IDs of the current segments that were compacted from segments in the list
+// before. It also returns the number of input segments.
+func (l *Ledger) SegmentsOf(before []SegmentInfo) (ids []string, inputs int) {
 	v := l.peekView()
 	for _, g := range v.state.Segments {
 		n := 0
@@ -127,8 +127,8 @@ func (l *Ledger) SegmentsOf(before []SegmentInfo) (ids []string, merged int) {
 			}
 		}
 		if n > 1 {
-			ids, merged = append(ids, tlog.SegmentID(g.FirstSeq, g.LastSeq)), merged+n
+			ids, inputs = append(ids, tlog.SegmentID(g.FirstSeq, g.LastSeq)), inputs+n
 		}
 	}
-	return ids, merged
+	return ids, inputs
 }

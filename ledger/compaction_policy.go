@@ -17,7 +17,7 @@ const (
 type planSegment struct {
 	manifest.Range
 	bytes    uint64
-	eligible bool // installed locally as recorded, and not part of a pending merge
+	eligible bool // installed locally as recorded, and not part of a pending compaction
 }
 
 // compactionLimits constrains a compaction plan.
@@ -28,16 +28,16 @@ type compactionLimits struct {
 	MaxEntries uint64
 }
 
-// planCompaction returns up to limit ranges of adjacent segments to merge, most useful first. It is
-// a pure function.
+// planCompaction returns up to limit ranges of adjacent segments to compact, most useful first. It
+// is a pure function.
 //
-// Adjacent segments are merged when none dominates: their total size must be at least 3/4 × FanIn
-// times the largest. Each merge therefore moves its entries to a segment larger by that factor,
-// which keeps write amplification logarithmic in the ledger's size. When nothing more can be
-// merged, sizes mostly decrease from oldest to newest, so the segment count is logarithmic too. An
-// unlucky size order could leave more segments, so MaxFanIn adjacent segments are merged regardless
-// of size. The merge of the smallest segments comes first, because it is cheapest and removes the
-// most segments.
+// Adjacent segments are compacted when no single segment dominates: their total size must be at
+// least 3/4 × FanIn times the largest. Each compaction therefore moves its entries to a segment
+// larger by that factor, which keeps write amplification logarithmic in the ledger's size. When
+// nothing more can be compacted, sizes mostly decrease from oldest to newest, so the segment count
+// is logarithmic too. An unlucky size order could leave more segments, so MaxFanIn adjacent
+// segments are compacted regardless of size. The compaction of the smallest segments comes first,
+// because it is cheapest and removes the most segments.
 func planCompaction(parts []planSegment, limits compactionLimits, limit int) []manifest.Range {
 	parts = append([]planSegment(nil), parts...)
 	var out []manifest.Range
@@ -58,7 +58,8 @@ func spanOf(parts []planSegment) manifest.Range {
 	return manifest.Range{FirstSeq: parts[0].FirstSeq, LastSeq: parts[len(parts)-1].LastSeq}
 }
 
-// bestWindow returns the first index and the length of the best merge. n is 0 if there is none.
+// bestWindow returns the first index and the length of the best compaction. n is 0 if there is
+// none.
 func bestWindow(parts []planSegment, limits compactionLimits) (from, n int) {
 	bestTier := 0
 	for i := range parts {
@@ -82,7 +83,7 @@ func bestWindow(parts []planSegment, limits compactionLimits) (from, n int) {
 	return from, n
 }
 
-// planFullCompaction returns the merges that leave as few segments as the limits allow, oldest
+// planFullCompaction returns the compactions that leave as few segments as the limits allow, oldest
 // first.
 func planFullCompaction(parts []planSegment, limits compactionLimits, limit int) []manifest.Range {
 	var out []manifest.Range
@@ -104,19 +105,19 @@ func planFullCompaction(parts []planSegment, limits compactionLimits, limit int)
 	return out
 }
 
-// planSegments returns the recorded segments with their local state. A segment is not eligible
-// unless it is installed exactly as recorded, which is not the case before it is built or during
-// log replay.
+// planSegments returns the recorded segments with their local state. A segment is eligible for
+// compaction only if it is installed exactly as recorded. That excludes segments that are not built
+// yet, and some segments during log replay.
 func (p *partition) planSegments(state *manifest.State) []planSegment {
 	out := make([]planSegment, len(p.recorded))
-	segments, merges := state.Segments, p.merges
+	segments, compactions := state.Segments, p.compactions
 	for i, r := range p.recorded {
 		out[i].Range = manifest.Range{FirstSeq: r.FirstSeq, LastSeq: r.LastSeq}
 		for len(segments) > 0 && segments[0].LastSeq < r.FirstSeq {
 			segments = segments[1:]
 		}
-		for len(merges) > 0 && merges[0].LastSeq < r.FirstSeq {
-			merges = merges[1:]
+		for len(compactions) > 0 && compactions[0].LastSeq < r.FirstSeq {
+			compactions = compactions[1:]
 		}
 		if len(segments) == 0 {
 			continue
@@ -124,7 +125,7 @@ func (p *partition) planSegments(state *manifest.State) []planSegment {
 		g := &segments[0]
 		out[i].bytes = g.Bytes
 		out[i].eligible = g.FirstSeq == r.FirstSeq && g.LastSeq == r.LastSeq &&
-			(len(merges) == 0 || merges[0].FirstSeq > r.LastSeq)
+			(len(compactions) == 0 || compactions[0].FirstSeq > r.LastSeq)
 	}
 	return out
 }

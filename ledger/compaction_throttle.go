@@ -8,9 +8,9 @@ import (
 )
 
 const (
-	// Merges are throttled once throttleFrom memtables are waiting to be flushed. A throttled merge
-	// pauses for throttlePause after every checkEvery entries, so it runs at about a quarter of its
-	// speed but never stops.
+	// Compactions are throttled once throttleFrom memtables are waiting to be flushed. A throttled
+	// compaction pauses for throttlePause after every checkEvery entries, so it runs at about a
+	// quarter of its speed but never stops.
 	throttleFrom  = 2
 	throttlePause = 5 * time.Millisecond
 	// doubleRateEvery is the segment count at which the compaction rate limit doubles, because
@@ -18,8 +18,8 @@ const (
 	doubleRateEvery = 32
 )
 
-// yieldToFlusher pauses a merge while the flusher is behind. Flushes unblock writes, whereas a
-// merge only speeds up reads. It returns ErrClosed if the ledger is closing.
+// yieldToFlusher pauses a compaction while the flusher is behind. Flushes unblock writes, whereas a
+// compaction only speeds up reads. It returns ErrClosed if the ledger is closing.
 func (c *compactor) yieldToFlusher() error {
 	rest := time.Duration(0)
 	if c.l.unbuiltMemtables() >= throttleFrom {
@@ -41,8 +41,8 @@ func (l *Ledger) unbuiltMemtables() (n int) {
 	return n
 }
 
-// pause sleeps for d, except with Options.Manual, where the owner controls timing. It returns
-// ErrClosed if the ledger is closing.
+// pause sleeps for d. With Options.Manual it does not sleep, because the owner controls timing. It
+// returns ErrClosed if the ledger is closing.
 func (l *Ledger) pause(d time.Duration) error {
 	var rested <-chan time.Time
 	if d > 0 && !l.opts.Manual {
@@ -72,7 +72,7 @@ func (c *compactor) rateLimit() float64 {
 	return float64(c.l.opts.CompactBytesPerSecond) * (1 + float64(len(c.l.peekView().tables)/doubleRateEvery))
 }
 
-// A pacedWriter writes a merged file at a limited rate and syncs it periodically.
+// A pacedWriter writes a compacted file at a limited rate and syncs it periodically.
 type pacedWriter struct {
 	ledger   *Ledger
 	to       vfs.Appender
@@ -80,8 +80,8 @@ type pacedWriter struct {
 	unsynced int
 }
 
-// Write waits before writing, so the merge reads ahead during the time allotted to these bytes.
-// Unused time is not saved up, so there are no bursts.
+// Write waits for the rate limit and then writes. Waiting first lets the compaction read ahead
+// during the time allotted to these bytes. Unused time is not saved up, so there are no bursts.
 func (p *pacedWriter) Write(b []byte) (int, error) {
 	now := p.ledger.opts.Now()
 	p.limit.BytesPerSecond = p.ledger.compactor.rateLimit()

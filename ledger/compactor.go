@@ -14,28 +14,28 @@ import (
 // Compaction merges adjacent segments into one. It drops nothing, because every entry is history.
 // Its purpose is to reduce the number of segments that a read must search.
 //
-//	leader: plan → merge command → all: build → agree on root → record command → install → remove inputs
+//	leader: plan → compaction command → all: build → agree on root → record command → install → remove inputs
 //
-// The log decides and records merges (see partition), and each replica builds and installs them
-// asynchronously. Either side may be ahead. A replica that was down builds merges late, possibly
-// several as one, and a replica that replays its log has already installed merges that the log
-// decides later.
+// The log decides and records compactions (see partition), and each replica builds and installs
+// them asynchronously. Either side may be ahead. A replica that was down builds compactions late,
+// possibly several as one, and a replica that replays its log has already installed compactions
+// that the log decides later.
 
-// A compactor merges adjacent segments and removes obsolete files. Built merges wait in
-// progress.merges until they are recorded.
+// A compactor compacts adjacent segments and removes obsolete files. Built compactions wait in
+// progress.compactions until they are recorded.
 type compactor struct {
 	l *Ledger
 	*worker
 
 	stepMu  sync.Mutex     // held for the duration of step
-	failed  manifest.Range // the last merge that failed; guarded by stepMu
+	failed  manifest.Range // the last compaction that failed; guarded by stepMu
 	renamed []string       // renamed obsolete files awaiting removal; guarded by stepMu
 }
 
 // CompactStep performs one unit of compaction work and reports whether there was any. It removes an
-// obsolete file, installs a recorded merge or builds a merge. Call it only with Options.Manual. The
-// next call retries a failed step, and a failed merge is retried after all others. A *DivergedError
-// is permanent. It returns ErrClosed if the ledger is closed.
+// obsolete file, installs a recorded compaction or builds a compaction. Call it only with
+// Options.Manual. The next call retries a failed step, and a failed compaction is retried after all
+// others. A *DivergedError is permanent. It returns ErrClosed if the ledger is closed.
 func (l *Ledger) CompactStep() (worked bool, err error) { return l.compactor.step() }
 
 func (c *compactor) step() (worked bool, err error) {
@@ -49,17 +49,17 @@ func (c *compactor) step() (worked bool, err error) {
 	if worked || errors.Is(failed, ErrClosed) {
 		return worked, failed
 	}
-	if worked, err = c.installMerged(); !worked && err == nil {
+	if worked, err = c.installNextCompaction(); !worked && err == nil {
 		worked, err = c.buildNext()
 	}
 	if !worked && err == nil {
-		err = failed // a failed removal does not block merges
+		err = failed // a failed removal does not block compactions
 	}
 	return worked, err
 }
 
-// A builtMerge is a merged segment waiting to be recorded.
-type builtMerge struct {
+// A builtCompaction is a compacted segment waiting to be recorded.
+type builtCompaction struct {
 	span  manifest.Range
 	table *table
 	info  sstable.Info
@@ -75,12 +75,12 @@ func (l *Ledger) notifyPartition() {
 	l.notify()
 }
 
-// compareMerge compares the recorded root of a merge with the local root, if the merge is built.
-// Otherwise installMerged compares them later.
-func (c *compactor) compareMerge(d tlog.Descriptor) error {
+// compareCompaction compares the recorded root of a compaction with the local root, if the
+// compaction is built. Otherwise installNextCompaction compares them later.
+func (c *compactor) compareCompaction(d tlog.Descriptor) error {
 	c.l.progress.mu.Lock()
 	defer c.l.progress.mu.Unlock()
-	for _, m := range c.l.progress.merges {
+	for _, m := range c.l.progress.compactions {
 		if m.span == (manifest.Range{FirstSeq: d.FirstSeq, LastSeq: d.LastSeq}) {
 			return sameDescriptor(d, descriptorOf(m.info))
 		}
@@ -88,13 +88,13 @@ func (c *compactor) compareMerge(d tlog.Descriptor) error {
 	return nil
 }
 
-// installMerged installs the oldest merge that is built and recorded.
-func (c *compactor) installMerged() (worked bool, err error) {
+// installNextCompaction installs the oldest compaction that is built and recorded.
+func (c *compactor) installNextCompaction() (worked bool, err error) {
 	c.l.manifestMu.Lock()
 	defer c.l.manifestMu.Unlock()
 	p := c.l.partition.Load()
 	c.l.progress.mu.Lock()
-	built := slices.Clone(c.l.progress.merges)
+	built := slices.Clone(c.l.progress.compactions)
 	c.l.progress.mu.Unlock()
 	for _, m := range built {
 		recorded, ok := p.findExact(m.span)
@@ -102,9 +102,9 @@ func (c *compactor) installMerged() (worked bool, err error) {
 		case ok && recorded.Root != m.info.Root:
 			return true, sameDescriptor(recordedDescriptor(recorded), descriptorOf(m.info))
 		case ok:
-			return true, c.installMerge(m)
-		case !p.isMergePending(m.span): // superseded by a larger merge
-			c.removeMerge(m)
+			return true, c.installCompaction(m)
+		case !p.isCompactionPending(m.span): // superseded by a larger compaction
+			c.removeCompaction(m)
 			m.table.markObsolete()
 			m.table.release()
 			return true, nil
@@ -113,9 +113,9 @@ func (c *compactor) installMerged() (worked bool, err error) {
 	return false, nil
 }
 
-// installMerge durably replaces a merge's inputs with its output in the manifest, and then marks
-// the input files obsolete. The caller must hold manifestMu.
-func (c *compactor) installMerge(m *builtMerge) error {
+// installCompaction durably replaces a compaction's inputs with its output in the manifest, and
+// then marks the input files obsolete. The caller must hold manifestMu.
+func (c *compactor) installCompaction(m *builtCompaction) error {
 	v, err := c.l.acquire()
 	if err != nil {
 		return err
@@ -123,16 +123,16 @@ func (c *compactor) installMerge(m *builtMerge) error {
 	defer v.release()
 	inputs := v.tablesCovering(m.span)
 	if len(inputs) < 2 { // a snapshot has replaced its inputs
-		c.removeMerge(m)
+		c.removeCompaction(m)
 		m.table.release()
 		return nil
 	}
 	state, err := v.state.WithMerged(manifestSegment(m.table, m.info))
 	if err != nil {
-		return fmt.Errorf("install merged segment %s: %w", m.info.ID, err)
+		return fmt.Errorf("install compacted segment %s: %w", m.info.ID, err)
 	}
 	if err := c.l.dir.writeManifest(state); err != nil {
-		return fmt.Errorf("install merged segment %s: write the manifest: %w", m.info.ID, err)
+		return fmt.Errorf("install compacted segment %s: write the manifest: %w", m.info.ID, err)
 	}
 	for _, t := range inputs {
 		t.markObsolete()
@@ -143,13 +143,13 @@ func (c *compactor) installMerge(m *builtMerge) error {
 		i := slices.Index(v.tables, inputs[0])
 		v.tables = slices.Concat(v.tables[:i], []*table{m.table}, v.tables[i+len(inputs):])
 	})
-	c.removeMerge(m)
+	c.removeCompaction(m)
 	m.table.release() // the builder's reference; each view has its own
 	c.l.metrics.compactions.Inc()
 	c.l.progress.mu.Lock()
 	c.l.progress.broadcast()
 	c.l.progress.mu.Unlock()
-	c.l.opts.Logger.Info("merged segment installed", "segment", m.info.ID, "of", len(inputs), "manifest_version",
+	c.l.opts.Logger.Info("compacted segment installed", "segment", m.info.ID, "of", len(inputs), "manifest_version",
 		state.Version)
 	c.l.notify()
 	return nil
@@ -165,38 +165,39 @@ func (v *view) tablesCovering(r manifest.Range) []*table {
 	return v.tables[slices.Index(v.tables, first) : slices.Index(v.tables, last)+1]
 }
 
-func (c *compactor) removeMerge(m *builtMerge) {
+func (c *compactor) removeCompaction(m *builtCompaction) {
 	c.l.progress.mu.Lock()
-	c.l.progress.merges = slices.DeleteFunc(slices.Clone(c.l.progress.merges), func(x *builtMerge) bool { return x == m })
+	c.l.progress.compactions = slices.DeleteFunc(slices.Clone(c.l.progress.compactions), func(x *builtCompaction) bool { return x == m })
 	c.l.progress.mu.Unlock()
 }
 
-// releaseMerges drops all built merges when the state is replaced. The caller must hold manifestMu
-// or have stopped the compactor.
-func (c *compactor) releaseMerges() {
+// releaseCompactions drops all built compactions when the state is replaced. The caller must hold
+// manifestMu or have stopped the compactor.
+func (c *compactor) releaseCompactions() {
 	c.l.progress.mu.Lock()
-	dropped := c.l.progress.merges
-	c.l.progress.merges = nil
+	dropped := c.l.progress.compactions
+	c.l.progress.compactions = nil
 	c.l.progress.mu.Unlock()
 	for _, m := range dropped {
 		m.table.release()
 	}
 }
 
-// nextMerge returns the next merge to build, with a reference to each input. It prefers merges that
-// can be adopted from the store, then pending merges that other members are waiting for, then
-// recorded merges that this replica lacks. The last merge that failed comes after all others.
-func (c *compactor) nextMerge() (span manifest.Range, inputs []*table, err error) {
+// nextCompaction returns the next compaction to build, with a reference to each input. It prefers
+// compactions that can be adopted from the store, then pending compactions that other members are
+// waiting for, then recorded compactions that this replica lacks. The last compaction that failed
+// comes after all others.
+func (c *compactor) nextCompaction() (span manifest.Range, inputs []*table, err error) {
 	v, err := c.l.acquire()
 	if err != nil {
 		return span, nil, err
 	}
 	defer v.release()
 	p := c.l.partition.Load()
-	spans := append(v.adoptableMerges(p), p.merges...)
-	// A recorded segment that spans several local tables is a merge that this replica lacks.
+	spans := append(v.adoptableCompactions(p), p.compactions...)
+	// A recorded segment that spans several local tables is a compaction that this replica lacks.
 	for _, r := range p.recorded {
-		if r := (manifest.Range{FirstSeq: r.FirstSeq, LastSeq: r.LastSeq}); !p.overlapsMerge(r) {
+		if r := (manifest.Range{FirstSeq: r.FirstSeq, LastSeq: r.LastSeq}); !p.overlapsCompaction(r) {
 			spans = append(spans, r)
 		}
 	}
@@ -219,7 +220,7 @@ func (c *compactor) nextMerge() (span manifest.Range, inputs []*table, err error
 func (c *compactor) isBuilt(r manifest.Range) bool {
 	c.l.progress.mu.Lock()
 	defer c.l.progress.mu.Unlock()
-	return slices.ContainsFunc(c.l.progress.merges, func(m *builtMerge) bool { return m.span == r })
+	return slices.ContainsFunc(c.l.progress.compactions, func(m *builtCompaction) bool { return m.span == r })
 }
 
 func recordedDescriptor(r manifest.Recorded) tlog.Descriptor {

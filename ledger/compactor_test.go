@@ -353,8 +353,8 @@ func TestCompactChecksLeaves(t *testing.T) {
 	entryOf(m, m.At(m.First())).Value[0] ^= 1 // the memtable's own copy, because the value is small
 	c.segment(1, false)
 	c.proposeDue()
-	if p := l.partition.Load(); len(p.merges) != 1 {
-		t.Fatalf("%d merges are decided", len(p.merges))
+	if p := l.partition.Load(); len(p.compactions) != 1 {
+		t.Fatalf("%d merges are decided", len(p.compactions))
 	}
 	name := l.dir.segmentFile(l.Manifest().Segments[1].ID)
 	var corrupt *vfs.CorruptError

@@ -19,8 +19,8 @@ type corruptionReporter struct {
 	files map[string]bool // files already reported, so bounded by the file count; guarded by mu
 }
 
-// report reports a corrupt file once and a corrupt object every time. It ignores nil and other
-// errors.
+// report notifies the node if err indicates corruption. A corrupt file is reported only once, but a
+// corrupt object is reported every time. report ignores nil and other errors.
 func (r *corruptionReporter) report(err error) {
 	if err == nil || r.file == nil && r.object == nil {
 		return // return before allocating, because every read calls report

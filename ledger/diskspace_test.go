@@ -26,7 +26,7 @@ func TestMergeLeavesSpace(t *testing.T) {
 		t.Logf("segment %s, %d bytes", v.Info().ID, v.Info().Bytes)
 	}
 	limit := func(spare int64) { r.mem.SetLimit(r.mem.Used() + r.l.UnflushedBytes() + spare) }
-	limit(mergeMarginBytes)
+	limit(compactionMarginBytes)
 	if _, err := r.l.CompactStep(); !vfs.IsNoSpace(err) {
 		t.Fatalf("a merge that would leave too little: %v", err)
 	}
@@ -44,7 +44,7 @@ func TestMergeLeavesSpace(t *testing.T) {
 	if err := flushAll(r.l); err != nil {
 		t.Errorf("a flush: %v", err)
 	}
-	limit(mergeMarginBytes + 1<<20)
+	limit(compactionMarginBytes + 1<<20)
 	if worked, err := r.l.CompactStep(); !worked || err != nil {
 		t.Errorf("with space: %v, %v", worked, err)
 	}
@@ -102,9 +102,9 @@ func TestSpaceToMerge(t *testing.T) {
 	if len(tables) < 3 {
 		t.Fatalf("%d segments", len(tables))
 	}
-	need := mergeMarginBytes + r.l.UnflushedBytes()
+	need := compactionMarginBytes + r.l.UnflushedBytes()
 	for _, s := range r.l.Manifest().Segments {
-		need += int64(s.Bytes) + mergeScratchBytes*int64(s.Entries)
+		need += int64(s.Bytes) + compactionScratchBytes*int64(s.Entries)
 	}
 	r.mem.SetLimit(r.mem.Used() + need - 1)
 	if err := r.l.compactor.checkSpace(tables); !vfs.IsNoSpace(err) {

@@ -8,7 +8,7 @@
 // [Open], which restores the last manifest, and apply the log entries that follow it.
 //
 //	Apply → active memtable → (seal) → sealed memtables → (build, record, install) → segments
-//	adjacent segments → (decide, build, record, install) → one merged segment
+//	adjacent segments → (decide, build, record, install) → one compacted segment
 //
 // # Invariants
 //
@@ -20,8 +20,8 @@
 //     the seal is applied.
 //   - A manifest on disk lists only segments that were already durable. A memtable or compaction
 //     input is dropped only after that manifest is durable and its last reader has finished.
-//   - The log decides which segments are recorded and merged. Each replica builds and installs them
-//     asynchronously, and may be ahead of or behind the log.
+//   - The log decides which segments are recorded and compacted. Each replica builds and installs
+//     them asynchronously, and may be ahead of or behind the log.
 //   - The log records which segments have a verified object in the object store. A segment's local
 //     file is removed only after the manifest on disk lists the object and a local copy of the
 //     object's metadata tail is durable and matches the root.
@@ -45,8 +45,8 @@
 //
 // # Segment file lifetime
 //
-// A file becomes obsolete when its segment is merged, evicted or fetched. It can be removed once a
-// manifest that does not need it is durable, no reader holds it, and no staging has pinned its
+// A file becomes obsolete when its segment is compacted, evicted or fetched. It can be removed once
+// a manifest that does not need it is durable, no reader holds it, and no staging has pinned its
 // segment. The fileRefs type tracks this, without I/O. A reader calls hold before it opens a file,
 // and the compactor removes files only inside collect, so a held file is never removed.
 //

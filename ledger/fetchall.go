@@ -44,7 +44,7 @@ func (m *mover) coldTables() (out []coldTable, err error) {
 	return out, nil
 }
 
-// fetchAll holds the state of one FetchAll call, during which mover.mu is held.
+// fetchAll holds the state of one FetchAll call. mover.mu is held throughout that call.
 type fetchAll struct {
 	l          *Ledger
 	onProgress func(FetchProgress)
@@ -86,7 +86,7 @@ func (f *fetchAll) fetchSegment(ctx context.Context, c coldTable) error {
 		err = f.l.mover.switchTable(c.table, whole, name)
 		whole.release()
 	}
-	// a segment merged meanwhile is fetched in the next round
+	// a segment compacted meanwhile is fetched in the next round
 	if err != nil && !errors.Is(err, ErrNoSegment) {
 		return fmt.Errorf("fetch segment %s: %w", id, err)
 	}
@@ -104,7 +104,7 @@ func (m *mover) fetchAll(ctx context.Context, parallel int, progress func(FetchP
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	f := fetchAll{l: m.l, onProgress: progress}
-	for { // repeat, because a merge may have produced another cold segment
+	for { // repeat, because a compaction may have produced another cold segment
 		cold, err := m.coldTables()
 		if err != nil || len(cold) == 0 {
 			return err

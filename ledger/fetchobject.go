@@ -16,7 +16,7 @@ import (
 // so a later call can resume the download.
 const objectPart = ".object" + partialSuffix
 
-// fetchSyncBytes is the number of bytes downloaded between syncs, and so the most that must be
+// fetchSyncBytes is the number of bytes downloaded between syncs. At most that many bytes must be
 // fetched again after a crash.
 const fetchSyncBytes = 16 << 20
 

@@ -21,8 +21,8 @@ const (
 	flushYield = 64
 )
 
-// A flusher turns sealed memtables into segments, oldest first. Only its worker calls step, or the
-// owner with Options.Manual. It stores its results in progress.
+// A flusher turns sealed memtables into segments, oldest first. Only its worker calls step. With
+// Options.Manual, the owner calls step instead. The flusher stores its results in Ledger.progress.
 type flusher struct {
 	l *Ledger
 	*worker
@@ -170,7 +170,7 @@ func (f *flusher) installSegment(v *view, s *sealed) error {
 		LastTime:     s.time,
 		Frontier:     s.frontier.Marshal(),
 		Recorded:     s.partition.recorded,
-		Merges:       s.partition.merges,
+		Merges:       s.partition.compactions,
 		Members:      s.members,
 		Idempotency:  manifest.EncodeKeyedWrites(s.window),
 		Access:       s.access.Encode(),
@@ -213,7 +213,7 @@ func (f *flusher) setRecorded(s *sealed, d tlog.Descriptor) error {
 	return nil
 }
 
-// compareBuilt compares a recorded segment with the local one, if that has been built.
+// compareBuilt compares a recorded segment with this replica's copy, if the copy has been built.
 func (f *flusher) compareBuilt(s *sealed, d tlog.Descriptor) error {
 	f.l.progress.mu.Lock()
 	defer f.l.progress.mu.Unlock()

@@ -16,8 +16,8 @@ const partialSuffix = ".part"
 // later process can resume it.
 //
 // After a power loss, the file is valid up to the last multiple of syncBytes that is followed by at
-// least one byte, because nothing is written past such an offset until all earlier bytes are
-// durable.
+// least one byte. This holds because nothing is written past such an offset until all earlier bytes
+// are durable.
 type incomingFile struct {
 	fs        vfs.FS
 	dir, name string

@@ -15,10 +15,10 @@ import (
 // Install replaces the ledger's state, in memory and on disk, with a prepared staging. Only the
 // apply loop may call it. Readers continue to use the views that they hold.
 //
-// The durable installation marker is the commit point. A crash before it leaves the old state, and
-// after it Open completes the installation. After an error the owner must shut down and let the
-// next Open recover. The exception is ErrNoSpace, after which nothing has changed and Install may
-// be retried.
+// The durable installation marker is the commit point. A crash before the marker is written leaves
+// the old state. After a later crash, Open completes the installation. After an error the owner
+// must shut down and let the next Open recover. The exception is ErrNoSpace, after which nothing
+// has changed and Install may be retried.
 func (l *Ledger) Install(s *Staging) error {
 	if s.ready == nil {
 		return errors.New("ledger: install: the snapshot is not prepared")

@@ -108,8 +108,8 @@ func (d *directory) sameFile(a, b string) (bool, error) {
 	return true, nil
 }
 
-// ignoreCorruption returns a read error, or nil if it indicates corruption. A corrupt file is
-// treated as different from every other file.
+// ignoreCorruption returns nil if err indicates corruption, and otherwise returns err. A corrupt
+// file is treated as different from every other file.
 func ignoreCorruption(f vfs.File, err error) error {
 	if err = vfs.ClassifyReadError(f.Name(), 0, err); errors.As(err, new(*vfs.CorruptError)) {
 		return nil

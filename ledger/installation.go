@@ -72,7 +72,8 @@ func (marker Installation) write(fsys vfs.FS, dir string) error {
 // PutRestored prepares a new directory so that the next Open starts from a published state, as if
 // installing a snapshot. It writes the manifest to the incoming directory, with its membership
 // replaced by members, and writes the installation marker. The owner must start the log after that
-// state (see Installation). Until Open, it may be called again, even with a different state.
+// state (see Installation). Until Open, PutRestored may be called again, even with a different
+// state.
 func PutRestored(fsys vfs.FS, dir string, published *manifest.State, members []byte) error {
 	state, err := published.WithMembers(members)
 	if err != nil {
@@ -92,8 +93,8 @@ func PutRestored(fsys vfs.FS, dir string, published *manifest.State, members []b
 	return nil
 }
 
-// RestoredSegment returns the path where the verified file of a segment without an object must be
-// placed before PutRestored.
+// RestoredSegment returns the path for a segment that has no object. The caller must place the
+// segment's verified file there before calling PutRestored.
 func RestoredSegment(dir string, g *manifest.Segment) string {
 	return (&directory{path: dir}).incomingSegment(infoOf(*g).ID)
 }

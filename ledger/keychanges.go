@@ -24,9 +24,9 @@ type keyChange struct {
 }
 
 // KeyChanges returns the changes to the ledger's signing keys as signed notes (see
-// sign.ParseChange), oldest first, including those from failovers and the last restore. A value
-// that a client wrote while the ledger was unprotected is included if it parses as a change, so
-// readers must verify the signatures.
+// sign.ParseChange), oldest first, including those from failovers and the last restore. While the
+// ledger was unprotected, a client may have written a value that parses as a change. Such a value
+// is included, so readers must verify the signatures.
 func (l *Ledger) KeyChanges() ([]string, error) {
 	own, open := command.SignersKey(l.Access().Prefix()), command.SignersKey("")
 	changes, err := l.keyChangesAt(own)

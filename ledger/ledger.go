@@ -72,7 +72,7 @@ func Open(opts Options) (*Ledger, error) {
 		go l.flusher.run(l.metrics.flushFailures)
 		// Do not use vfs.Background. Compaction runs whenever there are writes, and a low-priority
 		// thread that holds a Go processor blocks writers until the OS schedules it. Compaction
-		// yields instead (see mergeYield).
+		// yields instead (see compactionYield).
 		go l.compactor.run(l.metrics.compactFailures)
 	}
 	return l, nil
@@ -128,7 +128,7 @@ func (l *Ledger) Close() error {
 		l.closed.Store(true)
 		last := l.current.Load()
 		l.progress.releaseBuilt(last)
-		l.compactor.releaseMerges()
+		l.compactor.releaseCompactions()
 		last.release()
 	})
 	return nil
@@ -145,7 +145,7 @@ func (l *Ledger) SealPoint() (index, term uint64, members []byte) {
 	return v.state.AppliedIndex, v.state.AppliedTerm, v.state.Members
 }
 
-// Interrupt cancels all current and future waits for the object store by Apply (which returns
-// ErrClosed), Evict, Fetch and stagings. The owner calls it before Close, so that it can join the
-// waiting goroutines.
+// Interrupt cancels all current and future waits for the object store. This affects Apply, Evict,
+// Fetch and stagings; Apply returns ErrClosed. The owner calls Interrupt before Close, so that it
+// can join the waiting goroutines.
 func (l *Ledger) Interrupt() { l.interrupt() }

@@ -346,7 +346,7 @@ func (x *machine) check(t *rapid.T) {
 			t.Fatalf("recorded segment %d is %+v, want %+v", i, r, want)
 		}
 	}
-	if len(p.recorded) != len(x.m.parts) || len(p.merges) != len(x.m.merges) {
+	if len(p.recorded) != len(x.m.parts) || len(p.compactions) != len(x.m.merges) {
 		t.Fatalf("%+v, want %+v and merges %+v", p, x.m.parts, x.m.merges)
 	}
 	x.checkFiles(t)

@@ -23,7 +23,7 @@ type MaintenanceKey struct {
 	Last  uint64 // last seq of the segment to record or build
 }
 
-// IsMerge reports whether k identifies a merge command.
+// IsMerge reports whether k identifies a compaction command.
 func (k MaintenanceKey) IsMerge() bool { return k.Kind == command.KindMerge }
 
 // DueCommands returns the commands that a sole voter should propose now: those from DueSeals and
@@ -42,7 +42,8 @@ func (l *Ledger) DueCommands(now time.Time) []MaintenanceCommand {
 }
 
 // DueSeals returns a seal command if the active memtable is large or old enough. A memtable that
-// contains only the ledger's own records never ages out, or an idle ledger would seal forever.
+// contains only the ledger's own records never ages out. Otherwise an idle ledger would keep
+// sealing forever.
 func (l *Ledger) DueSeals(now time.Time) []MaintenanceCommand {
 	active := l.peekView().active
 	seq, micros, clients := active.Oldest()
@@ -118,15 +119,15 @@ func (l *Ledger) BuiltRoots() []tlog.Descriptor {
 	return out
 }
 
-// MergedRoots returns the descriptors of merges that are built locally but not recorded, in seq
-// order.
+// MergedRoots returns the descriptors of compactions that are built locally but not recorded, in
+// seq order.
 func (l *Ledger) MergedRoots() []tlog.Descriptor {
 	p := l.partition.Load()
 	var out []tlog.Descriptor
 	l.progress.mu.Lock()
 	defer l.progress.mu.Unlock()
-	for _, m := range l.progress.merges {
-		if p.isMergePending(m.span) {
+	for _, m := range l.progress.compactions {
+		if p.isCompactionPending(m.span) {
 			out = append(out, descriptorOf(m.info))
 		}
 	}

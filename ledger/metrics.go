@@ -29,12 +29,12 @@ func newMetrics(l *Ledger, r prometheus.Registerer) *metrics {
 		flushSeconds: prometheus.NewHistogram(prometheus.HistogramOpts{Name: "scribe_ledger_flush_seconds",
 			Help: "Time to build one segment from a sealed memtable.", Buckets: prometheus.ExponentialBuckets(0.001, 4, 9)}),
 		compactSeconds: prometheus.NewHistogram(prometheus.HistogramOpts{Name: "scribe_ledger_compaction_seconds",
-			Help: "Time to build one segment by merging others.", Buckets: prometheus.ExponentialBuckets(0.01, 4, 10)}),
+			Help: "Time to build one segment by compacting others.", Buckets: prometheus.ExponentialBuckets(0.01, 4, 10)}),
 	}
 	m.flushedBytes = m.Counter("scribe_ledger_flushed_bytes_total", "Bytes of segment files built.")
 	m.flushFailures = m.Counter("scribe_ledger_flush_failures_total", "Flush steps that failed and were retried.")
 	m.compactions = m.Counter("scribe_ledger_compactions_total",
-		"Merged segments installed in place of their inputs.")
+		"Compacted segments installed in place of their inputs.")
 	m.compactRead = m.Counter("scribe_ledger_compaction_read_bytes_total", "Bytes of segment files read by compaction.")
 	m.compactWritten = m.Counter("scribe_ledger_compaction_written_bytes_total", "Bytes of segment files written by compaction.")
 	m.compactFailures = m.Counter("scribe_ledger_compaction_failures_total", "Compaction steps that failed and were retried.")
@@ -58,7 +58,7 @@ func newMetrics(l *Ledger, r prometheus.Registerer) *metrics {
 // addState adds the gauges for the ledger's state.
 func (m *metrics) addState(l *Ledger) {
 	m.GaugeFunc("scribe_ledger_compactions_pending", "Compactions that are decided but not yet recorded.",
-		func() float64 { return float64(len(l.partition.Load().merges)) })
+		func() float64 { return float64(len(l.partition.Load().compactions)) })
 	m.GaugeFunc("scribe_ledger_entries", "Entries in the ledger.", func() float64 { return float64(l.NextSeq()) })
 	m.GaugeFunc("scribe_ledger_installed_entries", "Entries in segments that the manifest lists.", func() float64 {
 		through, _ := l.Installed()

@@ -40,9 +40,10 @@ func (l *Ledger) Fetch(ctx context.Context, id string) error { return l.mover.fe
 // wraps a *vfs.CorruptError at or after the object's metadata offset.
 func (l *Ledger) RenewMeta(ctx context.Context, id string) error { return l.mover.renewMeta(ctx, id) }
 
-// FetchAll downloads the files of all evicted segments, parallel at a time (default 4, at most 16).
-// Calls to progress are serialized. After an error or a restart, the next call resumes the
-// downloads. Evict and Fetch block until it returns, and segments evicted later are not fetched.
+// FetchAll downloads the files of all evicted segments, with up to parallel concurrent downloads
+// (default 4, at most 16). Calls to progress are serialized. After an error or a restart, the next
+// call resumes the downloads. Evict and Fetch block until it returns, and segments evicted later
+// are not fetched.
 func (l *Ledger) FetchAll(ctx context.Context, parallel int, progress func(FetchProgress)) error {
 	return l.mover.fetchAll(ctx, parallel, progress)
 }

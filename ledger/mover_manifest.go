@@ -42,9 +42,9 @@ func (m *mover) tableOf(id string) (manifest.Segment, *table, error) {
 }
 
 // listObject adds a segment's object to the manifest on disk. It adds all other recorded objects
-// too, so that a series of evictions writes the manifest once. verified is optional: it is an
-// object that the caller has fully read, and is used if the segment has since been merged and the
-// log no longer has its object.
+// too, so that a series of evictions writes the manifest once. verified is an optional object that
+// the caller has read completely. listObject uses verified if the segment has since been compacted
+// and the log no longer records the segment's object.
 func (m *mover) listObject(id string, verified manifest.Object) (manifest.Segment, *table, error) {
 	m.l.manifestMu.Lock()
 	defer m.l.manifestMu.Unlock()
@@ -78,9 +78,9 @@ func (m *mover) listObject(id string, verified manifest.Object) (manifest.Segmen
 }
 
 // switchTable redirects reads to another table for the same segment. The old table's file is
-// removed after its last reader finishes. If the new table reads the fetched file from, that file
-// is moved to the segments directory. The manifest on disk is not rewritten, because it lists the
-// object and is valid for both tables.
+// removed after its last reader finishes. The argument from names the fetched file, if the new
+// table reads one. That file is moved to the segments directory. The manifest on disk is not
+// rewritten, because the manifest lists the object and is valid for both tables.
 func (m *mover) switchTable(old, replacement *table, from string) error {
 	m.l.manifestMu.Lock()
 	defer m.l.manifestMu.Unlock()
@@ -91,7 +91,7 @@ func (m *mover) switchTable(old, replacement *table, from string) error {
 	defer v.release()
 	id := tlog.SegmentID(old.first, old.last)
 	i := slices.Index(v.tables, old)
-	if i < 0 { // merged meanwhile, or replaced by a snapshot
+	if i < 0 { // compacted meanwhile, or replaced by a snapshot
 		m.l.files.markObsolete(id)
 		return fmt.Errorf("%w: %s is no longer in use", ErrNoSegment, id)
 	}

@@ -10,8 +10,8 @@ import (
 // then decides independently whether to remove its local file (see mover.go).
 
 // applyTiered sets the object of the recorded segment with exactly this range, and reports whether
-// it did. It ignores a duplicate command, including one from a second uploader, and a stale command
-// for a segment that has since been merged.
+// it did. It ignores a duplicate command, even from a second uploader. It also ignores a stale
+// command for a segment that has since been compacted.
 func (a *applier) applyTiered(t *command.Tiered) bool {
 	next := a.l.partition.Load().withObject(t.Range, t.Root, t.Object)
 	if next == nil {
@@ -30,17 +30,17 @@ func TieredCommand(g manifest.Segment, object manifest.Object) MaintenanceComman
 }
 
 // Untiered returns, in seq order, the segments that this node can upload: those that have no
-// object, are installed as recorded, and are not in a pending merge.
+// object, are installed as recorded, and are not in a pending compaction.
 func (l *Ledger) Untiered() []manifest.Segment { return l.segmentsWithoutObject(false) }
 
-// UntieredInMerges returns the segments that Untiered omits because they are in a pending merge.
-// They need an object only if the merge takes too long.
+// UntieredInMerges returns the segments that Untiered omits because they are in a pending
+// compaction. They need an object only if the compaction takes too long.
 func (l *Ledger) UntieredInMerges() []manifest.Segment { return l.segmentsWithoutObject(true) }
 
-func (l *Ledger) segmentsWithoutObject(merging bool) (out []manifest.Segment) {
+func (l *Ledger) segmentsWithoutObject(compacting bool) (out []manifest.Segment) {
 	p, state := l.partition.Load(), l.peekView().state
 	for _, r := range p.recorded {
-		if r.Object.Exists() || p.overlapsMerge(manifest.Range{FirstSeq: r.FirstSeq, LastSeq: r.LastSeq}) != merging {
+		if r.Object.Exists() || p.overlapsCompaction(manifest.Range{FirstSeq: r.FirstSeq, LastSeq: r.LastSeq}) != compacting {
 			continue
 		}
 		g, ok := state.Segment(r.FirstSeq)
@@ -63,8 +63,9 @@ func (l *Ledger) Objects() []manifest.Recorded {
 	return out
 }
 
-// Outdated returns the object of a locally evicted segment that the log has since merged, or false
-// if id is not such a segment. The object is no longer repaired and may be deleted at any time.
+// Outdated returns the object of a locally evicted segment that the log has since compacted. It
+// returns false if id does not name such a segment. The object is no longer repaired and may be
+// deleted at any time.
 func (l *Ledger) Outdated(id string) (manifest.Object, bool) {
 	for _, g := range l.peekView().state.Segments {
 		if g.Tier != manifest.Cold || infoOf(g).ID != id {

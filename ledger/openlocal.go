@@ -10,13 +10,13 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// openAvailable opens a segment from its file or, if the file is missing and the segment has an
-// object, from its metadata tail and the object. It downloads the tail only if it is missing or
-// corrupt, so a ledger with all of its tails opens while the store is unavailable. The data that
-// Open reads is verified, including the leaves starting at seq tail.
+// openAvailable opens a segment from its local file. If the file is missing and the segment has an
+// object, it opens the segment from the object and its metadata tail. It downloads the tail only if
+// the local copy is missing or corrupt, so a ledger with all of its tails opens while the store is
+// unavailable. The data that Open reads is verified, including the leaves starting at seq tail.
 //
 // A corrupt file is quarantined and its object is used instead. If the manifest does not list the
-// object yet, the caller supplies the one recorded in the log.
+// object yet, the caller supplies the object recorded in the log.
 func (s *segments) openAvailable(g manifest.Segment, tail uint64) (*table, error) {
 	info := infoOf(g)
 	name := s.dir.segmentFile(info.ID)

@@ -40,7 +40,7 @@ type Options struct {
 	// under heavy write load, and a compaction has at most 64 inputs. The default is 4. A negative
 	// value disables automatic compaction.
 	CompactFanIn          int
-	CompactMaxBytes       int64 // maximum size of a merged segment; default 16 GiB
+	CompactMaxBytes       int64 // maximum size of a compacted segment; default 16 GiB
 	CompactBytesPerSecond int64 // compaction write rate limit; default 64 MiB, negative disables
 
 	// CheckEvery is the number of entries between ledger root comparisons (see RootCheck). The

@@ -10,12 +10,12 @@ import (
 )
 
 // A partition is the segment layout as of some log entry: the recorded segments, which cover a
-// prefix of the ledger without gaps, and the merges that are decided but not yet recorded. It
+// prefix of the ledger without gaps, and the compactions that are decided but not yet recorded. It
 // depends only on the log, not on what this replica has built or installed. It is immutable, and
-// each with method returns a new partition.
+// each method whose name starts with "with" returns a new partition.
 type partition struct {
-	recorded []manifest.Recorded // contiguous from seq 0
-	merges   []manifest.Range    // ascending; each spans two or more recorded segments
+	recorded    []manifest.Recorded // contiguous from seq 0
+	compactions []manifest.Range    // ascending; each spans two or more recorded segments
 }
 
 // size returns the number of entries in the recorded segments.
@@ -51,68 +51,74 @@ func (p *partition) findExact(r manifest.Range) (manifest.Recorded, bool) {
 	return p.recorded[from], true
 }
 
-// isMergePending reports whether a merge of exactly r is decided but not recorded.
-func (p *partition) isMergePending(r manifest.Range) bool { return slices.Contains(p.merges, r) }
+// isCompactionPending reports whether a compaction of exactly r is decided but not recorded.
+func (p *partition) isCompactionPending(r manifest.Range) bool {
+	return slices.Contains(p.compactions, r)
+}
 
-// overlapsMerge reports whether r overlaps a pending merge.
-func (p *partition) overlapsMerge(r manifest.Range) bool {
-	return slices.ContainsFunc(p.merges, func(m manifest.Range) bool {
+// overlapsCompaction reports whether r overlaps a pending compaction.
+func (p *partition) overlapsCompaction(r manifest.Range) bool {
+	return slices.ContainsFunc(p.compactions, func(m manifest.Range) bool {
 		return m.FirstSeq <= r.LastSeq && r.FirstSeq <= m.LastSeq
 	})
 }
 
-// canMerge reports whether r may be merged: it must consist of two or more whole recorded segments
-// that are in no pending merge, and fewer than MaxMerges merges must be pending.
-func (p *partition) canMerge(r manifest.Range) bool {
+// canCompact reports whether r may be compacted. r must consist of two or more whole recorded
+// segments, and none of them may be in a pending compaction. In addition, fewer than MaxMerges
+// compactions must be pending.
+func (p *partition) canCompact(r manifest.Range) bool {
 	from, to, ok := p.findRange(r)
-	return ok && from < to && len(p.merges) < manifest.MaxMerges && !p.overlapsMerge(r)
+	return ok && from < to && len(p.compactions) < manifest.MaxMerges && !p.overlapsCompaction(r)
 }
 
-// withMerge returns p with a new pending merge, which canMerge must allow.
-func (p *partition) withMerge(r manifest.Range) *partition {
-	merges := append(slices.Clone(p.merges), r)
-	slices.SortFunc(merges, func(a, b manifest.Range) int { return cmp.Compare(a.FirstSeq, b.FirstSeq) })
-	return &partition{recorded: p.recorded, merges: merges}
+// withCompaction returns p with a new pending compaction, which canCompact must allow.
+func (p *partition) withCompaction(r manifest.Range) *partition {
+	compactions := append(slices.Clone(p.compactions), r)
+	slices.SortFunc(compactions, func(a, b manifest.Range) int { return cmp.Compare(a.FirstSeq, b.FirstSeq) })
+	return &partition{recorded: p.recorded, compactions: compactions}
 }
 
-// withRecordedObjects returns p with the segment s recorded. s must follow the last segment, or
-// replace the inputs of a pending merge, or (in a restored ledger) replace the last segments and
-// extend beyond them. Otherwise withRecordedObjects returns nil.
+// withRecordedObjects returns p with the segment s recorded. It returns nil unless one of these
+// conditions holds:
+//
+//   - s follows the last segment.
+//   - s replaces the inputs of a pending compaction.
+//   - In a restored ledger, s replaces the last segments and extends beyond them.
 func (p *partition) withRecorded(s manifest.Recorded) *partition {
 	r := manifest.Range{FirstSeq: s.FirstSeq, LastSeq: s.LastSeq}
 	if s.FirstSeq == p.size() {
-		return &partition{recorded: append(p.recorded[:len(p.recorded):len(p.recorded)], s), merges: p.merges}
+		return &partition{recorded: append(p.recorded[:len(p.recorded):len(p.recorded)], s), compactions: p.compactions}
 	}
 	if s.FirstSeq < p.size() && s.LastSeq >= p.size() {
 		from := p.indexOf(s.FirstSeq)
-		if p.recorded[from].FirstSeq != s.FirstSeq || p.overlapsMerge(r) {
+		if p.recorded[from].FirstSeq != s.FirstSeq || p.overlapsCompaction(r) {
 			return nil
 		}
-		return &partition{recorded: append(p.recorded[:from:from], s), merges: p.merges}
+		return &partition{recorded: append(p.recorded[:from:from], s), compactions: p.compactions}
 	}
-	if !p.isMergePending(r) {
+	if !p.isCompactionPending(r) {
 		return nil
 	}
 	from, to, _ := p.findRange(r)
 	return &partition{
-		recorded: slices.Concat(p.recorded[:from], []manifest.Recorded{s}, p.recorded[to+1:]),
-		merges:   slices.DeleteFunc(slices.Clone(p.merges), func(m manifest.Range) bool { return m == r }),
+		recorded:    slices.Concat(p.recorded[:from], []manifest.Recorded{s}, p.recorded[to+1:]),
+		compactions: slices.DeleteFunc(slices.Clone(p.compactions), func(m manifest.Range) bool { return m == r }),
 	}
 }
 
 // partitionOf returns the partition at a seal point.
 func partitionOf(p *manifest.SealPoint) *partition {
-	return &partition{recorded: p.Recorded, merges: p.Merges}
+	return &partition{recorded: p.Recorded, compactions: p.Merges}
 }
 
 // withObject returns p with the object of a recorded segment set. It returns nil if there is no
-// such segment or it already has an object.
+// such segment or the segment already has an object.
 func (p *partition) withObject(r manifest.Range, root merkle.Hash, o manifest.Object) *partition {
 	at, to, ok := p.findRange(r)
 	if !ok || at != to || p.recorded[at].Root != root || p.recorded[at].Object.Exists() {
 		return nil
 	}
-	next := &partition{recorded: append([]manifest.Recorded(nil), p.recorded...), merges: p.merges}
+	next := &partition{recorded: append([]manifest.Recorded(nil), p.recorded...), compactions: p.compactions}
 	next.recorded[at].Object = o
 	return next
 }

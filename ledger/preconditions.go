@@ -42,11 +42,11 @@ func (a *applier) checkPreconditions(w *Command, found Lookups) (outcome, err er
 }
 
 // checkPreconditionsWithRetry calls checkPreconditions, retrying while the object store is
-// unavailable. The store is needed only if a segment sealed after the lookups is already evicted,
-// as during log replay or after a snapshot, or if the command predates lookups. The outcome must
-// not be guessed, so this replica retries indefinitely and falls behind without blocking others.
-// With Options.Manual it returns the error, and the owner calls ApplyBatch again with the remaining
-// commands.
+// unavailable. The store is needed in only two cases. A segment sealed after the lookups may
+// already be evicted, as during log replay or after a snapshot. Or the command may come from a
+// version without lookups. The outcome must not be guessed, so this replica retries indefinitely
+// and falls behind without blocking others. With Options.Manual it returns the error, and the owner
+// calls ApplyBatch again with the remaining commands.
 func (a *applier) checkPreconditionsWithRetry(w *Command, found Lookups) (outcome, err error) {
 	if found.Size > a.next {
 		found = Lookups{} // lookups cannot cover entries that were never committed
@@ -109,10 +109,10 @@ func isObjectFault(err error) bool {
 	return errors.As(err, new(*vfs.CorruptError)) || errors.As(err, &refused) && refused.Refused()
 }
 
-// ApplyStuck returns the error and start time of a wait by ApplyBatch for a corrupt, missing or
-// forbidden object. The error is nil if there is no such wait. The wait may never end: if the
-// segment is merged later in the log, no member repairs its object. The remedy is a snapshot from a
-// member that is past that entry.
+// ApplyStuck reports whether ApplyBatch is waiting for a corrupt, missing or forbidden object. It
+// returns the object's error and the time at which the wait began. The error is nil if there is no
+// such wait. The wait may never end: if the segment is compacted later in the log, no member
+// repairs its object. The remedy is a snapshot from a member that has applied the blocked entry.
 func (l *Ledger) ApplyStuck() (since time.Time, cause error) {
 	s := l.stuck.Load()
 	if s == nil {

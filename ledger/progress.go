@@ -17,10 +17,10 @@ import (
 // progress tracks the work that the flusher and the compactor have completed, and wakes waiters.
 type progress struct {
 	// guards the fields below, the workers' errors, and sealed.built, info and recorded
-	mu        sync.Mutex
-	installed uint64        // entries below this seq are in the manifest on disk
-	merges    []*builtMerge // built but not installed, oldest first
-	changed   chan struct{} // closed and replaced when these fields or the partition change
+	mu          sync.Mutex
+	installed   uint64             // entries below this seq are in the manifest on disk
+	compactions []*builtCompaction // built but not installed, oldest first
+	changed     chan struct{}      // closed and replaced when these fields or the partition change
 }
 
 func (p *progress) setInstalled(through uint64) {
@@ -37,8 +37,8 @@ func (p *progress) broadcast() {
 }
 
 // waitFor waits until done returns true, calling it again after every change. It returns early if
-// the worker by has a permanent error, or with ErrClosed. If ctx ends, it returns the worker's
-// error if there is one, and otherwise the context's.
+// the ledger closes (ErrClosed) or if the given worker has a permanent error. If ctx ends, it
+// returns the worker's last error, or the context's error if the worker has not failed.
 func (l *Ledger) waitFor(ctx context.Context, by *worker, done func() bool) error {
 	for {
 		// Load the channel before calling done, so that no change is missed.

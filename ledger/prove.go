@@ -36,10 +36,11 @@ type SegmentProof struct {
 // value selects an unsigned checkpoint of everything applied so far.
 type Cover func(seq uint64) (sign.Signed, error)
 
-// Prove proves the version of key that sel selects, which may be a tombstone, in the tree of a
-// checkpoint and, once the entry is sealed, in its segment's tree. A nil cover selects an unsigned
-// checkpoint. It returns a *NotFoundError if the key was never written, ErrVersionNotFound if BySeq
-// does not name a version of the key, and any error from cover.
+// Prove proves the version of key that sel selects, which may be a tombstone. It proves the entry
+// in the tree of a checkpoint. If the entry is sealed, it also proves the entry in its segment's
+// tree. A nil cover selects an unsigned checkpoint. Prove returns a *NotFoundError if the key was
+// never written, ErrVersionNotFound if BySeq does not name a version of the key, and any error from
+// cover.
 //
 // Prove rebuilds the record from storage and rehashes a small value, so it returns a
 // *vfs.CorruptError for an entry that no longer matches its leaf, even if the checksums are valid.

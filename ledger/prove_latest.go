@@ -15,7 +15,7 @@ import (
 )
 
 // A LatestProof proves which version of a key is the newest among the first AsOf entries, or that
-// the key has none. See docs/guides/proofs.md for why it is sound.
+// the key has no version among them. See docs/guides/proofs.md for why it is sound.
 type LatestProof struct {
 	AsOf       uint64
 	Newest     *Entry // without its value; may be a tombstone; nil if there is none
@@ -93,8 +93,8 @@ func (l *Ledger) ProveLatest(key []byte, cover Cover) (_ *LatestProof, err error
 	return p, nil
 }
 
-// newestIn returns the newest version of key in the first n segments and the index of its segment,
-// which is 0 if there is none.
+// newestIn returns the newest version of key in the first n segments, and the index of the segment
+// that holds it. The index is 0 if the key is not found.
 func (v *view) newestIn(key []byte, n int) (segment int, e *Entry, err error) {
 	hash := sstable.HashKey(key)
 	for i := n - 1; i >= 0; i-- {
@@ -107,8 +107,8 @@ func (v *view) newestIn(key []byte, n int) (segment int, e *Entry, err error) {
 }
 
 // provePosition proves the position of key's newest version in the segment. It returns that version
-// and the preceding leaf or, if the key is absent, the two leaves around its position. At either
-// end of the segment it returns only the first or last leaf.
+// and the preceding leaf. If the key is absent, it returns the two leaves around the position that
+// the key would have. At either end of the segment it returns only the first or last leaf.
 func (t *table) provePosition(key []byte) (leaves []LeafOfSegment, found bool, err error) {
 	_, ordinal, found, err := t.Find(key, math.MaxUint64)
 	if err != nil {
@@ -176,7 +176,7 @@ func (l *Ledger) proveRecords(records []*segmentRecord, cover Cover) ([]SegmentI
 	}
 	last := uint64(0)
 	for _, r := range records {
-		last = max(last, r.seq) // a merged segment may be recorded after newer segments
+		last = max(last, r.seq) // a compacted segment may be recorded after newer segments
 	}
 	signed, err := l.checkpointOver(last, cover)
 	if err != nil {

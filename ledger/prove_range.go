@@ -13,7 +13,8 @@ import (
 type RangeProofOptions struct {
 	Start, End []byte // key bounds; a nil End is unbounded
 	// AsOf is the ledger size at which to prove versions, or 0 for the largest provable size. If a
-	// merged segment spans AsOf, the proof is for a larger size and also includes newer versions.
+	// compacted segment spans AsOf, the proof is for a larger size and also includes newer
+	// versions.
 	AsOf  uint64
 	Keys  int // maximum number of keys per proof, including deleted keys
 	Bytes int // maximum total size of the records

@@ -20,8 +20,9 @@ type run struct {
 	before  int      // len(records) before the last key was added
 }
 
-// beginRun starts a run with the entry that precedes the newest version of start, or of the next
-// key, among the first asOf entries.
+// beginRun starts a run with the left neighbor of a range. That is the entry just before the newest
+// version of start among the first asOf entries. If start has no such version, the next key is used
+// instead.
 func beginRun(t *table, start []byte, asOf uint64) (*run, error) {
 	_, ordinal, _, err := t.Find(start, asOf-1)
 	if err != nil {
@@ -79,7 +80,7 @@ func (r *run) keepNewest() {
 	}
 }
 
-// finish appends the right neighbor, unless the segment or the run has already ended.
+// finish appends the right neighbor. It does nothing if the segment or the run has already ended.
 func (r *run) finish() error {
 	if r.head == nil {
 		return nil

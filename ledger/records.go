@@ -69,8 +69,8 @@ type segmentRecord struct {
 	leaf       merkle.Hash
 }
 
-// recordOf returns the record of segment i, or nil if the log has none yet, as in a ledger restored
-// from an archive.
+// recordOf returns the record of segment i, or nil if the log has not recorded the segment yet, as
+// in a ledger restored from an archive.
 func (v *view) recordOf(i int) (*segmentRecord, error) {
 	t := v.tables[i]
 	if r := t.record.Load(); r != nil {
@@ -113,7 +113,7 @@ func (v *view) recordOf(i int) (*segmentRecord, error) {
 }
 
 // leadingRecords returns the records of the view's segments, stopping at the first segment that has
-// none.
+// no record.
 func (v *view) leadingRecords() ([]*segmentRecord, error) {
 	records := make([]*segmentRecord, 0, len(v.tables))
 	for i := range v.tables {

@@ -62,7 +62,7 @@ func (c *compactor) renameObsolete() (worked bool, err error) {
 }
 
 // neededFiles returns the files that the current state uses: segment files, the metadata tails of
-// cold segments, and merges awaiting installation.
+// cold segments, and compactions awaiting installation.
 func (c *compactor) neededFiles() map[string]bool {
 	v := c.l.peekView()
 	out := make(map[string]bool, len(v.tables))
@@ -71,14 +71,14 @@ func (c *compactor) neededFiles() map[string]bool {
 	}
 	c.l.progress.mu.Lock()
 	defer c.l.progress.mu.Unlock()
-	for _, m := range c.l.progress.merges {
+	for _, m := range c.l.progress.compactions {
 		out[c.l.segments.fileOf(m.table)] = true
 	}
 	return out
 }
 
-// markSuperseded marks as obsolete the files of smaller merges within span, which may have been
-// built before a restart.
+// markSuperseded marks as obsolete the files of smaller compactions within span, which may have
+// been built before a restart.
 func (c *compactor) markSuperseded(span manifest.Range) {
 	names, err := c.l.waitingDirectory().fs.List(c.l.dir.segmentDir())
 	if err != nil {
@@ -104,7 +104,7 @@ const (
 )
 
 // removeFile truncates an unused file in steps, calling pause between them, and then removes it. It
-// syncs the directory first, because until then a power loss could restore the file's old name, and
+// syncs the directory first. Before that sync, a power loss could restore the file's old name, and
 // a file with that name must be complete.
 func (d *directory) removeFile(name string, pause func(time.Duration) error) error {
 	f, err := d.fs.OpenRW(name)

@@ -7,8 +7,9 @@ import (
 )
 
 // A ledger restored from an archive starts at a seal point, and the log after that point is lost.
-// The lost entries include the records of the last sealed segments and of later merges. The leader
-// proposes these records again, because proofs of absence require a record for every segment.
+// The lost entries include the records of the last sealed segments and of later compactions. The
+// leader proposes these records again, because proofs of absence require a record for every
+// segment.
 //
 // With a complete log no record is missing, since a segment is installed only after it is recorded.
 // During log replay, however, an installed segment may not be recorded yet, so callers of
@@ -37,7 +38,7 @@ func (l *Ledger) RestoreCommands() (out []MaintenanceCommand) {
 	if u.state != state || u.partition != p {
 		u.state, u.partition, u.todo = state, p, p.findMissing(state.Segments)
 	}
-	out = mergeCommands(u.todo.Merges)
+	out = compactionCommands(u.todo.Merges)
 	for _, g := range u.todo.Records {
 		out = append(out, RecordCommand(descriptorOf(infoOf(g))))
 	}

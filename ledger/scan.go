@@ -108,8 +108,8 @@ func (it *KeyIterator) Next() bool {
 	return it.skipTombstones()
 }
 
-// Seek moves to the first live key at or after key or, in a reverse scan, to the last one before
-// it, within the bounds.
+// Seek moves to the first live key at or after key, within the bounds. In a reverse scan, it moves
+// to the last live key before key.
 func (it *KeyIterator) Seek(key []byte) bool {
 	if it.view != nil && it.err == nil {
 		it.started = true

@@ -119,9 +119,10 @@ func (l *Ledger) ReadEvicted(ctx context.Context, part SegmentPart, off uint64, 
 	return nil
 }
 
-// OpenOriginal opens the local file of a recorded segment if it has the same size as the segment's
-// object, and so may be its source. A caller that repairs the object must compare the SHA-256. It
-// returns ErrNoSegment if there is no such file, with cold set if the segment is evicted.
+// OpenOriginal opens the local file of a recorded segment, provided that the file has the same size
+// as the segment's object. Such a file may be the one that was uploaded. A caller that repairs the
+// object must compare the SHA-256. It returns ErrNoSegment if there is no such file. In that case,
+// cold reports whether the segment is evicted.
 func (l *Ledger) OpenOriginal(r manifest.Recorded) (f *SegmentFile, g manifest.Segment, cold bool, err error) {
 	v, err := l.acquire()
 	if err != nil {

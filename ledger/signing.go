@@ -51,9 +51,9 @@ func (a *applier) compareSigned(c *tlog.Checkpoint) error {
 	return nil
 }
 
-// applySigners applies a change of signing keys. A requested rotation appends an entry. A cluster's
-// first keys do not, so that a new ledger is empty and a restored one has exactly the published
-// keys and values.
+// applySigners applies a change of signing keys. A requested rotation appends an entry. Setting a
+// cluster's first keys appends no entry. A new ledger is therefore empty, and a restored ledger has
+// exactly the published keys and values.
 func (a *applier) applySigners(s *command.Signers, now int64, res *Result) {
 	was, keys := a.l.signing.Load(), a.l.access.Load()
 	next, err := was.WithChange(s.Note)

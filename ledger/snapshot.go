@@ -20,7 +20,7 @@ func (l *Ledger) Snapshot() (encoded []byte, index uint64, err error) {
 }
 
 // Held is a snapshot retained for transfer to another member. Its segment files are kept until
-// Release, even if they are merged.
+// Release, even if they are compacted.
 type Held struct {
 	l     *Ledger
 	state *manifest.State

@@ -37,7 +37,7 @@ func (s *Staging) locatePart(p *stagedPart) error {
 		return nil
 	}
 	id := tlog.SegmentID(p.want.FirstSeq, p.want.LastSeq)
-	if p.pin == "" { // pin first, because a merged segment's file may be removed at any time
+	if p.pin == "" { // pin first, because a compacted segment's file may be removed at any time
 		p.pin = id
 		s.l.files.pin(id)
 	}
@@ -164,10 +164,10 @@ func (s *Staging) clearIncoming() error {
 	return nil
 }
 
-// planParts returns the parts to stage for state. These are normally its segments. Where this
-// ledger stores the same entries in differently merged segments, it uses its own segments instead,
-// to avoid fetching entries that it already has. Their roots were agreed on when the log recorded
-// them. Suspect segments and those of a ledger being rebuilt are not reused.
+// planParts returns the parts to stage for state. These are normally its segments. This ledger may
+// store some of the same entries in differently compacted segments. planParts then uses the local
+// segments, to avoid fetching those entries again. The local segments' roots were agreed on when
+// the log recorded them. Suspect segments and those of a ledger being rebuilt are not reused.
 func (s *views) planParts(state *manifest.State, suspect map[string]bool) (parts []*stagedPart) {
 	var own []manifest.Segment
 	var tables []*table
@@ -193,9 +193,9 @@ func (s *views) planParts(state *manifest.State, suspect map[string]bool) (parts
 	return parts
 }
 
-// commonBoundary returns the lengths of the shortest prefixes of own and theirs that end at the
-// same seq. Both lists must start at the same seq. If there is no common boundary, it returns 0 and
-// len(theirs).
+// commonBoundary returns the lengths of the shortest prefixes of the lists own and theirs that end
+// at the same seq. Both lists must start at the same seq. If there is no common boundary, it
+// returns 0 and len(theirs).
 func commonBoundary(own, theirs []manifest.Segment) (m, n int) {
 	for i, j := 0, 0; i < len(own) && j < len(theirs); {
 		switch a, b := own[i].LastSeq, theirs[j].LastSeq; {

@@ -39,8 +39,8 @@ func (s *Staging) HasObject(part SegmentPart) bool {
 	return p != nil && p.want.Object.Exists() && s.l.opts.Cold != nil && !s.isObjectSuspect(p)
 }
 
-// IsCold reports whether a missing part is evicted on the snapshot's sender. If such a part is
-// suspect, the suspicion applies to its object.
+// IsCold reports whether a missing part is evicted on the snapshot's sender. For such a part,
+// StageOptions.Suspect refers to the object rather than a local file.
 func (s *Staging) IsCold(part SegmentPart) bool {
 	p := s.missingPart(part)
 	return p != nil && p.want.Tier == manifest.Cold

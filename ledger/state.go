@@ -14,9 +14,9 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// ManifestMembers returns the membership stored in the manifest on disk, or nil if there is none or
-// the manifest is unreadable. A ledger being rebuilt requests a snapshot from these members. Their
-// responses are verified, so the manifest need not be trusted.
+// ManifestMembers returns the membership stored in the manifest on disk. It returns nil if the
+// manifest is missing or unreadable, or has no membership. A ledger being rebuilt requests a
+// snapshot from these members. Their responses are verified, so the manifest need not be trusted.
 func (l *Ledger) ManifestMembers() []byte {
 	state, err := l.dir.readManifest()
 	if err != nil {
@@ -42,7 +42,7 @@ func (l *Ledger) loadState() error {
 	}
 	l.opts.Earlier = nil // allow it to be garbage collected
 	if !l.opts.Rebuild {
-		err := l.dir.removeMergedInputs(state)
+		err := l.dir.removeCompactedInputs(state)
 		if err == nil {
 			err = l.dir.removeMetas(tables)
 		}
@@ -158,7 +158,7 @@ func (l *Ledger) replaceState(a *derivedState) error {
 	l.applied.Store(state.AppliedIndex)
 	if old != nil {
 		l.progress.releaseBuilt(old)
-		l.compactor.releaseMerges()
+		l.compactor.releaseCompactions()
 		old.release()
 	}
 	l.progress.setInstalled(state.TreeSize)

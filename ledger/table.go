@@ -22,7 +22,7 @@ type table struct {
 	nodes    []merkle.Hash // preloaded ledger tree nodes; if nil, they are read on demand
 	refs     atomic.Int64
 	reads    atomic.Uint64 // successful lookups and scans; see Placement
-	obsolete atomic.Bool   // the segment was merged or is now read from another file
+	obsolete atomic.Bool   // the segment was compacted or is now read from another file
 
 	record   atomic.Pointer[segmentRecord] // this segment's record, cached on first use
 	searched atomic.Bool                   // the segment records that it stores are in view.records
@@ -41,8 +41,8 @@ func (t *table) get(key []byte, hash, maxSeq uint64, peek bool) (*Entry, error) 
 	return e, nil
 }
 
-// newestVersion returns the newest version of key with seq <= maxSeq. It may return none if that
-// version is older than from.
+// newestVersion returns the newest version of key with seq <= maxSeq. It may report no version if
+// that version's seq is below from.
 func (t *table) newestVersion(key []byte, hash, from, maxSeq uint64) (Lookup, error) {
 	found, ok, err := t.Get(key, maxSeq, sstable.GetOptions{Hash: hash, From: from, LeaveLarge: true})
 	if err != nil || !ok {

@@ -5,10 +5,10 @@ import "github.com/scribe-ledger/scribe/internal/storage/memtable"
 // maxUnsealedKeys limits the keys that Unsealed examines in each memtable.
 const maxUnsealedKeys = 1_000
 
-// Unsealed returns how many entries must be in segments for the segments to contain the newest
-// version of every key in [start, end). It returns 0 if they already do, and the ledger's size if
-// there is no segment. A nil end is unbounded. Proofs of absence need this because they cover only
-// segments.
+// Unsealed returns the number of entries that must be sealed before the segments contain the newest
+// version of every key in [start, end). It returns 0 if the segments already contain those
+// versions, and the ledger's size if there is no segment. A nil end is unbounded. Proofs of absence
+// need this because they cover only segments.
 func (l *Ledger) Unsealed(start, end []byte) (size uint64) {
 	next := l.published.Load()
 	if next == 0 || l.rebuilding.Load() {

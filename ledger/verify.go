@@ -43,11 +43,11 @@ func (s *segments) copyOfTable(t *table) Copy {
 }
 
 // VerifyCopy reads a copy from its file, bypassing the block cache, and verifies all checksums and
-// the segment's root. For a metadata tail only the root is known (see sstable.Table.VerifyMeta). If
-// pace is not nil, it is called between chunks with the number of bytes read, and may block. An
-// error from pace or the context stops verification and is returned.
+// the segment's root. For a metadata tail only the root can be compared (see
+// sstable.Table.VerifyMeta). If pace is not nil, it is called between chunks with the number of
+// bytes read, and may block. An error from pace or the context stops verification and is returned.
 //
-// ErrNoSegment means that the copy is no longer in use, because its segment was merged, evicted,
+// ErrNoSegment means that the copy is no longer in use, because its segment was compacted, evicted,
 // fetched or replaced. Corruption results in a *vfs.CorruptError that names the file. A corrupt
 // segment is reported to Options.OnCorruptFile, and a corrupt metadata tail can be repaired with
 // RenewMeta. VerifyCopy is safe for concurrent use and blocks no other operation.

@@ -44,7 +44,7 @@ type worker struct {
 func newFlusher(l *Ledger) *worker {
 	w := newWorker(l, l.flusher.step)
 	w.failedMsg = "flush failed and will be retried; the data is safe in the log"
-	w.divergedMsg = "flush found that this replica has diverged; nothing is flushed any more"
+	w.divergedMsg = "flush found that this replica has diverged; flushing has stopped"
 	return w
 }
 
@@ -52,7 +52,7 @@ func newFlusher(l *Ledger) *worker {
 func newCompactor(l *Ledger) *worker {
 	w := newWorker(l, l.compactor.step)
 	w.failedMsg = "compaction failed and will be retried; the segments are unchanged"
-	w.divergedMsg = "a merge found that this replica has diverged; nothing is merged any more"
+	w.divergedMsg = "compaction found that this replica has diverged; compaction has stopped"
 	return w
 }
 

@@ -14,7 +14,8 @@ type Edge struct {
 	roots [64]Hash
 }
 
-// NewEdge computes the edge of the tree of the first size leaves. It fails only if node does.
+// NewEdge computes the edge of the tree of the first size leaves. It fails only if the function
+// node returns an error.
 func NewEdge(size uint64, node NodeFunc) (*Edge, error) {
 	e := &Edge{size: size}
 	var root Hash

@@ -15,7 +15,8 @@ var ErrRange = errors.New("merkle: outside the tree")
 // consecutive.
 type NodeFunc func(level uint, index uint64) (Hash, error)
 
-// RootAt returns the root of the tree of the first size leaves. It fails only if node does.
+// RootAt returns the root of the tree of the first size leaves. It fails only if the function node
+// returns an error.
 func RootAt(size uint64, node NodeFunc) (Hash, error) {
 	if size == 0 {
 		return EmptyRoot(), nil
@@ -86,9 +87,10 @@ func inclusionProof(index, size uint64, node NodeFunc, edge func(from uint64) (H
 }
 
 // ConsistencyProof returns the proof that the tree of the first from leaves is a prefix of the tree
-// of the first to leaves. This is PROOF(from, D[to]) of RFC 6962 §2.1.2. The proof is empty if from
-// equals to, or if from is 0, which the RFC leaves undefined: every tree extends the empty tree. It
-// returns ErrRange unless from <= to, and passes on errors from node.
+// of the first to leaves. This is PROOF(from, D[to]) of RFC 6962 §2.1.2. The proof is empty if the
+// two sizes are equal. It is also empty if from is 0, a case that the RFC leaves undefined, because
+// every tree extends the empty tree. It returns ErrRange unless from <= to, and passes on errors
+// from node.
 func ConsistencyProof(from, to uint64, node NodeFunc) ([]Hash, error) {
 	if from > to {
 		return nil, fmt.Errorf("%w: from %d to %d leaves", ErrRange, from, to)
@@ -136,8 +138,8 @@ func inclusionShape(index, size uint64) (inner, border int) {
 
 // consistencyShape returns the structure of the proof between sizes from and to, where 0 < from <
 // to. It is the path of the old tree's last leaf, starting at the largest complete subtree that
-// ends with that leaf. The proof begins with that subtree's hash (start = 1), unless the subtree is
-// the whole old tree, whose root the verifier already has (start = 0).
+// ends with that leaf. The proof begins with that subtree's hash (start = 1). If the subtree is the
+// whole old tree, the hash is omitted because the verifier already has that root (start = 0).
 func consistencyShape(from, to uint64) (start, inner, border int) {
 	inner, border = inclusionShape(from-1, to)
 	inner -= bits.TrailingZeros64(from)

@@ -2,8 +2,9 @@ package merkle
 
 import "fmt"
 
-// upperStride is the distance between stored levels. Storing every level would take 2 times the
-// size of the lowest; this takes 1.33 times, and a node on a skipped level costs one hash.
+// upperStride is the distance between stored levels. Storing every level would take twice the size
+// of the lowest level. Storing every second level takes 1.33 times that size, and a node on a
+// skipped level costs one hash.
 const upperStride = 2
 
 // upperLevels is enough for 2^64 leaves: levels 8, 10, … 62.

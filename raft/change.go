@@ -43,9 +43,9 @@ func (c *Core) ProposeMembers(target Membership) (Position, error) {
 	return at, c.fault
 }
 
-// withObservedInstances returns the current configuration, filling in the instance of each member
-// that target removes and that has none recorded. It uses the instance that responded to this
-// leader, so that the removed node can be distinguished from a later node with the same ID.
+// withObservedInstances returns the current configuration with missing instances filled in for the
+// members that target removes. It uses the instance that responded to this leader, so that the
+// removed node can be distinguished from a later node with the same ID.
 func (c *Core) withObservedInstances(target Membership) Membership {
 	m := c.members
 	m.Members = slices.Clone(m.Members)

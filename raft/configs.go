@@ -2,9 +2,9 @@ package raft
 
 import "slices"
 
-// A configEntry is a configuration and the index of its log entry. The latest one in the log is in
-// effect, whether or not it is committed (Raft §6). If its entry is truncated, the previous one
-// takes effect again.
+// A configEntry is a configuration and the index of its log entry. The latest configuration in the
+// log is in effect, whether or not it is committed (Raft §6). If its entry is truncated, the
+// previous configuration takes effect again.
 type configEntry struct {
 	index   uint64 // the snapshot index, for the oldest known configuration
 	members Membership
@@ -66,7 +66,8 @@ func (h *configHistory) membersAt(i uint64) Membership {
 	return h.configs[n].members
 }
 
-// compactConfigs replaces the configurations that snap covers with snap's own.
+// compactConfigs replaces the configurations that snap covers with the configuration stored in
+// snap.
 func (h *configHistory) compactConfigs(snap Snapshot) {
 	n := 0
 	for n < len(h.configs) && h.configs[n].index <= snap.Index {

@@ -6,9 +6,9 @@ package raft
 // member rejects the heartbeat if it does not.
 
 // markDataLost records that a peer has lost acknowledged entries. Replication restarts so that the
-// peer learns of later configuration changes. This leader excludes it from quorums until the
-// configuration assigns a new instance to its ID. A later leader need not: it replicates all
-// entries again, and the forgotten vote was for a past term.
+// peer learns of later configuration changes. This leader excludes the peer from quorums until the
+// configuration assigns a new instance to its ID. A later leader need not exclude the peer, because
+// that leader replicates all entries again, and the forgotten vote was for a past term.
 func (c *Core) markDataLost(p *peer) {
 	if !p.lost {
 		voted := c.members.IsVoter(p.id) // a non-voter's acknowledgements were never counted

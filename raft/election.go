@@ -15,11 +15,12 @@ func (c *Core) Campaign() error {
 	return c.fault
 }
 
-// canCampaign reports whether this node is a voter in the current configuration, or in an earlier
-// one that may still be the latest committed. Such a node may have the only log that can win an
-// election, although its own vote counts only in configurations that include it (thesis §4.2.2). A
-// configuration that assigns this ID to another instance is final: the replacement or removal was
-// committed before the ID could be reused.
+// canCampaign reports whether this node may start an election. It may if it is a voter in the
+// current configuration. It also may if it is a voter in an earlier configuration that could still
+// be the latest committed one. Such a node may have the only log that can win an election, although
+// its own vote counts only in configurations that include it (thesis §4.2.2). A configuration that
+// assigns this ID to another instance is final: the replacement or removal was committed before the
+// ID could be reused.
 func (c *Core) canCampaign() bool {
 	for i := len(c.configs) - 1; i >= 0; i-- {
 		members := c.configs[i].members
@@ -48,9 +49,9 @@ func (c *Core) preCampaign() error {
 	return c.requestVotes(MsgPreVote, false)
 }
 
-// campaign starts a new term and votes for this node (Raft §5.2). The vote is counted (see
-// onDurable) and requests are sent only once it is durable. Otherwise a candidate that crashed
-// could vote twice in one term.
+// campaign starts a new term and votes for this node (Raft §5.2). The node counts its own vote (see
+// onDurable) and sends vote requests only after that vote is durable. Otherwise a candidate that
+// crashed could vote twice in one term.
 func (c *Core) campaign(transfer bool) error {
 	if c.role == Candidate && c.durableHard.Term < c.term {
 		return nil // see preCampaign
@@ -86,16 +87,17 @@ func (c *Core) requestVotes(kind MessageKind, transfer bool) error {
 	return nil
 }
 
-// hasLeader reports whether this node is the leader or has had contact with one within the election
-// timeout. Such a node grants no votes.
+// hasLeader reports whether this node is the leader or has had contact with a leader within the
+// election timeout. Such a node grants no votes.
 func (c *Core) hasLeader() bool {
 	return c.role == Leader || (c.leader != 0 && c.elapsed < c.cfg.ElectionTicks)
 }
 
 // isUpToDate reports whether the candidate's log is at least as up to date as this node's (Raft
 // §5.4.1). A candidate with an empty log qualifies only if the configuration identifies it as a
-// member, so not even a node that is waiting to join votes for it. Members added later receive the
-// log first, so an unrecognized empty log belongs to an initial member that has lost its data.
+// member. A node that is waiting to join therefore never votes for such a candidate. Members added
+// later receive the log first, so an unrecognized empty log belongs to an initial member that has
+// lost its data.
 func (c *Core) isUpToDate(m Message) (bool, error) {
 	if m.Index == 0 && !c.members.HasInstance(m.From, m.Instance) {
 		return false, nil
@@ -180,8 +182,8 @@ func (c *Core) onDurable() error {
 }
 
 // becomeLeader starts the term with a no-op entry, which commits the entries of earlier terms (Raft
-// §5.4.2, §8). If the log has no configuration entry yet, it appends one instead, because joining
-// nodes have no other way to learn the initial members.
+// §5.4.2, §8). If the log has no configuration entry yet, the leader appends a configuration entry
+// instead of the no-op, because joining nodes have no other way to learn the initial members.
 func (c *Core) becomeLeader() error {
 	c.role, c.leader = Leader, c.cfg.ID
 	c.votes = nil

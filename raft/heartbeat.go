@@ -75,8 +75,9 @@ func (c *Core) sendHeartbeat(p *peer, round uint64) {
 	c.messages = append(c.messages, m)
 }
 
-// onHeartbeat handles a heartbeat on a follower. It commits only an entry that it actually has: if
-// its data was replaced, the leader's match index refers to a different log.
+// onHeartbeat handles a heartbeat on a follower. The follower commits an entry only if its log
+// contains that entry. If the follower's data was replaced, the leader's match index refers to a
+// different log.
 func (c *Core) onHeartbeat(m Message) error {
 	c.becomeFollower(m.Term, m.From)
 	c.setRelay(m.Hint)
@@ -99,9 +100,9 @@ func (c *Core) onHeartbeat(m Message) error {
 	return nil
 }
 
-// onHeartbeatReply confirms a heartbeat round. The reply also shows that the peer is alive, so an
-// append that has been unacknowledged for longer than a heartbeat interval (an election timeout for
-// a remote region) is presumed lost.
+// onHeartbeatReply confirms a heartbeat round. The reply also shows that the peer is alive. An
+// append that is still unacknowledged after a heartbeat interval is therefore presumed lost. For a
+// peer in a remote region, the limit is an election timeout.
 func (c *Core) onHeartbeatReply(m Message) error {
 	p := c.respondingPeer(m)
 	if p == nil || m.Context > c.round {

@@ -6,7 +6,8 @@ import (
 )
 
 // A peer is the leader's replication state for another member (Raft figure 2, volatile state on
-// leaders). match < next always holds. In PeerReplicate, all entries between them are in flight.
+// leaders). match < next always holds. In PeerReplicate, all entries between match and next are in
+// flight.
 type peer struct {
 	id uint64
 	// instance is the instance that this state describes. If the configuration records none, it is
@@ -58,8 +59,8 @@ func (p *peer) matchesInstance(instance uint64) bool {
 }
 
 // respondingPeer returns the sender of a current-term message, or nil if it is not a peer. If a
-// different instance responds, which is possible only while the configuration records none, the
-// peer's state is reset.
+// different instance responds, the peer's state is reset. That is possible only while the
+// configuration records no instance for the peer.
 func (c *Core) respondingPeer(m Message) *peer {
 	p := c.findPeer(m.From)
 	if p == nil {

@@ -56,8 +56,8 @@ func (c *Core) addRead(from, context uint64) {
 }
 
 // releaseReads completes the reads whose round is confirmed. It waits until an entry of the current
-// term is committed, because until then the commit index may be lower than what a previous leader
-// acknowledged (Raft §8).
+// term is committed, because until then the commit index may be lower than the index of a write
+// that a previous leader acknowledged (Raft §8).
 func (c *Core) releaseReads() {
 	if c.log.commit < c.termStartIndex {
 		return
@@ -132,7 +132,8 @@ func (c *Core) completeReadBatch(i int, s ReadState) {
 	c.forwarded = slices.Delete(c.forwarded, i, i+1)
 }
 
-// tickReads resends forwarded reads after half an election timeout and fails them after a full one.
+// tickReads resends forwarded reads after half an election timeout and fails them after a full
+// election timeout.
 func (c *Core) tickReads() {
 	for i := 0; i < len(c.forwarded); {
 		g := &c.forwarded[i]

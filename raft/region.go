@@ -91,8 +91,8 @@ func (c *Core) tickRegions() {
 	}
 }
 
-// chooseRelay replaces the region's relay if it is failing, or if using another member avoids
-// sending entries over the link twice.
+// chooseRelay replaces the region's relay if the relay is failing. It also switches to another
+// member if that avoids sending entries over the link twice.
 func (r *region) chooseRelay(log *raftLog, electionTicks int) {
 	if r.sinceReplaced++; r.sinceReplaced >= relayPenalty*electionTicks {
 		r.doublings = 0
@@ -151,8 +151,8 @@ func (p *peer) ranksBefore(o *peer) bool {
 	return !p.remoteLearner && o.remoteLearner
 }
 
-// isBetterRelay reports whether p already has, or will receive anyway, the entries that relay still
-// needs.
+// isBetterRelay reports whether p already has, or will receive anyway, the entries that the current
+// relay still needs.
 func (p *peer) isBetterRelay(relay *peer, log *raftLog) bool {
 	switch {
 	case !p.remoteLearner && relay.remoteLearner:
@@ -178,9 +178,9 @@ func (p *peer) updateRoute(log *raftLog) {
 	}
 }
 
-// relayHint returns the Hint for a heartbeat to p: the relay to use, p's own ID for none, or 0 in
-// the leader's region. A bypassed learner keeps polling its relay and so detects when it is
-// reachable again.
+// relayHint returns the Hint for a heartbeat to p. The hint is the ID of the relay that p should
+// use, or p's own ID if p should use no relay. It is 0 if p is in the leader's region. A bypassed
+// learner keeps polling its relay and so detects when the relay is reachable again.
 func (p *peer) relayHint() uint64 {
 	switch {
 	case p.region == nil:

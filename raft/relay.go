@@ -42,8 +42,8 @@ func (r *relaySet) onRelayRequest(m Message) {
 	n.ackInflight(m.Index)
 }
 
-// tick drops targets that have stopped requesting entries and schedules a message to
-// the rest. The message shows that this node is alive and reveals whether an earlier one was lost.
+// tick drops targets that have stopped requesting entries and schedules a message to the rest. The
+// message shows that this node is alive and reveals whether an earlier message was lost.
 func (r *relaySet) tick(electionTicks int) {
 	r.targets = slices.DeleteFunc(r.targets, func(n *relayTarget) bool { return n.silent > electionTicks })
 	for _, n := range r.targets {
@@ -95,8 +95,9 @@ func (c *Core) sendRelayMessages() error {
 	return nil
 }
 
-// snapshotFor returns the snapshot to offer a target that the local log cannot advance, or nil. It
-// prefers a snapshot that this node is still fetching, which the target can copy as it arrives.
+// snapshotFor returns the snapshot to offer to a target that needs entries missing from the local
+// log. It returns nil if there is no suitable snapshot. It prefers a snapshot that this node is
+// still fetching, which the target can copy as it arrives.
 func (c *Core) snapshotFor(n *relayTarget) *Snapshot {
 	switch awaited := c.upstream.awaited; {
 	case awaited != nil && awaited.Index > c.log.commit && awaited.Index >= n.next && (n.trimmed || n.next > c.log.commit):

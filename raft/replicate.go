@@ -42,8 +42,8 @@ func (p *peer) markRemoved(index uint64) *peer {
 	return p
 }
 
-// dropRemovedPeers stops replicating to removed members that have learned that their removal is
-// committed, or have had two election timeouts to do so.
+// dropRemovedPeers stops replicating to removed members. A member is dropped once it has learned
+// that its removal is committed, or after two election timeouts.
 func (c *Core) dropRemovedPeers() {
 	kept := c.peers[:0]
 	for _, p := range c.peers {

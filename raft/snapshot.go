@@ -4,9 +4,10 @@ import "errors"
 
 // Compact records that a durable snapshot covers the applied entries through snap.Index.
 // snap.Members must be the configuration as of that entry. Call Compact before deleting those
-// entries: the Core retains the last one's term and no longer depends on the LogReader for them.
-// The caller may keep them as long as it likes for lagging peers. The latest snapshot is offered to
-// peers that need deleted entries; an older one is ignored.
+// entries: the Core retains the term of the last covered entry and no longer depends on the
+// LogReader for them. The caller may keep the entries indefinitely for lagging peers. The latest
+// snapshot is offered to peers that need deleted entries. Compact ignores a snapshot that is older
+// than the latest.
 //
 // Compact fails permanently with ErrInvalidState if the entry has not been applied, or if the term
 // or members do not match the log.
@@ -48,8 +49,9 @@ func (c *Core) sendOffer(p *peer) {
 	c.messages = append(c.messages, m)
 }
 
-// onSnapshot passes a snapshot offer to the caller once, unless the log already covers it. Nothing
-// is discarded yet, because another leader may send entries before the content arrives.
+// onSnapshot passes a snapshot offer to the caller, at most once. It ignores a snapshot that the
+// log already covers. Nothing is discarded yet, because another leader may send entries before the
+// content arrives.
 func (c *Core) onSnapshot(m Message) error {
 	c.becomeFollower(m.Term, m.From)
 	if needed, err := c.handleOffer(m); needed || err != nil {

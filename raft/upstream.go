@@ -70,8 +70,8 @@ func (u *upstream) addRelayReport(reply *Message, durableCommit uint64, election
 }
 
 // stepRelayed handles MsgRelay and MsgRelayAsk. They are exchanged only between followers in the
-// same term, so they never advance a term, and every entry that one side knows to be committed is
-// in the log of the other side's leader.
+// same term, so they never advance a term. Both followers have the same leader, whose log contains
+// every entry that either follower knows to be committed.
 func (c *Core) stepRelayed(m Message) error {
 	switch {
 	case m.Term != c.term || c.role == Leader:

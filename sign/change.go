@@ -34,8 +34,8 @@ type Change struct {
 	Keys    []Public
 }
 
-// Former identifies the log that a new origin continues from. Entries that it signed beyond Size
-// may be lost.
+// Former identifies the log that a new origin continues from. Entries that the former log signed
+// beyond Size may be lost.
 type Former struct {
 	Origin string
 	Size   uint64      // number of entries that the two logs share
@@ -134,9 +134,9 @@ func (c *Change) validate() error {
 	return nil
 }
 
-// ParseChange parses the output of Sign. signed lists the keys, among verifiers and the change's
-// own, that have validly signed it. At least one of its own keys must have. ParseChange may return
-// tlog.ErrMalformed or ErrUnsigned.
+// ParseChange parses the output of Sign. signed lists the keys that have validly signed the change,
+// out of verifiers and the keys in the change itself. At least one of the keys in the change must
+// have signed it. ParseChange may return tlog.ErrMalformed or ErrUnsigned.
 func ParseChange(text string, verifiers ...string) (c Change, signed []string, err error) {
 	malformed := func(what string) error { return fmt.Errorf("%w: key change: %s", tlog.ErrMalformed, what) }
 	body, _, ok := strings.Cut(text, "\n\n")

@@ -15,8 +15,8 @@ import (
 // ErrUnsigned indicates that a note has no valid signature by a trusted key.
 var ErrUnsigned = errors.New("sign: the checkpoint is not signed by a key of the ledger")
 
-// ErrNoSigner indicates that the ledger cannot currently sign, because no reachable member has its
-// signing key or it has no key yet.
+// ErrNoSigner indicates that the ledger cannot currently sign. Either no reachable member has the
+// signing key, or the ledger has no key yet.
 var ErrNoSigner = errors.New("no member can currently sign for the ledger")
 
 // Signed is a checkpoint together with its signed note. The zero Signed means no checkpoint.
@@ -53,7 +53,7 @@ func signText(text string, keys ...*Key) (string, error) {
 
 // Open parses a signed checkpoint and checks that it is signed by one of verifiers, which are in
 // the form returned by Key.Verifier. It ignores signatures by other keys, but an invalid signature
-// by one of these is an error. It may return tlog.ErrMalformed, ErrUnsigned or ErrKey.
+// by one of the verifiers is an error. It may return tlog.ErrMalformed, ErrUnsigned or ErrKey.
 func Open(text string, verifiers ...string) (tlog.Checkpoint, error) {
 	c, signatures, err := tlog.ParseCheckpoint(text)
 	switch {

@@ -6,9 +6,10 @@ import (
 )
 
 // HandOver returns the keys to trust after a change, and reports whether the change is a valid
-// handover. It is valid only if a trusted key signed it and is retired by it, under the same
-// origin. Accepting other changes would be unsafe: one that added a key alongside a key that has
-// since leaked would lead back to the leaked key.
+// handover. A handover must keep the origin, and must be signed by a trusted key that the change
+// retires. Accepting other changes would be unsafe. For example, an old change may have added a key
+// alongside another key that has since leaked. Following that change would trust the leaked key
+// again.
 func HandOver(trusted []Public, change *Change, signed []string) ([]Public, bool) {
 	next, ok := slices.Clone(trusted), false
 	for _, k := range trusted {

@@ -18,7 +18,7 @@ func CheckOrigin(origin string) error {
 	case len(origin) > MaxOriginBytes:
 		return fmt.Errorf("the origin must be at most %d bytes, got %d", MaxOriginBytes, len(origin))
 	case strings.Contains(origin, "+"):
-		return fmt.Errorf("the origin %q must not contain +, which separates the parts of a key", origin)
+		return fmt.Errorf(`the origin %q must not contain "+", which separates the parts of a key`, origin)
 	case len(strings.Fields(origin)) != 1 || strings.TrimSpace(origin) != origin:
 		return fmt.Errorf("the origin %q must not contain spaces; use one word, such as example.com/ledger", origin)
 	}
@@ -33,7 +33,8 @@ func CheckOrigin(origin string) error {
 const clusterDigits = 8
 
 // NextOrigin returns the origin under which a cluster signs a restored or recovered ledger. It
-// extends the previous origin, or the ledger's first origin if that would be too long.
+// extends the previous origin. If the result would be too long, it extends the ledger's first
+// origin instead.
 func NextOrigin(first, before, cluster string) string {
 	if truncateOrigin(before) != before {
 		before = truncateOrigin(first)
@@ -46,7 +47,8 @@ func Descends(first, origin string) bool {
 	return origin == first || strings.HasPrefix(origin, truncateOrigin(first)+"/")
 }
 
-// Precedes reports whether one of the verifiers is for a later origin that extends origin.
+// Precedes reports whether one of the verifiers is for a later origin, meaning an origin that
+// extends the given one.
 func Precedes(origin string, verifiers []string) bool {
 	return slices.ContainsFunc(verifiers, func(v string) bool { return strings.HasPrefix(v, origin+"/") })
 }

@@ -51,9 +51,9 @@ func (s *State) Verifiers(now int64) []string {
 // restored or recovered and may lack entries that were signed.
 func (s *State) Inherited(cluster string) bool { return s != nil && s.Cluster != cluster }
 
-// Generation orders the clusters that have hosted the ledger. It is 0 for the first. For a later
-// one it is the number of the key change that the cluster started, or will start, with. All members
-// of a cluster compute the same value.
+// Generation orders the clusters that have hosted the ledger. It is 0 for the first cluster. For a
+// later cluster, it is the number of that cluster's first key change, even if the change has not
+// been made yet. All members of a cluster compute the same value.
 func (s *State) Generation(cluster string) uint64 {
 	switch {
 	case s.Inherited(cluster):
@@ -66,8 +66,8 @@ func (s *State) Generation(cluster string) uint64 {
 
 // WithCheckpoint returns the state after applying a committed signed checkpoint to a ledger of size
 // entries. shown indicates that the checkpoint is published. A checkpoint that the ledger did not
-// sign, or that is older than the current ones, has no effect. Any other is passed to compare,
-// which checks it against this member's root. Only errors from compare are returned.
+// sign, or that is older than the current ones, has no effect. Any other checkpoint is passed to
+// compare, which checks it against this member's root. Only errors from compare are returned.
 func (s *State) WithCheckpoint(text string, shown bool, size uint64, compare func(*tlog.Checkpoint) error) (*State, error) {
 	if s == nil {
 		return s, nil

@@ -45,8 +45,9 @@ func (p Public) Origin() string {
 	return origin
 }
 
-// WithUnlisted extends notes, the changes stored as ledger entries, with those that are not: the
-// successions, in order, followed by the latest restore.
+// WithUnlisted returns notes followed by the key changes that are not stored as ledger entries.
+// Those changes are the successions, in order, and then the latest restore. notes holds the changes
+// that are stored as entries.
 func (s *State) WithUnlisted(notes []string) []string {
 	if s == nil {
 		return notes

@@ -32,11 +32,13 @@ func (b *blockBuilder) isFull() bool {
 	return b.count() == maxBlockEntries || len(b.kinds) == maxBlockKinds
 }
 
-// canAdd reports whether e, whose value occupies value bytes in the block, belongs in this block
-// given a target encoded size. It does not if the block has reached the target. Nor does it if e
-// would exceed the target and cost more here than in a new block, which happens when a dissimilar
-// key shortens the shared prefixes. A block is therefore smaller than target plus the size of its
-// last entry plus 17 bytes per entry, the most by which the columns can exceed entryBytes.
+// canAdd reports whether e belongs in this block, given a target encoded size. value is the number
+// of bytes that e's value occupies in the block. canAdd returns false if the block has reached the
+// target. It also returns false if e would exceed the target and would cost more here than in a new
+// block. That happens when a dissimilar key shortens the shared prefixes.
+//
+// A block therefore exceeds the target by less than the size of its last entry plus 17 bytes per
+// entry. 17 bytes is the most by which an entry's columns can exceed entryBytes.
 func (b *blockBuilder) canAdd(e *Entry, value, target int) bool {
 	alone := entryBytes + len(e.Key) + value
 	if b.weight+alone <= target {

@@ -70,8 +70,8 @@ type CacheStats struct {
 // DefaultCacheBytes is the default size of a BlockCache.
 const DefaultCacheBytes = 64 << 20
 
-// NewBlockCache returns a cache of at most maxBytes. If maxBytes is 0 it uses DefaultCacheBytes,
-// and if it is negative it returns nil, which disables caching.
+// NewBlockCache returns a cache of at most maxBytes. If maxBytes is 0, it uses DefaultCacheBytes.
+// If maxBytes is negative, it returns nil, which disables caching.
 func NewBlockCache(maxBytes int64) *BlockCache {
 	switch {
 	case maxBytes < 0:
@@ -142,7 +142,7 @@ func (c *BlockCache) put(k cacheKey, v cacheValue) {
 }
 
 // scanBudget returns the number of bytes that a scan with IterOptions.Reuse may add to the cache. A
-// scan over a fraction of the cache is then cached for next time, and a longer one does not evict
+// scan over a fraction of the cache is then cached for next time, and a longer scan does not evict
 // its own first blocks.
 func (c *BlockCache) scanBudget() uint64 {
 	if c == nil {

@@ -192,8 +192,8 @@ func (c *cursor) prevKey(key []byte) bool {
 	return c.seekBefore(key)
 }
 
-// seekNewest moves from the oldest version of key, which must have a seq of at most asOf, to the
-// newest such version.
+// seekNewest moves to the newest version of key with a seq of at most asOf. The cursor must be on
+// the oldest version of key, and that version's seq must be at most asOf.
 func (c *cursor) seekNewest(key []byte, asOf uint64) bool {
 	for c.i > 0 { // try the current block first
 		if c.b.compareKey(c.i-1, key) != 0 || c.b.seq(c.i-1) > asOf {

@@ -16,8 +16,9 @@ type groupStats struct {
 // minGroupShift is the shift of the smallest group size considered.
 const minGroupShift = 2
 
-// add records entry i, whose key is key bytes long and shares shared bytes with the previous key.
-// Keys are sorted, so the prefixes shared by adjacent keys determine a group's prefix.
+// add records entry i. key is the length of the entry's key, and shared is the length of the prefix
+// that it has in common with the previous key. Keys are sorted, so the prefixes shared by adjacent
+// keys determine a group's prefix.
 func (g *grouping) add(i, key, shared int) {
 	for n := range g.sizes {
 		s := &g.sizes[n]

@@ -20,11 +20,12 @@ import (
 //	separators: per block a key, followed by a seq u64 if the top bit is set
 //
 // The separator of block i sorts after the last entry of block i-1 and at or before the first entry
-// of block i, by ascending key and descending seq. If the two keys differ, it is the shortest
-// prefix of the new key that distinguishes them, and sorts before all versions of that key. If one
-// key's versions span the boundary, it is that key with the last seq of block i-1 minus one. Every
-// (key, seq) therefore maps to exactly one block. The separator of a partition's first block is
-// stored in the top level and is empty here. OpSegment blocks have empty separators.
+// of block i, by ascending key and descending seq. If the two keys differ, the separator is the
+// shortest prefix of the new key that distinguishes them, and sorts before all versions of that
+// key. If one key's versions span the boundary, the separator is that key with the last seq of
+// block i-1 minus one. Every (key, seq) therefore maps to exactly one block. The separator of a
+// partition's first block is stored in the top level and is empty here. OpSegment blocks have empty
+// separators.
 const (
 	indexRecordLen = 20
 	separatorSeq   = 1 << 31

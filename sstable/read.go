@@ -67,10 +67,10 @@ func (t *Table) Get(key []byte, maxSeq uint64, opts GetOptions) (e Entry, found 
 	return e, err == nil, err
 }
 
-// Find is like Get, but for building proofs. It also returns the version's ordinal or, if there is
-// none, the ordinal at which it would be; the entries at ordinal-1 and ordinal, where they exist,
-// are then its neighbors. The ordinal is in [SegmentEntries, Entries]. The entry has ValueHash but
-// no Value.
+// Find is like Get, but for building proofs. It also returns the version's ordinal. If there is no
+// such version, Find returns the ordinal that the version would have. The entries at ordinal-1 and
+// ordinal, where they exist, are then its neighbors. The ordinal is in [SegmentEntries, Entries].
+// The entry has ValueHash but no Value.
 func (t *Table) Find(key []byte, maxSeq uint64) (e Entry, ordinal uint64, found bool, err error) {
 	if t.props.keys == 0 {
 		return Entry{}, t.props.Entries, false, nil

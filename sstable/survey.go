@@ -55,9 +55,9 @@ func (t *Table) Survey(opts ScanOptions, visit func(ordinal uint64, e *Entry) er
 	return nil
 }
 
-// measureHole returns the number of entries, starting at ordinal from, that fail with the same
-// corruption, and the key after them. The run corresponds to one block or index partition, so it is
-// contiguous, and its end is found by exponential search.
+// measureHole returns the length of the run of entries that starts at ordinal from and fails with
+// the same corruption. It also returns the key that follows the run. The run corresponds to one
+// block or index partition, so it is contiguous, and its end is found by exponential search.
 func (t *Table) measureHole(from uint64, keysOnly bool, as *vfs.CorruptError) (n uint64, before []byte) {
 	same := func(at uint64) bool {
 		_, err := t.At(at, keysOnly)

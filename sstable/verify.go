@@ -132,8 +132,8 @@ func (s *pieceSums) add(o *pieceSums) {
 }
 
 // Finish compares the totals of all pieces with the meta tail. This also proves that every seq is
-// present: the entries' (seq, ordinal) pairs cover all ordinals and equal those of the seq index,
-// which covers all seqs.
+// present. The entries' (seq, ordinal) pairs cover all ordinals and equal the pairs in the seq
+// index, and the seq index covers all seqs.
 func (v *Verification) Finish(ctx context.Context) error {
 	v.mu.Lock()
 	defer v.mu.Unlock()

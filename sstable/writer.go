@@ -148,7 +148,7 @@ func (w *Writer) AddFrom(it *ScanIter) error {
 	return w.err
 }
 
-// add appends e. Its value is run if that is non-nil, and e.Value otherwise.
+// add appends e. If run is non-nil, the value is copied from run. Otherwise the value is e.Value.
 func (w *Writer) add(e *Entry, run *segfile.Run) error {
 	size := uint64(len(e.Value))
 	if run != nil {
@@ -268,7 +268,8 @@ func (w *Writer) recordMetadata(e *Entry, newKey bool) error {
 	return nil
 }
 
-// closeBlock writes the current block. It also closes the partition if that is full or last is set.
+// closeBlock writes the current block. It also closes the partition if the partition is full or the
+// argument last is set.
 func (w *Writer) closeBlock(last bool) error {
 	w.scratch = w.block.finish(w.scratch[:0])
 	h, err := w.out.AppendBlock(w.scratch)

@@ -17,7 +17,7 @@ type prefixTree struct {
 	inner func() *merkle.Inner // inner nodes of the tail, computed once
 }
 
-// prefixAt returns the tree of the first size leaves. The largest one requested is cached.
+// prefixAt returns the tree of the first size leaves. The largest tree requested is cached.
 func (t *Tree) prefixAt(size uint64, leaves LeafReader) (*prefixTree, error) {
 	kept := t.cachedPrefix.Load()
 	if kept != nil && kept.edge.Size() == size {
@@ -54,7 +54,8 @@ func (p *prefixTree) inclusionProof(t *Tree, index uint64, leaves LeafReader) ([
 	return p.edge.InclusionProof(index, p.upper.NodesBy(&tileReader{p, size / merkle.TileWidth, t, leaves}, size))
 }
 
-// A tileReader reads tiles for one proof: the last from memory and the others from a LeafReader.
+// A tileReader reads tiles for one proof. It reads the last tile from memory, and all other tiles
+// from a LeafReader.
 type tileReader struct {
 	p      *prefixTree
 	last   uint64 // index of the tail's tile

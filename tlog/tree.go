@@ -45,10 +45,11 @@ type treeState struct {
 	tail     []merkle.Hash // leaves of the last tile, fewer than 256; reallocated for each tile
 }
 
-// NewTree opens the tree whose frontier is sealed from its stored nodes. level8 holds the hashes of
-// all complete tiles in order (the results of Level8 for consecutive segments), and tail the leaves
-// after the last complete tile. It returns ErrTreeMismatch unless their counts match the size and
-// they hash to the frontier's root. For a new ledger, use NewTree(&Frontier{}, nil, nil).
+// NewTree opens a tree from its stored nodes. The argument sealed is the tree's frontier. level8
+// holds the hashes of all complete tiles in order (the results of Level8 for consecutive segments).
+// tail holds the leaves after the last complete tile. NewTree returns ErrTreeMismatch if the number
+// of hashes does not match the frontier's size, or if they do not produce its root. For a new
+// ledger, use NewTree(&Frontier{}, nil, nil).
 func NewTree(sealed *Frontier, level8, tail []merkle.Hash) (*Tree, error) {
 	size := sealed.Size()
 	if n := size / merkle.TileWidth; uint64(len(level8)) != n {

@@ -20,8 +20,8 @@ func (f *injectFile) ReadAt(p []byte, off int64) (int, error) {
 	return f.f.ReadAt(p, off)
 }
 
-// WriteAt returns n = 0 for a write that was performed and then failed, because a real caller could
-// not know more.
+// WriteAt implements File. If the hook fails a write after it was performed, WriteAt returns n = 0,
+// because a real caller could not know how much was written.
 func (f *injectFile) WriteAt(p []byte, off int64) (int, error) {
 	d := f.x.callHook(f.newOp(OpWriteAt, off, int64(len(p))))
 	if d.Err == nil {

@@ -14,8 +14,8 @@ type memDir struct {
 	pending []*dirChange
 }
 
-// A dirChange is an atomic change to a directory. del names an entry to remove, and set an entry to
-// create or replace with node. A rename within a directory has both.
+// A dirChange is an atomic change to a directory. del names an entry to remove, and set names an
+// entry to create or replace with node. A rename within a directory has both.
 //
 // A rename between directories is two changes, and the removal depends on the addition. A crash may
 // leave the file under both names but never loses it.

@@ -18,8 +18,8 @@ type memFile struct {
 
 func (f *memFile) Name() string { return f.name }
 
-// checkUsable returns an error if the handle is closed, or is read-only and write is set. The
-// caller must hold mem.mu.
+// checkUsable returns an error if the handle is closed. If write is set, it also returns an error
+// for a read-only handle. The caller must hold mem.mu.
 func (f *memFile) checkUsable(write bool) error {
 	if f.closed {
 		return fs.ErrClosed

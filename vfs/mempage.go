@@ -28,8 +28,8 @@ var zeroPage memPage // read only
 //   - An unpinned page in vol is either shared with dur, and then clean and read-only, or private
 //     to the node, and then unsynced.
 //   - A pinned page is in arena, where mappings can see it. It never moves and is never in dur.
-//     Only a comparison reveals whether it is unsynced, which dirty avoids for pages that cannot
-//     have been written.
+//     Only a comparison reveals whether it is unsynced. The dirty field avoids that comparison for
+//     pages that cannot have been written.
 //
 // The bytes of vol beyond size are zero.
 type memNode struct {

@@ -92,9 +92,9 @@ func makeAll(dir string, sync func(dir string) error) error {
 	return sync(parent)
 }
 
-// cannotSync reports whether err means that this process may not sync the directory, or that its
-// file system does not support it (for example a read-only one containing a mount point). A process
-// like this one cannot have created the directory's entries.
+// cannotSync reports whether err means that this process lacks permission to sync the directory, or
+// that the file system does not support directory syncs. An example is a read-only file system that
+// contains a mount point. In either case, this process cannot have created the directory's entries.
 func cannotSync(err error) bool {
 	return errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) || errors.Is(err, syscall.EINVAL) ||
 		errors.Is(err, syscall.ENOTSUP)

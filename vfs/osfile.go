@@ -84,8 +84,8 @@ func (f *osFile) statAllocation() (length, bytes int64, err error) {
 }
 
 // fillBlocks writes every block in [0, size). If the existing contents have holes, it rewrites them
-// in place; the rest is filled with zeros. This guarantees nothing on a file system that compresses
-// zeros, where no call can.
+// in place; the rest is filled with zeros. On a file system that compresses zeros, neither
+// fillBlocks nor any other call can reserve space.
 func (f *osFile) fillBlocks(size int64) error {
 	length, reserved, err := f.statAllocation()
 	if err != nil {

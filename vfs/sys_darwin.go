@@ -2,8 +2,8 @@ package vfs
 
 import "golang.org/x/sys/unix"
 
-// fdatasync also flushes the drive's cache, which fsync(2) does not do on macOS. A network file
-// system may support only fsync.
+// fdatasync syncs a file and flushes the drive's cache, which fsync(2) alone does not do on macOS.
+// A network file system may support only fsync.
 func fdatasync(fd int) error {
 	if supported, err := fullSync(fd); supported {
 		return err
@@ -26,7 +26,8 @@ func syncReachesDisk(dir string) bool {
 	return supported
 }
 
-// disableCopyOnWrite only reports the state, because APFS has no flag to disable copy-on-write.
+// disableCopyOnWrite changes nothing and only reports the current state, because APFS has no flag
+// to disable copy-on-write.
 func disableCopyOnWrite(name string) bool {
 	var st unix.Statfs_t
 	return unix.Statfs(name, &st) != nil || unix.ByteSliceToString(st.Fstypename[:]) != "apfs"

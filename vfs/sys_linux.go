@@ -38,11 +38,12 @@ func startSync(fd int, off, n int64) error {
 // read as zeros.
 func fallocate(fd int, size int64) error { return unix.Fallocate(fd, 0, 0, size) }
 
-// dropCache drops only clean, unmapped pages, so call it after Sync and before Map.
+// dropCache evicts a file's pages from the page cache. Only clean, unmapped pages are evicted, so
+// call it after Sync and before Map.
 func dropCache(fd int) error { return unix.Fadvise(fd, 0, 0, unix.FADV_DONTNEED) }
 
-// statfsSpace uses the fragment size, because f_bsize is only the preferred transfer size (see
-// statfs(2)).
+// statfsSpace returns the size and free space of a file system. It counts in units of the fragment
+// size, because f_bsize is only the preferred transfer size (see statfs(2)).
 func statfsSpace(st *unix.Statfs_t) Space {
 	unit := st.Frsize
 	if unit == 0 {
@@ -72,7 +73,8 @@ func disableCopyOnWrite(name string) bool {
 	return true
 }
 
-// setNoCOW sets the flag and reads it back, because btrfs silently ignores it for a non-empty file.
+// setNoCOW sets the flag that disables copy-on-write. It reads the flag back, because btrfs
+// silently ignores the request for a non-empty file.
 func setNoCOW(name string) bool {
 	fd, err := unix.Open(name, unix.O_RDONLY|unix.O_CLOEXEC, 0)
 	if err != nil {

@@ -41,7 +41,7 @@ func msync(data []byte) error { return unix.Msync(data, unix.MS_SYNC) }
 
 func munmap(data []byte) error { return unix.Munmap(data) }
 
-// lockFile does not block. It returns EWOULDBLOCK if the lock is held.
+// lockFile locks a file without blocking. It returns EWOULDBLOCK if the lock is held.
 func lockFile(fd int, exclusive bool) error {
 	how := unix.LOCK_SH
 	if exclusive {

@@ -43,8 +43,8 @@ func spaceOf(dir string) (Space, error) {
 	return s, err
 }
 
-// blocksOf assumes that the file is not sparse, which holds unless sparseness was explicitly
-// requested.
+// blocksOf returns a file's length and its allocated bytes. It assumes that the file is not sparse,
+// which holds unless sparseness was explicitly requested.
 func blocksOf(fd int) (length, bytes int64, err error) {
 	var st windows.ByHandleFileInformation
 	if err := windows.GetFileInformationByHandle(windows.Handle(fd), &st); err != nil {
@@ -75,8 +75,9 @@ func msync([]byte) error { return nil }
 
 func munmap([]byte) error { return nil }
 
-// lockFile does not block. It returns EWOULDBLOCK if the lock is held. It locks a byte far beyond
-// the end, because other processes cannot read a locked range and the file identifies the holder.
+// lockFile locks a file without blocking. It returns EWOULDBLOCK if the lock is held. It locks a
+// byte far beyond the end, because other processes cannot read a locked range and the file
+// identifies the holder.
 func lockFile(fd int, exclusive bool) error {
 	flags := uint32(windows.LOCKFILE_FAIL_IMMEDIATELY)
 	if exclusive {

@@ -12,14 +12,15 @@ import (
 
 const maxRetainedBuffer = 4 << 20 // larger batch buffers are not reused
 
-// Append writes entries, and hs if it is non-nil and has changed, as one batch. The batch takes one
-// sync and usually one write; large entry data is written separately to avoid a copy. If Append
-// returns nil, the whole batch is durable. An entry at or below LastIndex replaces the entries from
-// its index onward.
+// Append writes entries and the hard state hs as one batch. hs is omitted if it is nil or
+// unchanged. The batch takes one sync and usually one write; large entry data is written separately
+// to avoid a copy. If Append returns nil, the whole batch is durable. An entry at or below
+// LastIndex replaces the entries from its index onward.
 //
-// ErrOrder rejects the batch and leaves the log unchanged. So does a failure to create a new file,
-// reported by an error that satisfies vfs.IsShortage and does not wrap ErrPoisoned. Any other error
-// poisons the log, and the next Open recovers the batch either completely or not at all.
+// ErrOrder rejects the batch and leaves the log unchanged. A failure to create a new file also
+// leaves the log unchanged. It is reported by an error that satisfies vfs.IsShortage and does not
+// wrap ErrPoisoned. Any other error poisons the log, and the next Open recovers the batch either
+// completely or not at all.
 func (l *Log) Append(hs *raft.HardState, entries []raft.Entry) error {
 	l.appendMu.Lock()
 	defer l.appendMu.Unlock()
@@ -142,9 +143,9 @@ type restartPoint struct {
 }
 
 // rollFile creates the next log file, with space for need bytes after the header, and makes it
-// active. The header records the hard state and the end of the previous file. It is durable before
-// the file is renamed, and the name is durable before anything is appended. A log file with an
-// invalid header is therefore corrupt, never incomplete.
+// active. The header records the hard state and the end of the previous file. The header is durable
+// before the file is renamed, and the name is durable before anything is appended. A log file with
+// an invalid header is therefore corrupt, never incomplete.
 //
 // The caller must hold appendMu. Any error poisons the log, except running out of space or file
 // descriptors before the rename.

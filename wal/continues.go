@@ -1,8 +1,8 @@
 package wal
 
-// Continues reports whether the log, possibly with no further entries, continues from the entry
-// with the given index and term. The index alone is insufficient: the log may have an uncommitted
-// entry there, followed by an abandoned history.
+// Continues reports whether the log continues from the entry with the given index and term. The log
+// need not have any entries after that one. The index alone is insufficient: the log may have an
+// uncommitted entry there, followed by an abandoned history.
 func (l *Log) Continues(index, term uint64) bool {
 	l.mu.RLock()
 	defer l.mu.RUnlock()

@@ -9,9 +9,9 @@ import (
 )
 
 // Open opens or creates the log in Options.Dir. It syncs existing files before reading them and
-// verifies every record. It then pins the end of the log, either with a durable note after the last
-// batch or, if nonzero bytes follow that batch, with a new file whose header records where the old
-// one ends. On a full disk it reuses the existing files.
+// verifies every record. It then pins the end of the log, normally with a durable note after the
+// last batch. If nonzero bytes follow that batch, Open instead creates a new file whose header
+// records where the old file ends. On a full disk it reuses the existing files.
 //
 // Open returns a *vfs.CorruptError if acknowledged bytes are corrupt or missing, and an *OwnerError
 // if the log belongs to another member. In both cases the files are left unchanged.

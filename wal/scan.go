@@ -118,11 +118,17 @@ func checkMarker(rec *record, sc *scanResult, batch []pendingEntry, next uint64)
 	return ""
 }
 
-// checkTail classifies the bytes after the last valid batch of the last file. off is the first
-// invalid record. A batch is written only after the previous one is durable. Therefore a marker for
-// a batch that starts after sc.batchEnd, or a note that covers more than sc.batchEnd, proves that
-// the invalid batch was durable and may have been acknowledged. That is corruption. Without such
-// proof, nothing after sc.batchEnd was acknowledged, and the tail is torn or empty.
+// checkTail classifies the bytes after the last valid batch of the last file as corruption or as a
+// torn tail. off is the offset of the first invalid record.
+//
+// A batch is written only after the previous batch is durable, so a later record can prove that the
+// invalid batch was durable. Two kinds of record are such proof:
+//
+//   - a marker for a batch that starts after sc.batchEnd
+//   - a note that covers bytes after sc.batchEnd
+//
+// A durable batch may have been acknowledged, so with such proof the invalid bytes are corruption.
+// Without it, nothing after sc.batchEnd was acknowledged, and the tail is torn or empty.
 func (t *logIndex) checkTail(f *logFile, sc *scanResult, off int64, why string) error {
 	var proof int64
 	lost, last := t.next, uint64(0)

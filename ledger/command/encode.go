@@ -24,7 +24,7 @@ import (
 //	body of a seal:    first seq u64 of the memtable to seal, or SealAny
 //	body of a record:  descriptor (tlog.Descriptor)
 //	body of a check:   ledger size u64 · root of its tree 32
-//	body of a merge:   first seq u64 · last seq u64 of the merged segment
+//	body of a compaction:   first seq u64 · last seq u64 of the compacted segment
 //	body of a tiered:  first seq u64 · last seq u64 · segment root 32 · object bytes u64 · SHA-256 32
 //	                   · meta offset u64 · name length u16 · object name
 //	body of a reserved write:  prefix length u16 · prefix · key table revision u64
@@ -146,7 +146,7 @@ func EncodeCheck(c RootCheck) []byte {
 	return append(b, c.Root[:]...)
 }
 
-// EncodeMerge returns the command that schedules a merge of the segments in r.
+// EncodeMerge returns the command that schedules a compaction of the segments in r.
 func EncodeMerge(r manifest.Range) []byte {
 	b := make([]byte, HeaderBytes, HeaderBytes+2*8)
 	b[0] = byte(KindMerge)

@@ -15,9 +15,9 @@ type Lookup struct {
 	Seq    uint64
 }
 
-// Lookups holds the newest versions, among the first Size entries, of the keys that a write's
-// outcome depends on. They are looked up before the write is proposed and are carried in the
-// command. A replica that applies it then examines only entries from Size on. Older entries may be
+// Lookups holds the newest versions, among the first Size entries, of the keys on which a write's
+// outcome depends. They are looked up before the write is proposed and are carried in the command.
+// A replica that applies the command then examines only entries from Size on. Older entries may be
 // only in the object store, which is slow and may be unavailable.
 //
 // The entries below Size had been applied on the member that did the lookups, so they are committed

@@ -1,7 +1,6 @@
 package command
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/scribe-ledger/scribe/internal/base/wire"
@@ -39,7 +38,8 @@ func EncodeSigned(s Signed) ([]byte, error) {
 // EncodeSigners returns the command for a change of signing keys, with a zero timestamp.
 func EncodeSigners(s Signers) ([]byte, error) {
 	if len(s.Principal) > MaxPrincipalBytes || s.Note == "" || len(s.Note) > sign.MaxChangeBytes {
-		return nil, errors.New("ledger: signing key change is empty or too long, or its principal is too long")
+		return nil, fmt.Errorf("ledger: a signing key change must have 1 to %d bytes, and a principal of at most %d bytes",
+			sign.MaxChangeBytes, MaxPrincipalBytes)
 	}
 	b := make([]byte, HeaderBytes, HeaderBytes+1+len(s.Principal)+len(s.Note))
 	b[0] = byte(KindSigners)

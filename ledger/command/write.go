@@ -26,9 +26,9 @@ const (
 	MaxConditionSeqs = 256 // entity tags per condition
 )
 
-// A Write is an atomic list of ops: either all are appended with contiguous seqs, or none is.
-// Conditions, and whether a deleted key is live, are evaluated against the state before the
-// command.
+// A Write is an atomic list of ops: either all are appended with contiguous seqs, or no op is
+// appended. Conditions, and whether a deleted key is live, are evaluated against the state before
+// the command.
 type Write struct {
 	Ops            []Op
 	Principal      string

@@ -16,7 +16,7 @@ import (
 //	magic 8 · format version u32
 //	version u64 · cluster id · applied index u64 · applied term u64 · last time u64
 //	recorded u32, per segment: last seq u64 · root 32 · object
-//	merges u32, per merge: first seq u64 · last seq u64
+//	compactions u32, per compaction: first seq u64 · last seq u64
 //	frontier · members · idempotency · access, from version 3 on · tree size u64
 //	segments u32, per segment: first seq u64 · last seq u64 · entries u64 · bytes u64 · root 32 · first time u64
 //	                         · last time u64 · tier u8 · min key · max key · object

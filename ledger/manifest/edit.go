@@ -51,8 +51,8 @@ func (s *State) WithMerged(seg Segment) (*State, error) {
 }
 
 // WithObject returns s with the object of segment [first, last] set. tier is Both if this member
-// also has the file, and otherwise Cold. bytes is the size of the file or the object, respectively.
-// root must match the segment's root.
+// also has the file, and otherwise Cold. bytes is the size of the file for tier Both, and the size
+// of the object for tier Cold. root must match the segment's root.
 func (s *State) WithObject(first, last uint64, root merkle.Hash, o Object, tier Tier, bytes uint64) (*State, error) {
 	i, ok := s.segmentIndex(first)
 	if !ok || s.Segments[i].FirstSeq != first || s.Segments[i].LastSeq != last || s.Segments[i].Root != root {

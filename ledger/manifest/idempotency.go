@@ -39,8 +39,8 @@ func newWindow(size int) *IdempotencyWindow {
 func (w *IdempotencyWindow) Find(key string) *KeyedWrite { return w.byKey[key] }
 
 // Match returns the earlier write for a request, or nil. key is scoped to the principal, and sent
-// is the key as the client sent it. Both are tried because the request may be a retry of one made,
-// without a principal, before the ledger was protected.
+// is the key as the client sent it. Both are tried because the request may be a retry of a request
+// that was made before the ledger was protected, and so had no principal.
 func (w *IdempotencyWindow) Match(key, sent string, request merkle.Hash) *KeyedWrite {
 	if r := w.Find(key); r != nil {
 		return r

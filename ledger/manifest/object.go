@@ -8,8 +8,8 @@ import (
 )
 
 // An Object identifies the verified copy of a segment in the object store. The zero value means
-// none. It is a copy of one member's file, and other members' files may differ in encoding but
-// never in root.
+// none. The object is a copy of one member's file. Other members' files may be encoded differently,
+// but always have the same root.
 type Object struct {
 	Name       string      // relative to the store's prefix
 	Bytes      uint64      // size of the object

@@ -21,11 +21,11 @@ type SealPoint struct {
 	LastTime     int64  // microseconds since the epoch; lower bound for the next entry's timestamp
 	Frontier     []byte // marshaled tlog frontier of TreeSize leaves
 	// Recorded lists the segments that the log had recorded at the seal point, contiguous from seq 0.
-	// It omits segments whose record follows the seal point. State.Segments may be merged further
-	// than Recorded, or less far.
+	// It omits segments whose record follows the seal point. State.Segments may be compacted
+	// further than Recorded, or less far.
 	Recorded []Recorded
-	// Merges lists, in ascending order, the merges that were decided but not recorded at the seal
-	// point. Each spans two or more segments of Recorded.
+	// Merges lists, in ascending order, the compactions that were decided but not recorded at the
+	// seal point. Each spans two or more segments of Recorded.
 	Merges      []Range
 	Members     []byte // Raft membership, opaque
 	Idempotency []byte // idempotency window, opaque

@@ -62,10 +62,11 @@ func (s *State) Validate() error {
 }
 
 // validateRecorded checks the recorded segments and their consistency with Segments. Both lists
-// result from merging the same original segments, so if two overlap, one contains the other.
+// result from compacting the same original segments, so if two segments overlap, one must contain
+// the other.
 func (s *State) validateRecorded() error {
 	if len(s.Recorded) > MaxSegments || len(s.Merges) > MaxMerges {
-		return fmt.Errorf("manifest: too many recorded segments (%d) or merges (%d)", len(s.Recorded), len(s.Merges))
+		return fmt.Errorf("manifest: too many recorded segments (%d) or compactions (%d)", len(s.Recorded), len(s.Merges))
 	}
 	var next uint64
 	segments := s.Segments
@@ -100,7 +101,7 @@ func (s *State) validateRecorded() error {
 		to, ok2 := findRecorded(s.Recorded, m.LastSeq)
 		if !ok1 || !ok2 || m.FirstSeq < next || from >= to || s.Recorded[from].FirstSeq != m.FirstSeq ||
 			s.Recorded[to].LastSeq != m.LastSeq {
-			return fmt.Errorf("manifest: merge of seqs %d to %d does not span two or more recorded segments",
+			return fmt.Errorf("manifest: compaction of seqs %d to %d does not span two or more recorded segments",
 				m.FirstSeq, m.LastSeq)
 		}
 		next = m.LastSeq + 1

@@ -24,8 +24,9 @@ type ReplacedKey struct {
 	PreviousUntil time.Time // when the previous keys expire
 }
 
-// A KeyElsewhereError reports that this member cannot rotate the signing key, because it lacks the
-// private key or because a key declared lost still exists. Nothing was changed.
+// A KeyElsewhereError reports that this member cannot rotate the signing key. Either the member
+// lacks the private key, or the key was declared lost but another member still has it. Nothing was
+// changed.
 type KeyElsewhereError struct {
 	NodeID   uint64 // a member that holds the key, or 0 if none responded
 	HTTPAddr string // that member's address, if known

@@ -65,7 +65,7 @@ type View struct {
 }
 
 // Damage describes a segment copy that is corrupt or cannot be created. The node keeps retrying,
-// and drops it from Status once a valid copy exists.
+// and drops the entry from Status once a valid copy exists.
 type Damage struct {
 	Segment string
 	What    string // "file", "object", or "upload" for an object that could not be uploaded

@@ -29,9 +29,9 @@ type Plan struct {
 	moved []identity.MovedMember
 }
 
-// makePlan plans a survivor's recovery without I/O. members must be sorted; if it lists other nodes
-// besides this one, the plan changes addresses. fresh is the cluster ID for a node that is left
-// alone. Errors are *identity.RefusedError with an empty Dir.
+// makePlan plans a survivor's recovery without I/O. members must be sorted. If members includes
+// other nodes, the plan changes their addresses. Otherwise the plan makes this node a single-node
+// cluster with the ID fresh. Errors are *identity.RefusedError with an empty Dir.
 func makePlan(s *Survivor, members []bootstrap.InitialMember, fresh raft.ClusterID) (*Plan, error) {
 	self := slices.IndexFunc(members, func(f bootstrap.InitialMember) bool { return f.NodeID == s.Identity.NodeID })
 	switch {
@@ -80,7 +80,7 @@ func planAlone(s *Survivor, addr string, listed bool, fresh raft.ClusterID) (*Pl
 	case self.Role.IsNonVoting():
 		p.Notes = append(p.Notes, fmt.Sprintf("node %d is a %s and had no vote: it may have been behind", id, self.Role))
 	case self.Instance != 0 && self.Instance != uint64(s.Identity.Instance):
-		p.Notes = append(p.Notes, fmt.Sprintf("the members knew node %d with a different data directory: this one may lack many entries", id))
+		p.Notes = append(p.Notes, fmt.Sprintf("the members knew node %d with a different data directory: this directory may lack many entries", id))
 	}
 	if listed {
 		p.moved = []identity.MovedMember{{NodeID: id, RaftAddr: addr}}
@@ -106,9 +106,10 @@ func planAlone(s *Survivor, addr string, listed bool, fresh raft.ClusterID) (*Pl
 	return p, nil
 }
 
-// planMove plans new addresses for the members. The log and votes are unchanged: the members elect
-// a leader as usual, whose log holds all committed entries, and record the addresses through it.
-// Each member can therefore be recovered separately, and until then it appears to be down.
+// planMove plans new addresses for the members. The log and votes are unchanged. The members elect
+// a leader as usual, and that leader's log holds all committed entries. The leader then records the
+// new addresses. Each member can therefore be recovered separately, and appears to be down until it
+// has been recovered.
 func planMove(s *Survivor, members []bootstrap.InitialMember) (*Plan, error) {
 	p := &Plan{ClusterID: recoveredCluster(s.Identity.ClusterID, members).String(), Members: members}
 	if s.Identity.Recovered != nil && slices.Equal(s.Identity.Listed(), members) && s.hasAddresses(members) {
@@ -153,9 +154,9 @@ func (s *Survivor) hasAddresses(members []bootstrap.InitialMember) bool {
 	})
 }
 
-// recoveredCluster returns the cluster ID for members that get new addresses. Each computes the
-// same ID without communication, and it differs from that of a copy still running at the old
-// addresses.
+// recoveredCluster returns the cluster ID for members that get new addresses. Each member computes
+// the same ID without communication. The ID differs from the ID of any copy of the cluster that
+// still runs at the old addresses.
 func recoveredCluster(before string, members []bootstrap.InitialMember) raft.ClusterID {
 	sum := sha256.Sum256([]byte("scribe cluster\n" + bootstrap.List(members) + "\nrecovered " + before))
 	return raft.ClusterID(sum[:16])

@@ -71,8 +71,8 @@ func Prepare(opts Options) (_ *Recovery, err error) {
 	return r, err
 }
 
-// Do executes the plan. After an error the directory is either unchanged, or the next recovery or
-// start finishes the job.
+// Do executes the plan. After an error, either the directory is unchanged or the recovery is
+// already committed. The next recovery or node start completes a committed recovery.
 func (r *Recovery) Do() error {
 	unfinished := r.id.Unfinished()
 	if r.Plan.Nothing && !unfinished {
@@ -104,7 +104,8 @@ func (r *Recovery) commitIdentity() error {
 	return nil
 }
 
-// openLog opens the log and reserves space for the entry before the recovery is committed.
+// openLog opens the write-ahead log and reserves space for the recovery's membership entry. It runs
+// before the recovery is committed, so that a full disk stops the recovery before that point.
 func (r *Recovery) openLog() (*wal.Log, error) {
 	owner, err := r.id.LogOwner()
 	if err != nil {

@@ -74,7 +74,8 @@ func (h history) writeTail(ctx context.Context, to io.Writer, header *TailHeader
 	return errors.Join(ctx.Err(), it.Err(), w.Flush())
 }
 
-// openTail is a TailSource. A goroutine writes until the reader is closed.
+// openTail implements TailSource. It starts a goroutine that writes the tail until the returned
+// reader is closed.
 func (h history) openTail(ctx context.Context, from uint64) (io.ReadCloser, error) {
 	header, err := h.buildHeader(from)
 	if err != nil {

@@ -50,8 +50,8 @@ func rejoinedIdentity(was *identity.Record, order *RejoinOrder, fenced *identity
 	return next
 }
 
-// FinishRejoin completes a failback that was started in dir, and returns the directory that holds
-// the previous state, or "" if none was started. log holds the node's WAL options.
+// FinishRejoin completes a failback that was started in dir. It returns the directory that holds
+// the previous state, or "" if no failback was started. log holds the node's WAL options.
 func FinishRejoin(fsys vfs.FS, dir string, log wal.Options) (aside string, err error) {
 	name := path.Join(dir, identity.FailbackName)
 	if _, err := fsys.Stat(name); errors.Is(err, fs.ErrNotExist) || vfs.IsNotDir(err) {
@@ -103,9 +103,9 @@ func readDecision(fsys vfs.FS, name string) (*decision, error) {
 	return d, nil
 }
 
-// setAside moves the fenced member's state to aside, forming a data directory there. Signing keys,
-// the object store record and the operator's own files stay. So does the protection marker, which
-// guards the saved tail until the access keys are replicated again.
+// setAside moves the fenced member's state to the directory aside, which becomes a data directory.
+// Signing keys, the object store record and the operator's own files are not moved. The protection
+// marker also stays, because it guards the saved tail until the access keys are replicated again.
 func (d *decision) setAside(fsys vfs.FS, dir, aside string) error {
 	state := []string{identity.LogDir, identity.SegmentDir, identity.ManifestName, identity.RebuildName,
 		bootstrap.RecordName, "COMMIT", "INSTALL", "incoming", "damaged"}
@@ -159,7 +159,8 @@ func moveTrees(fsys vfs.FS, from, to string, names []string) error {
 	return fsys.SyncDir(from)
 }
 
-// moveFile renames a file, or copies it if that fails, as for a log on a separate disk.
+// moveFile renames a file, or copies it if the rename fails. A rename fails if the log is on a
+// separate disk.
 func moveFile(fsys vfs.FS, old, next string) error {
 	// A crash may have left both names, in which case a rename would do nothing.
 	if err := fsys.Remove(next); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -184,7 +185,7 @@ func moveFile(fsys vfs.FS, old, next string) error {
 	return fsys.Remove(old)
 }
 
-// createLog creates an empty log. A node rejects an identity without one.
+// createLog creates an empty log. A node rejects an identity without a log.
 func createLog(fsys vfs.FS, dir string, id *identity.Record, opts wal.Options) (err error) {
 	opts.FS, opts.Dir = fsys, path.Join(dir, identity.LogDir)
 	if opts.Owner, err = id.LogOwner(); err != nil {

@@ -19,8 +19,9 @@ type StoredLedger struct {
 }
 
 // OpenStoredLedger opens a tail file or a stopped member's data directory, which stays locked until
-// Close. present is the surviving cluster, if known. Only a member of that cluster yields the tail
-// that it saved on rejoining. Any other has been lost again since, and yields its own history.
+// Close. present is the surviving cluster, if known. A directory that belongs to that cluster
+// yields the tail that it saved when it rejoined. A directory of any other cluster has been lost
+// again since it rejoined, and yields its own history.
 func OpenStoredLedger(fsys vfs.FS, name, present string) (*StoredLedger, error) {
 	info, err := fsys.Stat(name)
 	if err != nil {

@@ -39,8 +39,9 @@ func Replay(fsys vfs.FS, dir string) (*Survivor, *ledger.Ledger, error) {
 	return s, l, err
 }
 
-// replayLog applies the whole log in memory, as the node would after a recovery, to prove that this
-// works before anything is changed. The caller must close a non-nil ledger, even after an error.
+// replayLog applies the whole log in memory, as the node would after a recovery, to prove that the
+// log can be applied before anything is changed. The caller must close a non-nil ledger, even after
+// an error.
 func (s *Survivor) replayLog(fsys vfs.FS, dir string) (*ledger.Ledger, error) {
 	l, err := ledger.Open(ledger.Options{FS: readOnlyFS{fsys}, Dir: dir, ClusterID: s.Identity.LedgerID(), Origin: s.Identity.Origin, Cold: offlineStore{}, Manual: true})
 	if isCold(err) || errors.Is(err, errReadOnly) || errors.Is(err, errStoreOffline) {

@@ -80,8 +80,8 @@ func readMetadata(fsys vfs.FS, dir string) (*Survivor, error) {
 		return nil, err
 	}
 	if log.First > state.AppliedIndex+1 || log.Last < state.AppliedIndex {
-		return nil, refusedError("its log has entries %d to %d, but its segments end at entry %d: they do not match; run "+
-			"scribe fsck for details", log.First, log.Last, state.AppliedIndex)
+		return nil, refusedError("its log has entries %d to %d, but its segments end at entry %d: the log and "+
+			"the segments do not match; run scribe fsck for details", log.First, log.Last, state.AppliedIndex)
 	}
 	s.First, s.Last, s.Term, s.Commit = log.First, log.Last, log.Hard.Term, max(log.Hard.Commit, state.AppliedIndex)
 	s.fileBytes = log.Files[len(log.Files)-1].Bytes
@@ -155,8 +155,9 @@ func readSealed(fsys vfs.FS, dir string) (*manifest.State, error) {
 	return state, nil
 }
 
-// lastConfiguration returns the newest known configuration: from the log, where it takes effect
-// when appended, from the manifest, or the initial one.
+// lastConfiguration returns the newest known configuration. It looks first in the log, where a
+// configuration takes effect when it is appended. It falls back to the manifest, and then to the
+// initial configuration.
 func lastConfiguration(id *identity.Record, state *manifest.State, live *liveRecords) (raft.Membership, error) {
 	switch {
 	case len(live.members) > 0:

@@ -11,8 +11,8 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// A TailSource opens a member's tail at a sequence number, or at its end if that is earlier. A
-// saved tail has a fixed start.
+// A TailSource opens a member's tail at a sequence number. If the history ends before that number,
+// the tail starts at the end of the history. A saved tail has a fixed start.
 type TailSource func(ctx context.Context, from uint64) (io.ReadCloser, error)
 
 // TailLedger describes the surviving ledger.
@@ -28,9 +28,9 @@ type FoundTail struct {
 	Source TailSource
 }
 
-// SeekTails finds a start at which both histories have the same root. It tries from, and then goes
-// back in doubling steps, because an entry that a survivor had may have been overwritten in the
-// lost region.
+// SeekTails finds a start at which both histories have the same root. It tries the seq from first,
+// and then goes back in doubling steps, because an entry that a survivor had may have been
+// overwritten in the lost region.
 func SeekTails(ctx context.Context, source TailSource, l TailLedger, from uint64) (FoundTail, error) {
 	from = min(from, l.Size)
 	for step := uint64(16); ; step *= 2 {
@@ -41,8 +41,8 @@ func SeekTails(ctx context.Context, source TailSource, l TailLedger, from uint64
 		case h.LedgerID != l.ID:
 			return FoundTail{}, fmt.Errorf("it belongs to ledger %q, but this is ledger %s", h.LedgerID, l.ID)
 		case h.ClusterID == l.ClusterID:
-			return FoundTail{}, fmt.Errorf("it belongs to cluster %s, as does the endpoint; pass a member of the surviving cluster "+
-				"with --endpoint, and one of the former cluster with --from", h.ClusterID)
+			return FoundTail{}, fmt.Errorf("this source and the endpoint both belong to cluster %s; pass a member of the "+
+				"surviving cluster with --endpoint, and a member of the former cluster with --from", h.ClusterID)
 		case h.From == 0:
 			return FoundTail{h, source}, nil
 		case h.From <= l.Size:
@@ -75,8 +75,9 @@ func NewestTail(tails []FoundTail) FoundTail {
 	})
 }
 
-// UnreachedMembers returns the voters whose logs were not examined, if they are enough to have
-// committed a write by themselves. The survivors' logs were examined at the failover.
+// UnreachedMembers returns the voters whose logs were not examined. It returns them only if they
+// are numerous enough to have committed a write by themselves. The survivors' logs were examined at
+// the failover.
 func UnreachedMembers(tails []FoundTail, survivors []uint64) (voters []uint64) {
 	members, votes := NewestTail(tails).Membership(), map[uint64]bool{}
 	for _, m := range members.Members {

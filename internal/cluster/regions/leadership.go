@@ -48,7 +48,7 @@ func (l *leaderState) recordNote(from uint64, n note, now time.Duration) {
 	l.followers[from], l.chosen = f, l.chosen || n.chosen
 }
 
-// backoff spaces out leadership transfers. Each one pauses writes, so failed or short-lived
+// backoff spaces out leadership transfers. Each transfer pauses writes, so failed or short-lived
 // transfers are retried less and less often.
 type backoff struct{ until, pause time.Duration }
 
@@ -81,8 +81,8 @@ func (m *Monitor) syncLeaderState(st *raft.Status) {
 	maps.DeleteFunc(m.lead.followers, func(id uint64, _ follower) bool { _, stays := st.Members.Get(id); return !stays })
 }
 
-// canLead reports whether this member could lead. One that reaches only the leader would lose the
-// election.
+// canLead reports whether this member could lead. A member that reaches only the leader would lose
+// the election.
 func (m *Monitor) canLead(st *raft.Status, self Self) bool {
 	heard := map[uint64]bool{st.ID: true}
 	for _, c := range self.Heard {

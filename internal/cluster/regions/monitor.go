@@ -138,7 +138,8 @@ func (m *Monitor) HandleRequest(from uint64, payload []byte, st *raft.Status) er
 	return err
 }
 
-// updateSurvey derives the leader's next survey from the last one, which may be another leader's.
+// updateSurvey derives the leader's next survey from the previous survey, which another leader may
+// have sent.
 func (m *Monitor) updateSurvey(st *raft.Status) {
 	next := survey{term: st.Term, commit: max(m.history.upTo(st.Commit), m.survey.commit), held: m.holdRemaining(st)}
 	for _, x := range st.Members.Members {
@@ -156,8 +157,8 @@ func (m *Monitor) updateSurvey(st *raft.Status) {
 	m.survey, m.surveyed = next, m.now
 }
 
-// rowOf returns a member's row in the last survey, with the checkpoint age brought up to date, or
-// an empty row.
+// rowOf returns a member's row in the last survey, with the checkpoint age brought up to date. It
+// returns an empty row if the survey does not list the member.
 func (m *Monitor) rowOf(x raft.Member) row {
 	i := slices.IndexFunc(m.survey.rows, func(r row) bool { return r.id == x.ID && r.instance == x.Instance })
 	if i < 0 {

@@ -103,7 +103,8 @@ func (r verdictCode) String() string {
 	return fmt.Sprintf("refusal(%d)", uint8(r))
 }
 
-// A rejectedError is a handshake rejected by the peer if byPeer is set, and otherwise by this node.
+// A rejectedError reports a rejected handshake. If byPeer is set, the peer rejected it. Otherwise
+// this node did.
 type rejectedError struct {
 	reason  verdictCode
 	text    string

@@ -20,11 +20,11 @@ type Guest func(ctx context.Context, conn net.Conn) error
 const guestReason = "guests are welcome"
 
 // isGuest reports whether a hello names no cluster and no recipient. A node without a Guest treats
-// it as a hello from a bootstrapping node.
+// such a hello as a hello from a bootstrapping node.
 func (h hello) isGuest() bool { return h.cluster == raft.ClusterID{} && h.to == 0 }
 
-// Visit sends a guest hello. Nodes of every version reply with their identity, and one that accepts
-// guests passes the connection to its Guest.
+// Visit sends a guest hello. Nodes of every version reply with their identity, and a node that
+// accepts guests passes the connection to its Guest.
 func Visit(conn net.Conn) (host Presence, welcome bool, err error) {
 	h := hello{class: Messages, from: math.MaxUint64, nonce: rand.Uint64()}
 	if _, err := conn.Write(h.append(nil)); err != nil {

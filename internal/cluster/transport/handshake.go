@@ -111,8 +111,9 @@ func (t *Transport) newReply(h hello, verdict verdictCode, reason string) helloR
 // linger is how long a rejected node has to read the reason.
 const linger = 250 * time.Millisecond
 
-// sendRejection sends the reason to the peer, if it can read a reply, and waits for it to close.
-// Closing with unread data would reset the connection and discard the reply.
+// sendRejection sends the reason to the peer, provided that the peer can read a reply. It then
+// waits for the peer to close the connection. Closing with unread data would reset the connection
+// and discard the reply.
 func (in *inbound) sendRejection(conn net.Conn, h hello, no *rejectedError) {
 	in.reportEnd(no)
 	if no.reason == rejectedMagic || no.reason == rejectedTLS || no.reason == rejectedSlow {

@@ -38,7 +38,8 @@ type inbound struct {
 	why  error // set once
 }
 
-// closeWith closes the connection and records the reason, unless it is already closed.
+// closeWith closes the connection and records the reason. It does nothing if the connection is
+// already closed.
 func (in *inbound) closeWith(why error) {
 	in.once.Do(func() {
 		in.why = why
@@ -208,7 +209,8 @@ func (in *inbound) readFrames(conn net.Conn, out, back salt) error {
 	}
 }
 
-// receivedCounts returns the counters for a source, or throwaway ones if it is not a peer.
+// receivedCounts returns the counters for a source. If the source is not a peer, it returns
+// counters that are never reported.
 func (t *Transport) receivedCounts(from source) *counts {
 	if p := t.peerTable()[from.from]; p != nil {
 		return &p.received[from.class-Messages]

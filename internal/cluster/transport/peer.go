@@ -8,8 +8,8 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// A peer is a node to which frames are sent: either one listed by SetPeers, or one that considers
-// this node a member and expects replies.
+// A peer is a node to which frames are sent. Most peers are listed by SetPeers. An unlisted node is
+// a peer if it considers this node a member and expects replies.
 type peer struct {
 	id      uint64
 	streams [len(classes)]*stream
@@ -65,8 +65,8 @@ func (p *peer) noteContact(addr string) {
 	}
 }
 
-// addPeer starts the streams of a peer, to be dialed at its address from SetPeers or at the one it
-// advertised. The caller must hold t.mu, and t must not be closed.
+// addPeer starts the streams of a peer. The streams dial the address from SetPeers or the address
+// that the peer advertised. The caller must hold t.mu, and t must not be closed.
 func (t *Transport) addPeer(id uint64, listed bool, addr, advertised string) *peer {
 	ctx, stop := context.WithCancel(context.Background())
 	p := &peer{id: id, stop: stop, listed: listed}

@@ -9,8 +9,8 @@ import (
 )
 
 // levelRegions is the lowest Options.Level that accepts the frames used between regions. They are
-// sent only to a peer with a region, and no member has one until the whole cluster supports this
-// level.
+// sent only to a peer with a region, and no member has a region until the whole cluster supports
+// this level.
 const levelRegions = 4
 
 // probeBytes is the payload size of a probe and its echo: the connection's age when the probe was

@@ -52,7 +52,7 @@ func newQueue(frames, bytes int) *queue {
 	return &queue{maxFrames: frames, maxBytes: bytes, ready: make(chan struct{}, 1)}
 }
 
-// push queues it, or returns the reason that it cannot.
+// push adds a frame to the queue. If the frame cannot be queued, push returns the reason.
 func (q *queue) push(it item) dropReason {
 	q.mu.Lock()
 	switch {

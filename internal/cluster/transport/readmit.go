@@ -1,8 +1,8 @@
 package transport
 
-// recheckAdmission closes the connections to and from a member whose remote end Admit now rejects.
-// This happens when the member's ID has moved to a new machine, which the old machine's connections
-// would lock out. The caller must hold t.mu.
+// recheckAdmission closes the connections to and from a member if Admit now rejects the remote end.
+// This happens when the member's ID has moved to a new machine. The old machine's connections would
+// otherwise lock the new machine out. The caller must hold t.mu.
 func (t *Transport) recheckAdmission(id uint64) {
 	for in := range t.conns {
 		if !in.greeted || in.from.from != id {

@@ -19,8 +19,8 @@ const levelSecrets = 3
 
 // SendSecret queues a payload that only the peer may read, and takes ownership of it. The payload
 // is sent only on a mutual TLS connection whose peer passed VerifyPeer. Otherwise it is dropped and
-// counted, even if the connection was replaced while it was queued. A false result means that it
-// will not be sent.
+// counted, even if the connection was replaced while it was queued. A false result means that the
+// payload will not be sent.
 func (t *Transport) SendSecret(to uint64, payload []byte) bool {
 	p := t.peerTable()[to]
 	if p == nil {
@@ -56,7 +56,8 @@ func (s *stream) dropUnsafeSecrets(batch []item, l *link) []item {
 	return kept
 }
 
-// isMutualTLS reports whether both sides presented a certificate and the peer's passed VerifyPeer.
+// isMutualTLS reports whether both sides presented a certificate and the peer's certificate passed
+// VerifyPeer.
 func (t *Transport) isMutualTLS(conn net.Conn) bool {
 	secure, ok := conn.(*tls.Conn)
 	// without Options.TLS, Dial and Secure ensure this

@@ -47,9 +47,9 @@ func (t *Transport) Peers() []PeerStatus {
 	return all
 }
 
-// PeerLevel returns the Options.Level that a peer reported when it last accepted a connection,
-// which it does after every restart. known is false if it has not accepted one since it became a
-// peer.
+// PeerLevel returns the Options.Level that a peer reported when it last accepted a connection. A
+// peer reports its level again after every restart. known is false if the peer has not accepted a
+// connection yet.
 func (t *Transport) PeerLevel(id uint64) (level uint16, known bool) {
 	p := t.peerTable()[id]
 	if p == nil {

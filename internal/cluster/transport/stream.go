@@ -109,8 +109,9 @@ func (s *stream) setAdvertised(addr string) {
 	s.wake()
 }
 
-// nextAddr returns the address to dial, or "" if none is known. It alternates after each failure,
-// because a member that has moved advertises its new address before the membership reflects it.
+// nextAddr returns the address to dial, or "" if none is known. It alternates between the listed
+// and the advertised address after each failure, because a member that has moved advertises its new
+// address before the membership reflects it.
 func (s *stream) nextAddr(failed bool) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -124,7 +125,8 @@ func (s *stream) nextAddr(failed bool) string {
 }
 
 // run connects, sends and reconnects until ctx ends. Queued frames survive one broken connection.
-// If the peer is then unreachable, they are dropped, as are new frames until it is reachable again.
+// If the peer is then unreachable, the queued frames are dropped. New frames are dropped too, until
+// the peer is reachable again.
 func (s *stream) run(ctx context.Context) {
 	defer func() { s.countDropped(dropClosed, s.queue.rejectAll(dropClosed)) }()
 	for failed := false; ctx.Err() == nil; {
@@ -164,8 +166,8 @@ func (s *stream) dropUntilConnected() {
 	}
 }
 
-// waitForSupport waits for news of a peer that does not support this class. No frames are queued
-// meanwhile.
+// waitForSupport blocks while the peer is not known to support this class, and returns when there
+// is new information about the peer. No frames are queued meanwhile.
 func (s *stream) waitForSupport(ctx context.Context) {
 	s.dropUntilConnected()
 	s.queue.open() // accept frames as soon as the peer supports the class

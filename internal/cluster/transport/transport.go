@@ -78,9 +78,9 @@ func (t *Transport) Start(h Handler) error {
 // Addr returns the listener's address.
 func (t *Transport) Addr() net.Addr { return t.o.Listener.Addr() }
 
-// SetPeers sets the members, ignoring this node. Other peers are removed and their queues dropped,
-// except that a node that considers this one a member can receive replies for as long as it stays
-// connected.
+// SetPeers sets the members, ignoring this node. Other peers are removed and their queues dropped.
+// A removed node that still considers this node a member can receive replies for as long as it
+// stays connected.
 func (t *Transport) SetPeers(members []raft.Member) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -122,7 +122,8 @@ func (t *Transport) Send(m raft.Message) {
 }
 
 // SendRequest queues a request and takes ownership of payload. A request of at least
-// raft.LargeBytes may be overtaken by smaller ones. A false result means that it will not be sent.
+// raft.LargeBytes may be overtaken by smaller ones. A false result means that the request will not
+// be sent.
 func (t *Transport) SendRequest(to uint64, payload []byte) bool {
 	c := Messages
 	if len(payload) >= raft.LargeBytes {
@@ -132,7 +133,8 @@ func (t *Transport) SendRequest(to uint64, payload []byte) bool {
 }
 
 // SendBulk queues a payload of at most MaxBulkBytes and takes ownership of it. A false result means
-// that it will not be sent, because the queue is full or the peer is unknown or unreachable.
+// that the payload will not be sent, because the queue is full or the peer is unknown or
+// unreachable.
 func (t *Transport) SendBulk(to uint64, payload []byte) bool {
 	return t.send(to, Bulk, item{kind: kindBulk, size: len(payload) + frameHeader, payload: payload})
 }

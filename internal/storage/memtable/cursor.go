@@ -51,8 +51,8 @@ func (c *Cursor) Next() bool {
 	}
 }
 
-// Seek moves to the first key at or after key or, in reverse, to the last one before it, within the
-// bounds.
+// Seek moves to the first key at or after key, within the bounds. A reverse cursor moves to the
+// last key before key.
 func (c *Cursor) Seek(key []byte) bool {
 	switch {
 	case c.Reverse && c.End != nil && bytes.Compare(key, c.End) > 0:

@@ -174,7 +174,7 @@ func (o *keyOrder) splitLeaf(leaf *node, i int, s slotEntry, d *arena) {
 
 // insertChild adds a separator and its right child to the last node on the path, and replaces the
 // child on the path with left. The separator is inserted first. Until left is stored, readers find
-// the node that it replaces, which contains everything in left.
+// the old child, which contains everything in left.
 func (o *keyOrder) insertChild(left *node, s slotEntry, d *arena) {
 	if len(o.path) == 0 {
 		o.root.Store(nodeOf([]slotEntry{s}, left))

@@ -81,7 +81,7 @@ func (t *Table) Keys() int { return t.index.keys }
 func (t *Table) Bytes() int64 { return t.bytes.Load() }
 
 // Oldest returns the seq of the oldest put or delete and its timestamp in microseconds since the
-// epoch, or false if there is none.
+// epoch. It returns false if the table has no put or delete.
 func (t *Table) Oldest() (seq uint64, micros int64, ok bool) {
 	if t.client.Load() == 0 { // client is incremented after oldest is set
 		return 0, 0, false
@@ -90,8 +90,8 @@ func (t *Table) Oldest() (seq uint64, micros int64, ok bool) {
 }
 
 // Add appends an entry, whose seq must follow the last entry's. If retain is set, the table may
-// reference value instead of copying it, so the caller should set it only if that retains little
-// extra memory. Everything else is copied, and hashes in the record are ignored.
+// reference value instead of copying it. The caller should set retain only if such a reference pins
+// little extra memory. Everything else is copied, and hashes in the record are ignored.
 func (t *Table) Add(r *tlog.Record, value []byte, retain bool) {
 	number, v := t.versions.add()
 	v.op, v.time, v.valueSize = r.Op, r.Time, uint32(len(value))

@@ -8,8 +8,8 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// A folder is an objstore.Dir that is opened on first use, and retried on the next use if that
-// fails. An unmounted disk therefore blocks neither node startup nor access to local files.
+// A folder is an objstore.Dir that is opened on first use. If opening fails, the next use tries
+// again. An unmounted disk therefore blocks neither node startup nor access to local files.
 type folder struct {
 	fs   vfs.FS
 	root string

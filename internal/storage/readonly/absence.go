@@ -7,7 +7,8 @@ import (
 	"github.com/scribe-ledger/scribe/sign"
 )
 
-// coveringCheckpoint supplies proofs with the published checkpoint, which is the only one.
+// coveringCheckpoint returns the checkpoint for proofs. An archive has only the published
+// checkpoint.
 func (e *publication) coveringCheckpoint(uint64) (sign.Signed, error) {
 	return e.signedCheckpoint(), nil
 }

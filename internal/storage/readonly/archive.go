@@ -144,8 +144,8 @@ func (a *Archive) run() {
 	}
 }
 
-// Refresh switches to a newer publication and reports whether there was one. On error, the current
-// one is still served.
+// Refresh switches to a newer publication and reports whether it switched. On error, the current
+// publication is still served.
 func (a *Archive) Refresh(ctx context.Context) (bool, error) {
 	a.refreshMu.Lock()
 	defer a.refreshMu.Unlock()

@@ -31,8 +31,9 @@ const (
 	noMembers = "belongs to no cluster; send the request to a member"
 )
 
-// readCurrent runs do on the current publication. It retries if that publication was closed because
-// a newer one replaced it, or if its segments are gone and a newer one exists.
+// readCurrent runs do on the current publication. It retries in two cases: a newer publication
+// replaced and closed the current one, or the publication's segments are gone and a newer
+// publication exists.
 func readCurrent[T any](a *Archive, do func(*publication) (T, error)) (T, error) {
 	for {
 		e := a.current.Load()
@@ -51,8 +52,8 @@ func readCurrent[T any](a *Archive, do func(*publication) (T, error)) (T, error)
 }
 
 // refreshOnCorruption looks for a newer publication if a read of e hit corruption, and reports
-// whether there is one. The cluster may have compacted segments, published the result and deleted
-// the old objects before the next scheduled poll.
+// whether it found a newer publication. The cluster may have compacted segments, published the
+// result and deleted the old objects before the next scheduled poll.
 func (a *Archive) refreshOnCorruption(e *publication, err error) bool {
 	if !errors.As(err, new(*vfs.CorruptError)) {
 		return false

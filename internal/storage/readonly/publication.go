@@ -55,8 +55,8 @@ const (
 	manifestName = "MANIFEST"
 )
 
-// openPublication reads and opens a publication, reusing the open segments of before, which may be
-// nil.
+// openPublication reads and opens a publication. It reuses the open segments of the previous
+// publication, before, which may be nil.
 func (a *Archive) openPublication(ctx context.Context, latest archive.Latest, before *publication) (*publication, error) {
 	p, err := archive.ReadVersion(ctx, a.store, latest)
 	if err != nil {

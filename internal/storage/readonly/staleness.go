@@ -23,8 +23,8 @@ func hasRegions(p *archive.Published) bool {
 	return err == nil && m.HasRegions()
 }
 
-// refreshTime reads the signed timestamp. If it does not match the publication, the previous one is
-// kept, which remains true.
+// refreshTime reads the signed timestamp. If the timestamp does not match the publication,
+// refreshTime keeps the previous timestamp, which is still valid.
 func (a *Archive) refreshTime(ctx context.Context) {
 	e := a.current.Load()
 	if !e.regions {
@@ -41,8 +41,8 @@ func (a *Archive) refreshTime(ctx context.Context) {
 	}
 }
 
-// maxAhead is how far in the future a timestamp may be when first read. More indicates a wrong
-// clock.
+// maxAhead is how far in the future a timestamp may be when first read. A later timestamp indicates
+// a wrong clock.
 const maxAhead = 100 * time.Millisecond
 
 // stalenessAt compares the local clock with the leader's timestamp, because a reader cannot query

@@ -33,8 +33,8 @@ func testInvalidKeys(t *testing.T, _ Kit, s objstore.Store) {
 	}
 }
 
-// testDirectoryKeys checks that a key that is a directory prefix of another may be rejected but
-// harms neither.
+// testDirectoryKeys checks two keys where one is a directory prefix of the other. The store may
+// reject the second key, but must not corrupt either object.
 func testDirectoryKeys(t *testing.T, _ Kit, s objstore.Store) {
 	put(t, s, "a", []byte("file"))
 	put(t, s, "d/x/y", []byte("below"))

@@ -65,7 +65,7 @@ func TestTierKilled(t *testing.T) {
 		{"an object", "tier?evict=1", nil, func(s *process) { s.awaitLine("segment uploaded and read back") }},
 		{"a publication", "tier?evict=1", nil, func(s *process) { s.awaitLine("archive published") }},
 		{"an eviction", "tier?evict=1", nil, func(s *process) { s.awaitLine("segment evicted") }},
-		{"a merge", "compact?full=1", nil, func(s *process) { s.awaitLine("merged segment built") }},
+		{"a merge", "compact?full=1", nil, func(s *process) { s.awaitLine("compacted segment built") }},
 	} {
 		with := o
 		with.env = append(slices.Clone(env), step.env...)

@@ -1,3 +1,4 @@
-// Command run starts an S3 server for a person to try the cold tier against, and says how to reach it. With a command
-// behind its flags it runs that, with nodes it starts configured for the server, and ends the server behind it.
+// Command run starts an S3 server for trying out the cold tier, and prints the connection settings.
+// If a command follows the flags, run executes that command with the settings in its environment,
+// and stops the server when the command exits.
 package main

@@ -16,8 +16,8 @@ import (
 )
 
 func main() {
-	dir := flag.String("data", "scribe-s3", "directory of the server's data, which outlives it; empty for one that does not")
-	port := flag.Int("port", 7070, "port on 127.0.0.1; 0 for a free one")
+	dir := flag.String("data", "scribe-s3", "directory for the server's data, kept after exit; empty for a temporary directory")
+	port := flag.Int("port", 7070, "port on 127.0.0.1; 0 selects a free port")
 	flag.Parse()
 	if err := run(*dir, *port, flag.Args()); err != nil {
 		var exit *exec.ExitError

@@ -123,17 +123,17 @@ func segmentMutations() []Mutation {
 				Old: "v.sealed[:len(v.sealed)-1]", New: "v.sealed"}},
 			Tests: []string{"./ledger", "./internal/test/sim"}, SkipSim: storageOnly, Hangs: true},
 		{Bug: 38, Name: "compaction-not-synced", What: "a compacted segment is listed before its name is durable",
-			Edits: []Edit{{File: "ledger/compaction_build.go", In: "func (c *compactor) placeMerge(",
+			Edits: []Edit{{File: "ledger/compaction_build.go", In: "func (c *compactor) placeCompaction(",
 				Old: "if err := c.l.opts.FS.SyncDir(c.l.dir.segmentDir()); err != nil {",
 				New: "if err := error(nil); err != nil {"}},
 			Tests: []string{"./internal/test/sim", "./ledger"}, SkipSim: storageOnly},
 		{Bug: 51, Name: "compaction-unsynced",
 			What: "a compacted segment is renamed before its contents are durable",
-			Edits: []Edit{{File: "ledger/compaction_build.go", In: "func (c *compactor) writeMerge(",
+			Edits: []Edit{{File: "ledger/compaction_build.go", In: "func (c *compactor) writeCompaction(",
 				Old: "return info, f.Sync()", New: "return info, nil"}},
 			Tests: []string{"./internal/test/sim", "./ledger"}, SkipSim: storageOnly},
 		{Bug: 51, Name: "inputs-first", What: "compaction inputs are removed before the new manifest is durable",
-			Edits: []Edit{{File: "ledger/compactor.go", In: "func (c *compactor) installMerge(",
+			Edits: []Edit{{File: "ledger/compactor.go", In: "func (c *compactor) installCompaction(",
 				Old: "\tstate, err := v.state.WithMerged(manifestSegment(m.table, m.info))\n",
 				New: `	for _, t := range inputs {
 		if err := c.l.opts.FS.Remove(c.l.dir.segmentFile(t.Info().ID)); err != nil {
@@ -153,8 +153,8 @@ func segmentMutations() []Mutation {
 			Tests: []string{"./ledger/manifest", "./internal/test/sim"}, SkipSim: storageOnly},
 		{Bug: 53, Name: "compactions-overlap",
 			What: "a compaction is decided for segments that another one already covers",
-			Edits: []Edit{{File: "ledger/partition.go", In: "func (p *partition) canMerge(",
-				Old: " && !p.overlapsMerge(r)", New: ""}},
+			Edits: []Edit{{File: "ledger/partition.go", In: "func (p *partition) canCompact(",
+				Old: " && !p.overlapsCompaction(r)", New: ""}},
 			Tests: []string{"./ledger", "./internal/test/sim"}, SkipSim: storageOnly},
 	}
 }
