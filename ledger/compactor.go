@@ -21,7 +21,7 @@ import (
 // possibly several as one, and a replica that replays its log has already installed compactions
 // that the log decides later.
 
-// A compactor compacts adjacent segments and removes obsolete files. Built compactions wait in
+// A compactor combines adjacent segments and removes obsolete files. Built compactions wait in
 // progress.compactions until they are recorded.
 type compactor struct {
 	l *Ledger

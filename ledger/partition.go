@@ -78,7 +78,7 @@ func (p *partition) withCompaction(r manifest.Range) *partition {
 	return &partition{recorded: p.recorded, compactions: compactions}
 }
 
-// withRecordedObjects returns p with the segment s recorded. It returns nil unless one of these
+// withRecorded returns p with the segment s recorded. It returns nil unless one of these
 // conditions holds:
 //
 //   - s follows the last segment.

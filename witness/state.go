@@ -61,7 +61,7 @@ func (s *witnessState) applyResponse(key *Key, to *request, a *response, newest 
 	if a.status == http.StatusOK {
 		c, err := key.findCosignature(to.text, a.body)
 		if err == nil && c.Time.After(now.Add(maxAhead)) {
-			err = fmt.Errorf("its timestamp %s is in the future: one of the two clocks is wrong", c.Time.UTC().Format(time.RFC3339))
+			err = fmt.Errorf("the cosignature's timestamp %s is in the future: one of the two clocks is wrong", c.Time.UTC().Format(time.RFC3339))
 		}
 		if err != nil {
 			s.recordFailure(Wrong, "invalid response from the witness: "+err.Error(), now)

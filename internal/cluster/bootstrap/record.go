@@ -30,7 +30,7 @@ type Record struct {
 
 // OtherPlan is the reason given when a directory is rejected because its record belongs to a
 // different plan.
-const OtherPlan = "it has agreed to bootstrap a cluster with a different list of initial members or a " +
+const OtherPlan = "the directory has agreed to bootstrap a cluster with a different list of initial members or a " +
 	"different archive publication; start it as before, or empty the data directories of all " +
 	"initial members"
 

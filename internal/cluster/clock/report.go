@@ -80,10 +80,10 @@ func (r Report) Warning() string {
 	case Unset:
 		return fmt.Sprintf("this node's clock shows %s: set it", text(r.Wall)) + runbook
 	case Disputed:
-		return fmt.Sprintf("the members' clocks differ, and no majority agrees: this node's shows %s, and it uses "+
+		return fmt.Sprintf("the members' clocks differ, and no majority agrees: this node's clock shows %s, and the node uses "+
 			"%s; compare `date -u` on all members", text(r.Wall), text(r.Cluster)) + runbook
 	case Outvoted:
-		return fmt.Sprintf("this node's clock shows %s, but the other members' clocks show %s, which it uses "+
+		return fmt.Sprintf("this node's clock shows %s, but the other members' clocks show %s; this node uses their time "+
 			"instead: correct the wrong clock",
 			text(r.Wall), text(r.Cluster)) + runbook
 	case Ahead:

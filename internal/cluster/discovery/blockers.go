@@ -36,7 +36,7 @@ func (c *Core) bootstrapBlocker(now time.Duration, peers, candidates []*Card) st
 		return fmt.Sprintf("found no ledger named %s, and only %d of the %d empty nodes needed to bootstrap one (cluster.expect)%s",
 			c.self.Name, len(candidates), candidates[0].Expect, others)
 	case len(silent) >= candidates[0].Expect:
-		return fmt.Sprintf("%d known nodes do not respond, enough to have a ledger of their own: %s. Start them, or "+
+		return fmt.Sprintf("%d known nodes do not respond, and that many could have a ledger of their own: %s. Start them, or "+
 			"remove them from seeds and DNS", len(silent), c.describeAddrs(silent))
 	}
 	return ""

@@ -25,18 +25,18 @@ func (r *Record) Check(dir string, node uint64, configured []bootstrap.InitialMe
 		return &RefusedError{Dir: dir, Reason: fmt.Sprintf(format, args...)}
 	}
 	if r.NodeID != node {
-		return refuse("it belongs to node %d, but this is node %d; use another directory, or node id %d", r.NodeID, node, r.NodeID)
+		return refuse("the directory belongs to node %d, but this is node %d; use another directory, or node id %d", r.NodeID, node, r.NodeID)
 	}
 	switch own := r.Listed(); {
 	case len(configured) == 0 || slices.Equal(bootstrap.NewPlan(configured, [32]byte{}).Members, own):
 	case len(own) == 0:
-		return refuse("it belongs to a node that joined cluster %s, but the configuration lists the initial "+
+		return refuse("the directory belongs to a node that joined cluster %s, but the configuration lists the initial "+
 			"members %s; use another directory, or remove the list", r.ClusterID, bootstrap.List(configured))
 	case r.Recovered != nil && len(r.Recovered.Members) > 0:
-		return refuse("it was recovered with the members %s, but the configuration lists %s; use the former list, or none",
+		return refuse("the directory was recovered with the members %s, but the configuration lists %s; use the former list, or none",
 			bootstrap.List(own), bootstrap.List(configured))
 	default:
-		return refuse("its cluster was bootstrapped by %s, but the configuration lists %s; use another "+
+		return refuse("the directory's cluster was bootstrapped by %s, but the configuration lists %s; use another "+
 			"directory, or the original list%s", bootstrap.List(own), bootstrap.List(configured), initialAbsentHint(configured, own))
 	}
 	return nil

@@ -23,12 +23,12 @@ func TestCheck(t *testing.T) {
 		says   string // empty if accepted
 	}{
 		"no list":                      {has: founded, node: 1},
-		"another node's":               {founded, 2, nil, "it belongs to node 1, but this is node 2"},
+		"another node's":               {founded, 2, nil, "the directory belongs to node 1, but this is node 2"},
 		"initial members in any order": {has: founded, node: 1, listed: list{b, a}},
 		"one initial member only":      {founded, 1, list{a}, "the original list"},
 		"one was absent":               {founded, 1, list{a, b, c}, "--initial-absent 3"},
 		"a node that joined":           {joined, 1, list{a}, "remove the list"},
-		"recovered, old list":          {moved, 1, list{a, b}, "it was recovered with the members 1=c:1"},
+		"recovered, old list":          {moved, 1, list{a, b}, "the directory was recovered with the members 1=c:1"},
 		"recovered, new list":          {has: moved, node: 1, listed: list{{NodeID: 1, RaftAddr: "c:1"}}},
 	} {
 		err := tc.has.Check("d", tc.node, tc.listed)

@@ -130,7 +130,7 @@ func (r *Record) FinishRecovery(fsys vfs.FS, dir string, log *wal.Log) error {
 	e := r.Recovered.Entry
 	if term, err := log.Term(e.Index); err != nil || term != e.Term {
 		if log.LastIndex()+1 != e.Index {
-			return &RefusedError{Dir: dir, Reason: fmt.Sprintf("its interrupted recovery must resume after log entry %d, but the log ends at %d; "+
+			return &RefusedError{Dir: dir, Reason: fmt.Sprintf("an interrupted recovery must resume after log entry %d, but the log ends at %d; "+
 				"restore the log that was recovered", e.Index-1, log.LastIndex())}
 		}
 		hs := raft.HardState{Term: e.Term, Vote: r.NodeID, Commit: e.Index}

@@ -92,13 +92,13 @@ func FindRemains(fsys vfs.FS, dir string) (Remains, error) {
 func CheckNew(fsys vfs.FS, dir string) error {
 	if whole, part := path.Split(path.Clean(dir)); slices.Contains(subdirs, part) {
 		if _, err := fsys.Stat(path.Join(whole, FileName)); err == nil {
-			return &RefusedError{Dir: dir, Reason: fmt.Sprintf("it is a part of the data directory %s; use that, or an empty directory "+
+			return &RefusedError{Dir: dir, Reason: fmt.Sprintf("the directory is a part of the data directory %s; use that directory, or an empty directory "+
 				"elsewhere", path.Clean(whole))}
 		}
 	}
 	remains, err := FindRemains(fsys, dir)
 	if err == nil && remains.Found != "" {
-		err = &RefusedError{Dir: dir, Reason: fmt.Sprintf("it holds %s but no %s file; restore that file, or use an empty directory",
+		err = &RefusedError{Dir: dir, Reason: fmt.Sprintf("the directory holds %s but no %s file; restore that file, or use an empty directory",
 			remains.Found, FileName)}
 	}
 	return err

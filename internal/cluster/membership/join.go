@@ -80,7 +80,7 @@ func (c Change) afterJoinWithoutID(members raft.Membership) (raft.Membership, er
 	}
 	m := members.Members[at]
 	if m.Instance != c.Instance && !m.Role.IsNonVoting() {
-		return members, conflictError("%s is the address of node %d, which has a different data directory; if that is lost, "+
+		return members, conflictError("%s is the address of node %d, which has a different data directory; if that directory is lost, "+
 			"remove node %d from the cluster first (scribe leave %d)", m.RaftAddr, m.ID, m.ID, m.ID)
 	}
 	c.NodeID = m.ID

@@ -69,7 +69,7 @@ func (p Policy) Postponed(st *raft.Status, c Change, refusal error) error {
 			continue
 		}
 		if _, err := c.Target(&raft.Status{Members: withoutMember(st.Members, m.ID)}); err == nil {
-			return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: fmt.Sprintf("node %d has this id or address with a different data directory; it can be replaced "+
+			return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: fmt.Sprintf("node %d has this id or address with a different data directory; that member can be replaced "+
 				"after %v of silence (cluster.replace_after), or removed now (scribe leave %[1]d)", m.ID, p.ReplaceAfter)}
 		}
 	}
@@ -83,7 +83,7 @@ func (p Policy) Obstacle(st *raft.Status, e Evidence, m raft.Member) string {
 		return ""
 	}
 	if _, obstacle := p.planReplacement(st, e, m, false); obstacle != "" {
-		return "it has been silent for longer than cluster.replace_after, but is not replaced: " + obstacle
+		return "the member has been silent for longer than cluster.replace_after, but is not replaced: " + obstacle
 	}
 	return ""
 }

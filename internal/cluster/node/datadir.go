@@ -99,10 +99,10 @@ func (d *dirOpener) initDirectory() (*identity.Record, error) {
 	switch existing := d.log.Owner(); {
 	case existing.Node != owner.Node:
 		return nil, &RefusedError{Dir: d.opts.Dir,
-			Reason: fmt.Sprintf("it belongs to node %d, but this is node %d; use another directory or node ID %d", existing.Node, owner.Node, existing.Node)}
+			Reason: fmt.Sprintf("the directory belongs to node %d, but this is node %d; use another directory or node ID %d", existing.Node, owner.Node, existing.Node)}
 	case existing.Cluster != owner.Cluster && !d.opts.bootstrapsAlone():
 		return nil, &RefusedError{Dir: d.opts.Dir,
-			Reason: fmt.Sprintf("an interrupted start initialized it for cluster %s, but this node belongs to cluster "+
+			Reason: fmt.Sprintf("an interrupted start initialized the directory for cluster %s, but this node belongs to cluster "+
 				"%s; use an empty directory", existing.Cluster, owner.Cluster)}
 	default:
 		id.ClusterID = existing.Cluster.String()
@@ -208,7 +208,7 @@ func (d *dirOpener) openLog(id *identity.Record) error {
 	}
 	if !has {
 		return &RefusedError{Dir: d.opts.Dir,
-			Reason: "its log directory " + identity.LogDir + " is missing, along with the entries " +
+			Reason: "the log directory " + identity.LogDir + " is missing, along with the entries " +
 				"that were not in segments yet; restore it, or rebuild the whole directory from a backup or the other members"}
 	}
 	owner, err := id.LogOwner()
@@ -219,7 +219,7 @@ func (d *dirOpener) openLog(id *identity.Record) error {
 	var foreign *wal.OwnerError
 	if errors.As(err, &foreign) {
 		return &RefusedError{Dir: d.opts.Dir,
-			Reason: fmt.Sprintf("its log directory %s belongs to %s, but %s specifies %s; restore the correct log", identity.LogDir, foreign.Has, identity.FileName, foreign.Want)}
+			Reason: fmt.Sprintf("the log directory %s belongs to %s, but %s specifies %s; restore the correct log", identity.LogDir, foreign.Has, identity.FileName, foreign.Want)}
 	}
 	return err
 }
@@ -266,6 +266,6 @@ func checkOrigin(opts *Options, l *ledger.Ledger, id *identity.Record) error {
 		return nil
 	}
 	return &RefusedError{Dir: opts.Dir,
-		Reason: fmt.Sprintf("its ledger has the permanent origin %q, but the configuration specifies %q; use the "+
+		Reason: fmt.Sprintf("the ledger has the permanent origin %q, but the configuration specifies %q; use the "+
 			"ledger's origin or omit signing.origin", got, want)}
 }

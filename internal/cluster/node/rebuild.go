@@ -130,7 +130,7 @@ func (r *rebuilder) checkLogContinuity() error {
 	index, _, _ := r.ledger().SealPoint()
 	if first := r.log.FirstIndex(); first > index+1 {
 		return &vfs.CorruptError{File: path.Join(r.opts.Dir, identity.ManifestName), Reason: fmt.Sprintf(
-			"it is missing or ends at raft index %d, but the log starts at %d; restore the manifest "+
+			"the manifest is missing or ends at raft index %d, but the log starts at %d; restore the manifest "+
 				"and the segments from a backup", index, first)}
 	}
 	return nil

@@ -62,7 +62,7 @@ func (in *introducer) sendRollbackNotices() {
 		if m, ok := st.Members.Get(p.ID); p.Lost && ok {
 			if m.Role == raft.Voter && !slices.Contains(in.loggedIDs, p.ID) {
 				in.loggedIDs, in.rollbackSeenAt = append(in.loggedIDs, p.ID), in.raft.ticks
-				in.opts.Logger.Error(rollbackReason(p.ID)+"; it does not count toward a quorum until it has rejoined, which it does automatically "+
+				in.opts.Logger.Error(rollbackReason(p.ID)+"; the node does not count toward a quorum until it rejoins, which happens automatically "+
 					"once the other voters form a quorum", "node", p.ID)
 			}
 			if in.supportsRollbackNotice(p.ID) {

@@ -36,12 +36,12 @@ func makePlan(s *Survivor, members []bootstrap.InitialMember, fresh raft.Cluster
 	self := slices.IndexFunc(members, func(f bootstrap.InitialMember) bool { return f.NodeID == s.Identity.NodeID })
 	switch {
 	case len(members) > 0 && self < 0:
-		return nil, refusedError("it belongs to node %d, which is not among the members %s; list all members", s.Identity.NodeID,
+		return nil, refusedError("the directory belongs to node %d, which is not among the members %s; list all members", s.Identity.NodeID,
 			bootstrap.List(members))
 	case s.Last == 0:
-		return nil, refusedError("it holds no ledger data yet; recover another member, or start this node normally")
+		return nil, refusedError("the directory holds no ledger data yet; recover another member, or start this node normally")
 	case s.Identity.Unfinished() && len(members) > 1:
-		return nil, refusedError("its recovery into a single-node cluster was interrupted; start the node, or finish the " +
+		return nil, refusedError("this node's recovery into a single-node cluster was interrupted; start the node, or finish the " +
 			"recovery without a list of members")
 	case len(members) > 1:
 		return planMove(s, members)
@@ -75,7 +75,7 @@ func planAlone(s *Survivor, addr string, listed bool, fresh raft.ClusterID) (*Pl
 	}
 	switch {
 	case !known:
-		p.Notes = append(p.Notes, fmt.Sprintf("node %d was removed from the cluster, or never a member: what was written without it is missing",
+		p.Notes = append(p.Notes, fmt.Sprintf("node %d was removed from the cluster, or was never a member: writes made without this node are missing",
 			id))
 	case self.Role.IsNonVoting():
 		p.Notes = append(p.Notes, fmt.Sprintf("node %d is a %s and had no vote: it may have been behind", id, self.Role))
@@ -98,8 +98,8 @@ func planAlone(s *Survivor, addr string, listed bool, fresh raft.ClusterID) (*Pl
 			"unknown outcome may take effect", s.Commit))
 	}
 	if len(p.Lost) > 0 {
-		p.Notes = append(p.Notes, fmt.Sprintf("the others may have had more than entry %d of term %d, and those entries are lost; if "+
-			"another member's directory survives, recover the one whose log ends in the higher term, "+
+		p.Notes = append(p.Notes, fmt.Sprintf("the other members may have had entries after entry %d of term %d, and those entries are lost; if "+
+			"another member's directory survives, recover the member whose log ends in the higher term, "+
 			"or at the higher index in the same term", s.Last, s.LastTerm))
 	}
 	p.Notes = append(p.Notes, originNote)
@@ -124,7 +124,7 @@ func planMove(s *Survivor, members []bootstrap.InitialMember) (*Plan, error) {
 		}
 	}
 	if s.Members.Tally(votes) != raft.VoteWon {
-		return nil, refusedError("its members are %s, and the list does not include a majority of the voters; recover one "+
+		return nil, refusedError("the cluster's members are %s, and the list does not include a majority of the voters; recover one "+
 			"member without a list, and join the others with empty directories", idList(s.Members.Members))
 	}
 	for _, f := range members {
@@ -140,7 +140,7 @@ func planMove(s *Survivor, members []bootstrap.InitialMember) (*Plan, error) {
 		p.moved = append(p.moved, to)
 	}
 	if len(p.Lost) > 0 {
-		p.Notes = append(p.Notes, fmt.Sprintf("the list omits %s, still a member: remove it once the others have a leader", idList(p.Lost)))
+		p.Notes = append(p.Notes, fmt.Sprintf("the list omits %s, which is still a member: remove it once the others have a leader", idList(p.Lost)))
 	}
 	p.Notes = append(p.Notes, "run this with the same list on each member's directory: the cluster id is derived from "+
 		"the list and must be the same everywhere", originNote)

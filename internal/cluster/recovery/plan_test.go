@@ -50,7 +50,7 @@ func TestAlone(t *testing.T) {
 // The plan's notes describe what may be missing.
 func TestNotes(t *testing.T) {
 	for says, change := range map[string]func(*Survivor){
-		"the others may have had more":                func(*Survivor) {},
+		"the other members may have had entries":      func(*Survivor) {},
 		"may never have been acknowledged":            func(s *Survivor) { s.Commit = 8 },
 		"knew node 1 with a different data directory": func(s *Survivor) { s.Identity.Instance = 8 },
 		"node 4 was removed from the cluster":         func(s *Survivor) { s.Identity.NodeID = 4 },

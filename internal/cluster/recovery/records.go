@@ -50,10 +50,10 @@ func (l *liveRecords) readLog(fsys vfs.FS, dir string) (*wal.Inspection, error) 
 			"member, or restore the ledger from its archive"}
 	}
 	if len(in.Files) == 0 {
-		return nil, refusedError("its log directory %s is empty", identity.LogDir)
+		return nil, refusedError("the log directory %s is empty", identity.LogDir)
 	}
 	if in.Owner != l.owner {
-		return nil, refusedError("its log belongs to %s, but its %s says %s", in.Owner, identity.FileName, l.owner)
+		return nil, refusedError("the log belongs to %s, but %s specifies %s", in.Owner, identity.FileName, l.owner)
 	}
 	return in, nil
 }

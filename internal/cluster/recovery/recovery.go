@@ -66,7 +66,7 @@ func Prepare(opts Options) (_ *Recovery, err error) {
 	r.Plan, err = makePlan(r.Survivor, bootstrap.NewPlan(opts.Members, merkle.Hash{}).Members, identity.NewClusterID(identity.SystemRand()))
 	if f := id.Fenced; f != nil && err == nil {
 		r.Plan.Notes = append(r.Plan.Notes, fmt.Sprintf("this node is fenced, and a recovery lifts the fence: the ledger continued as cluster "+
-			"%s; unless that is lost too, use scribe region failback", f.Cluster))
+			"%s; use scribe region failback, unless that cluster is lost too", f.Cluster))
 	}
 	return r, err
 }

@@ -100,7 +100,7 @@ func TestUnrecoverableDirectories(t *testing.T) {
 		}
 	}
 	for says, change := range map[string]func(*testing.T, *vfs.Mem){
-		"its IDENTITY file is missing": func(t *testing.T, fsys *vfs.Mem) {
+		"the IDENTITY file is missing": func(t *testing.T, fsys *vfs.Mem) {
 			if err := fsys.Remove("data/" + identity.FileName); err != nil {
 				t.Fatal(err)
 			}

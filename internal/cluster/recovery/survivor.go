@@ -80,8 +80,8 @@ func readMetadata(fsys vfs.FS, dir string) (*Survivor, error) {
 		return nil, err
 	}
 	if log.First > state.AppliedIndex+1 || log.Last < state.AppliedIndex {
-		return nil, refusedError("its log has entries %d to %d, but its segments end at entry %d: the log and "+
-			"the segments do not match; run scribe fsck for details", log.First, log.Last, state.AppliedIndex)
+		return nil, refusedError("the log has entries %d to %d, but the segments end at entry %d, so "+
+			"they do not match; run scribe fsck for details", log.First, log.Last, state.AppliedIndex)
 	}
 	s.First, s.Last, s.Term, s.Commit = log.First, log.Last, log.Hard.Term, max(log.Hard.Commit, state.AppliedIndex)
 	s.fileBytes = log.Files[len(log.Files)-1].Bytes
@@ -119,21 +119,21 @@ func readRecoverable(fsys vfs.FS, dir string) (*identity.Record, error) {
 	case err != nil:
 		return nil, err
 	case id == nil && len(names) == 0:
-		return nil, refusedError("it is empty")
+		return nil, refusedError("the directory is empty")
 	case id == nil && !has(identity.LogDir) && !has(identity.ManifestName):
-		return nil, refusedError("it is not a data directory: it has no %s file", identity.FileName)
+		return nil, refusedError("not a data directory: it has no %s file", identity.FileName)
 	case id == nil:
-		return nil, refusedError("its %s file is missing; restore that first", identity.FileName)
+		return nil, refusedError("the %s file is missing; restore that first", identity.FileName)
 	case has(identity.FailbackName):
-		return nil, refusedError("its failback was interrupted; start the node to finish it")
+		return nil, refusedError("the failback was interrupted; start the node to finish it")
 	case !has(identity.LogDir):
-		return nil, refusedError("its log directory %s is missing; recover another member", identity.LogDir)
+		return nil, refusedError("the log directory %s is missing; recover another member", identity.LogDir)
 	case has(identity.RebuildName):
-		return nil, refusedError("its state is corrupt or has diverged, according to the file %s; recover another member, or restore the "+
+		return nil, refusedError("the state is corrupt or has diverged, according to the file %s; recover another member, or restore the "+
 			"ledger from its archive", identity.RebuildName)
 	}
 	if _, ok, err := ledger.ReadInstallation(fsys, dir); err != nil || ok {
-		return nil, errors.Join(err, refusedError("it was installing a snapshot; start the node to finish that, then stop it and recover it"))
+		return nil, errors.Join(err, refusedError("the node was installing a snapshot; start the node to finish that, then stop it and recover it"))
 	}
 	return id, nil
 }

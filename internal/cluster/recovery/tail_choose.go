@@ -39,7 +39,7 @@ func SeekTails(ctx context.Context, source TailSource, l TailLedger, from uint64
 		case err != nil:
 			return FoundTail{}, err
 		case h.LedgerID != l.ID:
-			return FoundTail{}, fmt.Errorf("it belongs to ledger %q, but this is ledger %s", h.LedgerID, l.ID)
+			return FoundTail{}, fmt.Errorf("the tail belongs to ledger %q, but this is ledger %s", h.LedgerID, l.ID)
 		case h.ClusterID == l.ClusterID:
 			return FoundTail{}, fmt.Errorf("this source and the endpoint both belong to cluster %s; pass a member of the "+
 				"surviving cluster with --endpoint, and a member of the former cluster with --from", h.ClusterID)
@@ -51,7 +51,7 @@ func SeekTails(ctx context.Context, source TailSource, l TailLedger, from uint64
 			}
 		}
 		if h.From > from {
-			return FoundTail{}, fmt.Errorf("it starts at seq %d, after the histories diverge; export it again from an earlier seq", h.From)
+			return FoundTail{}, fmt.Errorf("the tail starts at seq %d, after the histories diverge; export it again from an earlier seq", h.From)
 		}
 		from = h.From - min(step, h.From)
 	}

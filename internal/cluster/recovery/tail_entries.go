@@ -80,7 +80,7 @@ func (r *TailReader) Next() (*TailEntry, error) {
 
 func (r *TailReader) verifyEnd() error {
 	if r.tree != nil && r.tree.Root().String() != r.Root {
-		return corruptError("its entries do not produce the root in its header")
+		return corruptError("the tail's entries do not produce the root in its header")
 	}
 	if _, err := r.in.ReadByte(); err != nil {
 		return err

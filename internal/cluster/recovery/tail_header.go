@@ -78,7 +78,7 @@ func ReadTailHeader(r io.Reader) (*TailHeader, error) {
 	length := binary.BigEndian.Uint32(fixed[len(magic)+1:])
 	switch {
 	case !bytes.HasPrefix(fixed, []byte(magic)):
-		return nil, corruptError("it does not begin with %s", magic)
+		return nil, corruptError("the tail does not begin with %s", magic)
 	case fixed[len(magic)] != version:
 		return nil, fmt.Errorf("the tail has version %d, but this binary reads %d; use the binary that wrote it", fixed[len(magic)], version)
 	case length > maxHeaderBytes:
@@ -102,7 +102,7 @@ func ReadTailHeader(r io.Reader) (*TailHeader, error) {
 		return nil, corruptError("header: %v", err)
 	}
 	if h.From > h.Size || h.From == h.Size && h.FromRoot != h.Root {
-		return nil, corruptError("its end is inconsistent with its start")
+		return nil, corruptError("the tail's end is inconsistent with its start")
 	}
 	return h, nil
 }
@@ -112,7 +112,7 @@ func readExactly(r io.Reader, n uint64) ([]byte, error) {
 	b := make([]byte, n)
 	_, err := io.ReadFull(r, b)
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return nil, corruptError("it is truncated")
+		return nil, corruptError("the tail is truncated")
 	}
 	return b, err
 }

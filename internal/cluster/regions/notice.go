@@ -46,7 +46,7 @@ func (m *Monitor) buildNotices(st *raft.Status) (out []nodeapi.RegionNotice) {
 		case len(list) == 1:
 		case 2*r.Voters > voters:
 			add("majority", "region %s holds a majority of the votes (%d of %d): if it is lost, writes stop until you run scribe region "+
-				"failover, and the newest may be missing", r.Name, r.Voters, voters)
+				"failover, and the newest writes may be missing", r.Name, r.Voters, voters)
 		case 2*r.Voters == voters:
 			add("majority", "region %s holds half of the votes (%d of %d): if it is lost or cut off, writes stop", r.Name, r.Voters, voters)
 		}
@@ -67,7 +67,7 @@ func (m *Monitor) buildNotices(st *raft.Status) (out []nodeapi.RegionNotice) {
 	}
 	if len(differing) > 0 {
 		add("preference", "regions.preferred differs between the leader and %s: each voter is ranked by its own "+
-			"list; use the same list on all",
+			"list; use the same list on all members",
 			strings.Join(differing, ", "))
 	}
 	return out

@@ -201,16 +201,16 @@ func (e *publication) checkExtends(before *publication) error {
 	}
 	switch {
 	case e.Identity != before.Identity:
-		return contradiction("it belongs to ledger %s, but %s was being served", e.Identity.LedgerID, before.Identity.LedgerID)
+		return contradiction("the new publication belongs to ledger %s, but %s was being served", e.Identity.LedgerID, before.Identity.LedgerID)
 	case now.Size < old.Size:
-		return contradiction("it has %d entries, but %d were being served", now.Size, old.Size)
+		return contradiction("the new publication has %d entries, but %d were being served", now.Size, old.Size)
 	}
 	if e.ledger.Access().Revision() < before.ledger.Access().Revision() {
-		return contradiction("its access keys are older than those already in use")
+		return contradiction("the new publication's access keys are older than those already in use")
 	}
 	root, _, _, err := e.ledger.Consistency(old.Size, now.Size)
 	if err == nil && root != old.Root {
-		err = contradiction("its first %d entries have the root %s, not %s", old.Size, root, old.Root)
+		err = contradiction("the new publication's first %d entries have the root %s, not %s", old.Size, root, old.Root)
 	}
 	return err
 }

@@ -106,7 +106,7 @@ func (e *publication) verifyRoot() error {
 	size, root := e.ledger.Root()
 	if size != e.Checkpoint.Size || root != e.Checkpoint.Root {
 		return &vfs.CorruptError{File: e.Name, Reason: fmt.Sprintf(
-			"its segments hold %d entries with root %s, but its checkpoint has %d entries with root %s",
+			"the publication's segments hold %d entries with root %s, but its checkpoint has %d entries with root %s",
 			size, root, e.Checkpoint.Size, e.Checkpoint.Root)}
 	}
 	return nil
