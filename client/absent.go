@@ -59,7 +59,7 @@ func (c *Client) proveSelected(ctx context.Context, key string, o GetOptions) (*
 		return nil, err
 	}
 	if l.Newest != nil && !o.Version.canSelect(l.Newest) {
-		return nil, fmt.Errorf("%w: server reported no value at that point, but only the newest version (entry %d) can be proven",
+		return nil, fmt.Errorf("%w: cannot prove that the key had no value at the requested point; only the newest version (entry %d) can be proven",
 			ErrUnprovable, l.Newest.Seq)
 	}
 	return l.Newest, nil

@@ -80,7 +80,7 @@ func CheckComplete(answer []byte, claim CompleteClaim) (*Complete, error) {
 		return nil, invalidProof("document", "proof is as of %d entries, want %d", s.next, p.AsOf)
 	}
 	if p.AsOf == 0 && p.Next != "" { // The next part could not be bound to the same entries.
-		return nil, invalidProof("document", "proof is as of 0 entries but has a next page")
+		return nil, invalidProof("document", "proof covers 0 entries but has a next page")
 	}
 	p.Checkpoint, p.note = s.checkpoint, s.note
 	for i := range w.Segments {
@@ -112,7 +112,7 @@ func (w *wireComplete) coveredPart(claim *CompleteClaim) (*Complete, error) {
 	p := &Complete{Start: start, End: end}
 	switch {
 	case !hasStart || w.Segments == nil || hasEnd && end == "" || w.Next != nil && (*w.Next == "" || !hasEnd):
-		return nil, invalidProof("document", "start, end, segments or next is missing")
+		return nil, invalidProof("document", "a required field is missing: start, end, segments or next")
 	case start != claim.Start || hasEnd && end <= start:
 		return nil, invalidProof("document", "proof covers keys from %.100q to %.100q, want start %.100q", start, end, claim.Start)
 	case w.Next == nil && end != claim.End, w.Next != nil && claim.End != "" && end >= claim.End:

@@ -138,7 +138,7 @@ func New(endpoints []string, opts Options) (*Client, error) {
 func parseEndpoint(text string) (string, error) {
 	u, err := url.Parse(strings.TrimSpace(text))
 	if strings.Contains(text, "@") && err != nil {
-		return "", errors.New("client: an endpoint is not a valid URL and contains a user name; give only scheme, host and port")
+		return "", errors.New("client: invalid endpoint URL with a user name; give only scheme, host and port")
 	}
 	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Hostname() == "" {
 		return "", fmt.Errorf("client: endpoint %q is not a URL such as %s", text, DefaultEndpoint)

@@ -73,7 +73,7 @@ func CheckLatest(answer []byte, claim LatestClaim) (*Latest, error) {
 	case err != nil:
 		return nil, invalidProof("document", "key: %w", err)
 	case !hasKey || w.Found == nil || w.Segments == nil:
-		return nil, invalidProof("document", "one of key, found and segments is missing")
+		return nil, invalidProof("document", "a required field is missing: key, found or segments")
 	case key != claim.Key:
 		return nil, invalidProof("document", "proof is for key %.100q, want %.100q", key, claim.Key)
 	}
@@ -102,7 +102,7 @@ func CheckLatest(answer []byte, claim LatestClaim) (*Latest, error) {
 	case l.Newest == nil && s.next != 0:
 		return nil, invalidProof("segment", "no segment covers the entries below %d", s.next)
 	case *w.Found != l.Live() || (w.Seq != nil) != (l.Newest != nil) || w.Seq != nil && *w.Seq != l.Newest.Seq:
-		return nil, invalidProof("document", "found or seq contradicts the proof")
+		return nil, invalidProof("document", "the found or seq field contradicts the proof")
 	}
 	return l, nil
 }

@@ -98,7 +98,7 @@ func ParseProof(data []byte) (*Proof, error) {
 	}
 	if !hasKey || w.Seq == nil || w.Record == nil || w.Ledger == nil ||
 		w.Ledger.Index == nil || w.Ledger.TreeSize == nil || w.Ledger.Proof == nil || w.Ledger.Checkpoint == nil {
-		return nil, invalidProof("document", "key, seq, record or a field of ledger is missing")
+		return nil, invalidProof("document", "a required field is missing: key, seq, record or a field of the ledger object")
 	}
 	p := &Proof{Key: key, Seq: *w.Seq}
 	if p.Record, err = decodeRecord(*w.Record); err != nil {

@@ -36,7 +36,7 @@ func (c *Client) acceptEvidence(ctx context.Context, e *Evidence) error {
 		if err := c.coverUnsigned(ctx, e, unsigned); err != nil {
 			return err
 		}
-		e.addStep("signature", "none of this checkpoint; the entry is in the signed one of %d entries, too", e.Checkpoint.Size)
+		e.addStep("signature", "none on this checkpoint, but the signed checkpoint of %d entries also covers the entry", e.Checkpoint.Size)
 	case err != nil:
 		return err
 	case c.verifiesReads():
@@ -49,7 +49,7 @@ func (c *Client) acceptEvidence(ctx context.Context, e *Evidence) error {
 		e.addStep("policy", "the checkpoint meets it")
 	}
 	if e.Pinned = earlier.Origin != ""; e.Pinned {
-		e.addStep("history", "of one history with the pinned checkpoint of %d entries, root %s", earlier.Size, earlier.Root)
+		e.addStep("history", "consistent with the pinned checkpoint of %d entries, root %s", earlier.Size, earlier.Root)
 	} else {
 		e.addStep("history", "no earlier checkpoint is known; this one is trusted from now on")
 	}

@@ -95,7 +95,7 @@ func (c *Client) checkTime(ctx context.Context, header string, under tlog.Checkp
 		t, err = sign.OpenTime(string(note), c.Verifiers()...)
 	}
 	if err != nil || t.Checkpoint.Origin != under.Origin {
-		return t, invalidProof("time", "not a time signed by a trusted key for %s", under.Origin)
+		return t, invalidProof("time", "the time is not signed by a trusted key for %s", under.Origin)
 	}
 	c.times.seen.Store(true)
 	if t.Checkpoint.Size > under.Size {

@@ -24,7 +24,7 @@ const (
 
 // errUnfit ends an attempt when its endpoint is silent or unable to serve the request, and another
 // endpoint can serve it.
-const errUnfit = timeoutError("no response to this request, and /health does not report it ready")
+const errUnfit = timeoutError("no response to this request, and /health does not report the node as ready")
 
 // surveyIfDue surveys the endpoints if a survey is due. If too little is known about the endpoints,
 // the survey runs before the call. Otherwise it runs concurrently with the call. The caller must

@@ -113,7 +113,7 @@ func (e *StaleError) Error() string {
 	if !e.Signed.IsZero() {
 		text += "its signed time is " + e.Signed.Format(timeLayout)
 	} else if e.Newest.IsZero() {
-		text += fmt.Sprintf("the checkpoint of %d entries has no visible entry to date it", e.Checkpoint.Size)
+		text += fmt.Sprintf("the checkpoint of %d entries has no visible entry from which to determine its age", e.Checkpoint.Size)
 	} else {
 		text += fmt.Sprintf("the newest entry in the checkpoint of %d entries is from %s", e.Checkpoint.Size, e.Newest.Format(timeLayout))
 	}

@@ -162,7 +162,7 @@ func (w *watch) followNode(ctx context.Context, at uint32) error {
 
 // ErrWatchedLostTail ends a watch that has yielded entries that were lost in a fail-over. Their
 // seqs now belong to other entries.
-var ErrWatchedLostTail = errors.New("the watch has passed entries that only the lost region had")
+var ErrWatchedLostTail = errors.New("the watch has returned entries that were lost in a fail-over")
 
 // enterCluster checks that the watch can continue without a gap in the given cluster and
 // generation.

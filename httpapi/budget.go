@@ -7,7 +7,7 @@ import "cmp"
 const midResponseWaits = 10
 
 func budgetExhausted() *problem {
-	return overloaded("other requests are using the memory that this one needs (limits.max_inflight_bytes); try again")
+	return overloaded("not enough memory for this request: other requests are using the budget (limits.max_inflight_bytes); try again")
 }
 
 // reserveMemory reserves n more bytes of the budget until the call ends.

@@ -47,7 +47,7 @@ func (h proofHandler) awaitProvable(c *call, q *query, start, end []byte, pinned
 func proofError(err error) error {
 	if errors.Is(err, ledger.ErrUnrecorded) || errors.Is(err, merkle.ErrRange) {
 		return &problem{status: http.StatusServiceUnavailable, code: codeNotReady, cause: err,
-			detail: "the entries that record the segments for this proof have not reached this node yet"}
+			detail: "cannot build the proof: this node has not yet received the required segment records; retry"}
 	}
 	return err
 }

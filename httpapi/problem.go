@@ -129,7 +129,7 @@ func classifyError(err error, write bool) *problem {
 		return p
 	case errors.Is(err, ledger.ErrVersionNotFound):
 		return &problem{status: http.StatusNotFound, code: codeVersionNotFound,
-			detail: "that seq is not a version of this key with a value"}
+			detail: "the requested seq is not a put of this key"}
 	case errors.As(err, &failed):
 		p = &problem{status: http.StatusPreconditionFailed, code: codePrecondition, hasSeq: failed.Exists, seq: failed.Seq,
 			detail: "the key was never written"}

@@ -66,7 +66,7 @@ func parseRangeProofQuery(q *query) (opts ledger.RangeProofOptions, position cur
 		return opts, position, err
 	}
 	if opts.End != nil && bytes.Compare(opts.Start, opts.End) >= 0 {
-		return opts, position, badRequest("the range is empty: start must be less than end, and both must be compatible with prefix")
+		return opts, position, badRequest("the range is empty: start must be less than end, and the range must overlap prefix")
 	}
 	if opts.Keys, err = q.parseLimit(); err != nil {
 		return opts, position, err

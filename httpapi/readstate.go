@@ -110,7 +110,7 @@ func (rs *readState) explainNotFound(key []byte, sel ledger.Selector, err error)
 	switch {
 	case p.hasSeq: // the deletion at that seq remains a fact
 	case !settled && rs.canLag():
-		p.detail = "this server has no such version, but it may be behind the ledger"
+		p.detail = "version not found on this server, which may be behind the ledger"
 	case !settled && sel.Kind == ledger.BySeq:
 		p.detail = "the ledger has no entry with that seq yet"
 	case sel.Kind == ledger.AsOfSeq:

@@ -85,7 +85,7 @@ func TestNotFoundDetails(t *testing.T) {
 		"/b?as_of_seq=0":                     "at or before that seq",
 		"/b?as_of_seq=0&consistency=stale":   "at or before that seq",
 		"/b?as_of_time=2001-01-01T00:00:00Z": "at or before that time",
-		"/b?seq=0":                           "not a version of this key",
+		"/b?seq=0":                           "not a put of this key",
 		"/b?seq=2":                           "no entry with that seq yet",
 		"/b?seq=2&consistency=stale":         "may be behind",
 		"/c?consistency=stale":               "may be behind",

@@ -129,7 +129,7 @@ func (s *writeStream) proposeGroup(g *commitGroup) (end error) {
 		p := problemOf(outcome.Err, true, false)
 		if p.status >= http.StatusInternalServerError && end == nil {
 			end = &problem{status: http.StatusServiceUnavailable, code: codeNotReady, cause: outcome.Err,
-				detail: "no further operations are attempted, because they could overtake the one that failed: " + p.detail}
+				detail: "the stream stopped at a failed operation, to keep later operations in order: " + p.detail}
 			c.logFailure(p, outcome.Err)
 		}
 		if s.stopOnError {

@@ -24,7 +24,7 @@ import (
 
 // errNotTakenOver is returned on a restored cluster's members until their leader has taken over the
 // archive.
-var errNotTakenOver = errors.New("this cluster continues from the published state, and its leader has not taken the archive over yet")
+var errNotTakenOver = errors.New("this cluster was restored or recovered, and its leader has not taken the archive over yet")
 
 // isForeign reports whether err means that the archive belongs to another ledger or cluster, or has
 // a different history.

@@ -10,7 +10,7 @@ import (
 
 const (
 	// privateProblem is the status message for Options.Private.
-	privateProblem = "this node's own folder is no store for a ledger of several members: it is read-only, and " +
+	privateProblem = "this node's own folder is no store for a ledger of several members, so it is read-only and " +
 		"nothing is uploaded, published or evicted; configure a shared store: tier.backend, tier.dir or tier.s3"
 	// backupProblem is the status message for Options.Backup.
 	backupProblem = "the ledger was restored from this store, which is therefore read-only: nothing is " +

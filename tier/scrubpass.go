@@ -33,7 +33,7 @@ func (s *Scrubber) Pass(ctx context.Context) (nodeapi.ScrubResult, error) {
 	case s.passSlot <- struct{}{}:
 		defer func() { <-s.passSlot }()
 	default:
-		return nodeapi.ScrubResult{}, &nodeapi.Unavailable{Reason: nodeapi.Overloaded, Detail: "this node is being scrubbed already"}
+		return nodeapi.ScrubResult{}, &nodeapi.Unavailable{Reason: nodeapi.Overloaded, Detail: "a scrub is already running on this node"}
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

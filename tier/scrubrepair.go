@@ -28,7 +28,7 @@ import (
 
 var (
 	errFileRequested = errors.New("its file is being fetched from a member to rebuild the object")
-	errFenced        = errors.New("the archive is not this cluster's")
+	errFenced        = errors.New("this cluster does not own the archive")
 )
 
 // repairStep retries a deferred repair if one is due.
@@ -123,7 +123,7 @@ func (s *Scrubber) replaceObject(ctx context.Context, r manifest.Recorded, known
 		return errFileRequested
 	}
 	if errors.Is(err, ledger.ErrNoSegment) {
-		return fmt.Errorf("%w; another member may have the file that the object was made of: transfer leadership to it, and "+
+		return fmt.Errorf("%w; another member may have the object's original file: transfer leadership to that member, and "+
 			"scrub again", err)
 	}
 	if err != nil {
@@ -203,8 +203,8 @@ func (s *Scrubber) checkOriginal(ctx context.Context, file io.ReaderAt, o manife
 		return fmt.Errorf("read this member's file: %w", err)
 	}
 	if sum := h.Sum(nil); !bytes.Equal(sum, o.SHA256[:]) {
-		return fmt.Errorf("this member's file has SHA-256 %x, but the object was made from one with %s: if the "+
-			"file is not corrupt, another member may have the original: transfer leadership to it, "+
+		return fmt.Errorf("this member's file has SHA-256 %x, but the object's original file had %s: if the "+
+			"file is not corrupt, another member may have the original: transfer leadership to that member, "+
 			"and scrub again", sum, o.SHA256)
 	}
 	return nil

@@ -110,7 +110,7 @@ func (s *Scrubber) checkOutdated(id string, o manifest.Object) {
 		s.addSuspect(id) // recheck after a delay
 	case corruption != nil && len(s.host.OtherMembers()) > 0:
 		s.metrics.copies.WithLabelValues(whatObject).Inc()
-		corruption.Reason = "other members have compacted the segment, and this member needs this object to do the same: " + corruption.Reason
+		corruption.Reason = "this member needs the object for a compaction that the other members have finished: " + corruption.Reason
 		s.host.Fail(corruption)
 	}
 }

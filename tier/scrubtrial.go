@@ -76,9 +76,9 @@ func (s *Scrubber) isUploading(name string) bool {
 // corruption. The parameter one is the earlier result, or nil if that is unknown.
 func varyingCorruptionError(o manifest.Object, one, other *vfs.CorruptError) error {
 	if one == nil {
-		return fmt.Errorf("it will be reread before it is deleted (%s): %w", other.Reason, transferError(o.Name))
+		return fmt.Errorf("the object will be reread before it is deleted (%s): %w", other.Reason, transferError(o.Name))
 	}
-	return fmt.Errorf("two reads showed different corruption, so it is happening in transit (%s; %s): %w", one.Reason,
+	return fmt.Errorf("two reads showed different corruption, so the data is being corrupted in transit (%s; %s): %w", one.Reason,
 		other.Reason, transferError(o.Name))
 }
 

@@ -104,12 +104,12 @@ func (t *Daemon) CheckStore() (problem string) {
 		}
 		o, err := store.Head(ctx, g.Object.Name)
 		if errors.Is(err, objstore.ErrNotFound) || errors.Is(err, objstore.ErrNoBucket) {
-			return fmt.Sprintf("its entries %d to %d are in an object store, and not in %s; "+
-				"name the store that has them, by tier.dir or tier.s3.bucket, or copy them there first", g.FirstSeq, g.LastSeq, store.Name())
+			return fmt.Sprintf("entries %d to %d were evicted to an object store, but are not in %s; "+
+				"set tier.dir or tier.s3.bucket to the store that has them, or copy them to this store first", g.FirstSeq, g.LastSeq, store.Name())
 		}
 		if err == nil && uint64(o.Size) != g.Object.Bytes {
-			return fmt.Sprintf("%s/%s has %d bytes, and %d are recorded: a folder's files are no "+
-				"objects of a bucket; copy them there by scribe tier copy", store.Name(), g.Object.Name, o.Size, g.Object.Bytes)
+			return fmt.Sprintf("%s/%s has %d bytes, but %d are recorded: the files of a folder store cannot be "+
+				"copied to a bucket directly; use scribe tier copy", store.Name(), g.Object.Name, o.Size, g.Object.Bytes)
 		}
 		if err != nil {
 			t.host.Logger.Warn("could not verify that the object store has this ledger's segments", "store",

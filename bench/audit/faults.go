@@ -132,7 +132,7 @@ func injectInto(name string, faults []fault) error {
 	return nil
 }
 
-var errCompressed = errors.New("the bytes to edit do not stand in the block as they are")
+var errCompressed = errors.New("the bytes to edit are not stored verbatim in the block")
 
 // inject applies the edit to the bytes of a table.
 func (f *fault) inject(t *sstable.Table, data []byte) error {

@@ -38,10 +38,10 @@ type figures struct {
 func main() {
 	entries := flag.Uint64("entries", 10_000_000, "entries of the ledger")
 	rounds := flag.Int("rounds", 3, "turns of each side")
-	dir := flag.String("dir", "", "`directory` of the ledger, which is kept; made unless it is there (default a temporary one)")
-	profile := flag.String("profile", "", "write a processor profile of the last audit to `FILE`")
-	faults := flag.Bool("faults", false, "then plant 20 faults in a copy, and have an audit find each")
-	hasher := flag.Bool("hasher", false, "have the bare side hash with merkle.Hasher, as the audit does, and not with sha256.Sum256")
+	dir := flag.String("dir", "", "`directory` of the ledger, created if missing and kept afterwards (default a temporary one)")
+	profile := flag.String("profile", "", "write a CPU profile of the last audit to `FILE`")
+	faults := flag.Bool("faults", false, "afterwards, inject 20 faults into a copy and check that an audit finds each one")
+	hasher := flag.Bool("hasher", false, "make the baseline hash with merkle.Hasher, like the audit, instead of sha256.Sum256")
 	child := flag.String("child", "", "for the program itself")
 	flag.Parse()
 	var err error

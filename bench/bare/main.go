@@ -12,7 +12,7 @@ import (
 
 func main() {
 	listen := flag.String("listen", "127.0.0.1:8099", "address")
-	size := flag.Int("value", 256, "`bytes` that a GET is answered with")
+	size := flag.Int("value", 256, "size of a GET response in `bytes`")
 	flag.Parse()
 	value := make([]byte, *size)
 	for i := range value {

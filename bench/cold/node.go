@@ -126,7 +126,7 @@ func (m *benchNode) get(i uint64) error {
 func (m *benchNode) allCold() error {
 	for _, g := range m.Ledger().Placements() {
 		if !g.Cold {
-			return fmt.Errorf("the segment of seqs %d to %d is here", g.FirstSeq, g.LastSeq)
+			return fmt.Errorf("the segment of seqs %d to %d is unexpectedly local", g.FirstSeq, g.LastSeq)
 		}
 	}
 	return nil

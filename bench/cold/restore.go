@@ -34,7 +34,7 @@ func runFetch(p plan) (out figures, err error) {
 	}
 	for _, g := range m.Ledger().Placements() {
 		if g.Cold {
-			return nil, fmt.Errorf("segment of seqs %d to %d is not here", g.FirstSeq, g.LastSeq)
+			return nil, fmt.Errorf("the segment of seqs %d to %d was not fetched", g.FirstSeq, g.LastSeq)
 		}
 	}
 	out.rate("restore, all fetched", int64(all.BytesDone), took)

@@ -168,7 +168,7 @@ func (u *uploads) upload(ctx context.Context, s *s3store.Store, i int, make bool
 	}
 	_, made, err := objstore.NewUploader(s, objstore.UploaderOptions{}).Upload(ctx, file)
 	if err == nil && made != make {
-		err = fmt.Errorf("that it was made by this call is %v", made)
+		err = fmt.Errorf("unexpected upload result: made = %v", made)
 	}
 	return err
 }

@@ -34,7 +34,7 @@ func resident() (memory, error) {
 		}
 	}
 	if m.all == 0 {
-		return m, fmt.Errorf("/proc/self/status does not say what is resident")
+		return m, fmt.Errorf("/proc/self/status does not report resident memory")
 	}
 	return m, nil
 }

@@ -80,7 +80,7 @@ func runWrites(p plan) (out figures, err error) {
 	}
 	for c, name := range conditionNames {
 		if len(took[c]) == 0 {
-			return nil, errors.New("other machines had the processors all the time that " + name)
+			return nil, errors.New("no window was free of CPU steal for the condition: " + name)
 		}
 	}
 	out.add("writes: windows", float64(windows))
@@ -103,7 +103,7 @@ func runWrites(p plan) (out figures, err error) {
 			break
 		}
 		if ctx.Err() != nil {
-			return nil, errors.Join(err, errors.New("not all was uploaded once the store was back"))
+			return nil, errors.Join(err, errors.New("some segments were not uploaded after the store recovered"))
 		}
 		time.Sleep(100 * time.Millisecond)
 	}

@@ -36,8 +36,8 @@ var (
 	keys     = flag.Int("keys", 100_000, "different keys")
 	rounds   = flag.Int("rounds", 3, "rounds; the medians are compared")
 	dataRoot = flag.String("data", "", "`directory` for the node's data (default a temporary one)")
-	secure   = flag.Bool("secure", false, "compare a node with TLS and keys with an open one, in place of a node with the bare program")
-	cli      = flag.String("cli", ".bin/scribe", "the scribe `program`, which makes certificate and key for -secure")
+	secure   = flag.Bool("secure", false, "compare a secured node (TLS and access keys) with an unprotected node, instead of a node with the bare server")
+	cli      = flag.String("cli", ".bin/scribe", "the scribe `program`, used to create the certificate and access key for -secure")
 	verify   = flag.Bool("verify", false, "measure GET /verify, from the memtable and from segments")
 	against  = flag.String("against", "", "compare PUTs, or -verify, with those of another scribe-node `program`")
 	follow   = flag.Bool("follow", true, "with -against: a reader follows the checkpoints, tiles and entry bundles of -node during PUTs")
@@ -69,7 +69,7 @@ func run() error {
 	m := measurement{lua: lua, results: make(map[string][]result)}
 	if *verify || *against != "" {
 		if *secure {
-			return fmt.Errorf("-secure goes with neither -verify nor -against")
+			return fmt.Errorf("-secure cannot be combined with -verify or -against")
 		}
 		return m.runAlone(dir)
 	}

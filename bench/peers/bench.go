@@ -157,7 +157,7 @@ func (b *bench) fill(ctx context.Context, c *cluster) error {
 		return err
 	}
 	if got.errors > 0 {
-		return fmt.Errorf("%d of %d writes failed, the first with: %s", got.errors, b.Keys, got.firstError)
+		return fmt.Errorf("%d of %d writes failed; first error: %s", got.errors, b.Keys, got.firstError)
 	}
 	fmt.Fprintf(b.Log, "%s: %d keys written in %v\n", c.name, got.ops, got.elapsed.Round(time.Millisecond))
 	return c.awaitIdle(ctx)

@@ -71,7 +71,7 @@ func (c *cluster) awaitReady(path string) error {
 		for !isResponding(&client, addr, path) {
 			err := c.checkAlive()
 			if err == nil && time.Now().After(deadline) {
-				err = fmt.Errorf("%s: member %d is not ready after %v; it said: %s", c.name, i+1, startTime, c.procs[i].tail())
+				err = fmt.Errorf("%s: member %d is not ready after %v; its output: %s", c.name, i+1, startTime, c.procs[i].tail())
 			}
 			if err != nil {
 				return err
@@ -101,7 +101,7 @@ func (c *cluster) checkAlive() error {
 	for i, p := range c.procs {
 		select {
 		case <-p.exited:
-			return fmt.Errorf("%s: member %d has ended; it said: %s", c.name, i+1, p.tail())
+			return fmt.Errorf("%s: member %d has exited; its output: %s", c.name, i+1, p.tail())
 		default:
 		}
 	}
@@ -193,5 +193,5 @@ func freePorts(n int) ([]string, error) {
 			return out, nil
 		}
 	}
-	return nil, fmt.Errorf("no %d free ports between %d and %d", n, lowest, highest)
+	return nil, fmt.Errorf("cannot find %d free ports between %d and %d", n, lowest, highest)
 }

@@ -46,7 +46,7 @@ func writeDocs(dir, setting string, samples []sample) error {
 	var idle float64
 	for _, s := range samples {
 		if s.errors > 0 {
-			return fmt.Errorf("the docs stay as they are: %d requests failed in %s of %s", s.errors, s.row.id(), s.driver)
+			return fmt.Errorf("docs not updated: %d requests failed in %s of %s", s.errors, s.row.id(), s.driver)
 		}
 		idle = max(idle, s.idleCPU.Seconds()/s.elapsed.Seconds())
 	}

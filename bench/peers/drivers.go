@@ -23,7 +23,7 @@ func driverNamed(name string, members int, o Options, dir string) (driver, error
 	switch name {
 	case "etcd":
 		if o.Value > maxGRPCValue {
-			return nil, fmt.Errorf("the driver etcd takes a -value of up to %d", maxGRPCValue)
+			return nil, fmt.Errorf("the etcd driver supports a -value of at most %d", maxGRPCValue)
 		}
 		return lean{conns: o.EtcdConns, dial: dialGRPC}, nil
 	case "etcd-clientv3":

@@ -171,7 +171,7 @@ func (g *grpc) frame(kind http2.FrameType, flags http2.Flags, id uint32, payload
 		if flags.Has(http2.FlagHeadersEndStream) {
 			s, ok := g.streams[id]
 			if !ok {
-				return out, fmt.Errorf("an answer for stream %d, which is not open", id)
+				return out, fmt.Errorf("a response for stream %d, which is not open", id)
 			}
 			delete(g.streams, id)
 			done(s.slot, g.checkResponse(s))

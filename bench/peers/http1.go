@@ -80,7 +80,7 @@ func (h *http1) consume(in, out []byte, done func(int, string)) (int, []byte, er
 			return took, out, nil
 		}
 		if len(head) < len("HTTP/1.1 200") || !h.inFlight {
-			return took, out, fmt.Errorf("not an answer to a request: %q", head)
+			return took, out, fmt.Errorf("unexpected response: %q", head)
 		}
 		h.inFlight = false
 		done(0, h.checkResponse(string(head[9:12]), rest[end+len(headEnd):total]))

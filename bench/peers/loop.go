@@ -134,7 +134,7 @@ func (lp *loop) run() error {
 		}
 		switch {
 		case lp.tally.errors > maxErrors:
-			return fmt.Errorf("more than %d requests failed, the first with: %s", maxErrors, lp.tally.firstError)
+			return fmt.Errorf("more than %d requests failed; first error: %s", maxErrors, lp.tally.firstError)
 		case lp.inFlight == 0 && lp.fill:
 			lp.now = time.Since(lp.base)
 			lp.edgeAt(&lp.end)

@@ -20,10 +20,10 @@ func main() {
 	o := Options{Log: os.Stderr}
 	flag.IntVar(&o.Rounds, "rounds", 5, "rounds; the medians over them are compared")
 	seconds := flag.Int("seconds", 10, "of each run")
-	window := flag.Duration("window", 0, "of each run, in place of -seconds")
+	window := flag.Duration("window", 0, "duration of each run; overrides -seconds")
 	flag.DurationVar(&o.Warm, "warm", 0, "before each run, not counted (default: 1s, or a fifth of -window)")
 	flag.IntVar(&o.Conns, "conns", 256, "callers, each with one request in flight; over HTTP/1.1 a connection each")
-	members := flag.String("members", "3", "of each cluster; `numbers` such as 1,3,5,7 are measured in turn")
+	members := flag.String("members", "3", "size of each cluster; `numbers` such as 1,3,5,7 are measured in turn")
 	rows := flag.String("rows", "put,get", "goals, or `names` of: "+rowNames+"; put@1 has one member")
 	flag.IntVar(&o.Half, "half", 0, "`rounds` of put and get at half of the peak rate, in an open loop")
 	flag.IntVar(&o.Value, "value", valueBytes, "`bytes` of a value")
@@ -54,7 +54,7 @@ func main() {
 		fmt.Println(o.setting())
 		report(os.Stdout, samples)
 	} else if err == nil {
-		err = errors.New("none of -drivers takes part in -rows")
+		err = errors.New("no driver in -drivers supports the workloads in -rows")
 	}
 	if err == nil && *docs != "" {
 		err = writeDocs(*docs, o.setting(), samples)

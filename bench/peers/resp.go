@@ -74,7 +74,7 @@ func (r *resp) consume(in, out []byte, done func(int, string)) (int, []byte, err
 		}
 		switch p, ok := r.queue.pop(); {
 		case !ok:
-			return took, out, fmt.Errorf("not an answer to a request: %.200q", line)
+			return took, out, fmt.Errorf("unexpected response: %.200q", line)
 		case r.kind == put && string(line) == "+OK", r.kind == get && r.isValue(value, p.key):
 			done(p.slot, "")
 		default:

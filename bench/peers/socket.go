@@ -41,7 +41,7 @@ func (lp *loop) read(c *conn) error {
 	c.out = out
 	c.filled = copy(c.in, c.in[took:c.filled])
 	if c.filled == len(c.in) {
-		return fmt.Errorf("an answer is longer than %d bytes", len(c.in))
+		return fmt.Errorf("a response is longer than %d bytes", len(c.in))
 	}
 	return nil
 }

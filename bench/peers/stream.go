@@ -56,7 +56,7 @@ func (s *writeStream) consume(in, out []byte, done func(int, string)) (int, []by
 	for line := range bytes.Lines(s.lines[:whole]) {
 		switch p, ok := s.queue.pop(); {
 		case !ok:
-			return 0, out, fmt.Errorf("not an answer to a write: %.200q", line)
+			return 0, out, fmt.Errorf("unexpected response to a write: %.200q", line)
 		case isReceipt(line, p.key):
 			done(p.slot, "")
 		default:

@@ -80,7 +80,7 @@ func (b *bench) program(ctx context.Context, system string) (string, error) {
 		return program, nil
 	case "before":
 		if b.Before == "" {
-			return "", errors.New("the driver before needs a scribe-node program: give -before")
+			return "", errors.New("the driver named before requires a scribe-node binary: set -before")
 		}
 		return b.Before, nil
 	}
@@ -95,7 +95,7 @@ func build(ctx context.Context, given, pkg string) (string, error) {
 	}
 	root, err := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Dir}}", "github.com/scribe-ledger/scribe").Output()
 	if err != nil {
-		return "", fmt.Errorf("build %s: go list: %w; run this in the source tree, or name the program", pkg, err)
+		return "", fmt.Errorf("build %s: go list: %w; run this in the source tree, or specify the binary", pkg, err)
 	}
 	dir := strings.TrimSpace(string(root))
 	program := filepath.Join(dir, ".bin", "peers", filepath.Base(pkg))

@@ -88,7 +88,7 @@ func (d wrk) run(l load) (outcome, error) {
 		total.p99 = max(total.p99, r.p99)
 	}
 	if total.errors > 0 {
-		total.firstError = "an answer of 400 or above, or a broken connection"
+		total.firstError = "a status of 400 or above, or a broken connection"
 	}
 	return total, nil
 }
@@ -114,7 +114,7 @@ func (d wrk) writeRequests(file string, l load) (size int, err error) {
 		size = len(all) - from
 	}
 	if len(all) != size*wrkRequests {
-		return 0, fmt.Errorf("%d requests have %d bytes in all, the last has %d", wrkRequests, len(all), size)
+		return 0, fmt.Errorf("requests differ in length: %d requests total %d bytes, but the last has %d", wrkRequests, len(all), size)
 	}
 	return size, os.WriteFile(file, all, 0o600)
 }

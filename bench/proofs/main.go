@@ -36,7 +36,7 @@ func main() {
 
 func run(ctx context.Context) error {
 	if *entries == 0 || *samples < 1 {
-		return errors.New("-entries and -samples are 1 or more")
+		return errors.New("-entries and -samples must be at least 1")
 	}
 	stop, err := startNode()
 	if err != nil {
@@ -96,7 +96,7 @@ func checkLatest(name string, first uint64, keys []string) kind {
 	return kind{name, "/v1/proof/latest/", first, func(answer []byte, key string) error {
 		l, err := client.CheckLatest(answer, client.LatestClaim{Key: key, Verifiers: keys, AsOf: *entries})
 		if err == nil && l.Live() != (first == 0) {
-			err = fmt.Errorf("found is %v for the key %x: was the directory filled with more -entries?", l.Live(), key)
+			err = fmt.Errorf("unexpected found = %v for the key %x: was the directory filled with more -entries?", l.Live(), key)
 		}
 		return err
 	}}

@@ -150,7 +150,7 @@ func (c *caller) scan(ctx context.Context, from int) error {
 	}
 	var page struct{ Entries []entry }
 	if json.Unmarshal(body, &page) != nil || !slices.EqualFunc(page.Entries, want, entry.equal) {
-		return fmt.Errorf("GET %s: not the %d live versions: %s", target, len(want), body)
+		return fmt.Errorf("GET %s: expected the %d live versions, got: %s", target, len(want), body)
 	}
 	return nil
 }

@@ -38,7 +38,7 @@ func (w *watcher) follow(ctx context.Context, addr, prefix string) error {
 		select {
 		case want := <-w.written:
 			if !want.equal(entry{got.Seq, got.Key, got.Value}) {
-				return fmt.Errorf("watch: seq %d of %s is not what was written as seq %d of %s", got.Seq, got.Key, want.Seq, want.Key)
+				return fmt.Errorf("watch: seq %d of %s does not match the write at seq %d of %s", got.Seq, got.Key, want.Seq, want.Key)
 			}
 		case <-ctx.Done():
 		}
@@ -50,7 +50,7 @@ func (w *watcher) follow(ctx context.Context, addr, prefix string) error {
 func (w *watcher) await(ctx context.Context) error {
 	for began := time.Now(); len(w.written) > 0 && ctx.Err() == nil; time.Sleep(time.Millisecond) {
 		if time.Since(began) > retryTimeout {
-			return fmt.Errorf("the watch lacks %d writes after %v", len(w.written), retryTimeout)
+			return fmt.Errorf("the watch is still missing %d writes after %v", len(w.written), retryTimeout)
 		}
 	}
 	return context.Cause(ctx)

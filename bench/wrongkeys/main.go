@@ -23,9 +23,9 @@ var (
 	rounds    = flag.Int("rounds", 10, "turns without and with a flood")
 	seconds   = flag.Int("seconds", 3, "of each turn")
 	wrong     = flag.Int("wrong", 1000, "wrong keys a second")
-	honest    = flag.Int("honest", 500, "requests of honest clients a second, half of them writes")
+	honest    = flag.Int("honest", 500, "requests per second from legitimate clients, half of them writes")
 	reconnect = flag.Bool("reconnect", false, "a new connection for each wrong key")
-	right     = flag.Bool("right", false, "send the right key in the flood too: what is left is the cost of that many more requests")
+	right     = flag.Bool("right", false, "use the valid access key in the flood, to measure the cost of the extra requests alone")
 )
 
 func main() {

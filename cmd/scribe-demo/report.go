@@ -43,7 +43,7 @@ func (d *demo) addSummary(what, format string, args ...any) {
 }
 
 func (d *demo) printSummary() {
-	fmt.Fprintln(d.out, "Everything that went in came out, and is proven:")
+	fmt.Fprintln(d.out, "All data was read back and verified:")
 	for _, line := range d.summary {
 		fmt.Fprintln(d.out, line)
 	}

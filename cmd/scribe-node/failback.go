@@ -12,7 +12,7 @@ import (
 )
 
 // errFailback stops a fenced node that has accepted a request to rejoin.
-var errFailback = errors.New("this node is rejoining its ledger after a failover and copying it from the other members")
+var errFailback = errors.New("this node is rejoining its ledger after a failover and copying the data from the other members")
 
 // Rejoiner returns the node's failback service for httpapi.
 func (o nodeBackend) Rejoiner() httpapi.Rejoiner { return o.rejoin }

@@ -91,8 +91,8 @@ func (p *process) drainHTTP() {
 	p.awaitSignal(ctx, time.Now().Add(duplicateSignalWindow))
 }
 
-// awaitSignal waits for a stop signal and ignores signals that arrive too early, as set by after.
-// It returns false if ctx is done first.
+// awaitSignal waits for a stop signal. It ignores signals that arrive before the given time. It
+// returns false if ctx is done first.
 func (p *process) awaitSignal(ctx context.Context, after time.Time) bool {
 	for {
 		select {

@@ -87,11 +87,11 @@ func TestRejectedMemberConnections(t *testing.T) {
 		"another name":       {accepts: ptr(here.issue(certs.Node, "else", 0, "10.0.0.1", "scribe://test/node/1")), dials: &good, says: "certificate of the node that was dialled: x509: certificate is valid for 10.0.0.1, not 127.0.0.1"},
 		"expired":            {accepts: &one, dials: ptr(here.issue(certs.Node, "late", -2*time.Hour, "127.0.0.1", "scribe://test/node/2")), clock: -2 * time.Hour, says: "certificate of the node that dials: it expired on"},
 		"not yet valid":      {accepts: &one, dials: ptr(here.issue(certs.Node, "early", 3*time.Hour, "127.0.0.1", "scribe://test/node/2")), clock: 3 * time.Hour, says: "certificate of the node that dials: it is not valid before"},
-		"another ledger":     {accepts: &one, dials: ptr(here.issue(certs.Node, "orders", 0, "127.0.0.1", "scribe://orders/node/2")), says: "it names node 2 of ledger orders, and the other one is of ledger test"},
+		"another ledger":     {accepts: &one, dials: ptr(here.issue(certs.Node, "orders", 0, "127.0.0.1", "scribe://orders/node/2")), says: "it names node 2 of ledger orders, but the other node belongs to ledger test"},
 		"another node":       {accepts: &one, dials: ptr(here.issue(certs.Node, "three", 0, "127.0.0.1", "scribe://test/node/3")), is: 3, says: "it names node 3 of ledger test, not node 2"},
 		"another secret":     {accepts: ptr(with(common, first)), dials: ptr(with(common, second)), common: true, says: "no secret in common"},
 		"no secret":          {accepts: ptr(with(common, first)), dials: &good, common: true, says: "the node that dials proves no secret"},
-		"no TLS":             {accepts: &one, dials: nil, says: "it speaks without TLS, which this node requires", saysDialler: "the peer uses TLS, but this node does not"},
+		"no TLS":             {accepts: &one, dials: nil, says: "it does not use TLS, which this node requires", saysDialler: "the peer uses TLS, but this node does not"},
 		"TLS to one without": {accepts: nil, dials: &good, says: "the peer uses TLS, but this node does not", saysDialler: "it closes TLS connections, but this node requires TLS"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -177,7 +177,7 @@ func lagError(source string, r *audit.Report) error {
 	if !r.Behind {
 		return nil
 	}
-	return fmt.Errorf("%s has %d entries, fewer than seen before: it is lagging or was restored from an old "+
+	return fmt.Errorf("%s has %d entries, fewer than seen before: the source is lagging or was restored from an old "+
 		"copy; use another node, or try again later", source,
 		r.Checkpoint.Size)
 }

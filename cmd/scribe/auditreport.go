@@ -98,7 +98,7 @@ func (pr *printer) printAuditReport(source, known, shown string, r *audit.Report
 		out.Printf("segments    %d segment records compared with their sorted entries\n", r.Records)
 	}
 	if r.Uncovered > 0 {
-		out.Printf("not signed  %d newer entries are in the segments; no checkpoint there covers them\n", r.Uncovered)
+		out.Printf("not signed  %d newer entries are in the segments; no stored checkpoint covers them\n", r.Uncovered)
 	}
 	for i := range r.Findings {
 		f := &r.Findings[i]

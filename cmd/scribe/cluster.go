@@ -224,7 +224,7 @@ func (pr *printer) printMemberNotes(members []client.Member) {
 	for _, m := range members {
 		switch {
 		case m.Liveness == "silent":
-			note := fmt.Sprintf("No member within reach has heard node %d for %s", m.NodeID, formatSilence(m))
+			note := fmt.Sprintf("No reachable member has had contact with node %d for %s", m.NodeID, formatSilence(m))
 			if m.LastHeard.IsZero() {
 				note += " or more"
 			}
@@ -234,7 +234,7 @@ func (pr *printer) printMemberNotes(members []client.Member) {
 			notes = append(notes, note+".")
 		case m.Standby:
 			notes = append(notes,
-				fmt.Sprintf("Node %d is a standby: it becomes a voter once it has caught up and a vote is free.", m.NodeID))
+				fmt.Sprintf("Node %d is a standby: it becomes a voter once it has caught up and the cluster needs another voter.", m.NodeID))
 		}
 	}
 	if len(notes) > 0 {

@@ -143,7 +143,7 @@ func (cc *contextCmd) useContext(args []string) error {
 	}
 	// it may be the only copy of that access key
 	if old, _ := cc.contexts.readLogin(); old.Name == "" && old.Key != "" && old.Key != l.Key {
-		return fmt.Errorf("the login in %s has a different access key, which would be lost; run scribe logout first", cc.contexts.loginFile)
+		return fmt.Errorf("the login in %s has a different access key, which this command would overwrite; run scribe logout first", cc.contexts.loginFile)
 	}
 	if err := cc.contexts.writeLogin(l, cc.contexts.loginFile); err != nil {
 		return err

@@ -51,7 +51,7 @@ func (dc *deleteCmd) deletePrefix(ctx context.Context, c *client.Client) error {
 		return fmt.Errorf("stopped after %d of %s: %w", d.Deleted, keys, withoutRetryKey(err))
 	}
 	if d.Deleted < d.Counted {
-		return dc.out.printResult(d, "%d of %s deleted; the others were written or deleted since the count", d.Deleted, keys)
+		return dc.out.printResult(d, "%d of %s deleted; the others changed after they were counted", d.Deleted, keys)
 	}
 	return dc.out.printResult(d, "%s deleted", keys)
 }

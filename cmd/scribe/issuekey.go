@@ -88,7 +88,7 @@ func (pr *printer) printNewKey(k client.AccessKey, rights, secret string) error 
 			Key string `json:"key"`
 		}{k, secret}, "")
 	case pr.isTerminal(pr.stdout):
-		return pr.printResult(nil, "%s: %s. The key is shown this once:\n%s", k.Name, rights, secret)
+		return pr.printResult(nil, "%s: %s. The key is shown only once:\n%s", k.Name, rights, secret)
 	}
 	return pr.printResult(nil, "%s", secret)
 }

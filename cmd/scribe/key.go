@@ -139,7 +139,7 @@ func (kc *keyAddCmd) run(ctx context.Context, c *client.Client, args []string) (
 		if err != nil {
 			return err
 		}
-		return kc.out.printResult(made, "%s: certificates with this common name are let in as %s", made.Name,
+		return kc.out.printResult(made, "%s: certificates with this common name are accepted as %s", made.Name,
 			describePermissions(made))
 	}
 	return issueKey(kc.env, kc.out, kc.to, func(secret string) (client.AccessKey, string, error) {

@@ -124,7 +124,7 @@ func (r *reconcileCmd) openNewestTail(ctx context.Context, survey *failback.Surv
 		return nil, errors.New("no lost member returned its tail; start them, or specify their data directories with --from")
 	}
 	if unheard := recovery.UnreachedMembers(tails, survey.Survivors(tails[0].ClusterID)); unheard != nil {
-		text := fmt.Sprintf("acknowledged writes may be missing, because a majority of the voters was not read: %s", nodeNames(unheard))
+		text := fmt.Sprintf("acknowledged writes may be missing, because fewer than a majority of the voters were read: %s", nodeNames(unheard))
 		if r.choice != "" && !r.incomplete {
 			return nil, fmt.Errorf("%s; start them, specify them with --from, or continue with --incomplete", text)
 		}

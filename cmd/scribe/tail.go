@@ -75,7 +75,7 @@ func (rc *regionTailCmd) run(ctx context.Context, _ *client.Client, args []strin
 	defer stored.Close()
 	if !rc.cmd.Flags().Changed("from-seq") {
 		if stored.From == nil {
-			return errors.New("the member is not fenced; set --from-seq to the size of the ledger at the failover, or a smaller number")
+			return errors.New("the member is not fenced; set --from-seq to at most the size of the ledger at the failover")
 		}
 		rc.from = *stored.From
 	}

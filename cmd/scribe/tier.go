@@ -188,7 +188,7 @@ func (sc *scrubCmd) printFindings(r client.ScrubResult) error {
 		humanize.Count(r.Objects, "object", "objects"), humanize.Size(r.Bytes),
 		humanize.Count(len(r.Findings), "finding", "findings"))
 	if r.SkippedObjects > 0 {
-		fmt.Fprintf(sc.out.stdout, "%s NOT checked: only the leader reads objects, while it has the use of the store; "+
+		fmt.Fprintf(sc.out.stdout, "%s NOT checked: only the leader reads objects, and only while it can use the store; "+
 			"run scribe scrub with its --endpoint (scribe status)\n",
 			humanize.Count(r.SkippedObjects, "object was", "objects were"))
 	}

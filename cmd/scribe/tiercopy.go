@@ -140,7 +140,7 @@ func (tc *tierCopyCmd) printSummary(out *copyJSON) error {
 		humanize.Size(uint64(out.Bytes)), humanize.Key(out.To))
 	p.Printf("present   %s\n", humanize.Count(out.Present, "object", "objects"))
 	if out.Foreign > 0 {
-		p.Printf("left out  %s that are not the ledger's\n", humanize.Count(out.Foreign, "object", "objects"))
+		p.Printf("left out  %s that do not belong to the ledger\n", humanize.Count(out.Foreign, "object", "objects"))
 	}
 	p.Printf("archive   %s\n", formatPublished(out.TreeSize))
 	return p.Err

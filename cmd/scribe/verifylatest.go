@@ -135,7 +135,7 @@ func (vc *verifyCmd) verifyRange(ctx context.Context, c *client.Client) error {
 		sum.extentJSON = vc.extentOf(p.AsOf, p.Checkpoint, known)
 	}
 	if !sum.Verified {
-		return &usageError{"the range is empty: --start must be less than --end, and both must be compatible with --prefix"}
+		return &usageError{"the range is empty: --start must be less than --end, and the range must overlap --prefix"}
 	}
 	if vc.flags.state != "" {
 		if err := saveState(ctx, vc.env.fs, vc.flags.state, c, known); err != nil {

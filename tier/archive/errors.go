@@ -27,7 +27,7 @@ type ForeignError struct {
 
 func (e *ForeignError) Error() string {
 	if e.Has.LedgerID == e.Want.LedgerID {
-		return fmt.Sprintf("%s/%s records the origin of ledger %s as %.200q, but the configured origin is %.200q; set it to what it was",
+		return fmt.Sprintf("%s/%s records the origin of ledger %s as %.200q, but the configured origin is %.200q; configure the recorded origin",
 			e.Store, objstore.LedgerName, e.Has.LedgerID, e.Has.Origin, e.Want.Origin)
 	}
 	return fmt.Sprintf("%s is the archive of ledger %.64s according to %s, and not of ledger %.64s; use another bucket or prefix",
@@ -66,8 +66,8 @@ type OwnerError struct {
 }
 
 func (e *OwnerError) Error() string {
-	return fmt.Sprintf("the archive %s belongs to cluster %.64s since version %d, and this is cluster %.64s: it uploads, publishes, "+
-		"sweeps and evicts nothing any more; stop the cluster that is not wanted, or give this one a copy of the archive "+
+	return fmt.Sprintf("the archive %s belongs to cluster %.64s since version %d, and this is cluster %.64s: this cluster no longer uploads, publishes, "+
+		"sweeps or evicts; stop the unwanted cluster, or give this cluster a copy of the archive "+
 		"(docs/operations/tiering.md)", e.Store, e.Owner.Cluster, e.Owner.Since, cmp.Or(e.Own, "without a name"))
 }
 

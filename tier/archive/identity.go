@@ -138,7 +138,7 @@ func decodeNote(b []byte, v any) error {
 
 // malformedNoteError describes a decoding error in JSON terms, without Go type names.
 func malformedNoteError(err error) error {
-	const text = "it is not what is written there: "
+	const text = "unexpected content: "
 	var wrong *json.UnmarshalTypeError
 	switch {
 	case !errors.As(err, &wrong):

@@ -87,7 +87,7 @@ func newPublisher(s objstore.Store, p Publication) (*publisher, error) {
 		return reject(err)
 	}
 	if !p.Identity.HasOrigin(c.Origin) || c.Size != p.State.TreeSize {
-		return reject(fmt.Errorf("a checkpoint of %.200q at %d entries for a state of %.200q with %d", c.Origin, c.Size,
+		return reject(fmt.Errorf("the checkpoint is for %.200q at %d entries, but the state is for %.200q at %d", c.Origin, c.Size,
 			p.Identity.Origin, p.State.TreeSize))
 	}
 	for _, err := range []error{p.State.Validate(), checkState(p.State, p.Identity.LedgerID), checkRoot(p.State, c.Root)} {
@@ -99,7 +99,7 @@ func newPublisher(s objstore.Store, p Publication) (*publisher, error) {
 		return reject(err)
 	}
 	if w.root != c.Root {
-		return reject(fmt.Errorf("the checkpoint's root is %s, the tree's %s", c.Root, w.root))
+		return reject(fmt.Errorf("the checkpoint has root %s, but the tree has root %s", c.Root, w.root))
 	}
 	w.encoded = p.State.Encode()
 	sum := merkle.Hash(sha256.Sum256(w.encoded))

@@ -42,7 +42,7 @@ func Read(ctx context.Context, s objstore.Store) (*Published, error) {
 func ReadVersion(ctx context.Context, s objstore.Store, latest Latest) (*Published, error) {
 	id, err := ReadIdentity(ctx, s)
 	if errors.Is(err, objstore.ErrNotFound) {
-		return nil, corruptError(s, objstore.LedgerName, "the object is missing although others exist; %s", restoreLedgerAdvice)
+		return nil, corruptError(s, objstore.LedgerName, "the object is missing although other archive objects exist; %s", restoreLedgerAdvice)
 	}
 	if err != nil {
 		return nil, err
@@ -88,7 +88,7 @@ func readState(ctx context.Context, s objstore.Store, latest *Latest) (*manifest
 		err = checkRoot(state, latest.Root)
 	}
 	if err != nil { // the content is exactly what was published
-		return nil, corruptError(s, name, "%v; it was published in this form, so have a running cluster publish again", err)
+		return nil, corruptError(s, name, "%v; the manifest was already invalid when it was published, so have a running cluster publish again", err)
 	}
 	return state, nil
 }
@@ -108,7 +108,7 @@ func checkState(state *manifest.State, ledgerID string) error {
 			return fmt.Errorf("segment %s is not a cold segment", tlog.SegmentID(g.FirstSeq, g.LastSeq))
 		}
 		if p, err := objstore.ParseSegmentName(g.Object.Name); err != nil || p.First() != objstore.SegmentName(g.FirstSeq, g.LastSeq, g.Root) {
-			return fmt.Errorf("segment %s has the object %.80q, which is not named after it", tlog.SegmentID(g.FirstSeq, g.LastSeq),
+			return fmt.Errorf("segment %s has the object %.80q, whose name does not match the segment", tlog.SegmentID(g.FirstSeq, g.LastSeq),
 				g.Object.Name)
 		}
 	}

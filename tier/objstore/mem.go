@@ -250,7 +250,7 @@ func (m *Mem) checkCreate(key string, rule func(old *memObject) error) error {
 	}
 	for other := range m.objects {
 		if strings.HasPrefix(other, key+"/") || strings.HasPrefix(key, other+"/") {
-			return fmt.Errorf("%w: one of %s and %s is a directory of the other", ErrInvalid, key, other)
+			return fmt.Errorf("%w: keys %s and %s conflict: one is a directory of the other", ErrInvalid, key, other)
 		}
 	}
 	return nil

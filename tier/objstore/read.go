@@ -22,7 +22,7 @@ func ReadAt(ctx context.Context, s Store, key string, p []byte, off int64) error
 }
 
 // ReasonMissing is the corruption reason for a recorded object that does not exist.
-const ReasonMissing = "the object is recorded, and missing in the store"
+const ReasonMissing = "the object is recorded but missing from the store"
 
 // GetSealed opens the range [off, off+n) of a recorded object, using one request. It returns a
 // *vfs.CorruptError if the object is missing or differs from its record. Any other error comes from

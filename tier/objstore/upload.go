@@ -135,7 +135,7 @@ func (u *Uploader) putAndVerify(ctx context.Context, f SegmentFile, body Body, n
 // throttledBody returns a rate-limited Body for f.
 func (u *Uploader) throttledBody(ctx context.Context, f SegmentFile) (body Body, err error) {
 	if f.Size <= 0 || f.MetaOffset < 0 || f.MetaOffset > f.Size {
-		return Body{}, fmt.Errorf("%w: a segment of %d bytes with its meta tail at %d", ErrInvalid, f.Size, f.MetaOffset)
+		return Body{}, fmt.Errorf("%w: a segment of %d bytes cannot have its meta tail at %d", ErrInvalid, f.Size, f.MetaOffset)
 	}
 	if f.SHA256 != nil {
 		body = Body{Size: f.Size, SHA256: *f.SHA256}

@@ -25,7 +25,7 @@ const (
 	tablesKept     = 8
 )
 
-var errNotOfDevice = errors.New("the device alone takes durable writes, and nothing else")
+var errNotOfDevice = errors.New("the device baseline supports only durable writes")
 
 // A deviceStore stores nothing, but performs the minimum I/O of durable writes. It writes all
 // waiting requests as a group into preallocated log files and syncs them. Concurrently, it writes

@@ -99,7 +99,7 @@ func (p *pebbleStore) Scan(start []byte, reverse bool, limit int) (n int, err er
 	}
 	for ; ok && n < limit; ok = step() {
 		if v := it.Value(); len(it.Key()) != dataset.KeyBytes || len(v) != dataset.ValueBytes {
-			return n, fmt.Errorf("a key of %d and a value of %d bytes", len(it.Key()), len(v))
+			return n, fmt.Errorf("unexpected entry with a key of %d bytes and a value of %d bytes", len(it.Key()), len(v))
 		}
 		n++
 	}

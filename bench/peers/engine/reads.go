@@ -75,7 +75,7 @@ func present(s store, i uint64) error {
 	var b [dataset.EntryBytes]byte
 	kv := dataset.AppendValue(dataset.AppendKey(b[:0], i), i)
 	if ok, err := s.Get(kv[:dataset.KeyBytes], kv[dataset.KeyBytes:]); err != nil || !ok {
-		return fmt.Errorf("entry %d is missing or another: %w", i, err)
+		return fmt.Errorf("entry %d is missing or has the wrong value: %w", i, err)
 	}
 	return nil
 }
@@ -109,7 +109,7 @@ func short(out *figures, s store, entries int) error {
 		var b [dataset.KeyBytes]byte
 		n, serr := s.Scan(dataset.AppendKey(b[:0], r.below(entries)), false, shortScan)
 		if err = errors.Join(err, serr); err == nil && n == 0 {
-			err = errors.New("a scan from a key that is there found nothing")
+			err = errors.New("a scan from an existing key found nothing")
 		}
 	}
 	ended, uerr := used()

@@ -99,7 +99,7 @@ func (s *scribeStore) Scan(start []byte, reverse bool, limit int) (n int, err er
 	defer it.Close()
 	for n < limit && it.Next() {
 		if e := it.Entry(); len(e.Key) != dataset.KeyBytes || len(e.Value) != dataset.ValueBytes {
-			return n, fmt.Errorf("a key of %d and a value of %d bytes", len(e.Key), len(e.Value))
+			return n, fmt.Errorf("unexpected entry with a key of %d bytes and a value of %d bytes", len(e.Key), len(e.Value))
 		}
 		n++
 	}

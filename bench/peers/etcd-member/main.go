@@ -14,7 +14,7 @@ import (
 func main() {
 	log.SetFlags(0)
 	log.SetPrefix("etcd-member: ")
-	name := flag.String("name", "", "of this member in -initial-cluster")
+	name := flag.String("name", "", "name of this member in -initial-cluster")
 	dir := flag.String("data-dir", "", "`directory` for its data")
 	client := flag.String("client", "", "`URL` for clients")
 	peer := flag.String("peer", "", "`URL` for the other members")

@@ -25,7 +25,7 @@ func run(args []string, out, errs io.Writer) error {
 		return err
 	}
 	if f.NArg() == 0 {
-		return errors.New("growth: name the files that hold what the benchmark printed, one for each number of entries")
+		return errors.New("growth: specify the benchmark's output files, one for each number of entries")
 	}
 	var sizes []size
 	for _, name := range f.Args() {

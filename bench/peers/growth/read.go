@@ -70,7 +70,7 @@ func read(r io.Reader) (size, error) {
 		return s, err
 	}
 	if s.entries == 0 || len(s.scribe) != len(figures) {
-		return s, errors.New("it does not hold the benchmark's table, with all reads of both sides")
+		return s, errors.New("the file lacks the benchmark's table with the read results of both engines")
 	}
 	return s, nil
 }

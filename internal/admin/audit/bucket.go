@@ -70,8 +70,8 @@ func (a *Auditor) Archive(ctx context.Context, store objstore.Store) (*Report, e
 	}
 }
 
-// stillApplies reports whether f, a finding in an older publication, is still valid. It is not if
-// it concerns only objects that publication b has replaced.
+// stillApplies reports whether f, a finding in an older publication, is still valid for publication
+// b. Tree findings are not, and neither are findings about a file that b no longer lists.
 func (b *Bucket) stillApplies(f Finding) bool {
 	_, listed := b.objects[f.File]
 	return f.Kind != KindTree && (f.Kind != KindFile || listed)

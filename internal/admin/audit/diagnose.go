@@ -112,7 +112,7 @@ func (x *diagnosis) reportFindings(ctx context.Context, u *mismatches, damage []
 	for _, c := range u.changed {
 		if c.first != c.last {
 			x.s.r.add(Finding{Kind: KindEntry, Segment: tlog.SegmentID(x.g.First, x.g.Last), File: x.g.File, Seq: &c.first, Last: &c.last,
-				Problem: "at least one of them is not what the log has signed; the hashes that would identify it were also changed"})
+				Problem: "at least one of them is not what the log has signed; the modified entry cannot be identified, because the stored hashes were also changed"})
 		}
 	}
 	for i := range x.holes {

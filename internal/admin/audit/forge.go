@@ -21,7 +21,7 @@ type Forgery struct {
 }
 
 // ErrNothingToForge indicates that no value in the file can be altered by changing one byte.
-var ErrNothingToForge = errors.New("no value here can be changed by one byte")
+var ErrNothingToForge = errors.New("no value in this file can be altered by changing one byte")
 
 // maxForged is the longest value that Forge considers, so that the change is easy to see.
 const maxForged = 256

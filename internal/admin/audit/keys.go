@@ -59,7 +59,7 @@ func followKeyChanges(changes []string, note string, trusted []string) (keys []s
 	claim = "no chain of key changes leads from a trusted key to its signer"
 	origin, _, _ := strings.Cut(note, "\n")
 	if known, _, _ := strings.Cut(trusted[0], "+"); origin != known {
-		claim = "the trusted origin is " + known + ", and a restore or recovery gives a ledger a new one"
+		claim = "the trusted origin is " + known + ", and a restore or recovery gives a ledger a new key"
 	}
 	// an archive lists successions after the changes that are entries
 	for _, text := range sign.InOrder(changes) {
@@ -84,7 +84,7 @@ func followKeyChanges(changes []string, note string, trusted []string) (keys []s
 		case change.Former.Origin != "" && !slices.ContainsFunc(trusted, func(k string) bool { return strings.HasPrefix(k, change.Origin+"+") }):
 			claim = fmt.Sprintf("it claims to have been restored from the first %d entries of %s", change.Former.Size, change.Former.Origin)
 			if failedOver {
-				claim = fmt.Sprintf("it claims that it has failed over with the first %d entries of %s, and no trusted key has signed that", end.Size, end.Origin)
+				claim = fmt.Sprintf("it claims that it has failed over with the first %d entries of %s, but no trusted key has signed that claim", end.Size, end.Origin)
 			}
 		case change.Reason == sign.Lost:
 			claim = "it claims that a key was lost"

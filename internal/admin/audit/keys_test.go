@@ -98,7 +98,7 @@ func TestAuditAcrossFailover(t *testing.T) {
 		{5, root, []*sign.Key{old, next}, ""},
 		{20, root, []*sign.Key{old, next}, "scribe reconcile"},
 		{5, merkle.Hash{1}, []*sign.Key{old, next}, "does not continue the 10 entries"},
-		{5, root, []*sign.Key{next}, "has failed over with the first 10 entries of test, and no trusted key"},
+		{5, root, []*sign.Key{next}, "has failed over with the first 10 entries of test, but no trusted key"},
 	} {
 		f.key, f.size, f.changes = old, c.seen, nil
 		a := New(nil, Options{Keys: []string{old.Verifier()}})

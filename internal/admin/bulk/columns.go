@@ -46,7 +46,7 @@ func (c *columns) addFields(object gjson.Result, keyColumn string) error {
 		case isBlank(name.Str):
 			return errors.New("has a field without a name")
 		case name.Str == keyColumn:
-			return fmt.Errorf("has a field %q, like --key-column", keyColumn)
+			return fmt.Errorf("has a field %q, which conflicts with --key-column", keyColumn)
 		case c.lastRow[at] == c.rows:
 			return fmt.Errorf("has two fields named %s", quoteExcerpt(name.Str))
 		case len(c.names) > maxColumns || c.bytes > headBytes/2:

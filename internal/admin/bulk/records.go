@@ -100,7 +100,7 @@ func ReadRecords(in io.Reader, name string, o ReadOptions, each func(Record) err
 	case r.Format.IsTable(), r.Format == "" && bytes.IndexAny(text, "[{") != 0:
 		err = r.readTable(head)
 	case r.HeaderLine > 0 || r.LastLine > 0 || r.Columns != nil:
-		return errors.New("it is read as JSON, and --header-line, --last-line and --columns are for tables")
+		return errors.New("the file is read as JSON, but --header-line, --last-line and --columns apply only to tables")
 	default:
 		err = r.readJSON()
 	}

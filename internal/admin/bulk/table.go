@@ -70,7 +70,7 @@ func rowWidthError(r row, columns int, separator byte) error {
 	if len(r.cells) < columns {
 		advice = "--pad fills short rows with empty cells, and --last-line skips a footer"
 	}
-	return fmt.Errorf("line %d: the table has %d columns, and this row %d: %s; %s", r.line, columns, len(r.cells),
+	return fmt.Errorf("line %d: the table has %d columns, but this row has %d: %s; %s", r.line, columns, len(r.cells),
 		quoteExcerpt(strings.Join(r.cells, string(rune(separator)))), advice)
 }
 

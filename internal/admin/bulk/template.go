@@ -73,7 +73,7 @@ func (r *reader) buildKey(object []byte, line int) (string, error) {
 			case matches == 0:
 				return "", fmt.Errorf("the key needs the field %q, which %s does not have", name, quoteExcerpt(parsed.Raw))
 			case matches > 1:
-				return "", fmt.Errorf("the key needs the field %q, and %d have that name", name, matches)
+				return "", fmt.Errorf("the key needs the field %q, but %d fields have that name", name, matches)
 			case isBlank(text) || value.Type == gjson.Null:
 				return "", fmt.Errorf("the key needs the field %q, which is empty in %s", name, quoteExcerpt(parsed.Raw))
 			case value.Type == gjson.JSON:

@@ -245,7 +245,7 @@ func (d *diagnosis) checkUpgrade() {
 	for _, m := range d.members {
 		if m.Level != nil && *m.Level < newest {
 			problem, steps := d.adviceFor(runbook.Upgrade, m.NodeID, d.best.URL)
-			d.addFinding(Notice, runbook.Upgrade, problem, fmt.Sprintf("node %d supports feature level %d, and others level %d", m.NodeID, *m.Level, newest), steps...)
+			d.addFinding(Notice, runbook.Upgrade, problem, fmt.Sprintf("node %d supports feature level %d, but other members support level %d", m.NodeID, *m.Level, newest), steps...)
 		}
 	}
 }

@@ -55,7 +55,7 @@ func (d *diagnosis) checkLocal() {
 	fenced := slices.ContainsFunc(d.foreign, func(n *Node) bool { return isFenced(n) && n.cluster() == l.ClusterID })
 	if d.best != nil && l.ClusterID != "" && !d.isLocalInCluster() && !fenced {
 		d.addFinding(Warning, runbook.TwoClusters, "the data directory belongs to a different cluster than the responding nodes",
-			fmt.Sprintf("%s belongs to cluster %s, and %s to %s", l.Dir, l.ClusterID, d.best.URL, d.best.cluster()),
+			fmt.Sprintf("%s belongs to cluster %s, but %s belongs to %s", l.Dir, l.ClusterID, d.best.URL, d.best.cluster()),
 			Step{"See what it holds", "scribe inspect " + shellQuote(l.Dir)})
 	}
 }

@@ -127,9 +127,9 @@ func (d *diagnosis) adviceFor(h runbook.Heading, id uint64, url string) (problem
 			[]Step{{"Check that the node has its own directory and that the disk is mounted; otherwise see " +
 				"the runbook on rejoining", "df -h " + d.dirArg(id)}}
 	case runbook.TwoClusters:
-		return "two ledgers have the same cluster.name", []Step{{"List this one's members before you stop or rename the other", "scribe status" + at}}
+		return "two ledgers have the same cluster.name", []Step{{"List this ledger's members before you stop or rename the other ledger", "scribe status" + at}}
 	case runbook.Upgrade:
-		return "a member runs an older version", []Step{{"Install the newer one there, and restart it", "systemctl restart scribe"}}
+		return "a member runs an older version", []Step{{"Install the newer version on that node, and restart it", "systemctl restart scribe"}}
 	case runbook.OpenFiles:
 		return "a node has no file descriptors left", []Step{{"Raise its limit now, and LimitNOFILE for later starts", "prlimit --pid PID --nofile=1048576"}}
 	case runbook.NotSigned:

@@ -109,14 +109,14 @@ func (d *diagnosis) reportFailover(n *Node) bool {
 		if at = " --endpoint SURVIVOR"; d.leader != 0 && d.best != nil && d.best.cluster() != n.cluster() {
 			at = " --endpoint " + shellQuote(d.best.URL)
 		}
-		add(Warning, "the ledger has failed over without a node", Step{"Keep its data, and see which writes only it has", "scribe reconcile" + at},
+		add(Warning, "the ledger has failed over without a node", Step{"Keep the node's data, and list the writes that exist only there", "scribe reconcile" + at},
 			Step{"Once the link is stable, bring its region back", "scribe region failback" + at})
 	case condition.FailoverPending:
-		add(d.outageUrgency(), "a failover is unfinished", Step{"Only if no one is running it now: finish it, or add --abort", "scribe region failover" + at})
+		add(d.outageUrgency(), "a failover is unfinished", Step{"Only if no one is running the failover now: finish it, or add --abort", "scribe region failover" + at})
 	case condition.FailoverSwitch:
 		add(d.outageUrgency(), "a node is switching to the new cluster after a failover", Step{"That takes a few seconds, so run again", "scribe doctor" + at})
 	case condition.LeaseExpired:
-		add(Critical, "the leader has too little contact with the other regions", Step{"See which are silent, and repair their links", "scribe region" + at})
+		add(Critical, "the leader has too little contact with the other regions", Step{"See which regions are silent, and repair their links", "scribe region" + at})
 	default:
 		return false
 	}

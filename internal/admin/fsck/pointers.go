@@ -272,7 +272,7 @@ func (b *bucketChecker) checkNewest(own []byte) {
 		b.reportStale(size, "the newest checkpoint covers %d entries, but the manifest has %d: it is an older manifest", c.Size,
 			size)
 	case c.Size < size:
-		b.addCorruption(KindStale, name, 0, "nothing: the newest manifest has its own", remedyPointer,
+		b.addCorruption(KindStale, name, 0, "nothing: the newest manifest has its own checkpoint", remedyPointer,
 			"it covers %d entries, but the newest manifest has %d: "+interrupted, c.Size, size)
 	case own != nil && !bytes.Equal(own, note):
 		b.addCorruption(KindCheckpoint, name, int64(differAt(own, note)), "", remedyPointer, "it differs from %s",

@@ -122,7 +122,7 @@ func (c *checker) compareRecorded(line []tlog.Descriptor) {
 			c.addCorruption(KindSegmentRecord, file, 0, "", c.advice.manifest, "segment %s is recorded in the manifest but not in the ledger",
 				tlog.SegmentID(own[i].FirstSeq, own[i].LastSeq))
 		case line[i].FirstSeq != own[i].FirstSeq || line[i].LastSeq != own[i].LastSeq || line[i].Root != own[i].Root:
-			c.addCorruption(KindSegmentRecord, file, 0, "", c.advice.manifest, "the ledger records segment %s with root %s, the manifest %s with root %s",
+			c.addCorruption(KindSegmentRecord, file, 0, "", c.advice.manifest, "the ledger records segment %s with root %s, but the manifest records %s with root %s",
 				line[i].ID(), line[i].Root, tlog.SegmentID(own[i].FirstSeq, own[i].LastSeq), own[i].Root)
 		default:
 			continue

@@ -156,7 +156,7 @@ func (b *bucketChecker) checkTiles() error {
 		return nil
 	}
 	if b.tree.broken != "" {
-		b.addNotice(KindNotChecked, objstore.TilePrefix, "", "not checked: tiles from there on, because %s", b.tree.broken)
+		b.addNotice(KindNotChecked, objstore.TilePrefix, "", "not checked: the remaining tiles, because %s", b.tree.broken)
 		return nil
 	}
 	b.walk.finish()
@@ -208,7 +208,7 @@ func (b *bucketChecker) leafTile(index uint64) ([]merkle.Hash, bool) {
 		return leaves, ok
 	}
 	if above, _, ok := read(1, index/merkle.TileWidth); ok && merkle.RootOf(leaves) != above[index%merkle.TileWidth] {
-		b.addCorruption(KindTile, name, 0, lostTile, remedyTile, "it does not hash to its node in the tile above it")
+		b.addCorruption(KindTile, name, 0, lostTile, remedyTile, "its hash does not match its parent tile")
 		return nil, false
 	}
 	return leaves, true

@@ -169,7 +169,7 @@ func (t *treeCheck) finish() {
 	}
 	if got := t.frontier.Root(); got != want.Root() {
 		c.addCorruption(KindLedgerTree, c.places.manifest, 0, "", c.advice.all,
-			"the ledger of the %d entries in segments has the root %s, the manifest says %s", state.TreeSize, got, want.Root())
+			"the %d entries in segments have the root %s, but the manifest says %s", state.TreeSize, got, want.Root())
 	} else if string(t.frontier.Marshal()) != string(state.Frontier) {
 		c.addCorruption(KindLedgerTree, c.places.manifest, 0, "", c.advice.all,
 			"the manifest's ledger tree frontier has the correct root but incorrect nodes")

@@ -129,7 +129,7 @@ func (in *inspection) printSegment(d *SegmentJSON, info sstable.Info) {
 	in.printRow("segment", "%s", d.ID)
 	in.printRow("file", "%s, %s", humanize.Key(d.File), humanize.Size(d.Bytes))
 	in.printRow("seqs", "%d to %d", d.FirstSeq, d.LastSeq)
-	in.printRow("entries", "%d, of which %d records of segments", d.Entries, *d.SegmentEntries)
+	in.printRow("entries", "%d, including %d segment records", d.Entries, *d.SegmentEntries)
 	if info.MinKey == nil {
 		in.printRow("keys", "none")
 	} else {

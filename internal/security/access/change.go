@@ -22,7 +22,7 @@ var (
 	ErrNoKey     = errors.New("no access key has this name")
 	ErrLastAdmin = errors.New("this is the last admin key that does not expire: create another one first")
 	ErrTooMany   = fmt.Errorf("the ledger has reached its limit of %d access keys or %d MiB including prefixes: revoke some first", MaxKeys, maxKeysBytes>>20)
-	ErrNotAdmin  = errors.New("the first access key must have the admin role and must not expire, because it creates all others")
+	ErrNotAdmin  = errors.New("the first access key must have the admin role and must not expire, because it is needed to create other keys")
 )
 
 var errSecretInUse = errors.New("an access key already has this secret")
@@ -34,7 +34,7 @@ func (t *Table) Add(k Key, prefix string, now time.Time) (Change, error) {
 		return Change{}, err
 	}
 	if Redact(k.Name) != k.Name {
-		return Change{}, fmt.Errorf("the name looks like a secret; names are shown to others")
+		return Change{}, fmt.Errorf("the name looks like a secret; choose another, because names are visible to other users")
 	}
 	switch {
 	case k.HasExpired(now):

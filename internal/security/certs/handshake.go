@@ -55,7 +55,7 @@ func (m *Members) Secure(ctx context.Context, raw net.Conn) (net.Conn, error) {
 		if _, err := conn.Write(plainAlert); err == nil {
 			lingerClose(conn)
 		}
-		return nil, &Refusal{Reason: "it speaks without TLS, which this node requires (cluster.tls)"}
+		return nil, &Refusal{Reason: "it does not use TLS, which this node requires (cluster.tls)"}
 	}
 	used := m.used.Load()
 	config := used.config.Clone() // for older binaries, the TLS handshake verifies the certificate
@@ -104,8 +104,8 @@ func (m *Members) dialWithRetry(ctx context.Context, addr string, checkHost bool
 			return conn, err
 		}
 	}
-	return nil, &Refusal{Reason: "it closes TLS connections, but this node requires TLS (cluster.tls); or it is stopping, " +
-		"or is down behind a proxy"}
+	return nil, &Refusal{Reason: "it closes TLS connections, but this node requires TLS (cluster.tls); the peer may also be stopping, " +
+		"or down behind a proxy"}
 }
 
 func (m *Members) dialOnce(ctx context.Context, addr string, checkHost bool) (net.Conn, error) {
@@ -154,7 +154,7 @@ func (m *Members) dialOnce(ctx context.Context, addr string, checkHost bool) (ne
 			return nil, errHungUp
 		}
 	case !asked:
-		err = &Refusal{Reason: "it did not request a client certificate, as members do (cluster.tls_ca_file)"}
+		err = &Refusal{Reason: "it did not request a client certificate, so it is not a member (cluster.tls_ca_file)"}
 	case c.conn.ConnectionState().NegotiatedProtocol == "":
 		err = c.authenticatePeer(nil)
 	default:
@@ -284,7 +284,7 @@ func (c *handshake) authenticatePeer(proofs []proof) error {
 	case len(expected) > 0 && len(proofs) > 0:
 		return &Refusal{Reason: "the two nodes have no secret in common (cluster.secret_file)"}
 	case we == nil && they == nil && us.Ledger != them.Ledger:
-		return &Refusal{Reason: fmt.Sprintf("certificate of %s: it names node %d of ledger %s, and the other one is of ledger %s", c.self.other(), them.ID,
+		return &Refusal{Reason: fmt.Sprintf("certificate of %s: it names node %d of ledger %s, but the other node belongs to ledger %s", c.self.other(), them.ID,
 			them.Ledger, us.Ledger)}
 	case we == nil && they == nil: // Verify compares the IDs
 	default:
@@ -292,8 +292,8 @@ func (c *handshake) authenticatePeer(proofs []proof) error {
 		if len(proofs) == 0 {
 			without = c.self.other()
 		}
-		return &Refusal{Reason: string(without) + " proves no secret of the ledger (cluster.secret_file), and not both certificates " +
-			"name a member"}
+		return &Refusal{Reason: string(without) + " proves no secret of the ledger (cluster.secret_file), and at least one certificate " +
+			"does not name a member"}
 	}
 	return nil
 }

@@ -35,7 +35,7 @@ func (d *Daemon) prefixCheckpoint(state *sign.State, size uint64) (tlog.Checkpoi
 		err = merkle.VerifyConsistency(size, newest.Size, root, newest.Root, proof)
 	}
 	if err != nil {
-		return tlog.Checkpoint{}, fmt.Errorf("prefix of %d entries, of %d signed: %w", size, newest.Size, err)
+		return tlog.Checkpoint{}, fmt.Errorf("prove a prefix of %d entries against the %d signed entries: %w", size, newest.Size, err)
 	}
 	return tlog.Checkpoint{Origin: state.Origin, Size: size, Root: root}, nil
 }

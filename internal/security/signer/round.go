@@ -130,7 +130,7 @@ func (d *Daemon) checkQuorumRoot(r *round, st *raft.Status) bool {
 	for _, m := range st.Members.Members {
 		if root, ok := r.roots[m.ID]; ok && root != r.c.Root && has(root) {
 			d.host.Fail(&ledger.DivergedError{What: fmt.Sprintf("the ledger's first %d entries", r.c.Size),
-				Detail: fmt.Sprintf("a quorum has root %v, own root %v", root, r.c.Root)})
+				Detail: fmt.Sprintf("a quorum has root %v, but this node has root %v", root, r.c.Root)})
 			return false
 		}
 	}

@@ -13,8 +13,8 @@ type MemoryLimit struct {
 	File  string
 }
 
-// unlimited is the threshold above which a memory limit is ignored. For any page size, it is below
-// the value that cgroup v1 reports when there is no limit.
+// unlimited is the threshold at which a memory limit is ignored. For any page size, it is below the
+// value that cgroup v1 reports when there is no limit.
 const unlimited = 1 << 62
 
 // FindMemoryLimit returns the lowest of the machine's memory and the applicable cgroup limits.

@@ -73,7 +73,7 @@ func TestAudit(t *testing.T) {
 	cli(1, "--no-values", "audit", "--key-from", keys.file("eve"))
 	cli(0, "values were not checked", "audit", "--key-from", keys.file("eve"), "--no-values", "--state", state, "--all")
 	cli(1, "requires an access key that covers the whole ledger", "audit", "--key-from", keys.file("part"))
-	cli(1, "it is lagging", "audit", "--state", state, "--bucket", bucket)
+	cli(1, "the source is lagging", "audit", "--state", state, "--bucket", bucket)
 	n.stop()
 
 	n = start(t, options{env: o.env, args: []string{"--restore-from", "dir:" + bucket}})

@@ -89,7 +89,7 @@ func TestAlteredReplicaIsDetected(t *testing.T) {
 		"new version hidden":          {alteration{"/tile/entries/": hideKey}, "invalid proof: ledger"},
 		"frozen, time replayed":       {frozen(func(old, _ string) string { return old }), "may be older than"},
 		"frozen, newest time":         {frozen(func(_, newest string) string { return newest }), "signed time covers"},
-		"frozen, time changed":        {frozen(redated), "not a time signed by a trusted key"},
+		"frozen, time changed":        {frozen(redated), "the time is not signed by a trusted key"},
 		"frozen, time left out":       {timeless, "returned no signed time"},
 		"wrong value":                 {alteration{"/v1/kv/": func(a *response) { a.body = []byte("wen") }}, "does not match the record's hash"},
 		"missing key":                 {alteration{"/v1/kv/": missing, "/verify/": missing}, "proven to be a put"},

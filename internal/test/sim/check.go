@@ -132,7 +132,7 @@ func (w *World) checkEntry(e *ledger.Entry, key int32) {
 	i := a.applied
 	a.applied++
 	if i >= int(o.keyCount) || e.Seq != a.seq+uint64(i) || o.keys[i] != key {
-		w.failf("entry %d, %s, is number %d of attempt %d, which began at %d and has %d", e.Seq, e.Key, i, n, a.seq,
+		w.failf("entry %d, %s, is write %d of attempt %d, which began at seq %d and has %d writes", e.Seq, e.Key, i, n, a.seq,
 			o.keyCount)
 		return
 	}
@@ -183,7 +183,7 @@ func (w *World) checkAttempts(size uint64) {
 			w.failf("attempt %d was rejected as not applied, but is entry %d", a.number, a.seq)
 		}
 		if effects[a.op]++; effects[a.op] > 1 {
-			w.failf("operation %d, idempotent %t, has taken effect twice, again by attempt %d in entry %d", a.op, o.idempotent,
+			w.failf("operation %d (idempotent: %t) has taken effect twice; the second time was attempt %d in entry %d", a.op, o.idempotent,
 				a.number, a.seq)
 		}
 		switch {

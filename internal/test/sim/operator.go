@@ -20,8 +20,8 @@ type operator struct {
 	nextID    uint64
 }
 
-// A task is one step of a procedure. It either calls the function do until that returns true, or
-// retries the membership change in change until that succeeds.
+// A task is one step of a procedure. A local step calls the do field until it returns true. A
+// membership step retries the change field until the request succeeds.
 type task struct {
 	name string
 	// change sends a request to a node. It is nil for local steps.

@@ -241,7 +241,7 @@ func (c *raftCheck) checkRoot(w *World, r *replica) {
 		c.roots[size] = root
 	case root:
 	default:
-		w.failf("node %d has %d entries with root %v, another had %v", r.id, size, root, was)
+		w.failf("node %d has %d entries with root %v, but another node had root %v", r.id, size, root, was)
 	}
 }
 

@@ -148,7 +148,7 @@ func (b *bucket) checkFinalState(first *replica, versions [][]version) {
 	}
 	for _, p := range b.watch.published {
 		if root, err := first.node.Ledger().RootAt(p.size); err != nil || root != p.root {
-			w.failf("%d entries were published with root %v, and have %v: %v", p.size, p.root, root, err)
+			w.failf("%d entries were published with root %v, but their root is %v: %v", p.size, p.root, root, err)
 			return
 		}
 	}
@@ -162,12 +162,12 @@ func (b *bucket) checkFinalState(first *replica, versions [][]version) {
 func (b *bucket) checkPlacement(r *replica, recorded []manifest.Recorded) {
 	own := r.node.Ledger().Recorded()
 	if len(own) != len(recorded) {
-		b.w.failf("node %d has %d recorded segments, another one %d", r.id, len(own), len(recorded))
+		b.w.failf("node %d has %d recorded segments, but another node has %d", r.id, len(own), len(recorded))
 		return
 	}
 	for i := range own {
 		if own[i] != recorded[i] {
-			b.w.failf("node %d has recorded %+v, another one %+v", r.id, own[i], recorded[i])
+			b.w.failf("node %d has recorded %+v, but another node has recorded %+v", r.id, own[i], recorded[i])
 		}
 	}
 	for _, p := range r.node.Ledger().Placements() {

@@ -107,7 +107,7 @@ func (c *storeWatch) checkObject(o manifest.Object) {
 		}
 		data, head, err := objstore.ReadAll(context.Background(), s, o.Name, 1<<30)
 		if err != nil || uint64(len(data)) != o.Bytes || sha256.Sum256(data) != o.SHA256 {
-			c.b.w.failf("object %s is recorded with %d bytes and SHA-256 %s, and has %d: %v", o.Name, o.Bytes, o.SHA256,
+			c.b.w.failf("object %s is recorded with %d bytes and SHA-256 %s, but has %d bytes: %v", o.Name, o.Bytes, o.SHA256,
 				len(data), err)
 			return
 		}
@@ -138,7 +138,7 @@ func (c *storeWatch) checkLatest(s objstore.Store, r *replica) {
 		return
 	}
 	if c.newest != nil && (p.State.TreeSize < c.newest.State.TreeSize || p.Version <= c.newest.Version) {
-		w.failf("node %d has published %d entries as version %d, and %d were published as version %d", r.id,
+		w.failf("node %d has published %d entries as version %d, but %d were already published as version %d", r.id,
 			p.State.TreeSize, p.Version, c.newest.State.TreeSize, c.newest.Version)
 	}
 	for i := range p.State.Segments {
