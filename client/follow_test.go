@@ -30,7 +30,7 @@ func TestSigningKeyHandOver(t *testing.T) {
 		{"to the next", a, []string{toB}, b, []*sign.Key{b}},
 		{"to the one after it", a, []string{toB, toD}, d, []*sign.Key{b, d}},
 		{"from the middle", b, []string{toB, toD}, d, []*sign.Key{b, d}},
-		{"a leaked key behind the one that is trusted", b, []string{toB}, a, nil},
+		{"a leaked key that precedes the trusted key", b, []string{toB}, a, nil},
 		{"a leaked key that was beside the one that is trusted", b, []string{beside}, a, nil},
 		{"in the wrong order", a, []string{toD, toB}, d, nil},
 		{"a statement of the new key alone", a, []string{change(t, 1, []sign.Public{public(b, never)}, b)}, b, nil},

@@ -89,7 +89,7 @@ func TestKeyChangesSurviveLostResponses(t *testing.T) {
 	}
 	s.cuts = 1
 	if err := c.RevokeKey(ctx, "orders"); err != nil {
-		t.Errorf("revoked, with the first answer lost: %v", err)
+		t.Errorf("revoke with the first response lost: %v", err)
 	}
 	if err := c.RevokeKey(ctx, "orders"); !IsCode(err, CodeAccessKeyNotFound) {
 		t.Errorf("revoked again: %v", err)
@@ -101,7 +101,7 @@ func TestKeyChangesSurviveLostResponses(t *testing.T) {
 	k.Name = "other"
 	var unknown *OutcomeUnknownError
 	if _, err := c.AddKey(ctx, k); !errors.As(err, &unknown) || unknown.IdempotencyKey != "" || strings.Contains(err.Error(), "Idempotency") {
-		t.Errorf("all answers lost: %v", err)
+		t.Errorf("all responses lost: err = %v", err)
 	}
 	server.Close() // also waits for the handlers
 	hash, err := access.HashSecret(secret)

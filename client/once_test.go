@@ -44,7 +44,7 @@ func TestNetHTTPDoesNotRetryWrites(t *testing.T) {
 			}
 			var unknown *OutcomeUnknownError
 			if !errors.As(err, &unknown) || writes.Load() != 1 {
-				t.Errorf("%d writes arrived, and the client says: %v", writes.Load(), err)
+				t.Errorf("server received %d writes; client error = %v", writes.Load(), err)
 			}
 		})
 	}

@@ -75,7 +75,7 @@ func TestPortableProof(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := e.Portable(); !errors.As(err, new(*UnsignedError)) {
-		t.Errorf("a proof that nobody has signed: %v", err)
+		t.Errorf("unsigned proof: err = %v", err)
 	}
 }
 

@@ -156,7 +156,7 @@ func TestRollbackAndFork(t *testing.T) {
 	f.all, f.leaves = f.all[:15], f.leaves[:15]
 	var back *RollbackError
 	if _, err := c.Get(ctx, "k1", GetOptions{}); !errors.As(err, &back) || back.Pinned != pin || back.Seen.Size != 15 {
-		t.Errorf("put back to 15 entries: %v", err)
+		t.Errorf("ledger rolled back to 15 entries: err = %v", err)
 	}
 	for range 10 {
 		f.add(OpPut, "other", "x", "")

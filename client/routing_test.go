@@ -177,7 +177,7 @@ func TestRoutingByFreshness(t *testing.T) {
 		g.set("us", func(p *place) { p.staleness = time.Minute })
 		g.reaches(aFreshRead, "eu", 0)
 		if n := g.places["us1"].requests; n > 0 {
-			t.Errorf("a member that says that it lags got %d requests", n)
+			t.Errorf("a member that reports lag got %d requests", n)
 		}
 		g.reaches(aStaleRead, "us", 0)
 		g.set("us", func(p *place) { p.staleness = time.Second })

@@ -90,7 +90,7 @@ func TestSuccession(t *testing.T) {
 				for _, pin := range []tlog.Checkpoint{c.Pin(), p.lost.pinAt(p.end), {}} {
 					c.SetPin(pin)
 					if _, err := c.Accept(t.Context(), p.lost.checkpoint(p.end+1)); !errors.As(err, new(*EndedError)) {
-						t.Errorf("%s: a checkpoint behind the end: %v", name, err)
+						t.Errorf("%s: checkpoint after the end: err = %v", name, err)
 					}
 				}
 			}
@@ -151,7 +151,7 @@ func TestWatchAcrossFailover(t *testing.T) {
 			t.Errorf("from %d of %d: %v", from, p.end, err)
 		}
 		if err := w.enterCluster(t.Context(), 3, "b"); err == nil {
-			t.Error("it goes on in a cluster whose beginning is not known")
+			t.Error("the client continued in a cluster whose starting point is unknown")
 		}
 	}
 }

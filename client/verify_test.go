@@ -171,7 +171,7 @@ func TestForgedProofsAreRejected(t *testing.T) {
 			t.Errorf("%s: parsed in full", l.name)
 		}
 		if fresh.Pin().Origin != "" {
-			t.Fatalf("%s: the checkpoint of a refused proof is pinned", l.name)
+			t.Fatalf("%s: the checkpoint of a rejected proof was pinned", l.name)
 		}
 	}
 	// The server's "verified" field is ignored either way.

@@ -91,19 +91,19 @@ func TestWatch(t *testing.T) {
 		name, want, problem string
 		turns               []turn
 	}{
-		{"signs of life", "[4 6 7]", "", []turn{begin("\n" + entryLines(4) + "\n\n" + entryLines(6, 7, 8))}},
+		{"keep-alives", "[4 6 7]", "", []turn{begin("\n" + entryLines(4) + "\n\n" + entryLines(6, 7, 8))}},
 		{"cut line", "[4 5 6]", "", []turn{begin(entryLines(4) + entryLines(5)[:30]), at("b", 5, entryLines(5, 6))}},
 		{"cut before any entry, for longer than the rounds", "[4 5 6]", "", []turn{begin(""), at("b", 4, ""), at("a", 4, entryLines(4, 5, 6))}},
 		{"end line", "[4 9 10]", "", []turn{begin(entryLines(4) + end(503, 9)), at("b", 9, entryLines(9, 10))}},
 		{"end line that leads back", "[4 5 6]", "", []turn{begin(entryLines(4) + end(503, 2)), at("b", 5, entryLines(5, 6))}},
 		{"silence", "[4 5 6]", "", []turn{silent, at("b", 5, entryLines(5, 6))}},
-		{"damage on one node", "[4 5 6]", "", []turn{begin(entryLines(4) + end(500, 5)), at("b", 5, entryLines(5, 6))}},
-		{"damage on all nodes", "[4]", "it ends", []turn{begin(entryLines(4) + end(500, 5)), at("b", 5, end(500, 5))}},
+		{"corruption on one node", "[4 5 6]", "", []turn{begin(entryLines(4) + end(500, 5)), at("b", 5, entryLines(5, 6))}},
+		{"corruption on all nodes", "[4]", "it ends", []turn{begin(entryLines(4) + end(500, 5)), at("b", 5, end(500, 5))}},
 		{"revoked key", "[4]", "it ends", []turn{begin(entryLines(4) + end(401, 5))}},
 		{"repeat", "[4]", "got entry 4, want 5", []turn{begin(entryLines(4, 4))}},
 		{"no entry", "[]", "has no seq", []turn{begin("{}\n")}},
 		{"no beginning", "[]", "missing X-Scribe-From", []turn{{url: "a/v1/watch?prefix=k"}}},
-		{"nobody takes it", "[]", "503", []turn{{url: "a/v1/watch?prefix=k", status: 503}, {url: "b/v1/watch?prefix=k", status: 503}}},
+		{"no node accepts the watch", "[]", "503", []turn{{url: "a/v1/watch?prefix=k", status: 503}, {url: "b/v1/watch?prefix=k", status: 503}}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			converse(t, c.turns, func(ctx context.Context, c *Client) iter.Seq2[*Entry, error] {

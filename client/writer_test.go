@@ -109,7 +109,7 @@ func TestWriterContinuesAfterRejections(t *testing.T) {
 		t.Error("a value that no stream takes is added")
 	}
 	if err := errors.Join(w.Write(ctx, BatchOp{Op: OpDelete, Key: "a"}), w.Flush(ctx)); !IsCode(err, CodeKeyNotFound) {
-		t.Errorf("a refused delete: %v", err)
+		t.Errorf("rejected delete: err = %v", err)
 	}
 	large := make([]byte, writerBytes+1)
 	if err := w.Write(ctx, BatchOp{Op: OpPut, Key: "\xff", Value: large}); err != nil || w.body.Len() > 2*len(large) {

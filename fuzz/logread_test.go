@@ -189,7 +189,7 @@ func tryLog(t testing.TB, code []byte) {
 			tr.checkRejection("Open", err)
 		}
 		if len(report.Faults) == 0 {
-			tr.fail("Open refuses the log and Inspect finds nothing: %v", err)
+			tr.fail("Open rejects the log, but Inspect finds no fault: %v", err)
 		}
 		return
 	}
@@ -202,7 +202,7 @@ func tryLog(t testing.TB, code []byte) {
 		return
 	}
 	if len(report.Faults) > 0 || report.First != got.first || report.Last != l.LastIndex() || report.Hard != got.hard {
-		tr.fail("Open takes the log with entries %d to %d, %v; Inspect says %+v", got.first, l.LastIndex(), got.hard, report)
+		tr.fail("Open accepts the log with entries %d to %d, %v; Inspect reports %+v", got.first, l.LastIndex(), got.hard, report)
 	}
 	if !tr.done.corrupted {
 		if states := replay(used(tr.done.files)); !got.equal(states[len(states)-1]) {
@@ -217,11 +217,11 @@ func tryLog(t testing.TB, code []byte) {
 			from = len(states) - 1
 		}
 		if !slices.ContainsFunc(states[from:], got.equal) {
-			tr.fail("a damaged log is %v", got)
+			tr.fail("corrupt log read as %v", got)
 		}
 	}
 	next := raft.Entry{Index: l.LastIndex() + 1, Term: got.hard.Term, Data: []byte("next")}
 	if err := l.Append(nil, []raft.Entry{next}); err != nil {
-		tr.fail("the log does not go on behind entry %d: %v", next.Index-1, err)
+		tr.fail("cannot append after entry %d: %v", next.Index-1, err)
 	}
 }

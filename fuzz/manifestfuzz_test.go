@@ -18,7 +18,7 @@ func tryManifest(t testing.TB, code []byte) {
 	tr.bounded("Decode", len(file), func() { state, err = manifest.Decode(file) })
 	if err != nil {
 		if !errors.As(err, new(*manifest.DecodeError)) {
-			tr.fail("Decode: an error that is not of damage: %v", err)
+			tr.fail("Decode error = %v, want a corruption error", err)
 		}
 		return
 	}
@@ -26,7 +26,7 @@ func tryManifest(t testing.TB, code []byte) {
 		tr.fail("the manifest encodes to other bytes")
 	}
 	if !tr.done.sealed && !bytes.Equal(file, valid.state.Encode()) {
-		tr.fail("a damaged manifest is read")
+		tr.fail("Decode accepted a corrupt manifest")
 	}
 	for seq := range min(state.TreeSize, 64) {
 		if g, ok := state.Segment(seq); !ok || seq < g.FirstSeq || seq > g.LastSeq {

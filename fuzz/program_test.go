@@ -235,5 +235,5 @@ func (o *outcome) corrupt(e *edit) {
 	case opMisplace:
 		copy(file.data[at:], file.data[int(e.arg)%len(file.data):][:min(512, len(file.data)-int(e.arg)%len(file.data))])
 	}
-	o.note("%s: damaged at %d, operation %d, %d", file.name, at, e.op, e.arg)
+	o.note("%s: corrupted at %d, operation %d, %d", file.name, at, e.op, e.arg)
 }

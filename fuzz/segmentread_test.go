@@ -50,7 +50,7 @@ func (tr *trial) read(table *sstable.Table) *reading {
 // same compares a result with the entry at an ordinal.
 func (r *reading) same(how string, o uint64, got *sstable.Entry) {
 	if o >= uint64(len(r.entries)) || r.entries[o] == nil {
-		r.fail("%s gives entry %d at ordinal %d, which At refuses", how, got.Seq, o)
+		r.fail("%s returns entry %d at ordinal %d, which At rejects", how, got.Seq, o)
 	}
 	if why := differs(got, r.entries[o], false); why != "" {
 		r.fail("%s, ordinal %d: %s", how, o, why)
@@ -136,7 +136,7 @@ func (r *reading) bySeq() {
 		e, err := r.table.GetBySeq(seq, false)
 		if r.checkRejection("GetBySeq", err); err != nil {
 			if next {
-				r.fail("BySeq gives entry %d, GetBySeq refuses it: %v", seq, err)
+				r.fail("BySeq returns entry %d, but GetBySeq fails: %v", seq, err)
 			}
 			scan = r.table.BySeq(sstable.ScanOptions{From: seq + 1})
 			continue
@@ -201,7 +201,7 @@ func (r *reading) checkAgainstWritten(valid *validSegment, expected bool) {
 	info := r.table.Info()
 	whole := verified == nil && info.Root == valid.info.Root
 	if verified == nil && (r.denied || r.corruption != nil) {
-		r.fail("the segment verifies; Get denies an entry: %v; damage: %v", r.denied, r.corruption)
+		r.fail("the segment verifies, but Get reports an entry as missing: %v; corruption: %v", r.denied, r.corruption)
 	}
 	if root := r.root(); verified == nil && root != info.Root {
 		r.fail("the segment verifies with root %s, and its entries have %s", info.Root, root)
@@ -210,7 +210,7 @@ func (r *reading) checkAgainstWritten(valid *validSegment, expected bool) {
 		r.fail("the segment verifies, and its merge has root %s: %v", root, err)
 	}
 	if !r.done.sealed && r.denied {
-		r.fail("a damaged file denies a key")
+		r.fail("a corrupt file reports an existing key as missing")
 	}
 	if whole && (info.FirstSeq != valid.info.FirstSeq || info.Entries != valid.info.Entries || info.FirstTime != valid.info.FirstTime ||
 		info.LastTime != valid.info.LastTime || !bytes.Equal(info.MinKey, valid.info.MinKey) || !bytes.Equal(info.MaxKey, valid.info.MaxKey)) {

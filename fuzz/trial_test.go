@@ -26,7 +26,7 @@ func (tr *trial) fail(format string, args ...any) {
 func (tr *trial) checkRejection(what string, err error) {
 	tr.t.Helper()
 	if err != nil && !errors.As(err, new(*vfs.CorruptError)) {
-		tr.fail("%s: an error that is not of damage: %v", what, err)
+		tr.fail("%s: err = %v, want a corruption error", what, err)
 	}
 }
 

@@ -387,7 +387,7 @@ func TestRequestIDs(t *testing.T) {
 		for _, target := range []string{"/livez", "/v1/kv/none"} {
 			p := r.get(target, "X-Request-ID: "+id)
 			if got := p.header.Get("X-Request-Id"); (got == id) != taken || got == "" {
-				t.Errorf("%q is answered with %q", id, got)
+				t.Errorf("request ID %q is returned as %q", id, got)
 			}
 			if target != "/livez" {
 				p.wantProblem(t, 404, codeKeyNotFound)
@@ -416,7 +416,7 @@ func TestLogLines(t *testing.T) {
 	ask("/v1/kv/a")
 	ask("/v1/kv/b")
 	if text.Len() > 0 {
-		t.Errorf("ordinary answers are logged: %s", text.String())
+		t.Errorf("ordinary responses were logged: %s", text.String())
 	}
 	m.onGet = func() { panic("boom") }
 	w := ask("/v1/kv/a")

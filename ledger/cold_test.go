@@ -246,8 +246,8 @@ func TestEvictRejects(t *testing.T) {
 	c.tier(store, r)
 	for name, spoil := range map[string]func(b []byte){
 		"away":           func([]byte) { store.setUnavailable(true) },
-		"damaged leaf":   func(b []byte) { b[o.MetaOffset+30] ^= 1 },
-		"damaged footer": func(b []byte) { b[len(b)-20] ^= 1 },
+		"corrupt leaf":   func(b []byte) { b[o.MetaOffset+30] ^= 1 },
+		"corrupt footer": func(b []byte) { b[len(b)-20] ^= 1 },
 	} {
 		before := store.held[o.Name]
 		store.held[o.Name] = bytes.Clone(before)
@@ -302,7 +302,7 @@ func TestStoreUnavailable(t *testing.T) {
 	size, root := r.l.Root()
 	cold := mustEncode(t, &Command{Ops: []WriteOp{{Op: tlog.OpDelete, Key: []byte("never")}}})
 	if res, err := r.l.Apply(uint64(len(c.log)+1), 1, cold); err != nil || res.Err == nil {
-		t.Fatalf("a delete that filters answer: %+v, %v", res, err)
+		t.Fatalf("delete resolved by the filters = %+v, %v", res, err)
 	}
 	if s, got := r.l.Root(); s != size || got != root {
 		t.Fatal("the ledger changed")
@@ -448,7 +448,7 @@ func TestOpenFetchesMeta(t *testing.T) {
 		_, err := Open(opts)
 		if !errors.As(err, new(*ColdError)) || !errors.As(err, &corrupt) || !strings.HasSuffix(corrupt.File, object.Name) ||
 			corrupt.Offset < int64(object.MetaOffset) {
-			t.Fatalf("open over an object that is damaged at %d: %v", at, err)
+			t.Fatalf("Open with an object that is corrupt at %d: %v", at, err)
 		}
 		store.held[object.Name][at] ^= 4
 	}

@@ -36,7 +36,7 @@ func TestMergeLeavesSpace(t *testing.T) {
 	}
 	for _, name := range names {
 		if strings.HasSuffix(name, temporarySuffix) {
-			t.Errorf("%s is left behind", name)
+			t.Errorf("%s was not removed", name)
 		}
 	}
 	c.apply(putCommand(t, "more", valueOf(1, 60)))

@@ -33,7 +33,7 @@ func TestFinishDetectsCorruption(t *testing.T) {
 			t.Fatalf("byte %d: %v", at, err)
 		}
 		if s.Offset(part) != 0 {
-			t.Fatal("the damaged file is kept")
+			t.Fatal("the corrupt file was kept")
 		}
 	}
 	copyPart(t, leader.l, s, part, 1000)

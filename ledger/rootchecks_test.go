@@ -72,7 +72,7 @@ func TestChecks(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := a.l.Apply(a.l.AppliedIndex()+1, 1, CheckCommand(RootCheck{Size: 7, Root: merkle.Hash{1}}).Data); !errors.As(err, &diverged) {
-		t.Fatalf("a wrong root of a size that is no multiple: %v", err)
+		t.Fatalf("wrong root at a size that is not a multiple: err = %v", err)
 	}
 }
 

@@ -235,7 +235,7 @@ func TestInstall(t *testing.T) {
 				t.Fatalf("installed %d, %v", through, err)
 			}
 			if names, err := follower.mem.List("data/incoming"); err != nil || len(names) != 0 {
-				t.Fatalf("left behind: %v, %v", names, err)
+				t.Fatalf("leftover files: %v, %v", names, err)
 			}
 		})
 	}

@@ -210,7 +210,7 @@ func (m *clusterModel) checkReadStates(t *rapid.T, n *testNode, states []ReadSta
 	for _, s := range states {
 		r, ok := m.pendingReads[s.Context]
 		if !ok || r.node != n {
-			t.Fatalf("node %d answers read %d, which does not wait there", n.cfg.ID, s.Context)
+			t.Fatalf("node %d completed read %d, which is not pending there", n.cfg.ID, s.Context)
 		}
 		delete(m.pendingReads, s.Context)
 		if !s.Lost && s.Index < r.least {

@@ -48,7 +48,7 @@ type actionWeights map[string]int
 func checkProperties(t *testing.T, weights actionWeights) {
 	rapid.Check(t, func(t *rapid.T) {
 		regions := weights["beat"] > 0 || rapid.IntRange(0, 3).Draw(t, "regions") == 3
-		m := newClusterModel(t, rapid.SampledFrom([]int{3, 5}).Draw(t, "founders"), regions)
+		m := newClusterModel(t, rapid.SampledFrom([]int{3, 5}).Draw(t, "initial members"), regions)
 		actions := []action{
 			{"tick", 5, m.tick},
 			{"timeout", 1, m.timeout},

@@ -237,7 +237,7 @@ func TestPendingReadsAreBoundedAndNotForgotten(t *testing.T) {
 	n.core.becomeFollower(9, 0)
 	n.run(t)
 	if len(n.reads) != 2 || !n.reads[0].Lost || !n.reads[1].Lost {
-		t.Fatalf("answers: %+v", n.reads)
+		t.Fatalf("reads = %+v", n.reads)
 	}
 }
 

@@ -60,7 +60,7 @@ func TestRolledBackMemberIsNotCounted(t *testing.T) {
 	}
 	s.must(t, "pass 12")
 	if lead.role == Leader {
-		t.Error("its answers are counted for a quorum")
+		t.Error("its responses count toward a quorum")
 	}
 
 	s.must(t, "heal", "pass 40")

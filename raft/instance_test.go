@@ -94,7 +94,7 @@ func TestVoteIsBoundToInstance(t *testing.T) {
 		testkit.NoError(t, n.core.Step(m))
 		msgs := n.run(t)
 		if len(msgs) != 1 || msgs[0].Context != instance {
-			t.Fatalf("answers %+v", msgs)
+			t.Fatalf("responses = %+v", msgs)
 		}
 		return !msgs[0].Reject
 	}

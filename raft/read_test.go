@@ -31,12 +31,12 @@ func TestReadNeedsARoundBegunAfterIt(t *testing.T) {
 	for _, round := range []uint64{1, 99, 1} {
 		testkit.NoError(t, n.core.Step(beatReply(2, round)))
 		if n.run(t); len(n.reads) > 0 {
-			t.Fatalf("answered after round %d: %+v", round, n.reads)
+			t.Fatalf("reads completed after round %d: %+v", round, n.reads)
 		}
 	}
 	testkit.NoError(t, n.core.Step(beatReply(2, 2)))
 	if n.run(t); len(n.reads) != 1 || n.reads[0] != (ReadState{Context: 1, Index: 1}) {
-		t.Fatalf("answers: %+v", n.reads)
+		t.Fatalf("reads = %+v", n.reads)
 	}
 }
 
@@ -56,7 +56,7 @@ func TestManyReadsShareARound(t *testing.T) {
 		testkit.NoError(t, n.core.Step(beatReply(2, i)))
 	}
 	if n.run(t); len(n.reads) != 9 || beats != 2 {
-		t.Fatalf("%d answers by %d rounds", len(n.reads), beats)
+		t.Fatalf("%d reads completed in %d rounds", len(n.reads), beats)
 	}
 }
 
@@ -72,14 +72,14 @@ func TestLearnersConfirmNothing(t *testing.T) {
 	testkit.NoError(t, n.core.ReadIndex(1))
 	testkit.NoError(t, n.core.Step(beatReply(3, 1)))
 	if n.run(t); len(n.reads) > 0 {
-		t.Fatalf("answered: %+v", n.reads)
+		t.Fatalf("completed reads = %+v", n.reads)
 	}
 	for range n.core.cfg.ElectionTicks {
 		testkit.NoError(t, n.core.Tick())
 		testkit.NoError(t, n.core.Step(beatReply(3, 1)))
 	}
 	if n.core.Status().Role == Leader {
-		t.Fatal("leads by the answers of a learner")
+		t.Fatal("the node remains leader on the responses of a learner")
 	}
 }
 
@@ -108,11 +108,11 @@ func TestFollowerBatchesReads(t *testing.T) {
 	testkit.NoError(t, n.core.Step(readIndexReply(first[0].Context, 6, false))) // duplicate
 	n.run(t)
 	if len(n.reads) != 2 || n.reads[1] != (ReadState{Context: 2, Index: 5}) {
-		t.Fatalf("answers: %+v", n.reads)
+		t.Fatalf("reads = %+v", n.reads)
 	}
 	testkit.NoError(t, n.core.Step(readIndexReply(second[0].Context, 0, true)))
 	if n.run(t); len(n.reads) != 3 || !n.reads[2].Lost {
-		t.Fatalf("refused: %+v", n.reads)
+		t.Fatalf("rejected reads = %+v", n.reads)
 	}
 }
 
@@ -161,7 +161,7 @@ func TestReadsAreBounded(t *testing.T) {
 	}
 	for _, m := range n.run(t) {
 		if m.Kind == MsgReadIndexReply && (!m.Reject || m.Context != 3) {
-			t.Fatalf("answers %+v", m)
+			t.Fatalf("responses = %+v", m)
 		}
 	}
 	if len(n.core.reads) != 2 {
@@ -189,6 +189,6 @@ func TestReadReplyFromBeforeRestartIsIgnored(t *testing.T) {
 	ask()
 	testkit.NoError(t, n.core.Step(readIndexReply(old, 1, false)))
 	if n.run(t); len(n.reads) > 0 {
-		t.Fatalf("answered: %+v", n.reads)
+		t.Fatalf("completed reads = %+v", n.reads)
 	}
 }

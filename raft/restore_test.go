@@ -25,7 +25,7 @@ func TestOfferIsReportedOnce(t *testing.T) {
 		n.offer = nil
 		testkit.NoError(t, n.core.Step(m))
 		if msgs := n.run(t); len(msgs) > 0 {
-			t.Fatalf("answers %+v", msgs)
+			t.Fatalf("responses = %+v", msgs)
 		}
 		if want := i == 0 || i == 2 || i == 3; (n.offer != nil) != want {
 			t.Fatalf("offer %d is passed on: %v", i, !want)
@@ -45,7 +45,7 @@ func TestOfferCoveredByLogIsAcknowledged(t *testing.T) {
 	testkit.NoError(t, n.core.Step(offer(2, 1, snapshotOf(2, 1))))
 	msgs := n.run(t)
 	if len(msgs) != 1 || msgs[0].Kind != MsgAppendReply || msgs[0].Index != 2 || n.offer != nil {
-		t.Fatalf("answers %+v, offer %+v", msgs, n.offer)
+		t.Fatalf("responses = %+v, offer = %+v", msgs, n.offer)
 	}
 	if s := n.core.Status(); s.Commit != 2 || s.Last != 3 {
 		t.Fatalf("%+v", s)

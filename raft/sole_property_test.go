@@ -149,7 +149,7 @@ func (m *soleModel) ready(t *rapid.T) {
 	for _, r := range rd.ReadStates {
 		since, ok := m.pendingReads[r.Context]
 		if !ok || (!r.Lost && r.Index < since) {
-			t.Fatalf("read %d is answered with %d, %d was acknowledged before it (asked: %v)", r.Context, r.Index, since, ok)
+			t.Fatalf("read %d returned index %d, but %d was acknowledged before it (requested: %v)", r.Context, r.Index, since, ok)
 		}
 		delete(m.pendingReads, r.Context)
 	}
@@ -215,7 +215,7 @@ func (m *soleModel) finish(t *rapid.T) {
 		check(t, n.apply(n.lastDispatched()))
 	}
 	if len(m.pendingReads) > 0 {
-		t.Fatalf("reads never answered: %v", m.pendingReads)
+		t.Fatalf("reads never completed: %v", m.pendingReads)
 	}
 	s := n.core.Status()
 	if s.Role != Leader || s.Commit != s.Last || s.Applied != s.Last || s.TailBytes != 0 {

@@ -166,7 +166,7 @@ func TestReplyReportsVerifiedPrefix(t *testing.T) {
 	testkit.NoError(t, n.core.Step(appendMsg(3, 2, 1, 1)))
 	msgs := n.run(t)
 	if len(msgs) != 1 || msgs[0].Reject || msgs[0].Index != 1 {
-		t.Fatalf("answers %+v", msgs)
+		t.Fatalf("responses = %+v", msgs)
 	}
 }
 
@@ -196,7 +196,7 @@ func TestHeartbeatCommitIsCappedAtMatch(t *testing.T) {
 	testkit.NoError(t, n.core.Tick())
 	for _, m := range n.run(t) {
 		if want := map[uint64]uint64{2: 3, 3: 1}[m.To]; m.Kind == MsgHeartbeat && m.Commit != want {
-			t.Errorf("tells node %d of %d", m.To, m.Commit)
+			t.Errorf("message to node %d has commit index %d", m.To, m.Commit)
 		}
 	}
 }

@@ -20,7 +20,7 @@ func TestVoteInAKnownTermIsWritten(t *testing.T) {
 	testkit.NoError(t, n.core.Step(vote(2, 6, 0, 0)))
 	msgs := n.run(t)
 	if len(msgs) != 1 || msgs[0].Reject {
-		t.Fatalf("answers %+v", msgs)
+		t.Fatalf("responses = %+v", msgs)
 	}
 	if h := n.disk.hard; h.Vote != 2 {
 		t.Fatalf("%+v is durable", h)
@@ -44,14 +44,14 @@ func TestNoVoteWhileLeaderIsActive(t *testing.T) {
 			m.Kind = kind
 			testkit.NoError(t, n.core.Step(m))
 			if msgs := n.run(t); len(msgs) > 0 || n.core.Status().Term != 1 {
-				t.Errorf("%s: answers a %s with %+v", name, kind, msgs)
+				t.Errorf("%s: response to %s = %+v", name, kind, msgs)
 			}
 		}
 		m := vote(3, 2, 9, 1)
 		m.Transfer = true
 		testkit.NoError(t, n.core.Step(m))
 		if msgs := n.run(t); len(msgs) != 1 || msgs[0].Reject {
-			t.Errorf("%s: answers the leader's choice with %+v", name, msgs)
+			t.Errorf("%s: response to the transfer target = %+v", name, msgs)
 		}
 	}
 }
@@ -71,7 +71,7 @@ func TestLeaseEnds(t *testing.T) {
 	}
 	testkit.NoError(t, n.core.Step(vote(3, 2, 0, 0)))
 	if msgs := n.run(t); len(msgs) != 1 || msgs[0].Reject {
-		t.Fatalf("answers %+v", msgs)
+		t.Fatalf("responses = %+v", msgs)
 	}
 }
 
@@ -96,7 +96,7 @@ func TestPreVoteChangesNothing(t *testing.T) {
 	ask.Kind, ask.Term = MsgPreVote, 0
 	testkit.NoError(t, other.core.Step(ask))
 	if msgs := other.run(t); len(msgs) != 1 || msgs[0].Reject || other.disk.hard != (HardState{}) {
-		t.Fatalf("answers %+v, writes %+v", msgs, other.disk.hard)
+		t.Fatalf("responses = %+v, hard state = %+v", msgs, other.disk.hard)
 	}
 	if n.disk.hard != (HardState{}) || n.core.Status().Role == Candidate {
 		t.Fatalf("%+v by two of five", n.core.Status())

@@ -86,7 +86,7 @@ func TestRoundTrip(t *testing.T) {
 		}
 		size, err := w.Finish()
 		if err != nil || size != uint64(buf.Len()) {
-			rt.Fatalf("%d bytes, Finish says %d, %v", buf.Len(), size, err)
+			rt.Fatalf("wrote %d bytes, Finish = %d, %v", buf.Len(), size, err)
 		}
 
 		var src Source = NewBytesSource("f", buf.Bytes())
@@ -480,6 +480,6 @@ func TestGolden(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !bytes.Equal(file, want) {
-		t.Errorf("the format changed: what is written is no longer %s", golden)
+		t.Errorf("the format changed: the output differs from %s", golden)
 	}
 }

@@ -42,26 +42,26 @@ func checkAnswersOrCorrupt(t *testing.T, m *model, table *Table) {
 		if ordinal, found := m.get(want.Key, want.Seq); found {
 			e, ok, err := table.Get(want.Key, want.Seq, GetOptions{})
 			if err == nil && (!ok || same(&e, &m.entries[ordinal], false, false) != nil) || err != nil && !isCorrupt(err) {
-				t.Fatalf("Get(%q, %d) of a damaged file: %v, %+v, %v", want.Key, want.Seq, ok, e.Record, err)
+				t.Fatalf("Get(%q, %d) on a corrupt file = %v, %+v, %v", want.Key, want.Seq, ok, e.Record, err)
 			}
 		}
 		e, err := table.GetBySeq(want.Seq, false)
 		if err == nil && same(&e, want, false, false) != nil || err != nil && !isCorrupt(err) {
-			t.Fatalf("GetBySeq(%d) of a damaged file: %+v, %v", want.Seq, e.Record, err)
+			t.Fatalf("GetBySeq(%d) on a corrupt file = %+v, %v", want.Seq, e.Record, err)
 		}
 		if leaf, err := table.Leaf(uint64(i)); err == nil && leaf != want.Leaf || err != nil && !isCorrupt(err) {
-			t.Fatalf("Leaf(%d) of a damaged file: %s, %v", i, leaf, err)
+			t.Fatalf("Leaf(%d) on a corrupt file = %s, %v", i, leaf, err)
 		}
 	}
 	it, want := table.Iter(IterOptions{}), m.scan(IterOptions{})
 	n := 0
 	for ; it.Next(); n++ {
 		if err := same(it.Entry(), &want[n], false, false); err != nil {
-			t.Fatalf("scan of a damaged file: %v", err)
+			t.Fatalf("scan of a corrupt file: %v", err)
 		}
 	}
 	if it.Err() == nil && n != len(want) || it.Err() != nil && !isCorrupt(it.Err()) {
-		t.Fatalf("scan of a damaged file ends after %d of %d entries: %v", n, len(want), it.Err())
+		t.Fatalf("scan of a corrupt file ended after %d of %d entries: %v", n, len(want), it.Err())
 	}
 }
 

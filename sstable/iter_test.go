@@ -70,7 +70,7 @@ func TestIterWalks(t *testing.T) {
 		at = -1
 		for range 60 {
 			key := rapid.SampledFrom(m.entries).Draw(rt, "near").Key
-			if rapid.Bool().Draw(rt, "behind") {
+			if rapid.Bool().Draw(rt, "after") {
 				key = append(key[:len(key):len(key)], 0)
 			}
 			moves := []string{"First", "Last", "Next", "Prev", "Next", "Prev", "SeekGE", "SeekLT"}
@@ -179,12 +179,12 @@ func TestKeysOnlyReadsNoLargeValue(t *testing.T) {
 	}
 	it = table.Iter(IterOptions{})
 	if it.Next() || !isCorrupt(it.Err()) {
-		t.Fatalf("the damaged value was read: %v", it.Err())
+		t.Fatalf("the corrupt value was read: %v", it.Err())
 	}
 	if it.Next() {
 		t.Fatal("the scan continued after an error")
 	}
 	if _, _, err := table.Get([]byte("a"), 0, GetOptions{}); !isCorrupt(err) {
-		t.Fatalf("Get of the damaged value: %v", err)
+		t.Fatalf("Get of the corrupt value: err = %v", err)
 	}
 }

@@ -99,7 +99,7 @@ func TestBlocks(t *testing.T) {
 	want := len(blocks)
 	blocks = nil
 	if err := open(t, file, Options{}).Blocks(collect); err != nil || len(blocks) != want {
-		t.Fatalf("%d blocks of a damaged segment, %v", len(blocks), err)
+		t.Fatalf("%d blocks of a corrupt segment, %v", len(blocks), err)
 	}
 	for i, b := range blocks {
 		if (b.Damage != nil) != (i == 1) {

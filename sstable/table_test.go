@@ -47,7 +47,7 @@ func TestInfoAndRoot(t *testing.T) {
 		keyed := m.scan(IterOptions{})
 		got := table.Info()
 		if got.Root != info.Root || info.Root != merkle.RootOf(leaves) {
-			rt.Fatalf("root %s, Finish said %s, the leaves have %s", got.Root, info.Root, merkle.RootOf(leaves))
+			rt.Fatalf("root = %s, Finish returned %s, root of the leaves = %s", got.Root, info.Root, merkle.RootOf(leaves))
 		}
 		if info.ID != tlog.SegmentID(m.first, m.last()) || info.FirstSeq != m.first || info.LastSeq != m.last() ||
 			info.Entries != uint64(len(m.entries)) || info.Bytes != uint64(len(file)) ||

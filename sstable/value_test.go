@@ -86,13 +86,13 @@ func TestValueReadsOnlyItsPieces(t *testing.T) {
 	}
 	n, err := v.ReadAt(make([]byte, 2*segfile.PieceBytes), segfile.PieceBytes)
 	if !isCorrupt(err) || n != segfile.PieceBytes {
-		t.Errorf("over the damaged piece: %d bytes, %v", n, err)
+		t.Errorf("read across the corrupt chunk = %d bytes, %v", n, err)
 	}
 	if _, err := v.ReadAt(buf, 5); err != nil || !bytes.Equal(buf, value[5:105]) {
 		t.Errorf("after an error: %v", err)
 	}
 	if _, _, err := table.Get([]byte("v"), 0, GetOptions{}); !isCorrupt(err) {
-		t.Errorf("Get of the damaged value: %v", err)
+		t.Errorf("Get of the corrupt value: err = %v", err)
 	}
 }
 

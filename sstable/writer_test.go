@@ -67,7 +67,7 @@ func TestWriterPropagatesErrors(t *testing.T) {
 		}
 		w.SetLedgerNodes(m.nodes)
 		if _, err := w.Finish(); !errors.Is(err, full) {
-			t.Fatalf("room for %d of %d bytes: %v", n, len(file), err)
+			t.Fatalf("capacity for %d of %d bytes: err = %v", n, len(file), err)
 		}
 	}
 }
@@ -117,7 +117,7 @@ func TestGolden(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !bytes.Equal(file, want) {
-		t.Errorf("the format changed: a segment of this version is no longer %s", golden)
+		t.Errorf("the format changed: a segment of this version differs from %s", golden)
 	}
 	const root = "a22f59f97e1c9c287637323cb0d1f6e7f81f90d8b1a9ef595b83ae8d24ffbb2b"
 	if info.Root.String() != root {

@@ -48,7 +48,7 @@ func TestWrongBlockIsNotCached(t *testing.T) {
 		}
 	}
 	if rejected == 0 || rejected%2 != 0 {
-		t.Fatalf("%d reads were refused, of two of each entry", rejected)
+		t.Fatalf("%d reads were rejected, out of two per entry", rejected)
 	}
 }
 

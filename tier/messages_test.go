@@ -13,7 +13,7 @@ import (
 // TestMessageCodec checks that each message round-trips and that a truncated one is rejected.
 func TestMessageCodec(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		req := requestMessage{incarnation: rapid.Uint64().Draw(t, "life"), number: rapid.Uint64().Draw(t, "number"),
+		req := requestMessage{incarnation: rapid.Uint64().Draw(t, "incarnation"), number: rapid.Uint64().Draw(t, "number"),
 			wait: time.Duration(rapid.Uint32Min(1).Draw(t, "wait")) * time.Millisecond}
 		if got, err := parseRequest(req.encode()); err != nil || got != req {
 			t.Fatalf("%+v, %v", got, err)

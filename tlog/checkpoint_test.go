@@ -78,7 +78,7 @@ func TestParseCheckpointRejectsMalformed(t *testing.T) {
 	}
 	for _, c := range []struct{ name, old, new string }{
 		{"no origin", "example.com/log", ""},
-		{"origin that is no UTF-8", "example", "\xff"},
+		{"origin that is not UTF-8", "example", "\xff"},
 		{"origin with a control character", "example", "ex\tample"},
 		{"carriage return", "log\n", "log\r\n"},
 		{"leading zero", "42", "042"},

@@ -167,7 +167,7 @@ func TestInvalidRecords(t *testing.T) {
 		{"op 0", "put", func(r *tlog.Record) { r.Op = 0 }},
 		{"op 4", "put", func(r *tlog.Record) { r.Op = 4 }},
 		{"delete with a value", "put", func(r *tlog.Record) { r.Op = tlog.OpDelete }},
-		{"segment with a key that is no id", "segment", func(r *tlog.Record) { r.Key = []byte("a") }},
+		{"segment with a key that is not an ID", "segment", func(r *tlog.Record) { r.Key = []byte("a") }},
 		{"segment with a content type", "segment", func(r *tlog.Record) { r.ContentType = "a/b" }},
 		{"segment with a principal", "segment", func(r *tlog.Record) { r.Principal = "alice" }},
 		{"segment with a short value", "segment", func(r *tlog.Record) { r.ValueSize-- }},

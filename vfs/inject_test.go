@@ -111,7 +111,7 @@ func TestFaultByKind(t *testing.T) {
 			}
 			for other, err := range errs {
 				if other != kind && err != nil && !errors.Is(err, unix.EIO) {
-					t.Errorf("failing %v: %v says %v", kind, other, err)
+					t.Errorf("failing %v: %v returned %v", kind, other, err)
 				}
 			}
 		}

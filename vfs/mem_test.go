@@ -46,7 +46,7 @@ func (p *pair) both(t *rapid.T, what string, call func(i int) string) string {
 		results[i] = call(i)
 	}
 	if results[0] != results[1] {
-		t.Fatalf("%s: the real file system says %q, the one in memory %q", what, results[0], results[1])
+		t.Fatalf("%s: real file system = %q, in-memory file system = %q", what, results[0], results[1])
 	}
 	return results[0]
 }

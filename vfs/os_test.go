@@ -157,10 +157,10 @@ func TestLockAcrossProcesses(t *testing.T) {
 		t.Fatal(err)
 	}
 	if want := "error: true"; !strings.Contains(string(out), want) {
-		t.Errorf("the other process says %q, want %q", out, want)
+		t.Errorf("output of the other process = %q, want %q", out, want)
 	}
 	if want := "process " + strconv.Itoa(os.Getpid()); !strings.Contains(string(out), want) {
-		t.Errorf("the other process says %q, not who the holder is", out)
+		t.Errorf("output of the other process = %q, want it to name the holder", out)
 	}
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
@@ -180,7 +180,7 @@ func TestLockAcrossProcesses(t *testing.T) {
 		t.Fatal(err)
 	}
 	if line, err := bufio.NewReader(stdout).ReadString('\n'); err != nil || line != "locked\n" {
-		t.Fatalf("the other process says %q, %v", line, err)
+		t.Fatalf("output of the other process = %q, %v", line, err)
 	}
 	if _, err := NewOS().Lock(name); !errors.Is(err, ErrLocked) ||
 		!strings.Contains(err.Error(), strconv.Itoa(holder.Process.Pid)) {
@@ -209,10 +209,10 @@ func TestLockOnFullDisk(t *testing.T) {
 	cmd.Env = append(os.Environ(), lockHelperEnv+"="+name, lockHelperFullEnv+"=1")
 	out, err := cmd.Output() // stdin is empty, so the child exits immediately
 	if err != nil || !strings.HasPrefix(string(out), "locked\n") {
-		t.Errorf("the other process says %q, %v", out, err)
+		t.Errorf("output of the other process = %q, %v", out, err)
 	}
 	if b, err := os.ReadFile(name); err != nil || len(b) > 0 {
-		t.Errorf("the file says %q, %v", b, err)
+		t.Errorf("file content = %q, %v", b, err)
 	}
 }
 

@@ -163,7 +163,7 @@ func TestLostSectors(t *testing.T) {
 			f.Close()
 			rejected, err := openCorrupted(left, ByPwrite, want)
 			if err != nil || off == 0 && !rejected {
-				t.Fatalf("sector at %d of %s: refused %v, %v", off, file, rejected, err)
+				t.Fatalf("sector at %d of %s: rejected = %v, err = %v", off, file, rejected, err)
 			}
 		}
 	}
@@ -226,10 +226,10 @@ func TestMissingAndMisplacedFiles(t *testing.T) {
 		}
 		before := logFiles(t, left)
 		if rejected, err := openCorrupted(left, ByPwrite, want); !rejected || err != nil {
-			t.Errorf("%s: refused %v, %v", name, rejected, err)
+			t.Errorf("%s: rejected = %v, err = %v", name, rejected, err)
 		}
 		if after := logFiles(t, left); fmt.Sprint(after) != fmt.Sprint(before) {
-			t.Errorf("%s: a refused log was changed from %v to %v", name, before, after)
+			t.Errorf("%s: a rejected log was changed from %v to %v", name, before, after)
 		}
 	}
 }

@@ -60,7 +60,7 @@ func failAt(m AppendMethod, fault *vfs.Fault, seed uint64) error {
 		}
 		if h.log != nil && h.log.Err() != nil {
 			if !errors.Is(err, ErrPoisoned) && !errors.Is(err, h.log.Err()) {
-				return fmt.Errorf("the log is poisoned, the call says %w", err)
+				return fmt.Errorf("the log is poisoned, but the call returned %w", err)
 			}
 			if err := h.log.Append(nil, makeEntries(h.acked.last()+1, 1, 99, 1)); err != h.log.Err() {
 				return fmt.Errorf("append to a poisoned log: %w", err)
@@ -81,7 +81,7 @@ func failAt(m AppendMethod, fault *vfs.Fault, seed uint64) error {
 			h.acked = h.pending
 		}
 		if err := h.acked.check(h.log); err != nil {
-			return fmt.Errorf("after a refused call: %w", err)
+			return fmt.Errorf("after a rejected call: %w", err)
 		}
 		h.pending = h.acked
 	}
@@ -191,7 +191,7 @@ func TestFullDisk(t *testing.T) {
 				continue
 			}
 			if !vfs.IsNoSpace(err) || l.Err() != nil || l.Capacity() >= BatchBytes(batch) {
-				t.Fatalf("append %d: %v, poisoned by %v, room %d", i, err, l.Err(), l.Capacity())
+				t.Fatalf("append %d: %v, poisoned by %v, capacity %d", i, err, l.Err(), l.Capacity())
 			}
 			if err := l.Prepare(); !vfs.IsNoSpace(err) {
 				t.Fatalf("prepare on a full disk: %v", err)

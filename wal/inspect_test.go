@@ -67,14 +67,14 @@ func compareWithOpen(t testing.TB, mem *vfs.Mem) error {
 	var corrupt *vfs.CorruptError
 	if errors.As(err, &corrupt) {
 		if len(in.Faults) == 0 {
-			return fmt.Errorf("Open says %w, Inspect nothing", err)
+			return fmt.Errorf("Open returned %w, but Inspect found no fault", err)
 		}
 		for _, f := range in.Faults {
 			if f.File == corrupt.File && f.Offset == corrupt.Offset {
 				return nil
 			}
 		}
-		return fmt.Errorf("Open says %w, Inspect %+v", err, in.Faults)
+		return fmt.Errorf("Open returned %w, but Inspect found %+v", err, in.Faults)
 	}
 	if err != nil {
 		t.Fatal(err)

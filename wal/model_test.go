@@ -108,7 +108,7 @@ func TestModel(t *testing.T) {
 						t.Fatal(err)
 					}
 					if l.Capacity() < 4096-headerSize {
-						t.Fatalf("room for %d bytes with a spare ready", l.Capacity())
+						t.Fatalf("capacity = %d bytes with a spare ready", l.Capacity())
 					}
 				},
 				"reset": func(t *rapid.T) {

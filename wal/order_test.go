@@ -37,7 +37,7 @@ func TestAppendRejectsOutOfOrderBatches(t *testing.T) {
 		}
 	}
 	if l.Err() != nil || l.LastIndex() != 10 || l.HardState() != hs {
-		t.Fatalf("a refused batch changed the log: %v, %d, %+v", l.Err(), l.LastIndex(), l.HardState())
+		t.Fatalf("a rejected batch changed the log: %v, %d, %+v", l.Err(), l.LastIndex(), l.HardState())
 	}
 	if err := l.Append(nil, nil); err != nil {
 		t.Fatal(err)

@@ -124,7 +124,7 @@ func TestEachWitnessGetsWhatItLacks(t *testing.T) {
 		}
 	}
 	if len(p.changes) != 0 {
-		t.Errorf("one answer that is missing is said to be trouble: %q", p.changes)
+		t.Errorf("a single missing response was reported as a fault: %q", p.changes)
 	}
 }
 
@@ -155,7 +155,7 @@ func TestCosignaturesOfTheNoteCount(t *testing.T) {
 	}
 	p.round(7)
 	if last := p.all[0].requests[1]; !strings.HasPrefix(last, "old 5\n") {
-		t.Errorf("what the note says of the witness is forgotten: %.10q", last)
+		t.Errorf("the witness's state from the note was lost: %.10q", last)
 	}
 }
 
@@ -168,7 +168,7 @@ func TestRestoredLedger(t *testing.T) {
 	p.round(42)
 	p.expect("g has 0 of 1")
 	if got := p.troubles(); got != "," {
-		t.Errorf("trouble at once: %q; a checkpoint may be on its way to this member", got)
+		t.Errorf("fault reported immediately: %q; a checkpoint may still be in flight to this member", got)
 	}
 	p.pass(20 * time.Second)
 	if got := p.troubles(); got != "ahead,ahead" || !strings.Contains(p.r.states[0].detail, "50 entries of this ledger, which has signed 42") {
@@ -193,7 +193,7 @@ func TestRestoredLedger(t *testing.T) {
 	}
 	p.expect("g has 0 of 1")
 	if want := []string{"w1 ahead", "w2 ahead", "w1 forked", "w2 forked"}; strings.Join(p.changes, ",") != strings.Join(want, ",") {
-		t.Errorf("the log says %q, want %q", p.changes, want)
+		t.Errorf("logged changes = %q, want %q", p.changes, want)
 	}
 }
 
@@ -253,8 +253,8 @@ func TestInvalidResponses(t *testing.T) {
 		"any size": {func(p *simulation, to *request) *response {
 			return &response{status: 409, kind: sizeType, body: fmt.Sprintf("%d\n", (to.old+1)%5)}
 		}, Wrong, "accepts no checkpoint"},
-		"busy":      {func(*simulation, *request) *response { return &response{status: 503} }, "", "status 503"},
-		"no answer": {func(*simulation, *request) *response { return &response{problem: "the request timed out"} }, "", "timed out"},
+		"busy":        {func(*simulation, *request) *response { return &response{status: 503} }, "", "status 503"},
+		"no response": {func(*simulation, *request) *response { return &response{problem: "the request timed out"} }, "", "timed out"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := newSimulation(t, 1, 2)
@@ -267,7 +267,7 @@ func TestInvalidResponses(t *testing.T) {
 			p.round(5)
 			p.expect("") // satisfied by the other witness
 			if p.r.signed.Has(0) || strings.Count(p.r.cosignedNote(), "witness.example") != 1 {
-				t.Errorf("the answer counts:\n%s", p.r.cosignedNote())
+				t.Errorf("the response was accepted:\n%s", p.r.cosignedNote())
 			}
 			s := &p.r.states[0]
 			if s.trouble != c.trouble || !strings.Contains(s.detail, c.words) {

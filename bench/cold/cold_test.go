@@ -20,12 +20,12 @@ var (
 	files     = flag.Int("files", 2, "uploads at a time")
 	upload    = flag.Float64("upload", 2, "GiB of segments that each side uploads in a round")
 	partBytes = flag.Int64("part", 0, "`bytes` of a part of ours; 0: 8 MiB")
-	parallel  = flag.Int("parallel", 0, "parts of ours under way; 0: 4")
-	delay     = flag.Duration("delay", 0, "what each answer of the store takes longer than it does on this machine; S3 takes 15ms and more")
-	mbps      = flag.Float64("mbps", 0, "MB/s at which all its answers come; 0: as fast as they do")
+	parallel  = flag.Int("parallel", 0, "parts that our reader has in flight; 0 means 4")
+	delay     = flag.Duration("delay", 0, "latency added to each response of the store; S3 takes 15ms or more")
+	mbps      = flag.Float64("mbps", 0, "combined MB/s limit for the store's responses; 0 means no limit")
 	writers   = flag.Int("writers", 64, "goroutines that write durably")
 	rate      = flag.Int("rate", 2000, "durable writes a second")
-	turn      = flag.Duration("turn", 6*time.Second, "how long the store works, refuses or is silent; 5m for the real thing")
+	turn      = flag.Duration("turn", 6*time.Second, "duration of each phase in which the store works, rejects requests or hangs; 5m for a full run")
 	calm      = flag.Duration("calm", 0, "how long it works before and between those turns; 0: as long as a turn")
 	zstd      = flag.Bool("zstd", false, "zstd in place of S2")
 	kind      = flag.String("store", "versitygw", "the store's server: versitygw or minio")
@@ -103,7 +103,7 @@ func TestPartsRun(t *testing.T) {
 	for _, r := range rows {
 		for _, name := range []string{r.ours, r.against} {
 			if _, ok := l.median(name); !ok && name != "" {
-				t.Errorf("there is no figure %q", name)
+				t.Errorf("unknown figure %q", name)
 			}
 		}
 	}

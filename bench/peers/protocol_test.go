@@ -187,11 +187,11 @@ func TestConsumeInPieces(t *testing.T) {
 			}
 		})
 		if whole := n == len(answer); err != nil || (answered == 1) != whole || (took == n) != (whole || n == 0) {
-			t.Fatalf("%d bytes of %d: took %d, %d answers, %v", n, len(answer), took, answered, err)
+			t.Fatalf("%d of %d bytes: consumed %d, parsed %d responses, err = %v", n, len(answer), took, answered, err)
 		}
 	}
 	if _, _, err := h.consume([]byte(answer), nil, func(int, string) {}); err == nil {
-		t.Fatal("an answer that nobody asked for was taken")
+		t.Fatal("an unsolicited response was accepted")
 	}
 }
 
@@ -242,7 +242,7 @@ func FuzzConsume(f *testing.F) {
 		}
 		took, _, _ := p.consume(in, nil, func(slot int, _ string) {
 			if !inFlight[slot] {
-				t.Fatalf("slot %d answered twice", slot)
+				t.Fatalf("slot %d got two responses", slot)
 			}
 			delete(inFlight, slot)
 		})

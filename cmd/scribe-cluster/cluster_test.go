@@ -123,13 +123,13 @@ func TestCluster(t *testing.T) {
 		want := fmt.Sprintf("--node-id %d --data-dir %s/node-%d --listen 127.0.0.1:%d --raft-listen 127.0.0.1:%d "+
 			"--expect 3 --seeds 127.0.0.1:%d", id, data, id, port+id-1, port+9+id, port+10)
 		if strings.Count(string(b), want) != 2 || strings.Count(string(b), "the node stops") != 2 {
-			t.Errorf("node %d says\n%s, not\n%s", id, b, want)
+			t.Errorf("node %d output:\n%s, want:\n%s", id, b, want)
 		}
 		if want := fmt.Sprintf("its store is %q\n", data+"/store"); strings.Count(string(b), want) != 2 {
-			t.Errorf("node %d says\n%s, not\n%s", id, b, want)
+			t.Errorf("node %d output:\n%s, want:\n%s", id, b, want)
 		}
 		if want := fmt.Sprintf("its key is %s/signing-key\n", data); strings.Count(string(b), want) != 2 {
-			t.Errorf("node %d says\n%s, not\n%s", id, b, want)
+			t.Errorf("node %d output:\n%s, want:\n%s", id, b, want)
 		}
 	}
 }

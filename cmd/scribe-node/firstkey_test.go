@@ -59,7 +59,7 @@ func TestFirstKey(t *testing.T) {
 		t.Errorf("%+v, %v, prefix %q after %d tries", who, err, k.keys.Prefix(), k.tries)
 	}
 	if text := log.String(); !strings.Contains(text, "node 2 runs an older version") || strings.Contains(text, secret) {
-		t.Errorf("the log says %s", text)
+		t.Errorf("unexpected log: %s", text)
 	}
 	before := k.keys
 	p.makeFirstKey(context.Background(), access.Secret{})

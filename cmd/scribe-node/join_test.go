@@ -30,7 +30,7 @@ func TestCheckJoined(t *testing.T) {
 		{"another cluster", fmt.Sprintf(`{"cluster_id":%q,"root":%q}`, strings.Repeat("f", 32), root), true},
 		{"a member that does not know yet", fmt.Sprintf(`{"root":%q}`, root), false},
 		{"no member", "<html>", false},
-		{"no answer", "", false},
+		{"no response", "", false},
 	} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if tc.answer == "" {

@@ -100,7 +100,7 @@ func TestOpenPorts(t *testing.T) {
 		if tc.keys != nil { // the details require an access key
 			b, err := json.Marshal(p.access.healthReport())
 			if err != nil || health != `{"status":"not_ready","node_id":1,"role":"none","leader":0}`+"\n" {
-				t.Errorf("%s: /health tells everyone %s (%v)", name, health, err)
+				t.Errorf("%s: unauthenticated /health = %s (%v)", name, health, err)
 			}
 			w := httptest.NewRecorder()
 			promhttp.HandlerFor(p.registry, promhttp.HandlerOpts{}).ServeHTTP(w, httptest.NewRequest("GET", "/", nil))
@@ -108,7 +108,7 @@ func TestOpenPorts(t *testing.T) {
 		}
 		for where, text := range map[string]string{"log": log.String(), "banner": terminal.String(), "health": health} {
 			if tc.says == nil && strings.Contains(text, "anyone") {
-				t.Errorf("%s: the %s says that something is open: %s", name, where, text)
+				t.Errorf("%s: the %s reports unprotected access: %s", name, where, text)
 			}
 			for _, says := range tc.says {
 				if !strings.Contains(text, says) {
@@ -142,7 +142,7 @@ func TestConnFailureLog(t *testing.T) {
 		r.logFailure("bad certificate")
 	}
 	if strings.Count(log.String(), "\n") != 1 {
-		t.Errorf("ten at once: %s", log.String())
+		t.Errorf("ten concurrent requests: log = %s", log.String())
 	}
 	now = now.Add(connFailureInterval)
 	r.logFailure("bad certificate")

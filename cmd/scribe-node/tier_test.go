@@ -77,7 +77,7 @@ func TestPrivateStore(t *testing.T) {
 		has    bool
 	}{
 		"alone":                                 {func(*config.Config) {}, true},
-		"founder":                               {func(c *config.Config) { c.Cluster.Initial = peers }, false},
+		"initial member":                        {func(c *config.Config) { c.Cluster.Initial = peers }, false},
 		"joins":                                 {func(c *config.Config) { c.Cluster.Join = "127.0.0.1:8001" }, false},
 		"shared":                                {func(c *config.Config) { c.Cluster.Initial, c.Tier.Dir = peers, t.TempDir() }, true},
 		"in S3":                                 {func(c *config.Config) { c.Cluster.Initial, c.Tier.Backend, c.Tier.S3.Bucket = peers, "s3", "b" }, true},

@@ -164,7 +164,7 @@ func TestOldTLSBetweenMembers(t *testing.T) {
 	config := secureClient(t, certs.Files{CA: here.file("ca.pem")})
 	config.MaxVersion = tls.VersionTLS12
 	if _, err := tls.Dial("tcp", l.Addr().String(), config); err == nil || !strings.Contains(err.Error(), "protocol version not supported") {
-		t.Errorf("the client says %v", err)
+		t.Errorf("client error = %v", err)
 	}
 	log.Await(t, "client offered only unsupported versions")
 }
@@ -237,7 +237,7 @@ func TestRejectedClientConnections(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 			defer cancel()
 			if _, err = c.Put(ctx, "a", []byte("b"), client.PutOptions{}); err == nil || !strings.Contains(err.Error(), tc.says) || strings.Contains(err.Error(), "\n") {
-				t.Errorf("the client says %v, want %q", err, tc.says)
+				t.Errorf("client error = %v, want %q", err, tc.says)
 			}
 			log.Await(t, tc.saysNode)
 		})

@@ -151,7 +151,7 @@ func TestTamperDemo(t *testing.T) {
 		t.Errorf("exit %d, %q", code, stderr)
 	}
 	if left, err := os.ReadDir(os.TempDir()); err != nil || len(left) > 0 {
-		t.Errorf("files left behind: %v, %v", left, err)
+		t.Errorf("leftover files: %v, %v", left, err)
 	}
 }
 

@@ -131,6 +131,6 @@ func TestBenchReport(t *testing.T) {
 func TestUnknownOutcomeIsNotUnavailable(t *testing.T) {
 	busy := &client.Error{Status: http.StatusServiceUnavailable, Code: client.CodeNoLeader}
 	if detailedExitCode(busy) != exitUnavailable || detailedExitCode(&client.OutcomeUnknownError{Err: busy}) != exitOutcomeUnknown {
-		t.Error("a script cannot tell whether its write may have been applied")
+		t.Error("the exit status does not show whether the write may have been applied")
 	}
 }

@@ -209,7 +209,7 @@ func TestKeyErrors(t *testing.T) {
 		t.Errorf("a file name given as the access key: exit status %d, %s", code, errs)
 	}
 	if files, err := os.ReadDir(dir); err != nil || len(files) != 2 {
-		t.Errorf("left behind: %v, %v", files, err)
+		t.Errorf("leftover files: %v, %v", files, err)
 	}
 }
 

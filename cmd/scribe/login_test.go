@@ -62,7 +62,7 @@ func TestLogin(t *testing.T) {
 	c.mustRun("logout")
 	c.mustRun("logout")
 	if files, err := os.ReadDir(filepath.Dir(c.login)); err != nil || len(files) > 0 {
-		t.Errorf("left behind: %v, %v", files, err)
+		t.Errorf("leftover files: %v, %v", files, err)
 	}
 }
 

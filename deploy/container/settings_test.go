@@ -66,7 +66,7 @@ func TestProbesAreAccepted(t *testing.T) {
 	} {
 		m := regexp.MustCompile(probe + `:\n.*scribe-node, (.*)]`).FindStringSubmatch(text)
 		if m == nil {
-			t.Fatalf("there is no %s", probe)
+			t.Fatalf("%s not found", probe)
 		}
 		if c, err := load(t, strings.Split(m[1], ", "), nil); err != nil || c.Mode != want {
 			t.Errorf("%s: mode %d, %v", probe, c.Mode, err)

@@ -400,7 +400,7 @@ func testGolden(t *testing.T, name string, s *State) {
 		t.Fatal(err)
 	}
 	if !bytes.Equal(b, want) {
-		t.Errorf("the format changed: what is written is no longer %s", name)
+		t.Errorf("the format changed: the output differs from %s", name)
 	}
 	if got, err := Decode(want); err != nil || !reflect.DeepEqual(got, s) {
 		t.Errorf("%+v, %v", got, err)

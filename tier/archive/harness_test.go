@@ -162,7 +162,7 @@ func checkTiles(t testing.TB, s objstore.Store, c tlog.Checkpoint) {
 		below = complete
 	}
 	if f.Size() != c.Size || f.Root() != c.Root {
-		t.Fatalf("the tiles give root %s of %d, the checkpoint says %s of %d", f.Root(), f.Size(), c.Root, c.Size)
+		t.Fatalf("the tiles have root %s at size %d, but the checkpoint has %s at size %d", f.Root(), f.Size(), c.Root, c.Size)
 	}
 }
 

@@ -66,7 +66,7 @@ func TestFailingObjects(t *testing.T) {
 		failing int
 		bend    func(ctx context.Context) error
 	}{
-		"refused":         {9, func(context.Context) error { return &objstore.Error{Op: "get", Err: objstore.ErrAccessDenied} }},
+		"rejected":        {9, func(context.Context) error { return &objstore.Error{Op: "get", Err: objstore.ErrAccessDenied} }},
 		"unreadable file": {9, func(context.Context) error { return &objstore.Error{Op: "get", Err: syscall.EIO} }},
 		"overloaded":      {4, func(context.Context) error { return overloaded() }},
 		"stalled":         {4, func(ctx context.Context) error { return after(ctx, time.Hour) }},

@@ -413,14 +413,14 @@ func TestColdBadCopy(t *testing.T) {
 // within the deadline, never a missing key, and that reads recover with the store.
 func TestColdUnderFaults(t *testing.T) {
 	kinds := map[string]func(objstore.Request) objstore.Fault{
-		"503":     func(objstore.Request) objstore.Fault { return objstore.Fault{Kind: objstore.Overloaded} },
-		"stall":   func(objstore.Request) objstore.Fault { return objstore.Fault{Kind: objstore.Stalled} },
-		"lost":    func(objstore.Request) objstore.Fault { return objstore.Fault{Kind: objstore.AnswerLost} },
-		"slow":    func(objstore.Request) objstore.Fault { return objstore.Fault{Kind: objstore.Slow} },
-		"short":   func(q objstore.Request) objstore.Fault { return objstore.Fault{Kind: objstore.Cut, At: q.Len / 2} },
-		"flipped": func(q objstore.Request) objstore.Fault { return objstore.Fault{Kind: objstore.Flipped, At: q.N * 7} },
-		"refused": func(objstore.Request) objstore.Fault { return objstore.Fault{Kind: objstore.Refused} },
-		"mixed":   objstore.FaultMix{Overloaded: .2, AnswerLost: .1, Cut: .2, Flipped: .2}.Draw(7),
+		"503":      func(objstore.Request) objstore.Fault { return objstore.Fault{Kind: objstore.Overloaded} },
+		"stall":    func(objstore.Request) objstore.Fault { return objstore.Fault{Kind: objstore.Stalled} },
+		"lost":     func(objstore.Request) objstore.Fault { return objstore.Fault{Kind: objstore.AnswerLost} },
+		"slow":     func(objstore.Request) objstore.Fault { return objstore.Fault{Kind: objstore.Slow} },
+		"short":    func(q objstore.Request) objstore.Fault { return objstore.Fault{Kind: objstore.Cut, At: q.Len / 2} },
+		"flipped":  func(q objstore.Request) objstore.Fault { return objstore.Fault{Kind: objstore.Flipped, At: q.N * 7} },
+		"rejected": func(objstore.Request) objstore.Fault { return objstore.Fault{Kind: objstore.Refused} },
+		"mixed":    objstore.FaultMix{Overloaded: .2, AnswerLost: .1, Cut: .2, Flipped: .2}.Draw(7),
 	}
 	for name, fault := range kinds {
 		t.Run(name, func(t *testing.T) {

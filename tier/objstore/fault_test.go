@@ -94,7 +94,7 @@ func TestMemDeniedAccessAndBitFlips(t *testing.T) {
 	f.next = always(objstore.Fault{Kind: objstore.Refused})
 	_, err := f.Head(t.Context(), "k")
 	if _, again := objstore.Temporary(err); !errors.Is(err, objstore.ErrAccessDenied) || again {
-		t.Errorf("refused: %v", err)
+		t.Errorf("rejected request: err = %v", err)
 	}
 	f.next = always(objstore.Fault{Kind: objstore.Flipped, At: 8*123 + 2})
 	p := make([]byte, 500)

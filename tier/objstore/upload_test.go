@@ -115,7 +115,7 @@ func isCorruptObject(err error, name string) bool {
 func TestUploadUnderFaults(t *testing.T) {
 	kinds := map[string]objstore.FaultMix{
 		"503": {Overloaded: .5}, "stall": {Stalled: .4}, "lost": {AnswerLost: .5}, "slow": {Slow: .5}, "short": {Cut: .4},
-		"flipped": {Flipped: .3}, "refused": {Refused: .3},
+		"flipped": {Flipped: .3}, "rejected": {Refused: .3},
 		"mixed": {Overloaded: .1, Stalled: .1, AnswerLost: .1, Slow: .1, Cut: .1, Flipped: .1},
 	}
 	for name, mix := range kinds {

@@ -208,7 +208,7 @@ func TestFaults(t *testing.T) {
 		{"an edited node of the segment's tree", func(p *faultyCopy) { p.section(2)[0] ^= 1; p.writeResealed() }, KindFile, "root"},
 		{"an edited node of the ledger tree", func(p *faultyCopy) { p.section(3)[0] ^= 1; p.writeResealed() }, KindFile, "ledger tree"},
 		{"edited properties", func(p *faultyCopy) { p.section(4)[32]++; p.writeResealed() }, KindFile, "keys"},
-		{"a damaged footer", func(p *faultyCopy) { p.data[len(p.data)-20] ^= 1; p.write() }, KindFile, "footer"},
+		{"a corrupt footer", func(p *faultyCopy) { p.data[len(p.data)-20] ^= 1; p.write() }, KindFile, "footer"},
 		{"a file that was cut", func(p *faultyCopy) { p.data = p.data[:len(p.data)/2]; p.write() }, KindFile, "truncated"},
 		{"a missing file", func(p *faultyCopy) { testkit.NoError(p.t, p.fs.Remove(p.file)) }, KindFile, "missing"},
 		{"an edited root in the manifest", func(p *faultyCopy) { p.manifest(func(s *manifest.State) { s.Segments[0].Root[3] ^= 1 }) }, KindFile, "lists"},

@@ -43,7 +43,7 @@ func (f readCase) read(t *testing.T) (records, notes string, err error) {
 	f.o.Note = func(text string) { notes += text + "\n" }
 	err = ReadRecords(strings.NewReader(f.text), "some/march.txt", f.o, func(r Record) error {
 		if f.o.Key != nil && (!json.Valid(r.Value) || !utf8.Valid(r.Value)) {
-			t.Errorf("the row %q is no JSON", r.Value)
+			t.Errorf("row %q is not valid JSON", r.Value)
 		}
 		if r.Delete {
 			r.Value = []byte("(deleted)")

@@ -71,12 +71,12 @@ func TestDiagnose(t *testing.T) {
 	}{
 		{"all is well", func(*Facts) {}, ""},
 		{"one is down", func(f *Facts) { f.down(3) }, "warning A member is down;"},
-		{"the leader hears one that is silent here", func(f *Facts) { f.silent(3) }, "warning A node cannot be asked;"},
-		{"a follower alone answers, and has a leader", func(f *Facts) { f.silent(1, 3) }, "warning A node cannot be asked;"},
+		{"the leader reaches a node that doctor cannot", func(f *Facts) { f.silent(3) }, "warning A node cannot be asked;"},
+		{"only a follower responds, and it has a leader", func(f *Facts) { f.silent(1, 3) }, "warning A node cannot be asked;"},
 		{"one is cut off", func(f *Facts) { f.leaderless(3) }, "warning A member is down;"},
 		{"one is cut off, and the leader is silent here", func(f *Facts) { f.silent(1); f.leaderless(2) }, "warning A member is down;warning A node cannot be asked;"},
 		{"two are down", func(f *Facts) { f.down(2, 3); f.leaderless(1) }, "critical A majority is lost;recover"},
-		{"a silent one is heard by the survivor", func(f *Facts) {
+		{"the survivor is in contact with an unreachable node", func(f *Facts) {
 			f.down(2, 3)
 			f.leaderless(1)
 			f.Nodes[0].Status.Members[1].Liveness = "alive"
@@ -102,7 +102,7 @@ func TestDiagnose(t *testing.T) {
 		{"a code of a newer version", func(f *Facts) { f.setStatus(3, "degraded", "the disk is full").Code = "new" }, "warning Any other fault;"},
 		{"an upgrade waits", func(f *Facts) { f.Nodes[0].Status.Upgrade = &client.Upgrade{State: "unconfirmed"} }, "notice An upgrade is not finished;confirm"},
 		{"all run without a leader", func(f *Facts) { f.leaderless(1, 2, 3) }, "critical A majority is lost;"},
-		{"nobody answers", func(f *Facts) { f.silent(1, 2, 3) }, "critical A node cannot be asked;"},
+		{"no node responds", func(f *Facts) { f.silent(1, 2, 3) }, "critical A node cannot be asked;"},
 		{"a protected survivor takes no key", func(f *Facts) {
 			f.down(2, 3)
 			f.leaderless(1)
@@ -124,12 +124,12 @@ func TestDiagnose(t *testing.T) {
 			f.setStatus(2, "degraded", "no space for the next log file").Tier.Problem = "fetch: no space left on device"
 			f.Nodes[2].Health.Signing.Problem, f.Nodes[2].Health.Open = "nobody signs", "open"
 		}, "critical A full disk;warning A wrong clock;notice A port is open;"},
-		{"damage beside a leader", func(f *Facts) { f.down(3); f.damaged("c") }, "warning A damaged disk;leave"},
-		{"damage without a leader", func(f *Facts) { f.silent(1, 2, 3); f.damaged("c") }, "critical A damaged disk;"},
-		{"damage of another cluster", func(f *Facts) { f.down(3); f.damaged("x") }, "warning A damaged disk;warning Two clusters answer;warning A member is down;"},
+		{"corruption with a leader", func(f *Facts) { f.down(3); f.damaged("c") }, "warning A damaged disk;leave"},
+		{"corruption without a leader", func(f *Facts) { f.silent(1, 2, 3); f.damaged("c") }, "critical A damaged disk;"},
+		{"corruption in another cluster", func(f *Facts) { f.down(3); f.damaged("x") }, "warning A damaged disk;warning Two clusters answer;warning A member is down;"},
 		{"an empty directory beside a cluster", func(f *Facts) { f.Local = &Local{Dir: "/d", Empty: true, Stopped: true} }, ""},
 		{"two clusters", func(f *Facts) { f.Nodes = append(f.Nodes, healthy().Nodes[0]); f.Nodes[3].Status.ClusterID = "x" }, "critical Two clusters answer;"},
-		{"a rival is heard", func(f *Facts) { f.setStatus(2, "degraded", "two ledgers have the name x") }, "critical Two clusters answer;"},
+		{"a rival cluster is detected", func(f *Facts) { f.setStatus(2, "degraded", "two ledgers have the name x") }, "critical Two clusters answer;"},
 		{"an unknown fault", func(f *Facts) { f.setStatus(2, "failed", "odd\x1b[2J") }, "warning Any other fault;"},
 	} {
 		f := healthy()

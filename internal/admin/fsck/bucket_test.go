@@ -216,8 +216,8 @@ func TestBucketCorruption(t *testing.T) {
 		"latest miscounts": {replace("latest", regexp.MustCompile(`"manifest_bytes": \d+`).ReplaceAll(whole["latest"],
 			[]byte(`"manifest_bytes": 536870912`))), KindPointer, "latest", "", "", "536870912 bytes"},
 		"latest missing":   {remove("latest"), KindPointer, "latest", "", "", ""},
-		"latest damaged":   {flipIn("latest", 30), KindPointer, "latest", "", "", ""},
-		"manifest damaged": {flipIn(b.Name, 200), KindManifest, b.Name, "", "which segments", ""},
+		"latest corrupt":   {flipIn("latest", 30), KindPointer, "latest", "", "", ""},
+		"manifest corrupt": {flipIn(b.Name, 200), KindManifest, b.Name, "", "which segments", ""},
 		"manifest missing": {remove(b.Name), KindManifest, b.Name, "", "which segments", "missing"},
 		"manifest replaced": {replace(b.Name, rewritten(t, whole[b.Name])), KindManifest, b.Name, "", "",
 			"SHA-256"},
@@ -237,7 +237,7 @@ func TestBucketCorruption(t *testing.T) {
 			firstCheckpoint(whole), "", "", "have the root"},
 		"old checkpoint flipped": {flipIn(firstCheckpoint(whole), len(whole[firstCheckpoint(whole)])-10), KindCheckpoint,
 			firstCheckpoint(whole), "", "", ""},
-		"identity damaged": {flipIn("ledger.json", 2), KindIdentity, "ledger.json", "", "", ""},
+		"identity corrupt": {flipIn("ledger.json", 2), KindIdentity, "ledger.json", "", "", ""},
 		"identity missing": {remove("ledger.json"), KindIdentity, "ledger.json", "", "", ""},
 		"identity of another": {replace("ledger.json", foreign["ledger.json"]), KindManifest, b.Name, "", "",
 			"it belongs to ledger"},
@@ -329,7 +329,7 @@ func partialOf(t testing.TB, objects map[string][]byte, size uint64, level int) 
 	n := size >> (8 * level)
 	name := objstore.TileName(merkle.Tile{Level: level, Index: n / 256, Width: int(n % 256)})
 	if objects[name] == nil {
-		t.Fatalf("there is no %s in a tree of %d", name, size)
+		t.Fatalf("%s not found in a tree of size %d", name, size)
 	}
 	return name
 }
@@ -479,9 +479,9 @@ func TestBucketNotices(t *testing.T) {
 		kind   string
 		file   string
 	}{
-		"merged away":     {func(*testing.T, objstore.Store) {}, KindLeftOver, merged},
-		"not published":   {func(t *testing.T, s objstore.Store) { put(t, s, aheadName, uploaded) }, KindLeftOver, aheadName},
-		"somebody else's": {func(t *testing.T, s objstore.Store) { put(t, s, "README", nil) }, KindForeign, "README"},
+		"merged away":    {func(*testing.T, objstore.Store) {}, KindLeftOver, merged},
+		"not published":  {func(t *testing.T, s objstore.Store) { put(t, s, aheadName, uploaded) }, KindLeftOver, aheadName},
+		"foreign object": {func(t *testing.T, s objstore.Store) { put(t, s, "README", nil) }, KindForeign, "README"},
 		"interrupted": {func(t *testing.T, s objstore.Store) {
 			name := objstore.CheckpointNameAt(state.TreeSize)
 			put(t, s, name, dump(t, mem)[name])
@@ -526,7 +526,7 @@ func TestBucketFaults(t *testing.T) {
 		}
 		return objstore.Fault{}
 	}); r.Damaged > 0 || r.Unread == 0 || r.Clean {
-		t.Errorf("refused: %+v%s", r, r.text())
+		t.Errorf("rejected: %+v%s", r, r.text())
 	}
 	seen := map[string]bool{}
 	once := func(kind objstore.FaultKind) func(objstore.Request) objstore.Fault {

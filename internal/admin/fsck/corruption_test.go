@@ -159,7 +159,7 @@ func TestCorruption(t *testing.T) {
 			if !slices.ContainsFunc(r.Findings, func(f Finding) bool {
 				return f.Kind == tc.kind && f.File == tc.file && strings.Contains(f.Lost, tc.lost)
 			}) {
-				t.Errorf("that %q is lost is not said:%s", tc.lost, r.text())
+				t.Errorf("the report does not list %q as lost:%s", tc.lost, r.text())
 			}
 		})
 	}
@@ -205,7 +205,7 @@ func TestHarmlessAnomalies(t *testing.T) {
 			tc.inject(t, mem)
 			r := check(t, mem)
 			if !r.Clean {
-				t.Fatalf("damage:%s", r.text())
+				t.Fatalf("unexpected corruption:%s", r.text())
 			}
 			if tc.kind == "" && r.Notices > 0 || tc.kind != "" && !r.has(Notice, tc.kind, tc.file) {
 				t.Errorf("want a notice %s of %s:%s", tc.kind, tc.file, r.text())

@@ -301,7 +301,7 @@ func TestCompaction(t *testing.T) {
 	damaged := clone(mem)
 	flip(t, damaged, name, 700)
 	if r := check(t, damaged); !r.has(Damage, KindSegmentDamaged, name) {
-		t.Errorf("a merged segment's damage is not found:%s", r.text())
+		t.Errorf("corruption in a compacted segment was not found:%s", r.text())
 	}
 	// A well-formed segment with a wrong ledger tree node.
 	for _, name := range names {

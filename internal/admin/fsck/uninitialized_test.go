@@ -88,7 +88,7 @@ func TestCorruptEmptyLog(t *testing.T) {
 		t.Fatal(err)
 	}
 	if r := check(t, mem); !r.Clean {
-		t.Fatalf("before it is damaged: %s", r.text())
+		t.Fatalf("report before the corruption: %s", r.text())
 	}
 	for _, name := range list(t, mem, logDir, ".log") {
 		write(t, mem, name, []byte("not a header"))

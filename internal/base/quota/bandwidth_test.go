@@ -36,7 +36,7 @@ func TestBurst(t *testing.T) {
 			sent++
 		}
 		if sent != want {
-			t.Errorf("with a burst of %v, %d pieces of 10 ms go at once, want %d", burst, sent, want)
+			t.Errorf("with a burst of %v, %d chunks of 10 ms were sent immediately, want %d", burst, sent, want)
 		}
 	}
 }
@@ -64,7 +64,7 @@ func TestClockMovesBackwards(t *testing.T) {
 	l := quota.Bandwidth{BytesPerSecond: 1000}
 	l.Take(start, 2000)
 	if d := l.Wait(start.Add(-time.Hour)); d != 2*time.Second {
-		t.Errorf("with the clock put back by an hour, 2 s worth of bytes take %v", d)
+		t.Errorf("with the clock set back by an hour, 2 s worth of bytes take %v", d)
 	}
 }
 

@@ -30,7 +30,7 @@ func TestRate(t *testing.T) {
 			}
 			now = now.Add(wait)
 			if again := r.Admit(now, 7); again > 0 {
-				t.Fatalf("told to wait %v, then %v more", wait, again)
+				t.Fatalf("retry delay = %v, then %v more", wait, again)
 			}
 			admitted++
 		}
@@ -117,7 +117,7 @@ func TestNoBound(t *testing.T) {
 	r.Take(start, 1, 1<<62)
 	for range 100 {
 		if r.Admit(start, 1) != 0 || r.Wait(start, 1) != 0 || !o.Enter(1) {
-			t.Fatal("refused")
+			t.Fatal("request was rejected")
 		}
 	}
 	o.Leave(1)
@@ -138,7 +138,7 @@ func TestCallers(t *testing.T) {
 		}
 	}
 	if c.Named("a") == c.Named("b") || c.Named("a") == NewCallers().Named("a") {
-		t.Error("names do not tell callers apart, or the seed is no secret")
+		t.Error("names do not distinguish callers, or do not depend on the seed")
 	}
 }
 

@@ -84,13 +84,13 @@ func TestRoundTrip(t *testing.T) {
 // TestFailureSticks checks that nothing is read after a failure, even a field that would fit.
 func TestFailureSticks(t *testing.T) {
 	for name, fail := range map[string]func(*wire.Decoder){
-		"a field too long":    func(d *wire.Decoder) { d.BE32() },
-		"too many bytes":      func(d *wire.Decoder) { d.Take(math.MaxUint64) },
-		"too many items":      func(d *wire.Decoder) { d.Count(3, 1) },
-		"no bool":             func(d *wire.Decoder) { d.Bool() },
-		"said by the caller":  (*wire.Decoder).Fail,
-		"a varint cut short":  func(d *wire.Decoder) { d.Uvarint() },
-		"a copy that is long": func(d *wire.Decoder) { d.Copy(make([]byte, 3)) },
+		"a field too long":       func(d *wire.Decoder) { d.BE32() },
+		"too many bytes":         func(d *wire.Decoder) { d.Take(math.MaxUint64) },
+		"too many items":         func(d *wire.Decoder) { d.Count(3, 1) },
+		"no bool":                func(d *wire.Decoder) { d.Bool() },
+		"reported by the caller": (*wire.Decoder).Fail,
+		"a varint cut short":     func(d *wire.Decoder) { d.Uvarint() },
+		"a copy that is long":    func(d *wire.Decoder) { d.Copy(make([]byte, 3)) },
 	} {
 		d := wire.NewDecoder([]byte{1, 0x80, 0x80})
 		if d.U8() != 1 || d.Failed() {

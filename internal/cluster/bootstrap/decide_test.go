@@ -165,7 +165,7 @@ func TestBootstrapTerminates(t *testing.T) {
 		}
 		for _, m := range w.machines {
 			if s := m.last; !s.Begin && s.Member == 0 && len(s.Replaced) == 0 && len(s.Waits) == 0 {
-				t.Errorf("seed %d: node %d of %d neither begins nor says why: %+v", seed, m.id, len(w.machines), s)
+				t.Errorf("seed %d: node %d of %d neither starts nor reports why: %+v", seed, m.id, len(w.machines), s)
 			}
 		}
 	}

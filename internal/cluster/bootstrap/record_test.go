@@ -16,7 +16,7 @@ func TestRecordIsReadBack(t *testing.T) {
 		if err := fsys.MkdirAll("d"); err != nil {
 			t.Fatal(err)
 		}
-		n := rapid.IntRange(1, MaxInitialMembers).Draw(t, "founders")
+		n := rapid.IntRange(1, MaxInitialMembers).Draw(t, "initial members")
 		s := State{Instance: rapid.Uint64Min(1).Draw(t, "instance")}
 		cluster := ""
 		if rapid.Bool().Draw(t, "agreed") {
@@ -64,7 +64,7 @@ func FuzzParseAgreed(f *testing.F) {
 			t.Errorf("%q is read as %v", text, agreed)
 		}
 		if len(agreed) > MaxInitialMembers {
-			t.Errorf("%d founders", len(agreed))
+			t.Errorf("%d initial members", len(agreed))
 		}
 	})
 }

@@ -125,7 +125,7 @@ func TestFetchDropsForgedResponses(t *testing.T) {
 	c.fetch(taker)
 	c.checkSame(taker, leader)
 	if n := int(testutil.ToFloat64(taker.s.metrics.dropped.WithLabelValues("not asked for"))); n < sent {
-		t.Errorf("%d answers were dropped, at least %d were sent", n, sent)
+		t.Errorf("%d responses were dropped, at least %d were sent", n, sent)
 	}
 	if n := int(testutil.ToFloat64(taker.s.metrics.dropped.WithLabelValues("malformed"))); n < sent/3 {
 		t.Errorf("%d malformed frames were counted", n)

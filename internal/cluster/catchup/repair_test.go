@@ -60,7 +60,7 @@ func TestFetchRepairs(t *testing.T) {
 	}
 	c.run(func() bool { return victim.failed != nil })
 	if !errors.As(victim.failed, &corrupt) {
-		t.Fatalf("the node is told %v", victim.failed)
+		t.Fatalf("failures reported to the node: %v", victim.failed)
 	}
 }
 

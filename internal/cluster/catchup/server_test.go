@@ -69,7 +69,7 @@ func TestBulkQueuesAreBounded(t *testing.T) {
 		t.Errorf("%d requests wait", n)
 	}
 	if n := len(leader.s.inbox); n > maxFetchInbox {
-		t.Errorf("%d answers wait", n)
+		t.Errorf("%d responses are queued", n)
 	}
 	of := 0
 	for _, r := range leader.s.server.queue {

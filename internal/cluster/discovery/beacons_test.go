@@ -63,7 +63,7 @@ func TestForeignDatagrams(t *testing.T) {
 func TestBeaconRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		n := rapid.Uint64()
-		b := beacon{rapid.Bool().Draw(t, "member"), n.Draw(t, "name"), n.Draw(t, "life"), n.Draw(t, "counter"),
+		b := beacon{rapid.Bool().Draw(t, "member"), n.Draw(t, "name"), n.Draw(t, "incarnation"), n.Draw(t, "counter"),
 			rapid.SliceOfN(n, 1, maxEchoes).Draw(t, "echoes"), rapid.StringMatching(`[a-z]{1,253}:1`).Draw(t, "addr")}
 		keys := slices.Repeat(someKeys, rapid.IntRange(0, maxTags).Draw(t, "keys"))
 		data := b.encode(keys)

@@ -110,7 +110,7 @@ func TestSurvivor(t *testing.T) {
 	w.start(fresh...)
 	w.run(20 * time.Second)
 	if !strings.Contains(fresh[0].waits, "this node has seen cluster") {
-		t.Errorf("a new machine says %q", fresh[0].waits)
+		t.Errorf("wait reason of a new machine = %q", fresh[0].waits)
 	}
 	w.start(old[:2]...)
 	w.wantOne(5*time.Second, fresh...)
@@ -157,7 +157,7 @@ func TestProposerPollsAfterDraft(t *testing.T) {
 	s := newScript(1)
 	for i, other := range []State{{Instance: 2}, {Instance: 2}, {Instance: 2, Backs: 1}, {Instance: 2, Backs: 1, Ticket: 2}} {
 		if s.respond(other).Promise != nil {
-			t.Fatalf("a promise after answer %d", i)
+			t.Fatalf("unexpected promise after response %d", i)
 		}
 	}
 	if s.respond(State{Instance: 2, Backs: 1, Ticket: 2}).Promise == nil {
@@ -186,7 +186,7 @@ func TestTwoLedgersAreReported(t *testing.T) {
 	w.start(w.machines[6])
 	w.run(10 * time.Second)
 	if rivals := w.machines[0].core.Rivals(); len(rivals) != 1 || !strings.Contains(w.machines[6].waits, "two ledgers") {
-		t.Fatalf("rivals %v, and the new machine says %q", rivals, w.machines[6].waits)
+		t.Fatalf("rivals = %v, wait reason of the new machine = %q", rivals, w.machines[6].waits)
 	}
 }
 

@@ -82,7 +82,7 @@ func TestReplacementIsSafe(t *testing.T) {
 		}
 		if gone == 0 {
 			if !next.Equal(st.Members) {
-				t.Fatalf("nobody goes, and the members become %+v", next)
+				t.Fatalf("no member is removed, but the members become %+v", next)
 			}
 			return
 		}
@@ -103,7 +103,7 @@ func TestReplacementIsSafe(t *testing.T) {
 		rapid.Check(t, property)
 	}
 	if replaced == 0 {
-		t.Error("nobody was ever replaced")
+		t.Error("no member was ever replaced")
 	}
 }
 
@@ -118,7 +118,7 @@ func TestJoinWithoutID(t *testing.T) {
 		removed, want uint64 // want is 0 for a rejection
 	}{
 		{"above the removed", joinOf(99, "new"), 7, 8},
-		{"behind the highest number", joinOf(99, "new"), math.MaxUint64, 2},
+		{"after the highest ID", joinOf(99, "new"), math.MaxUint64, 2},
 		{"asked again", joinOf(11, "a"), 7, 1},
 		{"a first start that was cut short", joinOf(99, "b"), 7, 3},
 		{"the address of a voter", joinOf(99, "a"), 7, 0},

@@ -150,7 +150,7 @@ func counterValue(t testing.TB, n *Node, name string) float64 {
 			return f.Metric[0].Counter.GetValue()
 		}
 	}
-	t.Fatalf("there is no metric %s", name)
+	t.Fatalf("metric %s not found", name)
 	return 0
 }
 

@@ -180,14 +180,14 @@ func TestPreconditionsOnColdSegments(t *testing.T) {
 // which the other members no longer need, is corrupt or inaccessible. The member waits until a peer
 // has a state past that entry, and then rebuilds from it.
 func TestStuckApplyRebuildsFromPeer(t *testing.T) {
-	t.Run("damaged", func(t *testing.T) {
+	t.Run("corrupt", func(t *testing.T) {
 		testStuckApply(t, func(s *fakeCold) {
 			for name := range s.held {
 				s.held[name][20] ^= 1
 			}
 		})
 	})
-	t.Run("refused", func(t *testing.T) { testStuckApply(t, func(s *fakeCold) { s.deniesAccess = true }) })
+	t.Run("rejected", func(t *testing.T) { testStuckApply(t, func(s *fakeCold) { s.deniesAccess = true }) })
 }
 
 func testStuckApply(t *testing.T, breakStore func(*fakeCold)) {
@@ -238,7 +238,7 @@ func TestApplyQueueSkipsToSnapshot(t *testing.T) {
 	entries := func(index uint64) applyBatch { return applyBatch{entries: []raft.Entry{{Index: index}}} }
 	a := applyQueue{batches: []applyBatch{entries(1), entries(2)}}
 	if a.hasSnapshot() || a.skipToSnapshot() || len(a.batches) != 2 {
-		t.Fatalf("there is no snapshot: %+v", a.batches)
+		t.Fatalf("no snapshot in batches %+v", a.batches)
 	}
 	a.push(applyBatch{install: &raft.Snapshot{Index: 7}, entries: []raft.Entry{{Index: 8}}})
 	a.push(entries(9))

@@ -16,7 +16,7 @@ func TestDedupWindows(t *testing.T) {
 		seen := make(map[[2]uint64]bool)
 		highest := make(map[uint64]uint64)
 		for range rapid.IntRange(1, 200).Draw(t, "forwards") {
-			incarnation := rapid.SampledFrom([]uint64{1, 2, 3}).Draw(t, "life")
+			incarnation := rapid.SampledFrom([]uint64{1, 2, 3}).Draw(t, "incarnation")
 			high := highest[incarnation]
 			id := rapid.Uint64Range(1, 5000).Draw(t, "id")
 			if rapid.Bool().Draw(t, "near") {

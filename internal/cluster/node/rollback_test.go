@@ -141,7 +141,7 @@ func TestRollbackWaitsForDemotion(t *testing.T) {
 		}
 		return p.to == m.id && p.message.Kind == raft.MsgAppend
 	}
-	c.until("the node is told to change its instance", func() bool { return c.reopen(m) || notified > 2 })
+	c.until("the node is notified to change its instance", func() bool { return c.reopen(m) || notified > 2 })
 	c.lost = nil
 	c.until("the node is a voter again", func() bool {
 		x, ok := lead.status.Load().Members.Get(m.id)

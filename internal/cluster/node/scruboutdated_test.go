@@ -19,7 +19,7 @@ func TestLaggingCompactionWithoutInputs(t *testing.T) {
 		name    string
 		corrupt func(s *objstore.Mem, object string)
 	}{
-		{"damaged", func(s *objstore.Mem, object string) {
+		{"corrupt", func(s *objstore.Mem, object string) {
 			s.Tamper(object, func(b []byte) []byte { b[50] ^= 4; return b })
 		}},
 		{"swept", func(s *objstore.Mem, object string) {

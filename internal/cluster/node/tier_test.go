@@ -131,7 +131,7 @@ func TestTierRoundAfterLosingLeadership(t *testing.T) {
 			c.kill(other.id)
 		}
 	}
-	c.until("there is no leader", func() bool { return lead.Status().Leader == 0 })
+	c.until("the leader steps down", func() bool { return lead.Status().Leader == 0 })
 	c.tick(300)
 	clear(m.suspended)
 	c.until("a response", func() bool { return response != "" })

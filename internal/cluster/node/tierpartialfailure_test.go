@@ -125,7 +125,7 @@ func TestEvictsPastFailures(t *testing.T) {
 		all += p.Bytes
 	}
 	n.tier.Tune(func(o *tier.Options) { o.MaxLocalBytes = int64(all) * 8 / 10 })
-	c.until("room", func() bool { c.now = c.now.Add(30 * time.Second); return c.coldCount(n) >= 2 })
+	c.until("eviction frees local space", func() bool { c.now = c.now.Add(30 * time.Second); return c.coldCount(n) >= 2 })
 	if cold := c.coldCount(n); cold > 3 {
 		t.Errorf("%d of 10 files were evicted to free the space of two", cold)
 	}

@@ -25,7 +25,7 @@ func TestWaiters(t *testing.T) {
 		for range rapid.IntRange(1, 40).Draw(t, "steps") {
 			if rapid.Bool().Draw(t, "lead") {
 				term += rapid.Uint64Range(1, 2).Draw(t, "terms")
-				first := raft.Position{Index: applied + rapid.Uint64Range(1, 6).Draw(t, "behind"), Term: term}
+				first := raft.Position{Index: applied + rapid.Uint64Range(1, 6).Draw(t, "offset"), Term: term}
 				for range rapid.IntRange(1, 3).Draw(t, "batches") {
 					batch := make([]*proposal, rapid.IntRange(1, 3).Draw(t, "batch"))
 					for i := range batch {

@@ -53,16 +53,16 @@ func TestTransferTarget(t *testing.T) {
 		given func(*cluster)
 		want  []uint64 // transfers in the next 18 periods
 	}{
-		"the best region":          {func(*cluster) {}, []uint64{3}},
-		"the best, a little late":  {func(c *cluster) { c.nodes[3].cut = true; c.run(4 * beat); c.nodes[3].cut = false }, []uint64{3}},
-		"the best drains":          {func(c *cluster) { c.run(returnAfter - beat); c.nodes[3].Drain() }, []uint64{2}},
-		"the best lags":            {func(c *cluster) { c.run(beat); c.nodes[3].slow = true; c.write(1) }, []uint64{2}},
-		"transfers fail":           {func(c *cluster) { c.refuses = true }, []uint64{3, 3, 3, 3}},
-		"an operator's choice":     {func(c *cluster) { c.nodes[1].NoteRequestedTransfer(c.term); c.elect(2) }, nil},
-		"which outlasts the asker": {func(c *cluster) { c.nodes[1].NoteRequestedTransfer(c.term); c.elect(2); c.run(beat); c.restart(1) }, nil},
-		"and ends":                 {func(c *cluster) { c.nodes[1].NoteRequestedTransfer(c.term); c.elect(2); c.run(3 * returnAfter) }, []uint64{3}},
-		"or has failed":            {func(c *cluster) { c.nodes[1].NoteRequestedTransfer(c.term); c.run(beat); c.elect(2) }, []uint64{3}},
-		"a stop is no choice":      {func(c *cluster) { c.nodes[1].Drain(); c.nodes[1].NoteRequestedTransfer(c.term); c.elect(2) }, []uint64{3}},
+		"the best region":                        {func(*cluster) {}, []uint64{3}},
+		"the best, a little late":                {func(c *cluster) { c.nodes[3].cut = true; c.run(4 * beat); c.nodes[3].cut = false }, []uint64{3}},
+		"the best drains":                        {func(c *cluster) { c.run(returnAfter - beat); c.nodes[3].Drain() }, []uint64{2}},
+		"the best lags":                          {func(c *cluster) { c.run(beat); c.nodes[3].slow = true; c.write(1) }, []uint64{2}},
+		"transfers fail":                         {func(c *cluster) { c.refuses = true }, []uint64{3, 3, 3, 3}},
+		"an operator's choice":                   {func(c *cluster) { c.nodes[1].NoteRequestedTransfer(c.term); c.elect(2) }, nil},
+		"which outlasts the asker":               {func(c *cluster) { c.nodes[1].NoteRequestedTransfer(c.term); c.elect(2); c.run(beat); c.restart(1) }, nil},
+		"and ends":                               {func(c *cluster) { c.nodes[1].NoteRequestedTransfer(c.term); c.elect(2); c.run(3 * returnAfter) }, []uint64{3}},
+		"or has failed":                          {func(c *cluster) { c.nodes[1].NoteRequestedTransfer(c.term); c.run(beat); c.elect(2) }, []uint64{3}},
+		"a shutdown is not a requested transfer": {func(c *cluster) { c.nodes[1].Drain(); c.nodes[1].NoteRequestedTransfer(c.term); c.elect(2) }, []uint64{3}},
 		"each prefers the next": {func(c *cluster) {
 			c.restart(1, "b", "c", "a")
 			c.restart(2, "a", "b", "c")

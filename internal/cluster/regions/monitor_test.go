@@ -32,7 +32,7 @@ func TestLagOfARegionThatIsCutOff(t *testing.T) {
 	c.write(100)
 	want("cut off", nodeapi.RegionLag{Entries: 1, Bytes: 100, Seconds: 10})
 	if got := c.view(4).List[1].Lag; got != nil {
-		t.Errorf("a member without news tells %+v", got)
+		t.Errorf("a member without updates reports %+v", got)
 	}
 	c.restart(2)
 	c.run(10 * time.Second)
@@ -40,11 +40,11 @@ func TestLagOfARegionThatIsCutOff(t *testing.T) {
 	c.write(50)
 	want("under a leader that has started since", nodeapi.RegionLag{Entries: 2, Bytes: 150, Seconds: 30})
 	if got := c.view(1).List[1]; got.Checkpoint.AgeSeconds < c.now.Seconds() || got.Lag.Bytes != 150 {
-		t.Errorf("a follower tells %+v and %+v at %v", got.Checkpoint, got.Lag, c.now)
+		t.Errorf("a follower reports %+v and %+v at %v", got.Checkpoint, got.Lag, c.now)
 	}
 	c.restart(1)
 	c.elect(1)
-	want("nobody remembers", nodeapi.RegionLag{AtLeast: true})
+	want("no member has the history", nodeapi.RegionLag{AtLeast: true})
 	c.write(5)
 	want("since then", nodeapi.RegionLag{Entries: 1, Bytes: 5, Seconds: 10, AtLeast: true})
 	c.nodes[3].cut = false
@@ -62,7 +62,7 @@ func TestHistoryIsBoundedAndPrecise(t *testing.T) {
 	for i := range last {
 		l, age := h.lagBetween(i, last, at[last]), at[last]-at[i+1]
 		if len(h.runs) > maxRuns || l.atLeast || (l.age-age).Abs() > grain+age/precision || l.bytes/10 != last-i {
-			t.Fatalf("behind %d, of %d runs: %+v, want the age %v", i, len(h.runs), l, age)
+			t.Fatalf("after %d, with %d runs: got %+v, want age %v", i, len(h.runs), l, age)
 		}
 	}
 	if h.add([]raft.Entry{{Index: last + 2}}, at[last]); !h.lagBetween(last, last+2, at[last]).atLeast {

@@ -21,7 +21,7 @@ func TestBrokenIsReported(t *testing.T) {
 	_ = p.Close()
 	eventually(t, "the bulk connection is gone", func() bool { return len(a.Peers()) == 0 })
 	if n := heard.Load(); n != 0 {
-		t.Fatalf("heard %d times of a bulk connection", n)
+		t.Fatalf("got %d notifications for a bulk connection", n)
 	}
 	p = join(t, a, 2, Messages)
 	_ = p.Close()

@@ -57,7 +57,7 @@ func TestStalledBulkDelaysNoMessage(t *testing.T) {
 				t.Fatalf("%+v, %v", m, err)
 			}
 		case <-time.After(10 * time.Second):
-			t.Fatalf("message %d waits behind %d bulk frames", i, taken)
+			t.Fatalf("message %d was queued after %d bulk frames", i, taken)
 		}
 	}
 	for _, p := range conns {
@@ -101,7 +101,7 @@ func TestQueue(t *testing.T) {
 				if len(inHand) > 0 {
 					t.Skip("the sender has some")
 				}
-				room := rapid.IntRange(1, 120).Draw(t, "room")
+				room := rapid.IntRange(1, 120).Draw(t, "capacity")
 				for _, it := range q.takeBatch(nil, room) {
 					if len(waiting) == 0 || it.size != waiting[0] || sizes(inHand) >= room {
 						t.Fatalf("took %d out of order or beyond %d", it.size, room)
@@ -109,7 +109,7 @@ func TestQueue(t *testing.T) {
 					inHand, waiting = append(inHand, it.size), waiting[1:]
 				}
 				if len(waiting) > 0 && sizes(inHand) < room {
-					t.Fatal("left some behind")
+					t.Fatal("items remain in the queue")
 				}
 			},
 			"done": func(t *rapid.T) {
@@ -166,7 +166,7 @@ func TestFrameLimits(t *testing.T) {
 		t.Errorf("%v counted as too large, want 3", got)
 	}
 	if !a.SendRequest(2, make([]byte, 64<<10)) || !a.SendBulk(2, make([]byte, MaxBulkBytes)) {
-		t.Error("the largest payload was refused")
+		t.Error("the largest payload was rejected")
 	}
 	if x, y := b.inbox.next(t), b.inbox.next(t); len(x.payload)+len(y.payload) != 64<<10+MaxBulkBytes {
 		t.Errorf("%d and %d bytes arrived", len(x.payload), len(y.payload))

@@ -28,7 +28,7 @@ func genHello(t *rapid.T) hello {
 		instance:  rapid.Uint64().Draw(t, "instance"),
 		nonce:     rapid.Uint64().Draw(t, "nonce"),
 		addr:      rapid.StringN(0, -1, maxAddr).Draw(t, "addr"),
-		replyOnly: rapid.Bool().Draw(t, "answers"),
+		replyOnly: rapid.Bool().Draw(t, "replyOnly"),
 	}
 }
 
@@ -60,7 +60,7 @@ func TestHelloRoundTrip(t *testing.T) {
 			t.Fatalf("read %+v, %v, %d bytes left; wrote %+v", got, err, r.Len(), a)
 		}
 		if _, err := readReply(bytes.NewReader(ab), h.nonce^1); err == nil && a.verdict != rejectedVersion {
-			t.Fatal("an answer to another hello passed")
+			t.Fatal("a reply to a different hello was accepted")
 		}
 		flip := func(b []byte) []byte {
 			b = bytes.Clone(b)
@@ -71,7 +71,7 @@ func TestHelloRoundTrip(t *testing.T) {
 			t.Fatal("a changed hello passed")
 		}
 		if _, err := readReply(bytes.NewReader(flip(ab)), h.nonce); err == nil {
-			t.Fatal("a changed answer passed")
+			t.Fatal("a modified reply was accepted")
 		}
 	})
 }
@@ -192,7 +192,7 @@ func TestGoldenBytes(t *testing.T) {
 		"hello":     h.append(nil),
 		"accepted":  a.append(nil, h.nonce),
 		"level":     leveled.append(nil, h.nonce),
-		"refused":   no.append(nil, h.nonce),
+		"rejected":  no.append(nil, h.nonce),
 		"frames":    encode(t, newSalt(17, 4), frame{kindBulk, []byte("a bulk payload")}, frame{kindPing, nil}),
 	} {
 		file := filepath.Join("testdata", "golden", name+".hex")

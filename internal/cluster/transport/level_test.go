@@ -12,7 +12,7 @@ func TestPeersReportTheirLevel(t *testing.T) {
 	newer := start(t, 1, func(o *Options) { o.Level = 7 })
 	older := start(t, 2, nil)
 	if _, heard := newer.PeerLevel(2); heard {
-		t.Fatal("the level of a node that is no peer")
+		t.Fatal("got a level for a node that is not a peer")
 	}
 	introduce(newer, older)
 	knows := func(n *testNode, peer uint64, want uint16) func() bool {

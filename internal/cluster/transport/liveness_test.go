@@ -112,7 +112,7 @@ func TestUnreachablePeer(t *testing.T) {
 	})
 	b := start(t, 2, nil)
 	if a.SendRequest(2, nil) {
-		t.Fatal("sent to a node that is no peer")
+		t.Fatal("sent to a node that is not a peer")
 	}
 	a.SetPeers([]raft.Member{{ID: 2, RaftAddr: b.Addr().String()}})
 	eventually(t, "the peer is down", func() bool { return !a.SendRequest(2, []byte("old")) && !a.SendBulk(2, []byte("old")) })
@@ -143,7 +143,7 @@ func TestReplyToUnknownNode(t *testing.T) {
 	}
 	b.SetPeers(nil) // does not affect a connected node
 	if !b.SendRequest(1, []byte("answer")) {
-		t.Fatal("a connected node cannot be answered")
+		t.Fatal("cannot respond to a connected node")
 	}
 	a.inbox.next(t)
 	a.SetPeers(nil)
@@ -221,7 +221,7 @@ func TestMembersForgetEachOther(t *testing.T) {
 	}
 	eventually(t, "they are connected", func() bool { return all(a) && all(b) })
 	a.SetPeers(nil)
-	eventually(t, "the other side knows that it is no member", func() bool { return b.Peers()[0].Inbound == 0 })
+	eventually(t, "the other side learns that it is not a member", func() bool { return b.Peers()[0].Inbound == 0 })
 	if !a.SendRequest(2, []byte("answer")) {
 		t.Fatal("cannot reply to a node that lists this one")
 	}

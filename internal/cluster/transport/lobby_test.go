@@ -36,7 +36,7 @@ func TestLobby(t *testing.T) {
 			t.Errorf("%+v, %v; want %+v", got, err, want)
 		}
 		if got, want := <-heard, (Presence{ID: 2, Instance: 20, Addr: b.o.Advertise}); got != want {
-			t.Errorf("heard %+v, want %+v", got, want)
+			t.Errorf("presence = %+v, want %+v", got, want)
 		}
 	}
 	if _, err := b.Query(t.Context(), 3, a.o.Advertise); err == nil || !strings.Contains(err.Error(), "node 1") {
@@ -46,7 +46,7 @@ func TestLobby(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := b.Query(context.Background(), 1, a.o.Advertise); err == nil {
-		t.Error("a closed lobby answers")
+		t.Error("a closed lobby responded")
 	}
 	again := OpenLobby(a.o)
 	if _, err := b.Query(t.Context(), 1, a.o.Advertise); err != nil {
@@ -82,7 +82,7 @@ func TestLobbyWithMember(t *testing.T) {
 	}
 	member.SetPeers([]raft.Member{{ID: 1, RaftAddr: l.o.Advertise}})
 	if got, want := <-heard, (Presence{ID: 2, Instance: 20, Cluster: raft.ClusterID{7}, Addr: listener.Addr().String()}); got != want {
-		t.Errorf("heard %+v, want %+v", got, want)
+		t.Errorf("presence = %+v, want %+v", got, want)
 	}
 	<-heard // it got a reply and is retrying
 	select {

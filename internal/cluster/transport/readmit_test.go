@@ -33,7 +33,7 @@ func TestReplacedMachineIsDisconnected(t *testing.T) {
 	eventually(t, "the new machine is reached", func() bool { return fresh.inboundCount() == 2 && a.Peers()[0].Connected })
 	a.Send(heartbeat(1, 2, 2))
 	fresh.inbox.next(t)
-	eventually(t, "the old one is refused", func() bool { return !old.Peers()[0].Connected })
+	eventually(t, "the old node is rejected", func() bool { return !old.Peers()[0].Connected })
 	fresh.SetPeers([]raft.Member{{ID: 1, RaftAddr: a.Addr().String()}})
 	fresh.Send(heartbeat(2, 1, 3))
 	if g := a.inbox.next(t); g.message.Context != 3 {

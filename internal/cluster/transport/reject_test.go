@@ -100,21 +100,21 @@ func TestRejections(t *testing.T) {
 			// A connection may be counted but not yet logged while later ones are counted.
 			toldTo := func() int { return log1.count("peer rejected this node", b.Addr().String(), tc.says) }
 			toldBy := func() int { return log2.count("rejected a peer", "peer=1", tc.says) }
-			eventually(t, "both sides tell of it", func() bool { return toldTo() > 0 && toldBy() > 0 })
+			eventually(t, "both sides log the rejection", func() bool { return toldTo() > 0 && toldBy() > 0 })
 			if n := toldTo(); n != 1 {
-				t.Errorf("%d lines on the side that was refused:\n%s", n, log1.String())
+				t.Errorf("the rejected side logged %d lines:\n%s", n, log1.String())
 			}
 			if n := toldBy(); n != 1 {
-				t.Errorf("%d lines on the side that refused:\n%s", n, log2.String())
+				t.Errorf("the rejecting side logged %d lines:\n%s", n, log2.String())
 			}
-			eventually(t, "the status tells it", func() bool {
+			eventually(t, "the status reports the rejection", func() bool {
 				st := a.Peers()[0]
 				return !st.Connected && strings.Contains(st.LastError, "rejected this node")
 			})
 			told, _ := heard.Load().(string)
 			if forWhoItIs := tc.want == rejectedAdmit || tc.want == rejectedCluster; forWhoItIs != (told != "") ||
 				forWhoItIs && (!strings.HasPrefix(told, "2 ") || !strings.Contains(told, tc.says)) {
-				t.Errorf("it was told %q", told)
+				t.Errorf("reported rejection = %q", told)
 			}
 			if len(a.inbox)+len(b.inbox) > 0 {
 				t.Error("something was delivered")
@@ -163,7 +163,7 @@ func TestDialerValidatesReply(t *testing.T) {
 				t.Fatal(err)
 			}
 			if n, err := conn.Read(make([]byte, 1)); n > 0 || (err != io.EOF && isTimeout(err)) {
-				t.Errorf("%s: the connection goes on: %v", tc.name, err)
+				t.Errorf("%s: the connection stayed open: %v", tc.name, err)
 			}
 			_ = conn.Close()
 		}

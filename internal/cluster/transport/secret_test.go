@@ -136,7 +136,7 @@ func TestSecretsStayOffOtherConnections(t *testing.T) {
 				t.Fatalf("got %+v", g)
 			}
 			if a.SendSecret(2, []byte(secretText)) {
-				t.Error("it is said to be sent")
+				t.Error("the message is reported as sent")
 			}
 			if got := metric(t, reg, "dropped_frames_total", "peer=2", "class=messages", "reason=plain"); got != 2 {
 				t.Errorf("%v are dropped", got)

@@ -131,7 +131,7 @@ func TestTLSRejects(t *testing.T) {
 			})
 			a.SetPeers([]raft.Member{{ID: 2, RaftAddr: b.Addr().String()}})
 			a.Send(heartbeat(1, 2, 1))
-			eventually(t, "it is refused", func() bool {
+			eventually(t, "the connection is rejected", func() bool {
 				return metric(t, reg, "refused_total", "reason="+tc.want.String()) > 0
 			})
 			if st := a.Peers()[0]; st.Connected || len(b.inbox) > 0 {
@@ -144,11 +144,11 @@ func TestTLSRejects(t *testing.T) {
 		b := start(t, 2, func(o *Options) { o.Registerer = reg })
 		a := start(t, 1, func(o *Options) { o.TLS = ca.config(t, 1) })
 		a.SetPeers([]raft.Member{{ID: 2, RaftAddr: b.Addr().String()}})
-		eventually(t, "it is refused", func() bool {
+		eventually(t, "the connection is rejected", func() bool {
 			return metric(t, reg, "refused_total", "reason=tls") > 0 && a.Peers()[0].LastError != ""
 		})
 	})
-	t.Run("the wrong node behind an address", func(t *testing.T) {
+	t.Run("the wrong node at an address", func(t *testing.T) {
 		reg := prometheus.NewRegistry()
 		b := start(t, 2, func(o *Options) { o.TLS = ca.config(t, 3) })
 		a := start(t, 1, func(o *Options) {

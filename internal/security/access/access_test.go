@@ -162,7 +162,7 @@ func TestRejectedChanges(t *testing.T) {
 		t.Errorf("a secret that is in use: %v", err)
 	}
 	if _, err := l.table.Revoke("nobody"); !errors.Is(err, ErrNoKey) {
-		t.Errorf("nobody: %v", err)
+		t.Errorf("Revoke of an unknown access key: err = %v", err)
 	}
 }
 

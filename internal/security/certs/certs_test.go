@@ -315,7 +315,7 @@ func TestIssue(t *testing.T) {
 		t.Errorf("files that are there: %v", err)
 	}
 	if after, err := f.readAll(); err != nil || !bytes.Equal(after.cert, c.cert) || !bytes.Equal(after.key, c.key) {
-		t.Errorf("a refused command changed the files (%v)", err)
+		t.Errorf("a rejected command changed the files (%v)", err)
 	}
 	if expires, err := i.ca.Issue(Client, "long", nil, 9999*day, now, false); err != nil || !expires.Equal(i.ca.cert.NotAfter) {
 		t.Errorf("one that outlives its CA expires at %v, %v", expires, err)

@@ -175,7 +175,7 @@ func TestMemberAuthentication(t *testing.T) {
 		dialled, accepted := runHandshake(t, tc.dials.Dial, tc.accepts.Secure)
 		for side, err := range map[string]error{"who dials": dialled, "who is dialled": accepted} {
 			if (err != nil) != (tc.says != "") || err != nil && (!strings.Contains(err.Error(), tc.says) || strings.Contains(err.Error(), "\n")) {
-				t.Errorf("%s: %s says %v, want %q", name, side, err, tc.says)
+				t.Errorf("%s: %s error = %v, want %q", name, side, err, tc.says)
 			}
 		}
 	}
@@ -189,7 +189,7 @@ func TestMemberAuthentication(t *testing.T) {
 	}
 	// An older binary cannot prove a secret, whatever its certificate says.
 	if _, err := runHandshake(t, oldMembers{member(2, full, "", "")}.Dial, member(1, local, one, "").Secure); err == nil || !strings.Contains(err.Error(), needs) {
-		t.Errorf("an older program at a node whose certificate names nobody: %v", err)
+		t.Errorf("older binary dialing a node whose certificate names no member: %v", err)
 	}
 }
 

@@ -118,7 +118,7 @@ func TestMemberTLSModes(t *testing.T) {
 		"off dials require":             {of(i, "a", 1, false), nil, false, true},
 		"require dials off":             {nil, of(i, "a", 2, false), false, true},
 		"another ledger":                {of(i, "b", 1, false), of(i, "a", 2, false), false, true},
-		"another node answers":          {of(i, "a", 3, false), of(i, "a", 2, false), true, true},
+		"another node responds":         {of(i, "a", 3, false), of(i, "a", 2, false), true, true},
 		"another node dials":            {of(i, "a", 1, false), of(i, "a", 3, false), true, true},
 		"another CA":                    {of(other, "a", 1, false), of(i, "a", 2, false), false, true},
 		"another CA, where both accept": {of(other, "a", 1, true), of(i, "a", 2, true), false, true},

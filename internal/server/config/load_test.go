@@ -369,7 +369,7 @@ func TestAbsentInitialMembers(t *testing.T) {
 	args := []string{"--node-id", "2", "--initial-cluster", "1=a:1,2=b:2,3=c:3", "--initial-absent"}
 	c := mustLoad(t, append(args, "3, 1"), nil, "")
 	if got := c.Cluster.InitialMembers(); len(c.Cluster.Initial) != 3 || len(got) != 1 || got[0].ID != 2 {
-		t.Errorf("founders are %v", got)
+		t.Errorf("initial members = %v", got)
 	}
 	for absent, want := range map[string]string{"2": "names this node", "4": "node 4, which is not in", "1,1": "each once"} {
 		if _, err := Load(append(args, absent), nil, fileOf("")); err == nil || !strings.Contains(err.Error(), want) {

@@ -99,7 +99,7 @@ func TestPrint(t *testing.T) {
 		{"tier.s3.secret_access_key", `"[redacted]"`, "environment SCRIBE_TIER_S3_SECRET_ACCESS_KEY"},
 	} {
 		if !slices.Contains(c.Settings, want) {
-			t.Errorf("there is no %v", want)
+			t.Errorf("missing %v", want)
 		}
 	}
 	var printed strings.Builder

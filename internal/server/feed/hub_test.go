@@ -89,7 +89,7 @@ func TestNoGapNoRepeat(t *testing.T) {
 			spans, through := w.Take()
 			for _, s := range append(slices.Clone(spans), Span{through, through}) {
 				if s.First < next[w] || len(spans) > maxSpans || through < l.NextSeq() {
-					t.Fatalf("%v through %d, behind %d", spans, through, next[w])
+					t.Fatalf("got %v through %d, after %d", spans, through, next[w])
 				}
 				for seq := next[w]; seq < s.First; seq++ {
 					if strings.HasPrefix(l.all[seq], w.prefix) {

@@ -235,7 +235,7 @@ func (s *testBucket) object(t *testing.T, key string) []byte {
 	t.Helper()
 	data := s.find(t, key)
 	if data == nil {
-		t.Fatalf("there is no %s", key)
+		t.Fatalf("%s not found", key)
 	}
 	return data
 }

@@ -210,7 +210,7 @@ func TestFlippedBitInSegment(t *testing.T) {
 			t.FailNow()
 		}
 	}
-	t.Logf("%d flips in %d bytes: %d refusals to start", len(offsets), size, refusals)
+	t.Logf("%d flips in %d bytes: %d failures to start", len(offsets), size, refusals)
 }
 
 // lastUsed returns the end of the data in a preallocated log file, rounded up to the record

@@ -105,7 +105,7 @@ func TestEveryBlockRuns(t *testing.T) {
 						t.Errorf("%s:%d: %s: every line of scribe, scribe-node and curl needs a test that runs it", page, b.at, line)
 					}
 					if wrong := toolMistakes(t, line); wrong != nil {
-						t.Errorf("%s:%d: %s: there is no %q", page, b.at, line, wrong)
+						t.Errorf("%s:%d: %s: %q does not exist", page, b.at, line, wrong)
 					}
 				}
 			}

@@ -130,7 +130,7 @@ func TestLinks(t *testing.T) {
 			if _, err := os.Stat(filepath.Join("../../..", target)); err != nil {
 				t.Errorf("%s links to %s, which does not exist", page, m[1])
 			} else if m[2] != "" && !hasAnchor(pages[target], m[2]) {
-				t.Errorf("%s links to %s#%s, but there is no such heading", page, m[1], m[2])
+				t.Errorf("%s links to %s#%s, but that heading does not exist", page, m[1], m[2])
 			}
 		}
 	}

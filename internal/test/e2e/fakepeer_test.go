@@ -84,7 +84,7 @@ func (s *fakePeer) handshake(p *peer) (refusal string) {
 		s.t.Fatal(err)
 	}
 	if string(head[:8]) != "SCRIBETP" {
-		s.t.Fatalf("answer %q", head)
+		s.t.Fatalf("unexpected response %q", head)
 	}
 	binary.BigEndian.PutUint64(s.salt[:], 17)
 	copy(s.salt[8:], head[56:])

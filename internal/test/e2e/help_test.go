@@ -115,7 +115,7 @@ func TestHelpExamples(t *testing.T) {
 		examples := m.section(command, "Examples")
 		for _, line := range examples {
 			if wrong := m.findMistakes(line); wrong != nil {
-				t.Errorf("%s --help: %s: there is no %q", command, line, wrong)
+				t.Errorf("%s --help: %s: %q does not exist", command, line, wrong)
 			}
 		}
 		own := slices.IndexFunc(examples, func(line string) bool { return strings.Contains(line, command) })
@@ -150,7 +150,7 @@ func (s *sample) wantJSON(line string) {
 	code, out := s.try(`scribe() { command scribe --json "$@" | tee -a printed; }; ` + line)
 	printed, err := os.ReadFile(filepath.Join(s.work, "printed"))
 	if len(printed) == 0 && strings.Contains(out, "--json") {
-		s.t.Log("refused: ", out)
+		s.t.Log("rejected: ", out)
 		return
 	}
 	if code != 0 || err != nil || len(printed) == 0 {

@@ -134,7 +134,7 @@ func countLines(t *testing.T, s *process, path string) (n int) {
 			return n
 		}
 		if n == 0 && !json.Valid(line) {
-			t.Errorf("%s: the first line is no JSON", path)
+			t.Errorf("%s: the first line is not valid JSON", path)
 		}
 		n++
 	}

@@ -99,7 +99,7 @@ func TestNetnsMore(t *testing.T) {
 	}{
 		"five initial members": {5, 5, "SCRIBE_CLUSTER_EXPECT=5"},
 		"five by seeds":        {5, 5, lanSeeds(2)},
-		"six at once":          {6, 3, "SCRIBE_CLUSTER_VOTERS=3"},
+		"six concurrently":     {6, 3, "SCRIBE_CLUSTER_VOTERS=3"},
 		"multicast":            {3, 3, "SCRIBE_DISCOVERY_MULTICAST=true"},
 		"IPv6 multicast":       {3, 3, "SCRIBE_DISCOVERY_MULTICAST=ff02::9001"},
 	} {

@@ -223,7 +223,7 @@ func (p *proof) check(t testing.TB, e *entry) {
 		t.Fatalf("ledger proof of entry %d at %d of %d: root %x, not %s (%v)", e.Seq, l.Index, l.TreeSize, root, l.Root, err)
 	}
 	if size, noted := parseCheckpoint(t, l.Checkpoint); size != l.TreeSize || noted != root || size <= e.Seq {
-		t.Fatalf("the checkpoint says %d entries, root %x; the proof %d, %x", size, noted, l.TreeSize, root)
+		t.Fatalf("the checkpoint has %d entries, root %x; the proof has %d, %x", size, noted, l.TreeSize, root)
 	}
 	if s := p.Segment; s != nil {
 		root, err := rootFromInclusion(s.Ordinal, s.Entries, leaf, unhexAll(t, s.Proof))

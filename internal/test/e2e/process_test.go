@@ -47,7 +47,7 @@ func TestBanner(t *testing.T) {
 		s.awaitLine("    " + line)
 	}
 	if got := strings.TrimSpace(s.awaitLine("  data ")); !strings.HasSuffix(got, s.dir) {
-		t.Errorf("the banner says %q of %s", got, s.dir)
+		t.Errorf("the banner shows %q for %s", got, s.dir)
 	}
 }
 

@@ -56,13 +56,13 @@ func TestCorruptFollower(t *testing.T) {
 			}
 			victim.start()
 		}},
-		{"the manifest damaged", func() {
+		{"the manifest corrupted", func() {
 			victim.kill()
 			name := globFiles(t, victim.dir, "MANIFEST")[0]
 			flipBit(t, name, fileSize(name)/2)
 			victim.start()
 		}},
-		{"every segment damaged while the node runs", func() {
+		{"every segment corrupted while the node runs", func() {
 			for _, name := range globFiles(t, victim.dir, "segments/*") {
 				corruptInPlace(t, name, rnd)
 			}

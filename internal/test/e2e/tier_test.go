@@ -75,7 +75,7 @@ func (s *process) metric(name string) float64 {
 			return v
 		}
 	}
-	s.t.Fatalf("there is no metric %s", name)
+	s.t.Fatalf("metric %s not found", name)
 	return 0
 }
 

@@ -22,7 +22,7 @@ func (l *ledger) testEveryByte(t *testing.T) {
 		changes += j.changeBinary(t, a, random) + j.changeCheckpoint(t, a, random) + j.changePortable(t, a, random)
 		j.accepts(t, a)
 	}
-	t.Logf("%d changes were refused", changes)
+	t.Logf("%d changes were rejected", changes)
 }
 
 // changeBinary changes the record and the paths in both trees.
@@ -52,7 +52,7 @@ func (j *verifierSet) changeCheckpoint(t *testing.T, a *verifyResponse, random *
 		if forged.Ledger.Checkpoint = text; !padding {
 			j.rejects(t, &forged, text)
 		} else if err := j.checkWithClient(t, &forged); !client.Refused(err) {
-			t.Fatalf("the client says %v of\n%s", err, text)
+			t.Fatalf("client error = %v for\n%s", err, text)
 		}
 	})
 }
@@ -70,7 +70,7 @@ func (j *verifierSet) changePortable(t *testing.T, a *verifyResponse, random *ra
 	return changeText(portable, random, func(text string, padding bool) {
 		_, theirs := verifyPortable(j.key.signed, text)
 		if _, ours := client.CheckPortable(text, j.key.public); theirs == nil && !padding || !client.Refused(ours) {
-			t.Fatalf("torchwood says %v, and the client %v of\n%s", theirs, ours, text)
+			t.Fatalf("torchwood error = %v, client error = %v for\n%s", theirs, ours, text)
 		}
 	})
 }

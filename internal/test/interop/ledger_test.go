@@ -142,7 +142,7 @@ func (l *ledger) download(t *testing.T) {
 	}
 	check(t, client.Err())
 	if root := l.root(t, int64(len(l.records))); root != l.tree.Hash {
-		t.Fatalf("%d records have the root %v, and the checkpoint says %v", len(l.records), root, l.tree)
+		t.Fatalf("root of %d records = %v, but the checkpoint has %v", len(l.records), root, l.tree)
 	}
 	for _, e := range l.written {
 		e.checkRecord(t, l.records[e.seq])

@@ -31,7 +31,7 @@ func (h hexHash) MarshalText() ([]byte, error) { return hex.AppendEncode(nil, h[
 
 func (h *hexHash) UnmarshalText(text []byte) error {
 	if len(text) != 2*len(h) {
-		return fmt.Errorf("%q is no hash", text)
+		return fmt.Errorf("%q is not a hash", text)
 	}
 	_, err := hex.Decode(h[:], text)
 	return err
@@ -138,7 +138,7 @@ func (l *ledger) testPortable(t *testing.T) {
 		e.checkRecord(t, record)
 		_, theirs := verifyPortable(other.signed, text)
 		if _, ours := client.CheckPortable(text, other.public); theirs == nil || !client.Refused(ours) {
-			t.Errorf("with another ledger's key: torchwood says %v, the client %v", theirs, ours)
+			t.Errorf("with another ledger's verifier key: torchwood error = %v, client error = %v", theirs, ours)
 		}
 	}
 	for _, n := range l.nodes {

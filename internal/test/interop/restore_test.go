@@ -64,7 +64,7 @@ func TestWitnessAheadOfRestoredLedger(t *testing.T) {
 			t.Errorf("the witness was asked %v times in %v", asked, took)
 		}
 		if lines := strings.Count(n.log(t), "a witness does not agree"); lines != 2 {
-			t.Errorf("the log has %d lines of the witness, want one for each trouble", lines)
+			t.Errorf("the log has %d lines about the witness, want one for each fault", lines)
 		}
 	})
 

@@ -34,13 +34,13 @@ func (l *ledger) newVerifierSet(t *testing.T, key *ledgerKey) *verifierSet {
 
 func (j *verifierSet) accepts(t *testing.T, a *verifyResponse) {
 	if sumdb, merkle, ours := j.verdicts(t, a); sumdb != nil || merkle != nil || ours != nil {
-		t.Fatalf("entry %d: sumdb/tlog says %v, merkle %v, the client %v", a.Seq, sumdb, merkle, ours)
+		t.Fatalf("entry %d: sumdb/tlog = %v, merkle = %v, client = %v", a.Seq, sumdb, merkle, ours)
 	}
 }
 
 func (j *verifierSet) rejects(t *testing.T, a *verifyResponse, what string) {
 	if sumdb, merkle, ours := j.verdicts(t, a); sumdb == nil || merkle == nil || !client.Refused(ours) {
-		t.Fatalf("entry %d, %s: sumdb/tlog says %v, merkle %v, the client %v", a.Seq, what, sumdb, merkle, ours)
+		t.Fatalf("entry %d, %s: sumdb/tlog = %v, merkle = %v, client = %v", a.Seq, what, sumdb, merkle, ours)
 	}
 }
 

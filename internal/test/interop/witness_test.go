@@ -65,7 +65,7 @@ func TestWitnessesFailOpen(t *testing.T) {
 	c.awaitCheckpoint(t, old.put(t, "greeting", "back").Seq, both)
 	eventually(t, func() error {
 		if health := old.get(t, nil, "/health"); bytes.Contains(health, []byte("problem")) {
-			return fmt.Errorf("the old leader says %s", health)
+			return fmt.Errorf("health of the old leader = %s", health)
 		}
 		return nil
 	})
