@@ -55,11 +55,11 @@ func TestAccessKeyIsSentOnlyToEndpoints(t *testing.T) {
 }
 
 func TestKeyIsNotSentInClear(t *testing.T) {
-	for endpoint, refused := range map[string]bool{
+	for endpoint, wantRejected := range map[string]bool{
 		"http://127.0.0.1:8001": false, "http://[::1]:8001": false, "http://localhost": false, "https://10.0.0.1": false,
 		"http://10.0.0.1:8001": true, "http://ledger.example.com": true, "http://localhost.example.com": true, "http://0.0.0.0:1": true,
 	} {
-		if _, err := New([]string{DefaultEndpoint, endpoint}, Options{Key: testKey}); errors.Is(err, ErrKeyInClear) != refused {
+		if _, err := New([]string{DefaultEndpoint, endpoint}, Options{Key: testKey}); errors.Is(err, ErrKeyInClear) != wantRejected {
 			t.Errorf("%s: %v", endpoint, err)
 		}
 		if _, err := New([]string{endpoint}, Options{Key: testKey, KeyInClear: true}); err != nil {
@@ -81,11 +81,11 @@ func TestRateLimit(t *testing.T) {
 	second := time.Second
 	limited := slices.Repeat([]string{"429 after 5"}, 9)
 	for name, tc := range map[string]struct {
-		answers []string
-		rounds  int
-		time    time.Duration // context deadline; 0 means none
-		ok      bool
-		slept   []time.Duration
+		responses []string
+		rounds    int
+		time      time.Duration // context deadline; 0 means none
+		ok        bool
+		slept     []time.Duration
 	}{
 		"more often than there are rounds": {append(limited[:6:6], "201"), 4, 0, true, slices.Repeat([]time.Duration{5 * second}, 6)},
 		"longer than an attempt may take":  {append(slices.Repeat(limited, 2), "201"), 4, 0, false, slices.Repeat([]time.Duration{5 * second}, 12)},
@@ -93,7 +93,7 @@ func TestRateLimit(t *testing.T) {
 		"as long as the request has":       {[]string{"429 after 60", "201"}, 4, 100 * second, true, []time.Duration{60 * second}},
 		"without retries":                  {[]string{"429 after 1", "201"}, 1, 0, false, nil},
 	} {
-		s := &script{answers: tc.answers}
+		s := &script{responses: tc.responses}
 		c := s.client(t)
 		c.opts.Rounds = tc.rounds
 		ctx, cancel := context.WithCancel(context.Background())

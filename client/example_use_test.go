@@ -74,8 +74,8 @@ func ExampleSelector() {
 func ExampleError() {
 	c, ctx := connect(), context.Background()
 	_, err := c.Get(ctx, "nothing", client.GetOptions{})
-	if refusal, ok := errors.AsType[*client.Error](err); ok {
-		fmt.Println(refusal.Status, refusal.Code)
+	if apiErr, ok := errors.AsType[*client.Error](err); ok {
+		fmt.Println(apiErr.Status, apiErr.Code)
 	}
 	// Output:
 	// 404 key_not_found

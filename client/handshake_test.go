@@ -34,9 +34,9 @@ func TestFailedHandshake(t *testing.T) {
 	roots.AddCert(secure.Certificate())
 	trusting := &tls.Config{RootCAs: roots}
 	for name, tc := range map[string]struct {
-		url  string
-		tls  *tls.Config
-		says string
+		url     string
+		tls     *tls.Config
+		wantErr string
 	}{
 		"an unknown CA":        {secure.URL, nil, "unknown authority"},
 		"another name":         {secure.URL, &tls.Config{RootCAs: roots, ServerName: "elsewhere"}, "elsewhere"},
@@ -60,7 +60,7 @@ func TestFailedHandshake(t *testing.T) {
 				break
 			}
 		}
-		if err == nil || errors.As(err, new(*OutcomeUnknownError)) || !strings.Contains(err.Error(), tc.says) || rounds != 1 {
+		if err == nil || errors.As(err, new(*OutcomeUnknownError)) || !strings.Contains(err.Error(), tc.wantErr) || rounds != 1 {
 			t.Errorf("%s: %v, in round %d", name, err, rounds)
 		}
 		c.CloseIdleConnections()

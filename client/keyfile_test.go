@@ -10,9 +10,9 @@ import (
 
 func TestReadKey(t *testing.T) {
 	for name, tc := range map[string]struct {
-		text string
-		mode os.FileMode
-		says string // empty if reading succeeds
+		text    string
+		mode    os.FileMode
+		wantErr string // empty if reading succeeds
 	}{
 		"own":      {testKey + "\n", 0o600, ""},
 		"mounted":  {testKey, 0o440, ""},
@@ -32,10 +32,10 @@ func TestReadKey(t *testing.T) {
 		}
 		key, err := ReadKey(file)
 		switch {
-		case tc.says == "chmod 600" && runtime.GOOS == "windows":
-		case tc.says == "" && (err != nil || key != testKey):
+		case tc.wantErr == "chmod 600" && runtime.GOOS == "windows":
+		case tc.wantErr == "" && (err != nil || key != testKey):
 			t.Errorf("%s: %q, %v", name, key, err)
-		case tc.says != "" && (err == nil || !strings.Contains(err.Error(), tc.says) || !strings.Contains(err.Error(), file) ||
+		case tc.wantErr != "" && (err == nil || !strings.Contains(err.Error(), tc.wantErr) || !strings.Contains(err.Error(), file) ||
 			strings.Contains(err.Error(), "abcdef")):
 			t.Errorf("%s: %v", name, err)
 		}

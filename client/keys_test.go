@@ -31,10 +31,10 @@ func (s *keyServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewDecoder(r.Body).Decode(&body)
 	s.seen += fmt.Sprint(r.Method, " ", r.URL.Path, " ", body, "\n")
 	name, rotate := strings.CutSuffix(strings.TrimPrefix(r.URL.Path, "/v1/admin/keys/"), "/rotate")
-	answer := any(struct{}{})
+	response := any(struct{}{})
 	switch {
 	case rotate:
-		answer = map[string]any{"name": name, "role": "writer", "previous_expires": "2026-12-24T00:00:00Z"}
+		response = map[string]any{"name": name, "role": "writer", "previous_expires": "2026-12-24T00:00:00Z"}
 	case r.Method == http.MethodPost:
 		was := s.keys[body["name"].(string)]
 		if was != nil && fmt.Sprint(was) != fmt.Sprint(body) {
@@ -44,9 +44,9 @@ func (s *keyServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 		s.keys[body["name"].(string)] = body
-		answer = body
+		response = body
 	case r.Method == http.MethodGet:
-		answer = map[string]any{"keys": []any{map[string]any{"name": "a", "role": "admin"}}}
+		response = map[string]any{"keys": []any{map[string]any{"name": "a", "role": "admin"}}}
 	case s.keys[name] == nil:
 		w.Header().Set("Content-Type", "application/problem+json")
 		w.WriteHeader(http.StatusNotFound)
@@ -58,7 +58,7 @@ func (s *keyServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if s.cuts--; s.cuts >= 0 {
 		panic(http.ErrAbortHandler)
 	}
-	_ = json.NewEncoder(w).Encode(answer)
+	_ = json.NewEncoder(w).Encode(response)
 }
 
 // A change whose response is lost is applied once. The caller has the secret, and the server never

@@ -30,11 +30,11 @@ func TestWriteAndRead(t *testing.T) {
 	if err != nil || string(v.Data) != "one" || v.ContentType != "text/plain" || v.Seq != 0 || !v.Time.Equal(r.Time) {
 		t.Fatalf("%+v, %v", v, err)
 	}
-	var answered *Error
+	var apiErr *Error
 	_, err = c.Put(ctx, "a/b", nil, PutOptions{If: IfAbsent()})
-	if !errors.As(err, &answered) || answered.Code != CodePreconditionFailed || !answered.HasSeq || answered.Seq != 0 ||
-		answered.Detail != "why" || answered.RequestID != "r1" || answered.Status != 412 {
-		t.Fatalf("%+v", answered)
+	if !errors.As(err, &apiErr) || apiErr.Code != CodePreconditionFailed || !apiErr.HasSeq || apiErr.Seq != 0 ||
+		apiErr.Detail != "why" || apiErr.RequestID != "r1" || apiErr.Status != 412 {
+		t.Fatalf("%+v", apiErr)
 	}
 	if r, err = c.Put(ctx, "a/b", nil, PutOptions{If: IfSeq(0)}); err != nil || r.Seq != 1 {
 		t.Fatalf("%+v, %v", r, err)
@@ -53,7 +53,7 @@ func TestWriteAndRead(t *testing.T) {
 		t.Fatalf("%+v, %v", b, err)
 	}
 	_, err = c.Batch(ctx, []BatchOp{{Op: OpPut, Key: "y"}, {Op: OpPut, Key: "x", If: IfSeq(9)}}, "")
-	if !errors.As(err, &answered) || !answered.HasOpIndex || answered.OpIndex != 1 {
+	if !errors.As(err, &apiErr) || !apiErr.HasOpIndex || apiErr.OpIndex != 1 {
 		t.Fatalf("%+v", err)
 	}
 	if s, err := c.Status(ctx); err != nil || s.TreeSize != 5 || s.NodeID != 1 || !s.Members[0].Voter {

@@ -32,7 +32,7 @@ func TestErrorsReportOutcome(t *testing.T) {
 	for _, tc := range []struct {
 		err     error
 		unknown bool
-		says    string
+		wantErr string
 	}{
 		{failure(c.Put(over, "a", nil, PutOptions{})), false, "canceled"},
 		{failure(c.Put(ctx, "a", nil, PutOptions{ContentType: "text/plain\r"})), false, "Content-Type"},
@@ -43,8 +43,8 @@ func TestErrorsReportOutcome(t *testing.T) {
 		{failure(c.AddKey(ctx, NewAccessKey{})), true, "invalid response"},
 		{failure(c.Keys(ctx)), false, "invalid response"},
 	} {
-		if tc.err == nil || errors.As(tc.err, new(*OutcomeUnknownError)) != tc.unknown || !strings.Contains(tc.err.Error(), tc.says) {
-			t.Errorf("%v; want %q, and unknown: %t", tc.err, tc.says, tc.unknown)
+		if tc.err == nil || errors.As(tc.err, new(*OutcomeUnknownError)) != tc.unknown || !strings.Contains(tc.err.Error(), tc.wantErr) {
+			t.Errorf("%v; want %q, and unknown: %t", tc.err, tc.wantErr, tc.unknown)
 		}
 	}
 }

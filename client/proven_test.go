@@ -59,16 +59,16 @@ func TestGetRejectsForgedProofs(t *testing.T) {
 	}
 	f.tamper = nil
 	honest := f.all[8]
-	for name, tell := range map[string]func(e *Entry){
+	for name, tamper := range map[string]func(e *Entry){
 		"another value":        func(e *Entry) { e.Value = []byte("SECOND") },
 		"another time":         func(e *Entry) { e.Time = e.Time.Add(1000) },
 		"another content type": func(e *Entry) { e.ContentType = "text/html" },
 	} {
 		f.all[8] = honest
-		told := honest
-		tell(&told)
+		forged := honest
+		tamper(&forged)
 		proof := f.proof(&honest)
-		f.all[8] = told
+		f.all[8] = forged
 		f.tamper = func(path string, doc map[string]any) {
 			if strings.HasPrefix(path, "/verify/") {
 				b, _ := json.Marshal(proof)

@@ -15,10 +15,10 @@ import (
 // A script is a transport that plays responses in order: "201", "503", "503 after 1", "504", "lost"
 // or "dial". The last one repeats.
 type script struct {
-	answers []string
-	hosts   []string
-	keys    []string // idempotency keys seen
-	slept   []time.Duration
+	responses []string
+	hosts     []string
+	keys      []string // idempotency keys seen
+	slept     []time.Duration
 }
 
 const receiptJSON = `{"seq":1,"time":"2026-11-22T10:00:00.000001Z","key":"a","size":1,"leaf_hash":"` +
@@ -30,10 +30,10 @@ func (s *script) RoundTrip(r *http.Request) (*http.Response, error) {
 			return nil, errors.New("the body is not sent whole again: " + string(b))
 		}
 	}
-	answer := s.answers[min(len(s.hosts), len(s.answers)-1)]
+	response := s.responses[min(len(s.hosts), len(s.responses)-1)]
 	s.hosts = append(s.hosts, r.URL.Host)
 	s.keys = append(s.keys, r.Header.Get("Idempotency-Key"))
-	status, after, _ := strings.Cut(answer, " after ")
+	status, after, _ := strings.Cut(response, " after ")
 	codes := map[string]struct {
 		status int
 		code   Code
@@ -84,9 +84,9 @@ func (s *script) client(t *testing.T, endpoints ...string) *Client {
 
 func TestRetries(t *testing.T) {
 	for _, tc := range []struct {
-		answers  string
-		attempts int
-		outcome  string // "ok", "unknown", or the code of an *Error, or "dial"
+		responses string
+		attempts  int
+		outcome   string // "ok", "unknown", or the code of an *Error, or "dial"
 	}{
 		{"201", 1, "ok"},
 		{"503,201", 2, "ok"},
@@ -111,10 +111,10 @@ func TestRetries(t *testing.T) {
 		{"lost,cold", 4, "unknown"},
 		{"500", 1, "unknown"},
 	} {
-		s := &script{answers: strings.Split(tc.answers, ",")}
+		s := &script{responses: strings.Split(tc.responses, ",")}
 		r, err := s.client(t).Put(context.Background(), "a", []byte("v"), PutOptions{})
 		var unknown *OutcomeUnknownError
-		var answered *Error
+		var apiErr *Error
 		var dial *net.OpError
 		got := "?"
 		switch {
@@ -122,25 +122,25 @@ func TestRetries(t *testing.T) {
 			got = "ok"
 		case errors.As(err, &unknown) && unknown.IdempotencyKey == "key-1":
 			got = "unknown"
-		case errors.As(err, &answered):
-			got = string(answered.Code)
+		case errors.As(err, &apiErr):
+			got = string(apiErr.Code)
 		case errors.As(err, &dial):
 			got = "dial"
 		}
 		if got != tc.outcome || len(s.hosts) != tc.attempts {
 			t.Errorf("%s: %q after %d attempts, want %q after %d: %v",
-				tc.answers, got, len(s.hosts), tc.outcome, tc.attempts, err)
+				tc.responses, got, len(s.hosts), tc.outcome, tc.attempts, err)
 		}
 		for _, key := range s.keys {
 			if key != "key-1" {
-				t.Errorf("%s: an attempt carries the key %q", tc.answers, key)
+				t.Errorf("%s: an attempt carries the key %q", tc.responses, key)
 			}
 		}
 	}
 }
 
 func TestReadsAreNeverUnknown(t *testing.T) {
-	s := &script{answers: []string{"504"}}
+	s := &script{responses: []string{"504"}}
 	_, err := s.client(t).Status(context.Background())
 	var unknown *OutcomeUnknownError
 	if errors.As(err, &unknown) || !IsCode(err, CodeOutcomeUnknown) || s.keys[0] != "" {
@@ -149,7 +149,7 @@ func TestReadsAreNeverUnknown(t *testing.T) {
 }
 
 func TestEndpointsTakeTurns(t *testing.T) {
-	s := &script{answers: []string{"503", "dial", "201", "201", "503", "201"}}
+	s := &script{responses: []string{"503", "dial", "201", "201", "503", "201"}}
 	c := s.client(t, "http://a", "http://b", "http://c/")
 	for range 3 {
 		if _, err := c.Put(context.Background(), "a", []byte("v"), PutOptions{}); err != nil {
@@ -163,7 +163,7 @@ func TestEndpointsTakeTurns(t *testing.T) {
 }
 
 func TestBackoff(t *testing.T) {
-	s := &script{answers: []string{"503"}}
+	s := &script{responses: []string{"503"}}
 	c := s.client(t)
 	c.opts.Rounds, c.opts.MaxBackoff = 9, time.Second
 	c.opts.Rand = func() float64 { return 0.5 }
@@ -179,7 +179,7 @@ func TestBackoff(t *testing.T) {
 	}
 	for after, want := range map[string]time.Duration{"1": time.Second, "3600": 2 * time.Second,
 		"-1": 25 * time.Millisecond, "x": 25 * time.Millisecond, "999999999999": 25 * time.Millisecond} {
-		s := &script{answers: []string{"503 after " + after, "201"}}
+		s := &script{responses: []string{"503 after " + after, "201"}}
 		if _, err := s.client(t).Put(context.Background(), "a", []byte("v"), PutOptions{}); err != nil || s.slept[0] != want {
 			t.Errorf("Retry-After %s: slept %v, want %v, %v", after, s.slept, want, err)
 		}
@@ -188,7 +188,7 @@ func TestBackoff(t *testing.T) {
 
 func TestContextEndsTheRetries(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
-	s := &script{answers: []string{"503"}}
+	s := &script{responses: []string{"503"}}
 	c := s.client(t)
 	c.opts.Sleep = func(ctx context.Context, _ time.Duration) error {
 		cancel()

@@ -11,7 +11,7 @@ import (
 )
 
 func TestTierCalls(t *testing.T) {
-	answers := map[string]string{
+	responses := map[string]string{
 		"POST /v1/admin/tier": `{"uploaded":["a"],"uploaded_bytes":5,"evicted":[],"evicted_bytes":0,"published":7,"waiting":2}`,
 		"POST /v1/admin/tier?evict=1": `{"uploaded":[],"uploaded_bytes":0,"evicted":["a","b"],"evicted_bytes":9,"published":7,` +
 			`"waiting":0}`,
@@ -22,13 +22,13 @@ func TestTierCalls(t *testing.T) {
 			`"reason":"r","repaired":true,"from":"peer 2"}]}`,
 	}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		answer, ok := answers[r.Method+" "+r.RequestURI]
+		response, ok := responses[r.Method+" "+r.RequestURI]
 		if !ok {
 			w.Header().Set("Content-Type", "application/problem+json")
 			w.WriteHeader(http.StatusConflict)
-			answer = `{"code":"no_cold_tier"}`
+			response = `{"code":"no_cold_tier"}`
 		}
-		_, _ = io.WriteString(w, answer)
+		_, _ = io.WriteString(w, response)
 	}))
 	defer server.Close()
 	c, err := New([]string{server.URL}, Options{})
@@ -55,7 +55,7 @@ func TestTierCalls(t *testing.T) {
 		Reason: "r", Repaired: true, From: "peer 2"}}}); err != nil || !reflect.DeepEqual(scrub, want) {
 		t.Errorf("%+v, %v", scrub, err)
 	}
-	clear(answers)
+	clear(responses)
 	if _, err := c.TierStatus(ctx); !IsCode(err, CodeNoColdTier) {
 		t.Errorf("%v", err)
 	}

@@ -161,13 +161,13 @@ func TestForgedProofsAreRejected(t *testing.T) {
 			t.Fatalf("%s: the pin moved", l.name)
 		}
 		// The proof's own checks must catch it, even without a pin.
-		var refused *ProofError
+		var proofErr *ProofError
 		var fork *ForkError
 		fresh := f.client(Options{})
-		if e, err = fresh.Verify(ctx, "k1", VerifyOptions{}); !errors.As(err, &refused) || errors.As(err, &fork) {
+		if e, err = fresh.Verify(ctx, "k1", VerifyOptions{}); !errors.As(err, &proofErr) || errors.As(err, &fork) {
 			t.Errorf("%s, without a pin: %+v, %v", l.name, e, err)
 		}
-		if l.name == "too many hashes" && refused.Step != "document" {
+		if l.name == "too many hashes" && proofErr.Step != "document" {
 			t.Errorf("%s: parsed in full", l.name)
 		}
 		if fresh.Pin().Origin != "" {
@@ -201,21 +201,21 @@ func TestProofOfOtherKeyIsRejected(t *testing.T) {
 			}
 		}
 		seq := uint64(8)
-		var refused *ProofError
-		if _, err := c.Verify(context.Background(), "k1", VerifyOptions{Seq: &seq}); !errors.As(err, &refused) {
+		var proofErr *ProofError
+		if _, err := c.Verify(context.Background(), "k1", VerifyOptions{Seq: &seq}); !errors.As(err, &proofErr) {
 			t.Errorf("entry %d passes for entry 8 of k1: %v", other, err)
 		}
 		_, err := c.Verify(context.Background(), "k1", VerifyOptions{NoValue: true})
-		if older := other == 1; !older && !errors.As(err, &refused) {
+		if older := other == 1; !older && !errors.As(err, &proofErr) {
 			t.Errorf("entry %d passes for one of k1: %v", other, err)
 		}
 		relabel = !relabel
 	}
 	// A segment entry is not a version of the key that equals its ID.
 	f.tamper = nil
-	var refused *ProofError
+	var proofErr *ProofError
 	segment := &f.all[11]
-	if _, err := c.Verify(context.Background(), segment.Key, VerifyOptions{Seq: &segment.Seq}); !errors.As(err, &refused) {
+	if _, err := c.Verify(context.Background(), segment.Key, VerifyOptions{Seq: &segment.Seq}); !errors.As(err, &proofErr) {
 		t.Error(err)
 	}
 }
@@ -303,8 +303,8 @@ func TestEveryBitCounts(t *testing.T) {
 		} else {
 			*numbers[n-len(places)] ^= 1 << rapid.IntRange(0, 63).Draw(t, "bit")
 		}
-		var refused *ProofError
-		if _, err := p.Check(claim); !errors.As(err, &refused) {
+		var proofErr *ProofError
+		if _, err := p.Check(claim); !errors.As(err, &proofErr) {
 			t.Fatalf("accepted: %+v", p)
 		}
 	})
@@ -324,9 +324,9 @@ func TestServedValueMustBeTheProvenOne(t *testing.T) {
 			}
 		}
 	}
-	var refused *ProofError
+	var proofErr *ProofError
 	_, err := c.Verify(context.Background(), "k1", VerifyOptions{})
-	if !errors.As(err, &refused) || refused.Step != "value" {
+	if !errors.As(err, &proofErr) || proofErr.Step != "value" {
 		t.Fatal(err)
 	}
 	if _, err := c.Verify(context.Background(), "k1", VerifyOptions{NoValue: true}); err != nil {
@@ -490,8 +490,8 @@ func FuzzParseProof(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		p, err := ParseProof(data)
 		if err != nil {
-			var refused *ProofError
-			if !errors.As(err, &refused) || p != nil {
+			var proofErr *ProofError
+			if !errors.As(err, &proofErr) || p != nil {
 				t.Fatalf("%v", err)
 			}
 			return

@@ -40,13 +40,13 @@ func (f *fake) stream(w http.ResponseWriter, r *http.Request) {
 }
 
 // spoiling returns a client whose requests are all applied. spoil sends the nth response.
-func spoiling(t *testing.T, rounds int, spoil func(n int32, w http.ResponseWriter, answer []byte)) (*fake, *Client) {
+func spoiling(t *testing.T, rounds int, spoil func(n int32, w http.ResponseWriter, response []byte)) (*fake, *Client) {
 	f, _ := newFake(t)
 	var requests atomic.Int32
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		answer := httptest.NewRecorder()
-		f.ServeHTTP(answer, r)
-		spoil(requests.Add(1), w, answer.Body.Bytes())
+		response := httptest.NewRecorder()
+		f.ServeHTTP(response, r)
+		spoil(requests.Add(1), w, response.Body.Bytes())
 	}))
 	t.Cleanup(server.Close)
 	c, err := New([]string{server.URL}, Options{Rounds: rounds, Sleep: func(context.Context, time.Duration) error { return nil }})
@@ -58,8 +58,8 @@ func spoiling(t *testing.T, rounds int, spoil func(n int32, w http.ResponseWrite
 }
 
 func TestWriterRetriesWithoutDuplicates(t *testing.T) {
-	f, c := spoiling(t, 4, func(n int32, w http.ResponseWriter, answer []byte) {
-		w.Write([][]byte{answer, answer[:len(answer)/2], nil, []byte(`{"status":503,"code":"not_ready","resume":0}`)}[n%4])
+	f, c := spoiling(t, 4, func(n int32, w http.ResponseWriter, response []byte) {
+		w.Write([][]byte{response, response[:len(response)/2], nil, []byte(`{"status":503,"code":"not_ready","resume":0}`)}[n%4])
 	})
 	var got, want []string
 	w := c.NewWriter(func(o Written) error {
@@ -82,9 +82,9 @@ func TestWriterRetriesWithoutDuplicates(t *testing.T) {
 }
 
 func TestWriterOutcomeStaysUnknown(t *testing.T) {
-	f, c := spoiling(t, 1, func(n int32, w http.ResponseWriter, answer []byte) {
+	f, c := spoiling(t, 1, func(n int32, w http.ResponseWriter, response []byte) {
 		w.WriteHeader([]int{502, 401, 200, 401}[n-1])
-		w.Write(answer)
+		w.Write(response)
 	})
 	w := c.NewWriter(nil)
 	for i, want := range []struct{ write, fails, unknown bool }{{true, true, true}, {false, true, true}, {}, {true, true, false}} {

@@ -141,18 +141,18 @@ func (a *archiveFiles) seal(files []image) {
 		if files[i].name != "latest" {
 			continue
 		}
-		var says struct {
+		var claimed struct {
 			Size uint64 `json:"tree_size"`
 		}
-		_ = json.Unmarshal(files[i].data, &says) // Invalid JSON is tested as it is.
-		files[0].name = objstore.ManifestName(says.Size, sum)
+		_ = json.Unmarshal(files[i].data, &claimed) // Invalid JSON is tested as it is.
+		files[0].name = objstore.ManifestName(claimed.Size, sum)
 		files[i].data = []byte(strings.NewReplacer(a.was.Manifest, files[0].name,
 			hex.EncodeToString(a.was.ManifestSHA256[:]), sum.String(),
 			`"manifest_bytes": `+strconv.FormatUint(a.was.ManifestBytes, 10), `"manifest_bytes": `+strconv.Itoa(len(files[0].data)),
 		).Replace(string(files[i].data)))
 		for k := range files {
 			if strings.HasPrefix(files[k].name, "checkpoints/") {
-				files[k].name = objstore.CheckpointNameAt(says.Size)
+				files[k].name = objstore.CheckpointNameAt(claimed.Size)
 			}
 		}
 	}

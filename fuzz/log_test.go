@@ -156,12 +156,12 @@ func (l *logFiles) join() (files []image) {
 	}
 	for i := range files {
 		f := &files[i]
-		room := int(min(u64(f.data[24:]), 1<<16))
-		if grown := len(f.data); grown > room && room == logFileBytes {
-			room = grown
+		capacity := int(min(u64(f.data[24:]), 1<<16))
+		if grown := len(f.data); grown > capacity && capacity == logFileBytes {
+			capacity = grown
 			le.PutUint64(f.data[24:], uint64(grown))
 		}
-		f.data = append(f.data, make([]byte, max(0, room-len(f.data)))...)
+		f.data = append(f.data, make([]byte, max(0, capacity-len(f.data)))...)
 		f.heads = logHeads(f.data)
 	}
 	return append(files, image{name: "origin", data: bytes.Clone(l.origin), heads: originHeads(l.origin)})

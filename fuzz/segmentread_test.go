@@ -118,12 +118,12 @@ func (r *reading) byKey(o uint64, e *sstable.Entry) {
 	if r.checkRejection("Find", err); err != nil {
 		return
 	}
-	before, behind := r.entries[at-1], (*sstable.Entry)(nil)
+	before, after := r.entries[at-1], (*sstable.Entry)(nil)
 	if at < uint64(len(r.entries)) {
-		behind = r.entries[at]
+		after = r.entries[at]
 	}
-	if found != (behind != nil && bytes.Equal(behind.Key, next)) || before != nil && bytes.Compare(before.Key, next) >= 0 ||
-		behind != nil && bytes.Compare(behind.Key, next) < 0 {
+	if found != (after != nil && bytes.Equal(after.Key, next)) || before != nil && bytes.Compare(before.Key, next) >= 0 ||
+		after != nil && bytes.Compare(after.Key, next) < 0 {
 		r.fail("Find(%q) gives ordinal %d, which is not its place", next, at)
 	}
 }

@@ -101,10 +101,10 @@ func TestFilteredLinesEndAtTheirLimit(t *testing.T) {
 	for _, key := range []string{"a", "b", "c", "d"} {
 		b.put(key, "v")
 	}
-	answer, request := httptest.NewRecorder(), httptest.NewRequest("GET", "/v1/entries?prefix=b&limit=1", nil)
+	response, request := httptest.NewRecorder(), httptest.NewRequest("GET", "/v1/entries?prefix=b&limit=1", nil)
 	request.Header.Set("Accept", mediaNDJSON)
-	New(Options{Backend: Always(b)}).ServeHTTP(answer, request)
-	if !strings.HasPrefix(answer.Body.String(), `{"seq":1,`) || b.walk.steps != 2 {
-		t.Errorf("%d steps for %s", b.walk.steps, answer.Body)
+	New(Options{Backend: Always(b)}).ServeHTTP(response, request)
+	if !strings.HasPrefix(response.Body.String(), `{"seq":1,`) || b.walk.steps != 2 {
+		t.Errorf("%d steps for %s", b.walk.steps, response.Body)
 	}
 }

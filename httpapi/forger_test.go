@@ -150,7 +150,7 @@ func (f *forger) forgeLatest(key string) []byte {
 // TestForgedLatest checks that every proof that is accepted is true, and that the client and the
 // reference verifier accept the same proofs.
 func TestForgedLatest(t *testing.T) {
-	believed, refused := 0, 0
+	believed, rejected := 0, 0
 	rapid.Check(t, func(t *rapid.T) {
 		x := newLedgerFixture(t)
 		for range 3 {
@@ -161,25 +161,25 @@ func TestForgedLatest(t *testing.T) {
 		f := newForger(t, x)
 		for range 30 {
 			key := rapid.SampledFrom(append(fixtureKeys(), "hot", "none")).Draw(t, "key")
-			answer := f.forgeLatest(key)
-			asOf, seq, ok, live, err := refLatest(answer, key, x.key.Verifier())
-			l, err2 := client.CheckLatest(answer, client.LatestClaim{Key: key, Verifiers: []string{x.key.Verifier()}})
+			response := f.forgeLatest(key)
+			asOf, seq, ok, live, err := refLatest(response, key, x.key.Verifier())
+			l, err2 := client.CheckLatest(response, client.LatestClaim{Key: key, Verifiers: []string{x.key.Verifier()}})
 			if (err == nil) != (err2 == nil) {
-				t.Fatalf("the reference verifier returned %v and the client %v for\n%s", err, err2, answer)
+				t.Fatalf("the reference verifier returned %v and the client %v for\n%s", err, err2, response)
 			}
 			if err != nil {
-				refused++
+				rejected++
 				continue
 			}
 			believed++
 			want := x.newestVersion(key, asOf)
 			if ok != (want != nil) || ok && (seq != want.Seq || live != (want.Op == tlog.OpPut)) || l.AsOf != asOf || (l.Newest != nil) != ok {
-				t.Fatalf("as of %d, the newest version of %q was accepted as %d (%v, %v), but is %+v:\n%s", asOf, key, seq, ok, live, want, answer)
+				t.Fatalf("as of %d, the newest version of %q was accepted as %d (%v, %v), but is %+v:\n%s", asOf, key, seq, ok, live, want, response)
 			}
 		}
 	})
-	if believed < 100 || refused < 100 {
-		t.Errorf("too few cases: %d proofs were accepted, %d rejected", believed, refused)
+	if believed < 100 || rejected < 100 {
+		t.Errorf("too few cases: %d proofs were accepted, %d rejected", believed, rejected)
 	}
 }
 
@@ -216,7 +216,7 @@ func (f *forger) forgeRange(start, end string, asOf uint64) []byte {
 
 // TestForgedRange is like TestForgedLatest for range proofs.
 func TestForgedRange(t *testing.T) {
-	believed, refused := 0, 0
+	believed, rejected := 0, 0
 	rapid.Check(t, func(t *rapid.T) {
 		x := newLedgerFixture(t)
 		for range 3 {
@@ -232,14 +232,14 @@ func TestForgedRange(t *testing.T) {
 			if rapid.Bool().Draw(t, "a later page") {
 				asOf = f.anySize()
 			}
-			answer := f.forgeRange(start, end, asOf)
-			of, _, newest, _, err := refRange(answer, start, end, asOf, x.key.Verifier())
-			c, err2 := client.CheckComplete(answer, client.CompleteClaim{Start: start, End: end, Verifiers: []string{x.key.Verifier()}, AsOf: asOf})
+			response := f.forgeRange(start, end, asOf)
+			of, _, newest, _, err := refRange(response, start, end, asOf, x.key.Verifier())
+			c, err2 := client.CheckComplete(response, client.CompleteClaim{Start: start, End: end, Verifiers: []string{x.key.Verifier()}, AsOf: asOf})
 			if (err == nil) != (err2 == nil) {
-				t.Fatalf("the reference verifier returned %v and the client %v for\n%s", err, err2, answer)
+				t.Fatalf("the reference verifier returned %v and the client %v for\n%s", err, err2, response)
 			}
 			if err != nil {
-				refused++
+				rejected++
 				continue
 			}
 			believed++
@@ -261,12 +261,12 @@ func TestForgedRange(t *testing.T) {
 			}
 			if !slices.Equal(got, want) || !slices.Equal(got2, want) {
 				t.Fatalf("from %q to %q as of %d, the entries are %d, but the reference verifier accepted %d and the client %d:\n%s", start, end, asOf, want,
-					got, got2, answer)
+					got, got2, response)
 			}
 		}
 	})
-	if believed < 100 || refused < 100 {
-		t.Errorf("too few cases: %d proofs were accepted, %d rejected", believed, refused)
+	if believed < 100 || rejected < 100 {
+		t.Errorf("too few cases: %d proofs were accepted, %d rejected", believed, rejected)
 	}
 }
 
@@ -307,24 +307,24 @@ func TestEveryByteIsVerified(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
 	for target, every := range map[string]int{"/v1/proof/latest/%61": 1, "/v1/proof/latest/%6e%6f%6e%65": 4,
 		"/v1/proof/range?start=a/&end=b&limit=2": 4} {
-		answer := x.get(target)
-		if err := checks[target](answer); err != nil {
+		response := x.get(target)
+		if err := checks[target](response); err != nil {
 			t.Fatalf("%s: %v", target, err)
 		}
-		want, same := readDocument(t, answer), 0
+		want, same := readDocument(t, response), 0
 		if want["next"] != nil {
 			t.Fatalf("%s is not the whole range, whose end would be another claim", target)
 		}
-		for i := r.IntN(every); i < len(answer); i += every {
-			old := answer[i]
-			answer[i] ^= byte(1 + r.IntN(255))
-			if checks[target](answer) == nil {
-				if same++; !reflect.DeepEqual(readDocument(t, answer), want) {
-					t.Errorf("%s: %q in place of %q at %d is accepted", target, answer[i], old, i)
+		for i := r.IntN(every); i < len(response); i += every {
+			old := response[i]
+			response[i] ^= byte(1 + r.IntN(255))
+			if checks[target](response) == nil {
+				if same++; !reflect.DeepEqual(readDocument(t, response), want) {
+					t.Errorf("%s: %q in place of %q at %d is accepted", target, response[i], old, i)
 				}
 			}
-			answer[i] = old
+			response[i] = old
 		}
-		t.Logf("%s: %d bytes, of which %d can change without changing the meaning", target, len(answer), same)
+		t.Logf("%s: %d bytes, of which %d can change without changing the meaning", target, len(response), same)
 	}
 }

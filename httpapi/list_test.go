@@ -249,8 +249,8 @@ func TestForeignCursors(t *testing.T) {
 		t.Errorf("timed page %q", got)
 	}
 	// This node lags behind the one that issued the cursor.
-	behind := cursor{pinned: 1000, bounds: boundsHash(nil, nil), last: []byte("a")}
-	r.get("/v1/range?consistency=stale&cursor="+behind.encode()).wantProblem(t, 503, codeNotReady)
+	aheadOfNode := cursor{pinned: 1000, bounds: boundsHash(nil, nil), last: []byte("a")}
+	r.get("/v1/range?consistency=stale&cursor="+aheadOfNode.encode()).wantProblem(t, 503, codeNotReady)
 }
 
 func TestHistory(t *testing.T) {

@@ -38,11 +38,11 @@ func TestStalledClientsDoNotStarvePuts(t *testing.T) {
 					clients.Go(func() { api.ServeHTTP(slowWriter{httptest.NewRecorder(), 20 * time.Second}, request()) })
 					<-time.After(time.Second / 2)
 				}
-				answer := httptest.NewRecorder()
-				api.ServeHTTP(answer, httptest.NewRequest("PUT", "/v1/kv/b", strings.NewReader(strings.Repeat("x", 1<<20))))
+				response := httptest.NewRecorder()
+				api.ServeHTTP(response, httptest.NewRequest("PUT", "/v1/kv/b", strings.NewReader(strings.Repeat("x", 1<<20))))
 				clients.Wait()
-				if held := api.budget.Held(); answer.Code != 201 || held != 0 {
-					t.Errorf("%d bytes are still held; the put got %s", held, answer.Body)
+				if held := api.budget.Held(); response.Code != 201 || held != 0 {
+					t.Errorf("%d bytes are still held; the put got %s", held, response.Body)
 				}
 			})
 		})
@@ -90,9 +90,9 @@ func (p *panicsOnce) Read([]byte) (int, error) {
 func TestPanicEndsOnlyItsStream(t *testing.T) {
 	api := New(Options{Backend: Always(hookedBackend{newModel(), func() { panic("a bug") }})})
 	for _, body := range []io.Reader{strings.NewReader(putLine("a", "")), &panicsOnce{}} {
-		answer := httptest.NewRecorder()
-		api.ServeHTTP(answer, streamOf(body))
-		if got := answer.Body.String(); !strings.Contains(got, "outcome_unknown") || !strings.Contains(got, `"resume":0`) || api.budget.Held() != 0 {
+		response := httptest.NewRecorder()
+		api.ServeHTTP(response, streamOf(body))
+		if got := response.Body.String(); !strings.Contains(got, "outcome_unknown") || !strings.Contains(got, `"resume":0`) || api.budget.Held() != 0 {
 			t.Errorf("%d bytes are still held after %s", api.budget.Held(), got)
 		}
 	}

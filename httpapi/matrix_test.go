@@ -156,8 +156,8 @@ func checkMatrix(t testing.TB, needs map[string][]access.Permission, route strin
 				if got != want {
 					wrong = append(wrong, fmt.Sprintf("%s with %s: %s, want %s", request, name, got, want))
 				}
-				if told := findLeak(name, ring, p); told != "" {
-					wrong = append(wrong, fmt.Sprintf("%s with %s leaks %s: %.300s", request, name, told, p.body))
+				if leak := findLeak(name, ring, p); leak != "" {
+					wrong = append(wrong, fmt.Sprintf("%s with %s leaks %s: %.300s", request, name, leak, p.body))
 				}
 				if route != "" && wrong != nil {
 					return wrong
@@ -222,7 +222,7 @@ func TestMatrixDetectsWrongPermissions(t *testing.T) {
 		}
 		return in + fmt.Sprint(slices.Contains(needs, access.Nothing))
 	}
-	planted := 0
+	injected := 0
 	for route, right := range routePermissions() {
 		for hole := access.Permission(0); hole <= access.Administer; hole++ {
 			needs := routePermissions()
@@ -230,13 +230,13 @@ func TestMatrixDetectsWrongPermissions(t *testing.T) {
 			if lets(needs[route]) == lets(right) {
 				continue
 			}
-			planted++
+			injected++
 			if checkMatrix(t, needs, route) == nil {
 				t.Errorf("the matrix does not detect that %q requires permission %d", route, hole)
 			}
 		}
 	}
-	if planted < 200 {
-		t.Errorf("only %d substitutions were tested", planted)
+	if injected < 200 {
+		t.Errorf("only %d substitutions were tested", injected)
 	}
 }

@@ -33,11 +33,11 @@ func FuzzBothWays(f *testing.F) {
 		for _, method := range []string{"GET", "PUT", "GET", "HEAD", "DELETE", "GET"} {
 			sent += rawRequest(method, target, field, map[string]string{"PUT": strings.Repeat("v", int(size))}[method])
 		}
-		through := func(server func(*API) servertest.Server) (answers string) {
+		through := func(server func(*API) servertest.Server) (responses string) {
 			synctest.Test(t, func(t *testing.T) {
-				answers = servertest.Serve(t, server(New(Options{Backend: Always(newModel())}))).Exchange([]byte(sent), 1500)
+				responses = servertest.Serve(t, server(New(Options{Backend: Always(newModel())}))).Exchange([]byte(sent), 1500)
 			})
-			return answers
+			return responses
 		}
 		got := through(func(a *API) servertest.Server { return a.Port(httpserver.Options{}) })
 		if want := through(func(a *API) servertest.Server { return a.Server() }); got != want || !strings.HasPrefix(got, "HTTP/1.1 201") {

@@ -46,10 +46,10 @@ func TestLatestIsProven(t *testing.T) {
 // checkLatest verifies a proof that covers either the sealed entries or all entries.
 func (x *ledgerFixture) checkLatest(t *rapid.T, key string) {
 	query := rapid.SampledFrom([]string{"", "?consistency=stale", "?as_of=" + strconv.Itoa(len(x.all))}).Draw(t, "query")
-	answer := x.get("/v1/proof/latest/" + escapeAll(key) + query)
-	asOf, seq, ok, live, err := refLatest(answer, key, x.key.Verifier())
+	response := x.get("/v1/proof/latest/" + escapeAll(key) + query)
+	asOf, seq, ok, live, err := refLatest(response, key, x.key.Verifier())
 	if err != nil {
-		t.Fatalf("the reference verifier rejected the proof of %q: %v\n%s", key, err, answer)
+		t.Fatalf("the reference verifier rejected the proof of %q: %v\n%s", key, err, response)
 	}
 	sealed := x.l.Manifest().TreeSize
 	want := x.newestVersion(key, uint64(len(x.all)))
@@ -59,9 +59,9 @@ func (x *ledgerFixture) checkLatest(t *rapid.T, key string) {
 	if asOf != sealed || ok != (want != nil) || ok && (seq != want.Seq || live != (want.Op == tlog.OpPut)) {
 		t.Fatalf("as of %d of %d, the newest version of %q is %d (%v, %v); want %+v", asOf, sealed, key, seq, ok, live, want)
 	}
-	l, err := client.CheckLatest(answer, client.LatestClaim{Key: key, Verifiers: []string{x.key.Verifier()}, AsOf: sealed})
+	l, err := client.CheckLatest(response, client.LatestClaim{Key: key, Verifiers: []string{x.key.Verifier()}, AsOf: sealed})
 	if err != nil {
-		t.Fatalf("the client rejected the proof of %q: %v\n%s", key, err, answer)
+		t.Fatalf("the client rejected the proof of %q: %v\n%s", key, err, response)
 	}
 	if l.AsOf != asOf || (l.Newest != nil) != ok || ok && l.Newest.Seq != seq || l.Live() != live {
 		t.Fatalf("the reference verifier got entry %d (%v) as of %d, the client %+v", seq, ok, asOf, l)
@@ -94,10 +94,10 @@ func (x *ledgerFixture) checkRange(t *rapid.T) {
 	got := map[string]refRecord{}
 	asOf, next := uint64(0), ""
 	for page := 0; page == 0 || next != ""; page++ {
-		answer := x.get(query + "&cursor=" + next)
-		of, to, newest, cursor, err := refRange(answer, claim.Start, end, asOf, x.key.Verifier())
+		response := x.get(query + "&cursor=" + next)
+		of, to, newest, cursor, err := refRange(response, claim.Start, end, asOf, x.key.Verifier())
 		if err != nil {
-			t.Fatalf("the reference verifier rejected the range from %q to %q: %v\n%s", claim.Start, end, err, answer)
+			t.Fatalf("the reference verifier rejected the range from %q to %q: %v\n%s", claim.Start, end, err, response)
 		}
 		if page == 0 {
 			asOf = of
@@ -107,9 +107,9 @@ func (x *ledgerFixture) checkRange(t *rapid.T) {
 				}
 			}
 		}
-		c, err := client.CheckComplete(answer, claim)
+		c, err := client.CheckComplete(response, claim)
 		if err != nil {
-			t.Fatalf("the client rejected the range from %q to %q: %v\n%s", claim.Start, end, err, answer)
+			t.Fatalf("the client rejected the range from %q to %q: %v\n%s", claim.Start, end, err, response)
 		}
 		if len(c.Newest) != len(newest) || c.End != to || c.Next != cursor || c.AsOf != asOf {
 			t.Fatalf("the reference verifier got %d keys up to %q as of %d, the client %+v", len(newest), to, asOf, c)

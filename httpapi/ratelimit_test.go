@@ -60,11 +60,11 @@ func TestRequestRates(t *testing.T) {
 			t.Errorf("step %d: %v, want %v", i, got, c.want)
 		}
 	}
-	refused := doRequest(api, "GET /v1/range", "", forwardedFor("10.0.0.2"), bearer(ring["reader"]))
-	refused.wantProblem(t, 429, "rate_limited")
-	wait, err := strconv.Atoi(refused.header.Get("Retry-After"))
+	rejected := doRequest(api, "GET /v1/range", "", forwardedFor("10.0.0.2"), bearer(ring["reader"]))
+	rejected.wantProblem(t, 429, "rate_limited")
+	wait, err := strconv.Atoi(rejected.header.Get("Retry-After"))
 	if err != nil || wait < 1 {
-		t.Fatalf("Retry-After %q", refused.header.Get("Retry-After"))
+		t.Fatalf("Retry-After %q", rejected.header.Get("Retry-After"))
 	}
 	time.Sleep(time.Duration(wait) * time.Second) // the test checks that this is long enough
 	doRequest(api, "GET /v1/range", "", forwardedFor("10.0.0.2"), bearer(ring["reader"])).wantStatus(t, 200)

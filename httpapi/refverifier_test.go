@@ -42,12 +42,12 @@ type refSegment struct {
 }
 
 // refChain checks "The chain of segments", except for rule 6.
-func refChain(answer refObject, publicKey string) (asOf uint64, chain []refSegment, whole bool) {
-	ledger := refCheckpoint(answer.text("checkpoint"), publicKey)
-	asOf = answer.number("as_of")
+func refChain(response refObject, publicKey string) (asOf uint64, chain []refSegment, whole bool) {
+	ledger := refCheckpoint(response.text("checkpoint"), publicKey)
+	asOf = response.number("as_of")
 	refRequire(asOf <= ledger.size, "as_of is within the checkpoint")
 	rest := asOf
-	for _, members := range refList[refObject](answer, "segments") {
+	for _, members := range refList[refObject](response, "segments") {
 		descriptor := refBase64(members.text("value"))
 		refRequire(len(descriptor) == 56, "a descriptor has 56 bytes")
 		s := refSegment{
@@ -84,10 +84,10 @@ func (s refSegment) parseRecord(text string) refRecord {
 // whether the newest version is a put.
 func refLatest(body []byte, key, publicKey string) (asOf, seq uint64, ok, live bool, err error) {
 	defer refVerdict(&err)
-	answer := refJSON(body)
-	named, there := answer.key("key")
+	response := refJSON(body)
+	named, there := response.key("key")
 	refRequire(there && named == key, "newest 1: the key is the one requested")
-	asOf, chain, whole := refChain(answer, publicKey)
+	asOf, chain, whole := refChain(response, publicKey)
 	for _, s := range chain {
 		refRequire(!ok, "newest 4: no segment follows the newest version")
 		if r := s.checkNeighbors(key); r.versionOf(key) {
@@ -95,9 +95,9 @@ func refLatest(body []byte, key, publicKey string) (asOf, seq uint64, ok, live b
 		}
 	}
 	refRequire(ok || whole, "newest 5: the chain of an absent key is whole")
-	refRequire(refTake[bool](answer, "found") == live, "newest 6: found is true for a put")
-	refRequire(answer.has("seq") == ok && (!ok || answer.number("seq") == seq), "newest 6: seq is the newest version's")
-	answer.requireEmpty()
+	refRequire(refTake[bool](response, "found") == live, "newest 6: found is true for a put")
+	refRequire(response.has("seq") == ok && (!ok || response.number("seq") == seq), "newest 6: seq is the newest version's")
+	response.requireEmpty()
 	return asOf, seq, ok, live, nil
 }
 
@@ -125,22 +125,22 @@ func (s refSegment) checkNeighbors(key string) refRecord {
 // are returned in key order.
 func refRange(body []byte, start, rangeEnd string, n uint64, publicKey string) (asOf uint64, end string, newest []refRecord, next string, err error) {
 	defer refVerdict(&err)
-	answer := refJSON(body)
-	asOf, chain, whole := refChain(answer, publicKey)
+	response := refJSON(body)
+	asOf, chain, whole := refChain(response, publicKey)
 	if n == 0 {
 		n = asOf
 	}
-	from, there := answer.key("start")
-	end, bounded := answer.key("end")
+	from, there := response.key("start")
+	end, bounded := response.key("end")
 	refRequire(there && from == start && (!bounded || end > start), "range 1: the page begins at start and ends after it")
-	if answer.has("next") {
-		next = answer.text("next")
+	if response.has("next") {
+		next = response.text("next")
 		refRequire(next != "" && bounded && (rangeEnd == "" || end < rangeEnd) && n != 0, "range 2: a page with next ends inside the range")
 	} else {
 		refRequire(end == rangeEnd, "range 2: the last page ends with the range")
 	}
 	refRequire(asOf >= n && whole, "range 3: the chain covers the first N entries")
-	answer.requireEmpty()
+	response.requireEmpty()
 
 	byKey := map[string]refRecord{}
 	for _, s := range chain {

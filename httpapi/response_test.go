@@ -59,10 +59,10 @@ func TestTooManyEntityTags(t *testing.T) {
 
 func TestCursorAtLaggingNode(t *testing.T) {
 	ahead, _ := newAPIWithKeys("a", "b", "c", "a", "a", "a")
-	behind, _ := newAPIWithKeys("a")
+	lagging, _ := newAPIWithKeys("a")
 	for _, list := range []string{"range?", "range?as_of_seq=4&", "range?as_of_time=2100-01-01T00:00:00Z&", "entries?", "history/a?"} {
 		request := "GET /v1/" + list + "limit=2&consistency=stale"
-		doRequest(behind, request+"&cursor="+*doRequest(ahead, request, "").decodeList(t).Next, "").wantProblem(t, 503, codeNotReady)
+		doRequest(lagging, request+"&cursor="+*doRequest(ahead, request, "").decodeList(t).Next, "").wantProblem(t, 503, codeNotReady)
 	}
 }
 

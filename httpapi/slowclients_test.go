@@ -80,14 +80,14 @@ func TestNewestUploadIsEvicted(t *testing.T) {
 	for request, header := range map[string]string{"PUT /v1/kv/new": "Content-Type: a/b", "POST /v1/stream": "Content-Type: " + mediaNDJSON} {
 		synctest.Test(t, func(t *testing.T) {
 			p := newPipeServer(t, Options{Backend: Always(newModel()), MaxInflightBytes: 1 << 20})
-			began, refusal := time.Now(), make(chan reply, 1)
+			began, rejection := time.Now(), make(chan reply, 1)
 			older, newer := p.startUpload(size, half), p.startRequest(request, half, header, fmt.Sprint("Content-Length: ", size))
-			go func() { refusal <- p.readReply(newer) }()
+			go func() { rejection <- p.readReply(newer) }()
 			synctest.Wait()
 			p.readReply(p.startUpload(1, 1)).wantStatus(t, 201)
 			go older.Write(make([]byte, size-half))
 			p.readReply(older).wantStatus(t, 201)
-			if got := <-refusal; !strings.Contains(got.body, "limits.max_inflight_bytes") || time.Since(began) >= time.Second {
+			if got := <-rejection; !strings.Contains(got.body, "limits.max_inflight_bytes") || time.Since(began) >= time.Second {
 				t.Errorf("%s: after %v: %s", request, time.Since(began), got.body)
 			}
 		})
@@ -213,11 +213,11 @@ func TestStreamsDoNotFillProposalQueue(t *testing.T) {
 			go api.ServeHTTP(httptest.NewRecorder(), streamOf(strings.NewReader(body)))
 		}
 		synctest.Wait()
-		atOnce := b.waiting.Load()
+		concurrent := b.waiting.Load()
 		close(b.open)
 		synctest.Wait()
-		if atOnce != 2048 || b.waiting.Load() != 16*512 {
-			t.Errorf("%d concurrent commands, %d in total", atOnce, b.waiting.Load())
+		if concurrent != 2048 || b.waiting.Load() != 16*512 {
+			t.Errorf("%d concurrent commands, %d in total", concurrent, b.waiting.Load())
 		}
 	})
 }

@@ -45,11 +45,11 @@ func TestTier(t *testing.T) {
 func TestTierErrors(t *testing.T) {
 	r := newTestServer(t, nil)
 	for _, c := range []struct {
-		err    error
-		status int
-		code   string
-		says   string
-		retry  string
+		err        error
+		status     int
+		code       string
+		wantDetail string
+		retry      string
 	}{
 		{ledger.ErrNoCold, 409, codeNoColdTier, "tier.backend", ""},
 		{fmt.Errorf("round: %w", &objstore.Error{Op: "put", Key: "k", Err: objstore.ErrNoBucket}), 502, codeCold, "tier.s3.bucket", ""},
@@ -63,8 +63,8 @@ func TestTierErrors(t *testing.T) {
 		for _, target := range []string{"/v1/admin/tier", "/v1/admin/tier?evict=1", "/v1/admin/scrub"} {
 			p := r.do("POST", target, "")
 			p.wantHeaders(t, "Retry-After", c.retry)
-			if m := p.wantProblem(t, c.status, c.code); !strings.Contains(m["detail"].(string), c.says) {
-				t.Errorf("%s: %v does not say %q", target, m, c.says)
+			if m := p.wantProblem(t, c.status, c.code); !strings.Contains(m["detail"].(string), c.wantDetail) {
+				t.Errorf("%s: %v does not say %q", target, m, c.wantDetail)
 			}
 		}
 	}

@@ -22,9 +22,9 @@ import (
 
 // interceptor sits between a client and the API, and can modify requests and responses.
 type interceptor struct {
-	x      *ledgerFixture
-	target func(string) string
-	answer func(target string, w *httptest.ResponseRecorder)
+	x        *ledgerFixture
+	target   func(string) string
+	response func(target string, w *httptest.ResponseRecorder)
 }
 
 func (m *interceptor) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -33,8 +33,8 @@ func (m *interceptor) RoundTrip(r *http.Request) (*http.Response, error) {
 		target = m.target(target)
 	}
 	m.x.api.ServeHTTP(w, httptest.NewRequest(r.Method, target, nil))
-	if m.answer != nil {
-		m.answer(target, w)
+	if m.response != nil {
+		m.response(target, w)
 	}
 	resp := w.Result()
 	resp.ContentLength, resp.Request = int64(w.Body.Len()), r
@@ -128,7 +128,7 @@ func TestUnsealedEntriesCannotBeHidden(t *testing.T) {
 		}
 		size := x.l.NextSeq()
 		m := &interceptor{x: x, target: func(s string) string { return withoutSealing(strings.Replace(s, "as_of=", "ignored=", 1)) },
-			answer: func(_ string, w *httptest.ResponseRecorder) {
+			response: func(_ string, w *httptest.ResponseRecorder) {
 				w.Body = bytes.NewBuffer(bytes.Replace(w.Body.Bytes(), []byte("\x06hidden"), []byte("\x06hiddeN"), 1))
 			}}
 		if l, err := m.verifyingClient().VerifyLatest(t.Context(), "hidden", client.LatestOptions{}); !client.Refused(err) {
@@ -159,7 +159,7 @@ func TestAlteredLists(t *testing.T) {
 	x, _ := sampleProofs(t)
 	for member, lie := range map[string]any{"value": "X", "time": "2020-01-01T00:00:00.000000Z", "op": "delete", "principal": "mallory",
 		"content_type": "text/html", "leaf_hash": strings.Repeat("0", 64), "entries": []any{}} {
-		m := &interceptor{x: x, answer: func(_ string, w *httptest.ResponseRecorder) {
+		m := &interceptor{x: x, response: func(_ string, w *httptest.ResponseRecorder) {
 			if !strings.HasPrefix(w.Body.String(), `{"entries"`) {
 				return
 			}
@@ -190,7 +190,7 @@ func TestAlteredLists(t *testing.T) {
 func TestNotFoundIsProven(t *testing.T) {
 	x, _ := sampleProofs(t)
 	denying := func(status int, code client.Code, routes ...string) *client.Client {
-		return (&interceptor{x: x, answer: func(target string, w *httptest.ResponseRecorder) {
+		return (&interceptor{x: x, response: func(target string, w *httptest.ResponseRecorder) {
 			for _, route := range routes {
 				if strings.HasPrefix(target, route) {
 					*w = *httptest.NewRecorder()
@@ -243,7 +243,7 @@ func TestProofBeforeCosignatures(t *testing.T) {
 		published.writeKey("one", tlog.OpPut, fmt.Sprint(forked))
 		published.writeKey("two", tlog.OpPut, "")
 		m := &interceptor{x: x}
-		m.answer = func(string, *httptest.ResponseRecorder) { m.x = published }
+		m.response = func(string, *httptest.ResponseRecorder) { m.x = published }
 		c := m.client(client.Options{Verifiers: []string{x.key.Verifier()}, Policy: cosignedFrom(published.l.NextSeq())})
 		if _, err := c.VerifyLatest(t.Context(), "a", client.LatestOptions{}); forked != (err != nil) || forked && !errors.As(err, new(*client.ForkError)) {
 			t.Errorf("forked %v: %v", forked, err)

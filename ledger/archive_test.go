@@ -339,7 +339,7 @@ func TestFetchAll(t *testing.T) {
 	evictAll(t, r.l)
 	want := content(t, r.l)
 	var last FetchProgress
-	tell := func(p FetchProgress) {
+	report := func(p FetchProgress) {
 		if p.BytesDone < last.BytesDone || p.SegmentsDone < last.SegmentsDone {
 			t.Errorf("%+v after %+v", p, last)
 		}
@@ -359,7 +359,7 @@ func TestFetchAll(t *testing.T) {
 		t.Fatal(err)
 	}
 	store.setUnavailable(false)
-	testkit.NoError(t, r.l.FetchAll(t.Context(), 0, tell))
+	testkit.NoError(t, r.l.FetchAll(t.Context(), 0, report))
 	testkit.NoError(t, compactAll(r.l))
 	if n, m := r.files(t); n != 9 || m != 0 || last.Segments != last.SegmentsDone || last.Bytes != last.BytesDone || last.Bytes == 0 {
 		t.Fatalf("%d files and %d meta tails: %+v", n, m, last)

@@ -211,7 +211,7 @@ func TestLookupsDecideOutcome(t *testing.T) {
 // for no others.
 func TestLookupsCoverOnlyTheirSize(t *testing.T) {
 	anyone := []Condition{{Kind: IfMatch, Any: true}}
-	nobody := []Condition{{Kind: IfNoneMatch, Any: true}}
+	ifAbsent := []Condition{{Kind: IfNoneMatch, Any: true}}
 	is := func(seq uint64) []Condition { return []Condition{{Kind: IfMatch, Seqs: []uint64{seq}}} }
 	found := func(size uint64, newest ...Lookup) Lookups { return Lookups{Size: size, Newest: newest} }
 	live := func(seq uint64) Lookup { return Lookup{Exists: true, Live: true, Seq: seq} }
@@ -223,11 +223,11 @@ func TestLookupsCoverOnlyTheirSize(t *testing.T) {
 		want  error
 	}{
 		"nothing new":                      {nil, []WriteOp{op("k", is(0)...)}, found(3, live(0)), nil},
-		"first entry since":                {[]WriteOp{op("new")}, []WriteOp{op("new", nobody...)}, found(3, Lookup{}), &PreconditionError{Exists: true, Seq: 3}},
+		"first entry since":                {[]WriteOp{op("new")}, []WriteOp{op("new", ifAbsent...)}, found(3, Lookup{}), &PreconditionError{Exists: true, Seq: 3}},
 		"replaced since":                   {[]WriteOp{op("k")}, []WriteOp{op("k", is(0)...)}, found(3, live(0)), &PreconditionError{Exists: true, Seq: 3}},
 		"replaced by the expected version": {[]WriteOp{op("k")}, []WriteOp{op("k", is(3)...)}, found(3, live(0)), nil},
 		"deleted since":                    {[]WriteOp{deletion("k")}, []WriteOp{op("k", anyone...)}, found(3, live(0)), &PreconditionError{Exists: true, Seq: 3}},
-		"deleted, must not exist":          {[]WriteOp{deletion("k")}, []WriteOp{op("k", nobody...)}, found(3, live(0)), nil},
+		"deleted, must not exist":          {[]WriteOp{deletion("k")}, []WriteOp{op("k", ifAbsent...)}, found(3, live(0)), nil},
 		"deleted twice":                    {[]WriteOp{deletion("k")}, []WriteOp{deletion("k")}, found(3, live(0)), &NotFoundError{Tombstone: true, Seq: 3}},
 		"tombstone":                        {nil, []WriteOp{deletion("gone")}, found(3, dead(2)), &NotFoundError{Tombstone: true, Seq: 2}},
 		"nothing to delete":                {nil, []WriteOp{deletion("never")}, found(3, Lookup{}), &NotFoundError{}},

@@ -277,9 +277,9 @@ func TestEvictRejects(t *testing.T) {
 // unavailable. Cold reads must report the outage, never "not found" or local corruption.
 func TestStoreUnavailable(t *testing.T) {
 	c, store, r := newTiered(t, 3)
-	var damaged error
+	var corruptErr error
 	evictAll(t, r.l)
-	r.l.corruption.file = func(err error) { damaged = err }
+	r.l.corruption.file = func(err error) { corruptErr = err }
 	c.write(12, 150)
 	c.seal(r.l)
 	store.setUnavailable(true)
@@ -319,8 +319,8 @@ func TestStoreUnavailable(t *testing.T) {
 	r.l.cache = sstable.NewBlockCache(-1)
 	var corrupt *vfs.CorruptError
 	r = r.reopen(t, vfs.CrashOptions{Keep: vfs.KeepAll})
-	if err := walkAll(r.l.Entries(0, false)); !errors.As(err, &corrupt) || damaged != nil {
-		t.Fatalf("corrupt object: %v; reported: %v", err, damaged)
+	if err := walkAll(r.l.Entries(0, false)); !errors.As(err, &corrupt) || corruptErr != nil {
+		t.Fatalf("corrupt object: %v; reported: %v", err, corruptErr)
 	}
 }
 
@@ -365,8 +365,8 @@ func TestApplyWaits(t *testing.T) {
 	if _, err := passed.l.Apply(passed.l.AppliedIndex()+1, 1, bytes.Clone(cmd)); !errors.As(err, &cold) {
 		t.Fatalf("apply, superseded: %v", err)
 	}
-	if _, damage := passed.l.ApplyStuck(); damage != nil {
-		t.Fatalf("unavailable store reported as corruption: %v", damage)
+	if _, stuckErr := passed.l.ApplyStuck(); stuckErr != nil {
+		t.Fatalf("unavailable store reported as corruption: %v", stuckErr)
 	}
 	waits := 0
 	r.l.opts.Manual = false
@@ -392,8 +392,8 @@ func TestRenewMeta(t *testing.T) {
 	_, _, r := newTiered(t, 1)
 	evictAll(t, r.l)
 	id := ids(r.l)[0]
-	damaged := error(nil)
-	r.l.corruption.file = func(err error) { damaged = err }
+	corruptErr := error(nil)
+	r.l.corruption.file = func(err error) { corruptErr = err }
 	r.l.opts.BlockCacheBytes = -1
 	r = r.reopen(t, vfs.CrashOptions{Keep: vfs.KeepAll})
 	flipByte(t, r.mem, r.l.dir.metaFile(id), 30)
@@ -404,8 +404,8 @@ func TestRenewMeta(t *testing.T) {
 	if err := r.l.RenewMeta(context.Background(), id); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := r.l.Prove([]byte("k/1"), Selector{}, nil); err != nil || damaged != nil || tiers(r.l) != "cold" {
-		t.Fatalf("%v; reported: %v; %s", err, damaged, tiers(r.l))
+	if _, err := r.l.Prove([]byte("k/1"), Selector{}, nil); err != nil || corruptErr != nil || tiers(r.l) != "cold" {
+		t.Fatalf("%v; reported: %v; %s", err, corruptErr, tiers(r.l))
 	}
 	if err := compactAll(r.l); err != nil {
 		t.Fatal(err)

@@ -21,8 +21,8 @@ func TestAdoptBeforePending(t *testing.T) {
 		}
 		c.apply(wants[0].Data)
 	}
-	told := 0
-	c.follower.l.corruption.object = func(error) { told++ }
+	notified := 0
+	c.follower.l.corruption.object = func(error) { notified++ }
 
 	decide()
 	c.merge(c.leader)
@@ -37,7 +37,7 @@ func TestAdoptBeforePending(t *testing.T) {
 				t.Fatalf("%s: %v", key, err)
 			}
 		}
-		if told == 0 {
+		if notified == 0 {
 			t.Fatal("the owner was not notified")
 		}
 	}

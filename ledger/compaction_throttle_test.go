@@ -149,8 +149,8 @@ func TestFailedMergeDoesNotBlockOthers(t *testing.T) {
 // TestWaitingIsLoggedOnce checks that a wait for disk space or the store is logged once, while the
 // error and the metric reflect every failure. Corruption is logged every time.
 func TestWaitingIsLoggedOnce(t *testing.T) {
-	damaged := &ColdError{Segment: "s", Err: &vfs.CorruptError{File: "f", Reason: "bad"}}
-	for waiting, lines := range map[error]int{vfs.ErrReserved: 3, &ColdError{Segment: "s", Err: errors.New("down")}: 3, damaged: 11} {
+	corruptErr := &ColdError{Segment: "s", Err: &vfs.CorruptError{File: "f", Reason: "bad"}}
+	for waiting, lines := range map[error]int{vfs.ErrReserved: 3, &ColdError{Segment: "s", Err: errors.New("down")}: 3, corruptErr: 11} {
 		synctest.Test(t, func(t *testing.T) {
 			var log bytes.Buffer
 			o := Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}.withDefaults()

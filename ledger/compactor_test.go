@@ -306,10 +306,10 @@ func TestHeldWhileMerged(t *testing.T) {
 
 // TestCompactCorrupt checks that corrupt data is not merged and that the corrupt file is reported.
 func TestCompactCorrupt(t *testing.T) {
-	var damaged error
+	var corruptErr error
 	mem := vfs.NewMem()
 	o := testOptions(mem)
-	o.CompactFanIn, o.OnCorruptFile = 2, func(err error) { damaged = err }
+	o.CompactFanIn, o.OnCorruptFile = 2, func(err error) { corruptErr = err }
 	l, err := Open(o)
 	if err != nil {
 		t.Fatal(err)
@@ -334,8 +334,8 @@ func TestCompactCorrupt(t *testing.T) {
 	}
 	f.Close()
 	var corrupt *vfs.CorruptError
-	if _, err := l.CompactStep(); !errors.As(err, &corrupt) || corrupt.File != name || damaged == nil {
-		t.Fatalf("%v, reported %v", err, damaged)
+	if _, err := l.CompactStep(); !errors.As(err, &corrupt) || corrupt.File != name || corruptErr == nil {
+		t.Fatalf("%v, reported %v", err, corruptErr)
 	}
 	if names, err := mem.List(l.dir.segmentDir()); err != nil || len(names) != 2 {
 		t.Errorf("unexpected files in the segments directory: %v, %v", names, err)

@@ -321,18 +321,18 @@ func copyFile(t testing.TB, from vfs.FS, name string, to vfs.FS, as string) {
 // TestRepair corrupts segment files while the ledger is serving. Each is reported once, replaced by
 // another member's copy, and quarantined.
 func TestRepair(t *testing.T) {
-	var told []string
+	var reported []string
 	c, leader, follower := newPair(t, 4, 4, func(o *Options) { o.BlockCacheBytes = 1 })
-	follower.l.corruption.file = func(err error) { told = append(told, err.Error()) }
+	follower.l.corruption.file = func(err error) { reported = append(reported, err.Error()) }
 	c.feed(follower.l)
 	segments := follower.l.Manifest().Segments
 	name := path.Join("data/segments", segments[1].ID+segmentSuffix)
-	damage := func() {
+	corruptFile := func() {
 		for at := int64(20); at < int64(segments[1].Bytes)/2; at += 60 {
 			flipByte(t, follower.mem, name, at)
 		}
 	}
-	damage()
+	corruptFile()
 	var corrupt *vfs.CorruptError
 	reads := map[string]func() error{
 		"get": func() error {
@@ -349,14 +349,14 @@ func TestRepair(t *testing.T) {
 	}
 	for what, read := range reads {
 		follower.l.corruption.files = nil
-		told = nil
+		reported = nil
 		for range 2 {
 			if err := read(); !errors.As(err, &corrupt) {
 				t.Fatalf("%s: %v", what, err)
 			}
 		}
-		if len(told) != 1 {
-			t.Fatalf("%s: reported %q", what, told)
+		if len(reported) != 1 {
+			t.Fatalf("%s: reported %q", what, reported)
 		}
 	}
 	it, err := follower.l.Entries(segments[2].FirstSeq, false) // past the corruption
@@ -389,10 +389,10 @@ func TestRepair(t *testing.T) {
 	if aside, err := follower.mem.List("data/damaged"); err != nil || len(aside) != 1 {
 		t.Fatalf("quarantined %v, %v", aside, err)
 	}
-	damage()
-	told = nil
-	if err := reads["get"](); !errors.As(err, &corrupt) || len(told) != 1 {
-		t.Fatalf("corrupting the repaired file: %v, reported %q", err, told)
+	corruptFile()
+	reported = nil
+	if err := reads["get"](); !errors.As(err, &corrupt) || len(reported) != 1 {
+		t.Fatalf("corrupting the repaired file: %v, reported %q", err, reported)
 	}
 }
 

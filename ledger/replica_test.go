@@ -236,7 +236,7 @@ func TestDivergence(t *testing.T) {
 // on Close.
 func TestDivergenceStopsFlusher(t *testing.T) {
 	defer goleak.VerifyNone(t)
-	told, recorded := make(chan struct{}, 8), make(chan struct{})
+	notified, recorded := make(chan struct{}, 8), make(chan struct{})
 	r := newReplica(t, func(o *Options) {
 		o.FS = vfs.NewInject(o.FS, vfs.OnOp(func(op vfs.Op) {
 			if op.Kind == vfs.OpCreate && strings.Contains(op.Name, tlog.SegmentID(1, 1)) {
@@ -244,17 +244,17 @@ func TestDivergenceStopsFlusher(t *testing.T) {
 			}
 		}))
 		o.Manual = false
-		o.Notify = func() { told <- struct{}{} }
+		o.Notify = func() { notified <- struct{}{} }
 	})
 	mustApply(t, r.l, 1, putCommand(t, "k", nil))
 	mustApply(t, r.l, 2, SealNow())
-	<-told // it is built
+	<-notified // it is built
 	var diverged *DivergedError
 	if _, err := r.l.Apply(3, 1, command.EncodeRecord(tlog.Descriptor{Entries: 1})); !errors.As(err, &diverged) {
 		t.Fatalf("record of another root: %v", err)
 	}
 	mustApply(t, r.l, 3, r.l.DueCommands(time.UnixMicro(0))[0].Data)
-	<-told // it is installed
+	<-notified // it is installed
 	mustApply(t, r.l, 4, SealNow())
 	mustApply(t, r.l, 5, command.EncodeRecord(tlog.Descriptor{FirstSeq: 1, LastSeq: 1, Entries: 1}))
 	close(recorded)

@@ -54,8 +54,8 @@ func TestRepairFromObject(t *testing.T) {
 	want := content(t, r.l)
 	id := ids(r.l)[1]
 	flipByte(t, r.mem, r.l.dir.segmentFile(id), 50)
-	doubt := StageOptions{Suspect: map[string]bool{id: true}, SyncBytes: 128}
-	s := stage(t, r.l, r.l, doubt)
+	suspect := StageOptions{Suspect: map[string]bool{id: true}, SyncBytes: 128}
+	s := stage(t, r.l, r.l, suspect)
 	missing := examine(t, s)
 	if len(missing) != 1 || missing[0].ID() != id || !s.HasObject(missing[0]) || s.IsCold(missing[0]) {
 		t.Fatalf("missing are %+v", missing)
@@ -76,7 +76,7 @@ func TestRepairFromObject(t *testing.T) {
 	c.feed(r.l)
 	c.flush(r.l)
 	o := r.l.Objects()[1].Object
-	s = stage(t, r.l, r.l, doubt)
+	s = stage(t, r.l, r.l, suspect)
 	examine(t, s)
 	if n, err := fetchObject(t, s, missing[0], 1000); err != nil || n > o.Bytes-800+2*128 {
 		t.Fatalf("%d bytes came of %d, of which 800 had come before: %v", n, o.Bytes, err)
@@ -339,8 +339,8 @@ func TestStagedObjectsAreKept(t *testing.T) {
 	_, _, r := newForeignTiered(t, 2)
 	id := ids(r.l)[0]
 	flipByte(t, r.mem, r.l.dir.segmentFile(id), 50)
-	doubt := StageOptions{Suspect: map[string]bool{id: true}, SyncBytes: 64}
-	s := stage(t, r.l, r.l, doubt)
+	suspect := StageOptions{Suspect: map[string]bool{id: true}, SyncBytes: 64}
+	s := stage(t, r.l, r.l, suspect)
 	part := examine(t, s)[0]
 	if _, _, err := s.FetchObject(context.Background(), part, 500); err != nil {
 		t.Fatal(err)
@@ -358,7 +358,7 @@ func TestStagedObjectsAreKept(t *testing.T) {
 		}
 		return parts
 	}
-	s = stage(t, r.l, r.l, doubt)
+	s = stage(t, r.l, r.l, suspect)
 	examine(t, s)
 	if count() != 1 {
 		t.Fatal("the partial download was removed")

@@ -51,17 +51,17 @@ func TestUnreadableSectorIsCorruption(t *testing.T) {
 			return err
 		},
 	} {
-		var told error
+		var reported error
 		opts := r.l.opts
 		opts.FS = badSectors(r.mem.CrashClone(vfs.CrashOptions{Keep: vfs.KeepAll}), name, 0, 200)
-		opts.OnCorruptFile = func(err error) { told = err }
+		opts.OnCorruptFile = func(err error) { reported = err }
 		l, err := Open(opts)
 		if err != nil {
 			t.Fatal(err)
 		}
 		var corrupt *vfs.CorruptError
-		if err := read(l); !errors.As(err, &corrupt) || corrupt.File != name || !errors.As(told, &corrupt) {
-			t.Errorf("%s gives %v; reported: %v", what, err, told)
+		if err := read(l); !errors.As(err, &corrupt) || corrupt.File != name || !errors.As(reported, &corrupt) {
+			t.Errorf("%s gives %v; reported: %v", what, err, reported)
 		}
 		if err := l.Close(); err != nil {
 			t.Fatal(err)
@@ -91,7 +91,7 @@ func TestOpenReplacesCorruptFile(t *testing.T) {
 	want := content(t, r.reopen(t, vfs.CrashOptions{Keep: vfs.KeepAll}).l)
 	g := r.l.peekView().state.Segments[1]
 	name := r.l.dir.segmentFile(infoOf(g).ID)
-	damages := map[string]func(*vfs.Mem) vfs.FS{"cut short": func(m *vfs.Mem) vfs.FS {
+	corruptions := map[string]func(*vfs.Mem) vfs.FS{"cut short": func(m *vfs.Mem) vfs.FS {
 		f, err := m.OpenRW(name)
 		if err == nil {
 			err = errors.Join(f.Truncate(int64(g.Bytes/2)), f.Close())
@@ -102,11 +102,11 @@ func TestOpenReplacesCorruptFile(t *testing.T) {
 		return m
 	}}
 	for at := int64(g.Object.MetaOffset); at < int64(g.Bytes); at += 13 {
-		damages[fmt.Sprint("unreadable at ", at)] = func(m *vfs.Mem) vfs.FS { return badSectors(m, name, at, at+1) }
+		corruptions[fmt.Sprint("unreadable at ", at)] = func(m *vfs.Mem) vfs.FS { return badSectors(m, name, at, at+1) }
 	}
-	for what, damage := range damages {
+	for what, corrupt := range corruptions {
 		opts := r.l.opts
-		opts.FS = damage(r.mem.CrashClone(vfs.CrashOptions{Keep: vfs.KeepAll}))
+		opts.FS = corrupt(r.mem.CrashClone(vfs.CrashOptions{Keep: vfs.KeepAll}))
 		l, err := Open(opts)
 		if err != nil {
 			t.Errorf("%s: %v", what, err)
@@ -119,7 +119,7 @@ func TestOpenReplacesCorruptFile(t *testing.T) {
 			t.Fatal(err)
 		}
 		store.setUnavailable(true)
-		opts.FS = damage(r.mem.CrashClone(vfs.CrashOptions{Keep: vfs.KeepAll}))
+		opts.FS = corrupt(r.mem.CrashClone(vfs.CrashOptions{Keep: vfs.KeepAll}))
 		var corrupt *vfs.CorruptError
 		if l, err := Open(opts); err == nil {
 			l.Close() // Open does not read the corrupt bytes

@@ -24,8 +24,8 @@ func fileSize(t testing.TB, fsys vfs.FS, name string) int64 {
 // tail is detected. Corrupt segment files are reported to the owner.
 func TestVerifyCopyFindsEveryByte(t *testing.T) {
 	_, _, r := newTiered(t, 2)
-	told := 0
-	r.l.corruption.file = func(error) { told++ }
+	notified := 0
+	r.l.corruption.file = func(error) { notified++ }
 	ctx := context.Background()
 	if err := r.l.Evict(ctx, ids(r.l)[1]); err != nil {
 		t.Fatal(err)
@@ -39,13 +39,13 @@ func TestVerifyCopyFindsEveryByte(t *testing.T) {
 		}
 		check := func(what string, at int64) {
 			t.Helper()
-			told, r.l.corruption.files = 0, nil
+			notified, r.l.corruption.files = 0, nil
 			var corrupt *vfs.CorruptError
 			if err := r.l.VerifyCopy(ctx, c, nil); !errors.As(err, &corrupt) || corrupt.File != c.File {
 				t.Fatalf("%s at %d of %d of %s: %v", what, at, c.Bytes, c.File, err)
 			}
-			if c.Meta != (told == 0) {
-				t.Fatalf("%s of %s: reported %d times", what, c.File, told)
+			if c.Meta != (notified == 0) {
+				t.Fatalf("%s of %s: reported %d times", what, c.File, notified)
 			}
 		}
 		for at := range int64(c.Bytes) {
@@ -82,7 +82,7 @@ func TestVerifyCopyFindsEveryByte(t *testing.T) {
 	}
 }
 
-// TestVerifyCopyIsPaced checks that pace is told of every byte read, in chunks, and can stop
+// TestVerifyCopyIsPaced checks that pace is called for every byte read, in chunks, and can stop
 // verification.
 func TestVerifyCopyIsPaced(t *testing.T) {
 	c := &cluster{t: t}
@@ -153,8 +153,8 @@ func TestVerifyCopyDuringRemoval(t *testing.T) {
 			if err := r.l.ListObject(before.ID); err != nil {
 				t.Fatal(err)
 			}
-			told := 0
-			r.l.corruption.file = func(error) { told++ }
+			notified := 0
+			r.l.corruption.file = func(error) { notified++ }
 			// Remove the segment when the first block is read, and corrupt the rest of its file.
 			gone := false
 			err := r.l.verifyWith(ctx, before, func() {
@@ -167,12 +167,12 @@ func TestVerifyCopyDuringRemoval(t *testing.T) {
 					}
 				}
 			})
-			if !errors.Is(err, ErrNoSegment) || told != 0 || !gone {
-				t.Fatalf("%v, reported %d times", err, told)
+			if !errors.Is(err, ErrNoSegment) || notified != 0 || !gone {
+				t.Fatalf("%v, reported %d times", err, notified)
 			}
 			here := name == "fetched" || name == "repaired"
-			if err := r.l.VerifyCopy(ctx, before, nil); !here && !errors.Is(err, ErrNoSegment) || here && err != nil || told != 0 {
-				t.Fatalf("afterwards: %v, reported %d times", err, told)
+			if err := r.l.VerifyCopy(ctx, before, nil); !here && !errors.Is(err, ErrNoSegment) || here && err != nil || notified != 0 {
+				t.Fatalf("afterwards: %v, reported %d times", err, notified)
 			}
 		})
 	}

@@ -27,25 +27,25 @@ type clusterModel struct {
 // clusterSize is the number of nodes, including non-members.
 const clusterSize = 6
 
-func newClusterModel(t *rapid.T, founders int, regions bool) *clusterModel {
+func newClusterModel(t *rapid.T, initialMembers int, regions bool) *clusterModel {
 	m := &clusterModel{history: newHistory()}
-	m.initialVoters = founders
+	m.initialVoters = initialMembers
 	var members []Member
 	for id := uint64(1); id <= clusterSize; id++ {
 		switch {
-		case regions && id > uint64(founders):
+		case regions && id > uint64(initialMembers):
 			m.regions[id] = "us"
 			members = append(members, Member{ID: id, Instance: id, Role: Learner, Region: "us"})
 		case regions:
 			m.regions[id] = rapid.SampledFrom([]string{"eu", "eu", "us", ""}).Draw(t, "region")
 			fallthrough
-		case id <= uint64(founders):
+		case id <= uint64(initialMembers):
 			members = append(members, Member{ID: id, Instance: id, Role: Voter, Region: m.regions[id]})
 		}
 	}
 	for id := uint64(1); id <= clusterSize; id++ {
 		first := Membership{}
-		if id <= uint64(founders) {
+		if id <= uint64(initialMembers) {
 			first.Members = members
 		}
 		m.nodes = append(m.nodes, m.newMachine(t, id, id, first))
@@ -290,8 +290,8 @@ func (m *clusterModel) wipe(t *rapid.T) {
 	}
 	m.forgetReads(n)
 	founded := Membership{}
-	if founders := m.initialVoters; n.cfg.ID <= uint64(founders) {
-		for id := uint64(1); id <= uint64(founders); id++ {
+	if initialMembers := m.initialVoters; n.cfg.ID <= uint64(initialMembers) {
+		for id := uint64(1); id <= uint64(initialMembers); id++ {
 			founded.Members = append(founded.Members, Member{ID: id, Role: Voter})
 		}
 	}

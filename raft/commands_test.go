@@ -83,11 +83,11 @@ func (s *scenario) runOn(cmd string, n *testNode, args []string) error {
 		return n.crash(number(args, 0))
 	case "wipe":
 		n.cfg.Instance += 100
-		var founders []uint64
+		var initialMembers []uint64
 		for _, mb := range n.snap.Members.Members {
-			founders = append(founders, mb.ID)
+			initialMembers = append(initialMembers, mb.ID)
 		}
-		n.disk, n.snap = &testDisk{}, Snapshot{Members: Membership{Members: voters(founders...)}}
+		n.disk, n.snap = &testDisk{}, Snapshot{Members: Membership{Members: voters(initialMembers...)}}
 		return n.start()
 	case "cut":
 		s.partitioned[n.cfg.ID] = true
@@ -226,15 +226,15 @@ func (s *scenario) cluster(args []string) error {
 			ids = append(ids, v)
 		}
 	}
-	founders := voters(ids...)
-	for i := range founders {
+	initialMembers := voters(ids...)
+	for i := range initialMembers {
 		if known {
-			founders[i].Instance = founders[i].ID
+			initialMembers[i].Instance = initialMembers[i].ID
 		}
 	}
 	for _, id := range ids {
 		cfg.ID, cfg.Instance = id, id
-		if err := s.add(cfg, Membership{Members: founders}); err != nil {
+		if err := s.add(cfg, Membership{Members: initialMembers}); err != nil {
 			return err
 		}
 	}

@@ -33,9 +33,9 @@ func tiledModel() *model {
 	return newModel(1<<40, entries)
 }
 
-// checkAnswersOrCorrupt performs every kind of read. Each must match the model or return a
+// checkResultsOrCorrupt performs every kind of read. Each must match the model or return a
 // *vfs.CorruptError.
-func checkAnswersOrCorrupt(t *testing.T, m *model, table *Table) {
+func checkResultsOrCorrupt(t *testing.T, m *model, table *Table) {
 	t.Helper()
 	for i := range m.entries {
 		want := &m.entries[i]
@@ -94,7 +94,7 @@ func TestFlippedBits(t *testing.T) {
 							t.Fatalf("bit %d of byte %d of %d: Verify: %v", bit, at, len(file), err)
 						}
 						if c.step == 1 {
-							checkAnswersOrCorrupt(t, c.m, table)
+							checkResultsOrCorrupt(t, c.m, table)
 						}
 					}
 					file[at] ^= 1 << bit

@@ -124,7 +124,7 @@ func TestGolden(t *testing.T) {
 		t.Errorf("root is %s, not %s", info.Root, root)
 	}
 	table := open(t, want, Options{Expect: &info})
-	checkAnswersOrCorrupt(t, m, table)
+	checkResultsOrCorrupt(t, m, table)
 	if err := table.Verify(t.Context(), nil); err != nil {
 		t.Error(err)
 	}

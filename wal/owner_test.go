@@ -23,8 +23,8 @@ func openAs(fs vfs.FS, owner Owner, adopt bool) (*Log, error) {
 // mustBelongTo checks that err is an *OwnerError with the given owners.
 func mustBelongTo(t *testing.T, err error, has, want Owner) {
 	t.Helper()
-	var refused *OwnerError
-	if !errors.As(err, &refused) || *refused != (OwnerError{Dir: testDir, Has: has, Want: want}) {
+	var rejected *OwnerError
+	if !errors.As(err, &rejected) || *rejected != (OwnerError{Dir: testDir, Has: has, Want: want}) {
 		t.Fatalf("a log of %s opened by %s: %v", has, want, err)
 	}
 }
@@ -47,7 +47,7 @@ func TestForeignLog(t *testing.T) {
 			if after := logFiles(t, left); writes > 0 || fmt.Sprint(after) != fmt.Sprint(before) {
 				t.Errorf("%s changed the log in %d operations, from %v to %v", owner, writes, before, after)
 			}
-			if refused, err := openCorrupted(left, ByPwrite, want); refused || err != nil {
+			if rejected, err := openCorrupted(left, ByPwrite, want); rejected || err != nil {
 				t.Errorf("its owner cannot open it any more: %v", err)
 			}
 		}

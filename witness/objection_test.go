@@ -16,15 +16,15 @@ func TestObjection(t *testing.T) {
 		t.Fatal(b.out.String())
 	}
 	for size, objects := range map[uint64]bool{6: true, 7: false, 8: false} {
-		if said := b.Objection(t.Context(), l.signed(t, size)); (said != "") != objects {
-			t.Errorf("a witness of 7 entries is asked about %d: %q", size, said)
+		if objection := b.Objection(t.Context(), l.signed(t, size)); (objection != "") != objects {
+			t.Errorf("a witness of 7 entries is asked about %d: %q", size, objection)
 		}
 	}
 	if b.Objection(t.Context(), newLog(t, 3).signed(t, 7)) == "" {
 		t.Error("no objection to another history")
 	}
 	server.Close()
-	if said := b.Objection(t.Context(), l.signed(t, 6)); said != "" {
-		t.Errorf("a witness that is away: %s", said)
+	if objection := b.Objection(t.Context(), l.signed(t, 6)); objection != "" {
+		t.Errorf("a witness that is away: %s", objection)
 	}
 }

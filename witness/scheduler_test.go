@@ -15,9 +15,9 @@ type simulation struct {
 	log *log
 	all []*fakeWitness
 	now time.Time
-	// answers, if set, overrides a witness's response. Returning nil uses the real one.
-	answers func(i int, to *request) *response
-	changes []string
+	// responses, if set, overrides a witness's response. Returning nil uses the real one.
+	responses func(i int, to *request) *response
+	changes   []string
 }
 
 func newSimulation(t *testing.T, threshold, witnesses int) *simulation {
@@ -51,8 +51,8 @@ func (p *simulation) step() {
 		for i := range due {
 			a := &due[i]
 			got := (*response)(nil)
-			if p.answers != nil {
-				got = p.answers(a.witness, a)
+			if p.responses != nil {
+				got = p.responses(a.witness, a)
 			}
 			if got == nil {
 				proof, err := p.log.proof(a.old, a.size)
@@ -102,7 +102,7 @@ func TestEachWitnessGetsWhatItLacks(t *testing.T) {
 	p := newSimulation(t, 2, 3)
 	p.round(5)
 	p.expect("")
-	p.answers = func(i int, _ *request) *response {
+	p.responses = func(i int, _ *request) *response {
 		if i == 1 {
 			return &response{problem: "the request timed out"}
 		}
@@ -110,7 +110,7 @@ func TestEachWitnessGetsWhatItLacks(t *testing.T) {
 	}
 	p.round(9)
 	p.expect("")
-	p.answers = nil
+	p.responses = nil
 	p.now = p.now.Add(minBackoff)
 	p.round(20)
 	p.expect("")
@@ -219,9 +219,9 @@ func TestMemberThatLags(t *testing.T) {
 func TestInvalidResponses(t *testing.T) {
 	other := newFakeWitness(newLog(t, 0), "witness.example/other")
 	for name, c := range map[string]struct {
-		answer  func(p *simulation, to *request) *response
-		trouble Trouble
-		words   string
+		response func(p *simulation, to *request) *response
+		fault    Trouble
+		words    string
 	}{
 		"another key": {func(p *simulation, to *request) *response {
 			return &response{status: 200, body: other.cosign(to.text, p.now.Unix())}
@@ -258,9 +258,9 @@ func TestInvalidResponses(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := newSimulation(t, 1, 2)
-			p.answers = func(i int, to *request) *response {
+			p.responses = func(i int, to *request) *response {
 				if i == 0 {
-					return c.answer(p, to)
+					return c.response(p, to)
 				}
 				return nil
 			}
@@ -270,13 +270,13 @@ func TestInvalidResponses(t *testing.T) {
 				t.Errorf("the response was accepted:\n%s", p.r.cosignedNote())
 			}
 			s := &p.r.states[0]
-			if s.trouble != c.trouble || !strings.Contains(s.detail, c.words) {
+			if s.trouble != c.fault || !strings.Contains(s.detail, c.words) {
 				t.Errorf("%q: %s", s.trouble, s.detail)
 			}
 			if !s.next.After(p.now) {
 				t.Error("no backoff after the failure")
 			}
-			p.answers = nil
+			p.responses = nil
 			p.pass(5 * time.Second)
 			if s := &p.r.states[0]; s.trouble != "" || s.detail != "" || !p.r.signed.Has(0) {
 				t.Errorf("a witness that behaves again is still %q: %s", s.trouble, s.detail)
@@ -287,7 +287,7 @@ func TestInvalidResponses(t *testing.T) {
 
 func TestFailingWitnessBacksOff(t *testing.T) {
 	p := newSimulation(t, 1, 2)
-	p.answers = func(i int, _ *request) *response {
+	p.responses = func(i int, _ *request) *response {
 		if i == 0 {
 			p.all[0].asked++
 			return &response{status: http.StatusServiceUnavailable}
@@ -307,7 +307,7 @@ func TestFailingWitnessBacksOff(t *testing.T) {
 	}
 
 	p = newSimulation(t, 1, 1)
-	p.answers = func(int, *request) *response { return &response{status: 429, retryAfter: time.Hour} }
+	p.responses = func(int, *request) *response { return &response{status: 429, retryAfter: time.Hour} }
 	p.round(1)
 	if got := p.r.states[0].next.Sub(p.now); got != maxRetryAfter {
 		t.Errorf("a witness that asks for an hour gets %v", got)

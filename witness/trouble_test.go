@@ -16,7 +16,7 @@ func TestForkOfTheSameSize(t *testing.T) {
 		p := newSimulation(t, 1, 1)
 		p.round(50)
 		p.log, p.r = newLog(t, 40), newScheduler(p.r.policy)
-		p.answers = func(_ int, to *request) *response {
+		p.responses = func(_ int, to *request) *response {
 			if to.old == to.size {
 				return conflict
 			}
@@ -35,7 +35,7 @@ func TestForkOutlastsOtherTroubles(t *testing.T) {
 	p.log = newLog(t, 40)
 	p.round(60)
 	for _, a := range []*response{{problem: timedOut}, {status: http.StatusNotFound}, {status: http.StatusOK, body: "<html>"}} {
-		p.answers = func(int, *request) *response { return a }
+		p.responses = func(int, *request) *response { return a }
 		p.pass(5 * time.Minute)
 		if s := &p.r.states[0]; s.trouble != Forked || !strings.Contains(s.detail, "the 50 entries") {
 			t.Errorf("after %+v: %s: %s", a, s.trouble, s.detail)

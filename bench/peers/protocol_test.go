@@ -177,20 +177,20 @@ func TestConsumeInPieces(t *testing.T) {
 	h := dialHTTP1(load{kind: get}, "a")
 	w := newWork(load{kind: get, keys: 10}, 0)
 	h.request(nil, 0, 1, w)
-	answer := fmt.Sprintf("HTTP/1.1 200 OK\r\nContent-Length: %d\r\nETag: \"1\"\r\n\r\n%s", valueBytes,
+	response := fmt.Sprintf("HTTP/1.1 200 OK\r\nContent-Length: %d\r\nETag: \"1\"\r\n\r\n%s", valueBytes,
 		newWork(load{}, 0).appendValue(nil, 1))
-	for n := range len(answer) + 1 {
-		answered := 0
-		took, _, err := h.consume([]byte(answer[:n]), nil, func(_ int, reason string) {
-			if answered++; reason != "" {
+	for n := range len(response) + 1 {
+		responded := 0
+		took, _, err := h.consume([]byte(response[:n]), nil, func(_ int, reason string) {
+			if responded++; reason != "" {
 				t.Fatal(reason)
 			}
 		})
-		if whole := n == len(answer); err != nil || (answered == 1) != whole || (took == n) != (whole || n == 0) {
-			t.Fatalf("%d of %d bytes: consumed %d, parsed %d responses, err = %v", n, len(answer), took, answered, err)
+		if whole := n == len(response); err != nil || (responded == 1) != whole || (took == n) != (whole || n == 0) {
+			t.Fatalf("%d of %d bytes: consumed %d, parsed %d responses, err = %v", n, len(response), took, responded, err)
 		}
 	}
-	if _, _, err := h.consume([]byte(answer), nil, func(int, string) {}); err == nil {
+	if _, _, err := h.consume([]byte(response), nil, func(int, string) {}); err == nil {
 		t.Fatal("an unsolicited response was accepted")
 	}
 }

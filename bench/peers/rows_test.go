@@ -29,7 +29,7 @@ func TestResponsesAreChecked(t *testing.T) {
 	w := newWork(load{}, 0)
 	value := fmt.Sprintf("$256\r\n%s\r\n", w.appendValue(nil, 0))
 	receipts := strings.Repeat(fmt.Sprintf("{\"seq\":1,\"key\":%q}\n", appendKey(nil, 0)), 2)
-	for answers, p := range map[string]protocol{
+	for responses, p := range map[string]protocol{
 		"+OK\r\n-ERR\r\n": dialRESP(load{kind: put}, ""),
 		value + value:     dialRESP(load{kind: get}, ""),
 		value + "$-1\r\n": dialRESP(load{kind: get}, ""),
@@ -37,14 +37,14 @@ func TestResponsesAreChecked(t *testing.T) {
 	} {
 		p.request(p.request(nil, 0, 0, w), 1, 1, w)
 		var right []bool
-		for from, to := 0, 0; to <= len(answers); to++ {
-			took, _, err := p.consume([]byte(answers[from:to]), nil, func(_ int, reason string) { right = append(right, reason == "") })
+		for from, to := 0, 0; to <= len(responses); to++ {
+			took, _, err := p.consume([]byte(responses[from:to]), nil, func(_ int, reason string) { right = append(right, reason == "") })
 			if from += took; err != nil {
 				t.Fatal(err)
 			}
 		}
 		if !slices.Equal(right, []bool{true, false}) {
-			t.Errorf("%q: %v", answers, right)
+			t.Errorf("%q: %v", responses, right)
 		}
 	}
 }

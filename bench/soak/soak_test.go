@@ -33,9 +33,9 @@ func TestWrongResponsesFail(t *testing.T) {
 }
 
 func TestOverloadIsRepeated(t *testing.T) {
-	var refused sync.Once
+	var rejected sync.Once
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		refused.Do(func() { w.WriteHeader(http.StatusServiceUnavailable) })
+		rejected.Do(func() { w.WriteHeader(http.StatusServiceUnavailable) })
 	}))
 	defer server.Close()
 	c := conn{addr: server.Listener.Addr().String()}

@@ -100,13 +100,13 @@ func TestAuditFlood(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "audit.log")
 	f := newAudit(t, name)
 	now := time.Now()
-	refused := func(from string) {
+	rejected := func(from string) {
 		f.recordEvent(httpapi.AuditEvent{Time: now, Event: httpapi.AuditRefused, Address: netip.MustParseAddr(from)})
 	}
 	for range 100_000 {
-		refused("10.0.0.1")
+		rejected("10.0.0.1")
 	}
-	refused("10.0.0.2")
+	rejected("10.0.0.2")
 	for range 500 { // as in an unprotected ledger
 		f.recordEvent(httpapi.AuditEvent{Time: now, Event: httpapi.AuditAdmin, Address: netip.MustParseAddr("10.0.0.1")})
 	}

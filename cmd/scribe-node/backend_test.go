@@ -199,8 +199,8 @@ func (b *singleKeyBackend) Peek(key []byte, _ ledger.Selector) (*ledger.Entry, e
 // behind.
 func TestBarrierAndReadUseSameNode(t *testing.T) {
 	s := newSlot(1)
-	behind := &singleKeyBackend{}
-	before := &singleKeyBackend{has: true, barrier: func() { s.setBackend(behind) }}
+	after := &singleKeyBackend{}
+	before := &singleKeyBackend{has: true, barrier: func() { s.setBackend(after) }}
 	s.setBackend(before)
 	w := httptest.NewRecorder()
 	r := httptest.NewRequest("GET", "/v1/kv/a", nil)

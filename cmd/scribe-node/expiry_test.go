@@ -85,7 +85,7 @@ func TestAllCertificatesExpire(t *testing.T) {
 		c.Cluster.Initial = append(c.Cluster.Initial, config.Peer{ID: id, RaftAddr: l.Addr().String()})
 	}
 	nodes, members := make([]*openNode, 3), make([]*certs.Members, 3)
-	var founding sync.WaitGroup
+	var bootstrapping sync.WaitGroup
 	for i, l := range listeners {
 		c.Node.ID = uint64(i + 1)
 		issue(c.Node.ID)
@@ -100,7 +100,7 @@ func TestAllCertificatesExpire(t *testing.T) {
 			addrs: &addresses{raft: l, advertiseRaft: l.Addr().String(), advertiseHTTP: "127.0.0.1:1"}}
 		opts := nodeOptions(c, p.addrs, p.logs.Logger, prometheus.NewRegistry())
 		opts.FS = vfs.NewMem()
-		founding.Go(func() {
+		bootstrapping.Go(func() {
 			err := p.bootstrapCluster(&opts)
 			if err == nil {
 				nodes[i], err = openConnected(opts, transport.Regions{}, l, m, nil, p.logs.Logger, nil)
@@ -110,7 +110,7 @@ func TestAllCertificatesExpire(t *testing.T) {
 			}
 		})
 	}
-	founding.Wait()
+	bootstrapping.Wait()
 	for _, n := range nodes {
 		if n != nil {
 			defer n.close()
@@ -119,8 +119,8 @@ func TestAllCertificatesExpire(t *testing.T) {
 	if t.Failed() {
 		return
 	}
-	write := func(key string, patience time.Duration) error {
-		ctx, cancel := context.WithTimeout(t.Context(), patience)
+	write := func(key string, timeout time.Duration) error {
+		ctx, cancel := context.WithTimeout(t.Context(), timeout)
 		defer cancel()
 		for {
 			_, err := nodes[0].Write(ctx, &ledger.Command{Ops: []ledger.WriteOp{{Op: tlog.OpPut, Key: []byte(key), Value: []byte("x")}}})
@@ -130,7 +130,7 @@ func TestAllCertificatesExpire(t *testing.T) {
 			time.Sleep(10 * time.Millisecond)
 		}
 	}
-	refused := func() bool {
+	rejected := func() bool {
 		for _, n := range nodes {
 			for _, p := range n.transport.Peers() {
 				if p.Connected || !strings.Contains(p.LastError, "it expired on") {
@@ -147,7 +147,7 @@ func TestAllCertificatesExpire(t *testing.T) {
 	for _, l := range listeners {
 		l.cut()
 	}
-	for deadline := time.Now().Add(time.Minute); !refused(); time.Sleep(10 * time.Millisecond) {
+	for deadline := time.Now().Add(time.Minute); !rejected(); time.Sleep(10 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			t.Fatalf("members with certificates that have expired: %+v", nodes[0].transport.Peers())
 		}

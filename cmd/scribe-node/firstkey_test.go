@@ -72,9 +72,9 @@ func TestFirstKey(t *testing.T) {
 func TestKeyFiles(t *testing.T) {
 	dir := t.TempDir()
 	for name, tc := range map[string]struct {
-		text string
-		mode os.FileMode
-		says string
+		text    string
+		mode    os.FileMode
+		wantErr string
 	}{
 		"loose": {client.DrawSecret(), 0o644, "chmod 600"},
 		"short": {"scribe_secret", 0o600, "invalid access key"},
@@ -89,7 +89,7 @@ func TestKeyFiles(t *testing.T) {
 		}
 		var out, errs bytes.Buffer
 		code := run([]string{"--check-config", "--admin-key-file", file}, nil, &out, &errs)
-		if code != exitConfiguration || !strings.Contains(errs.String(), tc.says) || !strings.Contains(errs.String(), "access.admin_key_file") ||
+		if code != exitConfiguration || !strings.Contains(errs.String(), tc.wantErr) || !strings.Contains(errs.String(), "access.admin_key_file") ||
 			strings.Count(errs.String(), "\n") != 1 || strings.Contains(errs.String(), "secret") {
 			t.Errorf("%s: exit status %d, %s", name, code, &errs)
 		}

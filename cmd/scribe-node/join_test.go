@@ -23,8 +23,8 @@ const someCluster = "000102030405060708090a0b0c0d0e0f"
 func TestCheckJoined(t *testing.T) {
 	root := strings.Repeat("0", 64)
 	for _, tc := range []struct {
-		name, answer string
-		refused      bool
+		name, response string
+		rejected       bool
 	}{
 		{"the same cluster", fmt.Sprintf(`{"cluster_id":%q,"root":%q}`, someCluster, root), false},
 		{"another cluster", fmt.Sprintf(`{"cluster_id":%q,"root":%q}`, strings.Repeat("f", 32), root), true},
@@ -33,23 +33,23 @@ func TestCheckJoined(t *testing.T) {
 		{"no response", "", false},
 	} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if tc.answer == "" {
+			if tc.response == "" {
 				panic(http.ErrAbortHandler)
 			}
 			if r.URL.Path != "/cluster/status" {
 				t.Errorf("%s: %s is asked", tc.name, r.URL.Path)
 			}
-			fmt.Fprint(w, tc.answer)
+			fmt.Fprint(w, tc.response)
 		}))
 		c := config.Default()
 		c.Cluster.Join, c.Node.DataDir = server.URL, "somewhere"
 		err := checkJoined(c, someCluster)
 		server.Close()
 		var problem *config.Error
-		if errors.As(err, &problem) != tc.refused || err != nil && !tc.refused {
+		if errors.As(err, &problem) != tc.rejected || err != nil && !tc.rejected {
 			t.Errorf("%s: %v", tc.name, err)
 		}
-		if tc.refused && (!strings.Contains(err.Error(), someCluster) || !strings.Contains(err.Error(), "somewhere")) {
+		if tc.rejected && (!strings.Contains(err.Error(), someCluster) || !strings.Contains(err.Error(), "somewhere")) {
 			t.Errorf("%s: %v does not say which cluster, or which directory", tc.name, err)
 		}
 		if err := checkJoined(c, someCluster); err != nil {
@@ -61,9 +61,9 @@ func TestCheckJoined(t *testing.T) {
 // joinScript serves join requests with scripted responses: "503", "200", "409", "301", "html", "odd
 // id" or "hang up". The last one repeats.
 type joinScript struct {
-	t       *testing.T
-	answers []string
-	bodies  []string
+	t         *testing.T
+	responses []string
+	bodies    []string
 }
 
 func (s *joinScript) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -71,14 +71,14 @@ func (s *joinScript) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err != nil || r.Method != http.MethodPost || r.URL.Path != "/cluster/join" {
 		s.t.Errorf("%s %s: %v", r.Method, r.URL, err)
 	}
-	answer := s.answers[min(len(s.bodies), len(s.answers)-1)]
+	response := s.responses[min(len(s.bodies), len(s.responses)-1)]
 	s.bodies = append(s.bodies, string(body))
 	problem := func(status int, code string) {
 		w.Header().Set("Content-Type", "application/problem+json")
 		w.WriteHeader(status)
 		fmt.Fprintf(w, `{"code":%q,"detail":"the reason"}`, code)
 	}
-	switch answer {
+	switch response {
 	case "200":
 		fmt.Fprintf(w, `{"node_id":4,"cluster_id":%q,"members":[{"node_id":1,"raft_addr":"h:1"}]}`, someCluster)
 	case "odd id":
@@ -109,9 +109,9 @@ func TestLoopbackAddresses(t *testing.T) {
 
 func TestJoin(t *testing.T) {
 	for _, tc := range []struct {
-		answers  string
-		attempts int
-		want     string // expected in the error; empty for success
+		responses string
+		attempts  int
+		want      string // expected in the error; empty for success
 	}{
 		{"200", 1, ""},
 		{"503,hang up,503,200", 4, ""},
@@ -121,7 +121,7 @@ func TestJoin(t *testing.T) {
 		{"html", 1, "not a member of a ledger cluster"},
 		{"odd id", 1, `cluster id "x"`},
 	} {
-		s := &joinScript{t: t, answers: strings.Split(tc.answers, ",")}
+		s := &joinScript{t: t, responses: strings.Split(tc.responses, ",")}
 		server := httptest.NewServer(s)
 		var slept []time.Duration
 		j := &joiner{endpoint: server.URL, logger: slog.New(slog.DiscardHandler), instance: 0xab,
@@ -134,10 +134,10 @@ func TestJoin(t *testing.T) {
 		server.Close()
 		if tc.want == "" && (err != nil || info.ClusterID != someCluster || info.Instance != 0xab || len(info.Members) != 1 ||
 			info.Members[0].RaftAddr != "h:1") || tc.want != "" && (err == nil || !strings.Contains(err.Error(), tc.want)) {
-			t.Errorf("%s: %+v, %v", tc.answers, info, err)
+			t.Errorf("%s: %+v, %v", tc.responses, info, err)
 		}
 		if len(s.bodies) != tc.attempts || len(slept) != tc.attempts-1 {
-			t.Errorf("%s: %d attempts, slept %v", tc.answers, len(s.bodies), slept)
+			t.Errorf("%s: %d attempts, slept %v", tc.responses, len(s.bodies), slept)
 		}
 		for i, body := range s.bodies {
 			if body != `{"node_id":4,"raft_addr":"r:1","http_addr":"h:1","learner":true,"instance":"00000000000000ab"}` {
@@ -152,7 +152,7 @@ func TestJoin(t *testing.T) {
 
 // An older member rejects a join with an instance ID and accepts one without.
 func TestJoinOlderMember(t *testing.T) {
-	s := &joinScript{t: t, answers: []string{"400", "200"}}
+	s := &joinScript{t: t, responses: []string{"400", "200"}}
 	server := httptest.NewServer(s)
 	defer server.Close()
 	j := &joiner{endpoint: server.URL, logger: slog.New(slog.DiscardHandler), instance: 0xab, member: client.NewMember{NodeID: 4}}

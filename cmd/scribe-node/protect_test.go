@@ -57,7 +57,7 @@ func TestOpenPorts(t *testing.T) {
 		http, raft fakeListener
 		tls        config.TLS
 		between    string   // cluster.tls; empty for off
-		says       []string // nil if no port is open
+		wantOutput []string // nil if no port is open
 		metrics    []string
 		keys       *access.Table
 	}{
@@ -107,12 +107,12 @@ func TestOpenPorts(t *testing.T) {
 			health, metrics = string(b), w.Body.String()
 		}
 		for where, text := range map[string]string{"log": log.String(), "banner": terminal.String(), "health": health} {
-			if tc.says == nil && strings.Contains(text, "anyone") {
+			if tc.wantOutput == nil && strings.Contains(text, "anyone") {
 				t.Errorf("%s: the %s reports unprotected access: %s", name, where, text)
 			}
-			for _, says := range tc.says {
-				if !strings.Contains(text, says) {
-					t.Errorf("%s: the %s does not say %q: %s", name, where, says, text)
+			for _, wantOutput := range tc.wantOutput {
+				if !strings.Contains(text, wantOutput) {
+					t.Errorf("%s: the %s does not say %q: %s", name, where, wantOutput, text)
 				}
 			}
 		}

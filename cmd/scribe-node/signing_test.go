@@ -44,7 +44,7 @@ func TestSigningFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	good, bare := file("good", k.Secret()+"\n"), strings.SplitAfter(note, "\n\n")[0]
-	for says, s := range map[string]config.Signing{
+	for wantErr, s := range map[string]config.Signing{
 		"":                                   {KeyFile: good, Origin: k.Origin(), LastCheckpoint: file("last", "\ufeff"+strings.ReplaceAll(note, "\n", "\r\n"))},
 		"signing.key_file: " + dir + "/none": {KeyFile: filepath.Join(dir, "none")},
 		`a key for origin "example.com/ledger", but signing.origin is "other"`: {KeyFile: good, Origin: "other"},
@@ -55,8 +55,8 @@ func TestSigningFiles(t *testing.T) {
 		c := config.Default()
 		c.Node.DataDir, c.Signing = filepath.Join(dir, "data"), s
 		err := checkFiles(c)
-		if (err == nil) != (says == "") || err != nil && (!strings.Contains(err.Error(), says) || strings.Contains(err.Error(), "PRIVATE")) {
-			t.Errorf("%v, want %q", err, says)
+		if (err == nil) != (wantErr == "") || err != nil && (!strings.Contains(err.Error(), wantErr) || strings.Contains(err.Error(), "PRIVATE")) {
+			t.Errorf("%v, want %q", err, wantErr)
 		}
 	}
 }

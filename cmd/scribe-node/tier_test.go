@@ -59,10 +59,10 @@ func TestTierOptions(t *testing.T) {
 // flags, or if that tier already exists. Other members have none unless a store is configured.
 func TestPrivateStore(t *testing.T) {
 	peers := []config.Peer{{ID: 1, RaftAddr: "127.0.0.1:9001"}, {ID: 2, RaftAddr: "127.0.0.1:9002"}}
-	identity := func(founders string) func(*config.Config) {
+	identity := func(initialMembers string) func(*config.Config) {
 		return func(c *config.Config) {
 			text := `{"format":1,"node_id":1,"cluster_id":"000102030405060708090a0b0c0d0e0f","instance":"0000000000000001",` +
-				`"founding_members":[` + founders + `]}`
+				`"founding_members":[` + initialMembers + `]}`
 			if err := os.MkdirAll(c.Node.DataDir, 0o755); err != nil {
 				t.Fatal(err)
 			}
@@ -104,9 +104,9 @@ func TestPrivateStore(t *testing.T) {
 		if (cold != nil) != tc.has {
 			t.Errorf("%s: %v", what, cold)
 		}
-		said := strings.Count(log.String(), "\n") == 1 && strings.Contains(log.String(), "level=INFO") &&
+		logged := strings.Count(log.String(), "\n") == 1 && strings.Contains(log.String(), "level=INFO") &&
 			strings.Contains(log.String(), "tier.dir")
-		if want := !tc.has && c.Tier.Backend == "dir"; said != want || !said && log.Len() > 0 {
+		if want := !tc.has && c.Tier.Backend == "dir"; logged != want || !logged && log.Len() > 0 {
 			t.Errorf("%s: logged %s", what, &log)
 		}
 		if err := cold.close(); err != nil {
@@ -251,7 +251,7 @@ func TestCheckRestored(t *testing.T) {
 		t.Fatal(err)
 	}
 	other := strings.Repeat("f", 32)
-	for ledger, refused := range map[string]bool{"": false, someCluster: false, other: true} {
+	for ledger, rejected := range map[string]bool{"": false, someCluster: false, other: true} {
 		store := &flakyStore{Store: objstore.NewMem(objstore.MemOptions{})}
 		if ledger != "" {
 			if err := archive.Claim(t.Context(), store, archive.Identity{LedgerID: ledger, Origin: "scribe/" + ledger}); err != nil {
@@ -259,7 +259,7 @@ func TestCheckRestored(t *testing.T) {
 			}
 		}
 		err := checkRestored(fsys, "data", store)
-		if errors.As(err, new(*identity.RefusedError)) != refused || err != nil && !strings.Contains(err.Error(), other) {
+		if errors.As(err, new(*identity.RefusedError)) != rejected || err != nil && !strings.Contains(err.Error(), other) {
 			t.Errorf("ledger %q: %v", ledger, err)
 		}
 		store.errs = []error{&objstore.Error{Op: "get", Key: objstore.LedgerName, Temporary: true, Err: errors.New("slow down")}}
@@ -272,17 +272,17 @@ func TestCheckRestored(t *testing.T) {
 // Temporary store errors are retried and reported once. Permanent errors are returned.
 func TestTakeOverArchive(t *testing.T) {
 	away := &objstore.Error{Op: "get", Key: "latest", Temporary: true, Err: errors.New("slow down")}
-	told := 0
+	notified := 0
 	store := &flakyStore{Store: objstore.NewMem(objstore.MemOptions{}), errs: []error{away, away}}
 	take := func(ctx context.Context, retry func(error)) error {
 		return takeOverArchive(ctx, &node.Options{Tier: &tier.Options{Store: store}}, retry)
 	}
-	err := take(t.Context(), func(error) { told++ })
-	if !errors.Is(err, archive.ErrNothingPublished) || told != 1 || len(store.errs) != 0 {
-		t.Errorf("%v, reported %d times", err, told)
+	err := take(t.Context(), func(error) { notified++ })
+	if !errors.Is(err, archive.ErrNothingPublished) || notified != 1 || len(store.errs) != 0 {
+		t.Errorf("%v, reported %d times", err, notified)
 	}
 	store.errs = []error{&objstore.Error{Op: "get", Key: "latest", Err: objstore.ErrAccessDenied}}
-	if err := take(t.Context(), func(error) { told++ }); !errors.Is(err, objstore.ErrAccessDenied) || told != 1 {
+	if err := take(t.Context(), func(error) { notified++ }); !errors.Is(err, objstore.ErrAccessDenied) || notified != 1 {
 		t.Errorf("%v", err)
 	}
 	ctx, cancel := context.WithCancelCause(t.Context())

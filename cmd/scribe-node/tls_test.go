@@ -77,22 +77,22 @@ func TestRejectedMemberConnections(t *testing.T) {
 	common := here.issue(certs.Node, "common", 0, "ledger.test")
 	first, second := here.secret("first", "0a"), here.secret("second", "0b")
 	for name, tc := range map[string]struct {
-		accepts, dials    *certs.Files  // nil for no TLS
-		clock             time.Duration // clock offset of the dialing node while it loads its files
-		is                uint64        // node ID in the certificate, if not 2
-		common            bool
-		says, saysDialler string // saysDialler defaults to says
+		accepts, dials               *certs.Files  // nil for no TLS
+		clock                        time.Duration // clock offset of the dialing node while it loads its files
+		is                           uint64        // node ID in the certificate, if not 2
+		common                       bool
+		wantOutput, wantDialerOutput string // wantDialerOutput defaults to wantOutput
 	}{
-		"another CA":         {accepts: &one, dials: &foreign, says: "certificate of the node that dials: x509: certificate signed by unknown authority"},
-		"another name":       {accepts: ptr(here.issue(certs.Node, "else", 0, "10.0.0.1", "scribe://test/node/1")), dials: &good, says: "certificate of the node that was dialled: x509: certificate is valid for 10.0.0.1, not 127.0.0.1"},
-		"expired":            {accepts: &one, dials: ptr(here.issue(certs.Node, "late", -2*time.Hour, "127.0.0.1", "scribe://test/node/2")), clock: -2 * time.Hour, says: "certificate of the node that dials: it expired on"},
-		"not yet valid":      {accepts: &one, dials: ptr(here.issue(certs.Node, "early", 3*time.Hour, "127.0.0.1", "scribe://test/node/2")), clock: 3 * time.Hour, says: "certificate of the node that dials: it is not valid before"},
-		"another ledger":     {accepts: &one, dials: ptr(here.issue(certs.Node, "orders", 0, "127.0.0.1", "scribe://orders/node/2")), says: "it names node 2 of ledger orders, but the other node belongs to ledger test"},
-		"another node":       {accepts: &one, dials: ptr(here.issue(certs.Node, "three", 0, "127.0.0.1", "scribe://test/node/3")), is: 3, says: "it names node 3 of ledger test, not node 2"},
-		"another secret":     {accepts: ptr(with(common, first)), dials: ptr(with(common, second)), common: true, says: "no secret in common"},
-		"no secret":          {accepts: ptr(with(common, first)), dials: &good, common: true, says: "the node that dials proves no secret"},
-		"no TLS":             {accepts: &one, dials: nil, says: "it does not use TLS, which this node requires", saysDialler: "the peer uses TLS, but this node does not"},
-		"TLS to one without": {accepts: nil, dials: &good, says: "the peer uses TLS, but this node does not", saysDialler: "it closes TLS connections, but this node requires TLS"},
+		"another CA":         {accepts: &one, dials: &foreign, wantOutput: "certificate of the node that dials: x509: certificate signed by unknown authority"},
+		"another name":       {accepts: ptr(here.issue(certs.Node, "else", 0, "10.0.0.1", "scribe://test/node/1")), dials: &good, wantOutput: "certificate of the node that was dialled: x509: certificate is valid for 10.0.0.1, not 127.0.0.1"},
+		"expired":            {accepts: &one, dials: ptr(here.issue(certs.Node, "late", -2*time.Hour, "127.0.0.1", "scribe://test/node/2")), clock: -2 * time.Hour, wantOutput: "certificate of the node that dials: it expired on"},
+		"not yet valid":      {accepts: &one, dials: ptr(here.issue(certs.Node, "early", 3*time.Hour, "127.0.0.1", "scribe://test/node/2")), clock: 3 * time.Hour, wantOutput: "certificate of the node that dials: it is not valid before"},
+		"another ledger":     {accepts: &one, dials: ptr(here.issue(certs.Node, "orders", 0, "127.0.0.1", "scribe://orders/node/2")), wantOutput: "it names node 2 of ledger orders, but the other node belongs to ledger test"},
+		"another node":       {accepts: &one, dials: ptr(here.issue(certs.Node, "three", 0, "127.0.0.1", "scribe://test/node/3")), is: 3, wantOutput: "it names node 3 of ledger test, not node 2"},
+		"another secret":     {accepts: ptr(with(common, first)), dials: ptr(with(common, second)), common: true, wantOutput: "no secret in common"},
+		"no secret":          {accepts: ptr(with(common, first)), dials: &good, common: true, wantOutput: "the node that dials proves no secret"},
+		"no TLS":             {accepts: &one, dials: nil, wantOutput: "it does not use TLS, which this node requires", wantDialerOutput: "the peer uses TLS, but this node does not"},
+		"TLS to one without": {accepts: nil, dials: &good, wantOutput: "the peer uses TLS, but this node does not", wantDialerOutput: "it closes TLS connections, but this node requires TLS"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			open := func(id uint64, files *certs.Files, clock time.Duration, log *logBuffer) *transport.Transport {
@@ -133,16 +133,16 @@ func TestRejectedMemberConnections(t *testing.T) {
 			a := open(1, tc.accepts, 0, &logs[0])
 			b := open(2, tc.dials, tc.clock, &logs[1])
 			b.SetPeers([]raft.Member{{ID: 1, RaftAddr: a.Addr().String()}})
-			logs[0].Await(t, tc.says)
-			if tc.saysDialler != "" {
-				tc.says = tc.saysDialler
+			logs[0].Await(t, tc.wantOutput)
+			if tc.wantDialerOutput != "" {
+				tc.wantOutput = tc.wantDialerOutput
 			}
-			logs[1].Await(t, tc.says)
+			logs[1].Await(t, tc.wantOutput)
 		})
 	}
 }
 
-// A TLS 1.2 client on the raft port is rejected, and the log says why.
+// A TLS 1.2 client on the raft port is rejected, and the reason is logged.
 func TestOldTLSBetweenMembers(t *testing.T) {
 	here := newTestCA(t)
 	m, err := certs.NewMembers(certs.MembersOptions{ID: 1, ServerOptions: certs.ServerOptions{
@@ -189,22 +189,22 @@ func TestRejectedClientConnections(t *testing.T) {
 	foreign := other.issue(certs.Client, "known", 0)
 	lapsed := here.issue(certs.Client, "lapsed", -2*time.Hour)
 	for name, tc := range map[string]struct {
-		node           *certs.Files  // nil for no TLS
-		clock          time.Duration // the node's clock offset while it loads its files
-		client         certs.Files
-		plain, old     bool // the client uses no TLS, or TLS 1.2
-		says, saysNode string
+		node                       *certs.Files  // nil for no TLS
+		clock                      time.Duration // the node's clock offset while it loads its files
+		client                     certs.Files
+		plain, old                 bool // the client uses no TLS, or TLS 1.2
+		wantOutput, wantNodeOutput string
 	}{
-		"another CA":            {node: &node, client: foreign, says: "certificate signed by unknown authority", saysNode: "from CN=test"},
-		"another name":          {node: &elsewhere, client: known, says: "certificate is valid for 10.0.0.1, not 127.0.0.1", saysNode: "for 10.0.0.1, from"},
-		"expired":               {node: &expired, clock: -2 * time.Hour, client: known, says: "certificate has expired", saysNode: "valid from"},
-		"not yet valid":         {node: &early, clock: 3 * time.Hour, client: known, says: "is before", saysNode: "valid from"},
-		"no certificate":        {node: &node, client: certs.Files{CA: node.CA}, says: "certificate required", saysNode: "client didn't provide a certificate"},
-		"one of another CA":     {node: &node, client: certs.Files{CA: node.CA, Cert: foreign.Cert, Key: foreign.Key}, says: "unknown certificate authority", saysNode: "signed by unknown authority"},
-		"one that has expired":  {node: &node, client: lapsed, says: "expired certificate", saysNode: "certificate has expired"},
-		"no TLS":                {node: &node, plain: true, says: "use https://", saysNode: "the client speaks plain HTTP, but this port requires TLS"},
-		"TLS on a port without": {client: known, says: "server gave HTTP response to HTTPS client", saysNode: "speaks TLS, but this port does not"},
-		"an old protocol":       {node: &node, client: known, old: true, says: "protocol version not supported", saysNode: "client offered only unsupported versions"},
+		"another CA":            {node: &node, client: foreign, wantOutput: "certificate signed by unknown authority", wantNodeOutput: "from CN=test"},
+		"another name":          {node: &elsewhere, client: known, wantOutput: "certificate is valid for 10.0.0.1, not 127.0.0.1", wantNodeOutput: "for 10.0.0.1, from"},
+		"expired":               {node: &expired, clock: -2 * time.Hour, client: known, wantOutput: "certificate has expired", wantNodeOutput: "valid from"},
+		"not yet valid":         {node: &early, clock: 3 * time.Hour, client: known, wantOutput: "is before", wantNodeOutput: "valid from"},
+		"no certificate":        {node: &node, client: certs.Files{CA: node.CA}, wantOutput: "certificate required", wantNodeOutput: "client didn't provide a certificate"},
+		"one of another CA":     {node: &node, client: certs.Files{CA: node.CA, Cert: foreign.Cert, Key: foreign.Key}, wantOutput: "unknown certificate authority", wantNodeOutput: "signed by unknown authority"},
+		"one that has expired":  {node: &node, client: lapsed, wantOutput: "expired certificate", wantNodeOutput: "certificate has expired"},
+		"no TLS":                {node: &node, plain: true, wantOutput: "use https://", wantNodeOutput: "the client speaks plain HTTP, but this port requires TLS"},
+		"TLS on a port without": {client: known, wantOutput: "server gave HTTP response to HTTPS client", wantNodeOutput: "speaks TLS, but this port does not"},
+		"an old protocol":       {node: &node, client: known, old: true, wantOutput: "protocol version not supported", wantNodeOutput: "client offered only unsupported versions"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var log logBuffer
@@ -236,10 +236,10 @@ func TestRejectedClientConnections(t *testing.T) {
 			defer c.CloseIdleConnections()
 			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 			defer cancel()
-			if _, err = c.Put(ctx, "a", []byte("b"), client.PutOptions{}); err == nil || !strings.Contains(err.Error(), tc.says) || strings.Contains(err.Error(), "\n") {
-				t.Errorf("client error = %v, want %q", err, tc.says)
+			if _, err = c.Put(ctx, "a", []byte("b"), client.PutOptions{}); err == nil || !strings.Contains(err.Error(), tc.wantOutput) || strings.Contains(err.Error(), "\n") {
+				t.Errorf("client error = %v, want %q", err, tc.wantOutput)
 			}
-			log.Await(t, tc.saysNode)
+			log.Await(t, tc.wantNodeOutput)
 		})
 	}
 }
@@ -274,8 +274,8 @@ func TestUnusableTLSFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, tc := range map[string]struct {
-		change func(*config.Config)
-		says   []string
+		change     func(*config.Config)
+		wantOutput []string
 	}{
 		"a key that others read":    {func(c *config.Config) { c.Cluster.TLSKeyFile = readable }, []string{"cluster.tls_key_file", "others can read"}},
 		"a secret that others read": {func(c *config.Config) { c.Cluster.SecretFile = readable }, []string{"cluster.secret_file", "others can read"}},
@@ -291,7 +291,7 @@ func TestUnusableTLSFiles(t *testing.T) {
 		}
 		tc.change(&c)
 		err := checkFiles(c)
-		for _, text := range tc.says {
+		for _, text := range tc.wantOutput {
 			if err == nil || !strings.Contains(err.Error(), text) || strings.Contains(err.Error(), "\n") {
 				t.Errorf("%s: %v, which does not say %q", name, err, text)
 			}

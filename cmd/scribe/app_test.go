@@ -87,7 +87,7 @@ func (l *ledgerServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	l.last = r
 	l.body, _ = io.ReadAll(r.Body)
 	newest := l.size - 1
-	answer := func(status int, doc any) {
+	response := func(status int, doc any) {
 		w.WriteHeader(status)
 		json.NewEncoder(w).Encode(doc)
 	}
@@ -100,22 +100,22 @@ func (l *ledgerServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		io.WriteString(w, l.value(newest))
 	case path == "/v1/kv/a":
 		l.size++
-		answer(http.StatusCreated, map[string]any{"seq": l.size - 1, "time": moment, "size": len(l.body),
+		response(http.StatusCreated, map[string]any{"seq": l.size - 1, "time": moment, "size": len(l.body),
 			"leaf_hash": merkle.Hash{}.String()})
 	case path == "/verify/a":
-		answer(http.StatusOK, l.proof(newest))
+		response(http.StatusOK, l.proof(newest))
 	case path == "/v1/proof/consistency":
 		var from, to uint64
 		fmt.Sscan(r.URL.Query().Get("from")+" "+r.URL.Query().Get("to"), &from, &to)
 		h := merkle.Hash{}.String()
-		answer(http.StatusOK, map[string]any{"from": from, "to": to, "from_root": h, "to_root": h,
+		response(http.StatusOK, map[string]any{"from": from, "to": to, "from_root": h, "to_root": h,
 			"proof": hexHashes(merkle.ConsistencyProof(from, to, nodeFunc(l.leaves(to))))})
 	case path == "/checkpoint" && l.key != nil:
 		io.WriteString(w, l.checkpoint())
 	case path == "/checkpoint/key" && l.key != nil:
 		io.WriteString(w, l.key.Verifier()+"\n")
 	case path == "/v1/history/a", path == "/v1/entries":
-		answer(http.StatusOK, map[string]any{"entries": []any{entry}})
+		response(http.StatusOK, map[string]any{"entries": []any{entry}})
 	case path == "/v1/range":
 		odd := map[string]any{"key_b64": base64.StdEncoding.EncodeToString([]byte("b\x1b[2J\xff"))}
 		for name, v := range entry {
@@ -123,13 +123,13 @@ func (l *ledgerServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 				odd[name] = v
 			}
 		}
-		answer(http.StatusOK, map[string]any{"entries": []any{entry, odd}})
+		response(http.StatusOK, map[string]any{"entries": []any{entry, odd}})
 	case path == "/cluster/status":
-		answer(http.StatusOK, map[string]any{"node_id": 1, "role": "leader", "tree_size": l.size,
+		response(http.StatusOK, map[string]any{"node_id": 1, "role": "leader", "tree_size": l.size,
 			"root": merkle.RootOf(l.leaves(l.size)).String()})
 	default:
 		w.Header().Set("Content-Type", "application/problem+json")
-		answer(http.StatusNotFound, map[string]any{"code": "key_not_found", "detail": "there is no such key"})
+		response(http.StatusNotFound, map[string]any{"code": "key_not_found", "detail": "there is no such key"})
 	}
 }
 

@@ -25,9 +25,9 @@ func TestCerts(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, tc := range []struct {
-		args string
-		code int
-		says string
+		args    string
+		code    int
+		wantErr string
 	}{
 		{"node n1 10.0.0.2", exitFailure, "--overwrite"},
 		{"ca", exitFailure, "--overwrite"},
@@ -38,7 +38,7 @@ func TestCerts(t *testing.T) {
 		{"client x --days 99999999", exitUsage, "--days must be"},
 	} {
 		code, _, errs := c.run(in(strings.Fields(tc.args)...)...)
-		if code != tc.code || strings.Count(errs, "\n") != 1 || !strings.Contains(errs, tc.says) {
+		if code != tc.code || strings.Count(errs, "\n") != 1 || !strings.Contains(errs, tc.wantErr) {
 			t.Errorf("%s: exit status %d, %q", tc.args, code, errs)
 		}
 	}

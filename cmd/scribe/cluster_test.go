@@ -144,11 +144,11 @@ func TestStatusQueriesEveryMember(t *testing.T) {
 // belongs to this cluster.
 func TestStatusIgnoresForeignNodes(t *testing.T) {
 	cl, c := newFakeCluster(t)
-	stranger := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	foreignServer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintf(w, `{"node_id":3,"cluster_id":"other","applied_index":77,"root":%q}`, merkle.Hash{})
 	}))
-	defer stranger.Close()
-	c.env[endpointEnv] += "," + stranger.URL
+	defer foreignServer.Close()
+	c.env[endpointEnv] += "," + foreignServer.URL
 	cl.members[1].claims = 3
 	out := c.mustRun("status")
 	if tableRow(t, out, 2)[5] != "-" || tableRow(t, out, 3)[5] != "20" ||
@@ -216,7 +216,7 @@ func TestStatusQueriesEndpoints(t *testing.T) {
 }
 
 // TestStatusDoesNotLeakKey checks that a member is not queried if the access key would cross the
-// network unencrypted, and that the table says so. The address is that of a local test server,
+// network unencrypted, and that the table shows it. The address is that of a local test server,
 // under a name that does not look local.
 func TestStatusDoesNotLeakKey(t *testing.T) {
 	cl, c := newFakeCluster(t)
@@ -238,7 +238,7 @@ func TestMemberCommands(t *testing.T) {
 	if out := c.mustRun("members"); strings.Join(tableRow(t, out, 3), " ") != "3 follower yes "+cl.members[2].addr+" r3:1 -" {
 		t.Error(out)
 	}
-	for _, tc := range []struct{ args, requests, says string }{
+	for _, tc := range []struct{ args, requests, wantOutput string }{
 		{"join 4 --raft-addr h:1 --http-addr h:2",
 			`POST /cluster/join {"node_id":4,"raft_addr":"h:1","http_addr":"h:2","learner":false}`, "node 4 is a member\n"},
 		{"join 4 --raft-addr h:1 --learner",
@@ -249,7 +249,7 @@ func TestMemberCommands(t *testing.T) {
 		{"transfer", `POST /cluster/transfer {"node_id":0}`, "the leadership has moved\n"},
 	} {
 		out := c.mustRun(strings.Fields(tc.args)...)
-		if got := cl.requests[len(cl.requests)-1]; got != tc.requests || !strings.HasPrefix(out, tc.says) || tableRow(t, out, 2)[1] != "leader" {
+		if got := cl.requests[len(cl.requests)-1]; got != tc.requests || !strings.HasPrefix(out, tc.wantOutput) || tableRow(t, out, 2)[1] != "leader" {
 			t.Errorf("%s sent %s and printed\n%s", tc.args, got, out)
 		}
 	}
@@ -285,12 +285,12 @@ func TestHintWithoutLeader(t *testing.T) {
 	}))
 	defer server.Close()
 	c := &testCLI{t: t, env: map[string]string{endpointEnv: server.URL}}
-	for args, says := range map[string]string{
+	for args, wantOutput := range map[string]string{
 		"put a b": "; nothing was written, so it is safe to try again\n",
 		"get a":   "; try again, or see scribe status\n",
 		"leave 3": "; try again, or see scribe status\n",
 	} {
-		if code, _, stderr := c.run(strings.Fields(args)...); code != exitFailure || !strings.HasSuffix(stderr, says) {
+		if code, _, stderr := c.run(strings.Fields(args)...); code != exitFailure || !strings.HasSuffix(stderr, wantOutput) {
 			t.Errorf("%s: exit %d, %s", args, code, stderr)
 		}
 	}

@@ -13,15 +13,15 @@ import (
 )
 
 func TestHintMatchesCause(t *testing.T) {
-	refused := &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
+	connRefused := &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
 	alert := func(n tls.AlertError) error { return &net.OpError{Op: "remote error", Err: n} }
 	for _, tc := range []struct {
-		err     error
-		offline bool
-		says    string
+		err      error
+		offline  bool
+		wantHint string
 	}{
-		{refused, false, "is the node running"},
-		{&objstore.Error{Err: refused}, false, "SCRIBE_TIER_S3_ENDPOINT"},
+		{connRefused, false, "is the node running"},
+		{&objstore.Error{Err: connRefused}, false, "SCRIBE_TIER_S3_ENDPOINT"},
 		{&objstore.Error{Err: x509.UnknownAuthorityError{}}, false, "SCRIBE_TIER_S3_ENDPOINT"},
 		{&net.OpError{Op: "dial", Err: &net.DNSError{}}, false, "host name"},
 		{&client.Error{Code: client.CodeCorrupt}, true, "scribe fsck"},
@@ -31,8 +31,8 @@ func TestHintMatchesCause(t *testing.T) {
 		{alert(70), false, "its log"},
 		{&client.OutcomeUnknownError{IdempotencyKey: "k", Err: alert(116)}, false, "--idempotency-key k"},
 	} {
-		if got := (&exitPolicy{offline: tc.offline}).hintFor(tc.err); !strings.Contains(got, tc.says) {
-			t.Errorf("%v: %q, want %q", tc.err, got, tc.says)
+		if got := (&exitPolicy{offline: tc.offline}).hintFor(tc.err); !strings.Contains(got, tc.wantHint) {
+			t.Errorf("%v: %q, want %q", tc.err, got, tc.wantHint)
 		}
 	}
 }

@@ -240,9 +240,9 @@ func TestInspectBucketRejects(t *testing.T) {
 	s := newArchiveFixture(t)
 	empty := t.TempDir()
 	for what, c := range map[string]struct {
-		args string
-		code int
-		says string
+		args    string
+		code    int
+		wantErr string
 	}{
 		"nothing":        {"", exitUsage, "--bucket"},
 		"no bucket":      {"--bucket dir:" + s.dir + "/nowhere", exitFailure, "no such bucket; specify another"},
@@ -252,7 +252,7 @@ func TestInspectBucketRejects(t *testing.T) {
 		"the log's part": {"--bucket " + s.url + " --records", exitUsage, "--records"},
 	} {
 		if code, out, stderr := s.run(append([]string{"inspect"}, strings.Fields(c.args)...)...); code != c.code || out != "" ||
-			!strings.Contains(stderr, c.says) {
+			!strings.Contains(stderr, c.wantErr) {
 			t.Errorf("%s: exit %d, %s, %s", what, code, out, stderr)
 		}
 	}

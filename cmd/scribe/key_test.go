@@ -58,7 +58,7 @@ func (g *protectedServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewDecoder(r.Body).Decode(&k)
 	name, rotate := strings.CutSuffix(strings.TrimPrefix(r.URL.Path, "/v1/admin/keys/"), "/rotate")
 	var err error
-	answer := any(struct{}{})
+	response := any(struct{}{})
 	switch {
 	case g.rejection != "":
 		problem(http.StatusConflict, "access_key_conflict", g.rejection)
@@ -69,17 +69,17 @@ func (g *protectedServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		for _, k := range g.table.Keys() {
 			keys = append(keys, map[string]any{"name": k.Name, "role": k.Role, "prefixes": k.Prefixes, "certificate": k.Certificate})
 		}
-		answer = map[string]any{"keys": keys}
+		response = map[string]any{"keys": keys}
 	case rotate:
 		wait, _ := time.ParseDuration(k.Overlap)
 		err = g.apply(g.table.Rotate(name, k.Hash, time.Now().Add(wait), time.Now()))
-		answer = map[string]any{"name": name, "role": "writer", "previous_expires": time.Now().Add(wait)}
+		response = map[string]any{"name": name, "role": "writer", "previous_expires": time.Now().Add(wait)}
 	case r.Method == http.MethodPost:
 		if k.Hash != (access.Hash{}) {
 			k.Secrets = []access.Secret{{SHA256: k.Hash}}
 		}
 		err = g.apply(g.table.Add(k.Key, k.Prefix, time.Now()))
-		answer = map[string]any{"name": k.Name, "role": k.Role, "prefixes": k.Prefixes, "expires": k.Expires}
+		response = map[string]any{"name": k.Name, "role": k.Role, "prefixes": k.Prefixes, "expires": k.Expires}
 	default:
 		err = g.apply(g.table.Revoke(name))
 	}
@@ -90,7 +90,7 @@ func (g *protectedServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if g.dropResponses && r.Method != http.MethodGet {
 		panic(http.ErrAbortHandler)
 	}
-	_ = json.NewEncoder(w).Encode(answer)
+	_ = json.NewEncoder(w).Encode(response)
 }
 
 func newProtectedServer(t *testing.T) (*protectedServer, *testCLI) {
@@ -181,9 +181,9 @@ func TestKeyErrors(t *testing.T) {
 	}
 	g.rejection = "an access key with this name already exists"
 	for _, tc := range []struct {
-		args string
-		code int
-		says string
+		args    string
+		code    int
+		wantErr string
 	}{
 		{"add x", exitUsage, "--role"},
 		{"add x --role writer --expires soon", exitUsage, "2027-01-31"},
@@ -200,7 +200,7 @@ func TestKeyErrors(t *testing.T) {
 		{"list --key-file " + taken, exitUsage, "--key-from"},
 	} {
 		code, out, errs := c.run(append([]string{"key"}, strings.Fields(tc.args)...)...)
-		if code != tc.code || out != "" || !strings.Contains(errs, tc.says) || strings.Contains(errs, "something") {
+		if code != tc.code || out != "" || !strings.Contains(errs, tc.wantErr) || strings.Contains(errs, "something") {
 			t.Errorf("%s: exit status %d, %q, %s", tc.args, code, out, errs)
 		}
 	}
@@ -238,8 +238,8 @@ func TestLostResponse(t *testing.T) {
 		}
 		code, secret, errs := c.run(args...)
 		if file != "" {
-			if again, _, says := c.run(args...); again != exitFailure || !strings.Contains(says, "earlier attempt") {
-				t.Errorf("retry: exit status %d, %s", again, says)
+			if again, _, wantErr := c.run(args...); again != exitFailure || !strings.Contains(wantErr, "earlier attempt") {
+				t.Errorf("retry: exit status %d, %s", again, wantErr)
 			}
 			b, err := os.ReadFile(file + ".new")
 			if err != nil {

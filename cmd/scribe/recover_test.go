@@ -22,20 +22,20 @@ func TestRecoverRequiresConfirmation(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, tc := range []struct {
-		name, answer string
-		terminal     bool
-		args         []string
-		says         string
+		name, input string
+		terminal    bool
+		args        []string
+		wantErr     string
 	}{
-		{name: "no terminal", answer: "y\n", says: "--yes"},
-		{name: "JSON", answer: "y\n", terminal: true, args: []string{"--json"}, says: "--yes"},
-		{name: "no", answer: "n\n", terminal: true, says: "nothing was changed"},
-		{name: "only the return key", answer: "\n", terminal: true, says: "nothing was changed"},
-		{name: "the end of the input", terminal: true, says: "nothing was changed"},
+		{name: "no terminal", input: "y\n", wantErr: "--yes"},
+		{name: "JSON", input: "y\n", terminal: true, args: []string{"--json"}, wantErr: "--yes"},
+		{name: "no", input: "n\n", terminal: true, wantErr: "nothing was changed"},
+		{name: "only the return key", input: "\n", terminal: true, wantErr: "nothing was changed"},
+		{name: "the end of the input", terminal: true, wantErr: "nothing was changed"},
 	} {
-		c.terminal, c.stdin = tc.terminal, tc.answer
+		c.terminal, c.stdin = tc.terminal, tc.input
 		code, out, stderr := c.run(append([]string{"recover", "data", "--members", newMembers}, tc.args...)...)
-		if code != exitFailure || !strings.Contains(stderr, tc.says) || !strings.Contains(out, "10.1.0.1:9001") {
+		if code != exitFailure || !strings.Contains(stderr, tc.wantErr) || !strings.Contains(out, "10.1.0.1:9001") {
 			t.Errorf("%s: exit %d, %s\n%s", tc.name, code, stderr, out)
 		}
 		if now, err := vfs.ReadFile(mem, "data/IDENTITY", 1<<20); err != nil || !bytes.Equal(now, before) {
@@ -83,30 +83,30 @@ func TestRecoverRejects(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	refused := func(code int, says string, args ...string) {
+	wantRejected := func(code int, wantErr string, args ...string) {
 		t.Helper()
 		got, out, stderr := c.run(append([]string{"recover", "--yes"}, args...)...)
-		if got != code || !strings.Contains(stderr, says) || out != "" {
+		if got != code || !strings.Contains(stderr, wantErr) || out != "" {
 			t.Errorf("%v: exit %d, %s%s", args, got, stderr, out)
 		}
 	}
-	refused(exitFailure, "a node is using this directory", "data")
+	wantRejected(exitFailure, "a node is using this directory", "data")
 	if err := held.Close(); err != nil {
 		t.Fatal(err)
 	}
-	refused(exitFailure, "no such directory", "nowhere")
-	refused(exitFailure, "not a data directory", "data/wal")
-	refused(exitFailure, "list all members", "data", "--members", "2=b:1,3=c:1")
-	refused(exitUsage, "--members", "data", "--members", "1:9001")
-	refused(exitUsage, "--members", "data", "--members", "")
-	refused(exitUsage, "arg")
+	wantRejected(exitFailure, "no such directory", "nowhere")
+	wantRejected(exitFailure, "not a data directory", "data/wal")
+	wantRejected(exitFailure, "list all members", "data", "--members", "2=b:1,3=c:1")
+	wantRejected(exitUsage, "--members", "data", "--members", "1:9001")
+	wantRejected(exitUsage, "--members", "data", "--members", "")
+	wantRejected(exitUsage, "arg")
 	if err := mem.MkdirAll("empty"); err != nil {
 		t.Fatal(err)
 	}
-	refused(exitFailure, "empty", "empty")
+	wantRejected(exitFailure, "empty", "empty")
 	logs := listFiles(t, mem, "data/wal", ".log")
 	flipBit(t, mem, logs[len(logs)-1], 200)
-	refused(exitFailure, "scribe fsck", "data")
+	wantRejected(exitFailure, "scribe fsck", "data")
 }
 
 // TestRecoverNothing checks that a single-node cluster needs no recovery.

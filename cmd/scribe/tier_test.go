@@ -12,13 +12,13 @@ import (
 // tierServer serves the given responses by request, and the problem for any other request.
 func tierServer(t *testing.T, responses map[string]string, status int, problem string) *testCLI {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		answer, ok := responses[r.Method+" "+r.RequestURI]
+		response, ok := responses[r.Method+" "+r.RequestURI]
 		if !ok {
 			w.Header().Set("Content-Type", "application/problem+json")
 			w.WriteHeader(status)
-			answer = problem
+			response = problem
 		}
-		_, _ = io.WriteString(w, answer)
+		_, _ = io.WriteString(w, response)
 	}))
 	t.Cleanup(server.Close)
 	_, c := newTestCLI(t)

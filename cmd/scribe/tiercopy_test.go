@@ -24,18 +24,18 @@ func TestArchiveAndDataDirConfused(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for _, tc := range []struct{ args, says string }{
+	for _, tc := range []struct{ args, wantErr string }{
 		{"fsck archive", "use scribe fsck --bucket archive"},
 		{"inspect archive", "use scribe inspect --bucket archive"},
 		{"fsck --bucket " + t.TempDir(), "or a data directory without --bucket"},
 	} {
-		if code, out, stderr := s.run(strings.Fields(tc.args)...); code != exitFailure || out != "" || !strings.Contains(stderr, tc.says) {
+		if code, out, stderr := s.run(strings.Fields(tc.args)...); code != exitFailure || out != "" || !strings.Contains(stderr, tc.wantErr) {
 			t.Errorf("%s: exit %d, %q, %q", tc.args, code, out, stderr)
 		}
 	}
 }
 
-// TestTierCopyInterrupted checks that an interrupted copy says that it can be resumed.
+// TestTierCopyInterrupted checks that an interrupted copy reports that it can be resumed.
 func TestTierCopyInterrupted(t *testing.T) {
 	s := newArchiveFixture(t)
 	ctx, stop := context.WithCancel(t.Context())

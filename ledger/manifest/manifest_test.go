@@ -310,34 +310,34 @@ func TestEdits(t *testing.T) {
 	s.Segments = slices.Grow(s.Segments, 8) // spare capacity, which edits must not share
 	before := s.Encode()
 	point := s.SealPoint
-	refused := func(name string, _ *State, err error) {
+	wantRejected := func(name string, _ *State, err error) {
 		t.Helper()
 		if err == nil {
 			t.Errorf("%s is accepted", name)
 		}
 	}
 	_, err := s.WithSegment(segment(17, 18), point)
-	refused("a segment after a gap", nil, err)
+	wantRejected("a segment after a gap", nil, err)
 	_, err = s.WithSegment(segment(10, 12), point)
-	refused("a segment that overlaps", nil, err)
+	wantRejected("a segment that overlaps", nil, err)
 	back := point
 	back.AppliedIndex--
 	_, err = s.WithSegment(segment(16, 17), back)
-	refused("an index that goes back", nil, err)
+	wantRejected("an index that goes back", nil, err)
 	_, err = s.WithMerged(segment(0, 9))
-	refused("one segment merged", nil, err)
+	wantRejected("one segment merged", nil, err)
 	_, err = s.WithMerged(segment(0, 12))
-	refused("more than there is merged", nil, err)
+	wantRejected("more than there is merged", nil, err)
 	_, err = s.WithMerged(segment(1, 10))
-	refused("half a segment merged", nil, err)
+	wantRejected("half a segment merged", nil, err)
 	_, err = s.WithObject(0, 10, hash(0), object("o"), Both, 100)
-	refused("an object of no segment", nil, err)
+	wantRejected("an object of no segment", nil, err)
 	_, err = s.WithObject(0, 9, hash(1), object("o"), Both, 100)
-	refused("an object of another root", nil, err)
+	wantRejected("an object of another root", nil, err)
 	_, err = s.WithObject(0, 9, hash(0), Object{}, Both, 100)
-	refused("a tier without an object", nil, err)
+	wantRejected("a tier without an object", nil, err)
 	_, err = s.WithObject(0, 9, hash(0), object("o"), Local, 100)
-	refused("an object of a local segment", nil, err)
+	wantRejected("an object of a local segment", nil, err)
 
 	next, err := s.WithSegment(segment(16, 20), point)
 	if err == nil {

@@ -30,12 +30,12 @@ func TestAdvice(t *testing.T) {
 		{of(errors.New("HTTP status 503")), ""},
 		{errors.New("something else"), ""},
 	} {
-		advice, trouble := objstore.Advice(c.err), objstore.Describe(c.err)
+		advice, description := objstore.Advice(c.err), objstore.Describe(c.err)
 		if (advice == "") != (c.want == "") || !strings.Contains(advice, c.want) || advice != "" && !strings.HasPrefix(advice, "; ") {
 			t.Errorf("%v: %q", c.err, advice)
 		}
-		if strings.Contains(trouble, "4711") || !strings.HasSuffix(trouble, advice) || len(trouble) <= len(advice) {
-			t.Errorf("%v: %q", c.err, trouble)
+		if strings.Contains(description, "4711") || !strings.HasSuffix(description, advice) || len(description) <= len(advice) {
+			t.Errorf("%v: %q", c.err, description)
 		}
 	}
 	if objstore.Advice(nil) != "" {

@@ -40,12 +40,12 @@ func TestRetry(t *testing.T) {
 	temporary := &objstore.Error{Op: "get", Temporary: true, RetryAfter: 3 * time.Second, Err: errors.New("busy")}
 	final := &objstore.Error{Op: "get", Err: objstore.ErrAccessDenied}
 	for _, c := range []struct {
-		what   string
-		answer []error // result of each call; the last one repeats
-		tries  int
-		budget float64
-		calls  int
-		want   error
+		what     string
+		response []error // result of each call; the last one repeats
+		tries    int
+		budget   float64
+		calls    int
+		want     error
 	}{
 		{"first attempt", []error{nil}, 3, 9, 1, nil},
 		{"third attempt", []error{temporary, temporary, nil}, 3, 9, 3, nil},
@@ -60,7 +60,7 @@ func TestRetry(t *testing.T) {
 			Sleep: func(_ context.Context, d time.Duration) error { slept += d; return nil }}
 		err := r.Do(t.Context(), func(context.Context) error {
 			calls++
-			return c.answer[min(calls, len(c.answer))-1]
+			return c.response[min(calls, len(c.response))-1]
 		})
 		if err != c.want || calls != c.calls || slept != time.Duration(calls-1)*3*time.Second {
 			t.Errorf("%s: %v after %d calls and %v", c.what, err, calls, slept)

@@ -79,20 +79,20 @@ func TestUploadOther(t *testing.T) {
 		t.Fatal(err)
 	}
 	asked := 0
-	answer := error(nil)
+	response := error(nil)
 	up := objstore.NewUploader(store, objstore.UploaderOptions{
 		CheckOther: func(_ context.Context, o objstore.SealedObject, want objstore.SegmentMetadata) error {
 			asked++
 			if o.SHA256 != sha256.Sum256(theirs) || o.MetaOffset != f.MetaOffset || want.Root != mine.Root {
 				t.Errorf("CheckOther called with %+v", o)
 			}
-			return answer
+			return response
 		}})
 	o, made, err := up.Upload(t.Context(), mine)
 	if err != nil || made || o.Bytes != int64(len(theirs)) || o.MetaOffset != f.MetaOffset || asked != 1 {
 		t.Fatalf("%+v, %v, %v", o, made, err)
 	}
-	answer = &vfs.CorruptError{File: "x"}
+	response = &vfs.CorruptError{File: "x"}
 	if _, _, err := up.Upload(t.Context(), mine); !errors.As(err, new(*vfs.CorruptError)) {
 		t.Fatal(err)
 	}

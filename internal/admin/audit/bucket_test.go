@@ -68,10 +68,10 @@ func TestManyFaults(t *testing.T) {
 // TestArchiveFaults injects the faults that are specific to archives.
 func TestArchiveFaults(t *testing.T) {
 	for _, c := range []struct {
-		name  string
-		plant func(*testLedger, vfs.FS)
-		kind  Kind
-		says  string
+		name       string
+		inject     func(*testLedger, vfs.FS)
+		kind       Kind
+		wantOutput string
 	}{
 		{"an edited tile of leaves", func(l *testLedger, _ vfs.FS) { l.edit(objstore.TileName(merkle.Tile{Index: 2, Width: 256}), 99) }, KindTree, "tile/0/002"},
 		{"the last tile of leaves", func(l *testLedger, _ vfs.FS) { l.edit(objstore.TileName(merkle.Tile{Index: 4, Width: 76}), 99) }, KindTree, "tile/0/004"},
@@ -108,15 +108,15 @@ func TestArchiveFaults(t *testing.T) {
 			l, fs := archiveInFolder(t)
 			l.Fill(1100)
 			l.publish()
-			c.plant(l, fs)
+			c.inject(l, fs)
 			r, saved := l.audit(nil, Options{})
 			text := ""
 			for i := range r.Findings {
 				text += fmt.Sprintf("\n  %s: %v", r.Findings[i].Kind, &r.Findings[i])
 			}
 			t.Log(text)
-			if len(r.Findings) != 1 || r.Findings[0].Kind != c.kind || !strings.Contains(text, c.says) || saved != nil && saved.Audited() > 0 {
-				t.Errorf("want %s with %q", c.kind, c.says)
+			if len(r.Findings) != 1 || r.Findings[0].Kind != c.kind || !strings.Contains(text, c.wantOutput) || saved != nil && saved.Audited() > 0 {
+				t.Errorf("want %s with %q", c.kind, c.wantOutput)
 			}
 		})
 	}

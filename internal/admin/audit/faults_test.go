@@ -165,7 +165,7 @@ func (p *faultyCopy) meta(block int) []byte {
 }
 
 // TestFaults injects one fault at a time. Checksums and adjacent hashes are recomputed unless the
-// case name says otherwise.
+// case name indicates otherwise.
 func TestFaults(t *testing.T) {
 	copies := newCopyFactory(t)
 	const key, value = "a short one", "pay 100 to bob"
@@ -175,10 +175,10 @@ func TestFaults(t *testing.T) {
 		}
 	}
 	for _, c := range []struct {
-		name  string
-		plant func(*faultyCopy)
-		kind  Kind
-		says  string // substring of the finding
+		name       string
+		inject     func(*faultyCopy)
+		kind       Kind
+		wantOutput string // substring of the finding
 	}{
 		{"an edited value", func(p *faultyCopy) { p.replace(value, "pay 900 to bob"); p.writeResealed() }, KindEntry, `key "a short one"`},
 		{"a forged value", func(p *faultyCopy) { _, err := Forge(p.data, []byte(key)); testkit.NoError(p.t, err); p.write() }, KindEntry, `key "a short one"`},
@@ -216,7 +216,7 @@ func TestFaults(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			p := copies(t)
 			whole := p.table().Info()
-			c.plant(p)
+			c.inject(p)
 			d, err := OpenDirectory(p.fs, "d")
 			testkit.NoError(t, err)
 			defer d.Close()
@@ -226,8 +226,8 @@ func TestFaults(t *testing.T) {
 				text += fmt.Sprintf("\n  %s: %v", r.Findings[i].Kind, &r.Findings[i])
 			}
 			t.Log(text)
-			if len(r.Findings) != 1 || r.Findings[0].Kind != c.kind || !strings.Contains(text, c.says) {
-				t.Fatalf("want %s with %q", c.kind, c.says)
+			if len(r.Findings) != 1 || r.Findings[0].Kind != c.kind || !strings.Contains(text, c.wantOutput) {
+				t.Fatalf("want %s with %q", c.kind, c.wantOutput)
 			}
 			f := &r.Findings[0]
 			if f.Segment != whole.ID || f.File == "" || f.Kind == KindEntry && f.Last == nil && (f.Seq == nil || f.Offset == nil || f.Key == nil) {

@@ -24,11 +24,11 @@ const (
 
 // readCase is a file and the options for reading it.
 type readCase struct {
-	text string
-	key  string // empty means {id}; "-" means no template
-	o    ReadOptions
-	want string // expected records, if not cleanResult
-	says string // substring of the note or error
+	text        string
+	key         string // empty means {id}; "-" means no template
+	o           ReadOptions
+	want        string // expected records, if not cleanResult
+	wantMessage string // substring of the note or error
 }
 
 func (f readCase) read(t *testing.T) (records, notes string, err error) {
@@ -84,12 +84,12 @@ func TestReadValidFiles(t *testing.T) {
 		"Excel's hint":     {text: "sep=:\r\n" + with(",", ":")},
 		"quotes":           {text: "\"id\";\"name\"\n\"1\";\"Zoë\"\n\"2\";\"Bob\""},
 		"empty column":     {text: with("\n", ",\n")},
-		"spaced":           {text: "id, name\n1, \"Zoë\"\n2, Bob", says: "part of the separator"},
-		"spaced names":     {text: with("id,name", "id ,name "), says: "spaces around column names"},
-		"title":            {text: "\"Q1\" report, final\r\n;\r\n" + with(",", ";"), says: "line 3 is the header"},
-		"two headers":      {text: "Who,\n" + clean, says: `skipped the lines above it: "Who,"`},
+		"spaced":           {text: "id, name\n1, \"Zoë\"\n2, Bob", wantMessage: "part of the separator"},
+		"spaced names":     {text: with("id,name", "id ,name "), wantMessage: "spaces around column names"},
+		"title":            {text: "\"Q1\" report, final\r\n;\r\n" + with(",", ";"), wantMessage: "line 3 is the header"},
+		"two headers":      {text: "Who,\n" + clean, wantMessage: `skipped the lines above it: "Who,"`},
 		"header line":      {text: "\"open\n" + clean, key: "{#}", o: ReadOptions{HeaderLine: 2}},
-		"numbered":         {text: with(",", ";"), key: "{#}", says: "line 1 is taken as the header"},
+		"numbered":         {text: with(",", ";"), key: "{#}", wantMessage: "line 1 is taken as the header"},
 		"no header":        {text: with("id,name\n", ""), o: ReadOptions{Columns: []string{"id", "name"}}},
 		"renamed":          {text: with("name", "id"), o: ReadOptions{Columns: []string{"id", "name"}, HeaderLine: 1}},
 		"footer":           {text: clean + "Total,2\n\"", o: ReadOptions{LastLine: 3}},
@@ -98,22 +98,22 @@ func TestReadValidFiles(t *testing.T) {
 		"plain quotes":     {text: "id\ta\n1\t\"x\" y", o: ReadOptions{NoQuotes: true}, want: `1={"id":"1","a":"\"x\" y"}`},
 		"as typed": {text: "id;a;b;c;d\n007; 1.234,50 ;\"x\r\n\"\"y\";5\" <\x00;1E3",
 			want: `007={"id":"007","a":" 1.234,50 ","b":"x\r\n\"y","c":"5\" <\u0000","d":"1E3"}`},
-		"rewritten id": {text: "id\n1.0", want: `1.0={"id":"1.0"}`, says: "not as whole numbers"},
-		"spaced key":   {text: "id\n1 ", want: `1 ={"id":"1 "}`, says: "part of their keys"},
+		"rewritten id": {text: "id\n1.0", want: `1.0={"id":"1.0"}`, wantMessage: "not as whole numbers"},
+		"spaced key":   {text: "id\n1 ", want: `1 ={"id":"1 "}`, wantMessage: "part of their keys"},
 		"NDJSON":       {text: zoe + "\r\n \r" + bob},
 		"array":        {text: "[ " + strings.ReplaceAll(zoe, ":", ": ") + ",\n" + bob + "]"},
 		"indented":     {text: strings.ReplaceAll(zoe+bob, ",", ",\n  ")},
 		"template": {text: `{"u": {"id":12345678901234567890},"a":"\"}"}`, key: "{{{#file}}}/{u.id}",
 			want: `{march}/12345678901234567890={"u": {"id":12345678901234567890},"a":"\"}"}`},
 		"entries": {text: `{"seq":1,"key_b64":"/w==","value":""} {"op":"segment"} {"op":"delete","key":"b"} {"key":7,"value":[1.0]}`,
-			key: "-", want: "\xff= b=(deleted) 7=[1.0]", says: "segment entries"},
+			key: "-", want: "\xff= b=(deleted) 7=[1.0]", wantMessage: "segment entries"},
 		"table of entries": {text: "Key;Value\na;1", key: "-", want: "a=1"},
 	} {
 		if f.want == "" {
 			f.want = cleanResult
 		}
 		got, notes, err := f.read(t)
-		if err != nil || got != f.want || !strings.Contains(notes, f.says) || f.says == "" && notes != "" {
+		if err != nil || got != f.want || !strings.Contains(notes, f.wantMessage) || f.wantMessage == "" && notes != "" {
 			t.Errorf("%s: %s, notes %q, error %v", name, got, notes, err)
 		}
 	}
@@ -126,53 +126,53 @@ func TestReadValidFiles(t *testing.T) {
 
 func TestReadRejectsInvalidFiles(t *testing.T) {
 	for _, f := range []readCase{
-		{text: encoded(t, charmap.Windows1252, clean), says: `line 2: "Zo\xeb" is not UTF-8`},
-		{text: "N\xba\n1", key: "{Nº}", says: "--encoding"},
-		{text: clean, o: ReadOptions{Encoding: "latin1"}, says: "it is valid UTF-8"},
-		{text: clean, o: ReadOptions{Encoding: "ansi"}, says: "is unknown"},
-		{text: "id\n\x81\n", o: ReadOptions{Encoding: "shift_jis"}, says: "corrupt or not valid shift_jis"},
-		{text: "i\x00d\x00", says: "utf-16le"},
-		{text: "PK\x03\x04", says: "workbook"},
-		{text: "\x1f\x8b", says: "compressed"},
-		{text: "id,a,a\n1,2,3", says: `columns 2 and 3 are both named "a"`},
-		{text: "Id,ID\n1,2", says: "2 fields have that name"},
-		{text: "1,Zoë\n", says: "--columns"},
-		{text: "1,Zoë\n", key: "{#}", says: "looks like data"},
-		{text: "Report\n" + with(",", ";"), key: "{#}", says: "--header-line"},
-		{text: "a,b;c\n1,2;3", key: "{#}", says: "could be the separator"},
-		{text: ",,\n", key: "{#}", o: ReadOptions{Separator: ','}, says: "no header"},
-		{text: clean, o: ReadOptions{HeaderLine: 9}, says: "at or after line 9"},
-		{text: "id,a\r\n1,\"x\r\ny\"\r\n2\r\n", says: "line 4: the table has 2 columns, but this row has 1"},
-		{text: clean + "3,a,b", o: ReadOptions{Pad: true}, says: "but this row has 3"},
-		{text: "id,\n1,x", says: `column 2 holds "x" but has no name`},
-		{text: clean + "3,\"a\n4,b", says: "line 4: the quote that opens cell 2"},
-		{text: clean + "3,\"a\"b", says: "after its closing quote"},
-		{text: clean + strings.Repeat(",", maxColumns), says: "more than 16384 cells"},
-		{text: clean + "Total,2\n", says: "--last-line 3 skips it"},
-		{text: clean + byteOrderMark + clean, says: "line 4 repeats the header"},
-		{text: "id,a\n,kg\n1,2", says: `line 2: the key needs the field "id", which is empty`},
-		{text: "```csv\n" + clean + "```", says: "code fence"},
-		{text: clean, key: "-", says: "--key"},
-		{text: "Report,\n" + clean, key: "-", says: "--key"},
-		{text: clean, key: "id", says: "in braces"},
-		{text: clean, key: "{id", says: "do not enclose"},
-		{text: "[" + zoe + ",\n]", says: "line 2: JSON allows no comma"},
-		{text: "[" + zoe + bob + "]", says: "comma is missing"},
-		{text: "[" + zoe, says: "ends within its array"},
-		{text: zoe + "\n// more", says: `line 2: found "// more", expected`},
-		{text: zoe + "\n" + `{"id":NaN}`, says: "is not JSON"},
-		{text: `{"id":"1`, says: "unexpected end"},
-		{text: zoe, o: ReadOptions{LastLine: 1}, says: "only to tables"},
-		{text: `{"id":null}`, says: "is empty"},
-		{text: `{"id":[1]}`, says: "text or a number"},
-		{text: `{"a":1}`, says: "does not have"},
-		{text: `{"seq":0,"key":"a","size":3}`, key: "-", says: `no "value"`},
-		{text: `{"key":"a","value_b64":"?"}`, key: "-", says: "not base64"},
-		{text: `{"key":"a","value":"b","if_match":1}`, key: "-", says: "if_match"},
-		{text: "key,value,time\na,b,noon", key: "-", says: `the field "time"`},
+		{text: encoded(t, charmap.Windows1252, clean), wantMessage: `line 2: "Zo\xeb" is not UTF-8`},
+		{text: "N\xba\n1", key: "{Nº}", wantMessage: "--encoding"},
+		{text: clean, o: ReadOptions{Encoding: "latin1"}, wantMessage: "it is valid UTF-8"},
+		{text: clean, o: ReadOptions{Encoding: "ansi"}, wantMessage: "is unknown"},
+		{text: "id\n\x81\n", o: ReadOptions{Encoding: "shift_jis"}, wantMessage: "corrupt or not valid shift_jis"},
+		{text: "i\x00d\x00", wantMessage: "utf-16le"},
+		{text: "PK\x03\x04", wantMessage: "workbook"},
+		{text: "\x1f\x8b", wantMessage: "compressed"},
+		{text: "id,a,a\n1,2,3", wantMessage: `columns 2 and 3 are both named "a"`},
+		{text: "Id,ID\n1,2", wantMessage: "2 fields have that name"},
+		{text: "1,Zoë\n", wantMessage: "--columns"},
+		{text: "1,Zoë\n", key: "{#}", wantMessage: "looks like data"},
+		{text: "Report\n" + with(",", ";"), key: "{#}", wantMessage: "--header-line"},
+		{text: "a,b;c\n1,2;3", key: "{#}", wantMessage: "could be the separator"},
+		{text: ",,\n", key: "{#}", o: ReadOptions{Separator: ','}, wantMessage: "no header"},
+		{text: clean, o: ReadOptions{HeaderLine: 9}, wantMessage: "at or after line 9"},
+		{text: "id,a\r\n1,\"x\r\ny\"\r\n2\r\n", wantMessage: "line 4: the table has 2 columns, but this row has 1"},
+		{text: clean + "3,a,b", o: ReadOptions{Pad: true}, wantMessage: "but this row has 3"},
+		{text: "id,\n1,x", wantMessage: `column 2 holds "x" but has no name`},
+		{text: clean + "3,\"a\n4,b", wantMessage: "line 4: the quote that opens cell 2"},
+		{text: clean + "3,\"a\"b", wantMessage: "after its closing quote"},
+		{text: clean + strings.Repeat(",", maxColumns), wantMessage: "more than 16384 cells"},
+		{text: clean + "Total,2\n", wantMessage: "--last-line 3 skips it"},
+		{text: clean + byteOrderMark + clean, wantMessage: "line 4 repeats the header"},
+		{text: "id,a\n,kg\n1,2", wantMessage: `line 2: the key needs the field "id", which is empty`},
+		{text: "```csv\n" + clean + "```", wantMessage: "code fence"},
+		{text: clean, key: "-", wantMessage: "--key"},
+		{text: "Report,\n" + clean, key: "-", wantMessage: "--key"},
+		{text: clean, key: "id", wantMessage: "in braces"},
+		{text: clean, key: "{id", wantMessage: "do not enclose"},
+		{text: "[" + zoe + ",\n]", wantMessage: "line 2: JSON allows no comma"},
+		{text: "[" + zoe + bob + "]", wantMessage: "comma is missing"},
+		{text: "[" + zoe, wantMessage: "ends within its array"},
+		{text: zoe + "\n// more", wantMessage: `line 2: found "// more", expected`},
+		{text: zoe + "\n" + `{"id":NaN}`, wantMessage: "is not JSON"},
+		{text: `{"id":"1`, wantMessage: "unexpected end"},
+		{text: zoe, o: ReadOptions{LastLine: 1}, wantMessage: "only to tables"},
+		{text: `{"id":null}`, wantMessage: "is empty"},
+		{text: `{"id":[1]}`, wantMessage: "text or a number"},
+		{text: `{"a":1}`, wantMessage: "does not have"},
+		{text: `{"seq":0,"key":"a","size":3}`, key: "-", wantMessage: `no "value"`},
+		{text: `{"key":"a","value_b64":"?"}`, key: "-", wantMessage: "not base64"},
+		{text: `{"key":"a","value":"b","if_match":1}`, key: "-", wantMessage: "if_match"},
+		{text: "key,value,time\na,b,noon", key: "-", wantMessage: `the field "time"`},
 	} {
-		if _, _, err := f.read(t); err == nil || !strings.Contains(err.Error(), f.says) {
-			t.Errorf("%.80q: %v, want %q", f.text, err, f.says)
+		if _, _, err := f.read(t); err == nil || !strings.Contains(err.Error(), f.wantMessage) {
+			t.Errorf("%.80q: %v, want %q", f.text, err, f.wantMessage)
 		}
 	}
 }

@@ -47,9 +47,9 @@ func TestFormulasAreEscaped(t *testing.T) {
 func TestShapes(t *testing.T) {
 	mixed := values(`{"a":1.0,"b":null}`, "{\"c\":[1],\n\"a\":\"=x\"}")
 	for _, c := range []struct {
-		o          WriteOptions
-		records    []Record
-		want, says string
+		o               WriteOptions
+		records         []Record
+		want, wantNotes string
 	}{
 		{WriteOptions{Format: CSV, Exact: true}, mixed, "a,b,c\n1.0,,\n=x,,[1]\n", "not strings"},
 		{WriteOptions{Format: TSV, KeyColumn: "k"}, mixed, "k\ta\tb\tc\n0\t1.0\t\t\n1\t'=x\t\t[1]\n", "formulas"},
@@ -60,12 +60,12 @@ func TestShapes(t *testing.T) {
 		{WriteOptions{Format: CSV, Shape: ShapeRows}, values(`{"a":1,"a":2}`), "", "two fields"},
 		{WriteOptions{Format: JSON}, nil, "[]\n", ""},
 	} {
-		got, said, err := write(c.o, c.records...)
+		got, notes, err := write(c.o, c.records...)
 		if err != nil {
-			said = err.Error()
+			notes = err.Error()
 		}
-		if got != c.want || !strings.Contains(said, c.says) {
-			t.Errorf("%+v: %q, %q", c.o, got, said)
+		if got != c.want || !strings.Contains(notes, c.wantNotes) {
+			t.Errorf("%+v: %q, %q", c.o, got, notes)
 		}
 	}
 }

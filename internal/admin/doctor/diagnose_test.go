@@ -49,7 +49,7 @@ func (f *Facts) down(ids ...int) {
 	f.silent(ids...)
 }
 
-func (f *Facts) damaged(cluster string) {
+func (f *Facts) addCorruptDisk(cluster string) {
 	f.Local = &Local{Dir: "/d", NodeID: 3, ClusterID: cluster, Stopped: true, Damage: []string{"a", "b"}}
 }
 
@@ -124,9 +124,9 @@ func TestDiagnose(t *testing.T) {
 			f.setStatus(2, "degraded", "no space for the next log file").Tier.Problem = "fetch: no space left on device"
 			f.Nodes[2].Health.Signing.Problem, f.Nodes[2].Health.Open = "nobody signs", "open"
 		}, "critical A full disk;warning A wrong clock;notice A port is open;"},
-		{"corruption with a leader", func(f *Facts) { f.down(3); f.damaged("c") }, "warning A damaged disk;leave"},
-		{"corruption without a leader", func(f *Facts) { f.silent(1, 2, 3); f.damaged("c") }, "critical A damaged disk;"},
-		{"corruption in another cluster", func(f *Facts) { f.down(3); f.damaged("x") }, "warning A damaged disk;warning Two clusters answer;warning A member is down;"},
+		{"corruption with a leader", func(f *Facts) { f.down(3); f.addCorruptDisk("c") }, "warning A damaged disk;leave"},
+		{"corruption without a leader", func(f *Facts) { f.silent(1, 2, 3); f.addCorruptDisk("c") }, "critical A damaged disk;"},
+		{"corruption in another cluster", func(f *Facts) { f.down(3); f.addCorruptDisk("x") }, "warning A damaged disk;warning Two clusters answer;warning A member is down;"},
 		{"an empty directory beside a cluster", func(f *Facts) { f.Local = &Local{Dir: "/d", Empty: true, Stopped: true} }, ""},
 		{"two clusters", func(f *Facts) { f.Nodes = append(f.Nodes, healthy().Nodes[0]); f.Nodes[3].Status.ClusterID = "x" }, "critical Two clusters answer;"},
 		{"a rival cluster is detected", func(f *Facts) { f.setStatus(2, "degraded", "two ledgers have the name x") }, "critical Two clusters answer;"},

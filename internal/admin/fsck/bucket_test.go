@@ -165,7 +165,7 @@ func TestBucketCorruption(t *testing.T) {
 	g := b.State.Segments[1] // from the second publication; it has every section
 	object := g.Object.Name
 	at := sections(t, whole[object], g.Entries)
-	type damage struct {
+	type corruption struct {
 		inject        func(t *testing.T, s objstore.Store)
 		kind          string
 		file, section string
@@ -188,7 +188,7 @@ func TestBucketCorruption(t *testing.T) {
 	remove := func(name string) func(*testing.T, objstore.Store) {
 		return func(t *testing.T, s objstore.Store) { drop(t, s, name) }
 	}
-	damages := map[string]damage{
+	corruptions := map[string]corruption{
 		"segment missing": {remove(object), KindSegmentMissing, object, "", "the entries", "missing"},
 		"segment truncated": {replace(object, whole[object][:len(whole[object])-5000]), KindSegmentSize, object, "",
 			"the entries", "bytes, the manifest says"},
@@ -251,10 +251,10 @@ func TestBucketCorruption(t *testing.T) {
 		if at[section] == 0 {
 			t.Fatalf("the segment has no %s: %v", section, at)
 		}
-		damages["flipped bit, "+section] = damage{flipIn(object, at[section]), KindSegmentDamaged, object, section,
+		corruptions["flipped bit, "+section] = corruption{flipIn(object, at[section]), KindSegmentDamaged, object, section,
 			"", ""}
 	}
-	for name, d := range damages {
+	for name, d := range corruptions {
 		t.Run(name, func(t *testing.T) {
 			mem := objstore.NewMem(objstore.MemOptions{})
 			copyTo(t, mem, whole)
@@ -371,7 +371,7 @@ func reroot(note []byte) []byte {
 // later segments are still checked.
 func TestTilesReplaceLostSegment(t *testing.T) {
 	b := makeBucket(t, objstore.NewMem(objstore.MemOptions{PartBytes: 1 << 20}), 1)
-	lost, behind := b.State.Segments[1].Object.Name, objstore.TileName(merkle.Tile{Index: 0, Width: 256})
+	lost, tileName := b.State.Segments[1].Object.Name, objstore.TileName(merkle.Tile{Index: 0, Width: 256})
 	drop(t, b.store, lost)
 	r := checkStore(t, b.store)
 	if r.Damaged != 1 || !r.has(Damage, KindSegmentMissing, lost) || r.Root != b.Checkpoint.Root.String() ||
@@ -386,11 +386,11 @@ func TestTilesReplaceLostSegment(t *testing.T) {
 		t.Errorf("without the tile above: root %s%s", r.Root, r.text())
 	}
 	put(t, b.store, above, was)
-	b.store.(*objstore.Mem).Tamper(behind, func(data []byte) []byte { data[len(data)-1] ^= 1; return data })
-	if r := checkStore(t, b.store); !r.has(Damage, KindTile, behind) || r.Root != "" {
+	b.store.(*objstore.Mem).Tamper(tileName, func(data []byte) []byte { data[len(data)-1] ^= 1; return data })
+	if r := checkStore(t, b.store); !r.has(Damage, KindTile, tileName) || r.Root != "" {
 		t.Errorf("with a wrong tile:%s", r.text())
 	}
-	drop(t, b.store, behind)
+	drop(t, b.store, tileName)
 	if r := checkStore(t, b.store); r.Root != "" || !r.has(Damage, KindSegmentMissing, lost) {
 		t.Errorf("without the tile: root %s%s", r.Root, r.text())
 	}

@@ -48,7 +48,7 @@ func TestCold(t *testing.T) {
 			t.Errorf("a flipped bit at %d of %d:%s", at, size, r.text())
 		}
 	}
-	for name, plant := range map[string]struct {
+	for name, inject := range map[string]struct {
 		do   func(*vfs.Mem)
 		kind string
 	}{
@@ -57,8 +57,8 @@ func TestCold(t *testing.T) {
 		"another's": {func(m *vfs.Mem) { write(t, m, first, bytes.Repeat([]byte{7}, int(size))) }, KindSegmentDamaged},
 	} {
 		bad := clone(mem)
-		plant.do(bad)
-		if r := check(t, bad); !r.has(Damage, plant.kind, first) {
+		inject.do(bad)
+		if r := check(t, bad); !r.has(Damage, inject.kind, first) {
 			t.Errorf("%s:%s", name, r.text())
 		}
 	}

@@ -298,9 +298,9 @@ func TestCompaction(t *testing.T) {
 		names = append(names, "segments/"+tlog.SegmentID(g.FirstSeq, g.LastSeq)+".seg")
 	}
 	name := names[0]
-	damaged := clone(mem)
-	flip(t, damaged, name, 700)
-	if r := check(t, damaged); !r.has(Damage, KindSegmentDamaged, name) {
+	corrupted := clone(mem)
+	flip(t, corrupted, name, 700)
+	if r := check(t, corrupted); !r.has(Damage, KindSegmentDamaged, name) {
 		t.Errorf("corruption in a compacted segment was not found:%s", r.text())
 	}
 	// A well-formed segment with a wrong ledger tree node.

@@ -11,22 +11,22 @@ import (
 )
 
 func planOf(n int) Plan {
-	var founders []InitialMember
+	var initialMembers []InitialMember
 	for id := n; id >= 1; id-- {
-		founders = append(founders, InitialMember{uint64(id), fmt.Sprintf("h%d:1", id)})
+		initialMembers = append(initialMembers, InitialMember{uint64(id), fmt.Sprintf("h%d:1", id)})
 	}
-	return NewPlan(founders, [32]byte{})
+	return NewPlan(initialMembers, [32]byte{})
 }
 
 // machine is a simulated initial member. Responses arrive late, processes crash and directories are
 // wiped.
 type machine struct {
-	id       uint64
-	state    State
-	begun    raft.ClusterID // zero while bootstrapping
-	heard    map[uint64]Response
-	last     Step
-	inFlight []response // responses in flight to it
+	id        uint64
+	state     State
+	begun     raft.ClusterID // zero while bootstrapping
+	responses map[uint64]Response
+	last      Step
+	inFlight  []response // responses in flight to it
 }
 
 type response struct {
@@ -64,7 +64,7 @@ func newWorld(t *testing.T, n int, seed uint64) *world {
 }
 
 func (w *world) wipe(m *machine) {
-	*m = machine{id: m.id, state: State{Instance: w.r.Uint64() | 1}, heard: map[uint64]Response{}}
+	*m = machine{id: m.id, state: State{Instance: w.r.Uint64() | 1}, responses: map[uint64]Response{}}
 }
 
 // step runs Decide on a machine and checks the safety property.
@@ -72,7 +72,7 @@ func (w *world) step(m *machine) {
 	if m.begun != (raft.ClusterID{}) {
 		return
 	}
-	m.last = Decide(w.p, m.id, m.state, m.heard)
+	m.last = Decide(w.p, m.id, m.state, m.responses)
 	if m.last.Record != nil {
 		if m.state.Agreed != nil {
 			w.t.Fatal("an agreement is replaced")
@@ -127,11 +127,11 @@ func TestOneLedger(t *testing.T) {
 				}
 			case k < 80 && len(m.inFlight) > 0:
 				i := w.r.IntN(len(m.inFlight))
-				m.heard[m.inFlight[i].from] = m.inFlight[i].a
+				m.responses[m.inFlight[i].from] = m.inFlight[i].a
 				m.inFlight = slices.Delete(m.inFlight, i, i+1)
 				w.step(m)
 			case k < 82: // restart the process
-				m.heard, m.inFlight = map[uint64]Response{}, nil
+				m.responses, m.inFlight = map[uint64]Response{}, nil
 			case k < 83:
 				w.wipe(m)
 			}
@@ -157,7 +157,7 @@ func TestBootstrapTerminates(t *testing.T) {
 				}
 				for _, of := range w.machines {
 					if of != m {
-						m.heard[of.id] = of.report(w.p)
+						m.responses[of.id] = of.report(w.p)
 					}
 				}
 				w.step(m)
@@ -177,10 +177,10 @@ func TestDecide(t *testing.T) {
 	agreed := func(i uint64, of ...uint64) Response { return Response{Instance: i, Cluster: p.ID(), Agreed: of} }
 	member := func(i uint64, c raft.ClusterID) Response { return Response{Instance: i, Member: true, Cluster: c} }
 	for name, c := range map[string]struct {
-		self  uint64
-		state State
-		heard map[uint64]Response
-		want  Step
+		self      uint64
+		state     State
+		responses map[uint64]Response
+		want      Step
 	}{
 		"no responses":                      {1, State{11, nil}, nil, Step{Waits: []uint64{2, 3}}},
 		"one is missing":                    {1, State{11, nil}, map[uint64]Response{2: empty(22)}, Step{Waits: []uint64{3}}},
@@ -196,11 +196,11 @@ func TestDecide(t *testing.T) {
 		"two were replaced":                 {1, State{11, []uint64{11, 22, 33}}, map[uint64]Response{2: empty(23), 3: empty(34)}, Step{Replaced: []uint64{2, 3}}},
 		"already started elsewhere":         {1, State{11, []uint64{11, 22, 33}}, map[uint64]Response{3: member(33, p.Cluster([]uint64{11, 22, 33}))}, Step{Begin: true}},
 	} {
-		before := maps.Clone(c.heard)
-		if got := Decide(p, c.self, c.state, c.heard); fmt.Sprint(got) != fmt.Sprint(c.want) {
+		before := maps.Clone(c.responses)
+		if got := Decide(p, c.self, c.state, c.responses); fmt.Sprint(got) != fmt.Sprint(c.want) {
 			t.Errorf("%s: %+v, want %+v", name, got, c.want)
 		}
-		if !maps.EqualFunc(before, c.heard, func(a, b Response) bool { return fmt.Sprint(a) == fmt.Sprint(b) }) {
+		if !maps.EqualFunc(before, c.responses, func(a, b Response) bool { return fmt.Sprint(a) == fmt.Sprint(b) }) {
 			t.Errorf("%s: Decide modified the responses", name)
 		}
 	}

@@ -70,12 +70,12 @@ func TestFetchRetriesTheOnlySource(t *testing.T) {
 	c := newCopyNet(t, 3)
 	taker, leader, gone := c.members[0], c.members[1], c.members[2]
 	c.segment(8_000, leader)
-	damaged := false
+	corrupted := false
 	c.intercept = func(p bulkPacket) []bulkPacket {
 		if p.to == gone.id {
 			return nil
 		}
-		damaged = damaged || p.flipBit()
+		corrupted = corrupted || p.flipBit()
 		return []bulkPacket{p}
 	}
 	taker.fetchFrom(leader)
@@ -139,13 +139,13 @@ func TestFetchDropsForgedResponses(t *testing.T) {
 // so the other must supply the segments.
 func TestFetchDropsWrongResponses(t *testing.T) {
 	for name, change := range map[string]func(f *bulkFrame){
-		"offset":   func(f *bulkFrame) { f.offset += testChunk },
-		"short":    func(f *bulkFrame) { f.data = f.data[:len(f.data)-1] },
-		"long":     func(f *bulkFrame) { f.data = append(bytes.Clone(f.data), 1) },
-		"empty":    func(f *bulkFrame) { f.data = nil },
-		"kind":     func(f *bulkFrame) { f.kind, f.total = bulkManifest, 1<<20 },
-		"refusal":  func(f *bulkFrame) { f.kind = bulkRejection },
-		"constant": func(f *bulkFrame) { f.data = make([]byte, len(f.data)) },
+		"offset":    func(f *bulkFrame) { f.offset += testChunk },
+		"short":     func(f *bulkFrame) { f.data = f.data[:len(f.data)-1] },
+		"long":      func(f *bulkFrame) { f.data = append(bytes.Clone(f.data), 1) },
+		"empty":     func(f *bulkFrame) { f.data = nil },
+		"kind":      func(f *bulkFrame) { f.kind, f.total = bulkManifest, 1<<20 },
+		"rejection": func(f *bulkFrame) { f.kind = bulkRejection },
+		"constant":  func(f *bulkFrame) { f.data = make([]byte, len(f.data)) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newCopyNet(t, 3)
@@ -171,12 +171,12 @@ func TestFetchDropsWrongResponses(t *testing.T) {
 // requested again.
 func TestFetchSkipsUselessManifests(t *testing.T) {
 	for name, change := range map[string]func(f *bulkFrame){
-		"checksum": func(f *bulkFrame) { f.sum++ },
-		"length":   func(f *bulkFrame) { f.total = f.offset + uint64(len(f.data)) },
-		"bytes":    func(f *bulkFrame) { f.data = bytes.Clone(f.data); f.data[0] ^= 1 },
-		"offset":   func(f *bulkFrame) { f.offset++; f.total++ },
-		"refusal":  func(f *bulkFrame) { f.kind = bulkRejection },
-		"nothing":  func(f *bulkFrame) { f.data = nil },
+		"checksum":  func(f *bulkFrame) { f.sum++ },
+		"length":    func(f *bulkFrame) { f.total = f.offset + uint64(len(f.data)) },
+		"bytes":     func(f *bulkFrame) { f.data = bytes.Clone(f.data); f.data[0] ^= 1 },
+		"offset":    func(f *bulkFrame) { f.offset++; f.total++ },
+		"rejection": func(f *bulkFrame) { f.kind = bulkRejection },
+		"nothing":   func(f *bulkFrame) { f.data = nil },
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newCopyNet(t, 3)

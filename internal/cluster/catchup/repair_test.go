@@ -9,7 +9,7 @@ import (
 )
 
 // TestFetchRepairs checks that a corrupt segment is fetched from another member while the ledger
-// keeps running. If no member has the file, the node is told to rebuild its state.
+// keeps running. If no member has the file, the node is instructed to rebuild its state.
 func TestFetchRepairs(t *testing.T) {
 	c := newCopyNet(t, 3)
 	for range 3 {
@@ -71,16 +71,16 @@ func TestRepairingUntilReported(t *testing.T) {
 	victim := c.members[0]
 	c.segment(6_000, c.members...)
 	id := victim.l.Manifest().Segments[0].ID
-	told, mends := 0, false
-	victim.s.opts.Repaired = func(string, string) { told, mends = told+1, victim.s.Repairing(id) }
+	notified, repairing := 0, false
+	victim.s.opts.Repaired = func(string, string) { notified, repairing = notified+1, victim.s.Repairing(id) }
 	victim.corruptFile(id)
 	victim.s.Repair(id, "damaged")
 	if !victim.s.Repairing(id) {
 		t.Fatal("no repair is pending for a corrupt file that a peer has")
 	}
 	c.run(func() bool { return !victim.s.AwaitsRepair(id) })
-	if told != 1 || !mends || victim.s.Repairing(id) {
-		t.Fatalf("reported %d times; Repairing was %v during the report and %v afterwards", told, mends, victim.s.Repairing(id))
+	if notified != 1 || !repairing || victim.s.Repairing(id) {
+		t.Fatalf("reported %d times; Repairing was %v during the report and %v afterwards", notified, repairing, victim.s.Repairing(id))
 	}
 }
 

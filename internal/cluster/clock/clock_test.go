@@ -32,7 +32,7 @@ func TestVerdicts(t *testing.T) {
 	for name, c := range map[string]struct {
 		clocks       clocks
 		newest, want time.Duration
-		trouble      Fault
+		fault        Fault
 	}{
 		"alone":                 {clocks{day}, 0, day, None},
 		"alone, set back":       {clocks{0}, day, 0, Ahead},
@@ -49,7 +49,7 @@ func TestVerdicts(t *testing.T) {
 	} {
 		now, newest := at(time.Hour, c.clocks[0]), at(time.Hour, c.newest).Wall
 		r := surveyed(c.clocks[1:]...).Verdict(now, newest).Report(now, newest)
-		if !r.Now().Equal(at(time.Hour, c.want).Wall) || r.Fault() != c.trouble || (r.Warning() == "") != (c.trouble == None) {
+		if !r.Now().Equal(at(time.Hour, c.want).Wall) || r.Fault() != c.fault || (r.Warning() == "") != (c.fault == None) {
 			t.Errorf("%s: %+v: %q", name, r, r.Warning())
 		}
 	}

@@ -166,8 +166,8 @@ func (w *world) call(from *machine, addr string) {
 	w.within(w.delay, func() {
 		if w.reaches(from, to) && !w.chance(w.callLoss) {
 			to.core.Called(w.now-to.started, card)
-			if answer := to.core.Card(); !w.chance(w.callLoss) {
-				w.within(w.delay, func() { core.Answered(w.now-started, addr, answer) })
+			if response := to.core.Card(); !w.chance(w.callLoss) {
+				w.within(w.delay, func() { core.Answered(w.now-started, addr, response) })
 				return
 			}
 		}

@@ -30,11 +30,11 @@ func TestDecide(t *testing.T) {
 	type reports = map[uint64]*report
 	same, byTwo := at(1, 1, 9, 9), &identity.Decision{Head: 2}
 	for name, tc := range map[string]struct {
-		layout  string
-		reports reports
-		request Request
-		head    uint64
-		refusal string
+		layout    string
+		reports   reports
+		request   Request
+		head      uint64
+		rejection string
 	}{
 		"tie prefers the target region":        {layout: "Eau", reports: reports{2: same, 3: same}, head: 3},
 		"longer log with a lower commit index": {layout: "Eau", reports: reports{2: at(1, 1, 12, 8), 3: same}, head: 2},
@@ -42,11 +42,11 @@ func TestDecide(t *testing.T) {
 		"figure 8 of the Raft paper":           {layout: "Eau", reports: reports{2: at(3, 3, 9, 8), 3: at(4, 2, 9, 9)}, head: 3},
 		"a voter of the lost region is left":   {layout: "EEEu", reports: reports{1: at(1, 1, 12, 12), 4: same}, head: 4},
 		"the last voter of the chosen region":  {layout: "UUUa", reports: reports{1: same, 4: same}, head: 1},
-		"half":                                 {layout: "Eau", reports: reports{3: same}, refusal: "only 1 of the 2"},
-		"spread voters":                        {layout: "EAU", reports: reports{3: same}, refusal: "only 1 of the 3"},
+		"half":                                 {layout: "Eau", reports: reports{3: same}, rejection: "only 1 of the 2"},
+		"spread voters":                        {layout: "EAU", reports: reports{3: same}, rejection: "only 1 of the 3"},
 		"spread voters and replicas":           {layout: "EAUuu", reports: reports{3: same, 4: same, 5: same}, head: 3},
-		"an election":                          {layout: "EEEu", reports: reports{1: same, 2: same, 4: same}, refusal: "may elect"},
-		"a silent region":                      {layout: "Eaau", reports: reports{2: same, 3: same}, refusal: "no member of region"},
+		"an election":                          {layout: "EEEu", reports: reports{1: same, 2: same, 4: same}, rejection: "may elect"},
+		"a silent region":                      {layout: "Eaau", reports: reports{2: same, 3: same}, rejection: "no member of region"},
 		"accepted decision is kept":            {layout: "Eau", reports: reports{2: accepted(1, byTwo), 3: same}, head: 2},
 		"aborted decision is dropped":          {layout: "Eau", reports: reports{2: accepted(1, byTwo), 3: accepted(2, nil)}, head: 3},
 		"accepted decision cannot be aborted":  {"Eau", reports{2: accepted(1, byTwo), 3: same}, Request{Abort: true, Force: true}, 0, "cannot be aborted"},
@@ -56,7 +56,7 @@ func TestDecide(t *testing.T) {
 	} {
 		tc.request.Region = "u"
 		d, _, err := surveyOf(tc.layout, tc.reports).makeDecision(tc.request)
-		if err == nil && (d == nil || d.Head != tc.head) || err != nil && (tc.refusal == "" || !strings.Contains(err.Error(), tc.refusal)) {
+		if err == nil && (d == nil || d.Head != tc.head) || err != nil && (tc.rejection == "" || !strings.Contains(err.Error(), tc.rejection)) {
 			t.Errorf("%s: %+v, %v", name, d, err)
 		}
 	}

@@ -17,10 +17,10 @@ func TestCheck(t *testing.T) {
 	moved := founded.Recover(second, []MovedMember{{NodeID: 1, RaftAddr: "c:1"}}, nil)
 	type list = []bootstrap.InitialMember
 	for name, tc := range map[string]struct {
-		has    *Record
-		node   uint64
-		listed list
-		says   string // empty if accepted
+		has     *Record
+		node    uint64
+		listed  list
+		wantErr string // empty if accepted
 	}{
 		"no list":                      {has: founded, node: 1},
 		"another node's":               {founded, 2, nil, "the directory belongs to node 1, but this is node 2"},
@@ -32,7 +32,7 @@ func TestCheck(t *testing.T) {
 		"recovered, new list":          {has: moved, node: 1, listed: list{{NodeID: 1, RaftAddr: "c:1"}}},
 	} {
 		err := tc.has.Check("d", tc.node, tc.listed)
-		if tc.says == "" && err != nil || tc.says != "" && (!errors.As(err, new(*RefusedError)) || !strings.Contains(err.Error(), tc.says)) {
+		if tc.wantErr == "" && err != nil || tc.wantErr != "" && (!errors.As(err, new(*RefusedError)) || !strings.Contains(err.Error(), tc.wantErr)) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

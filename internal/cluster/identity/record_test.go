@@ -106,9 +106,9 @@ func TestNewerFormatIsRejected(t *testing.T) {
 	} {
 		put(t, fsys, FileName, text)
 		_, err := Read(fsys, "d")
-		var refused *RefusedError
+		var rejected *RefusedError
 		var corrupt *vfs.CorruptError
-		if errors.As(err, &refused) != future || errors.As(err, &corrupt) == future {
+		if errors.As(err, &rejected) != future || errors.As(err, &corrupt) == future {
 			t.Errorf("%s: %v", text, err)
 		}
 		if future && !strings.Contains(err.Error(), "start the version that wrote it") {

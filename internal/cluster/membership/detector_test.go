@@ -27,20 +27,20 @@ func TestEvidence(t *testing.T) {
 				want += heartbeat
 			}
 		}
-		anew := func() { tick(heartbeat); want = 0 }
-		tell := func(from, instance uint64) {
+		reset := func() { tick(heartbeat); want = 0 }
+		sendReport := func(from, instance uint64) {
 			d.HandleReport(from, Report{Heard: []Contact{{ID: 3, Instance: instance}}})
 		}
-		anew()
+		reset()
 		t.Repeat(map[string]func(*rapid.T){
 			"ticks":      func(*rapid.T) { tick(heartbeat); tick(heartbeat) },
 			"pause":      func(*rapid.T) { tick(time.Hour) },
-			"elected":    func(*rapid.T) { st.Term, st.Role = st.Term+1, raft.Leader; anew() },
-			"deposed":    func(*rapid.T) { st.Role = raft.Follower; anew() },
-			"other data": func(*rapid.T) { third.Instance++; anew() },
+			"elected":    func(*rapid.T) { st.Term, st.Role = st.Term+1, raft.Leader; reset() },
+			"deposed":    func(*rapid.T) { st.Role = raft.Follower; reset() },
+			"other data": func(*rapid.T) { third.Instance++; reset() },
 			"heard":      func(*rapid.T) { d.NoteContact(3); want = 0 },
-			"heard by 2": func(*rapid.T) { tell(2, third.Instance); want = 0 },
-			"no witness": func(*rapid.T) { tell(9, third.Instance); tell(2, third.Instance-1) },
+			"heard by 2": func(*rapid.T) { sendReport(2, third.Instance); want = 0 },
+			"no witness": func(*rapid.T) { sendReport(9, third.Instance); sendReport(2, third.Instance-1) },
 			"": func(t *rapid.T) {
 				if got := d.Evidence(false).Missed[3]; got != want && (got != 0 || want >= missedReports*heartbeat) {
 					t.Fatalf("missed for %v, want %v", got, want)
@@ -61,9 +61,9 @@ func TestPartitionedRegionIsNotReplaced(t *testing.T) {
 	var d Detector
 	var now time.Duration
 	for i, phase := range []struct {
-		lasts time.Duration
-		heard []uint64
-		want  uint64
+		lasts    time.Duration
+		contacts []uint64
+		want     uint64
 	}{
 		{time.Second, []uint64{2, 3, 4, 5}, 0},
 		{time.Second, []uint64{2, 3, 4}, 0},
@@ -76,7 +76,7 @@ func TestPartitionedRegionIsNotReplaced(t *testing.T) {
 		for end := now + phase.lasts; now < end && gone == 0; now += heartbeat {
 			d.Tick(now, heartbeat, st)
 			st.Peers = nil
-			for _, id := range phase.heard {
+			for _, id := range phase.contacts {
 				d.NoteContact(id)
 				st.Peers = append(st.Peers, raft.PeerStatus{ID: id, Active: true, Match: 1})
 			}

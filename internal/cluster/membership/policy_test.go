@@ -164,8 +164,8 @@ func TestJoinIsPostponedOnlyIfSlotWillFree(t *testing.T) {
 // A follower rejects a join without an ID as its older leader would, after which the node requests
 // ID 1.
 func TestOlderLeaderNeedsAnID(t *testing.T) {
-	var refusal *nodeapi.ChangeError
-	if err := joinOf(99, "new").CheckSupportedBy(2, Level-1); !errors.As(err, &refusal) || refusal.Problem != nodeapi.Invalid {
+	var rejection *nodeapi.ChangeError
+	if err := joinOf(99, "new").CheckSupportedBy(2, Level-1); !errors.As(err, &rejection) || rejection.Problem != nodeapi.Invalid {
 		t.Fatal(err)
 	}
 }

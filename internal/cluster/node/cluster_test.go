@@ -62,9 +62,9 @@ type testNetwork struct {
 	peer []uint64
 }
 
-func (w *testNetwork) PeerLevel(id uint64) (level uint16, heard bool) {
-	level, heard = w.c.levels[id]
-	return level, heard
+func (w *testNetwork) PeerLevel(id uint64) (level uint16, known bool) {
+	level, known = w.c.levels[id]
+	return level, known
 }
 
 func (w *testNetwork) SetPeers(peers []raft.Member) {

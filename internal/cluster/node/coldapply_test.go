@@ -194,8 +194,8 @@ func testStuckApply(t *testing.T, breakStore func(*fakeCold)) {
 	c, s := newColdCluster(t, 3)
 	a := c.mustWrite(c.leader(), "a", "1")
 	c.moveToCold(s)
-	lead, behind := c.leader(), c.follower()
-	id := behind.opts.NodeID
+	lead, lagging := c.leader(), c.follower()
+	id := lagging.opts.NodeID
 	data, err := command.EncodeWrite(ifSeq("a", a.FirstSeq))
 	if err != nil {
 		t.Fatal(err)
@@ -207,8 +207,8 @@ func testStuckApply(t *testing.T, breakStore func(*fakeCold)) {
 	breakStore(s)
 	clear(c.member(id).suspended)
 	c.tick(1000)
-	if _, corruption := behind.ledger.ApplyStuck(); corruption == nil || behind.Err() != nil || behind.copier.Progress() != "requesting the manifest" {
-		t.Fatalf("%v, %v, %q", corruption, behind.Err(), behind.copier.Progress())
+	if _, corruption := lagging.ledger.ApplyStuck(); corruption == nil || lagging.Err() != nil || lagging.copier.Progress() != "requesting the manifest" {
+		t.Fatalf("%v, %v, %q", corruption, lagging.Err(), lagging.copier.Progress())
 	}
 	for i := range 3 {
 		c.mustWrite(lead, "b", string(rune('0'+i)))
@@ -216,11 +216,11 @@ func testStuckApply(t *testing.T, breakStore func(*fakeCold)) {
 			t.Fatal(err)
 		}
 	}
-	c.until("the node fails", func() bool { c.tick(10); return behind.Err() != nil })
-	if !vfs.IsCorrupt(behind.Err()) || !behind.NeedsRebuild() {
-		t.Fatal(behind.Err())
+	c.until("the node fails", func() bool { c.tick(10); return lagging.Err() != nil })
+	if !vfs.IsCorrupt(lagging.Err()) || !lagging.NeedsRebuild() {
+		t.Fatal(lagging.Err())
 	}
-	least := behind.rebuilder.minIndex.Load()
+	least := lagging.rebuilder.minIndex.Load()
 	c.kill(id)
 	c.restart(id)
 	c.until("the node has rebuilt its state", func() bool {

@@ -95,17 +95,17 @@ func TestInvalidCommitHintIsIgnored(t *testing.T) {
 		t.Fatal(err)
 	}
 	cluster := raft.ClusterID(b[8:24])
-	said, ok := decodeCommitHint(cluster, b)
+	decoded, ok := decodeCommitHint(cluster, b)
 	if !ok {
 		t.Fatalf("%x does not decode", b)
 	}
-	beyond, another := said, said
+	beyond, another := decoded, decoded
 	beyond.Index += 100
 	another.Term++
 	for what, content := range map[string][]byte{
 		"past the end of the log": encodeCommitHint(cluster, beyond),
 		"another term":            encodeCommitHint(cluster, another),
-		"another cluster":         encodeCommitHint(raft.ClusterID{1}, said),
+		"another cluster":         encodeCommitHint(raft.ClusterID{1}, decoded),
 		"torn":                    append(bytes.Clone(b[:40]), make([]byte, 8)...),
 		"short":                   b[:20],
 		"long":                    append(bytes.Clone(b), 0),
@@ -119,7 +119,7 @@ func TestInvalidCommitHintIsIgnored(t *testing.T) {
 			t.Errorf("%s: the hint was used", what)
 		}
 		c.settle()
-		if commit := m.node.raft.core.Status().Commit; commit >= said.Index {
+		if commit := m.node.raft.core.Status().Commit; commit >= decoded.Index {
 			t.Errorf("%s: committed up to %d", what, commit)
 		}
 		disk := m.fsys.CrashClone(vfs.CrashOptions{Keep: vfs.KeepAll})

@@ -145,8 +145,8 @@ func TestLogLeavesSpaceForSegments(t *testing.T) {
 			t.Fatalf("on a full disk: %v", err)
 		}
 	}
-	if room := n.log.Capacity(); room < 2<<10 {
-		t.Errorf("%d bytes of the log are left for seals", room)
+	if capacity := n.log.Capacity(); capacity < 2<<10 {
+		t.Errorf("%d bytes of the log are left for seals", capacity)
 	}
 	full, _ := n.Ledger().Root()
 	later.Store(int64(2 * time.Hour)) // the memtable is now old enough to be sealed

@@ -8,12 +8,12 @@ import (
 // TestRecoverTakesOverArchive checks that a recovered cluster takes over the archive only if it has
 // all published entries.
 func TestRecoverTakesOverArchive(t *testing.T) {
-	for _, behind := range []bool{false, true} {
+	for _, lagging := range []bool{false, true} {
 		c := newTierCluster(t, 3, nil, nil)
 		c.fill(1)
 		c.awaitEqualLedgers()
 		survivor := c.follower().opts.NodeID
-		if behind {
+		if lagging {
 			c.kill(survivor)
 		}
 		c.fill(1)
@@ -31,7 +31,7 @@ func TestRecoverTakesOverArchive(t *testing.T) {
 		n := c.leader()
 		_, err := c.runRound(n, false)
 		now := c.latest()
-		if behind {
+		if lagging {
 			if err == nil || !strings.Contains(err.Error(), "have diverged") || now != before {
 				t.Errorf("a lagging survivor left the archive at %+v, was %+v: %v", now, before, err)
 			}

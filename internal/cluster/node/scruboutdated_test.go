@@ -30,9 +30,9 @@ func TestLaggingCompactionWithoutInputs(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			c := newScrubCluster(t, 3, 2, nil, nil)
-			behind := c.follower()
-			id := behind.opts.NodeID
-			c.evictAll(behind)
+			lagging := c.follower()
+			id := lagging.opts.NodeID
+			c.evictAll(lagging)
 			// Block uploads. Otherwise the leader uploads the compacted segment and the member uses
 			// that.
 			putting := func(r objstore.Request) objstore.Fault {
@@ -49,8 +49,8 @@ func TestLaggingCompactionWithoutInputs(t *testing.T) {
 				}
 			}
 			c.until("the other members have compacted", func() bool { return c.leader().ledger.MergesDone() })
-			outdated := behind.ledger.Placements()[0].Segment
-			if _, ok := behind.ledger.Outdated(tlog.SegmentID(outdated.FirstSeq, outdated.LastSeq)); !ok {
+			outdated := lagging.ledger.Placements()[0].Segment
+			if _, ok := lagging.ledger.Outdated(tlog.SegmentID(outdated.FirstSeq, outdated.LastSeq)); !ok {
 				t.Fatalf("%+v is not outdated", outdated)
 			}
 
@@ -64,24 +64,24 @@ func TestLaggingCompactionWithoutInputs(t *testing.T) {
 			}
 			clear(c.member(id).suspended)
 			for range 5 {
-				behind.ScrubStep()
+				lagging.ScrubStep()
 				c.tick(1)
 			}
-			if err := behind.Err(); err != nil {
+			if err := lagging.Err(); err != nil {
 				t.Fatal(err)
 			}
 			c.faults = putting
 
 			test.corrupt(c.store, outdated.Object.Name)
 			c.until("the node fails", func() bool {
-				if behind.Err() == nil {
-					behind.ScrubStep()
+				if lagging.Err() == nil {
+					lagging.ScrubStep()
 				}
 				c.tick(10)
-				return behind.Err() != nil
+				return lagging.Err() != nil
 			})
-			if !vfs.IsCorrupt(behind.Err()) || !behind.NeedsRebuild() {
-				t.Fatal(behind.Err())
+			if !vfs.IsCorrupt(lagging.Err()) || !lagging.NeedsRebuild() {
+				t.Fatal(lagging.Err())
 			}
 			c.kill(id)
 			c.restart(id)
@@ -100,10 +100,10 @@ func TestLaggingCompactionWithoutInputs(t *testing.T) {
 // and swept uses the compacted segment from the store instead of rebuilding.
 func TestLaggingCompactionUsesOutputObject(t *testing.T) {
 	c := newScrubCluster(t, 3, 2, nil, nil)
-	behind := c.followerBehindCompaction()
-	id := behind.opts.NodeID
-	outdated := behind.ledger.Placements()[0].Segment
-	if _, ok := behind.ledger.Outdated(tlog.SegmentID(outdated.FirstSeq, outdated.LastSeq)); !ok {
+	lagging := c.followerBehindCompaction()
+	id := lagging.opts.NodeID
+	outdated := lagging.ledger.Placements()[0].Segment
+	if _, ok := lagging.ledger.Outdated(tlog.SegmentID(outdated.FirstSeq, outdated.LastSeq)); !ok {
 		t.Fatalf("%+v is not outdated", outdated)
 	}
 	if err := c.store.Delete(t.Context(), outdated.Object.Name); err != nil {
@@ -111,7 +111,7 @@ func TestLaggingCompactionUsesOutputObject(t *testing.T) {
 	}
 	met := false
 	for key := range c.wrote {
-		if _, err := behind.ledger.Get([]byte(key), ledger.Selector{}); err != nil {
+		if _, err := lagging.ledger.Get([]byte(key), ledger.Selector{}); err != nil {
 			if met = errors.As(err, new(*ledger.ColdError)); !met || vfs.IsCorrupt(err) {
 				t.Fatalf("read of a compacted entry: %v", err)
 			}
@@ -121,14 +121,14 @@ func TestLaggingCompactionUsesOutputObject(t *testing.T) {
 		t.Fatal("no read hit the missing object")
 	}
 	for range 10 {
-		behind.ScrubStep()
+		lagging.ScrubStep()
 		c.tick(1)
 	}
-	if err := behind.Err(); err != nil {
+	if err := lagging.Err(); err != nil {
 		t.Fatal(err)
 	}
 	clear(c.member(id).suspended)
-	c.until("the compaction is installed locally", func() bool { return behind.ledger.MergesDone() })
+	c.until("the compaction is installed locally", func() bool { return lagging.ledger.MergesDone() })
 	c.checkAll()
 	c.expectCleanScrub()
 }
@@ -138,34 +138,34 @@ func TestLaggingCompactionUsesOutputObject(t *testing.T) {
 // it. It rebuilds from a peer, and the next leader repairs the object.
 func TestLeaderWithCorruptCompactionOutput(t *testing.T) {
 	c := newScrubCluster(t, 3, 2, nil, nil)
-	behind := c.followerBehindCompaction()
-	id := behind.opts.NodeID
-	outdated := behind.ledger.Placements()[0].Segment
+	lagging := c.followerBehindCompaction()
+	id := lagging.opts.NodeID
+	outdated := lagging.ledger.Placements()[0].Segment
 	if err := c.awaitChange(c.leader().BeginTransfer(id, c.now.Add(1e10))); err != nil {
 		t.Fatal(err)
 	}
 	if err := c.store.Delete(t.Context(), outdated.Object.Name); err != nil {
 		t.Fatal(err)
 	}
-	merge := behind.ledger.Objects()[0].Object.Name
+	merge := lagging.ledger.Objects()[0].Object.Name
 	if merge == outdated.Object.Name || !c.store.Tamper(merge, func(b []byte) []byte { b[50] ^= 4; return b }) {
 		t.Fatal("the compacted segment has no object")
 	}
-	if f := c.scrubOneFinding(behind); f.Repaired || !behind.scrubber.HasCorruptObject(f.Segment) {
+	if f := c.scrubOneFinding(lagging); f.Repaired || !lagging.scrubber.HasCorruptObject(f.Segment) {
 		t.Fatalf("%+v", f)
 	}
 	for key := range c.wrote { // the failed reads trigger a check of the missing object
-		behind.ledger.Get([]byte(key), ledger.Selector{})
+		lagging.ledger.Get([]byte(key), ledger.Selector{})
 	}
 	c.until("the node fails", func() bool {
-		if behind.Err() == nil {
-			behind.ScrubStep()
+		if lagging.Err() == nil {
+			lagging.ScrubStep()
 		}
 		c.tick(10)
-		return behind.Err() != nil
+		return lagging.Err() != nil
 	})
-	if !vfs.IsCorrupt(behind.Err()) || !behind.NeedsRebuild() {
-		t.Fatal(behind.Err())
+	if !vfs.IsCorrupt(lagging.Err()) || !lagging.NeedsRebuild() {
+		t.Fatal(lagging.Err())
 	}
 	c.kill(id)
 	c.restart(id)
@@ -184,31 +184,31 @@ func TestLeaderWithCorruptCompactionOutput(t *testing.T) {
 // repaired the output object from its own file.
 func TestFollowerWithCorruptCompactionOutput(t *testing.T) {
 	c := newScrubCluster(t, 3, 2, nil, nil)
-	behind := c.followerBehindCompaction()
-	id := behind.opts.NodeID
-	merge := behind.ledger.Objects()[0]
-	if err := c.store.Delete(t.Context(), behind.ledger.Placements()[0].Segment.Object.Name); err != nil {
+	lagging := c.followerBehindCompaction()
+	id := lagging.opts.NodeID
+	merge := lagging.ledger.Objects()[0]
+	if err := c.store.Delete(t.Context(), lagging.ledger.Placements()[0].Segment.Object.Name); err != nil {
 		t.Fatal(err)
 	}
 	if !c.store.Tamper(merge.Object.Name, func(b []byte) []byte { b[len(b)-300] ^= 4; return b }) {
 		t.Fatal("the compacted segment has no object")
 	}
 	for range 3 { // the object's meta tail is corrupt
-		behind.ledger.CompactStep()
+		lagging.ledger.CompactStep()
 	}
 	meet := func() {
 		for range 150 { // seconds; a checked object is not checked again for one minute
 			for key := range c.wrote {
-				behind.ledger.Get([]byte(key), ledger.Selector{})
+				lagging.ledger.Get([]byte(key), ledger.Selector{})
 			}
-			if _, err := behind.ScrubStep(); err != nil {
+			if _, err := lagging.ScrubStep(); err != nil {
 				t.Fatal(err)
 			}
 			c.tick(10)
 		}
 	}
 	meet()
-	if !behind.scrubber.HasCorruptObject(segmentID(merge)) {
+	if !lagging.scrubber.HasCorruptObject(segmentID(merge)) {
 		t.Fatal("the follower did not detect the corruption")
 	}
 	if f := c.scrubOneFinding(c.leader()); !f.Repaired {
@@ -216,7 +216,7 @@ func TestFollowerWithCorruptCompactionOutput(t *testing.T) {
 	}
 	meet()
 	clear(c.member(id).suspended)
-	c.until("the compaction is installed locally", func() bool { return behind.ledger.MergesDone() })
+	c.until("the compaction is installed locally", func() bool { return lagging.ledger.MergesDone() })
 	c.checkAll()
 	c.expectCleanScrub()
 }
@@ -225,14 +225,14 @@ func TestFollowerWithCorruptCompactionOutput(t *testing.T) {
 // other members have completed and uploaded.
 func (c *tierCluster) followerBehindCompaction() *Node {
 	c.t.Helper()
-	behind := c.follower()
-	c.evictAll(behind)
-	c.member(behind.opts.NodeID).suspended["compact"] = true
+	lagging := c.follower()
+	c.evictAll(lagging)
+	c.member(lagging.opts.NodeID).suspended["compact"] = true
 	for _, w := range c.leader().ledger.MergesLeft(true) {
 		if _, err := c.awaitOutcome(c.beginCommand(c.leader(), w.Data)); err != nil {
 			c.t.Fatal(err)
 		}
 	}
 	c.until("the compacted segment has an object", func() bool { return c.leader().ledger.MergesDone() && c.allUploaded() })
-	return behind
+	return lagging
 }

@@ -247,10 +247,10 @@ func TestScrubRepairsCorruptTrailer(t *testing.T) {
 	n := c.leader()
 	object := n.ledger.Objects()[0].Object
 	// the magic, the size, the SHA-256, the padding, the checksum
-	for _, behind := range []int64{3, 20, 40, 2000, 4090} {
-		flipBit(t, disk, "store/"+object.Name, int64(object.Bytes)+behind)
+	for _, pastEnd := range []int64{3, 20, 40, 2000, 4090} {
+		flipBit(t, disk, "store/"+object.Name, int64(object.Bytes)+pastEnd)
 		if f := c.scrubOneFinding(n); !f.Repaired {
-			t.Errorf("corruption %d bytes into the trailer: %+v", behind, f)
+			t.Errorf("corruption %d bytes into the trailer: %+v", pastEnd, f)
 		}
 	}
 	if trialUploads != 5 {

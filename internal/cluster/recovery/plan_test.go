@@ -49,7 +49,7 @@ func TestAlone(t *testing.T) {
 
 // The plan's notes describe what may be missing.
 func TestNotes(t *testing.T) {
-	for says, change := range map[string]func(*Survivor){
+	for wantNote, change := range map[string]func(*Survivor){
 		"the other members may have had entries":      func(*Survivor) {},
 		"may never have been acknowledged":            func(s *Survivor) { s.Commit = 8 },
 		"knew node 1 with a different data directory": func(s *Survivor) { s.Identity.Instance = 8 },
@@ -58,8 +58,8 @@ func TestNotes(t *testing.T) {
 		s := survivor(t)
 		change(s)
 		p, err := makePlan(s, nil, fresh)
-		if err != nil || !slices.ContainsFunc(p.Notes, func(note string) bool { return strings.Contains(note, says) }) {
-			t.Errorf("%q is not in %q, %v", says, p.Notes, err)
+		if err != nil || !slices.ContainsFunc(p.Notes, func(note string) bool { return strings.Contains(note, wantNote) }) {
+			t.Errorf("%q is not in %q, %v", wantNote, p.Notes, err)
 		}
 	}
 }

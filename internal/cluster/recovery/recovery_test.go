@@ -99,7 +99,7 @@ func TestUnrecoverableDirectories(t *testing.T) {
 			}
 		}
 	}
-	for says, change := range map[string]func(*testing.T, *vfs.Mem){
+	for wantErr, change := range map[string]func(*testing.T, *vfs.Mem){
 		"the IDENTITY file is missing": func(t *testing.T, fsys *vfs.Mem) {
 			if err := fsys.Remove("data/" + identity.FileName); err != nil {
 				t.Fatal(err)
@@ -113,12 +113,12 @@ func TestUnrecoverableDirectories(t *testing.T) {
 		}
 		change(t, disk)
 		_, err := Prepare(Options{FS: disk, Dir: "data"})
-		var refused *identity.RefusedError
-		if !errors.As(err, &refused) || refused.Dir != "data" || !strings.Contains(err.Error(), says) {
-			t.Errorf("%q: %v", says, err)
+		var rejected *identity.RefusedError
+		if !errors.As(err, &rejected) || rejected.Dir != "data" || !strings.Contains(err.Error(), wantErr) {
+			t.Errorf("%q: %v", wantErr, err)
 		}
 		if _, err := disk.Stat("data/" + identity.LockName); err == nil {
-			t.Errorf("%q: it was locked", says)
+			t.Errorf("%q: it was locked", wantErr)
 		}
 	}
 }

@@ -119,7 +119,7 @@ func TestPowerCutAnywhere(t *testing.T) {
 		}
 	}))
 	testkit.NoError(t, begin(t, watched, st, nil))
-	answered := len(crashes)
+	responded := len(crashes)
 	aside, err := FinishRejoin(watched, "data", options(nil).WAL)
 	testkit.NoError(t, err)
 	crash()
@@ -128,7 +128,7 @@ func TestPowerCutAnywhere(t *testing.T) {
 		_, err := FinishRejoin(disk, "data", options(nil).WAL)
 		testkit.NoError(t, err)
 		wantTail(t, disk, "data")
-		if cluster, _ := identity.ClusterOf(disk, "data"); cluster == st.ClusterID && i < answered {
+		if cluster, _ := identity.ClusterOf(disk, "data"); cluster == st.ClusterID && i < responded {
 			continue
 		}
 		wantTail(t, disk, aside)

@@ -108,14 +108,14 @@ func TestTailSelection(t *testing.T) {
 	of := func(id, term, index uint64) FoundTail {
 		return FoundTail{TailHeader: &TailHeader{NodeID: id, LastTerm: term, LastIndex: index, Size: index, Members: threeVoters()}}
 	}
-	deposed, behind, newest, learner := of(1, 2, 90), of(2, 3, 40), of(3, 3, 50), of(4, 3, 45)
-	if got := NewestTail([]FoundTail{deposed, behind, newest, learner}); got.NodeID != 3 {
+	deposed, lagging, newest, learner := of(1, 2, 90), of(2, 3, 40), of(3, 3, 50), of(4, 3, 45)
+	if got := NewestTail([]FoundTail{deposed, lagging, newest, learner}); got.NodeID != 3 {
 		t.Errorf("that of node %d", got.NodeID)
 	}
-	if got := UnreachedMembers([]FoundTail{behind, learner}, nil); !slices.Equal(got, []uint64{1, 3}) {
+	if got := UnreachedMembers([]FoundTail{lagging, learner}, nil); !slices.Equal(got, []uint64{1, 3}) {
 		t.Errorf("with one voter of three: %v", got)
 	}
-	if a, b := UnreachedMembers([]FoundTail{deposed, behind}, nil), UnreachedMembers([]FoundTail{behind}, []uint64{3}); a != nil || b != nil {
+	if a, b := UnreachedMembers([]FoundTail{deposed, lagging}, nil), UnreachedMembers([]FoundTail{lagging}, []uint64{3}); a != nil || b != nil {
 		t.Errorf("with two voters of three: %v, %v", a, b)
 	}
 }

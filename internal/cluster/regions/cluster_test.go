@@ -23,7 +23,7 @@ type cluster struct {
 	nodes                map[uint64]*machine
 	now                  time.Duration
 	leader, term, commit uint64
-	refuses              bool // transfers fail
+	rejects              bool // transfers fail
 	transfers            []uint64
 }
 
@@ -120,7 +120,7 @@ func (c *cluster) tick(id uint64) {
 		if c.nodes[to.ID].good < returnAfter || to.Role != raft.Voter {
 			c.t.Fatalf("the lead goes to %+v, which has been well for %v", to, c.nodes[to.ID].good)
 		}
-		if c.transfers = append(c.transfers, to.ID); !c.refuses {
+		if c.transfers = append(c.transfers, to.ID); !c.rejects {
 			c.elect(to.ID)
 		}
 	}

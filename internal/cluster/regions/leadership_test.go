@@ -57,7 +57,7 @@ func TestTransferTarget(t *testing.T) {
 		"the best, a little late":                {func(c *cluster) { c.nodes[3].cut = true; c.run(4 * beat); c.nodes[3].cut = false }, []uint64{3}},
 		"the best drains":                        {func(c *cluster) { c.run(returnAfter - beat); c.nodes[3].Drain() }, []uint64{2}},
 		"the best lags":                          {func(c *cluster) { c.run(beat); c.nodes[3].slow = true; c.write(1) }, []uint64{2}},
-		"transfers fail":                         {func(c *cluster) { c.refuses = true }, []uint64{3, 3, 3, 3}},
+		"transfers fail":                         {func(c *cluster) { c.rejects = true }, []uint64{3, 3, 3, 3}},
 		"an operator's choice":                   {func(c *cluster) { c.nodes[1].NoteRequestedTransfer(c.term); c.elect(2) }, nil},
 		"which outlasts the asker":               {func(c *cluster) { c.nodes[1].NoteRequestedTransfer(c.term); c.elect(2); c.run(beat); c.restart(1) }, nil},
 		"and ends":                               {func(c *cluster) { c.nodes[1].NoteRequestedTransfer(c.term); c.elect(2); c.run(3 * returnAfter) }, []uint64{3}},

@@ -8,24 +8,24 @@ import (
 // TestBrokenIsReported checks that Broken is called when a message connection closes in either
 // direction, but not for a bulk connection.
 func TestBrokenIsReported(t *testing.T) {
-	var heard atomic.Int64
+	var notifications atomic.Int64
 	a := start(t, 1, func(o *Options) {
 		o.Broken = func(peer uint64) {
 			if peer != 2 {
 				t.Errorf("a connection with node %d broke", peer)
 			}
-			heard.Add(1)
+			notifications.Add(1)
 		}
 	})
 	p := join(t, a, 2, Bulk)
 	_ = p.Close()
 	eventually(t, "the bulk connection is gone", func() bool { return len(a.Peers()) == 0 })
-	if n := heard.Load(); n != 0 {
+	if n := notifications.Load(); n != 0 {
 		t.Fatalf("got %d notifications for a bulk connection", n)
 	}
 	p = join(t, a, 2, Messages)
 	_ = p.Close()
-	eventually(t, "the closed inbound connection is reported", func() bool { return heard.Load() == 1 })
+	eventually(t, "the closed inbound connection is reported", func() bool { return notifications.Load() == 1 })
 
 	b := start(t, 2, nil)
 	introduce(a, b)
@@ -33,7 +33,7 @@ func TestBrokenIsReported(t *testing.T) {
 		st := a.Peers()[0]
 		return st.Connected && st.Bulk && st.Inbound == 2
 	})
-	before := heard.Load()
+	before := notifications.Load()
 	closeAll(b)
-	eventually(t, "both directions are reported", func() bool { return heard.Load() >= before+2 })
+	eventually(t, "both directions are reported", func() bool { return notifications.Load() >= before+2 })
 }

@@ -21,9 +21,9 @@ func TestCall(t *testing.T) {
 	}
 	a, b, impostor := node(1, 1), node(2, 2), node(3, 4)
 	for name, tc := range map[string]struct {
-		from, to *testNode
-		size     int
-		answered bool
+		from, to  *testNode
+		size      int
+		responded bool
 	}{
 		"the largest":      {a, b, MaxCallBytes, true},
 		"too large":        {a, b, MaxCallBytes + 1, false},
@@ -32,7 +32,7 @@ func TestCall(t *testing.T) {
 	} {
 		payload, reply := bytes.Repeat([]byte{7}, tc.size), make(chan []byte, 1)
 		tc.from.Call(tc.to.id, tc.to.Addr().String(), payload, func(b []byte) { reply <- b })
-		if got := <-reply; bytes.Equal(got, payload) != tc.answered {
+		if got := <-reply; bytes.Equal(got, payload) != tc.responded {
 			t.Errorf("%s: a reply of %d bytes", name, len(got))
 		}
 	}

@@ -121,8 +121,8 @@ func TestOlderPeerGetsAllByMessages(t *testing.T) {
 	for _, level := range []uint16{0, levelEntries, 0} {
 		b := start(t, 2, func(o *Options) { o.Listener, o.Level = l, level })
 		eventually(t, "its level is known", func() bool {
-			got, heard := a.PeerLevel(2)
-			return heard && got == level && connected(a, 2, Messages)()
+			got, known := a.PeerLevel(2)
+			return known && got == level && connected(a, 2, Messages)()
 		})
 		c := Messages
 		if level >= levelEntries {

@@ -101,14 +101,14 @@ func TestQueue(t *testing.T) {
 				if len(inHand) > 0 {
 					t.Skip("the sender has some")
 				}
-				room := rapid.IntRange(1, 120).Draw(t, "capacity")
-				for _, it := range q.takeBatch(nil, room) {
-					if len(waiting) == 0 || it.size != waiting[0] || sizes(inHand) >= room {
-						t.Fatalf("took %d out of order or beyond %d", it.size, room)
+				capacity := rapid.IntRange(1, 120).Draw(t, "capacity")
+				for _, it := range q.takeBatch(nil, capacity) {
+					if len(waiting) == 0 || it.size != waiting[0] || sizes(inHand) >= capacity {
+						t.Fatalf("took %d out of order or beyond %d", it.size, capacity)
 					}
 					inHand, waiting = append(inHand, it.size), waiting[1:]
 				}
-				if len(waiting) > 0 && sizes(inHand) < room {
+				if len(waiting) > 0 && sizes(inHand) < capacity {
 					t.Fatal("items remain in the queue")
 				}
 			},

@@ -11,12 +11,12 @@ import (
 func TestPeersReportTheirLevel(t *testing.T) {
 	newer := start(t, 1, func(o *Options) { o.Level = 7 })
 	older := start(t, 2, nil)
-	if _, heard := newer.PeerLevel(2); heard {
+	if _, known := newer.PeerLevel(2); known {
 		t.Fatal("got a level for a node that is not a peer")
 	}
 	introduce(newer, older)
 	knows := func(n *testNode, peer uint64, want uint16) func() bool {
-		return func() bool { l, heard := n.PeerLevel(peer); return heard && l == want }
+		return func() bool { l, known := n.PeerLevel(peer); return known && l == want }
 	}
 	eventually(t, "the newer node knows the older one's level", knows(newer, 2, 0))
 	eventually(t, "the older node knows the newer one's level", knows(older, 1, 7))

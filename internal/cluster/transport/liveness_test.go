@@ -162,7 +162,7 @@ func TestUnlistedPeersAreBounded(t *testing.T) {
 	}
 	say := hello{class: Messages, cluster: testCluster, from: 1000, to: 1}
 	p, err := greet(t, dialRaw(t, n.Addr().String()), say)
-	if err != nil || p.answer.verdict != rejectedFull {
+	if err != nil || p.gotReply.verdict != rejectedFull {
 		t.Fatalf("%+v, %v", p, err)
 	}
 	n.SetPeers([]raft.Member{{ID: 1000}})

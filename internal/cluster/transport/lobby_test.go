@@ -9,15 +9,15 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-func lobbyOf(t *testing.T, id uint64, heard chan Presence) *Lobby {
+func lobbyOf(t *testing.T, id uint64, received chan Presence) *Lobby {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	o := LobbyOptions{ID: id, Instance: 10 * id, Cluster: raft.ClusterID{9}, Listener: listener, Advertise: listener.Addr().String()}
-	if heard != nil {
-		o.OnContact = func(p Presence) { heard <- p }
+	if received != nil {
+		o.OnContact = func(p Presence) { received <- p }
 	}
 	l := OpenLobby(o)
 	t.Cleanup(func() { listener.Close() })
@@ -27,15 +27,15 @@ func lobbyOf(t *testing.T, id uint64, heard chan Presence) *Lobby {
 // TestLobby checks that bootstrapping nodes learn each other's identity, and that the listener
 // stays usable after the lobby closes.
 func TestLobby(t *testing.T) {
-	heard := make(chan Presence, 8)
-	a, b := lobbyOf(t, 1, heard), lobbyOf(t, 2, nil)
+	received := make(chan Presence, 8)
+	a, b := lobbyOf(t, 1, received), lobbyOf(t, 2, nil)
 	for _, agreed := range []string{"", strings.Repeat("x", MaxAgreed)} {
 		a.SetAgreed(agreed)
 		got, err := b.Query(t.Context(), 1, a.o.Advertise)
 		if want := (Presence{ID: 1, Instance: 10, Cluster: raft.ClusterID{9}, Bootstrapping: true, Agreed: agreed}); err != nil || got != want {
 			t.Errorf("%+v, %v; want %+v", got, err, want)
 		}
-		if got, want := <-heard, (Presence{ID: 2, Instance: 20, Addr: b.o.Advertise}); got != want {
+		if got, want := <-received, (Presence{ID: 2, Instance: 20, Addr: b.o.Advertise}); got != want {
 			t.Errorf("presence = %+v, want %+v", got, want)
 		}
 	}
@@ -62,16 +62,16 @@ func TestLobby(t *testing.T) {
 // TestLobbyWithMember checks that a bootstrapping node and a cluster member identify each other,
 // whichever dials.
 func TestLobbyWithMember(t *testing.T) {
-	heard := make(chan Presence, 64)
-	l := lobbyOf(t, 1, heard)
+	received := make(chan Presence, 64)
+	l := lobbyOf(t, 1, received)
 	defer l.Close()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	refusals := make(chan string, 64)
+	rejections := make(chan string, 64)
 	member, err := New(Options{ID: 2, Cluster: raft.ClusterID{7}, Instance: 20, Listener: listener, Handler: ignore{},
-		OnRejected: func(_ uint64, reason string) { refusals <- reason }})
+		OnRejected: func(_ uint64, reason string) { rejections <- reason }})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -81,12 +81,12 @@ func TestLobbyWithMember(t *testing.T) {
 		t.Errorf("%+v, %v; want %+v", got, err, want)
 	}
 	member.SetPeers([]raft.Member{{ID: 1, RaftAddr: l.o.Advertise}})
-	if got, want := <-heard, (Presence{ID: 2, Instance: 20, Cluster: raft.ClusterID{7}, Addr: listener.Addr().String()}); got != want {
+	if got, want := <-received, (Presence{ID: 2, Instance: 20, Cluster: raft.ClusterID{7}, Addr: listener.Addr().String()}); got != want {
 		t.Errorf("presence = %+v, want %+v", got, want)
 	}
-	<-heard // it got a reply and is retrying
+	<-received // it got a reply and is retrying
 	select {
-	case reason := <-refusals:
+	case reason := <-rejections:
 		t.Errorf("a bootstrapping node's reply was reported as a rejection: %s", reason)
 	default:
 	}

@@ -87,7 +87,7 @@ func TestAtMostOnceInOrder(t *testing.T) {
 		defer closeAll(a, b)
 		a.SetPeers([]raft.Member{{ID: 2, RaftAddr: b.Addr().String()}})
 
-		sent, last, refused := uint64(0), uint64(0), 0
+		sent, last, rejected := uint64(0), uint64(0), 0
 		check := func(g got) {
 			n := g.message.Context
 			if g.kind == kindRequest {
@@ -113,7 +113,7 @@ func TestAtMostOnceInOrder(t *testing.T) {
 					p := make([]byte, 8+rng.IntN(100))
 					binary.BigEndian.PutUint64(p, sent)
 					if !a.SendRequest(2, p) {
-						refused++
+						rejected++
 					}
 				} else {
 					a.Send(heartbeat(1, 2, sent))
@@ -139,7 +139,7 @@ func TestAtMostOnceInOrder(t *testing.T) {
 		// Frames written just before a break may also be lost undetectably.
 		eventually(t, "each frame is counted as written or as dropped", func() bool {
 			written, dropped := a.peerTable()[2].stream(Messages).sent.frames.Load(), a.Peers()[0].DroppedFrames
-			return written+dropped == sent-1+tries && dropped >= uint64(refused) && arrived >= 1
+			return written+dropped == sent-1+tries && dropped >= uint64(rejected) && arrived >= 1
 		})
 	})
 }
@@ -185,7 +185,7 @@ func TestNewConnectionWaitsForTheOldReader(t *testing.T) {
 	}
 	close(held.bulk)
 	r := <-greeted
-	if r.err != nil || r.p.answer.verdict != accepted {
+	if r.err != nil || r.p.gotReply.verdict != accepted {
 		t.Fatalf("%+v, %v", r.p, r.err)
 	}
 	if _, err := r.p.Write(encode(t, r.p.out, frame{kindBulk, []byte("new")})); err != nil {

@@ -17,7 +17,7 @@ import (
 type rawPeer struct {
 	net.Conn
 	out, back salt
-	answer    helloReply
+	gotReply  helloReply
 }
 
 // greet sends a hello and reads the reply.
@@ -34,7 +34,7 @@ func greet(t testing.TB, conn net.Conn, h hello) (*rawPeer, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &rawPeer{Conn: conn, answer: a, out: newSalt(h.nonce, a.nonce), back: newSalt(a.nonce, h.nonce)}, nil
+	return &rawPeer{Conn: conn, gotReply: a, out: newSalt(h.nonce, a.nonce), back: newSalt(a.nonce, h.nonce)}, nil
 }
 
 func dialRaw(t testing.TB, addr string) net.Conn {
@@ -55,7 +55,7 @@ func join(t testing.TB, to *testNode, from uint64, c Class) *rawPeer {
 	t.Helper()
 	p, err := greet(t, dialRaw(t, to.Addr().String()),
 		hello{class: c, cluster: testCluster, from: from, to: to.id, instance: 100 + from, nonce: 5})
-	if err != nil || p.answer.verdict != accepted {
+	if err != nil || p.gotReply.verdict != accepted {
 		t.Fatalf("node %d is not accepted: %+v, %v", from, p, err)
 	}
 	return p
@@ -84,7 +84,7 @@ func welcomeRaw(t testing.TB, l net.Listener, id uint64) (*rawPeer, hello) {
 	if _, err := conn.Write(a.append(nil, h.nonce)); err != nil {
 		t.Fatal(err)
 	}
-	return &rawPeer{Conn: conn, answer: a, out: newSalt(a.nonce, h.nonce), back: newSalt(h.nonce, a.nonce)}, h
+	return &rawPeer{Conn: conn, gotReply: a, out: newSalt(a.nonce, h.nonce), back: newSalt(h.nonce, a.nonce)}, h
 }
 
 // frames reads a sender's frames until the connection closes, answering pings and forwarding the

@@ -38,17 +38,17 @@ line:
 
 func (l *logRecorder) logger() *slog.Logger { return slog.New(slog.NewTextHandler(l, nil)) }
 
-// TestRejections checks that an unacceptable node is rejected, counted and told why, and that each
-// side logs one line however often it retries.
+// TestRejections checks that an unacceptable node is rejected, counted and sent the reason, and
+// that each side logs one line however often it retries.
 func TestRejections(t *testing.T) {
 	other := raft.ClusterID{9}
 	for _, tc := range []struct {
-		name     string
-		acceptor func(*Options)
-		dialler  func(*Options)
-		as       uint64 // the ID that node 1 uses for node 2
-		want     verdictCode
-		says     string
+		name       string
+		acceptor   func(*Options)
+		dialler    func(*Options)
+		as         uint64 // the ID that node 1 uses for node 2
+		want       verdictCode
+		wantReason string
 	}{
 		{"other cluster", nil, func(o *Options) { o.Cluster = other }, 2, rejectedCluster,
 			"node 2 belongs to cluster " + testCluster.String() + ", node 1 to cluster " + other.String()},
@@ -65,7 +65,7 @@ func TestRejections(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			var log1, log2 logRecorder
-			var heard atomic.Value // the reason reported to the rejected node
+			var lastRejection atomic.Value // the reason reported to the rejected node
 			reg1, reg2 := prometheus.NewRegistry(), prometheus.NewRegistry()
 			b := start(t, 2, func(o *Options) {
 				o.Logger, o.Registerer = log2.logger(), reg2
@@ -75,7 +75,7 @@ func TestRejections(t *testing.T) {
 			})
 			a := start(t, 1, func(o *Options) {
 				o.Logger, o.Registerer, o.BackoffMin, o.BackoffMax = log1.logger(), reg1, 1, time.Millisecond
-				o.OnRejected = func(peer uint64, reason string) { heard.Store(fmt.Sprint(peer, " ", reason)) }
+				o.OnRejected = func(peer uint64, reason string) { lastRejection.Store(fmt.Sprint(peer, " ", reason)) }
 				if tc.dialler != nil {
 					tc.dialler(o)
 				}
@@ -83,7 +83,7 @@ func TestRejections(t *testing.T) {
 			if tc.want == rejectedOwnID {
 				// A transport never dials its own ID, so send the hello manually.
 				p, err := greet(t, dialRaw(t, b.Addr().String()), hello{class: Messages, cluster: testCluster, from: 2, to: 2})
-				if err != nil || p.answer.verdict != rejectedOwnID {
+				if err != nil || p.gotReply.verdict != rejectedOwnID {
 					t.Fatalf("%+v, %v", p, err)
 				}
 				eventually(t, "it is counted", func() bool {
@@ -98,23 +98,23 @@ func TestRejections(t *testing.T) {
 					metric(t, reg2, "refused_total", reason) > 5
 			})
 			// A connection may be counted but not yet logged while later ones are counted.
-			toldTo := func() int { return log1.count("peer rejected this node", b.Addr().String(), tc.says) }
-			toldBy := func() int { return log2.count("rejected a peer", "peer=1", tc.says) }
-			eventually(t, "both sides log the rejection", func() bool { return toldTo() > 0 && toldBy() > 0 })
-			if n := toldTo(); n != 1 {
+			rejectedLines := func() int { return log1.count("peer rejected this node", b.Addr().String(), tc.wantReason) }
+			rejectingLines := func() int { return log2.count("rejected a peer", "peer=1", tc.wantReason) }
+			eventually(t, "both sides log the rejection", func() bool { return rejectedLines() > 0 && rejectingLines() > 0 })
+			if n := rejectedLines(); n != 1 {
 				t.Errorf("the rejected side logged %d lines:\n%s", n, log1.String())
 			}
-			if n := toldBy(); n != 1 {
+			if n := rejectingLines(); n != 1 {
 				t.Errorf("the rejecting side logged %d lines:\n%s", n, log2.String())
 			}
 			eventually(t, "the status reports the rejection", func() bool {
 				st := a.Peers()[0]
 				return !st.Connected && strings.Contains(st.LastError, "rejected this node")
 			})
-			told, _ := heard.Load().(string)
-			if forWhoItIs := tc.want == rejectedAdmit || tc.want == rejectedCluster; forWhoItIs != (told != "") ||
-				forWhoItIs && (!strings.HasPrefix(told, "2 ") || !strings.Contains(told, tc.says)) {
-				t.Errorf("reported rejection = %q", told)
+			reportedReason, _ := lastRejection.Load().(string)
+			if forWhoItIs := tc.want == rejectedAdmit || tc.want == rejectedCluster; forWhoItIs != (reportedReason != "") ||
+				forWhoItIs && (!strings.HasPrefix(reportedReason, "2 ") || !strings.Contains(reportedReason, tc.wantReason)) {
+				t.Errorf("reported rejection = %q", reportedReason)
 			}
 			if len(a.inbox)+len(b.inbox) > 0 {
 				t.Error("something was delivered")
@@ -127,9 +127,9 @@ func TestRejections(t *testing.T) {
 // cluster, or one that is not admitted.
 func TestDialerValidatesReply(t *testing.T) {
 	for _, tc := range []struct {
-		name   string
-		answer helloReply
-		want   verdictCode
+		name     string
+		gotReply helloReply
+		want     verdictCode
 	}{
 		{"another node", helloReply{cluster: testCluster, from: 3, to: 1}, rejectedTo},
 		{"for another node", helloReply{cluster: testCluster, from: 2, to: 7}, rejectedTo},
@@ -159,7 +159,7 @@ func TestDialerValidatesReply(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if _, err := conn.Write(tc.answer.append(nil, h.nonce)); err != nil {
+			if _, err := conn.Write(tc.gotReply.append(nil, h.nonce)); err != nil {
 				t.Fatal(err)
 			}
 			if n, err := conn.Read(make([]byte, 1)); n > 0 || (err != io.EOF && isTimeout(err)) {
@@ -363,7 +363,7 @@ func TestUnknownPeersCannotFillTheLog(t *testing.T) {
 	n := start(t, 1, func(o *Options) { o.Logger, o.BackoffMin, o.BackoffMax = log.logger(), time.Hour, time.Hour })
 	for id := uint64(2); id < 2*quietKeys; id++ {
 		p, err := greet(t, dialRaw(t, n.Addr().String()), hello{class: Messages, cluster: raft.ClusterID{9}, from: id, to: 1})
-		if err != nil || p.answer.verdict != rejectedCluster {
+		if err != nil || p.gotReply.verdict != rejectedCluster {
 			t.Fatalf("%+v, %v", p, err)
 		}
 		_ = p.Close()

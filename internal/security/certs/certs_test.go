@@ -72,9 +72,9 @@ func TestInvalidFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, tc := range map[string]struct {
-		files Files
-		part  Part
-		says  string
+		files       Files
+		part        Part
+		wantMessage string
 	}{
 		"expired":         {i.issue(Node, "old", now.Add(-10*day), 9*day), Cert, "expired on 2026-11-30T12:00:00Z"},
 		"not yet valid":   {i.issue(Node, "new", now.Add(2*day), 9*day), Cert, "not valid before 2026-12-03T11:00:00Z"},
@@ -93,8 +93,8 @@ func TestInvalidFiles(t *testing.T) {
 	} {
 		_, err := NewServer(ServerOptions{Files: tc.files, Now: at(now)})
 		var wrong *Error
-		if !errors.As(err, &wrong) || wrong.Part != tc.part || !strings.Contains(err.Error(), tc.says) || strings.Contains(err.Error(), "\n") {
-			t.Errorf("%s: %v, which does not say %q of part %d", name, err, tc.says, tc.part)
+		if !errors.As(err, &wrong) || wrong.Part != tc.part || !strings.Contains(err.Error(), tc.wantMessage) || strings.Contains(err.Error(), "\n") {
+			t.Errorf("%s: %v, which does not say %q of part %d", name, err, tc.wantMessage, tc.part)
 		}
 	}
 	if _, err := NewServer(ServerOptions{Files: Files{Cert: good.Cert, Key: file("mounted.pem", string(key), 0o640)}, Now: at(now)}); err != nil {
@@ -118,12 +118,12 @@ func TestReplacedFiles(t *testing.T) {
 			s.pollFiles()
 		}
 	}
-	expect := func(what string, expires time.Time, says string, lines int) {
+	expect := func(what string, expires time.Time, wantMessage string, lines int) {
 		t.Helper()
 		if !s.Expires().Equal(expires) {
 			t.Errorf("%s: the certificate expires at %v, want %v", what, s.Expires(), expires)
 		}
-		if got := log.String(); strings.Count(got, "\n") != lines || !strings.Contains(got, says) {
+		if got := log.String(); strings.Count(got, "\n") != lines || !strings.Contains(got, wantMessage) {
 			t.Errorf("%s: the log has\n%s", what, got)
 		}
 		log.Reset()
@@ -168,8 +168,8 @@ func TestExpiryWarnings(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, tc := range []struct {
-		after     time.Duration
-		log, tell string
+		after            time.Duration
+		log, wantProblem string
 	}{
 		{59 * day, "", ""},
 		{60 * day, "WARN msg=\"the certificate expires in 30 days\"", "in 30 days"},
@@ -184,8 +184,8 @@ func TestExpiryWarnings(t *testing.T) {
 		if got := log.String(); (got == "") != (tc.log == "") || !strings.Contains(got, tc.log) {
 			t.Errorf("after %v the log has %q, want %q", tc.after, got, tc.log)
 		}
-		if got := s.Problem(); (got == "") != (tc.tell == "") || !strings.Contains(got, tc.tell) {
-			t.Errorf("after %v the problem is %q, want %q", tc.after, got, tc.tell)
+		if got := s.Problem(); (got == "") != (tc.wantProblem == "") || !strings.Contains(got, tc.wantProblem) {
+			t.Errorf("after %v the problem is %q, want %q", tc.after, got, tc.wantProblem)
 		}
 		log.Reset()
 	}
@@ -265,9 +265,9 @@ func TestClientAuthentication(t *testing.T) {
 		return config
 	}
 	for name, tc := range map[string]struct {
-		server *Server
-		client *tls.Config
-		says   string // empty if accepted
+		server      *Server
+		client      *tls.Config
+		wantMessage string // empty if accepted
 	}{
 		"with a certificate":         {strict, client(i, "127.0.0.1", 0), ""},
 		"without one":                {strict, client(nil, "127.0.0.1", 0), "certificate required"},
@@ -278,8 +278,8 @@ func TestClientAuthentication(t *testing.T) {
 		"over the newest by default": {lax, client(nil, "127.0.0.1", 0), ""},
 	} {
 		state, err := connectTLS(t, tc.server, tc.client)
-		if (err == nil) != (tc.says == "") || err != nil && !strings.Contains(err.Error(), tc.says) {
-			t.Errorf("%s: %v, want %q", name, err, tc.says)
+		if (err == nil) != (tc.wantMessage == "") || err != nil && !strings.Contains(err.Error(), tc.wantMessage) {
+			t.Errorf("%s: %v, want %q", name, err, tc.wantMessage)
 		}
 		if tc.server == strict && err == nil && (state.Version != tls.VersionTLS13 || state.NegotiatedProtocol != "h2") {
 			t.Errorf("%s: version %x, protocol %q", name, state.Version, state.NegotiatedProtocol)

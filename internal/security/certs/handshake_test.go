@@ -152,7 +152,7 @@ func TestMemberAuthentication(t *testing.T) {
 	}
 	for name, tc := range map[string]struct {
 		accepts, dials node
-		says           string // expected on both sides; empty if accepted
+		wantErr        string // expected on both sides; empty if accepted
 	}{
 		"a common name":                  {member(1, common, one, "ledger.test"), member(2, common, one, "ledger.test"), ""},
 		"a common wildcard":              {member(1, common, one, "a.ledger.test"), member(2, common, one, "*.ledger.test"), ""},
@@ -174,8 +174,8 @@ func TestMemberAuthentication(t *testing.T) {
 	} {
 		dialled, accepted := runHandshake(t, tc.dials.Dial, tc.accepts.Secure)
 		for side, err := range map[string]error{"who dials": dialled, "who is dialled": accepted} {
-			if (err != nil) != (tc.says != "") || err != nil && (!strings.Contains(err.Error(), tc.says) || strings.Contains(err.Error(), "\n")) {
-				t.Errorf("%s: %s error = %v, want %q", name, side, err, tc.says)
+			if (err != nil) != (tc.wantErr != "") || err != nil && (!strings.Contains(err.Error(), tc.wantErr) || strings.Contains(err.Error(), "\n")) {
+				t.Errorf("%s: %s error = %v, want %q", name, side, err, tc.wantErr)
 			}
 		}
 	}
@@ -187,7 +187,7 @@ func TestMemberAuthentication(t *testing.T) {
 	if err, _ := runHandshake(t, member(2, names("2"), one, "").Dial, indifferent); err == nil || !strings.Contains(err.Error(), "did not request a client certificate") {
 		t.Errorf("a server that asks for no certificate: %v", err)
 	}
-	// An older binary cannot prove a secret, whatever its certificate says.
+	// An older binary cannot prove a secret, regardless of its certificate.
 	if _, err := runHandshake(t, oldMembers{member(2, full, "", "")}.Dial, member(1, local, one, "").Secure); err == nil || !strings.Contains(err.Error(), needs) {
 		t.Errorf("older binary dialing a node whose certificate names no member: %v", err)
 	}
@@ -238,7 +238,7 @@ func TestSecretFiles(t *testing.T) {
 	if err := os.Chmod(open, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	for name, tc := range map[string]struct{ file, says string }{
+	for name, tc := range map[string]struct{ file, wantErr string }{
 		"none":     {"", "cluster.secret_file"},
 		"absent":   {filepath.Join(i.dir, "absent"), "does not exist"},
 		"empty":    {i.secretFile("empty", "", " "), "holds no secret"},
@@ -248,8 +248,8 @@ func TestSecretFiles(t *testing.T) {
 	} {
 		files.Secret = tc.file
 		_, err := NewMembers(MembersOptions{ServerOptions: ServerOptions{Files: files}, ID: 1})
-		if err == nil || !strings.Contains(err.Error(), tc.says) || strings.Contains(err.Error(), "\n") || strings.Contains(err.Error(), secretA[1:]) {
-			t.Errorf("%s: %v, which does not say %q", name, err, tc.says)
+		if err == nil || !strings.Contains(err.Error(), tc.wantErr) || strings.Contains(err.Error(), "\n") || strings.Contains(err.Error(), secretA[1:]) {
+			t.Errorf("%s: %v, which does not say %q", name, err, tc.wantErr)
 		}
 	}
 }

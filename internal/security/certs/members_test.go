@@ -108,7 +108,7 @@ func TestMemberTLSModes(t *testing.T) {
 	for name, tc := range map[string]struct {
 		one, two *Members
 		secure   bool
-		refused  bool
+		rejected bool
 	}{
 		"both require":                  {of(i, "a", 1, false), of(i, "a", 2, false), true, false},
 		"both accept":                   {of(i, "a", 1, true), of(i, "a", 2, true), true, false},
@@ -124,7 +124,7 @@ func TestMemberTLSModes(t *testing.T) {
 		"another CA, where both accept": {of(other, "a", 1, true), of(i, "a", 2, true), false, true},
 	} {
 		secure, err := dialMember(t, tc.one, tc.two)
-		if (err != nil) != tc.refused || secure != tc.secure {
+		if (err != nil) != tc.rejected || secure != tc.secure {
 			t.Errorf("%s: TLS %v, error %v", name, secure, err)
 		}
 	}
@@ -178,8 +178,8 @@ func TestKilledPeerIsNoRefusal(t *testing.T) {
 // Without certificates, anyone who guessed the comment could become a member.
 func TestCommentIsNoSecret(t *testing.T) {
 	const random = "#6f1c0e9a47d2b8355ac07e1d9b24f68a"
-	for text, refused := range map[string]bool{random: false, "# This file is generated. Do not edit it.\n" + random: true} {
-		if _, err := NewMembers(MembersOptions{Secret: text}); (err != nil) != refused {
+	for text, isRejected := range map[string]bool{random: false, "# This file is generated. Do not edit it.\n" + random: true} {
+		if _, err := NewMembers(MembersOptions{Secret: text}); (err != nil) != isRejected {
 			t.Errorf("%q: %v", text, err)
 		}
 	}

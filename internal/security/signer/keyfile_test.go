@@ -58,7 +58,7 @@ func TestReadKeyFile(t *testing.T) {
 			t.Errorf("%s: %v, %v", name, keys, err)
 		}
 	}
-	for says, c := range map[string]struct {
+	for wantErr, c := range map[string]struct {
 		text string
 		mode os.FileMode
 	}{
@@ -74,18 +74,18 @@ func TestReadKeyFile(t *testing.T) {
 	} {
 		file := write(c.text, c.mode)
 		_, err := signer.ReadKeyFile(vfs.NewOS(), file)
-		if err == nil || !strings.HasPrefix(err.Error(), file+" ") || !strings.Contains(err.Error(), says) ||
+		if err == nil || !strings.HasPrefix(err.Error(), file+" ") || !strings.Contains(err.Error(), wantErr) ||
 			strings.Contains(err.Error(), "\n") || strings.Contains(err.Error(), secret[:8]) {
-			t.Errorf("got %v, want error containing %q", err, says)
+			t.Errorf("got %v, want error containing %q", err, wantErr)
 		}
 	}
 	if _, err := signer.ReadKeyFile(vfs.NewOS(), a.Secret()); err == nil || strings.Contains(err.Error(), secret[:8]) {
 		t.Errorf("key passed as file name: %v", err)
 	}
-	for says, file := range map[string]string{"is a directory": dir, "does not exist": filepath.Join(dir, "none"),
+	for wantErr, file := range map[string]string{"is a directory": dir, "does not exist": filepath.Join(dir, "none"),
 		"cannot be read": filepath.Join(write("", 0o600), "below")} {
-		if _, err := signer.ReadKeyFile(vfs.NewOS(), file); err == nil || err.Error()[:len(file)] != file || !strings.Contains(err.Error(), says) {
-			t.Errorf("got %v, want error containing %q", err, says)
+		if _, err := signer.ReadKeyFile(vfs.NewOS(), file); err == nil || err.Error()[:len(file)] != file || !strings.Contains(err.Error(), wantErr) {
+			t.Errorf("got %v, want error containing %q", err, wantErr)
 		}
 	}
 }

@@ -22,18 +22,18 @@ func TestTimeIsReadBeforeQuorumConfirms(t *testing.T) {
 	st := &raft.Status{Members: raft.Membership{Members: []raft.Member{{ID: 1}, {ID: 2}}}}
 	began := time.Unix(1_800_000_000, 0)
 	now, done := began, false
-	var refusal error
+	var rejection error
 	var sent [][]byte
 	d := New(&Host{NodeID: 1, TimeOfDay: func() time.Time { return now },
 		Ledger: func() *ledger.Ledger { return l }, Status: func() *raft.Status { return st },
-		Confirm: func(time.Time) func() (error, bool) { return func() (error, bool) { return refusal, done } },
+		Confirm: func(time.Time) func() (error, bool) { return func() (error, bool) { return rejection, done } },
 		Send:    func(_ uint64, b []byte) bool { sent = append(sent, b); return true },
 	}, Options{})
-	ask := func(life uint64, answers int) {
+	ask := func(incarnation uint64, responses int) {
 		t.Helper()
-		d.handleFreshness(2, &clock.FreshnessMessage{Kind: clock.KindFreshnessQuery, FreshnessQuery: clock.FreshnessQuery{Incarnation: life}})
-		if d.confirmTime(st, now); len(sent) != answers {
-			t.Fatalf("%d responses after query %d, want %d", len(sent), life, answers)
+		d.handleFreshness(2, &clock.FreshnessMessage{Kind: clock.KindFreshnessQuery, FreshnessQuery: clock.FreshnessQuery{Incarnation: incarnation}})
+		if d.confirmTime(st, now); len(sent) != responses {
+			t.Fatalf("%d responses after query %d, want %d", len(sent), incarnation, responses)
 		}
 		now = now.Add(time.Minute)
 	}
@@ -43,6 +43,6 @@ func TestTimeIsReadBeforeQuorumConfirms(t *testing.T) {
 	if m, err := clock.ParseFreshnessMessage(sent[0]); err != nil || !m.At.Equal(began) || m.Incarnation != 1 {
 		t.Fatalf("%+v, %v", m, err)
 	}
-	refusal = errors.New("no quorum")
+	rejection = errors.New("no quorum")
 	ask(3, 1)
 }

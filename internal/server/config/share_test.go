@@ -16,8 +16,8 @@ func TestSecretsAreMarked(t *testing.T) {
 		if _, marked := f.to.(secretValue); !marked && (!named.MatchString(f.key) || strings.Contains(f.key, "kms_key")) {
 			continue
 		}
-		planted := "planted in " + f.key
-		if !f.to.setText(planted) || !slices.Contains(c.Secrets(nil, nil), planted) || strings.Contains(c.Shareable(), planted) {
+		injected := "planted in " + f.key
+		if !f.to.setText(injected) || !slices.Contains(c.Secrets(nil, nil), injected) || strings.Contains(c.Shareable(), injected) {
 			t.Errorf("%s would be in the file of scribe debug; make it a secretValue", f.key)
 		}
 	}

@@ -58,10 +58,10 @@ func onBothPaths(t *testing.T, test func(p fixture)) {
 	}
 }
 
-func (p fixture) want(c net.Conn, answer string) net.Conn {
+func (p fixture) want(c net.Conn, response string) net.Conn {
 	p.Helper()
-	if got := sendGet(c, p.path); got != answer {
-		p.Fatalf("response is %q, want %q", got, answer)
+	if got := sendGet(c, p.path); got != response {
+		p.Fatalf("response is %q, want %q", got, response)
 	}
 	synctest.Wait()
 	return c
@@ -71,10 +71,10 @@ func (p fixture) dialAndUse() net.Conn { p.Helper(); return p.want(p.pipes.Dial(
 
 // startSlowRequest starts a request that takes five seconds.
 func (p fixture) startSlowRequest() <-chan string {
-	answer := make(chan string, 1)
-	go func() { answer <- sendGet(p.pipes.Dial(), p.path+"?5s") }()
+	response := make(chan string, 1)
+	go func() { response <- sendGet(p.pipes.Dial(), p.path+"?5s") }()
 	synctest.Wait()
-	return answer
+	return response
 }
 
 func TestLongestIdleIsEvictedFirst(t *testing.T) {
@@ -109,9 +109,9 @@ func TestFloodOfSilentConnectionsSparesClients(t *testing.T) {
 
 func TestRejectsWhileAllSlotsAreBusy(t *testing.T) {
 	onBothPaths(t, func(p fixture) {
-		var answers []<-chan string
+		var responses []<-chan string
 		for range 8 {
-			answers = append(answers, p.startSlowRequest())
+			responses = append(responses, p.startSlowRequest())
 		}
 		began, mute := time.Now(), p.pipes.Dial()
 		if p.want(p.pipes.Dial(), "503 close"); time.Since(began) > time.Second {
@@ -119,7 +119,7 @@ func TestRejectsWhileAllSlotsAreBusy(t *testing.T) {
 		}
 		time.Sleep(2 * rejectionTimeout)
 		p.want(mute, "closed")
-		for _, a := range answers {
+		for _, a := range responses {
 			if got := <-a; got != "200" {
 				p.Errorf("in-flight request: %s", got)
 			}

@@ -48,10 +48,10 @@ func TestArchiveAccessKeys(t *testing.T) {
 		if name != "" {
 			r.Header.Set("Authorization", secrets[name])
 		}
-		answer := httptest.NewRecorder()
-		httpapi.New(httpapi.Options{Backend: httpapi.Always(a)}).ServeHTTP(answer, r)
-		if answer.Code != want {
-			t.Errorf("%s with %q: %d %s", target, name, answer.Code, answer.Body)
+		response := httptest.NewRecorder()
+		httpapi.New(httpapi.Options{Backend: httpapi.Always(a)}).ServeHTTP(response, r)
+		if response.Code != want {
+			t.Errorf("%s with %q: %d %s", target, name, response.Code, response.Body)
 		}
 	}
 	ask(a, "", "/v1/kv/b", 200)

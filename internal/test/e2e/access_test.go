@@ -277,16 +277,16 @@ func TestCertificateAsAccessKey(t *testing.T) {
 	for _, name := range []string{"orders", "stranger"} {
 		issueCert(t, dir, "client", name)
 	}
-	if code, said := as("orders", "put", "orders/1", "x"); code != 1 || !strings.Contains(said, "unauthenticated") {
-		t.Errorf("before there is a key: %d, %s", code, said)
+	if code, printed := as("orders", "put", "orders/1", "x"); code != 1 || !strings.Contains(printed, "unauthenticated") {
+		t.Errorf("before there is a key: %d, %s", code, printed)
 	}
-	if code, said := as("orders", "key", "add", "orders", "--role", "writer", "--prefix", "orders/", "--certificate", "--key-from", admin); code != 0 {
-		t.Fatal(said)
+	if code, printed := as("orders", "key", "add", "orders", "--role", "writer", "--prefix", "orders/", "--certificate", "--key-from", admin); code != 0 {
+		t.Fatal(printed)
 	}
 	for name, want := range map[string]string{"orders orders/1": "", "orders other/1": "forbidden", "stranger orders/1": "unauthenticated"} {
 		who, key, _ := strings.Cut(name, " ")
-		if code, said := as(who, "put", key, "x"); (code == 0) != (want == "") || !strings.Contains(said, want) {
-			t.Errorf("%s: %d, %s", name, code, said)
+		if code, printed := as(who, "put", key, "x"); (code == 0) != (want == "") || !strings.Contains(printed, want) {
+			t.Errorf("%s: %d, %s", name, code, printed)
 		}
 	}
 }

@@ -70,9 +70,9 @@ func (d *drill) awaitAlert(alert string) {
 }
 
 // respond waits for an alert, runs its documented commands for node p, and waits for the alert to
-// resolve. The output must match the regexp says. If byHand is not nil, it performs the manual
-// steps of the section after the read-only commands.
-func (d *drill) respond(alert string, p *peer, says string, byHand func()) {
+// resolve. The output must match the regexp wantOutput. If byHand is not nil, it performs the
+// manual steps of the section after the read-only commands.
+func (d *drill) respond(alert string, p *peer, wantOutput string, byHand func()) {
 	d.t.Helper()
 	d.awaitAlert(alert)
 	d.shell.env = append(d.shell.env, "NODE="+p.url(""), "DATA="+p.dir, fmt.Sprint("MEMBER=", p.id), fmt.Sprint("PID=", p.pid()))
@@ -94,8 +94,8 @@ func (d *drill) respond(alert string, p *peer, says string, byHand func()) {
 	if byHand != nil {
 		byHand()
 	}
-	if !regexp.MustCompile(says).MatchString(printed) {
-		d.t.Errorf("output of the commands for %s does not match %q", alert, says)
+	if !regexp.MustCompile(wantOutput).MatchString(printed) {
+		d.t.Errorf("output of the commands for %s does not match %q", alert, wantOutput)
 	}
 	// An alert also resolves when its node goes down, so check that all nodes serve.
 	d.monitor.await(alert+" ends", func() bool {

@@ -19,11 +19,11 @@ func TestAudit(t *testing.T) {
 	bucket, state := filepath.Join(dir, "bucket"), filepath.Join(dir, "state")
 	o := options{dir: filepath.Join(dir, "data"), env: append(noCompaction(), "SCRIBE_TIER_DIR="+bucket)}
 	n := start(t, o)
-	cli := func(code int, says string, args ...string) string {
+	cli := func(code int, wantOutput string, args ...string) string {
 		t.Helper()
 		got, out, stderr := run(t, []string{"SCRIBE_ENDPOINT=" + n.url("")}, "scribe", args...)
-		if got != code || !strings.Contains(out+stderr, says) {
-			t.Fatalf("%v: exit %d, want %d and %q\n%s%s", args, got, code, says, out, stderr)
+		if got != code || !strings.Contains(out+stderr, wantOutput) {
+			t.Fatalf("%v: exit %d, want %d and %q\n%s%s", args, got, code, wantOutput, out, stderr)
 		}
 		return out
 	}

@@ -178,8 +178,8 @@ func TestFsckOfABucket(t *testing.T) {
 			n.publish()
 			segments := n.segments()
 			n.stop()
-			if code, damages := shelf.fsck(t); code != 0 {
-				t.Fatalf("exit %d, %+v", code, damages)
+			if code, corruptions := shelf.fsck(t); code != 0 {
+				t.Fatalf("exit %d, %+v", code, corruptions)
 			}
 			object := segments[0].Object
 			whole, other := shelf.object(t, object), shelf.object(t, segments[1].Object)
@@ -207,25 +207,25 @@ func TestFsckOfABucket(t *testing.T) {
 			} {
 				was := shelf.find(t, c.object)
 				shelf.replace(t, c.object, c.data)
-				code, damages := shelf.fsck(t)
+				code, corruptions := shelf.fsck(t)
 				found := false
-				for _, f := range damages {
+				for _, f := range corruptions {
 					found = found || f.File == c.object && f.Kind == c.kind && f.Section == c.section &&
 						f.Problem != "" && f.Do != ""
 				}
 				if code != 5 || !found {
-					t.Errorf("%s: exit %d, %+v", c.what, code, damages)
+					t.Errorf("%s: exit %d, %+v", c.what, code, corruptions)
 				}
 				shelf.replace(t, c.object, was)
 			}
-			if code, damages := shelf.fsck(t); code != 0 {
-				t.Fatalf("after undoing the corruption: exit %d, %+v", code, damages)
+			if code, corruptions := shelf.fsck(t); code != 0 {
+				t.Fatalf("after undoing the corruption: exit %d, %+v", code, corruptions)
 			}
 		})
 	}
 }
 
-func (s *testBucket) fsck(t *testing.T) (code int, damages []finding) {
+func (s *testBucket) fsck(t *testing.T) (code int, corruptions []finding) {
 	t.Helper()
 	code, out, stderr := s.scribe(t, "fsck", "--json")
 	return code, parseCorruptions(t, code, out, stderr)

@@ -14,9 +14,9 @@ import (
 func TestCLIConventions(t *testing.T) {
 	s := newSample(t, "SCRIBE_LIMITS_MAX_BATCH_OPS=3")
 	for _, c := range []struct {
-		line string
-		code int
-		says string
+		line       string
+		code       int
+		wantOutput string
 	}{
 		{`scribe put -1 -5 --endpoint 127.0.0.1:8001; scribe --json get -1`, 0, `"key":"-1","value":"-5"`},
 		{`scribe put k '-----BEGIN x' --content-type -1; scribe get k -oout; cat out`, 0, "-----BEGIN x"},
@@ -38,8 +38,8 @@ func TestCLIConventions(t *testing.T) {
 		{`scribe del --prefix bench/ --yes; scribe ls | wc -l`, 0, "10 keys deleted\n7\n"},
 		{`scribe --version --json`, 0, `{"version":`},
 	} {
-		if code, out := s.try(c.line); code != c.code || !strings.Contains(out, c.says) {
-			t.Errorf("%s: exit status %d, want %d and %q\n%s", c.line, code, c.code, c.says, out)
+		if code, out := s.try(c.line); code != c.code || !strings.Contains(out, c.wantOutput) {
+			t.Errorf("%s: exit status %d, want %d and %q\n%s", c.line, code, c.code, c.wantOutput, out)
 		}
 	}
 	s.kill()

@@ -84,7 +84,7 @@ func TestClusterCommands(t *testing.T) {
 		}
 		return string(out)
 	}
-	says := func(out string, texts ...string) {
+	wantOutput := func(out string, texts ...string) {
 		t.Helper()
 		for _, text := range texts {
 			if !strings.Contains(out, text) {
@@ -93,8 +93,8 @@ func TestClusterCommands(t *testing.T) {
 		}
 	}
 	all := []string{c.nodes[0].addr, c.nodes[1].addr, c.nodes[2].addr}
-	says(scribe("status"), all...)
-	says(scribe("members"), all...)
+	wantOutput(scribe("status"), all...)
+	wantOutput(scribe("members"), all...)
 	scribe("put", "k", "v")
 	to := c.except(c.leader())[0]
 	scribe("transfer", fmt.Sprint(to.id))
@@ -104,9 +104,9 @@ func TestClusterCommands(t *testing.T) {
 	// With the first endpoint down, the CLI uses the others.
 	c.nodes[0].kill()
 	c.leader(c.nodes[1:]...)
-	says(scribe("get", "k"), "v")
+	wantOutput(scribe("get", "k"), "v")
 	scribe("put", "k2", "v2")
-	says(scribe("status"), all...)
+	wantOutput(scribe("status"), all...)
 	scribe("leave", "1")
 	p := c.addPeer()
 	scribe("join", fmt.Sprint(p.id), "--raft-addr", p.raft, "--http-addr", p.addr)
@@ -117,32 +117,32 @@ func TestClusterCommands(t *testing.T) {
 	if out := scribe("members"); strings.Contains(out, c.nodes[0].addr) {
 		t.Errorf("node 1 is still there:\n%s", out)
 	}
-	says(scribe("members"), p.addr)
+	wantOutput(scribe("members"), p.addr)
 }
 
 // TestClusterStartupErrors checks that a node that cannot start prints the reason on its last line.
 func TestClusterStartupErrors(t *testing.T) {
 	c := formCluster(t, clusterOptions{})
 	p := c.nodes[0]
-	refused := func(code int, o options, says ...string) {
+	wantRejected := func(code int, o options, wantOutput ...string) {
 		t.Helper()
 		s := launch(t, o)
 		if got := s.wait(); got != code {
 			t.Fatalf("exit status %d, not %d:\n%s", got, code, s.log)
 		}
 		lines := strings.Split(strings.TrimSpace(s.log.String()), "\n")
-		for _, text := range append(says, "scribe-node: ") {
+		for _, text := range append(wantOutput, "scribe-node: ") {
 			if !strings.Contains(lines[len(lines)-1], text) {
 				t.Errorf("the last line does not contain %q: %s", text, lines[len(lines)-1])
 			}
 		}
 	}
-	refused(1, options{args: []string{"--raft-listen", p.raft}}, p.raft, "in use")
-	founders := p.args[len(p.args)-1]
-	refused(2, options{args: []string{"--initial-cluster", founders, "--node-id", "4"}}, "4")
+	wantRejected(1, options{args: []string{"--raft-listen", p.raft}}, p.raft, "in use")
+	initialMembers := p.args[len(p.args)-1]
+	wantRejected(2, options{args: []string{"--initial-cluster", initialMembers, "--node-id", "4"}}, "4")
 	p.stop()
-	refused(1, options{dir: p.dir, args: []string{"--initial-cluster", founders, "--node-id", "2"}}, "node 1", "node 2")
-	refused(1, options{dir: p.dir, args: []string{"--initial-cluster", "1=127.0.0.1:1,2=127.0.0.1:2,3=127.0.0.1:3", "--node-id", "1"}},
+	wantRejected(1, options{dir: p.dir, args: []string{"--initial-cluster", initialMembers, "--node-id", "2"}}, "node 1", "node 2")
+	wantRejected(1, options{dir: p.dir, args: []string{"--initial-cluster", "1=127.0.0.1:1,2=127.0.0.1:2,3=127.0.0.1:3", "--node-id", "1"}},
 		p.dir)
 	// The data directory records its cluster, so the flag is no longer needed.
 	p.args = p.args[:len(p.args)-2]

@@ -38,33 +38,33 @@ func TestInvalidConfiguration(t *testing.T) {
 		return path
 	}
 	for _, c := range []struct {
-		args []string
-		env  []string
-		says []string
+		args       []string
+		env        []string
+		wantOutput []string
 	}{
-		{args: []string{"--data-dri", "x"}, says: []string{"--data-dri", "--data-dir"}},
-		{args: []string{"--node-id", "zero"}, says: []string{"--node-id", "zero", "whole number"}},
-		{args: []string{"--node-id"}, says: []string{"--node-id", "needs a value"}},
-		{args: []string{"--node-id", "0"}, says: []string{"--node-id"}},
-		{args: []string{"--listen", "nowhere"}, says: []string{"--listen", "nowhere", "host:port"}},
-		{args: []string{"--log-level", "loud"}, says: []string{"--log-level", "loud", "debug"}},
-		{args: []string{"stray"}, says: []string{"stray"}},
-		{args: []string{"--initial-cluster", "1=a:1,1=b:2"}, says: []string{"--initial-cluster"}},
-		{env: []string{"SCRIBE_FOO=1"}, says: []string{"environment", "SCRIBE_FOO"}},
-		{env: []string{"SCRIBE_LISTEN_ADR=x"}, says: []string{"SCRIBE_LISTEN_ADR", "SCRIBE_LISTEN_ADDR"}},
-		{env: []string{"SCRIBE_STORAGE_SEAL_BYTES=big"}, says: []string{"SCRIBE_STORAGE_SEAL_BYTES", "big", "64MiB"}},
-		{env: []string{"SCRIBE_DATA_DIR=a", "SCRIBE_NODE_DATA_DIR=b"}, says: []string{"SCRIBE_DATA_DIR", "SCRIBE_NODE_DATA_DIR"}},
-		{args: []string{"--config", filepath.Join(dir, "absent.toml")}, says: []string{"absent.toml", "--config"}},
-		{env: []string{"SCRIBE_CONFIG=" + filepath.Join(dir, "absent.toml")}, says: []string{"absent.toml"}},
-		{args: []string{"--config", dir}, says: []string{dir}},
-		{args: []string{"--config", file("no.toml", "this is no TOML\n")}, says: []string{"no.toml:1"}},
+		{args: []string{"--data-dri", "x"}, wantOutput: []string{"--data-dri", "--data-dir"}},
+		{args: []string{"--node-id", "zero"}, wantOutput: []string{"--node-id", "zero", "whole number"}},
+		{args: []string{"--node-id"}, wantOutput: []string{"--node-id", "needs a value"}},
+		{args: []string{"--node-id", "0"}, wantOutput: []string{"--node-id"}},
+		{args: []string{"--listen", "nowhere"}, wantOutput: []string{"--listen", "nowhere", "host:port"}},
+		{args: []string{"--log-level", "loud"}, wantOutput: []string{"--log-level", "loud", "debug"}},
+		{args: []string{"stray"}, wantOutput: []string{"stray"}},
+		{args: []string{"--initial-cluster", "1=a:1,1=b:2"}, wantOutput: []string{"--initial-cluster"}},
+		{env: []string{"SCRIBE_FOO=1"}, wantOutput: []string{"environment", "SCRIBE_FOO"}},
+		{env: []string{"SCRIBE_LISTEN_ADR=x"}, wantOutput: []string{"SCRIBE_LISTEN_ADR", "SCRIBE_LISTEN_ADDR"}},
+		{env: []string{"SCRIBE_STORAGE_SEAL_BYTES=big"}, wantOutput: []string{"SCRIBE_STORAGE_SEAL_BYTES", "big", "64MiB"}},
+		{env: []string{"SCRIBE_DATA_DIR=a", "SCRIBE_NODE_DATA_DIR=b"}, wantOutput: []string{"SCRIBE_DATA_DIR", "SCRIBE_NODE_DATA_DIR"}},
+		{args: []string{"--config", filepath.Join(dir, "absent.toml")}, wantOutput: []string{"absent.toml", "--config"}},
+		{env: []string{"SCRIBE_CONFIG=" + filepath.Join(dir, "absent.toml")}, wantOutput: []string{"absent.toml"}},
+		{args: []string{"--config", dir}, wantOutput: []string{dir}},
+		{args: []string{"--config", file("no.toml", "this is no TOML\n")}, wantOutput: []string{"no.toml:1"}},
 		{args: []string{"--config", file("key.toml", "[limits]\nmax_key_bytes = 5\nmax_keybytes = 5\n")},
-			says: []string{"key.toml:3", "limits.max_keybytes", "limits.max_key_bytes"}},
-		{args: []string{"--config", file("section.toml", "[storge]\nseal_bytes = 5\n")}, says: []string{"section.toml:", "storge"}},
-		{args: []string{"--config", file("value.toml", "[log]\n\nlevel = \"loud\"\n")}, says: []string{"value.toml:3", "log.level", "debug"}},
-		{args: []string{"--config", file("type.toml", "[node]\nid = \"one\"\n")}, says: []string{"type.toml:2", "node.id"}},
+			wantOutput: []string{"key.toml:3", "limits.max_keybytes", "limits.max_key_bytes"}},
+		{args: []string{"--config", file("section.toml", "[storge]\nseal_bytes = 5\n")}, wantOutput: []string{"section.toml:", "storge"}},
+		{args: []string{"--config", file("value.toml", "[log]\n\nlevel = \"loud\"\n")}, wantOutput: []string{"value.toml:3", "log.level", "debug"}},
+		{args: []string{"--config", file("type.toml", "[node]\nid = \"one\"\n")}, wantOutput: []string{"type.toml:2", "node.id"}},
 		{args: []string{"--config", file("high.toml", "[limits]\nmax_value_bytes = \"65MiB\"\n")},
-			says: []string{"high.toml:2", "limits.max_value_bytes", "64MiB"}},
+			wantOutput: []string{"high.toml:2", "limits.max_value_bytes", "64MiB"}},
 	} {
 		for _, check := range []bool{true, false} {
 			args := c.args
@@ -75,7 +75,7 @@ func TestInvalidConfiguration(t *testing.T) {
 			if code != 2 || stdout != "" || strings.Count(stderr, "\n") != 1 || !strings.HasPrefix(stderr, "scribe-node: ") {
 				t.Errorf("%v %v: exit status %d, output %q, errors %q", c.env, args, code, stdout, stderr)
 			}
-			for _, text := range c.says {
+			for _, text := range c.wantOutput {
 				if !strings.Contains(stderr, text) {
 					t.Errorf("%v %v: the error does not contain %q: %s", c.env, args, text, stderr)
 				}

@@ -29,7 +29,7 @@ func BenchmarkContainer(b *testing.B) {
 	defer cancel()
 	size, began := *containerValue, time.Now()
 	count := min(max(64<<10/size, 1), 10_000)
-	var entries, refused atomic.Int64
+	var entries, rejected atomic.Int64
 	var clients sync.WaitGroup
 	for id := range byte(16) {
 		clients.Go(func() {
@@ -45,7 +45,7 @@ func BenchmarkContainer(b *testing.B) {
 				case a.status == 201:
 					entries.Add(int64(count))
 				case a.status == 503:
-					refused.Add(1)
+					rejected.Add(1)
 					time.Sleep(time.Second) // honor Retry-After
 				default:
 					b.Errorf("status %d: %s", a.status, a.body)
@@ -67,7 +67,7 @@ func BenchmarkContainer(b *testing.B) {
 	}
 	s.stop()
 	b.ReportMetric(float64(entries.Load()), "entries")
-	b.ReportMetric(float64(refused.Load()), "refusals")
+	b.ReportMetric(float64(rejected.Load()), "refusals")
 	b.ReportMetric(float64(anonymous>>20), "MiB-anonymous")
 	b.ReportMetric(float64(g.peakBytes()>>20), "MiB-with-page-cache")
 }

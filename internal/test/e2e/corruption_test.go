@@ -47,7 +47,7 @@ func flipBit(t *testing.T, name string, offset int64) {
 	})
 }
 
-// outcome records how a node reacted to corruption: by refusing to start, or with failed reads.
+// outcome records how a node reacted to corruption: by failing to start, or with failed reads.
 type outcome struct {
 	startErr string
 	corrupt  int
@@ -189,17 +189,17 @@ func TestFlippedBitInSegment(t *testing.T) {
 	for back := int64(1); back < 4<<10 && back < size; back = back*3/2 + rnd.Int64N(9) + 1 {
 		offsets = append(offsets, size-back)
 	}
-	refusals := 0
+	rejections := 0
 	for i, offset := range offsets {
 		if raceEnabled && i%4 > 0 {
 			continue
 		}
-		damaged := copyDir(t, dir)
-		name := globFiles(t, damaged, "segments/*")[0]
+		corrupted := copyDir(t, dir)
+		name := globFiles(t, corrupted, "segments/*")[0]
 		flipBit(t, name, offset)
-		got := readCorruptDir(t, damaged, entries)
+		got := readCorruptDir(t, corrupted, entries)
 		if got.startErr != "" {
-			refusals++
+			rejections++
 			if !strings.Contains(got.startErr, filepath.Base(name)) || !strings.Contains(got.startErr, "offset") {
 				t.Errorf("offset %d: the startup error has no location: %s", offset, got.startErr)
 			}
@@ -210,7 +210,7 @@ func TestFlippedBitInSegment(t *testing.T) {
 			t.FailNow()
 		}
 	}
-	t.Logf("%d flips in %d bytes: %d failures to start", len(offsets), size, refusals)
+	t.Logf("%d flips in %d bytes: %d failures to start", len(offsets), size, rejections)
 }
 
 // lastUsed returns the end of the data in a preallocated log file, rounded up to the record
@@ -220,7 +220,7 @@ func lastUsed(b []byte) int {
 }
 
 // TestFlippedBitInLog flips bits throughout the log files, except in the last batch. The node must
-// refuse to start and report the location.
+// fail to start and report the location.
 func TestFlippedBitInLog(t *testing.T) {
 	dir, _ := makeLedger(t)
 	rnd := rand.New(rand.NewPCG(8, 8))
@@ -234,10 +234,10 @@ func TestFlippedBitInLog(t *testing.T) {
 			continue
 		}
 		for _, offset := range []int{rnd.IntN(128), 128 + rnd.IntN(200), used / 3, used / 2, used * 2 / 3, rnd.IntN(used), used} {
-			damaged := copyDir(t, dir)
-			file := globFiles(t, damaged, "wal/0*.log")[i]
+			corrupted := copyDir(t, dir)
+			file := globFiles(t, corrupted, "wal/0*.log")[i]
 			flipBit(t, file, int64(offset))
-			got := readCorruptDir(t, damaged, nil)
+			got := readCorruptDir(t, corrupted, nil)
 			if !strings.Contains(got.startErr, filepath.Base(file)) || !strings.Contains(got.startErr, "offset") {
 				t.Fatalf("%s, offset %d of %d: %q", filepath.Base(file), offset, used, got.startErr)
 			}

@@ -90,9 +90,9 @@ tier.s3 = {access_key_id = "planted-id", secret_access_key_file = "DIR/s3.secret
 			$(cat admin.key op.key reader.key; grep PRIVATE signing.key) "$(tr -d '\n' < certs/n-key.pem)"; do
 			curl -sS --cacert certs/ca.pem -H "Traceparent: $s" $SCRIBE_ENDPOINT/v1/kv/k
 		done`)
-	for says, args := range map[string][]string{"role is insufficient": with("reader.key"), "no valid access key": local, "specify the CA": local[:2]} {
-		if out := awaitDiagnosis(t, "A node cannot be asked", args...); !strings.Contains(out, says) {
-			t.Errorf("%q is not in %s", says, out)
+	for wantOutput, args := range map[string][]string{"role is insufficient": with("reader.key"), "no valid access key": local, "specify the CA": local[:2]} {
+		if out := awaitDiagnosis(t, "A node cannot be asked", args...); !strings.Contains(out, wantOutput) {
+			t.Errorf("%q is not in %s", wantOutput, out)
 		}
 	}
 	secrets := strings.Fields(sh("cat admin.key op.key reader.key; grep PRIVATE signing.key | tail -c 30; sed -n 2p certs/n-key.pem"))

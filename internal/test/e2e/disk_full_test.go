@@ -132,7 +132,7 @@ func fillAndFree(t *testing.T, o options, fill, free func(*process)) {
 		put().wantStatus(201)
 	}
 	fill(s)
-	refused := func() {
+	wantRejected := func() {
 		t.Helper()
 		for range 500 {
 			a := put()
@@ -150,7 +150,7 @@ func fillAndFree(t *testing.T, o options, fill, free func(*process)) {
 		}
 		t.Fatal("a full disk accepted 500 writes of 100 KiB")
 	}
-	refused()
+	wantRejected()
 	// All kinds of writes are rejected, and all kinds of reads succeed.
 	s.batch(`{"ops":[{"op":"put","key":"b","value":"`+strings.Repeat("x", 1<<20)+`"}]}`).wantProblem(507, "disk_full")
 	check := func() {

@@ -70,17 +70,17 @@ func (s *sideWrites) awaitMore(n int) {
 }
 
 // untilOK retries a CLI command until it succeeds.
-func untilOK(t *testing.T, env []string, args ...string) (said string) {
+func untilOK(t *testing.T, env []string, args ...string) (printed string) {
 	t.Helper()
 	eventually(t, func() string {
 		code, out, errs := run(t, env, "scribe", args...)
-		if said = out + errs; code != 0 {
+		if printed = out + errs; code != 0 {
 			time.Sleep(200 * time.Millisecond) // each attempt spawns a process
-			return fmt.Sprintf("scribe %v: %s", args, said)
+			return fmt.Sprintf("scribe %v: %s", args, printed)
 		}
 		return ""
 	})
-	return said
+	return printed
 }
 
 // wantOutput runs a CLI command once and checks its exit status and output.

@@ -71,7 +71,7 @@ func (s *fakePeer) hello() []byte {
 }
 
 // handshake dials and sends the hello. It returns the reason for a rejection, or "" if accepted.
-func (s *fakePeer) handshake(p *peer) (refusal string) {
+func (s *fakePeer) handshake(p *peer) (rejection string) {
 	s.t.Helper()
 	s.dial(p)
 	s.send(s.hello())

@@ -13,8 +13,8 @@ import (
 )
 
 // TestRestoreFencesOldCluster restores a ledger from its archive while the old cluster keeps
-// running. Both write, seal, compact and are told to evict. The restored cluster owns the archive
-// and loses nothing. The old one reports that, stops evicting and keeps all its data.
+// running. Both write, seal, compact and are instructed to evict. The restored cluster owns the
+// archive and loses nothing. The old one reports that, stops evicting and keeps all its data.
 func TestRestoreFencesOldCluster(t *testing.T) {
 	for name, shelf := range testBuckets(t) {
 		t.Run(name, func(t *testing.T) { testRestoreFencesOldCluster(t, shelf) })
@@ -90,10 +90,10 @@ func testRestoreFencesOldCluster(t *testing.T, shelf testBucket) {
 	if out, err := old.shell(".bin/scribe tier status"); err != nil || !strings.Contains(out, belongs) {
 		t.Errorf("scribe tier status: %v\n%s", err, out)
 	}
-	for command, says := range map[string]string{
+	for command, wantOutput := range map[string]string{
 		"inspect": "cluster " + owner + ", since version", "fsck": "", "get k001": news["k001"], "verify k001": "",
 	} {
-		if code, out, stderr := shelf.scribe(t, strings.Fields(command)...); code != 0 || !strings.Contains(out, says) {
+		if code, out, stderr := shelf.scribe(t, strings.Fields(command)...); code != 0 || !strings.Contains(out, wantOutput) {
 			t.Errorf("scribe %s: exit %d, %s%s", command, code, out, stderr)
 		}
 	}

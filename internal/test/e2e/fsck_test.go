@@ -21,14 +21,14 @@ type finding struct {
 	Offset                                           int64
 }
 
-func runFsck(t *testing.T, dir string) (code int, damages []finding) {
+func runFsck(t *testing.T, dir string) (code int, corruptions []finding) {
 	t.Helper()
 	code, out, stderr := runOffline(t, "fsck", dir, "--json")
 	return code, parseCorruptions(t, code, out, stderr)
 }
 
 // parseCorruptions returns the corruption findings in the output of fsck --json.
-func parseCorruptions(t *testing.T, code int, out, stderr string) (damages []finding) {
+func parseCorruptions(t *testing.T, code int, out, stderr string) (corruptions []finding) {
 	t.Helper()
 	var report struct {
 		Clean    bool
@@ -39,10 +39,10 @@ func parseCorruptions(t *testing.T, code int, out, stderr string) (damages []fin
 	}
 	for _, f := range report.Findings {
 		if f.Severity == "damage" {
-			damages = append(damages, f)
+			corruptions = append(corruptions, f)
 		}
 	}
-	return damages
+	return corruptions
 }
 
 // TestFsck checks that the directory of a killed node is clean, and that fsck reports each
@@ -60,8 +60,8 @@ func TestFsck(t *testing.T) {
 
 	dir, _ := makeLedger(t)
 	before := listDir(t, dir)
-	if code, damages := runFsck(t, dir); code != 0 {
-		t.Fatalf("a killed node's directory: exit %d, %+v", code, damages)
+	if code, corruptions := runFsck(t, dir); code != 0 {
+		t.Fatalf("a killed node's directory: exit %d, %+v", code, corruptions)
 	}
 	code, out, stderr := runOffline(t, "inspect", dir, "--records", "--entries", "--blocks", "--json")
 	if code != 0 || stderr != "" {
@@ -101,19 +101,19 @@ func TestFsck(t *testing.T) {
 			if strings.HasSuffix(name, ".log") && at > 300 {
 				continue // unused preallocated space
 			}
-			damaged := copyDir(t, dir)
-			flipBit(t, filepath.Join(damaged, rel), at)
-			code, damages := runFsck(t, damaged)
-			if code != 5 || len(damages) == 0 || damages[0].File != rel || damages[0].Do == "" {
-				t.Errorf("%s at %d: exit %d, %+v", rel, at, code, damages)
+			corrupted := copyDir(t, dir)
+			flipBit(t, filepath.Join(corrupted, rel), at)
+			code, corruptions := runFsck(t, corrupted)
+			if code != 5 || len(corruptions) == 0 || corruptions[0].File != rel || corruptions[0].Do == "" {
+				t.Errorf("%s at %d: exit %d, %+v", rel, at, code, corruptions)
 			}
 		}
-		damaged := copyDir(t, dir)
-		if err := os.Remove(filepath.Join(damaged, rel)); err != nil {
+		corrupted := copyDir(t, dir)
+		if err := os.Remove(filepath.Join(corrupted, rel)); err != nil {
 			t.Fatal(err)
 		}
-		if code, damages := runFsck(t, damaged); code != 5 || len(damages) == 0 {
-			t.Errorf("%s is missing: exit %d, %+v", rel, code, damages)
+		if code, corruptions := runFsck(t, corrupted); code != 5 || len(corruptions) == 0 {
+			t.Errorf("%s is missing: exit %d, %+v", rel, code, corruptions)
 		}
 	}
 }

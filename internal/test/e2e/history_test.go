@@ -83,7 +83,7 @@ func (h *history) run(clients int, stop <-chan struct{}, seed uint64) {
 func (h *history) done() int { return int(h.completed.Load()) }
 
 // count tallies the outcomes of the operations.
-func (h *history) count() (acked, refused, unsure, reads int) {
+func (h *history) count() (acked, rejected, unsure, reads int) {
 	for _, a := range h.ops {
 		switch {
 		case a.kind == read:
@@ -91,7 +91,7 @@ func (h *history) count() (acked, refused, unsure, reads int) {
 		case a.acked():
 			acked++
 		case a.resolved:
-			refused++
+			rejected++
 		default:
 			unsure++
 		}

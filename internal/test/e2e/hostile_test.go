@@ -38,7 +38,7 @@ func TestHostileFrames(t *testing.T) {
 }
 
 const (
-	refusedTotal   = "scribe_transport_refused_total"
+	rejectedTotal  = "scribe_transport_refused_total"
 	badFramesTotal = "scribe_transport_bad_frames_total"
 )
 
@@ -47,10 +47,10 @@ func (c *cluster) sendBadHellos(p *peer) {
 	t := c.t
 	t.Helper()
 	for _, v := range []struct {
-		name   string
-		change func(s *fakePeer)
-		says   string
-		label  string
+		name       string
+		change     func(s *fakePeer)
+		wantReason string
+		label      string
 	}{
 		{"another cluster", func(s *fakePeer) { s.cluster[3] ^= 1 }, "cluster", `reason="cluster"`},
 		{"meant for another node", func(s *fakePeer) { s.to = 77 }, "77", `reason="to"`},
@@ -59,18 +59,18 @@ func (c *cluster) sendBadHellos(p *peer) {
 	} {
 		s := p.newFakePeer()
 		v.change(s)
-		counted := p.mustMetric(refusedTotal, v.label)
+		counted := p.mustMetric(rejectedTotal, v.label)
 		reason := s.handshake(p)
-		if reason == "" || !strings.Contains(reason, v.says) {
+		if reason == "" || !strings.Contains(reason, v.wantReason) {
 			t.Errorf("%s (%s): rejected with %q", v.name, s, reason)
 		}
-		if got := p.mustMetric(refusedTotal, v.label); got <= counted {
-			t.Errorf("%s: %s{%s} stays at %v", v.name, refusedTotal, v.label, got)
+		if got := p.mustMetric(rejectedTotal, v.label); got <= counted {
+			t.Errorf("%s: %s{%s} stays at %v", v.name, rejectedTotal, v.label, got)
 		}
 		p.awaitLine(reason)
 	}
 	// Data that is not a hello gets no response.
-	counted := p.mustMetric(refusedTotal, `reason="hello"`)
+	counted := p.mustMetric(rejectedTotal, `reason="hello"`)
 	s := p.newFakePeer()
 	torn := s.hello()
 	torn[40] ^= 1
@@ -82,7 +82,7 @@ func (c *cluster) sendBadHellos(p *peer) {
 		s.awaitClose()
 	}
 	eventually(t, func() string {
-		if got := p.mustMetric(refusedTotal, `reason="hello"`); got < counted+float64(len(garbage)) {
+		if got := p.mustMetric(rejectedTotal, `reason="hello"`); got < counted+float64(len(garbage)) {
 			return fmt.Sprintf("%v of %d malformed hellos were counted", got-counted, len(garbage))
 		}
 		return ""
@@ -182,11 +182,11 @@ func (c *cluster) floodWithClaims(p *peer) {
 // TestWrongPeer checks that nodes reject a node of another cluster, including one at a peer's
 // address, and that both sides log which cluster is which.
 func TestWrongPeer(t *testing.T) {
-	stranger := formCluster(t, clusterOptions{})
-	p := stranger.nodes[0]
+	foreignCluster := formCluster(t, clusterOptions{})
+	p := foreignCluster.nodes[0]
 	// Two nodes of the new cluster take over addresses of the first cluster.
 	c := newCluster(t, clusterOptions{})
-	for i, q := range stranger.nodes[1:] {
+	for i, q := range foreignCluster.nodes[1:] {
 		q.stop()
 		own := &c.nodes[i+1].raft
 		for _, n := range c.nodes {

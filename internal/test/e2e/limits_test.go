@@ -111,8 +111,8 @@ func TestConfiguredLimits(t *testing.T) {
 	s.do("PUT", "/v1/kv/k", make([]byte, 1025)).wantProblem(413, "value_too_large")
 	s.put("0123456789", "x")
 	s.do("PUT", "/v1/kv/0123456789a", nil).wantProblem(400, "key_too_long")
-	refused := s.sendRaw("PUT /v1/kv/k HTTP/1.1\r\nHost: x\r\nExpect: 100-continue\r\nContent-Length: 4096\r\n\r\n")
-	refused.wantProblem(413, "value_too_large")
+	rejected := s.sendRaw("PUT /v1/kv/k HTTP/1.1\r\nHost: x\r\nExpect: 100-continue\r\nContent-Length: 4096\r\n\r\n")
+	rejected.wantProblem(413, "value_too_large")
 	typed := []string{"Content-Type", "application/x-scribe-batch"}
 	three := appendOp(appendOp(appendOp(nil, 1, "a", ""), 1, "b", ""), 1, "c", "")
 	s.do("POST", "/v1/batch", three, typed...).wantStatus(201)

@@ -54,8 +54,8 @@ func TestLinearizable(t *testing.T) {
 	c.awaitReady(c.nodes...)
 	n.reading.Wait()
 	took := time.Since(began)
-	acked, refused, unsure, reads := h.count()
-	t.Logf("seed %d: %d operations in %v: %d writes acknowledged, %d failed preconditions, %d indeterminate, %d reads", *faultSeed, len(h.ops), took.Round(time.Millisecond), acked, refused, unsure, reads)
+	acked, rejected, unsure, reads := h.count()
+	t.Logf("seed %d: %d operations in %v: %d writes acknowledged, %d failed preconditions, %d indeterminate, %d reads", *faultSeed, len(h.ops), took.Round(time.Millisecond), acked, rejected, unsure, reads)
 	t.Logf("faults: %v; %d reads were queued at paused leaders, %d of them returned the new value", n.count, n.queued.Load(),
 		n.fresh.Load())
 	at := h.checkAgainstLedger(t, c.replayAll(c.nodes...))

@@ -71,17 +71,17 @@ func (w *multiRegion) awaitRegions() {
 	}
 	for _, p := range w.runningNodes() {
 		eventually(w.t, func() string {
-			var answer struct {
+			var response struct {
 				Members []struct {
 					NodeID uint64 `json:"node_id"`
 					Region string
 				}
 			}
-			if err := p.getJSON("/cluster/members", &answer); err != nil {
+			if err := p.getJSON("/cluster/members", &response); err != nil {
 				return err.Error()
 			}
 			got := map[uint64]string{}
-			for _, m := range answer.Members {
+			for _, m := range response.Members {
 				got[m.NodeID] = m.Region
 			}
 			if !maps.Equal(got, want) {

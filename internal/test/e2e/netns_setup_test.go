@@ -138,14 +138,14 @@ func (l *lan) serveDNS() (base *atomic.Uint32) {
 			if err != nil {
 				return
 			}
-			_, _ = conn.WriteTo(answerDNS(b[:n], byte(base.Load())), from)
+			_, _ = conn.WriteTo(buildDNSResponse(b[:n], byte(base.Load())), from)
 		}
 	}()
 	return base
 }
 
-// answerDNS builds the response to a query (RFC 1035 §4.1).
-func answerDNS(query []byte, base byte) []byte {
+// buildDNSResponse builds the response to a query (RFC 1035 §4.1).
+func buildDNSResponse(query []byte, base byte) []byte {
 	const header, typeA, typeSRV = 12, 1, 33
 	name, rest, _ := strings.Cut(string(query[header:]), "\x00")
 	kind := rest[1]

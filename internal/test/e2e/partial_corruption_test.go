@@ -38,9 +38,9 @@ const (
 	corruptObject
 )
 
-func newBadStore(t testing.TB, behind string, one int) *badStore {
+func newBadStore(t testing.TB, upstream string, one int) *badStore {
 	t.Helper()
-	target, err := url.Parse(behind)
+	target, err := url.Parse(upstream)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -135,14 +135,14 @@ func (w *wrongByte) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// damagedCopy is an element of `damaged` in /health.
-type damagedCopy struct{ Segment, What, Problem string }
+// corruptCopy is an element of `damaged` in /health.
+type corruptCopy struct{ Segment, What, Problem string }
 
-// damaged returns the corrupt copies that /health lists. healthy is false while the node is not
-// serving, for example without a leader.
-func (s *process) damaged() (out []damagedCopy, healthy bool) {
+// corruptCopies returns the corrupt copies that /health lists. healthy is false while the node is
+// not serving, for example without a leader.
+func (s *process) corruptCopies() (out []corruptCopy, healthy bool) {
 	s.t.Helper()
-	var h struct{ Damaged []damagedCopy }
+	var h struct{ Damaged []corruptCopy }
 	a := s.get("/health")
 	if err := json.Unmarshal(a.body, &h); err != nil {
 		s.t.Fatal(err)
@@ -189,7 +189,7 @@ func TestPartialCorruption(t *testing.T) {
 	}
 
 	// A read of an acknowledged write returns its value or fails; it is never wrong.
-	var reads, refused int
+	var reads, rejected int
 	moved := func(name string) (sum float64) {
 		for _, p := range c.nodes {
 			sum += p.process.metric(name)
@@ -219,7 +219,7 @@ func TestPartialCorruption(t *testing.T) {
 			case a.status == 200 || a.status == 404:
 				t.Fatalf("%s: status %d without the written value", a.what, a.status)
 			default:
-				refused++
+				rejected++
 			}
 		}
 		eventually(t, func() string {
@@ -234,8 +234,8 @@ func TestPartialCorruption(t *testing.T) {
 			return ""
 		})
 		for _, p := range c.nodes {
-			damaged, _ := p.damaged()
-			for _, d := range damaged {
+			corrupted, _ := p.corruptCopies()
+			for _, d := range corrupted {
 				if !spoiled[d.Segment] && !front.isBad(d.Segment) {
 					t.Errorf("node %d lists the intact copy %+v as corrupt", p.id, d)
 				}
@@ -247,17 +247,17 @@ func TestPartialCorruption(t *testing.T) {
 	for _, d := range disks {
 		sectors += d.failedReads()
 	}
-	t.Logf("%d writes, %d reads, %d failed; %d reads of bad sectors and %d of bad objects", len(f.acksSince(time.Time{})), reads, refused,
+	t.Logf("%d writes, %d reads, %d failed; %d reads of bad sectors and %d of bad objects", len(f.acksSince(time.Time{})), reads, rejected,
 		sectors, front.badRequests())
-	if reads < 10*refused || front.badRequests() == 0 || sectors == 0 {
-		t.Errorf("%d of %d reads failed", refused, reads+refused)
+	if reads < 10*rejected || front.badRequests() == 0 || sectors == 0 {
+		t.Errorf("%d of %d reads failed", rejected, reads+rejected)
 	}
 
 	front.clearFaults()
 	// The backoff after repeated failures is about as long as the faults lasted.
 	eventuallyIn(t, 5*waitTimeout+2**badPieces, func() string {
 		for _, p := range c.nodes {
-			if d, healthy := p.damaged(); len(d) > 0 || !healthy {
+			if d, healthy := p.corruptCopies(); len(d) > 0 || !healthy {
 				return fmt.Sprintf("node %d: %+v", p.id, d)
 			}
 			for _, g := range p.segments() {

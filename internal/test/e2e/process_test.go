@@ -154,7 +154,7 @@ func TestSignalsWhileStarting(t *testing.T) {
 func TestStartupErrors(t *testing.T) {
 	o := options{dir: t.TempDir()}
 	s := start(t, o)
-	refused := func(o options, says ...string) {
+	wantRejected := func(o options, wantOutput ...string) {
 		t.Helper()
 		other := launch(t, o)
 		if code := other.wait(); code != 1 {
@@ -162,19 +162,19 @@ func TestStartupErrors(t *testing.T) {
 		}
 		lines := strings.Split(strings.TrimSpace(other.log.String()), "\n")
 		last := lines[len(lines)-1]
-		for _, text := range append(says, "scribe-node: ") {
+		for _, text := range append(wantOutput, "scribe-node: ") {
 			if !strings.Contains(last, text) {
 				t.Errorf("the last line does not contain %q: %s", text, last)
 			}
 		}
 	}
-	refused(o, o.dir, "in use", fmt.Sprint(s.pid()))
-	refused(options{args: []string{"--listen", s.addr}}, s.addr, "in use")
+	wantRejected(o, o.dir, "in use", fmt.Sprint(s.pid()))
+	wantRejected(options{args: []string{"--listen", s.addr}}, s.addr, "in use")
 	s.put("k", "v")
 	s.stop()
-	refused(options{dir: o.dir, args: []string{"--node-id", "2"}}, o.dir, "node 1", "node 2")
-	refused(options{dir: o.dir, env: []string{"SCRIBE_NODE_ID=3"}}, "node 3")
-	refused(options{dir: filepath.Join(o.dir, "IDENTITY")}, "IDENTITY")
+	wantRejected(options{dir: o.dir, args: []string{"--node-id", "2"}}, o.dir, "node 1", "node 2")
+	wantRejected(options{dir: o.dir, env: []string{"SCRIBE_NODE_ID=3"}}, "node 3")
+	wantRejected(options{dir: filepath.Join(o.dir, "IDENTITY")}, "IDENTITY")
 	start(t, o).get("/v1/kv/k").wantStatus(200).wantBody("v")
 	sealed, _ := makeLedger(t)
 	for _, missing := range []string{"wal", "IDENTITY", "MANIFEST", "segments", "wal/origin"} {
@@ -182,7 +182,7 @@ func TestStartupErrors(t *testing.T) {
 		if err := os.RemoveAll(filepath.Join(dir, missing)); err != nil {
 			t.Fatal(err)
 		}
-		refused(options{dir: dir, env: smallFiles()}, dir)
+		wantRejected(options{dir: dir, env: smallFiles()}, dir)
 	}
 	for _, pattern := range []string{"wal/0*.log", "segments/*"} {
 		for i := range globFiles(t, sealed, pattern) {
@@ -191,7 +191,7 @@ func TestStartupErrors(t *testing.T) {
 			if err := os.Remove(name); err != nil {
 				t.Fatal(err)
 			}
-			refused(options{dir: dir, env: smallFiles()}, dir)
+			wantRejected(options{dir: dir, env: smallFiles()}, dir)
 		}
 	}
 }

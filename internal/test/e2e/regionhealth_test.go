@@ -21,8 +21,8 @@ func (p *peer) awaitRegion(name string, wanted func(client.Region) bool) {
 				return ""
 			}
 		}
-		told, _ := json.Marshal(s)
-		return fmt.Sprintf("node %d reports %s, %v", p.id, told, err)
+		statusJSON, _ := json.Marshal(s)
+		return fmt.Sprintf("node %d reports %s, %v", p.id, statusJSON, err)
 	})
 }
 

@@ -243,18 +243,18 @@ func (b *observers) compareCheckpoints(t *testing.T, entries []entry, former str
 // awaitVotersIn waits until exactly the members of a region vote.
 func (w *multiRegion) awaitVotersIn(region string) {
 	eventually(w.t, func() string {
-		var answer struct {
+		var response struct {
 			Members []struct {
 				Region         string
 				Voter, Standby bool
 			}
 		}
-		if err := w.regions[region][0].getJSON("/cluster/members", &answer); err != nil {
+		if err := w.regions[region][0].getJSON("/cluster/members", &response); err != nil {
 			return err.Error()
 		}
-		for _, m := range answer.Members {
+		for _, m := range response.Members {
 			if m.Voter != (m.Region == region) || m.Standby {
-				return fmt.Sprintf("the members are %+v", answer.Members)
+				return fmt.Sprintf("the members are %+v", response.Members)
 			}
 		}
 		return ""

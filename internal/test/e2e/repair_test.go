@@ -29,8 +29,8 @@ func TestCorruptFollower(t *testing.T) {
 	victim := c.except(c.leader())[0]
 	rnd := rand.New(rand.NewPCG(5, 5))
 	for _, v := range []struct {
-		name   string
-		damage func()
+		name    string
+		corrupt func()
 	}{
 		{"bits flipped in a segment", func() {
 			victim.stop()
@@ -69,7 +69,7 @@ func TestCorruptFollower(t *testing.T) {
 		}},
 	} {
 		t.Logf("%s, at node %d", v.name, victim.id)
-		v.damage()
+		v.corrupt()
 		c.readThrough(victim, values)
 		c.awaitReady(victim)
 		c.awaitAgreement(c.nodes...)

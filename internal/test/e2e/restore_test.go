@@ -66,23 +66,23 @@ func TestRestore(t *testing.T) {
 func TestRestoreErrors(t *testing.T) {
 	store := s3test.Start(t)
 	dir := filepath.Join(t.TempDir(), "data")
-	refused := func(env []string, url string, says ...string) {
+	wantRejected := func(env []string, url string, wantOutput ...string) {
 		t.Helper()
 		s := launch(t, options{dir: dir, env: env, args: []string{"--restore-from", url}})
 		if code := s.wait(); code != 1 {
 			t.Fatalf("%s: exit status %d:\n%s", url, code, s.log)
 		}
 		lines := strings.Split(strings.TrimSpace(s.log.String()), "\n")
-		for _, text := range append(says, "scribe-node: cannot restore from "+url) {
+		for _, text := range append(wantOutput, "scribe-node: cannot restore from "+url) {
 			if last := lines[len(lines)-1]; !strings.Contains(last, text) {
 				t.Errorf("the last line does not contain %q: %s", text, last)
 			}
 		}
 	}
 	empty := "s3://" + store.Bucket + "/nothing/here"
-	refused(s3Env(store, "SCRIBE_TIER_S3_BUCKET="), empty, "nothing is published there")
-	refused(s3Env(store, "SCRIBE_TIER_S3_BUCKET="), "s3://nowhere/p", "no such bucket", "tier.s3.bucket")
-	refused(s3Env(store, "SCRIBE_TIER_S3_BUCKET=", "SCRIBE_TIER_S3_SECRET_ACCESS_KEY=hunter2"), empty, "credentials")
+	wantRejected(s3Env(store, "SCRIBE_TIER_S3_BUCKET="), empty, "nothing is published there")
+	wantRejected(s3Env(store, "SCRIBE_TIER_S3_BUCKET="), "s3://nowhere/p", "no such bucket", "tier.s3.bucket")
+	wantRejected(s3Env(store, "SCRIBE_TIER_S3_BUCKET=", "SCRIBE_TIER_S3_SECRET_ACCESS_KEY=hunter2"), empty, "credentials")
 	s := start(t, options{dir: dir, env: smallFiles()}) // the directory is still usable
 	s.put("k", "v")
 	s.stop()

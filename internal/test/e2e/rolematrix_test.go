@@ -109,7 +109,7 @@ func roleRows() (columns []string, rows []roleRow) {
 	lines := strings.Split(strings.ReplaceAll(strings.TrimSpace(roleMatrix), "\n\n", "\n"), "\n")
 	columns = strings.Fields(lines[0])
 	has := map[string]bool{}
-	var refused map[string]string // statuses for an unsupported method
+	var rejected map[string]string // statuses for an unsupported method
 	for _, line := range lines[1:] {
 		fields := strings.Fields(line)
 		r := roleRow{method: fields[0], path: fields[1], body: strings.Join(fields[2+len(columns):], " "), status: map[string]string{}}
@@ -120,7 +120,7 @@ func roleRows() (columns []string, rows []roleRow) {
 		has[r.method+path] = true
 		rows = append(rows, r)
 		if r.method == "PATCH" {
-			refused = r.status
+			rejected = r.status
 		}
 	}
 	for _, r := range slices.Clone(rows) {
@@ -139,7 +139,7 @@ func roleRows() (columns []string, rows []roleRow) {
 		for _, method := range []string{"GET", "PUT", "POST", "DELETE", "PATCH"} {
 			if !has[method+path] {
 				has[method+path] = true
-				rows = append(rows, roleRow{method: method, path: path, status: refused})
+				rows = append(rows, roleRow{method: method, path: path, status: rejected})
 			}
 		}
 	}
@@ -191,8 +191,8 @@ func TestRoleMatrix(t *testing.T) {
 				if a.status == 200 && r.method == "GET" && !strings.Contains(string(a.body), r.body) {
 					t.Errorf("node %d, %s with the key %s: no %s in %.300s", p.id, a.what, name, r.body, a.body)
 				}
-				if told := k.findLeak(name, a); told != "" {
-					t.Errorf("node %d, %s with the key %s leaks %s: %.300s", p.id, a.what, name, told, a.body)
+				if leak := k.findLeak(name, a); leak != "" {
+					t.Errorf("node %d, %s with the key %s leaks %s: %.300s", p.id, a.what, name, leak, a.body)
 				}
 				if a.status == 200 && r.method == "DELETE" {
 					leader.put(strings.TrimPrefix(r.path, "/v1/kv/"), "value of the next one")

@@ -74,11 +74,11 @@ func TestRunbookWrongOwner(t *testing.T) {
 	if err := os.Chown(s.dir, 12345, -1); err != nil {
 		t.Fatal(err)
 	}
-	mend := "chown -R 12345 " + s.dir + "/"
-	if out := awaitDiagnosis(t, "A node does not start", "--endpoint", s.addr, "--data-dir", s.dir); !strings.Contains(out, mend) {
+	repair := "chown -R 12345 " + s.dir + "/"
+	if out := awaitDiagnosis(t, "A node does not start", "--endpoint", s.addr, "--data-dir", s.dir); !strings.Contains(out, repair) {
 		t.Fatal(out)
 	}
-	if out, err := s.shell(mend); err != nil {
+	if out, err := s.shell(repair); err != nil {
 		t.Fatal(err, out)
 	}
 	awaitDiagnosis(t, "A member is down", "--endpoint", s.addr, "--data-dir", s.dir)

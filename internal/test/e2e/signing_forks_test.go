@@ -180,8 +180,8 @@ func TestRecoveryNeverSignsAFork(t *testing.T) {
 				t.Fatalf("the ledger continues with key %s:\n%s", now, r.awaitSigned())
 			}
 			if !c.keeps {
-				if said := r.cli(5, "verify", "a", "--key", key); !strings.Contains(said, "restored") {
-					t.Errorf("verify with the old key: %s", said)
+				if printed := r.cli(5, "verify", "a", "--key", key); !strings.Contains(printed, "restored") {
+					t.Errorf("verify with the old key: %s", printed)
 				}
 			}
 			if c.survivor != lagging { // the archive contradicts the lagging copy

@@ -102,8 +102,8 @@ func TestSigningKeyRotation(t *testing.T) {
 	}
 
 	next, third := keygen(t, origin)
-	if said := s.cli(1, "signing", "rotate", "--to", third); !strings.Contains(said, "signing.key_file") {
-		t.Errorf("a key that the node lacks: %s", said)
+	if printed := s.cli(1, "signing", "rotate", "--to", third); !strings.Contains(printed, "signing.key_file") {
+		t.Errorf("a key that the node lacks: %s", printed)
 	}
 	secret, err := os.ReadFile(next)
 	if err != nil {
@@ -112,8 +112,8 @@ func TestSigningKeyRotation(t *testing.T) {
 	editFile(t, file, func(b []byte) []byte { return append(b, secret...) })
 	s.signal(syscall.SIGHUP)
 	eventually(t, func() string {
-		if code, _, said := run(t, nil, "scribe", "signing", "rotate", "--to", third, "--overlap", "0s", "--endpoint", s.url("")); code != 0 {
-			return said
+		if code, _, printed := run(t, nil, "scribe", "signing", "rotate", "--to", third, "--overlap", "0s", "--endpoint", s.url("")); code != 0 {
+			return printed
 		}
 		return ""
 	})
@@ -166,8 +166,8 @@ func TestLostSigningKey(t *testing.T) {
 		t.Fatalf("the keys are %q; node 2 has a private one: %v", keys, other.hasSigningKey())
 	}
 	eventually(t, func() string {
-		if said := c.nodes[2].cli(1, "signing", "rotate"); !strings.Contains(said, holder.addr) {
-			return said
+		if printed := c.nodes[2].cli(1, "signing", "rotate"); !strings.Contains(printed, holder.addr) {
+			return printed
 		}
 		return ""
 	})

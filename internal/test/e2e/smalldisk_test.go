@@ -53,8 +53,8 @@ func holdSmallDisk(t *testing.T, size string, flags ...string) (*smallDisk, erro
 	if err != nil {
 		t.Fatal(err)
 	}
-	said, complaint := &output{}, &output{}
-	d.holder.Stdout, d.holder.Stderr = said, complaint
+	printed, complaint := &output{}, &output{}
+	d.holder.Stdout, d.holder.Stderr = printed, complaint
 	if err := d.holder.Start(); err != nil {
 		return nil, err
 	}
@@ -68,7 +68,7 @@ func holdSmallDisk(t *testing.T, size string, flags ...string) (*smallDisk, erro
 		<-ended
 	})
 	for {
-		_, grown := said.find("mounted")
+		_, grown := printed.find("mounted")
 		if grown == nil {
 			break
 		}

@@ -36,12 +36,12 @@ func testSuccession(t *testing.T, holder int) {
 		w.awaitReady(p)
 	}
 	// check runs scribe verify and scribe audit against a node, each with its own named state
-	// file. says is the output expected of both, or of verify and then of audit.
-	check := func(p *peer, state string, code int, says ...string) {
+	// file. wantOutput is the output expected of both, or of verify and then of audit.
+	check := func(p *peer, state string, code int, wantOutput ...string) {
 		t.Helper()
 		p.awaitSigned()
 		for i, args := range [][]string{{"verify", "kept"}, {"audit"}} {
-			want := says[min(i, len(says)-1)]
+			want := wantOutput[min(i, len(wantOutput)-1)]
 			args = append(args, "--key", key, "--state", filepath.Join(dir, state+"."+args[0]), "--endpoint", p.url(""))
 			got, out, errs := run(t, nil, "scribe", args...)
 			if got != code || !strings.Contains(out+errs, want) {

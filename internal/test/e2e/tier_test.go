@@ -199,7 +199,7 @@ func TestTierOnS3(t *testing.T) {
 	}
 
 	// Check the CLI.
-	for command, says := range map[string]string{
+	for command, wantOutput := range map[string]string{
 		"tier status":        "s3://" + store.Bucket + "/a/b",
 		"tier status --json": `"usable":true`,
 		"tier":               "uploaded  0 segments",
@@ -208,7 +208,7 @@ func TestTierOnS3(t *testing.T) {
 		"scrub":              "0 findings",
 		"scrub --json":       `"findings":[]`,
 	} {
-		if out, err := s.shell(".bin/scribe " + command); err != nil || !strings.Contains(out, says) {
+		if out, err := s.shell(".bin/scribe " + command); err != nil || !strings.Contains(out, wantOutput) {
 			t.Errorf("scribe %s: %v\n%s", command, err, out)
 		}
 	}
@@ -252,9 +252,9 @@ func TestUnusableStore(t *testing.T) {
 	})
 	web := startNonS3Server(t)
 	for _, c := range []struct {
-		name string
-		env  []string
-		says string
+		name       string
+		env        []string
+		wantOutput string
 	}{
 		{"no bucket", []string{"SCRIBE_TIER_S3_BUCKET=nowhere"}, "tier.s3.bucket"},
 		{"wrong secret", []string{"SCRIBE_TIER_S3_SECRET_ACCESS_KEY=hunter2"}, "credentials"},
@@ -277,8 +277,8 @@ func TestUnusableStore(t *testing.T) {
 				}
 				return ""
 			})
-			if !strings.Contains(problem, c.says) || strings.ContainsAny(problem, "\r\n") || strings.Contains(problem, "hunter2") {
-				t.Errorf("the problem does not contain %q: %s", c.says, problem)
+			if !strings.Contains(problem, c.wantOutput) || strings.ContainsAny(problem, "\r\n") || strings.Contains(problem, "hunter2") {
+				t.Errorf("the problem does not contain %q: %s", c.wantOutput, problem)
 			}
 			before := len(s.segmentFiles())
 			s.do("POST", "/v1/admin/tier?evict=1", nil).wantProblem(502, "cold_unavailable")

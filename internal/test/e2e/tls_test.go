@@ -85,7 +85,7 @@ func TestTLS(t *testing.T) {
 	}
 	for name, tc := range map[string]struct {
 		endpoint, ca, client string
-		says                 []string
+		wantOutput           []string
 	}{
 		"no CA":                 {url, "", "", []string{"unknown authority", "--ca-file"}},
 		"the wrong CA":          {url, other, dir, []string{"unknown authority", "--ca-file"}},
@@ -99,7 +99,7 @@ func TestTLS(t *testing.T) {
 		if code == 0 || out != "" || strings.Count(errs, "\n") != 1 || strings.Contains(errs, "may or may not") {
 			t.Errorf("%s: exit status %d, %q, %s", name, code, out, errs)
 		}
-		for _, text := range tc.says {
+		for _, text := range tc.wantOutput {
 			if !strings.Contains(errs, text) {
 				t.Errorf("%s: the error does not contain %q: %s", name, text, errs)
 			}

@@ -101,8 +101,8 @@ func TestUpgradeAndBack(t *testing.T) {
 		p.binDir = *older
 		p.start()
 		code := p.wait()
-		if said := strings.TrimSpace(p.log.String()); code == 0 || strings.Contains(said, "\n") || !strings.Contains(said, "or a newer one") {
-			t.Errorf("the older binary exited with status %d on node %d:\n%s", code, p.id, said)
+		if printed := strings.TrimSpace(p.log.String()); code == 0 || strings.Contains(printed, "\n") || !strings.Contains(printed, "or a newer one") {
+			t.Errorf("the older binary exited with status %d on node %d:\n%s", code, p.id, printed)
 		}
 	}
 	t.Log(first.log.String())

@@ -133,13 +133,13 @@ func (s *process) pacedPuts(rate int) (reached float64, took []time.Duration) {
 		conn := s.dial()
 		writers.Go(func() {
 			defer conn.Close()
-			answer := make([]byte, 4096)
+			response := make([]byte, 4096)
 			for i := first; i < len(took); i += conns {
 				<-time.After(time.Until(began.Add(time.Duration(i) * time.Second / time.Duration(rate))))
 				sent := time.Now()
 				fmt.Fprintf(conn, "PUT /v1/kv/%03d/%012d HTTP/1.1\r\nHost: x\r\nContent-Length: 256\r\n\r\n%s", i%1000, i, value)
-				if n, err := conn.Read(answer); err != nil || !bytes.HasPrefix(answer, []byte("HTTP/1.1 201")) {
-					s.t.Errorf("%s, %v", answer[:n], err)
+				if n, err := conn.Read(response); err != nil || !bytes.HasPrefix(response, []byte("HTTP/1.1 201")) {
+					s.t.Errorf("%s, %v", response[:n], err)
 					return
 				}
 				took[i] = time.Since(sent)

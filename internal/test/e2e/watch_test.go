@@ -141,10 +141,10 @@ func TestWatchIsResumed(t *testing.T) {
 	conn := s.dial()
 	defer conn.Close()
 	fmt.Fprint(conn, "GET /v1/watch HTTP/1.0\r\n\r\n")
-	answer := bufio.NewReader(conn)
-	answer.Peek(1)
+	response := bufio.NewReader(conn)
+	response.Peek(1)
 	s.stop()
-	if rest, _ := io.ReadAll(answer); !bytes.Contains(rest, []byte("event: end")) || strings.Contains(s.log.String(), "aborted in-flight requests") {
+	if rest, _ := io.ReadAll(response); !bytes.Contains(rest, []byte("event: end")) || strings.Contains(s.log.String(), "aborted in-flight requests") {
 		t.Errorf("the watch did not end cleanly on shutdown: %s", rest)
 	}
 }

@@ -57,16 +57,16 @@ func startCluster(t *testing.T, size int, key *ledgerKey, env ...string) *cluste
 		"SCRIBE_RAFT_ELECTION_MIN=3s", // Avoid elections on a busy machine, because some tools do not retry.
 		"SCRIBE_RAFT_ELECTION_MAX=6s",
 	}, env...)
-	var founders []string
+	var initialMembers []string
 	for id := 1; id <= size; id++ {
 		listen, raft := freeAddr(t), freeAddr(t)
 		args := []string{"--node-id", strconv.Itoa(id), "--data-dir", t.TempDir(), "--listen", listen, "--raft-listen", raft}
 		c.nodes = append(c.nodes, &node{process{program: "scribe-node", args: args, env: env}, id, "http://" + listen})
-		founders = append(founders, fmt.Sprintf("%d=%s", id, raft))
+		initialMembers = append(initialMembers, fmt.Sprintf("%d=%s", id, raft))
 	}
 	for _, n := range c.nodes {
 		if size > 1 {
-			n.args = append(n.args, "--initial-cluster", strings.Join(founders, ","))
+			n.args = append(n.args, "--initial-cluster", strings.Join(initialMembers, ","))
 		}
 		n.start(t)
 	}

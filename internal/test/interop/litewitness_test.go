@@ -87,12 +87,12 @@ func policyText(key string, witnesses ...*witness) (text string) {
 }
 
 // awaitFault waits until the leader's metrics report a fault of a witness, and returns the leader.
-func (c *cluster) awaitFault(t *testing.T, w *witness, trouble string) (leader *node) {
+func (c *cluster) awaitFault(t *testing.T, w *witness, fault string) (leader *node) {
 	t.Helper()
 	eventually(t, func() error {
 		leader = c.leader(t)
-		if leader.metric(t, fmt.Sprintf("scribe_witness_trouble{trouble=%q,witness=%q}", trouble, w.name)) != 1 {
-			return fmt.Errorf("witness %s is not %s: %s", w.name, trouble, leader.get(t, nil, "/health"))
+		if leader.metric(t, fmt.Sprintf("scribe_witness_trouble{trouble=%q,witness=%q}", fault, w.name)) != 1 {
+			return fmt.Errorf("witness %s is not %s: %s", w.name, fault, leader.get(t, nil, "/health"))
 		}
 		return nil
 	})

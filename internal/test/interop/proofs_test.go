@@ -132,7 +132,7 @@ func (n *node) save(t *testing.T, args ...string) string {
 // testPortable exchanges tlog-proofs with torchwood, in both directions.
 func (l *ledger) testPortable(t *testing.T) {
 	other := newKey(t)
-	judge := func(e entry, text string) {
+	verifyAll := func(e entry, text string) {
 		record, err := verifyPortable(l.key.signed, text)
 		check(t, err)
 		e.checkRecord(t, record)
@@ -143,12 +143,12 @@ func (l *ledger) testPortable(t *testing.T) {
 	}
 	for _, n := range l.nodes {
 		r := n.putProven(t, "portable", n.url)
-		judge(entry{"put", "portable", n.url, r.Seq}, r.Proof)
+		verifyAll(entry{"put", "portable", n.url, r.Seq}, r.Proof)
 	}
 	// the longest key, a delete, a local entry, one in memory
 	for i, at := range []int{0, 10_099, 70_001, 99_998} {
 		e, n := l.written[at], l.node(i)
-		judge(e, n.save(t, e.Key, "--seq", fmt.Sprint(e.seq), "--key", l.key.public))
+		verifyAll(e, n.save(t, e.Key, "--seq", fmt.Sprint(e.seq), "--key", l.key.public))
 
 		signed := n.get(t, nil, "/checkpoint")
 		checkpoint, _, err := torchwood.VerifyCheckpoint(signed, l.key.signed)

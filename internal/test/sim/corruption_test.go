@@ -94,14 +94,14 @@ func TestFlippedBits(t *testing.T) {
 		workers.Go(func() {
 			for f := range flips {
 				name := fmt.Sprintf("%s/%d", f.file, f.off)
-				refused, err := p.readCorrupted(mem, f.file, f.off)
+				rejected, err := p.readCorrupted(mem, f.file, f.off)
 				mu.Lock()
 				if err != nil && !t.Failed() {
 					t.Errorf("bit flipped in byte %d of %s: %v\nrepeat with: go test ./internal/test/sim -run '^TestFlippedBits$' "+
 						"-args -case '%s'", f.off, f.file, err, name)
 				}
 				counts[0]++
-				if refused {
+				if rejected {
 					counts[1]++
 				}
 				mu.Unlock()
@@ -127,7 +127,7 @@ func TestFlippedBits(t *testing.T) {
 }
 
 // readCorrupted flips a bit of one byte, opens the stack and reads everything.
-func (p *Player) readCorrupted(mem *vfs.Mem, file string, off int64) (refused bool, err error) {
+func (p *Player) readCorrupted(mem *vfs.Mem, file string, off int64) (rejected bool, err error) {
 	left := mem.CrashClone(vfs.CrashOptions{Keep: vfs.KeepAll})
 	if err := flipBit(left, file, off); err != nil {
 		return false, err

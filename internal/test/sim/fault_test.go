@@ -159,7 +159,7 @@ func TestFullDisk(t *testing.T) {
 	}
 	script := Script(3, faultOps, faultSizes)
 	for _, method := range []wal.AppendMethod{wal.ByPwrite, wal.ByStores} {
-		refused := 0
+		rejected := 0
 		for at := 0; at < len(script); at += stride {
 			for _, free := range []int64{0, 6 << 10, 40 << 10} {
 				name := fmt.Sprintf("%v/%d/%d", method, at, free)
@@ -170,10 +170,10 @@ func TestFullDisk(t *testing.T) {
 				if err != nil {
 					failCase(t, name, fmt.Errorf("disk full at step %d with %d bytes left: %w", at, free, err))
 				}
-				refused += n
+				rejected += n
 			}
 		}
-		if refused == 0 && *oneCase == "" {
+		if rejected == 0 && *oneCase == "" {
 			t.Errorf("%v: no step was rejected, so the disk was never full", method)
 		}
 	}
@@ -181,7 +181,7 @@ func TestFullDisk(t *testing.T) {
 
 // playFull limits the disk to free bytes for 40 steps, starting at step at, and returns the number
 // of rejected steps.
-func playFull(method wal.AppendMethod, script []Step, at int, free int64) (refused int, err error) {
+func playFull(method wal.AppendMethod, script []Step, at int, free int64) (rejected int, err error) {
 	mem := vfs.NewMem()
 	p := NewPlayer(smallOptions(mem, method))
 	if err := p.Open(); err != nil {
@@ -196,27 +196,27 @@ func playFull(method wal.AppendMethod, script []Step, at int, free int64) (refus
 		}
 		err := p.Do(step)
 		if errors.Is(err, ErrBackground) && vfs.IsNoSpace(err) {
-			refused++
+			rejected++
 		} else if err != nil {
-			return refused, fmt.Errorf("step %d: %w", i, err)
+			return rejected, fmt.Errorf("step %d: %w", i, err)
 		}
 		if err := p.Stack.Log().Err(); err != nil {
-			return refused, fmt.Errorf("step %d: %w", i, err)
+			return rejected, fmt.Errorf("step %d: %w", i, err)
 		}
 	}
 	for _, s := range crashModes(int64(at), 1) {
 		left := mem.CrashClone(s.opts)
 		left.SetLimit(0)
 		if err := p.checkRecovery(left); err != nil {
-			return refused, fmt.Errorf("keeping %s: %w", s.name, err)
+			return rejected, fmt.Errorf("keeping %s: %w", s.name, err)
 		}
 	}
 	mem.SetLimit(0)
 	if err := p.Stack.Settle(); err != nil {
-		return refused, fmt.Errorf("with space again: %w", err)
+		return rejected, fmt.Errorf("with space again: %w", err)
 	}
 	if p.Acked != p.Model.Size() {
-		return refused, fmt.Errorf("%d of %d entries were acknowledged", p.Acked, p.Model.Size())
+		return rejected, fmt.Errorf("%d of %d entries were acknowledged", p.Acked, p.Model.Size())
 	}
-	return refused, p.Model.Check(p.Stack.Ledger(), p.Acked)
+	return rejected, p.Model.Check(p.Stack.Ledger(), p.Acked)
 }

@@ -47,7 +47,7 @@ func TestFlippedBitsOfLargeValues(t *testing.T) {
 		stride = 3533
 	}
 	p, mem := largeValues(t)
-	flips, refused := 0, 0
+	flips, rejected := 0, 0
 	for _, file := range listFiles(t, mem, "data") {
 		info, err := mem.Stat(file)
 		if err != nil {
@@ -64,12 +64,12 @@ func TestFlippedBitsOfLargeValues(t *testing.T) {
 				failCase(t, name, fmt.Errorf("bit flipped in byte %d of %s: %w", off, file, err))
 			}
 			if r {
-				refused++
+				rejected++
 			}
 		}
 	}
 	if testing.Verbose() {
-		t.Logf("%d corrupted bytes, %d rejected at startup", flips, refused)
+		t.Logf("%d corrupted bytes, %d rejected at startup", flips, rejected)
 	}
 }
 

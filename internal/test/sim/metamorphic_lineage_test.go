@@ -98,12 +98,12 @@ func (g *lineage) checkResult(at int, r ledger.Result) error {
 
 // collectResults processes new results and returns them in a form that is independent of the
 // lineage.
-func (g *lineage) collectResults() (answers []string) {
+func (g *lineage) collectResults() (results []string) {
 	for ; g.settled < len(g.requests); g.settled++ {
 		a := g.requests[g.settled]
 		r := g.results[a.at]
 		if r == nil {
-			return answers
+			return results
 		}
 		rec := r.Receipt
 		if r.Err == nil && !rec.Replayed {
@@ -115,13 +115,13 @@ func (g *lineage) collectResults() (answers []string) {
 			}
 		}
 		if r.Err != nil {
-			answers = append(answers, g.formatError(r.Err))
+			results = append(results, g.formatError(r.Err))
 		} else {
-			answers = append(answers, fmt.Sprintf("%d entries from %s at %d, replayed %v", rec.Count, g.formatSeq(rec.FirstSeq),
+			results = append(results, fmt.Sprintf("%d entries from %s at %d, replayed %v", rec.Count, g.formatSeq(rec.FirstSeq),
 				rec.Time, rec.Replayed))
 		}
 	}
-	return answers
+	return results
 }
 
 // formatSeq formats a seq independently of the lineage.

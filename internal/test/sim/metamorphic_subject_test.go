@@ -19,7 +19,7 @@ type variant struct {
 	flushes  int // steps of each flush
 	compacts int // steps of each compaction
 	// options returns the options for an incarnation of the subject.
-	options func(life int) Options
+	options func(incarnation int) Options
 }
 
 // knobs holds the settings in which variants differ.
@@ -32,7 +32,7 @@ type knobs struct {
 	cache       int64
 }
 
-func (k knobs) options(life int) Options {
+func (k knobs) options(incarnation int) Options {
 	return Options{Dir: "data",
 		WAL: wal.Options{Method: k.method, FileBytes: k.fileBytes, SpareFiles: k.spares},
 		Ledger: ledger.Options{SealAge: -1, BlockBytes: k.block, Compression: k.compression, BlockCacheBytes: k.cache,
@@ -42,8 +42,8 @@ func (k knobs) options(life int) Options {
 // leaderOptions returns options with which the ledger requests seals at the given size and
 // compactions of at least fanIn segments.
 func (k knobs) leaderOptions(seal int64, fanIn int) func(int) Options {
-	return func(life int) Options {
-		o := k.options(life)
+	return func(incarnation int) Options {
+		o := k.options(incarnation)
 		o.Ledger.SealBytes, o.Ledger.CompactFanIn = seal, fanIn
 		return o
 	}
@@ -61,7 +61,7 @@ func variants() []variant {
 	odd := knobs{wal.ByStores, 4 << 10, 4, 1 << 10, segfile.Zstd, 20 << 10}
 	all := []knobs{plain, coarse, fine, odd}
 	// changing uses different settings in each incarnation.
-	changing := func(life int) Options { return all[life%len(all)].options(life) }
+	changing := func(incarnation int) Options { return all[incarnation%len(all)].options(incarnation) }
 	return []variant{
 		{"plain", 0, 4, 3, plain.leaderOptions(24<<10, 2)},
 		{"coarse", 0, 3, 1, coarse.options},

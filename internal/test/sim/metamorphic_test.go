@@ -141,10 +141,10 @@ func runOps(ops []metaOp) (p *harness, err error) {
 
 // withRandomBlockSize gives each incarnation of a subject a random block size, covering the
 // configurable range and smaller sizes.
-func withRandomBlockSize(options func(life int) Options, seed, subject uint64) func(life int) Options {
+func withRandomBlockSize(options func(incarnation int) Options, seed, subject uint64) func(incarnation int) Options {
 	r := rand.New(rand.NewPCG(seed, subject))
-	return func(life int) Options {
-		o := options(life)
+	return func(incarnation int) Options {
+		o := options(incarnation)
 		o.Ledger.BlockBytes = 1 << r.IntN(17)
 		return o
 	}

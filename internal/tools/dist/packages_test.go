@@ -87,9 +87,9 @@ func testLifecycle(m *machine, installs, remove, keptConfig string) {
 
 func testPurge(m *machine) {
 	// typed purges on a terminal, and types the reply once the prompt appears.
-	typed := func(answer string) string {
+	typed := func(input string) string {
 		return `: > /tmp/screen; shown() { until grep -q "$1" /tmp/screen; do sleep 0.1; done; }
-			{ shown 'for good'; printf '` + answer + `'; shown 'Script done'; } | script -qefc 'apt-get purge -y scribe' /tmp/screen`
+			{ shown 'for good'; printf '` + input + `'; shown 'Script done'; } | script -qefc 'apt-get purge -y scribe' /tmp/screen`
 	}
 	const install = "dpkg -i /dist/1/*.deb; systemctl start scribe;"
 	m.run(install + "scribe put greeting hello")

@@ -108,7 +108,7 @@ func TestErrorResponses(t *testing.T) {
 
 // A non-S3 endpoint is never mistaken for an empty store.
 func TestNotS3(t *testing.T) {
-	for what, answer := range map[string]func(w http.ResponseWriter){
+	for what, response := range map[string]func(w http.ResponseWriter){
 		"404 of a web server": func(w http.ResponseWriter) { http.Error(w, "404 page not found", http.StatusNotFound) },
 		"a page":              func(w http.ResponseWriter) { fmt.Fprint(w, "<!doctype html><html><p>welcome</html>") },
 		"nothing":             func(w http.ResponseWriter) { w.WriteHeader(http.StatusOK) },
@@ -117,7 +117,7 @@ func TestNotS3(t *testing.T) {
 	} {
 		s := proxiedStore(t, func(w http.ResponseWriter, r *http.Request, _ http.Handler) {
 			_, _ = io.Copy(io.Discard, r.Body)
-			answer(w)
+			response(w)
 		})
 		if _, err := s.Get(t.Context(), "k", 0, 10); err == nil || errors.Is(err, objstore.ErrNotFound) {
 			t.Errorf("%s: a range: %v", what, err)

@@ -31,14 +31,14 @@ type ack struct {
 func (w *world) startClients() {
 	for _, p := range w.all {
 		var write *node.Pending
-		var life *node.Node
+		var running *node.Node
 		var key string
 		var step func()
 		step = func() {
 			w.runAfter(timeStep, step)
 			switch {
 			case p.Node == nil || p.paused:
-			case write != nil && life == p.Node:
+			case write != nil && running == p.Node:
 				r, err, done := write.Outcome()
 				if done {
 					write = nil
@@ -47,7 +47,7 @@ func (w *world) startClients() {
 					w.acks = append(w.acks, ack{key, p.ClusterID(), r.FirstSeq, p, w.now})
 				}
 			case w.rand.IntN(8) == 0:
-				key, life, p.woken = fmt.Sprint(p.id, "/", w.now), p.Node, true
+				key, running, p.woken = fmt.Sprint(p.id, "/", w.now), p.Node, true
 				write = p.Begin(&ledger.Command{Ops: []ledger.WriteOp{{Op: tlog.OpPut, Key: []byte(key)}}}, w.clock().Add(2*time.Second))
 			}
 		}
@@ -88,9 +88,9 @@ func (p *process) hasEntry(a ack) bool {
 func (w *world) checkHistory(survivor *process, lost ...*process) {
 	w.t.Helper()
 	w.runFor(time.Second)
-	told, f := w.history, survivor.Status().Failover
+	recorded, f := w.history, survivor.Status().Failover
 	w.runFor(2 * time.Second) // let the survivor catch up
-	for _, a := range told.acks {
+	for _, a := range recorded.acks {
 		ok := survivor.hasEntry(a)
 		for _, p := range lost {
 			ok = ok || a.cluster == f.Former && a.seq >= f.Size && p.hasEntry(a)
@@ -109,7 +109,7 @@ func (w *world) checkHistory(survivor *process, lost ...*process) {
 	if signing.Origin == old.Ledger().Origin() || signing.Newest.Size <= f.Size {
 		w.t.Fatalf("the new cluster has signed %d entries as %s", signing.Newest.Size, signing.Origin)
 	}
-	for _, c := range append(told.checkpoints, tlog.Checkpoint{Size: f.Size, Root: f.Root}) {
+	for _, c := range append(recorded.checkpoints, tlog.Checkpoint{Size: f.Size, Root: f.Root}) {
 		of := survivor
 		if c.Origin != signing.Origin && c.Size > f.Size {
 			of = old

@@ -43,9 +43,9 @@ func (w *world) drawDelay(from, to *process) time.Duration {
 // deliverAfter delivers to the currently running process after a delay, unless the link is cut
 // meanwhile.
 func (w *world) deliverAfter(from, to *process, after time.Duration, arrive func()) {
-	if l, life := &w.links[from.id][to.id], to.Node; !l.cut && life != nil {
+	if l, running := &w.links[from.id][to.id], to.Node; !l.cut && running != nil {
 		w.runAfter(after, func() {
-			if !l.cut && to.Node == life && !to.paused {
+			if !l.cut && to.Node == running && !to.paused {
 				to.woken = true
 				arrive()
 			}
@@ -89,10 +89,10 @@ func (n port) SendBulk(to uint64, b []byte) bool {
 
 // Call spends a round trip on connecting. A node that is down does not respond.
 func (n port) Call(id uint64, _ string, payload []byte, done func([]byte)) {
-	w, from, to, life := n.p.w, n.p, n.p.w.all[id-1], n.p.Node
+	w, from, to, running := n.p.w, n.p, n.p.w.all[id-1], n.p.Node
 	end := func(reply []byte) {
-		if life != nil && from.Node == life {
-			life = nil
+		if running != nil && from.Node == running {
+			running = nil
 			done(reply)
 		}
 	}
