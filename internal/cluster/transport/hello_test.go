@@ -192,7 +192,7 @@ func TestGoldenBytes(t *testing.T) {
 		"hello":     h.append(nil),
 		"accepted":  a.append(nil, h.nonce),
 		"level":     leveled.append(nil, h.nonce),
-		"rejected":  no.append(nil, h.nonce),
+		"refused":   no.append(nil, h.nonce),
 		"frames":    encode(t, newSalt(17, 4), frame{kindBulk, []byte("a bulk payload")}, frame{kindPing, nil}),
 	} {
 		file := filepath.Join("testdata", "golden", name+".hex")
