@@ -64,8 +64,8 @@ func (t *trustedKeys) applyKeyChanges(changes []string) error {
 				"%s, but no trusted key signed that: ask its operator for the new verifier key (scribe "+
 				"checkpoint --key)", end.Size, end.Origin, change.Origin)
 		} else if change.Former.Origin != "" {
-			why = fmt.Errorf("the ledger reports that it was restored and continues as %s; it may have lost the entries of %s "+
-				"after the first %d: ask the ledger's operator",
+			why = fmt.Errorf("the ledger reports that it was restored and continues as %s; it may have lost the data of %s "+
+				"after the first %d entries: ask the ledger's operator",
 				change.Origin, change.Former.Origin, change.Former.Size)
 		}
 	}
