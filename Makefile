@@ -161,7 +161,7 @@ runbook: ## run all steps of docs/runbook.md on real clusters, also with a full 
 	$(GO) test $(E2E) -tags runbook -run '^TestRunbook|^TestRecover(Alone|Moved)' -count 1 -v
 
 .PHONY: regions
-regions: ## test regions over slow links at full size: lag, backlog, fail-over and fail-back; REGIONS takes flags of go test
+regions: ## test regions over slow links at full size: lag, backlog, failover and failback; REGIONS takes flags of go test
 	$(GO) test $(E2E) -tags regions -run '^TestRegions' -count 1 -v -timeout 60m $(REGIONS)
 
 .PHONY: interop

@@ -29,7 +29,7 @@
 // Once a response names a region, a client with several endpoints measures their latency through
 // /health, alongside at most one call per second. Reads go to the nearest endpoint that is fresh
 // enough, or follow Options.Regions. Writes go to the leader's region. A call abandons a silent
-// endpoint after 1.4 seconds. After a client has seen the cluster created by a fail-over, it sends
+// endpoint after 1.4 seconds. After a client has seen the cluster created by a failover, it sends
 // only probes to the previous cluster ([ErrOutdated]).
 //
 // # Access keys
@@ -128,7 +128,7 @@
 // ledger's operator must provide the new verifier key. Old proofs verify with the key that was
 // current when they were made.
 //
-// After a fail-over, a survivor that holds the old signing key signs the size and root at which the
+// After a failover, a survivor that holds the old signing key signs the size and root at which the
 // old origin ends. The client follows that statement if it is consistent with the pin, and then
 // rejects checkpoints of the old origin past that size ([EndedError]). If the pin itself is past
 // that size, the client returns a [LostTailError].

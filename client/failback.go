@@ -8,7 +8,7 @@ import (
 )
 
 // Tail returns a node's entries of a former cluster, starting at seq from, in the format of scribe
-// region tail. The node must be fenced, or have saved these entries during a fail-back. Tail
+// region tail. The node must be fenced, or have saved these entries during a failback. Tail
 // requires an admin access key. The caller must close the result.
 func (c *Client) Tail(ctx context.Context, cluster string, from uint64) (io.ReadCloser, error) {
 	var q query

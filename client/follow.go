@@ -60,7 +60,7 @@ func (t *trustedKeys) applyKeyChanges(changes []string) error {
 		if t.applySuccession(&change, signed, text) {
 			followed = true
 		} else if end, ok := change.End(); ok {
-			why = fmt.Errorf("the ledger reports a fail-over that kept the first %d entries of %s and continues as "+
+			why = fmt.Errorf("the ledger reports a failover that kept the first %d entries of %s and continues as "+
 				"%s, but no trusted key signed that: ask its operator for the new verifier key (scribe "+
 				"checkpoint --key)", end.Size, end.Origin, change.Origin)
 		} else if change.Former.Origin != "" {

@@ -11,19 +11,19 @@ import (
 type FailoverRequest struct {
 	// the region whose members become voters; default: the contacted node's
 	Region string `json:"region,omitempty"`
-	// FailoverPlan.Cluster; prevents a retry from causing a second fail-over
+	// FailoverPlan.Cluster; prevents a retry from causing a second failover
 	Cluster string `json:"cluster,omitempty"`
 	Confirm bool   `json:"confirm,omitempty"` // if false, only return the plan
 	// proceed even if a leader is reachable or too few members respond
 	Force  bool `json:"force,omitempty"`
-	Finish bool `json:"finish,omitempty"` // never replace a decided fail-over, even with Force
-	Abort  bool `json:"abort,omitempty"`  // release the members from an undecided fail-over
-	// Survivors lists the IDs of FailoverPlan.Survivors. The fail-over is not decided without all
+	Finish bool `json:"finish,omitempty"` // never replace a decided failover, even with Force
+	Abort  bool `json:"abort,omitempty"`  // release the members from an undecided failover
+	// Survivors lists the IDs of FailoverPlan.Survivors. The failover is not decided without all
 	// of them, which guarantees FailoverPlan.TreeSize.
 	Survivors []uint64 `json:"survivors,omitempty"`
 }
 
-// A FailoverPlan describes a fail-over and its progress.
+// A FailoverPlan describes a failover and its progress.
 type FailoverPlan struct {
 	State      string `json:"state"` // "planned", "decided", "done" or "aborted"
 	Region     string `json:"region"`
@@ -61,7 +61,7 @@ type SurvivorProgress struct {
 	Behind uint64 `json:"behind"`
 }
 
-// Failover plans a fail-over or advances it by one step. Repeat a confirmed request until the state
+// Failover plans a failover or advances it by one step. Repeat a confirmed request until the state
 // is "done".
 func (c *Client) Failover(ctx context.Context, r FailoverRequest) (out FailoverPlan, err error) {
 	body, err := json.Marshal(r)

@@ -19,7 +19,7 @@ func TestOrder(t *testing.T) {
 		"a write goes to the leader":     {request: requestClass{Kind: kindWrite}, want: []int{eu, us, ap}},
 		"a preferred region beats those": {preferred: []string{"ap"}, request: requestClass{Kind: kindRead}, want: []int{ap, us, eu}},
 		"one that is too old comes last": {request: requestClass{Kind: kindStaleRead, MaxStaleness: time.Second}, want: []int{eu, ap, us}},
-		"a fail-over outdates the leader": {then: func(t *routeTable) { t.recordHeaders(us, "us", 1); t.recordHeaders(ap, "ap", 1) },
+		"a failover outdates the leader": {then: func(t *routeTable) { t.recordHeaders(us, "us", 1); t.recordHeaders(ap, "ap", 1) },
 			request: requestClass{Kind: kindWrite}, want: []int{us, ap, eu}},
 	} {
 		table := newRouteTable(3, c.preferred)

@@ -65,10 +65,7 @@ func newRouteTable(n int, preferred []string) *routeTable {
 	return t
 }
 
-// isRegional reports whether a response has shown that the ledger has regions.
-func (t *routeTable) isRegional() bool { return t.regional }
-
-// recordHeaders records the region and generation in a response. Each fail-over increments the
+// recordHeaders records the region and generation in a response. Each failover increments the
 // generation.
 func (t *routeTable) recordHeaders(at int, region string, generation uint64) {
 	t.regional = t.regional || region != "" || generation > 0
@@ -78,7 +75,7 @@ func (t *routeTable) recordHeaders(at int, region string, generation uint64) {
 	}
 }
 
-// isOutdated reports whether an endpoint may belong to a cluster that a fail-over has replaced.
+// isOutdated reports whether an endpoint may belong to a cluster that a failover has replaced.
 func (t *routeTable) isOutdated(at int) bool { return t.endpoints[at].generation < t.generation }
 
 // recordStaleness records the staleness that a response reported.

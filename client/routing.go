@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// ErrOutdated indicates that the client has seen the cluster created by a fail-over, and an
+// ErrOutdated indicates that the client has seen the cluster created by a failover, and an
 // endpoint has not shown that it belongs to that cluster.
 var ErrOutdated = errors.New("the ledger has failed over, and this endpoint is not known to belong to the new cluster")
 
@@ -97,7 +97,7 @@ func (d *dispatcher) nextRound(ctx context.Context, r *call, was round) round {
 	return d.newRound(r, was.first)
 }
 
-// checkGeneration rejects an endpoint that may belong to a cluster replaced by a fail-over.
+// checkGeneration rejects an endpoint that may belong to a cluster replaced by a failover.
 func (d *dispatcher) checkGeneration(at uint32) (err error) {
 	if d.routing.on.Load() {
 		d.routing.withTable(func(t *routeTable, _ time.Time) {
@@ -110,7 +110,7 @@ func (d *dispatcher) checkGeneration(at uint32) (err error) {
 }
 
 // observeResponse updates the table from response headers, and rejects a response from a cluster
-// that a fail-over has replaced.
+// that a failover has replaced.
 func (d *dispatcher) observeResponse(endpoint string, resp *http.Response) error {
 	if len(d.endpoints) == 1 {
 		return nil

@@ -28,7 +28,7 @@ type trustedKeys struct {
 	signersMu   sync.Mutex    // guards the fields below; acquired before history.mu
 	signers     []sign.Public // trusted verifier keys and their expiry
 	policy      Policy
-	successions map[string]succession // by the origin that a fail-over ended
+	successions map[string]succession // by the origin that a failover ended
 }
 
 // SetVerifiers replaces the trusted verifier keys; see Options.Verifiers. With no keys, reads are

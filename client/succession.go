@@ -26,7 +26,7 @@ func (e *LostTailError) Error() string {
 		"with scribe reconcile, and pin again", e.End.Size, e.End.Origin, e.Pinned.Size)
 }
 
-// An EndedError indicates that a checkpoint extends past the size at which a fail-over ended its
+// An EndedError indicates that a checkpoint extends past the size at which a failover ended its
 // origin.
 type EndedError struct {
 	Seen, End tlog.Checkpoint
@@ -34,12 +34,12 @@ type EndedError struct {
 }
 
 func (e *EndedError) Error() string {
-	return fmt.Sprintf("the checkpoint has %d entries of %s, but a fail-over ended that origin at %d: use a "+
+	return fmt.Sprintf("the checkpoint has %d entries of %s, but a failover ended that origin at %d: use a "+
 		"member of the new cluster",
 		e.Seen.Size, e.Seen.Origin, e.End.Size)
 }
 
-var errFormerOrigin = errors.New("the origin predates a fail-over or restore: use a member of the new cluster")
+var errFormerOrigin = errors.New("the origin predates a failover or restore: use a member of the new cluster")
 
 // A succession is the end of an origin, as declared by a statement that the client trusts.
 type succession struct {
@@ -110,7 +110,7 @@ func (t *trustedKeys) leadsTo(from, to string) bool {
 }
 
 // consistentAcross implements checkConsistent for two origins. One must have succeeded the other,
-// and both checkpoints must be consistent with the fail-over point.
+// and both checkpoints must be consistent with the failover point.
 func (c *Client) consistentAcross(ctx context.Context, pin, seen tlog.Checkpoint) error {
 	if !c.leadsTo(pin.Origin, seen.Origin) && !c.leadsTo(seen.Origin, pin.Origin) {
 		changes, err := c.FetchKeyChanges(ctx)

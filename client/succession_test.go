@@ -13,7 +13,7 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// failedOver is a ledger after a fail-over. The lost region has three more entries.
+// failedOver is a ledger after a failover. The lost region has three more entries.
 type failedOver struct {
 	lost, survivors *fake
 	old, next       *sign.Key
@@ -116,7 +116,7 @@ func TestInvalidSuccessions(t *testing.T) {
 
 	f, c, _ := signedFake(t, Options{})
 	f.failOver(nil, ledgerKey(t, 2))
-	if err := verifyK1(t, c); !errors.As(err, new(*UnsignedError)) || !strings.Contains(err.Error(), "reports a fail-over") {
+	if err := verifyK1(t, c); !errors.As(err, new(*UnsignedError)) || !strings.Contains(err.Error(), "reports a failover") {
 		t.Errorf("without the old key: %v", err)
 	}
 

@@ -160,15 +160,15 @@ func (w *watch) followNode(ctx context.Context, at uint32) error {
 	return fmt.Errorf("client: watching %s: %w", name, cmp.Or(context.Cause(ctx), lines.Err(), io.ErrUnexpectedEOF))
 }
 
-// ErrWatchedLostTail ends a watch that has yielded entries that were lost in a fail-over. Their
+// ErrWatchedLostTail ends a watch that has yielded entries that were lost in a failover. Their
 // seqs now belong to other entries.
-var ErrWatchedLostTail = errors.New("the watch has returned entries that were lost in a fail-over")
+var ErrWatchedLostTail = errors.New("the watch has returned entries that were lost in a failover")
 
 // enterCluster checks that the watch can continue without a gap in the given cluster and
 // generation.
 func (w *watch) enterCluster(ctx context.Context, generation uint64, cluster string) error {
 	if generation > 0 && generation == w.generation && cluster != w.cluster && cluster != "" && w.cluster != "" {
-		return fmt.Errorf("client: clusters %q and %q were created by competing fail-overs, so possibly %w", w.cluster, cluster, ErrWatchedLostTail)
+		return fmt.Errorf("client: clusters %q and %q were created by competing failovers, so possibly %w", w.cluster, cluster, ErrWatchedLostTail)
 	}
 	if !w.begun || generation == w.generation {
 		w.generation = generation
@@ -194,7 +194,7 @@ func (w *watch) enterCluster(ctx context.Context, generation uint64, cluster str
 			return nil
 		}
 	}
-	return errors.New("client: the ledger has a new cluster, which has not yet published its fail-over point")
+	return errors.New("client: the ledger has a new cluster, which has not yet published its failover point")
 }
 
 // handleLine handles a heartbeat, an entry or the final line.

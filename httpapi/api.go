@@ -101,14 +101,16 @@ func newAPI(opt Options, needs map[string][]access.Permission) *API {
 // registerRoutes adds all routes to the router. Every GET route also serves HEAD.
 func (a *API) registerRoutes() {
 	opt := &a.opt
-	kv := bind(kvHandler{opt: opt, chunkPool: &a.chunkPool})
-	lists := bind(listHandler{})
-	proofs := bind(proofHandler{opt: opt})
-	streams := bind(newStreamHandler(a.closing, opt, a.budget))
-	cluster := bind(clusterHandler{})
-	admin := bind(adminHandler{opt: opt, closing: a.closing, backups: newConcurrencyLimit("backups", maxBackups, opt.Registerer)})
-	keys := bind(keysHandler{})
-	health := bind(healthHandler{opt: opt, metrics: a.metrics, budget: a.budget, inFlight: &a.inFlight, draining: &a.draining})
+	kv := bind(kvHandler{opt: opt, chunkPool: &a.chunkPool}.withBackend)
+	lists := bind(listHandler{}.withBackend)
+	proofs := bind(proofHandler{opt: opt}.withBackend)
+	streams := bind(newStreamHandler(a.closing, opt, a.budget).withBackend)
+	cluster := bind(clusterHandler{}.withBackend)
+	admin := bind(adminHandler{opt: opt, closing: a.closing,
+		backups: newConcurrencyLimit("backups", maxBackups, opt.Registerer)}.withBackend)
+	keys := bind(keysHandler{}.withBackend)
+	health := bind(healthHandler{opt: opt, metrics: a.metrics, budget: a.budget,
+		inFlight: &a.inFlight, draining: &a.draining}.withBackend)
 
 	get := func(path string, cl routeClass, h func(*call) error) {
 		a.addRoute(path, &route{class: cl, method: http.MethodGet, handler: h})

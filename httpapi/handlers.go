@@ -14,10 +14,11 @@ import (
 // part of Backend that the group uses. The backend can change between requests, so every request
 // runs on its own copy of the handler, which does not allocate.
 
-// bind returns a function that turns a method of h into a route handler.
-func bind[H interface{ withBackend(Backend) H }](h H) func(func(H, *call) error) func(*call) error {
+// bind returns a function that turns a method of the handler type H into a route handler.
+// withBackend returns the handler for a request's backend.
+func bind[H any](withBackend func(Backend) H) func(func(H, *call) error) func(*call) error {
 	return func(method func(H, *call) error) func(*call) error {
-		return func(c *call) error { return method(h.withBackend(c.backend), c) }
+		return func(c *call) error { return method(withBackend(c.backend), c) }
 	}
 }
 

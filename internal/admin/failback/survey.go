@@ -53,7 +53,7 @@ func QueryNode(ctx context.Context, dial Dial, addr string) (c *Contact, err err
 			return c, err
 		}
 	}
-	return nil, fmt.Errorf("%w; a fenced member knows no key from after the fail-over: give an older one by --former-key-from", err)
+	return nil, fmt.Errorf("%w; a fenced member knows no key from after the failover: give an older one by --former-key-from", err)
 }
 
 func queryState(ctx context.Context, to *client.Client) (*Contact, error) {

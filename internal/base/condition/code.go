@@ -28,10 +28,10 @@ const (
 	ClockSkew        Code = "clock_skew"
 )
 
-// Conditions of a fail-over.
+// Conditions of a failover.
 const (
 	Fenced          Code = "fenced"           // the ledger has continued without this node
-	FailoverPending Code = "failover_pending" // halted by a fail-over that has not finished
+	FailoverPending Code = "failover_pending" // halted by a failover that has not finished
 	FailoverSwitch  Code = "failover_switch"  // switching to the new cluster
 	LeaseExpired    Code = "lease_expired"    // see regions.fence_after
 )

@@ -71,7 +71,7 @@ func testSuccession(t *testing.T, holder int) {
 	check(us, "early", 0, "")
 	check(us, "early", 0, "")
 	check(us, "late", 5, "scribe reconcile")
-	check(eu, "early", 5, "predates a fail-over or restore: use a member of the new cluster",
+	check(eu, "early", 5, "predates a failover or restore: use a member of the new cluster",
 		"from before a failover or restore: query a member of the new cluster")
 
 	v.awaitServedBy("us", v.write)
