@@ -188,7 +188,7 @@ func (a *applier) compareRecord(d tlog.Descriptor, isCompaction bool) (*sealed, 
 			return s, a.l.flusher.compareBuilt(s, d)
 		}
 	}
-	return nil, &DivergedError{What: "segment " + d.ID(), Detail: "recorded, but this replica never sealed it"}
+	return nil, &DivergedError{What: "segment " + d.ID(), Detail: "the log records the segment, but this replica never sealed it"}
 }
 
 // applyCompaction schedules the compaction of adjacent segments and reports whether it did. It

@@ -32,9 +32,10 @@ func (d *directory) removeTemporary() error {
 	return nil
 }
 
-// removeCompactedInputs removes the files of segments contained in a larger segment of the
-// manifest. It keeps files that could be the output of a future compaction, to avoid rebuilding
-// them. It also keeps files beyond the end of the manifest, because log replay overwrites them.
+// removeCompactedInputs deletes leftover compaction inputs: segment files whose seq range is
+// contained in a larger segment that the manifest lists. A file that spans several listed segments
+// is kept, because it may be the output of a pending compaction and need not be rebuilt. A file
+// beyond the last listed segment is also kept, because log replay overwrites it.
 func (d *directory) removeCompactedInputs(state *manifest.State) error {
 	names, err := d.fs.List(d.segmentDir())
 	if err != nil {

@@ -43,10 +43,10 @@ var (
 	ErrNoSegment = errors.New("ledger: segment not found on this node")
 	// ErrNoSpace means that there is no disk space for the installation marker. The installation
 	// has not started.
-	ErrNoSpace = errors.New("ledger: no space to begin the installation of a snapshot")
+	ErrNoSpace = errors.New("ledger: cannot install snapshot: no space left on the disk")
 	// ErrUnrecorded means that a ledger restored from an archive has not yet recorded its segments.
 	// Proofs of absence depend on those records.
-	ErrUnrecorded = errors.New("ledger: segments are not recorded yet")
+	ErrUnrecorded = errors.New("ledger: the restored segments are not recorded in the ledger yet")
 	// ErrRebuilding means that the ledger has no state until it installs a snapshot from a peer.
 	ErrRebuilding = errors.New("ledger: the state is being rebuilt from the other members")
 )

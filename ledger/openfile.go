@@ -72,7 +72,7 @@ func (t *table) open(name string, info sstable.Info, expect *sstable.Info) error
 	t.Table, err = sstable.Open(src, sstable.Options{Cache: t.owner.cache,
 		ResidentBytes: t.owner.opts.ResidentBytes, Expect: expect})
 	if err == nil && t.Info().ID != info.ID {
-		err = &vfs.CorruptError{File: name, Reason: fmt.Sprintf("this is segment %s, not %s", t.Info().ID, info.ID)}
+		err = &vfs.CorruptError{File: name, Reason: fmt.Sprintf("the file contains segment %s, not %s", t.Info().ID, info.ID)}
 	}
 	return err
 }

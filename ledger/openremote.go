@@ -29,7 +29,9 @@ const (
 	maxResidentBuffer = 96 << 20
 )
 
-// openRemotes opens all segments of state from their objects alone. On error it closes them all.
+// openRemotes concurrently opens every segment listed in state from the object store, without using
+// local files. If any segment fails to open, openRemotes releases the tables that it has opened and
+// returns the first error.
 func (s *segments) openRemotes(state *manifest.State) ([]*table, error) {
 	tables := make([]*table, len(state.Segments))
 	budget := semaphore.NewWeighted(remoteBytes)

@@ -100,7 +100,7 @@ func (v *view) recordOf(i int) (*segmentRecord, error) {
 	r := &segmentRecord{seq: seq, descriptor: bytes.Clone(e.Value)}
 	want := descriptorOf(t.Info())
 	if e.Op != tlog.OpSegment || !bytes.Equal(e.Value, want.Append(nil)) {
-		return nil, &DivergedError{What: "segment " + want.ID(), Detail: fmt.Sprintf("entry %d does not record its root %v", seq, want.Root)}
+		return nil, &DivergedError{What: "segment " + want.ID(), Detail: fmt.Sprintf("entry %d does not record the segment's root %v", seq, want.Root)}
 	}
 	own := *e
 	own.Sum()

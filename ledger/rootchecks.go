@@ -49,7 +49,7 @@ func (a *applier) captureRoots() error {
 func (a *applier) applyCheck(agreed RootCheck) error {
 	what := fmt.Sprintf("the ledger's first %d entries", agreed.Size)
 	if agreed.Size > a.next {
-		return &DivergedError{What: what, Detail: fmt.Sprintf("this replica has %d", a.next)}
+		return &DivergedError{What: what, Detail: fmt.Sprintf("this replica has only %d entries", a.next)}
 	}
 	own, err := a.l.tree.Load().RootAt(agreed.Size, a.l)
 	if err != nil {

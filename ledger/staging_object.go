@@ -58,7 +58,7 @@ func (s *Staging) isObjectSuspect(p *stagedPart) bool {
 func (s *Staging) FetchObject(ctx context.Context, part SegmentPart, n uint64) (got uint64, done bool, err error) {
 	p := s.missingPart(part)
 	if p == nil || !s.HasObject(part) {
-		return 0, false, fmt.Errorf("ledger: segment %s is not missing or has no object to fetch", part.ID())
+		return 0, false, fmt.Errorf("ledger: cannot fetch segment %s: the segment is already present or has no object", part.ID())
 	}
 	if p.object == nil {
 		f := &incomingFile{fs: s.l.opts.FS, dir: s.l.dir.incomingDir(), name: s.l.dir.incomingObject(p.want),

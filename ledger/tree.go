@@ -52,7 +52,7 @@ func (l *Ledger) Origin() string {
 // of the second (RFC 6962 §2.1.2). It returns merkle.ErrRange unless from <= to <= NextSeq.
 func (l *Ledger) Consistency(from, to uint64) (fromRoot, toRoot merkle.Hash, proof []merkle.Hash, err error) {
 	if next := l.NextSeq(); from > to || to > next {
-		return fromRoot, toRoot, nil, fmt.Errorf("%w: from %d to %d of %d", merkle.ErrRange, from, to, next)
+		return fromRoot, toRoot, nil, fmt.Errorf("%w: cannot prove consistency from %d to %d entries in a ledger of %d", merkle.ErrRange, from, to, next)
 	}
 	defer func() { l.corruption.report(err) }()
 	if fromRoot, err = l.tree.Load().RootAt(from, l); err != nil {

@@ -49,7 +49,7 @@ func (e *Edge) Root() Hash {
 // InclusionProof is like the [InclusionProof] function for this tree.
 func (e *Edge) InclusionProof(index uint64, node NodeFunc) ([]Hash, error) {
 	if index >= e.size {
-		return nil, fmt.Errorf("%w: index %d of %d leaves", ErrRange, index, e.size)
+		return nil, fmt.Errorf("%w: index %d is out of range for %d leaves", ErrRange, index, e.size)
 	}
 	return inclusionProof(index, e.size, node, func(from uint64) (Hash, error) {
 		return e.roots[bits.Len64(e.size-from)-1], nil

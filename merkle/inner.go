@@ -72,7 +72,7 @@ type lowerNodes struct {
 func (p *lowerNodes) node(level uint, index uint64) (Hash, error) {
 	first := index << level
 	if (index+1)<<level > p.size {
-		return Hash{}, fmt.Errorf("%w: node %d of level %d over %d leaves", ErrRange, index, level, p.size)
+		return Hash{}, fmt.Errorf("%w: node %d of level %d does not exist in a tree of %d leaves", ErrRange, index, level, p.size)
 	}
 	if tile := first / TileWidth; p.inner == nil || p.tile != tile {
 		var err error

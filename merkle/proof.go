@@ -50,7 +50,7 @@ func rangeRoot(lo, n uint64, node NodeFunc) (Hash, error) {
 // unless index < size, and passes on errors from node.
 func InclusionProof(index, size uint64, node NodeFunc) ([]Hash, error) {
 	if index >= size {
-		return nil, fmt.Errorf("%w: index %d of %d leaves", ErrRange, index, size)
+		return nil, fmt.Errorf("%w: index %d is out of range for %d leaves", ErrRange, index, size)
 	}
 	return inclusionProof(index, size, node, func(from uint64) (Hash, error) { return rangeRoot(from, size-from, node) })
 }
@@ -93,7 +93,7 @@ func inclusionProof(index, size uint64, node NodeFunc, edge func(from uint64) (H
 // from node.
 func ConsistencyProof(from, to uint64, node NodeFunc) ([]Hash, error) {
 	if from > to {
-		return nil, fmt.Errorf("%w: from %d to %d leaves", ErrRange, from, to)
+		return nil, fmt.Errorf("%w: cannot prove consistency from %d to %d leaves", ErrRange, from, to)
 	}
 	if from == 0 || from == to {
 		return nil, nil

@@ -74,7 +74,7 @@ func (u *Upper) Node(level uint, index uint64) (Hash, error) {
 			return RootOf(stored[index<<up : (index+1)<<up]), nil
 		}
 	}
-	return Hash{}, fmt.Errorf("%w: node %d of level %d over %d tiles", ErrRange, index, level, u.Tiles())
+	return Hash{}, fmt.Errorf("%w: node %d of level %d does not exist in a tree of %d tiles", ErrRange, index, level, u.Tiles())
 }
 
 // A TileFunc returns the leaf hashes of a tile: 256, or fewer for the tree's last tile. The prover

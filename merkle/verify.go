@@ -13,7 +13,7 @@ var ErrVerify = errors.New("merkle: proof does not verify")
 // §2.1.3.2). size and root must come from one trusted checkpoint. All errors wrap ErrVerify.
 func VerifyInclusion(leaf Hash, index, size uint64, proof []Hash, root Hash) error {
 	if index >= size {
-		return fmt.Errorf("%w: index %d of %d leaves", ErrVerify, index, size)
+		return fmt.Errorf("%w: index %d is out of range for %d leaves", ErrVerify, index, size)
 	}
 	inner, border := inclusionShape(index, size)
 	if want := inner + border; len(proof) != want {
@@ -38,13 +38,13 @@ func VerifyInclusion(leaf Hash, index, size uint64, proof []Hash, root Hash) err
 // fromRoot must be EmptyRoot, and toRoot is not checked. All errors wrap ErrVerify.
 func VerifyConsistency(from, to uint64, fromRoot, toRoot Hash, proof []Hash) error {
 	if from > to {
-		return fmt.Errorf("%w: from %d to %d leaves", ErrVerify, from, to)
+		return fmt.Errorf("%w: a tree cannot shrink from %d to %d leaves", ErrVerify, from, to)
 	}
 	if from == 0 && fromRoot != EmptyRoot() {
 		return fmt.Errorf("%w: %s is not the root of the empty tree", ErrVerify, fromRoot)
 	}
 	if from == to && fromRoot != toRoot {
-		return fmt.Errorf("%w: two roots at %d leaves, %s and %s", ErrVerify, from, fromRoot, toRoot)
+		return fmt.Errorf("%w: two different roots at %d leaves, %s and %s", ErrVerify, from, fromRoot, toRoot)
 	}
 	if from == 0 || from == to {
 		if len(proof) != 0 {

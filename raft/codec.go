@@ -108,7 +108,7 @@ func ParseMessage(b []byte) (Message, error) {
 	}
 	flags := b[2]
 	if b[0] != messageVersion || flags&^knownFlags != 0 || b[3] != 0 {
-		return Message{}, malformedError("version %d, flags %#x, %#x", b[0], flags, b[3])
+		return Message{}, malformedError("unsupported header: version %d, flags %#x, reserved byte %#x", b[0], flags, b[3])
 	}
 	m := Message{
 		Kind: MessageKind(b[1]), Reject: flags&flagReject != 0, Transfer: flags&flagTransfer != 0,
@@ -135,7 +135,7 @@ func ParseMessage(b []byte) (Message, error) {
 
 func (m *Message) parseEntries(b []byte, n uint64) (rest []byte, err error) {
 	if n > MaxMessageEntries || n*entryHeader > uint64(len(b)) || m.Index > MaxIndex {
-		return nil, malformedError("%d entries after %d in %d bytes", n, m.Index, len(b))
+		return nil, malformedError("%d entries after index %d exceed a limit or do not fit in %d bytes", n, m.Index, len(b))
 	}
 	if n > 0 {
 		m.Entries = make([]Entry, n)
@@ -164,7 +164,7 @@ func (m *Message) parseEntries(b []byte, n uint64) (rest []byte, err error) {
 
 func parseSnapshot(b []byte) (*Snapshot, error) {
 	if len(b) < snapshotHeader || uint64(binary.BigEndian.Uint32(b[16:])) != uint64(len(b)-snapshotHeader) {
-		return nil, malformedError("snapshot of %d bytes", len(b))
+		return nil, malformedError("snapshot of %d bytes does not match its declared length", len(b))
 	}
 	members, err := ParseMembership(b[snapshotHeader:])
 	if err != nil {

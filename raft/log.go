@@ -55,7 +55,7 @@ func newLog(reader LogReader, hs HardState, snap Snapshot) (*raftLog, error) {
 	case first == 0 || last > MaxIndex || first > last+1:
 		return nil, invalidStateError("the log reports an invalid range of entries, %d to %d", first, last)
 	case snap.Index > MaxIndex || snap.Term > MaxTerm || (snap.Index == 0) != (snap.Term == 0):
-		return nil, invalidStateError("snapshot at index %d, term %d", snap.Index, snap.Term)
+		return nil, invalidStateError("snapshot has an invalid position: index %d, term %d", snap.Index, snap.Term)
 	case first > snap.Index+1:
 		return nil, invalidStateError("the log begins at %d, but the snapshot ends at %d", first, snap.Index)
 	case last < snap.Index:

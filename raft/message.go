@@ -143,13 +143,13 @@ func (m Message) validate() error {
 		return rejectedError("%s from node %d: term %d out of range", m.Kind, m.From, m.Term)
 	}
 	if t := max(m.LogTerm, m.HintTerm); t > m.Term {
-		return rejectedError("%s from node %d: log term %d in term %d", m.Kind, m.From, t, m.Term)
+		return rejectedError("%s from node %d: log term %d exceeds the message's term %d", m.Kind, m.From, t, m.Term)
 	}
 	if len(m.Entries) > MaxMessageEntries {
 		return rejectedError("%s from node %d: %d entries exceed the limit of %d", m.Kind, m.From, len(m.Entries), MaxMessageEntries)
 	}
 	if m.Index+uint64(len(m.Entries)) > MaxIndex {
-		return rejectedError("%s from node %d: %d entries after %d", m.Kind, m.From, len(m.Entries), m.Index)
+		return rejectedError("%s from node %d: %d entries after %d would exceed the index limit", m.Kind, m.From, len(m.Entries), m.Index)
 	}
 	prev := max(m.LogTerm, 1)
 	for i := range m.Entries {
@@ -158,7 +158,7 @@ func (m Message) validate() error {
 			return rejectedError("%s from node %d: entry %d of term %d is out of order", m.Kind, m.From, e.Index, e.Term)
 		}
 		if e.Kind < EntryNormal || e.Kind > EntryMembers || len(e.Data) > MaxEntryBytes {
-			return rejectedError("%s from node %d: entry %d of kind %d, %d bytes", m.Kind, m.From, e.Index, e.Kind, len(e.Data))
+			return rejectedError("%s from node %d: entry %d has an invalid kind or size (kind %d, %d bytes)", m.Kind, m.From, e.Index, e.Kind, len(e.Data))
 		}
 		if e.Kind == EntryMembers {
 			if _, err := ParseMembership(e.Data); err != nil {
@@ -172,7 +172,7 @@ func (m Message) validate() error {
 	}
 	if s := m.Snapshot; s != nil {
 		if s.Index == 0 || s.Index > MaxIndex || s.Term == 0 || s.Term > m.Term || len(s.Members.Members) == 0 {
-			return rejectedError("%s from node %d: snapshot at %d, term %d", m.Kind, m.From, s.Index, s.Term)
+			return rejectedError("%s from node %d: invalid snapshot at %d, term %d", m.Kind, m.From, s.Index, s.Term)
 		}
 		if err := s.Members.Validate(); err != nil {
 			return rejectedError("%s from node %d: %v", m.Kind, m.From, err)

@@ -106,11 +106,11 @@ func (m *Message) isFromLeader() bool {
 func (c *Core) checkMessage(m Message) error {
 	switch {
 	case m.ClusterID != c.cfg.ClusterID:
-		return rejectedError("from node %d of cluster %s", m.From, m.ClusterID)
+		return rejectedError("sender is node %d of another cluster, %s", m.From, m.ClusterID)
 	case m.To != c.cfg.ID:
 		return rejectedError("addressed to node %d, but this is node %d", m.To, c.cfg.ID)
 	case m.From == c.cfg.ID || m.From == 0:
-		return rejectedError("from this node's own id %d", m.From)
+		return rejectedError("sender has this node's own id %d", m.From)
 	}
 	if err := m.validate(); err != nil {
 		return err

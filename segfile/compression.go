@@ -110,7 +110,7 @@ func (d *decoder) decode(m method, dst, stored []byte) error {
 	case methodZstd:
 		return d.decodeZstd(dst, stored)
 	}
-	return fmt.Errorf("unknown method %d", m)
+	return fmt.Errorf("unknown compression method %d", m)
 }
 
 func (d *decoder) decodeZstd(dst, stored []byte) error {

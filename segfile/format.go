@@ -161,7 +161,7 @@ func parseFooter(name string, b []byte, size int64) (footer, error) {
 	case f.fileLen != uint64(size):
 		return footer{}, corruptError(name, at+40, "footer records %d bytes, but the file has %d", f.fileLen, size)
 	case f.tableLen%sectionEntryLen != 0 || f.tableLen > MaxSections*sectionEntryLen:
-		return footer{}, corruptError(name, at+8, "section table of %d bytes", f.tableLen)
+		return footer{}, corruptError(name, at+8, "section table has an invalid length of %d bytes", f.tableLen)
 	case f.tableOffset > uint64(at) || f.tableOffset+uint64(f.tableLen) != uint64(at):
 		return footer{}, corruptError(name, at, "section table at %d, %d bytes, does not end at the footer",
 			f.tableOffset, f.tableLen)

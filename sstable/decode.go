@@ -36,7 +36,7 @@ func (b *dataBlock) decode(data []byte, first, last uint64) error {
 	for c, col := range [...]*column{&b.seqs, &b.times, &b.kindOf, &b.keyEnds, &b.valueEnds} {
 		w := widths[c]
 		if w > 8 || c == 3 && keyLen > 0 && w > 0 || c == 4 && valueLen > 0 && w > 0 {
-			return fmt.Errorf("column %d of width %d", c, w)
+			return fmt.Errorf("column %d has invalid width %d", c, w)
 		}
 		*col = column{at: uint32(r.Offset()), width: uint32(w), mask: 1<<(8*w) - 1}
 		r.Take(count * uint64(w))
@@ -53,7 +53,7 @@ func (b *dataBlock) decode(data []byte, first, last uint64) error {
 func (b *dataBlock) decodeKinds(r *wire.Decoder) error {
 	n := r.Uvarint()
 	if r.Failed() || n > 2*maxBlockKinds {
-		return fmt.Errorf("block of %d strings", n)
+		return fmt.Errorf("block declares an invalid count of %d strings", n)
 	}
 	var few [4]string
 	strings := few[:1]
@@ -62,7 +62,7 @@ func (b *dataBlock) decodeKinds(r *wire.Decoder) error {
 	}
 	kinds := r.Uvarint()
 	if r.Failed() || kinds == 0 || kinds > maxBlockKinds {
-		return fmt.Errorf("block of %d kinds of entries", kinds)
+		return fmt.Errorf("block declares an invalid count of %d entry kinds", kinds)
 	}
 	if kinds == 1 {
 		b.kinds = b.oneKind[:]
@@ -72,7 +72,7 @@ func (b *dataBlock) decodeKinds(r *wire.Decoder) error {
 	for i := range b.kinds {
 		flags, contentType, principal := r.U8(), r.Uvarint(), r.Uvarint()
 		if r.Failed() || flags&^(opMask|flagLarge) != 0 || flags&opMask == 0 || contentType > n || principal > n {
-			return fmt.Errorf("kind %d of entries: flags %02x, strings %d and %d of %d", i, flags, contentType, principal, n)
+			return fmt.Errorf("entry kind %d is invalid: flags %02x, strings %d and %d of %d", i, flags, contentType, principal, n)
 		}
 		b.kinds[i] = kind{flags, strings[contentType], strings[principal]}
 	}
@@ -117,7 +117,7 @@ func (b *dataBlock) splitKeysAndValues(at int) error {
 		values = b.columnAt(&b.valueEnds, b.count-1)
 	}
 	if keys > uint64(len(rest)) || values != uint64(len(rest))-keys {
-		return fmt.Errorf("block has %d bytes of keys and values, for %d and %d", len(rest), keys, values)
+		return fmt.Errorf("block has %d bytes of keys and values, but declares %d for keys and %d for values", len(rest), keys, values)
 	}
 	b.keys, b.values = rest[:keys:keys], rest[keys:]
 	return nil

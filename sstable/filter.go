@@ -63,7 +63,7 @@ func parseFilter(b []byte) (keyFilter, error) {
 		return keyFilter{}, nil
 	}
 	if len(b) < filterHeaderLen {
-		return keyFilter{}, fmt.Errorf("filter of %d bytes", len(b))
+		return keyFilter{}, fmt.Errorf("filter of %d bytes is truncated", len(b))
 	}
 	f := &xorfilter.BinaryFuse[uint8]{
 		Seed:          binary.LittleEndian.Uint64(b),
@@ -77,7 +77,7 @@ func parseFilter(b []byte) (keyFilter, error) {
 	// SegmentCount.
 	if l, n := uint64(f.SegmentLength), uint64(f.SegmentCount); l == 0 || l&(l-1) != 0 || n == 0 ||
 		(n+2)*l != uint64(len(f.Fingerprints)) {
-		return keyFilter{}, fmt.Errorf("filter of %d segments of %d in %d bytes", n, l, len(b))
+		return keyFilter{}, fmt.Errorf("filter has an invalid layout: %d segments of length %d in %d bytes", n, l, len(b))
 	}
 	return keyFilter{f}, nil
 }

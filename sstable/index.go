@@ -84,7 +84,7 @@ type indexBounds struct {
 func parseIndex(b []byte, in *indexBounds) (*blockIndex, error) {
 	if len(b) < 4 || uint64(binary.LittleEndian.Uint32(b)) != in.blocks || in.blocks == 0 ||
 		in.blocks > uint64(len(b)-4)/indexRecordLen {
-		return nil, fmt.Errorf("index partition of %d bytes for %d blocks", len(b), in.blocks)
+		return nil, fmt.Errorf("index partition of %d bytes does not hold the expected %d blocks", len(b), in.blocks)
 	}
 	n := 4 + in.blocks*indexRecordLen
 	ix := &blockIndex{count: int(in.blocks), end: in.end, records: b[4:n], separators: b[n:]}
@@ -96,12 +96,12 @@ func parseIndex(b []byte, in *indexBounds) (*blockIndex, error) {
 		}
 		end = h.Offset + h.Length
 		if ord := ix.firstOrdinal(i); i == 0 && ord != in.first || i > 0 && ord <= ix.firstOrdinal(i-1) || ord >= in.end {
-			return nil, fmt.Errorf("block %d begins at entry %d, of [%d, %d)", i, ord, in.first, in.end)
+			return nil, fmt.Errorf("block %d begins at entry %d, which is out of order or outside [%d, %d)", i, ord, in.first, in.end)
 		}
 		empty := i == 0 || !in.keyed
 		if sepLen < 0 || uint64(ix.separatorEnd(i)) > uint64(len(ix.separators)) ||
 			ix.hasSeq(i) && sepLen <= 8 || empty != (sepLen == 0) {
-			return nil, fmt.Errorf("separator of block %d has %d bytes", i, sepLen)
+			return nil, fmt.Errorf("separator of block %d has an invalid length of %d bytes", i, sepLen)
 		}
 		sepEnd = ix.separatorEnd(i)
 		if empty {
@@ -117,9 +117,9 @@ func parseIndex(b []byte, in *indexBounds) (*blockIndex, error) {
 	case uint64(sepEnd) != uint64(len(ix.separators)):
 		return nil, fmt.Errorf("index has %d bytes after its last separator", len(ix.separators)-int(sepEnd))
 	case end != in.dataEnd:
-		return nil, fmt.Errorf("index ends at %d, its partition at %d", end, in.dataEnd)
+		return nil, fmt.Errorf("indexed blocks end at %d, but the partition's data ends at %d", end, in.dataEnd)
 	case in.keyed && len(in.nextSep.key) > 0 && !in.nextSep.isAfter(lastSep.key, lastSep.seq):
-		return nil, fmt.Errorf("separators go beyond the next partition's")
+		return nil, fmt.Errorf("the partition's last separator does not precede the next partition's first")
 	}
 	return ix, nil
 }

@@ -90,12 +90,12 @@ func parseProperties(b []byte) (properties, error) {
 	case !d.Done():
 		return p, fmt.Errorf("%d trailing bytes after the properties", d.Left())
 	case p.Entries == 0 || p.Entries > MaxEntries || p.LastSeq-p.FirstSeq != p.Entries-1 || p.LastSeq < p.FirstSeq:
-		return p, fmt.Errorf("%d entries for the seqs %d to %d", p.Entries, p.FirstSeq, p.LastSeq)
+		return p, fmt.Errorf("properties record %d entries, which is invalid for the seqs %d to %d", p.Entries, p.FirstSeq, p.LastSeq)
 	case p.segments > p.Entries || p.keys > keyed || (p.keys == 0) != (keyed == 0):
-		return p, fmt.Errorf("%d entries, of which %d segment entries, with %d keys", p.Entries, p.segments, p.keys)
+		return p, fmt.Errorf("properties record inconsistent counts: %d entries, %d segment entries and %d keys", p.Entries, p.segments, p.keys)
 	case (keyed == 0) != (p.MinKey == nil) || (keyed == 0) != (p.MaxKey == nil),
 		bytes.Compare(p.MinKey, p.MaxKey) > 0, len(p.MinKey) > tlog.MaxKeyBytes, len(p.MaxKey) > tlog.MaxKeyBytes:
-		return p, fmt.Errorf("keys from %q to %q for %d entries", p.MinKey, p.MaxKey, keyed)
+		return p, fmt.Errorf("properties record an invalid key range, from %q to %q, for %d entries", p.MinKey, p.MaxKey, keyed)
 	}
 	p.ID = tlog.SegmentID(p.FirstSeq, p.LastSeq)
 	return p, nil

@@ -138,7 +138,7 @@ func (t *Table) checkBlock(at blockRef, b *dataBlock) error {
 	}
 	// the block is ordered, so its first entry determines the kind of all
 	if (b.op(0) == tlog.OpSegment) == at.p.ref.keyed {
-		return fmt.Errorf("block mixes up segment entries and keys")
+		return fmt.Errorf("block and its partition disagree on whether they hold segment entries or keys")
 	}
 	if !at.p.ref.keyed {
 		return nil
@@ -182,7 +182,7 @@ func (t *Table) readTile(a tileArray, i uint64, buf []byte) ([]byte, error) {
 		return nil, err
 	}
 	if uint64(len(b)) != h.Length-segfile.BlockOverhead {
-		return nil, t.corruptError(h.Offset, fmt.Errorf("tile of %d bytes in a block of %d", len(b), h.Length))
+		return nil, t.corruptError(h.Offset, fmt.Errorf("tile of %d bytes does not match its block of %d bytes", len(b), h.Length))
 	}
 	return b, nil
 }

@@ -89,7 +89,7 @@ func Open(src segfile.Source, opts Options) (*Table, error) {
 		return nil, err
 	}
 	if root := t.edge.Root(); root != t.props.Root {
-		return nil, t.corruptError(0, fmt.Errorf("root is %s, computed %s", t.props.Root, root))
+		return nil, t.corruptError(0, fmt.Errorf("stored root is %s, but the computed root is %s", t.props.Root, root))
 	}
 	return t, nil
 }
@@ -116,7 +116,7 @@ func (t *Table) parseTop(b []byte) (err error) {
 
 func (t *Table) parseUpper(b []byte) error {
 	if uint64(len(b)) != t.props.Entries/merkle.TileWidth*merkle.HashSize {
-		return fmt.Errorf("upper tree of %d bytes for %d entries", len(b), t.props.Entries)
+		return fmt.Errorf("upper tree of %d bytes has the wrong size for %d entries", len(b), t.props.Entries)
 	}
 	t.upper = merkle.NewUpper(splitHashes(b))
 	return nil
@@ -129,7 +129,7 @@ func (t *Table) checkExpected(want *Info) error {
 	case want == nil:
 		return nil
 	case got.FirstSeq != want.FirstSeq || got.LastSeq != want.LastSeq:
-		return fmt.Errorf("this is segment %s, not %s", got.ID, tlog.SegmentID(want.FirstSeq, want.LastSeq))
+		return fmt.Errorf("the file contains segment %s, not %s", got.ID, tlog.SegmentID(want.FirstSeq, want.LastSeq))
 	case got.Entries != want.Entries:
 		return fmt.Errorf("segment has %d entries, not %d", got.Entries, want.Entries)
 	case got.Root != want.Root:

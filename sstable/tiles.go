@@ -79,7 +79,7 @@ func (t *Table) ordinalIn(tile []byte, seq uint64) (uint64, error) {
 	at := seq - t.props.FirstSeq
 	ordinal := t.seqs.itemAt(tile, at%seqTileWidth)
 	if ordinal >= t.props.Entries {
-		return 0, t.corruptError(t.seqs.tileHandle(at/seqTileWidth).Offset, fmt.Errorf("seq %d has ordinal %d of %d",
+		return 0, t.corruptError(t.seqs.tileHandle(at/seqTileWidth).Offset, fmt.Errorf("seq %d has ordinal %d, but the segment has only %d entries",
 			seq, ordinal, t.props.Entries))
 	}
 	return ordinal, nil

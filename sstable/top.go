@@ -70,11 +70,11 @@ func (b *topBuilder) finish() []byte {
 // *vfs.CorruptError.
 func parseTop(b []byte, entries, segments, at, end, dataEnd uint64) (*topIndex, error) {
 	if len(b) < 4 {
-		return nil, fmt.Errorf("top index of %d bytes", len(b))
+		return nil, fmt.Errorf("top index of %d bytes is truncated", len(b))
 	}
 	n := uint64(binary.LittleEndian.Uint32(b))
 	if n == 0 || n > uint64(len(b)-4)/topRecordLen {
-		return nil, fmt.Errorf("top index of %d partitions in %d bytes", n, len(b))
+		return nil, fmt.Errorf("top index of %d partitions is invalid or does not fit in %d bytes", n, len(b))
 	}
 	records, separators := b[4:4+n*topRecordLen], b[4+n*topRecordLen:]
 	t := &topIndex{parts: make([]partitionRef, n), keyed: int(n), bytes: end - at}
@@ -91,15 +91,15 @@ func parseTop(b []byte, entries, segments, at, end, dataEnd uint64) (*topIndex, 
 		p.keyed = p.first >= segments
 		switch {
 		case p.dataEnd <= data || p.dataEnd > dataEnd:
-			return nil, fmt.Errorf("partition %d has data from %d to %d of %d", i, data, p.dataEnd, dataEnd)
+			return nil, fmt.Errorf("partition %d has an invalid data range, %d to %d; the data ends at %d", i, data, p.dataEnd, dataEnd)
 		case i == 0 && p.first != 0 || i > 0 && p.first <= t.parts[i-1].first || p.first >= entries:
-			return nil, fmt.Errorf("partition %d begins at entry %d of %d", i, p.first, entries)
+			return nil, fmt.Errorf("partition %d begins at entry %d of %d, which is out of order or out of range", i, p.first, entries)
 		case p.blocks == 0 || p.blocks > maxPartitionBlocks:
-			return nil, fmt.Errorf("partition %d has %d blocks", i, p.blocks)
+			return nil, fmt.Errorf("partition %d has an invalid count of %d blocks", i, p.blocks)
 		case p.index.Length == 0 || p.index.Length > end-at || p.filter.Length > end-at-p.index.Length:
 			return nil, fmt.Errorf("partition %d is out of bounds", i)
 		case next < sepEnd || next > uint64(len(separators)) || hasSeparatorSeq(sep) && next-sepEnd <= 8:
-			return nil, fmt.Errorf("separator of partition %d ends at %d", i, next)
+			return nil, fmt.Errorf("separator of partition %d ends at invalid offset %d", i, next)
 		}
 		p.separator = parseSeparator(separators[sepEnd:next], hasSeparatorSeq(sep))
 		if p.keyed && t.keyed == int(n) {
@@ -109,7 +109,7 @@ func parseTop(b []byte, entries, segments, at, end, dataEnd uint64) (*topIndex, 
 			}
 		}
 		if (i <= t.keyed) != (len(p.separator.key) == 0) {
-			return nil, fmt.Errorf("separator of partition %d has %d bytes", i, next-sepEnd)
+			return nil, fmt.Errorf("separator of partition %d has an invalid length of %d bytes", i, next-sepEnd)
 		}
 		if i > t.keyed {
 			if last := t.parts[i-1].separator; !p.separator.isAfter(last.key, last.seq) {
@@ -124,10 +124,10 @@ func parseTop(b []byte, entries, segments, at, end, dataEnd uint64) (*topIndex, 
 	}
 	t.parts[n-1].end = entries
 	if segments < entries && t.keyed == int(n) {
-		return nil, fmt.Errorf("no partition of keys for %d entries", entries-segments)
+		return nil, fmt.Errorf("top index has no partition for the %d entries that have keys", entries-segments)
 	}
 	if at != end || data != dataEnd || sepEnd != uint64(len(separators)) {
-		return nil, fmt.Errorf("partitions end at %d of %d, their data at %d of %d", at, end, data, dataEnd)
+		return nil, fmt.Errorf("top index is inconsistent: partitions end at %d (expected %d), and their data at %d (expected %d)", at, end, data, dataEnd)
 	}
 	return t, nil
 }

@@ -124,7 +124,7 @@ func (t *Table) LedgerNodes() ([]merkle.Hash, error) {
 	}
 	if len(b)%merkle.HashSize != 0 {
 		at, _ := t.file.SectionAt(sectionLedgerNodes)
-		return nil, t.corruptError(at.Offset, fmt.Errorf("ledger nodes of %d bytes", len(b)))
+		return nil, t.corruptError(at.Offset, fmt.Errorf("ledger nodes section has an invalid length of %d bytes", len(b)))
 	}
 	return splitHashes(b), nil
 }

@@ -69,7 +69,7 @@ func (w *verifier) verifyBlock(at blockRef) error {
 		}
 	}
 	if w.offset != h.Offset {
-		return t.corruptError(w.offset, fmt.Errorf("%d bytes that belong to no block", h.Offset-w.offset))
+		return t.corruptError(w.offset, fmt.Errorf("found %d bytes that belong to no block", h.Offset-w.offset))
 	}
 	w.offset += h.Length
 	return nil

@@ -113,7 +113,7 @@ func (v *Verification) Piece(ctx context.Context, n int, leaf func(*Entry) merkl
 		}
 	}
 	if w.offset != p.ref.dataEnd {
-		return v.t.corruptError(w.offset, fmt.Errorf("%d bytes that belong to no block", p.ref.dataEnd-w.offset))
+		return v.t.corruptError(w.offset, fmt.Errorf("found %d bytes that belong to no block", p.ref.dataEnd-w.offset))
 	}
 	if err := w.verifyLeafTile(); err != nil {
 		return err

@@ -54,11 +54,11 @@ func ParseCheckpoint(note string) (c Checkpoint, signatures string, err error) {
 	c.Origin = origin
 	c.Size, err = strconv.ParseUint(size, 10, 64)
 	if err != nil || strconv.FormatUint(c.Size, 10) != size {
-		return Checkpoint{}, "", fmt.Errorf("%w: checkpoint size %.30q", ErrMalformed, size)
+		return Checkpoint{}, "", fmt.Errorf("%w: invalid checkpoint size %.30q", ErrMalformed, size)
 	}
 	b, ok := decodeBase64(root)
 	if !ok || len(b) != merkle.HashSize {
-		return Checkpoint{}, "", fmt.Errorf("%w: checkpoint root %.60q", ErrMalformed, root)
+		return Checkpoint{}, "", fmt.Errorf("%w: invalid checkpoint root %.60q", ErrMalformed, root)
 	}
 	c.Root = merkle.Hash(b)
 	if rest == "" {
@@ -87,7 +87,7 @@ func areSignatures(s string) bool {
 // checkOrigin rejects an origin that cannot be a line of a signed note.
 func checkOrigin(origin string) error {
 	if origin == "" || !utf8.ValidString(origin) {
-		return fmt.Errorf("%w: checkpoint origin %.60q", ErrMalformed, origin)
+		return fmt.Errorf("%w: invalid checkpoint origin %.60q", ErrMalformed, origin)
 	}
 	for _, r := range origin {
 		if r < 0x20 || r == 0x7f {

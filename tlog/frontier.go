@@ -100,11 +100,11 @@ func (f *Frontier) Marshal() []byte {
 // size exceeds MaxTreeSize or there is not exactly one node per set bit of the size.
 func UnmarshalFrontier(b []byte) (*Frontier, error) {
 	if len(b) < 8 {
-		return nil, fmt.Errorf("%w: frontier of %d bytes", ErrMalformed, len(b))
+		return nil, fmt.Errorf("%w: frontier of %d bytes is truncated", ErrMalformed, len(b))
 	}
 	size, nodes := binary.BigEndian.Uint64(b), b[8:]
 	if size > MaxTreeSize {
-		return nil, fmt.Errorf("%w: frontier of %d leaves", ErrMalformed, size)
+		return nil, fmt.Errorf("%w: frontier of %d leaves is too large", ErrMalformed, size)
 	}
 	if want := bits.OnesCount64(size) * merkle.HashSize; len(nodes) != want {
 		return nil, fmt.Errorf("%w: frontier of %d leaves with %d bytes of nodes, want %d",

@@ -147,7 +147,7 @@ func (r *Record) LeafHash() merkle.Hash {
 // ErrMalformed for anything that AppendRecord would not produce.
 func ParseRecord(b []byte) (Record, error) {
 	if len(b) < recordFixedBytes || len(b) > MaxRecordBytes {
-		return Record{}, fmt.Errorf("%w: record of %d bytes", ErrMalformed, len(b))
+		return Record{}, fmt.Errorf("%w: invalid record length of %d bytes", ErrMalformed, len(b))
 	}
 	if b[0] != recordVersion {
 		return Record{}, fmt.Errorf("%w: record of version %d, want %d", ErrMalformed, b[0], recordVersion)

@@ -65,7 +65,7 @@ func ParseDescriptor(b []byte) (Descriptor, error) {
 	copy(d.Root[:], b[24:])
 	// Compare with entries-1, because the count of the full seq range overflows 64 bits.
 	if d.FirstSeq > d.LastSeq || d.Entries == 0 || d.LastSeq-d.FirstSeq != d.Entries-1 {
-		return Descriptor{}, fmt.Errorf("%w: descriptor of %d entries for the seqs %d to %d",
+		return Descriptor{}, fmt.Errorf("%w: descriptor of %d entries does not match the seqs %d to %d",
 			ErrMalformed, d.Entries, d.FirstSeq, d.LastSeq)
 	}
 	return d, nil

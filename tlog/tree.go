@@ -169,7 +169,7 @@ func (t *Tree) TileHashes(tile merkle.Tile, leaves LeafReader) ([]merkle.Hash, e
 	s := t.snapshot()
 	if tile.Level < 0 || tile.Level > maxTileLevel || tile.Width < 1 || tile.Width > merkle.TileWidth ||
 		merkle.TileWidthAt(tile.Level, tile.Index, s.frontier.Size()) < tile.Width {
-		return nil, fmt.Errorf("%w: tile %s of %d leaves", merkle.ErrRange, tile.Path(), s.frontier.Size())
+		return nil, fmt.Errorf("%w: tile %s does not exist in a tree of %d leaves", merkle.ErrRange, tile.Path(), s.frontier.Size())
 	}
 	first := tile.Index * merkle.TileWidth
 	dst := make([]merkle.Hash, tile.Width)
@@ -207,7 +207,7 @@ func (t *Tree) TileHashes(tile merkle.Tile, leaves LeafReader) ([]merkle.Hash, e
 // checkSize returns merkle.ErrRange if the snapshot has fewer than size leaves.
 func (s *treeState) checkSize(size uint64) error {
 	if have := s.frontier.Size(); size > have {
-		return fmt.Errorf("%w: size %d of %d leaves", merkle.ErrRange, size, have)
+		return fmt.Errorf("%w: size %d exceeds the tree's %d leaves", merkle.ErrRange, size, have)
 	}
 	return nil
 }

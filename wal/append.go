@@ -111,7 +111,7 @@ func (l *Log) checkBatch(hs *raft.HardState, entries []raft.Entry) error {
 	if hs != nil {
 		old := l.index.hard
 		if hs.Term < old.Term || (hs.Term == old.Term && old.Vote != 0 && hs.Vote != old.Vote) {
-			return fmt.Errorf("%w: hard state %+v after %+v", ErrOrder, *hs, old)
+			return fmt.Errorf("%w: hard state %+v must not follow %+v", ErrOrder, *hs, old)
 		}
 	}
 	if len(entries) == 0 {

@@ -24,10 +24,10 @@ func (l *Log) Term(index uint64) (uint64, error) {
 // checkRange returns an error unless the log contains entries [lo, hi).
 func (t *logIndex) checkRange(lo, hi uint64) error {
 	if lo < t.first() {
-		return fmt.Errorf("%w: entry %d, the log begins at %d", raft.ErrCompacted, lo, t.first())
+		return fmt.Errorf("%w: requested entry %d, but the log begins at %d", raft.ErrCompacted, lo, t.first())
 	}
 	if hi > t.next || lo > hi {
-		return fmt.Errorf("%w: entries %d up to %d, the log ends at %d", raft.ErrUnavailable, lo, hi, t.next-1)
+		return fmt.Errorf("%w: requested entries %d up to %d, but the log ends at %d", raft.ErrUnavailable, lo, hi, t.next-1)
 	}
 	return nil
 }

@@ -49,7 +49,7 @@ func (l *Log) Reset(index, term uint64, hs raft.HardState) error {
 		return err
 	}
 	if index+1 == 0 {
-		return fmt.Errorf("%w: no entry can follow %d", ErrOrder, index)
+		return fmt.Errorf("%w: the index limit is reached, so no entry can follow %d", ErrOrder, index)
 	}
 	if _, err := l.rollFile(0, &restartPoint{index: index, term: term, hard: hs}); err != nil {
 		return err

@@ -29,9 +29,9 @@ type Cosignature struct {
 	Time time.Time
 }
 
-// findCosignature returns the key's cosignature of the checkpoint text among lines, ignoring those
-// of other keys. An invalid line that claims this key yields errForged, even if a valid one is
-// present.
+// findCosignature searches the signature lines for k's cosignature of the checkpoint text, skipping
+// lines from other keys. It returns errNotSigned if no line has k's name and ID, and errForged if
+// any such line fails verification, even if another one is valid.
 func (k *Key) findCosignature(text, lines string) (Cosignature, error) {
 	found := Cosignature{}
 	for line := range strings.Lines(lines) {

@@ -31,7 +31,7 @@ func describeObjection(name string, to *request, a *response) string {
 	size, named := a.conflictSize()
 	switch trouble, detail := a.classifyFailure(to); {
 	case size > to.size:
-		return fmt.Sprintf("it covers %d entries, but witness %s reports having cosigned %d", to.size, name, size)
+		return fmt.Sprintf("the checkpoint covers %d entries, but witness %s reports having cosigned %d", to.size, name, size)
 	case trouble == Forked && (!named || size == to.size):
 		return "witness " + name + ": " + detail
 	}

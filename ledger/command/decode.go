@@ -65,7 +65,7 @@ func (c *Command) Decode(data []byte) error {
 		return fmt.Errorf("%w: kind %d", ErrMalformed, c.Kind)
 	}
 	if !d.Done() {
-		return fmt.Errorf("%w: kind %d, %d bytes", ErrMalformed, c.Kind, len(data))
+		return fmt.Errorf("%w: cannot decode kind %d from %d bytes", ErrMalformed, c.Kind, len(data))
 	}
 	for i := range c.Write.Ops {
 		if err := c.Write.Ops[i].validate(); err != nil {

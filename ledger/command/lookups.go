@@ -60,14 +60,14 @@ func (f *Lookups) validate(ops []Op) error {
 		return nil
 	}
 	if n := Dependent(ops); n != len(f.Newest) {
-		return fmt.Errorf("%w: got %d, but %d ops need one", errLookups, len(f.Newest), n)
+		return fmt.Errorf("%w: got %d lookups, but %d ops need one", errLookups, len(f.Newest), n)
 	}
 	if f.Size == 0 {
 		return fmt.Errorf("%w: ledger size is zero", errLookups)
 	}
 	for _, x := range f.Newest {
 		if x.Exists && x.Seq >= f.Size {
-			return fmt.Errorf("%w: version %d among %d entries", errLookups, x.Seq, f.Size)
+			return fmt.Errorf("%w: version %d is out of range for a ledger of %d entries", errLookups, x.Seq, f.Size)
 		}
 	}
 	return nil

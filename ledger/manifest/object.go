@@ -24,7 +24,7 @@ func (o *Object) Exists() bool { return o.Name != "" }
 func (o *Object) Validate() error {
 	switch {
 	case !o.Exists() && *o != Object{}:
-		return fmt.Errorf("manifest: an object of %d bytes without a name", o.Bytes)
+		return fmt.Errorf("manifest: an object of %d bytes has no name", o.Bytes)
 	case len(o.Name) > MaxObjectNameBytes:
 		return fmt.Errorf("manifest: object name of %d bytes exceeds the limit of %d", len(o.Name), MaxObjectNameBytes)
 	case o.Exists() && (o.MetaOffset >= o.Bytes || o.Bytes > MaxObjectBytes):

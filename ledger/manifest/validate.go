@@ -45,14 +45,14 @@ func (s *State) Validate() error {
 		next = g.LastSeq + 1
 	}
 	if next != s.TreeSize {
-		return fmt.Errorf("manifest: tree size %d with segments up to seq %d", s.TreeSize, next)
+		return fmt.Errorf("manifest: tree size %d does not match the segments, which hold %d entries", s.TreeSize, next)
 	}
 	if err := s.validateRecorded(); err != nil {
 		return err
 	}
 	for i, v := range s.Settings {
 		if v.Name == "" || len(v.Name) > MaxNameBytes || v.Value == "" || len(v.Value) > maxSettingBytes {
-			return fmt.Errorf("manifest: setting %.100q with a value of %d bytes", v.Name, len(v.Value))
+			return fmt.Errorf("manifest: setting %.100q has an empty or oversized name or value (value of %d bytes)", v.Name, len(v.Value))
 		}
 		if i > 0 && s.Settings[i-1].Name >= v.Name {
 			return fmt.Errorf("manifest: setting %.100q is out of order", v.Name)
@@ -117,16 +117,16 @@ func findRecorded(recorded []Recorded, seq uint64) (int, bool) {
 func (g *Segment) validate() error {
 	switch {
 	case g.FirstSeq > g.LastSeq || g.LastSeq+1 == 0 || g.Entries != g.LastSeq-g.FirstSeq+1:
-		return fmt.Errorf("manifest: a segment of %d entries for the seqs %d to %d", g.Entries, g.FirstSeq, g.LastSeq)
+		return fmt.Errorf("manifest: segment has %d entries, which does not match its seqs %d to %d", g.Entries, g.FirstSeq, g.LastSeq)
 	case len(g.MinKey) > MaxKeyBytes || len(g.MaxKey) > MaxKeyBytes:
-		return fmt.Errorf("manifest: segment at seq %d has keys of %d and %d bytes", g.FirstSeq, len(g.MinKey),
+		return fmt.Errorf("manifest: segment at seq %d has an oversized key range: keys of %d and %d bytes", g.FirstSeq, len(g.MinKey),
 			len(g.MaxKey))
 	case (len(g.MinKey) == 0) != (len(g.MaxKey) == 0) || bytes.Compare(g.MinKey, g.MaxKey) > 0:
-		return fmt.Errorf("manifest: segment at seq %d has keys from %q to %q", g.FirstSeq, g.MinKey, g.MaxKey)
+		return fmt.Errorf("manifest: segment at seq %d has an invalid key range, from %q to %q", g.FirstSeq, g.MinKey, g.MaxKey)
 	case g.FirstTime > g.LastTime:
-		return fmt.Errorf("manifest: segment at seq %d has times from %d to %d", g.FirstSeq, g.FirstTime, g.LastTime)
+		return fmt.Errorf("manifest: segment at seq %d has an invalid time range, from %d to %d", g.FirstSeq, g.FirstTime, g.LastTime)
 	case g.Tier > maxTier || (g.Tier == Local) == g.Object.Exists():
-		return fmt.Errorf("manifest: segment at seq %d has tier %d and object %q", g.FirstSeq, g.Tier, g.Object.Name)
+		return fmt.Errorf("manifest: segment at seq %d has an invalid combination of tier %d and object %q", g.FirstSeq, g.Tier, g.Object.Name)
 	}
 	return g.Object.Validate()
 }

@@ -23,7 +23,7 @@ func OpenDirectory(fsys vfs.FS, dir string, p Plan, self uint64, draw func() uin
 		return nil, fmt.Errorf("node %d is not among the initial members %s", self, List(p.Members))
 	}
 	if len(p.Members) > MaxInitialMembers {
-		return nil, fmt.Errorf("%d initial members, but the limit is %d; add the others by joining", len(p.Members), MaxInitialMembers)
+		return nil, fmt.Errorf("cannot bootstrap a cluster with %d initial members: the limit is %d; add the others by joining", len(p.Members), MaxInitialMembers)
 	}
 	d := &Directory{fsys: fsys, dir: dir, plan: p, self: self}
 	r, err := ReadRecord(fsys, dir)
@@ -51,8 +51,9 @@ func (d *Directory) Plan() Plan { return d.plan }
 // State returns the persisted state, which may be announced to other members.
 func (d *Directory) State() State { return d.state }
 
-// Next returns the next step for the given responses. It persists an agreement itself, so
-// Step.Record is never set.
+// Next returns the next bootstrap step, given the responses of the other initial members. If this
+// node must first record an agreement, Next writes the record to disk and returns the step after
+// that, so the caller never sees Step.Record set.
 func (d *Directory) Next(heard map[uint64]Response) (Step, error) {
 	step := Decide(d.plan, d.self, d.state, heard)
 	if step.Record == nil {

@@ -56,7 +56,7 @@ func (s *server) manifestChunk(f bulkFrame, now time.Time) (bulkFrame, error) {
 func (k *keptManifest) chunkAt(offset uint64) (bulkFrame, error) {
 	total := uint64(len(k.encoded))
 	if offset > total {
-		return bulkFrame{}, fmt.Errorf("offset %d in a manifest of %d bytes: %w", offset, total, fs.ErrInvalid)
+		return bulkFrame{}, fmt.Errorf("offset %d is beyond the end of a manifest of %d bytes: %w", offset, total, fs.ErrInvalid)
 	}
 	end := min(total, offset+maxChunkBytes)
 	return bulkFrame{kind: bulkManifest, index: k.index, sum: k.sum, total: total, offset: offset,

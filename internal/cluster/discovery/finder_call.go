@@ -97,7 +97,7 @@ func (f *Finder) callPeer(ctx context.Context, addr string, m message) (message,
 		if !host.Bootstrapping {
 			card.Cluster = host.Cluster.String()
 		}
-		return message{Card: card, Refusal: "it has discovery disabled"}, nil
+		return message{Card: card, Refusal: "that node has discovery disabled"}, nil
 	}
 	if err := f.sendMessage(conn, m); err != nil {
 		return message{}, err
@@ -142,7 +142,7 @@ func (f *Finder) Guest(ctx context.Context, conn net.Conn) error {
 
 func (f *Finder) handleJoin(ctx context.Context, conn net.Conn, m *message) (*joinResponse, error) {
 	if m.Card.Name != f.o.Self.Name {
-		return nil, errors.New("it has another cluster.name")
+		return nil, errors.New("the joining node has another cluster.name")
 	}
 	if err := conn.SetDeadline(time.Now().Add(joinTimeout + callTimeout)); err != nil {
 		return nil, err

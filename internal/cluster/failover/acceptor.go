@@ -49,7 +49,7 @@ func (a *Agent) isBelowLevel() bool {
 // A lease is extended by 1/clockDrift, in case the leader's clock runs slower than the grantor's.
 const clockDrift = 20
 
-var errStaleBallot = errors.New("the node has promised to a later attempt")
+var errStaleBallot = errors.New("failover attempt rejected: the node has already promised a newer attempt")
 
 // handleStep performs one step of an attempt as an acceptor.
 func (a *Agent) handleStep(m *message) error {
@@ -60,7 +60,7 @@ func (a *Agent) handleStep(m *message) error {
 		return nil
 	case m.Step == stepLead:
 		if d := m.Decision; was.Decision == nil || was.Decision.Cluster != d.Cluster || d.Head != a.host.Identity.NodeID || d.Index != a.own.Last {
-			return errors.New("the node is not the head of this decision")
+			return errors.New("cannot lead the new cluster: the failover decision did not select this node's log")
 		}
 		a.leading = m.Decision
 		return nil
@@ -73,7 +73,7 @@ func (a *Agent) handleStep(m *message) error {
 	case m.Step != stepAccept:
 		return errMessage
 	case a.leading != nil && (m.Decision == nil || m.Decision.Cluster != a.leading.Cluster):
-		return errors.New("the node is executing another decision")
+		return errors.New("failover attempt rejected: the node is already executing a different failover decision")
 	default:
 		next = identity.Promise{Ballot: m.Ballot, Accepted: m.Ballot, Decision: m.Decision, Halted: m.Decision != nil}
 	}

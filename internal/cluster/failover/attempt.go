@@ -84,7 +84,7 @@ func (t *Attempt) Wait(ctx context.Context) (*Plan, error) {
 	case <-t.done:
 		return t.plan, t.err
 	case <-ctx.Done():
-		return nil, interruptedError("the members have not agreed yet")
+		return nil, interruptedError("the members have not agreed on the failover yet")
 	}
 }
 

@@ -170,7 +170,7 @@ func (s *survey) makeDecision(r Request) (d *identity.Decision, overruled []stri
 		return nil, nil, conflictError("the failover to region %s may already be decided and cannot be aborted; run scribe "+
 			"region failover to finish it", d.Region)
 	case d != nil && s.reports[d.Head] == nil && r.Finish:
-		return nil, nil, interruptedError("node %d, whose log is to be taken over, does not respond", d.Head)
+		return nil, nil, interruptedError("node %d, whose log the new cluster would use, does not respond", d.Head)
 	case d != nil && s.reports[d.Head] == nil:
 		objections = append(objections, fmt.Sprintf("a failover using the log of node %d may already be decided, and that node does not respond", d.Head))
 		d = nil

@@ -81,7 +81,7 @@ func FindRemains(fsys vfs.FS, dir string) (Remains, error) {
 	}
 	r := Remains{LogDamaged: len(log.Faults) > 0}
 	if log.Last > 0 || log.Hard != (raft.HardState{}) {
-		r.Found = "a log, that of " + log.Owner.String() + ","
+		r.Found = "a log that belongs to " + log.Owner.String() + ","
 	}
 	return r, nil
 }

@@ -30,7 +30,7 @@ func (c Change) afterJoin(members raft.Membership, at int) (raft.Membership, err
 		return members, conflictError("the cluster already has the maximum of %d members", raft.MaxMembers)
 	}
 	if c.Instance != 0 && slices.Contains(members.Removed, raft.RemovedMember{ID: c.NodeID, Instance: c.Instance}) {
-		return members, conflictError("node %d was removed from the cluster with the data that it has; use an empty directory", c.NodeID)
+		return members, conflictError("node %d was removed from the cluster and cannot rejoin with its old data; use an empty directory", c.NodeID)
 	}
 	joins := raft.Member{ID: c.NodeID, Instance: c.Instance, Role: raft.Joining, RaftAddr: c.RaftAddr, HTTPAddr: c.HTTPAddr}
 	if members.Level >= identity.LevelRegions {
@@ -65,7 +65,7 @@ func (c Change) afterJoin(members raft.Membership, at int) (raft.Membership, err
 func (c Change) afterJoinWithoutID(members raft.Membership) (raft.Membership, error) {
 	for _, d := range members.Removed {
 		if d.Instance == c.Instance {
-			return members, conflictError("node %d was removed from the cluster with the data that it has; use an empty directory", d.ID)
+			return members, conflictError("node %d was removed from the cluster and cannot rejoin with its old data; use an empty directory", d.ID)
 		}
 	}
 	at := slices.IndexFunc(members.Members, func(m raft.Member) bool { return m.Instance == c.Instance })

@@ -29,11 +29,11 @@ func (l Levels) Understood(members raft.Membership) uint16 {
 // Blocker explains why the cluster is not at a level, and reports whether an older version is the
 // cause.
 func (l Levels) Blocker(members raft.Membership, level uint16) (older bool, why string) {
-	why = "the members are about to agree on it; try again"
+	why = "the members are about to agree on the feature level; try again"
 	for _, m := range members.Members {
 		switch has, told := l(m.ID); {
 		case told && has < level:
-			return true, fmt.Sprintf("node %d at %s runs an older one; upgrade it first", m.ID, m.RaftAddr)
+			return true, fmt.Sprintf("node %d at %s runs an older version; upgrade it first", m.ID, m.RaftAddr)
 		case !told:
 			why = fmt.Sprintf("node %d at %s has not reported its version; start it, or remove it from the cluster", m.ID, m.RaftAddr)
 		}

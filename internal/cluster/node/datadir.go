@@ -70,7 +70,7 @@ func checkDirectory(id *identity.Record, opts Options, names []string) error {
 	}
 	if opts.Restore == nil && slices.ContainsFunc(names, ledger.IsInstallationFile) {
 		return &RefusedError{Dir: opts.Dir,
-			Reason: "a restore into it was interrupted; run the restore again, or use an empty directory"}
+			Reason: "a restore into the directory was interrupted; run the restore again, or use an empty directory"}
 	}
 	return identity.CheckNew(opts.FS, opts.Dir)
 }

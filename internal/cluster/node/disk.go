@@ -179,7 +179,7 @@ func (d *diskMonitor) checkSpaceForFile(bytes int64) error {
 	if err != nil || space.Free+uint64(d.log.Surplus()) >= uint64(bytes+segments) {
 		return nil
 	}
-	return fmt.Errorf("a log file of %d bytes and a reserve of %d for segments do not fit in %d free bytes", bytes, segments, space.Free)
+	return fmt.Errorf("not enough disk space: a log file of %d bytes and a reserve of %d for segments do not fit in %d free bytes", bytes, segments, space.Free)
 }
 
 // recordAllocation records the result of the last attempt to allocate log space.

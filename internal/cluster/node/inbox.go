@@ -19,8 +19,9 @@ type frame struct {
 	bytes   int64 // the size charged against the inbox limit
 }
 
-// inbox holds the input of the raft loop, which takes all of it in one batch. It is safe for
-// concurrent use. A caller that adds something must then wake the loop.
+// An inbox queues proposals, reads, membership changes and peer messages for the raft loop, which
+// drains the whole queue as one batch. An inbox is safe for concurrent use. After adding an item,
+// the caller must wake the raft loop.
 type inbox struct {
 	wakeup chan struct{} // capacity 1; signals input, progress or a change of the ledger
 

@@ -64,7 +64,7 @@ func (d *dirOpener) writeRestoredState(id *identity.Record) error {
 // ID in id.
 func checkRestore(opts *Options, p *archive.Published, id *identity.Record) error {
 	reject := func(format string, args ...any) error {
-		return &RefusedError{Dir: opts.Dir, Reason: "it cannot be restored: " + fmt.Sprintf(format, args...)}
+		return &RefusedError{Dir: opts.Dir, Reason: "the ledger cannot be restored: " + fmt.Sprintf(format, args...)}
 	}
 	switch {
 	case opts.Join != nil:

@@ -35,8 +35,8 @@ func (n *Node) BeginCovering(size uint64, deadline time.Time) *signer.Pending {
 	return n.signer.Begin(size, deadline)
 }
 
-// ArchiveCheckpoint returns the checkpoint of exactly the first size entries. It is unsigned if no
-// member signs it in time.
+// ArchiveCheckpoint returns a checkpoint that covers exactly the first size entries. It waits for a
+// member to sign the checkpoint, and returns an unsigned checkpoint if that wait times out.
 func (n *Node) ArchiveCheckpoint(ctx context.Context, size uint64) (string, error) {
 	return n.signer.ForArchive(ctx, size)
 }

@@ -57,7 +57,7 @@ const originNote = "checkpoints get a new origin and signing key, unless a node 
 	"is first started with --last-checkpoint set to the newest checkpoint ever served"
 
 func refusedError(format string, args ...any) error {
-	return &identity.RefusedError{Reason: "it cannot be recovered: " + fmt.Sprintf(format, args...)}
+	return &identity.RefusedError{Reason: "the ledger cannot be recovered: " + fmt.Sprintf(format, args...)}
 }
 
 // planAlone plans a single-node cluster. The whole log is kept, because a leader may have
@@ -71,7 +71,7 @@ func planAlone(s *Survivor, addr string, listed bool, fresh raft.ClusterID) (*Pl
 		return p, nil
 	}
 	if s.Last >= raft.MaxIndex || s.Term >= raft.MaxTerm {
-		return nil, refusedError("no entry can follow entry %d of term %d", s.Last, s.Term)
+		return nil, refusedError("the index or term limit is reached: no entry can follow entry %d of term %d", s.Last, s.Term)
 	}
 	switch {
 	case !known:

@@ -105,11 +105,13 @@ func (s *RejoinService) State() ([]byte, error) {
 	return json.Marshal(out)
 }
 
-// Tail opens this member's tail of a former cluster. It returns *nodeapi.ChangeError or a disk
-// error.
+// Tail returns a reader for this member's tail: the entries that it had in the given former cluster
+// and that a failover may have left unreplicated. A fenced member reads them from its ledger,
+// starting at seq from; once a failback has begun, Tail returns the saved tail file instead. The
+// error is a *nodeapi.ChangeError if the request is rejected, and otherwise a disk error.
 func (s *RejoinService) Tail(ctx context.Context, cluster string, from uint64) (io.ReadCloser, error) {
 	if _, err := raft.ParseClusterID(cluster); err != nil {
-		return nil, &nodeapi.ChangeError{Problem: nodeapi.Invalid, Reason: "a cluster id has 32 hex digits"}
+		return nil, &nodeapi.ChangeError{Problem: nodeapi.Invalid, Reason: "invalid cluster id: expected 32 hex digits"}
 	}
 	st := s.opts.Status()
 	if st.Fenced == nil || st.ClusterID != cluster || s.hasBegun() {

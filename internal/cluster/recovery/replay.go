@@ -89,7 +89,7 @@ func (s *Survivor) replayLog(fsys vfs.FS, dir string) (*ledger.Ledger, error) {
 		err = apply()
 	}
 	if isCold(err) {
-		s.Unread, err = "a write in it depends on a segment that is only in the object store", nil
+		s.Unread, err = "a write in the log depends on a segment that is only in the object store", nil
 	}
 	s.Entries, s.Root = l.Root()
 	return l, err

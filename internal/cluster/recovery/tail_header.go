@@ -82,7 +82,7 @@ func ReadTailHeader(r io.Reader) (*TailHeader, error) {
 	case fixed[len(magic)] != version:
 		return nil, fmt.Errorf("the tail has version %d, but this binary reads %d; use the binary that wrote it", fixed[len(magic)], version)
 	case length > maxHeaderBytes:
-		return nil, corruptError("a header of %d bytes", length)
+		return nil, corruptError("invalid header length of %d bytes", length)
 	}
 	rest, err := readExactly(r, uint64(length)+sha256.Size)
 	if err != nil {

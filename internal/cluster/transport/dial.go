@@ -117,7 +117,7 @@ func (t *Transport) validateReply(a helloReply, id uint64) error {
 		return newRejection(rejectedCluster, "node %d belongs to cluster %s, node %d to cluster %s",
 			a.from, a.cluster, t.o.ID, t.o.Cluster)
 	case a.from != id || a.to != t.o.ID:
-		return newRejection(rejectedTo, "it is node %d, not node %d", a.from, id)
+		return newRejection(rejectedTo, "the peer is node %d, not node %d", a.from, id)
 	}
 	return t.checkAdmitted(id, a.instance)
 }

@@ -88,7 +88,7 @@ func (t *Transport) validateHello(h hello, conn net.Conn) error {
 	case h.to != t.o.ID:
 		return newRejection(rejectedTo, "this is node %d, not node %d", t.o.ID, h.to)
 	case h.from == t.o.ID:
-		return newRejection(rejectedOwnID, "node %d is here already", t.o.ID)
+		return newRejection(rejectedOwnID, "both ends of the connection have node ID %d", t.o.ID)
 	}
 	if tc, ok := conn.(*tls.Conn); ok && t.o.VerifyPeer != nil {
 		if err := t.o.VerifyPeer(h.from, tc.ConnectionState()); err != nil {

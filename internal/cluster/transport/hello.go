@@ -89,10 +89,10 @@ func readHello(r io.Reader) (hello, error) {
 		if b[0] == tlsHandshake {
 			return hello{}, newRejection(rejectedTLS, "the peer uses TLS, but this node does not")
 		}
-		return hello{}, newRejection(rejectedMagic, "it does not speak our protocol")
+		return hello{}, newRejection(rejectedMagic, "the peer does not speak the Scribe protocol")
 	}
 	if v := binary.BigEndian.Uint16(b[8:]); v != version {
-		return hello{}, newRejection(rejectedVersion, "it speaks version %d of the protocol, we speak %d", v, version)
+		return hello{}, newRejection(rejectedVersion, "the peer speaks version %d of the protocol, but this node speaks %d", v, version)
 	}
 	n := helloHeader + int(b[11])
 	if _, err := io.ReadFull(r, b[16:n+8]); err != nil {
@@ -197,7 +197,7 @@ func readReply(r io.Reader, nonce uint64) (helloReply, error) {
 	}
 	n := int(binary.BigEndian.Uint16(b[12:]))
 	if string(b[:8]) != helloMagic || n > maxReason {
-		return helloReply{}, newRejection(rejectedMagic, "it does not speak our protocol")
+		return helloReply{}, newRejection(rejectedMagic, "the peer does not speak the Scribe protocol")
 	}
 	n += helloHeader
 	if _, err := io.ReadFull(r, b[helloHeader:n+8]); err != nil {
@@ -219,7 +219,7 @@ func readReply(r io.Reader, nonce uint64) (helloReply, error) {
 		return helloReply{}, newRejection(rejectedMagic, "hello reply checksum mismatch")
 	}
 	if a.verdict == accepted && v != version {
-		return helloReply{}, newRejection(rejectedVersion, "it speaks version %d of the protocol, we speak %d", v, version)
+		return helloReply{}, newRejection(rejectedVersion, "the peer speaks version %d of the protocol, but this node speaks %d", v, version)
 	}
 	return a, nil
 }

@@ -111,7 +111,7 @@ func (l *Lobby) Query(ctx context.Context, id uint64, addr string) (Presence, er
 		return Presence{}, err
 	}
 	if a.from != id {
-		return Presence{}, newRejection(rejectedTo, "it is node %d, not node %d", a.from, id)
+		return Presence{}, newRejection(rejectedTo, "the peer is node %d, not node %d", a.from, id)
 	}
 	p := Presence{ID: a.from, Instance: a.instance, Cluster: a.cluster, Bootstrapping: a.verdict == rejectedBootstrap}
 	if p.Bootstrapping {

@@ -177,7 +177,7 @@ func (s *stream) waitForSupport(ctx context.Context) {
 	}
 }
 
-var errNoAddress = errors.New("no address is known")
+var errNoAddress = errors.New("no address is known for the peer")
 
 // dialAndSend dials a connection and uses it until it closes.
 func (s *stream) dialAndSend(ctx context.Context, addr string) error {

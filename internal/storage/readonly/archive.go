@@ -69,7 +69,7 @@ type refreshFailure struct {
 }
 
 // ErrContradiction indicates that the latest publication does not extend the previous one.
-var ErrContradiction = errors.New("readonly: the archive contradicts what it published before")
+var ErrContradiction = errors.New("readonly: the archive's new publication contradicts an earlier one")
 
 // Open reads, opens and verifies the latest publication. It returns errors from package archive and
 // the store, and *vfs.CorruptError for corruption.

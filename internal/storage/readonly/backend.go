@@ -182,7 +182,7 @@ func (a *Archive) KeyChanges() ([]string, error) {
 func (a *Archive) Covering(_ context.Context, size uint64) (sign.Signed, error) {
 	p := a.current.Load().signedCheckpoint()
 	if size > p.Size {
-		return sign.Signed{}, fmt.Errorf("%w: %d of %d entries", merkle.ErrRange, size, p.Size)
+		return sign.Signed{}, fmt.Errorf("%w: requested %d entries, but only %d are published", merkle.ErrRange, size, p.Size)
 	}
 	return p, nil
 }

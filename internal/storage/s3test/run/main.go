@@ -76,6 +76,6 @@ Ctrl-C, or kill %d, stops the server.
 	case <-ctx.Done():
 		return nil
 	case <-s.Done():
-		return fmt.Errorf("the server ended by itself: %s", s.Log())
+		return fmt.Errorf("the server exited unexpectedly: %s", s.Log())
 	}
 }
