@@ -108,10 +108,10 @@ func checkValue(p *Proof, e *Evidence, claim Claim) error {
 		return invalidProof("value", "record is a delete and has no value")
 	}
 	if uint64(len(claim.Value)) != r.ValueSize {
-		return invalidProof("value", "value has %d bytes, but the record has %d", len(claim.Value), r.ValueSize)
+		return invalidProof("value", "got %d bytes, but the record has %d", len(claim.Value), r.ValueSize)
 	}
 	if sum := merkle.Hash(sha256.Sum256(claim.Value)); sum != r.ValueHash {
-		return invalidProof("value", "value has SHA-256 %s, but the record has %s", sum, r.ValueHash)
+		return invalidProof("value", "got SHA-256 %s, but the record has %s", sum, r.ValueHash)
 	}
 	e.Value, e.ValueChecked = claim.Value, true
 	e.addStep("value", "%d bytes hash to %s, as the record says", len(claim.Value), r.ValueHash)

@@ -40,7 +40,7 @@ func checkEntry(e *Entry, r *tlog.Record, wantValue bool) error {
 	case wantValue && !e.HasValue && r.ValueSize > 0:
 		return fmt.Errorf("%w: entry %d was returned without its value; request keys only if the access key may not read values", ErrUnprovable, e.Seq)
 	case e.HasValue && sha256.Sum256(e.Value) != r.ValueHash:
-		return invalidProof("value", "value of entry %d does not match the record's hash %s", e.Seq, r.ValueHash)
+		return invalidProof("value", "content of entry %d does not match the record's hash %s", e.Seq, r.ValueHash)
 	}
 	e.ContentType = want.ContentType
 	return nil

@@ -67,7 +67,7 @@ func (c *Client) startBoundedRead(ctx context.Context, want Consistency) (contex
 	case began.Sub(stale.Signed) > want.MaxStaleness:
 		return ctx, stale
 	case stale.Signed.Sub(c.opts.Now()) > min(want.MaxStaleness, maxAhead):
-		stale.Err = errors.New("that is in the future, so the ledger's clock or the local clock is wrong")
+		stale.Err = errors.New("that time is in the future, so the ledger's clock or the local clock is wrong")
 		return ctx, stale
 	}
 	return ctx, nil
@@ -128,7 +128,7 @@ func (c *Client) getNewest(ctx context.Context, key string, read *localRead) (*V
 	case v.Seq != r.Seq:
 		return nil, invalidProof("record", "server returned entry %d, but the newest version is entry %d", v.Seq, r.Seq)
 	case sha256.Sum256(v.Data) != r.ValueHash:
-		return nil, invalidProof("value", "value does not match the record's hash %s", r.ValueHash)
+		return nil, invalidProof("value", "content does not match the record's hash %s", r.ValueHash)
 	}
 	if err := v.matchRecord(r); err != nil {
 		return nil, err

@@ -34,7 +34,7 @@ func parseFilter(c *call, q *query) (f request.Filter, err error) {
 	}
 	for _, condition := range q.getAll("where") {
 		if !c.auth.canReadValues() {
-			return f, forbidden("where filters on values, which your role is not allowed to read")
+			return f, forbidden("the where parameter filters on values, which your role is not allowed to read")
 		}
 		if len(f.Fields) == maxFields {
 			return f, badRequest(fmt.Sprintf("where can be given at most %d times", maxFields))

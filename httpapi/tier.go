@@ -141,8 +141,8 @@ func emptyIfNil(ids []string) []string {
 
 func noColdTier() *problem {
 	return &problem{status: http.StatusConflict, code: codeNoColdTier,
-		detail: "this node has no cold tier: tier.backend is none, or the cluster has several members " +
-			"and no object store that all of them can reach; set tier.backend, tier.dir or tier.s3"}
+		detail: "this node has no cold tier; set tier.backend, and point tier.dir or tier.s3 at a store that all " +
+			"members can reach"}
 }
 
 // coldProblem converts a failed read from the object store to a problem. It returns nil for any

@@ -137,7 +137,7 @@ func (s *Scrubber) appendCorruptObjects(out []nodeapi.Damage) []nodeapi.Damage {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for id, b := range s.corruptObjects {
-		problem := "it was deleted for re-upload"
+		problem := "the object was deleted for re-upload"
 		if b.corruption != nil {
 			problem = nodeapi.Line(b.corruption.Error())
 		}

@@ -95,7 +95,7 @@ func (p *scrubPass) readObjects(ctx context.Context) error {
 				return first
 			}
 			unread = append(unread, passFinding{whatObject, &nodeapi.ScrubFinding{Segment: objectID(r),
-				File: p.store.Name() + "/" + r.Object.Name, Reason: "it cannot be read now: " + nodeapi.Line(err.Error())}})
+				File: p.store.Name() + "/" + r.Object.Name, Reason: "the object cannot be read now: " + nodeapi.Line(err.Error())}})
 			continue
 		}
 		streak = nil

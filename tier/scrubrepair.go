@@ -27,7 +27,7 @@ import (
 // same corruption. Corruption in transit would differ between reads.
 
 var (
-	errFileRequested = errors.New("its file is being fetched from a member to rebuild the object")
+	errFileRequested = errors.New("the segment file is being fetched from a member to rebuild the object")
 	errFenced        = errors.New("this cluster does not own the archive")
 )
 

@@ -184,7 +184,7 @@ type checkedStore struct {
 func (p *checkedStore) checkPublication(ctx context.Context) error {
 	now, err := p.t.checkOwnerRetrying(ctx)
 	if err == nil && now.Manifest != p.manifest {
-		err = fmt.Errorf("%w: it is %q", errOtherPublication, now.Manifest)
+		err = fmt.Errorf("%w: the published manifest is %q", errOtherPublication, now.Manifest)
 	}
 	return err
 }

@@ -63,8 +63,8 @@ func (p *process) findCluster(opts *node.Options, join *joiner) error {
 	if state, err := discovery.ReadState(opts.FS, opts.Dir); err != nil {
 		return explainOpenError(p.config, err)
 	} else if state.Promise != nil {
-		return &identity.RefusedError{Dir: opts.Dir, Reason: "it has committed to bootstrapping a cluster by discovery; start it with cluster.expect " +
-			"as before, or empty the data directories of all initial members"}
+		return &identity.RefusedError{Dir: opts.Dir, Reason: "this node has committed to bootstrapping a cluster by " +
+			"discovery; start it with cluster.expect as before, or empty the data directories of all initial members"}
 	}
 	// This node supports no bootstrap proposal, so nodes that discover it wait for its cluster.
 	if err := p.startFinder(discovery.State{Instance: randomInstance()}, ""); err != nil {
@@ -205,7 +205,8 @@ func loadDiscoveryState(opts *node.Options) (discovery.State, error) {
 	}
 	if state.Promise != nil {
 		if id := state.Promise.Member(state.Instance).NodeID; opts.NodeID != 0 && opts.NodeID != id {
-			err = &identity.RefusedError{Dir: opts.Dir, Reason: fmt.Sprintf("it has committed to bootstrapping a cluster as node %d, but this is node %d; unset node.id", id, opts.NodeID)}
+			err = &identity.RefusedError{Dir: opts.Dir, Reason: fmt.Sprintf("this node has committed to bootstrapping a "+
+				"cluster as node %d, but this is node %d; unset node.id", id, opts.NodeID)}
 		}
 		return state, err
 	}

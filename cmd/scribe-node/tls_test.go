@@ -92,7 +92,7 @@ func TestRejectedMemberConnections(t *testing.T) {
 		"another secret":     {accepts: ptr(with(common, first)), dials: ptr(with(common, second)), common: true, wantOutput: "no secret in common"},
 		"no secret":          {accepts: ptr(with(common, first)), dials: &good, common: true, wantOutput: "the node that dials proves no secret"},
 		"no TLS":             {accepts: &one, dials: nil, wantOutput: "it does not use TLS, which this node requires", wantDialerOutput: "the peer uses TLS, but this node does not"},
-		"TLS to one without": {accepts: nil, dials: &good, wantOutput: "the peer uses TLS, but this node does not", wantDialerOutput: "it closes TLS connections, but this node requires TLS"},
+		"TLS to one without": {accepts: nil, dials: &good, wantOutput: "the peer uses TLS, but this node does not", wantDialerOutput: "the peer closes TLS connections, but this node requires TLS"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			open := func(id uint64, files *certs.Files, clock time.Duration, log *logBuffer) *transport.Transport {

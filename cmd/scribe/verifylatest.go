@@ -80,7 +80,7 @@ func (vc *verifyCmd) verifyLatest(ctx context.Context, c *client.Client, key str
 		vc.flags.opts.Seq = &l.Newest.Seq
 		if e, err = c.Verify(ctx, key, vc.flags.opts); err == nil && e.Leaf != l.Newest.LeafHash() {
 			err = &client.ProofError{Step: "segment",
-				Err: fmt.Errorf("its record of entry %d does not match the ledger's", l.Newest.Seq)}
+				Err: fmt.Errorf("the segment's record of entry %d does not match the ledger's", l.Newest.Seq)}
 		}
 	case vc.flags.opts.HasValue:
 		err = &client.ProofError{Step: "value", Err: errors.New("the key has no version")}

@@ -45,7 +45,8 @@ func (c *copier) copyObject(ctx context.Context, name string) (made bool, err er
 		}
 		defer done()
 		if needed && (uint64(body.Size) != need.Bytes || body.SHA256 != need.SHA256) {
-			return corruptError(c.from, name, "its %d bytes have SHA-256 %x, but the manifest records %d bytes with %x; have a node repair it: scribe scrub",
+			return corruptError(c.from, name, "the object's %d bytes have SHA-256 %x, but the manifest records %d "+
+				"bytes with %x; have a node repair it: scribe scrub",
 				body.Size, body.SHA256, need.Bytes, need.SHA256)
 		}
 		sealed := strings.HasPrefix(name, objstore.SegmentPrefix)
@@ -71,7 +72,8 @@ func (c *copier) downloadObject(ctx context.Context, name string) (body objstore
 	}
 	body, done, err = c.bufferBody(r)
 	if err = errors.Join(err, r.Close()); err == nil && r.Object.SHA256 != nil && !bytes.Equal(r.Object.SHA256, body.SHA256[:]) {
-		err = corruptError(c.from, name, "its content has SHA-256 %x, but was uploaded with %x; have a node repair it: scribe scrub", body.SHA256,
+		err = corruptError(c.from, name, "the object has SHA-256 %x, but was uploaded with %x; "+
+			"have a node repair it: scribe scrub", body.SHA256,
 			r.Object.SHA256)
 	}
 	if err != nil {

@@ -66,8 +66,8 @@ type OwnerError struct {
 }
 
 func (e *OwnerError) Error() string {
-	return fmt.Sprintf("the archive %s belongs to cluster %.64s since version %d, and this is cluster %.64s: this cluster no longer uploads, publishes, "+
-		"sweeps or evicts; stop the unwanted cluster, or give this cluster a copy of the archive "+
+	return fmt.Sprintf("the archive %s belongs to cluster %.64s (since version %d), not to this cluster (%.64s), so "+
+		"tiering has stopped; stop the unwanted cluster, or give this cluster a copy of the archive "+
 		"(docs/operations/tiering.md)", e.Store, e.Owner.Cluster, e.Owner.Since, cmp.Or(e.Own, "without a name"))
 }
 

@@ -103,7 +103,7 @@ func decodeIdentity(b []byte) (id Identity, err error) {
 
 func (id *Identity) validate() error {
 	if id.LedgerID == "" || len(id.LedgerID) > manifest.MaxNameBytes {
-		return fmt.Errorf("archive: ledger id %.80q", id.LedgerID)
+		return fmt.Errorf("archive: invalid ledger id %.80q", id.LedgerID)
 	}
 	c := tlog.Checkpoint{Origin: id.Origin}
 	_, err := c.Text()
@@ -144,7 +144,7 @@ func malformedNoteError(err error) error {
 	case !errors.As(err, &wrong):
 		return fmt.Errorf(text+"%w", err)
 	case wrong.Field == "":
-		return fmt.Errorf(text+"it is a JSON %s, not an object", wrong.Value)
+		return fmt.Errorf(text+"the document is a JSON %s, not an object", wrong.Value)
 	}
-	return fmt.Errorf(text+"its %s cannot be a JSON %s", wrong.Field, wrong.Value)
+	return fmt.Errorf(text+"field %s cannot be a JSON %s", wrong.Field, wrong.Value)
 }

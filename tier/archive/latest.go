@@ -89,7 +89,7 @@ func decodeLatest(b []byte) (Latest, error) {
 func (l *Latest) validate() error {
 	switch {
 	case l.LedgerID == "" || len(l.LedgerID) > manifest.MaxNameBytes:
-		return fmt.Errorf("archive: ledger id %.80q", l.LedgerID)
+		return fmt.Errorf("archive: invalid ledger id %.80q", l.LedgerID)
 	case l.Version == 0 || l.TreeSize == 0 || l.ManifestBytes == 0 || l.ManifestBytes > maxManifestBytes:
 		return fmt.Errorf("archive: invalid latest: version %d, %d entries, manifest of %d bytes", l.Version, l.TreeSize, l.ManifestBytes)
 	case l.Manifest != objstore.ManifestName(l.TreeSize, l.ManifestSHA256):
@@ -102,7 +102,7 @@ func (l *Latest) validate() error {
 func (o *Owner) validate(version uint64) error {
 	switch {
 	case len(o.Cluster) > manifest.MaxNameBytes:
-		return fmt.Errorf("archive: cluster %.80q", o.Cluster)
+		return fmt.Errorf("archive: cluster ID %.80q is too long", o.Cluster)
 	case o.Cluster == "" && *o != Owner{}:
 		return errors.New("archive: the owner has no name")
 	case o.Cluster != "" && (o.Since == 0 || o.Since > version):

@@ -154,11 +154,11 @@ func FuzzIdentity(f *testing.F) {
 // TestMalformedNotes checks that decoding errors do not mention Go types.
 func TestMalformedNotes(t *testing.T) {
 	for text, want := range map[string]string{
-		`[1, 2]`:                        "it is a JSON array, not an object",
-		`"latest"`:                      "it is a JSON string, not an object",
-		`{"format": "1"}`:               "its format cannot be a JSON string",
-		`{"format": 1, "version": "7"}`: "its version cannot be a JSON string",
-		`{"format": 1, "version": -7}`:  "its version cannot be a JSON number -7",
+		`[1, 2]`:                        "the document is a JSON array, not an object",
+		`"latest"`:                      "the document is a JSON string, not an object",
+		`{"format": "1"}`:               "field format cannot be a JSON string",
+		`{"format": 1, "version": "7"}`: "field version cannot be a JSON string",
+		`{"format": 1, "version": -7}`:  "field version cannot be a JSON number -7",
 		`{"format": 1, "colour": "no"}`: `unknown field "colour"`,
 		`{"format": 1`:                  "unexpected end",
 	} {

@@ -157,7 +157,7 @@ func (w *publisher) checkExtends(ctx context.Context, now *Latest) error {
 	}
 	own, err := w.p.Tree.RootAt(now.TreeSize)
 	if errors.Is(err, merkle.ErrRange) {
-		return fmt.Errorf("%w: it has %d entries, more than this ledger", ErrBehind, now.TreeSize)
+		return fmt.Errorf("%w: the archive has %d entries, more than this ledger", ErrBehind, now.TreeSize)
 	}
 	if err != nil {
 		return storeError(w.store, fmt.Sprintf("compute the root of %d entries", now.TreeSize), err)
@@ -166,7 +166,7 @@ func (w *publisher) checkExtends(ctx context.Context, now *Latest) error {
 		return &ConflictError{Store: w.store.Name(), Object: objstore.LatestName, Size: now.TreeSize, Published: now.Root, Own: own}
 	}
 	if now.TreeSize > w.treeSize() {
-		return fmt.Errorf("%w: it has %d entries, and the state to publish has %d", ErrBehind, now.TreeSize, w.treeSize())
+		return fmt.Errorf("%w: the archive has %d entries, but the state to publish has %d", ErrBehind, now.TreeSize, w.treeSize())
 	}
 	if now.Manifest == w.latest.Manifest {
 		return nil

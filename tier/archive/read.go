@@ -48,7 +48,8 @@ func ReadVersion(ctx context.Context, s objstore.Store, latest Latest) (*Publish
 		return nil, err
 	}
 	if latest.LedgerID != id.LedgerID {
-		return nil, corruptError(s, objstore.LatestName, "it belongs to ledger %.64s, but %s has %.64s; restore the correct object",
+		return nil, corruptError(s, objstore.LatestName, "the object belongs to ledger %.64s, but %s has %.64s; "+
+			"restore the correct object",
 			latest.LedgerID, objstore.LedgerName, id.LedgerID)
 	}
 	p := &Published{Identity: id, Name: latest.Manifest, SHA256: latest.ManifestSHA256, Version: latest.Version,
@@ -74,7 +75,7 @@ func readState(ctx context.Context, s objstore.Store, latest *Latest) (*manifest
 		return nil, err
 	}
 	if sum := sha256.Sum256(b); sum != latest.ManifestSHA256 || uint64(len(b)) != latest.ManifestBytes {
-		return nil, corruptError(s, name, "its %d bytes have SHA-256 %x, but %s records %d bytes with %s; %s", len(b), sum, objstore.LatestName,
+		return nil, corruptError(s, name, "the object's %d bytes have SHA-256 %x, but %s records %d bytes with %s; %s", len(b), sum, objstore.LatestName,
 			latest.ManifestBytes, latest.ManifestSHA256, restoreObjectAdvice)
 	}
 	state, err := manifest.Decode(b)
@@ -82,7 +83,7 @@ func readState(ctx context.Context, s objstore.Store, latest *Latest) (*manifest
 		err = checkState(state, latest.LedgerID)
 	}
 	if err == nil && state.TreeSize != latest.TreeSize {
-		err = fmt.Errorf("it has %d entries, but %s records %d", state.TreeSize, objstore.LatestName, latest.TreeSize)
+		err = fmt.Errorf("the manifest has %d entries, but %s records %d", state.TreeSize, objstore.LatestName, latest.TreeSize)
 	}
 	if err == nil {
 		err = checkRoot(state, latest.Root)
@@ -97,10 +98,10 @@ func readState(ctx context.Context, s objstore.Store, latest *Latest) (*manifest
 // object named after it.
 func checkState(state *manifest.State, ledgerID string) error {
 	if state.ClusterID != ledgerID {
-		return fmt.Errorf("it belongs to ledger %.64s, not %.64s", state.ClusterID, ledgerID)
+		return fmt.Errorf("the manifest belongs to ledger %.64s, not %.64s", state.ClusterID, ledgerID)
 	}
 	if state.TreeSize == 0 {
-		return errors.New("it has no entries")
+		return errors.New("the manifest has no entries")
 	}
 	for i := range state.Segments {
 		g := &state.Segments[i]
@@ -122,7 +123,7 @@ func checkRoot(state *manifest.State, root merkle.Hash) error {
 		return err
 	}
 	if f.Size() != state.TreeSize || f.Root() != root {
-		return fmt.Errorf("its frontier gives root %s of %d entries, not %s of %d", f.Root(), f.Size(), root, state.TreeSize)
+		return fmt.Errorf("the manifest's frontier gives root %s of %d entries, not %s of %d", f.Root(), f.Size(), root, state.TreeSize)
 	}
 	return nil
 }
@@ -140,7 +141,8 @@ func (p *Published) readCheckpoint(ctx context.Context, s objstore.Store, latest
 		return corruptError(s, name, "%v; %s", err, restoreObjectAdvice)
 	}
 	if !p.Identity.HasOrigin(c.Origin) || c.Size != latest.TreeSize || c.Root != latest.Root {
-		return corruptError(s, name, "it has origin %.200q and root %s at %d entries, but the manifest has root %s and origin %.200q at %d; %s",
+		return corruptError(s, name, "the checkpoint has origin %.200q and root %s at %d entries, but the manifest "+
+			"has root %s and origin %.200q at %d; %s",
 			c.Origin, c.Root, c.Size, latest.Root, p.Identity.Origin, latest.TreeSize, restoreObjectAdvice)
 	}
 	p.Checkpoint, p.Note = c, b

@@ -78,7 +78,7 @@ func ParseSegmentMetadata(in Metadata) (SegmentMetadata, error) {
 	m.MetaOffset = int64(offset)
 	root, err := hex.DecodeString(in[metaRoot])
 	if errs[3] = err; err == nil && copy(m.Root[:], root) != len(root) || len(root) != len(m.Root) {
-		errs[3] = fmt.Errorf("root of %d bytes", len(root))
+		errs[3] = fmt.Errorf("the root hash has an invalid length of %d bytes", len(root))
 	}
 	m.MinKey, errs[4] = parseBound(in[metaMinKey])
 	m.MaxKey, errs[5] = parseBound(in[metaMaxKey])

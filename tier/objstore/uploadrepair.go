@@ -89,7 +89,7 @@ func (u *Uploader) compareContent(ctx context.Context, o *SealedObject) (etag st
 		return r.Object.ETag, corruption, nil
 	}
 	if err == nil && sum != o.SHA256 {
-		corruption = o.corruptError(u.store.Name(), 0, "its %d bytes have SHA-256 %x, but were uploaded with %x", o.Bytes,
+		corruption = o.corruptError(u.store.Name(), 0, "the object's %d bytes have SHA-256 %x, but were uploaded with %x", o.Bytes,
 			sum, o.SHA256).(*vfs.CorruptError)
 	}
 	return r.Object.ETag, corruption, err

@@ -100,7 +100,7 @@ func (x *diagnosis) reportFindings(ctx context.Context, u *mismatches, damage []
 		return err
 	}
 	for _, c := range changed {
-		problem := "its record and value are not what the log has signed"
+		problem := "the entry's record and value are not what the log has signed"
 		if signed, err := x.s.p.isSignedLeaf(ctx, c.seq, &c.stored); err != nil {
 			return err
 		} else if signed {
@@ -112,7 +112,8 @@ func (x *diagnosis) reportFindings(ctx context.Context, u *mismatches, damage []
 	for _, c := range u.changed {
 		if c.first != c.last {
 			x.s.r.add(Finding{Kind: KindEntry, Segment: tlog.SegmentID(x.g.First, x.g.Last), File: x.g.File, Seq: &c.first, Last: &c.last,
-				Problem: "at least one of them is not what the log has signed; the modified entry cannot be identified, because the stored hashes were also changed"})
+				Problem: "at least one of these entries is not what the log has signed; " +
+					"the modified entry cannot be identified, because the stored hashes were also changed"})
 		}
 	}
 	for i := range x.holes {
@@ -125,7 +126,7 @@ func (x *diagnosis) reportFindings(ctx context.Context, u *mismatches, damage []
 	for _, o := range x.mismatched {
 		if !(span{o.seq, o.seq}).overlapsAny(u.changed) {
 			x.addFinding(Finding{Kind: KindFile, Seq: &o.seq, Key: o.key,
-				Problem: "the file has another leaf hash for the entry than its record and value give: proofs from this file fail"}, o.ordinal)
+				Problem: "the stored leaf hash does not match the entry's record and value, so proofs from this file fail"}, o.ordinal)
 			reported = append(reported, o.ordinal)
 		}
 	}

@@ -154,9 +154,10 @@ func (s *feedAudit) verifyLeaves(ctx context.Context, p *treeCursor, first uint6
 	}
 	s.r.More = s.r.More || u.more || p.ended && len(u.changed) == 0
 	for _, c := range u.changed {
-		f := Finding{Kind: KindEntry, File: s.feed.Name(), Seq: &c.first, Problem: "its record and value are not what the log has signed"}
+		f := Finding{Kind: KindEntry, File: s.feed.Name(), Seq: &c.first, Problem: "the entry's record and value are not what the log has signed"}
 		if c.first != c.last {
-			f.Last, f.Problem = &c.last, "at least one of them is not what the log has signed; the available proofs cannot identify the modified entry"
+			f.Last, f.Problem = &c.last, "at least one of these entries is not what the log has signed; "+
+				"the available proofs cannot identify the modified entry"
 		} else {
 			for e, err := range s.feed.Entries(ctx, c.first, c.first+1) {
 				if err == nil {

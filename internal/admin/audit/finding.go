@@ -109,7 +109,8 @@ func (r *Report) finishWithError(err error) (*Report, error) {
 
 // badProofFinding returns the finding for a source whose proof does not lead to the signed root.
 func badProofFinding(s Source) Finding {
-	return Finding{Kind: KindTree, File: s.Name(), Problem: "its ledger tree hashes do not lead to the signed root, so its proofs fail"}
+	return Finding{Kind: KindTree, File: s.Name(), Problem: "the source's ledger tree hashes do not lead to the " +
+		"signed root, so its proofs fail"}
 }
 
 func (r *Report) add(f Finding) { r.Findings = append(r.Findings, f) }
@@ -137,9 +138,9 @@ func parseRecord(r *tlog.Record, value []byte) (segmentRecord, error) {
 	case err != nil:
 		return segmentRecord{}, err
 	case d.ID() != string(r.Key):
-		return segmentRecord{}, fmt.Errorf("it describes segment %s", d.ID())
+		return segmentRecord{}, fmt.Errorf("the record describes segment %s", d.ID())
 	case d.LastSeq >= r.Seq:
-		return segmentRecord{}, fmt.Errorf("it describes a segment that does not precede it")
+		return segmentRecord{}, fmt.Errorf("the record describes a segment that does not precede it")
 	}
 	return segmentRecord{r.Seq, d, sha256.Sum256(value)}, nil
 }

@@ -101,7 +101,7 @@ const maxKeyChanges = 4096
 func keyChangesIn(ctx context.Context, c Copy, state *manifest.State) ([]string, error) {
 	table, err := access.Decode(state.Access)
 	if err != nil {
-		return nil, corruptionf(c.Name(), "the access keys in its manifest: %v", err)
+		return nil, corruptionf(c.Name(), "cannot decode the access keys in the manifest: %v", err)
 	}
 	// Changes made before the ledger was protected are stored under the default prefix.
 	keys := slices.CompactFunc([][]byte{command.SignersKey(table.Prefix()), command.SignersKey("")}, bytes.Equal)

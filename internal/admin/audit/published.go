@@ -63,7 +63,7 @@ func (c *tileCheck) compareLeafTiles(ctx context.Context, first, size uint64, ru
 func (c *tileCheck) compareTile(ctx context.Context, tile merkle.Tile, want []merkle.Hash) error {
 	got, err := c.bucket.readTile(ctx, tile)
 	if err == nil && !slices.Equal(got, want) {
-		err = corruptionf(objstore.TileName(tile), "its hashes do not match the entries")
+		err = corruptionf(objstore.TileName(tile), "the tile's hashes do not match the entries")
 	}
 	return err
 }
@@ -95,7 +95,7 @@ func (c *tileCheck) verifyUpperTiles(ctx context.Context, from, size uint64, roo
 				return err
 			}
 			if merkle.RootOf(hashes) != above {
-				return corruptionf(objstore.TileName(tile), "its hashes do not match its parent tile")
+				return corruptionf(objstore.TileName(tile), "the tile's hashes do not match its parent tile")
 			}
 		}
 	}

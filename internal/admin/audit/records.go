@@ -96,7 +96,7 @@ func (s *copyAudit) computeMergedRoot(ctx context.Context, at span, segments []S
 		return err
 	case !u.isEmpty() || !whole:
 		s.r.add(Finding{Kind: KindEntry, Segment: at.String(), File: s.copy.Name(), Seq: &at.first, Last: &at.last,
-			Problem: "when they were re-read to check a compaction, at least one was not what the log has " +
+			Problem: "when these entries were re-read to check a compaction, at least one was not what the log has " +
 				"signed; audit all entries to identify it"})
 	case err != nil || p.proofMissing:
 		s.r.add(badProofFinding(s.copy))

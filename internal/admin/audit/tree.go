@@ -22,7 +22,7 @@ type Tree interface {
 
 // errProof indicates that no proof leads to the signed root, because the source's tree is corrupt
 // or forged.
-var errProof = errors.New("its proof does not lead to the signed root")
+var errProof = errors.New("the source's proof does not lead to the signed root")
 
 func isUnproven(err error) bool { return errors.Is(err, errProof) }
 

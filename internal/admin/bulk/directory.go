@@ -99,7 +99,7 @@ func openEmpty(dir string) (*os.Root, error) {
 	return os.OpenRoot(dir)
 }
 
-var errNoPath = errors.New("it is not a plain relative path")
+var errNoPath = errors.New("the key is not a plain relative path")
 
 // createFile creates a file under root. It never overwrites one, even if the file system maps two
 // keys to the same name.
@@ -129,9 +129,9 @@ func invalidPathReason(err error) string {
 	case errors.Is(err, errNoPath):
 		return err.Error()
 	case errors.Is(err, fs.ErrExist), errors.Is(err, syscall.ENOTDIR):
-		return "it conflicts with the file of another key"
+		return "the path conflicts with the file of another key"
 	case errors.Is(err, syscall.ENAMETOOLONG):
-		return "it is too long for a file name"
+		return "the key is too long for a file name"
 	}
 	return ""
 }

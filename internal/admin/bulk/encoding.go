@@ -56,9 +56,9 @@ func (r *reader) detectEncoding(in io.Reader) error {
 	e := unicode.UTF8
 	switch {
 	case begins("PK\x03\x04"), begins("\xd0\xcf\x11\xe0"):
-		return errors.New("it is a workbook or an archive, not text; save it as CSV, or unpack it")
+		return errors.New("the file is a workbook or an archive, not text; save it as CSV, or unpack it")
 	case begins("\x1f\x8b"), begins("\x28\xb5\x2f\xfd"):
-		return errors.New("it is compressed; unpack it, or pipe it into scribe import -")
+		return errors.New("the file is compressed; unpack it, or pipe it into scribe import -")
 	case begins(byteOrderMark):
 		_, _ = r.in.Discard(len(byteOrderMark)) // it is buffered
 	case begins("\xff\xfe\x00\x00"), begins("\x00\x00\xfe\xff"):
@@ -71,12 +71,12 @@ func (r *reader) detectEncoding(in io.Reader) error {
 		}
 		lines := head[:bytes.LastIndexAny(head, "\r\n")+1]
 		if e != unicode.UTF8 && utf8.Valid(lines) && utf8.RuneCount(lines) < len(lines) {
-			return fmt.Errorf("it is valid UTF-8, which decoding as %s would garble; omit --encoding", r.Encoding)
+			return fmt.Errorf("the file is valid UTF-8, which decoding as %s would garble; omit --encoding", r.Encoding)
 		}
 	case len(head) >= 4 && head[1] == 0 && head[3] == 0:
-		return errors.New("it looks like UTF-16 without a byte-order mark; if so, use --encoding utf-16le")
+		return errors.New("the file looks like UTF-16 without a byte-order mark; if so, use --encoding utf-16le")
 	case len(head) >= 4 && head[0] == 0 && head[2] == 0:
-		return errors.New("it looks like UTF-16 without a byte-order mark; if so, use --encoding utf-16be")
+		return errors.New("the file looks like UTF-16 without a byte-order mark; if so, use --encoding utf-16be")
 	}
 	if e == unicode.UTF8 {
 		r.Encoding = ""

@@ -151,7 +151,7 @@ func (m *importer) handleRejection(ctx context.Context, it *item, why error) err
 		if err != nil || m.skipIfSettled(it, now) {
 			return err
 		}
-		why = fmt.Errorf("it was changed during the import: %w", why)
+		why = fmt.Errorf("the key was changed during the import: %w", why)
 	}
 	m.notef("%s: the key %q was not written: %v", m.describeOrigin(it), it.Key, why)
 	if m.result.Refused++; m.result.Refused == maxRejected {

@@ -96,7 +96,7 @@ func ReadRecords(in io.Reader, name string, o ReadOptions, each func(Record) err
 	switch text := bytes.TrimSpace(head); {
 	case len(text) == 0 && len(head) < headBytes:
 	case bytes.HasPrefix(text, []byte("```")):
-		return errors.New("it begins with a Markdown code fence; remove the lines with ```")
+		return errors.New("the file begins with a Markdown code fence; remove the lines with ```")
 	case r.Format.IsTable(), r.Format == "" && bytes.IndexAny(text, "[{") != 0:
 		err = r.readTable(head)
 	case r.HeaderLine > 0 || r.LastLine > 0 || r.Columns != nil:
@@ -105,7 +105,7 @@ func ReadRecords(in io.Reader, name string, o ReadOptions, each func(Record) err
 		err = r.readJSON()
 	}
 	if err == nil && r.rows == 0 {
-		r.notef("it has no records")
+		r.notef("the file has no records")
 	}
 	return err
 }

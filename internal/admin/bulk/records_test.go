@@ -118,7 +118,7 @@ func TestReadValidFiles(t *testing.T) {
 		}
 	}
 	for _, empty := range []string{"", byteOrderMark, "id,name\n", "[]"} {
-		if got, notes, err := (readCase{text: empty}).read(t); got != "" || notes != "it has no records\n" || err != nil {
+		if got, notes, err := (readCase{text: empty}).read(t); got != "" || notes != "the file has no records\n" || err != nil {
 			t.Errorf("%q: %s, notes %q, error %v", empty, got, notes, err)
 		}
 	}
@@ -128,7 +128,7 @@ func TestReadRejectsInvalidFiles(t *testing.T) {
 	for _, f := range []readCase{
 		{text: encoded(t, charmap.Windows1252, clean), wantMessage: `line 2: "Zo\xeb" is not UTF-8`},
 		{text: "N\xba\n1", key: "{Nº}", wantMessage: "--encoding"},
-		{text: clean, o: ReadOptions{Encoding: "latin1"}, wantMessage: "it is valid UTF-8"},
+		{text: clean, o: ReadOptions{Encoding: "latin1"}, wantMessage: "the file is valid UTF-8"},
 		{text: clean, o: ReadOptions{Encoding: "ansi"}, wantMessage: "is unknown"},
 		{text: "id\n\x81\n", o: ReadOptions{Encoding: "shift_jis"}, wantMessage: "corrupt or not valid shift_jis"},
 		{text: "i\x00d\x00", wantMessage: "utf-16le"},

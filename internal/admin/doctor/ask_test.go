@@ -55,7 +55,7 @@ func TestAskAndPack(t *testing.T) {
 		if err != nil || contents.Nodes != 2 || len(contents.Missing) != 3 {
 			t.Fatalf("%+v, %v", contents, err)
 		}
-		for i, want := range []string{"older versions", "was not sent", "no response within 5s"} {
+		for i, want := range []string{"older version", "was not sent", "no response within 5s"} {
 			if !strings.Contains(contents.Missing[i], want) {
 				t.Errorf("%q lacks %q", contents.Missing[i], want)
 			}

@@ -133,7 +133,7 @@ func (d *diagnosis) failedAttempt(m client.Member) Node {
 			return n
 		}
 	}
-	return Node{Failure: "its HTTP address is not known"}
+	return Node{Failure: "the member's HTTP address is not known"}
 }
 
 // dirArg returns a node's data directory as a shell argument, or a placeholder for a remote node.

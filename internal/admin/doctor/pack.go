@@ -120,7 +120,7 @@ func (p *packer) addNode(ctx context.Context, folder, url string, o Options) {
 		}
 		why, _ := o.explainFailure(err, withheld)
 		if answer := new(client.Error); errors.As(err, &answer) && answer.Status == http.StatusNotFound {
-			why = "it has no such route, as in older versions"
+			why = "the node has no such route; it may run an older version"
 		}
 		missing[why] = append(missing[why], part[0])
 	}

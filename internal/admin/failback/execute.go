@@ -109,9 +109,9 @@ func (r *execution) awaitCaughtUp(ctx context.Context, l *Lost) error {
 			// always retry: the member may not have learned of the access key yet
 			return errors.New(err.Error())
 		case has.ClusterID != r.Ledger.ClusterID:
-			return errors.New("it has not reset its state yet")
+			return errors.New("the node has not reset its state yet")
 		case has.AppliedIndex < goal.CommitIndex:
-			return fmt.Errorf("it has %d of %d entries", has.TreeSize, goal.TreeSize)
+			return fmt.Errorf("the node has %d of %d entries", has.TreeSize, goal.TreeSize)
 		}
 		return nil
 	})
@@ -148,7 +148,7 @@ func (r *execution) retryUntil(ctx context.Context, goal string, step func() err
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("%w while waiting until %s: %v", context.Cause(ctx), goal, obstacle)
+			return fmt.Errorf("failback stopped (%w) while waiting until %s; the last attempt failed: %v", context.Cause(ctx), goal, obstacle)
 		case <-time.After(pollInterval):
 		}
 		if time.Since(told) >= reportInterval {

@@ -66,12 +66,12 @@ func (s *Survey) planLost(p *Plan, l *Lost) error {
 	now := findMember(s.members, l.NodeID)
 	switch back := l.Contact != nil && l.Contact.ClusterID == s.Ledger.ClusterID; {
 	case back && now == nil:
-		return errors.New("it returned earlier and has been removed since")
+		return errors.New("the node already rejoined the cluster and was later removed")
 	case back:
 	case l.Err != nil:
 		return l.Err
 	case now != nil && (now.RaftAddr != l.RaftAddr || now.Voter):
-		return fmt.Errorf("its id now belongs to another member, at %s", now.RaftAddr)
+		return fmt.Errorf("the node's ID now belongs to another member, at %s", now.RaftAddr)
 	default:
 		p.Return = append(p.Return, l.NodeID)
 	}

@@ -44,7 +44,7 @@ func TestPlan(t *testing.T) {
 		"another member": func(s *Survey, _ []*Lost) {
 			s.members = append(s.members, client.Member{NodeID: 1, RaftAddr: "other:1"})
 		},
-		"removed since": func(_ *Survey, lost []*Lost) { lost[0].Contact.ClusterID = "new" },
+		"later removed": func(_ *Survey, lost []*Lost) { lost[0].Contact.ClusterID = "new" },
 		"no voter":      func(_ *Survey, lost []*Lost) { lost[0].Voter, lost[1].Voter = false, false },
 	} {
 		s, lost := failedOverCluster()

@@ -53,7 +53,8 @@ func QueryNode(ctx context.Context, dial Dial, addr string) (c *Contact, err err
 			return c, err
 		}
 	}
-	return nil, fmt.Errorf("%w; a fenced member knows no key from after the failover: give an older one by --former-key-from", err)
+	return nil, fmt.Errorf("%w; a fenced member does not know access keys created after the failover; "+
+		"pass an older access key with --former-key-from", err)
 }
 
 func queryState(ctx context.Context, to *client.Client) (*Contact, error) {
@@ -79,11 +80,11 @@ func (c *Contact) MissedFailover(present string) (*identity.Failover, error) {
 	case c.Fenced != nil:
 		return c.Fenced, nil
 	case present != "" && c.ClusterID != present:
-		return nil, errors.New("it is not fenced yet; a member learns of a failover when it reaches a surviving member")
+		return nil, errors.New("the node is not fenced yet; it must contact a surviving member to learn of the failover")
 	case c.Failover != nil && slices.Contains(c.Tails, c.Failover.Former):
 		return c.Failover, nil
 	}
-	return nil, errors.New("it is not fenced, and has saved no tail")
+	return nil, errors.New("the node is not fenced, and has saved no tail")
 }
 
 // Inspect queries the cluster for the failover that created it. If c reaches a fenced node, Inspect

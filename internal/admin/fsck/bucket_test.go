@@ -197,7 +197,7 @@ func TestBucketCorruption(t *testing.T) {
 			first := b.State.Segments[0].Object.Name
 			put(t, s, first, whole[object])
 			put(t, s, object, whole[first])
-		}, KindSegmentWrong, object, "", "the entries", "it holds segment " + idOf(&b.State.Segments[0])},
+		}, KindSegmentWrong, object, "", "the entries", "the object holds segment " + idOf(&b.State.Segments[0])},
 		"segment of another ledger": {replace(object, foreign[other.State.Segments[1].Object.Name]), KindSegmentWrong,
 			object, "",
 			"the entries", ""},
@@ -240,7 +240,7 @@ func TestBucketCorruption(t *testing.T) {
 		"identity corrupt": {flipIn("ledger.json", 2), KindIdentity, "ledger.json", "", "", ""},
 		"identity missing": {remove("ledger.json"), KindIdentity, "ledger.json", "", "", ""},
 		"identity of another": {replace("ledger.json", foreign["ledger.json"]), KindManifest, b.Name, "", "",
-			"it belongs to ledger"},
+			"the manifest belongs to ledger"},
 		"strange manifest":          {replace("manifests/x", nil), KindForeign, "manifests/x", "", "", ""},
 		"strange checkpoint":        {replace("checkpoints/x", nil), KindForeign, "checkpoints/x", "", "", ""},
 		"strange tile":              {replace("tiles/x", nil), KindForeign, "tiles/x", "", "", ""},

@@ -146,7 +146,7 @@ func (c *checker) readState() error {
 	c.state = state
 	c.report.Entries = state.TreeSize
 	if c.hasID && state.ClusterID != c.identity.LedgerID() {
-		c.addCorruption(KindManifest, file, 0, "", remedyManifest, "it belongs to ledger %s, but %s says %s", state.ClusterID,
+		c.addCorruption(KindManifest, file, 0, "", remedyManifest, "the manifest belongs to ledger %s, but %s says %s", state.ClusterID,
 			identityName, c.identity.LedgerID())
 	}
 	c.checkOpaque(file)
@@ -174,7 +174,8 @@ func (c *checker) checkOpaque(file string) {
 	if err != nil {
 		c.addCorruption(KindManifest, file, 0, lost, remedyManifest, "invalid ledger tree frontier: %v", err)
 	} else if f.Size() != c.state.TreeSize {
-		c.addCorruption(KindManifest, file, 0, lost, remedyManifest, "its frontier covers %d entries, but its segments hold %d",
+		c.addCorruption(KindManifest, file, 0, lost, remedyManifest, "the manifest's frontier covers %d entries, but "+
+			"its segments hold %d",
 			f.Size(), c.state.TreeSize)
 	}
 }

@@ -142,13 +142,13 @@ func (c *checker) compareLog() error {
 			"the file is missing, and the log begins at entry %d", in.First)
 	case in.First > applied+1:
 		c.addCorruption(KindLogGap, file, 0, gone(applied+1, in.First-1), "restore a newer manifest, with its segments",
-			"it ends at raft index %d, but the log begins at %d: the manifest is older than the log", applied, in.First)
+			"the manifest is older than the log: it ends at raft index %d, but the log begins at %d", applied, in.First)
 	case in.Last < applied && len(in.Faults) == 0:
 		c.addCorruption(KindLogGap, c.path(logDir), 0, "the votes and entries that this node has since promised to the other members", remedyLog,
 			"the log ends at entry %d, but the manifest is at %d: the newest log files are missing", in.Last, applied)
 	case held && term != state.AppliedTerm:
 		c.addCorruption(KindLogGap, file, 0, "", remedyDirectory,
-			"it is at entry %d of term %d, but that entry has term %d in the log: they do not belong together", applied,
+			"the manifest is at entry %d of term %d, but that entry has term %d in the log: they do not belong together", applied,
 			state.AppliedTerm, term)
 	}
 	return nil

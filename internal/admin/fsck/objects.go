@@ -67,7 +67,7 @@ func (b *bucketChecker) checkObject(s *manifest.Segment) error {
 		return nil
 	case !isNameOf(s, name):
 		b.addCorruption(KindManifest, b.places.manifest, 0, "", remedyArchiveManifest,
-			"it names %s as the object of segment %s with root %s", name,
+			"the manifest names %s as the object of segment %s with root %s", name,
 			idOf(s), s.Root)
 	}
 	return b.checkObjectAs(s, name, size, s.Object.SHA256)
@@ -118,7 +118,7 @@ func (b *bucketChecker) checkObjectAs(s *manifest.Segment, name string, size int
 	p, _ := objstore.ParseSegmentName(name)
 	if [8]byte(info.Root[:8]) != p.Root || s.Object.Exists() && describeMismatch(info, s) != "" {
 		b.addCorruption(KindSegmentWrong, name, 0, lostOf(s), remedyObject,
-			"it holds segment %s with root %s, which does not match its name",
+			"the object holds segment %s with root %s, which does not match its name",
 			info.ID, info.Root)
 		b.tree.skipSegment(s)
 		return nil
@@ -143,7 +143,7 @@ func (b *bucketChecker) compareSum(src *stream, want merkle.Hash) error {
 		b.addUnreadable(src.name, err)
 	case got != want:
 		b.addCorruption(KindSegmentHash, src.name, 0, "nothing needed for reads", remedyObject,
-			"its SHA-256 is %s, the manifest says %s; all of its entries are correct", got, want)
+			"the object's SHA-256 is %s, the manifest says %s; all of its entries are correct", got, want)
 	}
 	return nil
 }

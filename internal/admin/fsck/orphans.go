@@ -52,7 +52,7 @@ func (b *bucketChecker) checkOrphan(name string, p objstore.ParsedSegment) error
 		return b.ctx.Err()
 	case errors.As(err, &corrupt):
 		b.addCorruption(KindForeign, name, corrupt.Offset, "nothing: no manifest names it", remedyForeign,
-			"it is not the segment that its name indicates: %s", corrupt.Reason)
+			"the object is not the segment that its name indicates: %s", corrupt.Reason)
 		return nil
 	case errors.Is(err, objstore.ErrNotFound): // deleted since the listing
 		return nil
@@ -63,7 +63,7 @@ func (b *bucketChecker) checkOrphan(name string, p objstore.ParsedSegment) error
 	info := t.Info()
 	if info.FirstSeq != p.FirstSeq || info.LastSeq != p.LastSeq || [8]byte(info.Root[:8]) != p.Root {
 		b.addCorruption(KindForeign, name, 0, "nothing: no manifest names it", remedyForeign,
-			"it holds segment %s with root %s, which does not match its name", info.ID, info.Root)
+			"the object holds segment %s with root %s, which does not match its name", info.ID, info.Root)
 		return nil
 	}
 	if p.LastSeq >= b.state.TreeSize {
@@ -74,7 +74,7 @@ func (b *bucketChecker) checkOrphan(name string, p objstore.ParsedSegment) error
 	for _, seq := range []uint64{p.FirstSeq, p.LastSeq} {
 		if same, err := b.matchesTile(t, seq); err == nil && !same {
 			b.addCorruption(KindForeign, name, 0, "nothing: no manifest names it", remedyForeign,
-				"it is a segment of another ledger: its entry %d differs from this ledger's", seq)
+				"the object is a segment of another ledger: its entry %d differs from this ledger's", seq)
 			return nil
 		}
 	}

@@ -26,7 +26,7 @@ func (b *bucketChecker) checkIdentity() error {
 		return err
 	})
 	if errors.Is(err, objstore.ErrNotFound) {
-		b.addCorruption(KindIdentity, objstore.LedgerName, 0, lost, remedyIdentity, "it is missing")
+		b.addCorruption(KindIdentity, objstore.LedgerName, 0, lost, remedyIdentity, "the object is missing")
 		return nil
 	}
 	if !b.reportReadError(KindIdentity, objstore.LedgerName, lost, remedyIdentity, err) {
@@ -65,10 +65,10 @@ func (b *bucketChecker) checkPointers() error {
 	case errors.Is(err, archive.ErrNothingPublished) && len(b.seen.manifests) == 0:
 		b.addNotice(KindNote, objstore.LatestName, "", "nothing has been published yet")
 	case errors.Is(err, archive.ErrNothingPublished):
-		b.addCorruption(KindPointer, objstore.LatestName, 0, lost, remedyMissing, "it is missing")
+		b.addCorruption(KindPointer, objstore.LatestName, 0, lost, remedyMissing, "the object is missing")
 	case !b.reportReadError(KindPointer, objstore.LatestName, lost, remedyPointer, err) && b.hasID &&
 		b.latest.LedgerID != b.identity.LedgerID:
-		b.addCorruption(KindPointer, objstore.LatestName, 0, lost, remedyArchive, "it belongs to ledger %s, but %s says %s", b.latest.LedgerID,
+		b.addCorruption(KindPointer, objstore.LatestName, 0, lost, remedyArchive, "the pointer belongs to ledger %s, but %s says %s", b.latest.LedgerID,
 			objstore.LedgerName, b.identity.LedgerID)
 	}
 	return nil
@@ -83,7 +83,7 @@ func (b *bucketChecker) checkManifests() error {
 			b.places.manifest = named
 			if root, ok := frontierRoot(b.state); !ok || b.state.TreeSize != b.latest.TreeSize || root != b.latest.Root {
 				b.addCorruption(KindPointer, objstore.LatestName, 0, "", remedyPointer,
-					"it records that %s has %d entries with root %s, but it has %d with %s",
+					"the pointer records that %s has %d entries with root %s, but it has %d with %s",
 					named, b.latest.TreeSize, b.latest.Root, b.state.TreeSize, root)
 			}
 		}
@@ -148,7 +148,7 @@ func (b *bucketChecker) readManifest(name string) *manifest.State {
 	}
 	data, err := b.readObject(name, ledger.MaxSnapshotBytes)
 	if errors.Is(err, objstore.ErrNotFound) {
-		b.addCorruption(KindManifest, name, 0, lost, remedyArchiveManifest, "it is listed as the newest manifest but is missing")
+		b.addCorruption(KindManifest, name, 0, lost, remedyArchiveManifest, "the object is listed as the newest manifest but is missing")
 		return nil
 	}
 	if b.reportReadError(KindManifest, name, lost, remedyArchiveManifest, err) {
@@ -157,7 +157,7 @@ func (b *bucketChecker) readManifest(name string) *manifest.State {
 	b.report.Archive.Manifests++
 	if name == b.latest.Manifest && uint64(len(data)) != b.latest.ManifestBytes {
 		b.addCorruption(KindPointer, objstore.LatestName, 0, "which segments the ledger has", remedyPointer,
-			"it records that %s has %d bytes, but it has %d", name, b.latest.ManifestBytes, len(data))
+			"the pointer records that %s has %d bytes, but it has %d", name, b.latest.ManifestBytes, len(data))
 	}
 	parsed, _ := objstore.ParseManifestName(name) // the name has been validated already
 	sum := merkle.Hash(sha256.Sum256(data))
@@ -172,14 +172,14 @@ func (b *bucketChecker) readManifest(name string) *manifest.State {
 	switch {
 	case [8]byte(sum[:8]) != parsed.SHA256 || name == b.latest.Manifest && sum != b.latest.ManifestSHA256:
 		b.addCorruption(KindManifest, name, 0, lost, remedyArchiveManifest,
-			"its SHA-256 is %s, which does not match its name: it was replaced by another manifest", sum)
+			"the manifest's SHA-256 is %s, which does not match its name: it was replaced by another manifest", sum)
 		return nil
 	case parsed.TreeSize != s.TreeSize:
-		b.addCorruption(KindManifest, name, 0, lost, remedyArchiveManifest, "it has %d entries, but its name says %d", s.TreeSize,
+		b.addCorruption(KindManifest, name, 0, lost, remedyArchiveManifest, "the manifest has %d entries, but its name says %d", s.TreeSize,
 			parsed.TreeSize)
 		return nil
 	case b.hasID && s.ClusterID != b.identity.LedgerID:
-		b.addCorruption(KindManifest, name, 0, lost, remedyArchive, "it belongs to ledger %s, but %s says %s", s.ClusterID, objstore.LedgerName,
+		b.addCorruption(KindManifest, name, 0, lost, remedyArchive, "the manifest belongs to ledger %s, but %s says %s", s.ClusterID, objstore.LedgerName,
 			b.identity.LedgerID)
 	}
 	return s
@@ -193,12 +193,13 @@ func (b *bucketChecker) checkState() {
 		b.addCorruption(KindManifest, name, 0, lost, remedyArchiveManifest, "invalid idempotency window: %v", err)
 	}
 	if _, ok := frontierRoot(b.state); !ok {
-		b.addCorruption(KindManifest, name, 0, lost, remedyArchiveManifest, "its ledger tree frontier is not valid for %d entries",
+		b.addCorruption(KindManifest, name, 0, lost, remedyArchiveManifest, "the manifest's ledger tree frontier is not valid "+
+			"for %d entries",
 			b.state.TreeSize)
 	}
 	for i := range b.state.Segments {
 		if s := &b.state.Segments[i]; !s.Object.Exists() {
-			b.addCorruption(KindManifest, name, 0, lostOf(s), remedyArchiveManifest, "it lists no object for segment %s", idOf(s))
+			b.addCorruption(KindManifest, name, 0, lostOf(s), remedyArchiveManifest, "the manifest lists no object for segment %s", idOf(s))
 		}
 	}
 }
@@ -218,7 +219,7 @@ func (b *bucketChecker) checkCheckpoints() error {
 		name := objstore.CheckpointNameAt(size)
 		switch {
 		case c.Size != size:
-			b.addCorruption(KindCheckpoint, name, 0, "", remedyArchive, "it covers %d entries", c.Size)
+			b.addCorruption(KindCheckpoint, name, 0, "", remedyArchive, "the checkpoint covers %d entries", c.Size)
 		case b.state == nil:
 		case size > b.state.TreeSize:
 			b.addNotice(KindLeftOver, name, "nothing: the next publication reuses it if it matches",
@@ -237,7 +238,7 @@ func (b *bucketChecker) checkCheckpoints() error {
 	name := objstore.CheckpointNameAt(b.state.TreeSize)
 	if !slices.Contains(b.seen.checkpoints, b.state.TreeSize) {
 		b.addCorruption(KindCheckpoint, name, 0, "the root against which the newest manifest is verified", remedyPointer,
-			"it is missing")
+			"the object is missing")
 	}
 	b.checkNewest(own)
 	return nil
@@ -273,9 +274,9 @@ func (b *bucketChecker) checkNewest(own []byte) {
 			size)
 	case c.Size < size:
 		b.addCorruption(KindStale, name, 0, "nothing: the newest manifest has its own checkpoint", remedyPointer,
-			"it covers %d entries, but the newest manifest has %d: "+interrupted, c.Size, size)
+			"the checkpoint covers %d entries, but the newest manifest has %d: "+interrupted, c.Size, size)
 	case own != nil && !bytes.Equal(own, note):
-		b.addCorruption(KindCheckpoint, name, int64(differAt(own, note)), "", remedyPointer, "it differs from %s",
+		b.addCorruption(KindCheckpoint, name, int64(differAt(own, note)), "", remedyPointer, "the checkpoint differs from %s",
 			objstore.CheckpointNameAt(size))
 	default:
 		b.commands.checks = append(b.commands.checks, ledgerRoot{size: c.Size, root: c.Root, by: name})
@@ -287,7 +288,7 @@ func (b *bucketChecker) readCheckpoint(name string) (note []byte, c tlog.Checkpo
 	note, err := b.readObject(name, tlog.MaxCheckpointBytes)
 	switch {
 	case errors.Is(err, objstore.ErrNotFound):
-		b.addCorruption(KindCheckpoint, name, 0, lost, remedyMissing, "it is missing")
+		b.addCorruption(KindCheckpoint, name, 0, lost, remedyMissing, "the object is missing")
 		return nil, c, false
 	case err != nil:
 		b.addUnreadable(name, err)
@@ -299,7 +300,7 @@ func (b *bucketChecker) readCheckpoint(name string) (note []byte, c tlog.Checkpo
 	}
 	b.report.Archive.Checkpoints++
 	if b.hasID && !b.identity.HasOrigin(c.Origin) {
-		b.addCorruption(KindCheckpoint, name, 0, lost, remedyArchive, "its origin is %q, but %s says %q", c.Origin, objstore.LedgerName,
+		b.addCorruption(KindCheckpoint, name, 0, lost, remedyArchive, "the checkpoint's origin is %q, but %s says %q", c.Origin, objstore.LedgerName,
 			b.identity.Origin)
 	}
 	return note, c, true

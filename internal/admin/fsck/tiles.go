@@ -102,7 +102,7 @@ func (r *tileReader) compareTile(t merkle.Tile, want []byte) {
 	b.updateCounts(func(c *Checked) { c.Tiles++ })
 	if at := differAt(got, want); at >= 0 {
 		b.addCorruption(KindTile, name, int64(at), lostTile, remedyTile,
-			"it does not match the entries: it has %d bytes, of which the first %d are correct; expected %d", len(got), at, len(want))
+			"the tile does not match the entries: it has %d bytes, of which the first %d are correct; expected %d", len(got), at, len(want))
 	}
 }
 
@@ -144,7 +144,7 @@ func (r *tileReader) checkPartial(t merkle.Tile, size uint64) {
 		}
 		if !bytes.HasPrefix(want, got) || len(got) != t.Width*merkle.HashSize {
 			r.b.addCorruption(KindTile, name, int64(max(0, differAt(got, want[:min(len(want), len(got))]))), "", remedyTile,
-				"it is not the beginning of %s", objstore.TileName(whole))
+				"the tile is not the beginning of %s", objstore.TileName(whole))
 		}
 	})
 }
@@ -208,7 +208,7 @@ func (b *bucketChecker) leafTile(index uint64) ([]merkle.Hash, bool) {
 		return leaves, ok
 	}
 	if above, _, ok := read(1, index/merkle.TileWidth); ok && merkle.RootOf(leaves) != above[index%merkle.TileWidth] {
-		b.addCorruption(KindTile, name, 0, lostTile, remedyTile, "its hash does not match its parent tile")
+		b.addCorruption(KindTile, name, 0, lostTile, remedyTile, "the tile's hash does not match its parent tile")
 		return nil, false
 	}
 	return leaves, true

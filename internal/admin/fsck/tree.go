@@ -114,13 +114,13 @@ func (t *treeCheck) addSegment(table *sstable.Table, s *manifest.Segment, name s
 	}
 	if len(nodes) != len(t.tiles) {
 		t.c.addCorruption(KindLedgerTree, name, 0, "proofs of its entries", t.c.advice.segment,
-			"it stores %d ledger tree nodes, but its entries complete %d", len(nodes), len(t.tiles))
+			"the segment stores %d ledger tree nodes, but its entries complete %d", len(nodes), len(t.tiles))
 		return
 	}
 	for i := range nodes {
 		if nodes[i] != t.tiles[i] {
 			t.c.addCorruption(KindLedgerTree, name, 0, "proofs of its entries", t.c.advice.segment,
-				"its ledger tree node %d is %s, but the computed hash is %s", i, nodes[i], t.tiles[i])
+				"the segment's ledger tree node %d is %s, but the computed hash is %s", i, nodes[i], t.tiles[i])
 			return
 		}
 	}

@@ -43,7 +43,7 @@ func readAuthFrame(r io.Reader) (c authFrame, err error) {
 	}
 	n := int(binary.BigEndian.Uint16(head[2:]))
 	if head[0] > maxSecrets || head[1] != 0 || n > maxReason {
-		return c, errors.New("it does not speak the member protocol")
+		return c, errors.New("the peer does not speak the member protocol")
 	}
 	c.proofs = make([]proof, head[0])
 	for i := range c.proofs {

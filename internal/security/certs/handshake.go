@@ -94,7 +94,7 @@ func (m *Members) DialAny(ctx context.Context, addr string) (net.Conn, error) {
 	return m.dialWithRetry(ctx, addr, false)
 }
 
-var errHungUp = errors.New("it closed the connection during the handshake")
+var errHungUp = errors.New("the peer closed the connection during the handshake")
 
 // dialWithRetry dials again, once, if the peer hangs up. This distinguishes a stopping process,
 // which hangs up only once, from a peer without TLS, which always hangs up.
@@ -104,8 +104,8 @@ func (m *Members) dialWithRetry(ctx context.Context, addr string, checkHost bool
 			return conn, err
 		}
 	}
-	return nil, &Refusal{Reason: "it closes TLS connections, but this node requires TLS (cluster.tls); the peer may also be stopping, " +
-		"or down behind a proxy"}
+	return nil, &Refusal{Reason: "the peer closes TLS connections, but this node requires TLS (cluster.tls); " +
+		"it may also be stopping, or down behind a proxy"}
 }
 
 func (m *Members) dialOnce(ctx context.Context, addr string, checkHost bool) (net.Conn, error) {
@@ -154,7 +154,7 @@ func (m *Members) dialOnce(ctx context.Context, addr string, checkHost bool) (ne
 			return nil, errHungUp
 		}
 	case !asked:
-		err = &Refusal{Reason: "it did not request a client certificate, so it is not a member (cluster.tls_ca_file)"}
+		err = &Refusal{Reason: "the peer did not request a client certificate, so it is not a member (cluster.tls_ca_file)"}
 	case c.conn.ConnectionState().NegotiatedProtocol == "":
 		err = c.authenticatePeer(nil)
 	default:

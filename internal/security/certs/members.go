@@ -110,7 +110,7 @@ func NewMembers(opt MembersOptions) (*Members, error) {
 // ledger. A certificate that names no member passes, because its holder has proved a secret.
 func (m *Members) Verify(id uint64, state tls.ConnectionState) error {
 	if len(state.PeerCertificates) == 0 {
-		return errors.New("it presented none")
+		return errors.New("the peer presented no certificate")
 	}
 	used := m.used.Load()
 	is, err := memberInCert(state.PeerCertificates[0])

@@ -97,7 +97,8 @@ func keyFileReason(err error) error {
 }
 
 // ReadOwnKeyFile returns the keys in the node's data directory, or none if the key file does not
-// exist. It tolerates a mode that RestrictKeyFile would fix. Errors are of type *KeyFileError.
+// exist. It accepts a group-writable file, because RestrictKeyFile can correct that mode. Errors
+// are of type *KeyFileError.
 func ReadOwnKeyFile(fsys vfs.FS, dir string) ([]*sign.Key, error) {
 	name := path.Join(dir, KeyFileName)
 	if _, err := fsys.Stat(name); errors.Is(err, fs.ErrNotExist) {

@@ -36,12 +36,13 @@ func (d *Daemon) keyToKeepOrigin(state *sign.State, origin string) (*sign.Key, e
 		return v.key, v.err
 	}
 	*v = originCheck{at: now}
-	problem := "it was not signed by any signing key that this node holds"
+	problem := "the checkpoint was not signed by any signing key that this node holds"
 	key, last := d.signerOfLast(state, origin, now)
 	switch {
 	case key == nil:
 	case state != nil && state.Restored != "" && last.Size < state.Shown.Size:
-		problem = fmt.Sprintf("it covers %d entries, but the ledger has published %d: it may be left over from an earlier restore", last.Size, state.Shown.Size)
+		problem = fmt.Sprintf("the checkpoint covers %d entries, but the ledger has published %d: it may be left "+
+			"over from an earlier restore", last.Size, state.Shown.Size)
 	default:
 		problem, v.err = d.compareExternal(last)
 	}

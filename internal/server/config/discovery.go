@@ -76,8 +76,8 @@ func bootstrapFields(c *Cluster) []field {
 	return []field{
 		{key: "cluster.name", flag: "cluster-name", to: nameValue{&c.Name}, help: "cluster name; discovery finds only nodes with the same name"},
 		{key: "cluster.expect", flag: "expect", to: countValue{&c.Expect, 0, bootstrap.MaxInitialMembers},
-			help: "number of empty nodes that bootstrap a new ledger if discovery finds no existing one; " +
-				"later nodes join it; 0 never bootstraps by discovery"},
+			help: "number of empty nodes needed to bootstrap a ledger by discovery; " +
+				"if a ledger already exists, the node joins it; 0 disables bootstrap by discovery"},
 		{key: "cluster.secret", to: secretValue{&c.Secret},
 			help: "shared secret of the members, at least 32 characters, instead of secret_file; never logged"},
 	}

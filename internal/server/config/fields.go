@@ -69,7 +69,8 @@ func identityFields(c *Config) []field {
 			to:   peersValue{&c.Cluster.Initial},
 			help: "raft addresses of all initial members; must be the same on each of them"},
 		{key: "cluster.initial_absent", flag: "initial-absent", to: idsValue{&c.Cluster.InitialAbsent},
-			help: "initial members to bootstrap without, which join later; must be the same on the remaining members"},
+			help: "IDs of the initial members that are absent during bootstrap and join later; " +
+				"must be the same on all members that bootstrap"},
 		{key: "cluster.bootstrap", short: "SCRIBE_BOOTSTRAP", flag: "bootstrap",
 			to: boolValue{&c.Cluster.Bootstrap}, help: "bootstrap a single-node cluster for others to join"},
 		{key: "cluster.join", short: "SCRIBE_JOIN", flag: "join",
@@ -81,10 +82,10 @@ func identityFields(c *Config) []field {
 			help: "allow sending the join key to another machine over plain HTTP, where it can be intercepted"},
 		{key: "cluster.learner", to: boolValue{&c.Cluster.Learner}, help: "remain a non-voting learner after joining"},
 		{key: "cluster.voters", to: countValue{&c.Cluster.Voters, 0, 64},
-			help: "number of voters up to which joining members are promoted; the rest become standbys; 0 promotes all"},
+			help: "target number of voters; once it is reached, joining members become standbys; 0 means no limit"},
 		{key: "cluster.replace_after", unitHint: "m", to: durationValue{&c.Cluster.ReplaceAfter, 0, century},
-			help: "permanently remove a member that no node has contacted for this long (at least 3s) and " +
-				"promote a standby; 0 disables replacement"},
+			help: "time after which an unreachable member is permanently removed and a standby is promoted; " +
+				"at least 3s; 0 disables replacement"},
 		{key: "cluster.auto_confirm_upgrade", to: boolValue{&c.Cluster.AutoConfirm},
 			help: "confirm an upgrade as soon as every member runs the new version (prevents downgrade)"},
 		{key: "cluster.tls_ca_file", to: pathValue(&c.Cluster.TLSCAFile, "a PEM file"),
@@ -100,8 +101,8 @@ func identityFields(c *Config) []field {
 			help: "file with the shared secret that authenticates members; must not be readable by other " +
 				"users; enables TLS between members even without certificates"},
 		{key: "cluster.tls", to: choiceValue{&c.Cluster.TLS, []string{"off", "accept", "require"}},
-			help: "TLS between members; accept allows both TLS and plaintext connections, and uses TLS " +
-				"with members that support it"},
+			help: "TLS mode for connections between members; with accept, the node uses TLS where possible but also " +
+				"allows plaintext"},
 	}
 }
 
@@ -120,20 +121,21 @@ func tlsFields(c *TLS) []field {
 func accessFields(c *Access) []field {
 	return []field{
 		{key: "access.admin_key_file", flag: "admin-key-file", to: pathValue(&c.AdminKeyFile, "a file"),
-			help: "file with the first access key, named admin, which permanently protects an unprotected " +
-				"ledger; must not be readable by other users"},
+			help: "file with the ledger's first access key, which is named admin; " +
+				"setting it turns on authentication permanently; must not be readable by other users"},
 		{key: "access.reserved_prefix", to: prefixValue{&c.ReservedPrefix},
 			help: "key prefix for the protected ledger's own entries, which clients cannot write"},
 		{key: "access.offline_grace", to: durationValue{&c.OfflineGrace, time.Second, 24 * time.Hour},
-			help: "how long a node without leader contact keeps accepting the access keys it knows before it responds with 503"},
+			help: "how long a node keeps accepting known access keys after it loses contact with the leader; " +
+				"it then responds with 503"},
 		{key: "access.trusted_proxies", to: networksValue{&c.TrustedProxies},
 			help: "proxies whose X-Forwarded-For header is trusted to identify the client"},
 		{key: "access.cors_origins", to: originsValue{&c.CORSOrigins},
-			help: "origins allowed to use the API from a browser; * allows all, but without " +
-				"browser-supplied passwords and certificates"},
+			help: "origins allowed to call the API from a browser; * allows any origin, but browsers then cannot use " +
+				"stored passwords or client certificates"},
 		{key: "access.audit_file", to: pathValue(&c.AuditFile, "a file"),
-			help: "file that records rejected requests, access key and membership changes, and admin calls " +
-				"as JSON lines; empty disables it"},
+			help: "audit log file, in JSON lines; it records rejected requests, admin calls, and changes to access " +
+				"keys and membership; empty disables the audit log"},
 	}
 }
 
@@ -184,8 +186,8 @@ func limitFields(c *Limits) []field {
 		{key: "limits.max_header_bytes", to: sizeValue{&c.MaxHeaderBytes, 16 << 10, 1 << 20},
 			help: "maximum size of the request line and headers; the longest key needs 12 KiB when percent-encoded"},
 		{key: "limits.memory_bytes", to: sizeValue{&c.MemoryBytes, 0, unbounded},
-			help: "memory available to the node; default sizes shrink below 2 GiB; 0 uses the cgroup limit " +
-				"or the machine's memory"},
+			help: "memory available to the node; if it is less than 2 GiB, some default sizes are reduced; " +
+				"0 uses the cgroup limit or the machine's memory"},
 		{key: "limits.requests_per_second", to: countValue{&c.Caller.RequestsPerSecond, 0, 1_000_000_000},
 			help: "request rate per access key, or per address for requests without one; 0 means no limit"},
 		{key: "limits.bytes_per_second", to: sizeValue{&c.Caller.BytesPerSecond, 0, unbounded},
@@ -210,27 +212,29 @@ func storageFields(c *Storage) []field {
 			help: "age at which the memtable is sealed; 0 seals by size only"},
 		{key: "storage.wal_file_bytes", to: sizeValue{&c.WALFileBytes, 1 << 20, 1 << 30}, help: "size of each write-ahead log file"},
 		{key: "storage.wal_append", to: choiceValue{&c.WALAppend, []string{"pwrite", "stores"}},
-			help: "how the log is written: pwrite and fdatasync, or stores into the mapping and msync"},
+			help: "write method of the write-ahead log; pwrite calls pwrite and fdatasync; " +
+				"stores writes to the memory-mapped file and calls msync"},
 		{key: "storage.block_bytes", to: cappedSizeValue{sizeValue{&c.BlockBytes, 1 << 10, MaxBlockBytes}, 1 << 20},
-			help: "uncompressed size of a segment's data blocks; larger values up to 1MiB are accepted and treated as 64KiB"},
+			help: "uncompressed size of a segment's data blocks; a value between 64KiB and 1MiB is accepted but reduced to 64KiB"},
 		{key: "storage.block_cache_bytes", to: sizeValue{&c.BlockCacheBytes, 0, unbounded},
 			help: "size of the cache of decompressed blocks; 0 disables it"},
 		{key: "storage.compression", to: choiceValue{&c.Compression, []string{"zstd", "s2", "none"}},
 			help: "compression for segment blocks; incompressible blocks are stored as they are"},
 		{key: "storage.keep_log_bytes", to: sizeValue{&c.KeepLogBytes, 0, unbounded},
-			help: "amount of already sealed log to retain for lagging members; 0 retains none"},
+			help: "amount of log to retain after sealing, for lagging members; 0 retains none"},
 		{key: "storage.keep_log_age", to: durationValue{&c.KeepLogAge, 0, century},
-			help: "how long to retain already sealed log for lagging members; 0 retains none"},
+			help: "how long to retain the log after sealing, for lagging members; 0 retains none"},
 		{key: "storage.disk_reserve_bytes", to: sizeValue{&c.DiskReserveBytes, 0, unbounded},
-			help: "free space below which writes are rejected, in addition to the space needed to seal the " +
-				"memtable; 0 means 1% of the file system, at most 1 GiB, at least a log file and 16 MiB"},
+			help: "disk space to keep free; writes are rejected when free space falls below this reserve plus the " +
+				"space needed to seal the memtable; 0 reserves 1% of the file system (at least one log file plus " +
+				"16 MiB, at most 1 GiB)"},
 		{key: "storage.compact_fan_in", to: countValue{&c.CompactFanIn, 0, 32},
-			help: "minimum number of adjacent segments per compaction, quadrupled under heavy write load; " +
-				"0 compacts only on request"},
+			help: "minimum number of adjacent segments per compaction; " +
+				"the minimum is four times as high under heavy write load; 0 compacts only on request"},
 		{key: "storage.compact_max_bytes", to: sizeValue{&c.CompactMaxBytes, 64 << 10, 16 << 30},
 			help: "maximum size of a segment produced by compaction"},
 		{key: "storage.compact_bytes_per_second", to: sizeValue{&c.CompactBytesPerSecond, 0, unbounded},
-			help: "compaction write rate, raised at 32 or more segments; 0 means no limit"},
+			help: "rate limit for compaction writes; the limit is raised while there are 32 or more segments; 0 means no limit"},
 	}
 }
 
@@ -243,7 +247,8 @@ func raftFields(c *Raft) []field {
 		{key: "raft.election_max", unitHint: "ms", to: durationValue{&c.ElectionMax, 2 * time.Millisecond, time.Hour},
 			help: "maximum election timeout; greater than election_min"},
 		{key: "raft.snapshot_bytes_per_second", to: sizeValue{&c.SnapshotBytesPerSecond, 0, unbounded},
-			help: "rate limit for sending segments to catching-up members, in total, and for fetching them; 0 means no limit"},
+			help: "rate limit for transferring segments to lagging members; " +
+				"it applies separately to a node's total sending and to its fetching; 0 means no limit"},
 	}
 }
 
@@ -295,7 +300,7 @@ func storeFields(c *S3) []field {
 		{key: "tier.s3.sse_kms_key_id", to: textValue{p: &c.SSEKMSKeyID, description: "the id of a key"},
 			help: "KMS key for aws:kms; empty uses the account's default"},
 		{key: "tier.s3.part_bytes", to: sizeValue{&c.PartBytes, 5 << 20, 64 << 20},
-			help: "part size for multipart uploads, and the segment size at which they are used"},
+			help: "part size for multipart uploads; larger segments are uploaded in parts"},
 	}
 }
 
@@ -304,7 +309,8 @@ func policyFields(c *Policy) []field {
 		{key: "tier.policy.min_age", to: durationValue{&c.MinAge, 0, century},
 			help: "age at which a segment is uploaded"},
 		{key: "tier.policy.max_local_bytes", to: sizeValue{&c.MaxLocalBytes, 0, unbounded},
-			help: "total size of local segments above which uploaded ones are evicted, least read first; 0 disables eviction"},
+			help: "target for the total size of local segments; above it, the node evicts uploaded segments, " +
+				"starting with the least read; 0 disables eviction"},
 		{key: "tier.policy.interval", to: durationValue{&c.Interval, 10 * time.Millisecond, 24 * time.Hour},
 			help: "interval between passes of the tier daemon"},
 		{key: "tier.policy.delete_after", unitHint: "h", to: durationValue{&c.DeleteAfter, time.Second, century},

@@ -90,7 +90,7 @@ The file is UTF-8, or UTF-16 with a byte-order mark. Variables and flags accept 
 | choice | case-insensitive: '"INFO"', '"S3"' |
 | boolean | 'true' or 'false'; in variables also '1', '0', 'yes', 'no', 'on', 'off' |
 | list | '["a", "b"]' or '"a,b"' |
-| path | '~/' is the home directory, unless the path exists under a directory named '~' |
+| path | a leading '~/' expands to the home directory. If the path already exists under a directory literally named '~', it is not expanded |
 | 'tier.s3.prefix' | with or without surrounding slashes |
 
 [scribe.example.toml](scribe.example.toml) lists every key with its default.

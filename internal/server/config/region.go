@@ -28,19 +28,21 @@ func defaultRegions() Regions {
 func regionFields(c *Regions) []field {
 	return []field{
 		{key: "regions.preferred", to: regionsValue{&c.Preferred},
-			help: "regions for the leader, most preferred first; must be the same on each voter; empty means any region"},
+			help: "regions in which the leader should run, in order of preference; must be the same on each voter; " +
+				"empty means any region"},
 		{key: "regions.return_after", to: durationValue{&c.ReturnAfter, time.Second, 24 * time.Hour},
-			help: "how long a voter in a more preferred region must keep up before it is made leader; 20 " +
-				"times as long after a leadership transfer"},
+			help: "time that a voter in a more preferred region must stay caught up before it becomes leader; " +
+				"a manual leadership transfer multiplies this time by 20"},
 		{key: "regions.fence_after", to: optionalDuration{durationValue{&c.FenceAfter, time.Second, 20 * time.Second}},
-			help: "the leader rejects writes after this long without a response from the other regions; " +
+			help: "time without a response from the other regions after which the leader rejects writes; " +
 				"must be the same on each member; 0 disables fencing"},
 		{key: "regions.compress", to: boolValue{&c.Compress}, help: "compress traffic to members in other regions"},
 		{key: "regions.bytes_per_second", to: sizeValue{&c.BytesPerSecond, 0, unbounded},
-			help: "rate limit for traffic to each other region, at least 256KiB; heartbeats and traffic to " +
-				"voters are counted but never delayed; 0 means no limit"},
+			help: "rate limit for traffic to each remote region; at least 256KiB, or 0 for no limit; " +
+				"heartbeats and traffic to voters count toward the limit but are never delayed"},
 		{key: "regions.placement", to: placementValue{listValue{&c.Placement}},
-			help: "region=prefix items; a listed region keeps locally only the segments with keys under its prefixes"},
+			help: "key prefixes that each region stores locally; a listed region keeps only the segments that " +
+				"contain keys under its prefixes"},
 	}
 }
 

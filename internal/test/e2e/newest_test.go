@@ -60,7 +60,7 @@ func TestVerifyNewest(t *testing.T) {
 	all()
 	verify(0, "has 1500 live and 0 deleted keys", "--prefix", "many/") // two pages
 
-	verify(5, "value has SHA-256", "a", "--latest", "--value", "w")
+	verify(5, "got SHA-256", "a", "--latest", "--value", "w")
 	verify(5, "the key has no version", "b", "--latest", "--value", "v")
 	verify(2, "the range is empty", "--start", "b", "--end", "a")
 	verify(2, "accepts 0 arg", "a", "--prefix", "a")

@@ -65,7 +65,7 @@ func (s *Store) classifyError(ctx context.Context, op, key string, err error) er
 	e.Temporary = temporary
 	switch {
 	case status >= 300 && status < 400:
-		e.Err = fmt.Errorf("%w, %q and not %q: %w", objstore.ErrRegion, resp.Response.Header.Get("X-Amz-Bucket-Region"),
+		e.Err = fmt.Errorf("%w (%q, but %q is configured): %w", objstore.ErrRegion, resp.Response.Header.Get("X-Amz-Bucket-Region"),
 			s.opts.Region, summarizeResponse(status, api))
 	case cause != nil:
 		e.Err = fmt.Errorf("%w: %w", cause, summarizeResponse(status, api))

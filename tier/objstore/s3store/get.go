@@ -71,7 +71,7 @@ func (s *Store) checkResponse(key string, off, n int64, out *s3.GetObjectOutput)
 	if off > 0 || n != objstore.Rest {
 		first, last, total, ok := parseContentRange(aws.ToString(out.ContentRange))
 		if !ok {
-			return objstore.Object{}, 0, fmt.Errorf("%w: it ignores ranges", objstore.ErrNoStore)
+			return objstore.Object{}, 0, fmt.Errorf("%w: the Range header was ignored", objstore.ErrNoStore)
 		}
 		want, err := objstore.Span(total, off, n)
 		if err != nil {

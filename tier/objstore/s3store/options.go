@@ -82,9 +82,9 @@ func (o Options) withDefaults() (Options, error) {
 	case o.Parallel < 1 || o.Parallel > maxParallel:
 		return o, invalidOptionf("%d parallel parts, must be 1 to %d", o.Parallel, maxParallel)
 	case o.PartTries < 1 || o.Timeout < 0 || o.MinBytesPerSecond < 0:
-		return o, invalidOptionf("a setting is negative")
+		return o, invalidOptionf("the number of tries per part, the timeout or the minimum transfer rate is negative")
 	case o.LockMode != "" && (o.lockMode() == "" || o.Retention <= 0):
-		return o, invalidOptionf("object lock %q for %v", o.LockMode, o.Retention)
+		return o, invalidOptionf("invalid object lock mode %q or retention %v", o.LockMode, o.Retention)
 	case o.Encryption != "" && o.Encryption != string(types.ServerSideEncryptionAes256) &&
 		o.Encryption != string(types.ServerSideEncryptionAwsKms):
 		return o, invalidOptionf("server-side encryption %q must be AES256 or aws:kms", o.Encryption)
