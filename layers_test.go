@@ -198,7 +198,7 @@ func TestFileAccessGoesThroughVFS(t *testing.T) {
 		// These work on the operator's files or on the network, not on a node's data.
 		"cmd", "client", "httpapi", "internal/admin", "internal/security/certs",
 		"internal/storage/objopen", "internal/storage/readonly",
-		"internal/cluster/discovery/finder_udp.go",
+		"internal/cluster/discovery/finder_udp.go", "internal/cluster/discovery/sockopt_unix.go",
 	}
 	for _, f := range sourceFiles(t) {
 		if !f.isTest && !isUnder(f.name, exempt) {

@@ -2,15 +2,12 @@ package discovery
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"net/netip"
 	"slices"
 	"strconv"
 	"syscall"
-
-	"golang.org/x/sys/unix"
 )
 
 // A link is a local address on an interface that is up.
@@ -80,10 +77,7 @@ type sockets struct{ v4, v6 *net.UDPConn }
 // multicast.
 func listenShared(ctx context.Context, network string, port uint16) (*net.UDPConn, error) {
 	config := net.ListenConfig{Control: func(_, _ string, raw syscall.RawConn) error {
-		return controlFD(raw, func(fd int) error {
-			return errors.Join(unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEADDR, 1),
-				unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEPORT, 1))
-		})
+		return controlFD(raw, sharePort)
 	}}
 	conn, err := config.ListenPacket(ctx, network, fmt.Sprintf(":%d", port))
 	if err != nil {
@@ -115,22 +109,4 @@ func (s sockets) sendBeacon(beacon []byte, r route, port uint16) error {
 	}
 	_, err := conn.WriteToUDPAddrPort(beacon, netip.AddrPortFrom(r.to.WithZone(strconv.Itoa(r.index)), port))
 	return err
-}
-
-// joinGroup subscribes a socket to the route's group and selects the route's link for its next
-// multicast.
-func (r route) joinGroup(fd int) error {
-	var joined, chosen error
-	if r.to.Is4() {
-		own := r.prefix.Addr().As4()
-		joined = unix.SetsockoptIPMreq(fd, unix.IPPROTO_IP, unix.IP_ADD_MEMBERSHIP, &unix.IPMreq{Multiaddr: r.to.As4(), Interface: own})
-		chosen = unix.SetsockoptInet4Addr(fd, unix.IPPROTO_IP, unix.IP_MULTICAST_IF, own)
-	} else {
-		joined = unix.SetsockoptIPv6Mreq(fd, unix.IPPROTO_IPV6, unix.IPV6_JOIN_GROUP, &unix.IPv6Mreq{Multiaddr: r.to.As16(), Interface: uint32(r.index)})
-		chosen = unix.SetsockoptInt(fd, unix.IPPROTO_IPV6, unix.IPV6_MULTICAST_IF, r.index)
-	}
-	if errors.Is(joined, unix.EADDRINUSE) { // already joined
-		joined = nil
-	}
-	return errors.Join(joined, chosen)
 }
