@@ -55,8 +55,8 @@ func openSegments(note *string, asOf *uint64, verifiers []string) (*segmentChain
 	return &segmentChain{checkpoint: c, note: *note, next: *asOf}, nil
 }
 
-// verifyNext checks that the ledger has recorded the segment, and that it ends where the previous
-// one starts.
+// verifyNext checks that the ledger has recorded the segment, and that the segment ends just before
+// s.next. Segments are verified from newest to oldest.
 func (s *segmentChain) verifyNext(w *wireRecorded) (d tlog.Descriptor, err error) {
 	if w.Entry == nil || w.Entry.Record == nil || w.Entry.Index == nil || w.Entry.Proof == nil || w.Value == nil {
 		return d, invalidProof("document", "a segment field is missing")

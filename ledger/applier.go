@@ -68,7 +68,7 @@ type applier struct {
 	receipts []missingLeaf   // receipts of pending entries
 }
 
-// A missingLeaf is a location to fill with a pending entry's leaf hash once it is computed.
+// A missingLeaf records where to store a pending entry's leaf hash once the hash is computed.
 type missingLeaf struct {
 	seq  uint64
 	leaf *merkle.Hash

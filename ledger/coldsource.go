@@ -7,8 +7,8 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// errObjectCompacted is returned when the object of a segment that has since been compacted cannot
-// be read. The object may have been garbage collected.
+// errObjectCompacted is returned when a segment's object cannot be read and the segment has been
+// compacted. The object may have been garbage collected.
 var errObjectCompacted = errors.New(
 	"the segment was compacted and its object deleted; reads resume once this node has the new object")
 

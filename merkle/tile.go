@@ -29,8 +29,9 @@ type Tile struct {
 	Width int
 }
 
-// TileWidthAt returns the width of a tile in a tree of size leaves: 256, less at the right edge,
-// and 0 beyond it.
+// TileWidthAt returns the width of a tile in a tree with the given number of leaves. The width is
+// 256 for a full tile, smaller for a partial tile at the right edge, and 0 for a tile past that
+// edge.
 func TileWidthAt(level int, index, size uint64) int {
 	n := size >> (TileHeight * uint(max(level, 0)))
 	full := n / TileWidth

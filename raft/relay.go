@@ -17,7 +17,7 @@ type relayTarget struct {
 	due     bool   // send a message in the next Ready, even if there are no entries
 }
 
-// A relaySet is a node's state as a relay.
+// A relaySet tracks the members to which this node relays entries.
 type relaySet struct {
 	targets []*relayTarget // members that request entries from this node
 	sent    uint64         // number of entries relayed to them

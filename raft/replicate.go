@@ -20,7 +20,8 @@ func (c *Core) setPeers() {
 		case mb.ID == c.cfg.ID:
 		case len(old) > 0 && old[0].id == mb.ID:
 			p := old[0]
-			if p.removedIndex != 0 || !c.members.HasInstance(p.id, p.instance) { // the ID belongs to a new instance
+			// the ID belongs to a new instance
+			if p.removedIndex != 0 || !c.members.HasInstance(p.id, p.instance) {
 				p = &peer{id: mb.ID, instance: mb.Instance, createdRound: c.round, next: c.log.last()}
 			}
 			peers, old = append(peers, p), old[1:]

@@ -259,7 +259,8 @@ func TestSlowFollowerBoundsItsMemory(t *testing.T) {
 			t.Fatalf("%d bytes in memory", s.TailBytes)
 		}
 	}
-	testkit.NoError(t, n.apply(n.lastDispatched())) // the apply loop was stalled until now, which paused dispatch
+	// the apply loop was stalled until now, which paused dispatch
+	testkit.NoError(t, n.apply(n.lastDispatched()))
 	n.run(t)
 	if s := n.core.Status(); s.Applied != 99 {
 		t.Fatalf("applied %d of 99 committed", s.Applied)

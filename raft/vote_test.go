@@ -10,7 +10,8 @@ import (
 // durable.
 func TestVoteInAKnownTermIsWritten(t *testing.T) {
 	n := startNode(t, voters(1, 2, 3)...)
-	testkit.NoError(t, n.core.Step(vote(3, 4, 0, 0))) // grants the vote, then learns a later term from a reply
+	// grants the vote, then learns a later term from a reply
+	testkit.NoError(t, n.core.Step(vote(3, 4, 0, 0)))
 	n.run(t)
 	testkit.NoError(t, n.core.Step(Message{Kind: MsgAppendReply, ClusterID: testCluster, From: 3, To: 1, Term: 6}))
 	n.run(t)

@@ -77,8 +77,8 @@ func (r *roundTrip) add(sample time.Duration) {
 	r.mean += (sample - r.mean) / 8
 }
 
-// sendProbe requests an echo if the peer supports it. Pongs cannot measure the round trip, because
-// they are also sent unsolicited in the middle of frames.
+// sendProbe requests an echo if the peer supports it. Pongs cannot be used to measure the round
+// trip, because the peer also sends them without a ping while it is receiving a frame.
 func (s *stream) sendProbe(w *writer, l *link) error {
 	if s.class != Messages || l.level < levelRegions || s.peer.placement().region == "" {
 		return nil

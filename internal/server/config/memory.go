@@ -28,7 +28,8 @@ func (m Memory) String() string { return fmt.Sprintf("%dMiB of memory (%s)", m.B
 // Small reports whether there is less memory than the defaults assume.
 func (m Memory) Small() bool { return m.Bytes > 0 && m.Bytes < fullMemory }
 
-// Scale reduces a default size in proportion to a small memory limit, rounded to whole MiB.
+// Scale reduces a default size proportionally if the memory limit is small. A reduced size is
+// rounded down to whole MiB and is at least 1 MiB.
 func (m Memory) Scale(size int64) int64 {
 	if !m.Small() {
 		return size

@@ -15,8 +15,8 @@ import (
 // is likely to be in transit.
 const minIdleTime = 100 * time.Millisecond
 
-// firstRequestGrace is how long a shutdown waits for a first request, which may follow a handshake,
-// or for the rest of a request's headers.
+// firstRequestGrace is how long a shutdown waits for a connection to send its first request
+// (including any handshake) or to finish sending a request's headers.
 const firstRequestGrace = 500 * time.Millisecond
 
 // MaxConnsFor returns the largest Options.MaxConns that needs at most the given number of file

@@ -48,8 +48,9 @@ func (b *bucket) isBadObjectError(err error) bool {
 		errors.As(err, &cold) && cold.Object == o.name || errors.As(err, &failed) && failed.Key == o.name
 }
 
-// injectBadObject makes a recorded object bad for a long time. The object may be uploaded again
-// from a local file meanwhile, so the fault is skipped while a machine is about to be removed.
+// injectBadObject makes the object of a recorded segment corrupt or unreadable for a long time. It
+// does nothing while a machine is about to be removed, because that machine's file may be needed to
+// upload the object again.
 func (b *bucket) injectBadObject() {
 	w := b.w
 	if w.hasBadMedia() || !w.admin.isIdle() || b.hasCorruptObject() {
