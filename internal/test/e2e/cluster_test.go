@@ -333,14 +333,23 @@ var (
 	portsTried atomic.Int64
 )
 
-// freePorts returns n unused addresses below the system's ephemeral port range.
+// listenOnFreePort listens on an unused port below the system's ephemeral port range.
+func listenOnFreePort() net.Listener {
+	for {
+		port := 10_000 + (firstPort+portsTried.Add(1))%20_000
+		if l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port)); err == nil {
+			return l
+		}
+	}
+}
+
+// freePorts returns n unused addresses for child processes. This process must use listenOnFreePort
+// instead: a child that another test is starting holds a copy of the closed listener until it calls
+// exec, so the port may not be free immediately.
 func freePorts(t testing.TB, n int) (addrs []string) {
 	t.Helper()
 	for len(addrs) < n {
-		l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", 10_000+(firstPort+portsTried.Add(1))%20_000))
-		if err != nil {
-			continue
-		}
+		l := listenOnFreePort()
 		l.Close()
 		addrs = append(addrs, l.Addr().String())
 	}

@@ -107,11 +107,7 @@ func (l *links) proxyHTTP(from, to *peer) string {
 }
 
 func (l *links) listen(serve func(net.Conn)) string {
-	l.t.Helper()
-	listener, err := net.Listen("tcp", freePorts(l.t, 1)[0])
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	listener := listenOnFreePort()
 	l.running.Go(func() {
 		for {
 			conn, err := listener.Accept()

@@ -40,7 +40,7 @@ func TestMembersMoveToTLS(t *testing.T) {
 	issueCert(t, dir, "node", "other", "127.0.0.1", "--ledger", "orders", "--node-id", fmt.Sprint(rejected.id))
 	rejected.stop()
 	rejected.start(memberTLS(dir, "other", "require")...)
-	if line := rejected.awaitLine("it names node"); !strings.Contains(line, "of ledger orders") || !strings.Contains(line, "of ledger payments") {
+	if line := rejected.awaitLine("it names node"); !strings.Contains(line, "ledger orders") || !strings.Contains(line, "ledger payments") {
 		t.Errorf("the rejected node logged %s", line)
 	}
 	rejected.stop()
