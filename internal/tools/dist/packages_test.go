@@ -89,7 +89,7 @@ func testPurge(m *machine) {
 	// typed purges on a terminal, and types the reply once the prompt appears.
 	typed := func(input string) string {
 		return `: > /tmp/screen; shown() { until grep -q "$1" /tmp/screen; do sleep 0.1; done; }
-			{ shown 'for good'; printf '` + input + `'; shown 'Script done'; } | script -qefc 'apt-get purge -y scribe' /tmp/screen`
+			{ shown 'permanently'; printf '` + input + `'; shown 'Script done'; } | script -qefc 'apt-get purge -y scribe' /tmp/screen`
 	}
 	const install = "dpkg -i /dist/1/*.deb; systemctl start scribe;"
 	m.run(install + "scribe put greeting hello")
