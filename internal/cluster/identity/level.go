@@ -9,7 +9,12 @@ package identity
 //	2  access keys, and the commands and manifests that contain them
 //	3  signed checkpoints, signing keys and the signing protocol
 //	4  member regions
-const Level = 4
+//	5  signing keys on every voter, and additions to proofs
+const Level = 5
+
+// LevelProofs is the feature level that adds signing key distribution without TLS, and additions to
+// proofs.
+const LevelProofs = 5
 
 // LevelRegions is the feature level that adds regions to the membership.
 const LevelRegions = 4

@@ -134,6 +134,8 @@ func featureOf(level uint16) string {
 		return "signed checkpoints"
 	case identity.LevelRegions:
 		return "regions of members"
+	case identity.LevelProofs:
+		return "faster proofs, and neighbor proofs for access keys with prefixes"
 	}
 	return unknownFeature
 }
