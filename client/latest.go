@@ -30,7 +30,9 @@ type Latest struct {
 	Recorded   time.Time // when the proof's newest segment was recorded; zero if it has none
 	Segments   int       // number of segments in the proof
 
-	note string // the signed note of Checkpoint
+	note    string // the signed note of Checkpoint
+	data    []byte // the value of Newest, verified against its record, if hasData is set
+	hasData bool
 }
 
 // Live reports whether the key had a value.
@@ -169,6 +171,12 @@ type LatestOptions struct {
 // and those of the first checkpoint that the server returns. The server may have to seal a segment
 // to achieve this. Options.MaxAge applies to the entries that the result covers.
 func (c *Client) VerifyLatest(ctx context.Context, key string, o LatestOptions) (*Latest, error) {
+	return c.proveLatest(ctx, key, o, false)
+}
+
+// proveLatest implements VerifyLatest. If withValue is set, it also asks for the value, which the
+// server may omit.
+func (c *Client) proveLatest(ctx context.Context, key string, o LatestOptions, withValue bool) (*Latest, error) {
 	ctx, err := c.startBoundedRead(ctx, o.Consistency)
 	if err != nil {
 		return nil, err
