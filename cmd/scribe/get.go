@@ -27,7 +27,7 @@ type getCmd struct {
 	asOfSeq     string
 	asOfTime    string
 	consistency client.Consistency
-	trust       verifyFlags
+	trust       trustFlags
 }
 
 func newGetCommand(run *runner, env *environment, out *printer, exit *exitPolicy) *cobra.Command {
@@ -57,8 +57,7 @@ a ledger with regions signs times.`,
 	cmd.Flags().StringVar(&gc.asOfTime, "as-of-time", "", "read the newest version at or before `TIME`, such as "+timeForms)
 	cmd.Flags().BoolVar(&gc.consistency.Stale, "stale", false, "read the queried node's local state, even if it lags")
 	cmd.Flags().DurationVar(&gc.consistency.MaxStaleness, "max-staleness", 0, "like --stale, but limit how old the state can be")
-	cmd.Flags().StringArrayVar(&gc.trust.keys, "key", nil,
-		"verify the response with this `VERIFIER_OR_FILE`, as scribe verify does")
+	gc.trust.addFlags(cmd)
 	cmd.MarkFlagsMutuallyExclusive("seq", "as-of-seq", "as-of-time")
 	return run.withClientOrArchive(cmd, gc.run)
 }
@@ -75,7 +74,7 @@ func (gc *getCmd) run(ctx context.Context, c *client.Client, args []string) erro
 		gc.consistency.Stale = true
 		c.RequireSignedTime()
 	}
-	if _, err := configureTrust(gc.env, gc.exit, c, &gc.trust); err != nil {
+	if err := gc.trust.apply(gc.env, gc.exit, c); err != nil {
 		return err
 	}
 	v, err := c.Get(ctx, args[0], client.GetOptions{Version: version, Consistency: gc.consistency})
