@@ -86,6 +86,10 @@ type Options struct {
 	// fails unless its response has a signed time. Set it if the first server contacted is not
 	// trusted. It requires Verifiers. By default, signed times are required once one has been seen.
 	RequireSignedTime bool
+	// InclusionOnly makes Get and History prove only that the versions they return are in the
+	// ledger, so a server can return an overwritten value. A write's rejection and its condition
+	// are not proven either. By default, results are proven to be current; see [Proven].
+	InclusionOnly bool
 
 	// Sleep waits for d or until ctx is done. The default uses a timer.
 	Sleep func(ctx context.Context, d time.Duration) error
@@ -106,6 +110,8 @@ type Client struct {
 	shared  flightGroup // proof fetches in progress
 	times   signedTimes
 	bundles provenBundles
+	own     ownWrites
+	limit   accessLimit
 }
 
 // New returns a client for the ledger whose nodes have the given base URLs. If endpoints is empty,

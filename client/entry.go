@@ -29,6 +29,7 @@ type Entry struct {
 	ContentType string
 	Principal   string
 	LeafHash    merkle.Hash
+	Proven      Proven // what is proven about the list that returned the entry; not in the JSON form
 }
 
 type wireEntry struct {

@@ -51,6 +51,8 @@ type Error struct {
 	HasSeq     bool
 	OpIndex    int // index of the batch operation that failed
 	HasOpIndex bool
+	// Proven is set if the client has proven that a version is missing or that a condition fails.
+	Proven Proven
 
 	retryAfter time.Duration
 }

@@ -1,0 +1,28 @@
+package client
+
+import "github.com/scribe-ledger/scribe/tlog"
+
+// A Guarantee is the kind of statement that the client has proven about a result.
+type Guarantee string
+
+const (
+	// Unverified indicates that the result rests on the server's word.
+	Unverified Guarantee = ""
+	// Included indicates that the entry is in the ledger. Other entries may supersede it, and a
+	// list may omit entries.
+	Included Guarantee = "inclusion"
+	// Current indicates that the result is the correct answer to the request among the ledger's
+	// first Proven.AsOf entries: the version is the newest one that the request selects, or there
+	// is none, or the list omits nothing.
+	Current Guarantee = "current"
+)
+
+// Proven states what the client has proven about a result. It is zero without Options.Verifiers.
+type Proven struct {
+	Guarantee Guarantee
+	// AsOf is the number of entries that a Current result takes into account. It is 0 for other
+	// guarantees.
+	AsOf uint64
+	// Checkpoint is the signed checkpoint that the proof leads to.
+	Checkpoint tlog.Checkpoint
+}

@@ -1,0 +1,185 @@
+package client
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/security/access"
+)
+
+// An access key with prefixes may not fetch proofs that reveal neighboring keys, so its reads are
+// proven by inclusion only. A 403 cannot justify that downgrade, because any proxy can send one.
+// The client requires the ledger entry that defines its own access key instead.
+
+// limitLifetime is how long the client relies on a proven limit before it requests the stronger
+// proofs again.
+const limitLifetime = time.Minute
+
+// accessLimit is the client's knowledge of whether its access key is limited to inclusion proofs.
+type accessLimit struct {
+	mu       sync.Mutex
+	provenAt time.Time // when the limit was last proven; zero if it does not apply
+	// allowedAt is a ledger size at which the access key obtained a stronger proof. An earlier
+	// definition of the access key is outdated.
+	allowedAt uint64
+}
+
+func (l *accessLimit) isProven(now time.Time) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return !l.provenAt.IsZero() && now.Sub(l.provenAt).Abs() < limitLifetime
+}
+
+func (l *accessLimit) recordAllowed(size uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.provenAt, l.allowedAt = time.Time{}, size
+}
+
+// recordProven records that the entry at seq limits the access key. It reports false if that entry
+// is outdated.
+func (l *accessLimit) recordProven(seq uint64, now time.Time) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if seq < l.allowedAt {
+		return false
+	}
+	l.provenAt = now
+	return true
+}
+
+// unlessLimited calls strong, which fetches a proof that reveals neighboring keys, and returns its
+// error. If the ledger proves that this client's access key may not fetch such proofs, it reports
+// limited and no error instead. Any other 403 becomes ErrUnprovable.
+func (c *Client) unlessLimited(ctx context.Context, strong func() error) (limited bool, _ error) {
+	if c.limit.isProven(c.opts.Now()) {
+		return true, nil
+	}
+	size := c.Pin().Size
+	forbidden := strong()
+	if forbidden == nil {
+		c.limit.recordAllowed(size)
+	}
+	if !IsCode(forbidden, CodeForbidden) || Refused(forbidden) {
+		return false, forbidden
+	}
+	err := c.proveLimit(ctx)
+	if errors.Is(err, errNotLimited) {
+		return false, fmt.Errorf("%w: %w; %w", ErrUnprovable, forbidden, err)
+	}
+	return err == nil, proofRequestError("proving that the access key is limited to inclusion proofs", err)
+}
+
+var errNotLimited = errors.New("the server did not prove that the access key is limited to inclusion proofs")
+
+// proveLimit fetches and verifies the definition of the client's access key. It returns
+// errNotLimited unless that definition has prefixes and does not allow proofs with neighbors.
+func (c *Client) proveLimit(ctx context.Context) error {
+	a, err := c.do(ctx, &call{method: http.MethodGet, target: "/v1/proof/access", limit: 3 * maxProofBytes})
+	if IsCode(err, CodeNoRoute, CodeForbidden) {
+		return fmt.Errorf("%w; upgrade the server, or ask for inclusion only", errNotLimited)
+	}
+	if err != nil {
+		return err
+	}
+	var w struct {
+		Value []byte `json:"value_b64"`
+		Proof string `json:"proof"`
+		First string `json:"first_proof"`
+	}
+	var key access.Key
+	if err := json.Unmarshal(a.body, &w); err != nil || json.Unmarshal(w.Value, &key) != nil || key.Validate() != nil {
+		return invalidProof("document", "invalid definition of the access key")
+	}
+	own, err := c.acceptPortable(ctx, w.Proof)
+	if err == nil {
+		err = own.CheckValue(w.Value)
+	}
+	if err != nil {
+		return err
+	}
+	first, err := c.acceptPortable(ctx, w.First)
+	if err != nil {
+		return err
+	}
+	// Any writer can store a look-alike outside the reserved prefix. A protected ledger accepts no
+	// anonymous write, so the anonymous entry of the first access key identifies that prefix.
+	folder, named := strings.CutSuffix(string(own.Record.Key), key.Name)
+	if !named || !strings.HasSuffix(folder, "/keys/") || !strings.HasPrefix(string(first.Record.Key), folder) ||
+		first.Record.Principal != "" || first.Record.Seq >= own.Record.Seq {
+		return invalidProof("record", "entry %d does not define an access key", own.Record.Seq)
+	}
+	if !c.authenticatesAs(&key) || len(key.Prefixes) == 0 || !c.limit.recordProven(own.Record.Seq, c.opts.Now()) {
+		return errNotLimited
+	}
+	return nil
+}
+
+// acceptPortable verifies a portable proof and accepts its checkpoint.
+func (c *Client) acceptPortable(ctx context.Context, text string) (*Evidence, error) {
+	p, _, err := parsePortable(text)
+	if err != nil {
+		return nil, err
+	}
+	e, err := p.Check(Claim{Key: p.Key})
+	if err != nil {
+		return nil, err
+	}
+	e.Checkpoint, err = c.acceptCosigned(ctx, p.Ledger.Checkpoint)
+	return e, err
+}
+
+// authenticatesAs reports whether the credential that the client sends belongs to key. As on the
+// server, a secret takes precedence over a certificate.
+func (d *dispatcher) authenticatesAs(key *access.Key) bool {
+	secrets := d.sentSecrets()
+	if len(secrets) == 0 {
+		return key.Certificate && d.certificateName() == key.Name
+	}
+	return slices.ContainsFunc(secrets, func(secret string) bool {
+		hash, err := access.HashSecret(secret)
+		return err == nil && slices.ContainsFunc(key.Secrets, func(s access.Secret) bool { return s.SHA256 == hash })
+	})
+}
+
+// sentSecrets returns the parts of the Authorization header that can hold the secret.
+func (d *dispatcher) sentSecrets() []string {
+	if d.opts.Key != "" {
+		return []string{d.opts.Key}
+	}
+	if name, password, ok := (&http.Request{Header: d.opts.Header}).BasicAuth(); ok {
+		return []string{name, password}
+	}
+	return strings.Fields(d.opts.Header.Get("Authorization"))
+}
+
+// certificateName returns the common name of the client's certificate, or "" if it is not known.
+func (d *dispatcher) certificateName() string {
+	transport, ok := d.opts.HTTPClient.Transport.(*http.Transport)
+	if !ok || transport.TLSClientConfig == nil {
+		return ""
+	}
+	var certificate *tls.Certificate
+	if config := transport.TLSClientConfig; config.GetClientCertificate != nil {
+		certificate, _ = config.GetClientCertificate(&tls.CertificateRequestInfo{Version: tls.VersionTLS13})
+	} else if len(config.Certificates) == 1 {
+		certificate = &config.Certificates[0]
+	}
+	if certificate == nil || len(certificate.Certificate) == 0 {
+		return ""
+	}
+	leaf, err := x509.ParseCertificate(certificate.Certificate[0])
+	if err != nil {
+		return ""
+	}
+	return leaf.Subject.CommonName
+}
