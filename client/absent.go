@@ -80,15 +80,3 @@ func (c *Client) proveVersionAt(ctx context.Context, key string, seq uint64) (*t
 	}
 	return &records[0], nil
 }
-
-// awaitCheckpoint waits for a published checkpoint of at least size entries, accepts it, and
-// returns the pin.
-func (c *Client) awaitCheckpoint(ctx context.Context, size uint64) (tlog.Checkpoint, error) {
-	uncovered := fmt.Errorf("%w: no signed checkpoint covers the entry", ErrUnprovable)
-	err := c.awaitPublished(ctx, size, uncovered)
-	pin := c.Pin()
-	if err == nil && pin.Size < size { // The caller replaced the pin concurrently.
-		err = uncovered
-	}
-	return pin, err
-}

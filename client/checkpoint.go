@@ -38,6 +38,34 @@ func (c *Client) Checkpoint(ctx context.Context) (SignedCheckpoint, error) {
 	return s, nil
 }
 
+// currentCheckpoint asks for a checkpoint of everything that is committed, accepts it, and returns
+// the pin. Servers below feature level 5 may return a checkpoint that is up to a second old.
+func (c *Client) currentCheckpoint(ctx context.Context) (tlog.Checkpoint, error) {
+	a, err := c.do(ctx, &call{method: http.MethodGet, target: "/checkpoint?current=1", limit: tlog.MaxCheckpointBytes})
+	if err == nil {
+		_, err = c.acceptCosigned(ctx, string(a.body))
+	}
+	return c.Pin(), err
+}
+
+// awaitCheckpoint waits for a published checkpoint of at least size entries, accepts it, and
+// returns the pin. With a size of 0, it does not cause a new checkpoint to be signed.
+func (c *Client) awaitCheckpoint(ctx context.Context, size uint64) (tlog.Checkpoint, error) {
+	if size > 0 {
+		pin, err := c.currentCheckpoint(ctx)
+		if err == nil && pin.Size >= size || err != nil && !IsCode(err, CodeNoRoute) {
+			return pin, err
+		}
+	}
+	uncovered := fmt.Errorf("%w: no signed checkpoint covers the entry", ErrUnprovable)
+	err := c.awaitPublished(ctx, size, uncovered)
+	pin := c.Pin()
+	if err == nil && pin.Size < size { // The caller replaced the pin concurrently.
+		err = uncovered
+	}
+	return pin, err
+}
+
 // FetchVerifiers returns the C2SP verifier keys that currently sign the ledger's checkpoints, as
 // reported by the server. Compare them with the keys that the ledger's operator provides before you
 // pass them to a client as Options.Verifiers.

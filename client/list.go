@@ -82,18 +82,20 @@ func (c *Client) listHistory(ctx context.Context, key string, o HistoryOptions) 
 
 // Entries iterates over the ledger in seq order.
 //
-// With Options.Verifiers, each entry is proven, and the iteration waits for a checkpoint that
-// covers the newest entries.
+// With Options.Verifiers, each entry is proven, and so is that none is omitted. With a Prefix, the
+// client reads the records of the other entries too.
 func (c *Client) Entries(ctx context.Context, o EntriesOptions) iter.Seq2[*Entry, error] {
-	if c.verifiesReads() && o.isFiltered() {
+	if c.verifiesReads() && o.Filter.isSet() {
 		return failedList(errFiltered)
 	}
 	if c.verifiesReads() {
-		return listOf(func(yield func(*Entry) bool) error { return c.provenEntries(ctx, o, yield) })
+		return listOf(func(yield func(*Entry) bool) error {
+			return proofRequestError("reading the ledger's entries", c.provenEntries(ctx, o, yield))
+		})
 	}
 	return c.listEntries(ctx, o)
 }
 
 func (c *Client) listEntries(ctx context.Context, o EntriesOptions) iter.Seq2[*Entry, error] {
-	return c.walkPages(ctx, o.Limit, o.PageSize, func() walker { return &entriesWalk{o: o, proven: c.verifiesReads()} })
+	return c.walkPages(ctx, o.Limit, o.PageSize, func() walker { return &entriesWalk{o: o} })
 }

@@ -92,13 +92,12 @@ func (w *historyWalk) checkEntry(e *Entry) error {
 }
 
 type entriesWalk struct {
-	o      EntriesOptions
-	proven bool // gaps are never allowed, even if the server reports filtering
-	gaps   bool // the server omits entries, due to a filter or the access key's prefixes
+	o    EntriesOptions
+	gaps bool // the server omits entries, due to a filter or the access key's prefixes
 }
 
 func (w *entriesWalk) startPage(filtered bool) error {
-	w.gaps = filtered && !w.proven
+	w.gaps = filtered
 	return checkFiltered(w.o.isFiltered(), filtered)
 }
 

@@ -40,15 +40,21 @@ type WatchOptions struct {
 // committed. Once started, it survives node and leader failures by resuming on the next endpoint.
 // It ends when ctx is done or on an error that a retry cannot fix.
 //
-// Watched entries have no proofs, so with Options.Verifiers Watch fails with ErrUnprovable. Use
-// Entries for a verified read.
+// With Options.Verifiers, each entry is proven as for [Client.Entries] before it is yielded. A
+// server can still delay entries: silence does not prove that nothing was written.
 func (c *Client) Watch(ctx context.Context, o WatchOptions) iter.Seq2[*Entry, error] {
-	if c.verifiesReads() {
-		return failedList(fmt.Errorf("%w: a watch has no proofs", ErrUnprovable))
+	if c.verifiesReads() && o.Filter.isSet() {
+		return failedList(errFiltered)
 	}
-	return listOf(func(yield func(*Entry) bool) error {
+	return listOf(func(yield func(*Entry) bool) (err error) {
 		w := watch{c: c, o: o, yield: yield}
-		return w.run(ctx)
+		if !c.verifiesReads() {
+			return w.run(ctx)
+		}
+		if w.feed, err = c.startProvenWatch(ctx, &w.o); err == nil {
+			err = w.run(ctx)
+		}
+		return proofRequestError("watching the ledger's entries", err)
 	})
 }
 
@@ -57,9 +63,10 @@ type watch struct {
 	c          *Client
 	o          WatchOptions
 	yield      func(*Entry) bool
-	begun      bool   // a node has accepted the watch
-	failures   int    // attempts since the last entry or heartbeat
-	generation uint64 // of the cluster that was watched last
+	feed       *feedChecker // nil without verifier keys
+	begun      bool         // a node has accepted the watch
+	failures   int          // attempts since the last entry or heartbeat
+	generation uint64       // of the cluster that was watched last
 	cluster    string
 }
 
@@ -74,7 +81,7 @@ func (w *watch) run(ctx context.Context) error {
 			order = c.nextRound(ctx, w.newCall(), order)
 		}
 		err := w.followNode(ctx, order.endpointAt(attempt))
-		if err == nil || errors.Is(err, ErrWatchedLostTail) {
+		if err == nil || errors.Is(err, ErrWatchedLostTail) || Refused(err) || errors.Is(err, ErrUnprovable) {
 			return err
 		}
 		w.failures++
@@ -149,7 +156,7 @@ func (w *watch) followNode(ctx context.Context, at uint32) error {
 		if err := w.c.checkGeneration(at); err != nil {
 			return err
 		}
-		if more, err := w.handleLine(lines.Bytes(), name, resp.Header); !more {
+		if more, err := w.handleLine(ctx, lines.Bytes(), name, resp.Header); !more {
 			return err
 		}
 		w.failures = 0
@@ -198,7 +205,7 @@ func (w *watch) enterCluster(ctx context.Context, generation uint64, cluster str
 }
 
 // handleLine handles a heartbeat, an entry or the final line.
-func (w *watch) handleLine(line []byte, endpoint string, h http.Header) (more bool, err error) {
+func (w *watch) handleLine(ctx context.Context, line []byte, endpoint string, h http.Header) (more bool, err error) {
 	if len(line) == 0 {
 		return true, nil
 	}
@@ -213,6 +220,11 @@ func (w *watch) handleLine(line []byte, endpoint string, h http.Header) (more bo
 	}
 	if e.Seq < *w.o.From {
 		return false, &ProtocolError{Path: watchPath, Problem: fmt.Sprintf("got entry %d, want %d or later", e.Seq, *w.o.From)}
+	}
+	if w.feed != nil {
+		if err := w.feed.check(ctx, e); err != nil {
+			return false, err
+		}
 	}
 	w.o.From = new(e.Seq + 1)
 	return w.yield(e), nil

@@ -8,14 +8,28 @@ import (
 )
 
 // getCheckpoint serves /checkpoint, the latest signed checkpoint as specified by C2SP tlog-tiles.
+// With current=1, it first has a checkpoint signed that covers every entry that the read sees.
 func (h proofHandler) getCheckpoint(c *call) error {
 	q, err := c.req.parseQuery()
+	if err != nil {
+		return err
+	}
+	current, err := q.getBool("current")
 	if err != nil {
 		return err
 	}
 	// A client that has seen a checkpoint must not get an older one from another node.
 	if err := c.read.awaitConsistency(&q); err != nil {
 		return err
+	}
+	if size := h.backend.NextSeq(); current && size > 0 && !c.read.canLag() {
+		signed, err := c.read.awaitCheckpoint(size - 1)
+		if err != nil {
+			return err
+		}
+		c.resp.w.Header()["Cache-Control"] = c.resp.fixed.noCache
+		c.resp.sendText(signed.Note)
+		return nil
 	}
 	state := c.read.awaitSigningState()
 	if state == nil || state.Shown.Note == "" {
@@ -29,7 +43,7 @@ func (h proofHandler) getCheckpoint(c *call) error {
 		return err
 	}
 	c.resp.w.Header()["Cache-Control"] = c.cachePolicy().oneSecond
-	if c.read.age.Measured && !c.read.localOnly { // a second in a cache could violate max_staleness
+	if current || c.read.age.Measured && !c.read.localOnly { // a second in a cache is too long
 		c.resp.w.Header()["Cache-Control"] = c.resp.fixed.noCache
 	}
 	c.resp.sendText(shown.Note)

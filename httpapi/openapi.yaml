@@ -337,6 +337,10 @@ paths:
       operationId: checkpoint
       summary: Read the latest signed checkpoint
       parameters:
+        - name: current
+          in: query
+          description: Wait for a signed checkpoint that covers every committed entry.
+          schema: {$ref: '#/components/schemas/Flag'}
         - $ref: '#/components/parameters/consistency'
         - $ref: '#/components/parameters/max_staleness'
       responses:

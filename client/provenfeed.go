@@ -1,0 +1,133 @@
+package client
+
+import (
+	"bytes"
+	"context"
+
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// A feedChecker verifies entries that arrive in seq order, from Entries or Watch. It reads the
+// record of every entry from the entry bundles, including those that the server skips. That proves
+// that no entry with the prefix is omitted.
+type feedChecker struct {
+	c       *Client
+	prefix  []byte
+	values  bool            // values were requested
+	next    uint64          // every selected entry below this seq has been checked
+	end     uint64          // if not 0, no entry from this seq on will be checked
+	under   tlog.Checkpoint // accepted; replaced when it does not cover an entry
+	records []tlog.Record   // proven records, starting at next
+}
+
+// check verifies that e is the next selected entry. After an error that is not a verification
+// failure, it may be called again with the same entry.
+func (f *feedChecker) check(ctx context.Context, e *Entry) error {
+	if e.Seq < f.next || e.Seq+1 == 0 {
+		return invalidProof("ledger", "got entry %d, want %d or later", e.Seq, f.next)
+	}
+	if e.Seq >= f.under.Size {
+		under, err := f.c.awaitCheckpoint(ctx, e.Seq+1)
+		if err != nil {
+			return err
+		}
+		f.under = under
+	}
+	if err := f.skipTo(ctx, e.Seq); err != nil {
+		return err
+	}
+	r, err := f.peek(ctx)
+	if err != nil {
+		return err
+	}
+	if !f.selects(r) {
+		return invalidProof("record", "entry %d does not have the requested prefix", r.Seq)
+	}
+	if err := checkEntry(e, r, f.values); err != nil {
+		return err
+	}
+	f.advance()
+	return nil
+}
+
+// skipTo verifies that no entry from next up to seq is selected. under must cover those entries.
+func (f *feedChecker) skipTo(ctx context.Context, seq uint64) error {
+	for ; f.next < seq; f.advance() {
+		r, err := f.peek(ctx)
+		if err != nil {
+			return err
+		}
+		if f.selects(r) {
+			return invalidProof("ledger", "list omits entry %d", r.Seq)
+		}
+	}
+	return nil
+}
+
+func (f *feedChecker) selects(r *tlog.Record) bool {
+	return len(f.prefix) == 0 || r.Op != tlog.OpSegment && bytes.HasPrefix(r.Key, f.prefix)
+}
+
+// peek returns the proven record of entry next.
+func (f *feedChecker) peek(ctx context.Context) (_ *tlog.Record, err error) {
+	if len(f.records) == 0 {
+		to := f.next + min(f.under.Size-f.next, maxRun)
+		if f.end > f.next {
+			to = min(to, f.end)
+		}
+		if f.records, err = f.c.provenRecords(ctx, f.under, f.next, to); err != nil {
+			return nil, err
+		}
+	}
+	return &f.records[0], nil
+}
+
+func (f *feedChecker) advance() { f.next, f.records = f.next+1, f.records[1:] }
+
+// provenEntries implements Entries for a client with verifier keys. The list must extend to the
+// checkpoint that was newest when it started.
+func (c *Client) provenEntries(ctx context.Context, o EntriesOptions, yield func(*Entry) bool) error {
+	if _, err := c.startBoundedRead(ctx, o.Consistency); err != nil {
+		return err
+	}
+	begun, err := c.awaitCheckpoint(ctx, 0)
+	if err == nil {
+		err = c.checkAge(ctx, begun)
+	}
+	if err != nil {
+		return err
+	}
+	feed := feedChecker{c: c, prefix: []byte(o.Prefix), values: !o.KeysOnly, next: o.From, under: begun}
+	if o.Limit > 0 && o.Prefix == "" {
+		feed.end = o.From + o.Limit
+	}
+	o.Consistency = Consistency{} // A lagging node would stop before the checkpoint.
+	count := uint64(0)
+	for e, err := range c.listEntries(ctx, o) {
+		if err == nil {
+			err = feed.check(ctx, e)
+		}
+		if err != nil {
+			return err
+		}
+		if count++; !yield(e) || count == o.Limit {
+			return nil
+		}
+	}
+	return feed.skipTo(ctx, begun.Size)
+}
+
+// startProvenWatch returns the checker for a watch. Without o.From, the watch starts at the end of
+// a signed checkpoint, because a start that the server names could skip entries.
+func (c *Client) startProvenWatch(ctx context.Context, o *WatchOptions) (*feedChecker, error) {
+	feed := &feedChecker{c: c, prefix: []byte(o.Prefix), values: !o.KeysOnly}
+	if o.From == nil {
+		var err error
+		if feed.under, err = c.currentCheckpoint(ctx); err != nil {
+			return nil, err
+		}
+		o.From = new(feed.under.Size)
+	}
+	feed.next = *o.From
+	return feed, nil
+}
