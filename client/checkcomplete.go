@@ -3,6 +3,7 @@ package client
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"slices"
 
 	"github.com/scribe-ledger/scribe/merkle"
@@ -17,6 +18,8 @@ type CompleteClaim struct {
 	// later pages consistent with the first. The proof may cover more entries. Zero means all
 	// entries that the proof covers.
 	AsOf uint64
+
+	atMost uint64 // if not 0, limits the entries that a zero AsOf selects
 }
 
 // Complete is the result of verifying a range proof: the newest version of every key in the range.
@@ -74,7 +77,7 @@ func CheckComplete(answer []byte, claim CompleteClaim) (*Complete, error) {
 		return nil, err
 	}
 	if p.AsOf = claim.AsOf; p.AsOf == 0 {
-		p.AsOf = s.next
+		p.AsOf = min(s.next, cmp.Or(claim.atMost, s.next))
 	}
 	if s.next < p.AsOf {
 		return nil, invalidProof("document", "proof is as of %d entries, want %d", s.next, p.AsOf)
@@ -124,6 +127,8 @@ func (w *wireComplete) coveredPart(claim *CompleteClaim) (*Complete, error) {
 	return p, nil
 }
 
+var errOpenEnded = errors.New("the range may have more records")
+
 // addRun verifies that a run of leaves includes every relevant record of its segment, and collects
 // the records in the range.
 func (p *Complete) addRun(w *wireRun, d *tlog.Descriptor) error {
@@ -155,7 +160,7 @@ func (p *Complete) addRun(w *wireRun, d *tlog.Descriptor) error {
 		return invalidProof("leaf", "the range may have more records before leaf %d of segment %s", *w.First, d.ID())
 	}
 	if end := *w.First + uint64(len(records)); end < d.Entries && !p.endsBefore(&records[len(records)-1]) {
-		return invalidProof("leaf", "the range may have more records after leaf %d of segment %s", end-1, d.ID())
+		return invalidProof("leaf", "%w after leaf %d of segment %s", errOpenEnded, end-1, d.ID())
 	}
 	for _, r := range records {
 		if r.Seq < p.AsOf && isVersionIn(&r, p.Start, p.End) {

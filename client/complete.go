@@ -1,9 +1,13 @@
 package client
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"iter"
 	"net/http"
+	"strconv"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
 )
@@ -15,7 +19,12 @@ type CompleteOptions struct {
 	AsOf               uint64 // minimum number of entries that the proofs must cover
 	SealedOnly         bool   // as in LatestOptions
 	Consistency
+	// AsOfSeq, if set, selects the versions that were newest at that seq. If the ledger does not
+	// reach it, the result's AsOf is smaller than AsOfSeq+1.
+	AsOfSeq *uint64
 }
+
+func (o *CompleteOptions) pageSize() uint64 { return cmp.Or(o.PageSize, defaultPageSize) }
 
 // VerifyRange iterates over a key range in parts, each with a proof of completeness. All parts show
 // the newest versions among the same first AsOf entries of the ledger, however long the iteration
@@ -26,8 +35,8 @@ func (c *Client) VerifyRange(ctx context.Context, o CompleteOptions) iter.Seq2[*
 	if claim.End == "" || o.End != "" && o.End < claim.End {
 		claim.End = o.End
 	}
-	if o.PageSize == 0 {
-		o.PageSize = defaultPageSize
+	if o.AsOfSeq != nil {
+		claim.atMost = *o.AsOfSeq + 1
 	}
 	return func(yield func(*Complete, error) bool) {
 		if claim.End != "" && claim.Start >= claim.End {
@@ -44,7 +53,7 @@ func (c *Client) VerifyRange(ctx context.Context, o CompleteOptions) iter.Seq2[*
 				return "", 0, err
 			}
 			return p.note, p.AsOf, nil
-		}, span{claim.Start, claim.End}, o.AsOf, o.SealedOnly)
+		}, span{claim.Start, claim.End, claim.atMost}, o.AsOf, o.SealedOnly)
 		for err == nil {
 			rest, cursor := CompleteClaim{Start: p.End, End: claim.End, AsOf: p.AsOf}, p.Next
 			p.AsOf, p.Checkpoint = x.asOf, x.checkpoint
@@ -70,10 +79,34 @@ func (c *Client) fetchCompletePart(ctx context.Context, o *CompleteOptions, clai
 			q.add(p[0], p[1])
 		}
 	}
-	q.addUint("limit", o.PageSize)
+	q.addUint("limit", o.pageSize())
 	q.addAsOf(ctx, asOf)
 	o.addTo(&q)
-	a, err := c.do(ctx, &call{method: http.MethodGet, target: "/v1/proof/range" + q.String(), limit: maxProofPageBytes})
+	r := call{method: http.MethodGet, target: "/v1/proof/range" + q.String(), limit: maxProofPageBytes}
+	if o.AsOfSeq != nil {
+		return c.fetchPastPart(ctx, r, *o.AsOfSeq, claim, asOf)
+	}
+	return c.fetchCheckedPart(ctx, &r, claim, asOf)
+}
+
+// fetchPastPart asks for a proof that goes no further than seq. Servers below feature level 5
+// reject that. Their ordinary proof serves too, unless it skips the old versions of a key that has
+// very many.
+func (c *Client) fetchPastPart(ctx context.Context, r call, seq uint64, claim *CompleteClaim, asOf uint64) (*Complete, error) {
+	past := r
+	past.target += "&as_of_seq=" + strconv.FormatUint(seq, 10)
+	p, err := c.fetchCheckedPart(ctx, &past, claim, asOf)
+	if !IsCode(err, CodeBadRequest) {
+		return p, err
+	}
+	if p, err = c.fetchCheckedPart(ctx, &r, claim, asOf); errors.Is(err, errOpenEnded) {
+		return nil, fmt.Errorf("%w: the server is too old to prove a key with this many versions as of a past seq", ErrUnprovable)
+	}
+	return p, err
+}
+
+func (c *Client) fetchCheckedPart(ctx context.Context, r *call, claim *CompleteClaim, asOf uint64) (*Complete, error) {
+	a, err := c.do(ctx, r)
 	if err != nil {
 		return nil, err
 	}
@@ -81,7 +114,7 @@ func (c *Client) fetchCompletePart(ctx context.Context, o *CompleteOptions, clai
 	switch {
 	case err != nil:
 		return nil, err
-	case p.AsOf < asOf:
+	case p.AsOf < asOf && p.AsOf != cmp.Or(claim.atMost, asOf):
 		return nil, invalidProof("document", "proof is as of %d entries, want at least %d", p.AsOf, asOf)
 	}
 	return p, nil

@@ -194,7 +194,7 @@ func (c *Client) proveLatest(ctx context.Context, key string, o LatestOptions, w
 			return "", 0, err
 		}
 		return l.note, l.AsOf, nil
-	}, span{key, key + "\x00"}, o.AsOf, o.SealedOnly)
+	}, span{start: key, end: key + "\x00"}, o.AsOf, o.SealedOnly)
 	if err != nil {
 		return nil, err
 	}

@@ -48,14 +48,15 @@ const defaultPageSize = 1000
 // Range iterates over the live keys of a range in order. Errors are of type *Error or
 // *ProtocolError.
 //
-// With Options.Verifiers, each entry and the completeness of the range are proven. Reverse and
-// AsOfSeq then fail with ErrUnprovable.
+// With Options.Verifiers, each entry and the completeness of the range are proven.
 func (c *Client) Range(ctx context.Context, o RangeOptions) iter.Seq2[*Entry, error] {
 	if c.verifiesReads() && o.Filter.isSet() {
 		return failedList(errFiltered)
 	}
 	if c.verifiesReads() {
-		return listOf(func(yield func(*Entry) bool) error { return c.provenRange(ctx, o, yield) })
+		return listOf(func(yield func(*Entry) bool) error {
+			return proofRequestError("proving the range", c.provenRange(ctx, o, yield))
+		})
 	}
 	return c.listRange(ctx, o)
 }

@@ -49,67 +49,6 @@ func checkEntry(e *Entry, r *tlog.Record, wantValue bool) error {
 // sameInJSON compares strings, ignoring that JSON encoding replaces invalid UTF-8.
 func sameInJSON(a, b string) bool { return a == b || slices.Equal([]rune(a), []rune(b)) }
 
-// provenRange reads the keys of a range from its proofs, and their values from a list as of the
-// same entries.
-func (c *Client) provenRange(ctx context.Context, o RangeOptions, yield func(*Entry) bool) error {
-	if o.Reverse || o.AsOfSeq != nil {
-		return fmt.Errorf("%w: range proofs do not support Reverse or AsOfSeq", ErrUnprovable)
-	}
-	ctx, err := c.startBoundedRead(ctx, o.Consistency)
-	if err != nil {
-		return err
-	}
-	count := uint64(0)
-	for p, err := range c.VerifyRange(ctx, CompleteOptions{Prefix: o.Prefix, Start: o.Start, End: o.End, PageSize: o.PageSize,
-		Consistency: o.Consistency}) {
-		if err != nil {
-			return proofRequestError("proving the range", err)
-		}
-		live := slices.DeleteFunc(p.Newest, func(r tlog.Record) bool { return r.Op != tlog.OpPut })
-		if o.Limit > 0 {
-			live = live[:min(uint64(len(live)), o.Limit-count)]
-		}
-		for e, err := range c.entriesOf(withMinEntries(ctx, p.AsOf), live, p.AsOf, !o.KeysOnly) {
-			if err != nil {
-				return proofRequestError("reading the values of the range", err)
-			}
-			if count++; !yield(e) || count == o.Limit {
-				return nil
-			}
-		}
-	}
-	return nil
-}
-
-// entriesOf lists the entries that correspond to live. live holds the proven live records of a
-// range, as of the first asOf entries.
-func (c *Client) entriesOf(ctx context.Context, live []tlog.Record, asOf uint64, values bool) iter.Seq2[*Entry, error] {
-	return listOf(func(yield func(*Entry) bool) error {
-		if !values || len(live) == 0 {
-			for i := range live {
-				if !yield(entryOf(&live[i])) {
-					break
-				}
-			}
-			return nil
-		}
-		last, left := asOf-1, live
-		for e, err := range c.listRange(ctx, RangeOptions{Start: string(live[0].Key), AsOfSeq: &last, Limit: uint64(len(live))}) {
-			if err == nil {
-				err = checkEntry(e, &left[0], true)
-			}
-			if err != nil || !yield(e) {
-				return err
-			}
-			left = left[1:]
-		}
-		if len(left) > 0 {
-			return invalidProof("record", "list omits key %.100q", left[0].Key)
-		}
-		return nil
-	})
-}
-
 // provenHistory proves each version of a key separately. If the key has no versions, it proves that
 // instead.
 func (c *Client) provenHistory(ctx context.Context, key string, o HistoryOptions, yield func(*Entry) bool) error {

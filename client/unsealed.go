@@ -1,7 +1,9 @@
 package client
 
 import (
+	"cmp"
 	"context"
+	"slices"
 
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -18,16 +20,23 @@ type extent struct {
 	unsealed   []tlog.Record // the proven entries from the end of the segments to asOf
 }
 
-// A span is the key range [start, end). An empty end is unbounded.
-type span struct{ start, end string }
+// A span selects the versions of the keys in [start, end) with a seq below before. An empty end and
+// a zero before are unbounded.
+type span struct {
+	start, end string
+	before     uint64
+}
+
+// isCoveredBy reports whether the first size entries contain every version that s can select.
+func (s span) isCoveredBy(size uint64) bool { return s.before > 0 && size >= s.before }
 
 // A sealedProof fetches and verifies a proof that covers atLeast entries or more. It returns the
 // proof's checkpoint and as_of.
 type sealedProof func(atLeast uint64) (note string, asOf uint64, err error)
 
 // extendToPin fetches a proof and accepts its checkpoint. Unless sealedOnly is set, it then extends
-// the proof to the pin. It checks the result against Options.MaxAge. If fetch is called more than
-// once, the result corresponds to the last proof.
+// the proof to the pin, or to keys.before if that is less. It checks the result against
+// Options.MaxAge. If fetch is called more than once, the result corresponds to the last proof.
 func (c *Client) extendToPin(ctx context.Context, fetch sealedProof, keys span, atLeast uint64, sealedOnly bool) (x extent, err error) {
 	var note string
 	if note, x.asOf, err = fetch(atLeast); err != nil {
@@ -36,25 +45,34 @@ func (c *Client) extendToPin(ctx context.Context, fetch sealedProof, keys span, 
 	if x.checkpoint, err = c.acceptCosigned(ctx, note); err != nil {
 		return x, err
 	}
-	if pin := c.Pin(); localOf(ctx) != nil {
+	pin := c.Pin()
+	target := min(pin.Size, cmp.Or(keys.before, pin.Size))
+	switch {
+	case keys.isCoveredBy(x.asOf):
+	case localOf(ctx) != nil:
 		if pin.Size > x.asOf+maxUnsealed {
-			return c.extendToPin(ctx, fetch, keys, pin.Size, true)
+			return c.extendToPin(ctx, fetch, keys, target, true)
 		}
 		if err := c.reachPin(ctx, &x, keys); err != nil {
 			return x, err
 		}
-	} else if !sealedOnly && x.asOf < pin.Size {
-		if pin.Size-x.asOf > maxRun {
-			return c.extendToPin(ctx, fetch, keys, pin.Size, true)
+	case !sealedOnly && x.asOf < target:
+		if target-x.asOf > maxRun {
+			return c.extendToPin(ctx, fetch, keys, target, true)
 		}
-		x.unsealed, err = c.provenRecords(ctx, pin, x.asOf, pin.Size)
+		x.unsealed, err = c.provenRecords(ctx, pin, x.asOf, target)
 		if IsCode(err, CodeNoRoute) { // Tiles are served only for signed checkpoints.
-			return c.extendToPin(ctx, fetch, keys, pin.Size, true)
+			return c.extendToPin(ctx, fetch, keys, target, true)
 		}
 		if err != nil {
 			return x, err
 		}
-		x.checkpoint, x.asOf = pin, pin.Size
+		x.checkpoint, x.asOf = pin, target
+	}
+	if keys.isCoveredBy(x.asOf) { // Later entries cannot change the result, so it has no age.
+		x.asOf = keys.before
+		x.unsealed = slices.DeleteFunc(x.unsealed, func(r tlog.Record) bool { return r.Seq >= x.asOf })
+		return x, nil
 	}
 	shown := x.checkpoint
 	shown.Size = x.asOf

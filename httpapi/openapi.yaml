@@ -319,7 +319,10 @@ paths:
         - $ref: '#/components/parameters/as_of'
         - $ref: '#/components/parameters/limit'
         - $ref: '#/components/parameters/cursor'
-        - $ref: '#/components/parameters/rejected_as_of_seq'
+        - name: as_of_seq
+          in: query
+          description: Prove the versions that were newest at this seq. The proof may end earlier.
+          schema: {type: integer, minimum: 0}
         - $ref: '#/components/parameters/rejected_as_of_time'
         - $ref: '#/components/parameters/consistency'
         - $ref: '#/components/parameters/max_staleness'

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"net/http"
 	"strconv"
@@ -22,6 +23,9 @@ func (h proofHandler) proveRange(c *call) error {
 	if err != nil {
 		return err
 	}
+	if opts.AsOf == 0 && opts.AtMost <= h.backend.Manifest().TreeSize {
+		opts.AsOf = opts.AtMost // already sealed, so newer versions need not become provable
+	}
 	size, err := h.awaitProvable(c, &q, opts.Start, opts.End, opts.AsOf)
 	if err != nil {
 		return err
@@ -37,7 +41,7 @@ func (h proofHandler) proveRange(c *call) error {
 		p = &ledger.RangeProof{Start: opts.Start, End: opts.End}
 		p.Checkpoint, err = c.read.awaitCheckpoint(0)
 	}
-	if err == nil && p.AsOf < size {
+	if err == nil && p.AsOf < min(size, cmp.Or(opts.AtMost, size)) {
 		err = merkle.ErrRange
 	}
 	if err != nil {
@@ -46,7 +50,7 @@ func (h proofHandler) proveRange(c *call) error {
 	next := ""
 	if p.More {
 		if position.pinned == 0 {
-			position.pinned = p.AsOf
+			position.pinned = min(p.AsOf, cmp.Or(opts.AtMost, p.AsOf))
 		}
 		position.last = p.End
 		next = position.encode()
@@ -79,9 +83,11 @@ func parseRangeProofQuery(q *query) (opts ledger.RangeProofOptions, position cur
 	if err != nil {
 		return opts, position, err
 	}
-	if at.bySeq || at.byTime {
-		return opts, position, badRequest("this route proves only the newest versions; use as_of to set the minimum number of " +
-			"entries that the proof covers")
+	if at.byTime {
+		return opts, position, badRequest("this route does not support as_of_time; use as_of_seq")
+	}
+	if at.bySeq {
+		opts.AtMost = at.seq + 1 // 0 after an overflow, which means no limit
 	}
 	position.bounds = ^boundsHash(opts.Start, opts.End) // inverted, so that list cursors are not accepted
 	token, _, err := q.get("cursor")

@@ -91,13 +91,19 @@ func TestVerifiedReadsMatchPlainReads(t *testing.T) {
 			key := rapid.SampledFrom(fixtureKeys()).Draw(t, "key")
 			seq, limit := rapid.Uint64Range(0, uint64(len(x.all))).Draw(t, "seq"), rapid.Uint64Range(0, 3).Draw(t, "limit")
 			span := client.RangeOptions{Prefix: rapid.SampledFrom([]string{"", "a", "\xff"}).Draw(t, "prefix"), Limit: limit, PageSize: 2,
-				KeysOnly: rapid.Bool().Draw(t, "keys only")}
+				KeysOnly: rapid.Bool().Draw(t, "keys only"), Reverse: rapid.Bool().Draw(t, "reverse")}
+			past := span
+			past.AsOfSeq = &seq
 			for i, read := range []func(*client.Client) (any, error){
 				func(c *client.Client) (any, error) { return c.Get(ctx, key, client.GetOptions{}) },
 				func(c *client.Client) (any, error) {
 					return c.Get(ctx, key, client.GetOptions{Version: client.AtSeq(seq)})
 				},
 				func(c *client.Client) (any, error) { return collectEntries(c.Range(ctx, span)) },
+				func(c *client.Client) (any, error) { return collectEntries(c.Range(ctx, past)) },
+				func(c *client.Client) (any, error) {
+					return collectEntries(c.Entries(ctx, client.EntriesOptions{From: seq, Limit: limit, PageSize: 2, Prefix: span.Prefix}))
+				},
 				func(c *client.Client) (any, error) {
 					return collectEntries(c.History(ctx, key, client.HistoryOptions{Values: true}))
 				},
@@ -212,10 +218,10 @@ func TestNotFoundIsProven(t *testing.T) {
 		}
 	}
 	c := (&interceptor{x: x}).verifyingClient()
-	_, reverse := collectEntries(c.Range(t.Context(), client.RangeOptions{Reverse: true}))
+	_, filtered := collectEntries(c.Range(t.Context(), client.RangeOptions{Filter: &client.Filter{Op: client.OpPut}}))
 	_, earlier := c.Get(t.Context(), "a", client.GetOptions{Version: client.AsOfSeq(0)})
 	_, forbidden := denying(403, client.CodeForbidden, "/v1/proof/latest/").Get(t.Context(), "none", client.GetOptions{})
-	for i, err := range []error{reverse, earlier, forbidden} {
+	for i, err := range []error{filtered, earlier, forbidden} {
 		if !errors.Is(err, client.ErrUnprovable) || client.Refused(err) || client.IsCode(err, client.CodeKeyNotFound, client.CodeVersionNotFound) {
 			t.Errorf("read %d without a proof: %v", i, err)
 		}

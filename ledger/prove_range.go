@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -15,9 +16,11 @@ type RangeProofOptions struct {
 	// AsOf is the ledger size at which to prove versions, or 0 for the largest provable size. If a
 	// compacted segment spans AsOf, the proof is for a larger size and also includes newer
 	// versions.
-	AsOf  uint64
-	Keys  int // maximum number of keys per proof, including deleted keys
-	Bytes int // maximum total size of the records
+	AsOf uint64
+	// AtMost, if not 0, limits the size that a zero AsOf selects.
+	AtMost uint64
+	Keys   int // maximum number of keys per proof, including deleted keys
+	Bytes  int // maximum total size of the records
 }
 
 // A RangeProof proves the newest version of every key in [Start, End). See docs/guides/proofs.md
@@ -53,7 +56,8 @@ func (l *Ledger) ProveRange(opts RangeProofOptions, cover Cover) (_ *RangeProof,
 	}
 	tables := v.tables[:len(records)]
 	if opts.AsOf == 0 && len(tables) > 0 {
-		opts.AsOf = tables[len(tables)-1].last + 1
+		provable := tables[len(tables)-1].last + 1
+		opts.AsOf = min(provable, cmp.Or(opts.AtMost, provable))
 	}
 	n := 0 // number of segments that store the first AsOf entries
 	for n < len(tables) && tables[n].first < opts.AsOf {

@@ -1,0 +1,163 @@
+package client
+
+import (
+	"context"
+	"iter"
+	"slices"
+
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// provenRange implements Range for a client with verifier keys.
+func (c *Client) provenRange(ctx context.Context, o RangeOptions, yield func(*Entry) bool) error {
+	ctx, err := c.startBoundedRead(ctx, o.Consistency)
+	if err != nil {
+		return err
+	}
+	proof := CompleteOptions{Prefix: o.Prefix, Start: o.Start, End: o.End, PageSize: o.PageSize, AsOfSeq: o.AsOfSeq,
+		Consistency: o.Consistency}
+	if o.Reverse {
+		return c.provenBackward(ctx, &o, proof, yield)
+	}
+	return c.provenForward(ctx, &o, proof, yield)
+}
+
+// provenForward reads the keys of a range from its proofs, and their values from a list as of the
+// same entries.
+func (c *Client) provenForward(ctx context.Context, o *RangeOptions, proof CompleteOptions, yield func(*Entry) bool) error {
+	count := uint64(0)
+	for p, err := range c.VerifyRange(ctx, proof) {
+		if err != nil {
+			return err
+		}
+		live := p.takeLive()
+		if o.Limit > 0 {
+			live = live[:min(uint64(len(live)), o.Limit-count)]
+		}
+		for e, err := range c.entriesOf(withMinEntries(ctx, p.AsOf), live, p.AsOf, !o.KeysOnly) {
+			if err != nil {
+				return err
+			}
+			if count++; !yield(e) || count == o.Limit {
+				return nil
+			}
+		}
+	}
+	return nil
+}
+
+// takeLive removes the deletes from p.Newest and returns the rest.
+func (p *Complete) takeLive() []tlog.Record {
+	p.Newest = slices.DeleteFunc(p.Newest, func(r tlog.Record) bool { return r.Op != tlog.OpPut })
+	return p.Newest
+}
+
+// entriesOf lists the entries that correspond to live. live holds the proven live records of a
+// range, as of the first asOf entries.
+func (c *Client) entriesOf(ctx context.Context, live []tlog.Record, asOf uint64, values bool) iter.Seq2[*Entry, error] {
+	return listOf(func(yield func(*Entry) bool) error {
+		if !values || len(live) == 0 {
+			for i := range live {
+				if !yield(entryOf(&live[i])) {
+					break
+				}
+			}
+			return nil
+		}
+		last, left := asOf-1, live
+		for e, err := range c.listRange(ctx, RangeOptions{Start: string(live[0].Key), AsOfSeq: &last, Limit: uint64(len(live))}) {
+			if err == nil {
+				err = checkEntry(e, &left[0], true)
+			}
+			if err != nil || !yield(e) {
+				return err
+			}
+			left = left[1:]
+		}
+		if len(left) > 0 {
+			return invalidProof("record", "list omits key %.100q", left[0].Key)
+		}
+		return nil
+	})
+}
+
+// maxBackwardBytes limits the values that provenBackward holds while it waits for their proof.
+const maxBackwardBytes = 16 << 20
+
+// provenBackward lists a range in descending order. Range proofs only run forward, so it reads a
+// page of the unverified list, proves the keys that the page spans, and compares the two.
+func (c *Client) provenBackward(ctx context.Context, o *RangeOptions, proof CompleteOptions, yield func(*Entry) bool) error {
+	size, err := c.provenSize(ctx, proof)
+	if err != nil || size == 0 {
+		return err
+	}
+	ctx = withMinEntries(ctx, size)
+	list := RangeOptions{Prefix: o.Prefix, Start: o.Start, End: o.End, AsOfSeq: new(size - 1), Limit: o.Limit,
+		PageSize: o.PageSize, Reverse: true, KeysOnly: o.KeysOnly}
+	proof.AsOfSeq, proof.Consistency = list.AsOfSeq, Consistency{}
+	var page []*Entry
+	held, count := 0, uint64(0)
+	for e, err := range c.listRange(ctx, list) {
+		if err != nil {
+			return err
+		}
+		page, held, count = append(page, e), held+len(e.Value), count+1
+		if uint64(len(page)) < proof.pageSize() && held < maxBackwardBytes && count != o.Limit {
+			continue
+		}
+		proof.Start = e.Key
+		if more, err := c.yieldBackward(ctx, page, proof, !o.KeysOnly, yield); !more || count == o.Limit {
+			return err
+		}
+		page, held, proof.End = nil, 0, e.Key
+	}
+	proof.Start = o.Start
+	_, err = c.yieldBackward(ctx, page, proof, !o.KeysOnly, yield)
+	return err
+}
+
+// provenSize returns the number of entries as of which a range is proven. It is 0 if the range
+// cannot contain any key.
+func (c *Client) provenSize(ctx context.Context, proof CompleteOptions) (uint64, error) {
+	proof.PageSize = 1
+	for p, err := range c.VerifyRange(ctx, proof) {
+		if err != nil {
+			return 0, err
+		}
+		return p.AsOf, nil
+	}
+	return 0, nil
+}
+
+// yieldBackward verifies that page holds exactly the live keys of a range, in descending order, and
+// then yields them. It reports whether the caller wants more.
+func (c *Client) yieldBackward(ctx context.Context, page []*Entry, proof CompleteOptions, values bool,
+	yield func(*Entry) bool) (more bool, _ error) {
+	left := page
+	for p, err := range c.VerifyRange(ctx, proof) {
+		if err != nil {
+			return false, err
+		}
+		if p.AsOf != *proof.AsOfSeq+1 { // The caller replaced the pin concurrently.
+			return false, invalidProof("document", "proof is as of %d entries, want %d", p.AsOf, *proof.AsOfSeq+1)
+		}
+		for _, r := range p.takeLive() {
+			if len(left) == 0 {
+				return false, invalidProof("record", "list omits key %.100q", r.Key)
+			}
+			if err := checkEntry(left[len(left)-1], &r, values); err != nil {
+				return false, err
+			}
+			left = left[:len(left)-1]
+		}
+	}
+	if len(left) > 0 {
+		return false, invalidProof("record", "listed key %.100q is proven to have no value", left[0].Key)
+	}
+	for _, e := range page {
+		if !yield(e) {
+			return false, nil
+		}
+	}
+	return true, nil
+}
