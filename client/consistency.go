@@ -43,7 +43,19 @@ func (c *Client) checkSameTree(ctx context.Context, pin, seen tlog.Checkpoint) e
 	return nil
 }
 
+// A consistencyKey is the context key of a consistency proof that arrived with another response.
+type consistencyKey struct{ from, to uint64 }
+
+// withConsistencyProof returns a context in which fetchConsistency uses an unverified proof between
+// two sizes, given in either order, instead of sending a request.
+func withConsistencyProof(ctx context.Context, a, b uint64, proof []merkle.Hash) context.Context {
+	return context.WithValue(ctx, consistencyKey{min(a, b), max(a, b)}, proof)
+}
+
 func (c *Client) fetchConsistency(ctx context.Context, from, to uint64) ([]merkle.Hash, error) {
+	if proof, ok := ctx.Value(consistencyKey{from, to}).([]merkle.Hash); ok {
+		return proof, nil
+	}
 	var q query
 	q.addUint("from", from)
 	q.addUint("to", to)

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"time"
 
@@ -33,6 +34,7 @@ type Latest struct {
 	note    string // the signed note of Checkpoint
 	data    []byte // the value of Newest, verified against its record, if hasData is set
 	hasData bool
+	last    tlog.Record // the last entry of Checkpoint, if the proof has a tail
 }
 
 // Live reports whether the key had a value.
@@ -49,6 +51,9 @@ type wireLatest struct {
 		wireRecorded
 		Leaves []wireLeaf `json:"leaves"`
 	} `json:"segments"`
+	Tail        *wireTail  `json:"tail"`
+	Data        *string    `json:"data"`
+	Consistency []wireHash `json:"consistency"`
 }
 
 type wireLeaf struct {
@@ -59,17 +64,34 @@ type wireLeaf struct {
 
 func latestShape() shape {
 	return shape{"key": nil, "key_b64": nil, "as_of": nil, "found": nil, "seq": nil, "checkpoint": nil, "segments": {
-		"entry": entryShape(), "value": nil, "leaves": {"ordinal": nil, "record": nil, "proof": nil}}}
+		"entry": entryShape(), "value": nil, "leaves": {"ordinal": nil, "record": nil, "proof": nil}},
+		"tail": {"records": nil, "first_proof": nil, "last_proof": nil}, "data": nil, "consistency": nil}
 }
 
 // CheckLatest verifies a response from /v1/proof/latest offline, using only the ledger's verifier
 // keys. docs/guides/proofs.md describes what it proves. [Refused] reports true for its verification
-// errors.
+// errors. It rejects a response to a request with the since parameter, which it cannot verify.
 func CheckLatest(answer []byte, claim LatestClaim) (*Latest, error) {
+	w, err := parseLatest(answer)
+	if err != nil {
+		return nil, err
+	}
+	if w.Consistency != nil {
+		return nil, invalidProof("document", "unexpected field consistency")
+	}
+	return w.check(claim)
+}
+
+func parseLatest(answer []byte) (*wireLatest, error) {
 	var w wireLatest
 	if err := decodeStrict(answer, latestShape(), &w); err != nil {
 		return nil, invalidProof("document", "%w", err)
 	}
+	return &w, nil
+}
+
+// check verifies every field except Consistency.
+func (w *wireLatest) check(claim LatestClaim) (*Latest, error) {
 	key, hasKey, err := joinBytes(w.Key, w.KeyB64)
 	switch {
 	case err != nil:
@@ -83,10 +105,15 @@ func CheckLatest(answer []byte, claim LatestClaim) (*Latest, error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.next < claim.AsOf {
-		return nil, invalidProof("document", "proof is as of %d entries, want at least %d", s.next, claim.AsOf)
-	}
 	l := &Latest{AsOf: s.next, Checkpoint: s.checkpoint, Segments: len(w.Segments), note: s.note}
+	if w.Tail != nil {
+		if err := l.addTail(key, w.Tail); err != nil {
+			return nil, err
+		}
+	}
+	if l.AsOf < claim.AsOf {
+		return nil, invalidProof("document", "proof is as of %d entries, want at least %d", l.AsOf, claim.AsOf)
+	}
 	for i := range w.Segments {
 		if l.Newest != nil {
 			return nil, invalidProof("segment", "proof continues past the segment that contains the key")
@@ -105,6 +132,10 @@ func CheckLatest(answer []byte, claim LatestClaim) (*Latest, error) {
 		return nil, invalidProof("segment", "no segment covers the entries below %d", s.next)
 	case *w.Found != l.Live() || (w.Seq != nil) != (l.Newest != nil) || w.Seq != nil && *w.Seq != l.Newest.Seq:
 		return nil, invalidProof("document", "the found or seq field contradicts the proof")
+	case w.Data != nil:
+		if err := l.addData(*w.Data); err != nil {
+			return nil, err
+		}
 	}
 	return l, nil
 }
@@ -161,15 +192,15 @@ type LatestOptions struct {
 	AsOf uint64 // as in LatestClaim
 	// SealedOnly accepts a proof that covers only the segments that the server chooses, possibly
 	// none. The caller must then decide whether the result's AsOf is sufficient. Use it with an
-	// archive, which cannot seal.
+	// archive, which cannot add entries.
 	SealedOnly bool
 	Consistency
 }
 
 // VerifyLatest fetches and verifies the proof of a key's newest version, or of its absence, and
 // accepts the proof's checkpoint as Verify does. The result covers at least the entries of the pin
-// and those of the first checkpoint that the server returns. The server may have to seal a segment
-// to achieve this. Options.MaxAge applies to the entries that the result covers.
+// and those of the first checkpoint that the server returns. This normally takes one request.
+// Options.MaxAge applies to the entries that the result covers.
 func (c *Client) VerifyLatest(ctx context.Context, key string, o LatestOptions) (*Latest, error) {
 	return c.proveLatest(ctx, key, o, false)
 }
@@ -183,14 +214,7 @@ func (c *Client) proveLatest(ctx context.Context, key string, o LatestOptions, w
 	}
 	var l *Latest
 	x, err := c.extendToPin(ctx, func(atLeast uint64) (string, uint64, error) {
-		var q query
-		o.addTo(&q)
-		q.addAsOf(ctx, atLeast)
-		a, err := c.do(ctx, &call{method: http.MethodGet, target: keyPath("/v1/proof/latest/", key) + q.String(), limit: maxProofPageBytes})
-		if err != nil {
-			return "", 0, err
-		}
-		if l, err = CheckLatest(a.body, LatestClaim{Key: key, AsOf: atLeast}); err != nil {
+		if l, err = c.fetchLatest(ctx, key, o, atLeast, withValue); err != nil {
 			return "", 0, err
 		}
 		return l.note, l.AsOf, nil
@@ -200,7 +224,52 @@ func (c *Client) proveLatest(ctx context.Context, key string, o LatestOptions, w
 	}
 	l.AsOf, l.Checkpoint = x.asOf, x.checkpoint
 	if newer := x.versionsIn(key, key+"\x00"); len(newer) > 0 {
-		l.Newest = &newer[len(newer)-1]
+		l.Newest, l.data, l.hasData = &newer[len(newer)-1], nil, false
+	}
+	return l, nil
+}
+
+// fetchLatest fetches and verifies one proof that covers atLeast entries or more. It accepts the
+// proof's checkpoint, unless the checkpoint still lacks cosignatures.
+func (c *Client) fetchLatest(ctx context.Context, key string, o LatestOptions, atLeast uint64, withValue bool) (*Latest, error) {
+	var q query
+	o.addTo(&q)
+	q.addAsOf(ctx, atLeast)
+	since := c.Pin().Size
+	if since > 0 {
+		q.addUint("since", since)
+	}
+	if !o.SealedOnly {
+		q.addUint("tail", 1)
+	}
+	if withValue {
+		q.addUint("value", 1)
+	}
+	a, err := c.do(ctx, &call{method: http.MethodGet, target: keyPath("/v1/proof/latest/", key) + q.String(), limit: maxProofPageBytes})
+	if err != nil {
+		return nil, err
+	}
+	w, err := parseLatest(a.body)
+	if err != nil {
+		return nil, err
+	}
+	l, err := w.check(LatestClaim{Key: key, AsOf: atLeast})
+	if err != nil {
+		return nil, err
+	}
+	if w.Consistency != nil {
+		proof, err := parseHashes(w.Consistency)
+		if err != nil {
+			return nil, invalidProof("history", "%w", err)
+		}
+		ctx = withConsistencyProof(ctx, since, l.Checkpoint.Size, proof)
+	}
+	switch _, err := c.Accept(ctx, l.note); {
+	case errors.As(err, new(*UnwitnessedError)):
+	case err != nil:
+		return nil, err
+	case w.Tail != nil:
+		c.history.recordTime(&l.last, c.isRecent(provenTime{time: l.last.Time}))
 	}
 	return l, nil
 }

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
@@ -72,7 +73,7 @@ func (d *dispatcher) doLocally(ctx context.Context, r *call, read *localRead) (*
 
 const (
 	// maxUnsealed limits the entries after a proof's segments that a localRead verifies. If there
-	// are more, the client asks the ledger to seal.
+	// are more, the client asks the ledger to sort them.
 	maxUnsealed = 1 << 20
 	// keptBundles is the maximum distance between a cached bundle and the most recently proven one.
 	keptBundles = 256
@@ -82,6 +83,8 @@ const (
 type provenBundles struct {
 	mu   sync.Mutex
 	kept map[bundleName][]tlog.Record
+
+	forbidden atomic.Bool // the client's access key may not read bundles
 }
 
 type bundleName struct {

@@ -10,8 +10,8 @@ import (
 
 // A proof built on segments covers no later entries, and the server chooses where the segments end.
 // It could therefore hide a version behind an early end, even under its newest checkpoint. The
-// client closes that gap by reading the entries from the end of the segments to the pin. Sealing
-// them instead would make an idle ledger grow with every read, because each seal adds an entry.
+// client closes that gap by reading the entries from the end of the segments to the pin. Having
+// them sorted instead would make an idle ledger grow with every read, because that adds an entry.
 
 // An extent is the coverage of a proof together with the entries after its segments.
 type extent struct {
@@ -38,6 +38,7 @@ type sealedProof func(atLeast uint64) (note string, asOf uint64, err error)
 // the proof to the pin, or to keys.before if that is less. It checks the result against
 // Options.MaxAge. If fetch is called more than once, the result corresponds to the last proof.
 func (c *Client) extendToPin(ctx context.Context, fetch sealedProof, keys span, atLeast uint64, sealedOnly bool) (x extent, err error) {
+	known := c.Pin().Size
 	var note string
 	if note, x.asOf, err = fetch(atLeast); err != nil {
 		return x, err
@@ -56,12 +57,15 @@ func (c *Client) extendToPin(ctx context.Context, fetch sealedProof, keys span, 
 		if err := c.reachPin(ctx, &x, keys); err != nil {
 			return x, err
 		}
-	case !sealedOnly && x.asOf < target:
-		if target-x.asOf > maxRun {
+	case !sealedOnly && x.asOf < min(target, max(known, x.checkpoint.Size)): // concurrent calls also move the pin
+		if target-x.asOf > maxRun || c.bundles.forbidden.Load() {
 			return c.extendToPin(ctx, fetch, keys, target, true)
 		}
 		x.unsealed, err = c.provenRecords(ctx, pin, x.asOf, target)
-		if IsCode(err, CodeNoRoute) { // Tiles are served only for signed checkpoints.
+		if IsCode(err, CodeForbidden) {
+			c.bundles.forbidden.Store(true)
+		}
+		if IsCode(err, CodeNoRoute, CodeForbidden) { // Tiles are served only for signed checkpoints.
 			return c.extendToPin(ctx, fetch, keys, target, true)
 		}
 		if err != nil {
@@ -95,7 +99,7 @@ func isVersionIn(r *tlog.Record, start, end string) bool {
 }
 
 // addAsOf requests a proof that covers at least size entries. In a localRead, a size of 0 keeps the
-// server from sealing.
+// server from contacting the leader.
 func (q *query) addAsOf(ctx context.Context, size uint64) {
 	if size > 0 || localOf(ctx) != nil {
 		q.addUint("as_of", size)

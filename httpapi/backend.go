@@ -81,9 +81,9 @@ type ProofReader interface {
 	// KeyChanges returns the signed notes that record signing key changes, oldest first.
 	KeyChanges() ([]string, error)
 	// ProveLatest proves which version of key is the newest, or that it has none, among the
-	// segments that are recorded and installed on this node. ProveRange does the same for a key
-	// range. Both can return ledger.ErrUnrecorded or merkle.ErrRange.
-	ProveLatest(key []byte, cover ledger.Cover) (*ledger.LatestProof, error)
+	// segments and in-memory trees of this node. ProveRange does the same for a key range. Both can
+	// return ledger.ErrUnrecorded or merkle.ErrRange, and ProveLatest also ledger.ErrLongTail.
+	ProveLatest(key []byte, opts ledger.LatestOptions, cover ledger.Cover) (*ledger.LatestProof, error)
 	ProveRange(opts ledger.RangeProofOptions, cover ledger.Cover) (*ledger.RangeProof, error)
 	// Manifest returns the recorded state: version, applied index and segments.
 	Manifest() ledger.ManifestInfo
@@ -113,9 +113,9 @@ type Synchronizer interface {
 	// signature if necessary. It returns sign.ErrNoSigner while no member can sign, or
 	// *nodeapi.Unavailable.
 	Covering(ctx context.Context, size uint64) (sign.Signed, error)
-	// Provable prepares for proofs of absence, which cover only sealed entries. It returns once
+	// Provable prepares for proofs of absence, which cover only sorted entries. It returns once
 	// such proofs cover at least the first size entries and the newest versions of the keys in
-	// [start, end), sealing entries as necessary. A nil end means no upper bound. It can return
+	// [start, end), sorting entries as necessary. A nil end means no upper bound. It can return
 	// *nodeapi.Unavailable.
 	Provable(ctx context.Context, start, end []byte, size uint64) error
 }

@@ -16,6 +16,18 @@ import (
 // requests. It returns the minimum number of entries that the proofs must cover. pinned is the size
 // that an earlier page covered, or 0.
 func (h proofHandler) awaitProvable(c *call, q *query, start, end []byte, pinned uint64) (size uint64, err error) {
+	if size, err = h.awaitProofRead(c, q, pinned); err != nil {
+		return 0, err
+	}
+	if pinned > 0 {
+		end = start // later entries are irrelevant
+	}
+	return size, h.sortForProof(c, q, start, end, size)
+}
+
+// awaitProofRead waits until reads meet the consistency that q requests. Its result and pinned are
+// as in awaitProvable.
+func (h proofHandler) awaitProofRead(c *call, q *query, pinned uint64) (size uint64, err error) {
 	if size, _, err = q.getUint("as_of"); err != nil {
 		return 0, err
 	}
@@ -31,15 +43,23 @@ func (h proofHandler) awaitProvable(c *call, q *query, start, end []byte, pinned
 		}
 		return 0, badRequest("as_of must not exceed the size of the ledger, which is " + strconv.FormatUint(n, 10))
 	}
-	if size = max(size, pinned); pinned > 0 {
-		end = start // later entries are irrelevant
-	}
-	if (c.read.localOnly || c.read.acceptsAnyExtent(q)) && size == 0 {
-		return 0, nil
+	return max(size, pinned), nil
+}
+
+// isLagging reports whether a proof of size entries is served from what this node already has,
+// without contacting the leader.
+func (rs *readState) isLagging(q *query, size uint64) bool {
+	return (rs.localOnly || rs.acceptsAnyExtent(q)) && size == 0
+}
+
+// sortForProof waits until proofs cover the first size entries and the keys in [start, end).
+func (h proofHandler) sortForProof(c *call, q *query, start, end []byte, size uint64) error {
+	if c.read.isLagging(q, size) {
+		return nil
 	}
 	wait, cancel := c.req.waitContext()
 	defer cancel()
-	return size, h.backend.Provable(wait, start, end, size)
+	return h.backend.Provable(wait, start, end, size)
 }
 
 // proofError returns a 503 problem if err means that a proof is unavailable or covers too few
@@ -65,25 +85,28 @@ func (h proofHandler) proveLatest(c *call) error {
 	if sel.Kind != ledger.Newest {
 		return badRequest("this route proves only the newest version; use /verify/<key> for other versions")
 	}
-	size, err := h.awaitProvable(c, &q, key, append(bytes.Clone(key), 0), 0)
+	extras, err := parseLatestExtras(&q)
 	if err != nil {
 		return err
+	}
+	size, err := h.awaitProofRead(c, &q, 0)
+	if err != nil {
+		return err
+	}
+	if extras.since > h.backend.NextSeq() {
+		extras.since = 0 // the client finds out why when it asks for a consistency proof
 	}
 	if err := c.usage.reserveMemory(len(h.backend.Manifest().Segments) * segmentProofBytes); err != nil {
 		return err
 	}
-	p, err := h.backend.ProveLatest(key, c.read.checkpointFor)
-	if errors.Is(err, ledger.ErrUnrecorded) && c.read.acceptsAnyExtent(&q) {
-		p = &ledger.LatestProof{}
-		p.Checkpoint, err = c.read.awaitCheckpoint(0)
-	}
-	if err == nil && p.AsOf < size {
-		err = merkle.ErrRange
-	}
+	p, err := h.buildLatestProof(c, &q, key, size, extras)
 	if err != nil {
 		return proofError(err)
 	}
-	c.resp.out = appendLatestProof(c.resp.out[:0], key, p)
+	if c.resp.out, err = h.appendExtras(appendLatestProof(c.resp.out[:0], key, p), c, extras, p); err != nil {
+		return err
+	}
+	c.resp.out = append(c.resp.out, "}\n"...)
 	if err := c.resp.reserveOut(); err != nil {
 		return err
 	}
@@ -91,6 +114,32 @@ func (h proofHandler) proveLatest(c *call) error {
 	return nil
 }
 
+// buildLatestProof returns a proof for key that covers at least size entries.
+func (h proofHandler) buildLatestProof(c *call, q *query, key []byte, size uint64, x latestExtras) (*ledger.LatestProof, error) {
+	opts := ledger.LatestOptions{Lagging: c.read.isLagging(q, size)}
+	if !opts.Lagging {
+		opts.MinCheckpoint = max(size, x.since)
+	}
+	if x.tail {
+		if p, err := h.proveWithTail(c, key, opts); p != nil || err != nil {
+			return p, err
+		}
+	}
+	if err := h.sortForProof(c, q, key, append(bytes.Clone(key), 0), size); err != nil {
+		return nil, err
+	}
+	p, err := h.backend.ProveLatest(key, opts, c.read.checkpointFor)
+	if errors.Is(err, ledger.ErrUnrecorded) && c.read.acceptsAnyExtent(q) {
+		p = &ledger.LatestProof{}
+		p.Checkpoint, err = c.read.awaitCheckpoint(0)
+	}
+	if err == nil && p.AsOf < size {
+		err = merkle.ErrRange
+	}
+	return p, err
+}
+
+// appendLatestProof appends the required fields of p, and leaves the object open.
 func appendLatestProof(dst []byte, key []byte, p *ledger.LatestProof) []byte {
 	dst = append(dst, '{')
 	dst = appendBytesField(dst, "key", key)
@@ -124,7 +173,7 @@ func appendLatestProof(dst []byte, key []byte, p *ledger.LatestProof) []byte {
 		}
 		dst = append(dst, "]}"...)
 	}
-	return append(dst, "]}\n"...)
+	return append(dst, ']')
 }
 
 // appendSegmentEntry opens the i-th segment of a proof and appends the entry that records the

@@ -607,7 +607,7 @@ func (m *model) appendSegment() {
 	m.appendEntry("", tlog.OpSegment, []byte(tlog.SegmentID(0, 0)), []byte(descriptor), "")
 }
 
-func (m *model) ProveLatest([]byte, ledger.Cover) (*ledger.LatestProof, error) {
+func (m *model) ProveLatest([]byte, ledger.LatestOptions, ledger.Cover) (*ledger.LatestProof, error) {
 	return &ledger.LatestProof{}, nil
 }
 

@@ -294,6 +294,23 @@ paths:
       parameters:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/as_of'
+        - name: since
+          in: query
+          description: >-
+            The size of a checkpoint that the caller knows. The response includes the consistency
+            proof between that size and its own checkpoint, unless they are equal or this node has
+            fewer entries.
+          schema: {type: integer, minimum: 0}
+        - name: tail
+          in: query
+          description: >-
+            Extend the proof to its checkpoint with the entries from as_of onwards. The tail is
+            omitted if it is too long or has keys outside the caller's prefixes.
+          schema: {type: boolean}
+        - name: value
+          in: query
+          description: Include the newest value, if it has at most 64 KiB and the caller may read it.
+          schema: {type: boolean}
         - $ref: '#/components/parameters/rejected_seq'
         - $ref: '#/components/parameters/rejected_as_of_seq'
         - $ref: '#/components/parameters/rejected_as_of_time'
@@ -1233,6 +1250,15 @@ components:
         seq: {type: integer, format: int64, minimum: 0}
         checkpoint: {type: string}
         segments: {type: array, items: {$ref: '#/components/schemas/SegmentLeaves'}}
+        tail:
+          type: object
+          required: [records, first_proof, last_proof]
+          properties:
+            records: {type: array, items: {type: string, format: byte}}
+            first_proof: {type: array, items: {$ref: '#/components/schemas/Hash'}}
+            last_proof: {type: array, items: {$ref: '#/components/schemas/Hash'}}
+        consistency: {type: array, items: {$ref: '#/components/schemas/Hash'}}
+        data: {type: string, format: byte}
     SegmentEntry:
       type: object
       required: [record, index, proof]

@@ -45,7 +45,7 @@ func paramsOf(method, path string) []string {
 		"GET /v1/watch":               "from" + filters + fresh,
 		"GET /verify/*key":            version + fresh,
 		"GET /v1/proof/consistency":   "from to" + fresh,
-		"GET /v1/proof/latest/*key":   "as_of" + version + fresh,
+		"GET /v1/proof/latest/*key":   "as_of since tail value" + version + fresh,
 		"GET /v1/proof/range":         "prefix start end as_of as_of_seq as_of_time" + page + fresh,
 		"GET /checkpoint":             "current" + fresh,
 		"GET /checkpoint/key/changes": fresh,

@@ -33,6 +33,8 @@ func (a *applier) applyCommand(committed *Committed, res *Result) error {
 		res.Receipt.FirstSeq = a.next
 	case command.KindRecord:
 		return a.applyRecord(c.Record, now)
+	case command.KindTree:
+		return a.applyTree(c.Size, now)
 	case command.KindMerge:
 		if a.applyCompaction(c.Merge) {
 			res.Receipt.Count = 1
@@ -148,10 +150,7 @@ func (a *applier) applyRecord(d tlog.Descriptor, now int64) error {
 	if err != nil {
 		return err
 	}
-	value := d.Append(nil)
-	a.append(&Entry{Value: value, Record: tlog.Record{Op: tlog.OpSegment, Seq: a.next, Time: now, Key: []byte(d.ID()),
-		ValueSize: uint64(len(value))}}, false)
-	if err := a.publish(); err != nil {
+	if err := a.appendDescriptor(d, now); err != nil {
 		return err
 	}
 	a.l.peekView().records.put(manifest.Range{FirstSeq: d.FirstSeq, LastSeq: d.LastSeq}, a.next-1)

@@ -22,6 +22,7 @@ type metrics struct {
 	compactSeconds                                            prometheus.Histogram
 
 	evictions, fetches, applyStalls prometheus.Counter
+	trees, treeEntries              prometheus.Counter
 }
 
 func newMetrics(l *Ledger, r prometheus.Registerer) *metrics {
@@ -48,6 +49,8 @@ func newMetrics(l *Ledger, r prometheus.Registerer) *metrics {
 		"Evicted segments whose file was downloaded again.")
 	m.applyStalls = m.Counter("scribe_ledger_apply_stalls_total",
 		"Times that a committed write waited because its preconditions could not be read from the object store.")
+	m.trees = m.Counter("scribe_ledger_trees_total", "In-memory trees recorded for proofs. Each adds one entry to the ledger.")
+	m.treeEntries = m.Counter("scribe_ledger_tree_entries_total", "Entries hashed into in-memory trees, counting each merge.")
 	m.Add(m.flushSeconds, m.compactSeconds)
 	m.addState(l)
 	m.addBlockCache(l.cache)
@@ -66,6 +69,8 @@ func (m *metrics) addState(l *Ledger) {
 	})
 	m.GaugeFunc("scribe_ledger_segments", "Segments that the manifest lists.",
 		func() float64 { return float64(len(l.peekView().tables)) })
+	m.GaugeFunc("scribe_ledger_trees", "In-memory trees that follow the segments in proofs.",
+		func() float64 { return float64(len(l.peekView().oldestMemtable().Trees())) })
 	m.GaugeFunc("scribe_ledger_sealed_memtables", "Sealed memtables waiting to be flushed.",
 		func() float64 { return float64(len(l.peekView().sealed)) })
 	m.GaugeFunc("scribe_ledger_memory_bytes", "Bytes in the active memtable and the sealed ones.",

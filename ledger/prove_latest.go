@@ -15,12 +15,23 @@ import (
 )
 
 // A LatestProof proves which version of a key is the newest among the first AsOf entries, or that
-// the key has no version among them. See docs/guides/proofs.md for why it is sound.
+// the key has no version among them. With a Tail, it proves the same for all entries of the
+// checkpoint. See docs/guides/proofs.md for why it is sound.
 type LatestProof struct {
 	AsOf       uint64
-	Newest     *Entry // without its value; may be a tombstone; nil if there is none
+	Newest     *Entry // without a large value; may be a tombstone; nil if there is none
 	Checkpoint sign.Signed
-	Segments   []PlaceInSegment // newest first
+	Segments   []PlaceInSegment // newest first; empty if the tail starts with Newest
+	Tail       *Tail
+}
+
+// LatestOptions configures ProveLatest.
+type LatestOptions struct {
+	MinCheckpoint uint64 // minimum size of the checkpoint; must not exceed the ledger's size
+	// MaxTail, if positive, requests a tail of at most that many entries. The checkpoint then covers
+	// the key's newest version, unless Lagging is set.
+	MaxTail int
+	Lagging bool
 }
 
 // A SegmentInclusion proves that a segment's record is in the ledger tree of the proof's
@@ -45,71 +56,69 @@ type LeafOfSegment struct {
 	Inclusion []merkle.Hash
 }
 
-// ProveLatest proves a key's newest version, or its absence, in the recorded segments. It reads one
-// or two blocks from each segment, from the newest to the one that has the key. It verifies the
-// proof, and returns a *vfs.CorruptError if an entry no longer matches its leaf. It also returns
-// ordinary read errors, errors from cover, and ErrUnrecorded.
-func (l *Ledger) ProveLatest(key []byte, cover Cover) (_ *LatestProof, err error) {
+// ProveLatest proves a key's newest version, or its absence, in the recorded segments and trees. It
+// reads one or two blocks from each segment, from the newest to the one that has the key. It
+// verifies the proof, and returns a *vfs.CorruptError if an entry no longer matches its leaf. It
+// also returns ordinary read errors, errors from cover, ErrUnrecorded and ErrLongTail.
+func (l *Ledger) ProveLatest(key []byte, opts LatestOptions, cover Cover) (_ *LatestProof, err error) {
 	defer func() { l.corruption.report(err) }()
 	v, err := l.acquire()
 	if err != nil {
 		return nil, err
 	}
 	defer v.release()
-	records, err := v.provableRecords()
+	c, err := v.provableChain()
 	if err != nil {
 		return nil, err
 	}
-	p := &LatestProof{}
-	oldest := len(records)
-	if oldest > 0 {
-		p.AsOf = v.tables[oldest-1].last + 1
-		if oldest, p.Newest, err = v.newestIn(key, len(records)); err != nil {
-			return nil, err
-		}
+	if opts.MaxTail > 0 {
+		return l.proveCurrent(v, c, key, opts, cover)
 	}
-	p.Segments = make([]PlaceInSegment, len(records)-oldest)
-	anyCold := slices.ContainsFunc(v.tables[oldest:len(records)], (*table).isCold)
-	err = l.segments.forEach(len(p.Segments), anyCold, func(i int) error {
-		at := len(records) - 1 - i
-		leaves, found, err := v.tables[at].provePosition(key)
-		if err == nil && found != (p.Newest != nil && at == oldest) {
-			err = v.tables[at].corruptError(fmt.Sprintf("filter is inconsistent with the data for key %.100q", key))
-		}
-		p.Segments[i].Leaves = leaves
-		return v.tables[at].wrapError(err)
-	})
-	if err != nil {
-		return nil, l.segments.unlessClosed(err)
-	}
-	inclusions, signed, err := l.proveRecords(records[oldest:], cover)
-	if err != nil {
+	p := &LatestProof{AsOf: c.size()}
+	if c, p.Newest, err = c.fromNewest(key); err != nil {
 		return nil, err
 	}
-	p.Checkpoint = signed
-	for i := range p.Segments {
-		p.Segments[i].SegmentInclusion = inclusions[i]
+	if p.Checkpoint, err = l.checkpointOverChain(c, opts.MinCheckpoint, cover); err != nil {
+		return nil, err
 	}
-	return p, nil
+	return p, l.provePositions(p, c, key)
 }
 
-// newestIn returns the newest version of key in the first n segments, and the index of the segment
-// that holds it. The index is 0 if the key is not found.
-func (v *view) newestIn(key []byte, n int) (segment int, e *Entry, err error) {
+// provePositions sets p.Segments to the position of key in each link. The oldest link must hold
+// p.Newest, if there is one.
+func (l *Ledger) provePositions(p *LatestProof, c chain, key []byte) error {
+	inclusions, err := l.includeRecords(c, &p.Checkpoint)
+	if err != nil {
+		return err
+	}
+	p.Segments = make([]PlaceInSegment, len(c))
+	return l.segments.unlessClosed(l.segments.forEach(len(c), c.hasCold(), func(i int) error {
+		at := len(c) - 1 - i
+		leaves, found, err := c[at].provePosition(key)
+		if err == nil && found != (p.Newest != nil && at == 0) {
+			err = c[at].corruptError(fmt.Sprintf("filter is inconsistent with the data for key %.100q", key))
+		}
+		p.Segments[i] = PlaceInSegment{SegmentInclusion: inclusions[i], Leaves: leaves}
+		return c[at].wrapError(err)
+	}))
+}
+
+// fromNewest returns the newest version of key in the chain, and the links from the one that holds
+// it onwards. If the key has no version, it returns all links.
+func (c chain) fromNewest(key []byte) (chain, *Entry, error) {
 	hash := sstable.HashKey(key)
-	for i := n - 1; i >= 0; i-- {
-		t := v.tables[i]
+	for i, t := range slices.Backward(c) {
 		if e, err := t.get(key, hash, math.MaxUint64, true); err != nil || e != nil {
-			return i, e, t.wrapError(err)
+			return c[i:], e, t.wrapError(err)
 		}
 	}
-	return 0, nil, nil
+	return c, nil, nil
 }
 
 // provePosition proves the position of key's newest version in the segment. It returns that version
 // and the preceding leaf. If the key is absent, it returns the two leaves around the position that
 // the key would have. At either end of the segment it returns only the first or last leaf.
-func (t *table) provePosition(key []byte) (leaves []LeafOfSegment, found bool, err error) {
+func (t *link) provePosition(key []byte) (leaves []LeafOfSegment, found bool, err error) {
 	_, ordinal, found, err := t.Find(key, math.MaxUint64)
 	if err != nil {
 		return nil, false, err
@@ -118,10 +127,9 @@ func (t *table) provePosition(key []byte) (leaves []LeafOfSegment, found bool, e
 	if from > 0 {
 		from--
 	}
-	if !found && to == t.Info().Entries {
+	if !found && to == t.Entries {
 		to--
 	}
-	info := t.Info()
 	for ; from <= to; from++ {
 		e, err := t.At(from, true)
 		if err != nil {
@@ -134,7 +142,7 @@ func (t *table) provePosition(key []byte) (leaves []LeafOfSegment, found bool, e
 		if leaf.Record, err = tlog.AppendRecord(nil, &e.Record); err != nil {
 			return nil, false, err
 		}
-		if err := merkle.VerifyInclusion(merkle.LeafHash(leaf.Record), from, info.Entries, leaf.Inclusion, info.Root); err != nil {
+		if err := merkle.VerifyInclusion(merkle.LeafHash(leaf.Record), from, t.Entries, leaf.Inclusion, t.Root); err != nil {
 			return nil, false, t.corruptError(fmt.Sprintf("entry %d: %v", e.Seq, err))
 		}
 		leaves = append(leaves, leaf)
@@ -156,44 +164,46 @@ func (s *segments) unlessClosed(err error) error {
 	return err
 }
 
-// provableRecords returns the records of the segments that proofs of absence can use.
-func (v *view) provableRecords() ([]*segmentRecord, error) {
-	records, err := v.leadingRecords()
-	if err == nil && len(records) == 0 && len(v.tables) > 0 {
-		err = ErrUnrecorded
+// proveRecords proves the inclusion of the links' records in the ledger tree, newest link first,
+// under a checkpoint that covers them all.
+func (l *Ledger) proveRecords(c chain, cover Cover) ([]SegmentInclusion, sign.Signed, error) {
+	signed, err := l.checkpointOverChain(c, 0, cover)
+	if err != nil {
+		return nil, signed, err
 	}
-	return records, err
+	inclusions, err := l.includeRecords(c, &signed)
+	return inclusions, signed, err
 }
 
-// proveRecords proves the inclusion of records in the ledger tree, newest segment first, under a
-// checkpoint that covers them all.
-func (l *Ledger) proveRecords(records []*segmentRecord, cover Cover) ([]SegmentInclusion, sign.Signed, error) {
-	if s := l.Signing(); len(records) == 0 && s != nil && s.Shown.Note != "" {
-		return nil, s.Shown, nil
+// checkpointOverChain returns a checkpoint that covers the links' records and the first size
+// entries.
+func (l *Ledger) checkpointOverChain(c chain, size uint64, cover Cover) (sign.Signed, error) {
+	for i := range c {
+		size = max(size, c[i].record.seq+1) // a compacted segment may be recorded after newer ones
+	}
+	if s := l.Signing(); size == 0 && s != nil && s.Shown.Note != "" {
+		return s.Shown, nil
 	}
 	if l.NextSeq() == 0 {
 		cover = nil // the ledger is empty
 	}
-	last := uint64(0)
-	for _, r := range records {
-		last = max(last, r.seq) // a compacted segment may be recorded after newer segments
-	}
-	signed, err := l.checkpointOver(last, cover)
-	if err != nil {
-		return nil, signed, err
-	}
+	return l.checkpointOver(max(size, 1)-1, cover)
+}
+
+// includeRecords proves the inclusion of the links' records under a checkpoint, newest link first.
+func (l *Ledger) includeRecords(c chain, signed *sign.Signed) ([]SegmentInclusion, error) {
 	tree := l.tree.Load()
-	out := make([]SegmentInclusion, len(records))
+	out := make([]SegmentInclusion, len(c))
 	for i := range out {
-		r := records[len(records)-1-i]
+		r := c[len(c)-1-i].record
 		path, err := tree.Inclusion(r.seq, signed.Size, l)
 		if err != nil {
-			return nil, signed, err
+			return nil, err
 		}
 		if err := merkle.VerifyInclusion(r.leaf, r.seq, signed.Size, path, signed.Root); err != nil {
-			return nil, signed, &vfs.CorruptError{File: l.dir.segmentDir(), Reason: fmt.Sprintf("ledger tree at entry %d: %v", r.seq, err)}
+			return nil, &vfs.CorruptError{File: l.dir.segmentDir(), Reason: fmt.Sprintf("ledger tree at entry %d: %v", r.seq, err)}
 		}
 		out[i] = SegmentInclusion{Seq: r.seq, Record: r.record, Descriptor: r.descriptor, Inclusion: path}
 	}
-	return out, signed, nil
+	return out, nil
 }

@@ -32,7 +32,7 @@ func (x *machine) cover(t *rapid.T) Cover {
 // proveLatest checks that a proof contains the expected leaves.
 func (x *machine) proveLatest(t *rapid.T) {
 	key, _ := x.drawRead(t)
-	p, err := x.l.ProveLatest(key, x.cover(t))
+	p, err := x.l.ProveLatest(key, LatestOptions{}, x.cover(t))
 	if err != nil {
 		t.Fatalf("prove the newest version of %q: %v", key, err)
 	}
@@ -205,14 +205,14 @@ func TestProofsAfterRestore(t *testing.T) {
 		t.Fatalf("published: %+v, %v", state, err)
 	}
 	c, r = openRestored(t, state, store)
-	if _, err := r.l.ProveLatest([]byte("k"), nil); !errors.Is(err, ErrUnrecorded) {
+	if _, err := r.l.ProveLatest([]byte("k"), LatestOptions{}, nil); !errors.Is(err, ErrUnrecorded) {
 		t.Fatalf("before the segment is recorded: %v", err)
 	}
 	if _, err := r.l.ProveRange(RangeProofOptions{Keys: 9, Bytes: 999}, nil); !errors.Is(err, ErrUnrecorded) {
 		t.Fatalf("before the segment is recorded: %v", err)
 	}
 	c.recordRestored(r.l)
-	p, err := r.l.ProveLatest([]byte("k"), nil)
+	p, err := r.l.ProveLatest([]byte("k"), LatestOptions{}, nil)
 	if err != nil || p.AsOf != state.TreeSize || len(p.Segments) != 1 {
 		t.Fatalf("once it is recorded: %+v, %v", p, err)
 	}
@@ -224,7 +224,7 @@ func TestColdProofs(t *testing.T) {
 	_, store, r := newTiered(t, 3)
 	evictAll(t, r.l)
 	store.setUnavailable(true)
-	if _, err := r.l.ProveLatest([]byte("none"), nil); !errors.As(err, new(*ColdError)) {
+	if _, err := r.l.ProveLatest([]byte("none"), LatestOptions{}, nil); !errors.As(err, new(*ColdError)) {
 		t.Fatalf("with the store unavailable: %v", err)
 	}
 	if _, err := r.l.ProveRange(RangeProofOptions{Keys: 9, Bytes: 999}, nil); !errors.As(err, new(*ColdError)) {
@@ -232,7 +232,7 @@ func TestColdProofs(t *testing.T) {
 	}
 	store.setUnavailable(false)
 	for _, r.l.opts.Manual = range []bool{true, false} { // sequentially and concurrently
-		p, err := r.l.ProveLatest([]byte("none"), nil)
+		p, err := r.l.ProveLatest([]byte("none"), LatestOptions{}, nil)
 		if err != nil || p.Newest != nil || len(p.Segments) != 3 {
 			t.Fatalf("%+v, %v", p, err)
 		}
@@ -246,7 +246,7 @@ func TestCheckpointOfProofs(t *testing.T) {
 	mustApply(t, l, 1, signersCommand(t, nil, sign.Founded, k))
 	size, root := l.Root()
 	mustApply(t, l, 2, signedCommand(t, k, size, root))
-	if p, err := l.ProveLatest([]byte("a"), nil); err != nil || p.Checkpoint.Note != l.Signing().Shown.Note {
+	if p, err := l.ProveLatest([]byte("a"), LatestOptions{}, nil); err != nil || p.Checkpoint.Note != l.Signing().Shown.Note {
 		t.Errorf("%+v, %v", p, err)
 	}
 	mustApply(t, l, 3, putCommand(t, "a", nil))

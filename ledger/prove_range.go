@@ -50,31 +50,27 @@ func (l *Ledger) ProveRange(opts RangeProofOptions, cover Cover) (_ *RangeProof,
 		return nil, err
 	}
 	defer v.release()
-	records, err := v.provableRecords()
+	c, err := v.provableChain()
 	if err != nil {
 		return nil, err
 	}
-	tables := v.tables[:len(records)]
-	if opts.AsOf == 0 && len(tables) > 0 {
-		provable := tables[len(tables)-1].last + 1
-		opts.AsOf = min(provable, cmp.Or(opts.AtMost, provable))
+	if opts.AsOf == 0 {
+		opts.AsOf = min(c.size(), cmp.Or(opts.AtMost, c.size()))
 	}
-	n := 0 // number of segments that store the first AsOf entries
-	for n < len(tables) && tables[n].first < opts.AsOf {
+	n := 0 // number of links that store the first AsOf entries
+	for n < len(c) && c[n].FirstSeq < opts.AsOf {
 		n++
 	}
-	p := &RangeProof{Start: opts.Start, End: opts.End}
-	if n > 0 {
-		p.AsOf = tables[n-1].last + 1
-	}
+	c = c[:n]
+	p := &RangeProof{AsOf: c.size(), Start: opts.Start, End: opts.End}
 	if p.AsOf < opts.AsOf {
 		return nil, fmt.Errorf("%w: proofs cover %d entries so far, not %d", merkle.ErrRange, p.AsOf, opts.AsOf)
 	}
-	runs, err := l.segments.collectRuns(tables[:n], opts, p)
+	runs, err := l.segments.collectRuns(c, opts, p)
 	if err != nil {
 		return nil, l.segments.unlessClosed(err)
 	}
-	inclusions, signed, err := l.proveRecords(records[:n], cover)
+	inclusions, signed, err := l.proveRecords(c, cover)
 	if err != nil {
 		return nil, err
 	}
@@ -82,7 +78,7 @@ func (l *Ledger) ProveRange(opts RangeProofOptions, cover Cover) (_ *RangeProof,
 	for i, r := range slices.Backward(runs) {
 		part, err := r.prove()
 		if err != nil {
-			return nil, tables[i].wrapError(err)
+			return nil, c[i].wrapError(err)
 		}
 		part.SegmentInclusion = inclusions[n-1-i]
 		p.Segments = append(p.Segments, part)
@@ -90,14 +86,13 @@ func (l *Ledger) ProveRange(opts RangeProofOptions, cover Cover) (_ *RangeProof,
 	return p, nil
 }
 
-// collectRuns reads the range from all tables, key by key, until it reaches a limit. It records in
+// collectRuns reads the range from all links, key by key, until it reaches a limit. It records in
 // p where it stopped.
-func (s *segments) collectRuns(tables []*table, opts RangeProofOptions, p *RangeProof) ([]*run, error) {
-	runs := make([]*run, len(tables))
-	anyCold := slices.ContainsFunc(tables, (*table).isCold)
-	err := s.forEach(len(runs), anyCold, func(i int) (err error) {
-		runs[i], err = beginRun(tables[i], opts.Start, opts.AsOf)
-		return tables[i].wrapError(err)
+func (s *segments) collectRuns(c chain, opts RangeProofOptions, p *RangeProof) ([]*run, error) {
+	runs := make([]*run, len(c))
+	err := s.forEach(len(runs), c.hasCold(), func(i int) (err error) {
+		runs[i], err = beginRun(&c[i], opts.Start, opts.AsOf)
+		return c[i].wrapError(err)
 	})
 	if err != nil {
 		return nil, err

@@ -5,15 +5,14 @@ import (
 	"fmt"
 
 	"github.com/scribe-ledger/scribe/merkle"
-	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // A run collects consecutive entries of a segment: the left neighbor of a range, followed by the
 // versions of each key.
 type run struct {
-	t       *table
-	it      *sstable.ScanIter
+	t       *link
+	it      entryScan
 	first   uint64   // ordinal of the first record
 	records [][]byte // canonical records
 	head    *Entry   // the next entry; nil at the end of the segment
@@ -23,13 +22,13 @@ type run struct {
 // beginRun starts a run with the left neighbor of a range. That is the entry just before the newest
 // version of start among the first asOf entries. If start has no such version, the next key is used
 // instead.
-func beginRun(t *table, start []byte, asOf uint64) (*run, error) {
+func beginRun(t *link, start []byte, asOf uint64) (*run, error) {
 	_, ordinal, _, err := t.Find(start, asOf-1)
 	if err != nil {
 		return nil, err
 	}
 	r := &run{t: t, first: ordinal - min(ordinal, 1)}
-	r.it = t.ByOrdinal(sstable.ScanOptions{From: r.first, LeaveLarge: true})
+	r.it = t.scanFrom(r.first)
 	if err := r.next(); err != nil {
 		return nil, err
 	}
@@ -113,8 +112,7 @@ func (r *run) prove() (out RunOfSegment, err error) {
 	for i, record := range r.records {
 		leaves[i] = merkle.LeafHash(record)
 	}
-	info := r.t.Info()
-	if err := merkle.VerifyRun(leaves, r.first, info.Entries, out.FirstProof, out.LastProof, info.Root); err != nil {
+	if err := merkle.VerifyRun(leaves, r.first, r.t.Entries, out.FirstProof, out.LastProof, r.t.Root); err != nil {
 		return out, r.t.corruptError(fmt.Sprintf("the entries at ordinals %d to %d: %v", r.first, last, err))
 	}
 	return out, nil

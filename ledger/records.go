@@ -18,11 +18,22 @@ import (
 // recordSeqs maps segments to the seqs of their records. It contains the records applied since the
 // state was opened and those found in searched segments, at about 50 bytes each.
 type recordSeqs struct {
+	// bounds holds the first seq of each segment in the opened state, and the size of that state.
+	// A search skips records with other bounds. They are obsolete, like the many records of trees,
+	// or were added when they were applied.
+	bounds map[uint64]bool
+
 	mu   sync.Mutex
 	seqs map[manifest.Range]uint64 // guarded by mu
 }
 
-func newRecordSeqs() *recordSeqs { return &recordSeqs{seqs: make(map[manifest.Range]uint64)} }
+func newRecordSeqs(tables []*table) *recordSeqs {
+	x := &recordSeqs{bounds: map[uint64]bool{0: true}, seqs: make(map[manifest.Range]uint64)}
+	for _, t := range tables {
+		x.bounds[t.last+1] = true
+	}
+	return x
+}
 
 func (x *recordSeqs) put(segment manifest.Range, seq uint64) {
 	x.mu.Lock()
@@ -52,7 +63,9 @@ func (x *recordSeqs) indexTable(t *table) error {
 		if err != nil {
 			return t.wrapError(&vfs.CorruptError{File: t.owner.fileOf(t), Reason: fmt.Sprintf("entry %d: %v", e.Seq, err)})
 		}
-		x.put(manifest.Range{FirstSeq: first, LastSeq: last}, e.Seq)
+		if x.bounds[first] && x.bounds[last+1] {
+			x.put(manifest.Range{FirstSeq: first, LastSeq: last}, e.Seq)
+		}
 	}
 	if err := it.Err(); err != nil {
 		return t.wrapError(err)

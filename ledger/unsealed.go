@@ -5,17 +5,16 @@ import "github.com/scribe-ledger/scribe/internal/storage/memtable"
 // maxUnsealedKeys limits the keys that Unsealed examines in each memtable.
 const maxUnsealedKeys = 1_000
 
-// Unsealed returns the number of entries that must be sealed before the segments contain the newest
-// version of every key in [start, end). It returns 0 if the segments already contain those
-// versions, and the ledger's size if there is no segment. A nil end is unbounded. Proofs of absence
-// need this because they cover only segments.
+// Unsealed returns the number of entries that a proof must cover to include the newest version
+// of every key in [start, end). It returns 0 if the segments contain those versions, and the
+// ledger's size if there is neither a segment nor a tree. A nil end is unbounded.
 func (l *Ledger) Unsealed(start, end []byte) (size uint64) {
 	next := l.published.Load()
 	if next == 0 || l.rebuilding.Load() {
 		return 0
 	}
 	v := l.peekView()
-	if len(v.tables) == 0 {
+	if v.oldestMemtable().TreesEnd() == 0 {
 		return next
 	}
 	parts := []*memtable.Table{v.active}
@@ -26,7 +25,7 @@ func (l *Ledger) Unsealed(start, end []byte) (size uint64) {
 		c := m.Cursor(memtable.Bounds{Start: start, End: end, AsOf: next - 1})
 		for examined := 0; c.Next(); examined++ {
 			if examined == maxUnsealedKeys {
-				return next
+				return max(size, min(m.WritesEnd(), next)) // the remaining memtables are older
 			}
 			size = max(size, m.Seq(c.Ref())+1)
 		}

@@ -163,7 +163,7 @@ func (a *placeholder) Consistency(_, _ uint64) (fromRoot, toRoot merkle.Hash, pr
 	return fromRoot, toRoot, nil, a.err()
 }
 
-func (a *placeholder) ProveLatest([]byte, ledger.Cover) (*ledger.LatestProof, error) {
+func (a *placeholder) ProveLatest([]byte, ledger.LatestOptions, ledger.Cover) (*ledger.LatestProof, error) {
 	return nil, a.err()
 }
 

@@ -21,6 +21,8 @@ func NeedsLevel(data []byte) uint16 {
 		return 2
 	case KindSigned, KindSigners:
 		return 3
+	case KindTree:
+		return 5
 	}
 	return 0
 }
@@ -47,7 +49,7 @@ func CheckForwarded(data []byte) error {
 		return err
 	}
 	if c.Kind != KindWrite && c.Kind != KindReserved && c.Kind != KindSeal && c.Kind != KindMerge &&
-		c.Kind != KindSigned && c.Kind != KindSigners {
+		c.Kind != KindSigned && c.Kind != KindSigners && c.Kind != KindTree {
 		return fmt.Errorf("%w: kind %d cannot be forwarded", ErrMalformed, c.Kind)
 	}
 	return nil

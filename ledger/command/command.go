@@ -25,6 +25,8 @@ const (
 	// feature level 3.
 	KindSigned  Kind = 8
 	KindSigners Kind = 9
+	// KindTree records an in-memory tree of unsealed entries. It requires feature level 5.
+	KindTree Kind = 10
 )
 
 // A Command is a decoded command. Kind determines which fields other than Time are set. Slices
@@ -42,6 +44,7 @@ type Command struct {
 	Reserved Reserved        // KindReserved
 	Signed   Signed          // KindSigned
 	Signers  Signers         // KindSigners
+	Size     uint64          // KindTree: the number of entries that proofs should cover
 }
 
 // A RootCheck is the agreed root of the ledger's first Size entries.

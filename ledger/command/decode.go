@@ -61,6 +61,8 @@ func (c *Command) Decode(data []byte) error {
 		c.Signed = decodeSigned(&d)
 	case KindSigners:
 		c.Signers = decodeSigners(&d)
+	case KindTree:
+		c.Size = d.BE64()
 	default:
 		return fmt.Errorf("%w: kind %d", ErrMalformed, c.Kind)
 	}

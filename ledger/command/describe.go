@@ -10,7 +10,7 @@ import (
 
 // Info describes a command, for display and for offline log tools.
 type Info struct {
-	Kind     string // write, seal, record, check, merge, tiered, reserved, signed, signers
+	Kind     string // write, seal, record, check, merge, tiered, reserved, signed, signers, tree
 	Time     int64  // microseconds since the epoch; 0 until the leader stamps it
 	Ops      []Op
 	Recorded *tlog.Descriptor // set for a record command
@@ -64,6 +64,8 @@ func Describe(data []byte) (Info, error) {
 		if change, _, err := sign.ParseChange(c.Signers.Note); err == nil {
 			out.Summary = fmt.Sprintf("%s is signed by %s (%s)", change.Origin, joinKeys(change.Keys), change.Reason)
 		}
+	case KindTree:
+		out.Kind, out.Summary = "tree", fmt.Sprintf("unless proofs cover the first %d entries", c.Size)
 	case KindCheck:
 		out.Kind, out.Check = "check", &c.Check
 		out.Summary = fmt.Sprintf("the first %d entries have root %s", c.Check.Size, c.Check.Root)

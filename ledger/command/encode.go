@@ -23,6 +23,7 @@ import (
 //	                   state u8 (0 absent, 1 tombstone, 2 live) · seq uvarint (unless absent)
 //	body of a seal:    first seq u64 of the memtable to seal, or SealAny
 //	body of a record:  descriptor (tlog.Descriptor)
+//	body of a tree:    ledger size u64 that proofs should cover
 //	body of a check:   ledger size u64 · root of its tree 32
 //	body of a compaction:   first seq u64 · last seq u64 of the compacted segment
 //	body of a tiered:  first seq u64 · last seq u64 · segment root 32 · object bytes u64 · SHA-256 32
@@ -136,6 +137,14 @@ func EncodeRecord(d tlog.Descriptor) []byte {
 	b := make([]byte, HeaderBytes, HeaderBytes+64)
 	b[0] = byte(KindRecord)
 	return d.Append(b)
+}
+
+// EncodeTree returns the command that records the next in-memory tree, unless proofs already cover
+// the first size entries.
+func EncodeTree(size uint64) []byte {
+	b := make([]byte, HeaderBytes, HeaderBytes+8)
+	b[0] = byte(KindTree)
+	return binary.BigEndian.AppendUint64(b, size)
 }
 
 // EncodeCheck returns the command that compares every replica's ledger root with the agreed one.

@@ -30,7 +30,7 @@ type Snapshot struct {
 // Open seals pending client writes and returns a snapshot of everything the node had applied. It
 // creates no segment if there have been no writes since the last seal.
 func Open(ctx context.Context, n *node.Node) (*Snapshot, error) {
-	if err := n.Provable(ctx, nil, nil, 0); err != nil {
+	if err := n.SealWrites(ctx); err != nil {
 		return nil, err
 	}
 	held, err := n.Ledger().Hold()

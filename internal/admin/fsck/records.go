@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -34,8 +35,9 @@ func (r *recordCheck) add(e *sstable.Entry) {
 }
 
 // checkRecords replays the records in seq order. They always partition the ledger: each one adds
-// the next segment or replaces two or more adjacent segments that were compacted. The result must
-// match the manifest's recorded segments, and every listed segment must match its record.
+// the next range, or replaces adjacent ranges with the segment or in-memory tree that absorbed
+// them. Apart from trees at the end, the result must match the manifest's recorded segments, and
+// every listed segment must match its record.
 func (c *checker) checkRecords() {
 	file, r := c.places.manifest, &c.records
 	for _, bad := range r.bad {
@@ -43,9 +45,10 @@ func (c *checker) checkRecords() {
 	}
 	slices.SortFunc(r.entries, func(a, b segmentRecord) int { return compareSeq(a.seq, b.seq) })
 	known := make(map[string]tlog.Descriptor)
+	recordedAt := make(map[string]uint64)
 	var line []tlog.Descriptor
 	for _, e := range r.entries {
-		known[e.desc.ID()] = e.desc
+		known[e.desc.ID()], recordedAt[e.desc.ID()] = e.desc, e.seq
 		if r.incomplete {
 			continue
 		}
@@ -75,7 +78,16 @@ func (c *checker) checkRecords() {
 		c.addNotice(KindNotChecked, file, "", "not checked: the records of all segments, because not all segments could be read")
 		return
 	}
+	for n := len(line); n > len(c.state.Recorded) && c.isTree(line[n-1], recordedAt[line[n-1].ID()]); n-- {
+		line = line[:n-1]
+	}
 	c.compareRecorded(line)
+}
+
+// isTree reports whether the record of d at seq can be that of an in-memory tree. Such a record is
+// stored in the same segment as the tree's entries, whereas a segment's record is in a later one.
+func (c *checker) isTree(d tlog.Descriptor, seq uint64) bool {
+	return slices.ContainsFunc(c.listedSegments(), func(s *manifest.Segment) bool { return s.FirstSeq <= d.FirstSeq && seq <= s.LastSeq })
 }
 
 // applyRecord returns the partition after record d, or false if d does not fit. It may modify line.
@@ -89,7 +101,7 @@ func applyRecord(line []tlog.Descriptor, d tlog.Descriptor) ([]tlog.Descriptor, 
 	}
 	from, ok1 := slices.BinarySearchFunc(line, d.FirstSeq, func(e tlog.Descriptor, seq uint64) int { return compareSeq(e.FirstSeq, seq) })
 	to, ok2 := slices.BinarySearchFunc(line, d.LastSeq, func(e tlog.Descriptor, seq uint64) int { return compareSeq(e.LastSeq, seq) })
-	if ok1 && d.LastSeq >= end { // recorded again after a restore that lost the last segments' records
+	if ok1 && d.LastSeq >= end { // absorbs trees, or follows a restore that lost the last records
 		return append(line[:from], d), true
 	}
 	if !ok1 || !ok2 || from >= to {

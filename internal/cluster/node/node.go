@@ -78,6 +78,7 @@ type Node struct {
 	reads             *readIndexer
 	undecided         *undecidedWrites
 	signatures        *signatureQueue
+	trees             *treeRecorder
 	manualMaintenance *manualMaintenance
 	changeSubmitter   *changeSubmitter
 	auth              *authState

@@ -85,7 +85,7 @@ func (pr *proposer) rejectUnsupported() {
 	pr.queue.filter(func(p *proposal) bool {
 		if isUnsupported(p) {
 			p.resolve(outcome{err: &nodeapi.Unavailable{Reason: nodeapi.NotReady,
-				Detail: "not all members support access keys yet"}})
+				Detail: "not all members support this operation yet"}})
 		}
 		return !isUnsupported(p)
 	})

@@ -5,12 +5,13 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
 // TestProvable checks that proofs of absence cover the latest writes, and cause no unnecessary
-// seals.
+// trees and no segment.
 func TestProvable(t *testing.T) {
 	n := openNode(t, testOptions(vfs.NewMem()))
 	ctx := context.Background()
@@ -19,7 +20,7 @@ func TestProvable(t *testing.T) {
 		if err := n.Provable(ctx, []byte(key), []byte(key+"\x00"), size); err != nil {
 			t.Fatal(err)
 		}
-		p, err := n.Ledger().ProveLatest([]byte(key), nil)
+		p, err := n.Ledger().ProveLatest([]byte(key), ledger.LatestOptions{}, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -50,19 +51,22 @@ func TestProvable(t *testing.T) {
 	}
 	last := write("b")
 	if newest, asOf, _ := latest("a", 0); newest != second || asOf > last {
-		t.Fatalf("a is proven as of %d, after an unnecessary seal", asOf)
+		t.Fatalf("a is proven as of %d, after an unnecessary tree", asOf)
 	}
 	if _, asOf, _ := latest("a", last+1); asOf <= last {
 		t.Fatalf("a is proven as of %d, want %d", asOf, last+1)
 	}
 
 	write("a")
-	n.manualMaintenance.sealing <- struct{}{} // simulate a seal in progress
+	n.trees.proposing <- struct{}{} // simulate a tree in progress
 	gone, cancel := context.WithCancel(ctx)
 	cancel()
 	var rejected *nodeapi.Unavailable
 	if err := n.Provable(gone, []byte("a"), nil, 0); !errors.As(err, &rejected) {
 		t.Errorf("with a canceled context: %v", err)
 	}
-	<-n.manualMaintenance.sealing
+	<-n.trees.proposing
+	if got := n.Ledger().Manifest().Segments; len(got) > 0 {
+		t.Errorf("proofs created the segments %v", got)
+	}
 }

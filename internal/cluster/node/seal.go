@@ -25,12 +25,10 @@ func (n *Node) Compact(ctx context.Context, all bool) (nodeapi.CompactResult, er
 	return n.manualMaintenance.compact(ctx, all)
 }
 
-// Provable prepares for proofs of absence, which cover only sealed entries. It seals as needed, and
-// returns once this node's segments cover three things: the ledger's first size entries, the newest
-// versions of the keys in [start, end), and everything that the log had recorded at the time of the
-// call. A nil end means no upper bound. Any error is a *nodeapi.Unavailable.
-func (n *Node) Provable(ctx context.Context, start, end []byte, size uint64) error {
-	return n.manualMaintenance.sealForProof(ctx, start, end, size)
+// SealWrites returns once this node's segments contain every put and delete that it has applied.
+// Unlike Seal, it creates no segment that holds only records. Any error is a *nodeapi.Unavailable.
+func (n *Node) SealWrites(ctx context.Context) error {
+	return n.manualMaintenance.sealUnlessInstalled(ctx, nil, nil, 0)
 }
 
 // Scrub verifies all of this member's copies at full speed and repairs any corruption; see
@@ -44,14 +42,9 @@ func (n *Node) Scrub(ctx context.Context) (nodeapi.ScrubResult, error) {
 	return n.scrubber.Pass(ctx)
 }
 
-const (
-	// installWait is how long a proof waits for recorded segments to be installed locally. After
-	// that, the proof uses the segments that are installed.
-	installWait = 2 * time.Second
-	// minProofSealInterval is the minimum time between two seals for proofs. Each seal creates a
-	// small segment that must be compacted later.
-	minProofSealInterval = 250 * time.Millisecond
-)
+// minSealInterval is the minimum time between two seals by sealUnlessInstalled. Each seal creates a
+// small segment that must be compacted later.
+const minSealInterval = 250 * time.Millisecond
 
 // manualMaintenance runs the seals and compactions that callers request. It is safe for concurrent
 // use.
@@ -61,13 +54,13 @@ type manualMaintenance struct {
 	submitter *submitter
 
 	sealing    chan struct{} // semaphore of capacity 1
-	sealedAt   time.Time     // the last seal for a proof; guarded by sealing
+	sealedAt   time.Time     // the last seal by sealUnlessInstalled; guarded by sealing
 	compacting chan struct{} // semaphore of capacity 1
 }
 
 // seal implements [Node.Seal].
 func (m *manualMaintenance) seal(ctx context.Context) (nodeapi.SealResult, error) {
-	if err := m.acquire(ctx, m.sealing, "seal"); err != nil {
+	if err := m.lifecycle.acquire(ctx, m.sealing, "seal"); err != nil {
 		return nodeapi.SealResult{}, err
 	}
 	defer func() { <-m.sealing }()
@@ -88,30 +81,23 @@ func (m *manualMaintenance) seal(ctx context.Context) (nodeapi.SealResult, error
 	return out, nil
 }
 
-// sealForProof implements [Node.Provable].
-func (m *manualMaintenance) sealForProof(ctx context.Context, start, end []byte, size uint64) error {
-	limited, cancel := context.WithTimeout(ctx, installWait)
-	defer cancel()
-	_ = m.ledger.WaitRecorded(limited) // the proof states which entries it covers
+// sealUnlessInstalled returns once the installed segments contain the first size entries and the
+// newest versions of the keys in [start, end). It seals if they do not.
+func (m *manualMaintenance) sealUnlessInstalled(ctx context.Context, start, end []byte, size uint64) error {
+	awaitRecorded(ctx, m.ledger)
 	size = max(size, m.ledger.Unsealed(start, end))
 	if through, _ := m.ledger.Installed(); through >= size {
 		return nil
 	}
-	if err := m.acquire(ctx, m.sealing, "seal"); err != nil {
+	if err := m.lifecycle.acquire(ctx, m.sealing, "seal"); err != nil {
 		return err
 	}
 	defer func() { <-m.sealing }()
 	if through, _ := m.ledger.Installed(); through >= size {
 		return nil
 	}
-	pause := time.NewTimer(time.Until(m.sealedAt.Add(minProofSealInterval)))
-	defer pause.Stop()
-	select {
-	case <-pause.C:
-	case <-ctx.Done():
-		return incompleteError("the proof requires entries that are not sealed yet", ctx.Err())
-	case <-m.lifecycle.ended:
-		return incompleteError("the proof requires entries that are not sealed yet", ledger.ErrClosed)
+	if err := m.lifecycle.sleepUntil(ctx, m.sealedAt.Add(minSealInterval)); err != nil {
+		return incompleteError("the request requires entries that are not sealed yet", err)
 	}
 	defer func() { m.sealedAt = time.Now() }()
 	_, err := m.sealCommitted(ctx)
@@ -134,7 +120,7 @@ func (m *manualMaintenance) sealCommitted(ctx context.Context) (through uint64, 
 
 // compact implements [Node.Compact].
 func (m *manualMaintenance) compact(ctx context.Context, all bool) (nodeapi.CompactResult, error) {
-	if err := m.acquire(ctx, m.compacting, "compaction"); err != nil {
+	if err := m.lifecycle.acquire(ctx, m.compacting, "compaction"); err != nil {
 		return nodeapi.CompactResult{}, err
 	}
 	defer func() { <-m.compacting }()
@@ -161,19 +147,34 @@ func (m *manualMaintenance) compact(ctx context.Context, all bool) (nodeapi.Comp
 
 // acquire acquires the semaphore for the named operation. The caller releases it by receiving from
 // it. If acquire returns an error, the operation has not started.
-func (m *manualMaintenance) acquire(ctx context.Context, semaphore chan struct{}, operation string) error {
+func (l *lifecycle) acquire(ctx context.Context, semaphore chan struct{}, operation string) error {
 	select {
 	case semaphore <- struct{}{}:
 		return nil
 	case <-ctx.Done():
 		return &nodeapi.Unavailable{Reason: nodeapi.Overloaded,
 			Detail: "another " + operation + " is still in progress"}
-	case <-m.lifecycle.ended:
-		if m.lifecycle.err() != nil {
+	case <-l.ended:
+		if l.err() != nil {
 			return &nodeapi.Unavailable{Reason: nodeapi.NotReady,
 				Detail: "this node has failed and cannot start a " + operation}
 		}
 		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the node is stopping"}
+	}
+}
+
+// sleepUntil waits until the given time. It returns early with the context's error, or with
+// ledger.ErrClosed if the node stops.
+func (l *lifecycle) sleepUntil(ctx context.Context, at time.Time) error {
+	pause := time.NewTimer(time.Until(at))
+	defer pause.Stop()
+	select {
+	case <-pause.C:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-l.ended:
+		return ledger.ErrClosed
 	}
 }
 

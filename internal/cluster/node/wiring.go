@@ -75,6 +75,10 @@ func (n *Node) createComponents() {
 		ledger: n.ledger, lifecycle: n.lifecycle, submitter: n.submitter,
 		sealing: make(chan struct{}, 1), compacting: make(chan struct{}, 1),
 	}
+	n.trees = &treeRecorder{
+		ledger: n.ledger, status: &n.status, lifecycle: n.lifecycle, submitter: n.submitter,
+		proposing: make(chan struct{}, 1),
+	}
 	n.changeSubmitter = &changeSubmitter{
 		ledger: n.ledger, lifecycle: n.lifecycle, clock: n.clock, health: n.health, inbox: n.inbox,
 	}

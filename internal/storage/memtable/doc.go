@@ -8,6 +8,8 @@
 //	t.FinishHashes()  // Leaf is now valid
 //	t.Publish()       // readers now see the batch
 //
+// For proofs, the writer can also build a [Tree]: the Merkle tree of a seq range in segment order.
+//
 // # Invariants
 //
 //   - Each read has a bound: a seq below a size that was published before the read began. An entry

@@ -34,11 +34,14 @@ type Table struct {
 	client    atomic.Int64  // number of puts and deletes
 	oldestSeq atomic.Uint64 // seq of the oldest put or delete
 	oldest    atomic.Int64  // time of the oldest put or delete, microseconds
+	writesEnd atomic.Uint64 // seq after the newest published put or delete
+	trees     atomic.Pointer[[]*Tree]
 
-	records []uint32   // numbers of the segment records; writer only until the table is sealed
-	fresh   []freshKey // keys not yet in the tree; writer only
-	hasher  hasher     // writer only
-	linker  linker     // writer only
+	addedEnd uint64     // like writesEnd, including unpublished entries; writer only
+	records  []uint32   // numbers of the segment records; writer only until the table is sealed
+	fresh    []freshKey // keys not yet in the tree; writer only
+	hasher   hasher     // writer only
+	linker   linker     // writer only
 }
 
 // A version is an entry. Its number is its seq minus the table's first seq.
@@ -89,6 +92,9 @@ func (t *Table) Oldest() (seq uint64, micros int64, ok bool) {
 	return t.oldestSeq.Load(), t.oldest.Load(), true
 }
 
+// WritesEnd returns the seq after the newest published put or delete, or 0 if there is none.
+func (t *Table) WritesEnd() uint64 { return t.writesEnd.Load() }
+
 // Add appends an entry, whose seq must follow the last entry's. If retain is set, the table may
 // reference value instead of copying it. The caller should set retain only if such a reference pins
 // little extra memory. Everything else is copied, and hashes in the record are ignored.
@@ -134,6 +140,7 @@ func (t *Table) addToKey(r *tlog.Record, number uint32, v *version) (size int64)
 		t.oldest.Store(r.Time)
 	}
 	t.client.Add(1)
+	t.addedEnd = r.Seq + 1
 	return size
 }
 
@@ -148,6 +155,7 @@ func (t *Table) FinishHashes() {
 func (t *Table) Publish() {
 	t.linker.wait()
 	t.published.Store(t.versions.n)
+	t.writesEnd.Store(t.addedEnd)
 }
 
 // SkipHashes disables hashing, so that a benchmark can measure its cost.

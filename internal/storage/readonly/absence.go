@@ -14,9 +14,9 @@ func (e *publication) coveringCheckpoint(uint64) (sign.Signed, error) {
 }
 
 // ProveLatest is like Ledger.ProveLatest, using the published checkpoint.
-func (a *Archive) ProveLatest(key []byte, _ ledger.Cover) (*ledger.LatestProof, error) {
+func (a *Archive) ProveLatest(key []byte, opts ledger.LatestOptions, _ ledger.Cover) (*ledger.LatestProof, error) {
 	return readCurrent(a, func(e *publication) (*ledger.LatestProof, error) {
-		return e.ledger.ProveLatest(key, e.coveringCheckpoint)
+		return e.ledger.ProveLatest(key, opts, e.coveringCheckpoint)
 	})
 }
 

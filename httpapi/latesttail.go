@@ -1,0 +1,122 @@
+package httpapi
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// This file implements the optional fields of a newest-version proof. They let a client verify a
+// current value in one request. Strict verifiers reject unknown fields, so each is sent only on
+// request.
+
+// TreeRecorder is implemented by a Backend whose Provable may not need to write a segment.
+type TreeRecorder interface {
+	// CanRecordTree reports whether Provable can currently extend proofs without a new segment.
+	CanRecordTree() bool
+}
+
+const (
+	// shortTail is the longest tail that is preferred to a new tree. Proofs with a tail therefore
+	// add at most one entry to the ledger for this many others.
+	shortTail = 64
+	// longTail is the longest tail that is sent at all.
+	longTail = 2048
+	// maxProofValueBytes limits the value that is sent with a proof.
+	maxProofValueBytes = 64 << 10
+)
+
+// latestExtras holds the optional fields that a request asks for.
+type latestExtras struct {
+	tail, value bool
+	since       uint64 // the size to prove consistency with; 0 for none
+}
+
+func parseLatestExtras(q *query) (x latestExtras, err error) {
+	if x.tail, err = q.getBool("tail"); err != nil {
+		return x, err
+	}
+	if x.value, err = q.getBool("value"); err != nil {
+		return x, err
+	}
+	x.since, _, err = q.getUint("since")
+	return x, err
+}
+
+// proveWithTail returns a proof that a tail extends to its checkpoint, or nil if there is none that
+// the caller can be sent. If the tail is too long, it first has the entries sorted, unless
+// opts.Lagging is set.
+func (h proofHandler) proveWithTail(c *call, key []byte, opts ledger.LatestOptions) (*ledger.LatestProof, error) {
+	opts.MaxTail = longTail
+	if r, ok := h.backend.(TreeRecorder); opts.Lagging || ok && r.CanRecordTree() {
+		opts.MaxTail = shortTail
+	}
+	size := h.backend.NextSeq()
+	p, err := h.tryTail(c, key, opts)
+	if p != nil || err != nil || opts.Lagging {
+		return p, err
+	}
+	wait, cancel := c.req.waitContext()
+	defer cancel()
+	if err := h.backend.Provable(wait, key, append(bytes.Clone(key), 0), size); err != nil {
+		return nil, err
+	}
+	opts.MaxTail = longTail
+	return h.tryTail(c, key, opts)
+}
+
+// tryTail is like proveWithTail, but uses only the current segments and trees.
+func (h proofHandler) tryTail(c *call, key []byte, opts ledger.LatestOptions) (*ledger.LatestProof, error) {
+	p, err := h.backend.ProveLatest(key, opts, c.read.checkpointFor)
+	switch {
+	case errors.Is(err, ledger.ErrLongTail), errors.Is(err, ledger.ErrUnrecorded):
+		return nil, nil
+	case err != nil:
+		return nil, err
+	case p.Tail != nil && c.auth.hasPrefixes() && slices.ContainsFunc(p.Tail.Records, c.auth.isForeignRecord):
+		return nil, nil
+	}
+	return p, nil
+}
+
+// isForeignRecord reports whether a record is a version of a key outside the caller's prefixes.
+func (az *authorization) isForeignRecord(record []byte) bool {
+	r, err := tlog.ParseRecord(record)
+	return err != nil || r.Op != tlog.OpSegment && !az.principal.Covers(r.Key)
+}
+
+// appendExtras appends the optional fields of p, each preceded by a comma.
+func (h proofHandler) appendExtras(dst []byte, c *call, x latestExtras, p *ledger.LatestProof) (_ []byte, err error) {
+	if t := p.Tail; t != nil {
+		dst = append(dst, `,"tail":{"records":[`...)
+		for i, record := range t.Records {
+			if i > 0 {
+				dst = append(dst, ',')
+			}
+			dst = appendBase64(dst, record)
+		}
+		dst = appendHashes(append(dst, `],"first_proof":`...), t.FirstProof)
+		dst = appendHashes(append(dst, `,"last_proof":`...), t.LastProof)
+		dst = append(dst, '}')
+	}
+	if size := p.Checkpoint.Size; x.since > 0 && x.since != size {
+		var proof []merkle.Hash
+		if _, _, proof, err = h.backend.Consistency(min(x.since, size), max(x.since, size)); err != nil {
+			return dst, err
+		}
+		dst = appendHashes(append(dst, `,"consistency":`...), proof)
+	}
+	if e := p.Newest; x.value && e != nil && e.Op == tlog.OpPut && e.ValueSize <= maxProofValueBytes && c.auth.canReadValues() {
+		if uint64(len(e.Value)) != e.ValueSize { // stored outside its block
+			if e, err = h.backend.Get(e.Key, ledger.Selector{Kind: ledger.BySeq, Seq: e.Seq}); err != nil {
+				return dst, err
+			}
+		}
+		dst = appendBase64(append(dst, `,"data":`...), e.Value)
+	}
+	return dst, nil
+}

@@ -1,0 +1,158 @@
+package ledger
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/scribe-ledger/scribe/internal/storage/memtable"
+	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/sstable"
+	"github.com/scribe-ledger/scribe/tlog"
+	"github.com/scribe-ledger/scribe/vfs"
+)
+
+// A sortedTree is the Merkle tree of a seq range in segment order. It is stored in a segment
+// (*table) or in a memtable (memoryTree). A verifier cannot tell the two apart.
+type sortedTree interface {
+	// Find, At and Inclusion are as in sstable.Table.
+	Find(key []byte, maxSeq uint64) (e Entry, ordinal uint64, found bool, err error)
+	At(ordinal uint64, keysOnly bool) (Entry, error)
+	Inclusion(ordinal uint64) ([]merkle.Hash, error)
+
+	get(key []byte, hash, maxSeq uint64, peek bool) (*Entry, error)
+	scanFrom(ordinal uint64) entryScan
+	isCold() bool
+	wrapError(err error) error
+	corruptError(reason string) error
+}
+
+// An entryScan iterates over a sortedTree by ordinal. Large values may be omitted.
+type entryScan interface {
+	Next() bool
+	Entry() *Entry
+	Err() error
+}
+
+// A link is a sorted tree together with the entry that records it.
+type link struct {
+	sortedTree
+	tlog.Descriptor
+	record *segmentRecord
+}
+
+// A chain is a list of links that covers a prefix of the ledger without gaps, oldest first.
+type chain []link
+
+// size returns the number of entries that the chain covers.
+func (c chain) size() uint64 {
+	if len(c) == 0 {
+		return 0
+	}
+	return c[len(c)-1].LastSeq + 1
+}
+
+// hasCold reports whether any link is read from the object store.
+func (c chain) hasCold() bool { return slices.ContainsFunc(c, link.isCold) }
+
+// provableChain returns the longest chain of the view: its recorded segments, followed by the trees
+// of the next memtable. It returns ErrUnrecorded if there are segments but the first has no record.
+func (v *view) provableChain() (chain, error) {
+	records, err := v.leadingRecords()
+	if err != nil {
+		return nil, err
+	}
+	if len(records) == 0 && len(v.tables) > 0 {
+		return nil, ErrUnrecorded
+	}
+	m := v.oldestMemtable()
+	trees := m.Trees()
+	c := make(chain, 0, len(records)+len(trees))
+	for i, r := range records {
+		c = append(c, link{v.tables[i], descriptorOf(v.tables[i].Info()), r})
+	}
+	if c.size() < m.First() {
+		return c, nil
+	}
+	for _, x := range trees {
+		e := entryOf(m, m.At(x.RecordSeq()))
+		r := &segmentRecord{seq: e.Seq, descriptor: e.Value, leaf: m.Leaf(e.Seq)}
+		if r.record, err = tlog.AppendRecord(nil, &e.Record); err != nil {
+			return nil, err
+		}
+		c = append(c, link{memoryTree{m, x}, x.Descriptor(), r})
+	}
+	return c, nil
+}
+
+// oldestMemtable returns the memtable that follows the segments.
+func (v *view) oldestMemtable() *memtable.Table {
+	if n := len(v.sealed); n > 0 {
+		return v.sealed[n-1].mem
+	}
+	return v.active
+}
+
+func (t *table) scanFrom(ordinal uint64) entryScan {
+	return t.ByOrdinal(sstable.ScanOptions{From: ordinal, LeaveLarge: true})
+}
+
+// A memoryTree is the sortedTree of a range of a memtable.
+type memoryTree struct {
+	mem  *memtable.Table
+	tree *memtable.Tree
+}
+
+func (m memoryTree) Find(key []byte, maxSeq uint64) (e Entry, ordinal uint64, found bool, err error) {
+	if ordinal, found = m.tree.Find(key, maxSeq); found {
+		e, err = m.At(ordinal, true)
+	}
+	return e, ordinal, found, err
+}
+
+func (m memoryTree) At(ordinal uint64, _ bool) (e Entry, err error) {
+	e.Value, e.Leaf = m.mem.Load(m.tree.At(ordinal), &e.Record)
+	return e, nil
+}
+
+func (m memoryTree) Inclusion(ordinal uint64) ([]merkle.Hash, error) {
+	return m.tree.Inclusion(ordinal)
+}
+
+func (m memoryTree) get(key []byte, _, maxSeq uint64, _ bool) (*Entry, error) {
+	d := m.tree.Descriptor()
+	if r := m.mem.Find(key, min(maxSeq, d.LastSeq)); r != 0 && m.mem.Seq(r) >= d.FirstSeq {
+		return entryOf(m.mem, r), nil
+	}
+	return nil, nil
+}
+
+func (m memoryTree) scanFrom(ordinal uint64) entryScan { return &memoryScan{tree: m, next: ordinal} }
+
+func (memoryTree) isCold() bool { return false }
+
+func (memoryTree) wrapError(err error) error { return err }
+
+func (m memoryTree) corruptError(reason string) error {
+	d := m.tree.Descriptor()
+	return &vfs.CorruptError{File: "memtable", Reason: fmt.Sprintf("tree %s: %s; restart the node", d.ID(), reason)}
+}
+
+// A memoryScan is the entryScan of a memoryTree.
+type memoryScan struct {
+	tree  memoryTree
+	next  uint64
+	entry Entry
+}
+
+func (s *memoryScan) Next() bool {
+	if s.next >= s.tree.tree.Descriptor().Entries {
+		return false
+	}
+	s.entry, _ = s.tree.At(s.next, false) // never fails
+	s.next++
+	return true
+}
+
+func (s *memoryScan) Entry() *Entry { return &s.entry }
+
+func (*memoryScan) Err() error { return nil }
