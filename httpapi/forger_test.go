@@ -144,7 +144,7 @@ func (f *forger) forgeLatest(key string) []byte {
 	if f.shouldLie() {
 		p.Newest = f.x.newestVersion(key, rapid.Uint64Range(0, p.AsOf).Draw(f.t, "older"))
 	}
-	return appendLatestProof(nil, []byte(key), p)
+	return append(appendLatestProof(nil, []byte(key), p), '}')
 }
 
 // TestForgedLatest checks that every proof that is accepted is true, and that the client and the

@@ -26,8 +26,8 @@ const (
 	shortTail = 64
 	// longTail is the longest tail that is sent at all.
 	longTail = 2048
-	// maxProofValueBytes limits the value that is sent with a proof.
-	maxProofValueBytes = 64 << 10
+	// proofValueBytes is the size from which a value is not sent with a proof.
+	proofValueBytes = 32 << 10
 )
 
 // latestExtras holds the optional fields that a request asks for.
@@ -110,13 +110,13 @@ func (h proofHandler) appendExtras(dst []byte, c *call, x latestExtras, p *ledge
 		}
 		dst = appendHashes(append(dst, `,"consistency":`...), proof)
 	}
-	if e := p.Newest; x.value && e != nil && e.Op == tlog.OpPut && e.ValueSize <= maxProofValueBytes && c.auth.canReadValues() {
-		if uint64(len(e.Value)) != e.ValueSize { // stored outside its block
-			if e, err = h.backend.Get(e.Key, ledger.Selector{Kind: ledger.BySeq, Seq: e.Seq}); err != nil {
-				return dst, err
-			}
-		}
+	if e := p.Newest; x.value && e != nil && hasSmallValue(e) && c.auth.canReadValues() {
 		dst = appendBase64(append(dst, `,"data":`...), e.Value)
 	}
 	return dst, nil
+}
+
+// hasSmallValue reports whether e is a put whose value is loaded and can be sent with a proof.
+func hasSmallValue(e *ledger.Entry) bool {
+	return e.Op == tlog.OpPut && e.ValueSize < proofValueBytes && uint64(len(e.Value)) == e.ValueSize
 }

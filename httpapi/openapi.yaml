@@ -309,7 +309,7 @@ paths:
           schema: {type: boolean}
         - name: value
           in: query
-          description: Include the newest value, if it has at most 64 KiB and the caller may read it.
+          description: Include the newest value, if it is smaller than 32 KiB and the caller may read it.
           schema: {type: boolean}
         - $ref: '#/components/parameters/rejected_seq'
         - $ref: '#/components/parameters/rejected_as_of_seq'

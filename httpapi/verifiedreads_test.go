@@ -133,7 +133,9 @@ func TestUnsealedEntriesCannotBeHidden(t *testing.T) {
 			x.writeKey("hot", tlog.OpPut, "")
 		}
 		size := x.l.NextSeq()
-		m := &interceptor{x: x, target: func(s string) string { return withoutSealing(strings.Replace(s, "as_of=", "ignored=", 1)) },
+		m := &interceptor{x: x, target: func(s string) string {
+			return withoutSealing(strings.NewReplacer("as_of=", "ignored=", "tail=", "unknown=").Replace(s))
+		},
 			response: func(_ string, w *httptest.ResponseRecorder) {
 				w.Body = bytes.NewBuffer(bytes.Replace(w.Body.Bytes(), []byte("\x06hidden"), []byte("\x06hiddeN"), 1))
 			}}
