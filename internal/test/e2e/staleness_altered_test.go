@@ -17,11 +17,12 @@ import (
 // An alteration maps path prefixes to functions that tamper with a replica's responses.
 type alteration map[string]func(*response)
 
-// alteredReplica proxies s and applies the current alteration to its responses.
+// alteredReplica proxies s and applies the current alteration to its responses. It makes the
+// client fetch unsealed entries and values in separate requests.
 func alteredReplica(t *testing.T, s *process, now *atomic.Pointer[alteration]) string {
-	direct := plainClient()
+	direct, withoutExtras := plainClient(), strings.NewReplacer("&tail=1", "", "&value=1", "")
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		a, err := s.try(direct, r.Method, r.RequestURI, nil)
+		a, err := s.try(direct, r.Method, withoutExtras.Replace(r.RequestURI), nil)
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusBadGateway)
 			return
