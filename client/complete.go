@@ -48,12 +48,23 @@ func (c *Client) VerifyRange(ctx context.Context, o CompleteOptions) iter.Seq2[*
 			return
 		}
 		var p *Complete
-		x, err := c.extendToPin(ctx, func(atLeast uint64) (_ string, _ uint64, err error) {
+		fetch := func(atLeast uint64) (_ string, _ uint64, err error) {
 			if p, err = c.fetchCompletePart(ctx, &o, &claim, "", atLeast); err != nil {
 				return "", 0, err
 			}
 			return p.note, p.AsOf, nil
-		}, span{claim.Start, claim.End, claim.atMost}, o.AsOf, o.SealedOnly)
+		}
+		var x extent
+		keys := span{claim.Start, claim.End, claim.atMost}
+		extend := func(atLeast uint64) (err error) {
+			x, err = c.extendToPin(ctx, fetch, keys, atLeast, o.SealedOnly)
+			return err
+		}
+		if o.SealedOnly || keys.isCoveredBy(c.Pin().Size) {
+			err = extend(o.AsOf)
+		} else {
+			err = c.coveringOwnWrites(ctx, o.AsOf, extend)
+		}
 		for err == nil {
 			rest, cursor := CompleteClaim{Start: p.End, End: claim.End, AsOf: p.AsOf}, p.Next
 			p.AsOf, p.Checkpoint = x.asOf, x.checkpoint

@@ -2,11 +2,13 @@ package client
 
 import (
 	"context"
+	"errors"
 	"iter"
+	"time"
 )
 
 // RangeOptions configures [Client.Range]. The scan returns the newest live versions as of its
-// start, or as of AsOfSeq.
+// start, or as of AsOfSeq or AsOfTime.
 type RangeOptions struct {
 	Prefix, Start, End string  // all that are set apply; End is exclusive
 	AsOfSeq            *uint64 // nil means now
@@ -15,7 +17,8 @@ type RangeOptions struct {
 	Reverse            bool    // descending key order
 	KeysOnly           bool    // omit values
 	Consistency
-	Filter *Filter // optional
+	Filter   *Filter   // optional
+	AsOfTime time.Time // zero means now; cannot be combined with AsOfSeq
 }
 
 // HistoryOptions configures [Client.History].
@@ -50,6 +53,9 @@ const defaultPageSize = 1000
 //
 // With Options.Verifiers, each entry and the completeness of the range are proven.
 func (c *Client) Range(ctx context.Context, o RangeOptions) iter.Seq2[*Entry, error] {
+	if o.AsOfSeq != nil && !o.AsOfTime.IsZero() {
+		return failedList(errors.New("client: RangeOptions.AsOfSeq cannot be combined with AsOfTime"))
+	}
 	if c.verifiesReads() && o.Filter.isSet() {
 		return failedList(errFiltered)
 	}

@@ -47,6 +47,7 @@ func (f *feedChecker) check(ctx context.Context, e *Entry) error {
 		return err
 	}
 	f.advance()
+	e.Proven = Proven{Guarantee: Current, AsOf: f.next, Checkpoint: f.under}
 	return nil
 }
 
@@ -85,12 +86,15 @@ func (f *feedChecker) peek(ctx context.Context) (_ *tlog.Record, err error) {
 func (f *feedChecker) advance() { f.next, f.records = f.next+1, f.records[1:] }
 
 // provenEntries implements Entries for a client with verifier keys. The list must extend to the
-// checkpoint that was newest when it started.
+// checkpoint that was newest when it started, and to the client's own writes.
 func (c *Client) provenEntries(ctx context.Context, o EntriesOptions, yield func(*Entry) bool) error {
 	if _, err := c.startBoundedRead(ctx, o.Consistency); err != nil {
 		return err
 	}
 	begun, err := c.awaitCheckpoint(ctx, 0)
+	if known := c.knownSize(); err == nil && known > begun.Size {
+		begun, err = c.awaitCheckpoint(ctx, known)
+	}
 	if err == nil {
 		err = c.checkAge(ctx, begun)
 	}

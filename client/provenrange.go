@@ -4,6 +4,7 @@ import (
 	"context"
 	"iter"
 	"slices"
+	"time"
 
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -16,10 +17,34 @@ func (c *Client) provenRange(ctx context.Context, o RangeOptions, yield func(*En
 	}
 	proof := CompleteOptions{Prefix: o.Prefix, Start: o.Start, End: o.End, PageSize: o.PageSize, AsOfSeq: o.AsOfSeq,
 		Consistency: o.Consistency}
+	if o.Reverse || !o.AsOfTime.IsZero() {
+		size, err := c.provenSize(ctx, proof, o.AsOfTime)
+		if err != nil || size == 0 {
+			return err
+		}
+		ctx, proof.AsOfSeq, proof.Consistency = withMinEntries(ctx, size), new(size-1), Consistency{}
+	}
 	if o.Reverse {
 		return c.provenBackward(ctx, &o, proof, yield)
 	}
 	return c.provenForward(ctx, &o, proof, yield)
+}
+
+// provenSize returns the number of entries as of which a range is proven, counting only those at or
+// before asOf unless that is zero. It returns 0 if the range cannot contain any key.
+func (c *Client) provenSize(ctx context.Context, proof CompleteOptions, asOf time.Time) (uint64, error) {
+	proof.PageSize = 1
+	for p, err := range c.VerifyRange(ctx, proof) {
+		switch {
+		case err != nil:
+			return 0, err
+		case asOf.IsZero():
+			return p.AsOf, nil
+		}
+		size, err := c.proveTimeBoundary(ctx, asOf, p.Checkpoint)
+		return min(size, p.AsOf), err
+	}
+	return 0, nil
 }
 
 // provenForward reads the keys of a range from its proofs, and their values from a list as of the
@@ -38,12 +63,17 @@ func (c *Client) provenForward(ctx context.Context, o *RangeOptions, proof Compl
 			if err != nil {
 				return err
 			}
+			e.Proven = p.proven()
 			if count++; !yield(e) || count == o.Limit {
 				return nil
 			}
 		}
 	}
 	return nil
+}
+
+func (p *Complete) proven() Proven {
+	return Proven{Guarantee: Current, AsOf: p.AsOf, Checkpoint: p.Checkpoint}
 }
 
 // takeLive removes the deletes from p.Newest and returns the rest.
@@ -84,17 +114,12 @@ func (c *Client) entriesOf(ctx context.Context, live []tlog.Record, asOf uint64,
 // maxBackwardBytes limits the values that provenBackward holds while it waits for their proof.
 const maxBackwardBytes = 16 << 20
 
-// provenBackward lists a range in descending order. Range proofs only run forward, so it reads a
-// page of the unverified list, proves the keys that the page spans, and compares the two.
+// provenBackward lists a range as of proof.AsOfSeq in descending order. Range proofs only run
+// forward, so it reads a page of the unverified list, proves the keys that the page spans, and
+// compares the two.
 func (c *Client) provenBackward(ctx context.Context, o *RangeOptions, proof CompleteOptions, yield func(*Entry) bool) error {
-	size, err := c.provenSize(ctx, proof)
-	if err != nil || size == 0 {
-		return err
-	}
-	ctx = withMinEntries(ctx, size)
-	list := RangeOptions{Prefix: o.Prefix, Start: o.Start, End: o.End, AsOfSeq: new(size - 1), Limit: o.Limit,
+	list := RangeOptions{Prefix: o.Prefix, Start: o.Start, End: o.End, AsOfSeq: proof.AsOfSeq, Limit: o.Limit,
 		PageSize: o.PageSize, Reverse: true, KeysOnly: o.KeysOnly}
-	proof.AsOfSeq, proof.Consistency = list.AsOfSeq, Consistency{}
 	var page []*Entry
 	held, count := 0, uint64(0)
 	for e, err := range c.listRange(ctx, list) {
@@ -112,21 +137,8 @@ func (c *Client) provenBackward(ctx context.Context, o *RangeOptions, proof Comp
 		page, held, proof.End = nil, 0, e.Key
 	}
 	proof.Start = o.Start
-	_, err = c.yieldBackward(ctx, page, proof, !o.KeysOnly, yield)
+	_, err := c.yieldBackward(ctx, page, proof, !o.KeysOnly, yield)
 	return err
-}
-
-// provenSize returns the number of entries as of which a range is proven. It is 0 if the range
-// cannot contain any key.
-func (c *Client) provenSize(ctx context.Context, proof CompleteOptions) (uint64, error) {
-	proof.PageSize = 1
-	for p, err := range c.VerifyRange(ctx, proof) {
-		if err != nil {
-			return 0, err
-		}
-		return p.AsOf, nil
-	}
-	return 0, nil
 }
 
 // yieldBackward verifies that page holds exactly the live keys of a range, in descending order, and
@@ -148,6 +160,7 @@ func (c *Client) yieldBackward(ctx context.Context, page []*Entry, proof Complet
 			if err := checkEntry(left[len(left)-1], &r, values); err != nil {
 				return false, err
 			}
+			left[len(left)-1].Proven = p.proven()
 			left = left[:len(left)-1]
 		}
 	}

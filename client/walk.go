@@ -36,6 +36,9 @@ func (w *rangeWalk) nextTarget(limit uint64, cursor string) string {
 	if w.o.AsOfSeq != nil {
 		q.addUint("as_of_seq", *w.o.AsOfSeq)
 	}
+	if !w.o.AsOfTime.IsZero() {
+		AsOfTime(w.o.AsOfTime).addTo(&q)
+	}
 	q.addUint("limit", limit)
 	q.addFlag("reverse", w.o.Reverse)
 	q.addFlag("keys_only", w.o.KeysOnly)

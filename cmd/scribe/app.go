@@ -136,9 +136,9 @@ func (a *app) addCommands(root *cobra.Command) {
 		newDeleteCommand(run, prompt, out, exit),
 		newBatchCommand(run, env, out, exit),
 		newHistoryCommand(run, out),
-		newRangeCommand(run, env, out),
-		newEntriesCommand(run, env, out),
-		newWatchCommand(run, env, out),
+		newRangeCommand(run, env, out, exit),
+		newEntriesCommand(run, env, out, exit),
+		newWatchCommand(run, env, out, exit),
 		newImportCommand(run, env, out),
 		newExportCommand(run, env, out))
 	addGroup("Verification",

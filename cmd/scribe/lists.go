@@ -54,23 +54,27 @@ func (hc *historyCmd) run(ctx context.Context, c *client.Client, args []string) 
 
 // rangeCmd implements scribe range.
 type rangeCmd struct {
-	env *environment
-	out *printer
+	env  *environment
+	out  *printer
+	exit *exitPolicy
 
-	opts       client.RangeOptions
-	asOf       string
-	conditions filterFlags
+	opts              client.RangeOptions
+	asOfSeq, asOfTime string
+	trust             trustFlags
+	conditions        filterFlags
 }
 
-func newRangeCommand(run *runner, env *environment, out *printer) *cobra.Command {
-	rc := &rangeCmd{env: env, out: out}
+func newRangeCommand(run *runner, env *environment, out *printer, exit *exitPolicy) *cobra.Command {
+	rc := &rangeCmd{env: env, out: out, exit: exit}
 	cmd := &cobra.Command{
 		Use:     "range [PREFIX]",
 		Aliases: []string{"ls"},
 		Short:   "List live keys in order",
 		Long: `Range lists the newest live versions of the keys that start with PREFIX and are
 in the range from --start up to, but not including, --end. All results come from
-one consistent snapshot, however long the scan takes.`,
+one consistent snapshot, however long the scan takes.
+
+With --key, every entry is proven, and so is that no key is omitted.`,
 		Example: `  scribe range logs/
   scribe range orders/ --where status:open
   scribe range --start a --end m --reverse --limit 20
@@ -84,7 +88,10 @@ one consistent snapshot, however long the scan takes.`,
 	cmd.Flags().Uint64Var(&rc.opts.Limit, "limit", 0, "maximum number of keys to list; 0 lists all")
 	cmd.Flags().BoolVar(&rc.opts.Reverse, "reverse", false, "list in descending key order")
 	cmd.Flags().BoolVar(&rc.opts.KeysOnly, "keys-only", false, "with --json, omit the values")
-	cmd.Flags().StringVar(&rc.asOf, "as-of-seq", "", "read the ledger as of this seq")
+	cmd.Flags().StringVar(&rc.asOfSeq, "as-of-seq", "", "read the ledger as of this seq")
+	cmd.Flags().StringVar(&rc.asOfTime, "as-of-time", "", "read the ledger as of `TIME`, such as "+timeForms)
+	cmd.MarkFlagsMutuallyExclusive("as-of-seq", "as-of-time")
+	rc.trust.addFlags(cmd)
 	rc.conditions.addAllFlags(cmd)
 	return run.withClientOrArchive(cmd, rc.run)
 }
@@ -96,7 +103,15 @@ func (rc *rangeCmd) run(ctx context.Context, c *client.Client, args []string) (e
 	if rc.opts.Filter, err = rc.env.parseFilter(&rc.conditions); err != nil {
 		return err
 	}
-	if rc.opts.AsOfSeq, err = optionalSeq("--as-of-seq", rc.asOf); err != nil {
+	if rc.opts.AsOfSeq, err = optionalSeq("--as-of-seq", rc.asOfSeq); err != nil {
+		return err
+	}
+	if rc.asOfTime != "" {
+		if rc.opts.AsOfTime, err = rc.env.parseTimeFlag("--as-of-time", rc.asOfTime); err != nil {
+			return err
+		}
+	}
+	if err := rc.trust.apply(rc.env, rc.exit, c); err != nil {
 		return err
 	}
 	rc.opts.KeysOnly = rc.opts.KeysOnly || !rc.out.json
@@ -105,20 +120,23 @@ func (rc *rangeCmd) run(ctx context.Context, c *client.Client, args []string) (e
 
 // entriesCmd implements scribe entries.
 type entriesCmd struct {
-	env *environment
-	out *printer
+	env  *environment
+	out  *printer
+	exit *exitPolicy
 
 	opts       client.EntriesOptions
+	trust      trustFlags
 	conditions filterFlags
 }
 
-func newEntriesCommand(run *runner, env *environment, out *printer) *cobra.Command {
-	ec := &entriesCmd{env: env, out: out}
+func newEntriesCommand(run *runner, env *environment, out *printer, exit *exitPolicy) *cobra.Command {
+	ec := &entriesCmd{env: env, out: out, exit: exit}
 	cmd := &cobra.Command{
 		Use:   "entries",
 		Short: "List entries in seq order",
 		Long: `Entries lists the ledger's entries in seq order, including the entries that
-record segments.`,
+record segments. With --key, every entry is proven, and so is that none is
+omitted.`,
 		Example: `  scribe entries --limit 20
   scribe entries --from-time 2026-03-01 --to-time 2026-04-01 --where user.id:42
   scribe entries --from 1000 --json > ledger.ndjson
@@ -130,11 +148,15 @@ record segments.`,
 	cmd.Flags().BoolVar(&ec.opts.KeysOnly, "keys-only", false, "with --json, omit the values")
 	cmd.Flags().StringVar(&ec.opts.Prefix, "prefix", "", "include only keys with this prefix")
 	ec.conditions.addAllFlags(cmd)
+	ec.trust.addFlags(cmd)
 	return run.withClientOrArchive(cmd, ec.run)
 }
 
 func (ec *entriesCmd) run(ctx context.Context, c *client.Client, _ []string) (err error) {
 	if ec.opts.Filter, err = ec.env.parseFilter(&ec.conditions); err != nil {
+		return err
+	}
+	if err := ec.trust.apply(ec.env, ec.exit, c); err != nil {
 		return err
 	}
 	ec.opts.KeysOnly = ec.opts.KeysOnly || !ec.out.json

@@ -12,24 +12,27 @@ import (
 
 // watchCmd implements scribe watch.
 type watchCmd struct {
-	env *environment
-	out *printer
+	env  *environment
+	out  *printer
+	exit *exitPolicy
 
 	opts       client.WatchOptions
 	from       string
 	limit      uint64
 	conditions filterFlags
+	trust      trustFlags
 }
 
-func newWatchCommand(run *runner, env *environment, out *printer) *cobra.Command {
-	wc := &watchCmd{env: env, out: out}
+func newWatchCommand(run *runner, env *environment, out *printer, exit *exitPolicy) *cobra.Command {
+	wc := &watchCmd{env: env, out: out, exit: exit}
 	cmd := &cobra.Command{
 		Use:   "watch [PREFIX]",
 		Short: "Stream new entries as they are committed",
 		Long: `Watch prints entries as they are committed, exactly once and in seq order, until
 it is interrupted. With --from or --from-time, it starts with existing entries.
 If the node becomes unavailable, it resumes at the next endpoint, or waits for
-one.`,
+one. With --key, every entry is proven before it is printed, and so is that no
+earlier one is omitted.`,
 		Example: `  scribe watch --from 0 --limit 1
   scribe watch orders/ --json
   scribe watch --from-time 2026-03-01 --where user.id:42`,
@@ -40,6 +43,7 @@ one.`,
 	cmd.Flags().Uint64Var(&wc.limit, "limit", 0, "stop after this many entries; 0 means never")
 	cmd.Flags().BoolVar(&wc.opts.KeysOnly, "keys-only", false, "with --json, omit the values")
 	wc.conditions.addFlags(cmd)
+	wc.trust.addFlags(cmd)
 	return run.withClient(cmd, wc.run)
 }
 
@@ -51,6 +55,9 @@ func (wc *watchCmd) run(ctx context.Context, c *client.Client, args []string) (e
 		return err
 	}
 	if wc.opts.Filter, err = wc.env.parseFilter(&wc.conditions); err != nil {
+		return err
+	}
+	if err := wc.trust.apply(wc.env, wc.exit, c); err != nil {
 		return err
 	}
 	wc.opts.KeysOnly = wc.opts.KeysOnly || !wc.out.json
