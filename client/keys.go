@@ -22,6 +22,11 @@ type AccessKey struct {
 	// Certificate indicates that a client certificate with this common name authenticates as the
 	// access key.
 	Certificate bool `json:"certificate,omitempty"`
+	// NeighborProofs allows an access key with Prefixes to request newest-version, absence and
+	// range proofs within them. These proofs reveal the records of adjacent keys outside the
+	// prefixes: key, time, writer, content type, and the length and hash of the value. The cluster
+	// must be at feature level 5 or above.
+	NeighborProofs bool `json:"neighbor_proofs,omitempty"`
 }
 
 // A NewAccessKey describes an access key to create.

@@ -21,13 +21,15 @@ type accessKeyJSON struct {
 	Expires     time.Time `json:"expires,omitzero"`
 	Certificate bool      `json:"certificate"`
 
+	NeighborProofs bool `json:"neighbor_proofs,omitempty"`
+
 	Key             string    `json:"key,omitempty"`             // the secret, which is returned only once
 	PreviousExpires time.Time `json:"previous_expires,omitzero"` // rotation only
 }
 
 func accessKeyOf(k *access.Key) accessKeyJSON {
 	return accessKeyJSON{Name: k.Name, Role: string(k.Role), Prefixes: emptyIfNil(k.Prefixes),
-		Expires: k.Expires, Certificate: k.Certificate}
+		Expires: k.Expires, Certificate: k.Certificate, NeighborProofs: k.NeighborProofs}
 }
 
 // listKeys serves GET /v1/admin/keys. The list includes access keys that were just created on
@@ -62,6 +64,12 @@ func (h keysHandler) addKey(c *call) error {
 	}
 	k := req.key
 	c.auth.subject = k.Name
+	// An older member would drop the option when it rotates the access key.
+	if k.NeighborProofs {
+		if err := c.requireLevel(h.backend, access.LevelNeighborProofs, "neighbor_proofs"); err != nil {
+			return err
+		}
+	}
 	secret, hash, err := req.resolveSecret()
 	if err != nil {
 		return err
@@ -191,6 +199,7 @@ func keyProblem(err error) error {
 // isSameKey reports whether an existing access key matches the requested one, including its secret.
 func isSameKey(existing, requested *access.Key) bool {
 	return existing.Name == requested.Name && existing.Role == requested.Role &&
+		existing.NeighborProofs == requested.NeighborProofs &&
 		existing.Certificate == requested.Certificate && existing.Expires.Equal(requested.Expires) &&
 		slices.Equal(existing.Prefixes, requested.Prefixes) && len(requested.Secrets) > 0 &&
 		hasCurrentSecret(existing, requested.Secrets[0].SHA256)

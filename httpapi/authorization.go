@@ -116,6 +116,8 @@ func missingPermission(who *access.Principal, needs []access.Permission) *proble
 	switch {
 	case roles == nil:
 		return forbidden("no access key is allowed to use this route")
+	case slices.Contains(roles, string(who.Role)) && slices.Contains(needs, access.InspectNeighbors):
+		return forbidden("this route reveals neighboring keys and requires an access key without prefixes, or with neighbor_proofs")
 	case slices.Contains(roles, string(who.Role)):
 		return forbidden("this route covers the whole ledger and requires an access key without prefixes")
 	}
@@ -151,7 +153,7 @@ func (az *authorization) reauthorize() error {
 	if err != nil {
 		return err
 	}
-	if az.principal == nil || who.Role != az.principal.Role || !slices.Equal(who.Prefixes, az.principal.Prefixes) {
+	if az.principal == nil || !who.HasSameRights(az.principal) {
 		return &problem{status: http.StatusServiceUnavailable, code: codeNotReady,
 			detail: "your permissions changed while the request was in progress; retry it"}
 	}
@@ -176,6 +178,14 @@ func (az *authorization) checkKey(key []byte) error {
 		return nil
 	}
 	return forbidden("the key is outside the prefixes that your access key allows")
+}
+
+// checkSpan is like checkKey for all keys in [start, end). A nil end is unbounded.
+func (az *authorization) checkSpan(start, end []byte) error {
+	if az.principal == nil || az.principal.CoversSpan(access.Span{Start: start, End: end}) {
+		return nil
+	}
+	return forbidden("the range extends beyond the prefixes that your access key allows")
 }
 
 // checkWritable is like checkKey, but also rejects keys under the reserved prefix.

@@ -132,7 +132,10 @@ func (h adminHandler) withBackend(b Backend) adminHandler {
 
 // keysHandler manages access keys and the signing key.
 type keysHandler struct {
-	backend KeyManager
+	backend interface {
+		KeyManager
+		StatusReporter
+	}
 }
 
 func (h keysHandler) withBackend(b Backend) keysHandler {

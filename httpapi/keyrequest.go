@@ -102,6 +102,8 @@ func (r *keyRequest) decodeField(s *request.Scanner, name string, create bool) (
 		}
 	case name == "certificate":
 		r.key.Certificate, err = s.Boolean()
+	case name == "neighbor_proofs":
+		r.key.NeighborProofs, err = s.Boolean()
 	case name == "reserved_prefix":
 		r.reserved, err = s.Text()
 	default:

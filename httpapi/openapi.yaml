@@ -1432,6 +1432,7 @@ components:
         prefixes: {type: array, items: {type: string}}
         expires: {type: string, format: date-time}
         certificate: {type: boolean}
+        neighbor_proofs: {type: boolean}
         reserved_prefix: {type: string}
         secret_sha256: {$ref: '#/components/schemas/Hash'}
     AccessKey:
@@ -1443,6 +1444,7 @@ components:
         prefixes: {type: array, items: {type: string}}
         expires: {type: string, format: date-time}
         certificate: {type: boolean}
+        neighbor_proofs: {type: boolean}
         key: {type: string}
         previous_expires: {type: string, format: date-time}
     AccessKeys:

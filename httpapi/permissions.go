@@ -28,8 +28,8 @@ func routePermissions() map[string][]access.Permission {
 		"GET /v1/watch":             {access.Inspect},
 		"GET /verify/*key":          {access.Inspect},
 		"GET /v1/proof/consistency": {access.Inspect},
-		"GET /v1/proof/latest/*key": {access.InspectAll}, // these two reveal neighboring keys
-		"GET /v1/proof/range":       {access.InspectAll},
+		"GET /v1/proof/latest/*key": {access.InspectNeighbors},
+		"GET /v1/proof/range":       {access.InspectNeighbors},
 		"GET /checkpoint":           {access.Inspect},
 		"GET /tile/*tile":           {access.Inspect}, // entry bundles contain keys and require InspectAll
 		"GET /v1/manifest":          {access.InspectAll, access.Operate},

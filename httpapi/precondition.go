@@ -206,11 +206,8 @@ func (h kvHandler) checkFeatureLevel(c *call, ops []ledger.WriteOp) error {
 	isNew := func(op ledger.WriteOp) bool {
 		return len(op.Conditions) > 0 && op.Conditions[0].Kind == ledger.IfUnchanged
 	}
-	if !slices.ContainsFunc(ops, isNew) || h.backend.Status().Level >= ledger.LevelUnchanged {
+	if !slices.ContainsFunc(ops, isNew) {
 		return nil
 	}
-	if err := c.read.awaitConsistency(&query{}); err != nil || h.backend.Status().Level >= ledger.LevelUnchanged {
-		return err
-	}
-	return badRequest("the if-unchanged condition requires a cluster at feature level 4; see scribe upgrade")
+	return c.requireLevel(h.backend, ledger.LevelUnchanged, "the if-unchanged condition")
 }

@@ -23,6 +23,9 @@ func (h proofHandler) proveRange(c *call) error {
 	if err != nil {
 		return err
 	}
+	if err := c.auth.checkSpan(opts.Start, opts.End); err != nil {
+		return err
+	}
 	if opts.AsOf == 0 && opts.AtMost <= h.backend.Manifest().TreeSize {
 		opts.AsOf = opts.AtMost // already sealed, so newer versions need not become provable
 	}

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"context"
+	"strconv"
 
 	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -42,4 +43,15 @@ func (h clusterHandler) confirmUpgrade(c *call) error {
 	return h.applyChange(c, "confirm upgrade", nodeapi.JoinRequest{}, func(ctx context.Context) (uint64, error) {
 		return 0, h.backend.ConfirmUpgrade(ctx)
 	})
+}
+
+// requireLevel rejects a request for a feature unless the cluster has reached the feature's level.
+func (c *call) requireLevel(b StatusReporter, level uint16, feature string) error {
+	if b.Status().Level >= level {
+		return nil
+	}
+	if err := c.read.awaitConsistency(&query{}); err != nil || b.Status().Level >= level {
+		return err
+	}
+	return badRequest(feature + " requires a cluster at feature level " + strconv.Itoa(int(level)) + "; see scribe upgrade")
 }

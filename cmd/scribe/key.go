@@ -116,6 +116,8 @@ role, no prefix and no expiry.`,
 	cmd.Flags().StringVar(&kc.key.Role, "role", "", "role of the key: reader, writer, auditor, operator or admin")
 	cmd.Flags().StringArrayVar(&kc.key.Prefixes, "prefix", nil,
 		"restrict access to keys with this `PREFIX` (repeatable; default the whole ledger)")
+	cmd.Flags().BoolVar(&kc.key.NeighborProofs, "neighbor-proofs", false,
+		"with --prefix, allow newest-version, absence and range proofs, which reveal adjacent keys outside the prefixes")
 	cmd.Flags().StringVar(&kc.expires, "expires", "",
 		"expiry `TIME`: a duration such as 90d or 12h, or a date such as 2027-01-31 (default never)")
 	cmd.Flags().BoolVar(&kc.key.Certificate, "certificate", false,
@@ -279,6 +281,9 @@ func describePermissions(k client.AccessKey) string {
 	text := humanize.Key(k.Role) + " of the whole ledger"
 	if len(k.Prefixes) > 0 {
 		text = humanize.Key(k.Role) + " of " + formatPrefixes(k)
+	}
+	if k.NeighborProofs {
+		text += ", with neighbor proofs"
 	}
 	if !k.Expires.IsZero() {
 		text += ", until " + formatTime(k.Expires, "")

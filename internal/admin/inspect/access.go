@@ -16,6 +16,8 @@ type clientKeyJSON struct {
 	Role     string   `json:"role"`
 	Prefixes []string `json:"prefixes,omitempty"`
 	Expires  string   `json:"expires,omitempty"`
+
+	NeighborProofs bool `json:"neighbor_proofs,omitempty"`
 }
 
 // describeScope returns the access key's role, prefixes and expiry.
@@ -23,6 +25,9 @@ func (k *clientKeyJSON) describeScope() string {
 	text := k.Role
 	for i, p := range k.Prefixes {
 		text += [...]string{" of ", ", "}[min(i, 1)] + humanize.Key(p)
+	}
+	if k.NeighborProofs {
+		text += " with neighbor proofs"
 	}
 	if k.Expires != "" {
 		text += " until " + k.Expires
@@ -36,7 +41,7 @@ func accessOf(t *access.Table) *accessJSON {
 	}
 	out := &accessJSON{ReservedPrefix: t.Prefix(), Keys: []clientKeyJSON{}}
 	for _, k := range t.Keys() {
-		key := clientKeyJSON{Name: k.Name, Role: string(k.Role), Prefixes: k.Prefixes}
+		key := clientKeyJSON{Name: k.Name, Role: string(k.Role), Prefixes: k.Prefixes, NeighborProofs: k.NeighborProofs}
 		if !k.Expires.IsZero() {
 			key.Expires = timeOf(k.Expires.UnixMicro())
 		}

@@ -25,12 +25,19 @@ const (
 	maxSecrets = 4
 )
 
+// LevelNeighborProofs is the feature level that introduces Key.NeighborProofs.
+const LevelNeighborProofs = 5
+
 // Key is an access key, as stored in the value of its ledger entry.
 type Key struct {
 	Name string `json:"name"`
 	Role Role   `json:"role"`
 	// Prefixes restricts the entry keys that the access key applies to. Empty means all.
 	Prefixes []string `json:"prefixes,omitempty"`
+	// NeighborProofs allows an access key with prefixes to request newest-version and range proofs
+	// within them. Such proofs reveal the records of adjacent keys, which may be outside the
+	// prefixes. A binary below feature level 5 ignores the field and denies these proofs.
+	NeighborProofs bool `json:"neighbor_proofs,omitempty"`
 	// Expires is the expiry time. Zero means never.
 	Expires time.Time `json:"expires,omitzero"`
 	// Certificate indicates that a client certificate whose common name is Name authenticates as
@@ -71,6 +78,9 @@ func (k *Key) Validate() error {
 	if len(k.Prefixes) > 0 && (k.Role == Operator || k.Role == Admin) {
 		return fmt.Errorf("the role %s applies to the whole ledger and cannot have a prefix", k.Role)
 	}
+	if k.NeighborProofs && len(k.Prefixes) == 0 {
+		return fmt.Errorf("neighbor proofs are an option of access keys with prefixes: add a prefix, or omit the option")
+	}
 	return nil
 }
 
@@ -98,7 +108,8 @@ func hasExpired(expires, now time.Time) bool { return !expires.IsZero() && !now.
 
 // newPrincipal returns the principal that k authenticates.
 func (k *Key) newPrincipal() *Principal {
-	return &Principal{Name: k.Name, Role: k.Role, Prefixes: normalizePrefixes(k.Prefixes)}
+	return &Principal{Name: k.Name, Role: k.Role, Prefixes: normalizePrefixes(k.Prefixes),
+		NeighborProofs: k.NeighborProofs}
 }
 
 // encode returns the value of the ledger entry for k.

@@ -14,12 +14,22 @@ type Principal struct {
 	// Prefixes lists the key prefixes that the principal may access, sorted and non-overlapping.
 	// nil means all keys.
 	Prefixes []string
+	// NeighborProofs grants InspectNeighbors despite Prefixes.
+	NeighborProofs bool
 }
 
 // May reports whether the principal's role grants a permission. For a request on a specific key,
 // the caller must also check Covers.
 func (p *Principal) May(need Permission) bool {
-	return slices.Contains(grants[p.Role], need) && (need != InspectAll || p.Prefixes == nil)
+	if p.Prefixes != nil && (need == InspectAll || need == InspectNeighbors && !p.NeighborProofs) {
+		return false
+	}
+	return slices.Contains(grants[p.Role], need)
+}
+
+// HasSameRights reports whether p and other may do the same things.
+func (p *Principal) HasSameRights(other *Principal) bool {
+	return p.Role == other.Role && slices.Equal(p.Prefixes, other.Prefixes) && p.NeighborProofs == other.NeighborProofs
 }
 
 // Covers reports whether key matches one of the principal's prefixes.
@@ -57,6 +67,20 @@ func (p *Principal) Spans(whole Span) []Span {
 		}
 	}
 	return out
+}
+
+// CoversSpan reports whether every key in whole matches one of the principal's prefixes.
+func (p *Principal) CoversSpan(whole Span) bool {
+	next := whole.Start
+	for _, s := range p.Spans(whole) {
+		if !bytes.Equal(s.Start, next) {
+			return false
+		}
+		if next = s.End; bytes.Equal(next, whole.End) {
+			return true
+		}
+	}
+	return false
 }
 
 // After returns the smallest key greater than all keys with the given prefix, or nil if there is

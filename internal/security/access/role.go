@@ -34,21 +34,22 @@ func ParseRole(s string) (Role, error) {
 type Permission uint8
 
 const (
-	Nothing    Permission = iota + 1 // no access key required
-	AnyKey                           // any valid access key
-	Inspect                          // proofs of keys, and entries without their values
-	Read                             // values
-	Write                            // puts and deletes
-	InspectAll                       // Inspect, for data that reveals keys anywhere in the ledger
-	Operate                          // members, metrics, admin tasks
-	Administer                       // access key management
+	Nothing          Permission = iota + 1 // no access key required
+	AnyKey                                 // any valid access key
+	Inspect                                // proofs of keys, and entries without their values
+	Read                                   // values
+	Write                                  // puts and deletes
+	InspectNeighbors                       // Inspect, for proofs that reveal the keys next to the requested ones
+	InspectAll                             // Inspect, for data that reveals keys anywhere in the ledger
+	Operate                                // members, metrics, admin tasks
+	Administer                             // access key management
 )
 
 // grants lists the permissions of each role.
 var grants = map[Role][]Permission{
-	Reader:   {Nothing, AnyKey, Inspect, InspectAll, Read},
-	Writer:   {Nothing, AnyKey, Inspect, InspectAll, Read, Write},
-	Auditor:  {Nothing, AnyKey, Inspect, InspectAll},
+	Reader:   {Nothing, AnyKey, Inspect, InspectNeighbors, InspectAll, Read},
+	Writer:   {Nothing, AnyKey, Inspect, InspectNeighbors, InspectAll, Read, Write},
+	Auditor:  {Nothing, AnyKey, Inspect, InspectNeighbors, InspectAll},
 	Operator: {Nothing, AnyKey, Operate},
-	Admin:    {Nothing, AnyKey, Inspect, InspectAll, Read, Write, Operate, Administer},
+	Admin:    {Nothing, AnyKey, Inspect, InspectNeighbors, InspectAll, Read, Write, Operate, Administer},
 }
