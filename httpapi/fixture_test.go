@@ -30,12 +30,14 @@ type ledgerFixture struct {
 	all          []ledger.Entry // indexed by seq
 	key          *sign.Key
 	api          *API
+	sealBytes    int64
+	recordsTrees bool // Provable does not seal
 }
 
 type modelBackend struct{ *model }
 
 func newLedgerFixture(t rapid.TB) *ledgerFixture {
-	x := &ledgerFixture{t: t, mem: vfs.NewMem(), modelBackend: modelBackend{newModel()}}
+	x := &ledgerFixture{t: t, sealBytes: 3_000, mem: vfs.NewMem(), modelBackend: modelBackend{newModel()}}
 	var err error
 	if x.key, err = sign.NewKey("example.com/life", rand.NewChaCha8([32]byte{1})); err != nil {
 		t.Fatal(err)
@@ -48,7 +50,7 @@ func newLedgerFixture(t rapid.TB) *ledgerFixture {
 
 // open opens the ledger and replays the part of the log that it has not persisted.
 func (x *ledgerFixture) open() {
-	l, err := ledger.Open(ledger.Options{FS: x.mem, Dir: "data", ClusterID: "life", SealBytes: 3_000, SealAge: -1, BlockBytes: 300, Manual: true,
+	l, err := ledger.Open(ledger.Options{FS: x.mem, Dir: "data", ClusterID: "life", SealBytes: x.sealBytes, SealAge: -1, BlockBytes: 300, Manual: true,
 		CompactFanIn: 2, Now: func() time.Time { return time.UnixMicro(0) }})
 	if err != nil {
 		x.t.Fatal(err)
@@ -130,7 +132,9 @@ func fixtureKeys() []string {
 // runRandomOps performs a random sequence of operations.
 func (x *ledgerFixture) runRandomOps(t *rapid.T) {
 	for range rapid.IntRange(0, 12).Draw(t, "steps") {
-		switch rapid.IntRange(0, 9).Draw(t, "step") {
+		switch rapid.IntRange(0, 11).Draw(t, "step") {
+		case 10, 11:
+			x.applyCommand(command.EncodeTree(x.l.NextSeq()))
 		case 0:
 			x.seal()
 		case 1:
@@ -167,9 +171,17 @@ func (x *ledgerFixture) newestVersion(key string, n uint64) (newest *ledger.Entr
 	return newest
 }
 
-// Provable seals entries as a node would.
+// CanRecordTree implements TreeRecorder.
+func (x *ledgerFixture) CanRecordTree() bool { return x.recordsTrees }
+
+// Provable records a tree or seals entries, as a node would.
 func (x *ledgerFixture) Provable(_ context.Context, start, end []byte, size uint64) error {
-	if max(size, x.l.Unsealed(start, end)) > x.l.Manifest().TreeSize {
+	switch size = max(size, x.l.Unsealed(start, end)); {
+	case size <= x.l.ProofCoverage().Sorted:
+	case x.recordsTrees:
+		x.runMaintenance(100)
+		x.applyCommand(command.EncodeTree(size))
+	default:
 		x.seal()
 		x.runMaintenance(100)
 	}

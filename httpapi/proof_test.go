@@ -34,6 +34,7 @@ func TestReferenceVerifierIsIndependent(t *testing.T) {
 func TestLatestIsProven(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		x := newLedgerFixture(t)
+		x.recordsTrees = rapid.Bool().Draw(t, "trees")
 		for range 3 {
 			x.runRandomOps(t)
 			for _, key := range append(fixtureKeys(), "hot", "0", "a/", "none", "\xff\xff\xff") {
@@ -43,7 +44,7 @@ func TestLatestIsProven(t *testing.T) {
 	})
 }
 
-// checkLatest verifies a proof that covers either the sealed entries or all entries.
+// checkLatest verifies a proof that covers either the sorted entries or all entries.
 func (x *ledgerFixture) checkLatest(t *rapid.T, key string) {
 	query := rapid.SampledFrom([]string{"", "?consistency=stale", "?as_of=" + strconv.Itoa(len(x.all))}).Draw(t, "query")
 	response := x.get("/v1/proof/latest/" + escapeAll(key) + query)
@@ -51,7 +52,7 @@ func (x *ledgerFixture) checkLatest(t *rapid.T, key string) {
 	if err != nil {
 		t.Fatalf("the reference verifier rejected the proof of %q: %v\n%s", key, err, response)
 	}
-	sealed := x.l.Manifest().TreeSize
+	sealed := x.l.ProofCoverage().Sorted
 	want := x.newestVersion(key, uint64(len(x.all)))
 	if query == "?consistency=stale" {
 		want = x.newestVersion(key, sealed)
@@ -72,6 +73,7 @@ func (x *ledgerFixture) checkLatest(t *rapid.T, key string) {
 func TestRangeIsProven(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		x := newLedgerFixture(t)
+		x.recordsTrees = rapid.Bool().Draw(t, "trees")
 		x.runRandomOps(t)
 		for range 3 {
 			x.runRandomOps(t)

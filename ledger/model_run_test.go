@@ -36,6 +36,7 @@ func TestModel(t *testing.T) {
 			"look more":  x.beginWrite,
 			"bulk":       x.bulk,
 			"seal":       x.seal,
+			"tree":       x.addTree,
 			"propose":    x.propose,
 			"again":      x.repeatRecord,
 			"flush":      x.flush,

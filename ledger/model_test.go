@@ -30,6 +30,7 @@ type model struct {
 	parts  []manifest.Range               // the recorded segments
 	merges []manifest.Range               // decided and not recorded
 	ever   map[manifest.Range]merkle.Hash // roots of all segments ever recorded
+	trees  map[uint64][]tlog.Descriptor   // by the first seq of their memtable
 
 	keys modelKeys
 }
@@ -42,7 +43,8 @@ type memo struct {
 }
 
 func newModel(window int) *model {
-	return &model{window: window, roots: []merkle.Hash{merkle.EmptyRoot()}, ever: make(map[manifest.Range]merkle.Hash)}
+	return &model{window: window, roots: []merkle.Hash{merkle.EmptyRoot()}, ever: make(map[manifest.Range]merkle.Hash),
+		trees: make(map[uint64][]tlog.Descriptor)}
 }
 
 func (m *model) size() uint64 { return uint64(len(m.entries)) }

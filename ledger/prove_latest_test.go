@@ -36,9 +36,9 @@ func (x *machine) proveLatest(t *rapid.T) {
 	if err != nil {
 		t.Fatalf("prove the newest version of %q: %v", key, err)
 	}
-	segments := x.l.Manifest().Segments
-	if p.AsOf != x.l.Manifest().TreeSize {
-		t.Fatalf("as of %d, and %d are in segments", p.AsOf, x.l.Manifest().TreeSize)
+	segments, sorted := x.sortedRanges()
+	if p.AsOf != sorted {
+		t.Fatalf("as of %d, and %d are sorted", p.AsOf, sorted)
 	}
 	newest := x.m.version(key, p.AsOf)
 	if (newest == nil) != (p.Newest == nil) || newest != nil && compareEntry(p.Newest, newest, false, false) != nil {

@@ -41,6 +41,7 @@ func (x *machine) read(t *rapid.T) {
 	x.prove(t)
 	x.consistency(t)
 	x.proveLatest(t)
+	x.proveCurrent(t)
 	x.proveRange(t)
 	x.bundle(t)
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
 )
@@ -56,6 +57,11 @@ func (n *Node) Begin(cmd *ledger.Command, deadline time.Time) *Pending {
 		return &Pending{done: true, err: err}
 	}
 	return n.submitter.begin(p, deadline)
+}
+
+// BeginTree proposes an in-memory tree that covers the applied entries, for manual mode.
+func (n *Node) BeginTree(deadline time.Time) *Pending {
+	return n.submitter.begin(newProposal(command.EncodeTree(n.ledger.NextSeq())), deadline)
 }
 
 // BeginBarrier is the non-blocking form of Barrier, for manual mode. A zero deadline means no

@@ -3,10 +3,14 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
+	"sync/atomic"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -68,5 +72,45 @@ func TestProvable(t *testing.T) {
 	<-n.trees.proposing
 	if got := n.Ledger().Manifest().Segments; len(got) > 0 {
 		t.Errorf("proofs created the segments %v", got)
+	}
+}
+
+// TestProvableBelowTheLevel checks that proofs seal while a member may not know the tree command.
+func TestProvableBelowTheLevel(t *testing.T) {
+	n := openNode(t, testOptions(vfs.NewMem()))
+	r, err := n.Write(t.Context(), put("a", "value"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	older := *n.status.Load()
+	older.Members.Level = identity.LevelProofs - 1
+	n.trees.status = new(atomic.Pointer[raft.Status])
+	n.trees.status.Store(&older)
+	if err := n.Provable(t.Context(), []byte("a"), nil, 0); err != nil || n.CanRecordTree() {
+		t.Fatalf("can record a tree: %v, %v", n.CanRecordTree(), err)
+	}
+	if sealed := n.Ledger().Manifest().TreeSize; sealed <= r.FirstSeq || n.Ledger().NextSeq() != sealed+1 {
+		t.Errorf("%d of %d entries are sealed", sealed, n.Ledger().NextSeq())
+	}
+}
+
+// TestProvableOfManyKeys checks that the record of a tree does not itself call for another tree,
+// even for a range with too many keys to examine.
+func TestProvableOfManyKeys(t *testing.T) {
+	n := openNode(t, testOptions(vfs.NewMem()))
+	cmd := &ledger.Command{}
+	for i := range 1500 {
+		cmd.Ops = append(cmd.Ops, put(fmt.Sprint(i), "").Ops...)
+	}
+	if _, err := n.Write(t.Context(), cmd); err != nil {
+		t.Fatal(err)
+	}
+	for range 3 {
+		if err := n.Provable(t.Context(), nil, nil, 0); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if size := n.Ledger().NextSeq(); size != 1501 {
+		t.Errorf("the ledger has %d entries, want the writes and one record", size)
 	}
 }

@@ -73,7 +73,7 @@ func (w *World) checkEntries(r *replica) [][]version {
 		return versions
 	}
 	defer it.Close()
-	seq, recorded := uint64(0), uint64(0)
+	seq, recorded := uint64(0), recordedRanges{}
 	for ; it.Next(); seq++ {
 		e := it.Entry()
 		if e.Op == tlog.OpSegment {
@@ -101,18 +101,19 @@ func (w *World) checkEntries(r *replica) [][]version {
 }
 
 // checkSegment checks a segment record. A flushed memtable must directly follow the previous one,
-// and a compaction must lie within the range that is already recorded.
-func (w *World) checkSegment(e *ledger.Entry, recorded *uint64) {
+// apart from the trees that it absorbs. A compaction must lie within the range that is already
+// recorded.
+func (w *World) checkSegment(e *ledger.Entry, recorded *recordedRanges) {
 	d, err := tlog.ParseDescriptor(e.Value)
-	switch {
+	switch end := recorded.end; {
 	case err != nil || string(e.Key) != d.ID():
 		w.failf("entry %d records segment %q as %x", e.Seq, e.Key, e.Value)
-	case d.FirstSeq == *recorded:
-		*recorded = d.LastSeq + 1
-	case d.LastSeq < *recorded:
+	case d.LastSeq < end:
 		w.stats.Compactions++
-	default:
-		w.failf("entry %d records segment %s after seq %d", e.Seq, e.Key, *recorded)
+	case d.FirstSeq < end && !w.cfg.Trees || !recorded.extend(d):
+		w.failf("entry %d records segment %s after seq %d", e.Seq, e.Key, end)
+	case d.FirstSeq < end:
+		w.stats.Absorbed++
 	}
 }
 

@@ -26,6 +26,7 @@ type Stats struct {
 	Rebuilds    uint64                  // rebuilds of corrupt nodes
 	Segments    uint64                  // segments on one node at the end
 	Compactions uint64                  // recorded compactions
+	Absorbed    uint64                  // records that replace in-memory trees
 	Checked     uint64                  // operations checked by porcupine
 	KeyChanges  uint64                  // acknowledged access key changes
 	Signed      uint64                  // distinct checkpoints served
@@ -58,7 +59,7 @@ func (s *Stats) Add(o Stats) {
 		{&s.Events, o.Events}, {&s.Frames, o.Frames}, {&s.Unknown, o.Unknown}, {&s.Rejected, o.Rejected},
 		{&s.NoSpace, o.NoSpace}, {&s.Waits, o.Waits},
 		{&s.Elections, o.Elections}, {&s.Terms, o.Terms}, {&s.Entries, o.Entries}, {&s.Starts, o.Starts},
-		{&s.Failures, o.Failures}, {&s.Rebuilds, o.Rebuilds}, {&s.Installs, o.Installs}, {&s.Segments, o.Segments}, {&s.Compactions, o.Compactions}, {&s.Checked, o.Checked}, {&s.QuorumLost, o.QuorumLost}, {&s.KeyChanges, o.KeyChanges}, {&s.Signed, o.Signed},
+		{&s.Failures, o.Failures}, {&s.Rebuilds, o.Rebuilds}, {&s.Installs, o.Installs}, {&s.Segments, o.Segments}, {&s.Compactions, o.Compactions}, {&s.Absorbed, o.Absorbed}, {&s.Checked, o.Checked}, {&s.QuorumLost, o.QuorumLost}, {&s.KeyChanges, o.KeyChanges}, {&s.Signed, o.Signed},
 		{&s.Requests, o.Requests}, {&s.Evictions, o.Evictions}, {&s.ColdReads, o.ColdReads}, {&s.Unavailable, o.Unavailable},
 		{&s.Published, o.Published}, {&s.Swept, o.Swept}, {&s.Repairs, o.Repairs}, {&s.Restored, o.Restored},
 	} {

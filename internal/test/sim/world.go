@@ -14,6 +14,7 @@ type Config struct {
 	Duration time.Duration // length of the fault phase; default 100 s
 	Trace    io.Writer     // receives one line per event; may be nil
 	Alter    func(*Plan)   // modifies the drawn plan; may be nil
+	Trees    bool          // nodes propose in-memory trees
 }
 
 // A World is a simulated cluster for one seed: nodes, disks, network, clients, operator and faults.
@@ -113,6 +114,9 @@ func (w *World) start() {
 	w.startNemesis()
 	w.keys.start(w)
 	w.signatures.start(w)
+	if w.cfg.Trees {
+		w.runAfter(treeInterval, func() { w.requestTrees(rand.New(rand.NewPCG(w.cfg.Seed, 0x73ee))) })
+	}
 }
 
 // run processes events until end returns true or a violation occurs.
