@@ -14,7 +14,7 @@ type Op string
 const (
 	OpPut     Op = "put"
 	OpDelete  Op = "delete"
-	OpSegment Op = "segment" // the ledger's own record of a sealed segment
+	OpSegment Op = "segment" // the ledger's own record of a segment or in-memory tree
 )
 
 // An Entry is one entry of the ledger. Its JSON form is that of the HTTP API.

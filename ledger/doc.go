@@ -10,6 +10,9 @@
 //	Apply → active memtable → (seal) → sealed memtables → (build, record, install) → segments
 //	adjacent segments → (decide, build, record, install) → one compacted segment
 //
+// Newest-version and range proofs use the segments' trees, followed by trees that a tree command
+// builds within the active memtable (see trees.go).
+//
 // # Invariants
 //
 //   - Apply is deterministic: it uses no clock, map order or randomness. Equal logs produce equal
