@@ -1,9 +1,10 @@
 package client
 
 import (
-	"context"
+	"cmp"
 	"errors"
 	"fmt"
+	"net/http"
 
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -12,6 +13,14 @@ import (
 // fetch the proof. Only a client with Options.Verifiers returns it. It does not imply that the
 // server has lied. A client without Verifiers can perform the same read unverified.
 var ErrUnprovable = errors.New("client: this read cannot be proven")
+
+// errLimitedAbsence replaces a "not found" response to a caller that is limited to inclusion
+// proofs.
+var errLimitedAbsence = fmt.Errorf("%w: the server found no such version, but the access key has prefixes and may not fetch "+
+	"proofs of absence; use an access key that was added with --neighbor-proofs", ErrUnprovable)
+
+// errLimitedStaleness is the error of a read with MaxStaleness by such a caller.
+var errLimitedStaleness = fmt.Errorf("%w: the access key has prefixes and may not fetch the proofs that bound staleness", ErrUnprovable)
 
 func isNotFound(err error) bool { return IsCode(err, CodeKeyNotFound, CodeVersionNotFound) }
 
@@ -22,61 +31,27 @@ func proofRequestError(what string, err error) error {
 	switch {
 	case isNotFound(err):
 		return invalidProof("document", "%s: %v", what, err)
-	case IsCode(err, CodeForbidden) && !Refused(err):
+	case IsCode(err, CodeForbidden) && !Refused(err) && !errors.Is(err, ErrUnprovable):
 		return fmt.Errorf("%w: %s: %w", ErrUnprovable, what, err)
 	}
 	return err
 }
 
-// checkNotFound verifies a "not found" response to Get and returns notFound if the proof confirms
-// the response. A value may have been written since the response. If the proof shows a value,
-// checkNotFound returns that version's seq instead.
-func (c *Client) checkNotFound(ctx context.Context, key string, o GetOptions, notFound error) (uint64, error) {
-	r, err := c.proveSelected(ctx, key, o)
-	if err != nil {
-		return 0, proofRequestError("server reported that the version does not exist", err)
+// absenceError returns the error for a read that is proven to select no value. tombstone is the
+// selected delete, or nil.
+func (c *Client) absenceError(sel Selector, tombstone *tlog.Record, proven Proven) error {
+	absent := &Error{Endpoint: cmp.Or(c.opts.Name, c.endpoints[c.preferred.Load()]), Status: http.StatusNotFound,
+		Code: CodeKeyNotFound, Proven: proven, Detail: "the key has no version"}
+	if sel.isExact() {
+		absent.Code, absent.Detail = CodeVersionNotFound, fmt.Sprintf("the key has no value with seq %d", sel.seq)
+	} else if tombstone != nil {
+		absent.Detail = fmt.Sprintf("the key was deleted by entry %d", tombstone.Seq)
+	} else if sel != (Selector{}) {
+		absent.Detail += " at or before that point"
 	}
-	if r != nil && r.Op == tlog.OpPut {
-		return r.Seq, nil
+	absent.Detail += fmt.Sprintf(", as proven for the first %d entries", proven.AsOf)
+	if tombstone != nil {
+		absent.Seq, absent.HasSeq = tombstone.Seq, true
 	}
-	var answer *Error
-	if errors.As(notFound, &answer) { // Report the proven tombstone, not the server's.
-		if answer.Seq, answer.HasSeq = 0, r != nil; r != nil {
-			answer.Seq = r.Seq
-		}
-	}
-	return 0, notFound
-}
-
-// proveSelected returns the proven record of the version that a read selects. The record may be a
-// delete. It returns nil if there is no such version.
-func (c *Client) proveSelected(ctx context.Context, key string, o GetOptions) (*tlog.Record, error) {
-	if o.Version.isExact() {
-		return c.proveVersionAt(ctx, key, o.Version.seq)
-	}
-	l, err := c.VerifyLatest(ctx, key, LatestOptions{Consistency: o.Consistency})
-	if err != nil {
-		return nil, err
-	}
-	if l.Newest != nil && !o.Version.canSelect(l.Newest) {
-		return nil, fmt.Errorf("%w: cannot prove that the key had no value at the requested point; only the newest version (entry %d) can be proven",
-			ErrUnprovable, l.Newest.Seq)
-	}
-	return l.Newest, nil
-}
-
-// proveVersionAt proves the entry at seq and returns it if it is a version of key.
-func (c *Client) proveVersionAt(ctx context.Context, key string, seq uint64) (*tlog.Record, error) {
-	pin, err := c.awaitCheckpoint(ctx, 0)
-	if err != nil {
-		return nil, err
-	}
-	if seq >= pin.Size {
-		return nil, c.checkAge(ctx, pin)
-	}
-	records, err := c.provenRecords(ctx, pin, seq, seq+1)
-	if err != nil || !isVersionIn(&records[0], key, key+"\x00") {
-		return nil, err
-	}
-	return &records[0], nil
+	return absent
 }

@@ -27,6 +27,8 @@ const (
 	// maxTail is the number of entries at the end of a checkpoint that are searched for a
 	// timestamp. The ledger's own entries are skipped, because they have no inclusion proof by key.
 	maxTail = 32
+	// maxRecentPages limits the search for a recent entry that the client can see.
+	maxRecentPages = 64
 )
 
 // recordTime remembers the timestamp of a proven entry if it is the newest timestamp known. If
@@ -72,10 +74,10 @@ func (c *Client) checkAge(ctx context.Context, seen tlog.Checkpoint) error {
 		return nil
 	}
 	stale := &StaleError{Checkpoint: seen, MaxAge: c.opts.MaxAge}
-	if seen.Size > 0 && (newest.time == 0 || newest.seq+1 < seen.Size) {
+	if seen.Size > 0 {
 		err := c.shared.do(ctx, fmt.Sprintf("last of %d", seen.Size), func() error { return c.proveLastTime(ctx, seen.Size) })
 		if err != nil && !IsCode(err, CodeForbidden) {
-			return fmt.Errorf("determining the age of the checkpoint: %w", err)
+			return fmt.Errorf("determining the age of the checkpoint: %w", proofRequestError("proving an entry", err))
 		}
 		stale.Err, newest = err, c.history.newestIn(seen.Size)
 	}
@@ -96,8 +98,9 @@ func (c *Client) isRecent(d provenTime) bool {
 	return d.time != 0 && c.opts.Now().Sub(time.UnixMicro(d.time)).Abs() <= c.opts.MaxAge
 }
 
-// proveLastTime proves the timestamp of the last client-written entry among the first size entries.
-// It considers only entries that this client can see.
+// proveLastTime proves the timestamp of a client-written entry that this client can see. It prefers
+// the last one among the first size entries, and otherwise takes the first recent one. That entry
+// can be newer than size, in which case the pin advances.
 func (c *Client) proveLastTime(ctx context.Context, size uint64) error {
 	n := min(size, maxTail)
 	w := &entriesWalk{o: EntriesOptions{From: size - n, KeysOnly: true}}
@@ -105,15 +108,38 @@ func (c *Client) proveLastTime(ctx context.Context, size uint64) error {
 	if err != nil {
 		return err
 	}
-	var last *Entry
-	for _, e := range entries {
+	for _, e := range slices.Backward(entries) {
 		if e.Op != OpSegment && e.Seq < size {
-			last = e
+			if _, err = c.proveClaim(ctx, Claim{Key: e.Key, Seq: &e.Seq}, Consistency{}); err != nil || c.isRecent(c.history.newestIn(size)) {
+				return err
+			}
+			break
 		}
 	}
-	if last == nil {
+	return c.proveRecentTime(ctx, size)
+}
+
+// proveRecentTime proves the timestamp of the newest of the first few recent entries that this
+// client can see, preferring those among the first size entries.
+func (c *Client) proveRecentTime(ctx context.Context, size uint64) error {
+	since := c.opts.Now().Add(-c.opts.MaxAge)
+	w := &entriesWalk{o: EntriesOptions{KeysOnly: true, Filter: &Filter{From: since}}}
+	var found *Entry
+	for page, cursor := 0, ""; page < maxRecentPages && found == nil && (page == 0 || cursor != ""); page++ {
+		entries, next, err := c.fetchPage(ctx, w, w.nextTarget(defaultPageSize, cursor), cursor, defaultPageSize)
+		if err != nil {
+			return err
+		}
+		for _, e := range entries {
+			if e.Op != OpSegment && c.isRecent(provenTime{time: e.Time.UnixMicro()}) && (found == nil || e.Seq < size) {
+				found = e
+			}
+		}
+		cursor = next
+	}
+	if found == nil {
 		return nil
 	}
-	_, err = c.proveClaim(ctx, Claim{Key: last.Key, Seq: &last.Seq}, Consistency{})
+	_, err := c.proveClaim(ctx, Claim{Key: found.Key, Seq: &found.Seq}, Consistency{})
 	return err
 }

@@ -15,7 +15,7 @@ func TestMaxAge(t *testing.T) {
 	ctx := context.Background()
 	start := time.UnixMicro(1_700_000_000_000_000)
 	now := start
-	f, c, _ := signedFake(t, Options{MaxAge: time.Minute, Now: func() time.Time { return now }})
+	f, c, _ := signedFake(t, Options{InclusionOnly: true, MaxAge: time.Minute, Now: func() time.Time { return now }})
 	get := func(key string, o GetOptions) error { _, err := c.Get(ctx, key, o); return err }
 	asked := 0
 	f.tamper = func(path string, _ map[string]any) {
@@ -75,7 +75,8 @@ func TestMaxAgeAfterSegmentEntries(t *testing.T) {
 	f.all, f.leaves = f.all[:12], f.leaves[:12]
 	f.all[10].Time = now.Add(-time.Second)
 	f.redate(10)
-	o := Options{MaxAge: 10 * time.Second, Now: func() time.Time { return now }, Verifiers: []string{k.Verifier()}, Rounds: 1}
+	o := Options{MaxAge: 10 * time.Second, Now: func() time.Time { return now }, Verifiers: []string{k.Verifier()}, Rounds: 1,
+		InclusionOnly: true}
 	if _, err := f.client(o).Get(ctx, "k1", GetOptions{}); err != nil {
 		t.Error(err)
 	}
@@ -83,6 +84,36 @@ func TestMaxAgeAfterSegmentEntries(t *testing.T) {
 	o.HTTPClient = &http.Client{Transport: forbidEntries{}}
 	if _, err := f.client(o).Get(ctx, "k1", GetOptions{}); !errors.As(err, &stale) || !IsCode(err, CodeForbidden) {
 		t.Error(err)
+	}
+}
+
+// The only recent entry that the client can see is followed by many that it cannot.
+func TestMaxAgeSearchesBeyondTheTail(t *testing.T) {
+	now := time.UnixMicro(1_700_000_000_000_000).Add(time.Minute)
+	f, c, _ := signedFake(t, Options{InclusionOnly: true, MaxAge: 10 * time.Second, Now: func() time.Time { return now }})
+	f.all[19].Time = now
+	f.redate(19)
+	for range maxTail {
+		f.add(OpSegment, f.all[11].Key, string(f.all[11].Value), "")
+	}
+	if _, err := c.Get(t.Context(), "k1", GetOptions{}); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestMaxAgeOfCurrentReads(t *testing.T) {
+	now := time.UnixMicro(1_700_000_000_000_000)
+	_, c, _ := signedFake(t, Options{MaxAge: time.Minute, Now: func() time.Time { return now }})
+	for _, stale := range []bool{false, true} {
+		for _, version := range []Selector{{}, AsOfSeq(100), AsOfTime(now.Add(time.Second))} {
+			if _, err := c.Get(t.Context(), "k1", GetOptions{Version: version}); (err != nil) != stale || stale && !errors.As(err, new(*StaleError)) {
+				t.Errorf("%s, stale %v: %v", version.name, stale, err)
+			}
+		}
+		if _, err := c.Get(t.Context(), "k1", GetOptions{Version: AsOfSeq(9)}); err != nil {
+			t.Errorf("the past does not age: %v", err)
+		}
+		now = now.Add(time.Hour)
 	}
 }
 

@@ -26,6 +26,8 @@ type BatchReceipt struct {
 	FirstSeq uint64
 	Count    uint64
 	Time     time.Time
+	Proven   Proven // as in Receipt; set only by BatchProven
+	Repeated bool   // as in Receipt
 }
 
 type wireOp struct {
@@ -88,6 +90,46 @@ func shorterForm(s string) (text, b64 *string) {
 // are as for Put, and Error.OpIndex identifies the operation that failed. The server accepts
 // requests of up to 64 MiB; encoding can make keys and values up to a third longer.
 func (c *Client) Batch(ctx context.Context, ops []BatchOp, idempotencyKey string) (BatchReceipt, error) {
+	if !c.verifiesReads() {
+		return c.sendBatchInAnyForm(ctx, ops, idempotencyKey)
+	}
+	return c.writeBatch(ctx, ops, idempotencyKey, false)
+}
+
+// BatchProven is like Batch, but also proves that the ledger has appended the operations. It
+// requires Options.Verifiers. If the proof fails, the outcome is unknown.
+func (c *Client) BatchProven(ctx context.Context, ops []BatchOp, idempotencyKey string) (BatchReceipt, error) {
+	if !c.verifiesReads() {
+		return BatchReceipt{}, errors.New("client: BatchProven requires Options.Verifiers")
+	}
+	return c.writeBatch(ctx, ops, idempotencyKey, true)
+}
+
+// writeBatch sends a batch for a client with verifier keys, and checks the response.
+func (c *Client) writeBatch(ctx context.Context, ops []BatchOp, idempotencyKey string, prove bool) (out BatchReceipt, err error) {
+	w, requested := c.beginWrite(c.keyOr(idempotencyKey), idempotencyKey != ""), make([]requestedOp, len(ops))
+	for i := range ops {
+		requested[i] = newRequestedOp(&ops[i])
+	}
+	if err := c.sendChecked(ctx, w, requested, true, func() (err error) {
+		out, err = c.sendBatchInAnyForm(ctx, ops, w.idempotencyKey)
+		return err
+	}); err != nil {
+		return BatchReceipt{}, err
+	}
+	if out.Repeated, err = c.checkNew(ctx, w, requested, out.FirstSeq); err == nil && prove {
+		if err = c.proveBatch(ctx, requested, &out); err != nil {
+			c.forgetReceipt(out.FirstSeq, out.Repeated)
+		}
+	}
+	if err != nil {
+		return BatchReceipt{}, c.unknownOutcome(w, proofRequestError("proving the batch", err))
+	}
+	c.recordWrite(requested, out.FirstSeq)
+	return out, nil
+}
+
+func (c *Client) sendBatchInAnyForm(ctx context.Context, ops []BatchOp, idempotencyKey string) (BatchReceipt, error) {
 	receipt, err := c.sendBatch(ctx, ops, idempotencyKey, shorterForm)
 	if !IsCode(err, CodeIdempotencyMismatch) || !slices.ContainsFunc(ops, isShortened) {
 		return receipt, err

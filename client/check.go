@@ -28,6 +28,7 @@ type Evidence struct {
 	Segment      *SegmentProof // nil if the entry is not sealed yet
 	Pinned       bool          // the checkpoint was checked against an earlier one
 	Signed       bool          // a trusted key (Options.Verifiers) signed the checkpoint
+	Proven       Proven        // set if Signed is
 	Steps        []Step        // the checks that passed, in order
 
 	proof *Proof
@@ -44,7 +45,7 @@ const uncheckedSignatures = "signatures not checked"
 
 // markSigned records that a trusted key signed the checkpoint, which Check alone cannot know.
 func (e *Evidence) markSigned() {
-	e.Signed = true
+	e.Signed, e.Proven = true, Proven{Guarantee: Included, Checkpoint: e.Checkpoint}
 	for i := range e.Steps {
 		e.Steps[i].Detail = strings.TrimSuffix(e.Steps[i].Detail, "; "+uncheckedSignatures)
 	}

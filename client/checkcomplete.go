@@ -129,32 +129,41 @@ func (w *wireComplete) coveredPart(claim *CompleteClaim) (*Complete, error) {
 
 var errOpenEnded = errors.New("the range may have more records")
 
-// addRun verifies that a run of leaves includes every relevant record of its segment, and collects
-// the records in the range.
-func (p *Complete) addRun(w *wireRun, d *tlog.Descriptor) error {
+// verify checks that the run consists of consecutive leaves of a segment, and returns their records.
+func (w *wireRun) verify(d *tlog.Descriptor) ([]tlog.Record, error) {
 	if w.First == nil || len(w.Records) == 0 || w.FirstProof == nil || w.LastProof == nil {
-		return invalidProof("document", "a segment field is missing")
+		return nil, invalidProof("document", "a segment field is missing")
 	}
 	records, leaves := make([]tlog.Record, len(w.Records)), make([]merkle.Hash, len(w.Records))
 	for i, text := range w.Records {
 		var err error
 		if records[i], leaves[i], err = parseSegmentLeaf(text, d); err != nil {
-			return err
+			return nil, err
 		}
 		if i > 0 && !inOrder(&records[i-1], &records[i]) {
-			return invalidProof("leaf", "leaf %d of segment %s is out of order", *w.First+uint64(i), d.ID())
+			return nil, invalidProof("leaf", "leaf %d of segment %s is out of order", *w.First+uint64(i), d.ID())
 		}
 	}
 	first, err := parseHashes(w.FirstProof)
 	if err != nil {
-		return invalidProof("leaf", "%w", err)
+		return nil, invalidProof("leaf", "%w", err)
 	}
 	last, err := parseHashes(w.LastProof)
 	if err != nil {
-		return invalidProof("leaf", "%w", err)
+		return nil, invalidProof("leaf", "%w", err)
 	}
 	if err := merkle.VerifyRun(leaves, *w.First, d.Entries, first, last, d.Root); err != nil {
-		return invalidProof("leaf", "segment %s: %w", d.ID(), err)
+		return nil, invalidProof("leaf", "segment %s: %w", d.ID(), err)
+	}
+	return records, nil
+}
+
+// addRun verifies that a run of leaves includes every relevant record of its segment, and collects
+// the records in the range.
+func (p *Complete) addRun(w *wireRun, d *tlog.Descriptor) error {
+	records, err := w.verify(d)
+	if err != nil {
+		return err
 	}
 	if *w.First > 0 && !p.startsAfter(&records[0]) {
 		return invalidProof("leaf", "the range may have more records before leaf %d of segment %s", *w.First, d.ID())

@@ -20,6 +20,7 @@ type ValueReader struct {
 	Time        time.Time
 	ContentType string
 	Principal   string // as in Value
+	Proven      Proven
 }
 
 // GetReader is like Get, but streams the value. The bytes are valid only once Read has returned
@@ -58,7 +59,7 @@ func (c *Client) GetReader(ctx context.Context, key string, o GetOptions) (*Valu
 }
 
 func (v *Value) newReader(body io.ReadCloser, size int64) *ValueReader {
-	return &ValueReader{body, size, v.Seq, v.Time, v.ContentType, v.Principal}
+	return &ValueReader{body, size, v.Seq, v.Time, v.ContentType, v.Principal, v.Proven}
 }
 
 // A download is a response body that is hashed as it is read.

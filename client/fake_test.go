@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -180,6 +181,10 @@ func (f *fake) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 		f.send(w, path, 200, f.proof(e))
+	case strings.HasPrefix(path, "/v1/proof/latest/"), strings.HasPrefix(path, "/v1/proof/history/"):
+		f.unsortedProof(w, path, key("/v1/proof/latest/"))
+	case strings.HasPrefix(path, "/tile/"):
+		f.tile(w, path)
 	case path == "/v1/proof/consistency":
 		f.signer.consistencies++
 		f.consistency(w, path, q)
@@ -187,6 +192,10 @@ func (f *fake) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		f.signed(w, path)
 	case path == "/v1/range":
 		f.scan(w, q)
+	case path == "/v1/entries" && q.Has("from_time"):
+		from, _ := time.Parse(time.RFC3339Nano, q.Get("from_time"))
+		w.Header().Set("X-Scribe-Filtered", "1")
+		f.page(w, slices.DeleteFunc(slices.Clone(f.all), func(e Entry) bool { return e.Time.Before(from) }), q, "keys_only")
 	case path == "/v1/entries":
 		f.page(w, f.all[min(number(q, "from"), uint64(len(f.all))):], q, "keys_only")
 	case path == streamPath:

@@ -71,12 +71,7 @@ func TestRestoredLedgerIsNotFollowed(t *testing.T) {
 		t.Fatal(err)
 	}
 	f.signer.changes = []string{text}
-	f.tamper = func(path string, doc map[string]any) {
-		if strings.HasPrefix(path, "/verify/") {
-			l := ledgerOf(doc)
-			l["checkpoint"] = resign(t, l["checkpoint"].(string), b)
-		}
-	}
+	f.tamper = replaceCheckpoint(resign(t, f.checkpoint(20), b))
 	var unsigned *UnsignedError
 	if _, err := c.Get(context.Background(), "k1", GetOptions{}); !errors.As(err, &unsigned) || !strings.Contains(err.Error(), "first 12 entries") {
 		t.Error(err)

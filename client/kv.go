@@ -78,20 +78,27 @@ type Receipt struct {
 	// Proof is the entry's portable proof, if requested. If it is empty, Unproven gives the reason.
 	// The entry is durable either way, and Verify can prove it later.
 	Proof, Unproven string
+	// Proven is set if the client has verified Proof. Its guarantee is Current if the write has a
+	// condition, and that condition is proven to have held.
+	Proven Proven
+	// Repeated indicates that the client, which has verifier keys, knew of the entry before it sent
+	// the write. The server claims that an earlier write with the caller's idempotency key appended
+	// the entry. No proof covers that claim, because a record does not contain the idempotency key.
+	Repeated bool
 }
 
 // Put appends a version of a key and returns once it is durable. Errors are of type *Error or
 // *OutcomeUnknownError.
+//
+// With Options.Verifiers, the receipt must match the request and be newer than every entry that the
+// client knew of, and a failed condition is proven. Only o.Prove proves that the write was applied.
 func (c *Client) Put(ctx context.Context, key string, value []byte, o PutOptions) (Receipt, error) {
 	if value == nil {
 		value = []byte{}
 	}
 	r := c.putCall(key, o)
 	r.body = value
-	if o.Prove {
-		return c.writeProven(ctx, r, Claim{Key: key, Value: value, HasValue: true})
-	}
-	return c.sendWrite(ctx, r)
+	return c.writeOne(ctx, r, BatchOp{OpPut, key, value, o.ContentType, o.If}, o.IdempotencyKey != "", o.Prove)
 }
 
 func (c *Client) putCall(key string, o PutOptions) *call {
@@ -109,10 +116,7 @@ func (c *Client) Delete(ctx context.Context, key string, o DeleteOptions) (Recei
 	header := make(map[string]string)
 	o.If.addTo(header)
 	r := &call{method: http.MethodDelete, target: keyPath("/v1/kv/", key), header: header, key: c.keyOr(o.IdempotencyKey)}
-	if o.Prove {
-		return c.writeProven(ctx, r, Claim{Key: key})
-	}
-	return c.sendWrite(ctx, r)
+	return c.writeOne(ctx, r, BatchOp{Op: OpDelete, Key: key, If: o.If}, o.IdempotencyKey != "", o.Prove)
 }
 
 func (c *Client) keyOr(given string) string {
@@ -164,6 +168,7 @@ func (w *wireReceipt) toReceipt(path string) (_ Receipt, err error) {
 type GetOptions struct {
 	Version Selector
 	Consistency
+	InclusionOnly bool // like Options.InclusionOnly, for this read
 }
 
 func (o GetOptions) requestTarget(key string) string {
@@ -183,12 +188,16 @@ type Value struct {
 	// NewestAt is a signed time before which no newer version was acknowledged, or zero if that was
 	// not proven.
 	NewestAt time.Time
+	Proven   Proven
 }
 
 // Get reads a version of a key. If there is none, it returns an *Error with CodeKeyNotFound or
 // CodeVersionNotFound. If the value does not match the digest sent with it, it returns a
-// *ProtocolError. With Options.Verifiers, both values and "not found" are proven: [Refused] reports
-// true for an invalid proof, and ErrUnprovable indicates that no proof exists.
+// *ProtocolError.
+//
+// With Options.Verifiers, the version is proven to be the newest one that o selects, and "not found"
+// is proven too. Value.Proven and Error.Proven describe the proof. [Refused] reports true for an
+// invalid proof, and ErrUnprovable indicates that no proof exists.
 func (c *Client) Get(ctx context.Context, key string, o GetOptions) (*Value, error) {
 	if c.verifiesReads() {
 		return c.getProven(ctx, key, o)

@@ -202,17 +202,37 @@ type LatestOptions struct {
 // and those of the first checkpoint that the server returns. This normally takes one request.
 // Options.MaxAge applies to the entries that the result covers.
 func (c *Client) VerifyLatest(ctx context.Context, key string, o LatestOptions) (*Latest, error) {
-	return c.proveLatest(ctx, key, o, false)
+	l, err := c.proveLatest(ctx, key, o, false)
+	if isNotFound(err) { // Absence is a result with a proof, not an error.
+		err = proofRequestError("proving the newest version", err)
+	}
+	return l, err
 }
 
 // proveLatest implements VerifyLatest. If withValue is set, it also asks for the value, which the
 // server may omit.
-func (c *Client) proveLatest(ctx context.Context, key string, o LatestOptions, withValue bool) (*Latest, error) {
-	ctx, err := c.startBoundedRead(ctx, o.Consistency)
-	if err != nil {
+func (c *Client) proveLatest(ctx context.Context, key string, o LatestOptions, withValue bool) (l *Latest, err error) {
+	if ctx, err = c.startBoundedRead(ctx, o.Consistency); err != nil {
 		return nil, err
 	}
-	var l *Latest
+	if o.SealedOnly {
+		return c.proveLatestAsOf(ctx, key, o, withValue)
+	}
+	err = c.coveringOwnWrites(ctx, o.AsOf, func(atLeast uint64) (err error) {
+		covering := o
+		covering.AsOf = atLeast
+		l, err = c.proveLatestAsOf(ctx, key, covering, withValue)
+		if IsCode(err, CodeBadRequest) && o.Stale { // The node lags behind what the client has seen.
+			covering.Consistency = Consistency{}
+			l, err = c.proveLatestAsOf(ctx, key, covering, withValue)
+		}
+		return err
+	})
+	return l, err
+}
+
+// proveLatestAsOf is like proveLatest, but disregards the client's own writes.
+func (c *Client) proveLatestAsOf(ctx context.Context, key string, o LatestOptions, withValue bool) (l *Latest, err error) {
 	x, err := c.extendToPin(ctx, func(atLeast uint64) (string, uint64, error) {
 		if l, err = c.fetchLatest(ctx, key, o, atLeast, withValue); err != nil {
 			return "", 0, err

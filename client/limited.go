@@ -118,10 +118,10 @@ func (c *Client) proveLimit(ctx context.Context) error {
 		first.Record.Principal != "" || first.Record.Seq >= own.Record.Seq {
 		return invalidProof("record", "entry %d does not define an access key", own.Record.Seq)
 	}
-	if !c.authenticatesAs(&key) || len(key.Prefixes) == 0 || !c.limit.recordProven(own.Record.Seq, c.opts.Now()) {
+	if !c.authenticatesAs(&key) || len(key.Prefixes) == 0 || key.NeighborProofs || !c.limit.recordProven(own.Record.Seq, c.opts.Now()) {
 		return errNotLimited
 	}
-	return nil
+	return c.checkPrincipal(key.Name, true)
 }
 
 // acceptPortable verifies a portable proof and accepts its checkpoint.

@@ -28,6 +28,7 @@ type HistoryOptions struct {
 	PageSize uint64  // versions per request; 0 means 1,000
 	Values   bool    // include values
 	Consistency
+	InclusionOnly bool // like Options.InclusionOnly, for this read
 }
 
 // EntriesOptions configures [Client.Entries].
@@ -74,8 +75,8 @@ func (c *Client) listRange(ctx context.Context, o RangeOptions) iter.Seq2[*Entry
 // History iterates over the versions of a key, newest first, including tombstones. For a key that
 // was never written, it yields an *Error with CodeKeyNotFound.
 //
-// With Options.Verifiers, each version is proven with a separate request, and so is the absence of
-// a key. The completeness of the history is not proven.
+// With Options.Verifiers, the list is proven to omit no version, and so is the absence of a key.
+// Entry.Proven describes the proof.
 func (c *Client) History(ctx context.Context, key string, o HistoryOptions) iter.Seq2[*Entry, error] {
 	if c.verifiesReads() {
 		return listOf(func(yield func(*Entry) bool) error { return c.provenHistory(ctx, key, o, yield) })

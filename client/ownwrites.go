@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // maxOwnWrites limits the receipts, and the writes of unknown outcome, that a client remembers.
@@ -19,6 +21,7 @@ type ownWrites struct {
 	origins []string
 	era     uint64
 
+	principal string                    // the proven name of Options.Key; empty if it is not known
 	size      uint64                    // one more than the greatest seq in a receipt
 	bySeq     recentMap[uint64, string] // the idempotency key of each receipt
 	byKey     recentMap[string, uint64] // the greatest seq of each written key
@@ -42,6 +45,11 @@ func (m *recentMap[K, V]) set(key K, v V) {
 	m.newer[key] = v
 }
 
+func (m *recentMap[K, V]) delete(key K) {
+	delete(m.newer, key)
+	delete(m.older, key)
+}
+
 // withOwnWrites calls f with the client's own writes, after discarding those of a former ledger.
 func (c *Client) withOwnWrites(f func(*ownWrites)) {
 	w := &c.own
@@ -49,7 +57,7 @@ func (c *Client) withOwnWrites(f func(*ownWrites)) {
 	defer w.mu.Unlock()
 	pin, era := c.history.currentPin()
 	if w.era != era || pin.Origin != "" && !slices.Contains(w.origins, pin.Origin) {
-		w.era, w.origins, w.size = era, nil, 0
+		w.era, w.origins, w.principal, w.size = era, nil, "", 0
 		w.bySeq, w.byKey, w.unsettled = recentMap[uint64, string]{}, recentMap[string, uint64]{}, recentMap[string, uint64]{}
 	}
 	if pin.Origin != "" {
@@ -63,11 +71,35 @@ func (c *Client) withOwnWrites(f func(*ownWrites)) {
 	f(w)
 }
 
+// ownSize returns the number of entries that exist according to the client's own receipts.
+func (c *Client) ownSize() (size uint64) {
+	c.withOwnWrites(func(w *ownWrites) { size = w.size })
+	return size
+}
+
 // knownSize returns the number of entries that the client knows to exist, from checkpoints and from
 // its own receipts.
-func (c *Client) knownSize() (size uint64) {
-	c.withOwnWrites(func(w *ownWrites) { size = w.size })
-	return max(size, c.Pin().Size)
+func (c *Client) knownSize() uint64 { return max(c.ownSize(), c.Pin().Size) }
+
+// An ownVersion is the seq of the client's last write of a key.
+type ownVersion struct {
+	seq    uint64
+	exists bool
+}
+
+func (c *Client) ownVersion(key string) (v ownVersion) {
+	c.withOwnWrites(func(w *ownWrites) { v.seq, v.exists = w.byKey.get(key) })
+	return v
+}
+
+// checkNotLost returns an error if selected, the result of a read that began after the write,
+// precedes the write. The receipt was then forged, and the write dropped.
+func (v ownVersion) checkNotLost(sel Selector, selected *tlog.Record) error {
+	admitted := sel == Selector{} || sel.before() > v.seq
+	if v.exists && admitted && (selected == nil || selected.Seq < v.seq) {
+		return invalidProof("record", "the response omits entry %d, for which this client has a receipt", v.seq)
+	}
+	return nil
 }
 
 // coveringOwnWrites calls prove with the number of entries that a proof must cover: asOf, or more

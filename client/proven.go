@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"strings"
-
-	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // proveClaim fetches the proof of a claim and verifies everything except its age. On success the
@@ -78,112 +76,5 @@ func (c *Client) coverUnsigned(ctx context.Context, e *Evidence, unsigned *Unsig
 		return err
 	}
 	e.Checkpoint = signed
-	return nil
-}
-
-// anyBytes is the content type that the server reports for a version that was stored without one.
-const anyBytes = "application/octet-stream"
-
-// getProven implements Get for a client with verifier keys.
-func (c *Client) getProven(ctx context.Context, key string, o GetOptions) (*Value, error) {
-	ctx, err := c.startBoundedRead(ctx, o.Consistency)
-	if err != nil {
-		return nil, err
-	}
-	if read := localOf(ctx); read != nil && o.Version.name == "" {
-		return c.getNewest(ctx, key, read)
-	}
-	v, err := c.getUnverified(ctx, key, o)
-	if isNotFound(err) {
-		var seq uint64
-		if seq, err = c.checkNotFound(ctx, key, o, err); err != nil {
-			return nil, err
-		}
-		o = GetOptions{Version: AtSeq(seq)}
-		if v, err = c.getUnverified(ctx, key, o); isNotFound(err) {
-			return nil, invalidProof("value", "entry %d is proven to be a put of the key: %v", seq, err)
-		}
-	}
-	if err != nil {
-		return nil, err
-	}
-	if err := c.checkVersion(ctx, key, o, v); err != nil {
-		return nil, proofRequestError("proving the version that was read", err)
-	}
-	return v, nil
-}
-
-// checkVersion proves a version that was read, and fills in its principal.
-func (c *Client) checkVersion(ctx context.Context, key string, o GetOptions, v *Value) error {
-	e, err := c.proveClaim(ctx, Claim{Key: key, Seq: &v.Seq, Value: v.Data, HasValue: true}, o.Consistency)
-	if err != nil {
-		return err
-	}
-	r := &e.Record
-	if err := v.matchRecord(r); err != nil {
-		return err
-	}
-	if !o.Version.canSelect(r) {
-		return invalidProof("record", "entry %d of %s is not the requested version", r.Seq, v.Time.Format(timeLayout))
-	}
-	if !o.Version.isExact() {
-		if err := c.checkAge(ctx, e.Checkpoint); err != nil {
-			return err
-		}
-	}
-	v.Principal = r.Principal
-	return nil
-}
-
-// matchRecord compares the metadata in a response with the version's proven record.
-func (v *Value) matchRecord(r *tlog.Record) error {
-	switch {
-	case r.Time != v.Time.UnixMicro():
-		return invalidProof("record", "record has time %d µs, but the response has %d", r.Time, v.Time.UnixMicro())
-	case r.ContentType != v.ContentType && (r.ContentType != "" || v.ContentType != anyBytes):
-		return invalidProof("record", "record has content type %q, but the response has %q", r.ContentType, v.ContentType)
-	}
-	return nil
-}
-
-// writeProven sends a write whose receipt must carry a proof. If the client has verifier keys and
-// the proof is invalid, the outcome is unknown, because only the server claims that the write was
-// applied.
-func (c *Client) writeProven(ctx context.Context, r *call, claim Claim) (Receipt, error) {
-	r.target += "?wait=checkpoint"
-	out, err := c.sendWrite(ctx, r)
-	if err != nil || out.Proof == "" || !c.verifiesReads() {
-		return out, err
-	}
-	claim.Seq = &out.Seq
-	p, _, err := parsePortable(out.Proof)
-	if err == nil {
-		var e *Evidence
-		if e, err = p.Check(claim); err == nil {
-			err = checkReceipt(&out, e, claim)
-		}
-		if err == nil {
-			err = c.acceptEvidence(ctx, e)
-		}
-		if err == nil && e.proof != p { // A cosigned proof replaced the receipt's.
-			out.Proof, err = e.Portable()
-		}
-	}
-	if err != nil {
-		return Receipt{}, &OutcomeUnknownError{IdempotencyKey: r.key, Err: err}
-	}
-	return out, nil
-}
-
-// checkReceipt compares a receipt with the record in its proof. A claim without a value denotes a
-// delete.
-func checkReceipt(out *Receipt, e *Evidence, claim Claim) error {
-	r := &e.Record
-	if !claim.HasValue && r.Op != tlog.OpDelete {
-		return invalidProof("record", "entry %d is not a delete", r.Seq)
-	}
-	if out.LeafHash != e.Leaf || out.Time.UnixMicro() != r.Time || out.Size != r.ValueSize || out.Principal != r.Principal {
-		return invalidProof("record", "receipt does not match the record of entry %d", r.Seq)
-	}
 	return nil
 }

@@ -30,8 +30,12 @@ func TestGetIsProven(t *testing.T) {
 	if v, err := c.Get(ctx, "k1", GetOptions{Version: AtSeq(1)}); err != nil || v.Seq != 1 {
 		t.Errorf("%+v, %v", v, err)
 	}
-	if _, err := c.Get(ctx, "none", GetOptions{}); err == nil || IsCode(err, CodeKeyNotFound) {
-		t.Errorf("the fake has no proofs of absence: %v", err)
+	if want := (Proven{Current, 20, c.Pin()}); v.Proven != want {
+		t.Errorf("proven %+v, want %+v", v.Proven, want)
+	}
+	var absent *Error
+	if _, err := c.Get(ctx, "none", GetOptions{}); !errors.As(err, &absent) || absent.Code != CodeKeyNotFound || absent.Proven != v.Proven {
+		t.Errorf("a missing key: %v", err)
 	}
 	e, err := c.Verify(ctx, "k2", VerifyOptions{})
 	if err != nil || !e.Signed {
@@ -41,7 +45,7 @@ func TestGetIsProven(t *testing.T) {
 
 // Get rejects everything that Verify rejects, and metadata that differs from the record.
 func TestGetRejectsForgedProofs(t *testing.T) {
-	f, c, _ := signedFake(t, Options{})
+	f, c, _ := signedFake(t, Options{InclusionOnly: true})
 	ctx := context.Background()
 	b, err := json.Marshal(f.proof(&f.all[3]))
 	if err != nil {
@@ -86,7 +90,7 @@ func TestGetRejectsForgedProofs(t *testing.T) {
 
 // The server returns a genuine version, but not the requested one.
 func TestWrongVersionIsRejected(t *testing.T) {
-	_, c, _ := signedFake(t, Options{})
+	_, c, _ := signedFake(t, Options{InclusionOnly: true})
 	for _, s := range []Selector{AsOfSeq(7), AsOfTime(c.opts.Now().AddDate(-10, 0, 0))} {
 		// The fake ignores these selectors and returns the newest version.
 		if v, err := c.Get(context.Background(), "k1", GetOptions{Version: s}); !errors.As(err, new(*ProofError)) {
@@ -99,8 +103,24 @@ func TestWrongVersionIsRejected(t *testing.T) {
 }
 
 func TestSignaturesAreChecked(t *testing.T) {
+	t.Run("current", func(t *testing.T) { testSignatures(t, Options{}) })
+	t.Run("inclusion", func(t *testing.T) { testSignatures(t, Options{InclusionOnly: true}) })
+}
+
+// replaceCheckpoint returns a tamper function that replaces the checkpoint of every proof.
+func replaceCheckpoint(note string) func(string, map[string]any) {
+	return func(path string, doc map[string]any) {
+		if strings.HasPrefix(path, "/verify/") {
+			ledgerOf(doc)["checkpoint"] = note
+		} else if doc["checkpoint"] != nil {
+			doc["checkpoint"] = note
+		}
+	}
+}
+
+func testSignatures(t *testing.T, o Options) {
 	ctx := context.Background()
-	f, c, k := signedFake(t, Options{})
+	f, c, k := signedFake(t, o)
 	other := ledgerKey(t, 2)
 	get := func() error { _, err := c.Get(ctx, "k1", GetOptions{}); return err }
 
@@ -127,20 +147,12 @@ func TestSignaturesAreChecked(t *testing.T) {
 	}
 	honest := f.checkpoint(20)
 	for at := range honest {
-		f.tamper = func(path string, doc map[string]any) {
-			if strings.HasPrefix(path, "/verify/") {
-				ledgerOf(doc)["checkpoint"] = flip(honest, at)
-			}
-		}
+		f.tamper = replaceCheckpoint(flip(honest, at))
 		if err := get(); !Refused(err) {
 			t.Errorf("%q changed at %d: %v", honest, at, err)
 		}
 	}
-	f.tamper = func(path string, doc map[string]any) {
-		if strings.HasPrefix(path, "/verify/") {
-			ledgerOf(doc)["checkpoint"] = flip(honest, lastSignature(honest))
-		}
-	}
+	f.tamper = replaceCheckpoint(flip(honest, lastSignature(honest)))
 	if err := get(); !errors.As(err, new(*SignatureError)) {
 		t.Errorf("a wrong signature: %v", err)
 	}
@@ -222,7 +234,10 @@ func TestReadsWithoutSigner(t *testing.T) {
 	f.all[3].Value = []byte("forged")
 	f.all[3].LeafHash = merkle.LeafHash(f.record(&f.all[3]))
 	f.leaves[3] = f.all[3].LeafHash
-	if _, err := c.Get(ctx, "k1", GetOptions{}); !errors.As(err, new(*ForkError)) {
+	if _, err := c.Get(ctx, "k1", GetOptions{InclusionOnly: true}); !errors.As(err, new(*ForkError)) {
+		t.Error(err)
+	}
+	if _, err := c.Get(ctx, "k1", GetOptions{}); !errors.As(err, new(*ProofError)) {
 		t.Error(err)
 	}
 	if got, err := c.Checkpoint(ctx); err != nil || got.Size != 20 || got.Note != f.signer.shown {

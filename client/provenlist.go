@@ -1,7 +1,6 @@
 package client
 
 import (
-	"context"
 	"crypto/sha256"
 	"fmt"
 	"iter"
@@ -48,74 +47,3 @@ func checkEntry(e *Entry, r *tlog.Record, wantValue bool) error {
 
 // sameInJSON compares strings, ignoring that JSON encoding replaces invalid UTF-8.
 func sameInJSON(a, b string) bool { return a == b || slices.Equal([]rune(a), []rune(b)) }
-
-// provenHistory proves each version of a key separately. If the key has no versions, it proves that
-// instead.
-func (c *Client) provenHistory(ctx context.Context, key string, o HistoryOptions, yield func(*Entry) bool) error {
-	ctx, err := c.startBoundedRead(ctx, o.Consistency)
-	if err != nil {
-		return err
-	}
-	if localOf(ctx) != nil && o.Before == nil {
-		return c.historyFromNewest(ctx, key, o, yield)
-	}
-	listed, err := c.provenVersions(ctx, key, o, yield)
-	if listed || err != nil && !isNotFound(err) || err == nil && o.Before != nil {
-		return proofRequestError("reading the key's history", err)
-	}
-	l, proofErr := c.VerifyLatest(ctx, key, LatestOptions{Consistency: o.Consistency})
-	if proofErr != nil {
-		return proofRequestError("server reported that the key has no version", proofErr)
-	}
-	if l.Newest == nil {
-		return err
-	}
-	o.Consistency = Consistency{} // The key may have been written since the first request.
-	if listed, err = c.provenVersions(ctx, key, o, yield); !listed && err == nil && o.Before == nil {
-		return invalidProof("record", "list omits entry %d", l.Newest.Seq)
-	}
-	return proofRequestError("reading the history of a key that has a version", err)
-}
-
-// historyFromNewest implements provenHistory in a localRead. The list must start with the version
-// that is proven to be the newest.
-func (c *Client) historyFromNewest(ctx context.Context, key string, o HistoryOptions, yield func(*Entry) bool) error {
-	l, err := c.VerifyLatest(ctx, key, LatestOptions{Consistency: o.Consistency})
-	if err != nil {
-		return proofRequestError("proving the newest version", err)
-	}
-	if l.Newest == nil {
-		return localOf(ctx).notFoundError(nil)
-	}
-	o.Before, o.Consistency = new(l.Newest.Seq+1), Consistency{}
-	begun := false
-	_, err = c.provenVersions(withMinEntries(ctx, *o.Before), key, o, func(e *Entry) bool {
-		begun = begun || e.Seq == l.Newest.Seq
-		return begun && yield(e)
-	})
-	if err == nil && !begun {
-		return invalidProof("record", "list omits entry %d", l.Newest.Seq)
-	}
-	return proofRequestError("reading the history of a key that has a version", err)
-}
-
-// provenVersions proves and yields the versions that the server lists, and reports whether there
-// were any.
-func (c *Client) provenVersions(ctx context.Context, key string, o HistoryOptions, yield func(*Entry) bool) (listed bool, _ error) {
-	for e, err := range c.listHistory(ctx, key, o) {
-		if err != nil {
-			return listed, err
-		}
-		evidence, err := c.proveClaim(ctx, Claim{Key: key, Seq: &e.Seq}, o.Consistency)
-		if err == nil {
-			err = checkEntry(e, &evidence.Record, o.Values)
-		}
-		if err == nil && !listed {
-			err = c.checkAge(ctx, evidence.Checkpoint)
-		}
-		if listed = true; err != nil || !yield(e) {
-			return true, err
-		}
-	}
-	return listed, nil
-}

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"crypto/sha256"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -106,44 +105,4 @@ func (c *Client) checkTime(ctx context.Context, header string, under tlog.Checkp
 	}
 	c.times.last.Store(&checkedTime{t, header, era})
 	return t, nil
-}
-
-// getNewest implements Get of the newest version in a localRead. The proof identifies the version,
-// and the server supplies only its value.
-func (c *Client) getNewest(ctx context.Context, key string, read *localRead) (*Value, error) {
-	l, err := c.VerifyLatest(ctx, key, LatestOptions{Consistency: read.want})
-	if err != nil {
-		return nil, proofRequestError("proving the newest version", err)
-	}
-	r := l.Newest
-	if !l.Live() {
-		return nil, read.notFoundError(r)
-	}
-	v, err := c.getUnverified(ctx, key, GetOptions{Version: AtSeq(r.Seq)})
-	switch {
-	case isNotFound(err):
-		return nil, invalidProof("value", "entry %d is proven to be a put of the key: %v", r.Seq, err)
-	case err != nil:
-		return nil, err
-	case v.Seq != r.Seq:
-		return nil, invalidProof("record", "server returned entry %d, but the newest version is entry %d", v.Seq, r.Seq)
-	case sha256.Sum256(v.Data) != r.ValueHash:
-		return nil, invalidProof("value", "content does not match the record's hash %s", r.ValueHash)
-	}
-	if err := v.matchRecord(r); err != nil {
-		return nil, err
-	}
-	v.Principal, v.NewestAt = r.Principal, read.signed.At
-	return v, nil
-}
-
-// notFoundError returns the error for a key that is proven to have no value. r is its tombstone, or
-// nil.
-func (l *localRead) notFoundError(r *tlog.Record) error {
-	absent := &Error{Endpoint: l.endpoint, Status: http.StatusNotFound, Code: CodeKeyNotFound,
-		Detail: "the key is proven to have no value as of " + l.signed.At.Format(timeLayout)}
-	if r != nil {
-		absent.Seq, absent.HasSeq = r.Seq, true
-	}
-	return absent
 }

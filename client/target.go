@@ -91,6 +91,16 @@ func AsOfTime(t time.Time) Selector {
 // isExact reports whether s always selects the same version.
 func (s Selector) isExact() bool { return s.name == "seq" }
 
+func (s Selector) isByTime() bool { return s.name == "as_of_time" }
+
+// before returns the seq from which s selects no version, or 0 if there is no such seq.
+func (s Selector) before() uint64 {
+	if s.name == "as_of_seq" {
+		return s.seq + 1
+	}
+	return 0
+}
+
 // canSelect reports whether r could be the version that s selects.
 func (s Selector) canSelect(r *tlog.Record) bool {
 	switch s.name {

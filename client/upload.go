@@ -2,11 +2,15 @@ package client
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
+	"hash"
 	"io"
 	"net/http"
 	"sync"
+
+	"github.com/scribe-ledger/scribe/merkle"
 )
 
 // largestValue is the largest value that any ledger accepts.
@@ -32,7 +36,7 @@ func (c *Client) PutReader(ctx context.Context, key string, value io.Reader, o P
 	}
 	r := c.putCall(key, o)
 	r.upload = &upload{once: value, section: sectionOf(value)}
-	return c.sendWrite(ctx, r)
+	return c.writeOne(ctx, r, BatchOp{Op: OpPut, Key: key, ContentType: o.ContentType, If: o.If}, o.IdempotencyKey != "", false)
 }
 
 // sectionOf returns the rest of r as a reader that can be read repeatedly, or nil if r does not
@@ -60,11 +64,15 @@ func sectionOf(r io.Reader) *io.SectionReader {
 type upload struct {
 	section *io.SectionReader // nil for a reader that can be read only once
 	once    io.Reader
+	hashes  bool        // each body hashes the bytes that it sends
 	body    *uploadBody // of the latest attempt; nil before the first
 }
 
 func (u *upload) attachTo(req *http.Request) {
 	u.body, req.ContentLength = &uploadBody{from: u.once}, -1
+	if u.hashes {
+		u.body.sum = sha256.New()
+	}
 	if u.section != nil {
 		req.ContentLength = u.section.Size()
 		u.body.from = io.NewSectionReader(u.section, 0, req.ContentLength)
@@ -91,7 +99,19 @@ type uploadBody struct {
 	mu    sync.Mutex // not held while from is read, which may block
 	from  io.Reader  // nil once it is detached
 	begun bool
+	ended bool // from has returned io.EOF
 	err   error
+	sum   hash.Hash // of the bytes read; may be nil
+	size  uint64
+}
+
+// sentValue returns the size and SHA-256 of the value that the latest attempt sent. It reports false
+// if that attempt did not read the whole value.
+func (u *upload) sentValue() (size uint64, sum merkle.Hash, whole bool) {
+	b := u.body
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.size, merkle.Hash(b.sum.Sum(nil)), b.ended || u.section != nil && b.size == uint64(u.section.Size())
 }
 
 func (b *uploadBody) Read(p []byte) (int, error) {
@@ -103,11 +123,15 @@ func (b *uploadBody) Read(p []byte) (int, error) {
 		return 0, http.ErrBodyReadAfterClose
 	}
 	n, err := from.Read(p)
+	b.mu.Lock()
+	defer b.mu.Unlock()
 	if err != nil && err != io.EOF {
-		b.mu.Lock()
-		defer b.mu.Unlock()
 		b.err = fmt.Errorf("client: reading the value: %w", err)
 		return 0, err // Drop the bytes, which might complete the request.
 	}
+	if b.size += uint64(n); b.sum != nil {
+		b.sum.Write(p[:n])
+	}
+	b.ended = err == io.EOF
 	return n, err
 }

@@ -10,17 +10,61 @@ import (
 
 // VerifyOptions holds the optional parameters of [Client.Verify].
 type VerifyOptions struct {
-	Seq      *uint64 // the version to prove; nil means the one that the server reports as newest
-	Value    []byte  // the expected value, if HasValue is set
-	HasValue bool
-	NoValue  bool // do not fetch and check the value; only its hash is proven
+	Seq           *uint64 // the version to prove; nil means the newest
+	Value         []byte  // the expected value, if HasValue is set
+	HasValue      bool
+	NoValue       bool // do not fetch and check the value; only its hash is proven
+	InclusionOnly bool // like Options.InclusionOnly, for this call
 }
 
 // Verify fetches the proof of a version, verifies it locally, checks that its checkpoint is
 // consistent with the pin, and pins the newer of the two. The package documentation describes what
 // this proves. [Refused] reports true for verification errors. With an error, the returned
 // Evidence, if not nil, lists the steps that passed and proves nothing.
+//
+// With Options.Verifiers, it also proves that the version is the newest, unless o.Seq is set. "Not
+// found" is proven as in Get.
 func (c *Client) Verify(ctx context.Context, key string, o VerifyOptions) (*Evidence, error) {
+	e, err := c.verifyIncluded(ctx, key, o)
+	if !c.verifiesReads() || err != nil && !isNotFound(err) || err == nil && (o.Seq != nil || c.wantsInclusion(ctx, o.InclusionOnly)) {
+		return e, err
+	}
+	var sel Selector
+	if o.Seq != nil {
+		sel = AtSeq(*o.Seq)
+	}
+	s, proofErr := c.proveSelected(ctx, key, sel, Consistency{}, false)
+	switch {
+	case proofErr != nil:
+		return e, proofErr
+	case s == nil && err != nil:
+		return e, errLimitedAbsence
+	case s == nil:
+		e.addStep("newest", "not proven, because the access key has prefixes")
+		return e, nil
+	case s.record == nil && e != nil:
+		return e, invalidProof("segment", "the proof of the newest version omits entry %d", e.Record.Seq)
+	case s.record == nil:
+		return nil, c.absenceError(sel, nil, s.proven)
+	case err != nil || e.Record.Seq < s.record.Seq: // The key may have been written since.
+		o.Seq = &s.record.Seq
+		if e, err = c.verifyIncluded(ctx, key, o); err != nil {
+			return e, proofRequestError("proving the newest version", err)
+		}
+	}
+	if e.Leaf != s.record.LeafHash() {
+		return e, invalidProof("segment", "the proof of the newest version omits entry %d", e.Record.Seq)
+	}
+	if !sel.isExact() {
+		e.Proven = s.proven
+		e.addStep("newest", "the key has no later version among the first %d entries", s.proven.AsOf)
+	}
+	return e, nil
+}
+
+// verifyIncluded is like Verify, but lets the server select the version, and passes on its "not
+// found".
+func (c *Client) verifyIncluded(ctx context.Context, key string, o VerifyOptions) (*Evidence, error) {
 	p, err := c.FetchProof(ctx, key, o.Seq)
 	if err != nil {
 		return nil, err

@@ -38,7 +38,7 @@ type Written struct {
 // Every operation has an idempotency key. After a lost connection or leader, operations with an
 // unknown outcome are resent and applied once, provided that the ledger still remembers their
 // idempotency keys. The ledger remembers the last 100,000. A Writer is not safe for concurrent use.
-// Its receipts are not verified, even with Options.Verifiers.
+// With Options.Verifiers, its receipts and rejections are checked like those of Put without Prove.
 type Writer struct {
 	c    *Client
 	each func(Written) error
@@ -50,7 +50,11 @@ type Writer struct {
 	// guarded holds the keys of pending operations that may be rejected. The ledger does not
 	// remember rejections, so a retried operation must not see a later operation on its key.
 	guarded map[string]bool
-	unknown bool // a failed Flush may have applied some pending operations
+	// With verifier keys: the pending operations, and the ledger size that the client knew before it
+	// first sent each.
+	requested []requestedOp
+	known     []uint64
+	unknown   bool // a failed Flush may have applied some pending operations
 }
 
 // NewWriter returns a Writer. The callback each receives the outcome of every operation, in order,
@@ -76,14 +80,22 @@ func (w *Writer) Write(ctx context.Context, op BatchOp) error {
 		}
 	}
 	wire := op.toWire()
-	wire.Idempotency = w.name + strconv.FormatUint(w.sent+uint64(len(w.keys)), 36)
+	wire.Idempotency = w.idempotencyKey(len(w.keys))
 	if err := json.NewEncoder(&w.body).Encode(&wire); err != nil {
 		return err
+	}
+	if w.c.verifiesReads() {
+		w.requested = append(w.requested, newRequestedOp(&op))
 	}
 	if w.keys = append(w.keys, op.Key); op.Op != OpPut || op.If != (Condition{}) {
 		w.guarded[op.Key] = true
 	}
 	return nil
+}
+
+// idempotencyKey returns the idempotency key of pending operation i.
+func (w *Writer) idempotencyKey(i int) string {
+	return w.name + strconv.FormatUint(w.sent+uint64(i), 36)
 }
 
 // Flush returns once every operation is durable or rejected. After an *OutcomeUnknownError, some
@@ -93,6 +105,9 @@ func (w *Writer) Flush(ctx context.Context) error {
 	if len(w.keys) == 0 {
 		return nil
 	}
+	for known := w.c.knownSize(); len(w.known) < len(w.requested); {
+		w.known = append(w.known, known)
+	}
 	var outcomes []Written
 	_, err := w.c.do(ctx, &call{method: http.MethodPost, target: streamPath, body: w.body.Bytes(), change: true,
 		header: map[string]string{"Content-Type": mediaNDJSON},
@@ -101,6 +116,12 @@ func (w *Writer) Flush(ctx context.Context) error {
 			outcomes, err = w.parseOutcomes(a)
 			return err
 		}})
+	if err == nil {
+		err = w.checkOutcomes(ctx, outcomes)
+	} else if w.c.verifiesReads() && isNotFound(err) { // Only an operation can be "not found".
+		w.unknown = true
+		err = proofRequestError("sending the operations", err)
+	}
 	if err != nil {
 		if errors.As(err, new(*OutcomeUnknownError)) {
 			w.unknown = true
@@ -111,11 +132,35 @@ func (w *Writer) Flush(ctx context.Context) error {
 	}
 	w.sent, w.unknown = w.sent+uint64(len(w.keys)), false
 	w.body, w.keys = bytes.Buffer{}, w.keys[:0] // net/http may still be reading the old body.
+	w.requested, w.known = w.requested[:0], w.known[:0]
 	clear(w.guarded)
 	for _, o := range outcomes {
 		err = cmp.Or(err, w.each(o))
 	}
 	return err
+}
+
+// checkOutcomes checks every receipt and proves every rejection, if the client had verifier keys
+// when the operations were added.
+func (w *Writer) checkOutcomes(ctx context.Context, outcomes []Written) error {
+	if len(w.requested) != len(outcomes) {
+		return nil
+	}
+	for i := range outcomes {
+		o, ops := &outcomes[i], w.requested[i:i+1]
+		if rejection := o.Err; rejection != nil {
+			if o.Err = w.c.checkRejection(ctx, rejection, ops, w.known[i]); o.Err != rejection {
+				return o.Err
+			}
+			continue
+		}
+		pending := pendingWrite{idempotencyKey: w.idempotencyKey(i), known: w.known[i]}
+		if err := w.c.checkReceipt(ctx, pending, &ops[0], &o.Receipt); err != nil {
+			return err
+		}
+		w.c.recordWrite(ops, o.Receipt.Seq)
+	}
+	return nil
 }
 
 // parseOutcomes parses a response that must contain the final outcome of every operation.

@@ -136,6 +136,8 @@ func (a *API) registerRoutes() {
 	get("/verify/*key", classVerify, proofs(proofHandler.proveInclusion))
 	get("/v1/proof/consistency", classConsistency, proofs(proofHandler.proveConsistency))
 	get("/v1/proof/latest/*key", classLatestProof, proofs(proofHandler.proveLatest))
+	get("/v1/proof/history/*key", classRangeProof, proofs(proofHandler.proveHistory))
+	get("/v1/proof/access", classVerify, kv(kvHandler.proveAccess))
 	get("/v1/proof/range", classRangeProof, proofs(proofHandler.proveRange))
 	get("/v1/manifest", classManifest, admin(adminHandler.getManifest))
 	get("/v1/segments", classManifest, admin(adminHandler.listSegments))

@@ -85,6 +85,8 @@ type ProofReader interface {
 	// return ledger.ErrUnrecorded or merkle.ErrRange, and ProveLatest also ledger.ErrLongTail.
 	ProveLatest(key []byte, opts ledger.LatestOptions, cover ledger.Cover) (*ledger.LatestProof, error)
 	ProveRange(opts ledger.RangeProofOptions, cover ledger.Cover) (*ledger.RangeProof, error)
+	// ProveHistory proves consecutive versions of key. It has the errors of ProveLatest.
+	ProveHistory(key []byte, opts ledger.HistoryProofOptions, cover ledger.Cover) (*ledger.RangeProof, error)
 	// Manifest returns the recorded state: version, applied index and segments.
 	Manifest() ledger.ManifestInfo
 }

@@ -56,6 +56,7 @@ type proofHandler struct {
 		Synchronizer
 		StatusReporter
 		NextSeq() uint64
+		SeqAtTime(t int64) (uint64, error)
 	}
 	opt *Options
 }

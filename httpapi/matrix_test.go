@@ -56,6 +56,8 @@ var accessMatrix = []struct{ request, body, in string }{
 	{"GET /v1/proof/consistency?from=1", "", "reader reader-own writer writer-own auditor auditor-own admin"},
 	{"GET /v1/proof/latest/own/1", "", "reader writer auditor admin"},
 	{"GET /v1/proof/latest/foreign/none", "", "reader writer auditor admin"},
+	{"GET /v1/proof/history/own/1", "", "reader writer auditor admin"},
+	{"GET /v1/proof/access", "", "reader reader-own writer writer-own auditor auditor-own admin"},
 	{"GET /v1/proof/range?prefix=own/", "", "reader writer auditor admin"},
 	{"GET /checkpoint", "", "reader reader-own writer writer-own auditor auditor-own admin"},
 	{"GET /checkpoint/key", "", everybody},

@@ -611,6 +611,10 @@ func (m *model) ProveLatest([]byte, ledger.LatestOptions, ledger.Cover) (*ledger
 	return &ledger.LatestProof{}, nil
 }
 
+func (m *model) ProveHistory(key []byte, _ ledger.HistoryProofOptions, _ ledger.Cover) (*ledger.RangeProof, error) {
+	return &ledger.RangeProof{Start: key, End: append(slices.Clip(key), 0)}, nil
+}
+
 func (m *model) ProveRange(o ledger.RangeProofOptions, _ ledger.Cover) (*ledger.RangeProof, error) {
 	return &ledger.RangeProof{Start: o.Start, End: o.End}, nil
 }

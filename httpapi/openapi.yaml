@@ -325,6 +325,44 @@ paths:
           content:
             application/json: {schema: {$ref: '#/components/schemas/LatestProof'}}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/proof/history/{key}:
+    get:
+      operationId: proveHistory
+      summary: Prove consecutive versions of a key, starting with the newest as of a seq or time
+      parameters:
+        - $ref: '#/components/parameters/key'
+        - $ref: '#/components/parameters/as_of'
+        - $ref: '#/components/parameters/limit'
+        - $ref: '#/components/parameters/rejected_seq'
+        - $ref: '#/components/parameters/as_of_seq'
+        - $ref: '#/components/parameters/as_of_time'
+        - $ref: '#/components/parameters/consistency'
+        - $ref: '#/components/parameters/max_staleness'
+      responses:
+        '200':
+          description: The proof, in the form of a range proof. It ends with the segment in which the limit is reached.
+          headers:
+            X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+            X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/RangeProof'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/proof/access:
+    get:
+      operationId: proveAccess
+      summary: Prove the definition of the caller's access key
+      parameters:
+        - $ref: '#/components/parameters/consistency'
+        - $ref: '#/components/parameters/max_staleness'
+      responses:
+        '200':
+          description: The proof. An unprotected ledger responds with 404.
+          headers:
+            X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+            X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/AccessProof'}}
+        default: {$ref: '#/components/responses/Problem'}
   /v1/proof/range:
     get:
       operationId: proveRange
@@ -1239,6 +1277,13 @@ components:
         from_root: {$ref: '#/components/schemas/Hash'}
         to_root: {$ref: '#/components/schemas/Hash'}
         proof: {type: array, items: {$ref: '#/components/schemas/Hash'}}
+    AccessProof:
+      type: object
+      required: [value_b64, proof, first_proof]
+      properties:
+        value_b64: {type: string, description: The base64 value of the entry that defines the access key.}
+        proof: {type: string, description: The C2SP tlog-proof of that entry.}
+        first_proof: {type: string, description: The C2SP tlog-proof of the entry of the ledger's first access key.}
     LatestProof:
       type: object
       required: [as_of, found, checkpoint, segments]

@@ -46,6 +46,8 @@ func paramsOf(method, path string) []string {
 		"GET /verify/*key":            version + fresh,
 		"GET /v1/proof/consistency":   "from to" + fresh,
 		"GET /v1/proof/latest/*key":   "as_of since tail value" + version + fresh,
+		"GET /v1/proof/history/*key":  "as_of limit" + version + fresh,
+		"GET /v1/proof/access":        fresh,
 		"GET /v1/proof/range":         "prefix start end as_of as_of_seq as_of_time" + page + fresh,
 		"GET /checkpoint":             "current" + fresh,
 		"GET /checkpoint/key/changes": fresh,

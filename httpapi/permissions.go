@@ -22,18 +22,20 @@ func routePermissions() map[string][]access.Permission {
 		"POST /v1/batch":     {access.Write},
 		"POST /v1/stream":    {access.Write},
 
-		"GET /v1/history/*key":      {access.Inspect}, // these four omit values unless the role can read them
-		"GET /v1/range":             {access.Inspect},
-		"GET /v1/entries":           {access.Inspect},
-		"GET /v1/watch":             {access.Inspect},
-		"GET /verify/*key":          {access.Inspect},
-		"GET /v1/proof/consistency": {access.Inspect},
-		"GET /v1/proof/latest/*key": {access.InspectNeighbors},
-		"GET /v1/proof/range":       {access.InspectNeighbors},
-		"GET /checkpoint":           {access.Inspect},
-		"GET /tile/*tile":           {access.Inspect}, // entry bundles contain keys and require InspectAll
-		"GET /v1/manifest":          {access.InspectAll, access.Operate},
-		"GET /v1/segments":          {access.InspectAll, access.Operate},
+		"GET /v1/history/*key":       {access.Inspect}, // these four omit values unless the role can read them
+		"GET /v1/range":              {access.Inspect},
+		"GET /v1/entries":            {access.Inspect},
+		"GET /v1/watch":              {access.Inspect},
+		"GET /verify/*key":           {access.Inspect},
+		"GET /v1/proof/access":       {access.Inspect},
+		"GET /v1/proof/consistency":  {access.Inspect},
+		"GET /v1/proof/latest/*key":  {access.InspectNeighbors},
+		"GET /v1/proof/history/*key": {access.InspectNeighbors},
+		"GET /v1/proof/range":        {access.InspectNeighbors},
+		"GET /checkpoint":            {access.Inspect},
+		"GET /tile/*tile":            {access.Inspect}, // entry bundles contain keys and require InspectAll
+		"GET /v1/manifest":           {access.InspectAll, access.Operate},
+		"GET /v1/segments":           {access.InspectAll, access.Operate},
 
 		"POST /v1/admin/seal":           {access.Operate},
 		"POST /v1/admin/compact":        {access.Operate},

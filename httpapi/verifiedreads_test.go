@@ -59,6 +59,7 @@ func collectEntries(list iter.Seq2[*client.Entry, error]) (out []client.Entry, _
 		if err != nil {
 			return out, err
 		}
+		e.Proven = client.Proven{}
 		out = append(out, *e)
 	}
 	return out, nil
@@ -95,9 +96,9 @@ func TestVerifiedReadsMatchPlainReads(t *testing.T) {
 			past := span
 			past.AsOfSeq = &seq
 			for i, read := range []func(*client.Client) (any, error){
-				func(c *client.Client) (any, error) { return c.Get(ctx, key, client.GetOptions{}) },
+				func(c *client.Client) (any, error) { return withoutProven(c.Get(ctx, key, client.GetOptions{})) },
 				func(c *client.Client) (any, error) {
-					return c.Get(ctx, key, client.GetOptions{Version: client.AtSeq(seq)})
+					return withoutProven(c.Get(ctx, key, client.GetOptions{Version: client.AtSeq(seq)}))
 				},
 				func(c *client.Client) (any, error) { return collectEntries(c.Range(ctx, span)) },
 				func(c *client.Client) (any, error) { return collectEntries(c.Range(ctx, past)) },
@@ -209,11 +210,14 @@ func TestNotFoundIsProven(t *testing.T) {
 			}
 		}}).verifyingClient()
 	}
-	for _, routes := range [][]string{{"/v1/kv/", "/v1/history/"}, {"/verify/"}, {"/"}} {
+	for _, routes := range [][]string{{"/v1/kv/", "/v1/history/", "/v1/proof/latest/"}, {"/verify/", "/v1/proof/"}, {"/"}} {
 		c := denying(404, client.CodeKeyNotFound, routes...)
 		_, newest := c.Get(t.Context(), "a", client.GetOptions{})
 		_, bySeq := c.Get(t.Context(), "a", client.GetOptions{Version: client.AtSeq(1)})
-		for i, err := range []error{newest, bySeq, checkedLists(t, c)[2]} {
+		_, included := c.Get(t.Context(), "a", client.GetOptions{InclusionOnly: true})
+		_, verified := c.Verify(t.Context(), "a", client.VerifyOptions{})
+		_, latest := denying(404, client.CodeKeyNotFound, "/").VerifyLatest(t.Context(), "a", client.LatestOptions{})
+		for i, err := range []error{newest, bySeq, included, verified, latest, checkedLists(t, c)[2]} {
 			if !client.Refused(err) || client.IsCode(err, client.CodeKeyNotFound) {
 				t.Errorf("read %d, denied by %s: %v", i, routes, err)
 			}
@@ -221,9 +225,8 @@ func TestNotFoundIsProven(t *testing.T) {
 	}
 	c := (&interceptor{x: x}).verifyingClient()
 	_, filtered := collectEntries(c.Range(t.Context(), client.RangeOptions{Filter: &client.Filter{Op: client.OpPut}}))
-	_, earlier := c.Get(t.Context(), "a", client.GetOptions{Version: client.AsOfSeq(0)})
 	_, forbidden := denying(403, client.CodeForbidden, "/v1/proof/latest/").Get(t.Context(), "none", client.GetOptions{})
-	for i, err := range []error{filtered, earlier, forbidden} {
+	for i, err := range []error{filtered, forbidden} {
 		if !errors.Is(err, client.ErrUnprovable) || client.Refused(err) || client.IsCode(err, client.CodeKeyNotFound, client.CodeVersionNotFound) {
 			t.Errorf("read %d without a proof: %v", i, err)
 		}

@@ -167,6 +167,10 @@ func (a *placeholder) ProveLatest([]byte, ledger.LatestOptions, ledger.Cover) (*
 	return nil, a.err()
 }
 
+func (a *placeholder) ProveHistory([]byte, ledger.HistoryProofOptions, ledger.Cover) (*ledger.RangeProof, error) {
+	return nil, a.err()
+}
+
 func (a *placeholder) ProveRange(ledger.RangeProofOptions, ledger.Cover) (*ledger.RangeProof, error) {
 	return nil, a.err()
 }

@@ -103,7 +103,13 @@ func (l *ledgerServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		response(http.StatusCreated, map[string]any{"seq": l.size - 1, "time": moment, "size": len(l.body),
 			"leaf_hash": merkle.Hash{}.String()})
 	case path == "/verify/a":
-		response(http.StatusOK, l.proof(newest))
+		seq := newest
+		fmt.Sscan(r.URL.Query().Get("seq"), &seq)
+		response(http.StatusOK, l.proof(seq))
+	case path == "/v1/proof/latest/a": // The tail consists of the newest version.
+		path := hexHashes(merkle.InclusionProof(newest, l.size, nodeFunc(l.leaves(l.size))))
+		response(http.StatusOK, map[string]any{"key": "a", "as_of": newest, "found": true, "seq": newest, "checkpoint": l.checkpoint(),
+			"segments": []any{}, "tail": map[string]any{"records": [][]byte{l.record(newest)}, "first_proof": path, "last_proof": path}})
 	case path == "/v1/proof/consistency":
 		var from, to uint64
 		fmt.Sscan(r.URL.Query().Get("from")+" "+r.URL.Query().Get("to"), &from, &to)

@@ -27,6 +27,7 @@ type batchCmd struct {
 	exit *exitPolicy
 
 	idempotencyKey string
+	trust          trustFlags
 }
 
 func newBatchCommand(run *runner, env *environment, out *printer, exit *exitPolicy) *cobra.Command {
@@ -39,13 +40,16 @@ either all of them or none. The operations are JSON objects, given one after
 another, in an array, or as {"ops":[…]}. Error messages number them from 0.
 
 Fields: op (put or delete), key or key_b64, value or value_b64, content_type,
-if_match (a seq), if_none_match ("*").`,
+if_match (a seq), if_none_match ("*").
+
+` + provenWriteHelp,
 		Example: `  echo '{"op":"put","key":"a","value":"1"} {"op":"put","key":"b","value":"2"}' | scribe batch
   scribe batch changes.json --idempotency-key release-42`,
 		Args: cobra.MaximumNArgs(1),
 	}
 	cmd.Flags().StringVar(&bc.idempotencyKey, "idempotency-key", "",
 		"idempotency key, for safely retrying a write whose outcome is unknown")
+	bc.trust.addFlags(cmd)
 	return run.withClient(cmd, bc.run)
 }
 
@@ -65,16 +69,26 @@ func (bc *batchCmd) run(ctx context.Context, c *client.Client, args []string) er
 	if err != nil {
 		return fmt.Errorf("%w; nothing was written", err)
 	}
-	r, err := c.Batch(ctx, ops, bc.idempotencyKey)
+	prove, err := bc.trust.applyToWrite(bc.env, bc.exit, c)
 	if err != nil {
 		return err
 	}
+	send := c.Batch
+	if prove {
+		send = c.BatchProven
+	}
+	r, err := send(ctx, ops, bc.idempotencyKey)
+	if err != nil {
+		return err
+	}
+	bc.out.noteRepeated(r.Repeated)
 	at := r.Time.Format(humanize.TimeLayout)
 	return bc.out.printResult(struct {
-		FirstSeq uint64 `json:"first_seq"`
-		Count    uint64 `json:"count"`
-		Time     string `json:"time"`
-	}{r.FirstSeq, r.Count, at}, "%s  %s", humanize.Indexes(r.FirstSeq, r.FirstSeq+r.Count-1), at)
+		FirstSeq uint64      `json:"first_seq"`
+		Count    uint64      `json:"count"`
+		Time     string      `json:"time"`
+		Proven   *provenJSON `json:"proven,omitempty"`
+	}{r.FirstSeq, r.Count, at, toProvenJSON(r.Proven)}, "%s  %s", humanize.Indexes(r.FirstSeq, r.FirstSeq+r.Count-1), at)
 }
 
 // parseBatch parses operations in any of the three forms. It rejects unknown fields, which could be

@@ -18,6 +18,7 @@ var errNoKeys = errors.New("no live key has this prefix")
 // beforehand, so later writes are kept. It holds one batch in memory.
 type prefixDelete struct {
 	c         *client.Client
+	send      func(context.Context, []client.BatchOp, string) (client.BatchReceipt, error)
 	scan      client.RangeOptions
 	newest    uint64 // highest seq that was counted; all later writes have higher ones
 	batchSize int    // operations per request
@@ -30,7 +31,10 @@ func (dc *deleteCmd) deletePrefix(ctx context.Context, c *client.Client) error {
 	if prefix == "" {
 		return &usageError{"--prefix must not be empty, because that would delete every key"}
 	}
-	d := prefixDelete{c: c, scan: client.RangeOptions{Prefix: prefix, KeysOnly: true}, batchSize: 1000}
+	d := prefixDelete{c: c, send: c.Batch, scan: client.RangeOptions{Prefix: prefix, KeysOnly: true}, batchSize: 1000}
+	if dc.opts.Prove {
+		d.send = c.BatchProven
+	}
 	for e, err := range c.Range(ctx, d.scan) {
 		if err != nil {
 			return err
@@ -92,7 +96,7 @@ func (d *prefixDelete) run(ctx context.Context, move func(done, total int64)) er
 func (d *prefixDelete) sendBatches(ctx context.Context, ops []client.BatchOp) error {
 	for len(ops) > 0 {
 		n := min(len(ops), d.batchSize)
-		_, err := d.c.Batch(ctx, ops[:n], "")
+		_, err := d.send(ctx, ops[:n], "")
 		rejection, _ := errors.AsType[*client.Error](err)
 		switch {
 		case err == nil:

@@ -28,6 +28,7 @@ type getCmd struct {
 	asOfTime    string
 	consistency client.Consistency
 	trust       trustFlags
+	inclusion   bool
 }
 
 func newGetCommand(run *runner, env *environment, out *printer, exit *exitPolicy) *cobra.Command {
@@ -39,9 +40,12 @@ func newGetCommand(run *runner, env *environment, out *printer, exit *exitPolicy
 standard output or a file. With --json, it prints an object with the seq, time,
 key, size, content type and, unless --output is given, the value.
 
-With --key, the value or its absence is verified by a proof. If --max-staleness
-is also given, a signed time proves that the result is at most that stale. Only
-a ledger with regions signs times.`,
+With --key, a proof shows that the value is the newest one, or was at the given
+seq or time, or that there is none. With --inclusion-only, or with an access key
+that has prefixes, it shows only that the value is a version of KEY. The field
+"proven" of --json says which. If --max-staleness is also given, a signed time
+proves that the result is at most that stale. Only a ledger with regions signs
+times.`,
 		Example: `  scribe get greeting
   scribe get docs/plan.pdf --output plan.pdf
   scribe get greeting --seq 12
@@ -58,6 +62,7 @@ a ledger with regions signs times.`,
 	cmd.Flags().BoolVar(&gc.consistency.Stale, "stale", false, "read the queried node's local state, even if it lags")
 	cmd.Flags().DurationVar(&gc.consistency.MaxStaleness, "max-staleness", 0, "like --stale, but limit how old the state can be")
 	gc.trust.addFlags(cmd)
+	addInclusionFlag(cmd, &gc.inclusion)
 	cmd.MarkFlagsMutuallyExclusive("seq", "as-of-seq", "as-of-time")
 	return run.withClientOrArchive(cmd, gc.run)
 }
@@ -77,9 +82,12 @@ func (gc *getCmd) run(ctx context.Context, c *client.Client, args []string) erro
 	if err := gc.trust.apply(gc.env, gc.exit, c); err != nil {
 		return err
 	}
-	v, err := c.Get(ctx, args[0], client.GetOptions{Version: version, Consistency: gc.consistency})
+	v, err := c.Get(ctx, args[0], client.GetOptions{Version: version, Consistency: gc.consistency, InclusionOnly: gc.inclusion})
 	if err != nil {
 		return fmt.Errorf("%s: %w", humanize.Key(args[0]), err)
+	}
+	if gc.seq == "" && !gc.inclusion {
+		gc.out.noteDowngrade(v.Proven)
 	}
 	if gc.out.json {
 		return gc.printVersion(args[0], v, gc.output)
@@ -98,13 +106,14 @@ func (gc *getCmd) printVersion(key string, v *client.Value, output string) error
 		Seq  uint64 `json:"seq"`
 		Time string `json:"time"`
 		humanize.JSONKey
-		Value       *string   `json:"value,omitempty"`
-		ValueB64    []byte    `json:"value_b64,omitempty"`
-		Size        int       `json:"size"`
-		ContentType string    `json:"content_type,omitempty"`
-		NewestAt    time.Time `json:"newest_at,omitzero"`
+		Value       *string     `json:"value,omitempty"`
+		ValueB64    []byte      `json:"value_b64,omitempty"`
+		Size        int         `json:"size"`
+		ContentType string      `json:"content_type,omitempty"`
+		NewestAt    time.Time   `json:"newest_at,omitzero"`
+		Proven      *provenJSON `json:"proven,omitempty"`
 	}{Seq: v.Seq, Time: v.Time.Format(humanize.TimeLayout), JSONKey: humanize.KeyJSON(key), Size: len(v.Data),
-		ContentType: v.ContentType, NewestAt: v.NewestAt}
+		ContentType: v.ContentType, NewestAt: v.NewestAt, Proven: toProvenJSON(v.Proven)}
 	switch {
 	case output != "":
 		if err := writeOutput(output, v.Data); err != nil {

@@ -17,18 +17,25 @@ import (
 
 // historyCmd implements scribe history.
 type historyCmd struct {
-	out *printer
+	env  *environment
+	out  *printer
+	exit *exitPolicy
 
 	opts   client.HistoryOptions
 	before string
+	trust  trustFlags
 }
 
-func newHistoryCommand(run *runner, out *printer) *cobra.Command {
-	hc := &historyCmd{out: out}
+func newHistoryCommand(run *runner, env *environment, out *printer, exit *exitPolicy) *cobra.Command {
+	hc := &historyCmd{env: env, out: out, exit: exit}
 	cmd := &cobra.Command{
 		Use:   "history KEY",
 		Short: "List the versions of a key, newest first",
-		Long:  `History lists all versions of KEY, newest first, including tombstones.`,
+		Long: `History lists all versions of KEY, newest first, including tombstones.
+
+With --key, proofs show that every version is in the ledger and that none is
+missing. With --inclusion-only, or with an access key that has prefixes, they
+show only the former.`,
 		Example: `  scribe history greeting
   scribe history greeting --limit 10 --before 100
   scribe history greeting --json --values
@@ -38,6 +45,8 @@ func newHistoryCommand(run *runner, out *printer) *cobra.Command {
 	cmd.Flags().Uint64Var(&hc.opts.Limit, "limit", 0, "maximum number of versions to list; 0 lists all")
 	cmd.Flags().StringVar(&hc.before, "before", "", "list only versions with a seq below this one")
 	cmd.Flags().BoolVar(&hc.opts.Values, "values", false, "with --json, include the values")
+	hc.trust.addFlags(cmd)
+	addInclusionFlag(cmd, &hc.opts.InclusionOnly)
 	return run.withClientOrArchive(cmd, hc.run)
 }
 
@@ -46,8 +55,24 @@ func (hc *historyCmd) run(ctx context.Context, c *client.Client, args []string) 
 		return err
 	}
 	hc.opts.Values = hc.opts.Values && hc.out.json
-	if err := hc.out.printEntries(c.History(ctx, args[0], hc.opts)); err != nil {
+	if err := hc.trust.apply(hc.env, hc.exit, c); err != nil {
+		return err
+	}
+	var proven client.Proven
+	if err := hc.out.printEntries(func(yield func(*client.Entry, error) bool) {
+		for e, err := range c.History(ctx, args[0], hc.opts) {
+			if err == nil {
+				proven = e.Proven
+			}
+			if !yield(e, err) {
+				return
+			}
+		}
+	}); err != nil {
 		return fmt.Errorf("%s: %w", humanize.Key(args[0]), err)
+	}
+	if !hc.opts.InclusionOnly {
+		hc.out.noteDowngrade(proven)
 	}
 	return nil
 }

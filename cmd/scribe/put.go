@@ -27,6 +27,7 @@ type putCmd struct {
 	opts        client.PutOptions
 	ifMatch     string
 	ifNoneMatch string
+	trust       trustFlags
 }
 
 func newPutCommand(run *runner, env *environment, out *printer, exit *exitPolicy) *cobra.Command {
@@ -39,7 +40,9 @@ func newPutCommand(run *runner, env *environment, out *printer, exit *exitPolicy
 The value is VALUE, the contents of FILE for @FILE, or standard input if the
 argument is - or missing. To write a value that starts with @ or is a single -,
 use standard input. Put -- before a value that looks like a flag; negative
-numbers such as -5 do not need it.`,
+numbers such as -5 do not need it.
+
+` + provenWriteHelp,
 		Example: `  scribe put greeting 'hello, world'
   scribe put docs/plan.pdf @plan.pdf --content-type application/pdf
   scribe put balance -5
@@ -53,6 +56,7 @@ numbers such as -5 do not need it.`,
 	cmd.Flags().StringVar(&pc.opts.IdempotencyKey, "idempotency-key", "",
 		"idempotency key, for safely retrying a write whose outcome is unknown")
 	addConditionFlags(cmd, &pc.ifMatch, &pc.ifNoneMatch)
+	pc.trust.addFlags(cmd)
 	return run.withClient(cmd, pc.run)
 }
 
@@ -65,7 +69,13 @@ func (pc *putCmd) run(ctx context.Context, c *client.Client, args []string) (err
 	if err != nil {
 		return err
 	}
+	if pc.opts.Prove, err = pc.trust.applyToWrite(pc.env, pc.exit, c); err != nil {
+		return err
+	}
 	r, err := c.Put(ctx, args[0], value, pc.opts)
+	if err == nil && pc.opts.Prove {
+		err = checkProven(r, pc.opts.IdempotencyKey)
+	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", humanize.Key(args[0]), err)
 	}
@@ -74,6 +84,7 @@ func (pc *putCmd) run(ctx context.Context, c *client.Client, args []string) (err
 
 // deleteCmd implements scribe del.
 type deleteCmd struct {
+	env    *environment
 	prompt *prompter
 	out    *printer
 	exit   *exitPolicy
@@ -82,10 +93,11 @@ type deleteCmd struct {
 	ifMatch string
 	prefix  string
 	yes     bool
+	trust   trustFlags
 }
 
-func newDeleteCommand(run *runner, prompt *prompter, out *printer, exit *exitPolicy) *cobra.Command {
-	dc := &deleteCmd{prompt: prompt, out: out, exit: exit}
+func newDeleteCommand(run *runner, env *environment, prompt *prompter, out *printer, exit *exitPolicy) *cobra.Command {
+	dc := &deleteCmd{env: env, prompt: prompt, out: out, exit: exit}
 	cmd := &cobra.Command{
 		Use:     "del KEY | --prefix PREFIX",
 		Aliases: []string{"delete"},
@@ -96,7 +108,9 @@ nothing.
 
 With --prefix, it counts the live keys that start with PREFIX, asks for
 confirmation, and deletes them in batches. Keys that are written after the count
-are not deleted. If the command is interrupted, you can run it again.`,
+are not deleted. If the command is interrupted, you can run it again.
+
+` + provenWriteHelp,
 		Example: `  scribe del greeting
   scribe del greeting --if-match 12
   scribe del --prefix logs/2025/`,
@@ -115,10 +129,14 @@ are not deleted. If the command is interrupted, you can run it again.`,
 	cmd.Flags().StringVar(&dc.prefix, "prefix", "", "delete all keys with this prefix")
 	cmd.Flags().BoolVarP(&dc.yes, "yes", "y", false, "with --prefix, do not ask for confirmation")
 	cmd.Flags().StringVar(&dc.ifMatch, "if-match", "", "delete only if the newest version has this `SEQ`")
+	dc.trust.addFlags(cmd)
 	return run.withClient(cmd, dc.run)
 }
 
 func (dc *deleteCmd) run(ctx context.Context, c *client.Client, args []string) (err error) {
+	if dc.opts.Prove, err = dc.trust.applyToWrite(dc.env, dc.exit, c); err != nil {
+		return err
+	}
 	if len(args) == 0 {
 		return dc.deletePrefix(ctx, c)
 	}
@@ -127,6 +145,9 @@ func (dc *deleteCmd) run(ctx context.Context, c *client.Client, args []string) (
 		return err
 	}
 	r, err := c.Delete(ctx, args[0], dc.opts)
+	if err == nil && dc.opts.Prove {
+		err = checkProven(r, dc.opts.IdempotencyKey)
+	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", humanize.Key(args[0]), err)
 	}
@@ -157,6 +178,7 @@ func parseCondition(ifMatch, ifNoneMatch string) (client.Condition, error) {
 
 // printReceipt prints the receipt for a put or delete.
 func (pr *printer) printReceipt(key string, r client.Receipt) error {
+	pr.noteRepeated(r.Repeated)
 	if !pr.json {
 		_, err := fmt.Fprintf(pr.stdout, "entry %d  %s  %s  leaf %s\n",
 			r.Seq, r.Time.Format(humanize.TimeLayout), humanize.Key(key), r.LeafHash)
@@ -167,6 +189,7 @@ func (pr *printer) printReceipt(key string, r client.Receipt) error {
 		Time     string `json:"time"`
 		LeafHash string `json:"leaf_hash"`
 		humanize.JSONKey
-		Size uint64 `json:"size"`
-	}{r.Seq, r.Time.Format(humanize.TimeLayout), r.LeafHash.String(), humanize.KeyJSON(key), r.Size})
+		Size   uint64      `json:"size"`
+		Proven *provenJSON `json:"proven,omitempty"`
+	}{r.Seq, r.Time.Format(humanize.TimeLayout), r.LeafHash.String(), humanize.KeyJSON(key), r.Size, toProvenJSON(r.Proven)})
 }

@@ -117,6 +117,9 @@ func (t *Table) totalBytes() (sum int) {
 	return sum
 }
 
+// EntryKey returns the key of the entries that define the access key with the given name.
+func (t *Table) EntryKey(name string) []byte { return entryKey(t.Prefix(), name) }
+
 // IsKeyEntry reports whether the entry with the given key creates, updates or revokes an access
 // key.
 func IsKeyEntry(prefix string, key []byte) bool {

@@ -27,5 +27,12 @@ func (a *Archive) ProveRange(opts ledger.RangeProofOptions, _ ledger.Cover) (*le
 	})
 }
 
+// ProveHistory is like Ledger.ProveHistory, using the published checkpoint.
+func (a *Archive) ProveHistory(key []byte, opts ledger.HistoryProofOptions, _ ledger.Cover) (*ledger.RangeProof, error) {
+	return readCurrent(a, func(e *publication) (*ledger.RangeProof, error) {
+		return e.ledger.ProveHistory(key, opts, e.coveringCheckpoint)
+	})
+}
+
 // Provable does nothing, because all published entries are sealed.
 func (a *Archive) Provable(context.Context, []byte, []byte, uint64) error { return nil }

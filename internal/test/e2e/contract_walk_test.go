@@ -96,14 +96,19 @@ func (c *contract) walkProofs() {
 	}
 	c.send(404, "GET /verify/none")
 	c.send(200, "GET /v1/proof/latest/none")
+	c.send(200, "GET /v1/proof/history/%FF?as_of=1&limit=1&as_of_seq=1&"+walkFresh)
+	c.send(200, "GET /v1/proof/history/v?as_of_time="+walkLater)
+	c.send(400, "GET /v1/proof/history/v?seq=0")
 	c.send(400, "GET /v1/proof/latest/v?seq=0")
 	c.walkPages("/v1/proof/range?start=a&end=z&as_of=1&" + walkFresh)
 	c.send(200, "GET /v1/proof/range?prefix=a")
 	c.send(200, "GET /v1/proof/range")
 	for _, path := range []string{"/verify/v", "/v1/proof/latest/v", "/v1/proof/range"} {
-		c.send(400, "GET "+path+"?as_of_seq=1")
 		c.send(400, "GET "+path+"?as_of_time="+walkLater)
 	}
+	c.send(400, "GET /verify/v?as_of_seq=1")
+	c.send(400, "GET /v1/proof/latest/v?as_of_seq=1")
+	c.send(200, "GET /v1/proof/range?as_of_seq=1")
 	c.send(200, "GET /v1/proof/consistency?from=1&to=3&"+walkFresh)
 	c.send(200, "GET /v1/proof/consistency?from=0")
 	c.send(400, "GET /v1/proof/consistency?from=3&to=1")
@@ -181,6 +186,7 @@ func (c *contract) walkAccess() {
 	c.send(201, `POST /v1/admin/keys {"name":"bob","role":"writer","prefixes":["b"],"expires":"`+walkLater+`"}`, admin...)
 	writer := bearer(c.send(200, `POST /v1/admin/keys/bob/rotate {"overlap":"1h"}`, admin...))
 	c.send(200, "GET /v1/admin/keys?"+walkFresh, admin...)
+	c.send(200, "GET /v1/proof/access?"+walkFresh, writer...)
 	c.send(201, "PUT /v1/kv/b", writer...)
 	c.send(201, `POST /v1/batch {"ops":[{"op":"delete","key":"b"}]}`, writer...)
 	c.send(200, "GET /v1/entries", writer...)

@@ -1,0 +1,59 @@
+package client
+
+import (
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// A versionPage is a proven part of a key's history: every version that a selector admits, among
+// the entries from seq from up to asOf.
+type versionPage struct {
+	records    []tlog.Record // newest first
+	from, asOf uint64
+	note       string // the signed checkpoint; the caller must accept it
+}
+
+// checkVersions verifies a response from /v1/proof/history, or a range proof of the key alone. The
+// page ends with the first segment that may hold more versions than the response shows.
+func checkVersions(answer []byte, key string, sel Selector) (*versionPage, error) {
+	var w wireComplete
+	if err := decodeStrict(answer, completeShape(), &w); err != nil {
+		return nil, invalidProof("document", "%w", err)
+	}
+	s, err := openSegments(w.Checkpoint, w.AsOf, nil)
+	if err != nil {
+		return nil, err
+	}
+	p := &versionPage{from: s.next, asOf: s.next, note: s.note}
+	isVersion := func(r *tlog.Record) bool { return isVersionIn(r, key, key+"\x00") }
+	for i := range w.Segments {
+		run := &w.Segments[i].wireRun
+		d, err := s.verifyNext(&w.Segments[i].wireRecorded)
+		if err != nil {
+			return nil, err
+		}
+		records, err := run.verify(&d)
+		if err != nil {
+			return nil, err
+		}
+		// The versions before one that is too new are too new as well.
+		first, last := &records[0], &records[len(records)-1]
+		if *run.First > 0 && !isBefore(first, key) && (!isVersion(first) || sel.canSelect(first)) {
+			return nil, invalidProof("leaf", "the key may have versions before leaf %d of segment %s", *run.First, d.ID())
+		}
+		for _, r := range records {
+			if isVersion(&r) && sel.canSelect(&r) {
+				p.records = append(p.records, r)
+			}
+		}
+		switch end := *run.First + uint64(len(records)); {
+		case end == d.Entries, !isBefore(last, key) && !isVersion(last):
+			p.from = d.FirstSeq
+		case isVersion(last):
+			p.from = last.Seq
+			return p, nil
+		default:
+			return nil, invalidProof("leaf", "the key may have versions after leaf %d of segment %s", end-1, d.ID())
+		}
+	}
+	return p, nil
+}

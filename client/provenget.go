@@ -1,0 +1,199 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// anyBytes is the content type that the server reports for a version that was stored without one.
+const anyBytes = "application/octet-stream"
+
+// getProven implements Get for a client with verifier keys. A proof identifies the version, and the
+// server supplies only its value.
+func (c *Client) getProven(ctx context.Context, key string, o GetOptions) (*Value, error) {
+	ctx, err := c.startBoundedRead(ctx, o.Consistency)
+	if err != nil {
+		return nil, err
+	}
+	// Inclusion is all there is to prove about an exact version. "Not found" always needs more.
+	triedInclusion := o.Version.isExact() || c.wantsInclusion(ctx, o.InclusionOnly)
+	if triedInclusion {
+		if v, err := c.getIncluded(ctx, key, o); !isNotFound(err) {
+			return v, err
+		}
+	}
+	s, err := c.proveSelected(ctx, key, o.Version, o.Consistency, true)
+	switch {
+	case err != nil:
+		return nil, err
+	case s == nil && triedInclusion:
+		return nil, errLimitedAbsence
+	case s == nil:
+		v, err := c.getIncluded(ctx, key, o)
+		if isNotFound(err) {
+			return nil, errLimitedAbsence
+		}
+		return v, err
+	case s.record == nil || s.record.Op != tlog.OpPut:
+		return nil, c.absenceError(o.Version, s.record, s.proven)
+	}
+	if !s.hasData {
+		if s.data, err = c.fetchValue(ctx, s.record, o.Consistency); err != nil {
+			return nil, err
+		}
+	}
+	v := valueOf(s.record, s.data, s.proven)
+	if read := localOf(ctx); read != nil && o.Version == (Selector{}) {
+		v.NewestAt = read.signed.At
+	}
+	return v, nil
+}
+
+// wantsInclusion reports whether the caller has opted out of proving that a read is current. A read
+// whose staleness is bounded by a signed time has opted in.
+func (c *Client) wantsInclusion(ctx context.Context, forThisRead bool) bool {
+	return (forThisRead || c.opts.InclusionOnly) && localOf(ctx) == nil
+}
+
+// A selection is the version that a selector is proven to select.
+type selection struct {
+	record  *tlog.Record // may be a delete; nil if there is no such version
+	proven  Proven
+	data    []byte // the verified value, if hasData is set
+	hasData bool
+}
+
+// proveSelected proves which version of a key sel selects. It returns nil if the access key is
+// limited to inclusion proofs. If withValue is set, the result may include the value.
+func (c *Client) proveSelected(ctx context.Context, key string, sel Selector, consistency Consistency, withValue bool) (*selection, error) {
+	own := c.ownVersion(key)
+	s := &selection{}
+	limited, err := c.proveCurrent(ctx, func() error {
+		w := &versionWalk{c: c, key: key, sel: sel, consistency: consistency, limit: 1}
+		if sel.isExact() {
+			w.sel = AsOfSeq(sel.seq)
+		}
+		var records []tlog.Record
+		var err error
+		if sel != (Selector{}) {
+			records, err = w.start(ctx)
+		} else {
+			var l *Latest
+			if l, err = c.proveLatest(ctx, key, LatestOptions{Consistency: consistency}, withValue); err == nil {
+				*s = selection{l.Newest, Proven{Current, l.AsOf, l.Checkpoint}, l.data, l.hasData}
+				return nil
+			}
+			if isUnsealable(err) && localOf(ctx) == nil {
+				records, err = w.startWithoutSealing(ctx, err)
+			}
+		}
+		if s.proven = w.proven; len(records) > 0 && sel.canSelect(&records[0]) {
+			s.record = &records[0]
+		}
+		return err
+	})
+	if limited || err != nil {
+		return nil, err
+	}
+	return s, own.checkNotLost(sel, s.record)
+}
+
+// proveCurrent is like unlessLimited, for a proof about one key. It calls prove again if the search
+// for the age of the state has found a newer checkpoint.
+func (c *Client) proveCurrent(ctx context.Context, prove func() error) (limited bool, err error) {
+	limited, err = c.unlessLimited(ctx, func() error { return c.retryIfOutdated(prove) })
+	if limited && localOf(ctx) != nil {
+		return false, errLimitedStaleness
+	}
+	return limited, proofRequestError("proving the key's versions", err)
+}
+
+// retryIfOutdated calls read, and once more if it failed for the age of a checkpoint that is no
+// longer the newest one known.
+func (c *Client) retryIfOutdated(read func() error) error {
+	err := read()
+	if stale, ok := errors.AsType[*StaleError](err); ok && c.isRecent(c.history.newestIn(c.Pin().Size)) && stale.Signed.IsZero() {
+		return read()
+	}
+	return err
+}
+
+// fetchValue reads the value of a proven put and verifies it.
+func (c *Client) fetchValue(ctx context.Context, r *tlog.Record, consistency Consistency) ([]byte, error) {
+	if localOf(ctx) != nil {
+		consistency = Consistency{} // The context selects it.
+	}
+	v, err := c.getUnverified(ctx, string(r.Key), GetOptions{Version: AtSeq(r.Seq), Consistency: consistency})
+	switch {
+	case isNotFound(err) && consistency.Stale: // This node lags behind the one that sent the proof.
+		return c.fetchValue(ctx, r, Consistency{})
+	case isNotFound(err):
+		return nil, invalidProof("value", "entry %d is proven to be a put of the key: %v", r.Seq, err)
+	case err != nil:
+		return nil, err
+	case v.Seq != r.Seq:
+		return nil, invalidProof("record", "server returned entry %d, but the proven version is entry %d", v.Seq, r.Seq)
+	case sha256.Sum256(v.Data) != r.ValueHash:
+		return nil, invalidProof("value", "content does not match the record's hash %s", r.ValueHash)
+	}
+	return v.Data, v.matchRecord(r)
+}
+
+// getIncluded reads the version that the server selects, and proves that it is in the ledger. A
+// "not found" error that it returns is not proven.
+func (c *Client) getIncluded(ctx context.Context, key string, o GetOptions) (v *Value, _ error) {
+	own := c.ownVersion(key)
+	err := c.retryIfOutdated(func() error {
+		read, err := c.getUnverified(ctx, key, o)
+		if err != nil {
+			return err
+		}
+		e, err := c.proveClaim(ctx, Claim{Key: key, Seq: &read.Seq, Value: read.Data, HasValue: true}, o.Consistency)
+		if err == nil {
+			err = read.matchRecord(&e.Record)
+		}
+		if err == nil && !o.Version.canSelect(&e.Record) {
+			err = invalidProof("record", "entry %d of %s is not the requested version", read.Seq, read.Time.Format(timeLayout))
+		}
+		if err == nil && !o.Stale {
+			err = own.checkNotLost(o.Version, &e.Record)
+		}
+		if err == nil && !o.Version.isExact() {
+			err = c.checkAge(ctx, e.Checkpoint)
+		}
+		if err == nil {
+			v = valueOf(&e.Record, read.Data, Proven{Guarantee: Included, Checkpoint: e.Checkpoint})
+		}
+		return proofRequestError("proving the version that was read", err)
+	})
+	return v, err
+}
+
+// valueOf returns the version with a proven record and a verified value.
+func valueOf(r *tlog.Record, data []byte, proven Proven) *Value {
+	if data == nil {
+		data = []byte{}
+	}
+	return &Value{Data: data, Seq: r.Seq, Time: time.UnixMicro(r.Time).UTC(), ContentType: cmp.Or(r.ContentType, anyBytes),
+		Principal: r.Principal, Proven: proven}
+}
+
+// matchRecord compares the metadata in a response with the version's proven record.
+func (v *Value) matchRecord(r *tlog.Record) error {
+	switch want := inHeader(r.ContentType); {
+	case r.Time != v.Time.UnixMicro():
+		return invalidProof("record", "record has time %d µs, but the response has %d", r.Time, v.Time.UnixMicro())
+	case want != inHeader(v.ContentType) && (want != "" || v.ContentType != anyBytes):
+		return invalidProof("record", "record has content type %q, but the response has %q", r.ContentType, v.ContentType)
+	}
+	return nil
+}
+
+// inHeader returns what remains of s when it is sent as an HTTP field value (RFC 9110 §5.5).
+func inHeader(s string) string { return strings.Trim(s, " \t") }

@@ -1,0 +1,116 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// Some rejections of a write are statements about a key: "not found" for a delete, and a failed
+// condition. A client with verifier keys proves them like the result of a read.
+
+// holds reports whether the condition holds for a key whose newest version is r, which may be nil.
+func (c Condition) holds(r *tlog.Record) bool {
+	switch c.kind {
+	case ifSeq:
+		return isLive(r) && r.Seq == c.seq
+	case ifAbsent:
+		return !isLive(r)
+	case ifUnchanged:
+		return r == nil || r.Seq < c.seq
+	}
+	return true
+}
+
+func isLive(r *tlog.Record) bool { return r != nil && r.Op == tlog.OpPut }
+
+// isRejectedAt reports whether the ledger rejects op with code if the key's newest version is r.
+func (op *requestedOp) isRejectedAt(code Code, r *tlog.Record) bool {
+	if code == CodePreconditionFailed {
+		return !op.condition.holds(r)
+	}
+	return op.record.Op == tlog.OpDelete && !isLive(r)
+}
+
+// errRejectionOutdated indicates that the key's current state does not justify a rejection. Either
+// the key has changed since, or the rejection was false.
+var errRejectionOutdated = errors.New("the server rejected the write, but the key's proven state allows it")
+
+// sendChecked calls send and verifies its rejection, if any. If the key's current state would not
+// be rejected, it sends a repeatable write once more. The first proof has then shown the client a
+// recent checkpoint, and the second rejection must be justified by a state since that checkpoint.
+func (c *Client) sendChecked(ctx context.Context, w pendingWrite, ops []requestedOp, repeatable bool, send func() error) error {
+	since := w.known
+	if repeatable {
+		since = 0
+	}
+	err := c.checkRejection(ctx, send(), ops, since)
+	unknown := errors.As(err, new(*OutcomeUnknownError))
+	if repeatable && errors.Is(err, errRejectionOutdated) {
+		since = c.knownSize()
+		err = c.checkRejection(ctx, send(), ops, since)
+	}
+	if err != nil && (unknown || Refused(err) || errors.As(err, new(*OutcomeUnknownError))) {
+		return c.unknownOutcome(w, err)
+	}
+	return err
+}
+
+// checkRejection returns err, the result of sending ops, unless it makes a statement about a key
+// that cannot be proven. If since is not 0, a state that the key had at any ledger size from since
+// on justifies the statement. Otherwise only the current state does.
+func (c *Client) checkRejection(ctx context.Context, err error, ops []requestedOp, since uint64) error {
+	rejection, ok := errors.AsType[*Error](err)
+	if !ok || !isNotFound(err) && rejection.Code != CodePreconditionFailed || c.opts.InclusionOnly {
+		return err
+	}
+	i := 0
+	if len(ops) > 1 {
+		i = rejection.OpIndex
+	}
+	var failure error
+	if i < 0 || i >= len(ops) || rejection.HasOpIndex && rejection.OpIndex != i {
+		failure = invalidProof("document", "the rejection names operation %d of %d", rejection.OpIndex, len(ops))
+	} else if failure = c.proveRejection(ctx, rejection, &ops[i], since); failure == nil {
+		return err
+	}
+	failure = fmt.Errorf("verifying the response %q: %w", rejection.Code, failure)
+	if unknown, ok := errors.AsType[*OutcomeUnknownError](err); ok {
+		return &OutcomeUnknownError{IdempotencyKey: unknown.IdempotencyKey, Err: failure}
+	}
+	return failure
+}
+
+// proveRejection proves that a state of op's key justifies rejection, and records that state in it.
+// It leaves rejection unproven if the access key is limited to inclusion proofs.
+func (c *Client) proveRejection(ctx context.Context, rejection *Error, op *requestedOp, since uint64) error {
+	key := string(op.record.Key)
+	s, err := c.proveSelected(ctx, key, Selector{}, Consistency{}, false)
+	if s == nil || err != nil {
+		return err
+	}
+	state := s.record
+	w := &versionWalk{c: c, key: key, limit: 64, proven: s.proven}
+	if state != nil {
+		w.rest = state.Seq
+	}
+	for older := []tlog.Record(nil); !op.isRejectedAt(rejection.Code, state); {
+		if since == 0 || state == nil || state.Seq < since {
+			return &ProofError{Step: "record", Err: errRejectionOutdated}
+		}
+		if len(older) == 0 {
+			if older, err = w.next(ctx); err != nil {
+				return proofRequestError("proving the key's versions", err)
+			}
+		}
+		if s.proven.AsOf, state = state.Seq, nil; len(older) > 0 {
+			state, older = &older[0], older[1:]
+		}
+	}
+	if rejection.Proven, rejection.Seq, rejection.HasSeq = s.proven, 0, state != nil; state != nil {
+		rejection.Seq = state.Seq
+	}
+	return nil
+}

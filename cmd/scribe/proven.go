@@ -1,0 +1,67 @@
+package main
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/scribe-ledger/scribe/client"
+)
+
+const provenWriteHelp = `With --key, the command succeeds only if a proof shows that the ledger has
+appended exactly this request.`
+
+func addInclusionFlag(cmd *cobra.Command, inclusionOnly *bool) {
+	cmd.Flags().BoolVar(inclusionOnly, "inclusion-only", false, "with --key, prove only that the result is in the ledger, not that it is current")
+}
+
+// applyToWrite is like apply, and reports whether the write must be proven.
+func (t *trustFlags) applyToWrite(env *environment, exit *exitPolicy, c *client.Client) (prove bool, _ error) {
+	err := t.apply(env, exit, c)
+	return len(c.Verifiers()) > 0, err
+}
+
+// checkProven returns an error if a receipt lacks the proof that was requested.
+func checkProven(r client.Receipt, idempotencyKey string) error {
+	if r.Proven.Guarantee != client.Unverified {
+		return nil
+	}
+	return &client.OutcomeUnknownError{IdempotencyKey: idempotencyKey,
+		Err: fmt.Errorf("the server reports entry %d without a proof (%q); check it with scribe verify --seq %[1]d", r.Seq, r.Unproven)}
+}
+
+// provenJSON is the JSON form of client.Proven.
+type provenJSON struct {
+	Guarantee client.Guarantee `json:"guarantee"`
+	AsOf      *uint64          `json:"as_of,omitempty"`
+	Origin    string           `json:"origin"`
+	Size      uint64           `json:"tree_size"`
+	Root      string           `json:"root"`
+}
+
+// toProvenJSON returns nil for an unverified result.
+func toProvenJSON(p client.Proven) *provenJSON {
+	if p.Guarantee == client.Unverified {
+		return nil
+	}
+	out := &provenJSON{Guarantee: p.Guarantee, Origin: p.Checkpoint.Origin, Size: p.Checkpoint.Size, Root: p.Checkpoint.Root.String()}
+	if p.Guarantee == client.Current {
+		out.AsOf = &p.AsOf
+	}
+	return out
+}
+
+// noteDowngrade warns if a result that should be current is proven by inclusion only.
+func (pr *printer) noteDowngrade(p client.Proven) {
+	if p.Guarantee == client.Included {
+		fmt.Fprintln(pr.stderr, "scribe: the access key has prefixes, so only inclusion is proven, not that the result is current; "+
+			"use --inclusion-only to accept that, or an access key added with --neighbor-proofs")
+	}
+}
+
+// noteRepeated warns if a receipt is for an entry that was known before the write was sent.
+func (pr *printer) noteRepeated(repeated bool) {
+	if repeated {
+		fmt.Fprintln(pr.stderr, "scribe: nothing was appended, because the server reports an earlier write with this idempotency key")
+	}
+}

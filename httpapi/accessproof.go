@@ -1,0 +1,82 @@
+package httpapi
+
+import (
+	"errors"
+	"math"
+	"net/http"
+
+	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/ledger"
+)
+
+// proveAccess serves /v1/proof/access: the entry that defines the caller's access key, and the
+// record of the ledger's first access key, which identifies the reserved prefix. With them a client
+// can tell a limit of its access key from a 403 that a proxy has made up.
+func (h kvHandler) proveAccess(c *call) error {
+	q, err := c.req.parseQuery()
+	if err != nil {
+		return err
+	}
+	if err := c.read.awaitConsistency(&q); err != nil {
+		return err
+	}
+	if c.auth.principal == nil {
+		return &problem{status: http.StatusNotFound, code: codeNoRoute, detail: "the ledger has no access keys"}
+	}
+	own, err := h.backend.Get(c.auth.keys.EntryKey(c.auth.principal.Name), ledger.Selector{})
+	if errors.As(err, new(*ledger.NotFoundError)) {
+		return &problem{status: http.StatusServiceUnavailable, code: codeNotReady,
+			detail: "this node does not have the entry of your access key; retry, or use another node"}
+	}
+	if err != nil {
+		return err
+	}
+	first, err := h.findFirstAccessKey(c.auth.keys, own)
+	if err != nil {
+		return err
+	}
+	ownProof, err := h.portableProof(own.Key, own.Seq, c.read.awaitCheckpoint)
+	if err != nil {
+		return err
+	}
+	firstProof, err := h.portableProof(first.Key, first.Seq, c.read.awaitCheckpoint)
+	if err != nil {
+		return err
+	}
+	out := appendBase64(append(c.resp.out[:0], `{"value_b64":`...), own.Value)
+	out = appendString(append(out, `,"proof":`...), ownProof)
+	out = appendString(append(out, `,"first_proof":`...), firstProof)
+	c.resp.out = append(out, "}\n"...)
+	c.resp.sendJSON(http.StatusOK, c.resp.out)
+	return nil
+}
+
+// findFirstAccessKey follows the principals from an access key's entry back to the entry that was
+// written anonymously. Each step goes to a smaller seq.
+func (h kvHandler) findFirstAccessKey(keys *access.Table, e *ledger.Entry) (*ledger.Entry, error) {
+	for e.Principal != "" {
+		creator, err := h.oldestVersion(keys.EntryKey(e.Principal))
+		if err != nil {
+			return nil, err
+		}
+		if creator == nil || creator.Seq >= e.Seq {
+			return nil, errors.New("the ledger has no entry for the access key " + e.Principal)
+		}
+		e = creator
+	}
+	return e, nil
+}
+
+// oldestVersion returns the key, seq and principal of the oldest version of key, or nil.
+func (h kvHandler) oldestVersion(key []byte) (oldest *ledger.Entry, _ error) {
+	it, err := h.backend.History(key, math.MaxUint64, false)
+	if err != nil {
+		return nil, err
+	}
+	defer it.Close()
+	for it.Next() {
+		oldest = &ledger.Entry{}
+		oldest.Key, oldest.Seq, oldest.Principal = key, it.Entry().Seq, it.Entry().Principal
+	}
+	return oldest, it.Err()
+}

@@ -1,0 +1,395 @@
+package e2e
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/scribe-ledger/scribe/client"
+)
+
+// A meddler is a transport that lets a test answer in place of the node. A nil response forwards
+// the request, which the function may have changed.
+type meddler struct {
+	answer func(*http.Request) *http.Response
+}
+
+func (m *meddler) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r = r.Clone(r.Context()); m.answer != nil {
+		if resp := m.answer(r); resp != nil {
+			return resp, nil
+		}
+	}
+	return http.DefaultTransport.RoundTrip(r)
+}
+
+// reject answers the requests whose method and path start with one of routes.
+func (m *meddler) reject(status int, code client.Code, routes ...string) {
+	m.answer = func(r *http.Request) *http.Response {
+		for _, route := range routes {
+			if strings.HasPrefix(r.Method+" "+r.URL.Path, route) {
+				return &http.Response{StatusCode: status, Header: http.Header{"Content-Type": {"application/problem+json"}},
+					Body: io.NopCloser(strings.NewReader(fmt.Sprintf(`{"code":%q}`, code)))}
+			}
+		}
+		return nil
+	}
+}
+
+// replayWrites forwards the next write, and answers all later ones with its response.
+func (m *meddler) replayWrites(t *testing.T) {
+	var first *http.Response
+	var body []byte
+	m.answer = func(r *http.Request) *http.Response {
+		if r.Method == http.MethodGet {
+			return nil
+		}
+		if first == nil {
+			var err error
+			if first, err = http.DefaultTransport.RoundTrip(r); err != nil {
+				t.Fatal(err)
+			}
+			defer first.Body.Close()
+			body, _ = io.ReadAll(first.Body)
+		}
+		io.Copy(io.Discard, r.Body)
+		return &http.Response{StatusCode: first.StatusCode, Header: first.Header, Body: io.NopCloser(bytes.NewReader(body))}
+	}
+}
+
+func meddledClient(t *testing.T, s *process, o client.Options) (*client.Client, *meddler) {
+	t.Helper()
+	m := &meddler{}
+	o.HTTPClient = &http.Client{Transport: m}
+	c, err := client.New([]string{s.url("")}, o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	keys, err := c.FetchVerifiers(t.Context())
+	if err == nil {
+		err = c.SetVerifiers(keys...)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c, m
+}
+
+func isUnknownAndRefused(err error) bool {
+	return client.Refused(err) && errors.As(err, new(*client.OutcomeUnknownError)) &&
+		!client.IsCode(err, client.CodeKeyNotFound, client.CodePreconditionFailed)
+}
+
+func TestReplayedReceiptsAreRejected(t *testing.T) {
+	t.Parallel()
+	s, ctx := start(t, options{}), t.Context()
+	ops := []client.BatchOp{{Op: client.OpPut, Key: "door", Value: []byte("locked"), ContentType: " text/plain\t"}}
+	put := func(o client.PutOptions) func(*client.Client) error {
+		return func(c *client.Client) error { _, err := c.Put(ctx, "door", []byte("locked"), o); return err }
+	}
+	keys := 0
+	for name, write := range map[string]func(*client.Client) error{
+		"put":        put(client.PutOptions{ContentType: " text/plain "}),
+		"proven put": put(client.PutOptions{Prove: true}),
+		"put with the caller's key": func(c *client.Client) error {
+			keys++
+			return put(client.PutOptions{Prove: true, IdempotencyKey: fmt.Sprint(keys)})(c)
+		},
+		"upload": func(c *client.Client) error {
+			_, err := c.PutReader(ctx, "door", io.MultiReader(strings.NewReader("locked")), client.PutOptions{})
+			return err
+		},
+		"delete": func(c *client.Client) error {
+			s.put("door", "open")
+			_, err := c.Delete(ctx, "door", client.DeleteOptions{Prove: true})
+			return err
+		},
+		"batch":        func(c *client.Client) error { _, err := c.Batch(ctx, ops, ""); return err },
+		"proven batch": func(c *client.Client) error { _, err := c.BatchProven(ctx, ops, ""); return err },
+		"writer": func(c *client.Client) error {
+			w := c.NewWriter(nil)
+			return errors.Join(w.Write(ctx, ops[0]), w.Flush(ctx))
+		},
+	} {
+		c, m := meddledClient(t, s, client.Options{})
+		m.replayWrites(t)
+		if err := write(c); err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		if err := write(c); !isUnknownAndRefused(err) {
+			t.Errorf("%s, replayed to the same client: %v", name, err)
+		}
+		// A client that has only seen a later checkpoint must notice too, unless it chose the key.
+		if _, err := c.Get(ctx, "door", client.GetOptions{}); err != nil && name != "delete" {
+			t.Errorf("reading after %s: %v", name, err)
+		}
+		other, n := meddledClient(t, s, client.Options{Pin: c.Pin()})
+		n.answer = m.answer
+		if err := write(other); !isUnknownAndRefused(err) && name != "put with the caller's key" {
+			t.Errorf("%s, replayed to another client: %v", name, err)
+		}
+	}
+}
+
+func TestRetryWithCallersKeyGetsOldReceipt(t *testing.T) {
+	t.Parallel()
+	s, ctx := start(t, options{}), t.Context()
+	c, _ := meddledClient(t, s, client.Options{})
+	o := client.PutOptions{Prove: true, IdempotencyKey: "payment-1", If: client.IfAbsent()}
+	first, err := c.Put(ctx, "a", []byte("1"), o)
+	if err != nil || first.Repeated || first.Proven.Guarantee != client.Current {
+		t.Fatalf("%+v, %v", first, err)
+	}
+	if _, err := c.Put(ctx, "a", []byte("2"), client.PutOptions{Prove: true}); err != nil {
+		t.Fatal(err)
+	}
+	restarted, _ := meddledClient(t, s, client.Options{Pin: c.Pin()})
+	for _, c := range []*client.Client{c, restarted} {
+		if again, err := c.Put(ctx, "a", []byte("1"), o); err != nil || again.Seq != first.Seq || !again.Repeated || again.Proof == "" {
+			t.Errorf("%+v, %v", again, err)
+		}
+	}
+}
+
+func TestAlteredWritesAreRejected(t *testing.T) {
+	t.Parallel()
+	s, ctx := start(t, options{}), t.Context()
+	s.put("a", "0")
+	s.put("a", "1")
+	c, m := meddledClient(t, s, client.Options{})
+	for header, o := range map[string]client.PutOptions{
+		"Content-Type":                {ContentType: "text/plain"},
+		"If-Match":                    {If: client.IfSeq(0), Prove: true},
+		"If-None-Match":               {If: client.IfAbsent(), Prove: true},
+		"X-Scribe-If-Unchanged-Since": {If: client.IfUnchangedSince(1), Prove: true},
+	} {
+		m.answer = func(r *http.Request) *http.Response { r.Header.Del(header); return nil }
+		if _, err := c.Put(ctx, "a", []byte("x"), o); !isUnknownAndRefused(err) {
+			t.Errorf("without %s: %v", header, err)
+		}
+	}
+	m.answer = func(r *http.Request) *http.Response {
+		if r.Method == http.MethodPost {
+			body, _ := io.ReadAll(r.Body)
+			r.Body = io.NopCloser(bytes.NewReader(bytes.Replace(body, []byte("100"), []byte("900"), 1)))
+		}
+		return nil
+	}
+	if _, err := c.BatchProven(ctx, []client.BatchOp{{Op: client.OpPut, Key: "b", Value: []byte("100")}}, ""); !isUnknownAndRefused(err) {
+		t.Errorf("a batch with another value: %v", err)
+	}
+}
+
+func TestRejectionsAreProven(t *testing.T) {
+	t.Parallel()
+	s, ctx := start(t, options{}), t.Context()
+	s.put("live", "1")
+	writes := func(c *client.Client, deleted, created string) (errs [5]error) {
+		_, errs[0] = c.Delete(ctx, deleted, client.DeleteOptions{})
+		_, errs[1] = c.Batch(ctx, []client.BatchOp{{Op: client.OpDelete, Key: deleted}}, "")
+		w := c.NewWriter(nil)
+		errs[2] = errors.Join(w.Write(ctx, client.BatchOp{Op: client.OpDelete, Key: deleted}), w.Flush(ctx))
+		_, errs[3] = c.Put(ctx, created, nil, client.PutOptions{If: client.IfAbsent()})
+		_, errs[4] = c.PutReader(ctx, created, io.MultiReader(strings.NewReader("x")), client.PutOptions{If: client.IfAbsent()})
+		return errs
+	}
+	c, _ := meddledClient(t, s, client.Options{})
+	for i, err := range writes(c, "none", "live") {
+		if e, ok := errors.AsType[*client.Error](err); !ok || e.Proven.Guarantee != client.Current {
+			t.Errorf("honest rejection %d: %v", i, err)
+		}
+	}
+	for status, code := range map[int]client.Code{404: client.CodeKeyNotFound, 412: client.CodePreconditionFailed} {
+		c, m := meddledClient(t, s, client.Options{})
+		m.reject(status, code, "PUT", "DELETE", "POST")
+		for i, err := range writes(c, "live", "none") {
+			if !isUnknownAndRefused(err) && (i != 2 || status != 412) { // A stream's own 412 is about no key.
+				t.Errorf("false %d for write %d: %v", status, i, err)
+			}
+		}
+	}
+	// The key is created between an honest rejection and its proof.
+	c, m := meddledClient(t, s, client.Options{})
+	m.answer = func(r *http.Request) *http.Response {
+		if r.Method == http.MethodGet {
+			m.answer = nil
+			s.put("late", "1")
+		}
+		return nil
+	}
+	if _, err := c.Delete(ctx, "late", client.DeleteOptions{}); err != nil {
+		t.Errorf("a delete that races with a put: %v", err)
+	}
+}
+
+// A proxy that replays the last state cannot hide a write whose receipt had no proof.
+func TestReadsCoverOwnWrites(t *testing.T) {
+	t.Parallel()
+	s, ctx := start(t, options{}), t.Context()
+	s.put("a", "old")
+	c, m := meddledClient(t, s, client.Options{})
+	var proof []byte
+	m.answer = func(r *http.Request) *http.Response {
+		if !strings.HasPrefix(r.URL.Path, "/v1/proof/latest/") {
+			return nil
+		}
+		if proof == nil {
+			resp, err := http.DefaultTransport.RoundTrip(r)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer resp.Body.Close()
+			proof, _ = io.ReadAll(resp.Body)
+		}
+		return &http.Response{StatusCode: 200, Body: io.NopCloser(bytes.NewReader(proof))}
+	}
+	if _, err := c.Get(ctx, "a", client.GetOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	r, err := c.Put(ctx, "a", []byte("new"), client.PutOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if v, err := c.Get(ctx, "a", client.GetOptions{}); !client.Refused(err) {
+		t.Errorf("a replayed proof: %+v, %v", v, err)
+	}
+	m.answer = nil
+	if v, err := c.Get(ctx, "a", client.GetOptions{}); err != nil || v.Seq != r.Seq || v.Proven.AsOf <= r.Seq {
+		t.Errorf("%+v, %v", v, err)
+	}
+}
+
+func TestDowngradeToInclusionNeedsEvidence(t *testing.T) {
+	t.Parallel()
+	s, ctx := start(t, options{}), t.Context()
+	k := protect(t, s)
+	limited := k.add("orders", "--role", "writer", "--prefix", "orders/")
+	neighbors := k.add("neighbors", "--role", "reader", "--prefix", "orders/", "--neighbor-proofs")
+	whole := k.add("whole", "--role", "reader")
+	s.put("orders/1", "old")
+	s.put("orders/1", "new")
+	read := func(c *client.Client) (got [3]client.Guarantee, errs [3]error) {
+		for i, version := range []client.Selector{{}, client.AsOfTime(time.Now().Add(time.Hour))} {
+			var v *client.Value
+			if v, errs[i] = c.Get(ctx, "orders/1", client.GetOptions{Version: version}); v != nil {
+				got[i] = v.Proven.Guarantee
+			}
+		}
+		for e, err := range c.History(ctx, "orders/1", client.HistoryOptions{Values: true, PageSize: 1}) {
+			if errs[2] = err; e != nil {
+				got[2] = e.Proven.Guarantee
+			}
+		}
+		return got, errs
+	}
+	for secret, want := range map[string]client.Guarantee{limited: client.Included, neighbors: client.Current, whole: client.Current} {
+		for _, o := range []client.Options{{Key: secret}, {Header: http.Header{"Authorization": {"Bearer " + secret}}}} {
+			c, _ := meddledClient(t, s, o)
+			if got, errs := read(c); got != [3]client.Guarantee{want, want, want} || errors.Join(errs[:]...) != nil {
+				t.Errorf("proven %q, want %q: %v", got, want, errs)
+			}
+		}
+	}
+	strong := []string{"GET /v1/proof/latest", "GET /v1/proof/history", "GET /v1/proof/range"}
+	for name, meddle := range map[string]func(*meddler){
+		"403":                  func(m *meddler) { m.reject(403, client.CodeForbidden, strong...) },
+		"403 without evidence": func(m *meddler) { m.reject(403, client.CodeForbidden, append(strong, "GET /v1/proof/access")...) },
+		"an old server":        func(m *meddler) { m.reject(404, client.CodeNoRoute, append(strong, "GET /v1/proof/access")...) },
+		"another's evidence": func(m *meddler) {
+			m.answer = func(r *http.Request) *http.Response { r.Header.Set("Authorization", "Bearer "+limited); return nil }
+		},
+	} {
+		for _, secret := range []string{neighbors, whole} {
+			c, m := meddledClient(t, s, client.Options{Key: secret})
+			meddle(m)
+			if got, errs := read(c); got != [3]client.Guarantee{} || errs[0] == nil || errs[1] == nil || errs[2] == nil {
+				t.Errorf("%s: proven %q, %v", name, got, errs)
+			}
+		}
+	}
+
+	c, _ := meddledClient(t, s, client.Options{Key: limited})
+	if _, err := c.Get(ctx, "orders/none", client.GetOptions{}); !errors.Is(err, client.ErrUnprovable) || client.IsCode(err, client.CodeKeyNotFound) {
+		t.Errorf("a missing key: %v", err)
+	}
+	if _, err := c.Get(ctx, "other", client.GetOptions{}); !client.IsCode(err, client.CodeForbidden) {
+		t.Errorf("a key outside the prefix: %v", err)
+	}
+	if _, err := c.Put(ctx, "orders/1", nil, client.PutOptions{If: client.IfAbsent()}); !client.IsCode(err, client.CodePreconditionFailed) {
+		t.Errorf("a failed condition: %v", err)
+	}
+	ops := []client.BatchOp{{Op: client.OpPut, Key: "orders/2", If: client.IfAbsent()}, {Op: client.OpDelete, Key: "orders/1"}}
+	if r, err := c.BatchProven(ctx, ops, ""); err != nil || r.Proven.Guarantee != client.Included {
+		t.Errorf("a batch: %+v, %v", r, err)
+	}
+}
+
+// A writer stores a copy of the reader's access key entry, with a prefix added, and a proxy presents
+// it as evidence.
+func TestLookAlikeAccessKeyIsRejected(t *testing.T) {
+	t.Parallel()
+	s, ctx := start(t, options{}), t.Context()
+	k := protect(t, s)
+	secret := k.add("whole", "--role", "reader")
+	admin, _ := meddledClient(t, s, client.Options{Key: k.secret("alice")})
+	entry, err := admin.Get(ctx, "scribe/audit/keys/whole", client.GetOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	value := bytes.Replace(entry.Data, []byte(`"role"`), []byte(`"prefixes":["a"],"role"`), 1)
+	var proofs []string
+	for _, key := range []string{"a", "a/keys/alice", "a/keys/whole"} {
+		r, err := admin.Put(ctx, key, value, client.PutOptions{Prove: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		proofs = append(proofs, r.Proof)
+	}
+	e, err := admin.Verify(ctx, "scribe/audit/keys/alice", client.VerifyOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	genuine, _ := e.Portable()
+	for _, first := range []string{proofs[1], genuine} {
+		c, m := meddledClient(t, s, client.Options{Key: secret})
+		m.reject(403, client.CodeForbidden, "GET /v1/proof/latest")
+		forbid := m.answer
+		m.answer = func(r *http.Request) *http.Response {
+			if r.URL.Path != "/v1/proof/access" {
+				return forbid(r)
+			}
+			body, _ := json.Marshal(map[string]any{"value_b64": value, "proof": proofs[2], "first_proof": first})
+			return &http.Response{StatusCode: 200, Body: io.NopCloser(bytes.NewReader(body))}
+		}
+		if v, err := c.Get(ctx, "a", client.GetOptions{}); !client.Refused(err) {
+			t.Errorf("%+v, %v", v, err)
+		}
+	}
+}
+
+func TestVerifiedCommands(t *testing.T) {
+	t.Parallel()
+	s := start(t, options{})
+	k := protect(t, s)
+	key := strings.TrimSpace(k.mustRun("checkpoint", "--key"))
+	for _, step := range [][2]string{
+		{"put a/1 old --if-none-match *", `"guarantee":"current"`},
+		{"put a/1 new", `"guarantee":"inclusion"`},
+		{"get a/1", `"guarantee":"current"`},
+		{"get a/1 --inclusion-only", `"guarantee":"inclusion"`},
+		{"history a/1 --values", `"value":"old"`},
+		{"del a/1", `"guarantee":"inclusion"`},
+		{"put a/2 x", `"proven"`},
+		{"del --prefix a/ --yes", `"deleted":1`},
+	} {
+		if out := k.mustRun(append(strings.Fields(step[0]), "--json", "--key", key)...); !strings.Contains(out, step[1]) {
+			t.Errorf("scribe %s: %s", step[0], out)
+		}
+	}
+}
