@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 )
 
@@ -81,10 +82,20 @@ func (d *dispatcher) sendRequest(ctx context.Context, endpoint string, r *call) 
 		resp.Body.Close()
 		return nil, err
 	}
-	if names := resp.Header.Get("X-Scribe-Ignored"); names != "" && d.opts.Ignored != nil {
-		d.opts.Ignored(names)
-	}
+	d.reportIgnored(r, resp.Header.Get("X-Scribe-Ignored"))
 	return resp, nil
+}
+
+// reportIgnored passes the parameters that the server ignored to Options.Ignored, except for the
+// optional ones.
+func (d *dispatcher) reportIgnored(r *call, list string) {
+	if list == "" || d.opts.Ignored == nil {
+		return
+	}
+	names := slices.DeleteFunc(strings.Split(list, ", "), func(name string) bool { return slices.Contains(r.optional, name) })
+	if len(names) > 0 {
+		d.opts.Ignored(strings.Join(names, ", "))
+	}
 }
 
 // readResponse reads the whole response and converts an error status to an *Error.

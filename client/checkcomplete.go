@@ -55,17 +55,12 @@ type wireRun struct {
 	LastProof  []wireHash `json:"last_proof"`
 }
 
-func completeShape() shape {
-	return shape{"start": nil, "start_b64": nil, "end": nil, "end_b64": nil, "as_of": nil, "checkpoint": nil, "next": nil,
-		"segments": {"entry": entryShape(), "value": nil, "first": nil, "records": nil, "first_proof": nil, "last_proof": nil}}
-}
-
 // CheckComplete verifies a response from /v1/proof/range offline, using only the ledger's verifier
 // keys. docs/guides/proofs.md describes what it proves. [Refused] reports true for its verification
 // errors.
 func CheckComplete(answer []byte, claim CompleteClaim) (*Complete, error) {
 	var w wireComplete
-	if err := decodeStrict(answer, completeShape(), &w); err != nil {
+	if err := decodeStrict(answer, &w); err != nil {
 		return nil, invalidProof("document", "%w", err)
 	}
 	p, err := w.coveredPart(&claim)

@@ -41,7 +41,8 @@ func (c *Client) Checkpoint(ctx context.Context) (SignedCheckpoint, error) {
 // currentCheckpoint asks for a checkpoint of everything that is committed, accepts it, and returns
 // the pin. Servers below feature level 5 may return a checkpoint that is up to a second old.
 func (c *Client) currentCheckpoint(ctx context.Context) (tlog.Checkpoint, error) {
-	a, err := c.do(ctx, &call{method: http.MethodGet, target: "/checkpoint?current=1", limit: tlog.MaxCheckpointBytes})
+	a, err := c.do(ctx, &call{method: http.MethodGet, target: "/checkpoint?current=1", limit: tlog.MaxCheckpointBytes,
+		optional: []string{"current"}})
 	if err == nil {
 		_, err = c.acceptCosigned(ctx, string(a.body))
 	}

@@ -62,12 +62,6 @@ type wireLeaf struct {
 	Proof   []wireHash `json:"proof"`
 }
 
-func latestShape() shape {
-	return shape{"key": nil, "key_b64": nil, "as_of": nil, "found": nil, "seq": nil, "checkpoint": nil, "segments": {
-		"entry": entryShape(), "value": nil, "leaves": {"ordinal": nil, "record": nil, "proof": nil}},
-		"tail": {"records": nil, "first_proof": nil, "last_proof": nil}, "data": nil, "consistency": nil}
-}
-
 // CheckLatest verifies a response from /v1/proof/latest offline, using only the ledger's verifier
 // keys. docs/guides/proofs.md describes what it proves. [Refused] reports true for its verification
 // errors. It rejects a response to a request with the since parameter, which it cannot verify.
@@ -84,7 +78,7 @@ func CheckLatest(answer []byte, claim LatestClaim) (*Latest, error) {
 
 func parseLatest(answer []byte) (*wireLatest, error) {
 	var w wireLatest
-	if err := decodeStrict(answer, latestShape(), &w); err != nil {
+	if err := decodeStrict(answer, &w); err != nil {
 		return nil, invalidProof("document", "%w", err)
 	}
 	return &w, nil
@@ -265,7 +259,8 @@ func (c *Client) fetchLatest(ctx context.Context, key string, o LatestOptions, a
 	if withValue {
 		q.addUint("value", 1)
 	}
-	a, err := c.do(ctx, &call{method: http.MethodGet, target: keyPath("/v1/proof/latest/", key) + q.String(), limit: maxProofPageBytes})
+	a, err := c.do(ctx, &call{method: http.MethodGet, target: keyPath("/v1/proof/latest/", key) + q.String(), limit: maxProofPageBytes,
+		optional: []string{"since", "tail", "value"}})
 	if err != nil {
 		return nil, err
 	}

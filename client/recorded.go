@@ -24,9 +24,6 @@ type wireRecorded struct {
 	Value *string `json:"value"`
 }
 
-// entryShape is the shape of wireRecorded.Entry.
-func entryShape() shape { return shape{"record": nil, "index": nil, "proof": nil} }
-
 // A segmentChain verifies the segments of a proof in order, from newest to oldest.
 type segmentChain struct {
 	checkpoint tlog.Checkpoint

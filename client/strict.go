@@ -1,77 +1,185 @@
 package client
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
 	"unicode/utf8"
 )
-
-// A shape lists the allowed fields of a JSON object and their shapes. A nil shape allows no object.
-// The elements of an array have the array's shape.
-type shape map[string]shape
 
 // maxProofPageBytes limits a proof that spans many segments or a whole page.
 const maxProofPageBytes = 64 << 20
 
-// decodeStrict decodes a JSON document, rejecting unknown and duplicate fields. A verifier that
-// ignored unknown fields could miss one that makes the proof incomplete. Missing fields are left
-// unchanged.
-func decodeStrict(data []byte, s shape, to any) error {
+// decodeStrict decodes a JSON document into the struct that to points to, rejecting unknown and
+// duplicate fields. A verifier that ignored unknown fields could miss one that makes the proof
+// incomplete. Missing and null fields are left unchanged.
+//
+// The struct may contain tagged fields of struct, pointer, slice, string, bool and uint64 types, and
+// must not be recursive. Decoding takes one pass and copies no string separately, because with
+// encoding/json it would cost several times as much as verifying the proof.
+func decodeStrict(data []byte, to any) error {
 	if len(data) > maxProofPageBytes {
 		return fmt.Errorf("document has %d bytes, want at most %d", len(data), maxProofPageBytes)
 	}
 	if !utf8.Valid(data) {
 		return errors.New("invalid UTF-8")
 	}
-	d := json.NewDecoder(bytes.NewReader(data))
-	d.UseNumber()
-	if err := s.checkValue(d, 0); err != nil {
+	d := strictDecoder{rest: string(data), fields: make(map[reflect.Type][]taggedField)}
+	if err := d.decodeValue(reflect.ValueOf(to).Elem()); err != nil {
 		return err
 	}
-	if _, err := d.Token(); err != io.EOF { //nolint:errorlint // Token returns it as it is
+	if d.skipSpace(); d.rest != "" {
 		return errors.New("unexpected data after the document")
 	}
-	return json.Unmarshal(data, to)
+	return nil
 }
 
-// maxDepth exceeds the depth of every shape.
-const maxDepth = 8
+// A strictDecoder holds the state of decodeStrict.
+type strictDecoder struct {
+	rest   string // the unread input
+	fields map[reflect.Type][]taggedField
+}
 
-// checkValue reads one JSON value and checks it against s.
-func (s shape) checkValue(d *json.Decoder, depth int) error {
-	t, err := d.Token()
-	if err != nil {
-		return err
+// A taggedField is a struct field, possibly of an embedded struct, that has a JSON name.
+type taggedField struct {
+	name  string
+	index []int
+}
+
+func (d *strictDecoder) skipSpace() {
+	for d.rest != "" && (d.rest[0] == ' ' || d.rest[0] == '\n' || d.rest[0] == '\t' || d.rest[0] == '\r') {
+		d.rest = d.rest[1:]
 	}
-	open, isDelim := t.(json.Delim)
-	if !isDelim {
+}
+
+// consume skips token if it is next, and reports whether it was.
+func (d *strictDecoder) consume(token string) (ok bool) {
+	d.skipSpace()
+	d.rest, ok = strings.CutPrefix(d.rest, token)
+	return ok
+}
+
+func (d *strictDecoder) unexpected(want string) error {
+	return fmt.Errorf("expected %s, got %.20q", want, d.rest)
+}
+
+// decodeValue decodes the next value into v.
+func (d *strictDecoder) decodeValue(v reflect.Value) error {
+	if d.consume("null") {
 		return nil
 	}
-	if depth == maxDepth || open == '{' && s == nil {
-		return fmt.Errorf("unexpected %v", open)
-	}
-	seen := make(map[string]bool)
-	for d.More() {
-		within := s
-		if open == '{' {
-			t, err := d.Token()
-			if err != nil {
-				return err
-			}
-			name, _ := t.(string)
-			known := false
-			if within, known = s[name]; !known || seen[name] {
-				return fmt.Errorf("unknown or duplicate field %.40q", name)
-			}
-			seen[name] = true
+	switch v.Kind() {
+	case reflect.Pointer:
+		v.Set(reflect.New(v.Type().Elem()))
+		return d.decodeValue(v.Elem())
+	case reflect.Struct:
+		return d.decodeObject(v)
+	case reflect.Slice:
+		v.Set(reflect.MakeSlice(v.Type(), 0, 0)) // an empty array differs from a missing one
+		return d.decodeItems("[", "]", func() error {
+			v.Grow(1)
+			v.SetLen(v.Len() + 1)
+			return d.decodeValue(v.Index(v.Len() - 1))
+		})
+	case reflect.String:
+		s, err := d.readString()
+		v.SetString(s)
+		return err
+	case reflect.Bool:
+		if v.SetBool(d.consume("true")); !v.Bool() && !d.consume("false") {
+			return d.unexpected("true or false")
 		}
-		if err := within.checkValue(d, depth+1); err != nil {
+		return nil
+	}
+	n, err := d.readUint()
+	v.SetUint(n)
+	return err
+}
+
+// decodeItems calls item for each comma-separated item between two delimiters.
+func (d *strictDecoder) decodeItems(open, end string, item func() error) error {
+	if !d.consume(open) {
+		return d.unexpected(open)
+	}
+	for first := true; !d.consume(end); first = false {
+		if !first && !d.consume(",") {
+			return d.unexpected("a comma or " + end)
+		}
+		if err := item(); err != nil {
 			return err
 		}
 	}
-	_, err = d.Token()
-	return err
+	return nil
+}
+
+// decodeObject decodes an object into v, a struct with at most 64 tagged fields.
+func (d *strictDecoder) decodeObject(v reflect.Value) error {
+	fields, seen := d.fieldsOf(v.Type()), uint64(0)
+	return d.decodeItems("{", "}", func() error {
+		name, err := d.readString()
+		if err != nil {
+			return err
+		}
+		i := slices.IndexFunc(fields, func(f taggedField) bool { return f.name == name })
+		if i < 0 || seen&(1<<i) != 0 {
+			return fmt.Errorf("unknown or duplicate field %.40q", name)
+		}
+		if seen |= 1 << i; !d.consume(":") {
+			return d.unexpected("a colon")
+		}
+		return d.decodeValue(v.FieldByIndex(fields[i].index))
+	})
+}
+
+func (d *strictDecoder) fieldsOf(t reflect.Type) []taggedField {
+	fields, ok := d.fields[t]
+	if !ok {
+		for _, f := range reflect.VisibleFields(t) {
+			if name := f.Tag.Get("json"); name != "" {
+				fields = append(fields, taggedField{name, f.Index})
+			}
+		}
+		d.fields[t] = fields
+	}
+	return fields
+}
+
+// readString reads a string. Unless it has escapes, the result shares memory with the input.
+func (d *strictDecoder) readString() (string, error) {
+	d.skipSpace()
+	in, escaped := d.rest, false
+	if !strings.HasPrefix(in, `"`) {
+		return "", d.unexpected("a string")
+	}
+	for i := 1; i < len(in) && in[i] >= ' '; i++ {
+		switch in[i] {
+		case '\\':
+			escaped = true
+			i++
+		case '"':
+			if d.rest = in[i+1:]; !escaped {
+				return in[1:i], nil
+			}
+			var s string
+			err := json.Unmarshal([]byte(in[:i+1]), &s)
+			return s, err
+		}
+	}
+	return "", errors.New("a string is not terminated, or contains a control character")
+}
+
+// readUint reads a number that is written with digits only.
+func (d *strictDecoder) readUint() (uint64, error) {
+	rest := strings.TrimLeft(d.rest, "0123456789")
+	digits := d.rest[:len(d.rest)-len(rest)]
+	n, err := strconv.ParseUint(digits, 10, 64)
+	if err != nil || len(digits) > 1 && digits[0] == '0' {
+		return 0, d.unexpected("an unsigned 64-bit integer")
+	}
+	d.rest = rest
+	return n, nil
 }

@@ -1,0 +1,42 @@
+package client
+
+import (
+	"encoding/json"
+	"reflect"
+	"testing"
+)
+
+const sampleLatest = ` {"key":"\u00e9\"\\","as_of":40,"found":true,"seq":0,"checkpoint":"a\nb","data":null,"segments":[
+	{"entry":{"record":"AQ==","index":18446744073709551615,"proof":[]},"value":"","leaves":[{"ordinal":3,"proof":["a" , "b"]}]},{}]} `
+
+func TestDecodeStrict(t *testing.T) {
+	if err := decodeStrict([]byte(sampleLatest), new(wireLatest)); err != nil {
+		t.Fatal(err)
+	}
+	for _, text := range []string{
+		``, `{`, `[]`, `{}{}`, `{},`, `{,}`, `{"seq"}`, `{"seq":}`, `{"seq" 1}`, `{"seq":1,}`, `{"seq":1 "as_of":1}`, `{seq:1}`,
+		`{"other":1}`, `{"Seq":1}`, `{"seq":1,"seq":1}`, `{"seq":null,"s\u0065q":1}`, `{"segments":[{"entry":{"other":1}}]}`,
+		`{"seq":-1}`, `{"seq":+1}`, `{"seq":01}`, `{"seq":1.0}`, `{"seq":1e0}`, `{"seq":"1"}`, `{"seq":18446744073709551616}`,
+		`{"found":1}`, `{"found":truefalse}`, `{"found":nullnull}`, `{"key":1}`, `{"key":"a`, `{"key":"a\`, `{"key":"\x"}`,
+		"{\"key\":\"\n\"}", "{\"key\":\"\xff\"}", `{"segments":{}}`, `{"segments":[[]]}`, `{"segments":[{},]}`, `{"segments":[{}}`,
+	} {
+		if err := decodeStrict([]byte(text), new(wireLatest)); err == nil {
+			t.Errorf("%s is accepted", text)
+		}
+	}
+}
+
+// FuzzDecodeStrict checks that encoding/json reads every accepted document in the same way.
+func FuzzDecodeStrict(f *testing.F) {
+	f.Add([]byte(sampleLatest))
+	f.Add([]byte(`{"tail":{"records":[null,"\ud800"]},"found":false,"consistency":[]}`))
+	f.Fuzz(func(t *testing.T, data []byte) {
+		var got, want wireLatest
+		if decodeStrict(data, &got) != nil {
+			return
+		}
+		if err := json.Unmarshal(data, &want); err != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("got %+v, but encoding/json returns %+v, %v", got, want, err)
+		}
+	})
+}
