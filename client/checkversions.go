@@ -16,7 +16,7 @@ type versionPage struct {
 // page ends with the first segment that may hold more versions than the response shows.
 func checkVersions(answer []byte, key string, sel Selector) (*versionPage, error) {
 	var w wireComplete
-	if err := decodeStrict(answer, completeShape(), &w); err != nil {
+	if err := decodeStrict(answer, &w); err != nil {
 		return nil, invalidProof("document", "%w", err)
 	}
 	s, err := openSegments(w.Checkpoint, w.AsOf, nil)
