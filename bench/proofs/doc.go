@@ -5,5 +5,9 @@
 // connection. Every response is verified against the ledger's verifier key. A directory given with
 // -data is kept and reused by later runs.
 //
+// It then compares reads that are proven newest with reads that are only proven included, through
+// the Go client. With -soak, it also counts the segment files that proofs of recent writes cause.
+// Both add keys to the ledger.
+//
 //	go run ./bench/proofs -entries 10000000 -data /var/tmp/proofs
 package main

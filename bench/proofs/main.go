@@ -24,6 +24,10 @@ var (
 	dataDir = flag.String("data", "", "the node's data `directory`, which is kept (default a temporary one)")
 	entries = flag.Uint64("entries", 10_000_000, "keys in the ledger, each written once")
 	samples = flag.Int("samples", 500, "proofs of each kind")
+	readers = flag.Int("readers", 16, "concurrent readers when measuring rates")
+	rounds  = flag.Int("rounds", 3, "rounds of each rate; 0 skips the comparison with inclusion")
+	round   = flag.Duration("round", 2*time.Second, "duration of a round")
+	soak    = flag.Duration("soak", 0, "how long to prove recent writes beside 5,000 writes per second")
 )
 
 func main() {
@@ -35,8 +39,8 @@ func main() {
 }
 
 func run(ctx context.Context) error {
-	if *entries == 0 || *samples < 1 {
-		return errors.New("-entries and -samples must be at least 1")
+	if *entries == 0 || *samples < 1 || *readers < 1 || *round <= 0 {
+		return errors.New("-entries, -samples, -readers and -round must be positive")
 	}
 	stop, err := startNode()
 	if err != nil {
@@ -66,8 +70,16 @@ func run(ctx context.Context) error {
 			return fmt.Errorf("%s: %w", k.name, err)
 		}
 	}
-	return nil
+	if *rounds > 0 {
+		err = compareReads(ctx, keys)
+	}
+	if err == nil && *soak > 0 {
+		err = countSegments(ctx, keys, *soak)
+	}
+	return err
 }
+
+func escapeKey(key string) string { return strings.ReplaceAll(url.QueryEscape(key), "+", "%20") }
 
 func keyOf(i uint64) string { return string(dataset.AppendKey(nil, i)) }
 
@@ -118,7 +130,7 @@ func (k *kind) measure() error {
 	for range *samples {
 		key := keyOf(k.first + rand.Uint64N(*entries))
 		began := time.Now()
-		answer, err := fetch(http.MethodGet, k.target+strings.ReplaceAll(url.QueryEscape(key), "+", "%20"), nil)
+		answer, err := fetch(http.MethodGet, k.target+escapeKey(key), nil)
 		if err != nil {
 			return err
 		}
@@ -133,7 +145,7 @@ func (k *kind) measure() error {
 	return nil
 }
 
-func percentile[T int | time.Duration](all []T, p int) T {
+func percentile[T int | float64 | time.Duration](all []T, p int) T {
 	slices.Sort(all)
 	return all[len(all)*p/100]
 }

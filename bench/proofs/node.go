@@ -68,8 +68,7 @@ func fill(ctx context.Context, c *client.Client) error {
 		}
 		body = body[:0]
 		for i := from; i < to; i++ {
-			body = dataset.AppendKey(append(body, byte(tlog.OpPut), dataset.KeyBytes), i)
-			body = dataset.AppendValue(binary.AppendUvarint(body, dataset.ValueBytes), i)
+			body = appendPut(body, i)
 		}
 		if _, err := fetch(http.MethodPost, "/v1/batch", body); err != nil {
 			return err
@@ -83,6 +82,12 @@ func fill(ctx context.Context, c *client.Client) error {
 		_, err = fetch(http.MethodPost, "/v1/admin/compact", nil)
 	}
 	return err
+}
+
+// appendPut appends the put of key i to a batch in binary form.
+func appendPut(body []byte, i uint64) []byte {
+	body = dataset.AppendKey(append(body, byte(tlog.OpPut), dataset.KeyBytes), i)
+	return dataset.AppendValue(binary.AppendUvarint(body, dataset.ValueBytes), i)
 }
 
 // fetch returns the body of a successful response. batch is nil or a batch in binary form.
