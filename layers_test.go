@@ -21,6 +21,7 @@ var layers = []map[string]string{
 		"internal/base/backoff":   "",
 		"internal/base/humanize":  "",
 		"internal/base/metricset": "",
+		"internal/base/plaintext": "",
 		"internal/base/quota":     "",
 		"internal/base/socket":    "",
 		"internal/base/wire":      "",
@@ -50,9 +51,12 @@ var layers = []map[string]string{
 		"tier/objstore":             "backoff merkle metricset segfile tlog vfs wire",
 	},
 	{
-		"client":                 "access backoff merkle sign tlog",
+		"internal/security/trust": "plaintext sign tlog vfs",
+	},
+	{
+		"client":                 "access backoff merkle sign tlog trust",
 		"internal/cluster/clock": "merkle sign wire",
-		"internal/server/config": "bootstrap objstore sign",
+		"internal/server/config": "bootstrap objstore plaintext sign",
 		"ledger/command":         "access manifest merkle sign tlog wire",
 		"tier/archive":           "manifest merkle objstore sign tlog vfs",
 		"tier/objstore/s3store":  "objstore",
@@ -91,7 +95,7 @@ var layers = []map[string]string{
 		"httpapi": `access clock condition diag failover feed httpserver
 			ledger merkle metricset nodeapi objstore quota request runbook sign tlog vfs`,
 		"internal/admin/audit": `access archive command identity manifest merkle objstore
-			segfile sign sstable tlog vfs`,
+			segfile sign sstable tlog trust vfs`,
 		"internal/admin/backup": `archive identity ledger manifest merkle node objstore
 			segfile tier tlog vfs`,
 		"internal/admin/bulk":     "access client tlog",
@@ -111,13 +115,14 @@ var layers = []map[string]string{
 	{
 		"cmd/scribe": `access archive audit backup bootstrap bulk certs client
 			config diag doctor failback fsck httpapi humanize identity inspect merkle objopen
-			objstore readonly reconcile recovery segfile sign sstable tlog vfs witness`,
+			objstore plaintext readonly reconcile recovery segfile sign sstable tlog trust vfs
+			witness`,
 		"cmd/scribe-cluster": "certs client config sign signer vfs",
 		"cmd/scribe-demo":    "client",
 		"cmd/scribe-node": `access archive backup bootstrap certs client clock
 			condition config diag discovery failover httpapi httpserver identity ledger
 			membership merkle node nodeapi objopen objstore quota raft readonly recovery regions
-			segfile sign signer tier tlog transport vfs wal witness`,
+			segfile sign signer tier tlog transport trust vfs wal witness`,
 	},
 }
 

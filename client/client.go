@@ -13,6 +13,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/scribe-ledger/scribe/tlog"
@@ -75,6 +76,11 @@ type Options struct {
 	// operator. If set, every read fetches a proof, and fails unless the proof is valid and one of
 	// these keys signed its checkpoint. By default, reads are not verified.
 	Verifiers []string
+	// StateFile names a file that keeps the pin, the verifier keys and their expiry between runs.
+	// It is created if needed, and updated durably before a call returns a result under a new
+	// checkpoint. Processes can share it, also with scribe's --state. If Verifiers is empty, the
+	// file's keys are used. By default, the client keeps this state only in memory.
+	StateFile string
 	// Policy is an additional requirement on signed checkpoints. A *witness.Policy requires witness
 	// cosignatures. Policy requires Verifiers.
 	Policy Policy
@@ -107,7 +113,8 @@ type Client struct {
 	trustedKeys
 
 	history history
-	shared  flightGroup // proof fetches in progress
+	state   atomic.Pointer[stateFile] // nil without Options.StateFile
+	shared  flightGroup               // proof fetches in progress
 	times   signedTimes
 	bundles provenBundles
 	own     ownWrites
@@ -135,10 +142,24 @@ func New(endpoints []string, opts Options) (*Client, error) {
 	}
 	c.routing.table = newRouteTable(len(c.endpoints), slices.Clone(opts.Regions))
 	c.routing.ahead.Store(len(c.endpoints) > 1 && (opts.Measure || len(opts.Regions) > 0))
-	if err := errors.Join(c.useKey(), c.SetVerifiers(opts.Verifiers...)); err != nil {
+	if err := errors.Join(c.useKey(), c.initTrust()); err != nil {
 		return nil, err
 	}
 	return c, nil
+}
+
+// initTrust applies Options.Verifiers and Options.StateFile.
+func (c *Client) initTrust() (err error) {
+	if len(c.opts.Verifiers) > 0 {
+		err = c.SetVerifiers(c.opts.Verifiers...)
+	}
+	if err == nil && c.opts.StateFile != "" {
+		err = c.SetStateFile(c.opts.StateFile)
+	}
+	if err == nil && !c.verifiesReads() {
+		err = c.opts.checkUnverified()
+	}
+	return err
 }
 
 func parseEndpoint(text string) (string, error) {

@@ -6,12 +6,15 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
+	"strings"
 
+	"github.com/scribe-ledger/scribe/internal/security/trust"
 	"github.com/scribe-ledger/scribe/sign"
 )
 
 // maxChanges limits the number of signing key changes in a response, and therefore its size.
-const maxChanges = 256
+const maxChanges = trust.MaxChanges
 
 // errKeysLost indicates a signing key change that the client cannot follow automatically.
 var errKeysLost = errors.New("the ledger's signing keys have changed, and no trusted key signed the change: ask its " +
@@ -43,23 +46,49 @@ func (c *Client) followKeys(ctx context.Context) error {
 	return c.applyKeyChanges(changes)
 }
 
-// applyKeyChanges applies the changes that trusted keys have signed. It returns an error if there
-// is no such change.
+// refreshKeys follows the key changes if a validly signed checkpoint suggests that one of the
+// trusted keys has been retired, and reports whether it did. It asks once for each set of signers.
+// A failed request does not fail the read, because a server can equally omit a change.
+func (c *Client) refreshKeys(ctx context.Context, note string) bool {
+	if !c.currentKeys().MayBeOutdated(note) {
+		return false
+	}
+	origin, _, _ := strings.Cut(note, "\n")
+	ids, _ := trust.Signers(note)
+	signers := strings.Join(slices.DeleteFunc(ids, func(id string) bool { return !strings.HasPrefix(id, origin+"+") }), " ")
+	c.signersMu.Lock()
+	asked := c.refreshed == signers
+	c.signersMu.Unlock()
+	if asked {
+		return false
+	}
+	changes, err := c.FetchKeyChanges(ctx)
+	if err != nil && !IsCode(err, CodeNoRoute) {
+		return false // The next checkpoint tries again.
+	}
+	_ = c.applyKeyChanges(changes) // The trusted keys may be current after all.
+	c.signersMu.Lock()
+	defer c.signersMu.Unlock()
+	c.refreshed = signers
+	return true
+}
+
+// applyKeyChanges applies the changes that trusted keys have signed. It returns an error if they
+// lead to no other key.
 func (t *trustedKeys) applyKeyChanges(changes []string) error {
 	t.signersMu.Lock()
 	defer t.signersMu.Unlock()
-	followed, why := false, errKeysLost
+	before := t.keys.Current
+	if t.setKeys(t.keys.Follow(changes...)); !slices.Equal(before, t.keys.Current) {
+		return nil
+	}
+	why := errKeysLost
 	for _, text := range changes {
-		change, signed, err := sign.ParseChange(text, sign.VerifiersOf(t.signers)...)
+		change, _, err := sign.ParseChange(text)
 		if err != nil {
 			continue // The server's list is not trusted.
 		}
-		if next, ok := sign.HandOver(t.signers, &change, signed); ok {
-			t.signers, followed = next, true
-		}
-		if t.applySuccession(&change, signed, text) {
-			followed = true
-		} else if end, ok := change.End(); ok {
+		if end, ok := change.End(); ok {
 			why = fmt.Errorf("the ledger reports a failover that kept the first %d entries of %s and continues as "+
 				"%s, but no trusted key signed that: ask its operator for the new verifier key (scribe "+
 				"checkpoint --key)", end.Size, end.Origin, change.Origin)
@@ -69,8 +98,5 @@ func (t *trustedKeys) applyKeyChanges(changes []string) error {
 				change.Origin, change.Former.Origin, change.Former.Size)
 		}
 	}
-	if !followed {
-		return why
-	}
-	return nil
+	return why
 }

@@ -20,7 +20,7 @@ type history struct {
 	note     string                     // the pin's signed note; empty if the caller set the pin
 	signed   tlog.Checkpoint            // the newest checkpoint signed by a trusted key, if any
 	accepted map[string]tlog.Checkpoint // by note; each is the pin or a prefix of it
-	era      uint64                     // incremented when the caller sets the pin or the trusted keys
+	era      uint64                     // incremented when the pin is replaced or the trusted keys change
 	times    []provenTime
 }
 
@@ -35,26 +35,28 @@ func (c *Client) Pin() tlog.Checkpoint {
 // empty if there is no pin. A saved note serves as evidence, and tlog.ParseCheckpoint turns it into
 // Options.Pin for a later client.
 func (c *Client) PinNote() string {
-	h := &c.history
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.note != "" || h.pin.Origin == "" {
-		return h.note
-	}
-	text, err := h.pin.Text()
-	if err != nil {
-		return "" // No server has such an origin, so no checkpoint can have been accepted.
-	}
-	return text
+	pin, _ := c.history.pinnedNote()
+	return pin.Note
 }
 
-// SetPin replaces the pin with a checkpoint that the caller trusts, such as one from a state file
-// or one obtained independently of the server.
-func (c *Client) SetPin(pin tlog.Checkpoint) {
-	h := &c.history
+func (h *history) pinnedNote() (pin sign.Signed, era uint64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.pin, h.note, h.times = pin, "", nil
+	pin = sign.Signed{Checkpoint: h.pin, Note: h.note}
+	if pin.Note == "" {
+		pin.Note, _ = h.pin.Text() // empty if there is no pin, or if no server can have its origin
+	}
+	return pin, h.era
+}
+
+// SetPin replaces the pin with a checkpoint that the caller trusts, such as one obtained
+// independently of the server. It does not release the client from the checkpoint in a state file.
+func (c *Client) SetPin(pin tlog.Checkpoint) { c.history.reset(sign.Signed{Checkpoint: pin}) }
+
+func (h *history) reset(pin sign.Signed) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.pin, h.note, h.times = pin.Checkpoint, pin.Note, nil
 	h.startEra()
 }
 
@@ -93,8 +95,7 @@ func (h *history) add(note string, seen, pin tlog.Checkpoint, era uint64, signed
 	if h.era != era || h.pin != pin && !prefix {
 		return false
 	}
-	succeeds := seen.Size == h.pin.Size && seen.Origin != h.pin.Origin && sign.Descends(h.pin.Origin, seen.Origin)
-	if !prefix || succeeds {
+	if !prefix || isNewer(seen, h.pin) {
 		h.pin, h.note = seen, note
 	} else if h.pin == seen && h.note == "" {
 		h.note = note
@@ -112,12 +113,47 @@ func (h *history) add(note string, seen, pin tlog.Checkpoint, era uint64, signed
 	return true
 }
 
+// isNewer reports whether a is the later of two consistent checkpoints.
+func isNewer(a, b tlog.Checkpoint) bool {
+	return a.Size > b.Size || a.Size == b.Size && a.Origin != b.Origin && sign.Descends(b.Origin, a.Origin)
+}
+
+// advance is like add for a checkpoint from a state file. It only moves the pin, because the
+// checkpoint's signature and cosignatures have not been checked.
+func (h *history) advance(stored sign.Signed, pin tlog.Checkpoint, era uint64) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if !isNewer(stored.Checkpoint, pin) {
+		return h.era == era
+	}
+	if h.era != era || h.pin != pin {
+		return false
+	}
+	h.pin, h.note = stored.Checkpoint, stored.Note
+	return true
+}
+
 // Accept verifies a checkpoint from any source. If the client has verifier keys, Accept checks the
 // signature. It then checks that the checkpoint is consistent with the pin, and pins the newer of
 // the two. To check that the ledger shows two clients the same history, pass one client's
 // checkpoint to the other. Concurrent calls with the same note share the work. [Refused] reports
 // true for verification errors.
 func (c *Client) Accept(ctx context.Context, note string) (tlog.Checkpoint, error) {
+	for {
+		seen, err := c.acceptNote(ctx, note)
+		f := c.state.Load()
+		if err != nil || f == nil {
+			return seen, err
+		}
+		// The file may show that the checkpoint's signer has been retired.
+		if rekeyed, err := c.saveState(ctx, f); err != nil || !rekeyed {
+			return seen, err
+		}
+	}
+}
+
+// acceptNote implements Accept, except for the state file.
+func (c *Client) acceptNote(ctx context.Context, note string) (tlog.Checkpoint, error) {
 	seen, _, err := tlog.ParseCheckpoint(note)
 	if err != nil {
 		return seen, invalidProof("checkpoint", "%w", err)

@@ -13,7 +13,7 @@ import (
 
 // Limits of a proof document. The longest record is under 5 KiB, and a path has one hash per level.
 const (
-	maxProofBytes  = 256 << 10
+	maxProofBytes  = 512 << 10
 	maxProofHashes = 64
 )
 

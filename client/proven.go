@@ -49,7 +49,7 @@ func (c *Client) acceptEvidence(ctx context.Context, e *Evidence) error {
 	if e.Pinned = earlier.Origin != ""; e.Pinned {
 		e.addStep("history", "consistent with the pinned checkpoint of %d entries, root %s", earlier.Size, earlier.Root)
 	} else {
-		e.addStep("history", "no earlier checkpoint is known; this one is trusted from now on")
+		e.addStep("history", "no earlier checkpoint is known")
 	}
 	c.history.recordTime(&e.Record, c.isRecent(provenTime{time: e.Record.Time}))
 	return nil

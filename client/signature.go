@@ -2,8 +2,6 @@ package client
 
 import (
 	"context"
-	"encoding/base64"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"slices"
@@ -13,45 +11,44 @@ import (
 
 	"golang.org/x/mod/sumdb/note"
 
+	"github.com/scribe-ledger/scribe/internal/security/trust"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
 )
-
-// keyHashBytes is the length of the key ID in a C2SP signed-note signature.
-const keyHashBytes = 4
 
 // trustedKeys holds the verifier keys and the policy that a checkpoint must satisfy.
 type trustedKeys struct {
 	history *history // its accepted checkpoints are discarded when the keys change
 	now     func() time.Time
 
-	signersMu   sync.Mutex    // guards the fields below; acquired before history.mu
-	signers     []sign.Public // trusted verifier keys and their expiry
-	policy      Policy
-	successions map[string]succession // by the origin that a failover ended
+	signersMu sync.Mutex // guards the fields below; acquired before history.mu
+	given     []string   // the keys that the caller supplied
+	keys      trust.Keys
+	policy    Policy
+	refreshed string // the signers of the checkpoint for which key changes were last fetched
 }
 
-// SetVerifiers replaces the trusted verifier keys; see Options.Verifiers. With no keys, reads are
-// not verified.
+// SetVerifiers replaces the trusted verifier keys; see Options.Verifiers. A key that the client
+// knows to be retired stays retired. With no keys, reads are not verified.
 func (c *Client) SetVerifiers(verifiers ...string) error {
-	var signers []sign.Public
+	var signers []string
 	for _, text := range verifiers {
 		keys, err := ParseVerifiers(text)
 		if err != nil {
 			return fmt.Errorf("client: invalid verifier key: %w", err)
 		}
-		for _, k := range keys {
-			signers = append(signers, sign.Public{Verifier: k})
+		signers = append(signers, keys...)
+	}
+	if len(signers) == 0 {
+		if err := c.opts.checkUnverified(); err != nil {
+			return err
 		}
 	}
-	if (c.opts.MaxAge > 0 || c.opts.Policy != nil) && len(signers) == 0 {
-		return errors.New("client: Options.MaxAge and Options.Policy require Options.Verifiers")
-	}
-	if c.opts.RequireSignedTime && len(signers) == 0 {
-		return errors.New("client: Options.RequireSignedTime requires Options.Verifiers")
-	}
 	c.signersMu.Lock()
-	c.signers, c.successions = signers, map[string]succession{}
+	if len(signers) == 0 {
+		c.keys = trust.Keys{}
+	}
+	c.given, c.keys, c.refreshed = signers, c.keys.WithGiven(signers), ""
 	c.signersMu.Unlock()
 	c.history.mu.Lock()
 	defer c.history.mu.Unlock()
@@ -59,22 +56,56 @@ func (c *Client) SetVerifiers(verifiers ...string) error {
 	return nil
 }
 
-// verifiesReads reports whether the client has verifier keys.
-func (t *trustedKeys) verifiesReads() bool {
-	t.signersMu.Lock()
-	defer t.signersMu.Unlock()
-	return len(t.signers) > 0
+// checkUnverified returns an error if an option requires verifier keys.
+func (o *Options) checkUnverified() error {
+	if o.MaxAge > 0 || o.Policy != nil {
+		return errors.New("client: Options.MaxAge and Options.Policy require Options.Verifiers")
+	}
+	if o.RequireSignedTime {
+		return errors.New("client: Options.RequireSignedTime requires Options.Verifiers")
+	}
+	return nil
 }
 
-// Verifiers returns the trusted verifier keys: the configured keys, and the keys that the client
-// has learned from signing key changes. Save them along with the pin for a later client.
-func (c *Client) Verifiers() []string { return c.currentVerifiers() }
-
-func (t *trustedKeys) currentVerifiers() []string {
-	now := t.now().UnixMicro()
+func (t *trustedKeys) currentKeys() trust.Keys {
 	t.signersMu.Lock()
 	defer t.signersMu.Unlock()
-	return (&sign.State{Keys: t.signers}).Verifiers(now)
+	return t.keys
+}
+
+// setKeys replaces the keys and reports whether they changed. If so, it discards the accepted
+// checkpoints, which may have a retired signer or extend past a failover. The caller must hold
+// signersMu.
+func (t *trustedKeys) setKeys(next trust.Keys) bool {
+	if next.Equal(t.keys) {
+		return false
+	}
+	t.keys = next
+	t.history.mu.Lock()
+	defer t.history.mu.Unlock()
+	t.history.startEra()
+	return true
+}
+
+// mergeKeys combines the keys from a state file with the client's own, and reports whether the
+// client's keys changed.
+func (t *trustedKeys) mergeKeys(stored trust.Keys) bool {
+	t.signersMu.Lock()
+	defer t.signersMu.Unlock()
+	return len(stored.Current) > 0 && t.setKeys(stored.WithGiven(t.given).Follow(t.keys.Changes...))
+}
+
+// verifiesReads reports whether the client has verifier keys.
+func (t *trustedKeys) verifiesReads() bool { return len(t.currentKeys().Current) > 0 }
+
+// Verifiers returns the verifier keys that are trusted now: the configured keys and their
+// successors, without the retired ones. The list omits expiry times, so use Options.StateFile to
+// keep the keys for a later client.
+func (c *Client) Verifiers() []string { return c.currentKeys().Valid(c.now()) }
+
+// verifiersOf returns the verifier keys that are valid for checkpoints of an origin.
+func (t *trustedKeys) verifiersOf(origin string) []string {
+	return t.currentKeys().ValidFor(origin, t.now())
 }
 
 // checkSignature checks that a trusted key has signed a checkpoint and that it meets the policy. If
@@ -93,6 +124,9 @@ func (c *Client) checkSignature(ctx context.Context, text string, seen tlog.Chec
 		} else if sign.Precedes(seen.Origin, c.Verifiers()) {
 			unsigned.Err = errFormerOrigin
 		}
+	}
+	if err == nil && c.refreshKeys(ctx, text) {
+		err = openSigned(text, seen, c.verifiersOf(seen.Origin))
 	}
 	if err == nil {
 		err = c.checkPolicy(text, seen)
@@ -120,19 +154,11 @@ func openSigned(text string, seen tlog.Checkpoint, verifiers []string) error {
 // signersOf returns the name and key ID of each signature on a checkpoint. It reports false if a
 // signature line is malformed.
 func signersOf(text string) (by []string, readable bool) {
-	_, signatures, _ := tlog.ParseCheckpoint(text)
-	for line := range strings.Lines(signatures) {
-		fields := strings.Fields(line) // "—", name, base64(key ID, signature)
-		if len(fields) != 3 {
-			return nil, false
-		}
-		b, err := base64.StdEncoding.DecodeString(fields[2])
-		if err != nil || len(b) <= keyHashBytes {
-			return nil, false
-		}
-		by = append(by, sanitizeText(fields[1]+"+"+hex.EncodeToString(b[:keyHashBytes])))
+	by, readable = trust.Signers(text)
+	for i := range by {
+		by[i] = sanitizeText(by[i])
 	}
-	return by, true
+	return by, readable
 }
 
 // trustedOf returns the signers of a checkpoint that are among verifiers.

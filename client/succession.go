@@ -4,8 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
+	"path"
 
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -41,59 +40,10 @@ func (e *EndedError) Error() string {
 
 var errFormerOrigin = errors.New("the origin predates a failover or restore: use a member of the new cluster")
 
-// A succession is the end of an origin, as declared by a statement that the client trusts.
-type succession struct {
-	end       tlog.Checkpoint
-	next      string // the new origin
-	statement string
-	keys      []sign.Public // trusted before the succession; still valid for checkpoints up to end
-}
-
-// applySuccession applies change if it is a succession signed by a trusted key of either origin. A
-// client without verifier keys checks no signature and relies on its pin. The caller must hold
-// signersMu.
-func (t *trustedKeys) applySuccession(change *sign.Change, signed []string, text string) bool {
-	end, ok := change.End()
-	if _, known := t.successions[end.Origin]; !ok || known || len(t.successions) >= maxChanges {
-		return false
-	}
-	next, believed := sign.Succeed(t.signers, change, signed)
-	if len(t.signers) == 0 {
-		believed = strings.Contains(text, "\n— "+end.Origin+" ")
-	}
-	given := func(k sign.Public) bool {
-		return k.Origin() == change.Origin && k.Until == 0 && slices.Contains(signed, k.Verifier)
-	}
-	if !believed && !slices.ContainsFunc(t.signers, given) {
-		return false
-	}
-	t.successions[end.Origin] = succession{end, change.Origin, text, t.signers}
-	t.signers = next
-	t.history.mu.Lock()
-	defer t.history.mu.Unlock()
-	t.history.startEra() // An accepted checkpoint may extend past the end.
-	return true
-}
-
-func (t *trustedKeys) successionOf(origin string) (succession, bool) {
-	t.signersMu.Lock()
-	defer t.signersMu.Unlock()
-	s, ok := t.successions[origin]
-	return s, ok
-}
-
-// verifiersOf returns the verifier keys that are valid for checkpoints of an origin.
-func (t *trustedKeys) verifiersOf(origin string) []string {
-	if s, ended := t.successionOf(origin); ended {
-		return (&sign.State{Keys: s.keys}).Verifiers(t.now().UnixMicro())
-	}
-	return t.currentVerifiers()
-}
-
 // checkEnd rejects a checkpoint that extends past the end of its origin.
 func (t *trustedKeys) checkEnd(seen tlog.Checkpoint) error {
-	if s, ended := t.successionOf(seen.Origin); ended && seen.Size > s.end.Size {
-		return &EndedError{Seen: seen, End: s.end, Statement: s.statement}
+	if s, ended := t.currentKeys().EndOf(seen.Origin); ended && seen.Size > s.Size {
+		return &EndedError{Seen: seen, End: s.Checkpoint, Statement: s.Statement}
 	}
 	return nil
 }
@@ -101,16 +51,16 @@ func (t *trustedKeys) checkEnd(seen tlog.Checkpoint) error {
 // leadsTo reports whether a chain of successions leads from one origin to another.
 func (t *trustedKeys) leadsTo(from, to string) bool {
 	for range maxChanges { // Statements can form a cycle.
-		s, ok := t.successionOf(from)
-		if from = s.next; !ok || from == to {
+		s, ok := t.currentKeys().EndOf(from)
+		if from = s.Next; !ok || from == to {
 			return ok
 		}
 	}
 	return false
 }
 
-// consistentAcross implements checkConsistent for two origins. One must have succeeded the other,
-// and both checkpoints must be consistent with the failover point.
+// consistentAcross implements checkConsistent for two origins. If a failover separates them, both
+// checkpoints must be consistent with the failover point. Otherwise seen must be from a restore.
 func (c *Client) consistentAcross(ctx context.Context, pin, seen tlog.Checkpoint) error {
 	if !c.leadsTo(pin.Origin, seen.Origin) && !c.leadsTo(seen.Origin, pin.Origin) {
 		changes, err := c.FetchKeyChanges(ctx)
@@ -126,24 +76,45 @@ func (c *Client) consistentAcross(ctx context.Context, pin, seen tlog.Checkpoint
 		older, newer = seen, pin
 	case sign.Descends(seen.Origin, pin.Origin):
 		return &ForkError{Pinned: pin, Seen: seen, Err: invalidProof("history", "%w", errFormerOrigin)}
+	case sign.Descends(pin.Origin, seen.Origin), c.verifiesReads() && isSibling(pin.Origin, seen.Origin) && pin.Size > 0:
+		return c.checkRestored(ctx, pin, seen)
 	default:
 		return &ForkError{Pinned: pin, Seen: seen, Err: invalidProof("history", "the origins differ")}
 	}
-	s, _ := c.successionOf(older.Origin)
+	s, _ := c.currentKeys().EndOf(older.Origin)
 	if err := c.checkEnd(seen); err != nil {
 		return err
 	}
-	if err := c.checkSameTree(ctx, s.end, newer); err != nil {
+	if err := c.checkSameTree(ctx, s.Checkpoint, newer); err != nil {
 		if fork, ok := err.(*ForkError); ok {
-			fork.PinnedNote = s.statement
+			fork.PinnedNote = s.Statement
 		}
 		return err
 	}
 	// A pin past the end can still be consistent: until the new cluster has its signing key, its
 	// unsigned checkpoints name the previous origin.
 	err := c.checkSameTree(ctx, pin, seen)
-	if older.Size > s.end.Size && (errors.As(err, new(*ForkError)) || errors.As(err, new(*RollbackError))) {
-		return &LostTailError{Pinned: pin, End: s.end, Statement: s.statement}
+	if older.Size > s.Size && (errors.As(err, new(*ForkError)) || errors.As(err, new(*RollbackError))) {
+		return &LostTailError{Pinned: pin, End: s.Checkpoint, Statement: s.Statement}
 	}
 	return err
+}
+
+// isSibling reports whether the ledger with origin seen may have been restored from an ancestor of
+// the pinned one, as happens when one backup is restored twice.
+func isSibling(pinned, seen string) bool {
+	for parent := path.Dir(pinned); parent != "." && parent != "/"; parent = path.Dir(parent) {
+		if sign.Descends(parent, seen) {
+			return true
+		}
+	}
+	return false
+}
+
+// checkRestored checks that a ledger that continues under a new origin has every pinned entry.
+func (c *Client) checkRestored(ctx context.Context, pin, seen tlog.Checkpoint) error {
+	if seen.Size < pin.Size {
+		return &ForkError{Pinned: pin, Seen: seen, Err: invalidProof("history", "the origins differ, and pinned entries are missing")}
+	}
+	return c.checkSameTree(ctx, pin, seen)
 }

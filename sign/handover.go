@@ -10,6 +10,9 @@ import (
 // retires. Accepting other changes would be unsafe. For example, an old change may have added a key
 // alongside another key that has since leaked. Following that change would trust the leaked key
 // again.
+//
+// A handover only narrows the trust in older keys. An expiring key is dropped if the change omits
+// it, its expiry never moves later, and it is not added if it was not trusted before.
 func HandOver(trusted []Public, change *Change, signed []string) ([]Public, bool) {
 	next, ok := slices.Clone(trusted), false
 	for _, k := range trusted {
@@ -19,13 +22,22 @@ func HandOver(trusted []Public, change *Change, signed []string) ([]Public, bool
 		}
 		ok = true
 		next = slices.DeleteFunc(next, func(p Public) bool { return p.Verifier == k.Verifier })
-		for _, p := range change.Keys {
-			if !slices.Contains(VerifiersOf(next), p.Verifier) {
-				next = append(next, p)
-			}
+	}
+	if !ok {
+		return next, false
+	}
+	next = slices.DeleteFunc(next, func(p Public) bool { return p.Until != 0 && p.Origin() == change.Origin })
+	for _, p := range change.Keys {
+		if i := slices.Index(VerifiersOf(trusted), p.Verifier); i < 0 && p.Until != 0 {
+			continue
+		} else if i >= 0 && trusted[i].Until != 0 && (p.Until == 0 || trusted[i].Until < p.Until) {
+			p.Until = trusted[i].Until
+		}
+		if !slices.Contains(VerifiersOf(next), p.Verifier) {
+			next = append(next, p)
 		}
 	}
-	return next, ok
+	return next, true
 }
 
 // VerifiersOf returns the verifier strings of keys, including expired ones.

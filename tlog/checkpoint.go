@@ -10,9 +10,14 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-// MaxCheckpointBytes is the maximum size of a checkpoint with its signatures. A signature line is
-// about 150 bytes.
-const MaxCheckpointBytes = 64 << 10
+const (
+	// MaxCheckpointBytes is the maximum size of a checkpoint with its signatures. C2SP signed-note
+	// requires verifiers to accept 16 signatures, and a post-quantum one takes a line of over 6 KiB.
+	MaxCheckpointBytes = 256 << 10
+	// MaxIssuedCheckpointBytes is the maximum size of a checkpoint that a ledger replicates. Its
+	// own signature lines, and those of its witnesses, are about 150 bytes each.
+	MaxIssuedCheckpointBytes = 64 << 10
+)
 
 // sigPrefix starts each signature line of a C2SP signed note: an em dash and a space.
 const sigPrefix = "— "

@@ -11,7 +11,7 @@ import (
 
 const (
 	// MaxProofBytes is the maximum size of a proof's text, including its checkpoint.
-	MaxProofBytes = 256 << 10
+	MaxProofBytes = 512 << 10
 	// maxPath is the maximum path length, because a tree has at most 2^64 leaves.
 	maxPath = 64
 

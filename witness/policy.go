@@ -123,10 +123,13 @@ func (p *Policy) Signers(c *sign.Signed) (Set, error) {
 }
 
 // Open parses a checkpoint and checks that it is signed by one of the policy's logs and by enough
-// witnesses. If the policy lists no log, verifiers supplies the log keys. Open returns the same
-// errors as sign.Open, or ErrUnsatisfied.
+// witnesses. If there are verifiers, one of them must also have signed it, and the policy need not
+// list a log. Open returns the same errors as sign.Open, or ErrUnsatisfied.
 func (p *Policy) Open(note string, verifiers ...string) (sign.Signed, error) {
-	if len(p.Logs) > 0 {
+	if len(p.Logs) > 0 && len(verifiers) > 0 {
+		if _, err := sign.Open(note, verifiers...); err != nil {
+			return sign.Signed{}, err
+		}
 		verifiers = nil
 	}
 	for i := range p.Logs {

@@ -11,6 +11,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/security/signer"
+	"github.com/scribe-ledger/scribe/internal/security/trust"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -55,14 +56,15 @@ func (p *process) readSigning() (signer.Options, error) {
 	return signingOptions(p.config)
 }
 
-// readCheckpoint reads a saved signed checkpoint. Its signatures are verified later, against the
-// ledger's keys.
+// readCheckpoint reads a saved signed checkpoint, or the one in a client's state file. Its
+// signatures are verified later, against the ledger's keys.
 func readCheckpoint(fsys vfs.FS, file string) (string, error) {
-	b, err := vfs.ReadFile(fsys, file, tlog.MaxCheckpointBytes)
+	b, err := vfs.ReadFile(fsys, file, trust.MaxBytes)
 	if err != nil {
 		return "", err
 	}
-	text := strings.ReplaceAll(strings.TrimPrefix(string(b), "\ufeff"), "\r\n", "\n")
+	state, _ := trust.Parse(b) // An invalid file has no checkpoint.
+	text := state.Pin.Note
 	if _, signatures, err := tlog.ParseCheckpoint(text); err != nil || signatures == "" {
 		return "", fmt.Errorf("%s must hold a signed checkpoint, as returned by GET /checkpoint", file)
 	}

@@ -83,7 +83,7 @@ With --detailed-exit-codes, these replace status 1:
 		Example: `  scribe put greeting 'hello, world'
   scribe get greeting
   scribe history greeting
-  scribe verify greeting --state ledger.checkpoint
+  scribe verify greeting --state ledger.trust
   scribe checkpoint --key
   scribe get greeting --bucket s3://archive/ledger
   SCRIBE_ENDPOINT=http://10.0.0.1:8001,http://10.0.0.2:8001 scribe range --prefix logs/`,
@@ -123,6 +123,7 @@ func (a *app) addCommands(root *cobra.Command) {
 	env, out, contexts, conn, prompt, exit := a.env, a.out, a.contexts, a.conn, a.prompt, a.exit
 	run := &runner{env: env, conn: conn, exit: exit}
 	login := &loginFlow{contexts: contexts, conn: conn, prompt: prompt, out: out, exit: exit}
+	known := newKnownLedgers(contexts.loginFile)
 	addGroup := func(name string, commands ...*cobra.Command) {
 		root.AddGroup(&cobra.Group{ID: name, Title: name + " Commands:"})
 		for _, cmd := range commands {
@@ -142,7 +143,8 @@ func (a *app) addCommands(root *cobra.Command) {
 		newImportCommand(run, env, out),
 		newExportCommand(run, env, out))
 	addGroup("Verification",
-		newVerifyCommand(run, env, out, exit),
+		newVerifyCommand(run, env, out, exit, known),
+		newTrustCommand(run, out, known),
 		newCheckpointCommand(run, out),
 		newAuditCommand(env, conn, out, exit),
 		newTamperDemoCommand(env, conn, out, exit))

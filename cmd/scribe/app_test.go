@@ -17,6 +17,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -158,6 +159,7 @@ type testCLI struct {
 	terminal bool
 	typed    string // input for the secret prompt
 	full     bool   // writes to standard output fail
+	warns    bool   // warnings on standard error are expected
 	login    string // path of the login file
 	fs       vfs.FS
 }
@@ -166,7 +168,8 @@ func newTestCLI(t *testing.T) (*ledgerServer, *testCLI) {
 	l := &ledgerServer{t: t, size: 5}
 	server := httptest.NewServer(l)
 	t.Cleanup(server.Close)
-	return l, &testCLI{t: t, env: map[string]string{endpointEnv: server.URL}, fs: vfs.NewOS()}
+	return l, &testCLI{t: t, env: map[string]string{endpointEnv: server.URL}, fs: vfs.NewOS(),
+		login: filepath.Join(t.TempDir(), "scribe", "login.json")}
 }
 
 func (c *testCLI) run(args ...string) (code int, stdout, stderr string) {
@@ -178,7 +181,7 @@ func (c *testCLI) run(args ...string) (code int, stdout, stderr string) {
 		a.out.stdout = fullDisk{}
 	}
 	code = a.run(context.Background(), args)
-	if s := errs.String(); (code == exitOK) != (s == "") || strings.Count(s, "\n") > 1 {
+	if s := errs.String(); !c.warns && ((code == exitOK) != (s == "") || strings.Count(s, "\n") > 1) {
 		c.t.Errorf("%v: exit %d with %q on standard error", args, code, s)
 	}
 	return code, out.String(), errs.String()
@@ -302,7 +305,7 @@ func TestVerifyKeepsState(t *testing.T) {
 		t.Errorf("%q", out)
 	}
 	before, err := os.ReadFile(state)
-	if err != nil || !strings.HasPrefix(string(before), "ledger.test\n9\n") {
+	if err != nil || !strings.Contains(string(before), `"checkpoint": "ledger.test\n9\n`) {
 		t.Fatalf("%q, %v", before, err)
 	}
 
@@ -336,32 +339,25 @@ func TestVerifyKeepsState(t *testing.T) {
 	}
 }
 
-// syncFails is a file system on which every Sync fails.
-type syncFails struct{ vfs.FS }
-
-type syncFailsFile struct{ vfs.File }
-
-var errSync = errors.New("no sync today")
-
-func (s syncFails) Create(name string) (vfs.File, error) {
-	f, err := s.FS.Create(name)
-	return syncFailsFile{f}, err
-}
-
-func (syncFailsFile) Sync() error { return errSync }
-
 func TestUnsavedStateIsAFailure(t *testing.T) {
 	_, c := newTestCLI(t)
 	state := filepath.Join(t.TempDir(), "state")
-	c.fs = syncFails{vfs.NewOS()}
+	if err := os.MkdirAll(filepath.Join(state+".tmp", "in the way"), 0o700); err != nil {
+		t.Fatal(err)
+	}
 	if code, _, stderr := c.run("verify", "a", "--state", state); code != exitFailure ||
-		!strings.Contains(stderr, errSync.Error()) {
+		!strings.Contains(stderr, client.ErrStateNotSaved.Error()) {
 		t.Errorf("exit %d, %q", code, stderr)
 	}
 	if _, err := os.Stat(state); err == nil {
 		t.Error("a state file that is not durable replaced the old one")
 	}
-	c.fs = vfs.NewOS() // the leftover temporary file must not get in the way
+	if err := os.RemoveAll(state + ".tmp"); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(state+".tmp", []byte("left by a crash"), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	c.mustRun("verify", "a", "--state", state)
 }
 

@@ -17,10 +17,10 @@ import (
 
 // auditFlags holds the flags of scribe audit.
 type auditFlags struct {
-	bucket, dir, state, policy, metrics string
-	keys                                []string
-	follow                              time.Duration
-	all, noValues                       bool
+	trustFlags
+	bucket, dir, metrics string
+	follow               time.Duration
+	all, noValues        bool
 
 	sourceKeys string // verifier keys taken from the source because none was given
 }
@@ -45,6 +45,7 @@ verifier key and the results of earlier audits. It checks that:
   - the latest checkpoint is signed;
   - the ledger has only grown since the previous checkpoint;
   - every entry and value matches what was signed, by recomputing all hashes;
+  - entry times never decrease;
   - every recorded segment is the sorted form of its entries, which proofs of
     the newest version and of absence rely on.
 Each violation is reported with its segment, file, block, entry and key.
@@ -57,7 +58,8 @@ lost key or a restore, pass the new key.
 --state FILE stores the key, the checkpoint and the audit's progress in a few
 kilobytes. The next audit reads only new entries, and an interrupted audit
 resumes. Keep the file where the ledger's operator cannot change it. --all also
-rereads the entries that were audited before.
+rereads the entries that were audited before. Other commands can use the same
+file, but they wait while an audit runs.
 
 --no-values is for access keys with the auditor role, which cannot read values.
 Everything else is checked, using the hashes of the values.
@@ -82,9 +84,7 @@ be completed, 2 for a usage error.`,
 	f := cmd.Flags()
 	f.StringVar(&ac.flags.bucket, "bucket", "", bucketHelp)
 	f.StringVar(&ac.flags.dir, "data-dir", "", "read the segments in data directory `DIR`, which no node may be using")
-	f.StringArrayVar(&ac.flags.keys, "key", nil, "trusted `VERIFIER_OR_FILE`: a verifier key, or a file of them (repeatable)")
-	f.StringVar(&ac.flags.state, "state", "", "resume from the state in `FILE`, and update it")
-	f.StringVar(&ac.flags.policy, "policy", "", "C2SP tlog-policy `FILE` that lists the witnesses that must have cosigned")
+	ac.flags.addFlags(cmd)
 	f.BoolVar(&ac.flags.all, "all", false, "with --state, also reread the entries that were audited before")
 	f.BoolVar(&ac.flags.noValues, "no-values", false, "check everything except the values, without requesting them")
 	f.DurationVar(&ac.flags.follow, "follow", 0, "repeat the audit at this `INTERVAL` until stopped")
@@ -117,7 +117,7 @@ func (ac *auditCmd) runAudit(ctx context.Context) error {
 	}
 	ac.exit.started = true
 	defer from.close()
-	state, err := ac.env.readAuditState(ac.flags.state)
+	state, err := readAuditState(ac.flags.state)
 	if err != nil {
 		return err
 	}
@@ -132,7 +132,7 @@ func (ac *auditCmd) runAudit(ctx context.Context) error {
 			return err
 		}
 	}
-	if len(opts.Keys) == 0 && (state == nil || len(state.Keys) == 0) {
+	if len(opts.Keys) == 0 && (state == nil || len(state.Keys.Current) == 0) {
 		if opts.Keys, err = from.verifierKeys(ctx); audit.CorruptionReport(err) != nil {
 			return ac.finishAudit(from.name(), "", "", audit.CorruptionReport(err))
 		} else if err != nil {

@@ -3,12 +3,10 @@ package main
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 
 	"github.com/scribe-ledger/scribe/internal/admin/audit"
-	"github.com/scribe-ledger/scribe/vfs"
+	"github.com/scribe-ledger/scribe/internal/security/trust"
 )
 
 // persistentAuditor is an auditor that can keep its state in a file. Audits that share a file take
@@ -16,18 +14,17 @@ import (
 // newer one, and a fork between two audits is detected.
 type persistentAuditor struct {
 	*audit.Auditor
-	env   *environment
 	flags *auditFlags
 	opts  audit.Options
 	saved []byte // the state that this audit last read or wrote
 }
 
 func (ac *auditCmd) newPersistentAuditor(state *audit.State, opts audit.Options) *persistentAuditor {
-	k := &persistentAuditor{env: ac.env, flags: &ac.flags, opts: opts}
+	k := &persistentAuditor{flags: &ac.flags, opts: opts}
 	if ac.flags.state != "" {
 		k.opts.Save = func(s *audit.State) error {
 			k.saved = s.Encode()
-			return writeFile(ac.env.fs, ac.flags.state, k.saved)
+			return trust.Store(ac.flags.state, k.saved)
 		}
 	}
 	if state != nil {
@@ -40,7 +37,7 @@ func (ac *auditCmd) newPersistentAuditor(state *audit.State, opts audit.Options)
 // auditStep runs one audit. known is the previously accepted checkpoint.
 func (k *persistentAuditor) auditStep(ctx context.Context, from auditSource) (known string, r *audit.Report, err error) {
 	if k.flags.state != "" {
-		lock, err := lockState(ctx, k.env.fs, k.flags.state)
+		lock, err := trust.Lock(ctx, k.flags.state)
 		if err != nil {
 			return "", nil, err
 		}
@@ -49,7 +46,7 @@ func (k *persistentAuditor) auditStep(ctx context.Context, from auditSource) (kn
 			return "", nil, err
 		}
 	}
-	known = k.State().Checkpoint.Note
+	known = k.State().Pin.Note
 	r, err = auditOnce(ctx, from, k.Auditor)
 	if err == nil && r.Clean() && !r.Behind {
 		k.opts.All = false // do not reread everything after a reload
@@ -57,14 +54,14 @@ func (k *persistentAuditor) auditStep(ctx context.Context, from auditSource) (kn
 	return known, r, err
 }
 
-// reloadState adopts any state that another audit has saved in the meantime.
+// reloadState adopts any state that another process has saved in the meantime.
 func (k *persistentAuditor) reloadState() error {
-	state, err := k.env.readAuditState(k.flags.state)
+	state, err := readAuditState(k.flags.state)
 	if err != nil || state == nil || bytes.Equal(state.Encode(), k.saved) {
 		return err
 	}
 	// saved keys take precedence over keys from the source
-	if k.flags.sourceKeys != "" && len(state.Keys) > 0 {
+	if k.flags.sourceKeys != "" && len(state.Keys.Current) > 0 {
 		k.opts.Keys = nil
 	}
 	k.saved, err = state.Encode(), k.Close()
@@ -72,19 +69,16 @@ func (k *persistentAuditor) reloadState() error {
 	return err
 }
 
-// readAuditState reads an audit state file. It returns nil if the file does not exist yet.
-func (env *environment) readAuditState(name string) (*audit.State, error) {
+// readAuditState reads a state file. It returns nil if the file does not exist yet.
+func readAuditState(name string) (*audit.State, error) {
 	if name == "" {
 		return nil, nil
 	}
-	b, err := vfs.ReadFile(env.fs, name, audit.MaxStateBytes)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
+	shared, err := trust.Load(name)
+	if err != nil || shared.Pin.Origin == "" {
 		return nil, err
 	}
-	s, err := audit.DecodeState(b)
+	s, err := audit.StateOf(shared)
 	if err != nil {
 		return nil, fmt.Errorf("state file %s: %w; restore it, or remove it to start over", name, err)
 	}

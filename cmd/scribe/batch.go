@@ -14,7 +14,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
-	"github.com/scribe-ledger/scribe/internal/server/config"
+	"github.com/scribe-ledger/scribe/internal/base/plaintext"
 )
 
 // maxBatchOps is the largest batch that any ledger accepts.
@@ -65,7 +65,7 @@ func (bc *batchCmd) run(ctx context.Context, c *client.Client, args []string) er
 	if err != nil {
 		return err
 	}
-	ops, err := parseBatch(config.PlainText(data))
+	ops, err := parseBatch(plaintext.Decode(data))
 	if err != nil {
 		return fmt.Errorf("%w; nothing was written", err)
 	}

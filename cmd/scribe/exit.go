@@ -35,6 +35,8 @@ type exitPolicy struct {
 	writes        bool // the command appends to the ledger
 	hasTrustedKey bool // the command was given a verifier key to check against
 	detailed      bool // set by --detailed-exit-codes
+
+	usesKnownLedgers bool // the command checks against what scribe trust shows
 }
 
 // reportError prints the error that cmd returned and returns the exit status.

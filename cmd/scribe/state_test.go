@@ -1,18 +1,14 @@
 package main
 
 import (
-	"context"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
 
-	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/tlog"
-	"github.com/scribe-ledger/scribe/vfs"
+	"github.com/scribe-ledger/scribe/internal/security/trust"
 )
 
 // newGrowingServer returns the URL of a server whose ledger gains an entry with each proof.
@@ -44,65 +40,9 @@ func TestConcurrentCommandsShareState(t *testing.T) {
 			})
 		}
 		all.Wait()
-		if got, err := os.ReadFile(state); err != nil || string(got) != l.checkpoint() {
-			t.Fatalf("%q, %v, want %q", got, err, l.checkpoint())
+		if got, err := trust.Load(state); err != nil || got.Pin.Note != l.checkpoint() {
+			t.Fatalf("%q, %v, want %q", got.Pin.Note, err, l.checkpoint())
 		}
-	}
-}
-
-// TestNewerStateIsKept covers another command writing to the state file after this one has read it.
-func TestNewerStateIsKept(t *testing.T) {
-	ctx := context.Background()
-	l, _ := newTestCLI(t)
-	c, err := client.New([]string{newGrowingServer(t, l)}, client.Options{Rounds: 1})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.CloseIdleConnections()
-	state := filepath.Join(t.TempDir(), "state")
-	write := func() string {
-		if err := os.WriteFile(state, []byte(l.checkpoint()), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		return l.checkpoint()
-	}
-	verify := func() {
-		if _, err := c.Verify(ctx, "a", client.VerifyOptions{NoValue: true}); err != nil {
-			t.Fatal(err)
-		}
-	}
-	verify()
-	l.size = 9
-	newer := write()
-	if err := saveState(ctx, vfs.NewOS(), state, c, tlog.Checkpoint{}); err != nil {
-		t.Fatal(err)
-	}
-	if got, _ := os.ReadFile(state); string(got) != newer || c.Pin().Size != 9 {
-		t.Errorf("%q, pinned %+v", got, c.Pin())
-	}
-
-	// An older checkpoint is replaced. One from a different history is a fork, and changes nothing.
-	known := c.Pin()
-	verify()
-	l.size = 7
-	write()
-	l.size = 10
-	if err := saveState(ctx, vfs.NewOS(), state, c, known); err != nil {
-		t.Fatal(err)
-	}
-	if got, _ := os.ReadFile(state); string(got) != l.checkpoint() {
-		t.Errorf("%q", got)
-	}
-	known = c.Pin()
-	verify()
-	l.salt = "!"
-	other := write()
-	l.salt = ""
-	if err := saveState(ctx, vfs.NewOS(), state, c, known); !client.Refused(err) {
-		t.Errorf("two histories: %v", err)
-	}
-	if got, _ := os.ReadFile(state); string(got) != other {
-		t.Errorf("%q", got)
 	}
 }
 

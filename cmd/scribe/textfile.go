@@ -4,9 +4,11 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"strings"
 
-	"github.com/scribe-ledger/scribe/internal/server/config"
+	"github.com/scribe-ledger/scribe/internal/base/plaintext"
+	"github.com/scribe-ledger/scribe/vfs"
 )
 
 // privateKeyMark is the prefix of a private signing key.
@@ -32,11 +34,16 @@ func readText(name string, limit int) (string, error) {
 	return text, nil
 }
 
-// plainText applies config.PlainText. It leaves b unchanged if b exceeds limit, so that the parser
+// plainText applies plaintext.Decode. It leaves b unchanged if b exceeds limit, so that the parser
 // still rejects truncated text as too long.
 func plainText(b []byte, limit int) string {
 	if len(b) > limit {
 		return string(b)
 	}
-	return config.PlainText(b)
+	return plaintext.Decode(b)
+}
+
+// writeFile atomically replaces a file with one that only its owner can read.
+func writeFile(files vfs.FS, name string, data []byte) error {
+	return vfs.WriteFileAtomic(files, filepath.ToSlash(filepath.Dir(name)), filepath.Base(name), data)
 }

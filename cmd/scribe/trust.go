@@ -1,6 +1,9 @@
 package main
 
 import (
+	"context"
+	"errors"
+
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
@@ -16,10 +19,46 @@ func (t *trustFlags) addFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringArrayVar(&t.keys, "key", nil, "trusted `VERIFIER_OR_FILE`: a verifier key, or a file of them (repeatable)")
 	f.StringVar(&t.policy, "policy", "", "C2SP tlog-policy `FILE` that lists the witnesses that must have cosigned")
+	f.StringVar(&t.state, "state", "", "keep the ledger's keys and latest checkpoint in `FILE`, and require consistency with them")
 }
 
-// apply configures the client to verify responses as the flags require.
+// apply configures the client to verify responses as the flags require. The client keeps the state
+// file up to date. A state file without keys is a usage error unless there is a key, because the
+// responses would not be verified.
 func (t *trustFlags) apply(env *environment, exit *exitPolicy, c *client.Client) error {
-	_, err := configureTrust(env, exit, c, &verifyFlags{keys: t.keys, policy: t.policy, state: t.state})
-	return err
+	if err := t.configure(env, exit, c); err != nil {
+		return err
+	}
+	if t.state != "" && len(c.Verifiers()) == 0 {
+		return &usageError{"--state requires --key until the file holds the ledger's key"}
+	}
+	return nil
+}
+
+// configure is like apply, but accepts a state file without keys.
+func (t *trustFlags) configure(env *environment, exit *exitPolicy, c *client.Client) error {
+	keys, policy, err := loadTrust(env, exit, t.keys, t.policy)
+	if err != nil {
+		return err
+	}
+	if err := c.SetVerifiers(keys...); err != nil {
+		return err
+	}
+	if policy != nil {
+		c.SetPolicy(policy)
+	}
+	if t.state == "" {
+		return nil
+	}
+	return c.SetStateFile(t.state)
+}
+
+// presentedKeys returns the verifier keys that the server claims to have, or none if it responds
+// without any.
+func presentedKeys(ctx context.Context, c *client.Client) ([]string, error) {
+	keys, err := c.FetchVerifiers(ctx)
+	if errors.As(err, new(*client.Error)) {
+		return nil, nil
+	}
+	return keys, err
 }

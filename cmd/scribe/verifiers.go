@@ -14,9 +14,9 @@ import (
 // maxKeyFileBytes is the maximum size of a file of verifier keys.
 const maxKeyFileBytes = 64 << 10
 
-// loadTrust returns the verifier keys from --key and --policy, and the witness policy, if any. Each
-// --key is a verifier key or a file of them. If there are keys, verification failures get their own
-// exit status.
+// loadTrust returns the verifier keys and the witness policy, if any. Each --key is a verifier key
+// or a file of them. The policy's logs supply the keys only without --key; otherwise they are an
+// additional requirement. If there are keys, verification failures get their own exit status.
 func loadTrust(env *environment, exit *exitPolicy, given []string, policyFile string) (keys []string,
 	policy *witness.Policy, err error) {
 	for _, text := range given {
@@ -34,7 +34,7 @@ func loadTrust(env *environment, exit *exitPolicy, given []string, policyFile st
 		if policy, err = witness.ParsePolicy([]byte(text)); err != nil {
 			return nil, nil, fmt.Errorf("%s: %w", policyFile, err)
 		}
-		for i := range policy.Logs {
+		for i := 0; len(given) == 0 && i < len(policy.Logs); i++ {
 			keys = append(keys, policy.Logs[i].Verifier)
 		}
 		if len(keys) == 0 {
@@ -42,7 +42,7 @@ func loadTrust(env *environment, exit *exitPolicy, given []string, policyFile st
 		}
 	}
 	slices.Sort(keys)
-	keys = slices.Compact(keys) // --key and the policy may list the same key
+	keys = slices.Compact(keys)
 	exit.hasTrustedKey = len(keys) > 0
 	return keys, policy, nil
 }

@@ -13,10 +13,9 @@ import (
 
 // verifyFlags holds the flags of scribe verify.
 type verifyFlags struct {
-	seq, value, state     string
-	keys                  []string
+	trust                 trustFlags
+	seq, value            string
 	save, saveValue, file string
-	policy                string
 	latest                bool
 	span                  client.CompleteOptions
 	opts                  client.VerifyOptions
@@ -24,16 +23,19 @@ type verifyFlags struct {
 
 // verifyCmd implements scribe verify.
 type verifyCmd struct {
-	env  *environment
-	out  *printer
-	exit *exitPolicy
+	env   *environment
+	out   *printer
+	exit  *exitPolicy
+	conn  *connector
+	known knownLedgers
 
 	cmd   *cobra.Command
 	flags verifyFlags
+	trust verifyTrust
 }
 
-func newVerifyCommand(run *runner, env *environment, out *printer, exit *exitPolicy) *cobra.Command {
-	vc := &verifyCmd{env: env, out: out, exit: exit}
+func newVerifyCommand(run *runner, env *environment, out *printer, exit *exitPolicy, known knownLedgers) *cobra.Command {
+	vc := &verifyCmd{env: env, out: out, exit: exit, conn: run.conn, known: known}
 	cmd := &cobra.Command{
 		Use:   "verify KEY | --prefix PREFIX | --proof FILE",
 		Short: "Verify that a version is in the ledger",
@@ -42,8 +44,10 @@ by --seq, and checks it locally without trusting the server. It checks the
 record, the value's hash, the leaf, and the leaf's position in the ledger tree
 and, once sealed, in its segment tree.
 
-By itself, that shows only that the response is self-consistent. These flags tie
-it to the real ledger, and work best together:
+Verify remembers each ledger's key and latest checkpoint, as SSH remembers host
+keys. It trusts them on first use, and fails if a known ledger's history is later
+rewritten. A different ledger at a known address is a warning. scribe trust shows
+and forgets what is remembered. These flags are stricter:
 
 --key gives the verifier key, or a file with it, that must have signed the
 checkpoint. Get it from the ledger's operator, or once from scribe checkpoint
@@ -51,12 +55,10 @@ checkpoint. Get it from the ledger's operator, or once from scribe checkpoint
 
 --policy FILE requires cosignatures from witnesses, which ensure that everyone
 sees the same ledger. FILE is a C2SP tlog-policy, and can also contain the
-ledger's key.
+ledger's key. With --key, both must be satisfied.
 
---state FILE stores the latest checkpoint seen, and every later checkpoint must
-be consistent with it. No entry that it covers can then be changed or dropped
-undetected. The first checkpoint is trusted, so keep the file. Several commands
-can share it, using the lock file FILE.lock.
+--state FILE keeps the keys and the checkpoint in FILE instead, and fails for any
+other ledger. Several commands can share it, using the lock file FILE.lock.
 
 --latest proves which version of KEY is the newest, or that it has none.
 --prefix, --start and --end prove the same for all keys in a range, and list the
@@ -74,13 +76,13 @@ With --key, --policy or --proof, the exit status is 5 if verification fails, and
 1 if it could not be completed.`,
 		Example: `  scribe verify greeting
   scribe checkpoint --key > ledger.key
-  scribe verify greeting --key ledger.key --state ledger.checkpoint
+  scribe verify greeting --key ledger.key --state ledger.trust
   scribe verify greeting --key ledger.key --save greeting.tlog-proof --save-value greeting.txt
   scribe verify --proof greeting.tlog-proof --key ledger.key --value @greeting.txt
   scribe verify greeting --key ledger.key --latest
   scribe verify --prefix orders/ --key ledger.key
   scribe verify greeting --seq 0 --no-value --json
-  scribe verify greeting --bucket s3://archive/ledger --state ledger.checkpoint`,
+  scribe verify greeting --bucket s3://archive/ledger --state ledger.trust`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if isRangeProof(cmd) {
 				return cobra.ExactArgs(0)(cmd, args)
@@ -94,9 +96,7 @@ With --key, --policy or --proof, the exit status is 5 if verification fails, and
 	vc.cmd = cmd
 	f := cmd.Flags()
 	f.StringVar(&vc.flags.seq, "seq", "", "verify the version with this seq instead of the newest")
-	f.StringArrayVar(&vc.flags.keys, "key", nil, "trusted `VERIFIER_OR_FILE`: a verifier key, or a file of them (repeatable)")
-	f.StringVar(&vc.flags.policy, "policy", "", "C2SP tlog-policy `FILE` that lists the witnesses that must have cosigned")
-	f.StringVar(&vc.flags.state, "state", "", "store the latest checkpoint in `FILE`, and require consistency with it")
+	vc.flags.trust.addFlags(cmd)
 	f.StringVar(&vc.flags.value, "value", "", "expected `VALUE` (or - or @FILE) to check instead of the server's")
 	f.BoolVar(&vc.flags.opts.NoValue, "no-value", false, "do not fetch the value to check its hash")
 	f.StringVar(&vc.flags.save, "save", "", "write a portable proof to `FILE`, conventionally named *.tlog-proof")
@@ -138,45 +138,41 @@ func (vc *verifyCmd) verifyKey(ctx context.Context, c *client.Client, key string
 			return err
 		}
 	}
-	known, err := configureTrust(vc.env, vc.exit, c, &vc.flags)
-	if err != nil {
+	if err := vc.establishTrust(ctx, c); err != nil {
 		return err
 	}
 	if vc.flags.latest {
-		return vc.verifyLatest(ctx, c, key, known)
+		return vc.verifyLatest(ctx, c, key)
 	}
-	e, err := c.Verify(ctx, key, vc.flags.opts)
-	if err == nil && vc.flags.state != "" {
-		err = saveState(ctx, vc.env.fs, vc.flags.state, c, known)
+	e, err := vc.verifyVersion(ctx, c, key)
+	if err == nil {
+		var file string
+		if file, err = vc.rememberLedger(ctx, c); file != "" {
+			e.Steps = append(e.Steps, client.Step{Name: "state", Detail: "the checkpoint is remembered in " + file})
+		}
 	}
 	if err == nil {
 		err = vc.flags.saveEvidence(e)
 	}
-	printed := vc.printEvidence(key, e, err == nil)
+	printed := vc.printEvidence(key, e, err)
 	if err != nil {
 		return fmt.Errorf("%s: %w", humanize.Key(key), err)
 	}
 	return printed
 }
 
-// configureTrust gives the client the verifier keys, the witness policy and the checkpoint from the
-// state file. It returns that checkpoint.
-func configureTrust(env *environment, exit *exitPolicy, c *client.Client, v *verifyFlags) (known tlog.Checkpoint, err error) {
-	keys, policy, err := loadTrust(env, exit, v.keys, v.policy)
-	if err != nil {
-		return known, err
+// verifyVersion verifies the version that the flags select. It does not skip a value that the
+// server withholds, because a server could hide a modified value that way.
+func (vc *verifyCmd) verifyVersion(ctx context.Context, c *client.Client, key string) (*client.Evidence, error) {
+	e, err := c.Verify(ctx, key, vc.flags.opts)
+	if e == nil {
+		return nil, err
 	}
-	if err := c.SetVerifiers(keys...); err != nil {
-		return known, err
+	e.Signed = e.Signed && vc.trust.keyed
+	if client.IsCode(err, client.CodeForbidden) && !e.ValueChecked && !vc.flags.opts.NoValue {
+		err = fmt.Errorf("%w; the auditor role cannot read values: add --no-value, or give the expected one with --value", err)
 	}
-	if policy != nil {
-		c.SetPolicy(policy)
-	}
-	if v.state != "" {
-		known, err = readState(env.fs, v.state)
-		c.SetPin(known)
-	}
-	return known, err
+	return e, err
 }
 
 // saveEvidence writes the files requested by --save and --save-value.
@@ -201,7 +197,7 @@ func (v *verifyFlags) saveEvidence(e *client.Evidence) error {
 
 // verifyFile verifies a portable proof without a server.
 func (vc *verifyCmd) verifyFile(args []string) error {
-	keys, policy, err := loadTrust(vc.env, vc.exit, vc.flags.keys, vc.flags.policy)
+	keys, policy, err := loadTrust(vc.env, vc.exit, vc.flags.trust.keys, vc.flags.trust.policy)
 	if err != nil {
 		return err
 	}
@@ -226,7 +222,7 @@ func (vc *verifyCmd) verifyFile(args []string) error {
 			err = e.CheckValue(value)
 		}
 	}
-	printed := vc.printEvidence(string(e.Record.Key), e, err == nil)
+	printed := vc.printEvidence(string(e.Record.Key), e, err)
 	if err != nil {
 		return fmt.Errorf("%s: %w", vc.flags.file, err)
 	}

@@ -47,8 +47,8 @@ type extentJSON struct {
 	Signed   bool   `json:"signed"`
 }
 
-func (vc *verifyCmd) extentOf(asOf uint64, under, known tlog.Checkpoint) extentJSON {
-	return extentJSON{true, asOf, under.Size, under.Root.String(), known.Origin != "", vc.exit.hasTrustedKey}
+func (vc *verifyCmd) extentOf(asOf uint64, under tlog.Checkpoint) extentJSON {
+	return extentJSON{true, asOf, under.Size, under.Root.String(), vc.trust.pinned, vc.trust.keyed}
 }
 
 // printConclusion prints the last line: the finding and its extent, or doc as JSON.
@@ -71,14 +71,14 @@ type versionJSON struct {
 	Written *recordJSON `json:"written,omitempty"`
 }
 
-func (vc *verifyCmd) verifyLatest(ctx context.Context, c *client.Client, key string, known tlog.Checkpoint) error {
+func (vc *verifyCmd) verifyLatest(ctx context.Context, c *client.Client, key string) error {
 	l, err := c.VerifyLatest(ctx, key, client.LatestOptions{SealedOnly: vc.exit.offline})
 	e := &client.Evidence{}
 	switch {
 	case err != nil:
 	case l.Newest != nil:
 		vc.flags.opts.Seq = &l.Newest.Seq
-		if e, err = c.Verify(ctx, key, vc.flags.opts); err == nil && e.Leaf != l.Newest.LeafHash() {
+		if e, err = vc.verifyVersion(ctx, c, key); err == nil && e.Leaf != l.Newest.LeafHash() {
 			err = &client.ProofError{Step: "segment",
 				Err: fmt.Errorf("the segment's record of entry %d does not match the ledger's", l.Newest.Seq)}
 		}
@@ -87,8 +87,8 @@ func (vc *verifyCmd) verifyLatest(ctx context.Context, c *client.Client, key str
 	case vc.flags.saveValue != "":
 		err = errors.New("cannot save the value: the key has no version")
 	}
-	if err == nil && vc.flags.state != "" {
-		err = saveState(ctx, vc.env.fs, vc.flags.state, c, known)
+	if err == nil {
+		_, err = vc.rememberLedger(ctx, c)
 	}
 	if err == nil {
 		err = vc.flags.saveEvidence(e)
@@ -101,7 +101,7 @@ func (vc *verifyCmd) verifyLatest(ctx context.Context, c *client.Client, key str
 		version.Seq, version.Written = &r.Seq, newRecordJSON(r)
 		finding = fmt.Sprintf("entry %d, a %s, is the newest version of %s", r.Seq, r.Op, humanize.Key(key))
 	}
-	x := vc.extentOf(l.AsOf, l.Checkpoint, known)
+	x := vc.extentOf(l.AsOf, l.Checkpoint)
 	return vc.printConclusion(finding, x, struct {
 		versionJSON
 		Found        bool `json:"found"`
@@ -113,8 +113,7 @@ func (vc *verifyCmd) verifyLatest(ctx context.Context, c *client.Client, key str
 // verifyRange lists the live keys in a range as their proofs arrive. Only the last line confirms
 // that the list is complete.
 func (vc *verifyCmd) verifyRange(ctx context.Context, c *client.Client) error {
-	known, err := configureTrust(vc.env, vc.exit, c, &vc.flags)
-	if err != nil {
+	if err := vc.establishTrust(ctx, c); err != nil {
 		return err
 	}
 	vc.flags.span.SealedOnly = vc.exit.offline
@@ -132,15 +131,13 @@ func (vc *verifyCmd) verifyRange(ctx context.Context, c *client.Client) error {
 			return err
 		}
 		sum.Live, sum.Deleted = sum.Live+live, sum.Deleted+len(p.Newest)-live
-		sum.extentJSON = vc.extentOf(p.AsOf, p.Checkpoint, known)
+		sum.extentJSON = vc.extentOf(p.AsOf, p.Checkpoint)
 	}
 	if !sum.Verified {
 		return &usageError{"the range is empty: --start must be less than --end, and the range must overlap --prefix"}
 	}
-	if vc.flags.state != "" {
-		if err := saveState(ctx, vc.env.fs, vc.flags.state, c, known); err != nil {
-			return err
-		}
+	if _, err := vc.rememberLedger(ctx, c); err != nil {
+		return err
 	}
 	return vc.printConclusion(fmt.Sprintf("the range has %d live and %d deleted keys, and no others,", sum.Live,
 		sum.Deleted), sum.extentJSON, sum)

@@ -11,20 +11,23 @@ import (
 )
 
 // printEvidence prints the verification steps. For a failed proof it prints the steps that passed,
-// and the caller prints the error.
-func (vc *verifyCmd) printEvidence(key string, e *client.Evidence, ok bool) error {
+// and the caller prints the error. A verification that could not be completed has no verdict.
+func (vc *verifyCmd) printEvidence(key string, e *client.Evidence, failure error) error {
 	if e == nil {
 		return nil
 	}
 	if vc.out.json {
-		return vc.printEvidenceJSON(key, e, ok)
+		return vc.printEvidenceJSON(key, e, failure == nil)
 	}
 	for _, s := range e.Steps {
 		fmt.Fprintf(vc.out.stdout, "ok    %-10s  %s\n", s.Name, s.Detail)
 	}
-	if !ok {
+	if client.Refused(failure) {
 		_, err := fmt.Fprintln(vc.out.stdout, "FAIL")
 		return err
+	}
+	if failure != nil {
+		return nil
 	}
 	_, err := fmt.Fprintf(vc.out.stdout, "%s: entry %d of %s is in the ledger of %d entries, root %s\n",
 		vc.describeVerdict(e.Pinned || e.Signed), e.Record.Seq, humanize.Key(key), e.Checkpoint.Size, e.Checkpoint.Root)

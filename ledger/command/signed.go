@@ -23,7 +23,7 @@ type Signers struct {
 
 // EncodeSigned returns the command for a signed checkpoint, with a zero timestamp.
 func EncodeSigned(s Signed) ([]byte, error) {
-	if s.Note == "" || len(s.Note) > tlog.MaxCheckpointBytes {
+	if s.Note == "" || len(s.Note) > tlog.MaxIssuedCheckpointBytes {
 		return nil, fmt.Errorf("ledger: invalid signed checkpoint size of %d bytes", len(s.Note))
 	}
 	b := make([]byte, HeaderBytes, HeaderBytes+1+len(s.Note))
@@ -47,7 +47,7 @@ func EncodeSigners(s Signers) ([]byte, error) {
 }
 
 func decodeSigned(d *wire.Decoder) Signed {
-	return Signed{Shown: d.Bool(), Note: decodeNote(d, tlog.MaxCheckpointBytes)}
+	return Signed{Shown: d.Bool(), Note: decodeNote(d, tlog.MaxIssuedCheckpointBytes)}
 }
 
 func decodeSigners(d *wire.Decoder) Signers {

@@ -10,7 +10,7 @@ import (
 )
 
 func TestSignedRoundTrip(t *testing.T) {
-	for _, s := range []Signed{{Note: "a"}, {Shown: true, Note: strings.Repeat("b", tlog.MaxCheckpointBytes)}} {
+	for _, s := range []Signed{{Note: "a"}, {Shown: true, Note: strings.Repeat("b", tlog.MaxIssuedCheckpointBytes)}} {
 		data, err := EncodeSigned(s)
 		if err != nil {
 			t.Fatal(err)

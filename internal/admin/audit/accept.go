@@ -26,7 +26,7 @@ type Source interface {
 // with the reason in r. If mayLag is set, a checkpoint older than the previous one is not a
 // finding.
 func (a *Auditor) acceptCheckpoint(ctx context.Context, s Source, mayLag bool, r *Report) (*treeCursor, error) {
-	if len(a.state.Keys) == 0 {
+	if len(a.state.Keys.Current) == 0 {
 		return nil, ErrNoKey
 	}
 	note, err := s.Checkpoint(ctx)
@@ -52,32 +52,58 @@ func (a *Auditor) acceptCheckpoint(ctx context.Context, s Source, mayLag bool, r
 	if err != nil {
 		return nil, err
 	}
+	// Another user of the state may have pinned a checkpoint that is not published yet.
+	pin := a.state.Pin
+	lags := c.Origin == pin.Origin && was.Size <= c.Size && c.Size < pin.Size
+	if lags && (problem != "" || !isFeed(s)) {
+		r.Checkpoint, r.Behind = c, true
+		return nil, nil
+	}
 	if problem != "" {
 		return reject(KindCheckpoint, problem)
 	}
 	if a.opts.Policy != nil {
-		if err := a.opts.Policy(note, keys); err != nil {
+		if err := a.opts.Policy(note, keys.Permanent()); err != nil {
 			return reject(KindCheckpoint, err.Error())
 		}
 	}
 	r.Checkpoint = c
+	if lags {
+		_, proof, err := s.Consistency(ctx, c.Size, pin.Size)
+		if err != nil {
+			return nil, fmt.Errorf("checking against the pinned checkpoint of %d entries: %w", pin.Size, err)
+		}
+		if merkle.VerifyConsistency(c.Size, pin.Size, c.Root, pin.Root, proof) != nil {
+			return reject(KindHistory, fmt.Sprintf("its %d entries are not the first of the %d seen before; keep both "+
+				"checkpoints as evidence", c.Size, pin.Size))
+		}
+	} else {
+		was, pin = pin, sign.Signed{Checkpoint: c, Note: note}
+	}
 	p := &treeCursor{tree: s, to: c, frontier: a.state.currentFrontier()}
 	if problem, err = findInconsistency(ctx, p, was.Checkpoint); err != nil {
 		return nil, err
 	}
 	if was.Origin != "" && was.Origin != c.Origin {
-		if problem, err = checkFailover(ctx, s, p, was.Checkpoint, slices.Concat(a.state.Keys, keys), problem); err != nil {
+		if problem, err = checkFailover(ctx, s, p, was.Checkpoint, slices.Concat(a.state.Keys.Permanent(), keys.Permanent()), problem); err != nil {
 			return nil, err
 		}
 	}
 	if problem != "" {
 		return reject(KindHistory, problem+"; keep both checkpoints as evidence")
 	}
-	if !slices.Equal(keys, a.state.Keys) {
-		r.NewKeys = keys
+	if !slices.Equal(keys.Permanent(), a.state.Keys.Permanent()) {
+		r.NewKeys = keys.Permanent()
 	}
-	a.state.Keys, a.state.Checkpoint, a.state.Source = keys, sign.Signed{Checkpoint: c, Note: note}, s.Name()
+	a.state.Keys, a.state.Pin = keys, pin
+	a.state.Checkpoint, a.state.Source = sign.Signed{Checkpoint: c, Note: note}, s.Name()
 	return p, a.saveState()
+}
+
+// isFeed reports whether s is a server, which can prove sizes beyond its checkpoint.
+func isFeed(s Source) bool {
+	_, ok := s.(Feed)
+	return ok
 }
 
 // findInconsistency explains why p's checkpoint does not extend an earlier checkpoint, which is

@@ -3,15 +3,14 @@ package audit
 import (
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // Options configures an Auditor.
 type Options struct {
-	// Keys are the log's trusted public keys. They replace the keys in the state, unless the state
-	// started from the same keys, in which case their successors remain trusted.
+	// Keys are the log's trusted public keys. They replace the keys in the state, but a key that
+	// the state knows to be retired stands for its successor.
 	Keys []string
 	// All re-reads the entries that the state marks as audited. The ledger must still be consistent
 	// with the state's checkpoint.
@@ -49,11 +48,9 @@ func New(state *State, opts Options) *Auditor {
 	if state != nil {
 		a.state = *state
 	}
-	if given := slices.Compact(slices.Sorted(slices.Values(opts.Keys))); len(given) > 0 && !slices.Equal(given, a.state.Given) {
-		a.state.Keys, a.state.Given = given, given
-	}
+	a.state.Keys = a.state.Keys.WithGiven(opts.Keys)
 	if opts.All || a.state.NoValues && !opts.NoValues {
-		a.state.Edge, a.state.Sorted, a.state.NoValues = nil, nil, false
+		a.state.Edge, a.state.Sorted, a.state.LastTime, a.state.NoValues = nil, nil, nil, false
 	}
 	return a
 }
@@ -69,7 +66,11 @@ func (a *Auditor) State() *State {
 
 // saveProgress records the entries up to p's frontier as audited. They must be a proven prefix of
 // p's checkpoint.
-func (a *Auditor) saveProgress(p *treeCursor, sorted []tlog.Descriptor) error {
+func (a *Auditor) saveProgress(p *treeCursor, sorted []tlog.Descriptor, times *timeCheck) error {
+	a.state.LastTime = nil
+	if times.last != nil && times.next == p.frontier.Size() {
+		a.state.LastTime = new(*times.last)
+	}
 	edge := p.frontier
 	a.state.Edge, a.state.Sorted = &edge, sorted
 	a.state.NoValues = a.opts.NoValues

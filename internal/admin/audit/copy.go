@@ -71,7 +71,7 @@ func (a *Auditor) Copy(ctx context.Context, c Copy) (*Report, error) {
 		return r.finishWithError(err)
 	}
 	s := &copyAudit{a: a, copy: c, p: p, r: r, sorted: make(map[span]merkle.Hash), settled: make(map[span]bool),
-		leaves: seqSorter{newScratch: a.opts.Scratch}}
+		leaves: seqSorter{newScratch: a.opts.Scratch, times: a.startTimeCheck(p.to.Size)}}
 	s.tiles.bucket, _ = c.(*Bucket)
 	for _, d := range a.state.Sorted {
 		s.sorted[span{d.FirstSeq, d.LastSeq}] = d.Root
@@ -186,5 +186,5 @@ func (s *copyAudit) saveIfVerified() error {
 	if !s.r.Clean() || s.p.proofMissing || len(s.broken) > 0 || len(s.records) > 0 || s.p.frontier.Size() <= s.r.Before || s.p.provenSize != s.p.frontier.Size() {
 		return nil
 	}
-	return s.a.saveProgress(s.p, s.unrecordedRoots())
+	return s.a.saveProgress(s.p, s.unrecordedRoots(), &s.leaves.times)
 }

@@ -57,7 +57,7 @@ func (x *diagnosis) readSalvageable(ctx context.Context, f *forest) (found walkR
 		if stored, err := x.t.Leaf(ordinal); err == nil && stored != leaf && len(x.mismatched) < maxReported {
 			x.mismatched = append(x.mismatched, mismatchedLeaf{ordinal, e.Seq, bytes.Clone(e.Key), stored})
 		}
-		if err := leaves.addLeaf(e.Seq, &leaf); err != nil {
+		if err := leaves.addEntry(e.Seq, &leaf, e.Time); err != nil {
 			return err
 		}
 		if r, err := parseRecord(&e.Record, e.Value); err == nil && e.Op == tlog.OpSegment {

@@ -12,6 +12,7 @@
 //   - The checkpoint is signed by a trusted key and is consistent with the previous one.
 //   - Every new entry, including its value, is the one that the log signed. All leaf hashes are
 //     recomputed from the values.
+//   - Every new entry has a canonical record, and its time is not before its predecessor's.
 //   - Every new segment entry (op 3), including those of compactions, records the root of its
 //     entries in sorted order. Proofs that a key is absent or that a version is the latest depend
 //     on this but cannot establish it.
@@ -32,7 +33,7 @@
 //
 // # Resource usage
 //
-// Memory use is about 100 MiB regardless of the ledger's size. Temporary files take 34 bytes per
+// Memory use is about 100 MiB regardless of the ledger's size. Temporary files take 42 bytes per
 // entry of the segment file being read, or about 60 bytes per entry from a server, up to 4 GiB plus
 // the entries of a compaction being checked. The state is a few kilobytes. It is saved after each
 // segment or every 65,536 entries, and an interrupted audit resumes from there.

@@ -32,6 +32,7 @@ type feedAudit struct {
 	records []segmentRecord
 	leaves  []merkle.Hash
 	leaf    leafHasher
+	times   timeCheck
 	total   uint64
 }
 
@@ -48,7 +49,7 @@ func (a *Auditor) Feed(ctx context.Context, feed Feed) (*Report, error) {
 		return r, err
 	}
 	a.runs.newScratch = a.opts.Scratch
-	s := &feedAudit{a: a, feed: feed, p: p, r: r, total: p.to.Size - p.frontier.Size()}
+	s := &feedAudit{a: a, feed: feed, p: p, r: r, total: p.to.Size - p.frontier.Size(), times: a.startTimeCheck(p.to.Size)}
 	if err = s.run(ctx); err != nil || !r.Clean() {
 		err = errors.Join(err, a.runs.close()) // the runs may contain unverified entries
 	}
@@ -57,12 +58,15 @@ func (a *Auditor) Feed(ctx context.Context, feed Feed) (*Report, error) {
 
 func (s *feedAudit) run(ctx context.Context) error {
 	a, p := s.a, s.p
+	if err := s.recoverLastTime(ctx); err != nil {
+		return err
+	}
 	for p.provenSize = p.frontier.Size(); p.frontier.Size() < p.to.Size && !p.ended && !s.r.More; {
 		if err := s.auditBatch(ctx, min(p.frontier.Size()+cmp.Or(a.opts.BatchEntries, defaultBatchEntries), p.to.Size)); err != nil {
 			return err
 		}
 		if s.r.Clean() && !p.proofMissing {
-			if err := a.saveProgress(p, nil); err != nil {
+			if err := a.saveProgress(p, nil, &s.times); err != nil {
 				return err
 			}
 		}
@@ -125,6 +129,7 @@ func (s *feedAudit) readEntries(ctx context.Context, p *treeCursor, to uint64, f
 // recordEntry updates the statistics for an entry read for the first time, and collects it if it is
 // a segment entry.
 func (s *feedAudit) recordEntry(e *sstable.Entry) {
+	s.times.add(e.Seq, e.Time)
 	s.r.ValueBytes += uint64(len(e.Value))
 	if s.r.Entries++; s.r.Entries%merkle.TileWidth == 0 || s.r.Entries == s.total {
 		s.a.reportProgress(s.r.Entries, s.total)
@@ -152,6 +157,7 @@ func (s *feedAudit) verifyLeaves(ctx context.Context, p *treeCursor, first uint6
 	if err != nil {
 		return err
 	}
+	s.times.report(s.r, u.isEmpty() && !p.proofMissing, "", s.feed.Name())
 	s.r.More = s.r.More || u.more || p.ended && len(u.changed) == 0
 	for _, c := range u.changed {
 		f := Finding{Kind: KindEntry, File: s.feed.Name(), Seq: &c.first, Problem: "the entry's record and value are not what the log has signed"}

@@ -19,6 +19,7 @@ const (
 	KindHistory    Kind = "history"    // the checkpoint is inconsistent with the previous one
 	KindEntry      Kind = "entry"      // an entry differs from the one that the log signed
 	KindSegment    Kind = "segment"    // a segment's recorded root does not match its entries
+	KindInvariant  Kind = "invariant"  // the log has signed entries that break one of its rules
 	KindFile       Kind = "file"       // a file or object is corrupt
 	KindTree       Kind = "tree"       // stored ledger tree hashes do not match the entries
 )

@@ -6,9 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/security/trust"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/sign"
@@ -16,81 +16,64 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// signersOf returns the keys to trust from now on, given the checkpoint in note. If successors of
-// the trusted keys signed the checkpoint, it returns the successors. If a trusted key signed it, it
-// returns the trusted keys. Otherwise problem explains why the checkpoint is not trusted. An error
+// signersOf returns the keys to trust from now on, given the checkpoint in note. It follows key
+// changes as far as the resulting keys have signed the checkpoint, because a copy can hold changes
+// that are newer than its checkpoint. If no trusted key signed, problem explains why. An error
 // means that the source could not be read.
-func signersOf(ctx context.Context, s Source, note string, trusted []string) (keys []string, problem string, err error) {
-	_, err = sign.Open(note, trusted...)
+func signersOf(ctx context.Context, s Source, note string, trusted trust.Keys) (keys trust.Keys, problem string, err error) {
+	_, err = sign.Open(note, trusted.Permanent()...)
 	signed := err == nil
-	// with several keys, one may have been retired
-	if signed && len(trusted) == 1 || !signed && !errors.Is(err, sign.ErrUnsigned) {
+	if signed && !trusted.MayBeOutdated(note) || !signed && !errors.Is(err, sign.ErrUnsigned) {
 		return trusted, "", err
 	}
 	c, signatures, _ := tlog.ParseCheckpoint(note) // Open has already parsed it
 	if signatures == "" {
-		return nil, fmt.Sprintf("the checkpoint of %d entries is not signed at all", c.Size), nil
+		return keys, fmt.Sprintf("the checkpoint of %d entries is not signed at all", c.Size), nil
 	}
 	changes, err := s.KeyChanges(ctx)
-	keys, claim := followKeyChanges(changes, note, trusted)
-	switch {
-	case keys != nil:
-		return keys, "", nil
-	case signed:
-		return trusted, "", nil
-	case err != nil:
-		return nil, "", fmt.Errorf("no trusted key has signed the checkpoint, and it is not known whether the keys have changed: %w", err)
+	changes = sign.InOrder(changes) // an archive lists successions after the changes that are entries
+	keys, next := trusted, trusted
+	for _, text := range changes {
+		next = next.Follow(text)
+		if _, err := sign.Open(note, next.Permanent()...); err == nil {
+			keys, signed = next, true
+		}
 	}
-	if sign.Precedes(c.Origin, trusted) {
-		return nil, fmt.Sprintf("the checkpoint of %s is not signed by a trusted key; its origin is from before a "+
+	switch {
+	case signed:
+		return keys, "", nil
+	case err != nil:
+		return keys, "", fmt.Errorf("no trusted key has signed the checkpoint, and it is not known whether the keys have changed: %w", err)
+	case sign.Precedes(c.Origin, trusted.Permanent()):
+		return keys, fmt.Sprintf("the checkpoint of %s is not signed by a trusted key; its origin is from before a "+
 			"failover or restore: query a member of the new cluster", c.Origin), nil
 	}
-	return nil, fmt.Sprintf("the checkpoint of %s is not signed by a trusted key; %s: ask the ledger's operator for its key", c.Origin, claim), nil
+	return keys, fmt.Sprintf("the checkpoint of %s is not signed by a trusted key; %s: ask the ledger's operator for its key",
+		c.Origin, describeClaim(changes, c.Origin, next)), nil
 }
 
-// followKeyChanges follows changes from the trusted keys to the first keys that signed note. If no
-// chain of changes leads to a signer, claim holds the unverified explanation that the changes
-// offer.
-func followKeyChanges(changes []string, note string, trusted []string) (keys []string, claim string) {
-	var signers []sign.Public
-	for _, k := range trusted {
-		signers = append(signers, sign.Public{Verifier: k})
-	}
-	claim = "no chain of key changes leads from a trusted key to its signer"
-	origin, _, _ := strings.Cut(note, "\n")
-	if known, _, _ := strings.Cut(trusted[0], "+"); origin != known {
+// describeClaim returns the unverified explanation that changes offer for a checkpoint of origin
+// that none of the trusted keys has signed.
+func describeClaim(changes []string, origin string, trusted trust.Keys) string {
+	claim := "no chain of key changes leads from a trusted key to its signer"
+	if known := trusted.Current[0].Origin(); origin != known {
 		claim = "the trusted origin is " + known + ", and a restore or recovery gives a ledger a new key"
 	}
-	// an archive lists successions after the changes that are entries
-	for _, text := range sign.InOrder(changes) {
-		change, signed, err := sign.ParseChange(text, sign.VerifiersOf(signers)...)
-		if err != nil {
-			continue // clients of an unprotected ledger can write anything under this key
-		}
-		next, ok := sign.HandOver(signers, &change, signed)
+	for _, text := range changes {
+		change, _, err := sign.ParseChange(text)
 		end, failedOver := change.End()
-		if failedOver {
-			next, ok = sign.Succeed(signers, &change, signed)
-		}
+		unknown := !slices.ContainsFunc(trusted.Current, func(k sign.Public) bool { return k.Origin() == change.Origin })
 		switch {
-		case ok:
-			// Drop a key as soon as it has an expiry. Its successor also signs, so no clock is
-			// needed.
-			signers = slices.DeleteFunc(next, func(k sign.Public) bool { return k.Until != 0 })
-			keys = sign.VerifiersOf(signers)
-			if _, err := sign.Open(note, keys...); err == nil {
-				return keys, ""
-			}
-		case change.Former.Origin != "" && !slices.ContainsFunc(trusted, func(k string) bool { return strings.HasPrefix(k, change.Origin+"+") }):
+		case err != nil, slices.Contains(trusted.Changes, text): // clients of an unprotected ledger can write anything under this key
+		case failedOver && unknown:
+			claim = fmt.Sprintf("it claims that it has failed over with the first %d entries of %s, but no trusted key has signed that claim", end.Size, end.Origin)
+		case change.Former.Origin != "" && unknown:
 			claim = fmt.Sprintf("it claims to have been restored from the first %d entries of %s", change.Former.Size, change.Former.Origin)
-			if failedOver {
-				claim = fmt.Sprintf("it claims that it has failed over with the first %d entries of %s, but no trusted key has signed that claim", end.Size, end.Origin)
-			}
 		case change.Reason == sign.Lost:
 			claim = "it claims that a key was lost"
 		}
 	}
-	return nil, claim
+	return claim
 }
 
 // maxKeyChanges limits the number of key changes read. The oldest are omitted.

@@ -76,7 +76,7 @@ func TestCorruptKeyInState(t *testing.T) {
 	l.Fill(10)
 	l.publish()
 	_, s := l.audit(nil, Options{})
-	s.Keys = []string{"rubbish"}
+	s.Keys.Current = []sign.Public{{Verifier: "rubbish"}}
 	if _, err := DecodeState(s.Encode()); !errors.Is(err, ErrState) {
 		t.Error(err)
 	}

@@ -2,6 +2,7 @@ package audit
 
 import (
 	"cmp"
+	"encoding/binary"
 	"io"
 	"slices"
 
@@ -17,8 +18,8 @@ type Scratch interface {
 
 const (
 	bucketEntries = 1 << 16
-	spillBytes    = 2 + merkle.HashSize // index within the bucket, leaf hash
-	// memoryEntries is the number of leaves sorted in memory, at 34 bytes each. Larger segments use
+	spillBytes    = 2 + merkle.HashSize + 8 // index within the bucket, leaf hash, time
+	// memoryEntries is the number of leaves sorted in memory, at 42 bytes each. Larger segments use
 	// a file, which is no slower as long as the page cache can hold it.
 	memoryEntries = 1 << 20
 	// spillMemory is the total size of the buckets' write buffers. Each buffer is clamped to
@@ -31,8 +32,10 @@ const (
 // so no step touches much memory. The buckets of a large segment are spilled to a scratch file.
 type seqSorter struct {
 	newScratch func() (Scratch, error)
-	memory     uint64 // maximum entries in memory; the default is memoryEntries
+	memory     uint64    // maximum entries in memory; the default is memoryEntries
+	times      timeCheck // receives the entries' times as their buckets are read
 
+	micros         []int64 // times of the last bucket returned
 	first, count   uint64
 	next           uint64        // next bucket to return
 	leaves         []merkle.Hash // the last bucket returned
@@ -81,9 +84,12 @@ func (o *seqSorter) close() error {
 	return err
 }
 
-// addLeaf adds the leaf of entry seq. A duplicate or out-of-range seq is reported as corruption;
-// any other error comes from the scratch file.
-func (o *seqSorter) addLeaf(seq uint64, leaf *merkle.Hash) error {
+// addLeaf is addEntry for an entry that is read again, whose time has already been checked.
+func (o *seqSorter) addLeaf(seq uint64, leaf *merkle.Hash) error { return o.addEntry(seq, leaf, 0) }
+
+// addEntry adds the leaf and time of entry seq. A duplicate or out-of-range seq is reported as
+// corruption; any other error comes from the scratch file.
+func (o *seqSorter) addEntry(seq uint64, leaf *merkle.Hash, micros int64) error {
 	at := seq - o.first
 	if at >= o.count {
 		return corruptionf("", "entry %d is not among the %d entries starting at %d", seq, o.count, o.first)
@@ -93,6 +99,7 @@ func (o *seqSorter) addLeaf(seq uint64, leaf *merkle.Hash) error {
 		o.waiting[b] = make([]byte, 0, o.spillThreshold+spillBytes)
 	}
 	w := append(append(o.waiting[b], byte(at>>8), byte(at)), leaf[:]...)
+	w = binary.BigEndian.AppendUint64(w, uint64(micros))
 	o.waiting[b] = w
 	if len(w) > bucketEntries*spillBytes {
 		return o.duplicateError(b)
@@ -140,12 +147,19 @@ func (o *seqSorter) nextBucket() ([]merkle.Hash, error) {
 	n := min(bucketEntries, o.count-at)
 	o.leaves, o.former = slices.Grow(o.former[:0], bucketEntries)[:n], o.leaves
 	clear(o.leaves)
+	o.micros = slices.Grow(o.micros[:0], int(n))[:n]
 	for ; len(gathered) > 0; gathered = gathered[spillBytes:] {
 		place := uint64(gathered[0])<<8 | uint64(gathered[1])
 		if o.leaves[place] != (merkle.Hash{}) {
 			return nil, corruptionf("", "duplicate entry %d", o.first+at+place)
 		}
-		o.leaves[place] = merkle.Hash(gathered[2:spillBytes])
+		o.leaves[place] = merkle.Hash(gathered[2:])
+		o.micros[place] = int64(binary.BigEndian.Uint64(gathered[2+merkle.HashSize:]))
+	}
+	for i, t := range o.micros {
+		if o.leaves[i] != (merkle.Hash{}) {
+			o.times.add(o.first+at+uint64(i), t)
+		}
 	}
 	return o.leaves, nil
 }

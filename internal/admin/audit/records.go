@@ -78,6 +78,8 @@ func (s *copyAudit) computeMergedRoot(ctx context.Context, at span, segments []S
 		}
 		from = append(from, &tableStream{it: t.ByOrdinal(sstable.ScanOptions{NoFill: true}), file: file})
 	}
+	defer func(times timeCheck) { s.leaves.times = times }(s.leaves.times)
+	s.leaves.times = timeCheck{} // these entries have been checked
 	if err := s.leaves.startSegment(at.first, at.last-at.first+1); err != nil {
 		return err
 	}

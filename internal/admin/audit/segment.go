@@ -64,6 +64,7 @@ func (s *copyAudit) verifySegment(ctx context.Context, x *diagnosis, f *forest, 
 	if err != nil {
 		return err
 	}
+	s.leaves.times.report(s.r, u.isEmpty() && !s.p.proofMissing, x.g.span().String(), x.g.File)
 	roots := f.completeRoots()
 	if u.isEmpty() && len(found.corruption) == 0 {
 		if found.corruption, err = x.compareTail(s.p.tiles, roots[x.g.span()]); err != nil {

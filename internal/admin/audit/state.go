@@ -1,14 +1,13 @@
 package audit
 
 import (
-	"bytes"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"strings"
 
+	"github.com/scribe-ledger/scribe/internal/security/trust"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -17,9 +16,10 @@ import (
 // State is the few kilobytes that an auditor keeps between runs. The zero State represents a ledger
 // that has never been audited.
 type State struct {
-	Keys       []string       // trusted public keys, in the format of sign.Key.Verifier
-	Given      []string       // the originally supplied keys, from which Keys descend
-	Checkpoint sign.Signed    // the newest accepted checkpoint
+	Keys       trust.Keys     // the audit accepts only keys without an expiry, so it needs no clock
+	Pin        sign.Signed    // the newest checkpoint that any user of the state has accepted
+	Checkpoint sign.Signed    // the newest checkpoint that an audit has accepted; a prefix of Pin
+	LastTime   *int64         // time of the last audited entry; nil if it is unknown
 	Source     string         // name of the source of Checkpoint
 	NoValues   bool           // some entries were audited without their values
 	Edge       *tlog.Frontier // frontier of the audited entries, a prefix of the checkpoint
@@ -27,26 +27,20 @@ type State struct {
 	Sorted []tlog.Descriptor
 }
 
-const (
-	stateFormat = 1
-	// MaxStateBytes is the maximum size of an encoded state.
-	MaxStateBytes = 256 << 10
-	// maxSorted limits the number of saved roots. An omitted root is recomputed when the ledger
-	// records it.
-	maxSorted = 32
-)
+// maxSorted limits the number of saved roots. An omitted root is recomputed when the ledger records
+// it.
+const maxSorted = 32
 
 // ErrState indicates that an encoded state is invalid.
-var ErrState = errors.New("invalid audit state")
+var ErrState = trust.ErrInvalid
 
-type stateText struct {
-	Format     int          `json:"format"`
-	Keys       []string     `json:"keys"`
+// progressText is the audit's part of a trust state.
+type progressText struct {
 	Checkpoint string       `json:"checkpoint"`
-	Given      []string     `json:"given_keys"`
 	Source     string       `json:"source"`
 	NoValues   bool         `json:"no_values,omitempty"`
 	Edge       string       `json:"frontier"`
+	LastTime   *int64       `json:"last_time,omitempty"`
 	Sorted     []sortedText `json:"sorted,omitempty"`
 }
 
@@ -70,50 +64,56 @@ func (s *State) currentFrontier() tlog.Frontier {
 	return *s.Edge
 }
 
-// Encode returns the state as JSON.
+// Encode returns the state as a trust state file.
 func (s *State) Encode() []byte {
 	edge := s.currentFrontier()
-	t := stateText{Format: stateFormat, Keys: s.Keys, Given: s.Given, Checkpoint: s.Checkpoint.Note, Source: s.Source, NoValues: s.NoValues,
+	t := progressText{LastTime: s.LastTime, Checkpoint: s.Checkpoint.Note, Source: s.Source, NoValues: s.NoValues,
 		Edge: base64.StdEncoding.EncodeToString(edge.Marshal())}
 	for i := range s.Sorted {
 		t.Sorted = append(t.Sorted, sortedText{s.Sorted[i].ID(), s.Sorted[i].Root.String()})
 	}
-	var b bytes.Buffer
-	encode := json.NewEncoder(&b)
-	encode.SetEscapeHTML(false)
-	encode.SetIndent("", "  ")
-	if err := encode.Encode(t); err != nil {
+	progress, err := json.Marshal(t)
+	if err != nil {
 		panic("audit: " + err.Error()) // strings and numbers always encode
 	}
-	return b.Bytes()
+	if s.Checkpoint.Note == "" {
+		progress = nil
+	}
+	return trust.State{Keys: s.Keys, Pin: s.Pin, Audit: progress}.Encode()
 }
 
-// DecodeState parses the output of Encode and checks its consistency. Every error wraps ErrState.
+// DecodeState parses a trust state file and checks the consistency of the audit's progress. Every
+// error wraps ErrState.
 func DecodeState(b []byte) (*State, error) {
+	shared, err := trust.Parse(b)
+	if err != nil {
+		return nil, err
+	}
+	return StateOf(shared)
+}
+
+// StateOf is like DecodeState for a parsed file.
+func StateOf(shared trust.State) (*State, error) {
 	wrong := func(what string, err error) (*State, error) {
 		return nil, fmt.Errorf("%w: %s: %w", ErrState, what, err)
 	}
-	if len(b) > MaxStateBytes {
-		return wrong("its length", fmt.Errorf("%d bytes", len(b)))
+	s := &State{Keys: shared.Keys, Pin: shared.Pin}
+	if shared.Audit == nil {
+		return s, nil
 	}
-	var t stateText
-	d := json.NewDecoder(bytes.NewReader(b))
-	d.DisallowUnknownFields()
-	if err := d.Decode(&t); err != nil {
-		return wrong("JSON", err)
+	var t progressText
+	if err := trust.DecodeStrictly(shared.Audit, &t); err != nil {
+		return wrong("audit", err)
 	}
-	if _, err := d.Token(); err != io.EOF {
-		return wrong("JSON", errors.New("unexpected trailing data"))
-	}
-	if t.Format != stateFormat {
-		return wrong("format", fmt.Errorf("got %d, this version supports %d", t.Format, stateFormat))
-	}
-	s := &State{Keys: t.Keys, Given: t.Given, Source: t.Source, NoValues: t.NoValues}
-	c, err := sign.Open(t.Checkpoint, t.Keys...)
+	c, _, err := tlog.ParseCheckpoint(t.Checkpoint)
 	if err != nil {
 		return wrong("checkpoint", err)
 	}
+	if c.Size > s.Pin.Size || c.Size == s.Pin.Size && c.Root != s.Pin.Root {
+		return wrong("checkpoint", errors.New("the audited checkpoint is not covered by the pinned one"))
+	}
 	s.Checkpoint = sign.Signed{Checkpoint: c, Note: t.Checkpoint}
+	s.Source, s.NoValues, s.LastTime = t.Source, t.NoValues, t.LastTime
 	edge, err := base64.StdEncoding.Strict().DecodeString(t.Edge)
 	if err != nil {
 		return wrong("frontier", err)

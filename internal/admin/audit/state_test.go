@@ -13,7 +13,7 @@ func FuzzState(f *testing.F) {
 	l.publish()
 	_, s := l.audit(nil, Options{})
 	f.Add(s.Encode())
-	f.Add(bytes.Replace(s.Encode(), []byte(`"format": 1`), []byte(`"format": 2`), 1))
+	f.Add(bytes.Replace(s.Encode(), []byte(`"format": 2`), []byte(`"format": 3`), 1))
 	f.Add([]byte("{}"))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		s, err := DecodeState(b)

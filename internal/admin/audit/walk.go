@@ -3,11 +3,13 @@ package audit
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"runtime"
 	"sync"
 
+	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -33,6 +35,7 @@ type chunkCorruption struct {
 type chunkWalker struct {
 	leafBatch
 	leaf  leafHasher
+	times []int64 // of the entries in the batch
 	found walkResult
 	order orderCheck
 }
@@ -114,12 +117,14 @@ type leafHasher struct {
 	record []byte
 }
 
-// hashRecord returns the leaf hash of r. For an invalid record it returns a placeholder that
-// matches no leaf. The placeholder is not the zero hash, because that marks a missing entry.
+// hashRecord returns the leaf hash of r. For an invalid record it returns a random hash, which
+// matches no leaf. A dishonest log could put a fixed placeholder into its tree.
 func (h *leafHasher) hashRecord(r *tlog.Record) merkle.Hash {
 	var err error
-	if h.record, err = tlog.AppendRecord(h.record[:0], r); err != nil {
-		return merkle.EmptyRoot()
+	if h.record, err = tlog.AppendRecord(h.record[:0], r); err != nil || r.ValueSize > command.MaxValueBytesLimit {
+		var placeholder merkle.Hash
+		rand.Read(placeholder[:]) // never fails (crypto/rand)
+		return placeholder
 	}
 	return h.hasher.Leaf(h.record)
 }
@@ -140,11 +145,12 @@ func (w *walkResult) add(o *walkResult) {
 // readChunk verifies chunk n and collects its leaves.
 func (w *chunkWalker) readChunk(ctx context.Context, v *sstable.Verification, n int) error {
 	w.reset()
-	w.found, w.order = walkResult{}, orderCheck{}
+	w.found, w.order, w.times = walkResult{}, orderCheck{}, w.times[:0]
 	var wrong error
 	err := v.Piece(ctx, n, func(e *sstable.Entry) merkle.Hash {
 		leaf := w.leaf.hashRecord(&e.Record)
 		w.add(e.Seq, leaf)
+		w.times = append(w.times, e.Time)
 		w.found.entries++
 		w.found.valueBytes += e.ValueSize
 		if err := w.order.checkNext(&sortKey{e.Op, e.Seq, e.Key}); err != nil && wrong == nil {
@@ -172,7 +178,7 @@ func (w *chunkWalker) commitLeaves(leaves *seqSorter, last *orderCheck, segment 
 		return corruptionf(segment, "%v", err)
 	}
 	for i, seq := range w.seqs {
-		if err := leaves.addLeaf(seq, &w.leaves[i]); err != nil {
+		if err := leaves.addEntry(seq, &w.leaves[i], w.times[i]); err != nil {
 			return err
 		}
 	}

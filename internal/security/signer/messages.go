@@ -76,7 +76,7 @@ func parseMessage(b []byte) (m message, err error) {
 	if m.kind == KindRoot {
 		m.flags = flags(r.U8())
 	}
-	if m.kind == KindNote && r.Left() <= tlog.MaxCheckpointBytes {
+	if m.kind == KindNote && r.Left() <= tlog.MaxIssuedCheckpointBytes {
 		m.note = string(r.Take(uint64(r.Left())))
 	}
 	if !r.Done() || m.kind < KindAsk || m.kind > KindDemand || m.flags&^allFlags != 0 {

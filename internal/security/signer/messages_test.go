@@ -49,7 +49,7 @@ func FuzzMessages(f *testing.F) {
 	f.Add((&message{kind: KindNote, size: 2, note: "a note"}).encode())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		m, err := parseMessage(b)
-		if err == nil && (!bytes.Equal(m.encode(), b) || len(m.note) > tlog.MaxCheckpointBytes) {
+		if err == nil && (!bytes.Equal(m.encode(), b) || len(m.note) > tlog.MaxIssuedCheckpointBytes) {
 			t.Fatalf("%x parsed as %+v", b, m)
 		}
 	})

@@ -1,6 +1,10 @@
 package config
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/scribe-ledger/scribe/internal/base/plaintext"
+)
 
 // maxCredentialBytes is the maximum size of a credential read from a file.
 const maxCredentialBytes = 4096
@@ -27,7 +31,7 @@ func (l *loader) readCredentials() error {
 		if err != nil {
 			return fileError(c.file, err, c.key+"_file")
 		}
-		text := strings.TrimRight(PlainText(data), "\r\n")
+		text := strings.TrimRight(plaintext.Decode(data), "\r\n")
 		if text == "" || len(text) > maxCredentialBytes || strings.ContainsAny(text, "\r\n\x00") {
 			return &Error{Source: c.file, Problem: "must contain only the value of " + c.key + " on a single line"}
 		}

@@ -11,11 +11,13 @@ import (
 
 	"github.com/pelletier/go-toml/v2"
 	"github.com/pelletier/go-toml/v2/unstable"
+
+	"github.com/scribe-ledger/scribe/internal/base/plaintext"
 )
 
 // applyFile applies the settings in the TOML document data.
 func (l *loader) applyFile(name string, data []byte) error {
-	plain := PlainText(data)
+	plain := plaintext.Decode(data)
 	data = []byte(plain)
 	var document map[string]any
 	if err := toml.Unmarshal(data, &document); err != nil {

@@ -64,5 +64,9 @@ func buildAndRun(m *testing.M) int {
 		return 1
 	}
 	sources = strings.FieldsFunc(string(out), func(r rune) bool { return r == '\n' })
+	if err := testkit.IsolateConfig(dir); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
 	return m.Run()
 }

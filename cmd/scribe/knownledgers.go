@@ -1,0 +1,158 @@
+package main
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/scribe-ledger/scribe/internal/security/trust"
+	"github.com/scribe-ledger/scribe/sign"
+)
+
+const (
+	addressesFile = "addresses.json"
+	ledgerSuffix  = ".trust"
+	// maxAddresses limits the number of remembered addresses. The oldest are dropped.
+	maxAddresses = 1024
+)
+
+// knownLedgers is the directory in which scribe verify keeps one state file for each ledger, and
+// the list of the addresses at which it has seen them.
+type knownLedgers struct {
+	dir string // empty if there is no configuration directory
+}
+
+func newKnownLedgers(loginFile string) knownLedgers {
+	if loginFile == "" {
+		return knownLedgers{}
+	}
+	return knownLedgers{filepath.Join(filepath.Dir(loginFile), "ledgers")}
+}
+
+// A knownAddress records which ledger an endpoint or archive served last.
+type knownAddress struct {
+	Address string `json:"address"`
+	Origin  string `json:"origin"`
+	File    string `json:"file"` // name of the state file in the directory
+}
+
+func digestName(text string) string {
+	sum := sha256.Sum256([]byte(text))
+	return hex.EncodeToString(sum[:8])
+}
+
+// filePrefix starts the names of the state files of an origin. An archive always lags its ledger,
+// so each has a state of its own. archive is empty for a server.
+func filePrefix(origin, archive string) string { return digestName(origin+"\n"+archive) + "-" }
+
+func (k knownLedgers) path(file string) string { return filepath.Join(k.dir, filepath.Base(file)) }
+
+// listFiles returns the names of the state files that start with prefix.
+func (k knownLedgers) listFiles(prefix string) (names []string, err error) {
+	if k.dir == "" {
+		return nil, errors.New("there is no configuration directory; set HOME")
+	}
+	entries, err := os.ReadDir(k.dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	for _, e := range entries {
+		if strings.HasPrefix(e.Name(), prefix) && strings.HasSuffix(e.Name(), ledgerSuffix) {
+			names = append(names, e.Name())
+		}
+	}
+	return names, err
+}
+
+// findFile returns the first of files that belongs to the ledger with the given keys, or "". The
+// origin alone does not identify a ledger, because an operator can choose it. changes may link
+// stored keys to newer ones.
+func (k knownLedgers) findFile(files, keys, changes []string) (string, error) {
+	for _, file := range files {
+		s, err := trust.Load(k.path(file))
+		if err != nil {
+			return "", err
+		}
+		stored := s.Keys.Follow(changes...)
+		known := slices.Concat(stored.Given, sign.VerifiersOf(stored.Current))
+		for _, text := range stored.Changes {
+			change, _, _ := sign.ParseChange(text) // Follow keeps only valid changes.
+			known = append(known, sign.VerifiersOf(change.Keys)...)
+		}
+		offered := slices.Concat(keys, trust.Keys{}.WithGiven(keys).Follow(changes...).Permanent())
+		if slices.ContainsFunc(offered, func(key string) bool { return slices.Contains(known, key) }) {
+			return file, nil
+		}
+	}
+	return "", nil
+}
+
+func (k knownLedgers) readAddresses() (list []knownAddress, err error) {
+	b, err := os.ReadFile(k.path(addressesFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err == nil {
+		if err = json.Unmarshal(b, &list); err != nil {
+			err = fmt.Errorf("%s: %w; remove it", k.path(addressesFile), err)
+		}
+	}
+	return list, err
+}
+
+// editAddresses replaces the list of addresses with the result of edit.
+func (k knownLedgers) editAddresses(ctx context.Context, edit func([]knownAddress) []knownAddress) error {
+	lock, err := trust.Lock(ctx, k.path(addressesFile))
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+	list, err := k.readAddresses()
+	if err != nil {
+		return err
+	}
+	next := edit(slices.Clone(list))
+	if slices.Equal(next, list) {
+		return nil
+	}
+	b, err := json.MarshalIndent(next[max(0, len(next)-maxAddresses):], "", "  ")
+	if err != nil {
+		return err
+	}
+	return trust.Store(k.path(addressesFile), append(b, '\n'))
+}
+
+// recordAddresses records that the ledger in file was seen at addresses.
+func (k knownLedgers) recordAddresses(ctx context.Context, addresses []string, origin, file string) error {
+	return k.editAddresses(ctx, func(list []knownAddress) []knownAddress {
+		for _, address := range addresses {
+			if seen := (knownAddress{address, origin, file}); !slices.Contains(list, seen) {
+				list = append(slices.DeleteFunc(list, func(a knownAddress) bool { return a.Address == address }), seen)
+			}
+		}
+		return list
+	})
+}
+
+// forget removes a state file and its addresses.
+func (k knownLedgers) forget(ctx context.Context, file string) error {
+	lock, err := trust.Lock(ctx, k.path(file))
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+	if err := os.Remove(k.path(file)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return k.editAddresses(ctx, func(list []knownAddress) []knownAddress {
+		return slices.DeleteFunc(list, func(a knownAddress) bool { return a.File == file })
+	})
+}

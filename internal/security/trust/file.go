@@ -1,0 +1,75 @@
+//go:build unix || windows
+
+package trust
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"math/rand/v2"
+	"path/filepath"
+	"runtime"
+	"time"
+
+	"github.com/scribe-ledger/scribe/vfs"
+)
+
+// Load reads a state file. It returns the zero State if the file does not exist. An invalid file is
+// an error, because ignoring it would mean trusting the server again.
+func Load(name string) (State, error) { return load(vfs.NewOS(), name) }
+
+func load(files vfs.FS, name string) (State, error) {
+	var b []byte
+	err := retryShared(func() (err error) { b, err = vfs.ReadFile(files, name, MaxBytes); return err })
+	if errors.Is(err, fs.ErrNotExist) {
+		return State{}, nil
+	}
+	if err != nil {
+		return State{}, err
+	}
+	s, err := Parse(b)
+	if err != nil {
+		return s, fmt.Errorf("state file %s: %w; restore it, or remove it to trust the ledger's current state", name, err)
+	}
+	return s, nil
+}
+
+// Store atomically and durably replaces a file with data. The caller must hold its lock.
+func Store(name string, data []byte) error { return store(vfs.NewOS(), name, data) }
+
+func store(files vfs.FS, name string, data []byte) error {
+	return retryShared(func() error {
+		return vfs.WriteFileAtomic(files, filepath.ToSlash(filepath.Dir(name)), filepath.Base(name), data)
+	})
+}
+
+// retryShared calls do, and on Windows repeats it for a short time if it fails. There, a rename
+// fails while a reader has the file open, and the reverse.
+func retryShared(do func() error) error {
+	for tries := 1; ; tries++ {
+		if err := do(); err == nil || runtime.GOOS != "windows" || errors.Is(err, fs.ErrNotExist) || tries == 50 {
+			return err
+		}
+		time.Sleep(jitter())
+	}
+}
+
+func jitter() time.Duration { return time.Duration(1+rand.IntN(20)) * time.Millisecond }
+
+// Lock waits for exclusive write access to a file. The operating system releases the lock if the
+// process dies. The lock file, name.lock, is never removed.
+func Lock(ctx context.Context, name string) (io.Closer, error) {
+	for {
+		lock, err := vfs.NewOS().Lock(name + ".lock")
+		if !errors.Is(err, vfs.ErrLocked) {
+			return lock, err
+		}
+		select {
+		case <-ctx.Done():
+			return nil, fmt.Errorf("waiting for another process that is using %s: %w", name, ctx.Err())
+		case <-time.After(jitter()):
+		}
+	}
+}

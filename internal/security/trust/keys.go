@@ -1,0 +1,159 @@
+package trust
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/scribe-ledger/scribe/sign"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// MaxChanges limits the number of key changes that are kept. The oldest are dropped.
+const MaxChanges = 256
+
+// Keys is a set of trusted signing keys, together with the signed statements that led to it. The
+// zero value trusts no key.
+type Keys struct {
+	Given   []string      // the keys that the user supplied, sorted
+	Current []sign.Public // Given after applying Changes; includes expired keys
+	Changes []string      // key changes that a trusted key has signed, oldest first
+
+	ends map[string]End // by the origin that ended
+}
+
+// An End is the end of an origin, as declared by a trusted statement after a failover.
+type End struct {
+	tlog.Checkpoint
+	Next      string // the new origin
+	Statement string
+
+	keys []sign.Public // trusted before the failover; still valid for checkpoints up to the end
+}
+
+// WithGiven returns the keys that follow from the supplied keys and the known changes. All other
+// keys lose their trust. If given is empty, k is unchanged.
+func (k Keys) WithGiven(given []string) Keys {
+	sorted := slices.Compact(slices.Sorted(slices.Values(given)))
+	if len(given) == 0 || slices.Equal(sorted, k.Given) {
+		return k
+	}
+	k.Given, k.Current = sorted, nil
+	for _, v := range given {
+		if key := (sign.Public{Verifier: v}); !slices.Contains(k.Current, key) {
+			k.Current = append(k.Current, key)
+		}
+	}
+	return k.Follow(k.Changes...)
+}
+
+// Follow returns the keys after applying changes in order. It ignores a change that is malformed or
+// that no trusted key has signed, so the list may come from an untrusted source.
+func (k Keys) Follow(changes ...string) Keys {
+	for _, text := range changes {
+		change, signed, err := sign.ParseChange(text, sign.VerifiersOf(k.Current)...)
+		if err != nil {
+			continue
+		}
+		endorsed := slices.ContainsFunc(k.Current, func(p sign.Public) bool {
+			return p.Until == 0 && p.Origin() == change.Origin && slices.Contains(signed, p.Verifier)
+		})
+		var applied bool
+		if _, failedOver := change.End(); failedOver {
+			applied, endorsed = k.applySuccession(&change, signed, text, endorsed)
+		} else {
+			k.Current, applied = sign.HandOver(k.Current, &change, signed)
+		}
+		if applied || endorsed {
+			k.keepChange(text, applied)
+		}
+	}
+	return k
+}
+
+// applySuccession records the end of an origin if a trusted key of that origin signed the change,
+// or if a key of the new origin endorsed it. Only the former replaces the keys. A verifier without
+// keys checks no signature and relies on its pin.
+func (k *Keys) applySuccession(change *sign.Change, signed []string, text string, endorsed bool) (applied, trusted bool) {
+	at, _ := change.End()
+	end, known := k.ends[at.Origin]
+	if known && (end.Checkpoint != at || end.Next != change.Origin) || !known && len(k.ends) >= MaxChanges {
+		return false, false
+	}
+	next, applied := sign.Succeed(k.Current, change, signed)
+	unchecked := len(k.Current) == 0 && strings.Contains(text, "\n— "+at.Origin+" ")
+	if applied || !known && (endorsed || unchecked) {
+		k.setEnd(End{at, change.Origin, text, k.Current})
+	}
+	k.Current = next
+	return applied, applied || endorsed
+}
+
+func (k *Keys) setEnd(end End) {
+	ends := map[string]End{}
+	maps.Copy(ends, k.ends)
+	ends[end.Origin] = end
+	k.ends = ends
+}
+
+// keepChange stores a change. Copies of a change can differ in their signatures, so a copy that
+// changed the keys replaces a stored one.
+func (k *Keys) keepChange(text string, applied bool) {
+	body, _, _ := strings.Cut(text, "\n\n")
+	changes := slices.Clone(k.Changes)
+	if i := slices.IndexFunc(changes, func(c string) bool { return strings.HasPrefix(c, body+"\n\n") }); i < 0 {
+		changes = sign.InOrder(append(changes, text))
+	} else if applied {
+		changes[i] = text
+	}
+	k.Changes = changes[max(0, len(changes)-MaxChanges):]
+}
+
+// EndOf returns the end of an origin and reports whether a failover is known to have ended it.
+func (k Keys) EndOf(origin string) (End, bool) {
+	end, ok := k.ends[origin]
+	return end, ok
+}
+
+// Valid returns the keys that have not expired at now.
+func (k Keys) Valid(now time.Time) []string {
+	return (&sign.State{Keys: k.Current}).Verifiers(now.UnixMicro())
+}
+
+// ValidFor returns the keys that may sign a checkpoint of origin at now.
+func (k Keys) ValidFor(origin string, now time.Time) []string {
+	if end, ok := k.ends[origin]; ok && end.keys != nil {
+		k.Current = end.keys
+	}
+	return k.Valid(now)
+}
+
+// Permanent returns the keys that have no expiry.
+func (k Keys) Permanent() []string {
+	return sign.VerifiersOf(slices.DeleteFunc(slices.Clone(k.Current), func(p sign.Public) bool { return p.Until != 0 }))
+}
+
+// Equal reports whether k and o hold the same knowledge.
+func (k Keys) Equal(o Keys) bool {
+	return slices.Equal(k.Given, o.Given) && slices.Equal(k.Current, o.Current) && slices.Equal(k.Changes, o.Changes) &&
+		len(k.ends) == len(o.ends)
+}
+
+// MayBeOutdated reports whether a verifier should fetch the key changes before it checks a
+// checkpoint. A ledger has one key without an expiry. It has therefore changed its keys if several
+// such keys are trusted for the checkpoint's origin, or if an unknown key signed in its name.
+func (k Keys) MayBeOutdated(note string) bool {
+	origin, _, _ := strings.Cut(note, "\n")
+	permanent := 0
+	for _, p := range k.Current {
+		if p.Until == 0 && p.Origin() == origin {
+			permanent++
+		}
+	}
+	signers, _ := Signers(note)
+	return permanent > 1 || slices.ContainsFunc(signers, func(id string) bool {
+		return strings.HasPrefix(id, origin+"+") &&
+			!slices.ContainsFunc(k.Current, func(p sign.Public) bool { return strings.HasPrefix(p.Verifier, id+"+") })
+	})
+}
