@@ -42,6 +42,7 @@ func (l *ledgerServer) checkpoint() string {
 	c := tlog.Checkpoint{Origin: "ledger.test", Size: l.size, Root: merkle.RootOf(l.leaves(l.size))}
 	text, err := c.Text()
 	if l.key != nil {
+		c.Origin = l.key.Origin()
 		text, err = sign.Checkpoint(&c, l.key)
 	}
 	if err != nil {
@@ -121,6 +122,8 @@ func (l *ledgerServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		io.WriteString(w, l.checkpoint())
 	case path == "/checkpoint/key" && l.key != nil:
 		io.WriteString(w, l.key.Verifier()+"\n")
+	case path == "/checkpoint/key/changes":
+		response(http.StatusOK, map[string]any{"changes": []string{}})
 	case path == "/v1/history/a", path == "/v1/entries":
 		response(http.StatusOK, map[string]any{"entries": []any{entry}})
 	case path == "/v1/range":

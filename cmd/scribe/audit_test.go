@@ -96,7 +96,7 @@ func TestAudit(t *testing.T) {
 	if err := os.WriteFile(state, []byte("garbage"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if code, _, stderr := c.run("audit", "--state", state); code != exitFailure || !strings.Contains(stderr, "remove it to start over") {
+	if code, _, stderr := c.run("audit", "--state", state); code != exitFailure || !strings.Contains(stderr, "remove it to trust the ledger's current state") {
 		t.Errorf("corrupt state file: exit %d, %q", code, stderr)
 	}
 }

@@ -188,6 +188,7 @@ func TestFullDiskIsNoFinding(t *testing.T) {
 	var w chunkWalker
 	for seq := range uint64(5000) {
 		w.add(seq, merkle.Hash{1})
+		w.times = append(w.times, 1)
 	}
 	if err := w.commitLeaves(leaves, &orderCheck{}, ""); !errors.Is(err, syscall.ENOSPC) || isCorruption(err) {
 		t.Error(err)

@@ -14,8 +14,8 @@ import (
 func run(t testing.TB, env []string, name string, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	cmd := exec.Command(filepath.Join(binDir(), name), args...)
-	cmd.Env = append(cleanEnv(), env...)
 	cmd.Dir = t.TempDir()
+	cmd.Env = append(append(cleanEnv(), "XDG_CONFIG_HOME="+cmd.Dir), env...)
 	var out, errs bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errs
 	err := cmd.Run()

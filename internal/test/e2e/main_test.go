@@ -64,9 +64,11 @@ func buildAndRun(m *testing.M) int {
 		return 1
 	}
 	sources = strings.FieldsFunc(string(out), func(r rune) bool { return r == '\n' })
-	if err := testkit.IsolateConfig(dir); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
+	// The commands under test must not use the developer's login or known ledgers, but the go
+	// command must still find its settings.
+	if config, err := os.UserConfigDir(); err == nil && os.Getenv("GOENV") == "" {
+		os.Setenv("GOENV", filepath.Join(config, "go", "env"))
 	}
+	os.Setenv("XDG_CONFIG_HOME", filepath.Join(dir, "config"))
 	return m.Run()
 }

@@ -108,7 +108,7 @@ func testRootsFiles(m *machine) {
 	const ofRoot = "find /var/lib/scribe /root/private -user root ! -type l"
 	m.run("dpkg -i /dist/1/*.deb; systemctl start scribe; scribe put k v; scribe backup /root/backup; touch /root/private")
 	for _, command := range []string{"scribe fsck", "ln -s /root/private /var/lib/scribe; scribe recover --from-copy --yes",
-		"rm -r /var/lib/scribe/*; scribe restore /root/backup"} {
+		"scribe trust forget --all; rm -r /var/lib/scribe/*; scribe restore /root/backup"} {
 		m.run("systemctl stop scribe;" + command + " /var/lib/scribe")
 		m.expect(ofRoot, "^/root/private$")
 		m.run("systemctl start scribe; scribe verify k")

@@ -1,0 +1,175 @@
+package main
+
+import (
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/security/trust"
+	"github.com/scribe-ledger/scribe/sign"
+)
+
+func otherKey(t *testing.T, origin string) *sign.Key {
+	k, err := sign.NewKey(origin, strings.NewReader(strings.Repeat("another", 9)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return k
+}
+
+// expect runs a command and checks its exit status and standard error, which must be empty if want
+// is.
+func (c *testCLI) expect(code int, want string, args ...string) (stdout string) {
+	c.t.Helper()
+	c.warns = true
+	got, stdout, stderr := c.run(args...)
+	if got != code || !strings.Contains(stderr, want) || want == "" && stderr != "" {
+		c.t.Errorf("%v: exit %d with %q, want %d with %q", args, got, stderr, code, want)
+	}
+	return stdout
+}
+
+// intercept routes the CLI through a server that rejects requests for one path with status.
+func (c *testCLI) intercept(l *ledgerServer, path string, status int, code string) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != path {
+			l.ServeHTTP(w, r)
+			return
+		}
+		w.Header().Set("Content-Type", "application/problem+json")
+		w.WriteHeader(status)
+		json.NewEncoder(w).Encode(map[string]string{"code": code})
+	}))
+	c.t.Cleanup(server.Close)
+	c.env[endpointEnv] = server.URL
+}
+
+func TestVerifyRemembersLedgers(t *testing.T) {
+	l, c, _ := newSignedCLI(t)
+	key, address := l.key.Verifier(), c.env[endpointEnv]
+	if out := c.mustRun("verify", "a"); !strings.Contains(out, "server's own root") || !strings.Contains(out, "is remembered in") {
+		t.Error(out)
+	}
+	l.size++
+	if out := c.mustRun("verify", "a"); !strings.Contains(out, "\nverified: ") {
+		t.Error(out)
+	}
+	if out := c.mustRun("trust"); !strings.Contains(out, key) || !strings.Contains(out, "6 entries") || !strings.Contains(out, address) {
+		t.Error(out)
+	}
+
+	l.salt = "rewritten"
+	c.expect(exitFailure, "scribe trust forget", "verify", "a")
+	c.expect(exitCorrupt, "not the one seen before", "verify", "a", "--key", key)
+	c.intercept(l, "/checkpoint/key", http.StatusNotFound, "no_route") // also a new address
+	c.expect(exitFailure, "did not present its key", "verify", "a")
+	c.expect(exitCorrupt, "not the one seen before", "verify", "a", "--key", key)
+
+	c.env[endpointEnv] = address
+	c.expect(exitUsage, "either", "trust", "forget")
+	c.expect(exitFailure, "no ledger is known", "trust", "forget", "other")
+	c.expect(exitOK, "", "trust", "forget", address)
+	if out := c.mustRun("trust", "show", "--json"); out != "" {
+		t.Error(out)
+	}
+	c.expect(exitOK, "", "verify", "a")
+}
+
+func TestDifferentLedgerAtKnownAddress(t *testing.T) {
+	for _, origin := range []string{"ledger.test", "other.test"} {
+		l, c, file := newSignedCLI(t)
+		first := l.key
+		c.mustRun("verify", "a")
+		c.mustRun("verify", "a", "--state", file("state"))
+		l.key, l.salt = otherKey(t, origin), "fresh"
+		c.expect(exitCorrupt, "not by a trusted key", "verify", "a", "--key", first.Verifier())
+		c.expect(exitFailure, "not by a trusted key", "verify", "a", "--state", file("state"))
+		c.expect(exitOK, "warning: a different ledger", "verify", "a")
+		c.expect(exitOK, "", "verify", "a")
+		l.key = first // The first ledger is still known.
+		c.expect(exitFailure, "not the one seen before", "verify", "a")
+	}
+}
+
+func TestRestoredLedgerAtKnownAddress(t *testing.T) {
+	l, c, file := newSignedCLI(t)
+	c.mustRun("verify", "a")
+	c.mustRun("verify", "a", "--state", file("state"))
+	l.key, l.size = otherKey(t, "ledger.test/1f3a99c0"), 4
+	c.expect(exitFailure, "pinned entries are missing", "verify", "a")
+	l.size = 6
+	c.expect(exitOK, "warning", "verify", "a")
+	c.expect(exitOK, "", "verify", "a", "--state", file("state"), "--key", l.key.Verifier())
+	c.expect(exitOK, "", "verify", "a", "--state", file("state"))
+}
+
+func TestUnusableHomeIsAWarning(t *testing.T) {
+	l, c, file := newSignedCLI(t)
+	c.mustRun("verify", "a")
+	states, _ := filepath.Glob(filepath.Join(filepath.Dir(c.login), "ledgers", "*"+ledgerSuffix))
+	// Permissions do not stop root, so block the write in another way.
+	if err := os.MkdirAll(filepath.Join(states[0]+".tmp", "in the way"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	l.size++
+	if out := c.expect(exitOK, "warning: this checkpoint is not remembered", "verify", "a"); strings.Contains(out, "remembered") {
+		t.Error(out)
+	}
+	l.salt = "rewritten"
+	c.expect(exitFailure, "not the one seen before", "verify", "a")
+
+	if err := os.Mkdir(file("home"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(file("home/ledgers"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, c.login = range []string{"", file("home/login.json")} {
+		c.expect(exitOK, "warning: this checkpoint is not remembered", "verify", "a")
+	}
+}
+
+func TestPolicyDoesNotReplaceKey(t *testing.T) {
+	l, c := newAuditCLI(t)
+	proof, other := filepath.Join(t.TempDir(), "proof"), otherKey(t, "other.test").Verifier()
+	c.mustRun("verify", "a", "--key", l.key.Verifier(), "--save", proof)
+	for _, command := range [][]string{{"verify", "a"}, {"verify", "--proof", proof}, {"audit"}} {
+		both := "log " + other + "\nlog " + l.key.Verifier()
+		for _, tc := range [][2]string{{other, "log " + l.key.Verifier()}, {other, both}, {l.key.Verifier(), "log " + other}} {
+			c.expect(exitCorrupt, "scribe: ", append(command, "--key", tc[0], "--policy", textFile(t, tc[1]+"\nquorum none\n"))...)
+		}
+	}
+}
+
+func TestVerifyAndAuditShareState(t *testing.T) {
+	l, c := newAuditCLI(t)
+	state := filepath.Join(t.TempDir(), "state")
+	c.mustRun("verify", "a", "--state", state)
+	c.mustRun("audit", "--state", state)
+	l.size++
+	c.mustRun("verify", "a", "--state", state)
+	if out := c.mustRun("audit", "--state", state, "--json"); !strings.Contains(out, `"audited_before":5`) || strings.Contains(out, "shown_keys") {
+		t.Error(out)
+	}
+	l.size++
+	c.mustRun("verify", "a", "--state", state)
+	l.salt = "rewritten"
+	c.expect(exitCorrupt, "violation", "audit", "--state", state)
+	if s, err := trust.Load(state); err != nil || s.Pin.Size != 7 {
+		t.Errorf("%+v, %v", s, err)
+	}
+}
+
+func TestWithheldValueIsNoFailedProof(t *testing.T) {
+	l, c, _ := newSignedCLI(t)
+	c.intercept(l, "/v1/kv/a", http.StatusForbidden, "forbidden")
+	if out := c.expect(exitFailure, "--no-value", "verify", "a", "--key", l.key.Verifier()); strings.Contains(out, "FAIL") ||
+		strings.Contains(out, "verified") {
+		t.Error(out)
+	}
+	c.expect(exitOK, "", "verify", "a", "--key", l.key.Verifier(), "--no-value")
+}

@@ -1,0 +1,75 @@
+package audit
+
+import (
+	"context"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
+	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/sign"
+	"github.com/scribe-ledger/scribe/sstable"
+	"github.com/scribe-ledger/scribe/tlog"
+	"github.com/scribe-ledger/scribe/vfs"
+)
+
+func wantBackdated(t *testing.T, r *Report, seq uint64) {
+	t.Helper()
+	if len(r.Findings) != 1 || r.Findings[0].Kind != KindInvariant || *r.Findings[0].Seq != seq {
+		t.Errorf("%+v, want entry %d to be backdated", r.Findings, seq)
+	}
+}
+
+// backdatedFeed returns a feed of 20 signed puts. Only entry 10 is older than its predecessor.
+func backdatedFeed(t *testing.T) *memoryFeed {
+	l := newLedger(t)
+	for i := range 20 {
+		l.Put(string(rune('z'-i)), []byte("v"))
+	}
+	return l.feed(func(e *sstable.Entry) {
+		if e.Time = int64(100 + e.Seq/2); e.Seq == 10 {
+			e.Time = 1
+		}
+	})
+}
+
+func TestBackdatedEntryInFeed(t *testing.T) {
+	f := backdatedFeed(t)
+	for _, o := range []Options{{}, {BatchEntries: 10}, {BatchEntries: 1}, {NoValues: true}} {
+		wantBackdated(t, f.runAudit(f.auditor(nil, o)), 10)
+	}
+	f.size = 10
+	a := f.auditor(nil, Options{})
+	requireClean(t, f.runAudit(a))
+	state, err := DecodeState(a.State().Encode())
+	testkit.NoError(t, err)
+	f.size = 0
+	wantBackdated(t, f.runAudit(f.auditor(state, Options{})), 10)
+	state.LastTime = nil // as in a state of format 1
+	wantBackdated(t, f.runAudit(f.auditor(state, Options{})), 10)
+}
+
+func TestInvalidRecordMatchesNoLeaf(t *testing.T) {
+	f := backdatedFeed(t)
+	f.size, f.entries[3].Op, f.leafTree[3] = 10, tlog.OpDelete, merkle.EmptyRoot() // a delete with a value
+	wantKind(t, f.runAudit(f.auditor(nil, Options{})), KindEntry)
+}
+
+// TestPinAheadOfCheckpoint covers a state that is shared with a client, which can pin a checkpoint
+// before it is published.
+func TestPinAheadOfCheckpoint(t *testing.T) {
+	f := backdatedFeed(t)
+	pin := tlog.Checkpoint{Origin: f.key.Origin(), Size: 9, Root: merkle.RootOf(f.leafTree[:9])}
+	for _, f.size = range []uint64{5, 10} {
+		a := f.auditor(&State{Pin: sign.Signed{Checkpoint: pin}}, Options{})
+		r := f.runAudit(a)
+		if requireClean(t, r); r.Behind || a.State().Pin.Size != max(9, f.size) || a.State().Audited() != f.size {
+			t.Errorf("%+v, %+v", r, a.State())
+		}
+		forked := pin
+		forked.Root[0]++
+		wantKind(t, f.runAudit(f.auditor(&State{Pin: sign.Signed{Checkpoint: forked}}, Options{})), KindHistory)
+	}
+}
+
+var _ = context.Background
+var _ vfs.FS
