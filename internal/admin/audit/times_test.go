@@ -1,15 +1,18 @@
 package audit
 
 import (
+	"bytes"
 	"context"
+	"io"
+	"slices"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/segfile"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"
-	"github.com/scribe-ledger/scribe/vfs"
 )
 
 func wantBackdated(t *testing.T, r *Report, seq uint64) {
@@ -71,5 +74,49 @@ func TestPinAheadOfCheckpoint(t *testing.T) {
 	}
 }
 
-var _ = context.Background
-var _ vfs.FS
+// feedCopy is a Copy with the entries of a feed, in segments of a fixed size.
+type feedCopy struct {
+	*memoryFeed
+	segments []Segment
+	files    map[uint64][]byte // by first seq
+}
+
+func newFeedCopy(t *testing.T, f *memoryFeed, perSegment int) feedCopy {
+	c := feedCopy{memoryFeed: f, files: map[uint64][]byte{}}
+	for entries := range slices.Chunk(slices.Clone(f.entries), perSegment) {
+		first, last := entries[0].Seq, entries[len(entries)-1].Seq
+		slices.SortFunc(entries, func(a, b sstable.Entry) int { return bytes.Compare(a.Key, b.Key) })
+		var out bytes.Buffer
+		w, err := sstable.NewWriter(&out, first, last, sstable.WriterOptions{})
+		testkit.NoError(t, err)
+		for _, e := range entries {
+			e.Leaf = e.LeafHash()
+			testkit.NoError(t, w.Add(&e))
+		}
+		info, err := w.Finish()
+		testkit.NoError(t, err)
+		c.segments, c.files[first] = append(c.segments, Segment{First: first, Last: last, Root: info.Root}), out.Bytes()
+	}
+	return c
+}
+
+func (c feedCopy) Segments() []Segment { return c.segments }
+
+func (c feedCopy) Open(_ context.Context, g Segment) (segfile.Source, io.Closer, error) {
+	return segfile.NewBytesSource("", c.files[g.First]), io.NopCloser(nil), nil
+}
+
+func TestBackdatedEntryInFiles(t *testing.T) {
+	for _, perSegment := range []int{20, 10, 3} {
+		f := backdatedFeed(t)
+		c, o := newFeedCopy(t, f, perSegment), Options{Keys: []string{f.key.Verifier()}}
+		r, _ := auditCopy(t, nil, o, c)
+		wantBackdated(t, r, 10)
+		f.size = 10
+		r, state := auditCopy(t, nil, o, c)
+		requireClean(t, r)
+		f.size = 0
+		r, _ = auditCopy(t, state, o, c)
+		wantBackdated(t, r, 10)
+	}
+}

@@ -19,7 +19,7 @@ func TestGoClientGuide(t *testing.T) {
 		source.WriteString(m[1])
 	}
 	program := strings.NewReplacer(
-		"import (\n", "import (\n\"errors\"\n\""+modulePath+"/tlog\"\n", // used only by the later blocks
+		"import (\n", "import (\n\"errors\"\n", // used only by the later blocks
 		"http://127.0.0.1:8001", s.url(""),
 	).Replace(source.String())
 	file := filepath.Join(t.TempDir(), "main.go")
