@@ -56,8 +56,8 @@
 // most once per second or on demand, so many reads share a checkpoint, whose signature and
 // consistency are verified only once.
 //
-// To bind a later client to the same history, save [Client.PinNote] and [Client.Verifiers], and
-// pass them in Options.Pin and Options.Verifiers.
+// To bind a later client to the same history, set Options.StateFile. The file keeps the pin, the
+// verifier keys and their expiry.
 //
 // # What is proven
 //

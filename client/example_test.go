@@ -12,7 +12,7 @@ import (
 // Every read is verified against the ledger's verifier key and against earlier reads.
 func Example() {
 	url, key := client.ServeLedger()
-	remembered := "" // the saved result of an earlier PinNote
+	remembered := "" // the saved result of an earlier PinNote; Options.StateFile does this for you
 
 	o := client.Options{Verifiers: []string{key}}
 	if remembered != "" {
