@@ -13,6 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -159,5 +160,39 @@ func TestServerWithoutOptionalFields(t *testing.T) {
 	}
 	if !slices.Equal(ignored, []string{"other", "other"}) {
 		t.Errorf("reported as ignored: %q", ignored)
+	}
+}
+
+// TestOptionalFieldsRespectAccess checks that a tail reveals no key outside the caller's prefixes,
+// and that a role that may not read values gets none.
+func TestOptionalFieldsRespectAccess(t *testing.T) {
+	x := newLedgerFixture(t)
+	x.recordsTrees, x.model.status.Level = true, access.LevelNeighborProofs
+	ring := protectModel(t, x.model)
+	near := bearer(doRequest(x.api, "POST "+keysPath, `{"name":"near","role":"reader","prefixes":["own/"],"neighbor_proofs":true}`,
+		bearer(ring["admin"]), jsonType).wantStatus(t, 201).decodeJSON(t)["key"].(string))
+	prove := func(credential string) document {
+		return readDocument(t, []byte(doRequest(x.api, "GET /v1/proof/latest/own/a?tail=1&value=1", "", credential).wantStatus(t, 200).body))
+	}
+	x.writeKey("own/a", tlog.OpPut, "v")
+	x.writeKey("own/b", tlog.OpPut, "v")
+	if d := prove(bearer(ring["auditor"])); d["data"] != nil || d["tail"] == nil {
+		t.Errorf("an auditor gets %v", d)
+	}
+	for _, wantOps := range [][]tlog.Op{{tlog.OpPut, tlog.OpPut}, {tlog.OpSegment}, {tlog.OpSegment}} {
+		d := prove(near)
+		var ops []tlog.Op
+		for _, text := range document(d["tail"].(map[string]any)).list("records") {
+			b, _ := base64.StdEncoding.DecodeString(text.(string)) // ParseRecord fails if this does
+			r, err := tlog.ParseRecord(b)
+			if err != nil {
+				t.Fatal(err)
+			}
+			ops = append(ops, r.Op)
+		}
+		if !slices.Equal(ops, wantOps) || d["data"] == nil {
+			t.Errorf("the tail has the ops %v, want %v; the value is %v", ops, wantOps, d["data"])
+		}
+		x.writeKey("foreign", tlog.OpPut, "")
 	}
 }
