@@ -69,7 +69,7 @@ func (bc *batchCmd) run(ctx context.Context, c *client.Client, args []string) er
 	if err != nil {
 		return fmt.Errorf("%w; nothing was written", err)
 	}
-	prove, err := bc.trust.applyToWrite(bc.env, bc.exit, c)
+	prove, err := bc.trust.applyToWrite(ctx, bc.env, bc.exit, c)
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -15,10 +16,16 @@ func addInclusionFlag(cmd *cobra.Command, inclusionOnly *bool) {
 	cmd.Flags().BoolVar(inclusionOnly, "inclusion-only", false, "with --key, prove only that the result is in the ledger, not that it is current")
 }
 
-// applyToWrite is like apply, and reports whether the write must be proven.
-func (t *trustFlags) applyToWrite(env *environment, exit *exitPolicy, c *client.Client) (prove bool, _ error) {
-	err := t.apply(env, exit, c)
-	return len(c.Verifiers()) > 0, err
+// applyToWrite is like apply, and reports whether the write must be proven. If so, it pins the
+// published checkpoint, so that the receipt of an earlier write is not accepted.
+func (t *trustFlags) applyToWrite(ctx context.Context, env *environment, exit *exitPolicy, c *client.Client) (prove bool, _ error) {
+	if err := t.apply(env, exit, c); err != nil || len(c.Verifiers()) == 0 {
+		return false, err
+	}
+	if _, err := c.Checkpoint(ctx); err != nil && !client.IsCode(err, client.CodeNoRoute) {
+		return false, fmt.Errorf("%w; nothing was written", err)
+	}
+	return true, nil
 }
 
 // checkProven returns an error if a receipt lacks the proof that was requested.

@@ -69,7 +69,7 @@ func (pc *putCmd) run(ctx context.Context, c *client.Client, args []string) (err
 	if err != nil {
 		return err
 	}
-	if pc.opts.Prove, err = pc.trust.applyToWrite(pc.env, pc.exit, c); err != nil {
+	if pc.opts.Prove, err = pc.trust.applyToWrite(ctx, pc.env, pc.exit, c); err != nil {
 		return err
 	}
 	r, err := c.Put(ctx, args[0], value, pc.opts)
@@ -134,7 +134,7 @@ are not deleted. If the command is interrupted, you can run it again.
 }
 
 func (dc *deleteCmd) run(ctx context.Context, c *client.Client, args []string) (err error) {
-	if dc.opts.Prove, err = dc.trust.applyToWrite(dc.env, dc.exit, c); err != nil {
+	if dc.opts.Prove, err = dc.trust.applyToWrite(ctx, dc.env, dc.exit, c); err != nil {
 		return err
 	}
 	if len(args) == 0 {

@@ -141,7 +141,7 @@ func proofMutations() []Mutation {
 				Old: "return r.Seq <= s.seq", New: "return true"}},
 			Tests: []string{"./client"}, SkipSim: storageOnly},
 		{Bug: 47, Name: "any-time", What: "the timestamp of a proven value is not compared with its record",
-			Edits: []Edit{{File: "client/proven.go", In: "func (v *Value) matchRecord(",
+			Edits: []Edit{{File: "client/provenget.go", In: "func (v *Value) matchRecord(",
 				Old: "case r.Time != v.Time.UnixMicro():", New: "case r.Time == 0:"}},
 			Tests: []string{"./client"}, SkipSim: storageOnly},
 		{Bug: 47, Name: "portable-by-itself", What: "a portable proof is accepted without a valid signature",
@@ -189,8 +189,12 @@ func proofMutations() []Mutation {
 			Tests: []string{"./httpapi"}, SkipSim: storageOnly},
 		{Bug: 87, Name: "not-found-believed",
 			What: "a verifying client trusts the server's claim that a key is missing",
-			Edits: []Edit{{File: "client/absent.go", In: "func (c *Client) checkNotFound(",
-				Old: "return r.Seq, nil", New: "return 0, notFound"}},
+			Edits: []Edit{{File: "client/provenget.go", In: "func (c *Client) getProven(",
+				Old: "o); !isNotFound(err) {", New: "o); v != nil || err != nil {"}},
+			Tests: []string{"./httpapi"}, SkipSim: storageOnly},
+		{Bug: 87, Name: "versions-skipped", What: "a history proof may start after the newest selected version",
+			Edits: []Edit{{File: "client/checkversions.go", In: "func checkVersions(",
+				Old: "(!isVersion(first) || sel.canSelect(first))", New: "!isVersion(first)"}},
 			Tests: []string{"./httpapi"}, SkipSim: storageOnly},
 	}
 }
