@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"slices"
 
@@ -154,10 +153,7 @@ func (w *versionWalk) scanDownTo(ctx context.Context, floor uint64) (records []t
 		}
 		w.rest = min(w.rest, max(boundary, floor))
 	}
-	for began := w.rest; w.rest > floor && len(records) == 0; {
-		if began-w.rest > maxUnsealed {
-			return nil, fmt.Errorf("%w: the server has no proof for the key's versions before entry %d", ErrUnprovable, began)
-		}
+	for w.rest > floor && len(records) == 0 {
 		from := max(floor, (w.rest-1)/maxRun*maxRun)
 		run, err := w.c.provenRecords(ctx, under, from, w.rest)
 		if err != nil {

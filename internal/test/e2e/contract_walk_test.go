@@ -96,6 +96,8 @@ func (c *contract) walkProofs() {
 	}
 	c.send(404, "GET /verify/none")
 	c.send(200, "GET /v1/proof/latest/none")
+	c.send(200, "GET /v1/proof/latest/v?since=1&tail=1&value=1")
+	c.send(200, "GET /checkpoint?current=1")
 	c.send(200, "GET /v1/proof/history/%FF?as_of=1&limit=1&as_of_seq=1&"+walkFresh)
 	c.send(200, "GET /v1/proof/history/v?as_of_time="+walkLater)
 	c.send(400, "GET /v1/proof/history/v?seq=0")

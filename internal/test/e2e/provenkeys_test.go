@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -392,4 +394,61 @@ func TestVerifiedCommands(t *testing.T) {
 			t.Errorf("scribe %s: %s", step[0], out)
 		}
 	}
+}
+
+// The evidence must work under another reserved prefix, after the first access key is revoked.
+func TestDowngradeWithAnotherReservedPrefix(t *testing.T) {
+	t.Parallel()
+	s := start(t, options{env: []string{"SCRIBE_ACCESS_RESERVED_PREFIX=system/"}})
+	k := protect(t, s)
+	k.use(k.add("bob", "--role", "admin"))
+	k.mustRun("key", "add", "orders", "--role", "reader", "--prefix", "orders/", "--to", k.file("orders"), "--key-from", k.file("bob"))
+	k.mustRun("key", "revoke", "alice", "--key-from", k.file("bob"))
+	s.put("orders/1", "1")
+	c, _ := meddledClient(t, s, client.Options{Key: k.secret("orders")})
+	if v, err := c.Get(t.Context(), "orders/1", client.GetOptions{}); err != nil || v.Proven.Guarantee != client.Included {
+		t.Errorf("%+v, %v", v, err)
+	}
+}
+
+// Neither an archive nor a node without the signing key can sort its last entries on demand.
+func TestCurrentReadsWithoutSealing(t *testing.T) {
+	t.Parallel()
+	file, key := keygen(t, "example.com/ledger")
+	s := start(t, options{env: []string{"SCRIBE_SIGNING_KEY_FILE=" + file}})
+	c, _ := meddledClient(t, s, client.Options{})
+	ops := []client.BatchOp{{Op: client.OpPut, Key: "a", Value: []byte("old")}, {Op: client.OpPut, Key: "a", Value: []byte("new")}}
+	for i := range 3000 {
+		ops = append(ops, client.BatchOp{Op: client.OpPut, Key: fmt.Sprint("n", i)})
+	}
+	if _, err := c.BatchProven(t.Context(), ops, ""); err != nil {
+		t.Fatal(err)
+	}
+	check := func(source ...string) string {
+		for args, want := range map[string]string{"get a": "new", "get a --as-of-seq 0": "old", "history a --json --values": `"old"`, "get none": "key_not_found"} {
+			if _, out, errs := run(t, nil, "scribe", slices.Concat(strings.Fields(args), source, []string{"--key", key})...); !strings.Contains(out+errs, want) {
+				return fmt.Sprintf("scribe %s %s: %s%s", args, source, out, errs)
+			}
+		}
+		return ""
+	}
+	s.stop()
+	s = start(t, options{dir: s.dir})
+	s.put("n1", "unsigned")
+	if failure := check("--endpoint", s.url("")); failure != "" {
+		t.Error(failure)
+	}
+	if code, out, _ := run(t, nil, "scribe", "get", "n1", "--key", key, "--endpoint", s.url("")); code == 0 {
+		t.Errorf("an unsigned version was skipped: %q", out)
+	}
+	s.stop()
+	s = start(t, options{dir: s.dir, env: []string{"SCRIBE_SIGNING_KEY_FILE=" + file}})
+	c, _ = meddledClient(t, s, client.Options{})
+	if _, err := c.Seal(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, func() string {
+		run(t, nil, "scribe", "tier", "--endpoint", s.url(""))
+		return check("--bucket", filepath.Join(s.dir, "cold"))
+	})
 }

@@ -86,7 +86,7 @@ func TestAlteredReplicaIsDetected(t *testing.T) {
 		alteration
 		why string
 	}{
-		"old version with its proofs": {alteration{"/v1/kv/": oldValue, "/verify/": oldProof, "/v1/proof/latest/": oldLatest}, "the newest version is"},
+		"old version with its proofs": {alteration{"/v1/kv/": oldValue, "/verify/": oldProof, "/v1/proof/latest/": oldLatest}, "the proven version is"},
 		"new version hidden":          {alteration{"/tile/entries/": hideKey}, "invalid proof: ledger"},
 		"frozen, time replayed":       {frozen(func(old, _ string) string { return old }), "may be older than"},
 		"frozen, newest time":         {frozen(func(_, newest string) string { return newest }), "signed time covers"},
