@@ -67,16 +67,17 @@
 // [Client.VerifyLatest] proves that a version is the newest of its key, or that the key has no
 // version. [Client.VerifyRange] proves the same for all keys in a range. Both cover at least the
 // pin and report the size that they cover. They rely on the segment roots that the ledger has
-// signed, which an auditor checks. These two proofs also back Range, and "not found" results of Get
-// and History. Entries, and the versions that History returns, are proven by their position in the
-// ledger. A read for which no proof exists fails with [ErrUnprovable]. docs/guides/proofs.md
-// specifies the proofs.
+// signed, which an auditor checks. Such proofs also back Get, History and Range, including "not
+// found", and [Proven] says what each result is proven to be. Entries are proven by their position
+// in the ledger. A read for which no proof exists fails with [ErrUnprovable]. docs/guides/proofs.md
+// specifies the proofs, and the checks of receipts.
 //
 // The following is not proven:
 //
-//   - that the version returned by Get or Verify is the newest, or that History is complete. A
-//     server can withhold new entries, except from a read with MaxStaleness in a ledger with
-//     regions;
+//   - that the ledger has no entries beyond the pin and the client's own writes. A server can
+//     withhold them, except from a read with MaxStaleness in a ledger with regions;
+//   - that a version is the newest, or a history complete, with Options.InclusionOnly or an access
+//     key that the ledger proves to be limited to inclusion proofs;
 //   - that other clients see the same history, because a holder of the signing key could sign two.
 //     Options.Policy requires cosignatures from witnesses, which cosign only one history. Without
 //     witnesses, use [Client.Accept] to compare against a checkpoint that another client received.
