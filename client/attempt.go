@@ -57,6 +57,9 @@ func (d *dispatcher) sendRequest(ctx context.Context, endpoint string, r *call) 
 	if d.opts.Key != "" && !r.probe {
 		req.Header.Set("Authorization", "Bearer "+d.opts.Key)
 	}
+	if d.needsSignature != nil && d.needsSignature() {
+		req.Header.Set("X-Scribe-Signature", "required")
+	}
 	for name, v := range r.header {
 		req.Header.Set(name, v)
 	}

@@ -132,6 +132,7 @@ func New(endpoints []string, opts Options) (*Client, error) {
 	}
 	c := &Client{dispatcher: dispatcher{opts: opts.withDefaults()}, history: history{pin: opts.Pin}}
 	c.trustedKeys = trustedKeys{policy: opts.Policy, history: &c.history, now: c.opts.Now}
+	c.needsSignature = c.verifiesReads
 	c.times.seen.Store(opts.RequireSignedTime)
 	for _, e := range endpoints {
 		base, err := parseEndpoint(e)

@@ -127,9 +127,22 @@ func (c *Client) Join(ctx context.Context, m NewMember) (Membership, error) {
 }
 
 // Leave removes a member, which may be down. A running member learns of its removal and stops
-// serving.
+// serving. Leave fails with status 409 if the member may be the last holder of the signing key.
 func (c *Client) Leave(ctx context.Context, id uint64) (Membership, error) {
 	return c.changeMembership(ctx, "leave", memberID{id})
+}
+
+// ForceLeave is like Leave, but also removes the last holder of the signing key. The ledger then
+// cannot sign until a member is given the key, or the key is replaced as lost.
+func (c *Client) ForceLeave(ctx context.Context, id uint64) (Membership, error) {
+	out, err := c.changeMembership(ctx, "leave", struct {
+		memberID
+		Force bool `json:"force"`
+	}{memberID{id}, true})
+	if IsCode(err, CodeBadRequest) { // An older server has neither the field nor the check.
+		return c.Leave(ctx, id)
+	}
+	return out, err
 }
 
 // Promote makes a learner a voter once it has caught up.

@@ -85,9 +85,10 @@
 //   - that the time and principal in a record are true. They are the values that the ledger
 //     recorded, and it cannot change them later.
 //
-// While no node can sign, proofs carry unsigned checkpoints. Entries covered by the newest signed
-// checkpoint are proven against that checkpoint. Later entries fail with an [UnsignedError] until
-// they are signed.
+// While no node can sign, a call that needs a new signature fails with an [Error] that has
+// [CodeNoSigner]. The ledger is then unavailable for that call, and [Refused] reports false. A write
+// still succeeds, and its receipt says why it has no proof. A server below feature level 5 sends an
+// unsigned checkpoint instead, which results in an [UnsignedError].
 //
 // Without verifier keys, Get trusts the server. Verify performs every check except the signature
 // check: it trusts the first checkpoint that the server sends, and checks later ones against the

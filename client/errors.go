@@ -28,6 +28,7 @@ const (
 	CodeOverloaded          Code = "overloaded"
 	CodeNoLeader            Code = "no_leader"
 	CodeNotReady            Code = "not_ready"
+	CodeNoSigner            Code = "no_signer"       // 503: no member can sign a checkpoint at the moment
 	CodeUnauthenticated     Code = "unauthenticated" // 401: missing or invalid access key
 	CodeForbidden           Code = "forbidden"       // 403: the access key does not allow the request
 	CodeRateLimited         Code = "rate_limited"    // 429; see Error.RetryAfter

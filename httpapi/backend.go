@@ -146,6 +146,8 @@ type Membership interface {
 	// *nodeapi.ChangeError if nothing was changed, or *nodeapi.Unavailable.
 	Join(ctx context.Context, r nodeapi.JoinRequest) (nodeapi.JoinResult, error)
 	Leave(ctx context.Context, id uint64) error
+	// ForceLeave is like Leave, but also removes the last holder of the signing key.
+	ForceLeave(ctx context.Context, id uint64) error
 	Promote(ctx context.Context, id uint64) error
 	Demote(ctx context.Context, id uint64) error
 	Transfer(ctx context.Context, id uint64) error

@@ -95,11 +95,12 @@ func notSigned(detail string) *problem {
 }
 
 // checkpointFor returns a signed checkpoint that covers entry seq. It uses the published checkpoint
-// if possible, and otherwise has a new one signed for this request. It returns the zero value while
-// no member can sign.
+// if possible, and otherwise has a new one signed for this request. While no member can sign, it
+// returns the zero value, so that the proof gets an unsigned checkpoint. If the request has
+// X-Scribe-Signature: required, it returns sign.ErrNoSigner instead.
 func (rs *readState) checkpointFor(seq uint64) (sign.Signed, error) {
 	signed, err := rs.awaitCheckpoint(seq)
-	if errors.Is(err, sign.ErrNoSigner) {
+	if errors.Is(err, sign.ErrNoSigner) && rs.req.Header.Get("X-Scribe-Signature") != "required" {
 		return sign.Signed{}, nil
 	}
 	return signed, err

@@ -45,13 +45,18 @@ func FuzzDecodeChange(f *testing.F) {
 	f.Add([]byte(`{"node_id":4,"raft_addr":"h:1","http_addr":"h:2","learner":true}`), true)
 	f.Add([]byte(` {"node_id" : 18446744073709551615 } `), false)
 	f.Add([]byte(`{"node_id":4,"node_id":5}`), false)
+	f.Add([]byte(`{"node_id":4,"force":true}`), false)
 	f.Add([]byte(`{"raft_addr":"\ud83d\ude00","learner":false}`), true)
 	f.Add([]byte(`{"node_id":4,"raft_addr":"h:1","instance":"00ff00ff00ff00ff"}`), true)
 	f.Add([]byte(`{"node_id":4,"instance":"0"}`), true)
 	f.Fuzz(func(t *testing.T, body []byte, join bool) {
-		var got nodeapi.JoinRequest
+		var got changeRequest
 		var err error
-		checkAllocated(t, body, func(b []byte) { got, err = decodeChange(bytes.Clone(b), join) })
+		what := changeLeave
+		if join {
+			what = changeJoin
+		}
+		checkAllocated(t, body, func(b []byte) { got, err = decodeChange(bytes.Clone(b), what) })
 		if err != nil {
 			return
 		}
@@ -62,6 +67,7 @@ func FuzzDecodeChange(f *testing.F) {
 			HTTPAddr string `json:"http_addr"`
 			Learner  bool   `json:"learner"`
 			Instance string `json:"instance"`
+			Force    bool   `json:"force"`
 		}
 		d := json.NewDecoder(bytes.NewReader(body))
 		d.DisallowUnknownFields()
@@ -70,8 +76,8 @@ func FuzzDecodeChange(f *testing.F) {
 		if want.Instance != "" {
 			asked.Instance, _ = strconv.ParseUint(want.Instance, 16, 64)
 		}
-		if err != nil || got != asked ||
-			!join && got != (nodeapi.JoinRequest{NodeID: got.NodeID}) {
+		if err != nil || got != (changeRequest{asked, want.Force}) ||
+			!join && got.JoinRequest != (nodeapi.JoinRequest{NodeID: got.NodeID}) {
 			t.Fatalf("%q: %+v, encoding/json: %+v, %v", body, got, want, err)
 		}
 	})

@@ -131,6 +131,7 @@ func (h healthHandler) getHealth(c *call) error {
 		{Code: condition.AuditGap, Message: access.Audit},
 		{Code: condition.NotSigned, Message: signing.Warning},
 		{Code: condition.ClockSkew, Message: now.Warning()},
+		{Code: condition.FewKeyHolders, Message: signing.Holders.Problem},
 	} {
 		if problem.Message != "" && body.Status == "ok" {
 			body.set("degraded", problem.Code, problem.Message)

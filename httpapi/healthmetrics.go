@@ -50,7 +50,9 @@ func (m *healthMetrics) Collect(ch chan<- prometheus.Metric) {
 	s := backend.Status()
 	flag(m.problem, s.Fault != "" || !s.Ready, "serving")
 	flag(m.problem, backend.TierStatus().Problem != "", "tier")
-	flag(m.problem, backend.SigningStatus().Problem != "", "signing")
+	signing := backend.SigningStatus()
+	flag(m.problem, signing.Problem != "", "signing")
+	flag(m.problem, signing.Holders.Problem != "", "key_holders")
 	flag(m.problem, backend.Clock().Warning() != "", "clock")
 	flag(m.problem, m.api.opt.Access().Audit != "", "audit_file")
 	damaged := 0.0

@@ -30,7 +30,7 @@ const (
 
 // addMember serves POST /cluster/join.
 func (h clusterHandler) addMember(c *call) error {
-	m, err := readChange(c, true)
+	m, err := readChange(c, changeJoin)
 	switch {
 	case err != nil:
 		return err
@@ -41,14 +41,16 @@ func (h clusterHandler) addMember(c *call) error {
 	case m.HTTPAddr != "" && !isDialable(m.HTTPAddr):
 		return badRequest(`"http_addr" must be host:port, such as 10.0.0.4:8001`)
 	}
-	return h.applyChange(c, "join", m, func(ctx context.Context) (uint64, error) {
-		joined, err := h.backend.Join(ctx, m)
+	return h.applyChange(c, changeJoin, m, func(ctx context.Context) (uint64, error) {
+		joined, err := h.backend.Join(ctx, m.JoinRequest)
 		return cmp.Or(m.NodeID, joined.NodeID), err
 	})
 }
 
 // removeMember serves POST /cluster/leave.
-func (h clusterHandler) removeMember(c *call) error { return h.changeByID(c, "leave", h.backend.Leave) }
+func (h clusterHandler) removeMember(c *call) error {
+	return h.changeByID(c, changeLeave, h.backend.Leave)
+}
 
 // promoteMember serves POST /cluster/promote.
 func (h clusterHandler) promoteMember(c *call) error {
@@ -67,45 +69,60 @@ func (h clusterHandler) transferLeadership(c *call) error {
 }
 
 func (h clusterHandler) changeByID(c *call, what string, do func(context.Context, uint64) error) error {
-	m, err := readChange(c, false)
+	m, err := readChange(c, what)
 	switch {
 	case err != nil:
 		return err
 	case m.NodeID == 0 && what != changeTransfer:
 		return missingNodeID()
+	case m.force:
+		do = h.backend.ForceLeave
 	}
 	return h.applyChange(c, what, m, func(ctx context.Context) (uint64, error) { return m.NodeID, do(ctx, m.NodeID) })
 }
 
-// changeTransfer names a leadership transfer, the only change that leaves the membership as it is.
-const changeTransfer = "transfer"
+// The names of the changes that need special handling.
+const (
+	changeJoin     = "join"
+	changeLeave    = "leave"
+	changeTransfer = "transfer" // the only change that leaves the membership as it is
+)
+
+// changeRequest is the body of a membership change.
+type changeRequest struct {
+	nodeapi.JoinRequest      // only a join uses more than NodeID
+	force               bool // leave only: also remove the last holder of the signing key
+}
 
 func missingNodeID() *problem {
 	return badRequest(`the request body must name a node, as in {"node_id":4}; IDs start at 1`)
 }
 
-// readChange reads the body of a membership change. Only a join has fields other than the node ID.
-func readChange(c *call, join bool) (nodeapi.JoinRequest, error) {
+// readChange reads the body of a membership change.
+func readChange(c *call, what string) (changeRequest, error) {
 	if err := checkJSONType(c.req.Header.Get("Content-Type")); err != nil {
 		c.body.unread = true
-		return nodeapi.JoinRequest{}, err
+		return changeRequest{}, err
 	}
 	body, err := c.body.readAll(maxChangeBody, func() error {
 		return badRequest("the body of a membership change must be at most " + strconv.Itoa(maxChangeBody) + " bytes")
 	})
 	if err != nil {
-		return nodeapi.JoinRequest{}, err
+		return changeRequest{}, err
 	}
-	return decodeChange(body, join)
+	return decodeChange(body, what)
 }
 
 // decodeChange parses {"node_id":4,…} as strictly as a batch, because a mistake could remove the
 // wrong member.
-func decodeChange(body []byte, join bool) (m nodeapi.JoinRequest, err error) {
+func decodeChange(body []byte, what string) (m changeRequest, err error) {
+	join := what == changeJoin
 	err = request.DecodeObject(body, func(s *request.Scanner, name string) (known bool, err error) {
 		switch {
 		case name == "node_id":
 			m.NodeID, err = s.Number("a node id")
+		case what == changeLeave && name == "force":
+			m.force, err = s.Boolean()
 		case join && name == "raft_addr":
 			m.RaftAddr, err = s.Text()
 		case join && name == "http_addr":
@@ -162,7 +179,7 @@ func isDialable(addr string) bool {
 }
 
 // applyChange makes a change and responds with this node's view of the members afterwards.
-func (h clusterHandler) applyChange(c *call, what string, m nodeapi.JoinRequest,
+func (h clusterHandler) applyChange(c *call, what string, m changeRequest,
 	do func(context.Context) (id uint64, err error)) error {
 	c.auth.setSubjectNode(m.NodeID)
 	wait, cancel := c.req.waitContext()
@@ -203,7 +220,7 @@ func (az *authorization) setSubjectNode(id uint64) {
 
 // recordChange adds a membership change to the audit trail of a protected ledger. It is called
 // before the change is made, so that no change goes unrecorded.
-func (h clusterHandler) recordChange(ctx context.Context, c *call, what string, m nodeapi.JoinRequest) error {
+func (h clusterHandler) recordChange(ctx context.Context, c *call, what string, m changeRequest) error {
 	if c.auth.principal == nil || what == changeTransfer {
 		return nil
 	}
@@ -213,8 +230,9 @@ func (h clusterHandler) recordChange(ctx context.Context, c *call, what string, 
 		RaftAddr  string `json:"raft_addr,omitempty"`
 		HTTPAddr  string `json:"http_addr,omitempty"`
 		Learner   bool   `json:"learner,omitempty"`
+		Force     bool   `json:"force,omitempty"`
 		RequestID string `json:"request_id"`
-	}{what, m.NodeID, m.RaftAddr, m.HTTPAddr, m.Learner, access.Redact(string(c.req.id))})
+	}{what, m.NodeID, m.RaftAddr, m.HTTPAddr, m.Learner, m.force, access.Redact(string(c.req.id))})
 	if err != nil {
 		return err
 	}

@@ -240,6 +240,10 @@ func (m *model) Join(ctx context.Context, r nodeapi.JoinRequest) (nodeapi.JoinRe
 	return nodeapi.JoinResult{}, m.recordChange(ctx, "join ", r.NodeID, " ", r.RaftAddr, " ", r.HTTPAddr, " ", r.Learner)
 }
 
+func (m *model) ForceLeave(ctx context.Context, id uint64) error {
+	return m.recordChange(ctx, "force leave ", id)
+}
+
 func (m *model) Leave(ctx context.Context, id uint64) error { return m.recordChange(ctx, "leave ", id) }
 
 func (m *model) ConfirmUpgrade(ctx context.Context) error { return m.recordChange(ctx, "confirm") }

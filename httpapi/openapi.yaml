@@ -711,7 +711,7 @@ paths:
       requestBody:
         required: true
         content:
-          application/json: {schema: {$ref: '#/components/schemas/Node'}}
+          application/json: {schema: {$ref: '#/components/schemas/Leave'}}
       responses:
         '200':
           description: The change is committed, or was already in effect.
@@ -1133,7 +1133,7 @@ components:
         member_not_found, access_key_not_found, method_not_allowed, read_only, request_timeout, no_cold_tier, membership_conflict,
         access_key_conflict, signing_key_conflict, precondition_failed, value_too_large, batch_too_large, unsupported_media_type,
         range_not_satisfiable, idempotency_mismatch, rate_limited, corrupt, internal, cold_unavailable, overloaded, no_leader, not_ready,
-        outcome_unknown, disk_full]
+        no_signer, outcome_unknown, disk_full]
     BinaryOperations:
       type: string
       format: binary
@@ -1174,6 +1174,7 @@ components:
         principal: {type: string}
         proof: {type: string, nullable: true}
         proof_missing: {type: string}
+        proof_missing_code: {type: string}
     Operation:
       type: object
       required: [op]
@@ -1215,6 +1216,7 @@ components:
         principal: {type: string}
         checkpoint: {type: string, nullable: true}
         checkpoint_missing: {type: string}
+        checkpoint_missing_code: {type: string}
     Entry:
       type: object
       required: [seq, time, op, size, leaf_hash]
@@ -1653,6 +1655,12 @@ components:
         learner: {type: boolean}
         region: {type: string, maxLength: 63}
         instance: {type: string}
+    Leave:
+      type: object
+      required: [node_id]
+      properties:
+        node_id: {type: integer, format: int64, minimum: 1}
+        force: {type: boolean, description: Remove the member even if it may be the last holder of the signing key.}
     Node:
       type: object
       required: [node_id]
@@ -1750,6 +1758,13 @@ components:
       properties:
         origin: {type: string}
         has_key: {type: boolean}
+        holders:
+          type: object
+          required: [voters, quorum]
+          properties:
+            voters: {type: integer, minimum: 0}
+            quorum: {type: integer, minimum: 1}
+            problem: {type: string}
         signed: {type: integer, format: int64, minimum: 0}
         published: {type: integer, format: int64, minimum: 0}
         problem: {type: string}

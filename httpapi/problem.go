@@ -11,6 +11,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -42,6 +43,7 @@ const (
 	codeKeyUnknown       = "access_key_not_found"
 	codeKeyConflict      = "access_key_conflict"
 	codeSigningConflict  = "signing_key_conflict"
+	codeNoSigner         = "no_signer"
 	codeRateLimited      = "rate_limited"
 	codeOverloaded       = string(nodeapi.Overloaded)
 	codeNoLeader         = string(nodeapi.NoLeader)
@@ -148,6 +150,8 @@ func classifyError(err error, write bool) *problem {
 		return payloadProblem(invalid)
 	case errors.As(err, &unavailable):
 		return unavailableProblem(unavailable, write)
+	case errors.Is(err, sign.ErrNoSigner):
+		return &problem{status: http.StatusServiceUnavailable, code: codeNoSigner, cause: err, detail: err.Error()}
 	case errors.As(err, &rejected):
 		return memberProblem(rejected)
 	case errors.Is(err, tlog.ErrTreeMismatch):
@@ -267,6 +271,8 @@ func (p *problem) title() string {
 		return "The change conflicts with the current access keys"
 	case codeSigningConflict:
 		return "The signing key cannot be replaced as requested"
+	case codeNoSigner:
+		return "The ledger cannot sign a checkpoint"
 	case codeForbidden:
 		return "Permission denied"
 	case codeNoColdTier:

@@ -1,7 +1,8 @@
 package httpapi
 
 import (
-	"errors"
+	"fmt"
+	"strings"
 
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/sign"
@@ -33,7 +34,7 @@ func (h kvHandler) appendCheckpoint(c *call, dst []byte, rc *ledger.Receipt) []b
 }
 
 // appendOptionalField adds a field to the JSON object at the end of dst. If err is not nil, the
-// field is null and a second field gives the reason.
+// field is null and two more fields give the reason and its problem code.
 func appendOptionalField(dst []byte, name, text string, err error) []byte {
 	dst = append(dst[:len(dst)-len("}\n")], `,"`...)
 	dst = append(dst, name...)
@@ -41,13 +42,11 @@ func appendOptionalField(dst []byte, name, text string, err error) []byte {
 		return append(appendString(append(dst, `":`...), text), "}\n"...)
 	}
 	p := problemOf(err, false, false)
-	detail := p.detail
-	if errors.Is(err, sign.ErrNoSigner) {
-		detail = err.Error()
-	}
 	dst = append(dst, `":null,"`...)
 	dst = append(dst, name...)
-	dst = appendString(append(dst, `_missing":`...), "the write succeeded, but "+detail)
+	dst = appendString(append(dst, `_missing":`...), "the write succeeded, but "+p.detail)
+	dst = append(append(dst, `,"`...), name...)
+	dst = appendString(append(dst, `_missing_code":`...), p.code)
 	return append(dst, "}\n"...)
 }
 
@@ -60,6 +59,9 @@ func (h kvHandler) portableProof(key []byte, seq uint64, cover ledger.Cover) (st
 	}
 	if _, err := checkProof(p, key); err != nil {
 		return "", err
+	}
+	if _, signatures, _ := strings.Cut(p.Checkpoint, "\n\n"); signatures == "" {
+		return "", fmt.Errorf("%w: the published checkpoint is unsigned", sign.ErrNoSigner) // in an archive
 	}
 	portable := tlog.Proof{Extra: p.Record, Index: seq, Path: p.Inclusion, Checkpoint: p.Checkpoint}
 	return portable.Text()

@@ -16,6 +16,14 @@ type signingJSON struct {
 	Problem   string        `json:"problem,omitempty"`
 	Runbook   string        `json:"runbook,omitempty"`
 	Witnesses []witnessJSON `json:"witnesses,omitempty"`
+	Holders   holdersJSON   `json:"holders,omitzero"`
+}
+
+// holdersJSON is a nodeapi.KeyHolders.
+type holdersJSON struct {
+	Voters  int    `json:"voters"`
+	Quorum  int    `json:"quorum"`
+	Problem string `json:"problem,omitempty"`
 }
 
 type witnessJSON struct {
@@ -33,7 +41,7 @@ func signingOf(s nodeapi.SigningStatus) *signingJSON {
 		return nil
 	}
 	out := &signingJSON{Origin: s.Origin, HasKey: s.HasKey, Signed: s.Signed, Published: s.Shown, Problem: s.Problem,
-		Runbook: runbook.NotSigned.LinkFor(s.Problem)}
+		Runbook: runbook.NotSigned.LinkFor(s.Problem), Holders: holdersJSON(s.Holders)}
 	for _, w := range s.Witnesses {
 		one := witnessJSON{Name: w.Name, Cosigned: w.Cosigned, Problem: w.Problem, Runbook: runbook.NotSigned.LinkFor(w.Problem)}
 		if !w.CosignedAt.IsZero() {

@@ -98,7 +98,7 @@ func (h kvHandler) addProofHeaders(c *call, q *query, key []byte, seq uint64) er
 	if wanted, err := q.getBool("proof"); err != nil || !wanted {
 		return err
 	}
-	under, err := c.read.checkpointFor(seq)
+	under, err := c.read.awaitCheckpoint(seq) // a portable proof is always signed
 	if err == nil {
 		under, err = c.read.withSignedTime(q, under)
 	}

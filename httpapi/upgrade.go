@@ -40,7 +40,7 @@ func (h clusterHandler) confirmUpgrade(c *call) error {
 	if err != nil {
 		return err
 	}
-	return h.applyChange(c, "confirm upgrade", nodeapi.JoinRequest{}, func(ctx context.Context) (uint64, error) {
+	return h.applyChange(c, "confirm upgrade", changeRequest{}, func(ctx context.Context) (uint64, error) {
 		return 0, h.backend.ConfirmUpgrade(ctx)
 	})
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"crypto/rand"
 	"fmt"
 	"net"
 	"net/http"
@@ -16,11 +15,8 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/internal/security/signer"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/merkle"
-	"github.com/scribe-ledger/scribe/sign"
-	"github.com/scribe-ledger/scribe/vfs"
 )
 
 // fakeNode is the variable that makes the test binary act as a ready node. Its value selects
@@ -128,53 +124,26 @@ func TestCluster(t *testing.T) {
 		if want := fmt.Sprintf("its store is %q\n", data+"/store"); strings.Count(string(b), want) != 2 {
 			t.Errorf("node %d output:\n%s, want:\n%s", id, b, want)
 		}
-		if want := fmt.Sprintf("its key is %s/signing-key\n", data); strings.Count(string(b), want) != 2 {
+		if want := "its key is \n"; strings.Count(string(b), want) != 2 {
 			t.Errorf("node %d output:\n%s, want:\n%s", id, b, want)
 		}
 	}
 }
 
-// All nodes get every signing key that any of them has, and a new ledger gets a new one. Nodes that
-// were started without a shared file keep their own.
-func TestSharedKey(t *testing.T) {
-	o := options{data: t.TempDir(), nodes: 3}
-	share := func(want int) []*sign.Key {
-		t.Helper()
-		file, err := o.shareKey()
-		if want == 0 && file == "" && err == nil {
-			return nil
-		}
-		if err != nil || file != filepath.Join(o.data, "signing-key") {
-			t.Fatal(file, err)
-		}
-		keys, err := signer.ReadKeyFile(vfs.NewOS(), file)
-		if err != nil || len(keys) != want {
-			t.Fatal(keys, err)
-		}
-		return keys
-	}
-	first := share(1)[0]
-	another, err := sign.NewKey(first.Origin(), rand.Reader)
-	if err != nil {
+// The key file that an older version made for all nodes may hold the only copy of the signing key.
+func TestLegacyKeyFile(t *testing.T) {
+	o := options{data: t.TempDir()}
+	file := filepath.Join(o.data, "signing-key")
+	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.MkdirAll(o.nodeDir(2), 0o700); err != nil {
-		t.Fatal(err)
+	if got := o.legacyKeyFile(); got != file {
+		t.Errorf("got %q, want %q", got, file)
 	}
-	if err := signer.AddToKeyFile(vfs.NewOS(), o.nodeDir(2), another); err != nil {
-		t.Fatal(err)
+	t.Setenv("SCRIBE_SIGNING_KEY_FILE", "another")
+	if got := o.legacyKeyFile(); got != "" {
+		t.Errorf("%q overrides the environment", got)
 	}
-	if keys := share(2); keys[0].Secret() != first.Secret() || keys[1].Secret() != another.Secret() {
-		t.Errorf("%v", keys)
-	}
-	o.data = t.TempDir()
-	if err := os.MkdirAll(o.nodeDir(1), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	share(0)
-	t.Setenv("SCRIBE_SIGNING_ORIGIN", "example.com/ledger")
-	o.data = t.TempDir()
-	share(0)
 }
 
 // The credentials are generated once, passed to the nodes, and explained in the output.

@@ -31,7 +31,6 @@ type options struct {
 	tls      certs.Files // client TLS files for connecting to the nodes
 	isSecure bool        // generate certificates and an admin access key for the nodes
 	adminKey string      // file with the admin access key, or empty
-	signing  string      // file with the signing keys for all nodes, or empty
 }
 
 const maxNodes = 9
@@ -75,9 +74,6 @@ func runCluster(ctx context.Context, o options, stdout io.Writer) (err error) {
 		if err := o.createCredentials(); err != nil {
 			return err
 		}
-	}
-	if o.signing, err = o.shareKey(); err != nil {
-		return err
 	}
 	c, err := newCluster(o, stdout)
 	if err != nil {

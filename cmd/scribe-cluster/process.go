@@ -39,8 +39,8 @@ func newProcess(o options, id int) *process {
 	if !slices.ContainsFunc(p.env, choosesTier) {
 		p.env = append(p.env, "SCRIBE_TIER_DIR="+filepath.Join(o.data, storeDir))
 	}
-	if o.signing != "" {
-		p.env = append(p.env, "SCRIBE_SIGNING_KEY_FILE="+o.signing)
+	if file := o.legacyKeyFile(); file != "" {
+		p.env = append(p.env, "SCRIBE_SIGNING_KEY_FILE="+file)
 	}
 	if o.isSecure {
 		p.env = append(p.env, o.secureEnv(id)...)

@@ -100,6 +100,8 @@ func (a *placeholder) Join(context.Context, nodeapi.JoinRequest) (nodeapi.JoinRe
 
 func (a *placeholder) Leave(context.Context, uint64) error { return a.err() }
 
+func (a *placeholder) ForceLeave(context.Context, uint64) error { return a.err() }
+
 func (a *placeholder) Promote(context.Context, uint64) error { return a.err() }
 
 func (a *placeholder) Demote(context.Context, uint64) error { return a.err() }

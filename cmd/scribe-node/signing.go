@@ -38,7 +38,11 @@ func signingOptions(c config.Config) (o signer.Options, err error) {
 		}
 	}
 	own, err := signer.ReadOwnKeyFile(fsys, c.Node.DataDir)
-	o.Keys = append(o.Keys, own...)
+	if err == nil {
+		o.Sources, err = signer.OpenSources(fsys, c.Node.DataDir, o.Keys, own)
+	}
+	o.Keys, o.Holders = append(o.Keys, own...), c.Signing.Holders
+	o.Plaintext = c.Cluster.TLS == "off" // a cluster secret implies TLS
 	o.Store = func(k *sign.Key) error { return signer.AddToKeyFile(fsys, c.Node.DataDir, k) }
 	return o, err
 }

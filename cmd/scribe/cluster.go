@@ -83,14 +83,25 @@ func (jc *joinCmd) run(ctx context.Context, c *client.Client, args []string) (er
 }
 
 func newLeaveCommand(run *runner, out *printer) *cobra.Command {
-	return newMemberChangeCommand(run, out, "leave NODE_ID", "Remove a member from the cluster",
+	var force bool
+	leave := func(c *client.Client, ctx context.Context, id uint64) (client.Membership, error) {
+		if force {
+			return c.ForceLeave(ctx, id)
+		}
+		return c.Leave(ctx, id)
+	}
+	cmd := newMemberChangeCommand(run, out, "leave NODE_ID", "Remove a member from the cluster",
 		`Leave removes a member, whether it is running or not. Its data directory is not
 changed and cannot be used in this cluster again, but its node ID can be reused
 with an empty directory. The remaining members must have a quorum without it, so
-replace a failed member before another one fails.`,
+replace a failed member before another one fails.
+
+The last member that holds the ledger's signing key is removed only with --force.`,
 		`  scribe leave 3
   scribe leave 3 --endpoint http://10.0.0.1:8001,http://10.0.0.2:8001`,
-		"node %d is no member", (*client.Client).Leave)
+		"node %d is no member", leave)
+	cmd.Flags().BoolVar(&force, "force", false, "remove the member even if it may be the last holder of the signing key")
+	return cmd
 }
 
 func newPromoteCommand(run *runner, out *printer) *cobra.Command {

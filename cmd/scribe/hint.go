@@ -59,6 +59,8 @@ func (ep *exitPolicy) hintFor(err error) string {
 			return "; nothing was written, so it is safe to try again"
 		}
 		return "; try again, or see scribe status"
+	case client.IsCode(err, client.CodeNoSigner):
+		return "; proofs are unavailable until the ledger signs again: see scribe doctor"
 	case client.IsCode(err, client.CodeColdUnavailable):
 		return "; run scribe tier status to check the object store"
 	case client.IsCode(err, client.CodeNoColdTier):

@@ -236,8 +236,16 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ or $labels.cluster $labels.job }} is not publishing signed checkpoints: verifying clients reject new entries."
+          summary: "{{ or $labels.cluster $labels.job }} is not publishing signed checkpoints: new entries cannot be proven."
           runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribenotsigning
+
+      - alert: ScribeFewKeyHolders
+        expr: max by (job, namespace, cluster) (scribe_health_problem{part="key_holders"}) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Fewer than a quorum of the voters of {{ or $labels.cluster $labels.job }} hold its signing key."
+          runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribefewkeyholders
 
       - alert: ScribeWitnessFailing
         expr: max by (job, namespace, cluster, witness) (scribe_witness_trouble{trouble!~"ahead|forked"}) == 1

@@ -320,6 +320,19 @@ tests:
         exp_samples:
           - {labels: '{cluster="bad"}', value: 1}
 
+  - name: ScribeFewKeyHolders
+    interval: 1m
+    input_series:
+      - {series: 'scribe_health_problem{job="scribe", cluster="bad", instance="bad-1", part="key_holders"}', values: 0x44 1x15}
+      - {series: 'scribe_health_problem{job="scribe", cluster="brief", instance="brief-1", part="key_holders"}', values: 0x45 1x14}
+      - {series: 'scribe_health_problem{job="scribe", cluster="other-part", instance="other-part-1", part="other"}', values: 1x60}
+      - {series: 'scribe_health_problem{job="scribe", cluster="bad", instance="bad-2", part="key_holders"}', values: 0x60}
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="ScribeFewKeyHolders", alertstate="firing"})
+        eval_time: 60m
+        exp_samples:
+          - {labels: '{cluster="bad"}', value: 1}
+
   - name: ScribeWitnessFailing
     interval: 1m
     input_series:

@@ -66,7 +66,10 @@ func (d *diagnosis) checkSections() {
 		} else if !h.hasSameCause(h.Tier.Section) {
 			tell(Warning, runbook.ForTier(h.Tier.condition()), "", h.Tier.Problem)
 		}
-		if writable && h.Status == "ok" {
+		if h.condition() != condition.FewKeyHolders { // another condition hides it
+			tell(Warning, runbook.FewKeyHolders, "", h.Signing.Holders.Problem)
+		}
+		if writable && (h.Status == "ok" || h.condition() == condition.FewKeyHolders) {
 			tell(Warning, runbook.NotSigned, "", h.Signing.Problem)
 			for _, w := range h.Signing.Witnesses {
 				tell(Notice, runbook.NotSigned, "witness "+w.Name+": ", w.Problem)
@@ -134,6 +137,10 @@ func (d *diagnosis) adviceFor(h runbook.Heading, id uint64, url string) (problem
 		return "a node has no file descriptors left", []Step{{"Raise its limit now, and LimitNOFILE for later starts", "prlimit --pid PID --nofile=1048576"}}
 	case runbook.NotSigned:
 		return "checkpoints lack a signature", []Step{{"Bring back the member with the key, or the witness, and check", "scribe checkpoint" + at}}
+	case runbook.FewKeyHolders:
+		return "too few members hold the signing key", []Step{{"Start the members that are down. Add a key that you supplied to signing.key_file " +
+			"on every voter, and have each node reload it", "systemctl kill -s HUP scribe"},
+			{"Or replace it with a generated key, which every voter in signing.holders receives", "scribe signing rotate" + at}}
 	case runbook.Certificate:
 		return "a certificate is about to expire or has expired",
 			[]Step{{"Replace it, which needs no restart; with the ledger's own CA", "scribe certs node NAME HOST --ledger LEDGER --node-id ID"}}

@@ -40,6 +40,7 @@ type Health struct {
 	Signing            struct {
 		Problem   string
 		Witnesses []struct{ Name, Problem string }
+		Holders   struct{ Problem string }
 	}
 	Damaged []struct {
 		Segment, What string

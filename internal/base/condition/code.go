@@ -46,6 +46,7 @@ const (
 // Conditions of signing, TLS and auditing.
 const (
 	NotSigned           Code = "not_signed"
+	FewKeyHolders       Code = "few_key_holders" // fewer than a quorum of voters have the signing key
 	CertificateExpiring Code = "certificate_expiring"
 	CertificateExpired  Code = "certificate_expired"
 	AuditGap            Code = "audit_gap"

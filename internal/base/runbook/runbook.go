@@ -30,6 +30,7 @@ const (
 	Failover         Heading = "A fail-over"
 	OpenFiles        Heading = "Too many open files"
 	NotSigned        Heading = "Checkpoints are not signed"
+	FewKeyHolders    Heading = "Too few members hold the signing key"
 	Certificate      Heading = "A certificate expires"
 	OpenPort         Heading = "A port is open"
 	AuditGaps        Heading = "The audit file has gaps"
@@ -79,6 +80,8 @@ func For(code condition.Code) Heading {
 		return Restore
 	case condition.NotSigned:
 		return NotSigned
+	case condition.FewKeyHolders:
+		return FewKeyHolders
 	case condition.CertificateExpiring, condition.CertificateExpired:
 		return Certificate
 	case condition.AuditGap:

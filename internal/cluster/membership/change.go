@@ -19,7 +19,12 @@ const (
 	Transfer Op = 4
 	Confirm  Op = 5 // confirms an upgrade
 	Demote   Op = 6
+	// ForceLeave is Leave, even if the member may be the last holder of the signing key.
+	ForceLeave Op = 7
 )
+
+// IsLeave reports whether op removes a member.
+func (op Op) IsLeave() bool { return op == Leave || op == ForceLeave }
 
 // Level is the lowest feature level that assigns node IDs, confirms upgrades and reads reports.
 const Level = 4
@@ -93,11 +98,11 @@ func (c Change) Target(st *raft.Status) (raft.Membership, error) {
 		return c.afterJoinWithoutID(st.Members)
 	case c.Op == Join:
 		return c.afterJoin(st.Members, at)
-	case c.Op == Leave && at < 0:
+	case c.Op.IsLeave() && at < 0:
 		return st.Members, nil
-	case c.Op == Leave && st.Members.SoleVoter(c.NodeID):
+	case c.Op.IsLeave() && st.Members.SoleVoter(c.NodeID):
 		return st.Members, conflictError("node %d is the last voter", c.NodeID)
-	case c.Op == Leave:
+	case c.Op.IsLeave():
 		return withoutMember(st.Members, c.NodeID), nil
 	case at < 0:
 		return st.Members, Unknown(c.NodeID)

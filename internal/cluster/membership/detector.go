@@ -38,9 +38,10 @@ type memberState struct {
 	missed time.Duration
 	alone  time.Duration // the unbroken part of missed during which its region was reachable
 
-	reported time.Duration // when its last report arrived, which set the next two fields
-	version  string
-	hasKeys  bool
+	hasReported bool
+	reported    time.Duration // when its last report arrived, which set the next two fields
+	version     string
+	hasKeys     bool
 }
 
 // lastContact returns the latest contact by any member. If there has been no contact, it returns
@@ -141,7 +142,7 @@ func (d *Detector) HandleReport(from uint64, r Report) {
 	if sender == nil {
 		return
 	}
-	sender.reported, sender.version, sender.hasKeys = d.now, r.Version, r.HasKeys
+	sender.hasReported, sender.reported, sender.version, sender.hasKeys = true, d.now, r.Version, r.HasKeys
 	for _, c := range r.Heard {
 		if w := d.findMember(c.ID); w != nil && w.instance == c.Instance {
 			w.heard[from], w.missed = d.now-c.Ago, min(w.missed, c.Ago)
@@ -190,7 +191,7 @@ func (d *Detector) Liveness(id uint64, wall time.Time) (l nodeapi.Liveness, vers
 }
 
 // Evidence returns the basis on which a leader replaces members. needsKey indicates that this node
-// lacks one of the ledger's signing keys.
+// lacks the ledger's newest signing key.
 func (d *Detector) Evidence(needsKey bool) Evidence {
 	d.mu.Lock()
 	defer d.mu.Unlock()

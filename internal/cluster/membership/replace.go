@@ -19,8 +19,8 @@ type Evidence struct {
 	Term     uint64                   // the term in which it was gathered
 	Missed   map[uint64]time.Duration // for silent members: how long they have been silent in this term
 	Alone    map[uint64]time.Duration // for silent members: how long their regions were reachable meanwhile
-	NeedsKey bool                     // the leader lacks one of the ledger's signing keys
-	Holders  []uint64                 // members that recently reported holding the keys
+	NeedsKey bool                     // the leader lacks the ledger's newest signing key
+	Holders  []uint64                 // members that recently reported holding it
 }
 
 // Replaced returns the membership without one long-dead member, and that member's ID. If no member

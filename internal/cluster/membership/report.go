@@ -24,7 +24,7 @@ var errReport = errors.New("membership: malformed report")
 // A Report is sent by each member to all others about once a second, with or without a leader.
 type Report struct {
 	Version string    // version of its binary
-	HasKeys bool      // it holds every active signing key
+	HasKeys bool      // it holds the newest signing key; below level 5, every active key
 	Heard   []Contact // direct contacts only, so that gossip cannot keep a dead member alive
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
@@ -31,6 +32,7 @@ type confChanger struct {
 	clock      *clusterClock
 	identity   *identityStore
 	peers      *peerTracker
+	keyHolders *keyHolders
 	introducer *introducer
 	cleaner    *logCleaner
 	publisher  *statusPublisher
@@ -219,7 +221,7 @@ func (cc *confChanger) advanceChange(c *confChange, st *raft.Status) (finished b
 			return true, nil
 		}
 		return false, nil
-	case c.Op == membership.Leave && c.NodeID == cc.opts.NodeID && st.Removed:
+	case c.Op.IsLeave() && c.NodeID == cc.opts.NodeID && st.Removed:
 		return true, nil
 	case c.from != 0:
 		return true, errNotLeader
@@ -321,6 +323,10 @@ func (cc *confChanger) advanceUpgrade(c *confChange, st *raft.Status) (finished 
 	return false, nil
 }
 
+// keyReportWait is how long the removal of a key holder waits for another member to report that it
+// holds the signing key too.
+const keyReportWait = 1500 * time.Millisecond
+
 // advanceMembership is advanceChange for a membership change, on the leader.
 func (cc *confChanger) advanceMembership(c *confChange, st *raft.Status) (finished bool, err error) {
 	target, err := c.Target(st)
@@ -336,6 +342,12 @@ func (cc *confChanger) advanceMembership(c *confChange, st *raft.Status) (finish
 		return false, nil
 	case target.Equal(st.Members):
 		return true, nil
+	}
+	if rejection := cc.keyHolders.checkRemoval(st, target); rejection != nil && c.Op != membership.ForceLeave {
+		if time.Duration(cc.raft.ticks-c.queuedAt)*cc.opts.Heartbeat < keyReportWait {
+			return false, nil
+		}
+		return true, rejection
 	}
 	switch _, err := cc.raft.core.ProposeMembers(target); {
 	case err == nil:

@@ -34,9 +34,15 @@ func (n *Node) Join(ctx context.Context, r nodeapi.JoinRequest) (nodeapi.JoinRes
 }
 
 // Leave removes a member, which may be the leader. Removing a node that is not a member is not an
-// error. See Join for the errors.
+// error. It rejects the removal of a member that may be the last holder of the signing key. See Join
+// for the errors.
 func (n *Node) Leave(ctx context.Context, id uint64) error {
 	return n.changeSubmitter.submit(ctx, newChange(membership.Leave, id))
+}
+
+// ForceLeave is like Leave, but also removes the last holder of the signing key.
+func (n *Node) ForceLeave(ctx context.Context, id uint64) error {
+	return n.changeSubmitter.submit(ctx, newChange(membership.ForceLeave, id))
 }
 
 // Promote makes a learner a voter, if it has caught up. Promoting a voter is not an error. See Join

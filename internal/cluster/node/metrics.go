@@ -65,6 +65,9 @@ func (n *Node) registerMetrics() {
 		}
 		return raft.Membership{}
 	}, &n.detector, n.net.levels()))
+	gauge("scribe_signing_key_holders", "Running voters that hold the newest signing key; 0 while that is unknown.", func() float64 {
+		return float64(n.keyHolders.status().Voters)
+	})
 	gauge("scribe_node_queued_writes", "Writes queued for the raft loop.", func() float64 {
 		return float64(n.queue.count.Load())
 	})

@@ -84,6 +84,7 @@ type Node struct {
 	auth              *authState
 	keyChanger        *keyChanger
 	peers             *peerTracker
+	keyHolders        *keyHolders
 	leaderStatus      *leaderStatusExchange
 	reporter          *statusReporter
 	installer         *snapshotInstaller

@@ -24,8 +24,11 @@ type peerTracker struct {
 	failover   *failover.Agent
 	net        *peerNetwork
 	identity   *identityStore
+	keyHolders *keyHolders
 
-	current []raft.Member // the list last passed to the network; owned by the raft loop
+	// Owned by the raft loop.
+	current     []raft.Member // the list last passed to the network
+	reportedKey bool          // the last report said that this node holds the signing key
 }
 
 // updatePeers passes the other members to the network. While this node knows no members, it passes
@@ -57,13 +60,16 @@ func (t *peerTracker) updatePeers(st *raft.Status) {
 func (t *peerTracker) resendPeers() { t.net.SetPeers(slices.Clone(t.current)) }
 
 // tick advances the failure detector and sends this node's liveness report to the other members
-// when one is due.
+// when one is due, or when this node has gained or lost the newest signing key.
 func (t *peerTracker) tick(now instant) {
 	st := t.status.Load()
-	if !t.detector.Tick(time.Duration(now), t.opts.Heartbeat, st) || st.Removed {
+	isDue, hasKey := t.detector.Tick(time.Duration(now), t.opts.Heartbeat, st), t.signer.HasNewestKey()
+	t.keyHolders.tick(st)
+	if !isDue && hasKey == t.reportedKey || st.Removed {
 		return
 	}
-	report := membership.Report{Version: t.opts.Version, HasKeys: t.signer.HasKeys(), Heard: t.detector.Contacts()}
+	t.reportedKey = hasKey
+	report := membership.Report{Version: t.opts.Version, HasKeys: hasKey, Heard: t.detector.Contacts()}
 	for _, m := range t.current {
 		if level, _ := t.net.peerLevel(m.ID); level >= membership.Level {
 			t.net.SendRequest(m.ID, report.Encode())
@@ -85,7 +91,7 @@ func (t *peerTracker) evidence() membership.Evidence {
 	if t.opts.MembershipPolicy.ReplaceAfter == 0 || t.rebuilding.Load() {
 		return membership.Evidence{}
 	}
-	return t.detector.Evidence(t.ledger.Signing() != nil && !t.signer.HasKeys())
+	return t.detector.Evidence(t.ledger.Signing() != nil && !t.signer.HasNewestKey())
 }
 
 // otherMembers returns the IDs of all members except self.

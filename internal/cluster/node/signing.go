@@ -42,7 +42,11 @@ func (n *Node) ArchiveCheckpoint(ctx context.Context, size uint64) (string, erro
 }
 
 // SigningStatus returns this node's view of the ledger's signatures. It never blocks.
-func (n *Node) SigningStatus() nodeapi.SigningStatus { return n.signer.Status() }
+func (n *Node) SigningStatus() nodeapi.SigningStatus {
+	s := n.signer.Status()
+	s.Holders = n.keyHolders.status()
+	return s
+}
 
 // Staleness returns the age of this node's state. It never blocks.
 func (n *Node) Staleness() clock.Staleness {

@@ -92,10 +92,13 @@ func (n *Node) createComponents() {
 	}
 
 	// The view of the cluster.
+	n.keyHolders = &keyHolders{
+		opts: &n.opts, ledger: n.ledger, detector: &n.detector, signer: n.signer, net: n.net, identity: n.identity,
+	}
 	n.peers = &peerTracker{
 		opts: &n.opts, ledger: n.ledger, status: &n.status, rebuilding: &n.rebuilding,
 		detector: &n.detector, signer: n.signer, failover: n.failover, net: n.net,
-		identity: n.identity,
+		identity: n.identity, keyHolders: n.keyHolders,
 	}
 	n.leaderStatus = &leaderStatusExchange{
 		opts: &n.opts, ledger: n.ledger, status: &n.status, space: &n.space, detector: &n.detector,
@@ -187,7 +190,7 @@ func (n *Node) newRaftLoop() *raftLoop {
 		opts: &n.opts, ledger: n.ledger, metrics: n.metrics, status: &n.status,
 		applied: &n.applied, failover: n.failover, regions: n.regions, net: n.net, raft: n.raft,
 		clock: n.clock, identity: n.identity, peers: n.peers, introducer: l.introducer,
-		cleaner: n.cleaner, publisher: l.publisher,
+		cleaner: n.cleaner, publisher: l.publisher, keyHolders: n.keyHolders,
 	}
 	l.tierMessenger = &tierMessenger{
 		opts: &n.opts, status: &n.status, tier: n.tier, tierHost: n.tierHost, net: n.net,
@@ -336,6 +339,7 @@ func (n *Node) openSigner() {
 		},
 		Propose:    func(data []byte) error { return n.signatures.submit(data) },
 		Send:       n.net.SendRequest,
+		PeerLevel:  func(id uint64) uint16 { return n.net.effectiveLevel(id, n.status.Load().Members) },
 		SendSecret: n.net.sendSecret,
 		Go:         n.lifecycle.goroutines.Go,
 		Done:       n.lifecycle.ended,

@@ -48,6 +48,7 @@ type Daemon struct {
 	lastRound   time.Time // when the last round started
 	members     peerState
 	initialKey  initialKeyState
+	fetching    fetchState
 	cosigning   cosignState
 	progress    progress
 	pause       time.Duration
@@ -61,6 +62,7 @@ func New(host *Host, opts Options) *Daemon {
 	d.keys.Store(&keys)
 	d.members.known = make(map[uint64]keyReport)
 	d.members.keysSentAt = make(map[uint64]time.Time)
+	d.fetching.received = make(map[requestedKey]time.Time)
 	d.metrics = newMetrics(d)
 	return d
 }
@@ -140,6 +142,7 @@ func (d *Daemon) Step() (worked bool) {
 	if unsigned && d.pause == 0 {
 		d.pause = d.opts.Interval
 	}
+	worked = d.requestKeys(state, st, now) || worked
 	if SignsTimes(st.Members) {
 		d.stepTimes(st, now)
 	}

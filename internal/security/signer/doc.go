@@ -17,7 +17,7 @@
 // # Signing keys
 //
 // initialkey.go creates the first key of a new, restored or recovered ledger. replace.go rotates
-// keys.
+// keys. fetch.go brings each key to the other members.
 //
 // A key file holds one private key per line, in the format of package sign. A node writes its own
 // key file in the data directory (KeyFileName), and may be configured with a second one that it
@@ -41,7 +41,7 @@
 //     origin only if an operator supplies the newest externally known checkpoint and the ledger
 //     contains every entry that the checkpoint covers.
 //   - A new private key is stored durably before its verifier key is announced. It leaves the node
-//     only through Host.SendSecret.
+//     only through Host.SendSecret or, if a member generated it, sealed to the receiver.
 //   - Correctness never depends on a response. Lost requests are retried.
 //   - Error messages never include the contents of a key file.
 //   - A key survives power loss once AddToKeyFile returns nil. If it fails, the existing keys

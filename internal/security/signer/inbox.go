@@ -14,9 +14,10 @@ const maxInbox = 256
 // An envelope is a message or a private key received from another member.
 type envelope struct {
 	message
-	from uint64
-	key  *sign.Key               // set for KindSecret
-	time *clock.FreshnessMessage // if set, message is unused
+	from  uint64
+	key   *sign.Key               // set for KindSecret
+	fetch *keyMessage             // set for KindKeyRequest and KindSealedKey
+	time  *clock.FreshnessMessage // if set, message is unused
 }
 
 // inbox queues messages for Step.
@@ -45,9 +46,14 @@ func (b *inbox) drain() []envelope {
 // returns an error if the message is malformed.
 func (d *Daemon) Deliver(from uint64, payload []byte) (err error) {
 	m := envelope{from: from}
-	if len(payload) > 0 && clock.IsFreshnessKind(payload[0]) {
+	switch {
+	case len(payload) > 0 && clock.IsFreshnessKind(payload[0]):
 		m.time, err = clock.ParseFreshnessMessage(payload)
-	} else {
+	case len(payload) > 0 && IsKeyKind(payload[0]):
+		if m.fetch, err = parseKeyMessage(payload); err == nil {
+			m.kind = m.fetch.kind
+		}
+	default:
 		m.message, err = parseMessage(payload)
 	}
 	if err == nil {
@@ -91,6 +97,10 @@ func (d *Daemon) handleMessage(m *envelope, now time.Time) {
 	case KindDemand:
 		d.waiters.addDemand(m.size, now.Add(d.opts.Timeout))
 	case KindSecret:
-		d.handleKey(m.from, m.key)
+		d.handleKey(m.from, m.key, sourceOther)
+	case KindKeyRequest:
+		d.handleKeyRequest(m.from, m.fetch, now)
+	case KindSealedKey:
+		d.handleSealedKey(m.from, m.fetch.sealed)
 	}
 }

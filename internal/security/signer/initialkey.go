@@ -28,7 +28,7 @@ const (
 // initialKeyState tracks this node's progress in establishing the ledger's initial key.
 type initialKeyState struct {
 	term        uint64
-	since       time.Time // when this node, as leader of term, started polling
+	since       time.Time // when this node started to wait for another member's key in term
 	asked       time.Time
 	proposed    time.Time
 	originCheck originCheck
@@ -55,7 +55,7 @@ func (d *Daemon) establishKey(state *sign.State, st *raft.Status, now time.Time)
 		return true
 	}
 	if st.Role != raft.Leader {
-		return false
+		return d.makeKeyForLeader(state, st, now)
 	}
 	if d.makeSuccessor(state, now) {
 		return true
@@ -76,7 +76,27 @@ func (d *Daemon) establishKey(state *sign.State, st *raft.Status, now time.Time)
 	if silent && waited < silentMemberTimeout || other && waited < keyHolderTimeout {
 		return d.pollForKeys(st, now)
 	}
+	if !d.opts.mayHold(d.host.NodeID) {
+		d.recordFault(reasonNoKey, fmt.Sprintf("waiting for one of the nodes %v (signing.holders) to generate the signing key", d.opts.Holders), now)
+		return false
+	}
 	return d.makeKey(state, now)
+}
+
+// makeKeyForLeader generates the key on a follower if Options.Holders excludes the leader. It first
+// gives a member that already has a suitable key time to propose it.
+func (d *Daemon) makeKeyForLeader(state *sign.State, st *raft.Status, now time.Time) bool {
+	if d.opts.mayHold(st.Leader) || !d.opts.mayHold(d.host.NodeID) {
+		return false
+	}
+	b, wait := &d.initialKey, silentMemberTimeout
+	if b.term != st.Term {
+		b.term, b.since = st.Term, now
+	}
+	if state != nil {
+		wait = keyHolderTimeout // a member may be checking the origin with archive and witnesses
+	}
+	return now.Sub(b.since) >= wait && d.makeKey(state, now)
 }
 
 // pollForKeys asks the other members whether they have an initial key.
@@ -110,7 +130,7 @@ func (d *Daemon) makeKey(state *sign.State, now time.Time) bool {
 	}
 	key, err := sign.NewKey(d.nextOrigin(state), d.host.Random)
 	if err == nil {
-		err = d.addKey(key)
+		err = d.addKey(key, sourceGenerated)
 	}
 	if err != nil {
 		d.initialKey.proposed = now // back off before retrying

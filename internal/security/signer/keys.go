@@ -44,12 +44,16 @@ func (d *Daemon) ReloadKeys(read func(had []*sign.Key) []*sign.Key) {
 	d.Wake()
 }
 
-// addKey stores k durably and then adds it to this node's keys.
-func (d *Daemon) addKey(k *sign.Key) error {
+// addKey stores k durably and then adds it to this node's keys. The source is stored first, so that
+// a crash cannot leave a key whose source is unrecorded.
+func (d *Daemon) addKey(k *sign.Key, from source) error {
 	d.keysMu.Lock()
 	defer d.keysMu.Unlock()
 	if d.privateKey(k.Verifier()) != nil {
 		return nil
+	}
+	if err := d.opts.Sources.record(k.Verifier(), from); err != nil {
+		return err
 	}
 	if err := d.opts.Store(k); err != nil {
 		return err
@@ -69,17 +73,26 @@ func (d *Daemon) sendKeys(to uint64, keys []*sign.Key, now time.Time) {
 	}
 	d.members.keysSentAt[to] = now
 	for _, k := range keys {
+		d.sendSecret(to, k)
+	}
+}
+
+// sendSecret sends a key to a member that may hold it, if there is a secure connection to it.
+func (d *Daemon) sendSecret(to uint64, k *sign.Key) {
+	if d.opts.mayHold(to) {
 		d.host.SendSecret(to, append([]byte{KindSecret}, k.Secret()...))
 	}
 }
 
 // handleKey stores a key received from another member if it is an active key of the ledger.
-func (d *Daemon) handleKey(from uint64, k *sign.Key) {
-	state := d.host.Ledger().Signing()
-	if d.opts.Store == nil || !slices.Contains(d.activeVerifiers(state), k.Verifier()) {
+func (d *Daemon) handleKey(from uint64, k *sign.Key, via source) {
+	if d.opts.Store == nil || !d.opts.mayHold(d.host.NodeID) || d.privateKey(k.Verifier()) != nil {
+		return
+	}
+	if state := d.host.Ledger().Signing(); !slices.Contains(d.activeVerifiers(state), k.Verifier()) {
 		return // it may be resent after this node applies the key change
 	}
-	if err := d.addKey(k); err != nil {
+	if err := d.addKey(k, via); err != nil {
 		d.host.Logger.Warn("cannot store signing key received from peer; continuing without it",
 			"from", from, "key", k, "error", err)
 		return

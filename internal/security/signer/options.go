@@ -2,6 +2,7 @@ package signer
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/scribe-ledger/scribe/sign"
@@ -15,6 +16,16 @@ type Options struct {
 	// Store durably adds a private key to the existing ones. It is called before the key is used or
 	// proposed. If Store is nil, the node neither generates keys nor accepts them from peers.
 	Store func(*sign.Key) error
+	// Sources records where the stored keys came from. If it is nil, the node requests no keys and
+	// sends none without TLS.
+	Sources *Sources
+	// Plaintext indicates that the node has neither TLS nor a secret for its connections to other
+	// members. It then sends generated keys encrypted to the receiver. Otherwise it sends keys only
+	// to authenticated members.
+	Plaintext bool
+	// Holders lists the members that may generate or receive keys. If it is empty, any member may,
+	// except that only voters receive keys without TLS.
+	Holders []uint64
 	// LastCheckpoint is the newest externally known signed checkpoint of a restored or recovered
 	// ledger. The ledger keeps its origin if it contains every entry that the checkpoint covers and
 	// the node holds a key that signed it. By default the ledger gets a new origin.
@@ -36,6 +47,11 @@ type Options struct {
 	// CosignRequired withholds a checkpoint until enough witnesses have cosigned it. Otherwise
 	// Covering does not wait for witnesses.
 	CosignRequired bool
+}
+
+// mayHold reports whether Holders allows a member to generate or receive keys.
+func (o *Options) mayHold(id uint64) bool {
+	return len(o.Holders) == 0 || slices.Contains(o.Holders, id)
 }
 
 func (o Options) withDefaults() Options {

@@ -100,11 +100,14 @@ func (d *Daemon) newKey(state *sign.State, public string, made *sign.Key) (*sign
 	if d.opts.Store == nil {
 		return nil, reject("this node cannot store a new key")
 	}
+	if !d.opts.mayHold(d.host.NodeID) {
+		return nil, reject("this node is not in signing.holders: rotate the key on one of the nodes %v", d.opts.Holders)
+	}
 	key, err := sign.NewKey(state.Origin, d.host.Random)
 	if err != nil {
 		return nil, err
 	}
-	if err := d.addKey(key); err != nil {
+	if err := d.addKey(key, sourceGenerated); err != nil {
 		return nil, &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "signing key not replaced: cannot store the new key: " + err.Error()}
 	}
 	return key, nil

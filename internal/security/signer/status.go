@@ -31,13 +31,11 @@ func (d *Daemon) Status() nodeapi.SigningStatus {
 	return out
 }
 
-// HasKeys reports whether the ledger has active signing keys and this node holds all of them. It is
-// safe for concurrent use.
-func (d *Daemon) HasKeys() (all bool) {
-	if state := d.host.Ledger().Signing(); state != nil {
-		_, all = d.localSigners(state)
-	}
-	return all
+// HasNewestKey reports whether this node holds the ledger's newest signing key. That key is enough
+// to sign, and the only one without an expiry. It is safe for concurrent use.
+func (d *Daemon) HasNewestKey() bool {
+	state := d.host.Ledger().Signing()
+	return state != nil && d.privateKey(state.Keys[0].Verifier) != nil
 }
 
 // LastSigned returns the size of the newest signed checkpoint and when this node learned of it, or

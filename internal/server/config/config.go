@@ -139,7 +139,8 @@ type Signing struct {
 	// checkpoint origin of a new ledger; defaults to that in KeyFile, then one derived from the
 	// ledger ID
 	Origin         string
-	LastCheckpoint string // file with the newest checkpoint of a restored or recovered ledger; empty for none
+	LastCheckpoint string   // file with the newest checkpoint of a restored or recovered ledger; empty for none
+	Holders        []uint64 // the members that may generate or receive signing keys; empty for no restriction
 }
 
 // Log configures logging.

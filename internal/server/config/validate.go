@@ -3,6 +3,7 @@ package config
 import (
 	"fmt"
 	"net"
+	"reflect"
 	"slices"
 )
 
@@ -115,7 +116,7 @@ func (l *loader) checkAccess() error {
 		return l.conflictError("requires cluster.join", "cluster.join_key_file", "cluster.join_key")
 	case l.c.Access.AdminKeyFile != "" && l.c.Archive.ReadOnly:
 		return l.conflictError("a read-only node cannot protect a ledger; remove this setting", "access.admin_key_file")
-	case l.c.Signing != (Signing{}) && l.c.Archive.ReadOnly:
+	case !reflect.ValueOf(l.c.Signing).IsZero() && l.c.Archive.ReadOnly:
 		return l.conflictError("a read-only node does not sign checkpoints; remove this setting", "signing.key_file", "signing.origin", "signing.last_checkpoint")
 	}
 	return nil

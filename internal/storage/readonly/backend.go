@@ -276,6 +276,9 @@ func (a *Archive) Join(context.Context, nodeapi.JoinRequest) (nodeapi.JoinResult
 // Leave is not supported by a reader.
 func (a *Archive) Leave(context.Context, uint64) error { return readOnlyError(noMembers) }
 
+// ForceLeave fails like Leave.
+func (a *Archive) ForceLeave(context.Context, uint64) error { return readOnlyError(noMembers) }
+
 // Promote is not supported by a reader.
 func (a *Archive) Promote(context.Context, uint64) error { return readOnlyError(noMembers) }
 

@@ -28,7 +28,7 @@ func TestInvalidMembershipChanges(t *testing.T) {
 			{"join", `{"node_id":9}`, 400},
 			{"join", `{"node_id":9,"raft_addr":"nowhere"}`, 400},
 			{"leave", `{"node_id":"1"}`, 400},
-			{"leave", `{"node_id":1,"force":true}`, 400},
+			{"leave", `{"node_id":1,"learner":true}`, 400},
 			{"leave", `{}`, 400},
 			{"leave", ``, 400},
 		} {

@@ -232,7 +232,7 @@ func (o *operator) planRemoval(id uint64) {
 	w := o.w
 	stays := w.now + w.upTo(5*time.Second)
 	o.addTasks(task{name: "leave", change: func(n *node.Node, deadline time.Time) *node.PendingChange {
-		return n.BeginLeave(id, deadline)
+		return n.BeginForceLeave(id, deadline) // the member may be the only key holder
 	}}, task{name: "decommission", do: func() bool {
 		r := w.replica(id)
 		if r != nil && w.now < stays {
@@ -262,7 +262,7 @@ func (o *operator) planReplacement(id uint64, voters int) {
 		}})
 	}
 	o.addTasks(task{name: "leave", change: func(n *node.Node, deadline time.Time) *node.PendingChange {
-		return n.BeginLeave(id, deadline)
+		return n.BeginForceLeave(id, deadline) // the member may be the only key holder
 	}})
 	o.addMember(id, false)
 	o.addTasks(task{name: "decommission the old machine", do: func() bool {

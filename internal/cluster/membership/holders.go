@@ -1,0 +1,57 @@
+package membership
+
+import "github.com/scribe-ledger/scribe/raft"
+
+// Holding describes whether a member has the ledger's newest signing key.
+type Holding uint8
+
+const (
+	MayHold Holding = iota // it has never reported, or held the key before it fell silent
+	Lacks                  // its last report says that it lacks the key
+	Holds                  // a recent report says that it has the key
+)
+
+// Holdings returns the Holding of a member, including this node.
+type Holdings func(id uint64) Holding
+
+// Holding returns what another member has reported about the signing key.
+func (d *Detector) Holding(id uint64) Holding {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	switch w := d.findMember(id); {
+	case w == nil || !w.hasReported:
+	case !w.hasKeys:
+		return Lacks
+	case d.now-w.reported < d.limit:
+		return Holds
+	}
+	return MayHold
+}
+
+// CountVoters returns the number of voters that are known to hold the key, and the number of voters
+// in a quorum.
+func (h Holdings) CountVoters(members raft.Membership) (holders, quorum int) {
+	for _, m := range members.Members {
+		if !m.Role.IsNonVoting() && h(m.ID) == Holds {
+			holders++
+		}
+	}
+	return holders, countVoters(members)/2 + 1
+}
+
+// CheckRemoval returns a *nodeapi.ChangeError if target removes or replaces a member that may hold
+// the key, and no member that stays is up and known to hold it. It runs on the leader.
+func (h Holdings) CheckRemoval(st *raft.Status, target raft.Membership) (err error) {
+	for _, m := range st.Members.Members {
+		next, stays := target.Get(m.ID)
+		stays = stays && next.Instance == m.Instance
+		switch has := h(m.ID); {
+		case stays && has == Holds && isPresent(st, m.ID):
+			return nil
+		case !stays && has != Lacks && m.Instance != 0:
+			err = conflictError("node %d may be the last holder of the ledger's signing key: no other running member has it; "+
+				"give the key to another member first, or accept its loss with scribe leave %[1]d --force", m.ID)
+		}
+	}
+	return err
+}

@@ -1,0 +1,93 @@
+package node
+
+import (
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/cluster/membership"
+	"github.com/scribe-ledger/scribe/internal/security/signer"
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/raft"
+)
+
+// keySpreadTime is how long a signing key may take to reach the other members, and their reports to
+// reach this node. A shortage of holders has no consequences until it has lasted that long.
+const keySpreadTime = 3 * time.Second
+
+// keyHolders tracks which members hold the ledger's newest signing key. It runs on the raft loop,
+// except that any goroutine may call status.
+type keyHolders struct {
+	opts     *Options
+	ledger   *ledger.Ledger
+	detector *membership.Detector
+	signer   *signer.Daemon
+	net      *peerNetwork
+	identity *identityStore
+
+	shortTicks int                                // consecutive ticks with too few holders
+	published  atomic.Pointer[nodeapi.KeyHolders] // nil while the holders are unknown
+}
+
+// holding implements membership.Holdings.
+func (k *keyHolders) holding(id uint64) membership.Holding {
+	switch {
+	case id != k.opts.NodeID:
+		return k.detector.Holding(id)
+	case k.signer.HasNewestKey():
+		return membership.Holds
+	}
+	return membership.Lacks
+}
+
+// isTracked reports whether the cluster has a signing key of its own, and no member is known to run
+// a version below level.
+func (k *keyHolders) isTracked(members raft.Membership, level uint16) bool {
+	state := k.ledger.Signing()
+	return state != nil && !state.Inherited(k.identity.record.ClusterID) &&
+		!slices.ContainsFunc(members.Members, func(m raft.Member) bool {
+			has, isKnown := k.net.peerLevel(m.ID)
+			return isKnown && has < level
+		})
+}
+
+// tick counts the holders. It reports no shortage during a rolling upgrade, because the key does
+// not spread until every member runs a version that requests it.
+func (k *keyHolders) tick(st *raft.Status) {
+	if st.Leader == 0 || st.Removed || !k.isTracked(st.Members, identity.LevelProofs) {
+		k.shortTicks = 0
+		k.published.Store(nil)
+		return
+	}
+	var now nodeapi.KeyHolders
+	now.Voters, now.Quorum = membership.Holdings(k.holding).CountVoters(st.Members)
+	if k.shortTicks++; now.Voters >= now.Quorum {
+		k.shortTicks = 0
+	}
+	if time.Duration(k.shortTicks)*k.opts.Heartbeat > keySpreadTime {
+		now.Problem = fmt.Sprintf("the signing key is on %d of the running voters, fewer than a quorum of %d: "+
+			"signing can stop while writes continue", now.Voters, now.Quorum)
+	}
+	if now != k.status() {
+		k.published.Store(new(now))
+	}
+}
+
+// status returns the result of the last tick.
+func (k *keyHolders) status() nodeapi.KeyHolders {
+	if s := k.published.Load(); s != nil {
+		return *s
+	}
+	return nodeapi.KeyHolders{}
+}
+
+// checkRemoval returns a *nodeapi.ChangeError if target may remove the last holder.
+func (k *keyHolders) checkRemoval(st *raft.Status, target raft.Membership) error {
+	if !k.isTracked(st.Members, membership.Level) { // older members send no reports
+		return nil
+	}
+	return membership.Holdings(k.holding).CheckRemoval(st, target)
+}
