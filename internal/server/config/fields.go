@@ -144,7 +144,7 @@ func signingFields(c *Signing) []field {
 		{key: "signing.key_file", flag: "signing-key-file", to: pathValue(&c.KeyFile, "a file"),
 			help: "file with the key that signs checkpoints; must not be readable by other users; if " +
 				"empty, the ledger generates a key"},
-		{key: "signing.holders", to: idListValue{&c.Holders},
+		{key: "signing.holders", to: idsValue{&c.Holders},
 			help: "node IDs of the only members that may generate or receive the signing key; use the " +
 				"same list on every member; if empty, every voter gets a generated key"},
 		{key: "signing.origin", flag: "signing-origin", to: originValue{&c.Origin},

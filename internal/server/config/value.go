@@ -134,38 +134,6 @@ func (v listValue) describeValid() string {
 }
 func (v listValue) acceptsType(t any) bool { return isList(t) }
 
-type idListValue struct{ p *[]uint64 }
-
-func (v idListValue) setText(s string) bool {
-	var items []string
-	if !(listValue{&items}).setText(s) {
-		return false
-	}
-	var ids []uint64
-	for _, item := range items {
-		id, ok := parseID(strings.TrimSpace(item))
-		if !ok {
-			return false
-		}
-		ids = append(ids, id)
-	}
-	*v.p = ids
-	return true
-}
-
-func (v idListValue) formatText() string {
-	items := make([]string, len(*v.p))
-	for i, id := range *v.p {
-		items[i] = strconv.FormatUint(id, 10)
-	}
-	return strings.Join(items, ",")
-}
-func (v idListValue) describeValid() string { return "a list of node IDs such as \"1,2\"" }
-func (v idListValue) acceptsType(t any) bool {
-	_, isArray := joinArray(t)
-	return isArray || isString(t)
-}
-
 type boolValue struct{ p *bool }
 
 func (v boolValue) setText(s string) bool {
