@@ -117,7 +117,7 @@ var layers = []map[string]string{
 			config diag doctor failback fsck httpapi humanize identity inspect merkle objopen
 			objstore plaintext readonly reconcile recovery segfile sign sstable tlog trust vfs
 			witness`,
-		"cmd/scribe-cluster": "certs client config sign signer vfs",
+		"cmd/scribe-cluster": "certs client config signer",
 		"cmd/scribe-demo":    "client",
 		"cmd/scribe-node": `access archive backup bootstrap certs client clock
 			condition config diag discovery failover httpapi httpserver identity ledger

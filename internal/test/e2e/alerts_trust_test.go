@@ -32,13 +32,25 @@ func TestDrillForgery(t *testing.T) {
 
 func TestDrillKeyHolderDown(t *testing.T) {
 	t.Parallel()
-	c := formCluster(t, clusterOptions{env: smallFiles()})
+	c := formCluster(t, clusterOptions{env: append(smallFiles(), "SCRIBE_SIGNING_HOLDERS=1")})
 	c.leader().put("k", "signed")
 	c.leader().awaitSigned()
 	d := newDrill(t, c)
 	c.nodes[slices.IndexFunc(c.nodes, (*peer).hasSigningKey)].kill()
 	c.leader().put("k", "unsigned")
 	d.respond("ScribeNotSigning", c.leader(), `"problem":"[^"]*key`, nil)
+}
+
+func TestDrillFewKeyHolders(t *testing.T) {
+	t.Parallel()
+	c := formCluster(t, clusterOptions{env: append(smallFiles(), "SCRIBE_SIGNING_HOLDERS=1")})
+	newDrill(t, c).respond("ScribeFewKeyHolders", c.nodes[1], `"has_key":false`, func() {
+		for _, p := range c.nodes {
+			p.stop()
+			p.start("SCRIBE_SIGNING_HOLDERS=1,2,3")
+			c.awaitReady(p)
+		}
+	})
 }
 
 func TestDrillWitness(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -212,6 +213,7 @@ func TestRolledBackMember(t *testing.T) {
 	m := c.except(c.leader())[0]
 	others := c.except(m)
 	f.setTargets(others...)
+	awaitSigningKey(t, m)
 	m.stop()
 	older := copyDir(t, m.dir)
 	m.start()
@@ -220,6 +222,9 @@ func TestRolledBackMember(t *testing.T) {
 	m.kill()
 	m.wipe()
 	if err := os.CopyFS(m.dir, os.DirFS(older)); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Chmod(filepath.Join(m.dir, "signing-key"), 0o600); err != nil { // CopyFS drops the mode
 		t.Fatal(err)
 	}
 	m.start()

@@ -151,7 +151,7 @@ func TestSigningKeyRotation(t *testing.T) {
 	}
 }
 
-// TestLostSigningKey runs without TLS, so one member holds the signing key and signs for any
+// TestLostSigningKey runs without TLS, so only one member holds the supplied key and signs for any
 // leader. Without that member the others keep serving, and the operator can start a new key, which
 // clients do not follow automatically.
 func TestLostSigningKey(t *testing.T) {
@@ -176,7 +176,9 @@ func TestLostSigningKey(t *testing.T) {
 
 	holder.kill()
 	other.cli(0, "put", "a", "two")
-	other.cli(0, "verify", "a")
+	if why := other.cli(1, "verify", "a", "--key", first); !strings.Contains(why, "no_signer") {
+		t.Errorf("without a signer: %s", why)
+	}
 	second := other.cli(0, "signing", "rotate", "--lost")
 	other.awaitSigned()
 	other.cli(0, "verify", "a", "--key", second)
