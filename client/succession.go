@@ -33,9 +33,8 @@ type EndedError struct {
 }
 
 func (e *EndedError) Error() string {
-	return fmt.Sprintf("the checkpoint has %d entries of %s, but a failover ended that origin at %d: use a "+
-		"member of the new cluster",
-		e.Seen.Size, e.Seen.Origin, e.End.Size)
+	return fmt.Sprintf("the checkpoint has %d entries of %s, but a failover ended that origin at %d; %v",
+		e.Seen.Size, e.Seen.Origin, e.End.Size, errFormerOrigin)
 }
 
 var errFormerOrigin = errors.New("the origin predates a failover or restore: use a member of the new cluster")

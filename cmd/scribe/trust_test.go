@@ -173,3 +173,26 @@ func TestWithheldValueIsNoFailedProof(t *testing.T) {
 	}
 	c.expect(exitOK, "", "verify", "a", "--key", l.key.Verifier(), "--no-value")
 }
+
+func TestVerifyWhileNoMemberCanSign(t *testing.T) {
+	l, c, file := newSignedCLI(t)
+	key := l.key.Verifier()
+	c.mustRun("verify", "a")
+	c.mustRun("verify", "a", "--state", file("state"))
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/checkpoint/key" {
+			w.Write([]byte(key))
+			return
+		}
+		l.ServeHTTP(w, r)
+	}))
+	defer server.Close()
+	c.env[endpointEnv], l.key, l.size = server.URL, nil, 6
+	if out := c.expect(exitOK, "does not sign", "verify", "a"); !strings.Contains(out, "server's own root") || strings.Contains(out, "remembered") {
+		t.Error(out)
+	}
+	c.expect(exitCorrupt, "unsigned", "verify", "a", "--key", key)
+	c.expect(exitFailure, "unsigned", "verify", "a", "--state", file("state"))
+	l.salt = "rewritten"
+	c.expect(exitFailure, "not the one seen before", "verify", "a")
+}

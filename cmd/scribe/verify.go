@@ -102,6 +102,7 @@ With --key, --policy or --proof, the exit status is 5 if verification fails, and
 	f.StringVar(&vc.flags.save, "save", "", "write a portable proof to `FILE`, conventionally named *.tlog-proof")
 	f.StringVar(&vc.flags.saveValue, "save-value", "", "write the verified value to `FILE`")
 	f.StringVar(&vc.flags.file, "proof", "", "verify the portable proof in `FILE`, without a server")
+	addInclusionFlag(cmd, &vc.flags.opts.InclusionOnly)
 	cmd.MarkFlagsMutuallyExclusive("value", "no-value")
 	cmd.MarkFlagsMutuallyExclusive("save-value", "no-value")
 	run.withClientOrArchive(cmd, vc.run)
@@ -165,6 +166,9 @@ func (vc *verifyCmd) verifyKey(ctx context.Context, c *client.Client, key string
 // server withholds, because a server could hide a modified value that way.
 func (vc *verifyCmd) verifyVersion(ctx context.Context, c *client.Client, key string) (*client.Evidence, error) {
 	e, err := c.Verify(ctx, key, vc.flags.opts)
+	if vc.continueUnsigned(c, err) {
+		e, err = c.Verify(ctx, key, vc.flags.opts)
+	}
 	if e == nil {
 		return nil, err
 	}

@@ -22,7 +22,7 @@ func (v *verifyFlags) addLatestFlags(cmd *cobra.Command) {
 	f.StringVar(&v.span.Start, "start", "", "prove all keys starting at this one")
 	f.StringVar(&v.span.End, "end", "", "prove all keys before this one")
 	// a portable proof does not show that a version is the newest
-	for _, other := range []string{"seq", "proof", "save"} {
+	for _, other := range []string{"seq", "proof", "save", "inclusion-only"} {
 		cmd.MarkFlagsMutuallyExclusive("latest", other)
 	}
 	for _, bound := range []string{"prefix", "start", "end"} {
@@ -73,6 +73,9 @@ type versionJSON struct {
 
 func (vc *verifyCmd) verifyLatest(ctx context.Context, c *client.Client, key string) error {
 	l, err := c.VerifyLatest(ctx, key, client.LatestOptions{SealedOnly: vc.exit.offline})
+	if vc.continueUnsigned(c, err) {
+		return vc.verifyLatest(ctx, c, key)
+	}
 	e := &client.Evidence{}
 	switch {
 	case err != nil:
@@ -117,12 +120,19 @@ func (vc *verifyCmd) verifyRange(ctx context.Context, c *client.Client) error {
 		return err
 	}
 	vc.flags.span.SealedOnly = vc.exit.offline
+	return vc.listRange(ctx, c)
+}
+
+func (vc *verifyCmd) listRange(ctx context.Context, c *client.Client) error {
 	var sum struct {
 		Live    int `json:"live"`
 		Deleted int `json:"deleted"`
 		extentJSON
 	}
 	for p, err := range c.VerifyRange(ctx, vc.flags.span) {
+		if !sum.Verified && vc.continueUnsigned(c, err) {
+			return vc.listRange(ctx, c)
+		}
 		if err != nil {
 			return err
 		}

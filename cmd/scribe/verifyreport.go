@@ -38,7 +38,7 @@ func (vc *verifyCmd) printEvidence(key string, e *client.Evidence, failure error
 // against a signature or an earlier root, or only comes from the server or archive.
 func (vc *verifyCmd) describeVerdict(bound bool) string {
 	switch {
-	case bound:
+	case bound && !vc.trust.unsigned:
 		return "verified"
 	case vc.exit.offline:
 		return "verified against the archive's own checkpoint"

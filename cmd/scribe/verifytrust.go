@@ -17,8 +17,9 @@ import (
 
 // verifyTrust is what one run of scribe verify knows about the ledger before it starts.
 type verifyTrust struct {
-	pinned bool // an earlier checkpoint is known
-	keyed  bool // the keys were given or remembered, rather than presented by the server just now
+	pinned   bool // an earlier checkpoint is known
+	keyed    bool // the keys were given or remembered, rather than presented by the server just now
+	unsigned bool // the ledger cannot sign, and the run continues without keys
 
 	// The remaining fields are unset with --state.
 	addresses []string
@@ -154,6 +155,19 @@ func (vc *verifyCmd) sourceAddresses() (addresses []string, archive string, err 
 	return addresses, "", nil
 }
 
+// continueUnsigned drops the keys if err indicates that the ledger cannot sign and no flag requires
+// a signature. It reports whether the caller should try again. The pin still applies.
+func (vc *verifyCmd) continueUnsigned(c *client.Client, err error) bool {
+	unsigned, ok := errors.AsType[*client.UnsignedError](err)
+	required := vc.exit.hasTrustedKey || vc.flags.trust.state != "" && vc.trust.keyed
+	if required || vc.trust.unsigned || !client.IsCode(err, "no_signer") && (!ok || len(unsigned.By) > 0) {
+		return false
+	}
+	vc.warn("the ledger does not sign at present, so the newest entries are checked only against the server's own root")
+	vc.trust.unsigned, vc.trust.keyed = true, false
+	return c.SetVerifiers() == nil
+}
+
 // rememberLedger saves the state of a verified ledger among the known ones. It returns the file
 // that holds the state, or "" if there is none. A file that cannot be written is only a warning.
 func (vc *verifyCmd) rememberLedger(ctx context.Context, c *client.Client) (file string, err error) {
@@ -174,7 +188,7 @@ func (vc *verifyCmd) rememberLedger(ctx context.Context, c *client.Client) (file
 			"that, do not trust this result, and get the ledger's key from its operator for --key",
 			humanize.Key(t.former.Address), humanize.Key(t.former.Origin), humanize.Key(origin))
 	}
-	if origin != t.origin {
+	if origin != t.origin || t.unsigned {
 		return "", nil
 	}
 	if t.unusable == nil {
