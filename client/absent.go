@@ -39,8 +39,8 @@ func proofRequestError(what string, err error) error {
 
 // absenceError returns the error for a read that is proven to select no value. tombstone is the
 // selected delete, or nil.
-func (c *Client) absenceError(sel Selector, tombstone *tlog.Record, proven Proven) error {
-	absent := &Error{Endpoint: cmp.Or(c.opts.Name, c.endpoints[c.preferred.Load()]), Status: http.StatusNotFound,
+func (d *dispatcher) absenceError(sel Selector, tombstone *tlog.Record, proven Proven) error {
+	absent := &Error{Endpoint: cmp.Or(d.opts.Name, d.endpoints[d.preferred.Load()]), Status: http.StatusNotFound,
 		Code: CodeKeyNotFound, Proven: proven, Detail: "the key has no version"}
 	if sel.isExact() {
 		absent.Code, absent.Detail = CodeVersionNotFound, fmt.Sprintf("the key has no value with seq %d", sel.seq)

@@ -93,9 +93,9 @@ func (c *Client) checkAge(ctx context.Context, seen tlog.Checkpoint) error {
 	return stale
 }
 
-// isRecent reports whether d is within MaxAge of the current time, in either direction.
-func (c *Client) isRecent(d provenTime) bool {
-	return d.time != 0 && c.opts.Now().Sub(time.UnixMicro(d.time)).Abs() <= c.opts.MaxAge
+// isRecent reports whether t is within MaxAge of the current time, in either direction.
+func (d *dispatcher) isRecent(t provenTime) bool {
+	return t.time != 0 && d.opts.Now().Sub(time.UnixMicro(t.time)).Abs() <= d.opts.MaxAge
 }
 
 // proveLastTime proves the timestamp of a client-written entry that this client can see. It prefers

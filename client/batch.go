@@ -93,7 +93,7 @@ func (c *Client) Batch(ctx context.Context, ops []BatchOp, idempotencyKey string
 	if !c.verifiesReads() {
 		return c.sendBatchInAnyForm(ctx, ops, idempotencyKey)
 	}
-	return c.writeBatch(ctx, ops, idempotencyKey, false)
+	return c.writes.writeBatch(ctx, ops, idempotencyKey, false)
 }
 
 // BatchProven is like Batch, but also proves that the ledger has appended the operations. It
@@ -102,30 +102,30 @@ func (c *Client) BatchProven(ctx context.Context, ops []BatchOp, idempotencyKey 
 	if !c.verifiesReads() {
 		return BatchReceipt{}, errors.New("client: BatchProven requires Options.Verifiers")
 	}
-	return c.writeBatch(ctx, ops, idempotencyKey, true)
+	return c.writes.writeBatch(ctx, ops, idempotencyKey, true)
 }
 
 // writeBatch sends a batch for a client with verifier keys, and checks the response.
-func (c *Client) writeBatch(ctx context.Context, ops []BatchOp, idempotencyKey string, prove bool) (out BatchReceipt, err error) {
-	w, requested := c.beginWrite(c.keyOr(idempotencyKey), idempotencyKey != ""), make([]requestedOp, len(ops))
+func (wc *writeChecker) writeBatch(ctx context.Context, ops []BatchOp, idempotencyKey string, prove bool) (out BatchReceipt, err error) {
+	w, requested := wc.c.own.beginWrite(wc.c.keyOr(idempotencyKey), idempotencyKey != ""), make([]requestedOp, len(ops))
 	for i := range ops {
 		requested[i] = newRequestedOp(&ops[i])
 	}
-	if err := c.sendChecked(ctx, w, requested, true, func() (err error) {
-		out, err = c.sendBatchInAnyForm(ctx, ops, w.idempotencyKey)
+	if err := wc.sendChecked(ctx, w, requested, true, func() (err error) {
+		out, err = wc.c.sendBatchInAnyForm(ctx, ops, w.idempotencyKey)
 		return err
 	}); err != nil {
 		return BatchReceipt{}, err
 	}
-	if out.Repeated, err = c.checkNew(ctx, w, requested, out.FirstSeq); err == nil && prove {
-		if err = c.proveBatch(ctx, requested, &out); err != nil {
-			c.forgetReceipt(out.FirstSeq, out.Repeated)
+	if out.Repeated, err = wc.checkNew(ctx, w, requested, out.FirstSeq); err == nil && prove {
+		if err = wc.proveBatch(ctx, requested, &out); err != nil {
+			wc.c.own.forgetReceipt(out.FirstSeq, out.Repeated)
 		}
 	}
 	if err != nil {
-		return BatchReceipt{}, c.unknownOutcome(w, proofRequestError("proving the batch", err))
+		return BatchReceipt{}, wc.c.own.unknownOutcome(w, proofRequestError("proving the batch", err))
 	}
-	c.recordWrite(requested, out.FirstSeq)
+	wc.c.own.recordWrite(requested, out.FirstSeq)
 	return out, nil
 }
 

@@ -14,8 +14,12 @@ import (
 // starting at seq 256*index. Records contain only the hash of their value, so the auditor role may
 // read them. FetchBundle does not verify them against the ledger tree.
 func (c *Client) FetchBundle(ctx context.Context, index uint64, width int) ([]tlog.Record, error) {
+	return c.records.fetchBundle(ctx, index, width)
+}
+
+func (rr *recordReader) fetchBundle(ctx context.Context, index uint64, width int) ([]tlog.Record, error) {
 	target := "/" + merkle.Tile{Level: merkle.EntryBundle, Index: index, Width: width}.Path()
-	a, err := c.do(ctx, &call{method: http.MethodGet, target: target, limit: merkle.TileWidth * (2 + tlog.MaxRecordBytes)})
+	a, err := rr.d.do(ctx, &call{method: http.MethodGet, target: target, limit: merkle.TileWidth * (2 + tlog.MaxRecordBytes)})
 	if err != nil {
 		return nil, err
 	}

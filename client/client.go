@@ -116,9 +116,13 @@ type Client struct {
 	state   atomic.Pointer[stateFile] // nil without Options.StateFile
 	shared  flightGroup               // proof fetches in progress
 	times   signedTimes
-	bundles provenBundles
-	own     ownWrites
-	limit   accessLimit
+
+	own      ownWrites
+	limit    accessLimit
+	records  recordReader
+	versions keyProver
+	ranges   rangeProver
+	writes   writeChecker
 }
 
 // New returns a client for the ledger whose nodes have the given base URLs. If endpoints is empty,
@@ -132,6 +136,10 @@ func New(endpoints []string, opts Options) (*Client, error) {
 	}
 	c := &Client{dispatcher: dispatcher{opts: opts.withDefaults()}, history: history{pin: opts.Pin}}
 	c.trustedKeys = trustedKeys{policy: opts.Policy, history: &c.history, now: c.opts.Now}
+	c.own = ownWrites{history: &c.history, verifiers: c.Verifiers, hasKey: opts.Key != ""}
+	c.limit = accessLimit{d: &c.dispatcher, checkpoints: c, own: &c.own}
+	c.records = recordReader{d: &c.dispatcher, history: &c.history, shared: &c.shared}
+	c.versions, c.ranges, c.writes = keyProver{c}, rangeProver{c}, writeChecker{c}
 	c.needsSignature = c.verifiesReads
 	c.times.seen.Store(opts.RequireSignedTime)
 	for _, e := range endpoints {

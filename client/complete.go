@@ -49,7 +49,7 @@ func (c *Client) VerifyRange(ctx context.Context, o CompleteOptions) iter.Seq2[*
 		}
 		var p *Complete
 		fetch := func(atLeast uint64) (_ string, _ uint64, err error) {
-			if p, err = c.fetchCompletePart(ctx, &o, &claim, "", atLeast); err != nil {
+			if p, err = c.ranges.fetchCompletePart(ctx, &o, &claim, "", atLeast); err != nil {
 				return "", 0, err
 			}
 			return p.note, p.AsOf, nil
@@ -73,7 +73,7 @@ func (c *Client) VerifyRange(ctx context.Context, o CompleteOptions) iter.Seq2[*
 			if !yield(p, nil) || cursor == "" {
 				return
 			}
-			if p, err = c.fetchCompletePart(ctx, &o, &rest, cursor, 0); err == nil {
+			if p, err = c.ranges.fetchCompletePart(ctx, &o, &rest, cursor, 0); err == nil {
 				_, err = c.acceptCosigned(ctx, p.note)
 			}
 		}
@@ -83,7 +83,7 @@ func (c *Client) VerifyRange(ctx context.Context, o CompleteOptions) iter.Seq2[*
 
 // fetchCompletePart fetches and verifies one part, which must cover at least asOf entries. The
 // caller must still accept its checkpoint.
-func (c *Client) fetchCompletePart(ctx context.Context, o *CompleteOptions, claim *CompleteClaim, cursor string, asOf uint64) (*Complete, error) {
+func (rp *rangeProver) fetchCompletePart(ctx context.Context, o *CompleteOptions, claim *CompleteClaim, cursor string, asOf uint64) (*Complete, error) {
 	var q query
 	for _, p := range [][2]string{{"prefix", o.Prefix}, {"start", o.Start}, {"end", o.End}, {"cursor", cursor}} {
 		if p[1] != "" {
@@ -95,29 +95,29 @@ func (c *Client) fetchCompletePart(ctx context.Context, o *CompleteOptions, clai
 	o.addTo(&q)
 	r := call{method: http.MethodGet, target: "/v1/proof/range" + q.String(), limit: maxProofPageBytes}
 	if o.AsOfSeq != nil {
-		return c.fetchPastPart(ctx, r, *o.AsOfSeq, claim, asOf)
+		return rp.fetchPastPart(ctx, r, *o.AsOfSeq, claim, asOf)
 	}
-	return c.fetchCheckedPart(ctx, &r, claim, asOf)
+	return rp.fetchCheckedPart(ctx, &r, claim, asOf)
 }
 
 // fetchPastPart asks for a proof that goes no further than seq. Servers below feature level 5
 // reject that. Their ordinary proof serves too, unless it skips the old versions of a key that has
 // very many.
-func (c *Client) fetchPastPart(ctx context.Context, r call, seq uint64, claim *CompleteClaim, asOf uint64) (*Complete, error) {
+func (rp *rangeProver) fetchPastPart(ctx context.Context, r call, seq uint64, claim *CompleteClaim, asOf uint64) (*Complete, error) {
 	past := r
 	past.target += "&as_of_seq=" + strconv.FormatUint(seq, 10)
-	p, err := c.fetchCheckedPart(ctx, &past, claim, asOf)
+	p, err := rp.fetchCheckedPart(ctx, &past, claim, asOf)
 	if !IsCode(err, CodeBadRequest) {
 		return p, err
 	}
-	if p, err = c.fetchCheckedPart(ctx, &r, claim, asOf); errors.Is(err, errOpenEnded) {
+	if p, err = rp.fetchCheckedPart(ctx, &r, claim, asOf); errors.Is(err, errOpenEnded) {
 		return nil, fmt.Errorf("%w: the server is too old to prove a key with this many versions as of a past seq", ErrUnprovable)
 	}
 	return p, err
 }
 
-func (c *Client) fetchCheckedPart(ctx context.Context, r *call, claim *CompleteClaim, asOf uint64) (*Complete, error) {
-	a, err := c.do(ctx, r)
+func (rp *rangeProver) fetchCheckedPart(ctx context.Context, r *call, claim *CompleteClaim, asOf uint64) (*Complete, error) {
+	a, err := rp.c.do(ctx, r)
 	if err != nil {
 		return nil, err
 	}

@@ -52,14 +52,14 @@ func withConsistencyProof(ctx context.Context, a, b uint64, proof []merkle.Hash)
 	return context.WithValue(ctx, consistencyKey{min(a, b), max(a, b)}, proof)
 }
 
-func (c *Client) fetchConsistency(ctx context.Context, from, to uint64) ([]merkle.Hash, error) {
+func (d *dispatcher) fetchConsistency(ctx context.Context, from, to uint64) ([]merkle.Hash, error) {
 	if proof, ok := ctx.Value(consistencyKey{from, to}).([]merkle.Hash); ok {
 		return proof, nil
 	}
 	var q query
 	q.addUint("from", from)
 	q.addUint("to", to)
-	a, err := c.do(ctx, &call{method: http.MethodGet, target: "/v1/proof/consistency" + q.String(), limit: maxProofBytes})
+	a, err := d.do(ctx, &call{method: http.MethodGet, target: "/v1/proof/consistency" + q.String(), limit: maxProofBytes})
 	if err != nil {
 		return nil, err
 	}

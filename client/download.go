@@ -32,7 +32,7 @@ type ValueReader struct {
 // proven.
 func (c *Client) GetReader(ctx context.Context, key string, o GetOptions) (*ValueReader, error) {
 	if c.verifiesReads() {
-		v, err := c.getProven(ctx, key, o)
+		v, err := c.versions.getProven(ctx, key, o)
 		if err != nil {
 			return nil, err
 		}

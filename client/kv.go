@@ -98,7 +98,7 @@ func (c *Client) Put(ctx context.Context, key string, value []byte, o PutOptions
 	}
 	r := c.putCall(key, o)
 	r.body = value
-	return c.writeOne(ctx, r, BatchOp{OpPut, key, value, o.ContentType, o.If}, o.IdempotencyKey != "", o.Prove)
+	return c.writes.writeOne(ctx, r, BatchOp{OpPut, key, value, o.ContentType, o.If}, o.IdempotencyKey != "", o.Prove)
 }
 
 func (c *Client) putCall(key string, o PutOptions) *call {
@@ -116,7 +116,7 @@ func (c *Client) Delete(ctx context.Context, key string, o DeleteOptions) (Recei
 	header := make(map[string]string)
 	o.If.addTo(header)
 	r := &call{method: http.MethodDelete, target: keyPath("/v1/kv/", key), header: header, key: c.keyOr(o.IdempotencyKey)}
-	return c.writeOne(ctx, r, BatchOp{Op: OpDelete, Key: key, If: o.If}, o.IdempotencyKey != "", o.Prove)
+	return c.writes.writeOne(ctx, r, BatchOp{Op: OpDelete, Key: key, If: o.If}, o.IdempotencyKey != "", o.Prove)
 }
 
 func (c *Client) keyOr(given string) string {
@@ -200,7 +200,7 @@ type Value struct {
 // invalid proof, and ErrUnprovable indicates that no proof exists.
 func (c *Client) Get(ctx context.Context, key string, o GetOptions) (*Value, error) {
 	if c.verifiesReads() {
-		return c.getProven(ctx, key, o)
+		return c.versions.getProven(ctx, key, o)
 	}
 	return c.getUnverified(ctx, key, o)
 }

@@ -196,7 +196,7 @@ type LatestOptions struct {
 // and those of the first checkpoint that the server returns. This normally takes one request.
 // Options.MaxAge applies to the entries that the result covers.
 func (c *Client) VerifyLatest(ctx context.Context, key string, o LatestOptions) (*Latest, error) {
-	l, err := c.proveLatest(ctx, key, o, false)
+	l, err := c.versions.proveLatest(ctx, key, o, false)
 	if isNotFound(err) { // Absence is a result with a proof, not an error.
 		err = proofRequestError("proving the newest version", err)
 	}
@@ -205,20 +205,20 @@ func (c *Client) VerifyLatest(ctx context.Context, key string, o LatestOptions) 
 
 // proveLatest implements VerifyLatest. If withValue is set, it also asks for the value, which the
 // server may omit.
-func (c *Client) proveLatest(ctx context.Context, key string, o LatestOptions, withValue bool) (l *Latest, err error) {
-	if ctx, err = c.startBoundedRead(ctx, o.Consistency); err != nil {
+func (kp *keyProver) proveLatest(ctx context.Context, key string, o LatestOptions, withValue bool) (l *Latest, err error) {
+	if ctx, err = kp.c.startBoundedRead(ctx, o.Consistency); err != nil {
 		return nil, err
 	}
 	if o.SealedOnly {
-		return c.proveLatestAsOf(ctx, key, o, withValue)
+		return kp.proveLatestAsOf(ctx, key, o, withValue)
 	}
-	err = c.coveringOwnWrites(ctx, o.AsOf, func(atLeast uint64) (err error) {
+	err = kp.c.coveringOwnWrites(ctx, o.AsOf, func(atLeast uint64) (err error) {
 		covering := o
 		covering.AsOf = atLeast
-		l, err = c.proveLatestAsOf(ctx, key, covering, withValue)
+		l, err = kp.proveLatestAsOf(ctx, key, covering, withValue)
 		if IsCode(err, CodeBadRequest) && o.Stale { // The node lags behind what the client has seen.
 			covering.Consistency = Consistency{}
-			l, err = c.proveLatestAsOf(ctx, key, covering, withValue)
+			l, err = kp.proveLatestAsOf(ctx, key, covering, withValue)
 		}
 		return err
 	})
@@ -226,9 +226,9 @@ func (c *Client) proveLatest(ctx context.Context, key string, o LatestOptions, w
 }
 
 // proveLatestAsOf is like proveLatest, but disregards the client's own writes.
-func (c *Client) proveLatestAsOf(ctx context.Context, key string, o LatestOptions, withValue bool) (l *Latest, err error) {
-	x, err := c.extendToPin(ctx, func(atLeast uint64) (string, uint64, error) {
-		if l, err = c.fetchLatest(ctx, key, o, atLeast, withValue); err != nil {
+func (kp *keyProver) proveLatestAsOf(ctx context.Context, key string, o LatestOptions, withValue bool) (l *Latest, err error) {
+	x, err := kp.c.extendToPin(ctx, func(atLeast uint64) (string, uint64, error) {
+		if l, err = kp.fetchLatest(ctx, key, o, atLeast, withValue); err != nil {
 			return "", 0, err
 		}
 		return l.note, l.AsOf, nil
@@ -245,11 +245,11 @@ func (c *Client) proveLatestAsOf(ctx context.Context, key string, o LatestOption
 
 // fetchLatest fetches and verifies one proof that covers atLeast entries or more. It accepts the
 // proof's checkpoint, unless the checkpoint still lacks cosignatures.
-func (c *Client) fetchLatest(ctx context.Context, key string, o LatestOptions, atLeast uint64, withValue bool) (*Latest, error) {
+func (kp *keyProver) fetchLatest(ctx context.Context, key string, o LatestOptions, atLeast uint64, withValue bool) (*Latest, error) {
 	var q query
 	o.addTo(&q)
 	q.addAsOf(ctx, atLeast)
-	since := c.Pin().Size
+	since := kp.c.Pin().Size
 	if since > 0 {
 		q.addUint("since", since)
 	}
@@ -259,7 +259,7 @@ func (c *Client) fetchLatest(ctx context.Context, key string, o LatestOptions, a
 	if withValue {
 		q.addUint("value", 1)
 	}
-	a, err := c.do(ctx, &call{method: http.MethodGet, target: keyPath("/v1/proof/latest/", key) + q.String(), limit: maxProofPageBytes,
+	a, err := kp.c.do(ctx, &call{method: http.MethodGet, target: keyPath("/v1/proof/latest/", key) + q.String(), limit: maxProofPageBytes,
 		optional: []string{"since", "tail", "value"}})
 	if err != nil {
 		return nil, err
@@ -279,12 +279,12 @@ func (c *Client) fetchLatest(ctx context.Context, key string, o LatestOptions, a
 		}
 		ctx = withConsistencyProof(ctx, since, l.Checkpoint.Size, proof)
 	}
-	switch _, err := c.Accept(ctx, l.note); {
+	switch _, err := kp.c.Accept(ctx, l.note); {
 	case errors.As(err, new(*UnwitnessedError)):
 	case err != nil:
 		return nil, err
 	case w.Tail != nil:
-		c.history.recordTime(&l.last, c.isRecent(provenTime{time: l.last.Time}))
+		kp.c.history.recordTime(&l.last, kp.c.isRecent(provenTime{time: l.last.Time}))
 	}
 	return l, nil
 }

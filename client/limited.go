@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // An access key with prefixes may not fetch proofs that reveal neighboring keys, so its reads are
@@ -24,10 +25,20 @@ import (
 // proofs again.
 const limitLifetime = time.Minute
 
+// A checkpointAcceptor verifies checkpoints and maintains the pin.
+type checkpointAcceptor interface {
+	Pin() tlog.Checkpoint
+	acceptCosigned(ctx context.Context, note string) (tlog.Checkpoint, error)
+}
+
 // accessLimit is the client's knowledge of whether its access key is limited to inclusion proofs.
 type accessLimit struct {
-	mu       sync.Mutex
-	provenAt time.Time // when the limit was last proven; zero if it does not apply
+	d           *dispatcher
+	checkpoints checkpointAcceptor
+	own         *ownWrites
+
+	mu       sync.Mutex // guards the fields below
+	provenAt time.Time  // when the limit was last proven; zero if it does not apply
 	// allowedAt is a ledger size at which the access key obtained a stronger proof. An earlier
 	// definition of the access key is outdated.
 	allowedAt uint64
@@ -60,19 +71,19 @@ func (l *accessLimit) recordProven(seq uint64, now time.Time) bool {
 // unlessLimited calls strong, which fetches a proof that reveals neighboring keys, and returns its
 // error. If the ledger proves that this client's access key may not fetch such proofs, it reports
 // limited and no error instead. Any other 403 becomes ErrUnprovable.
-func (c *Client) unlessLimited(ctx context.Context, strong func() error) (limited bool, _ error) {
-	if c.limit.isProven(c.opts.Now()) {
+func (l *accessLimit) unlessLimited(ctx context.Context, strong func() error) (limited bool, _ error) {
+	if l.isProven(l.d.opts.Now()) {
 		return true, nil
 	}
-	size := c.Pin().Size
+	size := l.checkpoints.Pin().Size
 	forbidden := strong()
 	if forbidden == nil {
-		c.limit.recordAllowed(size)
+		l.recordAllowed(size)
 	}
 	if !IsCode(forbidden, CodeForbidden) || Refused(forbidden) {
 		return false, forbidden
 	}
-	err := c.proveLimit(ctx)
+	err := l.proveLimit(ctx)
 	if errors.Is(err, errNotLimited) {
 		return false, fmt.Errorf("%w: %w; %w", ErrUnprovable, forbidden, err)
 	}
@@ -83,8 +94,8 @@ var errNotLimited = errors.New("the server did not prove that the access key is 
 
 // proveLimit fetches and verifies the definition of the client's access key. It returns
 // errNotLimited unless that definition has prefixes and does not allow proofs with neighbors.
-func (c *Client) proveLimit(ctx context.Context) error {
-	a, err := c.do(ctx, &call{method: http.MethodGet, target: "/v1/proof/access", limit: 3 * maxProofBytes})
+func (l *accessLimit) proveLimit(ctx context.Context) error {
+	a, err := l.d.do(ctx, &call{method: http.MethodGet, target: "/v1/proof/access", limit: 3 * maxProofBytes})
 	if IsCode(err, CodeNoRoute, CodeForbidden) {
 		return fmt.Errorf("%w; upgrade the server, or ask for inclusion only", errNotLimited)
 	}
@@ -100,14 +111,14 @@ func (c *Client) proveLimit(ctx context.Context) error {
 	if err := json.Unmarshal(a.body, &w); err != nil || json.Unmarshal(w.Value, &key) != nil || key.Validate() != nil {
 		return invalidProof("document", "invalid definition of the access key")
 	}
-	own, err := c.acceptPortable(ctx, w.Proof)
+	own, err := l.acceptPortable(ctx, w.Proof)
 	if err == nil {
 		err = own.CheckValue(w.Value)
 	}
 	if err != nil {
 		return err
 	}
-	first, err := c.acceptPortable(ctx, w.First)
+	first, err := l.acceptPortable(ctx, w.First)
 	if err != nil {
 		return err
 	}
@@ -118,14 +129,14 @@ func (c *Client) proveLimit(ctx context.Context) error {
 		first.Record.Principal != "" || first.Record.Seq >= own.Record.Seq {
 		return invalidProof("record", "entry %d does not define an access key", own.Record.Seq)
 	}
-	if !c.authenticatesAs(&key) || len(key.Prefixes) == 0 || key.NeighborProofs || !c.limit.recordProven(own.Record.Seq, c.opts.Now()) {
+	if !l.d.authenticatesAs(&key) || len(key.Prefixes) == 0 || key.NeighborProofs || !l.recordProven(own.Record.Seq, l.d.opts.Now()) {
 		return errNotLimited
 	}
-	return c.checkPrincipal(key.Name, true)
+	return l.own.checkPrincipal(key.Name, true)
 }
 
 // acceptPortable verifies a portable proof and accepts its checkpoint.
-func (c *Client) acceptPortable(ctx context.Context, text string) (*Evidence, error) {
+func (l *accessLimit) acceptPortable(ctx context.Context, text string) (*Evidence, error) {
 	p, _, err := parsePortable(text)
 	if err != nil {
 		return nil, err
@@ -134,7 +145,7 @@ func (c *Client) acceptPortable(ctx context.Context, text string) (*Evidence, er
 	if err != nil {
 		return nil, err
 	}
-	e.Checkpoint, err = c.acceptCosigned(ctx, p.Ledger.Checkpoint)
+	e.Checkpoint, err = l.checkpoints.acceptCosigned(ctx, p.Ledger.Checkpoint)
 	return e, err
 }
 

@@ -62,14 +62,14 @@ func (c *Client) Range(ctx context.Context, o RangeOptions) iter.Seq2[*Entry, er
 	}
 	if c.verifiesReads() {
 		return listOf(func(yield func(*Entry) bool) error {
-			return proofRequestError("proving the range", c.provenRange(ctx, o, yield))
+			return proofRequestError("proving the range", c.ranges.provenRange(ctx, o, yield))
 		})
 	}
 	return c.listRange(ctx, o)
 }
 
-func (c *Client) listRange(ctx context.Context, o RangeOptions) iter.Seq2[*Entry, error] {
-	return c.walkPages(ctx, o.Limit, o.PageSize, func() walker { return &rangeWalk{o: o} })
+func (d *dispatcher) listRange(ctx context.Context, o RangeOptions) iter.Seq2[*Entry, error] {
+	return d.walkPages(ctx, o.Limit, o.PageSize, func() walker { return &rangeWalk{o: o} })
 }
 
 // History iterates over the versions of a key, newest first, including tombstones. For a key that
@@ -79,13 +79,13 @@ func (c *Client) listRange(ctx context.Context, o RangeOptions) iter.Seq2[*Entry
 // Entry.Proven describes the proof.
 func (c *Client) History(ctx context.Context, key string, o HistoryOptions) iter.Seq2[*Entry, error] {
 	if c.verifiesReads() {
-		return listOf(func(yield func(*Entry) bool) error { return c.provenHistory(ctx, key, o, yield) })
+		return listOf(func(yield func(*Entry) bool) error { return c.versions.provenHistory(ctx, key, o, yield) })
 	}
 	return c.listHistory(ctx, key, o)
 }
 
-func (c *Client) listHistory(ctx context.Context, key string, o HistoryOptions) iter.Seq2[*Entry, error] {
-	return c.walkPages(ctx, o.Limit, o.PageSize, func() walker { return &historyWalk{o: o, key: key} })
+func (d *dispatcher) listHistory(ctx context.Context, key string, o HistoryOptions) iter.Seq2[*Entry, error] {
+	return d.walkPages(ctx, o.Limit, o.PageSize, func() walker { return &historyWalk{o: o, key: key} })
 }
 
 // Entries iterates over the ledger in seq order.
@@ -104,6 +104,6 @@ func (c *Client) Entries(ctx context.Context, o EntriesOptions) iter.Seq2[*Entry
 	return c.listEntries(ctx, o)
 }
 
-func (c *Client) listEntries(ctx context.Context, o EntriesOptions) iter.Seq2[*Entry, error] {
-	return c.walkPages(ctx, o.Limit, o.PageSize, func() walker { return &entriesWalk{o: o} })
+func (d *dispatcher) listEntries(ctx context.Context, o EntriesOptions) iter.Seq2[*Entry, error] {
+	return d.walkPages(ctx, o.Limit, o.PageSize, func() walker { return &entriesWalk{o: o} })
 }

@@ -118,8 +118,8 @@ func (b *provenBundles) addRun(name bundleName, records []tlog.Record) {
 
 // reachPin extends the proof of a localRead up to the pin, which covers the signed time. It
 // collects the entries of the given keys that lie between the proof's end and the pin.
-func (c *Client) reachPin(ctx context.Context, x *extent, keys span) error {
-	pin, era := c.history.currentPin()
+func (rr *recordReader) reachPin(ctx context.Context, x *extent, keys span) error {
+	pin, era := rr.history.currentPin()
 	if t := localOf(ctx).signed.Checkpoint; pin.Origin != t.Origin || pin.Origin != x.checkpoint.Origin || pin.Size < t.Size {
 		return fmt.Errorf("%w: the response has a different origin from the pin, or the pin was replaced during the read", ErrUnprovable)
 	}
@@ -127,11 +127,11 @@ func (c *Client) reachPin(ctx context.Context, x *extent, keys span) error {
 		name := bundleName{pin.Origin, era, x.asOf / merkle.TileWidth}
 		first := name.index * merkle.TileWidth
 		width := min(merkle.TileWidth, pin.Size-first)
-		records := c.bundles.get(name)
+		records := rr.bundles.get(name)
 		if uint64(len(records)) < width {
-			if err := c.shared.do(ctx, fmt.Sprint("bundle ", name), func() error {
-				run, err := c.provenRecords(ctx, pin, first, min(first+maxRun, pin.Size))
-				c.bundles.addRun(name, run)
+			if err := rr.shared.do(ctx, fmt.Sprint("bundle ", name), func() error {
+				run, err := rr.provenRecords(ctx, pin, first, min(first+maxRun, pin.Size))
+				rr.bundles.addRun(name, run)
 				return err
 			}); err != nil {
 				return err

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"sync"
@@ -15,7 +16,11 @@ const maxOwnWrites = 4096
 // ownWrites is what a client with verifier keys knows about the ledger from its own writes. Most
 // receipts have no proof, so this knowledge only ever makes the client reject more responses.
 type ownWrites struct {
-	mu sync.Mutex
+	history   *history
+	verifiers func() []string // returns the verifier keys that are currently trusted
+	hasKey    bool            // Options.Key is set
+
+	mu sync.Mutex // guards the fields below
 	// The knowledge applies to a ledger with one of these origins, during one era of the history.
 	// A failover or a restore changes the origin, and may reassign seqs.
 	origins []string
@@ -50,36 +55,39 @@ func (m *recentMap[K, V]) delete(key K) {
 	delete(m.older, key)
 }
 
-// withOwnWrites calls f with the client's own writes, after discarding those of a former ledger.
-func (c *Client) withOwnWrites(f func(*ownWrites)) {
-	w := &c.own
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	pin, era := c.history.currentPin()
-	if w.era != era || pin.Origin != "" && !slices.Contains(w.origins, pin.Origin) {
-		w.era, w.origins, w.principal, w.size = era, nil, "", 0
-		w.bySeq, w.byKey, w.unsettled = recentMap[uint64, string]{}, recentMap[string, uint64]{}, recentMap[string, uint64]{}
+// locked calls f with own.mu held, after discarding the writes to a former ledger.
+func (own *ownWrites) locked(f func()) {
+	own.mu.Lock()
+	defer own.mu.Unlock()
+	pin, era := own.history.currentPin()
+	if own.era != era || pin.Origin != "" && !slices.Contains(own.origins, pin.Origin) {
+		own.era, own.origins, own.principal, own.size = era, nil, "", 0
+		own.bySeq, own.byKey, own.unsettled = recentMap[uint64, string]{}, recentMap[string, uint64]{}, recentMap[string, uint64]{}
 	}
 	if pin.Origin != "" {
-		w.origins = append(w.origins[:0], pin.Origin)
-	} else if w.origins == nil {
-		for _, verifier := range c.Verifiers() {
+		own.origins = append(own.origins[:0], pin.Origin)
+	} else if own.origins == nil {
+		for _, verifier := range own.verifiers() {
 			origin, _, _ := strings.Cut(verifier, "+")
-			w.origins = append(w.origins, origin)
+			own.origins = append(own.origins, origin)
 		}
 	}
-	f(w)
+	f()
 }
 
-// ownSize returns the number of entries that exist according to the client's own receipts.
-func (c *Client) ownSize() (size uint64) {
-	c.withOwnWrites(func(w *ownWrites) { size = w.size })
+// receiptSize returns the number of entries that exist according to the client's own receipts.
+func (own *ownWrites) receiptSize() (size uint64) {
+	own.locked(func() { size = own.size })
 	return size
 }
 
 // knownSize returns the number of entries that the client knows to exist, from checkpoints and from
 // its own receipts.
-func (c *Client) knownSize() uint64 { return max(c.ownSize(), c.Pin().Size) }
+func (own *ownWrites) knownSize() uint64 {
+	size := own.receiptSize()
+	pin, _ := own.history.currentPin()
+	return max(size, pin.Size)
+}
 
 // An ownVersion is the seq of the client's last write of a key.
 type ownVersion struct {
@@ -87,8 +95,9 @@ type ownVersion struct {
 	exists bool
 }
 
-func (c *Client) ownVersion(key string) (v ownVersion) {
-	c.withOwnWrites(func(w *ownWrites) { v.seq, v.exists = w.byKey.get(key) })
+// versionOf returns the client's last write of key, if it remembers one.
+func (own *ownWrites) versionOf(key string) (v ownVersion) {
+	own.locked(func() { v.seq, v.exists = own.byKey.get(key) })
 	return v
 }
 
@@ -102,10 +111,94 @@ func (v ownVersion) checkNotLost(sel Selector, selected *tlog.Record) error {
 	return nil
 }
 
+// A pendingWrite is what a client with verifier keys knew before it first sent a write.
+type pendingWrite struct {
+	idempotencyKey string
+	known          uint64 // the ledger had at least this many entries
+	// mayRepeat indicates that the caller chose the idempotency key. Another client may then have
+	// sent the write before, in which case the ledger returns that old receipt.
+	mayRepeat bool
+}
+
+// beginWrite must be called before a write is sent. callersKey indicates that the caller supplied
+// the idempotency key.
+func (own *ownWrites) beginWrite(idempotencyKey string, callersKey bool) pendingWrite {
+	w := pendingWrite{idempotencyKey, own.knownSize(), callersKey}
+	own.locked(func() {
+		if known, ok := own.unsettled.get(idempotencyKey); ok { // from an OutcomeUnknownError
+			w.known, w.mayRepeat = known, false
+		}
+	})
+	return w
+}
+
+// claimSeq records that entry first is the receipt of w, unless that contradicts what the client
+// knows. It reports whether the entry was known to exist before w was sent.
+func (own *ownWrites) claimSeq(w pendingWrite, first uint64) (repeated bool, err error) {
+	repeated = first < w.known
+	own.locked(func() {
+		switch other, seen := own.bySeq.get(first); {
+		case seen && other != w.idempotencyKey:
+			err = invalidProof("record", "entry %d is the receipt of another write", first)
+		case repeated && !seen && !w.mayRepeat:
+			err = invalidProof("record", "receipt names entry %d, but the ledger had %d entries before the write", first, w.known)
+		default:
+			own.bySeq.set(first, w.idempotencyKey)
+		}
+	})
+	return repeated, err
+}
+
+// forgetReceipt undoes claimSeq for a receipt whose proof has failed, because its seq may belong to
+// a later write.
+func (own *ownWrites) forgetReceipt(first uint64, repeated bool) {
+	if !repeated {
+		own.locked(func() { own.bySeq.delete(first) })
+	}
+}
+
+// recordWrite remembers that ops were appended, starting at seq first.
+func (own *ownWrites) recordWrite(ops []requestedOp, first uint64) {
+	own.locked(func() {
+		own.size = max(own.size, first+uint64(len(ops)))
+		for i := range ops {
+			key, seq := string(ops[i].record.Key), first+uint64(i)
+			if earlier, _ := own.byKey.get(key); seq >= earlier {
+				own.byKey.set(key, seq)
+			}
+		}
+	})
+}
+
+// unknownOutcome wraps the error of a write that may have been applied, and remembers what the
+// client knew, so that a retry with the same idempotency key is held to the same standard.
+func (own *ownWrites) unknownOutcome(w pendingWrite, err error) error {
+	if !w.mayRepeat {
+		own.locked(func() { own.unsettled.set(w.idempotencyKey, w.known) })
+	}
+	if errors.As(err, new(*OutcomeUnknownError)) {
+		return err
+	}
+	return &OutcomeUnknownError{IdempotencyKey: w.idempotencyKey, Err: err}
+}
+
+// checkPrincipal checks that a receipt names the principal of Options.Key, if the client has
+// learned it. If proven is set, the client learns it from this receipt.
+func (own *ownWrites) checkPrincipal(name string, proven bool) (err error) {
+	own.locked(func() {
+		if own.principal != "" && own.principal != name {
+			err = invalidProof("record", "the entry was written by %q, but the access key is %q", name, own.principal)
+		} else if proven && own.hasKey {
+			own.principal = name
+		}
+	})
+	return err
+}
+
 // coveringOwnWrites calls prove with the number of entries that a proof must cover: asOf, or more
 // if the client has a receipt beyond its pin. prove must cover the pin in any case.
 func (c *Client) coveringOwnWrites(ctx context.Context, asOf uint64, prove func(atLeast uint64) error) error {
-	known := c.knownSize()
+	known := c.own.knownSize()
 	if known <= max(asOf, c.Pin().Size) {
 		return prove(asOf)
 	}
@@ -117,7 +210,7 @@ func (c *Client) coveringOwnWrites(ctx context.Context, asOf uint64, prove func(
 	if _, err := c.Checkpoint(ctx); err != nil {
 		return err
 	}
-	if c.knownSize() < known {
+	if c.own.knownSize() < known {
 		return prove(asOf)
 	}
 	return err

@@ -15,7 +15,7 @@ func TestDroppedWriteIsNoticedByNextRead(t *testing.T) {
 		}
 		f.all, f.leaves = f.all[:20], f.leaves[:20]
 		f.add(OpPut, "other", "x", "")
-		c.withOwnWrites(func(w *ownWrites) { w.size = 0 }) // The fake's proofs cannot honor as_of.
+		c.own.locked(func() { c.own.size = 0 }) // The fake's proofs cannot honor as_of.
 		if v, err := c.Get(ctx, "k1", o); !errors.As(err, new(*ProofError)) {
 			t.Errorf("%+v: %+v, %v", o, v, err)
 		}

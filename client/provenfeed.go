@@ -76,7 +76,7 @@ func (f *feedChecker) peek(ctx context.Context) (_ *tlog.Record, err error) {
 		if f.end > f.next {
 			to = min(to, f.end)
 		}
-		if f.records, err = f.c.provenRecords(ctx, f.under, f.next, to); err != nil {
+		if f.records, err = f.c.records.provenRecords(ctx, f.under, f.next, to); err != nil {
 			return nil, err
 		}
 	}
@@ -92,7 +92,7 @@ func (c *Client) provenEntries(ctx context.Context, o EntriesOptions, yield func
 		return err
 	}
 	begun, err := c.awaitCheckpoint(ctx, 0)
-	if known := c.knownSize(); err == nil && known > begun.Size {
+	if known := c.own.knownSize(); err == nil && known > begun.Size {
 		begun, err = c.awaitCheckpoint(ctx, known)
 	}
 	if err == nil {

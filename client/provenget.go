@@ -14,37 +14,40 @@ import (
 // anyBytes is the content type that the server reports for a version that was stored without one.
 const anyBytes = "application/octet-stream"
 
+// A keyProver proves reads of one key: its newest version, a selected version, or its history.
+type keyProver struct{ c *Client }
+
 // getProven implements Get for a client with verifier keys. A proof identifies the version, and the
 // server supplies only its value.
-func (c *Client) getProven(ctx context.Context, key string, o GetOptions) (*Value, error) {
-	ctx, err := c.startBoundedRead(ctx, o.Consistency)
+func (kp *keyProver) getProven(ctx context.Context, key string, o GetOptions) (*Value, error) {
+	ctx, err := kp.c.startBoundedRead(ctx, o.Consistency)
 	if err != nil {
 		return nil, err
 	}
 	// Inclusion is all there is to prove about an exact version. "Not found" always needs more.
-	triedInclusion := o.Version.isExact() || c.wantsInclusion(ctx, o.InclusionOnly)
+	triedInclusion := o.Version.isExact() || kp.wantsInclusion(ctx, o.InclusionOnly)
 	if triedInclusion {
-		if v, err := c.getIncluded(ctx, key, o); !isNotFound(err) {
+		if v, err := kp.getIncluded(ctx, key, o); !isNotFound(err) {
 			return v, err
 		}
 	}
-	s, err := c.proveSelected(ctx, key, o.Version, o.Consistency, true)
+	s, err := kp.proveSelected(ctx, key, o.Version, o.Consistency, true)
 	switch {
 	case err != nil:
 		return nil, err
 	case s == nil && triedInclusion:
 		return nil, errLimitedAbsence
 	case s == nil:
-		v, err := c.getIncluded(ctx, key, o)
+		v, err := kp.getIncluded(ctx, key, o)
 		if isNotFound(err) {
 			return nil, errLimitedAbsence
 		}
 		return v, err
 	case s.record == nil || s.record.Op != tlog.OpPut:
-		return nil, c.absenceError(o.Version, s.record, s.proven)
+		return nil, kp.c.absenceError(o.Version, s.record, s.proven)
 	}
 	if !s.hasData {
-		if s.data, err = c.fetchValue(ctx, s.record, o.Consistency); err != nil {
+		if s.data, err = kp.fetchValue(ctx, s.record, o.Consistency); err != nil {
 			return nil, err
 		}
 	}
@@ -57,8 +60,8 @@ func (c *Client) getProven(ctx context.Context, key string, o GetOptions) (*Valu
 
 // wantsInclusion reports whether the caller has opted out of proving that a read is current. A read
 // whose staleness is bounded by a signed time has opted in.
-func (c *Client) wantsInclusion(ctx context.Context, forThisRead bool) bool {
-	return (forThisRead || c.opts.InclusionOnly) && localOf(ctx) == nil
+func (kp *keyProver) wantsInclusion(ctx context.Context, forThisRead bool) bool {
+	return (forThisRead || kp.c.opts.InclusionOnly) && localOf(ctx) == nil
 }
 
 // A selection is the version that a selector is proven to select.
@@ -71,11 +74,11 @@ type selection struct {
 
 // proveSelected proves which version of a key sel selects. It returns nil if the access key is
 // limited to inclusion proofs. If withValue is set, the result may include the value.
-func (c *Client) proveSelected(ctx context.Context, key string, sel Selector, consistency Consistency, withValue bool) (*selection, error) {
-	own := c.ownVersion(key)
+func (kp *keyProver) proveSelected(ctx context.Context, key string, sel Selector, consistency Consistency, withValue bool) (*selection, error) {
+	own := kp.c.own.versionOf(key)
 	s := &selection{}
-	limited, err := c.proveCurrent(ctx, func() error {
-		w := &versionWalk{c: c, key: key, sel: sel, consistency: consistency, limit: 1}
+	limited, err := kp.proveCurrent(ctx, func() error {
+		w := &versionWalk{c: kp.c, key: key, sel: sel, consistency: consistency, limit: 1}
 		if sel.isExact() {
 			w.sel = AsOfSeq(sel.seq)
 		}
@@ -85,7 +88,7 @@ func (c *Client) proveSelected(ctx context.Context, key string, sel Selector, co
 			records, err = w.start(ctx)
 		} else {
 			var l *Latest
-			if l, err = c.proveLatest(ctx, key, LatestOptions{Consistency: consistency}, withValue); err == nil {
+			if l, err = kp.proveLatest(ctx, key, LatestOptions{Consistency: consistency}, withValue); err == nil {
 				*s = selection{l.Newest, Proven{Current, l.AsOf, l.Checkpoint}, l.data, l.hasData}
 				return nil
 			}
@@ -106,8 +109,8 @@ func (c *Client) proveSelected(ctx context.Context, key string, sel Selector, co
 
 // proveCurrent is like unlessLimited, for a proof about one key. It calls prove again if the search
 // for the age of the state has found a newer checkpoint.
-func (c *Client) proveCurrent(ctx context.Context, prove func() error) (limited bool, err error) {
-	limited, err = c.unlessLimited(ctx, func() error { return c.retryIfOutdated(prove) })
+func (kp *keyProver) proveCurrent(ctx context.Context, prove func() error) (limited bool, err error) {
+	limited, err = kp.c.limit.unlessLimited(ctx, func() error { return kp.retryIfOutdated(prove) })
 	if limited && localOf(ctx) != nil {
 		return false, errLimitedStaleness
 	}
@@ -116,23 +119,23 @@ func (c *Client) proveCurrent(ctx context.Context, prove func() error) (limited 
 
 // retryIfOutdated calls read, and once more if it failed for the age of a checkpoint that is no
 // longer the newest one known.
-func (c *Client) retryIfOutdated(read func() error) error {
+func (kp *keyProver) retryIfOutdated(read func() error) error {
 	err := read()
-	if stale, ok := errors.AsType[*StaleError](err); ok && c.isRecent(c.history.newestIn(c.Pin().Size)) && stale.Signed.IsZero() {
+	if stale, ok := errors.AsType[*StaleError](err); ok && kp.c.isRecent(kp.c.history.newestIn(kp.c.Pin().Size)) && stale.Signed.IsZero() {
 		return read()
 	}
 	return err
 }
 
 // fetchValue reads the value of a proven put and verifies it.
-func (c *Client) fetchValue(ctx context.Context, r *tlog.Record, consistency Consistency) ([]byte, error) {
+func (kp *keyProver) fetchValue(ctx context.Context, r *tlog.Record, consistency Consistency) ([]byte, error) {
 	if localOf(ctx) != nil {
 		consistency = Consistency{} // The context selects it.
 	}
-	v, err := c.getUnverified(ctx, string(r.Key), GetOptions{Version: AtSeq(r.Seq), Consistency: consistency})
+	v, err := kp.c.getUnverified(ctx, string(r.Key), GetOptions{Version: AtSeq(r.Seq), Consistency: consistency})
 	switch {
 	case isNotFound(err) && consistency.Stale: // This node lags behind the one that sent the proof.
-		return c.fetchValue(ctx, r, Consistency{})
+		return kp.fetchValue(ctx, r, Consistency{})
 	case isNotFound(err):
 		return nil, invalidProof("value", "entry %d is proven to be a put of the key: %v", r.Seq, err)
 	case err != nil:
@@ -147,14 +150,14 @@ func (c *Client) fetchValue(ctx context.Context, r *tlog.Record, consistency Con
 
 // getIncluded reads the version that the server selects, and proves that it is in the ledger. A
 // "not found" error that it returns is not proven.
-func (c *Client) getIncluded(ctx context.Context, key string, o GetOptions) (v *Value, _ error) {
-	own := c.ownVersion(key)
-	err := c.retryIfOutdated(func() error {
-		read, err := c.getUnverified(ctx, key, o)
+func (kp *keyProver) getIncluded(ctx context.Context, key string, o GetOptions) (v *Value, _ error) {
+	own := kp.c.own.versionOf(key)
+	err := kp.retryIfOutdated(func() error {
+		read, err := kp.c.getUnverified(ctx, key, o)
 		if err != nil {
 			return err
 		}
-		e, err := c.proveClaim(ctx, Claim{Key: key, Seq: &read.Seq, Value: read.Data, HasValue: true}, o.Consistency)
+		e, err := kp.c.proveClaim(ctx, Claim{Key: key, Seq: &read.Seq, Value: read.Data, HasValue: true}, o.Consistency)
 		if err == nil {
 			err = read.matchRecord(&e.Record)
 		}
@@ -165,7 +168,7 @@ func (c *Client) getIncluded(ctx context.Context, key string, o GetOptions) (v *
 			err = own.checkNotLost(o.Version, &e.Record)
 		}
 		if err == nil && !o.Version.isExact() {
-			err = c.checkAge(ctx, e.Checkpoint)
+			err = kp.c.checkAge(ctx, e.Checkpoint)
 		}
 		if err == nil {
 			v = valueOf(&e.Record, read.Data, Proven{Guarantee: Included, Checkpoint: e.Checkpoint})

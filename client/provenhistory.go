@@ -9,27 +9,27 @@ import (
 
 // provenHistory implements History for a client with verifier keys. The versions come from proofs,
 // and the server's list supplies only their values.
-func (c *Client) provenHistory(ctx context.Context, key string, o HistoryOptions, yield func(*Entry) bool) error {
-	ctx, err := c.startBoundedRead(ctx, o.Consistency)
+func (kp *keyProver) provenHistory(ctx context.Context, key string, o HistoryOptions, yield func(*Entry) bool) error {
+	ctx, err := kp.c.startBoundedRead(ctx, o.Consistency)
 	if err != nil {
 		return err
 	}
-	triedInclusion := c.wantsInclusion(ctx, o.InclusionOnly)
+	triedInclusion := kp.wantsInclusion(ctx, o.InclusionOnly)
 	if triedInclusion {
-		if listed, err := c.includedVersions(ctx, key, o, yield); listed || err != nil {
+		if listed, err := kp.includedVersions(ctx, key, o, yield); listed || err != nil {
 			return err
 		}
 	}
-	w := &versionWalk{c: c, key: key, consistency: o.Consistency, limit: cmp.Or(o.PageSize, defaultPageSize)}
+	w := &versionWalk{c: kp.c, key: key, consistency: o.Consistency, limit: cmp.Or(o.PageSize, defaultPageSize)}
 	if o.Limit > 0 {
 		w.limit = min(w.limit, o.Limit)
 	}
 	if o.Before != nil {
 		w.sel = AsOfSeq(max(*o.Before, 1) - 1)
 	}
-	own := c.ownVersion(key)
+	own := kp.c.own.versionOf(key)
 	var records []tlog.Record
-	limited, err := c.proveCurrent(ctx, func() (err error) {
+	limited, err := kp.proveCurrent(ctx, func() (err error) {
 		records, err = w.start(ctx)
 		return err
 	})
@@ -37,39 +37,39 @@ func (c *Client) provenHistory(ctx context.Context, key string, o HistoryOptions
 	case err != nil:
 		return err
 	case limited && !triedInclusion:
-		if listed, err := c.includedVersions(ctx, key, o, yield); listed || err != nil {
+		if listed, err := kp.includedVersions(ctx, key, o, yield); listed || err != nil {
 			return err
 		}
 		fallthrough
 	case limited:
 		return errLimitedAbsence
 	case o.Before != nil && (len(records) == 0 || *o.Before == 0):
-		return c.checkWritten(ctx, key, o.Consistency)
+		return kp.checkWritten(ctx, key, o.Consistency)
 	case len(records) == 0:
-		return cmp.Or(own.checkNotLost(w.sel, nil), c.absenceError(w.sel, nil, w.proven))
+		return cmp.Or(own.checkNotLost(w.sel, nil), kp.c.absenceError(w.sel, nil, w.proven))
 	}
 	if err := own.checkNotLost(w.sel, &records[0]); err != nil {
 		return err
 	}
-	return proofRequestError("reading the key's history", c.yieldVersions(ctx, w, records, o, yield))
+	return proofRequestError("reading the key's history", kp.yieldVersions(ctx, w, records, o, yield))
 }
 
 // checkWritten returns a proven "not found" error if the key has no version at all.
-func (c *Client) checkWritten(ctx context.Context, key string, consistency Consistency) error {
-	s, err := c.proveSelected(ctx, key, Selector{}, consistency, false)
+func (kp *keyProver) checkWritten(ctx context.Context, key string, consistency Consistency) error {
+	s, err := kp.proveSelected(ctx, key, Selector{}, consistency, false)
 	if s != nil && err == nil && s.record == nil {
-		return c.absenceError(Selector{}, nil, s.proven)
+		return kp.c.absenceError(Selector{}, nil, s.proven)
 	}
 	return err
 }
 
 // yieldVersions yields records, and then the remaining versions of the walk.
-func (c *Client) yieldVersions(ctx context.Context, w *versionWalk, records []tlog.Record, o HistoryOptions, yield func(*Entry) bool) (err error) {
+func (kp *keyProver) yieldVersions(ctx context.Context, w *versionWalk, records []tlog.Record, o HistoryOptions, yield func(*Entry) bool) (err error) {
 	for count := uint64(0); len(records) > 0; {
 		if o.Limit > 0 {
 			records = records[:min(uint64(len(records)), o.Limit-count)]
 		}
-		for e, err := range listOf(func(yield func(*Entry) bool) error { return c.versionsOf(ctx, records, o, yield) }) {
+		for e, err := range listOf(func(yield func(*Entry) bool) error { return kp.versionsOf(ctx, records, o, yield) }) {
 			if err != nil {
 				return err
 			}
@@ -86,7 +86,7 @@ func (c *Client) yieldVersions(ctx context.Context, w *versionWalk, records []tl
 }
 
 // versionsOf yields the entries of records, which are consecutive versions of a key.
-func (c *Client) versionsOf(ctx context.Context, records []tlog.Record, o HistoryOptions, yield func(*Entry) bool) error {
+func (kp *keyProver) versionsOf(ctx context.Context, records []tlog.Record, o HistoryOptions, yield func(*Entry) bool) error {
 	if !o.Values {
 		for i := range records {
 			if !yield(entryOf(&records[i])) {
@@ -99,7 +99,7 @@ func (c *Client) versionsOf(ctx context.Context, records []tlog.Record, o Histor
 	if localOf(ctx) == nil {
 		list.Consistency = o.Consistency
 	}
-	for e, err := range c.listHistory(withMinEntries(ctx, *list.Before), string(records[0].Key), list) {
+	for e, err := range kp.c.listHistory(withMinEntries(ctx, *list.Before), string(records[0].Key), list) {
 		if list.Stale && (isNotFound(err) || err == nil && e.Seq != records[0].Seq) {
 			break
 		}
@@ -116,7 +116,7 @@ func (c *Client) versionsOf(ctx context.Context, records []tlog.Record, o Histor
 		return nil
 	case list.Stale: // This node may lag behind the one that sent the proof.
 		o.Consistency = Consistency{}
-		return c.versionsOf(ctx, records, o, yield)
+		return kp.versionsOf(ctx, records, o, yield)
 	}
 	return invalidProof("record", "list omits entry %d", records[0].Seq)
 }
@@ -124,18 +124,18 @@ func (c *Client) versionsOf(ctx context.Context, records []tlog.Record, o Histor
 // includedVersions proves the inclusion of each version that the server lists, and yields it. It
 // reports whether the server has answered with versions, or with the end of the list. "Not found"
 // is not an error.
-func (c *Client) includedVersions(ctx context.Context, key string, o HistoryOptions, yield func(*Entry) bool) (listed bool, _ error) {
-	for e, err := range c.listHistory(ctx, key, o) {
+func (kp *keyProver) includedVersions(ctx context.Context, key string, o HistoryOptions, yield func(*Entry) bool) (listed bool, _ error) {
+	for e, err := range kp.c.listHistory(ctx, key, o) {
 		if isNotFound(err) && !listed {
 			return false, nil
 		}
 		var evidence *Evidence
 		if err == nil {
-			err = c.retryIfOutdated(func() (err error) {
-				if evidence, err = c.proveClaim(ctx, Claim{Key: key, Seq: &e.Seq}, o.Consistency); err != nil || listed {
+			err = kp.retryIfOutdated(func() (err error) {
+				if evidence, err = kp.c.proveClaim(ctx, Claim{Key: key, Seq: &e.Seq}, o.Consistency); err != nil || listed {
 					return err
 				}
-				return c.checkAge(ctx, evidence.Checkpoint)
+				return kp.c.checkAge(ctx, evidence.Checkpoint)
 			})
 		}
 		if err == nil {

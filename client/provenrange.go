@@ -9,39 +9,42 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
+// A rangeProver fetches range proofs, and verifies listed keys and values against them.
+type rangeProver struct{ c *Client }
+
 // provenRange implements Range for a client with verifier keys.
-func (c *Client) provenRange(ctx context.Context, o RangeOptions, yield func(*Entry) bool) error {
-	ctx, err := c.startBoundedRead(ctx, o.Consistency)
+func (rp *rangeProver) provenRange(ctx context.Context, o RangeOptions, yield func(*Entry) bool) error {
+	ctx, err := rp.c.startBoundedRead(ctx, o.Consistency)
 	if err != nil {
 		return err
 	}
 	proof := CompleteOptions{Prefix: o.Prefix, Start: o.Start, End: o.End, PageSize: o.PageSize, AsOfSeq: o.AsOfSeq,
 		Consistency: o.Consistency}
 	if o.Reverse || !o.AsOfTime.IsZero() {
-		size, err := c.provenSize(ctx, proof, o.AsOfTime)
+		size, err := rp.provenSize(ctx, proof, o.AsOfTime)
 		if err != nil || size == 0 {
 			return err
 		}
 		ctx, proof.AsOfSeq, proof.Consistency = withMinEntries(ctx, size), new(size-1), Consistency{}
 	}
 	if o.Reverse {
-		return c.provenBackward(ctx, &o, proof, yield)
+		return rp.provenBackward(ctx, &o, proof, yield)
 	}
-	return c.provenForward(ctx, &o, proof, yield)
+	return rp.provenForward(ctx, &o, proof, yield)
 }
 
 // provenSize returns the number of entries as of which a range is proven, counting only those at or
 // before asOf unless that is zero. It returns 0 if the range cannot contain any key.
-func (c *Client) provenSize(ctx context.Context, proof CompleteOptions, asOf time.Time) (uint64, error) {
+func (rp *rangeProver) provenSize(ctx context.Context, proof CompleteOptions, asOf time.Time) (uint64, error) {
 	proof.PageSize = 1
-	for p, err := range c.VerifyRange(ctx, proof) {
+	for p, err := range rp.c.VerifyRange(ctx, proof) {
 		switch {
 		case err != nil:
 			return 0, err
 		case asOf.IsZero():
 			return p.AsOf, nil
 		}
-		size, err := c.proveTimeBoundary(ctx, asOf, p.Checkpoint)
+		size, err := rp.c.records.proveTimeBoundary(ctx, asOf, p.Checkpoint)
 		return min(size, p.AsOf), err
 	}
 	return 0, nil
@@ -49,9 +52,9 @@ func (c *Client) provenSize(ctx context.Context, proof CompleteOptions, asOf tim
 
 // provenForward reads the keys of a range from its proofs, and their values from a list as of the
 // same entries.
-func (c *Client) provenForward(ctx context.Context, o *RangeOptions, proof CompleteOptions, yield func(*Entry) bool) error {
+func (rp *rangeProver) provenForward(ctx context.Context, o *RangeOptions, proof CompleteOptions, yield func(*Entry) bool) error {
 	count := uint64(0)
-	for p, err := range c.VerifyRange(ctx, proof) {
+	for p, err := range rp.c.VerifyRange(ctx, proof) {
 		if err != nil {
 			return err
 		}
@@ -59,7 +62,7 @@ func (c *Client) provenForward(ctx context.Context, o *RangeOptions, proof Compl
 		if o.Limit > 0 {
 			live = live[:min(uint64(len(live)), o.Limit-count)]
 		}
-		for e, err := range c.entriesOf(withMinEntries(ctx, p.AsOf), live, p.AsOf, !o.KeysOnly) {
+		for e, err := range rp.entriesOf(withMinEntries(ctx, p.AsOf), live, p.AsOf, !o.KeysOnly) {
 			if err != nil {
 				return err
 			}
@@ -84,7 +87,7 @@ func (p *Complete) takeLive() []tlog.Record {
 
 // entriesOf lists the entries that correspond to live. live holds the proven live records of a
 // range, as of the first asOf entries.
-func (c *Client) entriesOf(ctx context.Context, live []tlog.Record, asOf uint64, values bool) iter.Seq2[*Entry, error] {
+func (rp *rangeProver) entriesOf(ctx context.Context, live []tlog.Record, asOf uint64, values bool) iter.Seq2[*Entry, error] {
 	return listOf(func(yield func(*Entry) bool) error {
 		if !values || len(live) == 0 {
 			for i := range live {
@@ -95,7 +98,7 @@ func (c *Client) entriesOf(ctx context.Context, live []tlog.Record, asOf uint64,
 			return nil
 		}
 		last, left := asOf-1, live
-		for e, err := range c.listRange(ctx, RangeOptions{Start: string(live[0].Key), AsOfSeq: &last, Limit: uint64(len(live))}) {
+		for e, err := range rp.c.listRange(ctx, RangeOptions{Start: string(live[0].Key), AsOfSeq: &last, Limit: uint64(len(live))}) {
 			if err == nil {
 				err = checkEntry(e, &left[0], true)
 			}
@@ -117,12 +120,12 @@ const maxBackwardBytes = 16 << 20
 // provenBackward lists a range as of proof.AsOfSeq in descending order. Range proofs only run
 // forward, so it reads a page of the unverified list, proves the keys that the page spans, and
 // compares the two.
-func (c *Client) provenBackward(ctx context.Context, o *RangeOptions, proof CompleteOptions, yield func(*Entry) bool) error {
+func (rp *rangeProver) provenBackward(ctx context.Context, o *RangeOptions, proof CompleteOptions, yield func(*Entry) bool) error {
 	list := RangeOptions{Prefix: o.Prefix, Start: o.Start, End: o.End, AsOfSeq: proof.AsOfSeq, Limit: o.Limit,
 		PageSize: o.PageSize, Reverse: true, KeysOnly: o.KeysOnly}
 	var page []*Entry
 	held, count := 0, uint64(0)
-	for e, err := range c.listRange(ctx, list) {
+	for e, err := range rp.c.listRange(ctx, list) {
 		if err != nil {
 			return err
 		}
@@ -131,22 +134,22 @@ func (c *Client) provenBackward(ctx context.Context, o *RangeOptions, proof Comp
 			continue
 		}
 		proof.Start = e.Key
-		if more, err := c.yieldBackward(ctx, page, proof, !o.KeysOnly, yield); !more || count == o.Limit {
+		if more, err := rp.yieldBackward(ctx, page, proof, !o.KeysOnly, yield); !more || count == o.Limit {
 			return err
 		}
 		page, held, proof.End = nil, 0, e.Key
 	}
 	proof.Start = o.Start
-	_, err := c.yieldBackward(ctx, page, proof, !o.KeysOnly, yield)
+	_, err := rp.yieldBackward(ctx, page, proof, !o.KeysOnly, yield)
 	return err
 }
 
 // yieldBackward verifies that page holds exactly the live keys of a range, in descending order, and
 // then yields them. It reports whether the caller wants more.
-func (c *Client) yieldBackward(ctx context.Context, page []*Entry, proof CompleteOptions, values bool,
+func (rp *rangeProver) yieldBackward(ctx context.Context, page []*Entry, proof CompleteOptions, values bool,
 	yield func(*Entry) bool) (more bool, _ error) {
 	left := page
-	for p, err := range c.VerifyRange(ctx, proof) {
+	for p, err := range rp.c.VerifyRange(ctx, proof) {
 		if err != nil {
 			return false, err
 		}

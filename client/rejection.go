@@ -41,19 +41,19 @@ var errRejectionOutdated = errors.New("the server rejected the write, but the ke
 // sendChecked calls send and verifies its rejection, if any. If the key's current state would not
 // be rejected, it sends a repeatable write once more. The first proof has then shown the client a
 // recent checkpoint, and the second rejection must be justified by a state since that checkpoint.
-func (c *Client) sendChecked(ctx context.Context, w pendingWrite, ops []requestedOp, repeatable bool, send func() error) error {
+func (wc *writeChecker) sendChecked(ctx context.Context, w pendingWrite, ops []requestedOp, repeatable bool, send func() error) error {
 	since := w.known
 	if repeatable {
 		since = 0
 	}
-	err := c.checkRejection(ctx, send(), ops, since)
+	err := wc.checkRejection(ctx, send(), ops, since)
 	unknown := errors.As(err, new(*OutcomeUnknownError))
 	if repeatable && errors.Is(err, errRejectionOutdated) {
-		since = c.knownSize()
-		err = c.checkRejection(ctx, send(), ops, since)
+		since = wc.c.own.knownSize()
+		err = wc.checkRejection(ctx, send(), ops, since)
 	}
 	if err != nil && (unknown || Refused(err) || errors.As(err, new(*OutcomeUnknownError))) {
-		return c.unknownOutcome(w, err)
+		return wc.c.own.unknownOutcome(w, err)
 	}
 	return err
 }
@@ -61,9 +61,9 @@ func (c *Client) sendChecked(ctx context.Context, w pendingWrite, ops []requeste
 // checkRejection returns err, the result of sending ops, unless it makes a statement about a key
 // that cannot be proven. If since is not 0, a state that the key had at any ledger size from since
 // on justifies the statement. Otherwise only the current state does.
-func (c *Client) checkRejection(ctx context.Context, err error, ops []requestedOp, since uint64) error {
+func (wc *writeChecker) checkRejection(ctx context.Context, err error, ops []requestedOp, since uint64) error {
 	rejection, ok := errors.AsType[*Error](err)
-	if !ok || !isNotFound(err) && rejection.Code != CodePreconditionFailed || c.opts.InclusionOnly {
+	if !ok || !isNotFound(err) && rejection.Code != CodePreconditionFailed || wc.c.opts.InclusionOnly {
 		return err
 	}
 	i := 0
@@ -73,7 +73,7 @@ func (c *Client) checkRejection(ctx context.Context, err error, ops []requestedO
 	var failure error
 	if i < 0 || i >= len(ops) || rejection.HasOpIndex && rejection.OpIndex != i {
 		failure = invalidProof("document", "the rejection names operation %d of %d", rejection.OpIndex, len(ops))
-	} else if failure = c.proveRejection(ctx, rejection, &ops[i], since); failure == nil {
+	} else if failure = wc.proveRejection(ctx, rejection, &ops[i], since); failure == nil {
 		return err
 	}
 	failure = fmt.Errorf("verifying the response %q: %w", rejection.Code, failure)
@@ -85,14 +85,14 @@ func (c *Client) checkRejection(ctx context.Context, err error, ops []requestedO
 
 // proveRejection proves that a state of op's key justifies rejection, and records that state in it.
 // It leaves rejection unproven if the access key is limited to inclusion proofs.
-func (c *Client) proveRejection(ctx context.Context, rejection *Error, op *requestedOp, since uint64) error {
+func (wc *writeChecker) proveRejection(ctx context.Context, rejection *Error, op *requestedOp, since uint64) error {
 	key := string(op.record.Key)
-	s, err := c.proveSelected(ctx, key, Selector{}, Consistency{}, false)
+	s, err := wc.c.versions.proveSelected(ctx, key, Selector{}, Consistency{}, false)
 	if s == nil || err != nil {
 		return err
 	}
 	state := s.record
-	w := &versionWalk{c: c, key: key, limit: 64, proven: s.proven}
+	w := &versionWalk{c: wc.c, key: key, limit: 64, proven: s.proven}
 	if state != nil {
 		w.rest = state.Seq
 	}

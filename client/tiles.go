@@ -11,10 +11,18 @@ import (
 // maxRun limits the records that are read from entry bundles and proven together.
 const maxRun = 8 * merkle.TileWidth
 
+// A recordReader reads records from entry bundles, and proves them with tiles.
+type recordReader struct {
+	d       *dispatcher
+	history *history
+	shared  *flightGroup
+	bundles provenBundles
+}
+
 // provenRecords returns the records of the entries [from, to), at most maxRun, under an accepted
 // checkpoint. Bundles and tiles are not trusted: the records must hash to the checkpoint's root,
 // and the tiles only supply the sibling hashes.
-func (c *Client) provenRecords(ctx context.Context, under tlog.Checkpoint, from, to uint64) ([]tlog.Record, error) {
+func (rr *recordReader) provenRecords(ctx context.Context, under tlog.Checkpoint, from, to uint64) ([]tlog.Record, error) {
 	if from >= to {
 		return nil, nil
 	}
@@ -24,7 +32,7 @@ func (c *Client) provenRecords(ctx context.Context, under tlog.Checkpoint, from,
 		if seq == from || seq%merkle.TileWidth == 0 {
 			var err error
 			t := tileAt(merkle.EntryBundle, seq/merkle.TileWidth, under.Size)
-			if bundle, err = c.FetchBundle(ctx, t.Index, t.Width); err != nil {
+			if bundle, err = rr.fetchBundle(ctx, t.Index, t.Width); err != nil {
 				return nil, err
 			}
 		}
@@ -34,7 +42,7 @@ func (c *Client) provenRecords(ctx context.Context, under tlog.Checkpoint, from,
 		}
 		records, leaves = append(records, r), append(leaves, r.LeafHash())
 	}
-	nodes := c.tileNodes(ctx, under.Size)
+	nodes := rr.tileNodes(ctx, under.Size)
 	first, err := merkle.InclusionProof(from, under.Size, nodes)
 	if err != nil {
 		return nil, err
@@ -47,7 +55,7 @@ func (c *Client) provenRecords(ctx context.Context, under tlog.Checkpoint, from,
 		return nil, invalidProof("ledger", "%w", err)
 	}
 	newest := &records[len(records)-1]
-	c.history.recordTime(newest, c.isRecent(provenTime{time: newest.Time}))
+	rr.history.recordTime(newest, rr.d.isRecent(provenTime{time: newest.Time}))
 	return records, nil
 }
 
@@ -58,13 +66,13 @@ func tileAt(level int, index, size uint64) merkle.Tile {
 
 // tileNodes returns a function that reads unverified nodes of the tree with size leaves from the
 // server's tiles. It fetches each tile once.
-func (c *Client) tileNodes(ctx context.Context, size uint64) merkle.NodeFunc {
+func (rr *recordReader) tileNodes(ctx context.Context, size uint64) merkle.NodeFunc {
 	tiles := make(map[merkle.Tile][]merkle.Hash)
 	return func(level uint, index uint64) (merkle.Hash, error) {
 		width := uint64(1) << (level % merkle.TileHeight)
 		t := tileAt(int(level/merkle.TileHeight), index*width/merkle.TileWidth, size)
 		if tiles[t] == nil {
-			a, err := c.do(ctx, &call{method: http.MethodGet, target: "/" + t.Path(), limit: maxProofBytes})
+			a, err := rr.d.do(ctx, &call{method: http.MethodGet, target: "/" + t.Path(), limit: maxProofBytes})
 			if err != nil {
 				return merkle.Hash{}, err
 			}

@@ -10,13 +10,13 @@ import (
 
 // proveTimeBoundary returns the number of entries of an accepted checkpoint whose time is at or
 // before t. Times never decrease, so a binary search over proven records finds it.
-func (c *Client) proveTimeBoundary(ctx context.Context, t time.Time, under tlog.Checkpoint) (uint64, error) {
+func (rr *recordReader) proveTimeBoundary(ctx context.Context, t time.Time, under tlog.Checkpoint) (uint64, error) {
 	low, high := uint64(0), under.Size
 	for low < high {
 		// Examine the bundle that holds the middle entry, which costs no more than one record.
 		middle := low + (high-low)/2
 		from := max(low, middle-middle%merkle.TileWidth)
-		records, err := c.provenRecords(ctx, under, from, min(high, from-from%merkle.TileWidth+merkle.TileWidth))
+		records, err := rr.provenRecords(ctx, under, from, min(high, from-from%merkle.TileWidth+merkle.TileWidth))
 		if err != nil {
 			return 0, err
 		}

@@ -54,16 +54,16 @@ func (c *Client) extendToPin(ctx context.Context, fetch sealedProof, keys span, 
 		if pin.Size > x.asOf+maxUnsealed {
 			return c.extendToPin(ctx, fetch, keys, target, true)
 		}
-		if err := c.reachPin(ctx, &x, keys); err != nil {
+		if err := c.records.reachPin(ctx, &x, keys); err != nil {
 			return x, err
 		}
 	case !sealedOnly && x.asOf < min(target, max(known, x.checkpoint.Size)): // concurrent calls also move the pin
-		if target-x.asOf > maxRun || c.bundles.forbidden.Load() {
+		if target-x.asOf > maxRun || c.records.bundles.forbidden.Load() {
 			return c.extendToPin(ctx, fetch, keys, target, true)
 		}
-		x.unsealed, err = c.provenRecords(ctx, pin, x.asOf, target)
+		x.unsealed, err = c.records.provenRecords(ctx, pin, x.asOf, target)
 		if IsCode(err, CodeForbidden) {
-			c.bundles.forbidden.Store(true)
+			c.records.bundles.forbidden.Store(true)
 		}
 		if IsCode(err, CodeNoRoute, CodeForbidden) { // Tiles are served only for signed checkpoints.
 			return c.extendToPin(ctx, fetch, keys, target, true)

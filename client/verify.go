@@ -26,14 +26,14 @@ type VerifyOptions struct {
 // found" is proven as in Get.
 func (c *Client) Verify(ctx context.Context, key string, o VerifyOptions) (*Evidence, error) {
 	e, err := c.verifyIncluded(ctx, key, o)
-	if !c.verifiesReads() || err != nil && !isNotFound(err) || err == nil && (o.Seq != nil || c.wantsInclusion(ctx, o.InclusionOnly)) {
+	if !c.verifiesReads() || err != nil && !isNotFound(err) || err == nil && (o.Seq != nil || c.versions.wantsInclusion(ctx, o.InclusionOnly)) {
 		return e, err
 	}
 	var sel Selector
 	if o.Seq != nil {
 		sel = AtSeq(*o.Seq)
 	}
-	s, proofErr := c.proveSelected(ctx, key, sel, Consistency{}, false)
+	s, proofErr := c.versions.proveSelected(ctx, key, sel, Consistency{}, false)
 	switch {
 	case proofErr != nil:
 		return e, proofErr

@@ -60,14 +60,14 @@ func (w *versionWalk) start(ctx context.Context) (records []tlog.Record, err err
 // signature. An archive never can, and neither can a cluster in which no member can sign.
 func isUnsealable(err error) bool {
 	unsigned, ok := errors.AsType[*UnsignedError](err)
-	return ok && len(unsigned.By) == 0 || IsCode(err, CodeNotReady, "no_signer") && !Refused(err)
+	return ok && len(unsigned.By) == 0 || IsCode(err, CodeNotReady, CodeNoSigner) && !Refused(err)
 }
 
 // startWithoutSealing starts the walk at the published checkpoint, whose last entries it reads from
 // bundles. It returns cause if the server has a version that this checkpoint does not cover.
 func (w *versionWalk) startWithoutSealing(ctx context.Context, cause error) ([]tlog.Record, error) {
 	c, before := w.c, w.sel.before()
-	known := c.knownSize()
+	known := c.own.knownSize()
 	if _, err := c.Checkpoint(ctx); err != nil {
 		return nil, cause
 	}
@@ -147,7 +147,7 @@ func (w *versionWalk) next(ctx context.Context) ([]tlog.Record, error) {
 func (w *versionWalk) scanDownTo(ctx context.Context, floor uint64) (records []tlog.Record, err error) {
 	under := w.proven.Checkpoint
 	if w.sel.isByTime() && w.rest > floor+maxRun {
-		boundary, err := w.c.proveTimeBoundary(ctx, w.sel.time, under)
+		boundary, err := w.c.records.proveTimeBoundary(ctx, w.sel.time, under)
 		if err != nil {
 			return nil, err
 		}
@@ -155,7 +155,7 @@ func (w *versionWalk) scanDownTo(ctx context.Context, floor uint64) (records []t
 	}
 	for w.rest > floor && len(records) == 0 {
 		from := max(floor, (w.rest-1)/maxRun*maxRun)
-		run, err := w.c.provenRecords(ctx, under, from, w.rest)
+		run, err := w.c.records.provenRecords(ctx, under, from, w.rest)
 		if err != nil {
 			return nil, err
 		}

@@ -105,7 +105,7 @@ func (w *Writer) Flush(ctx context.Context) error {
 	if len(w.keys) == 0 {
 		return nil
 	}
-	for known := w.c.knownSize(); len(w.known) < len(w.requested); {
+	for known := w.c.own.knownSize(); len(w.known) < len(w.requested); {
 		w.known = append(w.known, known)
 	}
 	var outcomes []Written
@@ -149,16 +149,16 @@ func (w *Writer) checkOutcomes(ctx context.Context, outcomes []Written) error {
 	for i := range outcomes {
 		o, ops := &outcomes[i], w.requested[i:i+1]
 		if rejection := o.Err; rejection != nil {
-			if o.Err = w.c.checkRejection(ctx, rejection, ops, w.known[i]); o.Err != rejection {
+			if o.Err = w.c.writes.checkRejection(ctx, rejection, ops, w.known[i]); o.Err != rejection {
 				return o.Err
 			}
 			continue
 		}
 		pending := pendingWrite{idempotencyKey: w.idempotencyKey(i), known: w.known[i]}
-		if err := w.c.checkReceipt(ctx, pending, &ops[0], &o.Receipt); err != nil {
+		if err := w.c.writes.checkReceipt(ctx, pending, &ops[0], &o.Receipt); err != nil {
 			return err
 		}
-		w.c.recordWrite(ops, o.Receipt.Seq)
+		w.c.own.recordWrite(ops, o.Receipt.Seq)
 	}
 	return nil
 }

@@ -160,7 +160,7 @@ func (vc *verifyCmd) sourceAddresses() (addresses []string, archive string, err 
 func (vc *verifyCmd) continueUnsigned(c *client.Client, err error) bool {
 	unsigned, ok := errors.AsType[*client.UnsignedError](err)
 	required := vc.exit.hasTrustedKey || vc.flags.trust.state != "" && vc.trust.keyed
-	if required || vc.trust.unsigned || !client.IsCode(err, "no_signer") && (!ok || len(unsigned.By) > 0) {
+	if required || vc.trust.unsigned || !client.IsCode(err, client.CodeNoSigner) && (!ok || len(unsigned.By) > 0) {
 		return false
 	}
 	vc.warn("the ledger does not sign at present, so the newest entries are checked only against the server's own root")
