@@ -124,7 +124,8 @@ func (w *wireComplete) coveredPart(claim *CompleteClaim) (*Complete, error) {
 
 var errOpenEnded = errors.New("the range may have more records")
 
-// verify checks that the run consists of consecutive leaves of a segment, and returns their records.
+// verify checks that the run consists of consecutive leaves of a segment, and returns their
+// records.
 func (w *wireRun) verify(d *tlog.Descriptor) ([]tlog.Record, error) {
 	if w.First == nil || len(w.Records) == 0 || w.FirstProof == nil || w.LastProof == nil {
 		return nil, invalidProof("document", "a segment field is missing")

@@ -101,11 +101,12 @@ func (rp *rangeProver) fetchCompletePart(ctx context.Context, o *CompleteOptions
 }
 
 // fetchPastPart asks for a proof that goes no further than seq. Servers below feature level 5
-// reject that. Their ordinary proof serves too, unless it skips the old versions of a key that has
-// very many.
+// reject or ignore that. Their ordinary proof serves too, unless it skips the old versions of a key
+// that has very many.
 func (rp *rangeProver) fetchPastPart(ctx context.Context, r call, seq uint64, claim *CompleteClaim, asOf uint64) (*Complete, error) {
 	past := r
 	past.target += "&as_of_seq=" + strconv.FormatUint(seq, 10)
+	past.optional = []string{"as_of_seq"}
 	p, err := rp.fetchCheckedPart(ctx, &past, claim, asOf)
 	if !IsCode(err, CodeBadRequest) {
 		return p, err
@@ -126,7 +127,7 @@ func (rp *rangeProver) fetchCheckedPart(ctx context.Context, r *call, claim *Com
 	case err != nil:
 		return nil, err
 	case p.AsOf < asOf && p.AsOf != cmp.Or(claim.atMost, asOf):
-		return nil, invalidProof("document", "proof is as of %d entries, want at least %d", p.AsOf, asOf)
+		return nil, shortProofError(p.AsOf, asOf)
 	}
 	return p, nil
 }

@@ -68,8 +68,10 @@
 // version. [Client.VerifyRange] proves the same for all keys in a range. Both cover at least the
 // pin and report the size that they cover. They rely on the segment roots that the ledger has
 // signed, which an auditor checks. Such proofs also back Get, History and Range, including "not
-// found", and [Proven] says what each result is proven to be. Entries are proven by their position
-// in the ledger. A read for which no proof exists fails with [ErrUnprovable]. docs/guides/proofs.md
+// found", and [Proven] says what each result is proven to be. Range is proven in either order, and
+// as of a seq or a time. Entries and Watch prove each entry by its position in the ledger, and that
+// none is omitted, also with a Prefix. Only a list with a [Filter] has no proof. It fails with
+// [ErrUnprovable], as does a read whose proof the caller may not fetch. docs/guides/proofs.md
 // specifies the proofs, and the checks of receipts.
 //
 // The following is not proven:
@@ -86,9 +88,9 @@
 //     recorded, and it cannot change them later.
 //
 // While no node can sign, a call that needs a new signature fails with an [Error] that has
-// [CodeNoSigner]. The ledger is then unavailable for that call, and [Refused] reports false. A write
-// still succeeds, and its receipt says why it has no proof. A server below feature level 5 sends an
-// unsigned checkpoint instead, which results in an [UnsignedError].
+// [CodeNoSigner]. The ledger is then unavailable for that call, and [Refused] reports false. A
+// write still succeeds, and its receipt says why it has no proof. A server below feature level 5
+// sends an unsigned checkpoint instead, which results in an [UnsignedError].
 //
 // Without verifier keys, Get trusts the server. Verify performs every check except the signature
 // check: it trusts the first checkpoint that the server sends, and checks later ones against the

@@ -8,8 +8,8 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-// unsortedProof serves a newest-version or history proof without segments. The client must then read
-// all entries from bundles.
+// unsortedProof serves a newest-version or history proof without segments. The client must then
+// read all entries from bundles.
 func (f *fake) unsortedProof(w http.ResponseWriter, path, key string) {
 	doc := map[string]any{"as_of": 0, "segments": []any{}, "checkpoint": f.checkpoint(uint64(len(f.leaves)) - f.lag)}
 	if strings.HasPrefix(path, "/v1/proof/latest/") {

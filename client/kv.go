@@ -195,9 +195,9 @@ type Value struct {
 // CodeVersionNotFound. If the value does not match the digest sent with it, it returns a
 // *ProtocolError.
 //
-// With Options.Verifiers, the version is proven to be the newest one that o selects, and "not found"
-// is proven too. Value.Proven and Error.Proven describe the proof. [Refused] reports true for an
-// invalid proof, and ErrUnprovable indicates that no proof exists.
+// With Options.Verifiers, the version is proven to be the newest one that o selects, and "not
+// found" is proven too. Value.Proven and Error.Proven describe the proof. [Refused] reports true
+// for an invalid proof, and ErrUnprovable indicates that no proof exists.
 func (c *Client) Get(ctx context.Context, key string, o GetOptions) (*Value, error) {
 	if c.verifiesReads() {
 		return c.versions.getProven(ctx, key, o)

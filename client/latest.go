@@ -106,7 +106,7 @@ func (w *wireLatest) check(claim LatestClaim) (*Latest, error) {
 		}
 	}
 	if l.AsOf < claim.AsOf {
-		return nil, invalidProof("document", "proof is as of %d entries, want at least %d", l.AsOf, claim.AsOf)
+		return nil, shortProofError(l.AsOf, claim.AsOf)
 	}
 	for i := range w.Segments {
 		if l.Newest != nil {
@@ -284,7 +284,7 @@ func (kp *keyProver) fetchLatest(ctx context.Context, key string, o LatestOption
 	case err != nil:
 		return nil, err
 	case w.Tail != nil:
-		kp.c.history.recordTime(&l.last, kp.c.isRecent(provenTime{time: l.last.Time}))
+		kp.c.records.rememberTime(&l.last)
 	}
 	return l, nil
 }

@@ -51,7 +51,7 @@ func (c *Client) acceptEvidence(ctx context.Context, e *Evidence) error {
 	} else {
 		e.addStep("history", "no earlier checkpoint is known")
 	}
-	c.history.recordTime(&e.Record, c.isRecent(provenTime{time: e.Record.Time}))
+	c.records.rememberTime(&e.Record)
 	return nil
 }
 

@@ -43,7 +43,7 @@ func (kp *keyProver) getProven(ctx context.Context, key string, o GetOptions) (*
 			return nil, errLimitedAbsence
 		}
 		return v, err
-	case s.record == nil || s.record.Op != tlog.OpPut:
+	case !isLive(s.record):
 		return nil, kp.c.absenceError(o.Version, s.record, s.proven)
 	}
 	if !s.hasData {

@@ -88,11 +88,7 @@ func (kp *keyProver) yieldVersions(ctx context.Context, w *versionWalk, records 
 // versionsOf yields the entries of records, which are consecutive versions of a key.
 func (kp *keyProver) versionsOf(ctx context.Context, records []tlog.Record, o HistoryOptions, yield func(*Entry) bool) error {
 	if !o.Values {
-		for i := range records {
-			if !yield(entryOf(&records[i])) {
-				break
-			}
-		}
+		yieldRecords(records, yield)
 		return nil
 	}
 	list := HistoryOptions{Before: new(records[0].Seq + 1), Limit: uint64(len(records)), PageSize: o.PageSize, Values: true}

@@ -28,6 +28,15 @@ func entryOf(r *tlog.Record) *Entry {
 		ContentType: r.ContentType, Principal: r.Principal, LeafHash: r.LeafHash()}
 }
 
+// yieldRecords yields the entries of records, without their values.
+func yieldRecords(records []tlog.Record, yield func(*Entry) bool) {
+	for i := range records {
+		if !yield(entryOf(&records[i])) {
+			return
+		}
+	}
+}
+
 // checkEntry compares a listed entry with its proven record. wantValue indicates that values were
 // requested.
 func checkEntry(e *Entry, r *tlog.Record, wantValue bool) error {

@@ -90,11 +90,7 @@ func (p *Complete) takeLive() []tlog.Record {
 func (rp *rangeProver) entriesOf(ctx context.Context, live []tlog.Record, asOf uint64, values bool) iter.Seq2[*Entry, error] {
 	return listOf(func(yield func(*Entry) bool) error {
 		if !values || len(live) == 0 {
-			for i := range live {
-				if !yield(entryOf(&live[i])) {
-					break
-				}
-			}
+			yieldRecords(live, yield)
 			return nil
 		}
 		last, left := asOf-1, live

@@ -24,7 +24,8 @@ type dispatcher struct {
 	preferred atomic.Uint32 // index of the endpoint that the next call tries first
 	routing   routing
 	probes    flightGroup // probes and surveys in progress
-	// needsSignature, if set, reports whether a proof with an unsigned checkpoint would be rejected.
+	// needsSignature, if set, reports whether a proof with an unsigned checkpoint would be
+	// rejected.
 	needsSignature func() bool
 }
 

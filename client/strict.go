@@ -18,8 +18,8 @@ const maxProofPageBytes = 64 << 20
 // duplicate fields. A verifier that ignored unknown fields could miss one that makes the proof
 // incomplete. Missing and null fields are left unchanged.
 //
-// The struct may contain tagged fields of struct, pointer, slice, string, bool and uint64 types, and
-// must not be recursive. Decoding takes one pass and copies no string separately, because with
+// The struct may contain tagged fields of struct, pointer, slice, string, bool and uint64 types,
+// and must not be recursive. Decoding takes one pass and copies no string separately, because with
 // encoding/json it would cost several times as much as verifying the proof.
 func decodeStrict(data []byte, to any) error {
 	if len(data) > maxProofPageBytes {

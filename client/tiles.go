@@ -54,9 +54,13 @@ func (rr *recordReader) provenRecords(ctx context.Context, under tlog.Checkpoint
 	if err := merkle.VerifyRun(leaves, from, under.Size, first, last, under.Root); err != nil {
 		return nil, invalidProof("ledger", "%w", err)
 	}
-	newest := &records[len(records)-1]
-	rr.history.recordTime(newest, rr.d.isRecent(provenTime{time: newest.Time}))
+	rr.rememberTime(&records[len(records)-1])
 	return records, nil
+}
+
+// rememberTime keeps the timestamp of a proven record for checks against Options.MaxAge.
+func (rr *recordReader) rememberTime(r *tlog.Record) {
+	rr.history.recordTime(r, rr.d.isRecent(provenTime{time: r.Time}))
 }
 
 // tileAt returns a tile of the tree with size leaves.

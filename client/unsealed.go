@@ -34,6 +34,11 @@ func (s span) isCoveredBy(size uint64) bool { return s.before > 0 && size >= s.b
 // proof's checkpoint and as_of.
 type sealedProof func(atLeast uint64) (note string, asOf uint64, err error)
 
+// shortProofError returns the error for a proof that covers fewer entries than were requested.
+func shortProofError(asOf, atLeast uint64) error {
+	return invalidProof("document", "proof is as of %d entries, want at least %d", asOf, atLeast)
+}
+
 // extendToPin fetches a proof and accepts its checkpoint. Unless sealedOnly is set, it then extends
 // the proof to the pin, or to keys.before if that is less. It checks the result against
 // Options.MaxAge. If fetch is called more than once, the result corresponds to the last proof.

@@ -105,8 +105,8 @@ type uploadBody struct {
 	size  uint64
 }
 
-// sentValue returns the size and SHA-256 of the value that the latest attempt sent. It reports false
-// if that attempt did not read the whole value.
+// sentValue returns the size and SHA-256 of the value that the latest attempt sent. It reports
+// false if that attempt did not read the whole value.
 func (u *upload) sentValue() (size uint64, sum merkle.Hash, whole bool) {
 	b := u.body
 	b.mu.Lock()

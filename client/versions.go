@@ -200,7 +200,7 @@ func (w *versionWalk) fetchPage(ctx context.Context, sel Selector, consistency C
 	}
 	page, err := checkVersions(a.body, w.key, sel)
 	if err == nil && page.asOf < atLeast {
-		return nil, invalidProof("document", "proof is as of %d entries, want at least %d", page.asOf, atLeast)
+		return nil, shortProofError(page.asOf, atLeast)
 	}
 	return page, err
 }

@@ -50,8 +50,8 @@ type Writer struct {
 	// guarded holds the keys of pending operations that may be rejected. The ledger does not
 	// remember rejections, so a retried operation must not see a later operation on its key.
 	guarded map[string]bool
-	// With verifier keys: the pending operations, and the ledger size that the client knew before it
-	// first sent each.
+	// With verifier keys: the pending operations, and the ledger size that the client knew before
+	// it first sent each.
 	requested []requestedOp
 	known     []uint64
 	unknown   bool // a failed Flush may have applied some pending operations
