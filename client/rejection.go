@@ -42,7 +42,7 @@ var errRejectionOutdated = errors.New("the server rejected the write, but the ke
 // be rejected, it sends a repeatable write once more. The first proof has then shown the client a
 // recent checkpoint, and the second rejection must be justified by a state since that checkpoint.
 func (wc *writeChecker) sendChecked(ctx context.Context, w pendingWrite, ops []requestedOp, repeatable bool, send func() error) error {
-	since := w.known
+	since := max(w.known, 1)
 	if repeatable {
 		since = 0
 	}

@@ -26,10 +26,11 @@ func (h proofHandler) proveRange(c *call) error {
 	if err := c.auth.checkSpan(opts.Start, opts.End); err != nil {
 		return err
 	}
-	if opts.AsOf == 0 && opts.AtMost <= h.backend.Manifest().TreeSize {
-		opts.AsOf = opts.AtMost // already sealed, so newer versions need not become provable
+	end := opts.End
+	if opts.AtMost > 0 && opts.AtMost <= h.backend.Manifest().TreeSize {
+		end = opts.Start // that point is sealed, so newer versions need not become provable
 	}
-	size, err := h.awaitProvable(c, &q, opts.Start, opts.End, opts.AsOf)
+	size, err := h.awaitProvable(c, &q, opts.Start, end, opts.AsOf)
 	if err != nil {
 		return err
 	}

@@ -228,6 +228,68 @@ func TestRejectionsAreProven(t *testing.T) {
 	if _, err := c.Delete(ctx, "late", client.DeleteOptions{}); err != nil {
 		t.Errorf("a delete that races with a put: %v", err)
 	}
+	// The key is deleted between an honest rejection and its proof, and the write cannot be resent.
+	c, m = meddledClient(t, s, client.Options{})
+	m.answer = func(r *http.Request) *http.Response {
+		if r.Method == http.MethodGet {
+			m.answer = nil
+			s.do("DELETE", "/v1/kv/live", nil).wantStatus(200)
+		}
+		return nil
+	}
+	_, err := c.PutReader(ctx, "live", io.MultiReader(strings.NewReader("x")), client.PutOptions{If: client.IfAbsent()})
+	if client.Refused(err) || !client.IsCode(err, client.CodePreconditionFailed) {
+		t.Errorf("a put that races with a delete: %v", err)
+	}
+}
+
+func TestAlteredLargeValueIsRefused(t *testing.T) {
+	t.Parallel()
+	s := start(t, options{})
+	s.put("large", strings.Repeat("v", 100_000))
+	c, m := meddledClient(t, s, client.Options{})
+	m.answer = func(r *http.Request) *http.Response {
+		if !strings.HasPrefix(r.URL.Path, "/v1/kv/") {
+			return nil
+		}
+		a := s.get(r.URL.RequestURI())
+		a.body[0] ^= 1
+		return &http.Response{StatusCode: a.status, Header: a.header, ContentLength: -1, Body: io.NopCloser(bytes.NewReader(a.body))}
+	}
+	if _, err := c.Get(t.Context(), "large", client.GetOptions{}); !client.Refused(err) {
+		t.Errorf("a value that does not match its digest: %v", err)
+	}
+}
+
+// TestVerifiedLists lists a node, and an archive whose last segment has no record.
+func TestVerifiedLists(t *testing.T) {
+	t.Parallel()
+	s := start(t, options{env: noCompaction()})
+	for _, key := range []string{"a/1", "a/2", "b"} {
+		s.put(key, "v")
+		s.seal()
+	}
+	s.publish()
+	node, archive := []string{"--endpoint", s.url("")}, []string{"--bucket", filepath.Join(s.dir, "cold")}
+	for _, list := range []struct {
+		args    string
+		sources [][]string
+	}{
+		{"range --reverse", [][]string{node, archive}},
+		{"range --as-of-seq 2", [][]string{node, archive}},
+		{"range a/ --as-of-time 2100-01-01", [][]string{node, archive}},
+		{"entries --prefix a/", [][]string{node, archive}},
+		{"watch a/ --from 0 --limit 2", [][]string{node}},
+	} {
+		for _, source := range list.sources {
+			args := slices.Concat(strings.Fields(list.args), source, []string{"--json"})
+			_, want, _ := run(t, nil, "scribe", args...)
+			code, got, errs := run(t, nil, "scribe", append(args, "--key", s.verifierKey())...)
+			if code != 0 || got != want || !strings.Contains(got, "a/2") {
+				t.Errorf("scribe %s: exit %d, %s%s, want %s", args, code, got, errs, want)
+			}
+		}
+	}
 }
 
 // A proxy that replays the last state cannot hide a write whose receipt had no proof.
@@ -440,6 +502,9 @@ func TestCurrentReadsWithoutSealing(t *testing.T) {
 	}
 	if code, out, _ := run(t, nil, "scribe", "get", "n1", "--key", key, "--endpoint", s.url("")); code == 0 {
 		t.Errorf("an unsigned version was skipped: %q", out)
+	}
+	if code, _, errs := run(t, nil, "scribe", "audit", "--key", key, "--endpoint", s.url("")); code != 1 || !strings.Contains(errs, "no_signer") {
+		t.Errorf("an audit that cannot reach the last entry: exit %d, %s", code, errs)
 	}
 	s.stop()
 	s = start(t, options{dir: s.dir, env: []string{"SCRIBE_SIGNING_KEY_FILE=" + file}})
