@@ -123,7 +123,7 @@ func (a *app) addCommands(root *cobra.Command) {
 	env, out, contexts, conn, prompt, exit := a.env, a.out, a.contexts, a.conn, a.prompt, a.exit
 	run := &runner{env: env, conn: conn, exit: exit}
 	login := &loginFlow{contexts: contexts, conn: conn, prompt: prompt, out: out, exit: exit}
-	known := newKnownLedgers(contexts.loginFile)
+	env.known = newKnownLedgers(contexts.loginFile)
 	addGroup := func(name string, commands ...*cobra.Command) {
 		root.AddGroup(&cobra.Group{ID: name, Title: name + " Commands:"})
 		for _, cmd := range commands {
@@ -143,8 +143,8 @@ func (a *app) addCommands(root *cobra.Command) {
 		newImportCommand(run, env, out),
 		newExportCommand(run, env, out))
 	addGroup("Verification",
-		newVerifyCommand(run, env, out, exit, known),
-		newTrustCommand(run, out, known),
+		newVerifyCommand(run, env, out, exit),
+		newTrustCommand(run, out, env.known),
 		newCheckpointCommand(run, out),
 		newAuditCommand(env, conn, out, exit),
 		newTamperDemoCommand(env, conn, out, exit))

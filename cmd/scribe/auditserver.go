@@ -40,8 +40,29 @@ func (s *serverSource) auditStep(ctx context.Context, a *audit.Auditor) (*audit.
 		err = fmt.Errorf("%w: use an access key with the reader role, or skip the values with --no-values", err)
 	case err != nil && r.Checkpoint.Size > 0 && !s.noValues && s.isPrefixRestricted(ctx):
 		err = fmt.Errorf("an audit requires an access key that covers the whole ledger: %w", err)
+	case err == nil && r.Clean():
+		err = s.checkSigning(ctx, r.Checkpoint.Size)
 	}
 	return r, err
+}
+
+// checkSigning returns an error if the ledger has entries after the audited ones and cannot sign
+// them. Audits would otherwise keep succeeding without ever reaching those entries.
+func (s *serverSource) checkSigning(ctx context.Context, audited uint64) error {
+	if !s.hasEntryFrom(ctx, audited) {
+		return nil
+	}
+	if _, err := s.c.Document(ctx, "/checkpoint?current=1"); client.IsCode(err, client.CodeNoSigner) {
+		return fmt.Errorf("the first %d entries pass the audit, but later ones cannot be audited: %w", audited, err)
+	}
+	return nil
+}
+
+func (s *serverSource) hasEntryFrom(ctx context.Context, seq uint64) bool {
+	for _, err := range s.c.Entries(ctx, client.EntriesOptions{From: seq, Limit: 1, KeysOnly: true}) {
+		return err == nil
+	}
+	return false
 }
 
 // isPrefixRestricted reports whether the access key has prefixes. For such a key, lists silently
@@ -129,11 +150,7 @@ func (s *serverSource) readRecords(ctx context.Context, from, to uint64) iter.Se
 func (s *serverSource) awaitSigned(ctx context.Context) {
 	for range 30 {
 		c, _ := s.c.Checkpoint(ctx) // has size 0 if there is no checkpoint yet
-		lags := false
-		for _, err := range s.c.Entries(ctx, client.EntriesOptions{From: c.Size, Limit: 1, KeysOnly: true}) {
-			lags = err == nil
-		}
-		if !lags {
+		if !s.hasEntryFrom(ctx, c.Size) {
 			return
 		}
 		time.Sleep(100 * time.Millisecond)

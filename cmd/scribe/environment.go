@@ -17,6 +17,8 @@ import (
 
 // environment gives commands access to the process and the machine. Tests substitute its fields.
 type environment struct {
+	known knownLedgers // the ledgers that scribe verify remembers
+
 	stdin       io.Reader
 	stderr      io.Writer
 	getenv      func(string) string

@@ -34,7 +34,7 @@ func checkProven(r client.Receipt, idempotencyKey string) error {
 		return nil
 	}
 	return &client.OutcomeUnknownError{IdempotencyKey: idempotencyKey,
-		Err: fmt.Errorf("the server reports entry %d without a proof (%q); check it with scribe verify --seq %[1]d", r.Seq, r.Unproven)}
+		Err: fmt.Errorf("the server reports entry %d without a proof (%q); check it with scribe verify KEY --seq %[1]d", r.Seq, r.Unproven)}
 }
 
 // provenJSON is the JSON form of client.Proven.

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/sign"
 )
 
 // trustFlags holds the flags that make a command verify its responses.
@@ -24,7 +25,8 @@ func (t *trustFlags) addFlags(cmd *cobra.Command) {
 
 // apply configures the client to verify responses as the flags require. The client keeps the state
 // file up to date. A state file without keys is a usage error unless there is a key, because the
-// responses would not be verified.
+// responses would not be verified. Without a state file, a known ledger must extend its remembered
+// checkpoint.
 func (t *trustFlags) apply(env *environment, exit *exitPolicy, c *client.Client) error {
 	if err := t.configure(env, exit, c); err != nil {
 		return err
@@ -32,7 +34,26 @@ func (t *trustFlags) apply(env *environment, exit *exitPolicy, c *client.Client)
 	if t.state != "" && len(c.Verifiers()) == 0 {
 		return &usageError{"--state requires --key until the file holds the ledger's key"}
 	}
-	return nil
+	if t.state != "" || len(c.Verifiers()) == 0 || exit.offline {
+		return nil
+	}
+	return loadRemembered(env.known, exit, c)
+}
+
+// loadRemembered binds the client to what scribe verify has remembered about the ledger with the
+// client's keys, if anything.
+func loadRemembered(known knownLedgers, exit *exitPolicy, c *client.Client) error {
+	keys := c.Verifiers()
+	files, err := known.listFiles(filePrefix(sign.Public{Verifier: keys[0]}.Origin(), ""))
+	if err != nil {
+		return nil // as if nothing were remembered; scribe verify warns about the directory
+	}
+	file, err := known.findFile(files, keys, nil)
+	if file == "" {
+		return err
+	}
+	exit.usesKnownLedgers = true
+	return c.LoadState(known.path(file))
 }
 
 // configure is like apply, but accepts a state file without keys.

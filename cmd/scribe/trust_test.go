@@ -1,6 +1,7 @@
 package main
 
 import (
+	"crypto/rand"
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
@@ -65,6 +66,7 @@ func TestVerifyRemembersLedgers(t *testing.T) {
 	l.salt = "rewritten"
 	c.expect(exitFailure, "scribe trust forget", "verify", "a")
 	c.expect(exitCorrupt, "not the one seen before", "verify", "a", "--key", key)
+	c.expect(exitCorrupt, "not the one seen before", "get", "a", "--seq", "0", "--key", key)
 	c.intercept(l, "/checkpoint/key", http.StatusNotFound, "no_route") // also a new address
 	c.expect(exitFailure, "did not present its key", "verify", "a")
 	c.expect(exitCorrupt, "not the one seen before", "verify", "a", "--key", key)
@@ -93,6 +95,19 @@ func TestDifferentLedgerAtKnownAddress(t *testing.T) {
 		l.key = first // The first ledger is still known.
 		c.expect(exitFailure, "not the one seen before", "verify", "a")
 	}
+}
+
+func TestGeneratedOriginKeepsItsHistoryUnderAnyKey(t *testing.T) {
+	l, c, _ := newSignedCLI(t)
+	l.key = otherKey(t, "scribe/52c4caef")
+	c.mustRun("verify", "a")
+	var err error
+	if l.key, err = sign.NewKey("scribe/52c4caef", rand.Reader); err != nil {
+		t.Fatal(err)
+	}
+	l.salt = "rewritten"
+	c.expect(exitFailure, "not the one seen before", "verify", "a")
+	c.expect(exitCorrupt, "not the one seen before", "verify", "a", "--key", l.key.Verifier())
 }
 
 func TestRestoredLedgerAtKnownAddress(t *testing.T) {

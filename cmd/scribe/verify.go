@@ -23,19 +23,18 @@ type verifyFlags struct {
 
 // verifyCmd implements scribe verify.
 type verifyCmd struct {
-	env   *environment
-	out   *printer
-	exit  *exitPolicy
-	conn  *connector
-	known knownLedgers
+	env  *environment
+	out  *printer
+	exit *exitPolicy
+	conn *connector
 
 	cmd   *cobra.Command
 	flags verifyFlags
 	trust verifyTrust
 }
 
-func newVerifyCommand(run *runner, env *environment, out *printer, exit *exitPolicy, known knownLedgers) *cobra.Command {
-	vc := &verifyCmd{env: env, out: out, exit: exit, conn: run.conn, known: known}
+func newVerifyCommand(run *runner, env *environment, out *printer, exit *exitPolicy) *cobra.Command {
+	vc := &verifyCmd{env: env, out: out, exit: exit, conn: run.conn}
 	cmd := &cobra.Command{
 		Use:   "verify KEY | --prefix PREFIX | --proof FILE",
 		Short: "Verify that a version is in the ledger",

@@ -70,14 +70,14 @@ func (vc *verifyCmd) loadKnownLedger(ctx context.Context, c *client.Client, pres
 		keys = presented
 	}
 	prefix := filePrefix(t.origin, t.archive)
-	files, err := vc.known.listFiles(prefix)
+	files, err := vc.env.known.listFiles(prefix)
 	if t.unusable = err; err != nil {
 		return nil
 	}
-	if t.file, err = vc.known.findFile(files, keys, nil); err != nil {
+	if t.file, err = vc.env.known.findFile(files, keys, nil); err != nil {
 		return err
 	}
-	addresses, err := vc.known.readAddresses()
+	addresses, err := vc.env.known.readAddresses()
 	if err != nil {
 		vc.warn("cannot tell which ledger was at this address before: %v", err)
 	}
@@ -86,7 +86,7 @@ func (vc *verifyCmd) loadKnownLedger(ctx context.Context, c *client.Client, pres
 		if changes, err = c.FetchKeyChanges(ctx); err != nil && !isMissing(err) {
 			return err
 		}
-		if t.file, err = vc.known.findFile(files, keys, changes); err != nil {
+		if t.file, err = vc.env.known.findFile(files, keys, changes); err != nil {
 			return err
 		}
 	}
@@ -94,13 +94,36 @@ func (vc *verifyCmd) loadKnownLedger(ctx context.Context, c *client.Client, pres
 		t.former = addresses[i]
 	}
 	if t.file != "" {
-		return c.LoadState(vc.known.path(t.file))
+		return c.LoadState(vc.env.known.path(t.file))
 	}
 	if t.origin == "" {
 		return nil
 	}
 	t.file = prefix + digestName(keys[0]) + ledgerSuffix
+	if strings.HasPrefix(t.origin, generatedOrigin) {
+		if err := vc.pinNewestOf(c, files); err != nil {
+			return err
+		}
+	}
 	return vc.continueFormer(c, keys, changes)
+}
+
+// generatedOrigin starts an origin that contains the ledger's random ID. A new ledger never has the
+// generated origin of a known one, so it must have the same history, whichever key signs it.
+const generatedOrigin = "scribe/"
+
+// pinNewestOf pins the newest checkpoint in the given state files.
+func (vc *verifyCmd) pinNewestOf(c *client.Client, files []string) error {
+	for _, file := range files {
+		s, err := trust.Load(vc.env.known.path(file))
+		if err != nil {
+			return err
+		}
+		if s.Pin.Checkpoint.Size > c.Pin().Size {
+			c.SetPin(s.Pin.Checkpoint)
+		}
+	}
+	return nil
 }
 
 // isMissing reports whether err is a 404 response, as from a server that lacks a route.
@@ -122,7 +145,7 @@ func (vc *verifyCmd) continueFormer(c *client.Client, keys, changes []string) er
 	if t.former.File == "" || !sign.Descends(t.former.Origin, t.origin) || t.former.Origin == t.origin && !lostKey {
 		return nil
 	}
-	s, err := trust.Load(vc.known.path(t.former.File))
+	s, err := trust.Load(vc.env.known.path(t.former.File))
 	if err != nil {
 		return err
 	}
@@ -130,7 +153,7 @@ func (vc *verifyCmd) continueFormer(c *client.Client, keys, changes []string) er
 	if endorsed {
 		file := t.former.File
 		t.former = knownAddress{}
-		return c.LoadState(vc.known.path(file))
+		return c.LoadState(vc.env.known.path(file))
 	}
 	c.SetPin(s.Pin.Checkpoint)
 	return nil
@@ -178,7 +201,7 @@ func (vc *verifyCmd) rememberLedger(ctx context.Context, c *client.Client) (file
 	origin := c.Pin().Origin
 	if origin != t.origin {
 		// A server must not escape a stored checkpoint by claiming to be another ledger.
-		if files, _ := vc.known.listFiles(filePrefix(origin, t.archive)); len(files) > 0 {
+		if files, _ := vc.env.known.listFiles(filePrefix(origin, t.archive)); len(files) > 0 {
 			return "", &client.ProofError{Step: "history",
 				Err: fmt.Errorf("the checkpoint is of the known ledger %s, but the server did not present its key", origin)}
 		}
@@ -192,10 +215,10 @@ func (vc *verifyCmd) rememberLedger(ctx context.Context, c *client.Client) (file
 		return "", nil
 	}
 	if t.unusable == nil {
-		t.unusable = os.MkdirAll(vc.known.dir, 0o700)
+		t.unusable = os.MkdirAll(vc.env.known.dir, 0o700)
 	}
 	if t.unusable == nil {
-		if t.unusable = c.SaveState(ctx, vc.known.path(t.file)); t.unusable != nil && !errors.Is(t.unusable, client.ErrStateNotSaved) {
+		if t.unusable = c.SaveState(ctx, vc.env.known.path(t.file)); t.unusable != nil && !errors.Is(t.unusable, client.ErrStateNotSaved) {
 			return "", t.unusable
 		}
 	}
@@ -203,10 +226,10 @@ func (vc *verifyCmd) rememberLedger(ctx context.Context, c *client.Client) (file
 		vc.warn("this checkpoint is not remembered, so a later rewrite may go unnoticed: %v; use --state FILE", t.unusable)
 		return "", nil
 	}
-	if err := vc.known.recordAddresses(ctx, t.addresses, origin, t.file); err != nil {
+	if err := vc.env.known.recordAddresses(ctx, t.addresses, origin, t.file); err != nil {
 		vc.warn("cannot remember the ledger's address: %v", err)
 	}
-	return vc.known.path(t.file), nil
+	return vc.env.known.path(t.file), nil
 }
 
 func (vc *verifyCmd) warn(format string, args ...any) {
