@@ -53,7 +53,7 @@ seen. LEDGER is an origin, an address or a file name from that list.`
 address or a file name from scribe trust. The next verify trusts whatever the
 server presents. If a verification has failed, first keep a copy of the file: its
 signed checkpoint is the evidence.`,
-		Example: "  scribe trust forget example.com/ledger\n  scribe trust forget http://127.0.0.1:8001",
+		Example: "  scribe trust forget http://127.0.0.1:8001\n  scribe trust forget example.com/ledger",
 		Args:    cobra.MaximumNArgs(1),
 	}
 	forget.Flags().BoolVar(&tc.all, "all", false, "forget all ledgers")

@@ -85,6 +85,8 @@ func (s *sample) prepare(command string) {
 		s.mustRun("scribe context add local")
 	case "key list", "key rotate", "key revoke":
 		s.mustRun("scribe key add alice --role admin --to alice.key; scribe login --key-from alice.key; scribe key add orders --role writer")
+	case "trust", "trust show", "trust forget":
+		s.mustRun("scribe put greeting hello; scribe verify greeting")
 	case "fsck", "region tail":
 		s.stop()
 	case "recover":
