@@ -64,6 +64,37 @@ func TestFetchRepairs(t *testing.T) {
 	}
 }
 
+// TestCompactionDuringRepair checks that a repair does not mistake the removed inputs of a
+// compaction for corrupt files that no member can replace.
+func TestCompactionDuringRepair(t *testing.T) {
+	c := newCopyNet(t, 3)
+	for range 3 {
+		c.segment(6_000, c.members...)
+	}
+	victim := c.members[0]
+	victim.s.Repair(victim.l.Manifest().Segments[0].ID, "suspect")
+	if !victim.s.beginRepair() {
+		t.Fatal("the repair did not begin")
+	}
+	for _, merge := range victim.l.MergesLeft(true) {
+		c.apply(merge.Data, c.members...)
+	}
+	c.compact(c.members...)
+	for _, d := range victim.l.MergedRoots() {
+		c.apply(ledger.RecordCommand(d).Data, c.members...)
+	}
+	c.compact(c.members...)
+	c.flush(c.members...)
+	if n := len(victim.l.Manifest().Segments); n != 1 {
+		t.Fatalf("%d segments after the compaction", n)
+	}
+	c.run(func() bool { return victim.failed != nil || !victim.s.needsPolling() })
+	if victim.failed != nil {
+		t.Fatal(victim.failed)
+	}
+	c.checkSame(victim, c.members[1])
+}
+
 // TestRepairingUntilReported checks that Repairing stays true until Options.Repaired returns.
 // Otherwise waiters would conclude that the repair had failed.
 func TestRepairingUntilReported(t *testing.T) {

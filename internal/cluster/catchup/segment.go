@@ -113,7 +113,7 @@ func (s *Copier) requestChunks(c *segmentCopy, now time.Time) (some bool, err er
 
 // handleUnavailable handles a segment that is missing from every source and from the object store.
 func (s *Copier) handleUnavailable(c *segmentCopy, now time.Time) {
-	if s.current.repair && c.rejections == len(s.sources) {
+	if s.current.repair && c.rejections == len(s.sources) && s.isInManifest(c.part.ID()) {
 		switch {
 		case s.staging.IsCold(c.part):
 			s.giveUpObject(c)
@@ -126,6 +126,17 @@ func (s *Copier) handleUnavailable(c *segmentCopy, now time.Time) {
 	s.opts.Logger.Warn("snapshot segment not found on any peer; requesting a new snapshot", "segment", c.part.ID())
 	s.retryAt = now.Add(fetchPause)
 	s.startOver()
+}
+
+// isInManifest reports whether the local ledger still has a segment. A compaction may remove one
+// while a repair works from an earlier manifest.
+func (s *Copier) isInManifest(id string) bool {
+	for _, g := range s.opts.Ledger.Manifest().Segments {
+		if g.ID == id {
+			return true
+		}
+	}
+	return false
 }
 
 // handleUnanswered handles a segment that no responsive source can supply: each source lacks the
