@@ -10,6 +10,13 @@ import (
 // unprotected. A caller that has read an entry gets a table at least as new as that entry.
 func (l *Ledger) Access() *access.Table { return l.access.Load() }
 
+// RevokedSince reports whether the ledger now denies access that an earlier state allowed. keys is
+// the Access field of that state.
+func (l *Ledger) RevokedSince(keys []byte) bool {
+	earlier, err := access.Decode(keys)
+	return err != nil || l.Access().Revokes(earlier)
+}
+
 // authorizeWrite rejects a client write to a protected ledger if it has no principal or touches a
 // reserved key. The check runs during apply so that protection starts at the same log entry on all
 // members. A member that has not yet seen that entry therefore cannot let a write through.

@@ -65,6 +65,15 @@ func (l *Ledger) DueEarlySeals(now time.Time, entries uint64, age time.Duration)
 	return sealCommands(active.First())
 }
 
+// DueSealsThrough returns a seal command if any of the first size entries is in the active
+// memtable.
+func (l *Ledger) DueSealsThrough(size uint64) []MaintenanceCommand {
+	if first := l.peekView().active.First(); first < size {
+		return sealCommands(first)
+	}
+	return nil
+}
+
 func sealCommands(first uint64) []MaintenanceCommand {
 	return []MaintenanceCommand{{Key: MaintenanceKey{Kind: command.KindSeal, First: first}, Data: command.EncodeSeal(first)}}
 }

@@ -72,8 +72,9 @@ type Daemon struct {
 	// which is otherwise immutable.
 	verdicts map[manifest.Range]verdict
 
-	archive archiveState
-	sweep   sweepState
+	archive     archiveState
+	revocations revocations
+	sweep       sweepState
 
 	requests    []*request // local and forwarded requests
 	lastRequest uint64     // number of the most recent local request

@@ -10,6 +10,8 @@
 //
 //	Daemon.Step → open the store → check archive ownership → upload → evict → fetch → publish → sweep
 //
+// Revocations of access keys are published without waiting for the policy (revocation.go).
+//
 // The log is the only source of truth for what is in the store. The leader uploads, publishes,
 // sweeps and scrubs objects. Every member scrubs its own files and decides which to keep, by size
 // and read frequency or by its RegionRule.

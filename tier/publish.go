@@ -32,6 +32,7 @@ type published struct {
 	term     uint64          // term in which this leader published or read it
 	manifest string          // manifest object name; empty if nothing is published
 	objects  map[string]bool // segment object names
+	keys     []byte          // the encoded access keys
 }
 
 func (t *Daemon) nextPublication(now time.Time) *task {
@@ -221,7 +222,7 @@ func (t *Daemon) selectState(was published, candidate *manifest.State) (state, n
 
 // newPublished describes s, whose manifest object has the given name.
 func newPublished(s *manifest.State, name string) published {
-	out := published{size: s.TreeSize, manifest: name, objects: make(map[string]bool, len(s.Segments))}
+	out := published{size: s.TreeSize, manifest: name, keys: s.Access, objects: make(map[string]bool, len(s.Segments))}
 	for i := range s.Segments {
 		out.objects[s.Segments[i].Object.Name] = true
 	}

@@ -188,14 +188,16 @@ func (t *Daemon) updateVerified() {
 	t.verified.Store(&list)
 }
 
-// Wants returns the objects to record in the log. The leader's raft loop calls it. t may be nil.
+// Wants returns the commands that the daemon needs: the records of uploaded objects, and a seal for
+// a revocation. The leader's raft loop calls it. t may be nil.
 func (t *Daemon) Wants() (wants []ledger.MaintenanceCommand) {
 	if t == nil {
 		return nil
 	}
+	wants = t.revocationSeals()
 	list := t.verified.Load()
 	if list == nil {
-		return nil
+		return wants
 	}
 	for _, u := range *list {
 		if t.host.Ledger().LacksObject(&u.segment) {

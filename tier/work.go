@@ -47,7 +47,7 @@ func (t *Daemon) Woken() <-chan struct{} { return t.wake }
 func (t *Daemon) Wait() time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if len(t.requests) > 0 {
+	if len(t.requests) > 0 || t.revocations.through.Load() > 0 && t.revocations.request == nil {
 		return t.host.Heartbeat
 	}
 	return min(t.opts.Interval, pollInterval)
@@ -87,6 +87,9 @@ func (t *Daemon) runTask(w *task) {
 func (t *Daemon) nextTask(now time.Time) *task {
 	t.dropRecordedUploads()
 	t.updateReadOnly()
+	if !t.opts.Backup {
+		t.publishRevocations(now)
+	}
 	t.advanceRequests(now)
 	if t.opts.Backup {
 		return t.nextBackup(now)

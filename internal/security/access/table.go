@@ -1,6 +1,7 @@
 package access
 
 import (
+	"bytes"
 	"errors"
 	"maps"
 	"slices"
@@ -107,6 +108,20 @@ func (t *Table) Keys() []Key {
 		out = append(out, t.keys[name].key)
 	}
 	return out
+}
+
+// Revokes reports whether t denies anything that an earlier table allowed. An unprotected ledger
+// allows everything. Any change to an existing access key counts, because a rotation ends secrets.
+func (t *Table) Revokes(earlier *Table) bool {
+	if t == nil || earlier == nil {
+		return t != nil
+	}
+	for name, value := range earlier.values {
+		if !bytes.Equal(t.values[name], value) {
+			return true
+		}
+	}
+	return false
 }
 
 // totalBytes returns the total size of the access keys' entry values.

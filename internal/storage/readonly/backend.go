@@ -291,7 +291,7 @@ func (a *Archive) ConfirmUpgrade(context.Context) error { return readOnlyError(n
 // Transfer is not supported by a reader.
 func (a *Archive) Transfer(context.Context, uint64) error { return readOnlyError(noMembers) }
 
-// Access returns the published access keys. A revocation takes effect with the next publication.
+// Access returns the published access keys. A revocation takes effect with the next refresh.
 func (a *Archive) Access() (*access.Table, error) {
 	if a.opts.Open {
 		return nil, nil

@@ -1,0 +1,83 @@
+package tier
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
+)
+
+// Archive readers and restored ledgers use the access keys of the published state. When the ledger
+// revokes access that a published or sealed state allows, the leader therefore does not wait for
+// the policy. It seals the revocation, and then starts a request that uploads and publishes
+// everything. The need is derived from the states, so a new leader continues the work.
+
+// revocations is the leader's progress in publishing revocations.
+type revocations struct {
+	// through is the size that the archive must reach, or 0. seen is the newest revision of the
+	// access keys for which the daemon was woken. Neither requires Daemon.mu.
+	through, seen atomic.Uint64
+
+	compared keyComparison // the last one; repeating it would give the same result
+	request  *request      // the latest attempt, or nil
+	began    time.Time     // when that attempt began
+}
+
+// A keyComparison identifies the inputs from which revocations.through is derived.
+type keyComparison struct {
+	revision  uint64
+	published string // name of the manifest object
+	sealed    *manifest.State
+}
+
+// publishRevocations starts a request if the archive lacks a revocation that is sealed. The caller
+// must hold mu.
+func (t *Daemon) publishRevocations(now time.Time) {
+	r, l, was := &t.revocations, t.host.Ledger(), &t.archive.published
+	if !t.IsLeader() || !t.access.usable {
+		r.through.Store(0)
+		r.compared = keyComparison{}
+		return
+	}
+	c := keyComparison{l.Access().Revision(), was.manifest, l.Candidate()}
+	if c != r.compared && c.revision > max(was.size, r.through.Load()) && t.archive.known {
+		r.compared = c
+		if was.size > 0 && l.RevokedSince(was.keys) || c.sealed != nil && l.RevokedSince(c.sealed.Access) {
+			r.through.Store(c.revision)
+			t.host.WakeRaftLoop()
+		}
+	}
+	switch through := r.through.Load(); {
+	case was.size >= through:
+		r.through.Store(0)
+		r.request = nil
+	case c.sealed != nil && c.sealed.TreeSize >= through && r.mayRetry(now, t.opts.Interval):
+		if t.running[jobPublish] == 0 {
+			t.archive.candidate = c.sealed // The request uploads all of its segments.
+		}
+		r.request, r.began = t.newRequest(false), now
+		t.requests = append(t.requests, r.request)
+	}
+}
+
+// mayRetry reports whether another attempt may begin. After a failure it waits for interval.
+func (r *revocations) mayRetry(now time.Time, interval time.Duration) bool {
+	if r.request == nil {
+		return true
+	}
+	if r.request.err == nil {
+		interval = min(interval, pollInterval)
+	}
+	return r.request.stage == stageEnded && now.Sub(r.began) >= interval
+}
+
+// revocationSeals returns the command that seals an unpublished revocation, and wakes the daemon if
+// the access keys have changed. It is lock-free.
+func (t *Daemon) revocationSeals() []ledger.MaintenanceCommand {
+	l := t.host.Ledger()
+	if revision := l.Access().Revision(); t.revocations.seen.Swap(revision) != revision {
+		t.Wake()
+	}
+	return l.DueSealsThrough(t.revocations.through.Load())
+}
