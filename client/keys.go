@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -66,8 +67,12 @@ func (c *Client) Keys(ctx context.Context) ([]AccessKey, error) {
 	return out.Keys, err
 }
 
-// AddKey creates an access key. The first one must have the admin role, and permanently protects
-// the ledger: every later request requires an access key.
+// ErrFirstKeyNeedsSecret indicates that AddKey did not create a ledger's first access key, because
+// it has no secret. A certificate alone could lock everyone out.
+var ErrFirstKeyNeedsSecret = errors.New("client: a ledger's first access key needs a secret, even if it accepts a certificate")
+
+// AddKey creates an access key. The first one must have the admin role and a secret, and
+// permanently protects the ledger: every later request requires an access key.
 //
 // After an *OutcomeUnknownError the access key may exist. It is safe to retry with the same name
 // and secret.
@@ -75,6 +80,11 @@ func (c *Client) AddKey(ctx context.Context, k NewAccessKey) (AccessKey, error) 
 	hash, err := hashOf(k.Secret)
 	if err != nil {
 		return AccessKey{}, err
+	}
+	if hash == nil {
+		if keys, err := c.Keys(ctx); err != nil || len(keys) == 0 {
+			return AccessKey{}, cmp.Or(err, ErrFirstKeyNeedsSecret)
+		}
 	}
 	var out AccessKey
 	err = c.changeKeys(ctx, http.MethodPost, keysPath, struct {

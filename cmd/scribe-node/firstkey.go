@@ -20,13 +20,13 @@ const (
 	// protectionInterval is the time between checks of whether the ledger is protected.
 	protectionInterval = time.Second
 	// firstKeyName is the name of the access key in access.admin_key_file.
-	firstKeyName        = "admin"
-	firstKeyRetry       = 200 * time.Millisecond // time between attempts to create the key
-	firstKeyLogInterval = 10 * time.Second
+	firstKeyName      = "admin"
+	addKeyRetry       = 200 * time.Millisecond // time between attempts to create a key
+	addKeyLogInterval = 10 * time.Second
 )
 
-// errHasKeys indicates that the ledger needs no first access key.
-var errHasKeys = errors.New("the ledger already has access keys")
+// errKeyNotNeeded ends the attempts to create an access key.
+var errKeyNotNeeded = errors.New("the ledger does not need this access key")
 
 // adminKey reads access.admin_key_file and returns the key's hash, or nil if no file is configured.
 // The file may be missing once the ledger is protected, because removing the admin key from the
@@ -59,27 +59,35 @@ func isProtectedDir(dir string) bool {
 // makeFirstKey protects an unprotected ledger with the key from the file. Every member may try; one
 // succeeds.
 func (p *process) makeFirstKey(ctx context.Context, secret access.Secret) {
+	added := p.addKey(ctx, "first access key", "", func(t *access.Table) (access.Change, error) {
+		if t.Protected() {
+			return access.Change{}, errKeyNotNeeded
+		}
+		first := access.Key{Name: firstKeyName, Role: access.Admin, Secrets: []access.Secret{secret}}
+		return t.Add(first, p.config.Access.ReservedPrefix, time.Now())
+	})
+	if added {
+		p.logs.Info("the ledger is protected with the key in access.admin_key_file", "name", firstKeyName)
+	}
+}
+
+// addKey retries a change of the access keys until it succeeds, change returns errKeyNotNeeded, or
+// ctx is done. It reports whether the change was made. what names the key in the log.
+func (p *process) addKey(ctx context.Context, what, principal string, change func(*access.Table) (access.Change, error)) bool {
 	var logged time.Time
 	for {
-		err := p.slot.backend().ChangeKeys(ctx, "", func(t *access.Table) (access.Change, error) {
-			if t.Protected() {
-				return access.Change{}, errHasKeys
-			}
-			first := access.Key{Name: firstKeyName, Role: access.Admin, Secrets: []access.Secret{secret}}
-			return t.Add(first, p.config.Access.ReservedPrefix, time.Now())
-		})
+		err := p.slot.backend().ChangeKeys(ctx, principal, change)
 		switch {
 		case err == nil:
-			p.logs.Info("the ledger is protected with the key in access.admin_key_file", "name", firstKeyName)
-			return
-		case errors.Is(err, errHasKeys), ctx.Err() != nil:
-			return
-		case time.Since(logged) >= firstKeyLogInterval:
+			return true
+		case errors.Is(err, errKeyNotNeeded), ctx.Err() != nil:
+			return false
+		case time.Since(logged) >= addKeyLogInterval:
 			logged = time.Now()
-			p.logs.Warn("cannot create first access key; retrying", "error", err)
+			p.logs.Warn("cannot create "+what+"; retrying", "error", err)
 		}
-		if sleepContext(ctx, firstKeyRetry) != nil {
-			return
+		if sleepContext(ctx, addKeyRetry) != nil {
+			return false
 		}
 	}
 }

@@ -250,6 +250,8 @@ func (p *process) superviseNode(first, failedOver bool) error {
 				if p.access.firstKey != nil {
 					p.access.watches.Go(func() { p.makeFirstKey(p.access.ctx, *p.access.firstKey) })
 				}
+				nodeID := p.node.Status().NodeID
+				p.access.watches.Go(func() { p.addRecoveryKey(p.access.ctx, nodeID) })
 				p.logExposure()
 				keyed = p.awaitLedgerKey()
 				continue

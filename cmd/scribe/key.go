@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -22,7 +23,7 @@ func newKeyCommand(run *runner, env *environment, out *printer, exit *exitPolicy
 		Long: `Key manages access to the ledger. A ledger is open to anyone who can reach it
 until its first access key is created, which must have the admin role. From then
 on, every request to any node requires an access key, permanently. Keep two
-admin keys in separate places: without one, no more keys can be created.
+admin keys in separate places: without one, only scribe key recover creates keys.
 
 Roles:
   reader    reads
@@ -45,7 +46,8 @@ or scribe login.`,
 		newKeyAddCommand(run, env, out),
 		newKeyListCommand(run, out),
 		newKeyRotateCommand(run, env, out),
-		newKeyRevokeCommand(run, out))
+		newKeyRevokeCommand(run, out),
+		newKeyRecoverCommand(env, out, exit))
 	return cmd
 }
 
@@ -107,7 +109,7 @@ secret cannot be shown again, because the ledger stores only its hash. With
 is sent, so that it cannot be lost.
 
 The first access key protects the ledger permanently. It must have the admin
-role, no prefix and no expiry.`,
+role, no prefix and no expiry. It gets a secret even with --certificate.`,
 		Example: `  scribe key add alice --role admin --to alice.key
   scribe key add orders --role writer --prefix orders/ --prefix invoices/ --expires 90d
   scribe key add reports --role reader --certificate`,
@@ -137,12 +139,13 @@ func (kc *keyAddCmd) run(ctx context.Context, c *client.Client, args []string) (
 		return err
 	}
 	if kc.key.Certificate {
-		made, err := c.AddKey(ctx, kc.key)
-		if err != nil {
+		switch made, err := c.AddKey(ctx, kc.key); {
+		case err == nil:
+			return kc.out.printResult(made, "%s: certificates with this common name are accepted as %s", made.Name,
+				describePermissions(made))
+		case !errors.Is(err, client.ErrFirstKeyNeedsSecret):
 			return err
 		}
-		return kc.out.printResult(made, "%s: certificates with this common name are accepted as %s", made.Name,
-			describePermissions(made))
 	}
 	return issueKey(kc.env, kc.out, kc.to, func(secret string) (client.AccessKey, string, error) {
 		kc.key.Secret = secret

@@ -22,9 +22,11 @@ const (
 	// KeysName is created before the directory holds any access keys, and marks the ledger as
 	// protected even if its state is lost. It is a separate file because level 0 binaries treat an
 	// unknown IDENTITY field as corruption.
-	KeysName   = "PROTECTED"
-	LogDir     = "wal"
-	SegmentDir = "segments"
+	KeysName = "PROTECTED"
+	// AdminKeyName holds the SHA-256 of an admin key that the node must add to the ledger, in hex.
+	AdminKeyName = "ADMIN_KEY"
+	LogDir       = "wal"
+	SegmentDir   = "segments"
 	// A failback (package recovery) keeps a file while in progress, and saves the unreplicated
 	// writes and the previous state in two directories.
 	FailbackName = "FAILBACK"

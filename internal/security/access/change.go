@@ -69,6 +69,12 @@ func (t *Table) Add(k Key, prefix string, now time.Time) (Change, error) {
 	return newChange(t.prefix, t.revision, &k)
 }
 
+// RecoveryKey returns the admin key that the owner of a data directory installs. The secret
+// determines its name, so the ledger's history shows whether it was ever installed.
+func RecoveryKey(secret Hash) Key {
+	return Key{Name: fmt.Sprintf("recovered-%x", secret[:4]), Role: Admin, Secrets: []Secret{{SHA256: secret}}}
+}
+
 // Named looks up an access key name case-insensitively and returns its stored spelling. Names that
 // differ only in case are easily confused, so at most one of them can exist.
 func (t *Table) Named(name string) (string, bool) {
