@@ -70,6 +70,12 @@ func (h keysHandler) addKey(c *call) error {
 			return err
 		}
 	}
+	// An older member would reject the access key, and omit it from its list.
+	if k.Role == access.Maintainer {
+		if err := c.requireLevel(h.backend, access.LevelMaintainer, "the role maintainer"); err != nil {
+			return err
+		}
+	}
 	secret, hash, err := req.resolveSecret()
 	if err != nil {
 		return err

@@ -207,7 +207,8 @@ func (a *API) prepareRoute(rt *route, needs []access.Permission) {
 	rt.needs = needs
 	rt.public = slices.Contains(needs, access.Nothing)
 	rt.administrative = rt.method != http.MethodGet && rt.method != http.MethodHead &&
-		(slices.Contains(needs, access.Operate) || slices.Contains(needs, access.Administer))
+		(slices.Contains(needs, access.Operate) || slices.Contains(needs, access.AddMembers) ||
+			slices.Contains(needs, access.Administer))
 }
 
 func (a *API) addRoute(path string, rt *route) {

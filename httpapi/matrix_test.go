@@ -14,7 +14,7 @@ import (
 const everybody = "everybody"
 
 // anyKey lists all access keys in a keyring.
-const anyKey = "reader reader-own writer writer-own auditor auditor-own operator admin"
+const anyKey = "reader reader-own writer writer-own auditor auditor-own maintainer operator admin"
 
 // accessMatrix specifies the externally visible access rules of a protected ledger: each request
 // with the access keys that are allowed. Other keys get 403, and a missing or invalid key gets 401.
@@ -67,36 +67,36 @@ var accessMatrix = []struct{ request, body, in string }{
 	{"GET /tile/9/000", "", "reader reader-own writer writer-own auditor auditor-own admin"},
 	{"GET /tile/entries/000.p/1", "", "reader writer auditor admin"},
 	{"GET /tile/entries/x009/000", "", "reader writer auditor admin"},
-	{"GET /v1/manifest", "", "reader writer auditor operator admin"},
-	{"GET /v1/segments", "", "reader writer auditor operator admin"},
+	{"GET /v1/manifest", "", "reader writer auditor maintainer operator admin"},
+	{"GET /v1/segments", "", "reader writer auditor maintainer operator admin"},
 
-	{"POST /v1/admin/seal", "", "operator admin"},
-	{"POST /v1/admin/compact", "", "operator admin"},
-	{"POST /v1/admin/tier", "", "operator admin"},
-	{"GET /v1/admin/tier", "", "operator admin"},
-	{"POST /v1/admin/scrub", "", "operator admin"},
+	{"POST /v1/admin/seal", "", "maintainer operator admin"},
+	{"POST /v1/admin/compact", "", "maintainer operator admin"},
+	{"POST /v1/admin/tier", "", "maintainer operator admin"},
+	{"GET /v1/admin/tier", "", "maintainer operator admin"},
+	{"POST /v1/admin/scrub", "", "maintainer operator admin"},
 	{"POST /v1/admin/backup", "", "admin"},
 	{"GET /v1/openapi.yaml", "", anyKey},
 	{"GET /v1/admin/keys", "", "admin"},
 	{"POST /v1/admin/keys", `{"name":"x","role":"reader","secret_sha256":"` + strings.Repeat("0", 64) + `"}`, "admin"},
 	{"POST /v1/admin/keys/nobody/rotate", "", "admin"},
 	{"DELETE /v1/admin/keys/nobody", "", "admin"},
-	{"GET /cluster/status", "", "operator admin"},
-	{"GET /cluster/members", "", "operator admin"},
-	{"GET /cluster/leader", "", "operator admin"},
+	{"GET /cluster/status", "", "maintainer operator admin"},
+	{"GET /cluster/members", "", "maintainer operator admin"},
+	{"GET /cluster/leader", "", "maintainer operator admin"},
 	{"POST /cluster/join", `{"node_id":4,"raft_addr":"h:1"}`, "operator admin"},
-	{"POST /cluster/leave", `{"node_id":4}`, "operator admin"},
+	{"POST /cluster/leave", `{"node_id":4}`, "maintainer operator admin"},
 	{"POST /cluster/failover", "", "admin"},
-	{"POST /cluster/upgrade/confirm", "", "operator admin"},
-	{"POST /cluster/promote", `{"node_id":4}`, "operator admin"},
-	{"POST /cluster/demote", `{"node_id":4}`, "operator admin"},
+	{"POST /cluster/upgrade/confirm", "", "maintainer operator admin"},
+	{"POST /cluster/promote", `{"node_id":4}`, "maintainer operator admin"},
+	{"POST /cluster/demote", `{"node_id":4}`, "maintainer operator admin"},
 	{"GET /v1/admin/tail/00", "", "admin"},
 	{"GET /v1/admin/failback", "", "admin"},
 	{"POST /v1/admin/failback", "{}", "admin"},
-	{"POST /cluster/transfer", `{"node_id":4}`, "operator admin"},
-	{"GET /metrics", "", "operator admin"},
-	{"GET /v1/admin/debug/log", "", "operator admin"},
-	{"GET /metrics/prometheus", "", "operator admin"},
+	{"POST /cluster/transfer", `{"node_id":4}`, "maintainer operator admin"},
+	{"GET /metrics", "", "maintainer operator admin"},
+	{"GET /v1/admin/debug/log", "", "maintainer operator admin"},
+	{"GET /metrics/prometheus", "", "maintainer operator admin"},
 
 	{"GET /health", "", everybody},
 	{"GET /readyz", "", everybody},
@@ -214,7 +214,7 @@ func TestMatrixDetectsWrongPermissions(t *testing.T) {
 	var holders []*access.Principal
 	for _, role := range access.Roles() {
 		holders = append(holders, &access.Principal{Role: role})
-		if role != access.Operator && role != access.Admin {
+		if role.CanHavePrefixes() {
 			holders = append(holders, &access.Principal{Role: role, Prefixes: []string{"own/"}})
 		}
 	}

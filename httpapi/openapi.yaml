@@ -1126,7 +1126,7 @@ components:
     Hash: {type: string, pattern: '^[0-9a-f]{64}$'}
     Time: {type: string, format: date-time, pattern: '\.[0-9]{6}Z$'}
     SegmentID: {type: string, pattern: '^[0-9a-f]{16}-[0-9a-f]{16}$'}
-    Role: {type: string, enum: [reader, writer, auditor, operator, admin]}
+    Role: {type: string, enum: [reader, writer, auditor, maintainer, operator, admin]}
     Code:
       type: string
       enum: [bad_request, key_empty, key_too_long, unauthenticated, forbidden, key_not_found, version_not_found, no_route,

@@ -45,7 +45,7 @@ func routePermissions() map[string][]access.Permission {
 		"GET /cluster/status":           {access.Operate},
 		"GET /cluster/members":          {access.Operate},
 		"GET /cluster/leader":           {access.Operate},
-		"POST /cluster/join":            {access.Operate},
+		"POST /cluster/join":            {access.AddMembers},
 		"POST /cluster/leave":           {access.Operate},
 		"POST /cluster/upgrade/confirm": {access.Operate},
 		"POST /cluster/promote":         {access.Operate},

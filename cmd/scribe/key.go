@@ -115,7 +115,7 @@ role, no prefix and no expiry. It gets a secret even with --certificate.`,
   scribe key add reports --role reader --certificate`,
 		Args: cobra.ExactArgs(1),
 	}
-	cmd.Flags().StringVar(&kc.key.Role, "role", "", "role of the key: reader, writer, auditor, operator or admin")
+	cmd.Flags().StringVar(&kc.key.Role, "role", "", "role of the key: reader, writer, auditor, maintainer, operator or admin")
 	cmd.Flags().StringArrayVar(&kc.key.Prefixes, "prefix", nil,
 		"restrict access to keys with this `PREFIX` (repeatable; default the whole ledger)")
 	cmd.Flags().BoolVar(&kc.key.NeighborProofs, "neighbor-proofs", false,
@@ -133,7 +133,7 @@ role, no prefix and no expiry. It gets a secret even with --certificate.`,
 func (kc *keyAddCmd) run(ctx context.Context, c *client.Client, args []string) (err error) {
 	kc.key.Name = args[0]
 	if kc.key.Role == "" {
-		return &usageError{"add requires --role: reader, writer, auditor, operator or admin"}
+		return &usageError{"add requires --role: reader, writer, auditor, maintainer, operator or admin"}
 	}
 	if kc.key.Expires, err = parseExpiry(kc.expires, time.Now()); err != nil {
 		return err

@@ -135,7 +135,7 @@ func featureOf(level uint16) string {
 	case identity.LevelRegions:
 		return "regions of members"
 	case identity.LevelProofs:
-		return "faster proofs, and neighbor proofs for access keys with prefixes"
+		return "faster proofs, neighbor proofs for access keys with prefixes, and the role maintainer"
 	}
 	return unknownFeature
 }

@@ -75,7 +75,7 @@ func (k *Key) Validate() error {
 			return fmt.Errorf("prefix %.40q is not UTF-8", p)
 		}
 	}
-	if len(k.Prefixes) > 0 && (k.Role == Operator || k.Role == Admin) {
+	if len(k.Prefixes) > 0 && !k.Role.CanHavePrefixes() {
 		return fmt.Errorf("the role %s applies to the whole ledger and cannot have a prefix", k.Role)
 	}
 	if k.NeighborProofs && len(k.Prefixes) == 0 {

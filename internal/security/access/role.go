@@ -9,15 +9,23 @@ import (
 type Role string
 
 const (
-	Reader   Role = "reader"   // reads entries and proofs under its prefixes
-	Writer   Role = "writer"   // reads and writes under its prefixes
-	Auditor  Role = "auditor"  // reads proofs, checkpoints, and entries without their values
-	Operator Role = "operator" // reads metrics and health, manages members, runs admin tasks; no data access
-	Admin    Role = "admin"    // manages access keys, and therefore has every permission
+	Reader     Role = "reader"     // reads entries and proofs under its prefixes
+	Writer     Role = "writer"     // reads and writes under its prefixes
+	Auditor    Role = "auditor"    // reads proofs, checkpoints, and entries without their values
+	Maintainer Role = "maintainer" // reads metrics and health, runs admin tasks, manages existing members
+	Operator   Role = "operator"   // a maintainer that also adds members, each of which receives all data
+	Admin      Role = "admin"      // manages access keys, and therefore has every permission
 )
 
+// LevelMaintainer is the feature level that introduces Maintainer. To an older binary, an access
+// key with that role grants nothing.
+const LevelMaintainer = 5
+
 // Roles returns all roles.
-func Roles() []Role { return []Role{Reader, Writer, Auditor, Operator, Admin} }
+func Roles() []Role { return []Role{Reader, Writer, Auditor, Maintainer, Operator, Admin} }
+
+// CanHavePrefixes reports whether an access key with this role can be restricted to prefixes.
+func (r Role) CanHavePrefixes() bool { return r == Reader || r == Writer || r == Auditor }
 
 // ParseRole parses a role name, ignoring case.
 func ParseRole(s string) (Role, error) {
@@ -26,7 +34,7 @@ func ParseRole(s string) (Role, error) {
 			return r, nil
 		}
 	}
-	return "", fmt.Errorf("invalid role %.40q: expected reader, writer, auditor, operator or admin", s)
+	return "", fmt.Errorf("invalid role %.40q: expected reader, writer, auditor, maintainer, operator or admin", s)
 }
 
 // Permission is the privilege that a request requires. No role grants the zero value, so a route
@@ -41,15 +49,17 @@ const (
 	Write                                  // puts and deletes
 	InspectNeighbors                       // Inspect, for proofs that reveal the keys next to the requested ones
 	InspectAll                             // Inspect, for data that reveals keys anywhere in the ledger
-	Operate                                // members, metrics, admin tasks
+	Operate                                // existing members, metrics, admin tasks
+	AddMembers                             // joins and member addresses; a member receives all data
 	Administer                             // access key management
 )
 
 // grants lists the permissions of each role.
 var grants = map[Role][]Permission{
-	Reader:   {Nothing, AnyKey, Inspect, InspectNeighbors, InspectAll, Read},
-	Writer:   {Nothing, AnyKey, Inspect, InspectNeighbors, InspectAll, Read, Write},
-	Auditor:  {Nothing, AnyKey, Inspect, InspectNeighbors, InspectAll},
-	Operator: {Nothing, AnyKey, Operate},
-	Admin:    {Nothing, AnyKey, Inspect, InspectNeighbors, InspectAll, Read, Write, Operate, Administer},
+	Reader:     {Nothing, AnyKey, Inspect, InspectNeighbors, InspectAll, Read},
+	Writer:     {Nothing, AnyKey, Inspect, InspectNeighbors, InspectAll, Read, Write},
+	Auditor:    {Nothing, AnyKey, Inspect, InspectNeighbors, InspectAll},
+	Maintainer: {Nothing, AnyKey, Operate},
+	Operator:   {Nothing, AnyKey, Operate, AddMembers},
+	Admin:      {Nothing, AnyKey, Inspect, InspectNeighbors, InspectAll, Read, Write, Operate, AddMembers, Administer},
 }
