@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -139,12 +138,13 @@ func (kc *keyAddCmd) run(ctx context.Context, c *client.Client, args []string) (
 		return err
 	}
 	if kc.key.Certificate {
-		switch made, err := c.AddKey(ctx, kc.key); {
-		case err == nil:
-			return kc.out.printResult(made, "%s: certificates with this common name are accepted as %s", made.Name,
-				describePermissions(made))
-		case !errors.Is(err, client.ErrFirstKeyNeedsSecret):
+		// The first access key also gets a secret, because the nodes may accept no certificates.
+		keys, err := c.Keys(ctx)
+		if err != nil {
 			return err
+		}
+		if len(keys) > 0 {
+			return kc.addForCertificate(ctx, c)
 		}
 	}
 	return issueKey(kc.env, kc.out, kc.to, func(secret string) (client.AccessKey, string, error) {
@@ -152,6 +152,16 @@ func (kc *keyAddCmd) run(ctx context.Context, c *client.Client, args []string) (
 		made, err := c.AddKey(ctx, kc.key)
 		return made, describePermissions(made), err
 	})
+}
+
+// addForCertificate adds an access key that has no secret.
+func (kc *keyAddCmd) addForCertificate(ctx context.Context, c *client.Client) error {
+	made, err := c.AddKey(ctx, kc.key)
+	if err != nil {
+		return err
+	}
+	return kc.out.printResult(made, "%s: certificates with this common name are accepted as %s", made.Name,
+		describePermissions(made))
 }
 
 // keyRotateCmd implements scribe key rotate.

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/scribe-ledger/scribe/client"
 )
 
 // TestFirstKeyWithCertificateHasSecret checks that the first access key works on a node that takes
@@ -16,6 +18,22 @@ func TestFirstKeyWithCertificateHasSecret(t *testing.T) {
 	k := &keyring{t: t, dir: t.TempDir(), nodes: []*process{s}}
 	s.awaitStatus(k.add("alice", "--role", "admin", "--certificate"), 200)
 	s.awaitStatus("", 401)
+}
+
+// TestClientReturnsGeneratedSecret checks the same for a Go program that supplies no secret.
+func TestClientReturnsGeneratedSecret(t *testing.T) {
+	t.Parallel()
+	s := start(t, options{})
+	c, err := client.New([]string{s.url("")}, client.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	first := client.AccessKey{Name: "alice", Role: "admin", Certificate: true}
+	made, err := c.AddKey(t.Context(), client.NewAccessKey{AccessKey: first})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.awaitStatus(made.GeneratedSecret, 404)
 }
 
 func TestRecoverAdminKey(t *testing.T) {

@@ -19,9 +19,10 @@ func TestAudit(t *testing.T) {
 	bucket, state := filepath.Join(dir, "bucket"), filepath.Join(dir, "state")
 	o := options{dir: filepath.Join(dir, "data"), env: append(noCompaction(), "SCRIBE_TIER_DIR="+bucket)}
 	n := start(t, o)
+	var login []string
 	cli := func(code int, wantOutput string, args ...string) string {
 		t.Helper()
-		got, out, stderr := run(t, []string{"SCRIBE_ENDPOINT=" + n.url("")}, "scribe", args...)
+		got, out, stderr := run(t, append([]string{"SCRIBE_ENDPOINT=" + n.url("")}, login...), "scribe", args...)
 		if got != code || !strings.Contains(out+stderr, wantOutput) {
 			t.Fatalf("%v: exit %d, want %d and %q\n%s%s", args, got, code, wantOutput, out, stderr)
 		}
@@ -69,6 +70,9 @@ func TestAudit(t *testing.T) {
 	keys := protect(t, n)
 	keys.add("eve", "--role", "auditor")
 	keys.add("part", "--role", "reader", "--prefix", "account/")
+	login = []string{"SCRIBE_KEY_FROM=" + keys.file("alice")}
+	n.seal()
+	n.publish()
 	write("lost", "by the restore")
 	cli(1, "--no-values", "audit", "--key-from", keys.file("eve"))
 	cli(0, "values were not checked", "audit", "--key-from", keys.file("eve"), "--no-values", "--state", state, "--all")
@@ -77,6 +81,7 @@ func TestAudit(t *testing.T) {
 	n.stop()
 
 	n = start(t, options{env: o.env, args: []string{"--restore-from", "dir:" + bucket}})
+	n.key.Store(new(keys.secret("alice")))
 	write("after", "the restore")
 	n.publish()
 	cli(5, "restore", server...)

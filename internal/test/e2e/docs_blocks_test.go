@@ -153,6 +153,15 @@ func TestSamplePages(t *testing.T) {
 	}
 }
 
+// TestRecoverKeyPage checks that the documented steps restore admin access to a single node.
+func TestRecoverKeyPage(t *testing.T) {
+	s := newSample(t)
+	s.prepare("key recover")
+	s.mustRun(commands(t, "docs/operations/security.md", "recover-key")[0])
+	s.process = start(t, options{cwd: s.work, dir: filepath.Join(s.work, "var/lib/scribe")})
+	s.awaitStatus(strings.TrimSpace(s.mustRun("cat admin.key")), 404)
+}
+
 // TestLastCheckpointPage checks that a recovered ledger keeps its signing key when it is started
 // as documented.
 func TestLastCheckpointPage(t *testing.T) {

@@ -89,6 +89,9 @@ func (s *sample) prepare(command string) {
 		s.mustRun("scribe put greeting hello; scribe verify greeting")
 	case "fsck", "region tail":
 		s.stop()
+	case "key recover":
+		s.mustRun("scribe key add alice --role admin --to alice.key")
+		fallthrough
 	case "recover":
 		s.stop()
 		s.mustRun("mkdir -p /var/lib; mv scribe-data /var/lib/scribe")
