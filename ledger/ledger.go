@@ -39,6 +39,7 @@ type Ledger struct {
 	checks    rootChecks
 	planner   compactionPlanner
 	missing   missingCache
+	prover    prover
 
 	dir        *directory
 	files      *fileRefs
@@ -91,6 +92,7 @@ func newLedger(opts Options) *Ledger {
 	l.corruption = &corruptionReporter{dir: l.dir, file: opts.OnCorruptFile, object: opts.OnCorruptObject}
 	l.segments = &segments{opts: &l.opts, dir: l.dir, files: l.files, corruption: l.corruption, cache: l.cache, closing: l.closing,
 		partition: &l.partition}
+	l.prover = prover{ledger: l, tree: &l.tree, segments: l.segments}
 	return l
 }
 

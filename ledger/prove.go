@@ -62,17 +62,17 @@ func (l *Ledger) Prove(key []byte, sel Selector, cover Cover) (_ *Proof, err err
 		return nil, err
 	}
 	p.Leaf = merkle.LeafHash(p.Record)
-	if err := l.proveSegment(p); err != nil {
+	if err := l.prover.proveSegment(p); err != nil {
 		return nil, err
 	}
-	if err := l.proveLedger(p, cover); err != nil {
+	if err := l.prover.proveLedger(p, cover); err != nil {
 		return nil, err
 	}
 	return p, nil
 }
 
-func (l *Ledger) proveSegment(p *Proof) error {
-	v, err := l.acquire()
+func (pr *prover) proveSegment(p *Proof) error {
+	v, err := pr.ledger.acquire()
 	if err != nil {
 		return err
 	}
@@ -90,7 +90,7 @@ func (l *Ledger) proveSegment(p *Proof) error {
 		return err
 	}
 	if p.Entry.Leaf != p.Leaf {
-		return &vfs.CorruptError{File: l.dir.segmentFile(t.Info().ID), Reason: fmt.Sprintf(
+		return &vfs.CorruptError{File: pr.segments.dir.segmentFile(t.Info().ID), Reason: fmt.Sprintf(
 			"entry %d hashes to leaf %v, but its segment stores %v; restore the segment from a peer or a backup",
 			seq, p.Leaf, p.Entry.Leaf)}
 	}
@@ -103,13 +103,13 @@ func (l *Ledger) proveSegment(p *Proof) error {
 	return nil
 }
 
-func (l *Ledger) proveLedger(p *Proof, cover Cover) error {
-	c, err := l.checkpointOver(p.Entry.Seq, cover)
+func (pr *prover) proveLedger(p *Proof, cover Cover) error {
+	c, err := pr.checkpointOver(p.Entry.Seq, cover)
 	if err != nil {
 		return err
 	}
 	p.TreeSize, p.Root, p.Checkpoint = c.Size, c.Root, c.Note
-	p.Inclusion, err = l.Inclusion(p.Entry.Seq, c.Size)
+	p.Inclusion, err = pr.tree.Load().Inclusion(p.Entry.Seq, c.Size, pr.ledger)
 	return err
 }
 

@@ -32,7 +32,7 @@ func (l *Ledger) ProveHistory(key []byte, opts HistoryProofOptions, cover Cover)
 	if p.Segments, err = l.segments.proveVersions(c, key, opts); err != nil {
 		return nil, l.segments.unlessClosed(err)
 	}
-	inclusions, signed, err := l.proveRecords(c[len(c)-len(p.Segments):], cover)
+	inclusions, signed, err := l.prover.proveRecords(c[len(c)-len(p.Segments):], cover)
 	if err != nil {
 		return nil, err
 	}

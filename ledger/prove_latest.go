@@ -72,27 +72,27 @@ func (l *Ledger) ProveLatest(key []byte, opts LatestOptions, cover Cover) (_ *La
 		return nil, err
 	}
 	if opts.MaxTail > 0 {
-		return l.proveCurrent(v, c, key, opts, cover)
+		return l.prover.proveCurrent(v, c, key, opts, cover)
 	}
 	p := &LatestProof{AsOf: c.size()}
 	if c, p.Newest, err = c.fromNewest(key); err != nil {
 		return nil, err
 	}
-	if p.Checkpoint, err = l.checkpointOverChain(c, opts.MinCheckpoint, cover); err != nil {
+	if p.Checkpoint, err = l.prover.checkpointOverChain(c, opts.MinCheckpoint, cover); err != nil {
 		return nil, err
 	}
-	return p, l.provePositions(p, c, key)
+	return p, l.prover.provePositions(p, c, key)
 }
 
 // provePositions sets p.Segments to the position of key in each link. The oldest link must hold
 // p.Newest, if there is one.
-func (l *Ledger) provePositions(p *LatestProof, c chain, key []byte) error {
-	inclusions, err := l.includeRecords(c, &p.Checkpoint)
+func (pr *prover) provePositions(p *LatestProof, c chain, key []byte) error {
+	inclusions, err := pr.includeRecords(c, &p.Checkpoint)
 	if err != nil {
 		return err
 	}
 	p.Segments = make([]PlaceInSegment, len(c))
-	return l.segments.unlessClosed(l.segments.forEach(len(c), c.hasCold(), func(i int) error {
+	return pr.segments.unlessClosed(pr.segments.forEach(len(c), c.hasCold(), func(i int) error {
 		at := len(c) - 1 - i
 		leaves, found, err := c[at].provePosition(key)
 		if err == nil && found != (p.Newest != nil && at == 0) {
@@ -162,48 +162,4 @@ func (s *segments) unlessClosed(err error) error {
 		return ErrClosed
 	}
 	return err
-}
-
-// proveRecords proves the inclusion of the links' records in the ledger tree, newest link first,
-// under a checkpoint that covers them all.
-func (l *Ledger) proveRecords(c chain, cover Cover) ([]SegmentInclusion, sign.Signed, error) {
-	signed, err := l.checkpointOverChain(c, 0, cover)
-	if err != nil {
-		return nil, signed, err
-	}
-	inclusions, err := l.includeRecords(c, &signed)
-	return inclusions, signed, err
-}
-
-// checkpointOverChain returns a checkpoint that covers the links' records and the first size
-// entries.
-func (l *Ledger) checkpointOverChain(c chain, size uint64, cover Cover) (sign.Signed, error) {
-	for i := range c {
-		size = max(size, c[i].record.seq+1) // a compacted segment may be recorded after newer ones
-	}
-	if s := l.Signing(); size == 0 && s != nil && s.Shown.Note != "" {
-		return s.Shown, nil
-	}
-	if l.NextSeq() == 0 {
-		cover = nil // the ledger is empty
-	}
-	return l.checkpointOver(max(size, 1)-1, cover)
-}
-
-// includeRecords proves the inclusion of the links' records under a checkpoint, newest link first.
-func (l *Ledger) includeRecords(c chain, signed *sign.Signed) ([]SegmentInclusion, error) {
-	tree := l.tree.Load()
-	out := make([]SegmentInclusion, len(c))
-	for i := range out {
-		r := c[len(c)-1-i].record
-		path, err := tree.Inclusion(r.seq, signed.Size, l)
-		if err != nil {
-			return nil, err
-		}
-		if err := merkle.VerifyInclusion(r.leaf, r.seq, signed.Size, path, signed.Root); err != nil {
-			return nil, &vfs.CorruptError{File: l.dir.segmentDir(), Reason: fmt.Sprintf("ledger tree at entry %d: %v", r.seq, err)}
-		}
-		out[i] = SegmentInclusion{Seq: r.seq, Record: r.record, Descriptor: r.descriptor, Inclusion: path}
-	}
-	return out, nil
 }

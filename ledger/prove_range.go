@@ -70,7 +70,7 @@ func (l *Ledger) ProveRange(opts RangeProofOptions, cover Cover) (_ *RangeProof,
 	if err != nil {
 		return nil, l.segments.unlessClosed(err)
 	}
-	inclusions, signed, err := l.proveRecords(c, cover)
+	inclusions, signed, err := l.prover.proveRecords(c, cover)
 	if err != nil {
 		return nil, err
 	}

@@ -20,13 +20,13 @@ type Tail struct {
 const maxTailBytes = 1 << 20
 
 // proveCurrent implements ProveLatest for a proof with a tail. c is the chain of v.
-func (l *Ledger) proveCurrent(v *view, c chain, key []byte, opts LatestOptions, cover Cover) (*LatestProof, error) {
+func (pr *prover) proveCurrent(v *view, c chain, key []byte, opts LatestOptions, cover Cover) (*LatestProof, error) {
 	if c.size() < v.oldestMemtable().First() {
 		return nil, ErrLongTail // it would include unrecorded segments
 	}
 	p := &LatestProof{AsOf: c.size()}
 	first, size := p.AsOf, opts.MinCheckpoint
-	if next := l.NextSeq(); !opts.Lagging && next > p.AsOf {
+	if next := pr.ledger.NextSeq(); !opts.Lagging && next > p.AsOf {
 		recent, err := v.newestVersion(key, p.AsOf, next-1)
 		if err != nil {
 			return nil, err
@@ -42,27 +42,27 @@ func (l *Ledger) proveCurrent(v *view, c chain, key []byte, opts LatestOptions, 
 	if err != nil {
 		return nil, err
 	}
-	if p.Checkpoint, err = l.checkpointOverChain(c, size, cover); err != nil {
+	if p.Checkpoint, err = pr.checkpointOverChain(c, size, cover); err != nil {
 		return nil, err
 	}
-	if err := l.proveTail(p, key, opts.MaxTail); err != nil || p.Newest != nil {
+	if err := pr.proveTail(p, key, opts.MaxTail); err != nil || p.Newest != nil {
 		return p, err
 	}
 	if len(c) == 0 && p.AsOf > 0 {
 		return nil, fmt.Errorf("%w: the checkpoint has %d entries, want %d", merkle.ErrRange, p.Checkpoint.Size, size)
 	}
 	p.Newest = newest
-	return p, l.provePositions(p, c, key)
+	return p, pr.provePositions(p, c, key)
 }
 
 // proveTail adds the entries from p.AsOf to the end of p.Checkpoint to p. If they include a version
 // of key, it sets p.Newest and starts the tail there.
-func (l *Ledger) proveTail(p *LatestProof, key []byte, maxEntries int) error {
+func (pr *prover) proveTail(p *LatestProof, key []byte, maxEntries int) error {
 	end := p.Checkpoint.Size
 	if end <= p.AsOf {
 		return nil
 	}
-	v, err := l.acquire() // an earlier view may end before the checkpoint
+	v, err := pr.ledger.acquire() // an earlier view may end before the checkpoint
 	if err != nil {
 		return err
 	}
@@ -103,16 +103,16 @@ func (l *Ledger) proveTail(p *LatestProof, key []byte, maxEntries int) error {
 	for i, to := range ends {
 		p.Tail.Records[i], from = records[from:to], to
 	}
-	return l.proveRun(p.Tail, p.AsOf, &p.Checkpoint)
+	return pr.proveRun(p.Tail, p.AsOf, &p.Checkpoint)
 }
 
 // proveRun adds the paths to a tail that starts at seq first, and verifies it.
-func (l *Ledger) proveRun(t *Tail, first uint64, under *sign.Signed) (err error) {
-	tree := l.tree.Load()
-	if t.FirstProof, err = tree.Inclusion(first, under.Size, l); err != nil {
+func (pr *prover) proveRun(t *Tail, first uint64, under *sign.Signed) (err error) {
+	tree := pr.tree.Load()
+	if t.FirstProof, err = tree.Inclusion(first, under.Size, pr.ledger); err != nil {
 		return err
 	}
-	if t.LastProof, err = tree.Inclusion(under.Size-1, under.Size, l); err != nil {
+	if t.LastProof, err = tree.Inclusion(under.Size-1, under.Size, pr.ledger); err != nil {
 		return err
 	}
 	leaves := make([]merkle.Hash, len(t.Records))
@@ -120,7 +120,7 @@ func (l *Ledger) proveRun(t *Tail, first uint64, under *sign.Signed) (err error)
 		leaves[i] = merkle.LeafHash(record)
 	}
 	if err := merkle.VerifyRun(leaves, first, under.Size, t.FirstProof, t.LastProof, under.Root); err != nil {
-		return &vfs.CorruptError{File: l.dir.segmentDir(), Reason: fmt.Sprintf("ledger tree from entry %d: %v", first, err)}
+		return &vfs.CorruptError{File: pr.segments.dir.segmentDir(), Reason: fmt.Sprintf("ledger tree from entry %d: %v", first, err)}
 	}
 	return nil
 }
