@@ -20,6 +20,7 @@ var layers = []map[string]string{
 	{
 		"internal/base/backoff":   "",
 		"internal/base/humanize":  "",
+		"internal/base/logflow":   "",
 		"internal/base/metricset": "",
 		"internal/base/plaintext": "",
 		"internal/base/quota":     "",
@@ -33,7 +34,7 @@ var layers = []map[string]string{
 	{
 		"internal/base/condition":    "vfs",
 		"internal/cluster/bootstrap": "raft vfs",
-		"internal/cluster/transport": "backoff quota raft socket",
+		"internal/cluster/transport": "backoff logflow quota raft socket",
 		"internal/security/access":   "wire",
 		"internal/server/httpserver": "metricset socket",
 		"ledger/manifest":            "merkle wire",
@@ -92,7 +93,7 @@ var layers = []map[string]string{
 			raft segfile tlog vfs wal`,
 	},
 	{
-		"httpapi": `access clock condition diag failover feed httpserver
+		"httpapi": `access clock condition diag failover feed httpserver logflow
 			ledger merkle metricset nodeapi objstore quota request runbook sign tlog vfs`,
 		"internal/admin/audit": `access archive command identity manifest merkle objstore
 			segfile sign sstable tlog trust vfs`,
@@ -114,13 +115,13 @@ var layers = []map[string]string{
 	},
 	{
 		"cmd/scribe": `access archive audit backup bootstrap bulk certs client
-			config diag doctor failback fsck httpapi humanize identity inspect merkle objopen
+			config diag doctor failback fsck httpapi httpserver humanize identity inspect merkle objopen
 			objstore plaintext readonly reconcile recovery segfile sign sstable tlog trust vfs
 			witness`,
 		"cmd/scribe-cluster": "certs client config signer",
 		"cmd/scribe-demo":    "client",
 		"cmd/scribe-node": `access archive backup bootstrap certs client clock
-			condition config diag discovery failover httpapi httpserver identity ledger
+			condition config diag discovery failover httpapi httpserver identity ledger logflow
 			membership merkle node nodeapi objopen objstore quota raft readonly recovery regions
 			segfile sign signer tier tlog transport trust vfs wal witness`,
 	},

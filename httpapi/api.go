@@ -30,6 +30,7 @@ type API struct {
 
 	needs     map[string][]access.Permission // see routePermissions
 	callers   callers
+	logs      requestLogs
 	origins   *corsPolicy
 	preflight *route // serves CORS preflight requests
 
@@ -58,7 +59,8 @@ type route struct {
 	repairs bool   // only repairs corrupt copies, so it can run without a quorum
 	offline bool   // works without a leader, using the last known access keys
 
-	params []string // accepted query parameters
+	params     []string // accepted query parameters
+	auditEvent string   // see routeAuditEvents
 
 	needs          []access.Permission // the caller must have one of these permissions
 	public         bool                // requires no authentication
@@ -86,6 +88,7 @@ func newAPI(opt Options, needs map[string][]access.Permission) *API {
 	a.metrics = newMetrics(a)
 	a.callers = newRateLimits(opt, a.metrics)
 	a.closing, a.cancelClosing = context.WithCancel(context.Background())
+	a.logs = newRequestLogs(&a.opt)
 	a.origins = newCORSPolicy(opt.Origins)
 	a.preflight = &route{class: classOther, method: http.MethodOptions, handler: servePreflight}
 	a.prepareRoute(a.preflight, []access.Permission{access.Nothing})
@@ -213,7 +216,7 @@ func (a *API) prepareRoute(rt *route, needs []access.Permission) {
 
 func (a *API) addRoute(path string, rt *route) {
 	rt.path, rt.probe = path, path == "/livez" || path == "/readyz"
-	rt.params = paramsOf(rt.method, path)
+	rt.params, rt.auditEvent = paramsOf(rt.method, path), auditEventOf(rt.method, path)
 	a.prepareRoute(rt, a.permissionsFor(rt.method, path))
 	a.router.Handle(rt.method, path, func(w http.ResponseWriter, r *http.Request, ps httprouter.Params) {
 		raw := ""

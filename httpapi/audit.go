@@ -3,10 +3,10 @@ package httpapi
 import (
 	"net/http"
 	"net/netip"
-	"slices"
 	"strings"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/logflow"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
@@ -23,7 +23,7 @@ type AuditEvent struct {
 	Route     string     `json:"route"`
 	About     string     `json:"about,omitempty"` // the access key or node that was changed
 	Status    int        `json:"status"`
-	Outcome   string     `json:"outcome"` // "ok", or the problem code
+	Outcome   string     `json:"outcome"` // "ok", "aborted", or the problem code
 }
 
 // Values of AuditEvent.Event.
@@ -34,30 +34,90 @@ const (
 	AuditAdmin   = "admin"   // any other administrative operation
 )
 
-// auditRequest reports a finished call to Options.Audit, if the call is auditable.
-func (a *API) auditRequest(c *call) {
+// notAudited is the event of a route whose requests are audited only if they are rejected.
+const notAudited = ""
+
+// routeAuditEvents returns the audit event of each route, indexed like routePermissions. It must
+// list every route under /v1/admin/ and /cluster/, and every route with a method other than GET.
+func routeAuditEvents() map[string]string {
+	return map[string]string{
+		"GET /v1/admin/keys":               AuditKey,
+		"POST /v1/admin/keys":              AuditKey,
+		"DELETE /v1/admin/keys/:name":      AuditKey,
+		"POST /v1/admin/keys/:name/rotate": AuditKey,
+
+		"POST /cluster/join":      AuditMember,
+		"POST /cluster/leave":     AuditMember,
+		"POST /cluster/promote":   AuditMember,
+		"POST /cluster/demote":    AuditMember,
+		"POST /cluster/transfer":  AuditMember,
+		"POST /cluster/failover":  AuditMember,
+		"POST /v1/admin/failback": AuditMember,
+
+		"POST /cluster/upgrade/confirm": AuditAdmin,
+		"POST /v1/admin/seal":           AuditAdmin,
+		"POST /v1/admin/compact":        AuditAdmin,
+		"POST /v1/admin/tier":           AuditAdmin,
+		"POST /v1/admin/scrub":          AuditAdmin,
+		"POST /v1/admin/backup":         AuditAdmin,
+		"POST /v1/admin/signing/rotate": AuditAdmin,
+		"GET /v1/admin/failback":        AuditAdmin,
+		"GET /v1/admin/tail/:cluster":   AuditAdmin,
+
+		// the ledger itself records writes
+		"PUT /v1/kv/*key":    notAudited,
+		"DELETE /v1/kv/*key": notAudited,
+		"POST /v1/batch":     notAudited,
+		"POST /v1/stream":    notAudited,
+
+		// these change nothing and return no values
+		"GET /v1/admin/tier":        notAudited,
+		"GET /v1/admin/debug/:part": notAudited,
+		"GET /cluster/status":       notAudited,
+		"GET /cluster/members":      notAudited,
+		"GET /cluster/leader":       notAudited,
+	}
+}
+
+// auditEventOf returns the audit event of a route. It panics if routeAuditEvents must list the
+// route but does not, so that no event is named by default.
+func auditEventOf(method, path string) string {
+	if method == http.MethodHead {
+		method = http.MethodGet
+	}
+	event, listed := routeAuditEvents()[method+" "+path]
+	if !listed && (method != http.MethodGet || strings.HasPrefix(path, "/v1/admin/") || strings.HasPrefix(path, "/cluster/")) {
+		panic("httpapi: routeAuditEvents does not list " + method + " " + path)
+	}
+	return event
+}
+
+// maxAuditSubject limits the length of AuditEvent.About.
+const maxAuditSubject = 256
+
+// auditRequest reports a finished call to Options.Audit, if the call is auditable. aborted
+// indicates that the response was cut off.
+func (a *API) auditRequest(c *call, aborted bool) {
 	if a.opt.Audit == nil {
 		return
 	}
-	event := AuditAdmin
-	switch {
-	case c.resp.status == http.StatusUnauthorized, c.resp.status == http.StatusForbidden, c.resp.status == http.StatusTooManyRequests:
+	event := c.req.route.auditEvent
+	switch c.resp.status {
+	case http.StatusUnauthorized, http.StatusForbidden, http.StatusTooManyRequests:
 		event = AuditRefused
-	case slices.Contains(c.req.route.needs, access.Administer) && c.req.route.path != "/v1/admin/backup":
-		event = AuditKey
-	case !c.req.route.administrative:
+	}
+	if event == notAudited {
 		return
-	case strings.HasPrefix(c.req.route.path, "/cluster/"):
-		event = AuditMember
 	}
 	e := AuditEvent{Time: c.req.start.UTC(), Event: event, Address: c.req.clientAddr(),
 		RequestID: access.Redact(string(c.req.id)), Method: c.req.route.method,
-		Route: c.req.route.path, About: access.Redact(c.auth.subject), Status: c.resp.status, Outcome: "ok"}
+		Route: c.req.route.path, About: logflow.Truncate(access.Redact(c.auth.subject), maxAuditSubject),
+		Status: c.resp.status, Outcome: "ok"}
 	if c.auth.principal != nil {
 		e.Principal = c.auth.principal.Name
 	}
 	switch {
-	case c.resp.status == 0:
+	case aborted || c.resp.status == 0:
 		e.Outcome = "aborted"
 	case c.resp.code != "":
 		e.Outcome = c.resp.code

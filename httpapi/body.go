@@ -26,6 +26,7 @@ type bodyReader struct {
 	usage     *usage
 	chunkPool *sync.Pool // shared read buffers
 
+	opened bool // readAll was called
 	unread bool // the body was abandoned, so the connection cannot be reused
 }
 
@@ -33,6 +34,7 @@ type bodyReader struct {
 // the body arrives. If the body exceeds maxBytes, readAll returns the result of tooLarge. A body
 // whose declared length is too large is not read.
 func (br *bodyReader) readAll(maxBytes int, tooLarge func() error) ([]byte, error) {
+	br.opened = true
 	if err := br.checkEncoding(); err != nil {
 		return nil, err
 	}

@@ -8,7 +8,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/base/logflow"
+	"github.com/scribe-ledger/scribe/internal/server/httpserver"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
@@ -26,6 +27,10 @@ const (
 // handler either sends a response through resp, or returns an error, which is sent as a problem.
 type call struct {
 	backend Backend // fixed for the duration of the request
+	logs    *requestLogs
+
+	rejected bool // the request was not admitted, and its handler did not run
+	yielded  bool // the connection was marked as evictable
 
 	req   requestInfo
 	auth  authorization
@@ -38,7 +43,7 @@ type call struct {
 // newCall takes a call from the pool and connects its parts to the request and to each other.
 func (a *API) newCall(rt *route, rawKey string, w http.ResponseWriter, r *http.Request) *call {
 	c, _ := a.calls.Get().(*call) // the pool holds no other type
-	c.backend = a.opt.Backend()
+	c.backend, c.logs = a.opt.Backend(), &a.logs
 	c.req = requestInfo{Request: r, conn: w, opt: &a.opt, route: rt, rawKey: rawKey, start: time.Now(),
 		id: a.ids.appendFor(c.req.id[:0], r), key: c.req.key}
 	c.auth = authorization{req: &c.req, backend: c.backend, synced: &a.synced}
@@ -66,7 +71,7 @@ func (a *API) serve(rt *route, rawKey string, w http.ResponseWriter, r *http.Req
 	defer a.finishCall(c)
 
 	if !rt.brief {
-		c.req.clearReadDeadline()
+		c.req.liftHeaderDeadline()
 	}
 	if r.Header["Expect"] != nil {
 		c.resp.extendWriteDeadline() // net/http sends the 100 (Continue) response itself
@@ -78,7 +83,7 @@ func (a *API) serve(rt *route, rawKey string, w http.ResponseWriter, r *http.Req
 		}
 		err = rt.handler(c)
 	} else {
-		c.auth.rechecked, c.body.unread = true, r.ContentLength != 0
+		c.rejected, c.auth.rechecked, c.body.unread = true, true, r.ContentLength != 0
 	}
 	if err != nil {
 		c.fail(err)
@@ -89,7 +94,7 @@ func (a *API) serve(rt *route, rawKey string, w http.ResponseWriter, r *http.Req
 // exempt from the limits, because an orchestrator restarts a node that fails them.
 func (a *API) admitRequest(c *call) error {
 	if c.req.route.probe {
-		return c.auth.authorizeRequest()
+		return a.authorizeCall(c)
 	}
 	if err := a.origins.checkOrigin(c.req.Request); err != nil {
 		return err
@@ -97,7 +102,7 @@ func (a *API) admitRequest(c *call) error {
 	if err := c.usage.admitAddress(); err != nil {
 		return err
 	}
-	err := c.auth.authorizeRequest()
+	err := a.authorizeCall(c)
 	if err := c.usage.admitCaller(c.auth.principal); err != nil {
 		return err
 	}
@@ -107,6 +112,28 @@ func (a *API) admitRequest(c *call) error {
 	return err
 }
 
+// authorizeCall returns an error if the caller is not allowed to use the route.
+func (a *API) authorizeCall(c *call) error {
+	if err := c.auth.authorizeRequest(); err != nil {
+		return err
+	}
+	return a.checkOpenAccess(c)
+}
+
+// yieldConnection makes the connection evictable if anyone could have obtained the response, so
+// that callers without an access key cannot occupy the connection slots.
+func (c *call) yieldConnection() {
+	rt := c.req.route
+	if c.yielded || !c.rejected && !rt.public && rt.path != "" {
+		return
+	}
+	c.yielded = true
+	httpserver.MarkEvictable(c.resp.w, c.req.Request)
+	if rt.public && c.req.hasHTTP1Body() {
+		c.resp.w.Header().Set("Connection", "close") // otherwise net/http reads the body first
+	}
+}
+
 // beforeResponse implements responseGuard. If the caller has lost access while the read was in
 // progress, it sends the error in place of the data and ends the handler.
 func (c *call) beforeResponse() {
@@ -114,6 +141,7 @@ func (c *call) beforeResponse() {
 		c.fail(err)
 		panic(responseSent{})
 	}
+	c.yieldConnection()
 }
 
 // resetHeaders discards the pending headers and adds those that every response has.
@@ -143,7 +171,7 @@ func (a *API) finishCall(c *call) {
 	}
 	c.auth.rechecked = true
 	if fault != nil && fault != http.ErrAbortHandler { //nolint:errorlint // the very value is the signal
-		c.logger().Error("panic in handler", "panic", fault, "stack", string(debug.Stack()))
+		c.logger().Error("panic in handler", "panic", fault, logflow.StackKey, string(debug.Stack()))
 		if c.resp.status == 0 {
 			c.sendProblem(&problem{status: http.StatusInternalServerError, code: codeInternal,
 				detail: "internal error; search the server log for the request ID"})
@@ -155,15 +183,18 @@ func (a *API) finishCall(c *call) {
 	c.usage.claim.Release()
 	c.resp.unsent.Release()
 	c.usage.releaseLimits()
-	a.auditRequest(c)
+	a.auditRequest(c, fault != nil)
 	a.inFlight.Add(-1)
 	if c.resp.lastWrite.IsZero() {
 		c.resp.lastWrite = time.Now()
 	}
 	elapsed := c.resp.lastWrite.Sub(c.req.start)
+	if elapsed > a.opt.HeaderTimeout/2 && c.req.hasHTTP1Body() && !c.body.opened && !c.body.unread {
+		c.req.extendReadDeadline() // net/http discards the body that a slow handler ignored
+	}
 	c.req.route.metrics.observe(c.resp.status, elapsed)
 	if a.opt.Logger.Enabled(c.req.Context(), slog.LevelDebug) {
-		c.logger().Debug("request", "status", c.resp.status, "took", elapsed)
+		c.traceLogger().Debug("request", "status", c.resp.status, "took", elapsed)
 	}
 	c.reset()
 	a.calls.Put(c)
@@ -178,20 +209,6 @@ func reuseBuffer(b []byte) []byte {
 		return nil
 	}
 	return b[:0]
-}
-
-// logger returns a logger with attributes that identify the request. It is built on demand because
-// most requests log nothing.
-func (c *call) logger() *slog.Logger {
-	l := c.req.opt.Logger.With("request_id", access.Redact(string(c.req.id)), "method", c.req.route.method,
-		"route", c.req.route.class.String())
-	if c.auth.principal != nil {
-		l = l.With("principal", c.auth.principal.Name)
-	}
-	if parent := c.req.Header.Get("Traceparent"); parent != "" {
-		l = l.With("traceparent", parent)
-	}
-	return l
 }
 
 // fail sends err as a problem, or aborts the connection if the response has already started.

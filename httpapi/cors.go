@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 )
@@ -87,7 +88,24 @@ func (o *corsPolicy) checkOrigin(r *http.Request) error {
 	if o.sites[from] != nil || o.all && !hasBrowserCredentials(r) {
 		return nil
 	}
-	return forbidden("cross-origin request rejected: the origin is not listed in access.cors_origins")
+	return forbidden(originNotListed)
+}
+
+const originNotListed = "cross-origin request rejected: the origin is not listed in access.cors_origins"
+
+// isForeignEmbedding reports whether a page of an origin that is not allowed is loading the
+// response as a script, style sheet or image. CORS does not apply to such requests, although they
+// can reveal a value. They carry no Origin header, so the page is identified by Referer.
+func (o *corsPolicy) isForeignEmbedding(r *http.Request) bool {
+	mode := r.Header["Sec-Fetch-Mode"]
+	if len(mode) == 0 || mode[0] != "no-cors" || o.all {
+		return false
+	}
+	if site := r.Header.Get("Sec-Fetch-Site"); site != "cross-site" && site != "same-site" {
+		return false
+	}
+	page, err := url.Parse(r.Referer())
+	return err != nil || o.sites[page.Scheme+"://"+page.Host] == nil
 }
 
 // hasBrowserCredentials reports whether a browser could have added the request's credentials

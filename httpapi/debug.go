@@ -21,7 +21,7 @@ func (h adminHandler) getDebugPart(c *call) error {
 	if err != nil || given && (seconds < 1 || seconds > diag.MaxCPUSeconds) {
 		return badRequest(fmt.Sprintf("seconds must be a number from 1 to %d", diag.MaxCPUSeconds))
 	}
-	c.req.clearReadDeadline()
+	c.req.liftHeaderDeadline()
 	ctx, cancel := context.WithCancel(c.req.Context())
 	defer cancel()
 	defer context.AfterFunc(h.closing, cancel)()

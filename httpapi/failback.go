@@ -60,7 +60,7 @@ func (h adminHandler) sendTail(c *call, r Rejoiner) error {
 		return err
 	}
 	defer h.backups.release()
-	c.req.clearReadDeadline()
+	c.req.liftHeaderDeadline()
 	tail, err := r.Tail(c.req.Context(), c.req.rawKey, from)
 	if err != nil {
 		return err

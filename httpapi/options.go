@@ -65,6 +65,9 @@ type Options struct {
 	TrustedProxies []netip.Prefix
 	// Origins lists the web origins that are allowed to use the API. "*" allows all.
 	Origins []string
+	// Hosts restricts the Host of requests while the ledger is unprotected. Web pages of origins
+	// that are not listed then cannot embed responses either. By default, any Host is accepted.
+	Hosts *HostPolicy
 	// Audit is called for rejected requests and administrative operations. It must not block.
 	Audit func(AuditEvent)
 
@@ -149,8 +152,11 @@ func (a *API) Server() *http.Server {
 		ReadTimeout:    a.opt.HeaderTimeout,
 		IdleTimeout:    a.opt.IdleTimeout,
 		MaxHeaderBytes: a.opt.MaxHeaderBytes,
-		ErrorLog:       slog.NewLogLogger(a.opt.Logger.Handler(), slog.LevelDebug),
+		ErrorLog:       slog.NewLogLogger(a.logs.anonymous.Logger().Handler(), slog.LevelDebug),
+		// A stream's write deadline cannot end it while the client reads nothing from the connection.
+		HTTP2: &http.HTTP2Config{WriteByteTimeout: a.opt.WriteTimeout},
 	}
 	s.RegisterOnShutdown(a.cancelClosing)
+	s.RegisterOnShutdown(a.logs.reportSuppressed)
 	return s
 }

@@ -42,6 +42,17 @@ func (ri *requestInfo) clearReadDeadline() {
 	_ = http.NewResponseController(ri.conn).SetReadDeadline(time.Time{})
 }
 
+// liftHeaderDeadline lets a handler run for longer than HeaderTimeout. An HTTP/1 request with a
+// body keeps its deadline until the body has been read, because net/http reads a body that the
+// handler ignores and would otherwise wait for it forever.
+func (ri *requestInfo) liftHeaderDeadline() {
+	if !ri.hasHTTP1Body() {
+		ri.clearReadDeadline()
+	}
+}
+
+func (ri *requestInfo) hasHTTP1Body() bool { return ri.ContentLength != 0 && ri.ProtoMajor < 2 }
+
 // clientAddr returns the client's address. For requests from a trusted proxy, it is the address
 // that the proxy reports.
 func (ri *requestInfo) clientAddr() netip.Addr {
@@ -62,7 +73,7 @@ func (ri *requestInfo) parseQuery() (query, error) {
 
 // waitContext returns a context that ends when the client disconnects or RequestTimeout expires.
 func (ri *requestInfo) waitContext() (context.Context, context.CancelFunc) {
-	ri.clearReadDeadline() // the wait may outlast the header deadline
+	ri.liftHeaderDeadline() // the wait may outlast the header deadline
 	return context.WithTimeout(ri.Context(), ri.opt.RequestTimeout)
 }
 

@@ -64,7 +64,7 @@ type wire struct {
 
 // roundTrip sends a request with an access key, reads the response and discards its body.
 func (w *wire) roundTrip(key string) (status int, err error) {
-	if _, err := w.Write([]byte("GET /v1/kv/k HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer " + key + "\r\n\r\n")); err != nil {
+	if _, err := w.Write([]byte("GET /v1/kv/k HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer " + key + "\r\n\r\n")); err != nil {
 		return 0, err
 	}
 	length := 0

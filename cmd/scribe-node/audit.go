@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"io"
 	"log/slog"
 	"net/netip"
 	"os"
@@ -29,6 +30,8 @@ const (
 	rejectedBurst       = 100 * time.Second
 	// suppressedInterval is the minimum time between reports of suppressed lines.
 	suppressedInterval = 10 * time.Second
+	// auditStall is how long a write may take before /health reports it or an exit gives up.
+	auditStall = 5 * time.Second
 )
 
 // auditFile writes the audit trail as one JSON line per event. Requests never block on it: a
@@ -46,10 +49,11 @@ type auditFile struct {
 	perAddr, total *quota.Rates
 	suppressed     atomic.Int64 // lines suppressed since the last report
 	lost           prometheus.Counter
-	problem        atomic.Pointer[string] // the last write error; nil after a successful write
+	problem        atomic.Pointer[string]    // the last write error; nil after a successful write
+	writingSince   atomic.Pointer[time.Time] // start of the write in progress; nil if there is none
 
-	out  *timberjack.Logger // owned by the writer goroutine, as is torn
-	torn bool               // the last line was written partially
+	out  io.WriteCloser // owned by the writer goroutine, as is torn
+	torn bool           // the last line was written partially
 }
 
 // openAudit opens the audit file. It returns nil if name is empty, and a *config.Error if the file
@@ -88,9 +92,11 @@ func (f *auditFile) open() error {
 	return nil
 }
 
-// recordEvent queues an event without blocking.
+// recordEvent queues an event without blocking. Half of the queue is reserved for the operations of
+// authenticated callers.
 func (f *auditFile) recordEvent(e httpapi.AuditEvent) {
-	if (e.Event == httpapi.AuditRefused || e.Principal == "") && !f.isWithinRate(e.Time, e.Address) {
+	if (e.Event == httpapi.AuditRefused || e.Principal == "") &&
+		(len(f.events) >= auditQueueSize/2 || !f.isWithinRate(e.Time, e.Address)) {
 		f.suppressed.Add(1)
 		return
 	}
@@ -98,6 +104,7 @@ func (f *auditFile) recordEvent(e httpapi.AuditEvent) {
 	case f.events <- e:
 	default:
 		f.lost.Inc()
+		f.suppressed.Add(1)
 	}
 }
 
@@ -156,7 +163,9 @@ func (f *auditFile) writeLine(event any) {
 	if f.torn {
 		line = append([]byte{'\n'}, line...)
 	}
+	f.writingSince.Store(new(time.Now()))
 	n, err := f.out.Write(append(line, '\n'))
+	f.writingSince.Store(nil)
 	if err != nil {
 		f.torn = f.torn || n > 0
 		f.recordWriteError(err)
@@ -182,6 +191,9 @@ func (f *auditFile) healthMessage() string {
 	if f == nil {
 		return ""
 	}
+	if since := f.writingSince.Load(); since != nil && time.Since(*since) >= auditStall {
+		return "the audit file cannot be written: a write has not returned for " + time.Since(*since).Round(time.Second).String()
+	}
 	if text := f.problem.Load(); text != nil {
 		return *text
 	}
@@ -199,11 +211,23 @@ func (f *auditFile) reopen() {
 	}
 }
 
-// close writes the queued events and stops the writer. If an aborted request records an event after
-// that, the event is lost.
+// close writes the queued events and stops the writer, unless the disk stalls. If an aborted
+// request records an event after that, the event is lost.
 func (f *auditFile) close() {
-	if f != nil {
-		close(f.stop)
-		<-f.done
+	if f == nil {
+		return
+	}
+	close(f.stop)
+	for {
+		queued := len(f.events)
+		select {
+		case <-f.done:
+			return
+		case <-time.After(auditStall):
+			if len(f.events) >= queued {
+				f.logger.Error("the audit file is stalled; exiting without its last events", "file", f.name, "count", queued)
+				return
+			}
+		}
 	}
 }

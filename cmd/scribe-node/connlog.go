@@ -4,11 +4,16 @@ import (
 	"log/slog"
 	"sync"
 	"time"
+
+	"github.com/scribe-ledger/scribe/internal/base/logflow"
 )
 
 // connFailureInterval is the minimum time between log lines about failed connections, which anyone
 // can cause.
 const connFailureInterval = 5 * time.Second
+
+// maxConnFailureBytes limits the reason, which can quote the client's TLS handshake.
+const maxConnFailureBytes = 2 << 10
 
 // connFailureLog logs connections that failed before their first request, for example because the
 // client does not trust the certificate. It logs the first failure in each interval, with the
@@ -41,6 +46,6 @@ func (r *connFailureLog) logFailure(reason string) {
 	if r.certificate != nil {
 		log = log.With("our_certificate", r.certificate())
 	}
-	log.Warn("a connection failed", "reason", reason, "more_before", r.suppressed)
+	log.Warn("a connection failed", "reason", logflow.Truncate(reason, maxConnFailureBytes), "more_before", r.suppressed)
 	r.last, r.suppressed = now, 0
 }

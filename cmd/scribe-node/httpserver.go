@@ -21,8 +21,9 @@ func (p *process) serveHTTP(l net.Listener) {
 		opt.TLS, opt.Failed = server.Config(), newConnFailureLog(p.logs.Logger, server.String).logFailure
 	}
 	api := p.apiOptions()
+	api.Hosts = p.hostPolicy(l)
 	if api.Debug = p.logs.recent; api.Debug != nil {
-		p.registry.MustRegister(api.Debug.Metric())
+		p.registry.MustRegister(api.Debug.Metric(), p.logs.droppedMetric())
 	}
 	p.server = httpapi.New(api).Port(opt)
 	go func() { p.served <- p.server.Serve(l) }()

@@ -6,11 +6,13 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"sync"
+	"sync/atomic"
 
 	"github.com/DeRuina/timberjack"
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/scribe-ledger/scribe/internal/base/diag"
+	"github.com/scribe-ledger/scribe/internal/base/logflow"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 )
 
@@ -20,33 +22,51 @@ type logging struct {
 	*slog.Logger
 	level  *slog.LevelVar
 	file   *logFile
+	queue  *logflow.Queue // in front of the file or standard error
 	recent *diag.Recorder // recent lines and the settings, for scribe debug
 }
 
 // newLogging sets up logging. It returns a *config.Error if the log file is not writable, because
 // later write errors would go unnoticed.
-func newLogging(all config.Config, stderr io.Writer) (*logging, error) {
+func newLogging(all config.Config, stderr *logflow.Queue) (*logging, error) {
 	c := all.Log
-	l := &logging{level: new(slog.LevelVar), recent: diag.NewRecorder()}
+	l := &logging{level: new(slog.LevelVar), queue: stderr, recent: diag.NewRecorder()}
 	l.recordSettings(all)
 	l.level.Set(c.SlogLevel())
-	out := stderr
 	if c.File != "" {
-		l.file = &logFile{settings: c}
+		l.file = &logFile{settings: c, reopenFailed: func(err error) {
+			l.Error("cannot reopen log.file; continuing with the old file", "error", err)
+		}}
 		if err := l.file.open(); err != nil {
 			return nil, &config.Error{Source: "configuration", Key: "log.file",
 				Problem: fmt.Sprintf("cannot be written: %v; specify a writable file, or leave it empty to log to standard error", err)}
 		}
-		out = l.file
+		l.queue = newLogQueue(c, l.file)
 	}
-	out = io.MultiWriter(l.recent, out) // first, so that it still gets lines when the disk is full
-	opts := &slog.HandlerOptions{Level: l.level}
-	if c.Format == "json" {
-		l.Logger = slog.New(slog.NewJSONHandler(out, opts))
-	} else {
-		l.Logger = slog.New(slog.NewTextHandler(out, opts))
-	}
+	l.Logger = newLogger(c, io.MultiWriter(l.recent, l.queue), l.level)
 	return l, nil
+}
+
+func newLogger(c config.Log, out io.Writer, level slog.Leveler) *slog.Logger {
+	opts := &slog.HandlerOptions{Level: level}
+	if c.Format == "json" {
+		return slog.New(slog.NewJSONHandler(out, opts))
+	}
+	return slog.New(slog.NewTextHandler(out, opts))
+}
+
+// newLogQueue returns a writer for out that does not block if out does. Once the node runs, all
+// output must go through such a queue.
+func newLogQueue(c config.Log, out io.Writer) *logflow.Queue {
+	return logflow.NewQueue(out, func(out io.Writer, dropped uint64) {
+		newLogger(c, out, slog.LevelWarn).Warn("dropped log lines because the log's reader or disk stalled", "count", dropped)
+	})
+}
+
+func (l *logging) droppedMetric() prometheus.Collector {
+	return prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "scribe_log_dropped_lines_total",
+		Help: "Log lines lost because standard error or the log file stalled or failed."},
+		func() float64 { return float64(l.queue.Dropped()) })
 }
 
 // recordSettings gives the recorder the effective settings and the secrets to redact.
@@ -65,30 +85,29 @@ func touchFile(name string) error {
 	return f.Close()
 }
 
-// reopen switches to a new file after external log rotation.
+// reopen switches to a new file after external log rotation. The queue's goroutine does the work,
+// because the disk may stall.
 func (l *logging) reopen() {
-	if l.file == nil {
-		return
-	}
-	if err := l.file.open(); err != nil {
-		l.Error("cannot reopen log.file; continuing with the old file", "error", err)
+	if l.file != nil {
+		l.file.reopenWanted.Store(true)
+		_, _ = l.queue.Write(nil) // never fails
 	}
 }
 
+// Close writes the queued lines to the log file and closes it, unless the disk stalls.
 func (l *logging) Close() error {
-	if l.file == nil {
+	if l.file == nil || !l.queue.Flush() {
 		return nil
 	}
-	return l.file.out.Close()
+	return l.file.out.Load().Close()
 }
 
-// logFile is a self-rotating file that can be reopened. One goroutine opens and closes it; Write is
-// safe for concurrent use.
+// logFile is a self-rotating file that can be reopened. Write must not be called concurrently.
 type logFile struct {
-	settings config.Log
-
-	mu  sync.Mutex // held while writing to or replacing out
-	out *timberjack.Logger
+	settings     config.Log
+	reopenWanted atomic.Bool // the next Write reopens the file first
+	reopenFailed func(error)
+	out          atomic.Pointer[timberjack.Logger]
 }
 
 // open opens the file at the configured path, replacing the current one.
@@ -101,17 +120,17 @@ func (f *logFile) open() error {
 	if c.Compress {
 		next.Compression = "gzip"
 	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.out != nil {
-		_ = f.out.Close() // writes are unbuffered
+	if before := f.out.Swap(next); before != nil {
+		_ = before.Close() // writes are unbuffered
 	}
-	f.out = next
 	return nil
 }
 
 func (f *logFile) Write(line []byte) (int, error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.out.Write(line)
+	if f.reopenWanted.Swap(false) {
+		if err := f.open(); err != nil {
+			f.reopenFailed(err)
+		}
+	}
+	return f.out.Load().Write(line)
 }

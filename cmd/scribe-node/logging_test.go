@@ -16,7 +16,7 @@ func TestDebugLogRedactsSecretFile(t *testing.T) {
 	if err := os.WriteFile(c.Cluster.SecretFile, []byte("the-new-one\r\n\nthe-old-one\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	l, err := newLogging(c, io.Discard)
+	l, err := newLogging(c, newLogQueue(c.Log, io.Discard))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -76,8 +76,10 @@ func run(args, environ []string, stdout, stderr io.Writer) int {
 	if c.Archive.ReadOnly {
 		run = serveArchive
 	}
-	if err := run(c, stderr); err != nil {
-		fmt.Fprintln(stderr, "scribe-node:", err)
+	queued := newLogQueue(c.Log, stderr)
+	defer queued.Flush()
+	if err := run(c, queued); err != nil {
+		fmt.Fprintln(queued, "scribe-node:", err)
 		var wrong *config.Error
 		if errors.As(err, &wrong) {
 			return exitConfiguration

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"os"
 	"os/signal"
@@ -15,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
+	"github.com/scribe-ledger/scribe/internal/base/logflow"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/internal/storage/readonly"
 )
@@ -22,7 +22,7 @@ import (
 // serveArchive serves a published archive over HTTP until a signal stops it. A reader is not a
 // cluster member and stores no ledger data. It caches object ranges in the configured directory or
 // a temporary one.
-func serveArchive(c config.Config, stderr io.Writer) error {
+func serveArchive(c config.Config, stderr *logflow.Queue) error {
 	logs, err := newLogging(c, stderr)
 	if err != nil {
 		return err

@@ -15,6 +15,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/internal/base/condition"
+	"github.com/scribe-ledger/scribe/internal/base/logflow"
 	"github.com/scribe-ledger/scribe/internal/cluster/discovery"
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
@@ -52,7 +53,7 @@ type process struct {
 var errStop = errors.New("stopped by a signal")
 
 // serveNode runs a node until a signal stops it or it fails.
-func serveNode(c config.Config, stderr io.Writer) error {
+func serveNode(c config.Config, stderr *logflow.Queue) error {
 	policy, err := witnessPolicy(c)
 	if err != nil {
 		return err

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"log"
 	"net"
 	"net/http"
 	"time"
@@ -11,8 +13,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/internal/admin/audit"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/server/httpserver"
 )
 
 // findingsBackoff sets the minimum pause after an audit that had findings, as a multiple of that
@@ -136,6 +140,12 @@ func checkMetricsAddress(address string) error {
 	return nil
 }
 
+// Limits of the metrics server.
+const (
+	metricsTimeout  = 10 * time.Second
+	maxMetricsConns = 64
+)
+
 // startServer serves the metrics until end is called.
 func (m *auditMetrics) startServer(address string) (at string, end func(), err error) {
 	l, err := net.Listen("tcp", address)
@@ -144,7 +154,21 @@ func (m *auditMetrics) startServer(address string) (at string, end func(), err e
 	}
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(m.registry, promhttp.HandlerOpts{}))
-	server := &http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second}
+	hosts := httpapi.NewHostPolicy(nil, nil)
+	server := httpserver.New(&http.Server{ReadTimeout: metricsTimeout, WriteTimeout: metricsTimeout, IdleTimeout: 2 * time.Minute,
+		MaxHeaderBytes: 16 << 10, ErrorLog: log.New(io.Discard, "", 0),
+		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			httpserver.MarkEvictable(w, r)
+			if !hosts.Allows(r.Host) {
+				http.Error(w, "the Host header must be localhost or an IP address, like that of --metrics", http.StatusForbidden)
+				return
+			}
+			mux.ServeHTTP(w, r)
+		}),
+	}, httpserver.Options{MaxConns: maxMetricsConns, Common: func(string) bool { return false },
+		Full: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			http.Error(w, "too many connections", http.StatusServiceUnavailable)
+		})})
 	done := make(chan struct{})
 	go func() {
 		defer close(done)

@@ -7,6 +7,8 @@ import (
 	"net"
 	"strconv"
 	"time"
+
+	"github.com/scribe-ledger/scribe/internal/base/logflow"
 )
 
 // reportEnd counts and, if noteworthy, logs the reason that the connection is closing. Only the
@@ -18,7 +20,7 @@ func (in *inbound) reportEnd(err error) {
 	in.reported = true
 	t, from := in.t, in.from
 	t.metrics.badFrame(err)
-	log := t.o.Logger.With("addr", in.conn.RemoteAddr())
+	log := t.inboundLog.Logger().With("addr", in.conn.RemoteAddr())
 	if from.from != 0 {
 		log = log.With("peer", from.from)
 	}
@@ -29,7 +31,8 @@ func (in *inbound) reportEnd(err error) {
 		log.Debug("answered identity query from a bootstrapping node", "reason", no.text)
 	case errors.As(err, &no):
 		t.metrics.countRejection(no)
-		if t.unknownLog.allow("refused " + strconv.FormatUint(from.from, 10) + hostOf(in.conn.RemoteAddr()) + no.text) {
+		if t.unknownLog.allow("refused " + strconv.FormatUint(from.from, 10) + hostOf(in.conn.RemoteAddr()) +
+			logflow.Truncate(no.text, 1<<10)) {
 			msg := "rejected a peer"
 			if no.byPeer {
 				msg = "inbound peer rejected this node"

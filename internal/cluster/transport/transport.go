@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/scribe-ledger/scribe/internal/base/logflow"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
@@ -20,6 +21,7 @@ type Transport struct {
 	// unknownLog separately limits the log lines that anyone can trigger, so that they cannot
 	// suppress the others.
 	unknownLog logLimiter
+	inboundLog *logflow.Limiter                 // bounds the rate and length of all lines about inbound connections
 	peers      atomic.Pointer[map[uint64]*peer] // modified only by setTable
 	wg         sync.WaitGroup                   // all goroutines
 	ctx        context.Context                  // canceled by Close
@@ -42,9 +44,10 @@ func New(o Options) (*Transport, error) {
 		return nil, err
 	}
 	t := &Transport{
-		o:       o,
-		conns:   make(map[*inbound]struct{}),
-		current: make(map[source]*inbound),
+		o:          o,
+		inboundLog: logflow.NewLimiter(o.Logger, "inbound peer connections", 1),
+		conns:      make(map[*inbound]struct{}),
+		current:    make(map[source]*inbound),
 	}
 	t.ctx, t.stop = context.WithCancel(context.Background())
 	if err := t.metrics.register(t); err != nil {

@@ -100,6 +100,28 @@ func (v originsValue) describeValid() string {
 }
 func (v originsValue) acceptsType(t any) bool { return isList(t) }
 
+// hostsValue is a list of host names, each of which may start with a wildcard label.
+type hostsValue struct{ p *[]string }
+
+func (v hostsValue) setText(s string) bool {
+	var hosts []string
+	for item := range splitList(strings.ToLower(s)) {
+		name := strings.TrimSuffix(strings.TrimPrefix(item, "*."), ".")
+		if item != "*" && (name == "" || strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789-_.") != "" || name[0] == '.') {
+			return false
+		}
+		hosts = append(hosts, item)
+	}
+	*v.p = hosts
+	return true
+}
+
+func (v hostsValue) formatText() string { return strings.Join(*v.p, ",") }
+func (v hostsValue) describeValid() string {
+	return "a list of host names such as ledger.example.com,*.test, without a port, or *"
+}
+func (v hostsValue) acceptsType(t any) bool { return isList(t) }
+
 // splitList yields the trimmed items of a comma-separated list. A blank string has no items.
 func splitList(s string) func(yield func(string) bool) {
 	return func(yield func(string) bool) {

@@ -11,6 +11,7 @@ func TestNetworksAndOriginsAreNormalized(t *testing.T) {
 		{"access.trusted_proxies", `[]`, ""},
 		{"access.cors_origins", `["https://App.Example.com:443", "http://localhost:3000"]`, "https://app.example.com,http://localhost:3000"},
 		{"access.cors_origins", `"http://a:80,http://a,*"`, "http://a,*"},
+		{"access.allowed_hosts", `["Ledger.Example.com", "*.test", "*"]`, "ledger.example.com,*.test,*"},
 		{"tier.policy.pins", `["a/", "b/"]`, "a/,b/"},
 	} {
 		config := Default()

@@ -130,6 +130,7 @@ type Access struct {
 
 	TrustedProxies []netip.Prefix // proxies whose X-Forwarded-For is trusted
 	CORSOrigins    []string       // origins (scheme://host:port) allowed to use the API; "*" for all
+	AllowedHosts   []string       // further names under which an unprotected ledger is served
 	AuditFile      string         // empty for none
 }
 

@@ -133,6 +133,9 @@ func accessFields(c *Access) []field {
 		{key: "access.cors_origins", to: originsValue{&c.CORSOrigins},
 			help: "origins allowed to call the API from a browser; * allows any origin, but browsers then cannot use " +
 				"stored passwords or client certificates"},
+		{key: "access.allowed_hosts", to: hostsValue{&c.AllowedHosts},
+			help: "names accepted in the Host header while the ledger has no access keys, besides localhost, IP addresses and " +
+				"the node's own names; if empty, a node that listens beyond loopback accepts any name"},
 		{key: "access.audit_file", to: pathValue(&c.AuditFile, "a file"),
 			help: "audit log file, in JSON lines; it records rejected requests, admin calls, and changes to access " +
 				"keys and membership; empty disables the audit log"},

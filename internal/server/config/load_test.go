@@ -258,6 +258,8 @@ func TestInvalidConfigIsRejected(t *testing.T) {
 		{file: "[access]\ncors_origins = [\"https://*.example.com\"]", want: "it must be a list of origins"},
 		{file: "[access]\ncors_origins = \"https://example.com/app\"", want: "it must be a list of origins"},
 		{file: "[access]\ncors_origins = \"example.com\"", want: "it must be a list of origins"},
+		{file: "[access]\nallowed_hosts = \"https://example.com\"", want: "it must be a list of host names"},
+		{file: "[access]\nallowed_hosts = \"example.com:8001\"", want: "it must be a list of host names"},
 		{file: "[limits]\nrequests_per_second = -1", want: "a whole number from 0"},
 		{file: "[log]\nlevel = \"loud\"", want: "it must be trace, debug, info, warn or error"},
 		{file: "a = ", want: "s.toml:1:4: invalid TOML"},

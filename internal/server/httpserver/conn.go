@@ -16,6 +16,8 @@ type conn struct {
 	in         *queue        // nil once closed
 	since      time.Duration // when it entered the queue; not updated for the busy queue
 	prev, next *conn
+	guarded    int  // requests since it was last idle that MarkEvictable was not called for
+	served     bool // it has had a request since it was last idle
 }
 
 func (c *conn) Close() error {

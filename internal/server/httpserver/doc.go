@@ -13,7 +13,8 @@
 //     FuzzBothWays compares them.
 //   - At most Options.MaxConns connections hold a slot. An eighth as many may be waiting for one or
 //     being rejected.
-//   - A connection is evicted only between requests, and no handler is called for it afterwards.
+//   - A connection is evicted only between requests or after MarkEvictable, and no handler is called
+//     for it afterwards.
 //
 // Serve accepts connections on the calling goroutine. Each connection has one goroutine, which
 // exits when net/http takes over.

@@ -35,7 +35,7 @@ func newFastPath(s *Server, c *conn, stream net.Conn, state *tls.ConnectionState
 	l := &fastPath{server: s, conn: c, stream: stream, buf: make([]byte, 1<<10), reading: deadline{set: stream.SetReadDeadline}}
 	l.request.Request = (&http.Request{Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1, Header: http.Header{},
 		RemoteAddr: c.RemoteAddr().String(), TLS: state}).WithContext(s.alive)
-	l.response = response{to: stream, header: http.Header{}, writing: deadline{set: stream.SetWriteDeadline}}
+	l.response = response{to: stream, conn: c, header: http.Header{}, writing: deadline{set: stream.SetWriteDeadline}}
 	return l
 }
 

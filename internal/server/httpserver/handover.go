@@ -38,7 +38,7 @@ const preface = "PRI * HTTP/2.0\r\n"
 // because it cannot see the requests that the fast path served earlier.
 func cleartextHTTP2(like *http.Server) *http.Server {
 	s := &http.Server{ReadTimeout: like.ReadTimeout, IdleTimeout: like.IdleTimeout, MaxHeaderBytes: like.MaxHeaderBytes,
-		ErrorLog: like.ErrorLog, HTTP2: like.HTTP2, Protocols: new(http.Protocols)}
+		WriteTimeout: like.WriteTimeout, ErrorLog: like.ErrorLog, HTTP2: like.HTTP2, Protocols: new(http.Protocols)}
 	s.Protocols.SetUnencryptedHTTP2(true)
 	return s
 }

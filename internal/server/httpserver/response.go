@@ -18,6 +18,7 @@ const gatherBytes = 32 << 10
 // handler's headers sorted by name, followed by the server's.
 type response struct {
 	to      io.Writer
+	conn    *conn
 	header  http.Header
 	writing deadline
 	fields  []field // scratch space for sorting

@@ -32,7 +32,7 @@ type slotTable struct {
 
 	mu      sync.Mutex
 	waiting queue // no slot: waiting for one, or being rejected
-	silent  queue // before the first request, or while a request is arriving
+	silent  queue // before the first request, while a request is arriving, or after MarkEvictable
 	idle    queue // between requests
 	busy    queue
 }
@@ -85,12 +85,15 @@ func (s *slotTable) addWaiting(raw net.Conn) *conn {
 func (s *slotTable) acquireSlot(c *conn) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if c.in == nil || s.silent.len+s.idle.len+s.busy.len >= s.limit && !s.evictIfIdle(s.pickVictim(), minIdleTime) {
+	if c.in == nil || s.isFull() && !s.evictIfIdle(s.pickVictim(), minIdleTime) {
 		return false
 	}
 	s.moveConn(c, &s.silent)
 	return true
 }
+
+// isFull reports whether all slots are in use. The caller must hold s.mu.
+func (s *slotTable) isFull() bool { return s.silent.len+s.idle.len+s.busy.len >= s.limit }
 
 // pickVictim returns the connection that has been idle the longest. If silent connections hold more
 // than a quarter of the slots, it picks a silent connection instead, so that a flood of such
@@ -160,15 +163,32 @@ func (s *slotTable) markBusy(c *conn) bool {
 	if c.in == nil {
 		return false
 	}
+	c.guarded, c.served = c.guarded+1, true
 	s.moveConn(c, &s.busy)
 	return true
+}
+
+// markEvictable records that one of the requests on c no longer protects it from eviction. It
+// reports whether c became evictable while all slots are in use.
+func (s *slotTable) markEvictable(c *conn) (full bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if c.in != &s.busy {
+		return false
+	}
+	if c.guarded--; c.guarded > 0 {
+		return false
+	}
+	s.moveConn(c, &s.silent)
+	return s.isFull()
 }
 
 // markIdle records that all requests on c are complete.
 func (s *slotTable) markIdle(c *conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if c.in == &s.busy {
+	if c.in != nil && c.served {
+		c.guarded, c.served = 0, false
 		s.moveConn(c, &s.idle)
 	}
 }

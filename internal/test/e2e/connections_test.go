@@ -35,7 +35,7 @@ func TestDrain(t *testing.T) {
 	defer conn.Close()
 	put := func(last bool) {
 		t.Helper()
-		fmt.Fprint(conn, "PUT /v1/kv/a HTTP/1.1\r\nHost: x\r\nContent-Length: 1\r\n\r\nb")
+		fmt.Fprint(conn, "PUT /v1/kv/a HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\n\r\nb")
 		r, err := http.ReadResponse(bufio.NewReader(conn), nil)
 		if err != nil || r.StatusCode != 201 || r.Close != last {
 			t.Fatalf("%+v, %v", r, err)

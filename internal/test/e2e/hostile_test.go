@@ -74,7 +74,7 @@ func (c *cluster) sendBadHellos(p *peer) {
 	s := p.newFakePeer()
 	torn := s.hello()
 	torn[40] ^= 1
-	garbage := [][]byte{[]byte("GET / HTTP/1.1\r\nHost: x\r\n\r\n"), bytes.Repeat([]byte{0xff}, 4096), noise(1<<20, "hello"),
+	garbage := [][]byte{[]byte("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n"), bytes.Repeat([]byte{0xff}, 4096), noise(1<<20, "hello"),
 		make([]byte, 4096), torn}
 	for _, b := range garbage {
 		s.dial(p)

@@ -41,7 +41,7 @@ func TestPutResponse(t *testing.T) {
 		}
 	}
 	// Chunked, empty, and without a type.
-	s.sendRaw("PUT /v1/kv/chunked HTTP/1.1\r\nHost: x\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n\r\n" +
+	s.sendRaw("PUT /v1/kv/chunked HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n\r\n" +
 		"3\r\nabc\r\n2\r\nde\r\n0\r\n\r\n").wantStatus(201)
 	s.get("/v1/kv/chunked").wantStatus(200).wantBody("abcde").wantHeader("Content-Type", "application/octet-stream")
 	if r := s.put("empty", ""); r.Size != 0 || r.Seq != 2 {

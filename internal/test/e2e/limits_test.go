@@ -92,7 +92,7 @@ func sendOversizedChunked(t *testing.T, s *process, value []byte) {
 	go func() {
 		defer close(sent)
 		// These writes fail if the node closes the connection early. Only the response matters.
-		fmt.Fprintf(conn, "PUT /v1/kv/large HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n%x\r\n", len(value))
+		fmt.Fprintf(conn, "PUT /v1/kv/large HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n%x\r\n", len(value))
 		_, _ = conn.Write(value)
 		_, _ = io.WriteString(conn, "\r\n0\r\n\r\n")
 	}()
@@ -111,7 +111,7 @@ func TestConfiguredLimits(t *testing.T) {
 	s.do("PUT", "/v1/kv/k", make([]byte, 1025)).wantProblem(413, "value_too_large")
 	s.put("0123456789", "x")
 	s.do("PUT", "/v1/kv/0123456789a", nil).wantProblem(400, "key_too_long")
-	rejected := s.sendRaw("PUT /v1/kv/k HTTP/1.1\r\nHost: x\r\nExpect: 100-continue\r\nContent-Length: 4096\r\n\r\n")
+	rejected := s.sendRaw("PUT /v1/kv/k HTTP/1.1\r\nHost: localhost\r\nExpect: 100-continue\r\nContent-Length: 4096\r\n\r\n")
 	rejected.wantProblem(413, "value_too_large")
 	typed := []string{"Content-Type", "application/x-scribe-batch"}
 	three := appendOp(appendOp(appendOp(nil, 1, "a", ""), 1, "b", ""), 1, "c", "")
@@ -163,18 +163,18 @@ func TestHeaders(t *testing.T) {
 		t.Errorf("a request id of %d bytes is repeated", len(id))
 	}
 	// Exceed the header limit with one header, and with many.
-	a := s.sendRaw("GET /v1/kv/k HTTP/1.1\r\nHost: x\r\nX-Long: " + strings.Repeat("x", 1<<20) + "\r\n\r\n")
+	a := s.sendRaw("GET /v1/kv/k HTTP/1.1\r\nHost: localhost\r\nX-Long: " + strings.Repeat("x", 1<<20) + "\r\n\r\n")
 	a.wantStatus(431)
 	many := strings.Repeat("X-Many: "+strings.Repeat("y", 100)+"\r\n", 10_000)
-	s.sendRaw("GET /v1/kv/k HTTP/1.1\r\nHost: x\r\n" + many + "\r\n").wantStatus(431)
+	s.sendRaw("GET /v1/kv/k HTTP/1.1\r\nHost: localhost\r\n" + many + "\r\n").wantStatus(431)
 	s.sendTarget("PUT", "/v1/kv/k", "x", "Content-Encoding", "gzip").wantProblem(415, "unsupported_media_type")
 	s.sendTarget("PUT", "/v1/kv/k", "x", "Content-Encoding", "identity").wantStatus(201)
 	s.sendTarget("PUT", "/v1/kv/k", "x", "Content-Range", "bytes 0-0/5").wantProblem(400, "bad_request")
 	// The HTTP parser rejects malformed and request-smuggling framing.
 	for _, request := range []string{
-		"PUT /v1/kv/k HTTP/1.1\r\nHost: x\r\nContent-Length: 1\r\nContent-Length: 2\r\n\r\nab",
-		"PUT /v1/kv/k HTTP/1.1\r\nHost: x\r\nContent-Length: -1\r\n\r\n",
-		"PUT /v1/kv/k HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n",
+		"PUT /v1/kv/k HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\nContent-Length: 2\r\n\r\nab",
+		"PUT /v1/kv/k HTTP/1.1\r\nHost: localhost\r\nContent-Length: -1\r\n\r\n",
+		"PUT /v1/kv/k HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n",
 		"PUT /v1/kv/k HTTP/1.1\r\n\r\n",
 	} {
 		if a := s.sendRaw(request); a.status != 400 {
@@ -184,7 +184,7 @@ func TestHeaders(t *testing.T) {
 	// A truncated body is not stored.
 	size := s.status().TreeSize
 	conn := s.dial()
-	fmt.Fprintf(conn, "PUT /v1/kv/k HTTP/1.1\r\nHost: x\r\nContent-Length: 100\r\n\r\nshort")
+	fmt.Fprintf(conn, "PUT /v1/kv/k HTTP/1.1\r\nHost: localhost\r\nContent-Length: 100\r\n\r\nshort")
 	conn.Close()
 	s.put("after", "x")
 	if now := s.status().TreeSize; now != size+1 {
@@ -195,7 +195,7 @@ func TestHeaders(t *testing.T) {
 // TestSlowBody checks that a stalled body gets 408 and is not stored.
 func TestSlowBody(t *testing.T) {
 	s := start(t, options{env: []string{"SCRIBE_HTTP_BODY_TIMEOUT=50ms"}})
-	a := s.sendRaw("PUT /v1/kv/k HTTP/1.1\r\nHost: x\r\nContent-Length: 100\r\n\r\nshort")
+	a := s.sendRaw("PUT /v1/kv/k HTTP/1.1\r\nHost: localhost\r\nContent-Length: 100\r\n\r\nshort")
 	a.wantProblem(408, "request_timeout")
 	if s.status().TreeSize != 0 {
 		t.Error("half a body was written")

@@ -60,7 +60,7 @@ func TestStop(t *testing.T) {
 		s.put("before", "x")
 		conn := s.dial()
 		// The 100 Continue shows that the handler has received the request.
-		fmt.Fprintf(conn, "PUT /v1/kv/late HTTP/1.1\r\nHost: x\r\nContent-Length: 10\r\nExpect: 100-continue\r\n\r\n")
+		fmt.Fprintf(conn, "PUT /v1/kv/late HTTP/1.1\r\nHost: localhost\r\nContent-Length: 10\r\nExpect: 100-continue\r\n\r\n")
 		r := bufio.NewReader(conn)
 		if line, err := r.ReadString('\n'); err != nil || !strings.Contains(line, "100") {
 			t.Fatalf("%q, %v", line, err)
@@ -97,7 +97,7 @@ func TestShutdownTimeout(t *testing.T) {
 	s := start(t, options{env: []string{"SCRIBE_HTTP_SHUTDOWN_TIMEOUT=100ms"}})
 	conn := s.dial()
 	defer conn.Close()
-	fmt.Fprintf(conn, "PUT /v1/kv/never HTTP/1.1\r\nHost: x\r\nContent-Length: 10\r\nExpect: 100-continue\r\n\r\n")
+	fmt.Fprintf(conn, "PUT /v1/kv/never HTTP/1.1\r\nHost: localhost\r\nContent-Length: 10\r\nExpect: 100-continue\r\n\r\n")
 	if _, err := bufio.NewReader(conn).ReadString('\n'); err != nil {
 		t.Fatal(err)
 	}

@@ -16,7 +16,7 @@ type rudeRequest struct {
 	status           int
 }
 
-const rudePut = "PUT /v1/kv/rude HTTP/1.1\r\nHost: x\r\n"
+const rudePut = "PUT /v1/kv/rude HTTP/1.1\r\nHost: localhost\r\n"
 
 var (
 	slowBody     = rudeRequest{"a slow body", rudePut + "Content-Length: 1000\r\n\r\nx", "", 408}

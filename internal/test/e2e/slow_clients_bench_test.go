@@ -60,7 +60,7 @@ func BenchmarkEverythingAtOnce(b *testing.B) {
 	c := &slowClients{s: s}
 	b.Cleanup(c.clients.Wait)
 	mebibyte := strings.Repeat("x", 1<<20)
-	get := func(target string) string { return "GET " + target + " HTTP/1.1\r\nHost: x\r\n" }
+	get := func(target string) string { return "GET " + target + " HTTP/1.1\r\nHost: localhost\r\n" }
 	s.put("big", strings.Repeat(mebibyte, 32))
 	before := medianP99(s)
 

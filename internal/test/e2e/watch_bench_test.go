@@ -94,7 +94,7 @@ func BenchmarkStream(b *testing.B) {
 func (s *process) openWatch(query string) (io.Reader, net.Conn) {
 	conn := s.dial()
 	conn.SetDeadline(time.Time{})
-	fmt.Fprintf(conn, "GET /v1/watch?%s HTTP/1.1\r\nHost: x\r\nAccept: application/x-ndjson\r\n\r\n", query)
+	fmt.Fprintf(conn, "GET /v1/watch?%s HTTP/1.1\r\nHost: localhost\r\nAccept: application/x-ndjson\r\n\r\n", query)
 	resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
 	if err != nil || resp.StatusCode != 200 {
 		s.t.Fatalf("%+v, %v", resp, err)
@@ -137,7 +137,7 @@ func (s *process) pacedPuts(rate int) (reached float64, took []time.Duration) {
 			for i := first; i < len(took); i += conns {
 				<-time.After(time.Until(began.Add(time.Duration(i) * time.Second / time.Duration(rate))))
 				sent := time.Now()
-				fmt.Fprintf(conn, "PUT /v1/kv/%03d/%012d HTTP/1.1\r\nHost: x\r\nContent-Length: 256\r\n\r\n%s", i%1000, i, value)
+				fmt.Fprintf(conn, "PUT /v1/kv/%03d/%012d HTTP/1.1\r\nHost: localhost\r\nContent-Length: 256\r\n\r\n%s", i%1000, i, value)
 				if n, err := conn.Read(response); err != nil || !bytes.HasPrefix(response, []byte("HTTP/1.1 201")) {
 					s.t.Errorf("%s, %v", response[:n], err)
 					return

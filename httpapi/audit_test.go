@@ -1,0 +1,55 @@
+package httpapi
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/security/access"
+)
+
+// TestAuditEventNames sends a request to every route that needs an operator or admin, and checks
+// the name of its event.
+func TestAuditEventNames(t *testing.T) {
+	members := []string{"join", "leave", "promote", "demote", "transfer", "failover", "failback"}
+	for pattern, needs := range routePermissions() {
+		if _, listed := routeAuditEvents()[pattern]; !listed && !slices.Contains(needs, access.Administer) {
+			continue
+		}
+		method, path, _ := strings.Cut(pattern, " ")
+		want := []string{AuditAdmin}
+		switch {
+		case strings.HasPrefix(path, "/v1/admin/keys"):
+			want = []string{AuditKey}
+		case method == "POST" && slices.Contains(members, path[strings.LastIndex(path, "/")+1:]):
+			want = []string{AuditMember}
+		case slices.Contains(needs, access.Write), method == "GET" && !slices.Contains(needs, access.Administer):
+			want = nil
+		}
+		m := newModel()
+		ring := protectModel(t, m)
+		var got []string
+		api := New(Options{Backend: Always(m), Audit: func(e AuditEvent) { got = append(got, e.Event) }})
+		if doRequest(api, pattern, "{}", bearer(ring["admin"])); !slices.Equal(got, want) {
+			t.Errorf("%s is recorded as %q, want %q", pattern, got, want)
+		}
+	}
+	for pattern := range routeAuditEvents() {
+		if routePermissions()[pattern] == nil {
+			t.Errorf("%s is not a route", pattern)
+		}
+	}
+}
+
+func TestRouteWithoutAuditEventIsRejected(t *testing.T) {
+	for path, method := range map[string]string{"/v1/new": "POST", "/v1/admin/new": "GET", "/cluster/new": "HEAD"} {
+		func() {
+			defer func() {
+				if recover() == nil {
+					t.Errorf("%s %s was added", method, path)
+				}
+			}()
+			New(Options{Backend: Always(newModel())}).addRoute(path, &route{method: method})
+		}()
+	}
+}
