@@ -368,8 +368,8 @@ func TestUnknownPeersCannotFillTheLog(t *testing.T) {
 		}
 		_ = p.Close()
 	}
-	if got := log.count("rejected a peer"); got != quietKeys {
-		t.Errorf("%d lines, want %d", got, quietKeys)
+	if got := log.count("rejected a peer"); got == 0 || got+int(n.inboundLog.Suppressed()) != quietKeys {
+		t.Errorf("%d lines and %d suppressed, want %d in total", got, n.inboundLog.Suppressed(), quietKeys)
 	}
 	n.SetPeers([]raft.Member{{ID: 2}})
 	eventually(t, "a peer out of reach is logged", func() bool { return log.count("cannot reach peer", "class=messages") == 1 })
