@@ -24,9 +24,9 @@ var layers = []map[string]string{
 		"internal/base/metricset": "",
 		"internal/base/plaintext": "",
 		"internal/base/quota":     "",
+		"internal/base/reload":    "",
 		"internal/base/socket":    "",
 		"internal/base/wire":      "",
-		"internal/security/certs": "",
 		"merkle":                  "",
 		"raft":                    "",
 		"vfs":                     "",
@@ -36,6 +36,7 @@ var layers = []map[string]string{
 		"internal/cluster/bootstrap": "raft vfs",
 		"internal/cluster/transport": "backoff logflow quota raft socket",
 		"internal/security/access":   "wire",
+		"internal/security/certs":    "plaintext reload",
 		"internal/server/httpserver": "metricset socket",
 		"ledger/manifest":            "merkle wire",
 		"segfile":                    "vfs",
@@ -55,7 +56,7 @@ var layers = []map[string]string{
 		"internal/security/trust": "plaintext sign tlog vfs",
 	},
 	{
-		"client":                 "access backoff merkle sign tlog trust",
+		"client":                 "access backoff certs merkle plaintext reload sign tlog trust",
 		"internal/cluster/clock": "merkle sign wire",
 		"internal/server/config": "bootstrap objstore plaintext sign",
 		"ledger/command":         "access manifest merkle sign tlog wire",
@@ -65,7 +66,7 @@ var layers = []map[string]string{
 	},
 	{
 		"internal/server/request":  "command tlog",
-		"internal/storage/objopen": "config objstore s3store vfs",
+		"internal/storage/objopen": "config objstore reload s3store vfs",
 		"ledger": `access command condition manifest memtable merkle
 			metricset quota segfile sign sstable tlog vfs`,
 		"ledger/nodeapi": "client condition identity merkle objstore",
@@ -77,7 +78,7 @@ var layers = []map[string]string{
 		"internal/cluster/failover":   "condition identity ledger merkle metricset nodeapi raft",
 		"internal/cluster/membership": "identity nodeapi raft wire",
 		"internal/security/signer": `clock command identity ledger merkle metricset nodeapi
-			raft sign tlog vfs wire`,
+			plaintext raft sign tlog vfs wire`,
 		"internal/server/feed": "access ledger",
 		"tier": `archive condition ledger manifest merkle metricset nodeapi
 			objstore quota raft segfile sstable tlog vfs wire`,
@@ -116,14 +117,14 @@ var layers = []map[string]string{
 	{
 		"cmd/scribe": `access archive audit backup bootstrap bulk certs client
 			config diag doctor failback fsck httpapi httpserver humanize identity inspect merkle objopen
-			objstore plaintext readonly reconcile recovery segfile sign sstable tlog trust vfs
+			objstore plaintext readonly reconcile recovery reload segfile sign sstable tlog trust vfs
 			witness`,
 		"cmd/scribe-cluster": "certs client config signer",
 		"cmd/scribe-demo":    "client",
 		"cmd/scribe-node": `access archive backup bootstrap certs client clock
 			condition config diag discovery failover httpapi httpserver identity ledger logflow
 			membership merkle node nodeapi objopen objstore quota raft readonly recovery regions
-			segfile sign signer tier tlog transport trust vfs wal witness`,
+			plaintext reload segfile sign signer tier tlog transport trust vfs wal witness`,
 	},
 }
 
@@ -203,7 +204,7 @@ func TestFileAccessGoesThroughVFS(t *testing.T) {
 		"vfs", "internal/base/socket",
 		// These work on the operator's files or on the network, not on a node's data.
 		"cmd", "client", "httpapi", "internal/admin", "internal/security/certs",
-		"internal/storage/objopen", "internal/storage/readonly",
+		"internal/base/reload", "internal/storage/objopen", "internal/storage/readonly",
 		"internal/cluster/discovery/finder_udp.go", "internal/cluster/discovery/sockopt_unix.go",
 	}
 	for _, f := range sourceFiles(t) {

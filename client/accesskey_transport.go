@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -48,11 +49,18 @@ func isPlain(endpoint string) bool {
 	return !strings.EqualFold(host, "localhost") && !net.ParseIP(host).IsLoopback()
 }
 
-// withoutKey removes the access key from a response body. A proxy's error page may echo the
-// request.
-func (d *dispatcher) withoutKey(body []byte) []byte {
+// accessKey returns the access key for the next request, or "".
+func (d *dispatcher) accessKey() string { return cmp.Or(d.renewal.currentKey(false), d.opts.Key) }
+
+// withoutKey removes the access key from the body of the response to req, which may be nil. A
+// proxy's error page may echo the request.
+func (d *dispatcher) withoutKey(body []byte, req *http.Request) []byte {
 	if d.opts.Key == "" {
 		return body
 	}
-	return bytes.ReplaceAll(body, []byte(d.opts.Key), []byte("[key]"))
+	key := d.accessKey()
+	if req != nil { // the key may have been renewed since
+		key = cmp.Or(strings.TrimPrefix(req.Header.Get("Authorization"), "Bearer "), key)
+	}
+	return bytes.ReplaceAll(body, []byte(key), []byte("[key]"))
 }

@@ -54,8 +54,9 @@ func (d *dispatcher) sendRequest(ctx context.Context, endpoint string, r *call) 
 	for name, values := range d.opts.Header {
 		req.Header[name] = values
 	}
-	if d.opts.Key != "" && !r.probe {
-		req.Header.Set("Authorization", "Bearer "+d.opts.Key)
+	accessKey := d.accessKey()
+	if accessKey != "" && !r.probe {
+		req.Header.Set("Authorization", "Bearer "+accessKey)
 	}
 	if d.needsSignature != nil && d.needsSignature() {
 		req.Header.Set("X-Scribe-Signature", "required")
@@ -80,6 +81,9 @@ func (d *dispatcher) sendRequest(ctx context.Context, endpoint string, r *call) 
 	}
 	if err != nil {
 		return nil, withCause(ctx, endpoint, fmt.Errorf("client: %w", err))
+	}
+	if !r.probe {
+		d.renewal.recordStatus(accessKey, resp.StatusCode)
 	}
 	if err := d.observeResponse(endpoint, resp); err != nil && !r.probe {
 		resp.Body.Close()
@@ -114,7 +118,7 @@ func (d *dispatcher) readResponse(endpoint string, r *call, resp *http.Response)
 		return nil, fmt.Errorf("client: reading the response from %s: %w", a.endpoint, err)
 	}
 	if (a.status < 200 || a.status > 299) && a.status != r.status {
-		a.body = d.withoutKey(a.body)
+		a.body = d.withoutKey(a.body, resp.Request)
 		return nil, problemOf(a)
 	}
 	return a, nil

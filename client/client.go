@@ -33,6 +33,9 @@ type Options struct {
 	// sent only to the endpoints: when Key is set, redirects are not followed, even by a custom
 	// HTTPClient.
 	Key string
+	// Credentials supplies an access key and TLS settings that can change while the client runs;
+	// see [CredentialFiles]. Those that it supplies to New take the place of Key and TLS.
+	Credentials CredentialSource
 	// KeyInClear allows sending Key over plain HTTP to other machines. By default, New rejects
 	// plain HTTP endpoints other than loopback with ErrKeyInClear.
 	KeyInClear bool
@@ -131,10 +134,14 @@ func New(endpoints []string, opts Options) (*Client, error) {
 	if len(endpoints) == 0 {
 		endpoints = []string{DefaultEndpoint}
 	}
+	renewal := startRenewal(&opts)
 	if opts.TLS != nil && opts.HTTPClient != nil {
 		return nil, errors.New("client: Options.TLS cannot be combined with Options.HTTPClient; configure TLS in that client's Transport")
 	}
-	c := &Client{dispatcher: dispatcher{opts: opts.withDefaults()}, history: history{pin: opts.Pin}}
+	c := &Client{dispatcher: dispatcher{opts: opts.withDefaults(), renewal: renewal}, history: history{pin: opts.Pin}}
+	if renewal.transport != nil {
+		c.opts.HTTPClient.Transport = renewal.transport
+	}
 	c.trustedKeys = trustedKeys{policy: opts.Policy, history: &c.history, now: c.opts.Now}
 	c.own = ownWrites{history: &c.history, verifiers: c.Verifiers, hasKey: opts.Key != ""}
 	c.limit = accessLimit{d: &c.dispatcher, checkpoints: c, own: &c.own}
@@ -187,7 +194,7 @@ func parseEndpoint(text string) (string, error) {
 
 func (o Options) withDefaults() Options {
 	if o.HTTPClient == nil {
-		o.HTTPClient = newHTTPClient(o.TLS)
+		o.HTTPClient = &http.Client{Transport: newTransport(o.TLS), CheckRedirect: rejectRedirect}
 	}
 	if o.Rounds <= 0 {
 		o.Rounds = 4
@@ -222,8 +229,8 @@ func (o Options) withDefaults() Options {
 
 const dialTimeout = 3 * time.Second
 
-func newHTTPClient(secure *tls.Config) *http.Client {
-	transport := &http.Transport{
+func newTransport(secure *tls.Config) *http.Transport {
+	return &http.Transport{
 		Proxy: http.ProxyFromEnvironment,
 		// A dead host must not use up the attempt.
 		DialContext: (&net.Dialer{Timeout: dialTimeout}).DialContext,
@@ -236,7 +243,6 @@ func newHTTPClient(secure *tls.Config) *http.Client {
 		TLSHandshakeTimeout: 10 * time.Second,
 		TLSClientConfig:     secure.Clone(), // The transport modifies it.
 	}
-	return &http.Client{Transport: transport, CheckRedirect: rejectRedirect}
 }
 
 // CloseIdleConnections closes the connections that no call is using.

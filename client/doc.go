@@ -38,6 +38,7 @@
 // only to the configured endpoints, never over plain HTTP to another machine, and never includes it
 // in an error. A missing or insufficient access key results in an [Error] with
 // [CodeUnauthenticated] or [CodeForbidden]. [Client.AddKey] and related methods manage access keys.
+// With Options.Credentials, a running client follows a rotated access key and renewed certificates.
 //
 // # Verified reads
 //

@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"strings"
 
+	"github.com/scribe-ledger/scribe/internal/base/plaintext"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
@@ -51,9 +52,10 @@ func ReadKey(name string) (string, error) {
 // keyPrefix is the prefix of every access key.
 const keyPrefix = "scribe_"
 
-// cleanKey trims the white space around an access key and reports whether it is well-formed.
+// cleanKey removes the encoding and white space that a file adds to an access key, and reports
+// whether the key is well-formed.
 func cleanKey(text string) (string, bool) {
-	key := strings.TrimSpace(text)
+	key := strings.TrimSpace(plaintext.Decode([]byte(text)))
 	odd := func(r rune) bool { return r <= ' ' || r > '~' }
 	return key, len(key) > len(keyPrefix) && len(key) <= maxKeyBytes && strings.EqualFold(key[:len(keyPrefix)], keyPrefix) &&
 		!strings.ContainsFunc(key, odd)

@@ -164,8 +164,8 @@ func (d *dispatcher) authenticatesAs(key *access.Key) bool {
 
 // sentSecrets returns the parts of the Authorization header that can hold the secret.
 func (d *dispatcher) sentSecrets() []string {
-	if d.opts.Key != "" {
-		return []string{d.opts.Key}
+	if key := d.accessKey(); key != "" {
+		return []string{key}
 	}
 	if name, password, ok := (&http.Request{Header: d.opts.Header}).BasicAuth(); ok {
 		return []string{name, password}
@@ -176,6 +176,9 @@ func (d *dispatcher) sentSecrets() []string {
 // certificateName returns the common name of the client's certificate, or "" if it is not known.
 func (d *dispatcher) certificateName() string {
 	transport, ok := d.opts.HTTPClient.Transport.(*http.Transport)
+	if renewing := d.renewal.transport; renewing != nil {
+		transport, ok = renewing.currentTransport(false).Transport, true
+	}
 	if !ok || transport.TLSClientConfig == nil {
 		return ""
 	}

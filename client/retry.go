@@ -22,6 +22,7 @@ type dispatcher struct {
 	opts      Options
 	endpoints []string      // base URLs without a trailing slash
 	preferred atomic.Uint32 // index of the endpoint that the next call tries first
+	renewal   *renewal
 	routing   routing
 	probes    flightGroup // probes and surveys in progress
 	// needsSignature, if set, reports whether a proof with an unsigned checkpoint would be
@@ -137,7 +138,9 @@ func (d *dispatcher) do(ctx context.Context, r *call) (*response, error) {
 		}
 		switch {
 		case isHandshake(err):
-			failedHandshakes++
+			if !d.renewal.renewTLS() {
+				failedHandshakes++
+			}
 		case errors.Is(err, errHangs):
 			hanging, err = append(hanging, endpoint), cmp.Or(serverErr, err)
 		case errors.Is(err, errUnfit):
@@ -184,6 +187,8 @@ func (d *dispatcher) classifyFailure(ctx context.Context, err error) (again, may
 		switch e.Status {
 		case http.StatusTooManyRequests, http.StatusServiceUnavailable:
 			return true, !e.notApplied()
+		case http.StatusUnauthorized:
+			return d.renewal.awaitNewKey(ctx, d.opts.Sleep), false
 		case http.StatusBadGateway, http.StatusGatewayTimeout: // from a cold read or a proxy
 			return true, !e.notApplied()
 		}

@@ -68,7 +68,7 @@ func (errReader) Read([]byte) (int, error) { return 0, io.ErrUnexpectedEOF }
 func (s *script) client(t *testing.T, endpoints ...string) *Client {
 	t.Helper()
 	c, err := New(endpoints, Options{
-		HTTPClient: &http.Client{Transport: s, CheckRedirect: newHTTPClient(nil).CheckRedirect},
+		HTTPClient: &http.Client{Transport: s, CheckRedirect: Options{}.withDefaults().HTTPClient.CheckRedirect},
 		Sleep: func(ctx context.Context, d time.Duration) error {
 			s.slept = append(s.slept, d)
 			return ctx.Err()

@@ -1792,7 +1792,7 @@ components:
       type: object
       required: [expires]
       properties:
-        expires: {type: string, format: date-time}
+        expires: {type: string, format: date-time, description: 'The earliest expiry of the certificate, its chain and the trusted CAs.'}
         problem: {type: string}
         code: {$ref: '#/components/schemas/Condition'}
         runbook: {type: string}

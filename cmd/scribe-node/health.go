@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/security/certs"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 )
 
@@ -60,7 +61,7 @@ func queryHealth(c config.Config, addr string, environ []string) (string, error)
 		InsecureSkipVerify: true,
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 			wantsCert.Store(true)
-			pair, err := tls.LoadX509KeyPair(cert, key)
+			pair, err := certs.LoadKeyPair(cert, key)
 			return &pair, err
 		},
 	}}

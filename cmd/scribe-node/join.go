@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -32,9 +31,9 @@ type joiner struct {
 	endpoint string     // the member currently in use
 	contacts []*contact // all candidates
 	tries    int
-	tls      *tls.Config // for an https endpoint
-	key      string      // access key; empty for an unprotected ledger
-	inClear  bool        // the key may be sent without TLS
+	tls      client.CredentialSource // for an https endpoint
+	key      string                  // access key; empty for an unprotected ledger
+	inClear  bool                    // the key may be sent without TLS
 	member   client.NewMember
 	instance uint64 // instance ID of the new data directory
 	logger   *slog.Logger
@@ -173,7 +172,7 @@ func (j *joiner) requestJoin(ctx context.Context, as client.NewMember) (client.M
 	}
 	// The client follows no redirects. It makes one round, because joinCluster does the backoff and
 	// logging.
-	c, err := client.New([]string{j.endpoint}, client.Options{Rounds: 1, AttemptTimeout: joinTimeout, TLS: j.tls, Key: j.key,
+	c, err := client.New([]string{j.endpoint}, client.Options{Rounds: 1, AttemptTimeout: joinTimeout, Credentials: j.tls, Key: j.key,
 		KeyInClear: j.inClear})
 	if err != nil {
 		return client.Membership{}, err

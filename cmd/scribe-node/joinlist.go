@@ -49,7 +49,7 @@ type contact struct {
 
 func joinContacts(c config.Config, own ...string) (contacts []*contact, err error) {
 	o := client.Options{Rounds: 1, AttemptTimeout: statusTimeout, KeyInClear: c.Cluster.JoinKeyClear}
-	if o.TLS, err = joinTLS(c); err != nil {
+	if o.Credentials, err = joinTLS(c); err != nil {
 		return nil, err
 	}
 	if o.Key, err = joinKey(c.Cluster); err != nil {

@@ -6,22 +6,21 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"os"
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/internal/base/condition"
+	"github.com/scribe-ledger/scribe/internal/base/reload"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/certs"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 )
-
-// certificateInterval is the time between checks of the certificate files.
-const certificateInterval = time.Second
 
 // protection holds the process's TLS, access key and audit state.
 type protection struct {
@@ -114,6 +113,11 @@ func (p *process) setUpProtection(http, raft net.Listener) (err error) {
 	if p.access.firstKey, err = adminKey(p.config); err != nil {
 		return err
 	}
+	if file := os.Getenv("SSL_CERT_FILE"); file != "" {
+		if err := certs.CheckSystemBundle(file); err != nil {
+			p.logs.Warn("not all CAs in SSL_CERT_FILE are trusted for the object store and witnesses", "error", err)
+		}
+	}
 	if p.config.TLS.On() {
 		opt := serverOptions(p.config.TLS)
 		opt.Logger = p.logs.Logger
@@ -129,10 +133,10 @@ func (p *process) setUpProtection(http, raft net.Listener) (err error) {
 			return err
 		}
 		p.access.members = members
-		watches.Go(func() { members.Watch(ctx, certificateInterval) })
+		watches.Go(func() { members.Watch(ctx, reload.Interval) })
 	}
 	if server := p.access.server; server != nil {
-		watches.Go(func() { server.Watch(ctx, certificateInterval) })
+		watches.Go(func() { server.Watch(ctx, reload.Interval) })
 	}
 	p.access.exposure = exposure{http: http, raft: raft, encrypted: p.config.TLS.On(), clientCerts: p.config.TLS.ClientCAFile != "",
 		clusterTLS: p.config.Cluster.TLS, isProtected: p.isProtected}
@@ -160,11 +164,11 @@ func (a *protection) metrics() []prometheus.Collector {
 	}
 	if a.server != nil {
 		expires("scribe_tls_certificate_expires_timestamp_seconds",
-			"Expiry time of the HTTP API's certificate, in seconds since the Unix epoch.", a.server)
+			"Earliest expiry of the HTTP API's certificate and CAs, in seconds since the Unix epoch.", a.server)
 	}
 	if a.members != nil && !a.members.SecretAlone() {
 		expires("scribe_cluster_certificate_expires_timestamp_seconds",
-			"Expiry time of the certificate presented to other members, in seconds since the Unix epoch.", a.members.Server)
+			"Earliest expiry of the certificate and CAs used between members, in seconds since the Unix epoch.", a.members.Server)
 	}
 	return all
 }
@@ -200,23 +204,19 @@ func (p *process) apiURL(addr string) string {
 	return "http://" + addr
 }
 
-// joinTLS returns the TLS configuration for join requests, or nil if no endpoint uses https. The
-// node presents its own certificate on request.
-func joinTLS(c config.Config) (*tls.Config, error) {
+// joinTLS returns the source of the TLS configuration for join requests, which is empty if no
+// endpoint uses https. The node presents its own certificate on request. A join can wait for long,
+// so the source follows the files.
+func joinTLS(c config.Config) (source client.CredentialSource, err error) {
 	if !slices.ContainsFunc(joinEndpoints(c), func(url string) bool { return strings.HasPrefix(url, "https://") }) {
-		return nil, nil
+		return source, nil
 	}
-	secure, err := certs.ClientConfig(certs.Files{CA: c.Cluster.TLSCAFile})
-	if err != nil {
-		return nil, fileSettingError(err, "tls.cert_file", "tls.key_file", "cluster.tls_ca_file")
+	b, err := certs.ReadBundle(certs.Files{CA: c.Cluster.TLSCAFile, Cert: c.TLS.CertFile, Key: c.TLS.KeyFile})
+	if err == nil {
+		b.AnyUse = true
+		var secure *reload.Value[certs.Bundle, *tls.Config]
+		secure, err = reload.NewValue(b, b.Reread, certs.Bundle.Config, nil)
+		source.TLS = secure.Get
 	}
-	if !c.TLS.On() {
-		return secure, nil
-	}
-	own, err := tls.LoadX509KeyPair(c.TLS.CertFile, c.TLS.KeyFile)
-	if err != nil {
-		return nil, &config.Error{Source: "configuration", Key: "tls.cert_file", Problem: err.Error()}
-	}
-	secure.Certificates = []tls.Certificate{own}
-	return secure, nil
+	return source, fileSettingError(err, "tls.cert_file", "tls.key_file", "cluster.tls_ca_file")
 }

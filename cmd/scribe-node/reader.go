@@ -56,6 +56,7 @@ func serveArchive(c config.Config, stderr *logflow.Queue) error {
 	if p.tier, err = openTier(p.config, logs.Logger, p.registry); err != nil {
 		return err
 	}
+	p.followStoreCredentials(p.config.Tier)
 	p.serveHTTP(listener)
 	if err = p.runReader(listener.Addr().String()); errors.Is(err, errStop) {
 		err = nil

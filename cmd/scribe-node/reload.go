@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 
+	"github.com/scribe-ledger/scribe/internal/base/diag"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/internal/storage/objopen"
 )
@@ -21,8 +22,23 @@ func (p *process) reloadSettings() {
 	effective.Log.Level = c.Log.Level
 	effective.Tier.S3.AccessKeyID, effective.Tier.S3.SecretAccessKey = c.Tier.S3.AccessKeyID, c.Tier.S3.SecretAccessKey
 	p.logs.recordSettings(effective)
-	if p.tier != nil {
-		objopen.RenewCredentials(p.tier.store, c.Tier)
-	}
+	p.followStoreCredentials(c.Tier)
 	p.logs.Info("reloaded", "log_level", c.Log.Level, "was", p.config.Log.Level)
+}
+
+// followStoreCredentials gives the object store the credentials in t, and logs later changes to
+// their files.
+func (p *process) followStoreCredentials(t config.Tier) {
+	if p.tier == nil {
+		return
+	}
+	objopen.RenewCredentials(p.tier.store, t, func(secrets []string, err error) {
+		if err != nil {
+			p.logs.Error("cannot use the new object store credentials; keeping the current ones", "error", err)
+			return
+		}
+		// Naming the configured secrets again keeps frequent renewals from displacing them.
+		p.logs.recent.AddSecrets(append(secrets, p.config.Secrets(os.Environ(), diag.ReadSecrets)...))
+		p.logs.Info("loaded object store credentials")
+	})
 }

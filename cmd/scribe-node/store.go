@@ -85,6 +85,7 @@ func (p *process) openStore() error {
 		return err
 	}
 	if p.tier, err = openTier(p.config, p.logs.Logger, p.registry); err == nil && p.tier != nil {
+		p.followStoreCredentials(p.config.Tier)
 		p.tier.backup, p.tier.moved = backup, moved
 		p.tier.claimed = p.rememberClaim
 		// findStore already reported any relevant error

@@ -8,6 +8,7 @@ import (
 	"os"
 	"runtime"
 
+	"github.com/scribe-ledger/scribe/internal/base/plaintext"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/witness"
@@ -91,5 +92,8 @@ func readPolicy(file string) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot be read: %w", errors.Unwrap(err))
 	}
-	return b, nil
+	if len(b) > witness.MaxPolicyBytes {
+		return b, nil // decoding could shorten it below the limit, which the parser reports
+	}
+	return []byte(plaintext.Decode(b)), nil
 }

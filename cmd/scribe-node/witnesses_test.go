@@ -19,6 +19,7 @@ func TestPolicyIsCheckedAtStartup(t *testing.T) {
 		want string // empty for a valid policy
 	}{
 		"good":        {"quorum none\n", 0o644, ""},
+		"Windows":     {"\ufeffquorum none\r\n", 0o644, ""},
 		"writable":    {"quorum none\n", 0o664, "can be changed by others (mode 0664)"},
 		"no quorum":   {"# nothing\n", 0o600, "no quorum: witness.policy_file: the policy has no quorum line"},
 		"a bad line":  {"\nquorum all\n", 0o600, `a bad line:2: witness.policy_file: no earlier line defines the witness or group "all"`},

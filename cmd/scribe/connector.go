@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/base/plaintext"
 	"github.com/scribe-ledger/scribe/internal/security/certs"
 )
 
@@ -43,7 +45,10 @@ type connector struct {
 type target struct {
 	endpoints []string // empty means the client's default
 	files     certs.Files
+	bundle    *certs.Bundle // the contents of files; cached by readBundle
 	key       string
+	keyFile   string     // the file that key was read from, if a flag or variable names one
+	keySaved  bool       // key is from the saved login
 	inClear   bool       // allow sending the access key without TLS
 	saved     savedLogin // the saved login, or the zero value if it does not cover the endpoints
 }
@@ -65,7 +70,7 @@ func (cn *connector) resolveTarget() (*target, error) {
 	if len(r.endpoints) == 0 || saved.coversEndpoints(r.endpoints) {
 		r.saved = saved
 		r.inClear = r.inClear || saved.KeyInClear
-		r.key = cmp.Or(r.key, saved.Key)
+		r.key, r.keySaved = cmp.Or(r.key, saved.Key), r.key == ""
 		if len(r.endpoints) == 0 {
 			r.endpoints = saved.Endpoints
 		}
@@ -111,36 +116,38 @@ func (cn *connector) explicitTarget() (*target, error) {
 		r.endpoints = strings.Split(text, ",")
 	}
 	var err error
-	r.key, err = cn.explicitKey()
+	r.key, r.keyFile, err = cn.explicitKey()
 	return r, err
 }
 
-// explicitKey returns the access key from a flag or an environment variable.
-func (cn *connector) explicitKey() (string, error) {
-	from, key := cn.keyFrom, cn.connectionEnv(keyEnv)
+// explicitKey returns the access key from a flag or an environment variable, and the file that
+// holds it, if any.
+func (cn *connector) explicitKey() (key, file string, err error) {
+	from, key := cn.keyFrom, plaintext.Decode([]byte(cn.connectionEnv(keyEnv)))
 	if from == "" {
 		from = cn.connectionEnv(keyFromEnv)
 		if from != "" && key != "" {
-			return "", &usageError{keyEnv + " and " + keyFromEnv + " are both set; set only one of them"}
+			return "", "", &usageError{keyEnv + " and " + keyFromEnv + " are both set; set only one of them"}
 		}
 	}
 	switch from {
 	case "":
 		if words := strings.Fields(key); key != "" && (len(words) != 1 || !strings.HasPrefix(strings.ToLower(words[0]), "scribe_")) {
-			return "", &usageError{keyEnv + " must be the access key itself, a single word that starts with scribe_; to name a key file, use " + keyFromEnv}
+			return "", "", &usageError{keyEnv + " must be the access key itself, a single word that starts with scribe_; to name a key file, use " + keyFromEnv}
 		}
-		return key, nil
+		return key, "", nil
 	case "-":
 		b, err := readInterruptibly(cn.env.interrupted, func() ([]byte, error) { return io.ReadAll(io.LimitReader(cn.env.stdin, 4096)) })
 		if err == nil && !cn.env.isTerminal(cn.env.stdin) {
 			cn.env.stdin = consumedStdin{}
 		}
-		if err == nil && strings.TrimSpace(string(b)) == "" {
+		if key = plaintext.Decode(b); err == nil && strings.TrimSpace(key) == "" {
 			err = errors.New("no access key on standard input")
 		}
-		return string(b), err
+		return key, "", err
 	}
-	return readInterruptibly(cn.env.interrupted, func() (string, error) { return client.ReadKey(from) })
+	key, err = readInterruptibly(cn.env.interrupted, func() (string, error) { return client.ReadKey(from) })
+	return key, from, err
 }
 
 // consumedStdin replaces standard input after the access key has been read from it. Otherwise its
@@ -154,7 +161,8 @@ func (consumedStdin) Read([]byte) (int, error) {
 // clientOptions adds the access key and TLS settings to o.
 func (r *target) clientOptions(o client.Options) (client.Options, error) {
 	o.Key, o.KeyInClear = r.key, r.inClear
-	if (r.files.Cert == "") != (r.files.Key == "") {
+	// A renewed certificate may belong to the TLS key of the login.
+	if (r.files.Cert == "") != (r.files.Key == "") && (r.files.Cert == "" || r.saved.CertKey == "") {
 		return o, &usageError{"--cert-file and --key-file (" + certFileEnv + ", " + keyFileEnv + ") must be given together; " +
 			"to give an access key, use --key-from"}
 	}
@@ -165,21 +173,34 @@ func (r *target) clientOptions(o client.Options) (client.Options, error) {
 		return o, &usageError{"--ca-file, --cert-file and their variables require TLS, but an endpoint starts with " +
 			"http://; use https://, or omit them"}
 	}
-	var err error
-	if o.TLS, err = certs.ClientConfig(r.files); err != nil {
-		return o, err
-	}
-	saved, err := r.saved.tlsConfig()
+	explicit, err := r.readBundle()
 	if err != nil {
 		return o, err
 	}
-	if r.files.CA == "" {
-		o.TLS.RootCAs = saved.RootCAs
+	o.TLS, err = r.tlsConfig(r.saved.completeBundle(explicit))
+	return o, err
+}
+
+// readBundle returns the TLS files that flags and variables name. It reads them only once, because
+// they may be pipes.
+func (r *target) readBundle() (certs.Bundle, error) {
+	if r.bundle == nil {
+		b, err := certs.ReadBundle(r.files)
+		if err != nil {
+			return b, err
+		}
+		r.bundle = &b
 	}
-	if r.files.Cert == "" {
-		o.TLS.Certificates = saved.Certificates
+	return *r.bundle, nil
+}
+
+// tlsConfig validates a bundle, and adds the remedy if the fault is in the saved login.
+func (r *target) tlsConfig(b certs.Bundle) (*tls.Config, error) {
+	config, err := b.Config()
+	if wrong, ok := errors.AsType[*certs.Error](err); ok && wrong.File == r.saved.file {
+		err = fmt.Errorf("%w; run scribe login again", err)
 	}
-	return o, nil
+	return config, err
 }
 
 func isPlainHTTP(endpoint string) bool {
@@ -193,6 +214,13 @@ func (cn *connector) newClient(o client.Options) (*client.Client, error) {
 		return nil, err
 	}
 	if o, err = r.clientOptions(o); err != nil {
+		return nil, err
+	}
+	if o.Credentials, err = r.followCredentials(o.TLS != nil, func(err error) {
+		if err != nil {
+			fmt.Fprintf(cn.env.stderr, "scribe: warning: keeping the current credentials: %s\n", humanize.Line(err.Error()))
+		}
+	}); err != nil {
 		return nil, err
 	}
 	o.Measure = true
@@ -216,16 +244,25 @@ func (cn *connector) newClient(o client.Options) (*client.Client, error) {
 // selectLogin returns the context named by --context or its environment variable. Without a
 // context, it returns the saved login. It is an error to give endpoints that are not in the
 // context. The exception is that --endpoint overrides a context named by the environment variable.
-func (cn *connector) selectLogin(r *target) (savedLogin, error) {
+//
+// Endpoints that override a login also do so if it cannot be read.
+func (cn *connector) selectLogin(r *target) (l savedLogin, err error) {
 	name := cmp.Or(cn.contexts.contextName, cn.env.getenv(contextEnv))
+	isOverridden := len(r.endpoints) > 0
 	if name == "" {
-		l, err := cn.contexts.readLogin()
-		r.addSchemes(l)
-		return l, err
+		l, err = cn.contexts.readLogin()
+	} else {
+		l, err = cn.contexts.readContext(name)
+		isOverridden = cn.contexts.contextName == "" && cn.endpoint != ""
 	}
-	l, err := cn.contexts.readContext(name)
 	r.addSchemes(l)
-	if err == nil && !l.coversEndpoints(r.endpoints) && (cn.contexts.contextName != "" || cn.endpoint == "") {
+	switch {
+	case err != nil && isOverridden:
+		if r.key == "" && r.files.Cert == "" { // the login may have held the only credentials
+			fmt.Fprintf(cn.env.stderr, "scribe: warning: %s\n", humanize.Line(err.Error()))
+		}
+		return savedLogin{}, nil
+	case err == nil && name != "" && !isOverridden && !l.coversEndpoints(r.endpoints):
 		err = &usageError{"--endpoint or " + endpointEnv + " names a node that the context " + name + " does not include; use only one of the two"}
 	}
 	return l, err

@@ -12,6 +12,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/base/reload"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
@@ -166,22 +167,24 @@ func (kc *keyAddCmd) addForCertificate(ctx context.Context, c *client.Client) er
 
 // keyRotateCmd implements scribe key rotate.
 type keyRotateCmd struct {
-	env *environment
-	out *printer
+	conn *connector
+	env  *environment
+	out  *printer
 
 	overlap string
 	to      keyDestination
 }
 
 func newKeyRotateCommand(run *runner, env *environment, out *printer) *cobra.Command {
-	kc := &keyRotateCmd{env: env, out: out}
+	kc := &keyRotateCmd{conn: run.conn, env: env, out: out}
 	kc.to.replaces = true
 	cmd := &cobra.Command{
 		Use:   "rotate NAME",
 		Short: "Replace the secret of an access key and print it once",
 		Long: `Rotate prints a new secret for the access key, which keeps its name, role and
 prefixes. The previous secret stays valid for the overlap period, so that its
-users can switch.`,
+users can switch. If the file given with --to holds the admin key of the saved
+login, the login gets the new secret too.`,
 		Example: `  scribe key rotate orders
   scribe key rotate orders --overlap 0s --to orders.key`,
 		Args: cobra.ExactArgs(1),
@@ -196,8 +199,23 @@ func (kc *keyRotateCmd) run(ctx context.Context, c *client.Client, args []string
 	if err != nil {
 		return err
 	}
+	at, err := kc.conn.resolveTarget()
+	if err != nil {
+		return err
+	}
+	holdsLoginKey := false
+	if kc.to.file != "" && at.saved.Key != "" && !reload.IsStream(kc.to.file) {
+		previous, _ := client.ReadKey(kc.to.file) // the file need not exist
+		holdsLoginKey = previous == at.saved.Key
+	}
 	return issueKey(kc.env, kc.out, kc.to, func(secret string) (client.AccessKey, string, error) {
 		r, err := c.RotateKey(ctx, args[0], secret, wait)
+		// If the wrong key was named, the login may be the last copy of an admin key.
+		if err == nil && holdsLoginKey && r.Role == string(access.Admin) {
+			if err := kc.conn.contexts.replaceKey(at.saved, secret); err != nil {
+				fmt.Fprintf(kc.env.stderr, "scribe: warning: cannot update the saved login: %v; run scribe login again\n", err)
+			}
+		}
 		return r.AccessKey, describePermissions(r.AccessKey) + "; the one before ends " + formatTime(r.PreviousExpires, "now"), err
 	})
 }

@@ -73,7 +73,13 @@ func (g *protectedServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case rotate:
 		wait, _ := time.ParseDuration(k.Overlap)
 		err = g.apply(g.table.Rotate(name, k.Hash, time.Now().Add(wait), time.Now()))
-		response = map[string]any{"name": name, "role": "writer", "previous_expires": time.Now().Add(wait)}
+		role := access.Writer
+		for _, k := range g.table.Keys() {
+			if k.Name == name {
+				role = k.Role
+			}
+		}
+		response = map[string]any{"name": name, "role": role, "previous_expires": time.Now().Add(wait)}
 	case r.Method == http.MethodPost:
 		if k.Hash != (access.Hash{}) {
 			k.Secrets = []access.Secret{{SHA256: k.Hash}}

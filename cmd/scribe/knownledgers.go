@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/scribe-ledger/scribe/internal/base/plaintext"
 	"github.com/scribe-ledger/scribe/internal/security/trust"
 	"github.com/scribe-ledger/scribe/sign"
 )
@@ -101,7 +102,7 @@ func (k knownLedgers) readAddresses() (list []knownAddress, err error) {
 		return nil, nil
 	}
 	if err == nil {
-		if err = json.Unmarshal(b, &list); err != nil {
+		if err = json.Unmarshal([]byte(plaintext.Decode(b)), &list); err != nil {
 			err = fmt.Errorf("%s: %w; remove it", k.path(addressesFile), err)
 		}
 	}

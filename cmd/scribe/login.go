@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -17,6 +16,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/plaintext"
+	"github.com/scribe-ledger/scribe/internal/base/reload"
 	"github.com/scribe-ledger/scribe/internal/security/certs"
 )
 
@@ -30,6 +31,9 @@ type savedLogin struct {
 	CertKey    string   `json:"cert_key,omitempty"`
 	Key        string   `json:"key,omitempty"`
 	KeyInClear bool     `json:"key_in_clear,omitempty"`
+	// CertFile and CertKeyFile are the files that Cert and CertKey were copied from.
+	CertFile    string `json:"cert_file,omitempty"`
+	CertKeyFile string `json:"cert_key_file,omitempty"`
 
 	file string
 }
@@ -54,12 +58,29 @@ func normalizeURL(endpoint string) string {
 // hasTLS reports whether the login has a CA or a client certificate.
 func (l *savedLogin) hasTLS() bool { return l.CA != "" || l.Cert != "" }
 
-func (l *savedLogin) tlsConfig() (*tls.Config, error) {
-	config, err := certs.Bundle{Name: l.file, CA: []byte(l.CA), Cert: []byte(l.Cert), Key: []byte(l.CertKey)}.Config()
-	if err != nil {
-		err = fmt.Errorf("%w; run scribe login again", err)
+// completeBundle returns b with each missing part taken from the login. Parts that b overrides are
+// never validated, so they may have expired.
+func (l *savedLogin) completeBundle(b certs.Bundle) certs.Bundle {
+	if b.Names.CA == "" && l.CA != "" {
+		b.Names.CA, b.CA = l.file, l.CA
 	}
-	return config, err
+	if b.Names.Cert == "" && l.Cert != "" {
+		b.Names.Cert, b.Cert = l.file, l.Cert
+		if renewed, ok := l.findRenewedCertificate(); ok {
+			b.Cert, b.Names.Key, b.Key = renewed.Cert, l.file, renewed.Key
+		}
+	}
+	if b.Names.Key == "" && b.Names.Cert != "" {
+		b.Names.Key, b.Key = l.file, l.CertKey
+	}
+	return b
+}
+
+// findRenewedCertificate returns the files that the login's certificate was copied from, if they
+// now hold its successor. Any other contents may be meant for another ledger.
+func (l *savedLogin) findRenewedCertificate() (certs.Bundle, bool) {
+	b, err := certs.Bundle{Names: certs.Files{Cert: l.CertFile, Key: l.CertKeyFile}}.Reread()
+	return b, err == nil && b.Renews(l.Cert)
 }
 
 // readLogin returns the saved login, or the zero value if there is none.
@@ -91,7 +112,7 @@ func readLoginFile(name, remedy string) (savedLogin, error) {
 	if err != nil {
 		return wrong("cannot be read: " + err.Error())
 	}
-	if json.Unmarshal(b, &l) != nil || len(l.Endpoints) == 0 { // the JSON error could reveal part of a secret
+	if json.Unmarshal([]byte(plaintext.Decode(b)), &l) != nil || len(l.Endpoints) == 0 { // the JSON error could reveal part of a secret
 		return wrong("is corrupt")
 	}
 	return l, nil
@@ -108,7 +129,8 @@ is given; an unprotected ledger needs none. The settings are saved in one file
 in your configuration directory, with mode 0600.
 
 Flags and environment variables override the saved settings. The saved
-credentials are sent only to the saved URLs, so list every node that you use.`,
+credentials are sent only to the saved URLs, so list every node that you use.
+A client certificate that is renewed in the same files replaces the saved one.`,
 		Example: `  scribe login 127.0.0.1:8001
   scribe login https://10.0.0.1:8001,https://10.0.0.2:8001 --ca-file certs/ca.pem
   scribe login https://ledger.example.com --key-from alice.key
@@ -182,29 +204,40 @@ func (lf *loginFlow) logIn(ctx context.Context, l savedLogin, r *target) error {
 	for _, e := range r.endpoints {
 		l.Endpoints = append(l.Endpoints, normalizeURL(e))
 	}
-	for _, f := range []struct {
-		name string
-		to   *string
-	}{{r.files.CA, &l.CA}, {r.files.Cert, &l.Cert}, {r.files.Key, &l.CertKey}} {
-		if f.name == "" {
-			continue
-		}
-		b, err := os.ReadFile(f.name)
-		if err != nil {
-			return err
-		}
-		*f.to = string(b)
-	}
-	if err = lf.contexts.writeLogin(l, l.file); err == nil && lf.contexts.isInUse(l.Name) {
-		err = lf.contexts.writeLogin(l, lf.contexts.loginFile)
-	}
+	b, err := r.readBundle()
 	if err != nil {
+		return err
+	}
+	l.CA, l.Cert, l.CertKey = plaintext.Decode([]byte(b.CA)), plaintext.Decode([]byte(b.Cert)), plaintext.Decode([]byte(b.Key))
+	if l.Cert != "" && !reload.IsStream(r.files.Cert) && !reload.IsStream(r.files.Key) {
+		l.CertFile, _ = filepath.Abs(r.files.Cert) // without a path, only the copy is used
+		l.CertKeyFile, _ = filepath.Abs(r.files.Key)
+	}
+	if err := lf.contexts.saveLogin(l); err != nil {
 		return err
 	}
 	return lf.out.printResult(struct {
 		Endpoints []string `json:"endpoints"`
 		File      string   `json:"file"`
 	}{l.Endpoints, l.file}, "%s: kept in %s", strings.Join(l.Endpoints, ", "), l.file)
+}
+
+// saveLogin writes a login to its file, and also to the login file if it is the context in use.
+func (cs *contextStore) saveLogin(l savedLogin) error {
+	err := cs.writeLogin(l, l.file)
+	if err == nil && l.file != cs.loginFile && cs.isInUse(l.Name) {
+		err = cs.writeLogin(l, cs.loginFile)
+	}
+	return err
+}
+
+// replaceKey gives the login l a new access key, and also the context that it is a copy of.
+func (cs *contextStore) replaceKey(l savedLogin, key string) error {
+	if named, err := cs.readContext(l.Name); err == nil && named.Key == l.Key && slices.Equal(named.Endpoints, l.Endpoints) {
+		l = named
+	}
+	l.Key = key
+	return cs.saveLogin(l)
 }
 
 func (cs *contextStore) writeLogin(l savedLogin, file string) error {

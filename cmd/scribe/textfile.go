@@ -34,13 +34,13 @@ func readText(name string, limit int) (string, error) {
 	return text, nil
 }
 
-// plainText applies plaintext.Decode. It leaves b unchanged if b exceeds limit, so that the parser
-// still rejects truncated text as too long.
+// plainText applies plaintext.DecodeLines. It leaves b unchanged if b exceeds limit, so that the
+// parser still rejects truncated text as too long.
 func plainText(b []byte, limit int) string {
 	if len(b) > limit {
 		return string(b)
 	}
-	return plaintext.Decode(b)
+	return plaintext.DecodeLines(b)
 }
 
 // writeFile atomically replaces a file with one that only its owner can read.

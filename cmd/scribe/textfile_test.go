@@ -29,10 +29,12 @@ func TestFilesSavedOnWindows(t *testing.T) {
 		}
 	}
 	for name, saved := range map[string]func(string) string{
-		"CRLF":     crlf,
-		"BOM":      func(text string) string { return "\ufeff" + text },
-		"UTF-16LE": wide(binary.LittleEndian),
-		"UTF-16BE": wide(binary.BigEndian),
+		"CRLF":             crlf,
+		"BOM":              func(text string) string { return "\ufeff" + text },
+		"no final newline": func(text string) string { return strings.TrimSuffix(text, "\n") },
+		"blank last line":  func(text string) string { return text + "\r\n" },
+		"UTF-16LE":         wide(binary.LittleEndian),
+		"UTF-16BE":         wide(binary.BigEndian),
 	} {
 		t.Run(name, func(t *testing.T) {
 			l, c, file := newSignedCLI(t)

@@ -51,14 +51,21 @@ func NewRecorder() *Recorder {
 // Metric returns the counter of dropped lines. The caller must register it.
 func (r *Recorder) Metric() prometheus.Collector { return r.dropped }
 
-// Configure replaces the recorded settings and adds secrets to scrub. Earlier secrets are kept
-// because they may still be valid.
+// Configure replaces the recorded settings and calls AddSecrets.
 func (r *Recorder) Configure(settings string, secrets []string) {
+	r.AddSecrets(secrets)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.settings = settings
+}
+
+// AddSecrets adds secrets to scrub. Earlier secrets are kept because they may still be valid.
+func (r *Recorder) AddSecrets(secrets []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	older := slices.DeleteFunc(r.secrets, func(s string) bool { return slices.Contains(secrets, s) })
 	r.secrets = slices.Concat(secrets, older[:min(len(older), maxSecrets)])
-	r.settings, r.scrubber = settings, NewScrubber(r.secrets)
+	r.scrubber = NewScrubber(r.secrets)
 }
 
 // Write stores one log line, dropping the oldest lines if necessary. It never fails.

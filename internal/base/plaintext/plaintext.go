@@ -7,8 +7,11 @@ import (
 	"unicode/utf16"
 )
 
-// Decode normalizes text written by Windows shells and editors: it decodes UTF-16, removes a
-// byte-order mark and converts CRLF to LF.
+const byteOrderMark = "\ufeff"
+
+// Decode normalizes text written by Windows shells and editors: it decodes UTF-16 and converts CRLF
+// to LF. It removes a byte-order mark from the start of every line, because joined files keep
+// theirs.
 func Decode(b []byte) string {
 	text := string(b)
 	for _, order := range []binary.ByteOrder{binary.LittleEndian, binary.BigEndian} {
@@ -20,5 +23,16 @@ func Decode(b []byte) string {
 			text = string(utf16.Decode(units))
 		}
 	}
-	return strings.ReplaceAll(strings.TrimPrefix(text, "\ufeff"), "\r\n", "\n")
+	text = strings.ReplaceAll(strings.TrimPrefix(text, byteOrderMark), "\n"+byteOrderMark, "\n")
+	return strings.ReplaceAll(text, "\r\n", "\n")
+}
+
+// DecodeLines is like Decode for formats in which every line is terminated, such as signed notes.
+// Unless the result is empty, it ends with exactly one newline.
+func DecodeLines(b []byte) string {
+	text := strings.TrimRight(Decode(b), "\r\n")
+	if text == "" {
+		return ""
+	}
+	return text + "\n"
 }

@@ -67,7 +67,7 @@ func OpenAuthority(dir string, now time.Time) (*Authority, error) {
 	if err != nil {
 		return nil, err
 	}
-	m, err := f.parseContents(&c, x509.ExtKeyUsageAny, now)
+	m, err := f.parseContents(c, x509.ExtKeyUsageAny, now)
 	if err != nil {
 		return nil, err
 	}

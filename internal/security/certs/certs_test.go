@@ -314,7 +314,7 @@ func TestIssue(t *testing.T) {
 	if _, err := i.ca.Issue(Node, "node", []string{"h"}, day, now, false); err == nil || !strings.Contains(err.Error(), "--overwrite") {
 		t.Errorf("files that are there: %v", err)
 	}
-	if after, err := f.readAll(); err != nil || !bytes.Equal(after.cert, c.cert) || !bytes.Equal(after.key, c.key) {
+	if after, err := f.readAll(); err != nil || after.cert != c.cert || after.key != c.key {
 		t.Errorf("a rejected command changed the files (%v)", err)
 	}
 	if expires, err := i.ca.Issue(Client, "long", nil, 9999*day, now, false); err != nil || !expires.Equal(i.ca.cert.NotAfter) {

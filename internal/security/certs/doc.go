@@ -5,6 +5,9 @@
 // readable by others, yields a one-line *Error. A running server keeps its current certificate
 // until valid files are in place, and never falls back to plaintext.
 //
+// A Bundle is the client's side. Every PEM file is read completely: a block that cannot be used is
+// an error.
+//
 // Members authenticates connections between cluster members, by the member that a certificate names
 // or by a shared secret, before the caller sees any data.
 //

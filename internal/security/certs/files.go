@@ -1,12 +1,9 @@
 package certs
 
 import (
-	"bytes"
 	"crypto"
-	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"io"
@@ -14,7 +11,6 @@ import (
 	"os"
 	"runtime"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -52,18 +48,17 @@ func (e *Error) Error() string { return e.File + " " + e.Problem }
 const maxFileBytes = 4 << 20
 
 // contents holds the bytes of all Files.
-type contents struct{ cert, key, ca, secret []byte }
+type contents struct{ cert, key, ca, secret string }
 
-func (c *contents) sum() [sha256.Size]byte {
-	return sha256.Sum256(bytes.Join([][]byte{c.cert, c.key, c.ca, c.secret}, []byte{0}))
+// A filePart names one of the Files and the variable that receives its contents.
+type filePart struct {
+	part Part
+	name string
+	to   *string
 }
 
 func (f Files) readAll() (c contents, err error) {
-	for _, part := range []struct {
-		part Part
-		name string
-		to   *[]byte
-	}{{Cert, f.Cert, &c.cert}, {Key, f.Key, &c.key}, {CA, f.CA, &c.ca}, {Secret, f.Secret, &c.secret}} {
+	for _, part := range []filePart{{Cert, f.Cert, &c.cert}, {Key, f.Key, &c.key}, {CA, f.CA, &c.ca}, {Secret, f.Secret, &c.secret}} {
 		if part.name == "" {
 			continue
 		}
@@ -74,36 +69,36 @@ func (f Files) readAll() (c contents, err error) {
 	return c, nil
 }
 
-func readFile(part Part, name string) ([]byte, error) {
+func readFile(part Part, name string) (string, error) {
 	wrong := func(problem string) error { return &Error{Part: part, File: name, Problem: problem} }
 	f, err := os.Open(name)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, wrong("does not exist")
+		return "", wrong("does not exist")
 	}
 	if err != nil {
-		return nil, wrong("cannot be read: " + reasonOf(err))
+		return "", wrong("cannot be read: " + reasonOf(err))
 	}
 	defer f.Close()
 	info, err := f.Stat()
 	switch {
 	case err != nil:
-		return nil, wrong("cannot be read: " + reasonOf(err))
+		return "", wrong("cannot be read: " + reasonOf(err))
 	case info.IsDir():
-		return nil, wrong("is a directory")
+		return "", wrong("is a directory")
 	// A key may be group-readable, as secret stores mount it, but not group-writable.
 	case (part == Key || part == Secret) && runtime.GOOS != "windows" && info.Mode().Perm()&0o027 != 0:
 		what := map[Part]string{Key: "private key", Secret: "secret"}[part]
-		return nil, wrong(fmt.Sprintf("is a %s that others can read or change (mode %04o): run chmod 600 on it, and replace it "+
+		return "", wrong(fmt.Sprintf("is a %s that others can read or change (mode %04o): run chmod 600 on it, and replace it "+
 			"if it may have been read", what, info.Mode().Perm()))
 	}
 	b, err := io.ReadAll(io.LimitReader(f, maxFileBytes+1))
 	if err != nil {
-		return nil, wrong("cannot be read: " + reasonOf(err))
+		return "", wrong("cannot be read: " + reasonOf(err))
 	}
 	if len(b) > maxFileBytes {
-		return nil, wrong("is too large to be a PEM file")
+		return "", wrong("is too large to be a PEM file")
 	}
-	return b, nil
+	return string(b), nil
 }
 
 // reasonOf strips the path from err, because Error already names the file.
@@ -120,21 +115,19 @@ type material struct {
 	certificate tls.Certificate
 	cas         *x509.CertPool // may be nil
 	secrets     []secret
-	expires     time.Time // earliest expiry in the chain
+	expiries    []expiry // earliest first; not empty if there is a certificate
 }
 
 // parseContents validates the contents of f. The certificate must be valid now and permit use.
-func (f Files) parseContents(c *contents, use x509.ExtKeyUsage, now time.Time) (*material, error) {
+func (f Files) parseContents(c contents, use x509.ExtKeyUsage, now time.Time) (*material, error) {
 	m := &material{}
+	var cas []*x509.Certificate
 	if f.CA != "" {
-		cas, err := parseCertificates(CA, f.CA, c.ca)
-		if err != nil {
+		var err error
+		if cas, err = parseCertificates(CA, f.CA, c.ca); err != nil {
 			return nil, err
 		}
-		m.cas = x509.NewCertPool()
-		for _, ca := range cas {
-			m.cas.AddCert(ca)
-		}
+		m.cas = poolOf(cas)
 	}
 	if f.Secret != "" {
 		var problem string
@@ -149,26 +142,31 @@ func (f Files) parseContents(c *contents, use x509.ExtKeyUsage, now time.Time) (
 	if err != nil {
 		return nil, err
 	}
-	leaf := chain[0]
-	if problem := certProblem(leaf, use, now); problem != "" {
+	if problem := certProblem(chain[0], use, now); problem != "" {
 		return nil, &Error{Part: Cert, File: f.Cert, Problem: problem}
 	}
-	key, problem := privateKey(c.key)
+	if m.certificate, err = f.pairWithKey(chain, c.key); err != nil {
+		return nil, err
+	}
+	m.expiries = f.listExpiries(chain, cas)
+	return m, nil
+}
+
+// pairWithKey combines a certificate chain with its private key.
+func (f Files) pairWithKey(chain []*x509.Certificate, keyPEM string) (tls.Certificate, error) {
+	leaf := chain[0]
+	key, problem := privateKey(keyPEM)
 	if public, ok := leaf.PublicKey.(interface{ Equal(crypto.PublicKey) bool }); problem == "" && (!ok || !public.Equal(key.Public())) {
 		problem = "is not the key of the certificate in " + f.Cert
 	}
 	if problem != "" {
-		return nil, &Error{Part: Key, File: f.Key, Problem: problem}
+		return tls.Certificate{}, &Error{Part: Key, File: f.Key, Problem: problem}
 	}
-	m.certificate = tls.Certificate{PrivateKey: key, Leaf: leaf}
-	m.expires = leaf.NotAfter
+	pair := tls.Certificate{PrivateKey: key, Leaf: leaf}
 	for _, x := range chain {
-		m.certificate.Certificate = append(m.certificate.Certificate, x.Raw)
-		if x.NotAfter.Before(m.expires) {
-			m.expires = x.NotAfter
-		}
+		pair.Certificate = append(pair.Certificate, x.Raw)
 	}
-	return m, nil
+	return pair, nil
 }
 
 // certProblem explains why a certificate cannot be used, or returns "".
@@ -180,7 +178,7 @@ func certProblem(x *x509.Certificate, use x509.ExtKeyUsage, now time.Time) strin
 	case now.Before(x.NotBefore):
 		return fmt.Sprintf("holds a certificate that is not valid before %s, but the local time is %s; check the clock",
 			formatTime(x.NotBefore), formatTime(now))
-	case everything || slices.Contains(x.ExtKeyUsage, use):
+	case everything || use == x509.ExtKeyUsageAny || slices.Contains(x.ExtKeyUsage, use):
 		return ""
 	case use == x509.ExtKeyUsageServerAuth:
 		return "holds a certificate that is not for servers; create one with scribe certs node"
@@ -189,44 +187,3 @@ func certProblem(x *x509.Certificate, use x509.ExtKeyUsage, now time.Time) strin
 }
 
 func formatTime(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05Z") }
-
-// parseCertificates returns the certificates in PEM data. There must be at least one.
-func parseCertificates(part Part, name string, data []byte) (out []*x509.Certificate, err error) {
-	for block, rest := pem.Decode(data); block != nil; block, rest = pem.Decode(rest) {
-		if block.Type != "CERTIFICATE" {
-			continue
-		}
-		x, err := x509.ParseCertificate(block.Bytes)
-		if err != nil {
-			return nil, &Error{Part: part, File: name, Problem: "holds a certificate that cannot be read: " + err.Error()}
-		}
-		out = append(out, x)
-	}
-	if out == nil {
-		return nil, &Error{Part: part, File: name, Problem: "holds no certificate in PEM form"}
-	}
-	return out, nil
-}
-
-// privateKey returns the first key in PEM data, or a description of the problem.
-func privateKey(data []byte) (key crypto.Signer, problem string) {
-	for block, rest := pem.Decode(data); block != nil; block, rest = pem.Decode(rest) {
-		if !strings.HasSuffix(block.Type, "PRIVATE KEY") {
-			continue
-		}
-		if block.Type == "ENCRYPTED PRIVATE KEY" || block.Headers["DEK-Info"] != "" {
-			return nil, "is a password-protected key, which is not supported; store it without a password"
-		}
-		for _, parse := range []func([]byte) (any, error){x509.ParsePKCS8PrivateKey,
-			func(b []byte) (any, error) { return x509.ParseECPrivateKey(b) },
-			func(b []byte) (any, error) { return x509.ParsePKCS1PrivateKey(b) }} {
-			if found, err := parse(block.Bytes); err == nil {
-				if signer, ok := found.(crypto.Signer); ok {
-					return signer, ""
-				}
-			}
-		}
-		return nil, "holds a private key that cannot be read"
-	}
-	return nil, "holds no private key in PEM form"
-}

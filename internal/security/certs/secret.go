@@ -6,6 +6,10 @@ import (
 	"crypto/sha256"
 	"crypto/tls"
 	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/scribe-ledger/scribe/internal/base/plaintext"
 )
 
 // A secret is one line of the Files.Secret file. It is never sent, logged or included in an error.
@@ -20,8 +24,27 @@ const (
 )
 
 // parseSecrets returns the secrets in a file, or a description of the problem.
-func parseSecrets(data []byte) (all []secret, problem string) {
-	for line := range bytes.Lines(data) {
+//
+// Older versions did not decode the file, so for them a byte-order mark or UTF-16 is part of a
+// secret. A member proves both readings: the undecoded one to older members with the same file, and
+// the decoded one to members whose file was saved differently.
+func parseSecrets(data string) (all []secret, problem string) {
+	decoded, problem := splitSecrets(plaintext.Decode([]byte(data)))
+	all, _ = splitSecrets(data) // nil if older versions reject the file
+	for _, s := range decoded {
+		if len(all) < maxSecrets && !slices.ContainsFunc(all, func(known secret) bool { return bytes.Equal(known, s) }) {
+			all = append(all, s)
+		}
+	}
+	if all == nil {
+		return nil, problem
+	}
+	return all, ""
+}
+
+// splitSecrets returns the lines of text as secrets, or a description of the problem.
+func splitSecrets(text string) (all []secret, problem string) {
+	for line := range bytes.Lines([]byte(text)) {
 		line = bytes.TrimSpace(line)
 		switch {
 		case len(line) == 0:
@@ -42,7 +65,10 @@ func parseSecrets(data []byte) (all []secret, problem string) {
 }
 
 // isComment reports whether a line looks like a tool-generated header, which anyone could guess.
-func (s secret) isComment() bool { return s[0] == '#' && bytes.ContainsRune(s, ' ') }
+func (s secret) isComment() bool {
+	line := plaintext.Decode(s)
+	return strings.HasPrefix(line, "#") && strings.Contains(line, " ")
+}
 
 // side is one end of a connection. Its values are hashed into proofs and must not change.
 type side string

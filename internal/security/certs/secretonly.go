@@ -33,7 +33,7 @@ func selfSigned() (tls.Certificate, error) {
 func (opt *MembersOptions) completeMaterial(m *material) (err error) {
 	if opt.Secret != "" {
 		var problem string
-		if m.secrets, problem = parseSecrets([]byte(opt.Secret)); problem != "" {
+		if m.secrets, problem = parseSecrets(opt.Secret); problem != "" {
 			return &Error{Part: SecretText, File: "the setting", Problem: problem}
 		}
 	}
@@ -48,7 +48,7 @@ func (opt *MembersOptions) completeMaterial(m *material) (err error) {
 		return &Error{Part: Secret, File: opt.Files.Secret, Problem: problem}
 	}
 	if m.certificate, err = selfSigned(); err == nil {
-		m.expires = m.certificate.Leaf.NotAfter
+		m.expiries = []expiry{{at: m.certificate.Leaf.NotAfter}}
 	}
 	return err
 }

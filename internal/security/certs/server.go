@@ -2,7 +2,6 @@ package certs
 
 import (
 	"context"
-	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
@@ -12,6 +11,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/scribe-ledger/scribe/internal/base/reload"
 )
 
 // ServerOptions configures a Server. Zero values select the defaults.
@@ -36,11 +37,9 @@ type Server struct {
 	opt  ServerOptions
 	used atomic.Pointer[activeConfig]
 
-	mu     sync.Mutex
-	last   [sha256.Size]byte // hash of the files at the last poll; guarded by mu
-	tried  [sha256.Size]byte // hash of the last files accepted or rejected; guarded by mu
-	failed bool              // those files were rejected; guarded by mu
-	warned int               // expiry warnings logged for the current certificate; guarded by mu
+	mu      sync.Mutex
+	watcher reload.Watcher[contents] // guarded by mu
+	warned  map[expiry]int           // warnings logged for the current files; guarded by mu
 }
 
 // activeConfig is the material that new connections use.
@@ -61,11 +60,12 @@ func NewServer(opt ServerOptions) (*Server, error) {
 		opt.Now = time.Now
 	}
 	s := &Server{opt: opt}
+	s.watcher = reload.Watcher[contents]{Read: opt.Files.readAll, Install: s.installContents, Report: s.logChange}
 	c, err := opt.Files.readAll()
 	if err != nil {
 		return nil, err
 	}
-	if err := s.installContents(&c); err != nil {
+	if err := s.watcher.Start(c); err != nil {
 		return nil, err
 	}
 	s.warnOfExpiry()
@@ -79,8 +79,9 @@ func (s *Server) Config() *tls.Config {
 		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return s.used.Load().config, nil }}
 }
 
-// Expires returns the earliest expiry in the current certificate chain.
-func (s *Server) Expires() time.Time { return s.used.Load().expires }
+// Expires returns the earliest expiry among the current certificate, its chain and the trusted CAs.
+// It ignores an expired CA that another one has replaced.
+func (s *Server) Expires() time.Time { return s.used.Load().nextExpiry(s.opt.Now()).at }
 
 // String describes the current certificate's names, issuer and validity period.
 func (s *Server) String() string {
@@ -92,40 +93,21 @@ func (s *Server) String() string {
 	return fmt.Sprintf("for %s, from %s, valid from %s to %s", strings.Join(names, ", "), x.Issuer, formatTime(x.NotBefore), formatTime(x.NotAfter))
 }
 
-// Problem returns a warning if the current certificate has expired or expires soon, or "".
+// Problem returns a warning if Expires is near or past, or "". It names the CA if one is the cause.
 func (s *Server) Problem() string {
-	problem, _ := s.expiryWarning()
+	now := s.opt.Now()
+	problem, _ := s.used.Load().nextExpiry(now).warning(now)
 	return problem
 }
 
-// HasExpired reports whether the certificate in use has expired.
-func (s *Server) HasExpired() bool { return !s.opt.Now().Before(s.Expires()) }
-
-// warnings are the times before expiry at which a warning is logged.
-var warnings = [...]time.Duration{30 * 24 * time.Hour, 7 * 24 * time.Hour, 0}
-
-func (s *Server) expiryWarning() (text string, due int) {
-	left := s.Expires().Sub(s.opt.Now())
-	for _, before := range warnings {
-		if left <= before {
-			due++
-		}
-	}
-	switch {
-	case due == 0:
-		return "", 0
-	case due == len(warnings):
-		return "the certificate expired on " + formatTime(s.Expires()) + ", and clients reject it", due
-	case left < 48*time.Hour:
-		return fmt.Sprintf("the certificate expires in %d hours", left/time.Hour), due
-	}
-	return fmt.Sprintf("the certificate expires in %d days", left/(24*time.Hour)), due
+// HasExpired reports whether the certificate in use, or a CA that is needed, has expired.
+func (s *Server) HasExpired() bool {
+	now := s.opt.Now()
+	return !now.Before(s.used.Load().nextExpiry(now).at)
 }
 
 // installContents validates c and makes it current.
-func (s *Server) installContents(c *contents) error {
-	s.tried = c.sum()
-	s.last = s.tried
+func (s *Server) installContents(c contents) error {
 	m, err := s.opt.Files.parseContents(c, x509.ExtKeyUsageServerAuth, s.opt.Now())
 	if err == nil && s.opt.add != nil {
 		err = s.opt.add(m)
@@ -147,7 +129,7 @@ func (s *Server) installContents(c *contents) error {
 		config.ClientAuth, config.ClientCAs = tls.RequireAndVerifyClientCert, m.cas
 	}
 	s.used.Store(&activeConfig{m, config})
-	s.warned = 0
+	s.warned = make(map[expiry]int)
 	return nil
 }
 
@@ -166,15 +148,10 @@ func suites12() []uint16 {
 func (s *Server) Reload() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	c, err := s.opt.Files.readAll()
-	s.installAndLog(&c, err)
+	s.watcher.Reload()
 }
 
-func (s *Server) installAndLog(c *contents, err error) {
-	if err == nil {
-		err = s.installContents(c)
-	}
-	s.failed = err != nil
+func (s *Server) logChange(err error) {
 	if err != nil {
 		s.opt.Logger.Error("cannot use the new certificate; keeping the current one", "error", err, "expires", formatTime(s.Expires()))
 		return
@@ -183,41 +160,29 @@ func (s *Server) installAndLog(c *contents, err error) {
 	s.warnOfExpiry()
 }
 
-// pollFiles reloads the files after they change. It waits until two consecutive polls see the same
-// contents, because a certificate and its key are rarely replaced at the same moment.
+// pollFiles reloads the files if they have changed, and logs the warnings that have become due.
 func (s *Server) pollFiles() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	defer s.warnOfExpiry()
-	c, err := s.opt.Files.readAll()
-	sum := c.sum()
-	if err != nil {
-		sum = sha256.Sum256([]byte(err.Error()))
-	}
-	settled := sum == s.last
-	s.last = sum
-	switch {
-	case !settled:
-	case sum != s.tried:
-		s.installAndLog(&c, err)
-		s.tried, s.last = sum, sum
-	case s.failed && err == nil && s.installContents(&c) == nil: // it was not yet valid earlier
-		s.installAndLog(&c, nil)
-	}
+	s.watcher.Poll()
+	s.warnOfExpiry()
 }
 
 // warnOfExpiry logs each expiry warning once.
 func (s *Server) warnOfExpiry() {
-	problem, due := s.expiryWarning()
-	if due <= s.warned {
-		return
+	now := s.opt.Now()
+	for _, e := range s.used.Load().expiries {
+		problem, due := e.warning(now)
+		if due <= s.warned[e] {
+			continue
+		}
+		s.warned[e] = due
+		level := slog.LevelWarn
+		if due == len(warnings) && !e.spare {
+			level = slog.LevelError
+		}
+		s.opt.Logger.Log(context.Background(), level, problem, "file", e.file, "expires", formatTime(e.at))
 	}
-	s.warned = due
-	level := slog.LevelWarn
-	if due == len(warnings) {
-		level = slog.LevelError
-	}
-	s.opt.Logger.Log(context.Background(), level, problem, "file", s.opt.Files.Cert, "expires", formatTime(s.Expires()))
 }
 
 // Watch polls the files every interval until ctx is done.
@@ -232,26 +197,4 @@ func (s *Server) Watch(ctx context.Context, interval time.Duration) {
 			s.pollFiles()
 		}
 	}
-}
-
-// ClientConfig returns a client configuration. Without a CA it trusts the system roots; without a
-// certificate it does not authenticate itself.
-func ClientConfig(f Files) (*tls.Config, error) {
-	c, err := f.readAll()
-	if err != nil {
-		return nil, err
-	}
-	m, err := f.parseContents(&c, x509.ExtKeyUsageClientAuth, time.Now())
-	if err != nil {
-		return nil, err
-	}
-	return f.clientConfig(m), nil
-}
-
-func (f Files) clientConfig(m *material) *tls.Config {
-	config := &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: m.cas}
-	if f.Cert != "" {
-		config.Certificates = []tls.Certificate{m.certificate}
-	}
-	return config
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/scribe-ledger/scribe/internal/base/plaintext"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -32,8 +33,8 @@ type KeyFileError struct {
 
 func (e *KeyFileError) Error() string { return e.File + " " + e.Problem }
 
-// ReadKeyFile returns the keys in a file, which must hold at least one. It ignores a byte-order
-// mark and white space around keys. Errors are of type *KeyFileError.
+// ReadKeyFile returns the keys in a file, which must hold at least one. It ignores white space
+// around keys. Errors are of type *KeyFileError.
 func ReadKeyFile(fsys vfs.FS, name string) ([]*sign.Key, error) {
 	return readKeys(fsys, name, groupWriteBit|otherBits) // secret stores mount files group-readable
 }
@@ -62,11 +63,8 @@ func readKeys(fsys vfs.FS, name string, forbidden fs.FileMode) ([]*sign.Key, err
 	case err != nil:
 		return nil, fileError("cannot be read: %v", keyFileReason(err))
 	}
-	if text := string(b); strings.HasPrefix(text, "\xff\xfe") || strings.HasPrefix(text, "\xfe\xff") {
-		return nil, fileError("appears to be UTF-16: save it as UTF-8")
-	}
 	var keys []*sign.Key
-	for line := range strings.Lines(strings.TrimPrefix(string(b), "\ufeff")) {
+	for line := range strings.Lines(plaintext.Decode(b)) {
 		if line = strings.TrimSpace(line); line == "" {
 			continue
 		}

@@ -52,6 +52,7 @@ func TestReadKeyFile(t *testing.T) {
 		"canonical":                {a.Secret() + "\n", 0o600, []string{a.Verifier()}},
 		"no trailing newline":      {a.Secret(), 0o400, []string{a.Verifier()}},
 		"BOM and CRLF":             {"\ufeff" + a.Secret() + " \t\r\n\r\n", 0o600, []string{a.Verifier()}},
+		"UTF-16":                   {"\xfe\xff\x00" + strings.Join(strings.Split(a.Secret()+"\r\n", ""), "\x00"), 0o600, []string{a.Verifier()}},
 		"two keys, group-readable": {a.Secret() + "\n\n" + b.Secret() + "\n", 0o440, []string{a.Verifier(), b.Verifier()}},
 	} {
 		if keys, err := signer.ReadKeyFile(vfs.NewOS(), write(c.text, c.mode)); err != nil || !slices.Equal(verifiers(keys), c.want) {
@@ -65,7 +66,6 @@ func TestReadKeyFile(t *testing.T) {
 		"others can read or change (mode 0644)": {a.Secret(), 0o644},
 		"others can read or change (mode 0620)": {a.Secret(), 0o620},
 		"holds a public key":                    {a.Verifier(), 0o600},
-		"UTF-16":                                {"\xff\xfeP\x00", 0o600},
 		"is empty":                              {" \n", 0o600},
 		"is too large":                          {strings.Repeat(a.Secret()+"\n", 1000), 0o600},
 		"holds more than 64 keys":               {strings.Repeat(a.Secret()+"\n", 65), 0o600},

@@ -84,7 +84,7 @@ func parse(b []byte) (State, error) {
 	if len(b) > MaxBytes {
 		return State{}, fmt.Errorf("more than %d bytes", MaxBytes)
 	}
-	text := plaintext.Decode(b)
+	text := plaintext.DecodeLines(b)
 	c, _, err := tlog.ParseCheckpoint(text)
 	if err == nil || !strings.HasPrefix(strings.TrimSpace(text), "{") {
 		return State{Pin: sign.Signed{Checkpoint: c, Note: text}}, err

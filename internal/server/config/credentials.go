@@ -31,11 +31,20 @@ func (l *loader) readCredentials() error {
 		if err != nil {
 			return fileError(c.file, err, c.key+"_file")
 		}
-		text := strings.TrimRight(plaintext.Decode(data), "\r\n")
-		if text == "" || len(text) > maxCredentialBytes || strings.ContainsAny(text, "\r\n\x00") {
-			return &Error{Source: c.file, Problem: "must contain only the value of " + c.key + " on a single line"}
+		text, err := ParseCredential(c.file, c.key, data)
+		if err != nil {
+			return err
 		}
 		c.set(text)
 	}
 	return nil
+}
+
+// ParseCredential returns the value of the setting key from the contents of its file.
+func ParseCredential(file, key string, data []byte) (string, error) {
+	text := strings.TrimRight(plaintext.Decode(data), "\r\n")
+	if text == "" || len(text) > maxCredentialBytes || strings.ContainsAny(text, "\r\n\x00") {
+		return "", &Error{Source: file, Problem: "must contain only the value of " + key + " on a single line"}
+	}
+	return text, nil
 }

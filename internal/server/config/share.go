@@ -3,6 +3,8 @@ package config
 import (
 	"fmt"
 	"strings"
+
+	"github.com/scribe-ledger/scribe/internal/base/plaintext"
 )
 
 // secretText returns the value of a field that must not leave the machine, or "" for other fields.
@@ -22,7 +24,7 @@ func (c Config) Secrets(environ []string, readFile func(name string) ([]byte, er
 	members := c.Cluster.Secret.Reveal()
 	if c.Cluster.SecretFile != "" {
 		b, _ := readFile(c.Cluster.SecretFile) // errors are reported where the file is used
-		members = string(b)
+		members = plaintext.Decode(b)
 	}
 	for line := range strings.Lines(members) {
 		secrets = append(secrets, strings.TrimSpace(line))

@@ -45,19 +45,12 @@ func Store(t config.Tier, opts Options) (objstore.Store, error) {
 		if err != nil {
 			return nil, err
 		}
+		RenewCredentials(s, t, nil)
 		return s, nil
 	case "dir":
 		return newFolder(t.Dir, opts)
 	}
 	return nil, fmt.Errorf("%w: unknown tier.backend %q", objstore.ErrInvalid, t.Backend)
-}
-
-// RenewCredentials updates a store opened by this package with the credentials in t, if the store
-// uses credentials.
-func RenewCredentials(s objstore.Store, t config.Tier) {
-	if s, ok := s.(*s3store.Store); ok {
-		s.SetCredentials(t.S3.AccessKeyID, t.S3.SecretAccessKey.Reveal(), "")
-	}
 }
 
 // Close closes a store opened by this package. s may be nil.

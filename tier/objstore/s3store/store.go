@@ -24,6 +24,7 @@ type Store struct {
 	opts    Options
 	client  *s3.Client
 	signing atomic.Pointer[aws.CredentialsCache] // replaced by SetCredentials
+	refresh atomic.Pointer[func()]               // set by SetRefresh
 	prefix  string                               // key prefix; empty or ending with a slash
 	slots   *semaphore.Weighted                  // one per body or part in flight
 	idle    interface{ CloseIdleConnections() }  // nil if the caller provided the transport
@@ -77,7 +78,14 @@ func (s *Store) SetCredentials(id, secret, token string) {
 	s.signing.Store(aws.NewCredentialsCache(credentials{o.credentialsProvider()}))
 }
 
+// SetRefresh sets a function that is called before each request is signed, possibly concurrently.
+// It may call SetCredentials.
+func (s *Store) SetRefresh(refresh func()) { s.refresh.Store(&refresh) }
+
 func (s *Store) retrieveCredentials(ctx context.Context) (aws.Credentials, error) {
+	if refresh := s.refresh.Load(); refresh != nil {
+		(*refresh)()
+	}
 	return s.signing.Load().Retrieve(ctx)
 }
 

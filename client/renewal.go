@@ -1,0 +1,136 @@
+package client
+
+import (
+	"context"
+	"crypto/tls"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// A rotation without overlap ends the previous secret just before the new one reaches its file. A
+// client whose working access key is rejected therefore looks for a new one for a second.
+const (
+	newKeyPolls    = 10
+	newKeyInterval = 100 * time.Millisecond
+)
+
+// A renewal applies Options.Credentials to a client's requests.
+type renewal struct {
+	key       func(rejected bool) string // nil if the access key is fixed
+	transport *renewingTransport         // nil if the TLS settings are fixed
+
+	mu       sync.Mutex
+	accepted string // the access key of the last successful request, until it is given up; guarded by mu
+	rejected string // the access key of the last 401 response; guarded by mu
+}
+
+// startRenewal sets opts.Key and opts.TLS to the current credentials, so that they are validated
+// like fixed ones.
+func startRenewal(opts *Options) *renewal {
+	r, source := &renewal{}, opts.Credentials
+	if source.Key != nil {
+		if key := source.Key(false); key != "" {
+			opts.Key, r.key = key, source.Key
+		}
+	}
+	if source.TLS != nil {
+		if config := source.TLS(false); config != nil {
+			opts.TLS, r.transport = config, &renewingTransport{source: source.TLS}
+			r.transport.current.Store(&configuredTransport{newTransport(config), config})
+		}
+	}
+	return r
+}
+
+// currentKey returns the source's access key, or "" if it has no valid one.
+func (r *renewal) currentKey(rejected bool) string {
+	if r.key != nil {
+		if key, ok := cleanKey(r.key(rejected)); ok {
+			return key
+		}
+	}
+	return ""
+}
+
+// recordStatus records the HTTP status of a request that carried key.
+func (r *renewal) recordStatus(key string, status int) {
+	if r.key == nil {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if status == http.StatusUnauthorized {
+		r.rejected = key
+	} else if status < http.StatusBadRequest {
+		r.accepted = key
+	}
+}
+
+// awaitNewKey handles a 401 error. It reports whether the source has an access key other than the
+// one that was last rejected. It waits only for the successor of a key that has worked, and gives
+// up on that key afterwards.
+func (r *renewal) awaitNewKey(ctx context.Context, sleep func(context.Context, time.Duration) error) bool {
+	if r.key == nil {
+		return false
+	}
+	r.mu.Lock()
+	rejected, hasWorked := r.rejected, r.rejected == r.accepted
+	r.mu.Unlock()
+	for polls := 0; ; polls++ {
+		if key := r.currentKey(true); key != "" && key != rejected {
+			return true
+		}
+		if !hasWorked || polls == newKeyPolls || sleep(ctx, newKeyInterval) != nil {
+			break
+		}
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.accepted == rejected {
+		r.accepted = ""
+	}
+	return false
+}
+
+// renewTLS handles a failed handshake, and reports whether the TLS settings have changed since.
+func (r *renewal) renewTLS() bool {
+	if r.transport == nil {
+		return false
+	}
+	before := r.transport.current.Load()
+	return r.transport.currentTransport(true) != before
+}
+
+// A renewingTransport replaces its connection pool when the TLS settings change. Requests in flight
+// finish on their connections.
+type renewingTransport struct {
+	source  func(rejected bool) *tls.Config
+	current atomic.Pointer[configuredTransport]
+}
+
+// A configuredTransport is a transport and the settings that it was created from.
+type configuredTransport struct {
+	*http.Transport
+	config *tls.Config
+}
+
+func (t *renewingTransport) currentTransport(rejected bool) *configuredTransport {
+	old := t.current.Load()
+	config := t.source(rejected)
+	if config == nil || config == old.config {
+		return old
+	}
+	if t.current.CompareAndSwap(old, &configuredTransport{newTransport(config), config}) {
+		old.CloseIdleConnections()
+	}
+	return t.current.Load()
+}
+
+func (t *renewingTransport) RoundTrip(req *http.Request) (*http.Response, error) {
+	return t.currentTransport(false).RoundTrip(req)
+}
+
+// CloseIdleConnections is called by http.Client.
+func (t *renewingTransport) CloseIdleConnections() { t.current.Load().CloseIdleConnections() }

@@ -1,0 +1,48 @@
+package scribe_test
+
+import (
+	"os"
+	"regexp"
+	"slices"
+	"testing"
+)
+
+// TestUserFilesAreDecoded checks that code which reads a file outside the storage layers uses
+// package plaintext, because a user may have saved that file on Windows.
+func TestUserFilesAreDecoded(t *testing.T) {
+	checked := []string{
+		"client", "cmd", "httpapi", "witness", "internal/admin", "internal/base", "internal/security",
+		"internal/server", "internal/storage/objopen",
+	}
+	exempt := []string{
+		// These pass the contents to a parser that decodes them.
+		"cmd/scribe-node/main.go", "cmd/scribe-node/reload.go", "cmd/scribe-node/signing.go",
+		"internal/admin/doctor/local.go", "internal/base/diag/scrub.go", "internal/security/certs/files.go",
+		"internal/security/trust/file.go", "internal/storage/objopen/credentials.go",
+		// These read values, which are stored byte for byte, and imports, which have encodings.
+		"cmd/scribe/environment.go", "internal/admin/bulk",
+		// These read files that the programs wrote.
+		"cmd/scribe-cluster/process.go", "cmd/scribe-demo", "cmd/scribe-node/recoverykey.go",
+		"cmd/scribe-node/store.go", "cmd/scribe/tamper.go", "internal/admin/audit", "internal/admin/doctor/localdir.go",
+		"internal/admin/doctor/pack.go", "internal/admin/fsck", "internal/admin/inspect",
+		"internal/security/signer/sources.go",
+	}
+	readsFile := regexp.MustCompile(`\b(os\.Open|os\.ReadFile|vfs\.ReadFile)\b`)
+	skipsBlocks := regexp.MustCompile(`\b(pem\.Decode|AppendCertsFromPEM|tls\.(Load)?X509KeyPair)\(`)
+	for _, f := range sourceFiles(t) {
+		if f.isTest {
+			continue
+		}
+		text, err := os.ReadFile(f.name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if isUnder(f.name, checked) && !isUnder(f.name, exempt) && readsFile.Match(text) &&
+			!slices.Contains(f.imports, module+"internal/base/plaintext") {
+			t.Errorf("%s reads a file without package plaintext; decode the contents, or exempt it in this test", f.name)
+		}
+		if call := skipsBlocks.Find(text); call != nil && f.name != "internal/security/certs/pem.go" {
+			t.Errorf("%s calls %s), which skips malformed PEM blocks; use package certs", f.name, call)
+		}
+	}
+}
