@@ -124,6 +124,7 @@ func TestRotationUpdatesLogin(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "alice.key")
 	c.mustRun("key", "add", "alice", "--role", "admin", "--to", file)
 	c.mustRun("context", "add", "prod", "--key-from", file)
+	delete(c.env, endpointEnv)
 	c.mustRun("context", "use", "prod")
 	c.mustRun("key", "add", "orders", "--role", "writer")
 	for _, name := range []string{"alice", "orders"} { // the second must not displace the admin key
