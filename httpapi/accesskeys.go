@@ -179,6 +179,7 @@ func (h keysHandler) changeKeys(c *call, change func(*access.Table) (access.Chan
 		if _, err := c.auth.authorize(keys); err != nil {
 			return access.Change{}, err
 		}
+		c.lease.release() // the change may end the caller's own access, and its result holds a secret
 		made, err := change(keys)
 		return made, keyProblem(err)
 	})

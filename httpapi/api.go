@@ -38,6 +38,7 @@ type API struct {
 	closing       context.Context // done once the server shuts down
 	cancelClosing context.CancelFunc
 
+	leases    leaseMonitor
 	calls     sync.Pool // of *call
 	chunkPool sync.Pool // of *[readChunkSize]byte
 	inFlight  atomic.Int64
@@ -57,7 +58,6 @@ type route struct {
 	path    string // router pattern; empty for fallback routes
 	probe   bool   // exempt from rate limits
 	repairs bool   // only repairs corrupt copies, so it can run without a quorum
-	offline bool   // works without a leader, using the last known access keys
 
 	params     []string // accepted query parameters
 	auditEvent string   // see routeAuditEvents
@@ -65,6 +65,7 @@ type route struct {
 	needs          []access.Permission // the caller must have one of these permissions
 	public         bool                // requires no authentication
 	administrative bool                // changes the cluster, the node or the access keys
+	lastKeys       lastKeysPolicy      // when the route works although the current access keys are unknown
 }
 
 // New returns the handler for opt.Backend and registers its metrics. Like prometheus.MustRegister,
@@ -83,6 +84,7 @@ func newAPI(opt Options, needs map[string][]access.Permission) *API {
 		keyRoutes:      make(map[string]*route),
 		fallbackRoutes: make(map[string]*route),
 	}
+	a.leases.backend = opt.Backend
 	a.calls.New = func() any { return new(call) }
 	a.chunkPool.New = func() any { return new([readChunkSize]byte) }
 	a.metrics = newMetrics(a)
@@ -119,6 +121,10 @@ func (a *API) registerRoutes() {
 		a.addRoute(path, &route{class: cl, method: http.MethodGet, handler: h})
 		a.addRoute(path, &route{class: cl, method: http.MethodHead, handler: h})
 	}
+	monitor := func(path string, cl routeClass, h func(*call) error) {
+		a.addRoute(path, &route{class: cl, method: http.MethodGet, handler: h, lastKeys: lastKeysAlways})
+		a.addRoute(path, &route{class: cl, method: http.MethodHead, handler: h, lastKeys: lastKeysAlways})
+	}
 	for _, rt := range []*route{
 		{class: classKVGet, method: http.MethodGet, handler: kv(kvHandler.getKey), brief: true},
 		{class: classKVGet, method: http.MethodHead, handler: kv(kvHandler.getKey)},
@@ -148,20 +154,21 @@ func (a *API) registerRoutes() {
 	a.addRoute("/v1/admin/compact",
 		&route{class: classAdmin, method: http.MethodPost, handler: admin(adminHandler.runCompaction)})
 	a.addRoute("/v1/admin/tier", &route{class: classAdmin, method: http.MethodPost, handler: admin(adminHandler.runTiering)})
-	get("/v1/admin/tier", classAdmin, admin(adminHandler.getTierStatus))
+	monitor("/v1/admin/tier", classAdmin, admin(adminHandler.getTierStatus))
 	a.addRoute("/v1/admin/scrub",
 		&route{class: classAdmin, method: http.MethodPost, handler: admin(adminHandler.runScrub), repairs: true})
 	a.addRoute("/v1/admin/backup", &route{class: classAdmin, method: http.MethodPost, handler: admin(adminHandler.sendBackup)})
 	for _, method := range []string{http.MethodGet, http.MethodHead} {
 		a.addRoute("/v1/admin/tail/:cluster",
-			&route{class: classAdmin, method: method, handler: admin(withRejoiner(adminHandler.sendTail)), offline: true})
+			&route{class: classAdmin, method: method, handler: admin(withRejoiner(adminHandler.sendTail)),
+				lastKeys: lastKeysIfFenced})
 		a.addRoute("/v1/admin/failback",
-			&route{class: classAdmin, method: method, handler: admin(withRejoiner(adminHandler.serveFailback)), offline: true})
+			&route{class: classAdmin, method: method, handler: admin(withRejoiner(adminHandler.serveFailback)), lastKeys: lastKeysWithoutLeader})
 	}
 	a.addRoute("/v1/admin/failback",
 		&route{class: classAdmin, method: http.MethodPost,
-			handler: admin(withRejoiner(adminHandler.serveFailback)), offline: true})
-	get("/v1/admin/debug/:part", classAdmin, admin(adminHandler.getDebugPart))
+			handler: admin(withRejoiner(adminHandler.serveFailback)), lastKeys: lastKeysWithoutLeader})
+	monitor("/v1/admin/debug/:part", classAdmin, admin(adminHandler.getDebugPart))
 	get("/v1/admin/keys", classAdmin, keys(keysHandler.listKeys))
 	a.addRoute("/v1/admin/keys",
 		&route{class: classAdmin, method: http.MethodPost, handler: keys(keysHandler.addKey), writes: true})
@@ -169,9 +176,9 @@ func (a *API) registerRoutes() {
 		&route{class: classAdmin, method: http.MethodDelete, handler: keys(keysHandler.revokeKey), writes: true})
 	a.addRoute("/v1/admin/keys/:name/rotate",
 		&route{class: classAdmin, method: http.MethodPost, handler: keys(keysHandler.rotateKey), writes: true})
-	get("/cluster/status", classCluster, cluster(clusterHandler.getStatus))
-	get("/cluster/members", classCluster, cluster(clusterHandler.getMembers))
-	get("/cluster/leader", classCluster, cluster(clusterHandler.getLeader))
+	monitor("/cluster/status", classCluster, cluster(clusterHandler.getStatus))
+	monitor("/cluster/members", classCluster, cluster(clusterHandler.getMembers))
+	monitor("/cluster/leader", classCluster, cluster(clusterHandler.getLeader))
 	for path, handler := range map[string]func(*call) error{
 		"/cluster/join":            cluster(clusterHandler.addMember),
 		"/cluster/leave":           cluster(clusterHandler.removeMember),
@@ -183,7 +190,7 @@ func (a *API) registerRoutes() {
 		a.addRoute(path, &route{class: classCluster, method: http.MethodPost, handler: handler, writes: true})
 	}
 	a.addRoute("/cluster/failover",
-		&route{class: classCluster, method: http.MethodPost, handler: cluster(clusterHandler.startFailover), offline: true})
+		&route{class: classCluster, method: http.MethodPost, handler: cluster(clusterHandler.startFailover), lastKeys: lastKeysWithoutLeader})
 	get("/checkpoint", classCheckpoint, proofs(proofHandler.getCheckpoint))
 	get("/checkpoint/key", classCheckpoint, proofs(proofHandler.getVerifierKeys))
 	get("/checkpoint/key/changes", classCheckpoint, proofs(proofHandler.getKeyChanges))
@@ -193,8 +200,8 @@ func (a *API) registerRoutes() {
 	get("/health", classHealth, health(healthHandler.getHealth))
 	get("/livez", classHealth, health(healthHandler.getLiveness))
 	get("/readyz", classHealth, health(healthHandler.getReadiness))
-	get("/metrics", classMetrics, health(healthHandler.getMetricsSummary))
-	get("/metrics/prometheus", classMetrics, health(healthHandler.getMetricsText))
+	monitor("/metrics", classMetrics, health(healthHandler.getMetricsSummary))
+	monitor("/metrics/prometheus", classMetrics, health(healthHandler.getMetricsText))
 	get("/v1/openapi.yaml", classIndex, serveOpenAPI)
 	get("/", classIndex, health(healthHandler.getIndex))
 	for _, method := range append(knownMethods(), "") {

@@ -17,6 +17,27 @@ func Protected(b Backend) bool {
 	return err != nil || keys.Protected()
 }
 
+// LastAccess returns the last access keys that b knew, however old they are, or nil if it knows
+// none. A Backend whose Access can fail provides them through a method named LastAccess.
+func LastAccess(b KeyManager) *access.Table {
+	if node, ok := b.(interface{ LastAccess() *access.Table }); ok {
+		return node.LastAccess()
+	}
+	keys, _ := b.Access() // nil on error
+	return keys
+}
+
+// A lastKeysPolicy states when a route accepts the last known access keys, on a node that cannot
+// know the current ones.
+type lastKeysPolicy uint8
+
+const (
+	lastKeysNever         lastKeysPolicy = iota
+	lastKeysAlways                       // monitoring, which reveals no entries and changes nothing
+	lastKeysWithoutLeader                // failover and failback
+	lastKeysIfFenced                     // unreplicated writes, which no other member has
+)
+
 // authorization holds the identity of a request's caller and checks its permissions.
 type authorization struct {
 	req     *requestInfo
@@ -47,12 +68,13 @@ func (az *authorization) authorizeRequest() error {
 	if az.req.route.public {
 		return nil
 	}
-	az.backend.AwaitLeader(az.req.Context())
-	keys, err := az.keyTable(az.req.route.offline)
+	az.backend.AwaitLeader(az.req.Request.Context())
+	rt := az.req.route
+	keys, err := az.backend.Access()
 	if err != nil {
-		return err
+		return az.authorizeWithLastKeys(err)
 	}
-	if keys == nil && az.req.route.administrative && !az.req.route.repairs && !az.req.route.offline && !az.hasSynced() {
+	if keys == nil && rt.administrative && !rt.repairs && rt.lastKeys == lastKeysNever && !az.hasSynced() {
 		// A node that has just started may not know yet that the ledger is protected. Writes are
 		// checked again when they are applied, and reads before the response is sent, but an
 		// administrative operation cannot be undone. Catch up before authorizing one.
@@ -72,12 +94,36 @@ func (az *authorization) authorizeRequest() error {
 	return err
 }
 
-// keyTable returns the access keys to authorize against. If offline is set and the node has no
-// leader, the last known keys are used.
-func (az *authorization) keyTable(offline bool) (*access.Table, error) {
+// authorizeWithLastKeys authorizes a request on a node whose current access keys are unknown. It
+// returns unknown, the reason for that, unless the route accepts the last known keys.
+func (az *authorization) authorizeWithLastKeys(unknown error) (err error) {
+	policy := az.req.route.lastKeys
+	if az.keys = az.lastKeys(policy); az.keys == nil {
+		return unknown
+	}
+	az.principal, err = az.authorize(az.keys)
+	if az.principal == nil && policy == lastKeysAlways && az.req.Header["Authorization"] != nil {
+		return unknown // the access key may be newer than this node's table
+	}
+	return err
+}
+
+// lastKeys returns the last known access keys if policy allows their use, and otherwise nil.
+func (az *authorization) lastKeys(policy lastKeysPolicy) *access.Table {
+	switch {
+	case policy == lastKeysAlways,
+		policy == lastKeysWithoutLeader && az.backend.Status().Leader == 0,
+		policy == lastKeysIfFenced && az.backend.Status().Fenced != nil:
+		return LastAccess(az.backend)
+	}
+	return nil
+}
+
+// keyTable returns the current access keys or, if policy allows it, the last known ones.
+func (az *authorization) keyTable(policy lastKeysPolicy) (*access.Table, error) {
 	keys, err := az.backend.Access()
-	if node, ok := az.backend.(Failovers); err != nil && offline && ok && az.backend.Status().Leader == 0 {
-		if last := node.LastAccess(); last.Protected() {
+	if err != nil {
+		if last := az.lastKeys(policy); last != nil {
 			return last, nil
 		}
 	}
@@ -88,6 +134,15 @@ func (az *authorization) keyTable(offline bool) (*access.Table, error) {
 // is unprotected. It returns an error if authentication fails or the principal is not allowed to
 // use the route.
 func (az *authorization) authorize(keys *access.Table) (*access.Principal, error) {
+	var now time.Time
+	if keys != nil {
+		now = az.clusterTime()
+	}
+	return az.authorizeAt(keys, now)
+}
+
+// authorizeAt is like authorize at the given cluster time.
+func (az *authorization) authorizeAt(keys *access.Table, now time.Time) (*access.Principal, error) {
 	needs := az.req.route.needs
 	if keys == nil && len(needs) > 0 {
 		return nil, nil
@@ -95,7 +150,7 @@ func (az *authorization) authorize(keys *access.Table) (*access.Principal, error
 	if keys == nil {
 		return nil, missingPermission(&access.Principal{}, needs)
 	}
-	who, err := authenticate(keys, az.req.Request, az.clusterTime())
+	who, err := authenticate(keys, az.req.Request, now)
 	if err != nil {
 		return nil, err
 	}
@@ -130,30 +185,39 @@ func missingPermission(who *access.Principal, needs []access.Permission) *proble
 // have been revoked, and the read barrier may have exposed entries written after that. Writes are
 // not rechecked: they have taken effect, so the caller gets the result.
 func (az *authorization) recheckRead() error {
-	if az.rechecked || az.req.route.public || az.req.Method != http.MethodGet && az.req.Method != http.MethodHead {
+	if az.rechecked || az.req.route.public || az.req.route.writes {
 		return nil
 	}
 	az.rechecked = true
+	if az.req.Method != http.MethodGet && az.req.Method != http.MethodHead {
+		return az.req.lease.err()
+	}
 	return az.reauthorize()
 }
 
-// reauthorize checks the request against the current access keys. Slow requests call it as their
-// data arrives. Otherwise a client could delay a body until after its access key was revoked or the
-// ledger became protected.
+// reauthorize checks the request against the current access keys. The lease bounds how long a
+// request outlives its access. Handlers call reauthorize where no delay is acceptable: before they
+// act on a body, and before they send entries that may be newer than a revocation.
 func (az *authorization) reauthorize() error {
-	if az.req.route.public {
-		return nil
+	if err := az.req.lease.err(); err != nil || az.req.route.public {
+		return err
 	}
-	keys, err := az.keyTable(az.req.route.offline)
+	keys, err := az.keyTable(az.req.route.lastKeys)
 	// after a second, the access key may have expired
 	if err != nil || keys == az.keys && (keys == nil || time.Since(az.req.start) < time.Second) {
 		return err
 	}
-	who, err := az.authorize(keys)
-	if err != nil {
+	return az.checkSameRights(keys, az.clusterTime())
+}
+
+// checkSameRights returns an error unless keys give the caller the rights that it was admitted
+// with. It reads only what is constant after admission, so any goroutine can call it.
+func (az *authorization) checkSameRights(keys *access.Table, now time.Time) error {
+	who, err := az.authorizeAt(keys, now)
+	if err != nil || who == az.principal {
 		return err
 	}
-	if az.principal == nil || !who.HasSameRights(az.principal) {
+	if who == nil || az.principal == nil || who.Name != az.principal.Name || !who.HasSameRights(az.principal) {
 		return &problem{status: http.StatusServiceUnavailable, code: codeNotReady,
 			detail: "your permissions changed while the request was in progress; retry it"}
 	}
@@ -163,7 +227,7 @@ func (az *authorization) reauthorize() error {
 // isOperator reports whether the caller is allowed to see operator-only details. It is used on
 // public routes.
 func (az *authorization) isOperator() bool {
-	keys, err := az.keyTable(az.backend.Status().Fenced != nil)
+	keys, err := az.keyTable(lastKeysAlways)
 	if err != nil || keys == nil {
 		return err == nil
 	}

@@ -100,14 +100,19 @@ func TestProtectedBeforeWriteApplies(t *testing.T) {
 }
 
 // TestStaleKeyTableRejectsAll checks that a node that cannot trust its key table rejects every
-// caller with the same error.
+// caller with the same error, except on the routes for monitoring.
 func TestStaleKeyTableRejectsAll(t *testing.T) {
 	m := newModel()
 	ring := protectModel(t, m)
 	m.keysErr = &nodeapi.Unavailable{Reason: nodeapi.NoLeader, Detail: "why"}
 	api := New(Options{Backend: Always(m)})
-	for _, request := range []string{"GET /v1/kv/a", "PUT /v1/kv/a", "GET /metrics", "GET /", "POST /v1/admin/seal"} {
+	for _, request := range []string{"GET /v1/kv/a", "PUT /v1/kv/a", "GET /v1/manifest", "GET /", "POST /v1/admin/seal"} {
 		doRequest(api, request, "", bearer(ring["admin"])).wantProblem(t, 503, codeNoLeader)
+	}
+	for _, request := range []string{"GET /metrics", "GET /cluster/status", "GET /health"} {
+		if p := doRequest(api, request, "", bearer(ring["operator"])).wantStatus(t, 200); !strings.Contains(p.body, "term") {
+			t.Errorf("%s shows an operator %s", request, p.body)
+		}
 	}
 	doRequest(api, "GET /livez", "").wantStatus(t, 200)
 	if !Protected(m) {

@@ -91,7 +91,7 @@ type backupWriter struct {
 
 func (w *backupWriter) Write(p []byte) (int, error) {
 	w.c.usage.throttle(w.c.req.Context(), len(p))
-	if err := cmp.Or(w.closing.Err(), w.c.auth.reauthorize()); err != nil {
+	if err := cmp.Or(w.closing.Err(), w.c.resp.checkLease()); err != nil {
 		return 0, err
 	}
 	w.c.resp.lastWrite = time.Now()

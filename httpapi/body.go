@@ -40,9 +40,11 @@ func (br *bodyReader) readAll(maxBytes int, tooLarge func() error) ([]byte, erro
 	}
 	var buf []byte
 	var err error
-	switch n := br.req.ContentLength; {
-	case n == 0:
+	if br.req.ContentLength == 0 {
 		return nil, nil
+	}
+	br.req.lease.reading.Store(true)
+	switch n := br.req.ContentLength; {
 	case n > int64(maxBytes):
 		err = tooLarge()
 	case n > 0 && n <= quota.SmallBytes:
@@ -50,6 +52,7 @@ func (br *bodyReader) readAll(maxBytes int, tooLarge func() error) ([]byte, erro
 	default:
 		buf, err = br.readChunks(maxBytes, tooLarge)
 	}
+	br.req.lease.reading.Store(false)
 	if err == nil {
 		return buf, br.auth.reauthorize()
 	}
@@ -137,6 +140,9 @@ func (br *bodyReader) fillChunk(p []byte) (got int, err error) {
 	br.req.extendReadDeadline()
 	if br.usage.claim.Evicted() { // the new deadline may have overridden interruptRead
 		return 0, budgetExhausted()
+	}
+	if err := br.req.lease.err(); err != nil {
+		return 0, err
 	}
 	for n := 0; got < len(p) && err == nil; got += n {
 		n, err = br.req.Body.Read(p[got:])

@@ -38,14 +38,18 @@ type call struct {
 	body  bodyReader
 	read  readState
 	resp  responseWriter
+	lease *lease // allocated separately, because the monitor reads it between requests
 }
 
 // newCall takes a call from the pool and connects its parts to the request and to each other.
 func (a *API) newCall(rt *route, rawKey string, w http.ResponseWriter, r *http.Request) *call {
 	c, _ := a.calls.Get().(*call) // the pool holds no other type
+	if c.lease == nil {
+		c.lease = &lease{auth: &c.auth}
+	}
 	c.backend, c.logs = a.opt.Backend(), &a.logs
-	c.req = requestInfo{Request: r, conn: w, opt: &a.opt, route: rt, rawKey: rawKey, start: time.Now(),
-		id: a.ids.appendFor(c.req.id[:0], r), key: c.req.key}
+	c.req = requestInfo{Request: r, conn: w, lease: c.lease, opt: &a.opt, route: rt, rawKey: rawKey,
+		start: time.Now(), id: a.ids.appendFor(c.req.id[:0], r), key: c.req.key}
 	c.auth = authorization{req: &c.req, backend: c.backend, synced: &a.synced}
 	c.usage = usage{req: &c.req, callers: &a.callers, closing: a.closing, claim: a.budget.Claim()}
 	c.body = bodyReader{req: &c.req, auth: &c.auth, usage: &c.usage, chunkPool: &a.chunkPool}
@@ -55,10 +59,11 @@ func (a *API) newCall(rt *route, rawKey string, w http.ResponseWriter, r *http.R
 	return c
 }
 
-// reset clears c for reuse, keeping only its scratch buffers.
+// reset clears c for reuse, keeping only its scratch buffers and its lease.
 func (c *call) reset() {
 	id, key, head, out := c.req.id, reuseBuffer(c.req.key), c.resp.head, reuseBuffer(c.resp.out)
-	*c = call{}
+	c.lease.reset()
+	*c = call{lease: c.lease}
 	c.req.id, c.req.key, c.resp.head, c.resp.out = id, key, head, out
 }
 
@@ -78,6 +83,9 @@ func (a *API) serve(rt *route, rawKey string, w http.ResponseWriter, r *http.Req
 	}
 	err := a.admitRequest(c)
 	if err == nil {
+		if !rt.public {
+			a.leases.hold(c.lease)
+		}
 		if c.req.rawQuery() != "" && rt.path != "" {
 			c.resp.reportIgnoredParams()
 		}
@@ -170,6 +178,13 @@ func (a *API) finishCall(c *call) {
 		fault = nil
 	}
 	c.auth.rechecked = true
+	c.lease.release()
+	if fault == nil && (c.resp.cut || c.lease.aborted) {
+		fault = http.ErrAbortHandler // a normal end would make the response look complete
+	}
+	if fault != nil && c.resp.status != 0 && c.lease.err() != nil {
+		abortResponse(c.resp.w) // do not wait for the client to read what is buffered
+	}
 	if fault != nil && fault != http.ErrAbortHandler { //nolint:errorlint // the very value is the signal
 		c.logger().Error("panic in handler", "panic", fault, logflow.StackKey, string(debug.Stack()))
 		if c.resp.status == 0 {
@@ -193,7 +208,7 @@ func (a *API) finishCall(c *call) {
 		c.req.extendReadDeadline() // net/http discards the body that a slow handler ignored
 	}
 	c.req.route.metrics.observe(c.resp.status, elapsed)
-	if a.opt.Logger.Enabled(c.req.Context(), slog.LevelDebug) {
+	if a.opt.Logger.Enabled(c.req.Request.Context(), slog.LevelDebug) {
 		c.traceLogger().Debug("request", "status", c.resp.status, "took", elapsed)
 	}
 	c.reset()
@@ -216,12 +231,22 @@ func (c *call) fail(err error) {
 	if errors.Is(err, errDisconnected) { // not a failure of the node
 		panic(http.ErrAbortHandler)
 	}
-	p := problemOf(err, c.req.route.writes, c.req.route.batch)
+	p := c.explain(problemOf(err, c.req.route.writes, c.req.route.batch))
 	c.logFailure(p, err)
 	if c.resp.status != 0 {
 		panic(http.ErrAbortHandler)
 	}
 	c.sendProblem(p)
+}
+
+// explain returns the reason why the call's lease was ended, which p is then a consequence of. It
+// returns p if the lease is intact, or if the request may have taken effect.
+func (c *call) explain(p *problem) *problem {
+	ended := c.lease.ended.Load()
+	if ended == nil || p.code == codeOutcomeUnknown || p.status == http.StatusInternalServerError {
+		return p
+	}
+	return ended
 }
 
 // logFailure logs p unless it is a client error.
@@ -237,7 +262,7 @@ func (c *call) logFailure(p *problem, err error) {
 
 // sendProblem sends p and discards any headers that the handler prepared for a successful response.
 func (c *call) sendProblem(p *problem) {
-	c.resp.untyped, c.resp.code = false, p.code
+	c.resp.untyped, c.resp.code, c.resp.ending = false, p.code, true
 	for _, name := range directHeaders() {
 		delete(c.resp.w.Header(), name)
 	}

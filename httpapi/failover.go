@@ -7,14 +7,11 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
-	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
 // Failovers is implemented by a Backend that can take part in a failover.
 type Failovers interface {
 	BeginFailover(failover.Request) *failover.Attempt
-	// LastAccess returns the node's last known access keys, regardless of their age.
-	LastAccess() *access.Table
 }
 
 // startFailover serves POST /cluster/failover.

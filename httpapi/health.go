@@ -21,6 +21,8 @@ type publicHealthJSON struct {
 	LeaderRegion string `json:"leader_region,omitempty"`
 	// Staleness is an upper bound on the age of the node's state, if known.
 	Staleness *float64 `json:"staleness_seconds,omitempty"`
+	// RaftAddr is set only during discovery, when no ledger exists that could authenticate a peer.
+	RaftAddr string `json:"raft_addr,omitempty"`
 }
 
 // healthJSON is the response to /health and /readyz.
@@ -79,6 +81,9 @@ type corruptCopyJSON struct {
 func healthOf(s nodeapi.Status) (status int, body healthJSON) {
 	body = healthJSON{publicHealthJSON: publicHealthJSON{Status: "ok", NodeID: s.NodeID, Role: s.Role,
 		Leader: s.Leader}, Term: s.Term, TreeSize: s.TreeSize}
+	if s.ClusterID == "" && len(s.Members) == 1 {
+		body.RaftAddr = s.Members[0].RaftAddr
+	}
 	switch {
 	case s.Fault != "":
 		body.set("failed", s.FaultCode, s.Fault)

@@ -80,10 +80,11 @@ func appendFailure(dst []byte, p *problem) []byte {
 // appendEnd appends the last line of a watch or stream, which gives the reason for ending and the
 // position to resume from.
 func (h streamHandler) appendEnd(c *call, dst []byte, err error, resume uint64) []byte {
-	p := problemOf(err, c.req.route.writes, false)
+	p := c.explain(problemOf(err, c.req.route.writes, false))
+	c.resp.ending = true
 	if h.closing.Err() == nil {
 		c.logFailure(p, err)
-	} else if errors.Is(err, ledger.ErrClosed) {
+	} else if errors.Is(p, ledger.ErrClosed) {
 		p.detail = "the node is shutting down"
 	}
 	dst = appendFailure(dst, p)

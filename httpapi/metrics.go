@@ -150,11 +150,12 @@ func toMillis(d time.Duration) float64 { return float64(d.Microseconds()) / 1000
 
 // getMetricsText serves /metrics/prometheus. It always uses the text format.
 func (h healthHandler) getMetricsText(c *call) error {
-	c.req.Header.Del("Accept") // otherwise promhttp may respond with protocol buffers
+	r := c.req.Clone(c.req.Request.Context()) // the lease monitor reads the original headers
+	r.Header.Del("Accept")                    // otherwise promhttp may respond with protocol buffers
 	c.resp.head.add("Cache-Control", "no-store")
 	c.resp.head.moveTo(c.resp.w.Header())
-	c.resp.status = http.StatusOK
+	c.resp.setStatus(http.StatusOK)
 	c.resp.extendWriteDeadline()
-	h.metrics.text.ServeHTTP(c.resp.w, c.req.Request)
+	h.metrics.text.ServeHTTP(c.resp.w, r)
 	return nil
 }

@@ -272,6 +272,11 @@ func (m *model) Access() (*access.Table, error) {
 	return m.keys, m.keysErr
 }
 
+func (m *model) LastAccess() *access.Table {
+	keys, _ := m.Access()
+	return keys
+}
+
 // ChangeKeys applies the change immediately, with no concurrent changes.
 func (m *model) ChangeKeys(_ context.Context, principal string, change func(*access.Table) (access.Change, error)) error {
 	m.mu.Lock()

@@ -1719,6 +1719,7 @@ components:
       properties:
         status: {type: string, enum: [ok, degraded, not_ready, failed]}
         staleness_seconds: {type: number, minimum: 0}
+        raft_addr: {type: string, description: Only while the node discovers its cluster}
         node_id: {type: integer, format: int64, minimum: 0}
         region: {type: string}
         leader_region: {type: string}

@@ -24,24 +24,24 @@ func (q *query) waitsForCheckpoint() (bool, error) {
 // error.
 func (h kvHandler) appendEntryProof(c *call, dst []byte, key []byte, seq uint64) []byte {
 	text, err := h.portableProof(key, seq, c.read.awaitCheckpoint)
-	return appendOptionalField(dst, "proof", text, err)
+	return c.appendOptionalField(dst, "proof", text, err)
 }
 
 // appendCheckpoint is like appendEntryProof for a batch, whose entries share one checkpoint.
 func (h kvHandler) appendCheckpoint(c *call, dst []byte, rc *ledger.Receipt) []byte {
 	signed, err := c.read.awaitCheckpoint(rc.FirstSeq + max(rc.Count, 1) - 1)
-	return appendOptionalField(dst, "checkpoint", signed.Note, err)
+	return c.appendOptionalField(dst, "checkpoint", signed.Note, err)
 }
 
 // appendOptionalField adds a field to the JSON object at the end of dst. If err is not nil, the
 // field is null and two more fields give the reason and its problem code.
-func appendOptionalField(dst []byte, name, text string, err error) []byte {
+func (c *call) appendOptionalField(dst []byte, name, text string, err error) []byte {
 	dst = append(dst[:len(dst)-len("}\n")], `,"`...)
 	dst = append(dst, name...)
 	if err == nil {
 		return append(appendString(append(dst, `":`...), text), "}\n"...)
 	}
-	p := problemOf(err, false, false)
+	p := c.explain(problemOf(err, false, false))
 	dst = append(dst, `":null,"`...)
 	dst = append(dst, name...)
 	dst = appendString(append(dst, `_missing":`...), "the write succeeded, but "+p.detail)

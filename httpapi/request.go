@@ -13,8 +13,9 @@ import (
 // requestInfo is the request being served, along with its route, its ID and its read deadlines.
 type requestInfo struct {
 	*http.Request
-	conn http.ResponseWriter // used only to set read deadlines
-	opt  *Options
+	conn  http.ResponseWriter // used only to set deadlines
+	lease *lease
+	opt   *Options
 
 	route  *route
 	rawKey string     // undecoded target after the route's prefix; the whole path if no route matched
@@ -24,6 +25,10 @@ type requestInfo struct {
 
 	key []byte // scratch space, reused across requests
 }
+
+// Context returns a context that is done when the client disconnects or the caller loses access.
+// The first call allocates, so point reads and writes use Request.Context.
+func (ri *requestInfo) Context() context.Context { return ri.lease.context(ri.Request.Context()) }
 
 // rawQuery returns the query string as it was sent.
 func (ri *requestInfo) rawQuery() string {
@@ -71,7 +76,7 @@ func (ri *requestInfo) parseQuery() (query, error) {
 	return q, err
 }
 
-// waitContext returns a context that ends when the client disconnects or RequestTimeout expires.
+// waitContext returns a context that ends with Context, or when RequestTimeout expires.
 func (ri *requestInfo) waitContext() (context.Context, context.CancelFunc) {
 	ri.liftHeaderDeadline() // the wait may outlast the header deadline
 	return context.WithTimeout(ri.Context(), ri.opt.RequestTimeout)
@@ -79,7 +84,7 @@ func (ri *requestInfo) waitContext() (context.Context, context.CancelFunc) {
 
 // deadlineContext returns the context for a write or a read barrier.
 func (ri *requestInfo) deadlineContext() deadlineOnlyContext {
-	return deadlineOnlyContext{Context: ri.Context(), deadline: time.Now().Add(ri.opt.RequestTimeout)}
+	return deadlineOnlyContext{Context: ri.Request.Context(), deadline: time.Now().Add(ri.opt.RequestTimeout)}
 }
 
 func (ri *requestInfo) shortWaitContext() (context.Context, context.CancelFunc) {

@@ -28,6 +28,8 @@ type responseWriter struct {
 	// default. Browsers download such values without sniffing them, so the nosniff header is
 	// omitted. See setContentLength for the cost of a ninth header.
 	untyped bool
+	ending  bool // the rest of the response is an error, which is sent even without a lease
+	cut     bool // data was withheld because the lease was ended
 
 	out []byte // scratch space for the body, reused across requests
 }
@@ -79,16 +81,36 @@ func (rw *responseWriter) writeHeader(status int) {
 	if !rw.untyped {
 		h["X-Content-Type-Options"] = rw.fixed.nosniff
 	}
-	rw.status = status
+	rw.setStatus(status)
 	rw.extendWriteDeadline()
 	rw.w.WriteHeader(status)
 }
 
+// setStatus records that the response has started.
+func (rw *responseWriter) setStatus(status int) {
+	rw.status = status
+	rw.req.lease.responding.Store(true)
+}
+
+// checkLease returns an error if no more data may be sent, and marks the response as cut. The
+// result of a write is always sent, because the write has taken effect.
+func (rw *responseWriter) checkLease() error {
+	err := rw.req.lease.err()
+	if err == nil || rw.ending || rw.req.route.writes {
+		return nil
+	}
+	rw.cut = true
+	return err
+}
+
 // Write sends part of the body, after writeHeader. Large writes are split into chunks, each with
-// its own deadline.
+// its own deadline. Write fails once the caller has lost access.
 func (rw *responseWriter) Write(p []byte) (int, error) {
 	done := 0
 	for len(p) > 0 {
+		if err := rw.checkLease(); err != nil {
+			return done, err
+		}
 		part := p[:min(len(p), writeChunkSize)]
 		if len(part) > smallBytes/2 {
 			rw.extendWriteDeadline()

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"cmp"
 	"context"
+	"errors"
 	"mime"
 	"net/http"
 	"runtime/debug"
@@ -107,6 +108,14 @@ func (h streamHandler) prepareStream(c *call) (*writeStream, error) {
 func (s *writeStream) run() {
 	var stop context.CancelFunc
 	s.intake, stop = context.WithCancel(s.h.closing)
+	s.c.lease.reading.Store(true)
+	ctx := s.c.req.Context()
+	defer context.AfterFunc(ctx, func() {
+		// After a disconnect, the operations that have arrived are still committed.
+		if _, lost := errors.AsType[*problem](context.Cause(ctx)); lost {
+			stop()
+		}
+	})()
 	var workers sync.WaitGroup
 	workers.Go(s.readLoop)
 	workers.Go(func() {
@@ -121,7 +130,7 @@ func (s *writeStream) run() {
 	defer func() {
 		stop()
 		s.finishedAt.Store(new(time.Now()))
-		_ = s.conn.SetReadDeadline(time.Now().Add(lingerTimeout))
+		s.extendReadDeadline(lingerTimeout)
 		workers.Wait()
 		s.results.shrinkTo(0)
 	}()

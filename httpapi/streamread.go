@@ -50,7 +50,7 @@ func (s *writeStream) discardBody() {
 	buf := make([]byte, bodyChunkSize)
 	for {
 		at := s.finishedAt.Load()
-		if at != nil && time.Since(*at) > s.h.opt.BodyTimeout {
+		if at != nil && time.Since(*at) > s.h.opt.BodyTimeout || s.c.lease.err() != nil {
 			return
 		}
 		s.extendReadDeadline(s.h.opt.BodyTimeout)
@@ -61,11 +61,14 @@ func (s *writeStream) discardBody() {
 }
 
 // extendReadDeadline gives the client d to send more data. After the last result, it allows only
-// lingerTimeout.
+// lingerTimeout, and after the caller has lost access, no time at all.
 func (s *writeStream) extendReadDeadline(d time.Duration) {
 	_ = s.conn.SetReadDeadline(time.Now().Add(d))
 	if s.finishedAt.Load() != nil {
 		_ = s.conn.SetReadDeadline(time.Now().Add(lingerTimeout))
+	}
+	if s.c.lease.err() != nil {
+		s.c.req.interruptRead()
 	}
 }
 

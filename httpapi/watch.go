@@ -49,7 +49,7 @@ func (h streamHandler) serveWatch(c *call) error {
 	if c.resp.startStreaming(media) != nil || c.req.Method == http.MethodHead {
 		return nil
 	}
-	if err := w.followEntries(); !errors.Is(err, errDisconnected) && c.req.Context().Err() == nil {
+	if err := w.followEntries(); !errors.Is(err, errDisconnected) && c.req.Request.Context().Err() == nil {
 		w.addFraming("event: end\ndata: ")
 		w.out.buf = h.appendEnd(c, w.out.buf, err, w.next)
 		w.addFraming("\n")
@@ -114,6 +114,7 @@ func (w *watchStream) followEntries() error {
 	defer watcher.Close()
 	w.heartbeat = time.NewTicker(w.h.opt.Heartbeat)
 	defer w.heartbeat.Stop()
+	ctx := w.c.req.Context()
 	for {
 		spans, through := watcher.Take()
 		for _, s := range spans {
@@ -130,8 +131,8 @@ func (w *watchStream) followEntries() error {
 		case <-watcher.Woken():
 		case <-w.heartbeat.C:
 			err = w.sendHeartbeat()
-		case <-w.c.req.Context().Done():
-			err = errDisconnected
+		case <-ctx.Done():
+			err = context.Cause(ctx)
 		case <-w.h.closing.Done():
 			err = ledger.ErrClosed
 		}

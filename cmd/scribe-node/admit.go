@@ -66,9 +66,12 @@ func (a *admitter) auditJoin(ctx context.Context, r nodeapi.JoinRequest) error {
 	return err
 }
 
-// Status adds discovery warnings to the node's status.
+// Status adds discovery warnings and the wait for the first access key to the node's status.
 func (o nodeBackend) Status() nodeapi.Status {
 	s := o.Node.Status()
+	if s.Ready && o.isAwaitingKeys() {
+		s.Ready, s.WarningCode, s.Warning = false, condition.Starting, o.required.reason
+	}
 	if o.finder == nil {
 		return s
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/discovery"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
-	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
 // nodeBackend is the HTTP backend of an open node. It combines the node's writes and barriers with
@@ -18,7 +18,7 @@ import (
 type nodeBackend struct {
 	httpapi.Reader
 	*node.Node
-	awaitsKey bool              // access.admin_key_file is set
+	required  *keyRequirement   // nil unless a setting declares the ledger protected
 	witnesses *cosigning        // nil without witnesses
 	finder    *discovery.Finder // nil without discovery
 	rejoin    *recovery.RejoinService
@@ -43,12 +43,10 @@ func newSlot(id uint64) *backendSlot {
 	return s
 }
 
-// awaitKeys marks the ledger as protected before the node is open. No request can authenticate
-// until then.
-func (s *backendSlot) awaitKeys() {
-	s.setBackend(&placeholder{id: s.id, reason: "this node is starting", code: condition.Starting,
-		keysErr: &nodeapi.Unavailable{Reason: nodeapi.NotReady,
-			Detail: "the ledger is protected, and this node is starting and has not loaded the access keys yet"}})
+// awaitKeys marks the ledger as protected before the node is open. Until then, only the given keys
+// can monitor the node. They may be nil.
+func (s *backendSlot) awaitKeys(keys *access.Table) {
+	s.setBackend(&placeholder{id: s.id, reason: "this node is starting", code: condition.Starting, protected: true, keys: keys})
 }
 
 // backend returns the backend for a new request.
@@ -63,7 +61,7 @@ func (s *backendSlot) setBackend(b httpapi.Backend) { s.current.Store(&b) }
 func (s *backendSlot) setPlaceholder(a *placeholder) {
 	a.id = s.id
 	if before := s.current.Load(); before != nil {
-		a.keys, a.keysErr = (*before).Access()
+		a.protected, a.keys = httpapi.Protected(*before), httpapi.LastAccess(*before)
 	}
 	s.setBackend(a)
 }

@@ -107,7 +107,7 @@ func TestSlotReplacesNode(t *testing.T) {
 	if st := s.backend().Status(); st.Fault != "rebuilt" || st.Ready || st.ClusterID == "" || st.Leader != 1 {
 		t.Errorf("%+v", st)
 	}
-	s.setBackend(nodeBackend{m.Ledger(), m.Node, false, nil, nil, nil})
+	s.setBackend(nodeBackend{m.Ledger(), m.Node, nil, nil, nil, nil})
 	if err := write(); err != nil || s.backend().NextSeq() != 1 {
 		t.Errorf("%v, %d entries", err, s.backend().NextSeq())
 	}
@@ -146,7 +146,7 @@ func TestPlaceholderStaysProtected(t *testing.T) {
 		s.setPlaceholder(&placeholder{reason: "the reason", failed: true})
 	}
 	handler := httpapi.New(httpapi.Options{Backend: s.backend})
-	for target, want := range map[string]int{"/metrics": 401, "/cluster/status": 401, "/v1/kv/a": 401, "/health": 503, "/livez": 200} {
+	for target, want := range map[string]int{"/metrics": 401, "/cluster/status": 401, "/v1/kv/a": 503, "/health": 503, "/livez": 200} {
 		w := httptest.NewRecorder()
 		handler.ServeHTTP(w, httptest.NewRequest("GET", target, nil))
 		if w.Code != want || strings.Contains(w.Body.String(), "the reason") {
@@ -158,7 +158,7 @@ func TestPlaceholderStaysProtected(t *testing.T) {
 // A starting node of a protected ledger serves no one, whichever placeholder is installed.
 func TestStartingNodeIsProtected(t *testing.T) {
 	s := newSlot(1)
-	s.awaitKeys()
+	s.awaitKeys(nil)
 	handler := httpapi.New(httpapi.Options{Backend: s.backend})
 	for range 2 {
 		for target, want := range map[string]int{"/metrics": 503, "/cluster/status": 503, "/": 503, "/health": 503, "/livez": 200} {

@@ -9,10 +9,12 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/httpapi"
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -56,6 +58,20 @@ func isProtectedDir(dir string) bool {
 	return identity.HasKeys(vfs.NewOS(), dir)
 }
 
+// addConfiguredKeys starts adding the first access key and a recovered one, unless it has already
+// done so. It is called whenever a node becomes ready, because the first one may never be.
+func (p *process) addConfiguredKeys() {
+	if p.keysAdded {
+		return
+	}
+	p.keysAdded = true
+	if p.access.firstKey != nil {
+		p.access.watches.Go(func() { p.makeFirstKey(p.access.ctx, *p.access.firstKey) })
+	}
+	nodeID := p.node.Status().NodeID
+	p.access.watches.Go(func() { p.addRecoveryKey(p.access.ctx, nodeID) })
+}
+
 // makeFirstKey protects an unprotected ledger with the key from the file. Every member may try; one
 // succeeds.
 func (p *process) makeFirstKey(ctx context.Context, secret access.Secret) {
@@ -63,8 +79,7 @@ func (p *process) makeFirstKey(ctx context.Context, secret access.Secret) {
 		if t.Protected() {
 			return access.Change{}, errKeyNotNeeded
 		}
-		first := access.Key{Name: firstKeyName, Role: access.Admin, Secrets: []access.Secret{secret}}
-		return t.Add(first, p.config.Access.ReservedPrefix, time.Now())
+		return t.Add(firstKey(secret), p.config.Access.ReservedPrefix, time.Now())
 	})
 	if added {
 		p.logs.Info("the ledger is protected with the key in access.admin_key_file", "name", firstKeyName)
@@ -117,12 +132,72 @@ func (p *process) hasKeys() bool {
 	return err == nil && keys.Protected()
 }
 
-// Access returns the node's key table. An empty ledger that is waiting for its first access key
-// rejects all requests, so that nothing is written before it is protected.
+// A keyRequirement is a setting that declares the ledger protected. A node with such a setting
+// serves no anonymous request, even while its ledger has no access keys.
+type keyRequirement struct {
+	reason string // why requests are rejected until the ledger has access keys
+	// keys holds only the key in access.admin_key_file, so that its owner can monitor the node until
+	// then. It may be nil.
+	keys *access.Table
+}
+
+// requireKeys applies the settings that declare the ledger protected. It must be called before the
+// HTTP server starts.
+func (p *process) requireKeys() error {
+	c, protected := p.config, isProtectedDir(p.config.Node.DataDir)
+	switch {
+	case c.Access.AdminKeyFile != "":
+		p.required = &keyRequirement{reason: "the ledger is waiting for its first access key, from " +
+			"access.admin_key_file; if this lasts, the node's log gives the reason"}
+	case c.Cluster.JoinKeyFile != "" || c.Cluster.JoinKey.Reveal() != "":
+		p.required = &keyRequirement{reason: "this node has a key for joining a protected ledger, but the ledger has " +
+			"no access keys; add one through another member, or unset cluster.join_key_file and cluster.join_key"}
+	}
+	var keys *access.Table
+	if secret := p.access.firstKey; secret != nil && !protected { // a protected ledger may have revoked it
+		change, err := keys.Add(firstKey(*secret), "", time.Now())
+		if err != nil {
+			return err
+		}
+		keys = keys.With(change.Prefix, 0, change.Key, change.Value)
+		p.required.keys = keys
+	}
+	if protected || p.required != nil || c.Archive.RestoreFrom != "" { // an archive may be protected
+		p.slot.awaitKeys(keys)
+	}
+	return nil
+}
+
+// endRestoreProtection lets anyone monitor a starting node once it is known that the ledger to
+// restore is unprotected. from is nil if the data directory already holds the ledger.
+func (p *process) endRestoreProtection(from *archive.Published) {
+	if p.config.Archive.RestoreFrom != "" && p.required == nil && !isProtectedDir(p.config.Node.DataDir) &&
+		(from == nil || len(from.State.Access) == 0) {
+		p.slot.setBackend(&placeholder{id: p.slot.id, reason: "this node is starting", code: condition.Starting})
+	}
+}
+
+// firstKey returns the access key that access.admin_key_file defines.
+func firstKey(secret access.Secret) access.Key {
+	return access.Key{Name: firstKeyName, Role: access.Admin, Secrets: []access.Secret{secret}}
+}
+
+// isAwaitingKeys reports whether the ledger must be protected but has no access keys on this node.
+func (o nodeBackend) isAwaitingKeys() bool { return o.required != nil && o.Node.LastAccess() == nil }
+
+// Access returns the node's key table, or an error while the node awaits the first access key.
 func (o nodeBackend) Access() (*access.Table, error) {
 	keys, err := o.Node.Access()
-	if o.awaitsKey && err == nil && keys == nil && o.NextSeq() == 0 {
-		return nil, &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the ledger is waiting for its first access key"}
+	if o.required != nil && err == nil && keys == nil {
+		return nil, &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: o.required.reason}
 	}
 	return keys, err
+}
+
+// LastAccess returns the node's last known access keys, or the configured one if it knows none.
+func (o nodeBackend) LastAccess() *access.Table {
+	if o.isAwaitingKeys() {
+		return o.required.keys
+	}
+	return o.Node.LastAccess()
 }

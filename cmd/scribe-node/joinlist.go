@@ -72,11 +72,23 @@ func refreshContacts(ctx context.Context, contacts []*contact) {
 	var wg sync.WaitGroup
 	for _, c := range contacts {
 		wg.Go(func() {
-			c.status, c.err = c.client.Status(ctx)
+			c.status, c.err = c.fetchStatus(ctx)
 			c.client.CloseIdleConnections()
 		})
 	}
 	wg.Wait()
+}
+
+// fetchStatus returns the contact's status. A node that awaits access keys rejects the request, but
+// its health report names its raft address during discovery.
+func (c *contact) fetchStatus(ctx context.Context) (*client.Status, error) {
+	status, err := c.client.Status(ctx)
+	if _, rejected := errors.AsType[*client.Error](err); rejected {
+		if health, err := c.client.Health(ctx); err == nil && health.RaftAddr != "" {
+			return &client.Status{Members: []client.Member{{RaftAddr: health.RaftAddr}}}, nil
+		}
+	}
+	return status, err
 }
 
 // checkJoined checks that the data directory belongs to the cluster in cluster.join. It returns an

@@ -26,8 +26,8 @@ type placeholder struct {
 	next    *node.Node     // the node that will serve next, for progress reports; may be nil
 	members []nodeapi.View // only this node, during discovery: cluster.join peers need its raft address
 
-	keys    *access.Table // the previous node's last key table; nil if unprotected or there was none
-	keysErr error         // the error from reading that table
+	protected bool          // the ledger requires access keys, or may do so
+	keys      *access.Table // the last known access keys; nil if there are none
 }
 
 var _ httpapi.Backend = (*placeholder)(nil)
@@ -112,8 +112,18 @@ func (a *placeholder) Transfer(context.Context, uint64) error { return a.err() }
 
 func (a *placeholder) AwaitLeader(context.Context) {}
 
-// Access returns the previous node's key table.
-func (a *placeholder) Access() (*access.Table, error) { return a.keys, a.keysErr }
+// Access returns an error for a protected ledger, whose current access keys only a node can know.
+// Anonymous callers receive that error, so it omits the reason.
+func (a *placeholder) Access() (*access.Table, error) {
+	if !a.protected {
+		return nil, nil
+	}
+	return nil, &nodeapi.Unavailable{Reason: nodeapi.NotReady,
+		Detail: "the ledger is protected, and this node is starting or stopping and does not have the current access keys"}
+}
+
+// LastAccess returns the access keys with which operators can still monitor the process.
+func (a *placeholder) LastAccess() *access.Table { return a.keys }
 
 func (a *placeholder) WriteAll(_ context.Context, cmds []*ledger.Command) []ledger.Result {
 	return slices.Repeat([]ledger.Result{{Err: a.err()}}, len(cmds))

@@ -113,6 +113,7 @@ func (p *process) openArchive(ctx context.Context) (*readonly.Archive, error) {
 	told := ""
 	for {
 		a, err := readonly.Open(ctx, p.tier.store, readonly.Options{Interval: p.config.Archive.Refresh, Ranges: p.tier.ranges,
+			OfflineGrace:    p.config.Access.OfflineGrace,
 			BlockCacheBytes: orNone(p.config.Storage.BlockCacheBytes), Logger: p.logs.Logger, Registerer: p.registry})
 		if err == nil || ctx.Err() != nil {
 			return a, errors.Join(err, context.Cause(ctx))

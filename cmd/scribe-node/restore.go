@@ -103,6 +103,9 @@ func takeOverArchive(ctx context.Context, opts *node.Options, retry func(error))
 // of the compaction is fetched instead.
 func (p *process) fetchAll(ctx context.Context) error {
 	began := time.Now()
+	if keys := p.node.LastAccess(); keys.Protected() {
+		p.slot.awaitKeys(keys) // so that operators can see the progress
+	}
 	var at ledger.FetchProgress
 	for {
 		err := p.node.Ledger().FetchAll(ctx, 0, func(now ledger.FetchProgress) {

@@ -43,6 +43,9 @@ type process struct {
 	finder   *discovery.Finder // nil without discovery
 	tier     *coldTier         // nil without a cold tier
 
+	required  *keyRequirement // nil unless a setting declares the ledger protected
+	keysAdded bool            // addConfiguredKeys has been called
+
 	policy    *witness.Policy // nil without witnesses
 	witnesses *cosigning      // nil without witnesses
 
@@ -65,9 +68,6 @@ func serveNode(c config.Config, stderr *logflow.Queue) error {
 	defer logs.Close()
 	p := &process{config: c, logs: logs, stderr: stderr, registry: prometheus.NewRegistry(), slot: newSlot(c.Node.ID),
 		served: make(chan error, 1), policy: policy}
-	if isProtectedDir(c.Node.DataDir) {
-		p.slot.awaitKeys()
-	}
 	p.registry.MustRegister(buildMetric(), collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	p.reportMemory()
@@ -87,6 +87,9 @@ func serveNode(c config.Config, stderr *logflow.Queue) error {
 		return err
 	}
 	defer p.access.stop()
+	if err = p.requireKeys(); err != nil {
+		return err
+	}
 	if host := p.addrs.raft.Addr().String(); isRaftPortUnneeded(c) && host != c.Network.RaftAddr {
 		logs.Warn("raft port is in use, so another was chosen; set network.raft_addr if other nodes will join",
 			"taken", c.Network.RaftAddr, "used", host)
@@ -156,6 +159,7 @@ func (p *process) run(join *joiner) error {
 	if err := p.prepareRestore(&opts); err != nil {
 		return err
 	}
+	p.endRestoreProtection(opts.Restore)
 	if err := p.findCluster(&opts, join); err != nil {
 		return err
 	}
@@ -215,7 +219,7 @@ func (p *process) run(join *joiner) error {
 
 // newBackend returns the HTTP backend for the open node.
 func (p *process) newBackend() nodeBackend {
-	return nodeBackend{p.node.Ledger(), p.node.Node, p.access.firstKey != nil, p.witnesses, p.finder, p.node.rejoin}
+	return nodeBackend{p.node.Ledger(), p.node.Node, p.required, p.witnesses, p.finder, p.node.rejoin}
 }
 
 // Backoff before a failed node is reopened.
@@ -247,12 +251,8 @@ func (p *process) superviseNode(first, failedOver bool) error {
 		select {
 		case <-ready:
 			ready = nil
+			p.addConfiguredKeys()
 			if first {
-				if p.access.firstKey != nil {
-					p.access.watches.Go(func() { p.makeFirstKey(p.access.ctx, *p.access.firstKey) })
-				}
-				nodeID := p.node.Status().NodeID
-				p.access.watches.Go(func() { p.addRecoveryKey(p.access.ctx, nodeID) })
 				p.logExposure()
 				keyed = p.awaitLedgerKey()
 				continue

@@ -42,10 +42,11 @@ func (n *Node) AwaitLeader(ctx context.Context) {
 const maxKeyLag = 500 * time.Millisecond
 
 // authState decides whether this node's access keys are recent enough to use. Every member
-// authorizes requests against its own copy of the key table, which can be outdated in three ways:
+// authorizes requests against its own copy of the key table, which can be outdated in four ways:
 //
 //   - A node without a leader may have missed a revocation. It rejects all clients after
 //     Options.OfflineGrace.
+//   - A node that is fenced, removed or rejected by its cluster receives no further changes.
 //   - A node with a leader may lag. The leader's status carries the newest revision of the table.
 //   - A node without keys may have an unprotected ledger, or may not have caught up. The ledger is
 //     not treated as unprotected while the directory or the leader indicates that there are keys,
@@ -60,6 +61,7 @@ type authState struct {
 	lifecycle *lifecycle
 	raft      *raftState
 	identity  *identityStore
+	health    *health
 
 	opened time.Time // set by Open
 
@@ -140,6 +142,8 @@ func (a *authState) checkFresh(keys *access.Table) error {
 	case a.failover.Fenced() != nil:
 		return reject(nodeapi.NotReady,
 			"this node is fenced: the ledger failed over to other members; see /health for their addresses")
+	case a.health.removed.Load(), a.health.rejection.Load() != nil:
+		return reject(nodeapi.NotReady, "this node is no longer a member of the cluster, so its access keys may be outdated")
 	case leaderSeen == 0:
 		return reject(nodeapi.NoLeader,
 			"this node has had no contact with a leader since it started, so its access keys may be outdated")

@@ -84,7 +84,7 @@ func (n *Node) createComponents() {
 	}
 	n.auth = &authState{
 		opts: &n.opts, ledger: n.ledger, failover: n.failover, lifecycle: n.lifecycle,
-		raft: n.raft, identity: n.identity,
+		raft: n.raft, identity: n.identity, health: n.health,
 	}
 	n.keyChanger = &keyChanger{
 		opts: &n.opts, ledger: n.ledger, status: &n.status, signer: n.signer,

@@ -63,11 +63,33 @@ func (s *Server) serveFallback(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case c.rejected:
 		s.opt.Full.ServeHTTP(w, r)
-	case s.slots.markBusy(c):
+	case !s.slots.markBusy(c):
+		panic(http.ErrAbortHandler)
+	case r.ProtoAtLeast(1, 1), s.opt.Common(r.URL.Path): // common responses have a length
 		s.handler.ServeHTTP(w, r)
 	default:
-		panic(http.ErrAbortHandler)
+		s.serveHTTP10(c, w, r)
 	}
+}
+
+// serveHTTP10 resets the connection if the handler aborts. In HTTP/1.0, a normal close would mark a
+// body of unknown length as complete.
+func (s *Server) serveHTTP10(c *conn, w http.ResponseWriter, r *http.Request) {
+	tcp, ok := c.Conn.(interface{ SetLinger(int) error })
+	if !ok {
+		s.handler.ServeHTTP(w, r)
+		return
+	}
+	_ = tcp.SetLinger(0) // in advance, because net/http closes the connection when a write fails
+	complete := false
+	defer func() {
+		if !complete {
+			_ = c.Close() // before TLS can announce a normal end
+		}
+	}()
+	s.handler.ServeHTTP(w, r)
+	complete = true
+	_ = tcp.SetLinger(-1)
 }
 
 // handOver passes a connection to a fallback server.

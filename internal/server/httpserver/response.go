@@ -63,6 +63,10 @@ func (w *response) SetReadDeadline(time.Time) error { return nil }
 // SetWriteDeadline sets the deadline for the rest of this response.
 func (w *response) SetWriteDeadline(t time.Time) error { w.writeDeadline = t; return nil }
 
+// Abort makes a pending write fail. It can be called from any goroutine while the handler runs. The
+// handler must then end with http.ErrAbortHandler.
+func (w *response) Abort() { _ = w.writing.set(time.Unix(1, 0)) }
+
 func (w *response) isBodyless() bool {
 	return w.status == http.StatusNoContent || w.status == http.StatusNotModified
 }

@@ -77,6 +77,21 @@ func TestArchiveAccessKeys(t *testing.T) {
 	}
 
 	publish(keys.Encode())
+	now := time.Now()
+	stale, err := readonly.Open(t.Context(), store, readonly.Options{Interval: time.Hour, OfflineGrace: time.Minute,
+		Now: func() time.Time { return now }})
+	testkit.NoError(t, err)
+	defer func() { testkit.NoError(t, stale.Close()) }()
+	now = now.Add(time.Hour + time.Minute)
+	ask(stale, "root", "/v1/kv/b", 200)
+	now = now.Add(time.Second)
+	ask(stale, "root", "/v1/kv/b", 503)
+	ask(stale, "root", "/readyz", 503)
+	ask(stale, "root", "/metrics", 200)
+	_, err = stale.Refresh(t.Context())
+	testkit.NoError(t, err)
+	ask(stale, "root", "/v1/kv/b", 200)
+
 	bucket, err := readonly.Open(t.Context(), store, readonly.Options{Interval: -1, Open: true})
 	testkit.NoError(t, err)
 	defer func() { testkit.NoError(t, bucket.Close()) }()

@@ -31,6 +31,9 @@ type Options struct {
 	BlockCacheBytes int64
 	// Open ignores the archive's access keys, for callers that can read the bucket anyway.
 	Open bool
+	// OfflineGrace is how long the access keys stay in use after a poll was due and did not
+	// succeed. Default 30 s.
+	OfflineGrace time.Duration
 	// After is the polling goroutine's timer. Default time.After.
 	After      func(time.Duration) <-chan time.Time
 	Now        func() time.Time      // default time.Now
@@ -48,8 +51,9 @@ type Archive struct {
 	ranges  *objstore.Ranges
 	metrics *metrics
 
-	current atomic.Pointer[publication]    // never nil
-	failure atomic.Pointer[refreshFailure] // the last refresh's failure, or nil
+	current   atomic.Pointer[publication]    // never nil
+	failure   atomic.Pointer[refreshFailure] // the last refresh's failure, or nil
+	confirmed atomic.Pointer[time.Time]      // when current was last known to be the latest
 
 	time atomic.Pointer[signedTime] // nil until one has been read
 
@@ -75,6 +79,7 @@ var ErrContradiction = errors.New("readonly: the archive's new publication contr
 // the store, and *vfs.CorruptError for corruption.
 func Open(ctx context.Context, store objstore.Store, opts Options) (*Archive, error) {
 	opts.Interval = cmp.Or(opts.Interval, defaultInterval)
+	opts.OfflineGrace = cmp.Or(opts.OfflineGrace, 30*time.Second)
 	if opts.After == nil {
 		opts.After = time.After
 	}
@@ -95,6 +100,7 @@ func Open(ctx context.Context, store objstore.Store, opts Options) (*Archive, er
 		return nil, errors.Join(err, a.closeRanges())
 	}
 	a.refreshTime(ctx)
+	a.confirmed.Store(new(opts.Now()))
 	a.metrics = newMetrics(a, opts.Registerer)
 	if opts.Interval > 0 {
 		a.poller.Go(a.run)
@@ -154,6 +160,7 @@ func (a *Archive) Refresh(ctx context.Context) (bool, error) {
 	}
 	changed, err := a.loadLatest(ctx)
 	if err == nil {
+		a.confirmed.Store(new(a.opts.Now()))
 		a.refreshTime(ctx)
 	}
 	a.metrics.recordPoll(err)

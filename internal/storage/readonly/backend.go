@@ -1,6 +1,7 @@
 package readonly
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -218,6 +219,9 @@ func (a *Archive) Status() nodeapi.Status {
 		s.Warning = fmt.Sprintf("newer publications cannot be served, since %s: %v",
 			t.since.UTC().Format(time.RFC3339), t.err)
 	}
+	if _, err := a.Access(); err != nil {
+		s.Ready, s.WarningCode, s.Warning = false, condition.StoreUnavailable, cmp.Or(s.Warning, err.Error())
+	}
 	return s
 }
 
@@ -291,12 +295,26 @@ func (a *Archive) ConfirmUpgrade(context.Context) error { return readOnlyError(n
 // Transfer is not supported by a reader.
 func (a *Archive) Transfer(context.Context, uint64) error { return readOnlyError(noMembers) }
 
-// Access returns the published access keys. A revocation takes effect with the next refresh.
+// Access returns the published access keys. A revocation takes effect with the next refresh. Access
+// returns a *nodeapi.Unavailable if that refresh is overdue by more than Options.OfflineGrace.
 func (a *Archive) Access() (*access.Table, error) {
-	if a.opts.Open {
-		return nil, nil
+	keys := a.LastAccess()
+	if !keys.Protected() || a.opts.Interval < 0 {
+		return keys, nil
 	}
-	return a.current.Load().ledger.Access(), nil
+	if age := a.opts.Now().Sub(*a.confirmed.Load()); age > a.opts.Interval+a.opts.OfflineGrace {
+		return nil, &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: fmt.Sprintf(
+			"this server has not read the archive for %s, so its access keys may be outdated", age.Round(time.Second))}
+	}
+	return keys, nil
+}
+
+// LastAccess returns the access keys of the current publication, however old it is.
+func (a *Archive) LastAccess() *access.Table {
+	if a.opts.Open {
+		return nil
+	}
+	return a.current.Load().ledger.Access()
 }
 
 // AwaitLeader returns immediately.
