@@ -25,12 +25,14 @@
 //   - Timeouts measure progress. Each 64 KiB of a request body must arrive within
 //     Options.BodyTimeout, and each 256 KiB of a response must be read within Options.WriteTimeout.
 //     The total duration of a stream is not limited.
+//   - A request ends within a second after its caller loses access. See leaseMonitor.
 //
 // # Concurrency
 //
 // Handlers run on the server's goroutines. A write stream starts two more, which its handler waits
 // for, and all watches share one (package feed). A call and its buffers belong to the request's
-// goroutine and return to a pool when the handler returns.
+// goroutine and return to a pool when the handler returns. The lease monitor reads a running
+// request's headers, so handlers must not modify them.
 //
 // # Serving
 //

@@ -14,7 +14,9 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/server/config"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -108,6 +110,21 @@ func TestMissingAdminKeyFile(t *testing.T) {
 		}
 		if key, err := adminKey(c); key != nil || (err == nil) != protected {
 			t.Errorf("protected %v: %v", protected, err)
+		}
+	}
+}
+
+// A restoring node is protected until it has read an archive without access keys.
+func TestRestoreIsProtectedUntilKnown(t *testing.T) {
+	for _, keys := range []string{"", "encoded keys"} {
+		p := &process{config: config.Default(), slot: newSlot(1)}
+		p.config.Node.DataDir, p.config.Archive.RestoreFrom = t.TempDir(), "store"
+		if err := p.requireKeys(); err != nil || !p.isProtected() {
+			t.Fatalf("unprotected before the archive is read: %v", err)
+		}
+		p.endRestoreProtection(&archive.Published{State: &manifest.State{Access: []byte(keys)}})
+		if p.isProtected() != (keys != "") {
+			t.Errorf("protected is %v for an archive with the keys %q", p.isProtected(), keys)
 		}
 	}
 }

@@ -113,11 +113,20 @@ var nodeStates = []nodeState{
 		awaitNoLeader(last)
 		return last.process, secrets
 	}},
+	{"restarted without a leader", "since it started", []routeKind{monitoring, regionRecovery}, "", func(t *testing.T) (*process, map[string]string) {
+		c, last, secrets := formProtectedCluster(t, clusterOptions{})
+		for _, p := range c.except(last) {
+			p.kill()
+		}
+		last.stop()
+		last.start()
+		return last.process, secrets
+	}},
 	{"catching up", "is lagging", []routeKind{monitoring}, "", func(t *testing.T) (*process, map[string]string) {
 		c, follower, secrets := formProtectedCluster(t, clusterOptions{linked: true, env: []string{"SCRIBE_RAFT_ELECTION_MAX=2s"}})
 		leader := c.leader()
 		c.links.setBetween([]*peer{follower}, c.except(follower), condition{rate: 256 << 10})
-		for i := range 200 {
+		for i := range 120 { // 15 seconds on that link
 			leader.put(fmt.Sprint("bulk", i), strings.Repeat("v", 32<<10))
 		}
 		leader.do("POST", "/v1/admin/keys", []byte(`{"name":"late","role":"reader"}`), "Content-Type", "application/json").wantStatus(201)
