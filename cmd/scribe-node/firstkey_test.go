@@ -122,7 +122,9 @@ func TestRestoreIsProtectedUntilKnown(t *testing.T) {
 		if err := p.requireKeys(); err != nil || !p.isProtected() {
 			t.Fatalf("unprotected before the archive is read: %v", err)
 		}
-		p.endRestoreProtection(&archive.Published{State: &manifest.State{Access: []byte(keys)}})
+		from := &archive.Published{State: &manifest.State{}}
+		from.State.Access = []byte(keys)
+		p.endRestoreProtection(from)
 		if p.isProtected() != (keys != "") {
 			t.Errorf("protected is %v for an archive with the keys %q", p.isProtected(), keys)
 		}
