@@ -27,6 +27,7 @@ type API struct {
 	// indexed by method, with "" for unknown methods. They are read-only after New returns.
 	keyRoutes      map[string]*route
 	fallbackRoutes map[string]*route
+	relayedRoutes  map[string]*route // by path; see ServeRelayed
 
 	needs     map[string][]access.Permission // see routePermissions
 	callers   callers
@@ -58,6 +59,7 @@ type route struct {
 	path    string // router pattern; empty for fallback routes
 	probe   bool   // exempt from rate limits
 	repairs bool   // only repairs corrupt copies, so it can run without a quorum
+	relayed bool   // another member has authorized the request
 
 	params     []string // accepted query parameters
 	auditEvent string   // see routeAuditEvents
@@ -83,6 +85,7 @@ func newAPI(opt Options, needs map[string][]access.Permission) *API {
 		ids:            newRequestIDs(),
 		keyRoutes:      make(map[string]*route),
 		fallbackRoutes: make(map[string]*route),
+		relayedRoutes:  make(map[string]*route),
 	}
 	a.leases.backend = opt.Backend
 	a.calls.New = func() any { return new(call) }
@@ -179,6 +182,7 @@ func (a *API) registerRoutes() {
 	monitor("/cluster/status", classCluster, cluster(clusterHandler.getStatus))
 	monitor("/cluster/members", classCluster, cluster(clusterHandler.getMembers))
 	monitor("/cluster/leader", classCluster, cluster(clusterHandler.getLeader))
+	monitor("/cluster/relay/*target", classCluster, a.relayRequest)
 	for path, handler := range map[string]func(*call) error{
 		"/cluster/join":            cluster(clusterHandler.addMember),
 		"/cluster/leave":           cluster(clusterHandler.removeMember),
@@ -225,6 +229,7 @@ func (a *API) addRoute(path string, rt *route) {
 	rt.path, rt.probe = path, path == "/livez" || path == "/readyz"
 	rt.params, rt.auditEvent = paramsOf(rt.method, path), auditEventOf(rt.method, path)
 	a.prepareRoute(rt, a.permissionsFor(rt.method, path))
+	a.addRelayedRoutes(path, rt)
 	a.router.Handle(rt.method, path, func(w http.ResponseWriter, r *http.Request, ps httprouter.Params) {
 		raw := ""
 		if len(ps) > 0 {

@@ -145,7 +145,7 @@ func (h healthHandler) getHealth(c *call) error {
 	if status != http.StatusOK {
 		c.resp.head.add("Retry-After", "1")
 	}
-	if !c.auth.isOperator() {
+	if !c.req.route.relayed && !c.auth.isOperator() {
 		return c.resp.encodeJSON(status, body.publicHealthJSON)
 	}
 	body.Runbook = runbook.For(body.Code).LinkFor(body.Detail)

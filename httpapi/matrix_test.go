@@ -83,6 +83,7 @@ var accessMatrix = []struct{ request, body, in string }{
 	{"DELETE /v1/admin/keys/nobody", "", "admin"},
 	{"GET /cluster/status", "", "maintainer operator admin"},
 	{"GET /cluster/members", "", "maintainer operator admin"},
+	{"GET /cluster/relay/1/health", "", "maintainer operator admin"},
 	{"GET /cluster/leader", "", "maintainer operator admin"},
 	{"POST /cluster/join", `{"node_id":4,"raft_addr":"h:1"}`, "operator admin"},
 	{"POST /cluster/leave", `{"node_id":4}`, "maintainer operator admin"},

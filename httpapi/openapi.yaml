@@ -680,6 +680,26 @@ paths:
           content:
             application/json: {schema: {$ref: '#/components/schemas/Members'}}
         default: {$ref: '#/components/responses/Problem'}
+  /cluster/relay/{target}:
+    get:
+      operationId: relay
+      summary: Read another member's health, status, metrics or debug data through this node
+      description: The caller's credentials are checked here and are not passed on.
+      parameters:
+        - name: target
+          in: path
+          required: true
+          description: A node id followed by /health, /cluster/status, /metrics, /metrics/prometheus or /v1/admin/debug/{part}, with unencoded slashes.
+          schema: {type: string}
+        - {name: seconds, in: query, description: The duration of a CPU profile., schema: {type: integer, minimum: 1, maximum: 30, default: 1}}
+      responses:
+        '200':
+          description: The member's response.
+          content:
+            application/json: {schema: {type: object}}
+            text/plain: {schema: {type: string}}
+            application/octet-stream: {schema: {type: string, format: binary}}
+        default: {$ref: '#/components/responses/Problem'}
   /cluster/leader:
     get:
       operationId: leader

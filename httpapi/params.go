@@ -53,6 +53,7 @@ func paramsOf(method, path string) []string {
 		"GET /checkpoint/key/changes": fresh,
 		"GET /tile/*tile":             fresh,
 		"GET /v1/admin/debug/:part":   "seconds",
+		"GET /cluster/relay/*target":  "seconds",
 		"GET /v1/admin/tail/:cluster": "from",
 		"GET /v1/admin/keys":          fresh,
 		"POST /v1/admin/compact":      "full",

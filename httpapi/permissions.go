@@ -44,6 +44,7 @@ func routePermissions() map[string][]access.Permission {
 		"POST /v1/admin/scrub":          {access.Operate},
 		"GET /cluster/status":           {access.Operate},
 		"GET /cluster/members":          {access.Operate},
+		"GET /cluster/relay/*target":    {access.Operate},
 		"GET /cluster/leader":           {access.Operate},
 		"POST /cluster/join":            {access.AddMembers},
 		"POST /cluster/leave":           {access.Operate},

@@ -96,7 +96,7 @@ func (pr *prover) provePositions(p *LatestProof, c chain, key []byte) error {
 		at := len(c) - 1 - i
 		leaves, found, err := c[at].provePosition(key)
 		if err == nil && found != (p.Newest != nil && at == 0) {
-			err = c[at].corruptError(fmt.Sprintf("filter is inconsistent with the data for key %.100q", key))
+			err = c[at].corruptError("filter is inconsistent with the data")
 		}
 		p.Segments[i] = PlaceInSegment{SegmentInclusion: inclusions[i], Leaves: leaves}
 		return c[at].wrapError(err)

@@ -95,7 +95,7 @@ func parseProperties(b []byte) (properties, error) {
 		return p, fmt.Errorf("properties record inconsistent counts: %d entries, %d segment entries and %d keys", p.Entries, p.segments, p.keys)
 	case (keyed == 0) != (p.MinKey == nil) || (keyed == 0) != (p.MaxKey == nil),
 		bytes.Compare(p.MinKey, p.MaxKey) > 0, len(p.MinKey) > tlog.MaxKeyBytes, len(p.MaxKey) > tlog.MaxKeyBytes:
-		return p, fmt.Errorf("properties record an invalid key range, from %q to %q, for %d entries", p.MinKey, p.MaxKey, keyed)
+		return p, fmt.Errorf("properties record an invalid key range for %d entries", keyed)
 	}
 	p.ID = tlog.SegmentID(p.FirstSeq, p.LastSeq)
 	return p, nil

@@ -25,7 +25,8 @@ func (p *process) serveHTTP(l net.Listener) {
 	if api.Debug = p.logs.recent; api.Debug != nil {
 		p.registry.MustRegister(api.Debug.Metric(), p.logs.droppedMetric())
 	}
-	p.server = httpapi.New(api).Port(opt)
+	p.api = httpapi.New(api)
+	p.server = p.api.Port(opt)
 	go func() { p.served <- p.server.Serve(l) }()
 	p.notifier = p.notifySystemd()
 }

@@ -30,6 +30,9 @@ type openNode struct {
 // file descriptors are exhausted.
 func (p *process) openNode(o node.Options, first bool) (n *openNode, err error) {
 	regions := transport.Regions{Own: o.Region, Compress: p.config.Regions.Compress, BytesPerSecond: p.config.Regions.BytesPerSecond}
+	if p.api != nil {
+		o.ServeQuery = p.api.ServeRelayed
+	}
 	for {
 		if !first {
 			err = p.addrs.relistenRaft()

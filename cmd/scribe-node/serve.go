@@ -36,6 +36,7 @@ type process struct {
 	addrs    *addresses
 	slot     *backendSlot
 	access   protection
+	api      *httpapi.API
 	server   httpapi.Port
 	served   chan error        // receives the result of Serve
 	node     *openNode         // nil while no node is open

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/security/certs"
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
@@ -215,21 +216,49 @@ func TestStatusQueriesEndpoints(t *testing.T) {
 	}
 }
 
-// TestStatusDoesNotLeakKey checks that a member is not queried if the access key would cross the
-// network unencrypted, and that the table shows it. The address is that of a local test server,
-// under a name that does not look local.
+// TestStatusDoesNotLeakKey checks what status shows of a member that must not get the access key,
+// in a cluster whose version cannot relay requests.
 func TestStatusDoesNotLeakKey(t *testing.T) {
 	cl, c := newFakeCluster(t)
 	c.env[keyEnv] = client.DrawSecret()
-	cl.members[1].addr = strings.Replace(cl.members[1].addr, "127.0.0.1", "0.0.0.0", 1)
-	if out := c.mustRun("status"); !strings.Contains(out, "not asked: the key would cross the network without TLS") {
+	member := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/health" || r.Header["Authorization"] != nil {
+			t.Errorf("%s was requested with %v", r.URL, r.Header)
+		}
+		fmt.Fprint(w, `{"status":"degraded","node_id":2,"role":"leader","leader":2}`)
+	}))
+	defer member.Close()
+	cl.members[1].addr = strings.TrimPrefix(member.URL, "http://")
+	out := c.mustRun("status", "--key-in-clear")
+	if got := tableRow(t, out, 2); got[5] != "-" || got[8] != "degraded" || !strings.Contains(out, "The leader gave no details") {
 		t.Error(out)
 	}
-	if len(cl.requests) != 2 { // the first member, twice
-		t.Errorf("requests: %q", cl.requests)
-	}
-	if out := c.mustRun("status", "--key-in-clear"); strings.Contains(out, "not asked") {
+	if out := c.mustRun("status", "--json"); !strings.Contains(out, `"answered":true,"status":"degraded","applied_index":0,"public_only":true`) {
 		t.Error(out)
+	}
+}
+
+func TestCanSendKey(t *testing.T) {
+	named := []string{"https://A:1/", " http://b:1"}
+	for _, tc := range []struct {
+		target target
+		url    string
+		want   bool
+	}{
+		{target{endpoints: named}, "https://a:1", true},
+		{target{endpoints: named}, "http://b:1", true},
+		{target{endpoints: named}, "http://a:1", false},
+		{target{endpoints: named}, "https://a:2", false}, // only the system's CAs would verify it
+		{target{endpoints: named}, "https://a:1@c:1", false},
+		{target{saved: savedLogin{Endpoints: named}}, "http://b:1", true},
+		{target{saved: savedLogin{CA: "ca"}}, "https://c:1", true},
+		{target{files: certs.Files{CA: "ca"}}, "https://c:1", true},
+		{target{files: certs.Files{CA: "ca"}}, "http://c:1", false},
+		{target{files: certs.Files{Cert: "cert", Key: "key"}}, "https://c:1", false},
+	} {
+		if got := tc.target.canSendKey(tc.url); got != tc.want {
+			t.Errorf("%+v: got %v", tc, got)
+		}
 	}
 }
 

@@ -85,18 +85,22 @@ func (e *factCollector) collectFacts(ctx context.Context) (f doctor.Facts, err e
 	// files.
 	ledgerNamed := cmp.Or(e.conn.endpoint, e.conn.connectionEnv(endpointEnv), r.saved.Key) != "" || len(r.saved.Endpoints) > 0
 	endpoints := r.endpoints
+	var named []string
 	if f.Local != nil && !ledgerNamed {
 		endpoints = nil
 		for _, url := range f.Local.Endpoints {
 			if e.options.Client.TLS != nil {
 				url = strings.Replace(url, "http://", "https://", 1)
 			}
-			endpoints = append(endpoints, url)
+			if endpoints = append(endpoints, url); f.Local.IsOwnEndpoint(url) {
+				named = append(named, url)
+			}
 		}
 	}
 	if len(endpoints) == 0 {
-		endpoints = []string{client.DefaultEndpoint}
+		endpoints, named = r.namedURLs(), r.namedURLs()
 	}
+	e.options.CanSendKey = func(url string) bool { return r.canSendKey(url, named...) }
 	if f.Nodes = doctor.Ask(ctx, endpoints, e.options); ledgerNamed && !localNamed && f.LocalIsForeign() {
 		f.Local = nil
 	}
@@ -120,7 +124,7 @@ func newDoctorCommand(run *runner, env *environment, conn *connector, out *print
 certificates and data directory of the local node, even if that node is down. It
 prints the problems that it finds, most urgent first, each with a remedy and its
 section in docs/runbook.md. It changes nothing. A protected ledger requires an
-access key with the operator role.
+access key with the maintainer role or higher.
 
 Exit status: 0 if there are only notices, 1 for a warning or a critical finding,
 2 for a usage error. With --detailed-exit-codes, a critical finding is 6.`,
@@ -174,8 +178,8 @@ addresses, paths and names. Anything that could not be collected is listed, and
 the command fails only if nothing could be.
 
 FILE must not exist. The default is scribe-debug-TIME.tar.gz, and - means
-standard output. A protected ledger requires an access key with the operator
-role.`,
+standard output. A protected ledger requires an access key with the maintainer
+role or higher.`,
 		Example: `  scribe debug --cpu-seconds 1
   scribe debug report.tar.gz --config /etc/scribe/scribe.toml`,
 		Args: cobra.MaximumNArgs(1),

@@ -23,15 +23,18 @@ const tailTimeout = 30 * time.Minute
 type fencedDialer struct {
 	env       *environment
 	conn      *connector
-	formerKey string // file with an admin access key that those members accept
+	formerKey string   // file with an admin access key that those members accept
+	named     []string // members that may get the access keys, in addition to the endpoints
 }
 
 func (f *fencedDialer) addFlags(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.formerKey, "former-key-from", "",
 		"`FILE` with an admin access key for fenced members that do not know the current one")
+	cmd.Flags().StringSliceVar(&f.named, "send-key-to", nil,
+		"comma-separated `ADDRESSES` of members that may get the access key; not needed for members that --ca-file verifies")
 }
 
-// dial implements failback.Dial. An address without a scheme gets the scheme of the endpoints.
+// dial implements failback.Dial.
 func (f *fencedDialer) dial(addr string, former bool) (*client.Client, error) {
 	r, err := f.conn.resolveTarget()
 	if err != nil {
@@ -41,16 +44,41 @@ func (f *fencedDialer) dial(addr string, former bool) (*client.Client, error) {
 	if err == nil && former && f.formerKey != "" {
 		o.Key, err = client.ReadKey(f.formerKey)
 	}
-	switch {
-	case err != nil:
+	if err != nil {
 		return nil, err
-	case isURL(addr):
-	case len(r.endpoints) > 0 && !isPlainHTTP(r.endpoints[0]):
-		addr = "https://" + addr
-	default:
-		addr = "http://" + addr
 	}
-	return client.New([]string{addr}, o)
+	named := slices.Clone(r.namedURLs())
+	for _, member := range f.named {
+		named = append(named, r.memberURL(strings.TrimSpace(member)))
+	}
+	url := r.memberURL(addr)
+	if o.Key != "" && !r.canSendKey(url, named...) {
+		return nil, fmt.Errorf("%w to %s, which only the member list names; if you know that it is your member, add --send-key-to %[2]s",
+			failback.ErrKeyWithheld, humanize.Address(addr))
+	}
+	return client.New([]string{url}, o)
+}
+
+// memberURL returns the URL of a member. An address without a scheme gets that of the endpoints.
+func (r *target) memberURL(addr string) string {
+	switch {
+	case isURL(addr):
+		return addr
+	case isPlainHTTP(r.namedURLs()[0]):
+		return "http://" + addr
+	}
+	return "https://" + addr
+}
+
+// inspect surveys the cluster, and warns of members that might have known of a failover.
+func (f *fencedDialer) inspect(ctx context.Context, c *client.Client) (*failback.Survey, error) {
+	survey, err := failback.Inspect(ctx, c, f.dial)
+	if err == nil && survey.Failover == nil {
+		for _, skipped := range survey.Skipped {
+			fmt.Fprintf(f.env.stderr, "scribe: warning: %s\n", humanize.Line(skipped.Error()))
+		}
+	}
+	return survey, err
 }
 
 func isURL(text string) bool { return isPlainHTTP(text) || strings.HasPrefix(text, "https://") }
@@ -79,7 +107,8 @@ and take back leadership, and their temporary replacements become learners. The
 ledger stays available throughout.
 
 The command requires an access key with the admin role, and must reach the HTTP
-port of each member. If it is interrupted, run it again.
+port of each member. Name the lost members with --send-key-to, unless --ca-file
+verifies them. If the command is interrupted, run it again.
 
 Failback does not append the writes that only the lost region had. Use scribe
 reconcile for that, before or after.`,
@@ -101,7 +130,7 @@ func (rc *regionFailbackCmd) run(ctx context.Context, c *client.Client, _ []stri
 			return err
 		}
 	}
-	survey, err := failback.Inspect(ctx, c, rc.fenced.dial)
+	survey, err := rc.fenced.inspect(ctx, c)
 	if err != nil {
 		return err
 	}

@@ -64,7 +64,7 @@ func (r *reconcileCmd) run(ctx context.Context, c *client.Client, _ []string) er
 	if !slices.Contains([]reconcile.Choice{"", reconcile.All, reconcile.Unchanged, reconcile.None}, r.choice) {
 		return &usageError{"--append must be all, unchanged or none"}
 	}
-	survey, err := failback.Inspect(ctx, c, r.dial)
+	survey, err := r.inspect(ctx, c)
 	if err != nil {
 		return err
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/admin/doctor"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
@@ -42,7 +43,10 @@ func newStatusCommand(run *runner, conn *connector, out *printer) *cobra.Command
 the other endpoints and the HTTP addresses that the cluster has on record.
 
 HEALTHY, MATCH and LAG are reported by the leader; MATCH and LAG are in log
-entries. STATE and APPLIED are reported by each member.`,
+entries. STATE and APPLIED are reported by each member.
+
+The access key is sent only to the endpoints and to members whose certificate
+--ca-file verifies. The other members are queried through one of those.`,
 		Example: `  scribe status
   scribe status --endpoint http://10.0.0.2:8001 --json`,
 		Args: cobra.NoArgs,
@@ -75,9 +79,12 @@ func (cn *connector) queryCluster(ctx context.Context, c *client.Client) (cluste
 	if err != nil {
 		return clusterView{}, err
 	}
-	view := queryMembers(ctx, first, r.memberURLs(first), o)
+	view := r.queryMembers(ctx, first, o)
 	if view.first.ClusterID != first.ClusterID { // the first node is not in a cluster yet, but another one is
-		view = queryMembers(ctx, view.first, r.memberURLs(view.first), o)
+		view = r.queryMembers(ctx, view.first, o)
+	}
+	if note := view.withheldNote(); note != "" {
+		fmt.Fprintln(cn.env.stderr, "scribe: note:", note)
 	}
 	return view, nil
 }
@@ -85,8 +92,8 @@ func (cn *connector) queryCluster(ctx context.Context, c *client.Client) (cluste
 // memberURLs returns the URLs at which members may be reachable: the endpoints, and the cluster's
 // recorded addresses with the endpoints' scheme.
 func (r *target) memberURLs(s *client.Status) []string {
-	urls, scheme := slices.Clone(r.endpoints), "http"
-	if len(urls) > 0 && strings.HasPrefix(strings.TrimSpace(urls[0]), "https://") {
+	urls, scheme := slices.Clone(r.namedURLs()), "http"
+	if strings.HasPrefix(strings.TrimSpace(urls[0]), "https://") {
 		scheme = "https"
 	}
 	for _, m := range s.Members {
@@ -103,24 +110,38 @@ type clusterView struct {
 	first    *client.Status            // the first response
 	leader   *client.Status            // the leader's response, or the first if the leader did not respond
 	byNode   map[uint64]*client.Status // by node ID; absent for members that did not respond
+	public   map[uint64]*client.Health // by node ID: members that gave only their public health
 	failures map[string]string         // by address: why a reachable node gave no status
 }
 
-// queryMembers queries all URLs concurrently.
-func queryMembers(ctx context.Context, first *client.Status, urls []string, o client.Options) clusterView {
+// queryOne makes one call to one node, and waits for at most memberTimeout.
+func queryOne[T any](ctx context.Context, url string, o client.Options,
+	call func(*client.Client, context.Context) (*T, error)) (*T, error) {
 	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
 	defer cancel()
+	c, err := client.New([]string{url}, o)
+	if err != nil {
+		return nil, err
+	}
+	defer c.CloseIdleConnections()
+	return call(c, ctx)
+}
+
+// queryMembers queries all members concurrently. An address that must not get the access key is
+// asked only for its public health. If it responds, its status is fetched through another member.
+func (r *target) queryMembers(ctx context.Context, first *client.Status, o client.Options) clusterView {
+	urls, keyless := r.memberURLs(first), o
+	keyless.Key = ""
 	responses, errs := make([]*client.Status, len(urls)), make([]error, len(urls))
+	healths := make([]*client.Health, len(urls))
 	var wg sync.WaitGroup
 	for i, place := range urls {
 		wg.Go(func() {
-			c, err := client.New([]string{place}, o)
-			if err != nil {
-				errs[i] = err
-				return
+			if o.Key == "" || r.canSendKey(place, r.namedURLs()...) {
+				responses[i], errs[i] = queryOne(ctx, place, o, (*client.Client).Status)
+			} else {
+				healths[i], errs[i] = queryOne(ctx, place, keyless, (*client.Client).Health)
 			}
-			defer c.CloseIdleConnections()
-			responses[i], errs[i] = c.Status(ctx)
 		})
 	}
 	wg.Wait()
@@ -130,30 +151,71 @@ func queryMembers(ctx context.Context, first *client.Status, urls []string, o cl
 		}
 	}
 	view := clusterView{first: first, leader: first, byNode: map[uint64]*client.Status{first.NodeID: first},
-		failures: map[string]string{}}
+		public: map[uint64]*client.Health{}, failures: map[string]string{}}
 	for i, err := range errs {
 		_, at, _ := strings.Cut(urls[i], "://")
 		var response *client.Error
-		switch {
+		switch h := healths[i]; {
+		case h != nil:
+			if slices.ContainsFunc(first.Members, func(m client.Member) bool { return m.NodeID == h.NodeID && m.HTTPAddr == at }) {
+				view.public[h.NodeID] = h
+			}
 		case errors.Is(err, client.ErrKeyInClear):
 			view.failures[at] = "not asked: the key would cross the network without TLS"
 		case errors.As(err, &response):
 			view.failures[at] = "no answer: " + cmp.Or(string(response.Code), http.StatusText(response.Status))
 		}
 	}
-	for _, s := range responses {
+	via := ""
+	for i, s := range responses {
+		if s != nil && s.ClusterID == first.ClusterID && (via == "" || s.Leader == s.NodeID) {
+			via = normalizeURL(urls[i])
+		}
 		// The node may belong to another cluster. A node that is not in any cluster yet is kept,
 		// because its status explains why.
 		if s != nil && (s.ClusterID == first.ClusterID || s.ClusterID == "" && view.byNode[s.NodeID] == nil) {
 			view.byNode[s.NodeID] = s
 		}
 	}
+	view.relayPublic(ctx, via, o)
 	for _, s := range view.byNode {
 		if s.Leader == s.NodeID && s.Term >= view.leader.Term {
 			view.leader = s
 		}
 	}
 	return view
+}
+
+// relayPublic replaces the members' public health with their status, as far as the node at via can
+// fetch it. via may be empty.
+func (v clusterView) relayPublic(ctx context.Context, via string, o client.Options) {
+	ids := slices.Collect(maps.Keys(v.public))
+	responses := make([]*client.Status, len(ids))
+	var wg sync.WaitGroup
+	for i, id := range ids {
+		if via != "" && v.byNode[id] == nil {
+			// On failure, the member stays in v.public, which the output reports.
+			wg.Go(func() { responses[i], _ = queryOne(ctx, doctor.RelayURL(via, id), o, (*client.Client).Status) })
+		}
+	}
+	wg.Wait()
+	for i, id := range ids {
+		if s := responses[i]; s != nil && s.NodeID == id && s.ClusterID == v.first.ClusterID {
+			v.byNode[id] = s
+		}
+		if v.byNode[id] != nil {
+			delete(v.public, id)
+		}
+	}
+}
+
+// withheldNote returns a sentence about the members that gave only their public health, or "".
+func (v clusterView) withheldNote() string {
+	if len(v.public) == 0 {
+		return ""
+	}
+	return "Only the public health of " + nodeNames(slices.Sorted(maps.Keys(v.public))) + " is known. The access key is sent " +
+		"only to addresses that --endpoint names or --ca-file verifies, and no such member relayed the request."
 }
 
 func (sc *statusCmd) printTable(v clusterView) error {
@@ -174,6 +236,8 @@ func (sc *statusCmd) printTable(v clusterView) error {
 		applied, state := "-", humanize.Key(cmp.Or(v.failures[m.HTTPAddr], "no answer"))
 		if own := v.byNode[m.NodeID]; own != nil {
 			applied, state = fmt.Sprint(own.AppliedIndex), formatState(own)
+		} else if h := v.public[m.NodeID]; h != nil {
+			state = formatState(&client.Status{Status: h.Status})
 		}
 		healthy, match, lag := "-", "-", "-"
 		if l.Leader == l.NodeID || m.NodeID == l.NodeID { // otherwise these values are unknown
@@ -185,7 +249,9 @@ func (sc *statusCmd) printTable(v clusterView) error {
 	if err := w.Flush(); err != nil {
 		return err
 	}
-	if _, known := v.byNode[l.Leader]; !known && l.Leader != 0 {
+	if v.public[l.Leader] != nil {
+		fmt.Fprintf(sc.out.stdout, "\nThe leader gave no details: this is what node %d knows.\n", l.NodeID)
+	} else if _, known := v.byNode[l.Leader]; !known && l.Leader != 0 {
 		fmt.Fprintf(sc.out.stdout, "\nThe leader did not answer: this is what node %d knows.\n", l.NodeID)
 	}
 	s := v.detailedStatus()
@@ -236,12 +302,16 @@ func (sc *statusCmd) printJSON(v clusterView) error {
 		Status   string `json:"status,omitempty"`
 		Detail   string `json:"detail,omitempty"`
 		Applied  uint64 `json:"applied_index"`
+		// Only Status is the member's own report.
+		PublicOnly bool `json:"public_only,omitempty"`
 	}
 	members := make([]member, 0, len(v.leader.Members))
 	for _, m := range v.leader.Members {
 		out := member{Member: m}
 		if own := v.byNode[m.NodeID]; own != nil {
 			out.Answered, out.Status, out.Detail, out.Applied = true, own.Status, own.Detail, own.AppliedIndex
+		} else if h := v.public[m.NodeID]; h != nil {
+			out.Answered, out.Status, out.PublicOnly = true, h.Status, true
 		}
 		members = append(members, out)
 	}

@@ -20,6 +20,7 @@ func (f *fencedDialer) openSource(ctx context.Context, name, present string) (*r
 	if !isURL(name) {
 		return recovery.OpenStoredLedger(f.env.fs, filepath.ToSlash(name), present)
 	}
+	f.named = append(f.named, name)
 	contact, err := failback.QueryNode(ctx, f.dial, name)
 	if err != nil {
 		return nil, err

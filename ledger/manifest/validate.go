@@ -122,7 +122,7 @@ func (g *Segment) validate() error {
 		return fmt.Errorf("manifest: segment at seq %d has an oversized key range: keys of %d and %d bytes", g.FirstSeq, len(g.MinKey),
 			len(g.MaxKey))
 	case (len(g.MinKey) == 0) != (len(g.MaxKey) == 0) || bytes.Compare(g.MinKey, g.MaxKey) > 0:
-		return fmt.Errorf("manifest: segment at seq %d has an invalid key range, from %q to %q", g.FirstSeq, g.MinKey, g.MaxKey)
+		return fmt.Errorf("manifest: segment at seq %d has an invalid key range", g.FirstSeq)
 	case g.FirstTime > g.LastTime:
 		return fmt.Errorf("manifest: segment at seq %d has an invalid time range, from %d to %d", g.FirstSeq, g.FirstTime, g.LastTime)
 	case g.Tier > maxTier || (g.Tier == Local) == g.Object.Exists():

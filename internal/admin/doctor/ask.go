@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -23,8 +24,10 @@ const (
 // Options configures the requests to nodes.
 type Options struct {
 	Client client.Options
-	// Timeout limits all of Ask and, in Pack, each node's requests apart from the CPU profile. It
-	// is required.
+	// CanSendKey reports whether Client.Key may be sent to a URL. It is required if there is a key.
+	CanSendKey func(url string) bool
+	// Timeout limits the direct requests of Ask, then its relayed requests and, in Pack, each node's
+	// requests apart from the CPU profile. It is required.
 	Timeout time.Duration
 	// TLSAdvice, if set, returns advice to append to a TLS error, or "" for other errors.
 	TLSAdvice func(error) string
@@ -32,10 +35,17 @@ type Options struct {
 	CPUSeconds int
 }
 
-// newClient returns a client for one node. If the access key must not be sent there, the client is
-// created without it and withheld is true.
-func (o Options) newClient(url string) (c *client.Client, withheld bool, err error) {
-	opts := o.Client
+// withheldText explains why a node has given only the public part of its health.
+const withheldText = "the access key was not sent to this address, because it is not among the endpoints and " +
+	"--ca-file does not verify it, and no other member relayed the request"
+
+// newClient returns a client for one node. The client has no access key if n.Withheld is set, or if
+// the key would cross the network without TLS, in which case withheld is true.
+func (o Options) newClient(n *Node) (c *client.Client, withheld bool, err error) {
+	opts, url := o.Client, cmp.Or(n.relay, n.URL)
+	if n.Withheld {
+		opts.Key = ""
+	}
 	opts.Rounds, opts.MaxResponseBytes = 1, maxResponseBytes
 	if c, err = client.New([]string{url}, opts); errors.Is(err, client.ErrKeyInClear) {
 		opts.Key, withheld = "", true
@@ -45,9 +55,10 @@ func (o Options) newClient(url string) (c *client.Client, withheld bool, err err
 }
 
 // Ask queries all endpoints concurrently. It also queries each member as soon as a response names
-// that member, so a hanging node does not delay the others.
-func Ask(ctx context.Context, endpoints []string, o Options) []Node {
-	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
+// that member, so a hanging node does not delay the others. Members that must not get the
+// access key are then queried through the others.
+func Ask(outer context.Context, endpoints []string, o Options) []Node {
+	ctx, cancel := context.WithTimeout(outer, o.Timeout)
 	defer cancel()
 	var (
 		mu    sync.Mutex // guards the slice, not the nodes in it
@@ -61,6 +72,7 @@ func Ask(ctx context.Context, endpoints []string, o Options) []Node {
 		for _, url := range urls {
 			n := &Node{URL: strings.TrimRight(strings.TrimSpace(url), "/")}
 			if len(nodes) < maxNodes && !slices.ContainsFunc(nodes, func(other *Node) bool { return other.URL == n.URL }) {
+				n.Withheld = o.Client.Key != "" && !o.CanSendKey(n.URL)
 				nodes = append(nodes, n)
 				asked.Go(func() { o.queryNode(ctx, n, visit) })
 			}
@@ -68,6 +80,7 @@ func Ask(ctx context.Context, endpoints []string, o Options) []Node {
 	}
 	visit(endpoints)
 	asked.Wait()
+	o.relayWithheld(outer, nodes)
 	out := make([]Node, len(nodes))
 	for i, n := range nodes {
 		out[i] = *n
@@ -77,7 +90,7 @@ func Ask(ctx context.Context, endpoints []string, o Options) []Node {
 
 // queryNode fills in n and passes the members' addresses to visit.
 func (o Options) queryNode(ctx context.Context, n *Node, visit func([]string)) {
-	c, withheld, err := o.newClient(n.URL)
+	c, withheld, err := o.newClient(n)
 	if err != nil {
 		n.Failure = err.Error()
 		return
@@ -90,6 +103,9 @@ func (o Options) queryNode(ctx context.Context, n *Node, visit func([]string)) {
 	}
 	if json.Unmarshal(body, &n.Health) != nil || n.Health == nil || n.Health.Status == "" || n.Health.Role == "" {
 		n.Health, n.Failure = nil, "the response is not from a Scribe node"
+		return
+	}
+	if n.Withheld {
 		return
 	}
 	if n.Status, err = c.Status(ctx); err != nil {
@@ -116,9 +132,9 @@ func (o Options) explainFailure(err error, withheld bool) (text string, barred b
 	case refused && answer.Status == http.StatusUnauthorized && withheld:
 		return "the access key was not sent because the connection has no TLS; use https://, or --key-in-clear", true
 	case refused && answer.Status == http.StatusUnauthorized:
-		return "no valid access key was given; pass an operator or admin key with --key-from", true
+		return "no valid access key was given; pass a maintainer, operator or admin key with --key-from", true
 	case refused && answer.Status == http.StatusForbidden:
-		return "the access key's role is insufficient; pass an operator or admin key with --key-from", true
+		return "the access key's role is insufficient; pass a maintainer, operator or admin key with --key-from", true
 	case o.TLSAdvice != nil && o.TLSAdvice(err) != "":
 		return err.Error() + o.TLSAdvice(err), true
 	case errors.Is(err, context.DeadlineExceeded):
@@ -144,7 +160,9 @@ func parseGauge(metrics []byte, name string) uint64 {
 func distinctNodes(nodes []Node) (out []*Node) {
 	for i := range nodes {
 		n := &nodes[i]
-		if n.Health == nil {
+		if n.Health == nil || n.Withheld && slices.ContainsFunc(nodes, func(o Node) bool {
+			return o.Health != nil && !o.Withheld && o.Health.NodeID == n.Health.NodeID
+		}) {
 			continue
 		}
 		at := slices.IndexFunc(out, func(o *Node) bool {

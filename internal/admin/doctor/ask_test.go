@@ -43,10 +43,36 @@ func (c *oldCluster) RoundTrip(r *http.Request) (*http.Response, error) {
 	return w.Result(), nil
 }
 
+// TestAskWithholdsKey checks that members that cannot relay requests leave the others with their
+// public health, which is only a notice.
+func TestAskWithholdsKey(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := &oldCluster{}
+		o := Options{Timeout: time.Second, CanSendKey: func(url string) bool { return url == "http://localhost:1" },
+			Client: client.Options{Key: "scribe_" + strings.Repeat("a", 52), KeyInClear: true, HTTPClient: &http.Client{Transport: c}}}
+		f := Facts{Nodes: Ask(t.Context(), []string{"http://localhost:1"}, o)}
+		report := Diagnose(f)
+		last := report.Findings[len(report.Findings)-1]
+		if report.Answered != 2 || last.Urgency != Notice || len(last.Evidence) != 1 || !strings.Contains(last.Evidence[0], "far.invalid:2") {
+			t.Errorf("%+v", report)
+		}
+		if contents, err := Pack(t.Context(), io.Discard, f, o); err != nil || !strings.Contains(contents.Missing[1], withheldText) {
+			t.Errorf("%+v, %v", contents, err)
+		}
+		c.keyed.Range(func(id, _ any) bool {
+			if id != "1" {
+				t.Errorf("the key went to node %s", id)
+			}
+			return true
+		})
+	})
+}
+
 func TestAskAndPack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, began := &oldCluster{}, time.Now()
 		o := Options{Timeout: 5 * time.Second, Client: client.Options{Key: "scribe_" + strings.Repeat("a", 52), HTTPClient: &http.Client{Transport: c}}}
+		o.CanSendKey = func(string) bool { return true }
 		f := Facts{Nodes: Ask(t.Context(), []string{"http://127.0.0.1:3", "http://localhost:1"}, o)}
 		if took := time.Since(began); took != o.Timeout || f.Nodes[1].FreeBytes != 1.5e9 {
 			t.Errorf("after %s: %+v", took, f.Nodes)

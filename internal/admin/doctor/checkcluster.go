@@ -77,6 +77,17 @@ func (d *diagnosis) votingMembers() []client.Member {
 
 // checkAccess reports nodes that this command could not fully query.
 func (d *diagnosis) checkAccess() {
+	for _, n := range d.nodes {
+		if !n.Withheld {
+			continue
+		}
+		urgency := Notice
+		if d.best == nil {
+			urgency = Warning
+		}
+		d.addFinding(urgency, runbook.CannotAsk, "only the public health of some members was checked", n.URL+": "+withheldText,
+			Step{"Only if you know that this address is your member, name it", "scribe doctor --endpoint " + shellQuote(n.URL)})
+	}
 	for _, n := range d.asked {
 		// The member may have responded under another name, which is in its certificate.
 		if slices.ContainsFunc(d.members, func(m client.Member) bool {

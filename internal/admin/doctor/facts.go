@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/scribe-ledger/scribe/client"
@@ -23,6 +24,10 @@ type Node struct {
 	// is the cause, not the node.
 	Failure string
 	Barred  bool
+	// Withheld indicates that the access key was not sent to URL and that no other node relayed the
+	// requests, so that Health has only its public part.
+	Withheld bool
+	relay    string // the base URL through which the node was queried, if not URL
 
 	FreeBytes, ReserveBytes uint64 // disk space; 0 if unknown
 }
@@ -116,9 +121,18 @@ type Local struct {
 	// Endpoints are the node's own address and the member addresses recorded in Dir.
 	Endpoints []string `json:"endpoints,omitempty"`
 
+	own []string // the node's own HTTP addresses
+
 	settings, logFile string
 	secrets           []string
 	configWhere       string // ConfigError without the quoted value
+}
+
+// IsOwnEndpoint reports whether url is the local node's own address. The other endpoints are
+// whatever the member list says.
+func (l *Local) IsOwnEndpoint(url string) bool {
+	_, addr, _ := strings.Cut(url, "://")
+	return slices.Contains(l.own, addr)
 }
 
 // LocalIsForeign reports whether the local node belongs to a different cluster than all responding

@@ -43,12 +43,14 @@ func ReadLocal(ctx context.Context, w Where) *Local {
 	}
 	var addrs []string
 	if record != nil {
-		addrs = recordedAddrs(l.Dir, record)
+		addrs, l.own = recordedAddrs(l.Dir, record)
 	}
 	if record != nil && loaded && l.Stopped {
 		l.checkConfigMatch(c, record)
 	}
-	if own := config.Dialable(cmp.Or(c.Network.AdvertiseHTTP, c.Network.ListenAddr)); len(addrs) == 0 || w.ConfigFile != "" || isSet(c, "network.listen_addr") {
+	own := config.Dialable(cmp.Or(c.Network.AdvertiseHTTP, c.Network.ListenAddr))
+	l.own = append(l.own, own)
+	if len(addrs) == 0 || w.ConfigFile != "" || isSet(c, "network.listen_addr") {
 		addrs = slices.Insert(addrs, 0, own)
 	}
 	scheme := "http://"

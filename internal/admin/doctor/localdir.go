@@ -108,19 +108,23 @@ func (l *Local) findForeign(ctx context.Context, username string) {
 }
 
 // recordedAddrs returns the members' HTTP addresses as of the last segment, or otherwise as of the
-// node's first start.
-func recordedAddrs(dir string, record *identity.Record) (addrs []string) {
+// node's first start. own holds the address of this very directory.
+func recordedAddrs(dir string, record *identity.Record) (addrs, own []string) {
 	b, _ := vfs.ReadFile(vfs.NewOS(), filepath.Join(dir, identity.ManifestName), maxManifestBytes)
 	if state, err := manifest.Decode(b); err == nil {
 		members, _ := raft.ParseMembership(state.Members)
 		for _, m := range members.Members {
-			addrs = append(addrs, m.HTTPAddr)
+			if addrs = append(addrs, m.HTTPAddr); m.ID == record.NodeID && m.Instance == uint64(record.Instance) {
+				own = append(own, m.HTTPAddr)
+			}
 		}
 	}
 	if len(addrs) == 0 {
 		for _, m := range slices.Concat(record.Founding, record.Contacts) {
-			addrs = append(addrs, m.HTTPAddr)
+			if addrs = append(addrs, m.HTTPAddr); m.NodeID == record.NodeID {
+				own = append(own, m.HTTPAddr)
+			}
 		}
 	}
-	return slices.DeleteFunc(addrs, func(addr string) bool { return addr == "" })
+	return slices.DeleteFunc(addrs, func(addr string) bool { return addr == "" }), own
 }

@@ -60,7 +60,7 @@ func Pack(ctx context.Context, w io.Writer, f Facts, o Options) (Contents, error
 		if taken[n.Health.NodeID]++; taken[n.Health.NodeID] > 1 {
 			folder += fmt.Sprintf(".%d", taken[n.Health.NodeID])
 		}
-		asked.Go(func() { p.addNode(ctx, folder, n.URL, o) })
+		asked.Go(func() { p.addNode(ctx, folder, n, o) })
 	}
 	asked.Wait()
 	p.listSilent(newDiagnosis(f))
@@ -94,18 +94,21 @@ func (p *packer) addMissing(what, why string) {
 
 // addNode adds a node's debug data to the bundle. It queries no route that exposes entries. It also
 // omits the manifest and the segment list, which contain keys.
-func (p *packer) addNode(ctx context.Context, folder, url string, o Options) {
+func (p *packer) addNode(ctx context.Context, folder string, n *Node, o Options) {
 	parts := [][2]string{
 		{"health.json", "/health"}, {"status.json", "/cluster/status"}, {"metrics.txt", "/metrics/prometheus"}, {"metrics.json", "/metrics"},
 		{"log.txt", debugRoute + "log"}, {"config.toml", debugRoute + "config"}, {"goroutines.txt", debugRoute + "goroutines"},
 		{"heap.pprof", debugRoute + "heap"},
 	}
-	if o.CPUSeconds > 0 {
+	if n.Withheld {
+		parts = parts[:1]
+		p.addMissing(folder+" (all but health.json)", withheldText)
+	} else if o.CPUSeconds > 0 {
 		parts = append(parts, [2]string{"cpu.pprof", fmt.Sprintf("%scpu?seconds=%d", debugRoute, o.CPUSeconds)})
 	}
 	ctx, cancel := context.WithTimeout(ctx, o.Timeout+time.Duration(o.CPUSeconds)*time.Second)
 	defer cancel()
-	c, withheld, err := o.newClient(url)
+	c, withheld, err := o.newClient(n)
 	if err != nil {
 		p.addMissing(folder, err.Error())
 		return

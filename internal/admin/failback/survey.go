@@ -20,14 +20,18 @@ import (
 const queryTimeout = 5 * time.Second
 
 // Dial returns a client for the node at an HTTP address. If former is set, the client uses the
-// former cluster's access key.
+// former cluster's access key. It returns ErrKeyWithheld if the address must not get the key.
 type Dial func(addr string, former bool) (*client.Client, error)
+
+// ErrKeyWithheld indicates that an address is not trusted with the access key.
+var ErrKeyWithheld = errors.New("the access key was not sent")
 
 // Survey describes the surviving cluster.
 type Survey struct {
 	Ledger   recovery.TailLedger
 	Reserved string             // the ledger's reserved prefix
 	Failover *identity.Failover // nil if no reachable member knows of a failover
+	Skipped  []error            // an ErrKeyWithheld for each member that was not asked for the failover
 
 	client  *client.Client
 	dial    Dial
@@ -117,6 +121,8 @@ func Inspect(ctx context.Context, c *client.Client, dial Dial) (*Survey, error) 
 		if s.Failover == nil && m.NodeID != first.NodeID {
 			if other, err := QueryNode(ctx, dial, m.HTTPAddr); err == nil && other.ClusterID == first.ClusterID {
 				s.Failover = other.Failover
+			} else if errors.Is(err, ErrKeyWithheld) {
+				s.Skipped = append(s.Skipped, err)
 			}
 		}
 	}

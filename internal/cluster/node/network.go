@@ -172,6 +172,9 @@ func (n *Node) Receive(m raft.Message) {
 // ReceiveRequest delivers a request that a peer sent with SendRequest. The node takes ownership of
 // payload.
 func (n *Node) ReceiveRequest(from uint64, payload []byte) {
+	if n.queries.handleRequest(from, payload) {
+		return
+	}
 	n.deliverFrame(frame{from: from, request: payload, bytes: frameOverhead + int64(len(payload))})
 }
 

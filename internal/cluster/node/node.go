@@ -56,6 +56,7 @@ type Node struct {
 	identity    *identityStore
 	repairer    *segmentRepairer
 	rebuilder   *rebuilder
+	queries     *queryExchange
 
 	// Daemons from other packages.
 	copier   *catchup.Copier // fetches and serves snapshots and segments

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"log/slog"
 	"time"
 
@@ -64,6 +65,9 @@ type Options struct {
 
 	// Network carries messages between members. By default there is none until Connect is called.
 	Network Network
+	// ServeQuery returns the result of another member's QueryMember, or nil to reject the query. It
+	// is called concurrently. By default, all queries are rejected.
+	ServeQuery func(ctx context.Context, query string) []byte
 
 	// Manual starts no goroutines. The caller runs Tick, Turn, PersistStep and the other steps, and
 	// uses Begin instead of Write. All calls must come from one goroutine.

@@ -33,6 +33,8 @@ const (
 	lastSigningRequest                  = requestKind(signer.KindDemand)
 	requestClock            requestKind = 20 // clockMessage
 	requestReport                       = requestKind(membership.KindReport)
+	requestQuery            requestKind = 32 // see queryExchange
+	requestQueryResult      requestKind = 33
 )
 
 var errMalformedRequest = errors.New("node: malformed request")

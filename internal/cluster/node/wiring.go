@@ -30,6 +30,8 @@ func newNode(opts Options) *Node {
 	n.descriptors = &descriptorMonitor{opts: &n.opts, lifecycle: n.lifecycle}
 	n.identity = &identityStore{opts: &n.opts}
 	n.repairer = &segmentRepairer{opts: &n.opts}
+	n.queries = &queryExchange{opts: &n.opts, status: &n.status, net: n.net, lifecycle: n.lifecycle,
+		pending: map[queryID]chan []byte{}}
 	n.opts.FS = vfs.RetrySyncs(opts.FS, n.descriptors.wait)
 	return n
 }

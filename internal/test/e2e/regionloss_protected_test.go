@@ -58,6 +58,14 @@ func TestFailOverAProtectedLedger(t *testing.T) {
 	us.start() // its cluster.join names the fenced node
 	c.awaitReady(us)
 	us.get("/v1/kv/after").wantStatus(200)
+
+	// Without TLS for clients, the admin key goes to the lost member only if it is named.
+	for _, args := range [][]string{{"reconcile"}, {"region", "failback", "--yes"}} {
+		if _, err := k.scribe(args...); err == nil || !strings.Contains(err.Error(), "add --send-key-to "+eu.addr) {
+			t.Errorf("%v: %v", args, err)
+		}
+		k.mustRun(append(args, "--send-key-to", eu.addr)...)
+	}
 }
 
 // loseRegion points the sample's commands at a replica in us whose only voter is down.
