@@ -71,11 +71,12 @@ func routeAuditEvents() map[string]string {
 		"POST /v1/stream":    notAudited,
 
 		// these change nothing and return no values
-		"GET /v1/admin/tier":        notAudited,
-		"GET /v1/admin/debug/:part": notAudited,
-		"GET /cluster/status":       notAudited,
-		"GET /cluster/members":      notAudited,
-		"GET /cluster/leader":       notAudited,
+		"GET /v1/admin/tier":         notAudited,
+		"GET /v1/admin/debug/:part":  notAudited,
+		"GET /cluster/status":        notAudited,
+		"GET /cluster/members":       notAudited,
+		"GET /cluster/relay/*target": notAudited,
+		"GET /cluster/leader":        notAudited,
 	}
 }
 

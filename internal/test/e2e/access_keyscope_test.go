@@ -88,7 +88,7 @@ func TestKeyStaysWithNamedEndpoint(t *testing.T) {
 		"doctor":    "only the public health of some members",
 		"reconcile": "add --send-key-to " + added.Listener.Addr().String(),
 		"debug --cpu-seconds 0 " + filepath.Join(t.TempDir(), "bundle"): "node-9 (all but health.json)",
-		"region failback --yes":               "nothing to fail back",
+		"region failback --yes":                      "nothing to fail back",
 		"doctor --json --data-dir " + k.nodes[0].dir: `"members":4,"answered":4`,
 	} {
 		env := named
