@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -193,7 +194,7 @@ func TestPrincipalIsReported(t *testing.T) {
 		p.wantStatus(t, 201).body, `"principal":"admin"`) {
 		t.Error(p.body)
 	}
-	for _, target := range []string{"/v1/history/a", "/v1/entries?from=8"} {
+	for _, target := range []string{"/v1/history/a", "/v1/entries?from=" + strconv.FormatUint(rc.Seq, 10)} {
 		var who []string
 		for _, e := range doRequest(api, "GET "+target, "", bearer(ring["auditor"])).decodeList(t).Entries {
 			who = append(who, e.Principal)

@@ -230,7 +230,7 @@ func TestStatusDoesNotLeakKey(t *testing.T) {
 	defer member.Close()
 	cl.members[1].addr = strings.TrimPrefix(member.URL, "http://")
 	out := c.mustRun("status", "--key-in-clear")
-	if got := tableRow(t, out, 2); got[5] != "-" || got[8] != "degraded" || !strings.Contains(out, "The leader gave no details") {
+	if got := tableRow(t, out, 2); got[5] != "-" || got[8] != "degraded" || !strings.Contains(out, "Only the public health of node 2") {
 		t.Error(out)
 	}
 	if out := c.mustRun("status", "--json"); !strings.Contains(out, `"answered":true,"status":"degraded","applied_index":0,"public_only":true`) {

@@ -83,9 +83,6 @@ func (cn *connector) queryCluster(ctx context.Context, c *client.Client) (cluste
 	if view.first.ClusterID != first.ClusterID { // the first node is not in a cluster yet, but another one is
 		view = r.queryMembers(ctx, view.first, o)
 	}
-	if note := view.withheldNote(); note != "" {
-		fmt.Fprintln(cn.env.stderr, "scribe: note:", note)
-	}
 	return view, nil
 }
 
@@ -209,13 +206,12 @@ func (v clusterView) relayPublic(ctx context.Context, via string, o client.Optio
 	}
 }
 
-// withheldNote returns a sentence about the members that gave only their public health, or "".
-func (v clusterView) withheldNote() string {
-	if len(v.public) == 0 {
-		return ""
+// printWithheldNote names the members that gave only their public health, if there are any.
+func (p *printer) printWithheldNote(v clusterView) {
+	if len(v.public) > 0 {
+		fmt.Fprintf(p.stdout, "\nOnly the public health of %s is known: the access key is sent only to addresses that --endpoint "+
+			"names or --ca-file verifies, and no such member relayed the request.\n", nodeNames(slices.Sorted(maps.Keys(v.public))))
 	}
-	return "Only the public health of " + nodeNames(slices.Sorted(maps.Keys(v.public))) + " is known. The access key is sent " +
-		"only to addresses that --endpoint names or --ca-file verifies, and no such member relayed the request."
 }
 
 func (sc *statusCmd) printTable(v clusterView) error {
@@ -254,6 +250,7 @@ func (sc *statusCmd) printTable(v clusterView) error {
 	} else if _, known := v.byNode[l.Leader]; !known && l.Leader != 0 {
 		fmt.Fprintf(sc.out.stdout, "\nThe leader did not answer: this is what node %d knows.\n", l.NodeID)
 	}
+	sc.out.printWithheldNote(v)
 	s := v.detailedStatus()
 	sc.out.printMemberNotes(s.Members)
 	sc.out.printRegionNotes(s.Regions)

@@ -54,7 +54,9 @@ func (uc *upgradeCmd) run(ctx context.Context, c *client.Client, _ []string) err
 			Members []client.Member `json:"members"`
 		}{s.Level, s.Upgrade, s.Members})
 	}
-	return uc.printTable(s)
+	err = uc.printTable(s)
+	uc.out.printWithheldNote(view)
+	return err
 }
 
 // upgradeConfirmCmd implements scribe upgrade confirm.
