@@ -45,7 +45,7 @@ var stateRoutes = []struct {
 	{needsCurrentKeys, "admin", `POST /v1/admin/backup, GET /v1/admin/keys, POST /v1/admin/keys, DELETE /v1/admin/keys/{name},
 		POST /v1/admin/keys/{name}/rotate, POST /v1/admin/signing/rotate`},
 	{monitoring, "maintainer operator admin", `GET /metrics, GET /metrics/prometheus, GET /cluster/status, GET /cluster/members,
-		GET /cluster/leader, GET /v1/admin/tier, GET /v1/admin/debug/{part}`},
+		GET /cluster/leader, GET /cluster/relay/{target}, GET /v1/admin/tier, GET /v1/admin/debug/{part}`},
 	{regionRecovery, "admin", "POST /cluster/failover, GET /v1/admin/failback, POST /v1/admin/failback"},
 	{tailRecovery, "admin", "GET /v1/admin/tail/{cluster}"},
 	{public, "", "GET /health, GET /readyz, GET /livez, GET /checkpoint/key"},
@@ -253,7 +253,8 @@ func (st *nodeState) expect(kind routeKind, roles, role string) string {
 // state.
 func TestStateMatrix(t *testing.T) {
 	t.Parallel()
-	paths := strings.NewReplacer("{key}", "k", "{tile}", "0/000.p/1", "{name}", "nobody", "{part}", "log", "{cluster}", "00")
+	paths := strings.NewReplacer("{key}", "k", "{tile}", "0/000.p/1", "{name}", "nobody", "{part}", "log", "{cluster}", "00",
+		"{target}", "1")
 	for _, st := range nodeStates {
 		t.Run(st.name, func(t *testing.T) {
 			t.Parallel()
