@@ -126,6 +126,8 @@ func TestDiscoveryRequiresSecret(t *testing.T) {
 		p.key.Store(&key)
 		p.start(sharedSecret)
 	}
+	foreign.key.Store(&key)
+	without.key.Store(&key)
 	foreign.start(foreignSecret)
 	without.start()
 	c.awaitOneLedger(2, members...)
