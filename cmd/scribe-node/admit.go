@@ -70,7 +70,7 @@ func (a *admitter) auditJoin(ctx context.Context, r nodeapi.JoinRequest) error {
 func (o nodeBackend) Status() nodeapi.Status {
 	s := o.Node.Status()
 	if s.Ready && o.isAwaitingKeys() {
-		s.Ready, s.WarningCode, s.Warning = false, condition.Starting, o.required.reason
+		s.Ready, s.WarningCode, s.Warning = false, condition.Starting, awaitingFirstKey
 	}
 	if o.finder == nil {
 		return s

@@ -18,7 +18,7 @@ import (
 type nodeBackend struct {
 	httpapi.Reader
 	*node.Node
-	required  *keyRequirement   // nil unless a setting declares the ledger protected
+	required  *keyRequirement   // nil without access.admin_key_file
 	witnesses *cosigning        // nil without witnesses
 	finder    *discovery.Finder // nil without discovery
 	rejoin    *recovery.RejoinService

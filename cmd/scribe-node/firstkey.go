@@ -132,26 +132,24 @@ func (p *process) hasKeys() bool {
 	return err == nil && keys.Protected()
 }
 
-// A keyRequirement is a setting that declares the ledger protected. A node with such a setting
-// serves no anonymous request, even while its ledger has no access keys.
+// awaitingFirstKey is the reason why a node with a keyRequirement rejects requests.
+const awaitingFirstKey = "the ledger is waiting for its first access key, from access.admin_key_file; " +
+	"if this lasts, the node's log gives the reason"
+
+// A keyRequirement results from access.admin_key_file, which declares the ledger protected. The
+// node then serves no anonymous request, even while its ledger has no access keys.
 type keyRequirement struct {
-	reason string // why requests are rejected until the ledger has access keys
-	// keys holds only the key in access.admin_key_file, so that its owner can monitor the node until
-	// then. It may be nil.
+	// keys holds only the key in that file, so that its owner can monitor the node until then. It
+	// may be nil.
 	keys *access.Table
 }
 
-// requireKeys applies the settings that declare the ledger protected. It must be called before the
-// HTTP server starts.
+// requireKeys closes a starting node whose ledger is or may be protected. It must be called before
+// the HTTP server starts.
 func (p *process) requireKeys() error {
 	c, protected := p.config, isProtectedDir(p.config.Node.DataDir)
-	switch {
-	case c.Access.AdminKeyFile != "":
-		p.required = &keyRequirement{reason: "the ledger is waiting for its first access key, from " +
-			"access.admin_key_file; if this lasts, the node's log gives the reason"}
-	case c.Cluster.JoinKeyFile != "" || c.Cluster.JoinKey.Reveal() != "":
-		p.required = &keyRequirement{reason: "this node has a key for joining a protected ledger, but the ledger has " +
-			"no access keys; add one through another member, or unset cluster.join_key_file and cluster.join_key"}
+	if c.Access.AdminKeyFile != "" {
+		p.required = new(keyRequirement)
 	}
 	var keys *access.Table
 	if secret := p.access.firstKey; secret != nil && !protected { // a protected ledger may have revoked it
@@ -162,7 +160,8 @@ func (p *process) requireKeys() error {
 		keys = keys.With(change.Prefix, 0, change.Key, change.Value)
 		p.required.keys = keys
 	}
-	if protected || p.required != nil || c.Archive.RestoreFrom != "" { // an archive may be protected
+	mayBeProtected := c.Archive.RestoreFrom != "" || c.Cluster.JoinKeyFile != "" || c.Cluster.JoinKey.Reveal() != ""
+	if protected || p.required != nil || mayBeProtected {
 		p.slot.awaitKeys(keys)
 	}
 	return nil
@@ -189,7 +188,7 @@ func (o nodeBackend) isAwaitingKeys() bool { return o.required != nil && o.Node.
 func (o nodeBackend) Access() (*access.Table, error) {
 	keys, err := o.Node.Access()
 	if o.required != nil && err == nil && keys == nil {
-		return nil, &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: o.required.reason}
+		return nil, &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: awaitingFirstKey}
 	}
 	return keys, err
 }

@@ -44,7 +44,7 @@ type process struct {
 	finder   *discovery.Finder // nil without discovery
 	tier     *coldTier         // nil without a cold tier
 
-	required  *keyRequirement // nil unless a setting declares the ledger protected
+	required  *keyRequirement // nil without access.admin_key_file
 	keysAdded bool            // addConfiguredKeys has been called
 
 	policy    *witness.Policy // nil without witnesses

@@ -89,13 +89,6 @@ var nodeStates = []nodeState{
 		joiner.start("SCRIBE_CLUSTER_JOIN_KEY_FILE=" + file)
 		return joiner.process, secrets
 	}},
-	{"joined an open ledger with a key", "has no access keys", nil, "none", func(t *testing.T) (*process, map[string]string) {
-		c := formCluster(t, clusterOptions{nodes: 1})
-		file, secrets := newKeyFile(t)
-		joiner := c.addJoiner(c.nodes[0])
-		joiner.start("SCRIBE_CLUSTER_JOIN_KEY_FILE=" + file)
-		return joiner.process, secrets
-	}},
 	{"being protected", "waiting for its first access key", []routeKind{monitoring}, "admin", func(t *testing.T) (*process, map[string]string) {
 		s := start(t, options{})
 		s.put(access.DefaultPrefix+"x", "prevents the first access key")
@@ -347,4 +340,15 @@ func TestJoinListBootstrapsProtectedLedger(t *testing.T) {
 	for _, s := range nodes {
 		s.awaitStatus(secrets["admin"], 404)
 	}
+}
+
+// TestJoinKeyOnOpenLedger checks that a join key does not close a member of an unprotected ledger.
+func TestJoinKeyOnOpenLedger(t *testing.T) {
+	t.Parallel()
+	c := formCluster(t, clusterOptions{nodes: 1})
+	c.nodes[0].put("pay", "4200")
+	file, _ := newKeyFile(t)
+	joiner := c.addJoiner(c.nodes[0])
+	joiner.start("SCRIBE_CLUSTER_JOIN_KEY_FILE=" + file)
+	joiner.awaitStatus("", 200)
 }

@@ -4,7 +4,7 @@ package mutations
 func httpServerMutations() []Mutation {
 	return []Mutation{
 		{Bug: 103, Name: "slots-unbounded", What: "every connection gets a slot",
-			Edits: []Edit{{File: "internal/server/httpserver/slots.go", In: "func (s *slotTable) acquireSlot(",
+			Edits: []Edit{{File: "internal/server/httpserver/slots.go", In: "func (s *slotTable) isFull(",
 				Old: ">= s.limit", New: "< 0"}},
 			Tests: []string{"./internal/server/httpserver"}, SkipSim: noHTTP},
 		{Bug: 103, Name: "waiting-unbounded", What: "the number of connections waiting for a slot is unbounded",
