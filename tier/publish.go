@@ -42,7 +42,8 @@ func (t *Daemon) nextPublication(now time.Time) *task {
 		return nil
 	}
 	if term := t.host.Status().Term; a.term != term {
-		a.term, a.known, a.backoff = term, false, backoff{}
+		// A new leader reads the archive immediately, because it may lack a revocation.
+		a.term, a.known, a.due, a.backoff = term, false, true, backoff{}
 	}
 	if !a.due || t.running[jobPublish] > 0 || now.Before(a.until) {
 		return nil

@@ -13,6 +13,10 @@ import (
 // the policy. It seals the revocation, and then starts a request that uploads and publishes
 // everything. The need is derived from the states, so a new leader continues the work.
 
+// revocationRetry is the time between attempts while the store fails. It does not grow, because
+// readers accept the revoked key until an attempt succeeds.
+const revocationRetry = 3 * time.Second
+
 // revocations is the leader's progress in publishing revocations.
 type revocations struct {
 	// through is the size that the archive must reach, or 0. seen is the newest revision of the
@@ -52,7 +56,7 @@ func (t *Daemon) publishRevocations(now time.Time) {
 	case was.size >= through:
 		r.through.Store(0)
 		r.request = nil
-	case c.sealed != nil && c.sealed.TreeSize >= through && r.mayRetry(now, t.opts.Interval):
+	case c.sealed != nil && c.sealed.TreeSize >= through && r.mayRetry(now):
 		if t.running[jobPublish] == 0 {
 			t.archive.candidate = c.sealed // The request uploads all of its segments.
 		}
@@ -61,15 +65,16 @@ func (t *Daemon) publishRevocations(now time.Time) {
 	}
 }
 
-// mayRetry reports whether another attempt may begin. After a failure it waits for interval.
-func (r *revocations) mayRetry(now time.Time, interval time.Duration) bool {
+// mayRetry reports whether another attempt may begin.
+func (r *revocations) mayRetry(now time.Time) bool {
 	if r.request == nil {
 		return true
 	}
-	if r.request.err == nil {
-		interval = min(interval, pollInterval)
+	wait := pollInterval
+	if r.request.err != nil {
+		wait = revocationRetry
 	}
-	return r.request.stage == stageEnded && now.Sub(r.began) >= interval
+	return r.request.stage == stageEnded && now.Sub(r.began) >= wait
 }
 
 // revocationSeals returns the command that seals an unpublished revocation, and wakes the daemon if

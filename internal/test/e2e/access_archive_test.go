@@ -1,7 +1,9 @@
 package e2e
 
 import (
+	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"testing"
 )
@@ -15,6 +17,19 @@ func (s *process) awaitStatus(key string, want int) {
 		}
 		return ""
 	})
+}
+
+// blockStore makes a directory store unusable until restore is called.
+func blockStore(t *testing.T, dir string) (restore func()) {
+	t.Helper()
+	if err := errors.Join(os.Rename(dir, dir+".away"), os.WriteFile(dir, nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	return func() {
+		if err := errors.Join(os.Remove(dir), os.Rename(dir+".away", dir)); err != nil {
+			t.Fatal(err)
+		}
+	}
 }
 
 // TestRevocationsReachTheArchive checks that each way of withdrawing access is published without a
@@ -45,11 +60,29 @@ func TestRevocationsReachTheArchive(t *testing.T) {
 	k.mustRun("key", "revoke", "revoked")
 	reader.awaitStatus(revoked, 401)
 
-	// The leader that accepts this rotation may not live to publish it.
+	// A failed publication is retried.
+	outage := k.add("outage", "--role", "reader")
+	first.seal()
+	first.publish()
+	reader.awaitStatus(outage, 200)
+	restore := blockStore(t, store)
+	k.mustRun("key", "revoke", "outage")
+	c.leader().awaitLine("upload failed")
+	restore()
+	reader.awaitStatus(outage, 401)
+
+	// The leader that accepts this rotation does not live to publish it, and its successor has led
+	// before.
 	reader.awaitStatus(rotated, 200)
+	for _, p := range c.nodes {
+		k.mustRun("transfer", fmt.Sprint(p.id))
+		p.publish()
+	}
 	leader := c.leader()
+	restore = blockStore(t, store)
 	k.mustRun("key", "rotate", "rotated", "--overlap", "0s", "--to", k.file("rotated"))
 	leader.kill()
+	restore()
 	reader.awaitStatus(rotated, 401)
 
 	for _, p := range c.except(leader) {
