@@ -20,9 +20,12 @@ type pemBlock struct {
 var (
 	// joinedBlocks matches the seam of two files, of which the first had no final newline.
 	joinedBlocks = regexp.MustCompile(`(-----END [^-]+-----)[\s\x{feff}]*(-----BEGIN )`)
-	// strayMarker matches the remains of a block's first or last line.
-	strayMarker = regexp.MustCompile(`-----(BEGIN|END)|(BEGIN|END) [A-Z0-9 ]*(CERTIFICATE|KEY)`)
+	// strayLine matches the remains of a block's first or last line, or the start of its contents.
+	strayLine = regexp.MustCompile(`(?i:-----(BEGIN|END))|(BEGIN|END) [A-Z0-9 ]*(CERTIFICATE|KEY)|^MI[A-Za-z0-9+/]{60,}`)
 )
+
+// misreadDashes is what the dashes of a block become if UTF-8 is appended to a UTF-16 file.
+const misreadDashes = "\u2d2d\u2d2d"
 
 // decodePEM returns all blocks of a file, or a description of the first one that is malformed.
 // pem.Decode alone would skip that block. Comments and other text between blocks are ignored.
@@ -34,7 +37,7 @@ func decodePEM(data string) (blocks []pemBlock, problem string) {
 	}
 	for whole := range strings.Lines(plaintext.Decode([]byte(data))) {
 		number++
-		if strings.ContainsRune(whole, 0) {
+		if strings.ContainsRune(whole, 0) || strings.Contains(whole, misreadDashes) {
 			return nil, fmt.Sprintf("is not PEM text at line %d; convert DER to PEM, and save all parts of the file as UTF-8", number)
 		}
 		if first == 0 && strings.HasPrefix(strings.TrimSpace(whole), "#") {
@@ -48,7 +51,7 @@ func decodePEM(data string) (blocks []pemBlock, problem string) {
 				return nil, malformed(first)
 			case begins:
 				first = number
-			case first == 0 && strayMarker.MatchString(line):
+			case first == 0 && strayLine.MatchString(line):
 				return nil, malformed(number)
 			case first == 0:
 				continue
