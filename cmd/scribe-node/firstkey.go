@@ -77,6 +77,10 @@ func (p *process) addConfiguredKeys() {
 func (p *process) makeFirstKey(ctx context.Context, secret access.Secret) {
 	added := p.addKey(ctx, "first access key", "", func(t *access.Table) (access.Change, error) {
 		if t.Protected() {
+			if !t.HasSecret(secret.SHA256) {
+				p.logs.Warn("the ledger already has other access keys, so the key in access.admin_key_file is not " +
+					"valid; if the admin keys are lost, use scribe key recover")
+			}
 			return access.Change{}, errKeyNotNeeded
 		}
 		return t.Add(firstKey(secret), p.config.Access.ReservedPrefix, time.Now())

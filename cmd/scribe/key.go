@@ -183,8 +183,8 @@ func newKeyRotateCommand(run *runner, env *environment, out *printer) *cobra.Com
 		Short: "Replace the secret of an access key and print it once",
 		Long: `Rotate prints a new secret for the access key, which keeps its name, role and
 prefixes. The previous secret stays valid for the overlap period, so that its
-users can switch. If the file given with --to holds the admin key of the saved
-login, the login gets the new secret too.`,
+users can switch. If the file given with --to holds an admin key, the saved
+login and the contexts that use it get the new secret too.`,
 		Example: `  scribe key rotate orders
   scribe key rotate orders --overlap 0s --to orders.key`,
 		Args: cobra.ExactArgs(1),
@@ -203,16 +203,15 @@ func (kc *keyRotateCmd) run(ctx context.Context, c *client.Client, args []string
 	if err != nil {
 		return err
 	}
-	holdsLoginKey := false
-	if kc.to.file != "" && at.saved.Key != "" && !reload.IsStream(kc.to.file) {
-		previous, _ := client.ReadKey(kc.to.file) // the file need not exist
-		holdsLoginKey = previous == at.saved.Key
+	previous := ""
+	if kc.to.file != "" && !reload.IsStream(kc.to.file) {
+		previous, _ = client.ReadKey(kc.to.file) // the file need not exist
 	}
 	return issueKey(kc.env, kc.out, kc.to, func(secret string) (client.AccessKey, string, error) {
 		r, err := c.RotateKey(ctx, args[0], secret, wait)
 		// If the wrong key was named, the login may be the last copy of an admin key.
-		if err == nil && holdsLoginKey && r.Role == string(access.Admin) {
-			if err := kc.conn.contexts.replaceKey(at.saved, secret); err != nil {
+		if err == nil && previous != "" && r.Role == string(access.Admin) {
+			if err := kc.conn.contexts.replaceKey(at.namedURLs(), previous, secret); err != nil {
 				fmt.Fprintf(kc.env.stderr, "scribe: warning: cannot update the saved login: %v; run scribe login again\n", err)
 			}
 		}

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"path"
 	"path/filepath"
 
 	"github.com/spf13/cobra"
@@ -50,7 +51,9 @@ func (kc *keyRecoverCmd) run(_ *cobra.Command, args []string) error {
 	if !identity.HasKeys(kc.env.fs, dir) {
 		return fmt.Errorf("%s is not the data directory of a protected ledger, or you cannot read it", humanize.Key(args[0]))
 	}
-	err := issueKey(kc.env, kc.out, kc.to, func(secret string) (client.AccessKey, string, error) {
+	_, err := kc.env.fs.Stat(path.Join(dir, identity.AdminKeyName))
+	replaces := err == nil
+	err = issueKey(kc.env, kc.out, kc.to, func(secret string) (client.AccessKey, string, error) {
 		hash, err := access.HashSecret(secret)
 		if err != nil {
 			return client.AccessKey{}, "", err
@@ -63,8 +66,12 @@ func (kc *keyRecoverCmd) run(_ *cobra.Command, args []string) error {
 		made := client.AccessKey{Name: key.Name, Role: string(key.Role)}
 		return made, describePermissions(made), cmp.Or(err, vfs.KeepOwner(dir))
 	})
-	if err == nil {
-		fmt.Fprintln(kc.env.stderr, "scribe: start or restart the node of this directory to add the key to the ledger")
+	if err != nil {
+		return err
 	}
-	return err
+	if replaces {
+		fmt.Fprintln(kc.env.stderr, "scribe: warning: this replaces the key from an earlier run, which was not added yet")
+	}
+	fmt.Fprintln(kc.env.stderr, "scribe: start or restart the node of this directory to add the key to the ledger")
+	return nil
 }

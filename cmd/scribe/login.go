@@ -231,13 +231,21 @@ func (cs *contextStore) saveLogin(l savedLogin) error {
 	return err
 }
 
-// replaceKey gives the login l a new access key, and also the context that it is a copy of.
-func (cs *contextStore) replaceKey(l savedLogin, key string) error {
-	if named, err := cs.readContext(l.Name); err == nil && named.Key == l.Key && slices.Equal(named.Endpoints, l.Endpoints) {
-		l = named
+// replaceKey replaces the access key old in the login and all contexts that are for the endpoints.
+// Another ledger, such as a restored one, may still accept the old key.
+func (cs *contextStore) replaceKey(endpoints []string, old, key string) error {
+	replace := func(l savedLogin, err error) error {
+		if err != nil || l.Key != old || !l.coversEndpoints(endpoints) {
+			return nil // a login that cannot be read is reported when it is used
+		}
+		l.Key = key
+		return cs.writeLogin(l, l.file)
 	}
-	l.Key = key
-	return cs.saveLogin(l)
+	names, err := cs.listNames()
+	for _, name := range names {
+		err = errors.Join(err, replace(cs.readContext(name)))
+	}
+	return errors.Join(err, replace(cs.readLogin()))
 }
 
 func (cs *contextStore) writeLogin(l savedLogin, file string) error {

@@ -124,6 +124,7 @@ func TestRotationUpdatesLogin(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "alice.key")
 	c.mustRun("key", "add", "alice", "--role", "admin", "--to", file)
 	c.mustRun("context", "add", "prod", "--key-from", file)
+	c.mustRun("context", "add", "other", "--key-from", file)
 	delete(c.env, endpointEnv)
 	c.mustRun("context", "use", "prod")
 	c.mustRun("key", "add", "orders", "--role", "writer")
@@ -131,6 +132,7 @@ func TestRotationUpdatesLogin(t *testing.T) {
 		c.mustRun("key", "rotate", name, "--overlap", "0s", "--to", file)
 		c.mustRun("key", "list")
 		c.mustRun("key", "list", "--context", "prod")
+		c.mustRun("key", "list", "--context", "other")
 	}
 	key, err := client.ReadKey(file)
 	must(t, err)

@@ -62,7 +62,7 @@ func (t *Table) Add(k Key, prefix string, now time.Time) (Change, error) {
 		return Change{}, ErrExists
 	}
 	for _, s := range k.Secrets {
-		if t.secrets[s.SHA256] != nil {
+		if t.HasSecret(s.SHA256) {
 			return Change{}, errSecretInUse
 		}
 	}
@@ -99,7 +99,7 @@ func (t *Table) Rotate(name string, fresh Hash, until, now time.Time) (Change, e
 	if err != nil {
 		return Change{}, err
 	}
-	if t.secrets[fresh] != nil {
+	if t.HasSecret(fresh) {
 		return Change{}, errSecretInUse
 	}
 	k := h.key

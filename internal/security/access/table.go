@@ -84,6 +84,9 @@ func (t *Table) Authenticate(secret string, now time.Time) (*Principal, error) {
 	return nil, ErrExpired
 }
 
+// HasSecret reports whether any access key has a secret with this hash, even an expired one.
+func (t *Table) HasSecret(hash Hash) bool { return t.secrets[hash] != nil }
+
 // AuthenticateCertificate returns the principal for the common name of a verified client
 // certificate. It fails with ErrUnknown or ErrExpired.
 func (t *Table) AuthenticateCertificate(name string, now time.Time) (*Principal, error) {

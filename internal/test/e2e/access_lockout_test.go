@@ -53,8 +53,12 @@ func TestRecoverAdminKey(t *testing.T) {
 	k = protect(t, processesOf(c.nodes)...)
 	member.awaitStatus(k.secret("alice"), 200)
 
+	k.mustRun("key", "recover", member.dir, "--to", k.file("replaced"))
 	recoverKey[len(recoverKey)-1] = k.file("recovered")
 	name, _, _ := strings.Cut(k.mustRun(recoverKey...), ":")
+	if !strings.Contains(k.output.String(), "replaces the key from an earlier run") {
+		t.Errorf("the second run does not mention the first: %s", k.output.String())
+	}
 	recovered, file := k.secret("recovered"), filepath.Join(member.dir, "ADMIN_KEY")
 	request, err := os.ReadFile(file)
 	if err != nil {
@@ -89,4 +93,16 @@ func TestRecoverAdminKey(t *testing.T) {
 	restart()
 	member.awaitStatus(recovered, 401)
 	k.checkNoLeaks(nil, processesOf(c.nodes)...)
+}
+
+// TestForeignAdminKeyFile checks that a node explains why the key in its file does not work.
+func TestForeignAdminKeyFile(t *testing.T) {
+	t.Parallel()
+	s := start(t, options{})
+	protect(t, s)
+	s.stop()
+	file, secrets := newKeyFile(t)
+	s = start(t, options{dir: s.dir, args: []string{"--admin-key-file", file}})
+	s.awaitLine("scribe key recover")
+	s.awaitStatus(secrets["admin"], 401)
 }
