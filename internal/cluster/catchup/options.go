@@ -48,7 +48,7 @@ type Options struct {
 	// would evict immediately are not fetched.
 	LocalBytes uint64
 	Keep       func(*manifest.Segment) bool
-	// Private indicates that other members cannot reach this member's object store, so it also
+	// Private indicates that other members may not reach this member's object store, so it also
 	// serves its evicted segments.
 	Private bool
 

@@ -2,6 +2,7 @@ package membership
 
 import (
 	"slices"
+	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -24,7 +25,7 @@ func (c Change) afterJoin(members raft.Membership, at int) (raft.Membership, err
 			return members, nil
 		}
 		// A non-voter has made no promises, so another directory may replace it, as after an
-		// interrupted first start.
+		// interrupted first start. The leader first checks that it is gone (Displaced).
 	}
 	if at < 0 && len(members.Members) == raft.MaxMembers {
 		return members, conflictError("the cluster already has the maximum of %d members", raft.MaxMembers)
@@ -113,4 +114,30 @@ func (c Change) IDIn(members raft.Membership) uint64 {
 		}
 	}
 	return c.NodeID
+}
+
+// Displaced returns the member whose place a new data directory takes in target, unless that member
+// is known to be gone. Such a change must not be proposed: the new node may have a copy of the
+// member's settings. silent lists the members with which no other member has contact.
+func Displaced(st *raft.Status, target raft.Membership, silent map[uint64]time.Duration) (m raft.Member, mayRun bool) {
+	for _, p := range st.Peers {
+		m, _ := st.Members.Get(p.ID)
+		next, ok := target.Get(p.ID)
+		if !ok || m.Instance == 0 || next.Instance == m.Instance {
+			continue
+		}
+		// At the member's own address, contact may come from the new directory, which only raft
+		// tells apart. A member that was rolled back reclaims its ID in this way.
+		if next.RaftAddr == m.RaftAddr {
+			return m, p.Active && !p.Lost
+		}
+		return m, silent[m.ID] == 0
+	}
+	return raft.Member{}, false
+}
+
+// InUse returns the error for a join with the ID of a running member.
+func InUse(m raft.Member) error {
+	return conflictError("node %d is already a member, and is running at %s with a different data directory; "+
+		"give the joining node another node.id, or none", m.ID, m.RaftAddr)
 }

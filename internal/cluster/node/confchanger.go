@@ -43,6 +43,7 @@ type confChanger struct {
 	// finished holds the latest forwarded changes that this node has completed as the leader. A
 	// late duplicate must not be executed again, because another node may have the ID by then.
 	finished    []finishedChange
+	joinGuard   joinGuard
 	promoteAt   uint64 // the tick at which the leader next looks for members that have caught up
 	isNewLedger bool   // this process created the ledger, and no older version takes part
 }
@@ -342,6 +343,11 @@ func (cc *confChanger) advanceMembership(c *confChange, st *raft.Status) (finish
 		return false, nil
 	case target.Equal(st.Members):
 		return true, nil
+	case c.Op == membership.Join:
+		waited := time.Duration(cc.raft.ticks-c.queuedAt) * cc.opts.Heartbeat
+		if wait, rejection := cc.joinGuard.check(c.Change, st, target, cc.peers.detector, waited); wait || rejection != nil {
+			return rejection != nil, rejection
+		}
 	}
 	if rejection := cc.keyHolders.checkRemoval(st, target); rejection != nil && c.Op != membership.ForceLeave {
 		if time.Duration(cc.raft.ticks-c.queuedAt)*cc.opts.Heartbeat < keyReportWait {

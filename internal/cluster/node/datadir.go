@@ -46,8 +46,15 @@ func (d *dirOpener) open() (*identity.Record, error) {
 		return nil, err
 	}
 	if id == nil {
-		return d.initDirectory()
+		if id, err = d.initDirectory(); err == nil {
+			d.identity.location.begin(id, true)
+		}
+		return id, err
 	}
+	if err := d.identity.location.check(id); err != nil {
+		return nil, err
+	}
+	d.identity.location.begin(id, false)
 	if err = d.openLog(id); err == nil {
 		err = id.FinishRecovery(opts.FS, opts.Dir, d.log)
 	}

@@ -30,7 +30,8 @@ const (
 // IDENTITY records a feature level before the log contains anything of that level. An older version
 // therefore rejects the directory at startup instead of failing in the middle of the log.
 type identityStore struct {
-	opts *Options
+	opts     *Options
+	location locationKeeper
 
 	record *identity.Record // the identity at the time of Open; immutable
 

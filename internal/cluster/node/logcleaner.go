@@ -98,6 +98,7 @@ func (c *logCleaner) refreshFreeSpace() { c.disk.refreshFreeSpace(c.reclaimSpace
 func (c *logCleaner) updateIdentity() {
 	c.identity.pruneMovedAddresses(c.status.Load())
 	c.identity.updateContacts(c.status.Load())
+	c.identity.location.update(c.status.Load())
 	if err := c.identity.markRequestedLevel(); err != nil && !vfs.IsShortage(err) {
 		c.fail(err)
 	}

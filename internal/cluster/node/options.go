@@ -55,6 +55,9 @@ type Options struct {
 	// several members that start at the same time.
 	Eager bool
 
+	// Location lets Open reject a copy of another node's directory.
+	Location LocationOptions
+
 	// MembershipPolicy is the policy for the membership changes that this node makes automatically
 	// while it is the leader.
 	MembershipPolicy membership.Policy

@@ -86,8 +86,22 @@ func checkRestore(opts *Options, p *archive.Published, id *identity.Record) erro
 	return nil
 }
 
+// ReadArchive returns the state that is published in the store of opts.Tier, without changing the
+// store. It returns a *RefusedError if the state cannot be restored, or an error from archive.Read.
+func ReadArchive(ctx context.Context, opts Options) (*archive.Published, error) {
+	p, err := archive.Read(ctx, opts.Tier.Store)
+	if err == nil {
+		err = checkRestore(&opts, p, &identity.Record{})
+	}
+	if err != nil {
+		return nil, err
+	}
+	return p, nil
+}
+
 // TakeArchive reads the state that is published in the store of opts.Tier. It takes over the
-// archive for the new cluster, so that no other cluster can publish there. It returns opts with
+// archive for the new cluster, so that no other cluster can publish there. Call it only once the
+// node is cleared to bootstrap (bootstrap.Evaluate), immediately before Open. It returns opts with
 // Restore set. If this node bootstraps the cluster alone, BootstrapClusterID is set too. It does
 // not modify a backup (tier.Options.Backup). If there are several initial members, the cluster ID
 // is not known yet, so the leader takes over the archive later.
@@ -96,11 +110,8 @@ func checkRestore(opts *Options, p *archive.Published, id *identity.Record) erro
 // options that it returned. It returns a *RefusedError, or an error from archive.Read or
 // archive.TakeOver.
 func TakeArchive(ctx context.Context, opts Options) (Options, error) {
-	p, err := archive.Read(ctx, opts.Tier.Store)
+	p, err := ReadArchive(ctx, opts)
 	if err != nil {
-		return opts, err
-	}
-	if err := checkRestore(&opts, p, &identity.Record{}); err != nil {
 		return opts, err
 	}
 	if opts.Restore = p; !opts.bootstrapsAlone() {

@@ -28,7 +28,7 @@ func newNode(opts Options) *Node {
 	n.inbox = &inbox{wakeup: make(chan struct{}, 1)}
 	n.raft = &raftState{opts: &n.opts}
 	n.descriptors = &descriptorMonitor{opts: &n.opts, lifecycle: n.lifecycle}
-	n.identity = &identityStore{opts: &n.opts}
+	n.identity = &identityStore{opts: &n.opts, location: locationKeeper{opts: &n.opts}}
 	n.repairer = &segmentRepairer{opts: &n.opts}
 	n.queries = &queryExchange{opts: &n.opts, status: &n.status, net: n.net, lifecycle: n.lifecycle,
 		pending: map[queryID]chan []byte{}}
@@ -309,7 +309,7 @@ func (n *Node) openCopier() {
 		ObjectLost:     n.scrubber.ObjectLost,
 		LocalBytes:     localBytes,
 		Keep:           keep,
-		Private:        n.opts.Tier != nil && n.opts.Tier.Private,
+		Private:        n.opts.Tier != nil && (n.opts.Tier.Private || n.opts.Tier.Backup),
 		BytesPerSecond: n.opts.SnapshotBytesPerSecond,
 		FirstRequest:   n.rand.Uint64(),
 	})

@@ -1,0 +1,114 @@
+package identity
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+
+	"github.com/scribe-ledger/scribe/vfs"
+)
+
+// LocationName is the file that holds a Location. It is separate from IDENTITY because older
+// binaries treat an unknown IDENTITY field as corruption.
+const LocationName = "LOCATION"
+
+// A Location describes where a data directory runs. A copy has the same identity as its original,
+// so only the location tells them apart.
+type Location struct {
+	ClusterID string `json:"cluster_id"`
+	Name      string `json:"cluster_name"`
+	RaftAddr  string `json:"raft_addr"`
+	// Host identifies the machine and the directory's place on its file system.
+	Host string `json:"host,omitempty"`
+	// Store names the shared object store that the node writes to, if any.
+	Store string `json:"store,omitempty"`
+	// Original is the address at which another directory with this identity was found running.
+	Original string `json:"copy_of,omitempty"`
+}
+
+// IsSamePlace reports whether both locations are the same directory at the same address.
+func (l Location) IsSamePlace(o Location) bool { return l.RaftAddr == o.RaftAddr && l.Host == o.Host }
+
+// A Start describes a start of a data directory that already has an identity.
+type Start struct {
+	// Was is the recorded location. Without a record, Name is empty.
+	Was, Now Location
+	// FormerName is the name from which the operator is renaming the cluster, or empty.
+	FormerName string
+	// OriginalRuns indicates that a node with this directory's instance responds at Was.RaftAddr.
+	OriginalRuns bool
+}
+
+// A CopyError reports that a data directory is a copy of another.
+type CopyError struct {
+	RefusedError
+	// Original is the address of the running original. It is empty if the original was not seen.
+	Original string
+}
+
+// Unwrap returns the *RefusedError.
+func (e *CopyError) Unwrap() error { return &e.RefusedError }
+
+const cloneAdvice = "For a separate ledger, restore a backup (docs/operations/backup.md#clone-a-ledger)"
+
+// NewCopyError returns the error for a directory whose original was found running at an address.
+func NewCopyError(dir, original string) *CopyError {
+	return &CopyError{Original: original, RefusedError: RefusedError{Dir: dir, Reason: fmt.Sprintf("the directory is a copy "+
+		"of the node that was found running at %s, and cannot take its place. To add a member, join with an empty directory. %s",
+		original, cloneAdvice)}}
+}
+
+// CheckCopy returns a *CopyError if the directory must not start because it is a copy. A directory
+// that has only moved is accepted. So is a copy that a recovery has put in a cluster of its own,
+// unless it would take over its original's archive.
+func CheckCopy(dir string, s Start) error {
+	recovered := s.Was.ClusterID != s.Now.ClusterID
+	renamed := s.Was.Name != "" && s.Was.Name != s.Now.Name && s.Was.Name != s.FormerName
+	switch {
+	case s.Was.Original != "" && !recovered:
+		return NewCopyError(dir, s.Was.Original)
+	case s.Was.IsSamePlace(s.Now):
+		return nil
+	case recovered && (s.Now.Store == "" || s.Now.Store != s.Was.Store):
+		return nil
+	case recovered && s.OriginalRuns:
+		return &CopyError{RefusedError: RefusedError{Dir: dir, Reason: fmt.Sprintf("the directory is a recovered copy of the node "+
+			"that is running at %s, and would take over its archive in %s. %s", s.Was.RaftAddr, s.Now.Store, cloneAdvice)}}
+	case s.OriginalRuns:
+		return NewCopyError(dir, s.Was.RaftAddr)
+	case renamed:
+		return &CopyError{RefusedError: RefusedError{Dir: dir, Reason: fmt.Sprintf("the directory seems to be a copy: it last ran in "+
+			"the cluster named %s at %s, and is now started in another place with cluster.name %s. %s. If this is the "+
+			"original and you are renaming its cluster, set cluster.former_name to %[1]s", s.Was.Name, s.Was.RaftAddr, s.Now.Name, cloneAdvice)}}
+	}
+	return nil
+}
+
+// ReadLocation returns the recorded location, or nil if there is none. It returns a
+// *vfs.CorruptError if the file is invalid.
+func ReadLocation(fsys vfs.FS, dir string) (*Location, error) {
+	name := path.Join(dir, LocationName)
+	b, err := vfs.ReadFile(fsys, name, maxFileBytes)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	var l Location
+	if err := json.Unmarshal(b, &l); err != nil || l.ClusterID == "" {
+		return nil, &vfs.CorruptError{File: name, Reason: "invalid location; delete the file, unless the directory is a copy"}
+	}
+	return &l, nil
+}
+
+// Write atomically and durably replaces the location in dir.
+func (l Location) Write(fsys vfs.FS, dir string) error {
+	b, err := json.MarshalIndent(l, "", "  ")
+	if err != nil {
+		return err
+	}
+	return vfs.WriteFileAtomic(fsys, dir, LocationName, append(b, '\n'))
+}

@@ -1,0 +1,43 @@
+package node
+
+import (
+	"context"
+	"errors"
+
+	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/tier"
+	"github.com/scribe-ledger/scribe/tier/archive"
+	"github.com/scribe-ledger/scribe/tier/objstore"
+	"github.com/scribe-ledger/scribe/vfs"
+)
+
+// InspectStore returns the evidence that a cold tier holds for bootstrap.Evaluate. It only reads,
+// and does not retry. t may be nil.
+func InspectStore(ctx context.Context, t *tier.Options) (s bootstrap.Store) {
+	if t == nil {
+		return s
+	}
+	s.Name = t.Store.Name()
+	// note records the result of reading an object, and reports whether the object exists.
+	note := func(err error) bool {
+		switch {
+		case err == nil, vfs.IsCorrupt(err), errors.Is(err, archive.ErrFormat):
+			s.InUse = true
+			return true
+		case errors.Is(err, objstore.ErrNotFound), errors.Is(err, objstore.ErrNoBucket), errors.Is(err, archive.ErrNothingPublished):
+		default:
+			s.Problem = nodeapi.Line(objstore.Describe(err))
+		}
+		return false
+	}
+	latest, err := archive.ReadLatest(ctx, t.Store)
+	if s.Published, s.Ledger = note(err), latest.LedgerID; s.Published || s.Problem != "" {
+		return s
+	}
+	id, err := archive.ReadIdentity(ctx, t.Store)
+	if note(err) {
+		s.Ledger = id.LedgerID
+	}
+	return s
+}

@@ -1,0 +1,132 @@
+package node
+
+import (
+	"errors"
+
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/raft"
+)
+
+// LocationOptions lets Open tell a copy of a data directory from its original (identity.CheckCopy).
+type LocationOptions struct {
+	// ClusterName is the configured name of the cluster. If it is empty, no location is recorded or
+	// checked.
+	ClusterName string
+	FormerName  string // see identity.Start
+	Host        string // see identity.Location
+	// InstanceAt returns the instance of the member that responds at a raft address, or 0. Open
+	// calls it only for a directory that has moved. By default no member responds.
+	InstanceAt func(addr string) uint64
+}
+
+// locationKeeper owns the LOCATION file. It is used by Open, and then only by the log cleaner.
+//
+// A new address is recorded only once the cluster has committed it. Until then, every start looks
+// for the original at the old address.
+type locationKeeper struct {
+	opts     *Options
+	recorded identity.Location // the content of the file; zero if there is none
+	current  identity.Location // zero if no location is kept
+}
+
+// locationOf returns where the directory of id is being started.
+func locationOf(opts *Options, id *identity.Record) identity.Location {
+	l := identity.Location{ClusterID: id.ClusterID, Name: opts.Location.ClusterName, RaftAddr: opts.RaftAddr, Host: opts.Location.Host}
+	if t := opts.Tier; t != nil && !t.Private && !t.Backup {
+		l.Store = t.Store.Name()
+	}
+	return l
+}
+
+// check returns an *identity.CopyError if the directory of id is a copy. A copy whose original is
+// running is marked, so that it cannot take the original's place while that restarts.
+func (k *locationKeeper) check(id *identity.Record) error {
+	o := k.opts
+	if o.Location.ClusterName == "" {
+		return nil
+	}
+	was, err := identity.ReadLocation(o.FS, o.Dir)
+	if err != nil {
+		return err
+	}
+	s := identity.Start{Now: locationOf(o, id), FormerName: o.Location.FormerName}
+	if was != nil {
+		s.Was, k.recorded = *was, *was
+	} else {
+		s.Was = presumedLocation(id, s.Now)
+	}
+	if !s.Was.IsSamePlace(s.Now) && o.Location.InstanceAt != nil && id.Instance != 0 {
+		s.OriginalRuns = o.Location.InstanceAt(s.Was.RaftAddr) == uint64(id.Instance)
+	}
+	err = identity.CheckCopy(o.Dir, s)
+	if copied, ok := errors.AsType[*identity.CopyError](err); ok && copied.Original != s.Was.Original && copied.Original != "" {
+		s.Was.Original = copied.Original
+		return errors.Join(err, s.Was.Write(o.FS, o.Dir))
+	}
+	return err
+}
+
+// presumedLocation returns the location of a directory that has no record. Only an initial member
+// knows an earlier address.
+func presumedLocation(id *identity.Record, now identity.Location) identity.Location {
+	was := now
+	was.Name, was.ClusterID = "", id.LogCluster()
+	for _, m := range id.Founding {
+		if m.NodeID == id.NodeID {
+			was.RaftAddr = m.RaftAddr
+		}
+	}
+	return was
+}
+
+// begin records the location of an accepted directory, unless its address may have changed.
+func (k *locationKeeper) begin(id *identity.Record, isNew bool) {
+	if k.opts.Location.ClusterName == "" {
+		return
+	}
+	if k.current = locationOf(k.opts, id); isNew || k.recorded.RaftAddr == k.current.RaftAddr {
+		k.record()
+	}
+}
+
+// update records the location once the committed membership has this node's address.
+func (k *locationKeeper) update(st *raft.Status) {
+	if m, ok := st.Members.Get(k.opts.NodeID); ok && m.RaftAddr == k.current.RaftAddr && !st.MembersPending {
+		k.record()
+	}
+}
+
+// record writes the current location. A failure is not fatal, so that a node starts on a full disk.
+func (k *locationKeeper) record() {
+	if k.current == k.recorded || k.current.ClusterID == "" {
+		return
+	}
+	if err := k.current.Write(k.opts.FS, k.opts.Dir); err != nil {
+		k.opts.Logger.Debug("failed to record the directory's location; will retry", "error", err)
+		return
+	}
+	k.recorded = k.current
+}
+
+// RejectCopy handles a peer's report that this node's identity is in use at another address, and
+// returns the *identity.CopyError with which the node must stop. It marks the directory as a copy,
+// unless the directory is at its recorded address. The node must be closed.
+func RejectCopy(opts Options, original string) error {
+	refusal := identity.NewCopyError(opts.Dir, original)
+	id, err := identity.Read(opts.FS, opts.Dir)
+	if err != nil || id == nil {
+		return errors.Join(refusal, err)
+	}
+	was, err := identity.ReadLocation(opts.FS, opts.Dir)
+	if err != nil {
+		return errors.Join(refusal, err)
+	}
+	if was != nil && was.RaftAddr == opts.RaftAddr {
+		refusal.Reason = "a copy of this directory has taken its place in the cluster, at " + original + ". Keep both " +
+			"directories. Stop the copy, let the other members elect a leader, and start this node again"
+		return refusal
+	}
+	marked := locationOf(&opts, id)
+	marked.RaftAddr, marked.Original = original, original
+	return errors.Join(refusal, marked.Write(opts.FS, opts.Dir))
+}
