@@ -142,6 +142,7 @@ func (p *peer) status(electionTicks int) PeerStatus {
 	}
 	return PeerStatus{
 		ID: p.id, Instance: p.instance, Match: p.match, Next: p.next, Inflight: n, State: p.state,
-		Active: p.silent < electionTicks, NeedsSnapshot: p.state == PeerSnapshot, Lost: p.lost,
+		Active: p.silent < electionTicks, SilentTicks: min(p.silent, electionTicks),
+		NeedsSnapshot: p.state == PeerSnapshot, Lost: p.lost,
 	}
 }

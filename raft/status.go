@@ -62,6 +62,7 @@ type PeerStatus struct {
 	Inflight      int    // number of non-empty appends in flight
 	State         PeerState
 	Active        bool // in contact within the election timeout
+	SilentTicks   int  // ticks since the last contact, up to the election timeout
 	NeedsSnapshot bool // the entries that the peer needs have been compacted
 	// Lost indicates that the peer has lost acknowledged entries, for example because its directory
 	// was restored from an old copy. It is excluded from quorums until the configuration assigns a

@@ -90,7 +90,8 @@ func Unknown(id uint64) error {
 }
 
 // Target returns the membership that results from the change, or the current membership if the
-// change is already in effect. Errors are *nodeapi.ChangeError.
+// change is already in effect. Errors are *nodeapi.ChangeError. The result must still pass
+// CheckQuorum.
 func (c Change) Target(st *raft.Status) (raft.Membership, error) {
 	at := slices.IndexFunc(st.Members.Members, func(m raft.Member) bool { return m.ID == c.NodeID })
 	switch {
@@ -135,14 +136,7 @@ func afterDemote(st *raft.Status, at int) (raft.Membership, error) {
 	if m.Role.IsNonVoting() {
 		return WithRole(st.Members, at, raft.Learner), nil
 	}
-	next, heard := WithRole(st.Members, at, raft.Joining), map[uint64]bool{st.ID: true}
-	for _, p := range st.Peers {
-		heard[p.ID] = isResponsive(p)
-	}
-	if !st.MembersPending && next.Tally(heard) != raft.VoteWon {
-		return st.Members, conflictError("without node %d the responding voters are not a majority; start the others, or remove them first", m.ID)
-	}
-	return next, nil
+	return WithRole(st.Members, at, raft.Joining), nil
 }
 
 // WithRole returns a copy of members in which members[at] has the given role.

@@ -34,7 +34,11 @@ func TestVotesMoveBetweenRegions(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if next, err := sent.Target(st); (err == nil) != c.ok || c.ok && next.IsVoter(c.id) != (c.op == Promote) {
+		next, err := sent.Target(st)
+		if err == nil {
+			err = CheckQuorum(st, next, AnyContact)
+		}
+		if (err == nil) != c.ok || c.ok && next.IsVoter(c.id) != (c.op == Promote) {
 			t.Errorf("%s: %v, %v", c.why, next, err)
 		}
 	}

@@ -11,8 +11,9 @@
 //     contact with it for Policy.ReplaceAfter.
 //   - A member with a region is replaced only if another member of that region was reachable
 //     throughout, or a new directory claims its place.
-//   - The live members are a majority of the voters before and after a replacement, and one of them
-//     holds the signing key.
+//   - The available voters are a majority before and after every change of the voters, whether
+//     requested or automatic (CheckQuorum).
+//   - A member is replaced only if a live member holds the signing key.
 //   - A permanent learner is never promoted or removed automatically.
 //   - The feature level rises above 3 only on confirmation, or if no older binary has ever been a
 //     member.

@@ -41,11 +41,4 @@ func isCaughtUp(st *raft.Status, id uint64) bool {
 	return ok && lag <= caughtUpEntries
 }
 
-func countVoters(members raft.Membership) (count int) {
-	for _, m := range members.Members {
-		if !m.Role.IsNonVoting() {
-			count++
-		}
-	}
-	return count
-}
+func countVoters(members raft.Membership) int { return len(voterIDs(members)) }

@@ -114,13 +114,7 @@ func (p Policy) planReplacement(st *raft.Status, e Evidence, dead raft.Member, a
 			return st.Members, "no standby has caught up; join a new node"
 		}
 	}
-	// The present voters stay and the successor is present, so a majority before the change is one
-	// after it.
-	there := make(map[uint64]bool)
-	for _, m := range st.Members.Members {
-		there[m.ID] = isPresent(st, m.ID)
-	}
-	if st.Members.Tally(there) != raft.VoteWon {
+	if st.Members.Tally(availableMembers(st, AnyContact)) != raft.VoteWon || CheckQuorum(st, next, AnyContact) != nil {
 		return st.Members, "too few voters are up to commit the change"
 	}
 	return next, ""

@@ -349,6 +349,18 @@ func (cc *confChanger) advanceMembership(c *confChange, st *raft.Status) (finish
 			return rejection != nil, rejection
 		}
 	}
+	// A voter that has just stopped still appears active, so only responses that arrive after the
+	// request count. Live voters respond within an election timeout.
+	if c.checkTerm != st.Term {
+		c.checkedAt, c.checkTerm = cc.raft.ticks, st.Term
+	}
+	waited := int(cc.raft.ticks - c.checkedAt)
+	if rejection := membership.CheckQuorum(st, target, waited); rejection != nil {
+		if waited <= cc.opts.ElectionTicks {
+			return false, nil
+		}
+		return true, rejection
+	}
 	if rejection := cc.keyHolders.checkRemoval(st, target); rejection != nil && c.Op != membership.ForceLeave {
 		if time.Duration(cc.raft.ticks-c.queuedAt)*cc.opts.Heartbeat < keyReportWait {
 			return false, nil
@@ -392,7 +404,7 @@ func (cc *confChanger) proposeAutomatic() error {
 			target, replaced = cc.opts.MembershipPolicy.Replaced(&st, cc.peers.evidence())
 		}
 	}
-	if target.Equal(st.Members) {
+	if target.Equal(st.Members) || membership.CheckQuorum(&st, target, membership.AnyContact) != nil {
 		return nil
 	}
 	_, err := cc.raft.core.ProposeMembers(target)

@@ -2,11 +2,13 @@ package node
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
 )
@@ -123,4 +125,44 @@ func TestLaggingNodeDoesNotReclaimID(t *testing.T) {
 	}
 	c.restart(4)
 	c.until("the node is rejected", func() bool { c.tick(1); return m.node.Status().Fault != "" })
+}
+
+// TestChangeThatCostsTheQuorum checks that no request takes the vote of a live member while another
+// voter is down, even if that voter stopped too recently to appear silent.
+func TestChangeThatCostsTheQuorum(t *testing.T) {
+	for _, silentTicks := range []int{0, 50} {
+		c := newCluster(t, 3, nil)
+		c.awaitIntroductions()
+		leader, live := c.leader(), c.follower().opts.NodeID
+		dead := 6 - leader.opts.NodeID - live
+		c.kill(dead)
+		c.tick(silentTicks)
+		before := leader.Probe().Members
+		for _, change := range []*confChange{newChange(membership.Leave, live), newChange(membership.ForceLeave, live),
+			newChange(membership.Demote, live), newChange(membership.Leave, leader.opts.NodeID)} {
+			err := c.awaitChange(leader.changeSubmitter.begin(change, c.now.Add(time.Minute)))
+			if e, ok := errors.AsType[*nodeapi.ChangeError](err); !ok || e.Problem != nodeapi.Conflict ||
+				!strings.Contains(e.Reason, fmt.Sprintf("catching up: node %d)", dead)) || !leader.Probe().Members.Equal(before) {
+				t.Fatalf("op %d of node %d after %d ticks: %v", change.Op, change.NodeID, silentTicks, err)
+			}
+		}
+		if err := c.awaitChange(leader.BeginLeave(dead, c.now.Add(time.Minute))); err != nil {
+			t.Errorf("removing the dead voter: %v", err)
+		}
+	}
+}
+
+// TestPromotionOfALearnerThatJustStopped checks that the quorum does not come to depend on a
+// learner that still appears active.
+func TestPromotionOfALearnerThatJustStopped(t *testing.T) {
+	c := newCluster(t, 3, nil)
+	c.awaitIntroductions()
+	leader := c.leader()
+	c.join(leader, 4, true)
+	c.kill(c.follower().opts.NodeID)
+	c.kill(4)
+	err := c.awaitChange(leader.changeSubmitter.begin(newChange(membership.Promote, 4), c.now.Add(time.Minute)))
+	if _, ok := errors.AsType[*nodeapi.ChangeError](err); !ok || leader.Probe().Members.IsVoter(4) {
+		t.Errorf("%v, %+v", err, leader.Probe().Members)
+	}
 }

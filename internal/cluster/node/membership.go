@@ -94,6 +94,8 @@ type confChange struct {
 	// A transfer, an upgrade, or the removal that precedes a join is in progress.
 	started   bool
 	startTerm uint64 // the term in which a transfer was started
+	// The tick and term at which this leader first checked the quorum for the change.
+	checkedAt, checkTerm uint64
 }
 
 func newChange(op membership.Op, id uint64) *confChange {

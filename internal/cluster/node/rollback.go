@@ -126,20 +126,12 @@ func (in *introducer) demoteRolledBack(st *raft.Status) raft.Membership {
 		if !p.Lost || at < 0 || !in.supportsRollbackNotice(p.ID) {
 			continue
 		}
-		if st.Members.Members[at].Role == raft.Voter && hasIntactQuorum(st) {
-			return membership.WithRole(st.Members, at, raft.Joining)
+		next := membership.WithRole(st.Members, at, raft.Joining)
+		if st.Members.Members[at].Role == raft.Voter && membership.CheckQuorum(st, next, membership.AnyContact) == nil {
+			return next
 		}
 	}
 	return st.Members
-}
-
-// hasIntactQuorum reports whether the active voters that have lost no entries form a quorum.
-func hasIntactQuorum(st *raft.Status) bool {
-	intact := map[uint64]bool{st.ID: true}
-	for _, p := range st.Peers {
-		intact[p.ID] = p.Active && !p.Lost
-	}
-	return st.Members.Tally(intact) == raft.VoteWon
 }
 
 // reclaimID asks the leader to assign the joining member m to this node. The membership still

@@ -128,7 +128,7 @@ func membershipMutations() []Mutation {
 			Tests: []string{"./internal/cluster/node"}, SkipSim: rareTiming},
 		{Bug: 27, Name: "rollback-keeps-vote", What: "a member that lost acknowledged entries remains a voter",
 			Edits: []Edit{{File: "internal/cluster/node/rollback.go", In: "func (in *introducer) demoteRolledBack(",
-				Old: "&& hasIntactQuorum(st) {", New: "&& hasIntactQuorum(st) && p.ID == 0 {"}},
+				Old: "membership.AnyContact) == nil {", New: "membership.AnyContact) == nil && p.ID == 0 {"}},
 			Tests: []string{"./internal/cluster/node"}, SkipSim: rareTiming},
 		{Bug: 27, Name: "removed-without-instance",
 			What: "a member removed before its instance is recorded passes as the next one with its ID",

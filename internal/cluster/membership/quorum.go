@@ -1,0 +1,65 @@
+package membership
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/scribe-ledger/scribe/raft"
+)
+
+// AnyContact makes CheckQuorum accept every contact within the election timeout.
+const AnyContact = math.MaxInt
+
+// CheckQuorum returns a *nodeapi.ChangeError if changing the voters to those of target would cost
+// the quorum. A configuration takes effect when it is appended and cannot be withdrawn, so the
+// available voters must be a majority both before and after the change.
+//
+// st is the leader's status. A voter is available if it has responded within the last ticks ticks
+// and can acknowledge new entries.
+func CheckQuorum(st *raft.Status, target raft.Membership, ticks int) error {
+	// Other changes must pass without a quorum: recording a new address may be what restores it.
+	if slices.Equal(voterIDs(st.Members), voterIDs(target)) {
+		return nil
+	}
+	available := availableMembers(st, ticks)
+	if st.Members.Tally(available) != raft.VoteWon {
+		return conflictError("too few voters respond to commit the change: %s; start the missing voters first",
+			describeShortfall(st.Members, available))
+	}
+	if target.Tally(available) != raft.VoteWon {
+		return conflictError("the change would cost the quorum, because the responding voters are not a majority after it: %s; "+
+			"start the missing voters or remove them first (see scribe members)", describeShortfall(target, available))
+	}
+	return nil
+}
+
+func availableMembers(st *raft.Status, ticks int) map[uint64]bool {
+	available := map[uint64]bool{st.ID: true}
+	for _, p := range st.Peers {
+		available[p.ID] = isResponsive(p) && !p.NeedsSnapshot && p.SilentTicks < ticks
+	}
+	return available
+}
+
+func voterIDs(members raft.Membership) (ids []uint64) {
+	for _, m := range members.Members {
+		if !m.Role.IsNonVoting() {
+			ids = append(ids, m.ID)
+		}
+	}
+	return ids
+}
+
+func describeShortfall(members raft.Membership, available map[uint64]bool) string {
+	voters := voterIDs(members)
+	var missing []string
+	for _, id := range voters {
+		if !available[id] {
+			missing = append(missing, fmt.Sprint("node ", id))
+		}
+	}
+	return fmt.Sprintf("%d of %d voters are needed, but %d would be available (down or catching up: %s)",
+		len(voters)/2+1, len(voters), len(voters)-len(missing), strings.Join(missing, ", "))
+}
