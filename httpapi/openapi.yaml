@@ -1474,6 +1474,10 @@ components:
         reserved_prefix: {type: string}
         failover: {type: object, additionalProperties: true, description: The failover that created this cluster.}
         fenced: {type: object, additionalProperties: true, description: The failover that fenced this node.}
+        earlier_failovers: {type: array, items: {type: object, additionalProperties: true}, description: "The failovers before that one, newest first."}
+        raft_addr: {type: string}
+        http_addr: {type: string}
+        region: {type: string}
         instance: {type: string, description: The instance ID with which a fenced node would join.}
         tails: {type: array, items: {type: string}, description: The clusters for which a tail is saved.}
     FailbackOrder:
@@ -1485,6 +1489,8 @@ components:
         members: {type: array, items: {type: object, additionalProperties: true}}
         from: {type: integer, format: int64}
         from_root: {type: string}
+        via: {type: array, items: {type: string}, description: "The earlier clusters, if the ledger has failed over again since the node was fenced."}
+        failover: {type: object, additionalProperties: true, description: "The last failover, in that case."}
     BackupRequest:
       type: object
       properties:

@@ -19,7 +19,7 @@ func (o nodeBackend) Rejoiner() httpapi.Rejoiner { return o.rejoin }
 
 func newRejoin(n *node.Node, o node.Options) *recovery.RejoinService {
 	return recovery.NewRejoinService(recovery.RejoinOptions{FS: o.FS, Dir: o.Dir, Private: o.Tier != nil && o.Tier.Private, Ledger: n.Ledger(),
-		Status: n.Status, LogEnd: n.LogEnd})
+		Status: n.Status, LogEnd: n.LogEnd, RaftAddr: o.RaftAddr, HTTPAddr: o.HTTPAddr, Region: o.Region})
 }
 
 // finishFailback completes the failback that was started in the data directory, if any. The node

@@ -24,6 +24,7 @@ type fencedDialer struct {
 	env       *environment
 	conn      *connector
 	formerKey string   // file with an admin access key that those members accept
+	moved     []string // addresses of lost members that have moved
 	named     []string // members that may get the access keys, in addition to the endpoints
 }
 
@@ -32,6 +33,11 @@ func (f *fencedDialer) addFlags(cmd *cobra.Command) {
 		"`FILE` with an admin access key for fenced members that do not know the current one")
 	cmd.Flags().StringSliceVar(&f.named, "send-key-to", nil,
 		"comma-separated `ADDRESSES` of members that may get the access key; not needed for members that --ca-file verifies")
+}
+
+// addLocationFlag registers the flag of the commands that look for the lost members.
+func (f *fencedDialer) addLocationFlag(cmd *cobra.Command) {
+	cmd.Flags().StringSliceVar(&f.moved, "at", nil, "comma-separated HTTP `ADDRESSES` of lost members that now run at a new address")
 }
 
 // dial implements failback.Dial.
@@ -72,13 +78,22 @@ func (r *target) memberURL(addr string) string {
 
 // inspect surveys the cluster, and warns of members that might have known of a failover.
 func (f *fencedDialer) inspect(ctx context.Context, c *client.Client) (*failback.Survey, error) {
+	f.named = append(f.named, f.moved...)
 	survey, err := failback.Inspect(ctx, c, f.dial)
-	if err == nil && survey.Failover == nil {
+	if err != nil {
+		return nil, err
+	}
+	for _, addr := range f.moved {
+		if err := survey.Locate(ctx, strings.TrimSpace(addr)); err != nil {
+			return nil, fmt.Errorf("--at %s: %w", addr, err)
+		}
+	}
+	if survey.Failover == nil {
 		for _, skipped := range survey.Skipped {
 			fmt.Fprintf(f.env.stderr, "scribe: warning: %s\n", humanize.Line(skipped.Error()))
 		}
 	}
-	return survey, err
+	return survey, nil
 }
 
 func isURL(text string) bool { return isPlainHTTP(text) || strings.HasPrefix(text, "https://") }
@@ -104,11 +119,13 @@ func newRegionFailbackCommand(run *runner, env *environment, conn *connector, pr
 		Long: `Failback makes each fenced member save its unreplicated writes, set its state
 aside and rejoin as a learner. Once all have caught up, they become voters again
 and take back leadership, and their temporary replacements become learners. The
-ledger stays available throughout.
+ledger stays available throughout. Replicas return as replicas. After several
+failovers, each member gets the role that it had before the first of them.
 
 The command requires an access key with the admin role, and must reach the HTTP
 port of each member. Name the lost members with --send-key-to, unless --ca-file
-verifies them. If the command is interrupted, run it again.
+verifies them, and name those that have moved with --at. If the command is
+interrupted, run it again.
 
 Failback does not append the writes that only the lost region had. Use scribe
 reconcile for that, before or after.`,
@@ -117,6 +134,7 @@ reconcile for that, before or after.`,
 		Args: cobra.NoArgs,
 	}
 	rc.fenced.addFlags(cmd)
+	rc.fenced.addLocationFlag(cmd)
 	cmd.Flags().StringSliceVar(&rc.without, "without", nil, "comma-separated `IDS` of lost members that will not return")
 	cmd.Flags().BoolVar(&rc.yes, "yes", false, "do not ask for confirmation")
 	cmd.Flags().DurationVar(&rc.timeout, "timeout", time.Hour, "how long to wait for the members to catch up")
@@ -139,13 +157,19 @@ func (rc *regionFailbackCmd) run(ctx context.Context, c *client.Client, _ []stri
 			"No responding member knows of a failover, so there is nothing to fail back.")
 	}
 	for _, id := range ids {
-		if !slices.ContainsFunc(survey.Failover.Lost, func(m identity.RegionMember) bool { return m.NodeID == id }) {
+		if !survey.WasLost(id) {
 			return fmt.Errorf("--without lists node %d, which was not lost in the failover", id)
 		}
 	}
 	plan, err := survey.Plan(survey.QueryLost(ctx, ids))
 	if err != nil {
 		return err
+	}
+	for _, text := range plan.Skipped {
+		fmt.Fprintf(rc.env.stderr, "scribe: warning: %s\n", humanize.Line(text))
+	}
+	if plan.IsEmpty() && len(plan.Leaders) == 0 {
+		return rc.out.printResult(plan, "No former voter returns, so there is nothing to do. scribe promote and scribe demote move votes.")
 	}
 	if plan.IsEmpty() {
 		return rc.out.printResult(plan, "The members have already returned and have their votes. There is nothing to do.")

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -49,6 +51,7 @@ role.`,
 		Args: cobra.NoArgs,
 	}
 	r.addFlags(cmd)
+	r.addLocationFlag(cmd)
 	flags := cmd.Flags()
 	flags.StringArrayVar(&r.from, "from", nil,
 		"URL of a fenced member, data directory of a stopped member, or tail file (repeatable; "+
@@ -75,7 +78,80 @@ func (r *reconcileCmd) run(ctx context.Context, c *client.Client, _ []string) er
 		}
 		return r.out.printResult(struct{}{}, "There is no tail: %s.", text)
 	}
-	t, err := r.openNewestTail(ctx, survey)
+	var tails []recovery.FoundTail
+	for _, name := range r.from {
+		stored, err := r.openSource(ctx, name, survey.Ledger.ClusterID)
+		if err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+		defer stored.Close()
+		found, err := recovery.SeekTails(ctx, stored.Source, survey.Ledger, *cmp.Or(stored.From, &survey.Ledger.Size))
+		if err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+		tails = append(tails, found)
+	}
+	clusters := survey.GroupTails(tails)
+	if len(r.from) == 0 {
+		clusters = survey.FindTails(ctx)
+	}
+	if err := r.reportUnread(ctx, survey.Client(), clusters); err != nil {
+		return err
+	}
+	for _, former := range clusters {
+		if len(former.Tails) == 0 {
+			continue
+		}
+		if err := r.reconcileTail(ctx, survey, recovery.NewestTail(former.Tails)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// reportUnread warns of every member and failover that was not read. It returns an error if the
+// operator must confirm that with --incomplete, or if there is no tail at all.
+func (r *reconcileCmd) reportUnread(ctx context.Context, c *client.Client, clusters []*failback.FormerCluster) error {
+	var gaps []string
+	hasTail := false
+	for _, former := range clusters {
+		for _, err := range former.Errors {
+			r.printWarning("%v", err)
+		}
+		hasTail = hasTail || len(former.Tails) > 0
+		unread := former.Unread()
+		if unread == nil {
+			continue
+		}
+		text := "acknowledged writes may be missing, because fewer than a majority of the voters were read: " + nodeNames(unread)
+		if len(former.Tails) == 0 {
+			if d, err := reconcile.LoadDecision(ctx, c, former.ID); err != nil {
+				return err
+			} else if d != nil && d.Done {
+				continue
+			}
+			text = fmt.Sprintf("the failover of %s is not reconciled, and acknowledged writes may be missing, because none of its lost voters was read: %s",
+				former.Failover.Time.Format(time.RFC3339), nodeNames(unread))
+		}
+		// With --from, the operator has chosen which failovers to reconcile.
+		if r.choice != "" && !r.incomplete && (len(former.Tails) > 0 || len(r.from) == 0) {
+			gaps = append(gaps, text)
+		} else {
+			r.printWarning("%s", text)
+		}
+	}
+	switch {
+	case !hasTail:
+		return errors.New("no lost member returned its tail; start them, name their new addresses with --at, or specify their data directories with --from")
+	case len(gaps) > 0:
+		return fmt.Errorf("%s; start them, specify them with --at or --from, or continue with --incomplete", strings.Join(gaps, "; "))
+	}
+	return nil
+}
+
+// reconcileTail shows one tail and, after confirmation, appends the chosen writes.
+func (r *reconcileCmd) reconcileTail(ctx context.Context, survey *failback.Survey, found recovery.FoundTail) error {
+	t, err := reconcile.Open(ctx, survey.Client(), found, survey.Reserved)
 	if err != nil {
 		return err
 	}
@@ -92,45 +168,6 @@ func (r *reconcileCmd) run(ctx context.Context, c *client.Client, _ []string) er
 		return fmt.Errorf("%w; run the command again to resume", err)
 	}
 	return nil
-}
-
-// openNewestTail opens the most recent of the members' tails.
-func (r *reconcileCmd) openNewestTail(ctx context.Context, survey *failback.Survey) (*reconcile.Tail, error) {
-	var tails []recovery.FoundTail
-	for _, name := range r.from {
-		stored, err := r.openSource(ctx, name, survey.Ledger.ClusterID)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", name, err)
-		}
-		defer stored.Close()
-		found, err := recovery.SeekTails(ctx, stored.Source, survey.Ledger, *cmp.Or(stored.From, &survey.Ledger.Size))
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", name, err)
-		}
-		if tails = append(tails, found); found.ClusterID != tails[0].ClusterID {
-			return nil, fmt.Errorf("%s and %s belong to different former clusters; reconcile them one at a time", r.from[0], name)
-		}
-	}
-	if len(r.from) == 0 {
-		for _, l := range survey.QueryLost(ctx, nil) {
-			if l.Err != nil {
-				r.printWarning("cannot get the tail of node %d: %v", l.NodeID, l.Err)
-				continue
-			}
-			tails = append(tails, l.Tail)
-		}
-	}
-	if len(tails) == 0 {
-		return nil, errors.New("no lost member returned its tail; start them, or specify their data directories with --from")
-	}
-	if unheard := recovery.UnreachedMembers(tails, survey.Survivors(tails[0].ClusterID)); unheard != nil {
-		text := fmt.Sprintf("acknowledged writes may be missing, because fewer than a majority of the voters were read: %s", nodeNames(unheard))
-		if r.choice != "" && !r.incomplete {
-			return nil, fmt.Errorf("%s; start them, specify them with --from, or continue with --incomplete", text)
-		}
-		r.printWarning("%s", text)
-	}
-	return reconcile.Open(ctx, survey.Client(), recovery.NewestTail(tails), survey.Reserved)
 }
 
 func (r *reconcileCmd) printWarning(format string, args ...any) {

@@ -9,7 +9,10 @@
 //     its state (see package rejoin).
 //  2. All returning members catch up.
 //  3. The former voters are promoted and leadership is transferred to one of them.
-//  4. The temporary voters are demoted.
+//  4. The temporary voters are demoted, and the former standbys rejoin.
+//
+// The survey covers every failover that led to the cluster. [FormerRole] decides the role of each
+// member, and [Survey.FindTails] lists the tails of all of those failovers for package reconcile.
 //
 // # Invariants
 //

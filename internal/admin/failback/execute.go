@@ -31,19 +31,8 @@ type execution struct {
 // done.
 func (s *Survey) Do(ctx context.Context, p *Plan, report func(line string)) error {
 	r := &execution{s, p, report}
-	for _, l := range p.lost {
-		if !slices.Contains(p.Return, l.NodeID) {
-			continue
-		}
-		if err := r.rejoinMember(ctx, l); err != nil {
-			return fmt.Errorf("node %d: %w", l.NodeID, err)
-		}
-		report(fmt.Sprintf("node %d has saved its tail, and joins as a learner", l.NodeID))
-	}
-	for _, l := range p.lost {
-		if err := r.awaitCaughtUp(ctx, l); err != nil {
-			return err
-		}
+	if err := r.returnMembers(ctx, false); err != nil || len(p.Leaders) == 0 {
+		return err
 	}
 	for _, id := range p.Promote {
 		if err := r.retryUntil(ctx, fmt.Sprintf("node %d has a vote", id), func() error {
@@ -67,19 +56,49 @@ func (s *Survey) Do(ctx context.Context, p *Plan, report func(line string)) erro
 			return err
 		}
 	}
+	// Until now the cluster may have had too few voters, and would have promoted a standby.
+	return r.returnMembers(ctx, true)
+}
+
+// returnMembers makes either the standbys or the other lost members rejoin, and waits for them to
+// catch up.
+func (r *execution) returnMembers(ctx context.Context, standbys bool) error {
+	group := slices.DeleteFunc(slices.Clone(r.plan.lost), func(l *Lost) bool {
+		return slices.Contains(r.plan.standbys, l.NodeID) != standbys
+	})
+	for _, l := range group {
+		if !slices.Contains(r.plan.Return, l.NodeID) {
+			continue
+		}
+		if err := r.rejoinMember(ctx, l, standbys); err != nil {
+			return fmt.Errorf("node %d: %w", l.NodeID, err)
+		}
+		r.report(fmt.Sprintf("node %d has saved its tail, and joins as a learner", l.NodeID))
+	}
+	for _, l := range group {
+		if err := r.awaitCaughtUp(ctx, l); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
 // rejoinMember adds the member to the cluster and then orders it to rejoin. This order ensures that
 // the member never discards its state for a cluster that would reject it.
-func (r *execution) rejoinMember(ctx context.Context, l *Lost) error {
+func (r *execution) rejoinMember(ctx context.Context, l *Lost, isStandby bool) error {
 	instance := l.Contact.Instance
-	joined, err := r.client.Join(ctx, client.NewMember{NodeID: l.NodeID, RaftAddr: l.RaftAddr, HTTPAddr: l.HTTPAddr, Learner: true,
+	joined, err := r.client.Join(ctx, client.NewMember{NodeID: l.NodeID, RaftAddr: l.RaftAddr, HTTPAddr: l.HTTPAddr, Learner: !isStandby,
 		Region: l.Region, Instance: fmt.Sprintf("%016x", uint64(instance))})
 	if err != nil {
 		return err
 	}
 	order := recovery.RejoinOrder{ClusterID: joined.ClusterID, Instance: instance, From: l.Tail.From, FromRoot: l.Tail.FromRoot}
+	if l.Contact.Fenced != nil && l.Contact.Fenced.Cluster != joined.ClusterID {
+		order.Failover = r.Failover
+		for _, f := range r.Earlier {
+			order.Via = append(order.Via, f.Cluster)
+		}
+	}
 	for _, m := range joined.Members {
 		order.Members = append(order.Members, identity.Member{NodeID: m.NodeID, RaftAddr: m.RaftAddr})
 	}
@@ -96,7 +115,7 @@ func (r *execution) awaitCaughtUp(ctx context.Context, l *Lost) error {
 	if err != nil {
 		return err
 	}
-	to, err := r.dial(l.HTTPAddr, false)
+	to, err := r.dial(l.Contact.addr, false)
 	if err != nil {
 		return err
 	}

@@ -23,7 +23,8 @@ func failedOverCluster() (*Survey, []*Lost) {
 		m := identity.RegionMember{Member: identity.Member{NodeID: uint64(i + 1), RaftAddr: fmt.Sprint("n:", i+1)}, Voter: true}
 		former = append(former, raft.Member{ID: m.NodeID, RaftAddr: m.RaftAddr, Role: role})
 		if i < 2 {
-			lost = append(lost, &Lost{RegionMember: m, Contact: new(Contact), Tail: recovery.FoundTail{TailHeader: header}})
+			lost = append(lost, &Lost{RegionMember: m, Failover: s.Failover, Contact: new(Contact), Tail: recovery.FoundTail{TailHeader: header}})
+			s.Failover.Lost = append(s.Failover.Lost, m)
 			continue
 		}
 		s.Failover.Members, s.members = append(s.Failover.Members, m), append(s.members, client.Member{NodeID: m.NodeID, Voter: true})
@@ -45,7 +46,7 @@ func TestPlan(t *testing.T) {
 			s.members = append(s.members, client.Member{NodeID: 1, RaftAddr: "other:1"})
 		},
 		"later removed": func(_ *Survey, lost []*Lost) { lost[0].Contact.ClusterID = "new" },
-		"no voter":      func(_ *Survey, lost []*Lost) { lost[0].Voter, lost[1].Voter = false, false },
+		"[1 2] [] [] 2": func(_ *Survey, lost []*Lost) { lost[0].Voter, lost[1].Voter = false, false },
 	} {
 		s, lost := failedOverCluster()
 		edit(s, lost)
@@ -56,6 +57,41 @@ func TestPlan(t *testing.T) {
 		}
 		if !strings.Contains(got, want) {
 			t.Errorf("%s, want %s", got, want)
+		}
+	}
+}
+
+// TestPlanAfterTwoFailovers loses voter 1 and standby 4, and then node 2, which took over from them.
+func TestPlanAfterTwoFailovers(t *testing.T) {
+	member := func(id uint64, voter bool) identity.RegionMember {
+		return identity.RegionMember{Member: identity.Member{NodeID: id}, Voter: voter}
+	}
+	first := &identity.Failover{Former: "a", Cluster: "b", Lost: []identity.RegionMember{member(1, true), member(4, false)},
+		Members: []identity.RegionMember{member(2, true), member(3, false)}}
+	second := &identity.Failover{Former: "b", Cluster: "c", Lost: []identity.RegionMember{member(2, true)},
+		Members: []identity.RegionMember{member(3, true)}}
+	former, _ := raft.NewMembership(raft.Member{ID: 1, Role: raft.Voter}, raft.Member{ID: 2, Role: raft.Learner},
+		raft.Member{ID: 3, Role: raft.Learner}, raft.Member{ID: 4, Role: raft.Joining})
+	for down, want := range map[uint64]string{0: "[1 4 2] [1] [3] [4] 0", 1: "[4 2] [2] [3] [] 1", 2: "--without 2"} {
+		s := &Survey{Ledger: recovery.TailLedger{ClusterID: "c"}, Failover: second, Earlier: []*identity.Failover{first},
+			members: []client.Member{{NodeID: 3, Voter: true}}}
+		lost := s.listLost(nil)
+		for _, l := range lost {
+			l.Contact, l.Tail.TailHeader = new(Contact), &recovery.TailHeader{Members: raft.AppendMembership(nil, former)}
+			if l.NodeID == down {
+				l.Contact, l.Err = nil, errors.New("down")
+			}
+		}
+		p, err := s.Plan(lost)
+		got := fmt.Sprint(err)
+		if err == nil {
+			got = fmt.Sprint(p.Return, p.Promote, p.Demote, p.standbys, len(p.Skipped))
+		}
+		if !strings.Contains(got, want) {
+			t.Errorf("node %d is down: %s, want %s", down, got, want)
+		}
+		if clusters := s.GroupTails(nil); fmt.Sprint(clusters[0].Unread(), clusters[1].Unread()) != "[1] [2]" {
+			t.Errorf("unread voters: %v and %v", clusters[0].Unread(), clusters[1].Unread())
 		}
 	}
 }

@@ -29,19 +29,23 @@ var ErrKeyWithheld = errors.New("the access key was not sent")
 // Survey describes the surviving cluster.
 type Survey struct {
 	Ledger   recovery.TailLedger
-	Reserved string             // the ledger's reserved prefix
-	Failover *identity.Failover // nil if no reachable member knows of a failover
-	Skipped  []error            // an ErrKeyWithheld for each member that was not asked for the failover
+	Reserved string               // the ledger's reserved prefix
+	Failover *identity.Failover   // nil if no reachable member knows of a failover
+	Earlier  []*identity.Failover // the failovers before Failover, newest first
+	Skipped  []error              // an ErrKeyWithheld for each member that was not asked for the failover
 
 	client  *client.Client
 	dial    Dial
 	members []client.Member
+	known   []*identity.Failover // every failover that a node has reported
+	located []*Contact           // the nodes passed to Locate
 }
 
 // Contact is a node that has reported its rejoin state.
 type Contact struct {
 	recovery.RejoinState
 	client *client.Client
+	addr   string // the address at which it responded
 }
 
 // QueryNode queries one node for its rejoin state.
@@ -53,7 +57,10 @@ func QueryNode(ctx context.Context, dial Dial, addr string) (c *Contact, err err
 		if dialErr != nil {
 			return nil, dialErr
 		}
-		if c, err = queryState(ctx, to); !client.IsCode(err, client.CodeUnauthenticated) {
+		if c, err = queryState(ctx, to); err == nil {
+			c.addr = addr
+		}
+		if !client.IsCode(err, client.CodeUnauthenticated) {
 			return c, err
 		}
 	}
@@ -85,20 +92,25 @@ func (c *Contact) MissedFailover(present string) (*identity.Failover, error) {
 		return c.Fenced, nil
 	case present != "" && c.ClusterID != present:
 		return nil, errors.New("the node is not fenced yet; it must contact a surviving member to learn of the failover")
-	case c.Failover != nil && slices.Contains(c.Tails, c.Failover.Former):
-		return c.Failover, nil
+	}
+	for _, f := range append([]*identity.Failover{c.Failover}, c.Earlier...) {
+		if f != nil && slices.Contains(c.Tails, f.Former) {
+			return f, nil
+		}
 	}
 	return nil, errors.New("the node is not fenced, and has saved no tail")
 }
 
-// Inspect queries the cluster for the failover that created it. If c reaches a fenced node, Inspect
+// Inspect queries the cluster for the failovers that led to it. If c reaches a fenced node, Inspect
 // continues with the surviving cluster.
 func Inspect(ctx context.Context, c *client.Client, dial Dial) (*Survey, error) {
 	first, err := queryState(ctx, c)
 	if err != nil {
 		return nil, err
 	}
+	var fenced *Contact
 	if first.Fenced != nil {
+		fenced = first
 		if first, err = findSurvivor(ctx, dial, first); err != nil {
 			return nil, err
 		}
@@ -115,32 +127,100 @@ func Inspect(ctx context.Context, c *client.Client, dial Dial) (*Survey, error) 
 	if status.ClusterID != first.ClusterID {
 		return nil, errors.New("the endpoints belong to two clusters; name only members of the surviving one")
 	}
-	s := &Survey{Reserved: first.Reserved, Failover: first.Failover, client: c, dial: dial, members: status.Members}
+	s := &Survey{Reserved: first.Reserved, client: c, dial: dial, members: status.Members}
 	s.Ledger = recovery.TailLedger{ID: first.LedgerID, ClusterID: first.ClusterID, Size: status.TreeSize, RootAt: s.rootAt}
-	for _, m := range s.members { // a member that joined later does not know
-		if s.Failover == nil && m.NodeID != first.NodeID {
-			if other, err := QueryNode(ctx, dial, m.HTTPAddr); err == nil && other.ClusterID == first.ClusterID {
-				s.Failover = other.Failover
-			} else if errors.Is(err, ErrKeyWithheld) {
-				s.Skipped = append(s.Skipped, err)
-			}
-		}
-	}
-	if s.Failover != nil && s.Failover.Cluster != first.ClusterID { // the cluster has been recovered since
-		s.Failover = nil
+	s.learnFailovers(ctx, first)
+	if fenced != nil && fenced.HTTPAddr != "" {
+		_ = s.Locate(ctx, fenced.HTTPAddr) // QueryLost reports the member if it cannot be reached
 	}
 	return s, nil
 }
 
-// findSurvivor returns a member of the cluster that excluded the fenced node.
-func findSurvivor(ctx context.Context, dial Dial, fenced *Contact) (*Contact, error) {
-	for _, m := range fenced.Fenced.Members {
-		if c, err := QueryNode(ctx, dial, m.HTTPAddr); err == nil && c.ClusterID == fenced.Fenced.Cluster && c.Fenced == nil {
-			return c, nil
+// learnFailovers collects the failovers that led to the cluster. A member knows only of those that
+// it took part in and of the last one, so all members are asked unless first knows every failover.
+func (s *Survey) learnFailovers(ctx context.Context, first *Contact) {
+	s.addFailovers(first)
+	if chain := s.Failovers(); len(chain) > 0 && chain[0].Former == s.Ledger.ID {
+		return
+	}
+	contacts, errs := make([]*Contact, len(s.members)), make([]error, len(s.members))
+	var asked sync.WaitGroup
+	for i, m := range s.members {
+		if m.NodeID != first.NodeID {
+			asked.Go(func() { contacts[i], errs[i] = QueryNode(ctx, s.dial, m.HTTPAddr) })
 		}
+	}
+	asked.Wait()
+	for i, c := range contacts {
+		if errors.Is(errs[i], ErrKeyWithheld) {
+			s.Skipped = append(s.Skipped, errs[i])
+		} else if c != nil && errs[i] == nil {
+			s.addFailovers(c)
+		}
+	}
+}
+
+// addFailovers extends the chain of failovers with those that a node knows of.
+func (s *Survey) addFailovers(c *Contact) {
+	if c.LedgerID != s.Ledger.ID {
+		return
+	}
+	for _, f := range append([]*identity.Failover{c.Failover, c.Fenced}, c.Earlier...) {
+		if f != nil {
+			s.known = append(s.known, f)
+		}
+	}
+	s.Failover, s.Earlier = nil, nil
+	for cluster := s.Ledger.ClusterID; len(s.Earlier) < len(s.known); {
+		at := slices.IndexFunc(s.known, func(f *identity.Failover) bool { return f.Cluster == cluster })
+		if at < 0 {
+			break
+		}
+		if cluster = s.known[at].Former; s.Failover == nil {
+			s.Failover = s.known[at]
+		} else {
+			s.Earlier = append(s.Earlier, s.known[at])
+		}
+	}
+}
+
+// Failovers returns the failovers that led to the cluster, oldest first.
+func (s *Survey) Failovers() []*identity.Failover {
+	if s.Failover == nil {
+		return nil
+	}
+	chain := append([]*identity.Failover{s.Failover}, s.Earlier...)
+	slices.Reverse(chain)
+	return chain
+}
+
+// maxHops limits how many fenced nodes findSurvivor passes through.
+const maxHops = 16
+
+// findSurvivor returns a member of the cluster that excluded the fenced node, or of a successor of
+// that cluster.
+func findSurvivor(ctx context.Context, dial Dial, fenced *Contact) (*Contact, error) {
+	for f, hops := fenced.Fenced, 0; f != nil && hops < maxHops; hops++ {
+		var next *identity.Failover
+		for _, m := range f.Members {
+			switch c, err := QueryNode(ctx, dial, m.HTTPAddr); {
+			case err != nil || c.LedgerID != fenced.LedgerID:
+			case c.Fenced == nil && c.hasSeen(f.Cluster):
+				return c, nil
+			case c.Fenced != nil && c.Fenced.Cluster != f.Cluster:
+				next = c.Fenced
+			}
+		}
+		f = next
 	}
 	return nil, fmt.Errorf("node %d is fenced; use --endpoint to name a member of the surviving cluster in region %s", fenced.NodeID,
 		fenced.Fenced.Region)
+}
+
+// hasSeen reports whether the node belongs to cluster, or to a cluster that failed over from it.
+func (c *Contact) hasSeen(cluster string) bool {
+	return c.ClusterID == cluster || slices.ContainsFunc(append([]*identity.Failover{c.Failover}, c.Earlier...),
+		func(f *identity.Failover) bool { return f != nil && f.Former == cluster })
 }
 
 // Client returns a client for the surviving cluster.
@@ -151,60 +231,9 @@ func (s *Survey) rootAt(ctx context.Context, size uint64) (merkle.Hash, error) {
 	return root, err
 }
 
-// Lost is a member that the failover excluded.
-type Lost struct {
-	identity.RegionMember
-	Contact *Contact           // nil if it is unreachable
-	Tail    recovery.FoundTail // valid unless Err is set
-	Err     error
-}
-
-// QueryLost concurrently queries the excluded members for their tails, skipping the IDs in without.
-func (s *Survey) QueryLost(ctx context.Context, without []uint64) (all []*Lost) {
-	var asked sync.WaitGroup
-	for _, m := range s.Failover.Lost {
-		if !slices.Contains(without, m.NodeID) {
-			l := &Lost{RegionMember: m}
-			all = append(all, l)
-			asked.Go(func() { l.Err = s.queryTail(ctx, l) })
-		}
-	}
-	asked.Wait()
-	return all
-}
-
-func (s *Survey) queryTail(ctx context.Context, l *Lost) error {
-	c, err := QueryNode(ctx, s.dial, l.HTTPAddr)
-	if now := findMember(s.members, l.NodeID); err != nil && now != nil && now.HTTPAddr != l.HTTPAddr {
-		c, err = QueryNode(ctx, s.dial, now.HTTPAddr)
-	}
-	if err != nil {
-		return err
-	}
-	if c.NodeID != l.NodeID || c.LedgerID != s.Ledger.ID {
-		return fmt.Errorf("the node at %s is node %d of ledger %s", l.HTTPAddr, c.NodeID, c.LedgerID)
-	}
-	l.Contact = c
-	if _, err := c.MissedFailover(s.Ledger.ClusterID); err != nil {
-		return err
-	}
-	l.Tail, err = recovery.SeekTails(ctx, c.Source(s.Failover.Former), s.Ledger, s.Failover.Size)
-	return err
-}
-
 func findMember(members []client.Member, id uint64) *client.Member {
 	if i := slices.IndexFunc(members, func(m client.Member) bool { return m.NodeID == id }); i >= 0 {
 		return &members[i]
 	}
 	return nil
-}
-
-// Survivors returns the members of a former cluster that survived its failover, if known.
-func (s *Survey) Survivors(former string) (ids []uint64) {
-	if s.Failover != nil && s.Failover.Former == former {
-		for _, m := range s.Failover.Members {
-			ids = append(ids, m.NodeID)
-		}
-	}
-	return ids
 }

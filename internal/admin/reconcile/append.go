@@ -43,8 +43,13 @@ func (t *Tail) DecisionKey() string { return t.names.choiceKey() }
 
 // Decided returns the last decision about the former cluster, or nil.
 func (t *Tail) Decided(ctx context.Context) (*Decision, error) {
+	return LoadDecision(ctx, t.client, t.ClusterID)
+}
+
+// LoadDecision returns the last decision about a former cluster, or nil.
+func LoadDecision(ctx context.Context, c *client.Client, cluster string) (*Decision, error) {
 	d := new(Decision)
-	if got, err := t.loadJSON(ctx, t.names.choiceKey(), d); got == nil {
+	if got, err := loadJSON(ctx, c, keyspaceOf(cluster).choiceKey(), d); got == nil {
 		return nil, err
 	}
 	return d, nil

@@ -130,12 +130,12 @@ func (t *Tail) companionOf(ctx context.Context, version *client.Entry) (*compani
 	}
 	if behind != nil && strings.HasPrefix(behind.Key, t.names.companionPrefix()) {
 		c := new(companion)
-		if got, err := t.loadJSON(ctx, behind.Key, c); err != nil || got != nil && !c.Void && c.Version == nil && c.Key() == version.Key {
+		if got, err := loadJSON(ctx, t.client, behind.Key, c); err != nil || got != nil && !c.Void && c.Version == nil && c.Key() == version.Key {
 			return c, err
 		}
 	}
 	c := new(companion)
-	if got, err := t.loadJSON(ctx, t.names.versionKey(version.Seq), c); got == nil {
+	if got, err := loadJSON(ctx, t.client, t.names.versionKey(version.Seq), c); got == nil {
 		return nil, err
 	}
 	return c, nil

@@ -51,11 +51,11 @@ func (t *Tail) writeCompanion(ctx context.Context, c companion, seq uint64) erro
 // companion.
 func (t *Tail) resumeLarge(ctx context.Context) error {
 	var c companion
-	intent, err := t.loadJSON(ctx, t.names.intentKey(), &c)
+	intent, err := loadJSON(ctx, t.client, t.names.intentKey(), &c)
 	if intent == nil {
 		return err
 	}
-	if done, err := t.loadJSON(ctx, t.names.companionKey(&c.Origin), new(companion)); done != nil || err != nil {
+	if done, err := loadJSON(ctx, t.client, t.names.companionKey(&c.Origin), new(companion)); done != nil || err != nil {
 		return err
 	}
 	hash, err := merkle.ParseHash(c.ValueHash)

@@ -79,8 +79,8 @@ func encode(v any) []byte {
 }
 
 // loadJSON decodes the value of key into v. It returns nil if the key is not live.
-func (t *Tail) loadJSON(ctx context.Context, key string, v any) (*client.Value, error) {
-	got, err := t.client.Get(ctx, key, client.GetOptions{})
+func loadJSON(ctx context.Context, c *client.Client, key string, v any) (*client.Value, error) {
+	got, err := c.Get(ctx, key, client.GetOptions{})
 	if client.IsCode(err, client.CodeKeyNotFound) {
 		return nil, nil
 	}

@@ -50,7 +50,7 @@ func (d *Decision) WellFormed() bool {
 }
 
 // maxEarlierFailovers limits Record.EarlierFailovers.
-const maxEarlierFailovers = 4
+const maxEarlierFailovers = 16
 
 // FailOver returns a survivor's identity after failover f. due is the pending log entry, which only
 // the head has.

@@ -36,9 +36,13 @@ func (d *decision) write(fsys vfs.FS, dir string) error {
 // rejoinedIdentity returns the identity of a node that has joined the new cluster, but whose
 // settings may still list the old cluster's initial members.
 func rejoinedIdentity(was *identity.Record, order *RejoinOrder, fenced *identity.Failover) identity.Record {
+	history := was.FailOver(fenced, nil)
+	if fenced.Cluster != order.ClusterID {
+		history = history.FailOver(order.Failover, nil)
+	}
 	next := identity.Record{Format: max(was.Format, identity.FormatOf(identity.LevelRegions)), NodeID: was.NodeID, ClusterID: order.ClusterID,
-		FirstCluster: was.LedgerID(), Origin: was.Origin, Instance: order.Instance, Founding: []identity.Member{}, Failover: fenced,
-		EarlierFailovers: was.FailOver(fenced, nil).EarlierFailovers}
+		FirstCluster: was.LedgerID(), Origin: was.Origin, Instance: order.Instance, Founding: []identity.Member{}, Failover: history.Failover,
+		EarlierFailovers: history.EarlierFailovers}
 	for _, f := range was.Listed() {
 		next.FormerFounders = append(next.FormerFounders, identity.Member{NodeID: f.NodeID, RaftAddr: f.RaftAddr})
 	}

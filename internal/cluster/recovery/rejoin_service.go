@@ -9,6 +9,7 @@ import (
 	"io"
 	"io/fs"
 	"path"
+	"slices"
 	"strings"
 	"sync"
 
@@ -27,6 +28,12 @@ type RejoinState struct {
 	Reserved  string             `json:"reserved_prefix,omitempty"`
 	Failover  *identity.Failover `json:"failover,omitempty"`
 	Fenced    *identity.Failover `json:"fenced,omitempty"`
+	// the failovers before Failover that the member knows of, newest first
+	Earlier []*identity.Failover `json:"earlier_failovers,omitempty"`
+	// The member's present addresses and region, which may differ from the recorded ones.
+	RaftAddr string `json:"raft_addr,omitempty"`
+	HTTPAddr string `json:"http_addr,omitempty"`
+	Region   string `json:"region,omitempty"`
 	// the instance ID with which a fenced member would rejoin
 	Instance identity.Instance `json:"instance,omitempty"`
 	Tails    []string          `json:"tails,omitempty"` // the clusters for which a tail is saved
@@ -42,6 +49,15 @@ type RejoinOrder struct {
 	// saved.
 	From     uint64 `json:"from"`
 	FromRoot string `json:"from_root"`
+	// Via and Failover are set if the ledger has failed over again since the member was fenced. Via
+	// lists the clusters before the new one, and Failover created the new one.
+	Via      []string           `json:"via,omitempty"`
+	Failover *identity.Failover `json:"failover,omitempty"`
+}
+
+// continues reports whether the new cluster is the one that a failover created, or descends from it.
+func (o *RejoinOrder) continues(f *identity.Failover) bool {
+	return f.Cluster == o.ClusterID || o.Failover != nil && o.Failover.Cluster == o.ClusterID && slices.Contains(o.Via, f.Cluster)
 }
 
 // RejoinOptions is a RejoinService's interface to its node.
@@ -51,6 +67,8 @@ type RejoinOptions struct {
 	Private bool           // the object store is inside Dir and is moved aside with the state
 	Ledger  *ledger.Ledger // has the whole log applied once Status reports the member as fenced
 	Status  func() nodeapi.Status
+	// The node's configured addresses and region.
+	RaftAddr, HTTPAddr, Region string
 	// LogEnd returns the log's last entry and configuration.
 	LogEnd func() (index, term uint64, members raft.Membership, err error)
 }
@@ -89,7 +107,14 @@ func conflictError(format string, args ...any) error {
 func (s *RejoinService) State() ([]byte, error) {
 	st := s.opts.Status()
 	out := RejoinState{NodeID: st.NodeID, ClusterID: st.ClusterID, LedgerID: st.LedgerID, Reserved: s.opts.Ledger.Access().Prefix(),
-		Failover: st.Failover, Fenced: st.Fenced}
+		Failover: st.Failover, Fenced: st.Fenced, RaftAddr: s.opts.RaftAddr, HTTPAddr: s.opts.HTTPAddr, Region: s.opts.Region}
+	id, err := identity.Read(s.opts.FS, s.opts.Dir)
+	if err != nil {
+		return nil, err
+	}
+	if id != nil {
+		out.Earlier = id.EarlierFailovers
+	}
 	if st.Fenced != nil {
 		out.Instance = s.instance
 	}
@@ -154,8 +179,8 @@ func (s *RejoinService) Begin(ctx context.Context, body []byte) error {
 		return nil
 	case st.Fenced == nil:
 		return conflictError("node %d is not fenced, and keeps its state", st.NodeID)
-	case st.Fenced.Cluster != order.ClusterID:
-		return conflictError("node %d was fenced by cluster %s and can rejoin only that cluster", st.NodeID, st.Fenced.Cluster)
+	case !order.continues(st.Fenced):
+		return conflictError("node %d was fenced by cluster %s and can rejoin only that cluster or its successor", st.NodeID, st.Fenced.Cluster)
 	case order.Instance != s.instance:
 		return conflictError("node %d has restarted since it was queried; repeat scribe region failback", st.NodeID)
 	case s.hasBegun():

@@ -42,8 +42,10 @@ func OpenStoredLedger(fsys vfs.FS, name, present string) (*StoredLedger, error) 
 	case id.Fenced != nil && err == nil:
 		return OpenStoredLedger(fsys, savedName(name, id.ClusterID), present)
 	case id.ClusterID == present && id.Failover != nil:
-		if saved, err := OpenStoredLedger(fsys, savedName(name, id.Failover.Former), present); err == nil {
-			return saved, nil
+		for _, f := range append([]*identity.Failover{id.Failover}, id.EarlierFailovers...) {
+			if saved, err := OpenStoredLedger(fsys, savedName(name, f.Former), present); err == nil {
+				return saved, nil
+			}
 		}
 	}
 	return openStopped(fsys, name, id)
