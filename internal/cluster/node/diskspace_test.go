@@ -57,12 +57,8 @@ func TestWritesRejectedBeforeLogIsFull(t *testing.T) {
 	}
 	size, _ := n.Ledger().Root()
 	fsys.SetLimit(0)
-	r, err := n.Write(ctx, put("key", value))
-	for errors.As(err, &rejected) && rejected.Reason == nodeapi.DiskFull {
-		r, err = n.Write(ctx, put("key", value))
-	}
-	if err != nil || r.FirstSeq != size {
-		t.Fatalf("after the disk had space again: seq %d after %d entries, %v", r.FirstSeq, size, err)
+	if r := writeOnceAccepted(t, n, put("key", value), nodeapi.DiskFull); r.FirstSeq != size {
+		t.Fatalf("after the disk had space again: seq %d after %d entries", r.FirstSeq, size)
 	}
 }
 
@@ -160,10 +156,5 @@ func TestLogLeavesSpaceForSegments(t *testing.T) {
 			t.Fatalf("flush: %v", err)
 		}
 	}
-	for errors.As(err, &rejected) {
-		_, err = n.Write(ctx, cmd)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	writeOnceAccepted(t, n, cmd, nodeapi.DiskFull)
 }

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"
 	"github.com/scribe-ledger/scribe/wal"
@@ -42,6 +44,25 @@ func openNode(t *testing.T, opts Options) *Node {
 
 func put(key, value string) *ledger.Command {
 	return &ledger.Command{Ops: []ledger.WriteOp{{Op: tlog.OpPut, Key: []byte(key), Value: []byte(value)}}}
+}
+
+// writeOnceAccepted retries a write for up to a minute while it is rejected for the given reason.
+// Its context has no deadline, which a node whose clock the test has advanced would find expired.
+func writeOnceAccepted(t *testing.T, n *Node, cmd *ledger.Command, reason nodeapi.Reason) ledger.Receipt {
+	t.Helper()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	defer time.AfterFunc(time.Minute, cancel).Stop()
+	for {
+		r, err := n.Write(ctx, cmd)
+		if err == nil {
+			return r
+		}
+		if rejected, ok := errors.AsType[*nodeapi.Unavailable](err); !ok || rejected.Reason != reason || ctx.Err() != nil {
+			t.Fatalf("the write is not accepted: %v", err)
+		}
+		time.Sleep(time.Millisecond)
+	}
 }
 
 func TestWriteReadSealRestart(t *testing.T) {

@@ -64,12 +64,7 @@ func TestFlushFailureInStatus(t *testing.T) {
 		t.Errorf("fault while writes are rejected: %q", st.WritesFault)
 	}
 	fail.Store(false)
-	for errors.As(err, &rejected) {
-		_, err = n.Write(ctx, put("key", "value"))
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	writeOnceAccepted(t, n, put("key", "value"), nodeapi.Overloaded)
 	if _, err := n.Seal(ctx); err != nil {
 		t.Fatal(err)
 	}
