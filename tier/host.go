@@ -51,9 +51,9 @@ type Host struct {
 	RestoredFrom, MayTakeOver func(*archive.Latest) bool
 	// FailedOver means that the cluster was created by a failover.
 	FailedOver bool
-	// TailsOutstanding reports whether a region left behind by a failover may still need its
-	// objects. If so, nothing is swept.
-	TailsOutstanding func() bool
+	// AwaitedMembers returns the members that a failover left behind and that may still need their
+	// objects. While there are any, no segment is swept.
+	AwaitedMembers func() []uint64
 
 	// Checkpoint returns the checkpoint of the first size entries, signed if any member can sign.
 	Checkpoint func(ctx context.Context, size uint64) (string, error)

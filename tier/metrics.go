@@ -54,6 +54,12 @@ func newMetrics(t *Daemon) *metrics {
 	})
 	gauge("scribe_tier_published_entries", "Entries in the newest published archive state known to this node.",
 		func(st *nodeapi.TierStatus) float64 { return float64(st.Published) })
+	m.set.GaugeFunc("scribe_tier_held_bytes", "Bytes of unreferenced objects that the leader's last sweep kept for absent members.",
+		func() float64 {
+			t.mu.Lock()
+			defer t.mu.Unlock()
+			return float64(t.sweep.held.bytes)
+		})
 	if t.opts.Region != nil {
 		m.addRegionGauges(t)
 	}

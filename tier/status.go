@@ -17,6 +17,7 @@ func (t *Daemon) Status(rebuilding bool) nodeapi.TierStatus {
 	now := t.host.Now()
 	t.mu.Lock()
 	problem := t.currentProblem()
+	held := t.sweep.held.report()
 	out.Report, out.Usable = t.access.report, t.access.usable
 	out.Code, out.Problem = problem.Code, problem.Message
 	out.Published, out.PublishedAt = t.archive.published.size, t.archive.published.at
@@ -24,6 +25,9 @@ func (t *Daemon) Status(rebuilding bool) nodeapi.TierStatus {
 	if err := t.opts.Ranges.Failing(); err != nil && out.Problem == "" {
 		out.Code = condition.Of(err, condition.StoreUnavailable)
 		out.Problem = "read: " + nodeapi.Line(err.Error())
+	}
+	if out.Problem == "" { // a hold delays nothing else
+		out.Code, out.Problem = held.Code, nodeapi.Line(held.Message)
 	}
 	if rebuilding {
 		return out

@@ -10,15 +10,25 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
+	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
 // sweepState is the progress of the sweep, which deletes unreferenced objects.
 type sweepState struct {
-	cursor        objstore.SweepCursor // used only by the sweep job
-	failedOnce    bool                 // an error occurred during the current sweep
-	recordedSince map[string]time.Time // by name, when this leader first saw the object recorded
+	cursor     objstore.SweepCursor     // used only by the sweep job
+	failedOnce bool                     // an error occurred during the current sweep
+	records    map[string]*objectRecord // by object name
+	// the objects held so far in the current sweep, and in the last complete one
+	holding, held heldObjects
 	backoff
+}
+
+// objectRecord is a leader's knowledge of the log entry that records an object.
+type objectRecord struct {
+	seenAt time.Time // when this leader first saw the object recorded
+	index  uint64    // the end of the log at that time
+	heldAt time.Time // when a member was last found to lack that index
 }
 
 // sweepsPerDeleteAfter is the number of sweeps per Options.DeleteAfter.
@@ -26,10 +36,11 @@ const sweepsPerDeleteAfter = 4
 
 func (t *Daemon) nextSweep(now time.Time) *task {
 	if !t.IsLeader() { // only the leader sweeps and reports sweep problems
-		t.problems[jobSweep], t.sweep.recordedSince = condition.Report{}, nil
+		t.problems[jobSweep], t.sweep.records = condition.Report{}, nil
+		t.sweep.holding, t.sweep.held = heldObjects{}, heldObjects{}
 		return nil
 	}
-	if t.running[jobSweep] > 0 || !t.archive.known || now.Before(t.sweep.until) || t.host.TailsOutstanding() {
+	if t.running[jobSweep] > 0 || !t.archive.known || now.Before(t.sweep.until) {
 		return nil
 	}
 	return &task{jobSweep, t.sweepPage}
@@ -43,7 +54,7 @@ func (t *Daemon) sweepPage(ctx context.Context) {
 	t.mu.Unlock()
 	found, err := objstore.Sweep(ctx, store, objstore.SweepOptions{Keep: t.isNeeded, Instead: t.compactedObject,
 		Known: t.recordedFor, Uploading: t.Uploading, Published: size, Age: t.opts.DeleteAfter, Pages: 1, Now: t.host.Now,
-		Nonce: func() uint64 { return nonce }}, &cursor)
+		Held: t.isHeld, Nonce: func() uint64 { return nonce }}, &cursor)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.sweep.cursor = cursor
@@ -66,6 +77,7 @@ func (t *Daemon) sweepPage(ctx context.Context) {
 			t.recordResult(jobSweep, err)
 		}
 		t.sweep.failedOnce, t.sweep.backoff = false, backoff{until: now.Add(t.opts.DeleteAfter / sweepsPerDeleteAfter)}
+		t.sweep.held, t.sweep.holding = t.sweep.holding, heldObjects{}
 		t.forgetUnrecorded()
 	case err != nil:
 		t.recordResult(jobSweep, err)
@@ -82,31 +94,56 @@ func (t *Daemon) sweepPage(ctx context.Context) {
 func (t *Daemon) recordedFor(name string) time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	now := t.host.Now()
-	t.sweep.noteRecorded(name, now)
-	return now.Sub(t.sweep.recordedSince[name])
+	seenAt := t.noteRecorded(name).seenAt
+	return t.host.Now().Sub(seenAt)
 }
 
-// noteRecorded records the time of the first call for an object.
-func (s *sweepState) noteRecorded(name string, now time.Time) {
-	if s.recordedSince == nil {
-		s.recordedSince = make(map[string]time.Time)
+// noteRecorded returns the record of an object, and creates it on the first call. The caller must
+// hold mu.
+func (t *Daemon) noteRecorded(name string) *objectRecord {
+	s := &t.sweep
+	if s.records == nil {
+		s.records = make(map[string]*objectRecord)
 	}
-	if _, ok := s.recordedSince[name]; !ok {
-		s.recordedSince[name] = now
+	if s.records[name] == nil {
+		s.records[name] = &objectRecord{seenAt: t.host.Now(), index: max(t.host.Status().Last, t.host.AppliedIndex())}
 	}
+	return s.records[name]
 }
 
-// forgetUnrecorded drops the times of objects that are no longer recorded. The caller must hold mu.
+// isHeld reports whether a member may still need an object that is due for deletion (see holdFor).
+// A member that has caught up gets another Options.DeleteAfter to switch to the replacement.
+func (t *Daemon) isHeld(o objstore.Object) bool {
+	replacement, lost := t.compactedObject(o.Key), t.host.AwaitedMembers()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	st, now, record := t.host.Status(), t.host.Now(), new(objectRecord)
+	if st.Role != raft.Leader || st.MembersPending { // the members are not known for certain
+		return true
+	}
+	if replacement != "" {
+		record = t.noteRecorded(replacement)
+	}
+	h := holdFor(st, record.index, lost)
+	if len(h.lagging) > 0 {
+		record.heldAt = now
+	}
+	if sum := &t.sweep.holding; !h.isEmpty() {
+		*sum = heldObjects{sum.merged(h), sum.objects + 1, sum.bytes + o.Size}
+	}
+	return !h.isEmpty() || now.Sub(record.heldAt) < t.opts.DeleteAfter
+}
+
+// forgetUnrecorded drops the records of objects that are no longer recorded. The caller must hold mu.
 func (t *Daemon) forgetUnrecorded() {
-	if len(t.sweep.recordedSince) == 0 {
+	if len(t.sweep.records) == 0 {
 		return
 	}
 	recorded := make(map[string]bool)
 	for _, r := range t.host.Ledger().Objects() {
 		recorded[r.Object.Name] = true
 	}
-	maps.DeleteFunc(t.sweep.recordedSince, func(name string, _ time.Time) bool { return !recorded[name] })
+	maps.DeleteFunc(t.sweep.records, func(name string, _ *objectRecord) bool { return !recorded[name] })
 }
 
 // isNeeded reports whether an object must be kept. These objects are needed: the object of any

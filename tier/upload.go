@@ -167,7 +167,7 @@ func (t *Daemon) dropRecordedUploads() {
 			delete(t.uploads, name)
 			forgotten = true
 			if u.verified && t.IsLeader() {
-				t.sweep.noteRecorded(u.object.Name, t.host.Now())
+				t.noteRecorded(u.object.Name)
 			}
 		}
 	}

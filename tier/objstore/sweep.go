@@ -24,6 +24,9 @@ type SweepOptions struct {
 	// Known returns how long a replacement object has been known to be recorded, since its own
 	// timestamp may be from the start of its upload. If nil, only the timestamp is used.
 	Known func(name string) time.Duration
+	// Held reports whether a segment object that is otherwise due for deletion must be kept for
+	// now. It is the last check before the deletion. It is optional.
+	Held func(o Object) bool
 	// Published is the size of the published tree, which the caller has read and owns. Earlier
 	// manifests may be deleted. If it is 0, none are.
 	Published uint64
@@ -194,7 +197,7 @@ func (s *sweep) sweepObjectPage(ctx context.Context, prefix string,
 			continue
 		}
 		garbage, err := unneeded(ctx, o.Key)
-		if err == nil && garbage {
+		if err == nil && garbage && !s.isHeld(o) {
 			err = s.deleteObject(ctx, o)
 		}
 		if err = s.recordOutcome(ctx, err); err != nil {
@@ -205,6 +208,10 @@ func (s *sweep) sweepObjectPage(ctx context.Context, prefix string,
 		s.at.stage++
 	}
 	return nil
+}
+
+func (s *sweep) isHeld(o Object) bool {
+	return s.at.stage == sweepSegments && s.opts.Held != nil && s.opts.Held(o)
 }
 
 // deleteObject deletes an object unless it is under retention.

@@ -120,6 +120,9 @@ func (d *diagnosis) adviceFor(h runbook.Heading, id uint64, url string) (problem
 	case runbook.StoreAway:
 		return "the object store is not working properly", []Step{{"Check the store's response and the upload backlog", "scribe tier status" + at},
 			{"Once the store is back or its settings are fixed, upload the backlog", "scribe tier" + at}}
+	case runbook.SweepHeld:
+		return "the object store keeps growing, because absent members may need its old objects",
+			[]Step{{"See which members are absent, and bring them back; never delete objects by hand", "scribe status" + at}}
 	case runbook.Restore:
 		return "the ledger was restored, and has no store to write to",
 			[]Step{{"Copy the archive, configure the copy in tier.dir or tier.s3, and restart", "scribe tier copy BACKUP NEW_STORE"}}

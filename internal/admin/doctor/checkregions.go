@@ -111,16 +111,24 @@ func (d *diagnosis) reportFailover(n *Node) bool {
 		}
 		add(Warning, "the ledger has failed over without a node", Step{"Keep the node's data, and list the writes that exist only there", "scribe reconcile" + at},
 			Step{"Once the link is stable, bring its region back", "scribe region failback" + at})
+	case condition.FailoverVoid:
+		add(Warning, "a node failed over after it was removed from the cluster",
+			Step{"Keep the node's data, and save the writes that exist only there", "scribe region tail " + shellQuote(n.URL) + " FILE"},
+			Step{"List them against the real cluster, and append those that you need", "scribe reconcile --endpoint MEMBER --from FILE"})
 	case condition.FailoverPending:
 		add(d.outageUrgency(), "a failover is unfinished", Step{"Only if no one is running the failover now: finish it, or add --abort", "scribe region failover" + at})
 	case condition.FailoverSwitch:
 		add(d.outageUrgency(), "a node is switching to the new cluster after a failover", Step{"That takes a few seconds, so run again", "scribe doctor" + at})
 	case condition.LeaseExpired:
-		add(Critical, "the leader has too little contact with the other regions", Step{"See which regions are silent, and repair their links", "scribe region" + at})
+		add(Critical, "the leader has too little contact with the other regions", Step{"See which regions are silent, and repair their links", "scribe region" + at},
+			Step{"Before you remove a member or unset regions.fence_after, check that the silent regions have not failed over",
+				"scribe status --endpoint REPLICA"})
 	default:
 		return false
 	}
 	return true
 }
 
-func isFenced(n *Node) bool { return n.Health.condition() == condition.Fenced }
+func isFenced(n *Node) bool {
+	return n.Health.condition() == condition.Fenced || n.Health.condition() == condition.FailoverVoid
+}

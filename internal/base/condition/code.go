@@ -33,6 +33,7 @@ const (
 	Fenced          Code = "fenced"           // the ledger has continued without this node
 	FailoverPending Code = "failover_pending" // halted by a failover that has not finished
 	FailoverSwitch  Code = "failover_switch"  // switching to the new cluster
+	FailoverVoid    Code = "failover_void"    // fenced, because only removed members made the failover
 	LeaseExpired    Code = "lease_expired"    // see regions.fence_after
 )
 
@@ -41,6 +42,7 @@ const (
 	StoreUnavailable Code = "store_unavailable"
 	StoreIsBackup    Code = "store_is_backup"  // the ledger was restored from it and only reads it
 	StoreIsPrivate   Code = "store_is_private" // the other members cannot reach it
+	SweepHeld        Code = "sweep_held"       // unreferenced objects are kept for absent members
 )
 
 // Conditions of signing, TLS and auditing.

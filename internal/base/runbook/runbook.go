@@ -18,6 +18,7 @@ const (
 	WrongClock       Heading = "A wrong clock"
 	DamagedDisk      Heading = "A damaged disk"
 	StoreAway        Heading = "The store is away"
+	SweepHeld        Heading = "The sweep is held"
 	Restore          Heading = "A restore elsewhere"
 	MemberDown       Heading = "A member is down"
 	DoesNotStart     Heading = "A node does not start"
@@ -72,10 +73,12 @@ func For(code condition.Code) Heading {
 		return OpenFiles
 	case condition.ClockSkew:
 		return WrongClock
-	case condition.Fenced, condition.FailoverPending, condition.FailoverSwitch, condition.LeaseExpired:
+	case condition.Fenced, condition.FailoverPending, condition.FailoverSwitch, condition.FailoverVoid, condition.LeaseExpired:
 		return Failover
 	case condition.StoreUnavailable, condition.StoreIsPrivate:
 		return StoreAway
+	case condition.SweepHeld:
+		return SweepHeld
 	case condition.StoreIsBackup:
 		return Restore
 	case condition.NotSigned:
@@ -93,7 +96,7 @@ func For(code condition.Code) Heading {
 // ForTier returns the section for a problem of the cold tier. Most causes are covered by the section
 // on the object store.
 func ForTier(code condition.Code) Heading {
-	if code == condition.StoreIsBackup || code == condition.Corrupt {
+	if code == condition.StoreIsBackup || code == condition.SweepHeld || code == condition.Corrupt {
 		return For(code)
 	}
 	return StoreAway

@@ -23,10 +23,19 @@ func (a *Agent) Serve(payload []byte) []byte {
 	}
 	id := a.id.Load()
 	reply := message{Ledger: m.Ledger, Cluster: id.ClusterID, Failover: failoverFor(id, m.Cluster), Fenced: id.Fenced != nil && !a.unsaved}
-	switch {
-	case m.Cluster != id.ClusterID || id.Fenced != nil:
+	switch f, st := m.Failover, a.host.Status(); {
+	case id.Fenced != nil:
+	case m.Cluster != id.ClusterID:
+		if f != nil && m.Cluster != f.Former && !st.MembersPending && isVoid(id, st, f) {
+			a.noteVoid(m.Cluster)
+			reply.Failover = reversalOf(id, memberListOf(st.Members), f, m.Cluster)
+		}
 	case m.Step == stepNews:
+		if len(m.Earlier) > len(id.EarlierFailovers) && id.Failover != nil { // this member joined after them
+			_ = a.amendIdentity(func(id *identity.Record) { id.EarlierFailovers = m.Earlier }) // retried on the next call
+		}
 		reply.Granted = !id.Promise.Halted
+		reply.Recorded = reply.Granted && a.recordElectorates(m.Electorates)
 		if until := a.host.Now().Add(m.Lease + m.Lease/clockDrift); reply.Granted && until.After(a.granted) {
 			a.granted = until
 		}
@@ -91,7 +100,14 @@ func (a *Agent) handleStep(m *message) error {
 func (a *Agent) buildReport() *report {
 	r, signing := a.own, a.host.Signing()
 	r.Promise, r.Lease = a.id.Load().Promise, max(0, a.granted.Sub(a.host.Now()))
-	r.Final = r.Final && r.Lease == 0
+	r.Final, r.Instance = r.Final && r.Lease == 0, uint64(a.host.Identity.Instance)
+	// Once an entry of a later term is applied, the log has every change that the declaration led to.
+	if e := a.id.Load().Electorates; e != nil && e.Term >= a.host.AppliedTerm() {
+		r.Electorates = e
+	}
+	for _, m := range a.host.Status().Members.Removed {
+		r.Removed = append(r.Removed, identity.Elector{NodeID: m.ID, Instance: m.Instance})
+	}
 	if r.Size, r.Signed = a.host.Ledger.NextSeq(), signing.Signed; r.Size > 0 {
 		r.Newest = a.host.Ledger.Time().UTC()
 	}
@@ -127,24 +143,38 @@ func (a *Agent) switchCluster(f *identity.Failover, due *identity.MembersEntry) 
 func (a *Agent) handleFailover(f *identity.Failover) {
 	id := a.id.Load()
 	switch {
-	case f == nil || a.leaving || id.Fenced != nil || slices.Contains(id.Former(), f.Cluster):
+	case f == nil || a.leaving || id.Fenced != nil:
+	case f.IsReversal() && f.Former == id.ClusterID:
+		a.fence(f)
+	case f.IsReversal():
+		if f.Cluster == id.ClusterID {
+			a.noteVoid(f.Former)
+		}
+	case slices.Contains(id.Former(), f.Cluster):
 	case f.Cluster == id.ClusterID:
 		if id.Failover == nil { // this member joined after the failover
 			_ = a.amendIdentity(func(id *identity.Record) { id.Failover = f }) // retried on the next call
 		}
+	case isVoid(id, a.host.Status(), f):
+		// If the removal is not committed and is later rolled back, a later call fences this member.
 	case id.Promise.Halted && memberList(f.Members).has(id.NodeID) && !a.own.Final:
 		// wait for a later call, when the log is final
 	case canFollow(id, a.own.Position, f):
 		a.switchCluster(f, nil)
 	default:
-		fenced := *id
-		if fenced.Fenced = fenceBy(id, f); fenced.Fenced != nil {
-			a.id.Store(&fenced)
-			a.host.Logger.Error(a.Fault().Message)
-			a.unsaved = true
-			a.saveFence()
-			a.gossipFailovers(a.host.Status())
-		}
+		a.fence(fenceBy(id, f))
+	}
+}
+
+// fence stops this member permanently, unless f is nil.
+func (a *Agent) fence(f *identity.Failover) {
+	fenced := *a.id.Load()
+	if fenced.Fenced = f; f != nil {
+		a.id.Store(&fenced)
+		a.host.Logger.Error(a.Fault().Message)
+		a.unsaved = true
+		a.saveFence()
+		a.gossipFailovers(a.host.Status())
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -37,6 +38,8 @@ type Host struct {
 	Status  func() *raft.Status
 	Signing func() nodeapi.SigningStatus
 	Ready   func() bool
+	// AppliedTerm returns the term of the last applied entry.
+	AppliedTerm func() uint64
 	// LogTerm returns the term of an entry, or an error if the entry is not on disk yet. Only Tick
 	// calls it.
 	LogTerm func(index uint64) (uint64, error)
@@ -84,6 +87,8 @@ type Agent struct {
 	contacts map[contactKey]*contact
 	attempts []*Attempt
 	round    uint64 // round of the last ballot proposed here
+	declared declaration
+	void     []string // clusters that descend from a void failover
 }
 
 // New returns the agent for a node that is being opened.
@@ -132,10 +137,10 @@ func (a *Agent) Failover() *identity.Failover { return a.id.Load().Failover }
 // Fenced returns the failover that excluded this member, or nil.
 func (a *Agent) Fenced() *identity.Failover { return a.id.Load().Fenced }
 
-// TailsOutstanding reports whether the object store may hold the only copy of a lost region's
-// writes, in objects that this cluster does not need.
-func (a *Agent) TailsOutstanding() bool {
-	return a.Failover() != nil && tailsOutstanding(a.id.Load(), memberListOf(a.host.Status().Members), a.host.TimeOfDay())
+// AwaitedMembers returns the members that a failover left behind and that have not returned. The
+// object store may hold the only copy of their writes, in objects that this cluster does not need.
+func (a *Agent) AwaitedMembers() []uint64 {
+	return awaitedMembers(a.id.Load(), memberListOf(a.host.Status().Members), a.host.TimeOfDay())
 }
 
 // Fault returns the reason that the member has halted, or the zero Report.
@@ -145,6 +150,11 @@ func (a *Agent) Fault() condition.Report {
 		at := ""
 		if voters := memberList(f.Members).voters(); len(voters) > 0 {
 			at = " at " + voters[0].HTTPAddr
+		}
+		if f.IsReversal() {
+			return condition.Report{Code: condition.FailoverVoid, Message: fmt.Sprintf("this node is fenced: its failover after %d "+
+				"entries is void, because cluster %s%s has removed the members that made it; save this node's writes with "+
+				"scribe region tail, then join again with an empty directory", f.Size, f.Cluster, at)}
 		}
 		message := fmt.Sprintf("this node is fenced: after %d entries the ledger continued without it, as cluster %s in "+
 			"region %s%s; run scribe region failback to rejoin", f.Size, f.Cluster, f.Region, at)
@@ -231,6 +241,9 @@ func (a *Agent) amendIdentity(edit func(*identity.Record)) error {
 	err := a.host.Amend(func(id *identity.Record) {
 		id.Format = max(id.Format, identity.FormatOf(identity.LevelRegions))
 		edit(id)
+		if id.Electorates != nil || slices.ContainsFunc(knownFailovers(id), func(f *identity.Failover) bool { return f.Instances != nil }) {
+			id.Format = max(id.Format, identity.FormatOf(identity.LevelElectorates))
+		}
 	})
 	if err == nil {
 		next := *a.id.Load()

@@ -140,6 +140,11 @@ func (t *Attempt) handleReply(from identity.RegionMember, reply *message) {
 	case reply == nil || reply.Report == nil:
 	case reply.Problem != "":
 		t.finish(nil, interruptedError("node %d rejected the request: %s", from.NodeID, reply.Problem))
+	case !t.request.Abort && t.isRemovedBy(reply.Report):
+		t.finish(nil, conflictError("node %d reports that this node was removed from the cluster, so it cannot fail over; "+
+			"run the command on a current member", from.NodeID))
+	case t.call.Step == stepPromise && reply.Report.MembersIndex > t.membersIndex && !slices.Equal(reply.Report.Members, t.members):
+		t.finish(nil, interruptedError("the membership has changed"))
 	case t.call.Step == stepPromise && !reply.Report.Final && !t.request.Abort:
 		if reply.Report.Lease > 0 {
 			t.began = now
@@ -158,6 +163,13 @@ func (t *Attempt) handleReply(from identity.RegionMember, reply *message) {
 		}
 	}
 	delete(t.waiting, from.NodeID)
+}
+
+// isRemovedBy reports whether r shows that the node running the attempt is no longer a member.
+func (t *Attempt) isRemovedBy(r *report) bool {
+	id := &t.agent.host.Identity
+	return slices.Contains(r.Removed, identity.Elector{NodeID: id.NodeID, Instance: uint64(id.Instance)}) ||
+		r.MembersIndex > t.membersIndex && !memberList(r.Members).has(id.NodeID)
 }
 
 // advanceStep completes the current step once all required members have responded.
@@ -206,7 +218,8 @@ func (t *Attempt) finishSurvey() {
 	electorate := t.members.electorate()
 	t.startStep(message{Step: stepPromise, Ballot: identity.Ballot{Round: a.round, Node: a.host.Identity.NodeID}},
 		t.respondingMembers().filter(func(m identity.RegionMember) bool {
-			return electorate.has(m.NodeID) || t.reports[m.NodeID].Promise.Halted || d != nil && slices.Contains(d.Members, m.NodeID)
+			return electorate.has(m.NodeID) || t.isDeclared(m.NodeID) || t.reports[m.NodeID].Promise.Halted ||
+				d != nil && slices.Contains(d.Members, m.NodeID)
 		}))
 }
 

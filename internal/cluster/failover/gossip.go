@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"slices"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
@@ -64,7 +65,11 @@ func (a *Agent) gossipFailovers(st *raft.Status) {
 		}
 	}
 	if f := id.Fenced; f != nil {
-		for _, m := range a.members.without(f.Members) {
+		to := a.members.without(f.Members)
+		if f.IsReversal() { // the real cluster must know that it can take the archive back
+			to = slices.Concat(a.members, memberList(f.Members))
+		}
+		for _, m := range to {
 			a.announceFailover(m.Member, f, usualPause)
 		}
 		return
@@ -80,6 +85,13 @@ func (a *Agent) gossipFailovers(st *raft.Status) {
 	if f := id.Failover; f != nil && st.Leader == 0 {
 		for _, m := range f.Members {
 			a.announceFailover(m.Member, f, pauseIf(f.Head == id.NodeID))
+		}
+	}
+	if f := id.Failover; f != nil && st.Role == raft.Leader {
+		for _, m := range a.members { // any of them may lead later, and must then wait for the lost members
+			if _, wasMember := f.Instances[m.NodeID]; !wasMember || !st.Members.HasInstance(m.NodeID, f.Instances[m.NodeID]) {
+				a.announceFailover(m.Member, f, usualPause)
+			}
 		}
 	}
 	a.pollMembers(st)
@@ -115,7 +127,11 @@ func (a *Agent) announceFailover(to identity.Member, f *identity.Failover, pause
 	if c == nil {
 		return
 	}
-	a.queueCall(to, message{Step: stepNews, Failover: f}, func(reply *message) {
+	news := message{Step: stepNews, Failover: f}
+	if id := a.id.Load(); f == id.Failover {
+		news.Earlier = id.EarlierFailovers
+	}
+	a.queueCall(to, news, func(reply *message) {
 		if reply == nil {
 			return
 		}
@@ -132,6 +148,10 @@ func (a *Agent) announceFailover(to identity.Member, f *identity.Failover, pause
 func (a *Agent) pollMembers(st *raft.Status) {
 	now, leads := a.host.Now(), st.Role == raft.Leader
 	a.gate.tick(now, leads)
+	if a.opts.FenceAfter > 0 {
+		a.declare(st, nil)
+	}
+	declared := a.declared.latest
 	silent := map[uint64]bool{}
 	for _, p := range st.Peers {
 		silent[p.ID] = !p.Active
@@ -142,12 +162,15 @@ func (a *Agent) pollMembers(st *raft.Status) {
 		case !a.gate.asked.Load() && (c == nil || c.called.Before(a.gate.woken)):
 			pause = 0
 		case leads && a.opts.FenceAfter > 0 && a.members.electorate().has(m.NodeID):
-			pause = min(a.opts.FenceAfter/4, usualPause, now.Sub(a.gate.elected))
+			pause = min(a.opts.FenceAfter/4, usualPause, now.Sub(a.gate.elected), now.Sub(a.declared.at))
 		case st.Leader != 0 && !silent[m.NodeID]:
 			continue
 		}
 		if leads {
 			ask.Lease = a.opts.FenceAfter
+		}
+		if leads && st.Members.Level >= identity.LevelElectorates {
+			ask.Electorates = declared
 		}
 		if c := a.contactIfDue(key, pause); c != nil {
 			a.queueCall(m.Member, ask, func(reply *message) {
@@ -156,6 +179,10 @@ func (a *Agent) pollMembers(st *raft.Status) {
 				}
 				if reply != nil && reply.Granted && ask.Lease > 0 && now.After(c.granted) {
 					c.granted = now
+				}
+				// Below the feature level, a fresh lease is the only confirmation available.
+				if reply != nil && (reply.Recorded || reply.Granted && ask.Lease > 0 && ask.Electorates == nil) {
+					a.declared.noteRecorded(m.NodeID, declared)
 				}
 				a.updateGate()
 			})

@@ -3,6 +3,7 @@ package failover
 import (
 	"encoding/json"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
@@ -25,18 +26,23 @@ type message struct {
 	Ledger   string             `json:"ledger"`
 	Cluster  string             `json:"cluster"` // the sender's cluster
 	Failover *identity.Failover `json:"failover,omitempty"`
+	// Earlier holds the failovers before Failover, for a member that joined after them.
+	Earlier []*identity.Failover `json:"earlier_failovers,omitempty"`
 
 	// Set in calls.
 	Step     step               `json:"step,omitempty"`
 	Ballot   identity.Ballot    `json:"ballot,omitzero"`
 	Decision *identity.Decision `json:"decision,omitempty"`
 	Lease    time.Duration      `json:"lease_ns,omitempty"`
+	// Electorates accompanies a request for a lease.
+	Electorates *identity.Electorates `json:"electorates,omitempty"`
 
 	// Set in replies.
-	Granted bool    `json:"granted,omitempty"`
-	Fenced  bool    `json:"fenced,omitempty"`
-	Problem string  `json:"problem,omitempty"`
-	Report  *report `json:"report,omitempty"`
+	Granted  bool    `json:"granted,omitempty"`
+	Recorded bool    `json:"recorded,omitempty"` // the call's Electorates are durable
+	Fenced   bool    `json:"fenced,omitempty"`
+	Problem  string  `json:"problem,omitempty"`
+	Report   *report `json:"report,omitempty"`
 }
 
 // report is the state that a member reports to an attempt.
@@ -48,6 +54,9 @@ type report struct {
 	Members      []identity.RegionMember `json:"members"`
 	MembersIndex uint64                  `json:"members_index"`
 	Promise      identity.Promise        `json:"promise"`
+	Instance     uint64                  `json:"instance,omitempty"`
+	Removed      []identity.Elector      `json:"removed,omitempty"`
+	Electorates  *identity.Electorates   `json:"electorates,omitempty"`
 	// Final indicates that the member has halted, its whole log is durable, and its leases have
 	// expired.
 	Final bool          `json:"final"`
@@ -78,10 +87,14 @@ func parseMessage(b []byte) (*message, error) {
 	if err := json.Unmarshal(b, m); err != nil {
 		return nil, errors.Join(errMessage, err)
 	}
-	f, r := m.Failover, m.Report
+	r := m.Report
+	isMalformed := func(f *identity.Failover) bool {
+		return f == nil || len(f.Members)+len(f.Lost) > raft.MaxMembers || len(f.Instances) > raft.MaxMembers
+	}
 	if m.Lease < 0 || m.Lease > MaxLease || !m.Decision.WellFormed() || m.Step == stepLead && m.Decision == nil ||
-		f != nil && len(f.Members)+len(f.Lost) > raft.MaxMembers ||
-		r != nil && (len(r.Members) > raft.MaxMembers || !r.Promise.Decision.WellFormed()) {
+		m.Failover != nil && isMalformed(m.Failover) || !m.Electorates.WellFormed() ||
+		len(m.Earlier) > identity.MaxEarlierFailovers || slices.ContainsFunc(m.Earlier, isMalformed) ||
+		r != nil && (len(r.Members) > raft.MaxMembers || !r.Promise.Decision.WellFormed() || !r.Electorates.WellFormed()) {
 		return nil, errMessage
 	}
 	return m, nil

@@ -165,6 +165,9 @@ func (s *survey) chooseHead(survivors memberList, region string) uint64 {
 func (s *survey) makeDecision(r Request) (d *identity.Decision, overruled []string, err error) {
 	d = s.acceptedDecision()
 	objections := []string{s.majorityShortfall(s.respondingMembers())}
+	if objections[0] == "" && !r.Abort {
+		objections[0] = s.declaredShortfall()
+	}
 	switch {
 	case d != nil && r.Abort:
 		return nil, nil, conflictError("the failover to region %s may already be decided and cannot be aborted; run scribe "+

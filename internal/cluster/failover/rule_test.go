@@ -104,10 +104,10 @@ func TestRivalFencesAClusterThatFailedOverAgain(t *testing.T) {
 	}
 }
 
-func TestTailsOutstanding(t *testing.T) {
+func TestAwaitedMembers(t *testing.T) {
 	all, then := surveyOf("EEu", nil).members, time.Unix(1, 0)
 	id, kept := &identity.Record{Failover: &identity.Failover{Time: then, Lost: all[:2]}}, slices.Clone(all)
-	kept[0].Region = ""
+	kept[0].Region, kept[0].Voter = "", false
 	for name, c := range map[string]struct {
 		members memberList
 		after   time.Duration
@@ -118,7 +118,7 @@ func TestTailsOutstanding(t *testing.T) {
 		"all are back":              {all, time.Hour, false},
 		"it was long ago":           {all[1:], tailRetention, false},
 	} {
-		if got := tailsOutstanding(id, c.members, then.Add(c.after)); got != c.want {
+		if got := len(awaitedMembers(id, c.members, then.Add(c.after))) > 0; got != c.want {
 			t.Errorf("%s: %t", name, got)
 		}
 	}

@@ -16,6 +16,12 @@ func buildFailover(former string, d *identity.Decision, members raft.Membership,
 	f := &identity.Failover{Former: former, Cluster: d.Cluster, Region: d.Region, Time: d.Time, Size: size, Root: root, Index: d.Index,
 		Term: d.Term, Head: d.Head, Members: memberListOf(members).withIDs(d.Members)}
 	f.Lost = memberListOf(members).without(f.Members)
+	if members.Level >= identity.LevelElectorates {
+		f.Instances = map[uint64]uint64{}
+		for _, m := range members.Members {
+			f.Instances[m.ID] = m.Instance
+		}
+	}
 	var stay []raft.Member
 	for i := range f.Members {
 		m, _ := members.Get(f.Members[i].NodeID)
@@ -94,14 +100,20 @@ func failoverFor(id *identity.Record, cluster string) *identity.Failover {
 	return id.Failover
 }
 
-// tailRetention is how long the object store keeps objects that only lost voters may need.
+// tailRetention is how long the object store keeps objects that only lost members may need.
 const tailRetention = 90 * 24 * time.Hour
 
-// tailsOutstanding reports whether a voter lost in a recent failover has not rejoined. Such a voter
-// saves its unreplicated writes before it rejoins.
-func tailsOutstanding(id *identity.Record, members memberList, now time.Time) bool {
-	return slices.ContainsFunc(knownFailovers(id), func(f *identity.Failover) bool {
-		back := members.filter(func(m identity.RegionMember) bool { return m.Region != "" })
-		return now.Sub(f.Time) < tailRetention && len(memberList(f.Lost).voters().without(back)) > 0
-	})
+// awaitedMembers returns the IDs of the members that were lost in a recent failover and have not
+// rejoined. Such a member saves its unreplicated writes before it rejoins. A learner without a
+// region is only a placeholder for one.
+func awaitedMembers(id *identity.Record, members memberList, now time.Time) (ids []uint64) {
+	isReal := func(m identity.RegionMember) bool { return m.Voter || m.Region != "" }
+	for _, f := range knownFailovers(id) {
+		for _, m := range memberList(f.Lost).filter(isReal).without(members.filter(isReal)) {
+			if now.Sub(f.Time) < tailRetention && !slices.Contains(ids, m.NodeID) {
+				ids = append(ids, m.NodeID)
+			}
+		}
+	}
+	return ids
 }

@@ -24,11 +24,17 @@ type Failover struct {
 	// Index is the last raft entry that the new cluster took over.
 	Index uint64 `json:"index"`
 	Term  uint64 `json:"term"` // term of the next entry; higher than any survivor's
-	Head  uint64 `json:"head"` // the member whose log was taken over
+	Head  uint64 `json:"head"` // the member whose log was taken over; 0 in a reversal
 
 	Members []RegionMember `json:"members"` // the new cluster's members, with their new roles
 	Lost    []RegionMember `json:"lost"`    // the former cluster's other members, with their old roles
+	// Instances holds the instances of Members and Lost by node ID, from LevelElectorates.
+	Instances map[uint64]uint64 `json:"instances,omitempty"`
 }
+
+// IsReversal reports whether f fences a cluster that removed members created with a failover of
+// their own. f.Cluster is then the cluster that removed them, and f.Former is theirs.
+func (f *Failover) IsReversal() bool { return f.Head == 0 }
 
 // RegionMember is a member with its region and role.
 type RegionMember struct {

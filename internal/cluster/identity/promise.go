@@ -49,8 +49,8 @@ func (d *Decision) WellFormed() bool {
 		len(d.Members) <= raft.MaxMembers && slices.Contains(d.Members, d.Head)
 }
 
-// maxEarlierFailovers limits Record.EarlierFailovers.
-const maxEarlierFailovers = 16
+// MaxEarlierFailovers limits Record.EarlierFailovers.
+const MaxEarlierFailovers = 16
 
 // FailOver returns a survivor's identity after failover f. due is the pending log entry, which only
 // the head has.
@@ -66,7 +66,8 @@ func (r *Record) FailOver(f *Failover, due *MembersEntry) *Record {
 // resetFailoverState clears the failover state that applies only to the current cluster.
 func (r *Record) resetFailoverState() {
 	if r.Failover != nil {
-		r.EarlierFailovers = append([]*Failover{r.Failover}, r.EarlierFailovers[:min(len(r.EarlierFailovers), maxEarlierFailovers-1)]...)
+		r.EarlierFailovers = append([]*Failover{r.Failover}, r.EarlierFailovers[:min(len(r.EarlierFailovers), MaxEarlierFailovers-1)]...)
 	}
 	r.Failover, r.Fenced, r.Promise, r.Interim = nil, nil, Promise{}, 0
+	r.Electorates = nil
 }

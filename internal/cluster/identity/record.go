@@ -56,6 +56,8 @@ type Record struct {
 	EarlierFailovers []*Failover `json:"earlier_failovers,omitempty"`
 	// Promise is this member's acceptor state for a failover from its current cluster.
 	Promise Promise `json:"promise,omitzero"`
+	// Electorates is the newest declaration by a leader of this cluster, or nil.
+	Electorates *Electorates `json:"electorates,omitempty"`
 	// Interim is the head of Failover while it is a voter only in order to hand over its log.
 	// Otherwise it is 0.
 	Interim uint64 `json:"interim_voter,omitempty"`

@@ -367,6 +367,14 @@ func (cc *confChanger) advanceMembership(c *confChange, st *raft.Status) (finish
 		}
 		return true, rejection
 	}
+	if objection := cc.failover.ApproveChange(st, target); objection != nil {
+		if time.Duration(cc.raft.ticks-c.queuedAt)*cc.opts.Heartbeat < failover.ApprovalTimeout {
+			return false, nil
+		}
+		if rejection := unapprovedChange(c.Op, objection); rejection != nil {
+			return true, rejection
+		}
+	}
 	switch _, err := cc.raft.core.ProposeMembers(target); {
 	case err == nil:
 		c.tried = true
@@ -389,7 +397,10 @@ func (cc *confChanger) proposeAutomatic() error {
 	if st.MembersPending || st.Role != raft.Leader {
 		return nil
 	}
-	target := cc.introducer.withIntroductions(st.Members)
+	target := failover.AddressesFirst(st.Members, cc.introducer.withIntroductions(st.Members))
+	if cc.failover.ApproveChange(&st, target) != nil {
+		target = st.Members // the changes below need not wait for it
+	}
 	target.Level = cc.nextLevel(&st)
 	if target.Equal(st.Members) {
 		target = cc.introducer.demoteRolledBack(&st)
@@ -404,7 +415,8 @@ func (cc *confChanger) proposeAutomatic() error {
 			target, replaced = cc.opts.MembershipPolicy.Replaced(&st, cc.peers.evidence())
 		}
 	}
-	if target.Equal(st.Members) || membership.CheckQuorum(&st, target, membership.AnyContact) != nil {
+	if target.Equal(st.Members) || membership.CheckQuorum(&st, target, membership.AnyContact) != nil ||
+		cc.failover.ApproveChange(&st, target) != nil {
 		return nil
 	}
 	_, err := cc.raft.core.ProposeMembers(target)

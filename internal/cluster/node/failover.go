@@ -4,12 +4,27 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
+	"github.com/scribe-ledger/scribe/internal/cluster/membership"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
 // BeginFailover plans, executes or finishes a failover. Each survivor then fails with
 // failover.ErrReopen and should be reopened.
 func (n *Node) BeginFailover(r failover.Request) *failover.Attempt { return n.failover.Begin(r) }
+
+// unapprovedChange returns the outcome of a membership change that the failover agent has not
+// approved in time. It returns nil if the operator has overruled the objection. A joining node
+// keeps retrying, because the link may recover.
+func unapprovedChange(op membership.Op, objection error) error {
+	switch op {
+	case membership.ForceLeave:
+		return nil
+	case membership.Join:
+		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: objection.Error()}
+	}
+	return &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: objection.Error()}
+}
 
 // LogEnd returns the position of the last entry and the last configuration in the log of a fenced
 // member.

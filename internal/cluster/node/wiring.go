@@ -13,6 +13,7 @@ import (
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/tier"
+	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -229,34 +230,36 @@ func (n *Node) openTier() {
 	n.tierHost = &tier.Host{
 		NodeID: o.NodeID, ClusterID: n.ClusterID(), LedgerID: n.LedgerID(),
 		Now: o.Now, Logger: o.Logger, Registerer: o.Registerer, Manual: o.Manual, Heartbeat: o.Heartbeat,
-		AnswerTimeout:    time.Duration(2*o.ElectionTicks) * o.Heartbeat,
-		LeaderPatience:   time.Duration(noLeaderTimeouts*2*o.ElectionTicks) * o.Heartbeat,
-		Ledger:           n.Ledger,
-		TimeOfDay:        n.clock.timeOfDay,
-		Overdue:          n.clock.overdue,
-		Rebuilding:       n.rebuilding.Load,
-		Status:           n.status.Load,
-		AppliedIndex:     n.applied.index.Load,
-		AppliedTerm:      n.applied.term.Load,
-		FreeBytes:        n.space.spareBytes,
-		NumberedNames:    func() bool { return n.status.Load().Members.Level >= levelSegmentNames },
-		RestoredFrom:     n.identity.isRestoredFrom,
-		MayTakeOver:      n.identity.canTakeOver,
-		FailedOver:       n.identity.record.Failover != nil,
-		TailsOutstanding: func() bool { return n.failover.TailsOutstanding() },
-		Checkpoint:       n.ArchiveCheckpoint,
-		SignedTime:       func(size uint64) (string, error) { return n.signer.TimeForArchive(size) },
-		WakeRaftLoop:     n.inbox.wake,
-		Send:             n.net.SendRequest,
-		Incarnation:      func() uint64 { return n.raft.incarnation },
-		OtherMembers:     func() []uint64 { return otherMembers(n.status.Load(), o.NodeID) },
-		Repair:           func(segment, problem string) { n.copier.Repair(segment, problem) },
-		Repairing:        func(segment string) bool { return n.copier.Repairing(segment) },
-		SegmentDamaged:   n.repairer.reportCorruption,
-		Go:               n.lifecycle.goroutines.Go,
-		Done:             n.lifecycle.ended,
-		Failed:           n.Err,
-		Fail:             n.fail,
+		AnswerTimeout:  time.Duration(2*o.ElectionTicks) * o.Heartbeat,
+		LeaderPatience: time.Duration(noLeaderTimeouts*2*o.ElectionTicks) * o.Heartbeat,
+		Ledger:         n.Ledger,
+		TimeOfDay:      n.clock.timeOfDay,
+		Overdue:        n.clock.overdue,
+		Rebuilding:     n.rebuilding.Load,
+		Status:         n.status.Load,
+		AppliedIndex:   n.applied.index.Load,
+		AppliedTerm:    n.applied.term.Load,
+		FreeBytes:      n.space.spareBytes,
+		NumberedNames:  func() bool { return n.status.Load().Members.Level >= levelSegmentNames },
+		RestoredFrom:   n.identity.isRestoredFrom,
+		MayTakeOver: func(l *archive.Latest) bool {
+			return n.identity.canTakeOver(l) || n.failover.IsVoidCluster(l.Owner.Cluster)
+		},
+		FailedOver:     n.identity.record.Failover != nil,
+		AwaitedMembers: func() []uint64 { return n.failover.AwaitedMembers() },
+		Checkpoint:     n.ArchiveCheckpoint,
+		SignedTime:     func(size uint64) (string, error) { return n.signer.TimeForArchive(size) },
+		WakeRaftLoop:   n.inbox.wake,
+		Send:           n.net.SendRequest,
+		Incarnation:    func() uint64 { return n.raft.incarnation },
+		OtherMembers:   func() []uint64 { return otherMembers(n.status.Load(), o.NodeID) },
+		Repair:         func(segment, problem string) { n.copier.Repair(segment, problem) },
+		Repairing:      func(segment string) bool { return n.copier.Repairing(segment) },
+		SegmentDamaged: n.repairer.reportCorruption,
+		Go:             n.lifecycle.goroutines.Go,
+		Done:           n.lifecycle.ended,
+		Failed:         n.Err,
+		Fail:           n.fail,
 	}
 	scrub := tier.ScrubOptions{BytesPerSecond: o.ScrubBytesPerSecond, Interval: o.ScrubInterval,
 		ObjectsInterval: o.ScrubObjectsInterval}
@@ -280,7 +283,7 @@ func (n *Node) openFailover() {
 	n.failover = failover.New(failover.Host{
 		Identity: *n.identity.record, Now: o.Now, TimeOfDay: n.clock.timeOfDay, Logger: o.Logger, Registerer: o.Registerer,
 		NewCluster: func() raft.ClusterID { return identity.NewClusterID(rng) },
-		Ledger:     n.ledger, Status: n.status.Load, Signing: n.SigningStatus,
+		Ledger:     n.ledger, Status: n.status.Load, Signing: n.SigningStatus, AppliedTerm: n.applied.term.Load,
 		Ready:   func() bool { return n.health.isReady() },
 		LogTerm: n.raft.durableTerm, Amend: n.identity.update, Fail: n.fail,
 		Call: func(to uint64, addr string, payload []byte, done func([]byte)) {

@@ -13,7 +13,7 @@ func failoverMutations() []Mutation {
 				Old: "d = s.acceptedDecision()", New: "d = nil"}},
 			Tests: []string{"./internal/cluster/failover", "./internal/test/sim/regional"}, SkipSim: noFailover},
 		{Bug: 111, Name: "fence-forgotten", What: "a fence is not persisted",
-			Edits: []Edit{{File: "internal/cluster/failover/acceptor.go", In: "func (a *Agent) handleFailover(",
+			Edits: []Edit{{File: "internal/cluster/failover/acceptor.go", In: "func (a *Agent) fence(",
 				Old: "a.unsaved = true", New: "a.unsaved = false"}},
 			Tests: []string{"./internal/cluster/failover", "./internal/test/sim/regional"}, SkipSim: noFailover},
 		{Bug: 111, Name: "resumed-without-check",

@@ -1,0 +1,133 @@
+package failover
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/raft"
+)
+
+// A lease from half of the electorate blocks every majority of that electorate, but not a majority
+// of an earlier one, which partitioned members may still believe in. The leader therefore changes
+// the electorate in two phases. Half of the current electorate first records the next one
+// (identity.Electorates). Every majority of the current electorate then contains a member that
+// demands a majority of the next one too. Only then does the leader propose the change.
+
+// electorSet is an electorate with its instances, sorted by ID.
+type electorSet = []identity.Elector
+
+func electorsOf(members raft.Membership) electorSet {
+	set := electorSet{}
+	for _, m := range memberListOf(members).electorate() {
+		member, _ := members.Get(m.NodeID)
+		set = append(set, identity.Elector{NodeID: m.NodeID, Instance: member.Instance})
+	}
+	return set
+}
+
+func isSameSet(a, b electorSet) bool { return slices.EqualFunc(a, b, identity.Elector.Is) }
+
+// newElectorates returns the electorates that must be declared before the membership changes from
+// current to target, including that of the joint configuration in between. Nothing is needed if the
+// current electorate is empty, because an empty electorate cannot fail over.
+func newElectorates(current, target raft.Membership) (sets []electorSet) {
+	joint := raft.Membership{Members: slices.Clone(target.Members)}
+	for _, m := range current.Members {
+		at, stays := slices.BinarySearchFunc(joint.Members, m, compareIDs)
+		switch {
+		case m.Role.IsNonVoting():
+		case stays:
+			joint.Members[at].Role = raft.Voter
+		default:
+			joint.Members = slices.Insert(joint.Members, at, m)
+		}
+	}
+	now := electorsOf(current)
+	for _, next := range []electorSet{electorsOf(joint), electorsOf(target)} {
+		if len(now) > 0 && !isSameSet(now, next) {
+			sets = append(sets, next)
+		}
+	}
+	return sets
+}
+
+func compareIDs(a, b raft.Member) int { return cmp.Compare(a.ID, b.ID) }
+
+// canBlockFailover reports whether the electors for which agrees holds are at least half of set, so
+// that the others are not a majority.
+func canBlockFailover(set electorSet, agrees func(identity.Elector) bool) bool {
+	return 2*len(dissenters(set, agrees)) <= len(set)
+}
+
+func dissenters(set electorSet, agrees func(identity.Elector) bool) electorSet {
+	return slices.DeleteFunc(slices.Clone(set), agrees)
+}
+
+func describeElectors(set electorSet) string {
+	names := make([]string, len(set))
+	for i, e := range set {
+		names[i] = fmt.Sprint("node ", e.NodeID)
+	}
+	return strings.Join(names, ", ")
+}
+
+// AddressesFirst returns target, unless it changes both addresses and the electorate. In that case
+// it returns current with only the new addresses, because the leader needs them to reach the
+// members that must approve the rest.
+func AddressesFirst(current, target raft.Membership) raft.Membership {
+	if target.Equal(current) || len(newElectorates(current, target)) == 0 {
+		return target
+	}
+	moved := current
+	moved.Members = slices.Clone(current.Members)
+	for i := range moved.Members {
+		if m, ok := target.Get(moved.Members[i].ID); ok {
+			moved.Members[i].RaftAddr, moved.Members[i].HTTPAddr = m.RaftAddr, m.HTTPAddr
+		}
+	}
+	if moved.Equal(current) {
+		return target
+	}
+	return moved
+}
+
+// declaredShortfall explains why the responding members are not a majority of each electorate that
+// the leader last declared, or returns "".
+func (s *survey) declaredShortfall() string {
+	responds := func(e identity.Elector) bool {
+		r := s.reports[e.NodeID]
+		return r != nil && e.Is(identity.Elector{NodeID: e.NodeID, Instance: r.Instance})
+	}
+	for _, set := range s.declaredSets() {
+		if len(set) == 0 {
+			return "the leader was removing the last members that decide a failover, so it may accept writes without them"
+		}
+		if absent := dissenters(set, responds); 2*len(absent) >= len(set) {
+			return fmt.Sprintf("the membership was changing, and the leader may still accept writes with the "+
+				"confirmation of members that are not participating (%s)", describeElectors(absent))
+		}
+	}
+	return ""
+}
+
+// declaredSets returns the electorates of the newest declaration that a responding member has.
+func (s *survey) declaredSets() []electorSet {
+	var newest *identity.Electorates
+	for _, r := range s.reports {
+		if r.Electorates.IsAfter(newest) {
+			newest = r.Electorates
+		}
+	}
+	if newest == nil {
+		return nil
+	}
+	return newest.Sets
+}
+
+// isDeclared reports whether a member belongs to one of the declaredSets.
+func (s *survey) isDeclared(id uint64) bool {
+	return slices.ContainsFunc(slices.Concat(s.declaredSets()...), identity.Elector{NodeID: id}.Is)
+}

@@ -1,0 +1,69 @@
+package failover
+
+import (
+	"slices"
+
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/raft"
+)
+
+// Members that are removed while they are partitioned do not learn of it, and can still fail over.
+// Their failover is void. It fences no member of the ledger's real cluster. That cluster responds
+// with a reversal, which fences the cluster of the removed members instead.
+
+// isVoid reports whether f was made only by members that this node's cluster has removed. If this
+// cluster has since failed over from the same cluster as f, the membership at that time decides.
+func isVoid(id *identity.Record, st *raft.Status, f *identity.Failover) bool {
+	own := failoverFor(id, f.Former)
+	if f.Former != id.ClusterID && (own == nil || own.Former != f.Former) {
+		return false
+	}
+	mayBeMember := func(m identity.RegionMember) bool {
+		e := identity.Elector{NodeID: m.NodeID, Instance: f.Instances[m.NodeID]}
+		if f.Former != id.ClusterID {
+			listed := memberList(own.Members).has(m.NodeID) || memberList(own.Lost).has(m.NodeID)
+			return own.Index <= f.Index || listed && e.Is(identity.Elector{NodeID: m.NodeID, Instance: own.Instances[m.NodeID]})
+		}
+		if st.Members.HasLeft(e.NodeID, e.Instance) {
+			return false
+		}
+		now, listed := st.Members.Get(m.NodeID)
+		if e.Instance == 0 && now.RaftAddr != m.RaftAddr && wasReused(st.Members, m.NodeID) {
+			listed = false // below identity.LevelElectorates, only the address identifies the directory
+		}
+		// A membership that is older than f says nothing about the members that joined after it.
+		return st.MembersIndex <= f.Index || listed && e.Is(identity.Elector{NodeID: now.ID, Instance: now.Instance})
+	}
+	return len(f.Members) > 0 && !slices.ContainsFunc(f.Members, mayBeMember)
+}
+
+func wasReused(members raft.Membership, id uint64) bool {
+	return slices.ContainsFunc(members.Removed, func(r raft.RemovedMember) bool { return r.ID == id })
+}
+
+// reversalOf returns the fence for a member of cluster, which descends from the void failover f.
+// The fence names this node's cluster as the one that continues the ledger.
+func reversalOf(id *identity.Record, members memberList, f *identity.Failover, cluster string) *identity.Failover {
+	home, _ := members.homeRegion()
+	return &identity.Failover{Former: cluster, Cluster: id.ClusterID, Region: home, Time: f.Time,
+		Size: f.Size, Root: f.Root, Index: f.Index, Term: f.Term, Members: members, Lost: f.Members}
+}
+
+// maxVoidClusters limits Agent.void.
+const maxVoidClusters = 8
+
+// noteVoid remembers that a cluster descends from a void failover.
+func (a *Agent) noteVoid(cluster string) {
+	if !slices.Contains(a.void, cluster) {
+		a.void = append(a.void[max(0, len(a.void)-maxVoidClusters+1):], cluster)
+		a.host.Logger.Warn("ignoring a failover by members that were removed; their cluster is being fenced", "their_cluster", cluster)
+	}
+}
+
+// IsVoidCluster reports whether this node has learned since it started that removed members created
+// the given cluster. This node's cluster may then take the archive back from it.
+func (a *Agent) IsVoidCluster(cluster string) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return slices.Contains(a.void, cluster)
+}
