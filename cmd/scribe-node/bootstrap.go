@@ -1,17 +1,19 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
+	"github.com/scribe-ledger/scribe/internal/cluster/discovery"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/cluster/transport"
@@ -21,6 +23,8 @@ const (
 	// soloWait is how long a new directory waits, before bootstrapping alone, for members of an
 	// existing cluster to contact it. They try twice a second.
 	soloWait = 600 * time.Millisecond
+	// evidencePoll is the interval at which the clock and the results of discovery are checked.
+	evidencePoll = 25 * time.Millisecond
 	// Backoff between probes of an initial member. Any change in a response triggers the next probe
 	// early.
 	probeMinWait = 20 * time.Millisecond
@@ -37,13 +41,18 @@ const (
 )
 
 // A bootstrapper prevents a new directory from impersonating an existing ledger. Before the node is
-// opened, it probes the other initial members and every node that contacts this one.
+// opened, it inspects the object store, and probes the seeds, the other initial members and every
+// node that contacts this one.
 type bootstrapper struct {
 	self      bootstrap.InitialMember
 	directory *bootstrap.Directory // nil when bootstrapping alone
 	others    []bootstrap.InitialMember
 	slot      *backendSlot
 	logger    *slog.Logger
+	store     *storeWatch
+	finder    *discovery.Finder // nil without discovery
+	listenFor time.Duration     // how long to wait for members to contact this node
+	member    bootstrap.Member  // the first member of an existing cluster that was found
 
 	lobby    *transport.Lobby
 	callers  chan transport.Presence
@@ -87,9 +96,6 @@ func (p *process) bootstrapCluster(opts *node.Options) error {
 	if had != "" || err != nil {
 		return err
 	}
-	if len(opts.Initial) < 2 && strings.HasSuffix(p.config.Network.RaftAddr, ":0") {
-		return nil // no peer can know an ephemeral port
-	}
 	lock, err := lockNewDir(opts)
 	if err != nil {
 		return explainOpenError(p.config, err)
@@ -98,6 +104,11 @@ func (p *process) bootstrapCluster(opts *node.Options) error {
 	f := &bootstrapper{self: bootstrap.InitialMember{NodeID: opts.NodeID, RaftAddr: opts.RaftAddr}, slot: p.slot, logger: p.logs.Logger,
 		callers: make(chan transport.Presence, maxCallers), results: make(chan probeResult), triggers: map[uint64]probeTriggers{},
 		responses: map[uint64]bootstrap.Response{}, addrs: map[uint64]string{}, probeErrs: map[uint64]error{}, began: time.Now()}
+	if f.finder = p.finder; len(opts.Initial) < 2 && !strings.HasSuffix(p.config.Network.RaftAddr, ":0") {
+		f.listenFor = soloWait // no peer can know an ephemeral port
+	}
+	f.store = watchStore(*opts, opts.Restore != nil)
+	defer f.store.stop()
 	plan := opts.Plan()
 	instance := rand.Uint64()
 	if len(plan.Members) > 1 {
@@ -131,47 +142,59 @@ func (f *bootstrapper) run(ctx context.Context) error {
 		go f.probeLoop(ctx, o, p)
 	}
 	go f.probeCallers(ctx)
-	var over <-chan time.Time // set only when bootstrapping alone
-	if f.directory == nil {
-		over = time.After(soloWait)
-	}
 	for {
-		step, err := f.nextStep()
+		step, verdict, err := f.nextStep()
 		if step.Begin || err != nil {
 			return err
 		}
-		if f.reportStep(step); step.Member != 0 {
-			over = nil
-		}
+		f.reportStep(step, verdict)
 		select {
 		case a := <-f.results:
 			f.handleProbeResult(a)
-		case <-over:
-			return nil
-		case <-time.After(bootstrapLogDelay):
+		case <-f.store.changed:
+		case <-time.After(evidencePoll):
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
 	}
 }
 
-// nextStep decides the next step from the responses so far.
-func (f *bootstrapper) nextStep() (bootstrap.Step, error) {
+// nextStep decides the next step from the evidence so far. The step is empty unless the verdict is
+// to proceed. An agreement was cleared before it was recorded, and its cluster may since have
+// started and claimed the store, so it is not evaluated again.
+func (f *bootstrapper) nextStep() (step bootstrap.Step, verdict bootstrap.Verdict, err error) {
+	verdict.Action = bootstrap.Proceed
 	agreed := f.directory != nil && f.directory.State().Agreed != nil
-	for id, a := range f.responses { // a caller outside the list may be a member of an existing cluster
-		if _, founder := f.triggers[id]; a.Member && !founder && !agreed {
-			return bootstrap.Step{Member: id}, nil
+	if !agreed {
+		survey := f.finder.Survey()
+		f.member = cmp.Or(f.member, f.respondingMember(), survey.Member)
+		verdict, _ = f.store.evaluate(f.member)
+		if verdict.Action != bootstrap.Join && (!survey.Complete || time.Since(f.began) < f.listenFor) {
+			return step, bootstrap.Verdict{Action: bootstrap.Proceed}, nil
+		}
+		if verdict.Action != bootstrap.Proceed {
+			return step, verdict, nil
 		}
 	}
 	if f.directory == nil {
-		return bootstrap.Step{}, nil
+		return bootstrap.Step{Begin: true}, verdict, nil
 	}
-	step, err := f.directory.Next(f.responses)
+	step, err = f.directory.Next(f.responses)
 	if !agreed && f.directory.State().Agreed != nil {
 		f.publishAgreement()
 		f.probeAllNow()
 	}
-	return step, err
+	return step, verdict, err
+}
+
+// respondingMember returns a probed node that belongs to a cluster, or the zero value.
+func (f *bootstrapper) respondingMember() bootstrap.Member {
+	for _, id := range slices.Sorted(maps.Keys(f.responses)) {
+		if a := f.responses[id]; a.Member {
+			return bootstrap.Member{NodeID: id, RaftAddr: f.addrs[id], Cluster: a.Cluster.String()}
+		}
+	}
+	return bootstrap.Member{}
 }
 
 // publishAgreement includes this node's agreement in its responses to probes.
@@ -265,12 +288,9 @@ func (f *bootstrapper) probeCallers(ctx context.Context) {
 }
 
 // reportStep reports why the node is not open yet, in its status and in the log.
-func (f *bootstrapper) reportStep(step bootstrap.Step) {
-	why, refused := f.describeStep(step)
-	code := condition.Starting
-	if step.Member != 0 {
-		code = condition.Rejected
-	}
+func (f *bootstrapper) reportStep(step bootstrap.Step, verdict bootstrap.Verdict) {
+	why, refused := f.describeStep(step, verdict)
+	code := f.store.conditionOf(verdict)
 	f.slot.setPlaceholder(&placeholder{reason: why, code: code, failed: refused})
 	now := time.Now()
 	switch {
@@ -283,18 +303,19 @@ func (f *bootstrapper) reportStep(step bootstrap.Step) {
 	f.lastReason = why
 }
 
-func (f *bootstrapper) describeStep(step bootstrap.Step) (why string, refused bool) {
+func (f *bootstrapper) describeStep(step bootstrap.Step, verdict bootstrap.Verdict) (why string, refused bool) {
 	switch {
-	case step.Member != 0:
-		return fmt.Sprintf("its data directory is new, and node %d at %s already belongs to cluster %s. If this "+
-			"node was a member of that cluster, remove it (scribe leave %d) and start it with --join "+
-			"instead of the list of initial members. For a separate ledger, use other addresses. If "+
-			"a majority of the members have lost their data, no leader can be elected: see scribe recover", step.Member, f.addrs[step.Member], f.responses[step.Member].Cluster, f.self.NodeID), true
+	case verdict.Action == bootstrap.Join:
+		return fmt.Sprintf("%s. If this node was a member of that cluster, remove it (scribe leave %d) and start it with --join "+
+			"instead of the list of initial members, --bootstrap or --restore-from. For a separate ledger, use other addresses. If "+
+			"a majority of the members have lost their data, no leader can be elected: see scribe recover", verdict.Reason, f.self.NodeID), true
+	case verdict.Action != bootstrap.Proceed:
+		return verdict.Reason, false
 	case len(step.Replaced) > 0:
 		return fmt.Sprintf("it has agreed to found a cluster with nodes whose data directories have since been "+
 			"lost: %s. Nothing was written here: remove this data directory too, and restart all "+
 			"initial members", formatNodes(step.Replaced)), true
-	case f.directory == nil:
+	case len(step.Waits) == 0:
 		return "this node is starting: checking whether it belongs to an existing cluster", false
 	}
 	lacks := make([]string, len(step.Waits))

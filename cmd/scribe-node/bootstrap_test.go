@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/cluster/transport"
 	"github.com/scribe-ledger/scribe/raft"
 )
@@ -16,14 +17,15 @@ import (
 // A new directory does not bootstrap alone once a member of an existing cluster contacts it.
 func TestNoBootstrapWhenMemberCalls(t *testing.T) {
 	f := bootstrapper{self: bootstrap.InitialMember{NodeID: 1, RaftAddr: "a:1"}, triggers: map[uint64]probeTriggers{},
-		responses: map[uint64]bootstrap.Response{}, addrs: map[uint64]string{}, probeErrs: map[uint64]error{}}
+		responses: map[uint64]bootstrap.Response{}, addrs: map[uint64]string{}, probeErrs: map[uint64]error{},
+		store: watchStore(node.Options{}, false)}
 	from := bootstrap.InitialMember{NodeID: 7, RaftAddr: "b:1"}
 	f.handleProbeResult(probeResult{peer: from, presence: transport.Presence{ID: 7, Instance: 70, Cluster: raft.ClusterID{1}, Bootstrapping: true}})
-	if step, err := f.nextStep(); step.Member != 0 || err != nil {
+	if step, _, err := f.nextStep(); !step.Begin || err != nil {
 		t.Errorf("another bootstrapping node: %+v, %v", step, err)
 	}
 	f.handleProbeResult(probeResult{peer: from, presence: transport.Presence{ID: 7, Instance: 70, Cluster: raft.ClusterID{1}}})
-	if step, err := f.nextStep(); step.Member != 7 || err != nil {
+	if step, v, err := f.nextStep(); step.Begin || v.Action != bootstrap.Join || f.member.NodeID != 7 || err != nil {
 		t.Errorf("a member: %+v, %v", step, err)
 	}
 }

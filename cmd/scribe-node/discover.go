@@ -18,6 +18,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/transport"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -56,6 +57,9 @@ func (p *process) findCluster(opts *node.Options, join *joiner) error {
 	case err != nil:
 		return err
 	case had != nil: // answer discovery while opening the data, which may be slow
+		if p.config.Seeks() {
+			p.endRestoreProtection(nil)
+		}
 		return p.startFinder(discovery.State{Instance: max(uint64(had.Instance), 1)}, had.ClusterID)
 	case p.config.Seeks():
 		return p.discoverCluster(opts)
@@ -92,7 +96,8 @@ func (p *process) startFinder(state discovery.State, cluster string) (err error)
 	group, _ := netip.ParseAddr(c.Discovery.Multicast) // zero if unset
 	o := discovery.FinderOptions{
 		Self: discovery.Card{Name: c.Cluster.Name, Addr: p.addrs.advertiseRaft, NodeID: c.Node.ID, Expect: c.Cluster.Expect,
-			Learner: c.Cluster.Learner, Region: c.Node.Region, Cluster: cluster, State: state},
+			Learner: c.Cluster.Learner, Region: c.Node.Region, Cluster: cluster, State: state,
+			Alone: cluster == "" && !c.Seeks() && len(c.Cluster.InitialMembers()) <= 1},
 		Bound: p.addrs.raft.Addr().(*net.TCPAddr).AddrPort(), Seeds: c.Discovery.Seeds, DNS: c.Discovery.DNS,
 		Broadcast: c.Discovery.Broadcast, Multicast: group, Port: uint16(c.Discovery.Port), Fenced: p.isFenced,
 		Admit: (&admitter{slot: p.slot, logger: p.logs.Logger}).admitNode, Logger: p.logs.Logger, Registerer: p.registry}
@@ -170,10 +175,14 @@ func (p *process) discoverCluster(opts *node.Options) error {
 			p.finder.SuggestMember(by.Addr)
 		}
 	}})
+	store := watchStore(*opts, p.config.Archive.RestoreFrom != "")
+	defer store.stop()
 	var outcome discovery.Outcome
 	err = p.runInterruptible(func(ctx context.Context) (err error) {
-		outcome, err = p.finder.Seek(ctx, discovery.Seeker{HTTPAddr: opts.HTTPAddr, Waits: p.discoveryReporter(),
-			Save: func(s discovery.State) error { return discovery.WriteState(opts.FS, opts.Dir, s) }})
+		outcome, err = p.finder.Seek(ctx, p.newSeeker(opts, store))
+		if err == nil && outcome.Bootstrap != nil && outcome.Bootstrap.Restores != "" {
+			opts.Restore, err = awaitPublication(ctx, store, outcome.Bootstrap)
+		}
 		return err
 	})
 	if err := errors.Join(err, lobby.Close()); err != nil {
@@ -222,13 +231,58 @@ func loadDiscoveryState(opts *node.Options) (discovery.State, error) {
 	return state, discovery.WriteState(opts.FS, opts.Dir, state)
 }
 
+// newSeeker connects discovery to the node's directory, store and status.
+func (p *process) newSeeker(opts *node.Options, store *storeWatch) discovery.Seeker {
+	report := p.discoveryReporter()
+	var verdict bootstrap.Verdict
+	var announced *archive.Published
+	return discovery.Seeker{HTTPAddr: opts.HTTPAddr,
+		Save:   func(s discovery.State) error { return discovery.WriteState(opts.FS, opts.Dir, s) },
+		Waits:  func(why string) { report(condition.Starting, why) },
+		Vetoed: func() { report(store.conditionOf(verdict), verdict.Reason) },
+		Clearance: func() (c discovery.Clearance) {
+			var newest *archive.Published
+			verdict, newest = store.evaluate(bootstrap.Member{}) // discovery itself joins any member
+			if c.Veto = verdict.Reason; newest != nil {
+				c.Restores = newest.SHA256.String()
+			}
+			if announced == nil && newest != nil {
+				announced = newest
+				p.endRestoreProtection(newest)
+			}
+			return c
+		}}
+}
+
+// awaitPublication returns the publication that a promised cluster restores. After a restart, the
+// promise may be fulfilled before the store has been read.
+func awaitPublication(ctx context.Context, store *storeWatch, promise *discovery.Proposal) (*archive.Published, error) {
+	plan, _ := promise.Agreement()
+	for {
+		_, newest := store.evaluate(bootstrap.Member{})
+		if found := store.publication(plan.Restored); found != nil {
+			return found, nil
+		}
+		if newest != nil || !store.restores {
+			return nil, &identity.RefusedError{Dir: store.opts.Dir, Reason: "this node has committed to restoring a publication that " +
+				"archive.restore_from no longer offers; if the cluster is serving, remove this node from it (scribe leave) " +
+				"and empty its directory"}
+		}
+		select {
+		case <-store.changed:
+		case <-ctx.Done():
+			return nil, context.Cause(ctx)
+		}
+	}
+}
+
 // discoveryReporter returns a function that reports what discovery is waiting for, in the node's
 // status and periodically in the log.
-func (p *process) discoveryReporter() func(why string) {
+func (p *process) discoveryReporter() func(code condition.Code, why string) {
 	self := []nodeapi.View{{NodeID: p.config.Node.ID, RaftAddr: p.addrs.advertiseRaft, HTTPAddr: p.addrs.advertiseHTTP, Role: "learner"}}
 	logAt := time.Now().Add(discoveryLogDelay)
-	return func(why string) {
-		p.slot.setPlaceholder(&placeholder{reason: "discovery: " + why, code: condition.Starting, members: self})
+	return func(code condition.Code, why string) {
+		p.slot.setPlaceholder(&placeholder{reason: "discovery: " + why, code: code, members: self})
 		if now := time.Now(); now.After(logAt) {
 			p.logs.Warn("still waiting: "+why, "see", "docs/operations/discovery.md")
 			logAt = now.Add(bootstrapLogInterval)

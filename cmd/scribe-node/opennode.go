@@ -24,6 +24,7 @@ type openNode struct {
 	*node.Node
 	transport *transport.Transport
 	rejoin    *recovery.RejoinService
+	duplicate <-chan string // receives the address of another running node with this identity
 }
 
 // openNode opens the process's node. When reopening, it binds the raft port again and retries while
@@ -71,7 +72,8 @@ func openConnected(o node.Options, regions transport.Regions, listener net.Liste
 	if err != nil {
 		return nil, errors.Join(err, listener.Close())
 	}
-	t, err := newTransport(n, o, regions, listener, members, guest, logger, reg)
+	duplicate := make(chan string, 1)
+	t, err := newTransport(n, o, regions, listener, members, guest, duplicate, logger, reg)
 	if err != nil {
 		return nil, errors.Join(err, n.Close(), listener.Close())
 	}
@@ -79,11 +81,11 @@ func openConnected(o node.Options, regions transport.Regions, listener net.Liste
 	if err := t.Start(n); err != nil {
 		return nil, errors.Join(err, t.Close(), n.Close())
 	}
-	return &openNode{n, t, newRejoin(n, o)}, nil
+	return &openNode{n, t, newRejoin(n, o), duplicate}, nil
 }
 
 func newTransport(n *node.Node, o node.Options, regions transport.Regions, listener net.Listener, members *certs.Members,
-	guest transport.Guest, logger *slog.Logger, reg prometheus.Registerer) (*transport.Transport, error) {
+	guest transport.Guest, duplicate chan<- string, logger *slog.Logger, reg prometheus.Registerer) (*transport.Transport, error) {
 	cluster, err := raft.ParseClusterID(n.ClusterID())
 	if err != nil {
 		return nil, err
@@ -92,6 +94,12 @@ func newTransport(n *node.Node, o node.Options, regions transport.Regions, liste
 		Listener: listener, Advertise: o.RaftAddr, Admit: n.Admit, OnRejected: n.Refused, Broken: n.Broken, Moving: n.Moving,
 		Guest: guest, Regions: regions, MaxPendingHellos: maxUnidentifiedConns(), QueueBytes: int(o.MaxPendingBytes),
 		Logger: logger, Registerer: reg}
+	opts.OnCopy = func(addr string) {
+		select {
+		case duplicate <- addr:
+		default:
+		}
+	}
 	if members != nil {
 		opts.Dial, opts.Secure, opts.VerifyPeer = members.Dial, members.Secure, members.Verify
 		opts.DialTimeout = 3 * time.Second // includes the TLS handshake

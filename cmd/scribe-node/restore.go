@@ -22,9 +22,9 @@ const (
 	restoredTimeout = time.Second
 )
 
-// prepareRestore configures a new directory to start from the archive's latest publication. From
-// then on, no other cluster can publish to the archive. If the directory is already initialized,
-// prepareRestore only checks that it holds the same ledger.
+// prepareRestore configures a new directory to start from the archive's latest publication. It
+// changes nothing in the store. If the directory is already initialized, prepareRestore only checks
+// that it holds the same ledger. With discovery, the archive is read while the node looks for members.
 func (p *process) prepareRestore(opts *node.Options) error {
 	if p.config.Archive.RestoreFrom == "" {
 		return nil
@@ -39,18 +39,45 @@ func (p *process) prepareRestore(opts *node.Options) error {
 	if cluster != "" { // the archive is still the cold tier
 		return checkRestored(vfs.NewOS(), p.config.Node.DataDir, p.tier.store)
 	}
+	if p.config.Seeks() {
+		return nil
+	}
+	return p.accessArchive(func(ctx context.Context) (err error) {
+		opts.Restore, err = node.ReadArchive(ctx, *opts)
+		return err
+	})
+}
+
+// commitRestore runs once a node has been cleared to bootstrap. If the node restores alone, it takes
+// over the archive, so that no other cluster can publish there.
+func (p *process) commitRestore(opts *node.Options) error {
+	if opts.Restore == nil {
+		return nil
+	}
+	if len(opts.Initial) <= 1 {
+		err := p.accessArchive(func(ctx context.Context) (err error) {
+			*opts, err = node.TakeArchive(ctx, *opts)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return p.rememberStore() // a restart must not mistake the backup for its own store
+}
+
+// accessArchive runs a step of a restore until it succeeds or fails permanently.
+func (p *process) accessArchive(step func(context.Context) error) error {
 	from := p.tier.store.Name()
 	p.slot.setPlaceholder(startingPlaceholder("this node is starting: reading the archive in " + from))
 	var refused *identity.RefusedError
-	err = p.runInterruptible(func(ctx context.Context) error {
-		return takeOverArchive(ctx, opts, func(err error) {
+	err := p.runInterruptible(func(ctx context.Context) error {
+		return retryTemporary(ctx, step, func(err error) {
 			p.logs.Warn("cannot read archive yet; retrying", "store", from, "problem", objstore.Describe(err))
 		})
 	})
 	switch {
-	case err == nil: // a restart must not mistake the backup for its own store
-		return p.rememberStore()
-	case errors.Is(err, errStop), errors.As(err, &refused):
+	case err == nil, errors.Is(err, errStop), errors.As(err, &refused):
 		return err
 	case errors.Is(err, archive.ErrNothingPublished):
 		return fmt.Errorf("cannot restore from %s: nothing is published there; specify the bucket and prefix of a ledger", from)
@@ -76,12 +103,12 @@ func checkRestored(fsys vfs.FS, dir string, from objstore.Store) error {
 		"directory, or unset archive.restore_from (--restore-from)", has.LedgerID(), from.Name(), id.LedgerID)}
 }
 
-// takeOverArchive reads and takes over the latest publication, retrying temporary store errors. It
-// calls retry whenever the error changes.
-func takeOverArchive(ctx context.Context, opts *node.Options, retry func(error)) (err error) {
+// retryTemporary repeats step while it returns a temporary store error. It calls retry whenever the
+// error changes.
+func retryTemporary(ctx context.Context, step func(context.Context) error, retry func(error)) error {
 	told := ""
 	for {
-		*opts, err = node.TakeArchive(ctx, *opts)
+		err := step(ctx)
 		if _, again := objstore.Temporary(err); !again {
 			return err
 		}

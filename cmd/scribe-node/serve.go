@@ -19,6 +19,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/discovery"
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/internal/storage/readonly"
 	"github.com/scribe-ledger/scribe/tier"
@@ -160,11 +161,17 @@ func (p *process) run(join *joiner) error {
 	if err := p.prepareRestore(&opts); err != nil {
 		return err
 	}
-	p.endRestoreProtection(opts.Restore)
+	if opts.Restore != nil || !p.config.Seeks() {
+		p.endRestoreProtection(opts.Restore)
+	}
 	if err := p.findCluster(&opts, join); err != nil {
 		return err
 	}
+	if err := p.commitRestore(&opts); err != nil {
+		return err
+	}
 	p.setID(opts.NodeID)
+	opts.Location = p.locationOptions(&opts)
 	wait := rebuildMinWait / 2
 	for first, failedOver := true, false; ; first = false {
 		var err error
@@ -205,6 +212,10 @@ func (p *process) run(join *joiner) error {
 				return err
 			}
 			continue
+		}
+		if duplicate, ok := errors.AsType[*duplicateError](err); ok {
+			p.closeNode(&placeholder{reason: err.Error(), code: condition.Rejected, failed: true})
+			return node.RejectCopy(opts, duplicate.addr)
 		}
 		if !p.node.NeedsRebuild() {
 			return err
@@ -275,6 +286,8 @@ func (p *process) superviseNode(first, failedOver bool) error {
 			}
 		case <-p.node.rejoin.Begun():
 			return errFailback
+		case addr := <-p.node.duplicate:
+			return &duplicateError{addr}
 		case <-p.node.Failed():
 			return p.node.Err()
 		case err := <-p.served:

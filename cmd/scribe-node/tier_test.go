@@ -275,7 +275,10 @@ func TestTakeOverArchive(t *testing.T) {
 	notified := 0
 	store := &flakyStore{Store: objstore.NewMem(objstore.MemOptions{}), errs: []error{away, away}}
 	take := func(ctx context.Context, retry func(error)) error {
-		return takeOverArchive(ctx, &node.Options{Tier: &tier.Options{Store: store}}, retry)
+		return retryTemporary(ctx, func(ctx context.Context) error {
+			_, err := node.TakeArchive(ctx, node.Options{Tier: &tier.Options{Store: store}})
+			return err
+		}, retry)
 	}
 	err := take(t.Context(), func(error) { notified++ })
 	if !errors.Is(err, archive.ErrNothingPublished) || notified != 1 || len(store.errs) != 0 {

@@ -30,7 +30,8 @@ func (e *ForeignError) Error() string {
 		return fmt.Sprintf("%s/%s records the origin of ledger %s as %.200q, but the configured origin is %.200q; configure the recorded origin",
 			e.Store, objstore.LedgerName, e.Has.LedgerID, e.Has.Origin, e.Want.Origin)
 	}
-	return fmt.Sprintf("%s is the archive of ledger %.64s according to %s, and not of ledger %.64s; use another bucket or prefix",
+	return fmt.Sprintf("%s is the archive of ledger %.64s according to %s, and not of ledger %.64s; if that is the ledger you want, "+
+		"restore it into empty data directories (--restore-from), and otherwise use another bucket or prefix",
 		e.Store, e.Has.LedgerID, objstore.LedgerName, e.Want.LedgerID)
 }
 

@@ -34,6 +34,9 @@ func (d *diagnosis) checkLocal() {
 	}
 	cause(runbook.DoesNotStart, "files in "+l.Dir+" do not belong to user "+l.Owner, l.Foreign,
 		Step{"If the node runs as that user, restore their ownership", "chown -R " + shellQuote(l.Owner) + " " + shellQuote(l.Dir+"/")})
+	cause(runbook.Copied, l.Dir+" is a copy of another node's data directory", l.Copy,
+		Step{"For a separate ledger, back up the original", "scribe backup BACKUP"},
+		Step{"Restore the backup into a new directory, and start that with its own cluster.name and store", "scribe restore BACKUP NEW_DIR"})
 	for _, evidence := range l.Damage {
 		cause(runbook.DamagedDisk, "the data in "+l.Dir+" is corrupt", evidence, d.corruptionSteps()...)
 	}

@@ -118,6 +118,9 @@ func (d *diagnosis) adviceFor(h runbook.Heading, id uint64, url string) (problem
 		return "data is corrupt, or a disk is failing", []Step{{"Check for disk errors on its machine", "dmesg --level=err"},
 			{fmt.Sprintf("Once node %d is serving, have it repair the corrupt data", id), "scribe scrub" + at}}
 	case runbook.StoreAway:
+		if n := d.nodeByID(id); n != nil && n.Health.Role == "none" && n.Health.condition() == condition.StoreUnavailable {
+			return "a node cannot start without its object store", []Step{{"Repair the store or correct its settings, and watch the node", "scribe status" + at}}
+		}
 		return "the object store is not working properly", []Step{{"Check the store's response and the upload backlog", "scribe tier status" + at},
 			{"Once the store is back or its settings are fixed, upload the backlog", "scribe tier" + at}}
 	case runbook.SweepHeld:
@@ -126,6 +129,15 @@ func (d *diagnosis) adviceFor(h runbook.Heading, id uint64, url string) (problem
 	case runbook.Restore:
 		return "the ledger was restored, and has no store to write to",
 			[]Step{{"Copy the archive, configure the copy in tier.dir or tier.s3, and restart", "scribe tier copy BACKUP NEW_STORE"}}
+	case runbook.DisksEmpty:
+		if d.best != nil { // a restore would lose what that member has not published
+			return "a node is empty, and does not reach the members of its ledger", []Step{{"Do not restore: a member still has the ledger. " +
+				"Correct this node's seeds, or start it with --join and the address of a member", "scribe status --endpoint " + shellQuote(d.best.URL)}}
+		}
+		return "the data directories are empty, but the object store holds a ledger", []Step{
+			{"If a member may still have its data, check that its disk is mounted, and start it", "df -h " + d.dirArg(id)},
+			{"Only if all members have lost their data: check what the store or a backup has, because later writes are lost", "scribe fsck --bucket STORE"},
+			{"Then restore it, by adding this flag to the settings of every node", "scribe-node --restore-from STORE"}}
 	case runbook.NotReady:
 		return "a node is not serving yet", []Step{{"Start any nodes that it is waiting for, and watch it", "scribe status" + at}}
 	case runbook.Refused:

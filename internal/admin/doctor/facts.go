@@ -104,6 +104,7 @@ type Local struct {
 	NodeID    uint64 `json:"node_id,omitempty"`
 	ClusterID string `json:"cluster_id,omitempty"`
 	Mismatch  string `json:"mismatch,omitempty"` // why Dir does not match the configuration
+	Copy      string `json:"copy,omitempty"`     // why the directory is rejected as a copy
 	Moved     string `json:"moved,omitempty"`    // evidence that addresses have changed
 
 	Owner     string `json:"owner,omitempty"`   // the node's user

@@ -44,6 +44,10 @@ func (l *Local) readDir(ctx context.Context, storage config.Storage, username st
 		if l.NodeID, l.ClusterID = record.NodeID, record.ClusterID; l.Stopped {
 			l.findCorruption(ctx)
 		}
+		// an unreadable record stops the node, whose log names the file
+		if at, _ := identity.ReadLocation(fsys, l.Dir); at != nil && at.IsCopyIn(record.ClusterID) {
+			l.Copy = identity.NewCopyError(l.Dir, at.Original).Error()
+		}
 		return record
 	}
 	return nil

@@ -11,12 +11,13 @@ type Code string
 
 // Conditions of a node that is starting or has lost contact with its cluster.
 const (
-	Starting     Code = "starting"      // opening its data, discovering, bootstrapping or joining
-	CatchingUp   Code = "catching_up"   // has a leader, but has not applied the leader's log
-	NoLeader     Code = "no_leader"     // knows of no leader
-	Rejected     Code = "rejected"      // removed, or not accepted with this data directory
-	Outdated     Code = "outdated"      // too old for the cluster's feature level
-	NameConflict Code = "name_conflict" // another cluster has the same cluster.name
+	Starting      Code = "starting"       // opening its data, discovering, bootstrapping or joining
+	CatchingUp    Code = "catching_up"    // has a leader, but has not applied the leader's log
+	NoLeader      Code = "no_leader"      // knows of no leader
+	Rejected      Code = "rejected"       // removed, or not accepted with this data directory
+	RestoreNeeded Code = "restore_needed" // new, but its object store holds a ledger
+	Outdated      Code = "outdated"       // too old for the cluster's feature level
+	NameConflict  Code = "name_conflict"  // another cluster has the same cluster.name
 )
 
 // Conditions of the machine.

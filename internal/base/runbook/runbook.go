@@ -19,12 +19,14 @@ const (
 	DamagedDisk      Heading = "A damaged disk"
 	StoreAway        Heading = "The store is away"
 	SweepHeld        Heading = "The sweep is held"
+	DisksEmpty       Heading = "The disks are empty"
 	Restore          Heading = "A restore elsewhere"
 	MemberDown       Heading = "A member is down"
 	DoesNotStart     Heading = "A node does not start"
 	NotReady         Heading = "A node is not ready"
 	Refused          Heading = "The cluster refuses a node"
 	TwoClusters      Heading = "Two clusters answer"
+	Copied           Heading = "A data directory is a copy"
 	Upgrade          Heading = "An upgrade is not finished"
 	RegionBehind     Heading = "A region is behind"
 	RegionLayout     Heading = "Votes and regions"
@@ -61,6 +63,8 @@ func For(code condition.Code) Heading {
 		return MajorityLost
 	case condition.Rejected:
 		return Refused
+	case condition.RestoreNeeded:
+		return DisksEmpty
 	case condition.Outdated:
 		return Upgrade
 	case condition.NameConflict:

@@ -23,6 +23,9 @@
 // is. If a majority of the directories are replaced before the bootstrap completes, the bootstrap
 // fails with an error that explains what to do.
 //
+// Before any of this, and also before a node bootstraps alone, Evaluate must find no evidence of an
+// existing ledger.
+//
 // Decide performs no I/O. The caller polls the other members, persists what Decide returns, and
 // only then announces it.
 package bootstrap

@@ -14,7 +14,11 @@ const listenFor = time.Second
 
 // bootstrapBlocker returns the reason not to bootstrap, or "".
 func (c *Core) bootstrapBlocker(now time.Duration, peers, candidates []*Card) string {
-	if why := cmp.Or(c.ledgerEvidence(now, peers), c.listing.Blind, c.configMismatch(now, peers, candidates)); why != "" {
+	var veto string
+	if !c.isListening(now) { // a member that responds makes its advice to restore wrong
+		veto = c.storeBlocker(candidates)
+	}
+	if why := cmp.Or(c.ledgerEvidence(now, peers), veto, c.listing.Blind, c.configMismatch(now, peers, candidates)); why != "" {
 		return why
 	}
 	for _, p := range peers {
@@ -22,7 +26,7 @@ func (c *Core) bootstrapBlocker(now time.Duration, peers, candidates []*Card) st
 			return fmt.Sprintf("waiting for the node at %s to finish a bootstrap", p.Addr)
 		}
 	}
-	if now < listenFor || slices.ContainsFunc(c.targets, func(t *target) bool { return t.proven && !t.wasTried() }) {
+	if c.isListening(now) {
 		return "looking for a ledger named " + c.self.Name
 	}
 	silent, others := c.silentNodes(now, peers), ""
@@ -68,6 +72,10 @@ func (c *Core) configMismatch(now time.Duration, peers, candidates []*Card) stri
 	for _, p := range candidates {
 		if first := candidates[0]; p.Expect != first.Expect {
 			return fmt.Sprintf("cluster.expect is %d at %s and %d at %s; use the same value on all nodes", first.Expect, first.Addr, p.Expect, p.Addr)
+		}
+		if first := candidates[0]; p.Restores != first.Restores {
+			return fmt.Sprintf("the nodes at %s and %s would not restore the same state; give all nodes the same "+
+				"archive.restore_from, and stop whatever still publishes there", first.Addr, p.Addr)
 		}
 	}
 	all := append([]*Card{&c.self}, peers...)

@@ -1,6 +1,8 @@
 package discovery
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"net"
 	"slices"
@@ -22,6 +24,10 @@ type Card struct {
 	Cluster string `json:"cluster_id,omitempty"`
 	// Fenced indicates that a failover excluded the node: its ledger continues in another cluster.
 	Fenced bool `json:"fenced,omitempty"`
+	// Restores is the publication that an empty node would restore (see Clearance).
+	Restores string `json:"restores,omitempty"`
+	// Alone indicates that an empty node is configured to bootstrap a cluster on its own.
+	Alone bool `json:"alone,omitempty"`
 	State
 	// Peers are addresses at which nodes with the same cluster name have responded.
 	Peers []string `json:"peers,omitempty"`
@@ -31,8 +37,9 @@ type Card struct {
 
 // A Proposal names the initial members of a cluster. It is immutable.
 type Proposal struct {
-	By       uint64           `json:"by,string"` // instance ID of the proposer, which promises first
-	Founders []ProposedMember `json:"founders"`  // sorted by node ID
+	By       uint64           `json:"by,string"`          // instance ID of the proposer, which promises first
+	Founders []ProposedMember `json:"founders"`           // sorted by node ID
+	Restores string           `json:"restores,omitempty"` // as on the cards of all initial members
 }
 
 // A ProposedMember is one node of a proposal.
@@ -46,7 +53,7 @@ type ProposedMember struct {
 // Check returns an error if the card is malformed.
 func (c *Card) Check() error {
 	if !isValidAddr(c.Addr) || c.Expect < 0 || c.Expect > bootstrap.MaxInitialMembers || len(c.Peers) > maxPeers || !c.State.isValid() ||
-		!isValidCluster(c.Cluster) || !raft.ValidRegion(c.Region) {
+		!isValidCluster(c.Cluster) || !raft.ValidRegion(c.Region) || !isValidPublication(c.Restores) {
 		return errors.New("discovery: malformed card")
 	}
 	return nil
@@ -63,20 +70,25 @@ func isValidCluster(id string) bool {
 	return id == "" || err == nil
 }
 
+func isValidPublication(hash string) bool {
+	b, err := hex.DecodeString(hash)
+	return hash == "" || err == nil && len(b) == sha256.Size
+}
+
 // canBootstrap reports whether the node's settings allow it to be an initial member.
 func (c *Card) canBootstrap() bool { return c.Expect > 0 && !c.Learner }
 
 // hasSameState reports whether two cards have the same discovery state.
 func (c *Card) hasSameState(o *Card) bool {
 	return c.Instance == o.Instance && c.Ticket == o.Ticket && c.Backs == o.Backs && c.Cluster == o.Cluster && c.Seen == o.Seen &&
-		c.Promise.equal(o.Promise)
+		c.Restores == o.Restores && c.Promise.equal(o.Promise)
 }
 
 func (p *Proposal) equal(o *Proposal) bool {
 	if p == nil || o == nil {
 		return p == o
 	}
-	return p.By == o.By && slices.Equal(p.Founders, o.Founders)
+	return p.By == o.By && p.Restores == o.Restores && slices.Equal(p.Founders, o.Founders)
 }
 
 // Member returns the member with the given instance ID, or the zero value.
@@ -95,6 +107,8 @@ func (p *Proposal) Agreement() (plan bootstrap.Plan, instances []uint64) {
 		plan.Members = append(plan.Members, bootstrap.InitialMember{NodeID: f.NodeID, RaftAddr: f.Addr})
 		instances = append(instances, f.Instance)
 	}
+	restored, _ := hex.DecodeString(p.Restores) // validated when the proposal was decoded
+	copy(plan.Restored[:], restored)
 	return plan, instances
 }
 
@@ -105,7 +119,7 @@ func (p *Proposal) Cluster() raft.ClusterID {
 }
 
 func (p *Proposal) isValid() bool {
-	if len(p.Founders) > bootstrap.MaxInitialMembers {
+	if len(p.Founders) > bootstrap.MaxInitialMembers || !isValidPublication(p.Restores) {
 		return false
 	}
 	var last uint64

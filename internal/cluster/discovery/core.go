@@ -7,9 +7,11 @@ import (
 
 // Core is the discovery state machine: one node's view of its peers and its part in a bootstrap.
 type Core struct {
-	self    Card
-	targets []*target // sorted by address; at most MaxAddresses
-	listing Listing
+	self     Card
+	targets  []*target // sorted by address; at most MaxAddresses
+	listing  Listing
+	isListed bool   // List has been called
+	veto     string // see Clearance
 
 	draft   *Proposal // what this node proposes if all peers still back it, or nil
 	drafted time.Duration
@@ -54,6 +56,7 @@ func (c *Core) Recorded(s State) {
 // Joined records that this node is now a member. Next must not be called afterwards.
 func (c *Core) Joined(cluster string, id, instance uint64) {
 	c.self.Cluster, c.self.NodeID, c.self.State = cluster, id, State{Instance: instance}
+	c.self.Restores, c.self.Alone = "", false
 	c.expediteCalls()
 }
 

@@ -10,7 +10,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 )
 
-// A Step is an empty node's next action. Exactly one field is set.
+// A Step is an empty node's next action. Exactly one of its first four fields is set.
 type Step struct {
 	// Record is a state to persist. Call Core.Recorded and then Next again.
 	Record *State
@@ -20,6 +20,8 @@ type Step struct {
 	Join []string
 	// Wait explains why the node must wait, and the remedy.
 	Wait string
+	// Vetoed indicates that Wait is the veto of the node's Clearance.
+	Vetoed bool
 }
 
 func waitStep(format string, args ...any) Step { return Step{Wait: fmt.Sprintf(format, args...)} }
@@ -33,7 +35,7 @@ func (c *Core) Next(now time.Duration) Step {
 		return step
 	}
 	peers := c.responsivePeers(now)
-	if offer := c.acceptableProposal(peers); offer != nil && c.ledgerEvidence(now, peers) == "" {
+	if offer := c.acceptableProposal(peers); offer != nil && c.veto == "" && c.ledgerEvidence(now, peers) == "" {
 		return c.promiseStep(offer)
 	}
 	candidates := c.bootstrapCandidates(peers)
@@ -46,7 +48,7 @@ func (c *Core) Next(now time.Duration) Step {
 	case backs != c.self.Backs:
 		return Step{Record: c.self.withBacking(backs)}
 	case why != "":
-		return Step{Wait: why}
+		return Step{Wait: why, Vetoed: why == c.veto}
 	case backs != c.self.Instance:
 		return waitStep("waiting for the node at %s to propose the initial members; see its /health for details", candidates[0].Addr)
 	}
@@ -90,7 +92,8 @@ func (c *Core) acceptableProposal(peers []*Card) (offer *Proposal) {
 			return nil
 		}
 	}
-	if offer == nil || !c.self.canBootstrap() || len(offer.Founders) != c.self.Expect || offer.By != c.self.Backs {
+	if offer == nil || !c.self.canBootstrap() || len(offer.Founders) != c.self.Expect || offer.By != c.self.Backs ||
+		offer.Restores != c.self.Restores {
 		return nil
 	}
 	own := offer.Member(c.self.Instance)
@@ -138,7 +141,7 @@ func (c *Core) proposeStep(now time.Duration, candidates []*Card) Step {
 // draftProposal proposes the first Expect candidates. Those without an ID get the lowest unused
 // ones, in address order.
 func (c *Core) draftProposal(candidates, peers []*Card) *Proposal {
-	p := &Proposal{By: c.self.Instance}
+	p := &Proposal{By: c.self.Instance, Restores: c.self.Restores}
 	for _, f := range candidates[:c.self.Expect] {
 		p.Founders = append(p.Founders, ProposedMember{f.NodeID, f.Addr, f.Instance, f.Ticket})
 	}

@@ -8,7 +8,7 @@
 //
 //  1. A node that learns of a cluster member records that fact, joins, and never bootstraps.
 //  2. Otherwise it backs the empty node with the lowest instance ID, unless something blocks a
-//     bootstrap (blockers.go).
+//     bootstrap (blockers.go), such as a ledger in its object store (clearance.go).
 //  3. A node that all its peers back drafts a Proposal, polls them again, and then promises to it.
 //  4. The other initial members promise when they see the proposal. A promise is the agreement of
 //     package bootstrap, so the cluster starts once all initial members have recorded it.

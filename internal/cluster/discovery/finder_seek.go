@@ -18,6 +18,10 @@ type Seeker struct {
 	Save func(State) error
 	// Waits is called repeatedly with the reason that the node has no cluster yet.
 	Waits func(why string)
+	// Clearance returns the node's current clearance. If it is nil, the node has no object store.
+	// Vetoed replaces Waits while the clearance is the reason to wait.
+	Clearance func() Clearance
+	Vetoed    func()
 }
 
 // Outcome is the cluster that Seek found. Exactly one field is set.
@@ -38,7 +42,14 @@ const (
 func (f *Finder) Seek(ctx context.Context, s Seeker) (Outcome, error) {
 	for tries := 0; ctx.Err() == nil; {
 		var step Step
-		f.withLock(func(now time.Duration) { step = f.core.Next(now) })
+		var clearance Clearance
+		if s.Clearance != nil {
+			clearance = s.Clearance()
+		}
+		f.withLock(func(now time.Duration) {
+			f.core.SetClearance(clearance)
+			step = f.core.Next(now)
+		})
 		switch {
 		case step.Record != nil:
 			if err := s.Save(*step.Record); err != nil {
@@ -58,6 +69,9 @@ func (f *Finder) Seek(ctx context.Context, s Seeker) (Outcome, error) {
 			}
 			s.Waits(fmt.Sprintf("a ledger exists, but its member at %s has not admitted this node: %v", addr, err))
 			sleep(ctx, min(time.Duration(tries)*minJoinPause, maxJoinPause), nil)
+		case step.Vetoed:
+			s.Vetoed()
+			sleep(ctx, seekTick, f.seekWake)
 		default:
 			s.Waits(step.Wait)
 			sleep(ctx, seekTick, f.seekWake)

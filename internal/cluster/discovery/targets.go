@@ -117,7 +117,7 @@ func (c *Core) List(now time.Duration, l Listing) {
 			l.Unknown = append(slices.Clip(l.Unknown), addr)
 		}
 	}
-	c.listing = l
+	c.listing, c.isListed = l, true
 }
 
 // Due returns the addresses to call now. The caller must end each call with Answered or Failed.

@@ -4,7 +4,7 @@
 //
 // Callers start with Read. If it returns nil, CheckNew decides whether the directory may be used
 // for a new node. Otherwise Record.Check verifies that it belongs to the configured node and
-// cluster.
+// cluster, and CheckCopy that it is not a copy of another directory.
 //
 // # Invariants
 //

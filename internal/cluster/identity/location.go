@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+	"strings"
 
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -28,8 +29,15 @@ type Location struct {
 	Original string `json:"copy_of,omitempty"`
 }
 
-// IsSamePlace reports whether both locations are the same directory at the same address.
-func (l Location) IsSamePlace(o Location) bool { return l.RaftAddr == o.RaftAddr && l.Host == o.Host }
+// IsSamePlace reports whether both locations are the same directory at the same address. If the
+// directory is known to be the same, the port may differ.
+func (l Location) IsSamePlace(o Location) bool {
+	withoutPort := func(addr string) string { return strings.TrimRight(addr, "0123456789") }
+	return l.Host == o.Host && (l.RaftAddr == o.RaftAddr || l.Host != "" && withoutPort(l.RaftAddr) == withoutPort(o.RaftAddr))
+}
+
+// IsCopyIn reports whether the directory was marked as a copy while it belonged to a cluster.
+func (l Location) IsCopyIn(cluster string) bool { return l.Original != "" && l.ClusterID == cluster }
 
 // A Start describes a start of a data directory that already has an identity.
 type Start struct {
@@ -67,7 +75,7 @@ func CheckCopy(dir string, s Start) error {
 	recovered := s.Was.ClusterID != s.Now.ClusterID
 	renamed := s.Was.Name != "" && s.Was.Name != s.Now.Name && s.Was.Name != s.FormerName
 	switch {
-	case s.Was.Original != "" && !recovered:
+	case s.Was.IsCopyIn(s.Now.ClusterID):
 		return NewCopyError(dir, s.Was.Original)
 	case s.Was.IsSamePlace(s.Now):
 		return nil

@@ -71,9 +71,12 @@ func (k *locationKeeper) check(id *identity.Record) error {
 func presumedLocation(id *identity.Record, now identity.Location) identity.Location {
 	was := now
 	was.Name, was.ClusterID = "", id.LogCluster()
+	if id.FirstCluster != "" && len(id.Founding) == 1 && id.Recovered == nil {
+		return was // restored offline, with an address at which it has never run
+	}
 	for _, m := range id.Founding {
-		if m.NodeID == id.NodeID {
-			was.RaftAddr = m.RaftAddr
+		if m.NodeID == id.NodeID && m.RaftAddr != now.RaftAddr {
+			was.RaftAddr, was.Host = m.RaftAddr, ""
 		}
 	}
 	return was

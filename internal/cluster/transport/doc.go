@@ -24,6 +24,8 @@
 //   - The Handler receives frames only from connections whose hello was accepted: from this
 //     cluster, addressed to this node, from a different ID, and allowed by Options.Admit. A
 //     message's From, To and cluster match its connection.
+//   - While a node is connected and alive, its ID and instance are accepted from another address
+//     only if SetPeers lists that address (duplicate.go).
 //   - A frame is accepted only if it has the next number and its checksums are valid under the
 //     connection's salt, to which both sides contribute a fresh nonce. The first invalid frame
 //     closes the connection.

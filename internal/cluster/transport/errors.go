@@ -68,8 +68,10 @@ const (
 	rejectedSlow    verdictCode = 10
 	// rejectedBootstrap is the verdict of a node that has not joined a cluster yet (see Lobby).
 	rejectedBootstrap verdictCode = 11
+	// rejectedCopy means that the sender's ID and instance are connected from another address.
+	rejectedCopy verdictCode = 12
 
-	lastVerdict = rejectedBootstrap
+	lastVerdict = rejectedCopy
 )
 
 // String returns the verdict's metric label.
@@ -99,6 +101,8 @@ func (r verdictCode) String() string {
 		return "slow"
 	case rejectedBootstrap:
 		return "founding"
+	case rejectedCopy:
+		return "copy"
 	}
 	return fmt.Sprintf("refusal(%d)", uint8(r))
 }

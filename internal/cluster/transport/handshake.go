@@ -67,6 +67,9 @@ func (in *inbound) receiveHello(conn net.Conn) (hello, error) {
 		err = in.t.validateHello(h, conn)
 	}
 	if err == nil {
+		err = in.checkDuplicate()
+	}
+	if err == nil {
 		err = in.setCountsUs(!h.replyOnly)
 	}
 	var no *rejectedError

@@ -26,6 +26,8 @@ type inbound struct {
 	done    chan struct{} // closed once its goroutine has stopped delivering
 	greeted bool          // guarded by t.mu
 
+	received atomic.Uint64 // frames, including pings
+
 	// Owned by the connection's goroutine.
 	from source // set once the hello has been read
 	// instance is the sender's data instance, set together with from.
@@ -185,6 +187,7 @@ func (in *inbound) readFrames(conn net.Conn, out, back salt) error {
 		if err != nil {
 			return describeClose(err, t.o.IdleTimeout)
 		}
+		in.received.Add(1)
 		if k == kindPing || k == kindReplyOnlyPing {
 			if err := in.setCountsUs(k == kindPing); errors.Is(err, ErrClosed) {
 				return err // on other errors the peer gets no replies, and retries with its next ping

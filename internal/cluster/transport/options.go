@@ -65,6 +65,9 @@ type Options struct {
 	// OnRejected is called when a peer rejects this node's identity. It is called for every
 	// attempt, from any goroutine, and must not block. By default the rejection is only logged.
 	OnRejected func(peer uint64, reason string)
+	// OnCopy is called, like OnRejected, when a peer reports that a running node at another address
+	// has this node's ID and instance.
+	OnCopy func(addr string)
 	// Broken is called when frames to or from a peer may have been lost, because a Messages or
 	// Entries connection closed or its queue was dropped. It may be called from any goroutine and
 	// must not block.

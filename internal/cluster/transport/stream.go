@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -246,6 +247,9 @@ func (s *stream) recordDisconnect(addr string, err error, lasted bool) {
 		s.t.metrics.countRejection(no)
 		if no.byPeer && (no.reason == rejectedAdmit || no.reason == rejectedCluster) && s.t.o.OnRejected != nil {
 			s.t.o.OnRejected(s.id, no.text)
+		}
+		if original, ok := strings.CutPrefix(no.text, copyPrefix); ok && no.reason == rejectedCopy && s.t.o.OnCopy != nil {
+			s.t.o.OnCopy(original)
 		}
 		if s.t.quiet.allow("refused " + strconv.FormatUint(s.id, 10) + no.Error()) {
 			msg := "rejected a dialed peer"

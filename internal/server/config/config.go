@@ -97,6 +97,7 @@ type Cluster struct {
 	SecretFile    string        // file with the members' shared secret
 	Secret        Secret        // the shared secret, as an alternative to SecretFile
 	Name          string        // cluster name for discovery
+	FormerName    string        // the name from which the cluster is being renamed
 	Expect        int           // initial members that discovery waits for; 0 never bootstraps
 }
 

@@ -75,6 +75,8 @@ func discoveryFields(c *Discovery) []field {
 func bootstrapFields(c *Cluster) []field {
 	return []field{
 		{key: "cluster.name", flag: "cluster-name", to: nameValue{&c.Name}, help: "cluster name; discovery finds only nodes with the same name"},
+		{key: "cluster.former_name", to: formerNameValue{nameValue{&c.FormerName}},
+			help: "previous cluster.name, needed to rename a node whose address or host name changes too; never set it on a copy"},
 		{key: "cluster.expect", flag: "expect", to: countValue{&c.Expect, 0, bootstrap.MaxInitialMembers},
 			help: "number of empty nodes needed to bootstrap a ledger by discovery; " +
 				"if a ledger already exists, the node joins it; 0 disables bootstrap by discovery"},
@@ -101,10 +103,6 @@ func (l *loader) checkDiscovery() error {
 		return l.conflictError("cannot be set with cluster.initial or cluster.bootstrap; choose one way to bootstrap the cluster", keys...)
 	case l.c.Archive.ReadOnly:
 		return l.conflictError("a read-only node is not a cluster member; remove this setting or archive.read_only", keys...)
-	case l.c.Archive.RestoreFrom != "" && l.c.Seeks():
-		return l.conflictError("requires explicit initial members: restore on one node with --bootstrap --expect 0, "+
-			"then let the others join it",
-			"archive.restore_from")
 	case !local && c.TLS != "require":
 		return l.conflictError("a node that joins receives all data, so discovery beyond loopback requires "+
 			"cluster.secret, cluster.secret_file (openssl rand -hex 32) or member certificates, and "+
@@ -168,6 +166,17 @@ func (v nameValue) describeValid() string {
 	return "up to 128 letters, digits, dots, dashes and underscores"
 }
 func (v nameValue) acceptsType(t any) bool { return isString(t) }
+
+// formerNameValue is a cluster name, or empty.
+type formerNameValue struct{ nameValue }
+
+func (v formerNameValue) setText(s string) bool {
+	if s == "" {
+		*v.p = ""
+		return true
+	}
+	return v.nameValue.setText(s)
+}
 
 // groupValue is a multicast group address, or a boolean that selects the default group.
 type groupValue struct{ p *string }

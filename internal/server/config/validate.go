@@ -183,7 +183,7 @@ func (l *loader) checkArchive() error {
 		return l.conflictError("creates a writable ledger; a read-only node needs only --bucket", "archive.restore_from")
 	case a.ReadOnly && (len(l.c.Cluster.Initial) > 0 || l.c.Cluster.Bootstrap || l.c.Cluster.Join != ""):
 		return l.conflictError("a read-only node is not a cluster member; remove this setting or archive.read_only", founds...)
-	case a.RestoreFrom != "" && l.c.Cluster.Join != "":
+	case a.RestoreFrom != "" && l.c.Cluster.Join != "" && !l.c.Seeks():
 		return l.conflictError("a node that joins gets its ledger from the cluster; only initial members can restore", "archive.restore_from")
 	case a.ReadOnly:
 		return l.useBucketAsTier(a.Bucket, "archive.bucket")

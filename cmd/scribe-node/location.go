@@ -1,0 +1,72 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"syscall"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/cluster/transport"
+)
+
+// originalTimeout limits the search for a moved directory's original.
+const originalTimeout = 2 * time.Second
+
+// locationOptions describes where the data directory runs. A copy differs from its original in the
+// host name, the path or the inode, even if it advertises the same address.
+func (p *process) locationOptions(opts *node.Options) node.LocationOptions {
+	host, _ := os.Hostname()       // if it is unknown, the inode remains
+	_ = opts.FS.MkdirAll(opts.Dir) // opening the node reports a failure
+	if info, err := os.Stat(opts.Dir); err == nil {
+		if stat, ok := info.Sys().(*syscall.Stat_t); ok {
+			dir, _ := filepath.Abs(opts.Dir)
+			host = fmt.Sprintf("%s:%s:%d", host, dir, stat.Ino)
+		}
+	}
+	return node.LocationOptions{ClusterName: p.config.Cluster.Name, FormerName: p.config.Cluster.FormerName, Host: host,
+		InstanceAt: p.instanceAt}
+}
+
+// instanceAt returns the instance of the member at a raft address, or 0 if none responds. This
+// process does not serve its raft port yet, so it cannot mistake itself for that member.
+func (p *process) instanceAt(addr string) uint64 {
+	ctx, cancel := context.WithTimeout(context.Background(), originalTimeout)
+	defer cancel()
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+	if err != nil {
+		return 0
+	}
+	defer conn.Close()
+	if isConnectedTo(conn, p.addrs.raft) {
+		return 0
+	}
+	if members := p.access.members; members != nil {
+		if conn, err = members.DialAny(ctx, addr); err != nil {
+			return 0
+		}
+		defer conn.Close()
+	}
+	defer context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Unix(1, 0)) })()
+	peer, _, err := transport.Visit(conn)
+	if err != nil || peer.Bootstrapping {
+		return 0
+	}
+	return peer.Instance
+}
+
+// isConnectedTo reports whether a dialed connection leads directly to a listener of this process.
+func isConnectedTo(conn net.Conn, l net.Listener) bool {
+	from, to, own := conn.LocalAddr().(*net.TCPAddr), conn.RemoteAddr().(*net.TCPAddr), l.Addr().(*net.TCPAddr)
+	return to.Port == own.Port && (to.IP.Equal(own.IP) || own.IP.IsUnspecified() && (to.IP.IsLoopback() || to.IP.Equal(from.IP)))
+}
+
+// A duplicateError stops a node after a peer has reported that its identity is in use.
+type duplicateError struct{ addr string }
+
+func (e *duplicateError) Error() string {
+	return "a node with this data directory is running at " + e.addr
+}
