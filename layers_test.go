@@ -94,8 +94,8 @@ var layers = []map[string]string{
 			raft segfile tlog vfs wal`,
 	},
 	{
-		"httpapi": `access clock condition diag failover feed httpserver logflow
-			ledger merkle metricset nodeapi objstore quota request runbook sign tlog vfs`,
+		"httpapi": `access clock command condition diag failover feed httpserver logflow
+			ledger manifest merkle metricset nodeapi objstore quota request runbook sign tlog vfs`,
 		"internal/admin/audit": `access archive command identity manifest merkle objstore
 			segfile sign sstable tlog trust vfs`,
 		"internal/admin/backup": `archive identity ledger manifest merkle node objstore
@@ -106,7 +106,7 @@ var layers = []map[string]string{
 			manifest merkle objstore raft signer sstable tlog vfs wal`,
 		"internal/admin/inspect": `access archive bootstrap command humanize identity ledger
 			manifest objstore raft sstable tlog vfs wal`,
-		"internal/admin/reconcile": "access client command merkle recovery tlog",
+		"internal/admin/reconcile": "access client command manifest merkle recovery tlog",
 		"internal/storage/readonly": `access archive clock condition ledger merkle metricset
 			nodeapi objstore raft sign tier tlog vfs`,
 	},

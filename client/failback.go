@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"encoding/json"
 	"io"
 	"net/http"
 	"net/url"
@@ -28,4 +29,26 @@ func (c *Client) Failback(ctx context.Context, order []byte) error {
 	_, err := c.do(ctx, &call{method: http.MethodPost, target: "/v1/admin/failback", body: order, limit: maxSmallResponse,
 		header: map[string]string{"Content-Type": "application/json"}})
 	return err
+}
+
+// Reconcile is like Batch, but also gives operations the idempotency keys that they had in a former
+// cluster. The claims are the document that scribe reconcile builds. Reconcile requires an admin
+// access key, and does not verify its receipt, which has no time.
+func (c *Client) Reconcile(ctx context.Context, ops []BatchOp, claims []byte, idempotencyKey string) (BatchReceipt, error) {
+	wire := make([]wireOp, len(ops))
+	for i := range ops {
+		wire[i] = ops[i].toWire()
+	}
+	body, err := json.Marshal(map[string]any{"claims": claims, "batch": map[string]any{"ops": wire}})
+	if err != nil {
+		return BatchReceipt{}, err
+	}
+	r := &call{method: http.MethodPost, target: "/v1/admin/reconcile", body: body, limit: maxSmallResponse,
+		header: map[string]string{"Content-Type": "application/json"}, key: c.keyOr(idempotencyKey)}
+	var w struct {
+		FirstSeq uint64 `json:"first_seq"`
+		Count    uint64 `json:"count"`
+	}
+	err = c.doJSON(ctx, r, &w)
+	return BatchReceipt{FirstSeq: w.FirstSeq, Count: w.Count}, err
 }

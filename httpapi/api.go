@@ -171,6 +171,9 @@ func (a *API) registerRoutes() {
 	a.addRoute("/v1/admin/failback",
 		&route{class: classAdmin, method: http.MethodPost,
 			handler: admin(withRejoiner(adminHandler.serveFailback)), lastKeys: lastKeysWithoutLeader})
+	get("/v1/admin/reconcile", classAdmin, kv(kvHandler.listKeyedWrites))
+	a.addRoute("/v1/admin/reconcile", &route{class: classBatch, method: http.MethodPost, handler: kv(kvHandler.writeReconciled),
+		writes: true, batch: true})
 	monitor("/v1/admin/debug/:part", classAdmin, admin(adminHandler.getDebugPart))
 	get("/v1/admin/keys", classAdmin, keys(keysHandler.listKeys))
 	a.addRoute("/v1/admin/keys",

@@ -63,6 +63,8 @@ func routeAuditEvents() map[string]string {
 		"POST /v1/admin/signing/rotate": AuditAdmin,
 		"GET /v1/admin/failback":        AuditAdmin,
 		"GET /v1/admin/tail/:cluster":   AuditAdmin,
+		"GET /v1/admin/reconcile":       AuditAdmin,
+		"POST /v1/admin/reconcile":      AuditAdmin,
 
 		// the ledger itself records writes
 		"PUT /v1/kv/*key":    notAudited,

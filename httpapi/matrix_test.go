@@ -94,6 +94,8 @@ var accessMatrix = []struct{ request, body, in string }{
 	{"GET /v1/admin/tail/00", "", "admin"},
 	{"GET /v1/admin/failback", "", "admin"},
 	{"POST /v1/admin/failback", "{}", "admin"},
+	{"GET /v1/admin/reconcile", "", "admin"},
+	{"POST /v1/admin/reconcile", "{}", "admin"},
 	{"POST /cluster/transfer", `{"node_id":4}`, "maintainer operator admin"},
 	{"GET /metrics", "", "maintainer operator admin"},
 	{"GET /v1/admin/debug/log", "", "maintainer operator admin"},

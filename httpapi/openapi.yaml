@@ -564,6 +564,53 @@ paths:
           content:
             application/json: {schema: {$ref: '#/components/schemas/Failback'}}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/reconcile:
+    get:
+      operationId: listKeyedWrites
+      summary: List the remembered writes that have an idempotency key
+      parameters:
+        - {name: from, in: query, description: The first seq to list., schema: {type: integer, format: int64, minimum: 0}}
+      responses:
+        '200':
+          description: "The list for `scribe reconcile`."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [from, tree_size, claims]
+                properties:
+                  from: {type: integer, format: int64, description: The seq from which the list is complete.}
+                  tree_size: {type: integer, format: int64}
+                  writes: {type: string, description: "The writes, encoded as in the manifest, in base64."}
+                  claims: {type: boolean, description: Whether the cluster accepts the POST request.}
+        default: {$ref: '#/components/responses/Problem'}
+    post:
+      operationId: reconcile
+      summary: Append writes of a former cluster under their original idempotency keys
+      parameters:
+        - $ref: '#/components/parameters/Idempotency-Key'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [batch]
+              properties:
+                claims: {type: string, description: "The idempotency keys, encoded as in the log, in base64."}
+                batch: {$ref: '#/components/schemas/Batch'}
+      responses:
+        '201':
+          description: The operations were appended with consecutive seqs.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [first_seq, count]
+                properties:
+                  first_seq: {type: integer, format: int64}
+                  count: {type: integer, format: int64}
+        default: {$ref: '#/components/responses/Problem'}
   /v1/admin/tail/{cluster}:
     get:
       operationId: tail

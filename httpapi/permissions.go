@@ -68,6 +68,8 @@ func routePermissions() map[string][]access.Permission {
 		"GET /v1/admin/tail/:cluster":   {access.Administer},
 		"GET /v1/admin/failback":        {access.Administer},
 		"POST /v1/admin/failback":       {access.Administer},
+		"GET /v1/admin/reconcile":       {access.Administer},
+		"POST /v1/admin/reconcile":      {access.Administer},
 		"POST /v1/admin/signing/rotate": {access.Administer},
 
 		"GET /v1/openapi.yaml":        {access.AnyKey},

@@ -3,6 +3,7 @@ package ledger
 import (
 	"fmt"
 	"slices"
+	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/internal/storage/memtable"
 	"github.com/scribe-ledger/scribe/ledger/command"
@@ -48,6 +49,9 @@ func (l *Ledger) ApplyBatch(commands []Committed, results []Result) ([]Result, e
 // at the next seal. Only the apply loop may call SetMembers.
 func (l *Ledger) SetMembers(members []byte) { l.applier.members = members }
 
+// Idempotency returns the idempotency window. The caller may only call its Since method.
+func (l *Ledger) Idempotency() *manifest.IdempotencyWindow { return l.applier.sharedWindow.Load() }
+
 // An applier turns committed commands into entries. It is owned by the node's apply loop and has no
 // lock.
 //
@@ -63,6 +67,8 @@ type applier struct {
 	window        *manifest.IdempotencyWindow
 	members       []byte
 
+	sharedWindow atomic.Pointer[manifest.IdempotencyWindow] // window, for other goroutines
+
 	command  command.Command // the command being applied
 	leaves   []merkle.Hash   // buffer for one tile of leaf hashes
 	receipts []missingLeaf   // receipts of pending entries
@@ -77,6 +83,7 @@ type missingLeaf struct {
 // resetTo positions the applier just after the seal point of state.
 func (a *applier) resetTo(state *manifest.State, active *memtable.Table, window *manifest.IdempotencyWindow) {
 	a.active, a.window = active, window
+	a.sharedWindow.Store(window)
 	a.next, a.sealedThrough = state.TreeSize, state.TreeSize
 	a.lastTime, a.members = state.LastTime, state.Members
 	a.l.lastTime.Store(a.lastTime)

@@ -17,7 +17,7 @@ func (a *applier) applyCommand(committed *Committed, res *Result) error {
 	}
 	now := max(c.Time, a.lastTime)
 	switch c.Kind {
-	case command.KindWrite:
+	case command.KindWrite, command.KindReconciled:
 		return a.applyWrite(&c.Write, c.Lookups, now, len(committed.Data), res)
 	case command.KindReserved:
 		a.applyReserved(c, now, len(committed.Data), res)
@@ -63,6 +63,12 @@ func (a *applier) applyWrite(w *Command, found Lookups, now int64, commandBytes 
 			return a.applyReplay(w, r, res)
 		}
 	}
+	for _, c := range w.Claims {
+		if a.window.Find(c.Key) != nil {
+			res.Err = ErrIdempotencyMismatch
+			return nil
+		}
+	}
 	var err error
 	if res.Err, err = a.checkPreconditionsWithRetry(w, found); res.Err != nil || err != nil {
 		return err
@@ -79,6 +85,11 @@ func (a *applier) appendWrite(w *Command, now int64, commandBytes int, res *Resu
 		r := &manifest.KeyedWrite{Key: w.IdempotencyKey, Request: w.RequestHash, FirstSeq: a.next,
 			Count: uint64(len(w.Ops)), Time: now}
 		a.receipts = append(a.receipts, missingLeaf{a.next, &r.Leaf})
+		a.window.Add(r)
+	}
+	for _, c := range w.Claims {
+		r := &manifest.KeyedWrite{Key: c.Key, Request: c.Request, FirstSeq: a.next + c.FirstSeq, Count: c.Count, Time: now}
+		a.receipts = append(a.receipts, missingLeaf{r.FirstSeq, &r.Leaf})
 		a.window.Add(r)
 	}
 	var e Entry

@@ -41,8 +41,10 @@ written since. It changes nothing unless --append is given:
   unchanged  append only the writes whose key has no newer version
   none       append nothing, but record the decision
 
-Each appended version is followed by an entry that records its origin. No write
-is appended twice, so the command is safe to repeat. Access key changes are
+Each appended write is followed by entries that record its origin. A batch is
+appended atomically or not at all. No write is appended twice, so the command is
+safe to repeat, and a write that its client has retried is skipped. After several
+failovers, their tails are processed oldest first. Access key changes are
 reported but never appended. The command requires an access key with the admin
 role.`,
 		Example: `  scribe reconcile

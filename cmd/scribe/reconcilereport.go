@@ -122,11 +122,13 @@ func (r *reconcileCmd) printSummary(ctx context.Context, t *reconcile.Tail, coun
 	}{
 		{reconcile.Appended, "now"},
 		{reconcile.Reconciled, "by an earlier run"},
+		{reconcile.Retried, "not appended, because the client has repeated them"},
+		{reconcile.Superseded, "not appended, because a later write that replaced them was repeated"},
 		{reconcile.Void, "deletes of keys that are already deleted here"},
 		{reconcile.Missing, "not appended, with no newer version"},
-		{reconcile.Conflict, "not appended, with a newer version"},
+		{reconcile.Conflict, "not appended, with a newer version, or in or after a batch that has one"},
 		{reconcile.KeyChange, "KEY CHANGES, which are never appended"},
-		{reconcile.Reserved, "audit trail entries, which are never appended"},
+		{reconcile.Reserved, "audit trail and reconcile entries, which are never appended"},
 	} {
 		n := counts[line.state]
 		if n > 0 {

@@ -5,7 +5,9 @@ import "fmt"
 // IsWrite reports whether an encoded command is a client write. Client writes consume disk space,
 // whereas internal commands free it or need very little. An access key can therefore be revoked on
 // a full disk.
-func IsWrite(data []byte) bool { return len(data) > 0 && Kind(data[0]) == KindWrite }
+func IsWrite(data []byte) bool {
+	return len(data) > 0 && (Kind(data[0]) == KindWrite || Kind(data[0]) == KindReconciled)
+}
 
 // IsReserved reports whether an encoded command is a write under the reserved prefix.
 func IsReserved(data []byte) bool { return len(data) > 0 && Kind(data[0]) == KindReserved }
@@ -21,7 +23,7 @@ func NeedsLevel(data []byte) uint16 {
 		return 2
 	case KindSigned, KindSigners:
 		return 3
-	case KindTree:
+	case KindTree, KindReconciled:
 		return 5
 	}
 	return 0
@@ -48,7 +50,7 @@ func CheckForwarded(data []byte) error {
 	if err != nil {
 		return err
 	}
-	if c.Kind != KindWrite && c.Kind != KindReserved && c.Kind != KindSeal && c.Kind != KindMerge &&
+	if !IsWrite(data) && c.Kind != KindReserved && c.Kind != KindSeal && c.Kind != KindMerge &&
 		c.Kind != KindSigned && c.Kind != KindSigners && c.Kind != KindTree {
 		return fmt.Errorf("%w: kind %d cannot be forwarded", ErrMalformed, c.Kind)
 	}

@@ -27,6 +27,8 @@ const (
 	KindSigners Kind = 9
 	// KindTree records an in-memory tree of unsealed entries. It requires feature level 5.
 	KindTree Kind = 10
+	// KindReconciled is a write with claims. It requires feature level 5.
+	KindReconciled Kind = 11
 )
 
 // A Command is a decoded command. Kind determines which fields other than Time are set. Slices
@@ -34,8 +36,8 @@ const (
 type Command struct {
 	Kind     Kind
 	Time     int64           // microseconds since the epoch; 0 until the leader stamps it
-	Write    Write           // KindWrite, KindReserved
-	Lookups  Lookups         // KindWrite
+	Write    Write           // KindWrite, KindReserved, KindReconciled
+	Lookups  Lookups         // KindWrite, KindReconciled
 	First    uint64          // KindSeal: first seq of the memtable, or SealAny
 	Record   tlog.Descriptor // KindRecord
 	Check    RootCheck       // KindCheck

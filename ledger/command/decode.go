@@ -36,6 +36,9 @@ func (c *Command) Decode(data []byte) error {
 	*c = Command{Kind: Kind(d.U8()), Time: int64(d.BE64())}
 	c.Write.Ops = room
 	switch c.Kind {
+	case KindReconciled:
+		c.Write.Claims = decodeClaims(&d)
+		fallthrough
 	case KindWrite:
 		decodeWrite(&d, &c.Write)
 		c.Lookups = decodeLookups(&d, c.Write.Ops)
@@ -76,6 +79,11 @@ func (c *Command) Decode(data []byte) error {
 	}
 	if c.Kind == KindReserved {
 		if err := c.Reserved.validate(&c.Write); err != nil {
+			return fmt.Errorf("%w: %w", ErrMalformed, err)
+		}
+	}
+	if c.Kind == KindReconciled {
+		if err := c.Write.ValidateClaims(); err != nil {
 			return fmt.Errorf("%w: %w", ErrMalformed, err)
 		}
 	}

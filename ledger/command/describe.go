@@ -26,7 +26,7 @@ func Describe(data []byte) (Info, error) {
 	}
 	out := Info{Kind: fmt.Sprintf("kind %d", c.Kind), Time: c.Time}
 	switch c.Kind {
-	case KindWrite:
+	case KindWrite, KindReconciled:
 		out.Kind, out.Ops = "write", c.Write.Ops
 		out.Summary = describeWrite(&c.Write)
 		if len(c.Lookups.Newest) > 0 {
@@ -100,6 +100,9 @@ func describeWrite(w *Write) string {
 	text := strings.Join(parts, ", ")
 	if w.IdempotencyKey != "" {
 		text += fmt.Sprintf(", idempotency key %.64q", w.IdempotencyKey)
+	}
+	if len(w.Claims) > 0 {
+		text += fmt.Sprintf(", with %d idempotency keys of a former cluster", len(w.Claims))
 	}
 	return text
 }

@@ -30,6 +30,7 @@ import (
 //	                   · meta offset u64 · name length u16 · object name
 //	body of a reserved write:  prefix length u16 · prefix · key table revision u64
 //	                   · body of a write without lookups
+//	body of a reconciled write:  claims length u32 · claims · body of a write
 //
 // The timestamp is at a fixed offset, so the leader can stamp a command that another member
 // encoded.
@@ -49,6 +50,13 @@ func EncodeWithLookups(w *Write, found Lookups) ([]byte, error) {
 	}
 	b := make([]byte, HeaderBytes, HeaderBytes+size+found.maxBytes())
 	b[0] = byte(KindWrite)
+	if len(w.Claims) > 0 {
+		if err := w.ValidateClaims(); err != nil {
+			return nil, err
+		}
+		b[0] = byte(KindReconciled)
+		b = appendClaims(b, w.Claims)
+	}
 	return found.append(w.append(b)), nil
 }
 

@@ -34,6 +34,7 @@ type Write struct {
 	Principal      string
 	IdempotencyKey string      // optional; an OwnedKey for an authenticated client
 	RequestHash    merkle.Hash // identifies the request that used IdempotencyKey
+	Claims         []*Claim    // only for writes that scribe reconcile appends
 }
 
 // OwnedKey scopes an idempotency key to a principal, so that the keys of different principals never

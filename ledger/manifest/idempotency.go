@@ -3,6 +3,7 @@ package manifest
 import (
 	"encoding/binary"
 	"errors"
+	"sync"
 
 	"github.com/scribe-ledger/scribe/internal/base/wire"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -23,11 +24,12 @@ type KeyedWrite struct {
 	Leaf     merkle.Hash
 }
 
-// An IdempotencyWindow holds the most recent successful writes with idempotency keys. It is not
-// safe for concurrent use.
+// An IdempotencyWindow holds the most recent successful writes with idempotency keys. Its owner
+// calls all methods from one goroutine, except that any goroutine may call Since.
 type IdempotencyWindow struct {
 	size  int // capacity; the same on all replicas
 	byKey map[string]*KeyedWrite
+	mu    sync.Mutex    // held to change order, and by other goroutines to read it
 	order []*KeyedWrite // oldest first
 }
 
@@ -53,6 +55,8 @@ func (w *IdempotencyWindow) Match(key, sent string, request merkle.Hash) *KeyedW
 
 // Add adds a write, evicting the oldest if the window is full.
 func (w *IdempotencyWindow) Add(r *KeyedWrite) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	w.byKey[r.Key] = r
 	w.order = append(w.order, r)
 	if len(w.order) > w.size {
@@ -65,6 +69,24 @@ func (w *IdempotencyWindow) Add(r *KeyedWrite) {
 // Snapshot returns the current writes, oldest first.
 func (w *IdempotencyWindow) Snapshot() []*KeyedWrite {
 	return append([]*KeyedWrite(nil), w.order...)
+}
+
+// Since returns copies of the writes that start at or after seq, oldest first and without their
+// leaf hashes. The list is complete from the seq complete, which is greater than seq if the window
+// may have evicted such a write.
+func (w *IdempotencyWindow) Since(seq uint64) (writes []*KeyedWrite, complete uint64) {
+	w.mu.Lock()
+	order := w.Snapshot()
+	w.mu.Unlock()
+	if complete = seq; len(order) == w.size {
+		complete = max(seq, order[0].FirstSeq)
+	}
+	for _, r := range order {
+		if r.FirstSeq >= seq {
+			writes = append(writes, &KeyedWrite{Key: r.Key, Request: r.Request, FirstSeq: r.FirstSeq, Count: r.Count, Time: r.Time})
+		}
+	}
+	return writes, complete
 }
 
 // EncodeKeyedWrites encodes a snapshot, big-endian and oldest first. Each write is: key length u8 ·
@@ -112,4 +134,13 @@ func CountKeyedWrites(encoded []byte) (int, error) {
 		return 0, err
 	}
 	return len(m.order), nil
+}
+
+// ParseKeyedWrites decodes the output of EncodeKeyedWrites into a list.
+func ParseKeyedWrites(encoded []byte) ([]*KeyedWrite, error) {
+	w, err := DecodeKeyedWrites(encoded, IdempotencyWindowSize)
+	if err != nil {
+		return nil, err
+	}
+	return w.order, nil
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/ledger/command"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
 )
 
 // Choice selects which writes of a tail to append.
@@ -74,84 +76,57 @@ func (t *Tail) Append(ctx context.Context, choice Choice, visit func(*Row) error
 	if err := t.resumeLarge(ctx); err != nil {
 		return nil, err
 	}
-	if d.Counts, err = t.walkRows(visit, func(rows []*Row) error { return t.appendWindow(ctx, choice, rows) }); err != nil {
+	p, err := t.newPass(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if d.Counts, err = t.walkRows(visit, func(window []*write) error { return p.appendWindow(ctx, choice, window) }); err != nil {
 		return nil, err
 	}
 	d.Done = true
 	return d.Counts, t.storeJSON(ctx, t.names.choiceKey(), d, client.Condition{})
 }
 
-func (t *Tail) appendWindow(ctx context.Context, choice Choice, rows []*Row) error {
-	keys, err := t.refreshStates(ctx, rows)
+func (p *pass) appendWindow(ctx context.Context, choice Choice, window []*write) error {
+	keys, err := p.refreshStates(ctx, window)
 	for limit, replans := windowEntries, 0; err == nil; {
-		steps := planBatch(choice, rows, keys, limit)
+		steps := planBatch(choice, window, keys, limit)
 		if len(steps) == 0 {
 			return nil
 		}
-		err = t.writeBatch(ctx, steps)
+		err = p.writeBatch(ctx, steps)
 		if client.IsCode(err, client.CodeBatchTooLarge) {
 			if len(steps) > 1 {
 				limit, err = len(steps)/2, nil
 				continue
 			}
-			err = t.writeLarge(ctx, &steps[0])
+			err = p.writeLarge(ctx, &steps[0])
 		}
 		switch {
-		case client.IsCode(err, client.CodePreconditionFailed, client.CodeKeyNotFound) && replans < maxReplans:
+		case client.IsCode(err, client.CodePreconditionFailed, client.CodeKeyNotFound, client.CodeIdempotencyMismatch) && replans < maxReplans:
 			replans++
-			keys, err = t.refreshStates(ctx, rows)
+			keys, err = p.refreshStates(ctx, window)
 		case err != nil:
-			err = fmt.Errorf("append the tail starting at seq %d: %w", steps[0].row.Seq, err)
+			err = fmt.Errorf("append the tail starting at seq %d: %w", steps[0].seq(), err)
 		}
 	}
 	return err
 }
 
-// step appends one row.
-type step struct {
-	row       *Row
-	key       *keyState
-	version   client.BatchOp // unless the companion is void
-	companion companion
-}
-
-// planBatch returns the next batch, of at most limit rows. It performs no I/O.
-func planBatch(choice Choice, rows []*Row, keys map[string]*keyState, limit int) (steps []step) {
-	live := map[*keyState]bool{} // liveness after the steps so far
-	bytes := 0
-	for _, r := range rows {
-		if !choice.selects(r) {
-			continue
-		}
-		key := keys[r.Key()]
-		if _, known := live[key]; !known {
-			live[key] = key.live
-		}
-		// The ledger evaluates a delete against the state before the batch.
-		early := r.Op == client.OpDelete && live[key] && !key.live
-		if bytes += len(r.Value); early || len(steps) == limit || len(steps) > 0 && bytes > windowBytes {
-			break
-		}
-		s := step{row: r, key: key, version: client.BatchOp{Op: r.Op, Key: r.Key(), Value: r.Value, ContentType: r.ContentType},
-			companion: companion{Origin: r.Origin, Conflict: r.State == Conflict, Void: r.Op == client.OpDelete && !live[key]}}
-		if choice == Unchanged {
-			s.version.If = client.IfUnchangedSince(key.next)
-		}
-		steps, live[key] = append(steps, s), r.Op == client.OpPut
-	}
-	return steps
-}
-
-func (t *Tail) writeBatch(ctx context.Context, steps []step) error {
+// writeBatch appends the steps atomically. The versions of each write are consecutive, so that a
+// late retry of the write gets a valid receipt.
+func (p *pass) writeBatch(ctx context.Context, steps []step) error {
 	var ops []client.BatchOp
+	var claims []*command.Claim
 	for _, s := range steps {
-		if !s.companion.Void {
-			ops = append(ops, s.version)
+		claims = p.appendClaim(claims, &s, len(ops))
+		ops = append(ops, s.versions...)
+		for _, c := range s.companions {
+			ops = append(ops, putIfAbsent(p.names.companionKey(&c.Origin), c))
 		}
-		ops = append(ops, client.BatchOp{Op: client.OpPut, Key: t.names.companionKey(&s.row.Origin), Value: encode(s.companion),
-			ContentType: mediaJSON, If: client.IfAbsent()})
+		ops = append(ops, s.carried...)
 	}
-	receipt, err := t.client.Batch(ctx, ops, "")
+	receipt, err := p.send(ctx, ops, claims, "")
 	if err != nil {
 		return err
 	}
@@ -161,11 +136,30 @@ func (t *Tail) writeBatch(ctx context.Context, steps []step) error {
 	return nil
 }
 
-// markDone records that the step is among the ledger's first size entries.
-func (s *step) markDone(size uint64) {
-	if s.companion.Void {
-		s.row.State = Void
-		return
+// appendClaim appends the claim of a step, unless a different request has since used its key.
+func (p *pass) appendClaim(claims []*command.Claim, s *step, first int) []*command.Claim {
+	if c := s.claim(first); c != nil && p.retries.findUse(s.request) == nil {
+		return append(claims, c)
 	}
-	s.row.State, s.key.live, s.key.next = Appended, s.row.Op == client.OpPut, size
+	return claims
+}
+
+// send appends ops atomically, with the claims if the cluster accepts them.
+func (p *pass) send(ctx context.Context, ops []client.BatchOp, claims []*command.Claim, idempotencyKey string) (client.BatchReceipt, error) {
+	switch op := &ops[0]; {
+	case p.retries.canClaim:
+		receipt, err := p.client.Reconcile(ctx, ops, manifest.EncodeKeyedWrites(claims), idempotencyKey)
+		for _, c := range claims {
+			p.retries.claimed[c.Key] = err == nil
+		}
+		return receipt, err
+	case len(ops) == 1 && op.Op == client.OpPut: // a value may be larger than a batch
+		receipt, err := p.client.Put(ctx, op.Key, op.Value, client.PutOptions{ContentType: op.ContentType, If: op.If, IdempotencyKey: idempotencyKey})
+		return client.BatchReceipt{FirstSeq: receipt.Seq, Count: 1}, err
+	}
+	return p.client.Batch(ctx, ops, idempotencyKey)
+}
+
+func putIfAbsent(key string, c companion) client.BatchOp {
+	return client.BatchOp{Op: client.OpPut, Key: key, Value: encode(c), ContentType: mediaJSON, If: client.IfAbsent()}
 }

@@ -3,11 +3,14 @@ package reconcile
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"iter"
+	"slices"
 	"strings"
 	"sync"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/ledger/command"
 )
 
 // lookupConcurrency is the number of concurrent key lookups.
@@ -19,13 +22,16 @@ type State string
 // The states.
 const (
 	Missing    State = "missing"    // not in the ledger, and its key has not been written since
-	Conflict   State = "conflict"   // not in the ledger, which has a newer version of its key
+	Conflict   State = "conflict"   // not in the ledger, which has a newer version of a key of its batch
 	Appended   State = "appended"   // appended by this run
 	Reconciled State = "reconciled" // appended by an earlier run
+	Retried    State = "retried"    // its client repeated it after the failover; never appended
+	// a later write of the tail has replaced it, and that write was retried; never appended
+	Superseded State = "superseded"
 	// a delete of a key that is not live; this run appended only its companion
 	Void      State = "void"
 	KeyChange State = "key_change" // an access key or signing key change; never appended
-	Reserved  State = "reserved"   // any other entry under the reserved prefix; never appended
+	Reserved  State = "reserved"   // any other entry under the reserved prefix or Prefix; never appended
 )
 
 // Row is an entry of the tail and its state relative to the ledger.
@@ -33,7 +39,7 @@ type Row struct {
 	Origin
 	Value []byte `json:"-"`
 	State State  `json:"state"`
-	// for a conflict, the key's newest version, without its value
+	// the key's newest version, without its value, if a client wrote it after the histories diverged
 	Since *client.Entry `json:"since,omitempty"`
 }
 
@@ -42,68 +48,124 @@ func (r *Row) isPending() bool { return r.State == Missing || r.State == Conflic
 // Counts holds the number of rows in each state.
 type Counts map[State]uint64
 
-// keyState is the state of a key in the ledger.
-type keyState struct {
-	live  bool
-	next  uint64        // all versions have a lower seq
-	since *client.Entry // the newest version, if a client wrote the key after the histories diverged
+// A pass is one run over a tail.
+type pass struct {
+	*Tail
+	planner *planner
+	retries *retryFinder
+}
+
+func (t *Tail) newPass(ctx context.Context) (p *pass, err error) {
+	p = &pass{Tail: t, planner: newPlanner()}
+	p.retries, err = t.newRetryFinder(ctx, p.planner)
+	return p, err
 }
 
 // Show visits every row without modifying the ledger.
 func (t *Tail) Show(ctx context.Context, visit func(*Row) error) (Counts, error) {
-	return t.walkRows(visit, func(rows []*Row) error {
-		_, err := t.refreshStates(ctx, rows)
+	p, err := t.newPass(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return t.walkRows(visit, func(window []*write) error {
+		_, err := p.refreshStates(ctx, window)
 		return err
 	})
 }
 
 // walkRows calls work to determine the states of each window's rows, then visits and counts them.
-func (t *Tail) walkRows(visit func(*Row) error, work func([]*Row) error) (Counts, error) {
+func (t *Tail) walkRows(visit func(*Row) error, work func([]*write) error) (Counts, error) {
 	counts := Counts{}
-	return counts, t.forEachWindow(func(rows []*Row) error {
-		err := work(rows)
-		for i := 0; err == nil && i < len(rows); i++ {
-			counts[rows[i].State]++
-			err = visit(rows[i])
+	return counts, t.forEachWindow(func(window []*write) error {
+		if err := work(window); err != nil {
+			return err
 		}
-		return err
+		for _, w := range window {
+			for _, r := range w.rows {
+				counts[r.State]++
+				if err := visit(r); err != nil {
+					return err
+				}
+			}
+		}
+		return nil
 	})
 }
 
-// refreshStates updates the states of the pending rows and returns the states of their keys.
-func (t *Tail) refreshStates(ctx context.Context, rows []*Row) (map[string]*keyState, error) {
-	done := map[string]bool{}
-	span := client.RangeOptions{Start: t.names.seqKey(rows[0].Seq), End: t.names.seqKey(rows[len(rows)-1].Seq + 1), KeysOnly: true}
-	for e, err := range t.client.Range(ctx, span) {
-		if err != nil {
-			return nil, err
-		}
-		done[e.Key] = true
+// refreshStates updates the states of the pending writes and returns the states of their keys.
+func (p *pass) refreshStates(ctx context.Context, window []*write) (map[string]*keyState, error) {
+	if err := p.retries.refresh(ctx); err != nil {
+		return nil, err
 	}
-	keys, errs, turns := map[string]*keyState{}, make([]error, len(rows)), make(chan struct{}, lookupConcurrency)
-	var asked sync.WaitGroup
-	for i, r := range rows {
-		if r.isPending() && done[t.names.companionKey(&r.Origin)] {
-			r.State, r.Since = Reconciled, nil
+	if err := p.markReconciled(ctx, window); err != nil {
+		return nil, err
+	}
+	window = slices.DeleteFunc(slices.Clone(window), func(w *write) bool { return !w.isPending() })
+	keys, names := map[string]*keyState{}, []string{}
+	for _, w := range window {
+		for _, r := range w.rows {
+			if keys[r.Key()] == nil {
+				keys[r.Key()], names = new(keyState), append(names, r.Key())
+			}
 		}
-		if !r.isPending() || keys[r.Key()] != nil {
-			continue
+	}
+	if err := forEachConcurrently(len(names), func(i int) (err error) {
+		*keys[names[i]], err = p.lookUp(ctx, names[i])
+		return err
+	}); err != nil {
+		return nil, err
+	}
+	for _, w := range window {
+		w.setState(p.planner.classify(w, keys))
+		for _, r := range w.rows {
+			r.Since = keys[r.Key()].since
 		}
-		state := new(keyState)
-		keys[r.Key()] = state
+	}
+	return keys, nil
+}
+
+// markReconciled finds the writes that have a companion.
+func (t *Tail) markReconciled(ctx context.Context, window []*write) error {
+	done := map[string]bool{}
+	for _, n := range t.keyspaces {
+		span := client.RangeOptions{Start: n.seqKey(window[0].seq()), End: n.seqKey(window[len(window)-1].seq() + 1), KeysOnly: true}
+		for e, err := range t.client.Range(ctx, span) {
+			if err != nil {
+				return err
+			}
+			done[string(t.names)+strings.TrimPrefix(e.Key, string(n))] = true
+		}
+	}
+	for _, w := range window {
+		isDone := done[t.names.companionKey(&w.rows[0].Origin)]
+		if w.isPending() && !isDone && len(w.carried) > 0 {
+			got, err := loadJSON(ctx, t.client, w.carried[0].Key, new(companion))
+			if isDone = got != nil; err != nil {
+				return err
+			}
+		}
+		if w.isPending() && isDone {
+			for _, r := range w.rows {
+				r.State, r.Since = Reconciled, nil
+			}
+		}
+	}
+	return nil
+}
+
+// forEachConcurrently calls do with each index below n, and returns the first error.
+func forEachConcurrently(n int, do func(i int) error) error {
+	errs, turns := make([]error, n), make(chan struct{}, lookupConcurrency)
+	var running sync.WaitGroup
+	for i := range n {
 		turns <- struct{}{}
-		asked.Go(func() {
-			*state, errs[i] = t.lookUp(ctx, r.Key())
+		running.Go(func() {
+			errs[i] = do(i)
 			<-turns
 		})
 	}
-	asked.Wait()
-	for _, r := range rows {
-		if r.isPending() && keys[r.Key()].since != nil {
-			r.State, r.Since = Conflict, keys[r.Key()].since
-		}
-	}
-	return keys, cmp.Or(errs...)
+	running.Wait()
+	return cmp.Or(errs...)
 }
 
 func (t *Tail) lookUp(ctx context.Context, key string) (keyState, error) {
@@ -124,21 +186,38 @@ func (t *Tail) lookUp(ctx context.Context, key string) (keyState, error) {
 
 // companionOf returns the companion of an appended version, or nil if a client wrote the version.
 func (t *Tail) companionOf(ctx context.Context, version *client.Entry) (*companion, error) {
-	behind, err := firstEntry(t.client.Entries(ctx, client.EntriesOptions{From: version.Seq + 1, Limit: 1, KeysOnly: true}))
-	if err != nil {
-		return nil, err
+	c := new(companion)
+	if got, err := loadJSON(ctx, t.client, t.names.versionKey(version.Seq), c); got != nil || err != nil {
+		return c, err
 	}
-	if behind != nil && strings.HasPrefix(behind.Key, t.names.companionPrefix()) {
-		c := new(companion)
-		if got, err := loadJSON(ctx, t.client, behind.Key, c); err != nil || got != nil && !c.Void && c.Version == nil && c.Key() == version.Key {
-			return c, err
+	// The companions of a write follow its last version, in the same batch. Most writes have one.
+	for _, limit := range []uint64{1, command.MaxBatchOps} {
+		for e, err := range t.client.Entries(ctx, client.EntriesOptions{From: version.Seq + 1, Limit: limit, KeysOnly: true}) {
+			if err != nil || !e.Time.Equal(version.Time) {
+				return nil, err
+			}
+			if strings.HasPrefix(e.Key, t.names.companionPrefix()) {
+				return t.findCompanion(ctx, e.Seq, version.Key)
+			}
 		}
 	}
-	c := new(companion)
-	if got, err := loadJSON(ctx, t.client, t.names.versionKey(version.Seq), c); got == nil {
-		return nil, err
+	return nil, nil
+}
+
+// findCompanion returns the companion for key among the consecutive companions that start at seq,
+// or nil.
+func (t *Tail) findCompanion(ctx context.Context, seq uint64, key string) (*companion, error) {
+	for _, limit := range []uint64{1, command.MaxBatchOps} {
+		for e, err := range t.client.Entries(ctx, client.EntriesOptions{From: seq, Limit: limit}) {
+			if err != nil || !strings.HasPrefix(e.Key, t.names.companionPrefix()) {
+				return nil, err
+			}
+			if c := new(companion); json.Unmarshal(e.Value, c) == nil && !c.Void && c.Version == nil && c.Key() == key {
+				return c, nil
+			}
+		}
 	}
-	return c, nil
+	return nil, nil
 }
 
 // firstEntry returns the first entry of list, or nil if the list is empty or the key was never

@@ -3,17 +3,21 @@
 // state there, under Prefix (see docs/reference/format/tail.md).
 //
 // [Open] copies and verifies the tail, then compares leaf hashes to find where the histories
-// diverge. [Tail.Show] and [Tail.Append] process the rest in windows: they read the entries and
-// look up their keys, and Append then plans a batch and writes it.
+// diverge. [Tail.Show] and [Tail.Append] group the remaining entries into writes (writes.go), find
+// those that clients have repeated (retries.go), and process them in windows. For each window they
+// look up the keys, and the planner (plan.go) decides what is appended, skipped or reported.
 //
 // # Invariants
 //
 //   - Each appended version has a companion entry that records its origin, and is written only if
 //     that companion does not exist. A run can therefore be interrupted, repeated or run
-//     concurrently with another. A value too large for a batch gets the same guarantee in several
-//     steps (large.go).
+//     concurrently with another. A write too large to share a batch with its companions gets the
+//     same guarantee in several steps (large.go).
+//   - The versions of a write are appended in one batch, or not at all.
+//   - A write is appended together with its idempotency key, and only if the key is unused. It
+//     therefore takes effect once, whether its client retries before, during or after the run.
 //   - With Unchanged, each version is written on the condition that its key has not changed since
 //     it was looked up.
 //   - The versions of a key are appended in order. The ledger's own entries are never appended.
-//   - Only one window is in memory at a time, regardless of the sizes of the tail and the ledger.
+//   - Only one window of values is in memory at a time.
 package reconcile

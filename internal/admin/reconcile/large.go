@@ -3,77 +3,147 @@ package reconcile
 import (
 	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/merkle"
-	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// writeLarge appends a value that is too large for a batch in three writes: an intent, the version
-// and its companion. If a run stops between the last two writes, resumeLarge completes the
-// sequence. A request still in flight from the stopped run, or from a concurrent run, uses the same
-// idempotency key.
-func (t *Tail) writeLarge(ctx context.Context, s *step) error {
-	v := &s.version
-	if v.Op != client.OpPut {
-		return errors.New("the ledger's batch limits are too low for a delete and its companion; raise " +
-			"limits.max_batch_ops or limits.max_batch_bytes")
-	}
-	if err := t.storeJSON(ctx, t.names.intentKey(), s.companion, client.Condition{}); err != nil {
-		return err
-	}
-	once := fmt.Sprintf("%x", sha256.Sum256([]byte(t.names.companionKey(&s.row.Origin))))
-	receipt, err := t.client.Put(ctx, v.Key, v.Value, client.PutOptions{ContentType: v.ContentType, If: v.If, IdempotencyKey: once})
-	if err == nil {
-		err = t.writeCompanion(ctx, s.companion, receipt.Seq)
-	}
-	if err == nil {
-		s.markDone(receipt.Seq + 1)
-	}
-	return err
+// An intent announces a write whose companions do not fit in its batch.
+type intent struct {
+	companion          // of the write's first row
+	Voids     []uint64 `json:"voids,omitempty"` // the seqs of the rows that append no version
 }
 
-// writeCompanion writes the companion of a version that was appended on its own. It writes the
-// companion twice: first under the version's seq, and then under the origin's seq.
-func (t *Tail) writeCompanion(ctx context.Context, c companion, seq uint64) error {
-	c.Version = &seq
-	for _, key := range []string{t.names.versionKey(seq), t.names.companionKey(&c.Origin)} {
-		if err := t.storeJSON(ctx, key, c, client.IfAbsent()); err != nil && !client.IsCode(err, client.CodePreconditionFailed) {
+// writeLarge appends a write that is too large to share a batch with its companions, in three
+// stages: an intent, all versions atomically, and the companions. If a run stops after the versions,
+// resumeLarge completes the sequence. A request still in flight from the stopped run, or from a
+// concurrent run, uses the same idempotency key.
+func (p *pass) writeLarge(ctx context.Context, s *step) error {
+	var receipt client.BatchReceipt
+	if len(s.versions) > 0 {
+		in := intent{companion: s.companions[0]}
+		for _, c := range s.companions {
+			if c.Void {
+				in.Voids = append(in.Voids, c.Seq)
+			}
+		}
+		err := p.storeJSON(ctx, p.names.intentKey(), in, client.Condition{})
+		if err != nil {
 			return err
+		}
+		once := fmt.Sprintf("%x", sha256.Sum256([]byte(p.names.companionKey(&in.Origin))))
+		if receipt, err = p.send(ctx, s.versions, p.appendClaim(nil, s, 0), once); client.IsCode(err, client.CodeBatchTooLarge) {
+			return fmt.Errorf("a batch of %d operations cannot be appended atomically: %w; raise limits.max_batch_ops or limits.max_batch_bytes",
+				len(s.versions), err)
+		} else if err != nil {
+			return err
+		}
+	}
+	if err := p.writeCompanions(ctx, s.companions, s.carried, receipt.FirstSeq); err != nil {
+		return err
+	}
+	s.markDone(receipt.FirstSeq + receipt.Count)
+	return nil
+}
+
+// writeCompanions writes the companions of a write whose versions were appended on their own,
+// starting at seq. It writes each companion under its version's seq, and then under the origin's
+// seq. The first row's companion marks the write as done, so it comes last.
+func (t *Tail) writeCompanions(ctx context.Context, companions []companion, carried []client.BatchOp, seq uint64) error {
+	var byVersion, byOrigin []client.BatchOp
+	for _, c := range companions {
+		if !c.Void {
+			c.Version = new(seq)
+			byVersion, seq = append(byVersion, putIfAbsent(t.names.versionKey(seq), c)), seq+1
+		}
+		byOrigin = append(byOrigin, putIfAbsent(t.names.companionKey(&c.Origin), c))
+	}
+	for _, ops := range [][]client.BatchOp{byVersion, byOrigin[1:], carried, byOrigin[:1]} {
+		for chunk := range slices.Chunk(ops, windowEntries) {
+			if err := t.putMissing(ctx, chunk); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
 }
 
-// resumeLarge writes the companion for the last intent if the ledger has its version but not its
-// companion.
-func (t *Tail) resumeLarge(ctx context.Context) error {
-	var c companion
-	intent, err := loadJSON(ctx, t.client, t.names.intentKey(), &c)
-	if intent == nil {
-		return err
-	}
-	if done, err := loadJSON(ctx, t.client, t.names.companionKey(&c.Origin), new(companion)); done != nil || err != nil {
-		return err
-	}
-	hash, err := merkle.ParseHash(c.ValueHash)
-	if err != nil {
-		return fmt.Errorf("%s: %w", t.names.intentKey(), err)
-	}
-	for v, err := range t.client.History(ctx, c.Key(), client.HistoryOptions{}) {
-		if client.IsCode(err, client.CodeKeyNotFound) {
+// putMissing appends those of the puts whose conditions hold.
+func (t *Tail) putMissing(ctx context.Context, ops []client.BatchOp) error {
+	if op := ops[0]; len(ops) == 1 {
+		_, err := t.client.Put(ctx, op.Key, op.Value, client.PutOptions{ContentType: op.ContentType, If: op.If})
+		if client.IsCode(err, client.CodePreconditionFailed) {
 			return nil
 		}
-		if err != nil || v.Seq < intent.Seq {
-			return err
+		return err
+	}
+	_, err := t.client.Batch(ctx, ops, "")
+	if !client.IsCode(err, client.CodePreconditionFailed, client.CodeBatchTooLarge) {
+		return err
+	}
+	if err := t.putMissing(ctx, ops[:len(ops)/2]); err != nil {
+		return err
+	}
+	return t.putMissing(ctx, ops[len(ops)/2:])
+}
+
+// resumeLarge writes the companions for the last intent if the ledger has its versions but not all
+// of its companions.
+func (t *Tail) resumeLarge(ctx context.Context) error {
+	var in intent
+	stored, err := loadJSON(ctx, t.client, t.names.intentKey(), &in)
+	if stored == nil {
+		return err
+	}
+	if done, err := loadJSON(ctx, t.client, t.names.companionKey(&in.Origin), new(companion)); done != nil || err != nil {
+		return err
+	}
+	companions, carried := []companion{in.companion}, []client.BatchOp(nil)
+	if err := t.forEachWindow(func(window []*write) error {
+		if at := slices.IndexFunc(window, func(w *write) bool { return w.rows[0].LeafHash == in.LeafHash }); at >= 0 {
+			carried = window[at].carried
+			for _, r := range window[at].rows[1:] {
+				companions = append(companions, companion{Origin: r.Origin, Conflict: in.Conflict, Void: slices.Contains(in.Voids, r.Seq)})
+			}
 		}
-		intended := tlog.Record{Op: tlog.OpPut, Seq: v.Seq, Time: v.Time.UnixMicro(), Key: []byte(v.Key), ContentType: c.ContentType,
-			Principal: v.Principal, ValueSize: c.Size, ValueHash: hash}
-		if intended.Check() == nil && intended.LeafHash() == v.LeafHash {
-			return t.writeCompanion(ctx, c, v.Seq)
+		return nil
+	}); err != nil {
+		return err
+	}
+	seq, found, err := t.findVersions(ctx, slices.DeleteFunc(slices.Clone(companions), func(c companion) bool { return c.Void }), stored.Seq)
+	if !found {
+		return err
+	}
+	return t.writeCompanions(ctx, companions, carried, seq)
+}
+
+// findVersions returns the first seq of consecutive entries, after the seq after, that have the
+// contents of the companions' origins.
+func (t *Tail) findVersions(ctx context.Context, companions []companion, after uint64) (seq uint64, found bool, err error) {
+	if len(companions) == 0 {
+		return 0, false, nil
+	}
+	for v, err := range t.client.History(ctx, companions[0].Key(), client.HistoryOptions{}) {
+		if client.IsCode(err, client.CodeKeyNotFound) {
+			break
+		}
+		if err != nil || v.Seq < after {
+			return 0, false, err
+		}
+		matched := 0
+		for e, err := range t.client.Entries(ctx, client.EntriesOptions{From: v.Seq, Limit: uint64(len(companions)), KeysOnly: true}) {
+			if err != nil {
+				return 0, false, err
+			}
+			if !companions[matched].hasContentOf(e) {
+				break
+			}
+			matched++
+		}
+		if matched == len(companions) {
+			return v.Seq, true, nil
 		}
 	}
-	return nil
+	return 0, false, nil
 }

@@ -17,7 +17,9 @@ import (
 	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -25,7 +27,7 @@ import (
 )
 
 // Histories are written as words: "k=v" is a put, "k" a delete. A value that begins with L is too
-// large for a batch.
+// large for a batch. Commas join the operations of a batch, and "#key" is an idempotency key.
 const largePadding = 9000
 
 func valueOf(short string) []byte {
@@ -38,6 +40,7 @@ func valueOf(short string) []byte {
 // fork is a running ledger, and the tail of another history of it.
 type fork struct {
 	*testing.T
+	node   *node.Node
 	user   *client.Client
 	tail   *Tail
 	before func() error // called before each write by tail
@@ -66,6 +69,7 @@ func newFork(t *testing.T, common, lost, since string) *fork {
 	f.must(err)
 	t.Cleanup(func() { n.Close() })
 	<-n.Ready()
+	f.node = n
 	f.must(n.ConfirmUpgrade(t.Context()))
 	backend := struct {
 		httpapi.Reader
@@ -111,9 +115,19 @@ func (f *fork) tailOf(lost string) recovery.FoundTail {
 		f.must(err)
 		add(e.Key, e.Value, e.Op == client.OpPut, e.Time.UnixMicro())
 	}
-	for word := range strings.FieldsSeq(lost) {
-		key, value, put := strings.Cut(word, "=")
-		add(key, valueOf(value), put, 1)
+	var keyed []*manifest.KeyedWrite
+	for i, word := range strings.Fields(lost) {
+		ops, key, _ := strings.Cut(word, "#")
+		if key != "" {
+			keyed = append(keyed, &manifest.KeyedWrite{Key: key, Request: requestHash(f.T, word), FirstSeq: tree.Size(),
+				Count: uint64(len(opsOf(ops)))})
+		}
+		for _, op := range opsOf(ops) {
+			add(op.Key, op.Value, op.Op == client.OpPut, int64(i+1))
+		}
+	}
+	if !strings.Contains(f.Name(), "forgotten") {
+		h.Keyed = recovery.NewKeyedSection(keyed, 0)
 	}
 	h.Size, h.Root = tree.Size(), tree.Root().String()
 	f.must(recovery.WriteTailHeader(&file, h))
@@ -122,16 +136,43 @@ func (f *fork) tailOf(lost string) recovery.FoundTail {
 	}}
 }
 
-func (f *fork) write(words string) {
-	for word := range strings.FieldsSeq(words) {
-		var err error
-		if key, value, put := strings.Cut(word, "="); put {
-			_, err = f.user.Put(f.Context(), key, valueOf(value), client.PutOptions{ContentType: "text/x"})
+func opsOf(word string) (ops []client.BatchOp) {
+	for op := range strings.SplitSeq(word, ",") {
+		if key, value, put := strings.Cut(op, "="); put {
+			ops = append(ops, client.BatchOp{Op: client.OpPut, Key: key, Value: valueOf(value), ContentType: "text/x"})
 		} else {
-			_, err = f.user.Delete(f.Context(), key, client.DeleteOptions{})
+			ops = append(ops, client.BatchOp{Op: client.OpDelete, Key: key})
 		}
-		f.must(err)
 	}
+	return ops
+}
+
+// requestHash returns the hash that a server computes for the request of a word.
+func requestHash(t *testing.T, word string) merkle.Hash {
+	f := newFork(t, word, "", "")
+	writes, _ := f.node.Ledger().Idempotency().Since(0)
+	return writes[0].Request
+}
+
+// write sends the words, and returns the first seq in the last receipt.
+func (f *fork) write(words string) (seq uint64) {
+	for word := range strings.FieldsSeq(words) {
+		word, key, _ := strings.Cut(word, "#")
+		switch ops := opsOf(word); {
+		case len(ops) > 1:
+			receipt, err := f.user.Batch(f.Context(), ops, key)
+			f.must(err)
+			seq = receipt.FirstSeq
+		case ops[0].Op == client.OpPut:
+			receipt, err := f.user.Put(f.Context(), ops[0].Key, ops[0].Value, client.PutOptions{ContentType: "text/x", IdempotencyKey: key})
+			f.must(err)
+			seq = receipt.Seq
+		default:
+			_, err := f.user.Delete(f.Context(), ops[0].Key, client.DeleteOptions{IdempotencyKey: key})
+			f.must(err)
+		}
+	}
+	return seq
 }
 
 func (f *fork) append(choice Choice) error {

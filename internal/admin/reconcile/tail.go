@@ -13,13 +13,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/ledger/command"
-	"github.com/scribe-ledger/scribe/tlog"
-)
-
-// A window ends with the entry that reaches either limit.
-const (
-	windowEntries = 256
-	windowBytes   = 4 << 20
 )
 
 // Tail is a verified tail paired with the surviving ledger. It is not safe for concurrent use.
@@ -28,10 +21,11 @@ type Tail struct {
 	// Common is the length of the common prefix of the two histories.
 	Common uint64
 
-	client   *client.Client
-	names    keyspace
-	reserved string // reserved prefix of the surviving ledger
-	file     *os.File
+	client    *client.Client
+	names     keyspace
+	keyspaces []keyspace // names, and those of the other former clusters
+	reserved  string     // reserved prefix of the surviving ledger
+	file      *os.File
 }
 
 // Open copies a tail to a temporary file and verifies it. reserved is the ledger's reserved prefix.
@@ -52,6 +46,9 @@ func Open(ctx context.Context, c *client.Client, found recovery.FoundTail, reser
 	}
 	if err == nil {
 		err = t.findCommon(ctx)
+	}
+	if err == nil {
+		err = t.findKeyspaces(ctx)
 	}
 	if err != nil {
 		t.Close()
@@ -89,34 +86,27 @@ func (t *Tail) findCommon(ctx context.Context) error {
 	return nil
 }
 
-// forEachWindow visits the entries after the common prefix in windows, skipping segment entries.
-func (t *Tail) forEachWindow(visit func([]*Row) error) error {
-	r, err := t.newReader()
-	if err != nil {
-		return err
-	}
-	var rows []*Row
-	for size := 0; ; {
-		e, err := r.Next()
-		switch {
-		case errors.Is(err, io.EOF) && len(rows) == 0:
-			return nil
-		case errors.Is(err, io.EOF):
-			return visit(rows)
-		case err != nil:
+// findKeyspaces lists the former clusters that have entries in the ledger. The tails of two
+// failovers can share entries, so a companion under any of them counts.
+func (t *Tail) findKeyspaces(ctx context.Context) error {
+	t.keyspaces = []keyspace{t.names}
+	for start := Prefix; ; {
+		e, err := firstEntry(t.client.Range(ctx, client.RangeOptions{Start: start, End: afterPrefix(Prefix), Limit: 1, KeysOnly: true}))
+		if e == nil {
 			return err
-		case e.Seq < t.Common || e.Op == tlog.OpSegment:
+		}
+		cluster, _, ok := strings.Cut(strings.TrimPrefix(e.Key, Prefix), "/")
+		if start = e.Key + "\x00"; !ok {
 			continue
 		}
-		rows = append(rows, &Row{Origin: originOf(t.TailHeader, e), Value: e.Value, State: t.initialState(e)})
-		if size += len(e.Value); size >= windowBytes || len(rows) == windowEntries {
-			if err := visit(rows); err != nil {
-				return err
-			}
-			rows, size = nil, 0
+		if start = afterPrefix(string(keyspaceOf(cluster))); keyspaceOf(cluster) != t.names {
+			t.keyspaces = append(t.keyspaces, keyspaceOf(cluster))
 		}
 	}
 }
+
+// afterPrefix returns the first key after all keys with a prefix that ends in a slash.
+func afterPrefix(prefix string) string { return strings.TrimSuffix(prefix, "/") + "0" }
 
 // initialState returns the state of a tail entry before any lookup. The ledger's own entries have
 // their own states. Client entries start as Missing.
@@ -125,7 +115,7 @@ func (t *Tail) initialState(e *recovery.TailEntry) State {
 	switch {
 	case below(t.Reserved) && access.IsKeyEntry(t.Reserved, e.Key), t.changesSigners(e):
 		return KeyChange
-	case below(t.Reserved), below(t.reserved):
+	case below(t.Reserved), below(t.reserved), below(Prefix):
 		return Reserved
 	}
 	return Missing

@@ -14,6 +14,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -44,6 +45,9 @@ func (h history) buildHeader(from uint64) (*TailHeader, error) {
 	}
 	if from == h.Entries {
 		return out, nil
+	}
+	if h.Members.Level >= command.LevelClaims {
+		out.Keyed = NewKeyedSection(l.Idempotency().Since(from))
 	}
 	// The proof of a tree's last leaf is the frontier before that leaf, in reverse order.
 	proof, err := l.Inclusion(from, from+1)

@@ -8,6 +8,7 @@ import (
 	"io"
 
 	"github.com/scribe-ledger/scribe/ledger/command"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -33,6 +34,8 @@ func WriteTailEntry(w io.Writer, e *TailEntry) error {
 // TailReader reads the entries of a tail in order.
 type TailReader struct {
 	*TailHeader
+	KeyedWrites []*manifest.KeyedWrite // the list that TailHeader.Keyed describes
+
 	in   *bufio.Reader
 	tree *tlog.Frontier // covers all entries before the next; nil for an empty tail
 }
@@ -41,6 +44,9 @@ type TailReader struct {
 func NewTailReader(in io.Reader) (_ *TailReader, err error) {
 	r := &TailReader{in: bufio.NewReaderSize(in, 64<<10)}
 	if r.TailHeader, err = ReadTailHeader(r.in); err != nil {
+		return nil, err
+	}
+	if r.KeyedWrites, err = r.Keyed.read(r.in); err != nil {
 		return nil, err
 	}
 	if r.From == r.Size {

@@ -9,12 +9,14 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
 const (
 	magic          = "SCRBTAIL"
-	version        = 1
+	plainVersion   = 1
+	keyedVersion   = 2 // has a KeyedSection
 	maxHeaderBytes = 1 << 20
 )
 
@@ -48,6 +50,42 @@ type TailHeader struct {
 	// Committed is the number of entries that the member knew to be committed. Later ones may or
 	// may not have been acknowledged.
 	Committed uint64 `json:"committed"`
+	// Keyed is nil if the tail does not say which writes had an idempotency key.
+	Keyed *KeyedSection `json:"keyed,omitempty"`
+}
+
+// A KeyedSection describes the list of writes with an idempotency key that follows the header.
+type KeyedSection struct {
+	From   uint64 `json:"from"` // the seq from which the list is complete
+	Bytes  uint64 `json:"bytes"`
+	SHA256 string `json:"sha256"`
+
+	encoded []byte // set only for writing
+}
+
+// maxKeyedBytes fits a full idempotency window.
+const maxKeyedBytes = 64 << 20
+
+// NewKeyedSection returns the section for a list that is complete from the given seq.
+func NewKeyedSection(writes []*manifest.KeyedWrite, complete uint64) *KeyedSection {
+	b := manifest.EncodeKeyedWrites(writes)
+	return &KeyedSection{From: complete, Bytes: uint64(len(b)), SHA256: fmt.Sprintf("%x", sha256.Sum256(b)), encoded: b}
+}
+
+// read reads the list that s describes. s may be nil.
+func (s *KeyedSection) read(r io.Reader) ([]*manifest.KeyedWrite, error) {
+	if s == nil {
+		return nil, nil
+	}
+	b, err := io.ReadAll(io.LimitReader(r, int64(min(s.Bytes, maxKeyedBytes))))
+	if err != nil {
+		return nil, err
+	}
+	writes, err := manifest.ParseKeyedWrites(b)
+	if err != nil || fmt.Sprintf("%x", sha256.Sum256(b)) != s.SHA256 {
+		return nil, corruptError("the list of idempotency keys fails its checksum or is malformed")
+	}
+	return writes, nil
 }
 
 // Membership returns the member's last configuration, which ReadTailHeader has validated.
@@ -62,10 +100,14 @@ func WriteTailHeader(w io.Writer, h *TailHeader) error {
 	if err != nil {
 		return err
 	}
+	version, keyed := byte(plainVersion), []byte(nil)
+	if h.Keyed != nil {
+		version, keyed = keyedVersion, h.Keyed.encoded
+	}
 	b := binary.BigEndian.AppendUint32(append([]byte(magic), version), uint32(len(text)))
 	b = append(b, text...)
 	sum := sha256.Sum256(b)
-	_, err = w.Write(append(b, sum[:]...))
+	_, err = w.Write(append(append(b, sum[:]...), keyed...))
 	return err
 }
 
@@ -79,8 +121,8 @@ func ReadTailHeader(r io.Reader) (*TailHeader, error) {
 	switch {
 	case !bytes.HasPrefix(fixed, []byte(magic)):
 		return nil, corruptError("the tail does not begin with %s", magic)
-	case fixed[len(magic)] != version:
-		return nil, fmt.Errorf("the tail has version %d, but this binary reads %d; use the binary that wrote it", fixed[len(magic)], version)
+	case fixed[len(magic)] != plainVersion && fixed[len(magic)] != keyedVersion:
+		return nil, fmt.Errorf("the tail has version %d, but this binary reads up to %d; use the binary that wrote it", fixed[len(magic)], keyedVersion)
 	case length > maxHeaderBytes:
 		return nil, corruptError("invalid header length of %d bytes", length)
 	}

@@ -85,6 +85,8 @@ POST   /cluster/promote              401  401      403    403      403    403   
 POST   /cluster/demote               401  401      403    403      403    403      403     403       404      404 {"node_id":9}
 GET    /v1/admin/failback            401  401      403    403      403    403      403     403       403      200
 POST   /v1/admin/failback            401  401      403    403      403    403      403     403       403      400
+GET    /v1/admin/reconcile           401  401      403    403      403    403      403     403       403      200
+POST   /v1/admin/reconcile           401  401      403    403      403    403      403     403       403      400
 POST   /cluster/transfer             401  401      403    403      403    403      403     403       404      404 {"node_id":9}
 POST   /cluster/upgrade/confirm      401  401      403    403      403    403      403     403       200      200
 POST   /cluster/failover             401  401      403    403      403    403      403     403       403      409

@@ -43,7 +43,7 @@ var stateRoutes = []struct {
 		POST /cluster/upgrade/confirm`},
 	{needsCurrentKeys, "operator admin", "POST /cluster/join"},
 	{needsCurrentKeys, "admin", `POST /v1/admin/backup, GET /v1/admin/keys, POST /v1/admin/keys, DELETE /v1/admin/keys/{name},
-		POST /v1/admin/keys/{name}/rotate, POST /v1/admin/signing/rotate`},
+		POST /v1/admin/keys/{name}/rotate, POST /v1/admin/signing/rotate, GET /v1/admin/reconcile, POST /v1/admin/reconcile`},
 	{monitoring, "maintainer operator admin", `GET /metrics, GET /metrics/prometheus, GET /cluster/status, GET /cluster/members,
 		GET /cluster/leader, GET /cluster/relay/{target}, GET /v1/admin/tier, GET /v1/admin/debug/{part}`},
 	{regionRecovery, "admin", "POST /cluster/failover, GET /v1/admin/failback, POST /v1/admin/failback"},

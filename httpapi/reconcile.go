@@ -1,0 +1,100 @@
+package httpapi
+
+import (
+	"encoding/json"
+	"net/http"
+
+	"github.com/scribe-ledger/scribe/internal/server/request"
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/command"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
+)
+
+// reconcileSlack is the room in a reconcile request for its claims and JSON syntax.
+const reconcileSlack = 2 << 20
+
+// listKeyedWrites serves GET /v1/admin/reconcile.
+func (h kvHandler) listKeyedWrites(c *call) error {
+	q, err := c.req.parseQuery()
+	if err != nil {
+		return err
+	}
+	from, _, err := q.getUint("from")
+	if err == nil {
+		err = c.read.awaitConsistency(&query{})
+	}
+	if err != nil {
+		return err
+	}
+	size := h.backend.NextSeq()
+	out := struct {
+		From   uint64 `json:"from"`
+		Size   uint64 `json:"tree_size"`
+		Writes []byte `json:"writes,omitempty"`
+		Claims bool   `json:"claims"`
+	}{From: max(from, size), Size: size}
+	if n, ok := h.backend.(interface{ Ledger() *ledger.Ledger }); ok {
+		writes, complete := n.Ledger().Idempotency().Since(from)
+		out.From, out.Writes = complete, manifest.EncodeKeyedWrites(writes)
+		out.Claims = h.backend.Status().Level >= command.LevelClaims
+	}
+	return c.resp.encodeJSON(http.StatusOK, out)
+}
+
+// writeReconciled serves POST /v1/admin/reconcile, a batch with claims. The batch limit applies to
+// its keys and values instead of its encoding, and not to a single operation, so that every write
+// that the ledger accepts can be repeated.
+func (h kvHandler) writeReconciled(c *call) error {
+	c.body.unread = true // until the body has been read
+	idem, err := idempotencyKey(c.req.Header)
+	if err != nil {
+		return err
+	}
+	limits := h.opt.requestLimits()
+	body, err := c.body.readAll(2*max(limits.Bytes, limits.Value)+reconcileSlack, limits.BatchTooLarge)
+	if err != nil {
+		return err
+	}
+	c.body.unread = false
+	cmd := &ledger.Command{IdempotencyKey: idem}
+	c.req.setRequestHash(cmd, nil, body)
+	if err := decodeReconciled(cmd, body, limits); err != nil {
+		return err
+	}
+	if err := c.requireLevel(h.backend, command.LevelClaims, "this route"); err != nil {
+		return err
+	}
+	rc, err := h.commitCommand(c, cmd)
+	if err != nil {
+		return err
+	}
+	return c.resp.encodeJSON(http.StatusCreated, struct {
+		FirstSeq uint64 `json:"first_seq"`
+		Count    uint64 `json:"count"`
+	}{rc.FirstSeq, rc.Count})
+}
+
+func decodeReconciled(cmd *ledger.Command, body []byte, limits request.Limits) (err error) {
+	var in struct {
+		Claims []byte          `json:"claims"`
+		Batch  json.RawMessage `json:"batch"`
+	}
+	if json.Unmarshal(body, &in) != nil || in.Batch == nil {
+		return badRequest("invalid reconcile request; use scribe reconcile")
+	}
+	limits.Ops = ledger.MaxBatchOps
+	if cmd.Ops, err = request.DecodeJSON(in.Batch, limits); err != nil {
+		return err
+	}
+	size := 0
+	for _, op := range cmd.Ops {
+		size += len(op.Key) + len(op.Value)
+	}
+	if len(cmd.Ops) > 1 && size > limits.Bytes {
+		return limits.BatchTooLarge()
+	}
+	if cmd.Claims, err = command.ParseClaims(in.Claims); err != nil || cmd.ValidateClaims() != nil {
+		return badRequest("the claims must have distinct idempotency keys and cover disjoint operations in order")
+	}
+	return nil
+}

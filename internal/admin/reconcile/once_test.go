@@ -1,0 +1,111 @@
+package reconcile
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/client"
+)
+
+// TestEachWriteTakesEffectOnce covers retries before the run. A tail whose name has "forgotten" lists
+// no idempotency keys.
+func TestEachWriteTakesEffectOnce(t *testing.T) {
+	for _, c := range []struct {
+		name, lost, since, want string
+		companions              int
+	}{
+		{"retried", "o=pending#1", "o=pending#1 o=paid", "o=pending o=paid", 0},
+		{"retried batch", "a=1,b=1#1 c=1", "a=1,b=1#1", "a=1 b=1 c=1", 1},
+		{"a later write was retried", "o=pending#1 o=paid#2", "o=paid#2", "o=paid", 0},
+		{"an earlier write was retried", "o=pending#1 o=paid#2", "o=pending#1", "o=pending o=paid", 1},
+		{"same value by another request", "k=1#1", "k=1#2", "k=1 k=1", 1},
+		{"key reused", "k=1#1", "k=2#1", "k=2 k=1", 1},
+		{"forgotten key", "o=pending#1 k=1", "o=pending#1 o=paid", "o=pending o=paid k=1", 1},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			f := newFork(t, "", c.lost, c.since)
+			for _, choice := range []Choice{All, None, All} {
+				f.must(f.append(choice))
+			}
+			f.want(c.want, c.companions)
+		})
+	}
+}
+
+func TestRetryDuringAndAfterTheRun(t *testing.T) {
+	for _, word := range []string{"k=1#1", "k=1,j=1#1", "k=L#1"} {
+		versions := strings.ReplaceAll(strings.TrimSuffix(word, "#1"), ",", " ")
+		f := newFork(t, "", word, "")
+		f.beforeWrite(2, func() { f.write(word + " k=new") })
+		f.must(f.append(All))
+		f.want(versions+" k=new", 0)
+
+		f = newFork(t, "", "a=0 "+word, "")
+		f.must(f.append(All))
+		appended, err := f.user.Get(t.Context(), "k", client.GetOptions{})
+		f.must(err)
+		f.write("k=new")
+		if seq := f.write(word); seq != appended.Seq {
+			t.Errorf("the retry of %s has seq %d, want %d", word, seq, appended.Seq)
+		}
+		f.want("a=0 "+versions+" k=new", 1+len(opsOf(word)))
+	}
+}
+
+func TestUnchangedSkipsAWholeBatch(t *testing.T) {
+	f := newFork(t, "", "a=1,b=1 a=2 c=1,d=1 c=2", "b=new")
+	f.must(f.append(Unchanged))
+	f.want("b=new c=1 d=1 c=2", 3)
+	f.must(f.append(All))
+	f.want("b=new c=1 d=1 c=2 a=1 b=1 a=2", 6)
+}
+
+// TestBatchIsAtomicAtEachInterruption uses a batch that is longer than a window, and too large to
+// share a request with its companions.
+func TestBatchIsAtomicAtEachInterruption(t *testing.T) {
+	var ops []string
+	for i := range windowEntries + 9 {
+		ops = append(ops, fmt.Sprintf("k%d=1", i))
+	}
+	for _, cut := range []int{1, 3, 4, 5, 12} {
+		f, writes := newFork(t, "", "gone,"+strings.Join(ops, ",")+" k0=2", ""), 0
+		f.before = func() error {
+			if writes++; writes > cut {
+				return errors.New("cut")
+			}
+			return nil
+		}
+		if f.append(Unchanged) == nil {
+			t.Fatalf("cut %d: the run was not interrupted", cut)
+		}
+		present := 0
+		for _, err := range f.user.Range(t.Context(), client.RangeOptions{Start: "k", End: "l", KeysOnly: true}) {
+			f.must(err)
+			present++
+		}
+		if present != 0 && present != len(ops) {
+			t.Errorf("cut %d: %d of %d keys exist", cut, present, len(ops))
+		}
+		f.before = nil
+		f.must(f.append(Unchanged))
+		f.want(strings.Join(ops, " ")+" k0=2", len(ops)+2)
+	}
+}
+
+// TestTailWithReconciledWrites covers a region that was lost after it had appended the tail of an
+// earlier failover.
+func TestTailWithReconciledWrites(t *testing.T) {
+	const earlier = Prefix + "earlier/"
+	const lost = earlier + "choice={} k=1," + earlier + "entry/1={} j=1," + earlier + "entry/2={}"
+	f := newFork(t, "", lost, "k=1,"+earlier+"entry/1={}")
+	f.must(f.append(All))
+	f.want("k=1 j=1", 1)
+	if _, err := f.user.Get(t.Context(), earlier+"entry/2", client.GetOptions{}); err != nil {
+		t.Errorf("the earlier tail would append j again: %v", err)
+	}
+	if d, err := LoadDecision(t.Context(), f.user, "earlier"); d != nil || err != nil {
+		t.Errorf("the lost decision is in effect: %v, %v", d, err)
+	}
+}

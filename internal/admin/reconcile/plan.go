@@ -1,0 +1,137 @@
+package reconcile
+
+import (
+	"slices"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/ledger/command"
+)
+
+// keyState is the state of a key in the ledger.
+type keyState struct {
+	live  bool
+	next  uint64        // all versions have a lower seq
+	since *client.Entry // the newest version, if a client wrote the key after the histories diverged
+}
+
+// A planner decides what happens to the writes of a tail, which it must be given in order. It
+// performs no I/O.
+type planner struct {
+	retried   map[uint64]bool   // the writes that their clients have repeated, by first seq
+	lastRetry map[string]uint64 // for each key, the last of those writes that has it
+	// For each key, the first write that has it and is in conflict only through other keys. Later
+	// writes of the key must not overtake that write.
+	held map[string]uint64
+}
+
+func newPlanner() *planner {
+	return &planner{retried: map[uint64]bool{}, lastRetry: map[string]uint64{}, held: map[string]uint64{}}
+}
+
+// noteRetry records that the client repeated w after the histories diverged.
+func (p *planner) noteRetry(w *write) {
+	p.retried[w.seq()] = true
+	for _, r := range w.rows {
+		p.lastRetry[r.Key()] = max(p.lastRetry[r.Key()], w.seq())
+	}
+}
+
+// classify returns the state of a write that has no companion. keys must have all of its keys.
+func (p *planner) classify(w *write, keys map[string]*keyState) State {
+	if p.retried[w.seq()] {
+		return Retried
+	}
+	if !slices.ContainsFunc(w.rows, func(r *Row) bool { return p.lastRetry[r.Key()] <= w.seq() }) {
+		return Superseded
+	}
+	if !slices.ContainsFunc(w.rows, func(r *Row) bool {
+		at, isHeld := p.held[r.Key()]
+		return keys[r.Key()].since != nil || isHeld && at < w.seq()
+	}) {
+		return Missing
+	}
+	for _, r := range w.rows {
+		if at, isHeld := p.held[r.Key()]; keys[r.Key()].since == nil && (!isHeld || at > w.seq()) {
+			p.held[r.Key()] = w.seq()
+		}
+	}
+	return Conflict
+}
+
+// A step appends one write.
+type step struct {
+	*write
+	keys       []*keyState      // one for each row
+	companions []companion      // one for each row
+	versions   []client.BatchOp // one for each row whose companion is not void
+}
+
+// planBatch returns the next batch, of at most limit writes. It performs no I/O.
+func planBatch(choice Choice, window []*write, keys map[string]*keyState, limit int) (steps []step) {
+	live := map[*keyState]bool{} // liveness after the steps so far
+	bytes, rows := 0, 0
+	for _, w := range window {
+		if !choice.selects(w.rows[0]) {
+			continue
+		}
+		// The ledger evaluates a delete against the state before the batch.
+		isEarly := slices.ContainsFunc(w.rows, func(r *Row) bool {
+			return r.Op == client.OpDelete && live[keys[r.Key()]] && !keys[r.Key()].live
+		})
+		bytes, rows = bytes+w.bytes, rows+len(w.rows)
+		if len(steps) > 0 && (isEarly || len(steps) == limit || bytes > windowBytes || rows > windowEntries) {
+			break
+		}
+		steps = append(steps, planStep(choice, w, keys, live))
+	}
+	return steps
+}
+
+// planStep returns the step for w, and updates live.
+func planStep(choice Choice, w *write, keys map[string]*keyState, live map[*keyState]bool) step {
+	// A batch cannot delete a key that only the batch itself makes live, so it omits those puts too.
+	lastDelete := map[string]int{}
+	for i, r := range w.rows {
+		if r.Op == client.OpDelete && !keys[r.Key()].live {
+			lastDelete[r.Key()] = i
+		}
+	}
+	s := step{write: w}
+	for i, r := range w.rows {
+		key := keys[r.Key()]
+		if _, known := live[key]; !known {
+			live[key] = key.live
+		}
+		isVoid := r.Op == client.OpDelete && !live[key] || i < lastDelete[r.Key()]
+		s.keys = append(s.keys, key)
+		s.companions = append(s.companions, companion{Origin: r.Origin, Conflict: r.State == Conflict, Void: isVoid})
+		if isVoid {
+			continue
+		}
+		version := client.BatchOp{Op: r.Op, Key: r.Key(), Value: r.Value, ContentType: r.ContentType}
+		if choice == Unchanged {
+			version.If = client.IfUnchangedSince(key.next)
+		}
+		s.versions, live[key] = append(s.versions, version), r.Op == client.OpPut
+	}
+	return s
+}
+
+// claim returns the claim for the step's versions, which start at op index first, or nil.
+func (s *step) claim(first int) *command.Claim {
+	if s.request == nil || len(s.versions) == 0 {
+		return nil
+	}
+	return &command.Claim{Key: s.request.Key, Request: s.request.Request, FirstSeq: uint64(first), Count: uint64(len(s.versions))}
+}
+
+// markDone records that the step is among the ledger's first size entries.
+func (s *step) markDone(size uint64) {
+	for i, r := range s.rows {
+		if s.companions[i].Void {
+			r.State = Void
+		} else {
+			r.State, s.keys[i].live, s.keys[i].next = Appended, r.Op == client.OpPut, size
+		}
+	}
+}

@@ -1,0 +1,149 @@
+package reconcile
+
+import (
+	"errors"
+	"io"
+	"strings"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
+	"github.com/scribe-ledger/scribe/ledger/command"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// A window ends with the write that reaches either limit.
+const (
+	windowEntries = 256
+	windowBytes   = 4 << 20
+)
+
+// A write is one request to the lost region: a put, a delete or a batch. All of its rows are
+// appended atomically, or none is.
+type write struct {
+	rows    []*Row
+	request *manifest.KeyedWrite // nil if it is not known to have had an idempotency key
+	// If the write was itself appended from an earlier failover's tail, these are its companions.
+	carried []client.BatchOp
+	bytes   int
+}
+
+func (w *write) seq() uint64 { return w.rows[0].Seq }
+
+func (w *write) isPending() bool { return w.rows[0].isPending() }
+
+func (w *write) setState(s State) {
+	for _, r := range w.rows {
+		r.State = s
+	}
+}
+
+// continuesWith reports whether the entry in r can belong to the same request. The idempotency
+// window gives the extent of a request that had a key. Otherwise the entries of a batch are known
+// only by their common time and principal, so concurrent requests may be taken for one batch.
+func (w *write) continuesWith(r *Row) bool {
+	first := w.rows[0]
+	switch {
+	case !first.isPending() || !r.Time.Equal(first.Time) || r.Principal != first.Principal:
+		return false
+	case isCompanionKey(r.Key()):
+		return true
+	case !r.isPending() || len(w.carried) > 0:
+		return false
+	case w.request != nil:
+		return r.Seq < w.request.FirstSeq+w.request.Count
+	}
+	return len(w.rows) < command.MaxBatchOps && w.bytes+len(r.Value) <= command.MaxBatchBytes
+}
+
+// writeReader groups the entries after the common prefix into writes.
+type writeReader struct {
+	tail     *Tail
+	entries  *recovery.TailReader
+	requests map[uint64]*manifest.KeyedWrite // by first seq
+	ahead    *Row                            // the first row of the next write
+}
+
+func (t *Tail) newWriteReader() (*writeReader, error) {
+	entries, err := t.newReader()
+	if err != nil {
+		return nil, err
+	}
+	r := &writeReader{tail: t, entries: entries, requests: map[uint64]*manifest.KeyedWrite{}}
+	for _, k := range entries.KeyedWrites { // a claim follows the key of the batch that contains it
+		r.requests[k.FirstSeq] = k
+	}
+	r.ahead, err = r.nextRow()
+	return r, err
+}
+
+// nextRow returns the next entry that is not a segment record, or nil at the end.
+func (r *writeReader) nextRow() (*Row, error) {
+	for {
+		e, err := r.entries.Next()
+		switch {
+		case errors.Is(err, io.EOF):
+			return nil, nil
+		case err != nil:
+			return nil, err
+		case e.Seq >= r.tail.Common && e.Op != tlog.OpSegment:
+			return &Row{Origin: originOf(r.tail.TailHeader, e), Value: e.Value, State: r.tail.initialState(e)}, nil
+		}
+	}
+}
+
+// next returns the next write, or nil at the end.
+func (r *writeReader) next() (w *write, err error) {
+	if r.ahead == nil {
+		return nil, nil
+	}
+	w = &write{rows: []*Row{r.ahead}, request: r.requests[r.ahead.Seq], bytes: len(r.ahead.Value)}
+	for {
+		if r.ahead, err = r.nextRow(); err != nil {
+			return nil, err
+		}
+		row := r.ahead
+		if row == nil || r.requests[row.Seq] != nil || !w.continuesWith(row) {
+			break
+		}
+		if w.bytes += len(row.Value); isCompanionKey(row.Key()) {
+			w.carried = append(w.carried, client.BatchOp{Op: row.Op, Key: row.Key(), Value: row.Value, ContentType: row.ContentType})
+		} else {
+			w.rows = append(w.rows, row)
+		}
+	}
+	if w.request != nil && w.request.Count != uint64(len(w.rows)) {
+		w.request = nil // the key of an earlier reconcile's own batch
+	}
+	return w, nil
+}
+
+// forEachWindow visits the writes after the common prefix in windows.
+func (t *Tail) forEachWindow(visit func([]*write) error) error {
+	r, err := t.newWriteReader()
+	if err != nil {
+		return err
+	}
+	var window []*write
+	for rows, size := 0, 0; r.ahead != nil; {
+		w, err := r.next()
+		if err != nil {
+			return err
+		}
+		window, rows, size = append(window, w), rows+len(w.rows), size+w.bytes
+		if size >= windowBytes || rows >= windowEntries || r.ahead == nil {
+			if err := visit(window); err != nil {
+				return err
+			}
+			window, rows, size = nil, 0, 0
+		}
+	}
+	return nil
+}
+
+// isCompanionKey reports whether key is that of a companion, for any former cluster.
+func isCompanionKey(key string) bool {
+	rest, ok := strings.CutPrefix(key, Prefix)
+	_, rest, _ = strings.Cut(rest, "/")
+	return ok && strings.HasPrefix(rest, "entry/")
+}

@@ -1,0 +1,48 @@
+package command
+
+import (
+	"encoding/binary"
+	"errors"
+
+	"github.com/scribe-ledger/scribe/internal/base/wire"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
+)
+
+// A Claim states that some ops of a write repeat a request that a former cluster accepted. Applying
+// the write gives those ops the request's idempotency key, so a later retry of the request appends
+// nothing. If one of its keys is in use, the write appends nothing.
+//
+// FirstSeq is the index of the first such op. Time and Leaf are ignored.
+type Claim = manifest.KeyedWrite
+
+// LevelClaims is the feature level that claims require.
+const LevelClaims = 5
+
+// ValidateClaims checks that the claims have distinct keys and cover disjoint ops in order.
+func (w *Write) ValidateClaims() error {
+	next, ops := uint64(0), uint64(len(w.Ops))
+	seen := map[string]bool{w.IdempotencyKey: true, "": true}
+	for _, c := range w.Claims {
+		if seen[c.Key] || len(c.Key) > 255 || c.FirstSeq < next || c.FirstSeq >= ops || c.Count == 0 || c.Count > ops-c.FirstSeq {
+			return errors.New("ledger: claims must have distinct idempotency keys and cover disjoint ops in order")
+		}
+		seen[c.Key], next = true, c.FirstSeq+c.Count
+	}
+	return nil
+}
+
+// ParseClaims decodes the output of manifest.EncodeKeyedWrites.
+func ParseClaims(b []byte) ([]*Claim, error) { return manifest.ParseKeyedWrites(b) }
+
+func appendClaims(b []byte, claims []*Claim) []byte {
+	encoded := manifest.EncodeKeyedWrites(claims)
+	return append(binary.BigEndian.AppendUint32(b, uint32(len(encoded))), encoded...)
+}
+
+func decodeClaims(d *wire.Decoder) []*Claim {
+	claims, err := ParseClaims(d.Take(uint64(d.BE32())))
+	if err != nil || len(claims) == 0 {
+		d.Fail()
+	}
+	return claims
+}
