@@ -97,6 +97,7 @@ func New(host Host, opts Options) *Agent {
 	a.id.Store(&host.Identity)
 	a.gate.opened = host.Now()
 	a.granted = a.gate.opened.Add(opts.FenceAfter) // the previous incarnation may have granted a lease
+	a.gate.leased.Store(-1)                        // there is no lease before the first tick
 	a.metrics = newMetrics(a)
 	if fault := a.Fault().Message; fault != "" {
 		host.Logger.Error(fault)

@@ -22,15 +22,18 @@
 //   - Promises, acceptances and fences are written to IDENTITY before they are announced.
 //   - The head's log contains every entry that a survivor knows to be committed.
 //   - A member that granted a lease (Options.FenceAfter) blocks any decision until the lease
-//     expires.
+//     expires. The electorate changes only after half of it has recorded the next one
+//     (electorate.go), so a lease also blocks members whose membership is out of date.
+//   - A failover that only removed members made fences their own cluster and no other (removed.go).
 //
-// rule.go and succession.go perform no I/O. An Agent starts no goroutines and accesses files, time
-// and the network through its Host. Its methods are safe for concurrent use, except that only the
-// raft loop may call Tick.
+// rule.go, electorate.go and succession.go perform no I/O. An Agent starts no goroutines and
+// accesses files, time and the network through its Host. Its methods are safe for concurrent use,
+// except that only the raft loop may call Tick and ApproveChange.
 //
 // # Caller obligations
 //
 //   - Do not deliver messages to the raft core while the Agent is Halted, or let it campaign while
 //     the Agent is Passive.
+//   - Propose a membership only if ApproveChange accepts it, or an operator overrules it.
 //   - Force a failover only if an operator has established that no other one is in progress.
 package failover

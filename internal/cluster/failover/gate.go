@@ -32,7 +32,7 @@ type gate struct {
 	ticked   atomic.Int64
 	followed atomic.Int64 // the last tick at which this node was not the leader
 	asked    atomic.Bool  // the other regions were queried since woken
-	leased   atomic.Int64 // lease expiry
+	leased   atomic.Int64 // lease expiry; 0 if no lease is required
 }
 
 func (g *gate) since(now time.Time) int64 { return int64(now.Sub(g.opened)) }
@@ -101,7 +101,11 @@ func (a *Agent) Admit() (wait bool, refusal *nodeapi.Unavailable) {
 // Unleased reports whether this node leads without a required lease. It must then confirm no reads
 // or signed timestamps, because another cluster may have newer data.
 func (a *Agent) Unleased() bool {
-	return a.regional.Load() && a.isLeaseExpired() && a.host.Status().Role == raft.Leader
+	if !a.isLeaseExpired() {
+		return false
+	}
+	st := a.host.Status()
+	return st.Role == raft.Leader && spansRegions(st.Members)
 }
 
 func (a *Agent) isLeaseExpired() bool {

@@ -128,7 +128,7 @@ func (a *Agent) announceFailover(to identity.Member, f *identity.Failover, pause
 		return
 	}
 	news := message{Step: stepNews, Failover: f}
-	if id := a.id.Load(); f == id.Failover {
+	if id := a.id.Load(); f == id.Failover && a.members.has(to.NodeID) && !a.Passive() {
 		news.Earlier = id.EarlierFailovers
 	}
 	a.queueCall(to, news, func(reply *message) {

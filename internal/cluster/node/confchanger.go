@@ -368,7 +368,7 @@ func (cc *confChanger) advanceMembership(c *confChange, st *raft.Status) (finish
 		return true, rejection
 	}
 	if objection := cc.failover.ApproveChange(st, target); objection != nil {
-		if time.Duration(cc.raft.ticks-c.queuedAt)*cc.opts.Heartbeat < failover.ApprovalTimeout {
+		if c.objectedAt = cmp.Or(c.objectedAt, cc.raft.ticks); time.Duration(cc.raft.ticks-c.objectedAt)*cc.opts.Heartbeat < failover.ApprovalTimeout {
 			return false, nil
 		}
 		if rejection := unapprovedChange(c.Op, objection); rejection != nil {

@@ -96,6 +96,7 @@ type confChange struct {
 	startTerm uint64 // the term in which a transfer was started
 	// The tick and term at which this leader first checked the quorum for the change.
 	checkedAt, checkTerm uint64
+	objectedAt           uint64 // the tick at which the failover agent first withheld its approval, or 0
 }
 
 func newChange(op membership.Op, id uint64) *confChange {
