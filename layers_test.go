@@ -33,6 +33,7 @@ var layers = []map[string]string{
 	},
 	{
 		"internal/base/condition":    "vfs",
+		"internal/base/position":     "merkle",
 		"internal/cluster/bootstrap": "raft vfs",
 		"internal/cluster/transport": "backoff logflow quota raft socket",
 		"internal/security/access":   "wire",
@@ -56,7 +57,7 @@ var layers = []map[string]string{
 		"internal/security/trust": "plaintext sign tlog vfs",
 	},
 	{
-		"client":                 "access backoff certs merkle plaintext reload sign tlog trust",
+		"client":                 "access backoff certs merkle plaintext position reload sign tlog trust",
 		"internal/cluster/clock": "merkle sign wire",
 		"internal/server/config": "bootstrap objstore plaintext sign",
 		"ledger/command":         "access manifest merkle sign tlog wire",
@@ -95,7 +96,7 @@ var layers = []map[string]string{
 	},
 	{
 		"httpapi": `access clock command condition diag failover feed httpserver logflow
-			ledger manifest merkle metricset nodeapi objstore quota request runbook sign tlog vfs`,
+			ledger manifest merkle metricset nodeapi objstore position quota request runbook sign tlog vfs`,
 		"internal/admin/audit": `access archive command identity manifest merkle objstore
 			segfile sign sstable tlog trust vfs`,
 		"internal/admin/backup": `archive identity ledger manifest merkle node objstore
@@ -117,7 +118,7 @@ var layers = []map[string]string{
 	{
 		"cmd/scribe": `access archive audit backup bootstrap bulk certs client
 			config diag doctor failback fsck httpapi httpserver humanize identity inspect merkle objopen
-			objstore plaintext readonly reconcile recovery reload segfile sign sstable tlog trust vfs
+			objstore plaintext position readonly reconcile recovery reload segfile sign sstable tlog trust vfs
 			witness`,
 		"cmd/scribe-cluster": "certs client config signer",
 		"cmd/scribe-demo":    "client",
@@ -230,7 +231,7 @@ func TestOnlyS3StoreImportsAWSSDK(t *testing.T) {
 func TestPureCores(t *testing.T) {
 	pure := []string{
 		"raft", "merkle", "tlog", "ledger/command", "ledger/manifest", "internal/base/wire",
-		"internal/cluster/bootstrap", "internal/server/request",
+		"internal/base/position", "internal/cluster/bootstrap", "internal/server/request",
 	}
 	// These parse times and addresses, and need the packages that define those types.
 	exempt := []string{"internal/server/request/address.go", "internal/server/request/time.go"}

@@ -22,6 +22,7 @@ const (
 	CodePreconditionFailed  Code = "precondition_failed"
 	CodeBatchTooLarge       Code = "batch_too_large"
 	CodeIdempotencyMismatch Code = "idempotency_mismatch"
+	CodeHistoryChanged      Code = "history_changed" // 409: the position is from before a restore or failover
 	CodeAccessKeyNotFound   Code = "access_key_not_found"
 	CodeAccessKeyConflict   Code = "access_key_conflict"
 	CodeSigningKeyConflict  Code = "signing_key_conflict"
@@ -183,6 +184,8 @@ type wireFailure struct {
 	Code   string  `json:"code"`
 	Detail string  `json:"detail"`
 	Resume *uint64 `json:"resume"` // last line only
+	// Position identifies Resume in the ledger's history. Only a watch has it.
+	Position string `json:"position"`
 }
 
 func (w *wireFailure) toError(endpoint string, h http.Header) *Error {

@@ -40,6 +40,9 @@ type EntriesOptions struct {
 	Consistency
 	Prefix string  // only keys with this prefix; counts as a filter
 	Filter *Filter // optional
+	// After, if set, replaces From. It is the [Entry.Position] of the last entry that the caller has.
+	// If the ledger no longer has that entry, the list fails with CodeHistoryChanged.
+	After string
 }
 
 const defaultPageSize = 1000
@@ -93,6 +96,12 @@ func (d *dispatcher) listHistory(ctx context.Context, key string, o HistoryOptio
 // With Options.Verifiers, each entry is proven, and so is that none is omitted. With a Prefix, the
 // client reads the records of the other entries too.
 func (c *Client) Entries(ctx context.Context, o EntriesOptions) iter.Seq2[*Entry, error] {
+	if o.After != "" {
+		var err error
+		if o.From, err = seqAfter(o.After); err != nil {
+			return failedList(err)
+		}
+	}
 	if c.verifiesReads() && o.Filter.isSet() {
 		return failedList(errFiltered)
 	}

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -70,8 +71,11 @@ type historyWalk struct {
 	key string
 }
 
-func (w *historyWalk) nextTarget(limit uint64, _ string) string {
+func (w *historyWalk) nextTarget(limit uint64, cursor string) string {
 	var q query
+	if isPosition(cursor) {
+		q.add("cursor", cursor)
+	}
 	q.addUint("limit", limit)
 	if w.o.Before != nil {
 		q.addUint("before", *w.o.Before)
@@ -106,7 +110,7 @@ func (w *entriesWalk) startPage(filtered bool) error {
 
 func (w *entriesWalk) nextTarget(limit uint64, cursor string) string {
 	var q query
-	if w.gaps {
+	if cursor = cmp.Or(cursor, w.o.After); w.gaps || isPosition(cursor) {
 		q.add("cursor", cursor)
 	}
 	q.addUint("from", w.o.From)
@@ -175,6 +179,8 @@ func (d *dispatcher) fetchPage(ctx context.Context, w walker, path, cursor strin
 	var page struct {
 		Entries []*Entry `json:"entries"`
 		Next    string   `json:"next"`
+		// Position is an alternative to Next that the server checks against its history.
+		Position string `json:"position"`
 	}
 	if err := json.Unmarshal(a.body, &page); err != nil {
 		return nil, "", &ProtocolError{Path: path, Problem: "invalid page: " + err.Error()}
@@ -190,6 +196,9 @@ func (d *dispatcher) fetchPage(ctx context.Context, w walker, path, cursor strin
 	filtered := a.header.Get("X-Scribe-Filtered") != ""
 	if err := w.startPage(filtered); err != nil && len(page.Entries) > 0 {
 		return nil, "", &ProtocolError{Path: path, Problem: err.Error()}
+	}
+	if page.Next != "" && isPosition(page.Position) {
+		page.Next = page.Position
 	}
 	if page.Next != "" && len(page.Entries) == 0 && (!filtered || page.Next == cursor) {
 		return nil, "", &ProtocolError{Path: path, Problem: "empty page has a next cursor"}

@@ -34,6 +34,12 @@ type WatchOptions struct {
 	// Interrupted, if set, is called with the reason for abandoning a node before the next one is
 	// tried.
 	Interrupted func(error)
+	// After, if set, replaces From. It is the [Entry.Position] of the last entry that the caller has.
+	// If the ledger no longer has that entry, the watch ends with ErrWatchedLostTail.
+	After string
+	// BeyondEnd, if set, is called with the size of the ledger if From is greater. The watch then
+	// skips the entries below From.
+	BeyondEnd func(size uint64)
 }
 
 // Watch yields each entry once, in seq order: first existing entries, then new ones as they are
@@ -43,6 +49,13 @@ type WatchOptions struct {
 // With Options.Verifiers, each entry is proven as for [Client.Entries] before it is yielded. A
 // server can still delay entries: silence does not prove that nothing was written.
 func (c *Client) Watch(ctx context.Context, o WatchOptions) iter.Seq2[*Entry, error] {
+	if o.After != "" {
+		from, err := seqAfter(o.After)
+		if err != nil {
+			return failedList(err)
+		}
+		o.From = &from
+	}
 	if c.verifiesReads() && o.Filter.isSet() {
 		return failedList(errFiltered)
 	}
@@ -58,7 +71,8 @@ func (c *Client) Watch(ctx context.Context, o WatchOptions) iter.Seq2[*Entry, er
 	})
 }
 
-// A watch is one iteration over Client.Watch. o.From advances with each entry.
+// A watch is one iteration over Client.Watch. o.From advances with each entry, and so does
+// o.After once the caller or a server has supplied a position.
 type watch struct {
 	c          *Client
 	o          WatchOptions
@@ -108,6 +122,9 @@ func (w *watch) newCall() *call {
 	if w.o.From != nil {
 		q.addUint("from", *w.o.From)
 	}
+	if w.o.After != "" {
+		q.add("cursor", w.o.After)
+	}
 	if w.o.Prefix != "" {
 		q.add("prefix", w.o.Prefix)
 	}
@@ -137,10 +154,8 @@ func (w *watch) followNode(ctx context.Context, at uint32) error {
 	defer resp.Body.Close()
 	from, err := strconv.ParseUint(resp.Header.Get("X-Scribe-From"), 10, 64)
 	if resp.StatusCode != http.StatusOK || err != nil {
-		if _, err = w.c.readResponse(endpoint, r, resp); err == nil {
-			err = &ProtocolError{Path: watchPath, Problem: "missing X-Scribe-From"}
-		}
-		return err
+		_, err = w.c.readResponse(endpoint, r, resp)
+		return w.explainRejection(ctx, resp.Header, err)
 	}
 	cluster := resp.Header.Get("X-Scribe-Cluster")
 	if err := w.enterCluster(ctx, generationOf(resp.Header), cluster); err != nil {
@@ -148,6 +163,10 @@ func (w *watch) followNode(ctx context.Context, at uint32) error {
 	}
 	w.cluster = cluster
 	w.begun, w.o.From = true, cmp.Or(w.o.From, &from)
+	w.adoptPosition(resp.Header.Get("X-Scribe-Position"))
+	if size, err := strconv.ParseUint(resp.Header.Get("X-Scribe-Beyond-End"), 10, 64); err == nil && w.o.BeyondEnd != nil {
+		w.o.BeyondEnd(size)
+	}
 	lines := bufio.NewScanner(idleTimeoutReader{resp.Body, silent})
 	lines.Buffer(nil, int(min(w.c.opts.MaxResponseBytes, math.MaxInt)))
 	// Drop a truncated last line.
@@ -167,9 +186,34 @@ func (w *watch) followNode(ctx context.Context, at uint32) error {
 	return fmt.Errorf("client: watching %s: %w", name, cmp.Or(context.Cause(ctx), lines.Err(), io.ErrUnexpectedEOF))
 }
 
-// ErrWatchedLostTail ends a watch that has yielded entries that were lost in a failover. Their
-// seqs now belong to other entries.
-var ErrWatchedLostTail = errors.New("the watch has returned entries that were lost in a failover")
+// ErrWatchedLostTail ends a watch that has passed entries that were lost in a failover or a
+// restore. Their seqs now belong to other entries.
+var ErrWatchedLostTail = errors.New("the watch has returned entries that were lost in a failover or restore")
+
+// explainRejection returns the error for a response that did not start a watch. err is its problem,
+// if any.
+func (w *watch) explainRejection(ctx context.Context, h http.Header, err error) error {
+	if err == nil {
+		return &ProtocolError{Path: watchPath, Problem: "missing X-Scribe-From"}
+	}
+	if !IsCode(err, CodeHistoryChanged) {
+		return err
+	}
+	// The node may be outdated, and after a failover the ledger can tell which entries were lost.
+	if generation := generationOf(h); w.begun && generation != w.generation {
+		if err := w.enterCluster(ctx, generation, ""); err != nil {
+			return err
+		}
+	}
+	return fmt.Errorf("client: %w: %w", ErrWatchedLostTail, err)
+}
+
+// adoptPosition resumes the watch from a position that a server has sent, if it is the current one.
+func (w *watch) adoptPosition(text string) {
+	if next, err := seqAfter(text); err == nil && next == *w.o.From {
+		w.o.After = text
+	}
+}
 
 // enterCluster checks that the watch can continue without a gap in the given cluster and
 // generation.
@@ -215,7 +259,10 @@ func (w *watch) handleLine(ctx context.Context, line []byte, endpoint string, h 
 		if json.Unmarshal(line, &end) != nil || end.Resume == nil {
 			return false, &ProtocolError{Path: watchPath, Problem: err.Error()}
 		}
-		w.o.From = new(max(*w.o.From, *end.Resume))
+		if w.o.After == "" || end.Position != "" {
+			w.o.From = new(max(*w.o.From, *end.Resume))
+			w.adoptPosition(end.Position)
+		}
 		return false, end.toError(endpoint, h)
 	}
 	if e.Seq < *w.o.From {
@@ -226,7 +273,9 @@ func (w *watch) handleLine(ctx context.Context, line []byte, endpoint string, h 
 			return false, err
 		}
 	}
-	w.o.From = new(e.Seq + 1)
+	if w.o.From = new(e.Seq + 1); w.o.After != "" {
+		w.o.After = e.Position()
+	}
 	return w.yield(e), nil
 }
 

@@ -267,6 +267,10 @@ func (c *call) sendProblem(p *problem) {
 		delete(c.resp.w.Header(), name)
 	}
 	c.resetHeaders()
+	if c.isRetriedByEventSource(p) {
+		c.sendEndEvent(p)
+		return
+	}
 	c.resp.head.add("Content-Type", "application/problem+json")
 	if p.allow != "" {
 		c.resp.head.add("Allow", p.allow)

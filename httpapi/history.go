@@ -8,8 +8,8 @@ import (
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
-// listHistory serves /v1/history/<key>. The cursor is the decimal seq of the last version returned.
-// It can be passed as ?cursor= with the original query, or as ?before= on its own.
+// listHistory serves /v1/history/<key>. The cursor is the seq or position of the last version
+// returned. The seq can also be passed as ?before=.
 func (h listHandler) listHistory(c *call) error {
 	// Do not decode into c.req.key: sendList stores the last key there while the iterator may still
 	// be using this one.
@@ -35,21 +35,21 @@ func (h listHandler) listHistory(c *call) error {
 	if !ok {
 		before = math.MaxUint64
 	}
-	at, resumed, err := q.getUint("cursor")
+	at, err := q.getResumePoint(1)
 	if err != nil {
 		return err
 	}
-	if resumed {
-		if at > before {
+	if at != nil {
+		if at.Size-1 > before {
 			return badRequest("the cursor belongs to a different query")
 		}
-		before = at
+		before = at.Size - 1
 	}
 	if err := c.read.awaitConsistency(&q); err != nil {
 		return err
 	}
-	if resumed && c.read.canLag() && at > h.backend.NextSeq() {
-		return cursorAhead()
+	if err := c.read.checkResumePoint(at); err != nil {
+		return err
 	}
 	exists, err := h.backend.Exists(key)
 	if err != nil {
@@ -58,12 +58,13 @@ func (h listHandler) listHistory(c *call) error {
 	if !exists {
 		return c.read.explainNotFound(key, ledger.Selector{}, &ledger.NotFoundError{})
 	}
+	p.positions = true
 	p.next = func(_ []byte, lastSeq uint64) string { return strconv.FormatUint(lastSeq, 10) }
 	return h.sendList(c, &filteredWalk{Walk: feed.History(h.backend, key, before, p.values), c: c, reader: h.backend}, p)
 }
 
-// listEntries serves /v1/entries. The cursor is the decimal seq of the next entry. It can be passed
-// as ?cursor= with the original query, or as ?from= on its own.
+// listEntries serves /v1/entries. The cursor is the seq of the next entry, which can also be passed
+// as ?from=, or the position before that entry.
 func (h listHandler) listEntries(c *call) error {
 	q, err := c.req.parseQuery()
 	if err != nil {
@@ -81,22 +82,23 @@ func (h listHandler) listEntries(c *call) error {
 	if err != nil {
 		return err
 	}
-	at, resumed, err := q.getUint("cursor")
+	at, err := q.getResumePoint(0)
 	if err != nil {
 		return err
 	}
-	if resumed {
-		if at < from {
+	if at != nil {
+		if at.Size < from {
 			return badRequest("the cursor belongs to a different query")
 		}
-		from = at
+		from = at.Size
 	}
 	if err := c.read.awaitConsistency(&q); err != nil {
 		return err
 	}
-	if resumed && c.read.canLag() && at > h.backend.NextSeq() {
-		return cursorAhead()
+	if err := c.read.checkResumePoint(at); err != nil {
+		return err
 	}
+	c.read.noticeBeyondEnd(from)
 	if from, err = seekFromTime(h.backend, &f, from); err != nil {
 		return err
 	}
@@ -106,6 +108,7 @@ func (h listHandler) listEntries(c *call) error {
 		}
 		return h.sendEmptyList(c, p)
 	}
+	p.positions = true
 	p.next = func(_ []byte, lastSeq uint64) string { return strconv.FormatUint(lastSeq+1, 10) }
 	return h.sendList(c, walkFeed(c, h.backend, from, h.backend.NextSeq(), &f, p.values), p)
 }

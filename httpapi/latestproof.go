@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"strconv"
 
+	"github.com/scribe-ledger/scribe/internal/base/position"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -39,7 +40,7 @@ func (h proofHandler) awaitProofRead(c *call, q *query, pinned uint64) (size uin
 			return 0, err
 		}
 		if pinned > n {
-			return 0, cursorAhead()
+			return 0, position.ErrAhead
 		}
 		return 0, badRequest("as_of must not exceed the size of the ledger, which is " + strconv.FormatUint(n, 10))
 	}

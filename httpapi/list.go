@@ -3,6 +3,7 @@ package httpapi
 import (
 	"net/http"
 
+	"github.com/scribe-ledger/scribe/internal/base/position"
 	"github.com/scribe-ledger/scribe/internal/server/feed"
 )
 
@@ -13,6 +14,8 @@ type page struct {
 	ndjson bool
 	// next returns the cursor for the page that starts after the entry with the given key and seq.
 	next func(lastKey []byte, lastSeq uint64) string
+	// positions is set if the cursor is a plain seq, which the page then supplements with a position.
+	positions bool
 }
 
 // parsePage parses the parameters that all lists share. keysParam names the flag that omits values.
@@ -96,33 +99,31 @@ func (w *listWriter) addLines(limit int) error {
 func (w *listWriter) addPage(p *page) error {
 	c, it := w.c, w.walk
 	w.buf = append(w.buf, `{"entries":[`...)
-	var lastSeq uint64
+	var last position.Position
 	var comma, next string
 	for n := 0; it.Next(); n++ {
 		e := it.Entry()
 		if n == p.limit || w.sent || !w.reserveEntry(encodedLen(e, p.values)) && n > 0 {
-			next = p.next(c.req.key, lastSeq)
+			next = p.next(c.req.key, last.Size-1)
 			break
 		}
 		if err := w.addEntry(comma, ""); err != nil {
 			return err
 		}
 		// The next step invalidates the entry, so copy what the cursor needs.
-		c.req.key, lastSeq, comma = append(c.req.key[:0], e.Key...), e.Seq, ","
+		c.req.key, last, comma = append(c.req.key[:0], e.Key...), position.After(e.Seq, e.LeafHash()), ","
 	}
 	if it.truncated {
-		next = p.next(it.Entry().Key, it.Entry().Seq)
+		e := it.Entry()
+		next, last = p.next(e.Key, e.Seq), position.After(e.Seq, e.LeafHash())
 	}
 	w.buf = append(w.buf, ']')
 	if next != "" {
 		w.buf = appendString(append(w.buf, `,"next":`...), next)
+		if p.positions && c.read.issuesPositions() {
+			w.buf = appendString(append(w.buf, `,"position":`...), last.String())
+		}
 	}
 	w.buf = append(w.buf, "}\n"...)
 	return it.Err()
-}
-
-// cursorAhead returns the problem for a cursor that was issued by a more up-to-date node.
-func cursorAhead() *problem {
-	return &problem{status: http.StatusServiceUnavailable, code: codeNotReady,
-		detail: "this node has not yet applied the entry that the cursor refers to; try again, or use another node"}
 }

@@ -78,8 +78,8 @@ func appendFailure(dst []byte, p *problem) []byte {
 }
 
 // appendEnd appends the last line of a watch or stream, which gives the reason for ending and the
-// position to resume from.
-func (h streamHandler) appendEnd(c *call, dst []byte, err error, resume uint64) []byte {
+// point to resume from. For a stream, that is the number of operations with a result.
+func (h streamHandler) appendEnd(c *call, dst []byte, err error, resume resumePoint) []byte {
 	p := c.explain(problemOf(err, c.req.route.writes, false))
 	c.resp.ending = true
 	if h.closing.Err() == nil {
@@ -88,5 +88,9 @@ func (h streamHandler) appendEnd(c *call, dst []byte, err error, resume uint64) 
 		p.detail = "the node is shutting down"
 	}
 	dst = appendFailure(dst, p)
-	return fmt.Appendf(dst[:len(dst)-len("}\n")], `,"resume":%d}`+"\n", resume)
+	dst = dst[:len(dst)-len("}\n")]
+	if resume.tagged {
+		dst = appendString(append(dst, `,"position":`...), resume.String())
+	}
+	return fmt.Appendf(dst, `,"resume":%d}`+"\n", resume.Size)
 }

@@ -214,6 +214,7 @@ paths:
         '200':
           description: A page of entries, or one entry per line for NDJSON.
           headers:
+            X-Scribe-Beyond-End: {$ref: '#/components/headers/X-Scribe-Beyond-End'}
             X-Scribe-Filtered: {$ref: '#/components/headers/X-Scribe-Filtered'}
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
             X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
@@ -235,12 +236,15 @@ paths:
         - $ref: '#/components/parameters/rejected_to_time'
         - $ref: '#/components/parameters/consistency'
         - $ref: '#/components/parameters/max_staleness'
+        - $ref: '#/components/parameters/cursor'
         - $ref: '#/components/parameters/Last-Event-ID'
       responses:
         '200':
-          description: "`entry` events, optionally followed by an `end` event. NDJSON has only their data, with empty lines as heartbeats."
+          description: "An optional `notice` event, `entry` events and an optional `end` event. NDJSON has only the data of the last two, with empty lines as heartbeats."
           headers:
             X-Scribe-From: {$ref: '#/components/headers/X-Scribe-From'}
+            X-Scribe-Position: {$ref: '#/components/headers/X-Scribe-Position'}
+            X-Scribe-Beyond-End: {$ref: '#/components/headers/X-Scribe-Beyond-End'}
             X-Scribe-Cluster: {$ref: '#/components/headers/X-Scribe-Cluster'}
             X-Scribe-Filtered: {$ref: '#/components/headers/X-Scribe-Filtered'}
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
@@ -1061,7 +1065,9 @@ components:
     Content-Range: {required: true, schema: {type: string}, description: The range of bytes in the response.}
     X-Scribe-Seq: {required: true, schema: {type: integer, format: int64, minimum: 0}, description: The seq of the version.}
     X-Scribe-Time: {required: true, schema: {type: string, format: date-time}, description: The time of the version.}
-    X-Scribe-From: {required: true, schema: {type: integer, format: int64, minimum: 0}, description: The seq at which the watch begins.}
+    X-Scribe-From: {schema: {type: integer, format: int64, minimum: 0}, description: The seq at which the watch begins. Absent if the only event is `end`.}
+    X-Scribe-Position: {schema: {$ref: '#/components/schemas/Position'}, description: The position at which the watch begins.}
+    X-Scribe-Beyond-End: {schema: {type: integer, format: int64, minimum: 0}, description: The size of the ledger. Sent only if `from` is greater.}
     X-Scribe-Cluster: {schema: {type: string}, description: The cluster ID. A different cluster may have different entries at the same seqs.}
     X-Scribe-Staleness: {schema: {type: number, minimum: 0}, description: The maximum age in seconds of a stale read. Sent only by a ledger with regions.}
     X-Scribe-Signed-Time: {schema: {type: string}, description: A base64-encoded signed time that the checkpoint covers. Sent only by a ledger with regions.}
@@ -1106,7 +1112,7 @@ components:
        description: The number of entries per page. The default is 100 and the maximum 10000. NDJSON has no default.}
     cursor:
       {name: cursor, in: query, schema: {type: string},
-       description: "The `next` field of the previous page."}
+       description: "The `next` field of the previous page. History, entries and watches also take a position."}
     before:
       {name: before, in: query, schema: {type: integer, format: int64, minimum: 0},
        description: Return only versions with a seq below this one.}
@@ -1186,11 +1192,12 @@ components:
       {name: Range, in: header, schema: {type: string},
        description: A single byte range.}
     Last-Event-ID:
-      {name: Last-Event-ID, in: header, schema: {type: integer, format: int64, minimum: 0},
-       description: "Start after this seq. Takes precedence over `from`."}
+      {name: Last-Event-ID, in: header, schema: {type: string},
+       description: "Start after this seq or position. Takes precedence over `cursor` and `from`."}
   schemas:
     Flag: {type: string, enum: ['1', 'true', '0', 'false']}
     Hash: {type: string, pattern: '^[0-9a-f]{64}$'}
+    Position: {type: string, pattern: '^(start|[0-9]+-[0-9a-f]{16})$'}
     Time: {type: string, format: date-time, pattern: '\.[0-9]{6}Z$'}
     SegmentID: {type: string, pattern: '^[0-9a-f]{16}-[0-9a-f]{16}$'}
     Role: {type: string, enum: [reader, writer, auditor, maintainer, operator, admin]}
@@ -1200,7 +1207,7 @@ components:
         member_not_found, access_key_not_found, method_not_allowed, read_only, request_timeout, no_cold_tier, membership_conflict,
         access_key_conflict, signing_key_conflict, precondition_failed, value_too_large, batch_too_large, unsupported_media_type,
         range_not_satisfiable, idempotency_mismatch, rate_limited, corrupt, internal, cold_unavailable, overloaded, no_leader, not_ready,
-        no_signer, outcome_unknown, disk_full]
+        no_signer, history_changed, outcome_unknown, disk_full]
     BinaryOperations:
       type: string
       format: binary
@@ -1208,7 +1215,13 @@ components:
     StreamResult:
       oneOf: [{$ref: '#/components/schemas/Receipt'}, {$ref: '#/components/schemas/Failure'}]
     WatchEvent:
-      oneOf: [{$ref: '#/components/schemas/Entry'}, {$ref: '#/components/schemas/Failure'}]
+      oneOf: [{$ref: '#/components/schemas/Entry'}, {$ref: '#/components/schemas/Failure'}, {$ref: '#/components/schemas/Notice'}]
+    Notice:
+      type: object
+      required: [code, detail]
+      properties:
+        code: {type: string, enum: [beyond_end]}
+        detail: {type: string}
     Problem:
       type: object
       required: [type, title, status, detail, code, request_id]
@@ -1228,6 +1241,7 @@ components:
         code: {$ref: '#/components/schemas/Code'}
         detail: {type: string}
         resume: {type: integer, format: int64, minimum: 0}
+        position: {$ref: '#/components/schemas/Position'}
     Receipt:
       type: object
       required: [seq, time, leaf_hash, size]
@@ -1305,6 +1319,7 @@ components:
       properties:
         entries: {type: array, items: {$ref: '#/components/schemas/Entry'}}
         next: {type: string}
+        position: {$ref: '#/components/schemas/Position'}
     Proof:
       type: object
       required: [seq, verified, record, leaf_hash, value_sha256, ledger, segment]

@@ -32,6 +32,7 @@ const (
 	codeMediaType        = "unsupported_media_type"
 	codeRange            = "range_not_satisfiable"
 	codeIdempotency      = "idempotency_mismatch"
+	codeHistoryChanged   = "history_changed"
 	codeCorrupt          = "corrupt"
 	codeInternal         = "internal"
 	codeMemberUnknown    = "member_not_found"
@@ -164,6 +165,9 @@ func classifyError(err error, write bool) *problem {
 			detail: "stored data failed an integrity check: file " + path.Base(corrupt.File) +
 				", offset " + strconv.FormatInt(corrupt.Offset, 10)}
 	}
+	if p = resumeProblem(err); p != nil {
+		return p
+	}
 	if p = coldProblem(err); p != nil { // check first: an object store timeout is not a request timeout
 		if write {
 			p.detail += "; nothing was written"
@@ -255,6 +259,8 @@ func (p *problem) title() string {
 		return "The range is not satisfiable"
 	case codeIdempotency:
 		return "The idempotency key belongs to another request"
+	case codeHistoryChanged:
+		return "The position belongs to another history"
 	case codeCorrupt:
 		return "Stored data is corrupt"
 	case codeMemberUnknown:

@@ -64,17 +64,16 @@ func (h listHandler) listRange(c *call) error {
 		}
 	}
 	if resumed {
-		behind := from.pinned >= next
-		if behind && pin.byTime {
+		if from.pinned >= next && pin.byTime {
 			wanted = from.pinned // this node cannot resolve the time to a seq yet
 		}
 		if err := from.checkQuery(&position, &pin, wanted); err != nil {
 			return err
 		}
-		if behind {
-			return cursorAhead()
+		if err := c.read.checkResumePoint(from.resumePoint(from.pinned + 1)); err != nil {
+			return err
 		}
-		position.pinned, position.clamped = from.pinned, from.clamped
+		position = from
 		opts = feed.After(opts, from.last)
 	} else {
 		if size == 0 {
@@ -87,6 +86,9 @@ func (h listHandler) listRange(c *call) error {
 	}
 	opts.AsOf = position.pinned
 	p.next = func(lastKey []byte, _ uint64) string {
+		if !position.tagged {
+			position.setHistory(c.read.pointAt(position.pinned + 1))
+		}
 		position.last = lastKey
 		return position.encode()
 	}
@@ -120,7 +122,7 @@ func (q *query) parseBounds() (start, end []byte, err error) {
 	return start, end, nil
 }
 
-// readPoint is the point in history that a scan reads at: the present, a seq or a time.
+// A pin is the point in history that a scan reads at: the present, a seq or a time.
 type pin struct {
 	bySeq, byTime bool
 	seq           uint64
@@ -143,7 +145,7 @@ func (q *query) parseReadPoint() (pin, error) {
 	return p, nil
 }
 
-// resolveSize returns the number of entries that the scan seesand the last requested seq. That seq
+// resolveSize returns the number of entries that the scan sees and the last requested seq. That seq
 // may be past the end of the ledger.
 func (p *pin) resolveSize(r EntryReader) (size, wanted uint64, err error) {
 	size = r.NextSeq()

@@ -34,6 +34,11 @@ func (h proofHandler) proveRange(c *call) error {
 	if err != nil {
 		return err
 	}
+	if position.tagged {
+		if err := c.read.checkResumePoint(position.resumePoint(position.pinned)); err != nil {
+			return err
+		}
+	}
 	// Reserve memory for a page of records, their encoding and their hashes.
 	page := h.opt.MaxPageBytes
 	if err := c.usage.reserveMemory(page); err != nil {
@@ -55,6 +60,7 @@ func (h proofHandler) proveRange(c *call) error {
 	if p.More {
 		if position.pinned == 0 {
 			position.pinned = min(p.AsOf, cmp.Or(opts.AtMost, p.AsOf))
+			position.setHistory(c.read.pointAt(position.pinned))
 		}
 		position.last = p.End
 		next = position.encode()
@@ -67,8 +73,8 @@ func (h proofHandler) proveRange(c *call) error {
 	return nil
 }
 
-// parseRangeProofQuery returns the subrange that q requests and a cursor for the next subrange. The
-// cursor's start key is not yet set.
+// parseRangeProofQuery returns the subrange that q requests and a cursor for the next subrange, whose
+// start key the caller must set.
 func parseRangeProofQuery(q *query) (opts ledger.RangeProofOptions, position cursor, err error) {
 	if opts.Start, opts.End, err = q.parseBounds(); err != nil {
 		return opts, position, err
@@ -106,9 +112,8 @@ func parseRangeProofQuery(q *query) (opts ledger.RangeProofOptions, position cur
 		opts.End != nil && bytes.Compare(from.last, opts.End) >= 0 {
 		return opts, position, badRequest("the cursor belongs to a different query; repeat the query that returned it")
 	}
-	position.pinned = from.pinned
 	opts.AsOf, opts.Start = from.pinned, from.last
-	return opts, position, nil
+	return opts, from, nil
 }
 
 func appendRangeProof(dst []byte, p *ledger.RangeProof, next string) []byte {

@@ -178,7 +178,7 @@ func (s *writeStream) sendResults() {
 			}
 		}
 		if end != nil {
-			c.resp.out = s.h.appendEnd(c, c.resp.out, end, lines)
+			c.resp.out = s.h.appendEnd(c, c.resp.out, end, plainPoint(lines))
 		}
 		idle := r.count == 0 && r.failure == nil
 		if (idle || last || len(c.resp.out) >= streamFlushSize) && s.flushResults() != nil || last {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"strconv"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/server/feed"
@@ -22,6 +21,10 @@ type watchStream struct {
 	sse    bool // Server-Sent Events instead of NDJSON
 	out    listWriter
 	unsent bool // out or the buffers of net/http hold data
+
+	start     resumePoint // where the watch began
+	beyondEnd bool        // the start is past the end of the ledger
+	positions bool        // entry events are followed by their positions
 
 	next           uint64 // all matching entries below this seq have been sent or are in out
 	heartbeat      *time.Ticker
@@ -42,18 +45,23 @@ func (h streamHandler) serveWatch(c *call) error {
 	defer h.watches.release()
 	media := mediaNDJSON
 	if w.sse {
-		media = "text/event-stream"
+		media = mediaEventStream
 	}
 	c.resp.head.addUint("X-Scribe-From", w.next)
+	if w.start.tagged {
+		c.resp.head.add("X-Scribe-Position", w.start.String())
+	}
 	c.resp.head.add("X-Scribe-Cluster", h.backend.Status().ClusterID)
 	if c.resp.startStreaming(media) != nil || c.req.Method == http.MethodHead {
 		return nil
 	}
+	if w.beyondEnd {
+		w.addBeyondEndNotice()
+	} else if w.next <= h.backend.NextSeq() {
+		w.addResumeID(w.start)
+	}
 	if err := w.followEntries(); !errors.Is(err, errDisconnected) && c.req.Request.Context().Err() == nil {
-		w.addFraming("event: end\ndata: ")
-		w.out.buf = h.appendEnd(c, w.out.buf, err, w.next)
-		w.addFraming("\n")
-		_ = w.out.flushBuffer() // the client may already be gone
+		w.sendEnd(err)
 	}
 	c.resp.extendWriteDeadline() // for the final write by net/http
 	return nil
@@ -80,32 +88,56 @@ func (h streamHandler) prepareWatch(c *call) (*watchStream, error) {
 		return nil, err
 	}
 	w.out.values = !keysOnly && c.auth.canReadValues()
-	from, given, err := parseWatchStart(c, &q)
+	from, given, err := q.getUint("from")
+	if err != nil {
+		return nil, err
+	}
+	resumed, err := parseWatchResumePoint(c, &q)
 	if err != nil {
 		return nil, err
 	}
 	if err := c.read.awaitConsistency(&q); err != nil {
 		return nil, err
 	}
-	if !given && w.filter.From == nil {
+	// A lagging node can wait for a plain seq, but cannot check a position that it has not reached.
+	if resumed != nil && (resumed.tagged || !c.read.canLag()) {
+		if err := c.read.checkResumePoint(resumed); err != nil {
+			return nil, err
+		}
+	}
+	if resumed != nil {
+		from = resumed.Size
+	} else if !given && w.filter.From == nil {
 		from = h.backend.NextSeq()
 	}
-	w.next, err = seekFromTime(h.backend, &w.filter, from)
-	return w, err
+	if w.next, err = seekFromTime(h.backend, &w.filter, from); err != nil {
+		return nil, err
+	}
+	w.beyondEnd, w.start = c.read.noticeBeyondEnd(w.next), c.read.pointAt(w.next)
+	w.positions = w.start.tagged || c.read.issuesPositions()
+	return w, nil
 }
 
-// parseWatchStart returns the first seq that is requested. A browser repeats its query when it
-// reconnects, so Last-Event-ID takes precedence over from.
-func parseWatchStart(c *call, q *query) (from uint64, given bool, err error) {
-	from, given, err = q.getUint("from")
-	if id := c.req.Header.Get("Last-Event-Id"); id != "" && err == nil {
-		last, err := strconv.ParseUint(id, 10, 63)
-		if err != nil {
-			return 0, false, badRequest("Last-Event-ID must be the seq of the last entry received")
-		}
-		return last + 1, true, nil
+// parseWatchResumePoint returns the point at which the watch resumes, or nil. A browser repeats its
+// query when it reconnects, so Last-Event-ID takes precedence over the query.
+func parseWatchResumePoint(c *call, q *query) (*resumePoint, error) {
+	if id := c.req.Header.Get("Last-Event-Id"); id != "" {
+		at, err := parseResumePoint("Last-Event-ID", id, 1)
+		return &at, err
 	}
-	return from, given, err
+	return q.getResumePoint(0)
+}
+
+// sendEnd sends the final event, with the reason for ending and the point to resume from.
+func (w *watchStream) sendEnd(err error) {
+	at := w.c.read.pointAt(w.next)
+	if at.tagged {
+		w.addResumeID(at)
+	}
+	w.addFraming("event: end\ndata: ")
+	w.out.buf = w.h.appendEnd(w.c, w.out.buf, err, at)
+	w.addFraming("\n")
+	_ = w.out.flushBuffer() // the client may already be gone
 }
 
 // followEntries sends entries as they are committed, and returns the reason why it stopped.

@@ -121,7 +121,7 @@ type partitionedBackend struct {
 
 func (b *partitionedBackend) Barrier(context.Context) error {
 	if b.alone.Load() {
-		return &nodeapi.Unavailable{Reason: nodeapi.NoLeader}
+		return &nodeapi.Unavailable{Reason: nodeapi.NoLeader, Detail: "partitioned"}
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/position"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
@@ -56,6 +57,9 @@ func (w *watchStream) addEvent(e *ledger.Entry) error {
 		return err
 	}
 	w.addFraming("\n")
+	if w.positions {
+		w.addResumeID(resumePoint{Position: position.After(e.Seq, e.LeafHash()), tagged: true})
+	}
 	w.unsent = true
 	return nil
 }

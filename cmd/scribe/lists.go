@@ -169,6 +169,7 @@ omitted.`,
 		Args: cobra.NoArgs,
 	}
 	cmd.Flags().Uint64Var(&ec.opts.From, "from", 0, "start at this seq")
+	addAfterFlag(cmd, &ec.opts.After)
 	cmd.Flags().Uint64Var(&ec.opts.Limit, "limit", 0, "maximum number of entries to list; 0 lists all")
 	cmd.Flags().BoolVar(&ec.opts.KeysOnly, "keys-only", false, "with --json, omit the values")
 	cmd.Flags().StringVar(&ec.opts.Prefix, "prefix", "", "include only keys with this prefix")

@@ -2,12 +2,14 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/position"
 )
 
 // watchCmd implements scribe watch.
@@ -31,7 +33,8 @@ func newWatchCommand(run *runner, env *environment, out *printer, exit *exitPoli
 		Long: `Watch prints entries as they are committed, exactly once and in seq order, until
 it is interrupted. With --from or --from-time, it starts with existing entries.
 If the node becomes unavailable, it resumes at the next endpoint, or waits for
-one. With --key, every entry is proven before it is printed, and so is that no
+one. It fails if a restore or failover has lost an entry that it has passed.
+With --key, every entry is proven before it is printed, and so is that no
 earlier one is omitted.`,
 		Example: `  scribe watch --from 0 --limit 1
   scribe watch orders/ --json
@@ -40,11 +43,33 @@ earlier one is omitted.`,
 	}
 	cmd.Flags().StringVar(&wc.opts.Prefix, "prefix", "", "include only keys with this prefix")
 	cmd.Flags().StringVar(&wc.from, "from", "", "start at this `SEQ` (default the next new entry)")
+	addAfterFlag(cmd, &wc.opts.After)
 	cmd.Flags().Uint64Var(&wc.limit, "limit", 0, "stop after this many entries; 0 means never")
 	cmd.Flags().BoolVar(&wc.opts.KeysOnly, "keys-only", false, "with --json, omit the values")
 	wc.conditions.addFlags(cmd)
 	wc.trust.addFlags(cmd)
 	return run.withClient(cmd, wc.run)
+}
+
+// positionFlag is a flag whose value is a position.
+type positionFlag struct{ text *string }
+
+func (f positionFlag) String() string { return *f.text }
+func (f positionFlag) Type() string   { return "position" }
+
+func (f positionFlag) Set(text string) error {
+	if _, ok := position.Parse(text); !ok {
+		return errors.New("expected an entry's seq, a hyphen and the first 16 digits of its leaf_hash")
+	}
+	*f.text = text
+	return nil
+}
+
+// addAfterFlag adds --after as an alternative to the command's --from.
+func addAfterFlag(cmd *cobra.Command, text *string) {
+	cmd.Flags().Var(positionFlag{text}, "after",
+		"resume after this `POSITION` (SEQ-HASH, with 16 digits of leaf_hash), or fail if the ledger has lost it")
+	cmd.MarkFlagsMutuallyExclusive("from", "after")
 }
 
 func (wc *watchCmd) run(ctx context.Context, c *client.Client, args []string) (err error) {
@@ -67,6 +92,10 @@ func (wc *watchCmd) run(ctx context.Context, c *client.Client, args []string) (e
 			said = time.Now()
 			fmt.Fprintf(wc.env.stderr, "scribe: watch: %s; retrying\n", oneLine(err.Error()))
 		}
+	}
+	wc.opts.BeyondEnd = func(size uint64) {
+		fmt.Fprintf(wc.env.stderr, "scribe: watch: --from %s is beyond the end of the ledger, which has %d entries; "+
+			"the entries before it will be skipped\n", wc.from, size)
 	}
 	if err := wc.out.printEntriesTo(wc.out.stdout, c.Watch(ctx, wc.opts), wc.limit); ctx.Err() == nil {
 		return err

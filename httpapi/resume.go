@@ -1,0 +1,121 @@
+package httpapi
+
+import (
+	"cmp"
+	"errors"
+	"net/http"
+	"strconv"
+
+	"github.com/scribe-ledger/scribe/internal/base/position"
+	"github.com/scribe-ledger/scribe/merkle"
+)
+
+// levelPositions is the feature level from which every member accepts positions. Below it none are
+// issued, because the next request may reach another member.
+const levelPositions = 5
+
+// A resumePoint is where a list or watch continues: after the first Size entries.
+type resumePoint struct {
+	position.Position
+	tagged bool // false for a plain seq, which does not identify a history
+}
+
+func plainPoint(size uint64) resumePoint { return resumePoint{Position: position.Position{Size: size}} }
+
+// parseResumePoint parses a position or a plain seq. The point is offset entries after a plain seq.
+func parseResumePoint(name, text string, offset uint64) (resumePoint, error) {
+	if p, ok := position.Parse(text); ok {
+		return resumePoint{Position: p, tagged: true}, nil
+	}
+	seq, err := strconv.ParseUint(text, 10, 64)
+	if err != nil || seq+offset < seq {
+		return resumePoint{}, badRequest(name + " must be a seq, or a position such as 12-0123456789abcdef")
+	}
+	return plainPoint(seq + offset), nil
+}
+
+// getResumePoint returns the cursor of a read in seq order, or nil if there is none.
+func (q *query) getResumePoint(offset uint64) (*resumePoint, error) {
+	text, ok, err := q.get("cursor")
+	if !ok || err != nil {
+		return nil, err
+	}
+	at, err := parseResumePoint("the query parameter cursor", text, offset)
+	return &at, err
+}
+
+// checkResumePoint returns an error unless the read can continue from at without a gap. It must be
+// called after awaitConsistency. A nil point always passes.
+func (rs *readState) checkResumePoint(at *resumePoint) error {
+	if at == nil {
+		return nil
+	}
+	l := position.Ledger{Size: rs.backend.NextSeq(), MayLag: rs.canLag(), LeafFor: rs.readLeafHash}
+	if l.Size == 0 {
+		if err := rs.checkAvailable(); err != nil {
+			return err
+		}
+	}
+	if at.tagged {
+		return at.Check(l)
+	}
+	return l.CheckSize(at.Size)
+}
+
+// resumeProblem returns the problem for an error of package position, or nil for any other error.
+func resumeProblem(err error) *problem {
+	switch {
+	case errors.Is(err, position.ErrAhead):
+		return &problem{status: http.StatusServiceUnavailable, code: codeNotReady,
+			detail: "this node has not yet applied the entry that the cursor refers to; try again, or use another node"}
+	case errors.Is(err, position.ErrOtherHistory):
+		return &problem{status: http.StatusConflict, code: codeHistoryChanged, detail: err.Error() +
+			"; the ledger was restored, failed over or replaced, so resume from an earlier position or start again"}
+	}
+	return nil
+}
+
+// noticeBeyondEnd adds the X-Scribe-Beyond-End header if from is past the next seq, and reports
+// whether it did. Such a request is valid, but skips the entries in between when they are written.
+func (rs *readState) noticeBeyondEnd(from uint64) bool {
+	size := rs.backend.NextSeq()
+	if from <= size || rs.canLag() {
+		return false
+	}
+	rs.head.addUint("X-Scribe-Beyond-End", size)
+	return true
+}
+
+// issuesPositions reports whether responses may contain positions.
+func (rs *readState) issuesPositions() bool {
+	_, archive := rs.backend.(Archive)
+	return archive || rs.backend.Status().Level >= levelPositions
+}
+
+// pointAt returns the point after the first size entries. It is untagged if positions are not
+// issued or the last of those entries is unreadable, which must not fail a read of other entries.
+func (rs *readState) pointAt(size uint64) resumePoint {
+	if size > rs.backend.NextSeq() || !rs.issuesPositions() {
+		return plainPoint(size)
+	}
+	if size == 0 {
+		return resumePoint{tagged: true}
+	}
+	leaf, err := rs.readLeafHash(size - 1)
+	if err != nil {
+		return plainPoint(size)
+	}
+	return resumePoint{Position: position.After(size-1, leaf), tagged: true}
+}
+
+func (rs *readState) readLeafHash(seq uint64) (merkle.Hash, error) {
+	it, err := rs.backend.Entries(seq, true)
+	if err != nil {
+		return merkle.Hash{}, err
+	}
+	defer it.Close()
+	if !it.Next() {
+		return merkle.Hash{}, cmp.Or(it.Err(), position.ErrAhead)
+	}
+	return it.Entry().LeafHash(), nil
+}
