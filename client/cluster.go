@@ -31,6 +31,16 @@ type Status struct {
 	// nil from an older node, or one that knows no members
 	Upgrade *Upgrade `json:"upgrade,omitempty"`
 	Regions *Regions `json:"regions,omitempty"` // nil if no member has a region
+	// the members that failovers of the last 90 days excluded and that have not returned
+	Absent []AbsentMember `json:"absent,omitempty"`
+}
+
+// An AbsentMember was excluded by a failover. It may hold writes that the cluster lacks.
+type AbsentMember struct {
+	NodeID   uint64    `json:"node_id"`
+	HTTPAddr string    `json:"http_addr"`
+	Voter    bool      `json:"voter"` // its role before the failover
+	Since    time.Time `json:"since"` // the time of the failover
 }
 
 // A Member is one member of the cluster. Only the leader tracks replication, so when a follower
@@ -51,6 +61,9 @@ type Member struct {
 	Level   *uint16 `json:"level,omitempty"`
 	Version string  `json:"version,omitempty"` // software version, if reported
 	Standby bool    `json:"standby,omitempty"` // becomes a voter once it has caught up and a vote is free
+	// During a change of voters, Joint is "incoming" or "outgoing" for a member that is in only one
+	// of the two voter sets. A leader needs a majority of both.
+	Joint string `json:"joint,omitempty"`
 
 	// Liveness is "alive", "silent" or "unknown", based on the contacts that all members report.
 	// Older nodes omit it.

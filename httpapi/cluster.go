@@ -24,6 +24,7 @@ type memberJSON struct {
 	Level   *uint16 `json:"level,omitempty"`
 	Version string  `json:"version,omitempty"`
 	Standby bool    `json:"standby,omitempty"`
+	Joint   string  `json:"joint,omitempty"`
 
 	Liveness      string    `json:"liveness,omitempty"`
 	LastHeard     time.Time `json:"last_heard,omitzero"`
@@ -37,7 +38,7 @@ func membersJSON(members []nodeapi.View) []memberJSON {
 		j := memberJSON{NodeID: m.NodeID, RaftAddr: m.RaftAddr, HTTPAddr: m.HTTPAddr, Region: m.Region,
 			Role: m.Role, Voter: m.Voter,
 			Healthy: m.Healthy, MatchIndex: m.MatchIndex, Lag: m.Lag, Detail: m.Detail, Code: m.Code,
-			Version: m.Version, Standby: m.Standby}
+			Version: m.Version, Standby: m.Standby, Joint: m.Joint}
 		if l := m.Liveness; l.State != "" {
 			j.Liveness, j.LastHeard, j.HeardBy = l.State, l.LastHeard.UTC().Truncate(time.Millisecond), l.HeardBy
 			j.SilentSeconds = new(float64(l.Silence.Milliseconds()) / 1000)
@@ -74,9 +75,10 @@ func (h clusterHandler) getStatus(c *call) error {
 		Upgrade      upgradeJSON       `json:"upgrade,omitzero"`
 		Regions      *nodeapi.Regions  `json:"regions,omitempty"`
 		Members      []memberJSON      `json:"members"`
+		Absent       []absentJSON      `json:"absent,omitempty"`
 	}{s.NodeID, s.ClusterID, health.Status, health.Detail, health.Code, s.Role, s.Leader, s.Term, s.CommitIndex,
 		s.AppliedIndex, s.FirstIndex, s.LastIndex,
-		s.TreeSize, s.Root.String(), s.Level, upgradeOf(s.Upgrade), s.Regions, membersJSON(s.Members)})
+		s.TreeSize, s.Root.String(), s.Level, upgradeOf(s.Upgrade), s.Regions, membersJSON(s.Members), absentMembers(&s, time.Now())})
 }
 
 // getMembers serves /cluster/members.

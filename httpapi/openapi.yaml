@@ -1629,6 +1629,7 @@ components:
         level: {type: integer, format: int64, minimum: 0}
         version: {type: string}
         standby: {type: boolean}
+        joint: {type: string, enum: [incoming, outgoing]}
         liveness: {type: string, enum: [alive, silent, unknown]}
         last_heard: {type: string, format: date-time}
         silent_seconds: {type: number, minimum: 0}
@@ -1676,6 +1677,17 @@ components:
         members: {type: array, items: {$ref: '#/components/schemas/Member'}}
         upgrade: {$ref: '#/components/schemas/Upgrade'}
         regions: {$ref: '#/components/schemas/Regions'}
+        absent:
+          type: array
+          description: The members that recent failovers excluded and that have not returned.
+          items:
+            type: object
+            required: [node_id, http_addr, voter, since]
+            properties:
+              node_id: {type: integer, format: int64, minimum: 0}
+              http_addr: {type: string}
+              voter: {type: boolean}
+              since: {type: string, format: date-time}
     Regions:
       type: object
       required: [list]

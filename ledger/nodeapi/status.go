@@ -36,6 +36,8 @@ type Status struct {
 	Failover                                *Failover // the failover that created this cluster, or nil
 	// the failover that excluded this member, whose ledger is now read-only, or nil
 	Fenced *Failover
+	// the failovers before Failover, newest first
+	EarlierFailovers []*Failover
 }
 
 // A Condition is the stable code of a problem that a node reports.
@@ -61,7 +63,9 @@ type View struct {
 	LevelKnown bool
 	Version    string // version of its binary; empty if not reported
 	Standby    bool   // becomes a voter once it has caught up and a voter slot is free
-	Liveness   Liveness
+	// During a change of voters: "incoming" or "outgoing" if it is in only one of the two sets.
+	Joint    string
+	Liveness Liveness
 }
 
 // Damage describes a segment copy that is corrupt or cannot be created. The node keeps retrying,

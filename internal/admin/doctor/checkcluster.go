@@ -138,56 +138,6 @@ func (d *diagnosis) checkNoResponse() {
 	}
 }
 
-// checkMajority reports a cluster without a leader as one finding. The finding lists the nodes that
-// are waiting for a leader and the voters that are missing.
-func (d *diagnosis) checkMajority() {
-	if d.leader != 0 || d.hasFinding(Critical, runbook.AddressesChanged) || !slices.ContainsFunc(d.nodes, d.waitsForLeader) {
-		return
-	}
-	var evidence []string
-	voters, mayLive := d.votingMembers(), false
-	for _, m := range voters {
-		if n := d.nodeByID(m.NodeID); n == nil {
-			mayLive = mayLive || m.Liveness == "alive" || d.failedAttempt(m).Barred
-			evidence = append(evidence, fmt.Sprintf("node %d: %s", m.NodeID, d.failedAttempt(m).Failure+lastContactSuffix(m)))
-		} else if !d.waitsForLeader(n) {
-			evidence = append(evidence, n.name()+" responds, but is not participating")
-		}
-	}
-	up, needed := len(voters)-len(evidence), len(voters)/2+1
-	problem := fmt.Sprintf("there is no leader: of %d voters, %d are needed and %d are available", len(voters), needed, up)
-	steps := []Step{{"Start the members that are down, each on its machine", startCommand}, {"If one is running or does not start, run on its machine", "scribe doctor"}}
-	switch {
-	case up >= needed && d.hasFinding(Critical, runbook.Certificate):
-		return
-	case len(voters) == 0:
-		problem = "no responding node knows of a leader"
-		for _, n := range d.asked {
-			if n.Health == nil {
-				evidence = append(evidence, n.URL+": "+n.Failure)
-			}
-		}
-	case up >= needed:
-		problem = "there is no leader, although a majority of the voters is running"
-		steps = []Step{{"An election takes a few seconds, so run again", "scribe doctor"}, {"If it persists, check why they cannot reach each other's raft ports", logCommand}}
-	case !mayLive && d.lostRegion() != "":
-		steps = append(steps, Step{"Only if region " + d.lostRegion() + " is lost: read docs/operations/regions.md and fail over (it shows a plan and asks for confirmation)",
-			"scribe region failover --endpoint " + shellQuote(d.best.URL)})
-	case !mayLive:
-		steps = append(steps, Step{"Only if their data is permanently lost: read the runbook, stop the survivors, and " +
-			"review the recovery plan for one",
-			"scribe recover " + d.dirArg(d.best.Health.NodeID)})
-	}
-	for _, n := range d.nodes {
-		if d.waitsForLeader(n) {
-			evidence = append(evidence, n.name()+" knows of no leader")
-		}
-	}
-	for _, e := range evidence {
-		d.addFinding(Critical, runbook.MajorityLost, problem, e, steps...)
-	}
-}
-
 // waitsForLeader reports whether a node is a member that would serve if it had a leader.
 func (d *diagnosis) waitsForLeader(n *Node) bool {
 	return n.Health.Status == "not_ready" && n.Health.Leader == 0 && n.Health.Role != "none"

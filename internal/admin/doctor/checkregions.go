@@ -3,6 +3,7 @@ package doctor
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/condition"
@@ -127,6 +128,27 @@ func (d *diagnosis) reportFailover(n *Node) bool {
 		return false
 	}
 	return true
+}
+
+// checkAbsent reports the members that any failover left behind and that have not returned, unless
+// they have responded as fenced.
+func (d *diagnosis) checkAbsent() {
+	if d.best == nil || d.leader == 0 {
+		return
+	}
+	at := " --endpoint " + shellQuote(d.best.URL)
+	for _, m := range d.best.Status.Absent {
+		if slices.ContainsFunc(d.foreign, func(n *Node) bool { return n.Health.NodeID == m.NodeID && isFenced(n) }) {
+			continue
+		}
+		evidence := fmt.Sprintf("node %d at %s was lost in the failover of %s", m.NodeID, m.HTTPAddr, m.Since.Format(time.RFC3339))
+		if m.Voter {
+			evidence += ", and may hold acknowledged writes"
+		}
+		d.addFinding(Notice, runbook.Failover, "members have not returned since a failover", evidence,
+			Step{"Keep their data, start them, and list the writes that exist only there", "scribe reconcile" + at},
+			Step{"Once the link is stable, bring them back", "scribe region failback" + at})
+	}
 }
 
 func isFenced(n *Node) bool {

@@ -14,7 +14,7 @@ func Diagnose(f Facts) Report {
 	// Causes come before effects: a check skips nodes that an earlier check has explained, and
 	// findings of equal urgency keep this order.
 	for _, check := range []func(){
-		d.checkClusters, d.checkAddresses, d.checkLocal, d.checkAccess, d.checkNoResponse, d.checkDetails, d.checkMajority, d.checkRegions,
+		d.checkClusters, d.checkAddresses, d.checkLocal, d.checkAccess, d.checkNoResponse, d.checkDetails, d.checkMajority, d.checkRegions, d.checkAbsent,
 		d.checkMembers, d.checkSections, d.checkUpgrade,
 	} {
 		check()
@@ -84,7 +84,8 @@ func hasBetterView(a, b *client.Status) bool {
 	if rank(a) != rank(b) || a.ClusterID != b.ClusterID {
 		return rank(a) > rank(b)
 	}
-	return cmp.Or(cmp.Compare(a.Term, b.Term), cmp.Compare(a.CommitIndex, b.CommitIndex)) > 0
+	// The longer log may hold acknowledged writes, and a configuration that is not committed yet.
+	return cmp.Or(cmp.Compare(a.Term, b.Term), cmp.Compare(a.LastIndex, b.LastIndex), cmp.Compare(a.CommitIndex, b.CommitIndex)) > 0
 }
 
 // addFinding records evidence of a problem. All evidence for the same problem forms one finding.

@@ -101,6 +101,24 @@ func TestDiagnose(t *testing.T) {
 		}, "critical A full disk;warning A fail-over;failoverwarning A restore elsewhere;"},
 		{"a code of a newer version", func(f *Facts) { f.setStatus(3, "degraded", "the disk is full").Code = "new" }, "warning Any other fault;"},
 		{"an upgrade waits", func(f *Facts) { f.Nodes[0].Status.Upgrade = &client.Upgrade{State: "unconfirmed"} }, "notice An upgrade is not finished;confirm"},
+		{"a voter died while another was leaving", func(f *Facts) {
+			f.down(3)
+			f.leaderless(1, 2)
+			f.Nodes[1].Status.LastIndex, f.Nodes[1].Status.Members[1].Joint = 1, "outgoing"
+		}, "critical A majority is lost;recover"},
+		{"the leaving voter died", func(f *Facts) {
+			f.down(3)
+			f.leaderless(1, 2)
+			f.Nodes[0].Status.Members[2].Joint = "outgoing"
+		}, "critical A majority is lost;"},
+		{"a node does not know yet that its peer is fenced", func(f *Facts) {
+			f.down(3)
+			f.leaderless(1, 2)
+			f.setStatus(2, "failed", "this node is fenced")
+		}, "critical A majority is lost;warning A fail-over;"},
+		{"two fail-overs are outstanding", func(f *Facts) {
+			f.Nodes[0].Status.Absent = []client.AbsentMember{{NodeID: 4, Voter: true}, {NodeID: 5, Voter: true}}
+		}, "notice A fail-over;"},
 		{"all run without a leader", func(f *Facts) { f.leaderless(1, 2, 3) }, "critical A majority is lost;"},
 		{"no node responds", func(f *Facts) { f.silent(1, 2, 3) }, "critical A node cannot be asked;"},
 		{"a protected survivor takes no key", func(f *Facts) {

@@ -66,9 +66,9 @@ func TestPlanAfterTwoFailovers(t *testing.T) {
 	member := func(id uint64, voter bool) identity.RegionMember {
 		return identity.RegionMember{Member: identity.Member{NodeID: id}, Voter: voter}
 	}
-	first := &identity.Failover{Former: "a", Cluster: "b", Lost: []identity.RegionMember{member(1, true), member(4, false)},
+	first := &identity.Failover{Former: "a", Cluster: "b", Head: 2, Lost: []identity.RegionMember{member(1, true), member(4, false)},
 		Members: []identity.RegionMember{member(2, true), member(3, false)}}
-	second := &identity.Failover{Former: "b", Cluster: "c", Lost: []identity.RegionMember{member(2, true)},
+	second := &identity.Failover{Former: "b", Cluster: "c", Head: 3, Lost: []identity.RegionMember{member(2, true)},
 		Members: []identity.RegionMember{member(3, true)}}
 	former, _ := raft.NewMembership(raft.Member{ID: 1, Role: raft.Voter}, raft.Member{ID: 2, Role: raft.Learner},
 		raft.Member{ID: 3, Role: raft.Learner}, raft.Member{ID: 4, Role: raft.Joining})

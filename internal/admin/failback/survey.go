@@ -166,7 +166,7 @@ func (s *Survey) addFailovers(c *Contact) {
 		return
 	}
 	for _, f := range append([]*identity.Failover{c.Failover, c.Fenced}, c.Earlier...) {
-		if f != nil {
+		if f != nil && !f.IsReversal() { // a void failover has changed no role
 			s.known = append(s.known, f)
 		}
 	}

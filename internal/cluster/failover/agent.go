@@ -135,6 +135,9 @@ func (a *Agent) Halted() bool {
 // Failover returns the failover that created the cluster, or nil.
 func (a *Agent) Failover() *identity.Failover { return a.id.Load().Failover }
 
+// EarlierFailovers returns the failovers before Failover, newest first.
+func (a *Agent) EarlierFailovers() []*identity.Failover { return a.id.Load().EarlierFailovers }
+
 // Fenced returns the failover that excluded this member, or nil.
 func (a *Agent) Fenced() *identity.Failover { return a.id.Load().Fenced }
 

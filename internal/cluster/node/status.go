@@ -69,6 +69,7 @@ func (r *statusReporter) nodeStatus() nodeapi.Status {
 		Regions:      r.regionView(),
 	}
 	out.Failover, out.Fenced = r.failover.Failover(), r.fencingFailover(st)
+	out.EarlierFailovers = r.failover.EarlierFailovers()
 	fault, writesFault, warning := r.health.fault(), r.admission.writesFault(), r.admission.warning()
 	out.FaultCode, out.Fault = fault.Code, fault.Message
 	out.WritesFaultCode, out.WritesFault = writesFault.Code, writesFault.Message
@@ -165,6 +166,12 @@ func memberView(m raft.Member) nodeapi.View {
 		Voter: !m.Role.IsNonVoting(), Role: "follower"}
 	if m.Role.IsNonVoting() {
 		out.Role, out.Standby = "learner", m.Role == raft.Joining
+	}
+	switch m.Role {
+	case raft.IncomingVoter:
+		out.Joint = "incoming"
+	case raft.LeavingVoter, raft.DemotedVoter:
+		out.Joint = "outgoing"
 	}
 	return out
 }

@@ -245,6 +245,7 @@ type clusterStatus struct {
 	Term         uint64   `json:"term"`
 	CommitIndex  uint64   `json:"commit_index"`
 	AppliedIndex uint64   `json:"applied_index"`
+	Absent       []any    `json:"absent"`
 	FirstIndex   uint64   `json:"first_index"`
 	LastIndex    uint64   `json:"last_index"`
 	TreeSize     uint64   `json:"tree_size"`
@@ -271,6 +272,7 @@ type member struct {
 	Region        string   `json:"region"`
 	Version       string   `json:"version"`
 	Standby       bool     `json:"standby"`
+	Joint         string   `json:"joint"`
 	Liveness      string   `json:"liveness"`
 	LastHeard     string   `json:"last_heard"`
 	SilentSeconds float64  `json:"silent_seconds"`

@@ -1,0 +1,90 @@
+package doctor
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/runbook"
+)
+
+// checkMajority reports a cluster without a leader as one finding. The finding lists the nodes that
+// are waiting for a leader and the voters that are missing.
+func (d *diagnosis) checkMajority() {
+	if d.leader != 0 || d.hasFinding(Critical, runbook.AddressesChanged) || !slices.ContainsFunc(d.nodes, d.waitsForLeader) {
+		return
+	}
+	var evidence []string
+	voters, missing, mayLive := d.votingMembers(), map[uint64]bool{}, false
+	for _, m := range voters {
+		if n := d.nodeByID(m.NodeID); n == nil {
+			mayLive, missing[m.NodeID] = mayLive || m.Liveness == "alive" || d.failedAttempt(m).Barred, true
+			evidence = append(evidence, fmt.Sprintf("node %d: %s", m.NodeID, d.failedAttempt(m).Failure+lastContactSuffix(m)))
+		} else if !d.waitsForLeader(n) {
+			missing[m.NodeID], evidence = true, append(evidence, n.name()+" responds, but is not participating")
+		}
+	}
+	problem := describeLostMajority(voters, missing)
+	steps := []Step{{"Start the members that are down, each on its machine", startCommand}, {"If one is running or does not start, run on its machine", "scribe doctor"}}
+	switch {
+	case len(voters) == 0:
+		problem = "no responding node knows of a leader"
+		for _, n := range d.asked {
+			if n.Health == nil {
+				evidence = append(evidence, n.URL+": "+n.Failure)
+			}
+		}
+	case slices.ContainsFunc(d.nodes, func(n *Node) bool { return isFenced(n) && n.cluster() == d.best.cluster() }):
+		// A recovery or another failover would fork the ledger.
+		problem = "there is no leader, because the ledger has failed over to another cluster"
+		steps = []Step{{"Keep the data of these nodes, and check the cluster that the fenced node names", "scribe doctor --endpoint SURVIVOR"}}
+	case problem == "" && d.hasFinding(Critical, runbook.Certificate):
+		return
+	case problem == "":
+		problem = "there is no leader, although a majority of the voters is running"
+		steps = []Step{{"An election takes a few seconds, so run again", "scribe doctor"}, {"If it persists, check why they cannot reach each other's raft ports", logCommand}}
+	case mayLive:
+	case d.lostRegion() != "":
+		steps = append(steps, Step{"Only if region " + d.lostRegion() + " is lost: read docs/operations/regions.md and fail over (it shows a plan and asks for confirmation)",
+			"scribe region failover --endpoint " + shellQuote(d.best.URL)})
+	default:
+		steps = append(steps, Step{"Only if their data is permanently lost: read the runbook, stop the survivors, and " +
+			"compare their recovery plans, starting with " + d.best.name() + ", which appears to have the most entries",
+			"scribe recover " + d.dirArg(d.best.Health.NodeID)})
+	}
+	for _, n := range d.nodes {
+		if d.waitsForLeader(n) {
+			evidence = append(evidence, n.name()+" knows of no leader")
+		}
+	}
+	for _, e := range evidence {
+		d.addFinding(Critical, runbook.MajorityLost, problem, e, steps...)
+	}
+}
+
+// describeLostMajority explains why the voters that are not missing cannot elect a leader, or
+// returns "" if they can. During a change of voters, an election needs a majority of the voters both
+// before and after the change.
+func describeLostMajority(voters []client.Member, missing map[uint64]bool) string {
+	isJoint := slices.ContainsFunc(voters, func(m client.Member) bool { return m.Joint != "" })
+	for _, set := range []struct{ excludes, when string }{{"incoming", "before"}, {"outgoing", "after"}} {
+		size, up := 0, 0
+		for _, m := range voters {
+			if m.Joint == set.excludes {
+				continue
+			}
+			if size++; !missing[m.NodeID] {
+				up++
+			}
+		}
+		switch needed := size/2 + 1; {
+		case up >= needed:
+		case isJoint:
+			return fmt.Sprintf("there is no leader: a change of voters is unfinished, and of the %d voters %s it, %d are needed and %d are available",
+				size, set.when, needed, up)
+		default:
+			return fmt.Sprintf("there is no leader: of %d voters, %d are needed and %d are available", size, needed, up)
+		}
+	}
+	return ""
+}
