@@ -93,10 +93,12 @@ func newLeaveCommand(run *runner, out *printer) *cobra.Command {
 	cmd := newMemberChangeCommand(run, out, "leave NODE_ID", "Remove a member from the cluster",
 		`Leave removes a member, whether it is running or not. Its data directory is not
 changed and cannot be used in this cluster again, but its node ID can be reused
-with an empty directory. The remaining members must have a quorum without it, so
-replace a failed member before another one fails.
+with an empty directory. A removal is rejected if the responding voters would
+not be a majority without the member, so remove failed members first.
 
-The last member that holds the ledger's signing key is removed only with --force.`,
+The last member that holds the ledger's signing key is removed only with --force.
+With regions.fence_after, --force also skips the confirmation by the other
+regions; use it only for members that have stopped permanently.`,
 		`  scribe leave 3
   scribe leave 3 --endpoint http://10.0.0.1:8001,http://10.0.0.2:8001`,
 		"node %d is no member", leave)

@@ -124,8 +124,8 @@ failovers, each member gets the role that it had before the first of them.
 
 The command requires an access key with the admin role, and must reach the HTTP
 port of each member. Name the lost members with --send-key-to, unless --ca-file
-verifies them, and name those that have moved with --at. If the command is
-interrupted, run it again.
+verifies them. Name a member with --at if it has moved and is not found. If the
+command is interrupted, run it again.
 
 Failback does not append the writes that only the lost region had. Use scribe
 reconcile for that, before or after.`,

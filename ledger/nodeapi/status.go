@@ -38,6 +38,8 @@ type Status struct {
 	Fenced *Failover
 	// the failovers before Failover, newest first
 	EarlierFailovers []*Failover
+	// the new HTTP addresses that fenced members have announced, by node ID
+	Moved map[uint64]string
 }
 
 // A Condition is the stable code of a problem that a node reports.

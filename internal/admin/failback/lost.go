@@ -130,8 +130,8 @@ func (s *Survey) queryTail(ctx context.Context, l *Lost) error {
 	return err
 }
 
-// reach finds a lost member among the located nodes, at its recorded address, or at the address
-// with which it has rejoined.
+// reach finds a lost member among the located nodes, at its recorded address, at the address with
+// which it has rejoined, or at one that it has announced.
 func (s *Survey) reach(ctx context.Context, l *Lost) (*Contact, error) {
 	if at := slices.IndexFunc(s.located, func(c *Contact) bool { return c.NodeID == l.NodeID }); at >= 0 {
 		return s.located[at], nil
@@ -139,6 +139,11 @@ func (s *Survey) reach(ctx context.Context, l *Lost) (*Contact, error) {
 	addrs := []string{l.HTTPAddr}
 	if now := findMember(s.members, l.NodeID); now != nil && now.HTTPAddr != l.HTTPAddr {
 		addrs = append(addrs, now.HTTPAddr)
+	}
+	for _, moved := range s.moved {
+		if addr := moved[l.NodeID]; addr != "" && !slices.Contains(addrs, addr) {
+			addrs = append(addrs, addr)
+		}
 	}
 	var failure error
 	for _, addr := range addrs {

@@ -39,6 +39,7 @@ type Survey struct {
 	members []client.Member
 	known   []*identity.Failover // every failover that a node has reported
 	located []*Contact           // the nodes passed to Locate
+	moved   []map[uint64]string  // the addresses that each queried node has reported
 }
 
 // Contact is a node that has reported its rejoin state.
@@ -136,11 +137,12 @@ func Inspect(ctx context.Context, c *client.Client, dial Dial) (*Survey, error) 
 	return s, nil
 }
 
-// learnFailovers collects the failovers that led to the cluster. A member knows only of those that
-// it took part in and of the last one, so all members are asked unless first knows every failover.
+// learnFailovers collects the failovers that led to the cluster, and the new addresses of their lost
+// members. All members are asked unless first has survived every failover.
 func (s *Survey) learnFailovers(ctx context.Context, first *Contact) {
 	s.addFailovers(first)
-	if chain := s.Failovers(); len(chain) > 0 && chain[0].Former == s.Ledger.ID {
+	if chain := s.Failovers(); len(chain) > 0 && chain[0].Former == s.Ledger.ID &&
+		findListed(chain[0].Members, first.NodeID) != nil && !wasLost(first.NodeID, chain) {
 		return
 	}
 	contacts, errs := make([]*Contact, len(s.members)), make([]error, len(s.members))
@@ -160,7 +162,8 @@ func (s *Survey) learnFailovers(ctx context.Context, first *Contact) {
 	}
 }
 
-// addFailovers extends the chain of failovers with those that a node knows of.
+// addFailovers extends the chain of failovers with those that a node knows of, and notes the
+// addresses that were announced to it.
 func (s *Survey) addFailovers(c *Contact) {
 	if c.LedgerID != s.Ledger.ID {
 		return
@@ -170,6 +173,7 @@ func (s *Survey) addFailovers(c *Contact) {
 			s.known = append(s.known, f)
 		}
 	}
+	s.moved = append(s.moved, c.Moved)
 	s.Failover, s.Earlier = nil, nil
 	for cluster := s.Ledger.ClusterID; len(s.Earlier) < len(s.known); {
 		at := slices.IndexFunc(s.known, func(f *identity.Failover) bool { return f.Cluster == cluster })

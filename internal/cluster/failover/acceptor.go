@@ -24,6 +24,8 @@ func (a *Agent) Serve(payload []byte) []byte {
 	id := a.id.Load()
 	reply := message{Ledger: m.Ledger, Cluster: id.ClusterID, Failover: failoverFor(id, m.Cluster), Fenced: id.Fenced != nil && !a.unsaved}
 	switch f, st := m.Failover, a.host.Status(); {
+	case m.Step == stepAddress:
+		a.noteAddress(m.From)
 	case id.Fenced != nil:
 	case m.Cluster != id.ClusterID:
 		if f != nil && m.Cluster != f.Former && !st.MembersPending && isVoid(id, st, f) {

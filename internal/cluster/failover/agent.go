@@ -28,6 +28,7 @@ type Options struct {
 // Host is the Agent's interface to its node. Its functions must be safe for concurrent use.
 type Host struct {
 	Identity   identity.Record // as of when the node was opened
+	HTTPAddr   string
 	Now        func() time.Time
 	TimeOfDay  func() time.Time
 	Logger     *slog.Logger
@@ -68,7 +69,8 @@ type Agent struct {
 	// id mirrors the failover state in IDENTITY and is replaced under mu. A fence appears here
 	// before it is written.
 	id       atomic.Pointer[identity.Record]
-	regional atomic.Bool // the members span several regions
+	regional atomic.Bool                       // the members span several regions
+	moved    atomic.Pointer[map[uint64]string] // replaced under mu
 	gate     gate
 
 	// Owned by the raft loop.

@@ -72,6 +72,7 @@ func (a *Agent) gossipFailovers(st *raft.Status) {
 		for _, m := range to {
 			a.announceFailover(m.Member, f, usualPause)
 		}
+		a.announceAddress(f)
 		return
 	}
 	for _, f := range knownFailovers(id) {

@@ -19,6 +19,7 @@ const (
 	stepPromise step = "promise"
 	stepAccept  step = "accept"
 	stepLead    step = "lead"
+	stepAddress step = "address" // a fenced member announces its new address
 )
 
 // message is a call or a reply.
@@ -34,6 +35,7 @@ type message struct {
 	Ballot   identity.Ballot    `json:"ballot,omitzero"`
 	Decision *identity.Decision `json:"decision,omitempty"`
 	Lease    time.Duration      `json:"lease_ns,omitempty"`
+	From     *identity.Member   `json:"from,omitempty"` // the caller, in stepAddress
 	// Electorates accompanies a request for a lease.
 	Electorates *identity.Electorates `json:"electorates,omitempty"`
 

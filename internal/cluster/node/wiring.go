@@ -281,7 +281,7 @@ func (n *Node) openFailover() {
 		o.Signing.LastCheckpoint = "" // the former cluster may still sign under its origin
 	}
 	n.failover = failover.New(failover.Host{
-		Identity: *n.identity.record, Now: o.Now, TimeOfDay: n.clock.timeOfDay, Logger: o.Logger, Registerer: o.Registerer,
+		Identity: *n.identity.record, HTTPAddr: o.HTTPAddr, Now: o.Now, TimeOfDay: n.clock.timeOfDay, Logger: o.Logger, Registerer: o.Registerer,
 		NewCluster: func() raft.ClusterID { return identity.NewClusterID(rng) },
 		Ledger:     n.ledger, Status: n.status.Load, Signing: n.SigningStatus, AppliedTerm: n.applied.term.Load,
 		Ready:   func() bool { return n.health.isReady() },

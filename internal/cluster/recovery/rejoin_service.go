@@ -30,6 +30,8 @@ type RejoinState struct {
 	Fenced    *identity.Failover `json:"fenced,omitempty"`
 	// the failovers before Failover that the member knows of, newest first
 	Earlier []*identity.Failover `json:"earlier_failovers,omitempty"`
+	// the new HTTP addresses that fenced members have announced to this one, by node ID
+	Moved map[uint64]string `json:"moved,omitempty"`
 	// The member's present addresses and region, which may differ from the recorded ones.
 	RaftAddr string `json:"raft_addr,omitempty"`
 	HTTPAddr string `json:"http_addr,omitempty"`
@@ -107,14 +109,8 @@ func conflictError(format string, args ...any) error {
 func (s *RejoinService) State() ([]byte, error) {
 	st := s.opts.Status()
 	out := RejoinState{NodeID: st.NodeID, ClusterID: st.ClusterID, LedgerID: st.LedgerID, Reserved: s.opts.Ledger.Access().Prefix(),
-		Failover: st.Failover, Fenced: st.Fenced, RaftAddr: s.opts.RaftAddr, HTTPAddr: s.opts.HTTPAddr, Region: s.opts.Region}
-	id, err := identity.Read(s.opts.FS, s.opts.Dir)
-	if err != nil {
-		return nil, err
-	}
-	if id != nil {
-		out.Earlier = id.EarlierFailovers
-	}
+		Failover: st.Failover, Fenced: st.Fenced, Earlier: st.EarlierFailovers, Moved: st.Moved,
+		RaftAddr: s.opts.RaftAddr, HTTPAddr: s.opts.HTTPAddr, Region: s.opts.Region}
 	if st.Fenced != nil {
 		out.Instance = s.instance
 	}

@@ -1,0 +1,76 @@
+package e2e
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/client"
+)
+
+// TestFailbackAfterTwoFailovers loses eu and then us, each with a write of its own. The eu voter
+// returns at a new HTTP address, and a client has retried one of its writes in the meantime.
+func TestFailbackAfterTwoFailovers(t *testing.T) {
+	t.Parallel()
+	w := formMultiRegion(t, nil, site{"eu", 1}, site{"us", 1}, site{"ap", 1})
+	eu, us, ap := w.regions["eu"][0], w.regions["us"][0], w.regions["ap"][0]
+	env := []string{"SCRIBE_ENDPOINT=" + ap.url("")}
+	order := func(p *peer) { p.do("PUT", "/v1/kv/order", []byte("pending"), "Idempotency-Key", "17").wantStatus(201) }
+
+	w.setLinksOf("eu", condition{cut: true})
+	eu.put("only-eu", "v")
+	order(eu)
+	eu.kill()
+	untilOK(t, []string{"SCRIBE_ENDPOINT=" + us.url("")}, "region", "failover", "--to", "us", "--yes")
+	w.awaitReady(us, ap)
+	w.awaitMembers([]*peer{us}, us, ap)
+	w.setLinksOf("us", condition{cut: true})
+	us.put("only-us", "v")
+	us.kill()
+	untilOK(t, env, "region", "failover", "--to", "ap", "--yes")
+	w.awaitReady(ap)
+	order(ap)
+	ap.put("order", "paid")
+	if _, out, _ := run(t, env, "scribe", "doctor"); !strings.Contains(out, "node 1 at") || !strings.Contains(out, "node 2 at") {
+		t.Errorf("doctor does not name both lost voters:\n%s", out)
+	}
+
+	w.setLinksOf("eu", condition{})
+	w.setLinksOf("us", condition{})
+	us.start()
+	untilOK(t, env, "reconcile")
+	wantOutput(t, env, 1, "reconcile --append all --yes", "node 1", "--incomplete")
+
+	eu.addr = freePorts(t, 1)[0]
+	eu.args = append(eu.args, "--listen", eu.addr)
+	eu.start()
+	untilOK(t, env, "reconcile", "--append", "all", "--yes")
+	wantOutput(t, env, 0, "region failback --yes --timeout 1m", "is done")
+	wantOutput(t, env, 0, "reconcile --append all --yes", "1 retried")
+	wantOutput(t, env, 0, "region failback", "nothing to do")
+	for key, value := range map[string]string{"only-eu": "v", "only-us": "v", "order": "paid"} {
+		eu.do("GET", "/v1/kv/"+key, nil).wantBody(value)
+	}
+	var now client.Membership
+	if err := eu.getJSON("/cluster/members", &now); err != nil || len(now.Members) != 3 {
+		t.Fatal(now, err)
+	}
+	for _, m := range now.Members {
+		if m.Voter != (m.Region == "eu") || m.Standby {
+			t.Errorf("after the failback: %+v", m)
+		}
+	}
+}
+
+// TestFailbackOfAReplicaAlone returns a replica that missed a failover whose voter is gone.
+func TestFailbackOfAReplicaAlone(t *testing.T) {
+	t.Parallel()
+	w := formMultiRegion(t, nil, site{"eu", 1}, site{"us", 3})
+	us := w.regions["us"]
+	env := []string{"SCRIBE_ENDPOINT=" + us[0].url("")}
+	us[2].kill()
+	w.regions["eu"][0].kill()
+	untilOK(t, env, "region", "failover", "--yes")
+	us[2].start()
+	untilOK(t, env, "region", "failback", "--yes", "--without", "1", "--timeout", "1m")
+	w.awaitMembers(us[:2], us...)
+}
