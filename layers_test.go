@@ -89,7 +89,7 @@ var layers = []map[string]string{
 	},
 	{
 		"internal/cluster/node": `access archive bootstrap catchup clock command condition
-			failover identity ledger membership merkle metricset nodeapi raft regions sign
+			failover identity ledger membership merkle metricset nodeapi objstore raft regions sign
 			signer tier tlog vfs wal wire`,
 		"internal/cluster/recovery": `bootstrap command identity ledger manifest merkle nodeapi
 			raft segfile tlog vfs wal`,

@@ -6,6 +6,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"time"
 
@@ -28,7 +29,7 @@ func (p *process) locationOptions(opts *node.Options) node.LocationOptions {
 		}
 	}
 	return node.LocationOptions{ClusterName: p.config.Cluster.Name, FormerName: p.config.Cluster.FormerName, Host: host,
-		InstanceAt: p.instanceAt}
+		Seeds: slices.Concat(p.config.Discovery.Seeds, p.config.Discovery.DNS), InstanceAt: p.instanceAt}
 }
 
 // instanceAt returns the instance of the member at a raft address, or 0 if none responds. This

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/scribe-ledger/scribe/vfs"
@@ -23,6 +24,8 @@ type Location struct {
 	RaftAddr  string `json:"raft_addr"`
 	// Host identifies the machine and the directory's place on its file system.
 	Host string `json:"host,omitempty"`
+	// Seeds lists the configured seeds and DNS names, separated by spaces.
+	Seeds string `json:"seeds,omitempty"`
 	// Store names the shared object store that the node writes to, if any.
 	Store string `json:"store,omitempty"`
 	// Original is the address at which another directory with this identity was found running.
@@ -45,8 +48,18 @@ type Start struct {
 	Was, Now Location
 	// FormerName is the name from which the operator is renaming the cluster, or empty.
 	FormerName string
+	// Peers are the raft addresses of the other members, as far as the directory knows them.
+	Peers []string
 	// OriginalRuns indicates that a node with this directory's instance responds at Was.RaftAddr.
 	OriginalRuns bool
+}
+
+// hasForeignSeeds reports whether a member is on another host, with seeds that lead to none of the
+// nodes that it knew.
+func (s Start) hasForeignSeeds() bool {
+	was, now := strings.Fields(s.Was.Seeds), strings.Fields(s.Now.Seeds)
+	isKnown := func(seed string) bool { return slices.Contains(was, seed) || slices.Contains(s.Peers, seed) }
+	return s.Was.Host != s.Now.Host && len(s.Peers) > 0 && len(was) > 0 && len(now) > 0 && !slices.ContainsFunc(now, isKnown)
 }
 
 // A CopyError reports that a data directory is a copy of another.
@@ -90,6 +103,10 @@ func CheckCopy(dir string, s Start) error {
 		return &CopyError{RefusedError: RefusedError{Dir: dir, Reason: fmt.Sprintf("the directory seems to be a copy: it last ran in "+
 			"the cluster named %s at %s, and is now started in another place with cluster.name %s. %s. If this is the "+
 			"original and you are renaming its cluster, set cluster.former_name to %[1]s", s.Was.Name, s.Was.RaftAddr, s.Now.Name, cloneAdvice)}}
+	case !recovered && s.hasForeignSeeds():
+		return &CopyError{RefusedError: RefusedError{Dir: dir, Reason: fmt.Sprintf("the directory seems to be a copy: it last ran at %s, "+
+			"and is now started in another place with seeds that name none of its members. %s. If this member has moved, add another "+
+			"member (%s) to discovery.seeds; if all have moved, see docs/runbook.md#all-addresses-changed", s.Was.RaftAddr, cloneAdvice, s.Peers[0])}}
 	}
 	return nil
 }

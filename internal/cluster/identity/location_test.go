@@ -6,7 +6,7 @@ import (
 )
 
 func TestCheckCopy(t *testing.T) {
-	was := Location{ClusterID: "a", Name: "production", RaftAddr: "10.0.0.1:9001", Host: "one", Store: "s3://b"}
+	was := Location{ClusterID: "a", Name: "production", RaftAddr: "10.0.0.1:9001", Host: "one", Store: "s3://b", Seeds: "a:1 b:1"}
 	moved := func(s *Start) { s.Now.RaftAddr, s.Now.Host = "10.0.0.2:9001", "two" }
 	otherHost := func(s *Start) { s.Now.Host = "two" }
 	otherPort := func(s *Start) { s.Now.RaftAddr = "10.0.0.1:9002" }
@@ -17,6 +17,9 @@ func TestCheckCopy(t *testing.T) {
 	recovered := func(s *Start) { s.Now.ClusterID = "b" }
 	ownStore := func(s *Start) { s.Now.Store = "s3://c" }
 	unrecorded := func(s *Start) { s.Was.Name = "" }
+	seeds := func(list string) func(*Start) {
+		return func(s *Start) { s.Now.Seeds, s.Peers = list, []string{"c:1"} }
+	}
 	type edits = []func(*Start)
 	for name, c := range map[string]struct {
 		edits    edits
@@ -24,6 +27,11 @@ func TestCheckCopy(t *testing.T) {
 	}{
 		"restart":                      {nil, false},
 		"move":                         {edits{moved}, false},
+		"other seeds":                  {edits{moved, seeds("x:1 y:1")}, true},
+		"other seeds in place":         {edits{otherPort, seeds("x:1 y:1")}, false},
+		"other seeds, recovered":       {edits{moved, recovered, seeds("x:1")}, false},
+		"one former seed":              {edits{moved, seeds("x:1 b:1")}, false},
+		"a member as seed":             {edits{moved, seeds("x:1 c:1")}, false},
 		"rename in place":              {edits{renamed, otherPort}, false},
 		"announced rename":             {edits{moved, renamed, announced}, false},
 		"no record":                    {edits{moved, renamed, unrecorded}, false},

@@ -2,6 +2,7 @@ package node
 
 import (
 	"errors"
+	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/raft"
@@ -12,8 +13,9 @@ type LocationOptions struct {
 	// ClusterName is the configured name of the cluster. If it is empty, no location is recorded or
 	// checked.
 	ClusterName string
-	FormerName  string // see identity.Start
-	Host        string // see identity.Location
+	FormerName  string   // see identity.Start
+	Host        string   // see identity.Location
+	Seeds       []string // the configured seeds and DNS names
 	// InstanceAt returns the instance of the member that responds at a raft address, or 0. Open
 	// calls it only for a directory that has moved. By default no member responds.
 	InstanceAt func(addr string) uint64
@@ -31,7 +33,8 @@ type locationKeeper struct {
 
 // locationOf returns where the directory of id is being started.
 func locationOf(opts *Options, id *identity.Record) identity.Location {
-	l := identity.Location{ClusterID: id.ClusterID, Name: opts.Location.ClusterName, RaftAddr: opts.RaftAddr, Host: opts.Location.Host}
+	l := identity.Location{ClusterID: id.ClusterID, Name: opts.Location.ClusterName, RaftAddr: opts.RaftAddr, Host: opts.Location.Host,
+		Seeds: strings.Join(opts.Location.Seeds, " ")}
 	if t := opts.Tier; t != nil && !t.Private && !t.Backup {
 		l.Store = t.Store.Name()
 	}
@@ -50,6 +53,15 @@ func (k *locationKeeper) check(id *identity.Record) error {
 		return err
 	}
 	s := identity.Start{Now: locationOf(o, id), FormerName: o.Location.FormerName}
+	peers := id.Contacts
+	if len(peers) == 0 {
+		peers = id.Founding
+	}
+	for _, m := range peers {
+		if m.NodeID != id.NodeID {
+			s.Peers = append(s.Peers, m.RaftAddr)
+		}
+	}
 	if was != nil {
 		s.Was, k.recorded = *was, *was
 	} else {

@@ -240,7 +240,7 @@ func TestTierByDefault(t *testing.T) {
 }
 
 // TestUnusableStore checks that an unusable store is reported in /health and once in the log, and
-// that the node still starts, accepts writes, seals and keeps every file.
+// that a member still starts, accepts writes, seals and keeps every file.
 func TestUnusableStore(t *testing.T) {
 	store := s3test.Start(t)
 	foreign := start(t, options{env: s3Env(store, "SCRIBE_TIER_S3_PREFIX=taken")})
@@ -267,7 +267,9 @@ func TestUnusableStore(t *testing.T) {
 		{"a file instead of a directory", []string{"SCRIBE_TIER_BACKEND=dir", "SCRIBE_TIER_DIR=/dev/null/cold"}, "/dev/null/cold"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s := start(t, options{env: s3Env(store, append([]string{"SCRIBE_TIER_POLICY_MIN_AGE=0"}, c.env...)...)})
+			created := start(t, options{env: []string{"SCRIBE_TIER_BACKEND=none"}}) // a bootstrap would wait for the store
+			created.stop()
+			s := start(t, options{dir: created.dir, env: s3Env(store, append([]string{"SCRIBE_TIER_POLICY_MIN_AGE=0"}, c.env...)...)})
 			values := s.fill("one")
 			problem := ""
 			eventually(t, func() string {
