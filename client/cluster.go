@@ -147,6 +147,9 @@ func (c *Client) Leave(ctx context.Context, id uint64) (Membership, error) {
 
 // ForceLeave is like Leave, but also removes the last holder of the signing key. The ledger then
 // cannot sign until a member is given the key, or the key is replaced as lost.
+//
+// With regions.fence_after, it also removes a replica while too few replicas respond. If those have
+// failed over, both sides then accept writes.
 func (c *Client) ForceLeave(ctx context.Context, id uint64) (Membership, error) {
 	out, err := c.changeMembership(ctx, "leave", struct {
 		memberID

@@ -1761,7 +1761,7 @@ components:
       required: [node_id]
       properties:
         node_id: {type: integer, format: int64, minimum: 1}
-        force: {type: boolean, description: Remove the member even if it may be the last holder of the signing key.}
+        force: {type: boolean, description: Remove the member even if it may be the last holder of the signing key or may have failed over.}
     Node:
       type: object
       required: [node_id]

@@ -54,12 +54,12 @@ type heldObjects struct {
 func (h heldObjects) report() condition.Report {
 	var reasons []string
 	if len(h.lagging) > 0 {
-		reasons = append(reasons, fmt.Sprintf("for members that are down or behind (%s): bring them back, or remove them "+
-			"with scribe leave", nodeNames(h.lagging)))
+		reasons = append(reasons, fmt.Sprintf("for members that are down or behind (%s): bring them back, or, only if they "+
+			"are permanently stopped, remove them with scribe leave", nodeNames(h.lagging)))
 	}
 	if len(h.lost) > 0 {
-		reasons = append(reasons, fmt.Sprintf("for members that a failover left behind (%s): run scribe region failback, or "+
-			"replace them with new nodes that have the same ids", nodeNames(h.lost)))
+		reasons = append(reasons, fmt.Sprintf("for members that a failover left behind (%s): run scribe region failback, or, "+
+			"only if they are permanently lost, join new nodes with the same ids", nodeNames(h.lost)))
 	}
 	if len(reasons) == 0 {
 		return condition.Report{}

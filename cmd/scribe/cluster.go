@@ -102,7 +102,7 @@ regions; use it only for members that have stopped permanently.`,
 		`  scribe leave 3
   scribe leave 3 --endpoint http://10.0.0.1:8001,http://10.0.0.2:8001`,
 		"node %d is no member", leave)
-	cmd.Flags().BoolVar(&force, "force", false, "remove the member even if it may be the last holder of the signing key")
+	cmd.Flags().BoolVar(&force, "force", false, "remove the member even if it may be the last holder of the signing key, or may have failed over")
 	return cmd
 }
 

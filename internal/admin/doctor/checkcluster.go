@@ -31,8 +31,12 @@ func (d *diagnosis) checkClusters() {
 			continue
 		}
 		for _, n := range []*Node{d.best, n} {
-			d.addFinding(Critical, runbook.TwoClusters, "the nodes belong to different clusters", fmt.Sprintf("%s belongs to cluster %s", n.URL, n.cluster()),
-				Step{"List the members of cluster " + n.cluster(), "scribe status --endpoint " + shellQuote(n.URL)})
+			steps := []Step{{"List the members of cluster " + n.cluster(), "scribe status --endpoint " + shellQuote(n.URL)}}
+			if n == d.best && len(d.regionStatus().List) > 1 {
+				steps = append(steps, Step{"If a region has failed over, send clients only there, remove no member, and repair " +
+					"the link, which fences the old cluster", "scribe region --endpoint " + shellQuote(n.URL)})
+			}
+			d.addFinding(Critical, runbook.TwoClusters, "the nodes belong to different clusters", fmt.Sprintf("%s belongs to cluster %s", n.URL, n.cluster()), steps...)
 		}
 	}
 }

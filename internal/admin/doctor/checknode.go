@@ -63,7 +63,7 @@ func (d *diagnosis) checkSections() {
 		if h.Tier.condition() == condition.StoreIsPrivate { // a cluster does not need an object store
 			d.addFinding(Notice, runbook.StoreAway, "the cluster has no object store", n.name()+": "+h.Tier.Problem,
 				Step{"For a cold tier, copy that directory to a store that all members can reach, and configure it on each", "scribe tier copy " + d.dirArg(h.NodeID) + "/cold NEW_STORE"})
-		} else if !h.hasSameCause(h.Tier.Section) {
+		} else if !h.hasSameCause(h.Tier.Section) && !isFenced(n) { // a fenced node does not use the store
 			tell(Warning, runbook.ForTier(h.Tier.condition()), "", h.Tier.Problem)
 		}
 		if h.condition() != condition.FewKeyHolders { // another condition hides it

@@ -91,6 +91,11 @@ func TestDiagnose(t *testing.T) {
 			f.setStatus(4, "failed", "this node is fenced")
 			f.Nodes[3].Status.ClusterID, f.Local = "x", &Local{Dir: "/d", NodeID: 1, ClusterID: "x"}
 		}, "warning A fail-over;"},
+		{"a removed node failed over", func(f *Facts) {
+			h := f.setStatus(3, "failed", "this node is fenced")
+			h.Code, h.Tier.Section = "failover_void", Section{Problem: "diverged", Code: "store_unavailable"}
+		}, "warning A fail-over;"},
+		{"the sweep is held", func(f *Facts) { f.Nodes[0].Health.Tier.Section = Section{Problem: "kept", Code: "sweep_held"} }, "warning The sweep is held;"},
 		{"a fail-over was cut short", func(f *Facts) { f.setStatus(3, "failed", "this node is promised to a fail-over") }, "warning A fail-over;failover"},
 		{"codes decide, whatever the messages say", func(f *Facts) {
 			h := f.setStatus(1, "degraded", "this node is fenced")

@@ -23,15 +23,15 @@ func (a *Agent) Serve(payload []byte) []byte {
 	}
 	id := a.id.Load()
 	reply := message{Ledger: m.Ledger, Cluster: id.ClusterID, Failover: failoverFor(id, m.Cluster), Fenced: id.Fenced != nil && !a.unsaved}
-	switch f, st := m.Failover, a.host.Status(); {
+	switch {
 	case m.Step == stepAddress:
 		a.noteAddress(m.From)
-	case id.Fenced != nil:
 	case m.Cluster != id.ClusterID:
-		if f != nil && m.Cluster != f.Former && !st.MembersPending && isVoid(id, st, f) {
+		if reversal := reversalFor(id, a.host.Status(), m.Failover, m.Cluster); reversal != nil {
 			a.noteVoid(m.Cluster)
-			reply.Failover = reversalOf(id, memberListOf(st.Members), f, m.Cluster)
+			reply.Failover = reversal
 		}
+	case id.Fenced != nil:
 	case m.Step == stepNews:
 		if len(m.Earlier) > len(id.EarlierFailovers) && id.Failover != nil { // this member joined after them
 			_ = a.amendIdentity(func(id *identity.Record) { id.EarlierFailovers = m.Earlier }) // retried on the next call

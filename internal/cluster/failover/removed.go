@@ -41,9 +41,17 @@ func wasReused(members raft.Membership, id uint64) bool {
 	return slices.ContainsFunc(members.Removed, func(r raft.RemovedMember) bool { return r.ID == id })
 }
 
-// reversalOf returns the fence for a member of cluster, which descends from the void failover f.
-// The fence names this node's cluster as the one that continues the ledger.
-func reversalOf(id *identity.Record, members memberList, f *identity.Failover, cluster string) *identity.Failover {
+// reversalFor returns the fence for a member of cluster that has announced f, which may be nil. It
+// returns nil unless f is void and the removals are committed. A fenced node decides for the
+// cluster that fenced it, whose members the caller may not know.
+func reversalFor(id *identity.Record, st *raft.Status, f *identity.Failover, cluster string) *identity.Failover {
+	members, isCommitted := memberListOf(st.Members), !st.MembersPending
+	if fence := id.Fenced; fence != nil {
+		id, members, isCommitted = &identity.Record{ClusterID: fence.Cluster, Failover: fence}, fence.Members, !fence.IsReversal()
+	}
+	if f == nil || f.IsReversal() || cluster == f.Former || cluster == id.ClusterID || !isCommitted || !isVoid(id, st, f) {
+		return nil
+	}
 	home, _ := members.homeRegion()
 	return &identity.Failover{Former: cluster, Cluster: id.ClusterID, Region: home, Time: f.Time,
 		Size: f.Size, Root: f.Root, Index: f.Index, Term: f.Term, Members: members, Lost: f.Members}
