@@ -18,7 +18,7 @@ func (a *Agent) Serve(payload []byte) []byte {
 		a.metrics.calls.WithLabelValues("refused").Inc()
 		return nil
 	}
-	if a.handleFailover(m.Failover); a.leaving {
+	if a.handleFailover(m.Failover, m.Cluster); a.leaving {
 		return nil
 	}
 	id := a.id.Load()
@@ -141,8 +141,8 @@ func (a *Agent) switchCluster(f *identity.Failover, due *identity.MembersEntry) 
 	a.host.Fail(ErrReopen)
 }
 
-// handleFailover acts on a failover that another node reported. f may be nil.
-func (a *Agent) handleFailover(f *identity.Failover) {
+// handleFailover acts on a failover that a node of cluster sender reported. f may be nil.
+func (a *Agent) handleFailover(f *identity.Failover, sender string) {
 	id := a.id.Load()
 	switch {
 	case f == nil || a.leaving || id.Fenced != nil:
@@ -159,6 +159,8 @@ func (a *Agent) handleFailover(f *identity.Failover) {
 		}
 	case isVoid(id, a.host.Status(), f):
 		// If the removal is not committed and is later rolled back, a later call fences this member.
+	case sender != id.ClusterID && isNewcomer(id, a.host.Status(), f):
+		// If f is not void, this member catches up and hears of it again, or a fenced peer reports it.
 	case id.Promise.Halted && memberList(f.Members).has(id.NodeID) && !a.own.Final:
 		// wait for a later call, when the log is final
 	case canFollow(id, a.own.Position, f):

@@ -135,3 +135,18 @@ func TestIsVoid(t *testing.T) {
 		}
 	}
 }
+
+// TestVoidFailoverSparesNewcomers checks both guards for a member that joins after a void failover
+// and cannot recognize it yet.
+func TestVoidFailoverSparesNewcomers(t *testing.T) {
+	all := surveyOf("Eu", nil).members
+	f := &identity.Failover{Former: "a", Cluster: "b", Head: 2, Index: 10, Members: all[1:], Lost: all[:1], Instances: map[uint64]uint64{1: 1, 2: 2}}
+	if isNewcomer(&identity.Record{ClusterID: "a", NodeID: 1, Instance: 1}, &raft.Status{}, f) ||
+		!isNewcomer(&identity.Record{ClusterID: "a", NodeID: 1, Instance: 9}, &raft.Status{}, f) {
+		t.Error("only a directory that the failover does not list is a newcomer")
+	}
+	reversal := reversalFor(&identity.Record{ClusterID: "a"}, &raft.Status{Members: membershipOf("E"), MembersIndex: 20}, f, "b")
+	if reversal == nil || failoverFor(&identity.Record{ClusterID: "b", Failover: f, Fenced: reversal}, "a") == f {
+		t.Errorf("a node that is fenced by %+v still reports its void failover", reversal)
+	}
+}

@@ -44,7 +44,7 @@ func (a *Agent) queueCall(to identity.Member, m message, done func(*message)) {
 			return
 		}
 		a.metrics.calls.WithLabelValues("answered").Inc()
-		a.handleFailover(reply.Failover)
+		a.handleFailover(reply.Failover, reply.Cluster)
 		done(reply)
 	}
 	a.outbox = append(a.outbox, func() {

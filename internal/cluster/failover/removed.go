@@ -21,8 +21,7 @@ func isVoid(id *identity.Record, st *raft.Status, f *identity.Failover) bool {
 	mayBeMember := func(m identity.RegionMember) bool {
 		e := identity.Elector{NodeID: m.NodeID, Instance: f.Instances[m.NodeID]}
 		if f.Former != id.ClusterID {
-			listed := memberList(own.Members).has(m.NodeID) || memberList(own.Lost).has(m.NodeID)
-			return own.Index <= f.Index || listed && e.Is(identity.Elector{NodeID: m.NodeID, Instance: own.Instances[m.NodeID]})
+			return own.Index <= f.Index || isListed(own, e)
 		}
 		if st.Members.HasLeft(e.NodeID, e.Instance) {
 			return false
@@ -35,6 +34,19 @@ func isVoid(id *identity.Record, st *raft.Status, f *identity.Failover) bool {
 		return st.MembersIndex <= f.Index || listed && e.Is(identity.Elector{NodeID: now.ID, Instance: now.Instance})
 	}
 	return len(f.Members) > 0 && !slices.ContainsFunc(f.Members, mayBeMember)
+}
+
+// isNewcomer reports whether this node joined f's former cluster after f, and does not have enough
+// of the log yet to know whether f is void.
+func isNewcomer(id *identity.Record, st *raft.Status, f *identity.Failover) bool {
+	self := identity.Elector{NodeID: id.NodeID, Instance: uint64(id.Instance)}
+	return f.Former == id.ClusterID && st.MembersIndex <= f.Index && !isListed(f, self)
+}
+
+// isListed reports whether e was a member of f's former cluster, as far as f's head knew.
+func isListed(f *identity.Failover, e identity.Elector) bool {
+	return (memberList(f.Members).has(e.NodeID) || memberList(f.Lost).has(e.NodeID)) &&
+		e.Is(identity.Elector{NodeID: e.NodeID, Instance: f.Instances[e.NodeID]})
 }
 
 func wasReused(members raft.Membership, id uint64) bool {

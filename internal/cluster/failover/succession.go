@@ -90,8 +90,12 @@ func knownFailovers(id *identity.Record) []*identity.Failover {
 
 // failoverFor returns the failover to report to a member of cluster. That is the failover that
 // ended the member's cluster, if there is one. Otherwise it is the failover that created this
-// node's cluster.
+// node's cluster. A node that a reversal has fenced reports only that, because its own failover is
+// void.
 func failoverFor(id *identity.Record, cluster string) *identity.Failover {
+	if f := id.Fenced; f != nil && f.IsReversal() {
+		return f
+	}
 	for _, f := range knownFailovers(id) {
 		if f.Former == cluster {
 			return f
