@@ -106,7 +106,7 @@ func TestRivalFencesAClusterThatFailedOverAgain(t *testing.T) {
 
 func TestAwaitedMembers(t *testing.T) {
 	all, then := surveyOf("EEu", nil).members, time.Unix(1, 0)
-	id, kept := &identity.Record{Failover: &identity.Failover{Time: then, Lost: all[:2]}}, slices.Clone(all)
+	id, kept := &identity.Record{Failover: &identity.Failover{Time: then, Lost: all}}, slices.Clone(all)
 	kept[0].Region, kept[0].Voter = "", false
 	for name, c := range map[string]struct {
 		members memberList
@@ -114,6 +114,7 @@ func TestAwaitedMembers(t *testing.T) {
 		want    bool
 	}{
 		"one is away":               {all[1:], time.Hour, true},
+		"a replica is away":         {all[:2], time.Hour, true},
 		"one is only a placeholder": {kept, time.Hour, true},
 		"all are back":              {all, time.Hour, false},
 		"it was long ago":           {all[1:], tailRetention, false},
