@@ -1,10 +1,10 @@
 package e2e
 
 import (
+	"fmt"
+	"maps"
 	"strings"
 	"testing"
-
-	"github.com/scribe-ledger/scribe/client"
 )
 
 // TestFailbackAfterTwoFailovers loses eu and then us, each with a write of its own. The eu voter
@@ -22,7 +22,7 @@ func TestFailbackAfterTwoFailovers(t *testing.T) {
 	eu.kill()
 	untilOK(t, []string{"SCRIBE_ENDPOINT=" + us.url("")}, "region", "failover", "--to", "us", "--yes")
 	w.awaitReady(us, ap)
-	w.awaitMembers([]*peer{us}, us, ap)
+	ap.awaitVoters(map[uint64]bool{us.id: true, ap.id: false})
 	w.setLinksOf("us", condition{cut: true})
 	us.put("only-us", "v")
 	us.kill()
@@ -50,15 +50,7 @@ func TestFailbackAfterTwoFailovers(t *testing.T) {
 	for key, value := range map[string]string{"only-eu": "v", "only-us": "v", "order": "paid"} {
 		eu.do("GET", "/v1/kv/"+key, nil).wantBody(value)
 	}
-	var now client.Membership
-	if err := eu.getJSON("/cluster/members", &now); err != nil || len(now.Members) != 3 {
-		t.Fatal(now, err)
-	}
-	for _, m := range now.Members {
-		if m.Voter != (m.Region == "eu") || m.Standby {
-			t.Errorf("after the failback: %+v", m)
-		}
-	}
+	eu.awaitVoters(map[uint64]bool{eu.id: true, us.id: false, ap.id: false})
 }
 
 // TestFailbackOfAReplicaAlone returns a replica that missed a failover whose voter is gone.
@@ -72,5 +64,17 @@ func TestFailbackOfAReplicaAlone(t *testing.T) {
 	untilOK(t, env, "region", "failover", "--yes")
 	us[2].start()
 	untilOK(t, env, "region", "failback", "--yes", "--without", "1", "--timeout", "1m")
-	w.awaitMembers(us[:2], us...)
+	us[2].awaitVoters(map[uint64]bool{us[0].id: true, us[1].id: true, us[2].id: false})
+}
+
+// awaitVoters waits until the node knows exactly the given members, and which of them vote.
+func (p *peer) awaitVoters(want map[uint64]bool) {
+	p.c.t.Helper()
+	eventually(p.c.t, func() string {
+		members, err := p.members()
+		if err != nil || !maps.EqualFunc(members, want, func(m member, votes bool) bool { return m.Voter == votes && !m.Standby }) {
+			return fmt.Sprintf("node %d knows %+v, %v", p.id, members, err)
+		}
+		return ""
+	})
 }
