@@ -69,3 +69,13 @@ func FuzzDecodeKeyedWrites(f *testing.F) {
 		}
 	})
 }
+
+func TestSinceReportsEvictions(t *testing.T) {
+	w := newWindow(3)
+	for i, want := range []struct{ listed, complete uint64 }{{0, 5}, {1, 5}, {2, 5}, {3, 10}, {3, 20}} {
+		w.Add(&KeyedWrite{Key: string(rune('a' + i)), FirstSeq: uint64(10 * i), Count: 1})
+		if writes, complete := w.Since(5); uint64(len(writes)) != want.listed || complete != want.complete {
+			t.Errorf("after %d writes: %d are listed, complete from %d", i+1, len(writes), complete)
+		}
+	}
+}
