@@ -23,7 +23,8 @@ func newCORSPolicy(list []string) *corsPolicy {
 	o := &corsPolicy{sites: make(map[string][]string), vary: []string{"Origin"}, any: []string{"*"},
 		allowCredentials: []string{"true"},
 		exposed: []string{"ETag, Location, Retry-After, Accept-Ranges, Content-Range, Repr-Digest, WWW-Authenticate, X-Request-Id, " +
-			"X-Scribe-Applied, X-Scribe-Cluster, X-Scribe-Filtered, X-Scribe-From, X-Scribe-Generation, X-Scribe-Ignored, X-Scribe-Proof, X-Scribe-Region, X-Scribe-Seq, " +
+			"X-Scribe-Applied, X-Scribe-Beyond-End, X-Scribe-Cluster, X-Scribe-Filtered, X-Scribe-From, " +
+			"X-Scribe-Generation, X-Scribe-Ignored, X-Scribe-Position, X-Scribe-Proof, X-Scribe-Region, X-Scribe-Seq, " +
 			"X-Scribe-Signed-Time, X-Scribe-Staleness, X-Scribe-Time"}}
 	for _, site := range list {
 		if site == "*" {
@@ -35,16 +36,17 @@ func newCORSPolicy(list []string) *corsPolicy {
 	return o
 }
 
-// addHeaders adds the CORS response headers to h.
+// addHeaders adds the CORS response headers to h. The wildcard is sent even without an Origin,
+// because a cache may later give the response to a page (Fetch, "CORS protocol and HTTP caches").
 func (o *corsPolicy) addHeaders(h, reqHeader http.Header) {
 	if len(o.sites) > 0 {
 		h["Vary"] = o.vary
 	}
-	from := reqHeader["Origin"]
-	if len(from) != 1 {
-		return
+	var site []string
+	if from := reqHeader["Origin"]; len(from) == 1 {
+		site = o.sites[from[0]]
 	}
-	switch site := o.sites[from[0]]; {
+	switch {
 	case site != nil:
 		h["Access-Control-Allow-Origin"] = site
 		h["Access-Control-Allow-Credentials"] = o.allowCredentials

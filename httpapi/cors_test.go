@@ -26,6 +26,7 @@ func TestOrigins(t *testing.T) {
 		{[]string{"https://app.example.com"}, elsewhere, "", "", "Origin"},
 		{[]string{"https://app.example.com"}, "X-None: ", "", "", "Origin"},
 		{[]string{"*"}, elsewhere, "*", "", ""},
+		{[]string{"*"}, "X-None: ", "*", "", ""}, // a cache may give this response to a page
 		{[]string{"*", "https://app.example.com"}, site, "https://app.example.com", "true", "Origin"},
 		{[]string{"*", "https://app.example.com"}, elsewhere, "*", "", "Origin"},
 		{[]string{"https://app.example.com"}, "Origin: https://app.example.com.evil", "", "", "Origin"},
@@ -42,7 +43,7 @@ func TestOrigins(t *testing.T) {
 				if exposed := p.header.Get("Access-Control-Expose-Headers") != ""; exposed != (c.origin != "") {
 					t.Errorf("%v from %s: exposed headers %v", c.allowed, c.from, exposed)
 				}
-			case c.origin != "":
+			case c.origin != "" && c.from != "X-None: ":
 				p.wantStatus(t, 204).wantHeaders(t, "Access-Control-Allow-Methods", "GET, HEAD, PUT, POST, DELETE",
 					"Access-Control-Allow-Headers", "if-match,authorization", "Vary", "Origin, Access-Control-Request-Headers")
 			default:
