@@ -17,10 +17,11 @@ import (
 const (
 	typeNote        = 1 // Ed25519 over a note's text, used by logs
 	typeCosignature = 4 // Ed25519 over cosignature/v1, used by witnesses
+	typeMLDSA       = 6 // ML-DSA-44, which is recognized but not supported
 )
 
 const (
-	maxKeyBytes = 512 // maximum length of an encoded key
+	maxKeyBytes = 8 << 10 // maximum length of an encoded key of any type, including ML-DSA
 	idBytes     = 4
 )
 
@@ -39,6 +40,8 @@ func ParseKey(text string) (Key, error) {
 		return Key{}, err
 	case kind == typeNote:
 		return Key{}, errors.New("this is a log's key (type 1); a witness key has type 4")
+	case kind == typeMLDSA:
+		return Key{}, errors.New("this is an ML-DSA key (type 6), which this release does not support; use the witness's Ed25519 key (type 4)")
 	case kind != typeCosignature:
 		return Key{}, fmt.Errorf("unsupported key type %d; this release supports only type 4 (Ed25519) for witnesses", kind)
 	case len(key) != ed25519.PublicKeySize:

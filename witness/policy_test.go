@@ -1,6 +1,7 @@
 package witness
 
 import (
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"strings"
@@ -277,5 +278,14 @@ func TestCosignatureRejectsChangedBytes(t *testing.T) {
 		if _, err := key.findCosignature(text, string(b)); err == nil {
 			t.Errorf("byte %d changed: %q", i, b)
 		}
+	}
+}
+
+func TestUnsupportedKeyTypeIsNamed(t *testing.T) {
+	key := make([]byte, 1312)
+	text := fmt.Sprintf("w.example+%08x+%s", keyID("w.example", typeMLDSA, key),
+		base64.StdEncoding.EncodeToString(append([]byte{typeMLDSA}, key...)))
+	if _, err := ParseKey(text); err == nil || !strings.Contains(err.Error(), "ML-DSA") {
+		t.Errorf("got %v", err)
 	}
 }
