@@ -19,7 +19,9 @@ type Health struct {
 	Open   string `json:"open,omitempty"` // describes ports that lack protection
 
 	LeaderRegion string `json:"leader_region,omitempty"`
-	RaftAddr     string `json:"raft_addr,omitempty"` // set only while the node discovers its cluster
+	// NeededForQuorum is set while another voter is down and the ledger would stop without this node.
+	NeededForQuorum bool   `json:"needed_for_quorum,omitempty"`
+	RaftAddr        string `json:"raft_addr,omitempty"` // set only while the node discovers its cluster
 }
 
 // Health returns the health of a node, even one that cannot serve.

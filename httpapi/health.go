@@ -21,6 +21,9 @@ type publicHealthJSON struct {
 	LeaderRegion string `json:"leader_region,omitempty"`
 	// Staleness is an upper bound on the age of the node's state, if known.
 	Staleness *float64 `json:"staleness_seconds,omitempty"`
+	// NeededForQuorum is set while stopping this node would stop the ledger because another voter is
+	// down.
+	NeededForQuorum bool `json:"needed_for_quorum,omitempty"`
 	// RaftAddr is set only during discovery, when no ledger exists that could authenticate a peer.
 	RaftAddr string `json:"raft_addr,omitempty"`
 }
@@ -80,7 +83,7 @@ type corruptCopyJSON struct {
 // healthOf converts a node's status to an HTTP status and a response body.
 func healthOf(s nodeapi.Status) (status int, body healthJSON) {
 	body = healthJSON{publicHealthJSON: publicHealthJSON{Status: "ok", NodeID: s.NodeID, Role: s.Role,
-		Leader: s.Leader}, Term: s.Term, TreeSize: s.TreeSize}
+		Leader: s.Leader, NeededForQuorum: isNeededForQuorum(s)}, Term: s.Term, TreeSize: s.TreeSize}
 	if s.ClusterID == "" && len(s.Members) == 1 {
 		body.RaftAddr = s.Members[0].RaftAddr
 	}
@@ -105,6 +108,22 @@ func healthOf(s nodeapi.Status) (status int, body healthJSON) {
 		body.set("degraded", s.WarningCode, s.Warning)
 	}
 	return http.StatusOK, body
+}
+
+// isNeededForQuorum reports whether the node is one of a bare majority of healthy voters, and
+// would not be if the other voters were healthy too.
+func isNeededForQuorum(s nodeapi.Status) bool {
+	voters, healthy, isAmong := 0, 0, false
+	for _, m := range s.Members {
+		if m.Voter {
+			voters++
+		}
+		if m.Voter && m.Healthy {
+			healthy++
+			isAmong = isAmong || m.NodeID == s.NodeID
+		}
+	}
+	return s.Leader != 0 && isAmong && healthy < voters && healthy == voters/2+1
 }
 
 // certificateOf returns nil if TLS is not in use.

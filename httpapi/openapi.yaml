@@ -1824,6 +1824,7 @@ components:
         node_id: {type: integer, format: int64, minimum: 0}
         region: {type: string}
         leader_region: {type: string}
+        needed_for_quorum: {type: boolean, description: Another voter is down and the ledger would stop without this node}
         role: {type: string}
         leader: {type: integer, format: int64, minimum: 0}
         term: {type: integer, format: int64, minimum: 0}

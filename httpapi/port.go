@@ -31,6 +31,15 @@ func (p Port) Drain() {
 	p.api.draining.Store(true)
 }
 
+// Probes returns a handler that serves only the health routes.
+func (a *API) Probes() http.Handler {
+	mux := http.NewServeMux()
+	for _, path := range []string{"/livez", "/readyz", "/health"} {
+		mux.Handle("GET "+path, a)
+	}
+	return mux
+}
+
 func isKeyPath(path string) bool {
 	_, ok := keyFromPath(path)
 	return ok

@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
 	"encoding/json"
 	"errors"
@@ -28,33 +29,48 @@ const (
 // runHealth implements the subcommand that queries the running node's health, for images without an
 // HTTP client. It returns the exit code.
 func runHealth(c config.Config, environ []string, stdout, stderr io.Writer) int {
-	host, port, _ := net.SplitHostPort(c.Network.ListenAddr) // validated by package config
-	if port == "0" {
+	if _, port, _ := net.SplitHostPort(c.Network.ListenAddr); port == "0" {
 		fmt.Fprintln(stderr, "scribe-node: network.listen_addr has port 0; pass the node's actual address with --listen")
 		return exitConfiguration
 	}
-	if host == "" || net.ParseIP(host).IsUnspecified() {
-		host = "127.0.0.1" // Go's listeners on [::] also accept IPv4
+	report, err := queryHealth(c, environ)
+	for waited := false; err == nil && c.Mode == config.AwaitStoppable && report.NeededForQuorum; waited = true {
+		if !waited {
+			fmt.Fprintln(stderr, "scribe-node: another voter is down, and the quorum needs this node; waiting")
+		}
+		time.Sleep(time.Second)
+		report, err = queryHealth(c, environ)
 	}
-	line, err := queryHealth(c, net.JoinHostPort(host, port), environ)
-	if err != nil {
+	switch {
+	case err != nil && c.Invalid != nil:
+		fmt.Fprintln(stderr, "scribe-node:", c.Invalid)
+		return exitConfiguration
+	case err != nil:
 		fmt.Fprintln(stderr, "scribe-node:", err)
 		return exitFailed
+	case c.Invalid != nil:
+		fmt.Fprintln(stderr, "scribe-node: warning: the node could not be restarted:", c.Invalid)
 	}
-	fmt.Fprintln(stdout, line)
+	if !report.passed && c.Mode != config.AwaitStoppable {
+		fmt.Fprintln(stderr, "scribe-node:", report)
+		return exitFailed
+	}
+	fmt.Fprintln(stdout, report)
 	return 0
 }
 
-// queryHealth sends one request, bypassing proxies. The three health routes need no access key.
-func queryHealth(c config.Config, addr string, environ []string) (string, error) {
-	scheme := "http://"
+// queryHealth asks the node on its HTTP port, or on its probe socket if the port rejects the
+// request. The health routes need no access key.
+func queryHealth(c config.Config, environ []string) (healthReport, error) {
+	addr := localAddr(c.Network.ListenAddr)
+	path := cmp.Or(map[config.Mode]string{config.AskReady: "/readyz", config.AskLive: "/livez"}[c.Mode], "/health")
+	url := "http://" + addr + path
 	if c.TLS.On() {
-		scheme = "https://"
+		url = "https://" + addr + path
 	}
-	url := scheme + addr + map[config.Mode]string{config.AskHealth: "/health", config.AskReady: "/readyz", config.AskLive: "/livez"}[c.Mode]
 	cert, key := cmp.Or(getenv(environ, "SCRIBE_CERT_FILE"), c.TLS.CertFile), cmp.Or(getenv(environ, "SCRIBE_KEY_FILE"), c.TLS.KeyFile)
 	var wantsCert atomic.Bool
-	transport := &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{
+	report, err := fetchHealth(url, &http.Transport{TLSClientConfig: &tls.Config{
 		// The address is local and the request carries no secret. Verification would fail for a
 		// certificate that lacks this address or is being replaced, and would cause a healthy node
 		// to be restarted.
@@ -64,53 +80,70 @@ func queryHealth(c config.Config, addr string, environ []string) (string, error)
 			pair, err := certs.LoadKeyPair(cert, key)
 			return &pair, err
 		},
-	}}
-	asker := http.Client{Transport: transport, Timeout: healthTimeout,
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-	answer, err := asker.Get(url)
-	var netErr net.Error
+	}})
+	netErr, isNetErr := errors.AsType[net.Error](err)
 	switch {
+	case err == nil:
+		return report, nil
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return "", fmt.Errorf("nothing is listening on %s (network.listen_addr); if the node is running, give this "+
+		return report, fmt.Errorf("nothing is listening on %s (network.listen_addr); if the node is running, give this "+
 			"command the same --config, flags and variables", addr)
-	case errors.As(err, &netErr) && netErr.Timeout():
-		return "", fmt.Errorf("%s did not respond within %s", url, healthTimeout)
-	case err != nil && wantsCert.Load():
-		return "", fmt.Errorf("%w; the node requires a client certificate from the CA in tls.client_ca_file: if %s is "+
+	case isNetErr && netErr.Timeout():
+		return report, fmt.Errorf("%s did not respond within %s", url, healthTimeout)
+	case wantsCert.Load():
+		err = fmt.Errorf("%w; the node requires a client certificate from the CA in tls.client_ca_file: if %s is "+
 			"not one, set SCRIBE_CERT_FILE and SCRIBE_KEY_FILE", err, cert)
-	case err != nil:
-		return "", err
 	}
-	defer answer.Body.Close()
-	return healthLine(url, answer)
+	dialSocket := func(ctx context.Context, _, _ string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, "unix", probeSocketName(c.Network.ListenAddr))
+	}
+	if report, socketErr := fetchHealth("http://localhost"+path, &http.Transport{DialContext: dialSocket}); socketErr == nil {
+		return report, nil
+	}
+	return report, err
 }
 
-// healthLine summarizes a response in one line. Unless the status is 200, it returns the line as an
-// error.
-func healthLine(url string, answer *http.Response) (string, error) {
-	var body struct {
-		Status       any // a string, or the HTTP status in a problem document
-		Role, Detail string
-		NodeID       uint64 `json:"node_id"`
+// A healthReport is a node's response to a health route.
+type healthReport struct {
+	Status          any // a string, or the HTTP status in a problem document
+	Role, Detail    string
+	NodeID          uint64 `json:"node_id"`
+	NeededForQuorum bool   `json:"needed_for_quorum"`
+
+	passed     bool
+	httpStatus string
+}
+
+// fetchHealth sends one request, bypassing proxies.
+func fetchHealth(url string, transport *http.Transport) (r healthReport, err error) {
+	transport.DisableKeepAlives = true
+	client := http.Client{Transport: transport, Timeout: healthTimeout,
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	resp, err := client.Get(url)
+	if err != nil {
+		return r, err
 	}
-	good := answer.StatusCode == http.StatusOK
-	err := json.NewDecoder(io.LimitReader(answer.Body, maxHealthBytes)).Decode(&body)
-	status, _ := body.Status.(string)
-	if err != nil || good && status != "ok" && status != "degraded" {
-		return "", fmt.Errorf("%s returned %s, which is not a node's health report; give this command the node's "+
-			"network.listen_addr and tls.cert_file", url, answer.Status)
+	defer resp.Body.Close()
+	r.passed, r.httpStatus = resp.StatusCode == http.StatusOK, resp.Status
+	err = json.NewDecoder(io.LimitReader(resp.Body, maxHealthBytes)).Decode(&r)
+	if err != nil || resp.StatusCode == http.StatusBadRequest || r.passed && r.Status != "ok" && r.Status != "degraded" {
+		return r, fmt.Errorf("%s returned %s, which is not a node's health report; give this command the node's "+
+			"network.listen_addr and tls.cert_file", url, resp.Status)
 	}
-	line := cmp.Or(status, answer.Status)
-	if body.NodeID != 0 {
-		line += fmt.Sprintf(" (node %d, %s)", body.NodeID, body.Role)
+	return r, nil
+}
+
+// String summarizes the report in one line.
+func (r healthReport) String() string {
+	status, _ := r.Status.(string)
+	line := cmp.Or(status, r.httpStatus)
+	if r.NodeID != 0 {
+		line += fmt.Sprintf(" (node %d, %s)", r.NodeID, r.Role)
 	}
 	if status != "ok" {
-		line += ": " + cmp.Or(body.Detail, "run scribe doctor with an operator key for details")
+		line += ": " + cmp.Or(r.Detail, "run scribe doctor with an operator key for details")
 	}
-	if !good {
-		return "", errors.New(line)
-	}
-	return line, nil
+	return line
 }
 
 // getenv returns the value of a variable in environ, or "".

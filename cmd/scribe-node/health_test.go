@@ -2,11 +2,13 @@ package main
 
 import (
 	"bytes"
+	"fmt"
 	"io"
 	"log"
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -36,8 +38,8 @@ func TestHealthPrintsResponse(t *testing.T) {
 		{"health", "/health", 200, `{"status":"UP"}`, 1, "not a node's health report"},
 		{"health ready", "/readyz", 503, `{"status":503,"detail":"told to stop"}`, 1, "503 Service Unavailable: told to stop"},
 		{"health --log-level warn live", "/livez", 200, `{"status":"ok"}`, 0, "ok\n"},
-		{args: "live", code: 2, text: "health [ready|live]"},
-		{args: "health ready live", code: 2, text: "health [ready|live]"},
+		{args: "live", code: 2, text: "health [ready|live|stoppable]"},
+		{args: "health ready live", code: 2, text: "health [ready|live|stoppable]"},
 		{args: "health --listen :0", code: 2, text: "port 0"},
 	} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -50,6 +52,18 @@ func TestHealthPrintsResponse(t *testing.T) {
 		everywhere := strings.Replace(server.URL, "http://127.0.0.1", "SCRIBE_LISTEN_ADDR=[::]", 1)
 		expectHealth(t, c.args, []string{everywhere, "SCRIBE_KEY=secret"}, c.code, c.text)
 		server.Close()
+	}
+}
+
+func TestHealthStoppableWaitsForQuorum(t *testing.T) {
+	var requests atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprintf(w, `{"status":"ok","needed_for_quorum":%v}`, requests.Add(1) == 1)
+	}))
+	defer server.Close()
+	expectHealth(t, "health stoppable --listen "+server.Listener.Addr().String(), nil, 0, "waiting\nok\n")
+	if requests.Load() != 2 {
+		t.Errorf("%d requests, want 2", requests.Load())
 	}
 }
 

@@ -27,7 +27,12 @@ func (p *process) serveHTTP(l net.Listener) {
 	}
 	p.api = httpapi.New(api)
 	p.server = p.api.Port(opt)
-	go func() { p.served <- p.server.Serve(l) }()
+	stopProbes := p.serveProbeSocket()
+	go func() {
+		err := p.server.Serve(l)
+		stopProbes()
+		p.served <- err
+	}()
 	p.notifier = p.notifySystemd()
 }
 

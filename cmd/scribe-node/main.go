@@ -57,7 +57,7 @@ func run(args, environ []string, stdout, stderr io.Writer) int {
 			fmt.Fprintln(stdout, s)
 		}
 		return 0
-	case config.AskHealth, config.AskReady, config.AskLive:
+	case config.AskHealth, config.AskReady, config.AskLive, config.AwaitStoppable:
 		return runHealth(c, environ, stdout, stderr)
 	case config.CheckConfig:
 		if err := checkConfig(c); err != nil {

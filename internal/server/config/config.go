@@ -36,20 +36,24 @@ type Config struct {
 	File string
 	// Settings lists every value and its origin. It is set only in PrintConfig mode.
 	Settings []Setting
+	// Invalid is the reason why a node could not start with this configuration. Only a probe can
+	// have it; in other modes, Load fails.
+	Invalid error
 }
 
 // Mode is an action selected on the command line.
 type Mode uint8
 
 const (
-	Run         Mode = iota // run a node
-	AskHealth               // health: query /health of the running node and exit
-	AskReady                // health ready: the same for /readyz
-	AskLive                 // health live: the same for /livez
-	CheckConfig             // --check-config: validate the configuration and exit
-	PrintConfig             // config print: show every value with its origin, and exit
-	ShowVersion             // --version
-	ShowHelp                // --help
+	Run            Mode = iota // run a node
+	AskHealth                  // health: query /health of the running node and exit
+	AskReady                   // health ready: the same for /readyz
+	AskLive                    // health live: the same for /livez
+	AwaitStoppable             // health stoppable: wait until the quorum does not need the node, and exit
+	CheckConfig                // --check-config: validate the configuration and exit
+	PrintConfig                // config print: show every value with its origin, and exit
+	ShowVersion                // --version
+	ShowHelp                   // --help
 )
 
 // Node identifies this node.

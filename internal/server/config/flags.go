@@ -27,7 +27,7 @@ func (l *loader) parseFlags(args []string) (map[string]string, error) {
 		dashed, text, hasText := strings.Cut(arg, "=")
 		name := strings.TrimPrefix(strings.TrimPrefix(dashed, "-"), "-")
 		if !strings.HasPrefix(arg, "-") || name == "" {
-			return nil, &Error{Source: "command line", Key: arg, Problem: "unexpected argument; expected flags, config print, or health [ready|live]; see --help"}
+			return nil, &Error{Source: "command line", Key: arg, Problem: "unexpected argument; expected flags, config print, or health [ready|live|stoppable]; see --help"}
 		}
 		if mode, ok := modeOf(name); ok {
 			if hasText {
@@ -59,8 +59,8 @@ func (l *loader) parseFlags(args []string) (map[string]string, error) {
 	return set, nil
 }
 
-// healthMode parses one word of "health [ready|live]", given the mode selected by the preceding
-// words.
+// healthMode parses one word of "health [ready|live|stoppable]", given the mode selected by the
+// preceding words.
 func healthMode(word string, before Mode) (Mode, bool) {
 	switch word {
 	case "health":
@@ -69,9 +69,14 @@ func healthMode(word string, before Mode) (Mode, bool) {
 		return AskReady, before == AskHealth
 	case "live":
 		return AskLive, before == AskHealth
+	case "stoppable":
+		return AwaitStoppable, before == AskHealth
 	}
 	return Run, false
 }
+
+// IsProbe reports whether the mode queries a running node.
+func (m Mode) IsProbe() bool { return m >= AskHealth && m <= AwaitStoppable }
 
 func modeOf(name string) (Mode, bool) {
 	switch name {
@@ -141,6 +146,8 @@ Usage:
   scribe-node health [flags]          check the node running with these settings: exit 0 if it is serving, otherwise 1
   scribe-node health ready [flags]    like health, but also exit 1 once the node is shutting down
   scribe-node health live [flags]     exit 0 if the node responds at all
+  scribe-node health stoppable [flags]
+                                      wait until the node can stop without costing the quorum
 
 Flags:
 `)

@@ -13,7 +13,8 @@ import (
 // os.Environ). It uses readFile to read the configuration file, credential files and memory limits.
 // Every error is an *Error.
 //
-// For --help and --version, Load returns immediately after parsing the flags.
+// For --help and --version, Load returns immediately after parsing the flags. For a probe, files
+// may have become invalid since the node started, so their errors are returned in Config.Invalid.
 func Load(args, environ []string, readFile func(name string) ([]byte, error)) (Config, error) {
 	c := Default()
 	l := newLoader(&c)
@@ -41,14 +42,8 @@ func Load(args, environ []string, readFile func(name string) ([]byte, error)) (C
 	if c.File, err = l.expandHome(c.File, origin{source: c.File}); err != nil {
 		return Config{}, err
 	}
-	if c.File != "" {
-		data, err := readFile(c.File)
-		if err != nil {
-			return Config{}, fileError(c.File, err, "--config or SCRIBE_CONFIG")
-		}
-		if err := l.applyFile(c.File, data); err != nil {
-			return Config{}, err
-		}
+	if c.Invalid = l.loadFile(); c.Invalid != nil && !c.Mode.IsProbe() {
+		return Config{}, c.Invalid
 	}
 	if err := l.applyEnviron(vars); err != nil {
 		return Config{}, err
@@ -58,16 +53,30 @@ func Load(args, environ []string, readFile func(name string) ([]byte, error)) (C
 	}
 	l.fitMemory()
 	given := l.fieldTexts()
-	if err := l.readCredentials(); err != nil {
-		return Config{}, err
+	for _, check := range []func() error{l.readCredentials, l.validate} {
+		if c.Invalid == nil {
+			c.Invalid = check()
+		}
 	}
-	if err := l.validate(); err != nil {
-		return Config{}, err
+	if c.Invalid != nil && !c.Mode.IsProbe() {
+		return Config{}, c.Invalid
 	}
 	if c.Mode == PrintConfig {
 		c.Settings = l.listSettings(given)
 	}
 	return c, nil
+}
+
+// loadFile applies the configuration file, if there is one.
+func (l *loader) loadFile() error {
+	if l.c.File == "" {
+		return nil
+	}
+	data, err := l.readFile(l.c.File)
+	if err != nil {
+		return fileError(l.c.File, err, "--config or SCRIBE_CONFIG")
+	}
+	return l.applyFile(l.c.File, data)
 }
 
 // fileError returns the error for an unreadable file that setting refers to.

@@ -182,8 +182,8 @@ func TestEveryFieldIsInTheTable(t *testing.T) {
 			t.Errorf("%s has no help", f.key)
 		}
 	}
-	// except Mode, File, Settings, ContinueInArchive, AnyID and Memory's two fields
-	if leaves := countLeaves(reflect.TypeOf(c)) - 7; leaves != count {
+	// except Mode, File, Settings, Invalid, ContinueInArchive, AnyID and Memory's two fields
+	if leaves := countLeaves(reflect.TypeOf(c)) - 8; leaves != count {
 		t.Fatalf("Config has %d settings, the table %d", leaves, count)
 	}
 }
