@@ -48,9 +48,9 @@ image: ## build the container image for ARCH, as the OCI archive .bin/scribe-ima
 	$(BUILD_IMAGE) $(BIN)/scribe-image.tar
 
 .PHONY: containers
-containers: image $(BIN)/versitygw ## lint the compose file and the chart, and run their nodes from the unpacked image (needs root; see docs/operations/containers.md)
+containers: image $(BIN)/versitygw ## lint the compose file and the chart, and run their nodes in Podman and from the unpacked image (needs root; see docs/operations/containers.md)
 	$(BUILD_IMAGE) $(BIN)/image/again.tar && cmp $(BIN)/image/again.tar $(BIN)/scribe-image.tar
-	PATH="$$PATH:/usr/sbin:$(abspath $(BIN))" $(GO) test ./deploy/container -tags containers -count 1 -v
+	PATH="$$PATH:/usr/sbin:$(abspath $(BIN))" $(GO) test ./deploy/container -tags containers -count 1 -timeout 30m -v
 
 .PHONY: run
 run: build ## build and run a one-node ledger on 127.0.0.1:8001

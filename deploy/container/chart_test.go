@@ -3,11 +3,16 @@
 package container
 
 import (
+	"bufio"
+	"errors"
 	"fmt"
 	"os/exec"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 func TestChartRejectsInvalidValues(t *testing.T) {
@@ -79,6 +84,47 @@ settings:
 	k.scale(e, "scribe", values, 5)
 	k.scale(e, "scribe", values, 3)
 	e.folders[0].must("scribe verify cold")
+	checkStopWaitsForQuorum(e)
+
+	// All volumes are lost, and the release is restored from its archive.
+	e.folders[0].must("scribe tier")
+	for _, f := range e.folders {
+		f.stop(syscall.SIGTERM)
+		delete(f.mounts, "/var/lib/scribe")
+	}
+	k.install("scribe", values+"\n  archive: {restore_from: s3://scribe}")
+	k.pods(e, "scribe", 3)
+	for _, f := range e.folders {
+		f.start()
+	}
+	e.awaitLedger()
+	if got := e.folders[2].must("scribe get cold"); got != "hello" {
+		t.Errorf("the restored value is %q", got)
+	}
+}
+
+// checkStopWaitsForQuorum runs the last pod's preStop hook while the first pod is down, as a
+// rolling update does.
+func checkStopWaitsForQuorum(e *engine) {
+	down, updated := e.folders[0], e.folders[2]
+	down.stop(syscall.SIGKILL)
+	eventually(e.T, func() error {
+		if health := sh(e.T, `curl --silent --insecure "https://$1:8001/health"`, updated.ip); !strings.Contains(health, "needed_for_quorum") {
+			return errors.New(health)
+		}
+		return nil
+	})
+	hook := updated.command(updated.preStop...)
+	stderr, err := hook.StderrPipe()
+	testkit.NoError(e.T, err)
+	testkit.NoError(e.T, hook.Start())
+	defer time.AfterFunc(time.Minute, func() { hook.Process.Kill() }).Stop()
+	if line, _ := bufio.NewReader(stderr).ReadString('\n'); !strings.Contains(line, "waiting") {
+		e.Errorf("the hook does not wait: %q", line)
+	}
+	down.start()
+	testkit.NoError(e.T, hook.Wait())
+	e.awaitLedger()
 }
 
 // scale follows docs/operations/containers.md, and then acts as a StatefulSet: it adds or removes

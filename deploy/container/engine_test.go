@@ -124,13 +124,14 @@ func newEngine(t *testing.T) *engine {
 
 // A sandbox is one container: a read-only root, its mounts and a network namespace.
 type sandbox struct {
-	e      *engine
-	names  []string // for the hosts file; the first is its own
-	env    []string
-	mounts map[string]string // source by target
-	probe  []string
-	ip     string // also the namespace's name; empty while stopped
-	signal func(os.Signal) error
+	e       *engine
+	names   []string // for the hosts file; the first is its own
+	env     []string
+	mounts  map[string]string // source by target
+	probe   []string
+	preStop []string
+	ip      string // also the namespace's name; empty while stopped
+	signal  func(os.Signal) error
 }
 
 func (e *engine) add(names ...string) *sandbox {

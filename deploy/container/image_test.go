@@ -27,7 +27,7 @@ func TestImageAlone(t *testing.T) {
 	t.Log(f.must("scribe-node --version"), f.must("scribe-node health"))
 	sh(t, `"$1/usr/bin/scribe" --endpoint "http://$2:8001" put greeting hello`, e.root, f.ip)
 	testkit.NoError(t, f.signal(syscall.SIGTERM))
-	if err := f.ready(); err == nil || !strings.Contains(err.Error(), "exit status 1: scribe-node: nothing listens") {
+	if err := f.ready(); err == nil || !strings.Contains(err.Error(), "exit status 1: scribe-node: nothing is listening") {
 		t.Errorf("the health of a stopped node: %v", err)
 	}
 	f.start()

@@ -61,6 +61,9 @@ type statefulSet struct {
 				Env            []struct{ Name, Value string }
 				VolumeMounts   []struct{ Name, MountPath string }
 				ReadinessProbe struct{ Exec struct{ Command []string } }
+				Lifecycle      struct {
+					PreStop struct{ Exec struct{ Command []string } }
+				}
 			}
 			Volumes []struct {
 				Name   string
@@ -104,7 +107,7 @@ func (k kubernetes) pods(e *engine, name string, replicas int) {
 				}
 			}
 		}
-		f.env, f.probe = nil, container.ReadinessProbe.Exec.Command
+		f.env, f.probe, f.preStop = nil, container.ReadinessProbe.Exec.Command, container.Lifecycle.PreStop.Exec.Command
 		for _, v := range container.Env {
 			f.env = append(f.env, v.Name+"="+strings.ReplaceAll(v.Value, "$(POD_NAME)", fmt.Sprint(name, "-", i)))
 		}

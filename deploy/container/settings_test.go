@@ -63,6 +63,7 @@ func TestProbesAreAccepted(t *testing.T) {
 	text := read(t, "../compose/compose.yaml") + read(t, "../helm/scribe/templates/statefulset.yaml")
 	for probe, want := range map[string]config.Mode{
 		"healthcheck": config.AskHealth, "startupProbe": config.AskLive, "livenessProbe": config.AskLive, "readinessProbe": config.AskReady,
+		"preStop": config.AwaitStoppable,
 	} {
 		m := regexp.MustCompile(probe + `:\n.*scribe-node, (.*)]`).FindStringSubmatch(text)
 		if m == nil {

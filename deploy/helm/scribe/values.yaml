@@ -10,6 +10,10 @@ replicas: 3
 # than replicas.
 spread: required
 
+# How long a pod that is told to stop keeps running while the quorum needs it because another voter
+# is down. 0 disables the wait.
+quorumWaitSeconds: 3600
+
 # Each pod's volume. Kubernetes does not allow changing these values after installation.
 storage:
   size: 20Gi
@@ -39,7 +43,10 @@ secrets:
 #   tier:
 #     backend: s3
 #     s3: {bucket: my-ledger, region: eu-central-1}
+# To restore a backup, set archive.restore_from; see "Restore a backup" in docs/operations/containers.md.
 settings:
+  http:
+    drain_time: 10s # for proxies and load balancers to learn that the pod is stopping
   log:
     format: json
 

@@ -30,31 +30,40 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 60
+      # This includes the wait in the preStop hook.
+      terminationGracePeriodSeconds: {{ add .Values.quorumWaitSeconds 60 }}
       securityContext: {{ toJson .Values.podSecurityContext }}
       {{- range $field := list "serviceAccountName" "priorityClassName" "imagePullSecrets" "nodeSelector" "tolerations" }}
       {{- with get $.Values $field }}
       {{ $field }}: {{ toJson . }}
       {{- end }}
       {{- end }}
-      {{- if eq .Values.spread "required" }}
+      # The scheduler ignores all spread constraints on a machine that lacks one of their labels, so
+      # machines are separated by anti-affinity.
       affinity:
         podAntiAffinity:
+          {{- if eq .Values.spread "required" }}
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
                 matchLabels:
                   {{- include "scribe.selector" . | nindent 18 }}
-      {{- end }}
+          {{- else }}
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels:
+                    {{- include "scribe.selector" . | nindent 20 }}
+          {{- end }}
       topologySpreadConstraints:
-        {{- range list "topology.kubernetes.io/zone" "kubernetes.io/hostname" }}
-        - topologyKey: {{ . }}
+        - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              {{- include "scribe.selector" $ | nindent 14 }}
-        {{- end }}
+              {{- include "scribe.selector" . | nindent 14 }}
       containers:
         - name: scribe
           image: {{ quote .Values.image }}
@@ -78,6 +87,12 @@ spec:
             {{- range .Values.extraEnv }}
             - {{ toJson . }}
             {{- end }}
+          {{- if .Values.quorumWaitSeconds }}
+          # With the Parallel policy, a rolling update stops a pod even if a lower one is down.
+          lifecycle:
+            preStop:
+              exec: {command: [scribe-node, health, stoppable]}
+          {{- end }}
           # These are exec probes, because HTTP probes cannot present a client certificate.
           startupProbe:
             exec: {command: [scribe-node, health, live]}
@@ -90,6 +105,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+            terminationGracePeriodSeconds: 60
           readinessProbe:
             exec: {command: [scribe-node, health, ready]}
             periodSeconds: 5
