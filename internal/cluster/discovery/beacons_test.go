@@ -89,7 +89,7 @@ func FuzzDatagram(f *testing.F) {
 
 func TestStateFile(t *testing.T) {
 	fsys, dir := vfs.NewOS(), t.TempDir()
-	want := State{Instance: 1<<64 - 1, Ticket: 3, Backs: 1, Promise: &Proposal{1, []ProposedMember{{1, "a:1", 1, 0}, {2, "b:1", 1<<64 - 1, 3}}}}
+	want := State{Instance: 1<<64 - 1, Ticket: 3, Backs: 1, Promise: &Proposal{By: 1, Founders: []ProposedMember{{1, "a:1", 1, 0}, {2, "b:1", 1<<64 - 1, 3}}}}
 	if err := WriteState(fsys, dir, want); err != nil {
 		t.Fatal(err)
 	}

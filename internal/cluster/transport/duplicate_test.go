@@ -14,7 +14,8 @@ func TestCopyIsNotFollowed(t *testing.T) {
 		quick := func(o *Options) {
 			o.Keepalive, o.OnCopy = 100*time.Millisecond, func(addr string) { reports <- addr }
 		}
-		peer, original, copied := start(t, 1, quick), start(t, 2, quick), start(t, 2, quick)
+		deaf := func(o *Options) { quick(o); o.Handler = nil } // so that it connects only after SetPeers
+		peer, original, copied := start(t, 1, quick), start(t, 2, deaf), start(t, 2, deaf)
 		members := []raft.Member{{ID: 1, RaftAddr: peer.Addr().String()}, {ID: 2, RaftAddr: original.Addr().String()}}
 		peer.SetPeers(members)
 		first, second := original, copied
