@@ -117,5 +117,5 @@ func (rs *readState) readLeafHash(seq uint64) (merkle.Hash, error) {
 	if !it.Next() {
 		return merkle.Hash{}, cmp.Or(it.Err(), position.ErrAhead)
 	}
-	return it.Entry().LeafHash(), nil
+	return it.Entry().Leaf, nil
 }
