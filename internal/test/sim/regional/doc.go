@@ -1,6 +1,36 @@
-// Package regional simulates the loss of a region in the manner of package sim: real nodes run on
-// one goroutine, driven by a seed, on disks that model power loss. It has its own world because a
-// failover creates two histories, whereas sim.World checks that there is only one.
+// Package regional simulates ledgers that span regions, in the manner of package sim: real nodes
+// run on one goroutine, driven by a seed, on disks that model power loss. It has its own world
+// because a failover creates two histories, whereas sim.World checks that there is only one.
+//
+// # Failovers
+//
+// The tests in failover_test.go lose a region in fixed ways:
 //
 //	go test ./internal/test/sim/regional -runs 20 -v
+//
+// # The operator
+//
+// In TestOperator, the seed selects the members, whether there is a lease (regions.fence_after), and
+// one or two incidents (incidents_test.go). The operator clones and wipes disks, reuses node IDs,
+// changes the members on both sides of a partition, fails over once or twice, and restores. After
+// each incident it reconciles, fails back and replaces members (settle_test.go). Meanwhile clients
+// write and retry through every machine, a watcher follows the ledger, and segments are uploaded,
+// evicted, compacted and swept. The invariants are:
+//
+//   - One history is writable, except between a failover without a lease and its fence. No copy
+//     and no second ledger acknowledges a write (writes_test.go).
+//   - An acknowledged write is readable once and whole, or was reported by scribe reconcile, or was
+//     not yet published when all disks were lost (writes_test.go).
+//   - Only members change the store, and no object is deleted that the archive references or that a
+//     member cannot do without (bucket_test.go).
+//   - The watcher receives a prefix of the history that it reads, or an error. A valid position is
+//     never rejected (watcher_test.go).
+//   - After each incident the expected cluster accepts writes and publishes, and its former voters
+//     vote again.
+//
+// The watcher and the operator's commands use the production client and HTTP API. Their goroutines
+// run in a synctest bubble, and only between the steps of the nodes (http_test.go).
+//
+//	go test ./internal/test/sim/regional -run 'TestOperator$' -seeds 500
+//	go test ./internal/test/sim/regional -run 'TestOperator$' -v -seed 17
 package regional

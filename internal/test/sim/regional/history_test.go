@@ -124,7 +124,7 @@ func (w *world) checkHistory(survivor *process, lost ...*process) {
 type command struct {
 	plan  *failover.Plan
 	err   error
-	ended bool
+	ended bool // setting it stops the retries
 }
 
 // startCommand retries a request on a node as scribe does, and as an operator would after a crash
@@ -143,7 +143,7 @@ func (w *world) startCommand(p *process, r failover.Request) *command {
 		}
 		c.plan, c.err = attempt.Wait(context.Background())
 		decided := c.err == nil && c.plan.State == failover.Decided
-		if c.ended = !decided && !errors.As(c.err, new(*nodeapi.Unavailable)); !c.ended {
+		if c.ended = c.ended || !decided && !errors.As(c.err, new(*nodeapi.Unavailable)); !c.ended {
 			attempt, r.Finish = nil, r.Finish || decided
 			w.runAfter(heartbeat+w.upTo(5*heartbeat), step)
 		}

@@ -2,14 +2,17 @@ package regional
 
 import (
 	"bytes"
+	"fmt"
+	"slices"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// A link is one direction between two nodes.
+// A link is one direction between two machines.
 type link struct {
 	cut  bool
 	slow time.Duration
@@ -19,9 +22,23 @@ type link struct {
 func (w *world) setLinks(a, b []*process, now link) {
 	for _, x := range a {
 		for _, y := range b {
-			w.links[x.id][y.id], w.links[y.id][x.id] = now, now
+			w.links[x.machine][y.machine], w.links[y.machine][x.machine] = now, now
 		}
 	}
+}
+
+func (w *world) isCut(from, to *process) bool {
+	return from.side != to.side || w.links[from.machine][to.machine].cut
+}
+
+// machineAt returns the machine with a Raft or HTTP address, or nil.
+func (w *world) machineAt(addr string) *process {
+	for _, p := range w.all {
+		if p.raftAddr == addr || p.httpAddr == addr {
+			return p
+		}
+	}
+	return nil
 }
 
 // drawDelay returns a one-way latency. The round trip is 80 ms between us and eu, and 150 ms
@@ -37,15 +54,15 @@ func (w *world) drawDelay(from, to *process) time.Duration {
 	if w.rand.IntN(200) == 0 {
 		d *= 3
 	}
-	return d + w.upTo(2*timeStep) + w.links[from.id][to.id].slow
+	return d + w.upTo(2*w.step) + w.links[from.machine][to.machine].slow
 }
 
 // deliverAfter delivers to the currently running process after a delay, unless the link is cut
 // meanwhile.
 func (w *world) deliverAfter(from, to *process, after time.Duration, arrive func()) {
-	if l, running := &w.links[from.id][to.id], to.Node; !l.cut && running != nil {
+	if running := to.Node; !w.isCut(from, to) && running != nil {
 		w.runAfter(after, func() {
-			if !l.cut && to.Node == running && !to.paused {
+			if !w.isCut(from, to) && to.Node == running && !to.paused {
 				to.woken = true
 				arrive()
 			}
@@ -53,25 +70,81 @@ func (w *world) deliverAfter(from, to *process, after time.Duration, arrive func
 	}
 }
 
-// A port is the network as seen by one node.
-type port struct{ p *process }
+// A port is the network as seen by one incarnation of a node. Like package transport, it dials a
+// peer at its listed address or else at the address that the peer advertised, and both ends must
+// accept the handshake.
+type port struct {
+	p          *process
+	listed     []raft.Member
+	advertised map[uint64]*process   // by node ID, the machine that last connected with it
+	connected  map[uint64]connection // by node ID
+}
 
-func (port) SetPeers([]raft.Member)          {}
-func (port) PeerLevel(uint64) (uint16, bool) { return identity.Level, true }
+// A connection lasts as long as the incarnation at its far end.
+type connection struct {
+	to   *process
+	node *node.Node
+}
 
-// send delivers a frame in order, within one cluster.
-func (n port) send(id uint64, payload []byte, receive func(to *process, from uint64, payload []byte)) bool {
-	w, to, payload := n.p.w, n.p.w.all[id-1], bytes.Clone(payload)
-	if n.p.Node == nil || to.Node == nil || to.ClusterID() != n.p.ClusterID() {
+func newPort(p *process) *port {
+	return &port{p: p, advertised: map[uint64]*process{}, connected: map[uint64]connection{}}
+}
+
+func (n *port) SetPeers(peers []raft.Member) {
+	n.listed = peers
+	clear(n.connected)
+}
+
+func (*port) PeerLevel(uint64) (uint16, bool) { return identity.Level, true }
+
+// dial returns the machine that accepts this node's frames for a node ID, or nil.
+func (n *port) dial(id uint64) *process {
+	w := n.p.w
+	if c, ok := n.connected[id]; ok && c.to.Node == c.node && !w.isCut(n.p, c.to) {
+		return c.to
+	}
+	var listed *process
+	if i := slices.IndexFunc(n.listed, func(m raft.Member) bool { return m.ID == id }); i >= 0 {
+		listed = w.machineAt(n.listed[i].RaftAddr)
+	}
+	for _, to := range []*process{listed, n.advertised[id]} {
+		if to == nil || to.Node == nil || w.isCut(n.p, to) {
+			continue
+		}
+		if err := n.checkHello(id, to); err != nil {
+			n.p.Refused(id, err.Error())
+		} else if n.p.Admit(id, to.Instance()) == nil {
+			n.connected[id], to.port.advertised[n.p.id] = connection{to, to.Node}, n.p
+			return to
+		}
+	}
+	return nil
+}
+
+// checkHello returns the reason why a machine rejects this node's connection to a node ID, or nil.
+func (n *port) checkHello(id uint64, to *process) error {
+	if to.ClusterID() != n.p.ClusterID() || to.id != id {
+		return fmt.Errorf("this is node %d of cluster %s", to.id, to.ClusterID())
+	}
+	return to.Admit(n.p.id, n.p.Instance())
+}
+
+// send delivers a frame in order.
+func (n *port) send(id uint64, payload []byte, receive func(to *process, from uint64, payload []byte)) bool {
+	if n.p.Node == nil {
 		return false
 	}
-	l := &w.links[n.p.id][id]
+	w, from, to, payload := n.p.w, n.p.id, n.dial(id), bytes.Clone(payload)
+	if to == nil {
+		return false
+	}
+	l := &w.links[n.p.machine][to.machine]
 	l.last = max(l.last, w.now+w.drawDelay(n.p, to))
-	w.deliverAfter(n.p, to, l.last-w.now, func() { receive(to, n.p.id, payload) })
+	w.deliverAfter(n.p, to, l.last-w.now, func() { receive(to, from, payload) })
 	return true
 }
 
-func (n port) Send(m raft.Message) {
+func (n *port) Send(m raft.Message) {
 	n.send(m.To, raft.AppendMessage(nil, m), func(to *process, _ uint64, b []byte) {
 		m, err := raft.ParseMessage(b)
 		to.w.must(err)
@@ -79,17 +152,17 @@ func (n port) Send(m raft.Message) {
 	})
 }
 
-func (n port) SendRequest(to uint64, b []byte) bool { return n.send(to, b, (*process).ReceiveRequest) }
-func (n port) SendSecret(to uint64, b []byte) bool  { return n.send(to, b, (*process).ReceiveSecret) }
+func (n *port) SendRequest(to uint64, b []byte) bool { return n.send(to, b, (*process).ReceiveRequest) }
+func (n *port) SendSecret(to uint64, b []byte) bool  { return n.send(to, b, (*process).ReceiveSecret) }
 
-func (n port) SendBulk(to uint64, b []byte) bool {
+func (n *port) SendBulk(to uint64, b []byte) bool {
 	n.p.bulk++
 	return n.send(to, b, (*process).ReceiveBulk)
 }
 
 // Call spends a round trip on connecting. A node that is down does not respond.
-func (n port) Call(id uint64, _ string, payload []byte, done func([]byte)) {
-	w, from, to, running := n.p.w, n.p, n.p.w.all[id-1], n.p.Node
+func (n *port) Call(id uint64, addr string, payload []byte, done func([]byte)) {
+	w, from, to, running := n.p.w, n.p, n.p.w.machineAt(addr), n.p.Node
 	end := func(reply []byte) {
 		if running != nil && from.Node == running {
 			running = nil
@@ -97,6 +170,9 @@ func (n port) Call(id uint64, _ string, payload []byte, done func([]byte)) {
 		}
 	}
 	w.runAfter(failover.CallTimeout, func() { end(nil) })
+	if to == nil || to.id != id {
+		return
+	}
 	w.deliverAfter(from, to, 2*w.drawDelay(from, to)+w.drawDelay(to, from), func() {
 		reply := to.ReceiveCall(payload)
 		w.deliverAfter(to, from, w.drawDelay(to, from), func() { end(reply) })

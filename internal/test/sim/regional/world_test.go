@@ -1,6 +1,7 @@
 package regional
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -19,12 +20,13 @@ import (
 )
 
 const (
-	timeStep  = 10 * time.Millisecond // resolution of simulated time
-	heartbeat = 100 * time.Millisecond
-	dataDir   = "/data"
+	timeStep    = 10 * time.Millisecond // resolution of simulated time in the failover tests
+	heartbeat   = 100 * time.Millisecond
+	dataDir     = "/data"
+	maxMachines = 64
 )
 
-// world has three voters in eu, and two replicas each in us and ap.
+// world is a set of machines, their network and a clock.
 type world struct {
 	t      *testing.T
 	rand   *rand.Rand
@@ -32,37 +34,64 @@ type world struct {
 	events map[time.Duration][]func()
 	lease  time.Duration
 
+	step, heartbeat time.Duration
+	// supervisor, if set, does for each node what scribe-node does. Otherwise nodes have no store
+	// and never fail.
+	supervisor *supervisor
+	violation  error // the first one; the run fails at the end of the step
+
 	all, eu, us, ap, survivors []*process
-	links                      [8][8]link
+	links                      [maxMachines][maxMachines]link
 	history
 }
 
 // process is a member's machine.
 type process struct {
-	*node.Node // nil while it is down
-	w          *world
-	id         uint64
-	region     string
-	disk       *vfs.Mem
-	join       *node.JoinInfo
-	phase      time.Duration // offset of its ticks
-	paused     bool
-	woken      bool
-	bulk       int // segment and snapshot frames sent
+	*node.Node         // nil while it is down
+	w                  *world
+	machine            int // its position in world.all, from 1
+	raftAddr, httpAddr string
+	side               int // machines on different sides of a partition cannot communicate
+	port               *port
+	settings
+	id     uint64
+	region string
+	disk   *vfs.Mem
+	join   *node.JoinInfo
+	phase  time.Duration // offset of its ticks
+	paused bool
+	woken  bool
+	bulk   int // segment and snapshot frames sent
 }
 
+func newEmptyWorld(t *testing.T, seed int, step, heartbeat time.Duration) *world {
+	w := &world{t: t, rand: rand.New(rand.NewPCG(uint64(seed), 24)), events: map[time.Duration][]func(){}, step: step, heartbeat: heartbeat}
+	t.Cleanup(func() { crash(w.all...) })
+	return w
+}
+
+// addMachine returns a stopped machine with an empty disk.
+func (w *world) addMachine(id uint64, region string) *process {
+	n := len(w.all) + 1
+	p := &process{w: w, machine: n, raftAddr: fmt.Sprintf("raft-%d:1", n), httpAddr: fmt.Sprintf("http-%d:1", n), id: id, region: region,
+		disk: vfs.NewMem(), phase: w.upTo(w.heartbeat)}
+	w.all = append(w.all, p)
+	return p
+}
+
+// newWorld returns a world with three voters in eu, and two replicas each in us and ap.
 func newWorld(t *testing.T, seed int, lease time.Duration) *world {
-	w := &world{t: t, rand: rand.New(rand.NewPCG(uint64(seed), 24)), events: map[time.Duration][]func(){}, lease: lease}
+	w := newEmptyWorld(t, seed, timeStep, heartbeat)
+	w.lease = lease
 	for i, region := range []string{"eu", "eu", "eu", "us", "us", "ap", "ap"} {
-		w.all = append(w.all, &process{w: w, id: uint64(i + 1), region: region, disk: vfs.NewMem(), phase: w.upTo(heartbeat)})
+		w.addMachine(uint64(i+1), region)
 	}
 	w.eu, w.us, w.ap, w.survivors = w.all[:3], w.all[3:5], w.all[5:], w.all[3:]
-	t.Cleanup(func() { crash(w.all...) })
 	first := w.all[0]
 	first.start()
 	w.awaitReady(first)
 	for _, p := range w.all[1:] {
-		r := nodeapi.JoinRequest{NodeID: p.id, Instance: p.id, RaftAddr: p.addr("raft"), HTTPAddr: p.addr("http"), Learner: p.region != "eu"}
+		r := nodeapi.JoinRequest{NodeID: p.id, Instance: p.id, RaftAddr: p.raftAddr, HTTPAddr: p.httpAddr, Learner: p.region != "eu"}
 		join := first.BeginJoin(r, time.Time{})
 		w.runUntil("a join", func() bool {
 			err, done := join.Outcome()
@@ -82,24 +111,39 @@ func newWorld(t *testing.T, seed int, lease time.Duration) *world {
 func (w *world) must(err error) {
 	if err != nil {
 		w.t.Helper()
+		for _, p := range w.all {
+			if p.Node != nil {
+				s := p.Status()
+				w.t.Logf("%v of %.8s: %s, leader %d, term %d, applied %d of %d: %s", p, s.ClusterID, s.Role, s.Leader, s.Term,
+					s.AppliedIndex, s.LastIndex, cmp.Or(s.Fault, s.WritesFault, s.Warning, p.TierStatus().Problem))
+			}
+		}
 		w.t.Fatalf("at %v: %v", w.now, err)
 	}
 }
 
+// failf records a violation. Unlike must, it can be called by clients and during a node's step.
+func (w *world) failf(format string, args ...any) {
+	w.violation = cmp.Or(w.violation, fmt.Errorf(format, args...))
+}
+
 func (w *world) upTo(d time.Duration) time.Duration {
-	return time.Duration(w.rand.Int64N(int64(d))).Truncate(timeStep)
+	return time.Duration(w.rand.Int64N(int64(d))).Truncate(w.step)
 }
 
 func (w *world) clock() time.Time { return time.Unix(1_800_000_000, 0).Add(w.now) }
 
 func (w *world) runAfter(d time.Duration, do func()) {
-	at := w.now + max(d.Round(timeStep), timeStep)
+	at := w.now + max(d.Round(w.step), w.step)
 	w.events[at] = append(w.events[at], do)
 }
 
 func (w *world) runFor(d time.Duration) {
 	for end := w.now + d; w.now < end; {
-		w.now += timeStep
+		if w.supervisor != nil {
+			w.supervisor.runClients()
+		}
+		w.now += w.step
 		for _, do := range w.events[w.now] {
 			do()
 		}
@@ -107,21 +151,24 @@ func (w *world) runFor(d time.Duration) {
 		for _, p := range w.all {
 			p.runSteps()
 		}
+		w.must(w.violation)
 	}
+}
+
+// runAtMost runs until the condition holds or d has passed, and reports whether it holds.
+func (w *world) runAtMost(d time.Duration, holds func() bool) bool {
+	for end := w.now + d; !holds(); w.runFor(w.step) {
+		if w.now > end {
+			return false
+		}
+	}
+	return true
 }
 
 func (w *world) runUntil(what string, holds func() bool) {
 	w.t.Helper()
-	for end := w.now + time.Minute; !holds(); w.runFor(timeStep) {
-		if w.now > end {
-			for _, p := range w.all {
-				if p.Node != nil {
-					s := p.Status()
-					w.t.Logf("node %d of %.8s: %s, leader %d, term %d, applied %d of %d: %s", p.id, s.ClusterID, s.Role, s.Leader, s.Term, s.AppliedIndex, s.LastIndex, s.Fault)
-				}
-			}
-			w.t.Fatalf("at %v: timed out waiting for %s", w.now, what)
-		}
+	if !w.runAtMost(time.Minute, holds) {
+		w.must(fmt.Errorf("timed out waiting for %s", what))
 	}
 }
 
@@ -152,16 +199,29 @@ func (w *world) awaitVoters(region string, nodes ...*process) {
 	})
 }
 
-func (p *process) addr(kind string) string { return fmt.Sprintf("%s-%d:1", kind, p.id) }
+func (p *process) String() string {
+	return fmt.Sprintf("node %d on machine %d (%s)", p.id, p.machine, p.region)
+}
 
-func (p *process) start() {
+// options returns the options for the node's next incarnation.
+func (p *process) options() node.Options {
 	keys, err := signer.ReadOwnKeyFile(p.disk, dataDir)
 	p.w.must(err)
-	p.Node, err = node.Open(node.Options{FS: p.disk, Dir: dataDir, NodeID: p.id, RaftAddr: p.addr("raft"), HTTPAddr: p.addr("http"),
-		Region: p.region, Network: port{p}, Manual: true, Seed: p.w.rand.Uint64() | 1, Now: p.w.clock, Join: p.join,
+	p.port = newPort(p)
+	return node.Options{FS: p.disk, Dir: dataDir, NodeID: p.id, RaftAddr: p.raftAddr, HTTPAddr: p.httpAddr,
+		Region: p.region, Network: p.port, Manual: true, Seed: p.w.rand.Uint64() | 1, Now: p.w.clock, Join: p.join, Heartbeat: p.w.heartbeat,
 		Failover: failover.Options{FenceAfter: p.w.lease}, WAL: wal.Options{FileBytes: 256 << 10, SpareFiles: 1},
 		Ledger:  ledger.Options{SealBytes: 32 << 10, BlockBytes: 4 << 10, BlockCacheBytes: 256 << 10},
-		Signing: signer.Options{Keys: keys, Store: func(key *sign.Key) error { return signer.AddToKeyFile(p.disk, dataDir, key) }}})
+		Signing: signer.Options{Keys: keys, Store: func(key *sign.Key) error { return signer.AddToKeyFile(p.disk, dataDir, key) }}}
+}
+
+func (p *process) start() {
+	if p.w.supervisor != nil {
+		p.w.must(p.w.supervisor.start(p))
+		return
+	}
+	var err error
+	p.Node, err = node.Open(p.options())
 	p.w.must(err)
 	p.woken = true
 }
@@ -182,8 +242,12 @@ func (p *process) runSteps() {
 	if p.Node == nil || p.paused {
 		return
 	}
-	if p.w.now%heartbeat == p.phase {
+	if p.w.now%p.w.heartbeat == p.phase {
 		p.woken = p.Tick() == nil
+	}
+	if p.w.supervisor != nil {
+		p.w.supervisor.runSteps(p)
+		return
 	}
 	for p.woken && p.Err() == nil {
 		p.woken = false

@@ -1,0 +1,160 @@
+package regional
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/admin/failback"
+	"github.com/scribe-ledger/scribe/internal/admin/reconcile"
+	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
+	"github.com/scribe-ledger/scribe/raft"
+)
+
+// recoverLostRegions reconciles and fails back, in either order. Every fenced machine must return.
+func (o *operator) recoverLostRegions() {
+	o.runAtMost(10*time.Second, func() bool {
+		return len(o.running(func(p *process) bool { return !p.isCopy && p.ClusterID() != o.cluster && p.Status().Fenced == nil })) == 0
+	})
+	commands := []func(){o.reconcile}
+	if o.isAncestor(o.failovers[0].Cluster) {
+		commands = append(commands, o.failBack)
+	}
+	if o.failovers[len(o.failovers)-1].NewCluster != o.cluster {
+		o.watcher.restart() // a client never returns from a void failover's higher generation
+	}
+	o.rand.Shuffle(len(commands), func(i, j int) { commands[i], commands[j] = commands[j], commands[i] })
+	for _, run := range commands {
+		run()
+	}
+}
+
+// runCommand runs a command of scribe against the leader. Like an operator, it repeats a command
+// that fails.
+func (o *operator) runCommand(name string, command func(context.Context, *failback.Survey) error) {
+	o.t.Helper()
+	var err error
+	for range 3 {
+		addr, done := o.awaitLeader().httpAddr, make(chan struct{})
+		o.clients.Go(func() {
+			defer close(done)
+			ctx, cancel := context.WithTimeout(o.ctx, 30*time.Second)
+			defer cancel()
+			var c *client.Client
+			var survey *failback.Survey
+			if c, err = o.dial(addr, false); err == nil {
+				survey, err = failback.Inspect(ctx, c, o.dial)
+			}
+			if err == nil {
+				err = command(ctx, survey)
+			}
+		})
+		o.runUntil(name, func() bool { return isClosed(done) })
+		if o.logf("%s: %v", name, err); err == nil {
+			return
+		}
+		o.runFor(2 * time.Second)
+	}
+	o.must(fmt.Errorf("%s: %w", name, err))
+}
+
+// failBack returns the lost members, each with the role that it had before the failovers.
+func (o *operator) failBack() {
+	var gone []uint64 // members whose join had no response, so that they never started
+	for _, p := range o.all {
+		if p.Node == nil && !p.isCopy && !slices.ContainsFunc(o.running(nil), func(q *process) bool { return q.id == p.id }) {
+			gone = append(gone, p.id)
+		}
+	}
+	o.runCommand("scribe region failback", func(ctx context.Context, s *failback.Survey) error {
+		plan, err := s.Plan(s.QueryLost(ctx, gone))
+		if err != nil {
+			return err
+		}
+		return s.Do(ctx, plan, func(string) {})
+	})
+	o.count(failedBack)
+	for _, m := range o.awaitLeader().Probe().Members.Members {
+		p := o.machineAt(m.RaftAddr)
+		if was := slices.Contains(o.voters, p); was != (m.Role == raft.Voter) {
+			o.must(fmt.Errorf("after the failback, %v has the role %v (voter before: %t)", p, m.Role, was))
+		}
+	}
+	if i := slices.IndexFunc(o.voters, func(p *process) bool { return !o.isMember(p) }); i >= 0 {
+		o.must(fmt.Errorf("%v has not returned", o.voters[i]))
+	}
+}
+
+// reconcile appends the unreplicated writes of every former cluster. The members of a void failover
+// are named explicitly, as with --from.
+func (o *operator) reconcile() {
+	choice := pick(o.rand, []reconcile.Choice{reconcile.All, reconcile.Unchanged})
+	var named []string
+	for _, p := range o.running(func(p *process) bool {
+		return p.Status().Fenced != nil && p.ClusterID() != o.cluster && !o.isAncestor(p.ClusterID())
+	}) {
+		named = append(named, p.httpAddr)
+	}
+	o.runCommand("scribe reconcile --append "+string(choice), func(ctx context.Context, s *failback.Survey) error {
+		var tails []recovery.FoundTail
+		for _, addr := range named {
+			c, err := failback.QueryNode(ctx, o.dial, addr)
+			if err != nil {
+				return err
+			}
+			tail, err := recovery.SeekTails(ctx, c.Source(c.ClusterID), s.Ledger, c.Fenced.Size)
+			if err != nil {
+				return err
+			}
+			tails = append(tails, tail)
+		}
+		for _, former := range slices.Concat(s.FindTails(ctx), s.GroupTails(tails)) {
+			if len(former.Tails) == 0 {
+				continue
+			}
+			if err := o.appendTail(ctx, s, recovery.NewestTail(former.Tails), choice); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// isAncestor reports whether the surviving cluster descends from another by this incident's failovers.
+func (o *operator) isAncestor(former string) bool {
+	cluster := o.cluster
+	for _, f := range slices.Backward(o.failovers) {
+		if f.NewCluster == cluster {
+			if cluster = f.Cluster; cluster == former {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func (o *operator) appendTail(ctx context.Context, s *failback.Survey, found recovery.FoundTail, choice reconcile.Choice) error {
+	t, err := reconcile.Open(ctx, s.Client(), found, s.Reserved)
+	if err != nil {
+		return err
+	}
+	defer t.Close()
+	_, err = t.Append(ctx, choice, func(r *reconcile.Row) error {
+		switch x := o.load.writeOf(r.Value); {
+		case x == nil:
+		case r.State == reconcile.Appended:
+			o.count(reconciled)
+		case r.State == reconcile.Retried:
+			o.count(retried)
+		case r.State != reconcile.Reconciled:
+			x.excusedAt = o.now
+			o.count(reported)
+		}
+		return nil
+	})
+	return err
+}
+
+func (o *operator) dial(addr string, _ bool) (*client.Client, error) { return o.shell.newClient(addr) }
