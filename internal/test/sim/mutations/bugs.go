@@ -127,5 +127,14 @@ func Bugs() []Bug {
 		{Number: 110, What: "a forged or replayed datagram accepted"},
 		{Number: 111, What: "two ledgers after a failover"},
 		{Number: 112, What: "a region that receives more than one copy, or none"},
+		{Number: 113, What: "a new ledger despite evidence of an existing one"},
+		{Number: 114, What: "a copy mistaken for its original"},
+		{Number: 115, What: "a membership change during a partition that defeats the fence"},
+		{Number: 116, What: "an object deleted while a member needs it"},
+		{Number: 117, What: "a membership change that costs the quorum"},
+		{Number: 118, What: "an unreplicated write repeated, split or overlooked"},
+		{Number: 119, What: "a member that cannot return with its former role"},
+		{Number: 120, What: "a follower that skips entries silently"},
+		{Number: 121, What: "a wrong diagnosis of a lost majority"},
 	}
 }

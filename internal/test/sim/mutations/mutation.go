@@ -100,5 +100,6 @@ func All() []Mutation {
 		relayMutations(),
 		discoveryMutations(),
 		failoverMutations(),
+		operatorMutations(),
 	)
 }

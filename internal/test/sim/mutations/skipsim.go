@@ -13,6 +13,7 @@ const (
 	noHTTP            = "it does not use HTTP"
 	noHostileNodes    = "it has no hostile nodes"
 	noIdentityLoss    = "its disks never lose only the identity file"
+	noOperator        = "its operator does not make this mistake; that of sim/regional does"
 	noStoreLatency    = "it does not check how long work waits for a failing store"
 	noStoreLoad       = "it does not check the load on a failing store"
 	noTrafficCheck    = "it does not measure traffic between regions"
