@@ -80,7 +80,8 @@ type port struct {
 	connected  map[uint64]connection // by node ID
 }
 
-// A connection lasts as long as the incarnation at its far end.
+// A connection lasts as long as the incarnation at its far end. While the link is cut, it
+// accepts frames and loses them.
 type connection struct {
 	to   *process
 	node *node.Node
@@ -100,7 +101,7 @@ func (*port) PeerLevel(uint64) (uint16, bool) { return identity.Level, true }
 // dial returns the machine that accepts this node's frames for a node ID, or nil.
 func (n *port) dial(id uint64) *process {
 	w := n.p.w
-	if c, ok := n.connected[id]; ok && c.to.Node == c.node && !w.isCut(n.p, c.to) {
+	if c, ok := n.connected[id]; ok && c.to.Node == c.node {
 		return c.to
 	}
 	var listed *process
