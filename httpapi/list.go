@@ -111,11 +111,11 @@ func (w *listWriter) addPage(p *page) error {
 			return err
 		}
 		// The next step invalidates the entry, so copy what the cursor needs.
-		c.req.key, last, comma = append(c.req.key[:0], e.Key...), position.After(e.Seq, e.LeafHash()), ","
+		c.req.key, last, comma = append(c.req.key[:0], e.Key...), position.After(e.Seq, e.Leaf), ","
 	}
 	if it.truncated {
 		e := it.Entry()
-		next, last = p.next(e.Key, e.Seq), position.After(e.Seq, e.LeafHash())
+		next, last = p.next(e.Key, e.Seq), position.After(e.Seq, e.Leaf)
 	}
 	w.buf = append(w.buf, ']')
 	if next != "" {

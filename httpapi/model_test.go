@@ -445,7 +445,7 @@ func (m *model) newIterator(list []ledger.Entry, values bool) ledger.Iterator {
 	list = slices.Clone(list)
 	for i := range list {
 		if !values {
-			list[i].Value = nil
+			list[i].Value, list[i].ValueHash = nil, merkle.Hash{} // as from a segment; only Leaf has the leaf hash
 		}
 	}
 	return &modelIter{m: m, list: list}

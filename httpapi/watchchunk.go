@@ -58,7 +58,7 @@ func (w *watchStream) addEvent(e *ledger.Entry) error {
 	}
 	w.addFraming("\n")
 	if w.positions {
-		w.addResumeID(resumePoint{Position: position.After(e.Seq, e.LeafHash()), tagged: true})
+		w.addResumeID(resumePoint{Position: position.After(e.Seq, e.Leaf), tagged: true})
 	}
 	w.unsent = true
 	return nil

@@ -136,6 +136,11 @@ func (c *contract) walkLists() {
 	}
 	c.send(200, "GET /v1/watch?from=0&"+walkFilters)
 	c.send(200, "GET /v1/watch?from=0", "Accept", walkLines, "Last-Event-ID", "1").wantHeader("X-Scribe-From", "2")
+	c.send(200, "GET /v1/watch?cursor=start")
+	c.send(200, "GET /v1/entries?from=1000000")
+	for _, path := range []string{"/v1/watch", "/v1/entries", "/v1/history/b"} {
+		c.send(409, "GET "+path+"?cursor=0-0123456789abcdef")
+	}
 	c.send(400, "GET /v1/watch?to_time="+walkLater)
 }
 
