@@ -1,6 +1,7 @@
 package regional
 
 import (
+	"bytes"
 	"context"
 	"math"
 	"path"
@@ -20,14 +21,31 @@ import (
 
 // A bucket is an object store that every machine reaches, even during a partition.
 type bucket struct {
-	w       *world
-	mem     *objstore.Mem
-	lastSeq map[uint64]uint64 // of the newest uploaded segment, by its first seq
+	w        *world
+	mem      *objstore.Mem
+	readOnly bool              // it is a backup that a restored node reads
+	lastSeq  map[uint64]uint64 // of the newest uploaded segment, by its first seq
 }
 
 func newBucket(w *world) *bucket {
-	return &bucket{w, objstore.NewMem(objstore.MemOptions{Now: w.clock, Sleep: skipSleep}), map[uint64]uint64{}}
+	return &bucket{w: w, mem: objstore.NewMem(objstore.MemOptions{Now: w.clock, Sleep: skipSleep}), lastSeq: map[uint64]uint64{}}
 }
+
+// copyArchive returns a new bucket with a copy of the archive, as scribe tier copy makes it.
+func (b *bucket) copyArchive() *bucket {
+	to := newBucket(b.w)
+	_, err := archive.Copy(context.Background(), b.mem, to.mem, archive.CopyOptions{Parallel: 1,
+		Scratch: func() (archive.Scratch, error) { return new(scratch), nil }})
+	b.w.must(err)
+	return to
+}
+
+type scratch struct{ bytes.Buffer }
+
+func (s *scratch) ReadAt(p []byte, off int64) (int, error) {
+	return bytes.NewReader(s.Bytes()).ReadAt(p, off)
+}
+func (s *scratch) Close() error { return nil }
 
 // An uplink is one machine's access to a bucket. It checks every change.
 type uplink struct {
@@ -67,8 +85,8 @@ func (u *uplink) checkWriter(key string) {
 	if strings.HasPrefix(key, objstore.ScratchPrefix) { // written concurrently, and never read by others
 		return
 	}
-	if u.p.isCopy || u.p.Node == nil && len(u.b.w.running(nil)) > 0 {
-		u.b.w.failf("%v changes %s in the store, but is not a member", u.p, key)
+	if u.b.readOnly || u.p.isCopy || u.p.Node == nil && len(u.b.w.running(nil)) > 0 {
+		u.b.w.failf("%v changes %s in a store that is not its own to change", u.p, key)
 	}
 }
 
@@ -92,7 +110,7 @@ func (u *uplink) checkUnreferenced(key string) {
 // replaces the given one. The machine switches to that object when it applies the record.
 func (p *process) knowsReplacement(key string) bool {
 	disk := p.disk.CrashClone(vfs.CrashOptions{Keep: vfs.KeepNone})
-	log, err := wal.Open(wal.Options{FS: disk, Dir: path.Join(dataDir, identity.LogDir), Owner: wal.Owner{Node: p.id}, Adopt: true, FileBytes: logFileBytes})
+	log, err := openLog(disk)
 	if err != nil {
 		p.w.failf("the log of %v: %w", p, err)
 		return false
@@ -109,6 +127,18 @@ func (p *process) knowsReplacement(key string) bool {
 		}
 		return false
 	})
+}
+
+func openLog(disk vfs.FS) (*wal.Log, error) {
+	id, err := identity.Read(disk, dataDir)
+	if err != nil {
+		return nil, err
+	}
+	owner, err := id.LogOwner()
+	if err != nil {
+		return nil, err
+	}
+	return wal.Open(wal.Options{FS: disk, Dir: path.Join(dataDir, identity.LogDir), Owner: owner, FileBytes: logFileBytes})
 }
 
 // evictedObjects returns the objects of the segments that the machine's disk lacks.

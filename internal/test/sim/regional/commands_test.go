@@ -2,6 +2,7 @@ package regional
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -13,8 +14,12 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// recoverLostRegions reconciles and fails back, in either order. Every fenced machine must return.
+// recoverLostRegions reconciles and fails back, in either order. One lost member may come
+// back at a new address.
 func (o *operator) recoverLostRegions() {
+	if p := pick(o.rand, o.running(func(p *process) bool { return o.isAncestor(p.ClusterID()) })); p != nil && o.rand.IntN(3) == 0 {
+		o.move(p)
+	}
 	o.runAtMost(10*time.Second, func() bool {
 		return len(o.running(func(p *process) bool { return !p.isCopy && p.ClusterID() != o.cluster && p.Status().Fenced == nil })) == 0
 	})
@@ -36,7 +41,7 @@ func (o *operator) recoverLostRegions() {
 func (o *operator) runCommand(name string, command func(context.Context, *failback.Survey) error) {
 	o.t.Helper()
 	var err error
-	for range 3 {
+	for attempt := range 4 {
 		addr, done := o.awaitLeader().httpAddr, make(chan struct{})
 		o.clients.Go(func() {
 			defer close(done)
@@ -51,6 +56,10 @@ func (o *operator) runCommand(name string, command func(context.Context, *failba
 				err = command(ctx, survey)
 			}
 		})
+		if attempt == 0 && o.rand.IntN(3) == 0 && !o.runAtMost(o.upTo(3*time.Second), func() bool { return isClosed(done) }) {
+			o.count(interrupted)
+			o.restartMember()
+		}
 		o.runUntil(name, func() bool { return isClosed(done) })
 		if o.logf("%s: %v", name, err); err == nil {
 			return
@@ -62,10 +71,10 @@ func (o *operator) runCommand(name string, command func(context.Context, *failba
 
 // failBack returns the lost members, each with the role that it had before the failovers.
 func (o *operator) failBack() {
-	var gone []uint64 // members whose join had no response, so that they never started
-	for _, p := range o.all {
-		if p.Node == nil && !p.isCopy && !slices.ContainsFunc(o.running(nil), func(q *process) bool { return q.id == p.id }) {
-			gone = append(gone, p.id)
+	var gone []uint64 // the argument of --without
+	for id := uint64(1); id <= o.lastID; id++ {
+		if len(o.running(func(p *process) bool { return p.id == id && p.hasLog() })) == 0 {
+			gone = append(gone, id)
 		}
 	}
 	o.runCommand("scribe region failback", func(ctx context.Context, s *failback.Survey) error {
@@ -93,7 +102,7 @@ func (o *operator) reconcile() {
 	choice := pick(o.rand, []reconcile.Choice{reconcile.All, reconcile.Unchanged})
 	var named []string
 	for _, p := range o.running(func(p *process) bool {
-		return p.Status().Fenced != nil && p.ClusterID() != o.cluster && !o.isAncestor(p.ClusterID())
+		return p.Status().Fenced != nil && p.hasLog() && p.ClusterID() != o.cluster && !o.isAncestor(p.ClusterID())
 	}) {
 		named = append(named, p.httpAddr)
 	}
@@ -110,7 +119,14 @@ func (o *operator) reconcile() {
 			}
 			tails = append(tails, tail)
 		}
-		for _, former := range slices.Concat(s.FindTails(ctx), s.GroupTails(tails)) {
+		clusters := s.FindTails(ctx)
+		for _, former := range clusters {
+			// The members lost in earlier incidents have been reconciled, and may be gone.
+			if unread := former.Unread(); len(unread) > 0 && o.isAncestor(former.ID) {
+				return fmt.Errorf("the voters %v were not read: %w", unread, errors.Join(former.Errors...))
+			}
+		}
+		for _, former := range append(clusters, s.GroupTails(tails)...) {
 			if len(former.Tails) == 0 {
 				continue
 			}
@@ -121,6 +137,10 @@ func (o *operator) reconcile() {
 		return nil
 	})
 }
+
+// hasLog reports whether a running member has received an entry. Otherwise it cannot know whether
+// the ledger is protected, so it serves no command, and it must be replaced instead of returned.
+func (p *process) hasLog() bool { return p.Probe().Last > 0 }
 
 // isAncestor reports whether the surviving cluster descends from another by this incident's failovers.
 func (o *operator) isAncestor(former string) bool {

@@ -19,8 +19,8 @@
 //
 //   - One history is writable, except between a failover without a lease and its fence. No copy
 //     and no second ledger acknowledges a write (writes_test.go).
-//   - An acknowledged write is readable once and whole, or was reported by scribe reconcile, or was
-//     not yet published when all disks were lost (writes_test.go).
+//   - An acknowledged write is readable once and whole, or was reported by scribe reconcile, or is
+//     newer than the source of a restore (writes_test.go).
 //   - Only members change the store, and no object is deleted that the archive references or that a
 //     member cannot do without (bucket_test.go).
 //   - The watcher receives a prefix of the history that it reads, or an error. A valid position is

@@ -34,10 +34,12 @@ type caller struct {
 	rand *rand.Rand
 }
 
+const slotLength = 2 * time.Millisecond
+
 type callerKey struct{}
 
 func newCaller(w *world, number int) *caller {
-	return &caller{w: w, slot: time.Duration(1+2*number) * time.Millisecond, route: w.machineAt, rand: rand.New(rand.NewPCG(w.rand.Uint64(), 0))}
+	return &caller{w: w, slot: time.Duration(number)*slotLength + slotLength/2, route: w.machineAt, rand: rand.New(rand.NewPCG(w.rand.Uint64(), 0))}
 }
 
 // newClient returns a client for a host whose randomness comes from the seed.
@@ -55,6 +57,7 @@ func (c *caller) newClient(host string) (*client.Client, error) {
 func (c *caller) awaitSlot() {
 	step := c.w.step
 	time.Sleep((c.slot + step - time.Duration(time.Now().UnixNano())%step) % step)
+	c.w.supervisor.handover.Add(1)
 }
 
 func (c *caller) RoundTrip(r *http.Request) (*http.Response, error) {

@@ -16,7 +16,7 @@ import (
 // makeMistakes makes mistakes on a healthy cluster.
 func (o *operator) makeMistakes() {
 	for range 3 {
-		pick(o.rand, []func(){o.restartMember, o.cloneDisks, o.reuseID, o.wipeDisk, o.removeLiveVoter})()
+		pick(o.rand, []func(){o.restartMember, o.cloneDisks, o.reuseID, o.wipeDisk, o.removeLiveVoter, o.moveMember})()
 		o.runFor(o.upTo(time.Second))
 		o.awaitLeader()
 	}
@@ -234,14 +234,42 @@ func (o *operator) removeLiveVoter() {
 	voters[0].start()
 }
 
+// moveMember moves a member's disk to another machine, which must not be mistaken for a copy.
+func (o *operator) moveMember() {
+	o.awaitConvergence()
+	p := o.move(pick(o.rand, o.members()))
+	o.runUntil("the record of the new address", func() bool {
+		m, _ := o.awaitLeader().Probe().Members.Get(p.id)
+		return m.RaftAddr == p.raftAddr
+	})
+}
+
+func (o *operator) move(p *process) *process {
+	crash(p)
+	to := o.newMachine(p.id, p.region)
+	to.disk, to.removedFrom, p.retired = p.disk, p.removedFrom, true
+	if i := slices.Index(o.voters, p); i >= 0 {
+		o.voters[i] = to
+	}
+	o.logf("%v moves to machine %d", p, to.machine)
+	o.count(moved)
+	to.start()
+	return to
+}
+
 // loseAllDisks replaces every disk, starts a machine with its usual settings, and then restores the
-// ledger from the archive. Only the writes that were not published may be lost.
+// ledger from the archive or from an older backup. Only the writes that the source lacks may be lost.
 func (o *operator) loseAllDisks() {
 	var latest archive.Latest
 	o.runUntil("a publication", func() bool {
 		latest, _ = archive.ReadLatest(context.Background(), o.bucket.mem)
 		return latest.TreeSize > 0
 	})
+	source, how := o.bucket, restored
+	if o.rand.IntN(2) == 0 {
+		source, how = source.copyArchive(), restoredBackup
+		o.runFor(o.upTo(4 * time.Second))
+	}
 	for x, seq := range o.load.checkLedger(o.mostAdvanced()) {
 		if seq >= latest.TreeSize {
 			x.excusedAt = o.now
@@ -255,10 +283,13 @@ func (o *operator) loseAllDisks() {
 	o.count(wipedAll)
 	o.startWiped(first)
 	o.runFor(o.upTo(time.Second))
-	first.restore, first.retired = true, false
+	if o.bucket = source; how == restoredBackup && o.isLastIncident {
+		source.readOnly, o.bucket, how = true, nil, restoredReadOnly // the other members have no store
+	}
+	first.bucket, first.restore, first.retired = source, true, false
 	first.start()
-	o.logf("%v has restored %d entries", first, latest.TreeSize)
-	o.count(restored)
+	o.logf("%v: %s with %d entries", first, how, latest.TreeSize)
+	o.count(how)
 	o.cluster = first.ClusterID()
 	o.runFor(o.upTo(3 * time.Second))
 }

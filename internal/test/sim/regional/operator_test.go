@@ -38,7 +38,11 @@ const (
 	reusedIDInPartition event = "id of an unreachable member reused"
 	wipedOne            event = "one disk wiped"
 	wipedAll            event = "all disks wiped"
-	restored            event = "ledger restored"
+	restored            event = "archive restored"
+	restoredBackup      event = "backup restored as the new archive"
+	restoredReadOnly    event = "backup restored for members without a store"
+	moved               event = "member moved"
+	interrupted         event = "restart during a command"
 	joinedInPartition   event = "join during a partition"
 	removedInPartition  event = "removal during a partition"
 	keptQuorum          event = "removal rejected to keep the quorum"
@@ -53,7 +57,8 @@ const (
 )
 
 func allEvents() []event {
-	return []event{uploaded, evicted, compacted, swept, restarted, cloned, reusedID, reusedIDInPartition, wipedOne, wipedAll, restored, joinedInPartition,
+	return []event{uploaded, evicted, compacted, swept, restarted, cloned, reusedID, reusedIDInPartition, wipedOne, wipedAll, restored,
+		restoredBackup, restoredReadOnly, moved, interrupted, joinedInPartition,
 		removedInPartition, keptQuorum, failedOver, failedOverTwice, failedOverRemoved, failedBack, reconciled, reported, retried, watchEnded}
 }
 
@@ -110,7 +115,8 @@ func runOperator(t *testing.T, seed int) (out outcome) {
 			}
 		})
 		o := newOperator(t, seed)
-		for range 1 + seed%2 {
+		for left := 1 + seed%2; left > 0; left-- {
+			o.isLastIncident = left == 1
 			pick(o.rand, []func(){o.makeMistakes, o.loseRegion, o.loseRegion, o.loseAllDisks})()
 			o.settle()
 		}
@@ -128,13 +134,14 @@ type operator struct {
 	watcher *watcher
 	shell   *caller // for the operator's commands
 
-	bucket    *bucket
-	home      string         // the voters' region
-	size      map[string]int // the intended number of members, by region
-	cluster   string         // the cluster that must survive
-	lastID    uint64
-	voters    []*process       // the voters before the current incident
-	failovers []*failover.Plan // those of the current incident
+	bucket         *bucket
+	home           string         // the voters' region
+	size           map[string]int // the intended number of members, by region
+	cluster        string         // the cluster that must survive
+	lastID         uint64
+	isLastIncident bool
+	voters         []*process       // the voters before the current incident
+	failovers      []*failover.Plan // those of the current incident
 
 	ctx     context.Context // ends with the run
 	clients sync.WaitGroup

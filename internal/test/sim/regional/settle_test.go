@@ -29,7 +29,9 @@ func (o *operator) settle() {
 		o.recoverLostRegions()
 	}
 	o.repairMembers()
-	o.resumeTiering()
+	if o.bucket != nil {
+		o.resumeTiering()
+	}
 	since := o.now
 	o.runUntil("a write", func() bool { return o.load.lastAck[o.cluster] > since })
 	o.load.checkLedger(o.mostAdvanced())

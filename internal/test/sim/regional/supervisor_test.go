@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"sync/atomic"
 	"testing/synctest"
 	"time"
 
@@ -20,14 +21,13 @@ import (
 
 // settings is a machine's configuration, and the state that scribe-node keeps beside the node.
 type settings struct {
-	bucket      *bucket // its object store
+	bucket      *bucket // its object store; may be nil
 	clusterName string
 	removedFrom []string // the clusters that may have removed it
 	restore     bool     // archive.restore_from names its store
 	isCopy      bool     // its disk is a copy of another machine's
 	retired     bool     // the operator has switched it off permanently
 
-	ranges   *objstore.Ranges
 	rejoin   *recovery.RejoinService
 	server   *server
 	instance uint64 // of its last incarnation
@@ -41,6 +41,9 @@ type supervisor struct {
 	maxLocalBytes int64
 	deleteAfter   time.Duration
 	counts        counts
+	// handover orders the world's memory accesses before a caller's, which the passage of a bubble's
+	// time does not do. synctest.Wait orders them in the other direction.
+	handover atomic.Int64
 }
 
 const (
@@ -51,11 +54,13 @@ const (
 // start opens the machine's node. It returns the error with which scribe-node would exit or wait.
 func (s *supervisor) start(p *process) error {
 	o := p.options()
-	store := &uplink{Store: p.bucket.mem, b: p.bucket, p: p}
-	p.ranges = objstore.NewRanges(store, objstore.RangesOptions{Inline: true, HedgeShare: -1, AheadBytes: -1, Now: s.w.clock,
-		Sleep: skipSleep, Random: rand.New(rand.NewPCG(o.Seed, 0)).Float64})
-	o.Tier = &tier.Options{Store: store, Ranges: p.ranges, MaxLocalBytes: s.maxLocalBytes, Interval: tierInterval,
-		DeleteAfter: s.deleteAfter, FetchReads: -1}
+	if p.bucket != nil {
+		store := &uplink{Store: p.bucket.mem, b: p.bucket, p: p}
+		ranges := objstore.NewRanges(store, objstore.RangesOptions{Inline: true, HedgeShare: -1, AheadBytes: -1, Now: s.w.clock,
+			Sleep: skipSleep, Random: rand.New(rand.NewPCG(o.Seed, 0)).Float64})
+		o.Tier = &tier.Options{Store: store, Ranges: ranges, Backup: p.bucket.readOnly, MaxLocalBytes: s.maxLocalBytes, Interval: tierInterval,
+			DeleteAfter: s.deleteAfter, FetchReads: -1}
+	}
 	o.Ledger = ledger.Options{SealBytes: 2 << 10, SealAge: 2 * time.Second, BlockBytes: 4 << 10, BlockCacheBytes: -1, CompactFanIn: 3}
 	o.WAL.FileBytes, o.ElectionTicks, o.ScrubBytesPerSecond = logFileBytes, 4, -1
 	o.Location = node.LocationOptions{ClusterName: p.clusterName, Host: fmt.Sprint(p.machine), InstanceAt: func(addr string) uint64 {
@@ -78,7 +83,8 @@ func (s *supervisor) start(p *process) error {
 		return err
 	}
 	p.woken, p.wasReady, p.instance = true, false, p.Instance()
-	p.rejoin = recovery.NewRejoinService(recovery.RejoinOptions{FS: p.disk, Dir: dataDir, Ledger: p.Ledger(), Status: p.Status, LogEnd: p.LogEnd})
+	p.rejoin = recovery.NewRejoinService(recovery.RejoinOptions{FS: p.disk, Dir: dataDir, Ledger: p.Ledger(), Status: p.Status, LogEnd: p.LogEnd,
+		RaftAddr: p.raftAddr, HTTPAddr: p.httpAddr, Region: p.region})
 	return nil
 }
 
@@ -146,6 +152,9 @@ func isClosed(c <-chan struct{}) bool {
 // runClients advances the clock of the synctest bubble by one step. The goroutines of HTTP clients
 // and handlers run only during this call.
 func (s *supervisor) runClients() {
-	time.Sleep(s.w.step)
-	synctest.Wait()
+	for _, d := range []time.Duration{slotLength, s.w.step - slotLength} {
+		s.handover.Add(1)
+		time.Sleep(d)
+		synctest.Wait()
+	}
 }
