@@ -211,6 +211,10 @@ func (l *raftLoop) turn() (worked bool, err error) {
 	if err := l.router.handleFrames(l.batch.frames); err != nil {
 		return false, err
 	}
+	// The failover gate goes by the published role, and must also hold a new leader's first requests.
+	if l.raft.core.SoftState().Role == raft.Leader && l.publisher.status.Load().Role != raft.Leader {
+		l.publisher.publish()
+	}
 	for _, peer := range l.batch.transferring {
 		l.raft.core.ReportActivity(peer)
 		l.detector.NoteContact(peer)

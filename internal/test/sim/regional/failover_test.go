@@ -8,7 +8,10 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/tlog"
 )
 
 var runs = flag.Int("runs", 2, "seeds of each test")
@@ -256,5 +259,31 @@ func TestLease(t *testing.T) {
 	done := w.now
 	if w.runFor(time.Second); w.lastAck(former) > done {
 		t.Error("both sides accept writes")
+	}
+}
+
+// TestRestartedVoterAwaitsLease restarts a sole voter after a failover. It becomes the leader before
+// its first tick, and must serve neither a write nor a read that is already waiting.
+func TestRestartedVoterAwaitsLease(t *testing.T) {
+	w := newWorld(t, 1, 2*time.Second)
+	p := w.eu[0]
+	for _, other := range w.eu[1:] {
+		w.must(w.awaitChange(p, func(deadline time.Time) *node.PendingChange { return p.BeginLeave(other.id, deadline) }))
+	}
+	w.awaitVoters("eu", append([]*process{p}, w.survivors...)...)
+	w.cutOff()
+	w.failOver(w.us[0], false)
+	crash(p)
+	p.phase = w.now % heartbeat // its first tick is as late as possible
+	p.start()
+	deadline := w.clock().Add(time.Second)
+	write := p.Begin(&ledger.Command{Ops: []ledger.WriteOp{{Op: tlog.OpPut, Key: []byte("late")}}}, deadline)
+	w.runFor(3 * timeStep)
+	read := p.BeginBarrier(deadline)
+	w.runFor(2 * time.Second)
+	for name, request := range map[string]*node.Pending{"write": write, "read": read} {
+		if _, err, done := request.Outcome(); done && err == nil {
+			t.Errorf("the former leader has served a %s", name)
+		}
 	}
 }

@@ -158,6 +158,19 @@ func (w *world) awaitCommand(c *command) *command {
 	return c
 }
 
+// awaitChange returns the outcome of a membership change that was started on p.
+func (w *world) awaitChange(p *process, begin func(deadline time.Time) *node.PendingChange) (err error) {
+	running, change := p.Node, begin(w.clock().Add(6*time.Second))
+	p.woken = true
+	w.runUntil("a membership change", func() (done bool) {
+		if err, done = change.Outcome(); !done && p.Node != running {
+			err, done = &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown}, true
+		}
+		return done
+	})
+	return err
+}
+
 // failOver plans a failover on a node and then confirms it.
 func (w *world) failOver(p *process, force bool) *failover.Plan {
 	w.t.Helper()

@@ -137,19 +137,6 @@ func (o *operator) awaitConvergence() {
 	})
 }
 
-// awaitChange returns the outcome of a membership change that was started on p.
-func (o *operator) awaitChange(p *process, begin func(deadline time.Time) *node.PendingChange) (err error) {
-	running, change := p.Node, begin(o.clock().Add(6*time.Second))
-	p.woken = true
-	o.runUntil("a membership change", func() (done bool) {
-		if err, done = change.Outcome(); !done && p.Node != running {
-			err, done = &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown}, true
-		}
-		return done
-	})
-	return err
-}
-
 func isRejection(err error) bool { return errors.As(err, new(*nodeapi.ChangeError)) }
 
 // join asks contact to add an empty machine, which starts on contact's side if that succeeds.
@@ -174,6 +161,13 @@ func (o *operator) remove(contact, p *process) error {
 		p.removedFrom = was
 	}
 	return err
+}
+
+// forceRemove stops a member and removes it by force, which is safe only for a stopped member.
+func (o *operator) forceRemove(contact, p *process) {
+	crash(p)
+	err := o.awaitChange(contact, func(deadline time.Time) *node.PendingChange { return contact.BeginForceLeave(p.id, deadline) })
+	o.logf("%v removes %v by force: %v", contact, p, err)
 }
 
 // repairMembers replaces the members that are gone, removes surplus ones, and switches off the
@@ -201,9 +195,7 @@ func (o *operator) repairMember() bool {
 	for _, m := range members.Members {
 		switch p := o.machineAt(m.RaftAddr); {
 		case p.Node == nil || !o.isMember(p):
-			crash(p) // forcing is safe only for a member that has stopped permanently
-			err := o.awaitChange(leader, func(deadline time.Time) *node.PendingChange { return leader.BeginForceLeave(m.ID, deadline) })
-			o.logf("%v removes %v by force: %v", leader, p, err)
+			o.forceRemove(leader, p)
 			return true
 		case have[p.region] == o.size[p.region]:
 			surplus = p
