@@ -10,6 +10,7 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/failback"
 	"github.com/scribe-ledger/scribe/internal/admin/reconcile"
+	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
 	"github.com/scribe-ledger/scribe/raft"
 )
@@ -18,7 +19,9 @@ import (
 // back at a new address.
 func (o *operator) recoverLostRegions() {
 	if p := pick(o.rand, o.running(func(p *process) bool { return o.isAncestor(p.ClusterID()) })); p != nil && o.rand.IntN(3) == 0 {
-		o.move(p)
+		if p = o.move(p); len(o.failovers) > 1 { // only the last failover's members are awaited
+			o.located = []string{p.httpAddr}
+		}
 	}
 	o.runAtMost(10*time.Second, func() bool {
 		return len(o.running(func(p *process) bool { return !p.isCopy && p.ClusterID() != o.cluster && p.Status().Fenced == nil })) == 0
@@ -34,6 +37,7 @@ func (o *operator) recoverLostRegions() {
 	for _, run := range commands {
 		run()
 	}
+	o.located = nil
 }
 
 // runCommand runs a command of scribe against the leader. Like an operator, it repeats a command
@@ -52,6 +56,11 @@ func (o *operator) runCommand(name string, command func(context.Context, *failba
 			if c, err = o.dial(addr, false); err == nil {
 				survey, err = failback.Inspect(ctx, c, o.dial)
 			}
+			for _, moved := range o.located {
+				if err == nil {
+					err = survey.Locate(ctx, moved)
+				}
+			}
 			if err == nil {
 				err = command(ctx, survey)
 			}
@@ -64,9 +73,25 @@ func (o *operator) runCommand(name string, command func(context.Context, *failba
 		if o.logf("%s: %v", name, err); err == nil {
 			return
 		}
-		o.runFor(2 * time.Second)
+		o.runFor(3 * time.Second)
+		o.regainLease()
 	}
 	o.must(fmt.Errorf("%s: %w", name, err))
+}
+
+// regainLease applies the documented remedy for a failback that stopped after it added a member
+// that is still fenced, and so cannot confirm the leader.
+func (o *operator) regainLease() {
+	for _, leader := range o.running(func(p *process) bool {
+		return p.ClusterID() == o.cluster && p.Status().WritesFaultCode == condition.LeaseExpired
+	}) {
+		for _, m := range leader.Probe().Members.Members {
+			if p := o.machineAt(m.RaftAddr); p.Node != nil && p.Status().Fenced != nil {
+				o.forceRemove(leader, p)
+				p.start()
+			}
+		}
+	}
 }
 
 // failBack returns the lost members, each with the role that it had before the failovers.

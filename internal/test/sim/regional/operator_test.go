@@ -140,6 +140,7 @@ type operator struct {
 	cluster        string         // the cluster that must survive
 	lastID         uint64
 	isLastIncident bool
+	located        []string         // the argument of --at
 	voters         []*process       // the voters before the current incident
 	failovers      []*failover.Plan // those of the current incident
 
