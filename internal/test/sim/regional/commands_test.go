@@ -19,7 +19,7 @@ import (
 // back at a new address.
 func (o *operator) recoverLostRegions() {
 	if p := pick(o.rand, o.running(func(p *process) bool { return o.isAncestor(p.ClusterID()) })); p != nil && o.rand.IntN(3) == 0 {
-		if p = o.move(p); len(o.failovers) > 1 { // only the last failover's members are awaited
+		if p = o.move(p); len(o.failovers) > 1 { // the command would skip it until it has announced its address
 			o.located = []string{p.httpAddr}
 		}
 	}

@@ -18,8 +18,10 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
+const defaultSeeds = 40
+
 var (
-	seeds     = flag.Int("seeds", 40, "number of seeds of TestOperator")
+	seeds     = flag.Int("seeds", defaultSeeds, "number of seeds of TestOperator")
 	firstSeed = flag.Int("from", 1, "first seed of TestOperator")
 	onlySeed  = flag.Int("seed", 0, "run only this seed of TestOperator, and log its actions")
 )
@@ -76,7 +78,10 @@ func TestOperator(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(400)) // the live heap is tiny
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))   // the goroutines take turns anyway
 	total := counts{}
-	for seed := from; seed < from+n; seed++ {
+	isMissing := func(e event) bool { return total[e] == 0 && n >= defaultSeeds && !t.Failed() }
+	// Any change of the code changes the runs, so a rare event may need more seeds.
+	for i := 0; i < n || i < 5*defaultSeeds && slices.ContainsFunc(allEvents(), isMissing); i++ {
+		seed := from + i
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			for e, n := range runOperator(t, seed).counts {
 				total[e] += n
@@ -84,7 +89,7 @@ func TestOperator(t *testing.T) {
 		})
 	}
 	for _, e := range allEvents() {
-		if t.Logf("%7d × %s", total[e], e); total[e] == 0 && n >= 40 && !t.Failed() {
+		if t.Logf("%7d × %s", total[e], e); isMissing(e) {
 			t.Errorf("no seed had this event: %s", e)
 		}
 	}
