@@ -100,10 +100,16 @@ func (u *uplink) checkUnreferenced(key string) {
 		w.failf("%v deletes %s, which is published", u.p, key)
 	}
 	for _, p := range w.all {
-		if !p.retired && !slices.Contains(p.removedFrom, u.p.ClusterID()) && !p.isCopy && p.bucket == u.b && slices.Contains(p.evictedObjects(), key) && !p.knowsReplacement(key) {
+		if !p.retired && !p.isRemovedFrom(u.p.ClusterID()) && !p.isCopy && p.bucket == u.b && slices.Contains(p.evictedObjects(), key) && !p.knowsReplacement(key) {
 			w.failf("%v deletes %s, which %v has evicted", u.p, key, p)
 		}
 	}
+}
+
+// isRemovedFrom reports whether a cluster may have removed the machine. The same applies to a
+// machine that joined another cluster through a removed member, after a void failover.
+func (p *process) isRemovedFrom(cluster string) bool {
+	return slices.Contains(p.removedFrom, cluster) || p.join != nil && p.join.ClusterID != cluster && p.contact.isRemovedFrom(cluster)
 }
 
 // knowsReplacement reports whether the machine's durable log records an existing object that

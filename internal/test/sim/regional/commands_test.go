@@ -107,6 +107,11 @@ func (o *operator) failBack() {
 		if err != nil {
 			return err
 		}
+		for _, p := range o.voters {
+			if p.Node != nil && p.ClusterID() != o.cluster && !slices.Contains(plan.Return, p.id) {
+				return fmt.Errorf("the operator declines the plan: %q", plan.Skipped)
+			}
+		}
 		return s.Do(ctx, plan, func(string) {})
 	})
 	o.count(failedBack)

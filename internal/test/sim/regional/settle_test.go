@@ -142,7 +142,7 @@ func isRejection(err error) bool { return errors.As(err, new(*nodeapi.ChangeErro
 // join asks contact to add an empty machine, which starts on contact's side if that succeeds.
 func (o *operator) join(contact, p *process, learner bool) error {
 	r := nodeapi.JoinRequest{NodeID: p.id, Instance: o.rand.Uint64() | 1, RaftAddr: p.raftAddr, HTTPAddr: p.httpAddr, Region: p.region, Learner: learner}
-	p.side, p.retired = contact.side, true
+	p.contact, p.side, p.retired = contact, contact.side, true
 	err := o.awaitChange(contact, func(deadline time.Time) *node.PendingChange { return contact.BeginJoin(r, deadline) })
 	if o.logf("%v joins at %v: %v", p, contact, err); err == nil {
 		s := contact.Status()

@@ -23,6 +23,7 @@ import (
 type settings struct {
 	bucket      *bucket // its object store; may be nil
 	clusterName string
+	contact     *process // the member through which it joined
 	removedFrom []string // the clusters that may have removed it
 	restore     bool     // archive.restore_from names its store
 	isCopy      bool     // its disk is a copy of another machine's
