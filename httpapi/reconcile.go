@@ -10,7 +10,7 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 )
 
-// reconcileSlack is the room in a reconcile request for its claims and JSON syntax.
+// reconcileSlack is the space in a reconcile request for its claims and JSON syntax.
 const reconcileSlack = 2 << 20
 
 // listKeyedWrites serves GET /v1/admin/reconcile.

@@ -50,7 +50,7 @@ type TailHeader struct {
 	// Committed is the number of entries that the member knew to be committed. Later ones may or
 	// may not have been acknowledged.
 	Committed uint64 `json:"committed"`
-	// Keyed is nil if the tail does not say which writes had an idempotency key.
+	// Keyed is nil if the tail does not record which writes had an idempotency key.
 	Keyed *KeyedSection `json:"keyed,omitempty"`
 }
 
