@@ -51,10 +51,10 @@ func (p podman) must(line string) string {
 }
 
 // run creates a container with a volume of the same name, and with the restrictions of the Compose
-// file.
+// file. Its only name server is the engine, at the network's gateway.
 func (p podman) run(name string, env ...string) {
 	p.Helper()
-	p.must(fmt.Sprintf(`run --detach --pull never --name %s --volume %[1]s:/var/lib/scribe --network %s --dns 127.0.0.1
+	p.must(fmt.Sprintf(`run --detach --pull never --name %s --volume %[1]s:/var/lib/scribe --network %s --dns 203.0.113.1
 		--read-only --cap-drop all --security-opt no-new-privileges --http-proxy=false
 		--ulimit nofile=4096:4096 --ulimit nproc=1024:1024 %s localhost/scribe:latest`,
 		name, privateNetwork, strings.Join(slices.Insert(env, 0, ""), " --env ")))
