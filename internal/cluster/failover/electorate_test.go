@@ -150,3 +150,15 @@ func TestVoidFailoverSparesNewcomers(t *testing.T) {
 		t.Errorf("a node that is fenced by %+v still reports its void failover", reversal)
 	}
 }
+
+// TestFencedNodeDoesNotJudgeLaterFailover checks that a fenced node does not apply its own cluster's
+// membership to a failover from the cluster that fenced it.
+func TestFencedNodeDoesNotJudgeLaterFailover(t *testing.T) {
+	all := surveyOf("Eua", nil).members
+	first := &identity.Failover{Former: "a", Cluster: "b", Head: 2, Index: 10, Members: all[1:], Lost: all[:1]}
+	second := &identity.Failover{Former: "b", Cluster: "c", Head: 3, Index: 15, Members: all[2:], Lost: all[1:2]}
+	st := &raft.Status{Members: membershipOf("E"), MembersIndex: 20}
+	if reversal := reversalFor(&identity.Record{ClusterID: "a", Fenced: first}, st, second, "c"); reversal != nil {
+		t.Errorf("the continuing cluster is fenced by %+v", reversal)
+	}
+}

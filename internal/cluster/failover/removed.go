@@ -59,6 +59,9 @@ func wasReused(members raft.Membership, id uint64) bool {
 func reversalFor(id *identity.Record, st *raft.Status, f *identity.Failover, cluster string) *identity.Failover {
 	members, isCommitted := memberListOf(st.Members), !st.MembersPending
 	if fence := id.Fenced; fence != nil {
+		if f != nil && f.Former == fence.Cluster {
+			return nil // st describes this node's own cluster, not the members that the next one has removed
+		}
 		id, members, isCommitted = &identity.Record{ClusterID: fence.Cluster, Failover: fence}, fence.Members, !fence.IsReversal()
 	}
 	if f == nil || f.IsReversal() || cluster == f.Former || cluster == id.ClusterID || !isCommitted || !isVoid(id, st, f) {
