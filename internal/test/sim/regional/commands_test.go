@@ -2,7 +2,6 @@ package regional
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -18,7 +17,9 @@ import (
 // recoverLostRegions reconciles and fails back, in either order. One lost member may come
 // back at a new address.
 func (o *operator) recoverLostRegions() {
-	if p := pick(o.rand, o.running(func(p *process) bool { return o.isAncestor(p.ClusterID()) })); p != nil && o.rand.IntN(3) == 0 {
+	p := pick(o.rand, o.running(func(p *process) bool { return o.isAncestor(p.ClusterID()) }))
+	// --at identifies a member by its id alone, so it cannot tell two users of one id apart.
+	if p != nil && o.rand.IntN(3) == 0 && p.hasLog() && len(o.running(func(q *process) bool { return q.id == p.id })) == 1 {
 		if p = o.move(p); len(o.failovers) > 1 { // the command would skip it until it has announced its address
 			o.located = []string{p.httpAddr}
 		}
@@ -153,7 +154,7 @@ func (o *operator) reconcile() {
 		for _, former := range clusters {
 			// The members lost in earlier incidents have been reconciled, and may be gone.
 			if unread := former.Unread(); len(unread) > 0 && o.isAncestor(former.ID) {
-				return fmt.Errorf("the voters %v were not read: %w", unread, errors.Join(former.Errors...))
+				return fmt.Errorf("the voters %v were not read: %v", unread, former.Errors)
 			}
 		}
 		for _, former := range append(clusters, s.GroupTails(tails)...) {
