@@ -44,9 +44,9 @@ func TestWatchResumesFromPositions(t *testing.T) {
 }
 
 func TestEntriesPageByPosition(t *testing.T) {
-	page := fmt.Sprintf(`{"entries":[%s],"next":"5","position":%q}`, strings.TrimSpace(entryLines(4)), positionOf(4))
+	page := fmt.Sprintf(`{"entries":[%s],"next":"5"}`, strings.TrimSpace(entryLines(4)))
 	converse(t, []turn{
-		{url: "a/v1/entries?cursor=" + positionOf(3) + "&from=4&limit=1", body: page},
+		{url: "a/v1/entries?cursor=" + positionOf(3) + "&from=4&limit=1", header: "X-Scribe-Position " + positionOf(4), body: page},
 		{url: "a/v1/entries?cursor=" + positionOf(4) + "&from=5&limit=1", status: 409, header: problemType, body: historyChanged},
 	}, func(ctx context.Context, c *Client) iter.Seq2[*Entry, error] {
 		return c.Entries(ctx, EntriesOptions{After: positionOf(3), PageSize: 1})

@@ -179,8 +179,6 @@ func (d *dispatcher) fetchPage(ctx context.Context, w walker, path, cursor strin
 	var page struct {
 		Entries []*Entry `json:"entries"`
 		Next    string   `json:"next"`
-		// Position is an alternative to Next that the server checks against its history.
-		Position string `json:"position"`
 	}
 	if err := json.Unmarshal(a.body, &page); err != nil {
 		return nil, "", &ProtocolError{Path: path, Problem: "invalid page: " + err.Error()}
@@ -197,8 +195,8 @@ func (d *dispatcher) fetchPage(ctx context.Context, w walker, path, cursor strin
 	if err := w.startPage(filtered); err != nil && len(page.Entries) > 0 {
 		return nil, "", &ProtocolError{Path: path, Problem: err.Error()}
 	}
-	if page.Next != "" && isPosition(page.Position) {
-		page.Next = page.Position
+	if at := a.header.Get("X-Scribe-Position"); page.Next != "" && isPosition(at) {
+		page.Next = at // unlike a seq, the server can check it against its history
 	}
 	if page.Next != "" && len(page.Entries) == 0 && (!filtered || page.Next == cursor) {
 		return nil, "", &ProtocolError{Path: path, Problem: "empty page has a next cursor"}

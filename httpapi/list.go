@@ -14,7 +14,7 @@ type page struct {
 	ndjson bool
 	// next returns the cursor for the page that starts after the entry with the given key and seq.
 	next func(lastKey []byte, lastSeq uint64) string
-	// positions is set if the cursor is a plain seq, which the page then supplements with a position.
+	// positions is set if the cursor is a plain seq, which a JSON page supplements with a position.
 	positions bool
 }
 
@@ -99,30 +99,28 @@ func (w *listWriter) addLines(limit int) error {
 func (w *listWriter) addPage(p *page) error {
 	c, it := w.c, w.walk
 	w.buf = append(w.buf, `{"entries":[`...)
-	var last position.Position
+	w.positions = p.positions && c.read.issuesPositions()
 	var comma, next string
 	for n := 0; it.Next(); n++ {
 		e := it.Entry()
 		if n == p.limit || w.sent || !w.reserveEntry(encodedLen(e, p.values)) && n > 0 {
-			next = p.next(c.req.key, last.Size-1)
+			next = p.next(c.req.key, w.last.Size-1)
 			break
 		}
+		w.last = position.After(e.Seq, e.Leaf)
 		if err := w.addEntry(comma, ""); err != nil {
 			return err
 		}
 		// The next step invalidates the entry, so copy what the cursor needs.
-		c.req.key, last, comma = append(c.req.key[:0], e.Key...), position.After(e.Seq, e.Leaf), ","
+		c.req.key, comma = append(c.req.key[:0], e.Key...), ","
 	}
 	if it.truncated {
 		e := it.Entry()
-		next, last = p.next(e.Key, e.Seq), position.After(e.Seq, e.Leaf)
+		next, w.last = p.next(e.Key, e.Seq), position.After(e.Seq, e.Leaf)
 	}
 	w.buf = append(w.buf, ']')
 	if next != "" {
 		w.buf = appendString(append(w.buf, `,"next":`...), next)
-		if p.positions && c.read.issuesPositions() {
-			w.buf = appendString(append(w.buf, `,"position":`...), last.String())
-		}
 	}
 	w.buf = append(w.buf, "}\n"...)
 	return it.Err()

@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"net/http"
 
+	"github.com/scribe-ledger/scribe/internal/base/position"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -27,6 +28,9 @@ type listWriter struct {
 	values    bool
 	entryFits bool // the current entry fits in the page
 	sent      bool // the headers have been sent
+
+	last      position.Position // after the last entry that a JSON page has passed
+	positions bool              // last is reported in the headers
 }
 
 // reserveEntry reserves n more bytes for a JSON page and reports whether it succeeded.
@@ -83,7 +87,7 @@ func (w *listWriter) flushIfFull() error {
 func (w *listWriter) flushBuffer() error {
 	if !w.sent {
 		w.sent, w.entryFits = true, false
-		w.c.resp.head.add("Content-Type", w.contentType())
+		w.addHeaders()
 		w.c.resp.writeHeader(http.StatusOK)
 	}
 	if w.walk != nil {
@@ -103,14 +107,18 @@ func (w *listWriter) close() error {
 		defer w.c.resp.extendWriteDeadline() // for the final write by net/http
 		return w.flushBuffer()
 	}
-	w.c.resp.head.add("Content-Type", w.contentType())
+	w.addHeaders()
 	w.c.resp.send(http.StatusOK, w.buf)
 	return nil
 }
 
-func (w *listWriter) contentType() string {
+func (w *listWriter) addHeaders() {
+	media := "application/json"
 	if w.ndjson {
-		return mediaNDJSON
+		media = mediaNDJSON
 	}
-	return "application/json"
+	w.c.resp.head.add("Content-Type", media)
+	if w.positions && w.last.Size > 0 {
+		w.c.resp.head.add("X-Scribe-Position", w.last.String())
+	}
 }

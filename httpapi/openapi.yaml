@@ -157,6 +157,7 @@ paths:
         '200':
           description: A page of entries, or one entry per line for NDJSON.
           headers:
+            X-Scribe-Position: {$ref: '#/components/headers/X-Scribe-Position'}
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
             X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
           content:
@@ -214,6 +215,7 @@ paths:
         '200':
           description: A page of entries, or one entry per line for NDJSON.
           headers:
+            X-Scribe-Position: {$ref: '#/components/headers/X-Scribe-Position'}
             X-Scribe-Beyond-End: {$ref: '#/components/headers/X-Scribe-Beyond-End'}
             X-Scribe-Filtered: {$ref: '#/components/headers/X-Scribe-Filtered'}
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
@@ -1066,7 +1068,7 @@ components:
     X-Scribe-Seq: {required: true, schema: {type: integer, format: int64, minimum: 0}, description: The seq of the version.}
     X-Scribe-Time: {required: true, schema: {type: string, format: date-time}, description: The time of the version.}
     X-Scribe-From: {schema: {type: integer, format: int64, minimum: 0}, description: The seq at which the watch begins. Absent if the only event is `end`.}
-    X-Scribe-Position: {schema: {$ref: '#/components/schemas/Position'}, description: The position at which the watch begins.}
+    X-Scribe-Position: {schema: {$ref: '#/components/schemas/Position'}, description: The position at which a watch begins or a page ends.}
     X-Scribe-Beyond-End: {schema: {type: integer, format: int64, minimum: 0}, description: The size of the ledger. Sent only if `from` is greater.}
     X-Scribe-Cluster: {schema: {type: string}, description: The cluster ID. A different cluster may have different entries at the same seqs.}
     X-Scribe-Staleness: {schema: {type: number, minimum: 0}, description: The maximum age in seconds of a stale read. Sent only by a ledger with regions.}
@@ -1319,7 +1321,6 @@ components:
       properties:
         entries: {type: array, items: {$ref: '#/components/schemas/Entry'}}
         next: {type: string}
-        position: {$ref: '#/components/schemas/Position'}
     Proof:
       type: object
       required: [seq, verified, record, leaf_hash, value_sha256, ledger, segment]

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"regexp"
@@ -29,14 +30,12 @@ func TestResumeInAnotherHistory(t *testing.T) {
 	cursorOf := func(target string) string {
 		t.Helper()
 		current.Store(original)
-		var page struct{ Next, Position string }
-		if err := json.Unmarshal([]byte(r.get(target).body), &page); err != nil || page.Next == "" {
+		var page struct{ Next string }
+		got := r.get(target)
+		if err := json.Unmarshal([]byte(got.body), &page); err != nil || page.Next == "" {
 			t.Fatalf("%s: %+v, %v", target, page, err)
 		}
-		if page.Position == "" {
-			return page.Next
-		}
-		return page.Position
+		return cmp.Or(got.header.Get("X-Scribe-Position"), page.Next)
 	}
 	for _, target := range []string{"/v1/range?limit=1", "/v1/entries?limit=3", "/v1/history/k1?limit=1"} {
 		next := target + "&cursor=" + cursorOf(target)
