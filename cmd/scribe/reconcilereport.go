@@ -123,7 +123,7 @@ func (r *reconcileCmd) printSummary(ctx context.Context, t *reconcile.Tail, coun
 		{reconcile.Appended, "now"},
 		{reconcile.Reconciled, "by an earlier run"},
 		{reconcile.Retried, "not appended, because the client has repeated them"},
-		{reconcile.Superseded, "not appended, because a later write that replaced them was repeated"},
+		{reconcile.Superseded, "not appended, because a later write that replaced them, or part of their batch, was repeated"},
 		{reconcile.Void, "deletes of keys that are already deleted here"},
 		{reconcile.Missing, "not appended, with no newer version"},
 		{reconcile.Conflict, "not appended, with a newer version, or in or after a batch that has one"},

@@ -90,7 +90,7 @@ func (t *Tail) Append(ctx context.Context, choice Choice, visit func(*Row) error
 func (p *pass) appendWindow(ctx context.Context, choice Choice, window []*write) error {
 	keys, err := p.refreshStates(ctx, window)
 	for limit, replans := windowEntries, 0; err == nil; {
-		steps := planBatch(choice, window, keys, limit)
+		steps := p.planner.planBatch(choice, window, keys, limit)
 		if len(steps) == 0 {
 			return nil
 		}
@@ -105,7 +105,9 @@ func (p *pass) appendWindow(ctx context.Context, choice Choice, window []*write)
 		switch {
 		case client.IsCode(err, client.CodePreconditionFailed, client.CodeKeyNotFound, client.CodeIdempotencyMismatch) && replans < maxReplans:
 			replans++
+			planned := keys
 			keys, err = p.refreshStates(ctx, window)
+			p.planner.noteChanges(planned, keys)
 		case err != nil:
 			err = fmt.Errorf("append the tail starting at seq %d: %w", steps[0].seq(), err)
 		}

@@ -26,7 +26,7 @@ const (
 	Appended   State = "appended"   // appended by this run
 	Reconciled State = "reconciled" // appended by an earlier run
 	Retried    State = "retried"    // its client repeated it after the failover; never appended
-	// a later write of the tail has replaced it, and that write was retried; never appended
+	// a later write of the tail has replaced one of its keys, and that write was retried; never appended
 	Superseded State = "superseded"
 	// a delete of a key that is not live; this run appended only its companion
 	Void      State = "void"
@@ -94,9 +94,6 @@ func (t *Tail) walkRows(visit func(*Row) error, work func([]*write) error) (Coun
 
 // refreshStates updates the states of the pending writes and returns the states of their keys.
 func (p *pass) refreshStates(ctx context.Context, window []*write) (map[string]*keyState, error) {
-	if err := p.retries.refresh(ctx); err != nil {
-		return nil, err
-	}
 	if err := p.markReconciled(ctx, window); err != nil {
 		return nil, err
 	}
@@ -113,6 +110,10 @@ func (p *pass) refreshStates(ctx context.Context, window []*write) (map[string]*
 		*keys[names[i]], err = p.lookUp(ctx, names[i])
 		return err
 	}); err != nil {
+		return nil, err
+	}
+	// This follows the lookups, so that a retry is either found here or fails a condition.
+	if err := p.retries.refresh(ctx); err != nil {
 		return nil, err
 	}
 	for _, w := range window {

@@ -19,6 +19,7 @@ func TestEachWriteTakesEffectOnce(t *testing.T) {
 		{"retried", "o=pending#1", "o=pending#1 o=paid", "o=pending o=paid", 0},
 		{"retried batch", "a=1,b=1#1 c=1", "a=1,b=1#1", "a=1 b=1 c=1", 1},
 		{"a later write was retried", "o=pending#1 o=paid#2", "o=paid#2", "o=paid", 0},
+		{"a later write to a key of a batch was retried", "o=pending,j=1#1 o=paid#2", "o=paid#2", "o=paid", 0},
 		{"an earlier write was retried", "o=pending#1 o=paid#2", "o=pending#1", "o=pending o=paid", 1},
 		{"same value by another request", "k=1#1", "k=1#2", "k=1 k=1", 1},
 		{"key reused", "k=1#1", "k=2#1", "k=2 k=1", 1},
@@ -52,6 +53,26 @@ func TestRetryDuringAndAfterTheRun(t *testing.T) {
 		}
 		f.want("a=0 "+versions+" k=new", 1+len(opsOf(word)))
 	}
+}
+
+// TestLaterWriteIsRetriedDuringTheRun has the later write in the next window, so that its own
+// idempotency key does not protect the batch with the earlier write.
+func TestLaterWriteIsRetriedDuringTheRun(t *testing.T) {
+	filler := strings.Repeat(" f=1", windowEntries)
+	f := newFork(t, "", "o=pending#1"+filler+" o=paid#2", "")
+	f.beforeWrite(2, func() { f.write("o=paid#2") })
+	f.must(f.append(All))
+	f.want("o=paid"+filler, windowEntries)
+}
+
+func TestAllAppendsToABusyKey(t *testing.T) {
+	f := newFork(t, "", "k=1#1 k=2#2", "")
+	f.before = func() error {
+		f.write("k=new")
+		return nil
+	}
+	f.must(f.append(All))
+	f.want(strings.Repeat("k=new ", 2+maxGuardFailures)+"k=1 k=2 k=new", 2)
 }
 
 func TestUnchangedSkipsAWholeBatch(t *testing.T) {

@@ -14,6 +14,10 @@ type keyState struct {
 	since *client.Entry // the newest version, if a client wrote the key after the histories diverged
 }
 
+// maxGuardFailures is how often clients may change a key during a run with All before its versions
+// are appended unconditionally. Without this limit, a busy key would stop the run.
+const maxGuardFailures = 2
+
 // A planner decides what happens to the writes of a tail, which it must be given in order. It
 // performs no I/O.
 type planner struct {
@@ -22,10 +26,14 @@ type planner struct {
 	// For each key, the first write that has it and is in conflict only through other keys. Later
 	// writes of the key must not overtake that write.
 	held map[string]uint64
+	// For each key, the last write that has it and whose retry could still be recognized.
+	lastKeyed map[string]uint64
+	changes   map[string]int // how often clients have changed each key between plan and append
 }
 
 func newPlanner() *planner {
-	return &planner{retried: map[uint64]bool{}, lastRetry: map[string]uint64{}, held: map[string]uint64{}}
+	return &planner{retried: map[uint64]bool{}, lastRetry: map[string]uint64{}, held: map[string]uint64{},
+		lastKeyed: map[string]uint64{}, changes: map[string]int{}}
 }
 
 // noteRetry records that the client repeated w after the histories diverged.
@@ -36,12 +44,34 @@ func (p *planner) noteRetry(w *write) {
 	}
 }
 
+// noteKeyed records that a client may yet repeat w.
+func (p *planner) noteKeyed(w *write) {
+	for _, r := range w.rows {
+		p.lastKeyed[r.Key()] = w.seq()
+	}
+}
+
+// noteChanges records the keys that changed between two lookups.
+func (p *planner) noteChanges(before, after map[string]*keyState) {
+	for name, key := range after {
+		if old := before[name]; old != nil && old.next != key.next {
+			p.changes[name]++
+		}
+	}
+}
+
+// canBeSuperseded reports whether the retry of a later write to key can still arrive, so that w
+// must be appended only if the key is unchanged.
+func (p *planner) canBeSuperseded(w *write, key string) bool {
+	return p.lastKeyed[key] > w.seq() && p.changes[key] < maxGuardFailures
+}
+
 // classify returns the state of a write that has no companion. keys must have all of its keys.
 func (p *planner) classify(w *write, keys map[string]*keyState) State {
 	if p.retried[w.seq()] {
 		return Retried
 	}
-	if !slices.ContainsFunc(w.rows, func(r *Row) bool { return p.lastRetry[r.Key()] <= w.seq() }) {
+	if slices.ContainsFunc(w.rows, func(r *Row) bool { return p.lastRetry[r.Key()] > w.seq() }) {
 		return Superseded
 	}
 	if !slices.ContainsFunc(w.rows, func(r *Row) bool {
@@ -67,7 +97,7 @@ type step struct {
 }
 
 // planBatch returns the next batch, of at most limit writes. It performs no I/O.
-func planBatch(choice Choice, window []*write, keys map[string]*keyState, limit int) (steps []step) {
+func (p *planner) planBatch(choice Choice, window []*write, keys map[string]*keyState, limit int) (steps []step) {
 	live := map[*keyState]bool{} // liveness after the steps so far
 	bytes, rows := 0, 0
 	for _, w := range window {
@@ -82,13 +112,13 @@ func planBatch(choice Choice, window []*write, keys map[string]*keyState, limit 
 		if len(steps) > 0 && (isEarly || len(steps) == limit || bytes > windowBytes || rows > windowEntries) {
 			break
 		}
-		steps = append(steps, planStep(choice, w, keys, live))
+		steps = append(steps, p.planStep(choice, w, keys, live))
 	}
 	return steps
 }
 
 // planStep returns the step for w, and updates live.
-func planStep(choice Choice, w *write, keys map[string]*keyState, live map[*keyState]bool) step {
+func (p *planner) planStep(choice Choice, w *write, keys map[string]*keyState, live map[*keyState]bool) step {
 	// A batch cannot delete a key that only the batch itself makes live, so it omits those puts too.
 	lastDelete := map[string]int{}
 	for i, r := range w.rows {
@@ -109,7 +139,7 @@ func planStep(choice Choice, w *write, keys map[string]*keyState, live map[*keyS
 			continue
 		}
 		version := client.BatchOp{Op: r.Op, Key: r.Key(), Value: r.Value, ContentType: r.ContentType}
-		if choice == Unchanged {
+		if choice == Unchanged || p.canBeSuperseded(w, r.Key()) {
 			version.If = client.IfUnchangedSince(key.next)
 		}
 		s.versions, live[key] = append(s.versions, version), r.Op == client.OpPut

@@ -113,6 +113,8 @@ func (f *retryFinder) scanTail(ctx context.Context) error {
 		for i, w := range window {
 			if found[i] {
 				f.planner.noteRetry(w)
+			} else if w.request != nil && f.canClaim {
+				f.planner.noteKeyed(w)
 			}
 		}
 		return err
