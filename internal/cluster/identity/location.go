@@ -22,6 +22,8 @@ type Location struct {
 	ClusterID string `json:"cluster_id"`
 	Name      string `json:"cluster_name"`
 	RaftAddr  string `json:"raft_addr"`
+	// MovingTo is a new address that the cluster has not committed yet.
+	MovingTo string `json:"moving_to,omitempty"`
 	// Host identifies the machine and the directory's place on its file system.
 	Host string `json:"host,omitempty"`
 	// Seeds lists the configured seeds and DNS names, separated by spaces.

@@ -23,8 +23,8 @@ type LocationOptions struct {
 
 // locationKeeper owns the LOCATION file. It is used by Open, and then only by the log cleaner.
 //
-// A new address is recorded only once the cluster has committed it. Until then, every start looks
-// for the original at the old address.
+// A new address replaces the old one only once the cluster has committed it. Until then, every
+// start looks for the original at both.
 type locationKeeper struct {
 	opts     *Options
 	recorded identity.Location // the content of the file; zero if there is none
@@ -68,7 +68,12 @@ func (k *locationKeeper) check(id *identity.Record) error {
 		s.Was = presumedLocation(id, s.Now)
 	}
 	if !s.Was.IsSamePlace(s.Now) && o.Location.InstanceAt != nil && id.Instance != 0 {
-		s.OriginalRuns = o.Location.InstanceAt(s.Was.RaftAddr) == uint64(id.Instance)
+		for _, addr := range []string{s.Was.RaftAddr, s.Was.MovingTo} {
+			if addr != "" && o.Location.InstanceAt(addr) == uint64(id.Instance) {
+				s.OriginalRuns, s.Was.RaftAddr = true, addr
+				break
+			}
+		}
 	}
 	err = identity.CheckCopy(o.Dir, s)
 	if copied, ok := errors.AsType[*identity.CopyError](err); ok && copied.Original != s.Was.Original && copied.Original != "" {
@@ -94,33 +99,37 @@ func presumedLocation(id *identity.Record, now identity.Location) identity.Locat
 	return was
 }
 
-// begin records the location of an accepted directory, unless its address may have changed.
+// begin records the location of an accepted directory, or that it is moving.
 func (k *locationKeeper) begin(id *identity.Record, isNew bool) {
 	if k.opts.Location.ClusterName == "" {
 		return
 	}
 	if k.current = locationOf(k.opts, id); isNew || k.recorded.RaftAddr == k.current.RaftAddr {
-		k.record()
+		k.record(k.current)
+		return
 	}
+	moving := k.recorded
+	moving.MovingTo = k.current.RaftAddr
+	k.record(moving)
 }
 
 // update records the location once the committed membership has this node's address.
 func (k *locationKeeper) update(st *raft.Status) {
 	if m, ok := st.Members.Get(k.opts.NodeID); ok && m.RaftAddr == k.current.RaftAddr && !st.MembersPending {
-		k.record()
+		k.record(k.current)
 	}
 }
 
-// record writes the current location. A failure is not fatal, so that a node starts on a full disk.
-func (k *locationKeeper) record() {
-	if k.current == k.recorded || k.current.ClusterID == "" {
+// record writes a location. A failure is not fatal, so that a node starts on a full disk.
+func (k *locationKeeper) record(l identity.Location) {
+	if l == k.recorded || l.ClusterID == "" {
 		return
 	}
-	if err := k.current.Write(k.opts.FS, k.opts.Dir); err != nil {
+	if err := l.Write(k.opts.FS, k.opts.Dir); err != nil {
 		k.opts.Logger.Debug("failed to record the directory's location; will retry", "error", err)
 		return
 	}
-	k.recorded = k.current
+	k.recorded = l
 }
 
 // RejectCopy handles a peer's report that this node's identity is in use at another address, and
