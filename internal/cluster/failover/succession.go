@@ -1,7 +1,6 @@
 package failover
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -72,7 +71,7 @@ func fenceBy(id *identity.Record, f *identity.Failover) *identity.Failover {
 	switch {
 	case f.Former == id.ClusterID:
 		return f
-	case own == nil || own.Former != f.Former || cmp.Or(f.Time.Compare(own.Time), cmp.Compare(f.Cluster, own.Cluster)) <= 0:
+	case own == nil || !f.Overrules(own):
 		return nil
 	}
 	fence := *f

@@ -1,6 +1,7 @@
 package identity
 
 import (
+	"cmp"
 	"encoding/json"
 	"time"
 
@@ -35,6 +36,11 @@ type Failover struct {
 // IsReversal reports whether f fences a cluster that removed members created with a failover of
 // their own. f.Cluster is then the cluster that removed them, and f.Former is theirs.
 func (f *Failover) IsReversal() bool { return f.Head == 0 }
+
+// Overrules reports whether f and other are competing failovers of one cluster, and f wins.
+func (f *Failover) Overrules(other *Failover) bool {
+	return f.Former == other.Former && cmp.Or(f.Time.Compare(other.Time), cmp.Compare(f.Cluster, other.Cluster)) > 0
+}
 
 // RegionMember is a member with its region and role.
 type RegionMember struct {

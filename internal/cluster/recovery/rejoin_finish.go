@@ -36,6 +36,9 @@ func (d *decision) write(fsys vfs.FS, dir string) error {
 // rejoinedIdentity returns the identity of a node that has joined the new cluster, but whose
 // settings may still list the old cluster's initial members.
 func rejoinedIdentity(was *identity.Record, order *RejoinOrder, fenced *identity.Failover) identity.Record {
+	if order.Failover != nil && order.Failover.Overrules(fenced) {
+		fenced = order.Failover // the other failover is not part of the ledger's history
+	}
 	history := was.FailOver(fenced, nil)
 	if fenced.Cluster != order.ClusterID {
 		history = history.FailOver(order.Failover, nil)

@@ -57,9 +57,11 @@ type RejoinOrder struct {
 	Failover *identity.Failover `json:"failover,omitempty"`
 }
 
-// continues reports whether the new cluster is the one that a failover created, or descends from it.
+// continues reports whether the new cluster is the one that a failover created, descends from it,
+// or has prevailed over it.
 func (o *RejoinOrder) continues(f *identity.Failover) bool {
-	return f.Cluster == o.ClusterID || o.Failover != nil && o.Failover.Cluster == o.ClusterID && slices.Contains(o.Via, f.Cluster)
+	return f.Cluster == o.ClusterID || o.Failover != nil && o.Failover.Cluster == o.ClusterID &&
+		(slices.Contains(o.Via, f.Cluster) || o.Failover.Overrules(f))
 }
 
 // RejoinOptions is a RejoinService's interface to its node.

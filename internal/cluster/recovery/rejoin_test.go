@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
@@ -156,6 +157,29 @@ func TestRejectedOrders(t *testing.T) {
 		if aside, err := FinishRejoin(mem, "data", wal.Options{}); aside != "" || err != nil {
 			t.Fatalf("%s: the state is set aside: %v", name, err)
 		}
+	}
+}
+
+// TestRejoinAfterCompetingFailovers covers a member that one of two forced failovers has fenced.
+func TestRejoinAfterCompetingFailovers(t *testing.T) {
+	mem, st := fenced(t)
+	rival := func(later time.Duration) func(*RejoinOrder, *nodeapi.Status) {
+		return func(o *RejoinOrder, _ *nodeapi.Status) {
+			o.ClusterID = strings.Repeat("c", 32)
+			o.Failover = &identity.Failover{Former: st.ClusterID, Cluster: o.ClusterID, Time: st.Fenced.Time.Add(later), Head: 2, Size: 3}
+		}
+	}
+	st.Fenced.Time = time.Unix(1e9, 0)
+	if err := begin(t, mem, st, rival(-time.Second)); !errors.As(err, new(*nodeapi.ChangeError)) {
+		t.Errorf("rejoin the cluster of the earlier failover: %v", err)
+	}
+	testkit.NoError(t, begin(t, mem, st, rival(time.Second)))
+	_, err := FinishRejoin(mem, "data", wal.Options{})
+	testkit.NoError(t, err)
+	id, err := identity.Read(mem, "data")
+	testkit.NoError(t, err)
+	if id.ClusterID != strings.Repeat("c", 32) || id.Failover.Cluster != id.ClusterID || len(id.EarlierFailovers) != 0 {
+		t.Errorf("the node has rejoined as %+v", id)
 	}
 }
 
