@@ -30,15 +30,30 @@ func (d *diagnosis) checkClusters() {
 			d.reportNode(Warning, runbook.Refused, n, n.Health.Detail)
 			continue
 		}
+		hasFailedOver := d.isSuccessor(n)
 		for _, n := range []*Node{d.best, n} {
 			steps := []Step{{"List the members of cluster " + n.cluster(), "scribe status --endpoint " + shellQuote(n.URL)}}
-			if n == d.best && len(d.regionStatus().List) > 1 {
+			switch {
+			case hasFailedOver && n != d.best:
+				steps = append(steps, Step{"The ledger has failed over to cluster " + n.cluster() + ": send clients only there, remove no " +
+					"member from the old cluster, and repair the link, which fences it", "scribe region --endpoint " + shellQuote(n.URL)})
+			case !hasFailedOver && n == d.best && len(d.regionStatus().List) > 1:
 				steps = append(steps, Step{"If a region has failed over, send clients only there, remove no member, and repair " +
 					"the link, which fences the old cluster", "scribe region --endpoint " + shellQuote(n.URL)})
 			}
 			d.addFinding(Critical, runbook.TwoClusters, "the nodes belong to different clusters", fmt.Sprintf("%s belongs to cluster %s", n.URL, n.cluster()), steps...)
 		}
 	}
+}
+
+// isSuccessor reports whether n is a member of the diagnosed cluster that has failed over and left
+// other members of it behind.
+func (d *diagnosis) isSuccessor(n *Node) bool {
+	isOurs := func(a client.AbsentMember) bool {
+		return slices.ContainsFunc(d.members, func(m client.Member) bool { return m.NodeID == a.NodeID && m.HTTPAddr == a.HTTPAddr })
+	}
+	return n.Status != nil && slices.ContainsFunc(n.Status.Absent, isOurs) &&
+		slices.ContainsFunc(d.members, func(m client.Member) bool { return m.NodeID == n.Status.NodeID })
 }
 
 // checkAddresses detects a leaderless cluster in which too few voters are at their recorded

@@ -175,3 +175,21 @@ func TestDiagnose(t *testing.T) {
 		}
 	}
 }
+
+func TestTwoClustersAfterAFailover(t *testing.T) {
+	for survivor, want := range map[uint64]bool{3: true, 9: false} { // node 9 was removed, so its failover is void
+		f := healthy()
+		f.silent(3)
+		f.Nodes = append(f.Nodes, Node{URL: "http://new:1", Health: &Health{Health: client.Health{Status: "ok", NodeID: survivor}},
+			Status: &client.Status{NodeID: survivor, ClusterID: "new", Absent: []client.AbsentMember{{NodeID: 1, HTTPAddr: "h:1"}}}})
+		got := false
+		for _, finding := range Diagnose(*f).Findings {
+			for _, s := range finding.Steps {
+				got = got || strings.Contains(s.Do, "failed over to cluster new") && strings.HasSuffix(s.Command, "http://new:1")
+			}
+		}
+		if got != want {
+			t.Errorf("node %d: clients are directed to the new cluster: %v", survivor, got)
+		}
+	}
+}
