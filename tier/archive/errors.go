@@ -54,8 +54,9 @@ func (e *ConflictError) Error() string {
 		return fmt.Sprintf(" (root %s)", h)
 	}
 	return fmt.Sprintf("%s/%s: the published first %d entries%s differ from this ledger's%s: the two have "+
-		"diverged, which happens if members of the old cluster keep running after a restore; "+
-		"stop the unwanted cluster, or give it its own bucket or prefix", e.Store, e.Object, e.Size, root(e.Published), root(e.Own))
+		"diverged, which happens if members of the old cluster keep running after a restore or a failover; "+
+		"stop the unwanted cluster, or give it a copy of the archive; after a failover, see docs/runbook.md#a-fail-over",
+		e.Store, e.Object, e.Size, root(e.Published), root(e.Own))
 }
 
 // OwnerError means that the archive belongs to another cluster of the same ledger, which was
