@@ -30,6 +30,8 @@ type Store struct {
 	Ledger string
 	// Published indicates that the store has a state from which the ledger can be restored.
 	Published bool
+	// WasInUse indicates that an earlier inspection by this process found the store in use.
+	WasInUse bool
 }
 
 // An Action is what a node with a new data directory may do.
@@ -71,6 +73,9 @@ func Evaluate(e Evidence) Verdict {
 			"specify the bucket and prefix of a ledger", s.Name)}
 	case s.InUse && !e.Restores:
 		return Verdict{WaitForRestore, s.describeLedger()}
+	case s.WasInUse && !s.InUse:
+		return Verdict{WaitForStore, fmt.Sprintf("no ledger is created, because %s held one and is now empty or missing; "+
+			"mount it again, or restart this node if the store was emptied on purpose", s.Name)}
 	}
 	return Verdict{Action: Proceed}
 }

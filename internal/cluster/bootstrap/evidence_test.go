@@ -18,6 +18,7 @@ func TestEvaluate(t *testing.T) {
 		{Evidence{}, Proceed, ""},
 		{Evidence{Store: empty}, Proceed, ""},
 		{Evidence{Store: away}, WaitForStore, "timeout"},
+		{Evidence{Store: Store{Name: "dir:/s", WasInUse: true}}, WaitForStore, "now empty"},
 		{Evidence{Store: claimed}, WaitForRestore, "scribe restore"},
 		{Evidence{Store: published}, WaitForRestore, "--restore-from dir:/s"},
 		{Evidence{Store: published, Restores: true}, Proceed, ""},
