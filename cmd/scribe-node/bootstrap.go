@@ -52,6 +52,7 @@ type bootstrapper struct {
 	store     *storeWatch
 	finder    *discovery.Finder // nil without discovery
 	listenFor time.Duration     // how long to wait for members to contact this node
+	restored  bool              // the directory comes from scribe restore
 	member    bootstrap.Member  // the first member of an existing cluster that was found
 
 	lobby    *transport.Lobby
@@ -96,6 +97,21 @@ func (p *process) bootstrapCluster(opts *node.Options) error {
 	if had != "" || err != nil {
 		return err
 	}
+	return p.runBootstrapper(opts, false)
+}
+
+// clearRestored returns when a directory from scribe restore can be opened for the first time. That
+// start creates a cluster, so no member of another may be found. The store is not inspected: it is
+// expected to hold this ledger, and archive ownership protects it.
+func (p *process) clearRestored(opts node.Options) error {
+	if err := p.startFinder(discovery.State{Instance: randomInstance()}, "", true); err != nil {
+		return err
+	}
+	opts.Tier, opts.Restore, opts.Initial = nil, nil, nil
+	return p.runBootstrapper(&opts, true)
+}
+
+func (p *process) runBootstrapper(opts *node.Options, restored bool) error {
 	lock, err := lockNewDir(opts)
 	if err != nil {
 		return explainOpenError(p.config, err)
@@ -103,7 +119,7 @@ func (p *process) bootstrapCluster(opts *node.Options) error {
 	defer lock.Close()
 	f := &bootstrapper{self: bootstrap.InitialMember{NodeID: opts.NodeID, RaftAddr: opts.RaftAddr}, slot: p.slot, logger: p.logs.Logger,
 		callers: make(chan transport.Presence, maxCallers), results: make(chan probeResult), triggers: map[uint64]probeTriggers{},
-		responses: map[uint64]bootstrap.Response{}, addrs: map[uint64]string{}, probeErrs: map[uint64]error{}, began: time.Now()}
+		responses: map[uint64]bootstrap.Response{}, addrs: map[uint64]string{}, probeErrs: map[uint64]error{}, began: time.Now(), restored: restored}
 	if f.finder = p.finder; len(opts.Initial) < 2 && !strings.HasSuffix(p.config.Network.RaftAddr, ":0") {
 		f.listenFor = soloWait // no peer can know an ephemeral port
 	}
@@ -305,6 +321,10 @@ func (f *bootstrapper) reportStep(step bootstrap.Step, verdict bootstrap.Verdict
 
 func (f *bootstrapper) describeStep(step bootstrap.Step, verdict bootstrap.Verdict) (why string, refused bool) {
 	switch {
+	case verdict.Action == bootstrap.Join && f.restored:
+		return verdict.Reason + ". Starting the restored directory would create a second ledger. To become a member of that " +
+			"cluster, join it with an empty directory. To replace that cluster, stop all of its members and restart this node. " +
+			"For a separate ledger, use another cluster.name and other addresses", true
 	case verdict.Action == bootstrap.Join:
 		return fmt.Sprintf("%s. If this node was a member of that cluster, remove it (scribe leave %d) and start it with --join "+
 			"instead of the list of initial members, --bootstrap or --restore-from. For a separate ledger, use other addresses. If "+

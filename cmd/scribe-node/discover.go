@@ -60,7 +60,11 @@ func (p *process) findCluster(opts *node.Options, join *joiner) error {
 		if p.config.Seeks() {
 			p.endRestoreProtection(nil)
 		}
-		return p.startFinder(discovery.State{Instance: max(uint64(had.Instance), 1)}, had.ClusterID)
+		// Opening the node reports an unreadable location.
+		if at, _ := identity.ReadLocation(opts.FS, opts.Dir); at != nil && at.IsUnstartedIn(had.ClusterID) {
+			return p.clearRestored(*opts)
+		}
+		return p.startFinder(discovery.State{Instance: max(uint64(had.Instance), 1)}, had.ClusterID, false)
 	case p.config.Seeks():
 		return p.discoverCluster(opts)
 	}
@@ -71,7 +75,7 @@ func (p *process) findCluster(opts *node.Options, join *joiner) error {
 			"discovery; start it with cluster.expect as before, or empty the data directories of all initial members"}
 	}
 	// This node supports no bootstrap proposal, so nodes that discover it wait for its cluster.
-	if err := p.startFinder(discovery.State{Instance: randomInstance()}, ""); err != nil {
+	if err := p.startFinder(discovery.State{Instance: randomInstance()}, "", len(p.config.Cluster.InitialMembers()) <= 1); err != nil {
 		return err
 	}
 	if join == nil {
@@ -87,8 +91,9 @@ func (p *process) findCluster(opts *node.Options, join *joiner) error {
 
 func randomInstance() uint64 { return uint64(identity.NewInstance(identity.SystemRand())) }
 
-// startFinder starts discovery if it is enabled.
-func (p *process) startFinder(state discovery.State, cluster string) (err error) {
+// startFinder starts discovery if it is enabled. alone indicates that the node is about to start a
+// cluster on its own.
+func (p *process) startFinder(state discovery.State, cluster string, alone bool) (err error) {
 	c := p.config
 	if !c.Discovers() {
 		return nil
@@ -96,8 +101,7 @@ func (p *process) startFinder(state discovery.State, cluster string) (err error)
 	group, _ := netip.ParseAddr(c.Discovery.Multicast) // zero if unset
 	o := discovery.FinderOptions{
 		Self: discovery.Card{Name: c.Cluster.Name, Addr: p.addrs.advertiseRaft, NodeID: c.Node.ID, Expect: c.Cluster.Expect,
-			Learner: c.Cluster.Learner, Region: c.Node.Region, Cluster: cluster, State: state,
-			Alone: cluster == "" && !c.Seeks() && len(c.Cluster.InitialMembers()) <= 1},
+			Learner: c.Cluster.Learner, Region: c.Node.Region, Cluster: cluster, State: state, Alone: alone},
 		Bound: p.addrs.raft.Addr().(*net.TCPAddr).AddrPort(), Seeds: c.Discovery.Seeds, DNS: c.Discovery.DNS,
 		Broadcast: c.Discovery.Broadcast, Multicast: group, Port: uint16(c.Discovery.Port), Fenced: p.isFenced,
 		Admit: (&admitter{slot: p.slot, logger: p.logs.Logger}).admitNode, Logger: p.logs.Logger, Registerer: p.registry}
@@ -166,7 +170,7 @@ func (p *process) discoverCluster(opts *node.Options) error {
 	if err != nil {
 		return explainOpenError(p.config, err)
 	}
-	if err := p.startFinder(state, ""); err != nil {
+	if err := p.startFinder(state, "", false); err != nil {
 		return err
 	}
 	p.logs.Info("discovering other nodes", "name", p.config.Cluster.Name, "expect", p.config.Cluster.Expect, "raft_addr", opts.RaftAddr)

@@ -55,7 +55,8 @@ func Restore(ctx context.Context, store objstore.Store, opts RestoreOptions) (p 
 	if err != nil {
 		return nil, err
 	}
-	return p, n.Close()
+	// A location without an address makes the first start look for members of an existing cluster.
+	return p, errors.Join(identity.Location{ClusterID: n.ClusterID()}.Write(opts.FS, opts.Dir), n.Close())
 }
 
 // stageSegments downloads the segments to the location from which the ledger installs them.

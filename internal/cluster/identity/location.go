@@ -44,6 +44,12 @@ func (l Location) IsSamePlace(o Location) bool {
 // IsCopyIn reports whether the directory was marked as a copy while it belonged to a cluster.
 func (l Location) IsCopyIn(cluster string) bool { return l.Original != "" && l.ClusterID == cluster }
 
+// IsUnstartedIn reports whether the directory was restored offline into a cluster that has not run
+// yet. Its location then has no address.
+func (l Location) IsUnstartedIn(cluster string) bool {
+	return l.RaftAddr == "" && l.ClusterID == cluster
+}
+
 // A Start describes a start of a data directory that already has an identity.
 type Start struct {
 	// Was is the recorded location. Without a record, Name is empty.

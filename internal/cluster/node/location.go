@@ -104,7 +104,7 @@ func (k *locationKeeper) begin(id *identity.Record, isNew bool) {
 	if k.opts.Location.ClusterName == "" {
 		return
 	}
-	if k.current = locationOf(k.opts, id); isNew || k.recorded.RaftAddr == k.current.RaftAddr {
+	if k.current = locationOf(k.opts, id); isNew || k.recorded.IsUnstartedIn(id.ClusterID) || k.recorded.RaftAddr == k.current.RaftAddr {
 		k.record(k.current)
 		return
 	}

@@ -70,6 +70,18 @@ func TestEmptyNodesWaitBesideAnArchive(t *testing.T) {
 	}
 }
 
+func TestNoBootstrapAfterTheStoreDisappears(t *testing.T) {
+	t.Parallel()
+	store := newPublishedStore(t)
+	c := newDiscoveryCluster(t, 1, "SCRIBE_TIER_DIR="+store)
+	c.startAll()
+	c.nodes[0].awaitSeeking("--restore-from")
+	if err := os.Rename(store, filepath.Join(t.TempDir(), "unmounted")); err != nil {
+		t.Fatal(err)
+	}
+	c.nodes[0].awaitSeeking("is now empty or missing")
+}
+
 func TestNoBootstrapUntilTheStoreResponds(t *testing.T) {
 	t.Parallel()
 	var status atomic.Int32
@@ -133,6 +145,30 @@ func TestRestoredNodeTakesMembers(t *testing.T) {
 	if !maps.Equal(before, fingerprintDir(t, store)) {
 		t.Error("the rejected node changed the store")
 	}
+}
+
+// TestRestoredDirectoriesStartOneLedger runs scribe restore on two machines with the same settings.
+func TestRestoredDirectoriesStartOneLedger(t *testing.T) {
+	t.Parallel()
+	store, c := newPublishedStore(t), newSeededCluster(t, 2, "SCRIBE_CLUSTER_EXPECT=2")
+	first, second := c.nodes[0], c.nodes[1]
+	for _, p := range c.nodes {
+		if code, _, problem := run(t, nil, "scribe", "restore", store, p.dir); code != 0 {
+			t.Fatal(problem)
+		}
+	}
+	first.start()
+	c.awaitReady(first)
+	second.start()
+	second.awaitSeeking("would create a second ledger")
+	second.stop()
+	second.wipe()
+	second.start()
+	c.awaitOneLedger(2, c.nodes...)
+	first.stop() // only the first start is checked
+	first.start()
+	c.awaitOneLedger(2, c.nodes...)
+	second.get("/v1/kv/pay").wantBody("4200")
 }
 
 // TestCopiesAreRejected starts copies of a member that joined, with and without the original.
