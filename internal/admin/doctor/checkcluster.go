@@ -56,6 +56,29 @@ func (d *diagnosis) isSuccessor(n *Node) bool {
 		slices.ContainsFunc(d.members, func(m client.Member) bool { return m.NodeID == n.Status.NodeID })
 }
 
+// checkCopies detects nodes that run as the same member at different raft addresses. A node that
+// the cluster rejects is reported with its own message.
+func (d *diagnosis) checkCopies() {
+	ownAddr := func(n *Node) string {
+		if n.Health == nil || n.Status == nil || n.cluster() == "" || n.Status.Status == "failed" {
+			return ""
+		}
+		return n.memberByID(n.Status.NodeID).RaftAddr
+	}
+	for i := range d.asked {
+		for j := range d.asked {
+			n, other := &d.asked[i], &d.asked[j]
+			addr, otherAddr := ownAddr(n), ownAddr(other)
+			if addr == "" || otherAddr == "" || addr == otherAddr || n.cluster() != other.cluster() || n.Status.NodeID != other.Status.NodeID {
+				continue
+			}
+			d.addFinding(Critical, runbook.Copied, "several nodes run as the same member, so their ledgers may diverge",
+				fmt.Sprintf("%s is node %d at %s, with %d entries", n.URL, n.Status.NodeID, addr, n.Status.TreeSize),
+				Step{"Keep every directory, because each may hold writes that the others lack. Stop the copy, on its machine", "systemctl stop scribe"})
+		}
+	}
+}
+
 // checkAddresses detects a leaderless cluster in which too few voters are at their recorded
 // addresses.
 func (d *diagnosis) checkAddresses() {

@@ -14,8 +14,8 @@ func Diagnose(f Facts) Report {
 	// Causes come before effects: a check skips nodes that an earlier check has explained, and
 	// findings of equal urgency keep this order.
 	for _, check := range []func(){
-		d.checkClusters, d.checkAddresses, d.checkLocal, d.checkAccess, d.checkNoResponse, d.checkDetails, d.checkMajority, d.checkRegions, d.checkAbsent,
-		d.checkMembers, d.checkSections, d.checkUpgrade,
+		d.checkClusters, d.checkCopies, d.checkAddresses, d.checkLocal, d.checkAccess, d.checkNoResponse, d.checkDetails, d.checkMajority,
+		d.checkRegions, d.checkAbsent, d.checkMembers, d.checkSections, d.checkUpgrade,
 	} {
 		check()
 	}

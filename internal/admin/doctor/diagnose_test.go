@@ -152,6 +152,11 @@ func TestDiagnose(t *testing.T) {
 		{"corruption in another cluster", func(f *Facts) { f.down(3); f.addCorruptDisk("x") }, "warning A damaged disk;warning Two clusters answer;warning A member is down;"},
 		{"an empty directory beside a cluster", func(f *Facts) { f.Local = &Local{Dir: "/d", Empty: true, Stopped: true} }, ""},
 		{"two clusters", func(f *Facts) { f.Nodes = append(f.Nodes, healthy().Nodes[0]); f.Nodes[3].Status.ClusterID = "x" }, "critical Two clusters answer;"},
+		{"a copy runs beside its original", func(f *Facts) {
+			f.Nodes = append(f.Nodes, healthy().Nodes[0])
+			f.Nodes[3].URL, f.Nodes[3].Status.Members[0].RaftAddr = "http://copy:1", "copy:1"
+		}, "critical A data directory is a copy;"},
+		{"one node responds at two URLs", func(f *Facts) { f.Nodes = append(f.Nodes, healthy().Nodes[0]); f.Nodes[3].URL = "http://proxy" }, ""},
 		{"a rival cluster is detected", func(f *Facts) { f.setStatus(2, "degraded", "two ledgers have the name x") }, "critical Two clusters answer;"},
 		{"an unknown fault", func(f *Facts) { f.setStatus(2, "failed", "odd\x1b[2J") }, "warning Any other fault;"},
 	} {
