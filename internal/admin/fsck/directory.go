@@ -30,7 +30,7 @@ func (c *checker) checkDirectory() error {
 		switch name {
 		case manifestName, identityName, lockName, installName, rebuildName, keysName, committedName, storeName, logDir, segmentDir,
 			incomingDir, coldDir, cacheDir, discovery.StateName, signer.KeyFileName, signer.SourcesFileName:
-		case identity.TailDir, identity.FormerDir, identity.AdminKeyName:
+		case identity.TailDir, identity.FormerDir, identity.AdminKeyName, identity.LocationName:
 		case identity.FailbackName:
 			c.addNotice(KindIdentity, c.path(name), "start the node to finish it", "a failback was interrupted, so files may be missing")
 		case bootstrap.RecordName:

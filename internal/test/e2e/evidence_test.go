@@ -157,6 +157,9 @@ func TestRestoredDirectoriesStartOneLedger(t *testing.T) {
 			t.Fatal(problem)
 		}
 	}
+	if code, out, _ := run(t, nil, "scribe", "fsck", first.dir); code != 0 || strings.Contains(out, "LOCATION") {
+		t.Errorf("fsck exits with %d, or advises removing the location:\n%s", code, out)
+	}
 	first.start()
 	c.awaitReady(first)
 	second.start()
