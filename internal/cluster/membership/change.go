@@ -118,7 +118,9 @@ func (c Change) Target(st *raft.Status) (raft.Membership, error) {
 	if leader, _ := st.Members.Get(st.ID); leader.Region != st.Members.Members[at].Region {
 		most = farEntries
 	}
-	if lag, ok := lagOf(st, c.NodeID); !ok || lag > most {
+	if lag, ok := lagOf(st, c.NodeID); !ok && lag <= most {
+		return st.Members, conflictError("node %d does not respond to the leader; promote it once it is running", c.NodeID)
+	} else if lag > most {
 		return st.Members, conflictError("node %d has not caught up: it lacks %d entries; promote it once it has them", c.NodeID, lag)
 	}
 	return WithRole(st.Members, at, raft.Voter), nil

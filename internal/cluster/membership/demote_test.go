@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/raft"
@@ -44,5 +45,19 @@ func TestVotesMoveBetweenRegions(t *testing.T) {
 	}
 	if (Change{Op: Demote}).CheckSupportedBy(1, Level-1) == nil {
 		t.Error("an older leader is asked to demote")
+	}
+}
+
+func TestRejectionsNameTheCause(t *testing.T) {
+	st := new(raft.Status)
+	st.ID, st.Last = 1, 5
+	st.Members.Members = []raft.Member{{ID: 1, Instance: 1, Role: raft.Voter}, {ID: 2, Instance: 2, Role: raft.Learner}}
+	st.Peers = []raft.PeerStatus{{ID: 2, Match: st.Last}}
+	promote, join := Change{Op: Promote}, Change{Op: Join}
+	promote.NodeID, join.NodeID, join.Instance = 2, 1, 9
+	for want, c := range map[string]Change{"does not respond": promote, "if that directory is lost": join} {
+		if _, err := c.Target(st); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%+v: %v, want %q", c, err, want)
+		}
 	}
 }

@@ -18,7 +18,7 @@ func (c Change) afterJoin(members raft.Membership, at int) (raft.Membership, err
 		switch {
 		case others && !m.Role.IsNonVoting():
 			return members, conflictError("node %d is already a member, with a different data directory than the joining node; "+
-				"remove node %d from the cluster first (scribe leave %d), or use another id", c.NodeID, c.NodeID, c.NodeID)
+				"if that directory is lost, remove node %d from the cluster first (scribe leave %d); otherwise use another id", c.NodeID, c.NodeID, c.NodeID)
 		case !others && (m.RaftAddr != c.RaftAddr || (m.HTTPAddr != c.HTTPAddr && m.HTTPAddr != "" && c.HTTPAddr != "")):
 			return members, conflictError("node %d is already a member, at %s and %s", c.NodeID, m.RaftAddr, m.HTTPAddr)
 		case !others:
