@@ -71,8 +71,8 @@ func (c *Client) Watch(ctx context.Context, o WatchOptions) iter.Seq2[*Entry, er
 	})
 }
 
-// A watch is one iteration over Client.Watch. o.From advances with each entry, and so does
-// o.After once the caller or a server has supplied a position.
+// A watch is one iteration over Client.Watch. o.From and o.After advance with each entry.
+// A server that predates positions ignores o.After.
 type watch struct {
 	c          *Client
 	o          WatchOptions
@@ -130,7 +130,11 @@ func (w *watch) newCall() *call {
 	}
 	q.addFlag("keys_only", w.o.KeysOnly)
 	w.o.Filter.addTo(&q)
-	return &call{method: http.MethodGet, target: watchPath + q.String(), header: map[string]string{"Accept": mediaNDJSON}, limit: 1 << 20}
+	r := &call{method: http.MethodGet, target: watchPath + q.String(), header: map[string]string{"Accept": mediaNDJSON}, limit: 1 << 20}
+	if w.begun {
+		r.optional = []string{"cursor"} // a resumed watch also works without it
+	}
+	return r
 }
 
 // followNode watches one node. It returns nil if the caller stopped iterating.
@@ -273,9 +277,7 @@ func (w *watch) handleLine(ctx context.Context, line []byte, endpoint string, h 
 			return false, err
 		}
 	}
-	if w.o.From = new(e.Seq + 1); w.o.After != "" {
-		w.o.After = e.Position()
-	}
+	w.o.From, w.o.After = new(e.Seq+1), e.Position()
 	return w.yield(e), nil
 }
 

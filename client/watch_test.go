@@ -82,6 +82,11 @@ func TestWatch(t *testing.T) {
 	at := func(node string, from int, body string) turn {
 		return turn{url: fmt.Sprintf("%s/v1/watch?from=%d&prefix=k", node, from), header: fmt.Sprint("X-Scribe-From ", from), body: body}
 	}
+	// after is the request that follows an entry. It has a position even if no server has issued one.
+	after := func(node string, seq uint64, body string) turn {
+		return turn{url: fmt.Sprintf("%s/v1/watch?from=%d&cursor=%s&prefix=k", node, seq+1, positionOf(seq)),
+			header: fmt.Sprint("X-Scribe-From ", seq+1), body: body}
+	}
 	end := func(status, resume int) string {
 		return fmt.Sprintf(`{"status":%d,"code":"c","detail":"it ends","resume":%d}`+"\n", status, resume)
 	}
@@ -92,13 +97,14 @@ func TestWatch(t *testing.T) {
 		turns               []turn
 	}{
 		{"keep-alives", "[4 6 7]", "", []turn{begin("\n" + entryLines(4) + "\n\n" + entryLines(6, 7, 8))}},
-		{"cut line", "[4 5 6]", "", []turn{begin(entryLines(4) + entryLines(5)[:30]), at("b", 5, entryLines(5, 6))}},
+		{"cut line", "[4 5 6]", "", []turn{begin(entryLines(4) + entryLines(5)[:30]), after("b", 4, entryLines(5, 6))}},
 		{"cut before any entry, for longer than the rounds", "[4 5 6]", "", []turn{begin(""), at("b", 4, ""), at("a", 4, entryLines(4, 5, 6))}},
-		{"end line", "[4 9 10]", "", []turn{begin(entryLines(4) + end(503, 9)), at("b", 9, entryLines(9, 10))}},
-		{"end line that leads back", "[4 5 6]", "", []turn{begin(entryLines(4) + end(503, 2)), at("b", 5, entryLines(5, 6))}},
-		{"silence", "[4 5 6]", "", []turn{silent, at("b", 5, entryLines(5, 6))}},
-		{"corruption on one node", "[4 5 6]", "", []turn{begin(entryLines(4) + end(500, 5)), at("b", 5, entryLines(5, 6))}},
-		{"corruption on all nodes", "[4]", "it ends", []turn{begin(entryLines(4) + end(500, 5)), at("b", 5, end(500, 5))}},
+		{"end line", "[9 10 11]", "", []turn{begin(end(503, 9)), at("b", 9, entryLines(9, 10, 11))}},
+		{"end line without a position", "[4 9 10]", "", []turn{begin(entryLines(4) + end(503, 9)), after("b", 4, entryLines(9, 10))}},
+		{"end line that leads back", "[4 5 6]", "", []turn{begin(entryLines(4) + end(503, 2)), after("b", 4, entryLines(5, 6))}},
+		{"silence", "[4 5 6]", "", []turn{silent, after("b", 4, entryLines(5, 6))}},
+		{"corruption on one node", "[4 5 6]", "", []turn{begin(entryLines(4) + end(500, 5)), after("b", 4, entryLines(5, 6))}},
+		{"corruption on all nodes", "[4]", "it ends", []turn{begin(entryLines(4) + end(500, 5)), after("b", 4, end(500, 5))}},
 		{"revoked key", "[4]", "it ends", []turn{begin(entryLines(4) + end(401, 5))}},
 		{"repeat", "[4]", "got entry 4, want 5", []turn{begin(entryLines(4, 4))}},
 		{"no entry", "[]", "has no seq", []turn{begin("{}\n")}},
