@@ -82,10 +82,32 @@ func (t *Tail) putMissing(ctx context.Context, ops []client.BatchOp) error {
 	if !client.IsCode(err, client.CodePreconditionFailed, client.CodeBatchTooLarge) {
 		return err
 	}
+	// Another run has probably written them all, and bisecting would take two requests for each.
+	switch absent, err := t.selectAbsent(ctx, ops); {
+	case err != nil || len(absent) == 0:
+		return err
+	case len(absent) < len(ops):
+		return t.putMissing(ctx, absent)
+	}
 	if err := t.putMissing(ctx, ops[:len(ops)/2]); err != nil {
 		return err
 	}
 	return t.putMissing(ctx, ops[len(ops)/2:])
+}
+
+// selectAbsent returns the ops whose keys are not live.
+func (t *Tail) selectAbsent(ctx context.Context, ops []client.BatchOp) ([]client.BatchOp, error) {
+	first, last, live := ops[0].Key, ops[0].Key, map[string]bool{}
+	for _, op := range ops {
+		first, last = min(first, op.Key), max(last, op.Key)
+	}
+	for e, err := range t.client.Range(ctx, client.RangeOptions{Start: first, End: last + "\x00", KeysOnly: true}) {
+		if err != nil {
+			return nil, err
+		}
+		live[e.Key] = true
+	}
+	return slices.DeleteFunc(slices.Clone(ops), func(op client.BatchOp) bool { return live[op.Key] }), nil
 }
 
 // resumeLarge writes the companions for the last intent if the ledger has its versions but not all
