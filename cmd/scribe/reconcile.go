@@ -100,11 +100,28 @@ func (r *reconcileCmd) run(ctx context.Context, c *client.Client, _ []string) er
 	if err := r.reportUnread(ctx, survey.Client(), clusters); err != nil {
 		return err
 	}
+	return r.reconcileClusters(ctx, survey, clusters)
+}
+
+// reconcileClusters plans the newest tails of the clusters together, and processes them in order.
+func (r *reconcileCmd) reconcileClusters(ctx context.Context, survey *failback.Survey, clusters []*failback.FormerCluster) error {
+	var tails []*reconcile.Tail
 	for _, former := range clusters {
 		if len(former.Tails) == 0 {
 			continue
 		}
-		if err := r.reconcileTail(ctx, survey, recovery.NewestTail(former.Tails)); err != nil {
+		t, err := reconcile.Open(ctx, survey.Client(), recovery.NewestTail(former.Tails), survey.Reserved)
+		if err != nil {
+			return err
+		}
+		defer t.Close()
+		tails = append(tails, t)
+	}
+	if err := reconcile.Link(tails); err != nil {
+		return err
+	}
+	for _, t := range tails {
+		if err := r.reconcileTail(ctx, survey, t); err != nil {
 			return err
 		}
 	}
@@ -152,12 +169,7 @@ func (r *reconcileCmd) reportUnread(ctx context.Context, c *client.Client, clust
 }
 
 // reconcileTail shows one tail and, after confirmation, appends the chosen writes.
-func (r *reconcileCmd) reconcileTail(ctx context.Context, survey *failback.Survey, found recovery.FoundTail) error {
-	t, err := reconcile.Open(ctx, survey.Client(), found, survey.Reserved)
-	if err != nil {
-		return err
-	}
-	defer t.Close()
+func (r *reconcileCmd) reconcileTail(ctx context.Context, survey *failback.Survey, t *reconcile.Tail) error {
 	if r.choice == "" || !r.yes {
 		if err := r.processTail(ctx, survey.Client(), t, ""); err != nil || r.choice == "" {
 			return err

@@ -3,14 +3,13 @@ package reconcile
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"iter"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/ledger/command"
 )
 
 // lookupConcurrency is the number of concurrent key lookups.
@@ -26,7 +25,7 @@ const (
 	Appended   State = "appended"   // appended by this run
 	Reconciled State = "reconciled" // appended by an earlier run
 	Retried    State = "retried"    // its client repeated it after the failover; never appended
-	// a later write of the tail has replaced one of its keys, and that write was retried; never appended
+	// a later write of any tail has replaced one of its keys, and that write was retried; never appended
 	Superseded State = "superseded"
 	// a delete of a key that is not live; this run appended only its companion
 	Void      State = "void"
@@ -53,12 +52,26 @@ type pass struct {
 	*Tail
 	planner *planner
 	retries *retryFinder
+	linked  []*retryFinder // for the tails of other failovers
 }
 
 func (t *Tail) newPass(ctx context.Context) (p *pass, err error) {
 	p = &pass{Tail: t, planner: newPlanner()}
-	p.retries, err = t.newRetryFinder(ctx, p.planner)
-	return p, err
+	for _, e := range t.earlier {
+		maps.Copy(p.planner.held, e.held)
+	}
+	t.held = p.planner.held
+	if p.retries, err = t.newRetryFinder(ctx, p.planner, nil); err != nil {
+		return nil, err
+	}
+	for _, other := range slices.Concat(t.earlier, t.later) {
+		f, err := other.newRetryFinder(ctx, p.planner, p.retries)
+		if err != nil {
+			return nil, err
+		}
+		p.linked = append(p.linked, f)
+	}
+	return p, nil
 }
 
 // Show visits every row without modifying the ledger.
@@ -113,8 +126,10 @@ func (p *pass) refreshStates(ctx context.Context, window []*write) (map[string]*
 		return nil, err
 	}
 	// This follows the lookups, so that a retry is either found here or fails a condition.
-	if err := p.retries.refresh(ctx); err != nil {
-		return nil, err
+	for _, f := range append([]*retryFinder{p.retries}, p.linked...) {
+		if err := f.refresh(ctx); err != nil {
+			return nil, err
+		}
 	}
 	for _, w := range window {
 		w.setState(p.planner.classify(w, keys))
@@ -178,47 +193,11 @@ func (t *Tail) lookUp(ctx context.Context, key string) (keyState, error) {
 	if newest.Seq < t.Common {
 		return state, nil
 	}
-	c, err := t.companionOf(ctx, newest)
+	c, err := t.companionOf(ctx, newest, t.precedingKeyspaces())
 	if c == nil || c.Conflict {
 		state.since = newest
 	}
 	return state, err
-}
-
-// companionOf returns the companion of an appended version, or nil if a client wrote the version.
-func (t *Tail) companionOf(ctx context.Context, version *client.Entry) (*companion, error) {
-	c := new(companion)
-	if got, err := loadJSON(ctx, t.client, t.names.versionKey(version.Seq), c); got != nil || err != nil {
-		return c, err
-	}
-	// The companions of a write follow its last version, in the same batch. Most writes have one.
-	for _, limit := range []uint64{1, command.MaxBatchOps} {
-		for e, err := range t.client.Entries(ctx, client.EntriesOptions{From: version.Seq + 1, Limit: limit, KeysOnly: true}) {
-			if err != nil || !e.Time.Equal(version.Time) {
-				return nil, err
-			}
-			if strings.HasPrefix(e.Key, t.names.companionPrefix()) {
-				return t.findCompanion(ctx, e.Seq, version.Key)
-			}
-		}
-	}
-	return nil, nil
-}
-
-// findCompanion returns the companion for key among the consecutive companions that start at seq,
-// or nil.
-func (t *Tail) findCompanion(ctx context.Context, seq uint64, key string) (*companion, error) {
-	for _, limit := range []uint64{1, command.MaxBatchOps} {
-		for e, err := range t.client.Entries(ctx, client.EntriesOptions{From: seq, Limit: limit}) {
-			if err != nil || !strings.HasPrefix(e.Key, t.names.companionPrefix()) {
-				return nil, err
-			}
-			if c := new(companion); json.Unmarshal(e.Value, c) == nil && !c.Void && c.Version == nil && c.Key() == key {
-				return c, nil
-			}
-		}
-	}
-	return nil, nil
 }
 
 // firstEntry returns the first entry of list, or nil if the list is empty or the key was never

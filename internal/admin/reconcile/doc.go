@@ -6,6 +6,7 @@
 // diverge. [Tail.Show] and [Tail.Append] group the remaining entries into writes (writes.go), find
 // those that clients have repeated (retries.go), and process them in windows. For each window they
 // look up the keys, and the planner (plan.go) decides what is appended, skipped or reported.
+// After several failovers, [Link] orders the writes of all tails (sequence.go).
 //
 // # Invariants
 //
@@ -16,8 +17,9 @@
 //   - The versions of a write are appended in one batch, or not at all.
 //   - A write is appended together with its idempotency key, and only if the key is unused. It
 //     therefore takes effect once, whether its client retries before, during or after the run.
-//   - No version is appended on top of the retry of a later write of the same tail. Its whole
-//     write is skipped, and a version that such a retry could still overtake is conditional.
+//   - No version is appended on top of the retry of a later write of the same or a linked tail.
+//     Its whole write is skipped, and a version that such a retry could still overtake is
+//     conditional.
 //   - With Unchanged, each version is written on the condition that its key has not changed since
 //     it was looked up.
 //   - The versions of a key are appended in order. The ledger's own entries are never appended.

@@ -23,6 +23,9 @@ const maxGuardFailures = 2
 type planner struct {
 	retried   map[uint64]bool   // the writes that their clients have repeated, by first seq
 	lastRetry map[string]uint64 // for each key, the last of those writes that has it
+	// For each key, the highest first position of a repeated write in any linked tail. The following
+	// maps hold positions too.
+	lastLinkedRetry map[string]uint64
 	// For each key, the first write that has it and is in conflict only through other keys. Later
 	// writes of the key must not overtake that write.
 	held map[string]uint64
@@ -33,11 +36,18 @@ type planner struct {
 
 func newPlanner() *planner {
 	return &planner{retried: map[uint64]bool{}, lastRetry: map[string]uint64{}, held: map[string]uint64{},
-		lastKeyed: map[string]uint64{}, changes: map[string]int{}}
+		lastKeyed: map[string]uint64{}, changes: map[string]int{}, lastLinkedRetry: map[string]uint64{}}
 }
 
-// noteRetry records that the client repeated w after the histories diverged.
-func (p *planner) noteRetry(w *write) {
+// noteRetry records that the client repeated w after the histories diverged. isLinked indicates
+// that w belongs to another tail.
+func (p *planner) noteRetry(w *write, isLinked bool) {
+	if isLinked {
+		for _, r := range w.rows {
+			p.lastLinkedRetry[r.Key()] = max(p.lastLinkedRetry[r.Key()], w.firstPosition)
+		}
+		return
+	}
 	p.retried[w.seq()] = true
 	for _, r := range w.rows {
 		p.lastRetry[r.Key()] = max(p.lastRetry[r.Key()], w.seq())
@@ -47,7 +57,7 @@ func (p *planner) noteRetry(w *write) {
 // noteKeyed records that a client may yet repeat w.
 func (p *planner) noteKeyed(w *write) {
 	for _, r := range w.rows {
-		p.lastKeyed[r.Key()] = w.seq()
+		p.lastKeyed[r.Key()] = max(p.lastKeyed[r.Key()], w.position)
 	}
 }
 
@@ -63,7 +73,7 @@ func (p *planner) noteChanges(before, after map[string]*keyState) {
 // canBeSuperseded reports whether the retry of a later write to key can still arrive, so that w
 // must be appended only if the key is unchanged.
 func (p *planner) canBeSuperseded(w *write, key string) bool {
-	return p.lastKeyed[key] > w.seq() && p.changes[key] < maxGuardFailures
+	return p.lastKeyed[key] > w.firstPosition && p.changes[key] < maxGuardFailures
 }
 
 // classify returns the state of a write that has no companion. keys must have all of its keys.
@@ -71,18 +81,20 @@ func (p *planner) classify(w *write, keys map[string]*keyState) State {
 	if p.retried[w.seq()] {
 		return Retried
 	}
-	if slices.ContainsFunc(w.rows, func(r *Row) bool { return p.lastRetry[r.Key()] > w.seq() }) {
+	if slices.ContainsFunc(w.rows, func(r *Row) bool {
+		return p.lastRetry[r.Key()] > w.seq() || p.lastLinkedRetry[r.Key()] > w.firstPosition
+	}) {
 		return Superseded
 	}
 	if !slices.ContainsFunc(w.rows, func(r *Row) bool {
 		at, isHeld := p.held[r.Key()]
-		return keys[r.Key()].since != nil || isHeld && at < w.seq()
+		return keys[r.Key()].since != nil || isHeld && at < w.position
 	}) {
 		return Missing
 	}
 	for _, r := range w.rows {
-		if at, isHeld := p.held[r.Key()]; keys[r.Key()].since == nil && (!isHeld || at > w.seq()) {
-			p.held[r.Key()] = w.seq()
+		if at, isHeld := p.held[r.Key()]; keys[r.Key()].since == nil && (!isHeld || at > w.position) {
+			p.held[r.Key()] = w.position
 		}
 	}
 	return Conflict

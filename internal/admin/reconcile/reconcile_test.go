@@ -45,6 +45,9 @@ type fork struct {
 	tail   *Tail
 	before func() error // called before each write by tail
 	older  atomic.Bool  // the cluster is at feature level 3
+
+	failovers int          // selects the former cluster in tailOf
+	received  atomic.Int64 // response bytes read by tail
 }
 
 func (f *fork) must(err error) {
@@ -60,7 +63,11 @@ func (f *fork) RoundTrip(r *http.Request) (*http.Response, error) {
 			return nil, err
 		}
 	}
-	return http.DefaultTransport.RoundTrip(r)
+	resp, err := http.DefaultTransport.RoundTrip(r)
+	if err == nil {
+		resp.Body = countedBody{resp.Body, &f.received}
+	}
+	return resp, err
 }
 
 func newFork(t *testing.T, common, lost, since string) *fork {
@@ -100,7 +107,7 @@ func (f *fork) tailOf(lost string) recovery.FoundTail {
 	var tree tlog.Frontier
 	var entries, file bytes.Buffer
 	members, _ := raft.NewMembership(raft.Member{ID: 1, Role: raft.Voter, RaftAddr: "a:1"})
-	h := &recovery.TailHeader{ClusterID: strings.Repeat("a", 32), Reserved: "own/", Members: raft.AppendMembership(nil, members),
+	h := &recovery.TailHeader{ClusterID: strings.Repeat(fmt.Sprintf("%x", 10+f.failovers), 32), Reserved: "own/", Members: raft.AppendMembership(nil, members),
 		FromRoot: tree.Root().String(), Frontier: tree.Marshal()}
 	add := func(key string, value []byte, put bool, time int64) {
 		e := recovery.TailEntry{Value: value, Record: tlog.Record{Op: tlog.OpDelete, Seq: tree.Size(), Time: time, Key: []byte(key),

@@ -18,8 +18,11 @@ import (
 // A retryFinder finds the writes of a tail that their clients have repeated in the surviving
 // ledger. It compares idempotency keys and, where either side has forgotten them, contents.
 type retryFinder struct {
-	tail    *Tail
-	planner *planner
+	tail     *Tail
+	planner  *planner
+	isLinked bool            // the planner decides about another tail
+	ignored  []keyspace      // a version with a companion in one of these is not a client's retry
+	found    map[uint64]bool // the retried writes, by first seq
 
 	wanted    map[string]bool                   // the tail's idempotency keys, without their principals
 	used      map[string][]*manifest.KeyedWrite // the ledger's uses of those keys
@@ -29,13 +32,18 @@ type retryFinder struct {
 	canClaim  bool                              // the cluster accepts claims
 }
 
-func (t *Tail) newRetryFinder(ctx context.Context, p *planner) (*retryFinder, error) {
+// newRetryFinder passes the tail's retried writes to p. If p decides about a linked tail, main is
+// that tail's finder. Otherwise it is nil.
+func (t *Tail) newRetryFinder(ctx context.Context, p *planner, main *retryFinder) (*retryFinder, error) {
 	r, err := t.newReader()
 	if err != nil {
 		return nil, err
 	}
 	f := &retryFinder{tail: t, planner: p, listed: t.Common, wanted: map[string]bool{}, claimed: map[string]bool{},
-		used: map[string][]*manifest.KeyedWrite{}}
+		used: map[string][]*manifest.KeyedWrite{}, found: map[uint64]bool{}, ignored: []keyspace{t.names}}
+	if main != nil {
+		f.isLinked, f.claimed, f.ignored = true, main.claimed, t.keyspaces
+	}
 	for _, k := range r.KeyedWrites {
 		f.wanted[sentKey(k.Key)] = true
 	}
@@ -105,14 +113,15 @@ func (f *retryFinder) scanTail(ctx context.Context) error {
 	return f.tail.forEachWindow(func(window []*write) error {
 		found := make([]bool, len(window))
 		err := forEachConcurrently(len(window), func(i int) (err error) {
-			if w := window[i]; w.isPending() && !f.planner.retried[w.seq()] {
+			if w := window[i]; w.isPending() && !f.found[w.seq()] {
 				found[i], err = f.isRetried(ctx, w)
 			}
 			return err
 		})
 		for i, w := range window {
 			if found[i] {
-				f.planner.noteRetry(w)
+				f.found[w.seq()] = true
+				f.planner.noteRetry(w, f.isLinked)
 			} else if w.request != nil && f.canClaim {
 				f.planner.noteKeyed(w)
 			}
@@ -130,8 +139,8 @@ func (f *retryFinder) isRetried(ctx context.Context, w *write) (bool, error) {
 		case use.Request == w.request.Request:
 			return true, nil
 		}
-	} else if f.tail.Keyed != nil && w.seq() >= f.tail.Keyed.From {
-		return false, nil // it had no idempotency key
+	} else if f.tail.hasNoKey(w) {
+		return false, nil
 	}
 	if before <= f.tail.Common {
 		return false, nil
@@ -160,7 +169,7 @@ func (f *retryFinder) hasCopy(ctx context.Context, r *Row, before uint64) (bool,
 		if r.Principal != "" && v.Principal != r.Principal || !r.hasContentOf(v) {
 			continue
 		}
-		if c, err := f.tail.companionOf(ctx, v); c == nil {
+		if c, err := f.tail.companionOf(ctx, v, f.ignored); c == nil {
 			return err == nil, err
 		}
 	}

@@ -21,11 +21,13 @@ type Tail struct {
 	// Common is the length of the common prefix of the two histories.
 	Common uint64
 
-	client    *client.Client
-	names     keyspace
-	keyspaces []keyspace // names, and those of the other former clusters
-	reserved  string     // reserved prefix of the surviving ledger
-	file      *os.File
+	client     *client.Client
+	names      keyspace
+	keyspaces  []keyspace // names, and those of the other former clusters
+	reserved   string     // reserved prefix of the surviving ledger
+	file       *os.File
+	companions companionCache
+	sequence
 }
 
 // Open copies a tail to a temporary file and verifies it. reserved is the ledger's reserved prefix.

@@ -26,6 +26,9 @@ type write struct {
 	// If the write was itself appended from an earlier failover's tail, these are its companions.
 	carried []client.BatchOp
 	bytes   int
+	// position orders the writes of all linked tails. firstPosition is lower if an earlier tail has
+	// the same write.
+	position, firstPosition uint64
 }
 
 func (w *write) seq() uint64 { return w.rows[0].Seq }
@@ -98,6 +101,11 @@ func (r *writeReader) next() (w *write, err error) {
 		return nil, nil
 	}
 	w = &write{rows: []*Row{r.ahead}, request: r.requests[r.ahead.Seq], bytes: len(r.ahead.Value)}
+	w.position = r.tail.offset + w.seq()
+	w.firstPosition = w.position
+	if at, ok := r.tail.repeats[w.seq()]; ok {
+		w.firstPosition = at
+	}
 	for {
 		if r.ahead, err = r.nextRow(); err != nil {
 			return nil, err

@@ -157,11 +157,23 @@ func (o *operator) reconcile() {
 				return fmt.Errorf("the voters %v were not read: %v", unread, former.Errors)
 			}
 		}
+		var opened []*reconcile.Tail
 		for _, former := range append(clusters, s.GroupTails(tails)...) {
 			if len(former.Tails) == 0 {
 				continue
 			}
-			if err := o.appendTail(ctx, s, recovery.NewestTail(former.Tails), choice); err != nil {
+			t, err := reconcile.Open(ctx, s.Client(), recovery.NewestTail(former.Tails), s.Reserved)
+			if err != nil {
+				return err
+			}
+			defer t.Close()
+			opened = append(opened, t)
+		}
+		if err := reconcile.Link(opened); err != nil {
+			return err
+		}
+		for _, t := range opened {
+			if err := o.appendTail(ctx, t, choice); err != nil {
 				return err
 			}
 		}
@@ -186,13 +198,8 @@ func (o *operator) isAncestor(former string) bool {
 	return false
 }
 
-func (o *operator) appendTail(ctx context.Context, s *failback.Survey, found recovery.FoundTail, choice reconcile.Choice) error {
-	t, err := reconcile.Open(ctx, s.Client(), found, s.Reserved)
-	if err != nil {
-		return err
-	}
-	defer t.Close()
-	_, err = t.Append(ctx, choice, func(r *reconcile.Row) error {
+func (o *operator) appendTail(ctx context.Context, t *reconcile.Tail, choice reconcile.Choice) error {
+	_, err := t.Append(ctx, choice, func(r *reconcile.Row) error {
 		switch x := o.load.writeOf(r.Value); {
 		case x == nil:
 		case r.State == reconcile.Appended:
