@@ -17,12 +17,13 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/cluster/transport"
+	"github.com/scribe-ledger/scribe/raft"
 )
 
 const (
-	// soloWait is how long a new directory waits, before bootstrapping alone, for members of an
-	// existing cluster to contact it. They try twice a second.
-	soloWait = 600 * time.Millisecond
+	// contactWait is how long a new directory waits, before it bootstraps, for members of an
+	// existing cluster to contact it. They try at least twice a second, also after a failover.
+	contactWait = 600 * time.Millisecond
 	// evidencePoll is the interval at which the clock and the results of discovery are checked.
 	evidencePoll = 25 * time.Millisecond
 	// Backoff between probes of an initial member. Any change in a response triggers the next probe
@@ -120,8 +121,8 @@ func (p *process) runBootstrapper(opts *node.Options, restored bool) error {
 	f := &bootstrapper{self: bootstrap.InitialMember{NodeID: opts.NodeID, RaftAddr: opts.RaftAddr}, slot: p.slot, logger: p.logs.Logger,
 		callers: make(chan transport.Presence, maxCallers), results: make(chan probeResult), triggers: map[uint64]probeTriggers{},
 		responses: map[uint64]bootstrap.Response{}, addrs: map[uint64]string{}, probeErrs: map[uint64]error{}, began: time.Now(), restored: restored}
-	if f.finder = p.finder; len(opts.Initial) < 2 && !strings.HasSuffix(p.config.Network.RaftAddr, ":0") {
-		f.listenFor = soloWait // no peer can know an ephemeral port
+	if f.finder = p.finder; !strings.HasSuffix(p.config.Network.RaftAddr, ":0") {
+		f.listenFor = contactWait // no peer can know an ephemeral port
 	}
 	f.store = watchStore(*opts, opts.Restore != nil)
 	defer f.store.stop()
@@ -279,23 +280,34 @@ func (p probeTriggers) waitForProbe(ctx context.Context, wait time.Duration) (ne
 // probeNode probes a node once. It returns false if ctx is done.
 func (f *bootstrapper) probeNode(ctx context.Context, who bootstrap.InitialMember) bool {
 	is, err := f.lobby.Query(ctx, who.NodeID, who.RaftAddr)
+	return f.sendResult(ctx, probeResult{who, is, err})
+}
+
+// sendResult passes r to run. It returns false if ctx is done.
+func (f *bootstrapper) sendResult(ctx context.Context, r probeResult) bool {
 	select {
-	case f.results <- probeResult{who, is, err}:
+	case f.results <- r:
 		return true
 	case <-ctx.Done():
 		return false
 	}
 }
 
-// probeCallers probes the nodes that contact this one.
+// probeCallers identifies the nodes that contact this one. A caller that names its cluster needs no
+// probe, which could take too long across regions.
 func (f *bootstrapper) probeCallers(ctx context.Context) {
 	for {
 		select {
 		case by := <-f.callers:
-			if p, founder := f.triggers[by.ID]; founder {
+			caller := bootstrap.InitialMember{NodeID: by.ID, RaftAddr: by.Addr}
+			switch p, isInitial := f.triggers[by.ID]; {
+			case isInitial:
 				trySignal(p.called)
-			} else if by.Addr != "" && by.ID != f.self.NodeID {
-				f.probeNode(ctx, bootstrap.InitialMember{NodeID: by.ID, RaftAddr: by.Addr})
+			case by.ID == f.self.NodeID:
+			case by.Cluster != raft.ClusterID{}:
+				f.sendResult(ctx, probeResult{peer: caller, presence: by})
+			case by.Addr != "":
+				f.probeNode(ctx, caller)
 			}
 		case <-ctx.Done():
 			return
@@ -327,8 +339,10 @@ func (f *bootstrapper) describeStep(step bootstrap.Step, verdict bootstrap.Verdi
 			"For a separate ledger, use another cluster.name and other addresses", true
 	case verdict.Action == bootstrap.Join:
 		return fmt.Sprintf("%s. If this node was a member of that cluster, remove it (scribe leave %d) and start it with --join "+
-			"instead of the list of initial members, --bootstrap or --restore-from. For a separate ledger, use other addresses. If "+
-			"a majority of the members have lost their data, no leader can be elected: see scribe recover", verdict.Reason, f.self.NodeID), true
+			"instead of the list of initial members, --bootstrap or --restore-from. If the ledger has failed over without this "+
+			"node, only --join is needed. For a separate ledger, use other addresses. If a majority of the members have lost "+
+			"their data, no leader can be elected: fail over if another region has replicas (scribe region failover), and "+
+			"otherwise see scribe recover", verdict.Reason, f.self.NodeID), true
 	case verdict.Action != bootstrap.Proceed:
 		return verdict.Reason, false
 	case len(step.Replaced) > 0:

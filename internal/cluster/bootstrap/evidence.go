@@ -61,8 +61,12 @@ func Evaluate(e Evidence) Verdict {
 	s := e.Store
 	switch {
 	case e.Member.Cluster != "":
-		return Verdict{Join, fmt.Sprintf("its data directory is new, and node %d at %s already belongs to cluster %s",
-			e.Member.NodeID, e.Member.RaftAddr, e.Member.Cluster)}
+		at := ""
+		if e.Member.RaftAddr != "" { // the failover calls of older versions carry no address
+			at = " at " + e.Member.RaftAddr
+		}
+		return Verdict{Join, fmt.Sprintf("its data directory is new, and node %d%s already belongs to cluster %s",
+			e.Member.NodeID, at, e.Member.Cluster)}
 	case s.Problem != "" && e.Restores:
 		return Verdict{WaitForStore, fmt.Sprintf("cannot restore from %s yet: %s", s.Name, s.Problem)}
 	case s.Problem != "":

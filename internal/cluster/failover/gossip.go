@@ -13,6 +13,9 @@ import (
 const (
 	urgentPause = 50 * time.Millisecond // every tick
 	usualPause  = time.Second
+	// An absent member may restart with an empty directory, and then listens for only 600 ms before
+	// it bootstraps another ledger.
+	absentPause = 400 * time.Millisecond
 	idlePause   = time.Minute // a fenced directory may be restored from an old copy
 )
 
@@ -70,39 +73,48 @@ func (a *Agent) gossipFailovers(st *raft.Status) {
 			to = slices.Concat(a.members, memberList(f.Members))
 		}
 		for _, m := range to {
-			a.announceFailover(m.Member, f, usualPause)
+			a.announceFailover(m.Member, f, paceIf(false))
 		}
 		a.announceAddress(f)
 		return
 	}
 	for _, f := range knownFailovers(id) {
 		for _, m := range f.Lost {
-			if back, ok := st.Members.Get(m.NodeID); ok && back.RaftAddr == m.RaftAddr && !a.Passive() {
+			back, isBack := st.Members.Get(m.NodeID)
+			if isBack && back.RaftAddr == m.RaftAddr && !a.Passive() {
 				continue
 			}
-			a.announceFailover(m.Member, f, pauseIf(m.Voter && (st.Role == raft.Leader || st.Leader == 0)))
+			p := paceIf(m.Voter && (st.Role == raft.Leader || st.Leader == 0))
+			if !isBack {
+				p = pace{min(p.unaware, absentPause), absentPause}
+			}
+			a.announceFailover(m.Member, f, p)
 		}
 	}
 	if f := id.Failover; f != nil && st.Leader == 0 {
 		for _, m := range f.Members {
-			a.announceFailover(m.Member, f, pauseIf(f.Head == id.NodeID))
+			a.announceFailover(m.Member, f, paceIf(f.Head == id.NodeID))
 		}
 	}
 	if f := id.Failover; f != nil && st.Role == raft.Leader {
 		for _, m := range a.members { // any of them may lead later, and must then wait for the lost members
 			if _, wasMember := f.Instances[m.NodeID]; !wasMember || !st.Members.HasInstance(m.NodeID, f.Instances[m.NodeID]) {
-				a.announceFailover(m.Member, f, usualPause)
+				a.announceFailover(m.Member, f, paceIf(false))
 			}
 		}
 	}
 	a.pollMembers(st)
 }
 
-func pauseIf(urgent bool) time.Duration {
+// A pace is the interval between announcements of a failover to a node, before and after the node
+// knows of it.
+type pace struct{ unaware, aware time.Duration }
+
+func paceIf(urgent bool) pace {
 	if urgent {
-		return urgentPause
+		return pace{urgentPause, idlePause}
 	}
-	return usualPause
+	return pace{usualPause, idlePause}
 }
 
 // contactIfDue returns the contact and records a call if one should be made now. Otherwise it
@@ -113,9 +125,6 @@ func (a *Agent) contactIfDue(key contactKey, pause time.Duration) *contact {
 		c = new(contact)
 		a.contacts[key] = c
 	}
-	if c.knows {
-		pause = idlePause
-	}
 	if key.node.NodeID == a.host.Identity.NodeID || now.Sub(c.called) < pause {
 		return nil
 	}
@@ -123,8 +132,12 @@ func (a *Agent) contactIfDue(key contactKey, pause time.Duration) *contact {
 	return c
 }
 
-func (a *Agent) announceFailover(to identity.Member, f *identity.Failover, pause time.Duration) {
-	c := a.contactIfDue(contactKey{to, f.Cluster}, pause)
+func (a *Agent) announceFailover(to identity.Member, f *identity.Failover, p pace) {
+	key, pause := contactKey{to, f.Cluster}, p.unaware
+	if c := a.contacts[key]; c != nil && c.knows {
+		pause = p.aware
+	}
+	c := a.contactIfDue(key, pause)
 	if c == nil {
 		return
 	}

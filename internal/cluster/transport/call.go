@@ -76,7 +76,8 @@ func (t *Transport) doCall(to uint64, addr string, payload []byte) ([]byte, erro
 	if err := t.verifyDialed(ctx, conn, to); err != nil {
 		return nil, err
 	}
-	h := hello{class: classCall, cluster: t.o.Cluster, from: t.o.ID, to: to, instance: t.o.Instance, nonce: rand.Uint64()}
+	h := hello{class: classCall, cluster: t.o.Cluster, from: t.o.ID, to: to, instance: t.o.Instance, nonce: rand.Uint64(),
+		addr: t.o.Advertise}
 	if _, err := conn.Write(appendCall(h.append(nil), payload)); err != nil {
 		return nil, err
 	}
