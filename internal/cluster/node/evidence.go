@@ -39,5 +39,12 @@ func InspectStore(ctx context.Context, t *tier.Options) (s bootstrap.Store) {
 	if note(err) {
 		s.Ledger = id.LedgerID
 	}
+	if s.InUse || s.Problem != "" {
+		return s
+	}
+	// Segments may outlast the loss of both of those objects.
+	if page, err := t.Store.List(ctx, objstore.SegmentPrefix, "", 1); err != nil || len(page.Objects) > 0 {
+		note(err)
+	}
 	return s
 }
