@@ -43,6 +43,8 @@ type EntriesOptions struct {
 	// After, if set, replaces From. It is the [Entry.Position] of the last entry that the caller has.
 	// If the ledger no longer has that entry, the list fails with CodeHistoryChanged.
 	After string
+	// BeyondEnd, if set, is called with the size of the ledger if From is greater.
+	BeyondEnd func(size uint64)
 }
 
 const defaultPageSize = 1000

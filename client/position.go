@@ -2,6 +2,8 @@ package client
 
 import (
 	"fmt"
+	"net/http"
+	"strconv"
 
 	"github.com/scribe-ledger/scribe/internal/base/position"
 )
@@ -18,6 +20,13 @@ func seqAfter(text string) (uint64, error) {
 		return 0, fmt.Errorf("client: invalid position %q: expected the result of Entry.Position", text)
 	}
 	return p.Size, nil
+}
+
+// reportBeyondEnd calls report, which may be nil, if the request started beyond the ledger's end.
+func reportBeyondEnd(h http.Header, report func(size uint64)) {
+	if size, err := strconv.ParseUint(h.Get("X-Scribe-Beyond-End"), 10, 64); err == nil && report != nil {
+		report(size)
+	}
 }
 
 func isPosition(cursor string) bool {

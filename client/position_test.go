@@ -52,3 +52,14 @@ func TestEntriesPageByPosition(t *testing.T) {
 		return c.Entries(ctx, EntriesOptions{After: positionOf(3), PageSize: 1})
 	}, "[4]", "409 history_changed")
 }
+
+func TestStartBeyondEndIsReported(t *testing.T) {
+	var size uint64
+	converse(t, []turn{{url: "a/v1/entries?from=9&limit=1000", header: "X-Scribe-Beyond-End 4", body: `{"entries":[]}`}},
+		func(ctx context.Context, c *Client) iter.Seq2[*Entry, error] {
+			return c.Entries(ctx, EntriesOptions{From: 9, BeyondEnd: func(n uint64) { size = n }})
+		}, "[]", "")
+	if size != 4 {
+		t.Errorf("the reported size is %d", size)
+	}
+}

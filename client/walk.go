@@ -14,13 +14,14 @@ import (
 type walker interface {
 	// nextTarget returns the request for the next page of at most limit entries.
 	nextTarget(limit uint64, cursor string) string
-	// startPage records whether the server filtered the page, and returns an error if that is
-	// wrong.
-	startPage(filtered bool) error
+	// startPage handles the headers of a page, and returns an error if it is wrongly filtered.
+	startPage(h http.Header) error
 	// checkEntry is called for each entry before it is yielded, and returns an error if it is out
 	// of place.
 	checkEntry(e *Entry) error
 }
+
+func isFilteredPage(h http.Header) bool { return h.Get("X-Scribe-Filtered") != "" }
 
 type rangeWalk struct {
 	o    RangeOptions
@@ -48,8 +49,8 @@ func (w *rangeWalk) nextTarget(limit uint64, cursor string) string {
 	return "/v1/range" + q.String()
 }
 
-func (w *rangeWalk) startPage(filtered bool) error {
-	return checkFiltered(w.o.Filter.isSet(), filtered)
+func (w *rangeWalk) startPage(h http.Header) error {
+	return checkFiltered(w.o.Filter.isSet(), isFilteredPage(h))
 }
 
 func (w *rangeWalk) checkEntry(e *Entry) error {
@@ -85,7 +86,7 @@ func (w *historyWalk) nextTarget(limit uint64, cursor string) string {
 	return keyPath("/v1/history/", w.key) + q.String()
 }
 
-func (w *historyWalk) startPage(bool) error { return nil }
+func (w *historyWalk) startPage(http.Header) error { return nil }
 
 func (w *historyWalk) checkEntry(e *Entry) error {
 	if e.Key != w.key {
@@ -103,9 +104,10 @@ type entriesWalk struct {
 	gaps bool // the server omits entries, due to a filter or the access key's prefixes
 }
 
-func (w *entriesWalk) startPage(filtered bool) error {
-	w.gaps = filtered
-	return checkFiltered(w.o.isFiltered(), filtered)
+func (w *entriesWalk) startPage(h http.Header) error {
+	reportBeyondEnd(h, w.o.BeyondEnd)
+	w.gaps = isFilteredPage(h)
+	return checkFiltered(w.o.isFiltered(), w.gaps)
 }
 
 func (w *entriesWalk) nextTarget(limit uint64, cursor string) string {
@@ -191,14 +193,13 @@ func (d *dispatcher) fetchPage(ctx context.Context, w walker, path, cursor strin
 	if uint64(len(page.Entries)) > limit {
 		return nil, "", &ProtocolError{Path: path, Problem: "page has more entries than requested"}
 	}
-	filtered := a.header.Get("X-Scribe-Filtered") != ""
-	if err := w.startPage(filtered); err != nil && len(page.Entries) > 0 {
+	if err := w.startPage(a.header); err != nil && len(page.Entries) > 0 {
 		return nil, "", &ProtocolError{Path: path, Problem: err.Error()}
 	}
 	if at := a.header.Get("X-Scribe-Position"); page.Next != "" && isPosition(at) {
 		page.Next = at // unlike a seq, the server can check it against its history
 	}
-	if page.Next != "" && len(page.Entries) == 0 && (!filtered || page.Next == cursor) {
+	if page.Next != "" && len(page.Entries) == 0 && (!isFilteredPage(a.header) || page.Next == cursor) {
 		return nil, "", &ProtocolError{Path: path, Problem: "empty page has a next cursor"}
 	}
 	return page.Entries, page.Next, nil

@@ -168,9 +168,7 @@ func (w *watch) followNode(ctx context.Context, at uint32) error {
 	w.cluster = cluster
 	w.begun, w.o.From = true, cmp.Or(w.o.From, &from)
 	w.adoptPosition(resp.Header.Get("X-Scribe-Position"))
-	if size, err := strconv.ParseUint(resp.Header.Get("X-Scribe-Beyond-End"), 10, 64); err == nil && w.o.BeyondEnd != nil {
-		w.o.BeyondEnd(size)
-	}
+	reportBeyondEnd(resp.Header, w.o.BeyondEnd)
 	lines := bufio.NewScanner(idleTimeoutReader{resp.Body, silent})
 	lines.Buffer(nil, int(min(w.c.opts.MaxResponseBytes, math.MaxInt)))
 	// Drop a truncated last line.

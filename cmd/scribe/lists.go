@@ -186,6 +186,7 @@ func (ec *entriesCmd) run(ctx context.Context, c *client.Client, _ []string) (er
 		return err
 	}
 	ec.opts.KeysOnly = ec.opts.KeysOnly || !ec.out.json
+	ec.opts.BeyondEnd = ec.env.warnBeyondEnd
 	return ec.out.printEntries(c.Entries(ctx, ec.opts))
 }
 

@@ -51,6 +51,11 @@ earlier one is omitted.`,
 	return run.withClient(cmd, wc.run)
 }
 
+func (e *environment) warnBeyondEnd(size uint64) {
+	fmt.Fprintf(e.stderr, "scribe: --from is beyond the end of the ledger, which has %d entries; "+
+		"if it was restored, a follower would skip the entries in between\n", size)
+}
+
 // positionFlag is a flag whose value is a position.
 type positionFlag struct{ text *string }
 
@@ -93,10 +98,7 @@ func (wc *watchCmd) run(ctx context.Context, c *client.Client, args []string) (e
 			fmt.Fprintf(wc.env.stderr, "scribe: watch: %s; retrying\n", oneLine(err.Error()))
 		}
 	}
-	wc.opts.BeyondEnd = func(size uint64) {
-		fmt.Fprintf(wc.env.stderr, "scribe: watch: --from %s is beyond the end of the ledger, which has %d entries; "+
-			"the entries before it will be skipped\n", wc.from, size)
-	}
+	wc.opts.BeyondEnd = wc.env.warnBeyondEnd
 	if err := wc.out.printEntriesTo(wc.out.stdout, c.Watch(ctx, wc.opts), wc.limit); ctx.Err() == nil {
 		return err
 	}
