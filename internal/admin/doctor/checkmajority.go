@@ -34,16 +34,20 @@ func (d *diagnosis) checkMajority() {
 				evidence = append(evidence, n.URL+": "+n.Failure)
 			}
 		}
-	case slices.ContainsFunc(d.nodes, func(n *Node) bool { return isFenced(n) && n.cluster() == d.best.cluster() }):
+	case slices.ContainsFunc(d.nodes, func(n *Node) bool { return isFenced(n) && n.cluster() == d.best.cluster() }),
+		slices.ContainsFunc(d.foreign, d.isSuccessor):
 		// A recovery or another failover would fork the ledger.
 		problem = "there is no leader, because the ledger has failed over to another cluster"
-		steps = []Step{{"Keep the data of these nodes, and check the cluster that the fenced node names", "scribe doctor --endpoint SURVIVOR"}}
+		steps = []Step{{"Keep the data of these nodes, and check the cluster that has taken over", "scribe doctor --endpoint SURVIVOR"}}
 	case problem == "" && d.hasFinding(Critical, runbook.Certificate):
 		return
 	case problem == "":
 		problem = "there is no leader, although a majority of the voters is running"
 		steps = []Step{{"An election takes a few seconds, so run again", "scribe doctor"}, {"If it persists, check why they cannot reach each other's raft ports", logCommand}}
 	case mayLive:
+	case d.failoverEndpoint(missing) != "":
+		steps = append(steps, Step{"Only if the missing voters are lost: read docs/operations/regions.md and fail over to a replica " +
+			"(it shows a plan and asks for confirmation)", "scribe region failover --endpoint " + d.failoverEndpoint(missing)})
 	case d.lostRegion() != "":
 		steps = append(steps, Step{"Only if region " + d.lostRegion() + " is lost: read docs/operations/regions.md and fail over (it shows a plan and asks for confirmation)",
 			"scribe region failover --endpoint " + shellQuote(d.best.URL)})
@@ -60,6 +64,23 @@ func (d *diagnosis) checkMajority() {
 	for _, e := range evidence {
 		d.addFinding(Critical, runbook.MajorityLost, problem, e, steps...)
 	}
+}
+
+// failoverEndpoint returns the --endpoint argument for a failover to a replica, or "" if no region
+// without missing voters has one. Beside a replica, even a silent one, a recovery could lose entries
+// and would fence no member.
+func (d *diagnosis) failoverEndpoint(missing map[uint64]bool) (endpoint string) {
+	for _, m := range d.members {
+		isMissingThere := func(v client.Member) bool { return missing[v.NodeID] && v.Region == m.Region }
+		if m.Voter || m.Region == "" || slices.ContainsFunc(d.members, isMissingThere) {
+			continue
+		}
+		if n := d.nodeByID(m.NodeID); n != nil && d.waitsForLeader(n) {
+			return shellQuote(n.URL)
+		}
+		endpoint = "REPLICA"
+	}
+	return endpoint
 }
 
 // describeLostMajority explains why the voters that are not missing cannot elect a leader, or

@@ -198,3 +198,36 @@ func TestTwoClustersAfterAFailover(t *testing.T) {
 		}
 	}
 }
+
+// A recovery loses the entries that only replicas have, and does not fence the other members.
+func TestNoRecoveryBesideReplicas(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*Facts)
+		want   string // the last command
+	}{
+		"a voter responds":    {func(*Facts) {}, "scribe region failover --endpoint http://h:3"},
+		"the replica is down": {func(f *Facts) { f.silent(3) }, "scribe region failover --endpoint REPLICA"},
+		"a voter has no data": {func(f *Facts) { f.setStatus(1, "failed", "new").Code = "rejected" }, "scribe region failover --endpoint http://h:3"},
+		"it has failed over": {func(f *Facts) {
+			f.Nodes[2].Status = &client.Status{NodeID: 3, ClusterID: "new", Absent: []client.AbsentMember{{NodeID: 1, HTTPAddr: "h:1"}}}
+		}, "scribe doctor --endpoint SURVIVOR"},
+	} {
+		f := healthy()
+		for _, n := range f.Nodes {
+			m := n.Status.Members
+			m[0].Region, m[1].Region, m[2].Region, m[2].Voter = "eu", "eu", "us", false
+		}
+		f.leaderless(1, 3)
+		f.silent(2)
+		c.change(f)
+		got := ""
+		for _, finding := range Diagnose(*f).Findings {
+			if strings.HasPrefix(finding.Problem, "there is no leader") {
+				got = finding.Steps[len(finding.Steps)-1].Command
+			}
+		}
+		if got != c.want {
+			t.Errorf("%s: %q, want %q", name, got, c.want)
+		}
+	}
+}

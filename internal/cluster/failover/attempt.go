@@ -53,6 +53,8 @@ func (a *Agent) Begin(r Request) *Attempt {
 	switch {
 	case a.Fenced() != nil:
 		t.finish(nil, conflictError("%s", a.Fault().Message))
+	case !r.Abort && st.Members.HasLeft(st.ID, uint64(a.host.Identity.Instance)):
+		t.finish(nil, conflictError("this node was removed from the cluster, so it cannot fail over; run the command on a current member"))
 	case repeated && a.host.Ready():
 		t.finish(planOf(f, Done), nil)
 	case repeated:
