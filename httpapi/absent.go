@@ -24,6 +24,9 @@ func absentMembers(s *nodeapi.Status, now time.Time) (absent []absentJSON) {
 	for _, m := range s.Members {
 		seen[m.NodeID] = true
 	}
+	for _, id := range s.Returned {
+		seen[id] = true
+	}
 	for _, f := range slices.Concat([]*nodeapi.Failover{s.Failover}, s.EarlierFailovers) {
 		if f == nil || s.Fenced != nil || len(s.Members) == 0 || now.Sub(f.Time) > absentFor {
 			continue

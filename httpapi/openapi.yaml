@@ -1538,6 +1538,7 @@ components:
         failover: {type: object, additionalProperties: true, description: The failover that created this cluster.}
         fenced: {type: object, additionalProperties: true, description: The failover that fenced this node.}
         earlier_failovers: {type: array, items: {type: object, additionalProperties: true}, description: "The failovers before that one, newest first."}
+        returned: {type: array, items: {type: integer}, description: "The members that have returned from every failover that lost them, even if removed since."}
         moved: {type: object, additionalProperties: true, description: "The new HTTP addresses of fenced members, by node ID."}
         raft_addr: {type: string}
         http_addr: {type: string}

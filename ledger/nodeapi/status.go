@@ -40,6 +40,8 @@ type Status struct {
 	EarlierFailovers []*Failover
 	// the new HTTP addresses that fenced members have announced, by node ID
 	Moved map[uint64]string
+	// the members that have returned from every failover that lost them, even if removed since
+	Returned []uint64
 }
 
 // A Condition is the stable code of a problem that a node reports.

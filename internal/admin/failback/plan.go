@@ -43,6 +43,8 @@ func (s *Survey) Plan(lost []*Lost) (*Plan, error) {
 		// A member of an earlier failover may be long gone, so it blocks only once it has rejoined.
 		isRequired := !l.Unlisted && (at == len(chain)-1 || l.Contact == nil && findMember(s.members, l.NodeID) != nil)
 		switch {
+		case err != nil && slices.Contains(s.returned, l.NodeID) && findMember(s.members, l.NodeID) == nil:
+			continue // it has returned and was removed
 		case err != nil && isRequired:
 			return nil, fmt.Errorf("node %d cannot return: %v; retry when it can, name its new address with --at, "+
 				"or continue with --without %d", l.NodeID, err, l.NodeID)

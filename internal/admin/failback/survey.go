@@ -34,12 +34,13 @@ type Survey struct {
 	Earlier  []*identity.Failover // the failovers before Failover, newest first
 	Skipped  []error              // an ErrKeyWithheld for each member that was not asked for the failover
 
-	client  *client.Client
-	dial    Dial
-	members []client.Member
-	known   []*identity.Failover // every failover that a node has reported
-	located []*Contact           // the nodes passed to Locate
-	moved   []map[uint64]string  // the addresses that each queried node has reported
+	client   *client.Client
+	dial     Dial
+	members  []client.Member
+	known    []*identity.Failover // every failover that a node has reported
+	located  []*Contact           // the nodes passed to Locate
+	moved    []map[uint64]string  // the addresses that each queried node has reported
+	returned []uint64             // the lost members that have returned, even if removed since
 }
 
 // Contact is a node that has reported its rejoin state.
@@ -174,6 +175,9 @@ func (s *Survey) addFailovers(c *Contact) {
 		}
 	}
 	s.moved = append(s.moved, c.Moved)
+	if c.ClusterID == s.Ledger.ClusterID {
+		s.returned = append(s.returned, c.Returned...)
+	}
 	s.Failover, s.Earlier = nil, nil
 	for cluster := s.Ledger.ClusterID; len(s.Earlier) < len(s.known); {
 		at := slices.IndexFunc(s.known, func(f *identity.Failover) bool { return f.Cluster == cluster })

@@ -36,6 +36,7 @@ func (a *Agent) Serve(payload []byte) []byte {
 		if len(m.Earlier) > len(id.EarlierFailovers) && id.Failover != nil { // this member joined after them
 			_ = a.amendIdentity(func(id *identity.Record) { id.EarlierFailovers = m.Earlier }) // retried on the next call
 		}
+		a.recordReturns(m.Returned...)
 		reply.Granted = !id.Promise.Halted
 		reply.Recorded = reply.Granted && a.recordElectorates(m.Electorates)
 		if until := a.host.Now().Add(m.Lease + m.Lease/clockDrift); reply.Granted && until.After(a.granted) {

@@ -247,7 +247,8 @@ func (a *Agent) amendIdentity(edit func(*identity.Record)) error {
 	err := a.host.Amend(func(id *identity.Record) {
 		id.Format = max(id.Format, identity.FormatOf(identity.LevelRegions))
 		edit(id)
-		if id.Electorates != nil || slices.ContainsFunc(knownFailovers(id), func(f *identity.Failover) bool { return f.Instances != nil }) {
+		if id.Electorates != nil || id.Returned != nil ||
+			slices.ContainsFunc(knownFailovers(id), func(f *identity.Failover) bool { return f.Instances != nil }) {
 			id.Format = max(id.Format, identity.FormatOf(identity.LevelElectorates))
 		}
 	})

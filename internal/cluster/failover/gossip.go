@@ -85,7 +85,7 @@ func (a *Agent) gossipFailovers(st *raft.Status) {
 				continue
 			}
 			p := paceIf(m.Voter && (st.Role == raft.Leader || st.Leader == 0))
-			if !isBack {
+			if !isBack && !id.HasReturned(f, m.NodeID) {
 				p = pace{min(p.unaware, absentPause), absentPause}
 			}
 			a.announceFailover(m.Member, f, p)
@@ -103,6 +103,7 @@ func (a *Agent) gossipFailovers(st *raft.Status) {
 			}
 		}
 	}
+	a.confirmReturns(st)
 	a.pollMembers(st)
 }
 
@@ -143,7 +144,7 @@ func (a *Agent) announceFailover(to identity.Member, f *identity.Failover, p pac
 	}
 	news := message{Step: stepNews, Failover: f}
 	if id := a.id.Load(); f == id.Failover && a.members.has(to.NodeID) && !a.Passive() {
-		news.Earlier = id.EarlierFailovers
+		news.Earlier, news.Returned = id.EarlierFailovers, id.Returned
 	}
 	a.queueCall(to, news, func(reply *message) {
 		if reply == nil {

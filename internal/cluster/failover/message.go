@@ -29,6 +29,8 @@ type message struct {
 	Failover *identity.Failover `json:"failover,omitempty"`
 	// Earlier holds the failovers before Failover, for a member that joined after them.
 	Earlier []*identity.Failover `json:"earlier_failovers,omitempty"`
+	// Returned accompanies Earlier.
+	Returned []identity.Return `json:"returned,omitempty"`
 
 	// Set in calls.
 	Step     step               `json:"step,omitempty"`
@@ -94,7 +96,7 @@ func parseMessage(b []byte) (*message, error) {
 		return f == nil || len(f.Members)+len(f.Lost) > raft.MaxMembers || len(f.Instances) > raft.MaxMembers
 	}
 	if m.Lease < 0 || m.Lease > MaxLease || !m.Decision.WellFormed() || m.Step == stepLead && m.Decision == nil ||
-		m.Failover != nil && isMalformed(m.Failover) || !m.Electorates.WellFormed() ||
+		m.Failover != nil && isMalformed(m.Failover) || !m.Electorates.WellFormed() || len(m.Returned) > identity.MaxReturns ||
 		len(m.Earlier) > identity.MaxEarlierFailovers || slices.ContainsFunc(m.Earlier, isMalformed) ||
 		r != nil && (len(r.Members) > raft.MaxMembers || !r.Promise.Decision.WellFormed() || !r.Electorates.WellFormed()) {
 		return nil, errMessage

@@ -125,6 +125,19 @@ func TestAwaitedMembers(t *testing.T) {
 	}
 }
 
+func TestReturnedMemberIsAwaitedOnlyIfLostAgain(t *testing.T) {
+	all, then := surveyOf("EEu", nil).members, time.Unix(1, 0)
+	first := &identity.Failover{Cluster: "b", Time: then, Lost: all[:2]}
+	id := &identity.Record{Failover: first, Returned: []identity.Return{{Cluster: "b", NodeID: 1}}}
+	if got := awaitedMembers(id, all[2:], then); !slices.Equal(got, []uint64{2}) {
+		t.Errorf("node 1 returned and was removed: %v are awaited", got)
+	}
+	id.Failover, id.EarlierFailovers = &identity.Failover{Cluster: "c", Time: then, Lost: all[:1]}, []*identity.Failover{first}
+	if got := awaitedMembers(id, all[2:], then); !slices.Equal(got, []uint64{1, 2}) {
+		t.Errorf("node 1 was lost again: %v are awaited", got)
+	}
+}
+
 func TestNoDecisionWithoutASurvivorOfThePlan(t *testing.T) {
 	s := surveyOf("Euuu", map[uint64]*report{2: {}, 3: {}})
 	if _, _, err := s.makeDecision(Request{Region: "u", Survivors: []uint64{2, 3}}); err != nil {

@@ -54,6 +54,8 @@ type Record struct {
 	// EarlierFailovers are the most recent failovers before Failover, newest first. Their lost
 	// members may still return.
 	EarlierFailovers []*Failover `json:"earlier_failovers,omitempty"`
+	// Returned lists the lost members of those failovers that have returned, from LevelElectorates.
+	Returned []Return `json:"returned,omitempty"`
 	// Promise is this member's acceptor state for a failover from its current cluster.
 	Promise Promise `json:"promise,omitzero"`
 	// Electorates is the newest declaration by a leader of this cluster, or nil.

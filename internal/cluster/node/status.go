@@ -69,7 +69,7 @@ func (r *statusReporter) nodeStatus() nodeapi.Status {
 		Regions:      r.regionView(),
 	}
 	out.Failover, out.Fenced = r.failover.Failover(), r.fencingFailover(st)
-	out.EarlierFailovers, out.Moved = r.failover.EarlierFailovers(), r.failover.Moved()
+	out.EarlierFailovers, out.Moved, out.Returned = r.failover.EarlierFailovers(), r.failover.Moved(), r.failover.Returned()
 	fault, writesFault, warning := r.health.fault(), r.admission.writesFault(), r.admission.warning()
 	out.FaultCode, out.Fault = fault.Code, fault.Message
 	out.WritesFaultCode, out.WritesFault = writesFault.Code, writesFault.Message

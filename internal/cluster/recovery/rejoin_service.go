@@ -32,6 +32,8 @@ type RejoinState struct {
 	Earlier []*identity.Failover `json:"earlier_failovers,omitempty"`
 	// the new HTTP addresses that fenced members have announced to this one, by node ID
 	Moved map[uint64]string `json:"moved,omitempty"`
+	// the members that have returned from every failover that lost them, even if removed since
+	Returned []uint64 `json:"returned,omitempty"`
 	// The member's present addresses and region, which may differ from the recorded ones.
 	RaftAddr string `json:"raft_addr,omitempty"`
 	HTTPAddr string `json:"http_addr,omitempty"`
@@ -111,7 +113,7 @@ func conflictError(format string, args ...any) error {
 func (s *RejoinService) State() ([]byte, error) {
 	st := s.opts.Status()
 	out := RejoinState{NodeID: st.NodeID, ClusterID: st.ClusterID, LedgerID: st.LedgerID, Reserved: s.opts.Ledger.Access().Prefix(),
-		Failover: st.Failover, Fenced: st.Fenced, Earlier: st.EarlierFailovers, Moved: st.Moved,
+		Failover: st.Failover, Fenced: st.Fenced, Earlier: st.EarlierFailovers, Moved: st.Moved, Returned: st.Returned,
 		RaftAddr: s.opts.RaftAddr, HTTPAddr: s.opts.HTTPAddr, Region: s.opts.Region}
 	if st.Fenced != nil {
 		out.Instance = s.instance

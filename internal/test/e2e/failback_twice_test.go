@@ -78,3 +78,37 @@ func (p *peer) awaitVoters(want map[uint64]bool) {
 		return ""
 	})
 }
+
+// TestRemovalAfterAFailback removes a member that has returned. It must not count as absent again.
+func TestRemovalAfterAFailback(t *testing.T) {
+	t.Parallel()
+	w := formMultiRegion(t, nil, site{"eu", 2}, site{"us", 1})
+	eu, us := w.regions["eu"], w.regions["us"][0]
+	env := []string{"SCRIBE_ENDPOINT=" + us.url("")}
+	for _, p := range eu {
+		p.kill()
+	}
+	untilOK(t, env, "region", "failover", "--yes")
+	startEach(eu...)
+	untilOK(t, env, "region", "failback", "--yes", "--timeout", "1m")
+	for _, p := range w.nodes {
+		eventually(t, func() string {
+			if _, body, err := quickRequest(p, "GET", "/v1/admin/failback"); !strings.Contains(body, `"returned":[1,2]`) {
+				return fmt.Sprintf("node %d has not recorded the returns: %s, %v", p.id, body, err)
+			}
+			return ""
+		})
+	}
+	untilOK(t, env, "leave", "2")
+	eu[1].kill()
+	eu[0].stop()
+	eu[0].start()
+	w.awaitReady(eu[0], us)
+	for _, p := range []*peer{eu[0], us} {
+		p.awaitVoters(map[uint64]bool{eu[0].id: true, us.id: false})
+		if body := string(p.get("/cluster/status").body); strings.Contains(body, `"absent"`) {
+			t.Errorf("node %d awaits the removed member: %s", p.id, body)
+		}
+	}
+	wantOutput(t, env, 0, "region failback", "nothing to do")
+}
