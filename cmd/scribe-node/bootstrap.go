@@ -133,6 +133,9 @@ func (p *process) runBootstrapper(opts *node.Options, restored bool) error {
 			return explainOpenError(p.config, err)
 		}
 		instance = f.directory.State().Instance
+		if f.directory.State().Agreed == nil { // discovery has already agreed, and chosen its eager member
+			opts.Eager = plan.Members[0].NodeID == opts.NodeID // skips an election timeout, to offset contactWait
+		}
 		f.others = slices.DeleteFunc(slices.Clone(plan.Members), func(o bootstrap.InitialMember) bool { return o.NodeID == opts.NodeID })
 	}
 	f.lobby = p.openLobby(transport.LobbyOptions{ID: opts.NodeID, Instance: instance, Cluster: plan.ID(), OnContact: f.noteCaller})
