@@ -12,7 +12,7 @@ import (
 
 // A watcher follows the ledger through a load balancer, which sends each request to a random
 // machine. Until it gets an error, the entries that it has received must be a prefix of the history
-// that it is reading. After an error that says that the history has changed, it starts over.
+// that it is reading. After a history_changed error, it starts over.
 type watcher struct {
 	*caller
 	seen     tlog.Frontier
