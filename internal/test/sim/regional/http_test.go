@@ -79,7 +79,9 @@ func (c *caller) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.URL.Path == "/v1/watch" {
 		out.disconnect = cancel
 	}
-	if api.ServeHTTP(out, in); p.Node != running {
+	api.ServeHTTP(out, in)
+	c.w.supervisor.handover.Add(1) // the world may have taken steps meanwhile
+	if p.Node != running {
 		return nil, syscall.ECONNRESET
 	}
 	if out.disconnect != nil && c.served != nil {

@@ -164,7 +164,9 @@ func newOperator(t *testing.T, seed int) *operator {
 	o := &operator{world: w, shell: newCaller(w, 0), bucket: newBucket(w), home: "eu", ctx: t.Context(),
 		size: map[string]int{"eu": pick(w.rand, []int{1, 3}), "us": pick(w.rand, []int{1, 1, 2}), "ap": pick(w.rand, []int{0, 1, 1})}}
 	t.Cleanup(func() {
+		synctest.Wait() // for the requests that the end of the test has canceled
 		crash(o.all...) // releases the requests that wait for a node
+		w.supervisor.handover.Add(1)
 		o.clients.Wait()
 	})
 	o.logf("members %v, fence_after %v", o.size, o.lease)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -28,11 +29,12 @@ const (
 
 // world is a set of machines, their network and a clock.
 type world struct {
-	t      *testing.T
-	rand   *rand.Rand
-	now    time.Duration
-	events map[time.Duration][]func()
-	lease  time.Duration
+	t         *testing.T
+	rand      *rand.Rand
+	now       time.Duration
+	published atomic.Int64 // now, for the goroutines that an API starts itself
+	events    map[time.Duration][]func()
+	lease     time.Duration
 
 	step, heartbeat time.Duration
 	// supervisor, if set, does for each node what scribe-node does. Otherwise nodes have no store
@@ -131,7 +133,9 @@ func (w *world) upTo(d time.Duration) time.Duration {
 	return time.Duration(w.rand.Int64N(int64(d))).Truncate(w.step)
 }
 
-func (w *world) clock() time.Time { return time.Unix(1_800_000_000, 0).Add(w.now) }
+func (w *world) clock() time.Time {
+	return time.Unix(1_800_000_000, 0).Add(time.Duration(w.published.Load()))
+}
 
 func (w *world) runAfter(d time.Duration, do func()) {
 	at := w.now + max(d.Round(w.step), w.step)
@@ -144,6 +148,7 @@ func (w *world) runFor(d time.Duration) {
 			w.supervisor.runClients()
 		}
 		w.now += w.step
+		w.published.Store(int64(w.now))
 		for _, do := range w.events[w.now] {
 			do()
 		}
