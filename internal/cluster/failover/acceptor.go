@@ -104,11 +104,11 @@ func (a *Agent) buildReport() *report {
 	r, signing := a.own, a.host.Signing()
 	r.Promise, r.Lease = a.id.Load().Promise, max(0, a.granted.Sub(a.host.Now()))
 	r.Final, r.Instance = r.Final && r.Lease == 0, uint64(a.host.Identity.Instance)
-	// Once an entry of a later term is applied, the log has every change that the declaration led to.
-	if e := a.id.Load().Electorates; e != nil && e.Term >= a.host.AppliedTerm() {
+	st := a.host.Status()
+	if e := a.id.Load().Electorates; e != nil && !isObsolete(e, st, a.host.AppliedTerm()) {
 		r.Electorates = e
 	}
-	for _, m := range a.host.Status().Members.Removed {
+	for _, m := range st.Members.Removed {
 		r.Removed = append(r.Removed, identity.Elector{NodeID: m.ID, Instance: m.Instance})
 	}
 	if r.Size, r.Signed = a.host.Ledger.NextSeq(), signing.Signed; r.Size > 0 {

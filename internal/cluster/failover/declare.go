@@ -43,7 +43,7 @@ func (d *declaration) update(st *raft.Status, isSettled bool, wanted []electorSe
 	if !isSettled {
 		return
 	}
-	next := &identity.Electorates{Term: st.Term, Number: 1}
+	next := &identity.Electorates{Term: st.Term, Number: 1, Index: st.MembersIndex}
 	if d.latest != nil {
 		next.Number += d.latest.Number
 	}

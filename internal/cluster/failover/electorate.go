@@ -94,6 +94,14 @@ func AddressesFirst(current, target raft.Membership) raft.Membership {
 	return moved
 }
 
+// isObsolete reports whether a member's log has every change that a declaration led to. That is so
+// once it has applied an entry of a later term, or knows that a later electorate is committed,
+// because any further change needs a new declaration.
+func isObsolete(e *identity.Electorates, st *raft.Status, appliedTerm uint64) bool {
+	return e.Term < appliedTerm ||
+		!st.MembersPending && st.MembersIndex > e.Index && len(e.Sets) > 0 && !isSameSet(electorsOf(st.Members), e.Sets[0])
+}
+
 // declaredShortfall explains why the responding members are not a majority of each electorate that
 // the leader last declared, or returns "".
 func (s *survey) declaredShortfall() string {

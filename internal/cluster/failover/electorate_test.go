@@ -162,3 +162,25 @@ func TestFencedNodeDoesNotJudgeLaterFailover(t *testing.T) {
 		t.Errorf("the continuing cluster is fenced by %+v", reversal)
 	}
 }
+
+// TestCommittedChangeEndsItsDeclaration covers a link that fails before the leader has withdrawn the
+// declaration of a change that the member knows to be committed.
+func TestCommittedChangeEndsItsDeclaration(t *testing.T) {
+	voter := raft.Member{ID: 1, Role: raft.Voter, Region: "eu"}
+	before := raft.Membership{Members: []raft.Member{voter}}
+	after := raft.Membership{Members: []raft.Member{voter, {ID: 2, Role: raft.Learner, Region: "us"}}}
+	e := &identity.Electorates{Term: 1, Index: 5, Sets: []electorSet{electorsOf(before), electorsOf(after)}}
+	for name, c := range map[string]struct {
+		st   raft.Status
+		want bool
+	}{
+		"committed":                 {raft.Status{Members: after, MembersIndex: 6}, true},
+		"not committed":             {raft.Status{Members: after, MembersIndex: 6, MembersPending: true}, false},
+		"another change":            {raft.Status{Members: before, MembersIndex: 6}, false},
+		"an earlier, equal version": {raft.Status{Members: after, MembersIndex: 4}, false},
+	} {
+		if isObsolete(e, &c.st, 1) != c.want {
+			t.Errorf("%s: got %v", name, !c.want)
+		}
+	}
+}
