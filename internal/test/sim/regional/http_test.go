@@ -79,15 +79,28 @@ func (c *caller) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.URL.Path == "/v1/watch" {
 		out.disconnect = cancel
 	}
-	api.ServeHTTP(out, in)
+	isAborted := serveAborting(api, out, in)
 	c.w.supervisor.handover.Add(1) // the world may have taken steps meanwhile
-	if p.Node != running {
+	if isAborted || p.Node != running {
 		return nil, syscall.ECONNRESET
 	}
 	if out.disconnect != nil && c.served != nil {
 		c.served(p)
 	}
 	return out.Result(), nil
+}
+
+// serveAborting serves a request, and reports whether the handler aborted the connection.
+func serveAborting(h http.Handler, w http.ResponseWriter, r *http.Request) (isAborted bool) {
+	defer func() {
+		if fault := recover(); fault != nil {
+			if isAborted = fault == http.ErrAbortHandler; !isAborted {
+				panic(fault)
+			}
+		}
+	}()
+	h.ServeHTTP(w, r)
+	return false
 }
 
 // A response ends a watch once it has sent the existing entries, as a proxy with a short timeout
