@@ -84,8 +84,9 @@ type introducer struct {
 	fail     func(error)
 
 	// The remaining fields are owned by the raft loop, and are reset on each role change.
-	nextAt          uint64 // the earliest tick for this node's next introduction
-	rolledBackUntil uint64 // the tick until which the leader's last rollback notice is in effect
+	nextAt          uint64       // the earliest tick for this node's next introduction
+	lastSent        introduction // a different one, such as after the level has risen, is sent immediately
+	rolledBackUntil uint64       // the tick until which the leader's last rollback notice is in effect
 
 	// Used on the leader only.
 	received  []memberIntroduction // not recorded yet; sorted by ID, at most one per member
@@ -110,10 +111,10 @@ func (in *introducer) introduce() {
 	if ok && leader != 0 && self.matches(m) && in.raft.ticks >= in.rolledBackUntil {
 		in.health.rejection.Store(nil)
 	}
-	if leader == 0 || !ok || self.matches(m) || in.raft.ticks < in.nextAt {
+	if leader == 0 || !ok || self.matches(m) || in.raft.ticks < in.nextAt && self == in.lastSent {
 		return
 	}
-	in.nextAt = in.raft.ticks + uint64(in.opts.ElectionTicks)
+	in.nextAt, in.lastSent = in.raft.ticks+uint64(in.opts.ElectionTicks), self
 	if leader != in.opts.NodeID && m.Role == raft.Joining && m.Instance != 0 && m.Instance != self.instance {
 		in.reclaimID(leader, m)
 		return
