@@ -32,8 +32,12 @@ func isSameSet(a, b electorSet) bool { return slices.EqualFunc(a, b, identity.El
 
 // newElectorates returns the electorates that must be declared before the membership changes from
 // current to target, including that of the joint configuration in between. Nothing is needed if the
-// current electorate is empty, because an empty electorate cannot fail over.
+// current electorate is empty, because an empty electorate cannot fail over. Nor is anything needed
+// while the members of a single region are recording its name.
 func newElectorates(current, target raft.Membership) (sets []electorSet) {
+	if namesOneRegion(slices.Concat(current.Members, target.Members)) {
+		return nil
+	}
 	joint := raft.Membership{Members: slices.Clone(target.Members)}
 	for _, m := range current.Members {
 		at, stays := slices.BinarySearchFunc(joint.Members, m, compareIDs)
@@ -52,6 +56,14 @@ func newElectorates(current, target raft.Membership) (sets []electorSet) {
 		}
 	}
 	return sets
+}
+
+func namesOneRegion(members []raft.Member) bool {
+	names := map[string]bool{"": true}
+	for _, m := range members {
+		names[m.Region] = true
+	}
+	return len(names) <= 2
 }
 
 func compareIDs(a, b raft.Member) int { return cmp.Compare(a.ID, b.ID) }

@@ -184,3 +184,11 @@ func TestCommittedChangeEndsItsDeclaration(t *testing.T) {
 		}
 	}
 }
+
+func TestRecordingOneRegionNeedsNoApproval(t *testing.T) {
+	current, target := membershipOf("EEE"), membershipOf("EEE")
+	current.Members[2].Region = ""
+	if sets := newElectorates(current, target); sets != nil {
+		t.Errorf("got %v", sets)
+	}
+}

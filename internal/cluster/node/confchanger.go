@@ -344,6 +344,10 @@ func (cc *confChanger) advanceMembership(c *confChange, st *raft.Status) (finish
 	case target.Equal(st.Members):
 		return true, nil
 	case c.Op == membership.Join:
+		// A new cluster first records its voters' regions, which decide who may fail over.
+		if cc.opts.Region != "" && cc.raft.ticks-c.queuedAt < uint64(cc.opts.ElectionTicks) && hasVoterWithoutRegion(st.Members) {
+			return false, nil
+		}
 		waited := time.Duration(cc.raft.ticks-c.queuedAt) * cc.opts.Heartbeat
 		if wait, rejection := cc.joinGuard.check(c.Change, st, target, cc.peers.detector, waited); wait || rejection != nil {
 			return rejection != nil, rejection

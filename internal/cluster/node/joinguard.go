@@ -1,6 +1,7 @@
 package node
 
 import (
+	"slices"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
@@ -21,6 +22,10 @@ type joinGuard struct {
 type rejectedJoin struct {
 	member uint64 // the instance of the running member
 	addr   string // the raft address of the rejected node
+}
+
+func hasVoterWithoutRegion(members raft.Membership) bool {
+	return slices.ContainsFunc(members.Members, func(m raft.Member) bool { return m.Role == raft.Voter && m.Region == "" })
 }
 
 // check decides on a join that has waited for the given time and would result in target.
