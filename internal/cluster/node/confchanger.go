@@ -345,7 +345,7 @@ func (cc *confChanger) advanceMembership(c *confChange, st *raft.Status) (finish
 		return true, nil
 	case c.Op == membership.Join:
 		// A new cluster first records its voters' regions, which decide who may fail over.
-		if cc.opts.Region != "" && cc.raft.ticks-c.queuedAt < uint64(cc.opts.ElectionTicks) && hasVoterWithoutRegion(st.Members) {
+		if cc.opts.Region != "" && cc.raft.ticks-c.queuedAt < uint64(3*cc.opts.ElectionTicks) && hasVoterWithoutRegion(st.Members) {
 			return false, nil
 		}
 		waited := time.Duration(cc.raft.ticks-c.queuedAt) * cc.opts.Heartbeat
