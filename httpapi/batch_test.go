@@ -134,7 +134,7 @@ func TestBatchJSONIsStrict(t *testing.T) {
 	if len(r.model.log) != 0 {
 		t.Errorf("%d entries", len(r.model.log))
 	}
-	r.postBatch(` {"ops" : [ { "op" : "put" , "key":"a","value":"b","value_b64":null,"if_match":null } ] } `).wantStatus(t, 201)
+	r.postBatch(` {"ops" : [ { "op" : "put" , "key":"a","value":"b","value_b64":null,"content_type":null } ] } `).wantStatus(t, 201)
 }
 
 func TestBatchHeaders(t *testing.T) {

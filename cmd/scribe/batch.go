@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -39,8 +40,9 @@ func newBatchCommand(run *runner, env *environment, out *printer, exit *exitPoli
 either all of them or none. The operations are JSON objects, given one after
 another, in an array, or as {"ops":[…]}. Error messages number them from 0.
 
-Fields: op (put or delete), key or key_b64, value or value_b64, content_type,
-if_match (a seq), if_none_match ("*").
+Fields: op (put or delete), key or key_b64, value, value_b64 or json (any JSON
+value, stored byte for byte), content_type, if_match (a seq), if_none_match
+("*"). A condition that is null is an error.
 
 ` + provenWriteHelp,
 		Example: `  echo '{"op":"put","key":"a","value":"1"} {"op":"put","key":"b","value":"2"}' | scribe batch
@@ -134,16 +136,29 @@ func parseBatch(text string) (ops []client.BatchOp, err error) {
 	return ops, nil
 }
 
+// nullable is a JSON field that distinguishes null from absence.
+type nullable[T any] struct {
+	present bool
+	value   *T // nil if the field is null or absent
+}
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (n *nullable[T]) UnmarshalJSON(data []byte) error {
+	n.present = true
+	return json.Unmarshal(data, &n.value)
+}
+
 func nextBatchOp(d *json.Decoder) (op client.BatchOp, err error) {
 	var w struct {
-		Op          client.Op `json:"op"`
-		Key         string    `json:"key"`
-		KeyB64      []byte    `json:"key_b64"`
-		Value       *string   `json:"value"`
-		ValueB64    []byte    `json:"value_b64"`
-		ContentType string    `json:"content_type"`
-		IfMatch     *uint64   `json:"if_match"`
-		IfNoneMatch string    `json:"if_none_match"`
+		Op          client.Op        `json:"op"`
+		Key         string           `json:"key"`
+		KeyB64      []byte           `json:"key_b64"`
+		Value       *string          `json:"value"`
+		ValueB64    []byte           `json:"value_b64"`
+		ContentType string           `json:"content_type"`
+		JSON        json.RawMessage  `json:"json"`
+		IfMatch     nullable[uint64] `json:"if_match"`
+		IfNoneMatch nullable[string] `json:"if_none_match"`
 	}
 	var mistyped *json.UnmarshalTypeError
 	switch err := d.Decode(&w); {
@@ -155,20 +170,25 @@ func nextBatchOp(d *json.Decoder) (op client.BatchOp, err error) {
 		return op, errors.New(`op must be "put" or "delete"`)
 	case (w.Key == "") == (w.KeyB64 == nil):
 		return op, errors.New("exactly one of key and key_b64 is required")
-	case w.Op == client.OpPut && (w.Value == nil) == (w.ValueB64 == nil):
-		return op, errors.New("a put requires exactly one of value and value_b64")
-	case w.Op == client.OpDelete && (w.Value != nil || w.ValueB64 != nil):
+	case w.JSON != nil && (w.Value != nil || w.ValueB64 != nil),
+		w.JSON == nil && w.Op == client.OpPut && (w.Value == nil) == (w.ValueB64 == nil):
+		return op, errors.New("a put requires exactly one of value, value_b64 and json")
+	case w.Op == client.OpDelete && (w.Value != nil || w.ValueB64 != nil || w.JSON != nil):
 		return op, errors.New("a delete must not have a value")
-	case w.IfNoneMatch != "" && (w.IfNoneMatch != "*" || w.IfMatch != nil):
+	case (w.IfMatch.present || w.IfNoneMatch.present) && w.IfMatch.value == nil && w.IfNoneMatch.value == nil:
+		return op, errors.New(`a condition is null; omit it to write unconditionally, or use "if_none_match":"*" if the key must not exist`)
+	case w.IfNoneMatch.value != nil && (*w.IfNoneMatch.value != "*" || w.IfMatch.value != nil):
 		return op, errors.New(`if_none_match must be "*" and cannot be combined with if_match`)
 	}
 	op = client.BatchOp{Op: w.Op, Key: w.Key + string(w.KeyB64), Value: w.ValueB64, ContentType: w.ContentType}
 	if w.Value != nil {
 		op.Value = []byte(*w.Value)
+	} else if w.JSON != nil {
+		op.Value, op.ContentType = w.JSON, cmp.Or(w.ContentType, "application/json")
 	}
-	if w.IfMatch != nil {
-		op.If = client.IfSeq(*w.IfMatch)
-	} else if w.IfNoneMatch != "" {
+	if w.IfMatch.value != nil {
+		op.If = client.IfSeq(*w.IfMatch.value)
+	} else if w.IfNoneMatch.value != nil {
 		op.If = client.IfAbsent()
 	}
 	return op, nil

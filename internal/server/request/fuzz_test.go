@@ -66,15 +66,17 @@ func FuzzDecodeBatchJSON(f *testing.F) {
 	f.Add([]byte(`{"ops":[{"op":"put","key_b64":"/w==","value_b64":"","content_type":"t","if_none_match":"*"}]}`))
 	f.Add([]byte(`{"ops":[{"op":"put","key":"\ud83d\ude00\u0000","value":"\"\\\/\b\f\n\r\t"}]}`))
 	f.Add([]byte(`{"ops":[{"op":"put","key":"\ud83d","value":null}]} `))
+	f.Add([]byte(`{"ops":[{"op":"put","json": {"a":["}\"",1.50]} ,"key":"\u0061"},{"op":"put","key":"b","json":null}]}`))
 	type wireOp struct {
-		Op          string  `json:"op"`
-		Key         *string `json:"key"`
-		KeyB64      []byte  `json:"key_b64"`
-		Value       *string `json:"value"`
-		ValueB64    []byte  `json:"value_b64"`
-		ContentType string  `json:"content_type"`
-		IfMatch     *uint64 `json:"if_match"`
-		IfNoneMatch *string `json:"if_none_match"`
+		Op          string          `json:"op"`
+		Key         *string         `json:"key"`
+		KeyB64      []byte          `json:"key_b64"`
+		Value       *string         `json:"value"`
+		ValueB64    []byte          `json:"value_b64"`
+		ContentType string          `json:"content_type"`
+		JSON        json.RawMessage `json:"json"`
+		IfMatch     *uint64         `json:"if_match"`
+		IfNoneMatch *string         `json:"if_none_match"`
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
 		var ops []command.Op
@@ -101,6 +103,9 @@ func FuzzDecodeBatchJSON(f *testing.F) {
 			}
 			if w.Value != nil {
 				value = []byte(*w.Value)
+			}
+			if w.JSON != nil {
+				value, w.ContentType = w.JSON, op.ContentType
 			}
 			conditions := 0
 			if w.IfMatch != nil {

@@ -3,6 +3,7 @@ package request
 import (
 	"bytes"
 	"encoding/base64"
+	"math/bits"
 	"strings"
 
 	"github.com/scribe-ledger/scribe/ledger/command"
@@ -64,6 +65,7 @@ const (
 	fieldIfNoneMatch
 	fieldIdempotency
 	fieldIfUnchanged
+	fieldJSON
 )
 
 func opField(name []byte) int {
@@ -78,6 +80,8 @@ func opField(name []byte) int {
 		return fieldValue
 	case "value_b64":
 		return fieldValueB64
+	case "json":
+		return fieldJSON
 	case "content_type":
 		return fieldContentType
 	case "if_match":
@@ -92,8 +96,8 @@ func opField(name []byte) int {
 	return 0
 }
 
-// decodeOp decodes one operation, treating null fields as absent. It stores the idempotency key in
-// idem; if idem is nil, that field is not allowed.
+// decodeOp decodes one operation, treating null fields other than "json" as absent. It stores the
+// idempotency key in idem; if idem is nil, that field is not allowed.
 func decodeOp(s *Scanner, idem *string) (command.Op, error) {
 	var op command.Op
 	var seq uint64
@@ -107,7 +111,7 @@ func decodeOp(s *Scanner, idem *string) (command.Op, error) {
 			return s.Errorf("duplicate field %q", name)
 		}
 		seen |= field
-		if s.Null() {
+		if field != fieldJSON && s.Null() {
 			return nil
 		}
 		set |= field
@@ -115,6 +119,8 @@ func decodeOp(s *Scanner, idem *string) (command.Op, error) {
 		switch field {
 		case fieldIfMatch, fieldIfUnchanged:
 			seq, err = s.Number("a seq")
+		case fieldJSON:
+			op.Value, err = s.scanRawValue()
 		case fieldIdempotency:
 			if *idem, err = s.Text(); err == nil && (*idem == "" || len(*idem) > command.MaxIdempotencyBytes || strings.ContainsRune(*idem, 0)) {
 				err = s.Errorf("an idempotency key must have 1 to %d bytes and no zero byte", command.MaxIdempotencyBytes)
@@ -127,14 +133,20 @@ func decodeOp(s *Scanner, idem *string) (command.Op, error) {
 	if err != nil {
 		return op, err
 	}
-	const values = fieldValue | fieldValueB64
+	if set&(fieldJSON|fieldContentType) == fieldJSON {
+		op.ContentType = "application/json"
+	}
+	const values = fieldValue | fieldValueB64 | fieldJSON
+	const conditions = fieldIfMatch | fieldIfNoneMatch | fieldIfUnchanged
 	switch {
 	case op.Op == 0:
 		err = s.Errorf(`an operation must have an "op"`)
 	case set&(fieldKey|fieldKeyB64) == 0 || set&(fieldKey|fieldKeyB64) == fieldKey|fieldKeyB64:
 		err = s.Errorf(`an operation must have either "key" or "key_b64"`)
-	case op.Op == tlog.OpPut && (set&values == 0 || set&values == values):
-		err = s.Errorf(`a put must have either "value" or "value_b64"`)
+	case op.Op == tlog.OpPut && bits.OnesCount(uint(set&values)) != 1:
+		err = s.Errorf(`a put must have exactly one of "value", "value_b64" and "json"`)
+	case seen&conditions != 0 && set&conditions == 0:
+		err = s.Errorf(`a condition is null; omit it to write unconditionally, or use "if_none_match":"*" if the key must not exist`)
 	case set&fieldIfUnchanged != 0 && set&(fieldIfMatch|fieldIfNoneMatch) != 0:
 		err = s.Errorf(`"if_unchanged_since" cannot be combined with another condition`)
 	case op.Op == tlog.OpDelete && set&(values|fieldContentType) != 0:
