@@ -14,8 +14,8 @@ import (
 // A Result is the outcome of an applied command: a receipt, or the reason it appended nothing.
 type Result struct {
 	Receipt Receipt
-	// Err is a *NotFoundError, a *PreconditionError or ErrIdempotencyMismatch. It is deterministic
-	// and the same on every replica.
+	// Err is a *NotFoundError, a *PreconditionError, ErrIdempotencyMismatch or ErrStaleLookups. It
+	// is deterministic and the same on every replica.
 	Err error
 }
 

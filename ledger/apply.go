@@ -17,7 +17,7 @@ func (a *applier) applyCommand(committed *Committed, res *Result) error {
 	}
 	now := max(c.Time, a.lastTime)
 	switch c.Kind {
-	case command.KindWrite, command.KindReconciled:
+	case command.KindWrite, command.KindReconciled, command.KindExtended:
 		return a.applyWrite(&c.Write, c.Lookups, now, len(committed.Data), res)
 	case command.KindReserved:
 		a.applyReserved(c, now, len(committed.Data), res)

@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"context"
+	"iter"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
@@ -19,10 +20,16 @@ const maxColdLookups = 16
 // predict the outcome, because other commands may be applied first.
 //
 // It returns a *vfs.CorruptError, a *ColdError if the object store cannot be read, the context's
-// error, ErrClosed, ErrRebuilding or an I/O error.
+// error, ErrCheckBeyondEnd, ErrClosed, ErrRebuilding or an I/O error.
 func (l *Ledger) Check(ctx context.Context, w *Command) (Lookups, error) {
-	n := command.Dependent(w.Ops)
+	n := command.Dependent(w.Ops) + len(w.Checks)
 	size := l.published.Load() // load the size before the view; see findVersion
+	if err := w.ValidateChecks(); err != nil {
+		return Lookups{}, err
+	}
+	if FindCheckBeyond(w.Checks, size) >= 0 {
+		return Lookups{}, ErrCheckBeyondEnd
+	}
 	if n == 0 || size == 0 {
 		return Lookups{}, nil
 	}
@@ -33,9 +40,9 @@ func (l *Ledger) Check(ctx context.Context, w *Command) (Lookups, error) {
 	defer v.release()
 	found := Lookups{Size: size, Newest: make([]Lookup, n)}
 	if !l.opts.Manual && n > 1 && slices.ContainsFunc(v.tables, (*table).isCold) {
-		err = v.findConcurrently(ctx, w.Ops, found)
+		err = v.findConcurrently(ctx, w, found)
 	} else {
-		err = v.findEach(ctx, w.Ops, found)
+		err = v.findEach(ctx, w, found)
 	}
 	if err != nil {
 		l.corruption.report(err)
@@ -44,44 +51,65 @@ func (l *Ledger) Check(ctx context.Context, w *Command) (Lookups, error) {
 	return found, nil
 }
 
-// findEach looks up the newest version of each op's key sequentially.
-func (v *view) findEach(ctx context.Context, ops []WriteOp, found Lookups) (err error) {
-	n := 0
-	for i := range ops {
-		if !ops[i].DependsOnKey() {
-			continue
+// FindCheckBeyond returns the index of the first check that requires a key or range to be unchanged
+// since a point beyond the first size entries, or -1. Such a check would ignore changes.
+func FindCheckBeyond(checks []Check, size uint64) int {
+	return slices.IndexFunc(checks, func(c Check) bool {
+		return c.Condition.Kind == IfUnchanged && c.Condition.Seqs[0] > size
+	})
+}
+
+// subjectsOf yields the key or range of each lookup that w needs, with the lookup's index.
+func subjectsOf(w *Command) iter.Seq2[int, Check] {
+	return func(yield func(int, Check) bool) {
+		n := 0
+		for i := range w.Ops {
+			if !w.Ops[i].DependsOnKey() {
+				continue
+			}
+			if !yield(n, Check{Key: w.Ops[i].Key}) {
+				return
+			}
+			n++
 		}
-		if found.Newest[n], err = v.findOne(ctx, ops[i].Key, found.Size); err != nil {
+		for i, c := range w.Checks {
+			if !yield(n+i, c) {
+				return
+			}
+		}
+	}
+}
+
+// findEach performs the lookups for w sequentially.
+func (v *view) findEach(ctx context.Context, w *Command, found Lookups) (err error) {
+	for i, subject := range subjectsOf(w) {
+		if found.Newest[i], err = v.findOne(ctx, &subject, found.Size); err != nil {
 			return err
 		}
-		n++
 	}
 	return nil
 }
 
 // findConcurrently is like findEach but runs several lookups concurrently, because each may need an
 // object store request.
-func (v *view) findConcurrently(ctx context.Context, ops []WriteOp, found Lookups) error {
+func (v *view) findConcurrently(ctx context.Context, w *Command, found Lookups) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(maxColdLookups)
-	places := found.Newest
-	for i := range ops {
-		if !ops[i].DependsOnKey() {
-			continue
-		}
-		place := &places[0]
-		places = places[1:]
+	for i, subject := range subjectsOf(w) {
 		group.Go(func() (err error) {
-			*place, err = v.findOne(ctx, ops[i].Key, found.Size)
+			found.Newest[i], err = v.findOne(ctx, &subject, found.Size)
 			return err
 		})
 	}
 	return group.Wait()
 }
 
-func (v *view) findOne(ctx context.Context, key []byte, size uint64) (Lookup, error) {
+func (v *view) findOne(ctx context.Context, subject *Check, size uint64) (Lookup, error) {
 	if err := ctx.Err(); err != nil {
 		return Lookup{}, err
 	}
-	return v.newestVersion(key, 0, size-1)
+	if subject.IsRange {
+		return v.findChange(ctx, subject, size)
+	}
+	return v.newestVersion(subject.Key, 0, size-1)
 }

@@ -37,6 +37,11 @@ var (
 	// ErrKeysChanged means that an access key change was validated against an older revision of the
 	// key table and must be validated again.
 	ErrKeysChanged = errors.New("ledger: the access keys changed after this change was validated")
+	// ErrStaleLookups means that a command appended nothing because the lookups for its checks
+	// were too old. It must be proposed again with new lookups.
+	ErrStaleLookups = errors.New("ledger: the lookups for the command's checks are too old")
+	// ErrCheckBeyondEnd means that a check refers to entries that the ledger does not have.
+	ErrCheckBeyondEnd = errors.New("ledger: the seq of a check is beyond the end of the ledger")
 	// ErrClosed means that the ledger has been closed.
 	ErrClosed = errors.New("ledger: closed")
 	// ErrNoSegment means that this replica does not have the requested segment.
@@ -69,12 +74,16 @@ func (e *NotFoundError) Error() string {
 
 // A PreconditionError identifies the failed condition of a command.
 type PreconditionError struct {
-	OpIndex int
+	OpIndex int // index into Command.Ops, or into Command.Checks if IsCheck is set
+	IsCheck bool
 	Exists  bool   // the key has a version, live or tombstone, and Seq is the newest
-	Seq     uint64 // valid when Exists is set
+	Seq     uint64 // valid when Exists is set; for a range check, an entry that changed the range
 }
 
 func (e *PreconditionError) Error() string {
+	if e.IsCheck {
+		return fmt.Sprintf("ledger: check %d failed", e.OpIndex)
+	}
 	if !e.Exists {
 		return fmt.Sprintf("ledger: precondition of op %d failed: the key was never written", e.OpIndex)
 	}

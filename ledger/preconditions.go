@@ -41,8 +41,10 @@ func (a *applier) checkPreconditions(w *Command, found Lookups) (outcome, err er
 	return nil, nil
 }
 
-// checkPreconditionsWithRetry calls checkPreconditions, retrying while the object store is
-// unavailable. The store is needed in only two cases. A segment sealed after the lookups may
+// checkPreconditionsWithRetry evaluates the checks and then calls checkPreconditions, retrying
+// while the object store is unavailable.
+//
+// The store is needed in only two cases. A segment sealed after the lookups may
 // already be evicted, as during log replay or after a snapshot. Or the command may come from a
 // version without lookups. The outcome must not be guessed, so this replica retries indefinitely
 // and falls behind without blocking others. With Options.Manual it returns the error, and the owner
@@ -50,6 +52,10 @@ func (a *applier) checkPreconditions(w *Command, found Lookups) (outcome, err er
 func (a *applier) checkPreconditionsWithRetry(w *Command, found Lookups) (outcome, err error) {
 	if found.Size > a.next {
 		found = Lookups{} // lookups cannot cover entries that were never committed
+	}
+	ofChecks := found.Newest[max(0, len(found.Newest)-len(w.Checks)):]
+	if outcome := a.evaluateChecks(w.Checks, found.Size, ofChecks); outcome != nil {
+		return outcome, nil
 	}
 	defer a.endWait()
 	for pause := retryMin; ; pause = min(2*pause, retryMax) {

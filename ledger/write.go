@@ -14,6 +14,7 @@ type Entry = sstable.Entry
 type (
 	Command       = command.Write
 	WriteOp       = command.Op
+	Check         = command.Check
 	Condition     = command.Condition
 	ConditionKind = command.ConditionKind
 	Lookups       = command.Lookups
@@ -38,6 +39,7 @@ const (
 	IfUnchanged = command.IfUnchanged
 
 	LevelUnchanged = command.LevelUnchanged
+	LevelExtended  = command.LevelExtended
 )
 
 // OwnedKey calls command.OwnedKey.

@@ -6,8 +6,11 @@ import "fmt"
 // whereas internal commands free it or need very little. An access key can therefore be revoked on
 // a full disk.
 func IsWrite(data []byte) bool {
-	return len(data) > 0 && (Kind(data[0]) == KindWrite || Kind(data[0]) == KindReconciled)
+	return len(data) > 0 && Kind(data[0]).IsWrite()
 }
+
+// IsWrite reports whether k is one of the kinds that encode a client write.
+func (k Kind) IsWrite() bool { return k == KindWrite || k == KindReconciled || k == KindExtended }
 
 // IsReserved reports whether an encoded command is a write under the reserved prefix.
 func IsReserved(data []byte) bool { return len(data) > 0 && Kind(data[0]) == KindReserved }
@@ -23,7 +26,7 @@ func NeedsLevel(data []byte) uint16 {
 		return 2
 	case KindSigned, KindSigners:
 		return 3
-	case KindTree, KindReconciled:
+	case KindTree, KindReconciled, KindExtended:
 		return 5
 	}
 	return 0

@@ -29,6 +29,9 @@ const (
 	KindTree Kind = 10
 	// KindReconciled is a write with claims. It requires feature level 5.
 	KindReconciled Kind = 11
+	// KindExtended is a write with checks, a retention or the batch mark, and optionally claims. It
+	// requires feature level 5.
+	KindExtended Kind = 12
 )
 
 // A Command is a decoded command. Kind determines which fields other than Time are set. Slices
@@ -36,8 +39,8 @@ const (
 type Command struct {
 	Kind     Kind
 	Time     int64           // microseconds since the epoch; 0 until the leader stamps it
-	Write    Write           // KindWrite, KindReserved, KindReconciled
-	Lookups  Lookups         // KindWrite, KindReconciled
+	Write    Write           // KindWrite, KindReserved, KindReconciled, KindExtended
+	Lookups  Lookups         // KindWrite, KindReconciled, KindExtended
 	First    uint64          // KindSeal: first seq of the memtable, or SealAny
 	Record   tlog.Descriptor // KindRecord
 	Check    RootCheck       // KindCheck

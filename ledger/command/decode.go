@@ -23,6 +23,7 @@ func Decode(data []byte) (Command, error) {
 // Reset drops the command's references to its encoded data and keeps the ops slice for reuse.
 func (c *Command) Reset() {
 	clear(c.Write.Ops)
+	c.Write.Checks = nil
 	if cap(c.Write.Ops) > maxRetainedOps {
 		c.Write.Ops = nil
 	}
@@ -41,7 +42,10 @@ func (c *Command) Decode(data []byte) error {
 		fallthrough
 	case KindWrite:
 		decodeWrite(&d, &c.Write)
-		c.Lookups = decodeLookups(&d, c.Write.Ops)
+		c.Lookups = decodeLookups(&d, &c.Write)
+	case KindExtended:
+		decodeExtended(&d, &c.Write)
+		c.Lookups = decodeLookups(&d, &c.Write)
 	case KindReserved:
 		c.Reserved = Reserved{Prefix: string(d.Take(uint64(d.BE16()))), Basis: d.BE64()}
 		decodeWrite(&d, &c.Write)
@@ -82,7 +86,10 @@ func (c *Command) Decode(data []byte) error {
 			return fmt.Errorf("%w: %w", ErrMalformed, err)
 		}
 	}
-	if c.Kind == KindReconciled {
+	if err := c.Write.ValidateChecks(); err != nil {
+		return fmt.Errorf("%w: %w", ErrMalformed, err)
+	}
+	if len(c.Write.Claims) > 0 {
 		if err := c.Write.ValidateClaims(); err != nil {
 			return fmt.Errorf("%w: %w", ErrMalformed, err)
 		}

@@ -26,7 +26,7 @@ func Describe(data []byte) (Info, error) {
 	}
 	out := Info{Kind: fmt.Sprintf("kind %d", c.Kind), Time: c.Time}
 	switch c.Kind {
-	case KindWrite, KindReconciled:
+	case KindWrite, KindReconciled, KindExtended:
 		out.Kind, out.Ops = "write", c.Write.Ops
 		out.Summary = describeWrite(&c.Write)
 		if len(c.Lookups.Newest) > 0 {
@@ -98,11 +98,46 @@ func describeWrite(w *Write) string {
 		}
 	}
 	text := strings.Join(parts, ", ")
+	if w.IsBatch {
+		text = "batch: " + text
+	}
+	for i := range w.Checks {
+		if i == most {
+			text += fmt.Sprintf(", and %d more checks", len(w.Checks)-most)
+			break
+		}
+		text += ", " + describeCheck(&w.Checks[i])
+	}
 	if w.IdempotencyKey != "" {
 		text += fmt.Sprintf(", idempotency key %.64q", w.IdempotencyKey)
 	}
 	if len(w.Claims) > 0 {
 		text += fmt.Sprintf(", with %d idempotency keys of a former cluster", len(w.Claims))
 	}
+	if w.Retention > 0 {
+		text += fmt.Sprintf(", retained for %v", w.Retention)
+	}
 	return text
+}
+
+func describeCheck(c *Check) string {
+	subject := fmt.Sprintf("check that %.64q", c.Key)
+	switch {
+	case c.IsRange && len(c.End) == 0:
+		subject = fmt.Sprintf("check that the range from %.64q", c.Key)
+	case c.IsRange:
+		subject = fmt.Sprintf("check that the range from %.64q to %.64q", c.Key, c.End)
+	}
+	switch cond := &c.Condition; {
+	case cond.Kind == IfUnchanged:
+		return fmt.Sprintf("%s is unchanged from seq %d on", subject, cond.Seqs[0])
+	case cond.Kind == IfMatch && cond.Any:
+		return subject + " exists"
+	case cond.Kind == IfMatch:
+		return fmt.Sprintf("%s is at version %v", subject, cond.Seqs)
+	case cond.Any:
+		return subject + " is absent"
+	default:
+		return fmt.Sprintf("%s is not at version %v", subject, cond.Seqs)
+	}
 }

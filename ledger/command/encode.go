@@ -19,7 +19,7 @@ import (
 //	op:                op u8 · key length uvarint · key · content-type length u8 · content type
 //	                   condition count u8 · conditions · value length uvarint · value
 //	condition:         kind u8 · any u8 · seq count uvarint · seqs u64 …
-//	lookups:           version u8, 1 · ledger size uvarint · per conditional op or delete:
+//	lookups:           version u8, 1 · ledger size uvarint · per conditional op, delete or check:
 //	                   state u8 (0 absent, 1 tombstone, 2 live) · seq uvarint (unless absent)
 //	body of a seal:    first seq u64 of the memtable to seal, or SealAny
 //	body of a record:  descriptor (tlog.Descriptor)
@@ -31,6 +31,10 @@ import (
 //	body of a reserved write:  prefix length u16 · prefix · key table revision u64
 //	                   · body of a write without lookups
 //	body of a reconciled write:  claims length u32 · claims · body of a write
+//	body of an extended write:   flags u8 · retention uvarint · claims length u32 · claims · check
+//	                   count uvarint · checks · body of a write; the flags select the fields
+//	check:             is range u8 · key length uvarint · key · end length uvarint · end (only for
+//	                   a range) · condition
 //
 // The timestamp is at a fixed offset, so the leader can stamp a command that another member
 // encoded.
@@ -45,17 +49,19 @@ func EncodeWithLookups(w *Write, found Lookups) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := found.validate(w.Ops); err != nil {
+	if err := found.validate(w); err != nil {
 		return nil, err
 	}
 	b := make([]byte, HeaderBytes, HeaderBytes+size+found.maxBytes())
-	b[0] = byte(KindWrite)
-	if len(w.Claims) > 0 {
-		if err := w.ValidateClaims(); err != nil {
-			return nil, err
-		}
+	switch {
+	case w.IsExtended():
+		b[0] = byte(KindExtended)
+		b = w.appendExtension(b)
+	case len(w.Claims) > 0:
 		b[0] = byte(KindReconciled)
 		b = appendClaims(b, w.Claims)
+	default:
+		b[0] = byte(KindWrite)
 	}
 	return found.append(w.append(b)), nil
 }
@@ -76,10 +82,21 @@ func (w *Write) validate() (size int, err error) {
 		}
 		size += 3 + len(op.Key) + len(op.ContentType) + len(op.Value) + 2*binary.MaxVarintLen64
 		for _, c := range op.Conditions {
-			size += 2 + binary.MaxVarintLen64 + 8*len(c.Seqs)
+			size += c.maxBytes()
 		}
 	}
-	return size, nil
+	if w.IsExtended() {
+		size += 1 + 2*binary.MaxVarintLen64
+	}
+	for i := range w.Checks {
+		size += w.Checks[i].maxBytes()
+	}
+	if len(w.Claims) > 0 {
+		if err := w.ValidateClaims(); err != nil {
+			return 0, err
+		}
+	}
+	return size, w.ValidateChecks()
 }
 
 // append appends the body of a write, without lookups.
@@ -105,19 +122,30 @@ func appendOp(b []byte, op *Op) []byte {
 	b = append(b, byte(len(op.ContentType)))
 	b = append(b, op.ContentType...)
 	b = append(b, byte(len(op.Conditions)))
-	for _, c := range op.Conditions {
-		var isAny byte
-		if c.Any {
-			isAny = 1
-		}
-		b = append(b, byte(c.Kind), isAny)
-		b = binary.AppendUvarint(b, uint64(len(c.Seqs)))
-		for _, s := range c.Seqs {
-			b = binary.BigEndian.AppendUint64(b, s)
-		}
+	for i := range op.Conditions {
+		b = appendCondition(b, &op.Conditions[i])
 	}
 	b = binary.AppendUvarint(b, uint64(len(op.Value)))
 	return appendValue(b, op.Value)
+}
+
+// maxBytes returns an upper bound on the encoded size of c.
+func (c *Condition) maxBytes() int { return 2 + binary.MaxVarintLen64 + 8*len(c.Seqs) }
+
+func appendCondition(b []byte, c *Condition) []byte {
+	b = appendBool(append(b, byte(c.Kind)), c.Any)
+	b = binary.AppendUvarint(b, uint64(len(c.Seqs)))
+	for _, s := range c.Seqs {
+		b = binary.BigEndian.AppendUint64(b, s)
+	}
+	return b
+}
+
+func appendBool(b []byte, set bool) []byte {
+	if set {
+		return append(b, 1)
+	}
+	return append(b, 0)
 }
 
 // appendValue appends a value in chunks and yields between them. A copy cannot be preempted, and

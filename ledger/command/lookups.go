@@ -28,8 +28,10 @@ type Lookup struct {
 // faults, not Byzantine ones. A member with undetected divergence would mislead all replicas
 // equally.
 type Lookups struct {
-	Size   uint64
-	Newest []Lookup // one per op that depends on its key, in order; empty if there are no lookups
+	Size uint64
+	// Newest has one element per op that depends on its key, followed by one per check. It is empty
+	// if there are no lookups. For a range check, it holds any one entry that violates the check.
+	Newest []Lookup
 }
 
 // lookupsVersion is the version of the lookups encoding. A command without lookups omits it.
@@ -54,13 +56,13 @@ func Dependent(ops []Op) (n int) {
 	return n
 }
 
-// validate checks that f is valid for a command with these ops.
-func (f *Lookups) validate(ops []Op) error {
+// validate checks that f is valid for w.
+func (f *Lookups) validate(w *Write) error {
 	if len(f.Newest) == 0 {
 		return nil
 	}
-	if n := Dependent(ops); n != len(f.Newest) {
-		return fmt.Errorf("%w: got %d lookups, but %d ops need one", errLookups, len(f.Newest), n)
+	if n := Dependent(w.Ops) + len(w.Checks); n != len(f.Newest) {
+		return fmt.Errorf("%w: got %d lookups, but %d ops and checks need one", errLookups, len(f.Newest), n)
 	}
 	if f.Size == 0 {
 		return fmt.Errorf("%w: ledger size is zero", errLookups)
@@ -102,12 +104,12 @@ func (f *Lookups) append(b []byte) []byte {
 	return b
 }
 
-// decodeLookups decodes the rest of the input, which may be empty, as the lookups for ops.
-func decodeLookups(d *wire.Decoder, ops []Op) (f Lookups) {
+// decodeLookups decodes the rest of the input, which may be empty, as the lookups for w.
+func decodeLookups(d *wire.Decoder, w *Write) (f Lookups) {
 	if d.Left() == 0 {
 		return f
 	}
-	version, n := d.U8(), Dependent(ops)
+	version, n := d.U8(), Dependent(w.Ops)+len(w.Checks)
 	f.Size = d.Uvarint()
 	if n = d.Count(uint64(n), 1); version != lookupsVersion || f.Size == 0 || n == 0 {
 		d.Fail()

@@ -29,6 +29,9 @@ func (r *Reserved) validate(w *Write) error {
 	if w.IdempotencyKey != "" {
 		return errors.New("a reserved write must not have an idempotency key")
 	}
+	if w.flags() != 0 {
+		return errors.New("a reserved write must not have checks, claims or the batch mark")
+	}
 	for i := range w.Ops {
 		op := &w.Ops[i]
 		if !strings.HasPrefix(string(op.Key), r.Prefix) {

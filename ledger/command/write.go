@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -21,6 +22,7 @@ const (
 	MaxBatchOps         = 10_000
 	MaxBatchBytes       = 64 << 20
 	MaxIdempotencyBytes = 64
+	MaxChecks           = 2 * MaxBatchOps // a requested range may be split around the reserved prefix
 
 	maxConditions    = 2   // per op
 	MaxConditionSeqs = 256 // entity tags per condition
@@ -35,6 +37,13 @@ type Write struct {
 	IdempotencyKey string      // optional; an OwnedKey for an authenticated client
 	RequestHash    merkle.Hash // identifies the request that used IdempotencyKey
 	Claims         []*Claim    // only for writes that scribe reconcile appends
+
+	// The remaining fields require LevelExtended; see AtLevel.
+	Checks []Check // evaluated before the conditions of Ops
+	// Retention is how long the ledger remembers IdempotencyKey and the keys of Claims. If it is
+	// zero, only the idempotency window does. It is not encoded if there is no such key.
+	Retention time.Duration
+	IsBatch   bool // the ledger records that the entries belong to one batch
 }
 
 // OwnedKey scopes an idempotency key to a principal, so that the keys of different principals never
@@ -107,13 +116,21 @@ func (op *Op) validate() error {
 	case len(op.Conditions) > maxConditions:
 		return fmt.Errorf("an op must have at most %d conditions", maxConditions)
 	}
-	for _, c := range op.Conditions {
-		if c.Kind != IfMatch && c.Kind != IfNoneMatch && (c.Kind != IfUnchanged || c.Any || len(c.Seqs) != 1) {
-			return fmt.Errorf("unknown condition kind %d", c.Kind)
+	for i := range op.Conditions {
+		if err := op.Conditions[i].validate(); err != nil {
+			return err
 		}
-		if len(c.Seqs) > MaxConditionSeqs {
-			return fmt.Errorf("a condition must list at most %d versions", MaxConditionSeqs)
-		}
+	}
+	return nil
+}
+
+// validate checks the condition against the limits.
+func (c *Condition) validate() error {
+	if c.Kind != IfMatch && c.Kind != IfNoneMatch && (c.Kind != IfUnchanged || c.Any || len(c.Seqs) != 1) {
+		return fmt.Errorf("unknown condition kind %d", c.Kind)
+	}
+	if len(c.Seqs) > MaxConditionSeqs {
+		return fmt.Errorf("a condition must list at most %d versions", MaxConditionSeqs)
 	}
 	return nil
 }

@@ -61,7 +61,7 @@ func (n *Node) createComponents() {
 	n.queue = &proposalQueue{opts: &n.opts, raft: n.raft}
 	n.submitter = &submitter{
 		ledger: n.ledger, rebuilding: &n.rebuilding, lifecycle: n.lifecycle, clock: n.clock,
-		health: n.health, queue: n.queue, inbox: n.inbox,
+		health: n.health, queue: n.queue, inbox: n.inbox, status: &n.status,
 	}
 	n.responses = &responseBuffer{net: n.net, metrics: n.metrics}
 	n.reads = &readIndexer{

@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/raft"
 )
 
 // Write proposes cmd and returns once it is durable on a quorum and applied. The raft loop enforces
@@ -48,21 +50,28 @@ type submitter struct {
 	health     *health
 	queue      *proposalQueue
 	inbox      *inbox
+	status     *atomic.Pointer[raft.Status]
 
 	donePool sync.Pool // done channels of resolved proposals, which have no sender left
 }
 
 // write implements [Node.Write].
 func (s *submitter) write(ctx context.Context, cmd *ledger.Command) (ledger.Receipt, error) {
-	p, err := s.prepareWrite(ctx, cmd)
-	if err != nil {
-		return ledger.Receipt{}, err
+	for {
+		p, err := s.prepareWrite(ctx, cmd)
+		if err != nil {
+			return ledger.Receipt{}, err
+		}
+		result, err := s.submit(ctx, p)
+		if err != nil {
+			return ledger.Receipt{}, err
+		}
+		// Stale lookups append nothing. This node has now applied the command, so new lookups are
+		// recent. They fail once ctx has ended.
+		if !errors.Is(result.Err, ledger.ErrStaleLookups) {
+			return result.Receipt, result.Err
+		}
 	}
-	result, err := s.submit(ctx, p)
-	if err != nil {
-		return ledger.Receipt{}, err
-	}
-	return result.Receipt, result.Err
 }
 
 // writeAll implements [Node.WriteAll].
@@ -114,13 +123,13 @@ func (s *submitter) prepareWrite(ctx context.Context, cmd *ledger.Command) (*pro
 		return nil, &nodeapi.Unavailable{Reason: nodeapi.NotReady,
 			Detail: "this node is being rebuilt from the other members"}
 	}
+	cmd, err := cmd.AtLevel(s.status.Load().Members.Level)
+	if err != nil {
+		return nil, &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "not all members support checks yet"}
+	}
 	found, err := s.ledger.Check(ctx, cmd)
 	if err != nil {
-		if ctx.Err() != nil && !isColdError(err) {
-			return nil, &nodeapi.Unavailable{Reason: nodeapi.Overloaded,
-				Detail: "the write's preconditions could not be looked up in time; it was not proposed"}
-		}
-		return nil, err
+		return nil, lookupError(ctx, err)
 	}
 	data, err := command.EncodeWithLookups(cmd, found)
 	if err != nil {
@@ -130,6 +139,15 @@ func (s *submitter) prepareWrite(ctx context.Context, cmd *ledger.Command) (*pro
 		return &proposal{data: data, done: done}, nil
 	}
 	return newProposal(data), nil
+}
+
+// lookupError converts an error from the lookups for a write.
+func lookupError(ctx context.Context, err error) error {
+	if ctx.Err() != nil && !isColdError(err) {
+		return &nodeapi.Unavailable{Reason: nodeapi.Overloaded,
+			Detail: "the write's preconditions could not be looked up in time; it was not proposed"}
+	}
+	return err
 }
 
 // submit enqueues p and waits for its outcome.

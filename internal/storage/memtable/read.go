@@ -52,6 +52,19 @@ func (t *Table) At(seq uint64) Ref {
 	return Ref(seq-t.first) + 1
 }
 
+// Writes iterates over the seqs and keys of the puts and deletes with from <= seq < end, which must
+// be in the table. The writer can include unpublished entries.
+func (t *Table) Writes(from, end uint64) iter.Seq2[uint64, []byte] {
+	return func(yield func(uint64, []byte) bool) {
+		for seq := from; seq < end; seq++ {
+			v := t.versions.at(uint32(seq - t.first))
+			if v.op != tlog.OpSegment && !yield(seq, t.order.keyBytesOf(v.key, &t.data)) {
+				return
+			}
+		}
+	}
+}
+
 // Seq returns an entry's seq.
 func (t *Table) Seq(r Ref) uint64 { return t.first + uint64(r-1) }
 

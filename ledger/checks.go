@@ -1,0 +1,184 @@
+package ledger
+
+import (
+	"bytes"
+	"context"
+	"slices"
+	"sort"
+
+	"github.com/scribe-ledger/scribe/internal/storage/memtable"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+const (
+	// maxLookupLag limits the entries that applying a command examines for its range checks. It
+	// determines outcomes, so it is part of the command format.
+	maxLookupLag = 1 << 18
+	// maxSeqScan is the number of recent entries up to which a range lookup scans a memtable by
+	// seq. With more, it scans the keys of the range.
+	maxSeqScan = 4096
+	// cancelInterval is the number of keys that a range lookup scans between tests of its context.
+	cancelInterval = 1024
+)
+
+// Evaluate evaluates checks against the current state, without the log. It returns the ledger size
+// at which they all hold, a *PreconditionError, or one of the errors of Check.
+func (l *Ledger) Evaluate(ctx context.Context, checks []Check) (size uint64, err error) {
+	w := &Command{Checks: checks}
+	if err := w.ValidateChecks(); err != nil {
+		return 0, err
+	}
+	found, err := l.Check(ctx, w)
+	if err != nil {
+		return 0, err
+	}
+	for i := range checks {
+		if newest := lookupAt(found.Newest, i); !checks[i].Condition.Holds(newest) {
+			return 0, failedCheck(i, newest)
+		}
+	}
+	return found.Size, nil
+}
+
+// lookupAt returns lookup i. An empty ledger has no lookups, and no versions.
+func lookupAt(lookups []Lookup, i int) Lookup {
+	if len(lookups) == 0 {
+		return Lookup{}
+	}
+	return lookups[i]
+}
+
+func failedCheck(i int, newest Lookup) error {
+	return &PreconditionError{OpIndex: i, IsCheck: true, Exists: newest.Exists, Seq: newest.Seq}
+}
+
+// evaluateChecks returns the reason that a command's checks prevent it from appending, or nil.
+// older holds their lookups among the first size entries.
+//
+// It examines only the active memtable, so it performs no I/O. If the entries since the lookups are
+// not all there, or are too many, it returns ErrStaleLookups. The log alone determines where the
+// active memtable starts, so all replicas agree.
+func (a *applier) evaluateChecks(checks []Check, size uint64, older []Lookup) error {
+	if len(checks) == 0 {
+		return nil
+	}
+	if size < a.active.First() {
+		return ErrStaleLookups
+	}
+	var ranges rangeSet
+	for i := range checks {
+		c, newest := &checks[i], lookupAt(older, i)
+		if c.IsRange {
+			ranges.add(c, i)
+		} else if x := newestIn(a.active, c.Key, ^uint64(0)); x.Exists {
+			newest = x
+		}
+		if !c.Condition.Holds(newest) {
+			return failedCheck(i, newest)
+		}
+	}
+	if len(ranges) == 0 {
+		return nil
+	}
+	if a.next-size > maxLookupLag {
+		return ErrStaleLookups
+	}
+	// Check rejects a seq beyond size, so every entry from size on is a change.
+	ranges.index()
+	for seq, key := range a.active.Writes(size, a.next) {
+		if i, changed := ranges.find(key); changed {
+			return failedCheck(i, Lookup{Exists: true, Seq: seq})
+		}
+	}
+	return nil
+}
+
+// A rangeSet finds a range check that contains a key in logarithmic time.
+type rangeSet []indexedRange
+
+type indexedRange struct {
+	*Check
+	index int // among the command's checks
+}
+
+func (s *rangeSet) add(c *Check, index int) { *s = append(*s, indexedRange{c, index}) }
+
+// index sorts the ranges and drops those that another range covers. Both the starts and the ends
+// then ascend, so only the last range that starts at or before a key needs to be tested.
+func (s *rangeSet) index() {
+	slices.SortStableFunc(*s, func(a, b indexedRange) int { return bytes.Compare(a.Key, b.Key) })
+	kept := (*s)[:1]
+	for _, r := range (*s)[1:] {
+		if end := kept[len(kept)-1].End; len(end) > 0 && (len(r.End) == 0 || bytes.Compare(r.End, end) > 0) {
+			kept = append(kept, r)
+		}
+	}
+	*s = kept
+}
+
+func (s rangeSet) find(key []byte) (index int, ok bool) {
+	i := sort.Search(len(s), func(i int) bool { return bytes.Compare(s[i].Key, key) > 0 })
+	if i == 0 || !s[i-1].Contains(key) {
+		return 0, false
+	}
+	return s[i-1].index, true
+}
+
+// findChange returns a put or delete in the range of c, from the seq of its condition up to size.
+// It skips the memtables and segments that end before that seq.
+func (v *view) findChange(ctx context.Context, c *Check, size uint64) (Lookup, error) {
+	from := c.Condition.Seqs[0]
+	opts := ScanOptions{Start: c.Key, AsOf: size - 1, KeysOnly: true}
+	if len(c.End) > 0 {
+		opts.End = c.End
+	}
+	if from >= size || !c.Contains(c.Key) {
+		return Lookup{}, nil
+	}
+	for end := size; end > from; {
+		var x Lookup
+		var err error
+		if m := v.memtableOf(end - 1); m != nil {
+			if start := max(from, m.First()); end-start <= maxSeqScan {
+				x, err = findWrite(m, c, start, end), ctx.Err()
+			} else {
+				x, err = findSince(ctx, newMemtableSource(m, opts), from)
+			}
+			end = m.First()
+		} else {
+			t := v.tableOf(end - 1)
+			if t.mayOverlap(opts.Start, opts.End) {
+				x, err = findSince(ctx, newTableSource(t, opts), from)
+			}
+			end = t.first
+		}
+		if x.Exists || err != nil {
+			return x, err
+		}
+	}
+	return Lookup{}, nil
+}
+
+// findWrite returns the first put or delete in the range of c with from <= seq < end.
+func findWrite(m *memtable.Table, c *Check, from, end uint64) Lookup {
+	for seq, key := range m.Writes(from, end) {
+		if c.Contains(key) {
+			return Lookup{Exists: true, Live: m.Op(m.At(seq)) == tlog.OpPut, Seq: seq}
+		}
+	}
+	return Lookup{}
+}
+
+// findSince returns the first entry of s with a seq of at least from, and closes s.
+func findSince(ctx context.Context, s keySource, from uint64) (Lookup, error) {
+	defer s.Close()
+	for n := 0; s.Next(); n++ {
+		if e := s.Entry(); e.Seq >= from {
+			return Lookup{Exists: true, Live: e.Op == tlog.OpPut, Seq: e.Seq}, nil
+		}
+		if n%cancelInterval == 0 && ctx.Err() != nil {
+			return Lookup{}, ctx.Err()
+		}
+	}
+	return Lookup{}, s.Err()
+}

@@ -1,0 +1,96 @@
+package command
+
+import (
+	"encoding/binary"
+	"errors"
+	"math"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/base/wire"
+)
+
+// LevelExtended is the feature level that checks, retention and the batch mark require.
+const LevelExtended = 5
+
+// ErrLevel indicates that a write has checks, which the cluster's feature level does not support.
+var ErrLevel = errors.New("ledger: checks require feature level 5")
+
+// The flags of an extended write. Each flag except flagBatch indicates that a field follows.
+const (
+	flagBatch byte = 1 << iota
+	flagRetention
+	flagClaims
+	flagChecks
+)
+
+// IsExtended reports whether the write must be encoded as KindExtended.
+func (w *Write) IsExtended() bool { return w.flags()&^flagClaims != 0 }
+
+// AtLevel returns the write to propose in a cluster at the given feature level. Below
+// LevelExtended, that is a copy without the retention and the batch mark. Checks decide the outcome
+// and cannot be dropped, so they result in ErrLevel.
+func (w *Write) AtLevel(level uint16) (*Write, error) {
+	if level >= LevelExtended || !w.IsExtended() {
+		return w, nil
+	}
+	if len(w.Checks) > 0 {
+		return nil, ErrLevel
+	}
+	plain := *w
+	plain.Retention, plain.IsBatch = 0, false
+	return &plain, nil
+}
+
+func (w *Write) flags() (flags byte) {
+	if w.IsBatch {
+		flags |= flagBatch
+	}
+	if w.Retention > 0 && (w.IdempotencyKey != "" || len(w.Claims) > 0) {
+		flags |= flagRetention
+	}
+	if len(w.Claims) > 0 {
+		flags |= flagClaims
+	}
+	if len(w.Checks) > 0 {
+		flags |= flagChecks
+	}
+	return flags
+}
+
+// appendExtension appends the fields that precede the write body in an extended write.
+func (w *Write) appendExtension(b []byte) []byte {
+	flags := w.flags()
+	b = append(b, flags)
+	if flags&flagRetention != 0 {
+		b = binary.AppendUvarint(b, uint64(w.Retention))
+	}
+	if flags&flagClaims != 0 {
+		b = appendClaims(b, w.Claims)
+	}
+	if flags&flagChecks != 0 {
+		b = appendChecks(b, w.Checks)
+	}
+	return b
+}
+
+// decodeExtended decodes an extended write, except for its lookups. A write has only one encoding,
+// so the flags must be exactly those that the encoder would set.
+func decodeExtended(d *wire.Decoder, w *Write) {
+	flags := d.U8()
+	w.IsBatch = flags&flagBatch != 0
+	if flags&flagRetention != 0 {
+		if nanos := d.Uvarint(); nanos <= math.MaxInt64 {
+			w.Retention = time.Duration(nanos)
+		}
+	}
+	if flags&flagClaims != 0 {
+		w.Claims = decodeClaims(d)
+	}
+	if flags&flagChecks != 0 {
+		w.Checks = decodeChecks(d)
+	}
+	decodeWrite(d, w)
+	if flags != w.flags() || !w.IsExtended() {
+		d.Fail()
+	}
+}
