@@ -116,10 +116,15 @@ func (r *Reader) readSection(s *section) (_ []byte, err error) {
 }
 
 // Block reads, verifies and decompresses the block at h. It reuses dst if it is large enough.
-func (r *Reader) Block(h Handle, dst []byte) (_ []byte, err error) {
+func (r *Reader) Block(h Handle, dst []byte) ([]byte, error) {
 	if err := r.checkHandle(h); err != nil {
 		return nil, err
 	}
+	return r.readBlock(h, dst)
+}
+
+// readBlock implements Block. The caller must check the bounds of h.
+func (r *Reader) readBlock(h Handle, dst []byte) (_ []byte, err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer recoverFault(r.Name(), h.Offset, &err)
 	// The result is decoded or copied from stored, so stored can be released on return.

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+
+	"github.com/cespare/xxhash/v2"
 )
 
 // WriterOptions configures a Writer. Zero fields take their defaults.
@@ -30,6 +32,8 @@ type Writer struct {
 	sections []section
 	scratch  []byte
 	err      error
+
+	sectionSum *xxhash.Digest // checksum of the section that AddBlockSection is filling, or nil
 }
 
 // NewWriter returns a Writer for a new file. The caller must sync and close out after Finish.
@@ -69,7 +73,7 @@ func (w *Writer) appendBlock(m method, rawLen int, stored []byte) (Handle, error
 	if rawLen > MaxBlockBytes {
 		return Handle{}, w.fail(fmt.Errorf("segfile: block of %d bytes exceeds the limit of %d", rawLen, MaxBlockBytes))
 	}
-	if len(w.sections) > 0 {
+	if len(w.sections) > 0 && w.sectionSum == nil {
 		return Handle{}, w.fail(errors.New("segfile: cannot add a block after a section"))
 	}
 	head := blockHeader{method: m, rawLen: uint32(rawLen), storedLen: uint32(len(stored))}
@@ -81,6 +85,9 @@ func (w *Writer) appendBlock(m method, rawLen int, stored []byte) (Handle, error
 	h := Handle{w.offset, uint64(len(w.scratch))}
 	if w.offset+h.Length > MaxFileBytes {
 		return Handle{}, w.fail(fmt.Errorf("segfile: file exceeds the limit of %d bytes", uint64(MaxFileBytes)))
+	}
+	if w.sectionSum != nil {
+		w.sectionSum.Write(w.scratch)
 	}
 	return h, w.write(w.scratch)
 }

@@ -20,8 +20,8 @@
 //   - Blocks in use are immutable and on the heap. Entries alias them and remain valid after the
 //     table and its source are closed.
 //   - The memory used by a [Writer] and by [Table.Verify] does not grow with the number of entries,
-//     except for the upper tree (one eighth of a byte per entry). A Writer spills the rest to its
-//     [Scratch].
+//     except for the upper tree (one eighth of a byte per entry) and the filter of the retained
+//     idempotency keys (two bytes per key). A Writer spills the rest to its [Scratch].
 //
 // The index and filters are partitioned, with several hundred blocks per partition. If the
 // partitions fit in Options.ResidentBytes, Open loads them all. Otherwise the table keeps only the

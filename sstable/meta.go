@@ -65,5 +65,5 @@ func (t *Table) VerifyMeta(ctx context.Context) error {
 			return err
 		}
 	}
-	return nil
+	return fresh.verifyRetained(ctx)
 }

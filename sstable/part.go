@@ -4,7 +4,8 @@ import "github.com/scribe-ledger/scribe/segfile"
 
 // Part names the part of a segment file that contains offset, for corruption reports: "data",
 // "large value", "leaf hashes", "seq index", "index", "filter", "upper tree", "ledger nodes",
-// "properties", "section table" or "footer". It reads src as needed and is as precise as the file's
+// "properties", "idempotency keys",
+// "section table" or "footer". It reads src as needed and is as precise as the file's
 // condition allows. entries is the expected number of entries.
 func Part(src segfile.Source, entries, offset uint64) string {
 	size := uint64(src.Size())
@@ -39,7 +40,8 @@ func Part(src segfile.Source, entries, offset uint64) string {
 // sectionPart names the section that contains offset.
 func sectionPart(file *segfile.Reader, offset uint64) string {
 	for kind, name := range map[uint32]string{sectionIndex: "index", sectionUpper: "upper tree",
-		sectionLedgerNodes: "ledger nodes", sectionProperties: "properties"} {
+		sectionLedgerNodes: "ledger nodes", sectionProperties: "properties",
+		sectionRetainedSummary: "idempotency keys", sectionRetainedBlocks: "idempotency keys"} {
 		if at, ok := file.SectionAt(kind); ok && offset >= at.Offset && offset < at.Offset+at.Length {
 			return name
 		}

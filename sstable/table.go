@@ -41,6 +41,7 @@ type Table struct {
 	edge       *merkle.Edge
 	leaves     tileArray
 	seqs       tileArray
+	retained   retainedKeys
 	cache      *BlockCache
 	number     uint64 // identifies the table in cache keys
 }
@@ -74,6 +75,9 @@ func Open(src segfile.Source, opts Options) (*Table, error) {
 	}
 	if err := t.checkExpected(opts.Expect); err != nil {
 		return nil, t.corruptError(0, err)
+	}
+	if err := t.openRetained(); err != nil {
+		return nil, err
 	}
 	resident := opts.ResidentBytes
 	if resident == 0 {

@@ -149,6 +149,9 @@ func (v *Verification) Finish(ctx context.Context) error {
 			"record %d, %d, %d and %d", s.keys, s.blocks, s.keyBytes, s.valueBytes, t.props.keys, t.props.blocks,
 			t.props.keyBytes, t.props.valueBytes))
 	}
+	if err := t.verifyRetained(ctx); err != nil {
+		return err
+	}
 	// Open has verified the root against the upper tree and the last tile.
 	return v.compareSeqs(ctx)
 }

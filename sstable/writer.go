@@ -81,6 +81,7 @@ type Writer struct {
 	count       uint64
 	spill       *spill
 	ledgerNodes []merkle.Hash
+	retained    RetainedSource
 	err         error
 }
 
@@ -355,6 +356,9 @@ func (w *Writer) finish() error {
 		if err := w.out.AddSection(s.kind, s.data); err != nil {
 			return err
 		}
+	}
+	if err := w.writeRetained(); err != nil {
+		return err
 	}
 	w.props.Bytes, err = w.out.Finish()
 	return err
