@@ -70,7 +70,9 @@ func (h adminHandler) sendTail(c *call, r Rejoiner) error {
 		return nil
 	}
 	out := &backupWriter{c: c, closing: h.closing}
-	if _, err := io.Copy(out, tail); !out.disconnected {
+	if _, err := io.Copy(out, tail); err != nil && !out.disconnected {
+		// A caller that seeks the start needs the header even if the entries there are unreadable.
+		_ = http.NewResponseController(c.resp.w).Flush() // the response is aborted anyway
 		return err
 	}
 	return nil

@@ -65,7 +65,7 @@ func (t *Daemon) planRequestedEvictions(ctx context.Context, r *request) {
 }
 
 // evictableSegments returns the local segments that are unpinned and have an object. It omits
-// segments whose object is known to be corrupt.
+// segments whose object is known to be corrupt, or could be swept by another cluster.
 func (t *Daemon) evictableSegments(placed []ledger.Placed) (out []*ledger.Placed) {
 	for i := range placed {
 		if p := &placed[i]; t.canEvict(p) {
@@ -76,7 +76,8 @@ func (t *Daemon) evictableSegments(placed []ledger.Placed) (out []*ledger.Placed
 }
 
 func (t *Daemon) canEvict(p *ledger.Placed) bool {
-	return !p.Cold && p.Object.Exists() && !t.isPinned(p) && !t.scrubber.HasCorruptObject(tlog.SegmentID(p.FirstSeq, p.LastSeq))
+	return !p.Cold && p.Object.Exists() && !t.isPinned(p) && !t.scrubber.HasCorruptObject(tlog.SegmentID(p.FirstSeq, p.LastSeq)) &&
+		!awaitsPublication(p.LastSeq, t.host.FailedOver, t.checkedLatest.Load())
 }
 
 // isPinned reports whether a segment may contain keys with a pinned prefix.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/tier/archive"
 )
 
 // A hold names the members for which the sweep keeps objects that the leader no longer references.
@@ -34,6 +35,15 @@ func holdFor(st *raft.Status, recordedAt uint64, lost []uint64) hold {
 		}
 	}
 	return h
+}
+
+// awaitsPublication reports whether a segment must stay on disk because it is not published. latest
+// is the newest publication of this ledger, or nil.
+//
+// A failover may turn out to be void. The former cluster then takes the archive back and sweeps the
+// objects that it does not know, unless a publication shows it that the histories have diverged.
+func awaitsPublication(lastSeq uint64, failedOver bool, latest *archive.Latest) bool {
+	return failedOver && (latest == nil || lastSeq >= latest.TreeSize)
 }
 
 func (h hold) isEmpty() bool { return len(h.lagging)+len(h.lost) == 0 }

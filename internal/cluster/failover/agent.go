@@ -95,7 +95,7 @@ type Agent struct {
 
 // New returns the agent for a node that is being opened.
 func New(host Host, opts Options) *Agent {
-	a := &Agent{host: host, opts: opts, contacts: map[contactKey]*contact{}}
+	a := &Agent{host: host, opts: opts, contacts: map[contactKey]*contact{}, void: host.Identity.VoidClusters}
 	a.id.Store(&host.Identity)
 	a.gate.opened = host.Now()
 	a.granted = a.gate.opened.Add(opts.FenceAfter) // the previous incarnation may have granted a lease
@@ -247,7 +247,7 @@ func (a *Agent) amendIdentity(edit func(*identity.Record)) error {
 	err := a.host.Amend(func(id *identity.Record) {
 		id.Format = max(id.Format, identity.FormatOf(identity.LevelRegions))
 		edit(id)
-		if id.Electorates != nil || id.Returned != nil ||
+		if id.Electorates != nil || id.Returned != nil || id.VoidClusters != nil ||
 			slices.ContainsFunc(knownFailovers(id), func(f *identity.Failover) bool { return f.Instances != nil }) {
 			id.Format = max(id.Format, identity.FormatOf(identity.LevelElectorates))
 		}

@@ -75,16 +75,20 @@ func reversalFor(id *identity.Record, st *raft.Status, f *identity.Failover, clu
 // maxVoidClusters limits Agent.void.
 const maxVoidClusters = 8
 
-// noteVoid remembers that a cluster descends from a void failover.
+// noteVoid remembers that a cluster descends from a void failover. Its members may be switched off
+// before they announce it again, so it is persisted if the feature level allows.
 func (a *Agent) noteVoid(cluster string) {
 	if !slices.Contains(a.void, cluster) {
-		a.void = append(a.void[max(0, len(a.void)-maxVoidClusters+1):], cluster)
+		a.void = append(slices.Clone(a.void[max(0, len(a.void)-maxVoidClusters+1):]), cluster)
 		a.host.Logger.Warn("ignoring a failover by members that were removed; their cluster is being fenced", "their_cluster", cluster)
+	}
+	if a.host.Status().Members.Level >= identity.LevelElectorates && !slices.Equal(a.void, a.id.Load().VoidClusters) {
+		_ = a.amendIdentity(func(id *identity.Record) { id.VoidClusters = a.void }) // retried on the next call
 	}
 }
 
-// IsVoidCluster reports whether this node has learned since it started that removed members created
-// the given cluster. This node's cluster may then take the archive back from it.
+// IsVoidCluster reports whether this node has learned that removed members created the given
+// cluster. This node's cluster may then take the archive back from it.
 func (a *Agent) IsVoidCluster(cluster string) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()

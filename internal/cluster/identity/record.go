@@ -56,6 +56,9 @@ type Record struct {
 	EarlierFailovers []*Failover `json:"earlier_failovers,omitempty"`
 	// Returned lists the lost members of those failovers that have returned, from LevelElectorates.
 	Returned []Return `json:"returned,omitempty"`
+	// VoidClusters lists the newest clusters that removed members of this cluster created, from
+	// LevelElectorates.
+	VoidClusters []string `json:"void_clusters,omitempty"`
 	// Promise is this member's acceptor state for a failover from its current cluster.
 	Promise Promise `json:"promise,omitzero"`
 	// Electorates is the newest declaration by a leader of this cluster, or nil.

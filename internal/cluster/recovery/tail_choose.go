@@ -28,33 +28,48 @@ type FoundTail struct {
 	Source TailSource
 }
 
-// SeekTails finds a start at which both histories have the same root. It tries the seq from first,
-// and then goes back in doubling steps, because an entry that a survivor had may have been
-// overwritten in the lost region.
+// SeekTails finds the last start, at most from, at which both histories have the same root. That
+// may be before from, because an entry that a survivor had may have been overwritten in the lost
+// region. An earlier start would need objects that the surviving cluster may have deleted.
 func SeekTails(ctx context.Context, source TailSource, l TailLedger, from uint64) (FoundTail, error) {
+	var best *TailHeader
 	from = min(from, l.Size)
-	for step := uint64(16); ; step *= 2 {
+	// The starts below low are shared, and those from high are not.
+	for low, high := uint64(0), from+1; low < high; from = low + (high-low)/2 {
 		h, err := peekHeader(ctx, source, from)
-		switch {
+		if err != nil {
+			return FoundTail{}, err
+		}
+		switch isShared, err := l.sharesStart(ctx, h); {
 		case err != nil:
 			return FoundTail{}, err
-		case h.LedgerID != l.ID:
-			return FoundTail{}, fmt.Errorf("the tail belongs to ledger %q, but this is ledger %s", h.LedgerID, l.ID)
-		case h.ClusterID == l.ClusterID:
-			return FoundTail{}, fmt.Errorf("this source and the endpoint both belong to cluster %s; pass a member of the "+
-				"surviving cluster with --endpoint, and a member of the former cluster with --from", h.ClusterID)
-		case h.From == 0:
+		case isShared && h.From != from: // a saved tail has only one start
 			return FoundTail{h, source}, nil
-		case h.From <= l.Size:
-			if root, err := l.RootAt(ctx, h.From); err != nil || root.String() == h.FromRoot {
-				return FoundTail{h, source}, err
-			}
-		}
-		if h.From > from {
+		case isShared:
+			best, low = h, from+1
+		case h.From > from:
 			return FoundTail{}, fmt.Errorf("the tail starts at seq %d, after the histories diverge; export it again from an earlier seq", h.From)
+		default:
+			high = h.From
 		}
-		from = h.From - min(step, h.From)
 	}
+	return FoundTail{best, source}, nil
+}
+
+// sharesStart reports whether the ledger has the entries that precede a tail. It returns an error
+// if the tail is not from another cluster of this ledger.
+func (l TailLedger) sharesStart(ctx context.Context, h *TailHeader) (bool, error) {
+	switch {
+	case h.LedgerID != l.ID:
+		return false, fmt.Errorf("the tail belongs to ledger %q, but this is ledger %s", h.LedgerID, l.ID)
+	case h.ClusterID == l.ClusterID:
+		return false, fmt.Errorf("this source and the endpoint both belong to cluster %s; pass a member of the "+
+			"surviving cluster with --endpoint, and a member of the former cluster with --from", h.ClusterID)
+	case h.From == 0 || h.From > l.Size:
+		return h.From == 0, nil
+	}
+	root, err := l.RootAt(ctx, h.From)
+	return root.String() == h.FromRoot, err
 }
 
 func peekHeader(ctx context.Context, source TailSource, from uint64) (*TailHeader, error) {

@@ -92,7 +92,7 @@ func TestSeekGoesBackToACommonRoot(t *testing.T) {
 			return io.NopCloser(bytes.NewReader(fileOf(lost, max(least, min(int(from), len(lost)))))), nil
 		}
 	}
-	if found, err := SeekTails(t.Context(), source(0), l, 250); err != nil || found.From > 100 || found.From == 0 {
+	if found, err := SeekTails(t.Context(), source(0), l, 250); err != nil || found.From != 100 {
 		t.Errorf("%+v, %v", found.TailHeader, err)
 	}
 	if _, err := SeekTails(t.Context(), source(101), l, 250); err == nil {

@@ -19,7 +19,7 @@ import (
 func (o *operator) recoverLostRegions() {
 	p := pick(o.rand, o.running(func(p *process) bool { return o.isAncestor(p.ClusterID()) }))
 	// --at identifies a member by its id alone, so it cannot tell two users of one id apart.
-	if p != nil && o.rand.IntN(3) == 0 && p.hasLog() && len(o.running(func(q *process) bool { return q.id == p.id })) == 1 {
+	if p != nil && o.rand.IntN(3) == 0 && p.servesCommands() && len(o.running(func(q *process) bool { return q.id == p.id })) == 1 {
 		if p = o.move(p); len(o.failovers) > 1 { // the command would skip it until it has announced its address
 			o.located = []string{p.httpAddr}
 		}
@@ -99,7 +99,7 @@ func (o *operator) regainLease() {
 func (o *operator) failBack() {
 	var gone []uint64 // the argument of --without
 	for id := uint64(1); id <= o.lastID; id++ {
-		if len(o.running(func(p *process) bool { return p.id == id && p.hasLog() })) == 0 {
+		if len(o.running(func(p *process) bool { return p.id == id && p.servesCommands() })) == 0 {
 			gone = append(gone, id)
 		}
 	}
@@ -133,7 +133,7 @@ func (o *operator) reconcile() {
 	choice := pick(o.rand, []reconcile.Choice{reconcile.All, reconcile.Unchanged})
 	var named []string
 	for _, p := range o.running(func(p *process) bool {
-		return p.Status().Fenced != nil && p.hasLog() && p.ClusterID() != o.cluster && !o.isAncestor(p.ClusterID())
+		return p.Status().Fenced != nil && p.servesCommands() && p.ClusterID() != o.cluster && !o.isAncestor(p.ClusterID())
 	}) {
 		named = append(named, p.httpAddr)
 	}
@@ -181,9 +181,12 @@ func (o *operator) reconcile() {
 	})
 }
 
-// hasLog reports whether a running member has received an entry. Otherwise it cannot know whether
-// the ledger is protected, so it serves no command, and it must be replaced instead of returned.
-func (p *process) hasLog() bool { return p.Probe().Last > 0 }
+// servesCommands reports whether a running member has a log and knows that the ledger is open. A
+// member that was cut off while it joined may not, and must be replaced instead of returned.
+func (p *process) servesCommands() bool {
+	_, err := p.Access()
+	return err == nil && p.Probe().Last > 0
+}
 
 // isAncestor reports whether the surviving cluster descends from another by this incident's failovers.
 func (o *operator) isAncestor(former string) bool {

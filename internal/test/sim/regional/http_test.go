@@ -4,10 +4,12 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"sync"
 	"syscall"
+	"testing/iotest"
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
@@ -81,8 +83,13 @@ func (c *caller) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	isAborted := serveAborting(api, out, in)
 	c.w.supervisor.handover.Add(1) // the world may have taken steps meanwhile
-	if isAborted || p.Node != running {
+	if isAborted && !out.Flushed || p.Node != running {
 		return nil, syscall.ECONNRESET
+	}
+	if isAborted {
+		partial := out.Result()
+		partial.Body = io.NopCloser(io.MultiReader(partial.Body, iotest.ErrReader(syscall.ECONNRESET)))
+		return partial, nil
 	}
 	if out.disconnect != nil && c.served != nil {
 		c.served(p)
