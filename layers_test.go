@@ -76,12 +76,12 @@ var layers = []map[string]string{
 		"internal/cluster/catchup": `ledger manifest merkle metricset nodeapi quota raft vfs
 			wire`,
 		"internal/cluster/discovery":  "bootstrap config metricset nodeapi raft transport vfs wire",
-		"internal/cluster/failover":   "condition identity ledger merkle metricset nodeapi raft",
-		"internal/cluster/membership": "identity nodeapi raft wire",
+		"internal/cluster/failover":   "condition humanize identity ledger merkle metricset nodeapi raft",
+		"internal/cluster/membership": "humanize identity nodeapi raft wire",
 		"internal/security/signer": `clock command identity ledger merkle metricset nodeapi
 			plaintext raft sign tlog vfs wire`,
 		"internal/server/feed": "access ledger",
-		"tier": `archive condition ledger manifest merkle metricset nodeapi
+		"tier": `archive condition humanize ledger manifest merkle metricset nodeapi
 			objstore quota raft segfile sstable tlog vfs wire`,
 	},
 	{
@@ -123,7 +123,7 @@ var layers = []map[string]string{
 		"cmd/scribe-cluster": "certs client config signer",
 		"cmd/scribe-demo":    "client",
 		"cmd/scribe-node": `access archive backup bootstrap certs client clock
-			condition config diag discovery failover httpapi httpserver identity ledger logflow
+			condition config diag discovery failover httpapi httpserver humanize identity ledger logflow
 			membership merkle node nodeapi objopen objstore quota raft readonly recovery regions
 			plaintext reload segfile sign signer tier tlog transport trust vfs wal witness`,
 	},

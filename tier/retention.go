@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/tier/archive"
 )
@@ -65,23 +66,15 @@ func (h heldObjects) report() condition.Report {
 	var reasons []string
 	if len(h.lagging) > 0 {
 		reasons = append(reasons, fmt.Sprintf("for members that are down or behind (%s): bring them back, or, only if they "+
-			"are permanently stopped, remove them with scribe leave", nodeNames(h.lagging)))
+			"are permanently stopped, remove them with scribe leave", humanize.Nodes(h.lagging)))
 	}
 	if len(h.lost) > 0 {
 		reasons = append(reasons, fmt.Sprintf("for members that a failover left behind (%s): run scribe region failback, or, "+
-			"only if they are permanently lost, join new nodes with the same ids", nodeNames(h.lost)))
+			"only if they are permanently lost, join new nodes with the same ids", humanize.Nodes(h.lost)))
 	}
 	if len(reasons) == 0 {
 		return condition.Report{}
 	}
 	return condition.Report{Code: condition.SweepHeld,
 		Message: fmt.Sprintf("%d unreferenced objects are kept %s", h.objects, strings.Join(reasons, "; and "))}
-}
-
-func nodeNames(ids []uint64) string {
-	names := make([]string, len(ids))
-	for i, id := range ids {
-		names[i] = fmt.Sprint("node ", id)
-	}
-	return strings.Join(names, ", ")
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 	"github.com/scribe-ledger/scribe/internal/cluster/discovery"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
@@ -351,7 +352,7 @@ func (f *bootstrapper) describeStep(step bootstrap.Step, verdict bootstrap.Verdi
 	case len(step.Replaced) > 0:
 		return fmt.Sprintf("it has agreed to found a cluster with nodes whose data directories have since been "+
 			"lost: %s. Nothing was written here: remove this data directory too, and restart all "+
-			"initial members", formatNodes(step.Replaced)), true
+			"initial members", humanize.Nodes(step.Replaced)), true
 	case len(step.Waits) == 0:
 		return "this node is starting: checking whether it belongs to an existing cluster", false
 	}
@@ -367,12 +368,4 @@ func (f *bootstrapper) describeStep(step bootstrap.Step, verdict bootstrap.Verdi
 	return fmt.Sprintf("this node is starting: it bootstraps the cluster once every initial member confirms "+
 		"that it is new; missing: %s. To skip a member, name it with --initial-absent on each of "+
 		"the others", strings.Join(lacks, ", ")), false
-}
-
-func formatNodes(ids []uint64) string {
-	text := make([]string, len(ids))
-	for i, id := range ids {
-		text[i] = fmt.Sprintf("node %d", id)
-	}
-	return strings.Join(text, ", ")
 }

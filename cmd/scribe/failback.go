@@ -190,7 +190,7 @@ func describeFailback(p *failback.Plan) string {
 	var actions []string
 	add := func(format string, ids []uint64) {
 		if len(ids) > 0 {
-			actions = append(actions, fmt.Sprintf(format, nodeNames(ids)))
+			actions = append(actions, fmt.Sprintf(format, humanize.Nodes(ids)))
 		}
 	}
 	add("makes %s copy the ledger again", p.Return)

@@ -100,32 +100,9 @@ func (r *reconcileCmd) run(ctx context.Context, c *client.Client, _ []string) er
 	if err := r.reportUnread(ctx, survey.Client(), clusters); err != nil {
 		return err
 	}
-	return r.reconcileClusters(ctx, survey, clusters)
-}
-
-// reconcileClusters plans the newest tails of the clusters together, and processes them in order.
-func (r *reconcileCmd) reconcileClusters(ctx context.Context, survey *failback.Survey, clusters []*failback.FormerCluster) error {
-	var tails []*reconcile.Tail
-	for _, former := range clusters {
-		if len(former.Tails) == 0 {
-			continue
-		}
-		t, err := reconcile.Open(ctx, survey.Client(), recovery.NewestTail(former.Tails), survey.Reserved)
-		if err != nil {
-			return err
-		}
-		defer t.Close()
-		tails = append(tails, t)
-	}
-	if err := reconcile.Link(tails); err != nil {
-		return err
-	}
-	for _, t := range tails {
-		if err := r.reconcileTail(ctx, survey, t); err != nil {
-			return err
-		}
-	}
-	return nil
+	return reconcile.ForEach(ctx, survey.Client(), failback.NewestTails(clusters), survey.Reserved, func(t *reconcile.Tail) error {
+		return r.reconcileTail(ctx, survey, t)
+	})
 }
 
 // reportUnread warns of every member and failover that was not read. It returns an error if the
@@ -142,7 +119,7 @@ func (r *reconcileCmd) reportUnread(ctx context.Context, c *client.Client, clust
 		if unread == nil {
 			continue
 		}
-		text := "acknowledged writes may be missing, because fewer than a majority of the voters were read: " + nodeNames(unread)
+		text := "acknowledged writes may be missing, because fewer than a majority of the voters were read: " + humanize.Nodes(unread)
 		if len(former.Tails) == 0 {
 			if d, err := reconcile.LoadDecision(ctx, c, former.ID); err != nil {
 				return err
@@ -150,7 +127,7 @@ func (r *reconcileCmd) reportUnread(ctx context.Context, c *client.Client, clust
 				continue
 			}
 			text = fmt.Sprintf("the failover of %s is not reconciled, and acknowledged writes may be missing, because none of its lost voters was read: %s",
-				former.Failover.Time.Format(time.RFC3339), nodeNames(unread))
+				former.Failover.Time.Format(time.RFC3339), humanize.Nodes(unread))
 		}
 		// With --from, the operator has chosen which failovers to reconcile.
 		if r.choice != "" && !r.incomplete && (len(former.Tails) > 0 || len(r.from) == 0) {

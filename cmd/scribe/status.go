@@ -210,7 +210,7 @@ func (v clusterView) relayPublic(ctx context.Context, via string, o client.Optio
 func (p *printer) printWithheldNote(v clusterView) {
 	if len(v.public) > 0 {
 		fmt.Fprintf(p.stdout, "\nOnly the public health of %s is known: the access key is sent only to addresses that --endpoint "+
-			"names or --ca-file verifies, and no such member relayed the request.\n", nodeNames(slices.Sorted(maps.Keys(v.public))))
+			"names or --ca-file verifies, and no such member relayed the request.\n", humanize.Nodes(slices.Sorted(maps.Keys(v.public))))
 	}
 }
 

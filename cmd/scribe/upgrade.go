@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"strings"
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
@@ -112,7 +111,7 @@ func (uc *upgradeCmd) printTable(s *client.Status) error {
 	if s.Upgrade != nil && len(s.Upgrade.Features) > 0 {
 		fmt.Fprintln(w, "\nFEATURE\tLEVEL\tWAITS FOR")
 		for _, f := range s.Upgrade.Features {
-			fmt.Fprintf(w, "%s\t%d\t%s\n", humanize.Key(f.Name), f.Level, cmp.Or(nodeNames(f.WaitsFor), "the confirmation"))
+			fmt.Fprintf(w, "%s\t%d\t%s\n", humanize.Key(f.Name), f.Level, cmp.Or(humanize.Nodes(f.WaitsFor), "the confirmation"))
 		}
 	}
 	return w.Flush()
@@ -125,18 +124,10 @@ func upgradeSummary(s *client.Status) string {
 		return fmt.Sprintf("The cluster is at feature level %d. All reachable members run an older version than this command.", s.Level)
 	case u.State == "rolling":
 		return fmt.Sprintf("Upgrade from level %d to %d: %d of %d members are upgraded. Next: start the new version on %s.", s.Level,
-			u.TargetLevel, len(s.Members)-len(u.WaitsFor), len(s.Members), nodeNames(u.WaitsFor))
+			u.TargetLevel, len(s.Members)-len(u.WaitsFor), len(s.Members), humanize.Nodes(u.WaitsFor))
 	case u.State == "unconfirmed":
 		return fmt.Sprintf("Upgrade from level %d to %d: all members are upgraded, and can still go back. Next: scribe upgrade confirm",
 			s.Level, u.TargetLevel)
 	}
 	return fmt.Sprintf("The cluster is at feature level %d. There is nothing to confirm.", s.Level)
-}
-
-func nodeNames(ids []uint64) string {
-	names := make([]string, len(ids))
-	for i, id := range ids {
-		names[i] = fmt.Sprint("node ", id)
-	}
-	return strings.Join(names, ", ")
 }

@@ -40,6 +40,16 @@ func (c *FormerCluster) Unread() (voters []uint64) {
 	return voters
 }
 
+// NewestTails returns the newest tail of each cluster that has one.
+func NewestTails(clusters []*FormerCluster) (tails []recovery.FoundTail) {
+	for _, c := range clusters {
+		if len(c.Tails) > 0 {
+			tails = append(tails, recovery.NewestTail(c.Tails))
+		}
+	}
+	return tails
+}
+
 // FindTails queries the members that any failover excluded, and groups their tails as GroupTails
 // does.
 func (s *Survey) FindTails(ctx context.Context) []*FormerCluster {

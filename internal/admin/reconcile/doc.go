@@ -6,7 +6,7 @@
 // diverge. [Tail.Show] and [Tail.Append] group the remaining entries into writes (writes.go), find
 // those that clients have repeated (retries.go), and process them in windows. For each window they
 // look up the keys, and the planner (plan.go) decides what is appended, skipped or reported.
-// After several failovers, [Link] orders the writes of all tails (sequence.go).
+// After several failovers, [ForEach] orders the writes of all tails (sequence.go).
 //
 // # Invariants
 //

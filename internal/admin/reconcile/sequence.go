@@ -1,9 +1,13 @@
 package reconcile
 
 import (
+	"context"
 	"crypto/sha256"
 	"fmt"
 	"slices"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
 )
 
 // A sequence is a tail's place among the tails of several failovers. Their concatenation, oldest
@@ -15,9 +19,32 @@ type sequence struct {
 	held           map[string]uint64 // planner.held of the last pass
 }
 
-// Link makes the plan of each tail take the others into account. The tails must be ordered oldest
-// first, should be processed in that order, and must stay open until all have been processed.
-func Link(tails []*Tail) error {
+// ForEach opens the tails, which must be ordered oldest first, and calls process for each in that
+// order. The plan of each tail takes the others into account. reserved is the ledger's reserved
+// prefix.
+func ForEach(ctx context.Context, c *client.Client, found []recovery.FoundTail, reserved string, process func(*Tail) error) error {
+	var tails []*Tail
+	for _, f := range found {
+		t, err := Open(ctx, c, f, reserved)
+		if err != nil {
+			return err
+		}
+		defer t.Close()
+		tails = append(tails, t)
+	}
+	if err := link(tails); err != nil {
+		return err
+	}
+	for _, t := range tails {
+		if err := process(t); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// link connects open tails, oldest first, and finds the writes that several of them have.
+func link(tails []*Tail) error {
 	if len(tails) < 2 {
 		return nil
 	}

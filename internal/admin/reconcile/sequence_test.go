@@ -15,7 +15,7 @@ func newForks(t *testing.T, lost, since string) (f *fork, tails []*Tail) {
 		t.Cleanup(tail.Close)
 		tails = append(tails, tail)
 	}
-	f.must(Link(tails))
+	f.must(link(tails))
 	f.write(since)
 	return f, tails
 }
@@ -78,7 +78,7 @@ func TestSharedEntriesAreAppendedOnce(t *testing.T) {
 	newer, err := Open(t.Context(), f.tail.client, f.tailOf("k=1 k=2"), "")
 	f.must(err)
 	defer newer.Close()
-	f.must(Link([]*Tail{f.tail, newer}))
+	f.must(link([]*Tail{f.tail, newer}))
 	f.appendEach(Unchanged, f.tail, newer)
 	f.want("k=1 k=2", 1)
 }

@@ -75,6 +75,15 @@ func Count(n int, one, many string) string {
 	return fmt.Sprintf("%d %s", n, many)
 }
 
+// Nodes lists node ids, as in "node 1, node 3".
+func Nodes(ids []uint64) string {
+	names := make([]string, len(ids))
+	for i, id := range ids {
+		names[i] = fmt.Sprint("node ", id)
+	}
+	return strings.Join(names, ", ")
+}
+
 // Indexes describes a range of log entries.
 func Indexes(first, last uint64) string {
 	if first > last {

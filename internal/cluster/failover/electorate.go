@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/raft"
 )
@@ -79,11 +79,11 @@ func dissenters(set electorSet, agrees func(identity.Elector) bool) electorSet {
 }
 
 func describeElectors(set electorSet) string {
-	names := make([]string, len(set))
+	ids := make([]uint64, len(set))
 	for i, e := range set {
-		names[i] = fmt.Sprint("node ", e.NodeID)
+		ids[i] = e.NodeID
 	}
-	return strings.Join(names, ", ")
+	return humanize.Nodes(ids)
 }
 
 // AddressesFirst returns target, unless it changes both addresses and the electorate. In that case

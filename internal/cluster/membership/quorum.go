@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
@@ -54,12 +54,7 @@ func voterIDs(members raft.Membership) (ids []uint64) {
 
 func describeShortfall(members raft.Membership, available map[uint64]bool) string {
 	voters := voterIDs(members)
-	var missing []string
-	for _, id := range voters {
-		if !available[id] {
-			missing = append(missing, fmt.Sprint("node ", id))
-		}
-	}
+	missing := slices.DeleteFunc(slices.Clone(voters), func(id uint64) bool { return available[id] })
 	return fmt.Sprintf("%d of %d voters are needed, but %d would be available (down or catching up: %s)",
-		len(voters)/2+1, len(voters), len(voters)-len(missing), strings.Join(missing, ", "))
+		len(voters)/2+1, len(voters), len(voters)-len(missing), humanize.Nodes(missing))
 }

@@ -157,27 +157,8 @@ func (o *operator) reconcile() {
 				return fmt.Errorf("the voters %v were not read: %v", unread, former.Errors)
 			}
 		}
-		var opened []*reconcile.Tail
-		for _, former := range append(clusters, s.GroupTails(tails)...) {
-			if len(former.Tails) == 0 {
-				continue
-			}
-			t, err := reconcile.Open(ctx, s.Client(), recovery.NewestTail(former.Tails), s.Reserved)
-			if err != nil {
-				return err
-			}
-			defer t.Close()
-			opened = append(opened, t)
-		}
-		if err := reconcile.Link(opened); err != nil {
-			return err
-		}
-		for _, t := range opened {
-			if err := o.appendTail(ctx, t, choice); err != nil {
-				return err
-			}
-		}
-		return nil
+		found := failback.NewestTails(append(clusters, s.GroupTails(tails)...))
+		return reconcile.ForEach(ctx, s.Client(), found, s.Reserved, func(t *reconcile.Tail) error { return o.appendTail(ctx, t, choice) })
 	})
 }
 
