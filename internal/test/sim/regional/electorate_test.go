@@ -148,6 +148,9 @@ func TestFailoverByRemovedReplica(t *testing.T) {
 			w.runFor(2 * time.Second)
 			w.awaitFenced(removed)
 			w.awaitReady(members...)
+			if id, err := identity.Read(members[0].disk, dataDir); !c.failsOver && (err != nil || !slices.Contains(id.VoidClusters, removed.ClusterID())) {
+				t.Errorf("after a restart, the real cluster would not take the archive back: %+v, %v", id, err)
+			}
 		})
 	}
 }
