@@ -139,6 +139,7 @@ func (a *API) registerRoutes() {
 	}
 	get("/v1/history/*key", classHistory, lists(listHandler.listHistory))
 	get("/v1/range", classRange, lists(listHandler.listRange))
+	a.addRoute("/v1/get", &route{class: classGetMany, method: http.MethodPost, handler: lists(listHandler.getMany)})
 	get("/v1/entries", classEntries, lists(listHandler.listEntries))
 	a.addRoute("/v1/batch", &route{class: classBatch, method: http.MethodPost, handler: kv(kvHandler.writeBatch),
 		writes: true, batch: true})

@@ -72,6 +72,8 @@ func routeAuditEvents() map[string]string {
 		"POST /v1/batch":     notAudited,
 		"POST /v1/stream":    notAudited,
 
+		"POST /v1/get": notAudited, // a read
+
 		// these change nothing and return no values
 		"GET /v1/admin/tier":         notAudited,
 		"GET /v1/admin/debug/:part":  notAudited,

@@ -189,7 +189,7 @@ func (az *authorization) recheckRead() error {
 		return nil
 	}
 	az.rechecked = true
-	if az.req.Method != http.MethodGet && az.req.Method != http.MethodHead {
+	if az.req.Method != http.MethodGet && az.req.Method != http.MethodHead && az.req.route.class != classGetMany {
 		return az.req.lease.err()
 	}
 	return az.reauthorize()

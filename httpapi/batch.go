@@ -55,6 +55,9 @@ func (h kvHandler) writeBatch(c *call) error {
 	if err == nil {
 		err = h.checkFeatureLevel(c, cmd.Ops)
 	}
+	if err == nil {
+		err = c.read.awaitRequiredPosition()
+	}
 	if err != nil {
 		return err
 	}

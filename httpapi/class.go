@@ -8,6 +8,7 @@ const (
 	classKVGet routeClass = iota
 	classKVPut
 	classKVDelete
+	classGetMany
 	classHistory
 	classRange
 	classEntries
@@ -38,6 +39,8 @@ func (c routeClass) String() string {
 		return "kv_put"
 	case classKVDelete:
 		return "kv_delete"
+	case classGetMany:
+		return "get_many"
 	case classHistory:
 		return "history"
 	case classRange:

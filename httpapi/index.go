@@ -36,6 +36,7 @@ func (h healthHandler) getIndex(c *call) error {
 	}
 	routes := map[string]string{
 		"kv":          "/v1/kv/{key}",
+		"get":         "/v1/get",
 		"history":     "/v1/history/{key}",
 		"range":       "/v1/range",
 		"batch":       "/v1/batch",

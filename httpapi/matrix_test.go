@@ -43,6 +43,8 @@ var accessMatrix = []struct{ request, body, in string }{
 	{"GET /v1/history/own/1?values=1", "", "reader reader-own writer writer-own auditor auditor-own admin"},
 	{"GET /v1/history/foreign/1?values=1", "", "reader writer auditor admin"},
 	{"GET /v1/history/foreign/none", "", "reader writer auditor admin"},
+	{"POST /v1/get", `{"keys":["own/1"]}`, "reader reader-own writer writer-own admin"},
+	{"POST /v1/get", `{"keys":["own/1","foreign/none"]}`, "reader writer admin"},
 	{"GET /v1/range", "", "reader reader-own writer writer-own auditor auditor-own admin"},
 	{"GET /v1/range?reverse=1&prefix=o", "", "reader reader-own writer writer-own auditor auditor-own admin"},
 	{"GET /v1/entries", "", "reader reader-own writer writer-own auditor auditor-own admin"},

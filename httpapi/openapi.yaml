@@ -112,6 +112,7 @@ paths:
       operationId: batch
       summary: Append several operations atomically
       parameters:
+        - $ref: '#/components/parameters/If-Position'
         - $ref: '#/components/parameters/wait'
         - $ref: '#/components/parameters/Idempotency-Key'
       requestBody:
@@ -163,6 +164,29 @@ paths:
           content:
             application/json: {schema: {$ref: '#/components/schemas/List'}}
             application/x-ndjson: {schema: {$ref: '#/components/schemas/Entry'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/get:
+    post:
+      operationId: getMany
+      summary: Read many keys at one seq
+      parameters:
+        - $ref: '#/components/parameters/as_of_seq'
+        - $ref: '#/components/parameters/as_of_time'
+        - $ref: '#/components/parameters/consistency'
+        - $ref: '#/components/parameters/max_staleness'
+        - $ref: '#/components/parameters/If-Position'
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/KeyList'}}
+      responses:
+        '200':
+          description: The live version of each key, in the order of the request.
+          headers:
+            X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+            X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Versions'}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/range:
     get:
@@ -1181,6 +1205,9 @@ components:
     If-Match:
       {name: If-Match, in: header, schema: {type: string},
        description: Proceed only if the live version has one of these entity tags.}
+    If-Position:
+      {name: X-Scribe-If-Position, in: header, schema: {$ref: '#/components/schemas/Position'},
+       description: Fail with 409 unless the ledger's history contains this position. Every read with a consistency parameter accepts it.}
     If-Unchanged-Since:
       {name: X-Scribe-If-Unchanged-Since, in: header, schema: {type: integer, format: int64, minimum: 0},
        description: Write only if the key has no version or tombstone at or after this seq.}
@@ -1315,6 +1342,23 @@ components:
         content_type: {type: string}
         principal: {type: string}
         leaf_hash: {$ref: '#/components/schemas/Hash'}
+    KeyList:
+      type: object
+      description: Has either keys or keys_b64.
+      properties:
+        keys: {type: array, maxItems: 1000, items: {type: string}}
+        keys_b64: {type: array, maxItems: 1000, items: {type: string, format: byte}}
+    Versions:
+      type: object
+      required: [as_of_seq, entries]
+      properties:
+        as_of_seq: {type: integer, format: int64, minimum: 0, nullable: true, description: The last seq of the state that was read. Null if that state has no entries.}
+        position: {$ref: '#/components/schemas/Position'}
+        entries:
+          type: array
+          description: One element per key. Null stands for a key without a live version.
+          items: {nullable: true, allOf: [{$ref: '#/components/schemas/Entry'}]}
+        remaining: {type: integer, minimum: 1, description: The number of keys at the end of the request that were not read.}
     List:
       type: object
       required: [entries]

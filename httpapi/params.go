@@ -35,6 +35,7 @@ func paramsOf(method, path string) []string {
 	}
 	return strings.Fields(map[string]string{
 		"GET /v1/kv/*key":             "proof" + version + fresh,
+		"POST /v1/get":                "as_of_seq as_of_time" + fresh,
 		"PUT /v1/kv/*key":             "wait",
 		"DELETE /v1/kv/*key":          "wait",
 		"POST /v1/batch":              "wait",

@@ -17,6 +17,7 @@ const unroutedPattern = "*"
 func routePermissions() map[string][]access.Permission {
 	return map[string][]access.Permission{
 		"GET /v1/kv/*key":    {access.Read},
+		"POST /v1/get":       {access.Read},
 		"PUT /v1/kv/*key":    {access.Write},
 		"DELETE /v1/kv/*key": {access.Write},
 		"POST /v1/batch":     {access.Write},

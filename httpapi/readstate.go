@@ -31,8 +31,12 @@ type readBackend interface {
 	Signing() *sign.State
 }
 
-// awaitConsistency waits until subsequent reads meet the consistency level that q requests.
+// awaitConsistency waits until subsequent reads meet the consistency level that q requests, and
+// include the position that the request requires.
 func (rs *readState) awaitConsistency(q *query) error {
+	if err := rs.awaitRequiredPosition(); err != nil {
+		return err
+	}
 	want, err := q.parseConsistency()
 	if err != nil {
 		return err

@@ -62,6 +62,31 @@ func (rs *readState) checkResumePoint(at *resumePoint) error {
 	return l.CheckSize(at.Size)
 }
 
+// ifPosition names the header that makes a read or batch depend on the ledger's history. The seqs
+// in such a request come from an earlier read, and could mean other entries after a restore or a
+// failover.
+const ifPosition = "X-Scribe-If-Position"
+
+// awaitRequiredPosition returns nil once this node has applied the position in the request's
+// ifPosition header, if it has one. Applied entries are committed, and a backend never changes its
+// cluster, so the result also holds for a write that the request proposes afterwards.
+func (rs *readState) awaitRequiredPosition() error {
+	lines := rs.req.Header[ifPosition]
+	if lines == nil {
+		return nil
+	}
+	at, ok := position.Parse(lines[0])
+	if !ok || len(lines) > 1 {
+		return badRequest(ifPosition + " must be one position, such as 12-0123456789abcdef")
+	}
+	if rs.backend.NextSeq() < at.Size {
+		if err := rs.backend.Barrier(rs.req.deadlineContext()); err != nil {
+			return err
+		}
+	}
+	return rs.checkResumePoint(&resumePoint{Position: at, tagged: true})
+}
+
 // resumeProblem returns the problem for an error of package position, or nil for any other error.
 func resumeProblem(err error) *problem {
 	switch {

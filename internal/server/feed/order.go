@@ -44,6 +44,11 @@ func (o *bySeq) isDone(last *ledger.Entry) bool { return o.nextSeq(last) >= o.en
 
 func (o *bySeq) endPart() error { return ledger.ErrRebuilding }
 
+// At returns a walk whose current entry is e, which came from Peek. No entries follow it.
+func At(l Source, e *ledger.Entry) *Walk {
+	return &Walk{ledger: l, order: &bySeq{}, entry: *e}
+}
+
 // History walks the versions of key with seq < before, newest first. It retains key.
 func History(l Source, key []byte, before uint64, values bool) *Walk {
 	return &Walk{ledger: l, order: &byVersion{key, before, values}}

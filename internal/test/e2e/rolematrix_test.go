@@ -52,6 +52,8 @@ GET    /v1/history/other/1?values=1  401  401      200    403      200    403   
 GET    /verify/orders/1              401  401      200    200      200    200      200     200       403      200
 GET    /verify/orders/0              401  401      404    404      404    404      404     404       403      404
 GET    /verify/other/1               401  401      200    403      200    403      200     403       403      200
+POST   /v1/get                       401  401      200    200      200    200      403     403       403      200 {"keys":["orders/1"]}
+POST   /v1/get                       401  401      200    403      200    403      403     403       403      200 {"keys":["orders/1","other/1"]}
 GET    /v1/range                     401  401      200    200      200    200      200     200       403      200 orders/1
 GET    /v1/range?reverse=1&end=p     401  401      200    200      200    200      200     200       403      200 orders/1
 GET    /v1/range?start=orders&ndjson 401  401      200    200      200    200      200     200       403      200 orders/1

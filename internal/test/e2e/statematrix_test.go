@@ -31,7 +31,7 @@ var stateRoutes = []struct {
 	kind          routeKind
 	roles, routes string
 }{
-	{needsCurrentKeys, "reader writer admin", "GET /v1/kv/{key}, GET /{key}"},
+	{needsCurrentKeys, "reader writer admin", "GET /v1/kv/{key}, GET /{key}, POST /v1/get"},
 	{needsCurrentKeys, "writer admin", `PUT /v1/kv/{key}, PUT /{key}, DELETE /v1/kv/{key}, DELETE /{key}, POST /v1/batch,
 		POST /v1/stream`},
 	{needsCurrentKeys, "reader writer auditor admin", `GET /v1/history/{key}, GET /v1/range, GET /v1/entries, GET /v1/watch,

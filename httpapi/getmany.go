@@ -1,0 +1,145 @@
+package httpapi
+
+import (
+	"bytes"
+	"errors"
+	"mime"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/server/feed"
+	"github.com/scribe-ledger/scribe/internal/server/request"
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/merkle"
+)
+
+// maxLookupTime is how long one response looks up keys. Each key can cost a request to the object
+// store, so a long list of cold keys would otherwise outlast the client's timeout.
+const maxLookupTime = 2 * time.Second
+
+// getMany serves POST /v1/get.
+func (h listHandler) getMany(c *call) error {
+	c.body.unread = true // until the body has been read
+	q, err := c.req.parseQuery()
+	if err != nil {
+		return err
+	}
+	pin, err := q.parseReadPoint()
+	if err != nil {
+		return err
+	}
+	keys, err := readKeyList(c)
+	if err != nil {
+		return err
+	}
+	if err := c.read.awaitConsistency(&q); err != nil {
+		return err
+	}
+	if pin.byTime {
+		if pin.newest, err = c.read.meansNewest(pin.micros); err != nil {
+			return err
+		}
+	}
+	size, _, err := pin.resolveSize(h.backend)
+	if err == nil && size == 0 {
+		err = c.read.checkAvailable()
+	}
+	isSettled := pin.bySeq && pin.seq < size
+	for i := 0; i < len(keys) && err == nil && c.read.localOnly && !isSettled; i++ {
+		err = c.read.checkDecided(keys[i], append(bytes.Clone(keys[i]), 0))
+	}
+	if err != nil {
+		return err
+	}
+	w := listWriter{c: c, values: true, capacity: smallBytes, buf: appendReadPoint(c.resp.out[:0], c.read.pointAt(size))}
+	if err := w.addVersions(h.backend, keys, size); err != nil {
+		return err
+	}
+	return w.close()
+}
+
+// readKeyList reads the keys in the body, and checks that the caller may read all of them.
+func readKeyList(c *call) ([][]byte, error) {
+	if media, _, err := mime.ParseMediaType(c.req.Header.Get("Content-Type")); err != nil || media != mediaJSON {
+		return nil, &problem{status: http.StatusUnsupportedMediaType, code: codeMediaType,
+			detail: "the Content-Type of a list of keys must be " + mediaJSON}
+	}
+	body, err := c.body.readAll(request.MaxKeyListBytes, request.KeyListTooLarge)
+	if err != nil {
+		return nil, err
+	}
+	c.body.unread = false
+	keys, err := request.DecodeKeyList(body)
+	for i, key := range keys {
+		if err := c.auth.checkKey(key); err != nil {
+			return nil, classifyError(err, false).atOp(i)
+		}
+	}
+	return keys, err
+}
+
+// appendReadPoint opens the response with the fields that identify the state that was read.
+func appendReadPoint(dst []byte, at resumePoint) []byte {
+	if dst = append(dst, `{"as_of_seq":`...); at.Size == 0 {
+		dst = append(dst, "null"...)
+	} else {
+		dst = strconv.AppendUint(dst, at.Size-1, 10)
+	}
+	if at.tagged {
+		dst = append(at.AppendTo(append(dst, `,"position":"`...)), '"')
+	}
+	return dst
+}
+
+// addVersions completes the response with the version of each key among the first size entries, or
+// null if the key is not live. Like a page of a list, it ends early if it grows too large or memory
+// is scarce, but never before the first key.
+func (w *listWriter) addVersions(r EntryReader, keys [][]byte, size uint64) error {
+	w.buf = append(w.buf, `,"entries":[`...)
+	comma, began, n := "", time.Now(), 0
+	for ; n < len(keys) && !w.sent && (n == 0 || time.Since(began) < maxLookupTime); n, comma = n+1, "," {
+		e, err := peekLive(r, keys[n], size)
+		if err != nil {
+			return err
+		}
+		if e == nil {
+			w.buf = append(append(w.buf, comma...), "null"...)
+			continue
+		}
+		w.walk = &filteredWalk{Walk: feed.At(r, e), c: w.c, reader: r}
+		if !w.reserveEntry(encodedLen(w.walk.Entry(), true)) && n > 0 {
+			break
+		}
+		err = w.addEntry(comma, "")
+		if w.walk.Close(); err != nil {
+			return err
+		}
+	}
+	if w.walk, w.buf = nil, append(w.buf, ']'); n < len(keys) {
+		w.buf = strconv.AppendInt(append(w.buf, `,"remaining":`...), int64(len(keys)-n), 10)
+	}
+	w.buf = append(w.buf, "}\n"...)
+	return nil
+}
+
+// peekLive returns the live version of key among the first size entries, or nil if there is none.
+func peekLive(r EntryReader, key []byte, size uint64) (*ledger.Entry, error) {
+	if size == 0 {
+		return nil, nil
+	}
+	e, err := r.Peek(key, ledger.Selector{Kind: ledger.AsOfSeq, Seq: size - 1})
+	if r.NextSeq() < size { // the ledger was reset, and the lookup saw an earlier state
+		return nil, ledger.ErrRebuilding
+	}
+	if _, isAbsent := errors.AsType[*ledger.NotFoundError](err); isAbsent {
+		return nil, nil
+	}
+	if err != nil || e.Leaf != (merkle.Hash{}) {
+		return e, err
+	}
+	hashed := *e // the entry may be shared with other readers
+	hashed.ValueHash = valueSum(e)
+	hashed.Leaf = hashed.Record.LeafHash()
+	return &hashed, nil
+}
