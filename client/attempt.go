@@ -64,6 +64,7 @@ func (d *dispatcher) sendRequest(ctx context.Context, endpoint string, r *call) 
 	for name, v := range r.header {
 		req.Header.Set(name, v)
 	}
+	addRequiredPosition(ctx, req.Header)
 	if r.key != "" {
 		req.Header.Set("Idempotency-Key", r.key)
 		disableAutoRetry(req)

@@ -41,7 +41,7 @@ func (r *call) routingClass() requestClass {
 	switch {
 	case below("/v1/admin/"), !slices.ContainsFunc([]string{"/v1/", "/verify/", "/checkpoint", "/tile/"}, below):
 		return requestClass{Kind: kindAny}
-	case r.method != http.MethodGet:
+	case r.method != http.MethodGet && path != getPath:
 		return requestClass{Kind: kindWrite}
 	}
 	q, _ := url.ParseQuery(rawQuery) // This package built the query.
