@@ -11,7 +11,8 @@ import (
 	"unicode/utf8"
 )
 
-// A BatchOp is one write of a batch. Its Op is OpPut or OpDelete.
+// A BatchOp is one operation of a batch. Its Op is OpPut or OpDelete, or OpCheck as returned by
+// CheckKey, CheckRange and CheckPrefix.
 type BatchOp struct {
 	Op          Op
 	Key         string
@@ -21,9 +22,11 @@ type BatchOp struct {
 }
 
 // A BatchReceipt describes the entries that a batch appended: Count entries starting at FirstSeq,
-// in the order of the operations.
+// in the order of the puts and deletes. For a batch with only checks, Count is 0, FirstSeq is the
+// ledger size at which they held, and LastSeq and Time are zero.
 type BatchReceipt struct {
 	FirstSeq uint64
+	LastSeq  uint64
 	Count    uint64
 	Time     time.Time
 	Proven   Proven // as in Receipt; set only by BatchProven
@@ -34,6 +37,10 @@ type wireOp struct {
 	Op          Op      `json:"op"`
 	Key         *string `json:"key,omitempty"`
 	KeyB64      *string `json:"key_b64,omitempty"`
+	Start       *string `json:"start,omitempty"`
+	StartB64    *string `json:"start_b64,omitempty"`
+	End         *string `json:"end,omitempty"`
+	EndB64      *string `json:"end_b64,omitempty"`
 	Value       *string `json:"value,omitempty"`
 	ValueB64    *string `json:"value_b64,omitempty"`
 	ContentType string  `json:"content_type,omitempty"`
@@ -50,7 +57,12 @@ func (o *BatchOp) toWire() wireOp { return o.toWireAs(shorterForm) }
 
 func (o *BatchOp) toWireAs(form byteForm) (w wireOp) {
 	w.Op, w.ContentType = o.Op, o.ContentType
-	w.Key, w.KeyB64 = form(o.Key)
+	if o.Op == OpCheck && o.If.isRange {
+		w.Start, w.StartB64 = splitBytes(o.Key)
+		w.End, w.EndB64 = splitBytes(o.If.end)
+	} else {
+		w.Key, w.KeyB64 = form(o.Key)
+	}
 	if o.Op == OpPut {
 		w.Value, w.ValueB64 = form(string(o.Value))
 	}
@@ -117,6 +129,12 @@ func (wc *writeChecker) writeBatch(ctx context.Context, ops []BatchOp, idempoten
 	}); err != nil {
 		return BatchReceipt{}, err
 	}
+	if out.Count == 0 {
+		if err := wc.confirmChecks(ctx, w, requested, &out, prove); err != nil {
+			return BatchReceipt{}, err
+		}
+		return out, nil
+	}
 	if out.Repeated, err = wc.checkNew(ctx, w, requested, out.FirstSeq); err == nil && prove {
 		if err = wc.proveBatch(ctx, requested, &out); err != nil {
 			wc.c.own.forgetReceipt(out.FirstSeq, out.Repeated)
@@ -125,7 +143,7 @@ func (wc *writeChecker) writeBatch(ctx context.Context, ops []BatchOp, idempoten
 	if err != nil {
 		return BatchReceipt{}, wc.c.own.unknownOutcome(w, proofRequestError("proving the batch", err))
 	}
-	wc.c.own.recordWrite(requested, out.FirstSeq)
+	wc.c.own.recordWrite(withoutChecks(requested), out.FirstSeq)
 	return out, nil
 }
 
@@ -169,11 +187,16 @@ func (c *Client) sendBatch(ctx context.Context, ops []BatchOp, idempotencyKey st
 		FirstSeq *uint64 `json:"first_seq"`
 		Count    uint64  `json:"count"`
 		Time     string  `json:"time"`
+		TreeSize *uint64 `json:"tree_size"`
 	}
-	if err := json.Unmarshal(a.body, &w); err != nil || w.FirstSeq == nil || w.Count != uint64(len(ops)) {
+	err, writes := json.Unmarshal(a.body, &w), countWrites(ops)
+	if err == nil && writes == 0 && w.Count == 0 && w.TreeSize != nil {
+		return BatchReceipt{FirstSeq: *w.TreeSize}, nil
+	}
+	if err != nil || w.FirstSeq == nil || w.Count != writes || writes == 0 {
 		return BatchReceipt{}, r.outcomeUnknown(&ProtocolError{Path: path, Problem: "receipt does not match the batch"})
 	}
-	out := BatchReceipt{FirstSeq: *w.FirstSeq, Count: w.Count}
+	out := BatchReceipt{FirstSeq: *w.FirstSeq, LastSeq: *w.FirstSeq + w.Count - 1, Count: w.Count}
 	if out.Time, err = parseTime(w.Time); err != nil {
 		return BatchReceipt{}, r.outcomeUnknown(&ProtocolError{Path: path, Problem: "receipt has no time"})
 	}

@@ -15,6 +15,7 @@ const (
 	OpPut     Op = "put"
 	OpDelete  Op = "delete"
 	OpSegment Op = "segment" // the ledger's own record of a segment or in-memory tree
+	OpCheck   Op = "check"   // an operation of a batch that appends no entry; see CheckKey
 )
 
 // An Entry is one entry of the ledger. Its JSON form is that of the HTTP API.

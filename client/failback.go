@@ -49,6 +49,8 @@ func (c *Client) Reconcile(ctx context.Context, ops []BatchOp, claims []byte, id
 		FirstSeq uint64 `json:"first_seq"`
 		Count    uint64 `json:"count"`
 	}
-	err = c.doJSON(ctx, r, &w)
-	return BatchReceipt{FirstSeq: w.FirstSeq, Count: w.Count}, err
+	if err = c.doJSON(ctx, r, &w); err != nil {
+		return BatchReceipt{}, err
+	}
+	return BatchReceipt{FirstSeq: w.FirstSeq, LastSeq: w.FirstSeq + w.Count - 1, Count: w.Count}, nil
 }

@@ -18,6 +18,9 @@ import (
 type Condition struct {
 	kind conditionKind
 	seq  uint64
+
+	isRange bool   // set by CheckRange; the operation's key is then the start of the range
+	end     string // the end of that range
 }
 
 type conditionKind uint8
@@ -30,7 +33,7 @@ const (
 )
 
 // IfSeq returns a condition that holds if the key is live and its newest version has this seq.
-func IfSeq(seq uint64) Condition { return Condition{ifSeq, seq} }
+func IfSeq(seq uint64) Condition { return Condition{kind: ifSeq, seq: seq} }
 
 // IfAbsent holds if the key has no live version.
 func IfAbsent() Condition { return Condition{kind: ifAbsent} }
@@ -38,7 +41,7 @@ func IfAbsent() Condition { return Condition{kind: ifAbsent} }
 // IfUnchangedSince returns a condition that holds if the key has no version or tombstone at or
 // after seq. A Writer does not support this condition. The cluster must be at feature level 4 or
 // higher (Status.Level). Older nodes ignore the condition in Put and Delete.
-func IfUnchangedSince(seq uint64) Condition { return Condition{ifUnchanged, seq} }
+func IfUnchangedSince(seq uint64) Condition { return Condition{kind: ifUnchanged, seq: seq} }
 
 func (c Condition) addTo(header map[string]string) {
 	switch c.kind {

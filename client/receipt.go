@@ -19,17 +19,21 @@ type writeChecker struct{ c *Client }
 type requestedOp struct {
 	record    tlog.Record // without seq, time and principal
 	condition Condition
+	isCheck   bool // only the key of record is set
 }
 
 // newRequestedOp returns the operation that the ledger must record for op.
 func newRequestedOp(op *BatchOp) requestedOp {
+	if op.Op == OpCheck {
+		return requestedOp{record: tlog.Record{Key: []byte(op.Key)}, condition: op.If, isCheck: true}
+	}
 	r := tlog.Record{Op: tlog.OpDelete, Key: []byte(op.Key), ValueHash: sha256.Sum256(nil)}
 	if op.Op == OpPut {
 		// The conversion replaces invalid UTF-8, as the JSON encoder does.
 		r.Op, r.ContentType = tlog.OpPut, string([]rune(op.ContentType))
 		r.ValueSize, r.ValueHash = uint64(len(op.Value)), sha256.Sum256(op.Value)
 	}
-	return requestedOp{r, op.If}
+	return requestedOp{record: r, condition: op.If}
 }
 
 // checkLeaf checks that leaf belongs to the record of this operation, written as entry seq.
@@ -156,29 +160,41 @@ func (wc *writeChecker) proveReceipt(ctx context.Context, op *requestedOp, out *
 // first. A record does not contain its condition, so a proxy could otherwise remove it unnoticed.
 func (wc *writeChecker) proveConditions(ctx context.Context, ops []requestedOp, first uint64, under tlog.Checkpoint) (Proven, error) {
 	proven := Proven{Guarantee: Included, Checkpoint: under}
+	if wc.c.opts.InclusionOnly {
+		return proven, nil
+	}
+	if ok, err := wc.proveRangeChecks(ctx, ops, first); !ok || err != nil {
+		return proven, err
+	}
 	for i := range ops {
 		op := &ops[i]
-		if op.condition == (Condition{}) || wc.c.opts.InclusionOnly {
+		if op.condition == (Condition{}) {
+			continue
+		}
+		if op.isRangeCheck() {
+			proven.Guarantee, proven.AsOf = Current, first
 			continue
 		}
 		s := &selection{}
 		if first > 0 {
 			var err error
 			if s, err = wc.c.versions.proveSelected(ctx, string(op.record.Key), AsOfSeq(first-1), Consistency{}, false); s == nil || err != nil {
-				return proven, err
+				return Proven{Guarantee: Included, Checkpoint: under}, err
 			}
 		}
-		if !op.condition.holds(s.record) {
-			return proven, invalidProof("record", "entry %d was appended although its condition did not hold", first+uint64(i))
+		if holds := op.condition.holds(s.record); !holds && op.isCheck {
+			return proven, invalidProof("record", "the batch was accepted although check %d did not hold", i)
+		} else if !holds {
+			return proven, invalidProof("record", "entry %d was appended although its condition did not hold", first+uint64(len(withoutChecks(ops[:i]))))
 		}
 		proven.Guarantee, proven.AsOf = Current, first
 	}
 	return proven, nil
 }
 
-// proveBatch proves that the entries from r.FirstSeq are those of ops.
-func (wc *writeChecker) proveBatch(ctx context.Context, ops []requestedOp, r *BatchReceipt) error {
-	end := r.FirstSeq + r.Count
+// proveBatch proves that the entries from r.FirstSeq are those of the requested puts and deletes.
+func (wc *writeChecker) proveBatch(ctx context.Context, requested []requestedOp, r *BatchReceipt) error {
+	ops, end := withoutChecks(requested), r.FirstSeq+r.Count
 	under, err := wc.c.awaitCheckpoint(ctx, end)
 	var records []tlog.Record // the proven records of the next operations
 	bundles := true
@@ -203,6 +219,6 @@ func (wc *writeChecker) proveBatch(ctx context.Context, ops []requestedOp, r *Ba
 	if err != nil {
 		return fmt.Errorf("proving the batch: %w", err)
 	}
-	r.Proven, err = wc.proveConditions(ctx, ops, r.FirstSeq, under)
+	r.Proven, err = wc.proveConditions(ctx, requested, r.FirstSeq, under)
 	return err
 }

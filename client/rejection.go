@@ -86,6 +86,9 @@ func (wc *writeChecker) checkRejection(ctx context.Context, err error, ops []req
 // proveRejection proves that a state of op's key justifies rejection, and records that state in it.
 // It leaves rejection unproven if the access key is limited to inclusion proofs.
 func (wc *writeChecker) proveRejection(ctx context.Context, rejection *Error, op *requestedOp, since uint64) error {
+	if op.isRangeCheck() {
+		return wc.proveRangeRejection(ctx, rejection, op)
+	}
 	key := string(op.record.Key)
 	s, err := wc.c.versions.proveSelected(ctx, key, Selector{}, Consistency{}, false)
 	if s == nil || err != nil {

@@ -97,6 +97,9 @@ type Writer interface {
 	// appended if the error is *ledger.NotFoundError, *ledger.PreconditionError,
 	// ledger.ErrIdempotencyMismatch, *vfs.CorruptError or *ledger.ColdError. Write can also return
 	// *nodeapi.Unavailable. The context may have a deadline but no Done channel.
+	//
+	// If cmd has only checks, Write evaluates them linearizably and proposes nothing. The receipt's
+	// FirstSeq is then the ledger size at which they held.
 	Write(ctx context.Context, cmd *ledger.Command) (ledger.Receipt, error)
 	// WriteAll proposes cmds and returns one result per command. Commands succeed or fail
 	// independently; those that succeed are applied in order.

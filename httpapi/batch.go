@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"mime"
 	"net/http"
 	"strconv"
@@ -45,15 +46,19 @@ func (h kvHandler) writeBatch(c *call) error {
 		return err
 	}
 	c.body.unread = false
-	cmd := &ledger.Command{IdempotencyKey: idem}
+	cmd := &ledger.Command{IdempotencyKey: idem, IsBatch: true}
 	c.req.setRequestHash(cmd, nil, body)
+	var batch request.Batch
 	if media == mediaJSON {
-		cmd.Ops, err = request.DecodeJSON(body, limits)
+		batch, err = request.DecodeBatch(body, limits)
 	} else {
-		cmd.Ops, err = request.DecodeBinary(body, limits)
+		batch.Ops, err = request.DecodeBinary(body, limits)
+	}
+	if cmd.Ops, cmd.Checks = batch.Ops, batch.Checks; err == nil {
+		err = h.checkFeatureLevel(c, cmd.Ops)
 	}
 	if err == nil {
-		err = h.checkFeatureLevel(c, cmd.Ops)
+		err = h.admitChecks(c, &batch)
 	}
 	if err == nil {
 		err = c.read.awaitRequiredPosition()
@@ -62,11 +67,22 @@ func (h kvHandler) writeBatch(c *call) error {
 		return err
 	}
 	rc, err := h.commitCommand(c, cmd)
+	if len(cmd.Ops) == 0 {
+		// The log has not authorized this batch, so treat it like a read.
+		err = cmp.Or(c.auth.reauthorize(), err)
+	}
 	if err != nil {
-		return err
+		return batchProblem(err, &batch)
+	}
+	if len(cmd.Ops) == 0 {
+		c.resp.out = strconv.AppendUint(append(c.resp.out[:0], `{"count":0,"tree_size":`...), rc.FirstSeq, 10)
+		c.resp.sendJSON(http.StatusOK, append(c.resp.out, "}\n"...))
+		return nil
 	}
 	c.resp.out = append(c.resp.out[:0], `{"first_seq":`...)
 	c.resp.out = strconv.AppendUint(c.resp.out, rc.FirstSeq, 10)
+	c.resp.out = append(c.resp.out, `,"last_seq":`...)
+	c.resp.out = strconv.AppendUint(c.resp.out, rc.FirstSeq+rc.Count-1, 10)
 	c.resp.out = append(c.resp.out, `,"count":`...)
 	c.resp.out = strconv.AppendUint(c.resp.out, rc.Count, 10)
 	c.resp.out = append(c.resp.out, `,"time":"`...)

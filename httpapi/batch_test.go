@@ -27,6 +27,7 @@ func TestBatch(t *testing.T) {
 		wantStatus(t, 201).wantHeaders(t, "Content-Type", "application/json")
 	var receipt struct {
 		FirstSeq uint64 `json:"first_seq"`
+		LastSeq  uint64 `json:"last_seq"`
 		Count    uint64 `json:"count"`
 		Time     string `json:"time"`
 	}

@@ -121,6 +121,10 @@ paths:
           application/json: {schema: {$ref: '#/components/schemas/Batch'}}
           application/x-scribe-batch: {schema: {$ref: '#/components/schemas/BinaryOperations'}}
       responses:
+        '200':
+          description: The batch has only checks, and they hold. Nothing was appended.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/ChecksHeld'}}
         '201':
           description: The operations were appended with consecutive seqs.
           content:
@@ -1289,7 +1293,7 @@ components:
       type: object
       required: [op]
       properties:
-        op: {type: string, enum: [put, delete]}
+        op: {type: string, enum: [put, delete, check]}
         key: {type: string}
         key_b64: {type: string, format: byte}
         value: {type: string}
@@ -1298,6 +1302,13 @@ components:
         if_match: {type: integer, format: int64, minimum: 0}
         if_none_match: {type: string, enum: ['*']}
         if_unchanged_since: {type: integer, format: int64, minimum: 0}
+        unchanged_since: {type: integer, format: int64, minimum: 0, description: 'Checks only: no later entry may touch the key, prefix or range.'}
+        start: {type: string}
+        start_b64: {type: string, format: byte}
+        end: {type: string}
+        end_b64: {type: string, format: byte}
+        prefix: {type: string}
+        prefix_b64: {type: string, format: byte}
     StreamOperation:
       type: object
       required: [op]
@@ -1316,11 +1327,18 @@ components:
       required: [ops]
       properties:
         ops: {type: array, items: {$ref: '#/components/schemas/Operation'}}
+    ChecksHeld:
+      type: object
+      required: [count, tree_size]
+      properties:
+        count: {type: integer, enum: [0]}
+        tree_size: {type: integer, format: int64, minimum: 0}
     BatchReceipt:
       type: object
       required: [first_seq, count, time]
       properties:
         first_seq: {type: integer, format: int64, minimum: 0}
+        last_seq: {type: integer, format: int64, minimum: 0}
         count: {type: integer, format: int64, minimum: 0}
         time: {$ref: '#/components/schemas/Time'}
         principal: {type: string}

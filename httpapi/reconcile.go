@@ -56,7 +56,7 @@ func (h kvHandler) writeReconciled(c *call) error {
 		return err
 	}
 	c.body.unread = false
-	cmd := &ledger.Command{IdempotencyKey: idem}
+	cmd := &ledger.Command{IdempotencyKey: idem, IsBatch: true}
 	c.req.setRequestHash(cmd, nil, body)
 	if err := decodeReconciled(cmd, body, limits); err != nil {
 		return err

@@ -44,6 +44,10 @@ Fields: op (put or delete), key or key_b64, value, value_b64 or json (any JSON
 value, stored byte for byte), content_type, if_match (a seq), if_none_match
 ("*"). A condition that is null is an error.
 
+An operation with op "check" writes nothing, and fails the batch unless its
+condition holds. It has a key with if_match or if_none_match; or it has a key, a
+prefix, or a start and end, with unchanged_since: the last seq that you read.
+
 ` + provenWriteHelp,
 		Example: `  echo '{"op":"put","key":"a","value":"1"} {"op":"put","key":"b","value":"2"}' | scribe batch
   scribe batch changes.json --idempotency-key release-42`,
@@ -83,14 +87,22 @@ func (bc *batchCmd) run(ctx context.Context, c *client.Client, args []string) er
 	if err != nil {
 		return err
 	}
+	if r.Count == 0 {
+		return bc.out.printResult(struct {
+			Count    uint64      `json:"count"`
+			TreeSize uint64      `json:"tree_size"`
+			Proven   *provenJSON `json:"proven,omitempty"`
+		}{0, r.FirstSeq, toProvenJSON(r.Proven)}, "all checks hold at %d entries; nothing was written", r.FirstSeq)
+	}
 	bc.out.noteRepeated(r.Repeated)
 	at := r.Time.Format(humanize.TimeLayout)
 	return bc.out.printResult(struct {
 		FirstSeq uint64      `json:"first_seq"`
+		LastSeq  uint64      `json:"last_seq"`
 		Count    uint64      `json:"count"`
 		Time     string      `json:"time"`
 		Proven   *provenJSON `json:"proven,omitempty"`
-	}{r.FirstSeq, r.Count, at, toProvenJSON(r.Proven)}, "%s  %s", humanize.Indexes(r.FirstSeq, r.FirstSeq+r.Count-1), at)
+	}{r.FirstSeq, r.LastSeq, r.Count, at, toProvenJSON(r.Proven)}, "%s  %s", humanize.Indexes(r.FirstSeq, r.FirstSeq+r.Count-1), at)
 }
 
 // parseBatch parses operations in any of the three forms. It rejects unknown fields, which could be
@@ -159,16 +171,21 @@ func nextBatchOp(d *json.Decoder) (op client.BatchOp, err error) {
 		JSON        json.RawMessage  `json:"json"`
 		IfMatch     nullable[uint64] `json:"if_match"`
 		IfNoneMatch nullable[string] `json:"if_none_match"`
+		checkFields
 	}
 	var mistyped *json.UnmarshalTypeError
 	switch err := d.Decode(&w); {
 	case errors.As(err, &mistyped):
-		return op, fmt.Errorf("unexpected JSON %s: an operation is an object of strings, except that if_match is an integer", mistyped.Value)
+		return op, fmt.Errorf("unexpected JSON %s: an operation is an object of strings, except that a seq is an integer", mistyped.Value)
 	case err != nil:
 		return op, err
-	case w.Op != client.OpPut && w.Op != client.OpDelete:
-		return op, errors.New(`op must be "put" or "delete"`)
-	case (w.Key == "") == (w.KeyB64 == nil):
+	case w.Op != client.OpPut && w.Op != client.OpDelete && w.Op != client.OpCheck:
+		return op, errors.New(`op must be "put" or "delete", or "check" to write nothing`)
+	case w.Op != client.OpCheck && w.checkFields.isSet():
+		return op, errors.New("only a check can have start, end, prefix, unchanged_since or if_unchanged_since")
+	case w.Op == client.OpCheck && (w.Value != nil || w.ValueB64 != nil || w.JSON != nil || w.ContentType != ""):
+		return op, errors.New("a check must not have a value or a content type")
+	case w.Key != "" && w.KeyB64 != nil, w.Key == "" && w.KeyB64 == nil && w.Op != client.OpCheck:
 		return op, errors.New("exactly one of key and key_b64 is required")
 	case w.JSON != nil && (w.Value != nil || w.ValueB64 != nil),
 		w.JSON == nil && w.Op == client.OpPut && (w.Value == nil) == (w.ValueB64 == nil):
@@ -190,6 +207,9 @@ func nextBatchOp(d *json.Decoder) (op client.BatchOp, err error) {
 		op.If = client.IfSeq(*w.IfMatch.value)
 	} else if w.IfNoneMatch.value != nil {
 		op.If = client.IfAbsent()
+	}
+	if op.Op == client.OpCheck {
+		return w.toCheck(op)
 	}
 	return op, nil
 }

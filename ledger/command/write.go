@@ -22,7 +22,7 @@ const (
 	MaxBatchOps         = 10_000
 	MaxBatchBytes       = 64 << 20
 	MaxIdempotencyBytes = 64
-	MaxChecks           = 2 * MaxBatchOps // a requested range may be split around the reserved prefix
+	MaxChecks           = MaxBatchOps
 
 	maxConditions    = 2   // per op
 	MaxConditionSeqs = 256 // entity tags per condition

@@ -18,6 +18,9 @@ import (
 // the deadline of ctx to within one tick, without a timer per write, so a context that has a
 // deadline but no Done channel is cheapest.
 //
+// A command that has only checks is a linearizable read and is not proposed. The receipt's FirstSeq
+// is the ledger size at which the checks held.
+//
 // It returns these errors:
 //   - *ledger.NotFoundError, *ledger.PreconditionError or ledger.ErrIdempotencyMismatch if the
 //     command was rejected when it was applied. Nothing was appended.
@@ -25,7 +28,17 @@ import (
 //     or cannot be read from the object store. Nothing was proposed.
 //   - *nodeapi.Unavailable, whose Reason indicates whether the write may still be applied.
 func (n *Node) Write(ctx context.Context, cmd *ledger.Command) (ledger.Receipt, error) {
-	return n.submitter.write(ctx, cmd)
+	if len(cmd.Ops) > 0 || len(cmd.Checks) == 0 {
+		return n.submitter.write(ctx, cmd)
+	}
+	if err := n.reads.barrier(ctx); err != nil {
+		return ledger.Receipt{}, err
+	}
+	size, err := n.ledger.Evaluate(ctx, cmd.Checks)
+	if err != nil {
+		return ledger.Receipt{}, lookupError(ctx, err)
+	}
+	return ledger.Receipt{FirstSeq: size}, nil
 }
 
 // WriteAll proposes cmds and returns one result per command. Commands succeed or fail

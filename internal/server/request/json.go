@@ -18,9 +18,21 @@ import (
 // operations retain it. Only base64 fields need an allocation, which is smaller than their encoded
 // size.
 func DecodeJSON(body []byte, limits Limits) ([]command.Op, error) {
+	b, err := DecodeBatch(body, limits)
+	if len(b.Checks) > 0 {
+		return nil, atOp(errMalformed(checkNotAllowed), b.IndexOfCheck(0))
+	}
+	return b.Ops, err
+}
+
+const checkNotAllowed = "a check is allowed only in POST /v1/batch"
+
+// DecodeBatch is like DecodeJSON, but also accepts checks. They count as operations in limits.
+func DecodeBatch(body []byte, limits Limits) (Batch, error) {
 	s := &Scanner{b: body}
 	// Every operation has an opening brace. Braces in strings only cause over-allocation.
-	ops := make([]command.Op, 0, min(bytes.Count(body, []byte{'{'}), command.MaxBatchOps))
+	most := min(bytes.Count(body, []byte{'{'}), command.MaxBatchOps)
+	b := Batch{Ops: make([]command.Op, 0, most)}
 	seen := false
 	err := s.scanObject(func(name []byte) error {
 		if string(name) != "ops" {
@@ -31,26 +43,37 @@ func DecodeJSON(body []byte, limits Limits) ([]command.Op, error) {
 		}
 		seen = true
 		return s.Array(func(i int) error {
-			op, err := decodeOp(s, nil)
-			if err == nil {
-				err = limits.checkAt(&op, i)
+			var check command.Check
+			op, err := decodeOpOrCheck(s, nil, &check)
+			switch {
+			case err != nil:
+			case op.Op != opCheck:
+				if err = limits.checkAt(&op, i); err == nil {
+					b.Ops = append(b.Ops, op)
+				}
+			case i >= limits.Ops:
+				err = limits.BatchTooLarge()
+			default:
+				if b.Checks == nil {
+					b.Checks, b.checkIndexes = make([]command.Check, 0, most), make([]int, 0, most)
+				}
+				b.Checks, b.checkIndexes = append(b.Checks, check), append(b.checkIndexes, i)
 			}
 			if err != nil {
 				return atOp(err, i)
 			}
-			ops = append(ops, op)
 			return nil
 		})
 	})
 	switch {
 	case err != nil:
-		return nil, err
+		return Batch{}, err
 	case !s.atEnd():
-		return nil, s.Errorf("unexpected data after the batch")
-	case len(ops) == 0:
-		return nil, emptyBatch()
+		return Batch{}, s.Errorf("unexpected data after the batch")
+	case len(b.Ops)+len(b.Checks) == 0:
+		return Batch{}, emptyBatch()
 	}
-	return ops, nil
+	return b, nil
 }
 
 // The fields of an operation, as bit flags.
@@ -93,12 +116,21 @@ func opField(name []byte) int {
 	case "idempotency_key":
 		return fieldIdempotency
 	}
-	return 0
+	return checkField(name)
 }
 
 // decodeOp decodes one operation, treating null fields other than "json" as absent. It stores the
 // idempotency key in idem; if idem is nil, that field is not allowed.
 func decodeOp(s *Scanner, idem *string) (command.Op, error) {
+	op, err := decodeOpOrCheck(s, idem, new(command.Check))
+	if op.Op == opCheck {
+		return command.Op{}, s.Errorf(checkNotAllowed)
+	}
+	return op, err
+}
+
+// decodeOpOrCheck is like decodeOp. If the result has opCheck, the operation is stored in check.
+func decodeOpOrCheck(s *Scanner, idem *string, check *command.Check) (command.Op, error) {
 	var op command.Op
 	var seq uint64
 	seen, set := 0, 0
@@ -117,8 +149,10 @@ func decodeOp(s *Scanner, idem *string) (command.Op, error) {
 		set |= field
 		var err error
 		switch field {
-		case fieldIfMatch, fieldIfUnchanged:
+		case fieldIfMatch, fieldIfUnchanged, fieldUnchangedSince:
 			seq, err = s.Number("a seq")
+		case fieldStart, fieldStartB64, fieldEnd, fieldEndB64, fieldPrefix, fieldPrefixB64:
+			err = decodeBound(s, check, field)
 		case fieldJSON:
 			op.Value, err = s.scanRawValue()
 		case fieldIdempotency:
@@ -133,6 +167,9 @@ func decodeOp(s *Scanner, idem *string) (command.Op, error) {
 	if err != nil {
 		return op, err
 	}
+	if op.Op == opCheck {
+		return op, finishCheck(s, check, &op, set, seq)
+	}
 	if set&(fieldJSON|fieldContentType) == fieldJSON {
 		op.ContentType = "application/json"
 	}
@@ -141,6 +178,8 @@ func decodeOp(s *Scanner, idem *string) (command.Op, error) {
 	switch {
 	case op.Op == 0:
 		err = s.Errorf(`an operation must have an "op"`)
+	case seen&checkOnlyFields != 0:
+		err = s.Errorf(`only a check can have "start", "end", "prefix" or "unchanged_since"`)
 	case set&(fieldKey|fieldKeyB64) == 0 || set&(fieldKey|fieldKeyB64) == fieldKey|fieldKeyB64:
 		err = s.Errorf(`an operation must have either "key" or "key_b64"`)
 	case op.Op == tlog.OpPut && bits.OnesCount(uint(set&values)) != 1:
@@ -189,8 +228,10 @@ func decodeText(s *Scanner, op *command.Op, field int) error {
 			op.Op = tlog.OpPut
 		case "delete":
 			op.Op = tlog.OpDelete
+		case "check":
+			op.Op = opCheck
 		default:
-			return s.Errorf(`"op" must be "put" or "delete"`)
+			return s.Errorf(`"op" must be "put" or "delete", or "check" in a batch`)
 		}
 	case fieldKey:
 		op.Key = text

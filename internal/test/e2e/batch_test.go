@@ -9,6 +9,7 @@ import (
 
 type batchReceipt struct {
 	FirstSeq uint64 `json:"first_seq"`
+	LastSeq  uint64 `json:"last_seq"`
 	Count    uint64 `json:"count"`
 	Time     string `json:"time"`
 }

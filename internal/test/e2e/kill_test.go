@@ -255,6 +255,7 @@ func (w *writer) write(t *testing.T, s *process, c *http.Client) bool {
 	var got struct {
 		receipt
 		FirstSeq uint64 `json:"first_seq"`
+		LastSeq  uint64 `json:"last_seq"`
 		Count    int    `json:"count"`
 	}
 	if a.status != 200 && a.status != 201 {

@@ -1,0 +1,122 @@
+package client
+
+import (
+	"context"
+	"slices"
+
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// CheckKey returns an operation that writes nothing, and fails its batch unless cond holds for key.
+// Checks require a cluster at feature level 5.
+func CheckKey(key string, cond Condition) BatchOp { return BatchOp{Op: OpCheck, Key: key, If: cond} }
+
+// CheckRange is like CheckKey, but requires that no key in [start, end) has a version or tombstone
+// with a seq of at least size. An empty end is unbounded. size is the number of entries that the
+// caller's read saw: its as-of seq plus one, or 0 if the ledger was empty.
+func CheckRange(start, end string, size uint64) BatchOp {
+	return CheckKey(start, Condition{kind: ifUnchanged, seq: size, isRange: true, end: end})
+}
+
+// CheckPrefix is like CheckRange for the keys that start with prefix.
+func CheckPrefix(prefix string, size uint64) BatchOp {
+	end := []byte(prefix)
+	for len(end) > 0 && end[len(end)-1] == 0xff {
+		end = end[:len(end)-1]
+	}
+	if len(end) > 0 {
+		end[len(end)-1]++
+	}
+	return CheckRange(prefix, string(end), size)
+}
+
+func countWrites(ops []BatchOp) (n uint64) {
+	for i := range ops {
+		if ops[i].Op != OpCheck {
+			n++
+		}
+	}
+	return n
+}
+
+// withoutChecks returns the operations that append entries.
+func withoutChecks(ops []requestedOp) []requestedOp {
+	return slices.DeleteFunc(slices.Clone(ops), func(op requestedOp) bool { return op.isCheck })
+}
+
+func (op *requestedOp) isRangeCheck() bool { return op.isCheck && op.condition.isRange }
+
+// isViolatedBy reports whether r violates a range check.
+func (op *requestedOp) isViolatedBy(r *tlog.Record) bool {
+	key, c := string(r.Key), &op.condition
+	return r.Op != tlog.OpSegment && r.Seq >= c.seq && key >= string(op.record.Key) && (c.end == "" || key < c.end)
+}
+
+// findViolation returns the first proven entry with from <= seq < end that violates a range check
+// of ops, or nil. It reports whether the access key allows the proof, which reveals all keys.
+func (wc *writeChecker) findViolation(ctx context.Context, ops []requestedOp, from, end uint64) (found *tlog.Record, under tlog.Checkpoint, proven bool, err error) {
+	under, err = wc.c.awaitCheckpoint(ctx, end)
+	for from < end && err == nil {
+		var records []tlog.Record
+		if records, err = wc.c.records.provenRecords(ctx, under, from, min(end, from+maxRun)); IsCode(err, CodeForbidden) {
+			return nil, under, false, nil
+		}
+		for i := range records {
+			if slices.ContainsFunc(ops, func(op requestedOp) bool { return op.isViolatedBy(&records[i]) }) {
+				return &records[i], under, true, err
+			}
+		}
+		from += uint64(len(records))
+	}
+	return nil, under, err == nil, err
+}
+
+// proveRangeRejection proves that the entry that rejection names violates the range check op. It
+// leaves rejection unproven if the access key has prefixes.
+func (wc *writeChecker) proveRangeRejection(ctx context.Context, rejection *Error, op *requestedOp) error {
+	if rejection.Code != CodePreconditionFailed || !rejection.HasSeq || rejection.Seq+1 == 0 {
+		return invalidProof("document", "the rejection of a range check names no entry")
+	}
+	found, under, proven, err := wc.findViolation(ctx, []requestedOp{*op}, rejection.Seq, rejection.Seq+1)
+	if !proven || err != nil {
+		return err
+	}
+	if found == nil {
+		return invalidProof("record", "entry %d did not change the checked range", rejection.Seq)
+	}
+	rejection.Proven = Proven{Guarantee: Included, Checkpoint: under}
+	return nil
+}
+
+// proveRangeChecks proves that the range checks of ops held in the ledger of the given size. It
+// reports whether the access key allows the proof.
+func (wc *writeChecker) proveRangeChecks(ctx context.Context, ops []requestedOp, size uint64) (bool, error) {
+	ranges := slices.DeleteFunc(slices.Clone(ops), func(op requestedOp) bool { return !op.isRangeCheck() })
+	from := size
+	for i := range ranges {
+		from = min(from, ranges[i].condition.seq)
+	}
+	if from == size {
+		return true, nil
+	}
+	found, _, proven, err := wc.findViolation(ctx, ranges, from, size)
+	if found != nil {
+		return false, invalidProof("record", "the batch was accepted although entry %d changed a checked range", found.Seq)
+	}
+	return proven, err
+}
+
+// confirmChecks verifies the response to a batch that has only checks.
+func (wc *writeChecker) confirmChecks(ctx context.Context, w pendingWrite, ops []requestedOp, out *BatchReceipt, prove bool) error {
+	if out.FirstSeq < w.known {
+		return invalidProof("record", "the checks were evaluated at %d entries, but the ledger had %d", out.FirstSeq, w.known)
+	}
+	if !prove {
+		return nil
+	}
+	under, err := wc.c.awaitCheckpoint(ctx, out.FirstSeq)
+	if err == nil {
+		out.Proven, err = wc.proveConditions(ctx, ops, out.FirstSeq, under)
+	}
+	return proofRequestError("proving the checks", err)
+}

@@ -1,0 +1,124 @@
+package request
+
+import (
+	"bytes"
+	"fmt"
+	"math"
+	"math/bits"
+
+	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/ledger/command"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// opCheck represents "op":"check" while an operation is decoded. No entry has this op.
+const opCheck tlog.Op = math.MaxUint8
+
+// The fields that only a check has. Each bound has a text form and, in the next bit, a base64 form.
+const (
+	fieldStart = 1 << (16 + iota)
+	fieldStartB64
+	fieldEnd
+	fieldEndB64
+	fieldPrefix
+	fieldPrefixB64
+	fieldUnchangedSince
+
+	checkOnlyFields = fieldUnchangedSince<<1 - fieldStart
+)
+
+// A Batch is a decoded batch, with its checks separated from its puts and deletes.
+type Batch struct {
+	Ops    []command.Op
+	Checks []command.Check
+
+	checkIndexes []int // the index of each check among all operations of the request
+}
+
+// IndexOfCheck returns the index in the request of Checks[i].
+func (b *Batch) IndexOfCheck(i int) int { return b.checkIndexes[i] }
+
+// IndexOfOp returns the index in the request of Ops[i].
+func (b *Batch) IndexOfOp(i int) int {
+	for _, at := range b.checkIndexes {
+		if at > i {
+			break
+		}
+		i++
+	}
+	return i
+}
+
+func checkField(name []byte) int {
+	switch string(name) {
+	case "start":
+		return fieldStart
+	case "start_b64":
+		return fieldStartB64
+	case "end":
+		return fieldEnd
+	case "end_b64":
+		return fieldEndB64
+	case "prefix":
+		return fieldPrefix
+	case "prefix_b64":
+		return fieldPrefixB64
+	case "unchanged_since":
+		return fieldUnchangedSince
+	}
+	return 0
+}
+
+// decodeBound decodes a bound or prefix into c. A prefix is stored as the start.
+func decodeBound(s *Scanner, c *command.Check, field int) error {
+	text, err := s.scanString()
+	if err == nil && field&(fieldStartB64|fieldEndB64|fieldPrefixB64) != 0 {
+		text, err = s.decodeBase64(text)
+	}
+	if err == nil && len(text) > command.MaxBoundBytes {
+		err = &Error{Kind: KeyTooLong, Detail: fmt.Sprintf("a bound can have at most %d bytes", command.MaxBoundBytes)}
+	}
+	if field&(fieldEnd|fieldEndB64) != 0 {
+		c.End = text
+	} else {
+		c.Key = text
+	}
+	return err
+}
+
+// finishCheck validates the fields of a check and completes c. set holds the fields that were given,
+// and seq is the number in the condition.
+func finishCheck(s *Scanner, c *command.Check, op *command.Op, set int, seq uint64) error {
+	const (
+		keys, prefixes = fieldKey | fieldKeyB64, fieldPrefix | fieldPrefixB64
+		starts, ends   = fieldStart | fieldStartB64, fieldEnd | fieldEndB64
+		conditions     = fieldIfMatch | fieldIfNoneMatch | fieldIfUnchanged | fieldUnchangedSince
+	)
+	count := func(fields int) int { return bits.OnesCount(uint(set & fields)) }
+	c.IsRange = set&keys == 0
+	switch {
+	case set&^(fieldOp|keys|prefixes|starts|ends|conditions) != 0:
+		return s.Errorf("a check must not have a value or a content type")
+	case count(keys|prefixes)+max(count(starts), count(ends)) != 1:
+		return s.Errorf(`a check must have exactly one of "key", "prefix", or a range of "start" and "end"`)
+	case count(conditions) != 1:
+		return s.Errorf(`a check must have exactly one of "if_match", "if_none_match", "unchanged_since" and "if_unchanged_since"`)
+	case c.IsRange && set&(fieldIfMatch|fieldIfNoneMatch) != 0:
+		return s.Errorf(`a check of a range or prefix must have "unchanged_since" or "if_unchanged_since"`)
+	case len(c.End) > 0 && bytes.Compare(c.Key, c.End) > 0:
+		return s.Errorf(`the "start" of a check must not be after its "end"`)
+	}
+	if set&fieldUnchangedSince != 0 {
+		// Saturating keeps the largest seq beyond the end of every ledger.
+		set, seq = fieldIfUnchanged|set&prefixes, min(seq, math.MaxUint64-1)+1
+	}
+	c.Condition = opConditions(set, seq)[0]
+	if set&prefixes != 0 {
+		c.End = access.After(string(c.Key))
+	}
+	if c.IsRange {
+		return nil
+	}
+	c.Key = op.Key
+	return CheckKeyLength(len(c.Key), command.MaxKeyBytes)
+}
