@@ -30,7 +30,18 @@ type Entry struct {
 	ContentType string
 	Principal   string
 	LeafHash    merkle.Hash
+	Batch       Batch  // zero if the entry is not known to be part of a batch; never proven
 	Proven      Proven // what is proven about the list that returned the entry; not in the JSON form
+}
+
+// A Batch identifies the entries that one batch appended: Count entries starting at FirstSeq.
+type Batch struct {
+	FirstSeq uint64 `json:"first_seq"`
+	Count    uint64 `json:"count"`
+}
+
+func (b Batch) contains(seq uint64) bool {
+	return b.FirstSeq <= seq && seq < b.FirstSeq+b.Count
 }
 
 type wireEntry struct {
@@ -44,13 +55,14 @@ type wireEntry struct {
 	Size        *uint64 `json:"size,omitempty"`
 	ContentType string  `json:"content_type,omitempty"`
 	Principal   string  `json:"principal,omitempty"`
+	Batch       Batch   `json:"batch,omitzero"`
 	LeafHash    string  `json:"leaf_hash"`
 }
 
 // MarshalJSON encodes the entry as the server does.
 func (e *Entry) MarshalJSON() ([]byte, error) {
 	w := wireEntry{Seq: &e.Seq, Time: e.Time.UTC().Format(timeLayout), Op: e.Op, Size: &e.Size,
-		ContentType: e.ContentType, Principal: e.Principal, LeafHash: e.LeafHash.String()}
+		ContentType: e.ContentType, Principal: e.Principal, Batch: e.Batch, LeafHash: e.LeafHash.String()}
 	w.Key, w.KeyB64 = splitBytes(e.Key)
 	if e.HasValue {
 		w.Value, w.ValueB64 = splitBytes(string(e.Value))
@@ -67,9 +79,12 @@ func (e *Entry) UnmarshalJSON(data []byte) error {
 	if w.Seq == nil {
 		return fmt.Errorf("client: an entry has no seq")
 	}
-	out := Entry{Seq: *w.Seq, Op: w.Op, ContentType: w.ContentType, Principal: w.Principal}
+	out := Entry{Seq: *w.Seq, Op: w.Op, ContentType: w.ContentType, Principal: w.Principal, Batch: w.Batch}
 	if w.Op != OpPut && w.Op != OpDelete && w.Op != OpSegment {
 		return fmt.Errorf("client: entry %d has unknown op %.20q", out.Seq, w.Op)
+	}
+	if w.Batch != (Batch{}) && !w.Batch.contains(out.Seq) {
+		return fmt.Errorf("client: entry %d is not part of its batch", out.Seq)
 	}
 	var err error
 	if out.Time, err = parseTime(w.Time); err != nil {

@@ -213,6 +213,10 @@ type entryJSON struct {
 	ContentType string  `json:"content_type"`
 	Principal   string  `json:"principal"`
 	LeafHash    string  `json:"leaf_hash"`
+	Batch       struct {
+		FirstSeq uint64 `json:"first_seq"`
+		Count    uint64 `json:"count"`
+	} `json:"batch,omitzero"`
 }
 
 func (e entryJSON) key() string {

@@ -142,6 +142,10 @@ func appendEntryTail(dst []byte, e *ledger.Entry) []byte {
 		dst = appendString(dst, e.ContentType)
 	}
 	dst = appendPrincipal(dst, e.Principal)
+	if e.Batch.Count > 0 {
+		dst = strconv.AppendUint(append(dst, `,"batch":{"first_seq":`...), e.Batch.FirstSeq, 10)
+		dst = append(strconv.AppendUint(append(dst, `,"count":`...), e.Batch.Count, 10), '}')
+	}
 	dst = append(dst, `,"leaf_hash":`...)
 	dst = appendHash(dst, e.Leaf)
 	return append(dst, '}')

@@ -1359,6 +1359,13 @@ components:
         size: {type: integer, format: int64, minimum: 0}
         content_type: {type: string}
         principal: {type: string}
+        batch:
+          type: object
+          description: The batch that appended the entry, from feature level 5. No hash covers it.
+          required: [first_seq, count]
+          properties:
+            first_seq: {type: integer, format: int64, minimum: 0}
+            count: {type: integer, format: int64, minimum: 1}
         leaf_hash: {$ref: '#/components/schemas/Hash'}
     KeyList:
       type: object

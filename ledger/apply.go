@@ -102,6 +102,9 @@ func (a *applier) appendWrite(w *Command, now int64, commandBytes int, res *Resu
 		// copying it. The command's bytes are never modified.
 		a.append(&e, 2*len(op.Value) >= commandBytes)
 	}
+	if w.IsBatch {
+		a.active.MarkBatch(len(w.Ops))
+	}
 }
 
 // applyReplay applies a write whose idempotency key has already been used.

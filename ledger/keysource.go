@@ -85,7 +85,10 @@ func (s *tableSource) Seek(key []byte) bool {
 }
 
 // loadEntry fills e with a memtable entry. Its slices alias the memtable.
-func loadEntry(m *memtable.Table, r memtable.Ref, e *Entry) { e.Value, e.Leaf = m.Load(r, &e.Record) }
+func loadEntry(m *memtable.Table, r memtable.Ref, e *Entry) {
+	e.Value, e.Leaf = m.Load(r, &e.Record)
+	e.Batch.FirstSeq, e.Batch.Count = m.Batch(r)
+}
 
 // entryOf returns a memtable entry, or nil if r is zero.
 func entryOf(m *memtable.Table, r memtable.Ref) *Entry {

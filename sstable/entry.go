@@ -15,6 +15,7 @@ type Entry struct {
 	tlog.Record
 	Value []byte
 	Leaf  merkle.Hash // leaf hash, in both the ledger tree and the segment tree
+	Batch Batch
 }
 
 // Sum returns the SHA-256 of the value. If ValueHash is not set, Sum computes it from Value, which

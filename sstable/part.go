@@ -40,7 +40,7 @@ func Part(src segfile.Source, entries, offset uint64) string {
 // sectionPart names the section that contains offset.
 func sectionPart(file *segfile.Reader, offset uint64) string {
 	for kind, name := range map[uint32]string{sectionIndex: "index", sectionUpper: "upper tree",
-		sectionLedgerNodes: "ledger nodes", sectionProperties: "properties",
+		sectionLedgerNodes: "ledger nodes", sectionProperties: "properties", sectionBatches: "batches",
 		sectionRetainedSummary: "idempotency keys", sectionRetainedBlocks: "idempotency keys"} {
 		if at, ok := file.SectionAt(kind); ok && offset >= at.Offset && offset < at.Offset+at.Length {
 			return name

@@ -151,6 +151,7 @@ func (t *Table) fillEntry(e *Entry, b *dataBlock, i int, keysOnly bool, keys *ke
 	e.Op, e.Seq, e.Time, e.Key = tlog.Op(k.flags&opMask), b.seq(i), b.time(i), keys.key(b, i)
 	e.ContentType, e.Principal = k.contentType, k.principal
 	e.ValueHash, e.Value, e.Leaf = merkle.Hash{}, nil, merkle.Hash{}
+	e.Batch = t.batches.find(t.props.FirstSeq, e.Seq)
 	stored := b.storedValue(i)
 	if k.flags&flagLarge == 0 {
 		e.ValueSize = uint64(len(stored))

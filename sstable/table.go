@@ -41,6 +41,7 @@ type Table struct {
 	edge       *merkle.Edge
 	leaves     tileArray
 	seqs       tileArray
+	batches    batchMap
 	retained   retainedKeys
 	cache      *BlockCache
 	number     uint64 // identifies the table in cache keys
@@ -75,6 +76,9 @@ func Open(src segfile.Source, opts Options) (*Table, error) {
 	}
 	if err := t.checkExpected(opts.Expect); err != nil {
 		return nil, t.corruptError(0, err)
+	}
+	if err := t.openBatches(); err != nil {
+		return nil, err
 	}
 	if err := t.openRetained(); err != nil {
 		return nil, err

@@ -56,8 +56,8 @@ const (
 )
 
 // A Writer builds one segment from entries in segment order. It is not safe for concurrent use.
-// After an error, all calls return that error. It keeps the current index partition and a fifth of
-// a byte per entry in memory, and everything else in its Scratch.
+// After an error, all calls return that error. It keeps the current index partition and less than
+// half a byte per entry in memory, and everything else in its Scratch.
 type Writer struct {
 	out   *segfile.Writer
 	opts  WriterOptions
@@ -81,6 +81,7 @@ type Writer struct {
 	count       uint64
 	spill       *spill
 	ledgerNodes []merkle.Hash
+	batches     batchMap
 	retained    RetainedSource
 	err         error
 }
@@ -246,6 +247,9 @@ func (w *Writer) recordMetadata(e *Entry, newKey bool) error {
 	if err := w.spill.add(e.Leaf, e.Seq-w.props.FirstSeq); err != nil {
 		return err
 	}
+	if err := w.batches.add(e, &w.props.Info); err != nil {
+		return err
+	}
 	w.count++
 	w.props.keyBytes += uint64(len(e.Key))
 	w.props.valueBytes += e.ValueSize
@@ -356,6 +360,9 @@ func (w *Writer) finish() error {
 		if err := w.out.AddSection(s.kind, s.data); err != nil {
 			return err
 		}
+	}
+	if err := w.writeBatches(); err != nil {
+		return err
 	}
 	if err := w.writeRetained(); err != nil {
 		return err

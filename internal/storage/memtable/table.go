@@ -55,6 +55,7 @@ type version struct {
 	valueSize              uint32
 	contentType, principal uint32 // indexes into names
 	op                     tlog.Op
+	batch                  batchMark
 	valueHash, leaf        merkle.Hash
 }
 

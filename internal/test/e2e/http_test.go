@@ -216,6 +216,10 @@ type entry struct {
 	ContentType string  `json:"content_type"`
 	Principal   string  `json:"principal"`
 	LeafHash    string  `json:"leaf_hash"`
+	Batch       struct {
+		FirstSeq uint64 `json:"first_seq"`
+		Count    uint64 `json:"count"`
+	} `json:"batch,omitzero"`
 }
 
 type list struct {
