@@ -143,6 +143,7 @@ func (a *API) registerRoutes() {
 	get("/v1/entries", classEntries, lists(listHandler.listEntries))
 	a.addRoute("/v1/batch", &route{class: classBatch, method: http.MethodPost, handler: kv(kvHandler.writeBatch),
 		writes: true, batch: true})
+	get("/v1/idempotency/*key", classEntries, kv(kvHandler.getOutcome))
 	get("/v1/watch", classWatch, streams(streamHandler.serveWatch))
 	a.addRoute("/v1/stream", &route{class: classStream, method: http.MethodPost,
 		handler: streams(streamHandler.serveStream), writes: true})

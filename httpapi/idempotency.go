@@ -6,6 +6,7 @@ import (
 	"hash"
 	"net/http"
 	"strconv"
+	"time"
 
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -23,6 +24,22 @@ func idempotencyKey(h http.Header) (string, error) {
 		return "", badRequest("the Idempotency-Key must be 1 to " + strconv.Itoa(ledger.MaxIdempotencyBytes) + " bytes")
 	}
 	return v[0], nil
+}
+
+// retentionHeader shortens the retention of a request's idempotency keys to a number of seconds.
+const retentionHeader = "X-Scribe-Idempotency-Retention"
+
+// keyRetention returns how long the ledger must retain the idempotency keys of a request.
+func (o *Options) keyRetention(h http.Header) (time.Duration, error) {
+	v := h[retentionHeader]
+	if len(v) == 0 {
+		return o.IdempotencyRetention, nil
+	}
+	seconds, err := strconv.ParseUint(v[0], 10, 32)
+	if err != nil || seconds == 0 || len(v) > 1 {
+		return 0, badRequest(retentionHeader + " must be a single positive number of seconds")
+	}
+	return min(o.IdempotencyRetention, time.Duration(seconds)*time.Second), nil
 }
 
 // setRequestHash sets cmd.RequestHash if cmd has an idempotency key. The hash covers the method,

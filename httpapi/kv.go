@@ -235,6 +235,10 @@ func (h kvHandler) commitCommand(c *call, cmd *ledger.Command) (ledger.Receipt, 
 			return ledger.Receipt{}, err
 		}
 	}
+	var err error
+	if cmd.Retention, err = h.opt.keyRetention(c.req.Header); err != nil {
+		return ledger.Receipt{}, err
+	}
 	c.auth.setPrincipal(cmd)
 	return h.backend.Write(c.req.deadlineContext(), cmd)
 }

@@ -52,6 +52,7 @@ var accessMatrix = []struct{ request, body, in string }{
 	{"GET /v1/range?where=a:1", "", "reader reader-own writer writer-own admin"},
 	{"HEAD /v1/watch", "", "reader reader-own writer writer-own auditor auditor-own admin"},
 	{"POST /v1/stream", "", "writer writer-own admin"},
+	{"GET /v1/idempotency/none", "", "writer writer-own admin"},
 	{"GET /verify/own/1", "", "reader reader-own writer writer-own auditor auditor-own admin"},
 	{"GET /verify/foreign/1", "", "reader writer auditor admin"},
 	{"GET /verify/foreign/none", "", "reader writer auditor admin"},

@@ -75,6 +75,7 @@ paths:
         - $ref: '#/components/parameters/If-None-Match'
         - $ref: '#/components/parameters/If-Unchanged-Since'
         - $ref: '#/components/parameters/Idempotency-Key'
+        - $ref: '#/components/parameters/X-Scribe-Idempotency-Retention'
       requestBody:
         content:
           "*/*": {schema: {type: string, format: binary}}
@@ -98,6 +99,7 @@ paths:
         - $ref: '#/components/parameters/If-None-Match'
         - $ref: '#/components/parameters/If-Unchanged-Since'
         - $ref: '#/components/parameters/Idempotency-Key'
+        - $ref: '#/components/parameters/X-Scribe-Idempotency-Retention'
       responses:
         '200':
           description: The write is durable on a majority of the voters.
@@ -115,6 +117,7 @@ paths:
         - $ref: '#/components/parameters/If-Position'
         - $ref: '#/components/parameters/wait'
         - $ref: '#/components/parameters/Idempotency-Key'
+        - $ref: '#/components/parameters/X-Scribe-Idempotency-Retention'
       requestBody:
         required: true
         content:
@@ -136,6 +139,7 @@ paths:
       summary: Append a stream of independent operations
       parameters:
         - $ref: '#/components/parameters/stop_on_error'
+        - $ref: '#/components/parameters/X-Scribe-Idempotency-Retention'
       requestBody:
         content:
           application/x-ndjson: {schema: {$ref: '#/components/schemas/StreamOperation'}}
@@ -145,6 +149,21 @@ paths:
           description: One line per operation, sent as soon as the operation is durable.
           content:
             application/x-ndjson: {schema: {$ref: '#/components/schemas/StreamResult'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/idempotency/{key}:
+    get:
+      operationId: outcome
+      summary: Look up the caller's write with an idempotency key
+      parameters:
+        - {name: key, in: path, required: true, schema: {type: string}, description: "The idempotency key, percent-encoded."}
+      responses:
+        '200':
+          description: The write was applied. The lookup is linearizable. If the ledger remembers no such write, the code is `idempotency_key_not_found`.
+          headers:
+            ETag: {$ref: '#/components/headers/ETag'}
+            X-Scribe-Seq: {$ref: '#/components/headers/X-Scribe-Seq'}
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Outcome'}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/history/{key}:
     get:
@@ -623,6 +642,7 @@ paths:
       summary: Append writes of a former cluster under their original idempotency keys
       parameters:
         - $ref: '#/components/parameters/Idempotency-Key'
+        - $ref: '#/components/parameters/X-Scribe-Idempotency-Retention'
       requestBody:
         required: true
         content:
@@ -1040,6 +1060,7 @@ paths:
         - $ref: '#/components/parameters/If-None-Match'
         - $ref: '#/components/parameters/If-Unchanged-Since'
         - $ref: '#/components/parameters/Idempotency-Key'
+        - $ref: '#/components/parameters/X-Scribe-Idempotency-Retention'
       requestBody:
         content:
           "*/*": {schema: {type: string, format: binary}}
@@ -1063,6 +1084,7 @@ paths:
         - $ref: '#/components/parameters/If-None-Match'
         - $ref: '#/components/parameters/If-Unchanged-Since'
         - $ref: '#/components/parameters/Idempotency-Key'
+        - $ref: '#/components/parameters/X-Scribe-Idempotency-Retention'
       responses:
         '200':
           description: The write is durable on a majority of the voters.
@@ -1220,7 +1242,10 @@ components:
        description: "Proceed only if the live version has none of these entity tags. `*` requires that there is no live version."}
     Idempotency-Key:
       {name: Idempotency-Key, in: header, schema: {type: string},
-       description: 1 to 64 bytes. A repeated request gets the original response.}
+       description: "1 to 64 bytes. A repeated request gets the original response for `idempotency.retention`, 24 hours by default."}
+    X-Scribe-Idempotency-Retention:
+      {name: X-Scribe-Idempotency-Retention, in: header, schema: {type: integer, minimum: 1, maximum: 4294967295},
+       description: Remember the request's idempotency keys for at most this many seconds.}
     Range:
       {name: Range, in: header, schema: {type: string},
        description: A single byte range.}
@@ -1240,7 +1265,7 @@ components:
         member_not_found, access_key_not_found, method_not_allowed, read_only, request_timeout, no_cold_tier, membership_conflict,
         access_key_conflict, signing_key_conflict, precondition_failed, value_too_large, batch_too_large, unsupported_media_type,
         range_not_satisfiable, idempotency_mismatch, rate_limited, corrupt, internal, cold_unavailable, overloaded, no_leader, not_ready,
-        no_signer, history_changed, outcome_unknown, disk_full]
+        no_signer, history_changed, outcome_unknown, disk_full, idempotency_key_not_found]
     BinaryOperations:
       type: string
       format: binary
@@ -1333,6 +1358,15 @@ components:
       properties:
         count: {type: integer, enum: [0]}
         tree_size: {type: integer, format: int64, minimum: 0}
+    Outcome:
+      type: object
+      required: [first_seq, last_seq, count, time, leaf_hash]
+      properties:
+        first_seq: {type: integer, format: int64, minimum: 0}
+        last_seq: {type: integer, format: int64, minimum: 0}
+        count: {type: integer, format: int64, minimum: 1}
+        time: {$ref: '#/components/schemas/Time'}
+        leaf_hash: {$ref: '#/components/schemas/Hash'}
     BatchReceipt:
       type: object
       required: [first_seq, count, time]

@@ -57,6 +57,9 @@ type Options struct {
 	// MaxWatches and MaxStreams limit the number of open watches and write streams. The defaults
 	// are 10,000 and 1,000.
 	MaxWatches, MaxStreams int
+	// IdempotencyRetention is how long the ledger remembers the idempotency key of a write that this
+	// API accepts. The default is 24 hours, and the upper limit is a year.
+	IdempotencyRetention time.Duration
 
 	// CallerRates applies to each access key, and to each address that sends anonymous requests.
 	// AddressRates applies to each address, across all access keys. By default there are no limits.
@@ -127,6 +130,7 @@ func (o Options) withDefaults() Options {
 	o.HeaderTimeout = clampOption(o.HeaderTimeout, 10*time.Second, time.Hour)
 	o.IdleTimeout = clampOption(o.IdleTimeout, 2*time.Minute, 24*time.Hour)
 	o.Heartbeat = clampOption(o.Heartbeat, 10*time.Second, 10*time.Second)
+	o.IdempotencyRetention = clampOption(o.IdempotencyRetention, 24*time.Hour, 366*24*time.Hour)
 	o.MaxWatches = clampOption(o.MaxWatches, 10_000, math.MaxInt32)
 	o.MaxStreams = clampOption(o.MaxStreams, 1_000, math.MaxInt32)
 	return o

@@ -23,6 +23,8 @@ func routePermissions() map[string][]access.Permission {
 		"POST /v1/batch":     {access.Write},
 		"POST /v1/stream":    {access.Write},
 
+		"GET /v1/idempotency/*key": {access.Write}, // reports only the caller's own writes
+
 		"GET /v1/history/*key":       {access.Inspect}, // these four omit values unless the role can read them
 		"GET /v1/range":              {access.Inspect},
 		"GET /v1/entries":            {access.Inspect},

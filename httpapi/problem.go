@@ -32,6 +32,7 @@ const (
 	codeMediaType        = "unsupported_media_type"
 	codeRange            = "range_not_satisfiable"
 	codeIdempotency      = "idempotency_mismatch"
+	codeOutcomeNotFound  = "idempotency_key_not_found"
 	codeHistoryChanged   = "history_changed"
 	codeCorrupt          = "corrupt"
 	codeInternal         = "internal"

@@ -33,7 +33,7 @@ func (h kvHandler) listKeyedWrites(c *call) error {
 		Writes []byte `json:"writes,omitempty"`
 		Claims bool   `json:"claims"`
 	}{From: max(from, size), Size: size}
-	if n, ok := h.backend.(interface{ Ledger() *ledger.Ledger }); ok {
+	if n, ok := h.backend.(ledgerOwner); ok {
 		writes, complete := n.Ledger().Idempotency().Since(from)
 		out.From, out.Writes = complete, manifest.EncodeKeyedWrites(writes)
 		out.Claims = h.backend.Status().Level >= command.LevelClaims

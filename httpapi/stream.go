@@ -44,6 +44,7 @@ type writeStream struct {
 	conn        *http.ResponseController
 	splitter    request.Splitter
 	stopOnError bool
+	retention   time.Duration // of the operations' idempotency keys
 
 	intake  context.Context   // done once no more operations are accepted
 	chunks  chan *streamChunk // closed after the last chunk
@@ -85,6 +86,9 @@ func (h streamHandler) prepareStream(c *call) (*writeStream, error) {
 	s := &writeStream{h: h, c: c, conn: http.NewResponseController(c.resp.w), chunks: make(chan *streamChunk, maxStreamChunks),
 		ahead: semaphore.NewWeighted(maxStreamAhead), results: resultQueue{claim: &c.resp.unsent, ready: make(chan struct{}, 1)}}
 	if s.stopOnError, err = q.getBool("stop_on_error"); err != nil {
+		return nil, err
+	}
+	if s.retention, err = h.opt.keyRetention(c.req.Header); err != nil {
 		return nil, err
 	}
 	for _, name := range []string{"If-Match", "If-None-Match", "If-Unmodified-Since", ifUnchanged, "Idempotency-Key"} {

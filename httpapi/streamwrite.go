@@ -49,6 +49,7 @@ func (s *writeStream) writeAll(commands []*ledger.Command) ([]ledger.Result, err
 		return nil, err
 	}
 	for _, cmd := range commands {
+		cmd.Retention = s.retention
 		c.auth.setPrincipal(cmd)
 	}
 	return s.h.backend.WriteAll(c.req.deadlineContext(), commands), nil

@@ -49,7 +49,8 @@ func (l *Ledger) ApplyBatch(commands []Committed, results []Result) ([]Result, e
 // at the next seal. Only the apply loop may call SetMembers.
 func (l *Ledger) SetMembers(members []byte) { l.applier.members = members }
 
-// Idempotency returns the idempotency window. The caller may only call its Since method.
+// Idempotency returns the idempotency window. The caller may only call its Since and FindShared
+// methods.
 func (l *Ledger) Idempotency() *manifest.IdempotencyWindow { return l.applier.sharedWindow.Load() }
 
 // An applier turns committed commands into entries. It is owned by the node's apply loop and has no
@@ -109,6 +110,9 @@ func (a *applier) applyBatch(commands []Committed, results []Result) ([]Result, 
 			return results, fmt.Errorf("apply entry %d of term %d: %w", c.Index, c.Term, err)
 		}
 		applied = c.Index
+		if a.l.stuck.Load() != nil {
+			a.l.stuck.Store(nil)
+		}
 	}
 	if err := a.publish(); err != nil {
 		a.l.corruption.report(err)

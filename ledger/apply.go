@@ -58,18 +58,17 @@ func (a *applier) applyWrite(w *Command, found Lookups, now int64, commandBytes 
 	if res.Err = a.authorizeWrite(w); res.Err != nil {
 		return nil
 	}
-	if w.IdempotencyKey != "" {
-		if r := a.window.Match(w.IdempotencyKey, w.SentKey(), w.RequestHash); r != nil {
-			return a.applyReplay(w, r, res)
-		}
+	var use *keyUse
+	err := a.retryColdReads(func() (err error) {
+		use, err = a.findKeyUse(w, found.KeysUnusedBelow, now)
+		return err
+	})
+	if err != nil {
+		return err
 	}
-	for _, c := range w.Claims {
-		if a.window.Find(c.Key) != nil {
-			res.Err = ErrIdempotencyMismatch
-			return nil
-		}
+	if use != nil {
+		return a.applyReplay(use, res)
 	}
-	var err error
 	if res.Err, err = a.checkPreconditionsWithRetry(w, found); res.Err != nil || err != nil {
 		return err
 	}
@@ -82,15 +81,11 @@ func (a *applier) appendWrite(w *Command, now int64, commandBytes int, res *Resu
 	res.Receipt = Receipt{FirstSeq: a.next, Count: uint64(len(w.Ops)), Time: now}
 	a.receipts = append(a.receipts, missingLeaf{a.next, &res.Receipt.LeafHash})
 	if w.IdempotencyKey != "" {
-		r := &manifest.KeyedWrite{Key: w.IdempotencyKey, Request: w.RequestHash, FirstSeq: a.next,
-			Count: uint64(len(w.Ops)), Time: now}
-		a.receipts = append(a.receipts, missingLeaf{a.next, &r.Leaf})
-		a.window.Add(r)
+		a.rememberKey(w, &manifest.KeyedWrite{Key: w.IdempotencyKey, Request: w.RequestHash, FirstSeq: a.next,
+			Count: uint64(len(w.Ops)), Time: now})
 	}
 	for _, c := range w.Claims {
-		r := &manifest.KeyedWrite{Key: c.Key, Request: c.Request, FirstSeq: a.next + c.FirstSeq, Count: c.Count, Time: now}
-		a.receipts = append(a.receipts, missingLeaf{r.FirstSeq, &r.Leaf})
-		a.window.Add(r)
+		a.rememberKey(w, &manifest.KeyedWrite{Key: c.Key, Request: c.Request, FirstSeq: a.next + c.FirstSeq, Count: c.Count, Time: now})
 	}
 	var e Entry
 	for i := range w.Ops {
@@ -108,18 +103,32 @@ func (a *applier) appendWrite(w *Command, now int64, commandBytes int, res *Resu
 }
 
 // applyReplay applies a write whose idempotency key has already been used.
-func (a *applier) applyReplay(w *Command, r *manifest.KeyedWrite, res *Result) error {
-	if r.Request != w.RequestHash {
+func (a *applier) applyReplay(use *keyUse, res *Result) error {
+	if !use.isRetry {
 		res.Err = ErrIdempotencyMismatch
 		return nil
 	}
-	if r.FirstSeq >= a.l.published.Load() { // the original is pending and has no leaf hash yet
+	if use.receipt.FirstSeq >= a.l.published.Load() { // the original is pending and has no leaf hash yet
 		if err := a.publish(); err != nil {
 			return err
 		}
 	}
-	res.Receipt = Receipt{FirstSeq: r.FirstSeq, Count: r.Count, Time: r.Time, LeafHash: r.Leaf, Replayed: true}
-	return nil
+	res.Receipt = use.receipt
+	res.Receipt.Replayed = true
+	if use.leaf != nil {
+		res.Receipt.LeafHash = *use.leaf
+		return nil
+	}
+	return a.retryColdReads(func() error {
+		v, err := a.l.acquire()
+		if err != nil {
+			return err
+		}
+		defer v.release()
+		a.l.mayWait.Store(true)
+		res.Receipt.LeafHash, err = v.leafAt(use.receipt.FirstSeq)
+		return err
+	})
 }
 
 // applySeal freezes the active memtable if the command refers to that memtable and the memtable is
@@ -138,6 +147,7 @@ func (a *applier) applySeal(first, index, term uint64) {
 		time:      a.lastTime,
 		partition: a.l.partition.Load(),
 		window:    a.window.Snapshot(),
+		retained:  a.l.peekView().retained,
 		members:   a.members,
 		access:    a.l.access.Load(),
 		signing:   a.l.signing.Load(),
@@ -145,8 +155,11 @@ func (a *applier) applySeal(first, index, term uint64) {
 	a.active = memtable.New(a.next, memtable.Options{Keys: a.active.Keys(), LinkRun: a.l.opts.linkRun})
 	a.sealedThrough = a.next
 	a.l.updateView(func(v *view) {
-		v.active = a.active
+		v.active, v.retained = a.active, &retainedSet{expected: len(s.retained.keys)}
 		v.sealed = append([]*sealed{s}, v.sealed...)
+		for _, t := range v.tables {
+			t.ReleaseExpiredKeys(a.lastTime)
+		}
 	})
 	a.l.flusher.wake()
 }

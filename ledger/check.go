@@ -14,7 +14,9 @@ import (
 // object store.
 const maxColdLookups = 16
 
-// Check looks up the keys that a command's outcome depends on, for command.EncodeWithLookups.
+// Check looks up the keys and idempotency keys that a command's outcome depends on, for
+// command.EncodeWithLookups.
+//
 // Corruption or an unavailable object store is thus detected before the command is replicated, and
 // only its client sees the error. A command that depends on no key has no lookups. Check does not
 // predict the outcome, because other commands may be applied first.
@@ -22,6 +24,15 @@ const maxColdLookups = 16
 // It returns a *vfs.CorruptError, a *ColdError if the object store cannot be read, the context's
 // error, ErrCheckBeyondEnd, ErrClosed, ErrRebuilding or an I/O error.
 func (l *Ledger) Check(ctx context.Context, w *Command) (Lookups, error) {
+	found, err := l.lookUpVersions(ctx, w)
+	if err == nil {
+		found.KeysUnusedBelow, err = l.checkKeys(w)
+	}
+	return found, err
+}
+
+// lookUpVersions performs the lookups for the conditions, deletes and checks of w.
+func (l *Ledger) lookUpVersions(ctx context.Context, w *Command) (Lookups, error) {
 	n := command.Dependent(w.Ops) + len(w.Checks)
 	size := l.published.Load() // load the size before the view; see findVersion
 	if err := w.ValidateChecks(); err != nil {

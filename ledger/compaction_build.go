@@ -218,6 +218,7 @@ func (c *compactor) writeCompaction(temporary string, span manifest.Range, input
 		}
 		nodes, read = append(nodes, n...), read+t.Info().Bytes
 	}
+	w.SetRetainedKeys(sstable.MergeRetainedKeys(tables))
 	w.SetLedgerNodes(nodes)
 	if info, err = w.Finish(); err != nil {
 		return info, err

@@ -145,6 +145,7 @@ func (f *flusher) writeSegment(id string, s *sealed) (info sstable.Info, err err
 			return info, err
 		}
 	}
+	w.SetRetainedKeys(sstable.SortRetainedKeys(s.retained.keys))
 	w.SetLedgerNodes(f.l.tree.Load().Level8(s.mem.First(), s.last+1))
 	if info, err = w.Finish(); err != nil {
 		return info, err

@@ -79,6 +79,10 @@ func (m *metrics) addState(l *Ledger) {
 		func() float64 { return l.baseWriteDelay().Seconds() })
 	m.GaugeFunc("scribe_ledger_memtable_bytes", "Bytes in the active memtable.",
 		func() float64 { return float64(l.peekView().active.Bytes()) })
+	m.GaugeFunc("scribe_ledger_idempotency_keys", "Retained idempotency keys, including expired ones that are stored with unexpired ones.",
+		func() float64 { keys, _ := l.peekView().retainedUsage(l.lastTime.Load()); return float64(keys) })
+	m.GaugeFunc("scribe_ledger_idempotency_memory_bytes", "Memory for retained idempotency keys: those of the memtables, and the segments' filters.",
+		func() float64 { _, bytes := l.peekView().retainedUsage(l.lastTime.Load()); return float64(bytes) })
 	for _, tier := range [...]manifest.Tier{manifest.Local, manifest.Both, manifest.Cold} {
 		m.Add(tierGauge("segments", "Segments", tier, func() float64 { n, _ := l.tierUsage(tier); return n }),
 			tierGauge("bytes", "Bytes of segments", tier, func() float64 { _, n := l.tierUsage(tier); return n }))

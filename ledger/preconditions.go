@@ -46,9 +46,7 @@ func (a *applier) checkPreconditions(w *Command, found Lookups) (outcome, err er
 //
 // The store is needed in only two cases. A segment sealed after the lookups may
 // already be evicted, as during log replay or after a snapshot. Or the command may come from a
-// version without lookups. The outcome must not be guessed, so this replica retries indefinitely
-// and falls behind without blocking others. With Options.Manual it returns the error, and the owner
-// calls ApplyBatch again with the remaining commands.
+// version without lookups.
 func (a *applier) checkPreconditionsWithRetry(w *Command, found Lookups) (outcome, err error) {
 	if found.Size > a.next {
 		found = Lookups{} // lookups cannot cover entries that were never committed
@@ -57,24 +55,39 @@ func (a *applier) checkPreconditionsWithRetry(w *Command, found Lookups) (outcom
 	if outcome := a.evaluateChecks(w.Checks, found.Size, ofChecks); outcome != nil {
 		return outcome, nil
 	}
+	err = a.retryColdReads(func() (err error) {
+		outcome, err = a.checkPreconditions(w, found)
+		return err
+	})
+	return outcome, err
+}
+
+// retryColdReads calls read until it returns something other than a *ColdError. The outcome of a
+// command must not be guessed, so this replica retries indefinitely and falls behind without
+// blocking others. With Options.Manual it returns the error, and the owner calls ApplyBatch again
+// with the remaining commands.
+func (a *applier) retryColdReads(read func() error) error {
 	defer a.endWait()
 	for pause := retryMin; ; pause = min(2*pause, retryMax) {
-		outcome, err := a.checkPreconditions(w, found)
+		err := read()
+		if err == nil {
+			return nil
+		}
 		a.setStuck(err)
-		if cold := (*ColdError)(nil); a.l.opts.Manual || !errors.As(err, &cold) {
-			return outcome, err
+		if _, isCold := errors.AsType[*ColdError](err); a.l.opts.Manual || !isCold {
+			return err
 		}
 		if a.l.opts.Superseded != nil && a.l.opts.Superseded() {
-			return nil, err
+			return err
 		}
 		if err := a.publish(); err != nil { // let clients receive the results of earlier commands
-			return nil, err
+			return err
 		}
 		a.l.metrics.applyStalls.Inc()
 		a.l.opts.Logger.Warn("apply is waiting for a segment in the object store", "error", err, "retry_in", pause)
 		select {
 		case <-a.l.closing.Done():
-			return nil, ErrClosed
+			return ErrClosed
 		case <-a.l.opts.After(pause):
 		}
 	}

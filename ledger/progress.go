@@ -81,6 +81,7 @@ type sealed struct {
 	time        int64
 	partition   *partition
 	window      []*manifest.KeyedWrite
+	retained    *retainedSet
 	members     []byte
 	access      *access.Table
 	signing     *sign.State

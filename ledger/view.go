@@ -14,11 +14,12 @@ import (
 // A view is an immutable set of memtables and segments that together store every entry once. A seal
 // or flush replaces it. Readers hold a reference, which keeps its segments open.
 type view struct {
-	active *memtable.Table
-	sealed []*sealed // newest first
-	tables []*table  // ascending by seq, contiguous from 0
-	state  *manifest.State
-	refs   atomic.Int64 // one while it is the current view, plus one per reader
+	active   *memtable.Table
+	sealed   []*sealed // newest first
+	tables   []*table  // ascending by seq, contiguous from 0
+	state    *manifest.State
+	retained *retainedSet // the idempotency keys of active
+	refs     atomic.Int64 // one while it is the current view, plus one per reader
 
 	records *recordSeqs // shared by the views of one state
 
@@ -212,7 +213,7 @@ func (s *views) updateView(edit func(*view)) {
 		return
 	}
 	old := s.current.Load()
-	next := &view{active: old.active, sealed: old.sealed, tables: old.tables, state: old.state, records: old.records}
+	next := &view{active: old.active, retained: old.retained, sealed: old.sealed, tables: old.tables, state: old.state, records: old.records}
 	edit(next)
 	for _, t := range next.tables {
 		t.refs.Add(1)

@@ -92,7 +92,7 @@ func (p *process) apiOptions() httpapi.Options {
 		MaxBatchOps: c.Limits.MaxBatchOps, MaxBatchBytes: int(c.Limits.MaxBatchBytes),
 		MaxInflightBytes: c.Limits.MaxInflightBytes, MaxHeaderBytes: int(c.Limits.MaxHeaderBytes),
 		BodyTimeout: c.HTTP.BodyTimeout, RequestTimeout: c.HTTP.RequestTimeout, HeaderTimeout: c.HTTP.ReadHeaderTimeout,
-		IdleTimeout: c.HTTP.IdleTimeout,
+		IdleTimeout: c.HTTP.IdleTimeout, IdempotencyRetention: c.Idempotency.Retention,
 		CallerRates: httpapi.Rates(c.Limits.Caller), AddressRates: httpapi.Rates(c.Limits.Address),
 		TrustedProxies: c.Access.TrustedProxies, Origins: c.Access.CORSOrigins,
 	}

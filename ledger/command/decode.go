@@ -44,8 +44,9 @@ func (c *Command) Decode(data []byte) error {
 		decodeWrite(&d, &c.Write)
 		c.Lookups = decodeLookups(&d, &c.Write)
 	case KindExtended:
-		decodeExtended(&d, &c.Write)
+		keysUnusedBelow := decodeExtended(&d, &c.Write)
 		c.Lookups = decodeLookups(&d, &c.Write)
+		c.Lookups.KeysUnusedBelow = keysUnusedBelow
 	case KindReserved:
 		c.Reserved = Reserved{Prefix: string(d.Take(uint64(d.BE16()))), Basis: d.BE64()}
 		decodeWrite(&d, &c.Write)

@@ -52,11 +52,11 @@ func EncodeWithLookups(w *Write, found Lookups) ([]byte, error) {
 	if err := found.validate(w); err != nil {
 		return nil, err
 	}
-	b := make([]byte, HeaderBytes, HeaderBytes+size+found.maxBytes())
+	b := make([]byte, HeaderBytes, HeaderBytes+size+binary.MaxVarintLen64+found.maxBytes())
 	switch {
 	case w.IsExtended():
 		b[0] = byte(KindExtended)
-		b = w.appendExtension(b)
+		b = w.appendExtension(b, found.KeysUnusedBelow)
 	case len(w.Claims) > 0:
 		b[0] = byte(KindReconciled)
 		b = appendClaims(b, w.Claims)

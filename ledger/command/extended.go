@@ -58,11 +58,11 @@ func (w *Write) flags() (flags byte) {
 }
 
 // appendExtension appends the fields that precede the write body in an extended write.
-func (w *Write) appendExtension(b []byte) []byte {
+func (w *Write) appendExtension(b []byte, keysUnusedBelow uint64) []byte {
 	flags := w.flags()
 	b = append(b, flags)
 	if flags&flagRetention != 0 {
-		b = binary.AppendUvarint(b, uint64(w.Retention))
+		b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(w.Retention)), keysUnusedBelow)
 	}
 	if flags&flagClaims != 0 {
 		b = appendClaims(b, w.Claims)
@@ -75,13 +75,14 @@ func (w *Write) appendExtension(b []byte) []byte {
 
 // decodeExtended decodes an extended write, except for its lookups. A write has only one encoding,
 // so the flags must be exactly those that the encoder would set.
-func decodeExtended(d *wire.Decoder, w *Write) {
+func decodeExtended(d *wire.Decoder, w *Write) (keysUnusedBelow uint64) {
 	flags := d.U8()
 	w.IsBatch = flags&flagBatch != 0
 	if flags&flagRetention != 0 {
 		if nanos := d.Uvarint(); nanos <= math.MaxInt64 {
 			w.Retention = time.Duration(nanos)
 		}
+		keysUnusedBelow = d.Uvarint()
 	}
 	if flags&flagClaims != 0 {
 		w.Claims = decodeClaims(d)
@@ -93,4 +94,5 @@ func decodeExtended(d *wire.Decoder, w *Write) {
 	if flags != w.flags() || !w.IsExtended() {
 		d.Fail()
 	}
+	return keysUnusedBelow
 }

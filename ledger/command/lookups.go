@@ -32,6 +32,9 @@ type Lookups struct {
 	// Newest has one element per op that depends on its key, followed by one per check. It is empty
 	// if there are no lookups. For a range check, it holds any one entry that violates the check.
 	Newest []Lookup
+	// KeysUnusedBelow indicates that no entry below this seq retains an unexpired idempotency key
+	// that the write matches. It is encoded only for a write with a retention.
+	KeysUnusedBelow uint64
 }
 
 // lookupsVersion is the version of the lookups encoding. A command without lookups omits it.

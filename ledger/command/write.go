@@ -51,11 +51,14 @@ type Write struct {
 func OwnedKey(principal, key string) string { return principal + "\x00" + key }
 
 // SentKey returns the idempotency key as the client sent it.
-func (w *Write) SentKey() string {
-	if key, owned := strings.CutPrefix(w.IdempotencyKey, w.Principal+"\x00"); owned && w.Principal != "" {
-		return key
+func (w *Write) SentKey() string { return SentKey(w.Principal, w.IdempotencyKey) }
+
+// SentKey reverses OwnedKey. It returns a key that principal does not own unchanged.
+func SentKey(principal, key string) string {
+	if rest, ok := strings.CutPrefix(key, principal); ok && principal != "" && strings.HasPrefix(rest, "\x00") {
+		return rest[1:]
 	}
-	return w.IdempotencyKey
+	return key
 }
 
 // isKeyEncodable reports whether the idempotency key is short enough to encode.

@@ -25,11 +25,11 @@ type KeyedWrite struct {
 }
 
 // An IdempotencyWindow holds the most recent successful writes with idempotency keys. Its owner
-// calls all methods from one goroutine, except that any goroutine may call Since.
+// calls all methods from one goroutine, except that any goroutine may call Since and FindShared.
 type IdempotencyWindow struct {
 	size  int // capacity; the same on all replicas
 	byKey map[string]*KeyedWrite
-	mu    sync.Mutex    // held to change order, and by other goroutines to read it
+	mu    sync.Mutex    // held to change byKey and order, and by other goroutines to read them
 	order []*KeyedWrite // oldest first
 }
 
@@ -40,17 +40,12 @@ func newWindow(size int) *IdempotencyWindow {
 // Find returns the write with this idempotency key, or nil.
 func (w *IdempotencyWindow) Find(key string) *KeyedWrite { return w.byKey[key] }
 
-// Match returns the earlier write for a request, or nil. key is scoped to the principal, and sent
-// is the key as the client sent it. Both are tried because the request may be a retry of a request
-// that was made before the ledger was protected, and so had no principal.
-func (w *IdempotencyWindow) Match(key, sent string, request merkle.Hash) *KeyedWrite {
-	if r := w.Find(key); r != nil {
-		return r
-	}
-	if r := w.Find(sent); r != nil && r.Request == request {
-		return r
-	}
-	return nil
+// FindShared is like Find, for other goroutines. The write's Leaf is valid only once its entries
+// are visible to readers.
+func (w *IdempotencyWindow) FindShared(key string) *KeyedWrite {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.Find(key)
 }
 
 // Add adds a write, evicting the oldest if the window is full.

@@ -24,8 +24,9 @@ type Config struct {
 	Witness Witness
 	HTTP    HTTP
 
-	Discovery Discovery
-	Regions   Regions
+	Discovery   Discovery
+	Regions     Regions
+	Idempotency Idempotency
 
 	// Memory is the memory available to the process. Default sizes are scaled to it.
 	Memory Memory
@@ -179,6 +180,11 @@ func (l Log) SlogLevel() slog.Level {
 	}
 }
 
+// Idempotency configures idempotency keys.
+type Idempotency struct {
+	Retention time.Duration // for the writes that this node receives from clients
+}
+
 // Limits bounds client requests and the resources they use.
 type Limits struct {
 	MaxKeyBytes      int64
@@ -316,12 +322,13 @@ type HTTP struct {
 // Default returns the default configuration.
 func Default() Config {
 	return Config{
-		Node:    Node{ID: 1, DataDir: "./scribe-data"},
-		Network: Network{ListenAddr: "127.0.0.1:8001", RaftAddr: "127.0.0.1:9001"},
-		Cluster: Cluster{Name: "scribe", TLS: "off"},
-		TLS:     TLS{MinVersion: "1.3"},
-		Access:  Access{ReservedPrefix: "scribe/audit/", OfflineGrace: 30 * time.Second},
-		Log:     Log{Level: "info", Format: "text", MaxSizeMB: 100, MaxAgeDays: 30, MaxBackups: 10, Compress: true},
+		Node:        Node{ID: 1, DataDir: "./scribe-data"},
+		Network:     Network{ListenAddr: "127.0.0.1:8001", RaftAddr: "127.0.0.1:9001"},
+		Cluster:     Cluster{Name: "scribe", TLS: "off"},
+		TLS:         TLS{MinVersion: "1.3"},
+		Idempotency: Idempotency{Retention: 24 * time.Hour},
+		Access:      Access{ReservedPrefix: "scribe/audit/", OfflineGrace: 30 * time.Second},
+		Log:         Log{Level: "info", Format: "text", MaxSizeMB: 100, MaxAgeDays: 30, MaxBackups: 10, Compress: true},
 		Limits: Limits{MaxKeyBytes: 4096, MaxValueBytes: 32 << 20, MaxBatchBytes: 64 << 20, MaxBatchOps: 10_000,
 			MaxInflightBytes: 256 << 20, MaxConnections: 20_000, MaxHeaderBytes: 64 << 10},
 		Storage: Storage{SealBytes: 64 << 20, SealAge: 5 * time.Minute, WALFileBytes: 32 << 20, WALAppend: "pwrite",

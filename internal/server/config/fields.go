@@ -39,7 +39,7 @@ func schemaFields(c *Config) []field {
 		identityFields(c), bootstrapFields(&c.Cluster), discoveryFields(&c.Discovery), regionFields(&c.Regions),
 		tlsFields(&c.TLS), accessFields(&c.Access), signingFields(&c.Signing), logFields(&c.Log), limitFields(&c.Limits), storageFields(&c.Storage),
 		raftFields(&c.Raft), tierFields(&c.Tier), storeFields(&c.Tier.S3), policyFields(&c.Tier.Policy),
-		archiveFields(&c.Archive), witnessFields(&c.Witness), httpFields(&c.HTTP),
+		archiveFields(&c.Archive), witnessFields(&c.Witness), httpFields(&c.HTTP), idempotencyFields(&c.Idempotency),
 	} {
 		all = append(all, part...)
 	}
@@ -174,6 +174,14 @@ func logFields(c *Log) []field {
 		{key: "log.max_backups", to: countValue{&c.MaxBackups, 0, 100_000},
 			help: "number of rotated log files to keep; 0 keeps all"},
 		{key: "log.compress", to: boolValue{&c.Compress}, help: "compress rotated log files"},
+	}
+}
+
+func idempotencyFields(c *Idempotency) []field {
+	return []field{
+		{key: "idempotency.retention", unitHint: "h", to: durationValue{&c.Retention, time.Second, 366 * 24 * time.Hour},
+			help: "how long the ledger remembers the idempotency key of a write that this node receives; " +
+				"use the same value on every member"},
 	}
 }
 

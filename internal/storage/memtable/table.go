@@ -84,6 +84,9 @@ func (t *Table) Keys() int { return t.index.keys }
 // their segment.
 func (t *Table) Bytes() int64 { return t.bytes.Load() }
 
+// AddBytes adds to Bytes the memory of data that the owner keeps with the table and flushes with it.
+func (t *Table) AddBytes(n int64) { t.bytes.Add(n) }
+
 // Oldest returns the seq of the oldest put or delete and its timestamp in microseconds since the
 // epoch. It returns false if the table has no put or delete.
 func (t *Table) Oldest() (seq uint64, micros int64, ok bool) {

@@ -78,6 +78,8 @@ func (c *contract) walkWrites() {
 	c.send(200, `POST /v1/stream?stop_on_error=1 {"op":"put","key":"s","value":"1","idempotency_key":"s"}`+"\n"+
 		`{"op":"delete","key":"none"}`+"\n", "Content-Type", walkLines)
 	c.node.member = member
+	c.send(200, "GET /v1/idempotency/s")
+	c.send(404, "GET /v1/idempotency/none")
 }
 
 // walkPages requests the first two pages of a list.

@@ -46,6 +46,7 @@ POST   /v1/batch                     401  401      403    403      201    201   
 POST   /v1/batch                     401  401      403    403      201    403      403     403       403      201 {"ops":[{"op":"put","key":"orders/2","value":"x"},{"op":"put","key":"other/1","value":"x"}]}
 POST   /v1/batch                     401  401      403    403      412    403      403     403       403      412 {"ops":[{"op":"put","key":"orders/2","value":"x"},{"op":"put","key":"other/1","value":"x","if_match":0}]}
 POST   /v1/batch                     401  401      403    403      403    403      403     403       403      403 {"ops":[{"op":"put","key":"orders/2","value":"x"},{"op":"delete","key":"scribe/audit/keys/reader"}]}
+GET    /v1/idempotency/none          401  401      403    403      404    404      403     403       403      404
 
 GET    /v1/history/orders/1?values=1 401  401      200    200      200    200      200     200       403      200 orders/1
 GET    /v1/history/other/1?values=1  401  401      200    403      200    403      200     403       403      200

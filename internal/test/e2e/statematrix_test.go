@@ -33,7 +33,7 @@ var stateRoutes = []struct {
 }{
 	{needsCurrentKeys, "reader writer admin", "GET /v1/kv/{key}, GET /{key}, POST /v1/get"},
 	{needsCurrentKeys, "writer admin", `PUT /v1/kv/{key}, PUT /{key}, DELETE /v1/kv/{key}, DELETE /{key}, POST /v1/batch,
-		POST /v1/stream`},
+		POST /v1/stream, GET /v1/idempotency/{key}`},
 	{needsCurrentKeys, "reader writer auditor admin", `GET /v1/history/{key}, GET /v1/range, GET /v1/entries, GET /v1/watch,
 		GET /verify/{key}, GET /v1/proof/consistency, GET /v1/proof/latest/{key}, GET /v1/proof/history/{key},
 		GET /v1/proof/access, GET /v1/proof/range, GET /checkpoint, GET /checkpoint/key/changes, GET /tile/{tile}`},

@@ -71,9 +71,8 @@ func accessKeyMutations() []Mutation {
 			Tests: []string{"./internal/cluster/node"}, SkipSim: sameBinary},
 		{Bug: 83, Name: "retry-after-protection",
 			What: "a write from before the first access key is applied again when retried with a key",
-			Edits: []Edit{{File: "ledger/apply.go", In: "func (a *applier) applyWrite(",
-				Old: "a.window.Match(w.IdempotencyKey, w.SentKey(), w.RequestHash)",
-				New: "a.window.Find(w.IdempotencyKey)"}},
+			Edits: []Edit{{File: "ledger/idempotency.go", In: "func keyMatchesOf(",
+				Old: "&w.RequestHash}, w.SentKey())", New: "&w.RequestHash}, w.IdempotencyKey)"}},
 			Tests: []string{"./ledger"}, SkipSim: "its clients use the attempt number as the principal"},
 	}
 }

@@ -1,0 +1,163 @@
+package ledger
+
+import (
+	"iter"
+
+	"github.com/scribe-ledger/scribe/ledger/command"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
+	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/sstable"
+)
+
+// The ledger remembers the idempotency key of a successful write in two places. The window holds
+// the most recent keys, whatever their age. If the command has a retention, the key is also
+// retained with the write's entries, in the memtable and then in the segment, until it expires.
+// Expiry is measured in command timestamps, so all replicas agree on it.
+
+// A keyMatch identifies the earlier writes that make a command a retry or a conflict.
+type keyMatch struct {
+	key     string
+	request *merkle.Hash
+	// sameRequestOnly is set for the unscoped form of a principal's key. The command may be a retry
+	// of a request that was made before the ledger was protected, and so had no principal.
+	sameRequestOnly bool
+	isClaim         bool
+}
+
+// keyMatchesOf yields the matches of a command in order of precedence.
+func keyMatchesOf(w *Command) iter.Seq[keyMatch] {
+	return func(yield func(keyMatch) bool) {
+		both := func(m keyMatch, sent string) bool {
+			return yield(m) && (sent == m.key || yield(keyMatch{sent, m.request, true, m.isClaim}))
+		}
+		if w.IdempotencyKey != "" && !both(keyMatch{key: w.IdempotencyKey, request: &w.RequestHash}, w.SentKey()) {
+			return
+		}
+		for _, c := range w.Claims {
+			sent := c.Key
+			if w.IsExtended() { // the claims of KindReconciled match only as they are
+				sent = command.SentKey(w.Principal, c.Key)
+			}
+			if !both(keyMatch{key: c.Key, request: &c.Request, isClaim: true}, sent) {
+				return
+			}
+		}
+	}
+}
+
+// A keyUse is an earlier write that matches a command.
+type keyUse struct {
+	receipt Receipt      // without the leaf hash
+	leaf    *merkle.Hash // valid once the write is published; nil if the write is not in the window
+	isRetry bool         // the command repeats the write's request
+}
+
+// checkKeys searches the segments for the idempotency keys of w, and returns the value for
+// Lookups.KeysUnusedBelow. It reads everything that applying w will read from those segments.
+func (l *Ledger) checkKeys(w *Command) (unusedBelow uint64, err error) {
+	if w.IdempotencyKey == "" && len(w.Claims) == 0 {
+		return 0, nil
+	}
+	now := l.lastTime.Load() // w is applied at this time or later
+	v, err := l.acquire()
+	if err != nil {
+		return 0, err
+	}
+	defer v.release()
+	for m := range keyMatchesOf(w) {
+		d := sstable.DigestKey(m.key)
+		k, err := v.findRetainedInTables(&d, now, 0)
+		if k != nil {
+			_, err = v.leafAt(k.FirstSeq)
+		}
+		if k != nil || err != nil {
+			l.corruption.report(err)
+			return 0, err
+		}
+	}
+	return v.state.TreeSize, nil
+}
+
+// findKeyUse returns the first earlier write that matches w at the time now, or nil.
+func (a *applier) findKeyUse(w *Command, unusedBelow uint64, now int64) (*keyUse, error) {
+	if unusedBelow > a.next {
+		unusedBelow = 0 // lookups cannot cover entries that were never committed
+	}
+	for m := range keyMatchesOf(w) {
+		use, err := a.findKey(&m, unusedBelow, now)
+		if err != nil {
+			return nil, err
+		}
+		if use != nil && (use.isRetry || !m.sameRequestOnly) {
+			use.isRetry = use.isRetry && !m.isClaim
+			return use, nil
+		}
+	}
+	return nil, nil
+}
+
+// findKey returns the remembered write with the key of m, or nil.
+func (a *applier) findKey(m *keyMatch, unusedBelow uint64, now int64) (*keyUse, error) {
+	if r := a.window.Find(m.key); r != nil {
+		return &keyUse{Receipt{FirstSeq: r.FirstSeq, Count: r.Count, Time: r.Time}, &r.Leaf, r.Request == *m.request}, nil
+	}
+	d, v := sstable.DigestKey(m.key), a.l.peekView()
+	k := v.findRetainedInMemory(&d, now, unusedBelow)
+	if k == nil && v.state.TreeSize > unusedBelow {
+		v, err := a.l.acquire() // its segments include those of the earlier view
+		if err != nil {
+			return nil, err
+		}
+		defer v.release()
+		a.l.mayWait.Store(true)
+		if k, err = v.findRetainedInTables(&d, now, unusedBelow); err != nil {
+			return nil, err
+		}
+	}
+	if k == nil {
+		return nil, nil
+	}
+	return &keyUse{receiptOf(k), nil, k.Request == sstable.Digest(m.request[:])}, nil
+}
+
+func receiptOf(k *sstable.RetainedKey) Receipt {
+	return Receipt{FirstSeq: k.FirstSeq, Count: uint64(k.Count), Time: k.Time}
+}
+
+// rememberKey records the idempotency key of a write whose entries are pending.
+func (a *applier) rememberKey(w *Command, r *manifest.KeyedWrite) {
+	a.receipts = append(a.receipts, missingLeaf{r.FirstSeq, &r.Leaf})
+	a.window.Add(r)
+	if w.Retention > 0 {
+		a.l.peekView().retained.add(r, w.Retention)
+		a.active.AddBytes(retainedKeyBytes)
+	}
+}
+
+// FindOutcome returns the receipt of the successful write that used an idempotency key, which must
+// be an OwnedKey if the write had a principal. ok is false if the ledger does not remember such a
+// write. It does not need the object store. It returns a *vfs.CorruptError or a *ColdError if a
+// segment's keys are unreadable, and ErrClosed or ErrRebuilding.
+func (l *Ledger) FindOutcome(key string) (r Receipt, ok bool, err error) {
+	size, now := l.published.Load(), l.lastTime.Load() // load the size before the view; see findVersion
+	v, err := l.acquire()
+	if err != nil {
+		return Receipt{}, false, err
+	}
+	defer v.release()
+	if w := l.Idempotency().FindShared(key); w != nil && w.FirstSeq < size {
+		return Receipt{FirstSeq: w.FirstSeq, Count: w.Count, Time: w.Time, LeafHash: w.Leaf}, true, nil
+	}
+	d := sstable.DigestKey(key)
+	k := v.findRetainedInMemory(&d, now, 0)
+	if k == nil {
+		k, err = v.findRetainedInTables(&d, now, 0)
+	}
+	if k != nil && k.FirstSeq < size {
+		r = receiptOf(k)
+		r.LeafHash, err = v.leafAt(k.FirstSeq)
+		ok = err == nil
+	}
+	l.corruption.report(err)
+	return r, ok, err
+}
