@@ -3,7 +3,6 @@ package httpapi
 import (
 	"crypto/sha256"
 	"encoding/binary"
-	"hash"
 	"net/http"
 	"strconv"
 	"time"
@@ -49,48 +48,51 @@ func (ri *requestInfo) setRequestHash(cmd *ledger.Command, key, body []byte) {
 	if cmd.IdempotencyKey == "" {
 		return
 	}
-	h := sha256.New()
-	hashPart(h, []byte(ri.Method))
-	hashPart(h, key)
-	hashPart(h, body)
-	for _, name := range []string{"Content-Type", "If-Match", "If-None-Match"} {
+	var space [hashBufferBytes]byte
+	head := appendLength(appendPart(appendPart(space[:0], ri.Method), key), len(body))
+	tail := head[len(head):]
+	for _, name := range [...]string{"Content-Type", "If-Match", "If-None-Match"} {
 		lines := ri.Header[name]
-		hashLength(h, len(lines))
+		tail = appendLength(tail, len(lines))
 		for _, line := range lines {
-			hashPart(h, []byte(line))
+			tail = appendPart(tail, line)
 		}
 	}
 	for _, line := range ri.Header[ifUnchanged] {
-		hashPart(h, []byte(line))
+		tail = appendPart(tail, line)
 	}
-	h.Sum(cmd.RequestHash[:0])
+	cmd.RequestHash = hashAll(head, body, tail)
 }
 
 // hashOp returns the request hash of a stream operation. It depends on the operation's content and
 // not on its encoding.
-func hashOp(op *ledger.WriteOp) (sum merkle.Hash) {
-	h := sha256.New()
-	for _, part := range [][]byte{{byte(op.Op)}, op.Key, op.Value, []byte(op.ContentType)} {
-		hashPart(h, part)
-	}
+func hashOp(op *ledger.WriteOp) merkle.Hash {
+	var space [hashBufferBytes]byte
+	head := appendLength(appendPart(appendPart(space[:0], []byte{byte(op.Op)}), op.Key), len(op.Value))
+	tail := appendPart(head[len(head):], op.ContentType)
 	for _, c := range op.Conditions {
-		part := []byte{byte(c.Kind)}
+		tail = append(appendLength(tail, 1+8*len(c.Seqs)), byte(c.Kind))
 		for _, seq := range c.Seqs {
-			part = binary.BigEndian.AppendUint64(part, seq)
+			tail = binary.BigEndian.AppendUint64(tail, seq)
 		}
-		hashPart(h, part)
 	}
+	return hashAll(head, op.Value, tail)
+}
+
+// hashBufferBytes fits the parts of a typical request other than its body.
+const hashBufferBytes = 256
+
+func hashAll(head, body, tail []byte) (sum merkle.Hash) {
+	h := sha256.New()
+	h.Write(head)
+	h.Write(body)
+	h.Write(tail)
 	h.Sum(sum[:0])
 	return sum
 }
 
-func hashPart(h hash.Hash, b []byte) {
-	hashLength(h, len(b))
-	h.Write(b)
+func appendPart[T string | []byte](b []byte, part T) []byte {
+	return append(appendLength(b, len(part)), part...)
 }
 
-func hashLength(h hash.Hash, n int) {
-	var b [8]byte
-	binary.BigEndian.PutUint64(b[:], uint64(n))
-	h.Write(b[:])
-}
+func appendLength(b []byte, n int) []byte { return binary.BigEndian.AppendUint64(b, uint64(n)) }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/command"
 )
 
 // Limits on the commands, operations, and bytes of keys and values in one group.
@@ -88,33 +89,64 @@ func (s *writeStream) commitAll() error {
 }
 
 func (s *writeStream) commitChunks(chunks []*streamChunk) error {
-	ops := 0
+	n := 0
 	for _, p := range chunks {
 		defer s.releaseChunk(p)
-		ops += len(p.ops)
+		n += len(p.ops)
 	}
-	g := commitGroup{ops: make([]ledger.WriteOp, 0, ops)}
+	ops := make([]*request.StreamOp, 0, n)
 	for _, p := range chunks {
 		for i := range p.ops {
-			if !g.canAdd(&p.ops[i], s.stopOnError) {
-				if err := s.proposeGroup(&g); err != nil {
-					return err
-				}
-				g = commitGroup{ops: g.ops[len(g.ops):]}
-			}
-			g.addOp(&p.ops[i])
+			ops = append(ops, &p.ops[i])
 		}
+	}
+	done := 0 // number of operations that have a result
+	for at := 0; at < len(ops); {
+		n := keyedRunLength(ops[at:])
+		if n >= minKeyedRun && s.h.backend.Status().Level >= command.LevelExtended {
+			err := s.commitOps(ops[done:at])
+			if done = at; err == nil {
+				err = s.proposeGroup(keyedRunGroup(ops[at : at+n]))
+			}
+			if err == nil {
+				done = at + n
+			} else if !errors.Is(err, errKeyInUse) {
+				return err
+			}
+		}
+		at += max(n, 1)
+	}
+	return s.commitOps(ops[done:])
+}
+
+// commitOps commits operations in groups, with a command for each operation that can fail.
+func (s *writeStream) commitOps(ops []*request.StreamOp) error {
+	if len(ops) == 0 {
+		return nil
+	}
+	g := commitGroup{ops: make([]ledger.WriteOp, 0, len(ops))}
+	for _, op := range ops {
+		if !g.canAdd(op, s.stopOnError) {
+			if err := s.proposeGroup(&g); err != nil {
+				return err
+			}
+			g = commitGroup{ops: g.ops[len(g.ops):]}
+		}
+		g.addOp(op)
 	}
 	return s.proposeGroup(&g)
 }
 
 // proposeGroup writes a group and queues its results. If it returns an error, the stream ends after
-// those results.
+// those results, unless the error is errKeyInUse.
 func (s *writeStream) proposeGroup(g *commitGroup) (end error) {
 	c := s.c
 	outcomes, err := s.writeAll(g.commands)
 	if err != nil {
 		return err
+	}
+	if len(outcomes) == 1 && isKeyInUse(g.commands[0], outcomes[0].Err) {
+		return errKeyInUse
 	}
 	done := make([]streamResult, 0, len(g.steps))
 	for _, step := range g.steps {

@@ -51,6 +51,11 @@ func (s *writeStream) writeAll(commands []*ledger.Command) ([]ledger.Result, err
 	for _, cmd := range commands {
 		cmd.Retention = s.retention
 		c.auth.setPrincipal(cmd)
+		if cmd.Principal != "" {
+			for _, claim := range cmd.Claims {
+				claim.Key = ledger.OwnedKey(cmd.Principal, claim.Key)
+			}
+		}
 	}
 	return s.h.backend.WriteAll(c.req.deadlineContext(), commands), nil
 }

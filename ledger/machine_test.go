@@ -133,9 +133,10 @@ func (x *machine) write(t *rapid.T) { x.submit(t, x.drawWrite(t)) }
 
 func (x *machine) drawWrite(t *rapid.T) *Command {
 	cmd := &Command{Principal: rapid.SampledFrom([]string{"", "app"}).Draw(t, "principal")}
-	if rapid.IntRange(0, 2).Draw(t, "idempotent") == 0 {
-		cmd.IdempotencyKey = rapid.SampledFrom([]string{"i1", "i2", "i3", "i4", "i5"}).Draw(t, "idempotency key")
+	if rapid.Bool().Draw(t, "idempotent") {
+		cmd.IdempotencyKey = rapid.SampledFrom([]string{"i1", "i2", "i3", "i4", "i5", "i6", "i7", "i8"}).Draw(t, "idempotency key")
 		cmd.RequestHash = merkle.Hash{byte(rapid.IntRange(1, 2).Draw(t, "request"))}
+		cmd.Retention = rapid.SampledFrom([]time.Duration{0, 10, 40, 1e9}).Draw(t, "retention") * time.Microsecond
 	}
 	for range rapid.SampledFrom([]int{1, 1, 1, 2, 4}).Draw(t, "ops") {
 		op := WriteOp{Op: tlog.OpPut, Key: drawKey(t)}

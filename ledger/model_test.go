@@ -21,7 +21,7 @@ type model struct {
 	roots   []merkle.Hash // roots[n] is the root of the first n entries
 	tree    tlog.Frontier
 	time    int64
-	memory  []memo
+	memory  []memo // all keyed writes, oldest first
 
 	sealed   []tlog.Descriptor // sealed ranges, oldest first; roots filled in
 	recorded int               // number of sealed ranges that are recorded
@@ -40,6 +40,7 @@ type memo struct {
 	key     string
 	request merkle.Hash
 	receipt Receipt
+	expires int64
 }
 
 func newModel(window int) *model {
@@ -68,10 +69,7 @@ func (m *model) write(cmd *Command, time int64) Result {
 	if err := m.keys.authorize(cmd); err != nil {
 		return Result{Err: err}
 	}
-	for _, r := range m.memory {
-		if cmd.IdempotencyKey == "" || r.key != cmd.IdempotencyKey {
-			continue
-		}
+	if r := m.recall(cmd.IdempotencyKey, max(time, m.time)); r != nil {
 		if r.request != cmd.RequestHash {
 			return Result{Err: ErrIdempotencyMismatch}
 		}
@@ -87,6 +85,16 @@ func (m *model) write(cmd *Command, time int64) Result {
 	return m.append(cmd, time)
 }
 
+// recall returns the write with an idempotency key, if it is recent or has not expired at now.
+func (m *model) recall(key string, now int64) *memo {
+	for i, r := range slices.Backward(m.memory) {
+		if r.key == key && (i >= len(m.memory)-m.window || now < r.expires) {
+			return &r
+		}
+	}
+	return nil
+}
+
 // append applies a write that has passed its checks.
 func (m *model) append(cmd *Command, time int64) Result {
 	m.time = max(m.time, time)
@@ -99,8 +107,7 @@ func (m *model) append(cmd *Command, time int64) Result {
 		}
 	}
 	if cmd.IdempotencyKey != "" {
-		m.memory = append(m.memory, memo{cmd.IdempotencyKey, cmd.RequestHash, rec})
-		m.memory = m.memory[max(0, len(m.memory)-m.window):]
+		m.memory = append(m.memory, memo{cmd.IdempotencyKey, cmd.RequestHash, rec, m.time + cmd.Retention.Microseconds()})
 	}
 	return Result{Receipt: rec}
 }

@@ -8,9 +8,10 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 )
 
-// A Claim states that some ops of a write repeat a request that a former cluster accepted. Applying
-// the write gives those ops the request's idempotency key, so a later retry of the request appends
-// nothing. If one of its keys is in use, the write appends nothing.
+// A Claim states that some ops of a write are a request of their own: an operation of a stream, or
+// a request that a former cluster accepted. Applying the write gives those ops the request's
+// idempotency key, so a later retry of the request appends nothing. If one of its keys is in use,
+// the write appends nothing.
 //
 // FirstSeq is the index of the first such op. Time and Leaf are ignored.
 type Claim = manifest.KeyedWrite
@@ -18,13 +19,16 @@ type Claim = manifest.KeyedWrite
 // LevelClaims is the feature level that claims require.
 const LevelClaims = 5
 
+// ErrClaims is the error of ValidateClaims.
+var ErrClaims = errors.New("ledger: claims must have distinct idempotency keys and cover disjoint ops in order")
+
 // ValidateClaims checks that the claims have distinct keys and cover disjoint ops in order.
 func (w *Write) ValidateClaims() error {
 	next, ops := uint64(0), uint64(len(w.Ops))
 	seen := map[string]bool{w.IdempotencyKey: true, "": true}
 	for _, c := range w.Claims {
 		if seen[c.Key] || len(c.Key) > 255 || c.FirstSeq < next || c.FirstSeq >= ops || c.Count == 0 || c.Count > ops-c.FirstSeq {
-			return errors.New("ledger: claims must have distinct idempotency keys and cover disjoint ops in order")
+			return ErrClaims
 		}
 		seen[c.Key], next = true, c.FirstSeq+c.Count
 	}

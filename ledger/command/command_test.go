@@ -209,14 +209,14 @@ func TestInvalidLookupsRejected(t *testing.T) {
 		bytes []byte // the bytes after the ops, as an unchecked encoder would write them
 		good  bool
 	}{
-		"good":                    {[]Op{put, del}, Lookups{7, []Lookup{live(6)}}, []byte{1, 7, 2, 6}, true},
-		"tombstone":               {[]Op{del, put}, Lookups{7, []Lookup{{Exists: true}}}, []byte{1, 7, 1, 0}, true},
+		"good":                    {[]Op{put, del}, Lookups{Size: 7, Newest: []Lookup{live(6)}}, []byte{1, 7, 2, 6}, true},
+		"tombstone":               {[]Op{del, put}, Lookups{Size: 7, Newest: []Lookup{{Exists: true}}}, []byte{1, 7, 1, 0}, true},
 		"nothing":                 {[]Op{del}, Lookups{Size: 1, Newest: []Lookup{{}}}, []byte{1, 1, 0}, true},
-		"beyond":                  {[]Op{put, del}, Lookups{7, []Lookup{live(7)}}, []byte{1, 7, 2, 7}, false},
-		"too many":                {[]Op{put, del}, Lookups{7, []Lookup{{}, {}}}, []byte{1, 7, 0, 0}, false},
-		"too few":                 {[]Op{del, del}, Lookups{7, []Lookup{{}}}, []byte{1, 7, 0}, false},
-		"for an unconditional op": {[]Op{put}, Lookups{7, []Lookup{{}}}, []byte{1, 7, 0}, false},
-		"zero size":               {[]Op{del}, Lookups{0, []Lookup{{}}}, []byte{1, 0, 0}, false},
+		"beyond":                  {[]Op{put, del}, Lookups{Size: 7, Newest: []Lookup{live(7)}}, []byte{1, 7, 2, 7}, false},
+		"too many":                {[]Op{put, del}, Lookups{Size: 7, Newest: []Lookup{{}, {}}}, []byte{1, 7, 0, 0}, false},
+		"too few":                 {[]Op{del, del}, Lookups{Size: 7, Newest: []Lookup{{}}}, []byte{1, 7, 0}, false},
+		"for an unconditional op": {[]Op{put}, Lookups{Size: 7, Newest: []Lookup{{}}}, []byte{1, 7, 0}, false},
+		"zero size":               {[]Op{del}, Lookups{Size: 0, Newest: []Lookup{{}}}, []byte{1, 0, 0}, false},
 		"unknown version":         {[]Op{del}, Lookups{}, []byte{2, 7, 0}, false},
 		"unknown state":           {[]Op{del}, Lookups{}, []byte{1, 7, 3, 0}, false},
 		"no size":                 {[]Op{del}, Lookups{}, []byte{1}, false},
@@ -246,7 +246,7 @@ func FuzzDecode(f *testing.F) {
 		{Op: tlog.OpDelete, Key: []byte("k")},
 	}}
 	for _, cmd := range []Write{full, {Ops: full.Ops[1:]}} {
-		for _, found := range []Lookups{{}, {9, []Lookup{{true, true, 8}, {}}[:len(cmd.Ops)]}} {
+		for _, found := range []Lookups{{}, {Size: 9, Newest: []Lookup{{true, true, 8}, {}}[:len(cmd.Ops)]}} {
 			data, err := EncodeWithLookups(&cmd, found)
 			if err != nil {
 				f.Fatal(err)

@@ -36,7 +36,7 @@ type Write struct {
 	Principal      string
 	IdempotencyKey string      // optional; an OwnedKey for an authenticated client
 	RequestHash    merkle.Hash // identifies the request that used IdempotencyKey
-	Claims         []*Claim    // only for writes that scribe reconcile appends
+	Claims         []*Claim    // the idempotency keys of individual ops
 
 	// The remaining fields require LevelExtended; see AtLevel.
 	Checks []Check // evaluated before the conditions of Ops

@@ -177,6 +177,7 @@ func (h *history) buildCommand(a *attempt) *ledger.Command {
 	if o.idempotent {
 		cmd.IdempotencyKey = "op" + strconv.Itoa(int(a.op))
 		cmd.RequestHash = merkle.Hash{byte(a.op), byte(a.op >> 8), byte(a.op >> 16), 1}
+		cmd.Retention = time.Duration(a.op%3) * time.Second // short, so that compactions drop keys
 	}
 	for i := range cmd.Ops {
 		w := &cmd.Ops[i]

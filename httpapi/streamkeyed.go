@@ -1,0 +1,50 @@
+package httpapi
+
+import (
+	"errors"
+
+	"github.com/scribe-ledger/scribe/internal/server/request"
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/command"
+)
+
+// An operation with an idempotency key normally needs a command of its own, because it may be a
+// retry. Retries are rare, so a run of such puts is first proposed as one command that claims all
+// of their keys. If a key is in use, that command appends nothing, and the run is proposed again
+// with one command per operation.
+
+// minKeyedRun is the length from which a run saves more than the commit that it waits for.
+const minKeyedRun = 32
+
+// errKeyInUse indicates that a run appended nothing, and that no result was queued for it.
+var errKeyInUse = errors.New("an idempotency key of the run is in use")
+
+// keyedRunLength returns the number of unconditional puts with an idempotency key at the start of
+// ops that fit in one group.
+func keyedRunLength(ops []*request.StreamOp) int {
+	bytes := 0
+	for n, op := range ops {
+		if bytes += len(op.Key) + len(op.Value); n == maxGroupOps || bytes >= maxGroupBytes ||
+			op.Rejected != nil || op.IdempotencyKey == "" || op.DependsOnKey() {
+			return n
+		}
+	}
+	return len(ops)
+}
+
+// keyedRunGroup returns a group with one command for a run of keyed puts.
+func keyedRunGroup(run []*request.StreamOp) *commitGroup {
+	cmd := &ledger.Command{Ops: make([]ledger.WriteOp, len(run)), Claims: make([]*command.Claim, len(run))}
+	claims := make([]command.Claim, len(run))
+	for i, op := range run {
+		claims[i] = command.Claim{Key: op.IdempotencyKey, Request: hashOp(&op.Op), FirstSeq: uint64(i), Count: 1}
+		cmd.Ops[i], cmd.Claims[i] = op.Op, &claims[i]
+	}
+	return &commitGroup{steps: []commitStep{{command: cmd}}, commands: []*ledger.Command{cmd}}
+}
+
+// isKeyInUse reports whether a command was rejected because of its claims. A run that repeats one
+// of its own keys has invalid claims.
+func isKeyInUse(cmd *ledger.Command, err error) bool {
+	return len(cmd.Claims) > 0 && (errors.Is(err, ledger.ErrIdempotencyMismatch) || errors.Is(err, command.ErrClaims))
+}
