@@ -1,0 +1,152 @@
+package jsonfilter
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/tidwall/gjson"
+)
+
+// A Node is a node of a condition's syntax tree: And, Or, *Not, *Compare, *OneOf, *Contains or
+// *TextEquals.
+type Node interface {
+	holds(root gjson.Result) bool
+}
+
+// And holds if all of its nodes hold.
+type And []Node
+
+// Or holds if any of its nodes holds.
+type Or []Node
+
+// Not holds if Node does not. The parser represents != and "not in" with it.
+type Not struct{ Node Node }
+
+// Compare compares a field with a literal or another field. Left is always a field.
+type Compare struct {
+	Op          string // ==, <, <=, > or >=
+	Left, Right Operand
+}
+
+// OneOf holds if a field equals one of a list of literals.
+type OneOf struct {
+	Field Operand
+	List  []Value
+}
+
+// Contains holds if a field is an array with an element that equals Element.
+type Contains struct{ Element, Array Operand }
+
+// An Operand is a field of the JSON value, or a literal.
+type Operand struct {
+	IsField bool
+	Path    []Step // empty for the whole value
+	As      Kind   // Number or Time if the field is converted by number() or date(), else Null
+	Literal Value
+}
+
+// A Step selects a member of an object or an element of an array.
+type Step struct {
+	Name    string // the member's name, or the index in decimal
+	IsIndex bool
+	pattern string // Name in gjson syntax
+}
+
+func (n And) holds(root gjson.Result) bool {
+	return !slices.ContainsFunc(n, func(m Node) bool { return !m.holds(root) })
+}
+
+func (n Or) holds(root gjson.Result) bool {
+	return slices.ContainsFunc(n, func(m Node) bool { return m.holds(root) })
+}
+
+func (n *Not) holds(root gjson.Result) bool { return !n.Node.holds(root) }
+
+func (n *Compare) holds(root gjson.Result) bool {
+	left, right := n.Left.evaluate(root), n.Right.evaluate(root)
+	if n.Right.IsField && left.Kind == Null {
+		return false // two missing fields, which may both be misspelled, are not equal
+	}
+	order, ok := compare(left, right)
+	switch {
+	case !ok:
+		return false
+	case n.Op == "==":
+		return order == 0
+	case left.Kind == Bool:
+		return false
+	case order == 0:
+		return strings.HasSuffix(n.Op, "=")
+	}
+	return order < 0 == strings.HasPrefix(n.Op, "<")
+}
+
+func (n *OneOf) holds(root gjson.Result) bool {
+	field := n.Field.evaluate(root)
+	if len(n.List) > 0 && n.List[0].Kind == Time {
+		field = field.convert(Time) // only once
+	}
+	return slices.ContainsFunc(n.List, field.equals)
+}
+
+func (n *Contains) holds(root gjson.Result) (found bool) {
+	array, want := n.Array.find(root), n.Element.evaluate(root)
+	if !array.IsArray() || n.Element.IsField && want.Kind == Null {
+		return false
+	}
+	array.ForEach(func(_, element gjson.Result) bool {
+		found = valueOf(element).equals(want)
+		return !found
+	})
+	return found
+}
+
+func (o *Operand) evaluate(root gjson.Result) Value {
+	if !o.IsField {
+		return o.Literal
+	}
+	v := valueOf(o.find(root))
+	if o.As != Null {
+		return v.convert(o.As)
+	}
+	return v
+}
+
+// find returns the field, or the zero Result if it is missing. It takes one step at a time, because
+// a gjson path does not distinguish an index from a name.
+func (o *Operand) find(at gjson.Result) gjson.Result {
+	for i := range o.Path {
+		step := &o.Path[i]
+		if step.IsIndex && !at.IsArray() || !step.IsIndex && !at.IsObject() {
+			return gjson.Result{}
+		}
+		at = gjson.Get(at.Raw, step.pattern)
+	}
+	return at
+}
+
+// RequiresStrings reports whether every string literal that contains substr must occur in a value
+// for the value to match. If so, a mistake in such a string cannot go unnoticed: nothing matches.
+func (c *Condition) RequiresStrings(substr string) bool { return requiresStrings(c.Root, substr, true) }
+
+func requiresStrings(n Node, substr string, required bool) bool {
+	has := func(v Value) bool { return v.Kind == String && strings.Contains(v.Text, substr) }
+	all := func(nodes []Node, required bool) bool {
+		return !slices.ContainsFunc(nodes, func(m Node) bool { return !requiresStrings(m, substr, required) })
+	}
+	switch n := n.(type) {
+	case And:
+		return all(n, required)
+	case Or:
+		return all(n, false)
+	case *Not:
+		return requiresStrings(n.Node, substr, false)
+	case *Compare:
+		return required && n.Op == "==" || !has(n.Right.Literal)
+	case *OneOf:
+		return !slices.ContainsFunc(n.List, has)
+	case *Contains:
+		return required || !has(n.Element.Literal)
+	}
+	return true
+}
