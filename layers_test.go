@@ -18,18 +18,19 @@ const module = "github.com/scribe-ledger/scribe/"
 // package to the names of the packages that it may import, all of which must be in lower layers.
 var layers = []map[string]string{
 	{
-		"internal/base/backoff":   "",
-		"internal/base/humanize":  "",
-		"internal/base/logflow":   "",
-		"internal/base/metricset": "",
-		"internal/base/plaintext": "",
-		"internal/base/quota":     "",
-		"internal/base/reload":    "",
-		"internal/base/socket":    "",
-		"internal/base/wire":      "",
-		"merkle":                  "",
-		"raft":                    "",
-		"vfs":                     "",
+		"internal/base/backoff":    "",
+		"internal/base/humanize":   "",
+		"internal/base/jsonfilter": "",
+		"internal/base/logflow":    "",
+		"internal/base/metricset":  "",
+		"internal/base/plaintext":  "",
+		"internal/base/quota":      "",
+		"internal/base/reload":     "",
+		"internal/base/socket":     "",
+		"internal/base/wire":       "",
+		"merkle":                   "",
+		"raft":                     "",
+		"vfs":                      "",
 	},
 	{
 		"internal/base/condition":    "vfs",
@@ -57,7 +58,7 @@ var layers = []map[string]string{
 		"internal/security/trust": "plaintext sign tlog vfs",
 	},
 	{
-		"client":                 "access backoff certs merkle plaintext position reload sign tlog trust",
+		"client":                 "access backoff certs jsonfilter merkle plaintext position reload sign tlog trust",
 		"internal/cluster/clock": "merkle sign wire",
 		"internal/server/config": "bootstrap objstore plaintext sign",
 		"ledger/command":         "access manifest merkle sign tlog wire",
@@ -66,7 +67,7 @@ var layers = []map[string]string{
 		"witness":                "merkle metricset sign",
 	},
 	{
-		"internal/server/request":  "command tlog",
+		"internal/server/request":  "command jsonfilter tlog",
 		"internal/storage/objopen": "config objstore reload s3store vfs",
 		"ledger": `access command condition manifest memtable merkle
 			metricset quota segfile sign sstable tlog vfs`,
@@ -95,7 +96,7 @@ var layers = []map[string]string{
 			raft segfile tlog vfs wal`,
 	},
 	{
-		"httpapi": `access clock command condition diag failover feed httpserver logflow
+		"httpapi": `access clock command condition diag failover feed httpserver jsonfilter logflow
 			ledger manifest merkle metricset nodeapi objstore position quota request runbook sign tlog vfs`,
 		"internal/admin/audit": `access archive command identity manifest merkle objstore
 			segfile sign sstable tlog trust vfs`,

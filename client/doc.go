@@ -71,8 +71,8 @@
 // signed, which an auditor checks. Such proofs also back Get, History and Range, including "not
 // found", and [Proven] says what each result is proven to be. Range is proven in either order, and
 // as of a seq or a time. Entries and Watch prove each entry by its position in the ledger, and that
-// none is omitted, also with a Prefix. Only a list with a [Filter] has no proof. It fails with
-// [ErrUnprovable], as does a read whose proof the caller may not fetch. docs/guides/proofs.md
+// none is omitted, also with a Prefix. The client applies a [Filter] itself, to the proven list. A
+// read whose proof the caller may not fetch fails with [ErrUnprovable]. docs/guides/proofs.md
 // specifies the proofs, and the checks of receipts.
 //
 // The following is not proven:

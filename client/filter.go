@@ -2,23 +2,26 @@ package client
 
 import (
 	"errors"
-	"fmt"
 	"iter"
+	"net/http"
+	"slices"
+	"strings"
 	"time"
 )
 
-// A Filter makes the server omit entries from a list. An entry must match every field that is set.
-// The completeness of a filtered list cannot be proven, so with Options.Verifiers such a list fails
-// with ErrUnprovable.
+// A Filter omits entries from a list. An entry must match every field that is set. The server
+// applies the filter, except with Options.Verifiers: the client then reads and proves the whole
+// list, and applies the filter itself.
 type Filter struct {
 	From, To time.Time // written at or after From, and before To
 	Op       Op
 	// Where lists the fields that JSON values must have. Each is a dotted path, a colon and a
 	// value, such as "user.id:42".
 	Where []string
+	// Expr is an expression that must hold for JSON values, such as `amount > 10 and "a" in tags`.
+	// See docs/guides/queries.md for the language.
+	Expr string
 }
-
-var errFiltered = fmt.Errorf("%w: a filtered list has no proof of completeness", ErrUnprovable)
 
 func (f *Filter) addTo(q *query) {
 	if f == nil {
@@ -36,12 +39,17 @@ func (f *Filter) addTo(q *query) {
 	for _, condition := range f.Where {
 		q.add("where", condition)
 	}
+	if f.Expr != "" {
+		q.add("filter", f.Expr)
+	}
 }
 
 // isSet reports whether the filter has any condition.
 func (f *Filter) isSet() bool {
-	return f != nil && (!f.From.IsZero() || !f.To.IsZero() || f.Op != "" || len(f.Where) > 0)
+	return f != nil && (!f.From.IsZero() || !f.To.IsZero() || f.Op != "" || f.hasValueConditions())
 }
+
+func (f *Filter) hasValueConditions() bool { return len(f.Where) > 0 || f.Expr != "" }
 
 func (o *EntriesOptions) isFiltered() bool { return o.Prefix != "" || o.Filter.isSet() }
 
@@ -49,11 +57,19 @@ func failedList(err error) iter.Seq2[*Entry, error] {
 	return func(yield func(*Entry, error) bool) { yield(nil, err) }
 }
 
-// checkFiltered returns an error if the node did not apply the filter. Older nodes ignore unknown
-// parameters.
-func checkFiltered(asked, filtered bool) error {
-	if asked && !filtered {
+// checkFiltered returns an error if the node did not apply the filter to a page.
+func checkFiltered(asked bool, h http.Header) error {
+	if asked && !isFilteredPage(h) {
 		return errors.New("the filter was not applied; the node may run an older version")
+	}
+	return checkExprApplied(h)
+}
+
+// checkExprApplied returns an error if the node predates Filter.Expr. Such a node still applies the
+// other conditions.
+func checkExprApplied(h http.Header) error {
+	if slices.Contains(strings.Split(h.Get("X-Scribe-Ignored"), ", "), "filter") {
+		return errors.New("the filter expression was not applied; the node runs an older version")
 	}
 	return nil
 }

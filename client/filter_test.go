@@ -39,6 +39,14 @@ func TestFilteredLists(t *testing.T) {
 		{"older node, prefix", entries(EntriesOptions{Prefix: "k"}), "[]", "older version", []turn{page("entries?from=0&limit=5&prefix=k", whole, "", 0)}},
 		{"older node on the second page", keys, "[1]", "older version",
 			[]turn{page("range?limit=5&op=put", filtered, "x", 1), page("range?cursor=x&limit=5&op=put", whole, "", 2)}},
+		{"older node, history", func(ctx context.Context, c *Client) iter.Seq2[*Entry, error] {
+			return c.History(ctx, "k", HistoryOptions{Filter: puts, PageSize: 5})
+		}, "[]", "older version", []turn{page("history/k?limit=5&op=put", whole, "", 0)}},
+		{"older node, watch", func(ctx context.Context, c *Client) iter.Seq2[*Entry, error] {
+			return c.Watch(ctx, WatchOptions{Filter: &Filter{Expr: "a"}})
+		}, "[]", "older version", []turn{{url: "a/v1/watch?filter=a", header: "X-Scribe-From 0\nX-Scribe-Ignored filter", body: entryLines(0)}}},
+		{"older node that applies only op", entries(EntriesOptions{Filter: &Filter{Op: OpPut, Expr: "a"}}), "[]", "older version",
+			[]turn{page("entries?from=0&limit=5&op=put&filter=a", filtered+"\nX-Scribe-Ignored filter", "", 0)}},
 		{"key with prefixes", entries(EntriesOptions{}), "[2 9]", "",
 			[]turn{page("entries?from=0&limit=5", filtered, "7", 2), page("entries?cursor=7&from=3&limit=5", filtered, "", 9)}},
 		{"gap without a filter", entries(EntriesOptions{}), "[0]", "got entry 2, want 1", []turn{page("entries?from=0&limit=5", whole, "", 0, 2)}},

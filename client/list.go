@@ -28,7 +28,8 @@ type HistoryOptions struct {
 	PageSize uint64  // versions per request; 0 means 1,000
 	Values   bool    // include values
 	Consistency
-	InclusionOnly bool // like Options.InclusionOnly, for this read
+	InclusionOnly bool    // like Options.InclusionOnly, for this read
+	Filter        *Filter // optional
 }
 
 // EntriesOptions configures [Client.Entries].
@@ -63,7 +64,9 @@ func (c *Client) Range(ctx context.Context, o RangeOptions) iter.Seq2[*Entry, er
 		return failedList(errors.New("client: RangeOptions.AsOfSeq cannot be combined with AsOfTime"))
 	}
 	if c.verifiesReads() && o.Filter.isSet() {
-		return failedList(errFiltered)
+		f := localFilter{o.Filter, unordered, o.Limit, o.KeysOnly}
+		o.Filter, o.Limit, o.KeysOnly = nil, 0, !f.needsValues()
+		return f.apply(c.Range(ctx, o))
 	}
 	if c.verifiesReads() {
 		return listOf(func(yield func(*Entry) bool) error {
@@ -83,6 +86,11 @@ func (d *dispatcher) listRange(ctx context.Context, o RangeOptions) iter.Seq2[*E
 // With Options.Verifiers, the list is proven to omit no version, and so is the absence of a key.
 // Entry.Proven describes the proof.
 func (c *Client) History(ctx context.Context, key string, o HistoryOptions) iter.Seq2[*Entry, error] {
+	if c.verifiesReads() && o.Filter.isSet() {
+		f := localFilter{o.Filter, newestFirst, o.Limit, !o.Values}
+		o.Filter, o.Limit, o.Values = nil, 0, f.needsValues()
+		return f.apply(c.History(ctx, key, o))
+	}
 	if c.verifiesReads() {
 		return listOf(func(yield func(*Entry) bool) error { return c.versions.provenHistory(ctx, key, o, yield) })
 	}
@@ -105,7 +113,9 @@ func (c *Client) Entries(ctx context.Context, o EntriesOptions) iter.Seq2[*Entry
 		}
 	}
 	if c.verifiesReads() && o.Filter.isSet() {
-		return failedList(errFiltered)
+		f := localFilter{o.Filter, oldestFirst, o.Limit, o.KeysOnly}
+		o.Filter, o.Limit, o.KeysOnly = nil, 0, !f.needsValues()
+		return f.apply(c.Entries(ctx, o))
 	}
 	if c.verifiesReads() {
 		return listOf(func(yield func(*Entry) bool) error {

@@ -50,7 +50,7 @@ func (w *rangeWalk) nextTarget(limit uint64, cursor string) string {
 }
 
 func (w *rangeWalk) startPage(h http.Header) error {
-	return checkFiltered(w.o.Filter.isSet(), isFilteredPage(h))
+	return checkFiltered(w.o.Filter.isSet(), h)
 }
 
 func (w *rangeWalk) checkEntry(e *Entry) error {
@@ -74,7 +74,7 @@ type historyWalk struct {
 
 func (w *historyWalk) nextTarget(limit uint64, cursor string) string {
 	var q query
-	if isPosition(cursor) {
+	if isPosition(cursor) || cursor != "" && w.o.Filter.isSet() {
 		q.add("cursor", cursor)
 	}
 	q.addUint("limit", limit)
@@ -82,11 +82,12 @@ func (w *historyWalk) nextTarget(limit uint64, cursor string) string {
 		q.addUint("before", *w.o.Before)
 	}
 	q.addFlag("values", w.o.Values)
+	w.o.Filter.addTo(&q)
 	w.o.Consistency.addTo(&q)
 	return keyPath("/v1/history/", w.key) + q.String()
 }
 
-func (w *historyWalk) startPage(http.Header) error { return nil }
+func (w *historyWalk) startPage(h http.Header) error { return checkFiltered(w.o.Filter.isSet(), h) }
 
 func (w *historyWalk) checkEntry(e *Entry) error {
 	if e.Key != w.key {
@@ -107,7 +108,7 @@ type entriesWalk struct {
 func (w *entriesWalk) startPage(h http.Header) error {
 	reportBeyondEnd(h, w.o.BeyondEnd)
 	w.gaps = isFilteredPage(h)
-	return checkFiltered(w.o.isFiltered(), w.gaps)
+	return checkFiltered(w.o.isFiltered(), h)
 }
 
 func (w *entriesWalk) nextTarget(limit uint64, cursor string) string {

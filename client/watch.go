@@ -57,7 +57,7 @@ func (c *Client) Watch(ctx context.Context, o WatchOptions) iter.Seq2[*Entry, er
 		o.From = &from
 	}
 	if c.verifiesReads() && o.Filter.isSet() {
-		return failedList(errFiltered)
+		return watchLocally(ctx, c, o)
 	}
 	return listOf(func(yield func(*Entry) bool) (err error) {
 		w := watch{c: c, o: o, yield: yield}
@@ -160,6 +160,9 @@ func (w *watch) followNode(ctx context.Context, at uint32) error {
 	if resp.StatusCode != http.StatusOK || err != nil {
 		_, err = w.c.readResponse(endpoint, r, resp)
 		return w.explainRejection(ctx, resp.Header, err)
+	}
+	if err := checkExprApplied(resp.Header); err != nil {
+		return &ProtocolError{Path: watchPath, Problem: err.Error()}
 	}
 	cluster := resp.Header.Get("X-Scribe-Cluster")
 	if err := w.enterCluster(ctx, generationOf(resp.Header), cluster); err != nil {

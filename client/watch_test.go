@@ -40,8 +40,12 @@ func (d *dialogue) RoundTrip(r *http.Request) (*http.Response, error) {
 		context.AfterFunc(r.Context(), func() { w.CloseWithError(context.Cause(r.Context())) })
 		body = io.MultiReader(body, rest)
 	}
-	name, value, _ := strings.Cut(now.header, " ")
-	return &http.Response{StatusCode: max(200, now.status), Header: http.Header{name: {value}}, Body: io.NopCloser(body), ContentLength: -1}, nil
+	header := http.Header{}
+	for line := range strings.SplitSeq(now.header, "\n") {
+		name, value, _ := strings.Cut(line, " ")
+		header[name] = []string{value}
+	}
+	return &http.Response{StatusCode: max(200, now.status), Header: header, Body: io.NopCloser(body), ContentLength: -1}, nil
 }
 
 // converse reads up to three entries of a list from nodes a and b. want lists their seqs, and

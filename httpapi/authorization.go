@@ -265,6 +265,14 @@ func (az *authorization) hasPrefixes() bool {
 	return az.principal != nil && az.principal.Prefixes != nil
 }
 
+// visibleSpans returns the parts of [start, end) that the caller is allowed to see.
+func (az *authorization) visibleSpans(start, end []byte) []access.Span {
+	if az.hasPrefixes() {
+		return az.principal.Spans(access.Span{Start: start, End: end})
+	}
+	return []access.Span{{Start: start, End: end}}
+}
+
 // canReadValues reports whether the caller is allowed to see values in lists.
 func (az *authorization) canReadValues() bool {
 	return az.principal == nil || az.principal.May(access.Read)

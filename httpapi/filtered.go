@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/server/feed"
-	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -22,7 +21,7 @@ const (
 const maxFields = 32
 
 // parseFilter parses the filter conditions of a query, except for the prefix.
-func parseFilter(c *call, q *query) (f request.Filter, err error) {
+func parseFilter(c *call, q *query) (f listFilter, err error) {
 	if f.From, err = q.getTimeBound("from_time"); err != nil {
 		return f, err
 	}
@@ -32,31 +31,40 @@ func parseFilter(c *call, q *query) (f request.Filter, err error) {
 	if f.Op, err = q.parseOp(); err != nil {
 		return f, err
 	}
-	for _, condition := range q.getAll("where") {
+	if f.params = q.getAll("where"); len(f.params) > maxFields {
+		return f, badRequest(fmt.Sprintf("where can be given at most %d times", maxFields))
+	}
+	if expr, ok, err := q.getParam("filter"); err != nil {
+		return f, badRequest("filter can be given only once; join conditions with and")
+	} else if ok {
+		f.params = append(f.params, expr)
+	}
+	for _, p := range f.params {
 		if !c.auth.canReadValues() {
-			return f, forbidden("the where parameter filters on values, which your role is not allowed to read")
+			return f, forbidden("the " + p.name + " parameter filters on values, which your role is not allowed to read")
 		}
-		if len(f.Fields) == maxFields {
-			return f, badRequest(fmt.Sprintf("where can be given at most %d times", maxFields))
+		parse := parseWhereParam
+		if p.name == "filter" {
+			parse = parseFilterParam
 		}
-		field, err := request.ParseFieldFilter(condition)
+		condition, err := parse(p)
 		if err != nil {
-			return f, badRequest("where: " + err.Error())
+			return f, err
 		}
-		f.Fields = append(f.Fields, field)
+		f.Fields = append(f.Fields, condition)
 	}
 	return f, nil
 }
 
 // parseFeedFilter is like parseFilter for reads in seq order, where the prefix is also a filter
 // condition.
-func parseFeedFilter(c *call, q *query) (request.Filter, error) {
+func parseFeedFilter(c *call, q *query) (listFilter, error) {
 	f, err := parseFilter(c, q)
 	if err != nil {
 		return f, err
 	}
-	prefix, _, err := q.get("prefix")
-	f.Prefix = []byte(prefix)
+	f.prefix, _, err = q.getParam("prefix")
+	f.Prefix = []byte(f.prefix.value)
 	return f, err
 }
 
@@ -75,7 +83,7 @@ func (q *query) parseOp() (tlog.Op, error) {
 }
 
 // seekFromTime returns the first seq at or after from that satisfies the filter's lower time bound.
-func seekFromTime(r EntryReader, f *request.Filter, from uint64) (uint64, error) {
+func seekFromTime(r EntryReader, f *listFilter, from uint64) (uint64, error) {
 	if f.From == nil {
 		return from, nil
 	}
@@ -85,10 +93,19 @@ func seekFromTime(r EntryReader, f *request.Filter, from uint64) (uint64, error)
 
 // walkFeed iterates over the entries in [from, end) that match f and that the caller is allowed to
 // see.
-func walkFeed(c *call, r EntryReader, from, end uint64, f *request.Filter, values bool) *filteredWalk {
+func walkFeed(c *call, r EntryReader, from, end uint64, f *listFilter, values bool) *filteredWalk {
 	return &filteredWalk{Walk: feed.Entries(r, from, end, !values && len(f.Fields) == 0), c: c, reader: r,
-		filter: f, inOrder: true}
+		filter: f, order: oldestFirst}
 }
+
+// timeOrder is the order of a walk in time, which determines whether a time bound can end it.
+type timeOrder uint8
+
+const (
+	unordered timeOrder = iota
+	oldestFirst
+	newestFirst
+)
 
 // filteredWalk is a walk that yields only the entries that match a filter and are visible to the
 // caller. It reserves memory for the values that it loads.
@@ -96,9 +113,9 @@ type filteredWalk struct {
 	*feed.Walk
 	c         *call
 	reader    EntryReader
-	filter    *request.Filter // nil if no entries are skipped
-	inOrder   bool            // entries are in seq order, and therefore in time order
-	scanLimit int             // limit on entries scanned, along with maxScannedBytes; 0 disables both
+	filter    *listFilter // nil if no entries are skipped
+	order     timeOrder
+	scanLimit int // limit on entries scanned, along with maxScannedBytes; 0 disables both
 
 	scanned, bytes int
 	truncated      bool        // the scan limit was reached; Entry is the last entry scanned
@@ -125,7 +142,7 @@ func (f *filteredWalk) Next() bool {
 		if f.filter == nil {
 			return true
 		}
-		if f.inOrder && f.filter.IsPastEnd(&f.Entry().Record) {
+		if r := &f.Entry().Record; f.order == oldestFirst && f.filter.IsPastEnd(r) || f.order == newestFirst && f.filter.IsBeforeStart(r) {
 			return false
 		}
 		if f.matchEntry(f.Entry()) {
@@ -137,14 +154,16 @@ func (f *filteredWalk) Next() bool {
 
 // matchEntry reports whether e passes the filter. It loads the value if necessary.
 func (f *filteredWalk) matchEntry(e *ledger.Entry) bool {
-	if !f.filter.MatchesRecord(&e.Record) || f.c.auth.hasPrefixes() && (e.Op == tlog.OpSegment || !f.c.auth.principal.Covers(e.Key)) {
+	spaced := !f.filter.MatchesRecord(&e.Record)
+	if spaced && !f.filter.matchesSpacedRecord(e) || f.c.auth.hasPrefixes() && (e.Op == tlog.OpSegment || !f.c.auth.principal.Covers(e.Key)) {
 		return false
 	}
 	if len(f.filter.Fields) == 0 {
-		return true
+		return f.filter.matchValue(nil, spaced)
 	}
-	f.err, f.bytes = f.Load(), f.bytes+int(e.ValueSize)
-	return f.err == nil && f.filter.MatchesValue(e.Value)
+	// A filter that makes more passes over a value than the most that where allows scans less.
+	f.err, f.bytes = f.Load(), f.bytes+int(e.ValueSize)*(1+(f.filter.Fields.Cost()-1)/maxFields)
+	return f.err == nil && f.filter.matchValue(e.Value, spaced)
 }
 
 // Err returns the error that ended the walk early, if any.

@@ -55,8 +55,7 @@ type proofHandler struct {
 		ProofReader
 		Synchronizer
 		StatusReporter
-		NextSeq() uint64
-		SeqAtTime(t int64) (uint64, error)
+		EntryReader
 	}
 	opt *Options
 }

@@ -28,6 +28,14 @@ func (h listHandler) listHistory(c *call) error {
 	if err != nil {
 		return err
 	}
+	f, err := parseFilter(c, &q)
+	if err != nil {
+		return err
+	}
+	pin, err := q.parseReadPoint()
+	if err != nil {
+		return err
+	}
 	before, ok, err := q.getUint("before")
 	if err != nil {
 		return err
@@ -58,9 +66,38 @@ func (h listHandler) listHistory(c *call) error {
 	if !exists {
 		return c.read.explainNotFound(key, ledger.Selector{}, &ledger.NotFoundError{})
 	}
+	end, err := h.findHistoryEnd(c, &pin, &f)
+	if err != nil {
+		return err
+	}
 	p.positions = true
 	p.next = func(_ []byte, lastSeq uint64) string { return strconv.FormatUint(lastSeq, 10) }
-	return h.sendList(c, &filteredWalk{Walk: feed.History(h.backend, key, before, p.values), c: c, reader: h.backend}, p)
+	f.rewind = func() []*feed.Walk { return []*feed.Walk{feed.History(h.backend, key, end, true)} }
+	it := &filteredWalk{Walk: feed.History(h.backend, key, min(before, end), p.values || len(f.Fields) > 0),
+		c: c, reader: h.backend, order: newestFirst}
+	if !f.MatchesAll() {
+		it.filter = &f
+	}
+	return h.sendList(c, it, p)
+}
+
+// findHistoryEnd returns the seq below which versions are visible at the read point and were
+// written before the filter's upper time bound.
+func (h listHandler) findHistoryEnd(c *call, at *pin, f *listFilter) (end uint64, err error) {
+	if at.byTime {
+		if at.newest, err = c.read.meansNewest(at.micros); err != nil {
+			return 0, err
+		}
+	}
+	end = math.MaxUint64
+	if at.bySeq || at.byTime {
+		end, _, err = at.resolveSize(h.backend)
+	}
+	if f.To == nil || err != nil {
+		return end, err
+	}
+	written, err := h.backend.SeqAtTime(*f.To - 1)
+	return min(end, written), err
 }
 
 // listEntries serves /v1/entries. The cursor is the seq of the next entry, which can also be passed
@@ -107,6 +144,9 @@ func (h listHandler) listEntries(c *call) error {
 			return err
 		}
 		return h.sendEmptyList(c, p)
+	}
+	if err := f.diagnoseFeed(c, h.backend, from); err != nil {
+		return err
 	}
 	p.positions = true
 	p.next = func(_ []byte, lastSeq uint64) string { return strconv.FormatUint(lastSeq+1, 10) }

@@ -12,6 +12,7 @@ type page struct {
 	limit  int  // maximum number of entries; 0 means no limit (NDJSON only)
 	values bool // include values
 	ndjson bool
+	asJSON bool // embed JSON values instead of quoting them
 	// next returns the cursor for the page that starts after the entry with the given key and seq.
 	next func(lastKey []byte, lastSeq uint64) string
 	// positions is set if the cursor is a plain seq, which a JSON page supplements with a position.
@@ -19,7 +20,7 @@ type page struct {
 }
 
 // parsePage parses the parameters that all lists share. keysParam names the flag that omits values.
-// If keysParam is empty, values are omitted unless the "values" flag is set.
+// If keysParam is empty, values are omitted unless the "values" or "json" flag is set.
 func parsePage(c *call, q *query, keysParam string) (page, error) {
 	p := page{ndjson: c.resp.negotiate(mediaNDJSON)}
 	var err error
@@ -32,8 +33,12 @@ func parsePage(c *call, q *query, keysParam string) (page, error) {
 		}
 		p.limit = min(p.limit, maxLimit)
 	}
+	if p.asJSON, err = q.getBool("json"); err != nil {
+		return p, err
+	}
 	if keysParam == "" {
 		p.values, err = q.getBool("values")
+		p.values = p.values || p.asJSON
 	} else {
 		p.values, err = q.getBool(keysParam)
 		p.values = !p.values
@@ -56,7 +61,7 @@ func (h listHandler) sendList(c *call, it *filteredWalk, p page) error {
 	} else {
 		it.filter = nil
 	}
-	w := listWriter{c: c, walk: it, ndjson: p.ndjson, values: p.values, capacity: smallBytes, buf: c.resp.out[:0]}
+	w := listWriter{c: c, walk: it, ndjson: p.ndjson, values: p.values, asJSON: p.asJSON, capacity: smallBytes, buf: c.resp.out[:0]}
 	var err error
 	switch {
 	case !p.ndjson:
@@ -70,6 +75,11 @@ func (h listHandler) sendList(c *call, it *filteredWalk, p page) error {
 		return err
 	}
 	it.Close()
+	if it.filter != nil {
+		if err := it.filter.checkMisreading(c, h.backend); err != nil {
+			return err
+		}
+	}
 	return w.close()
 }
 

@@ -1,7 +1,9 @@
 package httpapi
 
 import (
+	"bytes"
 	"encoding/base64"
+	"encoding/json"
 	"slices"
 	"unicode/utf8"
 
@@ -60,14 +62,43 @@ func (f *filteredWalk) prepareValue() (err error) {
 	return err
 }
 
+// prepareValue prepares the current entry's value. Only a whole value can be checked for JSON.
+func (w *listWriter) prepareValue() error {
+	if w.asJSON {
+		return w.walk.Load()
+	}
+	return w.walk.prepareValue()
+}
+
+// canEmbed reports whether value is JSON that a reader can recover byte for byte from the "json"
+// field of an entry. Surrounding whitespace would be lost, and a line break would end a line.
+func canEmbed(value []byte, oneLine bool) bool {
+	return len(bytes.TrimSpace(value)) == len(value) && !(oneLine && bytes.ContainsAny(value, "\r\n")) &&
+		json.Valid(value) && utf8.Valid(value)
+}
+
+func (w *listWriter) embedValue(value []byte) error {
+	w.buf = append(w.buf, `,"json":`...)
+	for chunk := range slices.Chunk(value, valueChunkSize) {
+		w.buf = append(w.buf, chunk...)
+		if err := w.flushIfFull(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // addValue encodes the current entry's value in chunks, so that the buffer never holds all of a
 // large value.
 func (w *listWriter) addValue() error {
 	f := w.walk
-	if err := f.prepareValue(); err != nil {
+	if err := w.prepareValue(); err != nil {
 		return err
 	}
 	whole, text := f.Entry().Value, f.isText
+	if w.asJSON && canEmbed(whole, w.ndjson) {
+		return w.embedValue(whole)
+	}
 	if f.chunked == nil {
 		text = utf8.Valid(whole)
 	}

@@ -26,6 +26,7 @@ type listWriter struct {
 	capacity  int // limit for buf; anything above smallBytes is reserved in the budget
 	ndjson    bool
 	values    bool
+	asJSON    bool // see canEmbed
 	entryFits bool // the current entry fits in the page
 	sent      bool // the headers have been sent
 

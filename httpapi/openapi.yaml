@@ -173,6 +173,14 @@ paths:
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/before'
         - $ref: '#/components/parameters/values'
+        - $ref: '#/components/parameters/as_of_seq'
+        - $ref: '#/components/parameters/as_of_time'
+        - $ref: '#/components/parameters/from_time'
+        - $ref: '#/components/parameters/to_time'
+        - $ref: '#/components/parameters/op'
+        - $ref: '#/components/parameters/where'
+        - $ref: '#/components/parameters/filter'
+        - $ref: '#/components/parameters/json'
         - $ref: '#/components/parameters/limit'
         - $ref: '#/components/parameters/cursor'
         - $ref: '#/components/parameters/consistency'
@@ -182,6 +190,7 @@ paths:
           description: A page of entries, or one entry per line for NDJSON.
           headers:
             X-Scribe-Position: {$ref: '#/components/headers/X-Scribe-Position'}
+            X-Scribe-Filtered: {$ref: '#/components/headers/X-Scribe-Filtered'}
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
             X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
           content:
@@ -225,6 +234,8 @@ paths:
         - $ref: '#/components/parameters/from_time'
         - $ref: '#/components/parameters/op'
         - $ref: '#/components/parameters/where'
+        - $ref: '#/components/parameters/filter'
+        - $ref: '#/components/parameters/json'
         - $ref: '#/components/parameters/keys_only'
         - $ref: '#/components/parameters/to_time'
         - $ref: '#/components/parameters/limit'
@@ -252,6 +263,8 @@ paths:
         - $ref: '#/components/parameters/from_time'
         - $ref: '#/components/parameters/op'
         - $ref: '#/components/parameters/where'
+        - $ref: '#/components/parameters/filter'
+        - $ref: '#/components/parameters/json'
         - $ref: '#/components/parameters/keys_only'
         - $ref: '#/components/parameters/to_time'
         - $ref: '#/components/parameters/limit'
@@ -281,6 +294,8 @@ paths:
         - $ref: '#/components/parameters/from_time'
         - $ref: '#/components/parameters/op'
         - $ref: '#/components/parameters/where'
+        - $ref: '#/components/parameters/filter'
+        - $ref: '#/components/parameters/json'
         - $ref: '#/components/parameters/keys_only'
         - $ref: '#/components/parameters/rejected_to_time'
         - $ref: '#/components/parameters/consistency'
@@ -1201,6 +1216,12 @@ components:
     where:
       {name: where, in: query, schema: {type: array, maxItems: 32, items: {type: string}},
        description: "Return only JSON values that match all of these conditions, such as `user.id:42`."}
+    filter:
+      {name: filter, in: query, schema: {type: string, minLength: 1, maxLength: 4096},
+       description: 'Return only JSON values for which this expression holds, such as `amount > 10 and "a" in tags`.'}
+    json:
+      {name: json, in: query, schema: {$ref: '#/components/schemas/Flag'},
+       description: "Return a JSON value in `json` instead of `value`, if it can be embedded byte for byte."}
     from_size:
       {name: from, in: query, required: true, schema: {type: integer, format: int64, minimum: 0},
        description: The earlier size of the ledger.}
@@ -1323,6 +1344,7 @@ components:
         key_b64: {type: string, format: byte}
         value: {type: string}
         value_b64: {type: string, format: byte}
+        json: {nullable: true, description: "Any JSON value, stored byte for byte. The default content type is then application/json."}
         content_type: {type: string}
         if_match: {type: integer, format: int64, minimum: 0}
         if_none_match: {type: string, enum: ['*']}
@@ -1343,6 +1365,7 @@ components:
         key_b64: {type: string, format: byte}
         value: {type: string}
         value_b64: {type: string, format: byte}
+        json: {nullable: true, description: "As in a batch."}
         content_type: {type: string}
         if_match: {type: integer, format: int64, minimum: 0}
         if_none_match: {type: string, enum: ['*']}
@@ -1390,6 +1413,7 @@ components:
         key_b64: {type: string, format: byte}
         value: {type: string}
         value_b64: {type: string, format: byte}
+        json: {nullable: true, description: "Replaces value if the json parameter is set."}
         size: {type: integer, format: int64, minimum: 0}
         content_type: {type: string}
         principal: {type: string}

@@ -25,10 +25,11 @@ func serveOpenAPI(c *call) error {
 // openapi.yaml, so every parameter that works is documented.
 func paramsOf(method, path string) []string {
 	const (
-		fresh   = " consistency max_staleness"
-		version = " seq as_of_seq as_of_time"
-		filters = " prefix from_time to_time op where keys_only"
-		page    = " limit cursor"
+		fresh      = " consistency max_staleness"
+		version    = " seq as_of_seq as_of_time"
+		conditions = " from_time to_time op where filter json"
+		filters    = " prefix keys_only" + conditions
+		page       = " limit cursor"
 	)
 	if method == http.MethodHead {
 		method = http.MethodGet
@@ -40,7 +41,7 @@ func paramsOf(method, path string) []string {
 		"DELETE /v1/kv/*key":          "wait",
 		"POST /v1/batch":              "wait",
 		"POST /v1/stream":             "stop_on_error",
-		"GET /v1/history/*key":        "before values" + page + fresh,
+		"GET /v1/history/*key":        "before values as_of_seq as_of_time" + conditions + page + fresh,
 		"GET /v1/range":               "start end reverse as_of_seq as_of_time" + filters + page + fresh,
 		"GET /v1/entries":             "from" + filters + page + fresh,
 		"GET /v1/watch":               "from cursor" + filters + fresh,
@@ -61,6 +62,29 @@ func paramsOf(method, path string) []string {
 		"POST /v1/admin/compact":      "full",
 		"POST /v1/admin/tier":         "evict",
 	}[method+" "+path])
+}
+
+// checkSelectors rejects a parameter that selects or orders entries on some routes if it is sent to
+// a list that does not support it. Ignoring it would answer a different question. known holds the
+// parameters of the route.
+func checkSelectors(q *query, known []string) error {
+	for _, p := range q.params {
+		switch p.name {
+		case "reverse":
+			if p.value == "0" || p.value == "false" {
+				continue
+			}
+		case "prefix", "start", "end", "from", "to", "before", "seq", "as_of", "as_of_seq", "as_of_time",
+			"from_time", "to_time", "op", "where", "filter":
+		default:
+			continue
+		}
+		isList := slices.Contains(known, "limit") || slices.Contains(known, "cursor")
+		if isList && p.value != "" && !slices.Contains(known, p.name) {
+			return badRequest("this route does not support the query parameter " + p.name + "; it takes " + strings.Join(known, ", "))
+		}
+	}
+	return nil
 }
 
 // Limits for X-Scribe-Ignored, which must fit in the 4 KiB that proxies allow for all headers.

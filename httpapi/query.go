@@ -22,6 +22,7 @@ type query struct {
 
 type param struct {
 	name, value string
+	raw         string // the value before percent-decoding
 }
 
 // parseQuery splits raw at "&" and decodes names and values.
@@ -42,33 +43,39 @@ func parseQuery(raw string) (query, error) {
 		if !okName || !okValue {
 			return query{}, badRequest("the query has invalid percent-encoding")
 		}
-		q.params = append(q.params, param{name: string(name), value: string(value)})
+		q.params = append(q.params, param{name: string(name), value: string(value), raw: rawValue})
 	}
 	return q, nil
 }
 
 // get returns the value of a parameter. ok is false if the parameter is absent.
 func (q *query) get(name string) (value string, ok bool, err error) {
+	p, ok, err := q.getParam(name)
+	return p.value, ok, err
+}
+
+// getParam is like get, but returns the whole parameter.
+func (q *query) getParam(name string) (p param, ok bool, err error) {
 	for i := range q.params {
 		if q.params[i].name != name {
 			continue
 		}
 		if ok {
-			return "", false, badRequest("the query parameter " + name + " is given more than once")
+			return param{}, false, badRequest("the query parameter " + name + " is given more than once")
 		}
-		value, ok = q.params[i].value, true
+		p, ok = q.params[i], true
 	}
-	return value, ok, nil
+	return p, ok, nil
 }
 
-// getAll returns the values of a repeatable parameter.
-func (q *query) getAll(name string) (values []string) {
+// getAll returns the occurrences of a repeatable parameter.
+func (q *query) getAll(name string) (params []param) {
 	for _, p := range q.params {
 		if p.name == name {
-			values = append(values, p.value)
+			params = append(params, p)
 		}
 	}
-	return values
+	return params
 }
 
 // getUint returns a numeric parameter, such as a seq or a tree size.

@@ -54,7 +54,7 @@ func (q *query) getTime(name string) (t time.Time, ok bool, err error) {
 		return t, false, err
 	}
 	if t, ok = request.ParseTime(strings.ToUpper(s)); !ok {
-		err = badRequest(name + " must be an RFC 3339 time such as 2026-11-22T10:00:00.000001Z")
+		err = badRequest(name + " must be an RFC 3339 time such as 2026-11-22T10:00:00.000001Z or 2026-11-22T12:00:00%2B02:00")
 	}
 	return t, ok, err
 }

@@ -63,6 +63,7 @@ func (h listHandler) listRange(c *call) error {
 			return err
 		}
 	}
+	bounds := opts
 	if resumed {
 		if from.pinned >= next && pin.byTime {
 			wanted = from.pinned // this node cannot resolve the time to a seq yet
@@ -79,12 +80,14 @@ func (h listHandler) listRange(c *call) error {
 		if size == 0 {
 			return h.sendEmptyList(c, p)
 		}
+		if err := (keyProbe{c, h.backend, size}).checkBounds(&q); err != nil {
+			return err
+		}
 		position.pinned, position.clamped = size-1, pin.newest || pin.bySeq && wanted > size-1
 	}
 	if opts.End != nil && bytes.Compare(opts.Start, opts.End) >= 0 {
 		return h.sendEmptyList(c, p)
 	}
-	opts.AsOf = position.pinned
 	p.next = func(lastKey []byte, _ uint64) string {
 		if !position.tagged {
 			position.setHistory(c.read.pointAt(position.pinned + 1))
@@ -92,11 +95,12 @@ func (h listHandler) listRange(c *call) error {
 		position.last = lastKey
 		return position.encode()
 	}
-	spans := []access.Span{{Start: opts.Start, End: opts.End}}
-	if c.auth.hasPrefixes() {
-		spans = c.auth.principal.Spans(spans[0])
+	scan := func(o ledger.ScanOptions) *feed.Walk {
+		o.AsOf = position.pinned
+		return feed.Scan(h.backend, o, c.auth.visibleSpans(o.Start, o.End))
 	}
-	return h.sendList(c, &filteredWalk{Walk: feed.Scan(h.backend, opts, spans), c: c, reader: h.backend, filter: &f}, p)
+	f.rewind = func() []*feed.Walk { return []*feed.Walk{scan(bounds)} }
+	return h.sendList(c, &filteredWalk{Walk: scan(opts), c: c, reader: h.backend, filter: &f}, p)
 }
 
 // parseBounds returns the key range of a query: the keys in [start, end) that have the prefix. A

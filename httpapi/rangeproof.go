@@ -34,6 +34,11 @@ func (h proofHandler) proveRange(c *call) error {
 	if err != nil {
 		return err
 	}
+	if n := h.backend.NextSeq(); position.pinned == 0 {
+		if err := (keyProbe{c, h.backend, min(n, cmp.Or(opts.AtMost, n))}).checkBounds(&q); err != nil {
+			return err
+		}
+	}
 	if position.tagged {
 		if err := c.read.checkResumePoint(position.resumePoint(position.pinned)); err != nil {
 			return err

@@ -223,13 +223,9 @@ func TestNotFoundIsProven(t *testing.T) {
 			}
 		}
 	}
-	c := (&interceptor{x: x}).verifyingClient()
-	_, filtered := collectEntries(c.Range(t.Context(), client.RangeOptions{Filter: &client.Filter{Op: client.OpPut}}))
-	_, forbidden := denying(403, client.CodeForbidden, "/v1/proof/latest/").Get(t.Context(), "none", client.GetOptions{})
-	for i, err := range []error{filtered, forbidden} {
-		if !errors.Is(err, client.ErrUnprovable) || client.Refused(err) || client.IsCode(err, client.CodeKeyNotFound, client.CodeVersionNotFound) {
-			t.Errorf("read %d without a proof: %v", i, err)
-		}
+	_, err := denying(403, client.CodeForbidden, "/v1/proof/latest/").Get(t.Context(), "none", client.GetOptions{})
+	if !errors.Is(err, client.ErrUnprovable) || client.Refused(err) || client.IsCode(err, client.CodeKeyNotFound, client.CodeVersionNotFound) {
+		t.Errorf("read without a proof: %v", err)
 	}
 }
 

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/server/feed"
-	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
@@ -17,7 +16,7 @@ import (
 type watchStream struct {
 	h      streamHandler
 	c      *call
-	filter request.Filter
+	filter listFilter
 	sse    bool // Server-Sent Events instead of NDJSON
 	out    listWriter
 	unsent bool // out or the buffers of net/http hold data
@@ -88,6 +87,9 @@ func (h streamHandler) prepareWatch(c *call) (*watchStream, error) {
 		return nil, err
 	}
 	w.out.values = !keysOnly && c.auth.canReadValues()
+	if w.out.asJSON, err = q.getBool("json"); err != nil {
+		return nil, err
+	}
 	from, given, err := q.getUint("from")
 	if err != nil {
 		return nil, err
@@ -111,6 +113,9 @@ func (h streamHandler) prepareWatch(c *call) (*watchStream, error) {
 		from = h.backend.NextSeq()
 	}
 	if w.next, err = seekFromTime(h.backend, &w.filter, from); err != nil {
+		return nil, err
+	}
+	if err := w.filter.checkWatch(c, h.backend, w.next); err != nil {
 		return nil, err
 	}
 	w.beyondEnd, w.start = c.read.noticeBeyondEnd(w.next), c.read.pointAt(w.next)
@@ -142,7 +147,7 @@ func (w *watchStream) sendEnd(err error) {
 
 // followEntries sends entries as they are committed, and returns the reason why it stopped.
 func (w *watchStream) followEntries() error {
-	watcher := w.h.hub.Watch(string(w.filter.Prefix), w.next)
+	watcher := w.h.hub.Watch(w.filter.watchedPrefix(), w.next)
 	defer watcher.Close()
 	w.heartbeat = time.NewTicker(w.h.opt.Heartbeat)
 	defer w.heartbeat.Stop()
@@ -153,6 +158,9 @@ func (w *watchStream) followEntries() error {
 			if err := w.sendSpan(s); err != nil {
 				return err
 			}
+		}
+		if err := w.filter.checkMisreading(w.c, w.h.backend); err != nil {
+			return err
 		}
 		w.next = through
 		err := w.flushChunk()

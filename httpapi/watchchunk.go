@@ -42,7 +42,7 @@ func (w *watchStream) encodeChunk() error {
 
 func (w *watchStream) addEvent(e *ledger.Entry) error {
 	if w.out.values { // fail before the event starts, so that the watch can still report why it ends
-		if err := w.out.walk.prepareValue(); err != nil {
+		if err := w.out.prepareValue(); err != nil {
 			return err
 		}
 	}

@@ -15,9 +15,10 @@ import (
 // exportFlags holds the flags of scribe export.
 type exportFlags struct {
 	bulk.ExportOptions
-	output, dir, asOf string
-	rows, entries     bool
-	conditions        filterFlags
+	output, dir    string
+	asOf, asOfTime string
+	rows, entries  bool
+	conditions     filterFlags
 }
 
 // exportCmd implements scribe export.
@@ -48,6 +49,8 @@ they are not, and export is the inverse of import.`,
 	f := cmd.Flags()
 	f.StringVar(&ec.flags.Range.Prefix, "prefix", "", "include only keys with this prefix")
 	f.StringVar(&ec.flags.asOf, "as-of-seq", "", "read the ledger as of this seq")
+	f.StringVar(&ec.flags.asOfTime, "as-of-time", "", "read the ledger as of `TIME`, such as "+timeForms)
+	cmd.MarkFlagsMutuallyExclusive("as-of-seq", "as-of-time")
 	ec.flags.conditions.addAllFlags(cmd)
 	f.StringVarP(&ec.flags.output, "output", "o", "-", "write to `FILE`, or - for standard output")
 	f.StringVar(&ec.flags.dir, "dir", "", "write one file per key into `DIR`, which must be new or empty")
@@ -70,6 +73,9 @@ func (ec *exportCmd) run(ctx context.Context, c *client.Client, args []string) (
 		return err
 	}
 	if ec.flags.Range.AsOfSeq, err = optionalSeq("--as-of-seq", ec.flags.asOf); err != nil {
+		return err
+	}
+	if ec.flags.Range.AsOfTime, err = ec.env.parseTimeFlag("--as-of-time", ec.flags.asOfTime); err != nil {
 		return err
 	}
 	if err := ec.flags.resolveFormat(ec.out.json); err != nil {

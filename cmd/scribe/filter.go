@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -13,7 +14,7 @@ import (
 // filterFlags holds the filter conditions of a list or a watch.
 type filterFlags struct {
 	from, to, op string
-	where        []string
+	where, exprs []string
 }
 
 // addFlags adds the filter flags except for --to-time, which a watch does not support.
@@ -22,6 +23,8 @@ func (f *filterFlags) addFlags(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.op, "op", "", "include only entries of this `KIND`: put, delete or segment")
 	cmd.Flags().StringArrayVar(&f.where, "where", nil,
 		"include only JSON values that match `PATH:VALUE`, such as user.id:42 (repeatable)")
+	cmd.Flags().StringArrayVar(&f.exprs, "filter", nil,
+		"include only JSON values for which `EXPR` holds, such as 'amount > 10 and \"a\" in tags' (repeatable)")
 }
 
 func (f *filterFlags) addAllFlags(cmd *cobra.Command) {
@@ -31,6 +34,12 @@ func (f *filterFlags) addAllFlags(cmd *cobra.Command) {
 
 func (env *environment) parseFilter(f *filterFlags) (out *client.Filter, err error) {
 	out = &client.Filter{Op: client.Op(f.op), Where: f.where}
+	if slices.Contains(f.exprs, "") {
+		return nil, &usageError{"--filter is empty"}
+	}
+	if out.Expr = strings.Join(f.exprs, ") and ("); len(f.exprs) > 1 {
+		out.Expr = "(" + out.Expr + ")"
+	}
 	if out.From, err = env.parseTimeFlag("--from-time", f.from); err != nil {
 		return nil, err
 	}

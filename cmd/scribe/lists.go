@@ -21,9 +21,10 @@ type historyCmd struct {
 	out  *printer
 	exit *exitPolicy
 
-	opts   client.HistoryOptions
-	before string
-	trust  trustFlags
+	opts       client.HistoryOptions
+	before     string
+	trust      trustFlags
+	conditions filterFlags
 }
 
 func newHistoryCommand(run *runner, env *environment, out *printer, exit *exitPolicy) *cobra.Command {
@@ -38,6 +39,7 @@ missing. With --inclusion-only, or with an access key that has prefixes, they
 show only the former.`,
 		Example: `  scribe history greeting
   scribe history greeting --limit 10 --before 100
+  scribe history greeting --from-time 2026-03-01 --to-time 2026-04-01
   scribe history greeting --json --values
   scribe history greeting --bucket s3://archive/ledger`,
 		Args: cobra.ExactArgs(1),
@@ -45,6 +47,7 @@ show only the former.`,
 	cmd.Flags().Uint64Var(&hc.opts.Limit, "limit", 0, "maximum number of versions to list; 0 lists all")
 	cmd.Flags().StringVar(&hc.before, "before", "", "list only versions with a seq below this one")
 	cmd.Flags().BoolVar(&hc.opts.Values, "values", false, "with --json, include the values")
+	hc.conditions.addAllFlags(cmd)
 	hc.trust.addFlags(cmd)
 	addInclusionFlag(cmd, &hc.opts.InclusionOnly)
 	return run.withClientOrArchive(cmd, hc.run)
@@ -53,6 +56,12 @@ show only the former.`,
 func (hc *historyCmd) run(ctx context.Context, c *client.Client, args []string) (err error) {
 	if hc.opts.Before, err = optionalSeq("--before", hc.before); err != nil {
 		return err
+	}
+	if hc.opts.Filter, err = hc.env.parseFilter(&hc.conditions); err != nil {
+		return err
+	}
+	if hc.opts.Values && !hc.out.json {
+		fmt.Fprintln(hc.env.stderr, "scribe: --values has no effect without --json")
 	}
 	hc.opts.Values = hc.opts.Values && hc.out.json
 	if err := hc.trust.apply(hc.env, hc.exit, c); err != nil {
@@ -102,6 +111,7 @@ one consistent snapshot, however long the scan takes.
 With --key, every entry is proven, and so is that no key is omitted.`,
 		Example: `  scribe range logs/
   scribe range orders/ --where status:open
+  scribe range orders/ --filter 'amount > 10 and status != "paid"'
   scribe range --start a --end m --reverse --limit 20
   scribe range --prefix logs/ --json > logs.ndjson
   scribe range --prefix logs/ --bucket ./scribe-data/cold`,

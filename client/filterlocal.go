@@ -1,0 +1,116 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/scribe-ledger/scribe/internal/base/jsonfilter"
+)
+
+// listOrder is the order of a list in time, which determines where a time bound ends it.
+type listOrder int
+
+const (
+	unordered listOrder = iota
+	oldestFirst
+	newestFirst
+)
+
+// A localFilter applies a Filter to a proven list. A server cannot prove that it omitted only
+// entries that do not match, so a verifying client reads all of them.
+type localFilter struct {
+	*Filter
+	order    listOrder
+	limit    uint64 // matching entries; 0 means no limit
+	keysOnly bool
+}
+
+// needsValues reports whether the unfiltered list must include values.
+func (f localFilter) needsValues() bool { return !f.keysOnly || f.hasValueConditions() }
+
+// apply returns the matching entries of list. Like a server, it fails if nothing matches and a
+// where condition was evidently meant as a filter expression.
+func (f localFilter) apply(list iter.Seq2[*Entry, error]) iter.Seq2[*Entry, error] {
+	conditions, err := f.parse()
+	if err != nil {
+		return failedList(rejectedFilter(err))
+	}
+	return listOf(func(yield func(*Entry) bool) error {
+		var count uint64
+		var misreading error
+		for e, err := range list {
+			if err != nil {
+				return err
+			}
+			early, late := e.Time.Before(f.From), !f.To.IsZero() && !e.Time.Before(f.To)
+			if early && f.order == newestFirst || late && f.order == oldestFirst {
+				break
+			}
+			if early || late || f.Op != "" && !strings.EqualFold(string(f.Op), string(e.Op)) || len(conditions) > 0 && e.Op != OpPut {
+				continue
+			}
+			corrections, ok := conditions.Diagnose(e.Value)
+			if len(corrections) > 0 {
+				misreading = errors.New(corrections[0].String())
+			}
+			if !ok || len(corrections) > 0 {
+				continue
+			}
+			if f.keysOnly {
+				e.Value, e.HasValue = nil, false
+			}
+			if count++; !yield(e) || count == f.limit {
+				return nil
+			}
+		}
+		if count == 0 && misreading != nil {
+			return rejectedFilter(misreading)
+		}
+		return nil
+	})
+}
+
+// parse validates the filter and returns its conditions on values.
+func (f localFilter) parse() (conditions jsonfilter.Set, err error) {
+	if !slices.Contains([]Op{"", OpPut, OpDelete, OpSegment}, Op(strings.ToLower(string(f.Op)))) {
+		return nil, errors.New("op must be put, delete or segment")
+	}
+	for _, text := range f.Where {
+		where, err := jsonfilter.ParseWhere(text)
+		if err != nil {
+			return nil, fmt.Errorf("where: %w", err)
+		}
+		conditions = append(conditions, where)
+	}
+	if f.Expr == "" {
+		return conditions, nil
+	}
+	expr, err := jsonfilter.Parse(f.Expr)
+	if err != nil {
+		return nil, fmt.Errorf("filter: %w", err)
+	}
+	return append(conditions, expr), nil
+}
+
+// rejectedFilter returns the error with which a server would have rejected the filter.
+func rejectedFilter(cause error) error {
+	return &Error{Status: http.StatusBadRequest, Code: CodeBadRequest, Detail: cause.Error()}
+}
+
+// watchLocally implements a filtered watch for a client with verifier keys.
+func watchLocally(ctx context.Context, c *Client, o WatchOptions) iter.Seq2[*Entry, error] {
+	f := localFilter{Filter: o.Filter, keysOnly: o.KeysOnly}
+	if !f.To.IsZero() {
+		return failedList(rejectedFilter(errors.New("a watch does not support to_time; use Entries")))
+	}
+	if o.From == nil && !f.From.IsZero() {
+		o.From = new(uint64(0))
+	}
+	o.Filter, o.KeysOnly = nil, !f.needsValues()
+	return f.apply(c.Watch(ctx, o))
+}

@@ -1,0 +1,161 @@
+package httpapi
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/scribe-ledger/scribe/internal/base/jsonfilter"
+	"github.com/scribe-ledger/scribe/internal/server/feed"
+	"github.com/scribe-ledger/scribe/internal/server/request"
+	"github.com/scribe-ledger/scribe/ledger"
+)
+
+const (
+	// recheckPages bounds, in pages of work, each search for an entry that matches as written.
+	recheckPages = 4
+	// watchProbeEntries is the number of entries that a watch examines before it starts.
+	watchProbeEntries = 4096
+)
+
+// A listFilter is the filter of a list or watch, which also detects that it was misread.
+//
+// Until an entry matches, a walk also tries what the caller may have meant: a space for a raw +, or
+// the filter that a where condition resembles. An entry that matches only that way raises a
+// suspicion. If the page then ends empty, and a bounded search from the start of the list finds no
+// match either, the query is rejected. The alternatives never select an entry, and are tried only
+// on entries that the caller is allowed to see.
+type listFilter struct {
+	request.Filter
+	params []param // the source of each of Fields
+
+	prefix       param
+	spacedPrefix []byte // the alternative to Prefix, or nil
+	// rewind returns walks over the list from its start, whichever page was requested.
+	rewind    func() []*feed.Walk
+	settled   bool     // alternatives are no longer tried
+	suspicion *problem // the response if nothing matches
+}
+
+// isDiagnosing reports whether alternatives are tried on the next entry.
+func (f *listFilter) isDiagnosing() bool { return !f.settled && f.suspicion == nil }
+
+// matchesSpacedRecord is like MatchesRecord with the alternative prefix.
+func (f *listFilter) matchesSpacedRecord(e *ledger.Entry) bool {
+	if f.spacedPrefix == nil || !f.isDiagnosing() {
+		return false
+	}
+	spaced := f.Filter
+	spaced.Prefix = f.spacedPrefix
+	return spaced.MatchesRecord(&e.Record)
+}
+
+// matchValue completes the match of an entry whose record has matched, and records the outcome.
+// spaced indicates that the record matched only with the alternative prefix.
+func (f *listFilter) matchValue(value []byte, spaced bool) (matches bool) {
+	var corrections []jsonfilter.Correction
+	if f.isDiagnosing() {
+		corrections, matches = f.Fields.Diagnose(value)
+	} else {
+		matches = f.Fields.Matches(value)
+	}
+	switch {
+	case !matches:
+	case spaced:
+		f.suspicion = spaceMeant(f.prefix)
+	case corrections != nil:
+		f.suspicion = f.explain(corrections)
+	default:
+		f.settled, f.suspicion = true, nil
+		return true
+	}
+	return false
+}
+
+func (f *listFilter) explain(corrections []jsonfilter.Correction) *problem {
+	var parts []string
+	for _, c := range corrections {
+		text := c.String()
+		if p := f.params[slices.Index(f.Fields, c.Given)]; p.hasRawPlus() && c.Meant.Param == p.name {
+			text += "; " + p.spellings()
+		} else {
+			text += " (in a URL: " + encodeParam(c.Meant.Param, c.Meant.Text) + ")"
+		}
+		parts = append(parts, text)
+	}
+	return badRequest(strings.Join(parts, "; "))
+}
+
+// checkMisreading returns a problem if there is a suspicion and the filter matches nothing.
+func (f *listFilter) checkMisreading(c *call, r EntryReader) error {
+	if f.suspicion == nil {
+		return nil
+	}
+	for _, walk := range f.rewind() {
+		if err := f.search(c, r, walk, recheckPages); err != nil || f.suspicion == nil {
+			return err
+		}
+	}
+	return f.suspicion
+}
+
+// search passes the entries of walk through the filter until one matches, for at most the given
+// number of pages of work. It closes the walk.
+func (f *listFilter) search(c *call, r EntryReader, walk *feed.Walk, pages int) error {
+	it := &filteredWalk{Walk: walk, c: c, reader: r, filter: f, scanLimit: maxScanned}
+	defer it.Close()
+	for ; pages > 0 && !it.Next() && it.truncated; pages-- {
+		it.scanned, it.bytes = 0, 0
+	}
+	return it.Err()
+}
+
+// diagnoseFeed prepares the detection for a read in seq order that starts at from.
+func (f *listFilter) diagnoseFeed(c *call, r EntryReader, from uint64) error {
+	f.rewind = func() []*feed.Walk {
+		end := r.NextSeq()
+		first, _ := seekFromTime(r, f, 0) // only saves work
+		walks := []*feed.Walk{feed.Entries(r, first, end, len(f.Fields) == 0)}
+		if from > first+maxScanned { // a follower's matches may all be recent
+			walks = append(walks, feed.Entries(r, from-maxScanned, end, len(f.Fields) == 0))
+		}
+		return walks
+	}
+	if !f.prefix.hasRawPlus() {
+		return nil
+	}
+	exists, err := keyProbe{c, r, r.NextSeq()}.hasPrefix(f.prefix.value)
+	if !exists {
+		f.spacedPrefix = []byte(f.prefix.withSpaces())
+	}
+	return err
+}
+
+// checkWatch rejects a misread watch before it starts at from, if existing entries show the mistake.
+func (f *listFilter) checkWatch(c *call, r EntryReader, from uint64) error {
+	if err := f.diagnoseFeed(c, r, from); err != nil {
+		return err
+	}
+	end := r.NextSeq()
+	if f.spacedPrefix != nil {
+		if exists, err := (keyProbe{c, r, end}).hasPrefix(string(f.spacedPrefix)); err != nil {
+			return err
+		} else if exists {
+			f.suspicion = spaceMeant(f.prefix)
+		}
+	}
+	if f.spacedPrefix != nil || f.Fields.HasAlternatives() {
+		first := min(from, end-min(end, watchProbeEntries))
+		// A watch does not depend on entries before its start, so they may be unreadable.
+		_ = f.search(c, r, feed.Entries(r, first, min(end, first+watchProbeEntries), len(f.Fields) == 0), 1)
+	}
+	return f.checkMisreading(c, r)
+}
+
+// watchedPrefix returns a prefix of all keys that the filter must see.
+func (f *listFilter) watchedPrefix() string {
+	prefix := string(f.Prefix)
+	if f.spacedPrefix != nil && !f.settled {
+		prefix, _, _ = strings.Cut(prefix, "+")
+	}
+	return prefix
+}
