@@ -104,13 +104,26 @@ func rejectedFilter(cause error) error {
 
 // watchLocally implements a filtered watch for a client with verifier keys.
 func watchLocally(ctx context.Context, c *Client, o WatchOptions) iter.Seq2[*Entry, error] {
+	f, err := takeWatchFilter(&o)
+	if err != nil {
+		return failedList(err)
+	}
+	return f.apply(c.Watch(ctx, o))
+}
+
+// takeWatchFilter validates the filter of o and removes it, so that o selects every entry that the
+// filter must see.
+func takeWatchFilter(o *WatchOptions) (localFilter, error) {
 	f := localFilter{Filter: o.Filter, keysOnly: o.KeysOnly}
 	if !f.To.IsZero() {
-		return failedList(rejectedFilter(errors.New("a watch does not support to_time; use Entries")))
+		return f, rejectedFilter(errors.New("a watch does not support to_time; use Entries"))
+	}
+	if _, err := f.parse(); err != nil {
+		return f, rejectedFilter(err)
 	}
 	if o.From == nil && !f.From.IsZero() {
 		o.From = new(uint64(0))
 	}
 	o.Filter, o.KeysOnly = nil, !f.needsValues()
-	return f.apply(c.Watch(ctx, o))
+	return f, nil
 }

@@ -49,25 +49,12 @@ type WatchOptions struct {
 // With Options.Verifiers, each entry is proven as for [Client.Entries] before it is yielded. A
 // server can still delay entries: silence does not prove that nothing was written.
 func (c *Client) Watch(ctx context.Context, o WatchOptions) iter.Seq2[*Entry, error] {
-	if o.After != "" {
-		from, err := seqAfter(o.After)
-		if err != nil {
-			return failedList(err)
-		}
-		o.From = &from
-	}
 	if c.verifiesReads() && o.Filter.isSet() {
 		return watchLocally(ctx, c, o)
 	}
-	return listOf(func(yield func(*Entry) bool) (err error) {
+	return listOf(func(yield func(*Entry) bool) error {
 		w := watch{c: c, o: o, yield: yield}
-		if !c.verifiesReads() {
-			return w.run(ctx)
-		}
-		if w.feed, err = c.startProvenWatch(ctx, &w.o); err == nil {
-			err = w.run(ctx)
-		}
-		return proofRequestError("watching the ledger's entries", err)
+		return w.start(ctx)
 	})
 }
 
@@ -77,11 +64,31 @@ type watch struct {
 	c          *Client
 	o          WatchOptions
 	yield      func(*Entry) bool
-	feed       *feedChecker // nil without verifier keys
-	begun      bool         // a node has accepted the watch
-	failures   int          // attempts since the last entry or heartbeat
-	generation uint64       // of the cluster that was watched last
+	yieldBatch func([]*Entry) bool // replaces yield in WatchBatches
+	batchEnd   uint64              // the seq after the batch that was yielded last
+	feed       *feedChecker        // nil without verifier keys
+	begun      bool                // a node has accepted the watch
+	failures   int                 // attempts since the last entry or heartbeat
+	generation uint64              // of the cluster that was watched last
 	cluster    string
+}
+
+// start validates the options and runs the watch.
+func (w *watch) start(ctx context.Context) (err error) {
+	if w.o.After != "" {
+		from, err := seqAfter(w.o.After)
+		if err != nil {
+			return err
+		}
+		w.o.From = &from
+	}
+	if !w.c.verifiesReads() {
+		return w.run(ctx)
+	}
+	if w.feed, err = w.c.startProvenWatch(ctx, &w.o); err == nil {
+		err = w.run(ctx)
+	}
+	return proofRequestError("watching the ledger's entries", err)
 }
 
 func (w *watch) run(ctx context.Context) error {
@@ -129,6 +136,7 @@ func (w *watch) newCall() *call {
 		q.add("prefix", w.o.Prefix)
 	}
 	q.addFlag("keys_only", w.o.KeysOnly)
+	q.addFlag("whole_batches", w.yieldBatch != nil)
 	w.o.Filter.addTo(&q)
 	r := &call{method: http.MethodGet, target: watchPath + q.String(), header: map[string]string{"Accept": mediaNDJSON}, limit: 1 << 20}
 	if w.begun {
@@ -169,6 +177,7 @@ func (w *watch) followNode(ctx context.Context, at uint32) error {
 		return err
 	}
 	w.cluster = cluster
+	w.alignToBatch(from)
 	w.begun, w.o.From = true, cmp.Or(w.o.From, &from)
 	w.adoptPosition(resp.Header.Get("X-Scribe-Position"))
 	reportBeyondEnd(resp.Header, w.o.BeyondEnd)
@@ -253,13 +262,20 @@ func (w *watch) enterCluster(ctx context.Context, generation uint64, cluster str
 	return errors.New("client: the ledger has a new cluster, which has not yet published its failover point")
 }
 
-// handleLine handles a heartbeat, an entry or the final line.
+// handleLine handles a heartbeat, an entry, a batch or the final line.
 func (w *watch) handleLine(ctx context.Context, line []byte, endpoint string, h http.Header) (more bool, err error) {
 	if len(line) == 0 {
 		return true, nil
 	}
 	e := new(Entry)
-	if err := e.UnmarshalJSON(line); err != nil {
+	if w.yieldBatch == nil {
+		err = e.UnmarshalJSON(line)
+	} else if entries, invalid := parseBatchEvent(line); invalid == nil {
+		return w.handleBatch(ctx, entries)
+	} else {
+		err = invalid
+	}
+	if err != nil {
 		var end wireFailure
 		if json.Unmarshal(line, &end) != nil || end.Resume == nil {
 			return false, &ProtocolError{Path: watchPath, Problem: err.Error()}

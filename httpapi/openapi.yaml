@@ -297,6 +297,7 @@ paths:
         - $ref: '#/components/parameters/filter'
         - $ref: '#/components/parameters/json'
         - $ref: '#/components/parameters/keys_only'
+        - $ref: '#/components/parameters/whole_batches'
         - $ref: '#/components/parameters/rejected_to_time'
         - $ref: '#/components/parameters/consistency'
         - $ref: '#/components/parameters/max_staleness'
@@ -304,7 +305,7 @@ paths:
         - $ref: '#/components/parameters/Last-Event-ID'
       responses:
         '200':
-          description: "An optional `notice` event, `entry` events and an optional `end` event. NDJSON has only the data of the last two, with empty lines as heartbeats."
+          description: "An optional `notice` event, `entry` events (`batch` events with whole_batches) and an optional `end` event. NDJSON has only the data of the last two, with empty lines as heartbeats."
           headers:
             X-Scribe-From: {$ref: '#/components/headers/X-Scribe-From'}
             X-Scribe-Position: {$ref: '#/components/headers/X-Scribe-Position'}
@@ -1189,6 +1190,9 @@ components:
     keys_only:
       {name: keys_only, in: query, schema: {$ref: '#/components/schemas/Flag'},
        description: Omit the values.}
+    whole_batches:
+      {name: whole_batches, in: query, schema: {$ref: '#/components/schemas/Flag'},
+       description: Send the selected entries of a batch as one event. Requires feature level 5.}
     reverse:
       {name: reverse, in: query, schema: {$ref: '#/components/schemas/Flag'},
        description: List in descending key order.}
@@ -1294,7 +1298,14 @@ components:
     StreamResult:
       oneOf: [{$ref: '#/components/schemas/Receipt'}, {$ref: '#/components/schemas/Failure'}]
     WatchEvent:
-      oneOf: [{$ref: '#/components/schemas/Entry'}, {$ref: '#/components/schemas/Failure'}, {$ref: '#/components/schemas/Notice'}]
+      oneOf: [{$ref: '#/components/schemas/Entry'}, {$ref: '#/components/schemas/Failure'}, {$ref: '#/components/schemas/Notice'},
+        {$ref: '#/components/schemas/BatchEvent'}]
+    BatchEvent:
+      type: object
+      required: [entries, position]
+      properties:
+        entries: {type: array, items: {$ref: '#/components/schemas/Entry'}}
+        position: {type: string}
     Notice:
       type: object
       required: [code, detail]

@@ -44,7 +44,7 @@ func paramsOf(method, path string) []string {
 		"GET /v1/history/*key":        "before values as_of_seq as_of_time" + conditions + page + fresh,
 		"GET /v1/range":               "start end reverse as_of_seq as_of_time" + filters + page + fresh,
 		"GET /v1/entries":             "from" + filters + page + fresh,
-		"GET /v1/watch":               "from cursor" + filters + fresh,
+		"GET /v1/watch":               "from whole_batches cursor" + filters + fresh,
 		"GET /verify/*key":            version + fresh,
 		"GET /v1/proof/consistency":   "from to" + fresh,
 		"GET /v1/proof/latest/*key":   "as_of since tail value" + version + fresh,

@@ -14,12 +14,13 @@ import (
 // watchStream is an open watch. While it waits for the client, its walk is paused. While it waits
 // for new entries, it holds no walk.
 type watchStream struct {
-	h      streamHandler
-	c      *call
-	filter listFilter
-	sse    bool // Server-Sent Events instead of NDJSON
-	out    listWriter
-	unsent bool // out or the buffers of net/http hold data
+	h       streamHandler
+	c       *call
+	filter  listFilter
+	sse     bool // Server-Sent Events instead of NDJSON
+	out     listWriter
+	batches *batchFramer // nil without whole_batches
+	unsent  bool         // out or the buffers of net/http hold data
 
 	start     resumePoint // where the watch began
 	beyondEnd bool        // the start is past the end of the ledger
@@ -90,6 +91,13 @@ func (h streamHandler) prepareWatch(c *call) (*watchStream, error) {
 	if w.out.asJSON, err = q.getBool("json"); err != nil {
 		return nil, err
 	}
+	whole, err := q.getBool("whole_batches")
+	if _, isArchive := h.backend.(Archive); err == nil && whole && !isArchive {
+		err = c.requireLevel(h.backend, ledger.LevelExtended, "whole_batches")
+	}
+	if err != nil {
+		return nil, err
+	}
 	from, given, err := q.getUint("from")
 	if err != nil {
 		return nil, err
@@ -115,6 +123,14 @@ func (h streamHandler) prepareWatch(c *call) (*watchStream, error) {
 	if w.next, err = seekFromTime(h.backend, &w.filter, from); err != nil {
 		return nil, err
 	}
+	if whole {
+		w.batches = new(batchFramer)
+	}
+	if whole && resumed == nil { // a client that resumes already has the earlier entries
+		if err := w.alignToBatch(); err != nil {
+			return nil, err
+		}
+	}
 	if err := w.filter.checkWatch(c, h.backend, w.next); err != nil {
 		return nil, err
 	}
@@ -135,6 +151,9 @@ func parseWatchResumePoint(c *call, q *query) (*resumePoint, error) {
 
 // sendEnd sends the final event, with the reason for ending and the point to resume from.
 func (w *watchStream) sendEnd(err error) {
+	if w.batches.isInEvent() {
+		w.c.fail(err) // an error cannot be sent in the middle of an event, so abort the connection
+	}
 	at := w.c.read.pointAt(w.next)
 	if at.tagged {
 		w.addResumeID(at)
@@ -155,14 +174,14 @@ func (w *watchStream) followEntries() error {
 	for {
 		spans, through := watcher.Take()
 		for _, s := range spans {
-			if err := w.sendSpan(s); err != nil {
+			if err := w.sendWholeSpan(s); err != nil {
 				return err
 			}
 		}
 		if err := w.filter.checkMisreading(w.c, w.h.backend); err != nil {
 			return err
 		}
-		w.next = through
+		w.next = max(w.next, through)
 		err := w.flushChunk()
 		if err != nil {
 			return err
@@ -191,6 +210,7 @@ func (w *watchStream) sendSpan(s feed.Span) error {
 	}()
 	for w.next = s.First; w.next < s.End; {
 		err := w.encodeChunk()
+		w.endBatchEvent(w.next)
 		if len(w.out.buf) >= watchChunkSize || w.next < s.End {
 			err = cmp.Or(w.flushChunk(), err)
 		}
@@ -231,6 +251,10 @@ func (w *watchStream) sendHeartbeat() error {
 		} else if w.failedBarriers++; w.failedBarriers == 2 {
 			return err
 		}
+	}
+	if w.batches.isInEvent() {
+		w.out.buf, w.unsent = append(w.out.buf, ' '), true // JSON allows a space between entries
+		return w.flushChunk()
 	}
 	w.addFraming(":\n")
 	w.out.buf, w.unsent = append(w.out.buf, '\n'), true

@@ -46,6 +46,9 @@ func (w *watchStream) addEvent(e *ledger.Entry) error {
 			return err
 		}
 	}
+	if w.batches != nil {
+		return w.addToBatchEvent(e)
+	}
 	if w.sse {
 		w.out.buf = strconv.AppendUint(append(w.out.buf, "id: "...), e.Seq, 10)
 	}

@@ -225,12 +225,16 @@ func (pr *printer) printEntriesTo(out io.Writer, entries iter.Seq2[*client.Entry
 		if pr.json {
 			err = encode.Encode(e)
 		} else {
-			_, err = fmt.Fprintf(out, "%10d  %s  %-7s  %12d  %s\n",
-				e.Seq, e.Time.Format(humanize.TimeLayout), e.Op, e.Size, humanize.Key(e.Key))
+			_, err = io.WriteString(out, entryRow(e))
 		}
 		if listed++; err != nil || listed == limit {
 			return err
 		}
 	}
 	return nil
+}
+
+// entryRow formats an entry as a line of a text list.
+func entryRow(e *client.Entry) string {
+	return fmt.Sprintf("%10d  %s  %-7s  %12d  %s\n", e.Seq, e.Time.Format(humanize.TimeLayout), e.Op, e.Size, humanize.Key(e.Key))
 }

@@ -1,9 +1,12 @@
 package main
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"iter"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -21,6 +24,7 @@ type watchCmd struct {
 	opts       client.WatchOptions
 	from       string
 	limit      uint64
+	whole      bool
 	conditions filterFlags
 	trust      trustFlags
 }
@@ -35,7 +39,11 @@ it is interrupted. With --from or --from-time, it starts with existing entries.
 If the node becomes unavailable, it resumes at the next endpoint, or waits for
 one. It fails if a restore or failover has lost an entry that it has passed.
 With --key, every entry is proven before it is printed, and so is that no
-earlier one is omitted.`,
+earlier one is omitted.
+
+With --whole-batches, a batch is printed only once all of it has arrived. A
+--from inside a batch starts with its first entry, and --limit stops only at the
+end of a batch. With --json, each line is {"entries":[…],"position":"…"}.`,
 		Example: `  scribe watch --from 0 --limit 1
   scribe watch orders/ --json
   scribe watch --from-time 2026-03-01 --where user.id:42`,
@@ -46,6 +54,7 @@ earlier one is omitted.`,
 	addAfterFlag(cmd, &wc.opts.After)
 	cmd.Flags().Uint64Var(&wc.limit, "limit", 0, "stop after this many entries; 0 means never")
 	cmd.Flags().BoolVar(&wc.opts.KeysOnly, "keys-only", false, "with --json, omit the values")
+	cmd.Flags().BoolVar(&wc.whole, "whole-batches", false, "print the entries of a batch together; with --json, on one line")
 	wc.conditions.addFlags(cmd)
 	wc.trust.addFlags(cmd)
 	return run.withClient(cmd, wc.run)
@@ -99,8 +108,41 @@ func (wc *watchCmd) run(ctx context.Context, c *client.Client, args []string) (e
 		}
 	}
 	wc.opts.BeyondEnd = wc.env.warnBeyondEnd
-	if err := wc.out.printEntriesTo(wc.out.stdout, c.Watch(ctx, wc.opts), wc.limit); ctx.Err() == nil {
+	if wc.whole {
+		err = wc.printBatches(c.WatchBatches(ctx, wc.opts))
+	} else {
+		err = wc.out.printEntriesTo(wc.out.stdout, c.Watch(ctx, wc.opts), wc.limit)
+	}
+	if ctx.Err() == nil {
 		return err
 	}
 	return nil // an interrupt is the normal way to end a watch
+}
+
+// printBatches prints batches until one reaches the limit.
+func (wc *watchCmd) printBatches(batches iter.Seq2[[]*client.Entry, error]) error {
+	encode := json.NewEncoder(wc.out.stdout)
+	encode.SetEscapeHTML(false)
+	listed := uint64(0)
+	for entries, err := range batches {
+		if err != nil {
+			return err
+		}
+		if wc.out.json {
+			err = encode.Encode(struct {
+				Entries  []*client.Entry `json:"entries"`
+				Position string          `json:"position"`
+			}{entries, entries[len(entries)-1].Position()})
+		} else {
+			var text bytes.Buffer
+			for _, e := range entries {
+				text.WriteString(entryRow(e))
+			}
+			_, err = fmt.Fprintf(wc.out.stdout, "%s\n", &text) // an empty line ends a batch
+		}
+		if listed += uint64(len(entries)); err != nil || wc.limit > 0 && listed >= wc.limit {
+			return err
+		}
+	}
+	return nil
 }
