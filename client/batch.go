@@ -103,7 +103,7 @@ func shorterForm(s string) (text, b64 *string) {
 // requests of up to 64 MiB; encoding can make keys and values up to a third longer.
 func (c *Client) Batch(ctx context.Context, ops []BatchOp, idempotencyKey string) (BatchReceipt, error) {
 	if !c.verifiesReads() {
-		return c.sendBatchInAnyForm(ctx, ops, idempotencyKey)
+		return c.sendBatchInAnyForm(ctx, ops, c.keyOr(idempotencyKey), idempotencyKey == "")
 	}
 	return c.writes.writeBatch(ctx, ops, idempotencyKey, false)
 }
@@ -124,7 +124,7 @@ func (wc *writeChecker) writeBatch(ctx context.Context, ops []BatchOp, idempoten
 		requested[i] = newRequestedOp(&ops[i])
 	}
 	if err := wc.sendChecked(ctx, w, requested, true, func() (err error) {
-		out, err = wc.c.sendBatchInAnyForm(ctx, ops, w.idempotencyKey)
+		out, err = wc.c.sendBatchInAnyForm(ctx, ops, w.idempotencyKey, idempotencyKey == "")
 		return err
 	}); err != nil {
 		return BatchReceipt{}, err
@@ -147,14 +147,14 @@ func (wc *writeChecker) writeBatch(ctx context.Context, ops []BatchOp, idempoten
 	return out, nil
 }
 
-func (c *Client) sendBatchInAnyForm(ctx context.Context, ops []BatchOp, idempotencyKey string) (BatchReceipt, error) {
-	receipt, err := c.sendBatch(ctx, ops, idempotencyKey, shorterForm)
+func (c *Client) sendBatchInAnyForm(ctx context.Context, ops []BatchOp, idempotencyKey string, isGenerated bool) (BatchReceipt, error) {
+	receipt, err := c.sendBatch(ctx, ops, idempotencyKey, isGenerated, shorterForm)
 	if !IsCode(err, CodeIdempotencyMismatch) || !slices.ContainsFunc(ops, isShortened) {
 		return receipt, err
 	}
 	// The ledger identifies a batch by its encoding. An older version of this package, which never
 	// encoded valid text as base64, may have sent the same batch.
-	receipt, again := c.sendBatch(ctx, ops, idempotencyKey, splitBytes)
+	receipt, again := c.sendBatch(ctx, ops, idempotencyKey, isGenerated, splitBytes)
 	if e, ok := errors.AsType[*Error](again); ok && e.Status == http.StatusRequestEntityTooLarge {
 		return receipt, err
 	}
@@ -167,7 +167,7 @@ func isShortened(o BatchOp) bool {
 	return w.KeyB64 != nil && utf8.ValidString(o.Key) || w.ValueB64 != nil && utf8.Valid(o.Value)
 }
 
-func (c *Client) sendBatch(ctx context.Context, ops []BatchOp, idempotencyKey string, form byteForm) (BatchReceipt, error) {
+func (c *Client) sendBatch(ctx context.Context, ops []BatchOp, idempotencyKey string, isGenerated bool, form byteForm) (BatchReceipt, error) {
 	wire := make([]wireOp, len(ops))
 	for i := range ops {
 		wire[i] = ops[i].toWireAs(form)
@@ -178,7 +178,7 @@ func (c *Client) sendBatch(ctx context.Context, ops []BatchOp, idempotencyKey st
 	}
 	const path = "/v1/batch"
 	r := &call{method: http.MethodPost, target: path, body: body, limit: 1 << 20,
-		header: map[string]string{"Content-Type": "application/json"}, key: c.keyOr(idempotencyKey)}
+		header: map[string]string{"Content-Type": "application/json"}, key: idempotencyKey, hasGeneratedKeys: isGenerated}
 	a, err := c.do(ctx, r)
 	if err != nil {
 		return BatchReceipt{}, err

@@ -38,6 +38,8 @@ const (
 	CodeNoColdTier          Code = "no_cold_tier"
 	CodeCorrupt             Code = "corrupt"
 	CodeDiskFull            Code = "disk_full"
+
+	CodeIdempotencyKeyNotFound Code = "idempotency_key_not_found" // 404; see Client.Outcome
 )
 
 // An Error is an error response: an application/problem+json document (RFC 9457), or an error page
@@ -103,7 +105,8 @@ func IsCode(err error, codes ...Code) bool {
 }
 
 // An OutcomeUnknownError indicates that a write may or may not have been applied. It is safe to
-// retry the write with the same IdempotencyKey, because the write is applied at most once.
+// retry the write with the same IdempotencyKey, because the write is applied at most once while the
+// ledger remembers the key. For a key that the client generated, see [GeneratedKeyRetention].
 type OutcomeUnknownError struct {
 	IdempotencyKey string // empty for key management and for a Writer, which can be retried unchanged
 	Err            error  // the error of the last attempt

@@ -110,7 +110,8 @@ func (c *Client) putCall(key string, o PutOptions) *call {
 		header["Content-Type"] = o.ContentType
 	}
 	o.If.addTo(header)
-	return &call{method: http.MethodPut, target: keyPath("/v1/kv/", key), header: header, key: c.keyOr(o.IdempotencyKey)}
+	return &call{method: http.MethodPut, target: keyPath("/v1/kv/", key), header: header, key: c.keyOr(o.IdempotencyKey),
+		hasGeneratedKeys: o.IdempotencyKey == ""}
 }
 
 // Delete appends a tombstone. If the key has no live version, it appends nothing and returns an
@@ -118,7 +119,8 @@ func (c *Client) putCall(key string, o PutOptions) *call {
 func (c *Client) Delete(ctx context.Context, key string, o DeleteOptions) (Receipt, error) {
 	header := make(map[string]string)
 	o.If.addTo(header)
-	r := &call{method: http.MethodDelete, target: keyPath("/v1/kv/", key), header: header, key: c.keyOr(o.IdempotencyKey)}
+	r := &call{method: http.MethodDelete, target: keyPath("/v1/kv/", key), header: header, key: c.keyOr(o.IdempotencyKey),
+		hasGeneratedKeys: o.IdempotencyKey == ""}
 	return c.writes.writeOne(ctx, r, BatchOp{Op: OpDelete, Key: key, If: o.If}, o.IdempotencyKey != "", o.Prove)
 }
 

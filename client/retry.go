@@ -47,6 +47,8 @@ type call struct {
 	// check, if set, validates a 2xx response. Its error becomes the error of the attempt.
 	check func(*response) error
 
+	hasGeneratedKeys bool // the client generated the idempotency key, or those in the body
+
 	upload *upload // replaces body if set
 }
 

@@ -37,7 +37,7 @@ type Written struct {
 //
 // Every operation has an idempotency key. After a lost connection or leader, operations with an
 // unknown outcome are resent and applied once, provided that the ledger still remembers their
-// idempotency keys. The ledger remembers the last 100,000. A Writer is not safe for concurrent use.
+// idempotency keys: see [GeneratedKeyRetention]. A Writer is not safe for concurrent use.
 // With Options.Verifiers, its receipts and rejections are checked like those of Put without Prove.
 type Writer struct {
 	c    *Client
@@ -110,7 +110,7 @@ func (w *Writer) Flush(ctx context.Context) error {
 	}
 	var outcomes []Written
 	_, err := w.c.do(ctx, &call{method: http.MethodPost, target: streamPath, body: w.body.Bytes(), change: true,
-		header: map[string]string{"Content-Type": mediaNDJSON},
+		header: map[string]string{"Content-Type": mediaNDJSON}, hasGeneratedKeys: true,
 		check: func(a *response) (err error) {
 			w.unknown = true
 			outcomes, err = w.parseOutcomes(a)

@@ -639,6 +639,8 @@ paths:
       summary: List the remembered writes that have an idempotency key
       parameters:
         - {name: from, in: query, description: The first seq to list., schema: {type: integer, format: int64, minimum: 0}}
+        - {name: key, in: query, schema: {type: string},
+           description: "Also list the retained write with this key, in the form that the log has. Only the first 16 bytes of its request hash are set. Repeatable."}
       responses:
         '200':
           description: "The list for `scribe reconcile`."

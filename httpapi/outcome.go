@@ -30,18 +30,19 @@ func (h kvHandler) getOutcome(c *call) error {
 	}
 	cmd := ledger.Command{IdempotencyKey: string(key)}
 	c.auth.setPrincipal(&cmd)
-	rc, ok, err := owner.Ledger().FindOutcome(cmd.IdempotencyKey)
+	found, err := owner.Ledger().FindOutcome(cmd.IdempotencyKey)
 	if err != nil {
 		return err
 	}
-	if !ok {
+	if found == nil {
 		return &problem{status: http.StatusNotFound, code: codeOutcomeNotFound,
 			detail: "no write of yours with this idempotency key is remembered: it was rejected, has not been applied yet, or its key has expired"}
 	}
-	if err := h.checkEntriesCovered(c, &rc); err != nil {
+	rc := &found.Receipt
+	if err := h.checkEntriesCovered(c, rc); err != nil {
 		return err
 	}
-	c.resp.addReceiptHeaders(&rc)
+	c.resp.addReceiptHeaders(rc)
 	return c.resp.encodeJSON(http.StatusOK, struct {
 		FirstSeq uint64 `json:"first_seq"`
 		LastSeq  uint64 `json:"last_seq"`

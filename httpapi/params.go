@@ -57,7 +57,7 @@ func paramsOf(method, path string) []string {
 		"GET /v1/admin/debug/:part":   "seconds",
 		"GET /cluster/relay/*target":  "seconds",
 		"GET /v1/admin/tail/:cluster": "from",
-		"GET /v1/admin/reconcile":     "from",
+		"GET /v1/admin/reconcile":     "from key",
 		"GET /v1/admin/keys":          fresh,
 		"POST /v1/admin/compact":      "full",
 		"POST /v1/admin/tier":         "evict",

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"encoding/json"
 	"net/http"
+	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -35,10 +36,30 @@ func (h kvHandler) listKeyedWrites(c *call) error {
 	}{From: max(from, size), Size: size}
 	if n, ok := h.backend.(ledgerOwner); ok {
 		writes, complete := n.Ledger().Idempotency().Since(from)
+		if writes, err = appendNamedWrites(writes, n.Ledger(), q.getAll("key")); err != nil {
+			return err
+		}
 		out.From, out.Writes = complete, manifest.EncodeKeyedWrites(writes)
 		out.Claims = h.backend.Status().Level >= command.LevelClaims
 	}
 	return c.resp.encodeJSON(http.StatusOK, out)
+}
+
+// appendNamedWrites appends the remembered writes with the given keys, unless writes has them. The
+// second half of their request hashes is zero, because the ledger retains only the first.
+func appendNamedWrites(writes []*manifest.KeyedWrite, l *ledger.Ledger, keys []param) ([]*manifest.KeyedWrite, error) {
+	for _, key := range keys {
+		o, err := l.FindOutcome(key.value)
+		if err != nil {
+			return nil, err
+		}
+		if o != nil && !slices.ContainsFunc(writes, func(w *manifest.KeyedWrite) bool { return w.Key == key.value }) {
+			w := &manifest.KeyedWrite{Key: key.value, FirstSeq: o.FirstSeq, Count: o.Count, Time: o.Time}
+			copy(w.Request[:], o.Request[:])
+			writes = append(writes, w)
+		}
+	}
+	return writes, nil
 }
 
 // writeReconciled serves POST /v1/admin/reconcile, a batch with claims. The batch limit applies to

@@ -134,30 +134,43 @@ func (a *applier) rememberKey(w *Command, r *manifest.KeyedWrite) {
 	}
 }
 
-// FindOutcome returns the receipt of the successful write that used an idempotency key, which must
-// be an OwnedKey if the write had a principal. ok is false if the ledger does not remember such a
-// write. It does not need the object store. It returns a *vfs.CorruptError or a *ColdError if a
-// segment's keys are unreadable, and ErrClosed or ErrRebuilding.
-func (l *Ledger) FindOutcome(key string) (r Receipt, ok bool, err error) {
+// An Outcome describes a successful write with an idempotency key.
+type Outcome struct {
+	Receipt
+	Request sstable.Digest // the start of its request hash
+}
+
+// FindOutcome returns the successful write that used an idempotency key, or nil if the ledger
+// does not remember one. The key must be an OwnedKey if the write had a principal. FindOutcome does
+// not need the object store. It returns a *vfs.CorruptError or a *ColdError if a segment's keys are
+// unreadable, and ErrClosed or ErrRebuilding.
+func (l *Ledger) FindOutcome(key string) (*Outcome, error) {
 	size, now := l.published.Load(), l.lastTime.Load() // load the size before the view; see findVersion
 	v, err := l.acquire()
 	if err != nil {
-		return Receipt{}, false, err
+		return nil, err
 	}
 	defer v.release()
 	if w := l.Idempotency().FindShared(key); w != nil && w.FirstSeq < size {
-		return Receipt{FirstSeq: w.FirstSeq, Count: w.Count, Time: w.Time, LeafHash: w.Leaf}, true, nil
+		return &Outcome{Receipt{FirstSeq: w.FirstSeq, Count: w.Count, Time: w.Time, LeafHash: w.Leaf}, sstable.Digest(w.Request[:])}, nil
 	}
-	d := sstable.DigestKey(key)
+	o, err := v.findOutcome(sstable.DigestKey(key), now, size)
+	l.corruption.report(err)
+	return o, err
+}
+
+// findOutcome returns the write among the first size entries that retains a key at now, or nil.
+func (v *view) findOutcome(d sstable.Digest, now int64, size uint64) (_ *Outcome, err error) {
 	k := v.findRetainedInMemory(&d, now, 0)
 	if k == nil {
 		k, err = v.findRetainedInTables(&d, now, 0)
 	}
-	if k != nil && k.FirstSeq < size {
-		r = receiptOf(k)
-		r.LeafHash, err = v.leafAt(k.FirstSeq)
-		ok = err == nil
+	if k == nil || k.FirstSeq >= size {
+		return nil, err
 	}
-	l.corruption.report(err)
-	return r, ok, err
+	o := &Outcome{receiptOf(k), k.Request}
+	if o.LeafHash, err = v.leafAt(k.FirstSeq); err != nil {
+		return nil, err
+	}
+	return o, nil
 }

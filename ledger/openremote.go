@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/scribe-ledger/scribe/ledger/manifest"
+	"github.com/scribe-ledger/scribe/segfile"
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -39,7 +40,7 @@ func (s *segments) openRemotes(state *manifest.State) ([]*table, error) {
 	group.SetLimit(remoteOpens)
 	for i, g := range state.Segments {
 		group.Go(func() error {
-			n := min(int64(g.Object.Bytes-residentOffset(g)), remoteBytes)
+			n := int64(min(g.Object.Bytes-residentOffset(g), maxResidentBuffer))
 			if err := budget.Acquire(ctx, n); err != nil {
 				return err
 			}
@@ -60,14 +61,23 @@ func (s *segments) openRemotes(state *manifest.State) ([]*table, error) {
 	return tables, nil
 }
 
-// residentOffset returns the offset of an object's resident data, or the object's size if that data
-// is too large to buffer.
+// residentOffset returns the offset of an object's resident data.
 func residentOffset(g manifest.Segment) uint64 {
-	from := sstable.ResidentFrom(g.Object.MetaOffset, g.Entries)
-	if from > g.Object.Bytes || g.Object.Bytes-from > maxResidentBuffer {
-		return g.Object.Bytes
+	return min(sstable.ResidentFrom(g.Object.MetaOffset, g.Entries), g.Object.Bytes)
+}
+
+// residentEnd returns the end of the data to buffer. Retained idempotency keys follow the resident
+// data, and a reader of an archive never needs them. Finding their start costs extra requests, so
+// residentEnd does so only if there is more data than an index and its filters normally take.
+func residentEnd(src segfile.Source, g manifest.Segment) (end uint64, err error) {
+	from, end := residentOffset(g), g.Object.Bytes
+	if end-from > 1<<20+8*g.Entries {
+		end, err = sstable.ResidentEnd(src)
 	}
-	return from
+	if end < from || end-from > maxResidentBuffer {
+		return from, err
+	}
+	return end, err
 }
 
 // openRemote opens a segment from its object alone, or shares the table of Options.Earlier.
@@ -97,7 +107,11 @@ func (t *table) openRemote(g manifest.Segment, fresh bool) error {
 		return err
 	}
 	held := &bufferedTail{forwardingSource: forwardingSource{src}, from: int64(residentOffset(g))}
-	if err := held.load(fresh); err != nil {
+	end, err := residentEnd(src, g)
+	if err != nil {
+		return err
+	}
+	if err := held.load(int64(end), fresh); err != nil {
 		return err
 	}
 	defer held.freeBuffer()
@@ -148,17 +162,16 @@ type bufferedTail struct {
 	held atomic.Pointer[[]byte]
 }
 
-// load buffers the end of the object. If fresh is set, it bypasses caches.
-func (h *bufferedTail) load(fresh bool) error {
-	size := h.Size()
-	if h.from >= size {
+// load buffers the object up to the offset end. If fresh is set, it bypasses caches.
+func (h *bufferedTail) load(end int64, fresh bool) error {
+	if h.from >= end {
 		return nil
 	}
 	read := h.Source.ReadAt
 	if fresh {
 		read = h.ReadFresh
 	}
-	b := make([]byte, size-h.from)
+	b := make([]byte, end-h.from)
 	for at := int64(0); at < int64(len(b)); at += remoteChunkBytes {
 		chunk := b[at:min(at+remoteChunkBytes, int64(len(b)))]
 		if n, err := read(chunk, h.from+at); n < len(chunk) {
@@ -178,12 +191,8 @@ func (h *bufferedTail) freeBuffer() { h.held.Store(nil) }
 // ReadAt implements segfile.Source.
 func (h *bufferedTail) ReadAt(p []byte, off int64) (int, error) {
 	b := h.held.Load()
-	if b == nil || off < h.from || off >= h.Size() {
+	if b == nil || off < h.from || off-h.from+int64(len(p)) > int64(len(*b)) {
 		return h.Source.ReadAt(p, off)
 	}
-	n := copy(p, (*b)[off-h.from:])
-	if n < len(p) {
-		return n, io.EOF
-	}
-	return n, nil
+	return copy(p, (*b)[off-h.from:]), nil
 }

@@ -136,6 +136,7 @@ func (a *app) addCommands(root *cobra.Command) {
 		newGetCommand(run, env, out, exit),
 		newDeleteCommand(run, env, prompt, out, exit),
 		newBatchCommand(run, env, out, exit),
+		newOutcomeCommand(run, out),
 		newHistoryCommand(run, env, out, exit),
 		newRangeCommand(run, env, out, exit),
 		newEntriesCommand(run, env, out, exit),

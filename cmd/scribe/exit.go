@@ -83,7 +83,8 @@ func detailedExitCode(err error) int {
 	case client.Refused(err), tlsHint(err) != "", errors.Is(err, context.Canceled):
 		return exitFailure
 	case errors.Is(err, errNoKeys),
-		client.IsCode(err, client.CodeKeyNotFound, client.CodeVersionNotFound, client.CodeAccessKeyNotFound, "member_not_found"):
+		client.IsCode(err, client.CodeKeyNotFound, client.CodeVersionNotFound, client.CodeAccessKeyNotFound, "member_not_found",
+			client.CodeIdempotencyKeyNotFound):
 		return exitNotFound
 	case client.IsCode(err, client.CodePreconditionFailed, client.CodeIdempotencyMismatch, client.CodeAccessKeyConflict,
 		client.CodeSigningKeyConflict, "membership_conflict"):

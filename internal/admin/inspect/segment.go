@@ -33,6 +33,9 @@ type SegmentJSON struct {
 	Object         string  `json:"object,omitempty"`
 	ObjectBytes    uint64  `json:"object_bytes,omitempty"`
 	ObjectSHA256   string  `json:"object_sha256,omitempty"`
+
+	IdempotencyKeys       uint64 `json:"idempotency_keys,omitempty"`
+	IdempotencyKeysExpire string `json:"idempotency_keys_expire,omitempty"` // the latest expiry
 }
 
 // setKeys sets the segment's key range. smallest is nil if it holds only the ledger's own records.
@@ -99,6 +102,9 @@ func segmentDoc(name string, t *sstable.Table) *SegmentJSON {
 		Entries: info.Entries, SegmentEntries: &records, Keys: &keys, Bytes: info.Bytes, Root: info.Root.String(),
 		FirstTime: timeOf(info.FirstTime), LastTime: timeOf(info.LastTime)}
 	doc.setKeys(info.MinKey, info.MaxKey)
+	if n, expires := t.RetainedKeys(); n > 0 {
+		doc.IdempotencyKeys, doc.IdempotencyKeysExpire = n, timeOf(expires)
+	}
 	return doc
 }
 
@@ -136,6 +142,9 @@ func (in *inspection) printSegment(d *SegmentJSON, info sstable.Info) {
 		in.printRow("keys", "%d, %s to %s", *d.Keys, humanize.Key(string(info.MinKey)), humanize.Key(string(info.MaxKey)))
 	}
 	in.printRow("times", "%s to %s", d.FirstTime, d.LastTime)
+	if d.IdempotencyKeys > 0 {
+		in.printRow("retains", "%d idempotency keys, the last until %s", d.IdempotencyKeys, d.IdempotencyKeysExpire)
+	}
 	in.printRow("root", "%s", d.Root)
 }
 

@@ -1,12 +1,14 @@
 package reconcile
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
 	"net/http"
+	"net/url"
 	"strings"
 
 	"github.com/scribe-ledger/scribe/client"
@@ -66,7 +68,7 @@ func (f *retryFinder) refresh(ctx context.Context) error {
 
 // listKeys fetches the ledger's new idempotency keys, and reports whether they concern the tail.
 func (f *retryFinder) listKeys(ctx context.Context) (hasNews bool, err error) {
-	b, err := f.tail.client.Document(ctx, fmt.Sprint("/v1/admin/reconcile?from=", f.listed))
+	list, writes, err := f.fetchKeys(ctx, fmt.Sprint("from=", f.listed))
 	if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusNotFound { // an older version
 		f.forgotten, f.canClaim = math.MaxUint64, false
 		return false, nil
@@ -74,16 +76,6 @@ func (f *retryFinder) listKeys(ctx context.Context) (hasNews bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	var list struct {
-		From   uint64 `json:"from"`
-		Size   uint64 `json:"tree_size"`
-		Writes []byte `json:"writes"`
-		Claims bool   `json:"claims"`
-	}
-	if err := json.Unmarshal(b, &list); err != nil {
-		return false, err
-	}
-	writes, err := manifest.ParseKeyedWrites(list.Writes)
 	if list.From > f.listed {
 		f.forgotten, hasNews = max(f.forgotten, list.From), list.Claims
 	}
@@ -93,8 +85,57 @@ func (f *retryFinder) listKeys(ctx context.Context) (hasNews bool, err error) {
 		}
 	}
 	f.listed, f.canClaim = max(f.listed, list.Size), list.Claims
-	return hasNews, err
+	return hasNews, nil
 }
+
+// A keyList is the response to GET /v1/admin/reconcile.
+type keyList struct {
+	From   uint64 `json:"from"`
+	Size   uint64 `json:"tree_size"`
+	Writes []byte `json:"writes"`
+	Claims bool   `json:"claims"`
+}
+
+func (f *retryFinder) fetchKeys(ctx context.Context, query string) (list keyList, writes []*manifest.KeyedWrite, err error) {
+	b, err := f.tail.client.Document(ctx, "/v1/admin/reconcile?"+query)
+	if err == nil {
+		err = json.Unmarshal(b, &list)
+	}
+	if err == nil {
+		writes, err = manifest.ParseKeyedWrites(list.Writes)
+	}
+	return list, writes, err
+}
+
+// lookUpRetained adds the uses of a window's keys that are too old to be listed, but that the
+// ledger still retains. The ledger would reject a claim of such a key.
+func (f *retryFinder) lookUpRetained(ctx context.Context, window []*write) error {
+	if !f.canClaim || f.forgotten <= f.tail.Common {
+		return nil
+	}
+	uses := make([][]*manifest.KeyedWrite, len(window))
+	err := forEachConcurrently(len(window), func(i int) (err error) {
+		w := window[i]
+		if !w.isPending() || w.request == nil || f.claimed[w.request.Key] || f.findUse(w.request) != nil {
+			return nil
+		}
+		_, uses[i], err = f.fetchKeys(ctx, fmt.Sprint("from=", uint64(math.MaxInt64), "&key=", escapeKey(w.request.Key),
+			"&key=", escapeKey(sentKey(w.request.Key))))
+		return err
+	})
+	for i, w := range window {
+		for _, k := range uses[i] {
+			if half := merkle.HashSize / 2; bytes.Equal(k.Request[:half], w.request.Request[:half]) {
+				k.Request = w.request.Request
+			}
+			f.used[sentKey(k.Key)] = append(f.used[sentKey(k.Key)], k)
+		}
+	}
+	return err
+}
+
+// escapeKey escapes a query value for a server that does not decode "+" as a space.
+func escapeKey(key string) string { return strings.ReplaceAll(url.QueryEscape(key), "+", "%20") }
 
 // findUse returns the ledger's write with the idempotency key of request, or nil. As in the ledger,
 // a key without a principal matches the same request by any principal.
@@ -111,6 +152,9 @@ func (f *retryFinder) findUse(request *manifest.KeyedWrite) *manifest.KeyedWrite
 // scanTail passes every repeated write to the planner.
 func (f *retryFinder) scanTail(ctx context.Context) error {
 	return f.tail.forEachWindow(func(window []*write) error {
+		if err := f.lookUpRetained(ctx, window); err != nil {
+			return err
+		}
 		found := make([]bool, len(window))
 		err := forEachConcurrently(len(window), func(i int) (err error) {
 			if w := window[i]; w.isPending() && !f.found[w.seq()] {

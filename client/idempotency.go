@@ -1,0 +1,62 @@
+package client
+
+import (
+	"context"
+	"math"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/scribe-ledger/scribe/merkle"
+)
+
+// GeneratedKeyRetention is the minimum time for which a client asks the ledger to remember an
+// idempotency key that the client has generated. It asks for longer if its retries can take longer.
+// A key that the caller supplies is remembered for the ledger's idempotency.retention.
+const GeneratedKeyRetention = 10 * time.Minute
+
+// retentionSeconds returns the retention to request for generated idempotency keys. It covers all
+// retries of a call, including those that wait for a rate limit.
+func (d *dispatcher) retentionSeconds(ctx context.Context) string {
+	attempt := d.opts.AttemptTimeout.Seconds()
+	seconds := float64(d.opts.Rounds)*(float64(len(d.endpoints))*attempt+d.opts.MaxBackoff.Seconds()) + attempt
+	if end, ok := ctx.Deadline(); ok {
+		seconds = max(seconds, time.Until(end).Seconds()+attempt)
+	}
+	seconds = min(max(seconds, GeneratedKeyRetention.Seconds()), math.MaxUint32)
+	return strconv.FormatUint(uint64(math.Ceil(seconds)), 10)
+}
+
+// An Outcome describes the entries that a write has appended.
+type Outcome struct {
+	FirstSeq, LastSeq uint64
+	Count             uint64
+	Time              time.Time
+	LeafHash          merkle.Hash // of the first entry
+}
+
+// Outcome looks up the write that this principal made with an idempotency key. The lookup is
+// linearizable. It is not verified, because no proof covers idempotency keys.
+//
+// An *Error with CodeIdempotencyKeyNotFound means that the write was rejected, has not been applied
+// yet, or that its key has expired. A request that is still in flight may yet be applied, so repeat
+// the write only with the same idempotency key.
+func (c *Client) Outcome(ctx context.Context, idempotencyKey string) (Outcome, error) {
+	var w struct {
+		FirstSeq *uint64 `json:"first_seq"`
+		Count    uint64  `json:"count"`
+		wireReceipt
+	}
+	r := &call{method: http.MethodGet, target: keyPath("/v1/idempotency/", idempotencyKey)}
+	if err := c.doJSON(ctx, r, &w); err != nil {
+		return Outcome{}, err
+	}
+	if w.Seq = w.FirstSeq; w.Count == 0 {
+		w.Seq = nil
+	}
+	first, err := w.toReceipt(r.target)
+	if err != nil {
+		return Outcome{}, err
+	}
+	return Outcome{FirstSeq: first.Seq, LastSeq: first.Seq + w.Count - 1, Count: w.Count, Time: first.Time, LeafHash: first.LeafHash}, nil
+}
