@@ -8,8 +8,6 @@ import (
 	"iter"
 	"net/http"
 	"strconv"
-
-	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
 // CompleteOptions selects the range for [Client.VerifyRange].
@@ -31,10 +29,8 @@ func (o *CompleteOptions) pageSize() uint64 { return cmp.Or(o.PageSize, defaultP
 // takes. AsOf is chosen as for VerifyLatest. Iteration stops at the first error. An empty range has
 // no parts.
 func (c *Client) VerifyRange(ctx context.Context, o CompleteOptions) iter.Seq2[*Complete, error] {
-	claim := CompleteClaim{Start: max(o.Prefix, o.Start), End: string(access.After(o.Prefix))}
-	if claim.End == "" || o.End != "" && o.End < claim.End {
-		claim.End = o.End
-	}
+	whole := rangeOf(o.Prefix, o.Start, o.End)
+	claim := CompleteClaim{Start: whole.start, End: whole.end}
 	if o.AsOfSeq != nil {
 		claim.atMost = *o.AsOfSeq + 1
 	}

@@ -15,6 +15,11 @@
 // the ledger and resumes on another node after a failure. [Client.PutReader] and [Client.GetReader]
 // transfer large values without holding them in memory.
 //
+// # Transactions
+//
+// [Client.Transact] runs a function as a serializable transaction, and runs it again after a
+// conflict. [Client.GetMany] reads several keys from one state. See docs/guides/transactions.md.
+//
 // # Unresponsive endpoints
 //
 // With several endpoints, a call that has waited for one second probes its endpoint's /livez. If

@@ -207,6 +207,8 @@ func (f *fake) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 				json.NewEncoder(w).Encode(&e)
 			}
 		}
+	case path == getPath:
+		f.getMany(w, r)
 	case path == "/v1/batch":
 		f.batch(w, r)
 	case path == "/v1/admin/seal":

@@ -49,15 +49,26 @@ func (c *Client) GetMany(ctx context.Context, keys []string, o GetOptions) (*Val
 // getManyUnverified lets the first response select the state, and reads the other keys from it.
 func (d *dispatcher) getManyUnverified(ctx context.Context, keys []string, o GetOptions) (*Values, error) {
 	out, err := d.fetchValues(ctx, keys, o)
-	for err == nil && len(out.Values) < len(keys) {
-		var rest []*Value
-		rest, err = d.fetchValuesAt(ctx, keys[len(out.Values):], out)
-		out.Values = append(out.Values, rest...)
+	if err == nil {
+		out.Values, err = d.fetchRemaining(ctx, keys, out.Values, out)
 	}
 	if err != nil {
 		return nil, err
 	}
 	return out, nil
+}
+
+// fetchRemaining extends the values of the first keys to all keys, from the state of an earlier
+// result.
+func (d *dispatcher) fetchRemaining(ctx context.Context, keys []string, values []*Value, at *Values) ([]*Value, error) {
+	for len(values) < len(keys) {
+		more, err := d.fetchValuesAt(ctx, keys[len(values):], at)
+		if err != nil {
+			return nil, err
+		}
+		values = append(values, more...)
+	}
+	return values, nil
 }
 
 // fetchValuesAt reads one or more of the first keys from the state of an earlier result.

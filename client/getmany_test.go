@@ -1,0 +1,60 @@
+package client
+
+import (
+	"encoding/json"
+	"errors"
+	"net/http"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/base/position"
+)
+
+// getMany serves /v1/get for the newest state, which must not be empty.
+func (f *fake) getMany(w http.ResponseWriter, r *http.Request) {
+	var body struct{ Keys []string }
+	if err := json.NewDecoder(r.Body).Decode(&body); err != nil {
+		f.t.Error(err)
+	}
+	entries := make([]*Entry, len(body.Keys))
+	for i, key := range body.Keys {
+		if e := f.newest(key); e != nil && e.Op == OpPut {
+			entries[i] = e
+		}
+	}
+	last := &f.all[len(f.all)-1]
+	f.send(w, getPath, 200, map[string]any{"as_of_seq": last.Seq, "position": position.After(last.Seq, last.LeafHash).String(),
+		"entries": entries})
+}
+
+func TestGetManyRejectsInvalidResponses(t *testing.T) {
+	f, c := newFake(t)
+	f.add(OpPut, "a", "1", "")
+	f.add(OpPut, "b", "2", "")
+	for name, tamper := range map[string]func(doc map[string]any, entries []any){
+		"swapped":        func(_ map[string]any, e []any) { e[0], e[1] = e[1], e[0] },
+		"truncated":      func(doc map[string]any, e []any) { doc["entries"] = e[:1] },
+		"no progress":    func(doc map[string]any, e []any) { doc["entries"], doc["remaining"] = e[:0], 2 },
+		"too new":        func(doc map[string]any, _ []any) { doc["as_of_seq"], doc["position"] = 0, "" },
+		"other position": func(doc map[string]any, _ []any) { doc["position"] = "start" },
+	} {
+		f.tamper = func(_ string, doc map[string]any) { tamper(doc, doc["entries"].([]any)) }
+		if got, err := c.GetMany(t.Context(), []string{"a", "b"}, GetOptions{}); !errors.As(err, new(*ProtocolError)) {
+			t.Errorf("%s: got %+v, %v", name, got, err)
+		}
+	}
+}
+
+// A cluster below feature level 5 issues no positions.
+func TestTransactNeedsAPosition(t *testing.T) {
+	f, c := newFake(t)
+	f.add(OpPut, "a", "1", "")
+	f.tamper = func(_ string, doc map[string]any) { delete(doc, "position") }
+	err := c.Transact(t.Context(), func(tx *Tx) error {
+		tx.Put("b", nil)
+		tx.Get("a")
+		return nil
+	})
+	if !errors.Is(err, errors.ErrUnsupported) || len(f.all) != 1 {
+		t.Errorf("got %v and %d entries", err, len(f.all))
+	}
+}

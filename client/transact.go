@@ -1,0 +1,138 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/base/backoff"
+)
+
+// ErrConflict indicates that every attempt of a transaction conflicted with other writes. Nothing
+// was appended.
+var ErrConflict = errors.New("the transaction conflicted with other writes")
+
+// A conflict is usually over when it is reported, so the first waits are short.
+const (
+	defaultTxAttempts  = 100
+	minConflictBackoff = 2 * time.Millisecond
+	maxConflictBackoff = 500 * time.Millisecond
+)
+
+// TxOptions holds the optional parameters of [Client.TransactWith].
+type TxOptions struct {
+	// IdempotencyKey identifies the transaction: of all calls with this key, at most one appends
+	// entries, whatever their functions do. It has 1 to 64 bytes, and is random if empty. A call
+	// that appends nothing does not use up the key. The ledger remembers the key, also a random
+	// one, for its idempotency.retention.
+	IdempotencyKey string
+	// Attempts limits how often the function runs. The default is 100.
+	Attempts int
+}
+
+// A TxResult describes a transaction that has succeeded.
+type TxResult struct {
+	// Receipt describes the appended entries. Its Count is 0 if the transaction wrote nothing.
+	Receipt BatchReceipt
+	// Repeated indicates that an earlier call with the idempotency key appended the entries. The
+	// function's writes and its error, if it ran, were discarded, and so must be any result that
+	// it computed. No proof covers this claim.
+	Repeated bool
+}
+
+// Transact runs fn as a serializable transaction. All reads of the [Tx] see one state of the
+// ledger, which includes every write acknowledged before the first read. If fn returns nil, its
+// writes are appended as one batch, provided that nothing it has read has changed. Otherwise
+// Transact waits briefly and runs fn again, so fn must have no other effects.
+//
+// If fn returns an error or panics, or a call of the Tx has failed, nothing is appended. An
+// *OutcomeUnknownError means that the batch may have been appended; pass its IdempotencyKey to
+// [Client.TransactWith] to finish the transaction. Any other error, such as [ErrConflict], means
+// that the call appended nothing.
+//
+// With Options.Verifiers, every read is proven. A transaction that reads requires feature level 5,
+// and fails with [errors.ErrUnsupported] below it.
+func (c *Client) Transact(ctx context.Context, fn func(*Tx) error) error {
+	_, err := c.TransactWith(ctx, TxOptions{}, fn)
+	return err
+}
+
+// TransactWith is like Transact, but takes options and returns the receipt.
+func (c *Client) TransactWith(ctx context.Context, o TxOptions, fn func(*Tx) error) (TxResult, error) {
+	t := transaction{c: c, fn: fn, key: c.keyOr(o.IdempotencyKey), mayRepeat: o.IdempotencyKey != ""}
+	if result, err := t.findEarlierCommit(ctx); result.Repeated || err != nil {
+		return result, err
+	}
+	for attempt := 1; ; attempt++ {
+		result, isConflict, err := t.attempt(ctx)
+		if !isConflict {
+			return result, err
+		}
+		if attempt >= cmp.Or(o.Attempts, defaultTxAttempts) {
+			return TxResult{}, fmt.Errorf("client: %w in %d attempts: %w", ErrConflict, attempt, err)
+		}
+		if waitErr := c.opts.Sleep(ctx, backoff.Delay(minConflictBackoff, maxConflictBackoff, attempt, c.opts.Rand())); waitErr != nil {
+			return TxResult{}, fmt.Errorf("client: %w, after %w: %w", waitErr, ErrConflict, err)
+		}
+	}
+}
+
+// A transaction is one call of TransactWith. All its attempts commit under one idempotency key.
+type transaction struct {
+	c         *Client
+	fn        func(*Tx) error
+	key       string
+	mayRepeat bool // the key is the caller's, so another call may use it too
+}
+
+// attempt runs the function once and commits its writes. It reports a conflict only if it is
+// certain that nothing was appended.
+func (t *transaction) attempt(ctx context.Context) (_ TxResult, isConflict bool, _ error) {
+	tx := newTx(ctx, t.c)
+	ops, err := tx.run(t.fn)
+	if IsCode(tx.err, CodeHistoryChanged) {
+		return TxResult{}, true, tx.err
+	}
+	if len(ops) == 0 {
+		// The function may have seen the effect of a concurrent call with the same key. Its verdict,
+		// such as "insufficient funds", would then hide that the transaction was applied.
+		if result, lookupErr := t.findEarlierCommit(ctx); result.Repeated || lookupErr != nil {
+			return result, false, lookupErr
+		}
+		return TxResult{}, false, err
+	}
+	receipt, err := t.c.Batch(tx.snapshot.attachTo(ctx), ops, t.key)
+	if IsCode(err, CodeIdempotencyMismatch) {
+		if result, lookupErr := t.findEarlierCommit(ctx); result.Repeated || lookupErr != nil {
+			return result, false, lookupErr
+		}
+	}
+	isConflict = IsCode(err, CodePreconditionFailed, CodeKeyNotFound, CodeHistoryChanged) && !errors.As(err, new(*OutcomeUnknownError))
+	return TxResult{Receipt: receipt, Repeated: receipt.Repeated}, isConflict, err
+}
+
+// findEarlierCommit returns the result of another call with the caller's idempotency key, if the
+// ledger has applied one.
+func (t *transaction) findEarlierCommit(ctx context.Context) (TxResult, error) {
+	if !t.mayRepeat {
+		return TxResult{}, nil
+	}
+	o, err := t.c.Outcome(ctx, t.key)
+	switch {
+	case IsCode(err, CodeIdempotencyKeyNotFound):
+		return TxResult{}, nil
+	case err != nil:
+		return TxResult{}, fmt.Errorf("looking up the transaction's idempotency key: %w", explainOldServer(err))
+	}
+	return TxResult{Receipt: BatchReceipt{FirstSeq: o.FirstSeq, LastSeq: o.LastSeq, Count: o.Count, Time: o.Time}, Repeated: true}, nil
+}
+
+// explainOldServer converts the error for a missing route, and returns any other error unchanged.
+func explainOldServer(err error) error {
+	if IsCode(err, CodeNoRoute) {
+		return fmt.Errorf("client: %w: the server is too old for transactions; upgrade it: %w", errors.ErrUnsupported, err)
+	}
+	return err
+}

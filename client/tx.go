@@ -1,0 +1,160 @@
+package client
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"net/http"
+	"slices"
+)
+
+// ErrTxDone is the error of a Tx that is used after its function has returned.
+var ErrTxDone = errors.New("the transaction has ended")
+
+// A Tx is one attempt of a transaction; see [Client.Transact]. It reads from one state of the
+// ledger, and buffers the last write of each key. Reads see the buffered writes, which have no Seq
+// or Time yet.
+//
+// Once a call has failed, other than for a missing key, all later calls and the transaction fail
+// with that error. A Tx is not safe for concurrent use.
+type Tx struct {
+	ctx      context.Context
+	snapshot txSnapshot
+	err      error
+
+	reads  map[string]*Value // the keys read from the snapshot; nil if absent
+	ranges []*readRange
+	writes map[string]BatchOp
+}
+
+func newTx(ctx context.Context, c *Client) *Tx {
+	return &Tx{ctx: ctx, snapshot: txSnapshot{c: c}, reads: map[string]*Value{}, writes: map[string]BatchOp{}}
+}
+
+// Get reads a key. Like [Client.Get], it returns an *Error with CodeKeyNotFound if the key has no
+// live version. The commit then checks that the key is still absent.
+func (tx *Tx) Get(key string) (*Value, error) {
+	values, err := tx.GetMany(key)
+	if err != nil {
+		return nil, err
+	}
+	if d := &tx.snapshot.c.dispatcher; values[0] == nil {
+		return nil, &Error{Endpoint: cmp.Or(d.opts.Name, d.endpoints[d.preferred.Load()]), Status: http.StatusNotFound,
+			Code: CodeKeyNotFound, Detail: "the key has no live version in this transaction"}
+	}
+	return values[0], nil
+}
+
+// GetMany reads several keys in one request. The element of a key without a live version is nil.
+func (tx *Tx) GetMany(keys ...string) ([]*Value, error) {
+	unwritten := slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return tx.writes[key].Op != "" })
+	if err := tx.readKeys(unwritten); err != nil {
+		return nil, err
+	}
+	values := make([]*Value, len(keys))
+	for i, key := range keys {
+		switch op, read := tx.writes[key], tx.reads[key]; {
+		case op.Op == OpPut:
+			values[i] = &Value{Data: bytes.Clone(op.Value), ContentType: cmp.Or(op.ContentType, anyBytes)}
+		case op.Op == "" && read != nil:
+			values[i] = new(*read) // The caller may modify its copy.
+			values[i].Data = bytes.Clone(read.Data)
+		}
+	}
+	return values, nil
+}
+
+// readKeys adds keys to tx.reads. It modifies the slice.
+func (tx *Tx) readKeys(keys []string) error {
+	keys = slices.DeleteFunc(keys, func(key string) bool {
+		_, isRead := tx.reads[key]
+		return isRead
+	})
+	if tx.err != nil || len(keys) == 0 {
+		return tx.err
+	}
+	var values []*Value
+	values, tx.err = tx.snapshot.readKeys(tx.ctx, keys)
+	if tx.err == nil {
+		for i, key := range keys {
+			tx.reads[key] = values[i]
+		}
+	}
+	return tx.err
+}
+
+// Put buffers a new version of a key, replacing any buffered write of that key. It copies value.
+func (tx *Tx) Put(key string, value []byte) error { return tx.PutTyped(key, value, "") }
+
+// PutTyped is like Put, but also stores a content type.
+func (tx *Tx) PutTyped(key string, value []byte, contentType string) error {
+	return tx.buffer(BatchOp{Op: OpPut, Key: key, Value: append([]byte{}, value...), ContentType: contentType})
+}
+
+// Delete buffers the removal of a key, replacing any buffered write of that key. If the key has no
+// live version, the transaction appends nothing for it.
+func (tx *Tx) Delete(key string) error { return tx.buffer(BatchOp{Op: OpDelete, Key: key}) }
+
+func (tx *Tx) buffer(op BatchOp) error {
+	if tx.err == nil {
+		tx.writes[op.Key] = op
+	}
+	return tx.err
+}
+
+// run calls fn and returns the batch that commits the transaction, which is empty after an error or
+// if there is nothing to write. tx.err remains the first error of a call, if there was one.
+func (tx *Tx) run(fn func(*Tx) error) ([]BatchOp, error) {
+	defer func() { tx.err = cmp.Or(tx.err, ErrTxDone) }()
+	if err := fn(tx); err != nil {
+		return nil, err
+	}
+	var deleted []string // A batch can delete only live keys.
+	for _, key := range slices.Sorted(maps.Keys(tx.writes)) {
+		if tx.writes[key].Op == OpDelete {
+			deleted = append(deleted, key)
+		}
+	}
+	if err := tx.readKeys(deleted); err != nil {
+		return nil, err
+	}
+	return tx.buildBatch(), nil
+}
+
+// buildBatch returns the writes in key order, and a condition or check for everything that was
+// read. Without writes it returns nil: the reads alone are consistent at the snapshot.
+func (tx *Tx) buildBatch() (ops []BatchOp) {
+	unchecked := maps.Clone(tx.reads)
+	for _, key := range slices.Sorted(maps.Keys(tx.writes)) {
+		op := tx.writes[key]
+		read, isRead := tx.reads[key]
+		if op.Op == OpDelete && read == nil {
+			continue
+		}
+		if isRead {
+			op.If = conditionFor(read)
+			delete(unchecked, key)
+		}
+		ops = append(ops, op)
+	}
+	if len(ops) == 0 {
+		return nil
+	}
+	for _, key := range slices.Sorted(maps.Keys(unchecked)) {
+		ops = append(ops, CheckKey(key, conditionFor(unchecked[key])))
+	}
+	for _, r := range tx.ranges {
+		ops = append(ops, CheckRange(r.start, r.end, tx.snapshot.state.AsOf))
+	}
+	return ops
+}
+
+// conditionFor returns the condition that a key is still as it was read.
+func conditionFor(read *Value) Condition {
+	if read == nil {
+		return IfAbsent()
+	}
+	return IfSeq(read.Seq)
+}
