@@ -171,7 +171,7 @@ interop: build ## check real clusters with Tessera, torchwood, litewitness and s
 	$(INTEROP_GO) test -C internal/test/interop -count 1 -parallel 8 -timeout 20m $(INTEROP)
 
 .PHONY: sim
-sim: sim-seeds sim-operator ## simulate SEEDS (2000) clusters under faults and as many under an operator, and check each Raft property 10,000 times
+sim: sim-seeds sim-operator sim-bank ## simulate SEEDS (2000) clusters under faults and as many under an operator, and check each Raft property 10,000 times
 	$(GO) test ./raft -run TestProperty -rapid.checks=10000 -timeout 30m
 
 .PHONY: sim-seeds
@@ -183,6 +183,10 @@ sim-seeds:
 .PHONY: sim-operator
 sim-operator: ## simulate an operator's mistakes, failovers and restores for SEEDS (2000) seeds
 	$(GO) test $(SIM)/regional -run '^TestOperator$$' -count 1 -timeout 0 -seeds $(SEEDS)
+
+.PHONY: sim-bank
+sim-bank: ## simulate concurrent transactions under faults for a tenth of SEEDS (2000)
+	$(GO) test $(SIM)/regional -run '^TestBank$$' -count 1 -timeout 0 -seeds $(SEEDS)
 
 .PHONY: metamorphic
 metamorphic: ## run OPS (10000) random operations on differently configured ledgers and compare the results

@@ -9,8 +9,8 @@ import (
 // The defaults are small enough for every `go test` run. `make e2e` uses the full sizes.
 var (
 	kills      = flag.Int("kills", 6, "leaders that TestFailover kills")
-	operations = flag.Int("operations", 15_000, "client operations of TestLinearizable, at least")
-	faultSeed  = flag.Uint64("fault-seed", 1, "seed of the operations and faults of TestLinearizable")
+	operations = flag.Int("operations", 15_000, "client operations of TestLinearizable, at least; TestBank injects one fault per 5,000")
+	faultSeed  = flag.Uint64("fault-seed", 1, "seed of the operations and faults of TestLinearizable and TestBank")
 	foundings  = flag.Int("foundings", 3, "clusters that TestWipedMembersDoNotBootstrap tests")
 	older      = flag.String("older", "", "directory with the binaries to upgrade from; empty for the current ones")
 	catchUp    = flag.Int("catchup", 64, "MiB written in TestCatchUp while a node is down")

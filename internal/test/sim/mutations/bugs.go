@@ -136,5 +136,8 @@ func Bugs() []Bug {
 		{Number: 119, What: "a member that cannot return with its former role"},
 		{Number: 120, What: "a follower that skips entries silently"},
 		{Number: 121, What: "a wrong diagnosis of a lost majority"},
+		{Number: 122, What: "write skew"},
+		{Number: 123, What: "a phantom"},
+		{Number: 124, What: "a transaction that commits in another history than it read"},
 	}
 }

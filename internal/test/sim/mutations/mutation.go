@@ -101,5 +101,6 @@ func All() []Mutation {
 		discoveryMutations(),
 		failoverMutations(),
 		operatorMutations(),
+		transactionMutations(),
 	)
 }

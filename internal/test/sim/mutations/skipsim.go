@@ -17,6 +17,7 @@ const (
 	noStoreLatency    = "it does not check how long work waits for a failing store"
 	noStoreLoad       = "it does not check the load on a failing store"
 	noTrafficCheck    = "it does not measure traffic between regions"
+	noTransactions    = "its clients send no checks; those of sim/regional do"
 	noWitnesses       = "it has no witnesses"
 	notQueried        = "it never queries the affected data"
 	ownNetwork        = "it replaces the transport"

@@ -8,6 +8,10 @@
 //
 //	go test ./internal/test/sim/regional -runs 20 -v
 //
+// # Transactions
+//
+// TestBank runs the workload of package bank on one cluster whose members fail (bank_test.go).
+//
 // # The operator
 //
 // In TestOperator, the seed selects the members, whether there is a lease (regions.fence_after), and

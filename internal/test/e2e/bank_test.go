@@ -1,0 +1,82 @@
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/test/bank"
+)
+
+// TestBank runs the transactions of package bank while nodes are killed or paused and links fail.
+// One teller verifies its reads. By default, only the mandatory faults are injected; -operations
+// adds the others.
+func TestBank(t *testing.T) {
+	t.Parallel()
+	c := formCluster(t, clusterOptions{linked: true, env: smallFiles()})
+	n := &nemesis{c: c, t: t, rnd: rand.New(rand.NewPCG(*faultSeed, 2)), count: make(map[string]int)}
+	connect := func(first int, o client.Options) *client.Client {
+		var endpoints []string
+		for _, p := range slices.Concat(c.nodes[first:], c.nodes[:first]) {
+			endpoints = append(endpoints, p.url(""))
+		}
+		teller, err := client.New(endpoints, o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(teller.CloseIdleConnections)
+		return teller
+	}
+	var b bank.Bank
+	hours, closeBank := context.WithCancel(t.Context())
+	var tellers sync.WaitGroup
+	defer tellers.Wait()
+	defer closeBank()
+	manager := connect(0, client.Options{})
+	opening, cancel := context.WithTimeout(hours, attemptTimeout)
+	defer cancel()
+	b.Open(opening, manager)
+	verifiers, err := manager.FetchVerifiers(hours)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := range 9 {
+		o := client.Options{Rounds: 1 + i%2}
+		if i == 0 {
+			o.Verifiers = verifiers
+		}
+		teller := connect(i%len(c.nodes), o)
+		tellers.Go(func() { b.RunTeller(hours, teller, *faultSeed, i) })
+	}
+	awaitTransactions := func() {
+		before, _ := b.Progress()
+		eventually(t, func() string {
+			now, anomaly := b.Progress()
+			if anomaly != nil {
+				t.Fatal(anomaly)
+			}
+			if now.Committed < before.Committed+150 {
+				return fmt.Sprintf("too few transactions: %+v, after %+v", now, before)
+			}
+			return ""
+		})
+	}
+	order := n.faultOrder()
+	for i := range max(*operations/5000, mandatoryFaults) {
+		awaitTransactions()
+		n.inject(faults[order[i%len(order)]])
+	}
+	awaitTransactions()
+	closeBank()
+	tellers.Wait()
+	n.reading.Wait()
+	total, _ := b.Progress()
+	t.Logf("seed %d: %+v under faults %v", *faultSeed, total, n.count)
+	if err := b.CheckLedger(t.Context(), manager); err != nil {
+		t.Error(err)
+	}
+}

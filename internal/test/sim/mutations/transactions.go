@@ -1,0 +1,25 @@
+package mutations
+
+// transactionMutations covers the checks of a batch (bugs 122 to 124). TestBank in sim/regional
+// detects all but the last.
+func transactionMutations() []Mutation {
+	mutation := func(bug int, name, what, in, old, changed string) Mutation {
+		return Mutation{Bug: bug, Name: name, What: what, Edits: []Edit{{File: "ledger/checks.go", In: in, Old: old, New: changed}},
+			Tests: []string{"./internal/test/sim/regional"}, SkipSim: noTransactions}
+	}
+	const evaluate, holds = "func (a *applier) evaluateChecks(", "if !c.Condition.Holds(newest) {"
+	return []Mutation{
+		mutation(122, "check-accepts-any-version", "the check of a version holds for any live version",
+			evaluate, holds, "if !c.Condition.Holds(newest) && !(c.Condition.Kind == IfMatch && newest.Live) {"),
+		mutation(122, "check-ignores-absence", "the check of an absent key always holds",
+			evaluate, holds, "if !c.Condition.Holds(newest) && c.Condition.Kind != IfNoneMatch {"),
+		mutation(123, "range-check-ends-at-lookup", "a range check misses the entries between its lookup and its command",
+			evaluate, "a.active.Writes(size, a.next)", "a.active.Writes(a.next, a.next)"),
+		mutation(123, "range-lookup-misses-puts", "the lookup of a range check finds only deletes",
+			"func findWrite(", "if c.Contains(key) {", "if c.Contains(key) && m.Op(m.At(seq)) != tlog.OpPut {"),
+		{Bug: 124, Name: "batch-ignores-position", What: "a batch is judged by seqs that a restore has reassigned",
+			Edits: []Edit{{File: "httpapi/batch.go", In: "func (h kvHandler) writeBatch(",
+				Old: "err = c.read.awaitRequiredPosition()", New: "_ = c.read.awaitRequiredPosition()"}},
+			Tests: []string{"./httpapi"}, SkipSim: noHTTP},
+	}
+}
