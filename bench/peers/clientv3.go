@@ -35,12 +35,22 @@ func (d etcdGo) run(l load) (outcome, error) {
 		defer c.Close()
 		calls = append(calls, d.call(c, l.kind))
 	}
+	work := make([]*work, l.conns)
+	for i := range work {
+		work[i] = newWork(l, i)
+	}
+	return runCallers(l, func(i int, phase *atomic.Int32, t *tally) {
+		callUntilOver(calls[i%len(calls)], l.kind, work[i], phase, t)
+	}), nil
+}
+
+// runCallers runs one goroutine per caller. Each must return once the phase is over.
+func runCallers(l load, caller func(i int, phase *atomic.Int32, t *tally)) outcome {
 	var phase atomic.Int32 // 0 warming, 1 measured, 2 over
 	tallies := make([]tally, l.conns)
 	var callers sync.WaitGroup
 	for i := range l.conns {
-		w := newWork(l, i)
-		callers.Go(func() { callUntilOver(calls[i%len(calls)], l.kind, w, &phase, &tallies[i]) })
+		callers.Go(func() { caller(i, &phase, &tallies[i]) })
 	}
 	time.Sleep(l.warm)
 	phase.Store(1)
@@ -55,7 +65,7 @@ func (d etcdGo) run(l load) (outcome, error) {
 	for i := range tallies {
 		total.merge(&tallies[i])
 	}
-	return total.outcome(elapsed), nil
+	return total.outcome(elapsed)
 }
 
 func callUntilOver(do call, k kind, w *work, phase *atomic.Int32, t *tally) {

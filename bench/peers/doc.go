@@ -12,7 +12,8 @@
 // (http1.go, stream.go), gRPC (grpc.go) and RESP (resp.go) directly on sockets. etcd can also be
 // driven by its own Go client (clientv3.go) or by generated stubs, and the ratio uses whichever
 // selected driver makes etcd fastest. A gRPC connection carries several concurrent requests;
-// -etcd-conns sets the number of connections that etcd's callers share.
+// -etcd-conns sets the number of connections that etcd's callers share. The row transfer is the
+// exception: it compares the transactions of the two Go clients (transfer.go).
 //
 // Every member is a process with its own data directory and default settings (systems.go). The
 // exception is Redis, which is configured to sync each batch of writes, as etcd and Scribe do, and

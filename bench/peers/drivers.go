@@ -44,6 +44,20 @@ func driverNamed(name string, members int, o Options, dir string) (driver, error
 	return nil, fmt.Errorf("no driver %q: there are %s", name, driverNames)
 }
 
+// driverFor is like driverNamed, but replaces the event loop with the system's own client in the
+// row transfer, because transactions are a feature of that client.
+func driverFor(r row, name string, o Options, dir string) (driver, error) {
+	d, err := driverNamed(name, r.members, o, dir)
+	loop, isLoop := d.(lean)
+	switch {
+	case !isLoop || r.name != "transfer":
+		return d, err
+	case systemOf(name) == "etcd":
+		return transfers{conns: loop.conns, connect: connectEtcd}, nil
+	}
+	return transfers{connect: connectScribe}, nil
+}
+
 func systemOf(driver string) string {
 	system, _, _ := strings.Cut(driver, ":")
 	system, _, _ = strings.Cut(system, "-")
@@ -56,6 +70,8 @@ func takesPart(name string, r row) bool {
 	switch {
 	case strings.Contains(name, "-"): // a client other than the event loop
 		return (r.name == "put" || r.name == "get") && !r.half
+	case r.name == "transfer":
+		return isNode(system) || system == "etcd"
 	case r.name == "raft":
 		return name == "scribe" || name == "etcd"
 	case system == "redis":

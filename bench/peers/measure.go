@@ -48,7 +48,7 @@ func (b *bench) measure(ctx context.Context, round int, r row, name string, rate
 		err := b.measureCore(&s)
 		return s, cmp.Or(err, ctx.Err())
 	}
-	d, err := driverNamed(name, r.members, b.Options, b.dir)
+	d, err := driverFor(r, name, b.Options, b.dir)
 	if err != nil {
 		return s, err
 	}

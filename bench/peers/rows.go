@@ -10,10 +10,10 @@ import (
 )
 
 const (
-	rowNames = "put, get, stale, stream, one-put, one-get, raft"
+	rowNames = "put, get, stale, stream, one-put, one-get, transfer, raft"
 	// goalRows lists the rows that have goals. The stream runs last on its node, because it leaves
 	// millions of entries.
-	goalRows = "put@1,get@1,one-put@1,one-get@1,stream@1,put@3,get@3,stale@3,raft"
+	goalRows = "put@1,get@1,one-put@1,one-get@1,stream@1,put@3,get@3,stale@3,transfer@3,raft"
 )
 
 // A row is a workload on clusters of one size.
@@ -70,7 +70,7 @@ func (r row) id() string {
 // title names the row in the documentation.
 func (r row) title() string {
 	title := map[string]string{"put": "PUT", "get": "GET", "stale": "stale GET", "stream": "stream",
-		"one-put": "PUT, one connection", "one-get": "GET, one connection", "raft": "raft core"}[r.name]
+		"one-put": "PUT, one connection", "one-get": "GET, one connection", "transfer": "transfers", "raft": "raft core"}[r.name]
 	switch r.members {
 	case 0:
 		return title
@@ -89,6 +89,9 @@ func (r row) load(o Options) load {
 	if strings.HasPrefix(r.name, "one-") {
 		l.conns = 1
 	}
+	if r.name == "transfer" {
+		l.conns = transferWorkers
+	}
 	return l
 }
 
@@ -97,7 +100,7 @@ func (r row) goal(peer string) float64 {
 	return map[string]float64{
 		"put@1 etcd": 1.6, "put@1 redis": 0.7, "get@1 etcd": 1.5,
 		"one-put@1 redis": 1, "one-get@1 redis": 0.7, "stream@1 redis": 0.6,
-		"put@3 etcd": 2.3, "get@3 etcd": 1.4, "stale@3 etcd": 1.5, "raft etcd": 2,
+		"put@3 etcd": 2.3, "get@3 etcd": 1.4, "stale@3 etcd": 1.5, "transfer@3 etcd": 2, "raft etcd": 2,
 	}[r.id()+" "+peer]
 }
 
