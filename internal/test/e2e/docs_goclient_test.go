@@ -9,17 +9,19 @@ import (
 	"testing"
 )
 
-// TestGoClientGuide compiles all Go blocks of the client guide as one program and runs it against
+// TestGoClientGuide compiles all Go blocks of the client guides as one program and runs it against
 // a node. The first block is a complete main package, and the others are functions.
 func TestGoClientGuide(t *testing.T) {
 	const page = "docs/guides/go-client.md"
 	s := start(t, options{})
 	var source strings.Builder
-	for _, m := range regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(readPages(t)[page], -1) {
+	pages := readPages(t)
+	text := pages[page] + pages["docs/guides/transactions.md"] + pages["docs/guides/modeling.md"]
+	for _, m := range regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(text, -1) {
 		source.WriteString(m[1])
 	}
 	program := strings.NewReplacer(
-		"import (\n", "import (\n\"errors\"\n", // used only by the later blocks
+		"import (\n", "import (\n\"encoding/json\"\n\"errors\"\n\"strconv\"\n", // used only by the later blocks
 		"http://127.0.0.1:8001", s.url(""),
 	).Replace(source.String())
 	file := filepath.Join(t.TempDir(), "main.go")
