@@ -132,7 +132,7 @@ func (x *machine) drawSeq(t *rapid.T) uint64 {
 func (x *machine) write(t *rapid.T) { x.submit(t, x.drawWrite(t)) }
 
 func (x *machine) drawWrite(t *rapid.T) *Command {
-	cmd := &Command{Principal: rapid.SampledFrom([]string{"", "app"}).Draw(t, "principal")}
+	cmd := &Command{Principal: rapid.SampledFrom([]string{"", "app"}).Draw(t, "principal"), IsBatch: rapid.Bool().Draw(t, "batch")}
 	if rapid.Bool().Draw(t, "idempotent") {
 		cmd.IdempotencyKey = rapid.SampledFrom([]string{"i1", "i2", "i3", "i4", "i5", "i6", "i7", "i8"}).Draw(t, "idempotency key")
 		cmd.RequestHash = merkle.Hash{byte(rapid.IntRange(1, 2).Draw(t, "request"))}

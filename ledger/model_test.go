@@ -10,6 +10,7 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -99,9 +100,13 @@ func (m *model) recall(key string, now int64) *memo {
 func (m *model) append(cmd *Command, time int64) Result {
 	m.time = max(m.time, time)
 	rec := Receipt{FirstSeq: m.size(), Count: uint64(len(cmd.Ops)), Time: m.time}
+	var batch sstable.Batch
+	if cmd.IsBatch {
+		batch = sstable.Batch{FirstSeq: rec.FirstSeq, Count: rec.Count}
+	}
 	for i, op := range cmd.Ops {
 		e := m.add(Entry{Record: tlog.Record{Op: op.Op, Key: op.Key, ContentType: op.ContentType,
-			Principal: cmd.Principal}, Value: op.Value})
+			Principal: cmd.Principal}, Value: op.Value, Batch: batch})
 		if i == 0 {
 			rec.LeafHash = e.Leaf
 		}
@@ -308,7 +313,7 @@ func (m *model) from(seq uint64) (out []*Entry) {
 // requested, and so may the leaf unless leaf is set.
 func compareEntry(got, want *Entry, values, leaf bool) error {
 	ok := got.Op == want.Op && got.Seq == want.Seq && got.Time == want.Time && bytes.Equal(got.Key, want.Key) &&
-		got.ContentType == want.ContentType && got.Principal == want.Principal && got.ValueSize == want.ValueSize
+		got.ContentType == want.ContentType && got.Principal == want.Principal && got.ValueSize == want.ValueSize && got.Batch == want.Batch
 	if values || got.Value != nil {
 		ok = ok && bytes.Equal(got.Value, want.Value)
 	}

@@ -117,6 +117,26 @@ func TestParseBatch(t *testing.T) {
 	}
 }
 
+func TestParseChecks(t *testing.T) {
+	for fields, want := range map[string]client.BatchOp{
+		`"key":"a","if_match":7`:                           client.CheckKey("a", client.IfSeq(7)),
+		`"key":"a","unchanged_since":7`:                    client.CheckKey("a", client.IfUnchangedSince(8)),
+		`"prefix":"","if_unchanged_since":0`:               client.CheckPrefix("", 0),
+		`"start":"a","end_b64":"/w==","unchanged_since":7`: client.CheckRange("a", "\xff", 8),
+	} {
+		if got, err := parseBatch(`{"op":"check",` + fields + `}`); err != nil || !reflect.DeepEqual(got[0], want) {
+			t.Errorf("%s: %v, %v", fields, got, err)
+		}
+	}
+	for _, fields := range []string{`"check","key":"a"`, `"check","unchanged_since":1`, `"check","prefix":"a","if_match":1`,
+		`"check","key":"a","prefix":"a","unchanged_since":1`, `"check","key":"a","if_match":1,"unchanged_since":1`,
+		`"check","key":"a","if_match":1,"value":""`, `"delete","key":"a","unchanged_since":1`, `"delete","key":"a","unchanged_since":null`} {
+		if got, err := parseBatch(`{"op":` + fields + `}`); err == nil {
+			t.Errorf("%s was accepted as %v", fields, got)
+		}
+	}
+}
+
 func TestBenchReport(t *testing.T) {
 	var latencies []time.Duration
 	for ms := range time.Duration(100) {

@@ -262,6 +262,11 @@ func FuzzDecode(f *testing.F) {
 		}
 		f.Add(data)
 	}
+	extended, err := EncodeWrite(extendedWrite())
+	if err != nil {
+		f.Fatal(err)
+	}
+	f.Add(extended)
 	f.Add(EncodeSeal(SealAny))
 	f.Add(EncodeMerge(manifest.Range{FirstSeq: 3, LastSeq: 12}))
 	f.Add(EncodeTiered(&Tiered{Object: manifest.Object{Name: "o", Bytes: 2, MetaOffset: 1}}))
@@ -282,7 +287,7 @@ func FuzzDecode(f *testing.F) {
 		}
 		var again []byte
 		switch c.Kind {
-		case KindWrite:
+		case KindWrite, KindReconciled, KindExtended:
 			again, err = EncodeWithLookups(&c.Write, c.Lookups)
 		case KindReserved:
 			again, err = EncodeReserved(&c.Write, c.Reserved)

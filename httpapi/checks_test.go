@@ -1,0 +1,181 @@
+package httpapi
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/command"
+)
+
+// writableFixture is a ledgerFixture at feature level 5 that also accepts writes over HTTP.
+type writableFixture struct {
+	*ledgerFixture
+	mu sync.Mutex // held while the log grows
+	// edit, if set, changes each command before it is applied.
+	edit func(*ledger.Command)
+}
+
+func newWritableFixture(t *testing.T) *writableFixture {
+	x := &writableFixture{ledgerFixture: newLedgerFixture(t)} // entry 0 is "first"
+	x.status.Level, x.recordsTrees = ledger.LevelExtended, true
+	x.api = New(Options{Backend: Always(x)})
+	return x
+}
+
+// Write evaluates or applies cmd, as a node would.
+func (x *writableFixture) Write(ctx context.Context, cmd *ledger.Command) (ledger.Receipt, error) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.edit != nil {
+		x.edit(cmd)
+	}
+	if len(cmd.Ops) == 0 {
+		size, err := x.l.Evaluate(ctx, cmd.Checks)
+		return ledger.Receipt{FirstSeq: size}, err
+	}
+	found, err := x.l.Check(ctx, cmd)
+	data, encodeErr := command.EncodeWithLookups(cmd, found)
+	if err := cmp.Or(err, encodeErr); err != nil {
+		return ledger.Receipt{}, err
+	}
+	command.StampTime(data, int64(len(x.log)+1)*1000)
+	x.log = append(x.log, data)
+	res, err := x.l.Apply(uint64(len(x.log)), 1, data)
+	return res.Receipt, cmp.Or(err, res.Err)
+}
+
+func (x *writableFixture) postBatch(ops string, headers ...string) reply {
+	return doRequest(x.api, "POST /v1/batch", `{"ops":[`+ops+`]}`, append(headers, jsonType)...)
+}
+
+// connect returns a client of h, with or without the verifier key.
+func (x *writableFixture) connect(t *testing.T, h http.Handler, verifies bool) *client.Client {
+	server := httptest.NewServer(h)
+	t.Cleanup(server.Close)
+	o := client.Options{Sleep: func(ctx context.Context, _ time.Duration) error { return ctx.Err() }}
+	if verifies {
+		o.Verifiers = []string{x.key.Verifier()}
+	}
+	c, err := client.New([]string{server.URL}, o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+func puts(keys ...string) string {
+	return `{"op":"put","value":"v","key":"` + strings.Join(keys, `"},{"op":"put","value":"v","key":"`) + `"}`
+}
+
+func TestChecks(t *testing.T) {
+	x := newWritableFixture(t)
+	x.postBatch(puts("a/1", "a/2")).wantStatus(t, 201)
+	x.postBatch(`{"op":"delete","key":"a/2"}`).wantStatus(t, 201) // entry 3
+	x.seal()
+	x.runMaintenance(100) // entry 4 records the segment
+	const holds = `{"op":"check","key":"a/1","if_match":1},{"op":"check","key":"a/2","if_none_match":"*"},` +
+		`{"op":"check","prefix":"","unchanged_since":3},`
+	for _, tc := range []struct {
+		op     string
+		status int
+		code   string
+	}{
+		{`{"op":"check","key":"a/1","if_match":2}`, 412, codePrecondition},
+		{`{"op":"check","key":"a/1","if_none_match":"*"}`, 412, codePrecondition},
+		{`{"op":"check","key":"a/2","unchanged_since":2}`, 412, codePrecondition},
+		{`{"op":"check","prefix":"a/","unchanged_since":2}`, 412, codePrecondition},
+		{`{"op":"check","start":"f","if_unchanged_since":0}`, 412, codePrecondition},
+		{`{"op":"check","prefix":"a/","unchanged_since":5}`, 400, codeBadRequest},
+		{`{"op":"check","key":"a/1","unchanged_since":5}`, 400, codeBadRequest},
+		{`{"op":"put","key":"a/1","value":"v","if_match":2}`, 412, codePrecondition},
+		{`{"op":"delete","key":"a/2"}`, 404, codeKeyNotFound},
+	} {
+		for _, rest := range []string{"", "," + puts("out")} {
+			p := x.postBatch(holds+tc.op+rest).wantProblem(t, tc.status, tc.code)
+			if p["op_index"] != 3.0 || strings.Count(p["detail"].(string), "operation ") != 1 || x.NextSeq() != 5 {
+				t.Errorf("%s%s: %v, with %d entries", tc.op, rest, p, x.NextSeq())
+			}
+		}
+	}
+	commands := len(x.log)
+	if p := x.postBatch(strings.TrimSuffix(holds, ",")).wantStatus(t, 200); p.body != `{"count":0,"tree_size":5}`+"\n" || len(x.log) != commands {
+		t.Errorf("only checks: %s", p.body)
+	}
+	// A retry returns the first receipt, although its own write now violates its check.
+	for range 2 {
+		if p := x.postBatch(holds+puts("b", "c"), "Idempotency-Key: k").wantStatus(t, 201); !strings.HasPrefix(p.body, `{"first_seq":5,"last_seq":6,"count":2,`) {
+			t.Errorf("receipt %s", p.body)
+		}
+	}
+	x.postBatch(puts("b", "c"), "Idempotency-Key: k").wantProblem(t, 422, codeIdempotency)
+	x.status.Level--
+	if p := x.postBatch(holds+puts("out")).wantProblem(t, 400, codeBadRequest); !strings.Contains(p["detail"].(string), "feature level 5") {
+		t.Errorf("below level 5: %v", p)
+	}
+}
+
+func TestChecksRequireReadAccess(t *testing.T) {
+	m := newModel()
+	m.status.Level = ledger.LevelExtended
+	ring, api := protectModel(t, m), New(Options{Backend: Always(m)})
+	for op, allowed := range map[string]bool{
+		`"check","key":"own/a","if_none_match":"*"`:                           true,
+		`"check","prefix":"own/","unchanged_since":0`:                         true,
+		`"check","key":"other","if_none_match":"*"`:                           false,
+		`"check","prefix":"own","unchanged_since":0`:                          false,
+		`"check","start":"own/","unchanged_since":0`:                          false,
+		`"check","start":"own/","end":"own1","unchanged_since":0`:             false,
+		`"check","unchanged_since":0,"prefix":"` + access.DefaultPrefix + `"`: false,
+		`"delete","key":"other"`:                                              false,
+	} {
+		body := `{"ops":[{"op":"check","key":"own/b","if_none_match":"*"},{"op":` + op + `},` + puts("own/c") + `]}`
+		p := doRequest(api, "POST /v1/batch", body, bearer(ring["writer-own"]), jsonType)
+		if allowed {
+			p.wantStatus(t, 201)
+		} else if got := p.wantProblem(t, 403, codeForbidden)["op_index"]; got != 1.0 {
+			t.Errorf("%s: op_index %v", op, got)
+		}
+	}
+}
+
+// TestVerifyingClientProvesChecks checks that a server can neither skip a check nor invent its
+// failure.
+func TestVerifyingClientProvesChecks(t *testing.T) {
+	x := newWritableFixture(t)
+	c, ctx := x.connect(t, x.api, true), t.Context()
+	put := client.BatchOp{Op: client.OpPut, Key: "a/1"}
+	holding := []client.BatchOp{client.CheckPrefix("a/", 0), client.CheckKey("first", client.IfSeq(0))}
+	if r, err := c.BatchProven(ctx, holding, ""); err != nil || r.Count != 0 || r.Proven.Guarantee != client.Current {
+		t.Fatalf("only checks: %+v, %v", r, err)
+	}
+	if r, err := c.BatchProven(ctx, append(holding, put), ""); err != nil || r.Count != 1 || r.LastSeq != r.FirstSeq || r.Proven.Guarantee != client.Current {
+		t.Fatalf("checks and a put: %+v, %v", r, err)
+	}
+	put.Key = "b"
+	for _, failing := range []client.BatchOp{client.CheckPrefix("a/", 0), client.CheckKey("a/1", client.IfAbsent())} {
+		ops := []client.BatchOp{put, failing}
+		x.edit = nil
+		_, err := c.Batch(ctx, ops, "")
+		if e, ok := errors.AsType[*client.Error](err); !ok || e.Code != client.CodePreconditionFailed || e.OpIndex != 1 || e.Proven.Checkpoint.Size == 0 {
+			t.Errorf("%+v: %v", failing, err)
+		}
+		x.edit = func(cmd *ledger.Command) { cmd.Checks = nil }
+		if _, err := c.BatchProven(ctx, ops, ""); !client.Refused(err) {
+			t.Errorf("%+v was skipped: %v", failing, err)
+		}
+	}
+	x.edit = func(cmd *ledger.Command) { cmd.Checks[0].Key = nil }
+	if _, err := c.Batch(ctx, []client.BatchOp{put, client.CheckPrefix("z", 0)}, ""); !client.Refused(err) {
+		t.Errorf("an invented failure: %v", err)
+	}
+}
