@@ -65,9 +65,6 @@ func (d *dispatcher) sendRequest(ctx context.Context, endpoint string, r *call) 
 		req.Header.Set(name, v)
 	}
 	addRequiredPosition(ctx, req.Header)
-	if r.hasGeneratedKeys {
-		req.Header.Set("X-Scribe-Idempotency-Retention", d.retentionSeconds(ctx))
-	}
 	if r.key != "" {
 		req.Header.Set("Idempotency-Key", r.key)
 		disableAutoRetry(req)

@@ -47,7 +47,7 @@ type call struct {
 	// check, if set, validates a 2xx response. Its error becomes the error of the attempt.
 	check func(*response) error
 
-	hasGeneratedKeys bool // the client generated the idempotency key, or those in the body
+	hasGeneratedKeys bool // the client generated the idempotency key, or those in the body; needs header
 
 	upload *upload // replaces body if set
 }
@@ -69,6 +69,9 @@ func (d *dispatcher) do(ctx context.Context, r *call) (*response, error) {
 	}
 	if err := r.checkSendable(ctx); err != nil {
 		return nil, err
+	}
+	if r.hasGeneratedKeys {
+		r.header["X-Scribe-Idempotency-Retention"] = d.retentionSeconds(ctx)
 	}
 	defer d.surveyIfDue(ctx, r)()
 	order := d.newRound(r, d.preferred.Load())

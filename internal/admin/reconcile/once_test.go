@@ -7,6 +7,10 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/command"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
+	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // TestEachWriteTakesEffectOnce covers retries before the run. A tail whose name has "forgotten" lists
@@ -128,5 +132,34 @@ func TestTailWithReconciledWrites(t *testing.T) {
 	}
 	if d, err := LoadDecision(t.Context(), f.user, "earlier"); d != nil || err != nil {
 		t.Errorf("the lost decision is in effect: %v, %v", d, err)
+	}
+}
+
+// TestKeysBeyondTheWindow covers keys that the ledger retains but no longer lists.
+func TestKeysBeyondTheWindow(t *testing.T) {
+	f := newFork(t, "", "a=1#retried b=1#reused c=1#late", "a=1#retried b=2#reused")
+	fillWindow := func() {
+		for range manifest.IdempotencyWindowSize / ledger.MaxBatchOps {
+			cmd, next := &ledger.Command{}, f.node.Ledger().NextSeq()
+			for i := range uint64(ledger.MaxBatchOps) {
+				cmd.Ops = append(cmd.Ops, ledger.WriteOp{Op: tlog.OpPut, Key: []byte("filler")})
+				cmd.Claims = append(cmd.Claims, &command.Claim{Key: fmt.Sprint(next + i), FirstSeq: i, Count: 1})
+			}
+			_, err := f.node.Write(t.Context(), cmd)
+			f.must(err)
+		}
+	}
+	fillWindow()
+	f.must(f.append(All))
+	fillWindow()
+	f.write("c=1#late")
+	for key, want := range map[string]int{"a": 1, "b": 2, "c": 1} {
+		for _, err := range f.user.History(t.Context(), key, client.HistoryOptions{}) {
+			f.must(err)
+			want--
+		}
+		if want != 0 {
+			t.Errorf("%s has %d versions too many", key, -want)
+		}
 	}
 }

@@ -1,0 +1,52 @@
+package httpapi
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// TestRequestHashesAreStable pins the hashes, because a retry may reach a node of another version.
+func TestRequestHashesAreStable(t *testing.T) {
+	hashOf := func(parts ...any) merkle.Hash {
+		var b []byte
+		for _, part := range parts {
+			if text, ok := part.(string); ok {
+				b = append(binary.BigEndian.AppendUint64(b, uint64(len(text))), text...)
+			} else {
+				b = binary.BigEndian.AppendUint64(b, uint64(part.(int)))
+			}
+		}
+		return sha256.Sum256(b)
+	}
+	for _, key := range []string{"k", strings.Repeat("k", hashBufferBytes-40), strings.Repeat("k", hashBufferBytes)} {
+		cmd := ledger.Command{IdempotencyKey: "once"}
+		ri := requestInfo{Request: &http.Request{Method: "PUT",
+			Header: http.Header{"Content-Type": {"a/b"}, "If-None-Match": {"*", "x"}, ifUnchanged: {"7"}}}}
+		if ri.setRequestHash(&cmd, []byte(key), []byte("v")); cmd.RequestHash != hashOf("PUT", key, "v", 1, "a/b", 0, 2, "*", "x", "7") {
+			t.Errorf("the hash of a request with a key of %d bytes has changed", len(key))
+		}
+		op := ledger.WriteOp{Op: tlog.OpPut, Key: []byte(key), Value: []byte("v"), ContentType: "a/b",
+			Conditions: []ledger.Condition{{Kind: ledger.IfMatch, Seqs: []uint64{9}}, {Kind: ledger.IfNoneMatch, Any: true}}}
+		if hashOp(&op) != hashOf("\x01", key, "v", "a/b", "\x01\x00\x00\x00\x00\x00\x00\x00\x09", "\x02") {
+			t.Errorf("the hash of an operation with a key of %d bytes has changed", len(key))
+		}
+	}
+}
+
+func TestRetentionHeaderOnlyShortens(t *testing.T) {
+	o := Options{}.withDefaults()
+	for header, want := range map[string]time.Duration{"": 24 * time.Hour, "600": 10 * time.Minute, "4294967295": 24 * time.Hour,
+		"0": 0, "-1": 0, "1h": 0, "1 2": 0} {
+		if got, err := o.keyRetention(http.Header{retentionHeader: strings.Fields(header)}); got != want || (err != nil) != (want == 0) {
+			t.Errorf("%q gives %v, %v, want %v", header, got, err, want)
+		}
+	}
+}
