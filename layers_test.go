@@ -234,8 +234,9 @@ func TestPureCores(t *testing.T) {
 		"raft", "merkle", "tlog", "ledger/command", "ledger/manifest", "internal/base/wire",
 		"internal/base/position", "internal/cluster/bootstrap", "internal/server/request",
 	}
-	// These parse times and addresses, and need the packages that define those types.
-	exempt := []string{"internal/server/request/address.go", "internal/server/request/time.go"}
+	// These parse times and addresses or name a duration, and need the packages that define those types.
+	exempt := []string{"internal/server/request/address.go", "internal/server/request/time.go",
+		"ledger/command/duration.go"}
 	for _, f := range sourceFiles(t) {
 		if !f.isTest && isUnder(f.name, pure) && !isUnder(f.name, exempt) {
 			f.forbidImports(t, "the package must stay pure",

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"math"
-	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/wire"
 )
@@ -80,7 +79,7 @@ func decodeExtended(d *wire.Decoder, w *Write) (keysUnusedBelow uint64) {
 	w.IsBatch = flags&flagBatch != 0
 	if flags&flagRetention != 0 {
 		if nanos := d.Uvarint(); nanos <= math.MaxInt64 {
-			w.Retention = time.Duration(nanos)
+			w.Retention = Duration(nanos)
 		}
 		keysUnusedBelow = d.Uvarint()
 	}

@@ -6,7 +6,6 @@ import (
 	"math"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -42,7 +41,7 @@ type Write struct {
 	Checks []Check // evaluated before the conditions of Ops
 	// Retention is how long the ledger remembers IdempotencyKey and the keys of Claims. If it is
 	// zero, only the idempotency window does. It is not encoded if there is no such key.
-	Retention time.Duration
+	Retention Duration
 	IsBatch   bool // the ledger records that the entries belong to one batch
 }
 

@@ -45,8 +45,11 @@ func (l Levels) Blocker(members raft.Membership, level uint16) (older bool, why 
 // this binary bootstrapped. If a member runs an older binary, the cluster stops at that binary's
 // level.
 func (l Levels) StaysNew(members raft.Membership) bool {
+	if members.Level >= maxAutoLevel {
+		return false
+	}
 	older, _ := l.Blocker(members, identity.Level)
-	return !older && members.Level < maxAutoLevel
+	return !older
 }
 
 // highestLevel returns the highest level of the cluster or any member.
@@ -135,7 +138,7 @@ func featureOf(level uint16) string {
 	case identity.LevelRegions:
 		return "regions of members"
 	case identity.LevelProofs:
-		return "faster proofs, neighbor proofs for access keys with prefixes, and the role maintainer"
+		return "checks in batches, visible batches, lasting idempotency keys, faster proofs, neighbor proofs for access keys with prefixes, and the role maintainer"
 	}
 	return unknownFeature
 }

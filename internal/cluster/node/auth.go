@@ -27,9 +27,13 @@ func (n *Node) Access() (*access.Table, error) {
 func (n *Node) LastAccess() *access.Table { return n.ledger.Access() }
 
 // AwaitLeader gives a newly started node a short time to find its leader and obtain the newest
-// access keys.
+// access keys, and a new cluster a short time to raise its feature level.
 func (n *Node) AwaitLeader(ctx context.Context) {
-	if n.lifecycle.caughtUp.Load() || n.opts.Manual || n.rebuilding.Load() {
+	if n.opts.Manual || n.rebuilding.Load() {
+		return
+	}
+	defer n.submitter.initialLevel.await(ctx)
+	if n.lifecycle.caughtUp.Load() {
 		return
 	}
 	if left := startGrace - n.opts.Now().Sub(n.auth.opened); left > 0 {

@@ -65,11 +65,17 @@ type submitter struct {
 	inbox      *inbox
 	status     *atomic.Pointer[raft.Status]
 
+	initialLevel *initialLevel
+
 	donePool sync.Pool // done channels of resolved proposals, which have no sender left
 }
 
 // write implements [Node.Write].
 func (s *submitter) write(ctx context.Context, cmd *ledger.Command) (ledger.Receipt, error) {
+	if cmd.IsExtended() && s.initialLevel.isPending() {
+		s.health.awaitReady(ctx) // the encoding depends on the level
+		s.initialLevel.await(ctx)
+	}
 	for {
 		p, err := s.prepareWrite(ctx, cmd)
 		if err != nil {

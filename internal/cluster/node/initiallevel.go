@@ -1,0 +1,44 @@
+package node
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/scribe-ledger/scribe/raft"
+)
+
+// initialLevel delays the first requests to a new cluster, which is ready a moment before its leader
+// has raised the feature level. A write in that moment would lose its retention and its batch mark,
+// and a check would be rejected. It is safe for concurrent use.
+type initialLevel struct {
+	status    *atomic.Pointer[raft.Status]
+	net       *peerNetwork
+	lifecycle *lifecycle
+
+	expired atomic.Bool // the level did not rise in time, as when an initial member is absent
+}
+
+// isPending reports whether the cluster's feature level is expected to rise without an operator.
+func (il *initialLevel) isPending() bool {
+	return !il.expired.Load() && il.net.levels().StaysNew(il.status.Load().Members)
+}
+
+// await waits for the level to rise, if the node has caught up. It waits for at most startGrace,
+// and never again after that has passed once.
+func (il *initialLevel) await(ctx context.Context) {
+	const pollInterval = 2 * time.Millisecond
+	for waited := time.Duration(0); il.isPending() && il.lifecycle.caughtUp.Load(); waited += pollInterval {
+		if waited >= startGrace {
+			il.expired.Store(true)
+			return
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-il.lifecycle.ended:
+			return
+		case <-time.After(pollInterval):
+		}
+	}
+}
