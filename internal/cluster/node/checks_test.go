@@ -47,7 +47,7 @@ func TestFirstWriteHasNewestLevel(t *testing.T) {
 	if _, err := n.Write(t.Context(), checkedPut("b", 0)); err != nil {
 		t.Fatal(err)
 	}
-	if e, err := n.Get([]byte("b"), ledger.Selector{}); err != nil || e.Batch.Count != 1 {
+	if e, err := n.Ledger().Get([]byte("b"), ledger.Selector{}); err != nil || e.Batch.Count != 1 {
 		t.Fatalf("%+v, %v", e, err)
 	}
 }
@@ -91,7 +91,7 @@ func TestChecksBelowTheLevel(t *testing.T) {
 	if _, err := n.Write(t.Context(), cmd); err != nil {
 		t.Fatal(err)
 	}
-	if e, err := n.Get([]byte("b"), ledger.Selector{}); err != nil || e.Seq != 0 || e.Batch.Count != 0 {
+	if e, err := n.Ledger().Get([]byte("b"), ledger.Selector{}); err != nil || e.Seq != 0 || e.Batch.Count != 0 {
 		t.Fatalf("%+v, %v", e, err)
 	}
 }
