@@ -29,6 +29,7 @@ type getCmd struct {
 	consistency client.Consistency
 	trust       trustFlags
 	inclusion   bool
+	many        bool
 }
 
 func newGetCommand(run *runner, env *environment, out *printer, exit *exitPolicy) *cobra.Command {
@@ -45,14 +46,24 @@ seq or time, or that there is none. With --inclusion-only, or with an access key
 that has prefixes, it shows only that the value is a version of KEY. The field
 "proven" of --json says which. If --max-staleness is also given, a signed time
 proves that the result is at most that stale. Only a ledger with regions signs
-times.`,
+times.
+
+With --many, get takes any number of keys and reads them from one state of the
+ledger. It prints an object with that state's as_of_seq and one entry for each
+key, which is null if the key has no value.`,
 		Example: `  scribe get greeting
   scribe get docs/plan.pdf --output plan.pdf
   scribe get greeting --seq 12
+  scribe get --many greeting docs/plan.pdf
   scribe get greeting --max-staleness 5s
   scribe get greeting --as-of-time 2026-11-22T10:00:00Z
   scribe get greeting --bucket s3://archive/ledger`,
-		Args: cobra.ExactArgs(1),
+		Args: func(cmd *cobra.Command, args []string) error {
+			if gc.many {
+				return cobra.MinimumNArgs(1)(cmd, args)
+			}
+			return cobra.ExactArgs(1)(cmd, args)
+		},
 	}
 	gc.cmd = cmd
 	cmd.Flags().StringVarP(&gc.output, "output", "o", "", "write the value to `FILE`")
@@ -61,9 +72,12 @@ times.`,
 	cmd.Flags().StringVar(&gc.asOfTime, "as-of-time", "", "read the newest version at or before `TIME`, such as "+timeForms)
 	cmd.Flags().BoolVar(&gc.consistency.Stale, "stale", false, "read the queried node's local state, even if it lags")
 	cmd.Flags().DurationVar(&gc.consistency.MaxStaleness, "max-staleness", 0, "like --stale, but limit how old the state can be")
+	cmd.Flags().BoolVar(&gc.many, "many", false, "read several keys at one seq, and print them as JSON")
 	gc.trust.addFlags(cmd)
 	addInclusionFlag(cmd, &gc.inclusion)
 	cmd.MarkFlagsMutuallyExclusive("seq", "as-of-seq", "as-of-time")
+	cmd.MarkFlagsMutuallyExclusive("many", "seq")
+	cmd.MarkFlagsMutuallyExclusive("many", "output")
 	return run.withClientOrArchive(cmd, gc.run)
 }
 
@@ -82,7 +96,11 @@ func (gc *getCmd) run(ctx context.Context, c *client.Client, args []string) erro
 	if err := gc.trust.apply(gc.env, gc.exit, c); err != nil {
 		return err
 	}
-	v, err := c.Get(ctx, args[0], client.GetOptions{Version: version, Consistency: gc.consistency, InclusionOnly: gc.inclusion})
+	opts := client.GetOptions{Version: version, Consistency: gc.consistency, InclusionOnly: gc.inclusion}
+	if gc.many {
+		return gc.printMany(ctx, c, args, opts)
+	}
+	v, err := c.Get(ctx, args[0], opts)
 	if err != nil {
 		return fmt.Errorf("%s: %w", humanize.Key(args[0]), err)
 	}
@@ -99,30 +117,41 @@ func (gc *getCmd) run(ctx context.Context, c *client.Client, args []string) erro
 	return writeOutput(gc.output, v.Data)
 }
 
+// valueJSON is the JSON form of a version.
+type valueJSON struct {
+	Seq  uint64 `json:"seq"`
+	Time string `json:"time"`
+	humanize.JSONKey
+	Value       *string     `json:"value,omitempty"`
+	ValueB64    []byte      `json:"value_b64,omitempty"`
+	Size        int         `json:"size"`
+	ContentType string      `json:"content_type,omitempty"`
+	NewestAt    time.Time   `json:"newest_at,omitzero"`
+	Proven      *provenJSON `json:"proven,omitempty"`
+}
+
+// toValueJSON returns the JSON form of v without its value.
+func toValueJSON(key string, v *client.Value) *valueJSON {
+	return &valueJSON{Seq: v.Seq, Time: v.Time.Format(humanize.TimeLayout), JSONKey: humanize.KeyJSON(key), Size: len(v.Data),
+		ContentType: v.ContentType, NewestAt: v.NewestAt, Proven: toProvenJSON(v.Proven)}
+}
+
+func (doc *valueJSON) setValue(data []byte) {
+	if utf8.Valid(data) {
+		doc.Value = new(string(data))
+	} else {
+		doc.ValueB64 = data
+	}
+}
+
 // printVersion prints a version as JSON. If output is set, the value is written to that file
 // instead.
 func (gc *getCmd) printVersion(key string, v *client.Value, output string) error {
-	doc := struct {
-		Seq  uint64 `json:"seq"`
-		Time string `json:"time"`
-		humanize.JSONKey
-		Value       *string     `json:"value,omitempty"`
-		ValueB64    []byte      `json:"value_b64,omitempty"`
-		Size        int         `json:"size"`
-		ContentType string      `json:"content_type,omitempty"`
-		NewestAt    time.Time   `json:"newest_at,omitzero"`
-		Proven      *provenJSON `json:"proven,omitempty"`
-	}{Seq: v.Seq, Time: v.Time.Format(humanize.TimeLayout), JSONKey: humanize.KeyJSON(key), Size: len(v.Data),
-		ContentType: v.ContentType, NewestAt: v.NewestAt, Proven: toProvenJSON(v.Proven)}
-	switch {
-	case output != "":
-		if err := writeOutput(output, v.Data); err != nil {
-			return err
-		}
-	case utf8.Valid(v.Data):
-		doc.Value = new(string(v.Data))
-	default:
-		doc.ValueB64 = v.Data
+	doc := toValueJSON(key, v)
+	if output == "" {
+		doc.setValue(v.Data)
+	} else if err := writeOutput(output, v.Data); err != nil {
+		return err
 	}
 	return gc.out.printResult(doc, "")
 }

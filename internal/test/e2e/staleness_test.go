@@ -112,6 +112,7 @@ func checkProvenAccounts(t testing.TB, c *client.Client) {
 	if got, err := listAccounts(t, c); err != nil || !slices.Equal(got, []string{"a/1=new", "a/2=old", "a/3=new"}) {
 		t.Errorf("the range: %v, %v", got, err)
 	}
+	checkManyAccounts(t, c, anHourOld)
 	versions := ""
 	for e, err := range c.History(t.Context(), "a/1", client.HistoryOptions{Values: true, Limit: 2, Consistency: anHourOld}) {
 		if err != nil {
