@@ -26,6 +26,7 @@ func checkedPut(key string, size uint64) *ledger.Command {
 // TestForwardedChecks checks that of two conflicting writes with the same lookups, one is applied.
 func TestForwardedChecks(t *testing.T) {
 	c := newCluster(t, 3, nil)
+	c.levels = map[uint64]uint16{1: ledger.LevelExtended, 2: ledger.LevelExtended, 3: ledger.LevelExtended}
 	c.mustWrite(c.leader(), "first", "value")
 	n := c.follower()
 	c.until("the level rises", func() bool { return n.Status().Level >= ledger.LevelExtended })
