@@ -116,8 +116,21 @@ func TestChecksMatchModel(t *testing.T) {
 				}
 			default:
 				cmd := x.drawConditional(rt)
+				cmd.IsBatch = rapid.Bool().Draw(rt, "batch")
 				x.write(t, cmd, x.check(t, cmd))
 			}
+		}
+		// The entries, and their batches, are also intact in evicted segments.
+		it, err := x.far.l.Entries(0, false)
+		if err != nil {
+			rt.Fatal(err)
+		}
+		want := make([]*Entry, len(x.m.entries))
+		for i := range want {
+			want[i] = &x.m.entries[i]
+		}
+		if err := checkIterator(it, want, true, true); err != nil {
+			rt.Fatal(err)
 		}
 	})
 }
