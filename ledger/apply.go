@@ -85,7 +85,8 @@ func (a *applier) appendWrite(w *Command, now int64, commandBytes int, res *Resu
 			Count: uint64(len(w.Ops)), Time: now})
 	}
 	for _, c := range w.Claims {
-		a.rememberKey(w, &manifest.KeyedWrite{Key: c.Key, Request: c.Request, FirstSeq: a.next + c.FirstSeq, Count: c.Count, Time: now})
+		c.FirstSeq, c.Time = a.next+c.FirstSeq, now // the decoded claim becomes the window's record
+		a.rememberKey(w, c)
 	}
 	var e Entry
 	for i := range w.Ops {

@@ -13,14 +13,15 @@ import (
 
 var retainedKeys = flag.Int("retained-keys", 10_000_000, "writes of BenchmarkRetainedKeyMemory")
 
-// BenchmarkRetainedKeyMemory reports the live heap that idempotency keys add to a flushed ledger,
-// including the window and its encoded copy in the manifest.
+// BenchmarkRetainedKeyMemory reports the live heap that idempotency keys add to a flushed ledger:
+// for the window of recent keys with its copy in the manifest, and for retaining all keys.
 func BenchmarkRetainedKeyMemory(b *testing.B) {
-	without := heapAfterWrites(b, false)
-	b.ReportMetric((heapAfterWrites(b, true)-without)/(1<<20), "MiB")
+	unkeyed, window := heapAfterWrites(b, false, 0), heapAfterWrites(b, true, 0)
+	b.ReportMetric((window-unkeyed)/(1<<20), "MiB-window")
+	b.ReportMetric((heapAfterWrites(b, true, time.Hour)-window)/(1<<20), "MiB-retained")
 }
 
-func heapAfterWrites(b *testing.B, keyed bool) float64 {
+func heapAfterWrites(b *testing.B, keyed bool, retention time.Duration) float64 {
 	l, err := Open(Options{FS: vfs.NewOS(), Dir: b.TempDir(), ClusterID: testCluster, Manual: true, CompactFanIn: -1, BlockCacheBytes: -1})
 	if err != nil {
 		b.Fatal(err)
@@ -39,7 +40,7 @@ func heapAfterWrites(b *testing.B, keyed bool) float64 {
 		}
 	}
 	for n := 0; n < *retainedKeys; {
-		cmd := &Command{Retention: time.Hour}
+		cmd := &Command{Retention: retention}
 		for i := range uint64(4000) {
 			if cmd.Ops, n = append(cmd.Ops, op("k")), n+1; keyed {
 				cmd.Claims = append(cmd.Claims, &command.Claim{Key: fmt.Sprintf("%036d", n), FirstSeq: i, Count: 1})
@@ -50,7 +51,7 @@ func heapAfterWrites(b *testing.B, keyed bool) float64 {
 		}
 	}
 	flush()
-	if o, err := l.FindOutcome(fmt.Sprintf("%036d", 1)); err != nil || (o != nil) != keyed { // loads every filter
+	if o, err := l.FindOutcome(fmt.Sprintf("%036d", 1)); err != nil || (o != nil) != (retention > 0) { // loads every filter
 		b.Fatalf("the first write's outcome is %+v, %v", o, err)
 	}
 	var stats runtime.MemStats

@@ -25,18 +25,20 @@ var ErrClaims = errors.New("ledger: claims must have distinct idempotency keys a
 // ValidateClaims checks that the claims have distinct keys and cover disjoint ops in order.
 func (w *Write) ValidateClaims() error {
 	next, ops := uint64(0), uint64(len(w.Ops))
-	seen := map[string]bool{w.IdempotencyKey: true, "": true}
-	for _, c := range w.Claims {
-		if seen[c.Key] || len(c.Key) > 255 || c.FirstSeq < next || c.FirstSeq >= ops || c.Count == 0 || c.Count > ops-c.FirstSeq {
+	seen := make(map[string]struct{}, len(w.Claims))
+	for i, c := range w.Claims {
+		seen[c.Key] = struct{}{}
+		if len(seen) <= i || c.Key == w.IdempotencyKey || c.Key == "" || len(c.Key) > 255 ||
+			c.FirstSeq < next || c.FirstSeq >= ops || c.Count == 0 || c.Count > ops-c.FirstSeq {
 			return ErrClaims
 		}
-		seen[c.Key], next = true, c.FirstSeq+c.Count
+		next = c.FirstSeq + c.Count
 	}
 	return nil
 }
 
-// ParseClaims decodes the output of manifest.EncodeKeyedWrites.
-func ParseClaims(b []byte) ([]*Claim, error) { return manifest.ParseKeyedWrites(b) }
+// ParseClaims decodes the output of manifest.EncodeKeyedWrites. The caller must validate the claims.
+func ParseClaims(b []byte) ([]*Claim, error) { return manifest.DecodeKeyedList(b) }
 
 func appendClaims(b []byte, claims []*Claim) []byte {
 	encoded := manifest.EncodeKeyedWrites(claims)

@@ -104,18 +104,35 @@ func EncodeKeyedWrites(order []*KeyedWrite) []byte {
 	return b
 }
 
-// DecodeKeyedWrites decodes the output of EncodeKeyedWrites into a window of the given capacity.
-func DecodeKeyedWrites(b []byte, size int) (*IdempotencyWindow, error) {
-	w := newWindow(size)
+var errMalformedWindow = errors.New("ledger: malformed idempotency window")
+
+// DecodeKeyedList decodes the output of EncodeKeyedWrites, without checking that the keys are
+// distinct.
+func DecodeKeyedList(b []byte) (writes []*KeyedWrite, err error) {
 	d := wire.NewDecoder(b)
 	for d.Left() > 0 {
 		r := &KeyedWrite{Key: string(d.Take(uint64(d.U8())))}
 		d.Copy(r.Request[:])
 		r.FirstSeq, r.Count, r.Time = d.BE64(), d.BE64(), int64(d.BE64())
 		d.Copy(r.Leaf[:])
-		if d.Failed() || r.Key == "" || w.byKey[r.Key] != nil ||
-			len(w.order) == size {
-			return nil, errors.New("ledger: malformed idempotency window")
+		if d.Failed() || r.Key == "" || len(writes) == IdempotencyWindowSize {
+			return nil, errMalformedWindow
+		}
+		writes = append(writes, r)
+	}
+	return writes, nil
+}
+
+// DecodeKeyedWrites decodes the output of EncodeKeyedWrites into a window of the given capacity.
+func DecodeKeyedWrites(b []byte, size int) (*IdempotencyWindow, error) {
+	writes, err := DecodeKeyedList(b)
+	if err != nil || len(writes) > size {
+		return nil, errMalformedWindow
+	}
+	w := newWindow(size)
+	for _, r := range writes {
+		if w.byKey[r.Key] != nil {
+			return nil, errMalformedWindow
 		}
 		w.Add(r)
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -72,10 +73,7 @@ type submitter struct {
 
 // write implements [Node.Write].
 func (s *submitter) write(ctx context.Context, cmd *ledger.Command) (ledger.Receipt, error) {
-	if cmd.IsExtended() && s.initialLevel.isPending() {
-		s.health.awaitReady(ctx) // the encoding depends on the level
-		s.initialLevel.await(ctx)
-	}
+	s.awaitInitialLevel(ctx, cmd)
 	for {
 		p, err := s.prepareWrite(ctx, cmd)
 		if err != nil {
@@ -93,8 +91,18 @@ func (s *submitter) write(ctx context.Context, cmd *ledger.Command) (ledger.Rece
 	}
 }
 
+// awaitInitialLevel waits until a new cluster has its feature level, if the encoding of any of the
+// commands depends on it.
+func (s *submitter) awaitInitialLevel(ctx context.Context, cmds ...*ledger.Command) {
+	if slices.ContainsFunc(cmds, (*ledger.Command).IsExtended) && s.initialLevel.isPending() {
+		s.health.awaitReady(ctx)
+		s.initialLevel.await(ctx)
+	}
+}
+
 // writeAll implements [Node.WriteAll].
 func (s *submitter) writeAll(ctx context.Context, cmds []*ledger.Command) []ledger.Result {
+	s.awaitInitialLevel(ctx, cmds...)
 	chain, rejection := s.enqueueChain(ctx, cmds)
 	out := make([]ledger.Result, len(cmds))
 	for i := range out {

@@ -3,6 +3,7 @@ package e2e
 import (
 	"bytes"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -54,12 +55,7 @@ func TestIdempotencyKeyOutlastsClusterEvents(t *testing.T) {
 		"SCRIBE_STORAGE_KEEP_LOG_BYTES=1MiB", "SCRIBE_TIER_BACKEND=dir", "SCRIBE_TIER_DIR=" + t.TempDir()}})
 	first := c.leader()
 	absent, other := c.except(first)[0], c.except(first)[1]
-	eventually(t, func() string { // every member must have reported its version
-		if first.do("POST", "/cluster/upgrade/confirm", nil).status != 200 {
-			return "the feature level has not risen"
-		}
-		return ""
-	})
+	first.put("k", "v", "Idempotency-Key", "k") // waits for the feature level, which needs every member
 	absent.stop()
 	p := first.pay(manifest.IdempotencyWindowSize)
 	p.retry("other writes", first.process, other.process)
@@ -90,6 +86,10 @@ func TestIdempotencyKeyOutlastsClusterEvents(t *testing.T) {
 	place.restore(t, dir, place.runJSON(t, "backup", place.url, "--endpoint", first.url("")))
 	restored := start(t, options{dir: dir})
 	p.retry("a restore", restored)
+	before := restored.metric("scribe_ledger_idempotency_keys")
+	if restored.put("k", "v", "Idempotency-Key", "new"); restored.metric("scribe_ledger_idempotency_keys") != before+1 {
+		t.Error("the restored ledger does not retain new keys")
+	}
 	if out := restored.cli(0, "inspect", restored.segmentFiles()[0]); !strings.Contains(out, "idempotency keys, the last until") {
 		t.Errorf("scribe inspect does not show the keys:\n%s", out)
 	}
@@ -143,6 +143,9 @@ func TestOutcomeIsScopedToTheCaller(t *testing.T) {
 	s.get("/v1/idempotency/bob%00own69").wantProblem(400, "bad_request")
 	s.do("PUT", "/v1/kv/k", nil, "X-Scribe-Idempotency-Retention", "1h").wantProblem(400, "bad_request")
 	k.mustRun("key", "revoke", "bob")
+	if err := os.Remove(k.file("bob")); err != nil {
+		t.Fatal(err)
+	}
 	namesake := k.add("bob", "--role", "writer", "--prefix", "b/")
 	s.get("/v1/idempotency/own69", "Authorization", "Bearer "+namesake).wantProblem(403, "forbidden")
 
