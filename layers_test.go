@@ -19,6 +19,7 @@ const module = "github.com/scribe-ledger/scribe/"
 var layers = []map[string]string{
 	{
 		"internal/base/backoff":    "",
+		"internal/base/hashindex":  "",
 		"internal/base/humanize":   "",
 		"internal/base/jsonfilter": "",
 		"internal/base/logflow":    "",
@@ -40,7 +41,7 @@ var layers = []map[string]string{
 		"internal/security/access":   "wire",
 		"internal/security/certs":    "plaintext reload",
 		"internal/server/httpserver": "metricset socket",
-		"ledger/manifest":            "merkle wire",
+		"ledger/manifest":            "hashindex merkle wire",
 		"segfile":                    "vfs",
 		"tlog":                       "merkle",
 		"wal":                        "metricset raft vfs",
@@ -69,7 +70,7 @@ var layers = []map[string]string{
 	{
 		"internal/server/request":  "command jsonfilter tlog",
 		"internal/storage/objopen": "config objstore reload s3store vfs",
-		"ledger": `access command condition manifest memtable merkle
+		"ledger": `access command condition hashindex manifest memtable merkle
 			metricset quota segfile sign sstable tlog vfs`,
 		"ledger/nodeapi": "client condition identity merkle objstore",
 	},
@@ -231,7 +232,7 @@ func TestOnlyS3StoreImportsAWSSDK(t *testing.T) {
 // TestPureCores checks that the protocols, trees and codecs use no clock, network or file.
 func TestPureCores(t *testing.T) {
 	pure := []string{
-		"raft", "merkle", "tlog", "ledger/command", "ledger/manifest", "internal/base/wire",
+		"raft", "merkle", "tlog", "ledger/command", "ledger/manifest", "internal/base/wire", "internal/base/hashindex",
 		"internal/base/position", "internal/cluster/bootstrap", "internal/server/request",
 	}
 	// These parse times and addresses or name a duration, and need the packages that define those types.

@@ -33,6 +33,8 @@
 //   - Check looks up the keys in a write's preconditions before the write is proposed, and the
 //     command carries the results. Apply examines only newer entries. In the rare case that this
 //     needs an evicted segment, Apply waits for the object store.
+//   - An idempotency key is stored with its write's entries until it expires (see idempotency.go).
+//     A segment omits only keys that have expired by the time of its last entry.
 //   - A snapshot replaces the whole state. A Staging derives and verifies it, Install commits it
 //     with one durable marker file, and Open completes the installation after a crash.
 //   - A reader loads the published size and then acquires an immutable view, which covers at least

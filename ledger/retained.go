@@ -1,25 +1,28 @@
 package ledger
 
 import (
+	"hash/maphash"
 	"math"
 	"sync"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/hashindex"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sstable"
 )
 
-// retainedKeyBytes is the memory of a key in a retainedSet, including its share of the map.
+// retainedKeyBytes is the memory of a key in a retainedSet, including its share of the index.
 const retainedKeyBytes = sstable.RetainedKeyBytes + 32
 
-// A retainedSet holds the retained idempotency keys of one memtable's writes. Only the applier adds
-// keys, and it needs no lock to read them. A sealed memtable's set is immutable.
+// A retainedSet holds the retained idempotency keys of one memtable's writes. It is safe for
+// concurrent use. A sealed memtable's set is immutable, so its fields can be read without the lock.
 type retainedSet struct {
 	expected int // number of keys to allocate for
 
 	mu       sync.Mutex
-	byDigest map[sstable.Digest]uint32 // indexes into keys
+	seed     maphash.Seed    // prevents clients from choosing colliding keys
+	byDigest hashindex.Index // indexes into keys
 	keys     []sstable.RetainedKey
 }
 
@@ -29,21 +32,30 @@ func (s *retainedSet) add(w *manifest.KeyedWrite, retention time.Duration) {
 		Count: uint32(w.Count), Time: w.Time, Expires: w.Time + min(retention.Microseconds(), math.MaxInt64-w.Time)}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.byDigest == nil {
-		s.byDigest, s.keys = make(map[sstable.Digest]uint32, s.expected), make([]sstable.RetainedKey, 0, s.expected+s.expected/16)
+	if s.keys == nil {
+		s.seed, s.keys = maphash.MakeSeed(), make([]sstable.RetainedKey, 0, s.expected+s.expected/16)
+		s.byDigest.Reserve(s.expected)
 	}
-	if i, reused := s.byDigest[k.Key]; reused {
+	if i, reused := s.indexOf(&k.Key); reused {
 		s.keys[i] = k
 		return
 	}
-	s.byDigest[k.Key], s.keys = uint32(len(s.keys)), append(s.keys, k)
+	s.byDigest.Add(maphash.Bytes(s.seed, k.Key[:]), uint32(len(s.keys)))
+	s.keys = append(s.keys, k)
+}
+
+func (s *retainedSet) indexOf(d *sstable.Digest) (i uint32, ok bool) {
+	if len(s.keys) == 0 {
+		return 0, false
+	}
+	return s.byDigest.Find(maphash.Bytes(s.seed, d[:]), func(i uint32) bool { return s.keys[i].Key == *d })
 }
 
 // find returns the key with this digest if it expires after now, or nil.
 func (s *retainedSet) find(d *sstable.Digest, now int64) *sstable.RetainedKey {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if i, ok := s.byDigest[*d]; ok && s.keys[i].Expires > now {
+	if i, ok := s.indexOf(d); ok && s.keys[i].Expires > now {
 		return new(s.keys[i])
 	}
 	return nil

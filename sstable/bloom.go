@@ -17,25 +17,33 @@ const (
 
 func bloomBlocks(keys uint64) uint64 { return keys*bloomBitsPerKey/(8*bloomBlockBytes) + 1 }
 
-// blockOf returns the block of d, and the bits that select one bit in each of its 8-byte words.
-func (f bloomFilter) blockOf(d *Digest) (block *[bloomBlockBytes]byte, selector uint64) {
-	i, _ := bits.Mul64(d.prefix(), uint64(len(f)/bloomBlockBytes))
-	return (*[bloomBlockBytes]byte)(f[i*bloomBlockBytes:]), binary.LittleEndian.Uint64(d[8:])
+// bloomBlockOf returns the number of the block for d in a filter of the given number of blocks.
+func bloomBlockOf(d *Digest, blocks uint64) uint64 {
+	i, _ := bits.Mul64(d.prefix(), blocks)
+	return i
 }
 
-func (f bloomFilter) add(d *Digest) {
-	block, selector := f.blockOf(d)
-	for word := 0; word < bloomBlockBytes; word, selector = word+8, selector>>6 {
-		block[word+int(selector>>3&7)] |= 1 << (selector & 7)
+// block returns block i.
+func (f bloomFilter) block(i uint64) *bloomBlock { return (*bloomBlock)(f[i*bloomBlockBytes:]) }
+
+func (f bloomFilter) blockOf(d *Digest) *bloomBlock {
+	return f.block(bloomBlockOf(d, uint64(len(f)/bloomBlockBytes)))
+}
+
+// A bloomBlock has eight words. The second half of a digest selects one bit in each.
+type bloomBlock [bloomBlockBytes]byte
+
+func (b *bloomBlock) add(d *Digest) {
+	for word, selector := 0, binary.LittleEndian.Uint64(d[8:]); word < len(b); word, selector = word+8, selector>>6 {
+		b[word+int(selector>>3&7)] |= 1 << (selector & 7)
 	}
 }
 
 // mayContain reports whether d may be in the set. It has no false negatives.
-func (f bloomFilter) mayContain(d *Digest) bool {
-	block, selector := f.blockOf(d)
+func (b *bloomBlock) mayContain(d *Digest) bool {
 	all := byte(1)
-	for word := 0; word < bloomBlockBytes; word, selector = word+8, selector>>6 {
-		all &= block[word+int(selector>>3&7)] >> (selector & 7)
+	for word, selector := 0, binary.LittleEndian.Uint64(d[8:]); word < len(b); word, selector = word+8, selector>>6 {
+		all &= b[word+int(selector>>3&7)] >> (selector & 7)
 	}
 	return all != 0
 }

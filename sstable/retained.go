@@ -30,7 +30,7 @@ const (
 	retainedTileWidth   = 64
 	fenceBytes          = 8
 	fenceTileWidth      = 8192
-	bloomTileWidth      = 1024
+	bloomTileWidth      = 64
 )
 
 // A Digest is a truncated SHA-256 hash.

@@ -17,6 +17,7 @@ import (
 type retainedKeys struct {
 	retainedSummary
 	records, fences, filter tileArray
+	isFilterResident        bool
 
 	loadMu sync.Mutex                    // held while loading index
 	index  atomic.Pointer[retainedIndex] // nil before the first lookup and after the keys have expired
@@ -25,7 +26,7 @@ type retainedKeys struct {
 // A retainedIndex is the part of the retained keys that lookups keep in memory.
 type retainedIndex struct {
 	fences []byte
-	filter bloomFilter
+	filter bloomFilter // nil if it is read through the cache
 }
 
 func newRetainedIndex(keys uint64) *retainedIndex {
@@ -35,7 +36,7 @@ func newRetainedIndex(keys uint64) *retainedIndex {
 
 // add adds the next digest in ascending order.
 func (x *retainedIndex) add(d *Digest, beginsTile bool) {
-	x.filter.add(d)
+	x.filter.blockOf(d).add(d)
 	if beginsTile {
 		x.fences = append(x.fences, d[:fenceBytes]...)
 	}
@@ -58,8 +59,8 @@ func (t *Table) FindRetainedKey(d *Digest, now int64) (*RetainedKey, error) {
 			return nil, err
 		}
 	}
-	if !x.filter.mayContain(d) {
-		return nil, nil
+	if block, err := t.getBloomBlock(x, d); err != nil || !block.mayContain(d) {
+		return nil, err
 	}
 	// Several tiles are candidates only if a fence equals the digest's prefix.
 	tiles := len(x.fences) / fenceBytes
@@ -78,6 +79,24 @@ func (t *Table) FindRetainedKey(d *Digest, now int64) (*RetainedKey, error) {
 		}
 	}
 	return nil, nil
+}
+
+// getBloomBlock returns the filter block for d, from memory, the cache or the source.
+func (t *Table) getBloomBlock(x *retainedIndex, d *Digest) (_ *bloomBlock, err error) {
+	if x.filter != nil {
+		return x.filter.blockOf(d), nil
+	}
+	a := t.retained.filter
+	i := bloomBlockOf(d, a.count)
+	key := cacheKey{t.number, a.tileHandle(i / a.width).Offset}
+	c, ok := t.cache.get(key)
+	if !ok {
+		if c.tile, err = t.readRetainedTile(a, i/a.width, nil); err != nil {
+			return nil, err
+		}
+		t.cache.put(key, c)
+	}
+	return bloomFilter(c.tile).block(i % a.width), nil
 }
 
 // ReleaseExpiredKeys frees the memory for lookups if all of the segment's keys have expired at now.
@@ -102,17 +121,19 @@ func (t *Table) loadRetainedIndex() (*retainedIndex, error) {
 	if x := r.index.Load(); x != nil {
 		return x, nil
 	}
-	fences, err := t.readRetainedArray(r.fences)
-	if err != nil {
-		return nil, err
+	x, err := t.readRetainedIndex(r.isFilterResident)
+	if err == nil {
+		r.index.Store(x)
 	}
-	filter, err := t.readRetainedArray(r.filter)
-	if err != nil {
-		return nil, err
+	return x, err
+}
+
+func (t *Table) readRetainedIndex(withFilter bool) (x *retainedIndex, err error) {
+	x = new(retainedIndex)
+	if x.fences, err = t.readRetainedArray(t.retained.fences); err == nil && withFilter {
+		x.filter, err = t.readRetainedArray(t.retained.filter)
 	}
-	x := &retainedIndex{fences, filter}
-	r.index.Store(x)
-	return x, nil
+	return x, err
 }
 
 // readRetainedArray returns the items of all tiles of a.
@@ -198,7 +219,7 @@ func (t *Table) verifyRetained(ctx context.Context) error {
 	if c.err != nil {
 		return c.err
 	}
-	got, err := t.loadRetainedIndex()
+	got, err := t.readRetainedIndex(true)
 	if err == nil && (summary != r.retainedSummary || !bytes.Equal(got.fences, want.fences) || !bytes.Equal(got.filter, want.filter)) {
 		return t.corruptError(r.fences.base, errors.New("the summary, fences or filter do not match the idempotency keys"))
 	}

@@ -71,6 +71,19 @@ func TestRetainedKeysSurviveMergeUntilTheyExpire(t *testing.T) {
 	}
 }
 
+func TestLargeFilterIsReadThroughTheCache(t *testing.T) {
+	keys := keysOf(0, 6000)
+	table := open(t, retainedSegment(t, 0, 6000, 1, SortRetainedKeys(keys)), Options{ResidentBytes: 8 << 10, Cache: NewBlockCache(0)})
+	for i := 1; i < len(keys); i += 2 {
+		if got, err := table.FindRetainedKey(&keys[i].Key, 1); got == nil || *got != keys[i] {
+			t.Fatalf("got %+v, %v for %+v", got, err, keys[i])
+		}
+	}
+	if n := table.RetainedIndexBytes(); n > len(keys)/7 {
+		t.Errorf("%d bytes are resident for %d keys", n, len(keys))
+	}
+}
+
 func TestCorruptRetainedKeysAreNeverAbsent(t *testing.T) {
 	keys := keysOf(0, 70)
 	file := retainedSegment(t, 0, 70, 1, SortRetainedKeys(keys))
@@ -101,8 +114,8 @@ func TestBloomFilterFalsePositives(t *testing.T) {
 	f, hits := newRetainedIndex(keys).filter, 0
 	for i := range 2 * keys {
 		if d := DigestKey(fmt.Sprint(i)); i < keys {
-			f.add(&d)
-		} else if f.mayContain(&d) {
+			f.blockOf(&d).add(&d)
+		} else if f.blockOf(&d).mayContain(&d) {
 			hits++
 		}
 	}

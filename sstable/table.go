@@ -15,7 +15,8 @@ type Options struct {
 	// ResidentBytes limits the size of the index and filters that Open loads into memory. The
 	// default is 64 MiB, enough for about 40 million entries of a few hundred bytes. A larger
 	// segment reads its partitions on demand through the cache, so a point read takes two cache
-	// lookups. A negative value keeps none in memory.
+	// lookups. A negative value keeps none in memory. The same limit applies separately to the
+	// filter of the retained idempotency keys.
 	ResidentBytes int64
 	Cache         *BlockCache // shared between tables; if nil, every read decodes its block
 	// the manifest's record of the segment, or nil to skip the check; a zero Bytes is ignored
@@ -87,6 +88,7 @@ func Open(src segfile.Source, opts Options) (*Table, error) {
 	if resident == 0 {
 		resident = defaultResidentBytes
 	}
+	t.retained.isFilterResident = int64(t.retained.filter.count*bloomBlockBytes) <= resident
 	if resident > 0 && t.top.bytes <= uint64(resident) {
 		if err := t.loadAllPartitions(); err != nil {
 			return nil, err

@@ -3,8 +3,10 @@ package manifest
 import (
 	"encoding/binary"
 	"errors"
+	"hash/maphash"
 	"sync"
 
+	"github.com/scribe-ledger/scribe/internal/base/hashindex"
 	"github.com/scribe-ledger/scribe/internal/base/wire"
 	"github.com/scribe-ledger/scribe/merkle"
 )
@@ -28,17 +30,24 @@ type KeyedWrite struct {
 // calls all methods from one goroutine, except that any goroutine may call Since and FindShared.
 type IdempotencyWindow struct {
 	size  int // capacity; the same on all replicas
-	byKey map[string]*KeyedWrite
-	mu    sync.Mutex    // held to change byKey and order, and by other goroutines to read them
-	order []*KeyedWrite // oldest first
+	seed  maphash.Seed
+	byKey hashindex.Index // numbers the writes as they are added, modulo 2^32
+	first uint32          // number of order[0]
+	mu    sync.Mutex      // held to change the fields, and by other goroutines to read them
+	order []*KeyedWrite   // oldest first
 }
 
 func newWindow(size int) *IdempotencyWindow {
-	return &IdempotencyWindow{size: size, byKey: make(map[string]*KeyedWrite)}
+	return &IdempotencyWindow{size: size, seed: maphash.MakeSeed()}
 }
 
 // Find returns the write with this idempotency key, or nil.
-func (w *IdempotencyWindow) Find(key string) *KeyedWrite { return w.byKey[key] }
+func (w *IdempotencyWindow) Find(key string) *KeyedWrite {
+	if n, ok := w.byKey.Find(maphash.String(w.seed, key), func(n uint32) bool { return w.order[n-w.first].Key == key }); ok {
+		return w.order[n-w.first]
+	}
+	return nil
+}
 
 // FindShared is like Find, for other goroutines. The write's Leaf is valid only once its entries
 // are visible to readers.
@@ -48,14 +57,15 @@ func (w *IdempotencyWindow) FindShared(key string) *KeyedWrite {
 	return w.Find(key)
 }
 
-// Add adds a write, evicting the oldest if the window is full.
+// Add adds a write whose key is not in the window, evicting the oldest if the window is full.
 func (w *IdempotencyWindow) Add(r *KeyedWrite) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.byKey[r.Key] = r
+	w.byKey.Add(maphash.String(w.seed, r.Key), w.first+uint32(len(w.order)))
 	w.order = append(w.order, r)
 	if len(w.order) > w.size {
-		delete(w.byKey, w.order[0].Key)
+		w.byKey.Remove(maphash.String(w.seed, w.order[0].Key), w.first)
+		w.first++
 		w.order[0] = nil
 		w.order = w.order[1:]
 	}
@@ -131,7 +141,7 @@ func DecodeKeyedWrites(b []byte, size int) (*IdempotencyWindow, error) {
 	}
 	w := newWindow(size)
 	for _, r := range writes {
-		if w.byKey[r.Key] != nil {
+		if w.Find(r.Key) != nil {
 			return nil, errMalformedWindow
 		}
 		w.Add(r)

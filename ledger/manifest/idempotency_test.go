@@ -33,7 +33,7 @@ func TestKeyedWritesRoundTrip(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if len(back.order) != len(kept) || len(back.byKey) != len(kept) {
+		if len(back.order) != len(kept) {
 			t.Fatalf("%d keys come back, want %d", len(back.order), len(kept))
 		}
 		for i, r := range kept {
