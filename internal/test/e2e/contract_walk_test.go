@@ -70,6 +70,7 @@ func (c *contract) walkWrites() {
 	c.send(201, `POST /v1/batch?wait=checkpoint {"ops":[{"op":"put","key":"b","value":"1","content_type":"text/plain","if_none_match":"*"},`+
 		`{"op":"put","key_b64":"/w==","value_b64":"/g=="}]}`)
 	c.send(412, `POST /v1/batch {"ops":[{"op":"delete","key":"b","if_match":0}]}`)
+	c.send(200, `POST /v1/batch {"ops":[{"op":"check","prefix":"none/","unchanged_since":0}]}`)
 	c.send(400, `POST /v1/batch {"ops":[]}`)
 	c.send(415, "POST /v1/batch x", "Content-Type", "text/plain")
 	c.send(201, "POST /v1/batch \x01\x01c\x01v", "Content-Type", "application/x-scribe-batch")
@@ -146,6 +147,7 @@ func (c *contract) walkLists() {
 	c.send(200, "GET /v1/watch?from=0&"+walkFilters)
 	c.send(200, "GET /v1/watch?from=0", "Accept", walkLines, "Last-Event-ID", "1").wantHeader("X-Scribe-From", "2")
 	c.send(200, "GET /v1/watch?cursor=start")
+	c.send(200, "GET /v1/watch?from=0&whole_batches=1")
 	c.send(200, "GET /v1/entries?from=1000000")
 	for _, path := range []string{"/v1/watch", "/v1/entries", "/v1/history/b"} {
 		c.send(409, "GET "+path+"?cursor=0-0123456789abcdef")
