@@ -144,7 +144,11 @@ func (o *operator) reconcile() {
 			if err != nil {
 				return err
 			}
-			tail, err := recovery.SeekTails(ctx, c.Source(c.ClusterID), s.Ledger, c.Fenced.Size)
+			missed, err := c.MissedFailover(s.Ledger.ClusterID) // fails while a restarted member replays its log
+			if err != nil {
+				return err
+			}
+			tail, err := recovery.SeekTails(ctx, c.Source(missed.Former), s.Ledger, missed.Size)
 			if err != nil {
 				return err
 			}
