@@ -150,7 +150,7 @@ func TestOutcomeIsScopedToTheCaller(t *testing.T) {
 	s.get("/v1/idempotency/own69", "Authorization", "Bearer "+namesake).wantProblem(403, "forbidden")
 
 	wrote := k.mustRun("put", "k", "v", "--idempotency-key", "a b/../c")
-	if got := k.mustRun("outcome", "a b/../c"); strings.Fields(got)[0] != strings.Fields(wrote)[0] {
+	if got := k.mustRun("outcome", "a b/../c"); strings.Fields(got)[1] != strings.Fields(wrote)[1] {
 		t.Errorf("scribe put printed %q, and scribe outcome %q", wrote, got)
 	}
 }
