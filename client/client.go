@@ -119,6 +119,7 @@ type Client struct {
 	state   atomic.Pointer[stateFile] // nil without Options.StateFile
 	shared  flightGroup               // proof fetches in progress
 	times   signedTimes
+	txReads readSharer
 
 	own      ownWrites
 	limit    accessLimit

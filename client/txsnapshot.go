@@ -37,7 +37,7 @@ func (s *txSnapshot) openWith(ctx context.Context, keys []string) ([]*Value, err
 	if s.c.verifiesReads() {
 		state, err = s.selectProvenState(ctx)
 	} else {
-		state, err = s.c.fetchValues(ctx, keys, GetOptions{})
+		state, err = s.c.txReads.read(ctx, &s.c.dispatcher, keys)
 	}
 	switch {
 	case err != nil:
