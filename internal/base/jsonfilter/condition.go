@@ -18,8 +18,9 @@ type Condition struct {
 	// Alternatives are other conditions that the author may have meant. They never select a value.
 	Alternatives []*Condition
 
-	membership []*Condition // more alternatives, which apply if a where condition finds an array
-	cost       int
+	membership    []*Condition // more alternatives, which apply if a where condition finds an array
+	cost          int
+	arraySearches int // the number of Contains nodes
 }
 
 // A Correction names the alternative that matches a value that a condition does not match.
@@ -33,10 +34,13 @@ func (c Correction) String() string {
 // A Set is a list of conditions that must all hold.
 type Set []*Condition
 
-// Cost returns an upper bound on the number of passes that Matches makes over a value.
+// arraySearchCost is the cost of decoding every element of an array, in passes that only skip it.
+const arraySearchCost = 30
+
+// Cost estimates the most work that Matches does, in passes over the value.
 func (s Set) Cost() (passes int) {
 	for _, c := range s {
-		passes += c.cost
+		passes += c.cost + arraySearchCost*c.arraySearches
 	}
 	return passes
 }

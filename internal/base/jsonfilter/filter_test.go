@@ -13,7 +13,8 @@ import (
 
 const payment = `{"id":9007199254740993, "amount":10.50, "fee":0.1, "limit":1e2, "debt":-3, "price":"12.30", "paid":true,
 	"note":null, "name":"J\u00fcrgen Doe", "tags":["a",2,null], "user":{"id":42,"in":1}, "items":[{"sku":"x"}],
-	"at":"2026-03-01T01:00:00+02:00", "day":"2026-03-01", "a-b":1, "a.b":2, "":3, "by":{"0":"zero"}, "total":10.5}`
+	"at":"2026-03-01T01:00:00+02:00", "day":"2026-03-01", "a-b":1, "a.b":2, "":3, "by":{"0":"zero"}, "total":10.5,
+	"faces":["😀"]}`
 
 func mustParse(t testing.TB, text string) *Condition {
 	t.Helper()
@@ -34,7 +35,7 @@ func TestFilterMeaning(t *testing.T) {
 			`tags[0] == "a"`, `items[0].sku in ["y", "x"]`, `user.id not in [1, "42"]`, `$.user.id == 42`, `user.in == 1`,
 			`$["a-b"] == 1`, `$["a.b"] == 2`, `$[""] == 3`, `by["0"] == "zero"`, `$.amount == $.total`, `$.amount > $.fee`,
 			`at < date("2026-03-01")`, `at == date("2026-02-28T23:00:00Z")`, `date($.at) < date($.day)`, `day in [date("2026-03-01")]`,
-			`not amount > 11`, `!(paid == false) && id > 0`, `paid == true or id == 1 and id == 2`, "id > 0\nand not\t(id in [])",
+			`"\ud83d\ude00" in faces`, `not amount > 11`, `!(paid == false) && id > 0`, `paid == true or id == 1 and id == 2`, "id > 0\nand not\t(id in [])",
 		},
 		false: {
 			`id == 9007199254740992`, `fee == 0.10000000000000001`, `amount > 10.5`, `price > 1`, `price < 1`, `amount == "10.50"`,

@@ -41,12 +41,12 @@ func Parse(text string) (*Condition, error) {
 	if p.err != nil {
 		return nil, p.err
 	}
-	return &Condition{Param: "filter", Text: text, Root: root, cost: p.cost}, nil
+	return &Condition{Param: "filter", Text: text, Root: root, cost: p.cost, arraySearches: p.arraySearches}, nil
 }
 
 type parser struct {
 	tokenStream
-	depth, cost int
+	depth, cost, arraySearches int
 }
 
 func (p *parser) addCost() {
@@ -168,6 +168,7 @@ func (p *parser) parseMembership(left parsedOperand) Node {
 			p.fail(array.first, "in requires a list such as [1, 2], or a field that holds an array")
 		}
 		p.checkOperands(left, array)
+		p.arraySearches++
 		return &Contains{left.Operand, array.Operand}
 	}
 	p.checkOperands(left, parsedOperand{})

@@ -1,6 +1,7 @@
 package jsonfilter
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -50,15 +51,26 @@ func tokenize(text string) (tokenStream, error) {
 	}
 	tokens[len(tokens)-1].Location = file.Location{From: len(runes), To: len(runes)}
 	at := 0
-	for _, t := range tokens {
+	for i, t := range tokens {
 		for ; at < min(t.From, len(runes)); at++ {
 			if !unicode.IsSpace(runes[at]) {
 				return tokenStream{}, &SyntaxError{at + 1, "comments are not supported; a string needs quotes"}
 			}
 		}
 		at = t.To
+		if t.Kind == lexer.String && strings.ContainsRune(t.Value, utf8.RuneError) {
+			if !joinSurrogates(&tokens[i], string(runes[t.From:min(t.To, len(runes))])) {
+				return tokenStream{}, &SyntaxError{t.From + 1, "a string with a surrogate pair must be a JSON string"}
+			}
+		}
 	}
 	return tokenStream{tokens: tokens}, nil
+}
+
+// joinSurrogates decodes a string token as JSON if its source may contain an escaped surrogate pair.
+// JSON encoders write such pairs, and Expr replaces each half with U+FFFD.
+func joinSurrogates(t *lexer.Token, source string) (ok bool) {
+	return !strings.Contains(strings.ToLower(source), `\ud`) || json.Unmarshal([]byte(source), &t.Value) == nil
 }
 
 func (s *tokenStream) peek() lexer.Token { return s.tokens[0] }
