@@ -38,6 +38,8 @@ type Reader interface {
 type EntryReader interface {
 	// NextSeq returns the seq of the next entry, which is the size of the ledger.
 	NextSeq() uint64
+	// Manifest returns the recorded state: version, applied index and segments.
+	Manifest() ledger.ManifestInfo
 	// Get returns a live version with its value. It returns *NotFoundError or ErrVersionNotFound if
 	// there is none.
 	Get(key []byte, sel ledger.Selector) (*ledger.Entry, error)
@@ -87,8 +89,6 @@ type ProofReader interface {
 	ProveRange(opts ledger.RangeProofOptions, cover ledger.Cover) (*ledger.RangeProof, error)
 	// ProveHistory proves consecutive versions of key. It has the errors of ProveLatest.
 	ProveHistory(key []byte, opts ledger.HistoryProofOptions, cover ledger.Cover) (*ledger.RangeProof, error)
-	// Manifest returns the recorded state: version, applied index and segments.
-	Manifest() ledger.ManifestInfo
 }
 
 // Writer appends entries to the ledger.

@@ -162,7 +162,12 @@ func (f *filteredWalk) matchEntry(e *ledger.Entry) bool {
 		return f.filter.matchValue(nil, spaced)
 	}
 	// A filter that makes more passes over a value than the most that where allows scans less.
-	f.err, f.bytes = f.Load(), f.bytes+int(e.ValueSize)*(1+(f.filter.Fields.Cost()-1)/maxFields)
+	work := int(e.ValueSize) * (1 + (f.filter.Fields.Cost()-1)/maxFields)
+	if work > maxScannedBytes && work > int(e.ValueSize) { // an evaluation cannot be interrupted
+		f.err = badRequest(fmt.Sprintf("the filter is too costly for the %d bytes of entry %d; use fewer comparisons, or a prefix that excludes the entry", e.ValueSize, e.Seq))
+		return false
+	}
+	f.err, f.bytes = f.Load(), f.bytes+work
 	return f.err == nil && f.filter.matchValue(e.Value, spaced)
 }
 

@@ -29,6 +29,10 @@ func (h listHandler) getMany(c *call) error {
 	if err != nil {
 		return err
 	}
+	asJSON, err := q.getBool("json")
+	if err != nil {
+		return err
+	}
 	keys, err := readKeyList(c)
 	if err != nil {
 		return err
@@ -52,7 +56,7 @@ func (h listHandler) getMany(c *call) error {
 	if err != nil {
 		return err
 	}
-	w := listWriter{c: c, values: true, capacity: smallBytes, buf: appendReadPoint(c.resp.out[:0], c.read.pointAt(size))}
+	w := listWriter{c: c, values: true, asJSON: asJSON, capacity: smallBytes, buf: appendReadPoint(c.resp.out[:0], c.read.pointAt(size))}
 	if err := w.addVersions(h.backend, keys, size); err != nil {
 		return err
 	}

@@ -145,9 +145,7 @@ func (h listHandler) listEntries(c *call) error {
 		}
 		return h.sendEmptyList(c, p)
 	}
-	if err := f.diagnoseFeed(c, h.backend, from); err != nil {
-		return err
-	}
+	f.diagnoseFeed(h.backend, from)
 	p.positions = true
 	p.next = func(_ []byte, lastSeq uint64) string { return strconv.FormatUint(lastSeq+1, 10) }
 	return h.sendList(c, walkFeed(c, h.backend, from, h.backend.NextSeq(), &f, p.values), p)

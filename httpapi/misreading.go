@@ -13,8 +13,10 @@ import (
 const (
 	// recheckPages bounds, in pages of work, each search for an entry that matches as written.
 	recheckPages = 4
-	// watchProbeEntries is the number of entries that a watch examines before it starts.
+	// watchProbeEntries and watchProbeBytes limit the entries and value bytes that a watch examines
+	// before it starts.
 	watchProbeEntries = 4096
+	watchProbeBytes   = 1 << 20
 )
 
 // A listFilter is the filter of a list or watch, which also detects that it was misread.
@@ -31,9 +33,10 @@ type listFilter struct {
 	prefix       param
 	spacedPrefix []byte // the alternative to Prefix, or nil
 	// rewind returns walks over the list from its start, whichever page was requested.
-	rewind    func() []*feed.Walk
-	settled   bool     // alternatives are no longer tried
-	suspicion *problem // the response if nothing matches
+	rewind         func() []*feed.Walk
+	settled        bool     // alternatives are no longer tried
+	suspectsPrefix bool     // the suspicion concerns the prefix
+	suspicion      *problem // the response if nothing matches
 }
 
 // isDiagnosing reports whether alternatives are tried on the next entry.
@@ -61,7 +64,7 @@ func (f *listFilter) matchValue(value []byte, spaced bool) (matches bool) {
 	switch {
 	case !matches:
 	case spaced:
-		f.suspicion = spaceMeant(f.prefix)
+		f.suspicion, f.suspectsPrefix = spaceMeant(f.prefix), true
 	case corrections != nil:
 		f.suspicion = f.explain(corrections)
 	default:
@@ -90,27 +93,41 @@ func (f *listFilter) checkMisreading(c *call, r EntryReader) error {
 	if f.suspicion == nil {
 		return nil
 	}
-	for _, walk := range f.rewind() {
-		if err := f.search(c, r, walk, recheckPages); err != nil || f.suspicion == nil {
+	if f.suspectsPrefix {
+		if exists, err := (keyProbe{c, r, r.NextSeq()}).hasPrefix(f.prefix.value); err != nil || exists {
+			f.suspicion, f.suspectsPrefix, f.spacedPrefix = nil, false, nil
 			return err
 		}
+	}
+	isComplete := true
+	for _, walk := range f.rewind() {
+		truncated, err := f.search(c, r, walk, recheckPages, maxScannedBytes)
+		if err != nil || f.suspicion == nil {
+			return err
+		}
+		isComplete = isComplete && !truncated
+	}
+	if !isComplete {
+		return badRequest(f.suspicion.detail + "; only a part of the list was searched: if the query is meant as written, send + as %2B, or a filter with == instead of where")
 	}
 	return f.suspicion
 }
 
 // search passes the entries of walk through the filter until one matches, for at most the given
-// number of pages of work. It closes the walk.
-func (f *listFilter) search(c *call, r EntryReader, walk *feed.Walk, pages int) error {
+// number of pages of pageBytes each, and reports whether that limit ended it. It closes the walk.
+func (f *listFilter) search(c *call, r EntryReader, walk *feed.Walk, pages, pageBytes int) (truncated bool, err error) {
 	it := &filteredWalk{Walk: walk, c: c, reader: r, filter: f, scanLimit: maxScanned}
 	defer it.Close()
-	for ; pages > 0 && !it.Next() && it.truncated; pages-- {
-		it.scanned, it.bytes = 0, 0
+	for ; pages > 0; pages-- {
+		if it.scanned, it.bytes = 0, maxScannedBytes-pageBytes; it.Next() || !it.truncated {
+			break
+		}
 	}
-	return it.Err()
+	return it.truncated, it.Err()
 }
 
 // diagnoseFeed prepares the detection for a read in seq order that starts at from.
-func (f *listFilter) diagnoseFeed(c *call, r EntryReader, from uint64) error {
+func (f *listFilter) diagnoseFeed(r EntryReader, from uint64) {
 	f.rewind = func() []*feed.Walk {
 		end := r.NextSeq()
 		first, _ := seekFromTime(r, f, 0) // only saves work
@@ -120,35 +137,41 @@ func (f *listFilter) diagnoseFeed(c *call, r EntryReader, from uint64) error {
 		}
 		return walks
 	}
-	if !f.prefix.hasRawPlus() {
-		return nil
-	}
-	exists, err := keyProbe{c, r, r.NextSeq()}.hasPrefix(f.prefix.value)
-	if !exists {
+	if f.prefix.hasRawPlus() {
 		f.spacedPrefix = []byte(f.prefix.withSpaces())
 	}
-	return err
 }
 
 // checkWatch rejects a misread watch before it starts at from, if existing entries show the mistake.
+// It does not look for the mistake in evicted segments before from, because a watch of local entries
+// must not wait for the object store.
 func (f *listFilter) checkWatch(c *call, r EntryReader, from uint64) error {
-	if err := f.diagnoseFeed(c, r, from); err != nil {
-		return err
+	f.diagnoseFeed(r, from)
+	if f.spacedPrefix == nil && !f.Fields.HasAlternatives() {
+		return nil
 	}
-	end := r.NextSeq()
-	if f.spacedPrefix != nil {
+	end, local := r.NextSeq(), firstLocalSeq(r.Manifest())
+	if f.spacedPrefix != nil && (local == 0 || from < local) {
 		if exists, err := (keyProbe{c, r, end}).hasPrefix(string(f.spacedPrefix)); err != nil {
 			return err
 		} else if exists {
-			f.suspicion = spaceMeant(f.prefix)
+			f.suspicion, f.suspectsPrefix = spaceMeant(f.prefix), true
 		}
 	}
-	if f.spacedPrefix != nil || f.Fields.HasAlternatives() {
-		first := min(from, end-min(end, watchProbeEntries))
-		// A watch does not depend on entries before its start, so they may be unreadable.
-		_ = f.search(c, r, feed.Entries(r, first, min(end, first+watchProbeEntries), len(f.Fields) == 0), 1)
-	}
+	first := min(from, max(local, end-min(end, watchProbeEntries)))
+	// A watch does not depend on entries before its start, so they may be unreadable.
+	_, _ = f.search(c, r, feed.Entries(r, first, min(end, first+watchProbeEntries), len(f.Fields) == 0), 1, watchProbeBytes)
 	return f.checkMisreading(c, r)
+}
+
+// firstLocalSeq returns the seq after the newest evicted segment, or 0 if there is none.
+func firstLocalSeq(m ledger.ManifestInfo) (seq uint64) {
+	for _, s := range m.Segments {
+		if s.Tier == "cold" {
+			seq = max(seq, s.LastSeq+1)
+		}
+	}
+	return seq
 }
 
 // watchedPrefix returns a prefix of all keys that the filter must see.

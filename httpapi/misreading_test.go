@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -48,6 +49,7 @@ func TestMisreadQueriesAreRejected(t *testing.T) {
 		"filter=name!%3D%22Jane+Doe%22":         {"ambiguous", "Jane%20Doe"},
 		"filter=name+==+'+49'":                  {"position 5", "%20"},
 		"filter=a+%3E+1+AND+b+%3E+1":            {"position 7", "lower case"},
+		"filter=amount>1&&amount<6":             {"%26%26"},
 		"filter=":                               {"position 1"},
 		"where=amount:%3E10":                    {"filter=amount > 10", "filter=amount%20%3E%2010"},
 		"where=amount:%3E+10":                   {"filter=amount > 10"},
@@ -229,4 +231,63 @@ func TestClientsAgreeOnFilters(t *testing.T) {
 			t.Errorf("%+v:\ngot  %s\nwant %s", c.filter, got, want)
 		}
 	}
+}
+
+func TestGetManyEmbedsJSONAndRejectsFilters(t *testing.T) {
+	r := newPeopleServer(t)
+	const keys = `{"keys":["tel/+49"]}`
+	if got := r.do("POST", "/v1/get?json=1", keys, asJSON).body; !strings.Contains(got, `"json":{"name":"+49",`) {
+		t.Error(got)
+	}
+	for _, query := range []string{"filter=a==1", "where=a:1", "seq=1"} {
+		wantDetail(t, r.do("POST", "/v1/get?"+query, keys, asJSON), "does not support the query parameter")
+	}
+}
+
+func TestFilterWorkOnOneValueIsBounded(t *testing.T) {
+	r := newTestServer(t, nil)
+	r.model.put("a", `{"n":[1]}`+strings.Repeat(" ", 2<<20))
+	r.get("/v1/range?keys_only=1&filter="+url.QueryEscape("2 in n or 1 in n")).wantStatus(t, 200)
+	wantDetail(t, r.get("/v1/range?keys_only=1&filter="+url.QueryEscape(strings.Repeat("2 in n or ", 50)+"1 in n")), "entry 0", "fewer comparisons")
+}
+
+// TestWatchStartsAfterLittleWork relies on a similar entry to show how far the node has searched.
+func TestWatchStartsAfterLittleWork(t *testing.T) {
+	r := newTestServer(t, nil)
+	r.model.put("large", "x"+strings.Repeat(" ", 2<<20))
+	r.model.put("a", `{"kind":["x"]}`)
+	watch := r.open("GET /v1/watch?where=kind:x", asLines)
+	r.model.put("b", `{"kind":"x"}`)
+	watch.expectLines(`^{"seq":2,`)
+}
+
+// evictedBackend reports the first two entries as evicted.
+type evictedBackend struct{ Backend }
+
+func (evictedBackend) Manifest() ledger.ManifestInfo {
+	return ledger.ManifestInfo{Segments: []ledger.SegmentInfo{{LastSeq: 1, Tier: "cold"}}}
+}
+
+func TestWatchOfLocalEntriesReadsNoEvictedSegment(t *testing.T) {
+	m := newModel()
+	r := newTestServer(t, func(o *Options) { o.Backend = Always(evictedBackend{m}) })
+	m.put("a b", `{"kind":["x"]}`) // would be reported if it were read
+	m.put("other", `{}`)
+	for _, query := range []string{"where=kind:x", "prefix=a+b"} {
+		wantDetail(t, r.get("/v1/watch?from=0&"+query), "would match")
+	}
+	where, prefix := r.open("GET /v1/watch?where=kind:x", asLines), r.open("GET /v1/watch?prefix=a+b", asLines)
+	m.put("a+b", `{"kind":"x"}`)
+	where.expectLines(`^{"seq":2,`)
+	prefix.expectLines(`^{"seq":2,`)
+}
+
+func TestRejectionAdmitsAnIncompleteSearch(t *testing.T) {
+	r := newTestServer(t, nil)
+	r.model.put("a", `{"kind":["x"]}`)
+	for range 3 * recheckPages {
+		r.model.put("b", "x"+strings.Repeat(" ", 1<<20))
+	}
+	costly := url.QueryEscape(strings.Repeat("1 in n or ", 40) + "n == null") // shortens the pages
+	wantDetail(t, r.get("/v1/entries?where=kind:x&filter="+costly), "only a part of the list was searched")
 }

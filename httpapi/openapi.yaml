@@ -202,6 +202,7 @@ paths:
       operationId: getMany
       summary: Read many keys at one seq
       parameters:
+        - $ref: '#/components/parameters/json'
         - $ref: '#/components/parameters/as_of_seq'
         - $ref: '#/components/parameters/as_of_time'
         - $ref: '#/components/parameters/consistency'

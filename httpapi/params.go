@@ -36,7 +36,7 @@ func paramsOf(method, path string) []string {
 	}
 	return strings.Fields(map[string]string{
 		"GET /v1/kv/*key":             "proof" + version + fresh,
-		"POST /v1/get":                "as_of_seq as_of_time" + fresh,
+		"POST /v1/get":                "as_of_seq as_of_time json" + fresh,
 		"PUT /v1/kv/*key":             "wait",
 		"DELETE /v1/kv/*key":          "wait",
 		"POST /v1/batch":              "wait",
@@ -79,7 +79,7 @@ func checkSelectors(q *query, known []string) error {
 		default:
 			continue
 		}
-		isList := slices.Contains(known, "limit") || slices.Contains(known, "cursor")
+		isList := slices.Contains(known, "limit") || slices.Contains(known, "cursor") || slices.Contains(known, "json")
 		if isList && p.value != "" && !slices.Contains(known, p.name) {
 			return badRequest("this route does not support the query parameter " + p.name + "; it takes " + strings.Join(known, ", "))
 		}

@@ -32,6 +32,9 @@ func parseQuery(raw string) (query, error) {
 		var pair string
 		pair, raw, _ = strings.Cut(raw, "&")
 		if pair == "" {
+			if n := len(q.params); n > 0 && q.params[n-1].name == "filter" && raw != "" {
+				return query{}, badRequest("filter: && in a URL ends the parameter; write and, or %26%26")
+			}
 			continue
 		}
 		if len(q.params) == maxParams {
