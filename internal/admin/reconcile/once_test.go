@@ -26,7 +26,8 @@ func TestEachWriteTakesEffectOnce(t *testing.T) {
 		{"a later write to a key of a batch was retried", "o=pending,j=1#1 o=paid#2", "o=paid#2", "o=paid", 0},
 		{"an earlier write was retried", "o=pending#1 o=paid#2", "o=pending#1", "o=pending o=paid", 1},
 		{"same value by another request", "k=1#1", "k=1#2", "k=1 k=1", 1},
-		{"key reused", "k=1#1", "k=2#1", "k=2 k=1", 1},
+		{"transaction that read other versions", "k=1#1", "k=2#1", "k=2", 0},
+		{"transaction that wrote other keys", "a=1,b=1#1", "c=1,d=1#1", "c=1 d=1", 0},
 		{"forgotten key", "o=pending#1 k=1", "o=pending#1 o=paid", "o=pending o=paid k=1", 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -153,7 +154,7 @@ func TestKeysBeyondTheWindow(t *testing.T) {
 	f.must(f.append(All))
 	fillWindow()
 	f.write("c=1#late")
-	for key, want := range map[string]int{"a": 1, "b": 2, "c": 1} {
+	for key, want := range map[string]int{"a": 1, "b": 1, "c": 1} {
 		for _, err := range f.user.History(t.Context(), key, client.HistoryOptions{}) {
 			f.must(err)
 			want--

@@ -174,13 +174,16 @@ func (f *retryFinder) scanTail(ctx context.Context) error {
 	})
 }
 
+// isRetried reports whether the client of w has repeated it. Any use of its idempotency key since
+// the histories diverged counts, because a repeated transaction reads other versions and so sends
+// a different request.
 func (f *retryFinder) isRetried(ctx context.Context, w *write) (bool, error) {
 	before := uint64(math.MaxUint64) // a copy before this seq counts as a retry
 	if w.request != nil {
 		switch use := f.findUse(w.request); {
 		case use == nil:
 			before = f.forgotten
-		case use.Request == w.request.Request:
+		case use.Request == w.request.Request || use.FirstSeq >= f.tail.Common:
 			return true, nil
 		}
 	} else if f.tail.hasNoKey(w) {
