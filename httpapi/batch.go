@@ -60,9 +60,6 @@ func (h kvHandler) writeBatch(c *call) error {
 	if err == nil {
 		err = h.admitChecks(c, &batch)
 	}
-	if err == nil {
-		err = c.read.awaitRequiredPosition()
-	}
 	if err != nil {
 		return err
 	}

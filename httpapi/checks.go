@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"errors"
+	"net/http"
 	"strconv"
 
 	"github.com/scribe-ledger/scribe/internal/server/request"
@@ -22,6 +23,10 @@ func (h kvHandler) admitChecks(c *call, b *request.Batch) error {
 		if err := c.auth.checkWritable(b.Ops[i].Key); err != nil {
 			return classifyError(err, false).atOp(b.IndexOfOp(i))
 		}
+	}
+	if _, ok := h.backend.(Archive); ok {
+		return &problem{status: http.StatusMethodNotAllowed, code: codeReadOnly,
+			detail: "an archive may lack recent writes, so it cannot evaluate checks; send the batch to a member of the cluster"}
 	}
 	if err := c.requireLevel(h.backend, ledger.LevelExtended, "a check in a batch"); err != nil {
 		return err

@@ -179,3 +179,12 @@ func TestVerifyingClientProvesChecks(t *testing.T) {
 		t.Errorf("an invented failure: %v", err)
 	}
 }
+
+type archivedModel struct{ *model }
+
+func (archivedModel) Archived() {}
+
+func TestArchiveRejectsChecksAsReadOnly(t *testing.T) {
+	r := newTestServer(t, func(o *Options) { o.Backend = Always(archivedModel{newHistory("a")}) })
+	r.do("POST", "/v1/batch", `{"ops":[{"op":"check","key":"k0","if_match":0}]}`, asJSON).wantProblem(t, 405, codeReadOnly)
+}

@@ -91,6 +91,8 @@ func TestRequiredPosition(t *testing.T) {
 		{"GET", "/v1/range?as_of_seq=2&consistency=stale"},
 		{"GET", "/v1/kv/k0?as_of_seq=2"},
 		{"POST", "/v1/batch", `{"ops":[{"op":"put","key":"k0","value":"d","if_match":2}]}`},
+		{"PUT", "/v1/kv/k0", "d"},
+		{"DELETE", "/v1/kv/k0"},
 	} {
 		for _, other := range []*model{newHistory("a", "b", "C"), newHistory("a")} {
 			size := other.NextSeq()
@@ -104,4 +106,10 @@ func TestRequiredPosition(t *testing.T) {
 			t.Errorf("%s in the same history: %+v", request[1], got)
 		}
 	}
+}
+
+func TestStreamRequiresPosition(t *testing.T) {
+	r := newTestServer(t, func(o *Options) { o.Backend = Always(newHistory("a", "b", "c")) })
+	r.do("POST", "/v1/stream", putLine("k0", `,"if_match":2`), "Content-Type: "+mediaNDJSON,
+		ifPosition+": 2-0123456789abcdef").wantProblem(t, 409, codeHistoryChanged)
 }

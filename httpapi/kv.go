@@ -235,7 +235,10 @@ func (h kvHandler) commitCommand(c *call, cmd *ledger.Command) (ledger.Receipt, 
 			return ledger.Receipt{}, err
 		}
 	}
-	var err error
+	err := c.read.awaitRequiredPosition()
+	if err != nil {
+		return ledger.Receipt{}, err
+	}
 	if cmd.Retention, err = h.opt.keyRetention(c.req.Header); err != nil {
 		return ledger.Receipt{}, err
 	}

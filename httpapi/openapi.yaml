@@ -69,6 +69,7 @@ paths:
       operationId: putValue
       summary: Append a version
       parameters:
+        - $ref: '#/components/parameters/If-Position'
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/wait'
         - $ref: '#/components/parameters/If-Match'
@@ -93,6 +94,7 @@ paths:
       operationId: deleteValue
       summary: Append a tombstone
       parameters:
+        - $ref: '#/components/parameters/If-Position'
         - $ref: '#/components/parameters/key'
         - $ref: '#/components/parameters/wait'
         - $ref: '#/components/parameters/If-Match'
@@ -138,6 +140,7 @@ paths:
       operationId: stream
       summary: Append a stream of independent operations
       parameters:
+        - $ref: '#/components/parameters/If-Position'
         - $ref: '#/components/parameters/stop_on_error'
         - $ref: '#/components/parameters/X-Scribe-Idempotency-Retention'
       requestBody:

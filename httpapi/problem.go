@@ -260,6 +260,8 @@ func (p *problem) title() string {
 		return "The range is not satisfiable"
 	case codeIdempotency:
 		return "The idempotency key belongs to another request"
+	case codeOutcomeNotFound:
+		return "No write with the idempotency key is remembered"
 	case codeHistoryChanged:
 		return "The position belongs to another history"
 	case codeCorrupt:

@@ -62,7 +62,7 @@ func (rs *readState) checkResumePoint(at *resumePoint) error {
 	return l.CheckSize(at.Size)
 }
 
-// ifPosition names the header that makes a read or batch depend on the ledger's history. The seqs
+// ifPosition names the header that makes a read or write depend on the ledger's history. The seqs
 // in such a request come from an earlier read, and could mean other entries after a restore or a
 // failover.
 const ifPosition = "X-Scribe-If-Position"

@@ -96,6 +96,9 @@ func (h streamHandler) prepareStream(c *call) (*writeStream, error) {
 			return nil, badRequest("the preconditions and idempotency keys of a stream must be in its operations, not in " + name)
 		}
 	}
+	if err := c.read.awaitRequiredPosition(); err != nil {
+		return nil, err
+	}
 	switch media, _, _ := mime.ParseMediaType(c.req.Header.Get("Content-Type")); media {
 	case mediaNDJSON:
 		s.splitter = &request.LineSplitter{}
