@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/textproto"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/backoff"
@@ -119,7 +120,7 @@ func (t *transaction) findEarlierCommit(ctx context.Context) (TxResult, error) {
 	if !t.mayRepeat {
 		return TxResult{}, nil
 	}
-	o, err := t.c.Outcome(ctx, t.key)
+	o, err := t.c.Outcome(ctx, textproto.TrimString(t.key)) // as the server reads it from a header
 	switch {
 	case IsCode(err, CodeIdempotencyKeyNotFound):
 		return TxResult{}, nil

@@ -271,9 +271,10 @@ func testAppliedOnce(f *txFixture) {
 	}
 
 	// Another call with the key commits first. It leaves enough for a second payment, or it does not.
+	// The key is padded with spaces, which a header loses and the path of a lookup keeps.
 	for _, balance := range []int{100, 200} {
 		f.set(fmt.Sprint("a=", balance))
-		o := client.TxOptions{IdempotencyKey: fmt.Sprintf("%x", result.Receipt.FirstSeq*1000+uint64(balance))}
+		o := client.TxOptions{IdempotencyKey: fmt.Sprintf(" %x ", result.Receipt.FirstSeq*1000+uint64(balance))}
 		var first client.TxResult
 		second, err := f.c.TransactWith(f.Context(), o, func(tx *client.Tx) (err error) {
 			if first, err = f.other.TransactWith(f.Context(), o, pay); err != nil {
