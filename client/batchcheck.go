@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -20,14 +21,7 @@ func CheckRange(start, end string, size uint64) BatchOp {
 
 // CheckPrefix is like CheckRange for the keys that start with prefix.
 func CheckPrefix(prefix string, size uint64) BatchOp {
-	end := []byte(prefix)
-	for len(end) > 0 && end[len(end)-1] == 0xff {
-		end = end[:len(end)-1]
-	}
-	if len(end) > 0 {
-		end[len(end)-1]++
-	}
-	return CheckRange(prefix, string(end), size)
+	return CheckRange(prefix, string(access.After(prefix)), size)
 }
 
 func countWrites(ops []BatchOp) (n uint64) {

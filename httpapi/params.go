@@ -87,6 +87,19 @@ func checkSelectors(q *query, known []string) error {
 	return nil
 }
 
+// checkWriteParams rejects a query parameter that was meant to restrict a write. Ignoring it would
+// apply a write that the caller did not ask for, and that cannot be undone.
+func checkWriteParams(q *query) error {
+	for _, p := range q.params {
+		switch strings.ReplaceAll(strings.ToLower(p.name), "-", "_") {
+		case "if_match", "if_none_match", "if_unchanged_since", "idempotency_key":
+			return badRequest("a write does not support the query parameter " + p.name +
+				"; send If-Match, If-None-Match and Idempotency-Key as headers")
+		}
+	}
+	return nil
+}
+
 // Limits for X-Scribe-Ignored, which must fit in the 4 KiB that proxies allow for all headers.
 const (
 	maxIgnored      = 8

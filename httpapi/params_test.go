@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -66,4 +67,12 @@ func TestIgnoredParameters(t *testing.T) {
 			t.Errorf("%.60s: ignored %q, want %q", request, got, want)
 		}
 	}
+}
+
+func TestConditionInTheQueryOfAWriteIsRejected(t *testing.T) {
+	api := New(Options{Backend: Always(newModel())})
+	for _, request := range []string{"PUT /v1/kv/a?if_match=1", "PUT /a?If-None-Match=*", "PUT /a?idempotency_key=k"} {
+		doRequest(api, request, "").wantStatus(t, http.StatusBadRequest)
+	}
+	doRequest(api, "GET /v1/kv/a", "").wantStatus(t, http.StatusNotFound)
 }

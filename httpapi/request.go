@@ -72,7 +72,9 @@ func (ri *requestInfo) clientAddr() netip.Addr {
 // parseQuery parses the query string and drops the parameters that the route does not recognize.
 func (ri *requestInfo) parseQuery() (query, error) {
 	q, err := parseQuery(ri.rawQuery())
-	if err == nil {
+	if err == nil && ri.route.writes {
+		err = checkWriteParams(&q)
+	} else if err == nil {
 		err = checkSelectors(&q, ri.route.params)
 	}
 	q.params = slices.DeleteFunc(q.params, func(p param) bool { return !slices.Contains(ri.route.params, p.name) })

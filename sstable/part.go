@@ -4,9 +4,8 @@ import "github.com/scribe-ledger/scribe/segfile"
 
 // Part names the part of a segment file that contains offset, for corruption reports: "data",
 // "large value", "leaf hashes", "seq index", "index", "filter", "upper tree", "ledger nodes",
-// "properties", "idempotency keys",
-// "section table" or "footer". It reads src as needed and is as precise as the file's
-// condition allows. entries is the expected number of entries.
+// "properties", "batches", "idempotency keys", "section table" or "footer". It reads src as needed
+// and is as precise as the file's condition allows. entries is the expected number of entries.
 func Part(src segfile.Source, entries, offset uint64) string {
 	size := uint64(src.Size())
 	if offset+segfile.FooterBytes >= size {

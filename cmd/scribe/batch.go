@@ -42,7 +42,7 @@ another, in an array, or as {"ops":[…]}. Error messages number them from 0.
 
 Fields: op (put or delete), key or key_b64, value, value_b64 or json (any JSON
 value, stored byte for byte), content_type, if_match (a seq), if_none_match
-("*"). A condition that is null is an error.
+("*"). A lone condition that is null is an error.
 
 An operation with op "check" writes nothing, and fails the batch unless its
 condition holds. It has a key with if_match or if_none_match; or it has a key, a
@@ -192,7 +192,7 @@ func nextBatchOp(d *json.Decoder) (op client.BatchOp, err error) {
 		return op, errors.New("a put requires exactly one of value, value_b64 and json")
 	case w.Op == client.OpDelete && (w.Value != nil || w.ValueB64 != nil || w.JSON != nil):
 		return op, errors.New("a delete must not have a value")
-	case (w.IfMatch.present || w.IfNoneMatch.present) && w.IfMatch.value == nil && w.IfNoneMatch.value == nil:
+	case w.IfMatch.present != w.IfNoneMatch.present && w.IfMatch.value == nil && w.IfNoneMatch.value == nil:
 		return op, errors.New(`a condition is null; omit it to write unconditionally, or use "if_none_match":"*" if the key must not exist`)
 	case w.IfNoneMatch.value != nil && (*w.IfNoneMatch.value != "*" || w.IfMatch.value != nil):
 		return op, errors.New(`if_none_match must be "*" and cannot be combined with if_match`)

@@ -63,7 +63,7 @@ func (s Set) Matches(value []byte) bool {
 	return len(s) == 0 || json.Valid(value)
 }
 
-// Diagnose is like Matches, but lets an alternative stand in for a condition that fails. It returns
+// Diagnose is like Matches, but tries the alternatives of a condition that fails. It returns
 // the substitutions that it made, so value meets the set itself only if there are none.
 func (s Set) Diagnose(value []byte) (corrections []Correction, ok bool) {
 	value = trimValue(value)

@@ -99,6 +99,7 @@ func TestSyntaxErrors(t *testing.T) {
 
 func TestEquivalentFilters(t *testing.T) {
 	for where, want := range map[string]string{
+		`amount:<>5`: `amount != 5`, `paid:True`: `paid == true`,
 		`amount:>10`: `amount > 10`, `amount:<= 10.5`: `amount <= 10.5`, `price:>9`: `number(price) > 9`, `tags:a`: `"a" in tags`,
 		`tags:2`: `2 in tags`, `tags[0]:a`: `tags[0] == "a"`, `tags[*]:a`: `"a" in tags`, `$.user.id:42`: `user.id == 42`,
 		`$.price:12.30`: `price == "12.30"`, `$.a-b:1`: `$["a-b"] == 1`, `items[0].sku:"x"`: `items[0].sku == "x"`,

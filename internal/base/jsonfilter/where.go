@@ -1,6 +1,7 @@
 package jsonfilter
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"strconv"
@@ -114,19 +115,16 @@ func fieldOf(path string) (field string, plain bool) {
 // cutOperator splits a comparison operator, if any, from the start of text.
 func cutOperator(text string) (op, operand string) {
 	text = strings.TrimSpace(text)
-	for _, op := range []string{">=", "<=", "!=", "==", ">", "<", "="} {
+	for _, op := range []string{">=", "<=", "!=", "<>", "==", ">", "<", "="} {
 		if operand, ok := strings.CutPrefix(text, op); ok {
-			if op == "=" {
-				op = "=="
-			}
-			return op, strings.TrimSpace(operand)
+			return cmp.Or(map[string]string{"=": "==", "<>": "!="}[op], op), strings.TrimSpace(operand)
 		}
 	}
 	return "", text
 }
 
 // literalsOf returns the literals that text can stand for after op. plain is false if text is in
-// quotes, which where takes as part of the value.
+// quotes, which where takes as part of the value, or is a constant such as True that JSON lacks.
 func literalsOf(text, op string) (literals []string, plain bool) {
 	if n := len(text); n >= 2 && text[0] == text[n-1] && (text[0] == '"' || text[0] == '\'') {
 		return []string{strconv.Quote(text[1 : n-1])}, false
@@ -140,7 +138,8 @@ func literalsOf(text, op string) (literals []string, plain bool) {
 	case !isNumber && !isConstantName(text):
 		return []string{quoted}, true
 	case isEquality:
-		return []string{text, quoted}, true
+		lower := strings.ToLower(text)
+		return []string{lower, quoted}, isNumber || text == lower
 	}
 	return []string{text}, true
 }

@@ -32,12 +32,15 @@ func TestJSONValueIsStoredByteForByte(t *testing.T) {
 	}
 }
 
-func TestNullConditionNeverWritesUnconditionally(t *testing.T) {
-	for _, fields := range []string{`"if_match":null`, `"if_none_match":null`, `"if_match":null,"if_none_match":null`} {
+func TestLoneNullConditionIsRejected(t *testing.T) {
+	for _, fields := range []string{`"if_match":null`, `"if_none_match":null`} {
 		err := decodeLine(`{"op":"put","key":"a","value":"",` + fields + `}`).Rejected
 		if err == nil || !strings.Contains(err.Error(), "a condition is null") {
 			t.Errorf("%s: %v", fields, err)
 		}
+	}
+	if op := decodeLine(`{"op":"put","key":"a","value":"","if_match":null,"if_none_match":null}`); op.Rejected != nil || len(op.Conditions) > 0 {
+		t.Errorf("an encoder that omits no field: %+v", op)
 	}
 	op := decodeLine(`{"op":"put","key":"a","value":"","if_match":null,"if_none_match":"*"}`)
 	if op.Rejected != nil || len(op.Conditions) != 1 {
