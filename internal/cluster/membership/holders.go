@@ -44,7 +44,8 @@ func (h Holdings) CountVoters(members raft.Membership) (holders, quorum int) {
 func (h Holdings) CheckRemoval(st *raft.Status, target raft.Membership) (err error) {
 	for _, m := range st.Members.Members {
 		next, stays := target.Get(m.ID)
-		stays = stays && next.Instance == m.Instance
+		// A member that was rolled back rejoins at its address under a new instance, with its key.
+		stays = stays && (next.Instance == m.Instance || m.Role == raft.Joining && next.RaftAddr == m.RaftAddr)
 		switch has := h(m.ID); {
 		case stays && has == Holds && isPresent(st, m.ID):
 			return nil

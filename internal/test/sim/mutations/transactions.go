@@ -20,8 +20,8 @@ func transactionMutations() []Mutation {
 		mutation(123, "check-skips-sealed-entries", "checks miss the entries that were sealed after their lookups",
 			evaluate, "if size < a.active.First() {\n\t\treturn ErrStaleLookups", "if size < a.active.First() {\n\t\tsize = a.active.First()"),
 		{Bug: 124, Name: "batch-ignores-position", What: "a batch is judged by seqs that a restore has reassigned",
-			Edits: []Edit{{File: "httpapi/batch.go", In: "func (h kvHandler) writeBatch(",
-				Old: "err = c.read.awaitRequiredPosition()", New: "_ = c.read.awaitRequiredPosition()"}},
+			Edits: []Edit{{File: "httpapi/kv.go", In: "func (h kvHandler) commitCommand(",
+				Old: "err := c.read.awaitRequiredPosition()", New: "var err error"}},
 			Tests: []string{"./httpapi"}, SkipSim: noHTTP},
 	}
 }
