@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -18,6 +19,11 @@ import (
 // trees and no segment.
 func TestProvable(t *testing.T) {
 	n := openNode(t, testOptions(vfs.NewMem()))
+	for late := time.Now().Add(20 * time.Second); n.submitter.initialLevel.isPending(); <-time.After(time.Millisecond) {
+		if time.Now().After(late) {
+			t.Fatal("the new cluster has not reached the feature level that trees need")
+		}
+	}
 	ctx := context.Background()
 	latest := func(key string, size uint64) (newest, asOf uint64, found bool) {
 		t.Helper()
