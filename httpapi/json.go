@@ -1,96 +1,13 @@
 package httpapi
 
 import (
-	"encoding/base64"
-	"encoding/hex"
 	"strconv"
-	"time"
-	"unicode/utf8"
 
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/merkle"
 )
 
 // Receipts, problems and entries are on the hot path, so they are encoded by hand. Other responses
 // use encoding/json.
-
-// appendString appends s, which must be UTF-8, as a JSON string.
-func appendString[T string | []byte](dst []byte, s T) []byte {
-	dst = append(dst, '"')
-	dst = appendEscaped(dst, s)
-	return append(dst, '"')
-}
-
-// appendEscaped appends s, escaped for use inside a JSON string. It escapes only what JSON requires
-// (RFC 8259 §7) and works byte by byte, so a long string can be split anywhere and appended in
-// chunks.
-func appendEscaped[T string | []byte](dst []byte, s T) []byte {
-	from := 0
-	for i := 0; i < len(s); i++ {
-		b := s[i]
-		if b >= 0x20 && b != '"' && b != '\\' {
-			continue
-		}
-		dst = append(dst, s[from:i]...)
-		from = i + 1
-		switch b {
-		case '"', '\\':
-			dst = append(dst, '\\', b)
-		case '\n':
-			dst = append(dst, '\\', 'n')
-		case '\r':
-			dst = append(dst, '\\', 'r')
-		case '\t':
-			dst = append(dst, '\\', 't')
-		default:
-			dst = append(dst, '\\', 'u', '0', '0', "0123456789abcdef"[b>>4], "0123456789abcdef"[b&15])
-		}
-	}
-	return append(dst, s[from:]...)
-}
-
-// appendBytesField appends "name":"…" when b is UTF-8, and "name_b64":"…" when it is not.
-func appendBytesField(dst []byte, name string, b []byte) []byte {
-	dst = append(dst, '"')
-	dst = append(dst, name...)
-	if utf8.Valid(b) {
-		dst = append(dst, `":`...)
-		return appendString(dst, b)
-	}
-	dst = append(dst, `_b64":"`...)
-	dst = base64.StdEncoding.AppendEncode(dst, b)
-	return append(dst, '"')
-}
-
-func appendHash(dst []byte, h merkle.Hash) []byte {
-	dst = append(dst, '"')
-	dst = hex.AppendEncode(dst, h[:])
-	return append(dst, '"')
-}
-
-func appendHashes(dst []byte, hashes []merkle.Hash) []byte {
-	dst = append(dst, '[')
-	for i, h := range hashes {
-		if i > 0 {
-			dst = append(dst, ',')
-		}
-		dst = appendHash(dst, h)
-	}
-	return append(dst, ']')
-}
-
-// appendTime appends an entry's time: RFC 3339 in UTC with six digits, without quotes.
-func appendTime(dst []byte, micros int64) []byte {
-	t := time.UnixMicro(micros).UTC()
-	// package time formats this layout much faster than one with a fraction
-	dst = t.AppendFormat(dst, time.RFC3339)
-	dst[len(dst)-1] = '.'
-	fraction := t.Nanosecond() / 1000
-	for unit := 100_000; unit > 0; unit /= 10 {
-		dst = append(dst, byte('0'+fraction/unit%10))
-	}
-	return append(dst, 'Z')
-}
 
 // appendReceipt appends the receipt for one put or delete. It includes every input to the leaf hash
 // that the client does not already know.
