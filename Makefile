@@ -251,7 +251,7 @@ load: build ## compare the node with a bare HTTP handler under load (needs wrk)
 	$(GO) run ./bench/load --node $(BIN)/scribe-node
 
 .PHONY: bench-peers
-bench-peers: ## compare Scribe with etcd, Redis and a bare handler for 5 minutes, and update docs/reference/benchmarks.md (needs redis-server)
+bench-peers: ## compare Scribe with etcd, Redis and a bare handler for 10 minutes, and update docs/reference/benchmarks.md (needs redis-server)
 	$(GO) run -C bench/peers . -rows goals -drivers scribe,etcd,redis,bare -window 1250ms -warm 250ms -half 3 -docs $(abspath docs/reference) $(PEERS)
 
 .PHONY: pgo

@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -22,10 +21,10 @@ func (m *measurement) runAlone(dir string) error {
 	for _, p := range phases {
 		m.names = append(m.names, p.name)
 	}
-	m.node = &server{name: "scribe", url: "http://127.0.0.1:18001", client: http.DefaultClient, ledger: true, followed: *follow && !*verify}
+	m.node = &server{name: "scribe", url: "http://127.0.0.1:18001", ledger: true, followed: *follow && !*verify}
 	servers := []*server{m.node}
 	if *against != "" {
-		m.reference = &server{name: "other", url: m.node.url, client: http.DefaultClient, ledger: true, program: *against}
+		m.reference = &server{name: "other", url: m.node.url, ledger: true, program: *against}
 		servers = append(servers, m.reference)
 	}
 	for range *rounds {

@@ -1,6 +1,5 @@
 // Command load compares durable PUTs and linearizable GETs over HTTP with a bare net/http and
-// httprouter handler. Both get the same load, one after the other, in the same run. With -secure,
-// it compares a node that uses TLS and access keys with an unprotected node.
+// httprouter handler. Both get the same load, one after the other, in the same run.
 //
 // With -verify, it measures GET /verify and the server's CPU time per request. With -against, it
 // compares the PUT rate of a node, whose checkpoints and tiles a reader follows, with another

@@ -79,7 +79,7 @@ func (f *follower) step() error {
 }
 
 func (f *follower) get(path string) ([]byte, error) {
-	resp, err := f.at.client.Get(f.at.url + path)
+	resp, err := http.Get(f.at.url + path)
 	if err != nil {
 		return nil, err
 	}

@@ -1,4 +1,4 @@
--- The load: 16-byte keys, 256-byte values. The arguments are the method, PUT, GET or VERIFY, the number of keys, and a key of the ledger, or none.
+-- The load: 16-byte keys, 256-byte values. The arguments are the method, PUT, GET or VERIFY, and the number of keys.
 local method, keys, prefix = "GET", 1000000, "/v1/kv/"
 local headers = {["Content-Type"] = "application/octet-stream"}
 local body = string.rep("v", 256)
@@ -15,9 +15,6 @@ function init(args)
     prefix = "/verify/"
   end
   keys = tonumber(args[2]) or keys
-  if args[3] then
-    headers["Authorization"] = "Bearer " .. args[3]
-  end
   math.randomseed(id + 1)
 end
 

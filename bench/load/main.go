@@ -36,8 +36,6 @@ var (
 	keys     = flag.Int("keys", 100_000, "different keys")
 	rounds   = flag.Int("rounds", 3, "rounds; the medians are compared")
 	dataRoot = flag.String("data", "", "`directory` for the node's data (default a temporary one)")
-	secure   = flag.Bool("secure", false, "compare a secured node (TLS and access keys) with an unprotected node, instead of a node with the bare server")
-	cli      = flag.String("cli", ".bin/scribe", "the scribe `program`, used to create the certificate and access key for -secure")
 	verify   = flag.Bool("verify", false, "measure GET /verify, from the memtable and from segments")
 	against  = flag.String("against", "", "compare PUTs, or -verify, with those of another scribe-node `program`")
 	follow   = flag.Bool("follow", true, "with -against: a reader follows the checkpoints, tiles and entry bundles of -node during PUTs")
@@ -68,27 +66,16 @@ func run() error {
 		*conns, *threads, *seconds, *rounds, *keys)
 	m := measurement{lua: lua, results: make(map[string][]result)}
 	if *verify || *against != "" {
-		if *secure {
-			return fmt.Errorf("-secure cannot be combined with -verify or -against")
-		}
 		return m.runAlone(dir)
 	}
-	pair := barePair
-	if *secure {
-		pair = securePair
-	}
-	reference, node, stop, err := pair(dir)
+	reference, node, stop, err := barePair(dir)
 	if err != nil {
 		return err
 	}
 	defer stop()
 	// Write every key before it is read.
-	for _, s := range []*server{reference, node} {
-		if s.ledger {
-			if err := s.fill(); err != nil {
-				return err
-			}
-		}
+	if err := node.fill(); err != nil {
+		return err
 	}
 	m.reference, m.node = reference, node
 	// First read keys that were written once. Then write random keys, and read among the resulting
@@ -170,9 +157,6 @@ type phase struct {
 func runWrk(lua string, at *server, method string) (result, error) {
 	args := []string{"-t", strconv.Itoa(*threads), "-c", strconv.Itoa(*conns), "-d", strconv.Itoa(*seconds) + "s", "-s", lua,
 		at.url, "--", method, strconv.Itoa(*keys)}
-	if at.key != "" {
-		args = append(args, at.key)
-	}
 	out, err := exec.Command("wrk", args...).CombinedOutput()
 	if err != nil {
 		return result{}, fmt.Errorf("wrk: %v: %s", err, out)

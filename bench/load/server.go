@@ -3,9 +3,6 @@ package main
 import (
 	"bytes"
 	"cmp"
-	"crypto/tls"
-	"crypto/x509"
-	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -21,8 +18,6 @@ import (
 type server struct {
 	name, url string
 	ledger    bool   // stores what it receives
-	key       string // access key for each request, or empty
-	client    *http.Client
 	program   string // node binary; empty means -node
 	followed  bool   // a follower reads during the load
 	pid       int
@@ -36,41 +31,11 @@ func barePair(dir string) (reference, node *server, stop func(), err error) {
 			return nil, nil, nil, err
 		}
 	}
-	reference = &server{name: "bare", url: "http://127.0.0.1:18099", client: http.DefaultClient}
-	node = &server{name: "scribe", url: "http://127.0.0.1:18001", client: http.DefaultClient, ledger: true}
+	reference = &server{name: "bare", url: "http://127.0.0.1:18099"}
+	node = &server{name: "scribe", url: "http://127.0.0.1:18001", ledger: true}
 	stop, err = startBoth(
 		func() (func(), error) { return reference.start("/v1/kv/x", *bareBin, "--listen", "127.0.0.1:18099") },
 		func() (func(), error) { return node.startNode(filepath.Join(dir, "data")) })
-	return reference, node, stop, err
-}
-
-// securePair returns an unprotected node and one with TLS and access keys.
-func securePair(dir string) (reference, node *server, stop func(), err error) {
-	certs, keyFile := filepath.Join(dir, "certs"), filepath.Join(dir, "admin.key")
-	err = errors.Join(command(*cli, "certs", "ca", "--dir", certs), command(*cli, "certs", "node", "n", "127.0.0.1", "--dir", certs),
-		command(*cli, "key", "new", keyFile))
-	if err != nil {
-		return nil, nil, nil, err
-	}
-	key, err := os.ReadFile(keyFile)
-	if err != nil {
-		return nil, nil, nil, err
-	}
-	ca, err := os.ReadFile(filepath.Join(certs, "ca.pem"))
-	if err != nil {
-		return nil, nil, nil, err
-	}
-	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM(ca)
-	reference = &server{name: "open", url: "http://127.0.0.1:18001", client: http.DefaultClient, ledger: true}
-	node = &server{name: "secure", url: "https://127.0.0.1:18003", ledger: true, key: strings.TrimSpace(string(key)),
-		client: &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}}}
-	stop, err = startBoth(
-		func() (func(), error) { return reference.startNode(filepath.Join(dir, "open")) },
-		func() (func(), error) {
-			return node.startNode(filepath.Join(dir, "secure"), "--raft-listen", "127.0.0.1:18004", "--admin-key-file", keyFile,
-				"--tls-cert-file", filepath.Join(certs, "n.pem"), "--tls-key-file", filepath.Join(certs, "n-key.pem"))
-		})
 	return reference, node, stop, err
 }
 
@@ -106,7 +71,7 @@ func (s *server) start(path, program string, args ...string) (stop func(), err e
 	}
 	deadline := time.Now().Add(20 * time.Second)
 	for time.Now().Before(deadline) {
-		if resp, err := s.client.Get(s.url + path); err == nil {
+		if resp, err := http.Get(s.url + path); err == nil {
 			resp.Body.Close()
 			if resp.StatusCode == http.StatusOK {
 				return stop, nil
@@ -149,10 +114,7 @@ func (s *server) post(path, contentType string, body io.Reader, want int) error 
 		return err
 	}
 	r.Header.Set("Content-Type", contentType)
-	if s.key != "" {
-		r.Header.Set("Authorization", "Bearer "+s.key)
-	}
-	resp, err := s.client.Do(r)
+	resp, err := http.DefaultClient.Do(r)
 	if err != nil {
 		return err
 	}

@@ -73,8 +73,7 @@ func (o Options) check() error {
 	return nil
 }
 
-// Run measures the rows in order. Adjacent rows with the same number of members share their
-// clusters.
+// Run measures the rows in order. Adjacent rows with the same setup share their clusters.
 func Run(ctx context.Context, opts Options) ([]sample, error) {
 	b := &bench{Options: opts.withDefaults(), clusters: make(map[string]*cluster)}
 	err := b.check()
@@ -87,7 +86,7 @@ func Run(ctx context.Context, opts Options) ([]sample, error) {
 	defer os.RemoveAll(b.dir)
 	defer b.stop()
 	for i, r := range b.Rows {
-		if i > 0 && r.members != b.Rows[i-1].members {
+		if i > 0 && r.setup() != b.Rows[i-1].setup() {
 			b.stop()
 		}
 		if err = b.prepare(ctx, r); err == nil {
@@ -131,36 +130,15 @@ func (b *bench) prepare(ctx context.Context, r row) error {
 		}
 		c := &cluster{name: system}
 		b.clusters[system] = c
-		if err := b.start(ctx, c, r.members); err != nil {
+		if err := b.start(ctx, c, r.setup()); err != nil {
 			return err
 		}
 		fmt.Fprintf(b.Log, "%s: processes %v, clients at %v\n", system, c.pids(), c.addrs)
-		if err := b.fill(ctx, c); err != nil {
+		if err := b.fill(ctx, c, r); err != nil {
 			return fmt.Errorf("%s: fill: %w", system, err)
 		}
 	}
 	return nil
-}
-
-// fill writes every key once, with pipelining where the system supports it.
-func (b *bench) fill(ctx context.Context, c *cluster) error {
-	d, err := driverNamed(c.name, len(c.addrs), b.Options, b.dir)
-	if err != nil || c.name == "bare" {
-		return err
-	}
-	l := load{kind: put, addrs: c.addrs, conns: 256, keys: b.Keys, value: b.Value, fill: true}
-	if c.name != "etcd" {
-		l.conns, l.pipelined = 8, true
-	}
-	got, err := d.run(l)
-	if err != nil {
-		return err
-	}
-	if got.errors > 0 {
-		return fmt.Errorf("%d of %d writes failed; first error: %s", got.errors, b.Keys, got.firstError)
-	}
-	fmt.Fprintf(b.Log, "%s: %d keys written in %v\n", c.name, got.ops, got.elapsed.Round(time.Millisecond))
-	return c.awaitIdle(ctx)
 }
 
 // runRounds alternates the drivers, reversing their order in every other round.
@@ -171,6 +149,9 @@ func (b *bench) runRounds(ctx context.Context, r row, n int) error {
 			rates[peak.driver] = max(peak.rate/2, 1)
 		}
 	}
+	if r.name == "watch" {
+		n = min(n, watchRounds)
+	}
 	order := b.driversOf(r)
 	for round := range n {
 		for _, name := range order {
@@ -179,7 +160,7 @@ func (b *bench) runRounds(ctx context.Context, r row, n int) error {
 				return fmt.Errorf("%s of %s: %w", r.id(), name, err)
 			}
 			b.samples = append(b.samples, s)
-			fmt.Fprintf(b.Log, "%d %-10s %-14s %8.0f/s  p50 %8v  p99 %8v  CPU/op server %5.1f µs client %5.1f µs  "+
+			fmt.Fprintf(b.Log, "%d %-12s %-14s %8.0f/s  p50 %8v  p99 %8v  CPU/op server %5.1f µs client %5.1f µs  "+
 				"others %3.0f %% of a core  errors %d\n", round+1, r.id(), name, s.rate(), s.p50, s.p99, s.perOp(s.serverCPU),
 				s.perOp(s.clientCPU), 100*(s.otherLoad()+s.idleCPU.Seconds()/s.elapsed.Seconds()), s.errors)
 			if s.errors > 0 {

@@ -27,20 +27,22 @@ type cluster struct {
 	name  string
 	addrs []string // client addresses, host:port
 	procs []*proc
+	credentials
 }
 
 // A proc is one member's process. exited is closed once it has been waited for.
 type proc struct {
 	cmd     *exec.Cmd
+	dir     string
 	log     string
 	profile string // path of the node's CPU profile
 	exited  chan struct{}
 }
 
 // start runs one member with its data in dir and its output in a file next to dir.
-func (c *cluster) start(dir, program string, args ...string) error {
-	p := &proc{cmd: exec.Command(program, args...), log: dir + ".log", profile: dir + ".pprof", exited: make(chan struct{})}
-	p.cmd.Env = append(os.Environ(), "CPU_PROFILE="+p.profile)
+func (c *cluster) start(dir, program string, args, env []string) error {
+	p := &proc{cmd: exec.Command(program, args...), dir: dir, log: dir + ".log", profile: dir + ".pprof", exited: make(chan struct{})}
+	p.cmd.Env = slices.Concat(os.Environ(), env, []string{"CPU_PROFILE=" + p.profile})
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		return err
 	}
@@ -64,11 +66,11 @@ func (c *cluster) start(dir, program string, args ...string) error {
 // awaitReady waits until all members respond to path with 200 or, if path is empty, accept a
 // connection.
 func (c *cluster) awaitReady(path string) error {
-	client := http.Client{Timeout: time.Second}
+	client := http.Client{Timeout: time.Second, Transport: &http.Transport{TLSClientConfig: c.tls}}
 	defer client.CloseIdleConnections()
 	deadline := time.Now().Add(startTime)
 	for i, addr := range c.addrs {
-		for !isResponding(&client, addr, path) {
+		for !c.isResponding(&client, addr, path) {
 			err := c.checkAlive()
 			if err == nil && time.Now().After(deadline) {
 				err = fmt.Errorf("%s: member %d is not ready after %v; its output: %s", c.name, i+1, startTime, c.procs[i].tail())
@@ -82,12 +84,12 @@ func (c *cluster) awaitReady(path string) error {
 	return nil
 }
 
-func isResponding(client *http.Client, addr, path string) bool {
+func (c *cluster) isResponding(client *http.Client, addr, path string) bool {
 	if path == "" {
-		c, err := net.DialTimeout("tcp4", addr, client.Timeout)
-		return err == nil && c.Close() == nil
+		conn, err := net.DialTimeout("tcp4", addr, client.Timeout)
+		return err == nil && conn.Close() == nil
 	}
-	resp, err := client.Get("http://" + addr + path)
+	resp, err := client.Get(c.url(addr) + path)
 	if err != nil {
 		return false
 	}

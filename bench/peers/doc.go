@@ -12,12 +12,14 @@
 // (http1.go, stream.go), gRPC (grpc.go) and RESP (resp.go) directly on sockets. etcd can also be
 // driven by its own Go client (clientv3.go) or by generated stubs, and the ratio uses whichever
 // selected driver makes etcd fastest. A gRPC connection carries several concurrent requests;
-// -etcd-conns sets the number of connections that etcd's callers share. The row transfer is the
-// exception: it compares the transactions of the two Go clients (transfer.go).
+// -etcd-conns sets the number of connections that etcd's callers share. The loop encrypts with
+// crypto/tls for all systems (tls.go). The rows transfer and watch are the exceptions: they use Go
+// clients (transfer.go, watch.go).
 //
 // Every member is a process with its own data directory and default settings (systems.go). The
 // exception is Redis, which is configured to sync each batch of writes, as etcd and Scribe do, and
-// to take no snapshots.
+// to take no snapshots. In the rows tls-put and tls-get, clients use TLS and authenticate as a user
+// who is not an administrator, and members use mutual TLS (secure.go).
 //
 // A measurement window starts once the previous system is idle. The report shows the CPU time that
 // a system used until it became idle ("after"), the most that the idle systems used in a window

@@ -25,7 +25,7 @@ func driverNamed(name string, members int, o Options, dir string) (driver, error
 		if o.Value > maxGRPCValue {
 			return nil, fmt.Errorf("the etcd driver supports a -value of at most %d", maxGRPCValue)
 		}
-		return lean{conns: o.EtcdConns, dial: dialGRPC}, nil
+		return lean{conns: o.EtcdConns, dial: dialGRPC, alpn: "h2"}, nil
 	case "etcd-clientv3":
 		return etcdGo{conns: o.EtcdConns}, nil
 	case "etcd-stubs":
@@ -37,19 +37,24 @@ func driverNamed(name string, members int, o Options, dir string) (driver, error
 	case "bare":
 		return lean{dial: dialBare}, nil
 	case "scribe", "before":
-		return lean{dial: dialHTTP1}, nil
+		return lean{dial: dialHTTP1, alpn: "http/1.1"}, nil
 	case "scribe-wrk":
 		return wrk{dir: dir}, nil
 	}
 	return nil, fmt.Errorf("no driver %q: there are %s", name, driverNames)
 }
 
-// driverFor is like driverNamed, but replaces the event loop with the system's own client in the
-// row transfer, because transactions are a feature of that client.
+// driverFor is like driverNamed, but replaces the event loop with a watcher in the row watch, and
+// with the system's own client in the row transfer, because transactions are a feature of that
+// client.
 func driverFor(r row, name string, o Options, dir string) (driver, error) {
 	d, err := driverNamed(name, r.members, o, dir)
 	loop, isLoop := d.(lean)
 	switch {
+	case r.name == "watch" && systemOf(name) == "etcd":
+		return catchUp(watchEtcd), err
+	case r.name == "watch":
+		return catchUp(watchScribe), err
 	case !isLoop || r.name != "transfer":
 		return d, err
 	case systemOf(name) == "etcd":
@@ -70,7 +75,7 @@ func takesPart(name string, r row) bool {
 	switch {
 	case strings.Contains(name, "-"): // a client other than the event loop
 		return (r.name == "put" || r.name == "get") && !r.half
-	case r.name == "transfer":
+	case r.name == "transfer", r.setup().secure, r.setup().versions > 0:
 		return isNode(system) || system == "etcd"
 	case r.name == "raft":
 		return name == "scribe" || name == "etcd"

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"strings"
 
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
@@ -38,7 +39,8 @@ type grpc struct {
 	unacked     int // DATA bytes received since the last window update
 	nextID      uint32
 	streams     map[uint32]stream
-	firstHeader []byte // the first call's header block, which fills the dynamic table
+	pages       map[int][]byte // the response so far, by slot
+	firstHeader []byte         // the first call's header block, which fills the dynamic table
 }
 
 // A stream is a call in flight.
@@ -50,7 +52,7 @@ type stream struct {
 }
 
 func dialGRPC(l load, addr string) protocol {
-	g := &grpc{load: l, window: initialWindow, nextID: 1, streams: make(map[uint32]stream)}
+	g := &grpc{load: l, window: initialWindow, nextID: 1, streams: make(map[uint32]stream), pages: make(map[int][]byte)}
 	g.encoder = hpack.NewEncoder(&g.encoded)
 	g.decoder = hpack.NewDecoder(4096, func(f hpack.HeaderField) {
 		switch f.Name {
@@ -61,11 +63,15 @@ func dialGRPC(l load, addr string) protocol {
 		}
 	})
 	path := "/etcdserverpb.KV/Put"
-	if l.kind == get {
+	if l.kind != put {
 		path = "/etcdserverpb.KV/Range"
 	}
-	fields := []hpack.HeaderField{{Name: ":method", Value: "POST"}, {Name: ":scheme", Value: "http"}, {Name: ":path", Value: path},
+	scheme, _, _ := strings.Cut(l.url(addr), ":")
+	fields := []hpack.HeaderField{{Name: ":method", Value: "POST"}, {Name: ":scheme", Value: scheme}, {Name: ":path", Value: path},
 		{Name: ":authority", Value: addr}, {Name: "content-type", Value: "application/grpc"}, {Name: "te", Value: "trailers"}}
+	if l.token != "" {
+		fields = append(fields, hpack.HeaderField{Name: "token", Value: l.token})
+	}
 	// The first block adds the fields to the dynamic table. All later blocks are the same few index
 	// bytes.
 	for range 2 {
@@ -102,14 +108,7 @@ func (g *grpc) request(out []byte, slot, key int, w *work) []byte {
 	out = append(out, block...)
 	// uncompressed flag and a placeholder for the length
 	body := append(g.body[:0], 0, 0, 0, 0, 0)
-	// field 1 of PutRequest and of RangeRequest: the key
-	body = appendKey(append(body, 1<<3|2, keyBytes), key)
-	if g.kind == put {
-		body = binary.AppendUvarint(append(body, 2<<3|2), uint64(w.size)) // field 2: the value
-		body = w.appendValue(body, key)
-	} else if g.stale {
-		body = append(body, 7<<3, 1) // field 7: serializable
-	}
+	body = g.appendMessage(body, key, w)
 	binary.BigEndian.PutUint32(body[1:], uint32(len(body)-5))
 	g.body = body
 	g.window -= len(body)
@@ -120,6 +119,23 @@ func (g *grpc) request(out []byte, slot, key int, w *work) []byte {
 	g.streams[g.nextID] = stream{slot: slot, key: key}
 	g.nextID += 2
 	return out
+}
+
+// appendMessage appends a PutRequest or a RangeRequest. Field 1 of both is the key.
+func (g *grpc) appendMessage(out []byte, key int, w *work) []byte {
+	out = append(out, 1<<3|2, keyBytes)
+	switch {
+	case g.kind == page:
+		start, end := g.bounds(key)
+		out = append(append(append(out, start...), 2<<3|2, keyBytes), end...) // field 2: range_end
+		return append(out, 3<<3, pageKeys)                                    // field 3: limit
+	case g.kind == put:
+		out = binary.AppendUvarint(append(appendKey(out, key), 2<<3|2), uint64(w.size)) // field 2: value
+		return w.appendValue(out, key)
+	case g.stale:
+		return append(appendKey(out, key), 7<<3, 1) // field 7: serializable
+	}
+	return appendKey(out, key)
 }
 
 func (g *grpc) consume(in, out []byte, done func(int, string)) (int, []byte, error) {
@@ -152,6 +168,9 @@ func (g *grpc) frame(kind http2.FrameType, flags http2.Flags, id uint32, payload
 		s, ok := g.streams[id]
 		if !ok {
 			return out, fmt.Errorf("DATA for stream %d, which is not open", id)
+		}
+		if g.kind == page {
+			g.pages[s.slot] = append(g.pages[s.slot][:s.received], payload...)
 		}
 		s.received += len(payload)
 		s.mentions += mentions(payload[:min(len(payload), requestOverhead)], s.key)
@@ -204,6 +223,9 @@ func (g *grpc) frame(kind http2.FrameType, flags http2.Flags, id uint32, payload
 // checkResponse returns the reason why a response is wrong, or "". A RangeResponse is longer than
 // its value and contains the key twice: as the key, and at the start of the value.
 func (g *grpc) checkResponse(s stream) string {
+	if g.status == "0" && g.kind == page && s.received > 5 {
+		return g.checkProtoPage(g.pages[s.slot][5:s.received], s.key)
+	}
 	if g.status == "0" && (g.kind == put && s.received > 0 || s.received > g.valueSize() && s.mentions == 2) {
 		return ""
 	}

@@ -17,7 +17,7 @@ type http1 struct {
 
 func dialHTTP1(l load, addr string) protocol {
 	if l.pipelined {
-		return &writeStream{addr: addr}
+		return &writeStream{credentials: l.credentials, addr: addr}
 	}
 	return &http1{load: l, addr: addr}
 }
@@ -30,14 +30,18 @@ func (h *http1) ready() bool { return true }
 
 func (h *http1) request(out []byte, _, key int, w *work) []byte {
 	h.inFlight, h.key = true, key
+	if h.kind == page {
+		start, end := h.bounds(key)
+		out = fmt.Appendf(out, "GET /v1/range?start=%s&end=%s&limit=%d", start, end, pageKeys)
+		return append(h.appendHost(out, h.addr), headEnd...)
+	}
 	out = append(out, h.kind.String()...)
 	out = append(out, " /v1/kv/"...)
 	out = appendKey(out, key)
 	if h.stale {
 		out = append(out, "?consistency=stale"...)
 	}
-	out = append(out, " HTTP/1.1\r\nHost: "...)
-	out = append(out, h.addr...)
+	out = h.appendHost(out, h.addr)
 	if h.kind == get {
 		return append(out, "\r\n\r\n"...)
 	}
@@ -96,6 +100,8 @@ func isReceipt(text []byte, key int) bool {
 // checkResponse returns the reason why a response is wrong, or "".
 func (h *http1) checkResponse(status string, body []byte) string {
 	switch {
+	case h.kind == page && status == "200":
+		return h.checkJSONPage(body, h.key)
 	case h.kind == put && status == "201" && (h.bare || isReceipt(body, h.key)),
 		h.kind == get && status == "200" && (h.bare && len(body) == h.valueSize() || h.isValue(body, h.key)):
 		return ""

@@ -32,6 +32,7 @@ type lean struct {
 	// conns is the number of connections that the callers share; 0 means one each.
 	conns int
 	dial  func(l load, addr string) protocol
+	alpn  string // the protocol's name in a TLS handshake
 }
 
 func (d lean) run(l load) (outcome, error) {
@@ -81,18 +82,17 @@ func (lp *loop) connect(d lean) error {
 			depth = pipeline
 		}
 		addr := lp.addrs[i%len(lp.addrs)]
-		fd, err := dialSocket(addr)
+		c, err := dialSocket(addr, lp.tls, d.alpn)
 		if err != nil {
 			return fmt.Errorf("connect to %s: %w", addr, err)
 		}
-		c := &conn{fd: fd, proto: d.dial(lp.load, addr), in: make([]byte, 32<<10+lp.valueSize()),
-			started: make([]time.Duration, depth)}
+		c.proto, c.in, c.started = d.dial(lp.load, addr), make([]byte, lp.bufferSize()), make([]time.Duration, depth)
 		for slot := range depth {
 			c.freeSlot = append(c.freeSlot, slot)
 		}
 		lp.conns = append(lp.conns, c)
 		event := unix.EpollEvent{Events: unix.EPOLLIN, Fd: int32(i)}
-		if err := unix.EpollCtl(lp.epoll, unix.EPOLL_CTL_ADD, fd, &event); err != nil {
+		if err := unix.EpollCtl(lp.epoll, unix.EPOLL_CTL_ADD, c.fd, &event); err != nil {
 			return fmt.Errorf("epoll: %w", err)
 		}
 	}
@@ -215,7 +215,7 @@ func (lp *loop) fillSlots(i int, c *conn) error {
 		for lp.issue(c, lp.now) {
 		}
 	}
-	if len(c.out) == 0 {
+	if len(c.out) == 0 && !c.waiting {
 		return nil
 	}
 	if err := lp.write(i, c); err != nil {

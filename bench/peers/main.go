@@ -28,7 +28,7 @@ func main() {
 	flag.IntVar(&o.Half, "half", 0, "`rounds` of put and get at half of the peak rate, in an open loop")
 	flag.IntVar(&o.Value, "value", valueBytes, "`bytes` of a value")
 	flag.IntVar(&o.Batch, "batch", 64, "`entries` that are proposed at once in the row raft")
-	flag.IntVar(&o.Keys, "keys", 100_000, "different keys")
+	flag.IntVar(&o.Keys, "keys", 100_000, "different keys, except in the range and watch rows")
 	flag.IntVar(&o.EtcdConns, "etcd-conns", 0, "gRPC connections that the callers of etcd share (default: two a member)")
 	drivers := flag.String("drivers", "etcd,etcd-clientv3,scribe",
 		"`names` of: "+driverNames+"; etcd:48 has 48 connections")
@@ -38,7 +38,7 @@ func main() {
 	flag.StringVar(&o.Before, "before", "", "a second scribe-node `program`, measured as a peer")
 	flag.StringVar(&o.Bare, "bare", "", "the bare `program` (default: built from ../bare)")
 	flag.StringVar(&o.Profile, "profile", "", "`directory` for a CPU profile of each node in each run; -scribe-node needs the build tag profile")
-	docs := flag.String("docs", "", "`directory` whose benchmarks.md gets the table and the chart")
+	docs := flag.String("docs", "", "`directory` whose benchmarks.md gets the measured rows in its table and chart")
 	flag.Parse()
 	var err error
 	if o.Rows, err = parseRows(*rows, *members); err != nil {

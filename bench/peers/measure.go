@@ -59,7 +59,7 @@ func (b *bench) measure(ctx context.Context, round int, r row, name string, rate
 	}
 	var edges []usage
 	l := r.load(b.Options)
-	l.addrs, l.rate, l.seed = c.addrs, rate, uint64(round+1)
+	l.addrs, l.credentials, l.rate, l.seed = c.addrs, c.credentials, rate, uint64(round+1)
 	l.edge = func() { edges = append(edges, b.usage(c)) }
 	s.outcome, err = d.run(l)
 	if err == nil && profiled {

@@ -10,10 +10,12 @@ import (
 )
 
 const (
-	rowNames = "put, get, stale, stream, one-put, one-get, transfer, raft"
-	// goalRows lists the rows that have goals. The stream runs last on its node, because it leaves
-	// millions of entries.
-	goalRows = "put@1,get@1,one-put@1,one-get@1,stream@1,put@3,get@3,stale@3,transfer@3,raft"
+	rowNames = "tls-put, tls-get, put, get, stale, stream, one-put, one-get, range, range-100, watch, transfer, raft"
+	// goalRows lists the rows that have goals, in the order of the table. The stream runs last on
+	// its node, because it leaves millions of entries.
+	goalRows = "tls-put@1,tls-get@1,tls-put@3,tls-get@3," +
+		"put@1,get@1,one-put@1,one-get@1,stream@1,put@3,get@3,stale@3,transfer@3," +
+		"range@1,range-100@1,watch@1,range@3,range-100@3,raft"
 )
 
 // A row is a workload on clusters of one size.
@@ -22,6 +24,22 @@ type row struct {
 	members int    // processes per system; 0 for the in-process Raft benchmark
 	half    bool   // an open loop at half of the peak rate
 }
+
+// A setup describes the clusters under a row.
+type setup struct {
+	members int
+	secure  bool // TLS and authentication
+	// versions, if not 0, is the exact number of versions of each of rangeKeys keys. Such a cluster
+	// is only read.
+	versions int
+}
+
+func (r row) setup() setup {
+	return setup{members: r.members, secure: strings.HasPrefix(r.name, "tls-"),
+		versions: map[string]int{"range": 1, "range-100": 100, "watch": 100}[r.name]}
+}
+
+func (r row) isRange() bool { return strings.HasPrefix(r.name, "range") }
 
 // parseRows parses -rows and -members. A row without its own size is measured at each size in
 // members.
@@ -70,6 +88,8 @@ func (r row) id() string {
 // title names the row in the documentation.
 func (r row) title() string {
 	title := map[string]string{"put": "PUT", "get": "GET", "stale": "stale GET", "stream": "stream",
+		"tls-put": "PUT, TLS and authentication", "tls-get": "GET, TLS and authentication",
+		"range": "range page, 1 version", "range-100": "range page, 100 versions", "watch": "watch from the start",
 		"one-put": "PUT, one connection", "one-get": "GET, one connection", "transfer": "transfers", "raft": "raft core"}[r.name]
 	switch r.members {
 	case 0:
@@ -86,6 +106,9 @@ func (r row) load(o Options) load {
 	if l.stale || strings.HasSuffix(r.name, "get") {
 		l.kind = get
 	}
+	if l.versions = r.setup().versions; l.versions > 0 {
+		l.kind, l.keys, l.sorted = page, rangeKeys, sortedKeys(rangeKeys)
+	}
 	if strings.HasPrefix(r.name, "one-") {
 		l.conns = 1
 	}
@@ -98,11 +121,16 @@ func (r row) load(o Options) load {
 // goal returns the target ratio of Scribe's rate to a peer's, or 0.
 func (r row) goal(peer string) float64 {
 	return map[string]float64{
-		"put@1 etcd": 1.6, "put@1 redis": 0.7, "get@1 etcd": 1.5,
+		"tls-put@1 etcd": 2.5, "tls-get@1 etcd": 2.5, "tls-put@3 etcd": 3, "tls-get@3 etcd": 3,
+		"range@1 etcd": 3, "range-100@1 etcd": 3, "range@3 etcd": 3, "range-100@3 etcd": 3, "watch@1 etcd": 1,
+		"put@1 etcd": 1.6, "put@1 redis": 0.85, "get@1 etcd": 1.5,
 		"one-put@1 redis": 1, "one-get@1 redis": 0.7, "stream@1 redis": 0.6,
 		"put@3 etcd": 2.3, "get@3 etcd": 1.4, "stale@3 etcd": 1.5, "transfer@3 etcd": 2, "raft etcd": 2,
 	}[r.id()+" "+peer]
 }
+
+// rangeTailGoal is the target ratio of a range page's p99 latency to its median.
+const rangeTailGoal = 5
 
 // p99Goal returns the target p99 latency at half of Scribe's peak rate, or 0.
 func (r row) p99Goal() time.Duration {

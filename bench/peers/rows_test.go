@@ -77,9 +77,19 @@ func TestDocsKeepWhatIsNotMarked(t *testing.T) {
 	}
 	err := writeDocs(dir, "", samples)
 	page, _ := os.ReadFile(file)
-	want := regexp.MustCompile(`(?s)^above\n.*2\.00\*\* × etcd, goal 1\.6: met.*0\.50\*\* × Redis, goal 0\.7: missed.*\nbelow$`)
+	want := regexp.MustCompile(`(?s)^above\n.*2\.00\*\* × etcd, goal 1\.6: met.*0\.50\*\* × Redis, goal 0\.85: missed.*\nbelow$`)
 	if err != nil || !want.Match(page) || bytes.Contains(page, []byte("outdated")) {
 		t.Fatalf("%s, %v", page, err)
+	}
+	for i := range samples {
+		samples[i].row.name = "tls-put"
+	}
+	err = writeDocs(dir, "", samples)
+	page, _ = os.ReadFile(file)
+	svg, _ := os.ReadFile(filepath.Join(dir, chartFile))
+	want = regexp.MustCompile(`(?s)PUT, TLS and authentication, 1 node.*goal 2\.5.*PUT, 1 node.*goal 1\.6`)
+	if err != nil || !want.Match(page) || !want.Match(svg) {
+		t.Fatalf("a partial run did not keep the other rows: %s, %s, %v", page, svg, err)
 	}
 	samples[0].errors = 1
 	if writeDocs(dir, "", samples) == nil {

@@ -1,9 +1,11 @@
 package main
 
 import (
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -12,6 +14,7 @@ import (
 // A conn is one socket. It is owned by the loop's goroutine.
 type conn struct {
 	fd       int
+	secure   *tlsSocket // nil without TLS
 	proto    protocol
 	in       []byte // in[:filled] has been read but not consumed
 	filled   int
@@ -23,13 +26,27 @@ type conn struct {
 
 // read reads from the socket once. epoll reports it again if more data is available.
 func (lp *loop) read(c *conn) error {
-	n, err := unix.Read(c.fd, c.in[c.filled:])
+	if c.secure == nil {
+		n, err := unix.Read(c.fd, c.in[c.filled:])
+		return lp.consume(c, n, err)
+	}
+	for c.secure.readable = true; ; {
+		n, err := c.secure.session.Read(c.in[c.filled:])
+		if failure := lp.consume(c, n, err); failure != nil || err != nil {
+			return failure
+		}
+	}
+}
+
+// consume handles the result of a read into c.in.
+func (lp *loop) consume(c *conn, n int, err error) error {
 	switch {
+	case n > 0:
 	case errors.Is(err, unix.EAGAIN), errors.Is(err, unix.EINTR):
 		return nil
 	case err != nil:
 		return err
-	case n == 0:
+	default:
 		return errors.New("closed by the server")
 	}
 	c.filled += n
@@ -48,12 +65,19 @@ func (lp *loop) read(c *conn) error {
 
 // write writes as much as the socket accepts, and waits through epoll to write the rest.
 func (lp *loop) write(i int, c *conn) error {
-	n, err := unix.Write(c.fd, c.out)
+	out := &c.out
+	if c.secure != nil {
+		if _, err := c.secure.session.Write(c.out); err != nil {
+			return err
+		}
+		c.out, out = c.out[:0], &c.secure.records
+	}
+	n, err := unix.Write(c.fd, *out)
 	if err != nil && !errors.Is(err, unix.EAGAIN) && !errors.Is(err, unix.EINTR) {
 		return err
 	}
-	c.out = c.out[:copy(c.out, c.out[max(n, 0):])]
-	if waiting := len(c.out) > 0; waiting != c.waiting {
+	*out = slices.Delete(*out, 0, max(n, 0))
+	if waiting := len(*out) > 0; waiting != c.waiting {
 		c.waiting = waiting
 		event := unix.EpollEvent{Events: unix.EPOLLIN, Fd: int32(i)}
 		if waiting {
@@ -76,21 +100,25 @@ func (lp *loop) close() {
 	}
 }
 
-// dialSocket connects to an IPv4 address and only then makes the socket non-blocking.
-func dialSocket(addr string) (int, error) {
+// dialSocket connects to an IPv4 address, with TLS if config is set, and only then makes the socket
+// non-blocking.
+func dialSocket(addr string, config *tls.Config, alpn string) (*conn, error) {
 	to, err := netip.ParseAddrPort(addr)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
-	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
-	if err != nil {
-		return 0, err
+	c := new(conn)
+	if c.fd, err = unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0); err != nil {
+		return nil, err
 	}
-	err = errors.Join(unix.Connect(fd, &unix.SockaddrInet4{Port: int(to.Port()), Addr: to.Addr().As4()}),
-		unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_NODELAY, 1), unix.SetNonblock(fd, true))
-	if err != nil {
-		unix.Close(fd)
-		return 0, err
+	err = errors.Join(unix.Connect(c.fd, &unix.SockaddrInet4{Port: int(to.Port()), Addr: to.Addr().As4()}),
+		unix.SetsockoptInt(c.fd, unix.IPPROTO_TCP, unix.TCP_NODELAY, 1))
+	if err == nil && config != nil {
+		c.secure, err = handshake(c.fd, config, alpn)
 	}
-	return fd, nil
+	if err = errors.Join(err, unix.SetNonblock(c.fd, true)); err != nil {
+		unix.Close(c.fd)
+		return nil, err
+	}
+	return c, nil
 }

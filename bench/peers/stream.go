@@ -14,6 +14,7 @@ const chunkHead = "00000000\r\n"
 // A writeStream is one POST /v1/stream of binary operations. Each pipeline is one chunk of its
 // body.
 type writeStream struct {
+	credentials
 	addr  string
 	queue queue
 	chunk int    // size of the chunk being built
@@ -23,8 +24,8 @@ type writeStream struct {
 }
 
 func (s *writeStream) open(out []byte) []byte {
-	return fmt.Appendf(out, "POST /v1/stream HTTP/1.1\r\nHost: %s\r\nContent-Type: application/x-scribe-batch\r\n"+
-		"Transfer-Encoding: chunked\r\n\r\n", s.addr)
+	out = s.appendHost(append(out, "POST /v1/stream"...), s.addr)
+	return append(out, "\r\nContent-Type: application/x-scribe-batch\r\nTransfer-Encoding: chunked\r\n\r\n"...)
 }
 
 func (s *writeStream) ready() bool { return true }

@@ -11,9 +11,10 @@ import (
 	"strings"
 )
 
-// start runs n members of a system, each with its own data directory. The caller must stop the
+// start runs the members of a system, each with its own data directory. The caller must stop the
 // cluster, even after an error.
-func (b *bench) start(ctx context.Context, c *cluster, n int) error {
+func (b *bench) start(ctx context.Context, c *cluster, s setup) error {
+	n := s.members
 	program, err := b.program(ctx, c.name)
 	if err != nil {
 		return err
@@ -27,20 +28,32 @@ func (b *bench) start(ctx context.Context, c *cluster, n int) error {
 		return err
 	}
 	c.addrs = ports[:n]
+	if s.secure {
+		if c.credentials, err = createCredentials(parent, n); err != nil {
+			return err
+		}
+	}
 	var args []string
 	var ready string
 	for i, addr := range c.addrs {
 		dir := filepath.Join(parent, strconv.Itoa(i+1))
-		args, ready = b.arguments(c.name, i, addr, ports[n:], dir)
-		if err := c.start(dir, program, args...); err != nil {
+		args, ready = b.arguments(c, i, addr, ports[n:], dir)
+		var env []string
+		if s.secure {
+			env = secureEnv(c.name, parent, i)
+		}
+		if err := c.start(dir, program, args, env); err != nil {
 			return err
 		}
 	}
-	return c.awaitReady(ready)
+	if err := c.awaitReady(ready); err != nil || !s.secure {
+		return err
+	}
+	return c.addWriter(ctx)
 }
 
 // arguments returns the command line of member i, and its readiness path.
-func (b *bench) arguments(system string, i int, addr string, peers []string, dir string) (args []string, ready string) {
+func (b *bench) arguments(c *cluster, i int, addr string, peers []string, dir string) (args []string, ready string) {
 	founders := func(format string) string {
 		var all []string
 		for j, peer := range peers {
@@ -48,10 +61,13 @@ func (b *bench) arguments(system string, i int, addr string, peers []string, dir
 		}
 		return strings.Join(all, ",")
 	}
-	switch system {
+	switch c.name {
 	case "etcd":
-		return []string{"-name", fmt.Sprintf("m%d", i+1), "-client", "http://" + addr, "-peer", "http://" + peers[i],
-			"-initial-cluster", founders("m%d=http://%s"), "-data-dir", dir}, "/health"
+		if c.tls == nil { // with TLS, the port serves only gRPC
+			ready = "/health"
+		}
+		return []string{"-name", fmt.Sprintf("m%d", i+1), "-client", c.url(addr), "-peer", c.url(peers[i]),
+			"-initial-cluster", founders("m%d=" + c.url("%s")), "-data-dir", dir}, ready
 	case "redis":
 		host, port, _ := strings.Cut(addr, ":")
 		return []string{"--bind", host, "--port", port, "--dir", dir, "--appendonly", "yes", "--appendfsync", "always", "--save", ""}, ""

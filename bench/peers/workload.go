@@ -27,6 +27,7 @@ type kind int
 const (
 	put kind = iota
 	get
+	page // a range of pageKeys keys with their values
 )
 
 func (k kind) String() string {
@@ -38,13 +39,16 @@ func (k kind) String() string {
 
 // A load describes one run of one driver.
 type load struct {
-	kind  kind
-	addrs []string // host:port of each member
-	conns int      // callers, each with one request in flight, spread evenly over addrs
-	keys  int      // distinct keys
-	fill  bool     // write every key once and stop; otherwise use random keys for the duration below
-	value int      // value size in bytes; 0 means valueBytes
-	stale bool     // reads are served from the member's local state
+	credentials
+	kind     kind
+	addrs    []string // host:port of each member
+	conns    int      // callers, each with one request in flight, spread evenly over addrs
+	keys     int      // distinct keys
+	fill     bool     // write every key and stop; otherwise use random keys for the duration below
+	versions int      // of each key after a fill; 0 means 1
+	sorted   [][]byte // all keys in ascending order, for pages and watches
+	value    int      // value size in bytes; 0 means valueBytes
+	stale    bool     // reads are served from the member's local state
 	// pipelined makes each caller a connection that sends a pipeline of writes, and sends the next
 	// once all have completed.
 	pipelined bool
@@ -59,6 +63,14 @@ type load struct {
 }
 
 func (l *load) valueSize() int { return cmp.Or(l.value, valueBytes) }
+
+// bufferSize returns the size of a connection's input buffer, which holds a whole response.
+func (l *load) bufferSize() int {
+	if l.kind == page {
+		return 32<<10 + pageKeys*(256+2*l.valueSize())
+	}
+	return 32<<10 + l.valueSize()
+}
 
 // An outcome holds a driver's results for the measurement window. Failed requests count only as
 // errors.
@@ -86,8 +98,11 @@ type work struct {
 
 func newWork(l load, caller int) *work {
 	w := &work{rng: rand.New(rand.NewPCG(l.seed, uint64(caller))), keys: l.keys, size: l.valueSize(), pool: make([]byte, poolBytes)}
-	if l.kind == get {
+	if l.kind != put {
 		w.pool = nil
+	}
+	if l.kind == page {
+		w.keys -= pageKeys // the ranks at which a page can start
 	}
 	for i := 0; i+8 <= len(w.pool); i += 8 {
 		v := w.rng.Uint64()
@@ -96,7 +111,7 @@ func newWork(l load, caller int) *work {
 		}
 	}
 	if l.fill {
-		w.limit = l.keys
+		w.limit = l.keys * max(l.versions, 1)
 	}
 	return w
 }
@@ -108,7 +123,7 @@ func (w *work) next() (number int, ok bool) {
 			return 0, false
 		}
 		w.issued++
-		return w.issued - 1, true
+		return (w.issued - 1) % w.keys, true
 	}
 	return w.rng.IntN(w.keys), true
 }

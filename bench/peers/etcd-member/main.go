@@ -39,6 +39,13 @@ func run(name, dir, client, peer, cluster string) error {
 	cfg.ListenClientUrls, cfg.AdvertiseClientUrls = []url.URL{*clientURL}, []url.URL{*clientURL}
 	cfg.ListenPeerUrls, cfg.AdvertisePeerUrls = []url.URL{*peerURL}, []url.URL{*peerURL}
 	cfg.LogLevel = "error"
+	if clientURL.Scheme == "https" {
+		cfg.ClientTLSInfo.CertFile, cfg.ClientTLSInfo.KeyFile = os.Getenv("CERT_FILE"), os.Getenv("KEY_FILE")
+		cfg.PeerTLSInfo = cfg.ClientTLSInfo
+		cfg.PeerTLSInfo.TrustedCAFile, cfg.PeerTLSInfo.ClientCertAuth = os.Getenv("CA_FILE"), true
+		// On a TLS port that it shares with HTTP, etcd serves gRPC through net/http, which is slower.
+		cfg.ListenClientHttpUrls = []url.URL{{Scheme: "https", Host: "127.0.0.1:0"}}
+	}
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 	etcd, err := embed.StartEtcd(cfg)

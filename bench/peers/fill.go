@@ -1,0 +1,112 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/http"
+	"path/filepath"
+	"sync"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc/metadata"
+)
+
+// fill writes every version of the row's keys, in pipelines or transactions.
+func (b *bench) fill(ctx context.Context, c *cluster, r row) error {
+	d, err := driverNamed(c.name, len(c.addrs), b.Options, b.dir)
+	if err != nil || c.name == "bare" {
+		return err
+	}
+	of := r.load(b.Options)
+	l := load{kind: put, addrs: c.addrs, credentials: c.credentials, conns: 8, keys: of.keys, versions: of.versions,
+		value: b.Value, fill: true, pipelined: true}
+	if c.name == "etcd" {
+		d = etcdFill{}
+	}
+	got, err := d.run(l)
+	if err != nil {
+		return err
+	}
+	if got.errors > 0 {
+		return fmt.Errorf("%d writes failed; first error: %s", got.errors, got.firstError)
+	}
+	fmt.Fprintf(b.Log, "%s: %d entries written in %v\n", c.name, got.ops, got.elapsed.Round(time.Millisecond))
+	if b.Before != "" && isNode(c.name) && c.tls == nil {
+		return b.reportSpace(ctx, c)
+	}
+	return c.awaitIdle(ctx)
+}
+
+// reportSpace seals the memtable, and logs the size of the first member's files other than its log.
+func (b *bench) reportSpace(ctx context.Context, c *cluster) error {
+	resp, err := http.Post(c.url(c.addrs[0])+"/v1/admin/seal", "", nil)
+	if err != nil {
+		return err
+	}
+	if resp.Body.Close(); resp.StatusCode != http.StatusOK {
+		return fmt.Errorf("seal: %s", resp.Status)
+	}
+	if err := c.awaitIdle(ctx); err != nil {
+		return err
+	}
+	var size int64
+	err = filepath.WalkDir(c.procs[0].dir, func(_ string, e fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		if e.Name() == "wal" {
+			return fs.SkipDir
+		}
+		if info, err := e.Info(); err == nil && !e.IsDir() { // a compaction may delete a file
+			size += info.Size()
+		}
+		return nil
+	})
+	fmt.Fprintf(b.Log, "%s: %d bytes on disk, without the log\n", c.name, size)
+	return err
+}
+
+// etcdFill fills etcd with transactions of one pipeline of puts each.
+type etcdFill struct{}
+
+func (etcdFill) run(l load) (outcome, error) {
+	c, err := clientv3.New(clientv3.Config{Endpoints: []string{l.url(l.addrs[0])}, TLS: l.tls, DialTimeout: callTime})
+	if err != nil {
+		return outcome{}, err
+	}
+	defer c.Close()
+	ctx := context.Background()
+	if l.token != "" {
+		ctx = metadata.AppendToOutgoingContext(ctx, "token", l.token)
+	}
+	w := newWork(l, 0)
+	// A transaction is limited to 1.5 MiB, and cannot put a key twice.
+	size := max(1, min(pipeline, l.keys, 1<<20/w.size))
+	var mu sync.Mutex
+	next := func() (puts []clientv3.Op) {
+		mu.Lock()
+		defer mu.Unlock()
+		for range size {
+			if key, ok := w.next(); ok {
+				puts = append(puts, clientv3.OpPut(string(appendKey(nil, key)), string(w.appendValue(nil, key))))
+			}
+		}
+		return puts
+	}
+	began, errs := time.Now(), make([]error, l.conns)
+	var callers sync.WaitGroup
+	for i := range errs {
+		callers.Go(func() {
+			for puts := next(); len(puts) > 0 && errs[i] == nil; puts = next() {
+				call, cancel := context.WithTimeout(ctx, callTime)
+				_, errs[i] = c.Txn(call).Then(puts...).Commit()
+				cancel()
+			}
+		})
+	}
+	callers.Wait()
+	return outcome{ops: w.issued, elapsed: time.Since(began)}, errors.Join(errs...)
+}
