@@ -18,20 +18,21 @@ const module = "github.com/scribe-ledger/scribe/"
 // package to the names of the packages that it may import, all of which must be in lower layers.
 var layers = []map[string]string{
 	{
-		"internal/base/backoff":    "",
-		"internal/base/hashindex":  "",
-		"internal/base/humanize":   "",
-		"internal/base/jsonfilter": "",
-		"internal/base/logflow":    "",
-		"internal/base/metricset":  "",
-		"internal/base/plaintext":  "",
-		"internal/base/quota":      "",
-		"internal/base/reload":     "",
-		"internal/base/socket":     "",
-		"internal/base/wire":       "",
-		"merkle":                   "",
-		"raft":                     "",
-		"vfs":                      "",
+		"internal/base/backoff":     "",
+		"internal/base/hashindex":   "",
+		"internal/base/humanize":    "",
+		"internal/base/jsonfilter":  "",
+		"internal/base/logflow":     "",
+		"internal/base/metricset":   "",
+		"internal/base/plaintext":   "",
+		"internal/base/quota":       "",
+		"internal/base/reload":      "",
+		"internal/base/socket":      "",
+		"internal/base/wire":        "",
+		"internal/server/admission": "",
+		"merkle":                    "",
+		"raft":                      "",
+		"vfs":                       "",
 	},
 	{
 		"internal/base/condition":    "vfs",
@@ -97,7 +98,7 @@ var layers = []map[string]string{
 			raft segfile tlog vfs wal`,
 	},
 	{
-		"httpapi": `access clock command condition diag failover feed httpserver jsonfilter logflow
+		"httpapi": `access admission clock command condition diag failover feed httpserver jsonfilter logflow
 			ledger manifest merkle metricset nodeapi objstore position quota request runbook sign tlog vfs`,
 		"internal/admin/audit": `access archive command identity manifest merkle objstore
 			segfile sign sstable tlog trust vfs`,

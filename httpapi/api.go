@@ -19,6 +19,7 @@ type API struct {
 	opt     Options
 	router  *httprouter.Router
 	budget  *quota.Budget
+	scans   *scanQueue
 	metrics *metrics
 	fixed   fixedHeaders
 	ids     requestIDs
@@ -91,6 +92,7 @@ func newAPI(opt Options, needs map[string][]access.Permission) *API {
 	a.calls.New = func() any { return new(call) }
 	a.chunkPool.New = func() any { return new([readChunkSize]byte) }
 	a.metrics = newMetrics(a)
+	a.scans = newScanQueue(&a.opt)
 	a.callers = newRateLimits(opt, a.metrics)
 	a.closing, a.cancelClosing = context.WithCancel(context.Background())
 	a.logs = newRequestLogs(&a.opt)

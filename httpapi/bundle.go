@@ -13,6 +13,9 @@ import (
 // readBundle reads an entry bundle into the response buffer, and compresses it if the client
 // accepts gzip.
 func (h proofHandler) readBundle(c *call, t merkle.Tile) error {
+	if err := c.admitScan(); err != nil {
+		return err
+	}
 	// The records are read first and reordered afterwards, which takes twice the space.
 	if err := c.usage.reserveMemory(t.Width * 2 * tlog.MaxRecordBytes); err != nil {
 		return err

@@ -37,6 +37,7 @@ type call struct {
 	usage usage
 	body  bodyReader
 	read  readState
+	turn  scanTurn
 	resp  responseWriter
 	lease *lease // allocated separately, because the monitor reads it between requests
 }
@@ -54,6 +55,7 @@ func (a *API) newCall(rt *route, rawKey string, w http.ResponseWriter, r *http.R
 	c.usage = usage{req: &c.req, callers: &a.callers, closing: a.closing, claim: a.budget.Claim()}
 	c.body = bodyReader{req: &c.req, auth: &c.auth, usage: &c.usage, chunkPool: &a.chunkPool}
 	c.read = readState{req: &c.req, auth: &c.auth, head: &c.resp.head, backend: c.backend}
+	c.turn = scanTurn{queue: a.scans, req: &c.req}
 	c.resp = responseWriter{w: w, req: &c.req, usage: &c.usage, guard: c, fixed: &a.fixed,
 		closing: a.closing, unsent: a.budget.Unread(), head: c.resp.head, out: c.resp.out}
 	return c
@@ -195,6 +197,7 @@ func (a *API) finishCall(c *call) {
 			fault = http.ErrAbortHandler
 		}
 	}
+	c.turn.end()
 	c.usage.claim.Release()
 	c.resp.unsent.Release()
 	c.usage.releaseLimits()

@@ -22,6 +22,7 @@
 //   - Memory in flight is bounded. Request bodies, pages and large values reserve space in one
 //     budget (package quota) before they are loaded. A request waits at most Options.BudgetWait for
 //     space; after that it is rejected with 503 and has no effect.
+//   - Scans take turns (turn.go), so that writes and point reads do not queue behind them.
 //   - Timeouts measure progress. Each 64 KiB of a request body must arrive within
 //     Options.BodyTimeout, and each 256 KiB of a response must be read within Options.WriteTimeout.
 //     The total duration of a stream is not limited.

@@ -129,6 +129,12 @@ type filteredWalk struct {
 func (f *filteredWalk) Next() bool {
 	for f.err == nil {
 		f.releaseValue()
+		if f.c.turn.mustWait(int(f.Entry().ValueSize)) {
+			f.Pause()
+			if f.err = f.c.turn.wait(); f.err != nil {
+				return false
+			}
+		}
 		if f.truncated = f.scanLimit > 0 && (f.scanned == f.scanLimit || f.bytes >= maxScannedBytes); f.truncated || !f.Walk.Next() {
 			return false
 		}

@@ -18,6 +18,10 @@ import (
 // store, so a long list of cold keys would otherwise outlast the client's timeout.
 const maxLookupTime = 2 * time.Second
 
+// maxPointKeys is the largest number of keys that are read without waiting for a turn, like a single
+// key.
+const maxPointKeys = 16
+
 // getMany serves POST /v1/get.
 func (h listHandler) getMany(c *call) error {
 	c.body.unread = true // until the body has been read
@@ -52,6 +56,9 @@ func (h listHandler) getMany(c *call) error {
 	isSettled := pin.bySeq && pin.seq < size
 	for i := 0; i < len(keys) && err == nil && c.read.localOnly && !isSettled; i++ {
 		err = c.read.checkDecided(keys[i], append(bytes.Clone(keys[i]), 0))
+	}
+	if err == nil && len(keys) > maxPointKeys {
+		err = c.admitScan()
 	}
 	if err != nil {
 		return err
@@ -103,6 +110,11 @@ func (w *listWriter) addVersions(r EntryReader, keys [][]byte, size uint64) erro
 	w.buf = append(w.buf, `,"entries":[`...)
 	comma, began, n := "", time.Now(), 0
 	for ; n < len(keys) && !w.sent && (n == 0 || time.Since(began) < maxLookupTime); n, comma = n+1, "," {
+		if w.c.turn.mustWait(0) {
+			if err := w.c.turn.wait(); err != nil {
+				return err
+			}
+		}
 		e, err := peekLive(r, keys[n], size)
 		if err != nil {
 			return err

@@ -53,6 +53,9 @@ func (h proofHandler) proveHistory(c *call) error {
 			opts.Before, opts.Versions = 1, 2
 		}
 	}
+	if err := c.admitScan(); err != nil {
+		return err
+	}
 	records := min(opts.Versions*(len(key)+maxRecordOverhead), opts.Bytes)
 	if err := c.usage.reserveMemory(3*records + len(h.backend.Manifest().Segments)*segmentProofBytes); err != nil {
 		return err

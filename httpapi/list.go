@@ -53,6 +53,9 @@ func parsePage(c *call, q *query, keysParam string) (page, error) {
 // response.
 func (h listHandler) sendList(c *call, it *filteredWalk, p page) error {
 	defer it.Close()
+	if err := c.admitScan(); err != nil {
+		return err
+	}
 	if it.filter != nil && (!it.filter.MatchesAll() || c.auth.hasPrefixes()) {
 		c.resp.head.add("X-Scribe-Filtered", "1")
 		if !p.ndjson {

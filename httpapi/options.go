@@ -57,6 +57,9 @@ type Options struct {
 	// MaxWatches and MaxStreams limit the number of open watches and write streams. The defaults
 	// are 10,000 and 1,000.
 	MaxWatches, MaxStreams int
+	// MaxQueuedScans is the number of scans waiting for a turn at which new ones are rejected. The
+	// default is 16,384.
+	MaxQueuedScans int
 	// IdempotencyRetention is how long the ledger remembers the idempotency key of a write that this
 	// API accepts. The default is 24 hours, and the upper limit is a year.
 	IdempotencyRetention time.Duration
@@ -132,6 +135,7 @@ func (o Options) withDefaults() Options {
 	o.Heartbeat = clampOption(o.Heartbeat, 10*time.Second, 10*time.Second)
 	o.IdempotencyRetention = clampOption(o.IdempotencyRetention, 24*time.Hour, 366*24*time.Hour)
 	o.MaxWatches = clampOption(o.MaxWatches, 10_000, math.MaxInt32)
+	o.MaxQueuedScans = clampOption(o.MaxQueuedScans, 16<<10, math.MaxInt32)
 	o.MaxStreams = clampOption(o.MaxStreams, 1_000, math.MaxInt32)
 	return o
 }

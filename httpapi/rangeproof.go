@@ -44,6 +44,9 @@ func (h proofHandler) proveRange(c *call) error {
 			return err
 		}
 	}
+	if err := c.admitScan(); err != nil {
+		return err
+	}
 	// Reserve memory for a page of records, their encoding and their hashes.
 	page := h.opt.MaxPageBytes
 	if err := c.usage.reserveMemory(page); err != nil {

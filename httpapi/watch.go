@@ -186,6 +186,7 @@ func (w *watchStream) followEntries() error {
 		if err != nil {
 			return err
 		}
+		w.c.turn.end() // a watch that keeps up never waits for a turn
 		select {
 		case <-watcher.Woken():
 		case <-w.heartbeat.C:

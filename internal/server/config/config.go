@@ -195,6 +195,7 @@ type Limits struct {
 	MaxHeaderBytes   int64
 	MemoryBytes      int64 // as configured; 0 means detect. Config.Memory holds the result.
 	MaxConnections   int
+	MaxQueuedScans   int
 
 	Caller  Rates // per access key, or per address for requests without one
 	Address Rates // per address, regardless of access key
@@ -330,7 +331,7 @@ func Default() Config {
 		Access:      Access{ReservedPrefix: "scribe/audit/", OfflineGrace: 30 * time.Second},
 		Log:         Log{Level: "info", Format: "text", MaxSizeMB: 100, MaxAgeDays: 30, MaxBackups: 10, Compress: true},
 		Limits: Limits{MaxKeyBytes: 4096, MaxValueBytes: 32 << 20, MaxBatchBytes: 64 << 20, MaxBatchOps: 10_000,
-			MaxInflightBytes: 256 << 20, MaxConnections: 20_000, MaxHeaderBytes: 64 << 10},
+			MaxInflightBytes: 256 << 20, MaxConnections: 20_000, MaxQueuedScans: 16 << 10, MaxHeaderBytes: 64 << 10},
 		Storage: Storage{SealBytes: 64 << 20, SealAge: 5 * time.Minute, WALFileBytes: 32 << 20, WALAppend: "pwrite",
 			BlockBytes: 8 << 10, BlockCacheBytes: 128 << 20, Compression: "s2",
 			KeepLogBytes: 256 << 20, KeepLogAge: 10 * time.Minute,

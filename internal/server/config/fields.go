@@ -197,6 +197,8 @@ func limitFields(c *Limits) []field {
 		{key: "limits.max_connections", to: countValue{&c.MaxConnections, 1, 1_000_000},
 			help: "maximum client connections, subject to the open file limit; at the limit, idle " +
 				"connections are closed or new ones receive 503"},
+		{key: "limits.max_queued_scans", to: countValue{&c.MaxQueuedScans, 1, 1_000_000},
+			help: "maximum lists, range proofs and other scans waiting for a turn; further ones receive 503"},
 		{key: "limits.max_header_bytes", to: sizeValue{&c.MaxHeaderBytes, 16 << 10, 1 << 20},
 			help: "maximum size of the request line and headers; the longest key needs 12 KiB when percent-encoded"},
 		{key: "limits.memory_bytes", to: sizeValue{&c.MemoryBytes, 0, unbounded},

@@ -1,0 +1,125 @@
+package httpapi
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/scribe-ledger/scribe/internal/server/admission"
+)
+
+const (
+	// A scan reads the clock after stepsPerCheck steps. Each entry is a step, and so is each
+	// stepBytes of its value.
+	stepsPerCheck = 32
+	stepBytes     = 2 << 10
+)
+
+// turnQueue is the part of *admission.Queue that scans use.
+type turnQueue interface {
+	IsOpen() bool
+	Len() int
+	Wait(ctx context.Context) error
+	Charge(d time.Duration)
+}
+
+// scanQueue is the queue in which scans take turns, with its limit and metrics.
+type scanQueue struct {
+	turnQueue
+	limit    int
+	buffers  sync.Pool // of *[]byte: the response buffers that waiting requests have given up
+	waits    prometheus.Histogram
+	rejected prometheus.Counter
+}
+
+func newScanQueue(opt *Options) *scanQueue {
+	q := &scanQueue{turnQueue: admission.NewQueue(), limit: opt.MaxQueuedScans,
+		waits: prometheus.NewHistogram(prometheus.HistogramOpts{Name: "scribe_http_scan_wait_seconds",
+			Help:    "Time that a scan waited for a turn. A long scan waits many times.",
+			Buckets: prometheus.ExponentialBuckets(100e-6, 4, 9)}),
+		rejected: prometheus.NewCounter(prometheus.CounterOpts{Name: "scribe_http_scan_refusals_total",
+			Help: "Scans rejected because limits.max_queued_scans were waiting."}),
+	}
+	if opt.Registerer != nil {
+		opt.Registerer.MustRegister(q.waits, q.rejected, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			Name: "scribe_http_scans_queued", Help: "Scans waiting for a turn."}, func() float64 { return float64(q.Len()) }))
+	}
+	return q
+}
+
+// A scanTurn tracks how long a request has been scanning, and makes it wait for its next turn. See
+// package admission. A turn excludes no other scan, so a request may block during one.
+type scanTurn struct {
+	queue *scanQueue
+	req   *requestInfo
+	began time.Time // zero between turns
+	steps int       // since the clock was last read
+}
+
+// admitScan waits for a request's first turn, or rejects the request if the queue is full. A
+// handler calls it after the read barrier, and before it reserves memory, opens an iterator or uses
+// the response buffer.
+func (c *call) admitScan() error {
+	q := c.turn.queue
+	if c.turn.end(); q.IsOpen() {
+		c.turn.began = time.Now()
+		return nil
+	}
+	if q.Len() >= q.limit {
+		q.rejected.Inc()
+		return overloaded(fmt.Sprintf("this node already has %d scans waiting (limits.max_queued_scans); try again", q.limit))
+	}
+	if out := c.resp.out; out != nil {
+		c.resp.out = nil
+		q.buffers.Put(&out)
+	}
+	err := c.turn.wait()
+	if out, ok := q.buffers.Get().(*[]byte); ok {
+		c.resp.out = *out
+	}
+	return err
+}
+
+// mustWait counts an entry whose value has the given size, and reports whether the scan has to call
+// wait before it continues. A scan that was not admitted, such as a watch, begins its first turn
+// without waiting.
+func (t *scanTurn) mustWait(valueSize int) bool {
+	if t.steps += 1 + valueSize/stepBytes; t.steps < stepsPerCheck {
+		return false
+	}
+	return t.checkClock()
+}
+
+func (t *scanTurn) checkClock() (mustWait bool) {
+	t.steps = 0
+	if !t.began.IsZero() {
+		if time.Since(t.began) < admission.Slice {
+			return false
+		}
+		if t.end(); !t.queue.IsOpen() {
+			return true
+		}
+	}
+	t.began = time.Now()
+	return false
+}
+
+// wait waits for the next turn. It fails if the client disconnects or loses access.
+func (t *scanTurn) wait() error {
+	queued := time.Now()
+	err := t.queue.Wait(t.req.Context())
+	t.began = time.Now()
+	t.queue.waits.Observe(t.began.Sub(queued).Seconds())
+	return err
+}
+
+// end ends the current turn, if any.
+func (t *scanTurn) end() {
+	if !t.began.IsZero() {
+		t.queue.Charge(time.Since(t.began))
+	}
+	t.began, t.steps = time.Time{}, 0
+}
