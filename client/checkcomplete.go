@@ -6,7 +6,6 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -48,16 +47,9 @@ type wireComplete struct {
 	Next *string `json:"next"`
 }
 
-type wireRun struct {
-	First      *uint64    `json:"first"`
-	Records    []string   `json:"records"`
-	FirstProof []wireHash `json:"first_proof"`
-	LastProof  []wireHash `json:"last_proof"`
-}
-
-// CheckComplete verifies a response from /v1/proof/range offline, using only the ledger's verifier
-// keys. docs/guides/proofs.md describes what it proves. [Refused] reports true for its verification
-// errors.
+// CheckComplete verifies a response from /v1/proof/range offline, in the default or the compact
+// form, using only the ledger's verifier keys. docs/guides/proofs.md describes what it proves.
+// [Refused] reports true for its verification errors.
 func CheckComplete(answer []byte, claim CompleteClaim) (*Complete, error) {
 	var w wireComplete
 	if err := decodeStrict(answer, &w); err != nil {
@@ -124,55 +116,36 @@ func (w *wireComplete) coveredPart(claim *CompleteClaim) (*Complete, error) {
 
 var errOpenEnded = errors.New("the range may have more records")
 
-// verify checks that the run consists of consecutive leaves of a segment, and returns their
-// records.
-func (w *wireRun) verify(d *tlog.Descriptor) ([]tlog.Record, error) {
-	if w.First == nil || len(w.Records) == 0 || w.FirstProof == nil || w.LastProof == nil {
-		return nil, invalidProof("document", "a segment field is missing")
-	}
-	records, leaves := make([]tlog.Record, len(w.Records)), make([]merkle.Hash, len(w.Records))
-	for i, text := range w.Records {
-		var err error
-		if records[i], leaves[i], err = parseSegmentLeaf(text, d); err != nil {
-			return nil, err
-		}
-		if i > 0 && !inOrder(&records[i-1], &records[i]) {
-			return nil, invalidProof("leaf", "leaf %d of segment %s is out of order", *w.First+uint64(i), d.ID())
-		}
-	}
-	first, err := parseHashes(w.FirstProof)
-	if err != nil {
-		return nil, invalidProof("leaf", "%w", err)
-	}
-	last, err := parseHashes(w.LastProof)
-	if err != nil {
-		return nil, invalidProof("leaf", "%w", err)
-	}
-	if err := merkle.VerifyRun(leaves, *w.First, d.Entries, first, last, d.Root); err != nil {
-		return nil, invalidProof("leaf", "segment %s: %w", d.ID(), err)
-	}
-	return records, nil
-}
-
 // addRun verifies that a run of leaves includes every relevant record of its segment, and collects
 // the records in the range.
 func (p *Complete) addRun(w *wireRun, d *tlog.Descriptor) error {
-	records, err := w.verify(d)
+	records, ordinals, err := w.verify(d)
 	if err != nil {
 		return err
 	}
-	if *w.First > 0 && !p.startsAfter(&records[0]) {
-		return invalidProof("leaf", "the range may have more records before leaf %d of segment %s", *w.First, d.ID())
+	if ordinals[0] > 0 && !p.startsAfter(&records[0]) {
+		return invalidProof("leaf", "the range may have more records before leaf %d of segment %s", ordinals[0], d.ID())
 	}
-	if end := *w.First + uint64(len(records)); end < d.Entries && !p.endsBefore(&records[len(records)-1]) {
-		return invalidProof("leaf", "%w after leaf %d of segment %s", errOpenEnded, end-1, d.ID())
+	if last := len(records) - 1; ordinals[last] < d.Entries-1 && !p.endsBefore(&records[last]) {
+		return invalidProof("leaf", "%w after leaf %d of segment %s", errOpenEnded, ordinals[last], d.ID())
 	}
-	for _, r := range records {
+	for i, r := range records {
+		if i > 0 && ordinals[i] != ordinals[i-1]+1 && !p.canSkipBetween(&records[i-1], &r) {
+			return invalidProof("leaf", "the range may have more records between leaves %d and %d of segment %s",
+				ordinals[i-1], ordinals[i], d.ID())
+		}
 		if r.Seq < p.AsOf && isVersionIn(&r, p.Start, p.End) {
 			p.Newest = append(p.Newest, r)
 		}
 	}
 	return nil
+}
+
+// canSkipBetween reports whether a gap between the records a and b hides no newest version. Between
+// two versions of one key lie only other versions of it. They are superseded if a is among the
+// first AsOf entries, and too new if b is not.
+func (p *Complete) canSkipBetween(a, b *tlog.Record) bool {
+	return a.Op != tlog.OpSegment && bytes.Equal(a.Key, b.Key) && (a.Seq < p.AsOf || b.Seq >= p.AsOf)
 }
 
 // startsAfter reports whether a run that starts at r misses no newest version in the range. If r
@@ -196,13 +169,4 @@ func (p *Complete) keepNewest() {
 		return cmp.Or(bytes.Compare(a.Key, b.Key), cmp.Compare(b.Seq, a.Seq))
 	})
 	p.Newest = slices.CompactFunc(p.Newest, func(a, b tlog.Record) bool { return bytes.Equal(a.Key, b.Key) })
-}
-
-// inOrder reports whether a may precede b in a segment.
-func inOrder(a, b *tlog.Record) bool {
-	if a.Op == tlog.OpSegment || b.Op == tlog.OpSegment {
-		return a.Op == tlog.OpSegment && (b.Op != tlog.OpSegment || a.Seq < b.Seq)
-	}
-	c := bytes.Compare(a.Key, b.Key)
-	return c < 0 || c == 0 && a.Seq > b.Seq
 }

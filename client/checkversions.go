@@ -31,7 +31,10 @@ func checkVersions(answer []byte, key string, sel Selector) (*versionPage, error
 		if err != nil {
 			return nil, err
 		}
-		records, err := run.verify(&d)
+		if run.isCompact() {
+			return nil, invalidProof("document", "a history proof cannot be compact")
+		}
+		records, _, err := run.verify(&d)
 		if err != nil {
 			return nil, err
 		}

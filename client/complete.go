@@ -88,8 +88,10 @@ func (rp *rangeProver) fetchCompletePart(ctx context.Context, o *CompleteOptions
 	}
 	q.addUint("limit", o.pageSize())
 	q.addAsOf(ctx, asOf)
+	q.add("compact", "1") // older servers send the default form
 	o.addTo(&q)
-	r := call{method: http.MethodGet, target: "/v1/proof/range" + q.String(), limit: maxProofPageBytes}
+	r := call{method: http.MethodGet, target: "/v1/proof/range" + q.String(), limit: maxProofPageBytes,
+		optional: []string{"compact", "as_of_seq"}}
 	if o.AsOfSeq != nil {
 		return rp.fetchPastPart(ctx, r, *o.AsOfSeq, claim, asOf)
 	}
@@ -102,7 +104,6 @@ func (rp *rangeProver) fetchCompletePart(ctx context.Context, o *CompleteOptions
 func (rp *rangeProver) fetchPastPart(ctx context.Context, r call, seq uint64, claim *CompleteClaim, asOf uint64) (*Complete, error) {
 	past := r
 	past.target += "&as_of_seq=" + strconv.FormatUint(seq, 10)
-	past.optional = []string{"as_of_seq"}
 	p, err := rp.fetchCheckedPart(ctx, &past, claim, asOf)
 	if !IsCode(err, CodeBadRequest) {
 		return p, err

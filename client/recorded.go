@@ -116,6 +116,10 @@ func parseHashes(texts []wireHash) ([]merkle.Hash, error) {
 	if len(texts) > maxProofHashes {
 		return nil, fmt.Errorf("proof has %d hashes, want at most %d", len(texts), maxProofHashes)
 	}
+	return decodeHashes(texts)
+}
+
+func decodeHashes(texts []wireHash) ([]merkle.Hash, error) {
 	hashes := make([]merkle.Hash, len(texts))
 	for i, w := range texts {
 		var err error

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"bytes"
+	"cmp"
 	"math/rand/v2"
 	"reflect"
 	"slices"
@@ -205,13 +206,47 @@ func (f *forger) forgeRange(start, end string, asOf uint64) []byte {
 		for i := from; i <= to; i++ {
 			part.Records = append(part.Records, recordOf(f.t, &s.order[i]))
 		}
-		if len(part.Records) > 2 && f.shouldLie() {
+		if rapid.Bool().Draw(f.t, "compact") {
+			f.compact(&part, s, cmp.Or(asOf, p.AsOf))
+		} else if len(part.Records) > 2 && f.shouldLie() {
 			part.Records = slices.Delete(part.Records, 1, 2)
 		}
 		p.Segments = append(p.Segments, part)
 		next = s.FirstSeq
 	}
 	return appendRangeProof(nil, p, "")
+}
+
+// compact converts part to the compact form. It omits the records that a verifier does not need,
+// and sometimes others. The hashes are always correct.
+func (f *forger) compact(part *ledger.RunOfSegment, s *forgedSegment, asOf uint64) {
+	first, last := int(part.First), int(part.First)+len(part.Records)-1
+	hideFrom, hideTo := 0, 0
+	if f.shouldLie() {
+		hideFrom = rapid.IntRange(first+1, last+1).Draw(f.t, "first hidden leaf")
+		hideTo = hideFrom + rapid.IntRange(1, 3).Draw(f.t, "hidden leaves")
+	}
+	part.Records = nil
+	for i := first; i <= last; i++ {
+		if i > first && i < last {
+			a, b := &s.order[i-1], &s.order[i+1]
+			if a.Op != tlog.OpSegment && bytes.Equal(a.Key, b.Key) && (a.Seq < asOf || b.Seq >= asOf) || hideFrom <= i && i < hideTo {
+				continue
+			}
+		}
+		part.Records, part.Ordinals = append(part.Records, recordOf(f.t, &s.order[i])), append(part.Ordinals, uint64(i))
+	}
+	part.Hashes = multiProofOf(f.t, s.leaves, part.Ordinals)
+}
+
+func multiProofOf(t rapid.TB, leaves []merkle.Hash, ordinals []uint64) []merkle.Hash {
+	proof, err := merkle.MultiProof(ordinals, uint64(len(leaves)), func(level uint, i uint64) (merkle.Hash, error) {
+		return merkle.RootOf(leaves[i<<level : (i+1)<<level]), nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return proof
 }
 
 // TestForgedRange is like TestForgedLatest for range proofs.

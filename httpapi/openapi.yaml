@@ -451,6 +451,10 @@ paths:
           in: query
           description: Prove the versions that were newest at this seq. The proof may end earlier.
           schema: {type: integer, minimum: 0}
+        - name: compact
+          in: query
+          description: Replace the versions that a verifier does not need with subtree hashes.
+          schema: {$ref: '#/components/schemas/Flag'}
         - $ref: '#/components/parameters/rejected_as_of_time'
         - $ref: '#/components/parameters/consistency'
         - $ref: '#/components/parameters/max_staleness'
@@ -1568,7 +1572,8 @@ components:
         next: {type: string}
     SegmentRun:
       type: object
-      required: [entry, value, first, records, first_proof, last_proof]
+      description: Has first, first_proof and last_proof or, in a compact proof, ordinals and hashes.
+      required: [entry, value, records]
       properties:
         entry: {$ref: '#/components/schemas/SegmentEntry'}
         value: {type: string, format: byte}
@@ -1576,6 +1581,8 @@ components:
         records: {type: array, items: {type: string, format: byte}}
         first_proof: {type: array, items: {$ref: '#/components/schemas/Hash'}}
         last_proof: {type: array, items: {$ref: '#/components/schemas/Hash'}}
+        ordinals: {type: array, items: {type: integer, format: int64, minimum: 0}}
+        hashes: {type: array, items: {$ref: '#/components/schemas/Hash'}}
     KeyChanges:
       type: object
       required: [changes]

@@ -50,7 +50,7 @@ func paramsOf(method, path string) []string {
 		"GET /v1/proof/latest/*key":   "as_of since tail value" + version + fresh,
 		"GET /v1/proof/history/*key":  "as_of limit" + version + fresh,
 		"GET /v1/proof/access":        fresh,
-		"GET /v1/proof/range":         "prefix start end as_of as_of_seq as_of_time" + page + fresh,
+		"GET /v1/proof/range":         "prefix start end as_of as_of_seq as_of_time compact" + page + fresh,
 		"GET /checkpoint":             "current" + fresh,
 		"GET /checkpoint/key/changes": fresh,
 		"GET /tile/*tile":             fresh,

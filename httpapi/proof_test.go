@@ -96,7 +96,7 @@ func (x *ledgerFixture) checkRange(t *rapid.T) {
 	got := map[string]refRecord{}
 	asOf, next := uint64(0), ""
 	for page := 0; page == 0 || next != ""; page++ {
-		response := x.get(query + "&cursor=" + next)
+		response := x.get(query + "&cursor=" + next + rapid.SampledFrom([]string{"", "&compact=1"}).Draw(t, "form"))
 		of, to, newest, cursor, err := refRange(response, claim.Start, end, asOf, x.key.Verifier())
 		if err != nil {
 			t.Fatalf("the reference verifier rejected the range from %q to %q: %v\n%s", claim.Start, end, err, response)

@@ -97,6 +97,9 @@ func parseRangeProofQuery(q *query) (opts ledger.RangeProofOptions, position cur
 		opts.Keys = defaultLimit
 	}
 	opts.Keys = min(opts.Keys, maxLimit)
+	if opts.Compact, err = q.getBool("compact"); err != nil {
+		return opts, position, err
+	}
 	at, err := q.parseReadPoint()
 	if err != nil {
 		return opts, position, err
@@ -139,20 +142,7 @@ func appendRangeProof(dst []byte, p *ledger.RangeProof, next string) []byte {
 	for i := range p.Segments {
 		s := &p.Segments[i]
 		dst = appendSegmentEntry(dst, i, &s.SegmentInclusion)
-		dst = append(dst, `,"first":`...)
-		dst = strconv.AppendUint(dst, s.First, 10)
-		dst = append(dst, `,"records":[`...)
-		for j, record := range s.Records {
-			if j > 0 {
-				dst = append(dst, ',')
-			}
-			dst = appendBase64(dst, record)
-		}
-		dst = append(dst, `],"first_proof":`...)
-		dst = appendHashes(dst, s.FirstProof)
-		dst = append(dst, `,"last_proof":`...)
-		dst = appendHashes(dst, s.LastProof)
-		dst = append(dst, '}')
+		dst = append(appendRun(dst, s), '}')
 	}
 	dst = append(dst, ']')
 	if next != "" {
@@ -160,4 +150,34 @@ func appendRangeProof(dst []byte, p *ledger.RangeProof, next string) []byte {
 		dst = appendString(dst, next)
 	}
 	return append(dst, "}\n"...)
+}
+
+// appendRun appends the fields that hold a segment's records and prove their positions.
+func appendRun(dst []byte, s *ledger.RunOfSegment) []byte {
+	if s.Ordinals == nil {
+		dst = append(dst, `,"first":`...)
+		dst = strconv.AppendUint(dst, s.First, 10)
+	}
+	dst = append(dst, `,"records":[`...)
+	for i, record := range s.Records {
+		if i > 0 {
+			dst = append(dst, ',')
+		}
+		dst = appendBase64(dst, record)
+	}
+	if s.Ordinals == nil {
+		dst = append(dst, `],"first_proof":`...)
+		dst = appendHashes(dst, s.FirstProof)
+		dst = append(dst, `,"last_proof":`...)
+		return appendHashes(dst, s.LastProof)
+	}
+	dst = append(dst, `],"ordinals":[`...)
+	for i, ordinal := range s.Ordinals {
+		if i > 0 {
+			dst = append(dst, ',')
+		}
+		dst = strconv.AppendUint(dst, ordinal, 10)
+	}
+	dst = append(dst, `],"hashes":`...)
+	return appendHashes(dst, s.Hashes)
 }

@@ -82,6 +82,13 @@ func (o refObject) number(name string) uint64 {
 	return refDecimal(refTake[json.Number](o, name).String())
 }
 
+func (o refObject) numbers(name string) (numbers []uint64) {
+	for _, n := range refList[json.Number](o, name) {
+		numbers = append(numbers, refDecimal(n.String()))
+	}
+	return numbers
+}
+
 func (o refObject) hashes(name string) (hashes []refHash) {
 	for _, text := range refList[string](o, name) {
 		b, err := hex.DecodeString(text)

@@ -159,7 +159,7 @@ func refRange(body []byte, start, rangeEnd string, n uint64, publicKey string) (
 	return asOf, end, newest, next, nil
 }
 
-// checkSpan checks rules 4 to 6 of a range proof, and returns the segment's records.
+// checkSpan checks rules 4 to 7 of a range proof, and returns the segment's records.
 func (s refSegment) checkSpan(start, end string, n uint64) (records []refRecord) {
 	var leaves []refHash
 	for i, text := range refList[string](s.members, "records") {
@@ -168,13 +168,27 @@ func (s refSegment) checkSpan(start, end string, n uint64) (records []refRecord)
 		records, leaves = append(records, r), append(leaves, r.leaf)
 	}
 	refRequire(len(records) > 0, "range 4: a segment shows a record")
-	first := s.members.number("first")
-	s.tree.requireRun(leaves, first, s.members.hashes("first_proof"), s.members.hashes("last_proof"))
+	var ordinals []uint64
+	if s.members.has("ordinals") {
+		ordinals = s.members.numbers("ordinals")
+		s.tree.requireMulti(leaves, ordinals, s.members.hashes("hashes"))
+	} else {
+		first := s.members.number("first")
+		s.tree.requireRun(leaves, first, s.members.hashes("first_proof"), s.members.hashes("last_proof"))
+		for i := range leaves {
+			ordinals = append(ordinals, first+uint64(i))
+		}
+	}
 	s.members.requireEmpty()
 
 	left, right := records[0], records[len(records)-1]
-	refRequire(first == 0 || left.before(start) || left.versionOf(start) && left.seq >= n, "range 5: nothing is missing to the left")
+	refRequire(ordinals[0] == 0 || left.before(start) || left.versionOf(start) && left.seq >= n, "range 5: nothing is missing to the left")
 	closed := end != "" && right.op != refOpSegment && (right.key >= end || right.key+"\x00" == end && right.seq < n)
-	refRequire(first+uint64(len(records)) == s.tree.size || closed, "range 6: nothing is missing to the right")
+	refRequire(ordinals[len(ordinals)-1]+1 == s.tree.size || closed, "range 6: nothing is missing to the right")
+	for i := 1; i < len(records); i++ {
+		a, b := records[i-1], records[i]
+		skippable := a.versionOf(b.key) && b.versionOf(a.key) && (a.seq < n || b.seq >= n)
+		refRequire(ordinals[i] == ordinals[i-1]+1 || skippable, "range 7: nothing is missing in a gap")
+	}
 	return records
 }

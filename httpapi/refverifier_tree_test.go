@@ -114,6 +114,29 @@ func (t refTree) requireRun(leaves []refHash, first uint64, firstProof, lastProo
 	refRequire(subtree(0, t.size, 0) == t.root, "a run leads to the root")
 }
 
+// requireMulti requires that leaves are the tree's leaves at ordinals.
+func (t refTree) requireMulti(leaves []refHash, ordinals []uint64, hashes []refHash) {
+	refRequire(len(ordinals) == len(leaves), "each record has an ordinal")
+	for i, ordinal := range ordinals {
+		refRequire(ordinal < t.size && (i == 0 || ordinals[i-1] < ordinal), "ordinals ascend within their tree")
+	}
+	var subtree func(lo, width uint64) refHash
+	subtree = func(lo, width uint64) (hash refHash) {
+		switch i := slices.IndexFunc(ordinals, func(o uint64) bool { return lo <= o && o < lo+width }); {
+		case i < 0:
+			refRequire(len(hashes) > 0, "no hash is missing")
+			hash, hashes = hashes[0], hashes[1:]
+			return hash
+		case width == 1:
+			return leaves[i]
+		}
+		k := uint64(1) << (bits.Len64(width-1) - 1)
+		return refNode(subtree(lo, k), subtree(lo+k, width-k))
+	}
+	root := subtree(0, t.size)
+	refRequire(root == t.root && len(hashes) == 0, "the leaves and all hashes lead to the root")
+}
+
 // refPublicKey parses a public key.
 func refPublicKey(text string) (origin string, id []byte, key ed25519.PublicKey) {
 	parts := strings.SplitN(text, "+", 3)

@@ -14,13 +14,14 @@ import (
 // A sortedTree is the Merkle tree of a seq range in segment order. It is stored in a segment
 // (*table) or in a memtable (memoryTree). A verifier cannot tell the two apart.
 type sortedTree interface {
-	// Find, At and Inclusion are as in sstable.Table.
+	// Find, At, Inclusion and MultiProof are as in sstable.Table.
 	Find(key []byte, maxSeq uint64) (e Entry, ordinal uint64, found bool, err error)
 	At(ordinal uint64, keysOnly bool) (Entry, error)
 	Inclusion(ordinal uint64) ([]merkle.Hash, error)
+	MultiProof(ordinals []uint64) ([]merkle.Hash, error)
 
 	get(key []byte, hash, maxSeq uint64, peek bool) (*Entry, error)
-	scanFrom(ordinal uint64) entryScan
+	scan() entryScan
 	isCold() bool
 	wrapError(err error) error
 	corruptError(reason string) error
@@ -28,6 +29,7 @@ type sortedTree interface {
 
 // An entryScan iterates over a sortedTree by ordinal. Large values may be omitted.
 type entryScan interface {
+	SkipTo(ordinal uint64) // sets the entry that Next moves to
 	Next() bool
 	Entry() *Entry
 	Err() error
@@ -92,8 +94,8 @@ func (v *view) oldestMemtable() *memtable.Table {
 	return v.active
 }
 
-func (t *table) scanFrom(ordinal uint64) entryScan {
-	return t.ByOrdinal(sstable.ScanOptions{From: ordinal, LeaveLarge: true})
+func (t *table) scan() entryScan {
+	return t.ByOrdinal(sstable.ScanOptions{LeaveLarge: true})
 }
 
 // A memoryTree is the sortedTree of a range of a memtable.
@@ -118,6 +120,10 @@ func (m memoryTree) Inclusion(ordinal uint64) ([]merkle.Hash, error) {
 	return m.tree.Inclusion(ordinal)
 }
 
+func (m memoryTree) MultiProof(ordinals []uint64) ([]merkle.Hash, error) {
+	return m.tree.MultiProof(ordinals)
+}
+
 func (m memoryTree) get(key []byte, _, maxSeq uint64, _ bool) (*Entry, error) {
 	d := m.tree.Descriptor()
 	if r := m.mem.Find(key, min(maxSeq, d.LastSeq)); r != 0 && m.mem.Seq(r) >= d.FirstSeq {
@@ -126,7 +132,7 @@ func (m memoryTree) get(key []byte, _, maxSeq uint64, _ bool) (*Entry, error) {
 	return nil, nil
 }
 
-func (m memoryTree) scanFrom(ordinal uint64) entryScan { return &memoryScan{tree: m, next: ordinal} }
+func (m memoryTree) scan() entryScan { return &memoryScan{tree: m} }
 
 func (memoryTree) isCold() bool { return false }
 
@@ -143,6 +149,8 @@ type memoryScan struct {
 	next  uint64
 	entry Entry
 }
+
+func (s *memoryScan) SkipTo(ordinal uint64) { s.next = ordinal }
 
 func (s *memoryScan) Next() bool {
 	if s.next >= s.tree.tree.Descriptor().Entries {

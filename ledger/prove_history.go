@@ -1,9 +1,6 @@
 package ledger
 
-import (
-	"bytes"
-	"slices"
-)
+import "slices"
 
 // HistoryProofOptions specifies the versions for ProveHistory.
 type HistoryProofOptions struct {
@@ -59,7 +56,7 @@ func (s *segments) proveVersions(c chain, key []byte, left HistoryProofOptions) 
 		for _, r := range slices.Backward(runs) {
 			var part RunOfSegment
 			if err = r.appendHistory(key, &left); err == nil {
-				part, err = r.prove()
+				part, err = r.prove(false)
 			}
 			if err != nil {
 				return nil, r.t.wrapError(err)
@@ -75,14 +72,15 @@ func (s *segments) proveVersions(c chain, key []byte, left HistoryProofOptions) 
 // appendHistory appends versions of key and counts them against left. If they end before a limit
 // does, it appends the right neighbor. left.Versions is 0 once either limit is reached.
 func (r *run) appendHistory(key []byte, left *HistoryProofOptions) error {
-	for r.head != nil && bytes.Equal(r.head.Key, key) {
-		n, err := r.appendHead()
-		if left.Versions, left.Bytes = left.Versions-1, left.Bytes-n; left.Bytes <= 0 {
+	for r.isAt(key) {
+		before := r.bytes
+		err := r.appendHead()
+		if left.Versions, left.Bytes = left.Versions-1, left.Bytes-(r.bytes-before); left.Bytes <= 0 {
 			left.Versions = 0
 		}
 		if err != nil || left.Versions == 0 {
 			return err
 		}
 	}
-	return r.finish()
+	return r.appendHead()
 }

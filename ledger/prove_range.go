@@ -1,7 +1,6 @@
 package ledger
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"slices"
@@ -20,7 +19,9 @@ type RangeProofOptions struct {
 	// AtMost, if not 0, limits the size that a zero AsOf selects.
 	AtMost uint64
 	Keys   int // maximum number of keys per proof, including deleted keys
-	Bytes  int // maximum total size of the records
+	Bytes  int // the proof ends once its records have this size
+	// Compact selects the form that replaces a key's unneeded versions with subtree hashes.
+	Compact bool
 }
 
 // A RangeProof proves the newest version of every key in [Start, End). See docs/guides/proofs.md
@@ -37,8 +38,11 @@ type RangeProof struct {
 type RunOfSegment struct {
 	SegmentInclusion
 	First                 uint64   // ordinal of the first record
-	Records               [][]byte // canonical records, consecutive in the segment's tree
+	Records               [][]byte // canonical records, in the order of the segment's tree
 	FirstProof, LastProof []merkle.Hash
+	// The compact form has these instead of FirstProof and LastProof. Its records may have gaps.
+	Ordinals []uint64      // one per record
+	Hashes   []merkle.Hash // see merkle.MultiProof
 }
 
 // ProveRange proves the contents of a key range. It returns the errors of ProveLatest, and
@@ -76,7 +80,7 @@ func (l *Ledger) ProveRange(opts RangeProofOptions, cover Cover) (_ *RangeProof,
 	}
 	p.Checkpoint = signed
 	for i, r := range slices.Backward(runs) {
-		part, err := r.prove()
+		part, err := r.prove(opts.Compact)
 		if err != nil {
 			return nil, c[i].wrapError(err)
 		}
@@ -84,53 +88,4 @@ func (l *Ledger) ProveRange(opts RangeProofOptions, cover Cover) (_ *RangeProof,
 		p.Segments = append(p.Segments, part)
 	}
 	return p, nil
-}
-
-// collectRuns reads the range from all links, key by key, until it reaches a limit. It records in
-// p where it stopped.
-func (s *segments) collectRuns(c chain, opts RangeProofOptions, p *RangeProof) ([]*run, error) {
-	runs := make([]*run, len(c))
-	err := s.forEach(len(runs), c.hasCold(), func(i int) (err error) {
-		runs[i], err = beginRun(&c[i], opts.Start, opts.AsOf)
-		return c[i].wrapError(err)
-	})
-	if err != nil {
-		return nil, err
-	}
-	left := opts.Bytes
-	for keys := 0; ; keys++ {
-		key := leastKey(runs)
-		if key == nil || opts.End != nil && bytes.Compare(key, opts.End) >= 0 {
-			break
-		}
-		if keys == opts.Keys || left <= 0 {
-			p.End, p.More = key, true
-			break
-		}
-		for _, r := range runs {
-			if err := r.appendVersions(key, &left); err != nil {
-				return nil, r.t.wrapError(err)
-			}
-		}
-		if left >= 0 {
-			continue
-		}
-		// This key's versions exceed the remaining budget, so it starts the next proof. If it
-		// already starts this proof, the proof covers only this key and includes only its newest
-		// version in each segment. Older versions do not matter.
-		if p.End, p.More = key, true; bytes.Equal(key, opts.Start) {
-			p.End = append(slices.Clip(key), 0)
-			p.More = opts.End == nil || bytes.Compare(p.End, opts.End) < 0
-		}
-		for _, r := range runs {
-			r.keepNewest()
-		}
-		break
-	}
-	for _, r := range runs {
-		if err := r.finish(); err != nil {
-			return nil, r.t.wrapError(err)
-		}
-	}
-	return runs, nil
 }

@@ -3,20 +3,30 @@ package ledger
 import (
 	"bytes"
 	"fmt"
+	"math"
+	"math/bits"
+	"slices"
 
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// A run collects consecutive entries of a segment: the left neighbor of a range, followed by the
-// versions of each key.
+// minGap is the smallest number of versions that a compact proof replaces with hashes. Fewer would
+// save too little to be worth a read of their leaf tile.
+const minGap = 3
+
+// A run collects entries of a segment in order: the left neighbor of a range, followed by the
+// versions of each key. They are consecutive, unless skipPending leaves a gap.
 type run struct {
-	t       *link
-	it      entryScan
-	first   uint64   // ordinal of the first record
-	records [][]byte // canonical records
-	head    *Entry   // the next entry; nil at the end of the segment
-	before  int      // len(records) before the last key was added
+	t        *link
+	it       entryScan
+	records  [][]byte // canonical records
+	ordinals []uint64 // of the records
+	bytes    int      // size of the records, plus an upper bound for the hashes of the gaps
+	gaps     int
+	head     *Entry // the next entry; nil at the end of the run
+	at       uint64 // ordinal of head
+	pending  uint64 // versions from head onwards, as counted by countVersions
 }
 
 // beginRun starts a run with the left neighbor of a range. That is the entry just before the newest
@@ -27,93 +37,118 @@ func beginRun(t *link, start []byte, asOf uint64) (*run, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &run{t: t, first: ordinal - min(ordinal, 1)}
-	r.it = t.scanFrom(r.first)
-	if err := r.next(); err != nil {
-		return nil, err
+	r := &run{t: t, it: t.scan()}
+	if err := r.seek(ordinal - min(ordinal, 1)); err != nil || ordinal == 0 {
+		return r, err
 	}
-	if r.first < ordinal {
-		_, err = r.appendHead()
-	}
-	return r, err
+	return r, r.appendHead()
 }
 
-// next advances head.
-func (r *run) next() error {
-	if r.head = nil; r.it.Next() {
+// seek moves head to an ordinal.
+func (r *run) seek(ordinal uint64) error {
+	r.it.SkipTo(ordinal)
+	if r.at, r.head = ordinal, nil; r.it.Next() {
 		r.head = r.it.Entry()
 	}
 	return r.it.Err()
 }
 
-// appendHead appends the head's record and returns its size.
-func (r *run) appendHead() (int, error) {
+// isAt reports whether head is a version of key.
+func (r *run) isAt(key []byte) bool { return r.head != nil && bytes.Equal(r.head.Key, key) }
+
+// appendHead appends the head's record and advances. It does nothing if the run has ended.
+func (r *run) appendHead() error {
+	if r.head == nil {
+		return nil
+	}
 	e := *r.head
 	e.Sum()
 	record, err := tlog.AppendRecord(nil, &e.Record)
 	if err != nil {
-		return 0, r.t.corruptError(fmt.Sprintf("entry %d: %v", e.Seq, err))
+		return r.t.corruptError(fmt.Sprintf("entry %d: %v", e.Seq, err))
 	}
-	r.records = append(r.records, record)
-	return len(record), r.next()
+	r.records, r.ordinals, r.bytes = append(r.records, record), append(r.ordinals, r.at), r.bytes+len(record)
+	return r.seek(r.at + 1)
 }
 
-// appendVersions appends the versions of key until budget is exhausted. The budget may become
-// negative.
-func (r *run) appendVersions(key []byte, budget *int) error {
-	r.before = len(r.records)
-	for *budget >= 0 && r.head != nil && bytes.Equal(r.head.Key, key) {
-		n, err := r.appendHead()
-		if err != nil {
+// countVersions sets pending to the number of versions of key, from head onwards, with a seq of at
+// least minSeq. It searches for their end instead of reading them.
+func (r *run) countVersions(key []byte, minSeq uint64) error {
+	if r.pending = 0; !r.isAt(key) || r.head.Seq < minSeq {
+		return nil
+	}
+	maxSeq := minSeq - 1
+	if minSeq == 0 {
+		key, maxSeq = append(slices.Clip(key), 0), math.MaxUint64
+	}
+	_, end, _, err := r.t.Find(key, maxSeq)
+	if err != nil {
+		return err
+	}
+	if end <= r.at {
+		return r.t.corruptError(fmt.Sprintf("the index is inconsistent with entry %d", r.head.Seq))
+	}
+	r.pending = end - r.at
+	return nil
+}
+
+// appendPending appends the pending versions.
+func (r *run) appendPending() error {
+	for ; r.pending > 0; r.pending-- {
+		if err := r.appendHead(); err != nil {
 			return err
 		}
-		*budget -= n
 	}
 	return nil
 }
 
-// keepNewest drops all but the newest version of the last key and ends the run.
-func (r *run) keepNewest() {
-	if len(r.records) > r.before {
-		r.records, r.head = r.records[:r.before+1], nil
+// skipPending is like appendPending, but leaves a gap before the last version. Both records around
+// the gap are versions of the same key, which proves that the gap hides no other key.
+// afterVersion indicates that the run already ends with a version of that key.
+func (r *run) skipPending(afterVersion bool) error {
+	if r.pending > 0 && !afterVersion {
+		if err := r.appendHead(); err != nil {
+			return err
+		}
+		r.pending--
 	}
-}
-
-// finish appends the right neighbor. It does nothing if the segment or the run has already ended.
-func (r *run) finish() error {
-	if r.head == nil {
-		return nil
-	}
-	_, err := r.appendHead()
-	return err
-}
-
-// leastKey returns the smallest next key of any run, or nil if all have ended.
-func leastKey(runs []*run) (key []byte) {
-	for _, r := range runs {
-		if r.head != nil && (key == nil || bytes.Compare(r.head.Key, key) < 0) {
-			key = r.head.Key
+	if r.pending > minGap {
+		gap := r.pending - 1
+		r.pending, r.gaps = 1, r.gaps+1
+		r.bytes += 2 * bits.Len64(gap) * merkle.HashSize
+		if err := r.seek(r.at + gap); err != nil {
+			return err
 		}
 	}
-	return key
+	return r.appendPending()
 }
 
-// prove proves the run's records in the segment's tree.
-func (r *run) prove() (out RunOfSegment, err error) {
-	out = RunOfSegment{First: r.first, Records: r.records}
-	last := r.first + uint64(len(r.records)) - 1
-	if out.FirstProof, err = r.t.Inclusion(r.first); err != nil {
-		return out, err
-	}
-	if out.LastProof, err = r.t.Inclusion(last); err != nil {
-		return out, err
-	}
+// prove proves the run's records in the segment's tree, and verifies the proof. Only the compact
+// form can have gaps.
+func (r *run) prove(compact bool) (out RunOfSegment, err error) {
+	first, last := r.ordinals[0], r.ordinals[len(r.ordinals)-1]
 	leaves := make([]merkle.Hash, len(r.records))
 	for i, record := range r.records {
 		leaves[i] = merkle.LeafHash(record)
 	}
-	if err := merkle.VerifyRun(leaves, r.first, r.t.Entries, out.FirstProof, out.LastProof, r.t.Root); err != nil {
-		return out, r.t.corruptError(fmt.Sprintf("the entries at ordinals %d to %d: %v", r.first, last, err))
+	out = RunOfSegment{First: first, Records: r.records}
+	if compact {
+		out.Ordinals = r.ordinals
+		if out.Hashes, err = r.t.MultiProof(r.ordinals); err != nil {
+			return out, err
+		}
+		err = merkle.VerifyMulti(leaves, r.ordinals, r.t.Entries, out.Hashes, r.t.Root)
+	} else {
+		if out.FirstProof, err = r.t.Inclusion(first); err != nil {
+			return out, err
+		}
+		if out.LastProof, err = r.t.Inclusion(last); err != nil {
+			return out, err
+		}
+		err = merkle.VerifyRun(leaves, first, r.t.Entries, out.FirstProof, out.LastProof, r.t.Root)
+	}
+	if err != nil {
+		return out, r.t.corruptError(fmt.Sprintf("the entries at ordinals %d to %d: %v", first, last, err))
 	}
 	return out, nil
 }

@@ -23,7 +23,12 @@ func (l *Ledger) RootAt(size uint64) (merkle.Hash, error) {
 // TileHashes returns the hashes of a ledger tree tile, or merkle.ErrRange if the ledger has too few
 // entries.
 func (l *Ledger) TileHashes(t merkle.Tile) ([]merkle.Hash, error) {
-	hashes, err := l.tree.Load().TileHashes(t, l)
+	var leaves tlog.LeafReader = l
+	if t.Level == 0 && l.canCacheLeaves(t.Index*merkle.TileWidth) {
+		// Tiles are mostly read in sequence, which soon needs all of the segment's leaves.
+		leaves = struct{ tlog.LeafReader }{l} // hides PeekLeaves
+	}
+	hashes, err := l.tree.Load().TileHashes(t, leaves)
 	l.corruption.report(err)
 	return hashes, err
 }
@@ -77,6 +82,43 @@ func (l *Ledger) ReadLeaves(first uint64, dst []merkle.Hash) error {
 	}
 	defer v.release()
 	return v.readLeaves(first, dst)
+}
+
+// PeekLeaves implements tlog.LeafPeeker. A segment stores leaves in key order, so ReadLeaves may
+// read a whole checksummed tile for each of them. PeekLeaves reads only the leaves themselves. It
+// returns false if that would take a request to the object store per leaf.
+func (l *Ledger) PeekLeaves(first uint64, dst []merkle.Hash) bool {
+	if l.opts.Leaves != nil {
+		return false
+	}
+	v, err := l.acquire()
+	if err != nil {
+		return false
+	}
+	defer v.release()
+	for len(dst) > 0 {
+		t := v.tableOf(first)
+		if t == nil {
+			return v.readLeaves(first, dst) == nil // the rest is in memtables
+		}
+		n := min(uint64(len(dst)), t.last-first+1)
+		if t.file == nil || t.PeekLeaves(first, dst[:n]) != nil {
+			return false
+		}
+		first, dst = first+n, dst[n:]
+	}
+	return true
+}
+
+// canCacheLeaves reports whether seq is in a segment whose leaves fit in the block cache.
+func (l *Ledger) canCacheLeaves(seq uint64) bool {
+	v, err := l.acquire()
+	if err != nil {
+		return false
+	}
+	defer v.release()
+	t := v.tableOf(seq)
+	return t != nil && t.CanCacheLeaves()
 }
 
 // treeLeaves fills dst with leaves of one tile from Options.Leaves. If it returns false, the caller

@@ -33,6 +33,11 @@ func InnerOf(leaves []Hash) *Inner {
 // Root returns the hash of the tile, which must be complete.
 func (in *Inner) Root() Hash { return NodeHash(in[len(in)-2], in[len(in)-1]) }
 
+// HasGroup reports whether leaves are the eight leaves of this tile that start at index first.
+func (in *Inner) HasGroup(first uint64, leaves []Hash) bool {
+	return first%groupWidth == 0 && len(leaves) == groupWidth && RootOf(leaves) == in[first%TileWidth/groupWidth]
+}
+
 // innerAt returns the offset in Inner of a level's first node.
 func innerAt(level uint) int { return 2*tileGroups - 2*tileGroups>>(level-groupLevel) }
 

@@ -110,6 +110,9 @@ func (t *Table) ByOrdinal(opts ScanOptions) *ScanIter {
 	return &ScanIter{t: t, opts: opts, next: opts.From, ahead: readAhead{keysOnly: opts.KeysOnly}}
 }
 
+// SkipTo makes the next move of a scan by ordinal go to the given ordinal.
+func (it *ScanIter) SkipTo(ordinal uint64) { it.next = ordinal }
+
 // Next moves to the next entry.
 func (it *ScanIter) Next() bool {
 	if it.err != nil || it.next >= it.t.props.Entries {

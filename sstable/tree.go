@@ -115,6 +115,11 @@ func (t *Table) Inclusion(ordinal uint64) ([]merkle.Hash, error) {
 	return t.edge.InclusionProof(ordinal, t.treeNodes())
 }
 
+// MultiProof returns the merkle.MultiProof for the entries at ordinals under Info.Root.
+func (t *Table) MultiProof(ordinals []uint64) ([]merkle.Hash, error) {
+	return merkle.MultiProof(ordinals, t.props.Entries, t.treeNodes())
+}
+
 // LedgerNodes returns the nodes that were passed to Writer.SetLedgerNodes. It reads them from the
 // source on each call.
 func (t *Table) LedgerNodes() ([]merkle.Hash, error) {

@@ -32,9 +32,9 @@ func (t *Tree) prefixAt(size uint64, leaves LeafReader) (*prefixTree, error) {
 	if tile == s.upper.Tiles() {
 		p.tail = s.tail[:n]
 	} else if n > 0 {
-		p.tail = make([]merkle.Hash, n)
-		if err := leaves.ReadLeaves(tile*merkle.TileWidth, p.tail); err != nil {
-			return nil, fmt.Errorf("tlog: read leaves from %d: %w", tile*merkle.TileWidth, err)
+		var err error
+		if p.tail, err = s.readTile(tile, n, leaves); err != nil {
+			return nil, err
 		}
 	}
 	p.inner = sync.OnceValue(func() *merkle.Inner { return merkle.InnerOf(p.tail) })
@@ -68,36 +68,48 @@ func (r *tileReader) Inner(tile uint64) (*merkle.Inner, []merkle.Hash, error) {
 	if tile == r.last {
 		return r.p.inner(), r.p.tail, nil
 	}
-	if in := r.tree.inner.get(tile); in != nil {
-		return in, nil, nil
+	if c := r.tree.inner.get(tile); c != nil {
+		return &c.Inner, nil, nil
 	}
-	dst, err := r.Leaves(tile*merkle.TileWidth, merkle.TileWidth)
-	if err != nil {
-		return nil, nil, err
-	}
-	in := merkle.InnerOf(dst)
 	want, err := r.p.upper.Node(merkle.TileHeight, tile)
 	if err != nil {
 		return nil, nil, err
 	}
-	if got := in.Root(); got != want {
-		return nil, nil, fmt.Errorf("%w: the leaves from %d hash to %s, want %s", ErrTreeMismatch, tile*merkle.TileWidth, got, want)
+	first, dst := tile*merkle.TileWidth, make([]merkle.Hash, merkle.TileWidth)
+	var in *merkle.Inner
+	if peekLeaves(r.leaves, first, dst) {
+		in = merkle.InnerOf(dst)
+	}
+	if in == nil || in.Root() != want {
+		if err := readLeaves(r.leaves, first, dst); err != nil {
+			return nil, nil, err
+		}
+		if in = merkle.InnerOf(dst); in.Root() != want {
+			return nil, nil, fmt.Errorf("%w: the leaves from %d hash to %s, want %s", ErrTreeMismatch, first, in.Root(), want)
+		}
 	}
 	r.tree.inner.put(tile, in)
 	return in, dst, nil
 }
 
-// Leaves implements merkle.TileReader.
+// Leaves implements merkle.TileReader. A proof calls it only for one group of a complete tile.
 func (r *tileReader) Leaves(first uint64, n int) ([]merkle.Hash, error) {
-	dst := make([]merkle.Hash, n)
-	if err := r.leaves.ReadLeaves(first, dst); err != nil {
-		return nil, fmt.Errorf("tlog: read leaves from %d: %w", first, err)
+	c := r.tree.inner.get(first / merkle.TileWidth)
+	if c != nil {
+		if g := c.group.Load(); g != nil && g.first == first {
+			return g.leaves, nil
+		}
 	}
-	return dst, nil
+	dst := make([]merkle.Hash, n)
+	if c != nil && peekLeaves(r.leaves, first, dst) && c.HasGroup(first, dst) {
+		c.group.Store(&leafGroup{first, dst})
+		return dst, nil
+	}
+	return dst, readLeaves(r.leaves, first, dst)
 }
 
 // innerSlots is the number of tiles whose inner nodes a Tree caches. It covers 2 million entries in
-// 16 MiB.
+// 20 MiB.
 const innerSlots = 8192
 
 // innerCache is a direct-mapped cache of the inner nodes of complete tiles, so adjacent tiles never
@@ -107,15 +119,23 @@ type innerCache [innerSlots]atomic.Pointer[cachedInner]
 type cachedInner struct {
 	tile uint64
 	merkle.Inner
+	// group holds the leaves that were last peeked. Every proof of a key includes the records of the
+	// same few segments.
+	group atomic.Pointer[leafGroup]
 }
 
-func (c *innerCache) get(tile uint64) *merkle.Inner {
+type leafGroup struct {
+	first  uint64
+	leaves []merkle.Hash
+}
+
+func (c *innerCache) get(tile uint64) *cachedInner {
 	if in := c[tile%innerSlots].Load(); in != nil && in.tile == tile {
-		return &in.Inner
+		return in
 	}
 	return nil
 }
 
 func (c *innerCache) put(tile uint64, in *merkle.Inner) {
-	c[tile%innerSlots].Store(&cachedInner{tile, *in})
+	c[tile%innerSlots].Store(&cachedInner{tile: tile, Inner: *in})
 }

@@ -16,17 +16,25 @@ var ErrTreeMismatch = errors.New("tlog: ledger tree does not match its frontier"
 const maxTileLevel = 7
 
 // A LeafReader supplies the leaf hashes of entries. A Tree requests all or part of one 256-seq tile
-// at a time, at most three times per proof, and never while holding a lock.
+// at a time, a few times per proof, and never while holding a lock.
 type LeafReader interface {
 	// ReadLeaves fills dst with the leaves of consecutive entries, starting at first.
 	ReadLeaves(first uint64, dst []merkle.Hash) error
+}
+
+// A LeafPeeker is a LeafReader with a cheaper way to read leaves, which may return wrong ones. A Tree
+// checks the result against its own nodes, and calls ReadLeaves if they do not match.
+type LeafPeeker interface {
+	LeafReader
+	// PeekLeaves is like ReadLeaves, and reports whether it has filled dst.
+	PeekLeaves(first uint64, dst []merkle.Hash) bool
 }
 
 // A Tree is the ledger's Merkle tree. It stores the complete nodes at levels >= 8, about 0.17 bytes
 // per entry, and the leaves of the last incomplete tile. A LeafReader supplies the other leaves.
 // Readers work on a snapshot and do not block the writer.
 //
-// Up to 16 MiB of intermediate results are cached between proofs. A proof at the same size as the
+// Up to 20 MiB of intermediate results are cached between proofs. A proof at the same size as the
 // previous one, in a recently read tile, reads 8 leaves and computes about 10 hashes.
 type Tree struct {
 	next treeState // owned by the writer
@@ -189,8 +197,11 @@ func (t *Tree) TileHashes(tile merkle.Tile, leaves LeafReader) ([]merkle.Hash, e
 		copy(dst, s.tail)
 		return dst, nil
 	}
-	if err := leaves.ReadLeaves(first, dst); err != nil {
-		return nil, fmt.Errorf("tlog: read leaves from %d: %w", first, err)
+	if s.peekTile(tile.Index, dst, leaves) {
+		return dst, nil
+	}
+	if err := readLeaves(leaves, first, dst); err != nil {
+		return nil, err
 	}
 	if tile.Width == merkle.TileWidth {
 		want, err := s.upper.Node(merkle.TileHeight, tile.Index)
@@ -212,18 +223,13 @@ func (s *treeState) checkSize(size uint64) error {
 	return nil
 }
 
-// nodeFunc returns the nodes of the tree of the first size leaves, for one proof. It never reads
-// leaves at or beyond size, so a reader pinned at that size suffices.
+// nodeFunc returns the nodes of the tree of the first size leaves, for one proof. It never calls
+// ReadLeaves for leaves at or beyond size, so a reader pinned at that size suffices.
 func (s *treeState) nodeFunc(size uint64, leaves LeafReader) merkle.NodeFunc {
 	return s.upper.Nodes(func(tile uint64) ([]merkle.Hash, error) {
 		if tile == s.upper.Tiles() {
 			return s.tail, nil
 		}
-		first := tile * merkle.TileWidth
-		dst := make([]merkle.Hash, min(merkle.TileWidth, size-first))
-		if err := leaves.ReadLeaves(first, dst); err != nil {
-			return nil, fmt.Errorf("tlog: read leaves from %d: %w", first, err)
-		}
-		return dst, nil
+		return s.readTile(tile, int(min(merkle.TileWidth, size-tile*merkle.TileWidth)), leaves)
 	})
 }

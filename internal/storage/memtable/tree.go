@@ -60,6 +60,11 @@ func (x *Tree) Inclusion(ordinal uint64) ([]merkle.Hash, error) {
 	return merkle.InclusionProof(ordinal, x.size(), x.node)
 }
 
+// MultiProof returns the merkle.MultiProof for the entries at ordinals.
+func (x *Tree) MultiProof(ordinals []uint64) ([]merkle.Hash, error) {
+	return merkle.MultiProof(ordinals, x.size(), x.node)
+}
+
 // node implements merkle.NodeFunc. It never fails.
 func (x *Tree) node(level uint, index uint64) (merkle.Hash, error) {
 	if level >= lowestLevel {

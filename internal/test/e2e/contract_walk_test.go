@@ -107,6 +107,7 @@ func (c *contract) walkProofs() {
 	c.send(400, "GET /v1/proof/latest/v?seq=0")
 	c.walkPages("/v1/proof/range?start=a&end=z&as_of=1&" + walkFresh)
 	c.send(200, "GET /v1/proof/range?prefix=a")
+	c.send(200, "GET /v1/proof/range?compact=1")
 	c.send(200, "GET /v1/proof/range")
 	for _, path := range []string{"/verify/v", "/v1/proof/latest/v", "/v1/proof/range"} {
 		c.send(400, "GET "+path+"?as_of_time="+walkLater)
