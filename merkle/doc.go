@@ -1,5 +1,5 @@
 // Package merkle implements the Merkle tree of RFC 6962, section 2.1: hashing, roots, inclusion and
-// consistency proofs and their verification, and the tile coordinates of C2SP tlog-tiles. The
+// consistency proofs, proofs of many leaves, and the tile coordinates of C2SP tlog-tiles. The
 // ledger tree and the segment trees are built on it, and clients use it to verify proofs.
 //
 // The package performs no I/O, reads no clock, starts no goroutines and has no global state. A
@@ -10,7 +10,8 @@
 // Invariants:
 //   - Leaves and interior nodes are hashed with different prefixes, and an odd node is never paired
 //     with itself, so two different leaf lists of the same length never share a root.
-//   - Proofs are ordered from the leaf to the root, as in RFC 6962 and RFC 9162.
+//   - Proofs are ordered from the leaf to the root, as in RFC 6962 and RFC 9162. A MultiProof
+//     is ordered from left to right.
 //   - A verifier derives the exact proof length from the index and size, and rejects any other
 //     length before hashing. It never allocates based on a declared size.
 //

@@ -297,3 +297,35 @@ func TestTreeConcurrent(t *testing.T) {
 	}
 	readers.Wait()
 }
+
+// wrongPeeker is a LeafPeeker that peeks one wrong leaf in every group of eight.
+type wrongPeeker struct{ boundedLeaves }
+
+func (w wrongPeeker) PeekLeaves(first uint64, dst []merkle.Hash) bool {
+	copy(dst, w.boundedLeaves[first:])
+	for i := 0; i < len(dst); i += 8 {
+		dst[i][0]++
+	}
+	return true
+}
+
+func TestWrongPeeksAreIgnored(t *testing.T) {
+	leaves := make([]merkle.Hash, 1000)
+	for i := range leaves {
+		leaves[i] = merkle.LeafHash(fmt.Append(nil, i))
+	}
+	const size = 700
+	tree, peeker, root := newTree(t, leaves), wrongPeeker{leaves}, merkle.RootOf(leaves[:size])
+	if got, err := tree.RootAt(size, peeker); err != nil || got != root {
+		t.Errorf("root %s, want %s: %v", got, root, err)
+	}
+	if got, err := tree.TileHashes(merkle.Tile{Index: 1, Width: 100}, peeker); err != nil || !slices.Equal(got, leaves[256:356]) {
+		t.Errorf("the tile has wrong leaves: %v", err)
+	}
+	for index := range uint64(size) {
+		proof, err := tree.Inclusion(index, size, peeker)
+		if err := errors.Join(err, merkle.VerifyInclusion(leaves[index], index, size, proof, root)); err != nil {
+			t.Fatalf("entry %d: %v", index, err)
+		}
+	}
+}
