@@ -21,6 +21,9 @@
 // to take no snapshots. In the rows tls-put and tls-get, clients use TLS and authenticate as a user
 // who is not an administrator, and members use mutual TLS (secure.go).
 //
+// The rows verified-get and verified-put have no peer, because etcd and Redis offer no proofs. The
+// Go client checks each result against a signed checkpoint (verified.go).
+//
 // A measurement window starts once the previous system is idle. The report shows the CPU time that
 // a system used until it became idle ("after"), the most that the idle systems used in a window
 // ("peers"), and what the rest of the machine used ("others").

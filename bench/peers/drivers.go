@@ -55,6 +55,8 @@ func driverFor(r row, name string, o Options, dir string) (driver, error) {
 		return catchUp(watchEtcd), err
 	case r.name == "watch":
 		return catchUp(watchScribe), err
+	case r.isVerified():
+		return verified{}, err
 	case !isLoop || r.name != "transfer":
 		return d, err
 	case systemOf(name) == "etcd":
@@ -77,6 +79,8 @@ func takesPart(name string, r row) bool {
 		return (r.name == "put" || r.name == "get") && !r.half
 	case r.name == "transfer", r.setup().secure, r.setup().versions > 0:
 		return isNode(system) || system == "etcd"
+	case r.isVerified():
+		return isNode(system)
 	case r.name == "raft":
 		return name == "scribe" || name == "etcd"
 	case system == "redis":

@@ -10,11 +10,12 @@ import (
 )
 
 const (
-	rowNames = "tls-put, tls-get, put, get, stale, stream, one-put, one-get, range, range-100, watch, transfer, raft"
+	rowNames = "tls-put, tls-get, put, get, stale, stream, one-put, one-get, range, range-100, watch, transfer, " +
+		"verified-get, verified-put, raft"
 	// goalRows lists the rows that have goals, in the order of the table. The stream runs last on
 	// its node, because it leaves millions of entries.
 	goalRows = "tls-put@1,tls-get@1,tls-put@3,tls-get@3," +
-		"put@1,get@1,one-put@1,one-get@1,stream@1,put@3,get@3,stale@3,transfer@3," +
+		"put@1,get@1,one-put@1,one-get@1,verified-get@1,verified-put@1,stream@1,put@3,get@3,stale@3,transfer@3," +
 		"range@1,range-100@1,watch@1,range@3,range-100@3,raft"
 )
 
@@ -40,6 +41,8 @@ func (r row) setup() setup {
 }
 
 func (r row) isRange() bool { return strings.HasPrefix(r.name, "range") }
+
+func (r row) isVerified() bool { return strings.HasPrefix(r.name, "verified-") }
 
 // parseRows parses -rows and -members. A row without its own size is measured at each size in
 // members.
@@ -90,6 +93,7 @@ func (r row) title() string {
 	title := map[string]string{"put": "PUT", "get": "GET", "stale": "stale GET", "stream": "stream",
 		"tls-put": "PUT, TLS and authentication", "tls-get": "GET, TLS and authentication",
 		"range": "range page, 1 version", "range-100": "range page, 100 versions", "watch": "watch from the start",
+		"verified-get": "verified read", "verified-put": "verified write",
 		"one-put": "PUT, one connection", "one-get": "GET, one connection", "transfer": "transfers", "raft": "raft core"}[r.name]
 	switch r.members {
 	case 0:
@@ -114,6 +118,9 @@ func (r row) load(o Options) load {
 	}
 	if r.name == "transfer" {
 		l.conns = transferWorkers
+	}
+	if r.isVerified() {
+		l.conns = verifiedWorkers
 	}
 	return l
 }
