@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -74,11 +73,14 @@ type wireProof struct {
 type wireHash string
 
 func (w wireHash) toHash() (h merkle.Hash, err error) {
-	if len(w) != 2*merkle.HashSize || strings.ToLower(string(w)) != string(w) {
-		return h, fmt.Errorf("expected a hash of %d lower-case hex digits, got %.80q", 2*merkle.HashSize, string(w))
+	// Decoding accepts upper case, and encoding the result again is the cheapest way to detect it.
+	var text [2 * merkle.HashSize]byte
+	if copy(text[:], w) == len(text) {
+		if _, err := hex.Decode(h[:], text[:]); err == nil && string(hex.AppendEncode(text[:0], h[:])) == string(w) {
+			return h, nil
+		}
 	}
-	_, err = hex.Decode(h[:], []byte(w))
-	return h, err
+	return h, fmt.Errorf("expected a hash of %d lower-case hex digits, got %.80q", len(text), string(w))
 }
 
 // ParseProof parses a proof document. It ignores unknown fields but is otherwise strict: every

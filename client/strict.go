@@ -1,6 +1,7 @@
 package client
 
 import (
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -37,6 +38,9 @@ func decodeStrict(data []byte, to any) error {
 	}
 	return nil
 }
+
+// sliceBytes is the initial size of a decoded slice, which suffices for the hashes of a typical path.
+const sliceBytes = 384
 
 // A strictDecoder holds the state of decodeStrict.
 type strictDecoder struct {
@@ -81,7 +85,9 @@ func (d *strictDecoder) decodeValue(v reflect.Value) error {
 	case reflect.Slice:
 		v.Set(reflect.MakeSlice(v.Type(), 0, 0)) // an empty array differs from a missing one
 		return d.decodeItems("[", "]", func() error {
-			v.Grow(1)
+			if v.Len() == v.Cap() {
+				v.Grow(max(1, sliceBytes/int(v.Type().Elem().Size())))
+			}
 			v.SetLen(v.Len() + 1)
 			return d.decodeValue(v.Index(v.Len() - 1))
 		})
@@ -138,12 +144,25 @@ func (d *strictDecoder) decodeObject(v reflect.Value) error {
 func (d *strictDecoder) fieldsOf(t reflect.Type) []taggedField {
 	fields, ok := d.fields[t]
 	if !ok {
-		for _, f := range reflect.VisibleFields(t) {
-			if name := f.Tag.Get("json"); name != "" {
-				fields = append(fields, taggedField{name, f.Index})
-			}
-		}
+		fields = appendTaggedFields(make([]taggedField, 0, t.NumField()), t, nil)
 		d.fields[t] = fields
+	}
+	return fields
+}
+
+// appendTaggedFields appends the fields of t, a struct that is embedded at index parent. It costs a
+// fraction of reflect.VisibleFields, because no name may be shadowed.
+func appendTaggedFields(fields []taggedField, t reflect.Type, parent []int) []taggedField {
+	for i := range t.NumField() {
+		f := t.Field(i)
+		if parent != nil {
+			f.Index = slices.Concat(parent, f.Index)
+		}
+		if name := f.Tag.Get("json"); name != "" {
+			fields = append(fields, taggedField{name, f.Index})
+		} else if f.Anonymous {
+			fields = appendTaggedFields(fields, f.Type, f.Index)
+		}
 	}
 	return fields
 }
@@ -151,25 +170,38 @@ func (d *strictDecoder) fieldsOf(t reflect.Type) []taggedField {
 // readString reads a string. Unless it has escapes, the result shares memory with the input.
 func (d *strictDecoder) readString() (string, error) {
 	d.skipSpace()
-	in, escaped := d.rest, false
+	in := d.rest
 	if !strings.HasPrefix(in, `"`) {
 		return "", d.unexpected("a string")
+	}
+	if n := strings.IndexByte(in[1:], '"'); n >= 0 && isUnescaped(in[1:1+n]) {
+		d.rest = in[n+2:]
+		return in[1 : 1+n], nil
 	}
 	for i := 1; i < len(in) && in[i] >= ' '; i++ {
 		switch in[i] {
 		case '\\':
-			escaped = true
 			i++
 		case '"':
-			if d.rest = in[i+1:]; !escaped {
-				return in[1:i], nil
-			}
+			d.rest = in[i+1:]
 			var s string
 			err := json.Unmarshal([]byte(in[:i+1]), &s)
 			return s, err
 		}
 	}
 	return "", errors.New("a string is not terminated, or contains a control character")
+}
+
+// isUnescaped reports whether s has no backslash and no control character.
+func isUnescaped(s string) bool {
+	const ones = 0x0101010101010101
+	rest := s
+	for ; len(rest) >= 8; rest = rest[8:] {
+		if w := binary.LittleEndian.Uint64([]byte(rest[:8])); (w-' '*ones)&^w&(0x80*ones) != 0 {
+			return false // a byte is below ' '
+		}
+	}
+	return !strings.ContainsFunc(rest, func(r rune) bool { return r < ' ' }) && !strings.Contains(s, `\`)
 }
 
 // readUint reads a number that is written with digits only.

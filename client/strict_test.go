@@ -18,6 +18,7 @@ func TestDecodeStrict(t *testing.T) {
 		`{"other":1}`, `{"Seq":1}`, `{"seq":1,"seq":1}`, `{"seq":null,"s\u0065q":1}`, `{"segments":[{"entry":{"other":1}}]}`,
 		`{"seq":-1}`, `{"seq":+1}`, `{"seq":01}`, `{"seq":1.0}`, `{"seq":1e0}`, `{"seq":"1"}`, `{"seq":18446744073709551616}`,
 		`{"found":1}`, `{"found":truefalse}`, `{"found":nullnull}`, `{"key":1}`, `{"key":"a`, `{"key":"a\`, `{"key":"\x"}`,
+		"{\"key\":\"0123456789\x1f0123456789\"}", "{\"key\":\"é\x000123456789\"}",
 		"{\"key\":\"\n\"}", "{\"key\":\"\xff\"}", `{"segments":{}}`, `{"segments":[[]]}`, `{"segments":[{},]}`, `{"segments":[{}}`,
 	} {
 		if err := decodeStrict([]byte(text), new(wireLatest)); err == nil {

@@ -169,7 +169,7 @@ func joinBytes(text, b64 *string) (s string, ok bool, err error) {
 // decodeBase64 accepts only the canonical encoding of RFC 4648 §4: padded, without line breaks or
 // trailing bits.
 func decodeBase64(s string) ([]byte, error) {
-	if strings.ContainsAny(s, "\r\n") { // The decoder would skip them.
+	if strings.Contains(s, "\r") || strings.Contains(s, "\n") { // The decoder would skip them.
 		return nil, errors.New("line break in base64")
 	}
 	return base64.StdEncoding.Strict().DecodeString(s)

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"fmt"
 	"net/http"
+	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/server/httpserver"
 )
@@ -20,7 +21,7 @@ func (a *API) Port(opt httpserver.Options) Port {
 	opt.NeedsTLS = fmt.Appendf(nil,
 		"HTTP/1.1 400 Bad Request\r\nCache-Control: no-store\r\nContent-Type: application/problem+json\r\n"+
 			"Content-Length: %d\r\nConnection: close\r\n\r\n%s", len(body), body)
-	opt.Common, opt.Full, opt.Registerer = isKeyPath, a.overflowHandler(), a.opt.Registerer
+	opt.Common, opt.Full, opt.Registerer = isCommonPath, a.overflowHandler(), a.opt.Registerer
 	return Port{httpserver.New(a.Server(), opt), a}
 }
 
@@ -40,9 +41,11 @@ func (a *API) Probes() http.Handler {
 	return mux
 }
 
-func isKeyPath(path string) bool {
+// isCommonPath reports whether a path is that of a key, or of a proof that verifying clients request
+// with each read or write of a key.
+func isCommonPath(path string) bool {
 	_, ok := keyFromPath(path)
-	return ok
+	return ok || strings.HasPrefix(path, "/v1/proof/latest/") || strings.HasPrefix(path, "/verify/") || path == "/v1/proof/consistency"
 }
 
 // overflowHandler returns the handler for connections above the connection limit. Health and

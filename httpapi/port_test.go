@@ -16,17 +16,18 @@ func rawRequest(method, target, field, body string) string {
 	return fmt.Sprintf("%s %s HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n%s\r\n\r\n%s", method, target, len(body), field, body)
 }
 
-// FuzzBothWays checks that the key handlers return identical bytes through the port's fast path and
+// FuzzBothWays checks that the key and proof handlers return identical bytes through the port's fast path and
 // through net/http.
 func FuzzBothWays(f *testing.F) {
-	for _, target := range []string{"/v1/kv/a", "/a", "/a?seq=0", "/a?seq=x&other", "/v1/kv/", "/v1/kv/%00/..", "/v1/kv/" + strings.Repeat("%01", 900)} {
+	for _, target := range []string{"/v1/kv/a", "/a", "/a?seq=0", "/a?seq=x&other", "/v1/kv/", "/v1/kv/%00/..", "/v1/kv/" + strings.Repeat("%01", 900),
+		"/verify/a", "/v1/proof/latest/a?tail=1&value=1", "/v1/proof/consistency?from=1"} {
 		for i, field := range []string{"Accept: */*", `If-None-Match: "0"`, `If-Match: "7"`, "Range: bytes=1-2", "Range: bytes=99999-",
 			"Content-Type: text/html", "Content-Encoding: gzip", "Idempotency-Key: k", "X-Request-Id: mine", "Origin: https://a.example"} {
 			f.Add(target, field, []uint16{0, 5, netBuffer, netBuffer + 1}[(i+len(target))%4])
 		}
 	}
 	f.Fuzz(func(t *testing.T, target, field string, size uint16) {
-		if path, _, _ := strings.Cut(target, "?"); !isKeyPath(path) || strings.Contains(target+field, "\n") {
+		if path, _, _ := strings.Cut(target, "?"); !isCommonPath(path) || strings.Contains(target+field, "\n") {
 			return
 		}
 		sent := rawRequest("PUT", "/a", "Accept: */*", "first")

@@ -35,20 +35,21 @@ type Proof struct {
 // Text returns the contents of a .tlog-proof file for the proof. It returns ErrMalformed if
 // ParseProof would reject them.
 func (p *Proof) Text() (string, error) {
-	var b strings.Builder
-	b.WriteString(proofTitle)
+	b64 := base64.StdEncoding
+	b := make([]byte, 0, 64+b64.EncodedLen(len(p.Extra))+len(p.Path)*(b64.EncodedLen(merkle.HashSize)+1)+len(p.Checkpoint))
+	b = append(b, proofTitle...)
 	if p.Extra != nil {
-		b.WriteString(extraPrefix + base64.StdEncoding.EncodeToString(p.Extra) + "\n")
+		b = append(b64.AppendEncode(append(b, extraPrefix...), p.Extra), '\n')
 	}
-	b.WriteString(indexPrefix + strconv.FormatUint(p.Index, 10) + "\n")
-	for _, h := range p.Path {
-		b.WriteString(base64.StdEncoding.EncodeToString(h[:]) + "\n")
+	b = append(strconv.AppendUint(append(b, indexPrefix...), p.Index, 10), '\n')
+	for i := range p.Path {
+		b = append(b64.AppendEncode(b, p.Path[i][:]), '\n')
 	}
-	b.WriteString("\n" + p.Checkpoint)
-	if _, err := ParseProof(b.String()); err != nil {
+	text := string(append(append(b, '\n'), p.Checkpoint...))
+	if _, err := ParseProof(text); err != nil {
 		return "", err
 	}
-	return b.String(), nil
+	return text, nil
 }
 
 // ParseProof parses the output of Text. It returns ErrMalformed for any other input.
@@ -80,6 +81,9 @@ func ParseProof(text string) (Proof, error) {
 	if p.Index, err = strconv.ParseUint(index, 10, 64); !ok || err != nil || strconv.FormatUint(p.Index, 10) != index {
 		return malformed("expected an index line, got %.40q", line)
 	}
+	if more {
+		p.Path = make([]merkle.Hash, 0, min(strings.Count(path, "\n")+1, maxPath))
+	}
 	for more {
 		line, path, more = strings.Cut(path, "\n")
 		h, ok := decodeBase64(line)
@@ -100,9 +104,9 @@ func ParseProof(text string) (Proof, error) {
 	return p, nil
 }
 
-// decodeBase64 accepts only the canonical encoding. Re-encoding catches the line breaks that the
-// decoder skips.
+// decodeBase64 accepts only the canonical encoding. The length check catches the line breaks that
+// the decoder skips.
 func decodeBase64(s string) ([]byte, bool) {
 	b, err := base64.StdEncoding.Strict().DecodeString(s)
-	return b, err == nil && base64.StdEncoding.EncodeToString(b) == s
+	return b, err == nil && base64.StdEncoding.EncodedLen(len(b)) == len(s)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -15,6 +16,8 @@ import (
 // waiters tracks the callers that are waiting for a signature. On the leader, this includes callers
 // on other members.
 type waiters struct {
+	arrived atomic.Uint64 // demands since this member last started a round
+
 	mu      sync.Mutex
 	changed chan struct{} // closed by notify; nil if there are no subscribers
 	size    uint64        // tree size that a signed checkpoint must cover
@@ -42,12 +45,23 @@ func (w *waiters) notify() {
 }
 
 func (w *waiters) addDemand(size uint64, until time.Time) {
+	w.arrived.Add(1)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.size = max(w.size, size)
 	if until.After(w.until) {
 		w.until = until
 	}
+}
+
+// roundInterval returns the minimum time between rounds while callers are waiting. A round costs a
+// log entry, so a few callers must not slow down many writers. If there are about as many callers
+// as unsigned entries, however, the writers themselves are waiting.
+func (w *waiters) roundInterval(unsigned uint64) time.Duration {
+	if 2*w.arrived.Load() >= unsigned {
+		return time.Millisecond
+	}
+	return 10 * time.Millisecond
 }
 
 // demandedSize returns the largest tree size that a caller is waiting for, or 0.

@@ -26,9 +26,6 @@ type round struct {
 	proposed         bool      // the note was proposed to the log
 }
 
-// minRoundInterval is the minimum time between rounds, regardless of demand.
-const minRoundInterval = 10 * time.Millisecond
-
 // advanceRound advances the current round, or starts one if it is time to.
 func (d *Daemon) advanceRound(state *sign.State, st *raft.Status, now time.Time) (worked bool) {
 	r := d.round
@@ -77,7 +74,7 @@ func (d *Daemon) shouldStartRound(state *sign.State, now time.Time) bool {
 	}
 	wait := d.opts.Interval
 	if d.waiters.demandedSize(now) > state.Newest.Size {
-		wait = minRoundInterval
+		wait = d.waiters.roundInterval(size - state.Newest.Size)
 	}
 	if wait -= now.Sub(d.lastRound); wait > 0 && !d.lastRound.IsZero() {
 		d.pause = wait
@@ -89,6 +86,7 @@ func (d *Daemon) shouldStartRound(state *sign.State, now time.Time) bool {
 // newRound starts a round. It returns nil if the keys have changed since state was read.
 func (d *Daemon) newRound(state *sign.State, st *raft.Status, now time.Time) *round {
 	d.lastRound = now
+	d.waiters.arrived.Store(0)
 	r := &round{term: st.Term, changes: state.Changes, began: now, c: tlog.Checkpoint{Origin: state.Origin}, roots: make(map[uint64]merkle.Hash)}
 	r.c.Size, r.c.Root = d.host.Ledger().Root()
 	if d.host.Ledger().Signing().Changes != r.changes {
