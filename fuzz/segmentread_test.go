@@ -5,10 +5,12 @@ import (
 	"crypto/sha256"
 	"io"
 	"math"
+	"slices"
 
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/segfile"
 	"github.com/scribe-ledger/scribe/sstable"
+	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // A reading reads everything from an open segment in every way. The results must agree, and every
@@ -18,7 +20,7 @@ type reading struct {
 	table      *sstable.Table
 	entries    []*sstable.Entry // by ordinal, with values; nil if rejected
 	keyed      int              // ordinal of the first put or delete
-	denied     bool             // Get misses an entry that a scan returns
+	denied     bool             // Get or an Iter disagrees with the entries
 	corruption error            // the last corruption error
 }
 
@@ -73,23 +75,30 @@ func (r *reading) scans() {
 	}
 	end("ByOrdinal", o, it.Err())
 
-	o = r.keyed
-	keys := r.table.Iter(sstable.IterOptions{})
-	for ; keys.Next(); o++ {
-		if r.same("Iter", uint64(o), keys.Entry()); keys.Ordinal() != uint64(o) {
-			r.fail("Iter: ordinal %d is %d", o, keys.Ordinal())
+	for _, opts := range []sstable.IterOptions{{}, {AllDeletes: true}, {Reverse: true, Reuse: true}} {
+		r.scanKeys(opts)
+	}
+}
+
+// scanKeys compares an Iter with the newest readable entry of each key. Like a wrong filter, a
+// wrong summary or head block with a valid checksum shows only when the segment is verified.
+func (r *reading) scanKeys(opts sstable.IterOptions) {
+	newest := map[string]*sstable.Entry{}
+	for _, e := range slices.Backward(r.entries[r.keyed:]) {
+		if e != nil {
+			newest[string(e.Key)] = e
 		}
 	}
-	end("Iter", o, keys.Err())
-
-	o = len(r.entries) - 1
-	for keys = r.table.Iter(sstable.IterOptions{Reuse: true}); keys.Prev(); o-- {
-		r.same("Iter back", uint64(o), keys.Entry())
+	isReadable, it := r.corruption == nil, r.table.Iter(opts)
+	for it.Next() {
+		want := newest[string(it.Entry().Key)]
+		r.denied = r.denied || isReadable && (want == nil || differs(it.Entry(), want, false) != "")
+		delete(newest, string(it.Entry().Key))
 	}
-	if o < r.keyed {
-		o = -1
+	r.checkRejection("Iter", it.Err())
+	for _, e := range newest {
+		r.denied = r.denied || isReadable && it.Err() == nil && (e.Op == tlog.OpPut || opts.AllDeletes)
 	}
-	end("Iter back", o, keys.Err())
 }
 
 // byKey looks up an existing entry.

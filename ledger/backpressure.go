@@ -87,7 +87,8 @@ func (c *compactor) checkSpace(inputs []*table) error {
 	var need int64
 	for _, t := range inputs {
 		info := t.Info()
-		need += int64(info.Bytes) + compactionScratchBytes*int64(info.Entries)
+		// Head blocks can add an eighth, in the output and again in the scratch file.
+		need += int64(info.Bytes+info.Bytes/4) + compactionScratchBytes*int64(info.Entries)
 	}
 	space, err := c.l.opts.FS.Space(c.l.opts.Dir)
 	leave := compactionMarginBytes + c.l.UnflushedBytes()

@@ -2,24 +2,17 @@ package ledger
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"slices"
 	"sort"
 
-	"github.com/scribe-ledger/scribe/internal/storage/memtable"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-const (
-	// maxLookupLag limits the entries that applying a command examines for its range checks. It
-	// determines outcomes, so it is part of the command format.
-	maxLookupLag = 1 << 18
-	// maxSeqScan is the number of recent entries up to which a range lookup scans a memtable by
-	// seq. With more, it scans the keys of the range.
-	maxSeqScan = 4096
-	// cancelInterval is the number of keys that a range lookup scans between tests of its context.
-	cancelInterval = 1024
-)
+// maxLookupLag limits the entries that applying a command examines for its range checks. It
+// determines outcomes, so it is part of the command format.
+const maxLookupLag = 1 << 18
 
 // Evaluate evaluates checks against the current state, without the log. It returns the ledger size
 // at which they all hold, a *PreconditionError, or one of the errors of Check.
@@ -128,7 +121,7 @@ func (s rangeSet) find(key []byte) (index int, ok bool) {
 // It skips the memtables and segments that end before that seq.
 func (v *view) findChange(ctx context.Context, c *Check, size uint64) (Lookup, error) {
 	from := c.Condition.Seqs[0]
-	opts := ScanOptions{Start: c.Key, AsOf: size - 1, KeysOnly: true}
+	opts := &ScanOptions{Start: c.Key, Since: from, AsOf: size - 1, KeysOnly: true, Yield: ctx.Err, allDeletes: true}
 	if len(c.End) > 0 {
 		opts.End = c.End
 	}
@@ -136,49 +129,23 @@ func (v *view) findChange(ctx context.Context, c *Check, size uint64) (Lookup, e
 		return Lookup{}, nil
 	}
 	for end := size; end > from; {
-		var x Lookup
-		var err error
+		var source keySource
 		if m := v.memtableOf(end - 1); m != nil {
-			if start := max(from, m.First()); end-start <= maxSeqScan {
-				x, err = findWrite(m, c, start, end), ctx.Err()
-			} else {
-				x, err = findSince(ctx, newMemtableSource(m, opts), from)
-			}
-			end = m.First()
+			source, end = newMemtableSource(m, opts), m.First()
 		} else {
 			t := v.tableOf(end - 1)
-			if t.mayOverlap(opts.Start, opts.End) {
-				x, err = findSince(ctx, newTableSource(t, opts), from)
+			if end = t.first; !t.mayOverlap(opts.Start, opts.End) {
+				continue
 			}
-			end = t.first
+			source = newTableSource(t, opts)
 		}
-		if x.Exists || err != nil {
-			return x, err
+		if source.Next() {
+			e := source.Entry()
+			return Lookup{Exists: true, Live: e.Op == tlog.OpPut, Seq: e.Seq}, nil
+		}
+		if err := cmp.Or(source.Err(), ctx.Err()); err != nil {
+			return Lookup{}, err
 		}
 	}
 	return Lookup{}, nil
-}
-
-// findWrite returns the first put or delete in the range of c with from <= seq < end.
-func findWrite(m *memtable.Table, c *Check, from, end uint64) Lookup {
-	for seq, key := range m.Writes(from, end) {
-		if c.Contains(key) {
-			return Lookup{Exists: true, Live: m.Op(m.At(seq)) == tlog.OpPut, Seq: seq}
-		}
-	}
-	return Lookup{}
-}
-
-// findSince returns the first entry of s with a seq of at least from, and closes s.
-func findSince(ctx context.Context, s keySource, from uint64) (Lookup, error) {
-	defer s.Close()
-	for n := 0; s.Next(); n++ {
-		if e := s.Entry(); e.Seq >= from {
-			return Lookup{Exists: true, Live: e.Op == tlog.OpPut, Seq: e.Seq}, nil
-		}
-		if n%cancelInterval == 0 && ctx.Err() != nil {
-			return Lookup{}, ctx.Err()
-		}
-	}
-	return Lookup{}, s.Err()
 }

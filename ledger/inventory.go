@@ -1,12 +1,10 @@
 package ledger
 
 import (
-	"bytes"
 	"strings"
 
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
-	"github.com/scribe-ledger/scribe/sstable"
 )
 
 // SegmentInfo describes a sealed segment for display.
@@ -105,13 +103,12 @@ func (l *Ledger) HasPrefix(r manifest.Range, prefixes [][]byte) (bool, error) {
 	if t == nil || t.first != r.FirstSeq || t.last != r.LastSeq {
 		return false, ErrNoSegment
 	}
-	it := t.Iter(sstable.IterOptions{KeysOnly: true, NoFill: true})
 	for _, prefix := range prefixes {
-		if it.SeekGE(prefix) && bytes.HasPrefix(it.Entry().Key, prefix) {
-			return true, nil
+		if found, err := t.HasPrefix(prefix); found || err != nil {
+			return found, err
 		}
 	}
-	return false, it.Err()
+	return false, nil
 }
 
 // Recorded returns the recorded segments in seq order, as of the last applied command. The caller

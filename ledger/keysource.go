@@ -2,20 +2,22 @@ package ledger
 
 import (
 	"github.com/scribe-ledger/scribe/internal/storage/memtable"
+	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // A keySource iterates over the keys of one memtable or segment in scan order. It yields each key's
-// newest version at or before the scan's seq, including tombstones. An entry is valid until the
-// next move.
+// newest version at or before the scan's seq, but may skip tombstones. An entry is valid until the
+// next move. *sstable.Iter documents the methods.
 type keySource interface {
 	valueSource
 	Next() bool
 	Seek(key []byte) bool
+	HasSkippedDelete(key []byte) bool
 	Entry() *Entry
+	Leaf() (merkle.Hash, error)
 	Err() error
-	Close() error
 }
 
 // memtableSource adapts a memtable to keySource.
@@ -25,8 +27,8 @@ type memtableSource struct {
 	entry  Entry
 }
 
-func newMemtableSource(m *memtable.Table, o ScanOptions) *memtableSource {
-	return &memtableSource{m: m, cursor: m.Cursor(memtable.Bounds{Start: o.Start, End: o.End, AsOf: o.AsOf, Reverse: o.Reverse})}
+func newMemtableSource(m *memtable.Table, o *ScanOptions) *memtableSource {
+	return &memtableSource{m: m, cursor: m.Cursor(memtable.Bounds{Start: o.Start, End: o.End, Since: o.Since, AsOf: o.AsOf, Reverse: o.Reverse})}
 }
 
 func (s *memtableSource) Next() bool { return s.loadIfValid(s.cursor.Next()) }
@@ -40,48 +42,20 @@ func (s *memtableSource) loadIfValid(ok bool) bool {
 	return ok
 }
 
+func (s *memtableSource) HasSkippedDelete([]byte) bool { return false }
+
+func (s *memtableSource) Leaf() (merkle.Hash, error) { return s.entry.Leaf, nil }
+
 func (s *memtableSource) Entry() *Entry { return &s.entry }
 
 func (s *memtableSource) Value() ([]byte, error) { return s.entry.Value, nil }
 
 func (s *memtableSource) Err() error { return nil }
 
-func (s *memtableSource) Close() error { return nil }
-
-// tableSource adapts a segment to keySource.
-type tableSource struct {
-	*sstable.Iter
-	reverse bool
-	started bool
-}
-
-func newTableSource(t *table, o ScanOptions) *tableSource {
+func newTableSource(t *table, o *ScanOptions) keySource {
 	t.countRead()
-	return &tableSource{reverse: o.Reverse, Iter: t.Iter(sstable.IterOptions{Lower: o.Start, Upper: o.End,
-		KeysOnly: o.KeysOnly, LeaveLarge: true, Newest: true, AsOf: o.AsOf, Leaves: o.Leaves, Reuse: true})}
-}
-
-func (s *tableSource) Next() bool {
-	started := s.started
-	s.started = true
-	switch {
-	case started && s.reverse:
-		return s.Prev()
-	case started:
-		return s.Iter.Next()
-	case s.reverse:
-		return s.Last()
-	default:
-		return s.First()
-	}
-}
-
-func (s *tableSource) Seek(key []byte) bool {
-	s.started = true
-	if s.reverse {
-		return s.SeekLT(key)
-	}
-	return s.SeekGE(key)
+	return t.Iter(sstable.IterOptions{Lower: o.Start, Upper: o.End, Reverse: o.Reverse, Since: o.Since, Until: o.AsOf + 1,
+		AllDeletes: o.allDeletes, KeysOnly: o.KeysOnly, LeaveLarge: true, Reuse: true, Yield: o.Yield})
 }
 
 // loadEntry fills e with a memtable entry. Its slices alias the memtable.

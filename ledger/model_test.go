@@ -280,7 +280,7 @@ func (m *model) scan(o ScanOptions) (out []*Entry) {
 		}
 	}
 	for _, e := range newest {
-		if e.Op == tlog.OpPut {
+		if e.Op == tlog.OpPut && e.Seq >= o.Since {
 			out = append(out, e)
 		}
 	}

@@ -134,6 +134,9 @@ func (v *view) countUntil(t int64, next uint64) (uint64, error) {
 		return 0, nil
 	}
 	table := v.tables[i-1]
+	if table.Info().LastTime <= t {
+		return table.last + 1, nil
+	}
 	var failed error
 	n := sort.Search(int(table.last-table.first+1), func(i int) bool {
 		e, err := table.GetBySeq(table.first+uint64(i), true)

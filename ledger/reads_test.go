@@ -89,6 +89,9 @@ func (x *machine) scan(t *rapid.T) {
 	if rapid.Bool().Draw(t, "has prefix") {
 		o.Prefix = drawKey(t)
 	}
+	if rapid.Bool().Draw(t, "has since") {
+		o.Since = x.drawSeq(t)
+	}
 	it, err := x.l.Keys(o)
 	if err != nil {
 		t.Fatalf("scan: %v", err)

@@ -4,7 +4,6 @@ import (
 	"bytes"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
-	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // ScanOptions configures a scan, which returns the newest live version of each key as of AsOf.
@@ -17,7 +16,17 @@ type ScanOptions struct {
 	// AsOf is the last seq visible to the scan. Use Ledger.NextSeq()-1 for the current state. A
 	// scan of an empty ledger is empty.
 	AsOf uint64
+	// Since restricts the scan to the keys whose newest version has at least this seq.
+	Since uint64
+	// Yield, if set, is called at short intervals while the scan steps over entries that it does
+	// not return. An error ends the scan.
+	Yield func() error
+
+	allDeletes bool // sources must skip no tombstone
 }
+
+// yieldKeys is the number of deleted keys between calls of ScanOptions.Yield.
+const yieldKeys = 1024
 
 // Scan iterates over the newest live version of each key within the bounds, as of opts.AsOf. Later
 // writes are not visible. The iterator keeps its segments open until it is closed, and uses bounded
@@ -37,25 +46,10 @@ func (l *Ledger) Keys(opts ScanOptions) (*KeyIterator, error) {
 	if err != nil {
 		return nil, err
 	}
-	it := &KeyIterator{iterator: iterator{ledger: l, view: v, lazy: opts.KeysOnly}, reverse: opts.Reverse, best: noSource, runnerUp: noSource}
-	opts = opts.withPrefixBounds()
-	if next == 0 || opts.End != nil && bytes.Compare(opts.Start, opts.End) >= 0 {
-		return it, nil
-	}
-	opts.AsOf = min(opts.AsOf, next-1)
-	// Add sources newest first, so that the first source at a key has its newest version.
-	if v.active.First() <= opts.AsOf {
-		it.addSource(newMemtableSource(v.active, opts))
-	}
-	for _, s := range v.sealed {
-		if s.mem.First() <= opts.AsOf {
-			it.addSource(newMemtableSource(s.mem, opts))
-		}
-	}
-	for i := len(v.tables) - 1; i >= 0; i-- {
-		if t := v.tables[i]; t.first <= opts.AsOf && t.mayOverlap(opts.Start, opts.End) {
-			it.addSource(newTableSource(t, opts))
-		}
+	it := &KeyIterator{iterator: iterator{ledger: l, view: v, lazy: opts.KeysOnly}, opts: opts.withPrefixBounds()}
+	if next > 0 {
+		it.opts.AsOf = min(opts.AsOf, next-1)
+		it.merger.open(v, &it.opts)
 	}
 	return it, nil
 }
@@ -71,141 +65,135 @@ func (o ScanOptions) withPrefixBounds() ScanOptions {
 	return o
 }
 
-// noSource is the index that refers to no source.
-const noSource = -1
-
-// A KeyIterator merges the sources of a scan. It tracks the best source and the runner-up, so
-// consecutive keys from one source cost one comparison each.
+// A KeyIterator iterates over the live keys of a scan.
 type KeyIterator struct {
 	iterator
-	reverse  bool
-	sources  []keySource // newest first
-	heads    []*Entry    // current entry of each source; nil if exhausted
-	best     int         // source with the first head; the newest on a tie
-	runnerUp int         // source with the first head among the others
-	tied     bool        // runnerUp is at the same key as best
-	started  bool
-}
-
-func (it *KeyIterator) addSource(s keySource) {
-	it.sources = append(it.sources, s)
-	it.heads = append(it.heads, nil)
+	opts    ScanOptions
+	merger  keyMerger
+	deleted int // keys stepped over so far
 }
 
 // Next moves to the next live key.
 func (it *KeyIterator) Next() bool {
-	switch {
-	case it.view == nil || it.err != nil:
-	case !it.started:
-		it.started = true
-		for i := range it.sources {
-			it.setHead(i, it.sources[i].Next())
-		}
-		it.rankSources()
-	case it.best != noSource:
-		it.advance()
+	if it.view != nil && it.err == nil {
+		it.merger.next()
 	}
-	return it.skipTombstones()
+	return it.settle()
 }
 
 // Seek moves to the first live key at or after key, within the bounds. In a reverse scan, it moves
 // to the last live key before key.
 func (it *KeyIterator) Seek(key []byte) bool {
 	if it.view != nil && it.err == nil {
-		it.started = true
-		key = bytes.Clone(key) // key may alias the current entry
-		for i := range it.sources {
-			it.setHead(i, it.sources[i].Seek(key))
-		}
-		it.rankSources()
+		it.merger.seek(bytes.Clone(key)) // key may alias the current entry
 	}
-	return it.skipTombstones()
+	return it.settle()
 }
 
-// skipTombstones advances to the first live key at or after the best head.
-func (it *KeyIterator) skipTombstones() bool {
-	for it.err == nil && it.best != noSource {
-		if e := it.heads[it.best]; e.Op == tlog.OpPut {
-			return it.setCurrent(e, it.sources[it.best])
-		}
-		it.advance()
+// settle makes the first live key from the merger's position on current.
+func (it *KeyIterator) settle() bool {
+	m := &it.merger
+	if it.entry = nil; it.view == nil || it.err != nil {
+		return false
 	}
-	it.entry = nil
-	return false
+	if m.isOnDeleted() {
+		it.skipDeleted()
+	}
+	e := m.head()
+	if e != nil && it.err == nil && it.opts.Leaves {
+		e.Leaf, m.err = m.source().Leaf()
+	}
+	if m.err != nil {
+		it.err = m.err
+		it.ledger.corruption.report(m.err)
+	}
+	return e != nil && it.err == nil && it.setCurrent(e, m.source())
 }
 
-// compare returns a negative value if a precedes b in scan order.
-func (it *KeyIterator) compare(a, b *Entry) int {
-	if it.reverse {
-		return bytes.Compare(b.Key, a.Key)
-	}
-	return bytes.Compare(a.Key, b.Key)
-}
-
-// rankSources recomputes best and runnerUp.
-func (it *KeyIterator) rankSources() {
-	it.best, it.runnerUp, it.tied = noSource, noSource, false
-	for i, e := range it.heads {
-		if e == nil {
-			continue
-		}
-		if it.best == noSource {
-			it.best = i
-			continue
-		}
-		switch c := it.compare(e, it.heads[it.best]); {
-		case c < 0:
-			it.best, it.runnerUp, it.tied = i, it.best, false
-		case c == 0:
-			it.runnerUp, it.tied = i, true
-		case it.tied:
-		case it.runnerUp == noSource || it.compare(e, it.heads[it.runnerUp]) < 0:
-			it.runnerUp = i
-		}
-	}
-}
-
-// advance moves all sources past the current key. The best source moves last, because it owns the
-// key's memory.
-func (it *KeyIterator) advance() {
-	at := it.heads[it.best]
-	if it.tied {
-		for i, e := range it.heads {
-			if e != nil && i != it.best && bytes.Equal(e.Key, at.Key) {
-				it.setHead(i, it.sources[i].Next())
+// skipDeleted moves the merger from a deleted key to the next live one, using and recording gaps.
+func (it *KeyIterator) skipDeleted() {
+	m, before := &it.merger, it.deleted
+	var first []byte // the key at which the first gap was sought
+	var isStale bool // a gap was used that is due to be recorded again
+	for n := 1; it.err == nil && m.isOnDeleted(); n++ {
+		var g *gap
+		if isPowerOfTwo := n&(n-1) == 0; isPowerOfTwo && n >= gapLookupKeys && it.opts.Since == 0 {
+			if first == nil {
+				first = bytes.Clone(m.head().Key)
 			}
+			g = it.view.gaps.find(m.head().Key, it.opts.AsOf)
 		}
+		if g == nil {
+			it.stepOver(m)
+			continue
+		}
+		it.skipGap(g)
+		n, isStale = 0, isStale || it.opts.AsOf-g.asOf >= maxGapAge
 	}
-	it.setHead(it.best, it.sources[it.best].Next())
-	at = it.heads[it.best]
-	if it.tied || at == nil || it.runnerUp != noSource && it.compare(at, it.heads[it.runnerUp]) >= 0 {
-		it.rankSources()
+	// If Yield has ended the scan, the gap lets a retry continue from there.
+	if first != nil && m.err == nil && (isStale || it.deleted-before >= minGapKeys) {
+		it.view.gaps.add(it.gapFrom(first))
 	}
 }
 
-// setHead updates the head of source i after it has moved.
-func (it *KeyIterator) setHead(i int, ok bool) {
-	if ok {
-		it.heads[i] = it.sources[i].Entry()
-		return
+// stepOver moves m past a deleted key.
+func (it *KeyIterator) stepOver(m *keyMerger) {
+	if it.deleted++; it.deleted%yieldKeys == 0 && it.opts.Yield != nil {
+		it.err = it.opts.Yield()
 	}
-	it.heads[i] = nil
-	if err := it.sources[i].Err(); err != nil && it.err == nil {
-		it.err = err
-		it.ledger.corruption.report(err)
+	m.next()
+}
+
+// skipGap moves the merger, which is on a deleted key in g, to the next key in g that was put after
+// g was found, or past g.
+func (it *KeyIterator) skipGap(g *gap) {
+	m, o := &it.merger, it.opts
+	o.Since, o.KeysOnly = g.asOf+1, true
+	resume := g.end
+	if key := bytes.Clone(m.head().Key); o.Reverse {
+		o.Start, o.End, resume = g.start, key, g.start
+	} else {
+		o.Start, o.End = key, g.end
+	}
+	var recent keyMerger
+	recent.open(it.view, &o)
+	for recent.next(); it.err == nil && recent.isOnDeleted(); {
+		it.stepOver(&recent)
+	}
+	if e := recent.head(); e != nil && o.Reverse {
+		resume = keyAfter(e.Key)
+	} else if e != nil {
+		resume = bytes.Clone(e.Key)
+	}
+	switch {
+	case recent.err != nil:
+		m.err = recent.err
+	case resume == nil:
+		m.finish()
+	default:
+		m.seek(resume)
 	}
 }
+
+// gapFrom returns the gap from the deleted key first up to the merger's position.
+func (it *KeyIterator) gapFrom(first []byte) *gap {
+	o, e := &it.opts, it.merger.head()
+	switch {
+	case o.Reverse && e != nil:
+		return &gap{keyAfter(e.Key), keyAfter(first), o.AsOf}
+	case o.Reverse:
+		return &gap{bytes.Clone(o.Start), keyAfter(first), o.AsOf}
+	case e != nil:
+		return &gap{first, bytes.Clone(e.Key), o.AsOf}
+	}
+	return &gap{first, bytes.Clone(o.End), o.AsOf}
+}
+
+// keyAfter returns the smallest key that is greater than key.
+func keyAfter(key []byte) []byte { return append(key[:len(key):len(key)], 0) }
 
 // Close releases the segments. It may be called more than once.
 func (it *KeyIterator) Close() error {
-	if it.view == nil {
-		return nil
-	}
-	for _, s := range it.sources {
-		if err := s.Close(); err != nil && it.err == nil {
-			it.err = err
-		}
-	}
-	it.heads, it.sources = nil, nil
+	it.merger = keyMerger{}
 	return it.iterator.Close()
 }

@@ -21,7 +21,9 @@ type view struct {
 	retained *retainedSet // the idempotency keys of active
 	refs     atomic.Int64 // one while it is the current view, plus one per reader
 
-	records *recordSeqs // shared by the views of one state
+	// shared by the views of one state
+	records *recordSeqs
+	gaps    *gapCache
 
 	current  context.Context // done once the view has been replaced
 	replaced context.CancelFunc
@@ -213,7 +215,8 @@ func (s *views) updateView(edit func(*view)) {
 		return
 	}
 	old := s.current.Load()
-	next := &view{active: old.active, retained: old.retained, sealed: old.sealed, tables: old.tables, state: old.state, records: old.records}
+	next := &view{active: old.active, retained: old.retained, sealed: old.sealed, tables: old.tables, state: old.state, records: old.records,
+		gaps: old.gaps}
 	edit(next)
 	for _, t := range next.tables {
 		t.refs.Add(1)

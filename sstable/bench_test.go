@@ -158,8 +158,7 @@ func BenchmarkScan(b *testing.B) {
 	for _, c := range benchMethods {
 		d, t := benchTable(b, WriterOptions{Compression: c.method}, Options{})
 		for name, opts := range map[string]IterOptions{
-			"all": {}, "newest": {Newest: true, AsOf: math.MaxUint64}, "leaves": {Leaves: true},
-			"newest, reused": {Newest: true, AsOf: math.MaxUint64, Reuse: true},
+			"all": {}, "reused": {Reuse: true},
 		} {
 			if c.method != segfile.S2 && name != "all" {
 				continue
@@ -184,12 +183,11 @@ func BenchmarkScan(b *testing.B) {
 // BenchmarkWalk scans cached blocks forward, backward, and for 100 entries from a random key.
 func BenchmarkWalk(b *testing.B) {
 	d, t := benchTable(b, WriterOptions{}, Options{Cache: NewBlockCache(512 << 20)})
-	opts := IterOptions{Newest: true, AsOf: math.MaxUint64}
-	for name, walk := range map[string]func(it *Iter) bool{"forward": (*Iter).Next, "reverse": (*Iter).Prev} {
+	for name, opts := range map[string]IterOptions{"forward": {}, "reverse": {Reverse: true}} {
 		b.Run(name, func(b *testing.B) {
 			defer reportCPU(b, len(d.keys))()
 			for b.Loop() {
-				for it := t.Iter(opts); walk(it); {
+				for it := t.Iter(opts); it.Next(); {
 					continue
 				}
 			}
@@ -199,8 +197,8 @@ func BenchmarkWalk(b *testing.B) {
 		b.ReportAllocs()
 		defer reportCPU(b, 1)()
 		for i := 0; b.Loop(); i++ {
-			it := t.Iter(opts)
-			for n, ok := 0, it.SeekGE(d.keys[i*7919%len(d.keys)][:]); ok && n < 100; n++ {
+			it := t.Iter(IterOptions{})
+			for n, ok := 0, it.Seek(d.keys[i*7919%len(d.keys)][:]); ok && n < 100; n++ {
 				ok = it.Next()
 			}
 		}

@@ -37,12 +37,13 @@ const (
 type cacheKey struct{ table, offset uint64 }
 
 // A cacheValue is a decoded data block, a tile, the inner nodes of a leaf tile, or an index
-// partition.
+// partition or its summary.
 type cacheValue struct {
-	block *dataBlock
-	tile  []byte
-	inner *merkle.Inner
-	part  *partition
+	block   *dataBlock
+	tile    []byte
+	inner   *merkle.Inner
+	part    *partition
+	summary *partitionSummary
 }
 
 // memoryBytes returns the weight of c in the cache.
@@ -52,6 +53,9 @@ func (c cacheValue) memoryBytes() int {
 	}
 	if c.part != nil {
 		return cacheOverhead + c.part.memory
+	}
+	if c.summary != nil {
+		return cacheOverhead + c.summary.memoryBytes()
 	}
 	if c.inner != nil {
 		return cacheOverhead + len(c.inner)*merkle.HashSize

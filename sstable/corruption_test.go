@@ -53,7 +53,7 @@ func checkResultsOrCorrupt(t *testing.T, m *model, table *Table) {
 			t.Fatalf("Leaf(%d) on a corrupt file = %s, %v", i, leaf, err)
 		}
 	}
-	it, want := table.Iter(IterOptions{}), m.scan(IterOptions{})
+	it, want := table.Iter(IterOptions{AllDeletes: true}), m.scan(IterOptions{})
 	n := 0
 	for ; it.Next(); n++ {
 		if err := same(it.Entry(), &want[n], false, false); err != nil {

@@ -1,9 +1,7 @@
 package sstable
 
-import "math"
-
-// A cursor is positioned on a put or delete of a table, or is invalid (b is nil). It has no bounds;
-// Iter enforces them. After an error it stays invalid.
+// A cursor is positioned on a put or delete of a table, or is invalid (b is nil). After an error
+// it stays invalid.
 type cursor struct {
 	t    *Table
 	fill bool
@@ -23,40 +21,22 @@ type cursor struct {
 
 func (c *cursor) isValid() bool { return c.b != nil }
 
-func (c *cursor) seq() uint64 { return c.b.seq(c.i) }
-
 // compareKey compares the current key with key.
 func (c *cursor) compareKey(key []byte) int { return c.b.compareKey(c.i, key) }
-
-// key returns a copy of the current key.
-func (c *cursor) key() []byte { return c.b.appendKey(nil, c.i) }
 
 // ordinal returns the cursor's position in segment order.
 func (c *cursor) ordinal() uint64 { return c.at.firstOrdinal() + uint64(c.i) }
 
-// loadBlock makes block i of partition p current. i may be -1 or p.count to enter an adjacent
-// partition. The cursor becomes invalid outside the blocks of puts and deletes.
+// loadBlock makes block i of partition p current. i may be p.count to enter the next partition. The
+// cursor becomes invalid after the last block.
 func (c *cursor) loadBlock(p *partition, i int) bool {
-	number := p.number
-	switch {
-	case i < 0:
-		number--
-	case i == p.count:
-		number++
-	}
-	if c.err != nil || number < c.t.top.keyed || number == len(c.t.top.parts) {
-		c.b = nil
-		return false
-	}
-	if number != p.number {
-		if p, c.err = c.t.getPartition(number, c.fill); c.err != nil {
+	if i == p.count {
+		if p.number+1 == len(c.t.top.parts) {
 			c.b = nil
 			return false
 		}
-		if i < 0 {
-			i = p.count - 1
-		} else {
-			i = 0
+		if p, i = c.readPartition(p.number+1), 0; p == nil {
+			return false
 		}
 	}
 	if c.b != nil && c.at.p.number == p.number && c.at.i == i {
@@ -104,39 +84,12 @@ func (c *cursor) readPartition(n int) (p *partition) {
 	return p
 }
 
-func (c *cursor) first() bool {
-	c.i = 0
-	p := c.readPartition(c.t.top.keyed)
-	return p != nil && c.loadBlock(p, 0)
-}
-
-func (c *cursor) last() bool {
-	p := c.readPartition(len(c.t.top.parts) - 1)
-	if p == nil || !c.loadBlock(p, p.count-1) {
-		return false
-	}
-	c.i = c.b.count - 1
-	return true
-}
-
 func (c *cursor) next() bool {
 	if c.i++; c.i < c.b.count {
 		return true
 	}
 	c.i = 0
 	return c.loadBlock(c.at.p, c.at.i+1)
-}
-
-func (c *cursor) prev() bool {
-	if c.i > 0 {
-		c.i--
-		return true
-	}
-	if !c.loadBlock(c.at.p, c.at.i-1) {
-		return false
-	}
-	c.i = c.b.count - 1
-	return true
 }
 
 // blockCovers reports whether the target of seek(key, seq) is in the current block, without
@@ -162,44 +115,4 @@ func (c *cursor) seek(key []byte, seq uint64) bool {
 		return c.loadBlock(c.at.p, c.at.i+1)
 	}
 	return true
-}
-
-// seekBefore moves to the last entry whose key is before key.
-func (c *cursor) seekBefore(key []byte) bool {
-	if c.seek(key, math.MaxUint64) {
-		return c.prev()
-	}
-	return c.err == nil && c.last()
-}
-
-// seekPast moves to the first entry after all versions of key, which must be the current key.
-func (c *cursor) seekPast(key []byte) bool {
-	for range 8 { // most keys have few versions, so try stepping first
-		if !c.next() || c.compareKey(key) != 0 {
-			return c.isValid()
-		}
-	}
-	return c.seek(append(key[:len(key):len(key)], 0), math.MaxUint64) // the smallest greater key
-}
-
-// prevKey moves to the last entry before all versions of key, which must be the current key.
-func (c *cursor) prevKey(key []byte) bool {
-	for range 8 {
-		if !c.prev() || c.compareKey(key) != 0 {
-			return c.isValid()
-		}
-	}
-	return c.seekBefore(key)
-}
-
-// seekNewest moves to the newest version of key with a seq of at most asOf. The cursor must be on
-// the oldest version of key, and that version's seq must be at most asOf.
-func (c *cursor) seekNewest(key []byte, asOf uint64) bool {
-	for c.i > 0 { // try the current block first
-		if c.b.compareKey(c.i-1, key) != 0 || c.b.seq(c.i-1) > asOf {
-			return true
-		}
-		c.i--
-	}
-	return c.seek(key, asOf)
 }

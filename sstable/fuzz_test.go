@@ -229,7 +229,7 @@ func useAll(t *testing.T, file []byte) {
 			t.Fatalf("%s: %v", what, err)
 		}
 	}
-	it := table.Iter(IterOptions{Leaves: true})
+	it := table.Iter(IterOptions{})
 	for it.Next() {
 		e := it.Entry()
 		got, ok, err := table.Get(e.Key, e.Seq, GetOptions{})
@@ -239,7 +239,7 @@ func useAll(t *testing.T, file []byte) {
 		}
 	}
 	check("Iter", it.Err())
-	for it = table.Iter(IterOptions{Newest: true, AsOf: table.Info().LastSeq, KeysOnly: true}); it.Prev(); {
+	for it = table.Iter(IterOptions{Reverse: true, Until: table.Info().LastSeq, KeysOnly: true}); it.Next(); {
 		continue
 	}
 	check("Iter back", it.Err())

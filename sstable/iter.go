@@ -2,174 +2,198 @@ package sstable
 
 import (
 	"bytes"
+	"cmp"
 	"math"
 
 	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// IterOptions configures an Iter. The zero value iterates over every version of every key, with
+// IterOptions configures an Iter. The zero value iterates over all keys in ascending order, with
 // values.
 type IterOptions struct {
 	Lower, Upper []byte // [Lower, Upper); an empty Lower or a nil Upper is unbounded
-	KeysOnly     bool   // omit values (see Iter.Value), and do not read the blocks of large values
+	Reverse      bool   // iterate in descending key order
+	// Versions from seq Until on are ignored, unless Until is 0. A key is skipped if its newest
+	// remaining version is below Since.
+	Since, Until uint64
+	AllDeletes   bool // skip no tombstone
+	KeysOnly     bool // omit values (see Iter.Value), and do not read the blocks of large values
 	// LeaveLarge omits large values until Iter.Value is called. The source still prefetches them.
 	LeaveLarge bool
-	// Newest returns only the newest version of each key with Seq <= AsOf, and skips keys that have
-	// none.
-	Newest bool
-	AsOf   uint64 // used only with Newest
-	Leaves bool   // fill Entry.Leaf
-	// NoFill adds nothing to the block cache. It is meant for compaction and other full scans.
-	NoFill bool
 	// Reuse makes an entry's slices valid only until the next move. A long scan then caches only
 	// some of its blocks and reads the rest into reused memory.
 	Reuse bool
+	// Yield, if set, is called at short intervals while a move reads blocks without finding an entry.
+	// An error ends the iteration.
+	Yield func() error
 }
 
-// An Iter iterates over puts and deletes by ascending key and descending seq, skipping OpSegment
-// entries. Positioning methods report whether the iterator is on an entry. False means either the
-// end or a permanent error, which Err returns. A new or exhausted Iter is unpositioned: Next then
-// acts as First, and Prev as Last. An Iter is not safe for concurrent use.
+// yieldBlocks is the number of blocks between calls of IterOptions.Yield.
+const yieldBlocks = 32
+
+// An Iter iterates over the newest version of each key. It yields every such put, but skips the
+// tombstones of blocks that it does not need to read. [Iter.HasSkippedDelete] accounts for those.
+//
+// Next and Seek report whether the iterator is on an entry. False means either the end or a
+// permanent error, which Err returns. An Iter is not safe for concurrent use.
 type Iter struct {
-	opts   IterOptions
-	cursor cursor
-	leaves leafReader
-	keys   keyArena
-	entry  Entry // the last entry returned; its key stays valid when the cursor moves
+	blockWalk
+	started bool
+	keys    keyArena
+	entry   Entry
+
+	deletes *cursor // looks up skipped tombstones
+	leaves  leafReader
+	leafAt  uint64 // ordinal of the last entry whose leaf was requested
 }
 
-// Iter returns an iterator with the given options. It retains the bounds' slices.
+// Iter returns an iterator that is positioned before the first key. It retains the bounds' slices.
 func (t *Table) Iter(opts IterOptions) *Iter {
-	return &Iter{opts: opts, keys: keyArena{reuse: opts.Reuse}, cursor: cursor{t: t, fill: !opts.NoFill, reuse: opts.Reuse,
-		ahead: readAhead{upper: opts.Upper, keysOnly: opts.KeysOnly}}}
+	it := &Iter{keys: keyArena{reuse: opts.Reuse}}
+	it.init(t, opts)
+	return it
 }
 
-// First moves to the first entry.
-func (it *Iter) First() bool {
-	if len(it.opts.Lower) > 0 {
-		return it.settleForward(it.cursor.seek(it.opts.Lower, math.MaxUint64))
-	}
-	return it.settleForward(it.cursor.first())
-}
-
-// Last moves to the last entry.
-func (it *Iter) Last() bool {
-	if it.opts.Upper != nil {
-		return it.settleBackward(it.cursor.seekBefore(it.opts.Upper))
-	}
-	return it.settleBackward(it.cursor.last())
-}
-
-// SeekGE moves to the first entry whose key is at or after key.
-func (it *Iter) SeekGE(key []byte) bool {
-	if bytes.Compare(key, it.opts.Lower) < 0 {
-		key = it.opts.Lower
-	}
-	return it.settleForward(it.cursor.seek(key, math.MaxUint64))
-}
-
-// SeekLT moves to the last entry whose key is before key.
-func (it *Iter) SeekLT(key []byte) bool {
-	if it.opts.Upper != nil && bytes.Compare(key, it.opts.Upper) > 0 {
-		key = it.opts.Upper
-	}
-	return it.settleBackward(it.cursor.seekBefore(key))
-}
-
-// Next moves to the next entry.
+// Next moves to the next key in the iterator's direction.
 func (it *Iter) Next() bool {
-	if !it.cursor.isValid() {
-		return it.First()
+	switch {
+	case !it.started && it.opts.Reverse:
+		return it.seek(it.opts.Upper)
+	case !it.started:
+		return it.seek(it.opts.Lower)
+	case it.b == nil:
+		return false
 	}
-	if it.opts.Newest {
-		return it.settleForward(it.cursor.seekPast(it.entry.Key))
-	}
-	return it.settleForward(it.cursor.next())
+	it.skippedDeletes = it.run != nil && it.run.hasDeletes
+	it.i += it.step
+	return it.settle()
 }
 
-// Prev moves to the previous entry.
-func (it *Iter) Prev() bool {
-	if !it.cursor.isValid() {
-		return it.Last()
+// Seek moves to the first key at or after key, within the bounds. A reverse iterator moves to the
+// last key before key.
+func (it *Iter) Seek(key []byte) bool {
+	switch {
+	case !it.opts.Reverse && bytes.Compare(key, it.opts.Lower) < 0:
+		key = it.opts.Lower
+	case it.opts.Reverse && it.opts.Upper != nil && bytes.Compare(key, it.opts.Upper) > 0:
+		key = it.opts.Upper
+	case key == nil:
+		key = []byte{}
 	}
-	if it.opts.Newest {
-		return it.settleBackward(it.cursor.prevKey(it.entry.Key))
-	}
-	return it.settleBackward(it.cursor.prev())
+	return it.seek(key)
 }
 
-// settleForward moves to the first visible entry at or after the cursor.
-func (it *Iter) settleForward(ok bool) bool {
-	for ok && it.isBelowUpper() {
-		if !it.opts.Newest || it.cursor.seq() <= it.opts.AsOf {
-			return it.loadEntry()
+// seek is Seek for a key within the bounds. A nil key selects the first key in either direction.
+func (it *Iter) seek(key []byte) bool {
+	it.started, it.skippedDeletes = true, false
+	if !it.seekBlock(key) {
+		return false
+	}
+	if key != nil {
+		if it.i = it.b.search(key, math.MaxUint64); it.opts.Reverse {
+			it.i--
 		}
-		// The cursor arrived from an earlier key, so this is the key's newest version, and it is
-		// too new. Seek to the version as of AsOf, or to the next key.
-		ok = it.cursor.seek(it.cursor.key(), it.opts.AsOf)
 	}
-	it.cursor.b = nil
-	return false
+	return it.settle()
 }
 
-// settleBackward moves to the first visible entry at or before the cursor.
-func (it *Iter) settleBackward(ok bool) bool {
-	for ok && it.isAboveLower() {
-		if !it.opts.Newest {
-			return it.loadEntry()
+// settle moves to the first visible entry, starting with the current one.
+func (it *Iter) settle() bool {
+	for blocks := 1; ; blocks++ {
+		for ; 0 <= it.i && it.i < it.b.count; it.i += it.step {
+			if !it.isVisible() {
+				continue
+			}
+			if !it.isInBounds() {
+				it.b = nil
+				return false
+			}
+			omit := it.opts.KeysOnly || it.opts.LeaveLarge && it.b.isLarge(it.i)
+			if it.err = it.t.fillEntry(&it.entry, it.b, it.i, omit, &it.keys); it.err != nil {
+				it.b = nil
+			}
+			return it.err == nil
 		}
-		// The cursor is on the oldest version of its key.
-		key := it.keys.key(it.cursor.b, it.cursor.i)
-		if it.cursor.seq() <= it.opts.AsOf {
-			return it.cursor.seekNewest(key, it.opts.AsOf) && it.loadEntry()
+		if blocks%yieldBlocks == 0 && it.opts.Yield != nil {
+			it.err = it.opts.Yield()
 		}
-		ok = it.cursor.prevKey(key)
+		if !it.nextBlock() {
+			return false
+		}
 	}
-	it.cursor.b = nil
-	return false
 }
 
-func (it *Iter) isBelowUpper() bool {
-	return it.opts.Upper == nil || it.cursor.compareKey(it.opts.Upper) < 0
+// isVisible reports whether the current entry is a version that the options select.
+func (it *Iter) isVisible() bool {
+	if seq := it.b.seq(it.i); seq > it.asOf || seq < it.opts.Since {
+		return false
+	}
+	if it.run != nil {
+		return true
+	}
+	next, ok := it.b.supersededAt(it.i, it.separator)
+	return !ok || next > it.asOf
 }
 
-func (it *Iter) isAboveLower() bool {
-	return len(it.opts.Lower) == 0 || it.cursor.compareKey(it.opts.Lower) >= 0
+// isInBounds reports whether the current entry precedes the bound at which iteration stops.
+func (it *Iter) isInBounds() bool {
+	if it.opts.Reverse {
+		return len(it.opts.Lower) == 0 || it.compareKey(it.opts.Lower) >= 0
+	}
+	return it.opts.Upper == nil || it.compareKey(it.opts.Upper) < 0
 }
 
-// loadEntry fills it.entry from the cursor.
-func (it *Iter) loadEntry() bool {
-	c := &it.cursor
-	err := c.t.fillEntry(&it.entry, c.b, c.i, it.opts.KeysOnly || it.opts.LeaveLarge && c.b.isLarge(c.i), &it.keys)
-	if err == nil && it.opts.Leaves {
-		it.entry.Leaf, err = it.leaves.read(c.t, c.ordinal(), c.fill)
+// HasSkippedDelete reports whether the newest version of key is a tombstone that the last move has
+// skipped. The move must have passed key without stopping at it. The result is false after an
+// error, and may be false for a tombstone below IterOptions.Since.
+func (it *Iter) HasSkippedDelete(key []byte) bool {
+	if !it.skippedDeletes || it.err != nil {
+		return false
 	}
-	if err != nil {
-		c.err, c.b = err, nil
+	if it.deletes == nil {
+		it.deletes = &cursor{t: it.t, fill: true, reuse: true, ahead: readAhead{upper: it.opts.Upper, keysOnly: true}}
 	}
-	return err == nil
+	c, may := it.deletes, true
+	if !c.blockCovers(key, it.asOf) {
+		_, may, c.err = it.t.mayContain(key, HashKey(key), it.asOf, true)
+	}
+	found := may && c.seek(key, it.asOf) && c.compareKey(key) == 0 && c.b.op(c.i) == tlog.OpDelete
+	it.err = c.err
+	return found
 }
 
 // Entry returns the current entry. The next move reuses the struct, but its slices stay valid
 // unless IterOptions.Reuse is set.
 func (it *Iter) Entry() *Entry { return &it.entry }
 
-// Ordinal returns the current entry's position in segment order. The iterator must be on an entry.
-func (it *Iter) Ordinal() uint64 { return it.cursor.ordinal() }
+// An entry that is more than maxLeafStride ordinals from the previous one would share its leaf tile
+// with few others. Hashing it is then cheaper, unless its value exceeds maxRehashBytes.
+const (
+	maxLeafStride  = 16
+	maxRehashBytes = 2 << 10
+)
 
-// Leaf reads the current entry's leaf hash, for scans that need only some of them.
+// Leaf returns the current entry's leaf hash.
 func (it *Iter) Leaf() (merkle.Hash, error) {
-	return it.leaves.read(it.cursor.t, it.Ordinal(), it.cursor.fill)
+	if it.run != nil {
+		return it.b.leaf(it.i), nil
+	}
+	ordinal, previous := it.ordinal(), it.leafAt
+	it.leafAt = ordinal
+	if max(ordinal, previous)-min(ordinal, previous) <= maxLeafStride || len(it.b.storedValue(it.i)) > maxRehashBytes {
+		return it.leaves.read(it.t, ordinal, true)
+	}
+	record := it.entry.Record
+	record.ValueHash = it.b.valueHash(it.i)
+	return record.LeafHash(), nil
 }
 
 // Value reads the current entry's value, which a keys-only scan omits.
-func (it *Iter) Value() ([]byte, error) { return it.cursor.t.readValue(it.cursor.b, it.cursor.i) }
+func (it *Iter) Value() ([]byte, error) { return it.t.readValue(it.b, it.i) }
 
 // Err returns the error that ended the iteration, if any.
-func (it *Iter) Err() error { return it.cursor.err }
+func (it *Iter) Err() error { return it.err }
 
-// Close releases the iterator's blocks.
-func (it *Iter) Close() error {
-	it.cursor.b = nil
-	return it.cursor.err
-}
+// lastVisibleSeq returns the seq as of which the iterator reads a segment that ends at last.
+func (o *IterOptions) lastVisibleSeq(last uint64) uint64 { return min(cmp.Or(o.Until, last+1)-1, last) }

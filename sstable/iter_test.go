@@ -2,7 +2,6 @@ package sstable
 
 import (
 	"bytes"
-	"math"
 	"sort"
 	"testing"
 
@@ -12,14 +11,15 @@ import (
 )
 
 func drawIterOptions(t *rapid.T, m *model) IterOptions {
+	seq := rapid.OneOf(rapid.Just(uint64(0)), rapid.Uint64Range(m.first, m.last()+1))
 	opts := IterOptions{
-		KeysOnly: rapid.Bool().Draw(t, "keysOnly"),
-		Newest:   rapid.Bool().Draw(t, "newest"),
-		Leaves:   rapid.Bool().Draw(t, "leaves"),
-		NoFill:   rapid.Bool().Draw(t, "noFill"),
-		Reuse:    rapid.Bool().Draw(t, "reuse"),
+		KeysOnly:   rapid.Bool().Draw(t, "keysOnly"),
+		Reverse:    rapid.Bool().Draw(t, "reverse"),
+		AllDeletes: rapid.IntRange(0, 3).Draw(t, "allDeletes") == 3,
+		Reuse:      rapid.Bool().Draw(t, "reuse"),
+		Since:      seq.Draw(t, "since"),
+		Until:      seq.Draw(t, "until"),
 	}
-	opts.AsOf = rapid.OneOf(rapid.Just(uint64(math.MaxUint64)), rapid.Uint64Range(m.first, m.last())).Draw(t, "asOf")
 	bound := rapid.OneOf(rapid.SliceOfN(rapid.SampledFrom([]byte{0, 'a', 0xff}), 0, 4),
 		rapid.Map(rapid.SampledFrom(m.entries), func(e Entry) []byte { return e.Key }))
 	if rapid.Bool().Draw(t, "lower") {
@@ -31,76 +31,58 @@ func drawIterOptions(t *rapid.T, m *model) IterOptions {
 	return opts
 }
 
-// TestIterWalks moves an iterator at random and compares it with a position in the model.
-func TestIterWalks(t *testing.T) {
+// checkMove compares the outcome of a move with the first entries of want, and returns the rest.
+// Each tombstone must either be yielded or be reported as skipped.
+func checkMove(t *rapid.T, it *Iter, ok bool, want []Entry) []Entry {
+	for len(want) > 0 && (!ok || want[0].Seq != it.Entry().Seq) {
+		if e := &want[0]; e.Op != tlog.OpDelete || it.opts.AllDeletes || !it.HasSkippedDelete(e.Key) {
+			t.Fatalf("missed entry %d of key %.20q: %v", e.Seq, e.Key, it.Err())
+		}
+		want = want[1:]
+	}
+	if it.Err() != nil || ok && len(want) == 0 {
+		t.Fatalf("unexpected entry %d: %v", it.Entry().Seq, it.Err())
+	}
+	if !ok {
+		return nil
+	}
+	if err := same(it.Entry(), &want[0], it.opts.KeysOnly, false); err != nil {
+		t.Fatal(err)
+	}
+	if v, err := it.Value(); err != nil || !bytes.Equal(v, want[0].Value) {
+		t.Fatalf("value %.20q, %v", v, err)
+	}
+	if leaf, err := it.Leaf(); err != nil || leaf != want[0].Leaf {
+		t.Fatalf("entry %d has leaf %s, want %s: %v", want[0].Seq, leaf, want[0].Leaf, err)
+	}
+	return want[1:]
+}
+
+// checkIter scans a table with random options, and then seeks at random.
+func checkIter(t *rapid.T, m *model, table *Table) {
+	opts := drawIterOptions(t, m)
+	all, it := m.scan(opts), table.Iter(opts)
+	for ok, want := true, all; ok; {
+		ok = it.Next()
+		want = checkMove(t, it, ok, want)
+	}
+	for range 10 {
+		key := rapid.SampledFrom(m.entries).Draw(t, "near").Key
+		if rapid.Bool().Draw(t, "after") {
+			key = append(key[:len(key):len(key)], 0)
+		}
+		want := all[sort.Search(len(all), func(i int) bool { return (bytes.Compare(all[i].Key, key) < 0) == opts.Reverse }):]
+		want = checkMove(t, it, it.Seek(key), want)
+		for range 3 {
+			want = checkMove(t, it, it.Next(), want)
+		}
+	}
+}
+
+func TestIter(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		m, table := drawTable(rt, t)
-		opts := drawIterOptions(rt, m)
-		want := m.scan(opts)
-		it := table.Iter(opts)
-		at := -1 // unpositioned
-		check := func(move string, ok bool) {
-			if at >= len(want) {
-				at = -1
-			}
-			if it.Err() != nil || ok != (at >= 0) {
-				rt.Fatalf("%s: %v (%v), want place %d of %d", move, ok, it.Err(), at, len(want))
-			}
-			if !ok {
-				return
-			}
-			if err := same(it.Entry(), &want[at], opts.KeysOnly, opts.Leaves); err != nil {
-				rt.Fatalf("%s: %v", move, err)
-			}
-			if got := m.bySeq[want[at].Seq-m.first]; it.Ordinal() != uint64(got) {
-				rt.Fatalf("%s: ordinal %d, want %d", move, it.Ordinal(), got)
-			}
-			if v, err := it.Value(); err != nil || !bytes.Equal(v, want[at].Value) {
-				rt.Fatalf("%s: value %.20q, %v", move, v, err)
-			}
-		}
-		for it.Next() {
-			at++
-			check("first pass", true)
-		}
-		at++
-		if at != len(want) {
-			rt.Fatalf("first pass ended after %d of %d: %v", at, len(want), it.Err())
-		}
-		at = -1
-		for range 60 {
-			key := rapid.SampledFrom(m.entries).Draw(rt, "near").Key
-			if rapid.Bool().Draw(rt, "after") {
-				key = append(key[:len(key):len(key)], 0)
-			}
-			moves := []string{"First", "Last", "Next", "Prev", "Next", "Prev", "SeekGE", "SeekLT"}
-			switch move := rapid.SampledFrom(moves).Draw(rt, "move"); move {
-			case "First":
-				at = 0
-				check(move, it.First())
-			case "Last":
-				at = len(want) - 1
-				check(move, it.Last())
-			case "Next":
-				at++
-				check(move, it.Next())
-			case "Prev":
-				if at < 0 {
-					at = len(want)
-				}
-				at--
-				check(move, it.Prev())
-			case "SeekGE":
-				at = sort.Search(len(want), func(i int) bool { return bytes.Compare(want[i].Key, key) >= 0 })
-				check(move, it.SeekGE(key))
-			case "SeekLT":
-				at = sort.Search(len(want), func(i int) bool { return bytes.Compare(want[i].Key, key) >= 0 }) - 1
-				check(move, it.SeekLT(key))
-			}
-		}
-		if err := it.Close(); err != nil {
-			rt.Fatal(err)
-		}
+		checkIter(rt, m, table)
 	})
 }
 

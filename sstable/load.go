@@ -143,16 +143,23 @@ func (t *Table) checkBlock(at blockRef, b *dataBlock) error {
 	if !at.p.ref.keyed {
 		return nil
 	}
-	last := b.count - 1
-	if sep := at.p.separatorOf(at.i); b.compare(0, sep.key, sep.seq) < 0 {
-		return fmt.Errorf("block begins before its separator in the index")
-	}
-	if sep, ok := at.p.nextSeparator(at.i); ok && b.compare(last, sep.key, sep.seq) >= 0 {
-		return fmt.Errorf("block ends after the next block's separator in the index")
+	if err := b.checkSeparators(at.p, at.i, at.i); err != nil {
+		return err
 	}
 	if first == t.props.segments && b.compareKey(0, t.props.MinKey) != 0 ||
-		end == t.props.Entries && b.compareKey(last, t.props.MaxKey) != 0 {
+		end == t.props.Entries && b.compareKey(b.count-1, t.props.MaxKey) != 0 {
 		return fmt.Errorf("block's first or last key does not match the segment's key range")
+	}
+	return nil
+}
+
+// checkSeparators checks that b's entries belong in the data blocks first to last of p.
+func (b *dataBlock) checkSeparators(p *partition, first, last int) error {
+	if sep := p.separatorOf(first); b.compare(0, sep.key, sep.seq) < 0 {
+		return fmt.Errorf("block begins before its separator in the index")
+	}
+	if sep, ok := p.nextSeparator(last); ok && b.compare(b.count-1, sep.key, sep.seq) >= 0 {
+		return fmt.Errorf("block ends after the next block's separator in the index")
 	}
 	return nil
 }

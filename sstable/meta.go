@@ -28,9 +28,9 @@ func ResidentFrom(metaOffset, entries uint64) uint64 {
 	return seqs.endOffset()
 }
 
-// VerifyMeta rereads and verifies the meta tail, but no entries: the index, filters, seq index, and
-// the leaf hashes, from which it computes the root. It returns a *vfs.CorruptError for the first
-// mismatch. Unlike Verify, it cannot check that the index and filters match the entries.
+// VerifyMeta rereads and verifies the meta tail, but no entries: the index, filters, seq index,
+// summaries, and the leaf hashes, from which it computes the root. It returns a *vfs.CorruptError
+// for the first mismatch. Unlike Verify, it cannot check that they match the entries.
 func (t *Table) VerifyMeta(ctx context.Context) error {
 	fresh, err := t.reopenUncached()
 	if err != nil {
@@ -64,6 +64,9 @@ func (t *Table) VerifyMeta(ctx context.Context) error {
 		if _, err := fresh.getTile(fresh.seqs, i, false); err != nil {
 			return err
 		}
+	}
+	if err := fresh.verifySummaryBlocks(ctx); err != nil {
+		return err
 	}
 	return fresh.verifyRetained(ctx)
 }

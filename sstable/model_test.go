@@ -129,6 +129,40 @@ func (m *model) build(t testing.TB, opts WriterOptions) ([]byte, Info) {
 	return buf.Bytes(), info
 }
 
+// withoutSummaries returns a segment file as older versions wrote it.
+func withoutSummaries(t testing.TB, file []byte) []byte {
+	t.Helper()
+	r, err := segfile.Open(segfile.NewBytesSource("test.seg", file))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var buf bytes.Buffer
+	w, err := segfile.NewWriter(&buf, segfile.WriterOptions{Salt: r.Salt()})
+	for w.Offset() < r.BlocksEnd() && err == nil { // placeholders that advance the writer
+		end := r.BlocksEnd()
+		if w.Offset() < r.MetaOffset() {
+			end = r.MetaOffset()
+		} else {
+			w.BeginMeta()
+		}
+		n := end - w.Offset() - segfile.BlockOverhead
+		if n > segfile.MaxBlockBytes {
+			n = segfile.MaxBlockBytes / 2
+		}
+		_, err = w.AppendRaw(make([]byte, n))
+	}
+	for kind := uint32(1); kind < sectionSummaryBlocks && err == nil; kind++ {
+		if at, ok := r.SectionAt(kind); ok {
+			err = w.AddSection(kind, file[at.Offset:][:at.Length])
+		}
+	}
+	if _, err := w.Finish(); err != nil {
+		t.Fatal(err)
+	}
+	copy(buf.Bytes(), file[:r.BlocksEnd()])
+	return buf.Bytes()
+}
+
 func open(t testing.TB, file []byte, opts Options) *Table {
 	t.Helper()
 	table, err := Open(segfile.NewBytesSource("test.seg", file), opts)
@@ -149,23 +183,24 @@ func (m *model) get(key []byte, maxSeq uint64) (ordinal int, found bool) {
 	return len(m.entries), false
 }
 
-// scan returns the entries that a forward Iter with opts yields.
+// keyed returns the puts and deletes.
+func (m *model) keyed() []Entry {
+	return slices.DeleteFunc(slices.Clone(m.entries), func(e Entry) bool { return e.Op == tlog.OpSegment })
+}
+
+// scan returns the entries that an Iter with opts yields if it skips no tombstone.
 func (m *model) scan(opts IterOptions) []Entry {
 	var out []Entry
-	for i := range m.entries {
-		e := m.entries[i]
-		if e.Op == tlog.OpSegment || bytes.Compare(e.Key, opts.Lower) < 0 ||
-			opts.Upper != nil && bytes.Compare(e.Key, opts.Upper) >= 0 {
-			continue
+	for _, e := range m.keyed() {
+		isOutside := bytes.Compare(e.Key, opts.Lower) < 0 || opts.Upper != nil && bytes.Compare(e.Key, opts.Upper) >= 0
+		if n := len(out); !isOutside && (opts.Until == 0 || e.Seq < opts.Until) && (n == 0 || !bytes.Equal(out[n-1].Key, e.Key)) {
+			out = append(out, e)
 		}
-		if opts.Newest {
-			if n := len(out); e.Seq > opts.AsOf || n > 0 && bytes.Equal(out[n-1].Key, e.Key) {
-				continue
-			}
-		}
-		out = append(out, e)
 	}
-	return out
+	if opts.Reverse {
+		slices.Reverse(out)
+	}
+	return slices.DeleteFunc(out, func(e Entry) bool { return e.Seq < opts.Since })
 }
 
 // same returns an error describing how got differs from the model's entry.

@@ -4,8 +4,9 @@ import "github.com/scribe-ledger/scribe/segfile"
 
 // Part names the part of a segment file that contains offset, for corruption reports: "data",
 // "large value", "leaf hashes", "seq index", "index", "filter", "upper tree", "ledger nodes",
-// "properties", "batches", "idempotency keys", "section table" or "footer". It reads src as needed
-// and is as precise as the file's condition allows. entries is the expected number of entries.
+// "properties", "batches", "idempotency keys", "summaries", "section table" or "footer". It reads
+// src as needed and is as precise as the file's condition allows. entries is the expected number of
+// entries.
 func Part(src segfile.Source, entries, offset uint64) string {
 	size := uint64(src.Size())
 	if offset+segfile.FooterBytes >= size {
@@ -40,7 +41,8 @@ func Part(src segfile.Source, entries, offset uint64) string {
 func sectionPart(file *segfile.Reader, offset uint64) string {
 	for kind, name := range map[uint32]string{sectionIndex: "index", sectionUpper: "upper tree",
 		sectionLedgerNodes: "ledger nodes", sectionProperties: "properties", sectionBatches: "batches",
-		sectionRetainedSummary: "idempotency keys", sectionRetainedBlocks: "idempotency keys"} {
+		sectionRetainedSummary: "idempotency keys", sectionRetainedBlocks: "idempotency keys",
+		sectionSummaryBlocks: "summaries", sectionSummaryIndex: "summaries"} {
 		if at, ok := file.SectionAt(kind); ok && offset >= at.Offset && offset < at.Offset+at.Length {
 			return name
 		}

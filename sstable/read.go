@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"fmt"
+	"math"
 
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -91,6 +92,14 @@ func (t *Table) Find(key []byte, maxSeq uint64) (e Entry, ordinal uint64, found 
 	err = t.fillEntry(&e, b, i, true, &keyArena{})
 	e.ValueHash = b.valueHash(i)
 	return e, ordinal, err == nil, err
+}
+
+// HasPrefix reports whether the segment has a put or delete of a key with the prefix. It adds
+// nothing to the cache.
+func (t *Table) HasPrefix(prefix []byte) (bool, error) {
+	c := cursor{t: t}
+	found := c.seek(prefix, math.MaxUint64) && bytes.HasPrefix(c.b.appendKey(nil, c.i), prefix)
+	return found, c.err
 }
 
 // GetBySeq returns the entry with the given seq, which must be in the segment. leaveLarge is as in

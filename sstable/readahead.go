@@ -2,6 +2,7 @@ package sstable
 
 import (
 	"bytes"
+	"cmp"
 
 	"github.com/scribe-ledger/scribe/segfile"
 )
@@ -34,6 +35,9 @@ const (
 	// a backward range is consumed from its end, so limit its size to avoid fetching the first
 	// needed bytes last
 	maxBackwardRange = 2 << 20
+	// a scan that skips this many blocks still counts as sequential, because fetching them costs less
+	// than another request
+	maxSkippedBlocks = 8
 )
 
 // beforeRead must be called before the scan reads the block at.
@@ -41,6 +45,16 @@ func (a *readAhead) beforeRead(t *Table, at blockRef) {
 	if t.prefetcher == nil {
 		return
 	}
+	if a.begun && at.p.number == a.last.p.number && max(at.i-a.last.i, a.last.i-at.i) <= maxSkippedBlocks+1 {
+		for step := cmp.Compare(at.i, a.last.i); a.last.i+step != at.i; {
+			a.moveTo(t, blockRef{at.p, a.last.i + step})
+		}
+	}
+	a.moveTo(t, at)
+}
+
+// moveTo continues the read-ahead if at is adjacent to the last block, and otherwise resets it.
+func (a *readAhead) moveTo(t *Table, at blockRef) {
 	forward := a.begun && isNextBlock(a.last, at)
 	back := a.begun && isNextBlock(at, a.last)
 	same := a.begun && at.p.number == a.last.p.number && at.i == a.last.i

@@ -36,13 +36,9 @@ func TestReadAheadWhenSourceIsFull(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		it := table.Iter(IterOptions{})
-		move := it.Next
-		if back {
-			move = it.Prev
-		}
+		it := table.Iter(IterOptions{Reverse: back})
 		seen, taken := 0, 0
-		for move() {
+		for it.Next() {
 			at := int64(it.cursor.at.handle().Offset)
 			for ; seen < len(src.requests); seen++ {
 				r := src.requests[seen]

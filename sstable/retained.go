@@ -146,14 +146,16 @@ func (t *Table) RetainedKeys() (count uint64, expires int64) {
 }
 
 // ResidentEnd returns the offset at which the data that Open reads ends, apart from the section
-// table and the footer. The blocks of the retained keys start there, if src has any.
+// table and the footer. The blocks of the retained keys and of the summaries start there.
 func ResidentEnd(src segfile.Source) (uint64, error) {
 	file, err := segfile.Open(src)
 	if err != nil {
 		return 0, err
 	}
-	if at, ok := file.SectionAt(sectionRetainedBlocks); ok {
-		return at.Offset, nil
+	for _, kind := range [...]uint32{sectionRetainedBlocks, sectionSummaryBlocks} {
+		if at, ok := file.SectionAt(kind); ok {
+			return at.Offset, nil
+		}
 	}
 	return file.Size(), nil
 }

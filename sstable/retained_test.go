@@ -103,7 +103,11 @@ func TestCorruptRetainedKeysAreNeverAbsent(t *testing.T) {
 		if !isCorrupt(table.VerifyMeta(t.Context())) || !isCorrupt(table.Verify(t.Context(), nil)) {
 			t.Fatalf("verification misses the corruption at offset %d", at)
 		}
-		if part := Part(table.src, 70, at); part != "idempotency keys" {
+		want := "idempotency keys"
+		if summaries, _ := table.file.SectionAt(sectionSummaryBlocks); at >= summaries.Offset {
+			want = "summaries"
+		}
+		if part := Part(table.src, 70, at); part != want {
 			t.Fatalf("offset %d is in the part %q", at, part)
 		}
 	}

@@ -60,7 +60,8 @@ func TestScanWithReuse(t *testing.T) {
 	for _, size := range []int64{40 << 10, 4 << 20} {
 		c := NewBlockCache(size)
 		table := open(t, file, Options{Cache: c})
-		opened := c.Stats().Bytes // the right edge of the tree
+		table.Iter(IterOptions{}).Next()
+		opened := c.Stats().Bytes // the right edge of the tree, the summaries and one block
 		walk(table)
 		first := c.Stats()
 		first.Bytes -= opened
@@ -73,7 +74,7 @@ func TestScanWithReuse(t *testing.T) {
 	}
 }
 
-// TestBackOverManyVersions skips more too-new versions than the iterator steps over individually.
+// TestBackOverManyVersions skips versions that are too new, in one block and in many.
 func TestBackOverManyVersions(t *testing.T) {
 	entries := []Entry{put("a", nil), put("b", []byte("oldest"))}
 	for range 40 {
@@ -82,14 +83,14 @@ func TestBackOverManyVersions(t *testing.T) {
 	m := newModel(0, entries)
 	for _, blockBytes := range []int{1, 100, 0} {
 		file, _ := m.build(t, WriterOptions{BlockBytes: blockBytes})
-		it := open(t, file, Options{}).Iter(IterOptions{Newest: true, AsOf: 1})
-		if !it.Prev() || string(it.Entry().Value) != "oldest" {
+		it := open(t, file, Options{}).Iter(IterOptions{Reverse: true, Until: 2})
+		if !it.Next() || string(it.Entry().Value) != "oldest" {
 			t.Fatalf("blocks of %d: last: %q, %v", blockBytes, it.Entry().Value, it.Err())
 		}
-		if !it.Prev() || string(it.Entry().Key) != "a" {
+		if !it.Next() || string(it.Entry().Key) != "a" {
 			t.Fatalf("blocks of %d: before it: %q, %v", blockBytes, it.Entry().Key, it.Err())
 		}
-		if it.Prev() || it.Err() != nil {
+		if it.Next() || it.Err() != nil {
 			t.Fatalf("blocks of %d: before the first: %q, %v", blockBytes, it.Entry().Key, it.Err())
 		}
 	}

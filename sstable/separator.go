@@ -27,10 +27,13 @@ func (s separator) isAfter(key []byte, seq uint64) bool {
 	return compareKeySeq(s.key, s.seq, key, seq) > 0
 }
 
+// splitsKey reports whether s lies between two versions of its key.
+func (s separator) splitsKey() bool { return len(s.key) > 0 && s.seq != math.MaxUint64 }
+
 // append appends the encoded separator to dst and reports whether it includes a seq.
 func (s separator) append(dst []byte) (_ []byte, hasSeq bool) {
 	dst = append(dst, s.key...)
-	if len(s.key) > 0 && s.seq != math.MaxUint64 {
+	if s.splitsKey() {
 		return binary.LittleEndian.AppendUint64(dst, s.seq), true
 	}
 	return dst, false

@@ -6,6 +6,9 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
+
+	"github.com/cespare/xxhash/v2"
 
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/segfile"
@@ -16,7 +19,7 @@ import (
 //
 //	leaf hashes by ordinal, 32 bytes each
 //	per bucket of 65,536 seqs, 6 bytes per entry in arrival order: seq in bucket u16 · ordinal u32
-//	index partitions and filters, each encoded as its future block
+//	parts, each encoded as its future block after: kind u8 · length u32 · xxhash64
 //
 // Entries arrive in key order, but the seq index is in seq order. A bucket has one slot per seq, so
 // its position in the file is known in advance and it is written sequentially. Finish sorts one
@@ -35,7 +38,7 @@ type spill struct {
 	tile    []byte // leaf hashes after the last complete tile
 	leaves  uint64
 	upper   merkle.Upper
-	parts   uint64 // bytes of partitions written so far
+	parts   uint64 // bytes of parts written so far
 }
 
 type bucket struct {
@@ -95,13 +98,57 @@ func (s *spill) flushBucket(n uint64) error {
 	return err
 }
 
-// addPart records a partition's index or filter.
-func (s *spill) addPart(b []byte) error {
-	head := binary.LittleEndian.AppendUint32(nil, uint32(len(b)))
+// A partKind is a kind of block of the meta tail. The values are bits, so that they form sets.
+type partKind uint8
+
+const (
+	partIndex partKind = 1 << iota // a partition's index or filter
+	partHeads
+	partSummaries
+
+	partHeaderBytes = 1 + 4 + 8
+)
+
+// addPart records a block of the meta tail.
+func (s *spill) addPart(kind partKind, b []byte) error {
+	head := binary.LittleEndian.AppendUint32([]byte{byte(kind)}, uint32(len(b)))
+	head = binary.LittleEndian.AppendUint64(head, xxhash.Sum64(b))
 	err := s.writeScratch(append(head, b...), s.partsAt()+s.parts)
-	s.parts += 4 + uint64(len(b))
+	s.parts += partHeaderBytes + uint64(len(b))
 	return err
 }
+
+// readParts visits the parts of the given kinds, in the order in which they were added. visit must
+// not retain b.
+func (s *spill) readParts(kinds partKind, visit func(kind partKind, b []byte) error) error {
+	var head [partHeaderBytes]byte
+	var b []byte
+	for at := s.partsAt(); at < s.partsAt()+s.parts; {
+		if err := s.readScratch(head[:], at); err != nil {
+			return err
+		}
+		kind, n := partKind(head[0]), binary.LittleEndian.Uint32(head[1:])
+		if n > segfile.MaxBlockBytes {
+			return errScratchModified
+		}
+		if at += partHeaderBytes + uint64(n); kind&kinds == 0 {
+			continue
+		}
+		b = slices.Grow(b[:0], int(n))[:n]
+		if err := s.readScratch(b, at-uint64(n)); err != nil {
+			return err
+		}
+		if xxhash.Sum64(b) != binary.LittleEndian.Uint64(head[5:]) {
+			return errScratchModified
+		}
+		if err := visit(kind, b); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+var errScratchModified = errors.New("sstable: the scratch file was modified")
 
 // root returns the Merkle root of all leaves.
 func (s *spill) root() (merkle.Hash, error) {
@@ -179,25 +226,10 @@ func (s *spill) writeSeqs(w *segfile.Writer, a tileArray) error {
 
 // writeParts appends the partitions' blocks.
 func (s *spill) writeParts(w *segfile.Writer) error {
-	var head [4]byte
-	for at := uint64(0); at < s.parts; {
-		if err := s.readScratch(head[:], s.partsAt()+at); err != nil {
-			return err
-		}
-		n := uint64(binary.LittleEndian.Uint32(head[:]))
-		if n > segfile.MaxBlockBytes {
-			return errors.New("sstable: the scratch file was modified")
-		}
-		b := make([]byte, n)
-		if err := s.readScratch(b, s.partsAt()+at+4); err != nil {
-			return err
-		}
-		if _, err := w.AppendRaw(b); err != nil {
-			return err
-		}
-		at += 4 + n
-	}
-	return nil
+	return s.readParts(partIndex, func(_ partKind, b []byte) error {
+		_, err := w.AppendRaw(b)
+		return err
+	})
 }
 
 func (s *spill) writeScratch(b []byte, at uint64) error {

@@ -3,6 +3,7 @@ package sstable
 import (
 	"fmt"
 	"math"
+	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/segfile"
@@ -44,6 +45,7 @@ type Table struct {
 	seqs       tileArray
 	batches    batchMap
 	retained   retainedKeys
+	summaries  atomic.Pointer[[]summaryRef] // see getSummaryIndex
 	cache      *BlockCache
 	number     uint64 // identifies the table in cache keys
 }

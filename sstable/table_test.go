@@ -44,7 +44,7 @@ func TestInfoAndRoot(t *testing.T) {
 		for i := range leaves {
 			leaves[i] = m.entries[i].Leaf
 		}
-		keyed := m.scan(IterOptions{})
+		keyed := m.keyed()
 		got := table.Info()
 		if got.Root != info.Root || info.Root != merkle.RootOf(leaves) {
 			rt.Fatalf("root = %s, Finish returned %s, root of the leaves = %s", got.Root, info.Root, merkle.RootOf(leaves))
@@ -242,12 +242,12 @@ func TestConcurrentReaders(t *testing.T) {
 					return
 				}
 			}
-			it := table.Iter(IterOptions{Leaves: true})
+			it := table.Iter(IterOptions{})
 			n := 0
 			for it.Next() {
 				n++
 			}
-			if it.Err() != nil || n != len(m.entries) {
+			if it.Err() != nil || n != int(table.Keys()) {
 				t.Errorf("scan of %d entries: %v", n, it.Err())
 			}
 		})

@@ -23,6 +23,8 @@ type verifier struct {
 	lastKey         []byte // a copy, because the buffers below are reused
 	sums            pieceSums
 	edge            pieceEdge
+	summaries       summaryVerifier
+	blockLeaves     []merkle.Hash // of the current block
 
 	own      dataBlock // current block
 	e        Entry     // current entry
@@ -46,6 +48,7 @@ func (w *verifier) verifyBlock(at blockRef) error {
 		return err
 	}
 	w.sums.blocks++
+	w.blockLeaves = w.blockLeaves[:0]
 	for i := range b.count {
 		if b.isLarge(i) {
 			large := b.largeRef(i).at
@@ -72,7 +75,7 @@ func (w *verifier) verifyBlock(at blockRef) error {
 		return t.corruptError(w.offset, fmt.Errorf("found %d bytes that belong to no block", h.Offset-w.offset))
 	}
 	w.offset += h.Length
-	return nil
+	return w.summaries.verifyBlock(at, b, w.blockLeaves)
 }
 
 // verifyEntry checks one entry of the block at the given offset. Order has already been checked,
@@ -80,7 +83,7 @@ func (w *verifier) verifyBlock(at blockRef) error {
 func (w *verifier) verifyEntry(e *Entry, p *partition, block uint64) error {
 	t := w.t
 	leaf := w.leaf(e)
-	w.leaves = append(w.leaves, leaf[:]...)
+	w.leaves, w.blockLeaves = append(w.leaves, leaf[:]...), append(w.blockLeaves, leaf)
 	w.sums.seqs += pairSum(w.verification.seed, e.Seq, w.ordinal)
 	w.ordinal++
 	if w.ordinal%merkle.TileWidth == 0 {

@@ -10,8 +10,8 @@ import (
 )
 
 // Verify rereads and verifies the whole segment. It checks every checksum, checks the order and
-// coverage of seqs and keys against the index, filters and seq index, and recomputes every leaf and
-// the root. It returns a *vfs.CorruptError for the first mismatch.
+// coverage of seqs and keys against the index, filters, seq index and summaries, and recomputes
+// every leaf and the root. It returns a *vfs.CorruptError for the first mismatch.
 //
 // leaf computes an entry's leaf hash; nil selects the canonical record hash. Its argument has
 // ValueHash, and has Value unless the value is large. leaf must not retain the entry or its slices.
@@ -103,6 +103,9 @@ func (v *Verification) Piece(ctx context.Context, n int, leaf func(*Entry) merkl
 	}
 	defer v.idle.Put(w)
 	w.startPiece(v, p, leaf)
+	if err := w.summaries.start(v.t, p); err != nil {
+		return err
+	}
 	for i := range p.count {
 		if err := ctx.Err(); err != nil {
 			return err

@@ -19,10 +19,10 @@ type WriterOptions struct {
 	BufferBytes     int // output buffer size; default 256 KiB
 	// PartitionBlocks is the number of data blocks per index partition. The default and maximum is 1024.
 	PartitionBlocks int
-	// Scratch holds the contents of the meta tail until Finish, about 38 bytes per entry starting
-	// at offset 0. It is accessed randomly, is never synced, and can be discarded afterward. The
-	// caller creates it empty and removes it. If it is nil, the data is kept in memory and the
-	// segment is limited to [MaxEntriesInMemory].
+	// Scratch holds the contents of the meta tail until Finish, starting at offset 0: about 38 bytes
+	// per entry, and the head blocks. It is accessed randomly, is never synced, and can be discarded
+	// afterward. The caller creates it empty and removes it. If it is nil, the data is kept in memory
+	// and the segment is limited to [MaxEntriesInMemory].
 	Scratch Scratch
 }
 
@@ -83,6 +83,7 @@ type Writer struct {
 	ledgerNodes []merkle.Hash
 	batches     batchMap
 	retained    RetainedSource
+	summaries   *summaryBuilder
 	err         error
 }
 
@@ -107,6 +108,7 @@ func NewWriter(out io.Writer, first, last uint64, opts WriterOptions) (*Writer, 
 	opts.LargeValueBytes = min(opts.LargeValueBytes, maxLargeValueBytes)
 	w := &Writer{opts: opts, block: blockBuilder{firstSeq: first}, spill: newSpill(opts.Scratch, entries)}
 	w.props.Info = Info{ID: tlog.SegmentID(first, last), FirstSeq: first, LastSeq: last, Entries: entries}
+	w.summaries = newSummaryBuilder(&w.props, w.spill, opts.BlockBytes)
 	var err error
 	w.out, err = segfile.NewWriter(out, segfile.WriterOptions{Compression: opts.Compression, Salt: saltOf(w.props.ID),
 		BufferBytes: opts.BufferBytes})
@@ -189,7 +191,6 @@ func (w *Writer) beginBlock(e *Entry) {
 	}
 	if w.index.count() == 0 {
 		w.partFirst, w.partSep = w.count, w.blockSep
-		w.blockSep = separator{}
 		if w.lastOp != tlog.OpSegment && w.count > 0 && bytes.Equal(w.lastKey, e.Key) {
 			w.filter.add(e.Key) // the key's versions continue from the previous partition
 		}
@@ -255,7 +256,10 @@ func (w *Writer) recordMetadata(e *Entry, newKey bool) error {
 	w.props.valueBytes += e.ValueSize
 	if e.Op == tlog.OpSegment {
 		w.props.segments++
-	} else if newKey {
+	} else {
+		w.summaries.addLeaf(&e.Leaf)
+	}
+	if newKey {
 		if w.props.keys == 0 {
 			w.props.MinKey = bytes.Clone(e.Key)
 		}
@@ -281,6 +285,14 @@ func (w *Writer) closeBlock(last bool) error {
 	if err != nil {
 		return err
 	}
+	if w.lastOp != tlog.OpSegment {
+		if err := w.summaries.addBlock(w.scratch, h, w.blockSep); err != nil {
+			return err
+		}
+	}
+	if w.index.count() == 0 {
+		w.blockSep = separator{} // stored in the top level
+	}
 	w.index.add(h, w.blockFirst, w.blockSep)
 	w.props.blocks++
 	if last || w.index.count() == w.opts.partitionBlocks() || w.filter.count()+maxBlockEntries > maxPartitionKeys ||
@@ -297,13 +309,13 @@ func (w *Writer) closePartition() error {
 		if len(b) == 0 {
 			continue
 		}
-		if err := w.spill.addPart(b); err != nil {
+		if err := w.spill.addPart(partIndex, b); err != nil {
 			return err
 		}
 		stored[i] = uint64(len(b)) + segfile.BlockOverhead
 	}
 	w.top.add(w.out.Offset(), w.partFirst, blocks, stored[0], stored[1], w.partSep)
-	return nil
+	return w.summaries.closePartition()
 }
 
 // SetLedgerNodes sets the level-8 ledger tree nodes that this segment's entries complete. They are
@@ -365,6 +377,9 @@ func (w *Writer) finish() error {
 		return err
 	}
 	if err := w.writeRetained(); err != nil {
+		return err
+	}
+	if err := w.summaries.writeSections(w.out); err != nil {
 		return err
 	}
 	w.props.Bytes, err = w.out.Finish()

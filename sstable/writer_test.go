@@ -106,7 +106,11 @@ func TestGolden(t *testing.T) {
 	opts := smallOptions
 	opts.BlockBytes, opts.Compression = 40, segfile.NoCompression
 	file, info := m.build(t, opts)
-	golden := filepath.Join("testdata", "small.seg")
+	older, err := os.ReadFile(filepath.Join("testdata", "small.seg"))
+	if err != nil || !bytes.Equal(withoutSummaries(t, file), older) {
+		t.Errorf("apart from its summaries, the segment differs from one that older versions wrote: %v", err)
+	}
+	golden := filepath.Join("testdata", "summaries.seg")
 	if *update {
 		if err := os.WriteFile(golden, file, 0o644); err != nil {
 			t.Fatal(err)
@@ -123,9 +127,12 @@ func TestGolden(t *testing.T) {
 	if info.Root.String() != root {
 		t.Errorf("root is %s, not %s", info.Root, root)
 	}
-	table := open(t, want, Options{Expect: &info})
-	checkResultsOrCorrupt(t, m, table)
-	if err := table.Verify(t.Context(), nil); err != nil {
-		t.Error(err)
+	info.Bytes = 0
+	for _, file := range [][]byte{want, older} {
+		table := open(t, file, Options{Expect: &info})
+		checkResultsOrCorrupt(t, m, table)
+		if err := table.Verify(t.Context(), nil); err != nil {
+			t.Error(err)
+		}
 	}
 }

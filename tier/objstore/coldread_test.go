@@ -241,18 +241,18 @@ func TestColdScan(t *testing.T) {
 		c := newColdSegment(t, objstore.RangesOptions{})
 		return c, c.openTable(t, sstable.Options{})
 	}
-	check := func(t *testing.T, c *coldSegment, it *sstable.Iter, move func() bool, want []sstable.Entry, values bool,
+	check := func(t *testing.T, c *coldSegment, it *sstable.Iter, want []sstable.Entry, values bool,
 		most int) {
 		t.Helper()
 		for i := range want {
-			if !move() {
+			if !it.Next() {
 				t.Fatalf("ends after %d entries: %v", i, it.Err())
 			}
 			if e := it.Entry(); !bytes.Equal(e.Key, want[i].Key) || values && !bytes.Equal(e.Value, want[i].Value) {
 				t.Fatalf("entry %d is %s, want %s", i, e.Key, want[i].Key)
 			}
 		}
-		if move() || it.Err() != nil {
+		if it.Next() || it.Err() != nil {
 			t.Fatal("iterator did not stop", it.Err())
 		}
 		requests := c.takeRequests()
@@ -271,29 +271,29 @@ func TestColdScan(t *testing.T) {
 	t.Run("all", func(t *testing.T) {
 		c, table := fresh(t)
 		it := table.Iter(sstable.IterOptions{})
-		check(t, c, it, it.Next, c.entries, true, 24)
+		check(t, c, it, c.entries, true, 24)
 	})
 	t.Run("backwards", func(t *testing.T) {
 		c, table := fresh(t)
-		it := table.Iter(sstable.IterOptions{})
+		it := table.Iter(sstable.IterOptions{Reverse: true})
 		reversed := slices.Clone(c.entries)
 		slices.Reverse(reversed)
-		check(t, c, it, it.Prev, reversed, true, 24)
+		check(t, c, it, reversed, true, 24)
 	})
 	t.Run("keys only", func(t *testing.T) {
 		c, table := fresh(t)
 		it := table.Iter(sstable.IterOptions{KeysOnly: true})
-		check(t, c, it, it.Next, c.entries, false, 40)
+		check(t, c, it, c.entries, false, 40)
 	})
 	t.Run("bounded", func(t *testing.T) {
 		c, table := fresh(t)
 		it := table.Iter(sstable.IterOptions{Lower: c.entries[1001].Key, Upper: c.entries[1100].Key})
-		check(t, c, it, it.Next, c.entries[1001:1100], true, 4)
+		check(t, c, it, c.entries[1001:1100], true, 4)
 	})
 	t.Run("few", func(t *testing.T) {
 		c, table := fresh(t)
 		it := table.Iter(sstable.IterOptions{})
-		it.First()
+		it.Next()
 		if got := c.takeRequests(); len(got) > 7 {
 			t.Fatalf("one entry took %v", got)
 		}

@@ -6,6 +6,7 @@ import "bytes"
 type Bounds struct {
 	Start, End []byte // [Start, End); a nil End is unbounded
 	AsOf       uint64 // each key yields its newest version at or below this seq
+	Since      uint64 // keys whose version is below this seq are skipped
 	Reverse    bool   // iterate in descending key order
 }
 
@@ -64,18 +65,54 @@ func (c *Cursor) Seek(key []byte) bool {
 	return c.advanceToVisible()
 }
 
-// advanceToVisible advances to the next key that has a version within AsOf.
+// advanceToVisible advances to the next key that has a version between Since and AsOf.
 func (c *Cursor) advanceToVisible() bool {
-	c.started = true
+	c.started, c.ended = true, false
+	from := max(c.Since, c.t.first)
+	end := c.t.first + uint64(c.t.published.Load())
+	if c.AsOf < end {
+		end = c.AsOf + 1
+	}
+	end = max(from, end)
+	skipped := uint64(0)
 	for slot, ok := c.nextSlot(); ok && c.isInBounds(slot); slot, ok = c.nextSlot() {
-		newest := Ref(c.t.order.keys.at(c.at.leaf.key[slot]).newest.Load())
-		if c.ref = c.t.asOf(newest, c.AsOf); c.ref != 0 {
-			c.ended = false
+		key := c.at.leaf.key[slot]
+		if c.ref = c.t.asOf(Ref(c.t.order.keys.at(key).newest.Load()), c.AsOf); c.ref != 0 && c.t.Seq(c.ref) >= c.Since {
 			return true
+		}
+		if skipped++; skipped*writesPerKeyStep > end-from && !c.jumpToWrite(c.t.order.keyBytesOf(key, &c.t.data), from, end) {
+			break
 		}
 	}
 	c.ended = true
 	return false
+}
+
+// writesPerKeyStep is the number of writes that can be examined in seq order for the cost of
+// stepping over one key. A cursor that has spent as much on steps as jumpToWrite costs, jumps.
+const writesPerKeyStep = 4
+
+// jumpToWrite positions the cursor before the first key after current, in its direction, that has a
+// write with from <= seq < end. It reports whether there is one.
+func (c *Cursor) jumpToWrite(current []byte, from, end uint64) bool {
+	ahead := 1
+	if c.Reverse {
+		ahead = -1
+	}
+	var target []byte
+	for _, key := range c.t.Writes(from, end) {
+		if bytes.Compare(key, current) == ahead && (target == nil || bytes.Compare(target, key) == ahead) {
+			target = key
+		}
+	}
+	if target == nil {
+		return false
+	}
+	if c.Reverse {
+		target = append(target[:len(target):len(target)], 0)
+	}
+	c.at = c.t.order.seek(target, &c.t.data)
+	return true
 }
 
 func (c *Cursor) nextSlot() (slot int, ok bool) {

@@ -84,7 +84,7 @@ func segmentMutations() []Mutation {
 				Old: "err = f.Sync()", New: "err = nil"}},
 			Tests: []string{"./wal", "./internal/test/sim"}, SkipSim: storageOnly},
 		{Bug: 52, Name: "key-repeated", What: "a scan returns a key once for each memtable or segment that has it",
-			Edits: []Edit{{File: "ledger/scan.go", In: "func (it *KeyIterator) advance(",
+			Edits: []Edit{{File: "ledger/keymerger.go", In: "func (m *keyMerger) advance(",
 				Old: "bytes.Equal(e.Key, at.Key)", New: "len(at.Key) == 0"}},
 			Tests: []string{"./ledger"}, SkipSim: storageOnly},
 		{Bug: 52, Name: "last-key-missed", What: "a scan skips a segment whose last key is the scan's start key",

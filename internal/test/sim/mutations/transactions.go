@@ -16,7 +16,7 @@ func transactionMutations() []Mutation {
 		mutation(123, "range-check-ends-at-lookup", "a range check misses the entries between its lookup and its command",
 			evaluate, "a.active.Writes(size, a.next)", "a.active.Writes(a.next, a.next)"),
 		mutation(123, "range-lookup-misses-puts", "the lookup of a range check finds only deletes",
-			"func findWrite(", "if c.Contains(key) {", "if c.Contains(key) && m.Op(m.At(seq)) != tlog.OpPut {"),
+			"func (v *view) findChange(", "if source.Next() {", "if source.Next() && source.Entry().Op != tlog.OpPut {"),
 		mutation(123, "check-skips-sealed-entries", "checks miss the entries that were sealed after their lookups",
 			evaluate, "if size < a.active.First() {\n\t\treturn ErrStaleLookups", "if size < a.active.First() {\n\t\tsize = a.active.First()"),
 		{Bug: 124, Name: "batch-ignores-position", What: "a batch is judged by seqs that a restore has reassigned",

@@ -1,0 +1,154 @@
+package ledger
+
+import (
+	"bytes"
+	"cmp"
+
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// noSource is the index that refers to no source.
+const noSource = -1
+
+// A keyMerger merges the sources of a scan, and stops at each key that one of them yields, live or
+// not. It tracks the best source and the runner-up, so consecutive keys from one source cost one
+// comparison each. The zero value has no keys.
+type keyMerger struct {
+	reverse  bool
+	sources  []keySource // newest first
+	heads    []*Entry    // current entry of each source; nil if exhausted
+	best     int         // source with the first head; the newest on a tie
+	runnerUp int         // source with the first head among the others
+	tied     bool        // runnerUp is at the same key as best
+	started  bool
+	err      error
+}
+
+// open adds the memtables and segments of v that can have a key for the scan.
+func (m *keyMerger) open(v *view, o *ScanOptions) {
+	if o.Since > o.AsOf || o.End != nil && bytes.Compare(o.Start, o.End) >= 0 {
+		return
+	}
+	// Add sources newest first, so that the first source at a key has its newest version.
+	if v.active.First() <= o.AsOf {
+		m.sources = append(m.sources, newMemtableSource(v.active, o))
+	}
+	for _, s := range v.sealed {
+		if s.mem.First() <= o.AsOf && s.last >= o.Since {
+			m.sources = append(m.sources, newMemtableSource(s.mem, o))
+		}
+	}
+	for i := len(v.tables) - 1; i >= 0 && v.tables[i].last >= o.Since; i-- {
+		if t := v.tables[i]; t.first <= o.AsOf && t.mayOverlap(o.Start, o.End) {
+			m.sources = append(m.sources, newTableSource(t, o))
+		}
+	}
+	m.reverse, m.heads = o.Reverse, make([]*Entry, len(m.sources))
+}
+
+// head returns the current entry, or nil at the end or after an error.
+func (m *keyMerger) head() *Entry {
+	if !m.started || m.best == noSource || m.err != nil {
+		return nil
+	}
+	return m.heads[m.best]
+}
+
+// source returns the source of the current entry.
+func (m *keyMerger) source() keySource { return m.sources[m.best] }
+
+// isOnDeleted reports whether there is a current key and it is deleted.
+func (m *keyMerger) isOnDeleted() bool {
+	e := m.head()
+	if e == nil || e.Op != tlog.OpPut {
+		return e != nil
+	}
+	for _, newer := range m.sources[:m.best] {
+		if newer.HasSkippedDelete(e.Key) {
+			return true
+		}
+		m.err = cmp.Or(m.err, newer.Err())
+	}
+	return false
+}
+
+// next moves to the next key.
+func (m *keyMerger) next() {
+	if m.head() != nil {
+		m.advance()
+	} else if !m.started {
+		m.moveAll(keySource.Next)
+	}
+}
+
+// seek moves to the first key at or after key, or to the last key before key in reverse.
+func (m *keyMerger) seek(key []byte) { m.moveAll(func(s keySource) bool { return s.Seek(key) }) }
+
+// finish moves to the end.
+func (m *keyMerger) finish() { m.best = noSource }
+
+func (m *keyMerger) moveAll(move func(keySource) bool) {
+	m.started = true
+	for i, s := range m.sources {
+		m.setHead(i, move(s))
+	}
+	m.rankSources()
+}
+
+// compare returns a negative value if a precedes b in scan order.
+func (m *keyMerger) compare(a, b *Entry) int {
+	if m.reverse {
+		return bytes.Compare(b.Key, a.Key)
+	}
+	return bytes.Compare(a.Key, b.Key)
+}
+
+// rankSources recomputes best and runnerUp.
+func (m *keyMerger) rankSources() {
+	m.best, m.runnerUp, m.tied = noSource, noSource, false
+	for i, e := range m.heads {
+		if e == nil {
+			continue
+		}
+		if m.best == noSource {
+			m.best = i
+			continue
+		}
+		switch c := m.compare(e, m.heads[m.best]); {
+		case c < 0:
+			m.best, m.runnerUp, m.tied = i, m.best, false
+		case c == 0:
+			m.runnerUp, m.tied = i, true
+		case m.tied:
+		case m.runnerUp == noSource || m.compare(e, m.heads[m.runnerUp]) < 0:
+			m.runnerUp = i
+		}
+	}
+}
+
+// advance moves all sources past the current key. The best source moves last, because it owns the
+// key's memory.
+func (m *keyMerger) advance() {
+	at := m.heads[m.best]
+	if m.tied {
+		for i, e := range m.heads {
+			if e != nil && i != m.best && bytes.Equal(e.Key, at.Key) {
+				m.setHead(i, m.sources[i].Next())
+			}
+		}
+	}
+	m.setHead(m.best, m.sources[m.best].Next())
+	at = m.heads[m.best]
+	if m.tied || at == nil || m.runnerUp != noSource && m.compare(at, m.heads[m.runnerUp]) >= 0 {
+		m.rankSources()
+	}
+}
+
+// setHead updates the head of source i after it has moved.
+func (m *keyMerger) setHead(i int, ok bool) {
+	if ok {
+		m.heads[i] = m.sources[i].Entry()
+	} else {
+		m.heads[i], m.err = nil, cmp.Or(m.err, m.sources[i].Err())
+	}
+}

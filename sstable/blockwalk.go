@@ -1,0 +1,193 @@
+package sstable
+
+import (
+	"bytes"
+	"math"
+)
+
+// A blockWalk visits the blocks that an Iter must read. It skips the data blocks that hold no
+// visible put, and substitutes a head block for its run when it reads as of the segment's end.
+//
+// The embedded cursor is on the walk's block. In a head block, its blockRef is the data block at
+// which the walk leaves the run.
+type blockWalk struct {
+	cursor
+	opts IterOptions
+	asOf uint64 // at most the segment's last seq
+	step int    // 1, or -1 in reverse
+
+	separator separator // of the current data block
+	run       *headRun  // of the current head block; nil in a data block
+	// skippedDeletes is set whenever the walk passes over data blocks that have tombstones.
+	skippedDeletes bool
+
+	index      []summaryRef      // nil if the segment has no summaries
+	summaries  *partitionSummary // of the partition with the number summarized
+	summarized int
+}
+
+func (w *blockWalk) init(t *Table, opts IterOptions) {
+	w.cursor = cursor{t: t, fill: true, reuse: opts.Reuse, ahead: readAhead{upper: opts.Upper, keysOnly: opts.KeysOnly}}
+	w.opts, w.asOf, w.step = opts, opts.lastVisibleSeq(t.props.LastSeq), 1
+	if opts.Reverse {
+		w.step = -1
+	}
+}
+
+// seekBlock moves to the first block that may have a visible entry at or after key, or before key
+// in reverse. A nil key starts at the end of the table where the walk begins.
+func (w *blockWalk) seekBlock(key []byte) bool {
+	t := w.t
+	if w.err != nil || t.props.keys == 0 || w.asOf < max(t.props.FirstSeq, w.opts.Since) {
+		return w.stop()
+	}
+	if w.index, w.err = t.getSummaryIndex(); w.err != nil {
+		return w.stop()
+	}
+	seq := w.asOf
+	if w.opts.Reverse && key == nil {
+		key, seq = t.props.MaxKey, 0
+	} else if w.opts.Reverse {
+		seq = math.MaxUint64
+	}
+	at, err := t.blockOf(key, seq, true)
+	w.err = err
+	return w.enter(at)
+}
+
+// nextBlock moves to the next block that may have a visible entry.
+func (w *blockWalk) nextBlock() bool { return w.enter(blockRef{w.at.p, w.at.i + w.step}) }
+
+// enter loads the first block from at on that may have a visible entry, and positions the cursor
+// on that block's first entry in the walk's direction. at may be just outside its partition.
+func (w *blockWalk) enter(at blockRef) bool {
+	for w.err == nil && at.p != nil {
+		if at.i < 0 || at.i == at.p.count {
+			at = w.findPartition(at.p.number + w.step)
+		} else if s := w.summaryOf(at); s != nil && !w.isRelevant(s) {
+			at.i += w.step
+		} else if past := w.skipVersions(at); past != at {
+			at = past
+		} else if w.err == nil && !w.isPastBound(at) {
+			return w.load(at)
+		} else {
+			break
+		}
+	}
+	return w.stop()
+}
+
+func (w *blockWalk) stop() bool {
+	w.b, w.run = nil, nil
+	return false
+}
+
+// load makes the data block at, or the head block that replaces it, current.
+func (w *blockWalk) load(at blockRef) bool {
+	if w.run != nil {
+		w.stop() // the cursor must not mistake the head block for its data block
+	}
+	if w.index != nil && w.asOf == w.t.props.LastSeq && !w.opts.AllDeletes {
+		w.run = w.summaries.findRun(at.i)
+	}
+	if w.run == nil {
+		w.separator = at.p.separatorOf(at.i)
+		w.loadBlock(at.p, at.i)
+	} else {
+		if w.at = (blockRef{at.p, w.run.last}); w.opts.Reverse {
+			w.at.i = w.run.first
+		}
+		w.skippedDeletes = w.skippedDeletes || w.run.hasDeletes
+		w.b, w.err = w.t.getHeadBlock(at.p, w.run, true)
+	}
+	if w.err != nil {
+		return w.stop()
+	}
+	if w.i = 0; w.opts.Reverse {
+		w.i = w.b.count - 1
+	}
+	return true
+}
+
+// findPartition returns the block at which the walk enters the first relevant partition from
+// number n on, or the zero blockRef if there is none within the bounds.
+func (w *blockWalk) findPartition(n int) (at blockRef) {
+	for top := w.t.top; top.keyed <= n && n < len(top.parts); n += w.step {
+		if ref := &top.parts[n]; w.isOutside(ref.separator, ref.nextSep) {
+			break
+		}
+		if w.index != nil && !w.isRelevant(&w.index[n].summary) {
+			continue
+		}
+		if at.p = w.readPartition(n); at.p != nil && w.opts.Reverse {
+			at.i = at.p.count - 1
+		}
+		break
+	}
+	return at
+}
+
+// summaryOf returns the summary of a data block, or nil if the segment has none or on error.
+func (w *blockWalk) summaryOf(at blockRef) *summary {
+	if w.index == nil {
+		return nil
+	}
+	if w.summaries == nil || w.summarized != at.p.number {
+		w.summarized = at.p.number
+		if w.summaries, w.err = w.t.getPartitionSummary(at.p, &w.index[at.p.number], true); w.err != nil {
+			return nil
+		}
+	}
+	return &w.summaries.blocks[at.i]
+}
+
+// isRelevant reports whether the blocks that s describes must be read. If not, the walk
+// skips them, and isRelevant records whether that hides tombstones.
+func (w *blockWalk) isRelevant(s *summary) bool {
+	first := w.t.props.FirstSeq
+	if first+uint64(s.newest) < w.opts.Since {
+		return false
+	}
+	if s.mayHaveLivePut(uint32(w.asOf-first)) || s.hasDeletes && w.opts.AllDeletes {
+		return true
+	}
+	w.skippedDeletes = w.skippedDeletes || s.hasDeletes
+	return false
+}
+
+// skipVersions returns at, unless that block is in the middle of one key's versions and lacks the
+// visible one. It then returns the next block that the index does not rule out. This bounds the
+// cost of a key in a segment without summaries.
+func (w *blockWalk) skipVersions(at blockRef) blockRef {
+	sep := at.p.separatorOf(at.i)
+	if w.err != nil || !sep.splitsKey() {
+		return at
+	}
+	next, _ := at.p.nextSeparator(at.i)
+	if !next.splitsKey() || !bytes.Equal(sep.key, next.key) || next.seq < w.asOf && w.asOf <= sep.seq {
+		return at
+	}
+	seq := w.asOf
+	switch isPast := sep.seq < w.asOf; {
+	case isPast && !w.opts.Reverse:
+		seq = 0
+	case !isPast && w.opts.Reverse:
+		seq = math.MaxUint64
+	}
+	at, w.err = w.t.blockOf(sep.key, seq, true)
+	return at
+}
+
+func (w *blockWalk) isPastBound(at blockRef) bool {
+	next, _ := at.p.nextSeparator(at.i)
+	return w.isOutside(at.p.separatorOf(at.i), next)
+}
+
+// isOutside reports whether the entries between two separators are all beyond the bound at which
+// the walk stops. next is empty at the end of the table.
+func (w *blockWalk) isOutside(sep, next separator) bool {
+	if w.opts.Reverse {
+		return len(next.key) > 0 && !next.isAfter(w.opts.Lower, math.MaxUint64)
+	}
+	return w.opts.Upper != nil && bytes.Compare(sep.key, w.opts.Upper) >= 0
+}

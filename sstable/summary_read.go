@@ -1,0 +1,168 @@
+package sstable
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/scribe-ledger/scribe/internal/base/wire"
+	"github.com/scribe-ledger/scribe/merkle"
+)
+
+// getSummaryIndex returns a summaryRef for each partition, indexed by its number, or nil if the
+// segment has no summaries. It reads the index on first use.
+func (t *Table) getSummaryIndex() ([]summaryRef, error) {
+	if refs := t.summaries.Load(); refs != nil {
+		return *refs, nil
+	}
+	at, ok := t.file.SectionAt(sectionSummaryIndex)
+	if !ok {
+		return nil, nil
+	}
+	refs := make([]summaryRef, len(t.top.parts))
+	if n := len(refs) - t.top.keyed; at.Length != uint64(n)*summaryRefBytes {
+		return nil, t.corruptError(at.Offset, fmt.Errorf("summary index of %d bytes does not match %d partitions", at.Length, n))
+	}
+	b, err := t.file.Section(sectionSummaryIndex)
+	if err != nil {
+		return nil, err
+	}
+	d := wire.NewDecoder(b)
+	for n := t.top.keyed; n < len(refs); n++ {
+		refs[n] = summaryRef{decodeSummary(&d), decodeHandle(&d)}
+	}
+	t.summaries.Store(&refs)
+	return refs, nil
+}
+
+// getPartitionSummary returns the summaries of p's blocks, which ref locates.
+func (t *Table) getPartitionSummary(p *partition, ref *summaryRef, fill bool) (*partitionSummary, error) {
+	key := cacheKey{t.number, ref.block.Offset}
+	if c, _ := t.cache.get(key); c.summary != nil && len(c.summary.blocks) == p.count {
+		return c.summary, nil
+	}
+	b, err := t.file.SectionBlock(sectionSummaryBlocks, ref.block, nil)
+	if err != nil {
+		return nil, err
+	}
+	s, err := parsePartitionSummary(b, p.count)
+	if err != nil {
+		return nil, t.corruptError(ref.block.Offset, err)
+	}
+	if fill {
+		t.cache.put(key, cacheValue{summary: s})
+	}
+	return s, nil
+}
+
+// getHeadBlock returns the head block of a run in p, validated against the index. A head block is
+// a data block that is preceded by its count, as a u16, and by its leaf hashes.
+func (t *Table) getHeadBlock(p *partition, run *headRun, fill bool) (*dataBlock, error) {
+	key := cacheKey{t.number, run.block.Offset}
+	if c, _ := t.cache.get(key); c.block != nil && c.block.leaves != nil {
+		return c.block, nil
+	}
+	raw, err := t.file.SectionBlock(sectionSummaryBlocks, run.block, nil)
+	if err != nil {
+		return nil, err
+	}
+	b, d := new(dataBlock), wire.NewDecoder(raw)
+	leaves := d.Take(uint64(d.LE16()) * merkle.HashSize)
+	if d.Failed() {
+		err = errors.New("head block ends within its leaf hashes")
+	} else if err = b.decode(raw[d.Offset():], t.props.FirstSeq, t.props.LastSeq); err == nil {
+		err = b.checkSeparators(p, run.first, run.last)
+	}
+	if err == nil && len(leaves) != b.count*merkle.HashSize {
+		err = fmt.Errorf("head block has %d entries, but %d leaf hashes", b.count, len(leaves)/merkle.HashSize)
+	}
+	if err != nil {
+		return nil, t.corruptError(run.block.Offset, err)
+	}
+	if b.leaves = leaves; fill {
+		t.cache.put(key, cacheValue{block: b})
+	}
+	return b, nil
+}
+
+// verifySummaryBlocks reads and validates all summaries and head blocks, but no data blocks.
+func (t *Table) verifySummaryBlocks(ctx context.Context) error {
+	for n := t.top.keyed; n < len(t.top.parts); n++ {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		var v summaryVerifier
+		p, err := t.getPartition(n, false)
+		if err == nil {
+			err = v.start(t, p)
+		}
+		if err != nil || v.stored == nil {
+			return err
+		}
+		for i := range v.stored.runs {
+			if _, err := t.getHeadBlock(p, &v.stored.runs[i], false); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// A summaryVerifier compares the summaries and head blocks of a partition with its data blocks.
+type summaryVerifier struct {
+	t      *Table
+	ref    *summaryRef
+	stored *partitionSummary // nil if the partition has no summaries
+	whole  summary
+	heads  *dataBlock // of the current run
+	next   int        // position in heads
+}
+
+func (v *summaryVerifier) start(t *Table, p *partition) error {
+	*v = summaryVerifier{t: t}
+	refs, err := t.getSummaryIndex()
+	if refs != nil && p.ref.keyed {
+		v.ref = &refs[p.number]
+		v.stored, err = t.getPartitionSummary(p, v.ref, false)
+	}
+	return err
+}
+
+// verifyBlock checks the partition's next data block b, given the leaf hashes of its entries.
+func (v *summaryVerifier) verifyBlock(at blockRef, b *dataBlock, leaves []merkle.Hash) (err error) {
+	if v.stored == nil {
+		return nil
+	}
+	t, run := v.t, v.stored.findRun(at.i)
+	if run != nil && run.first == at.i {
+		if v.heads, err = t.getHeadBlock(at.p, run, false); err != nil {
+			return err
+		}
+		v.next = 0
+	}
+	isCopied := true
+	sum := summarize(b, at.p.separatorOf(at.i), t.props.FirstSeq, func(i int) {
+		if run != nil {
+			isCopied = isCopied && v.next < v.heads.count && isSameEntry(v.heads, v.next, b, i) && v.heads.leaf(v.next) == leaves[i]
+			v.next++
+		}
+	})
+	if !isCopied || run != nil && run.last == at.i && v.next != v.heads.count {
+		return t.corruptError(run.block.Offset, errors.New("head block does not match the entries"))
+	}
+	if sum != v.stored.blocks[at.i] {
+		return t.corruptError(v.ref.block.Offset, fmt.Errorf("summary of block %d does not match its entries", at.i))
+	}
+	if v.whole.extend(&sum); at.i == at.p.count-1 && v.whole != v.ref.summary {
+		index, _ := t.file.SectionAt(sectionSummaryIndex)
+		return t.corruptError(index.Offset, fmt.Errorf("summary of partition %d does not match its entries", at.p.number))
+	}
+	return nil
+}
+
+// isSameEntry reports whether entry i of a equals entry j of b.
+func isSameEntry(a *dataBlock, i int, b *dataBlock, j int) bool {
+	return a.seq(i) == b.seq(j) && a.time(i) == b.time(j) && *a.kindAt(i) == *b.kindAt(j) &&
+		bytes.Equal(a.storedValue(i), b.storedValue(j)) && a.compareKey(i, b.appendKey(nil, j)) == 0
+}
