@@ -28,7 +28,8 @@ func (s *segment) pieces() *[]piece { return &s.parts }
 
 func isSection(p *piece) bool { return p.was == 0 && p.wasLen == 0 }
 
-var sectionFields = [...]func([]byte) []field{1: topFields, 2: hashFields, 3: hashFields, 4: propertyFields}
+var sectionFields = [...]func([]byte) []field{1: topFields, 2: hashFields, 3: hashFields, 4: propertyFields,
+	8: rawFields, 9: rawFields}
 
 const properties = "section 4"
 
@@ -70,7 +71,9 @@ func takeApart(file []byte) *segment {
 	}
 	s.name(sections[1])
 	for kind := uint32(1); int(kind) < len(sectionFields); kind++ {
-		s.parts = append(s.parts, piece{kind: fmt.Sprint("section ", kind), body: bytes.Clone(sections[kind]), fields: sectionFields[kind]})
+		if body, ok := sections[kind]; ok {
+			s.parts = append(s.parts, piece{kind: fmt.Sprint("section ", kind), body: bytes.Clone(body), fields: sectionFields[kind]})
+		}
 	}
 	return s
 }
@@ -207,7 +210,12 @@ func (s *segment) finish(file []byte, meta int, sections []*piece) image {
 		table = le.AppendUint64(table, uint64(len(file)))
 		table = le.AppendUint64(table, uint64(len(p.body)))
 		table = le.AppendUint64(table, 0)
+		at := len(file)
 		file = append(file, p.body...)
+		for p.kind == "section 8" && at+blockHead <= len(file) { // consists of blocks
+			end := min(at+blockHead+int(u32(file[at+5:])), len(file))
+			s.blocks, at = append(s.blocks, span{at, end}), end
+		}
 		if p.kind == properties && len(p.body) >= 16 {
 			salt = xxhash.Sum64String(tlog.SegmentID(u64(p.body), u64(p.body[8:])))
 		}

@@ -164,6 +164,12 @@ func (f *filteredWalk) matchEntry(e *ledger.Entry) bool {
 	if spaced && !f.filter.matchesSpacedRecord(e) || f.c.auth.hasPrefixes() && (e.Op == tlog.OpSegment || !f.c.auth.principal.Covers(e.Key)) {
 		return false
 	}
+	if f.filter.isNewest != nil {
+		var isNewest bool
+		if isNewest, f.err = f.filter.isNewest(e); !isNewest {
+			return false
+		}
+	}
 	if len(f.filter.Fields) == 0 {
 		return f.filter.matchValue(nil, spaced)
 	}

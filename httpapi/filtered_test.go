@@ -108,3 +108,32 @@ func TestFilteredLinesEndAtTheirLimit(t *testing.T) {
 		t.Errorf("%d steps for %s", b.walk.steps, response.Body)
 	}
 }
+
+// TestRangeTimeBounds checks that time bounds, which narrow the scan, still apply to each key's
+// newest version.
+func TestRangeTimeBounds(t *testing.T) {
+	r := newTestServer(t, nil)
+	for _, key := range []string{"kept", "changed", "deleted"} {
+		r.model.put(key, "early")
+	}
+	for range 4 * earlyShare {
+		r.model.put("changed", "late")
+	}
+	r.do("DELETE", "/v1/kv/deleted", "").wantStatus(t, 200)
+	at := func(seq int) string { return time.UnixMicro(r.model.log[seq].Time).UTC().Format(time.RFC3339Nano) }
+	for query, want := range map[string]string{
+		"to_time=" + at(0):                         "[]",
+		"to_time=" + at(3):                         "[0]",
+		"to_time=" + at(3) + "&as_of_seq=34":       "[2 0]",
+		"to_time=" + at(3) + "&from_time=" + at(1): "[]",
+		"from_time=" + at(1):                       "[34]",
+	} {
+		seqs := []uint64{}
+		for _, e := range r.get("/v1/range?"+query).wantStatus(t, 200).decodeList(t).Entries {
+			seqs = append(seqs, e.Seq)
+		}
+		if got := fmt.Sprint(seqs); got != want {
+			t.Errorf("%s: %s, want %s", query, got, want)
+		}
+	}
+}

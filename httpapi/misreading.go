@@ -29,6 +29,8 @@ const (
 type listFilter struct {
 	request.Filter
 	params []param // the source of each of Fields
+	// isNewest, if set, is another condition. See narrowScan.
+	isNewest func(*ledger.Entry) (bool, error)
 
 	prefix       param
 	spacedPrefix []byte // the alternative to Prefix, or nil

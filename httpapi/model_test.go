@@ -481,7 +481,7 @@ func (m *model) Scan(o ledger.ScanOptions) (ledger.Iterator, error) {
 	}
 	var list []ledger.Entry
 	for _, e := range newest {
-		if e.Op == tlog.OpPut {
+		if e.Op == tlog.OpPut && e.Seq >= o.Since {
 			list = append(list, e)
 		}
 	}

@@ -91,7 +91,7 @@ func (k keyProbe) hasKeyIn(start, end []byte) (bool, error) {
 	if k.size == 0 || end != nil && string(start) >= string(end) {
 		return false, nil
 	}
-	walk := feed.Scan(k.source, ledger.ScanOptions{KeysOnly: true, AsOf: k.size - 1}, k.c.auth.visibleSpans(start, end))
+	walk := feed.Scan(k.source, ledger.ScanOptions{KeysOnly: true, AsOf: k.size - 1, Yield: k.c.turn.yield}, k.c.auth.visibleSpans(start, end))
 	defer walk.Close()
 	return walk.Next(), walk.Err()
 }

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"bytes"
+	"errors"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/server/feed"
@@ -22,7 +23,7 @@ func (h listHandler) listRange(c *call) error {
 	if err != nil {
 		return err
 	}
-	opts := ledger.ScanOptions{KeysOnly: !p.values && len(f.Fields) == 0, Leaves: true}
+	opts := ledger.ScanOptions{KeysOnly: !p.values && len(f.Fields) == 0, Leaves: true, Yield: c.turn.yield}
 	if opts.Start, opts.End, err = q.parseBounds(); err != nil {
 		return err
 	}
@@ -95,12 +96,42 @@ func (h listHandler) listRange(c *call) error {
 		position.last = lastKey
 		return position.encode()
 	}
+	since, asOf, err := f.narrowScan(h.backend, position.pinned)
+	if err != nil {
+		return err
+	}
 	scan := func(o ledger.ScanOptions) *feed.Walk {
-		o.AsOf = position.pinned
+		o.Since, o.AsOf = since, asOf
 		return feed.Scan(h.backend, o, c.auth.visibleSpans(o.Start, o.End))
 	}
 	f.rewind = func() []*feed.Walk { return []*feed.Walk{scan(bounds)} }
 	return h.sendList(c, &filteredWalk{Walk: scan(opts), c: c, reader: h.backend, filter: &f}, p)
+}
+
+// earlyShare is the fraction of a ledger's entries within which to_time makes a scan read the past.
+const earlyShare = 8
+
+// narrowScan returns the seq bounds for a scan as of pinned, so that it skips most entries outside
+// the filter's time range.
+//
+// The keys that have not changed since to_time are among those that were live then. If that was
+// early in the ledger, the scan reads as of that time, and the filter drops the keys that changed.
+func (f *listFilter) narrowScan(r EntryReader, pinned uint64) (since, asOf uint64, err error) {
+	if since, err = seekFromTime(r, f, 0); f.To == nil || err != nil {
+		return since, pinned, err
+	}
+	size, err := r.SeqAtTime(*f.To - 1)
+	if size > pinned/earlyShare || err != nil {
+		return since, pinned, err
+	}
+	f.isNewest = func(e *ledger.Entry) (bool, error) {
+		newest, err := r.Peek(e.Key, ledger.Selector{Kind: ledger.AsOfSeq, Seq: pinned})
+		if errors.As(err, new(*ledger.NotFoundError)) {
+			return false, nil
+		}
+		return err == nil && newest.Seq == e.Seq, err
+	}
+	return since, size - min(size, 1), nil
 }
 
 // parseBounds returns the key range of a query: the keys in [start, end) that have the prefix. A

@@ -107,6 +107,15 @@ func (t *scanTurn) checkClock() (mustWait bool) {
 	return false
 }
 
+// yield lets other scans run if the turn is over. It is for a scan that is passing over entries
+// without returning any, and fails like wait.
+func (t *scanTurn) yield() error {
+	if t.checkClock() {
+		return t.wait()
+	}
+	return t.req.Context().Err()
+}
+
 // wait waits for the next turn. It fails if the client disconnects or loses access.
 func (t *scanTurn) wait() error {
 	queued := time.Now()

@@ -104,7 +104,7 @@ func TestSpaceToMerge(t *testing.T) {
 	}
 	need := compactionMarginBytes + r.l.UnflushedBytes()
 	for _, s := range r.l.Manifest().Segments {
-		need += int64(s.Bytes) + compactionScratchBytes*int64(s.Entries)
+		need += int64(s.Bytes+s.Bytes/4) + compactionScratchBytes*int64(s.Entries)
 	}
 	r.mem.SetLimit(r.mem.Used() + need - 1)
 	if err := r.l.compactor.checkSpace(tables); !vfs.IsNoSpace(err) {

@@ -31,16 +31,20 @@ func newQueueLedger(t testing.TB) *queueLedger {
 
 func jobKey(job int) []byte { return fmt.Appendf(nil, "q/%06d", job) }
 
-// write puts or deletes the jobs [first, end).
+// write puts the jobs [first, end), or deletes those that exist.
 func (q *queueLedger) write(op tlog.Op, first, end int) {
 	var cmd Command
 	for job := first; job < end; job++ {
-		cmd.Ops = append(cmd.Ops, WriteOp{Op: op, Key: jobKey(job)})
+		if op == tlog.OpPut || q.live[job] {
+			cmd.Ops = append(cmd.Ops, WriteOp{Op: op, Key: jobKey(job)})
+		}
 		if q.live[job] = true; op == tlog.OpDelete {
 			delete(q.live, job)
 		}
 	}
-	q.apply(mustEncode(q.t, &cmd))
+	if len(cmd.Ops) > 0 {
+		q.apply(mustEncode(q.t, &cmd))
+	}
 	q.states = append(q.states, queueState{q.leader.l.NextSeq() - 1, slices.Sorted(maps.Keys(q.live))})
 }
 
@@ -149,8 +153,8 @@ func TestQueueHead(t *testing.T) {
 // ended there is not started from the beginning again.
 func TestInterruptedScanResumes(t *testing.T) {
 	q := newQueueLedger(t)
+	q.write(tlog.OpPut, 0, 5*yieldKeys+1)
 	q.write(tlog.OpDelete, 0, 5*yieldKeys)
-	q.write(tlog.OpPut, 5*yieldKeys, 5*yieldKeys+1)
 	timeout := errors.New("timeout")
 	for attempt := 1; ; attempt++ {
 		keys, _, err := q.scan(ScanOptions{AsOf: ^uint64(0), Yield: func() error { return timeout }}, 1)

@@ -3,12 +3,14 @@ package ledger
 import (
 	"errors"
 	"fmt"
+	"path"
 	"testing"
 	"time"
 
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/segfile"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -170,8 +172,12 @@ func TestUnreadableKeysAreNotAbsent(t *testing.T) {
 	c.submit(r.l, payment)
 	c.fillWindow(r.l)
 	c.seal(r.l)
-	const sectionTableAndFooter = 6*32 + 64
-	end := int64(r.l.Copies()[0].Bytes) - sectionTableAndFooter
+	file, err := segfile.Open(segfile.NewBytesSource("segment", r.segmentFiles(t)[path.Base(r.l.Copies()[0].File)]))
+	if err != nil {
+		t.Fatal(err)
+	}
+	section, _ := file.SectionAt(7)
+	end := int64(section.Offset + section.Length)
 	var reported error
 	opts := r.l.opts
 	opts.FS = badSectors(r.mem.CrashClone(vfs.CrashOptions{Keep: vfs.KeepAll}), r.l.Copies()[0].File, end-1, end)

@@ -128,8 +128,9 @@ func appendHandle(dst []byte, h segfile.Handle) []byte {
 	return binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint64(dst, h.Offset), uint32(h.Length))
 }
 
-func decodeHandle(d *wire.Decoder) segfile.Handle {
-	return segfile.Handle{Offset: d.LE64(), Length: uint64(d.LE32())}
+// decodeHandle decodes the location of a block, which is stored relative to its section's offset.
+func decodeHandle(d *wire.Decoder, section uint64) segfile.Handle {
+	return segfile.Handle{Offset: section + d.LE64(), Length: uint64(d.LE32())}
 }
 
 // A partitionSummary holds the summary of each data block of a partition, and its head runs in
@@ -140,7 +141,8 @@ type partitionSummary struct {
 }
 
 // parsePartitionSummary decodes and validates the summary of a partition of count data blocks.
-func parsePartitionSummary(b []byte, count int) (*partitionSummary, error) {
+// section is the offset of sectionSummaryBlocks.
+func parsePartitionSummary(b []byte, count int, section uint64) (*partitionSummary, error) {
 	rest := len(b) - count*summaryBytes
 	if rest < 0 || rest%headRunBytes != 0 {
 		return nil, fmt.Errorf("summary of %d blocks has an invalid length of %d bytes", count, len(b))
@@ -152,7 +154,7 @@ func parsePartitionSummary(b []byte, count int) (*partitionSummary, error) {
 	}
 	for i := range p.runs {
 		r := &p.runs[i]
-		*r = headRun{first: int(d.LE16()), last: int(d.LE16()), block: decodeHandle(&d)}
+		*r = headRun{first: int(d.LE16()), last: int(d.LE16()), block: decodeHandle(&d, section)}
 		if r.first > r.last || r.last >= count || i > 0 && r.first <= p.runs[i-1].last {
 			return nil, errors.New("a head run is out of bounds or order")
 		}

@@ -30,10 +30,15 @@ func (t *Table) getSummaryIndex() ([]summaryRef, error) {
 	}
 	d := wire.NewDecoder(b)
 	for n := t.top.keyed; n < len(refs); n++ {
-		refs[n] = summaryRef{decodeSummary(&d), decodeHandle(&d)}
+		refs[n] = summaryRef{decodeSummary(&d), decodeHandle(&d, t.summariesOffset())}
 	}
 	t.summaries.Store(&refs)
 	return refs, nil
+}
+
+func (t *Table) summariesOffset() uint64 {
+	at, _ := t.file.SectionAt(sectionSummaryBlocks)
+	return at.Offset
 }
 
 // getPartitionSummary returns the summaries of p's blocks, which ref locates.
@@ -46,7 +51,7 @@ func (t *Table) getPartitionSummary(p *partition, ref *summaryRef, fill bool) (*
 	if err != nil {
 		return nil, err
 	}
-	s, err := parsePartitionSummary(b, p.count)
+	s, err := parsePartitionSummary(b, p.count, t.summariesOffset())
 	if err != nil {
 		return nil, t.corruptError(ref.block.Offset, err)
 	}

@@ -140,19 +140,24 @@ func (s *summaryBuilder) writeSections(out *segfile.Writer) error {
 		return nil
 	}
 	var index, runs []byte
-	err := out.AddBlockSection(sectionSummaryBlocks, func() error {
-		return s.spill.readParts(partHeads|partSummaries, func(kind partKind, b []byte) (err error) {
-			if kind == partHeads {
-				run := headRun{first: int(binary.LittleEndian.Uint16(b)), last: int(binary.LittleEndian.Uint16(b[2:]))}
-				run.block, err = out.AppendBlock(b[4:])
-				runs = run.append(runs)
-				return err
-			}
-			h, err := out.AppendBlock(append(b, runs...))
+	section := out.Offset()
+	appendPart := func(kind partKind, b []byte) error {
+		var run headRun
+		if kind == partHeads {
+			run.first, run.last, b = int(binary.LittleEndian.Uint16(b)), int(binary.LittleEndian.Uint16(b[2:])), b[4:]
+		} else {
+			b = append(b, runs...)
+		}
+		h, err := out.AppendBlock(b)
+		if h.Offset -= section; kind == partHeads {
+			run.block = h
+			runs = run.append(runs)
+		} else {
 			index, runs = appendHandle(s.wholes[len(index)/summaryRefBytes].append(index), h), runs[:0]
-			return err
-		})
-	})
+		}
+		return err
+	}
+	err := out.AddBlockSection(sectionSummaryBlocks, func() error { return s.spill.readParts(partHeads|partSummaries, appendPart) })
 	if err != nil {
 		return err
 	}
