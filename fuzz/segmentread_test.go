@@ -139,7 +139,7 @@ func (r *reading) byKey(o uint64, e *sstable.Entry) {
 
 func (r *reading) bySeq() {
 	info := r.table.Info()
-	scan := r.table.BySeq(sstable.ScanOptions{NoFill: true})
+	scan := r.table.BySeq(sstable.SeqOptions{})
 	for seq := info.FirstSeq; seq-info.FirstSeq < info.Entries; seq++ {
 		next := scan.Next()
 		e, err := r.table.GetBySeq(seq, false)
@@ -147,7 +147,7 @@ func (r *reading) bySeq() {
 			if next {
 				r.fail("BySeq returns entry %d, but GetBySeq fails: %v", seq, err)
 			}
-			scan = r.table.BySeq(sstable.ScanOptions{From: seq + 1})
+			scan = r.table.BySeq(sstable.SeqOptions{From: seq + 1})
 			continue
 		}
 		o, err := r.table.Ordinal(seq)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/server/feed"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -94,8 +95,41 @@ func seekFromTime(r EntryReader, f *listFilter, from uint64) (uint64, error) {
 // walkFeed iterates over the entries in [from, end) that match f and that the caller is allowed to
 // see.
 func walkFeed(c *call, r EntryReader, from, end uint64, f *listFilter, values bool) *filteredWalk {
-	return &filteredWalk{Walk: feed.Entries(r, from, end, !values && len(f.Fields) == 0), c: c, reader: r,
-		filter: f, order: oldestFirst}
+	walk := feed.Selected(r, f.selectKeys(c), from, end, !values && len(f.Fields) == 0)
+	return &filteredWalk{Walk: walk, c: c, reader: r, filter: f, order: oldestFirst}
+}
+
+// selectKeys returns the entries that the filter must see, as far as their keys decide, or nil for
+// all entries. They include those with the alternative prefix, which sorts first.
+func (f *listFilter) selectKeys(c *call) *ledger.Selection {
+	if len(f.Prefix) == 0 && !c.auth.hasPrefixes() {
+		if f.Op == tlog.OpSegment {
+			return &ledger.Selection{Records: true}
+		}
+		return nil
+	}
+	prefixes := [][]byte{f.Prefix}
+	if f.spacedPrefix != nil && !f.settled {
+		prefixes = [][]byte{f.spacedPrefix, f.Prefix}
+	}
+	only := new(ledger.Selection)
+	for _, prefix := range prefixes {
+		for _, s := range c.auth.visibleSpans(prefix, access.After(string(prefix))) {
+			only.Spans = append(only.Spans, ledger.KeySpan(s))
+		}
+	}
+	return only
+}
+
+// findFeedEnd returns the seq at which a list in seq order ends. A walk that skips entries may not
+// see the first one past the filter's upper time bound, so the bound is looked up.
+func findFeedEnd(c *call, r EntryReader, f *listFilter) (uint64, error) {
+	end := r.NextSeq()
+	if f.To == nil || f.selectKeys(c) == nil {
+		return end, nil
+	}
+	written, err := r.SeqAtTime(*f.To - 1)
+	return min(end, written), err
 }
 
 // timeOrder is the order of a walk in time, which determines whether a time bound can end it.

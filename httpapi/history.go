@@ -145,8 +145,12 @@ func (h listHandler) listEntries(c *call) error {
 		}
 		return h.sendEmptyList(c, p)
 	}
-	f.diagnoseFeed(h.backend, from)
+	f.diagnoseFeed(c, h.backend, from)
+	end, err := findFeedEnd(c, h.backend, &f)
+	if err != nil {
+		return err
+	}
 	p.positions = true
 	p.next = func(_ []byte, lastSeq uint64) string { return strconv.FormatUint(lastSeq+1, 10) }
-	return h.sendList(c, walkFeed(c, h.backend, from, h.backend.NextSeq(), &f, p.values), p)
+	return h.sendList(c, walkFeed(c, h.backend, from, end, &f, p.values), p)
 }

@@ -129,13 +129,13 @@ func (f *listFilter) search(c *call, r EntryReader, walk *feed.Walk, pages, page
 }
 
 // diagnoseFeed prepares the detection for a read in seq order that starts at from.
-func (f *listFilter) diagnoseFeed(r EntryReader, from uint64) {
+func (f *listFilter) diagnoseFeed(c *call, r EntryReader, from uint64) {
 	f.rewind = func() []*feed.Walk {
-		end := r.NextSeq()
+		end, only := r.NextSeq(), f.selectKeys(c)
 		first, _ := seekFromTime(r, f, 0) // only saves work
-		walks := []*feed.Walk{feed.Entries(r, first, end, len(f.Fields) == 0)}
+		walks := []*feed.Walk{feed.Selected(r, only, first, end, len(f.Fields) == 0)}
 		if from > first+maxScanned { // a follower's matches may all be recent
-			walks = append(walks, feed.Entries(r, from-maxScanned, end, len(f.Fields) == 0))
+			walks = append(walks, feed.Selected(r, only, from-maxScanned, end, len(f.Fields) == 0))
 		}
 		return walks
 	}
@@ -148,7 +148,7 @@ func (f *listFilter) diagnoseFeed(r EntryReader, from uint64) {
 // It does not look for the mistake in evicted segments before from, because a watch of local entries
 // must not wait for the object store.
 func (f *listFilter) checkWatch(c *call, r EntryReader, from uint64) error {
-	f.diagnoseFeed(r, from)
+	f.diagnoseFeed(c, r, from)
 	if f.spacedPrefix == nil && !f.Fields.HasAlternatives() {
 		return nil
 	}
@@ -161,8 +161,9 @@ func (f *listFilter) checkWatch(c *call, r EntryReader, from uint64) error {
 		}
 	}
 	first := min(from, max(local, end-min(end, watchProbeEntries)))
+	probe := feed.Selected(r, f.selectKeys(c), first, min(end, first+watchProbeEntries), len(f.Fields) == 0)
 	// A watch does not depend on entries before its start, so they may be unreadable.
-	_, _ = f.search(c, r, feed.Entries(r, first, min(end, first+watchProbeEntries), len(f.Fields) == 0), 1, watchProbeBytes)
+	_, _ = f.search(c, r, probe, 1, watchProbeBytes)
 	return f.checkMisreading(c, r)
 }
 

@@ -433,6 +433,12 @@ func (it *modelIter) Next() bool {
 	return true
 }
 
+func (it *modelIter) Restrict(only *ledger.Selection, end uint64) {
+	it.list = slices.DeleteFunc(it.list, func(e ledger.Entry) bool {
+		return e.Seq >= end || e.Op == tlog.OpSegment && !only.Records || e.Op != tlog.OpSegment && !only.HasKey(e.Key)
+	})
+}
+
 func (it *modelIter) LeaveLarge()              { it.lazy = true }
 func (it *modelIter) Value() ([]byte, error)   { return it.value, nil }
 func (it *modelIter) Current() context.Context { return context.Background() }

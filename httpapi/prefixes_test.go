@@ -110,21 +110,26 @@ func TestEntriesWithinPrefixes(t *testing.T) {
 	}
 }
 
-// TestHiddenEntriesScanIsBounded checks that a page scans a limited number of entries and returns a
-// cursor to the rest.
-func TestHiddenEntriesScanIsBounded(t *testing.T) {
+// TestHiddenEntriesAreSkipped checks that a page does not scan the entries that the caller may not
+// see. It scans a limited number of the others, and returns a cursor to the rest.
+func TestHiddenEntriesAreSkipped(t *testing.T) {
 	m := newModel()
 	ring := protectModel(t, m)
+	start := m.NextSeq()
 	for range maxScanned + 10 {
 		m.appendEntry("", tlog.OpPut, []byte("foreign"), nil, "")
+		m.appendEntry("", tlog.OpDelete, []byte("own/deleted"), nil, "")
 	}
 	m.put("own/last", "v")
 	api := New(Options{Backend: Always(m)})
-	first := doRequest(api, "GET /v1/entries", "", bearer(ring["reader-own"])).decodeList(t)
-	if len(first.Entries) != 0 || first.Next == nil || *first.Next != fmt.Sprint(maxScanned) {
+	if got, n := readAllPages(t, api, "/v1/entries?prefix=own/l", bearer(ring["reader-own"])); !slices.Equal(got, []string{"own/last"}) || n != 1 {
+		t.Errorf("%q in %d pages", got, n)
+	}
+	first := doRequest(api, "GET /v1/entries?op=put", "", bearer(ring["reader-own"])).decodeList(t)
+	if len(first.Entries) != 0 || first.Next == nil || *first.Next != fmt.Sprint(start+2*maxScanned) {
 		t.Fatalf("the first page: %+v", first)
 	}
-	if got, n := readAllPages(t, api, "/v1/entries?limit=5", bearer(ring["reader-own"])); !slices.Equal(got, []string{"own/last"}) || n != 2 {
+	if got, n := readAllPages(t, api, "/v1/entries?op=put&limit=5", bearer(ring["reader-own"])); !slices.Equal(got, []string{"own/last"}) || n != 2 {
 		t.Errorf("%q in %d pages", got, n)
 	}
 }

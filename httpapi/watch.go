@@ -210,9 +210,9 @@ func (w *watchStream) sendSpan(s feed.Span) error {
 		w.out.walk = nil
 	}()
 	for w.next = s.First; w.next < s.End; {
-		err := w.encodeChunk()
+		err := w.encodeChunk(s.End)
 		w.endBatchEvent(w.next)
-		if len(w.out.buf) >= watchChunkSize || w.next < s.End {
+		if len(w.out.buf) >= watchChunkSize || w.next < s.End || s.End-s.First == watchWalkSeqs {
 			err = cmp.Or(w.flushChunk(), err)
 		}
 		if err != nil {

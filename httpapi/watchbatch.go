@@ -65,7 +65,10 @@ func (w *watchStream) sendWholeSpan(s feed.Span) error {
 	if s.End <= w.next {
 		return nil // already sent with the rest of a batch
 	}
-	err := w.sendSpan(feed.Span{First: max(s.First, w.next), End: s.End})
+	var err error
+	for first := max(s.First, w.next); err == nil && first < s.End; first += watchWalkSeqs {
+		err = w.sendSpan(feed.Span{First: first, End: min(s.End, first+watchWalkSeqs)})
+	}
 	if err == nil && w.batches.isInEvent() {
 		err = w.sendSpan(feed.Span{First: w.next, End: w.batches.end})
 	}

@@ -16,8 +16,12 @@ const (
 	watchScanLimit = 1024
 )
 
-// encodeChunk encodes the next chunk of the walk.
-func (w *watchStream) encodeChunk() error {
+// watchWalkSeqs limits the seqs of one walk. A walk skips entries without returning, and a watch
+// must send its entries and heartbeats in the meantime.
+const watchWalkSeqs = 1 << 21
+
+// encodeChunk encodes the next chunk of the walk, which ends before seq end.
+func (w *watchStream) encodeChunk(end uint64) error {
 	// the access keys are at least as new as the entries, which were applied before the walk began
 	if err := w.c.auth.reauthorize(); err != nil {
 		return err
@@ -31,11 +35,13 @@ func (w *watchStream) encodeChunk() error {
 		}
 		w.next = e.Seq + 1
 		if size += encodedLen(e, w.out.values); size >= watchChunkSize {
-			break
+			return nil
 		}
 	}
-	if it.Err() == nil {
+	if it.truncated {
 		w.next = it.Entry().Seq + 1
+	} else if it.Err() == nil {
+		w.next = end
 	}
 	return it.Err()
 }

@@ -95,6 +95,9 @@ func (c *compactor) checkSpace(inputs []*table) error {
 	if err != nil || space.Free >= uint64(need+leave) {
 		return nil
 	}
+	if c.l.DropScratch() {
+		return c.checkSpace(inputs)
+	}
 	return fmt.Errorf("%w: compaction needs %d bytes and must leave %d for memtable flushes, but only %d are free",
 		vfs.ErrReserved, need, leave, space.Free)
 }

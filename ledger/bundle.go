@@ -15,10 +15,8 @@ import (
 // match the tree.
 func (l *Ledger) AppendBundle(dst []byte, index uint64, width int) (_ []byte, err error) {
 	defer func() { l.corruption.report(err) }()
-	tile := merkle.Tile{Index: index, Width: width}
-	leaves, err := l.TileHashes(tile)
-	if err != nil {
-		return dst, err
+	if width < 1 || width > merkle.TileWidthAt(0, index, l.NextSeq()) {
+		return dst, fmt.Errorf("%w: the ledger has no bundle %d of %d entries", merkle.ErrRange, index, width)
 	}
 	v, err := l.acquire()
 	if err != nil {
@@ -26,11 +24,11 @@ func (l *Ledger) AppendBundle(dst []byte, index uint64, width int) (_ []byte, er
 	}
 	defer v.release()
 	first := index * merkle.TileWidth
-	b := bundle{first: first, leaves: leaves, at: make([]extent, width)}
+	b := bundle{first: first, leaves: make([]merkle.Hash, width), at: make([]extent, width)}
 	for next, end := first, first+uint64(width); next < end; {
 		if t := v.tableOf(next); t != nil {
 			n := min(end, t.last+1) - next
-			if err := t.Gather(next, int(n), b.add); err != nil {
+			if err := t.Gather(next, int(n), t.owner.copies.Transposer, b.add); err != nil {
 				return dst, t.wrapError(err)
 			}
 			t.countRead()
@@ -49,13 +47,23 @@ func (l *Ledger) AppendBundle(dst []byte, index uint64, width int) (_ []byte, er
 		}
 		next++
 	}
+	// The root of a complete tile vouches for its records without a read of the scattered leaves.
+	if root := l.tree.Load().Level8(first, first+uint64(width)); len(root) == 0 || root[0] != merkle.RootOf(b.leaves) {
+		leaves, err := l.TileHashes(merkle.Tile{Index: index, Width: width})
+		if err == nil {
+			err = b.compareLeaves(leaves)
+		}
+		if err != nil {
+			return dst, err
+		}
+	}
 	return b.append(dst), nil
 }
 
 // A bundle collects records in any order.
 type bundle struct {
 	first   uint64
-	leaves  []merkle.Hash
+	leaves  []merkle.Hash // computed from the records
 	records []byte
 	at      []extent // indexed by seq - first
 }
@@ -68,10 +76,17 @@ func (b *bundle) add(e *Entry) (err error) {
 		return err
 	}
 	i := e.Seq - b.first
-	if leaf := merkle.LeafHash(b.records[from:]); leaf != b.leaves[i] {
-		return fmt.Errorf("%w: entry %d hashes to leaf %s, but the tree has %s", tlog.ErrTreeMismatch, e.Seq, leaf, b.leaves[i])
+	b.leaves[i], b.at[i] = merkle.LeafHash(b.records[from:]), extent{from, len(b.records)}
+	return nil
+}
+
+// compareLeaves returns an error for the first record that does not hash to its leaf in the tree.
+func (b *bundle) compareLeaves(tree []merkle.Hash) error {
+	for i, leaf := range b.leaves {
+		if leaf != tree[i] {
+			return fmt.Errorf("%w: entry %d hashes to leaf %s, but the tree has %s", tlog.ErrTreeMismatch, b.first+uint64(i), leaf, tree[i])
+		}
 	}
-	b.at[i] = extent{from, len(b.records)}
 	return nil
 }
 

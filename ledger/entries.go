@@ -1,10 +1,12 @@
 package ledger
 
-import (
-	"cmp"
+import "github.com/scribe-ledger/scribe/sstable"
 
-	"github.com/scribe-ledger/scribe/sstable"
-)
+// A Selection is a subset of the entries, defined by their keys.
+type Selection = sstable.Selection
+
+// A KeySpan is a range of keys in a Selection.
+type KeySpan = sstable.KeySpan
 
 // Entries iterates in seq order over the entries from seq from to the current end of the ledger,
 // including segment records.
@@ -17,50 +19,71 @@ func (l *Ledger) Entries(from uint64, keysOnly bool) (Iterator, error) {
 	return &entriesIterator{iterator: iterator{ledger: l, view: v, lazy: keysOnly}, next: from, end: end, keysOnly: keysOnly}, nil
 }
 
+// An entriesIterator reads one segment or memtable after another.
 type entriesIterator struct {
 	iterator
-	next     uint64 // seq of the next entry
+	next     uint64 // first seq after the current segment or memtable
 	end      uint64
+	only     *Selection // nil selects all entries
 	keysOnly bool
 
-	memEntry  Entry             // buffer for a memtable entry
-	tableIter *sstable.ScanIter // iterator over the current segment
-	table     *table
+	table    *sstable.SeqIter // nil unless the current source is a segment
+	mem      memtableScan
+	memEntry Entry
+}
+
+// Restrict implements Iterator.
+func (it *entriesIterator) Restrict(only *Selection, end uint64) {
+	if end > it.end {
+		it.err = ErrRebuilding
+	}
+	it.only, it.end = only, end
 }
 
 // Next advances to the next entry.
 func (it *entriesIterator) Next() bool {
-	for it.err == nil && it.view != nil && it.next < it.end {
-		if it.tableIter != nil && it.next <= it.table.last {
-			if it.tableIter.Next() {
-				it.next++
-				return it.setCurrent(it.tableIter.Entry(), it.tableIter)
+	for it.err == nil && it.view != nil {
+		if it.table != nil {
+			if it.table.Next() {
+				return it.setCurrent(it.table.Entry(), it.table)
 			}
-			if it.err = it.tableIter.Err(); it.err == nil {
-				// unreachable: sstable.Open checks that a segment has all of its seqs
-				it.err = ErrVersionNotFound
-			}
-			break
-		}
-		if t := it.view.tableOf(it.next); t != nil {
-			it.table = t
-			// Iterating by seq jumps between blocks. The blocks of a large file would fill the
-			// cache and be evicted before they are reused.
-			large := !t.isCold() && int64(t.Info().Bytes) > cmp.Or(it.ledger.opts.BlockCacheBytes, sstable.DefaultCacheBytes)/8
-			it.tableIter = t.BySeq(sstable.ScanOptions{From: it.next, KeysOnly: it.keysOnly, LeaveLarge: true, Leaves: true, Reuse: large})
+			it.err, it.table = it.table.Err(), nil
 			continue
 		}
-		it.tableIter = nil
-		m := it.view.memtableOf(it.next)
-		if r := m.At(it.next); r != 0 {
-			loadEntry(m, r, &it.memEntry)
+		if r := it.mem.nextRef(); r != 0 {
+			loadEntry(it.mem.table, r, &it.memEntry)
 			it.entry = &it.memEntry
-			it.next++
 			return true
 		}
-		it.err = ErrVersionNotFound
+		if it.next >= it.end {
+			break
+		}
+		it.err = it.openSource()
 	}
 	it.ledger.corruption.report(it.err)
 	it.entry = nil
 	return false
+}
+
+// openSource starts reading the segment or memtable that contains it.next.
+func (it *entriesIterator) openSource() error {
+	from := it.next
+	if t := it.view.tableOf(from); t != nil {
+		it.next = min(it.end, t.last+1)
+		it.table = t.BySeq(sstable.SeqOptions{From: from, End: it.next, Only: it.only, KeysOnly: it.keysOnly,
+			LeaveLarge: true, Copies: t.owner.copies.Transposer})
+		return nil
+	}
+	m := it.view.memtableOf(from)
+	it.next = it.end
+	for _, s := range it.view.sealed {
+		if s.mem == m {
+			it.next = min(it.end, s.last+1)
+		}
+	}
+	if m == nil || m.At(it.next-1) == 0 {
+		return ErrVersionNotFound
+	}
+	it.mem = scanMemtable(m, it.only, from, it.next)
+	return nil
 }

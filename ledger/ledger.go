@@ -91,7 +91,7 @@ func newLedger(opts Options) *Ledger {
 	l.files = newFileRefs(l.compactor.wake)
 	l.corruption = &corruptionReporter{dir: l.dir, file: opts.OnCorruptFile, object: opts.OnCorruptObject}
 	l.segments = &segments{opts: &l.opts, dir: l.dir, files: l.files, corruption: l.corruption, cache: l.cache, closing: l.closing,
-		partition: &l.partition}
+		partition: &l.partition, copies: copiesFor(opts, l.dir)}
 	l.prover = prover{ledger: l, tree: &l.tree, segments: l.segments}
 	return l
 }
@@ -125,6 +125,7 @@ func (l *Ledger) Close() error {
 		<-l.flusher.done
 		<-l.compactor.done
 		l.metrics.Unregister()
+		l.segments.copies.close()
 		l.swapMu.Lock()
 		defer l.swapMu.Unlock()
 		l.closed.Store(true)

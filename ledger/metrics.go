@@ -54,6 +54,7 @@ func newMetrics(l *Ledger, r prometheus.Registerer) *metrics {
 	m.Add(m.flushSeconds, m.compactSeconds)
 	m.addState(l)
 	m.addBlockCache(l.cache)
+	m.addSeqCopies(l.segments.copies)
 	m.MustRegister(r)
 	return m
 }
@@ -104,6 +105,23 @@ func (m *metrics) addBlockCache(cache *sstable.BlockCache) {
 	count("scribe_ledger_block_cache_evictions_total",
 		"Blocks evicted from the block cache or not admitted to it.",
 		func() float64 { return float64(cache.Stats().Evictions) })
+}
+
+func (m *metrics) addSeqCopies(copies *seqCopies) {
+	m.GaugeFunc("scribe_ledger_seq_copies", "Temporary copies of segments in seq order, complete or being built.",
+		func() float64 { return float64(copies.Stats().Copies) })
+	m.GaugeFunc("scribe_ledger_seq_copy_disk_bytes", "Disk space reserved for copies in seq order.",
+		func() float64 { return float64(copies.Stats().DiskBytes) })
+	m.GaugeFunc("scribe_ledger_seq_copy_memory_bytes", "Memory reserved for copies in seq order.",
+		func() float64 { return float64(copies.Stats().MemoryBytes) })
+	count := func(outcome string, value func() uint64) {
+		m.Add(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "scribe_ledger_seq_copies_total",
+			Help:        "Copies in seq order by outcome: built, rejected for lack of space, or failed.",
+			ConstLabels: prometheus.Labels{"outcome": outcome}}, func() float64 { return float64(value()) }))
+	}
+	count("built", func() uint64 { return copies.Stats().Built })
+	count("rejected", func() uint64 { return copies.Stats().Rejected })
+	count("failed", func() uint64 { return copies.Stats().Failed })
 }
 
 func tierGauge(what, help string, tier manifest.Tier, value func() float64) prometheus.Collector {

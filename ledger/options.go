@@ -36,6 +36,10 @@ type Options struct {
 	BlockBytes      int                 // uncompressed data block size; default sstable.DefaultBlockBytes
 	Compression     segfile.Compression // compression of segment blocks
 
+	// SpareBytes returns the free disk space that writes do not need. Reads in seq order use a part
+	// of it for scratch files. If it is nil, they use none.
+	SpareBytes func() uint64
+
 	// CompactFanIn is the minimum number of adjacent segments in a compaction. It is quadrupled
 	// under heavy write load, and a compaction has at most 64 inputs. The default is 4. A negative
 	// value disables automatic compaction.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"reflect"
+	"slices"
 
 	"pgregory.net/rapid"
 
@@ -149,7 +150,18 @@ func (x *machine) entries(t *rapid.T) {
 	if err != nil {
 		t.Fatalf("entries: %v", err)
 	}
-	x.pin(t, pinned{it, x.m.from(from), !keysOnly, true, "entries"})
+	want := x.m.from(from)
+	if rapid.Bool().Draw(t, "restricted") {
+		var span KeySpan
+		span.Start, span.End = x.drawBounds(t)
+		only := &Selection{Spans: []KeySpan{span}, Records: rapid.Bool().Draw(t, "records")}
+		end := rapid.Uint64Range(0, x.m.size()).Draw(t, "end")
+		it.Restrict(only, end)
+		want = slices.DeleteFunc(want, func(e *Entry) bool {
+			return e.Seq >= end || e.Op == tlog.OpSegment && !only.Records || e.Op != tlog.OpSegment && !only.HasKey(e.Key)
+		})
+	}
+	x.pin(t, pinned{it, want, !keysOnly, true, "entries"})
 }
 
 // pin reads an iterator immediately or leaves it open. Later changes must not affect its results.

@@ -95,6 +95,7 @@ func (t *table) markObsolete() {
 
 func (t *table) release() {
 	if t.refs.Add(-1) == 0 && t.file != nil {
+		t.owner.copies.Forget(t.Table)
 		t.file.Close()
 		t.owner.files.release(t.owner.fileOf(t))
 	}

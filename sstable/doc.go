@@ -29,6 +29,10 @@
 // hashes and the seq index are stored in small checksummed tiles that are read through the cache on
 // demand. Large values are read in pieces ([Table.OpenValue]) and bypass the cache.
 //
+// [Table.BySeq] reads in seq order, optionally only a [Selection] of keys. A [Transposer] gives its
+// readers disposable copies in seq order of the segments that exceed the cache. A copy never causes
+// an error: a reader that cannot use it reads the segment.
+//
 // The package starts no goroutines. A [Writer] or iterator must be used by one goroutine; a [Table]
 // and a [BlockCache] are safe for concurrent use. The caller must not modify the data that an entry
 // points to, or close the source during a call.

@@ -243,7 +243,7 @@ func useAll(t *testing.T, file []byte) {
 		continue
 	}
 	check("Iter back", it.Err())
-	scan := table.BySeq(ScanOptions{})
+	scan := table.BySeq(SeqOptions{})
 	for scan.Next() {
 		continue
 	}

@@ -10,23 +10,45 @@ import (
 // separate request would cost more.
 const gatherGap = 32 << 10
 
-// Gather visits the entries with seqs [first, first+n), which must be in the segment, in segment
-// order. It reads each relevant block once, concurrently if the source supports prefetching.
-// Entries have ValueHash but no Value, and are valid only until visit returns.
-func (t *Table) Gather(first uint64, n int, visit func(*Entry) error) error {
-	ordinals := make([]uint64, n)
+// Gather visits the entries with seqs [first, first+n), which must be in the segment, in no
+// particular order. It takes them from a copy in copies, which may be nil, or else reads each
+// relevant block once, concurrently if the source supports prefetching. Entries have ValueHash but
+// no Value, and are valid only until visit returns.
+func (t *Table) Gather(first uint64, n int, copies *Transposer, visit func(*Entry) error) error {
+	var e Entry
+	var ordinals []uint64
 	var seqs ordinalReader
-	for i := range ordinals {
-		var err error
-		if ordinals[i], err = seqs.read(t, first+uint64(i)); err != nil {
+	copied := newCopyReader(copies, t.selectAll())
+	for seq := first; seq < first+uint64(n); seq++ {
+		if r := copied.find(seq, true); r != nil {
+			t.fillFromRecord(&e, seq, r)
+			e.Sum()
+			e.Value = nil
+			if err := visit(&e); err != nil {
+				return err
+			}
+			continue
+		}
+		ordinal, err := seqs.read(t, seq)
+		if err != nil {
 			return err
 		}
+		ordinals = append(ordinals, ordinal)
 	}
 	slices.Sort(ordinals)
-	if err := t.prefetchOrdinals(ordinals); err != nil {
+	misses, err := t.prefetchOrdinals(ordinals)
+	if err != nil {
 		return err
 	}
-	var e Entry
+	if err := t.visitOrdinals(ordinals, &e, visit); err != nil {
+		return err
+	}
+	copied.charge(first, misses*t.missCost(), &e)
+	return nil
+}
+
+// visitOrdinals loads the entries at the given sorted ordinals into e, and visits them.
+func (t *Table) visitOrdinals(ordinals []uint64, e *Entry, visit func(*Entry) error) error {
 	keys := keyArena{reuse: true}
 	for len(ordinals) > 0 {
 		at, err := t.blockOfOrdinal(ordinals[0], true)
@@ -39,11 +61,11 @@ func (t *Table) Gather(first uint64, n int, visit func(*Entry) error) error {
 		}
 		for first, end := at.p.ordinalRange(at.i); len(ordinals) > 0 && ordinals[0] < end; ordinals = ordinals[1:] {
 			i := int(ordinals[0] - first)
-			if err := t.fillEntry(&e, b, i, true, &keys); err != nil {
+			if err := t.fillEntry(e, b, i, true, &keys); err != nil {
 				return err
 			}
 			e.ValueHash = b.valueHash(i)
-			if err := visit(&e); err != nil {
+			if err := visit(e); err != nil {
 				return err
 			}
 		}
@@ -52,11 +74,8 @@ func (t *Table) Gather(first uint64, n int, visit func(*Entry) error) error {
 }
 
 // prefetchOrdinals prefetches the blocks that contain the given sorted ordinals, if the source
-// supports it.
-func (t *Table) prefetchOrdinals(ordinals []uint64) error {
-	if t.prefetcher == nil {
-		return nil
-	}
+// supports it, and returns the number of those blocks that are not cached.
+func (t *Table) prefetchOrdinals(ordinals []uint64) (misses uint64, _ error) {
 	var run segfile.Handle
 	for end := uint64(0); len(ordinals) > 0; ordinals = ordinals[1:] {
 		if ordinals[0] < end {
@@ -64,25 +83,26 @@ func (t *Table) prefetchOrdinals(ordinals []uint64) error {
 		}
 		at, err := t.blockOfOrdinal(ordinals[0], true)
 		if err != nil {
-			return err
+			return 0, err
 		}
 		_, end = at.p.ordinalRange(at.i)
-		h := at.handle()
-		switch {
-		case t.cache.contains(t.cacheKey(at)):
-		case run.Length > 0 && h.Offset <= run.Offset+run.Length+gatherGap:
+		if t.cache.contains(t.cacheKey(at)) {
+			continue
+		}
+		misses++
+		if h := at.handle(); run.Length > 0 && h.Offset <= run.Offset+run.Length+gatherGap {
 			run.Length = h.Offset + h.Length - run.Offset
-		default:
+		} else {
 			t.prefetchRange(run)
 			run = h
 		}
 	}
 	t.prefetchRange(run)
-	return nil
+	return misses, nil
 }
 
 func (t *Table) prefetchRange(h segfile.Handle) {
-	if h.Length > 0 {
+	if h.Length > 0 && t.prefetcher != nil {
 		t.prefetcher.Prefetch(int64(h.Offset), int64(h.Length)) // a rejected range is read on demand
 	}
 }

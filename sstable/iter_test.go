@@ -119,7 +119,7 @@ func TestScans(t *testing.T) {
 		keysOnly := rapid.Bool().Draw(rt, "keysOnly")
 		from := rapid.IntRange(0, len(m.entries)).Draw(rt, "from")
 		reuse := rapid.Bool().Draw(rt, "reuse")
-		it := table.BySeq(ScanOptions{From: m.first + uint64(from), KeysOnly: keysOnly, Leaves: true, Reuse: reuse})
+		it := table.BySeq(SeqOptions{From: m.first + uint64(from), KeysOnly: keysOnly})
 		for _, ordinal := range m.bySeq[from:] {
 			if !it.Next() {
 				rt.Fatalf("by seq: ends early: %v", it.Err())
@@ -131,17 +131,17 @@ func TestScans(t *testing.T) {
 		if it.Next() || it.Err() != nil {
 			rt.Fatal("by seq: one too many", it.Err())
 		}
-		it = table.ByOrdinal(ScanOptions{From: uint64(from), KeysOnly: keysOnly, NoFill: true, Reuse: reuse})
+		scan := table.ByOrdinal(ScanOptions{From: uint64(from), KeysOnly: keysOnly, NoFill: true, Reuse: reuse})
 		for i := range m.entries[from:] {
-			if !it.Next() {
-				rt.Fatalf("by ordinal: ends early: %v", it.Err())
+			if !scan.Next() {
+				rt.Fatalf("by ordinal: ends early: %v", scan.Err())
 			}
-			if err := same(it.Entry(), &m.entries[from+i], keysOnly, false); err != nil {
+			if err := same(scan.Entry(), &m.entries[from+i], keysOnly, false); err != nil {
 				rt.Fatalf("by ordinal: %v", err)
 			}
 		}
-		if it.Next() || it.Err() != nil {
-			rt.Fatal("by ordinal: one too many", it.Err())
+		if scan.Next() || scan.Err() != nil {
+			rt.Fatal("by ordinal: one too many", scan.Err())
 		}
 	})
 }

@@ -170,7 +170,7 @@ func TestWrongParts(t *testing.T) {
 					t.Fatalf("GetBySeq(%d): %d, %v", want.Seq, e.Seq, err)
 				}
 			}
-			it := table.BySeq(ScanOptions{})
+			it := table.BySeq(SeqOptions{})
 			for seq := m.first; it.Next(); seq++ {
 				if it.Entry().Seq != seq {
 					t.Fatalf("BySeq: %d, want %d", it.Entry().Seq, seq)

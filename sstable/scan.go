@@ -1,10 +1,6 @@
 package sstable
 
-import (
-	"fmt"
-
-	"github.com/scribe-ledger/scribe/merkle"
-)
+import "github.com/scribe-ledger/scribe/merkle"
 
 // A VersionIter iterates over the versions of one key, newest first. Call Next until it returns
 // false, then check Err. It is not safe for concurrent use.
@@ -66,7 +62,7 @@ func (it *VersionIter) Err() error { return it.cursor.err }
 
 // ScanOptions configures a scan over all entries of a segment.
 type ScanOptions struct {
-	From     uint64 // first seq or first ordinal
+	From     uint64 // first ordinal
 	KeysOnly bool   // omit values
 	Leaves   bool   // fill Entry.Leaf
 	NoFill   bool   // add nothing to the block cache
@@ -78,13 +74,12 @@ type ScanOptions struct {
 	LeaveLarge bool
 }
 
-// A ScanIter iterates over all entries, including OpSegment entries. Call Next until it returns
-// false, then check Err. It is not safe for concurrent use.
+// A ScanIter iterates over all entries in segment order, including OpSegment entries. Call Next
+// until it returns false, then check Err. It is not safe for concurrent use.
 type ScanIter struct {
 	t     *Table
 	opts  ScanOptions
-	bySeq bool
-	next  uint64 // offset from FirstSeq, or ordinal
+	next  uint64 // ordinal
 	at    blockRef
 	first uint64 // ordinals [first, end) of block b
 	end   uint64
@@ -92,17 +87,10 @@ type ScanIter struct {
 	ahead readAhead
 	i     int // position in b
 	tile  leafReader
-	seqs  ordinalReader // used with opts.Reuse
 	keys  keyArena
 	own   dataBlock // the current block, with opts.Reuse
 	entry Entry
 	err   error
-}
-
-// BySeq iterates in ledger order, starting at seq opts.From. Consecutive seqs are scattered across
-// the segment, so unless much of it is cached, each entry costs a block read.
-func (t *Table) BySeq(opts ScanOptions) *ScanIter {
-	return &ScanIter{t: t, opts: opts, bySeq: true, keys: keyArena{reuse: opts.Reuse}, next: max(opts.From, t.props.FirstSeq) - t.props.FirstSeq}
 }
 
 // ByOrdinal iterates in segment order, starting at ordinal opts.From. Compaction uses it.
@@ -125,57 +113,22 @@ func (it *ScanIter) Next() bool {
 
 func (it *ScanIter) loadEntry() error {
 	ordinal, fill := it.next, !it.opts.NoFill
-	if it.bySeq {
-		var err error
-		if ordinal, err = it.nextOrdinal(fill); err != nil {
-			return err
-		}
-	}
 	if it.b == nil || ordinal < it.first || ordinal >= it.end {
 		if err := it.seekBlock(ordinal, fill); err != nil {
 			return err
 		}
 	}
 	it.i = int(ordinal - it.first)
-	if want := it.t.props.FirstSeq + it.next; it.bySeq && it.b.seq(it.i) != want {
-		return it.t.corruptError(it.at.handle().Offset,
-			fmt.Errorf("seq index maps entry %d to the position of entry %d", want, it.b.seq(it.i)))
-	}
 	keysOnly := it.opts.KeysOnly || it.opts.LeaveLarge && it.b.isLarge(it.i)
 	if err := it.t.fillEntry(&it.entry, it.b, it.i, keysOnly, &it.keys); err != nil {
 		return err
 	}
 	if it.opts.Leaves {
 		var err error
-		it.entry.Leaf, err = it.readLeaf(ordinal, fill)
+		it.entry.Leaf, err = it.tile.read(it.t, ordinal, fill)
 		return err
 	}
 	return nil
-}
-
-// nextOrdinal returns the ordinal of the next seq.
-func (it *ScanIter) nextOrdinal(fill bool) (_ uint64, err error) {
-	seq, r := it.t.props.FirstSeq+it.next, &it.seqs
-	if !it.opts.Reuse {
-		return it.t.ordinalOf(seq, fill)
-	}
-	if at := it.next / seqTileWidth; r.tile == nil || at != r.at {
-		if r.tile, err = it.t.readTile(it.t.seqs, at, r.tile); err != nil {
-			return 0, err
-		}
-		r.at = at
-	}
-	return r.read(it.t, seq)
-}
-
-func (it *ScanIter) readLeaf(ordinal uint64, fill bool) (leaf merkle.Hash, err error) {
-	if r, at := &it.tile, ordinal/merkle.TileWidth; it.bySeq && it.opts.Reuse && (r.tile == nil || at != r.at) {
-		if r.tile, err = it.t.readTile(it.t.leaves, at, r.tile); err != nil {
-			return leaf, err
-		}
-		r.at = at
-	}
-	return it.tile.read(it.t, ordinal, fill)
 }
 
 // seekBlock makes the block that contains ordinal current.
@@ -187,9 +140,7 @@ func (it *ScanIter) seekBlock(ordinal uint64, fill bool) error {
 			return err
 		}
 	}
-	if !it.bySeq {
-		it.ahead.beforeRead(it.t, at)
-	}
+	it.ahead.beforeRead(it.t, at)
 	var b *dataBlock
 	var err error
 	if it.opts.Reuse {

@@ -25,6 +25,8 @@ const (
 	// minFreeBytes is the disk space that the log always leaves free, for the manifest and for
 	// segments that are larger than estimated.
 	minFreeBytes = 16 << 20
+	// scratchMarginBytes is the space beyond the reserve that the ledger's scratch files leave free.
+	scratchMarginBytes = 4 * maxRefreshBytes
 	// ownCommandBytes is the log space that client writes leave for the node's own entries: seals,
 	// segment records, and the hard state and first entry of a new term. Without it, a full log
 	// could never be sealed and trimmed.
@@ -71,6 +73,14 @@ func (s *diskSpace) spareBytes() uint64 {
 	return uint64(max(0, s.free.Load()-s.reserve.Load()))
 }
 
+// scratchBytes returns the space for the ledger's scratch files, or 0 if the free space is unknown.
+func (s *diskSpace) scratchBytes() uint64 {
+	if !s.known.Load() {
+		return 0
+	}
+	return uint64(max(0, s.free.Load()-s.reserve.Load()-scratchMarginBytes))
+}
+
 // diskMonitor tracks whether the local disk has space for the log. It is safe for concurrent use,
 // except where noted.
 type diskMonitor struct {
@@ -98,6 +108,10 @@ func (d *diskMonitor) refreshFreeSpace(reclaim func() bool) {
 	s.refreshedAt, s.refreshed = now, true
 	d.descriptors.record(d.descriptors.probe())
 	free, need, hysteresis, err := d.measureSpace()
+	// Scratch files go before the reserve is reached, because writes continue until the next refresh.
+	if err == nil && free < need+hysteresis+scratchMarginBytes && d.ledger.DropScratch() {
+		free, need, hysteresis, err = d.measureSpace()
+	}
 	if err == nil && free < need+hysteresis && reclaim() {
 		free, need, hysteresis, err = d.measureSpace()
 	}

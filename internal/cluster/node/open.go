@@ -70,6 +70,9 @@ func (n *Node) open() error {
 	lo.TimeOfDay, lo.Overdue = n.clock.timeOfDay, n.clock.overdue
 	lo.Superseded, lo.Notify = n.applyQueue.hasSnapshot, n.handleLedgerChange
 	lo.OnCorruptFile, lo.OnCorruptObject = n.repairer.reportCorruption, n.scrubber.ReportCorruptObject
+	if !opts.Manual { // only a timer deletes idle scratch files
+		lo.SpareBytes = n.space.scratchBytes
+	}
 	if n.tier != nil {
 		lo.Cold = n.tier.Cold()
 	}

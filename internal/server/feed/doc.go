@@ -33,6 +33,8 @@
 //		w.Pause() // before anything that may block
 //	}
 //
+// [Selected] walks only the entries with certain keys, and the ledger skips the others unread.
+//
 // Invariants:
 //   - A Walk yields the same entries as a single iterator would, despite concurrent writes, flushes
 //     and compactions.

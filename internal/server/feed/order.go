@@ -21,11 +21,17 @@ type Source interface {
 // Entries walks the seqs in [from, end). If the ledger has fewer entries, the walk fails with
 // ledger.ErrRebuilding.
 func Entries(l Source, from, end uint64, keysOnly bool) *Walk {
-	return &Walk{ledger: l, order: &bySeq{from, end, keysOnly}}
+	return Selected(l, nil, from, end, keysOnly)
+}
+
+// Selected is like Entries, but skips the entries that only does not select, unless only is nil.
+func Selected(l Source, only *ledger.Selection, from, end uint64, keysOnly bool) *Walk {
+	return &Walk{ledger: l, order: &bySeq{from, end, only, keysOnly}}
 }
 
 type bySeq struct {
 	from, end uint64
+	only      *ledger.Selection
 	keysOnly  bool
 }
 
@@ -37,12 +43,22 @@ func (o *bySeq) nextSeq(last *ledger.Entry) uint64 {
 }
 
 func (o *bySeq) open(l Source, last *ledger.Entry) (ledger.Iterator, error) {
-	return l.Entries(o.nextSeq(last), o.keysOnly)
+	it, err := l.Entries(o.nextSeq(last), o.keysOnly)
+	if err == nil && o.only != nil {
+		it.Restrict(o.only, o.end)
+	}
+	return it, err
 }
 
 func (o *bySeq) isDone(last *ledger.Entry) bool { return o.nextSeq(last) >= o.end }
 
-func (o *bySeq) endPart() error { return ledger.ErrRebuilding }
+func (o *bySeq) endPart() error {
+	if o.only == nil {
+		return ledger.ErrRebuilding // the entry before end would have ended the walk
+	}
+	o.from = o.end
+	return nil
+}
 
 // At returns a walk whose current entry is e, which came from Peek. No entries follow it.
 func At(l Source, e *ledger.Entry) *Walk {

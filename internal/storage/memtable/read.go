@@ -71,6 +71,9 @@ func (t *Table) Seq(r Ref) uint64 { return t.first + uint64(r-1) }
 // Op returns an entry's operation.
 func (t *Table) Op(r Ref) tlog.Op { return t.version(r).op }
 
+// Key returns an entry's key.
+func (t *Table) Key(r Ref) []byte { return t.order.keyBytesOf(t.version(r).key, &t.data) }
+
 // Load fills rec with an entry's record, and returns its value and its leaf hash. Hashes are zero
 // until FinishHashes.
 func (t *Table) Load(r Ref, rec *tlog.Record) (value []byte, leaf merkle.Hash) {

@@ -102,8 +102,8 @@ func (s *process) openWatch(query string) (io.Reader, net.Conn) {
 	return resp.Body, conn
 }
 
-// BenchmarkWatchHistory measures the memory that a watch of the whole ledger adds to a newly
-// started node.
+// BenchmarkWatchHistory measures the CPU time and the memory of a watch of the whole ledger, which
+// has random keys, on a newly started node.
 func BenchmarkWatchHistory(b *testing.B) {
 	o := options{env: []string{"SCRIBE_TIER_BACKEND=none"}}
 	s := start(b, o)
@@ -113,12 +113,13 @@ func BenchmarkWatchHistory(b *testing.B) {
 	s.stop()
 	o.dir = s.dir
 	s = start(b, o)
-	before := s.rss("VmRSS")
+	before, cpu := s.rss("VmRSS"), s.metric("process_cpu_seconds_total")
 	b.ResetTimer()
 	entries, conn := s.openWatch("from=0")
 	defer conn.Close()
 	countEntries(b, entries, *watched)
 	b.ReportMetric(float64(*watched)/b.Elapsed().Seconds(), "entries/s")
+	b.ReportMetric(float64(*watched)/(s.metric("process_cpu_seconds_total")-cpu), "entries/cpu-s")
 	b.ReportMetric(float64(s.rss("VmHWM")-before)/(1<<20), "MiB-more")
 }
 

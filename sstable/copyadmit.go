@@ -1,0 +1,140 @@
+package sstable
+
+import "slices"
+
+// This file holds the Transposer's side of the rule in copyreader.go: the accounts of the copies
+// that do not exist yet, and the admission of a pass.
+
+// trackCopy returns the copy of s that covers seq. If there is none, it opens an account for one,
+// in place of the least recently used account if necessary.
+func (x *Transposer) trackCopy(s *subset, seq uint64, sample *Entry) *seqCopy {
+	if c := x.findCopy(s, seq); c != nil {
+		return c
+	}
+	layout, now := planCopy(s, seq, sample, x.share, x.opts.SpareBytes()/4), x.opts.Now()
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if c := x.findLocked(s, seq); c != nil {
+		return c
+	}
+	for _, c := range x.copies { // stop where the window of a reader that is ahead begins
+		if c.first > seq && c.isOf(s) {
+			layout.end = min(layout.end, c.first)
+		}
+	}
+	if len(x.copies) == maxTrackedCopies {
+		x.dropOldest(func(c *seqCopy) bool { return !c.isAdmitted })
+	}
+	c := &seqCopy{subset: *s, copyLayout: layout, usedAt: now}
+	x.copies = append(x.copies, c)
+	return c
+}
+
+// addDebt adds the cost of direct reads to a copy's account, less the cost of reading the same
+// entries from the copy. It reports whether the reader should advance the pass.
+func (x *Transposer) addDebt(c *seqCopy, cost, entries uint64) (isDue bool) {
+	now := x.opts.Now()
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	c.usedAt = now
+	c.debt -= min(c.debt, entries)
+	c.debt += cost
+	price := c.blocks * localMissCost
+	// A window that is a small part of the segment may never repay its pass.
+	canRepay := min(c.entries, c.end-c.first)*c.t.missCost() >= 2*price
+	return c.isAdmitted || canRepay && c.debt >= price/rentDivisor
+}
+
+// advancePass starts or continues the pass of c for the given number of blocks. It does nothing
+// while another reader is advancing it.
+func (x *Transposer) advancePass(c *seqCopy, blocks uint64) {
+	if !c.passMu.TryLock() {
+		return
+	}
+	defer c.passMu.Unlock()
+	if c.isReady.Load() || c.isDropped.Load() || c.pass == nil && !x.startPass(c) {
+		return
+	}
+	switch done, err := c.advance(blocks); {
+	case err != nil:
+		x.abandon(c, err)
+	case done:
+		x.mu.Lock()
+		x.stats.Built++
+		c.isReady.Store(true)
+		x.mu.Unlock()
+	}
+}
+
+// startPass reserves the space of c and creates its file, and reports whether it succeeded.
+func (x *Transposer) startPass(c *seqCopy) bool {
+	isAdmitted := x.admitCopy(c)
+	x.closeDropped()
+	if !isAdmitted {
+		return false
+	}
+	x.opts.OnCopy()
+	if c.chunkBytes == 0 {
+		return true
+	}
+	file, err := x.opts.CreateFile()
+	if err != nil {
+		x.abandon(c, err)
+		return false
+	}
+	x.mu.Lock()
+	c.file = file
+	isDropped := c.isDropped.Load()
+	x.mu.Unlock()
+	if isDropped {
+		_ = file.Close() // empty
+	}
+	return !isDropped
+}
+
+// admitCopy reserves the space of c, if necessary by dropping copies that are not in use. If there
+// is no space, it drops c, so that its readers pay again and plan for the space that there is then.
+func (x *Transposer) admitCopy(c *seqCopy) bool {
+	spare, now := x.opts.SpareBytes(), x.opts.Now()
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	needMemory, needDisk := c.usage()
+	for needDisk <= spare/2 {
+		count, memory, disk := x.usage()
+		// Counting all reservations against the spare space covers those that are not yet written.
+		if count < maxCopies && memory+needMemory <= 2*x.share &&
+			(needDisk == 0 || disk+needDisk <= min(maxScratchBytes, spare/2)) {
+			c.isAdmitted = true
+			return true
+		}
+		if !x.dropOldest(func(c *seqCopy) bool { return c.isAdmitted && (c.isFinished() || now.Sub(c.usedAt) >= copyInUse) }) {
+			break
+		}
+	}
+	x.stats.Rejected++
+	x.dropIf(func(other *seqCopy) bool { return other == c })
+	return false
+}
+
+// dropOldest drops the least recently used copy that matches, and reports whether there was one.
+// The caller must hold mu.
+func (x *Transposer) dropOldest(matches func(*seqCopy) bool) bool {
+	slices.SortStableFunc(x.copies, func(a, b *seqCopy) int { return a.usedAt.Compare(b.usedAt) })
+	i := slices.IndexFunc(x.copies, matches)
+	if i >= 0 {
+		oldest := x.copies[i]
+		x.dropIf(func(c *seqCopy) bool { return c == oldest })
+	}
+	return i >= 0
+}
+
+// usage returns the number of admitted copies and their reservations. The caller must hold mu.
+func (x *Transposer) usage() (count, memory, disk uint64) {
+	for _, c := range x.copies {
+		if c.isAdmitted {
+			m, d := c.usage()
+			count, memory, disk = count+1, memory+m, disk+d
+		}
+	}
+	return count, memory, disk
+}

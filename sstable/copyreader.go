@@ -1,0 +1,80 @@
+package sstable
+
+// A copy is built by a ski-rental rule. Readers pay for each block that they miss in the cache,
+// less what the entries would have cost them from a copy. Once they have paid a fraction of the
+// price of a pass, each further miss advances the pass by a few blocks. A short read therefore
+// never starts a pass, no reader waits for a whole one, and a segment whose keys follow its seqs is
+// not copied. The unit of cost is one entry read from a copy.
+const (
+	localMissCost  = 4                  // reading one block of a file
+	remoteMissCost = 32 * localMissCost // a request to the object store
+	rentDivisor    = 8                  // the pass starts when 1/rentDivisor of its price is paid
+	stepBlocks     = 8                  // blocks that the pass advances for each localMissCost
+	maxStepBlocks  = 2048
+	minCopyBlocks  = 32 // a smaller subset is never copied
+)
+
+// missCost returns the cost of reading one block out of order.
+func (t *Table) missCost() uint64 {
+	if t.prefetcher != nil {
+		return remoteMissCost
+	}
+	return localMissCost
+}
+
+// A copyReader is one reader's access to the copies of a subset. The zero value finds nothing.
+type copyReader struct {
+	subset
+	copies *Transposer
+	begun  bool
+	copy   *seqCopy // may be nil, or not cover the reader's position
+	bucket *loadedBucket
+	direct uint64 // entries not found since the last charge
+}
+
+func newCopyReader(copies *Transposer, s subset) copyReader {
+	if s.blocks < minCopyBlocks || s.t.prefetcher == nil && s.fitsInCache() {
+		return copyReader{}
+	}
+	if s.entries > s.t.props.Entries/2 {
+		s = s.t.selectAll() // share the copy of the unfiltered readers
+	}
+	return copyReader{subset: s, copies: copies}
+}
+
+// find returns the record of seq, or nil if the entry must be read from the segment. Unless mayLoad
+// is set, it uses only a bucket that is already in memory.
+func (r *copyReader) find(seq uint64, mayLoad bool) copyRecord {
+	if r.copies == nil {
+		return nil
+	}
+	if !r.bucket.covers(seq) {
+		r.bucket = nil
+		if !r.begun || r.copy != nil && !r.copy.covers(seq) {
+			r.begun, r.copy = true, r.copies.findCopy(&r.subset, seq)
+		}
+		if r.copy != nil && r.copy.isReady.Load() {
+			r.bucket = r.copies.getBucket(r.copy, seq, mayLoad)
+		}
+	}
+	if r.bucket == nil {
+		r.direct++
+		return nil
+	}
+	return r.bucket.find(seq)
+}
+
+// charge records that reading entry e, at or near seq, from the segment had the given cost. It may
+// advance the pass of the copy that covers seq.
+func (r *copyReader) charge(seq, cost uint64, e *Entry) {
+	if r.copies == nil || cost == 0 || r.bucket != nil {
+		return
+	}
+	if r.copy == nil || !r.copy.covers(seq) || r.copy.isDropped.Load() {
+		r.copy = r.copies.trackCopy(&r.subset, seq, e)
+	}
+	if r.copies.addDebt(r.copy, cost, r.direct) {
+		r.copies.advancePass(r.copy, min(cost/localMissCost*stepBlocks, maxStepBlocks))
+	}
+	r.direct = 0
+}

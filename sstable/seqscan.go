@@ -1,0 +1,206 @@
+package sstable
+
+import (
+	"fmt"
+
+	"github.com/scribe-ledger/scribe/merkle"
+)
+
+// SeqOptions configures BySeq.
+type SeqOptions struct {
+	From       uint64     // first seq
+	End        uint64     // seq after the last; 0 means the end of the segment
+	Only       *Selection // nil selects all entries
+	KeysOnly   bool       // omit values
+	LeaveLarge bool       // as in ScanOptions
+	// Copies supplies copies in seq order of the segments that are too large for the block cache.
+	// If it is nil, an entry of such a segment may cost a block read.
+	Copies *Transposer
+}
+
+// A SeqIter iterates over entries in seq order, with their leaf hashes. Call Next until it returns
+// false, then check Err. It is not safe for concurrent use.
+type SeqIter struct {
+	subset
+	opts      SeqOptions
+	next, end uint64 // the seqs that remain
+	yielded   int
+
+	// The seqs come from places if the subset was sorted, and otherwise from the seq index.
+	isSorted bool
+	places   []place
+	seqs     ordinalReader
+
+	copied   copyReader
+	isCached bool // the subset fits in the block cache
+	b        *dataBlock
+	inBlock  ordinalRange // the ordinals of b
+	ahead    readAhead
+	leaves   leafReader
+	leafTile uint64 // the tile of the last entry that was read from a block
+	keys     keyArena
+
+	entry   Entry
+	stored  []byte // the current entry's value, or the reference to it if isLarge
+	isLarge bool
+	err     error
+}
+
+// lookupEntries is the number of entries that an iterator yields before it counts as a scan. A
+// lookup of a few entries neither loads a bucket of a copy nor pays toward one.
+const lookupEntries = 4
+
+// BySeq iterates in ledger order. Its cost depends on the entries that it yields, apart from a
+// search of the seq index, at a few bytes per seq, if opts.Only selects many entries.
+func (t *Table) BySeq(opts SeqOptions) *SeqIter {
+	it := &SeqIter{opts: opts, next: max(opts.From, t.props.FirstSeq), end: t.props.LastSeq + 1}
+	if opts.End > 0 {
+		it.end = min(it.end, opts.End)
+	}
+	if it.subset, it.err = t.resolve(opts.Only); it.err != nil || it.next >= it.end {
+		return it
+	}
+	if it.isSorted = it.isWorthSorting(it.end - it.next); it.isSorted {
+		it.places, it.err = it.sortPlaces(it.next, it.end)
+	} else {
+		it.copied = newCopyReader(opts.Copies, it.subset)
+	}
+	it.isCached, it.ahead.keysOnly = it.fitsInCache(), opts.KeysOnly
+	return it
+}
+
+// Next moves to the next entry.
+func (it *SeqIter) Next() bool {
+	if it.err != nil {
+		return false
+	}
+	seq, ordinal, ok := it.nextPlace()
+	if !ok {
+		return false
+	}
+	it.yielded++
+	e := &it.entry
+	if r := it.copied.find(seq, it.yielded > lookupEntries); r != nil {
+		it.t.fillFromRecord(e, seq, r)
+		it.stored, it.isLarge = r.storedValue(), r.isLarge()
+	} else if it.err = it.readEntry(seq, ordinal); it.err != nil {
+		return false
+	}
+	if it.opts.KeysOnly {
+		e.Value = nil
+	} else if it.isLarge && !it.opts.LeaveLarge {
+		e.Value, it.err = it.Value()
+	}
+	return it.err == nil
+}
+
+// nextPlace returns the seq and ordinal of the next selected entry, or false at the end or after an
+// error.
+func (it *SeqIter) nextPlace() (seq, ordinal uint64, ok bool) {
+	if it.isSorted {
+		if len(it.places) == 0 {
+			return 0, 0, false
+		}
+		p := it.places[0]
+		it.places = it.places[1:]
+		return it.t.props.FirstSeq + uint64(p>>32), uint64(uint32(p)), true
+	}
+	for it.next < it.end {
+		seq = it.next
+		it.next++
+		if ordinal, it.err = it.seqs.read(it.t, seq); it.err != nil {
+			break
+		}
+		if it.contains(ordinal) {
+			return seq, ordinal, true
+		}
+		it.skipUnselected()
+	}
+	return 0, 0, false
+}
+
+// skipUnselected advances over the seqs of the current seq tile that are certainly not selected. It
+// is the inner loop of a search, so it leaves the end of the tile and corrupt ordinals to nextPlace.
+func (it *SeqIter) skipUnselected() {
+	width, entries := it.t.seqs.itemBytes, it.t.props.Entries
+	mask := uint32(1<<(8*width) - 1)
+	rest := it.seqs.tile[(it.next-it.t.props.FirstSeq-it.seqs.at*seqTileWidth)*width:]
+	next := it.next
+	for ; next < it.end && len(rest) >= 4; next, rest = next+1, rest[width:] {
+		if ordinal := uint64(le.Uint32(rest) & mask); ordinal >= entries || it.contains(ordinal) {
+			break
+		}
+	}
+	it.next = next
+}
+
+// readEntry loads an entry from its block, without a large value.
+func (it *SeqIter) readEntry(seq, ordinal uint64) (err error) {
+	t, e := it.t, &it.entry
+	var cost uint64
+	if ordinal < it.inBlock.first || ordinal >= it.inBlock.end {
+		if cost, err = it.seekBlock(ordinal); err != nil {
+			return err
+		}
+	}
+	i := int(ordinal - it.inBlock.first)
+	if got := it.b.seq(i); got != seq {
+		offset := t.seqs.tileHandle((seq - t.props.FirstSeq) / seqTileWidth).Offset
+		return t.corruptError(offset, fmt.Errorf("seq index maps entry %d to the position of entry %d", seq, got))
+	}
+	it.stored, it.isLarge = it.b.storedValue(i), it.b.isLarge(i)
+	if err := t.fillEntry(e, it.b, i, it.isLarge, &it.keys); err != nil {
+		return err
+	}
+	// Hashing one entry costs far less than reading a tile for it.
+	if tile := ordinal / merkle.TileWidth; it.isCached || tile == it.leafTile {
+		e.Leaf, err = it.leaves.read(t, ordinal, it.isCached)
+	} else {
+		e.Sum()
+		e.Leaf, it.leafTile = e.LeafHash(), tile
+	}
+	if cost > 0 && it.yielded > lookupEntries {
+		it.copied.charge(seq, cost, e)
+	}
+	return err
+}
+
+// seekBlock makes the block that contains ordinal current, and returns the cost of reading it.
+func (it *SeqIter) seekBlock(ordinal uint64) (cost uint64, err error) {
+	t := it.t
+	at, err := t.blockOfOrdinal(ordinal, true)
+	if err != nil {
+		return 0, err
+	}
+	if it.opts.Only == nil {
+		it.ahead.beforeRead(t, at) // effective if the keys ascend with the seqs
+	}
+	b := t.cachedBlock(at)
+	if b == nil {
+		if cost = t.missCost(); t.prefetcher != nil && t.prefetcher.IsPrefetched(int64(at.handle().Offset)) {
+			cost = localMissCost
+		}
+		if b, err = t.readBlockInto(at, new(dataBlock)); err != nil {
+			return 0, err
+		}
+		t.cache.put(t.cacheKey(at), cacheValue{block: b})
+	}
+	it.b = b
+	it.inBlock.first, it.inBlock.end = at.p.ordinalRange(at.i)
+	return cost, nil
+}
+
+// Value reads the value of the current entry.
+func (it *SeqIter) Value() ([]byte, error) {
+	if !it.isLarge {
+		return it.stored, nil
+	}
+	large, _ := parseLarge(it.stored) // validated with its block
+	return it.t.readLarge(large)
+}
+
+// Entry returns the current entry. The next move reuses the struct, but its slices stay valid.
+func (it *SeqIter) Entry() *Entry { return &it.entry }
+
+// Err returns the error that ended the iteration, if any.
+func (it *SeqIter) Err() error { return it.err }
