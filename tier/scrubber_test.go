@@ -61,6 +61,15 @@ func emptyScrubber(t *testing.T) *Scrubber {
 	return NewScrubber(host, nil, ScrubOptions{Store: objstore.NewMem(objstore.MemOptions{})})
 }
 
+// TestIdleScrubberSleeps checks that a scrubber without copies does not treat one as overdue.
+func TestIdleScrubberSleeps(t *testing.T) {
+	s := emptyScrubber(t)
+	s.limit.BytesPerSecond = 1 << 20
+	if worked := s.Step(); worked || s.Wait() != emptyPoll {
+		t.Errorf("worked: %v; the scrubber waits for %v", worked, s.Wait())
+	}
+}
+
 // TestScrubSkipsCompactedSegments checks that a missing copy of a compacted segment is neither
 // reported nor replaced.
 func TestScrubSkipsCompactedSegments(t *testing.T) {

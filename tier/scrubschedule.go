@@ -14,12 +14,13 @@ type schedule struct {
 	started  bool
 	nextSeq  uint64    // the next copy is the first at or after this seq, wrapping around
 	due      time.Time // when the next copy is due
+	empty    bool      // nextDue last found no copies
 }
 
 // nextDue returns the index of the copy that is due, or false if none is. draw selects the copy at
 // which the first pass starts.
 func (r *schedule) nextDue(now time.Time, draw uint64, firsts []uint64) (i int, ok bool) {
-	if len(firsts) == 0 || now.Before(r.due) {
+	if r.empty = len(firsts) == 0; r.empty || now.Before(r.due) {
 		return 0, false
 	}
 	if !r.started {
@@ -27,6 +28,17 @@ func (r *schedule) nextDue(now time.Time, draw uint64, firsts []uint64) (i int, 
 	}
 	i, _ = slices.BinarySearch(firsts, r.nextSeq)
 	return i % len(firsts), true
+}
+
+// emptyPoll is how often a schedule without copies looks for the first one.
+const emptyPoll = 5 * time.Second
+
+// wakeAt returns when nextDue should next be called.
+func (r *schedule) wakeAt(now time.Time) time.Time {
+	if r.empty {
+		return now.Add(emptyPoll)
+	}
+	return r.due
 }
 
 // advancePast moves to the copy after this one. The delay is this copy's share of the interval, by
@@ -76,9 +88,9 @@ func (s *Scrubber) Wait() time.Duration {
 		}
 	}
 	if s.runsPasses() {
-		earlier(s.files.due)
+		earlier(s.files.wakeAt(now))
 		if s.store != nil && s.objects.interval >= 0 && s.ReadsObjects() {
-			earlier(s.objects.due)
+			earlier(s.objects.wakeAt(now))
 		}
 		for _, p := range s.unreadable {
 			earlier(p.until)
