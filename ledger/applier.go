@@ -143,7 +143,7 @@ func (a *applier) publish() error {
 	}
 	a.receipts = a.receipts[:0]
 	a.l.lastTime.Store(a.lastTime)
-	a.l.published.Store(a.next)
+	a.l.publishSize(a.next)
 	return a.captureRoots()
 }
 

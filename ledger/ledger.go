@@ -20,14 +20,15 @@ type Ledger struct {
 	metrics *metrics
 	cache   *sstable.BlockCache
 
-	views                                  // the state visible to readers
-	tree      atomic.Pointer[tlog.Tree]    // replaced only by Install
-	partition atomic.Pointer[partition]    // segment layout according to the log; set by the applier
-	access    atomic.Pointer[access.Table] // access key table; set by the applier
-	signing   atomic.Pointer[sign.State]   // signing state; set by the applier
-	applied   atomic.Uint64                // Raft index of the last applied command
-	published atomic.Uint64                // number of entries visible to readers
-	lastTime  atomic.Int64                 // newest entry's timestamp, in microseconds
+	views                                   // the state visible to readers
+	tree      atomic.Pointer[tlog.Tree]     // replaced only by Install
+	partition atomic.Pointer[partition]     // segment layout according to the log; set by the applier
+	access    atomic.Pointer[access.Table]  // access key table; set by the applier
+	signing   atomic.Pointer[sign.State]    // signing state; set by the applier
+	applied   atomic.Uint64                 // Raft index of the last applied command
+	published atomic.Uint64                 // number of entries visible to readers
+	resized   atomic.Pointer[chan struct{}] // closed when published changes; nil if unobserved
+	lastTime  atomic.Int64                  // newest entry's timestamp, in microseconds
 	stuck     atomic.Pointer[stuckApply]
 	mayWait   atomic.Bool // see ApplyMayWait
 

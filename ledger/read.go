@@ -29,6 +29,26 @@ const (
 // below it.
 func (l *Ledger) NextSeq() uint64 { return l.published.Load() }
 
+// Resized returns a channel that is closed when NextSeq next changes.
+func (l *Ledger) Resized() <-chan struct{} {
+	for {
+		if c := l.resized.Load(); c != nil {
+			return *c
+		}
+		if c := make(chan struct{}); l.resized.CompareAndSwap(nil, &c) {
+			return c
+		}
+	}
+}
+
+// publishSize makes the first size entries visible to readers.
+func (l *Ledger) publishSize(size uint64) {
+	l.published.Store(size)
+	if c := l.resized.Swap(nil); c != nil {
+		close(*c)
+	}
+}
+
 // Get returns the live version of key that sel selects, with its value. It returns a *NotFoundError
 // if the key had no live version at that point, ErrVersionNotFound if BySeq does not name a put of
 // the key, or a *vfs.CorruptError.

@@ -150,7 +150,7 @@ func (l *Ledger) replaceState(a *derivedState) error {
 	l.signing.Store(a.signing)
 	l.tree.Store(a.tree)
 	l.makeCurrent(a.view)
-	l.published.Store(state.TreeSize)
+	l.publishSize(state.TreeSize)
 	l.swapMu.Unlock()
 	l.applier.resetTo(state, a.view.active, a.window)
 	l.partition.Store(partitionOf(&state.SealPoint))

@@ -29,6 +29,9 @@ func (o nodeBackend) OpenSnapshot(ctx context.Context) (httpapi.Snapshot, error)
 	return backup.Open(ctx, o.Node)
 }
 
+// Resized implements feed.Notifier.
+func (o nodeBackend) Resized() <-chan struct{} { return o.Ledger().Resized() }
+
 // A backendSlot holds the current HTTP backend for the lifetime of the process: a node, or a
 // placeholder while the node joins, opens or is rebuilt. A request loads the backend once and uses
 // it throughout.

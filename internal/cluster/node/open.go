@@ -220,7 +220,7 @@ func (n *Node) start() {
 func (n *Node) startLoops() {
 	l := n.lifecycle
 	if n.tier != nil {
-		l.startBackground(n.TierStep, n.tier.Woken(), n.tier.Wait)
+		l.goroutines.Go(func() { l.runSteps(n.TierStep, n.tier.Woken(), n.tier.Wait) })
 	}
 	l.goroutines.Go(func() {
 		l.runSteps(n.SignStep, n.signer.Woken(), func() time.Duration {
@@ -230,7 +230,7 @@ func (n *Node) startLoops() {
 			return n.signer.Wait()
 		})
 	})
-	l.startBackground(n.ScrubStep, n.scrubber.Woken(), n.scrubber.Wait)
+	l.goroutines.Go(func() { l.runSteps(n.ScrubStep, n.scrubber.Woken(), n.scrubber.Wait) })
 	l.goroutines.Go(n.loop.run)
 	l.goroutines.Go(n.writer.run)
 	l.goroutines.Go(n.applier.run)

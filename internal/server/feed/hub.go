@@ -12,6 +12,9 @@ const (
 	// pollInterval is the time between polls of the ledger. Entries appended in between are
 	// delivered together.
 	pollInterval = 5 * time.Millisecond
+	// idlePollInterval is how often a hub that waits for a Notifier checks whether the ledger has
+	// been replaced.
+	idlePollInterval = 500 * time.Millisecond
 	// maxRead is the maximum number of keys read in one poll. Larger jumps come from a snapshot,
 	// whose entries may be in the object store, so the watchers read those themselves.
 	maxRead = 1 << 16
@@ -21,6 +24,12 @@ const (
 type Ledger interface {
 	NextSeq() uint64
 	Entries(from uint64, keysOnly bool) (ledger.Iterator, error)
+}
+
+// A Notifier is a Ledger that a Hub need not poll while it is idle. *ledger.Ledger implements it.
+type Notifier interface {
+	// Resized returns a channel that is closed when NextSeq next changes.
+	Resized() <-chan struct{}
 }
 
 // Hub tracks the watchers of one ledger. It is safe for concurrent use.
@@ -69,13 +78,32 @@ func (h *Hub) startPolling() {
 		for {
 			select {
 			case <-ticker.C:
-				h.pollLedger()
 			case <-quit:
 				return
 			}
+			h.awaitEntries(quit)
+			h.pollLedger()
 		}
 	})
 	h.stop = func() { close(quit); running.Wait() }
+}
+
+// awaitEntries blocks while the ledger has no new entries, if the ledger is a Notifier.
+func (h *Hub) awaitEntries(quit <-chan struct{}) {
+	l := h.ledger()
+	notifier, ok := l.(Notifier)
+	if !ok || l.NextSeq() > h.next {
+		return
+	}
+	resized := notifier.Resized()
+	if l.NextSeq() > h.next { // it grew before the channel existed
+		return
+	}
+	select {
+	case <-resized:
+	case <-time.After(idlePollInterval):
+	case <-quit:
+	}
 }
 
 // removeWatcher unregisters w and reports whether it was the last watcher.

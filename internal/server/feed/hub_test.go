@@ -75,6 +75,39 @@ func TestOnlyMatchingWatchersAreWoken(t *testing.T) {
 	})
 }
 
+// notifyingLedger is a fakeLedger that implements Notifier and counts the hub's waits.
+type notifyingLedger struct {
+	fakeLedger
+	resized chan struct{}
+	waits   int
+}
+
+func (k *notifyingLedger) Resized() <-chan struct{} {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.resized, k.waits = make(chan struct{}), k.waits+1
+	return k.resized
+}
+
+func TestIdleHubSleeps(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := &notifyingLedger{}
+		w := NewHub(func() Ledger { return l }).Watch("", 0)
+		defer w.Close()
+		<-time.After(10 * idlePollInterval)
+		l.mu.Lock()
+		if l.waits == 0 || l.waits > 10 {
+			t.Errorf("%d waits", l.waits)
+		}
+		l.all = append(l.all, "k")
+		close(l.resized)
+		l.mu.Unlock()
+		if synctest.Wait(); len(w.Woken()) != 1 {
+			t.Error("the watcher was not woken immediately")
+		}
+	})
+}
+
 // TestNoGapNoRepeat checks span coverage with watchers that arrive at random times, start in the
 // past or future and lag arbitrarily, while ledger reads fail intermittently.
 func TestNoGapNoRepeat(t *testing.T) {
