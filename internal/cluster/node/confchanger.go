@@ -34,6 +34,7 @@ type confChanger struct {
 	peers      *peerTracker
 	keyHolders *keyHolders
 	introducer *introducer
+	reads      *readIndexer
 	cleaner    *logCleaner
 	publisher  *statusPublisher
 
@@ -278,7 +279,7 @@ func (cc *confChanger) advanceTransfer(c *confChange, st *raft.Status) (finished
 	m, ok := st.Members.Get(c.NodeID)
 	switch {
 	case c.NodeID == cc.opts.NodeID:
-		return true, nil
+		return cc.confirmOutcome(c, st, nil)
 	case c.NodeID == 0 && c.tried && !c.started:
 		// This node forwarded the request to the previous leader, which chose this node.
 		return true, nil
@@ -291,10 +292,10 @@ func (cc *confChanger) advanceTransfer(c *confChange, st *raft.Status) (finished
 		return true, &nodeapi.ChangeError{Problem: nodeapi.Conflict,
 			Reason: "there is no other voter to transfer leadership to"}
 	case c.NodeID != 0 && !ok:
-		return true, membership.Unknown(c.NodeID)
+		return cc.confirmOutcome(c, st, membership.Unknown(c.NodeID))
 	case c.NodeID != 0 && !st.Members.IsVoter(c.NodeID):
-		return true, &nodeapi.ChangeError{Problem: nodeapi.Conflict,
-			Reason: fmt.Sprintf("node %d is a %s and cannot be the leader", c.NodeID, m.Role)}
+		return cc.confirmOutcome(c, st, &nodeapi.ChangeError{Problem: nodeapi.Conflict,
+			Reason: fmt.Sprintf("node %d is a %s and cannot be the leader", c.NodeID, m.Role)})
 	}
 	switch err := cc.raft.core.Transfer(cmp.Or(c.NodeID, cc.regions.Successor(st))); {
 	case err == nil:
@@ -338,19 +339,21 @@ func (cc *confChanger) advanceMembership(c *confChange, st *raft.Status) (finish
 	case replaced != 0:
 		target, c.started = vacated, true
 	case err != nil:
-		return true, cc.opts.MembershipPolicy.Postponed(st, c.Change, err)
+		return cc.confirmOutcome(c, st, cc.opts.MembershipPolicy.Postponed(st, c.Change, err))
 	case st.MembersPending: // the pending change may be c itself
 		return false, nil
 	case target.Equal(st.Members):
-		return true, nil
+		return cc.confirmOutcome(c, st, nil)
 	case c.Op == membership.Join:
 		// A new cluster first records its voters' regions, which decide who may fail over.
 		if cc.opts.Region != "" && cc.raft.ticks-c.queuedAt < uint64(3*cc.opts.ElectionTicks) && hasVoterWithoutRegion(st.Members) {
 			return false, nil
 		}
 		waited := time.Duration(cc.raft.ticks-c.queuedAt) * cc.opts.Heartbeat
-		if wait, rejection := cc.joinGuard.check(c.Change, st, target, cc.peers.detector, waited); wait || rejection != nil {
-			return rejection != nil, rejection
+		if wait, rejection := cc.joinGuard.check(c.Change, st, target, cc.peers.detector, waited); rejection != nil {
+			return cc.confirmOutcome(c, st, rejection)
+		} else if wait {
+			return false, nil
 		}
 	}
 	// A voter that has just stopped still appears active, so only responses that arrive after the
@@ -381,7 +384,7 @@ func (cc *confChanger) advanceMembership(c *confChange, st *raft.Status) (finish
 	}
 	switch _, err := cc.raft.core.ProposeMembers(target); {
 	case err == nil:
-		c.tried = true
+		c.tried, c.proposedTerm = true, st.Term
 		cc.logReplacement(replaced)
 		*st = cc.raft.core.Status()
 		cc.publisher.publish()
@@ -391,6 +394,26 @@ func (cc *confChanger) advanceMembership(c *confChange, st *raft.Status) (finish
 		return true, &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: err.Error()}
 	}
 	return false, nil
+}
+
+// confirmOutcome is advanceChange for an outcome that follows from the leader's state and needs no
+// log entry. A deposed leader may have an outdated state, so c first waits for a linearizable read,
+// unless this leader has itself proposed c. The caller derives the outcome again at every step.
+func (cc *confChanger) confirmOutcome(c *confChange, st *raft.Status, outcome error) (finished bool, err error) {
+	if c.proposedTerm == st.Term {
+		return true, outcome
+	}
+	if c.read == nil {
+		c.read = cc.reads.begin(time.Time{}, cc.reads.inbox.wake)
+	}
+	_, failure, done := c.read.Outcome()
+	switch {
+	case !done:
+		return false, nil
+	case failure != nil: // an earlier leader may have carried out c
+		return true, &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: "the cluster change could not be confirmed"}
+	}
+	return true, outcome
 }
 
 // proposeAutomatic proposes the changes that the leader makes without a request. It records

@@ -166,3 +166,53 @@ func TestPromotionOfALearnerThatJustStopped(t *testing.T) {
 		t.Errorf("%v, %+v", err, leader.Probe().Members)
 	}
 }
+
+// TestDeposedLeaderConfirmsOutcomes checks that a leader that was paused and replaced does not
+// decide a change from its outdated membership.
+func TestDeposedLeaderConfirmsOutcomes(t *testing.T) {
+	for name, op := range map[string]membership.Op{"no effect": membership.Leave, "rejection": membership.Promote} {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t, 3, nil)
+			c.awaitIntroductions()
+			old := c.leader()
+			c.pause(old.opts.NodeID)
+			c.lost = func(p packet) bool { return p.to == old.opts.NodeID }
+			c.join(c.leaderExcluding(old.opts.NodeID), 4, true)
+			c.resume(old.opts.NodeID)
+			p := old.changeSubmitter.begin(newChange(op, 4), c.now.Add(time.Minute))
+			c.tick(2)
+			if err, done := p.Outcome(); done {
+				t.Fatalf("the deposed leader decided the change: %v", err)
+			}
+			c.lost = nil
+			if err := c.awaitChange(p); err != nil {
+				t.Fatal(err)
+			}
+			if _, isMember := c.leader().Probe().Members.Get(4); isMember != (op != membership.Leave) {
+				t.Errorf("%+v", c.leader().Probe().Members)
+			}
+		})
+	}
+}
+
+// TestJoinWaitsForVoterRegions checks that a join waits for a voter's region to be recorded, but
+// only for three election timeouts.
+func TestJoinWaitsForVoterRegions(t *testing.T) {
+	for _, lacksRegion := range []bool{false, true} {
+		c := newCluster(t, 3, func(o *Options) {
+			if o.NodeID != 3 || !lacksRegion {
+				o.Region = "eu"
+			}
+		})
+		c.upgradeAll()
+		c.awaitIntroductions()
+		leader := c.makeLeader(1)
+		c.tick(50)
+		began, limit := leader.raft.ticks, uint64(3*leader.opts.ElectionTicks)
+		err := c.awaitChange(leader.BeginJoin(nodeapi.JoinRequest{NodeID: 4, Instance: 7, RaftAddr: raftAddr(4), HTTPAddr: httpAddr(4)},
+			c.now.Add(time.Minute)))
+		if took := leader.raft.ticks - began; err != nil || took >= limit != lacksRegion || took > 2*limit {
+			t.Errorf("a voter lacks its region: %v; joined after %d ticks: %v", lacksRegion, took, err)
+		}
+	}
+}

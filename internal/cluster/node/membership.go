@@ -92,8 +92,10 @@ type confChange struct {
 	authorized   bool   // this leader has verified that it needs no access key
 	tried        bool   // it may have been proposed, or be in progress on another node
 	// A transfer, an upgrade, or the removal that precedes a join is in progress.
-	started   bool
-	startTerm uint64 // the term in which a transfer was started
+	started      bool
+	startTerm    uint64   // the term in which a transfer was started
+	proposedTerm uint64   // the term in which this node proposed it, or 0
+	read         *Pending // confirms an outcome that needs no log entry; nil until then
 	// The tick and term at which this leader first checked the quorum for the change.
 	checkedAt, checkTerm uint64
 	objectedAt           uint64 // the tick at which the failover agent first withheld its approval, or 0

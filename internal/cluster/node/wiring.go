@@ -194,7 +194,7 @@ func (n *Node) newRaftLoop() *raftLoop {
 		opts: &n.opts, ledger: n.ledger, metrics: n.metrics, status: &n.status,
 		applied: &n.applied, failover: n.failover, regions: n.regions, net: n.net, raft: n.raft,
 		clock: n.clock, identity: n.identity, peers: n.peers, introducer: l.introducer,
-		cleaner: n.cleaner, publisher: l.publisher, keyHolders: n.keyHolders,
+		cleaner: n.cleaner, publisher: l.publisher, keyHolders: n.keyHolders, reads: n.reads,
 	}
 	l.tierMessenger = &tierMessenger{
 		opts: &n.opts, status: &n.status, tier: n.tier, tierHost: n.tierHost, net: n.net,
