@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"bytes"
-	"encoding/base64"
 	"encoding/json"
 	"slices"
 	"unicode/utf8"
@@ -122,7 +121,7 @@ func (w *listWriter) encodeValue(v []byte, text bool) error {
 		if text {
 			w.buf = appendEscaped(w.buf, chunk)
 		} else {
-			w.buf = base64.StdEncoding.AppendEncode(w.buf, chunk)
+			w.buf = appendStdBase64(w.buf, chunk)
 		}
 		if err := w.flushIfFull(); err != nil {
 			return err

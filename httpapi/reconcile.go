@@ -40,7 +40,7 @@ func (h kvHandler) listKeyedWrites(c *call) error {
 			return err
 		}
 		out.From, out.Writes = complete, manifest.EncodeKeyedWrites(writes)
-		out.Claims = h.backend.Status().Level >= command.LevelClaims
+		out.Claims = featureLevel(h.backend) >= command.LevelClaims
 	}
 	return c.resp.encodeJSON(http.StatusOK, out)
 }

@@ -114,7 +114,7 @@ func (rs *readState) noticeBeyondEnd(from uint64) bool {
 // issuesPositions reports whether responses may contain positions.
 func (rs *readState) issuesPositions() bool {
 	_, archive := rs.backend.(Archive)
-	return archive || rs.backend.Status().Level >= levelPositions
+	return archive || featureLevel(rs.backend) >= levelPositions
 }
 
 // pointAt returns the point after the first size entries. It is untagged if positions are not

@@ -103,7 +103,7 @@ func (s *writeStream) commitChunks(chunks []*streamChunk) error {
 	done := 0 // number of operations that have a result
 	for at := 0; at < len(ops); {
 		n := keyedRunLength(ops[at:])
-		if n >= minKeyedRun && s.h.backend.Status().Level >= command.LevelExtended {
+		if n >= minKeyedRun && featureLevel(s.h.backend) >= command.LevelExtended {
 			err := s.commitOps(ops[done:at])
 			if done = at; err == nil {
 				err = s.proposeGroup(keyedRunGroup(ops[at : at+n]))

@@ -22,6 +22,9 @@ import (
 // Status returns a snapshot of the node's view of itself and the cluster. It never blocks.
 func (n *Node) Status() nodeapi.Status { return n.reporter.nodeStatus() }
 
+// FeatureLevel returns Status().Level without the cost of the rest of the status.
+func (n *Node) FeatureLevel() uint16 { return n.status.Load().Members.Level }
+
 // maxReportedCorruptions limits the corrupt copies that Status lists.
 const maxReportedCorruptions = 100
 
