@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 	"time"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
@@ -27,7 +28,7 @@ type conn struct {
 // read reads from the socket once. epoll reports it again if more data is available.
 func (lp *loop) read(c *conn) error {
 	if c.secure == nil {
-		n, err := unix.Read(c.fd, c.in[c.filled:])
+		n, err := transfer(unix.SYS_RECVFROM, c.fd, c.in[c.filled:])
 		return lp.consume(c, n, err)
 	}
 	for c.secure.readable = true; ; {
@@ -72,7 +73,7 @@ func (lp *loop) write(i int, c *conn) error {
 		}
 		c.out, out = c.out[:0], &c.secure.records
 	}
-	n, err := unix.Write(c.fd, *out)
+	n, err := transfer(unix.SYS_SENDTO, c.fd, *out)
 	if err != nil && !errors.Is(err, unix.EAGAIN) && !errors.Is(err, unix.EINTR) {
 		return err
 	}
@@ -86,6 +87,16 @@ func (lp *loop) write(i int, c *conn) error {
 		return unix.EpollCtl(lp.epoll, unix.EPOLL_CTL_MOD, c.fd, &event)
 	}
 	return nil
+}
+
+// transfer receives or sends without blocking. It does not notify the Go scheduler, whose monitor
+// thread would add a tenth to the client's CPU time.
+func transfer(call uintptr, fd int, p []byte) (int, error) {
+	n, _, errno := unix.RawSyscall6(call, uintptr(fd), uintptr(unsafe.Pointer(unsafe.SliceData(p))), uintptr(len(p)), unix.MSG_DONTWAIT, 0, 0)
+	if errno != 0 {
+		return 0, errno
+	}
+	return int(n), nil
 }
 
 func (lp *loop) close() {

@@ -38,19 +38,23 @@ func handshake(fd int, config *tls.Config, alpn string) (*tlsSocket, error) {
 // Read reads the socket once per event, and then returns EAGAIN. That error is temporary, so
 // crypto/tls keeps a partial record and resumes later.
 func (s *tlsSocket) Read(p []byte) (int, error) {
-	if s.connected && !s.readable {
-		return 0, unix.EAGAIN
+	if s.readable {
+		s.readable = false
+		return orEOF(transfer(unix.SYS_RECVFROM, s.fd, p))
 	}
-	s.readable = false
-	for {
-		switch n, err := unix.Read(s.fd, p); {
-		case err == unix.EINTR:
-		case err == nil && n == 0:
-			return 0, io.EOF
-		default:
-			return max(n, 0), err
+	for !s.connected {
+		if n, err := unix.Read(s.fd, p); err != unix.EINTR {
+			return orEOF(n, err)
 		}
 	}
+	return 0, unix.EAGAIN
+}
+
+func orEOF(n int, err error) (int, error) {
+	if n == 0 && err == nil {
+		return 0, io.EOF
+	}
+	return max(n, 0), err
 }
 
 // Write leaves the records of an established session to the loop.
