@@ -128,7 +128,7 @@ var layers = []map[string]string{
 		"cmd/scribe-node": `access archive backup bootstrap certs client clock
 			condition config diag discovery failover httpapi httpserver humanize identity ledger logflow
 			membership merkle node nodeapi objopen objstore quota raft readonly recovery regions
-			plaintext reload segfile sign signer tier tlog transport trust vfs wal witness`,
+			plaintext reload segfile sign signer socket tier tlog transport trust vfs wal witness`,
 	},
 }
 

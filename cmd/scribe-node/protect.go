@@ -17,6 +17,7 @@ import (
 	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/base/reload"
+	"github.com/scribe-ledger/scribe/internal/base/socket"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/certs"
 	"github.com/scribe-ledger/scribe/internal/server/config"
@@ -84,7 +85,7 @@ func newMembers(c config.Config, logger *slog.Logger) (*certs.Members, error) {
 		c.Node.ID = 0
 	}
 	m, err := certs.NewMembers(certs.MembersOptions{ServerOptions: certs.ServerOptions{Files: files, Logger: logger}, ID: c.Node.ID,
-		Name: c.Cluster.TLSServerName, Plain: c.Cluster.TLS == "accept", Secret: c.Cluster.Secret.Reveal()})
+		Name: c.Cluster.TLSServerName, Plain: c.Cluster.TLS == "accept", Secret: c.Cluster.Secret.Reveal(), Wrap: socket.Direct})
 	if err != nil {
 		return nil, fileSettingError(err, "cluster.tls_cert_file", "cluster.tls_key_file", "cluster.tls_ca_file")
 	}

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"syscall"
 	"unsafe"
+
+	"golang.org/x/sys/unix"
 )
 
 // maxDirect limits the bytes copied by one direct call, since neither the scheduler nor the garbage
@@ -28,8 +30,8 @@ func Direct(c net.Conn) net.Conn {
 		return c
 	}
 	d := &directConn{TCPConn: tcp, raw: raw}
-	d.in.try = func(fd uintptr) bool { return d.in.rawSyscall(syscall.SYS_READ, fd) != syscall.EAGAIN }
-	d.out.try = func(fd uintptr) bool { _ = d.out.rawSyscall(syscall.SYS_WRITE, fd); return true }
+	d.in.try = func(fd uintptr) bool { return d.in.rawSyscall(unix.SYS_RECVFROM, fd) != syscall.EAGAIN }
+	d.out.try = func(fd uintptr) bool { _ = d.out.rawSyscall(unix.SYS_SENDTO, fd); return true }
 	return d
 }
 
@@ -48,10 +50,11 @@ type call struct {
 	errno syscall.Errno
 }
 
+// rawSyscall calls recvfrom or sendto, which skip the file layer that read and write pass through.
 func (c *call) rawSyscall(trap, fd uintptr) syscall.Errno {
 	for c.errno = syscall.EINTR; c.errno == syscall.EINTR; {
 		var n uintptr
-		n, _, c.errno = syscall.RawSyscall(trap, fd, uintptr(unsafe.Pointer(&c.buf[0])), uintptr(len(c.buf)))
+		n, _, c.errno = syscall.RawSyscall6(trap, fd, uintptr(unsafe.Pointer(&c.buf[0])), uintptr(len(c.buf)), unix.MSG_NOSIGNAL, 0, 0)
 		c.n = max(0, int(n))
 	}
 	return c.errno

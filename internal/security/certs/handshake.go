@@ -118,6 +118,9 @@ func (m *Members) dialOnce(ctx context.Context, addr string, checkHost bool) (ne
 	if err != nil {
 		return nil, err
 	}
+	if m.wrap != nil {
+		conn = m.wrap(conn)
+	}
 	c := &handshake{m: m, used: m.used.Load(), self: dials}
 	if checkHost {
 		c.host = host

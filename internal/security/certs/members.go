@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"net"
 	"net/url"
 	"regexp"
 	"strconv"
@@ -60,6 +61,7 @@ type Members struct {
 	*Server
 	name  string
 	plain bool
+	wrap  func(net.Conn) net.Conn
 }
 
 // MembersOptions configures Members.
@@ -74,11 +76,13 @@ type MembersOptions struct {
 	Name string
 	// Plain also accepts plaintext connections, and dials members without TLS in plaintext.
 	Plain bool
+	// Wrap, if set, replaces a dialed connection before TLS is layered on it.
+	Wrap func(net.Conn) net.Conn
 }
 
 // NewMembers reads the files.
 func NewMembers(opt MembersOptions) (*Members, error) {
-	m := &Members{name: opt.Name, plain: opt.Plain}
+	m := &Members{name: opt.Name, plain: opt.Plain, wrap: opt.Wrap}
 	opt.add = opt.completeMaterial
 	opt.check = func(new *material) string {
 		is, err := memberInCert(new.certificate.Leaf)
