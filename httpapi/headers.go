@@ -111,17 +111,23 @@ func (h *headers) addContentRange(part request.ByteRange, size uint64) {
 	h.endValue("Content-Range")
 }
 
-// moveTo moves the headers to dst and resets h.
-func (h *headers) moveTo(dst http.Header) {
-	text := string(h.buf)
-	values := make([]string, len(h.list))
-	from := 0
+// moveTo moves the headers to w and resets h. They replace any of the same name.
+func (h *headers) moveTo(w http.ResponseWriter) {
+	defer h.reset()
+	text, from := string(h.buf), 0
+	if fast, ok := w.(interface{ SetField(name, value string) }); ok {
+		for _, l := range h.list {
+			fast.SetField(l.key, text[from:l.end])
+			from = l.end
+		}
+		return
+	}
+	dst, values := w.Header(), make([]string, len(h.list))
 	for i, l := range h.list {
 		values[i] = text[from:l.end]
 		dst[l.key] = values[i : i+1 : i+1]
 		from = l.end
 	}
-	h.reset()
 }
 
 // fixedHeaders holds constant header values. All responses share these slices, so they must not be

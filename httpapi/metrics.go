@@ -153,7 +153,7 @@ func (h healthHandler) getMetricsText(c *call) error {
 	r := c.req.Clone(c.req.Request.Context()) // the lease monitor reads the original headers
 	r.Header.Del("Accept")                    // otherwise promhttp may respond with protocol buffers
 	c.resp.head.add("Cache-Control", "no-store")
-	c.resp.head.moveTo(c.resp.w.Header())
+	c.resp.head.moveTo(c.resp.w)
 	c.resp.setStatus(http.StatusOK)
 	c.resp.extendWriteDeadline()
 	h.metrics.text.ServeHTTP(c.resp.w, r)

@@ -74,13 +74,13 @@ func (rw *responseWriter) setContentLength(n int) {
 func (rw *responseWriter) writeHeader(status int) {
 	h := rw.w.Header()
 	rw.guard.beforeResponse()
-	rw.head.moveTo(h)
 	if h["Cache-Control"] == nil {
 		h["Cache-Control"] = rw.fixed.noStore // otherwise a cache may infer a lifetime (RFC 9111 §4.2.2)
 	}
 	if !rw.untyped {
 		h["X-Content-Type-Options"] = rw.fixed.nosniff
 	}
+	rw.head.moveTo(rw.w)
 	rw.setStatus(status)
 	rw.extendWriteDeadline()
 	rw.w.WriteHeader(status)

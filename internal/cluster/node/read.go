@@ -48,8 +48,9 @@ type readIndexer struct {
 	inbox     *inbox
 
 	// Shared by all goroutines.
-	count   atomic.Int64 // unresolved reads; bounded by Options.MaxQueue
-	waiting readWaiters
+	count    atomic.Int64 // unresolved reads; bounded by Options.MaxQueue
+	waiting  readWaiters
+	donePool sync.Pool // done channels of resolved reads, which have no sender left
 
 	// Owned by the raft loop.
 	pending     []*readRequest // not requested yet, because there is no leader or the core is full
@@ -68,7 +69,10 @@ func (ri *readIndexer) barrier(ctx context.Context) error {
 	if ri.lifecycle.err() == nil {
 		ri.health.awaitReady(ctx)
 	}
-	r := newReadRequest()
+	r := new(readRequest)
+	if r.done, _ = ri.donePool.Get().(chan error); r.done == nil {
+		r.done = make(chan error, 1)
+	}
 	if at, ok := ctx.Deadline(); ok {
 		r.deadline = ri.clock.deadlineOf(at)
 	}
@@ -77,6 +81,7 @@ func (ri *readIndexer) barrier(ctx context.Context) error {
 	}
 	select {
 	case err := <-r.done:
+		ri.donePool.Put(r.done)
 		return err
 	case <-ctx.Done():
 		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the read could not be confirmed in time"}

@@ -21,7 +21,7 @@ type response struct {
 	conn    *conn
 	header  http.Header
 	writing deadline
-	fields  []field // scratch space for sorting
+	fields  []field // the headers of the response, sorted by name
 	date    []byte  // cached Date header
 	second  int64   // Unix time of date
 
@@ -46,16 +46,34 @@ type exchange struct {
 }
 
 type field struct {
-	name   string
-	values []string
+	name, value string
 }
 
 func (w *response) reset(r *http.Request, pool *sync.Pool) {
 	clear(w.header)
+	w.fields = w.fields[:0]
 	w.exchange = exchange{request: r, pool: pool, announced: -1}
 }
 
 func (w *response) Header() http.Header { return w.header }
+
+// SetField sets a header without the cost of the map. The name must be canonical. The field takes
+// precedence over the map's, and cannot be read or removed.
+func (w *response) SetField(name, value string) {
+	if at, found := w.findField(name); found {
+		w.fields[at].value = value
+	} else {
+		w.fields = slices.Insert(w.fields, at, field{name, value})
+	}
+}
+
+// findField returns the position of a field, or the position at which to insert it.
+func (w *response) findField(name string) (at int, found bool) {
+	for at < len(w.fields) && w.fields[at].name < name {
+		at++
+	}
+	return at, at < len(w.fields) && w.fields[at].name == name
+}
 
 // SetReadDeadline does nothing, because the whole request has been read.
 func (w *response) SetReadDeadline(time.Time) error { return nil }
@@ -79,16 +97,20 @@ func (w *response) WriteHeader(status int) {
 	w.pooled, _ = w.pool.Get().(*[]byte) // the pool holds no other type
 	out := strconv.AppendInt(append((*w.pooled)[:0], "HTTP/1.1 "...), int64(status), 10)
 	out = append(append(append(out, ' '), http.StatusText(status)...), "\r\n"...)
-	w.fields = w.fields[:0]
 	for name, values := range w.header {
-		if len(values) > 0 && w.recordHeader(name, values[0]) {
-			w.fields = append(w.fields, field{name, values})
+		if at, found := w.findField(name); !found {
+			for i, value := range values {
+				w.fields = slices.Insert(w.fields, at+i, field{name, value})
+			}
 		}
 	}
-	slices.SortFunc(w.fields, func(a, b field) int { return strings.Compare(a.name, b.name) })
-	for _, f := range w.fields {
-		for _, value := range f.values {
-			out = appendField(out, f.name, value)
+	send := false
+	for i, f := range w.fields {
+		if i == 0 || f.name != w.fields[i-1].name {
+			send = w.recordHeader(f.name, f.value)
+		}
+		if send {
+			out = appendField(out, f.name, f.value)
 		}
 	}
 	w.out, w.bodyAt = out, len(out)
