@@ -9,13 +9,14 @@ import (
 
 // A keySource iterates over the keys of one memtable or segment in scan order. It yields each key's
 // newest version at or before the scan's seq, but may skip tombstones. An entry is valid until the
-// next move. *sstable.Iter documents the methods.
+// next move, and has only its key, seq and op before Load. *sstable.Iter documents the methods.
 type keySource interface {
 	valueSource
 	Next() bool
 	Seek(key []byte) bool
 	HasSkippedDelete(key []byte) bool
 	Entry() *Entry
+	Load() bool
 	Leaf() (merkle.Hash, error)
 	Err() error
 }
@@ -44,6 +45,8 @@ func (s *memtableSource) loadIfValid(ok bool) bool {
 
 func (s *memtableSource) HasSkippedDelete([]byte) bool { return false }
 
+func (s *memtableSource) Load() bool { return true }
+
 func (s *memtableSource) Leaf() (merkle.Hash, error) { return s.entry.Leaf, nil }
 
 func (s *memtableSource) Entry() *Entry { return &s.entry }
@@ -55,7 +58,7 @@ func (s *memtableSource) Err() error { return nil }
 func newTableSource(t *table, o *ScanOptions) keySource {
 	t.countRead()
 	return t.Iter(sstable.IterOptions{Lower: o.Start, Upper: o.End, Reverse: o.Reverse, Since: o.Since, Until: o.AsOf + 1,
-		AllDeletes: o.allDeletes, KeysOnly: o.KeysOnly, LeaveLarge: true, Reuse: true, Yield: o.Yield})
+		AllDeletes: o.allDeletes, KeysOnly: o.KeysOnly, LeaveLarge: true, Lazy: true, Reuse: true, Yield: o.Yield})
 }
 
 // loadEntry fills e with a memtable entry. Its slices alias the memtable.

@@ -100,7 +100,11 @@ func (it *KeyIterator) settle() bool {
 		it.skipDeleted()
 	}
 	e := m.head()
-	if e != nil && it.err == nil && it.opts.Leaves {
+	switch {
+	case e == nil || it.err != nil:
+	case !m.source().Load():
+		m.err = m.source().Err()
+	case it.opts.Leaves:
 		e.Leaf, m.err = m.source().Leaf()
 	}
 	if m.err != nil {

@@ -77,7 +77,6 @@ type dataBlock struct {
 	values []byte
 	groups []keyGroup
 	kinds  []kind
-	leaves []byte // leaf hashes, in a head block
 
 	oneGroup [1]keyGroup // inline storage for the common case of one group and one kind
 	oneKind  [1]kind
@@ -211,12 +210,9 @@ func (b *dataBlock) largeRef(i int) largeValue {
 	return v
 }
 
-// leaf returns the leaf hash of entry i of a head block.
-func (b *dataBlock) leaf(i int) merkle.Hash { return merkle.Hash(b.leaves[i*merkle.HashSize:]) }
-
 // memoryBytes returns the block's weight in the cache.
 func (b *dataBlock) memoryBytes() int {
-	return cap(b.data) + len(b.leaves) + 32*cap(b.groups) + 64*cap(b.kinds) + 400
+	return cap(b.data) + 32*cap(b.groups) + 64*cap(b.kinds) + 400
 }
 
 // A largeValue is the location, size and hash of a value that is stored in separate blocks.

@@ -3,6 +3,7 @@ package sstable
 import (
 	"bytes"
 	"cmp"
+	"fmt"
 	"math"
 
 	"github.com/scribe-ledger/scribe/merkle"
@@ -21,6 +22,8 @@ type IterOptions struct {
 	KeysOnly     bool // omit values (see Iter.Value), and do not read the blocks of large values
 	// LeaveLarge omits large values until Iter.Value is called. The source still prefetches them.
 	LeaveLarge bool
+	// Lazy makes a move fill only the entry's key, seq and op. Iter.Load fills the rest.
+	Lazy bool
 	// Reuse makes an entry's slices valid only until the next move. A long scan then caches only
 	// some of its blocks and reads the rest into reused memory.
 	Reuse bool
@@ -43,9 +46,11 @@ type Iter struct {
 	keys    keyArena
 	entry   Entry
 
-	deletes *cursor // looks up skipped tombstones
-	leaves  leafReader
-	leafAt  uint64 // ordinal of the last entry whose leaf was requested
+	holder     *cursor // on the loaded entry in its data block; nil if a head block has the entry
+	referenced *cursor // resolves the references of head blocks
+	deletes    *cursor // looks up skipped tombstones
+	leaves     leafReader
+	leafAt     uint64 // ordinal of the last entry whose leaf was requested
 }
 
 // Iter returns an iterator that is positioned before the first key. It retains the bounds' slices.
@@ -109,11 +114,8 @@ func (it *Iter) settle() bool {
 				it.b = nil
 				return false
 			}
-			omit := it.opts.KeysOnly || it.opts.LeaveLarge && it.b.isLarge(it.i)
-			if it.err = it.t.fillEntry(&it.entry, it.b, it.i, omit, &it.keys); it.err != nil {
-				it.b = nil
-			}
-			return it.err == nil
+			it.entry.Op, it.entry.Seq, it.entry.Key = it.b.op(it.i), it.b.seq(it.i), it.keys.key(it.b, it.i)
+			return it.opts.Lazy || it.Load()
 		}
 		if blocks%yieldBlocks == 0 && it.opts.Yield != nil {
 			it.err = it.opts.Yield()
@@ -151,16 +153,44 @@ func (it *Iter) HasSkippedDelete(key []byte) bool {
 	if !it.skippedDeletes || it.err != nil {
 		return false
 	}
-	if it.deletes == nil {
-		it.deletes = &cursor{t: it.t, fill: true, reuse: true, ahead: readAhead{upper: it.opts.Upper, keysOnly: true}}
-	}
-	c, may := it.deletes, true
+	c, may := it.sideCursor(&it.deletes, true), true
 	if !c.blockCovers(key, it.asOf) {
 		_, may, c.err = it.t.mayContain(key, HashKey(key), it.asOf, true)
 	}
 	found := may && c.seek(key, it.asOf) && c.compareKey(key) == 0 && c.b.op(c.i) == tlog.OpDelete
 	it.err = c.err
 	return found
+}
+
+// sideCursor returns *c, which it creates on first use.
+func (it *Iter) sideCursor(c **cursor, keysOnly bool) *cursor {
+	if *c == nil {
+		*c = &cursor{t: it.t, fill: true, reuse: it.opts.Reuse, ahead: readAhead{upper: it.opts.Upper, keysOnly: keysOnly}}
+	}
+	return *c
+}
+
+// Load completes the current entry of a lazy iterator, and reports whether it succeeded.
+func (it *Iter) Load() bool {
+	e, c := &it.entry, &it.cursor
+	if it.holder = c; it.run != nil && len(it.b.storedValue(it.i)) > 0 {
+		it.holder = nil
+	} else if it.run != nil {
+		c = it.sideCursor(&it.referenced, it.opts.KeysOnly)
+		if it.holder = c; !c.seek(e.Key, e.Seq) || c.b.seq(c.i) != e.Seq || c.b.op(c.i) != e.Op || c.compareKey(e.Key) != 0 {
+			it.err = cmp.Or(c.err, it.t.corruptError(it.run.block.Offset, fmt.Errorf("head block refers to a wrong entry %d", e.Seq)))
+			return it.stop()
+		}
+	}
+	if it.err = it.t.fillEntry(e, c.b, c.i, it.opts.KeysOnly || it.opts.LeaveLarge && c.b.isLarge(c.i), &it.keys); it.err != nil {
+		return it.stop()
+	}
+	if it.holder == nil { // the stored value begins with the leaf hash
+		if e.ValueSize -= merkle.HashSize; e.Value != nil {
+			e.Value = e.Value[merkle.HashSize:]
+		}
+	}
+	return true
 }
 
 // Entry returns the current entry. The next move reuses the struct, but its slices stay valid
@@ -174,23 +204,29 @@ const (
 	maxRehashBytes = 2 << 10
 )
 
-// Leaf returns the current entry's leaf hash.
+// Leaf returns the leaf hash of the current entry, which must be loaded.
 func (it *Iter) Leaf() (merkle.Hash, error) {
-	if it.run != nil {
-		return it.b.leaf(it.i), nil
+	c := it.holder
+	if c == nil {
+		return merkle.Hash(it.b.storedValue(it.i)), nil
 	}
-	ordinal, previous := it.ordinal(), it.leafAt
+	ordinal, previous := c.ordinal(), it.leafAt
 	it.leafAt = ordinal
-	if max(ordinal, previous)-min(ordinal, previous) <= maxLeafStride || len(it.b.storedValue(it.i)) > maxRehashBytes {
+	if max(ordinal, previous)-min(ordinal, previous) <= maxLeafStride || len(c.b.storedValue(c.i)) > maxRehashBytes {
 		return it.leaves.read(it.t, ordinal, true)
 	}
 	record := it.entry.Record
-	record.ValueHash = it.b.valueHash(it.i)
+	record.ValueHash = c.b.valueHash(c.i)
 	return record.LeafHash(), nil
 }
 
-// Value reads the current entry's value, which a keys-only scan omits.
-func (it *Iter) Value() ([]byte, error) { return it.t.readValue(it.b, it.i) }
+// Value reads the value of the current entry, which must be loaded. A keys-only scan omits it.
+func (it *Iter) Value() ([]byte, error) {
+	if c := it.holder; c != nil {
+		return it.t.readValue(c.b, c.i)
+	}
+	return it.b.storedValue(it.i)[merkle.HashSize:], nil
+}
 
 // Err returns the error that ended the iteration, if any.
 func (it *Iter) Err() error { return it.err }

@@ -13,9 +13,13 @@ import (
 )
 
 // Summaries let an Iter skip history. Each data block of keys has a summary that tells at which
-// seqs the block holds a live entry. Where live entries are rare, the ones that are live at the end
-// of the segment, its heads, are also copied into head blocks. All of this is derived from the
-// entries and optional: an Iter reads a segment without these sections block by block.
+// seqs the block holds a live entry. The puts that are live at the end of the segment are its
+// heads. Where other entries outnumber them, heads are also listed in head blocks. All of this is
+// derived from the entries and optional: an Iter reads a segment without it block by block.
+//
+// A head block has the format of a data block. The value of each entry is either the head's leaf
+// hash and value, or empty. An empty value makes the entry a reference, which has only a key and a
+// seq. References suffice to merge a segment whose heads are mostly superseded by later segments.
 const (
 	sectionSummaryBlocks = 8 // per partition of keys: its head blocks, then its partitionSummary
 	sectionSummaryIndex  = 9 // a summaryRef per partition of keys
@@ -110,7 +114,7 @@ func decodeSummary(d *wire.Decoder) summary {
 	return summary{lifetime{d.LE32(), d.LE32()}, lifetime{d.LE32(), d.LE32()}, d.LE32(), d.U8() != 0}
 }
 
-// A headRun is a range of a partition's data blocks whose heads are copied into one head block.
+// A headRun is a range of a partition's data blocks whose heads are listed in one head block.
 type headRun struct {
 	first, last int // data blocks
 	block       segfile.Handle

@@ -2,12 +2,14 @@ package sstable
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 
 	"github.com/scribe-ledger/scribe/internal/base/wire"
 	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // getSummaryIndex returns a summaryRef for each partition, indexed by its number, or nil if the
@@ -61,34 +63,37 @@ func (t *Table) getPartitionSummary(p *partition, ref *summaryRef, fill bool) (*
 	return s, nil
 }
 
-// getHeadBlock returns the head block of a run in p, validated against the index. A head block is
-// a data block that is preceded by its count, as a u16, and by its leaf hashes.
+// getHeadBlock returns the head block of a run in p, validated against the index.
 func (t *Table) getHeadBlock(p *partition, run *headRun, fill bool) (*dataBlock, error) {
-	key := cacheKey{t.number, run.block.Offset}
-	if c, _ := t.cache.get(key); c.block != nil && c.block.leaves != nil {
+	key := cacheKey{t.number, run.block.Offset + 1} // a corrupt handle must not find a data block
+	if c, _ := t.cache.get(key); c.block != nil {
 		return c.block, nil
 	}
 	raw, err := t.file.SectionBlock(sectionSummaryBlocks, run.block, nil)
 	if err != nil {
 		return nil, err
 	}
-	b, d := new(dataBlock), wire.NewDecoder(raw)
-	leaves := d.Take(uint64(d.LE16()) * merkle.HashSize)
-	if d.Failed() {
-		err = errors.New("head block ends within its leaf hashes")
-	} else if err = b.decode(raw[d.Offset():], t.props.FirstSeq, t.props.LastSeq); err == nil {
-		err = b.checkSeparators(p, run.first, run.last)
-	}
-	if err == nil && len(leaves) != b.count*merkle.HashSize {
-		err = fmt.Errorf("head block has %d entries, but %d leaf hashes", b.count, len(leaves)/merkle.HashSize)
+	b := new(dataBlock)
+	if err = b.decode(raw, t.props.FirstSeq, t.props.LastSeq); err == nil {
+		err = cmp.Or(b.checkHeads(), b.checkSeparators(p, run.first, run.last))
 	}
 	if err != nil {
 		return nil, t.corruptError(run.block.Offset, err)
 	}
-	if b.leaves = leaves; fill {
+	if fill {
 		t.cache.put(key, cacheValue{block: b})
 	}
 	return b, nil
+}
+
+// checkHeads checks that b consists of references and of puts that have a leaf hash.
+func (b *dataBlock) checkHeads() error {
+	for i := range b.count {
+		if n := len(b.storedValue(i)); b.kindAt(i).flags != byte(tlog.OpPut) || 0 < n && n < merkle.HashSize {
+			return fmt.Errorf("entry %d of the head block is invalid", i)
+		}
+	}
+	return nil
 }
 
 // verifySummaryBlocks reads and validates all summaries and head blocks, but no data blocks.
@@ -122,6 +127,7 @@ type summaryVerifier struct {
 	whole  summary
 	heads  *dataBlock // of the current run
 	next   int        // position in heads
+	key    []byte
 }
 
 func (v *summaryVerifier) start(t *Table, p *partition) error {
@@ -146,14 +152,14 @@ func (v *summaryVerifier) verifyBlock(at blockRef, b *dataBlock, leaves []merkle
 		}
 		v.next = 0
 	}
-	isCopied := true
+	isListed := true
 	sum := summarize(b, at.p.separatorOf(at.i), t.props.FirstSeq, func(i int) {
 		if run != nil {
-			isCopied = isCopied && v.next < v.heads.count && isSameEntry(v.heads, v.next, b, i) && v.heads.leaf(v.next) == leaves[i]
+			isListed = isListed && v.next < v.heads.count && v.matchesHead(b, i, leaves[i])
 			v.next++
 		}
 	})
-	if !isCopied || run != nil && run.last == at.i && v.next != v.heads.count {
+	if !isListed || run != nil && run.last == at.i && v.next != v.heads.count {
 		return t.corruptError(run.block.Offset, errors.New("head block does not match the entries"))
 	}
 	if sum != v.stored.blocks[at.i] {
@@ -166,8 +172,13 @@ func (v *summaryVerifier) verifyBlock(at blockRef, b *dataBlock, leaves []merkle
 	return nil
 }
 
-// isSameEntry reports whether entry i of a equals entry j of b.
-func isSameEntry(a *dataBlock, i int, b *dataBlock, j int) bool {
-	return a.seq(i) == b.seq(j) && a.time(i) == b.time(j) && *a.kindAt(i) == *b.kindAt(j) &&
-		bytes.Equal(a.storedValue(i), b.storedValue(j)) && a.compareKey(i, b.appendKey(nil, j)) == 0
+// matchesHead reports whether the next entry of the head block is, or refers to, entry i of b.
+func (v *summaryVerifier) matchesHead(b *dataBlock, i int, leaf merkle.Hash) bool {
+	h, n := v.heads, v.next
+	if v.key = b.appendKey(v.key[:0], i); h.seq(n) != b.seq(i) || h.compareKey(n, v.key) != 0 {
+		return false
+	}
+	stored := h.storedValue(n)
+	return len(stored) == 0 || h.time(n) == b.time(i) && *h.kindAt(n) == *b.kindAt(i) &&
+		merkle.Hash(stored) == leaf && bytes.Equal(stored[merkle.HashSize:], b.storedValue(i))
 }

@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/scribe-ledger/scribe/segfile"
+	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // churnModel returns a segment in which each of keys keys is written versions times, in turn. Keys
@@ -125,6 +126,7 @@ func TestIterSkipsHistory(t *testing.T) {
 		{"as of the first versions", hot, IterOptions{Until: 200}, 200, 210 * block},
 		{"as of the middle", hot, IterOptions{Until: 10_000}, 200, 210 * block},
 		{"twelve versions", churnModel(1000, 12, 256, nil), IterOptions{}, 1000, 50 * block},
+		{"three versions, unloaded", churnModel(3000, 3, 256, nil), IterOptions{Lazy: true}, 3000, 6 * block},
 		{"queue", churnModel(20_000, 1, 8, func(k int) bool { return k < 19_990 }), IterOptions{}, 10, 2 * block},
 		{"scattered survivors", churnModel(20_000, 1, 8, func(k int) bool { return k%500 != 0 }), IterOptions{}, 40, block},
 		{"recent keys", unique, IterOptions{Since: 19_990}, 10, 3 * block},
@@ -143,8 +145,13 @@ func TestIterSkipsHistory(t *testing.T) {
 			for _, c.opts.Reverse = range []bool{false, true} {
 				it, puts := table.Iter(c.opts), 0
 				for src.bytes = 0; it.Next(); {
-					if _, err := it.Leaf(); err == nil && it.Entry().ValueSize > 0 {
-						puts++
+					if it.Entry().Op != tlog.OpPut {
+						continue
+					}
+					if puts++; !c.opts.Lazy {
+						if _, err := it.Leaf(); err != nil {
+							t.Fatal(err)
+						}
 					}
 				}
 				if it.Err() != nil || puts != c.puts || src.bytes > c.most+2*leafTileBytes {

@@ -5,46 +5,37 @@ import (
 
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/segfile"
+	"github.com/scribe-ledger/scribe/tlog"
 )
 
-const (
-	// headShare limits the copies of heads to this fraction of the data blocks and their leaves.
-	headShare = 8
-	// headRunOverhead estimates the bytes of a head run apart from its entries.
-	headRunOverhead = headRunBytes + segfile.BlockOverhead + 32
-)
+// headShare limits the entries of head blocks to this fraction of the bytes of their data blocks and
+// leaf hashes.
+const headShare = 8
 
 // A summaryBuilder derives the summaries and head blocks from a Writer's data blocks. It keeps
 // them in the spill until the meta tail is written.
-//
-// Each data block earns credit in proportion to its size, and its heads are copied if the credit
-// pays for them. Heads are therefore copied only where they are rare, and a scan reads a bounded
-// number of bytes for each byte that it returns.
 type summaryBuilder struct {
-	t      *Table // provides the segment's properties to fillEntry
+	props  *properties
 	spill  *spill
 	target int // size of a head block
 
-	leaves    []byte // of the current data block
-	block     dataBlock
-	positions []int // of the heads in block
-	keys      keyArena
+	leaves     []byte // of the current data block
+	block      dataBlock
+	positions  []int  // of the heads in block
+	key, value []byte // of the head that is being added
 
 	summaries []byte // of the partition's blocks so far
 	whole     summary
 	wholes    []summary // of the finished partitions
 
-	credit     int
-	run        headRun
-	sources    int // data blocks with heads in run; 0 if there is no run
-	heads      blockBuilder
-	headLeaves []byte
-	encoded    []byte
+	run     headRun
+	sources int // data blocks with heads in run; 0 if there is no run
+	heads   blockBuilder
+	encoded []byte
 }
 
 func newSummaryBuilder(props *properties, to *spill, blockBytes int) *summaryBuilder {
-	return &summaryBuilder{t: &Table{props: *props}, spill: to, target: blockBytes, keys: keyArena{reuse: true},
-		heads: blockBuilder{firstSeq: props.FirstSeq}}
+	return &summaryBuilder{props: props, spill: to, target: blockBytes, heads: blockBuilder{firstSeq: props.FirstSeq}}
 }
 
 // addLeaf records the leaf of the next put or delete.
@@ -52,71 +43,73 @@ func (s *summaryBuilder) addLeaf(leaf *merkle.Hash) { s.leaves = append(s.leaves
 
 // addBlock records the partition's next data block, which is encoded in raw and stored at h.
 func (s *summaryBuilder) addBlock(raw []byte, h segfile.Handle, sep separator) error {
-	b, props, cost := &s.block, &s.t.props, 0
-	if err := b.decode(raw, props.FirstSeq, props.LastSeq); err != nil {
+	b, leaves, number := &s.block, s.leaves, len(s.summaries)/summaryBytes
+	if err := b.decode(raw, s.props.FirstSeq, s.props.LastSeq); err != nil {
 		return err
 	}
-	s.positions = s.positions[:0]
-	sum := summarize(b, sep, props.FirstSeq, func(i int) {
-		prefix, suffix := b.key(i)
-		cost += merkle.HashSize + entryBytes + len(prefix) + len(suffix) + len(b.storedValue(i))
-		s.positions = append(s.positions, i)
-	})
-	number := len(s.summaries) / summaryBytes
+	s.positions, s.leaves = s.positions[:0], s.leaves[:0]
+	sum := summarize(b, sep, s.props.FirstSeq, func(i int) { s.positions = append(s.positions, i) })
 	s.summaries = sum.append(s.summaries)
 	s.whole.extend(&sum)
-
-	leaves := s.leaves
-	s.leaves = s.leaves[:0]
-	s.credit = min(s.credit, s.target) + (int(h.Length)+len(leaves))/headShare
-	if cost == 0 {
+	if len(s.positions) == 0 {
 		return nil
 	}
-	if cost+headRunOverhead > s.credit {
-		s.credit = 0
-		return s.closeRun()
-	}
-	s.credit -= cost
-	if s.heads.weight >= s.target || s.heads.count()+len(s.positions) > maxBlockEntries || len(s.heads.kinds)+len(b.kinds) > maxBlockKinds {
-		if err := s.closeRun(); err != nil {
+	isListed, withValues := s.planHeads((int(h.Length) + len(leaves)) / headShare)
+	isFull := s.heads.weight >= s.target || s.heads.count()+len(s.positions) > maxBlockEntries ||
+		len(s.heads.kinds)+len(b.kinds) >= maxBlockKinds
+	if !isListed || isFull {
+		if err := s.closeRun(); err != nil || !isListed {
 			return err
 		}
 	}
-	s.copyHeads(number, leaves)
+	if s.sources++; s.sources == 1 {
+		s.run.first = number
+	}
+	s.run.last = number
+	for _, i := range s.positions {
+		s.addHead(i, leaves[i*merkle.HashSize:][:merkle.HashSize], withValues)
+	}
 	return nil
 }
 
-// copyHeads adds the heads of the current data block, which has the given number, to the run.
-func (s *summaryBuilder) copyHeads(number int, leaves []byte) {
-	if s.sources == 0 {
-		s.run.first, s.credit = number, s.credit-headRunOverhead
+// planHeads decides whether to list the heads of the current data block, and whether with their
+// values, in at most budget bytes.
+func (s *summaryBuilder) planHeads(budget int) (isListed, withValues bool) {
+	b, keys, values := &s.block, 0, 0
+	if 3*len(s.positions) > 2*b.count {
+		return false, false
 	}
-	s.run.last = number
-	s.sources++
-	var e Entry
 	for _, i := range s.positions {
-		var large *largeValue
-		if s.block.isLarge(i) {
-			large = new(s.block.largeRef(i))
-		}
-		_ = s.t.fillEntry(&e, &s.block, i, large != nil, &s.keys) // fails only if it reads a large value
-		s.heads.add(&e, large)
-		s.headLeaves = append(s.headLeaves, leaves[i*merkle.HashSize:][:merkle.HashSize]...)
+		prefix, suffix := b.key(i)
+		keys += entryBytes + len(prefix) + len(suffix)
+		values += merkle.HashSize + len(b.storedValue(i))
 	}
+	return keys <= budget, keys+values <= budget
 }
 
-// closeRun ends the current head run. It drops a copy of a single block's heads, which would save
-// no read.
+// addHead adds entry i of the current data block to the head block.
+func (s *summaryBuilder) addHead(i int, leaf []byte, withValue bool) {
+	b := &s.block
+	s.key = b.appendKey(s.key[:0], i)
+	e := Entry{Record: tlog.Record{Op: tlog.OpPut, Seq: b.seq(i), Key: s.key}}
+	if withValue && !b.isLarge(i) {
+		s.value = append(append(s.value[:0], leaf...), b.storedValue(i)...)
+		k := b.kindAt(i)
+		e.Time, e.ContentType, e.Principal, e.Value = b.time(i), k.contentType, k.principal, s.value
+	}
+	s.heads.add(&e, nil)
+}
+
+// closeRun ends the current head run. It drops a run with the heads of a single block, which would
+// save no read.
 func (s *summaryBuilder) closeRun() (err error) {
 	if s.sources > 1 {
 		s.encoded = binary.LittleEndian.AppendUint16(s.encoded[:0], uint16(s.run.first))
-		s.encoded = binary.LittleEndian.AppendUint16(s.encoded, uint16(s.run.last))
-		s.encoded = binary.LittleEndian.AppendUint16(s.encoded, uint16(s.heads.count()))
-		s.encoded = s.heads.finish(append(s.encoded, s.headLeaves...))
+		s.encoded = s.heads.finish(binary.LittleEndian.AppendUint16(s.encoded, uint16(s.run.last)))
 		err = s.spill.addPart(partHeads, s.encoded)
 	}
 	s.heads.reset()
-	s.sources, s.headLeaves = 0, s.headLeaves[:0]
+	s.sources = 0
 	return err
 }
 
