@@ -96,6 +96,9 @@ func (l *Ledger) PeekLeaves(first uint64, dst []merkle.Hash) bool {
 		return false
 	}
 	defer v.release()
+	if v.tableOf(first) == nil {
+		return false // ReadLeaves is just as cheap, and its result needs no check
+	}
 	for len(dst) > 0 {
 		t := v.tableOf(first)
 		if t == nil {

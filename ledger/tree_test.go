@@ -3,6 +3,7 @@ package ledger
 import (
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"testing"
 
@@ -25,7 +26,8 @@ type scatteredLedger struct {
 	read    int64
 }
 
-func newScatteredLedger(t *testing.T, cacheBytes int64) *scatteredLedger {
+// newScatteredLedger draws the keys of the entries from the given number of distinct ones.
+func newScatteredLedger(t *testing.T, cacheBytes int64, keys uint64) *scatteredLedger {
 	s := &scatteredLedger{cluster: &cluster{t: t}, store: newMemStore()}
 	s.replica = newReplica(t, func(o *Options) {
 		o.SealBytes, o.BlockBytes, o.BlockCacheBytes, o.Cold = 1<<30, 0, cacheBytes, s.store
@@ -40,7 +42,7 @@ func newScatteredLedger(t *testing.T, cacheBytes int64) *scatteredLedger {
 		for range entries / 100 {
 			var cmd Command
 			for range 100 {
-				cmd.Ops = append(cmd.Ops, WriteOp{Op: tlog.OpPut, Key: fmt.Appendf(nil, "%016x", r.Uint64())})
+				cmd.Ops = append(cmd.Ops, WriteOp{Op: tlog.OpPut, Key: fmt.Appendf(nil, "%016x", r.Uint64N(keys))})
 			}
 			s.cluster.add(mustEncode(t, &cmd))
 		}
@@ -53,7 +55,7 @@ func newScatteredLedger(t *testing.T, cacheBytes int64) *scatteredLedger {
 // TestProofsReadOnlyTheirLeaves checks every operation that needs the leaves of an old tile, in
 // local and in evicted segments.
 func TestProofsReadOnlyTheirLeaves(t *testing.T) {
-	s := newScatteredLedger(t, -1)
+	s := newScatteredLedger(t, -1, math.MaxUint64)
 	size, root := s.l.Root()
 	include := func(seq uint64) error {
 		var leaf [1]merkle.Hash
@@ -82,7 +84,7 @@ func TestProofsReadOnlyTheirLeaves(t *testing.T) {
 
 // TestTilesInSequenceReadLeavesOnce checks that a reader of all tiles uses the cache.
 func TestTilesInSequenceReadLeavesOnce(t *testing.T) {
-	s := newScatteredLedger(t, 4<<20)
+	s := newScatteredLedger(t, 4<<20, math.MaxUint64)
 	readAll := func() {
 		for i := range uint64(scatteredEntries / merkle.TileWidth) {
 			_, err := s.l.TileHashes(merkle.Tile{Index: i, Width: merkle.TileWidth})
@@ -101,7 +103,7 @@ func TestTilesInSequenceReadLeavesOnce(t *testing.T) {
 // nor reported vaguely.
 func TestCorruptLeafIsReported(t *testing.T) {
 	const seq = 1_000
-	s := newScatteredLedger(t, -1)
+	s := newScatteredLedger(t, -1, math.MaxUint64)
 	v, err := s.l.acquire()
 	testkit.NoError(t, err)
 	defer v.release()
