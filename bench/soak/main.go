@@ -85,7 +85,10 @@ func run(ctx context.Context, o options, out io.Writer) error {
 		return err
 	}
 	var periods []figures
-	defer func() { printComparison(out, periods, o.period) }()
+	defer func() {
+		printComparison(out, periods, o.period)
+		printOutliers(out, periods)
+	}()
 	printHeader(out)
 	for began := time.Now(); time.Since(began)+o.period/2 < o.total; {
 		var f figures
@@ -108,8 +111,12 @@ func (s *soak) runSteady(ctx context.Context, f *figures) error {
 	length, gap := s.period-2*s.burst, time.Second/time.Duration(s.rate)
 	var latencies [callers][]time.Duration
 	var t tally
+	before, err := s.node.readActivity(ctx)
+	if err != nil {
+		return err
+	}
 	began := time.Now()
-	err := t.measure(s.node, func(c *caller) error {
+	err = t.measure(s.node, func(c *caller) error {
 		for due := time.Duration(c.id) * gap; due < length && time.Since(began) < length; due += callers * gap {
 			time.Sleep(due - time.Since(began))
 			if err := c.sendMixed(ctx); err != nil {
@@ -124,7 +131,9 @@ func (s *soak) runSteady(ctx context.Context, f *figures) error {
 		f[p99] = 1000 * all[len(all)*99/100].Seconds()
 	}
 	f[rate], f[cpu] = t.rate(), t.microsEach()
-	return err
+	after, errAfter := s.node.readActivity(ctx)
+	after.recordSince(before, f)
+	return cmp.Or(err, errAfter)
 }
 
 func (s *soak) runBursts(ctx context.Context, f *figures) error {

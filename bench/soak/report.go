@@ -23,6 +23,12 @@ const (
 	goroutines
 	files
 	retries
+	// The remaining columns describe the steady phase, to explain a high p99.
+	flushes
+	compactions
+	meanSync    // of the log, in ms
+	slowestSync // a lower bound in ms, from a histogram
+	otherCPU    // percentage of the machine that other processes used
 	columns
 )
 
@@ -31,7 +37,7 @@ type figures [columns]float64
 
 func printHeader(out io.Writer) {
 	printCells(out, "time", [columns]string{"requests/s", "CPU µs", "p99 ms", "peak/s", "peak/bare", "CPU/bare", "live MiB", "anon MiB",
-		"goroutines", "files", "retries"})
+		"goroutines", "files", "retries", "flushes", "compacted", "sync ms", "slowest >", "others %"})
 }
 
 func printCells(out io.Writer, label string, cells [columns]string) {
@@ -74,6 +80,39 @@ func printComparison(out io.Writer, periods []figures, period time.Duration) {
 	printLine(out, "first", first)
 	printLine(out, "last", last)
 	printLine(out, "last/first", ratio)
+}
+
+// p99Goal is the factor by which a period's p99 may exceed that of the median period.
+const p99Goal = 5
+
+// printOutliers compares each period's p99 with the median, and prints the figures of the periods
+// that miss the goal.
+func printOutliers(out io.Writer, periods []figures) {
+	if len(periods) == 0 {
+		return
+	}
+	median, worst := medians(periods), 0.0
+	fmt.Fprintf(out, "\np99 of each period, relative to the median of %s ms", phase.Number(median[p99]))
+	var outliers []int
+	for i, f := range periods {
+		if i%10 == 0 {
+			fmt.Fprintf(out, "\n%-12s", fmt.Sprintf("%d-%d", i+1, min(i+10, len(periods))))
+		}
+		ratio := f[p99] / median[p99]
+		fmt.Fprintf(out, "%7.1f", ratio)
+		if worst = max(worst, ratio); ratio >= p99Goal {
+			outliers = append(outliers, i)
+		}
+	}
+	fmt.Fprintf(out, "\nworst: %.1f times the median; %d of %d periods reach %d times\n", worst, len(outliers), len(periods), p99Goal)
+	if len(outliers) == 0 {
+		return
+	}
+	printHeader(out)
+	printLine(out, "median", median)
+	for _, i := range outliers {
+		printLine(out, fmt.Sprint("period ", i+1), periods[i])
+	}
 }
 
 func medians(periods []figures) (out figures) {

@@ -56,3 +56,24 @@ func TestLastTenAgainstFirstTen(t *testing.T) {
 		t.Fatal(out.String())
 	}
 }
+
+func TestOutliersAreExplained(t *testing.T) {
+	read := func(text string, seconds int64) activity {
+		return activity{at: time.Unix(seconds, 0), metrics: parseMetrics(strings.ReplaceAll(text, "SYNC", "scribe_wal_sync_seconds"))}
+	}
+	periods := []figures{{p99: 2}, {p99: 20}, {p99: 4}}
+	read(`# HELP SYNC Time of a sync.
+SYNC_bucket{le="0.01"} 8
+SYNC_bucket{le="0.1"} 9
+SYNC_bucket{le="1"} 10
+SYNC_bucket{le="+Inf"} 11
+SYNC_sum 2.3
+SYNC_count 11
+scribe_ledger_flush_seconds_count 1
+`, 60).recordSince(read("SYNC_bucket{le=\"+Inf\"} 1\nSYNC_sum 2\nSYNC_count 1\n", 0), &periods[1])
+	var out strings.Builder
+	printOutliers(&out, periods)
+	if !regexp.MustCompile(`(?s)1-3 +0\.5 +5\.0 +1\.0\nworst: 5\.0 .* 1 of 3 .*\nperiod 2 .* 1 +0 +30 +100 +0\n$`).MatchString(out.String()) {
+		t.Fatal(out.String())
+	}
+}
