@@ -2,13 +2,15 @@ package sstable
 
 const (
 	// A reader loads a whole bucket, so a bucket should not be much larger than a page of a list.
-	bucketBytes    = 512 << 10
-	maxBucketBytes = 8 * bucketBytes
+	// The target size is between the first two limits. A bucket omits entries beyond the third.
+	smallBucketBytes = 512 << 10
+	largeBucketBytes = 1 << 20
+	maxBucketBytes   = 4 << 20
 	// The pass buffers one chunk for each bucket, so the memory for chunks limits the window.
 	minChunkBytes = 4 << 10
 	maxChunkBytes = 64 << 10
 	// maxWindowBytes keeps the offsets in a scratch file within 32 bits.
-	maxWindowBytes = 3 << 30
+	maxWindowBytes = 4<<30 - 1
 )
 
 // A copyLayout is the window of a copy and its division into buckets.
@@ -25,6 +27,7 @@ type copyLayout struct {
 func planCopy(s *subset, seq uint64, sample *Entry, memory, disk uint64) copyLayout {
 	entryBytes := s.blocks*DefaultBlockBytes/s.entries + copyRecordHeader +
 		uint64(len(sample.Key)+len(sample.ContentType)+len(sample.Principal))
+	bucketBytes := min(max(memory/16, smallBucketBytes), largeBucketBytes)
 	// A subset may be concentrated in a few seqs, so the buckets are sized for all entries.
 	l := copyLayout{first: s.t.props.FirstSeq, end: s.t.props.LastSeq + 1, bucketSeqs: max(1, bucketBytes/entryBytes)}
 

@@ -9,7 +9,7 @@ const (
 	localMissCost  = 4                  // reading one block of a file
 	remoteMissCost = 32 * localMissCost // a request to the object store
 	rentDivisor    = 8                  // the pass starts when 1/rentDivisor of its price is paid
-	stepBlocks     = 8                  // blocks that the pass advances for each localMissCost
+	stepBlocks     = 16                 // blocks that the pass advances for each localMissCost
 	maxStepBlocks  = 2048
 	minCopyBlocks  = 32 // a smaller subset is never copied
 )

@@ -62,15 +62,16 @@ type copyBucket struct {
 
 // A copyPass is the position of the pass that builds a copy.
 type copyPass struct {
-	left   []ordinalRange
-	ahead  readAhead
-	block  dataBlock
-	leaves leafReader
-	keys   keyArena
-	record []byte
-	bytes  uint64 // of the records so far
-	out    []byte // chunks that are not yet written
-	outAt  uint32 // file offset of out
+	left    []ordinalRange
+	ahead   readAhead
+	block   dataBlock
+	tile    []byte // a leaf tile, read past the cache
+	tileEnd uint64 // the ordinal after the tile
+	keys    keyArena
+	record  []byte
+	bytes   uint64 // of the records so far
+	out     []byte // chunks that are not yet written
+	outAt   uint32 // file offset of out
 }
 
 // copyWriteBytes is the size of a write to a scratch file.
@@ -134,14 +135,21 @@ func (c *seqCopy) copyBlock(at blockRef, part ordinalRange) (err error) {
 
 // leafOf returns the leaf hash of entry i of b. It computes the hash for a remote segment, whose
 // tiles may each cost a request.
-func (c *seqCopy) leafOf(b *dataBlock, i int, ordinal uint64) (merkle.Hash, error) {
-	if c.t.prefetcher == nil {
-		return c.pass.leaves.read(c.t, ordinal, false)
+func (c *seqCopy) leafOf(b *dataBlock, i int, ordinal uint64) (leaf merkle.Hash, err error) {
+	t, p := c.t, c.pass
+	if t.prefetcher != nil {
+		var e Entry
+		err = t.fillEntry(&e, b, i, true, &p.keys)
+		e.ValueHash = b.valueHash(i)
+		return e.LeafHash(), err
 	}
-	var e Entry
-	err := c.t.fillEntry(&e, b, i, true, &c.pass.keys)
-	e.ValueHash = b.valueHash(i)
-	return e.LeafHash(), err
+	if ordinal >= p.tileEnd {
+		if p.tile, err = t.readTile(t.leaves, ordinal/merkle.TileWidth, p.tile); err != nil {
+			return leaf, err
+		}
+		p.tileEnd = ordinal - ordinal%merkle.TileWidth + merkle.TileWidth
+	}
+	return merkle.Hash(p.tile[ordinal%merkle.TileWidth*merkle.HashSize:]), nil
 }
 
 // addRecord appends a record to b, unless the bucket or the copy is full.

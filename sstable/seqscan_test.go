@@ -148,15 +148,15 @@ func withPrefix(prefix string) *Selection {
 	return &Selection{Spans: []KeySpan{{[]byte(prefix + "/"), []byte(prefix + "0")}}}
 }
 
-// A meteredSource counts the reads that were not prefetched, and each prefetch as one request.
-type meteredSource struct {
+// A requestCounter counts the reads that were not prefetched, and each prefetch as one request.
+type requestCounter struct {
 	segfile.Source
 	mu       sync.Mutex
 	requests int
 	ahead    []ordinalRange // prefetched offsets
 }
 
-func (s *meteredSource) ReadAt(p []byte, off int64) (int, error) {
+func (s *requestCounter) ReadAt(p []byte, off int64) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.isAhead(off) {
@@ -165,12 +165,12 @@ func (s *meteredSource) ReadAt(p []byte, off int64) (int, error) {
 	return s.Source.ReadAt(p, off)
 }
 
-func (s *meteredSource) isAhead(off int64) bool {
+func (s *requestCounter) isAhead(off int64) bool {
 	return slices.ContainsFunc(s.ahead, func(r ordinalRange) bool { return uint64(off)-r.first < r.end-r.first })
 }
 
 // A remoteSource keeps its last 256 prefetched ranges.
-type remoteSource struct{ *meteredSource }
+type remoteSource struct{ *requestCounter }
 
 func (s remoteSource) IsPrefetched(off int64) bool { return s.isAhead(off) }
 
@@ -183,12 +183,12 @@ func (s remoteSource) Prefetch(off, n int64) bool {
 var scatteredFile []byte
 
 // openScattered opens the scattered segment with a cache that holds a small part of it.
-func openScattered(t *testing.T, remote bool) (*model, *Table, *meteredSource) {
+func openScattered(t *testing.T, remote bool) (*model, *Table, *requestCounter) {
 	m := scattered()
 	if scatteredFile == nil {
 		scatteredFile, _ = m.build(t, WriterOptions{})
 	}
-	metered := &meteredSource{Source: segfile.NewBytesSource("scattered", scatteredFile)}
+	metered := &requestCounter{Source: segfile.NewBytesSource("scattered", scatteredFile)}
 	var src segfile.Source = metered
 	if remote {
 		src = remoteSource{metered}

@@ -67,7 +67,7 @@ type TransposerStats struct {
 
 // NewTransposer returns a Transposer without copies.
 func NewTransposer(opts TransposerOptions) *Transposer {
-	return &Transposer{opts: opts, share: max(opts.MemoryBytes/3, bucketBytes)}
+	return &Transposer{opts: opts, share: max(opts.MemoryBytes/3, smallBucketBytes)}
 }
 
 // Stats reports the current usage and the counters.
