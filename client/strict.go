@@ -39,7 +39,8 @@ func decodeStrict(data []byte, to any) error {
 	return nil
 }
 
-// sliceBytes is the initial size of a decoded slice, which suffices for the hashes of a typical path.
+// sliceBytes is the initial size of a decoded slice, which suffices for the hashes of a typical
+// path.
 const sliceBytes = 384
 
 // A strictDecoder holds the state of decodeStrict.

@@ -36,8 +36,8 @@ func newVersionedFixture(t *testing.T, versions int, inTree bool) *ledgerFixture
 	return x
 }
 
-// provenBytes verifies all pages of the proof of the versioned keys as of one of their versions, and
-// returns their total size.
+// provenBytes verifies all pages of the proof of the versioned keys as of one of their versions,
+// and returns their total size.
 func (x *ledgerFixture) provenBytes(version int, query string) (size int) {
 	asOf := uint64(1 + (version+1)*versionedKeys)
 	claim := client.CompleteClaim{Start: "k", End: "l", AsOf: asOf, Verifiers: []string{x.key.Verifier()}}
@@ -59,7 +59,8 @@ func (x *ledgerFixture) provenBytes(version int, query string) (size int) {
 	return size
 }
 
-// TestProofSizeIsLogarithmicInVersions checks proofs of the oldest, a middle and the newest version.
+// TestProofSizeIsLogarithmicInVersions checks proofs of the oldest, a middle and the newest
+// version.
 func TestProofSizeIsLogarithmicInVersions(t *testing.T) {
 	const few, many = 500, 2_000
 	const limit = versionedKeys * 2 * 4 << 10 // the default form can take two pages per key
@@ -85,8 +86,8 @@ func TestProofSizeIsLogarithmicInVersions(t *testing.T) {
 
 // TestTamperedCompactProof presents chosen leaves of a segment, with correct hashes unless stated.
 func TestTamperedCompactProof(t *testing.T) {
-	// Ordinal 0 is the key "first". k0 has the ordinals 1 to 10, k1 11 to 20, and k2 21 to 30. As of
-	// 26 entries, the first five of each are too new.
+	// Ordinal 0 is the key "first". k0 has the ordinals 1 to 10, k1 11 to 20, and k2 21 to 30. As
+	// of 26 entries, the first five of each are too new.
 	const asOf = 26
 	x := newVersionedFixture(t, 10, false)
 	whole, err := x.l.ProveRange(ledger.RangeProofOptions{Keys: 9, Bytes: 1 << 20}, func(uint64) (sign.Signed, error) { return x.Covering(t.Context(), 0) })

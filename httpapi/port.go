@@ -41,8 +41,8 @@ func (a *API) Probes() http.Handler {
 	return mux
 }
 
-// isCommonPath reports whether a path is that of a key, or of a proof that verifying clients request
-// with each read or write of a key.
+// isCommonPath reports whether a path is that of a key, or of a proof that verifying clients
+// request with each read or write of a key.
 func isCommonPath(path string) bool {
 	_, ok := keyFromPath(path)
 	return ok || strings.HasPrefix(path, "/v1/proof/latest/") || strings.HasPrefix(path, "/verify/") || path == "/v1/proof/consistency"

@@ -49,7 +49,8 @@ func (t *Table) PeekLeaves(first uint64, dst []merkle.Hash) error {
 	return nil
 }
 
-// peekRun returns n consecutive leaves of one tile, from the cache or else by reading them into buf.
+// peekRun returns n consecutive leaves of one tile, from the cache or else by reading them into
+// buf.
 func (t *Table) peekRun(ordinal, n uint64, buf *[]byte) ([]byte, error) {
 	tile := t.leaves.tileHandle(ordinal / merkle.TileWidth).Offset
 	from, size := ordinal%merkle.TileWidth*merkle.HashSize, int(n*merkle.HashSize)

@@ -6,8 +6,8 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-// minPeekedLeaves is the smallest part of a tile for which peeking at the whole tile is cheaper than
-// reading that part.
+// minPeekedLeaves is the smallest part of a tile for which peeking at the whole tile is cheaper
+// than reading that part.
 const minPeekedLeaves = 8
 
 // readTile returns the first n leaves of a complete tile.
@@ -34,7 +34,8 @@ func (s *treeState) peekTile(tile uint64, dst []merkle.Hash, leaves LeafReader) 
 	return true
 }
 
-// peekLeaves fills dst with unverified leaves if leaves is a LeafPeeker, and reports whether it did.
+// peekLeaves fills dst with unverified leaves if leaves is a LeafPeeker, and reports whether it
+// did.
 func peekLeaves(leaves LeafReader, first uint64, dst []merkle.Hash) bool {
 	p, ok := leaves.(LeafPeeker)
 	return ok && p.PeekLeaves(first, dst)

@@ -119,8 +119,8 @@ type innerCache [innerSlots]atomic.Pointer[cachedInner]
 type cachedInner struct {
 	tile uint64
 	merkle.Inner
-	// group holds the leaves that were last peeked. Every proof of a key includes the records of the
-	// same few segments.
+	// group holds the leaves that were last peeked. Every proof of a key includes the records of
+	// the same few segments.
 	group atomic.Pointer[leafGroup]
 }
 

@@ -22,8 +22,8 @@ type LeafReader interface {
 	ReadLeaves(first uint64, dst []merkle.Hash) error
 }
 
-// A LeafPeeker is a LeafReader with a cheaper way to read leaves, which may return wrong ones. A Tree
-// checks the result against its own nodes, and calls ReadLeaves if they do not match.
+// A LeafPeeker is a LeafReader with a cheaper way to read leaves, which may return wrong ones. A
+// Tree checks the result against its own nodes, and calls ReadLeaves if they do not match.
 type LeafPeeker interface {
 	LeafReader
 	// PeekLeaves is like ReadLeaves, and reports whether it has filled dst.
