@@ -29,12 +29,16 @@ func (w *watchStream) encodeChunk(end uint64) error {
 	it := w.out.walk
 	it.scanned, it.bytes, it.scanLimit = 0, 0, watchScanLimit
 	for size := len(w.out.buf); it.Next(); {
-		e := it.Entry()
+		e, before := it.Entry(), len(w.out.buf)
 		if err := w.addEvent(e); err != nil {
 			return err
 		}
 		w.next = e.Seq + 1
-		if size += encodedLen(e, w.out.values); size >= watchChunkSize {
+		added := len(w.out.buf) - before
+		if w.out.values { // a large value may already have been sent
+			added = max(added, int(e.ValueSize))
+		}
+		if size += added; size >= watchChunkSize {
 			return nil
 		}
 	}

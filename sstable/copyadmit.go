@@ -7,11 +7,11 @@ import "slices"
 
 // trackCopy returns the copy of s that covers seq. If there is none, it opens an account for one,
 // in place of the least recently used account if necessary.
-func (x *Transposer) trackCopy(s *subset, seq uint64, sample *Entry) *seqCopy {
+func (x *Transposer) trackCopy(s *subset, seq uint64) *seqCopy {
 	if c := x.findCopy(s, seq); c != nil {
 		return c
 	}
-	layout, now := planCopy(s, seq, sample, x.share, x.opts.SpareBytes()/4), x.opts.Now()
+	layout, now := planCopy(s, seq, x.share, x.opts.SpareBytes()/4), x.opts.Now()
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if c := x.findLocked(s, seq); c != nil {

@@ -22,11 +22,9 @@ type copyLayout struct {
 }
 
 // planCopy returns the layout of a copy of s that covers seq, within the given bytes of memory and
-// disk space. The window is the whole segment if that fits, and otherwise starts at seq. sample is
-// any entry of s.
-func planCopy(s *subset, seq uint64, sample *Entry, memory, disk uint64) copyLayout {
-	entryBytes := s.blocks*DefaultBlockBytes/s.entries + copyRecordHeader +
-		uint64(len(sample.Key)+len(sample.ContentType)+len(sample.Principal))
+// disk space. The window is the whole segment if that fits, and otherwise starts at seq.
+func planCopy(s *subset, seq, memory, disk uint64) copyLayout {
+	entryBytes := s.estimateRecordBytes()
 	bucketBytes := min(max(memory/16, smallBucketBytes), largeBucketBytes)
 	// A subset may be concentrated in a few seqs, so the buckets are sized for all entries.
 	l := copyLayout{first: s.t.props.FirstSeq, end: s.t.props.LastSeq + 1, bucketSeqs: max(1, bucketBytes/entryBytes)}
@@ -47,6 +45,22 @@ func planCopy(s *subset, seq uint64, sample *Entry, memory, disk uint64) copyLay
 		l.chunkBytes = min(max(memory/l.bucketCount()/minChunkBytes, 1)*minChunkBytes, maxChunkBytes)
 	}
 	return l
+}
+
+// estimateRecordBytes estimates the average size of a record in a copy of s, from one block.
+func (s *subset) estimateRecordBytes() uint64 {
+	blockBytes, sharedBytes := DefaultBlockBytes, 0
+	at, err := s.t.blockOfOrdinal((s.ranges[0].first+s.ranges[0].end)/2, true)
+	var b *dataBlock
+	if err == nil {
+		b, err = s.t.getBlock(at, true)
+	}
+	if err == nil { // otherwise the pass reports the error
+		prefix, _ := b.key(0)
+		k := b.kindAt(0)
+		blockBytes, sharedBytes = max(blockBytes, len(b.data)), len(prefix)+len(k.contentType)+len(k.principal)
+	}
+	return s.blocks*uint64(blockBytes)/s.entries + uint64(sharedBytes) + copyRecordHeader
 }
 
 func ceilDiv(a, b uint64) uint64 { return (a + b - 1) / b }

@@ -64,14 +64,14 @@ func (r *copyReader) find(seq uint64, mayLoad bool) copyRecord {
 	return r.bucket.find(seq)
 }
 
-// charge records that reading entry e, at or near seq, from the segment had the given cost. It may
-// advance the pass of the copy that covers seq.
-func (r *copyReader) charge(seq, cost uint64, e *Entry) {
+// charge records that reading the entries at or near seq from the segment had the given cost. It
+// may advance the pass of the copy that covers seq.
+func (r *copyReader) charge(seq, cost uint64) {
 	if r.copies == nil || cost == 0 || r.bucket != nil {
 		return
 	}
 	if r.copy == nil || !r.copy.covers(seq) || r.copy.isDropped.Load() {
-		r.copy = r.copies.trackCopy(&r.subset, seq, e)
+		r.copy = r.copies.trackCopy(&r.subset, seq)
 	}
 	if r.copies.addDebt(r.copy, cost, r.direct) {
 		r.copies.advancePass(r.copy, min(cost/localMissCost*stepBlocks, maxStepBlocks))

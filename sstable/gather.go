@@ -40,15 +40,16 @@ func (t *Table) Gather(first uint64, n int, copies *Transposer, visit func(*Entr
 	if err != nil {
 		return err
 	}
-	if err := t.visitOrdinals(ordinals, &e, visit); err != nil {
+	if err := t.visitOrdinals(ordinals, visit); err != nil {
 		return err
 	}
-	copied.charge(first, misses*t.missCost(), &e)
+	copied.charge(first, misses*t.missCost())
 	return nil
 }
 
-// visitOrdinals loads the entries at the given sorted ordinals into e, and visits them.
-func (t *Table) visitOrdinals(ordinals []uint64, e *Entry, visit func(*Entry) error) error {
+// visitOrdinals visits the entries at the given sorted ordinals.
+func (t *Table) visitOrdinals(ordinals []uint64, visit func(*Entry) error) error {
+	var e Entry
 	keys := keyArena{reuse: true}
 	for len(ordinals) > 0 {
 		at, err := t.blockOfOrdinal(ordinals[0], true)
@@ -61,11 +62,11 @@ func (t *Table) visitOrdinals(ordinals []uint64, e *Entry, visit func(*Entry) er
 		}
 		for first, end := at.p.ordinalRange(at.i); len(ordinals) > 0 && ordinals[0] < end; ordinals = ordinals[1:] {
 			i := int(ordinals[0] - first)
-			if err := t.fillEntry(e, b, i, true, &keys); err != nil {
+			if err := t.fillEntry(&e, b, i, true, &keys); err != nil {
 				return err
 			}
 			e.ValueHash = b.valueHash(i)
-			if err := visit(e); err != nil {
+			if err := visit(&e); err != nil {
 				return err
 			}
 		}

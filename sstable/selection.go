@@ -102,7 +102,9 @@ func (s *subset) contains(ordinal uint64) bool {
 
 // fitsInCache reports whether the subset's blocks and leaves fit comfortably in the block cache.
 func (s *subset) fitsInCache() bool {
-	return s.blocks*DefaultBlockBytes+s.entries*merkle.HashSize <= s.t.cache.scanBudget()
+	// The first estimate is too low for large blocks, and the second for compressed ones.
+	info := &s.t.props.Info
+	return max(s.blocks*DefaultBlockBytes+s.entries*merkle.HashSize, info.Bytes/info.Entries*s.entries) <= s.t.cache.scanBudget()
 }
 
 // isWorthSorting reports whether sorting the subset costs less than searching the given number of

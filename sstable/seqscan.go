@@ -160,7 +160,7 @@ func (it *SeqIter) readEntry(seq, ordinal uint64) (err error) {
 		e.Leaf, it.leafTile = e.LeafHash(), tile
 	}
 	if cost > 0 && it.yielded > lookupEntries {
-		it.copied.charge(seq, cost, e)
+		it.copied.charge(seq, cost)
 	}
 	return err
 }

@@ -225,7 +225,7 @@ func TestSeqOrderReadCounts(t *testing.T) {
 		{name: "all", spare: 1 << 30, reads: 1300, built: 1},
 		{name: "all, little disk space", spare: 16 << 20, reads: 2200, built: 2},
 		{name: "all, remote", remote: true, spare: 1 << 30, reads: 150, built: 1},
-		{name: "all, remote, no disk space", remote: true, reads: 600, built: 8},
+		{name: "all, remote, no disk space", remote: true, reads: 600, built: 7},
 		{name: "few", only: withPrefix("few"), spare: 1 << 30, reads: 8},
 		{name: "none", only: withPrefix("g"), spare: 1 << 30, reads: 1},
 		{name: "outside the keys", only: withPrefix("z"), spare: 1 << 30},
