@@ -17,13 +17,16 @@ type blockWalk struct {
 	step int    // 1, or -1 in reverse
 
 	separator separator // of the current data block
-	run       *headRun  // of the current head block; nil in a data block
+	// isInHeads indicates that the current block is a head block, stored or extracted.
+	isInHeads    bool
+	hidesDeletes bool // the head block replaces data blocks that have tombstones
 	// skippedDeletes is set whenever the walk passes over data blocks that have tombstones.
 	skippedDeletes bool
 
 	index      []summaryRef      // nil if the segment has no summaries
 	summaries  *partitionSummary // of the partition with the number summarized
 	summarized int
+	extractor  *extractor
 }
 
 func (w *blockWalk) init(t *Table, opts IterOptions) {
@@ -78,35 +81,68 @@ func (w *blockWalk) enter(at blockRef) bool {
 }
 
 func (w *blockWalk) stop() bool {
-	w.b, w.run = nil, nil
+	w.b = nil
 	return false
 }
 
 // load makes the data block at, or the head block that replaces it, current.
 func (w *blockWalk) load(at blockRef) bool {
-	if w.run != nil {
-		w.stop() // the cursor must not mistake the head block for its data block
-	}
+	var run *headRun
 	if w.index != nil && w.asOf == w.t.props.LastSeq && !w.opts.AllDeletes {
-		w.run = w.summaries.findRun(at.i)
+		run = w.summaries.findRun(at.i)
 	}
-	if w.run == nil {
-		w.separator = at.p.separatorOf(at.i)
-		w.loadBlock(at.p, at.i)
+	if w.at = at; run == nil {
+		w.err = w.loadData()
 	} else {
-		if w.at = (blockRef{at.p, w.run.last}); w.opts.Reverse {
-			w.at.i = w.run.first
+		if w.at.i = run.last; w.opts.Reverse {
+			w.at.i = run.first
 		}
-		w.skippedDeletes = w.skippedDeletes || w.run.hasDeletes
-		w.b, w.err = w.t.getHeadBlock(at.p, w.run, true)
+		w.isInHeads, w.hidesDeletes = true, run.hasDeletes
+		w.b, w.err = w.t.getHeadBlock(at.p, run, true)
 	}
 	if w.err != nil {
 		return w.stop()
 	}
+	w.skippedDeletes = w.skippedDeletes || w.hidesDeletes
 	if w.i = 0; w.opts.Reverse {
 		w.i = w.b.count - 1
 	}
 	return true
+}
+
+// loadData makes the data block at w.at current, or its extract.
+func (w *blockWalk) loadData() (err error) {
+	t, canExtract := w.t, !w.opts.AllDeletes
+	w.separator, w.isInHeads, w.hidesDeletes = w.at.p.separatorOf(w.at.i), false, false
+	if x := t.cachedExtract(w.at, w.asOf); x != nil && canExtract {
+		w.useExtract(x)
+		return nil
+	}
+	w.ahead.beforeRead(t, w.at)
+	if w.b = t.cachedBlock(w.at); w.b != nil {
+		return nil
+	}
+	if w.b, err = w.readUncached(); err != nil || !w.canCache() {
+		return err
+	}
+	var x *extract
+	if canExtract {
+		if w.extractor == nil {
+			w.extractor = new(extractor)
+		}
+		x, err = w.extractor.extract(t, w.b, w.separator, w.asOf)
+	}
+	if x == nil {
+		w.cacheOwn()
+	} else if err == nil {
+		w.addToCache(t.extractKey(w.at), cacheValue{extract: x})
+		w.useExtract(x)
+	}
+	return err
+}
+
+func (w *blockWalk) useExtract(x *extract) {
+	w.b, w.isInHeads, w.hidesDeletes = &x.heads, true, x.hasDeletes
 }
 
 // findPartition returns the block at which the walk enters the first relevant partition from

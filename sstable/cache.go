@@ -36,14 +36,15 @@ const (
 
 type cacheKey struct{ table, offset uint64 }
 
-// A cacheValue is a decoded data block, a tile, the inner nodes of a leaf tile, or an index
-// partition or its summary.
+// A cacheValue is a decoded data block or its extract, a tile, the inner nodes of a leaf tile, or
+// an index partition or its summary.
 type cacheValue struct {
 	block   *dataBlock
 	tile    []byte
 	inner   *merkle.Inner
 	part    *partition
 	summary *partitionSummary
+	extract *extract
 }
 
 // memoryBytes returns the weight of c in the cache.
@@ -53,6 +54,9 @@ func (c cacheValue) memoryBytes() int {
 	}
 	if c.part != nil {
 		return cacheOverhead + c.part.memory
+	}
+	if c.extract != nil {
+		return cacheOverhead + c.extract.heads.memoryBytes()
 	}
 	if c.summary != nil {
 		return cacheOverhead + c.summary.memoryBytes()

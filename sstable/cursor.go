@@ -52,24 +52,39 @@ func (c *cursor) loadBlock(p *partition, i int) bool {
 
 // readBlock returns the block at the cursor's position.
 func (c *cursor) readBlock() (*dataBlock, error) {
-	if !c.reuse {
-		return c.t.getBlock(c.at, c.fill)
-	}
 	if b := c.t.cachedBlock(c.at); b != nil {
 		return b, nil
 	}
-	if c.fill && c.filled < c.t.cache.scanBudget() {
-		b, err := c.t.readBlockInto(c.at, new(dataBlock))
-		if err == nil {
-			c.filled += uint64(b.memoryBytes())
-			c.t.cache.put(c.t.cacheKey(c.at), cacheValue{block: b})
-		}
-		return b, err
+	b, err := c.readUncached()
+	if err == nil {
+		c.cacheOwn()
 	}
-	if c.own == nil {
+	return b, err
+}
+
+// readUncached reads the block at the cursor's position into own.
+func (c *cursor) readUncached() (*dataBlock, error) {
+	if c.own == nil || !c.reuse {
 		c.own = new(dataBlock)
 	}
 	return c.t.readBlockInto(c.at, c.own)
+}
+
+func (c *cursor) canCache() bool {
+	return c.fill && c.t.cache != nil && (!c.reuse || c.filled < c.t.cache.scanBudget())
+}
+
+// cacheOwn gives own to the cache, if the budget allows it.
+func (c *cursor) cacheOwn() {
+	if c.canCache() {
+		c.addToCache(c.t.cacheKey(c.at), cacheValue{block: c.own})
+		c.own = nil
+	}
+}
+
+func (c *cursor) addToCache(key cacheKey, v cacheValue) {
+	c.filled += uint64(v.memoryBytes())
+	c.t.cache.put(key, v)
 }
 
 // readPartition returns partition n, or nil on error or if the table has no keys.

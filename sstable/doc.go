@@ -33,6 +33,9 @@
 // readers disposable copies in seq order of the segments that exceed the cache. A copy never causes
 // an error: a reader that cannot use it reads the segment.
 //
+// An [Iter] reads the newest version of each key. Block summaries and head blocks (see summary.go)
+// let it skip superseded versions, deleted keys and entries outside its seq bounds.
+//
 // The package starts no goroutines. A [Writer] or iterator must be used by one goroutine; a [Table]
 // and a [BlockCache] are safe for concurrent use. The caller must not modify the data that an entry
 // points to, or close the source during a call.

@@ -70,7 +70,7 @@ func (it *Iter) Next() bool {
 	case it.b == nil:
 		return false
 	}
-	it.skippedDeletes = it.run != nil && it.run.hasDeletes
+	it.skippedDeletes = it.hidesDeletes
 	it.i += it.step
 	return it.settle()
 }
@@ -128,14 +128,7 @@ func (it *Iter) settle() bool {
 
 // isVisible reports whether the current entry is a version that the options select.
 func (it *Iter) isVisible() bool {
-	if seq := it.b.seq(it.i); seq > it.asOf || seq < it.opts.Since {
-		return false
-	}
-	if it.run != nil {
-		return true
-	}
-	next, ok := it.b.supersededAt(it.i, it.separator)
-	return !ok || next > it.asOf
+	return it.b.seq(it.i) >= it.opts.Since && (it.isInHeads || it.b.isNewestAsOf(it.i, it.separator, it.asOf))
 }
 
 // isInBounds reports whether the current entry precedes the bound at which iteration stops.
@@ -173,12 +166,12 @@ func (it *Iter) sideCursor(c **cursor, keysOnly bool) *cursor {
 // Load completes the current entry of a lazy iterator, and reports whether it succeeded.
 func (it *Iter) Load() bool {
 	e, c := &it.entry, &it.cursor
-	if it.holder = c; it.run != nil && len(it.b.storedValue(it.i)) > 0 {
+	if it.holder = c; it.isInHeads && len(it.b.storedValue(it.i)) > 0 {
 		it.holder = nil
-	} else if it.run != nil {
+	} else if it.isInHeads {
 		c = it.sideCursor(&it.referenced, it.opts.KeysOnly)
 		if it.holder = c; !c.seek(e.Key, e.Seq) || c.b.seq(c.i) != e.Seq || c.b.op(c.i) != e.Op || c.compareKey(e.Key) != 0 {
-			it.err = cmp.Or(c.err, it.t.corruptError(it.run.block.Offset, fmt.Errorf("head block refers to a wrong entry %d", e.Seq)))
+			it.err = cmp.Or(c.err, it.t.corruptError(it.t.summariesOffset(), fmt.Errorf("head block refers to a wrong entry %d", e.Seq)))
 			return it.stop()
 		}
 	}
@@ -215,9 +208,7 @@ func (it *Iter) Leaf() (merkle.Hash, error) {
 	if max(ordinal, previous)-min(ordinal, previous) <= maxLeafStride || len(c.b.storedValue(c.i)) > maxRehashBytes {
 		return it.leaves.read(it.t, ordinal, true)
 	}
-	record := it.entry.Record
-	record.ValueHash = c.b.valueHash(c.i)
-	return record.LeafHash(), nil
+	return c.b.computeLeaf(c.i), nil
 }
 
 // Value reads the value of the current entry, which must be loaded. A keys-only scan omits it.

@@ -199,3 +199,23 @@ func resumBlock(file []byte, salt uint64, h segfile.Handle) {
 	sum.Write(block[segfile.BlockOverhead:])
 	binary.LittleEndian.PutUint64(block[9:], sum.Sum64())
 }
+
+// TestScanOfThePastCachesExtracts checks that a scan that needs a block for each key is served from
+// a cache that is much smaller than those blocks.
+func TestScanOfThePastCachesExtracts(t *testing.T) {
+	file, _ := churnModel(200, 100, 256, nil).build(t, WriterOptions{})
+	src := &meteredSource{Source: segfile.NewBytesSource("f", file)}
+	table, err := Open(src, Options{Cache: NewBlockCache(400 << 10)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for range 2 {
+		it := table.Iter(IterOptions{Until: 10_000})
+		for src.bytes = 0; it.Next(); {
+			continue
+		}
+	}
+	if src.bytes > 0 {
+		t.Errorf("the second scan read %d bytes", src.bytes)
+	}
+}

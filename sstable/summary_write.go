@@ -19,10 +19,9 @@ type summaryBuilder struct {
 	spill  *spill
 	target int // size of a head block
 
-	leaves     []byte // of the current data block
-	block      dataBlock
-	positions  []int  // of the heads in block
-	key, value []byte // of the head that is being added
+	leaves    []byte // of the current data block
+	block     dataBlock
+	positions []int // of the heads in block
 
 	summaries []byte // of the partition's blocks so far
 	whole     summary
@@ -30,12 +29,13 @@ type summaryBuilder struct {
 
 	run     headRun
 	sources int // data blocks with heads in run; 0 if there is no run
-	heads   blockBuilder
+	heads   headBuilder
 	encoded []byte
 }
 
 func newSummaryBuilder(props *properties, to *spill, blockBytes int) *summaryBuilder {
-	return &summaryBuilder{props: props, spill: to, target: blockBytes, heads: blockBuilder{firstSeq: props.FirstSeq}}
+	return &summaryBuilder{props: props, spill: to, target: blockBytes,
+		heads: headBuilder{blockBuilder: blockBuilder{firstSeq: props.FirstSeq}}}
 }
 
 // addLeaf records the leaf of the next put or delete.
@@ -67,7 +67,11 @@ func (s *summaryBuilder) addBlock(raw []byte, h segfile.Handle, sep separator) e
 	}
 	s.run.last = number
 	for _, i := range s.positions {
-		s.addHead(i, leaves[i*merkle.HashSize:][:merkle.HashSize], withValues)
+		var leaf *merkle.Hash
+		if withValues {
+			leaf = (*merkle.Hash)(leaves[i*merkle.HashSize:])
+		}
+		s.heads.addHead(b, i, leaf)
 	}
 	return nil
 }
@@ -85,19 +89,6 @@ func (s *summaryBuilder) planHeads(budget int) (isListed, withValues bool) {
 		values += merkle.HashSize + len(b.storedValue(i))
 	}
 	return keys <= budget, keys+values <= budget
-}
-
-// addHead adds entry i of the current data block to the head block.
-func (s *summaryBuilder) addHead(i int, leaf []byte, withValue bool) {
-	b := &s.block
-	s.key = b.appendKey(s.key[:0], i)
-	e := Entry{Record: tlog.Record{Op: tlog.OpPut, Seq: b.seq(i), Key: s.key}}
-	if withValue && !b.isLarge(i) {
-		s.value = append(append(s.value[:0], leaf...), b.storedValue(i)...)
-		k := b.kindAt(i)
-		e.Time, e.ContentType, e.Principal, e.Value = b.time(i), k.contentType, k.principal, s.value
-	}
-	s.heads.add(&e, nil)
 }
 
 // closeRun ends the current head run. It drops a run with the heads of a single block, which would
@@ -155,4 +146,22 @@ func (s *summaryBuilder) writeSections(out *segfile.Writer) error {
 		return err
 	}
 	return out.AddSection(sectionSummaryIndex, index)
+}
+
+// A headBuilder accumulates the entries of a head block.
+type headBuilder struct {
+	blockBuilder
+	keyBuf, valueBuf []byte
+}
+
+// addHead adds entry i of b. It adds a reference if leaf is nil or the value is large.
+func (h *headBuilder) addHead(b *dataBlock, i int, leaf *merkle.Hash) {
+	h.keyBuf = b.appendKey(h.keyBuf[:0], i)
+	e := Entry{Record: tlog.Record{Op: tlog.OpPut, Seq: b.seq(i), Key: h.keyBuf}}
+	if leaf != nil && !b.isLarge(i) {
+		h.valueBuf = append(append(h.valueBuf[:0], leaf[:]...), b.storedValue(i)...)
+		k := b.kindAt(i)
+		e.Time, e.ContentType, e.Principal, e.Value = b.time(i), k.contentType, k.principal, h.valueBuf
+	}
+	h.add(&e, nil)
 }

@@ -1,0 +1,83 @@
+package sstable
+
+import (
+	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// extractShare is the fraction of a block's entries up to which its visible puts are extracted.
+const extractShare = 8
+
+// An extract is a head block in memory, with the puts of one data block that are live at a seq.
+//
+// Stored head blocks serve only scans as of a segment's end. A scan of an earlier state, or of a
+// segment without summaries, can need a data block for each key. It caches the extract in place of
+// the block, so that the history around those keys does not displace other data.
+type extract struct {
+	heads      dataBlock
+	asOf       uint64
+	hasDeletes bool // in the data block
+}
+
+// extractKey uses an offset inside the data block, which cannot collide with another block's key.
+func (t *Table) extractKey(at blockRef) cacheKey { return cacheKey{t.number, at.handle().Offset + 1} }
+
+// cachedExtract returns a data block's extract as of a seq from the cache, or nil. Most blocks have
+// none, so that does not count as a miss.
+func (t *Table) cachedExtract(at blockRef, asOf uint64) *extract {
+	if key := t.extractKey(at); t.cache.contains(key) {
+		if c, _ := t.cache.get(key); c.extract != nil && c.extract.asOf == asOf {
+			return c.extract
+		}
+	}
+	return nil
+}
+
+// An extractor builds extracts. Its fields are buffers.
+type extractor struct {
+	positions []int
+	heads     headBuilder
+}
+
+// extract returns the extract of b as of a seq, or nil if b has no or many live puts then.
+func (x *extractor) extract(t *Table, b *dataBlock, sep separator, asOf uint64) (*extract, error) {
+	x.positions = x.positions[:0]
+	hasDeletes := false
+	for i := range b.count {
+		if b.op(i) != tlog.OpPut {
+			hasDeletes = true
+		} else if b.isNewestAsOf(i, sep, asOf) {
+			if x.positions = append(x.positions, i); len(x.positions) > b.count/extractShare {
+				return nil, nil
+			}
+		}
+	}
+	if len(x.positions) == 0 {
+		return nil, nil
+	}
+	x.heads.firstSeq = t.props.FirstSeq
+	for _, i := range x.positions {
+		x.heads.addHead(b, i, new(b.computeLeaf(i)))
+	}
+	e := &extract{asOf: asOf, hasDeletes: hasDeletes}
+	return e, e.heads.decode(x.heads.finish(make([]byte, 0, x.heads.weight+32)), t.props.FirstSeq, t.props.LastSeq)
+}
+
+// isNewestAsOf reports whether entry i is the newest version of its key at a seq. sep is the
+// block's separator.
+func (b *dataBlock) isNewestAsOf(i int, sep separator, asOf uint64) bool {
+	if b.seq(i) > asOf {
+		return false
+	}
+	next, ok := b.supersededAt(i, sep)
+	return !ok || next > asOf
+}
+
+// computeLeaf hashes entry i.
+func (b *dataBlock) computeLeaf(i int) merkle.Hash {
+	var key [128]byte
+	k := b.kindAt(i)
+	r := tlog.Record{Op: b.op(i), Seq: b.seq(i), Time: b.time(i), Key: b.appendKey(key[:0], i),
+		ContentType: k.contentType, Principal: k.principal, ValueSize: b.valueSize(i), ValueHash: b.valueHash(i)}
+	return r.LeafHash()
+}
