@@ -74,6 +74,7 @@ func (o Options) check() error {
 }
 
 // Run measures the rows in order. Adjacent rows with the same setup share their clusters.
+// With an error, it returns the samples of the rows that it completed.
 func Run(ctx context.Context, opts Options) ([]sample, error) {
 	b := &bench{Options: opts.withDefaults(), clusters: make(map[string]*cluster)}
 	err := b.check()
@@ -96,6 +97,7 @@ func Run(ctx context.Context, opts Options) ([]sample, error) {
 			err = b.runRounds(ctx, r.atHalf(), b.Half)
 		}
 		if err != nil {
+			b.samples = slices.DeleteFunc(b.samples, func(s sample) bool { return s.row.atHalf() == r.atHalf() })
 			break
 		}
 	}

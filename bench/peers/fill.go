@@ -82,31 +82,39 @@ func (etcdFill) run(l load) (outcome, error) {
 	if l.token != "" {
 		ctx = metadata.AppendToOutgoingContext(ctx, "token", l.token)
 	}
-	w := newWork(l, 0)
-	// A transaction is limited to 1.5 MiB, and cannot put a key twice.
-	size := max(1, min(pipeline, l.keys, 1<<20/w.size))
-	var mu sync.Mutex
-	next := func() (puts []clientv3.Op) {
-		mu.Lock()
-		defer mu.Unlock()
-		for range size {
-			if key, ok := w.next(); ok {
-				puts = append(puts, clientv3.OpPut(string(appendKey(nil, key)), string(w.appendValue(nil, key))))
-			}
-		}
-		return puts
-	}
+	size := max(1, min(pipeline, 1<<20/l.valueSize())) // a transaction is limited to 1.5 MiB
+	versions := max(l.versions, 1)
 	began, errs := time.Now(), make([]error, l.conns)
 	var callers sync.WaitGroup
 	for i := range errs {
 		callers.Go(func() {
-			for puts := next(); len(puts) > 0 && errs[i] == nil; puts = next() {
-				call, cancel := context.WithTimeout(ctx, callTime)
-				_, errs[i] = c.Txn(call).Then(puts...).Commit()
-				cancel()
+			w := newWork(l, i)
+			for version := range versions {
+				for first := i * size; first < l.keys && errs[i] == nil; first += l.conns * size {
+					errs[i] = putVersion(ctx, c, w, first, min(first+size, l.keys), version)
+				}
 			}
 		})
 	}
 	callers.Wait()
-	return outcome{ops: w.issued, elapsed: time.Since(began)}, errors.Join(errs...)
+	return outcome{ops: l.keys * versions, elapsed: time.Since(began)}, errors.Join(errs...)
+}
+
+// putVersion puts the keys numbered [first, end) if they have the given number of versions. The
+// condition makes it safe to retry after a timeout, which a busy cluster produces.
+func putVersion(ctx context.Context, c *clientv3.Client, w *work, first, end, version int) (err error) {
+	var puts []clientv3.Op
+	for key := first; key < end; key++ {
+		puts = append(puts, clientv3.OpPut(string(appendKey(nil, key)), string(w.appendValue(nil, key))))
+	}
+	isNew := clientv3.Compare(clientv3.Version(string(appendKey(nil, first))), "=", version)
+	for range 5 {
+		call, cancel := context.WithTimeout(ctx, callTime)
+		_, err = c.Txn(call).If(isNew).Then(puts...).Commit()
+		if cancel(); err == nil {
+			break
+		}
+		time.Sleep(time.Second)
+	}
+	return err
 }

@@ -56,8 +56,8 @@ func main() {
 	} else if err == nil {
 		err = errors.New("no driver in -drivers supports the workloads in -rows")
 	}
-	if err == nil && *docs != "" {
-		err = writeDocs(*docs, o.setting(), samples)
+	if len(samples) > 0 && *docs != "" {
+		err = errors.Join(err, writeDocs(*docs, o.setting(), samples))
 	}
 	if err != nil {
 		log.Fatal(err)
