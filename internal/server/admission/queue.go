@@ -19,7 +19,7 @@ const (
 	busyShare = 4
 	// minRound lets short scans share the cost of a round. maxRound is the interval at which the
 	// runtime polls the network on its own; anything longer is a pause or a blocked scan.
-	minRound, maxRound = 200 * time.Microsecond, 10 * time.Millisecond
+	minRound, maxRound = Slice, 10 * time.Millisecond
 )
 
 // A Queue orders the scans that wait for a processor. It is safe for concurrent use.

@@ -64,11 +64,11 @@ func TestScansPerRound(t *testing.T) {
 		procs, want    int
 	}{
 		{"only scans", 500 * µs, 500 * µs, 2, 1},
-		{"short scans", 5 * µs, 20 * µs, 2, 5},
+		{"short scans", 5 * µs, 20 * µs, 2, 12},
 		{"busy with writes", 4000 * µs, 100 * µs, 2, 20},
 		{"paused process", time.Minute, 100 * µs, 2, 50},
-		{"many processors", 5 * µs, 100 * µs, 64, 32},
-		{"coarse clock", 0, 0, 1, 50},
+		{"many processors", 5 * µs, 100 * µs, 64, 80},
+		{"coarse clock", 0, 0, 1, 125},
 	} {
 		if got := scansPerRound(c.round, c.typical, c.procs); got != c.want {
 			t.Errorf("%s: %d scans, want %d", c.name, got, c.want)
