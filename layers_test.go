@@ -210,6 +210,7 @@ func TestFileAccessGoesThroughVFS(t *testing.T) {
 		"cmd", "client", "httpapi", "internal/admin", "internal/security/certs",
 		"internal/base/reload", "internal/storage/objopen", "internal/storage/readonly",
 		"internal/cluster/discovery/finder_udp.go", "internal/cluster/discovery/sockopt_unix.go",
+		"internal/server/admission/idle.go", // a pipe that only wakes the network poller
 	}
 	for _, f := range sourceFiles(t) {
 		if !f.isTest && !isUnder(f.name, exempt) {
