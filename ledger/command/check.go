@@ -63,7 +63,7 @@ func appendChecks(b []byte, checks []Check) []byte {
 	b = binary.AppendUvarint(b, uint64(len(checks)))
 	for i := range checks {
 		c := &checks[i]
-		b = appendBool(b, c.IsRange)
+		b = wire.AppendBool(b, c.IsRange)
 		b = append(binary.AppendUvarint(b, uint64(len(c.Key))), c.Key...)
 		if c.IsRange {
 			b = append(binary.AppendUvarint(b, uint64(len(c.End))), c.End...)

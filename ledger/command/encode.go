@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"runtime"
 
+	"github.com/scribe-ledger/scribe/internal/base/wire"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -133,19 +134,12 @@ func appendOp(b []byte, op *Op) []byte {
 func (c *Condition) maxBytes() int { return 2 + binary.MaxVarintLen64 + 8*len(c.Seqs) }
 
 func appendCondition(b []byte, c *Condition) []byte {
-	b = appendBool(append(b, byte(c.Kind)), c.Any)
+	b = wire.AppendBool(append(b, byte(c.Kind)), c.Any)
 	b = binary.AppendUvarint(b, uint64(len(c.Seqs)))
 	for _, s := range c.Seqs {
 		b = binary.BigEndian.AppendUint64(b, s)
 	}
 	return b
-}
-
-func appendBool(b []byte, set bool) []byte {
-	if set {
-		return append(b, 1)
-	}
-	return append(b, 0)
 }
 
 // appendValue appends a value in chunks and yields between them. A copy cannot be preempted, and

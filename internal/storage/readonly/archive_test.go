@@ -21,6 +21,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -347,6 +348,7 @@ func TestCorruption(t *testing.T) {
 	w.Put("zz", nil)
 	p := w.Publish()
 	object := p.State.Segments[0].Object
+	index := int(sstable.ResidentFrom(object.MetaOffset, p.State.Segments[0].Entries))
 	flip := func(key string, at int) {
 		if !store.Tamper(key, func(b []byte) []byte { b[at] ^= 4; return b }) {
 			t.Fatal("no object", key)
@@ -356,7 +358,7 @@ func TestCorruption(t *testing.T) {
 		key string
 		at  int
 	}{{objstore.LatestName, 20}, {objstore.LedgerName, 20}, {p.Name, 100}, {objstore.CheckpointNameAt(p.Checkpoint.Size), 10},
-		{object.Name, int(object.Bytes) - 20}, {object.Name, int(object.Bytes) - 300}} {
+		{object.Name, int(object.Bytes) - 20}, {object.Name, index + 20}} {
 		flip(tc.key, tc.at)
 		a, err := readonly.Open(t.Context(), store, readonly.Options{Interval: -1})
 		if !errors.As(err, new(*vfs.CorruptError)) {
