@@ -151,6 +151,12 @@ func (r *reading) bySeq() {
 			continue
 		}
 		o, err := r.table.Ordinal(seq)
+		if _, leafErr := r.table.Leaf(o); !next && err == nil && leafErr != nil { // BySeq also reads the leaf
+			r.checkRejection("BySeq", scan.Err())
+			scan = r.table.BySeq(sstable.SeqOptions{From: seq + 1})
+			r.same("GetBySeq", o, &e)
+			continue
+		}
 		if !next || err != nil || e.Seq != seq {
 			r.fail("entry %d: GetBySeq gives entry %d, BySeq %v (%v), Ordinal %v", seq, e.Seq, next, scan.Err(), err)
 		}
