@@ -186,3 +186,18 @@ func TestChecksSeePendingEntries(t *testing.T) {
 		}
 	}
 }
+
+// TestRangeCheckSeesSealedDeletes checks a range whose only change is a tombstone in a block that a
+// scan would skip.
+func TestRangeCheckSeesSealedDeletes(t *testing.T) {
+	q := newQueueLedger(t)
+	q.write(tlog.OpPut, 0, 100)
+	q.flush()
+	read := q.leader.l.NextSeq()
+	q.write(tlog.OpDelete, 40, 60)
+	q.flush()
+	_, err := q.leader.l.Evaluate(t.Context(), []Check{rangeCheck("q/", "q0", read)})
+	if !errors.As(err, new(*PreconditionError)) {
+		t.Errorf("the check of a range with deleted keys returned %v", err)
+	}
+}
