@@ -132,9 +132,11 @@ func (w *blockWalk) loadData() (err error) {
 		}
 		x, err = w.extractor.extract(t, w.b, w.separator, w.asOf)
 	}
-	if x == nil {
+	// A block that already has an extract is being read as of several seqs.
+	if x == nil || t.cache.contains(t.extractKey(w.at)) {
 		w.cacheOwn()
-	} else if err == nil {
+	}
+	if x != nil && err == nil {
 		w.addToCache(t.extractKey(w.at), cacheValue{extract: x})
 		w.useExtract(x)
 	}

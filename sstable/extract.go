@@ -1,6 +1,8 @@
 package sstable
 
 import (
+	"math"
+
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -15,8 +17,8 @@ const extractShare = 8
 // the block, so that the history around those keys does not displace other data.
 type extract struct {
 	heads      dataBlock
-	asOf       uint64
-	hasDeletes bool // in the data block
+	from, to   uint64 // the extract is the same as of every seq in [from, to)
+	hasDeletes bool   // in the data block
 }
 
 // extractKey uses an offset inside the data block, which cannot collide with another block's key.
@@ -26,7 +28,7 @@ func (t *Table) extractKey(at blockRef) cacheKey { return cacheKey{t.number, at.
 // none, so that does not count as a miss.
 func (t *Table) cachedExtract(at blockRef, asOf uint64) *extract {
 	if key := t.extractKey(at); t.cache.contains(key) {
-		if c, _ := t.cache.get(key); c.extract != nil && c.extract.asOf == asOf {
+		if c, _ := t.cache.get(key); c.extract != nil && c.extract.from <= asOf && asOf < c.extract.to {
 			return c.extract
 		}
 	}
@@ -59,8 +61,29 @@ func (x *extractor) extract(t *Table, b *dataBlock, sep separator, asOf uint64) 
 	for _, i := range x.positions {
 		x.heads.addHead(b, i, new(b.computeLeaf(i)))
 	}
-	e := &extract{asOf: asOf, hasDeletes: hasDeletes}
+	e := &extract{hasDeletes: hasDeletes}
+	e.from, e.to = b.unchangedAround(sep, asOf)
 	return e, e.heads.decode(x.heads.finish(make([]byte, 0, x.heads.weight+32)), t.props.FirstSeq, t.props.LastSeq)
+}
+
+// unchangedAround returns the seqs [from, to) around asOf at which the same entries of b are the
+// newest versions of their keys. sep is the block's separator.
+func (b *dataBlock) unchangedAround(sep separator, asOf uint64) (from, to uint64) {
+	to = math.MaxUint64
+	narrow := func(change uint64) {
+		if change <= asOf {
+			from = max(from, change)
+		} else {
+			to = min(to, change)
+		}
+	}
+	if next, ok := b.supersededAt(0, sep); ok {
+		narrow(next)
+	}
+	for i := range b.count {
+		narrow(b.seq(i))
+	}
+	return from, to
 }
 
 // isNewestAsOf reports whether entry i is the newest version of its key at a seq. sep is the

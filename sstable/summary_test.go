@@ -126,6 +126,7 @@ func TestIterSkipsHistory(t *testing.T) {
 		{"as of the first versions", hot, IterOptions{Until: 200}, 200, 210 * block},
 		{"as of the middle", hot, IterOptions{Until: 10_000}, 200, 210 * block},
 		{"twelve versions", churnModel(1000, 12, 256, nil), IterOptions{}, 1000, 50 * block},
+		{"values of 2 KB", churnModel(100, 40, 2000, nil), IterOptions{}, 100, 30 * block},
 		{"three versions, unloaded", churnModel(3000, 3, 256, nil), IterOptions{Lazy: true}, 3000, 6 * block},
 		{"queue", churnModel(20_000, 1, 8, func(k int) bool { return k < 19_990 }), IterOptions{}, 10, 2 * block},
 		{"scattered survivors", churnModel(20_000, 1, 8, func(k int) bool { return k%500 != 0 }), IterOptions{}, 40, block},
@@ -209,13 +210,35 @@ func TestScanOfThePastCachesExtracts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for range 2 {
-		it := table.Iter(IterOptions{Until: 10_000})
+	for _, until := range []uint64{10_000, 10_001} { // the states differ in one key
+		it := table.Iter(IterOptions{Until: until})
 		for src.bytes = 0; it.Next(); {
 			continue
 		}
 	}
-	if src.bytes > 0 {
+	if src.bytes > 2*DefaultBlockBytes {
 		t.Errorf("the second scan read %d bytes", src.bytes)
+	}
+}
+
+// TestScansOfSeveralPastsUseTheCache checks that scans as of different seqs do not keep replacing
+// each other's extracts.
+func TestScansOfSeveralPastsUseTheCache(t *testing.T) {
+	file, _ := churnModel(200, 100, 256, nil).build(t, WriterOptions{})
+	src := &meteredSource{Source: segfile.NewBytesSource("f", file)}
+	table, err := Open(src, Options{Cache: NewBlockCache(64 << 20)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for range 3 {
+		src.bytes = 0
+		for _, until := range []uint64{10_000, 10_400} {
+			for it := table.Iter(IterOptions{Until: until}); it.Next(); {
+				continue
+			}
+		}
+	}
+	if src.bytes > 0 {
+		t.Errorf("the last scans read %d bytes", src.bytes)
 	}
 }

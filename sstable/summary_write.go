@@ -22,6 +22,7 @@ type summaryBuilder struct {
 	leaves    []byte // of the current data block
 	block     dataBlock
 	positions []int // of the heads in block
+	covered   int   // bytes of the data blocks and leaves after the last block with heads
 
 	summaries []byte // of the partition's blocks so far
 	whole     summary
@@ -51,10 +52,11 @@ func (s *summaryBuilder) addBlock(raw []byte, h segfile.Handle, sep separator) e
 	sum := summarize(b, sep, s.props.FirstSeq, func(i int) { s.positions = append(s.positions, i) })
 	s.summaries = sum.append(s.summaries)
 	s.whole.extend(&sum)
-	if len(s.positions) == 0 {
+	if s.covered += int(h.Length) + len(leaves); len(s.positions) == 0 {
 		return nil
 	}
-	isListed, withValues := s.planHeads((int(h.Length) + len(leaves)) / headShare)
+	isListed, withValues := s.planHeads(s.covered / headShare)
+	s.covered = 0
 	isFull := s.heads.weight >= s.target || s.heads.count()+len(s.positions) > maxBlockEntries ||
 		len(s.heads.kinds)+len(b.kinds) >= maxBlockKinds
 	if !isListed || isFull {
