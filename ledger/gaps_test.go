@@ -166,3 +166,21 @@ func TestInterruptedScanResumes(t *testing.T) {
 		}
 	}
 }
+
+// TestScanSinceUsesGaps checks that a scan with a lower seq bound skips a known gap, and returns no
+// key from before its bound.
+func TestScanSinceUsesGaps(t *testing.T) {
+	q := newQueueLedger(t)
+	q.write(tlog.OpPut, 0, 1002)
+	q.write(tlog.OpDelete, 0, 1000)
+	q.write(tlog.OpPut, 1001, 1002)
+	since := q.states[0].asOf + 1
+	for _, o := range []ScanOptions{{Since: since}, {}, {Since: since}} {
+		o.AsOf = ^uint64(0)
+		hasGap, want := len(q.leader.l.peekView().gaps.gaps) > 0, jobKey(1000+int(min(o.Since, 1)))
+		keys, deleted, err := q.scan(o, 1)
+		if err != nil || len(keys) != 1 || !bytes.Equal(keys[0], want) || hasGap && deleted > gapLookupKeys {
+			t.Errorf("since %d: found %q after %d deleted keys, want %q: %v", o.Since, keys, deleted, want, err)
+		}
+	}
+}

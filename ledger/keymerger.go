@@ -67,7 +67,9 @@ func (m *keyMerger) isOnDeleted() bool {
 		if newer.HasSkippedDelete(e.Key) {
 			return true
 		}
-		m.err = cmp.Or(m.err, newer.Err())
+		if m.err = newer.Err(); m.err != nil {
+			return false
+		}
 	}
 	return false
 }

@@ -121,7 +121,7 @@ func (it *KeyIterator) skipDeleted() {
 	var isStale bool // a gap was used that is due to be recorded again
 	for n := 1; it.err == nil && m.isOnDeleted(); n++ {
 		var g *gap
-		if isPowerOfTwo := n&(n-1) == 0; isPowerOfTwo && n >= gapLookupKeys && it.opts.Since == 0 {
+		if isPowerOfTwo := n&(n-1) == 0; isPowerOfTwo && n >= gapLookupKeys {
 			if first == nil {
 				first = bytes.Clone(m.head().Key)
 			}
@@ -134,8 +134,9 @@ func (it *KeyIterator) skipDeleted() {
 		it.skipGap(g)
 		n, isStale = 0, isStale || it.opts.AsOf-g.asOf >= maxGapAge
 	}
-	// If Yield has ended the scan, the gap lets a retry continue from there.
-	if first != nil && m.err == nil && (isStale || it.deleted-before >= minGapKeys) {
+	// If Yield has ended the scan, the gap lets a retry continue from there. A scan with Since
+	// may have passed live keys.
+	if first != nil && m.err == nil && it.opts.Since == 0 && (isStale || it.deleted-before >= minGapKeys) {
 		it.view.gaps.add(it.gapFrom(first))
 	}
 }
@@ -152,7 +153,7 @@ func (it *KeyIterator) stepOver(m *keyMerger) {
 // g was found, or past g.
 func (it *KeyIterator) skipGap(g *gap) {
 	m, o := &it.merger, it.opts
-	o.Since, o.KeysOnly = g.asOf+1, true
+	o.Since, o.KeysOnly = max(o.Since, g.asOf+1), true
 	resume := g.end
 	if key := bytes.Clone(m.head().Key); o.Reverse {
 		o.Start, o.End, resume = g.start, key, g.start

@@ -93,7 +93,7 @@ func segmentMutations() []Mutation {
 			Tests: []string{"./ledger"}, SkipSim: storageOnly},
 		{Bug: 52, Name: "gap-hides-later-put", What: "a scan skips a gap although a key in it has been put since",
 			Edits: []Edit{{File: "ledger/scan.go", In: "func (it *KeyIterator) skipGap(",
-				Old: "g.asOf+1, true", New: "g.asOf+2, true"}},
+				Old: "max(o.Since, g.asOf+1), true", New: "max(o.Since, g.asOf+2), true"}},
 			Tests: []string{"./ledger"}, SkipSim: storageOnly},
 		{Bug: 52, Name: "last-key-missed", What: "a scan skips a segment whose last key is the scan's start key",
 			Edits: []Edit{{File: "ledger/table.go", In: "func (t *table) mayOverlap(",
