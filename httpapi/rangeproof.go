@@ -52,7 +52,7 @@ func (h proofHandler) proveRange(c *call) error {
 	if err := c.usage.reserveMemory(page); err != nil {
 		return err
 	}
-	opts.Bytes = page / 3
+	opts.Bytes, opts.Yield = page/3, c.turn.yield
 	p, err := h.backend.ProveRange(opts, c.read.checkpointFor)
 	if errors.Is(err, ledger.ErrUnrecorded) && c.read.acceptsAnyExtent(&q) {
 		p = &ledger.RangeProof{Start: opts.Start, End: opts.End}

@@ -49,6 +49,11 @@ func (h proofHandler) getTile(c *call) error {
 }
 
 func (h proofHandler) readHashes(c *call, t merkle.Tile) error {
+	if t.Level == 0 { // the leaves are scattered over a segment; higher levels are in memory
+		if err := c.admitScan(); err != nil {
+			return err
+		}
+	}
 	hashes, err := h.backend.TileHashes(t)
 	if err != nil {
 		return err

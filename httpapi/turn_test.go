@@ -71,6 +71,16 @@ func TestScansWaitAndOtherRequestsDoNot(t *testing.T) {
 	}
 }
 
+func TestLeafTilesAreScans(t *testing.T) {
+	r, q := newQueuedServer(t, 0)
+	close(q.start)
+	r.model.enableSigning(t)
+	r.get("/tile/0/000.p/1").wantStatus(t, http.StatusOK)
+	if q.waits.Load() != 1 {
+		t.Errorf("the tile took %d turns", q.waits.Load())
+	}
+}
+
 func TestQueuedScanEndsWithItsCaller(t *testing.T) {
 	r, q := newQueuedServer(t, 0)
 	ring := protectModel(t, r.model)

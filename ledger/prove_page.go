@@ -20,6 +20,9 @@ const (
 // each can cost a round trip to the object store.
 const maxColdGaps = 128
 
+// yieldProofKeys is the number of keys between calls of RangeProofOptions.Yield.
+const yieldProofKeys = 128
+
 // A rangePage collects the records of one range proof, key by key, in one run per link.
 type rangePage struct {
 	RangeProofOptions
@@ -58,7 +61,9 @@ func (p *rangePage) fill() (end []byte, err error) {
 		case keys == p.Keys || keys > 0 && (p.bytesLeft() <= 0 || p.coldGaps() >= maxColdGaps):
 			return key, nil
 		}
-		end, err = p.appendKey(key)
+		if end, err = p.appendKey(key); err == nil && p.Yield != nil && keys%yieldProofKeys == yieldProofKeys-1 {
+			err = p.Yield()
+		}
 	}
 	return end, err
 }

@@ -22,6 +22,9 @@ type RangeProofOptions struct {
 	Bytes  int // the proof ends once its records have this size
 	// Compact selects the form that replaces a key's unneeded versions with subtree hashes.
 	Compact bool
+	// Yield, if set, is called at short intervals while the records are collected. An error ends the
+	// proof.
+	Yield func() error
 }
 
 // A RangeProof proves the newest version of every key in [Start, End). See docs/guides/proofs.md

@@ -71,6 +71,8 @@ type dataBlock struct {
 	baseSeq  uint64
 	baseTime int64
 
+	repeatsKey bool // a key has several entries
+
 	seqs, times, kindOf, keyEnds, valueEnds column
 
 	keys   []byte

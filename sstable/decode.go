@@ -173,8 +173,11 @@ func (b *dataBlock) checkKeys() error {
 			return fmt.Errorf("entry %d of the block has a key of %d bytes", i, n)
 		}
 		higher := plain && i&(1<<b.shift-1) != 0 && bytes.Compare(before, suffix) < 0
-		if i > 0 && !higher && !b.isOrdered(i-1, i) {
-			return fmt.Errorf("entry %d of the block is out of order", i)
+		if i > 0 && !higher {
+			if !b.isOrdered(i-1, i) {
+				return fmt.Errorf("entry %d of the block is out of order", i)
+			}
+			b.repeatsKey = b.repeatsKey || b.compareKeys(i-1, i) == 0
 		}
 		before = suffix
 	}

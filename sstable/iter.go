@@ -175,7 +175,7 @@ func (it *Iter) Load() bool {
 			return it.stop()
 		}
 	}
-	if it.err = it.t.fillEntry(e, c.b, c.i, it.opts.KeysOnly || it.opts.LeaveLarge && c.b.isLarge(c.i), &it.keys); it.err != nil {
+	if it.err = it.t.completeEntry(e, c.b, c.i, it.opts.KeysOnly || it.opts.LeaveLarge && c.b.isLarge(c.i)); it.err != nil {
 		return it.stop()
 	}
 	if it.holder == nil { // the stored value begins with the leaf hash

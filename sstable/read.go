@@ -7,7 +7,6 @@ import (
 	"math"
 
 	"github.com/scribe-ledger/scribe/merkle"
-	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // isInKeyRange reports whether key is between the segment's smallest and largest keys.
@@ -156,9 +155,14 @@ func (t *Table) locateSeq(seq uint64, fill bool) (*dataBlock, int, error) {
 
 // fillEntry sets e to entry i of b, allocating its key from keys.
 func (t *Table) fillEntry(e *Entry, b *dataBlock, i int, keysOnly bool, keys *keyArena) error {
+	e.Op, e.Seq, e.Key = b.op(i), b.seq(i), keys.key(b, i)
+	return t.completeEntry(e, b, i, keysOnly)
+}
+
+// completeEntry is like fillEntry, for an entry that already has its op, seq and key.
+func (t *Table) completeEntry(e *Entry, b *dataBlock, i int, keysOnly bool) error {
 	k := b.kindAt(i)
-	e.Op, e.Seq, e.Time, e.Key = tlog.Op(k.flags&opMask), b.seq(i), b.time(i), keys.key(b, i)
-	e.ContentType, e.Principal = k.contentType, k.principal
+	e.Time, e.ContentType, e.Principal = b.time(i), k.contentType, k.principal
 	e.ValueHash, e.Value, e.Leaf = merkle.Hash{}, nil, merkle.Hash{}
 	e.Batch = t.batches.find(t.props.FirstSeq, e.Seq)
 	stored := b.storedValue(i)

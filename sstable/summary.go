@@ -86,6 +86,9 @@ func (b *dataBlock) supersededAt(i int, sep separator) (seq uint64, ok bool) {
 	if i == 0 {
 		return sep.seq + 1, sep.splitsKey()
 	}
+	if !b.repeatsKey {
+		return 0, false
+	}
 	seq = b.seq(i - 1)
 	return seq, seq > b.seq(i) && b.compareKeys(i-1, i) == 0
 }
