@@ -112,11 +112,14 @@ const (
 	codeReserved     outcomeCode = 8
 	codeKeysChanged  outcomeCode = 9
 	codeSignersNewer outcomeCode = 10
+	// Only a command with checks has these outcomes, so they need feature level 5.
+	codeCheckFailed  outcomeCode = 11 // encoded like codePrecondition
+	codeStaleLookups outcomeCode = 12
 )
 
 // sentinelOutcomes lists the errors that a response encodes with a code alone. The first can occur
 // in any cluster. The others occur only when every member supports them: the next three in a
-// protected ledger, and the last from feature level 3.
+// protected ledger, and the last two from feature levels 3 and 5.
 var sentinelOutcomes = map[outcomeCode]error{
 	codeMismatch:    ledger.ErrIdempotencyMismatch,
 	codeAnonymous:   ledger.ErrAnonymous,
@@ -124,6 +127,7 @@ var sentinelOutcomes = map[outcomeCode]error{
 	codeKeysChanged: ledger.ErrKeysChanged,
 
 	codeSignersNewer: sign.ErrChanged,
+	codeStaleLookups: ledger.ErrStaleLookups,
 }
 
 const (
@@ -183,7 +187,9 @@ func (fr *forwardResponse) append(b []byte) []byte {
 		return append(b, byte(codeNotLeader))
 	case errors.As(err, &absent):
 		return appendOp(codeNotFound, absent.OpIndex, absent.Seq, absent.Tombstone)
-	case errors.As(err, &failed):
+	case errors.As(err, &failed) && failed.IsCheck:
+		return appendOp(codeCheckFailed, failed.OpIndex, failed.Seq, failed.Exists)
+	case failed != nil:
 		return appendOp(codePrecondition, failed.OpIndex, failed.Seq, failed.Exists)
 	case errors.As(err, &rejection):
 		return unavailable(rejection)
@@ -222,11 +228,11 @@ func (fr *forwardResponse) decode(r *requestReader) {
 		e := &ledger.NotFoundError{OpIndex: int(r.BE32()), Seq: r.BE64()}
 		e.Tombstone = r.Bool()
 		fr.result.Err = e
-	case codePrecondition:
-		e := &ledger.PreconditionError{OpIndex: int(r.BE32()), Seq: r.BE64()}
+	case codePrecondition, codeCheckFailed:
+		e := &ledger.PreconditionError{OpIndex: int(r.BE32()), IsCheck: code == codeCheckFailed, Seq: r.BE64()}
 		e.Exists = r.Bool()
 		fr.result.Err = e
-	case codeMismatch, codeAnonymous, codeReserved, codeKeysChanged, codeSignersNewer:
+	case codeMismatch, codeAnonymous, codeReserved, codeKeysChanged, codeSignersNewer, codeStaleLookups:
 		fr.result.Err = sentinelOutcomes[code]
 	case codeUnavailable:
 		fr.err = decodeUnavailable(r)

@@ -44,6 +44,8 @@ func exampleResponses() []forwardResponse {
 		{id: 1, ordinal: 0, result: ledger.Result{Receipt: ledger.Receipt{FirstSeq: 4, Count: 2, Time: 5, LeafHash: merkle.Hash{6}, Replayed: true}}},
 		{id: 1, ordinal: 1, result: ledger.Result{Err: &ledger.NotFoundError{Tombstone: true, Seq: 3, OpIndex: 1}}},
 		{id: 2, ordinal: 0, result: ledger.Result{Err: &ledger.PreconditionError{Exists: true, Seq: 3, OpIndex: 2}}},
+		{id: 4, ordinal: 0, result: ledger.Result{Err: &ledger.PreconditionError{IsCheck: true, Exists: true, Seq: 3, OpIndex: 2}}},
+		{id: 4, ordinal: 1, result: ledger.Result{Err: ledger.ErrStaleLookups}},
 		{id: 2, ordinal: 1, result: ledger.Result{Err: ledger.ErrIdempotencyMismatch}},
 		{id: 3, ordinal: 0, result: ledger.Result{Err: ledger.ErrAnonymous}},
 		{id: 3, ordinal: 1, result: ledger.Result{Err: ledger.ErrReserved}},

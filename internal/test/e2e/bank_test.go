@@ -46,7 +46,7 @@ func TestBank(t *testing.T) {
 	}
 	for i := range 9 {
 		o := client.Options{Rounds: 1 + i%2}
-		if i == 0 {
+		if i < len(c.nodes) { // a verifying teller detects a wrong rejection from any member
 			o.Verifiers = verifiers
 		}
 		teller := connect(i%len(c.nodes), o)
