@@ -71,7 +71,7 @@ type dataBlock struct {
 	baseSeq  uint64
 	baseTime int64
 
-	repeatsKey bool // a key has several entries
+	repeatsKey bool // a key has several entries in the block
 
 	seqs, times, kindOf, keyEnds, valueEnds column
 

@@ -88,10 +88,12 @@ func parseForwardBatch(b []byte) (*forwardBatch, error) {
 //	  committed:    first seq u64 · count u64 · time u64 · leaf hash 32 · replayed u8
 //	  not found:    op u32 · seq u64 · tombstone u8
 //	  precondition: op u32 · seq u64 · exists u8
+//	  check failed: the same, with the index of the check
 //	  mismatch:     nothing (the idempotency key was used for another request)
 //	  unavailable:  reason and detail as text
 //	  not leader:   nothing (not applied; another leader may propose it)
 //	  anonymous, reserved, keys changed: nothing (errors of a protected ledger)
+//	  signers newer, stale lookups: nothing
 type forwardResponse struct {
 	id      uint64
 	ordinal uint32
@@ -113,7 +115,7 @@ const (
 	codeKeysChanged  outcomeCode = 9
 	codeSignersNewer outcomeCode = 10
 	// Only a command with checks has these outcomes, so they need feature level 5.
-	codeCheckFailed  outcomeCode = 11 // encoded like codePrecondition
+	codeCheckFailed  outcomeCode = 11
 	codeStaleLookups outcomeCode = 12
 )
 
