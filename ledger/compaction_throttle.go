@@ -16,6 +16,10 @@ const (
 	// doubleRateEvery is the segment count at which the compaction rate limit doubles, because
 	// reads slow down with every segment.
 	doubleRateEvery = 32
+	// The default rate limit protects writes. It is lifted once the ledger has not grown for
+	// idleAfter, so that reads recover soon after a bulk load. Any other limit always applies.
+	defaultCompactRate = 64 << 20
+	idleAfter          = 250 * time.Millisecond
 )
 
 // yieldToFlusher pauses a compaction while the flusher is behind. Flushes unblock writes, whereas a
@@ -78,6 +82,9 @@ type pacedWriter struct {
 	to       vfs.Appender
 	limit    quota.Bandwidth
 	unsynced int
+
+	size   uint64    // of the ledger
+	grewAt time.Time // when size was first seen
 }
 
 // Write waits for the rate limit and then writes. Waiting first lets the compaction read ahead
@@ -85,6 +92,11 @@ type pacedWriter struct {
 func (p *pacedWriter) Write(b []byte) (int, error) {
 	now := p.ledger.opts.Now()
 	p.limit.BytesPerSecond = p.ledger.compactor.rateLimit()
+	if size := p.ledger.NextSeq(); size != p.size || p.grewAt.IsZero() {
+		p.size, p.grewAt = size, now
+	} else if now.Sub(p.grewAt) >= idleAfter && p.ledger.opts.CompactBytesPerSecond == defaultCompactRate {
+		p.limit.BytesPerSecond = 0
+	}
 	if wait := p.limit.Wait(now); wait > time.Millisecond {
 		if err := p.ledger.pause(wait); err != nil {
 			return 0, err

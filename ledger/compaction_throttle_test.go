@@ -78,6 +78,34 @@ func TestMergeRate(t *testing.T) {
 	})
 }
 
+// TestDefaultRateNeedsWrites checks that the default limit applies only while the ledger grows.
+func TestDefaultRateNeedsWrites(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newReplica(t, func(o *Options) { o.Manual, o.Now, o.SealBytes = false, time.Now, 1<<20 })
+		defer r.l.Close()
+		f, err := r.mem.Create("data/file")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer f.Close()
+		p, piece := &pacedWriter{ledger: r.l, to: vfs.Appender{File: f}}, make([]byte, 1<<20)
+		for _, isWritten := range []bool{true, false} {
+			began := time.Now()
+			for range 32 { // half a second at the default rate
+				if isWritten {
+					mustApply(t, r.l, r.l.AppliedIndex()+1, putCommand(t, "k", nil))
+				}
+				if _, err := p.Write(piece); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if took := time.Since(began); isWritten != (took > idleAfter*3/2) {
+				t.Errorf("beside writes %v: 32 MiB took %v", isWritten, took)
+			}
+		}
+	})
+}
+
 // TestMergeYieldsToFlusher checks that a merge pauses briefly while memtables wait to be flushed.
 func TestMergeYieldsToFlusher(t *testing.T) {
 	r := newReplica(t, nil)

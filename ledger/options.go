@@ -126,7 +126,7 @@ func (o Options) withDefaults() Options {
 		o.CompactMaxBytes = 16 << 30
 	}
 	if o.CompactBytesPerSecond == 0 {
-		o.CompactBytesPerSecond = 64 << 20
+		o.CompactBytesPerSecond = defaultCompactRate
 	}
 	if o.CheckEvery == 0 {
 		o.CheckEvery = 65_536

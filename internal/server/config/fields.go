@@ -250,7 +250,7 @@ func storageFields(c *Storage) []field {
 		{key: "storage.compact_max_bytes", to: sizeValue{&c.CompactMaxBytes, 64 << 10, 16 << 30},
 			help: "maximum size of a segment produced by compaction"},
 		{key: "storage.compact_bytes_per_second", to: sizeValue{&c.CompactBytesPerSecond, 0, unbounded},
-			help: "rate limit for compaction writes; the limit is raised while there are 32 or more segments; 0 means no limit"},
+			help: "rate limit for compaction writes; the limit is raised while there are 32 or more segments, and the default is lifted while nothing is written; 0 means no limit"},
 	}
 }
 
