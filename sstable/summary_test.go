@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/cespare/xxhash/v2"
@@ -240,5 +242,27 @@ func TestScansOfSeveralPastsUseTheCache(t *testing.T) {
 	}
 	if src.bytes > 0 {
 		t.Errorf("the last scans read %d bytes", src.bytes)
+	}
+}
+
+// TestHeadBlockFitsAfterManyDeletes builds heads whose long keys are small only in their own data
+// block, after enough deleted keys to pay for listing them.
+func TestHeadBlockFitsAfterManyDeletes(t *testing.T) {
+	large := noise(30 << 10)
+	for deleted := 600; deleted < 603; deleted++ { // one of these ends a block at the last deleted key
+		entries := slices.Repeat([]Entry{put("a", large)}, 5)
+		for i := range deleted {
+			key := fmt.Sprintf("b%04d", i)
+			entries = append(entries, put(key, large), del(key))
+		}
+		for i := range 1000 {
+			entries = append(entries, put(fmt.Sprintf("%s%04d", strings.Repeat("c", 4000), i/2), nil))
+		}
+		file, _ := newModel(0, entries).build(t, WriterOptions{BlockBytes: MaxBlockBytes, Compression: segfile.NoCompression})
+		for _, run := range headRuns(t, open(t, file, Options{})) {
+			if run.block.Length > segfile.MaxBlockBytes/2 {
+				t.Errorf("a head block has %d bytes", run.block.Length)
+			}
+		}
 	}
 }

@@ -55,7 +55,7 @@ func (s *summaryBuilder) addBlock(raw []byte, h segfile.Handle, sep separator) e
 	if s.covered += int(h.Length) + len(leaves); len(s.positions) == 0 {
 		return nil
 	}
-	isListed, withValues := s.planHeads(s.covered / headShare)
+	isListed, withValues := s.planHeads(min(s.covered/headShare, MaxBlockBytes)) // a head block must stay valid
 	s.covered = 0
 	isFull := s.heads.weight >= s.target || s.heads.count()+len(s.positions) > maxBlockEntries ||
 		len(s.heads.kinds)+len(b.kinds) >= maxBlockKinds
