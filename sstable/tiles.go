@@ -66,14 +66,6 @@ func (t *Table) leafTile(i uint64, fill bool) ([]byte, error) { return t.getTile
 // Ordinal returns the position of seq in segment order.
 func (t *Table) Ordinal(seq uint64) (uint64, error) { return new(ordinalReader).read(t, seq) }
 
-func (t *Table) ordinalOf(seq uint64, fill bool) (uint64, error) {
-	tile, err := t.getTile(t.seqs, (seq-t.props.FirstSeq)/seqTileWidth, fill)
-	if err != nil {
-		return 0, err
-	}
-	return t.ordinalIn(tile, seq)
-}
-
 // ordinalIn looks up a seq in its seq tile.
 func (t *Table) ordinalIn(tile []byte, seq uint64) (uint64, error) {
 	at := seq - t.props.FirstSeq
