@@ -14,9 +14,6 @@ import (
 )
 
 const (
-	// compactSyncBytes is the number of bytes that a compaction writes between syncs. It is small
-	// because log syncs wait for all earlier disk writes.
-	compactSyncBytes = 4 << 20
 	// compactionYield is like flushYield, for compactions. It is larger because a compaction mostly
 	// copies entries.
 	compactionYield = 256

@@ -76,12 +76,11 @@ func (c *compactor) rateLimit() float64 {
 	return float64(c.l.opts.CompactBytesPerSecond) * (1 + float64(len(c.l.peekView().tables)/doubleRateEvery))
 }
 
-// A pacedWriter writes a compacted file at a limited rate and syncs it periodically.
+// A pacedWriter writes a compacted file at a limited rate.
 type pacedWriter struct {
-	ledger   *Ledger
-	to       vfs.Appender
-	limit    quota.Bandwidth
-	unsynced int
+	ledger *Ledger
+	to     vfs.Appender
+	limit  quota.Bandwidth
 
 	size   uint64    // of the ledger
 	grewAt time.Time // when size was first seen
@@ -103,13 +102,5 @@ func (p *pacedWriter) Write(b []byte) (int, error) {
 		}
 	}
 	p.limit.Take(now, int64(len(b)))
-	n, err := p.to.Write(b)
-	if err != nil {
-		return n, err
-	}
-	if p.unsynced += n; p.unsynced >= compactSyncBytes {
-		p.unsynced = 0
-		err = p.to.File.Sync()
-	}
-	return n, err
+	return p.to.Write(b)
 }

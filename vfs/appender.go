@@ -1,20 +1,30 @@
 package vfs
 
-// startSyncBytes is the number of bytes written before writeback is started. Otherwise the log's
-// syncs would have to wait for the data that accumulates in the page cache.
-const startSyncBytes = 1 << 20
+// A sync of the log waits for the data that other files have ahead of it, in the page cache and in
+// the device. An Appender limits both.
+const (
+	startSyncBytes = 1 << 20 // written before writeback is started
+	syncBytes      = 4 << 20 // written between syncs
+)
 
-// An Appender writes a file sequentially from its beginning.
+// An Appender writes a large file sequentially from its beginning, without delaying the syncs of
+// other files. The caller must still sync the file at the end.
 type Appender struct {
 	File    File
 	off     int64
 	started int64 // writeback has been started for all bytes below this offset
+	synced  int64
 }
 
 func (a *Appender) Write(p []byte) (int, error) {
 	n, err := a.File.WriteAt(p, a.off)
 	a.off += int64(n)
-	if err == nil && a.off-a.started >= startSyncBytes {
+	switch {
+	case err != nil:
+	case a.off-a.synced >= syncBytes:
+		err = a.File.Sync()
+		a.started, a.synced = a.off, a.off
+	case a.off-a.started >= startSyncBytes:
 		err = a.File.StartSync(a.started, a.off-a.started)
 		a.started = a.off
 	}
