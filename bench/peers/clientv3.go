@@ -2,17 +2,10 @@ package main
 
 import (
 	"context"
-	"fmt"
-	"sync"
-	"sync/atomic"
-	"time"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
-
-// callTime is the timeout of a call.
-const callTime = 10 * time.Second
 
 // etcdGo drives etcd through its Go client, with one goroutine per caller.
 type etcdGo struct {
@@ -21,9 +14,6 @@ type etcdGo struct {
 	// and response copying.
 	stubs bool
 }
-
-// A call performs one request and returns the size of the value.
-type call func(ctx context.Context, key string, value []byte) (int, error)
 
 func (d etcdGo) run(l load) (outcome, error) {
 	var calls []call
@@ -35,61 +25,7 @@ func (d etcdGo) run(l load) (outcome, error) {
 		defer c.Close()
 		calls = append(calls, d.call(c, l.kind))
 	}
-	work := make([]*work, l.conns)
-	for i := range work {
-		work[i] = newWork(l, i)
-	}
-	return runCallers(l, func(i int, phase *atomic.Int32, t *tally) {
-		callUntilOver(calls[i%len(calls)], l.kind, work[i], phase, t)
-	}), nil
-}
-
-// runCallers runs one goroutine per caller. Each must return once the phase is over.
-func runCallers(l load, caller func(i int, phase *atomic.Int32, t *tally)) outcome {
-	var phase atomic.Int32 // 0 warming, 1 measured, 2 over
-	tallies := make([]tally, l.conns)
-	var callers sync.WaitGroup
-	for i := range l.conns {
-		callers.Go(func() { caller(i, &phase, &tallies[i]) })
-	}
-	time.Sleep(l.warm)
-	phase.Store(1)
-	began := time.Now()
-	l.edge()
-	time.Sleep(l.measured)
-	l.edge()
-	elapsed := time.Since(began)
-	phase.Store(2)
-	callers.Wait()
-	var total tally
-	for i := range tallies {
-		total.merge(&tallies[i])
-	}
-	return total.outcome(elapsed)
-}
-
-func callUntilOver(do call, k kind, w *work, phase *atomic.Int32, t *tally) {
-	for phase.Load() < 2 && t.errors < maxErrors {
-		number, _ := w.next()
-		key := string(appendKey(nil, number))
-		var value []byte
-		if k == put {
-			value = w.appendValue(nil, number)
-		}
-		ctx, cancel := context.WithTimeout(context.Background(), callTime)
-		from := time.Now()
-		size, err := do(ctx, key, value)
-		took := time.Since(from)
-		cancel()
-		switch {
-		case err != nil:
-			t.fail(err.Error())
-		case k == get && size != w.size:
-			t.fail(fmt.Sprintf("a value of %d bytes", size))
-		case phase.Load() == 1:
-			t.ok(took)
-		}
-	}
+	return runCalls(l, calls), nil
 }
 
 func (d etcdGo) call(c *clientv3.Client, k kind) call {

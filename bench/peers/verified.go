@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/client"
 )
@@ -25,13 +24,7 @@ func (verified) run(l load) (outcome, error) {
 		defer c.CloseIdleConnections()
 		calls = append(calls, verifiedCall(c, l.kind))
 	}
-	work := make([]*work, l.conns)
-	for i := range work {
-		work[i] = newWork(l, i)
-	}
-	return runCallers(l, func(i int, phase *atomic.Int32, t *tally) {
-		callUntilOver(calls[i%len(calls)], l.kind, work[i], phase, t)
-	}), nil
+	return runCalls(l, calls), nil
 }
 
 // connectVerifying returns a client that trusts the ledger's current signing keys.
