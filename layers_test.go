@@ -69,7 +69,7 @@ var layers = []map[string]string{
 		"witness":                "merkle metricset sign",
 	},
 	{
-		"internal/server/request":  "command jsonfilter tlog",
+		"internal/server/request":  "access command jsonfilter tlog",
 		"internal/storage/objopen": "config objstore reload s3store vfs",
 		"ledger": `access command condition hashindex manifest memtable merkle
 			metricset quota segfile sign sstable tlog vfs`,

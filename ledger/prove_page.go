@@ -91,7 +91,7 @@ func (p *rangePage) appendKey(key []byte) (end []byte, err error) {
 			r.head = nil // the newest version of a page's last key needs no right neighbor
 		}
 	}
-	return append(slices.Clip(key), 0), nil
+	return keyAfter(key), nil
 }
 
 // passVersions moves every run past the versions of key with a seq of at least minSeq, none of

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math"
 	"math/bits"
-	"slices"
 
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -79,7 +78,7 @@ func (r *run) countVersions(key []byte, minSeq uint64) error {
 	}
 	maxSeq := minSeq - 1
 	if minSeq == 0 {
-		key, maxSeq = append(slices.Clip(key), 0), math.MaxUint64
+		key, maxSeq = keyAfter(key), math.MaxUint64
 	}
 	_, end, _, err := r.t.Find(key, maxSeq)
 	if err != nil {

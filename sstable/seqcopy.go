@@ -67,7 +67,6 @@ type copyPass struct {
 	block   dataBlock
 	tile    []byte // a leaf tile, read past the cache
 	tileEnd uint64 // the ordinal after the tile
-	keys    keyArena
 	record  []byte
 	bytes   uint64 // of the records so far
 	out     []byte // chunks that are not yet written
@@ -81,7 +80,7 @@ const copyWriteBytes = 256 << 10
 // complete. The caller must hold passMu.
 func (c *seqCopy) advance(blocks uint64) (done bool, err error) {
 	if c.pass == nil {
-		c.pass = &copyPass{left: slices.Clone(c.ranges), ahead: readAhead{keysOnly: true}, keys: keyArena{reuse: true}}
+		c.pass = &copyPass{left: slices.Clone(c.ranges), ahead: readAhead{keysOnly: true}}
 		c.buckets = make([]copyBucket, c.bucketCount())
 	}
 	p := c.pass
@@ -138,10 +137,7 @@ func (c *seqCopy) copyBlock(at blockRef, part ordinalRange) (err error) {
 func (c *seqCopy) leafOf(b *dataBlock, i int, ordinal uint64) (leaf merkle.Hash, err error) {
 	t, p := c.t, c.pass
 	if t.prefetcher != nil {
-		var e Entry
-		err = t.fillEntry(&e, b, i, true, &p.keys)
-		e.ValueHash = b.valueHash(i)
-		return e.LeafHash(), err
+		return b.computeLeaf(i), nil
 	}
 	if ordinal >= p.tileEnd {
 		if p.tile, err = t.readTile(t.leaves, ordinal/merkle.TileWidth, p.tile); err != nil {

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"math"
 	"math/bits"
-	"slices"
 
+	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -114,21 +114,11 @@ func finishCheck(s *Scanner, c *command.Check, op *command.Op, set int, seq uint
 	}
 	c.Condition = opConditions(set, seq)[0]
 	if set&prefixes != 0 {
-		c.End = prefixEnd(c.Key)
+		c.End = access.After(string(c.Key))
 	}
 	if c.IsRange {
 		return nil
 	}
 	c.Key = op.Key
 	return CheckKeyLength(len(c.Key), command.MaxKeyBytes)
-}
-
-// prefixEnd returns the first key after all keys with the prefix, or nil if there is none.
-func prefixEnd(prefix []byte) []byte {
-	for i, b := range slices.Backward(prefix) {
-		if b < 0xff {
-			return append(slices.Clone(prefix[:i]), b+1)
-		}
-	}
-	return nil
 }
