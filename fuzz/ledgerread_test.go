@@ -17,7 +17,7 @@ type ledgerReader interface {
 	Get(key []byte, sel ledger.Selector) (*ledger.Entry, error)
 	History(key []byte, before uint64, values bool) (ledger.Iterator, error)
 	Scan(opts ledger.ScanOptions) (ledger.Iterator, error)
-	Entries(from uint64, keysOnly bool) (ledger.Iterator, error)
+	Entries(o ledger.EntriesOptions) (ledger.Iterator, error)
 	Prove(key []byte, sel ledger.Selector, cover ledger.Cover) (*ledger.Proof, error)
 }
 
@@ -27,7 +27,7 @@ func (tr *trial) readAll(l ledgerReader, valid *wholeLedger) {
 	if l.NextSeq() != uint64(len(valid.entries)) {
 		tr.fail("the ledger has %d entries, of %d", l.NextSeq(), len(valid.entries))
 	}
-	tr.walk("Entries", valid.entries)(l.Entries(0, false))
+	tr.walk("Entries", valid.entries)(l.Entries(ledger.EntriesOptions{}))
 	newest := map[string]*sstable.Entry{}
 	versions := map[string][]sstable.Entry{}
 	for i := range valid.entries {

@@ -57,7 +57,7 @@ type EntryReader interface {
 	// Scan iterates over the newest live versions in key order.
 	Scan(opts ledger.ScanOptions) (ledger.Iterator, error)
 	// Entries iterates in seq order from the given seq to the current end of the ledger.
-	Entries(from uint64, keysOnly bool) (ledger.Iterator, error)
+	Entries(o ledger.EntriesOptions) (ledger.Iterator, error)
 	// SeqAtTime returns the number of entries with a time at or before t, in microseconds. A read
 	// with as_of_time=t sees the seqs below that number.
 	SeqAtTime(t int64) (uint64, error)

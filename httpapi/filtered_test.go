@@ -89,8 +89,8 @@ type countingIter struct {
 
 func (w *countingIter) Next() bool { w.steps++; return w.Iterator.Next() }
 
-func (b *countingBackend) Entries(from uint64, keysOnly bool) (_ ledger.Iterator, err error) {
-	b.walk.Iterator, err = b.model.Entries(from, keysOnly)
+func (b *countingBackend) Entries(o ledger.EntriesOptions) (_ ledger.Iterator, err error) {
+	b.walk.Iterator, err = b.model.Entries(o)
 	return &b.walk, err
 }
 

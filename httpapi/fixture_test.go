@@ -78,7 +78,7 @@ func (x *ledgerFixture) applyCommand(data []byte) {
 	if _, err := x.l.Apply(uint64(len(x.log)), 1, bytes.Clone(data)); err != nil {
 		x.t.Fatal(err)
 	}
-	it, err := x.l.Entries(uint64(len(x.all)), false)
+	it, err := x.l.Entries(ledger.EntriesOptions{From: uint64(len(x.all))})
 	if err != nil {
 		x.t.Fatal(err)
 	}

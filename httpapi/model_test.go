@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -433,12 +434,6 @@ func (it *modelIter) Next() bool {
 	return true
 }
 
-func (it *modelIter) Restrict(only *ledger.Selection, end uint64) {
-	it.list = slices.DeleteFunc(it.list, func(e ledger.Entry) bool {
-		return e.Seq >= end || e.Op == tlog.OpSegment && !only.Records || e.Op != tlog.OpSegment && !only.HasKey(e.Key)
-	})
-}
-
 func (it *modelIter) LeaveLarge()              { it.lazy = true }
 func (it *modelIter) Value() ([]byte, error)   { return it.value, nil }
 func (it *modelIter) Current() context.Context { return context.Background() }
@@ -498,10 +493,16 @@ func (m *model) Scan(o ledger.ScanOptions) (ledger.Iterator, error) {
 	return m.newIterator(list, !o.KeysOnly), nil
 }
 
-func (m *model) Entries(from uint64, keysOnly bool) (ledger.Iterator, error) {
+func (m *model) Entries(o ledger.EntriesOptions) (ledger.Iterator, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.newIterator(m.log[from:], !keysOnly), nil
+	list := m.log[o.From:cmp.Or(o.End, uint64(len(m.log)))]
+	if o.Only != nil {
+		list = slices.DeleteFunc(slices.Clone(list), func(e ledger.Entry) bool {
+			return e.Op == tlog.OpSegment && !o.Only.Records || e.Op != tlog.OpSegment && !o.Only.HasKey(e.Key)
+		})
+	}
+	return m.newIterator(list, !o.KeysOnly), nil
 }
 
 func (m *model) seqAtTime(t int64) uint64 {

@@ -58,7 +58,7 @@ func (h kvHandler) checkEntriesCovered(c *call, rc *ledger.Receipt) error {
 	if !c.auth.hasPrefixes() {
 		return nil
 	}
-	it, err := h.backend.Entries(rc.FirstSeq, true)
+	it, err := h.backend.Entries(ledger.EntriesOptions{From: rc.FirstSeq, KeysOnly: true})
 	if err != nil {
 		return err
 	}

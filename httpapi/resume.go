@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/scribe-ledger/scribe/internal/base/position"
+	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
@@ -134,7 +135,7 @@ func (rs *readState) pointAt(size uint64) resumePoint {
 }
 
 func (rs *readState) readLeafHash(seq uint64) (merkle.Hash, error) {
-	it, err := rs.backend.Entries(seq, true)
+	it, err := rs.backend.Entries(ledger.EntriesOptions{From: seq, KeysOnly: true})
 	if err != nil {
 		return merkle.Hash{}, err
 	}

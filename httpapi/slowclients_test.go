@@ -229,8 +229,8 @@ type slowIter struct{ ledger.Iterator }
 
 func (p slowIter) Next() bool { <-time.After(time.Minute); return p.Iterator.Next() }
 
-func (b slowScanBackend) Entries(from uint64, keysOnly bool) (ledger.Iterator, error) {
-	it, err := b.model.Entries(from, keysOnly)
+func (b slowScanBackend) Entries(o ledger.EntriesOptions) (ledger.Iterator, error) {
+	it, err := b.model.Entries(o)
 	return slowIter{it}, err
 }
 

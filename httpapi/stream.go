@@ -218,7 +218,7 @@ func (s *writeStream) appendReceipts(r streamResult) (n uint64, err error) {
 			return 0, err
 		}
 	}
-	it, err := s.h.backend.Entries(r.first, true)
+	it, err := s.h.backend.Entries(ledger.EntriesOptions{From: r.first, KeysOnly: true})
 	if err != nil {
 		return 0, err
 	}

@@ -27,7 +27,7 @@ func (w *watchStream) alignToBatch() error {
 	case w.next == size:
 		return nil // the entries of a batch become visible together
 	}
-	it, err := w.h.backend.Entries(w.next, true)
+	it, err := w.h.backend.Entries(ledger.EntriesOptions{From: w.next, KeysOnly: true})
 	if err != nil {
 		return err
 	}

@@ -59,7 +59,7 @@ func (c *cluster) recordRestored(l *Ledger) (commands int) {
 // recordsOf replays the ledger's segment records and returns the resulting segment list.
 func recordsOf(t *testing.T, l *Ledger) (line []tlog.Descriptor) {
 	t.Helper()
-	it, err := l.Entries(0, false)
+	it, err := l.Entries(EntriesOptions{})
 	for _, e := range drainIterator(t, it, err) {
 		if e.Op != tlog.OpSegment {
 			continue

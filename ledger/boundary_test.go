@@ -39,7 +39,7 @@ func TestEveryBoundary(t *testing.T) {
 		t.Fatalf("%d segments are installed, not 3", n)
 	}
 	var all []Entry
-	it, err := l.Entries(0, false)
+	it, err := l.Entries(EntriesOptions{})
 	for _, e := range drainIterator(t, it, err) {
 		all = append(all, *e)
 	}
@@ -47,7 +47,7 @@ func TestEveryBoundary(t *testing.T) {
 		t.Fatalf("%d entries of %d", len(all), l.NextSeq())
 	}
 	for seq := uint64(0); seq <= uint64(len(all)); seq++ {
-		it, err := l.Entries(seq, true)
+		it, err := l.Entries(EntriesOptions{From: seq, KeysOnly: true})
 		if got := drainIterator(t, it, err); len(got) != len(all)-int(seq) || len(got) > 0 && got[0].Seq != seq {
 			t.Fatalf("from %d on there are %d entries of %d", seq, len(got), len(all))
 		}

@@ -121,7 +121,7 @@ func TestChecksMatchModel(t *testing.T) {
 			}
 		}
 		// The entries, and their batches, are also intact in evicted segments.
-		it, err := x.far.l.Entries(0, false)
+		it, err := x.far.l.Entries(EntriesOptions{})
 		if err != nil {
 			rt.Fatal(err)
 		}

@@ -68,6 +68,6 @@ func TestReadersKeepSegments(t *testing.T) {
 		it, err := l.History([]byte("k/00"), ^uint64(0), true)
 		read(fmt.Sprintf("a history after closing view %d", i), it, err, rounds)
 	}
-	it, err := l.Entries(0, false)
+	it, err := l.Entries(EntriesOptions{})
 	read("the walk over all entries", it, err, int(l.NextSeq()))
 }

@@ -178,7 +178,7 @@ func TestEvictAndFetch(t *testing.T) {
 	if got := tiers(r.l); got != "both both both" {
 		t.Fatalf("segments are %s", got)
 	}
-	reader, err := r.l.Entries(0, false)
+	reader, err := r.l.Entries(EntriesOptions{})
 	if err != nil || !reader.Next() {
 		t.Fatal(err)
 	}
@@ -291,7 +291,7 @@ func TestStoreUnavailable(t *testing.T) {
 	if _, err := r.l.Get([]byte("k/1"), Selector{Kind: AsOfSeq, Seq: 5}); !errors.Is(err, errUnavailable) {
 		t.Fatalf("a cold read: %v", err)
 	}
-	it, err := r.l.Entries(0, false)
+	it, err := r.l.Entries(EntriesOptions{})
 	if err == nil {
 		err = walkAll(it, nil)
 	}
@@ -308,7 +308,7 @@ func TestStoreUnavailable(t *testing.T) {
 		t.Fatal("the ledger changed")
 	}
 	store.setUnavailable(false)
-	if err := walkAll(r.l.Entries(0, false)); err != nil {
+	if err := walkAll(r.l.Entries(EntriesOptions{})); err != nil {
 		t.Fatal(err)
 	}
 	// A flipped bit in an object is reported as archive corruption.
@@ -319,7 +319,7 @@ func TestStoreUnavailable(t *testing.T) {
 	r.l.cache = sstable.NewBlockCache(-1)
 	var corrupt *vfs.CorruptError
 	r = r.reopen(t, vfs.CrashOptions{Keep: vfs.KeepAll})
-	if err := walkAll(r.l.Entries(0, false)); !errors.As(err, &corrupt) || corruptErr != nil {
+	if err := walkAll(r.l.Entries(EntriesOptions{})); !errors.As(err, &corrupt) || corruptErr != nil {
 		t.Fatalf("corrupt object: %v; reported: %v", err, corruptErr)
 	}
 }

@@ -179,7 +179,7 @@ func TestEvictConcurrently(t *testing.T) {
 						return
 					}
 				}
-				if err := walkAll(r.l.Entries(0, false)); err != nil {
+				if err := walkAll(r.l.Entries(EntriesOptions{})); err != nil {
 					done <- err
 					return
 				}

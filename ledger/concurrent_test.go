@@ -224,7 +224,7 @@ func readHistory(l *Ledger, n uint64) error {
 func readEntries(l *Ledger, n uint64) error {
 	size := l.NextSeq()
 	from := n * 13 % (size + 1)
-	it, err := l.Entries(from, false)
+	it, err := l.Entries(EntriesOptions{From: from})
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,10 @@
 package ledger
 
-import "github.com/scribe-ledger/scribe/sstable"
+import (
+	"cmp"
+
+	"github.com/scribe-ledger/scribe/sstable"
+)
 
 // A Selection is a subset of the entries, defined by their keys.
 type Selection = sstable.Selection
@@ -8,15 +12,29 @@ type Selection = sstable.Selection
 // A KeySpan is a range of keys in a Selection.
 type KeySpan = sstable.KeySpan
 
-// Entries iterates in seq order over the entries from seq from to the current end of the ledger,
-// including segment records.
-func (l *Ledger) Entries(from uint64, keysOnly bool) (Iterator, error) {
-	end := l.published.Load()
+// EntriesOptions select the entries of Ledger.Entries. The zero value selects all, with values.
+type EntriesOptions struct {
+	// From and End bound the seqs to [From, End). An End of zero means the current size.
+	From, End uint64
+	// Only, if set, lets the iterator skip all other entries without reading them.
+	Only     *Selection
+	KeysOnly bool
+}
+
+// Entries iterates over entries in seq order, including segment records. It fails with
+// ErrRebuilding if the ledger has fewer than o.End entries.
+func (l *Ledger) Entries(o EntriesOptions) (Iterator, error) {
+	size := l.published.Load()
 	v, err := l.acquire()
 	if err != nil {
 		return nil, err
 	}
-	return &entriesIterator{iterator: iterator{ledger: l, view: v, lazy: keysOnly}, next: from, end: end, keysOnly: keysOnly}, nil
+	if o.End > size {
+		v.release()
+		return nil, ErrRebuilding
+	}
+	return &entriesIterator{iterator: iterator{ledger: l, view: v, lazy: o.KeysOnly},
+		next: o.From, end: cmp.Or(o.End, size), only: o.Only, keysOnly: o.KeysOnly}, nil
 }
 
 // An entriesIterator reads one segment or memtable after another.
@@ -30,14 +48,6 @@ type entriesIterator struct {
 	table    *sstable.SeqIter // nil unless the current source is a segment
 	mem      memtableScan
 	memEntry Entry
-}
-
-// Restrict implements Iterator.
-func (it *entriesIterator) Restrict(only *Selection, end uint64) {
-	if end > it.end {
-		it.err = ErrRebuilding
-	}
-	it.only, it.end = only, end
 }
 
 // Next advances to the next entry.

@@ -251,7 +251,7 @@ func TestRebuild(t *testing.T) {
 	if _, err := r.l.Get([]byte("k/1"), Selector{}); !errors.Is(err, ErrRebuilding) {
 		t.Fatalf("get: %v", err)
 	}
-	if _, err := r.l.Entries(0, false); !errors.Is(err, ErrRebuilding) {
+	if _, err := r.l.Entries(EntriesOptions{}); !errors.Is(err, ErrRebuilding) {
 		t.Fatalf("entries: %v", err)
 	}
 	if _, _, err := r.l.Snapshot(); !errors.Is(err, ErrRebuilding) {
@@ -343,7 +343,7 @@ func TestRepair(t *testing.T) {
 			_, err := follower.l.Prove([]byte("k/0"), Selector{Kind: AsOfSeq, Seq: segments[1].LastSeq}, nil)
 			return err
 		},
-		"entries": func() error { return walkAll(follower.l.Entries(0, false)) },
+		"entries": func() error { return walkAll(follower.l.Entries(EntriesOptions{})) },
 		"history": func() error { return walkAll(follower.l.History([]byte("k/0"), 1<<40, true)) },
 		"scan":    func() error { return walkAll(follower.l.Scan(ScanOptions{AsOf: segments[1].LastSeq})) },
 	}
@@ -359,7 +359,7 @@ func TestRepair(t *testing.T) {
 			t.Fatalf("%s: reported %q", what, reported)
 		}
 	}
-	it, err := follower.l.Entries(segments[2].FirstSeq, false) // past the corruption
+	it, err := follower.l.Entries(EntriesOptions{From: segments[2].FirstSeq}) // past the corruption
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,10 +13,6 @@ type Iterator interface {
 	// entry's value on demand.
 	LeaveLarge()
 	Value() ([]byte, error)
-	// Restrict limits an iterator from Entries to the selected entries with seqs below end, and
-	// lets it skip the others without reading them. It must precede Next, which fails with
-	// ErrRebuilding if the ledger has fewer than end entries. Other iterators ignore it.
-	Restrict(only *Selection, end uint64)
 	// Current returns a context that is done once the ledger has a newer view. From then on, the
 	// open iterator may be the only thing retaining memtables and files.
 	Current() context.Context
@@ -50,8 +46,6 @@ func (it *iterator) Value() ([]byte, error) {
 	it.ledger.corruption.report(err)
 	return value, err
 }
-
-func (it *iterator) Restrict(*Selection, uint64) {}
 
 func (it *iterator) LeaveLarge()              { it.lazy = true }
 func (it *iterator) Current() context.Context { return it.view.current }

@@ -366,7 +366,7 @@ func (x *machine) finish(t *rapid.T) {
 		}
 	}
 	x.open = nil
-	it, err := x.l.Entries(0, false)
+	it, err := x.l.Entries(EntriesOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}

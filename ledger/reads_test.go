@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"reflect"
 	"slices"
@@ -145,23 +146,23 @@ func (x *machine) history(t *rapid.T) {
 }
 
 func (x *machine) entries(t *rapid.T) {
-	from, keysOnly := x.drawSeq(t), rapid.Bool().Draw(t, "keys only")
-	it, err := x.l.Entries(from, keysOnly)
-	if err != nil {
-		t.Fatalf("entries: %v", err)
-	}
-	want := x.m.from(from)
+	o := EntriesOptions{From: x.drawSeq(t), KeysOnly: rapid.Bool().Draw(t, "keys only")}
+	want := x.m.from(o.From)
 	if rapid.Bool().Draw(t, "restricted") {
 		var span KeySpan
 		span.Start, span.End = x.drawBounds(t)
 		only := &Selection{Spans: []KeySpan{span}, Records: rapid.Bool().Draw(t, "records")}
-		end := rapid.Uint64Range(0, x.m.size()).Draw(t, "end")
-		it.Restrict(only, end)
+		o.Only, o.End = only, rapid.Uint64Range(0, x.m.size()).Draw(t, "end")
+		end := cmp.Or(o.End, x.m.size())
 		want = slices.DeleteFunc(want, func(e *Entry) bool {
 			return e.Seq >= end || e.Op == tlog.OpSegment && !only.Records || e.Op != tlog.OpSegment && !only.HasKey(e.Key)
 		})
 	}
-	x.pin(t, pinned{it, want, !keysOnly, true, "entries"})
+	it, err := x.l.Entries(o)
+	if err != nil {
+		t.Fatalf("entries: %v", err)
+	}
+	x.pin(t, pinned{it, want, !o.KeysOnly, true, "entries"})
 }
 
 // pin reads an iterator immediately or leaves it open. Later changes must not affect its results.

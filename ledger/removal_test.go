@@ -143,7 +143,7 @@ func TestRemovalWaitsForReadersOfEvicted(t *testing.T) {
 			var letGo func()
 			switch who {
 			case "a reader":
-				it, err := r.l.Entries(0, false)
+				it, err := r.l.Entries(EntriesOptions{})
 				if err != nil || !it.Next() {
 					t.Fatal(err)
 				}

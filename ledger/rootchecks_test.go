@@ -31,7 +31,7 @@ func TestChecks(t *testing.T) {
 		t.Fatalf("pending are %+v", pending)
 	}
 	frontier := &tlog.Frontier{}
-	it, err := a.l.Entries(0, false)
+	it, err := a.l.Entries(EntriesOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}

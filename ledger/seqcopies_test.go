@@ -38,7 +38,7 @@ func TestScratchFiles(t *testing.T) {
 
 	readAll := func() {
 		t.Helper()
-		it, err := r.l.Entries(0, false)
+		it, err := r.l.Entries(EntriesOptions{})
 		if err != nil {
 			t.Fatal(err)
 		}

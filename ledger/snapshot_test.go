@@ -169,7 +169,7 @@ func sameState(t testing.TB, a, b *Ledger) {
 func content(t testing.TB, l *Ledger) map[string]string {
 	t.Helper()
 	out := make(map[string]string)
-	it, err := l.Entries(0, false)
+	it, err := l.Entries(EntriesOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -249,7 +249,7 @@ func TestInstallKeepsReaders(t *testing.T) {
 	own.feed(follower.l)
 	before := content(t, follower.l)
 	size, root := follower.l.Root()
-	it, err := follower.l.Entries(0, false)
+	it, err := follower.l.Entries(EntriesOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}

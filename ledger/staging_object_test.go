@@ -183,7 +183,7 @@ func TestRepairFromCorruptObject(t *testing.T) {
 	if err := r.l.Repair(s); err != nil {
 		t.Fatal(err)
 	}
-	if err := walkAll(r.l.Entries(0, false)); err != nil {
+	if err := walkAll(r.l.Entries(EntriesOptions{})); err != nil {
 		t.Fatal(err)
 	}
 }

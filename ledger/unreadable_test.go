@@ -32,7 +32,7 @@ func TestUnreadableSectorIsCorruption(t *testing.T) {
 	name, part := r.l.dir.segmentFile(ids(r.l)[1]), partOf(r.l.peekView().state.Segments[1])
 	for what, read := range map[string]func(*Ledger) error{
 		"a reader": func(l *Ledger) error {
-			it, err := l.Entries(part.FirstSeq, false)
+			it, err := l.Entries(EntriesOptions{From: part.FirstSeq})
 			if err != nil {
 				return err
 			}

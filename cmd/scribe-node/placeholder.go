@@ -153,7 +153,7 @@ func (a *placeholder) Exists([]byte) (bool, error) { return false, a.err() }
 
 func (a *placeholder) Scan(ledger.ScanOptions) (ledger.Iterator, error) { return nil, a.err() }
 
-func (a *placeholder) Entries(uint64, bool) (ledger.Iterator, error) { return nil, a.err() }
+func (a *placeholder) Entries(ledger.EntriesOptions) (ledger.Iterator, error) { return nil, a.err() }
 
 func (a *placeholder) SeqAtTime(int64) (uint64, error) { return 0, a.err() }
 

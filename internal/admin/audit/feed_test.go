@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
+	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/sstable"
@@ -35,7 +36,7 @@ type memoryFeed struct {
 func (l *testLedger) feed(change func(*sstable.Entry)) *memoryFeed {
 	l.t.Helper()
 	f := &memoryFeed{t: l.t}
-	it, err := l.Node.Ledger().Entries(0, false)
+	it, err := l.Node.Ledger().Entries(ledger.EntriesOptions{})
 	testkit.NoError(l.t, err)
 	defer it.Close()
 	for it.Next() {

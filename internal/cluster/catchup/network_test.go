@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -119,7 +120,7 @@ func (c *copyNet) checkSame(a, b *copyMember) {
 			c.t.Fatalf("root of %d entries is %v, not %v: %v", n, r, root, err)
 		}
 	}
-	it, err := a.l.Entries(0, false)
+	it, err := a.l.Entries(ledger.EntriesOptions{})
 	if err != nil {
 		c.t.Fatal(err)
 	}

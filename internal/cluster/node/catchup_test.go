@@ -88,7 +88,7 @@ func (c *cluster) awaitCaughtUp() {
 		if got, err := c.read(m.node, "last"); err != nil || got != "word" {
 			c.t.Fatalf("node %d reads %q, %v", m.id, got, err)
 		}
-		it, err := m.node.ledger.Entries(0, false)
+		it, err := m.node.ledger.Entries(ledger.EntriesOptions{})
 		if err != nil {
 			c.t.Fatal(err)
 		}
@@ -467,7 +467,7 @@ func TestCorruptSegmentIsRepairedWhileServing(t *testing.T) {
 	victim := c.follower()
 	corruptFile(t, c.member(victim.opts.NodeID).fsys, segmentNames(t, c.member(victim.opts.NodeID).fsys)[1], 10, 100)
 	read := func() error {
-		it, err := victim.ledger.Entries(0, false)
+		it, err := victim.ledger.Entries(ledger.EntriesOptions{})
 		if err != nil {
 			return err
 		}

@@ -690,7 +690,7 @@ func TestReadCorruptionTriggersRepair(t *testing.T) {
 	n := c.follower()
 	c.evictAll(n)
 	read := func() error {
-		it, err := n.ledger.Entries(0, false)
+		it, err := n.ledger.Entries(ledger.EntriesOptions{})
 		if err != nil {
 			return err
 		}

@@ -62,7 +62,7 @@ func (h history) writeTail(ctx context.Context, to io.Writer, header *TailHeader
 	if err := WriteTailHeader(to, header); err != nil {
 		return err
 	}
-	it, err := h.ledger.Entries(header.From, false)
+	it, err := h.ledger.Entries(ledger.EntriesOptions{From: header.From})
 	if err != nil {
 		return err
 	}

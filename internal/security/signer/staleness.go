@@ -2,6 +2,7 @@ package signer
 
 import (
 	"github.com/scribe-ledger/scribe/internal/cluster/clock"
+	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -55,7 +56,7 @@ func (d *Daemon) TimeForArchive(size uint64) (note string, err error) {
 // nextWrite returns the first sequence number at or after seq that is not a segment record. Segment
 // records are skipped because even an idle ledger has some that its archive lacks.
 func (d *Daemon) nextWrite(seq uint64) (uint64, error) {
-	it, err := d.host.Ledger().Entries(seq, true)
+	it, err := d.host.Ledger().Entries(ledger.EntriesOptions{From: seq, KeysOnly: true})
 	if err != nil {
 		return 0, err
 	}

@@ -23,7 +23,7 @@ const (
 // Ledger is the part of *ledger.Ledger that a Hub uses.
 type Ledger interface {
 	NextSeq() uint64
-	Entries(from uint64, keysOnly bool) (ledger.Iterator, error)
+	Entries(o ledger.EntriesOptions) (ledger.Iterator, error)
 }
 
 // A Notifier is a Ledger that a Hub need not poll while it is idle. *ledger.Ledger implements it.
@@ -126,7 +126,7 @@ func (h *Hub) pollLedger() {
 	l := h.ledger()
 	size := l.NextSeq()
 	if size > h.next && size-h.next <= maxRead {
-		if it, err := l.Entries(h.next, true); err == nil {
+		if it, err := l.Entries(ledger.EntriesOptions{From: h.next, KeysOnly: true}); err == nil {
 			for it.Next() {
 				h.notifyMatching(it.Entry())
 			}

@@ -25,13 +25,13 @@ func (k *fakeLedger) NextSeq() uint64 {
 	return uint64(len(k.all))
 }
 
-func (k *fakeLedger) Entries(from uint64, _ bool) (ledger.Iterator, error) {
+func (k *fakeLedger) Entries(o ledger.EntriesOptions) (ledger.Iterator, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.broken {
 		return nil, ledger.ErrClosed
 	}
-	return &fakeIterator{all: k.all, next: from}, nil
+	return &fakeIterator{all: k.all, next: o.From}, nil
 }
 
 // add appends keys and waits for the hub to poll.

@@ -10,7 +10,7 @@ import (
 
 // Source is the part of *ledger.Ledger that a Walk or Value reads from.
 type Source interface {
-	Entries(from uint64, keysOnly bool) (ledger.Iterator, error)
+	Entries(o ledger.EntriesOptions) (ledger.Iterator, error)
 	History(key []byte, before uint64, values bool) (ledger.Iterator, error)
 	Scan(opts ledger.ScanOptions) (ledger.Iterator, error)
 	Get(key []byte, sel ledger.Selector) (*ledger.Entry, error)
@@ -43,22 +43,12 @@ func (o *bySeq) nextSeq(last *ledger.Entry) uint64 {
 }
 
 func (o *bySeq) open(l Source, last *ledger.Entry) (ledger.Iterator, error) {
-	it, err := l.Entries(o.nextSeq(last), o.keysOnly)
-	if err == nil && o.only != nil {
-		it.Restrict(o.only, o.end)
-	}
-	return it, err
+	return l.Entries(ledger.EntriesOptions{From: o.nextSeq(last), End: o.end, Only: o.only, KeysOnly: o.keysOnly})
 }
 
 func (o *bySeq) isDone(last *ledger.Entry) bool { return o.nextSeq(last) >= o.end }
 
-func (o *bySeq) endPart() error {
-	if o.only == nil {
-		return ledger.ErrRebuilding // the entry before end would have ended the walk
-	}
-	o.from = o.end
-	return nil
-}
+func (o *bySeq) endPart() { o.from = o.end }
 
 // At returns a walk whose current entry is e, which came from Peek. No entries follow it.
 func At(l Source, e *ledger.Entry) *Walk {
@@ -85,10 +75,7 @@ func (o *byVersion) open(l Source, last *ledger.Entry) (ledger.Iterator, error) 
 
 func (o *byVersion) isDone(*ledger.Entry) bool { return o.before == 0 }
 
-func (o *byVersion) endPart() error {
-	o.before = 0
-	return nil
-}
+func (o *byVersion) endPart() { o.before = 0 }
 
 // Scan walks the keys in spans. The spans must be ascending, and they override the bounds in opts.
 // It retains spans. The ledger must contain seq opts.AsOf.
@@ -115,10 +102,7 @@ func (o *byKey) open(l Source, last *ledger.Entry) (ledger.Iterator, error) {
 
 func (o *byKey) isDone(*ledger.Entry) bool { return len(o.left) == 0 }
 
-func (o *byKey) endPart() error {
-	o.left = o.left[1:]
-	return nil
-}
+func (o *byKey) endPart() { o.left = o.left[1:] }
 
 // After returns the options that resume a scan after key.
 func After(opts ledger.ScanOptions, key []byte) ledger.ScanOptions {

@@ -1,7 +1,6 @@
 package feed
 
 import (
-	"cmp"
 	"context"
 	"sync"
 
@@ -31,7 +30,7 @@ type order interface {
 	// isDone reports whether no entries follow last.
 	isDone(last *ledger.Entry) bool
 	// endPart is called when an iterator is exhausted.
-	endPart() error
+	endPart()
 }
 
 // Next advances to the next entry and reports whether there is one.
@@ -52,7 +51,8 @@ func (w *Walk) Next() bool {
 			w.entry.Key = w.key
 			return true
 		}
-		w.err, w.last = cmp.Or(w.it.Err(), w.order.endPart()), nil
+		w.err, w.last = w.it.Err(), nil
+		w.order.endPart()
 		w.closeIterator()
 	}
 	return false

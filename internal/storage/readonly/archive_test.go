@@ -90,9 +90,9 @@ func TestReadsMatchLedger(t *testing.T) {
 			t.Fatalf("history of %q:\n%s\nwant\n%s", key, got, want)
 		}
 	}
-	e1, err := a.Entries(0, false)
+	e1, err := a.Entries(ledger.EntriesOptions{})
 	testkit.NoError(t, err)
-	e2, err := l.Entries(0, false)
+	e2, err := l.Entries(ledger.EntriesOptions{})
 	testkit.NoError(t, err)
 	entries := walk(t, e2)
 	if i := strings.Index(entries, fmt.Sprintf("%d ", size)); i > 0 && strings.Count(entries, "\n") > int(size) {
@@ -159,7 +159,7 @@ func TestRefresh(t *testing.T) {
 	w.Fill(300)
 	old := w.Publish()
 	a := open(t, store)
-	it, err := a.Entries(0, true)
+	it, err := a.Entries(ledger.EntriesOptions{KeysOnly: true})
 	testkit.NoError(t, err)
 	if !it.Next() {
 		t.Fatal(it.Err())

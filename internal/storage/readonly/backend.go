@@ -136,8 +136,8 @@ func (a *Archive) Scan(opts ledger.ScanOptions) (ledger.Iterator, error) {
 }
 
 // Entries is Ledger.Entries up to the published size.
-func (a *Archive) Entries(from uint64, keysOnly bool) (ledger.Iterator, error) {
-	return openIterator(a, func(e *publication) (ledger.Iterator, error) { return e.ledger.Entries(from, keysOnly) })
+func (a *Archive) Entries(o ledger.EntriesOptions) (ledger.Iterator, error) {
+	return openIterator(a, func(e *publication) (ledger.Iterator, error) { return e.ledger.Entries(o) })
 }
 
 // SeqAtTime is Ledger.SeqAtTime.

@@ -67,7 +67,7 @@ func (w *World) checkEntries(r *replica) [][]version {
 	for i := range h.keys {
 		keys[string(h.keys[i].name)] = int32(i)
 	}
-	it, err := r.node.Ledger().Entries(0, false)
+	it, err := r.node.Ledger().Entries(ledger.EntriesOptions{})
 	if err != nil {
 		w.failf("node %d cannot read its ledger: %w", r.id, err)
 		return versions

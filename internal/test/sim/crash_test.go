@@ -104,7 +104,7 @@ func checkWritable(s *Stack) error {
 
 // checkRootMatchesEntries recomputes the root from the entries and compares it.
 func checkRootMatchesEntries(l *ledger.Ledger) error {
-	it, err := l.Entries(0, true)
+	it, err := l.Entries(ledger.EntriesOptions{KeysOnly: true})
 	if err != nil {
 		return err
 	}

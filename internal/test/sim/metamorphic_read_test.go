@@ -127,7 +127,7 @@ func (s *subject) iterate(a *response, o metaOp) error {
 	case doHistory:
 		it, err = l.History(o.key, s.line.seqOf(o.a), o.values)
 	default: // doEntries; limits count only client entries
-		it, err = l.Entries(min(s.line.seqOf(o.a), l.NextSeq()), !o.values)
+		it, err = l.Entries(ledger.EntriesOptions{From: min(s.line.seqOf(o.a), l.NextSeq()), KeysOnly: !o.values})
 	}
 	if err != nil {
 		return err
@@ -240,7 +240,7 @@ func (s *subject) readAll(a *response) error {
 			return err
 		}
 	}
-	it, err := l.Entries(0, false)
+	it, err := l.Entries(ledger.EntriesOptions{})
 	if err == nil {
 		err = a.walk(it, 1<<30)
 	}

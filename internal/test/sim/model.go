@@ -180,7 +180,7 @@ func (m *Model) Check(l *ledger.Ledger, acked uint64) error {
 }
 
 func (m *Model) checkEntries(l *ledger.Ledger, size uint64) error {
-	it, err := l.Entries(0, false)
+	it, err := l.Entries(ledger.EntriesOptions{})
 	if err != nil {
 		return err
 	}

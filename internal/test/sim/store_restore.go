@@ -65,7 +65,7 @@ func (b *bucket) compareRestored(l *ledger.Ledger, p *archive.Published, version
 	if err := w.keys.checkTable(l, size); err != nil {
 		w.failf("the restored ledger: %w", err)
 	}
-	it, err := l.Entries(0, false)
+	it, err := l.Entries(ledger.EntriesOptions{})
 	if err != nil {
 		w.failf("the restored ledger cannot be read: %w", err)
 		return

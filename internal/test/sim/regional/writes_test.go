@@ -146,7 +146,7 @@ func (l *workload) checkReceipt(p *process, n *node.Node, r ledger.Receipt, bega
 // Every write is in it at most once and with all its parts. An acknowledged write that is not must
 // have been reported. checkLedger returns the seq of each write.
 func (l *workload) checkLedger(p *process) map[*write]uint64 {
-	it, err := p.Ledger().Entries(0, false)
+	it, err := p.Ledger().Entries(ledger.EntriesOptions{})
 	l.w.must(err)
 	defer it.Close()
 	parts, seqs := map[*write]int{}, map[*write]uint64{}
