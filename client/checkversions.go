@@ -19,6 +19,9 @@ func checkVersions(answer []byte, key string, sel Selector) (*versionPage, error
 	if err := decodeStrict(answer, &w); err != nil {
 		return nil, invalidProof("document", "%w", err)
 	}
+	if w.Segments == nil {
+		return nil, invalidProof("document", "a required field is missing: segments")
+	}
 	s, err := openSegments(w.Checkpoint, w.AsOf, nil)
 	if err != nil {
 		return nil, err

@@ -1,0 +1,229 @@
+package client
+
+import (
+	"cmp"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/security/trust"
+	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// A vector is a test case that all SDKs share. sdk/testdata/README.md defines its fields.
+type vector struct {
+	Name, Proof, Reason string
+	Keys                []string
+	Reject              bool
+	Want                any
+	Request             struct {
+		Key       []byte  `json:"key_b64"`
+		Start     []byte  `json:"start_b64"`
+		End       []byte  `json:"end_b64"`
+		Value     []byte  `json:"value_b64"`
+		State     []byte  `json:"state_b64"`
+		Seq       *uint64 `json:"seq,string"`
+		MinAsOf   uint64  `json:"min_as_of,string"`
+		FirstAsOf uint64  `json:"first_as_of,string"`
+		AsOfSeq   *uint64 `json:"as_of_seq,string"`
+		AsOfTime  *int64  `json:"as_of_time,string"`
+
+		From, To, Since string
+		Changes         []string
+		Now             time.Time
+	}
+
+	t *testing.T
+}
+
+type vectorResult = map[string]any
+
+func TestVectors(t *testing.T) {
+	for kind, verify := range map[string]func(*vector) (vectorResult, error){
+		"checkpoint": (*vector).checkpoint, "inclusion": (*vector).inclusion, "portable": (*vector).portable,
+		"consistency": (*vector).consistency, "latest": (*vector).latest, "history": (*vector).history,
+		"range": (*vector).keyRange, "trust": (*vector).trust,
+	} {
+		var vectors []*vector
+		text, err := os.ReadFile("../sdk/testdata/" + kind + ".json")
+		if err := cmp.Or(err, json.Unmarshal(text, &vectors)); err != nil || len(vectors) == 0 {
+			t.Fatalf("%s has %d vectors: %v", kind, len(vectors), err)
+		}
+		for _, v := range vectors {
+			v.t = t
+			switch got, err := verify(v); {
+			case v.Reject && (err == nil || !strings.Contains(err.Error(), v.Reason)):
+				t.Errorf("%s: %s: got %v, want an error with %q", kind, v.Name, err, v.Reason)
+			case v.Reject && !Refused(err) && v.Request.State == nil:
+				t.Errorf("%s: %s: %v is not a verification error", kind, v.Name, err)
+			case !v.Reject && (err != nil || !reflect.DeepEqual(got, v.Want)):
+				t.Errorf("%s: %s: got %v, %v\nwant %v", kind, v.Name, got, err, v.Want)
+			}
+		}
+	}
+}
+
+// RoundTrip serves the vector's proof on every proof route, and its key changes.
+func (v *vector) RoundTrip(r *http.Request) (*http.Response, error) {
+	w := httptest.NewRecorder()
+	if r.URL.Path == "/checkpoint/key/changes" {
+		err := json.NewEncoder(w).Encode(map[string]any{"changes": v.Request.Changes})
+		return w.Result(), err
+	}
+	_, err := w.WriteString(v.Proof)
+	return w.Result(), err
+}
+
+// newClient returns a client that trusts the vector's keys, and whose server is the vector.
+func (v *vector) newClient() *Client {
+	c, err := New(nil, Options{Verifiers: v.Keys, HTTPClient: &http.Client{Transport: v}, Now: func() time.Time { return v.Request.Now }})
+	if err != nil {
+		v.t.Fatal(err)
+	}
+	return c
+}
+
+func describeCheckpoint(c tlog.Checkpoint) vectorResult {
+	return vectorResult{"origin": c.Origin, "size": fmt.Sprint(c.Size), "root": c.Root.String()}
+}
+
+func describeRecord(r *tlog.Record) any {
+	if r == nil {
+		return nil
+	}
+	return vectorResult{"op": r.Op.String(), "seq": fmt.Sprint(r.Seq), "time": fmt.Sprint(r.Time),
+		"key_b64": base64.StdEncoding.EncodeToString(r.Key), "content_type": r.ContentType, "principal": r.Principal,
+		"value_size": fmt.Sprint(r.ValueSize), "value_sha256": r.ValueHash.String()}
+}
+
+func describeRecords(records []tlog.Record) []any {
+	out := []any{}
+	for _, r := range records {
+		out = append(out, describeRecord(&r))
+	}
+	return out
+}
+
+func (v *vector) checkpoint() (vectorResult, error) {
+	c, err := v.newClient().Accept(v.t.Context(), v.Proof)
+	return vectorResult{"checkpoint": describeCheckpoint(c)}, err
+}
+
+func (v *vector) inclusion() (vectorResult, error) {
+	r := &v.Request
+	e, err := v.newClient().verifyIncluded(v.t.Context(), string(r.Key),
+		VerifyOptions{Seq: r.Seq, Value: r.Value, HasValue: r.Value != nil, NoValue: true})
+	if err != nil {
+		return nil, err
+	}
+	return vectorResult{"checkpoint": describeCheckpoint(e.Checkpoint), "record": describeRecord(&e.Record)}, nil
+}
+
+func (v *vector) portable() (vectorResult, error) {
+	e, err := CheckPortable(v.Proof, v.Keys...)
+	if err == nil && v.Request.Value != nil {
+		err = e.CheckValue(v.Request.Value)
+	}
+	return vectorResult{"checkpoint": describeCheckpoint(e.Checkpoint), "record": describeRecord(&e.Record)}, err
+}
+
+func (v *vector) consistency() (vectorResult, error) {
+	c := v.newClient()
+	from, err := c.Accept(v.t.Context(), v.Request.From)
+	if err != nil {
+		return nil, err
+	}
+	to, err := c.Accept(v.t.Context(), v.Request.To)
+	if err != nil {
+		return nil, err
+	}
+	// Accept requests no proof if it must be empty.
+	proof, err := parseConsistency([]byte(v.Proof), from.Size, to.Size)
+	if err := cmp.Or(err, merkle.VerifyConsistency(from.Size, to.Size, from.Root, to.Root, proof)); err != nil {
+		return nil, invalidProof("history", "%w", err)
+	}
+	return vectorResult{"checkpoint": describeCheckpoint(to)}, nil
+}
+
+func (v *vector) latest() (_ vectorResult, err error) {
+	var l *Latest
+	if r := &v.Request; r.Since == "" {
+		l, err = CheckLatest([]byte(v.Proof), LatestClaim{Key: string(r.Key), Verifiers: v.Keys, AsOf: r.MinAsOf})
+	} else {
+		c := v.newClient()
+		if _, err = c.Accept(v.t.Context(), r.Since); err == nil {
+			l, err = c.versions.fetchLatest(v.t.Context(), string(r.Key), LatestOptions{}, r.MinAsOf, true)
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	got := vectorResult{"checkpoint": describeCheckpoint(l.Checkpoint), "as_of": fmt.Sprint(l.AsOf), "record": describeRecord(l.Newest)}
+	if l.hasData {
+		got["value_b64"] = base64.StdEncoding.EncodeToString(l.data)
+	}
+	return got, nil
+}
+
+func (v *vector) history() (vectorResult, error) {
+	var sel Selector
+	if r := &v.Request; r.AsOfSeq != nil {
+		sel = AsOfSeq(*r.AsOfSeq)
+	} else if r.AsOfTime != nil {
+		sel = AsOfTime(time.UnixMicro(*r.AsOfTime))
+	}
+	page, err := checkVersions([]byte(v.Proof), string(v.Request.Key), sel)
+	if err != nil {
+		return nil, err
+	}
+	c, err := v.newClient().Accept(v.t.Context(), page.note)
+	return vectorResult{"checkpoint": describeCheckpoint(c), "as_of": fmt.Sprint(page.asOf), "from": fmt.Sprint(page.from),
+		"records": describeRecords(page.records)}, err
+}
+
+func (v *vector) keyRange() (vectorResult, error) {
+	r := &v.Request
+	claim := CompleteClaim{Start: string(r.Start), End: string(r.End), Verifiers: v.Keys, AsOf: r.FirstAsOf}
+	if r.AsOfSeq != nil {
+		claim.atMost = *r.AsOfSeq + 1
+	}
+	p, err := CheckComplete([]byte(v.Proof), claim)
+	if err != nil {
+		return nil, err
+	}
+	got := vectorResult{"checkpoint": describeCheckpoint(p.Checkpoint), "as_of": fmt.Sprint(p.AsOf), "next": nil,
+		"end_b64": base64.StdEncoding.EncodeToString([]byte(p.End)), "records": describeRecords(p.Newest)}
+	if p.Next != "" {
+		got["next"] = p.Next
+	}
+	return got, nil
+}
+
+func (v *vector) trust() (vectorResult, error) {
+	c, got := v.newClient(), vectorResult{}
+	if v.Request.State != nil {
+		stored, err := trust.Parse(v.Request.State)
+		if err != nil {
+			return nil, err
+		}
+		c.mergeKeys(stored.Keys)
+		got["pin"] = describeCheckpoint(stored.Pin.Checkpoint)
+	}
+	_ = c.followKeys(v.t.Context()) // It fails if the keys stay the same.
+	seen, err := c.Accept(v.t.Context(), v.Proof)
+	var trusted []any
+	for _, key := range slices.Sorted(slices.Values(c.Verifiers())) {
+		trusted = append(trusted, key)
+	}
+	got["checkpoint"], got["trusted"] = describeCheckpoint(seen), trusted
+	return got, err
+}
