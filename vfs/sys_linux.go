@@ -16,11 +16,37 @@ const (
 
 func lowerThreadPriority() {
 	// The thread now belongs to this goroutine and exits with it.
-	runtime.LockOSThread()
-	tid := unix.Gettid()
+	tid, ok := lockSideThread()
+	if !ok {
+		return
+	}
 	_ = unix.Setpriority(unix.PRIO_PROCESS, tid, backgroundNice)
 	const whoProcess = 1
 	_, _, _ = unix.Syscall(unix.SYS_IOPRIO_SET, whoProcess, uintptr(tid), backgroundIO)
+}
+
+// lockSideThread locks the goroutine to a thread other than the main thread, whose priority is that
+// of the process and which never exits. If it finds none, it locks nothing.
+func lockSideThread() (tid int, ok bool) {
+	done := make(chan struct{})
+	defer close(done)
+	for range 8 {
+		runtime.LockOSThread()
+		if tid = unix.Gettid(); tid != unix.Getpid() {
+			return tid, true
+		}
+		runtime.UnlockOSThread()
+		// A new goroutine normally runs next on this thread, and then keeps the caller off it.
+		occupied := make(chan struct{})
+		go func() {
+			runtime.LockOSThread()
+			defer runtime.UnlockOSThread()
+			close(occupied)
+			<-done
+		}()
+		<-occupied
+	}
+	return 0, false
 }
 
 func fdatasync(fd int) error { return unix.Fdatasync(fd) }
