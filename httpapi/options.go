@@ -165,6 +165,7 @@ func (a *API) Server() *http.Server {
 		HTTP2: &http.HTTP2Config{WriteByteTimeout: a.opt.WriteTimeout},
 	}
 	s.RegisterOnShutdown(a.cancelClosing)
+	s.RegisterOnShutdown(a.scans.close)
 	s.RegisterOnShutdown(a.logs.reportSuppressed)
 	return s
 }

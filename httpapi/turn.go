@@ -29,6 +29,7 @@ type turnQueue interface {
 // scanQueue is the queue in which scans take turns, with its limit and metrics.
 type scanQueue struct {
 	turnQueue
+	close    func()
 	limit    int
 	buffers  sync.Pool // of *[]byte: the response buffers that waiting requests have given up
 	waits    prometheus.Histogram
@@ -36,7 +37,8 @@ type scanQueue struct {
 }
 
 func newScanQueue(opt *Options) *scanQueue {
-	q := &scanQueue{turnQueue: admission.NewQueue(), limit: opt.MaxQueuedScans,
+	turns := admission.NewQueue()
+	q := &scanQueue{turnQueue: turns, close: turns.Close, limit: opt.MaxQueuedScans,
 		waits: prometheus.NewHistogram(prometheus.HistogramOpts{Name: "scribe_http_scan_wait_seconds",
 			Help:    "Time that a scan waited for a turn. A long scan waits many times.",
 			Buckets: prometheus.ExponentialBuckets(100e-6, 4, 9)}),

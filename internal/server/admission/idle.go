@@ -9,7 +9,7 @@ import (
 // then, so a goroutine that waits for a readable pipe resumes only then. runtime.Gosched cannot do
 // this: it leaves the goroutine runnable, which prevents the poll.
 //
-// The pipe is opened on first use and closed by the garbage collector.
+// The pipe is opened on first use and closed by close or by the garbage collector.
 type idleWaiter struct {
 	r, w *os.File
 	buf  [1]byte
@@ -41,5 +41,13 @@ func (i *idleWaiter) wait() {
 	})
 	if written {
 		_, _ = i.r.Read(i.buf[:]) // cannot fail while both ends are open
+	}
+}
+
+// close closes the pipe, which the next wait opens again.
+func (i *idleWaiter) close() {
+	if i.r != nil {
+		_, _ = i.r.Close(), i.w.Close() // the pipe holds no data
+		i.r, i.w = nil, nil
 	}
 }

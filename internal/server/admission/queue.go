@@ -25,6 +25,7 @@ const (
 // A Queue orders the scans that wait for a processor. It is safe for concurrent use.
 type Queue struct {
 	awaitIdle func() // called only by the dispatcher
+	release   func() // frees what awaitIdle holds; called under mu while there is no dispatcher
 
 	length   atomic.Int64 // of waiters
 	unqueued atomic.Int64 // nanoseconds charged since the last round
@@ -33,15 +34,30 @@ type Queue struct {
 	mu          sync.Mutex
 	waiters     list.List // of chan struct{}, oldest first
 	dispatching bool
+	closed      bool
 }
 
 // NewQueue returns an empty queue.
-func NewQueue() *Queue { return newQueue(new(idleWaiter).wait) }
+func NewQueue() *Queue {
+	idle := new(idleWaiter)
+	q := newQueue(idle.wait)
+	q.release = idle.close
+	return q
+}
 
 func newQueue(awaitIdle func()) *Queue {
-	q := &Queue{awaitIdle: awaitIdle}
+	q := &Queue{awaitIdle: awaitIdle, release: func() {}}
 	q.typical.Store(int64(Slice))
 	return q
+}
+
+// Close makes the queue hold file descriptors only while scans are waiting. It remains usable.
+func (q *Queue) Close() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.closed = true; !q.dispatching {
+		q.release()
+	}
 }
 
 // Len returns the number of waiting scans.
@@ -110,5 +126,8 @@ func (q *Queue) startScans(n int) (more bool) {
 	q.unqueued.Store(0)
 	q.length.Store(int64(q.waiters.Len()))
 	q.dispatching = q.waiters.Len() > 0
+	if q.closed && !q.dispatching {
+		q.release()
+	}
 	return q.dispatching
 }
