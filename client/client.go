@@ -99,6 +99,8 @@ type Options struct {
 	// ledger, so a server can return an overwritten value. A write's rejection and its condition
 	// are not proven either. By default, results are proven to be current; see [Proven].
 	InclusionOnly bool
+	// OnClose, if set, is called by [Client.Close] to release what HTTPClient depends on.
+	OnClose func() error
 
 	// Sleep waits for d or until ctx is done. The default uses a timer.
 	Sleep func(ctx context.Context, d time.Duration) error
@@ -248,6 +250,20 @@ func newTransport(secure *tls.Config) *http.Transport {
 
 // CloseIdleConnections closes the connections that no call is using.
 func (c *Client) CloseIdleConnections() { c.opts.HTTPClient.CloseIdleConnections() }
+
+// ErrClosed indicates that an embedded ledger has been closed or has stopped after a failure. A call
+// whose transport returns ErrClosed is not retried, and that attempt counts as not sent.
+var ErrClosed = errors.New("the ledger is closed")
+
+// Close closes the idle connections and returns the result of Options.OnClose. For a client from
+// package embedded, it stops the ledger and releases its directory. Other clients need not be closed.
+func (c *Client) Close() error {
+	c.CloseIdleConnections()
+	if c.opts.OnClose == nil {
+		return nil
+	}
+	return c.opts.OnClose()
+}
 
 func sleep(ctx context.Context, d time.Duration) error {
 	timer := time.NewTimer(d)

@@ -199,6 +199,9 @@ func (d *dispatcher) classifyFailure(ctx context.Context, err error) (again, may
 		}
 		return false, e.Status >= 500 && !e.notApplied()
 	}
+	if errors.Is(err, ErrClosed) {
+		return false, false
+	}
 	if isDial(err) || isHandshake(err) || errors.As(err, new(*unsentError)) {
 		return ctx.Err() == nil, false // The server received nothing, or read nothing.
 	}
