@@ -117,18 +117,25 @@ var layers = []map[string]string{
 	{
 		"internal/admin/doctor": `bootstrap certs client condition config diag fsck humanize
 			identity manifest raft runbook vfs`,
+		"internal/server/wiring": `backup config diag failover httpapi identity ledger membership node
+			objstore regions segfile sign signer tier tlog trust vfs wal`,
 	},
 	{
+		"embedded": `client config httpapi identity manifest node nodeapi objstore raft recovery
+			signer trust vfs wiring`,
+	},
+	{
+		"embedded/embeddedtest": "client embedded",
 		"cmd/scribe": `access archive audit backup bootstrap bulk certs client
 			config diag doctor failback fsck httpapi httpserver humanize identity inspect merkle objopen
 			objstore plaintext position readonly reconcile recovery reload segfile sign sstable tlog trust vfs
 			witness`,
 		"cmd/scribe-cluster": "certs client config signer",
 		"cmd/scribe-demo":    "client",
-		"cmd/scribe-node": `access archive backup bootstrap certs client clock
+		"cmd/scribe-node": `access archive bootstrap certs client clock
 			condition config diag discovery failover httpapi httpserver humanize identity ledger logflow
-			membership merkle node nodeapi objopen objstore quota raft readonly recovery regions
-			plaintext reload segfile sign signer socket tier tlog transport trust vfs wal witness`,
+			merkle node nodeapi objopen objstore quota raft readonly recovery
+			plaintext reload sign signer socket tier transport vfs wiring witness`,
 	},
 }
 
@@ -143,7 +150,7 @@ var testKits = []string{
 
 // harnesses are the directories whose packages may import anything and are imported by no
 // production package.
-var harnesses = []string{"bench", "deploy", "fuzz", "internal/test"}
+var harnesses = []string{"bench", "deploy", "examples", "fuzz", "internal/test"}
 
 // A sourceFile is a Go file of a production package, or one of that package's tests.
 type sourceFile struct {
@@ -173,6 +180,9 @@ func TestImportsFollowLayers(t *testing.T) {
 			dep, ok := strings.CutPrefix(imp, module)
 			if !ok || f.isTest && isUnder(dep, testKits) {
 				continue
+			}
+			if dep == "embedded" && f.isTest && strings.HasPrefix(path.Base(f.name), "example") {
+				continue // Package examples need a ledger to run against.
 			}
 			depLayer, ok := layerOf[dep]
 			switch {
@@ -210,6 +220,8 @@ func TestFileAccessGoesThroughVFS(t *testing.T) {
 		"cmd", "client", "httpapi", "internal/admin", "internal/security/certs",
 		"internal/base/reload", "internal/storage/objopen", "internal/storage/readonly",
 		"internal/cluster/discovery/finder_udp.go", "internal/cluster/discovery/sockopt_unix.go",
+		"embedded/open.go",                  // reads the memory limit
+		"internal/server/wiring/signing.go", // corrects the mode of the key file
 		"internal/server/admission/idle.go", // a pipe that only wakes the network poller
 	}
 	for _, f := range sourceFiles(t) {

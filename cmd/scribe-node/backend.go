@@ -1,36 +1,24 @@
 package main
 
 import (
-	"context"
 	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/httpapi"
-	"github.com/scribe-ledger/scribe/internal/admin/backup"
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/discovery"
-	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
 	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/server/wiring"
 )
 
-// nodeBackend is the HTTP backend of an open node. It combines the node's writes and barriers with
-// its ledger's reads.
+// nodeBackend is the HTTP backend of an open node. It adds the services of the process.
 type nodeBackend struct {
-	httpapi.Reader
-	*node.Node
+	wiring.Backend
 	required  *keyRequirement   // nil without access.admin_key_file
 	witnesses *cosigning        // nil without witnesses
 	finder    *discovery.Finder // nil without discovery
 	rejoin    *recovery.RejoinService
 }
-
-// OpenSnapshot implements httpapi.Snapshots.
-func (o nodeBackend) OpenSnapshot(ctx context.Context) (httpapi.Snapshot, error) {
-	return backup.Open(ctx, o.Node)
-}
-
-// Resized implements feed.Notifier.
-func (o nodeBackend) Resized() <-chan struct{} { return o.Ledger().Resized() }
 
 // A backendSlot holds the current HTTP backend for the lifetime of the process: a node, or a
 // placeholder while the node joins, opens or is rebuilt. A request loads the backend once and uses

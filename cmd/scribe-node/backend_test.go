@@ -16,6 +16,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/transport"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/server/config"
+	"github.com/scribe-ledger/scribe/internal/server/wiring"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -107,7 +108,7 @@ func TestSlotReplacesNode(t *testing.T) {
 	if st := s.backend().Status(); st.Fault != "rebuilt" || st.Ready || st.ClusterID == "" || st.Leader != 1 {
 		t.Errorf("%+v", st)
 	}
-	s.setBackend(nodeBackend{m.Ledger(), m.Node, nil, nil, nil, nil})
+	s.setBackend(nodeBackend{wiring.NewBackend(m.Node), nil, nil, nil, nil})
 	if err := write(); err != nil || s.backend().NextSeq() != 1 {
 		t.Errorf("%v, %d entries", err, s.backend().NextSeq())
 	}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
@@ -68,16 +67,6 @@ func memoryCeiling(m config.Memory) int64 {
 		return math.MaxInt64
 	}
 	return m.Bytes / 4 * 3
-}
-
-// scaleNodeLimits scales the limits that have no setting to a small machine.
-func scaleNodeLimits(o *node.Options, m config.Memory) {
-	if !m.Small() {
-		return
-	}
-	o.MaxQueueBytes, o.MaxInboxBytes, o.MaxPendingBytes = m.Scale(256<<20), m.Scale(256<<20), uint64(m.Scale(64<<20))
-	o.Ledger.MemtableBytes = 5 * o.Ledger.SealBytes
-	o.Ledger.ResidentBytes = m.Scale(8 << 20) // per segment, for a few dozen segments
 }
 
 // reportMemory registers the memory metric, and logs scaled sizes and settings that do not fit.

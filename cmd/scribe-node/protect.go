@@ -21,6 +21,8 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/certs"
 	"github.com/scribe-ledger/scribe/internal/server/config"
+	"github.com/scribe-ledger/scribe/internal/server/wiring"
+	"github.com/scribe-ledger/scribe/vfs"
 )
 
 // protection holds the process's TLS, access key and audit state.
@@ -67,7 +69,7 @@ func checkFiles(c config.Config) error {
 	if err != nil {
 		return err
 	}
-	signing, err := signingOptions(c)
+	signing, err := wiring.SigningOptions(vfs.NewOS(), c)
 	if err != nil {
 		return err
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/base/logflow"
 	"github.com/scribe-ledger/scribe/internal/server/config"
+	"github.com/scribe-ledger/scribe/internal/server/wiring"
 	"github.com/scribe-ledger/scribe/internal/storage/readonly"
 )
 
@@ -114,7 +115,7 @@ func (p *process) openArchive(ctx context.Context) (*readonly.Archive, error) {
 	for {
 		a, err := readonly.Open(ctx, p.tier.store, readonly.Options{Interval: p.config.Archive.Refresh, Ranges: p.tier.ranges,
 			OfflineGrace:    p.config.Access.OfflineGrace,
-			BlockCacheBytes: orNone(p.config.Storage.BlockCacheBytes), Logger: p.logs.Logger, Registerer: p.registry})
+			BlockCacheBytes: wiring.OrNone(p.config.Storage.BlockCacheBytes), Logger: p.logs.Logger, Registerer: p.registry})
 		if err == nil || ctx.Err() != nil {
 			return a, errors.Join(err, context.Cause(ctx))
 		}

@@ -21,6 +21,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/server/config"
+	"github.com/scribe-ledger/scribe/internal/server/wiring"
 	"github.com/scribe-ledger/scribe/internal/storage/readonly"
 	"github.com/scribe-ledger/scribe/tier"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -231,7 +232,7 @@ func (p *process) run(join *joiner) error {
 
 // newBackend returns the HTTP backend for the open node.
 func (p *process) newBackend() nodeBackend {
-	return nodeBackend{p.node.Ledger(), p.node.Node, p.required, p.witnesses, p.finder, p.node.rejoin}
+	return nodeBackend{wiring.NewBackend(p.node.Node), p.required, p.witnesses, p.finder, p.node.rejoin}
 }
 
 // Backoff before a failed node is reopened.

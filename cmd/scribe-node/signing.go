@@ -2,76 +2,19 @@ package main
 
 import (
 	"cmp"
-	"fmt"
-	"os"
-	"slices"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/security/signer"
-	"github.com/scribe-ledger/scribe/internal/security/trust"
-	"github.com/scribe-ledger/scribe/internal/server/config"
+	"github.com/scribe-ledger/scribe/internal/server/wiring"
 	"github.com/scribe-ledger/scribe/sign"
-	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// signingOptions loads this node's signing keys, from signing.key_file and from the data directory.
-func signingOptions(c config.Config) (o signer.Options, err error) {
-	fsys, wrong := vfs.NewOS(), func(key string, err error) error {
-		return &config.Error{Source: "configuration", Key: key, Problem: err.Error()}
-	}
-	if file := c.Signing.KeyFile; file != "" {
-		if o.Keys, err = signer.ReadKeyFile(fsys, file); err != nil {
-			return o, wrong("signing.key_file", err)
-		}
-		ofOrigin := func(k *sign.Key) bool { return k.Origin() == c.Signing.Origin }
-		if origin := c.Signing.Origin; origin != "" && !slices.ContainsFunc(o.Keys, ofOrigin) {
-			return o, wrong("signing.key_file", fmt.Errorf("%s holds a key for origin %q, but signing.origin is %q", file,
-				o.Keys[0].Origin(), origin))
-		}
-	}
-	if file := c.Signing.LastCheckpoint; file != "" {
-		if o.LastCheckpoint, err = readCheckpoint(fsys, file); err != nil {
-			return o, wrong("signing.last_checkpoint", err)
-		}
-	}
-	own, err := signer.ReadOwnKeyFile(fsys, c.Node.DataDir)
-	if err == nil {
-		o.Sources, err = signer.OpenSources(fsys, c.Node.DataDir, o.Keys, own)
-	}
-	o.Keys, o.Holders = append(o.Keys, own...), c.Signing.Holders
-	o.Plaintext = c.Cluster.TLS == "off" // a cluster secret implies TLS
-	o.Store = func(k *sign.Key) error { return signer.AddToKeyFile(fsys, c.Node.DataDir, k) }
-	return o, err
-}
-
-// readSigning is like signingOptions, but first fixes the mode of the node's own key file.
+// readSigning loads this node's signing keys.
 func (p *process) readSigning() (signer.Options, error) {
-	changed, err := signer.RestrictKeyFile(vfs.NewOS(), p.config.Node.DataDir, os.Chmod)
-	if err != nil {
-		return signer.Options{}, err
-	}
-	if changed {
-		p.logs.Warn("signing key file was group-writable; reset its mode to 0600", "file", signer.KeyFileName)
-	}
-	return signingOptions(p.config)
-}
-
-// readCheckpoint reads a saved signed checkpoint, or the one in a client's state file. Its
-// signatures are verified later, against the ledger's keys.
-func readCheckpoint(fsys vfs.FS, file string) (string, error) {
-	b, err := vfs.ReadFile(fsys, file, trust.MaxBytes)
-	if err != nil {
-		return "", err
-	}
-	state, _ := trust.Parse(b) // An invalid file has no checkpoint.
-	text := state.Pin.Note
-	if _, signatures, err := tlog.ParseCheckpoint(text); err != nil || signatures == "" {
-		return "", fmt.Errorf("%s must hold a signed checkpoint, as returned by GET /checkpoint", file)
-	}
-	return text, nil
+	return wiring.PrepareSigning(vfs.NewOS(), p.config, p.logs.Logger)
 }
 
 // prepareSigning sets the signing options and the origin of a new ledger. The origin is

@@ -12,6 +12,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/security/signer"
 	"github.com/scribe-ledger/scribe/internal/server/config"
+	"github.com/scribe-ledger/scribe/internal/server/wiring"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -71,7 +72,7 @@ func TestConfiguredAndOwnKeys(t *testing.T) {
 	if err := signer.WriteKeyFile(fsys, dir, "given", given); err != nil {
 		t.Fatal(err)
 	}
-	p, opts := &process{config: c}, node.Options{FS: fsys, Dir: c.Node.DataDir}
+	p, opts := &process{config: c, logs: &logging{Logger: slog.New(slog.DiscardHandler)}}, node.Options{FS: fsys, Dir: c.Node.DataDir}
 	if err := p.prepareSigning(&opts); err != nil || opts.Ledger.Origin != given.Origin() || len(opts.Signing.Keys) != 1 {
 		t.Fatalf("%v: %+v", err, opts)
 	}
@@ -104,7 +105,7 @@ func TestOwnKeyFileModeIsRestricted(t *testing.T) {
 		if err := errors.Join(signer.WriteKeyFile(vfs.NewOS(), p.config.Node.DataDir, signer.KeyFileName, key), os.Chmod(name, mode)); err != nil {
 			t.Fatal(err)
 		}
-		_, err := signingOptions(p.config)
+		_, err := wiring.SigningOptions(vfs.NewOS(), p.config)
 		if info, _ := vfs.NewOS().Stat(name); (err != nil) != (mode == 0o664) || info.Perm != mode {
 			t.Errorf("a check of mode %o: %o, %v", mode, info.Perm, err)
 		}

@@ -10,19 +10,15 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/server/config"
+	"github.com/scribe-ledger/scribe/internal/server/wiring"
 	"github.com/scribe-ledger/scribe/tier"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// storeName is the file in the data directory that records the location of the ledger's object
-// store. Segments may exist only there, so a node started without store settings uses the recorded
-// store. The file holds no credentials.
-const (
-	storeName     = "STORE"
-	maxStoreBytes = 64 << 10
-)
+// maxStoreBytes limits the size of the wiring.StoreName file.
+const maxStoreBytes = 64 << 10
 
-// storeRecord is the content of the storeName file.
+// storeRecord is the content of the wiring.StoreName file.
 type storeRecord struct {
 	Store     string `json:"store"` // a URL accepted by config.Tier.At
 	Endpoint  string `json:"endpoint,omitempty"`
@@ -64,7 +60,7 @@ func (s *storeRecord) applyTo(t config.Tier) (config.Tier, error) {
 }
 
 func readStore(dir string) (s *storeRecord, err error) {
-	name := filepath.Join(dir, storeName)
+	name := filepath.Join(dir, wiring.StoreName)
 	b, err := vfs.ReadFile(vfs.NewOS(), name, maxStoreBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -117,7 +113,7 @@ func (p *process) findStore() (backup, moved bool, err error) {
 	}
 	if !restores && !c.Tier.Named() {
 		if c.Tier, err = known.applyTo(c.Tier); err != nil {
-			return false, false, fmt.Errorf("%s: %w", filepath.Join(c.Node.DataDir, storeName), err)
+			return false, false, fmt.Errorf("%s: %w", filepath.Join(c.Node.DataDir, wiring.StoreName), err)
 		}
 		if known.Backup {
 			c.Archive.RestoreFrom = known.Store
@@ -156,7 +152,7 @@ func (p *process) rememberStore() error {
 		return err
 	}
 	if err = fsys.MkdirAll(dir); err == nil {
-		err = vfs.WriteFileAtomic(fsys, dir, storeName, append(b, '\n'))
+		err = vfs.WriteFileAtomic(fsys, dir, wiring.StoreName, append(b, '\n'))
 	}
 	if err != nil {
 		return fmt.Errorf("record the object store's location: %w", err)

@@ -3,15 +3,14 @@ package main
 import (
 	"errors"
 	"io"
-	"io/fs"
 	"log/slog"
 	"path/filepath"
 	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/server/config"
+	"github.com/scribe-ledger/scribe/internal/server/wiring"
 	"github.com/scribe-ledger/scribe/internal/storage/objopen"
 	"github.com/scribe-ledger/scribe/tier"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -29,7 +28,7 @@ type coldTier struct {
 	backup, moved bool   // see tier.Options
 	claimed       func() // nil if no data directory records the store
 
-	mu    sync.Mutex // guards claim and the storeName file
+	mu    sync.Mutex // guards claim and the wiring.StoreName file
 	claim tier.Claim
 }
 
@@ -48,7 +47,7 @@ func (t *coldTier) currentClaim() tier.Claim {
 // openTier opens the configured store without contacting it, or returns nil if there is none. Store
 // problems surface later and affect only the data in the store.
 func openTier(c config.Config, logger *slog.Logger, registry prometheus.Registerer) (*coldTier, error) {
-	if c.Tier.Private() && !canUsePrivateStore(c) {
+	if c.Tier.Private() && !wiring.CanUsePrivateStore(vfs.NewOS(), c) {
 		logger.Info("this cluster member has no cold tier: configure a store that all members can reach with " +
 			"tier.backend, tier.dir or tier.s3")
 		return nil, nil
@@ -68,24 +67,8 @@ func openTier(c config.Config, logger *slog.Logger, registry prometheus.Register
 			logger.Warn("cannot open range cache; object store reads are not cached on disk", "error", err)
 		}
 	}
-	t.ranges = objstore.NewRanges(store, objstore.RangesOptions{Deadline: c.Tier.ReadTimeout, Cache: t.cache, Registerer: registry,
-		AheadBytes: c.Memory.Scale(objstore.ReadAheadBytes)})
+	t.ranges = wiring.NewRanges(c, store, t.cache, registry)
 	return t, nil
-}
-
-// canUsePrivateStore reports whether the node may keep its cold tier inside its data directory. The
-// node must have bootstrapped the ledger alone. Package node handles members that join later. A
-// node that already has a private store keeps it, because the store may hold the only copy of some
-// segments.
-func canUsePrivateStore(c config.Config) bool {
-	fsys := vfs.NewOS()
-	if _, err := fsys.Stat(objopen.ColdDir(c.Node.DataDir)); !errors.Is(err, fs.ErrNotExist) {
-		return true
-	}
-	if id, err := identity.Read(fsys, c.Node.DataDir); err == nil && id != nil {
-		return len(id.Founding) == 1
-	} // identity errors surface when the node is opened
-	return len(c.Cluster.Initial) <= 1 && c.Cluster.Join == "" && !c.Seeks()
 }
 
 // openCache opens the range cache. The cache has its own lock because it is opened before the node
@@ -126,18 +109,10 @@ func (t *coldTier) options(c config.Config) *tier.Options {
 	if t == nil {
 		return nil
 	}
-	o := &tier.Options{Store: t.store, Ranges: t.ranges, Private: c.Tier.Private(), Backup: t.backup, Moved: t.moved, MinAge: c.Tier.Policy.MinAge,
-		MaxLocalBytes: c.Tier.Policy.MaxLocalBytes, Interval: c.Tier.Policy.Interval, DeleteAfter: c.Tier.Policy.DeleteAfter,
-		UploadBytesPerSecond: c.Tier.UploadBytesPerSecond, Uploads: c.Tier.Uploads,
-		FetchReads: orNone(c.Tier.Policy.FetchReads), LockWanted: c.Tier.Backend == "s3" && c.Tier.S3.ObjectLock}
+	o := wiring.TierOptions(c, t.store, t.ranges)
+	o.Backup, o.Moved = t.backup, t.moved
 	if t.claimed != nil {
 		o.Claim, o.Claimed = t.currentClaim, t.claimed
-	}
-	if prefixes, named := c.Regions.Kept(c.Node.Region); named {
-		o.Region = &tier.RegionRule{Prefixes: prefixes}
-	}
-	for _, prefix := range c.Tier.Policy.Pins {
-		o.Pins = append(o.Pins, []byte(prefix))
 	}
 	return o
 }

@@ -104,6 +104,27 @@ func readMetadata(fsys vfs.FS, dir string) (*Survivor, error) {
 	return s, nil
 }
 
+// ReadState returns the last configuration of a stopped member, committed or not, and the state in
+// its manifest. It does not change the directory.
+func ReadState(fsys vfs.FS, dir string, id *identity.Record) (raft.Membership, *manifest.State, error) {
+	state, err := readSealed(fsys, dir)
+	if err != nil {
+		return raft.Membership{}, nil, err
+	}
+	live := new(liveRecords)
+	if live.owner, err = id.LogOwner(); err == nil {
+		_, err = live.readLog(fsys, dir)
+	}
+	if refusal, ok := errors.AsType[*identity.RefusedError](err); ok {
+		refusal.Dir = dir
+	}
+	if err != nil {
+		return raft.Membership{}, nil, err
+	}
+	members, err := lastConfiguration(id, state, live)
+	return members, state, err
+}
+
 // readRecoverable returns a directory's identity, or an error if a recovery cannot start from it.
 func readRecoverable(fsys vfs.FS, dir string) (*identity.Record, error) {
 	names, err := fsys.List(dir)

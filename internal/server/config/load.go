@@ -153,6 +153,9 @@ func (c *Config) DataPath(elem ...string) string {
 	return filepath.Join(append([]string{c.Node.DataDir}, elem...)...)
 }
 
+// ColdDir returns the directory of a node's private store, which is the dir backend's default.
+func ColdDir(dataDir string) string { return filepath.Join(dataDir, "cold") }
+
 // LogValue returns every setting under its key, with secrets redacted.
 func (c Config) LogValue() slog.Value {
 	var attrs []slog.Attr

@@ -3,7 +3,6 @@ package objopen
 import (
 	"fmt"
 	"io"
-	"path/filepath"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/server/config"
@@ -27,12 +26,6 @@ type Options struct {
 	// clock.
 	Now func() time.Time
 }
-
-// coldDir is the name of the default store directory.
-const coldDir = "cold"
-
-// ColdDir returns the dir backend's default directory.
-func ColdDir(dataDir string) string { return filepath.Join(dataDir, coldDir) }
 
 // Store returns the configured store, or nil for backend none. An error that wraps
 // objstore.ErrInvalid indicates a configuration mistake.
@@ -76,7 +69,7 @@ func newFolder(root string, opts Options) (objstore.Store, error) {
 		opts.FS = vfs.NewOS()
 	}
 	if root == "" {
-		root = ColdDir(opts.DataDir)
+		root = config.ColdDir(opts.DataDir)
 	}
 	o := objstore.DirOptions{Existing: opts.Existing, Now: opts.Now}
 	if opts.Existing {

@@ -1,0 +1,162 @@
+package embedded
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"slices"
+
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
+	"github.com/scribe-ledger/scribe/internal/security/signer"
+	"github.com/scribe-ledger/scribe/internal/server/config"
+	"github.com/scribe-ledger/scribe/internal/server/wiring"
+	"github.com/scribe-ledger/scribe/ledger/manifest"
+	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/vfs"
+)
+
+// useNode is the remedy for a directory that needs more than an embedded ledger offers.
+const useNode = "; serve it with scribe-node and connect with client.New"
+
+// harmlessNames may be in a directory without a ledger. They are left by an interrupted first start,
+// by a file system, or by tools that keep empty directories.
+var harmlessNames = []string{
+	identity.LockName, identity.FileName + ".tmp", identity.LogDir, "cache", "cold",
+	"lost+found", ".DS_Store", ".gitignore", ".gitkeep", ".keep",
+}
+
+// A directory is a data directory under inspection. Its methods only read.
+type directory struct {
+	fs    vfs.FS
+	path  string
+	names []string
+}
+
+// inspectDirectory returns the member that owns dir, or an error if an embedded ledger must not open
+// dir. It changes nothing. The member of a new ledger has no addresses.
+func inspectDirectory(fsys vfs.FS, dir string, s settings) (self raft.Member, err error) {
+	if disk, ok := fsys.(vfs.OS); ok {
+		lock, err := disk.LockShared(path.Join(dir, identity.LockName))
+		if err == nil {
+			defer lock.Close()
+		} else if errors.Is(err, vfs.ErrLocked) {
+			return self, err
+		} // other errors recur below, or when the node takes the lock
+	}
+	d := directory{fs: fsys, path: dir}
+	if d.names, err = fsys.List(dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return self, fmt.Errorf("cannot read data directory %s: %w", dir, err)
+	}
+	id, err := identity.Read(fsys, dir)
+	switch {
+	case err != nil:
+		return self, err
+	case id == nil:
+		return raft.Member{ID: 1}, d.checkNew(s)
+	}
+	return d.checkExisting(id, s)
+}
+
+func (d directory) has(name string) bool { return slices.Contains(d.names, name) }
+
+func (d directory) reject(format string, args ...any) error {
+	return &identity.RefusedError{Dir: d.path, Reason: fmt.Sprintf(format, args...)}
+}
+
+// checkNew returns an error if no ledger may be created in the directory.
+func (d directory) checkNew(s settings) error {
+	if err := identity.CheckNew(d.fs, d.path); err != nil {
+		return err
+	}
+	for _, name := range d.names {
+		if !slices.Contains(harmlessNames, name) {
+			return d.reject("the directory holds %s but no ledger; use an empty directory", name)
+		}
+	}
+	if s.isPinned {
+		return d.reject("the directory holds no ledger, but the verifier keys or the trust file belong to an " +
+			"existing one; check the path, or omit them to create a ledger")
+	}
+	return nil
+}
+
+// checkExisting returns the ledger's only member, or an error if it cannot run on its own.
+func (d directory) checkExisting(id *identity.Record, s settings) (self raft.Member, err error) {
+	switch {
+	case id.Fenced != nil || d.has(identity.FailbackName):
+		return self, d.reject("the directory belongs to a member of a region that has failed over" + useNode)
+	case d.has(identity.RebuildName):
+		return self, d.reject("the directory belongs to a cluster member that must be rebuilt from the others" + useNode)
+	case !d.has(identity.LogDir):
+		return self, d.reject("the log directory %s is missing; restore it, or restore a backup", identity.LogDir)
+	}
+	members, state, err := recovery.ReadState(d.fs, d.path, id)
+	if err != nil {
+		return self, err
+	}
+	if self, err = d.checkAlone(id.NodeID, members); err != nil {
+		return self, err
+	}
+	if d.has(identity.KeysName) && s.accessKey == "" {
+		return self, d.reject("the ledger is protected by access keys; pass one with embedded.WithAccessKey")
+	}
+	return self, errors.Join(d.checkOriginal(id), d.checkStore(state), d.checkSigningKey(id))
+}
+
+// checkAlone returns the member with the given ID if it is the only one and has no region.
+func (d directory) checkAlone(id uint64, members raft.Membership) (raft.Member, error) {
+	self, ok := members.Get(id)
+	switch {
+	case !ok || len(members.Members) > 1 || !members.SoleVoter(id):
+		return self, d.reject("the directory belongs to node %d of a cluster, and an embedded ledger has no other members"+useNode, id)
+	case self.Region != "":
+		return self, d.reject("the directory belongs to a cluster member in region %s"+useNode, self.Region)
+	}
+	return self, nil
+}
+
+// checkOriginal returns an error if scribe-node has marked the directory as a copy.
+func (d directory) checkOriginal(id *identity.Record) error {
+	at, err := identity.ReadLocation(d.fs, d.path)
+	if at != nil && at.IsCopyIn(id.ClusterID) {
+		return identity.NewCopyError(d.path, at.Original)
+	}
+	return err
+}
+
+// checkStore returns an error if the ledger's object store is not inside the directory.
+func (d directory) checkStore(state *manifest.State) error {
+	if d.has(wiring.StoreName) {
+		return d.reject("the ledger keeps segments in the object store that the file %s names"+useNode, wiring.StoreName)
+	}
+	_, err := d.fs.Stat(config.ColdDir(d.path))
+	isCold := func(g manifest.Segment) bool { return g.Tier == manifest.Cold }
+	if err != nil && slices.ContainsFunc(state.Segments, isCold) {
+		return d.reject("the ledger has evicted segments to an object store that is not in the directory; restore %s, "+
+			"or serve the directory with scribe-node and that store", config.ColdDir(d.path))
+	}
+	return nil
+}
+
+// checkSigningKey returns an error if the ledger has a signing key but the directory has no key
+// file. A new or restored ledger has none until it generates one.
+func (d directory) checkSigningKey(id *identity.Record) error {
+	if d.has(signer.KeyFileName) {
+		_, err := signer.ReadOwnKeyFile(d.fs, d.path)
+		return err
+	}
+	_, replayed, err := recovery.Replay(d.fs, d.path)
+	if err != nil {
+		return nil // the node checks the key again once it is open
+	}
+	defer replayed.Close()
+	if state := replayed.Signing(); state != nil && !state.Inherited(id.ClusterID) {
+		return d.reject("%v", errNoSigningKey)
+	}
+	return nil
+}
+
+var errNoSigningKey = errors.New("the ledger's signing key is not in the file " + signer.KeyFileName +
+	"; add it there, or serve the directory with scribe-node and signing.key_file")

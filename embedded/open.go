@@ -1,0 +1,103 @@
+package embedded
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/server/config"
+	"github.com/scribe-ledger/scribe/vfs"
+)
+
+// ErrInUse indicates that another ledger, in this process or another, has the directory open.
+var ErrInUse = errors.New("the directory is in use")
+
+// Open opens the ledger in dir, or creates one if dir is empty or does not exist. It returns once
+// the ledger is ready and its checkpoint is verified. The caller must close the client.
+//
+// Open rejects these directories without changing them:
+//
+//   - one that is in use ([ErrInUse]), or that holds other files but no ledger;
+//   - that of a cluster member, or of a node in a region;
+//   - one whose ledger uses an object store or a signing key outside the directory;
+//   - one that is protected by access keys, unless [WithAccessKey] is given.
+func Open(dir string, opts ...Option) (*client.Client, error) {
+	if dir == "" {
+		return nil, errors.New("embedded: Open needs a directory; for a ledger without files, use OpenMemory")
+	}
+	dir, err := filepath.Abs(dir) // the program may change its working directory
+	if err != nil {
+		return nil, fmt.Errorf("embedded: %w", err)
+	}
+	return open(vfs.NewOS(), dir, opts, nil)
+}
+
+// OpenMemory creates a ledger that exists only in memory, for tests and experiments. It behaves like
+// a ledger from [Open], and its content is lost when the client is closed.
+func OpenMemory(opts ...Option) (*client.Client, error) {
+	return open(vfs.NewMem(), "memory", opts, useSmallLogFiles)
+}
+
+// useSmallLogFiles suits a vfs.Mem, where the cost of a sync grows with the size of the file.
+func useSmallLogFiles(c *config.Config) { c.Storage.WALFileBytes = 1 << 20 }
+
+// open opens a ledger with the default configuration, which adjust may change if it is not nil.
+func open(fsys vfs.FS, dir string, opts []Option, adjust func(*config.Config)) (_ *client.Client, err error) {
+	defer func() {
+		if errors.Is(err, vfs.ErrLocked) {
+			err = fmt.Errorf("%w: %w; close the other client or stop that process", ErrInUse, err)
+		}
+		if err != nil {
+			err = fmt.Errorf("embedded: %w", err)
+		}
+	}()
+	s, err := newSettings(opts)
+	if err != nil {
+		return nil, err
+	}
+	c, err := config.Load(nil, nil, os.ReadFile) // reads only the memory limit
+	if err != nil {
+		return nil, err
+	}
+	if c.Node.DataDir = dir; adjust != nil {
+		adjust(&c)
+	}
+	self, err := inspectDirectory(fsys, dir, s)
+	if err != nil {
+		return nil, err
+	}
+	l, err := startLedger(fsys, c, self, s.logger)
+	if err != nil {
+		return nil, err
+	}
+	connected, err := connect(l, s)
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("data directory %s: %w", dir, err), l.close())
+	}
+	return connected, nil
+}
+
+// connect returns a client that has verified the ledger's checkpoint.
+func connect(l *localLedger, s settings) (*client.Client, error) {
+	if !s.isPinned {
+		s.verifiers = l.node.SigningStatus().Keys[:1] // the newest, which never expires
+	}
+	// The endpoint is never dialed. With a loopback name, the client agrees to send an access key.
+	c, err := client.New([]string{"http://localhost"}, client.Options{
+		HTTPClient: &http.Client{Transport: l}, Name: "the embedded ledger", Sleep: l.sleep, OnClose: l.close,
+		Key: s.accessKey, Verifiers: s.verifiers, StateFile: s.stateFile,
+	})
+	if err != nil {
+		return nil, err
+	}
+	// An access key may lack the right to read checkpoints, which only a pin needs.
+	_, err = c.Checkpoint(context.Background())
+	if err != nil && (s.isPinned || !client.IsCode(err, client.CodeForbidden)) {
+		return nil, err
+	}
+	return c, nil
+}

@@ -1,0 +1,87 @@
+package embedded
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"path/filepath"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/security/trust"
+)
+
+// An Option configures [Open] or [OpenMemory].
+type Option func(*settings) error
+
+// settings is the result of the options.
+type settings struct {
+	logger    *slog.Logger
+	accessKey string
+	stateFile string
+	verifiers []string
+	isPinned  bool // verifiers or stateFile identify an existing ledger
+}
+
+func newSettings(opts []Option) (settings, error) {
+	s := settings{logger: slog.New(slog.DiscardHandler)}
+	for _, apply := range opts {
+		if err := apply(&s); err != nil {
+			return s, err
+		}
+	}
+	return s, nil
+}
+
+// WithLogger sends the ledger's log to logger. By default, or if logger is nil, it is discarded.
+func WithLogger(logger *slog.Logger) Option {
+	return func(s *settings) error {
+		if logger != nil {
+			s.logger = logger
+		}
+		return nil
+	}
+}
+
+// WithVerifiers makes the client trust these verifier keys and their successors, instead of the key
+// that it finds in the ledger. Open fails unless the ledger exists and is signed by one of them.
+func WithVerifiers(keys ...string) Option {
+	return func(s *settings) error {
+		if len(keys) == 0 {
+			return errors.New("WithVerifiers needs at least one verifier key")
+		}
+		for _, text := range keys {
+			parsed, err := client.ParseVerifiers(text)
+			if err != nil {
+				return fmt.Errorf("invalid verifier key: %w", err)
+			}
+			s.verifiers, s.isPinned = append(s.verifiers, parsed...), true
+		}
+		return nil
+	}
+}
+
+// WithStateFile keeps the verifier keys and the newest verified checkpoint in a trust file; see
+// [client.Options.StateFile]. The first Open creates the file. Later ones fail if the directory
+// holds no ledger, another ledger or an older state. Keep the file outside the data directory.
+func WithStateFile(name string) Option {
+	return func(s *settings) (err error) {
+		if name == "" {
+			return errors.New("WithStateFile needs a file name")
+		}
+		if s.stateFile, err = filepath.Abs(name); err != nil {
+			return err
+		}
+		stored, err := trust.Load(s.stateFile)
+		s.isPinned = s.isPinned || len(stored.Keys.Current) > 0
+		return err
+	}
+}
+
+// WithAccessKey sets the access key of the client. A ledger that is protected by access keys
+// requires one, and allows what that key's role and prefixes allow.
+func WithAccessKey(key string) Option {
+	return func(s *settings) error {
+		s.accessKey = key
+		return nil
+	}
+}

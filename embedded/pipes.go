@@ -1,0 +1,84 @@
+package embedded
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"sync"
+	"time"
+)
+
+// maxIdlePipes is the number of connections that are kept for later calls.
+const maxIdlePipes = 256
+
+// A pipeServer serves HTTP over in-memory connections. Unlike direct calls of the handler,
+// connections give streams the flow control and deadlines that the API relies on.
+type pipeServer struct {
+	transport *http.Transport // reaches the server
+	server    *http.Server
+	running   sync.WaitGroup // the accept loop and the connections
+}
+
+// servePipes starts server and takes ownership of it.
+func servePipes(server *http.Server) *pipeServer {
+	l := &pipeListener{conns: make(chan net.Conn), closed: make(chan struct{})}
+	s := &pipeServer{server: server,
+		transport: &http.Transport{DialContext: l.dial, DisableCompression: true, MaxIdleConnsPerHost: maxIdlePipes}}
+	// If the server closed an idle connection, a write that raced with that would be in doubt.
+	server.IdleTimeout = -1
+	server.ConnState = func(_ net.Conn, state http.ConnState) {
+		switch state {
+		case http.StateNew:
+			s.running.Add(1)
+		case http.StateClosed:
+			s.running.Done()
+		}
+	}
+	s.running.Go(func() { _ = server.Serve(l) }) // returns only after stop
+	return s
+}
+
+// stop ends watches and streams, waits up to grace for other responses, and closes all connections.
+func (s *pipeServer) stop(grace time.Duration) {
+	s.transport.CloseIdleConnections()
+	ctx, cancel := context.WithTimeout(context.Background(), grace)
+	defer cancel()
+	_ = s.server.Shutdown(ctx) // Close aborts what remains
+	_ = s.server.Close()       // closing a pipe cannot fail
+}
+
+// wait returns once all handlers have returned. It must follow stop.
+func (s *pipeServer) wait() { s.running.Wait() }
+
+// A pipeListener is a net.Listener for the connections that its dial method creates.
+type pipeListener struct {
+	conns     chan net.Conn
+	closed    chan struct{}
+	closeOnce sync.Once
+}
+
+func (l *pipeListener) dial(context.Context, string, string) (net.Conn, error) {
+	ours, theirs := net.Pipe()
+	select {
+	case l.conns <- theirs:
+		return ours, nil
+	case <-l.closed:
+		return nil, &net.OpError{Op: "dial", Net: "pipe", Err: net.ErrClosed} // tells the client that nothing was sent
+	}
+}
+
+func (l *pipeListener) Accept() (net.Conn, error) {
+	select {
+	case c := <-l.conns:
+		return c, nil
+	case <-l.closed:
+		return nil, net.ErrClosed
+	}
+}
+
+func (l *pipeListener) Close() error {
+	l.closeOnce.Do(func() { close(l.closed) })
+	return nil
+}
+
+func (l *pipeListener) Addr() net.Addr { return &net.UnixAddr{Net: "pipe", Name: "pipe"} }

@@ -1,0 +1,27 @@
+package wiring
+
+import (
+	"context"
+
+	"github.com/scribe-ledger/scribe/httpapi"
+	"github.com/scribe-ledger/scribe/internal/admin/backup"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
+)
+
+// Backend is the HTTP backend of an open node. It combines the node's writes and barriers with its
+// ledger's reads.
+type Backend struct {
+	httpapi.Reader
+	*node.Node
+}
+
+// NewBackend returns the backend of n.
+func NewBackend(n *node.Node) Backend { return Backend{n.Ledger(), n} }
+
+// OpenSnapshot implements httpapi.Snapshots.
+func (b Backend) OpenSnapshot(ctx context.Context) (httpapi.Snapshot, error) {
+	return backup.Open(ctx, b.Node)
+}
+
+// Resized implements feed.Notifier.
+func (b Backend) Resized() <-chan struct{} { return b.Ledger().Resized() }
