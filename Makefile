@@ -12,7 +12,7 @@ QUIET ?= 1h
 # Extra flags for `make bench-peers` and `make pgo`.
 PEERS ?=
 # Build tags of the tests that need root, other programs or a long time.
-TAGS := alerts,containers,netns,proxies,regions,runbook,upgrade
+TAGS := alerts,containers,netns,proxies,regions,runbook,sdk,upgrade
 # The interop module needs a newer Go than the main module. The go command downloads it.
 INTEROP_GO ?= GOTOOLCHAIN=go1.27.3 $(GO)
 
@@ -95,6 +95,19 @@ test-long: $(BIN)/versitygw ## run the remaining end-to-end and simulator tests 
 
 .PHONY: test-full
 test-full: test test-long ## run both tiers of tests
+
+# Each SDK has its own Makefile, which installs pinned tools into the SDK's folder.
+SDKS := python typescript
+SDK_MAKE = SCRIBE_NODE=$(abspath $(BIN))/scribe-node $(MAKE) -C sdk/$$sdk
+
+.PHONY: test-sdk
+test-sdk: build ## lint and test the SDKs, and run the scenario suite with every client (needs Python 3.10 and Node.js 20, or later)
+	@set -e; for sdk in $(SDKS); do $(SDK_MAKE) tools lint test; done
+	$(GO) test -tags sdk -count 1 -parallel 4 -run '^TestSDK$$' $(E2E)
+
+.PHONY: bench-sdk
+bench-sdk: build ## measure the bulk writes and verified reads of the SDKs
+	@set -e; for sdk in $(SDKS); do $(SDK_MAKE) tools bench; done
 
 # The packages whose goroutines share state.
 CONCURRENT := ./client ./httpapi ./ledger ./wal ./tier/... ./witness ./cmd/scribe-node \

@@ -64,6 +64,11 @@ func (p *dishonestProxy) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
+	return x.toResponse(r), nil
+}
+
+// toResponse returns the response, with the length and digest of its current body.
+func (x exchange) toResponse(r *http.Request) *http.Response {
 	x.header = x.header.Clone()
 	x.header.Set("Content-Length", strconv.Itoa(len(x.body)))
 	if x.header.Get("Repr-Digest") != "" {
@@ -71,7 +76,7 @@ func (p *dishonestProxy) RoundTrip(r *http.Request) (*http.Response, error) {
 		x.header.Set("Repr-Digest", "sha-256=:"+base64.StdEncoding.EncodeToString(sum[:])+":")
 	}
 	return &http.Response{StatusCode: x.status, Header: x.header, ContentLength: int64(len(x.body)), Request: r,
-		Body: io.NopCloser(bytes.NewReader(x.body))}, nil
+		Body: io.NopCloser(bytes.NewReader(x.body))}
 }
 
 func (p *dishonestProxy) logf(format string, args ...any) {

@@ -52,6 +52,8 @@ type proxiedLedger struct {
 	c       *client.Client
 	entries []*client.Entry // the model, indexed by seq
 
+	reconnect func() // replaces the client
+
 	written            uint64 // one more than the seq of c's last write
 	sleeps             int    // during the current call
 	rejected, survived int    // tampered calls that failed and that succeeded
@@ -73,6 +75,7 @@ func newProxiedLedger(t *testing.T, seed uint64) *proxiedLedger {
 	}
 	t.Cleanup(w.direct.CloseIdleConnections)
 	w.newClient(tlog.Checkpoint{})
+	w.reconnect = func() { w.newClient(pick(w.rand, w.c.Pin(), tlog.Checkpoint{})) }
 	return w
 }
 
@@ -137,7 +140,7 @@ func (w *proxiedLedger) changeLedger() {
 	case 6, 7, 8, 9, 10, 11, 12, 13, 14, 15:
 		_, err = w.direct.Put(ctx, op.Key, op.Value, client.PutOptions{ContentType: op.ContentType})
 	case 16:
-		w.newClient(pick(w.rand, w.c.Pin(), tlog.Checkpoint{}))
+		w.reconnect()
 	}
 	if err != nil && !client.IsCode(err, client.CodeKeyNotFound) {
 		w.t.Fatal(err)
@@ -164,14 +167,20 @@ type callResult struct {
 }
 
 func (w *proxiedLedger) runCall() {
+	w.checkCall(w.c.Pin().Size, pick(w.rand, w.get, w.get, w.get, w.latest, w.history, w.listRange, w.listRange, w.feed, w.write, w.write))
+}
+
+// checkCall decides whether to tamper, makes a call with a client whose pin has the given size, and
+// compares the result with the model.
+func (w *proxiedLedger) checkCall(pinned uint64, call func() callResult) {
 	w.proxy.rate, w.proxy.frozen = pick(w.rand, 0, 0, 0.15, 0.3, 0.6), w.rand.IntN(8) == 0
 	honest := w.proxy.rate == 0 && !w.proxy.frozen
 	w.proxy.log, w.sleeps = nil, 0
-	known := max(w.c.Pin().Size, w.written)
+	known := max(pinned, w.written)
 	if honest {
 		known = uint64(len(w.entries))
 	}
-	o := pick(w.rand, w.get, w.get, w.get, w.latest, w.history, w.listRange, w.listRange, w.feed, w.write, w.write)()
+	o := call()
 	w.updateModel()
 	correct := false
 	for size := int(known); size <= len(w.entries) && !correct; size++ {
@@ -360,24 +369,30 @@ func (w *proxiedLedger) feed() (o callResult) {
 	return o
 }
 
+// randomWrite returns a put or a delete, and a function that reports whether a ledger with the given
+// entries accepts it.
+func (w *proxiedLedger) randomWrite() (op client.BatchOp, holds func([]*client.Entry) bool) {
+	op = w.randomPut()
+	hasKey := func(e *client.Entry) bool { return e.Key == op.Key }
+	accepts := func([]*client.Entry) bool { return true }
+	versions := versionsWhere(w.entries, hasKey)
+	switch choice := w.rand.IntN(6); {
+	case choice == 0:
+		op.If, accepts = client.IfAbsent(), func(live []*client.Entry) bool { return len(live) == 0 }
+	case choice == 1 && len(versions) > 0:
+		seq := pick(w.rand, versions[:min(2, len(versions))]...).Seq
+		op.If, accepts = client.IfSeq(seq), func(live []*client.Entry) bool { return len(live) == 1 && live[0].Seq == seq }
+	case choice == 2:
+		op, accepts = client.BatchOp{Op: client.OpDelete, Key: op.Key}, func(live []*client.Entry) bool { return len(live) == 1 }
+	}
+	return op, func(entries []*client.Entry) bool { return accepts(liveWhere(entries, hasKey)) }
+}
+
 // write makes a put or a delete with a proof. A receipt must name a new entry that matches the
 // request, and whose condition held. A rejection must have been correct at some size.
 func (w *proxiedLedger) write() (o callResult) {
-	op, ctx := w.randomPut(), w.t.Context()
-	liveIn := func(entries []*client.Entry) []*client.Entry {
-		return liveWhere(entries, func(e *client.Entry) bool { return e.Key == op.Key })
-	}
-	holds := func([]*client.Entry) bool { return true }
-	versions := versionsWhere(w.entries, func(e *client.Entry) bool { return e.Key == op.Key })
-	switch choice := w.rand.IntN(6); {
-	case choice == 0:
-		op.If, holds = client.IfAbsent(), func(live []*client.Entry) bool { return len(live) == 0 }
-	case choice == 1 && len(versions) > 0:
-		seq := pick(w.rand, versions[:min(2, len(versions))]...).Seq
-		op.If, holds = client.IfSeq(seq), func(live []*client.Entry) bool { return len(live) == 1 && live[0].Seq == seq }
-	case choice == 2:
-		op, holds = client.BatchOp{Op: client.OpDelete, Key: op.Key}, func(live []*client.Entry) bool { return len(live) == 1 }
-	}
+	ctx := w.t.Context()
+	op, holds := w.randomWrite()
 	o.call = fmt.Sprintf("%+.50v", op)
 	known := max(w.c.Pin().Size, w.written)
 	var r client.Receipt
@@ -397,10 +412,10 @@ func (w *proxiedLedger) write() (o callResult) {
 		o.got, w.written = []string{describeEntry(&e, true)}, r.Seq+1
 	}
 	o.want = func(entries []*client.Entry) []string {
-		if r.Proof != "" && r.Seq >= known && r.Seq < uint64(len(entries)) && holds(liveIn(entries[:r.Seq])) {
+		if r.Proof != "" && r.Seq >= known && r.Seq < uint64(len(entries)) && holds(entries[:r.Seq]) {
 			return describeEntries(entries[r.Seq:], 1, true)
 		}
-		if r.Proof == "" && !holds(liveIn(entries)) {
+		if r.Proof == "" && !holds(entries) {
 			return []string{"rejected"}
 		}
 		return nil

@@ -1,0 +1,210 @@
+//go:build sdk
+
+package e2e
+
+import (
+	"bytes"
+	"encoding/base64"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/client"
+)
+
+// The current value of the key that the forgeries of sdkForged concern, and its replacement.
+const genuineValue, forgedValue = "genuine-value", "invented-text"
+
+// sdkForged tries each kind of lie on every read and write. A verifying client must fail or return
+// the truth. To show that a lie works, it must deceive a client that does not verify.
+func sdkForged(t *testing.T) {
+	node := start(t, options{})
+	verify := sdkRequest{"verify": []string{node.verifierKey()}, "attempts": 1}
+	large := strings.Repeat(genuineValue, 4000) // too large to be part of a proof
+	node.put("f/a", "first")
+	node.put("f/large", "old"+large)
+	old := node.put("f/k", "old").Seq
+	node.seal()
+	node.stop()
+	behind, forked := start(t, options{dir: copyDir(t, node.dir)}), start(t, options{dir: copyDir(t, node.dir)})
+	node = start(t, options{dir: node.dir})
+	node.put("f/k", genuineValue)
+	node.put("f/large", large)
+	node.put("f/z", "last")
+	forked.put("f/k", forgedValue)
+	forked.put("f/large", forgedValue)
+	ledger, g := newLedgerReader(t, client.Options{}, node.url("")), startGateway(t, node)
+	pad := func(s *process, count int) {
+		if _, err := (&goDriver{t, newLedgerReader(t, client.Options{}, s.url("")).Client}).bulk(t.Context(), "pad/", count); err != nil {
+			t.Fatal(err)
+		}
+	}
+	pad(node, 30)
+	pad(forked, 500) // The fork stays longer than the original.
+
+	forEachLanguage(t, func(t *testing.T, d *driver) {
+		reads := []sdkRequest{keyRequest("get", "f/k"), keyRequest("get", "f/large"), keyRequest("history", "f/k"),
+			{"op": "get_many", "keys": [][]byte{[]byte("f/a"), []byte("f/k")}},
+			keyRequest("get_file", "f/large").with("path", filepath.Join(t.TempDir(), "value")),
+			prefixRequest("range", "f/"), prefixRequest("range", "f/").with("reverse", true),
+			prefixRequest("entries", "f/"), prefixRequest("watch", "f/").with("count", 4)}
+		stateful := verify.with("state_file", filepath.Join(t.TempDir(), "ledger.trust"))
+		g.use(http.DefaultTransport)
+		d.open(stateful, g.url)
+		d.wantRead(ledger.entries(t), reads...)
+
+		notFound := &meddler{}
+		notFound.reject(404, client.CodeKeyNotFound, "GET /v1/kv/", "GET /v1/history/", "GET /verify/", "GET /v1/proof/latest/", "GET /v1/proof/history/")
+		for name, lie := range map[string]http.RoundTripper{"altered value": editBodies(alterValue), "omitted entry": editBodies(omitEntry),
+			"older version": readAsOf(old), "false not found": notFound, "rollback": redirectTo(behind), "fork": redirectTo(forked)} {
+			t.Run(name, func(t *testing.T) {
+				s, reads := newSession(t, d, node, ledger), reads
+				if name == "rollback" || name == "fork" {
+					reads = reads[:len(reads)-1] // A watch may wait for a node that lags.
+				}
+				g.use(lie)
+				s.open(nil, g.url)
+				if !slices.ContainsFunc(reads, s.isDeceived) {
+					t.Error("the lie has no effect on a client that does not verify")
+				}
+				s.open(stateful, g.url)
+				for _, r := range reads {
+					if name == "altered value" || name == "fork" {
+						s.wantError(r, "verification")
+					} else if s.isDeceived(r) {
+						t.Errorf("%v: the client accepted a forged answer", r)
+					}
+				}
+			})
+		}
+		for name, check := range map[string]func(*session, *gateway){"replay": (*session).checkReplayedReads, "receipts": (*session).checkReceipts} {
+			t.Run(name, func(t *testing.T) {
+				s := newSession(t, d, node, ledger)
+				g.use(http.DefaultTransport)
+				s.open(verify, g.url)
+				check(s, g)
+			})
+		}
+	})
+}
+
+// isDeceived reports whether a read succeeds with an incorrect result.
+func (s *session) isDeceived(r sdkRequest) bool {
+	got, a := s.read(r)
+	return a.Kind == "" && !slices.Equal(got, r.correctResult(s.ledger.entries(s.t)))
+}
+
+// editBodies forwards every request, and applies edit to the body of the response.
+func editBodies(edit func([]byte) []byte) roundTripFunc {
+	return func(r *http.Request) (*http.Response, error) {
+		x, err := (&dishonestProxy{transport: http.DefaultTransport}).forward(r)
+		if err != nil {
+			return nil, err
+		}
+		x.body = edit(x.body)
+		return x.toResponse(r), nil
+	}
+}
+
+func alterValue(body []byte) []byte {
+	encode := func(s string) []byte { return base64.StdEncoding.AppendEncode(nil, []byte(s[:12])) }
+	return bytes.ReplaceAll(bytes.ReplaceAll(body, []byte(genuineValue), []byte(forgedValue)), encode(genuineValue), encode(forgedValue))
+}
+
+var genuineEntry = regexp.MustCompile(`\{[^{}]*"value":"` + genuineValue + `"[^{}]*\}[,\n]`)
+
+func omitEntry(body []byte) []byte { return genuineEntry.ReplaceAll(body, nil) }
+
+// readAsOf makes every route that can read the past do so.
+func readAsOf(seq uint64) *meddler {
+	return &meddler{func(r *http.Request) *http.Response {
+		route, _ := splitRoute(r.URL.Path)
+		name := map[string]string{"/v1/kv/": "as_of_seq", "/v1/range": "as_of_seq", "/v1/proof/range": "as_of_seq",
+			"/v1/proof/history/": "as_of_seq", "/verify/": "seq", "/v1/history/": "before"}[route]
+		if query := r.URL.Query(); name != "" {
+			query.Del("seq")
+			query.Set(name, fmt.Sprint(seq))
+			r.URL.RawQuery = query.Encode()
+		}
+		return nil
+	}}
+}
+
+func redirectTo(node *process) *meddler {
+	return &meddler{func(r *http.Request) *http.Response {
+		r.URL.Host = node.addr
+		return nil
+	}}
+}
+
+// checkReplayedReads replays the responses from before a client's own write.
+func (s *session) checkReplayedReads(g *gateway) {
+	proxy := &dishonestProxy{rand: rand.New(rand.NewPCG(1, 1)), transport: http.DefaultTransport}
+	g.use(proxy)
+	first := s.write(s.put("k", "old")).Seq
+	reads := []sdkRequest{s.on("get", "k"), s.on("get", "new"), s.on("history", "k"), s.list("range"), s.list("entries").with("from", first)}
+	s.check(reads...)
+	s.write(batchRequest(s.put("k", "new"), s.put("new", "new")))
+	for _, r := range reads {
+		requests := 0
+		g.use(roundTripFunc(func(r *http.Request) (*http.Response, error) {
+			requests++
+			proxy.frozen = requests <= 4 // A client may poll for a newer checkpoint.
+			return proxy.RoundTrip(r)
+		}))
+		if s.isDeceived(r) {
+			s.t.Errorf("%v: the client accepted an answer from before its own write", r)
+		}
+	}
+}
+
+// checkReceipts answers writes with old receipts and false rejections, and alters their values.
+func (s *session) checkReceipts(g *gateway) {
+	const rejected = "verification outcome_unknown"
+	file := filepath.Join(s.t.TempDir(), "value")
+	if err := os.WriteFile(file, []byte(genuineValue), 0o600); err != nil {
+		s.t.Fatal(err)
+	}
+	put, upload, bulk := s.put("k", genuineValue), s.on("put_file", "k").with("path", file), s.list("bulk").with("count", 2)
+	for _, r := range []sdkRequest{put, put.with("prove", true), upload, bulk, batchRequest(put), s.on("delete", "k")} {
+		m := &meddler{}
+		m.replayWrites(s.t)
+		g.use(m)
+		s.write(r)
+		s.wantError(r, rejected)
+	}
+
+	g.use(&meddler{func(r *http.Request) *http.Response {
+		if isWrite(r) {
+			body, _ := io.ReadAll(r.Body) // The write fails if this does.
+			r.Body = io.NopCloser(bytes.NewReader(bytes.ReplaceAll(alterValue(body), []byte("00000001"), []byte("00000009"))))
+		}
+		return nil
+	}})
+	for _, r := range []sdkRequest{put, put.with("prove", true), upload, bulk} {
+		s.wantError(r, rejected)
+	}
+
+	m := &meddler{}
+	m.reject(412, client.CodePreconditionFailed, "PUT", "POST /v1/batch")
+	g.use(m)
+	s.wantError(s.put("absent", "v").with("if_absent", true), rejected)
+	s.wantError(batchRequest(s.put("absent", "v").with("if_absent", true)), rejected)
+	m = &meddler{}
+	m.reject(404, client.CodeKeyNotFound, "DELETE")
+	g.use(m)
+	s.wantError(s.on("delete", "k"), rejected)
+
+	g.use(&meddler{func(r *http.Request) *http.Response {
+		r.Header.Del("If-None-Match")
+		return nil
+	}})
+	s.wantError(put.with("if_absent", true).with("prove", true), rejected)
+}

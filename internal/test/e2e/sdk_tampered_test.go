@@ -1,0 +1,155 @@
+//go:build sdk
+
+package e2e
+
+import (
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/scribe-ledger/scribe/client"
+)
+
+var (
+	tamperedCalls = flag.Int("sdk.calls", 200, "number of calls for each language in TestSDK/tampered")
+	tamperedSeed  = flag.Uint64("sdk.seed", 0, "seed of TestSDK/tampered")
+)
+
+// sdkTampered is TestDishonestProxy for every client.
+func sdkTampered(t *testing.T) {
+	forEachLanguage(t, func(t *testing.T, d *driver) {
+		w := &tamperedSession{proxiedLedger: newProxiedLedger(t, *tamperedSeed), dir: t.TempDir()}
+		g := startGateway(t, w.node)
+		g.use(roundTripFunc(func(r *http.Request) (*http.Response, error) {
+			if w.requests++; w.requests > 8 { // A watch retries without a limit.
+				w.proxy.rate, w.proxy.frozen = 0, false
+			}
+			return w.proxy.RoundTrip(r)
+		}))
+		// The proxy shares state with the test, so it runs only while the test waits for the driver.
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		w.driver = &driver{d.language, t, func(r sdkRequest) sdkAnswer {
+			w.requests = 0
+			g.mu.Unlock()
+			defer g.mu.Lock()
+			return d.serve(r)
+		}}
+		options := sdkRequest{"verify": []string{w.node.verifierKey()}, "state_file": filepath.Join(w.dir, "ledger.trust"), "attempts": 1}
+		w.reconnect = func() {
+			w.written = 0
+			w.driver.open(options, g.url)
+		}
+		w.reconnect()
+		for range *tamperedCalls {
+			w.changeLedger()
+			w.pinned = loadTrust(t, fieldOf[string](options, "state_file")).Pin.Size
+			w.checkCall(w.pinned, pick(w.rand, w.read, w.read, w.read, w.write))
+		}
+		if w.rejected < 10 || w.survived < 10 {
+			t.Errorf("of the tampered calls, %d failed and %d succeeded; want many of each", w.rejected, w.survived)
+		}
+	})
+}
+
+// A tamperedSession is a proxiedLedger whose client is a driver.
+type tamperedSession struct {
+	*proxiedLedger
+	driver   *driver
+	dir      string
+	pinned   uint64 // the size in the trust file before the current call
+	requests int    // during the current call
+}
+
+func (w *tamperedSession) randomRead() sdkRequest {
+	key, seq, pageSize := w.randomKey(), w.randomSeq(), pick(w.rand, 1, 3, 100)
+	inThePast := func(r sdkRequest) sdkRequest {
+		return pick(w.rand, r, r, r.with("as_of", seq), r.with("as_of_time", w.randomTime().Truncate(time.Microsecond)))
+	}
+	switch get := keyRequest("get", key); w.rand.IntN(10) {
+	case 0:
+		return sdkRequest{"op": "get_many", "keys": [][]byte{[]byte(key), []byte(w.randomKey())}}
+	case 1:
+		if get.correctResult(w.entries)[0] != "null" {
+			return keyRequest("get_file", key).with("path", filepath.Join(w.dir, "value"))
+		}
+		return get
+	case 2:
+		if seq < uint64(len(w.entries)) {
+			get = keyRequest("get", w.entries[seq].Key)
+		}
+		return get.with("seq", seq)
+	case 3:
+		return keyRequest("history", key).with("page_size", pageSize)
+	case 4, 5:
+		r := prefixRequest("range", w.randomPrefix()).with("page_size", pageSize).with("reverse", w.rand.IntN(2) == 0)
+		return inThePast(pick(w.rand, r, r, r.with("start", []byte(key)), r.with("end", []byte(key))))
+	case 6, 7:
+		r := prefixRequest("entries", w.randomPrefix()).with("from", seq)
+		if count := len(r.correctResult(w.entries)); count > 0 && w.rand.IntN(2) == 0 {
+			return r.with("op", "watch").with("count", count)
+		}
+		return r.with("page_size", 3*pageSize)
+	default:
+		return inThePast(get)
+	}
+}
+
+func (w *tamperedSession) read() callResult {
+	r := w.randomRead()
+	got, a := w.driver.read(r)
+	return callResult{r.String(), got, w.errorOf(a), r.correctResult}
+}
+
+func (w *tamperedSession) errorOf(a sdkAnswer) error {
+	if a.Kind == "crash" {
+		w.t.Fatalf("the requests of the call: %q", w.proxy.log)
+	}
+	if a.Kind != "" {
+		return errors.New(a.String())
+	}
+	return nil
+}
+
+// write is like proxiedLedger.write.
+func (w *tamperedSession) write() callResult {
+	op, holds := w.randomWrite()
+	r := keyRequest("delete", op.Key)
+	if op.Op == client.OpPut {
+		r = putRequest(op.Key, string(op.Value)).with("prove", true).with("content_type", "text/x-test")
+	}
+	if op.If == client.IfAbsent() {
+		r["if_absent"] = true
+	}
+	for _, e := range w.entries {
+		if op.If == client.IfSeq(e.Seq) {
+			r["if_seq"] = e.Seq
+		}
+	}
+	known, a := max(w.pinned, w.written), w.driver.call(r)
+	o := callResult{call: r.String(), err: w.errorOf(a)}
+	var receipt sdkReceipt
+	switch {
+	case a.Kind == "condition_failed", a.Kind == "server" && a.Code == "key_not_found":
+		o.got, o.err = []string{"rejected"}, nil
+	case a.Kind == "":
+		o.err = json.Unmarshal(a.OK, &receipt)
+		e := sdkEntry{[]byte(op.Key), receipt.Seq, op.Op == client.OpDelete, op.Value, fieldOf[string](r, "content_type")}
+		o.got, w.written = []string{fmt.Sprint(&e)}, receipt.Seq+1
+	}
+	o.want = func(entries []*client.Entry) []string {
+		if seq := receipt.Seq; a.Kind == "" && seq >= known && seq < uint64(len(entries)) && holds(entries[:seq]) {
+			return []string{newSDKEntry(entries[seq]).String()}
+		}
+		if a.Kind != "" && !holds(entries) {
+			return []string{"rejected"}
+		}
+		return nil
+	}
+	return o
+}
