@@ -122,7 +122,7 @@ var layers = []map[string]string{
 	},
 	{
 		"embedded": `client config httpapi identity manifest node nodeapi objstore raft recovery
-			signer trust vfs wiring`,
+			sign signer tlog trust vfs wiring`,
 	},
 	{
 		"embedded/embeddedtest": "client embedded",

@@ -1,6 +1,35 @@
 // Package client is the Go client for Scribe Ledger. It reads and writes over HTTP, retries
 // requests that are safe to retry, and verifies proofs locally.
 //
+// # Everyday use
+//
+// [New] connects to a node or a cluster. With the ledger's verifier key (scribe checkpoint --key),
+// every read is proven:
+//
+//	c, err := client.New([]string{"http://127.0.0.1:8001"}, client.Options{Verifiers: []string{key}})
+//	...
+//	receipt, err := c.Put(ctx, "orders/1", []byte("one book"), client.PutOptions{})
+//	...
+//	v, err := c.Get(ctx, "orders/1", client.GetOptions{})
+//	switch {
+//	case client.IsCode(err, client.CodeKeyNotFound): // the key has no value
+//	case client.Refused(err): // the response failed verification
+//	}
+//
+// The most common calls are:
+//
+//   - [Client.Put], [Client.Get] and [Client.Delete] for one key, optionally with a [Condition] or
+//     for an earlier version ([Selector]);
+//   - [Client.Range] and [Client.History] to list keys and versions, and [Client.Watch] to follow
+//     new entries;
+//   - [Client.Batch] and [Client.Transact] to change several keys atomically;
+//   - [Client.NewWriter] for bulk writes, and [Client.PutReader] and [Client.GetReader] for large
+//     values.
+//
+// Package [github.com/scribe-ledger/scribe/embedded] returns the same Client for a ledger inside
+// your program or your tests. The examples use it, so they run without a server.
+// docs/guides/go-client.md is a tour. The sections below specify the client's guarantees.
+//
 // # Writes and retries
 //
 // Every write carries an Idempotency-Key, either the caller's or a random one. After a lost

@@ -8,13 +8,34 @@ import (
 	"strconv"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/embedded"
 )
 
 // A transaction sees its own writes, so even a transfer to oneself keeps the total.
 func ExampleClient_Transact() {
-	c, ctx := connect(), context.Background()
+	ctx := context.Background()
+	c, err := embedded.OpenMemory()
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer c.Close()
 	if _, err := c.Put(ctx, "accounts/alice", []byte("100"), client.PutOptions{}); err != nil {
 		log.Fatal(err)
+	}
+
+	addToBalance := func(tx *client.Tx, account string, amount int) error {
+		balance := 0
+		v, err := tx.Get(account)
+		if err == nil {
+			balance, err = strconv.Atoi(string(v.Data))
+		}
+		if err != nil && !client.IsCode(err, client.CodeKeyNotFound) {
+			return err
+		}
+		if balance+amount < 0 {
+			return errors.New("insufficient funds")
+		}
+		return tx.Put(account, []byte(strconv.Itoa(balance+amount)))
 	}
 	for _, to := range []string{"accounts/alice", "accounts/bob"} {
 		err := c.Transact(ctx, func(tx *client.Tx) error {
@@ -34,19 +55,4 @@ func ExampleClient_Transact() {
 	fmt.Printf("alice has %s, bob has %s\n", balances.Values[0].Data, balances.Values[1].Data)
 	// Output:
 	// alice has 70, bob has 30
-}
-
-func addToBalance(tx *client.Tx, account string, amount int) error {
-	balance := 0
-	v, err := tx.Get(account)
-	if err == nil {
-		balance, err = strconv.Atoi(string(v.Data))
-	}
-	if err != nil && !client.IsCode(err, client.CodeKeyNotFound) {
-		return err
-	}
-	if balance+amount < 0 {
-		return errors.New("insufficient funds")
-	}
-	return tx.Put(account, []byte(strconv.Itoa(balance+amount)))
 }

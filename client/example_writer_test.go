@@ -6,15 +6,18 @@ import (
 	"log"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/embedded"
 )
 
 // Many writes share a request, but each has its own outcome.
 func ExampleWriter() {
-	url, _ := client.ServeLedger()
-	c, err := client.New([]string{url}, client.Options{})
+	ctx := context.Background()
+	c, err := embedded.OpenMemory()
 	if err != nil {
 		log.Fatal(err)
 	}
+	defer c.Close()
+
 	w := c.NewWriter(func(o client.Written) error {
 		switch {
 		case client.IsCode(o.Err, client.CodeKeyNotFound):
@@ -26,7 +29,6 @@ func ExampleWriter() {
 		}
 		return nil
 	})
-	ctx := context.Background()
 	for _, op := range []client.BatchOp{
 		{Op: client.OpPut, Key: "orders/1", Value: []byte("a book")},
 		{Op: client.OpDelete, Key: "carts/1"},
@@ -40,7 +42,7 @@ func ExampleWriter() {
 		log.Fatal(err)
 	}
 	// Output:
-	// orders/1 is entry 2
+	// orders/1 is entry 0
 	// carts/1 was not there
-	// orders/2 is entry 3
+	// orders/2 is entry 1
 }

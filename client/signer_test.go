@@ -4,7 +4,6 @@ import (
 	"io"
 	"math/rand/v2"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
@@ -131,20 +130,6 @@ func resign(t *testing.T, note string, k *sign.Key) string {
 		t.Fatal(err)
 	}
 	return text
-}
-
-// ServeLedger serves a ledger for the examples, and returns its URL and verifier key.
-func ServeLedger() (url, verifier string) {
-	k, err := sign.NewKey("example.com/ledger", rand.NewChaCha8([32]byte{1}))
-	if err != nil {
-		panic(err)
-	}
-	f := &fake{pageSize: 10_000, receipts: make(map[string][]byte), signer: signer{keys: []*sign.Key{k}}}
-	f.add(OpPut, "first", "1", "")
-	f.add(OpPut, "greeting", "hello", "text/plain")
-	f.all[1].Principal = "alice"
-	f.redate(1)
-	return httptest.NewServer(f).URL, k.Verifier()
 }
 
 // addProof adds the proof of a new entry to its receipt.

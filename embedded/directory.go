@@ -14,11 +14,16 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/wiring"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/sign"
+	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
 // useNode is the remedy for a directory that needs more than an embedded ledger offers.
 const useNode = "; serve it with scribe-node and connect with client.New"
+
+// signingSetting is the manifest setting that holds the signing state.
+const signingSetting = "signing"
 
 // harmlessNames may be in a directory without a ledger. They are left by an interrupted first start,
 // by a file system, or by tools that keep empty directories.
@@ -92,7 +97,7 @@ func (d directory) checkExisting(id *identity.Record, s settings) (self raft.Mem
 	case !d.has(identity.LogDir):
 		return self, d.reject("the log directory %s is missing; restore it, or restore a backup", identity.LogDir)
 	}
-	members, state, err := recovery.ReadState(d.fs, d.path, id)
+	members, sealed, err := recovery.ReadState(d.fs, d.path, id)
 	if err != nil {
 		return self, err
 	}
@@ -102,7 +107,7 @@ func (d directory) checkExisting(id *identity.Record, s settings) (self raft.Mem
 	if d.has(identity.KeysName) && s.accessKey == "" {
 		return self, d.reject("the ledger is protected by access keys; pass one with embedded.WithAccessKey")
 	}
-	return self, errors.Join(d.checkOriginal(id), d.checkStore(state), d.checkSigningKey(id))
+	return self, errors.Join(d.checkOriginal(id), d.checkStore(sealed), d.checkSigningKey(id, sealed))
 }
 
 // checkAlone returns the member with the given ID if it is the only one and has no region.
@@ -127,32 +132,42 @@ func (d directory) checkOriginal(id *identity.Record) error {
 }
 
 // checkStore returns an error if the ledger's object store is not inside the directory.
-func (d directory) checkStore(state *manifest.State) error {
+func (d directory) checkStore(sealed *manifest.State) error {
 	if d.has(wiring.StoreName) {
 		return d.reject("the ledger keeps segments in the object store that the file %s names"+useNode, wiring.StoreName)
 	}
-	_, err := d.fs.Stat(config.ColdDir(d.path))
-	isCold := func(g manifest.Segment) bool { return g.Tier == manifest.Cold }
-	if err != nil && slices.ContainsFunc(state.Segments, isCold) {
-		return d.reject("the ledger has evicted segments to an object store that is not in the directory; restore %s, "+
-			"or serve the directory with scribe-node and that store", config.ColdDir(d.path))
+	cold := config.ColdDir(d.path)
+	for _, g := range sealed.Segments {
+		local := path.Join(d.path, identity.SegmentDir, tlog.SegmentID(g.FirstSeq, g.LastSeq)+".seg")
+		if g.Object.Name != "" && d.isMissing(local) && d.isMissing(path.Join(cold, g.Object.Name)) {
+			return d.reject("entries %d to %d were evicted to an object store, but are not in %s; restore that "+
+				"directory, or serve the ledger with scribe-node and its store", g.FirstSeq, g.LastSeq, cold)
+		}
 	}
 	return nil
 }
 
+func (d directory) isMissing(name string) bool {
+	_, err := d.fs.Stat(name)
+	return errors.Is(err, fs.ErrNotExist)
+}
+
 // checkSigningKey returns an error if the ledger has a signing key but the directory has no key
-// file. A new or restored ledger has none until it generates one.
-func (d directory) checkSigningKey(id *identity.Record) error {
+// file. A new or restored ledger has none until it generates one. In a case that cannot be decided
+// here, the node finds out once it is open.
+func (d directory) checkSigningKey(id *identity.Record, sealed *manifest.State) error {
 	if d.has(signer.KeyFileName) {
 		_, err := signer.ReadOwnKeyFile(d.fs, d.path)
 		return err
 	}
-	_, replayed, err := recovery.Replay(d.fs, d.path)
-	if err != nil {
-		return nil // the node checks the key again once it is open
+	var signing *sign.State
+	if _, replayed, err := recovery.Replay(d.fs, d.path); err == nil {
+		signing = replayed.Signing()
+		_ = replayed.Close() // nothing was written
+	} else if text := sealed.Setting(signingSetting); text != "" { // the replay needs an evicted segment
+		signing, _ = sign.Decode(text)
 	}
-	defer replayed.Close()
-	if state := replayed.Signing(); state != nil && !state.Inherited(id.ClusterID) {
+	if signing != nil && !signing.Inherited(id.ClusterID) {
 		return d.reject("%v", errNoSigningKey)
 	}
 	return nil

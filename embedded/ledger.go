@@ -11,11 +11,13 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/httpapi"
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/internal/server/wiring"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -36,8 +38,6 @@ type localLedger struct {
 	server *pipeServer
 
 	closing    chan struct{} // closed by close
-	closeOnce  sync.Once
-	closeErr   error // set under closeOnce
 	supervisor sync.WaitGroup
 }
 
@@ -57,7 +57,6 @@ func startLedger(fsys vfs.FS, c config.Config, self raft.Member, logger *slog.Lo
 		}
 		l.ranges = wiring.NewRanges(c, store, nil, nil)
 		opts.Tier = wiring.TierOptions(c, store, l.ranges)
-		opts.Tier.Moved = true // check that the store has the evicted segments
 	}
 	if l.node, err = node.Open(opts); err != nil {
 		return nil, errors.Join(err, l.closeTier())
@@ -106,8 +105,21 @@ func (l *localLedger) checkServing() error {
 	case !signing.HasKey:
 		return errNoSigningKey
 	}
-	_, err := l.node.Covering(context.Background(), l.node.Ledger().NextSeq())
+	if l.node.Ledger().NextSeq() == 0 && l.node.FeatureLevel() < identity.Level {
+		// The first start was interrupted, so the node no longer counts the ledger as new.
+		ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
+		defer cancel()
+		if err := l.node.ConfirmUpgrade(ctx); err != nil {
+			return err
+		}
+	}
+	_, err := l.signAll()
 	return err
+}
+
+// signAll returns a signed checkpoint that covers all entries.
+func (l *localLedger) signAll() (sign.Signed, error) {
+	return l.node.Covering(context.Background(), l.node.Ledger().NextSeq())
 }
 
 // supervise stops the server, and with it all watches, when the node fails or the ledger is closed.
@@ -121,17 +133,13 @@ func (l *localLedger) supervise() {
 }
 
 // close stops the ledger and releases its directory. It returns the failure of the node, if any.
-// Later calls return the same result.
+// It must be called only once.
 func (l *localLedger) close() error {
-	l.closeOnce.Do(func() {
-		close(l.closing)
-		l.supervisor.Wait()
-		if err := errors.Join(l.node.Err(), l.node.Close(), l.closeTier()); err != nil {
-			l.closeErr = fmt.Errorf("embedded: the ledger did not stop cleanly: %w", err)
-		}
-		l.server.wait() // closing the node has unblocked the handlers
-	})
-	return l.closeErr
+	close(l.closing)
+	l.supervisor.Wait()
+	err := errors.Join(l.node.Err(), l.node.Close(), l.closeTier())
+	l.server.wait() // closing the node has unblocked the handlers
+	return err
 }
 
 func (l *localLedger) closeTier() error {

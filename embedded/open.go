@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"sync"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/server/config"
@@ -86,18 +87,43 @@ func connect(l *localLedger, s settings) (*client.Client, error) {
 	if !s.isPinned {
 		s.verifiers = l.node.SigningStatus().Keys[:1] // the newest, which never expires
 	}
+	var c *client.Client
+	closeOnce := sync.OnceValue(func() (err error) {
+		if s.stateFile != "" && l.checkOpen() == nil {
+			err = pinAll(c, l)
+		}
+		if err = errors.Join(err, l.close()); err != nil {
+			return fmt.Errorf("embedded: the ledger did not stop cleanly: %w", err)
+		}
+		return nil
+	})
 	// The endpoint is never dialed. With a loopback name, the client agrees to send an access key.
 	c, err := client.New([]string{"http://localhost"}, client.Options{
-		HTTPClient: &http.Client{Transport: l}, Name: "the embedded ledger", Sleep: l.sleep, OnClose: l.close,
+		HTTPClient: &http.Client{Transport: l}, Name: "the embedded ledger", Sleep: l.sleep, OnClose: closeOnce,
 		Key: s.accessKey, Verifiers: s.verifiers, StateFile: s.stateFile,
 	})
 	if err != nil {
 		return nil, err
 	}
-	// An access key may lack the right to read checkpoints, which only a pin needs.
-	_, err = c.Checkpoint(context.Background())
-	if err != nil && (s.isPinned || !client.IsCode(err, client.CodeForbidden)) {
+	// This request rejects an unknown access key. A valid one may lack the right to make it.
+	if _, err := c.Checkpoint(context.Background()); err != nil && !client.IsCode(err, client.CodeForbidden) {
 		return nil, err
 	}
-	return c, nil
+	return c, pinAll(c, l)
+}
+
+// pinAll makes c verify and pin a checkpoint of all entries. It fails if c has pinned more entries:
+// a client tolerates that in a member that lags, but here the entries are lost.
+func pinAll(c *client.Client, l *localLedger) error {
+	pinned := c.Pin()
+	signed, err := l.signAll()
+	if err != nil {
+		return err
+	}
+	if signed.Origin == pinned.Origin && signed.Size < pinned.Size {
+		return &client.RollbackError{Pinned: pinned, Seen: signed.Checkpoint,
+			Err: errors.New("the directory is an older copy of the ledger")}
+	}
+	_, err = c.Accept(context.Background(), signed.Note)
+	return err
 }

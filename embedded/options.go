@@ -61,8 +61,9 @@ func WithVerifiers(keys ...string) Option {
 }
 
 // WithStateFile keeps the verifier keys and the newest verified checkpoint in a trust file; see
-// [client.Options.StateFile]. The first Open creates the file. Later ones fail if the directory
-// holds no ledger, another ledger or an older state. Keep the file outside the data directory.
+// [client.Options.StateFile]. The first Open creates the file, and verified reads and Close update
+// it. A later Open fails if the directory holds no ledger, another ledger or an older state. Keep
+// the file outside the data directory.
 func WithStateFile(name string) Option {
 	return func(s *settings) (err error) {
 		if name == "" {
