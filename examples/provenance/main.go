@@ -46,7 +46,7 @@ func record(ctx context.Context, name, weightsFile, dataFile string) (err error)
 		return fmt.Errorf("entry %d was recorded without a proof: %s", receipt.Seq, receipt.Unproven)
 	}
 	// The history is proven to be complete, so no release can be hidden.
-	for e, err := range c.History(ctx, key, client.HistoryOptions{}) {
+	for e, err := range c.History(ctx, key, client.HistoryOptions{Values: true}) {
 		if err != nil {
 			return err
 		}
