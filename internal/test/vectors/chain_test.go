@@ -35,6 +35,7 @@ func forgeChain(s *suite, request object, prove func(l *ledger) object) {
 	reject("descriptor has another hash", recorded(func(e *entry) { e.ValueHash = otherHash }), "a different segment")
 	reject("descriptor has another length", recorded(func(e *entry) { e.ValueSize++ }), "value of 57 bytes")
 	reject("descriptor with a trailing byte", recorded(func(e *entry) { e.setValue(append(e.value, 0)) }), "value of 57 bytes")
+	s.reject("chain: descriptor of 3 bytes", request, proof.with("segments.0.value", "AAAA"), "descriptor of 3 bytes")
 	reject("segment record with a content type", recorded(func(e *entry) { e.ContentType = "a/b" }), "with content type")
 	reject("segment record with a principal", recorded(func(e *entry) { e.Principal = "eve" }), `principal "eve"`)
 

@@ -2,6 +2,7 @@ package vectors
 
 import (
 	"slices"
+	"strconv"
 
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -98,9 +99,17 @@ func latestVectors(s *suite) {
 	forgeBothForms(s, request, proof, "key")
 	s.rule = "JSON: missing fields"
 	empty := new(ledger).latest("d")
+	s.reject("segment of one entry without proof", request, new(ledger).put("d").seal().latest("d").without("segments.0.leaves.0.proof"), "missing")
 	s.reject("segments is null", request, empty.with("segments", nil), "missing")
 	s.reject("empty ledger without segments", request, empty.without("segments"), "missing")
 	s.reject("empty ledger without as_of", request, empty.without("as_of"), "missing")
+	s.rule = "JSON"
+	for _, path := range proof.paths("") {
+		s.reject(path+" has another type", request, proof.with(path, []any{[]any{}}), "document")
+	}
+	for _, text := range []string{"", "null", "[]", "<html>"} {
+		s.reject("document is "+strconv.Quote(text), request, text, "document")
+	}
 	s.rule = "JSON: numbers"
 	s.reject("as_of is -0", request, empty.withText("as_of", "-0"), "unsigned 64-bit integer")
 	s.reject("as_of is false", request, empty.with("as_of", false), "unsigned 64-bit integer")

@@ -86,6 +86,10 @@ func rangeVectors(s *suite) {
 	forgeBothForms(s, request, proof, "start")
 	forgeBothForms(s, request, proof, "end")
 	s.rule = "JSON: missing fields"
+	single := prove(new(ledger).put("c").seal())
+	for _, name := range []string{"first_proof", "last_proof"} {
+		s.reject("segment of one entry without "+name, request, single.without("segments.0."+name), "missing")
+	}
 	s.reject("whole ledger without start", rangeRequest("", ""), new(ledger).claimRange("", "").without("start"), "missing")
 	s.reject("empty ledger without segments", rangeRequest("", ""), new(ledger).claimRange("", "").without("segments"), "missing")
 }
@@ -111,6 +115,14 @@ func formVectors(s *suite, prefix string, f form) {
 	merged := sample()
 	merged.chain = []*segment{merged.recordSegment(0, 22)}
 	accept("starts at the second segment record", merged, "!", "c")
+	// all returns a proof with every leaf of a ledger that has one segment.
+	all := func(l *ledger) object { return l.claimRange("", "", f(l.chain[0], 0, len(l.chain[0].entries)-1)) }
+	records := func(tamper ...func(*segment)) *ledger {
+		l := new(ledger).put("!").seal().seal()
+		l.chain = []*segment{l.recordSegment(0, 2, tamper...)}
+		return l
+	}
+	s.accept(prefix+"segment records before a smaller key", rangeRequest("", ""), all(records()), records().rangeResult("", "", 3))
 
 	// m returns a proof of the keys from "m" to end with the given leaves of the newer segment.
 	m := func(end string, first, last int) object {
@@ -130,16 +142,12 @@ func formVectors(s *suite, prefix string, f form) {
 	swapped := func(i int) func(*segment) {
 		return func(s *segment) { s.entries[i], s.entries[i+1] = s.entries[i+1], s.entries[i] }
 	}
-	misordered := func(name string, l *ledger) {
-		s.reject(prefix+name, rangeRequest("", ""), f.page(l, "", ""), "out of order")
-	}
+	misordered := func(name string, l *ledger) { s.reject(prefix+name, rangeRequest("", ""), all(l), "out of order") }
 	misordered("keys out of order", small(swapped(1)))
 	misordered("versions out of order", new(ledger).put("a", "a").seal(swapped(0)))
 	misordered("a version twice", new(ledger).put("a", "a").seal(func(s *segment) { s.entries[1] = new(*s.entries[0]) }))
-	misordered("segment record after a version", new(ledger).put("a").seal().put("!").seal(swapped(0)))
-	twice := new(ledger).put("a").seal().seal()
-	twice.chain = []*segment{twice.recordSegment(0, 2, swapped(0))}
-	s.reject(prefix+"segment records out of order", rangeRequest("", ""), twice.claimRange("", "", f(twice.chain[0], 0, 2)), "out of order")
+	misordered("segment record after a version", records(swapped(1)))
+	misordered("segment records out of order", records(swapped(0)))
 
 	s.rule = "Range 5"
 	const left, right = "more records before leaf", "more records after leaf"
