@@ -1,0 +1,33 @@
+SCRIBE_NODE ?= ../../.bin/scribe-node
+export SCRIBE_NODE
+
+BIN := node_modules/.bin
+EXAMPLE := ../../examples/audit-trail
+SOURCES := $(shell find src -name '*.ts')
+
+.PHONY: tools lint format test bench
+
+tools: dist/index.js ## install the pinned tools, and build the package
+
+node_modules/.installed: package.json package-lock.json
+	npm ci --ignore-scripts --no-audit --no-fund
+	touch $@
+
+dist/index.js: node_modules/.installed tsconfig.build.json $(SOURCES)
+	rm -rf dist
+	$(BIN)/tsc -p tsconfig.build.json
+
+lint: tools ## check formatting, types and lint rules
+	$(BIN)/prettier --config .prettierrc.json --log-level warn --check src test bench *.js $(EXAMPLE)/*.ts
+	$(BIN)/tsc
+	cd ../.. && sdk/typescript/$(BIN)/eslint -c sdk/typescript/eslint.config.js \
+	  sdk/typescript/src sdk/typescript/test sdk/typescript/bench examples/audit-trail/*.ts
+
+format: node_modules/.installed
+	$(BIN)/prettier --config .prettierrc.json --log-level warn --write src test bench *.js $(EXAMPLE)/*.ts
+
+test: tools ## run the tests, which need Chromium on PATH or in $CHROMIUM
+	$(BIN)/vitest run
+
+bench: tools ## measure bulk writes and verified reads
+	$(BIN)/vitest run --dir bench --disable-console-intercept

@@ -1,0 +1,36 @@
+import { checkArgument } from "../errors.js";
+
+/** A Date, or RFC 3339 text, which can be more precise. */
+export type Time = Date | string;
+
+const RFC_3339 = /^(\d{4}-\d\d-\d\d)T(\d\d:\d\d:\d\d)(?:\.(\d+))?(Z|[+-]\d\d:\d\d)$/i;
+
+/** Parses RFC 3339 text to nanoseconds since the epoch, or returns undefined. */
+export function parseNanos(text: string): bigint | undefined {
+  const match = RFC_3339.exec(text);
+  if (!match) return undefined;
+  const [, date, clock, fraction = "", zone] = match;
+  const millis = Date.parse(`${date}T${clock}${zone.toUpperCase()}`);
+  // Date.parse accepts 24:00 and February 30.
+  const day = new Date(`${date}T${clock}Z`).getUTCDate();
+  if (Number.isNaN(millis) || day !== Number(date.slice(8))) return undefined;
+  return BigInt(millis) * 1_000_000n + BigInt(fraction.slice(0, 9).padEnd(9, "0"));
+}
+
+/** Converts an argument to nanoseconds since the epoch. */
+export function toNanos(time: Time): bigint {
+  const nanos = parseNanos(time instanceof Date ? time.toJSON() : time);
+  checkArgument(nanos !== undefined, "a time must be a Date or text like 2026-03-01T10:00:00Z");
+  return nanos;
+}
+
+/** Formats nanoseconds since the epoch in UTC, by default with microseconds as the API does. */
+export function formatNanos(nanos: bigint, digits = 6): string {
+  const fraction = ((nanos % 1_000_000_000n) + 1_000_000_000n) % 1_000_000_000n;
+  const seconds = new Date(Number((nanos - fraction) / 1_000_000n)).toISOString().slice(0, -4);
+  return `${seconds}${fraction.toString().padStart(9, "0").slice(0, digits)}Z`;
+}
+
+export function nowNanos(): bigint {
+  return BigInt(Date.now()) * 1_000_000n;
+}

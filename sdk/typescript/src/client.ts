@@ -1,0 +1,272 @@
+import type { CallOptions } from "./base/async.js";
+import { type Data, toByteString } from "./base/bytes.js";
+import { rangeOf, toKey } from "./base/keyrange.js";
+import { webCrypto } from "./base/sha256.js";
+import { formatNanos } from "./base/time.js";
+import type { Entry, Version } from "./entry.js";
+import { checkArgument } from "./errors.js";
+import { selectEntries } from "./filter/selection.js";
+import { type Context, Transport, parseAccessKey } from "./http/transport.js";
+import { type Source, ValueUpload } from "./http/upload.js";
+import { isDotSegment } from "./http/url.js";
+import {
+  type BatchOp,
+  JSON_TYPE,
+  type Operation,
+  newOperation,
+  parseOperation,
+  stringify,
+} from "./operation.js";
+import {
+  type AsOfOptions,
+  type ClientOptions,
+  type DeleteOptions,
+  type EntriesOptions,
+  type GetOptions,
+  type HistoryOptions,
+  KNOWN,
+  type PutOptions,
+  type RangeOptions,
+  type WatchOptions,
+  type WriteOptions,
+  checkOptions,
+  toFirstSeq,
+  toSelector,
+  toSeq,
+} from "./options.js";
+import { hashSecret } from "./proven/access.js";
+import { Prover } from "./proven/prover.js";
+import { ProvenReader } from "./proven/reader.js";
+import { type CheckedWrite, sendChecked } from "./proven/writes.js";
+import { PlainReader, type Reader, type Target } from "./reader.js";
+import { type TransactOptions, type TransactResult, transact } from "./transact.js";
+import type { Transaction } from "./transaction.js";
+import { type Checkpoint, parseVerifiers } from "./verify/note.js";
+import { watch } from "./watch.js";
+import { Writer, type WriterOptions } from "./writer.js";
+import {
+  type BatchReceipt,
+  type Claim,
+  type Receipt,
+  type WriteKey,
+  countWrites,
+  prepareBatch,
+  prepareOne,
+  toReceipt,
+  toWriteKey,
+} from "./writes.js";
+
+/**
+ * A client of one ledger. It is safe for concurrent use, and holds nothing that must be closed.
+ * With the option `verify`, every call checks its result against a signed checkpoint.
+ */
+export class Client {
+  readonly #transport: Transport;
+  readonly #prover?: Prover;
+  readonly #reader: Reader;
+
+  /** Takes the URLs of one or more nodes, and sends nothing yet. */
+  constructor(endpoints: string | readonly string[], options: ClientOptions = {}) {
+    checkOptions(options, KNOWN.client);
+    const { verify, trust, maxAgeMs, accessKey } = options;
+    const verifies = verify !== undefined || trust !== undefined;
+    this.#transport = new Transport([endpoints].flat(), options, verifies);
+    if (!verifies) {
+      checkArgument(maxAgeMs === undefined, "maxAgeMs requires the option verify");
+      this.#reader = new PlainReader(this.#transport);
+      return;
+    }
+    webCrypto();
+    checkArgument(
+      maxAgeMs === undefined || (maxAgeMs > 0 && maxAgeMs < Infinity),
+      "maxAgeMs must be positive",
+    );
+    checkArgument(
+      trust === undefined || typeof trust.update === "function",
+      "trust must be a store, such as trustFile(path)",
+    );
+    const identity = {
+      secretHash: accessKey === undefined ? undefined : hashSecret(parseAccessKey(accessKey)),
+      certificateName: options.fetch?.certificateName,
+    };
+    const verifiers = verify === undefined ? [] : parseVerifiers(verify);
+    this.#prover = new Prover(this.#transport, verifiers, identity, trust, maxAgeMs);
+    this.#reader = new ProvenReader(this.#prover);
+  }
+
+  /** Returns the live version of a key, or null if it has none. */
+  async get(key: Data, options: GetOptions = {}): Promise<Version | null> {
+    return this.#reader.get(toKey(key), toTarget(options), { signal: options.signal });
+  }
+
+  /**
+   * Is like `get`, but the value is a stream, which must be read or canceled. With `verify`, a
+   * false value fails the stream before its last chunk, so use nothing until the stream has ended.
+   */
+  async getStream(
+    key: Data,
+    options: GetOptions = {},
+  ): Promise<Version<ReadableStream<Uint8Array>> | null> {
+    return this.#reader.getStream(toKey(key), toTarget(options), { signal: options.signal });
+  }
+
+  /** Reads several keys from one state of the ledger. */
+  async getMany(keys: readonly Data[], options: AsOfOptions = {}): Promise<(Version | null)[]> {
+    checkOptions(options, KNOWN.getMany);
+    const context = { signal: options.signal };
+    return (await this.#reader.getMany(keys.map(toKey), toSelector(options), context)).versions;
+  }
+
+  /** Lists the puts and deletes of a key, newest first. */
+  async *history(key: Data, options: HistoryOptions = {}): AsyncGenerator<Entry, void> {
+    checkOptions(options, KNOWN.history);
+    yield* selectEntries(options, "newestFirst", this.#verifies, (listing) =>
+      this.#reader.history(toKey(key), toSelector(options), listing, { signal: options.signal }),
+    );
+  }
+
+  /** Lists live keys in order, all from one state of the ledger. */
+  async *range(options: RangeOptions = {}): AsyncGenerator<Entry, void> {
+    checkOptions(options, KNOWN.range);
+    const { reverse = false, signal } = options;
+    yield* selectEntries(options, "byKey", this.#verifies, (listing) =>
+      this.#reader.range(rangeOf(options), toSelector(options), reverse, listing, { signal }),
+    );
+  }
+
+  /** Lists the puts and deletes of the ledger in seq order. */
+  async *entries(options: EntriesOptions = {}): AsyncGenerator<Entry, void> {
+    checkOptions(options, KNOWN.entries);
+    const { prefix = "", after, signal } = options;
+    const feed = { prefix: toByteString(prefix), from: toFirstSeq(options) ?? 0n, after };
+    yield* selectEntries(options, "oldestFirst", this.#verifies, (listing) =>
+      this.#reader.entries(feed, listing, { signal }),
+    );
+  }
+
+  /**
+   * Yields each entry once as it commits, and resumes by itself after a failure. Without `from`,
+   * `after` or `fromTime`, it starts with the first entry after the iteration has connected.
+   */
+  async *watch(options: WatchOptions = {}): AsyncGenerator<Entry, void> {
+    checkOptions(options, KNOWN.watch);
+    const { prefix = "", after, fromTime, onInterrupt, signal } = options;
+    const from = toFirstSeq(options) ?? (this.#verifies && fromTime !== undefined ? 0n : undefined);
+    yield* selectEntries(options, "oldestFirst", this.#verifies, ({ query, keysOnly }) => {
+      const request = {
+        prefix: toByteString(prefix),
+        from,
+        after,
+        onInterrupt,
+        query: { ...query, keys_only: keysOnly },
+      };
+      return this.#reader instanceof ProvenReader
+        ? this.#reader.watch(request, keysOnly, { signal })
+        : watch(this.#transport, request, { signal });
+    });
+  }
+
+  /** Appends a version of a key. */
+  async put(key: Data, value: Data, options: PutOptions = {}): Promise<Receipt> {
+    checkOptions(options, KNOWN.put);
+    return this.#writeOne(newOperation("put", toKey(key), value, options), options);
+  }
+
+  /** Appends `JSON.stringify(value)` with the content type `application/json`. */
+  async putJson(key: Data, value: unknown, options: PutOptions = {}): Promise<Receipt> {
+    return this.put(key, stringify(value), { contentType: JSON_TYPE, ...options });
+  }
+
+  /** Is like `put` for a large value. Only a Blob is sent again once its upload has begun. */
+  async putStream(key: Data, source: Source, options: PutOptions = {}): Promise<Receipt> {
+    checkOptions(options, KNOWN.put);
+    const contentType = options.contentType ?? (source instanceof Blob ? source.type : undefined);
+    const op = newOperation("put", toKey(key), "", { ...options, contentType });
+    const upload = await ValueUpload.create(source, this.#verifies);
+    try {
+      return await this.#writeOne(op, options, upload);
+    } finally {
+      upload.close();
+    }
+  }
+
+  /** Appends a tombstone. It throws a ServerError with `key_not_found` if the key is not live. */
+  async delete(key: Data, options: DeleteOptions = {}): Promise<Receipt> {
+    checkOptions(options, KNOWN.delete);
+    return this.#writeOne(newOperation("delete", toKey(key), "", options), options);
+  }
+
+  /** Applies all operations or none. Conditions see the state before the batch. */
+  async batch(ops: readonly BatchOp[], options: WriteOptions = {}): Promise<BatchReceipt> {
+    checkOptions(options, KNOWN.batch);
+    const { idempotencyKey, prove, signal } = options;
+    checkArgument(this.#verifies || !prove, "a batch with prove requires the option verify");
+    return this.#writeBatch(ops.map(parseOperation), toWriteKey(idempotencyKey), { signal }, prove);
+  }
+
+  /**
+   * Runs `body` as a serializable transaction, and appends its writes as one batch. After a
+   * conflict it runs `body` again, which must therefore have no other effects.
+   */
+  async transact<T>(
+    body: (tx: Transaction) => T | Promise<T>,
+    options: TransactOptions = {},
+  ): Promise<TransactResult<T>> {
+    checkOptions(options, KNOWN.transact);
+    return transact(this.#transport, this.#reader, this.#writeBatch.bind(this), body, options);
+  }
+
+  /** Returns a writer for bulk loads. */
+  writer(options: WriterOptions = {}): Writer {
+    checkOptions(options, KNOWN.writer);
+    return new Writer(this.#transport, this.#prover, options);
+  }
+
+  /** Returns a verified checkpoint of everything that is committed. It requires `verify`. */
+  async checkpoint({ signal }: CallOptions = {}): Promise<Checkpoint> {
+    checkArgument(this.#prover, "checkpoint requires the option verify");
+    await this.#prover.trust.load({ signal });
+    return { ...(await this.#prover.currentCheckpoint({ signal })) };
+  }
+
+  get #verifies(): boolean {
+    return this.#prover !== undefined;
+  }
+
+  async #writeOne(op: Operation, options: WriteOptions, upload?: ValueUpload): Promise<Receipt> {
+    const { prove = false, signal } = options;
+    const key = toWriteKey(options.idempotencyKey);
+    const send =
+      isDotSegment(op.key) && !upload
+        ? prepareBatch(this.#transport, [op], key, { signal })
+        : prepareOne(this.#transport, op, key, prove, { signal }, upload);
+    return toReceipt(await this.#send({ ops: [op], key, prove, upload, send }, { signal }));
+  }
+
+  async #writeBatch(
+    ops: Operation[],
+    key: WriteKey,
+    context: Context,
+    prove = false,
+  ): Promise<BatchReceipt> {
+    const send = prepareBatch(this.#transport, ops, key, context);
+    const { seq, time } = await this.#send({ ops, key, prove, send }, context);
+    const count = countWrites(ops);
+    return { firstSeq: seq, count, time: count > 0 ? formatNanos(time) : undefined };
+  }
+
+  #send(write: CheckedWrite, context: Context): Promise<Claim> {
+    return this.#prover ? sendChecked(this.#prover, write, context) : write.send();
+  }
+}
+
+function toTarget(options: GetOptions): Target {
+  checkOptions(options, KNOWN.get);
+  const selector = toSelector(options);
+  if (options.seq === undefined) return selector;
+  checkArgument(
+    (selector.seq ?? selector.time) === undefined,
+    "set only one of seq, asOf and asOfTime",
+  );
+  return { seq: toSeq(options.seq), isExact: true };
+}

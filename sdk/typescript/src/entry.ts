@@ -1,0 +1,107 @@
+import { type ByteString, fromByteString, toExactText, toText } from "./base/bytes.js";
+import type { Fields } from "./base/fields.js";
+import { formatNanos } from "./base/time.js";
+import { ProtocolError, ScribeError } from "./errors.js";
+import { type LedgerRecord, OPS, type Op } from "./verify/record.js";
+
+/** The content type of a value that was stored without one. */
+export const ANY_BYTES = "application/octet-stream";
+
+/** The fields of a record that a list shows. */
+export type Metadata = Omit<LedgerRecord, "valueHash">;
+
+/** An entry as the server lists it, or as a proof shows it. */
+export interface Listed {
+  record: Metadata;
+  value?: Uint8Array;
+}
+
+/** One version of a key. */
+export class Version<Value = Uint8Array> {
+  /** The key as text. Use `keyBytes` if it may not be UTF-8. */
+  readonly key: string;
+  readonly seq: bigint;
+  /** The time of the write, in RFC 3339 with microseconds. */
+  readonly time: string;
+  readonly contentType: string;
+  /** The name of the writer's access key. It is empty in an open ledger, and from an unverified `get`. */
+  readonly principal: string;
+  readonly value: Value;
+  readonly #key: ByteString;
+
+  /** @internal */
+  constructor(record: Omit<Metadata, "op" | "size" | "leaf">, value: Value) {
+    this.#key = record.key;
+    this.key = toText(record.key);
+    this.seq = record.seq;
+    this.time = formatNanos(record.time);
+    this.contentType = toText(record.contentType) || ANY_BYTES;
+    this.principal = toText(record.principal);
+    this.value = value;
+  }
+
+  get keyBytes(): Uint8Array {
+    return fromByteString(this.#key);
+  }
+
+  /** Returns the value as text. It throws if there is no value in memory, or if it is not UTF-8. */
+  text(): string {
+    const text = this.value instanceof Uint8Array ? toExactText(this.value) : undefined;
+    if (text !== undefined) return text;
+    const problem = this.value instanceof Uint8Array ? "is not UTF-8" : "is absent or was not read";
+    throw new ScribeError(`the value of entry ${this.seq} ${problem}`);
+  }
+
+  /** Parses the value as JSON. The type is the caller's claim, and is not checked. */
+  // eslint-disable-next-line @typescript-eslint/no-unnecessary-type-parameters
+  json<T = unknown>(): T {
+    return JSON.parse(this.text().replace(/^\ufeff/, "")) as T;
+  }
+}
+
+/** One entry of the ledger. It has no value if it is a delete, or was listed with `keysOnly`. */
+export class Entry extends Version<Uint8Array | undefined> {
+  readonly op: Op;
+  /** The length of the value in bytes. */
+  readonly size: number;
+  /** The entry's hash in the ledger tree, in hex. */
+  readonly leafHash: string;
+
+  /** @internal */
+  constructor({ record, value }: Listed) {
+    super(record, record.op === "delete" ? undefined : value);
+    this.op = record.op;
+    this.size = Number(record.size);
+    this.leafHash = record.leaf;
+  }
+
+  /** The place just after this entry. Pass it as `after` to continue a watch or a list. */
+  get position(): string {
+    return positionOf(this.seq, this.leafHash);
+  }
+}
+
+export function positionOf(seq: bigint, leaf: string): string {
+  return `${seq}-${leaf.slice(0, 16)}`;
+}
+
+export function parseListed(fields: Fields): Listed {
+  const optional = (name: string) => (fields.has(name) ? fields.key(name) : ("" as ByteString));
+  const op = OPS.find((name) => name === fields.string("op"));
+  if (!op) throw new ProtocolError("an entry has an unknown op");
+  const record: Metadata = {
+    op,
+    seq: fields.uint("seq"),
+    time: fields.time("time"),
+    key: fields.key("key"),
+    contentType: optional("content_type"),
+    principal: optional("principal"),
+    size: fields.optionalUint("size") ?? 0n,
+    leaf: fields.hash("leaf_hash"),
+  };
+  const value = fields.hasBytes("value") ? fields.bytes("value") : undefined;
+  if (value && BigInt(value.length) !== record.size) {
+    throw new ProtocolError(`the value of entry ${record.seq} differs from its size`);
+  }
+  return { record, value };
+}

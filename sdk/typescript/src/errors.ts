@@ -1,0 +1,143 @@
+/** The base class of the errors of this package. */
+export class ScribeError extends Error {
+  override name = "ScribeError";
+}
+
+/** An argument or option is invalid. Nothing was sent. */
+export class InvalidArgumentError extends ScribeError {
+  override name = "InvalidArgumentError";
+}
+
+/** A response is not what the HTTP API specifies, or is too large. */
+export class ProtocolError extends ScribeError {
+  override name = "ProtocolError";
+}
+
+/** The fields of an error response. */
+export interface Problem {
+  status: number;
+  code: string;
+  opIndex?: number;
+  seq?: bigint;
+  retryAfterMs?: number;
+}
+
+/** The server rejected a request. A write was not applied. */
+export class ServerError extends ScribeError {
+  override name = "ServerError";
+  readonly status: number;
+  /** The API's error code, such as `key_not_found`. It is empty in the response of a proxy. */
+  readonly code: string;
+  /** The index of the operation of a batch that failed. */
+  readonly opIndex?: number;
+  /** The newest version of the key, after a failed condition or for a deleted key. */
+  seq?: bigint;
+  readonly retryAfterMs?: number;
+
+  constructor(message: string, problem: Problem) {
+    super(message);
+    this.status = problem.status;
+    this.code = problem.code;
+    this.opIndex = problem.opIndex;
+    this.seq = problem.seq;
+    this.retryAfterMs = problem.retryAfterMs;
+  }
+}
+
+/** A condition or check did not hold, or every attempt of a transaction conflicted. */
+export class ConditionFailedError extends ServerError {
+  override name = "ConditionFailedError";
+}
+
+/** The access key is missing, unknown, expired or revoked. */
+export class UnauthenticatedError extends ServerError {
+  override name = "UnauthenticatedError";
+}
+
+/** The role or the prefixes of the access key do not permit the request. */
+export class ForbiddenError extends ServerError {
+  override name = "ForbiddenError";
+}
+
+/** No endpoint served the request. A write was not applied. `cause` is the last failure. */
+export class UnavailableError extends ScribeError {
+  override name = "UnavailableError";
+}
+
+/**
+ * A write may or may not have been applied. Repeat it with `idempotencyKey` to apply it exactly
+ * once. After an error of a `Writer`, which has a key for each operation, call `flush` again.
+ */
+export class OutcomeUnknownError extends ScribeError {
+  override name = "OutcomeUnknownError";
+
+  constructor(
+    readonly idempotencyKey: string | undefined,
+    cause: unknown,
+  ) {
+    const remedy = idempotencyKey
+      ? `repeat it with idempotencyKey "${idempotencyKey}"`
+      : "flush again";
+    super(`the write may or may not have been applied: ${messageOf(cause)}; ${remedy}`, { cause });
+  }
+}
+
+/** A response failed verification: the server, or something on the way, cannot be trusted. */
+export class VerificationError extends ScribeError {
+  override name = "VerificationError";
+}
+
+/** Two signed notes describe different histories. Keep both as evidence. */
+export class ForkError extends VerificationError {
+  override name = "ForkError";
+
+  constructor(
+    reason: string,
+    readonly pinnedNote: string,
+    readonly seenNote: string,
+  ) {
+    super(`the ledger's history contradicts the pinned checkpoint: ${reason}`);
+  }
+}
+
+/** The ledger has fewer entries than a checkpoint that the client has accepted. */
+export class RollbackError extends VerificationError {
+  override name = "RollbackError";
+}
+
+/** The newest proven entry is older than `maxAgeMs`. */
+export class StaleError extends VerificationError {
+  override name = "StaleError";
+}
+
+/** The proof that a call needs is not available to this caller. The server need not have lied. */
+export class UnprovableError extends ScribeError {
+  override name = "UnprovableError";
+}
+
+/** The trust state is invalid, or cannot be read or saved. */
+export class TrustStoreError extends ScribeError {
+  override name = "TrustStoreError";
+}
+
+export function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}
+
+/** Reports whether `error` is a ServerError with one of the codes. */
+export function hasCode(error: unknown, ...codes: string[]): error is ServerError {
+  return error instanceof ServerError && codes.includes(error.code);
+}
+
+export function isNotFound(error: unknown): error is ServerError {
+  return hasCode(error, "key_not_found", "version_not_found");
+}
+
+/** Enforces one rule of verification. */
+export function check(holds: unknown, violation: string): asserts holds {
+  if (!holds) throw new VerificationError(`verification failed: ${violation}`);
+}
+
+export function checkArgument(holds: unknown, message: string): asserts holds {
+  if (!holds) throw new InvalidArgumentError(message);
+}

@@ -1,0 +1,96 @@
+import { chunksOf, onAbort } from "../base/async.js";
+import { concat } from "../base/bytes.js";
+import { ProtocolError } from "../errors.js";
+
+/** The largest response that is held in memory, unless its route has a lower limit. */
+export const MAX_RESPONSE_BYTES = 512 << 20;
+
+/** One request to one endpoint, with its timeout and its response. It must be closed. */
+export class Exchange {
+  response!: Response;
+  private readonly controller = new AbortController();
+  private readonly unsubscribe: () => void;
+  private timer?: ReturnType<typeof setTimeout>;
+  private isComplete = false;
+
+  constructor(
+    readonly endpoint: string,
+    private readonly timeoutMs: number,
+    signal?: AbortSignal,
+  ) {
+    this.unsubscribe = onAbort(signal, () => this.abort(signal?.reason));
+    this.extend();
+  }
+
+  get signal(): AbortSignal {
+    return this.controller.signal;
+  }
+
+  /** Restarts the timeout, because the exchange has made progress. */
+  extend(ms = this.timeoutMs): void {
+    clearTimeout(this.timer);
+    if (this.signal.aborted) return;
+    this.timer = setTimeout(() => this.abort(new Error(`no response within ${ms} ms`)), ms);
+  }
+
+  /** Reads the whole body within the timeout. */
+  async bytes(limit = MAX_RESPONSE_BYTES): Promise<Uint8Array> {
+    const chunks: Uint8Array[] = [];
+    const reader = this.response.body?.getReader();
+    for (let size = 0; reader;) {
+      const { done, value } = await reader.read();
+      if (done) break;
+      chunks.push(value);
+      if ((size += value.length) > limit) throw this.tooLarge(limit);
+    }
+    this.isComplete = true;
+    return chunks.length === 1 ? chunks[0] : concat(chunks);
+  }
+
+  /** Yields the body and closes the exchange. The timeout applies to the wait for each chunk. */
+  async *chunks(idleMs = this.timeoutMs): AsyncGenerator<Uint8Array> {
+    try {
+      this.extend(idleMs);
+      for await (const chunk of this.response.body ? chunksOf(this.response.body) : []) {
+        this.pause();
+        yield chunk;
+        this.extend(idleMs);
+      }
+    } finally {
+      this.close();
+    }
+  }
+
+  /** Yields the complete lines of the body, without their newlines. */
+  async *lines(idleMs: number): AsyncGenerator<Uint8Array> {
+    let [pending, size]: [Uint8Array[], number] = [[], 0];
+    for await (let chunk of this.chunks(idleMs)) {
+      for (let end = chunk.indexOf(10); end >= 0; end = chunk.indexOf(10)) {
+        yield concat([...pending, chunk.subarray(0, end)]);
+        [pending, size, chunk] = [[], 0, chunk.subarray(end + 1)];
+      }
+      pending.push(chunk);
+      if ((size += chunk.length) > MAX_RESPONSE_BYTES) throw this.tooLarge(MAX_RESPONSE_BYTES);
+    }
+  }
+
+  /** Stops the timeout while the caller, and not the server, is being waited for. */
+  pause(): void {
+    clearTimeout(this.timer);
+  }
+
+  abort(reason: unknown): void {
+    this.controller.abort(reason);
+  }
+
+  /** Releases the timer, and the connection if the response is unfinished. */
+  close(): void {
+    this.pause();
+    this.unsubscribe();
+    if (!this.isComplete) this.controller.abort();
+  }
+
+  private tooLarge(limit: number): ProtocolError {
+    return new ProtocolError(`the response from ${this.endpoint} exceeds ${limit} bytes`);
+  }
+}

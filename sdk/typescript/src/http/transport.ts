@@ -1,0 +1,263 @@
+import { type CallOptions, backoff, sleep } from "../base/async.js";
+import { type ByteString, type Data, decodeFile, toText } from "../base/bytes.js";
+import {
+  InvalidArgumentError,
+  OutcomeUnknownError,
+  ProtocolError,
+  ServerError,
+  UnavailableError,
+  checkArgument,
+} from "../errors.js";
+import { Exchange } from "./exchange.js";
+import {
+  describeFailure,
+  errorOfResponse,
+  isHandshakeFailure,
+  isTemporary,
+  mayHaveApplied,
+} from "./problem.js";
+import { isPlain, parseEndpoint } from "./url.js";
+
+/** The part of `fetch` that the client uses. */
+export interface Fetch {
+  (url: string, init: RequestInit): Promise<Response>;
+  /** The common name of the client certificate that it presents, if any. */
+  certificateName?: string;
+}
+
+export interface TransportOptions {
+  /** An access key, or the content of its file. It is never sent over plain HTTP off the machine. */
+  accessKey?: Data;
+  /** How often a call tries each endpoint. The default is 5, and 1 disables retries. */
+  attempts?: number;
+  /** Limits one attempt, or the wait for each chunk of a stream. The default is one minute. */
+  timeoutMs?: number;
+  /** Replaces the global `fetch`, for example with `tlsFetch` from `scribe-ledger/node`. */
+  fetch?: Fetch;
+}
+
+/** What all requests of one call share. */
+export interface Context extends CallOptions {
+  /** A position that the ledger's history must contain. */
+  position?: string;
+}
+
+/** A request body that is produced for each attempt. */
+export interface Upload {
+  open(exchange: Exchange): BodyInit;
+  /** Reports whether `open` can be called again. */
+  canRepeat(): boolean;
+  /** The error of the body's source, if it has failed. */
+  failure?: Error;
+}
+
+export interface Request {
+  method?: "PUT" | "POST" | "DELETE";
+  path: string;
+  headers?: Record<string, string>;
+  body?: Uint8Array;
+  upload?: Upload;
+  /** Set if the request changes the ledger. The lines of a stream have their own keys. */
+  write?: { idempotencyKey?: ByteString; isBrief: boolean };
+  /** Set if the caller takes over the exchange of a successful response, and closes it. */
+  staysOpen?: boolean;
+}
+
+const MIN_BACKOFF_MS = 50;
+const MAX_BACKOFF_MS = 2000;
+/** How long a request waits before its endpoint is probed, and the timeout of that probe. */
+const PROBE_MS = 1000;
+const MAX_PROBLEM_BYTES = 1 << 20;
+const MIN_RETENTION_SECONDS = 600;
+
+/** Sends requests: it chooses the endpoint, retries, and abandons endpoints that hang. */
+export class Transport {
+  readonly endpoints: readonly string[];
+  readonly #headers: Record<string, string> = {};
+  private readonly attempts: number;
+  private readonly timeoutMs: number;
+  private readonly fetch: Fetch;
+  private preferred = 0;
+
+  constructor(endpoints: readonly string[], options: TransportOptions, needsSignatures: boolean) {
+    const { attempts = 5, timeoutMs = 60_000, fetch: send } = options;
+    checkArgument(endpoints.length > 0, "a client needs at least one endpoint");
+    checkArgument(Number.isInteger(attempts) && attempts > 0, "attempts must be 1 or more");
+    checkArgument(timeoutMs > 0 && timeoutMs < 2 ** 31, "timeoutMs must be from 1 to 2147483647");
+    this.endpoints = [...new Set(endpoints.map(parseEndpoint))];
+    this.attempts = attempts;
+    this.timeoutMs = timeoutMs;
+    this.fetch = (url, init) => (send ?? fetch)(url, init);
+    if (needsSignatures) this.#headers["x-scribe-signature"] = "required";
+    if (options.accessKey === undefined) return;
+    const plain = this.endpoints.find(isPlain);
+    checkArgument(!plain, `an access key cannot be sent over plain HTTP to ${plain}; use https://`);
+    this.#headers.authorization = `Bearer ${parseAccessKey(options.accessKey)}`;
+  }
+
+  /** Returns the body of a successful GET. */
+  get(path: string, context: Context, limit?: number): Promise<Uint8Array> {
+    return this.send({ path }, context, (exchange) => exchange.bytes(limit));
+  }
+
+  /** Sends a request until `read` has consumed a successful response, or retrying is pointless. */
+  async send<T>(
+    request: Request,
+    context: Context,
+    read: (exchange: Exchange) => T | Promise<T>,
+  ): Promise<T> {
+    const { signal } = context;
+    const { write, upload } = request;
+    const { length } = this.endpoints;
+    const failures = new Map<string, unknown>();
+    let [isUncertain, limitedMs, rounds] = [false, 0, this.attempts];
+    try {
+      for (let attempt = 0, first = this.preferred; ; attempt++) {
+        signal?.throwIfAborted();
+        const at = (first + attempt) % length;
+        const exchange = new Exchange(this.endpoints[at], this.timeoutMs, signal);
+        try {
+          const result = await this.attempt(exchange, request, context, read);
+          if (!request.staysOpen) exchange.close();
+          this.preferred = at;
+          return result;
+        } catch (thrown) {
+          const error: unknown = exchange.signal.aborted ? exchange.signal.reason : thrown;
+          exchange.close();
+          if (upload?.failure) throw upload.failure;
+          isUncertain ||= mayHaveApplied(error);
+          if (error instanceof ServerError ? !isTemporary(error) : error instanceof ProtocolError) {
+            throw error;
+          }
+          this.avoid(exchange.endpoint);
+          signal?.throwIfAborted();
+          failures.set(exchange.endpoint, error);
+          if (upload && !upload.canRepeat()) throw unavailable(failures);
+          if ((attempt + 1) % length > 0) continue;
+
+          // A rate limit uses up no round, as long as the waits add up to less than the timeout.
+          const askedMs = error instanceof ServerError ? (error.retryAfterMs ?? 0) : 0;
+          const isLimited = error instanceof ServerError && error.status === 429 && askedMs > 0;
+          if (isLimited && rounds > 1)
+            rounds = (limitedMs += askedMs) > this.timeoutMs ? 0 : rounds + 1;
+          const round = (attempt + 1) / length;
+          const isHopeless = [...failures.values()].every(isHandshakeFailure);
+          if (round >= rounds || isHopeless) throw unavailable(failures);
+          const waitMs = isLimited ? askedMs : Math.min(askedMs, MAX_BACKOFF_MS);
+          await sleep(Math.max(waitMs, retryDelay(round)), signal);
+        }
+      }
+    } catch (error) {
+      if (!write || !isUncertain) throw error;
+      throw new OutcomeUnknownError(write.idempotencyKey && toText(write.idempotencyKey), error);
+    }
+  }
+
+  /** Makes the next call start at another endpoint. */
+  avoid(endpoint: string): void {
+    if (this.endpoints[this.preferred] !== endpoint) return;
+    this.preferred = (this.preferred + 1) % this.endpoints.length;
+  }
+
+  private async attempt<T>(
+    exchange: Exchange,
+    request: Request,
+    context: Context,
+    read: (exchange: Exchange) => T | Promise<T>,
+  ): Promise<T> {
+    const { method, path, write, upload } = request;
+    const headers = { ...this.#headers, ...request.headers };
+    if (context.position) headers["x-scribe-if-position"] = context.position;
+    if (write?.idempotencyKey) headers["idempotency-key"] = write.idempotencyKey;
+    if (write?.isBrief) headers["x-scribe-idempotency-retention"] = this.retention();
+    const body = upload?.open(exchange) ?? (request.body as BodyInit | undefined);
+    const stopWatchdog = this.startWatchdog(exchange, upload);
+    try {
+      const init = { ...FETCH_DEFAULTS, method, headers, body, signal: exchange.signal };
+      const response = (exchange.response = await this.fetch(exchange.endpoint + path, init));
+      if (response.ok) return await read(exchange);
+      const problem = toText(await exchange.bytes(MAX_PROBLEM_BYTES));
+      throw errorOfResponse(response.status, response.headers, problem);
+    } finally {
+      stopWatchdog();
+    }
+  }
+
+  /**
+   * Aborts an exchange if its endpoint ignores a probe that another endpoint answers. A request
+   * that is merely slow, such as a large upload, keeps its whole timeout.
+   */
+  private startWatchdog(exchange: Exchange, upload?: Upload): () => void {
+    const spares = this.endpoints.filter((endpoint) => endpoint !== exchange.endpoint);
+    if (spares.length === 0) return () => undefined;
+    let isStopped = false;
+    const inspect = async () => {
+      if ((await this.probe(exchange.endpoint)) === "hangs") {
+        const states = await Promise.all(spares.map((spare) => this.probe(spare)));
+        if (!isStopped && states.includes("responds") && (upload?.canRepeat() ?? true)) {
+          exchange.abort(new Error("no response to the request or to /livez"));
+        }
+      }
+      if (!isStopped) timer = setTimeout(() => void inspect(), PROBE_MS);
+    };
+    let timer = setTimeout(() => void inspect(), PROBE_MS);
+    return () => {
+      isStopped = true;
+      clearTimeout(timer);
+    };
+  }
+
+  private async probe(endpoint: string): Promise<"responds" | "fails" | "hangs"> {
+    const exchange = new Exchange(endpoint, PROBE_MS);
+    try {
+      await this.fetch(endpoint + "/livez", { ...FETCH_DEFAULTS, signal: exchange.signal });
+      return "responds";
+    } catch {
+      return exchange.signal.aborted ? "hangs" : "fails";
+    } finally {
+      exchange.close();
+    }
+  }
+
+  /** Returns how many seconds the ledger must remember a generated key to cover all retries. */
+  private retention(): string {
+    const roundMs = this.endpoints.length * this.timeoutMs + MAX_BACKOFF_MS;
+    const seconds = Math.ceil((this.attempts * roundMs + this.timeoutMs) / 1000);
+    return String(Math.min(Math.max(seconds, MIN_RETENTION_SECONDS), 2 ** 32 - 1));
+  }
+}
+
+// The API never redirects, and a redirect could send a write and its access key anywhere. With
+// `window: null` as well, fetch does not keep a copy of a streamed body.
+const FETCH_DEFAULTS = {
+  redirect: "error",
+  window: null,
+  cache: "no-store",
+  duplex: "half",
+} as const;
+
+/** Returns the wait after round `n`, counting from 1. */
+export function retryDelay(n: number): number {
+  return backoff(n, MIN_BACKOFF_MS, MAX_BACKOFF_MS);
+}
+
+export function parseAccessKey(file: Data): string {
+  const key = decodeFile(file).trim();
+  if (/^scribe_[a-z2-7]{52}$/i.test(key)) return key;
+  throw new InvalidArgumentError(
+    'invalid access key: expected "scribe_" followed by 52 letters and digits',
+  );
+}
+
+function unavailable(failures: Map<string, unknown>): UnavailableError {
+  const reasons = [...failures].map(
+    ([endpoint, error]) => `${endpoint}: ${describeFailure(error)}`,
+  );
+  const errors = [...failures.values()];
+  const cause = errors.findLast((error) => error instanceof ServerError) ?? errors.at(-1);
+  const hint =
+    "location" in globalThis && cause instanceof TypeError
+      ? "; if the node is running, check that access.cors_origins lists this page's origin"
+      : "";
+  return new UnavailableError(`the ledger is unavailable: ${reasons.join("; ")}${hint}`, { cause });
+}

@@ -1,0 +1,104 @@
+import { chunksOf, streamOf } from "../base/async.js";
+import { checkArgument } from "../errors.js";
+import { Sha256 } from "../base/sha256.js";
+import type { Exchange } from "./exchange.js";
+import type { Upload } from "./transport.js";
+
+/** The content of a large value. Only a Blob can be sent again from the start. */
+export type Source = Blob | ReadableStream<Uint8Array> | AsyncIterable<Uint8Array>;
+
+/** How much of a stream is kept for a retry, because fetch may read ahead before it connects. */
+const MAX_REPLAY_BYTES = 1 << 20;
+
+/** Streams a value with bounded memory, and optionally hashes what it sends. */
+export class ValueUpload implements Upload {
+  failure?: Error;
+  /** The hash of the value, once an attempt has read all of it. */
+  sent?: Sha256;
+  private readonly rest?: AsyncIterator<Uint8Array>;
+  /** The reads from `rest` so far, unless they exceed MAX_REPLAY_BYTES. */
+  private replay?: Promise<IteratorResult<Uint8Array>>[] = [];
+  private current?: Exchange;
+
+  private constructor(
+    private readonly source: Source,
+    private readonly hashes: boolean,
+  ) {
+    if (source instanceof Blob) return;
+    this.rest = "getReader" in source ? chunksOf(source) : source[Symbol.asyncIterator]();
+  }
+
+  static async create(source: Source, hashes: boolean): Promise<ValueUpload> {
+    const isStream =
+      source instanceof Object && ("getReader" in source || Symbol.asyncIterator in source);
+    checkArgument(
+      isStream || source instanceof Blob,
+      "putStream needs a Blob or a stream of bytes",
+    );
+    const upload = new ValueUpload(source, hashes);
+    if (canStreamRequests()) return upload;
+    // The browser keeps a large Blob on disk.
+    const blob =
+      source instanceof Blob ? source : await new Response(streamOf(upload.read())).blob();
+    const buffered = new ValueUpload(blob, hashes);
+    if (hashes) for (const chunks = buffered.read(); !(await chunks.next()).done;);
+    return buffered;
+  }
+
+  open(exchange: Exchange): BodyInit {
+    if (this.source instanceof Blob && !canStreamRequests()) return this.source.slice();
+    this.current = exchange;
+    return streamOf(this.read(exchange));
+  }
+
+  canRepeat(): boolean {
+    return this.replay !== undefined;
+  }
+
+  /** Releases the source. */
+  close(): void {
+    this.rest?.return?.().catch(() => undefined);
+  }
+
+  private async *read(exchange?: Exchange): AsyncGenerator<Uint8Array> {
+    const hash = new Sha256();
+    try {
+      for await (const chunk of this.source instanceof Blob
+        ? chunksOf(this.source.stream())
+        : this.resume(exchange)) {
+        checkArgument(chunk instanceof Uint8Array, "a stream must yield Uint8Array chunks");
+        if (this.hashes) hash.update(chunk);
+        exchange?.extend();
+        if (chunk.length > 0) yield chunk;
+      }
+    } catch (error) {
+      this.failure = error as Error;
+      exchange?.abort(error);
+      throw error;
+    }
+    if (exchange === this.current) this.sent = hash;
+  }
+
+  /** Yields the chunks that earlier attempts have read, and then the rest of the stream. */
+  private async *resume(exchange?: Exchange): AsyncGenerator<Uint8Array> {
+    for (let i = 0, size = 0; this.rest && !exchange?.signal.aborted; i++) {
+      const read = this.replay?.[i] ?? this.rest.next().then(copyChunk);
+      if (this.replay) this.replay[i] = read;
+      const next = await read;
+      if (next.done) return;
+      if (!exchange?.signal.aborted && (size += next.value.length) > MAX_REPLAY_BYTES)
+        this.replay = undefined;
+      yield next.value;
+    }
+  }
+}
+
+/** Copies a chunk, because its source may reuse the buffer. */
+function copyChunk(next: IteratorResult<Uint8Array>): IteratorResult<Uint8Array> {
+  return next.value instanceof Uint8Array ? { value: new Uint8Array(next.value) } : next;
+}
+
+/** Reports whether fetch accepts a stream as a body. Browsers do so only over HTTP/2, if at all. */
+function canStreamRequests(): boolean {
+  return !("location" in globalThis);
+}

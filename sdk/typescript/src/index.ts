@@ -1,0 +1,58 @@
+export { Client } from "./client.js";
+export {
+  checkCheckpoint,
+  checkConsistency,
+  checkHistory,
+  checkLatest,
+  checkProof,
+  checkRange,
+} from "./offline.js";
+export { trustStorage } from "./proven/store.js";
+export {
+  ConditionFailedError,
+  ForbiddenError,
+  ForkError,
+  InvalidArgumentError,
+  OutcomeUnknownError,
+  ProtocolError,
+  RollbackError,
+  ScribeError,
+  ServerError,
+  StaleError,
+  TrustStoreError,
+  UnauthenticatedError,
+  UnavailableError,
+  UnprovableError,
+  VerificationError,
+} from "./errors.js";
+
+export type { CallOptions } from "./base/async.js";
+export type { Data } from "./base/bytes.js";
+export type { Bounds } from "./base/keyrange.js";
+export type { Time } from "./base/time.js";
+export type { Entry, Version } from "./entry.js";
+export type { Fetch } from "./http/transport.js";
+export type { Source } from "./http/upload.js";
+export type { Coverage, ProvenEntry } from "./offline.js";
+export type { BatchOp } from "./operation.js";
+export type {
+  AsOfOptions,
+  ClientOptions,
+  Condition,
+  DeleteOptions,
+  EntriesOptions,
+  GetOptions,
+  HistoryOptions,
+  PutOptions,
+  RangeOptions,
+  Seq,
+  WatchOptions,
+  WriteOptions,
+} from "./options.js";
+export type { TrustStore } from "./proven/store.js";
+export type { TransactOptions, TransactResult } from "./transact.js";
+export type { Transaction } from "./transaction.js";
+export type { Checkpoint, VerifierKeys } from "./verify/note.js";
+export type { Op } from "./verify/record.js";
+export type { Writer, WriterOptions, WriterResult } from "./writer.js";
+export type { BatchReceipt, Receipt } from "./writes.js";

@@ -1,0 +1,2 @@
+export { type TlsOptions, tlsFetch } from "./tls.js";
+export { trustFile } from "./trustfile.js";

@@ -1,0 +1,129 @@
+import {
+  type ByteString,
+  type Data,
+  EMPTY,
+  checkData,
+  isAscii,
+  toByteString,
+  toExactText,
+  toText,
+} from "./base/bytes.js";
+import { type Bounds, type KeyRange, rangeOf, toKey } from "./base/keyrange.js";
+import { checkArgument } from "./errors.js";
+import { toHeaderValue } from "./http/url.js";
+import { CONDITION, type Condition, type Seq, checkOptions, toSeq } from "./options.js";
+
+/** One operation of a batch. A check writes nothing, and fails the batch unless it holds. */
+export type BatchOp =
+  | ({ op: "put"; key: Data; value: Data; contentType?: string } & Condition)
+  | ({ op: "put"; key: Data; json: unknown } & Condition)
+  | ({ op: "delete" | "check"; key: Data } & Condition)
+  | ({ op: "check"; ifUnchangedSince: Seq } & Bounds);
+
+/** A validated operation. */
+export interface Operation {
+  op: "put" | "delete" | "check";
+  key: ByteString;
+  /** Replaces the key in a check of a range. */
+  range?: KeyRange;
+  value: Data;
+  contentType: ByteString;
+  ifSeq?: bigint;
+  ifAbsent: boolean;
+  ifUnchangedSince?: bigint;
+}
+
+export const JSON_TYPE = "application/json";
+
+const FIELDS = {
+  put: ["op", "key", "value", "json", "contentType", ...CONDITION],
+  delete: ["op", "key", ...CONDITION],
+  check: ["op", "key", "prefix", "start", "end", ...CONDITION],
+};
+
+export function newOperation(
+  op: Operation["op"],
+  key: ByteString,
+  value: Data,
+  options: Condition & { contentType?: string },
+): Operation {
+  const { contentType, ifAbsent = false } = options;
+  const [ifSeq, ifUnchangedSince] = [toSeq(options.ifSeq), toSeq(options.ifUnchangedSince)];
+  checkData(value);
+  // `ifSeq: found?.seq` must not turn into an unconditional write when nothing was found.
+  const count =
+    Number(ifSeq !== undefined) + Number(ifAbsent) + Number(ifUnchangedSince !== undefined);
+  checkArgument(
+    count > 0 || !("ifSeq" in options),
+    "ifSeq is undefined; for a key that must not exist, set ifAbsent",
+  );
+  checkArgument(count <= 1, "set only one of ifSeq, ifAbsent and ifUnchangedSince");
+  checkArgument(count > 0 || op !== "check", "a check needs a condition");
+  const type = contentType ? toHeaderValue("contentType", contentType, 255) : EMPTY;
+  return { op, key, value, contentType: type, ifSeq, ifAbsent, ifUnchangedSince };
+}
+
+export function parseOperation(op: BatchOp): Operation {
+  checkArgument(Object.hasOwn(FIELDS, op.op), 'op must be "put", "delete" or "check"');
+  checkOptions(op, FIELDS[op.op]);
+  if (!("key" in op)) {
+    checkArgument(
+      "ifUnchangedSince" in op && (op.op as string) === "check",
+      "an operation needs a key, or must check a range with ifUnchangedSince",
+    );
+    return { ...newOperation("check", EMPTY, "", op), range: rangeOf(op) };
+  }
+  checkArgument(
+    !("prefix" in op || "start" in op || "end" in op),
+    "a check has either a key or a range",
+  );
+  if (op.op !== "put") return newOperation(op.op, toKey(op.key), "", op);
+  if (!("json" in op)) return newOperation("put", toKey(op.key), op.value, op);
+  checkArgument(!("value" in op), "a put has either value or json");
+  return newOperation("put", toKey(op.key), stringify(op.json), { contentType: JSON_TYPE, ...op });
+}
+
+export function stringify(value: unknown): string {
+  const text = JSON.stringify(value) as string | undefined;
+  checkArgument(text !== undefined, "the value has no JSON form");
+  return text;
+}
+
+export function hasCondition(op: Operation): boolean {
+  return op.ifAbsent || op.ifSeq !== undefined || op.ifUnchangedSince !== undefined;
+}
+
+/** Encodes an operation for a batch, or as a line of a stream. */
+export function encodeOperation(op: Operation, idempotencyKey?: string): string {
+  let json = `{"op":"${op.op}"`;
+  json += op.range
+    ? encodeKey("start", op.range.start) + encodeKey("end", op.range.end)
+    : encodeKey("key", op.key);
+  if (op.op === "put") json += encodeValue(op.value);
+  if (op.contentType) json += `,"content_type":${JSON.stringify(toText(op.contentType))}`;
+  if (op.ifSeq !== undefined) json += `,"if_match":${op.ifSeq}`;
+  if (op.ifAbsent) json += `,"if_none_match":"*"`;
+  if (op.ifUnchangedSince !== undefined) json += `,"if_unchanged_since":${op.ifUnchangedSince}`;
+  if (idempotencyKey) json += `,"idempotency_key":"${idempotencyKey}"`;
+  return json + "}";
+}
+
+export function conditionHeaders(op: Operation): Record<string, string> {
+  if (op.ifSeq !== undefined) return { "if-match": `"${op.ifSeq}"` };
+  if (op.ifUnchangedSince !== undefined)
+    return { "x-scribe-if-unchanged-since": String(op.ifUnchangedSince) };
+  return op.ifAbsent ? { "if-none-match": "*" } : {};
+}
+
+function encodeKey(name: string, key: ByteString): string {
+  return isAscii(key) ? `,"${name}":${JSON.stringify(key)}` : `,"${name}_b64":"${btoa(key)}"`;
+}
+
+/** Encodes equal bytes equally, so that a retry is recognized whether it has text or an array. */
+function encodeValue(value: Data): string {
+  const text = typeof value === "string" ? value : toExactText(value);
+  const json = text === undefined ? undefined : JSON.stringify(text);
+  if (json && text !== undefined && json.length <= (text.length * 4) / 3 + 32)
+    return `,"value":${json}`;
+  return `,"value_b64":"${btoa(toByteString(value))}"`;
+}

@@ -1,0 +1,163 @@
+import type { CallOptions } from "./base/async.js";
+import { parseUint } from "./base/fields.js";
+import type { Bounds } from "./base/keyrange.js";
+import type { Data } from "./base/bytes.js";
+import { type Time, toNanos } from "./base/time.js";
+import { checkArgument } from "./errors.js";
+import type { TransportOptions } from "./http/transport.js";
+import type { TrustStore } from "./proven/store.js";
+import type { VerifierKeys } from "./verify/note.js";
+import type { Op, Selector } from "./verify/record.js";
+
+/** A seq. Results are always a bigint, and a number is accepted if it is exact. */
+export type Seq = bigint | number;
+
+export interface ClientOptions extends TransportOptions {
+  /** The ledger's verifier key. With it, the client returns only what it has verified. */
+  verify?: VerifierKeys;
+  /** Keeps the newest checkpoint and the key changes for later clients. Once it has keys, `verify` is optional. */
+  trust?: TrustStore;
+  /** Rejects a state whose newest entry is older than this. It requires `verify`. */
+  maxAgeMs?: number;
+}
+
+/** Selects an earlier state of the ledger. Set at most one of the two. */
+export interface AsOfOptions extends CallOptions {
+  /** The state just after the entry with this seq. */
+  asOf?: Seq;
+  /** The state at this time. */
+  asOfTime?: Time;
+}
+
+export interface GetOptions extends AsOfOptions {
+  /** Exactly the version with this seq. */
+  seq?: Seq;
+}
+
+/** Selects the entries that meet all conditions. */
+export interface FilterOptions extends CallOptions {
+  /** An expression over JSON values, such as `amount > 10 and "eu" in tags`. */
+  filter?: string;
+  op?: Op;
+  /** The earliest time of writing. */
+  fromTime?: Time;
+  /** The time of writing before which the list ends. A watch does not support it. */
+  toTime?: Time;
+  /** Omits the values. */
+  keysOnly?: boolean;
+  /** Ends the iteration after this many entries. */
+  limit?: number;
+}
+
+export interface ListOptions extends FilterOptions {
+  /** The number of entries per request, up to 10,000. The default is 1,000. */
+  pageSize?: number;
+}
+
+export interface HistoryOptions extends ListOptions, AsOfOptions {}
+
+export interface RangeOptions extends ListOptions, AsOfOptions, Bounds {
+  /** Lists in descending key order. */
+  reverse?: boolean;
+}
+
+/** Selects entries in seq order. Segment records are omitted, unless `op` is `"segment"`. */
+export interface FeedOptions {
+  prefix?: Data;
+  /** The first seq. */
+  from?: Seq;
+  /** The `position` of the last entry that the caller has. Unlike `from`, it detects a restore. */
+  after?: string;
+}
+
+export interface EntriesOptions extends ListOptions, FeedOptions {}
+
+export interface WatchOptions extends Omit<FilterOptions, "toTime">, FeedOptions {
+  /** Called with the reason whenever the watch has to reconnect. */
+  onInterrupt?: (error: unknown) => void;
+}
+
+/** A condition on a key. Set at most one of the three. */
+export interface Condition {
+  /** The key is live at exactly this version. */
+  ifSeq?: Seq;
+  /** The key has no live version. */
+  ifAbsent?: boolean;
+  /** The key has no version or tombstone at or after this seq. */
+  ifUnchangedSince?: Seq;
+}
+
+export interface WriteOptions extends CallOptions {
+  /** Identifies the write, which is applied once however often it is sent. It has 1 to 64 bytes. */
+  idempotencyKey?: string;
+  /** Waits for a proof of the write. With `verify`, also proves its entries and conditions. */
+  prove?: boolean;
+}
+
+export interface DeleteOptions extends WriteOptions, Condition {}
+
+export interface PutOptions extends DeleteOptions {
+  contentType?: string;
+}
+
+export function toSeq(seq: Seq): bigint;
+export function toSeq(seq: Seq | undefined): bigint | undefined;
+export function toSeq(seq: Seq | undefined): bigint | undefined {
+  if (seq === undefined) return undefined;
+  const isExact = typeof seq === "bigint" || Number.isSafeInteger(seq);
+  const parsed = isExact ? parseUint(String(seq)) : undefined;
+  checkArgument(parsed !== undefined, "a seq must be an unsigned 64-bit bigint, or a safe integer");
+  return parsed;
+}
+
+export function toSelector({ asOf, asOfTime }: AsOfOptions): Selector {
+  checkArgument(asOf === undefined || asOfTime === undefined, "set only one of asOf and asOfTime");
+  return { seq: toSeq(asOf), time: asOfTime === undefined ? undefined : toNanos(asOfTime) };
+}
+
+/** Returns the seq of the entry that follows a position. */
+export function seqAfter(position: string): bigint | undefined {
+  if (position === "start") return 0n;
+  const seq = parseUint(/^(\d+)-[0-9a-f]{16}$/.exec(position)?.[1] ?? "");
+  return seq === undefined ? undefined : seq + 1n;
+}
+
+/** Returns the first seq of a feed, or undefined if the options name none. */
+export function toFirstSeq({ from, after }: FeedOptions): bigint | undefined {
+  if (after === undefined) return toSeq(from);
+  const seq = seqAfter(after);
+  checkArgument(seq !== undefined, 'after must be the position of an entry, or "start"');
+  return seq;
+}
+
+/** Rejects a misspelled option, which would otherwise drop a condition or verification silently. */
+export function checkOptions(options: object, known: readonly string[]): void {
+  checkArgument(typeof options === "object", "options must be an object");
+  for (const name in options) {
+    if (!known.includes(name))
+      checkArgument(false, `unknown option ${name}; expected ${known.join(", ")}`);
+  }
+}
+
+export const CONDITION = ["ifSeq", "ifAbsent", "ifUnchangedSince"];
+const WRITE = ["signal", "idempotencyKey", "prove"];
+const AS_OF = ["asOf", "asOfTime"];
+const FILTER = ["signal", "filter", "op", "fromTime", "keysOnly", "limit"];
+const LIST = [...FILTER, "toTime", "pageSize"];
+const FEED = ["prefix", "from", "after"];
+
+/** The options of each call. */
+export const KNOWN = {
+  client: ["verify", "trust", "maxAgeMs", "accessKey", "attempts", "timeoutMs", "fetch"],
+  get: ["signal", "seq", ...AS_OF],
+  getMany: ["signal", ...AS_OF],
+  history: [...LIST, ...AS_OF],
+  range: [...LIST, ...AS_OF, "prefix", "start", "end", "reverse"],
+  entries: [...LIST, ...FEED],
+  watch: [...FILTER, ...FEED, "onInterrupt"],
+  put: [...WRITE, ...CONDITION, "contentType"],
+  delete: [...WRITE, ...CONDITION],
+  batch: WRITE,
+  transact: ["signal", "idempotencyKey", "attempts"],
+  writer: ["signal", "onResult"],
+};

@@ -1,0 +1,97 @@
+// Proves that the conditions of a write held, or that they justify its rejection. A record does not
+// contain its condition, so a proxy could otherwise remove or invent one unnoticed.
+
+import { type ServerError, check, hasCode } from "../errors.js";
+import type { Context } from "../http/transport.js";
+import { type Operation, hasCondition } from "../operation.js";
+import { type LedgerRecord, isVersionIn } from "../verify/record.js";
+import { LIMITED } from "./access.js";
+import type { Prover } from "./prover.js";
+import { MAX_RUN, min } from "./records.js";
+import { select } from "./versions.js";
+
+/** Proves the conditions of `ops` among the first `size` entries, as far as the access key allows. */
+export async function proveConditions(
+  prover: Prover,
+  ops: readonly Operation[],
+  size: bigint,
+  context: Context,
+): Promise<void> {
+  const ranges = ops.filter((op) => op.range);
+  const since = ranges.reduce((seq, op) => min(seq, op.ifUnchangedSince), size);
+  const isChanged = await hasChange(prover, ranges, since, size, context);
+  check(isChanged !== true, "the batch was accepted although a checked range had changed");
+  for (const op of ops.filter((op) => !op.range && hasCondition(op))) {
+    const state = size > 0n ? await select(prover, op.key, { seq: size - 1n }, false, context) : {};
+    if (state === LIMITED) return;
+    check(holds(op, state.record), "the write was accepted although a condition did not hold");
+  }
+}
+
+/**
+ * Reports whether a proven state justifies "not found" or a failed condition. That is the current
+ * state or, if `since` is set, one that the key has had since the ledger had that many entries.
+ */
+export async function isJustified(
+  prover: Prover,
+  rejection: ServerError,
+  ops: readonly Operation[],
+  since: bigint | undefined,
+  context: Context,
+): Promise<boolean> {
+  const op = ops.at(rejection.opIndex ?? 0);
+  check(op, "the rejection names an operation that was not sent");
+  const isCondition = rejection.code === "precondition_failed";
+  if (op.range) {
+    const { seq } = rejection;
+    check(isCondition && seq !== undefined, "the rejection of a range check names no entry");
+    check(
+      (await hasChange(prover, [op], seq, seq + 1n, context)) !== false,
+      "the named entry did not change the checked range",
+    );
+    return true;
+  }
+  for (let seq: bigint | undefined; ;) {
+    const state = seq === -1n ? {} : await select(prover, op.key, { seq }, false, context);
+    if (state === LIMITED) return true;
+    const { record } = state;
+    if (isCondition ? !holds(op, record) : op.op === "delete" && record?.op !== "put") {
+      rejection.seq = record?.seq;
+      return true;
+    }
+    if (since === undefined || !record || record.seq < since) return false;
+    seq = record.seq - 1n;
+  }
+}
+
+function holds({ ifSeq, ifAbsent, ifUnchangedSince }: Operation, newest?: LedgerRecord): boolean {
+  if (ifSeq !== undefined) return newest?.op === "put" && newest.seq === ifSeq;
+  if (ifUnchangedSince !== undefined) return !newest || newest.seq < ifUnchangedSince;
+  return !ifAbsent || newest?.op !== "put";
+}
+
+/** Reports whether an entry from `from` up to `to` violates one of the range checks. */
+async function hasChange(
+  prover: Prover,
+  checks: Operation[],
+  from: bigint,
+  to: bigint,
+  context: Context,
+): Promise<boolean | typeof LIMITED> {
+  const violates = (record: LedgerRecord) =>
+    checks.some(
+      ({ range, ifUnchangedSince = 0n }) =>
+        range && record.seq >= ifUnchangedSince && isVersionIn(record, range),
+    );
+  try {
+    for (; from < to; from += MAX_RUN) {
+      const tree = await prover.trust.cover(to, context);
+      if ((await prover.records.read(from, min(from + MAX_RUN, to), tree, context)).some(violates))
+        return true;
+    }
+    return false;
+  } catch (error) {
+    if (hasCode(error, "forbidden")) return LIMITED;
+    throw error;
+  }
+}

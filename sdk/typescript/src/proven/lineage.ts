@@ -1,0 +1,105 @@
+// Decides whether two checkpoints belong to one history, also across a failover or a restore.
+
+import { toByteString } from "../base/bytes.js";
+import type { Hash } from "../base/sha256.js";
+import { ForkError, RollbackError, VerificationError, hasCode } from "../errors.js";
+import type { Context, Transport } from "../http/transport.js";
+import { withQuery } from "../http/url.js";
+import { parseConsistency } from "../verify/inclusion.js";
+import { type Keyring, leadsTo } from "../verify/keyring.js";
+import { verifyPrefix } from "../verify/merkle.js";
+import type { Checkpoint } from "../verify/note.js";
+
+export const MAX_PROOF_BYTES = 512 << 10;
+
+/** The bytes of an origin that are kept when a restore appends `/<8 digits>` to it. */
+const ORIGIN_STEM_BYTES = 246;
+
+/** An unverified consistency proof between the size `since` and a checkpoint that came with it. */
+export interface Hint {
+  since: bigint;
+  proof: Hash[];
+}
+
+/** Verifies that the smaller of two checkpoints is a prefix of the larger, whatever their origins. */
+export async function verifySameTree(
+  transport: Transport,
+  pin: Checkpoint,
+  seen: Checkpoint,
+  context: Context,
+  hint?: Hint,
+): Promise<void> {
+  const [older, newer] = pin.size <= seen.size ? [pin, seen] : [seen, pin];
+  let proof: Hash[] = [];
+  if (older.size > 0n && older.size < newer.size) {
+    const path = withQuery("/v1/proof/consistency", { from: older.size, to: newer.size });
+    try {
+      proof =
+        hint?.since === pin.size
+          ? hint.proof
+          : parseConsistency(await transport.get(path, context, MAX_PROOF_BYTES), older, newer);
+    } catch (cause) {
+      if (seen.size >= pin.size || !hasCode(cause, "bad_request")) throw cause;
+      const sizes = `it shows ${seen.size} entries, but the pinned checkpoint has ${pin.size}`;
+      throw new RollbackError(`the ledger was rolled back: ${sizes}`, { cause });
+    }
+  }
+  try {
+    verifyPrefix(older, newer, proof);
+  } catch (error) {
+    if (!(error instanceof VerificationError)) throw error;
+    throw new ForkError(
+      `${pin.size} and ${seen.size} entries: ${error.message}`,
+      pin.note,
+      seen.note,
+    );
+  }
+}
+
+/** Is like `verifySameTree` for checkpoints with different origins. */
+export async function verifyAcrossOrigins(
+  transport: Transport,
+  keys: Keyring,
+  pin: Checkpoint,
+  seen: Checkpoint,
+  context: Context,
+): Promise<void> {
+  const fork = (reason: string) => new ForkError(reason, pin.note, seen.note);
+  const [older, newer] = leadsTo(keys, seen.origin, pin.origin) ? [seen, pin] : [pin, seen];
+  const end = leadsTo(keys, older.origin, newer.origin) && keys.ends.get(older.origin)?.checkpoint;
+  if (end) {
+    if (older.size > end.size) {
+      throw fork(
+        `a failover kept ${end.size} of the ${older.size} entries of ${end.origin}; ask the operator to run scribe reconcile, and start with a new trust state`,
+      );
+    }
+    await verifySameTree(transport, end, newer, context);
+  } else if (descends(seen.origin, pin.origin)) {
+    throw fork("the origin predates a failover or restore; use a member of the new cluster");
+  } else if (
+    !descends(pin.origin, seen.origin) &&
+    !(pin.size > 0n && isSibling(pin.origin, seen.origin))
+  ) {
+    throw fork(`the origin is ${seen.origin}, not ${pin.origin}`);
+  } else if (seen.size < pin.size) {
+    throw fork("the ledger was restored, and pinned entries are missing");
+  }
+  await verifySameTree(transport, pin, seen, context);
+}
+
+/** Reports whether `a` is the later of two consistent checkpoints. */
+export function isNewer(a: Checkpoint, b: Checkpoint): boolean {
+  return (
+    a.size > b.size || (a.size === b.size && a.origin !== b.origin && descends(b.origin, a.origin))
+  );
+}
+
+function descends(first: string, origin: string): boolean {
+  const stem = toByteString(first).slice(0, ORIGIN_STEM_BYTES);
+  return origin === first || toByteString(origin).startsWith(stem + "/");
+}
+
+/** Reports whether two origins may come from two restores of one backup. */
+function isSibling(pinned: string, seen: string): boolean {
+  return pinned.includes("/") && descends(pinned.slice(0, pinned.indexOf("/")), seen);
+}

@@ -1,0 +1,226 @@
+import { type ByteString, EMPTY } from "../base/bytes.js";
+import { formatNanos, nowNanos } from "../base/time.js";
+import {
+  ForbiddenError,
+  StaleError,
+  UnprovableError,
+  VerificationError,
+  check,
+  hasCode,
+  isNotFound,
+} from "../errors.js";
+import type { Context, Transport } from "../http/transport.js";
+import { isDotSegment, keyPath, timeParameter, withQuery } from "../http/url.js";
+import { PlainReader } from "../reader.js";
+import { verifyInclusion } from "../verify/inclusion.js";
+import { type Checkpoint, originOf } from "../verify/note.js";
+import type { LedgerRecord } from "../verify/record.js";
+import { AccessLimit, type Identity } from "./access.js";
+import { MAX_PROOF_BYTES } from "./lineage.js";
+import { OwnWrites } from "./ownwrites.js";
+import { MAX_RUN, RecordReader, max, min } from "./records.js";
+import type { TrustStore } from "./store.js";
+import { Trust } from "./trust.js";
+
+export const MAX_PAGE_BYTES = 64 << 20;
+
+/** A verified proof about the first `asOf` entries, whose checkpoint has been accepted. */
+interface Covering {
+  checkpoint: Checkpoint;
+  asOf: bigint;
+}
+
+/** A proof together with the entries that follow it. Both cover the first `size` entries. */
+export interface Extended<T> {
+  proof: T;
+  later: LedgerRecord[];
+  size: bigint;
+}
+
+/** What a verifying client knows about the ledger, and the steps that all its proofs share. */
+export class Prover {
+  readonly trust: Trust;
+  readonly records: RecordReader;
+  readonly access: AccessLimit;
+  readonly plain: PlainReader;
+  private ownWrites: OwnWrites;
+  /** The newest entry whose time is proven. */
+  private newest?: LedgerRecord;
+  private canReadBundles = true;
+
+  constructor(
+    readonly transport: Transport,
+    verifiers: readonly string[],
+    identity: Identity,
+    store?: TrustStore,
+    private readonly maxAgeMs?: number,
+  ) {
+    this.trust = new Trust(transport, verifiers, store);
+    this.records = new RecordReader(transport);
+    this.access = new AccessLimit(transport, this.trust, identity);
+    this.plain = new PlainReader(transport);
+    this.ownWrites = new OwnWrites(verifiers.map(originOf));
+  }
+
+  /** The client's writes. A failover or restore changes the origin, and may reassign their seqs. */
+  get own(): OwnWrites {
+    const origin = this.trust.pin?.origin;
+    if (origin && !this.ownWrites.origins.includes(origin))
+      this.ownWrites = new OwnWrites([origin]);
+    else if (origin) this.ownWrites.origins = [origin];
+    return this.ownWrites;
+  }
+
+  /** The number of entries that exist according to checkpoints and the client's receipts. */
+  get knownSize(): bigint {
+    return max(this.trust.size, this.own.size);
+  }
+
+  /** Returns a checkpoint of everything that is committed, including the client's own writes. */
+  async currentCheckpoint(context: Context): Promise<Checkpoint> {
+    const known = this.knownSize;
+    const pin = await this.trust.refresh(context);
+    check(
+      pin.size >= min(known, this.knownSize),
+      "the checkpoint omits a write for which the client has a receipt",
+    );
+    return pin;
+  }
+
+  /** Proves that a version is in the ledger, without proving that it is the newest. */
+  async proveIncluded(key: ByteString, seq: bigint, context: Context): Promise<LedgerRecord> {
+    if (isDotSegment(key)) {
+      const [record] = await this.records.read(
+        seq,
+        seq + 1n,
+        await this.trust.cover(seq + 1n, context),
+        context,
+      );
+      check(record.key === key, "the record is not a version of the requested key");
+      return record;
+    }
+    const document = await this.transport.get(
+      withQuery(keyPath("/verify/", key), { seq }),
+      context,
+      MAX_PROOF_BYTES,
+    );
+    const { record, checkpoint } = verifyInclusion(document, key, seq);
+    await this.trust.accept(checkpoint, context);
+    this.rememberTime(record);
+    return record;
+  }
+
+  /**
+   * Obtains a proof that covers everything that the client knows, or the first `atMost` entries.
+   * The server chooses where a proof's segments end, and could hide a version after that. The
+   * entries up to the checkpoint are therefore read as well. Having them sorted instead would add
+   * an entry to the ledger for every read.
+   */
+  async proveCurrent<T extends Covering>(
+    fetch: (atLeast?: bigint) => Promise<T>,
+    atMost: bigint | undefined,
+    context: Context,
+  ): Promise<Extended<T>> {
+    const known = this.knownSize;
+    let proof: T;
+    try {
+      proof = await fetch(min(known, atMost) > this.trust.size ? min(known, atMost) : undefined);
+    } catch (error) {
+      if (!hasCode(error, "bad_request") || known <= this.trust.size) throw error;
+      // The ledger has fewer entries than a receipt implies, which only a failover justifies.
+      await this.currentCheckpoint(context);
+      proof = await fetch();
+    }
+    const target = min(max(min(known, this.knownSize), proof.checkpoint.size), atMost);
+    let later: LedgerRecord[] | undefined = [];
+    if (proof.asOf < target) later = await this.readGap(proof.asOf, target, context);
+    if (!later) {
+      [proof, later] = [await fetch(target), []];
+      check(proof.asOf >= target, "the proof covers fewer entries than are known to exist");
+    }
+    const size = min(max(proof.asOf, target), atMost);
+    // Later entries cannot change a result as of an earlier seq, so it has no age.
+    if (size !== atMost) await this.checkAge(size, context);
+    return { proof, later, size };
+  }
+
+  /** Rejects the state of the first `size` entries if its newest entry is older than `maxAgeMs`. */
+  async checkAge(size: bigint | undefined, context: Context): Promise<void> {
+    if (this.maxAgeMs === undefined) return;
+    const [now, maxAge] = [nowNanos(), BigInt(Math.ceil(this.maxAgeMs)) * 1_000_000n];
+    const isRecent = (r?: { seq: bigint; time: bigint }) =>
+      r && r.seq < (size ?? r.seq + 1n) && r.time >= now - maxAge && r.time <= now + maxAge;
+    if (isRecent(this.newest)) return;
+    const end = size ?? this.trust.size;
+    let last = end > 0n ? (await this.readGap(end - 1n, end, context))?.[0] : undefined;
+    if (!last && end > 0n) {
+      const listing = {
+        pageSize: 100,
+        keysOnly: true,
+        query: { from_time: timeParameter(now - maxAge) },
+      };
+      for await (const { record } of this.plain.entries(
+        { prefix: EMPTY, from: 0n },
+        listing,
+        context,
+      )) {
+        if (record.op === "segment") continue;
+        last = await this.proveIncluded(record.key, record.seq, context);
+        break;
+      }
+    }
+    if (isRecent(last)) return;
+    const newest = last
+      ? `its newest proven entry is from ${formatNanos(last.time)}`
+      : "no recent entry is proven";
+    throw new StaleError(
+      `the ledger's state is not within ${this.maxAgeMs} ms of the local time: ${newest}`,
+    );
+  }
+
+  rememberTime(record: LedgerRecord | undefined): void {
+    if (record && record.seq >= (this.newest?.seq ?? 0n)) this.newest = record;
+  }
+
+  /** Returns proven records, or undefined if they are too many or the caller may not read them. */
+  private async readGap(
+    from: bigint,
+    to: bigint,
+    context: Context,
+  ): Promise<LedgerRecord[] | undefined> {
+    if (to - from > MAX_RUN || !this.canReadBundles) return undefined;
+    try {
+      const records = await this.records.read(
+        from,
+        to,
+        await this.trust.cover(to, context),
+        context,
+      );
+      this.rememberTime(records.at(-1));
+      return records;
+    } catch (error) {
+      if (!hasCode(error, "forbidden", "no_route")) throw error;
+      this.canReadBundles = error.code !== "forbidden";
+      return undefined;
+    }
+  }
+}
+
+/**
+ * Converts the error of a request for a proof. "Not found" contradicts an earlier response, and
+ * must not reach the caller, who would mistake it for a proven absence.
+ */
+export function proofFailure(cause: unknown): unknown {
+  if (isNotFound(cause)) {
+    return new VerificationError(
+      `verification failed: the server withholds a proof: ${cause.message}`,
+      { cause },
+    );
+  }
+  if (cause instanceof ForbiddenError) {
+    return new UnprovableError(`the access key may not fetch the proof: ${cause.message}`, {
+      cause,
+    });
+  }
+  return cause;
+}

@@ -1,0 +1,195 @@
+import { mapConcurrently, streamOf } from "../base/async.js";
+import type { ByteString } from "../base/bytes.js";
+import type { KeyRange } from "../base/keyrange.js";
+import { Sha256, hashValue } from "../base/sha256.js";
+import { ANY_BYTES, type Listed, Version } from "../entry.js";
+import { check } from "../errors.js";
+import type { Exchange } from "../http/exchange.js";
+import type { Context } from "../http/transport.js";
+import type { Feed, Listing, Reader, Snapshot, Target, ValueHeaders } from "../reader.js";
+import { type LedgerRecord, type Selector, isSelected, verifyValue } from "../verify/record.js";
+import { type WatchRequest, watch } from "../watch.js";
+import { LIMITED, unprovableAbsence } from "./access.js";
+import { FeedChecker, proveHistory, proveRange, proveSize } from "./lists.js";
+import { type Prover, proofFailure } from "./prover.js";
+import { type Selection, select } from "./versions.js";
+
+const MAX_CONCURRENT_PROOFS = 8;
+
+/** Reads and verifies. A proof identifies each version, and the server supplies only its value. */
+export class ProvenReader implements Reader {
+  constructor(private readonly prover: Prover) {}
+
+  get(key: ByteString, target: Target, context: Context): Promise<Version | null> {
+    return this.run(context, async () => {
+      const { plain } = this.prover;
+      const found = await this.locate(key, target, true, context, (at) =>
+        plain.fetchValue(key, at, context),
+      );
+      if (!found) return null;
+      if (!("response" in found)) return new Version(found.record, found.value);
+      const { value } = found.response;
+      verifyValue(found.record, value.length, await hashValue(value));
+      return new Version(found.record, value);
+    });
+  }
+
+  getStream(key: ByteString, target: Target, context: Context) {
+    return this.run(context, async () => {
+      const opened: Exchange[] = [];
+      const open = async (at: Target) => {
+        const response = await this.prover.plain.openValue(key, at, context);
+        if (response) opened.push(response.exchange);
+        return response;
+      };
+      const close = () => opened.forEach((exchange) => exchange.close());
+      try {
+        const found = await this.locate(key, target, false, context, open);
+        if (!found) return null;
+        const chunks = "response" in found ? found.response.exchange.chunks() : [found.value];
+        return new Version(found.record, streamOf(verifyChunks(chunks, found.record), close));
+      } catch (error) {
+        close();
+        throw error;
+      }
+    });
+  }
+
+  getMany(keys: ByteString[], selector: Selector, context: Context): Promise<Snapshot> {
+    return this.run(context, async () => {
+      const size = await proveSize(this.prover, selector, context);
+      if (size === 0n) return { size, versions: keys.map(() => null) };
+      const get = (key: ByteString) => this.get(key, { seq: size - 1n }, context);
+      return { size, versions: await mapConcurrently(keys, MAX_CONCURRENT_PROOFS, get) };
+    });
+  }
+
+  history(key: ByteString, selector: Selector, listing: Listing, context: Context) {
+    return this.iterate(context, proveHistory(this.prover, key, selector, listing, context));
+  }
+
+  range(range: KeyRange, selector: Selector, reverse: boolean, listing: Listing, context: Context) {
+    return this.iterate(
+      context,
+      proveRange(this.prover, range, selector, reverse, listing, context),
+    );
+  }
+
+  entries(feed: Feed, listing: Listing, context: Context) {
+    return this.iterate(context, this.proveEntries(feed, listing, context));
+  }
+
+  watch(request: WatchRequest, keysOnly: boolean, context: Context): AsyncGenerator<Listed> {
+    return this.iterate(context, this.proveWatch(request, keysOnly, context));
+  }
+
+  private async *proveEntries(
+    feed: Feed,
+    listing: Listing,
+    context: Context,
+  ): AsyncGenerator<Listed> {
+    const size = await proveSize(this.prover, {}, context);
+    const checker = new FeedChecker(this.prover, feed.prefix, listing.keysOnly, feed.from, context);
+    for await (const listed of this.prover.plain.entries(feed, listing, context)) {
+      yield await checker.verify(listed);
+    }
+    await checker.skipTo(size);
+  }
+
+  private async *proveWatch(
+    request: WatchRequest,
+    keysOnly: boolean,
+    context: Context,
+  ): AsyncGenerator<Listed> {
+    // A start that the server names could skip entries.
+    const from = request.from ?? (await this.prover.currentCheckpoint(context)).size;
+    const checker = new FeedChecker(this.prover, request.prefix, keysOnly, from, context);
+    const verify = (listed: Listed) => checker.verify(listed);
+    yield* watch(this.prover.transport, { ...request, from, verify }, context);
+  }
+
+  /**
+   * Proves the live version that a target selects. The result has either its verified value, or
+   * the response of `fetch`, whose body the caller must verify.
+   */
+  private async locate<R extends { record: ValueHeaders }>(
+    key: ByteString,
+    target: Target,
+    withValue: boolean,
+    context: Context,
+    fetch: (target: Target) => Promise<R | null>,
+  ): Promise<
+    { record: LedgerRecord; value: Uint8Array } | { record: LedgerRecord; response: R } | null
+  > {
+    const { prover } = this;
+    const checkNotLost = prover.own.expect(key, target);
+    // Inclusion is all there is to prove about an exact version that exists.
+    let response = target.isExact ? await fetch(target) : null;
+    const selection: Selection | typeof LIMITED = response
+      ? LIMITED
+      : await select(prover, key, target, withValue, context);
+    let record: LedgerRecord;
+    if (selection === LIMITED) {
+      response ??= await fetch(target);
+      if (!response) throw unprovableAbsence();
+      record = await prover.proveIncluded(key, response.record.seq, context);
+      const isRequested = target.isExact ? record.seq === target.seq : isSelected(record, target);
+      check(isRequested && record.op === "put", "the entry is not the requested version");
+      checkNotLost(record);
+      if (!target.isExact) await prover.checkAge(undefined, context);
+    } else {
+      if (selection.record?.op !== "put" || (target.isExact && selection.record.seq !== target.seq))
+        return null;
+      record = selection.record;
+      if (selection.value) return { record, value: selection.value };
+      response = await fetch({ seq: record.seq, isExact: true });
+      check(response, "the server withholds the value of a proven version");
+    }
+    verifyHeaders(response.record, record);
+    return { record, response };
+  }
+
+  private async run<T>(context: Context, read: () => Promise<T>): Promise<T> {
+    try {
+      await this.prover.trust.load(context);
+      return await read();
+    } catch (error) {
+      throw proofFailure(error);
+    }
+  }
+
+  private async *iterate(context: Context, list: AsyncIterable<Listed>): AsyncGenerator<Listed> {
+    try {
+      await this.prover.trust.load(context);
+      yield* list;
+    } catch (error) {
+      throw proofFailure(error);
+    }
+  }
+}
+
+function verifyHeaders(headers: ValueHeaders, record: LedgerRecord): void {
+  const type = record.contentType.replace(/^[ \t]+|[ \t]+$/g, "") || ANY_BYTES;
+  const isSame =
+    headers.seq === record.seq &&
+    headers.time === record.time &&
+    (headers.contentType || ANY_BYTES) === type;
+  check(isSame, "the headers of a value differ from its proven record");
+}
+
+/** Passes chunks on, but holds back the last one until the whole value is verified. */
+async function* verifyChunks(
+  chunks: AsyncIterable<Uint8Array> | Uint8Array[],
+  record: LedgerRecord,
+): AsyncGenerator<Uint8Array> {
+  const hash = new Sha256();
+  let last: Uint8Array | undefined;
+  for await (const chunk of chunks) {
+    if (chunk.length === 0) continue;
+    check(hash.update(chunk).size <= record.size, "the value is longer than its record says");
+    if (hash.size < record.size) yield chunk;
+    else last = chunk;
+  }
+  verifyValue(record, hash.size, hash.digest());
+  if (last) yield last;
+}

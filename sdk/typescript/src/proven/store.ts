@@ -1,0 +1,38 @@
+import type { Data } from "../base/bytes.js";
+import { TrustStoreError } from "../errors.js";
+
+/** Holds the trust state of one ledger. Several clients can share a store. */
+export interface TrustStore {
+  /** Names the store in errors. */
+  readonly name: string;
+  /** Returns the state, or undefined if none has been saved. */
+  load(): Promise<Data | undefined>;
+  /**
+   * Calls `change` with the state, and saves its result unless that is undefined. No other update
+   * may run in between.
+   */
+  update(
+    change: (state: Data | undefined) => string | undefined,
+    signal?: AbortSignal,
+  ): Promise<void>;
+}
+
+/** Returns a store for browsers that keeps the state in one item, and excludes other tabs. */
+export function trustStorage(
+  storage: { getItem(name: string): string | null; setItem(name: string, value: string): void },
+  name = "scribe-ledger.trust",
+): TrustStore {
+  const load = () => storage.getItem(name) ?? undefined;
+  return {
+    name,
+    load: () => Promise.resolve().then(load),
+    async update(change, signal) {
+      const locks = (globalThis.navigator as Partial<Navigator> | undefined)?.locks;
+      if (!locks) throw new TrustStoreError("Web Locks are missing; in Node.js, use trustFile");
+      await locks.request(name, { signal }, () => {
+        const next = change(load());
+        if (next !== undefined) storage.setItem(name, next);
+      });
+    },
+  };
+}

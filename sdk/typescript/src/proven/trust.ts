@@ -1,0 +1,219 @@
+import { Mutex } from "../base/async.js";
+import { type Data, decodeFile } from "../base/bytes.js";
+import { Fields } from "../base/fields.js";
+import type { Json } from "../base/json.js";
+import { RecentMap } from "../base/recent.js";
+import { nowNanos } from "../base/time.js";
+import {
+  ProtocolError,
+  ScribeError,
+  TrustStoreError,
+  check,
+  hasCode,
+  messageOf,
+} from "../errors.js";
+import type { Context, Transport } from "../http/transport.js";
+import {
+  type Keyring,
+  MAX_CHANGES,
+  follow,
+  leadsTo,
+  mayBeOutdated,
+  newKeyring,
+  validKeys,
+  verifyNotEnded,
+  withGiven,
+} from "../verify/keyring.js";
+import {
+  type Checkpoint,
+  isSigned,
+  parseCheckpoint,
+  signersOf,
+  verifySigned,
+} from "../verify/note.js";
+import { MAX_STATE_BYTES, formatState, parseState } from "../verify/state.js";
+import {
+  type Hint,
+  MAX_PROOF_BYTES,
+  isNewer,
+  verifyAcrossOrigins,
+  verifySameTree,
+} from "./lineage.js";
+import type { TrustStore } from "./store.js";
+
+/**
+ * The trusted keys and the pin, which is the newest accepted checkpoint. All accepted checkpoints
+ * are consistent with each other, and with the one in the store.
+ */
+export class Trust {
+  pin?: Checkpoint;
+  private keys: Keyring;
+  private readonly accepted = new RecentMap<string, true>(32);
+  /** Held while the keys or the pin change. */
+  private readonly mutex = new Mutex();
+  /** The signers of the checkpoint for which the key changes were last fetched. */
+  private askedFor?: string;
+  /** The content of the store that has been merged, or undefined before it is first read. */
+  private merged?: { text?: string; audit?: Json };
+
+  constructor(
+    private readonly transport: Transport,
+    private readonly given: readonly string[],
+    private readonly store?: TrustStore,
+  ) {
+    this.keys = newKeyring(given);
+  }
+
+  /** The number of entries that are proven to exist. */
+  get size(): bigint {
+    return this.pin?.size ?? 0n;
+  }
+
+  /** Reads the store, if that has not happened yet. Every call must begin with it. */
+  async load(context: Context): Promise<void> {
+    if (this.store && !this.merged) await this.mutex.run(() => this.merge(context), context.signal);
+  }
+
+  /** Verifies that a checkpoint is signed and consistent with the pin, and pins the newer one. */
+  async accept(seen: Checkpoint, context: Context, hint?: Hint): Promise<void> {
+    if (this.accepted.get(seen.note)) return;
+    await this.mutex.run(async () => {
+      while (!this.accepted.get(seen.note)) {
+        await this.merge(context);
+        await this.verifySignature(seen, context);
+        await this.advance(seen, context, hint);
+        if (await this.save(context)) this.accepted.set(seen.note, true);
+      }
+    }, context.signal);
+  }
+
+  /** Accepts a checkpoint of everything that is committed, and returns the pin. */
+  async refresh(context: Context): Promise<Checkpoint> {
+    const note = await this.transport.get("/checkpoint?current=1", context, MAX_PROOF_BYTES);
+    const seen = parseCheckpoint(new TextDecoder().decode(note));
+    await this.accept(seen, context);
+    return this.pin ?? seen;
+  }
+
+  /** Returns an accepted checkpoint of at least `size` entries. */
+  async cover(size: bigint, context: Context): Promise<Checkpoint> {
+    const pin = this.pin && this.pin.size >= size ? this.pin : await this.refresh(context);
+    check(pin.size >= size, "no signed checkpoint covers an entry that the server has shown");
+    return pin;
+  }
+
+  private async verifySignature(seen: Checkpoint, context: Context): Promise<void> {
+    const valid = () => validKeys(this.keys, seen.origin, nowNanos());
+    const [before, signers] = [this.keys, signersOf(seen.note).join()];
+    const isTrusted = await isSigned(seen, valid());
+    if (signers && (!isTrusted || (signers !== this.askedFor && mayBeOutdated(this.keys, seen)))) {
+      try {
+        await this.followChanges(context);
+        this.askedFor = signers;
+      } catch (error) {
+        // A trusted signature stands without the changes, which a server could equally omit.
+        if (!isTrusted || !(error instanceof ScribeError)) throw error;
+      }
+    }
+    if (!isTrusted || this.keys !== before) await verifySigned(seen, valid());
+    verifyNotEnded(this.keys, seen);
+  }
+
+  private async followChanges(context: Context): Promise<void> {
+    let notes: string[] = [];
+    try {
+      const body = await this.transport.get("/checkpoint/key/changes", context, MAX_STATE_BYTES);
+      notes = Fields.parse(body).strings("changes");
+    } catch (error) {
+      if (!hasCode(error, "no_route")) throw error;
+    }
+    if (notes.length > MAX_CHANGES) throw new ProtocolError("the server sent too many key changes");
+    this.setKeys(await follow(this.keys, notes));
+  }
+
+  private setKeys(keys: Keyring): void {
+    if (keys !== this.keys) this.accepted.clear();
+    this.keys = keys;
+  }
+
+  /** Verifies that a checkpoint is consistent with the pin, and pins the newer of the two. */
+  private async advance(seen: Checkpoint, context: Context, hint?: Hint): Promise<void> {
+    if (this.pin) await this.verifyConsistent(this.pin, seen, context, hint);
+    if (!this.pin || isNewer(seen, this.pin)) this.pin = seen;
+  }
+
+  private async verifyConsistent(pin: Checkpoint, seen: Checkpoint, context: Context, hint?: Hint) {
+    if (pin.origin === seen.origin) return verifySameTree(this.transport, pin, seen, context, hint);
+    const isLinked =
+      leadsTo(this.keys, pin.origin, seen.origin) || leadsTo(this.keys, seen.origin, pin.origin);
+    if (!isLinked) await this.followChanges(context);
+    await verifyAcrossOrigins(this.transport, this.keys, pin, seen, context);
+  }
+
+  /** Adopts what other clients have written to the store. */
+  private async merge(context: Context): Promise<void> {
+    const { store } = this;
+    if (!store) return;
+    const failed = (cause: unknown): never => {
+      const remedy = "restore it, or remove it to trust the ledger's current state";
+      throw new TrustStoreError(
+        `cannot load the trust state ${store.name}: ${messageOf(cause)}; ${remedy}`,
+        { cause },
+      );
+    };
+    const text = await store.load().then(textOf).catch(failed);
+    if (this.merged && text === this.merged.text) return;
+    const state = text === undefined ? undefined : await parseState(text).catch(failed);
+    if (state?.keys.current.length) {
+      const own = this.keys.changes.map((change) => change.note);
+      this.setKeys(await follow(await withGiven(state.keys, this.given), own));
+    }
+    if (this.keys.current.length === 0) {
+      throw new TrustStoreError(
+        `the trust state ${store.name} has no keys yet; set the option verify`,
+      );
+    }
+    if (state) {
+      const { pin } = this;
+      // A pin whose signer turns out to be retired proves nothing.
+      const isVoid =
+        pin &&
+        pin.size > state.pin.size &&
+        !(await isSigned(pin, validKeys(this.keys, pin.origin, nowNanos())));
+      if (pin && !isVoid) {
+        const [older, newer] = isNewer(state.pin, pin) ? [pin, state.pin] : [state.pin, pin];
+        await this.verifyConsistent(older, newer, context);
+        this.pin = newer;
+      } else {
+        this.pin = state.pin;
+      }
+    }
+    this.merged = { text, audit: state?.audit };
+  }
+
+  /** Writes the state to the store. It reports false if another client has written first. */
+  private async save({ signal }: Context): Promise<boolean> {
+    const { store, merged, pin, keys } = this;
+    if (!store || !merged || !pin) return true;
+    const text = formatState({ pin, keys, audit: merged.audit });
+    if (text === merged.text) return true;
+    const outcome = { isSaved: false };
+    try {
+      await store.update((found) => {
+        outcome.isSaved = textOf(found) === merged.text;
+        return outcome.isSaved ? text : undefined;
+      }, signal);
+    } catch (cause) {
+      signal?.throwIfAborted();
+      throw new TrustStoreError(`cannot save the trust state ${store.name}: ${messageOf(cause)}`, {
+        cause,
+      });
+    }
+    if (outcome.isSaved) merged.text = text;
+    return outcome.isSaved;
+  }
+}
+
+function textOf(state: Data | undefined): string | undefined {
+  return state === undefined ? undefined : decodeFile(state);
+}

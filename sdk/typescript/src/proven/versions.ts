@@ -1,0 +1,117 @@
+// Proves which versions a key has.
+
+import type { ByteString } from "../base/bytes.js";
+import { rangeOfKey } from "../base/keyrange.js";
+import { check } from "../errors.js";
+import type { Context } from "../http/transport.js";
+import { isDotSegment, keyPath, selectorQuery, withQuery } from "../http/url.js";
+import { verifyLatest } from "../verify/latest.js";
+import { type HistoryPage, verifyHistory } from "../verify/range.js";
+import { type LedgerRecord, type Selector, isSelected, isVersionOf } from "../verify/record.js";
+import { LIMITED } from "./access.js";
+import { MAX_PAGE_BYTES, type Prover } from "./prover.js";
+
+/** The version that a selector is proven to select, if any, and its value if the proof had it. */
+export interface Selection {
+  record?: LedgerRecord;
+  value?: Uint8Array;
+}
+
+/** Proves the newest version that a selector admits, which may be a delete. */
+export async function select(
+  prover: Prover,
+  key: ByteString,
+  selector: Selector,
+  withValue: boolean,
+  context: Context,
+): Promise<Selection | typeof LIMITED> {
+  return prover.access.unlessLimited(async () => {
+    if (selector.seq === undefined && selector.time === undefined && !isDotSegment(key)) {
+      return proveLatest(prover, key, withValue, context);
+    }
+    for await (const [record] of proveVersions(prover, key, selector, 1, context))
+      return { record };
+    return {};
+  }, context);
+}
+
+/** Yields the versions that a selector admits, newest first and without gaps, in nonempty pages. */
+export async function* proveVersions(
+  prover: Prover,
+  key: ByteString,
+  selector: Selector,
+  limit: number,
+  context: Context,
+): AsyncGenerator<LedgerRecord[], void> {
+  const fetchPage = async (wanted: Selector, atLeast?: bigint): Promise<HistoryPage> => {
+    // The default form of a range proof of one key is also a history proof.
+    const path = isDotSegment(key)
+      ? withQuery("/v1/proof/range", { ...rangeOfKey(key), as_of_seq: wanted.seq, as_of: atLeast })
+      : withQuery(keyPath("/v1/proof/history/", key), {
+          ...selectorQuery(wanted),
+          limit,
+          as_of: atLeast,
+        });
+    const page = verifyHistory(
+      await prover.transport.get(path, context, MAX_PAGE_BYTES),
+      key,
+      wanted,
+    );
+    await prover.trust.accept(page.checkpoint, context);
+    return page;
+  };
+  const checkNotLost = prover.own.expect(key, selector);
+  const atMost = selector.seq === undefined ? undefined : selector.seq + 1n;
+  const { proof, later, size } = await prover.proveCurrent(
+    (atLeast) => fetchPage(selector, atLeast),
+    atMost,
+    context,
+  );
+  let records = [...later.filter((record) => isVersionOf(record, key)).reverse(), ...proof.records];
+  let rest = proof.from < size ? proof.from : size;
+  for (let isFirst = true; ;) {
+    records = records.filter((record) => isSelected(record, selector));
+    if (isFirst && (records.length > 0 || rest === 0n)) {
+      checkNotLost(records.at(0));
+      isFirst = false;
+    }
+    if (records.length > 0) yield records;
+    if (rest === 0n) return;
+    const page = await fetchPage({ seq: rest - 1n }, rest);
+    check(
+      page.asOf >= rest && page.from < rest,
+      "a history proof does not continue the previous one",
+    );
+    [records, rest] = [page.records, page.from];
+  }
+}
+
+async function proveLatest(
+  prover: Prover,
+  key: ByteString,
+  withValue: boolean,
+  context: Context,
+): Promise<Selection> {
+  const checkNotLost = prover.own.expect(key, {});
+  const fetch = async (atLeast?: bigint) => {
+    const since = prover.trust.size;
+    const query = { as_of: atLeast, since: since || undefined, tail: true, value: withValue };
+    const path = withQuery(keyPath("/v1/proof/latest/", key), query);
+    const latest = verifyLatest(
+      await prover.transport.get(path, context, MAX_PAGE_BYTES),
+      key,
+      atLeast ?? 0n,
+    );
+    await prover.trust.accept(
+      latest.checkpoint,
+      context,
+      latest.consistency && { since, proof: latest.consistency },
+    );
+    prover.rememberTime(latest.last);
+    return latest;
+  };
+  const { proof, later } = await prover.proveCurrent(fetch, undefined, context);
+  const newer = later.findLast((record) => isVersionOf(record, key));
+  checkNotLost(newer ?? proof.record);
+  return newer ? { record: newer } : proof;
+}

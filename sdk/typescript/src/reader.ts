@@ -1,0 +1,314 @@
+import type { ByteString } from "./base/bytes.js";
+import { Fields, parseUint } from "./base/fields.js";
+import { type KeyRange, contains, isEmpty, rangeOfKey } from "./base/keyrange.js";
+import { parseNanos } from "./base/time.js";
+import { toBytes } from "./base/bytes.js";
+import { type Listed, Version, parseListed } from "./entry.js";
+import { ProtocolError, hasCode, isNotFound } from "./errors.js";
+import type { Exchange } from "./http/exchange.js";
+import type { Context, Transport } from "./http/transport.js";
+import { type Query, isDotSegment, keyPath, selectorQuery, withQuery } from "./http/url.js";
+import type { Selector } from "./verify/record.js";
+import { streamOf } from "./base/async.js";
+
+/** Selects one version. If `isExact` is set, it must have exactly the seq. */
+export interface Target extends Selector {
+  isExact?: boolean;
+}
+
+/** How a list is read. `query` has the filters, which only an unverified list passes on. */
+export interface Listing {
+  pageSize: number;
+  keysOnly: boolean;
+  query?: Query;
+}
+
+/** Where a list in seq order starts, and which keys it has. */
+export interface Feed {
+  prefix: ByteString;
+  from: bigint;
+  after?: string;
+}
+
+/** Values from one state of the ledger, which has `size` entries. */
+export interface Snapshot {
+  size: bigint;
+  position?: string;
+  versions: (Version | null)[];
+}
+
+/** The reads of a client, which either trusts the server or verifies. */
+export interface Reader {
+  get(key: ByteString, target: Target, context: Context): Promise<Version | null>;
+  getStream(
+    key: ByteString,
+    target: Target,
+    context: Context,
+  ): Promise<Version<ReadableStream<Uint8Array>> | null>;
+  getMany(keys: ByteString[], selector: Selector, context: Context): Promise<Snapshot>;
+  history(
+    key: ByteString,
+    selector: Selector,
+    listing: Listing,
+    context: Context,
+  ): AsyncIterable<Listed>;
+  range(
+    range: KeyRange,
+    selector: Selector,
+    reverse: boolean,
+    listing: Listing,
+    context: Context,
+  ): AsyncIterable<Listed>;
+  entries(feed: Feed, listing: Listing, context: Context): AsyncIterable<Listed>;
+}
+
+/** The headers of a value. */
+export type ValueHeaders = Pick<
+  Listed["record"],
+  "key" | "seq" | "time" | "contentType" | "principal"
+>;
+
+const MAX_KEYS_PER_REQUEST = 1000;
+
+/** Reads without verifying. It still rejects a list that is out of order, which may never end. */
+export class PlainReader implements Reader {
+  constructor(private readonly transport: Transport) {}
+
+  async get(key: ByteString, target: Target, context: Context): Promise<Version | null> {
+    const found = await this.fetchValue(key, target, context);
+    return found && new Version(found.record, found.value);
+  }
+
+  async fetchValue(
+    key: ByteString,
+    target: Target,
+    context: Context,
+  ): Promise<{ record: ValueHeaders; value: Uint8Array } | null> {
+    if (isDotSegment(key)) {
+      const listing = { pageSize: 1, keysOnly: false };
+      for await (const { record, value } of this.range(
+        rangeOfKey(key),
+        target,
+        false,
+        listing,
+        context,
+      )) {
+        if (value && (!target.isExact || record.seq === target.seq)) return { record, value };
+      }
+      return null;
+    }
+    const read = async (exchange: Exchange) => ({
+      record: parseHeaders(key, exchange),
+      value: await exchange.bytes(),
+    });
+    return this.transport
+      .send({ path: valuePath(key, target) }, context, read)
+      .catch(nullIfNotFound);
+  }
+
+  async getStream(key: ByteString, target: Target, context: Context) {
+    const found = await this.openValue(key, target, context);
+    return (
+      found &&
+      new Version(
+        found.record,
+        streamOf(found.exchange.chunks(), () => found.exchange.close()),
+      )
+    );
+  }
+
+  /** Returns the open exchange of a value, which the caller must read or close. */
+  openValue(
+    key: ByteString,
+    target: Target,
+    context: Context,
+  ): Promise<{ record: ValueHeaders; exchange: Exchange } | null> {
+    const read = (exchange: Exchange) => {
+      exchange.pause();
+      return { record: parseHeaders(key, exchange), exchange };
+    };
+    return this.transport
+      .send({ path: valuePath(key, target), staysOpen: true }, context, read)
+      .catch(nullIfNotFound);
+  }
+
+  async getMany(keys: ByteString[], selector: Selector, context: Context): Promise<Snapshot> {
+    const snapshot = await this.fetchMany(keys, selector, context);
+    const { size, position, versions } = snapshot;
+    while (versions.length < keys.length) {
+      if (size === 0n) return { ...snapshot, versions: keys.map(() => null) };
+      const rest = keys.slice(versions.length, versions.length + MAX_KEYS_PER_REQUEST);
+      const part = await this.fetchMany(rest, { seq: size - 1n }, { ...context, position });
+      if (part.size !== size) throw new ProtocolError("the keys were read from different states");
+      versions.push(...part.versions);
+    }
+    return snapshot;
+  }
+
+  async *history(
+    key: ByteString,
+    selector: Selector,
+    listing: Listing,
+    context: Context,
+  ): AsyncGenerator<Listed> {
+    if (isDotSegment(key)) return yield* this.scanHistory(key, selector, listing, context);
+    const query = { ...selectorQuery(selector), values: !listing.keysOnly };
+    let previous: bigint | undefined;
+    try {
+      for await (const listed of this.list(keyPath("/v1/history/", key), query, listing, context)) {
+        const { record } = listed;
+        checkOrder(record.key === key && (previous === undefined || record.seq < previous));
+        previous = record.seq;
+        yield listed;
+      }
+    } catch (error) {
+      if (previous !== undefined || !hasCode(error, "key_not_found")) throw error;
+    }
+  }
+
+  async *range(
+    range: KeyRange,
+    selector: Selector,
+    reverse: boolean,
+    listing: Listing,
+    context: Context,
+  ): AsyncGenerator<Listed> {
+    if (isEmpty(range)) return;
+    const { start, end } = range;
+    const query = { start, end, reverse, ...selectorQuery(selector), keys_only: listing.keysOnly };
+    let previous: ByteString | undefined;
+    for await (const listed of this.list("/v1/range", query, listing, context)) {
+      const { key } = listed.record;
+      checkOrder(
+        contains(range, key) && (!previous || (reverse ? key < previous : key > previous)),
+      );
+      previous = key;
+      yield listed;
+    }
+  }
+
+  async *entries(
+    { prefix, from, after }: Feed,
+    listing: Listing,
+    context: Context,
+  ): AsyncGenerator<Listed> {
+    const query = { prefix, from, cursor: after, keys_only: listing.keysOnly };
+    for await (const listed of this.list("/v1/entries", query, listing, context)) {
+      checkOrder(listed.record.seq >= from);
+      from = listed.record.seq + 1n;
+      yield listed;
+    }
+  }
+
+  /** Lists the versions of a key that cannot be part of a URL's path. */
+  private async *scanHistory(
+    key: ByteString,
+    { seq, time }: Selector,
+    listing: Listing,
+    context: Context,
+  ) {
+    const versions: Listed[] = [];
+    for await (const listed of this.entries({ prefix: key, from: 0n }, listing, context)) {
+      const { record } = listed;
+      if (record.seq > (seq ?? record.seq) || record.time > (time ?? record.time)) break;
+      if (record.key === key) versions.push(listed);
+    }
+    yield* versions.reverse();
+  }
+
+  private async *list(
+    path: string,
+    query: Query,
+    listing: Listing,
+    context: Context,
+  ): AsyncGenerator<Listed> {
+    query = { ...query, ...listing.query, limit: listing.pageSize };
+    for (;;) {
+      const { body, headers } = await this.transport.send(
+        { path: withQuery(path, query) },
+        context,
+        async (exchange) => ({
+          body: await exchange.bytes(),
+          headers: exchange.response.headers,
+        }),
+      );
+      checkFilterApplied(headers);
+      const page = Fields.parse(body);
+      for (const fields of page.objects("entries")) {
+        context.signal?.throwIfAborted();
+        yield parseListed(fields);
+      }
+      const next = page.string("next", "");
+      if (!next) return;
+      // A position is the better cursor, because it also identifies the ledger's history.
+      const cursor = (path !== "/v1/range" && headers.get("x-scribe-position")) || next;
+      checkOrder(cursor !== query.cursor);
+      query.cursor = cursor;
+    }
+  }
+
+  /** Reads as many of the first keys as one response covers. */
+  private async fetchMany(
+    keys: ByteString[],
+    selector: Selector,
+    context: Context,
+  ): Promise<Snapshot> {
+    keys = keys.slice(0, MAX_KEYS_PER_REQUEST);
+    const request = {
+      method: "POST" as const,
+      path: withQuery("/v1/get", selectorQuery(selector)),
+      headers: { "content-type": "application/json" },
+      body: toBytes(JSON.stringify({ keys_b64: keys.map((key) => btoa(key)) })),
+    };
+    const page = Fields.parse(
+      await this.transport.send(request, context, (exchange) => exchange.bytes()),
+    );
+    const versions = page.objectsOrNulls("entries").map((fields, i) => {
+      if (!fields) return null;
+      const { record, value } = parseListed(fields);
+      checkOrder(record.key === keys[i] && value);
+      return new Version(record, value);
+    });
+    checkOrder(versions.length <= keys.length && (versions.length > 0 || keys.length === 0));
+    const size = (page.optionalUint("as_of_seq") ?? -1n) + 1n;
+    return { size, position: page.string("position", "") || undefined, versions };
+  }
+}
+
+/** Rejects the response of a node that predates filter expressions. */
+export function checkFilterApplied(headers: Headers): void {
+  if (headers.get("x-scribe-ignored")?.split(", ").includes("filter")) {
+    throw new ProtocolError("the node ignored the filter; upgrade it");
+  }
+}
+
+export function checkOrder(holds: unknown): asserts holds {
+  if (!holds)
+    throw new ProtocolError(
+      "the server listed entries that are out of order or were not requested",
+    );
+}
+
+function valuePath(key: ByteString, target: Target): string {
+  return withQuery(
+    keyPath("/v1/kv/", key),
+    target.isExact ? { seq: target.seq } : selectorQuery(target),
+  );
+}
+
+function parseHeaders(key: ByteString, { response: { headers } }: Exchange): ValueHeaders {
+  const seq = parseUint(headers.get("x-scribe-seq") ?? "");
+  const time = parseNanos(headers.get("x-scribe-time") ?? "");
+  if (seq === undefined || time === undefined) {
+    throw new ProtocolError(
+      "a value lacks X-Scribe-Seq or X-Scribe-Time; is the endpoint a ledger?",
+    );
+  }
+  const contentType = (headers.get("content-type") ?? "") as ByteString;
+  return { key, seq, time, contentType, principal: "" as ByteString };
+}
+
+function nullIfNotFound(error: unknown): null {
+  if (isNotFound(error)) return null;
+  throw error;
+}

@@ -1,0 +1,99 @@
+import { type CallOptions, backoff, sleep } from "./base/async.js";
+import { Fields } from "./base/fields.js";
+import { formatNanos } from "./base/time.js";
+import { ConditionFailedError, checkArgument, hasCode } from "./errors.js";
+import type { Context, Transport } from "./http/transport.js";
+import { keyPath } from "./http/url.js";
+import type { Operation } from "./operation.js";
+import { PlainReader, type Reader } from "./reader.js";
+import { Transaction } from "./transaction.js";
+import { type BatchReceipt, type WriteKey, toWriteKey } from "./writes.js";
+
+const MIN_BACKOFF_MS = 2;
+const MAX_BACKOFF_MS = 500;
+
+export interface TransactOptions extends CallOptions {
+  /** Identifies the transaction: of all calls with this key, at most one appends entries. */
+  idempotencyKey?: string;
+  /** Limits how often the function runs. The default is 100. */
+  attempts?: number;
+}
+
+/**
+ * The outcome of a transaction. `receipt` is undefined if it wrote nothing. If `repeated` is set,
+ * an earlier call with the idempotency key was applied, so this call has no `value`.
+ */
+export type TransactResult<T> =
+  | { repeated: false; value: T; receipt?: BatchReceipt }
+  | { repeated: true; value?: undefined; receipt: BatchReceipt };
+
+type Commit = (ops: Operation[], key: WriteKey, context: Context) => Promise<BatchReceipt>;
+
+/** Runs `body` until its writes commit. All attempts use one idempotency key. */
+export async function transact<T>(
+  transport: Transport,
+  reader: Reader,
+  commit: Commit,
+  body: (tx: Transaction) => T | Promise<T>,
+  options: TransactOptions,
+): Promise<TransactResult<T>> {
+  const { attempts = 100, signal } = options;
+  checkArgument(Number.isInteger(attempts) && attempts > 0, "attempts must be 1 or more");
+  // The ledger must remember a generated key too, because the caller may finish the transaction.
+  const key = { ...toWriteKey(options.idempotencyKey), isBrief: false };
+  const findEarlier = async () =>
+    key.isGenerated ? undefined : lookUp(transport, key, { signal });
+
+  let earlier = await findEarlier();
+  for (let attempt = 1; !earlier; attempt++) {
+    const context: Context = { signal };
+    let isCommitting = false;
+    try {
+      const [value, ops] = await new Transaction(reader, new PlainReader(transport), context).run(
+        body,
+      );
+      isCommitting = true;
+      if (ops.length > 0)
+        return { repeated: false, value, receipt: await commit(ops, key, context) };
+      earlier = await findEarlier();
+      if (!earlier) return { repeated: false, value };
+    } catch (error) {
+      const isConflict =
+        hasCode(error, "history_changed") ||
+        (isCommitting && hasCode(error, "precondition_failed", "key_not_found"));
+      if (!isConflict) {
+        // The function may have seen the effect of a concurrent call with the same key. Its verdict,
+        // such as "insufficient funds", would then hide that the transaction was applied.
+        if (!isCommitting || hasCode(error, "idempotency_mismatch")) earlier = await findEarlier();
+        if (!earlier) throw error;
+      } else if (attempt < attempts) {
+        await sleep(backoff(attempt, MIN_BACKOFF_MS, MAX_BACKOFF_MS), signal);
+      } else {
+        const message = `the transaction conflicted with other writes in ${attempts} attempts`;
+        throw new ConditionFailedError(message, { status: 412, code: "precondition_failed" });
+      }
+    }
+  }
+  return { repeated: true, receipt: earlier };
+}
+
+/** Returns what the write with an idempotency key has appended. No proof covers this. */
+async function lookUp(
+  transport: Transport,
+  key: WriteKey,
+  context: Context,
+): Promise<BatchReceipt | undefined> {
+  try {
+    const outcome = Fields.parse(
+      await transport.get(keyPath("/v1/idempotency/", key.idempotencyKey), context),
+    );
+    return {
+      firstSeq: outcome.uint("first_seq"),
+      count: Number(outcome.uint("count")),
+      time: formatNanos(outcome.time("time")),
+    };
+  } catch (error) {
+    if (hasCode(error, "idempotency_key_not_found")) return undefined;
+    throw error;
+  }
+}

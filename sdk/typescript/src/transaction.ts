@@ -1,0 +1,216 @@
+import { Mutex } from "./base/async.js";
+import { type ByteString, type Data, EMPTY, toBytes } from "./base/bytes.js";
+import {
+  type Bounds,
+  type KeyRange,
+  compare,
+  contains,
+  isEmpty,
+  rangeOf,
+  rangeOfKey,
+  toKey,
+} from "./base/keyrange.js";
+import { Version } from "./entry.js";
+import { ProtocolError, ScribeError } from "./errors.js";
+import type { Context } from "./http/transport.js";
+import { JSON_TYPE, type Operation, newOperation, stringify } from "./operation.js";
+import { checkOptions } from "./options.js";
+import type { PlainReader, Reader } from "./reader.js";
+
+const PAGE_SIZE = 1000;
+
+/**
+ * One attempt of a transaction. It reads from one state of the ledger, and buffers the last write
+ * of each key. Reads see the buffered writes, which have the seq -1 and no meaningful time. A
+ * failed call fails the transaction, even if the function catches the error.
+ */
+export class Transaction {
+  readonly #reader: Reader;
+  readonly #plain: PlainReader;
+  readonly #context: Context;
+  readonly #mutex = new Mutex();
+  readonly #reads = new Map<ByteString, Version | null>();
+  readonly #ranges: KeyRange[] = [];
+  readonly #writes = new Map<ByteString, Operation>();
+  /** The number of entries in the state, which the first read selects. */
+  #size?: bigint;
+  #failure?: { error: unknown };
+  #hasEnded = false;
+
+  /** @internal The first read sets `context.position`, which the commit must require. */
+  constructor(reader: Reader, plain: PlainReader, context: Context) {
+    this.#reader = reader;
+    this.#plain = plain;
+    this.#context = context;
+  }
+
+  /** Returns the live version of a key, or null. The commit checks that it has not changed. */
+  async get(key: Data): Promise<Version | null> {
+    return (await this.getMany([key]))[0];
+  }
+
+  async getMany(keys: readonly Data[]): Promise<(Version | null)[]> {
+    const wanted = this.#guard(() => keys.map(toKey));
+    const written = wanted.map((key) => this.#writes.get(key));
+    await this.#read(wanted.filter((_, i) => !written[i]));
+    return wanted.map((key, i) =>
+      written[i] ? versionOf(written[i]) : (this.#reads.get(key) ?? null),
+    );
+  }
+
+  /** Lists live keys. The commit checks that the part which was read has not changed. */
+  async *range(options: Bounds & { reverse?: boolean } = {}): AsyncGenerator<Version, void> {
+    this.#guard(() => checkOptions(options, ["prefix", "start", "end", "reverse"]));
+    const whole = this.#guard(() => rangeOf(options));
+    if (isEmpty(whole)) return;
+    const { reverse = false } = options;
+    const order = (a: ByteString, b: ByteString) => (reverse ? compare(b, a) : compare(a, b));
+    const own = [...this.#writes.values()].filter((op) => contains(whole, op.key));
+    own.sort((a, b) => order(b.key, a.key));
+    const seen = { ...whole };
+    this.#ranges.push(seen);
+    const reach = (key: ByteString) =>
+      Object.assign(seen, reverse ? { start: key } : { end: rangeOfKey(key).end });
+
+    /** Yields the buffered puts up to `key`, and reports whether `key` itself is buffered. */
+    function* ownUpTo(key?: ByteString): Generator<Version, boolean> {
+      for (let op = own.at(-1); op && (!key || order(op.key, key) <= 0); op = own.at(-1)) {
+        own.pop();
+        reach(op.key);
+        const version = versionOf(op);
+        if (version) yield version;
+        if (op.key === key) return true;
+      }
+      return false;
+    }
+
+    try {
+      const size = await this.#read([], true);
+      const listing = { pageSize: PAGE_SIZE, keysOnly: false };
+      const stored = size
+        ? this.#reader.range(whole, { seq: size - 1n }, reverse, listing, this.#context)
+        : [];
+      for await (const { record, value = new Uint8Array() } of stored) {
+        if (yield* ownUpTo(record.key)) continue;
+        reach(record.key);
+        yield new Version(record, value);
+      }
+    } catch (error) {
+      this.#fail(error);
+    }
+    yield* ownUpTo();
+    Object.assign(seen, whole);
+  }
+
+  put(key: Data, value: Data, options: { contentType?: string } = {}): void {
+    this.#guard(() => {
+      checkOptions(options, ["contentType"]);
+      const op = newOperation("put", toKey(key), new Uint8Array(toBytes(value)), options);
+      this.#writes.set(op.key, op);
+    });
+  }
+
+  putJson(key: Data, value: unknown): void {
+    this.put(
+      key,
+      this.#guard(() => stringify(value)),
+      { contentType: JSON_TYPE },
+    );
+  }
+
+  /** Removes a key. If it has no live version, the transaction appends nothing for it. */
+  delete(key: Data): void {
+    const op = this.#guard(() => newOperation("delete", toKey(key), "", {}));
+    this.#writes.set(op.key, op);
+  }
+
+  /** @internal Calls `body`, and returns its result with the batch that commits the transaction. */
+  async run<T>(body: (tx: Transaction) => T | Promise<T>): Promise<[T, Operation[]]> {
+    try {
+      const result = await body(this);
+      // A batch can delete only live keys. This also waits for reads that are still in flight.
+      await this.#read(
+        [...this.#writes.values()].filter((op) => op.op === "delete").map((op) => op.key),
+      );
+      return [result, this.#buildBatch()];
+    } catch (error) {
+      throw this.#failure ? this.#failure.error : error;
+    } finally {
+      this.#hasEnded = true;
+    }
+  }
+
+  #buildBatch(): Operation[] {
+    const ops = new Map<ByteString, Operation>();
+    for (const [key, op] of this.#writes)
+      if (op.op === "put" || this.#reads.get(key)) ops.set(key, op);
+    if (ops.size === 0) return []; // The reads alone are consistent.
+    for (const [key, read] of this.#reads) {
+      const condition = read ? { ifSeq: read.seq } : { ifAbsent: true };
+      ops.set(key, {
+        ...(ops.get(key) ?? newOperation("check", key, "", condition)),
+        ...condition,
+      });
+    }
+    const unchanged = { ifUnchangedSince: this.#size ?? 0n };
+    const checks = this.#ranges.map((range) => ({
+      ...newOperation("check", EMPTY, "", unchanged),
+      range,
+    }));
+    return [...[...ops.values()].sort((a, b) => compare(a.key, b.key)), ...checks];
+  }
+
+  /** Reads the keys that have not been read yet, and returns the size of the state. */
+  #read(keys: ByteString[], needsState = false): Promise<bigint | undefined> {
+    return this.#mutex.run(async () => {
+      const unread = this.#guard(() => [...new Set(keys)].filter((key) => !this.#reads.has(key)));
+      if (unread.length === 0 && (!needsState || this.#size !== undefined)) return this.#size;
+      try {
+        const versions = await this.#fetch(unread);
+        unread.forEach((key, i) => this.#reads.set(key, versions[i]));
+      } catch (error) {
+        this.#fail(error);
+      }
+      return this.#size;
+    });
+  }
+
+  async #fetch(keys: ByteString[]): Promise<(Version | null)[]> {
+    const context = this.#context;
+    if (this.#size === 0n) return keys.map(() => null);
+    if (this.#size)
+      return (await this.#reader.getMany(keys, { seq: this.#size - 1n }, context)).versions;
+    const { size, versions, ...snapshot } = await this.#reader.getMany(keys, {}, context);
+    if (size > 0n) {
+      context.position =
+        snapshot.position ?? (await this.#plain.getMany([], { seq: size - 1n }, context)).position;
+      if (!context.position) {
+        throw new ProtocolError("transactions need feature level 5; run scribe upgrade confirm");
+      }
+    }
+    this.#size = size;
+    return versions;
+  }
+
+  /** Runs one step, unless the transaction has failed or ended. */
+  #guard<T>(step: () => T): T {
+    if (this.#hasEnded)
+      throw new ScribeError("the transaction has ended; await every read in its function");
+    if (this.#failure) throw this.#failure.error;
+    try {
+      return step();
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
+  #fail(error: unknown): never {
+    this.#failure ??= { error };
+    throw error;
+  }
+}
+
+function versionOf({ op, key, value, contentType }: Operation): Version | null {
+  const record = { key, contentType, seq: -1n, time: 0n, principal: EMPTY };
+  return op === "put" ? new Version(record, toBytes(value).slice()) : null;
+}

@@ -1,0 +1,123 @@
+import { type ByteString, EMPTY, toBytes, toHex, toByteString } from "./base/bytes.js";
+import { Fields } from "./base/fields.js";
+import type { Hash } from "./base/sha256.js";
+import { formatNanos } from "./base/time.js";
+import { ProtocolError, checkArgument } from "./errors.js";
+import type { Exchange } from "./http/exchange.js";
+import type { Context, Request, Transport, Upload } from "./http/transport.js";
+import { keyPath, toHeaderValue, withQuery } from "./http/url.js";
+import { JSON_TYPE, type Operation, conditionHeaders, encodeOperation } from "./operation.js";
+
+const MAX_RECEIPT_BYTES = 1 << 20;
+
+/** The result of a put or delete. */
+export interface Receipt {
+  seq: bigint;
+  /** The time of the write, in RFC 3339 with microseconds. */
+  time: string;
+  /** With `prove`: the entry's portable proof, which `checkProof` verifies offline. */
+  proof?: string;
+}
+
+/** The result of a batch, which has appended `count` entries starting at `firstSeq`. */
+export interface BatchReceipt {
+  /** For a batch of only checks, the number of entries at which they held. */
+  firstSeq: bigint;
+  count: number;
+  /** The time of the entries, if there are any. */
+  time?: string;
+}
+
+/** What the server claims about a write. Only the receipt of a single write has `entry`. */
+export interface Claim {
+  seq: bigint;
+  time: bigint;
+  entry?: { size: bigint; principal: ByteString; leaf: Hash };
+  proof?: string;
+}
+
+export interface WriteKey {
+  idempotencyKey: ByteString;
+  isGenerated: boolean;
+  /** Set if the ledger needs to remember the key only as long as the retries last. */
+  isBrief: boolean;
+}
+
+export function randomKey(): ByteString {
+  return toHex(toByteString(crypto.getRandomValues(new Uint8Array(16)))) as ByteString;
+}
+
+export function toWriteKey(key: string | undefined): WriteKey {
+  if (key === undefined) return { idempotencyKey: randomKey(), isGenerated: true, isBrief: true };
+  const idempotencyKey = toHeaderValue("idempotencyKey", key, 64);
+  checkArgument(idempotencyKey, "idempotencyKey must not be empty");
+  return { idempotencyKey, isGenerated: false, isBrief: false };
+}
+
+export function countWrites(ops: readonly Operation[]): number {
+  return ops.filter((op) => op.op !== "check").length;
+}
+
+export function parseReceipt(fields: Fields): Claim {
+  const principal = fields.has("principal") ? fields.key("principal") : EMPTY;
+  return {
+    seq: fields.uint("seq"),
+    time: fields.time("time"),
+    entry: { size: fields.optionalUint("size") ?? 0n, principal, leaf: fields.hash("leaf_hash") },
+    proof: fields.has("proof") ? fields.string("proof") : undefined,
+  };
+}
+
+export function toReceipt({ seq, time, proof }: Claim): Receipt {
+  return { seq, time: formatNanos(time), ...(proof && { proof }) };
+}
+
+/** Returns a function that sends a put or delete, always with the same body. */
+export function prepareOne(
+  transport: Transport,
+  op: Operation,
+  write: WriteKey,
+  prove: boolean,
+  context: Context,
+  upload?: Upload,
+): () => Promise<Claim> {
+  const isPut = op.op === "put";
+  const request: Request = {
+    method: isPut ? "PUT" : "DELETE",
+    path: withQuery(keyPath("/v1/kv/", op.key), { wait: prove && "checkpoint" }),
+    headers: { ...conditionHeaders(op), ...(op.contentType && { "content-type": op.contentType }) },
+    body: isPut && !upload ? toBytes(op.value) : undefined,
+    upload,
+    write,
+  };
+  const read = async (exchange: Exchange) => {
+    const claim = parseReceipt(Fields.parse(await exchange.bytes(MAX_RECEIPT_BYTES)));
+    return prove ? claim : { ...claim, proof: undefined };
+  };
+  return () => transport.send(request, context, read);
+}
+
+/** Is like `prepareOne` for a batch. */
+export function prepareBatch(
+  transport: Transport,
+  ops: readonly Operation[],
+  write: WriteKey,
+  context: Context,
+): () => Promise<Claim> {
+  const count = BigInt(countWrites(ops));
+  const request: Request = {
+    method: "POST",
+    path: "/v1/batch",
+    headers: { "content-type": JSON_TYPE },
+    body: toBytes(`{"ops":[${ops.map((op) => encodeOperation(op)).join()}]}`),
+    write: count > 0n ? write : undefined,
+  };
+  const read = async (exchange: Exchange) => {
+    const fields = Fields.parse(await exchange.bytes(MAX_RECEIPT_BYTES));
+    if (fields.uint("count") !== count)
+      throw new ProtocolError("the receipt does not match the batch");
+    if (count === 0n) return { seq: fields.uint("tree_size"), time: 0n };
+    return { seq: fields.uint("first_seq"), time: fields.time("time") };
+  };
+  return () => transport.send(request, context, read);
+}

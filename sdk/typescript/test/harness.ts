@@ -1,0 +1,136 @@
+import { type ChildProcess, execFile, spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { type RequestListener, createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
+import { dirname, join, resolve } from "node:path";
+import { setTimeout } from "node:timers/promises";
+import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
+import type { Fetch } from "scribe-ledger";
+import type { Vector } from "./vectors.js";
+
+export const PACKAGE = fileURLToPath(new URL("..", import.meta.url));
+export const REPOSITORY = resolve(PACKAGE, "../..");
+const NODE = resolve(process.env.SCRIBE_NODE ?? join(REPOSITORY, ".bin/scribe-node"));
+export const SCRIBE = join(dirname(NODE), "scribe");
+
+export const run = promisify(execFile);
+
+export function loadVectors(kind: string): Vector[] {
+  return JSON.parse(
+    readFileSync(join(REPOSITORY, `sdk/testdata/${kind}.json`), "utf8"),
+  ) as Vector[];
+}
+
+export async function collect<T>(items: AsyncIterable<T>): Promise<T[]> {
+  const list: T[] = [];
+  for await (const item of items) list.push(item);
+  return list;
+}
+
+/** Serves HTTP on a free loopback port. */
+export async function serve(
+  listener?: RequestListener,
+): Promise<{ url: string; port: number; close: () => void }> {
+  const server = createServer(listener).listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const { port } = server.address() as AddressInfo;
+  return {
+    url: `http://127.0.0.1:${port}`,
+    port,
+    close: () => server.close().closeAllConnections(),
+  };
+}
+
+export async function freePort(): Promise<number> {
+  const { port, close } = await serve();
+  close();
+  return port;
+}
+
+/** Returns a fetch that passes the bodies of responses to matching URLs through `edit`. */
+export function tampering(pattern: RegExp, edit: (body: string) => string): Fetch {
+  return async (url, init) => {
+    const response = await fetch(url, init);
+    if (!pattern.test(url)) return response;
+    const body = Buffer.from(await response.arrayBuffer()).toString("latin1");
+    return new Response(Buffer.from(edit(body), "latin1"), response);
+  };
+}
+
+/** A real node with a temporary directory. */
+export class Ledger {
+  readonly dir = mkdtempSync(join(tmpdir(), "scribe-ts-"));
+  url = "";
+  /** The verifier key. */
+  key = "";
+  /** Reaches the node, for example with a private CA. */
+  fetch: Fetch = fetch;
+  flags: string[] = [];
+  env: Record<string, string> = {};
+  private addresses: string[] = [];
+  private process?: ChildProcess;
+
+  /** Starts the node, on its previous ports if it has run before, and waits until it signs. */
+  async start(): Promise<this> {
+    const isNew = !this.url;
+    for (let tries = 1; ; tries++) {
+      if (isNew)
+        this.addresses = [await freePort(), await freePort()].map((port) => `127.0.0.1:${port}`);
+      const [http, raft] = this.addresses;
+      this.url = `${this.flags.includes("--tls-cert-file") ? "https" : "http"}://${http}`;
+      const args = [
+        "--data-dir",
+        join(this.dir, "data"),
+        "--listen",
+        http,
+        "--raft-listen",
+        raft,
+        "--log-level",
+        "error",
+      ];
+      const env = { ...process.env, ...this.env };
+      const child = (this.process = spawn(NODE, [...args, ...this.flags], {
+        env,
+        stdio: ["ignore", "ignore", "inherit"],
+      }));
+      await once(child, "spawn");
+      while (child.exitCode === null) {
+        const [ready, key] = [await this.read("/readyz"), await this.read("/checkpoint/key")];
+        if (ready && key) return Object.assign(this, { key: key.trim() });
+        await setTimeout(20);
+      }
+      // Another process may have taken a port.
+      if (tries === 3) throw new Error(`${NODE} exited with status ${child.exitCode}`);
+    }
+  }
+
+  async kill(): Promise<void> {
+    if (this.process?.kill("SIGKILL")) await once(this.process, "exit");
+  }
+
+  async remove(): Promise<void> {
+    await this.kill();
+    rmSync(this.dir, { recursive: true });
+  }
+
+  /** Runs the scribe command against the node, and returns its output. */
+  async scribe(...args: string[]): Promise<string> {
+    const env = {
+      ...process.env,
+      SCRIBE_ENDPOINT: this.url,
+      HOME: this.dir,
+      XDG_CONFIG_HOME: this.dir,
+    };
+    return (await run(SCRIBE, args, { cwd: this.dir, env })).stdout;
+  }
+
+  /** Returns the body of a successful GET, or "". */
+  async read(path: string): Promise<string> {
+    const response = await this.fetch(this.url + path, {}).catch(() => undefined);
+    const body = await response?.text();
+    return response?.ok && body ? body : "";
+  }
+}

@@ -1,0 +1,152 @@
+// Runs the vectors of sdk/testdata. This module also runs in the browser.
+
+import { type ByteString, fromByteString, toByteString } from "../dist/base/bytes.js";
+import { formatNanos, parseNanos } from "../dist/base/time.js";
+import * as scribe from "../dist/index.js";
+import { ProvenEntry } from "../dist/offline.js";
+import {
+  follow,
+  newKeyring,
+  validKeys,
+  verifyNotEnded,
+  withGiven,
+} from "../dist/verify/keyring.js";
+import { parseCheckpoint, verifySigned } from "../dist/verify/note.js";
+import { verifyRange } from "../dist/verify/range.js";
+import { parseState } from "../dist/verify/state.js";
+
+export interface Vector {
+  name: string;
+  keys: string[];
+  request: Partial<Record<string, string>> & { changes?: string[] };
+  proof: string;
+  want?: unknown;
+  reject?: boolean;
+}
+
+const binary = (base64 = "") => atob(base64) as ByteString;
+const bytes = (base64?: string) =>
+  base64 === undefined ? undefined : fromByteString(binary(base64));
+const uint = (text?: string) => (text === undefined ? undefined : BigInt(text));
+const keyOf = ({ request }: Vector) => fromByteString(binary(request.key_b64));
+
+function summarize({ origin, size, root }: scribe.Checkpoint) {
+  return { origin, size: String(size), root };
+}
+
+function recordOf(entry: scribe.ProvenEntry) {
+  return {
+    op: entry.op,
+    seq: String(entry.seq),
+    time: String((parseNanos(entry.time) ?? 0n) / 1000n),
+    key_b64: btoa(toByteString(entry.keyBytes)),
+    content_type: entry.contentType === "application/octet-stream" ? "" : entry.contentType,
+    principal: entry.principal,
+    value_size: String(entry.size),
+    value_sha256: entry.valueHash,
+  };
+}
+
+async function included({ proof, keys, request }: Vector) {
+  const expected = {
+    key: bytes(request.key_b64),
+    seq: uint(request.seq),
+    value: bytes(request.value_b64),
+  };
+  const { entry, checkpoint } = await scribe.checkProof(proof, keys, expected);
+  return { checkpoint: summarize(checkpoint), record: recordOf(entry) };
+}
+
+const verifiers: Record<string, (vector: Vector) => Promise<object>> = {
+  async checkpoint({ proof, keys }) {
+    const checkpoint = parseCheckpoint(proof);
+    await verifySigned(checkpoint, keys);
+    return { checkpoint: summarize(checkpoint) };
+  },
+  inclusion: included,
+  portable: included,
+  async consistency({ proof, keys, request: { from = "", to = "" } }) {
+    const { newer } = await scribe.checkConsistency(proof, keys, { older: from, newer: to });
+    return { checkpoint: summarize(newer) };
+  },
+  async latest(vector) {
+    const { proof, keys, request } = vector;
+    const claim = { key: keyOf(vector), atLeast: uint(request.min_as_of), since: request.since };
+    const { checkpoint, asOf, entry } = await scribe.checkLatest(proof, keys, claim);
+    const value_b64 = entry?.value && btoa(toByteString(entry.value));
+    return {
+      checkpoint: summarize(checkpoint),
+      as_of: String(asOf),
+      record: entry && recordOf(entry),
+      value_b64,
+    };
+  },
+  async history(vector) {
+    const { as_of_seq: seq, as_of_time: time } = vector.request;
+    const claim = {
+      key: keyOf(vector),
+      asOf: uint(seq),
+      asOfTime: time && formatNanos(BigInt(time) * 1000n),
+    };
+    const { checkpoint, asOf, from, entries } = await scribe.checkHistory(
+      vector.proof,
+      vector.keys,
+      claim,
+    );
+    return {
+      checkpoint: summarize(checkpoint),
+      as_of: String(asOf),
+      from: String(from),
+      records: entries.map(recordOf),
+    };
+  },
+  async range({ proof, keys, request }) {
+    const page = verifyRange(proof, {
+      start: binary(request.start_b64),
+      end: binary(request.end_b64),
+      asOf: uint(request.first_as_of),
+      atMost: request.as_of_seq ? BigInt(request.as_of_seq) + 1n : undefined,
+    });
+    await verifySigned(page.checkpoint, keys);
+    return {
+      checkpoint: summarize(page.checkpoint),
+      as_of: String(page.asOf),
+      end_b64: btoa(page.end),
+      next: page.next ?? null,
+      records: page.records.map((record) => recordOf(new ProvenEntry(record))),
+    };
+  },
+  async trust({ proof, keys, request }) {
+    const [file, now] = [
+      bytes(request.state_b64),
+      parseNanos(request.now ?? "") ?? BigInt(request.now ?? 0) * 1000n,
+    ];
+    const state = file && (await parseState(file));
+    const ring = await follow(
+      state ? await withGiven(state.keys, keys) : newKeyring(keys),
+      request.changes ?? [],
+    );
+    const checkpoint = parseCheckpoint(proof);
+    await verifySigned(checkpoint, validKeys(ring, checkpoint.origin, now));
+    verifyNotEnded(ring, checkpoint);
+    const trusted = ring.current.filter(({ until }) => !until || now < until).map(({ key }) => key);
+    return {
+      checkpoint: summarize(checkpoint),
+      trusted: trusted.sort(),
+      pin: state && summarize(state.pin),
+    };
+  },
+};
+
+export const KINDS = Object.keys(verifiers);
+
+/** Returns a vector's result in the form of its `want`, or "rejected". */
+export async function runVector(kind: string, vector: Vector): Promise<unknown> {
+  try {
+    return await verifiers[kind](vector);
+  } catch (error) {
+    if (error instanceof scribe.VerificationError || error instanceof scribe.TrustStoreError)
+      return "rejected";
+    throw error;
+  }
+}
