@@ -1,0 +1,88 @@
+"""A client for Scribe Ledger that verifies what it reads.
+
+    with Client("http://127.0.0.1:8001", verify=Path("ledger.key")) as ledger:
+        ledger.put("greeting", "hello")
+        print(ledger.get("greeting").text)
+
+The guide is docs/guides/python.md in the Scribe Ledger repository.
+"""
+
+from ._async_client import AsyncClient
+from ._client import Client, Transaction, Writer
+from ._errors import (
+    ConditionFailedError,
+    ConflictError,
+    ForbiddenError,
+    ForkError,
+    NotFoundError,
+    OutcomeUnknownError,
+    ProtocolError,
+    RollbackError,
+    ScribeError,
+    ServerError,
+    StaleError,
+    StateFileError,
+    UnauthenticatedError,
+    UnavailableError,
+    UnprovableError,
+    VerificationError,
+)
+from ._offline import (
+    check_checkpoint,
+    check_consistency,
+    check_history,
+    check_latest,
+    check_proof,
+    check_range,
+)
+from ._operations import Check, Delete, Operation, Put
+from ._results import Checkpoint, Entry, Evidence, Proven, Receipt, TransactionResult
+from ._streams import ValueStream
+from ._transaction import AsyncTransaction
+from ._writer import AsyncWriter
+
+__all__ = [
+    "AsyncClient",
+    "AsyncTransaction",
+    "AsyncWriter",
+    "Check",
+    "Checkpoint",
+    "Client",
+    "ConditionFailedError",
+    "ConflictError",
+    "Delete",
+    "Entry",
+    "Evidence",
+    "ForbiddenError",
+    "ForkError",
+    "NotFoundError",
+    "Operation",
+    "OutcomeUnknownError",
+    "ProtocolError",
+    "Proven",
+    "Put",
+    "Receipt",
+    "RollbackError",
+    "ScribeError",
+    "ServerError",
+    "StaleError",
+    "StateFileError",
+    "Transaction",
+    "TransactionResult",
+    "UnauthenticatedError",
+    "UnavailableError",
+    "UnprovableError",
+    "ValueStream",
+    "VerificationError",
+    "Writer",
+    "check_checkpoint",
+    "check_consistency",
+    "check_history",
+    "check_latest",
+    "check_proof",
+    "check_range",
+]
+
+# Tracebacks and pickles name the public module.
+for _name in __all__:
+    globals()[_name].__module__ = __name__

@@ -1,0 +1,73 @@
+"""Establishes whether the client's access key is limited to inclusion proofs.
+
+An access key with prefixes may not fetch proofs that reveal neighboring keys. A 403 cannot justify
+that downgrade, because any proxy can send one. The ledger entry that defines the key can.
+"""
+
+import json
+import time
+from base64 import b64decode
+from collections.abc import Awaitable, Callable
+from typing import TypeVar
+
+from ._credentials import Credentials
+from ._errors import ProofDeniedError, UnprovableError, require
+from ._proofs.inclusion import check_portable
+from ._trust import Trust
+from ._wire import parsing
+
+T = TypeVar("T")
+
+_LIMIT_LIFETIME = 60  # seconds until the stronger proofs are requested again
+
+
+class InclusionOnlyError(UnprovableError):
+    """The ledger has proven that the access key gets only inclusion proofs."""
+
+
+class AccessLimit:
+    def __init__(self, trust: Trust, credentials: Credentials) -> None:
+        self._trust, self._credentials = trust, credentials
+        self._limited_until = 0.0
+        self._allowed_at = 0  # a ledger size at which the access key obtained a stronger proof
+
+    async def guard(self, prove: Callable[[], Awaitable[T]]) -> T:
+        """Fetch a proof with neighbors, or raise InclusionOnlyError if the limit is proven."""
+        if time.monotonic() >= self._limited_until:
+            size = self._trust.size
+            try:
+                result = await prove()
+            except ProofDeniedError:
+                if not await self._prove_limit():
+                    raise
+                self._limited_until = time.monotonic() + _LIMIT_LIFETIME
+            else:
+                self._allowed_at = size
+                return result
+        raise InclusionOnlyError(
+            "the server found no such version, but an access key with prefixes may not fetch "
+            "proofs of absence; use an access key that was added with --neighbor-proofs"
+        )
+
+    async def _prove_limit(self) -> bool:
+        body = await self._trust.fetch("/v1/proof/access")
+        with parsing("definition of the access key"):
+            fields = json.loads(body)
+            own, own_checkpoint = check_portable(fields["proof"])
+            first, first_checkpoint = check_portable(fields["first_proof"])
+            value = b64decode(fields["value_b64"])
+            own.check_value(value)
+            key = json.loads(value)
+            hashes = [secret["sha256"] for secret in key.get("secrets", [])]
+            by_certificate = key.get("certificate", False)
+            is_own = self._credentials.matches(key["name"], hashes, by_certificate=by_certificate)
+            is_limited = key.get("prefixes") and not key.get("neighbor_proofs")
+            folder = own.key.removesuffix(key["name"].encode())
+        await self._trust.accept(own_checkpoint)
+        await self._trust.accept(first_checkpoint)
+        # Any writer can store a look-alike outside the reserved prefix. A protected ledger accepts
+        # no anonymous write, so the anonymous entry of the first access key identifies that prefix.
+        is_reserved = folder != own.key and folder.endswith(b"/keys/")
+        is_first = first.key.startswith(folder) and not first.principal and first.seq < own.seq
+        require(is_reserved and is_first, "the entry does not define an access key")
+        return bool(is_own and is_limited and own.seq >= self._allowed_at)

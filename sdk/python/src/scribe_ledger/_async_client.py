@@ -1,0 +1,319 @@
+"""The API of the package. `Client` runs the same methods with blocking I/O."""
+
+import math
+from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable
+from contextlib import ExitStack
+from datetime import datetime, timedelta
+from typing import Any, TypeVar
+
+from ._credentials import DEFAULT_ENDPOINT, Credentials, Verify, load_verifiers, parse_endpoints
+from ._encoding import (
+    AsOf,
+    FileName,
+    Key,
+    KeyRange,
+    Value,
+    check_as_of,
+    check_int,
+    encode_key,
+    encode_keys,
+    seq_after,
+    to_bytes,
+)
+from ._io import IO, AsyncIO
+from ._operations import NO_JSON, Delete, Operation, Put
+from ._proven_reads import ProvenReads
+from ._prover import Prover
+from ._reads import Listing, Reads, take
+from ._results import Checkpoint, Entry, Receipt, TransactionResult
+from ._statefile import StateFile
+from ._streams import Source, Spool, ValueStream
+from ._transaction import AsyncTransaction, transact
+from ._transport import Transport
+from ._trust import Trust
+from ._write_checks import WriteChecks
+from ._writer import AsyncWriter, OnResult
+from ._writes import Writes
+
+T = TypeVar("T")
+
+
+class AsyncClient:
+    """A client for asyncio, which the tasks of one event loop can share.
+
+    Args:
+        endpoints: The URLs of one or more nodes.
+        verify: The ledger's verifier key, the `Path` of a file with keys, or a list of them. With
+            it, every result is checked against a signed checkpoint.
+        state_file: Keeps the trusted keys and the newest checkpoint across restarts.
+        max_age: Rejects a read unless its checkpoint has an entry this recent, in seconds.
+        access_key: The secret of an access key, or the `Path` of a file that holds it.
+        ca_file: The trusted CAs in PEM. The default is the system's.
+        cert_file: A client certificate in PEM.
+        key_file: Its private key, unless `cert_file` contains it.
+        timeout: The seconds for which an endpoint may be silent before the next one is tried.
+        attempts: How often a call tries each endpoint.
+    """
+
+    _io_layer: type[IO] = AsyncIO
+
+    def __init__(
+        self,
+        endpoints: str | Iterable[str] = DEFAULT_ENDPOINT,
+        *,
+        verify: Verify | None = None,
+        state_file: FileName | None = None,
+        max_age: float | timedelta | None = None,
+        access_key: FileName | None = None,
+        ca_file: FileName | None = None,
+        cert_file: FileName | None = None,
+        key_file: FileName | None = None,
+        timeout: float | timedelta = 15,
+        attempts: int = 5,
+    ) -> None:
+        check_int(attempts, "attempts", least=1)
+        urls = parse_endpoints(endpoints)
+        credentials = Credentials(urls, access_key, ca_file, cert_file, key_file)
+        layer, seconds = self._io_layer(credentials.tls), _to_seconds(timeout, "timeout")
+        self._transport = transport = Transport(layer, urls, credentials, seconds, attempts)
+        self._trust, self._reads, checks = None, Reads(transport), None
+        if verify is not None or state_file is not None:
+            given = [] if verify is None else load_verifiers(verify)
+            file = None if state_file is None else StateFile(state_file)
+            self._trust = Trust(transport, given, file)
+            age = None if max_age is None else _to_seconds(max_age, "max_age")
+            prover = Prover(transport, self._trust, age)
+            self._reads = ProvenReads(transport, prover)
+            checks = WriteChecks(prover, has_secret=credentials.has_secret)
+        elif max_age is not None:
+            raise ValueError("max_age requires verify")
+        self._writes = Writes(transport, checks)
+
+    async def __aenter__(self) -> "AsyncClient":
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.aclose()
+
+    async def aclose(self) -> None:
+        """Close all connections."""
+        await self._transport.close()
+
+    @property
+    def pin(self) -> Checkpoint | None:
+        """The newest checkpoint that the client has accepted."""
+        return self._trust.pin if self._trust else None
+
+    async def put(
+        self,
+        key: Key,
+        value: Value | None = None,
+        *,
+        json: Any = NO_JSON,
+        content_type: str | None = None,
+        if_seq: int | None = None,
+        if_absent: bool = False,
+        idempotency_key: str | None = None,
+        prove: bool = False,
+    ) -> Receipt:
+        """Append a version of a key: either `value`, or `json` encoded as JSON.
+
+        With `if_seq`, the key must be live at that version, and with `if_absent` it must not be
+        live; otherwise ConditionFailedError is raised. Calls with one `idempotency_key` are applied
+        once. `prove` waits for a signed checkpoint and returns a proof in the receipt.
+        """
+        op = Put(
+            key, value, json=json, content_type=content_type, if_seq=if_seq, if_absent=if_absent
+        )
+        return await self._writes.write(op, idempotency_key, prove)
+
+    async def put_stream(
+        self,
+        key: Key,
+        source: Source,
+        *,
+        content_type: str | None = None,
+        if_seq: int | None = None,
+        if_absent: bool = False,
+        idempotency_key: str | None = None,
+        prove: bool = False,
+    ) -> Receipt:
+        """Like `put`, but read the value from a binary file or an iterable of bytes."""
+        op = Put(key, b"", content_type=content_type, if_seq=if_seq, if_absent=if_absent)
+        spool = Spool()
+        with spool.file:
+            await spool.fill(source, self._transport.io)
+            return await self._writes.write(op, idempotency_key, prove, spool)
+
+    async def delete(
+        self,
+        key: Key,
+        *,
+        if_seq: int | None = None,
+        idempotency_key: str | None = None,
+        prove: bool = False,
+    ) -> Receipt:
+        """Append a tombstone, like `put`. Raise NotFoundError if the key has no live version."""
+        return await self._writes.write(Delete(key, if_seq=if_seq), idempotency_key, prove)
+
+    async def batch(
+        self, ops: Iterable[Operation], *, idempotency_key: str | None = None, prove: bool = False
+    ) -> Receipt:
+        """Apply all operations or none. Their conditions see the state before the batch.
+
+        `prove` also proves the entries and their conditions, and requires `verify`.
+        """
+        ops = list(ops)
+        if not ops:
+            raise ValueError("a batch needs at least one operation")
+        if not all(isinstance(op, Operation) for op in ops):
+            raise TypeError("the operations of a batch must be Put, Delete or Check")
+        if prove and not self._trust:
+            raise ValueError("proving a batch requires verify")
+        return await self._writes.batch(ops, idempotency_key, prove=prove)
+
+    async def transact(
+        self,
+        function: Callable[[AsyncTransaction], Awaitable[T]],
+        *,
+        idempotency_key: str | None = None,
+        attempts: int = 100,
+    ) -> TransactionResult[T]:
+        """Run a function as a serializable transaction.
+
+        After a conflict the function runs again, so it must have no other effects. If it raises,
+        nothing is appended. Of all calls with one `idempotency_key`, at most one appends entries.
+        """
+        check_int(attempts, "attempts", least=1)
+        return await transact(self._reads, self._writes, function, idempotency_key, attempts)
+
+    def writer(self, on_result: OnResult | None = None) -> AsyncWriter:
+        """Return a bulk writer. `on_result` receives each key with its receipt or its rejection.
+
+        Without `on_result`, a flush raises its first rejection.
+        """
+        return AsyncWriter(self._writes, on_result)
+
+    async def get(self, key: Key, *, seq: int | None = None, as_of: AsOf = None) -> Entry | None:
+        """Return the live version of a key, or None.
+
+        `seq` selects exactly that version, and `as_of` the one that was newest at a seq or time.
+        """
+        _check_version(seq, as_of)
+        return await self._reads.get(encode_key(key), seq, as_of)
+
+    async def get_stream(
+        self, key: Key, *, seq: int | None = None, as_of: AsOf = None
+    ) -> ValueStream | None:
+        """Like `get`, but return the value as a temporary file, which has been checked in full."""
+        _check_version(seq, as_of)
+        spool = Spool()
+        with ExitStack() as cleanup:
+            cleanup.enter_context(spool.file)
+            if not (entry := await self._reads.get(encode_key(key), seq, as_of, spool)):
+                return None
+            cleanup.pop_all()
+        return ValueStream(spool, entry)
+
+    async def get_many(self, keys: Iterable[Key], *, as_of: AsOf = None) -> list[Entry | None]:
+        """Return the live version of each key, or None, from one state of the ledger."""
+        check_as_of(as_of)
+        return (await self._reads.get_many(encode_keys(keys), as_of))[0]
+
+    def history(
+        self,
+        key: Key,
+        *,
+        as_of: AsOf = None,
+        filter: str | None = None,
+        from_time: datetime | None = None,
+        to_time: datetime | None = None,
+        keys_only: bool = False,
+        limit: int | None = None,
+        page_size: int = 1000,
+    ) -> AsyncGenerator[Entry, None]:
+        """Iterate over the versions of a key, including tombstones, newest first."""
+        check_as_of(as_of)
+        listing = Listing(filter, from_time, to_time, keys_only, limit, page_size)
+        return take(self._reads.history(encode_key(key), as_of, listing), limit)
+
+    def range(
+        self,
+        prefix: Key = "",
+        *,
+        start: Key = "",
+        end: Key = "",
+        reverse: bool = False,
+        as_of: AsOf = None,
+        filter: str | None = None,
+        from_time: datetime | None = None,
+        to_time: datetime | None = None,
+        keys_only: bool = False,
+        limit: int | None = None,
+        page_size: int = 1000,
+    ) -> AsyncGenerator[Entry, None]:
+        """Iterate in key order over the live keys with a prefix, from `start` to before `end`.
+
+        The whole iteration sees one state of the ledger. `filter` is an expression on JSON values,
+        such as "amount > 10". The times select entries written from one to before the other.
+        """
+        check_as_of(as_of)
+        keys = KeyRange.of(prefix, start, end)
+        listing = Listing(filter, from_time, to_time, keys_only, limit, page_size)
+        return take(self._reads.range(keys, as_of, listing, reverse=reverse), limit)
+
+    def entries(
+        self,
+        prefix: Key = "",
+        *,
+        from_seq: int | None = None,
+        after: str | None = None,
+        filter: str | None = None,
+        from_time: datetime | None = None,
+        to_time: datetime | None = None,
+        keys_only: bool = False,
+        limit: int | None = None,
+        page_size: int = 1000,
+    ) -> AsyncGenerator[Entry, None]:
+        """Iterate in seq order over puts and deletes, from a seq or after an `Entry.position`."""
+        listing = Listing(filter, from_time, to_time, keys_only, limit, page_size)
+        first = _first_seq(from_seq, after) or 0
+        return take(self._reads.entries(to_bytes(prefix, "prefix"), first, after, listing), limit)
+
+    def watch(
+        self,
+        prefix: Key = "",
+        *,
+        from_seq: int | None = None,
+        after: str | None = None,
+        filter: str | None = None,
+        keys_only: bool = False,
+        limit: int | None = None,
+    ) -> AsyncGenerator[Entry, None]:
+        """Like `entries`, but wait for new entries, and resume on any endpoint after a failure.
+
+        By default, the watch starts with the first entry that is written after iteration begins.
+        """
+        listing, first = Listing(filter, None, None, keys_only, limit), _first_seq(from_seq, after)
+        return take(self._reads.watch(to_bytes(prefix, "prefix"), first, after, listing), limit)
+
+
+def _to_seconds(duration: float | timedelta, name: str) -> float:
+    seconds = duration.total_seconds() if isinstance(duration, timedelta) else duration
+    if not isinstance(seconds, int | float) or not 0 < seconds < math.inf:
+        raise ValueError(f"{name} must be a positive number of seconds, got {duration!r}")
+    return min(seconds, 1e9)
+
+
+def _check_version(seq: int | None, as_of: AsOf) -> None:
+    check_int(seq, "seq")
+    check_as_of(as_of)
+    if seq is not None and as_of is not None:
+        raise ValueError("pass either seq or as_of, not both")
+
+
+def _first_seq(from_seq: int | None, after: str | None) -> int | None:
+    check_int(from_seq, "from_seq")
+    if from_seq is not None and after is not None:
+        raise ValueError("pass either from_seq or after, not both")
+    return from_seq if after is None else seq_after(after)

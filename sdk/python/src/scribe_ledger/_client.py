@@ -1,0 +1,184 @@
+"""The blocking API. Its methods take their signatures and docstrings from the asyncio classes."""
+
+import functools
+import inspect
+from collections.abc import AsyncGenerator, Awaitable, Callable, Generator, Iterable
+from datetime import timedelta
+from types import TracebackType
+from typing import Any, Concatenate, ParamSpec, TypeVar
+
+from ._async_client import AsyncClient
+from ._credentials import DEFAULT_ENDPOINT, Verify
+from ._encoding import FileName
+from ._io import BlockingIO, run
+from ._results import Checkpoint, Entry, TransactionResult
+from ._transaction import AsyncTransaction
+from ._writer import AsyncWriter, OnResult
+
+P = ParamSpec("P")
+T = TypeVar("T")
+
+
+def _delegate(method: Callable[Concatenate[Any, P], T]) -> Callable[Concatenate[Any, P], T]:
+    return _wrap(method, lambda result: result)
+
+
+def _blocking(
+    method: Callable[Concatenate[Any, P], Awaitable[T]],
+) -> Callable[Concatenate[Any, P], T]:
+    return _wrap(method, run)
+
+
+def _iterating(
+    method: Callable[Concatenate[Any, P], AsyncGenerator[Entry, None]],
+) -> Callable[Concatenate[Any, P], Generator[Entry, None, None]]:
+    wrapper = _wrap(method, _iterate)
+    returns = Generator[Entry, None, None]
+    vars(wrapper)["__signature__"] = inspect.signature(method).replace(return_annotation=returns)
+    return wrapper
+
+
+def _wrap(
+    method: Callable[Concatenate[Any, P], Any], convert: Callable[[Any], T]
+) -> Callable[Concatenate[Any, P], T]:
+    @functools.wraps(method)
+    def wrapper(self: Any, /, *args: P.args, **kwargs: P.kwargs) -> T:
+        return convert(method(self._core, *args, **kwargs))
+
+    return wrapper
+
+
+def _iterate(entries: AsyncGenerator[Entry, None]) -> Generator[Entry, None, None]:
+    try:
+        while True:
+            yield run(entries.__anext__())
+    except StopAsyncIteration:
+        return
+    finally:
+        run(entries.aclose())
+
+
+class _BlockingCore(AsyncClient):
+    _io_layer = BlockingIO
+
+
+class Transaction:
+    """One attempt of a transaction: `AsyncTransaction` with blocking reads."""
+
+    def __init__(self, core: AsyncTransaction) -> None:
+        self._core = core
+
+    get = _blocking(AsyncTransaction.get)
+    get_many = _blocking(AsyncTransaction.get_many)
+    range = _iterating(AsyncTransaction.range)
+    put = _delegate(AsyncTransaction.put)
+    delete = _delegate(AsyncTransaction.delete)
+
+
+class Writer:
+    """A bulk writer: `AsyncWriter` with blocking calls."""
+
+    def __init__(self, core: AsyncWriter) -> None:
+        self._core = core
+
+    def __enter__(self) -> "Writer":
+        return self
+
+    def __exit__(
+        self,
+        kind: type[BaseException] | None,
+        error: BaseException | None,
+        traceback: TracebackType | None,
+    ) -> None:
+        run(self._core.__aexit__(kind, error, traceback))
+
+    put = _blocking(AsyncWriter.put)
+    delete = _blocking(AsyncWriter.delete)
+    flush = _blocking(AsyncWriter.flush)
+
+
+class Client:
+    """A blocking client, which threads can share. `AsyncClient` describes the arguments."""
+
+    def __init__(
+        self,
+        endpoints: str | Iterable[str] = DEFAULT_ENDPOINT,
+        *,
+        verify: Verify | None = None,
+        state_file: FileName | None = None,
+        max_age: float | timedelta | None = None,
+        access_key: FileName | None = None,
+        ca_file: FileName | None = None,
+        cert_file: FileName | None = None,
+        key_file: FileName | None = None,
+        timeout: float | timedelta = 15,
+        attempts: int = 5,
+    ) -> None:
+        self._core = _BlockingCore(
+            endpoints,
+            verify=verify,
+            state_file=state_file,
+            max_age=max_age,
+            access_key=access_key,
+            ca_file=ca_file,
+            cert_file=cert_file,
+            key_file=key_file,
+            timeout=timeout,
+            attempts=attempts,
+        )
+
+    def __enter__(self) -> "Client":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """Close all connections."""
+        run(self._core.aclose())
+
+    @property
+    def pin(self) -> Checkpoint | None:
+        """The newest checkpoint that the client has accepted."""
+        return self._core.pin
+
+    def transact(
+        self,
+        function: Callable[[Transaction], T],
+        *,
+        idempotency_key: str | None = None,
+        attempts: int = 100,
+    ) -> TransactionResult[T]:
+        """Run a function as a serializable transaction.
+
+        After a conflict the function runs again, so it must have no other effects. If it raises,
+        nothing is appended. Of all calls with one `idempotency_key`, at most one appends entries.
+        """
+
+        async def attempt(core: AsyncTransaction) -> T:
+            value = function(Transaction(core))
+            if inspect.iscoroutine(value):
+                value.close()
+                raise TypeError("Client.transact cannot run an async function; use AsyncClient")
+            return value
+
+        return run(self._core.transact(attempt, idempotency_key=idempotency_key, attempts=attempts))
+
+    def writer(self, on_result: OnResult | None = None) -> Writer:
+        """Return a bulk writer. `on_result` receives each key with its receipt or its rejection.
+
+        Without `on_result`, a flush raises its first rejection.
+        """
+        return Writer(self._core.writer(on_result))
+
+    put = _blocking(AsyncClient.put)
+    put_stream = _blocking(AsyncClient.put_stream)
+    delete = _blocking(AsyncClient.delete)
+    batch = _blocking(AsyncClient.batch)
+    get = _blocking(AsyncClient.get)
+    get_stream = _blocking(AsyncClient.get_stream)
+    get_many = _blocking(AsyncClient.get_many)
+    history = _iterating(AsyncClient.history)
+    range = _iterating(AsyncClient.range)
+    entries = _iterating(AsyncClient.entries)
+    watch = _iterating(AsyncClient.watch)

@@ -1,0 +1,138 @@
+"""Endpoints, verifier keys, access keys and TLS settings."""
+
+import ipaddress
+import os
+import re
+import ssl
+from base64 import b32decode
+from collections.abc import Iterable
+from hashlib import sha256
+
+import httpx
+
+from ._encoding import FileName, decode_text, read_text
+from ._proofs.note import Verifier, parse_verifier
+
+Verify = str | os.PathLike[str] | Iterable[str | os.PathLike[str]]
+
+DEFAULT_ENDPOINT = "http://127.0.0.1:8001"
+
+_MAX_FILE_BYTES = 4 << 20
+_ACCESS_KEY = re.compile(r"scribe_[!-~]{1,249}", re.IGNORECASE | re.ASCII)
+
+
+def parse_endpoints(endpoints: str | Iterable[str]) -> list[httpx.URL]:
+    texts = endpoints.split(",") if isinstance(endpoints, str) else endpoints
+    if not (urls := [_parse_endpoint(text) for text in texts]):
+        raise ValueError(f"endpoints is empty; pass a URL such as {DEFAULT_ENDPOINT}")
+    return urls
+
+
+def load_verifiers(verify: Verify) -> list[Verifier]:
+    """Parse verifier keys from text and from files. Finding none is an error."""
+    sources = [verify] if isinstance(verify, str | os.PathLike) else verify
+    if isinstance(sources, bytes) or not isinstance(sources, Iterable):
+        raise TypeError("verify must be a verifier key, a pathlib.Path or a list of them")
+    texts = (
+        decode_text(source) if isinstance(source, str) else read_text(source, _MAX_FILE_BYTES)
+        for source in sources
+    )
+    try:
+        verifiers = [parse_verifier(word) for text in texts for word in text.split()]
+    except ValueError as error:
+        raise ValueError(f"verify: {error}; pass a file as a pathlib.Path") from None
+    if not verifiers:
+        raise ValueError("verify has no key; get the ledger's key with scribe checkpoint --key")
+    return verifiers
+
+
+class Credentials:
+    """The identity of a client, and the CAs that it trusts."""
+
+    def __init__(
+        self,
+        endpoints: list[httpx.URL],
+        access_key: FileName | None,
+        ca_file: FileName | None,
+        cert_file: FileName | None,
+        key_file: FileName | None,
+    ) -> None:
+        self._secret = "" if access_key is None else _load_access_key(access_key)
+        self._cert_file = cert_file
+        for url in endpoints:
+            if self._secret and url.scheme != "https" and not _is_loopback(url.host):
+                raise ValueError(
+                    f"cannot send an access key over plain HTTP to {url.host}; use https://"
+                )
+        if key_file and not cert_file:
+            raise ValueError("key_file requires cert_file")
+        self.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        try:
+            if ca_file is not None:
+                self.tls.load_verify_locations(cadata=_read_certificates(ca_file))
+            elif any(url.scheme == "https" for url in endpoints):
+                self.tls.load_default_certs()
+            if cert_file is not None:
+                self.tls.load_cert_chain(cert_file, key_file, password="")
+        except OSError as error:
+            names = ", ".join(str(name) for name in (ca_file, cert_file, key_file) if name)
+            raise ValueError(f"cannot load the PEM files for TLS ({names}): {error}") from None
+
+    @property
+    def has_secret(self) -> bool:
+        return bool(self._secret)
+
+    def authorize(self, headers: dict[str, str]) -> dict[str, str]:
+        return headers | {"Authorization": f"Bearer {self._secret}"} if self._secret else headers
+
+    def redact(self, text: str) -> str:
+        """Remove the access key from an error page, which may echo the request."""
+        return text.replace(self._secret, "[key]") if self._secret else text
+
+    def matches(self, name: str, secret_hashes: list[str], *, by_certificate: bool) -> bool:
+        """Report whether the client authenticates as an access key. A secret takes precedence."""
+        if self._secret:
+            secret = b32decode(self._secret[len("scribe_") :] + "====", casefold=True)
+            return sha256(secret).hexdigest() in secret_hashes
+        if not by_certificate or self._cert_file is None:
+            return False
+        from cryptography import x509  # slow to import, and rarely needed
+
+        leaf = x509.load_pem_x509_certificate(_read_certificates(self._cert_file).encode())
+        names = leaf.subject.get_attributes_for_oid(x509.NameOID.COMMON_NAME)
+        return [attribute.value for attribute in names] == [name]
+
+
+def _parse_endpoint(text: str) -> httpx.URL:
+    """Parse a base URL. The error does not quote it, because it may contain a secret."""
+    try:
+        url = httpx.URL(text.strip())
+    except httpx.InvalidURL:
+        url = httpx.URL()
+    if url.scheme not in ("http", "https") or not url.host or not 0 <= (url.port or 0) < 1 << 16:
+        raise ValueError(f"invalid endpoint: expected a URL such as {DEFAULT_ENDPOINT}")
+    if url.userinfo or url.query or url.fragment:
+        raise ValueError(f"the endpoint on {url.host} has a user, query or fragment; remove it")
+    return url
+
+
+def _load_access_key(source: FileName) -> str:
+    text = decode_text(source) if isinstance(source, str) else read_text(source, _MAX_FILE_BYTES)
+    if not _ACCESS_KEY.fullmatch(text.strip()):
+        raise ValueError(
+            "invalid access_key: expected one word that starts with scribe_, or the pathlib.Path "
+            "of a file that contains it"
+        )
+    return text.strip()
+
+
+def _read_certificates(name: FileName) -> str:
+    """Read a PEM file. OpenSSL rejects other text than ASCII, which can occur in comments."""
+    return read_text(name, _MAX_FILE_BYTES).encode("ascii", "ignore").decode() or "empty"
+
+
+def _is_loopback(host: str) -> bool:
+    try:
+        return ipaddress.ip_address(host).is_loopback
+    except ValueError:
+        return host == "localhost"

@@ -1,0 +1,155 @@
+"""Validation of arguments, and conversions of keys, times and text files."""
+
+import codecs
+import os
+import re
+from collections.abc import Iterable
+from dataclasses import dataclass
+from datetime import datetime, timedelta, timezone
+from pathlib import Path
+
+Key = str | bytes
+Value = str | bytes | bytearray | memoryview
+AsOf = int | datetime | None
+FileName = str | os.PathLike[str]
+
+MAX_KEY_BYTES = 4096
+
+_EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
+_MICROSECOND = timedelta(microseconds=1)
+_CONTROL = re.compile(r"[\x00-\x08\x0a-\x1f\x7f]")
+_POSITION = re.compile(r"(0|[1-9][0-9]{0,19})-[0-9a-f]{16}")
+
+
+def to_bytes(data: Value, name: str) -> bytes:
+    if isinstance(data, str):
+        return data.encode(errors="surrogateescape")
+    if isinstance(data, (bytes, bytearray, memoryview)):
+        return bytes(data)
+    raise TypeError(f"{name} must be str or bytes, not {type(data).__name__}")
+
+
+def encode_key(key: Key) -> bytes:
+    data = to_bytes(key, "a key")
+    if not 0 < len(data) <= MAX_KEY_BYTES:
+        raise ValueError(f"a key must have 1 to {MAX_KEY_BYTES} bytes, got {len(data)}")
+    return data
+
+
+def encode_keys(keys: Iterable[Key]) -> list[bytes]:
+    if isinstance(keys, str | bytes):
+        raise TypeError("keys must be a list of keys, not one key")
+    return [encode_key(key) for key in keys]
+
+
+def decode_key(key: bytes) -> str:
+    return key.decode(errors="surrogateescape")
+
+
+def check_int(number: int | None, name: str, least: int = 0) -> None:
+    """Reject anything but None and an unsigned 64-bit integer."""
+    if number is None:
+        return
+    if not isinstance(number, int) or isinstance(number, bool):
+        raise TypeError(f"{name} must be an int, not {type(number).__name__}")
+    if not least <= number < 1 << 64:
+        raise ValueError(f"{name} must be from {least} to 2**64 - 1, got {number}")
+
+
+def check_time(time: datetime | None, name: str) -> None:
+    if time is None:
+        return
+    if not isinstance(time, datetime):
+        raise TypeError(f"{name} must be a datetime, not {type(time).__name__}")
+    if time.utcoffset() is None:
+        raise ValueError(f"{name} has no time zone; add one, such as tzinfo=timezone.utc")
+
+
+def check_as_of(as_of: AsOf) -> None:
+    if isinstance(as_of, datetime):
+        check_time(as_of, "as_of")
+    elif isinstance(as_of, int | None):
+        check_int(as_of, "as_of")
+    else:
+        raise TypeError(f"as_of must be a seq or a datetime, not {type(as_of).__name__}")
+
+
+def clean_header(text: str, name: str, max_bytes: int) -> str:
+    """Return text as a server reads it from a header."""
+    if not isinstance(text, str):
+        raise TypeError(f"{name} must be a str, not {type(text).__name__}")
+    text = text.strip(" \t")
+    if not 0 < len(text.encode()) <= max_bytes or _CONTROL.search(text):
+        raise ValueError(f"{name} must have 1 to {max_bytes} bytes and no control character")
+    return text
+
+
+def seq_after(position: str) -> int:
+    """Return the seq of the entry that follows a position."""
+    if position == "start":
+        return 0
+    if not (match := _POSITION.fullmatch(position)):
+        raise ValueError(f"invalid position {position!r:.60}: expected an Entry.position")
+    return int(match[1]) + 1
+
+
+def to_micros(time: datetime) -> int:
+    return (time - _EPOCH) // _MICROSECOND
+
+
+def from_micros(micros: int) -> datetime:
+    return _EPOCH + micros * _MICROSECOND
+
+
+def format_time(time: datetime) -> str:
+    return time.astimezone(timezone.utc).isoformat(timespec="microseconds")[:-6] + "Z"
+
+
+def parse_time(text: str) -> datetime:
+    """Parse a time as the ledger writes it: in UTC, with six fractional digits."""
+    if len(text) != 27 or text[-1] != "Z":
+        raise ValueError(f"invalid time {text!r:.40}")
+    return datetime.fromisoformat(text[:-1] + "+00:00")
+
+
+def decode_text(data: str | bytes) -> str:
+    """Decode text that may have been saved as UTF-16, with a byte-order mark or with CRLF."""
+    if isinstance(data, bytes):
+        is_wide = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
+        data = data.decode("utf-16" if is_wide else "utf-8")
+    return data.removeprefix("\ufeff").replace("\n\ufeff", "\n").replace("\r\n", "\n")
+
+
+def read_text(name: FileName, max_bytes: int) -> str:
+    with Path(name).open("rb") as file:
+        data = file.read(max_bytes + 1)
+    if len(data) > max_bytes:
+        raise ValueError(f"{name} has more than {max_bytes} bytes")
+    try:
+        return decode_text(data)
+    except UnicodeError:  # Its repr would show the content, which may be a secret.
+        raise ValueError(f"{name} is not UTF-8 or UTF-16 text") from None
+
+
+@dataclass(frozen=True, slots=True)
+class KeyRange:
+    """The keys from start up to but excluding end. An empty end is unbounded."""
+
+    start: bytes = b""
+    end: bytes = b""
+
+    @classmethod
+    def of(cls, prefix: Key, start: Key, end: Key) -> "KeyRange":
+        """Return the keys in [start, end) that have the prefix."""
+        prefix = to_bytes(prefix, "prefix")
+        stem = prefix.rstrip(b"\xff")
+        successor = stem and stem[:-1] + bytes([stem[-1] + 1])
+        ends = filter(None, [successor, to_bytes(end, "end")])
+        return cls(max(prefix, to_bytes(start, "start")), min(ends, default=b""))
+
+    def __contains__(self, key: bytes) -> bool:
+        return key >= self.start and (not self.end or key < self.end)
+
+    @property
+    def is_empty(self) -> bool:
+        return self.start not in self

@@ -1,0 +1,123 @@
+"""The exceptions of the package. Invalid arguments raise ValueError or TypeError instead."""
+
+
+class ScribeError(Exception):
+    """The base class of all errors of the package."""
+
+
+class ServerError(ScribeError):
+    """The server rejected the request. A write was not applied.
+
+    `code` is the error code of the HTTP API, or empty if a proxy sent the response. `seq` is the
+    version that the error concerns, and `op_index` the operation of a batch that failed.
+    """
+
+    status: int = 0
+    code: str = ""
+    seq: int | None = None
+    op_index: int | None = None
+    request_id: str = ""
+    retry_after: int = 0
+
+
+class ConditionFailedError(ServerError):
+    """The condition of a write or a check did not hold."""
+
+
+class NotFoundError(ServerError):
+    """The key to delete has no live version."""
+
+
+class UnauthenticatedError(ServerError):
+    """The ledger requires an access key, and the client's is missing or invalid."""
+
+
+class ForbiddenError(ServerError):
+    """The role or the prefixes of the access key do not permit the request."""
+
+
+class UnavailableError(ScribeError):
+    """No endpoint served the request. A write was not applied."""
+
+
+class OutcomeUnknownError(ScribeError):
+    """A write may have been applied. Repeating it with `idempotency_key` applies it at most once.
+
+    The key is None for a writer, which keeps its operations until a flush succeeds.
+    """
+
+    def __init__(self, message: str, idempotency_key: str | None = None) -> None:
+        super().__init__(message)
+        self.idempotency_key = idempotency_key
+
+
+class ConflictError(ScribeError):
+    """Every attempt of a transaction conflicted with other writes. Nothing was appended."""
+
+
+class ProtocolError(ScribeError):
+    """A response is malformed or too large."""
+
+
+class StateFileError(ScribeError):
+    """The trust state cannot be read, locked or written."""
+
+
+class VerificationError(ScribeError):
+    """A proof, a signature or a response failed verification."""
+
+
+class ForkError(VerificationError):
+    """A checkpoint contradicts the pinned one. Keep the signed notes `pinned` and `seen`."""
+
+    def __init__(self, message: str, pinned: str = "", seen: str = "") -> None:
+        super().__init__(message)
+        self.pinned = pinned
+        self.seen = seen
+
+
+class RollbackError(VerificationError):
+    """The ledger lacks entries that the client has seen."""
+
+
+class StaleError(VerificationError):
+    """The response may be older than `max_age`."""
+
+
+class UnprovableError(ScribeError):
+    """The ledger cannot prove the result to this caller. The server has not necessarily lied."""
+
+
+class ProofDeniedError(UnprovableError):
+    """The server denied a request for a proof, which may leave a weaker proof to ask for."""
+
+
+def require(condition: object, problem: str) -> None:
+    """Raise VerificationError unless a rule of verification holds."""
+    if not condition:
+        raise VerificationError(f"invalid proof: {problem}")
+
+
+def server_error(message: str, status: int, code: str) -> ServerError:
+    """Return the most specific error for an error code of the HTTP API."""
+    error = _CLASS_BY_CODE.get(code, ServerError)(message)
+    error.status, error.code = status, code
+    return error
+
+
+def outcome_unknown(cause: Exception, idempotency_key: str | None) -> OutcomeUnknownError:
+    """Return the error of a write that may have been applied although it failed with cause."""
+    remedy = "flush the writer again"
+    if idempotency_key is not None:
+        remedy = f"repeat it with idempotency_key={idempotency_key!r}"
+    message = f"the write may have been applied: {cause}; {remedy}"
+    return OutcomeUnknownError(message, idempotency_key)
+
+
+_CLASS_BY_CODE: dict[str, type[ServerError]] = {
+    "precondition_failed": ConditionFailedError,
+    "key_not_found": NotFoundError,
+    "version_not_found": NotFoundError,
+    "unauthenticated": UnauthenticatedError,
+    "forbidden": ForbiddenError,
+}

@@ -1,0 +1,232 @@
+"""Compiles filter expressions: see "Filter syntax" in docs/guides/queries.md."""
+
+import re
+from collections.abc import Callable
+from decimal import Decimal
+from typing import Any, NamedTuple, NoReturn
+
+from ._errors import UnprovableError
+from ._json_values import OTHER, Instant, compare, parse_json, to_instant, to_number
+
+Test = Callable[[Any], bool]
+
+_MAX_BYTES, _MAX_DEPTH = 4096, 32
+_TOKEN = re.compile(
+    r"""(?P<string>"(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*'|`[^`]*`)
+      | (?P<number>(?:[0-9][0-9_]*(?:\.[0-9_]*)?|\.[0-9][0-9_]*)(?:[eE][+-]?[0-9_]+)?)
+      | (?P<name>(?:[^\W\d]|\$)[\w$]*)
+      | (?P<symbol>[=!<>]=|&&|\|\||\?\.|\S)""",
+    re.VERBOSE,
+)
+_ESCAPE = re.compile(r"\\(x[0-9a-fA-F]{2}|u[0-9a-fA-F]{4}|U[0-9a-fA-F]{8}|[0-3][0-7]{2}|.)")
+_ESCAPED = dict(zip("abfnrtv\\'\"", "\a\b\f\n\r\t\v\\'\"", strict=True))
+_CONSTANTS = {"true": True, "false": False, "null": None, "nil": None}
+_CONVERSIONS = {"number": to_number, "date": to_instant}
+_KEYWORDS = {"and", "or", "not", "in"}
+
+
+def compile_filter(text: str) -> Callable[[bytes], bool]:
+    """Return a function that reports whether a value matches. Raise ValueError for bad syntax."""
+    if len(text.encode()) > _MAX_BYTES:
+        raise ValueError(f"a filter can have at most {_MAX_BYTES} bytes")
+    parser = _Parser(text)
+    test = parser.parse_or(0)
+    if parser.token.kind != "end":
+        parser.fail("and, or, or the end of the filter")
+
+    def matches(value: bytes) -> bool:
+        try:
+            return test(parse_json(value))
+        except ValueError:
+            return False
+        except RecursionError:
+            raise UnprovableError("cannot filter a value that is nested this deeply") from None
+
+    return matches
+
+
+class _Token(NamedTuple):
+    kind: str | None
+    text: str
+    position: int
+
+
+class _Operand(NamedTuple):
+    token: _Token
+    path: tuple[str | int, ...] | None = None  # None for a literal
+    literal: Any = None
+    convert: Callable[[Any], Any] | None = None
+
+    def evaluate(self, value: Any) -> Any:
+        if self.path is None:
+            return self.literal
+        for step in self.path:
+            if isinstance(step, int):
+                value = value[step] if isinstance(value, list) and step < len(value) else None
+            else:
+                value = value.get(step) if isinstance(value, dict) else None
+        return self.convert(value) if self.convert else value
+
+
+class _Parser:
+    def __init__(self, text: str) -> None:
+        tokens = (_Token(m.lastgroup, m[0], m.start()) for m in _TOKEN.finditer(text))
+        self._tokens, self._end = tokens, _Token("end", "", len(text))
+        self.token = next(tokens, self._end)
+
+    def fail(self, expected: str, token: _Token | None = None) -> NoReturn:
+        kind, text, position = token or self.token
+        found = "the filter ends" if kind == "end" else f"found {text!r:.40}"
+        raise ValueError(f"at position {position + 1}: expected {expected}, but {found}")
+
+    def parse_or(self, depth: int) -> Test:
+        tests = [self._parse_and(depth)]
+        while self._accept("or", "||"):
+            tests.append(self._parse_and(depth))
+        return lambda value: any(test(value) for test in tests)
+
+    def _parse_and(self, depth: int) -> Test:
+        tests = [self._parse_unary(depth)]
+        while self._accept("and", "&&"):
+            tests.append(self._parse_unary(depth))
+        return lambda value: all(test(value) for test in tests)
+
+    def _parse_unary(self, depth: int) -> Test:
+        if depth >= _MAX_DEPTH:
+            self.fail(f"at most {_MAX_DEPTH} levels of nesting")
+        if self._accept("not", "!"):
+            return _negate(self._parse_unary(depth + 1))
+        if self._accept("("):
+            test = self.parse_or(depth + 1)
+            self._expect(")")
+            return test
+        left = self._parse_operand()
+        if self._accept("not"):
+            self._expect("in")
+            return _negate(self._parse_membership(left))
+        if self._accept("in"):
+            return self._parse_membership(left)
+        if self._accept("!="):
+            return _negate(self._parse_comparison(left, "=="))
+        if relation := self._accept("==", "<", "<=", ">", ">="):
+            return self._parse_comparison(left, relation)
+        self.fail("a comparison such as == true, > 10 or in [1, 2]")
+
+    def _parse_comparison(self, left: _Operand, relation: str) -> Test:
+        right = self._parse_operand()
+        self._check_operands(left, right)
+        for operand in (left, right):
+            is_unordered = operand.path is None and isinstance(operand.literal, bool | None)
+            if is_unordered and relation != "==":
+                self.fail("a value that has an order", operand.token)
+        has_literal = left.path is None or right.path is None
+
+        def test(value: Any) -> bool:
+            a = left.evaluate(value)  # Two missing fields are not equal.
+            return (has_literal or a is not None) and compare(a, relation, right.evaluate(value))
+
+        return test
+
+    def _parse_membership(self, left: _Operand) -> Test:
+        if not self._accept("["):
+            array = self._parse_operand()
+            if array.path is None or array.convert:
+                self.fail("a list such as [1, 2], or a field that holds an array", array.token)
+            self._check_operands(left, array)
+            return lambda value: _contains(array.evaluate(value), left, value)
+        if left.path is None:
+            self.fail("a field", left.token)
+        items: list[Any] = []
+        while not self._accept("]"):
+            if items:
+                self._expect(",")
+            item = self._parse_operand()
+            if item.path is not None:
+                self.fail("a literal, such as a string in quotes", item.token)
+            if items and isinstance(items[0], Instant) != isinstance(item.literal, Instant):
+                self.fail("a list of only times, or without times", item.token)
+            self._check_operands(left, item)
+            items.append(item.literal)
+        return lambda value: any(compare(left.evaluate(value), "==", item) for item in items)
+
+    def _check_operands(self, left: _Operand, right: _Operand) -> None:
+        """Reject the operands that result from misplaced quotes, and that would match nothing."""
+        if left.path is None and right.path is None:
+            self.fail("a field, whose name has no quotes", left.token)
+        for operand, other in ((right, left), (left, right)):
+            if operand.path is not None and other.path is not None and operand.token.text != "$":
+                self.fail("a string in quotes, or $. before both fields", operand.token)
+            kind = Decimal if other.convert is to_number else Instant
+            if other.convert and not isinstance(operand.literal, kind | None):
+                self.fail("a number for number(...), and a date for date(...)", operand.token)
+
+    def _parse_operand(self) -> _Operand:
+        token = self._next()
+        if token.text not in _CONVERSIONS or not self._accept("("):
+            return self._parse_field_or_literal(token)
+        convert, operand = _CONVERSIONS[token.text], self._parse_field_or_literal(self._next())
+        self._expect(")")
+        if operand.path is not None:
+            return operand._replace(convert=convert)
+        literal = convert(operand.literal)
+        if literal is None or literal is OTHER:
+            self.fail(f"a valid {token.text}", operand.token)
+        return operand._replace(literal=literal)
+
+    def _parse_field_or_literal(self, token: _Token) -> _Operand:
+        if token.kind == "string":
+            return _Operand(token, literal=self._unquote(token))
+        if token.kind == "number" or (token.text == "-" and self.token.kind == "number"):
+            digits = token.text if token.kind == "number" else "-" + self._next().text
+            if (number := to_number(digits.replace("_", ""))) is OTHER:
+                self.fail("a decimal number", token)
+            return _Operand(token, literal=number)
+        if token.text in _CONSTANTS:
+            return _Operand(token, literal=_CONSTANTS[token.text])
+        if token.kind != "name" or token.text in _KEYWORDS or token.text.lower() in _CONSTANTS:
+            self.fail("a field or a value, with true, false and null in lower case", token)
+        path: list[str | int] = [] if token.text == "$" else [token.text]
+        while opening := self._accept(".", "?.", "["):
+            step = self._next()
+            if opening != "[" and step.kind == "name":
+                path.append(step.text)
+            elif opening == "[" and (step.kind == "string" or step.text.isdecimal()):
+                path.append(self._unquote(step) if step.kind == "string" else int(step.text))
+                self._expect("]")
+            else:
+                self.fail("an index or a quoted name" if opening == "[" else "a field name", step)
+        return _Operand(token, tuple(path))
+
+    def _unquote(self, token: _Token) -> str:
+        def unescape(match: re.Match[str]) -> str:
+            code = match[1]
+            if len(code) == 1:
+                return _ESCAPED.get(code) or self.fail("a valid escape sequence", token)
+            return chr(int(code, 8) if code.isdecimal() else int(code[1:], 16))
+
+        if token.text[0] == "`":
+            return token.text[1:-1]
+        text = _ESCAPE.sub(unescape, token.text[1:-1])
+        return text.encode("utf-16", "surrogatepass").decode("utf-16", "replace")  # joins pairs
+
+    def _next(self) -> _Token:
+        token, self.token = self.token, next(self._tokens, self._end)
+        return token
+
+    def _accept(self, *symbols: str) -> str:
+        return self._next().text if self.token.text in symbols else ""
+
+    def _expect(self, symbol: str) -> None:
+        if not self._accept(symbol):
+            self.fail(symbol)
+
+
+def _negate(test: Test) -> Test:
+    return lambda value: not test(value)
+
+
+def _contains(array: Any, element: _Operand, value: Any) -> bool:
+    wanted = element.evaluate(value)
+    if not isinstance(array, list) or (wanted is None and element.path is not None):
+        return False
+    return any(compare(item, "==", wanted) for item in array)

@@ -1,0 +1,37 @@
+"""Applies filters to proven lists. A server cannot prove what a filter has omitted."""
+
+from contextlib import aclosing
+from dataclasses import replace
+from typing import Literal
+
+from ._errors import server_error
+from ._expression import compile_filter
+from ._reads import Entries, Listing
+
+
+def without_filter(listing: Listing) -> Listing:
+    """Return the options of the list that the filter must see."""
+    if not listing.is_filtered:
+        return listing
+    return Listing(keys_only=listing.keys_only and not listing.filter, page_size=listing.page_size)
+
+
+def apply_filter(
+    entries: Entries, listing: Listing, order: Literal["oldest first", "newest first", None] = None
+) -> Entries:
+    return _select(entries, listing, order) if listing.is_filtered else entries
+
+
+async def _select(entries: Entries, listing: Listing, order: str | None) -> Entries:
+    try:
+        matches = compile_filter(listing.filter) if listing.filter else None
+    except ValueError as error:  # The error does not depend on who evaluates the filter.
+        raise server_error(f"400 bad_request: filter: {error}", 400, "bad_request") from None
+    async with aclosing(entries):
+        async for entry in entries:
+            is_early = listing.from_time and entry.time < listing.from_time
+            is_late = listing.to_time and entry.time >= listing.to_time
+            if (is_early and order == "newest first") or (is_late and order == "oldest first"):
+                return
+            if not (is_early or is_late) and (not matches or matches(entry.value or b"")):
+                yield replace(entry, value=None) if listing.keys_only else entry

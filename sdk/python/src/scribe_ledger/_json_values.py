@@ -1,0 +1,85 @@
+"""JSON values as a filter compares them: see "How values compare" in docs/guides/queries.md."""
+
+import json
+import operator
+import re
+from datetime import datetime
+from decimal import Decimal
+from typing import Any, NamedTuple
+
+OTHER = object()  # the result of a failed conversion, which equals nothing
+
+_NUMBER = re.compile(r"[+-]?(?:\d+\.?\d*|\.\d+)(?:[eE]([+-]?)0*(\d{1,10}))?", re.ASCII)
+_TIME = re.compile(
+    r"(\d{4})-(\d\d)-(\d\d)"
+    r"(?:[T ](\d\d?):(\d\d):(\d\d)(?:[.,](\d+))?(?:Z|([+-])([01]\d|2[0-4]):([0-5]\d|60)))?",
+    re.ASCII | re.IGNORECASE,
+)
+_SURROGATE = re.compile("[\ud800-\udfff]")
+_ORDERINGS = {"<": operator.lt, "<=": operator.le, ">": operator.gt, ">=": operator.ge}
+
+
+class Instant(NamedTuple):
+    seconds: int
+    nanoseconds: int
+
+
+def parse_json(value: bytes) -> Any:
+    """Parse a value with exact numbers. Raise ValueError if it is not JSON."""
+    return _decoder.decode(value.decode(errors="surrogateescape").removeprefix("\ufeff").strip())
+
+
+def to_number(value: Any) -> Any:
+    if value is None or isinstance(value, Decimal):
+        return value
+    if not isinstance(value, str) or not (match := _NUMBER.fullmatch(value)):
+        return OTHER
+    is_in_range = match[2] is None or -(1 << 31) <= int(match[1] + match[2]) < 1 << 31
+    return Decimal(value) if is_in_range else OTHER
+
+
+def to_instant(value: Any) -> Any:
+    if value is None or isinstance(value, Instant):
+        return value
+    if not isinstance(value, str) or len(value) > 64 or not (match := _TIME.fullmatch(value)):
+        return OTHER
+    year, month, day, hour, minute, second = (int(part) for part in match.groups("0")[:6])
+    try:  # The calendar repeats every 400 years, and datetime has no year 0.
+        local = datetime(year % 400 + 400, month, day, hour, minute, second) - datetime.min
+    except ValueError:
+        return OTHER
+    offset = int(f"{match[8]}1") * (int(match[9]) * 60 + int(match[10])) * 60 if match[8] else 0
+    seconds = (local.days + year // 400 * 146_097) * 86_400 + local.seconds - offset
+    return Instant(seconds, int((match[7] or "").ljust(9, "0")[:9]))
+
+
+def compare(left: Any, relation: str, right: Any) -> bool:
+    """Report whether ==, <, <=, > or >= holds. Values of different types are not related."""
+    if isinstance(left, Instant) or isinstance(right, Instant):
+        left, right = to_instant(left), to_instant(right)
+    if type(left) is not type(right) or left is OTHER or isinstance(left, list | dict):
+        return False
+    if isinstance(left, str):
+        left, right = _to_utf8(left), _to_utf8(right)
+    if relation == "==":
+        return bool(left == right)
+    return not isinstance(left, bool | None) and bool(_ORDERINGS[relation](left, right))
+
+
+def _to_utf8(text: str) -> bytes:
+    try:
+        return text.encode(errors="surrogateescape")
+    except UnicodeEncodeError:
+        return _SURROGATE.sub("\ufffd", text).encode()
+
+
+def _reject_constant(name: str) -> None:
+    raise ValueError(f"{name} is not JSON")
+
+
+_decoder = json.JSONDecoder(
+    object_pairs_hook=lambda pairs: dict(reversed(pairs)),  # The first duplicate counts.
+    parse_int=to_number,
+    parse_float=to_number,
+    parse_constant=_reject_constant,
+)

@@ -1,0 +1,117 @@
+"""The operations of a batch or a writer."""
+
+import json as jsonlib
+from base64 import b64encode
+from typing import Any
+
+from ._encoding import Key, KeyRange, Value, check_int, clean_header, encode_key, to_bytes
+
+# The default of json=, which cannot be None, because None is a JSON value.
+NO_JSON: Any = ...
+
+
+class Operation:
+    """The base class of `Put`, `Delete` and `Check`."""
+
+    __slots__ = ("content_type", "if_absent", "if_seq", "key", "value")
+    kind = "check"
+
+    def __init__(self, key: Key, *, if_seq: int | None = None, if_absent: bool = False) -> None:
+        check_int(if_seq, "if_seq")
+        if if_absent and if_seq is not None:
+            raise ValueError("pass either if_seq or if_absent, not both")
+        self.key = encode_key(key)
+        self.if_seq = if_seq
+        self.if_absent = if_absent
+        self.value = b""
+        self.content_type = ""
+
+    def __repr__(self) -> str:
+        return f"<{type(self).__name__} {self.key!r}>"
+
+
+class Put(Operation):
+    """Append a version of a key: either `value`, or `json` encoded as JSON.
+
+    With `if_seq`, the key must be live at that version. With `if_absent`, it must not be live.
+    """
+
+    __slots__ = ()
+    kind = "put"
+
+    def __init__(
+        self,
+        key: Key,
+        value: Value | None = None,
+        *,
+        json: Any = NO_JSON,
+        content_type: str | None = None,
+        if_seq: int | None = None,
+        if_absent: bool = False,
+    ) -> None:
+        super().__init__(key, if_seq=if_seq, if_absent=if_absent)
+        if (value is None) == (json is NO_JSON):
+            raise TypeError("pass either a value or json=")
+        if value is None:
+            value, content_type = _encode_json(json), content_type or "application/json"
+        self.value = to_bytes(value, "a value without json=")
+        if content_type:
+            self.content_type = clean_header(content_type, "content_type", 255)
+
+
+class Delete(Operation):
+    """Append a tombstone for a live key. With `if_seq`, the key must be at that version."""
+
+    __slots__ = ()
+    kind = "delete"
+
+    def __init__(self, key: Key, *, if_seq: int | None = None) -> None:
+        super().__init__(key, if_seq=if_seq)
+
+
+class Check(Operation):
+    """Write nothing, but fail the batch unless the key is live at `if_seq`, or `if_absent`."""
+
+    __slots__ = ()
+
+    def __init__(self, key: Key, *, if_seq: int | None = None, if_absent: bool = False) -> None:
+        super().__init__(key, if_seq=if_seq, if_absent=if_absent)
+        if if_seq is None and not if_absent:
+            raise ValueError("a check needs if_seq or if_absent")
+
+
+class RangeCheck(Operation):
+    """Fail the batch if a key of the range was written after the ledger had `size` entries."""
+
+    __slots__ = ("keys", "size")
+
+    def __init__(self, keys: KeyRange, size: int) -> None:
+        super().__init__("unused")
+        self.keys = keys
+        self.size = size
+
+
+def has_condition(op: Operation) -> bool:
+    return op.if_absent or op.if_seq is not None
+
+
+def encode_fields(op: Operation) -> bytes:
+    """Return the fields of an operation in JSON. Formatting is faster than `json.dumps`."""
+    if isinstance(op, RangeCheck):
+        bounds = b64encode(op.keys.start), b64encode(op.keys.end), op.size
+        return b'"op":"check","start_b64":"%b","end_b64":"%b","if_unchanged_since":%d' % bounds
+    fields = b'"op":"%b","key_b64":"%b"' % (op.kind.encode(), b64encode(op.key))
+    if op.content_type:
+        fields += b',"content_type":' + _encode_json(op.content_type).encode()
+    if op.if_seq is not None:
+        fields += b',"if_match":%d' % op.if_seq
+    if op.if_absent:
+        fields += b',"if_none_match":"*"'
+    if op.kind == "put":
+        fields += b',"value_b64":"%b"' % b64encode(op.value)
+    return fields
+
+
+_encode_json = jsonlib.JSONEncoder(
+    ensure_ascii=False, allow_nan=False, separators=(",", ":")
+).encode

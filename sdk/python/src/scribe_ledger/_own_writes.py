@@ -1,0 +1,102 @@
+"""What a verifying client knows about the ledger from its own receipts.
+
+Most receipts have no proof, so this knowledge only ever makes the client reject more responses.
+"""
+
+import threading
+from collections import OrderedDict
+from collections.abc import Sequence
+from typing import NamedTuple, TypeVar
+
+from ._errors import require
+from ._trust import Trust
+
+K = TypeVar("K")
+V = TypeVar("V")
+
+_MAX_REMEMBERED = 4096
+
+
+class Pending(NamedTuple):
+    """What the client knew before it first sent a write."""
+
+    idempotency_key: str
+    known_size: int
+    # The caller chose the idempotency key, so the receipt may be that of an earlier request.
+    may_repeat: bool
+
+
+class OwnWrites:
+    """Safe for concurrent use."""
+
+    def __init__(self, trust: Trust) -> None:
+        self._trust = trust
+        self._lock = threading.Lock()
+        self._reset({key.verifier.origin for key in trust.keys.current})
+
+    def _reset(self, origins: set[str]) -> None:
+        self.origins = origins
+        self._size = 0
+        self._principal: bytes | None = None
+        self._owners: OrderedDict[int, str] = OrderedDict()  # the idempotency key of each receipt
+        self._seqs: OrderedDict[bytes, int] = OrderedDict()
+        self._unsettled: OrderedDict[str, Pending] = OrderedDict()
+
+    @property
+    def known_size(self) -> int:
+        """The number of entries that exist according to the pin and the receipts."""
+        with self._lock:
+            self._forget_former_ledger()
+            return max(self._size, self._trust.size)
+
+    def last_seq_of(self, key: bytes) -> int | None:
+        with self._lock:
+            self._forget_former_ledger()
+            return self._seqs.get(key)
+
+    def begin(self, idempotency_key: str, *, may_repeat: bool) -> Pending:
+        known_size = self.known_size
+        with self._lock:
+            return self._unsettled.get(idempotency_key) or Pending(
+                idempotency_key, known_size, may_repeat
+            )
+
+    def keep_unsettled(self, write: Pending) -> None:
+        """Hold a retry of a write with an unknown outcome to the same standard as the write."""
+        with self._lock:
+            _remember(self._unsettled, write.idempotency_key, write)
+
+    def check_new(self, write: Pending, seq: int) -> bool:
+        """Check that entry seq can be the result of a write. Report whether it was known before."""
+        owner, is_known = self._owners.get(seq), seq < write.known_size
+        require(owner in (None, write.idempotency_key), "the receipt is that of another write")
+        require(not is_known or write.may_repeat or owner, "the receipt names an earlier entry")
+        return is_known
+
+    def record(self, write: Pending, keys: Sequence[bytes], first: int) -> None:
+        with self._lock:
+            self._forget_former_ledger()
+            self._size = max(self._size, first + len(keys))
+            _remember(self._owners, first, write.idempotency_key)
+            for seq, key in enumerate(keys, first):
+                _remember(self._seqs, key, max(seq, self._seqs.get(key, 0)))
+
+    def check_principal(self, name: bytes, *, is_proven: bool) -> None:
+        """Check that a receipt names the client's principal, once a proof has shown that."""
+        require(self._principal in (None, name), "the entry was written by another principal")
+        if is_proven:
+            self._principal = name
+
+    def _forget_former_ledger(self) -> None:
+        """A failover or a restore changes the origin, and may reassign seqs."""
+        if pin := self._trust.pin:
+            if pin.origin not in self.origins:
+                self._reset({pin.origin})
+            self.origins = {pin.origin}
+
+
+def _remember(recent: OrderedDict[K, V], key: K, value: V) -> None:
+    recent[key] = value
+    recent.move_to_end(key)
+    if len(recent) > _MAX_REMEMBERED:
+        recent.popitem(last=False)

@@ -1,0 +1,176 @@
+"""Trusted keys and the signed changes that replace them: see docs/reference/format/trust.md."""
+
+import re
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass, field, replace
+from datetime import datetime
+from typing import NamedTuple
+
+from .._encoding import parse_time
+from .._errors import VerificationError
+from .._results import Checkpoint
+from .note import Verifier, check_signature, is_signed_by, parse_verifier, signers_of
+
+MAX_CHANGES = 256
+MAX_CHANGE_BYTES = 16 << 10
+
+_NUMBER = r"(?:0|[1-9][0-9]{0,19})"
+_CHANGE = re.compile(
+    r"scribe ledger keys, version 1\n"
+    rf"origin (?P<origin>\S+)\nafter (?P<after>{_NUMBER})\ncluster \S{{1,64}}\n"
+    r"reason (?P<reason>founded|replaced|lost|restored)\n"
+    rf"(?:former (?P<former>[^\s+]+) (?P<size>{_NUMBER})\n(?:ends (?P<root>[0-9a-f]{{64}})\n)?)?"
+    r"(?P<keys>(?:key \S+(?: until \S+)?\n){1,8})\n"
+)
+
+
+class TrustedKey(NamedTuple):
+    verifier: Verifier
+    until: datetime | None = None
+
+
+class Change(NamedTuple):
+    note: str
+    origin: str
+    after: int
+    keys: tuple[TrustedKey, ...]
+    end: Checkpoint | None  # where a failover ended the former origin
+
+    @property
+    def body(self) -> str:
+        return self.note.partition("\n\n")[0]
+
+
+def parse_change(note: str) -> Change:
+    """Parse a key change, which one of its own keys must have signed."""
+    if len(note.encode()) > MAX_CHANGE_BYTES or not (match := _CHANGE.match(note)):
+        raise ValueError("a key change is malformed")
+    origin, end = match["origin"], None
+    lines = (line.split() for line in match["keys"].splitlines())
+    keys = tuple(
+        TrustedKey(parse_verifier(f[1]), parse_time(f[3]) if f[2:] else None) for f in lines
+    )
+    if len({key.verifier for key in keys if key.verifier.origin == origin}) < len(keys):
+        raise ValueError("a key change lists a key twice, or a key of another origin")
+    if match["root"]:
+        if match["reason"] != "restored" or match["former"] == origin:
+            raise ValueError("a key change ends an origin without a failover")
+        end = Checkpoint(match["former"], int(match["size"]), bytes.fromhex(match["root"]), note)
+    if not any(is_signed_by(note, key.verifier) for key in keys):
+        raise ValueError("no key of a key change has signed it")
+    return Change(note, origin, int(match["after"]), keys, end)
+
+
+def parse_valid_changes(notes: Iterable[str]) -> Iterator[Change]:
+    """Parse a list from an untrusted source, skipping the invalid changes."""
+    for note in notes:
+        try:
+            yield parse_change(note)
+        except (ValueError, VerificationError):
+            continue
+
+
+@dataclass(frozen=True, slots=True)
+class Keys:
+    """The keys that follow from the given ones, and the changes that trusted keys have signed."""
+
+    given: tuple[str, ...] = ()
+    current: tuple[TrustedKey, ...] = ()
+    changes: tuple[Change, ...] = ()
+    # The keys that a failover has replaced. They stay valid up to the end of their origin.
+    former: tuple[TrustedKey, ...] = field(default=(), compare=False)
+
+    def with_given(self, verifiers: Iterable[Verifier]) -> "Keys":
+        """Return the keys that follow from verifiers, if there are any, and the known changes."""
+        current = tuple(map(TrustedKey, dict.fromkeys(verifiers)))
+        given = tuple(sorted(key.verifier.text for key in current))
+        if given in ((), self.given):
+            return self
+        return Keys(given, current, self.changes).follow(self.changes)
+
+    def follow(self, changes: Iterable[Change]) -> "Keys":
+        """Apply, in order, the changes that a trusted key without an expiry has signed."""
+        keys = self
+        for change in changes:
+            signers = [
+                key
+                for key in keys.current
+                if key.until is None and is_signed_by(change.note, key.verifier)
+            ]
+            endorsers = [key for key in signers if key.verifier.origin == change.origin]
+            if change.end is None:
+                after = keys._rotate(change, [key for key in endorsers if key not in change.keys])
+            elif keys._contradicts(change, change.end):
+                continue
+            else:
+                after = keys._fail_over(change, change.end.origin, signers)
+            if after is not keys or endorsers:
+                keys = after._keep(change, is_applied=after is not keys)
+        return keys
+
+    def succession_of(self, origin: str) -> Change | None:
+        """Return the statement that ended an origin after a failover."""
+        return next((c for c in self.changes if c.end and c.end.origin == origin), None)
+
+    def leads_to(self, origin: str, later: str) -> bool:
+        """Report whether failovers lead from one origin to another."""
+        for _ in self.changes:  # The statements could form a cycle.
+            if not (succession := self.succession_of(origin)):
+                break
+            if (origin := succession.origin) == later:
+                return True
+        return False
+
+    def may_be_outdated(self, checkpoint: Checkpoint) -> bool:
+        """Report whether to fetch the key changes before checking a checkpoint."""
+        own = [key for key in self.current if key.verifier.origin == checkpoint.origin]
+        unknown = signers_of(checkpoint.note) - {key.verifier.signer for key in own}
+        is_ambiguous = sum(key.until is None for key in own) > 1
+        return is_ambiguous or any(signer.name == checkpoint.origin for signer in unknown)
+
+    def check(self, checkpoint: Checkpoint, now: datetime) -> None:
+        """Check that a key that is valid now has signed a checkpoint within its origin."""
+        succession = self.succession_of(checkpoint.origin)
+        if succession and succession.end and checkpoint.size > succession.end.size:
+            raise VerificationError(
+                f"the checkpoint has {checkpoint.size} entries of {checkpoint.origin}, but a "
+                f"failover ended that origin at {succession.end.size}; use a member of the new "
+                "cluster"
+            )
+        valid = (key for key in self.current + self.former if not key.until or now < key.until)
+        check_signature(checkpoint, (key.verifier for key in valid))
+
+    def _rotate(self, change: Change, retired: list[TrustedKey]) -> "Keys":
+        if not retired:
+            return self
+        expiries = dict(self.current)
+        kept = {
+            verifier: until
+            for verifier, until in self.current
+            if (verifier, until) not in retired and not (until and verifier.origin == change.origin)
+        }
+        for verifier, until in change.keys:
+            if until is None or verifier in expiries:
+                earliest = min(filter(None, [until, expiries.get(verifier)]), default=None)
+                kept.setdefault(verifier, earliest)
+        return replace(self, current=tuple(TrustedKey(*item) for item in kept.items()))
+
+    def _fail_over(self, change: Change, origin: str, signers: list[TrustedKey]) -> "Keys":
+        former = tuple(key for key in self.current if key.verifier.origin == origin)
+        if not any(key in former for key in signers):
+            return self
+        kept = tuple(key for key in self.current if key not in former)
+        added = tuple(key for key in change.keys if key.verifier not in dict(kept))
+        return replace(self, current=kept + added, former=self.former + former)
+
+    def _contradicts(self, change: Change, end: Checkpoint) -> bool:
+        known = self.succession_of(end.origin)
+        return known is not None and (known.end, known.origin) != (end, change.origin)
+
+    def _keep(self, change: Change, *, is_applied: bool) -> "Keys":
+        """Store a change. Copies can differ in their signatures, so one that applied wins."""
+        by_body = {kept.body: kept for kept in self.changes}
+        if is_applied or change.body not in by_body:
+            by_body[change.body] = change
+        changes = sorted(by_body.values(), key=lambda kept: kept.after)
+        return replace(self, changes=tuple(changes[-MAX_CHANGES:]))

@@ -1,0 +1,248 @@
+"""Reads of a verifying client. Proofs select the versions, and the server supplies their values."""
+
+from collections.abc import AsyncIterator
+from contextlib import aclosing
+from dataclasses import replace
+from datetime import datetime
+from hashlib import sha256
+
+from ._access import InclusionOnlyError
+from ._encoding import AsOf, KeyRange
+from ._errors import VerificationError, require
+from ._feed import Feed, check_entry
+from ._filter import apply_filter, without_filter
+from ._proofs.record import PUT, Record
+from ._prover import Prover, check_not_lost
+from ._reads import Entries, Listing, Reads, Snapshot
+from ._results import Entry, Proven
+from ._streams import Spool
+from ._transport import Transport
+from ._watch import watch
+from ._wire import ANY_BYTES, Params
+
+_MAX_UNPROVEN_BYTES = 16 << 20  # of the values that wait for their proof in a reverse range
+
+
+class ProvenReads(Reads):
+    def __init__(self, transport: Transport, prover: Prover) -> None:
+        super().__init__(transport)
+        self._prover = prover
+
+    async def get(
+        self, key: bytes, seq: int | None, as_of: AsOf, sink: Spool | None = None
+    ) -> Entry | None:
+        # Inclusion is all there is to prove about an exact version. Absence always needs more.
+        if seq is not None and (entry := await self._get_included(key, seq, None, sink)):
+            return entry
+        value = None
+        try:
+            if seq is None and as_of is None:
+                record, value, proven = await self._prover.prove_latest(key, with_value=not sink)
+            else:
+                record, proven = await self._prover.prove_version(
+                    key, as_of if seq is None else seq
+                )
+        except InclusionOnlyError:
+            if seq is None and (entry := await self._get_included(key, None, as_of, sink)):
+                return entry
+            raise
+        if record is None or seq not in (None, record.seq):
+            return None
+        return await self._load_value(record, value, proven, sink)
+
+    async def get_many(
+        self, keys: list[bytes], as_of: AsOf, snapshot: Snapshot | None = None
+    ) -> tuple[list[Entry | None], Snapshot]:
+        if snapshot is None:
+            size, _ = await self._prover.prove_size(as_of)
+            _, snapshot = await super().get_many([], max(size, 1) - 1)
+            require(snapshot.size >= size, "the server lacks entries of its checkpoint")
+            snapshot = Snapshot(size, snapshot.position if size else "start")
+        return [await self._get_in(key, snapshot.size) for key in keys], snapshot
+
+    def history(self, key: bytes, as_of: AsOf, listing: Listing) -> Entries:
+        entries = self._list_versions(key, as_of, without_filter(listing))
+        return apply_filter(entries, listing, order="newest first")
+
+    def range(
+        self,
+        keys: KeyRange,
+        as_of: AsOf,
+        listing: Listing,
+        *,
+        reverse: bool = False,
+        position: str | None = None,  # not needed: the pin identifies the history
+    ) -> Entries:
+        entries = self._list_range(keys, as_of, without_filter(listing), reverse)
+        return apply_filter(entries, listing)
+
+    def entries(self, prefix: bytes, from_seq: int, after: str | None, listing: Listing) -> Entries:
+        entries = self._list_feed(prefix, from_seq, after, without_filter(listing), listing)
+        return apply_filter(entries, listing, order="oldest first")
+
+    def watch(
+        self, prefix: bytes, from_seq: int | None, after: str | None, listing: Listing
+    ) -> Entries:
+        return apply_filter(self._follow(prefix, from_seq, after, without_filter(listing)), listing)
+
+    def _check_digest(self, header: str, body: bytes, sink: Spool | None) -> None:
+        """Values are checked against their records instead."""
+
+    async def _get_in(self, key: bytes, size: int) -> Entry | None:
+        """Read a key as of size entries, with one request if it has not changed since."""
+        if size == 0:
+            return None
+        try:
+            record, value, proven = await self._prover.prove_latest(key, with_value=True)
+        except InclusionOnlyError:
+            return await self.get(key, None, size - 1)
+        if record and record.seq >= size:
+            return await self.get(key, None, size - 1)
+        proven = replace(proven, as_of=size)
+        return await self._load_value(record, value, proven, None) if record else None
+
+    async def _get_included(
+        self, key: bytes, seq: int | None, as_of: AsOf, sink: Spool | None
+    ) -> Entry | None:
+        """Prove that the version that the server selects is in the ledger. None is not proven."""
+        own_seq = self._prover.own.last_seq_of(key)
+        if not (read := await super().get(key, seq, as_of, sink)):
+            return None
+        record, proven = await self._prover.prove_included(key, read.seq if seq is None else seq)
+        require(record.is_within(as_of), "the version is newer than requested")
+        if seq is None:
+            check_not_lost(own_seq, record, as_of)
+            await self._prover.check_age(proven.checkpoint, None)
+        return _check_read(read, sink, record, proven)
+
+    async def _load_value(
+        self, record: Record, value: bytes | None, proven: Proven, sink: Spool | None
+    ) -> Entry | None:
+        if record.op != PUT:
+            return None
+        if value is not None:
+            return _to_value(record, value, proven)
+        if not (read := await super().get(record.key, record.seq, None, sink)):
+            raise VerificationError(f"the server withholds the value of entry {record.seq}")
+        return _check_read(read, sink, record, proven)
+
+    async def _list_versions(self, key: bytes, as_of: AsOf, listing: Listing) -> Entries:
+        try:
+            pages = self._prover.prove_versions(key, as_of, listing.first_page_size)
+            async for records, proven in pages:
+                if records:
+                    page = Listing(page_size=len(records))
+                    listed = super().history(key, records[0].seq, page)
+                    async for entry in _join_values(records, proven, listed, listing):
+                        yield entry
+        except InclusionOnlyError:
+            last = None
+            async for entry in super().history(key, as_of, listing):
+                record, proven = await self._prover.prove_included(key, entry.seq)
+                require(record.is_within(last.seq - 1 if last else as_of), "a version is misplaced")
+                if last is None:
+                    await self._prover.check_age(proven.checkpoint, None)
+                last = record
+                yield check_entry(entry, record, proven, listing)
+            if last is None:
+                raise
+
+    async def _list_range(
+        self, keys: KeyRange, as_of: AsOf, listing: Listing, reverse: bool
+    ) -> Entries:
+        if keys.is_empty:
+            return
+        if reverse or isinstance(as_of, datetime):
+            size, _ = await self._prover.prove_size(as_of)
+            if size == 0:
+                return
+            as_of = size - 1
+        if reverse:
+            async for entry in self._list_backward(keys, as_of, listing):
+                yield entry
+            return
+        async for records, proven in self._prover.prove_range(keys, as_of, listing.first_page_size):
+            if live := [record for record in records if record.op == PUT]:
+                rest, page = KeyRange(live[0].key, keys.end), Listing(page_size=len(live))
+                listed = super().range(rest, (proven.as_of or 1) - 1, page)
+                async for entry in _join_values(live, proven, listed, listing):
+                    yield entry
+
+    async def _list_backward(self, keys: KeyRange, as_of: int | None, listing: Listing) -> Entries:
+        """Proofs only run forward, so read a page of the list and prove the keys that it spans."""
+        listed = super().range(keys, as_of, listing, reverse=True)
+        while not keys.is_empty:
+            page, held, start = [], 0, keys.start
+            async for entry in listed:
+                require(entry.key_bytes in keys, "a listed key is outside the range")
+                page.append(entry)
+                held += len(entry.value or b"")
+                if len(page) == listing.first_page_size or held >= _MAX_UNPROVEN_BYTES:
+                    start = entry.key_bytes
+                    break
+            checked = []
+            pages = self._prover.prove_range(KeyRange(start, keys.end), as_of, Listing().page_size)
+            async for records, proven in pages:
+                for record in records:
+                    if record.op == PUT:
+                        require(page, "the list omits a key")
+                        checked.append(check_entry(page.pop(), record, proven, listing))
+            require(not page, "a listed key is proven to have no value")
+            for entry in reversed(checked):
+                yield entry
+            if start == keys.start:
+                return
+            keys = KeyRange(keys.start, start)
+
+    async def _list_feed(
+        self, prefix: bytes, from_seq: int, after: str | None, listing: Listing, wanted: Listing
+    ) -> Entries:
+        size, pin = await self._prover.prove_size(None)
+        if wanted.from_time and not after:
+            earlier = wanted.from_time - datetime.resolution
+            from_seq = max(from_seq, await self._prover.records.count_until(pin, earlier))
+        feed = Feed(self._prover, pin, prefix, from_seq, listing)
+        async for entry in super().entries(prefix, from_seq, after, listing):
+            yield await feed.check(entry)
+        await feed.skip_to(size)
+
+    async def _follow(
+        self, prefix: bytes, from_seq: int | None, after: str | None, listing: Listing
+    ) -> Entries:
+        pin = await self._prover.trust.fetch_current()
+        if from_seq is None:  # A start that the server names could skip entries.
+            from_seq = pin.size
+        feed = Feed(self._prover, pin, prefix, from_seq, listing)
+        params: Params = {"prefix": prefix, "keys_only": listing.keys_only}
+        async with aclosing(watch(self._transport, params, from_seq, after, feed.check)) as entries:
+            async for entry in entries:
+                yield entry
+
+
+async def _join_values(
+    records: list[Record], proven: Proven, listed: AsyncIterator[Entry], listing: Listing
+) -> Entries:
+    """Yield the entries of records, with the values from a list of the same versions."""
+    for record in records:
+        if listing.keys_only:
+            yield record.to_entry(None, proven)
+        elif entry := await anext(listed, None):
+            yield check_entry(entry, record, proven, listing)
+        else:
+            raise VerificationError(f"invalid proof: the list omits entry {record.seq}")
+
+
+def _check_read(read: Entry, sink: Spool | None, record: Record, proven: Proven) -> Entry:
+    entry = _to_value(record, read.value, proven)
+    digest = (sink.hash if sink else sha256(read.value or b"")).digest()
+    require(record.op == PUT and digest == record.digest, "the value does not match its record")
+    is_same = (read.seq, read.time, read.size) == (entry.seq, entry.time, entry.size)
+    is_same &= read.content_type == (entry.content_type.strip(" \t") or ANY_BYTES)
+    require(is_same, "the response does not match its record")
+    return entry
+
+
+def _to_value(record: Record, value: bytes | None, proven: Proven) -> Entry:
+    """Return an entry with the content type that the server reports for a single value."""
+    content_type = record.content_type or ANY_BYTES.encode()
+    return record._replace(content_type=content_type).to_entry(value, proven)

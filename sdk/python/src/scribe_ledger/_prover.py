@@ -1,0 +1,225 @@
+"""Fetches proofs, and makes them current: they cover the pin and the client's own writes."""
+
+from collections.abc import AsyncGenerator, Awaitable, Callable
+from contextlib import suppress
+from datetime import datetime, timedelta, timezone
+from typing import TypeVar
+
+from ._access import AccessLimit
+from ._encoding import AsOf, KeyRange
+from ._errors import (
+    ProofDeniedError,
+    RollbackError,
+    ServerError,
+    StaleError,
+    UnprovableError,
+    require,
+)
+from ._own_writes import OwnWrites
+from ._proofs.chain import Page
+from ._proofs.inclusion import check_inclusion, check_requested
+from ._proofs.ranges import RangePage, check_range, select_newest
+from ._proofs.record import Record
+from ._proofs.versions import HistoryPage, LatestPage, check_history, check_latest
+from ._reads import Listing, Reads
+from ._records import MAX_RUN, Records, is_recent
+from ._results import Checkpoint, Proven
+from ._transport import Transport
+from ._trust import Trust
+from ._wire import Params, as_of_param
+
+P = TypeVar("P", bound=Page)
+Pages = AsyncGenerator[tuple[list[Record], Proven], None]
+
+
+class Prover:
+    def __init__(self, transport: Transport, trust: Trust, max_age: float | None) -> None:
+        self.trust = trust
+        self.own = OwnWrites(trust)
+        self.records = Records(trust)
+        self._limit = AccessLimit(trust, transport.credentials)
+        self._reads = Reads(transport)
+        self._max_age = max_age
+
+    async def prove_included(self, key: bytes, seq: int) -> tuple[Record, Proven]:
+        record, checkpoint = check_inclusion(await self.trust.fetch("/verify/", key, {"seq": seq}))
+        check_requested(record, key, seq)
+        await self.trust.accept(checkpoint)
+        self.records.remember(record)
+        return record, Proven("inclusion", checkpoint)
+
+    async def prove_latest(
+        self, key: bytes, *, with_value: bool = False
+    ) -> tuple[Record | None, bytes | None, Proven]:
+        """Prove the newest version, which may be a tombstone. Only a small value comes with it."""
+
+        async def fetch(at_least: int) -> LatestPage:
+            since = self.trust.size
+            params: Params = {"as_of": at_least or None, "since": since or None, "tail": True}
+            body = await self.trust.fetch("/v1/proof/latest/", key, params | {"value": with_value})
+            page = check_latest(body, key)
+            sizes = min(since, page.checkpoint.size), max(since, page.checkpoint.size)
+            await self.trust.accept(page.checkpoint, {sizes: page.consistency or []})
+            if page.last:
+                self.records.remember(page.last)
+            return page
+
+        own_seq = self.own.last_seq_of(key)
+        page, later, proven = await self._limit.guard(lambda: self._cover(fetch, None))
+        versions = [record for record in later if record.is_version_of(key)]
+        newest = next(reversed(page.records + versions), None)
+        check_not_lost(own_seq, newest, None)
+        return newest, None if versions else page.value, proven
+
+    async def prove_versions(self, key: bytes, as_of: AsOf, page_size: int) -> Pages:
+        """Yield the versions up to as_of, newest first. The only page is empty if there is none."""
+
+        async def fetch(at_least: int, until: AsOf = as_of) -> HistoryPage:
+            params = as_of_param(until) | {"as_of": at_least or None, "limit": page_size}
+            body = await self.trust.fetch("/v1/proof/history/", key, params)
+            page = check_history(body, key, until)
+            await self.trust.accept(page.checkpoint)
+            return page
+
+        own_seq, end = self.own.last_seq_of(key), _size_at(as_of)
+        page, later, proven = await self._limit.guard(lambda: self._cover(fetch, end))
+        records = [record for record in reversed(later) if record.is_version_of(key)] + page.records
+        rest, is_first = min(page.from_seq, end or page.from_seq), True
+        while True:
+            records = [record for record in records if record.is_within(as_of)]
+            if records or (is_first and rest == 0):
+                if is_first:
+                    check_not_lost(own_seq, next(iter(records), None), as_of)
+                is_first = False
+                yield records, proven
+            if rest == 0:
+                return
+            page = await fetch(rest, rest - 1)
+            require(page.as_of >= rest, "the proof covers too few entries")
+            if page.from_seq >= rest:
+                raise UnprovableError(f"the server proves no versions before entry {rest}")
+            records, rest = page.records, page.from_seq
+
+    async def prove_version(self, key: bytes, as_of: AsOf) -> tuple[Record | None, Proven]:
+        """Prove the version that was newest at a seq or time, which may be a tombstone."""
+        pages = self.prove_versions(key, as_of, 1)
+        records, proven = await anext(pages)
+        await pages.aclose()
+        return next(iter(records), None), proven
+
+    async def prove_range(self, keys: KeyRange, as_of: int | None, page_size: int) -> Pages:
+        """Yield the newest version of each key in key order, including tombstones."""
+        params: Params = {"start": keys.start, "end": keys.end, "as_of_seq": as_of}
+        params |= {"limit": page_size, "compact": True}
+
+        async def fetch(at_least: int, after: RangePage | None = None) -> RangePage:
+            more: Params = {"cursor": after.cursor} if after else {"as_of": at_least or None}
+            body = await self.trust.fetch("/v1/proof/range", params=params | more)
+            rest = KeyRange(after.keys.end, keys.end) if after else keys
+            page = check_range(body, rest, at_least, at_least if after else _size_at(as_of))
+            await self.trust.accept(page.checkpoint)
+            return page
+
+        page, later, proven = await self._cover(fetch, _size_at(as_of))
+        while True:
+            yield select_newest(page.records + later, page.keys), proven
+            if page.cursor is None:
+                return
+            page = await fetch(page.as_of, page)
+
+    async def prove_size(self, as_of: AsOf) -> tuple[int, Checkpoint]:
+        """Return the number of entries that as_of selects, and a checkpoint that covers them."""
+        end, pin = _size_at(as_of), self.trust.pin
+        if end and pin and end <= pin.size:
+            return end, pin
+        known = self.own.known_size
+        pin = await self.trust.fetch_current()
+        if pin.size < (known := min(known, self.own.known_size)):  # A failover voids receipts.
+            raise _lost_receipt(known)
+        size = min(pin.size, end or pin.size)
+        if isinstance(as_of, datetime):
+            size = await self.records.count_until(pin, as_of)
+        if size == pin.size:
+            await self.check_age(pin, size)
+        return size, pin
+
+    async def check_age(self, under: Checkpoint, size: int | None) -> None:
+        """Check that one of the first size entries, or with None any entry, is within max_age."""
+        max_age = self._max_age
+        if max_age is None:
+            return
+        if self.records.knows_recent(self.trust.size if size is None else size, max_age):
+            return
+        record = await self._prove_recent_entry(under, size, max_age)
+        if record and is_recent(record, max_age):
+            return
+        raise StaleError(
+            f"the response may be older than {max_age:g} s: the checkpoint of {under.size} entries "
+            "has no recent entry; if the ledger is idle, write to it regularly or raise max_age"
+        )
+
+    async def _prove_recent_entry(
+        self, under: Checkpoint, size: int | None, max_age: float
+    ) -> Record | None:
+        if size:
+            with suppress(ProofDeniedError):
+                return (await self.records.read(under, size - 1, size))[0]
+        since = datetime.now(timezone.utc) - timedelta(seconds=max_age)
+        recent = Listing(from_time=since, keys_only=True)
+        chosen, count = None, 0
+        async for entry in self._reads.entries(b"", 0, None, recent):
+            if (size is not None and entry.seq >= size) or (count := count + 1) > recent.page_size:
+                break
+            chosen = entry
+        return (await self.prove_included(chosen.key_bytes, chosen.seq))[0] if chosen else None
+
+    async def _cover(
+        self, fetch: Callable[[int], Awaitable[P]], end: int | None
+    ) -> tuple[P, list[Record], Proven]:
+        """Fetch a proof, and the entries after it up to its checkpoint and the pin, or up to end.
+
+        The server chooses where the sorted trees end, and could hide a version after that point.
+        Having those entries sorted instead would make an idle ledger grow with every read.
+        """
+        pinned, known = self.trust.size, self.own.known_size
+        at_least = min(known, end or known) if known > pinned else 0
+        try:
+            page = await fetch(at_least)
+        except ServerError as error:
+            if error.code != "bad_request" or not at_least:
+                raise
+            if (await self.trust.fetch_current()).size >= at_least:
+                raise
+            if self.own.known_size >= known:
+                raise _lost_receipt(known) from error
+            return await self._cover(fetch, end)  # A failover has voided the receipts.
+        require(page.as_of >= at_least, "the proof does not cover this client's writes")
+        under, later = page.checkpoint, []
+        pin = self.trust.pin or under
+        target = min(max(pinned, under.size), pin.size, end or pin.size)
+        if 0 < target - page.as_of <= MAX_RUN:
+            with suppress(ProofDeniedError):
+                later, under = await self.records.read(pin, page.as_of, target), pin
+        if page.as_of + len(later) < target:
+            page = await fetch(target)
+            require(page.as_of >= target, "the proof does not reach the newest known checkpoint")
+            under = page.checkpoint
+        size = page.as_of + len(later)
+        if end and size >= end:  # Later entries cannot change the result, so it has no age.
+            return page, later, Proven("current", under, end)
+        await self.check_age(under, size)
+        return page, later, Proven("current", under, size)
+
+
+def check_not_lost(own_seq: int | None, selected: Record | None, as_of: AsOf) -> None:
+    """Check that a read does not precede the client's own write, whose receipt was then forged."""
+    if own_seq is not None and (as_of is None or (isinstance(as_of, int) and as_of >= own_seq)):
+        require(selected and selected.seq >= own_seq, "the response omits this client's write")
+
+
+def _size_at(as_of: AsOf) -> int | None:
+    return as_of + 1 if isinstance(as_of, int) else None
+
+
+def _lost_receipt(size: int) -> RollbackError:
+    return RollbackError(f"the ledger lacks entry {size - 1}, for which this client has a receipt")

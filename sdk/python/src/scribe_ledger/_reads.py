@@ -1,0 +1,205 @@
+"""Reads that return what the server claims. A verifying client uses them to fetch values."""
+
+import json
+from base64 import b64encode
+from collections.abc import AsyncGenerator
+from contextlib import aclosing
+from dataclasses import dataclass
+from datetime import datetime
+from hashlib import sha256
+from typing import NamedTuple
+
+from ._encoding import AsOf, KeyRange, check_int, check_time, decode_key, parse_time
+from ._errors import NotFoundError, ProtocolError
+from ._results import Entry
+from ._streams import MAX_VALUE_BYTES, Spool
+from ._transport import Transport
+from ._watch import watch
+from ._wire import (
+    ANY_BYTES,
+    MAX_RESPONSE_BYTES,
+    Params,
+    Request,
+    as_of_param,
+    build_target,
+    parse_entry,
+    parse_uint,
+    parsing,
+    position_header,
+)
+
+Entries = AsyncGenerator[Entry, None]
+
+_MAX_PAGE_SIZE = 10_000
+_MAX_KEYS_PER_GET = 1000
+
+
+@dataclass(frozen=True, slots=True)
+class Listing:
+    """The options that all lists share."""
+
+    filter: str | None = None
+    from_time: datetime | None = None
+    to_time: datetime | None = None
+    keys_only: bool = False
+    limit: int | None = None
+    page_size: int = 1000
+
+    def __post_init__(self) -> None:
+        if not isinstance(self.filter, str | None):
+            raise TypeError("filter must be a str, such as 'amount > 10'")
+        check_time(self.from_time, "from_time")
+        check_time(self.to_time, "to_time")
+        check_int(self.limit, "limit")
+        check_int(self.page_size, "page_size", least=1)
+
+    @property
+    def is_filtered(self) -> bool:
+        return bool(self.filter or self.from_time or self.to_time)
+
+    @property
+    def first_page_size(self) -> int:
+        return min(self.page_size, self.limit or self.page_size, _MAX_PAGE_SIZE)
+
+    @property
+    def conditions(self) -> Params:
+        return {"filter": self.filter, "from_time": self.from_time, "to_time": self.to_time}
+
+
+class Snapshot(NamedTuple):
+    """The ledger's first `size` entries. `position` identifies their history."""
+
+    size: int
+    position: str | None = None
+
+
+class Reads:
+    def __init__(self, transport: Transport) -> None:
+        self._transport = transport
+
+    async def get(
+        self, key: bytes, seq: int | None, as_of: AsOf, sink: Spool | None = None
+    ) -> Entry | None:
+        """Read a version. With a sink, the value is written to it instead of to the entry."""
+        target = build_target("/v1/kv/", key, {"seq": seq} | as_of_param(as_of))
+        limit = MAX_VALUE_BYTES if sink else MAX_RESPONSE_BYTES
+        try:
+            response = await self._transport.send(Request("GET", target, limit=limit, sink=sink))
+        except NotFoundError:
+            return None
+        headers, value = response.headers, None if sink else response.body
+        with parsing("value"):
+            self._check_digest(headers.get("Repr-Digest", ""), response.body, sink)
+            return Entry(
+                decode_key(key),
+                parse_uint(int(headers["X-Scribe-Seq"])),
+                parse_time(headers["X-Scribe-Time"]),
+                value,
+                sink.size if sink else len(response.body),
+                content_type=headers.get("Content-Type", ANY_BYTES),
+            )
+
+    async def get_many(
+        self, keys: list[bytes], as_of: AsOf, snapshot: Snapshot | None = None
+    ) -> tuple[list[Entry | None], Snapshot]:
+        """Read keys from a snapshot, or else from the one that as_of selects. Return it too."""
+        entries: list[Entry | None] = []
+        while snapshot is None or len(entries) < len(keys):
+            if snapshot and snapshot.size == 0:
+                return [None] * len(keys), snapshot
+            wanted = keys[len(entries) :][:_MAX_KEYS_PER_GET]
+            params = as_of_param(snapshot.size - 1 if snapshot else as_of)
+            headers = position_header(snapshot.position if snapshot else None)
+            request = Request(
+                "POST",
+                build_target("/v1/get", params=params),
+                headers | {"Content-Type": "application/json"},
+                json.dumps({"keys_b64": [b64encode(key).decode() for key in wanted]}).encode(),
+            )
+            response = await self._transport.send(request)
+            with parsing("response to /v1/get"):
+                page = json.loads(response.body)
+                found = [fields and parse_entry(fields) for fields in page["entries"]]
+                if not min(len(wanted), 1) <= len(found) <= len(wanted):
+                    raise ValueError(f"got {len(found)} entries for {len(wanted)} keys")
+                size = 0 if page["as_of_seq"] is None else parse_uint(page["as_of_seq"]) + 1
+                snapshot = snapshot or Snapshot(size, page.get("position"))
+            entries += found
+        return entries, snapshot
+
+    async def history(self, key: bytes, as_of: AsOf, listing: Listing) -> Entries:
+        params = as_of_param(as_of) | {"values": not listing.keys_only}
+        try:
+            async for entry in self._list("/v1/history/", key, params, listing):
+                yield entry
+        except NotFoundError:
+            return
+
+    async def range(
+        self,
+        keys: KeyRange,
+        as_of: AsOf,
+        listing: Listing,
+        *,
+        reverse: bool = False,
+        position: str | None = None,
+    ) -> Entries:
+        if keys.is_empty:
+            return
+        params: Params = {"start": keys.start, "end": keys.end, "reverse": reverse}
+        params |= as_of_param(as_of) | {"keys_only": listing.keys_only}
+        async for entry in self._list("/v1/range", b"", params, listing, position):
+            yield entry
+
+    def entries(self, prefix: bytes, from_seq: int, after: str | None, listing: Listing) -> Entries:
+        params: Params = {"prefix": prefix, "keys_only": listing.keys_only}
+        params |= {"cursor": after} if after else {"from": from_seq}
+        return self._list("/v1/entries", b"", params, listing)
+
+    def watch(
+        self, prefix: bytes, from_seq: int | None, after: str | None, listing: Listing
+    ) -> Entries:
+        params: Params = {"prefix": prefix, "keys_only": listing.keys_only}
+        return watch(self._transport, params | listing.conditions, from_seq, after)
+
+    async def _list(
+        self, path: str, key: bytes, params: Params, listing: Listing, position: str | None = None
+    ) -> Entries:
+        """Yield the entries of successive pages. No connection is held between two entries."""
+        params = params | listing.conditions | {"limit": listing.first_page_size}
+        while True:
+            request = Request("GET", build_target(path, key, params), position_header(position))
+            response = await self._transport.send(request)
+            is_filtered = "X-Scribe-Filtered" in response.headers
+            with parsing(f"page of {path}"):
+                page = json.loads(response.body)
+                entries = [parse_entry(fields) for fields in page["entries"]]
+                # Unlike a seq, a position lets the server detect that the history has changed.
+                cursor = page.get("next") and response.headers.get(
+                    "X-Scribe-Position", page["next"]
+                )
+                if not isinstance(cursor, str | None):
+                    raise TypeError("next is not a string")
+            if entries and listing.is_filtered and not is_filtered:
+                raise ProtocolError("the server ignored the filter; upgrade it")
+            if cursor and (cursor == params.get("cursor") or not (entries or is_filtered)):
+                raise ProtocolError(f"a page of {path} makes no progress")
+            for entry in filter(None, entries):
+                yield entry
+            if not cursor:
+                return
+            params |= {"cursor": cursor, "from": None}
+
+    def _check_digest(self, header: str, body: bytes, sink: Spool | None) -> None:
+        digest = (sink.hash if sink else sha256(body)).digest()
+        if "sha-256=:" in header and f"sha-256=:{b64encode(digest).decode()}:" not in header:
+            raise ValueError("the content does not match its Repr-Digest")
+
+
+async def take(entries: Entries, limit: int | None) -> Entries:
+    """Yield at most limit entries, without reading another."""
+    async with aclosing(entries):
+        count = 0
+        while count != limit and (entry := await anext(entries, None)):
+            count += 1
+            yield entry

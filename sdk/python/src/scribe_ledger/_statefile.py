@@ -1,0 +1,97 @@
+"""Loads and replaces a trust state file, which other processes may share."""
+
+import os
+import sys
+from dataclasses import replace
+from pathlib import Path
+
+from ._encoding import FileName, read_text
+from ._errors import StateFileError, VerificationError
+from ._io import IO
+from ._proofs.state import State, encode_state, parse_state
+from ._transport import backoff
+
+_MAX_BYTES = 8 << 20
+_LOCK_TIMEOUT = 60
+
+if sys.platform == "win32":
+    import msvcrt
+
+    def _lock(descriptor: int) -> None:
+        os.lseek(descriptor, 1 << 62, os.SEEK_SET)
+        try:
+            msvcrt.locking(descriptor, msvcrt.LK_NBLCK, 1)
+        except PermissionError:
+            raise BlockingIOError from None
+
+    def _sync_directory(path: Path) -> None:
+        """Windows cannot sync a directory."""
+
+else:
+    import fcntl
+
+    def _lock(descriptor: int) -> None:
+        fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+
+    def _sync_directory(path: Path) -> None:
+        descriptor = os.open(path, os.O_RDONLY)
+        try:
+            os.fsync(descriptor)
+        finally:
+            os.close(descriptor)
+
+
+class StateFile:
+    def __init__(self, name: FileName) -> None:
+        self.path = Path(name).absolute()
+
+    def load(self) -> State | None:
+        """Return the state, or None if the file does not exist. An invalid file is an error."""
+        try:
+            return parse_state(read_text(self.path, _MAX_BYTES))
+        except FileNotFoundError:
+            return None
+        except OSError as error:
+            raise StateFileError(f"cannot read the trust state: {error}") from error
+        except (ValueError, VerificationError) as error:
+            raise StateFileError(
+                f"invalid trust state in {self.path}: {error}; restore the file, or remove it to "
+                "trust the ledger's current state"
+            ) from None
+
+    async def swap(self, expected: State | None, state: State, layer: IO) -> State:
+        """Store state if the file is missing or holds expected. Return what it holds afterwards."""
+        attempt, waited = 0, 0.0
+        while waited < _LOCK_TIMEOUT:
+            try:
+                return await layer.call_blocking(lambda: self._try_swap(expected, state))
+            except BlockingIOError:
+                wait = backoff(attempt, 0.002, 0.05)
+                await layer.sleep(wait)
+                attempt, waited = attempt + 1, waited + wait
+            except OSError as error:
+                raise StateFileError(f"cannot save the trust state: {error}") from error
+        raise StateFileError(
+            f"cannot save the trust state: another process has locked {self.path} for "
+            f"{_LOCK_TIMEOUT} s; give a long audit its own file"
+        )
+
+    def _try_swap(self, expected: State | None, state: State) -> State:
+        with open(f"{self.path}.lock", "ab", buffering=0, opener=_open_private) as lock:
+            _lock(lock.fileno())
+            found = self.load()
+            if found and found != expected:
+                return found
+            temporary = Path(f"{self.path}.tmp")
+            temporary.unlink(missing_ok=True)
+            with open(temporary, "xb", opener=_open_private) as file:
+                file.write(encode_state(replace(state, audit=found and found.audit)))
+                file.flush()
+                os.fsync(file.fileno())
+            temporary.replace(self.path)
+            _sync_directory(self.path.parent)
+            return state
+
+
+def _open_private(name: str, flags: int) -> int:
+    return os.open(name, flags, 0o600)

@@ -1,0 +1,73 @@
+"""Large values, which pass through a temporary file.
+
+The file lets a client repeat an upload, and verify a download before it returns any byte.
+"""
+
+import io
+import tempfile
+from collections.abc import AsyncIterable, Iterable, Iterator
+from hashlib import sha256
+from typing import Any, Protocol, cast, runtime_checkable
+
+from ._io import IO
+from ._results import Entry
+
+MAX_VALUE_BYTES = 1 << 30  # far above what a node can be configured to accept
+_CHUNK_BYTES = 256 << 10
+
+
+@runtime_checkable
+class Readable(Protocol):
+    def read(self, size: int, /) -> bytes: ...
+
+
+Source = Readable | Iterable[bytes] | AsyncIterable[bytes]
+
+
+class Spool:
+    """A temporary file with the size and the hash of its content."""
+
+    def __init__(self) -> None:
+        self.file = tempfile.TemporaryFile()  # noqa: SIM115
+        self.clear()
+
+    def clear(self) -> None:
+        self.file.seek(0)
+        self.file.truncate()
+        self.size = 0
+        self.hash = sha256()
+
+    def write(self, chunk: bytes) -> None:
+        if not isinstance(chunk, bytes | bytearray | memoryview):
+            raise TypeError(f"a stream must yield bytes, not {type(chunk).__name__}")
+        self.hash.update(chunk)
+        self.size += self.file.write(chunk)
+        if self.size > MAX_VALUE_BYTES:
+            raise ValueError(f"a value must have at most {MAX_VALUE_BYTES >> 30} GiB")
+
+    def chunks(self) -> Iterator[bytes]:
+        self.file.seek(0)
+        return _read_chunks(self.file)
+
+    async def fill(self, source: Source, layer: IO) -> None:
+        if isinstance(source, AsyncIterable):
+            async for chunk in source:
+                self.write(chunk)
+            return
+        chunks = _read_chunks(source) if isinstance(source, Readable) else iter(source)
+        end: Any = object()
+        while (chunk := await layer.call_blocking(lambda: next(chunks, end))) is not end:
+            self.write(chunk)
+
+
+class ValueStream(io.BufferedReader):
+    """A binary file with the value of `entry`. Closing it deletes it."""
+
+    def __init__(self, spool: Spool, entry: Entry) -> None:
+        spool.file.seek(0)
+        super().__init__(cast(Any, spool.file))
+        self.entry = entry
+
+
+def _read_chunks(file: Readable) -> Iterator[bytes]:
+    return iter(lambda: file.read(_CHUNK_BYTES), b"")

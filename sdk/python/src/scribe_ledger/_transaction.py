@@ -1,0 +1,203 @@
+"""Serializable transactions: see docs/guides/transactions.md."""
+
+from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable, Iterator
+from contextlib import contextmanager
+from datetime import datetime, timezone
+from typing import Any, TypeVar
+
+from ._encoding import Key, KeyRange, Value, decode_key, encode_key, encode_keys
+from ._errors import ConflictError, ProtocolError, ScribeError, ServerError
+from ._operations import NO_JSON, Check, Delete, Operation, Put, RangeCheck
+from ._reads import Entries, Listing, Reads, Snapshot, take
+from ._results import Entry, TransactionResult
+from ._transport import backoff
+from ._writes import Writes, clean_idempotency_key, generate_idempotency_key
+
+T = TypeVar("T")
+
+_CONFLICTS = ("precondition_failed", "key_not_found", "history_changed")
+
+
+class AsyncTransaction:
+    """One attempt of a transaction. It reads one state of the ledger, and buffers its writes.
+
+    Reads see the buffered writes, whose seq is -1. Once a read has failed, the transaction fails,
+    even if its function ignores the error. A transaction is for one thread or task at a time.
+    """
+
+    def __init__(self, reads: Reads) -> None:
+        self._source = reads
+        self._snapshot: Snapshot | None = None
+        self._failure: Exception | None = None
+        self._reads: dict[bytes, Entry | None] = {}
+        self._ranges: list[RangeCheck] = []
+        self._writes: dict[bytes, Operation] = {}
+
+    async def get(self, key: Key) -> Entry | None:
+        """Read a key. The commit checks that it has the same version, or is still absent."""
+        return (await self.get_many([key]))[0]
+
+    async def get_many(self, keys: Iterable[Key]) -> list[Entry | None]:
+        """Read several keys, like `get`."""
+        wanted = encode_keys(keys)
+        await self._read([key for key in wanted if key not in self._writes])
+        return [_to_entry(self._writes[k]) if k in self._writes else self._reads[k] for k in wanted]
+
+    def range(
+        self,
+        prefix: Key = "",
+        *,
+        start: Key = "",
+        end: Key = "",
+        reverse: bool = False,
+        limit: int | None = None,
+    ) -> AsyncGenerator[Entry, None]:
+        """List live keys. The commit checks that nothing changed in the part that was read."""
+        listing = Listing(limit=limit)
+        return take(self._list(KeyRange.of(prefix, start, end), listing, reverse), limit)
+
+    def put(
+        self,
+        key: Key,
+        value: Value | None = None,
+        *,
+        json: Any = NO_JSON,
+        content_type: str | None = None,
+    ) -> None:
+        """Buffer a value. The last write of a key wins."""
+        with self._guard():
+            self._writes[encode_key(key)] = Put(key, value, json=json, content_type=content_type)
+
+    def delete(self, key: Key) -> None:
+        """Buffer a delete. If the key has no live version, nothing is appended for it."""
+        with self._guard():
+            self._writes[encode_key(key)] = Delete(key)
+
+    @contextmanager
+    def _guard(self) -> Iterator[None]:
+        if self._failure:
+            raise self._failure
+        try:
+            yield
+        except ScribeError as error:
+            self._failure = error
+            raise
+
+    async def _read(self, keys: list[bytes]) -> Snapshot:
+        with self._guard():
+            unread = [key for key in dict.fromkeys(keys) if key not in self._reads]
+            entries, snapshot = await self._source.get_many(unread, None, self._snapshot)
+            if not snapshot.position:
+                raise ProtocolError("transactions need feature level 5; run scribe upgrade confirm")
+        if self._snapshot not in (None, snapshot):  # A concurrent read has selected the state.
+            return await self._read(keys)
+        self._snapshot = snapshot
+        self._reads.update(zip(unread, entries, strict=True))
+        return snapshot
+
+    async def _list(self, keys: KeyRange, listing: Listing, reverse: bool) -> Entries:
+        if keys.is_empty:
+            return
+        size, position = await self._read([])
+        check = RangeCheck(keys, size)
+        self._ranges.append(check)
+        # The buffered writes that are still to be merged, with the next one at the end.
+        own = sorted(self._writes.items(), reverse=not reverse)
+        own = [(key, op) for key, op in own if key in keys]
+        stored = self._source.range(keys, size - 1, listing, reverse=reverse, position=position)
+        head: Entry | None = None
+        while True:
+            with self._guard():
+                head = head or (await anext(stored, None) if size else None)
+            if own and (not head or _is_at_or_before(own[-1][0], head.key_bytes, reverse)):
+                key, op = own.pop()
+                entry, head = _to_entry(op), None if head and head.key_bytes == key else head
+            elif head:
+                key, entry, head = head.key_bytes, head, None
+            else:
+                check.keys = keys
+                return
+            check.keys = KeyRange(key, keys.end) if reverse else KeyRange(keys.start, key + b"\x00")
+            if entry:
+                yield entry
+
+    async def _build_batch(self) -> list[Operation]:
+        """Return the writes, and a condition or check for everything that was read."""
+        deleted = [key for key, op in self._writes.items() if op.kind == "delete"]
+        if deleted or self._failure:
+            await self._read(deleted)  # A batch can delete only live keys.
+        ops = {k: op for k, op in self._writes.items() if op.kind == "put" or self._reads[k]}
+        if not ops:
+            return []
+        for key, entry in self._reads.items():
+            op = ops.setdefault(key, Check(key, if_absent=True))
+            op.if_seq, op.if_absent = entry.seq if entry else None, entry is None
+        return [*(ops[key] for key in sorted(ops)), *self._ranges]
+
+
+async def transact(
+    reads: Reads,
+    writes: Writes,
+    function: Callable[[AsyncTransaction], Awaitable[T]],
+    idempotency_key: str | None,
+    attempts: int,
+) -> TransactionResult[T]:
+    """Run the attempts of a transaction, all of which commit under one idempotency key."""
+    is_new_key = idempotency_key is None
+    key = clean_idempotency_key(
+        generate_idempotency_key() if idempotency_key is None else idempotency_key
+    )
+
+    async def find_earlier_commit() -> TransactionResult[T] | None:
+        receipt = await writes.find_outcome(key)
+        return TransactionResult(None, receipt, repeated=True) if receipt else None
+
+    if not is_new_key and (earlier := await find_earlier_commit()):
+        return earlier
+    conflict = None
+    for attempt in range(attempts):
+        if attempt:
+            await writes.transport.io.sleep(backoff(attempt - 1, 0.002, 0.5))
+        tx = AsyncTransaction(reads)
+        # A function that writes nothing may have seen the effect of a concurrent call with the
+        # same key. Its verdict, such as "insufficient funds", would hide that the call was applied.
+        may_be_applied = not is_new_key or attempt > 0
+        try:
+            value = await function(tx)
+            ops = await tx._build_batch()
+        except Exception:
+            if isinstance(tx._failure, ServerError) and tx._failure.code == "history_changed":
+                conflict = tx._failure
+                continue
+            if may_be_applied and not tx._failure and (earlier := await find_earlier_commit()):
+                return earlier
+            raise
+        finally:
+            tx._failure = RuntimeError("the transaction has ended")
+        if not ops:
+            earlier = await find_earlier_commit() if may_be_applied else None
+            return earlier or TransactionResult(value, None)
+        try:
+            position = tx._snapshot.position if tx._snapshot else None
+            receipt = await writes.batch(ops, key, position=position, is_new_key=is_new_key)
+        except ServerError as error:
+            if error.code == "idempotency_mismatch" and (earlier := await find_earlier_commit()):
+                return earlier
+            if error.code not in _CONFLICTS:
+                raise
+            conflict = error
+        else:
+            return TransactionResult(None if receipt.repeated else value, receipt, receipt.repeated)
+    message = f"the transaction conflicted with other writes in all {attempts} attempts"
+    raise ConflictError(message) from conflict
+
+
+def _is_at_or_before(a: bytes, b: bytes, reverse: bool) -> bool:
+    return a >= b if reverse else a <= b
+
+
+def _to_entry(op: Operation) -> Entry | None:
+    if op.kind == "delete":
+        return None
+    now = datetime.now(timezone.utc)
+    return Entry(decode_key(op.key), -1, now, op.value, len(op.value), content_type=op.content_type)

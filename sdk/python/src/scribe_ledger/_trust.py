@@ -1,0 +1,222 @@
+"""The trusted keys and the pin: the newest checkpoint that the client has accepted."""
+
+import json
+import threading
+from collections.abc import Mapping
+from contextlib import suppress
+from datetime import datetime, timezone
+
+from ._errors import (
+    ForbiddenError,
+    ForkError,
+    NotFoundError,
+    ProofDeniedError,
+    RollbackError,
+    ServerError,
+    UnavailableError,
+    UnprovableError,
+    VerificationError,
+)
+from ._proofs import merkle
+from ._proofs.inclusion import parse_consistency
+from ._proofs.keys import MAX_CHANGES, Keys, parse_valid_changes
+from ._proofs.note import Signer, Verifier, parse_checkpoint, signers_of
+from ._proofs.state import State
+from ._results import Checkpoint
+from ._statefile import StateFile
+from ._transport import Transport, backoff
+from ._wire import Params, Request, build_target, parsing
+
+# Consistency proofs that arrived with another response, by their two sizes.
+Paths = Mapping[tuple[int, int], list[bytes]]
+
+_MAX_PROOF_BYTES = 64 << 20
+_MAX_PREFIXES = 64
+_CHECKPOINT_ATTEMPTS = 5
+
+
+class Trust:
+    """Safe for concurrent use. The lock is never held during I/O."""
+
+    def __init__(self, transport: Transport, given: list[Verifier], file: StateFile | None) -> None:
+        self._transport, self._given, self._file = transport, given, file
+        self._lock = threading.Lock()
+        self._saved = file.load() if file else None  # always covered by the keys and the pin
+        stored = self._saved.keys if self._saved else Keys()
+        self.keys = stored.with_given(given)
+        self.pin = self._saved.pin if self._saved else None
+        self._prefixes: set[Checkpoint] = set()  # known to be consistent with the pin
+        self._refreshed_for: set[Signer] | None = None
+        if not self.keys.current:
+            raise ValueError("state_file has no keys yet; pass verify= too")
+
+    @property
+    def size(self) -> int:
+        return pin.size if (pin := self.pin) else 0
+
+    async def fetch(self, path: str, key: bytes = b"", params: Params | None = None) -> bytes:
+        """Fetch a proof. "Not found" is never a valid response, because absence has a proof too."""
+        target, headers = build_target(path, key, params), {"X-Scribe-Signature": "required"}
+        try:
+            request = Request("GET", target, headers, limit=_MAX_PROOF_BYTES)
+            return (await self._transport.send(request)).body
+        except NotFoundError as error:
+            raise VerificationError(f"invalid proof: the server withholds it: {error}") from None
+        except ForbiddenError as error:
+            raise ProofDeniedError(
+                f"the access key may not fetch the proof: {error}; use an access key without "
+                "prefixes, or, except for entries and watch, one with --neighbor-proofs"
+            ) from error
+
+    async def fetch_current(self, at_least: int = 0) -> Checkpoint:
+        """Accept a checkpoint of all committed entries, and return the pin."""
+        for attempt in range(_CHECKPOINT_ATTEMPTS):
+            if attempt:  # An archive or an older server may lag by a second.
+                await self._transport.io.sleep(backoff(attempt))
+            note = await self.fetch("/checkpoint", params={"current": True})
+            pin = await self.accept(parse_checkpoint(note.decode(errors="surrogateescape")))
+            if pin.size >= at_least:
+                return pin
+        raise UnprovableError(f"no signed checkpoint covers entry {at_least - 1}")
+
+    async def accept(self, seen: Checkpoint, paths: Paths | None = None) -> Checkpoint:
+        """Check a checkpoint's signature and its consistency with the pin. Return the new pin."""
+        while True:
+            await self._check_signature(seen)
+            keys = self.keys
+            pin = await self._advance(seen, paths or {})
+            await self._save()
+            if self.keys == keys:  # Otherwise the signer may have been retired.
+                return pin
+
+    async def _check_signature(self, seen: Checkpoint) -> None:
+        signers = {signer for signer in signers_of(seen.note) if signer.name == seen.origin}
+        if not self._is_signed(seen):
+            if signers:
+                await self._follow_key_changes()
+        elif self.keys.may_be_outdated(seen) and signers != self._refreshed_for:
+            with suppress(ServerError, UnavailableError):  # A server can equally omit a change.
+                await self._follow_key_changes()
+                self._refreshed_for = signers
+        self.keys.check(seen, datetime.now(timezone.utc))
+
+    def _is_signed(self, checkpoint: Checkpoint) -> bool:
+        try:
+            self.keys.check(checkpoint, datetime.now(timezone.utc))
+        except VerificationError:
+            return False
+        return True
+
+    async def _follow_key_changes(self) -> None:
+        body = await self.fetch("/checkpoint/key/changes")
+        with parsing("list of key changes"):
+            changes = list(parse_valid_changes(json.loads(body)["changes"][:MAX_CHANGES]))
+        with self._lock:
+            self.keys = self.keys.follow(changes)
+
+    async def _advance(self, seen: Checkpoint, paths: Paths) -> Checkpoint:
+        """Pin the newer of seen and the pin, if they are consistent."""
+        while True:
+            pin = self.pin
+            if pin and (seen == pin or seen in self._prefixes):
+                return self.pin or pin
+            if pin and pin.origin == seen.origin:
+                await self._check_same_tree(pin, seen, paths)
+            elif pin:
+                await self._check_across_origins(pin, seen)
+            with self._lock:
+                if pin and not _is_newer(seen, pin):
+                    if len(self._prefixes) >= _MAX_PREFIXES:
+                        self._prefixes.clear()
+                    self._prefixes.add(seen)
+                    return self.pin or pin
+                if self.pin is pin:
+                    self.pin = seen
+                    return seen
+
+    async def _check_same_tree(self, pin: Checkpoint, seen: Checkpoint, paths: Paths) -> None:
+        old, new = sorted((pin, seen), key=lambda checkpoint: checkpoint.size)
+        path = paths.get((old.size, new.size), [])
+        if 0 < old.size < new.size and not path:
+            try:
+                params: Params = {"from": old.size, "to": new.size}
+                body = await self.fetch("/v1/proof/consistency", params=params)
+            except ServerError as error:
+                if error.code != "bad_request" or new is seen:
+                    raise
+                raise RollbackError(
+                    f"the pinned checkpoint has {pin.size} entries, but the server has only "
+                    f"{seen.size}; retry once it has caught up, or use another node"
+                ) from error
+            path = parse_consistency(body, old.size, new.size)
+        try:
+            merkle.check_consistency(old.size, old.root, new.size, new.root, path)
+        except VerificationError as error:
+            raise _fork(pin, seen, str(error)) from None
+
+    async def _check_across_origins(self, pin: Checkpoint, seen: Checkpoint) -> None:
+        """Check checkpoints that a failover or a restore separates."""
+        pairs = (pin, seen), (seen, pin)
+        if not any(self.keys.leads_to(a.origin, b.origin) for a, b in pairs):
+            await self._follow_key_changes()
+        for older, newer in pairs:
+            succession = self.keys.succession_of(older.origin)
+            if succession and succession.end and self.keys.leads_to(older.origin, newer.origin):
+                await self._check_same_tree(succession.end, newer, {})
+                if older.size > succession.end.size:
+                    raise RollbackError(
+                        f"a failover kept {succession.end.size} entries of {older.origin}, but the "
+                        f"client has seen {older.size}; keep its checkpoint, ask the operator to "
+                        "run scribe reconcile, and start with a new trust state"
+                    )
+                return await self._check_same_tree(pin, seen, {})
+        if _descends(seen.origin, pin.origin):
+            raise _fork(pin, seen, "the origin predates a failover or restore")
+        is_sibling = pin.size > 0 and _descends(pin.origin.partition("/")[0], seen.origin)
+        if not (_descends(pin.origin, seen.origin) or is_sibling) or seen.size < pin.size:
+            raise _fork(pin, seen, "the origins differ")
+        return await self._check_same_tree(pin, seen, {})
+
+    async def _save(self) -> None:
+        """Bring the state file up to date, after merging what other processes have stored."""
+        while self._file:
+            with self._lock:
+                if self.pin is None or (state := State(self.keys, self.pin)) == self._saved:
+                    return
+                expected = self._saved
+            found = await self._file.swap(expected, state, self._transport.io)
+            if found != state:
+                self._merge_keys(found)
+                await self._advance(found.pin, {})
+            self._saved = found
+            if found == state:
+                return
+
+    def _merge_keys(self, found: State) -> None:
+        with self._lock:
+            keys = found.keys.with_given(self._given).follow(self.keys.changes)
+            if not found.keys.current or keys == self.keys:
+                return
+            self.keys = keys
+            if self.pin and self.pin.size > found.pin.size and not self._is_signed(self.pin):
+                self.pin = found.pin  # A retired key had signed the pin.
+                self._prefixes.clear()
+
+
+def _descends(ancestor: str, origin: str) -> bool:
+    """Report whether origin is that of a ledger restored from ancestor."""
+    stem = ancestor.encode()[:246].decode(errors="ignore")  # leaves space for a cluster suffix
+    return origin.startswith(stem + "/")
+
+
+def _is_newer(a: Checkpoint, b: Checkpoint) -> bool:
+    return a.size > b.size or (a.size == b.size and _descends(b.origin, a.origin))
+
+
+def _fork(pin: Checkpoint, seen: Checkpoint, cause: str) -> ForkError:
+    return ForkError(
+        f"the ledger is not the one seen before: pinned {pin.size} entries of {pin.origin}, now "
+        f"{seen.size} of {seen.origin}: {cause}",
+        pin.note,
+        seen.note,
+    )

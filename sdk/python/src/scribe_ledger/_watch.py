@@ -1,0 +1,112 @@
+"""A watch that resumes by itself."""
+
+import json
+from collections.abc import AsyncGenerator, Awaitable, Callable
+from contextlib import aclosing, suppress
+
+from ._encoding import seq_after
+from ._errors import ProtocolError, ServerError, UnavailableError
+from ._io import Exchange
+from ._results import Entry
+from ._transport import LinkError, Transport, backoff, is_transient
+from ._wire import (
+    MAX_RESPONSE_BYTES,
+    Params,
+    Request,
+    build_target,
+    parse_entry,
+    parse_failure,
+    parse_uint,
+    parsing,
+)
+
+
+async def watch(
+    transport: Transport,
+    params: Params,
+    from_seq: int | None,
+    after: str | None,
+    prove: Callable[[Entry], Awaitable[Entry]] | None = None,
+) -> AsyncGenerator[Entry, None]:
+    """Yield each entry once. Once a node has accepted the watch, transient errors never end it."""
+    cursor = _Cursor(from_seq, after)
+    failures, has_begun = 0, False
+    while True:
+        target = build_target("/v1/watch", params=params | cursor.params)
+        request = Request("GET", target, {"Accept": "application/x-ndjson"}, is_watch=True)
+        try:
+            exchange = (await transport.send(request)).unread
+            if exchange is None:
+                raise ProtocolError("the response is not a watch")
+            try:
+                cursor.start(exchange)
+                has_begun = True
+                async with aclosing(_read_lines(transport, exchange)) as lines:
+                    async for line in lines:
+                        if line and (entry := cursor.parse_line(line)):
+                            entry = await prove(entry) if prove else entry
+                            cursor.advance(entry.seq + 1, entry.position)
+                            yield entry
+                        failures = 0
+            finally:
+                await exchange.close()
+        except (LinkError, UnavailableError, ServerError) as error:
+            # Data that is corrupt on one node may be intact on another.
+            is_local = isinstance(error, ServerError) and error.status == 500
+            has_spare = failures + 1 < len(transport.endpoints)
+            if not has_begun or not (is_transient(error) or (is_local and has_spare)):
+                raise
+        transport.prefer_next_endpoint()
+        await transport.io.sleep(backoff(failures))
+        failures += 1
+
+
+class _Cursor:
+    """The point from which a watch resumes: a seq, and its position if that is known."""
+
+    def __init__(self, seq: int | None, position: str | None) -> None:
+        self._seq, self._position = seq, position
+
+    @property
+    def params(self) -> Params:
+        return {"from": self._seq, "cursor": self._position}
+
+    def start(self, exchange: Exchange) -> None:
+        with parsing("watch"):
+            first = parse_uint(int(exchange.headers["X-Scribe-From"]))
+        seq = first if self._seq is None else self._seq
+        self.advance(seq, exchange.headers.get("X-Scribe-Position"))
+
+    def advance(self, seq: int, position: str | None) -> None:
+        if seq != self._seq:
+            self._seq, self._position = seq, None
+        with suppress(ValueError):
+            if position and seq_after(position) == seq:
+                self._position = position
+
+    def parse_line(self, line: bytes) -> Entry | None:
+        """Return the entry on a line, or raise the error with which the node ends the watch."""
+        with parsing("line of a watch"):
+            fields = json.loads(line)
+            if "resume" in fields:
+                if fields.get("position") and parse_uint(fields["resume"]) > (self._seq or 0):
+                    self.advance(fields["resume"], fields["position"])
+                raise parse_failure(fields)
+            entry = parse_entry(fields)
+            if entry and entry.seq < (self._seq or 0):
+                raise ValueError(f"got entry {entry.seq}, want {self._seq} or later")
+            return entry
+
+
+async def _read_lines(transport: Transport, exchange: Exchange) -> AsyncGenerator[bytes, None]:
+    """Yield the complete lines of a response."""
+    pending = bytearray()
+    while chunk := await transport.read_chunk(exchange):
+        pending += chunk
+        if b"\n" in chunk:
+            *lines, rest = bytes(pending).split(b"\n")
+            pending = bytearray(rest)
+            for line in lines:
+                yield line
+        if len(pending) > MAX_RESPONSE_BYTES:
+            raise ProtocolError(f"a line of the watch has more than {MAX_RESPONSE_BYTES} bytes")

@@ -1,0 +1,143 @@
+"""Requests and responses of the HTTP API."""
+
+import json
+from base64 import b64decode
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from datetime import datetime
+from typing import Any
+from urllib.parse import quote
+
+import httpx
+
+from ._encoding import AsOf, decode_key, format_time, parse_time
+from ._errors import ProtocolError, ServerError, server_error
+from ._io import Exchange
+from ._results import Entry
+from ._streams import Spool
+
+Params = dict[str, str | bytes | int | datetime | None]
+
+# A page can hold a value of 64 MiB in which every byte is escaped.
+MAX_RESPONSE_BYTES = 512 << 20
+ANY_BYTES = "application/octet-stream"
+
+
+@dataclass(slots=True)
+class Response:
+    headers: httpx.Headers
+    body: bytes = b""
+    unread: Exchange | None = None  # the response to a watch, which the caller must close
+
+
+@dataclass(slots=True)
+class Request:
+    method: str
+    target: str
+    headers: dict[str, str] = field(default_factory=dict)
+    body: bytes | Spool | None = None
+    limit: int = MAX_RESPONSE_BYTES
+    sink: Spool | None = None  # receives the body of the response
+    is_write: bool = False
+    is_watch: bool = False
+    # Validates a successful response. Its error becomes the error of the attempt.
+    check: Callable[[Response], None] | None = None
+
+
+def build_target(path: str, key: bytes = b"", params: Params | None = None) -> str:
+    """Return a path with a key and a query, which omits None, False and empty parameters."""
+    segment = quote(key, safe="")
+    if segment in (".", ".."):  # A proxy could normalize these.
+        segment = segment.replace(".", "%2E")
+    query = "&".join(
+        f"{name}={_encode_param(value)}"
+        for name, value in (params or {}).items()
+        if value or type(value) is int
+    )
+    return f"{path}{segment}?{query}" if query else path + segment
+
+
+def as_of_param(as_of: AsOf) -> Params:
+    return {"as_of_time" if isinstance(as_of, datetime) else "as_of_seq": as_of}
+
+
+def position_header(position: str | None) -> dict[str, str]:
+    return {"X-Scribe-If-Position": position} if position else {}
+
+
+@contextmanager
+def parsing(what: str) -> Iterator[None]:
+    """Convert the errors that a malformed response causes to ProtocolError."""
+    try:
+        yield
+    except (ValueError, LookupError, TypeError, AttributeError, RecursionError) as error:
+        raise ProtocolError(f"malformed {what}: {type(error).__name__}: {error}") from None
+
+
+def parse_uint(number: Any) -> int:
+    if type(number) is not int or not 0 <= number < 1 << 64:
+        raise ValueError("expected an unsigned 64-bit integer")
+    return number
+
+
+def parse_entry(fields: dict[str, Any]) -> Entry | None:
+    """Parse an entry of a list. Return None for the ledger's own record of a segment."""
+    if fields["op"] == "segment":
+        return None
+    is_deleted = {"put": False, "delete": True}[fields["op"]]
+    key = fields["key"] if "key" in fields else decode_key(b64decode(fields["key_b64"]))
+    value = fields["value"].encode() if "value" in fields else None
+    if "value_b64" in fields:
+        value = b64decode(fields["value_b64"])
+    seq, size = parse_uint(fields["seq"]), parse_uint(fields.get("size", 0))
+    if not isinstance(key, str) or (value is not None and len(value) != size):
+        raise ValueError(f"entry {seq} has an invalid key or size")
+    return Entry(
+        key,
+        seq,
+        parse_time(fields["time"]),
+        value,
+        size,
+        is_deleted,
+        fields.get("content_type", ""),
+        fields.get("principal", ""),
+        f"{seq}-{fields['leaf_hash'][:16]}",
+    )
+
+
+def parse_problem(status: int, headers: Mapping[str, str], text: str) -> ServerError:
+    """Return the error for a failed response, which may be a proxy's."""
+    try:
+        is_problem = headers.get("Content-Type", "").startswith("application/problem+json")
+        problem = dict(json.loads(text)) if is_problem else {"detail": text}
+    except (ValueError, TypeError, RecursionError):
+        problem = {"detail": text}
+    if 300 <= status < 400:
+        problem = {"detail": "redirects are not followed; use the address of a node"}
+    error = parse_failure(problem | {"status": status})
+    error.request_id = headers.get("X-Request-ID", "")
+    error.seq = _parse_digits(headers.get("X-Scribe-Seq") or headers.get("ETag", "").strip('"'))
+    error.retry_after = _parse_digits(headers.get("Retry-After", "")) or 0
+    return error
+
+
+def parse_failure(fields: dict[str, Any]) -> ServerError:
+    """Return the error for a problem document, or for a line of a stream or a watch."""
+    status, code = parse_uint(fields["status"]), str(fields.get("code", ""))
+    message = f"{status} {code}".strip() + f": {fields.get('detail') or fields.get('title', '')}"
+    printable = "".join(c if c.isprintable() else " " for c in message[:1000])
+    error = server_error(printable.strip(": "), status, code)
+    if type(fields.get("op_index")) is int:
+        error.op_index = fields["op_index"]
+    return error
+
+
+def _encode_param(value: str | bytes | int | datetime) -> str:
+    if isinstance(value, int):
+        return str(int(value))
+    return quote(format_time(value) if isinstance(value, datetime) else value, safe="")
+
+
+def _parse_digits(text: str) -> int | None:
+    return int(text) if text.isascii() and text.isdigit() and len(text) <= 20 else None

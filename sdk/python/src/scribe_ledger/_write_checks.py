@@ -1,0 +1,196 @@
+"""Verifies the receipts and the rejections of writes."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+from datetime import datetime
+from hashlib import sha256
+from typing import Any, NamedTuple
+
+from ._access import InclusionOnlyError
+from ._encoding import parse_time, to_micros
+from ._errors import (
+    ConditionFailedError,
+    NotFoundError,
+    ProofDeniedError,
+    ServerError,
+    VerificationError,
+    require,
+)
+from ._operations import Operation, RangeCheck, has_condition
+from ._own_writes import Pending
+from ._proofs.inclusion import check_portable
+from ._proofs.record import DELETE, PUT, SEGMENT, Record, compute_leaf
+from ._prover import Prover
+from ._results import Checkpoint, Proven, Receipt
+from ._streams import Spool
+from ._wire import parse_uint
+
+
+class Claim(NamedTuple):
+    """The receipt of a single write, as the server sent it."""
+
+    seq: int
+    time: datetime
+    size: int
+    principal: bytes
+    leaf: bytes
+    proof: str | None
+
+
+def parse_claim(fields: dict[str, Any]) -> Claim:
+    principal, proof = fields.get("principal", "").encode(), fields.get("proof")
+    if len(principal) > 255 or not (proof is None or isinstance(proof, str)):
+        raise ValueError("invalid principal or proof")
+    seq, time, leaf = fields["seq"], fields["time"], bytes.fromhex(fields["leaf_hash"])
+    return Claim(parse_uint(seq), parse_time(time), fields.get("size", 0), principal, leaf, proof)
+
+
+class WriteChecks:
+    def __init__(self, prover: Prover, *, has_secret: bool) -> None:
+        self.own = prover.own
+        self._prover = prover
+        self._has_secret = has_secret  # Otherwise the principal can change.
+
+    async def check_receipt(
+        self, write: Pending, op: Operation, claim: Claim, spool: Spool | None = None
+    ) -> Receipt:
+        """Check that the receipt of a put or delete matches the request and is new."""
+        leaf = _compute_leaf(op, claim.seq, claim.time, claim.principal, spool)
+        is_same = leaf == claim.leaf and claim.size == (spool.size if spool else len(op.value))
+        require(is_same, "the receipt does not match the request")
+        self.own.check_principal(claim.principal, is_proven=False)
+        is_repeated, proven = await self._check_new(write, [op], claim.seq), None
+        if claim.proof:
+            record, checkpoint = check_portable(claim.proof)
+            require(record.leaf == leaf, "the proof in the receipt is of another entry")
+            await self._prover.trust.accept(checkpoint)
+            self.own.check_principal(
+                claim.principal, is_proven=self._has_secret and not is_repeated
+            )
+            proven = await self._prove_conditions([op], claim.seq, checkpoint)
+        self.own.record(write, [op.key], claim.seq)
+        return Receipt(claim.seq, claim.time, 1, is_repeated, claim.proof, proven)
+
+    async def check_batch(
+        self, write: Pending, ops: Sequence[Operation], receipt: Receipt, *, prove: bool
+    ) -> Receipt:
+        writes = [op for op in ops if op.kind != "check"]
+        if writes:
+            receipt = replace(receipt, repeated=await self._check_new(write, ops, receipt.seq))
+        else:
+            require(receipt.seq >= write.known_size, "the checks saw an earlier state")
+        if prove:
+            under = await self._prover.trust.fetch_current(receipt.seq + len(writes))
+            await self._prove_entries(writes, receipt, under)
+            receipt = replace(receipt, proven=await self._prove_conditions(ops, receipt.seq, under))
+        if writes:
+            self.own.record(write, [op.key for op in writes], receipt.seq)
+        return receipt
+
+    async def is_justified(
+        self, rejection: ServerError, ops: Sequence[Operation], since: int | None
+    ) -> bool:
+        """Report whether a key's proven state explains a rejection, if that is about a key.
+
+        With since, any state that the key had from that ledger size on suffices.
+        """
+        if not isinstance(rejection, ConditionFailedError | NotFoundError):
+            return True
+        index = rejection.op_index or 0
+        require(0 <= index < len(ops), "the rejection names no operation of the request")
+        op = ops[index]
+        if isinstance(op, RangeCheck):
+            return await self._is_range_changed(op, rejection.seq)
+        try:
+            state, _, _ = await self._prover.prove_latest(op.key)
+            while not _is_rejected(op, rejection, state):
+                if since is None or state is None or state.seq < since:
+                    return False
+                state = await self._prove_state(op.key, state.seq)
+        except InclusionOnlyError:
+            return True
+        rejection.seq = state.seq if state else None
+        return True
+
+    async def _check_new(self, write: Pending, ops: Sequence[Operation], first: int) -> bool:
+        for op in ops:
+            require(op.if_seq is None or op.if_seq < first, "the receipt precedes its condition")
+        try:
+            return self.own.check_new(write, first)
+        except VerificationError:
+            if first < self._prover.trust.size:
+                raise
+        # Only the client's own receipts contradict this one, and a failover may have voided them.
+        origins = self.own.origins
+        pin = await self._prover.trust.fetch_current()
+        require(pin.origin not in origins, "the receipt contradicts an earlier receipt")
+        return False
+
+    async def _prove_entries(
+        self, writes: list[Operation], receipt: Receipt, under: Checkpoint
+    ) -> None:
+        records: list[Record] = []
+        has_bundles, end = True, receipt.seq + len(writes)
+        while (seq := receipt.seq + len(records)) < end:
+            if not has_bundles:
+                records.append(
+                    (await self._prover.prove_included(writes[len(records)].key, seq))[0]
+                )
+                continue
+            try:
+                records += await self._prover.records.read(under, seq, end)
+            except ProofDeniedError:
+                has_bundles = False
+        for op, record in zip(writes, records, strict=True):
+            leaf = receipt.time and _compute_leaf(op, record.seq, receipt.time, record.principal)
+            require(leaf == record.leaf, "an entry does not match the batch")
+            is_proven = self._has_secret and not receipt.repeated
+            self.own.check_principal(record.principal, is_proven=is_proven)
+
+    async def _prove_conditions(
+        self, ops: Sequence[Operation], first: int, under: Checkpoint
+    ) -> Proven:
+        """A record does not contain its condition, so a proxy could remove it unnoticed."""
+        conditional = [op for op in ops if has_condition(op)]
+        try:
+            for op in conditional:
+                state = await self._prove_state(op.key, first)
+                require(_holds(op, state), "the write was applied although a condition failed")
+        except InclusionOnlyError:
+            return Proven("inclusion", under)
+        return Proven("current", under, first) if conditional else Proven("inclusion", under)
+
+    async def _prove_state(self, key: bytes, size: int) -> Record | None:
+        return (await self._prover.prove_version(key, size - 1))[0] if size else None
+
+    async def _is_range_changed(self, check: RangeCheck, seq: int | None) -> bool:
+        if seq is None or seq < check.size:
+            return False
+        under = await self._prover.trust.fetch_current(seq + 1)
+        try:
+            [record] = await self._prover.records.read(under, seq, seq + 1)
+        except ProofDeniedError:  # The access key has prefixes.
+            return True
+        return record.op != SEGMENT and record.key in check.keys
+
+
+def _compute_leaf(
+    op: Operation, seq: int, time: datetime, principal: bytes, spool: Spool | None = None
+) -> bytes:
+    size, digest = (spool.size, spool.hash) if spool else (len(op.value), sha256(op.value))
+    kind, content_type = PUT if op.kind == "put" else DELETE, op.content_type.encode()
+    return compute_leaf(
+        kind, seq, to_micros(time), op.key, content_type, principal, size, digest.digest()
+    )
+
+
+def _holds(op: Operation, state: Record | None) -> bool:
+    """Report whether the condition of op holds if state is the newest version of its key."""
+    live_seq = state.seq if state and state.op == PUT else None
+    return live_seq is None if op.if_absent else op.if_seq in (None, live_seq)
+
+
+def _is_rejected(op: Operation, rejection: ServerError, state: Record | None) -> bool:
+    if isinstance(rejection, ConditionFailedError):
+        return not _holds(op, state)
+    return op.kind == "delete" and not (state and state.op == PUT)

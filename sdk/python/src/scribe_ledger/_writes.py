@@ -1,0 +1,165 @@
+"""Puts, deletes and batches."""
+
+import json
+import secrets
+from collections.abc import Sequence
+
+from ._encoding import clean_header, parse_time
+from ._errors import (
+    OutcomeUnknownError,
+    ProtocolError,
+    ScribeError,
+    ServerError,
+    VerificationError,
+    outcome_unknown,
+)
+from ._operations import Operation, encode_fields
+from ._own_writes import Pending
+from ._results import Receipt
+from ._streams import Spool
+from ._transport import Transport
+from ._wire import Request, Response, build_target, parse_uint, parsing, position_header
+from ._write_checks import WriteChecks, parse_claim
+
+_MAX_RECEIPT_BYTES = 1 << 20
+
+
+def generate_idempotency_key() -> str:
+    return secrets.token_hex(16)
+
+
+def clean_idempotency_key(key: str) -> str:
+    return clean_header(key, "idempotency_key", 64)
+
+
+class Writes:
+    def __init__(self, transport: Transport, checks: WriteChecks | None) -> None:
+        self.transport, self.checks = transport, checks
+
+    async def write(
+        self, op: Operation, idempotency_key: str | None, prove: bool, spool: Spool | None = None
+    ) -> Receipt:
+        """Send a put or a delete. A spool replaces the value."""
+        target = build_target("/v1/kv/", op.key, {"wait": "checkpoint" if prove else None})
+        request = Request(op.kind.upper(), target)
+        if op.kind == "put":
+            request.body = spool or op.value
+        if op.content_type:
+            request.headers["Content-Type"] = op.content_type
+        if op.if_seq is not None:
+            request.headers["If-Match"] = f'"{op.if_seq}"'
+        if op.if_absent:
+            request.headers["If-None-Match"] = "*"
+        write = self._begin(request, idempotency_key)
+        response = await self._send(request, write, [op])
+        try:
+            with parsing("receipt"):
+                fields = json.loads(response.body)
+                claim = parse_claim(fields)
+            if prove and not claim.proof:
+                cause = fields.get("proof_missing", "no reason was given")
+                raise ProtocolError(f"the receipt has no proof: {cause!r:.200}")
+            if self.checks:
+                return await self.checks.check_receipt(write, op, claim, spool)
+            return Receipt(claim.seq, claim.time, proof=claim.proof)
+        except ScribeError as error:
+            raise self._unknown(write, error) from error
+
+    async def batch(
+        self,
+        ops: Sequence[Operation],
+        idempotency_key: str | None,
+        *,
+        prove: bool = False,
+        position: str | None = None,
+        is_new_key: bool = False,
+    ) -> Receipt:
+        """Send a batch. is_new_key indicates that no earlier call can have used the key."""
+        body = b'{"ops":[%b]}' % b",".join(b"{%b}" % encode_fields(op) for op in ops)
+        headers = position_header(position) | {"Content-Type": "application/json"}
+        request = Request("POST", "/v1/batch", headers, body)
+        write = self._begin(request, idempotency_key, is_new_key=is_new_key)
+        count = sum(op.kind != "check" for op in ops)
+        request.is_write = count > 0
+        response = await self._send(request, write, ops)
+        try:
+            receipt = _parse_batch_receipt(response, count)
+            if self.checks:
+                return await self.checks.check_batch(write, ops, receipt, prove=prove)
+            return receipt
+        except ScribeError as error:
+            if count == 0:
+                raise
+            raise self._unknown(write, error) from error
+
+    async def find_outcome(self, idempotency_key: str) -> Receipt | None:
+        """Look up what a write appended. No proof covers the response."""
+        target = build_target("/v1/idempotency/", idempotency_key.encode())
+        try:
+            response = await self.transport.send(Request("GET", target, limit=_MAX_RECEIPT_BYTES))
+        except ServerError as error:
+            if error.code != "idempotency_key_not_found":
+                raise
+            return None
+        with parsing("outcome"):
+            fields = json.loads(response.body)
+            seq, count = parse_uint(fields["first_seq"]), parse_uint(fields["count"])
+            return Receipt(seq, parse_time(fields["time"]), count, repeated=True)
+
+    def _begin(self, request: Request, key: str | None, *, is_new_key: bool = False) -> Pending:
+        if key is None:
+            key, is_new_key = generate_idempotency_key(), True
+            request.headers |= self.transport.retention_header()
+        request.headers["Idempotency-Key"] = key = clean_idempotency_key(key)
+        request.is_write, request.limit = True, _MAX_RECEIPT_BYTES
+        if self.checks:
+            return self.checks.own.begin(key, may_repeat=not is_new_key)
+        return Pending(key, 0, not is_new_key)
+
+    async def _send(self, request: Request, write: Pending, ops: Sequence[Operation]) -> Response:
+        """Send a write, and verify its rejection.
+
+        If the key's current state does not explain the rejection, the key may have changed since.
+        The write is then sent once more, and a state since the first proof must explain the second.
+        """
+        since = None
+        while True:
+            try:
+                return await self.transport.send(request)
+            except OutcomeUnknownError:
+                if self.checks:
+                    self.checks.own.keep_unsettled(write)
+                raise
+            except ServerError as error:
+                if not self.checks:
+                    raise
+                rejection = error
+            try:
+                if await self.checks.is_justified(rejection, ops, since):
+                    raise rejection
+                if since is not None:
+                    raise unjustified(rejection)
+            except VerificationError as error:
+                if not request.is_write:
+                    raise
+                raise self._unknown(write, error) from error
+            since = self.checks.own.known_size
+
+    def _unknown(self, write: Pending, cause: ScribeError) -> OutcomeUnknownError:
+        if self.checks:
+            self.checks.own.keep_unsettled(write)
+        return outcome_unknown(cause, write.idempotency_key)
+
+
+def unjustified(rejection: ServerError) -> VerificationError:
+    return VerificationError(f"the key's proven state contradicts the rejection {rejection}")
+
+
+def _parse_batch_receipt(response: Response, count: int) -> Receipt:
+    with parsing("receipt"):
+        fields = json.loads(response.body)
+        if fields["count"] != count:
+            raise ValueError(f"it does not count {count} writes")
+        if count == 0:
+            return Receipt(parse_uint(fields["tree_size"]), None, 0)
+        return Receipt(parse_uint(fields["first_seq"]), parse_time(fields["time"]), count)

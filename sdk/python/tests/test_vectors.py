@@ -1,0 +1,157 @@
+"""The proof vectors that all SDKs share. sdk/testdata/README.md defines them."""
+
+import json
+from base64 import b64decode, b64encode
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+import scribe_ledger as scribe
+from scribe_ledger._encoding import KeyRange, decode_text, from_micros, parse_time
+from scribe_ledger._proofs import inclusion, merkle, ranges, versions
+from scribe_ledger._proofs.keys import Keys, parse_valid_changes
+from scribe_ledger._proofs.note import check_signature, parse_checkpoint, parse_verifier
+from scribe_ledger._proofs.record import PUT, Record
+from scribe_ledger._proofs.state import encode_state, parse_state
+
+Fields = dict[str, Any]
+Result = tuple[scribe.Checkpoint, Fields]
+
+TESTDATA = Path(__file__).parents[2] / "testdata"
+
+
+def encode(data: bytes) -> str:
+    return b64encode(data).decode()
+
+
+def number(request: Fields, name: str) -> int | None:
+    return int(request[name]) if name in request else None
+
+
+def value_of(request: Fields) -> bytes | None:
+    return b64decode(request["value_b64"]) if "value_b64" in request else None
+
+
+def describe(record: Record) -> Fields:
+    return {
+        "op": "put" if record.op == PUT else "delete",
+        "seq": str(record.seq),
+        "time": str(record.micros),
+        "key_b64": encode(record.key),
+        "content_type": record.content_type.decode(),
+        "principal": record.principal.decode(),
+        "value_size": str(record.size),
+        "value_sha256": record.digest.hex(),
+    }
+
+
+def describe_checkpoint(checkpoint: scribe.Checkpoint) -> Fields:
+    size, root = str(checkpoint.size), checkpoint.root.hex()
+    return {"origin": checkpoint.origin, "size": size, "root": root}
+
+
+def run_checkpoint(proof: str, keys: list[str], request: Fields) -> Result:
+    checkpoint = parse_checkpoint(proof)
+    check_signature(checkpoint, map(parse_verifier, keys))
+    return checkpoint, {}
+
+
+def run_inclusion(proof: str, keys: list[str], request: Fields) -> Result:
+    key, seq = b64decode(request["key_b64"]), number(request, "seq")
+    scribe.check_proof(proof, keys, key=key, seq=seq, value=value_of(request))
+    record, checkpoint = inclusion.check_inclusion(proof)
+    return checkpoint, {"record": describe(record)}
+
+
+def run_portable(proof: str, keys: list[str], request: Fields) -> Result:
+    scribe.check_proof(proof, keys, value=value_of(request))
+    record, checkpoint = inclusion.check_portable(proof)
+    return checkpoint, {"record": describe(record)}
+
+
+def run_consistency(proof: str, keys: list[str], request: Fields) -> Result:
+    older, newer = (scribe.check_checkpoint(request[name], keys) for name in ("from", "to"))
+    scribe.check_consistency(proof, older, newer)
+    return newer, {}
+
+
+def run_latest(proof: str, keys: list[str], request: Fields) -> Result:
+    key = b64decode(request["key_b64"])
+    page = versions.check_latest(proof, key)
+    if "since" in request:
+        notes = request["since"], page.checkpoint.note
+        old, new = sorted((scribe.check_checkpoint(n, keys) for n in notes), key=lambda c: c.size)
+        merkle.check_consistency(old.size, old.root, new.size, new.root, page.consistency or [])
+    else:
+        scribe.check_latest(proof, keys, key, min_size=number(request, "min_as_of") or 0)
+    result = {"as_of": str(page.as_of), "record": next(map(describe, page.records), None)}
+    return page.checkpoint, result | (
+        {} if page.value is None else {"value_b64": encode(page.value)}
+    )
+
+
+def run_history(proof: str, keys: list[str], request: Fields) -> Result:
+    key, micros = b64decode(request["key_b64"]), number(request, "as_of_time")
+    as_of = number(request, "as_of_seq") if micros is None else from_micros(micros)
+    evidence = scribe.check_history(proof, keys, key, as_of=as_of)
+    records = [describe(record) for record in versions.check_history(proof, key, as_of).records]
+    bounds = {"as_of": str(evidence.as_of), "from": str(evidence.from_seq)}
+    return evidence.checkpoint, bounds | {"records": records}
+
+
+def run_range(proof: str, keys: list[str], request: Fields) -> Result:
+    wanted = KeyRange(b64decode(request["start_b64"]), b64decode(request["end_b64"]))
+    at_least, seq = number(request, "first_as_of"), number(request, "as_of_seq")
+    page = ranges.check_range(proof, wanted, at_least or 0, at_least if seq is None else seq + 1)
+    check_signature(page.checkpoint, map(parse_verifier, keys))
+    return page.checkpoint, {
+        "as_of": str(page.as_of),
+        "end_b64": encode(page.keys.end),
+        "next": page.cursor,
+        "records": [describe(record) for record in page.records],
+    }
+
+
+def run_trust(proof: str, keys: list[str], request: Fields) -> Result:
+    trusted = Keys()
+    result: Fields = {}
+    if "state_b64" in request:
+        try:
+            state = parse_state(decode_text(b64decode(request["state_b64"])))
+        except ValueError as error:
+            raise scribe.VerificationError from error
+        assert parse_state(encode_state(state).decode()) == state
+        trusted, result["pin"] = state.keys, describe_checkpoint(state.pin)
+    trusted = trusted.with_given(map(parse_verifier, keys))
+    trusted = trusted.follow(parse_valid_changes(request["changes"]))
+    now, checkpoint = parse_time(request["now"]), parse_checkpoint(proof)
+    trusted.check(checkpoint, now)
+    valid = (verifier.text for verifier, until in trusted.current if not until or now < until)
+    return checkpoint, result | {"trusted": sorted(valid)}
+
+
+RUNNERS: dict[str, Callable[[str, list[str], Fields], Result]] = {
+    name.removeprefix("run_"): run for name, run in globals().items() if name.startswith("run_")
+}
+VECTORS = [
+    pytest.param(path.stem, vector, id=f"{path.stem}: {vector['name']}")
+    for path in sorted(TESTDATA.glob("*.json"))
+    for vector in json.loads(path.read_bytes())
+]
+
+
+def test_every_kind_has_vectors() -> None:
+    assert {vector.values[0] for vector in VECTORS} == set(RUNNERS)
+
+
+@pytest.mark.parametrize(("kind", "vector"), VECTORS)
+def test_vector(kind: str, vector: Fields) -> None:
+    arguments = vector["proof"], vector["keys"], vector["request"]
+    if vector.get("reject"):
+        with pytest.raises(scribe.VerificationError):
+            RUNNERS[kind](*arguments)
+    else:
+        checkpoint, result = RUNNERS[kind](*arguments)
+        assert {"checkpoint": describe_checkpoint(checkpoint)} | result == vector["want"]
