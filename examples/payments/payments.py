@@ -1,0 +1,63 @@
+"""Payments between accounts, and their balances at the end of a month."""
+
+import sys
+from datetime import datetime, timezone
+from pathlib import Path
+
+from scribe_ledger import Client, Transaction
+
+
+class InsufficientFundsError(Exception):
+    pass
+
+
+def pay(ledger: Client, payment_id: str, payer: str, payee: str, cents: int) -> bool:
+    """Apply a payment once, however often it is submitted. Report whether this call applied it."""
+    if cents <= 0:
+        raise ValueError(f"the amount must be positive, got {cents}")
+
+    def transfer(tx: Transaction) -> bool:
+        if tx.get(f"payments/{payment_id}"):
+            return False
+        for account, change in ((payer, -cents), (payee, cents)):
+            entry = tx.get(f"balances/{account}")
+            balance = (entry.json() if entry else 0) + change
+            if balance < 0 and account != "bank":
+                raise InsufficientFundsError(f"{account} lacks {-balance} cents")
+            tx.put(f"balances/{account}", json=balance)
+        tx.put(f"payments/{payment_id}", json={"from": payer, "to": payee, "cents": cents})
+        return True
+
+    return bool(ledger.transact(transfer).value)
+
+
+def balances(ledger: Client, as_of: datetime) -> dict[str, int]:
+    """Return every balance at a point in time. A proof shows that no account is omitted."""
+    entries = ledger.range("balances/", as_of=as_of)
+    return {entry.key.removeprefix("balances/"): entry.json() for entry in entries}
+
+
+def month_end(year: int, month: int) -> datetime:
+    """Return the last microsecond of a month in UTC."""
+    next_month = datetime(year + month // 12, month % 12 + 1, 1, tzinfo=timezone.utc)
+    return next_month - datetime.resolution
+
+
+def main(url: str, key_file: str) -> None:
+    with Client(url, verify=Path(key_file), state_file="payments.trust") as ledger:
+        pay(ledger, "1", "bank", "alice", 10_000)
+        pay(ledger, "2", "alice", "bob", 2_500)
+        print("applied twice:", pay(ledger, "2", "alice", "bob", 2_500))
+        try:
+            pay(ledger, "3", "bob", "alice", 9_900)
+        except InsufficientFundsError as error:
+            print("declined:", error)
+        now = datetime.now(timezone.utc)
+        print("end of last month:", balances(ledger, month_end(now.year, now.month - 1)))
+        print("end of this month, so far:", balances(ledger, month_end(now.year, now.month)))
+
+
+if __name__ == "__main__":
+    if len(sys.argv) != 3:
+        sys.exit("usage: payments.py URL KEY_FILE")
+    main(*sys.argv[1:])
