@@ -84,6 +84,15 @@ func sdkForged(t *testing.T) {
 				}
 			})
 		}
+		t.Run("fork in a shared trust file", func(t *testing.T) {
+			s, file := newSession(t, d, node, ledger), filepath.Join(t.TempDir(), "ledger.trust")
+			s.open(verify.with("state_file", file), forked.url(""))
+			node.cli(0, "verify", "f/k", "--state", file) // after the client has found no file
+			before := loadTrust(t, file).Pin
+			if s.wantError(reads[0], "verification"); loadTrust(t, file).Pin != before {
+				t.Error("the client replaced the checkpoint of another process with that of a fork")
+			}
+		})
 		for name, check := range map[string]func(*session, *gateway){"replay": (*session).checkReplayedReads, "receipts": (*session).checkReceipts} {
 			t.Run(name, func(t *testing.T) {
 				s := newSession(t, d, node, ledger)

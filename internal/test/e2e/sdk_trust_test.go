@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -174,6 +175,8 @@ func sdkTrustFile(t *testing.T) {
 			t.Errorf("the audit's progress changed from %v to %v", before, after)
 		}
 
+		s.checkWaitsForLock(shared)
+
 		// A file that cannot be read is not a missing one.
 		if err := os.WriteFile(created, nil, 0o600); err != nil {
 			t.Fatal(err)
@@ -184,6 +187,24 @@ func sdkTrustFile(t *testing.T) {
 		}
 	})
 	node.cli(0, "audit", "--key", keyFile, "--state", shared)
+}
+
+// checkWaitsForLock checks that a read under a new checkpoint returns only after another process has
+// released the trust file's lock.
+func (s *session) checkWaitsForLock(file string) {
+	lock, err := trust.Lock(s.t.Context(), file)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	seq := s.node.put("k", "while locked").Seq
+	var released atomic.Bool
+	time.AfterFunc(200*time.Millisecond, func() { // A slow client passes without having waited.
+		released.Store(true)
+		lock.Close()
+	})
+	if s.check(keyRequest("get", "k")); !released.Load() || loadTrust(s.t, file).Pin.Size <= seq {
+		s.t.Error("a read did not wait for the lock, or did not update the trust file")
+	}
 }
 
 func loadTrust(t *testing.T, file string) trust.State {
