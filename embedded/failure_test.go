@@ -148,3 +148,20 @@ func TestStorageFailureReachesCallers(t *testing.T) {
 	wantValue(t, c, "k", "v")
 	testkit.NoError(t, c.Close())
 }
+
+func TestFullDiskStillServesReads(t *testing.T) {
+	mem := vfs.NewMem()
+	c, err := open(mem, "data", nil, useSmallLogFiles)
+	testkit.NoError(t, err)
+	put(t, c, "k", "v")
+	testkit.NoError(t, c.Close())
+
+	mem.SetLimit(mem.Used() + 4<<20) // less than the reserve
+	c, err = open(mem, "data", nil, useSmallLogFiles)
+	testkit.NoError(t, err)
+	wantValue(t, c, "k", "v")
+	if _, err := c.Put(t.Context(), "k", nil, client.PutOptions{}); !client.IsCode(err, client.CodeDiskFull) {
+		t.Errorf("a write on the full disk: %v", err)
+	}
+	testkit.NoError(t, c.Close())
+}

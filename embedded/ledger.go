@@ -11,24 +11,17 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/httpapi"
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/internal/server/wiring"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
-	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-const (
-	// startTimeout is how long a starting node may go without applying a log entry.
-	startTimeout = time.Minute
-	startPoll    = time.Millisecond
-	// responseGrace is how long a stopping ledger lets callers read responses that have begun.
-	responseGrace = 100 * time.Millisecond
-)
+// responseGrace is how long a stopping ledger lets callers read responses that have begun.
+const responseGrace = 100 * time.Millisecond
 
 // A localLedger is a running node and its HTTP API. It is the client's http.RoundTripper, and is
 // safe for concurrent use.
@@ -50,6 +43,7 @@ func startLedger(fsys vfs.FS, c config.Config, self raft.Member, logger *slog.Lo
 	if opts.Signing, err = wiring.PrepareSigning(fsys, c, logger); err != nil {
 		return nil, err
 	}
+	opts.Signing.Unpaced = true // a round needs no network, and a read after a write should not sleep
 	if wiring.CanUsePrivateStore(fsys, c) {
 		store, err := objstore.NewDir(fsys, config.ColdDir(opts.Dir), objstore.DirOptions{})
 		if err != nil {
@@ -61,7 +55,7 @@ func startLedger(fsys vfs.FS, c config.Config, self raft.Member, logger *slog.Lo
 	if l.node, err = node.Open(opts); err != nil {
 		return nil, errors.Join(err, l.closeTier())
 	}
-	if err := l.awaitServing(); err != nil {
+	if _, err := awaitCheckpoint(l.node); err != nil {
 		return nil, errors.Join(fmt.Errorf("data directory %s: %w", opts.Dir, err), l.node.Close(), l.closeTier())
 	}
 	api := wiring.APIOptions(c)
@@ -69,57 +63,6 @@ func startLedger(fsys vfs.FS, c config.Config, self raft.Member, logger *slog.Lo
 	l.server = servePipes(httpapi.New(api).Server())
 	l.supervisor.Go(l.supervise)
 	return l, nil
-}
-
-// awaitServing waits until the node has replayed its log and signed all of its entries.
-func (l *localLedger) awaitServing() error {
-	applied, progressed := l.node.Ledger().AppliedIndex(), time.Now()
-	poll := time.NewTicker(startPoll)
-	defer poll.Stop()
-	for {
-		err := l.checkServing()
-		if err == nil || errors.Is(err, errNoSigningKey) {
-			return err
-		}
-		if now := l.node.Ledger().AppliedIndex(); now != applied {
-			applied, progressed = now, time.Now()
-		} else if time.Since(progressed) > startTimeout {
-			return fmt.Errorf("the ledger did not start within %v: %w", startTimeout, err)
-		}
-		select {
-		case <-l.node.Failed():
-			return l.node.Err()
-		case <-poll.C:
-		}
-	}
-}
-
-// checkServing returns the reason why the node cannot serve verified reads yet, or nil.
-func (l *localLedger) checkServing() error {
-	if status := l.node.Status(); !status.Ready {
-		return fmt.Errorf("the node is not ready: %s", status.Warning)
-	}
-	switch signing := l.node.SigningStatus(); {
-	case len(signing.Keys) == 0:
-		return fmt.Errorf("no signing key was created: %s", signing.Problem)
-	case !signing.HasKey:
-		return errNoSigningKey
-	}
-	if l.node.Ledger().NextSeq() == 0 && l.node.FeatureLevel() < identity.Level {
-		// The first start was interrupted, so the node no longer counts the ledger as new.
-		ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
-		defer cancel()
-		if err := l.node.ConfirmUpgrade(ctx); err != nil {
-			return err
-		}
-	}
-	_, err := l.signAll()
-	return err
-}
-
-// signAll returns a signed checkpoint that covers all entries.
-func (l *localLedger) signAll() (sign.Signed, error) {
-	return l.node.Covering(context.Background(), l.node.Ledger().NextSeq())
 }
 
 // supervise stops the server, and with it all watches, when the node fails or the ledger is closed.

@@ -44,7 +44,7 @@ func OpenMemory(opts ...Option) (*client.Client, error) {
 }
 
 // useSmallLogFiles suits a vfs.Mem, where the cost of a sync grows with the size of the file.
-func useSmallLogFiles(c *config.Config) { c.Storage.WALFileBytes = 1 << 20 }
+func useSmallLogFiles(c *config.Config) { c.Storage.WALFileBytes = 128 << 10 }
 
 // open opens a ledger with the default configuration, which adjust may change if it is not nil.
 func open(fsys vfs.FS, dir string, opts []Option, adjust func(*config.Config)) (_ *client.Client, err error) {
@@ -90,7 +90,7 @@ func connect(l *localLedger, s settings) (*client.Client, error) {
 	var c *client.Client
 	closeOnce := sync.OnceValue(func() (err error) {
 		if s.stateFile != "" && l.checkOpen() == nil {
-			err = pinAll(c, l)
+			err = pinAll(c, l.node)
 		}
 		if err = errors.Join(err, l.close()); err != nil {
 			return fmt.Errorf("embedded: the ledger did not stop cleanly: %w", err)
@@ -105,25 +105,12 @@ func connect(l *localLedger, s settings) (*client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := pinAll(c, l.node); err != nil {
+		return nil, err
+	}
 	// This request rejects an unknown access key. A valid one may lack the right to make it.
 	if _, err := c.Checkpoint(context.Background()); err != nil && !client.IsCode(err, client.CodeForbidden) {
 		return nil, err
 	}
-	return c, pinAll(c, l)
-}
-
-// pinAll makes c verify and pin a checkpoint of all entries. It fails if c has pinned more entries:
-// a client tolerates that in a member that lags, but here the entries are lost.
-func pinAll(c *client.Client, l *localLedger) error {
-	pinned := c.Pin()
-	signed, err := l.signAll()
-	if err != nil {
-		return err
-	}
-	if signed.Origin == pinned.Origin && signed.Size < pinned.Size {
-		return &client.RollbackError{Pinned: pinned, Seen: signed.Checkpoint,
-			Err: errors.New("the directory is an older copy of the ledger")}
-	}
-	_, err = c.Accept(context.Background(), signed.Note)
-	return err
+	return c, nil
 }

@@ -74,6 +74,9 @@ func (d *Daemon) shouldStartRound(state *sign.State, now time.Time) bool {
 	}
 	wait := d.opts.Interval
 	if d.waiters.demandedSize(now) > state.Newest.Size {
+		if d.opts.Unpaced {
+			return true
+		}
 		wait = d.waiters.roundInterval(size - state.Newest.Size)
 	}
 	if wait -= now.Sub(d.lastRound); wait > 0 && !d.lastRound.IsZero() {
