@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/embedded"
 	"github.com/scribe-ledger/scribe/embedded/embeddedtest"
 )
 
@@ -33,10 +34,14 @@ func TestLedgersAreSeparateAndEndWithTheirTest(t *testing.T) {
 	}
 }
 
-// BenchmarkNew measures a ledger's whole life: creation, a write, a verified read, and Close.
-func BenchmarkNew(b *testing.B) {
+// BenchmarkOpenMemory measures a ledger's whole life: creation, a write, a verified read and Close.
+// It bypasses New, whose cleanups would keep every ledger in memory until the benchmark ends.
+func BenchmarkOpenMemory(b *testing.B) {
 	for b.Loop() {
-		c := embeddedtest.New(b)
+		c, err := embedded.OpenMemory()
+		if err != nil {
+			b.Fatal(err)
+		}
 		writeAndRead(b, c)
 		if err := c.Close(); err != nil {
 			b.Fatal(err)
