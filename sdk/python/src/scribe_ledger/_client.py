@@ -2,6 +2,7 @@
 
 import functools
 import inspect
+import sys
 from collections.abc import AsyncGenerator, Awaitable, Callable, Generator, Iterable
 from datetime import timedelta
 from types import TracebackType
@@ -50,12 +51,22 @@ def _wrap(
 
 def _iterate(entries: AsyncGenerator[Entry, None]) -> Generator[Entry, None, None]:
     try:
-        while True:
-            yield run(entries.__anext__())
-    except StopAsyncIteration:
-        return
+        while entry := _advance(entries):
+            yield entry
     finally:
         run(entries.aclose())
+
+
+def _advance(entries: AsyncGenerator[Entry, None]) -> Entry | None:
+    # An event loop in this thread would adopt the generators, and end them when it shuts down.
+    hooks = sys.get_asyncgen_hooks()
+    sys.set_asyncgen_hooks(None, None)
+    try:
+        return run(entries.__anext__())
+    except StopAsyncIteration:
+        return None
+    finally:
+        sys.set_asyncgen_hooks(*hooks)
 
 
 class _BlockingCore(AsyncClient):

@@ -1,6 +1,7 @@
 """The operations of a batch or a writer."""
 
 import json as jsonlib
+import re
 from base64 import b64encode
 from typing import Any
 
@@ -8,6 +9,8 @@ from ._encoding import Key, KeyRange, Value, check_int, clean_header, encode_key
 
 # The default of json=, which cannot be None, because None is a JSON value.
 NO_JSON: Any = ...
+
+_PLAIN_TEXT = re.compile(rb"[ !#-\[\]-~]*")
 
 
 class Operation:
@@ -100,7 +103,7 @@ def encode_fields(op: Operation) -> bytes:
     if isinstance(op, RangeCheck):
         bounds = b64encode(op.keys.start), b64encode(op.keys.end), op.size
         return b'"op":"check","start_b64":"%b","end_b64":"%b","if_unchanged_since":%d' % bounds
-    fields = b'"op":"%b","key_b64":"%b"' % (op.kind.encode(), b64encode(op.key))
+    fields = b'"op":"%b","key%b"' % (op.kind.encode(), _encode_data(op.key))
     if op.content_type:
         fields += b',"content_type":' + _encode_json(op.content_type).encode()
     if op.if_seq is not None:
@@ -108,8 +111,13 @@ def encode_fields(op: Operation) -> bytes:
     if op.if_absent:
         fields += b',"if_none_match":"*"'
     if op.kind == "put":
-        fields += b',"value_b64":"%b"' % b64encode(op.value)
+        fields += b',"value%b"' % _encode_data(op.value)
     return fields
+
+
+def _encode_data(data: bytes) -> bytes:
+    """Return the rest of a field after its name: text if that needs no escapes, or else base64."""
+    return b'":"' + data if _PLAIN_TEXT.fullmatch(data) else b'_b64":"' + b64encode(data)
 
 
 _encode_json = jsonlib.JSONEncoder(

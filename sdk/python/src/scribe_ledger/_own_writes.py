@@ -4,9 +4,8 @@ Most receipts have no proof, so this knowledge only ever makes the client reject
 """
 
 import threading
-from collections import OrderedDict
 from collections.abc import Sequence
-from typing import NamedTuple, TypeVar
+from typing import Generic, NamedTuple, TypeVar
 
 from ._errors import require
 from ._trust import Trust
@@ -14,7 +13,7 @@ from ._trust import Trust
 K = TypeVar("K")
 V = TypeVar("V")
 
-_MAX_REMEMBERED = 4096
+_MIN_REMEMBERED = 4096
 
 
 class Pending(NamedTuple):
@@ -26,21 +25,39 @@ class Pending(NamedTuple):
     may_repeat: bool
 
 
+class _Recent(Generic[K, V]):
+    """A map that keeps the last _MIN_REMEMBERED keys, and at most twice as many."""
+
+    def __init__(self) -> None:
+        self._newer: dict[K, V] = {}
+        self._older: dict[K, V] = {}
+
+    def get(self, key: K) -> V | None:
+        return self._newer.get(key, self._older.get(key))
+
+    def set(self, key: K, value: V) -> None:
+        if len(self._newer) >= _MIN_REMEMBERED:
+            self._older, self._newer = self._newer, {}
+        self._newer[key] = value
+
+
 class OwnWrites:
     """Safe for concurrent use."""
 
     def __init__(self, trust: Trust) -> None:
         self._trust = trust
         self._lock = threading.Lock()
-        self._reset({key.verifier.origin for key in trust.keys.current})
+        # The receipts are from a ledger with one of these origins.
+        self.origins = {key.verifier.origin for key in trust.keys.current}
+        self._pinned_origin: str | None = None
+        self._reset()
 
-    def _reset(self, origins: set[str]) -> None:
-        self.origins = origins
+    def _reset(self) -> None:
         self._size = 0
         self._principal: bytes | None = None
-        self._owners: OrderedDict[int, str] = OrderedDict()  # the idempotency key of each receipt
-        self._seqs: OrderedDict[bytes, int] = OrderedDict()
-        self._unsettled: OrderedDict[str, Pending] = OrderedDict()
+        self._owners: _Recent[int, str] = _Recent()  # the idempotency key of each receipt
+        self._seqs: _Recent[bytes, int] = _Recent()
+        self._unsettled: _Recent[str, Pending] = _Recent()
 
     @property
     def known_size(self) -> int:
@@ -64,7 +81,7 @@ class OwnWrites:
     def keep_unsettled(self, write: Pending) -> None:
         """Hold a retry of a write with an unknown outcome to the same standard as the write."""
         with self._lock:
-            _remember(self._unsettled, write.idempotency_key, write)
+            self._unsettled.set(write.idempotency_key, write)
 
     def check_new(self, write: Pending, seq: int) -> bool:
         """Check that entry seq can be the result of a write. Report whether it was known before."""
@@ -77,9 +94,10 @@ class OwnWrites:
         with self._lock:
             self._forget_former_ledger()
             self._size = max(self._size, first + len(keys))
-            _remember(self._owners, first, write.idempotency_key)
+            self._owners.set(first, write.idempotency_key)
             for seq, key in enumerate(keys, first):
-                _remember(self._seqs, key, max(seq, self._seqs.get(key, 0)))
+                if seq >= (self._seqs.get(key) or 0):
+                    self._seqs.set(key, seq)
 
     def check_principal(self, name: bytes, *, is_proven: bool) -> None:
         """Check that a receipt names the client's principal, once a proof has shown that."""
@@ -89,14 +107,7 @@ class OwnWrites:
 
     def _forget_former_ledger(self) -> None:
         """A failover or a restore changes the origin, and may reassign seqs."""
-        if pin := self._trust.pin:
+        if (pin := self._trust.pin) and pin.origin != self._pinned_origin:
             if pin.origin not in self.origins:
-                self._reset({pin.origin})
-            self.origins = {pin.origin}
-
-
-def _remember(recent: OrderedDict[K, V], key: K, value: V) -> None:
-    recent[key] = value
-    recent.move_to_end(key)
-    if len(recent) > _MAX_REMEMBERED:
-        recent.popitem(last=False)
+                self._reset()
+            self.origins, self._pinned_origin = {pin.origin}, pin.origin

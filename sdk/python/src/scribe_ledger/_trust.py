@@ -12,8 +12,8 @@ from ._errors import (
     NotFoundError,
     ProofDeniedError,
     RollbackError,
+    ScribeError,
     ServerError,
-    UnavailableError,
     UnprovableError,
     VerificationError,
 )
@@ -95,7 +95,7 @@ class Trust:
             if signers:
                 await self._follow_key_changes()
         elif self.keys.may_be_outdated(seen) and signers != self._refreshed_for:
-            with suppress(ServerError, UnavailableError):  # A server can equally omit a change.
+            with suppress(ScribeError):  # A server can equally omit a change.
                 await self._follow_key_changes()
                 self._refreshed_for = signers
         self.keys.check(seen, datetime.now(timezone.utc))

@@ -1,0 +1,151 @@
+"""Transactions, and clients that threads or tasks share."""
+
+import asyncio
+import socket
+from collections.abc import AsyncIterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from pathlib import Path
+
+import pytest
+
+import scribe_ledger as scribe
+from proxy import Proxy, problem, url_of
+from scribe_ledger import AsyncClient, AsyncTransaction, Client, Put, Transaction
+from scribe_ledger.testing import Node
+
+WATCH = (
+    b"HTTP/1.1 200 OK\r\nX-Scribe-From: 0\r\n\r\n"
+    b'{"seq":0,"time":"2026-01-01T00:00:00.000000Z","op":"delete","key":"a","leaf_hash":"00"}\n'
+)
+
+
+def test_transaction_sees_its_writes(client: Client, prefix: str) -> None:
+    client.batch([Put(prefix + name, "old") for name in "bdf"])
+
+    def edit(tx: Transaction) -> list[str]:
+        for name in "adg":
+            tx.put(prefix + name, "new")
+        tx.delete(prefix + "b")
+        tx.delete(prefix + "never")
+        assert tx.get(prefix + "b") is None
+        listed = [e.key[-1] + e.text for e in tx.range(prefix)]
+        assert [e.key[-1] + e.text for e in tx.range(prefix, reverse=True)] == listed[::-1]
+        return listed
+
+    result = client.transact(edit, idempotency_key=prefix)
+    assert result.value == ["anew", "dnew", "fold", "gnew"]
+    assert result.value == [e.key[-1] + e.text for e in client.range(prefix)]
+    assert result.receipt
+    assert result.receipt.count == 4
+    again = client.transact(edit, idempotency_key=prefix)
+    assert again.repeated
+    assert again.receipt
+    assert again.receipt.seq == result.receipt.seq
+
+
+@pytest.mark.parametrize(
+    ("limit", "written", "conflicts"), [(None, "z", True), (1, "a", True), (1, "z", False)]
+)
+def test_phantoms(
+    client: Client, prefix: str, limit: int | None, written: str, conflicts: bool
+) -> None:
+    client.put(prefix + "m", "")
+
+    def count(tx: Transaction) -> None:
+        tx.put("count", json=len(list(tx.range(prefix, limit=limit))))
+        client.put(prefix + written, "")
+
+    if conflicts:
+        with pytest.raises(scribe.ConflictError):
+            client.transact(count, attempts=2)
+    else:
+        assert client.transact(count, attempts=1).receipt
+
+
+def test_ignored_error_fails_the_transaction(proxy: Proxy, prefix: str) -> None:
+    proxy.handle = lambda c: problem(500, "corrupt") if c.target == "/v1/get" else c.forward()
+
+    def careless(tx: Transaction) -> None:
+        tx.put(prefix, "")
+        with suppress(scribe.ScribeError):
+            tx.get("unreadable")
+
+    with Client(proxy.url) as client:
+        with pytest.raises(scribe.ServerError, match="corrupt"):
+            client.transact(careless)
+        assert client.get(prefix) is None
+
+
+def test_threads_share_clients_and_a_state_file(node: Node, prefix: str, tmp_path: Path) -> None:
+    def increment(tx: Transaction) -> None:
+        entry = tx.get(prefix)
+        tx.put(prefix, json=entry.json() + 1 if entry else 1)
+
+    with (
+        Client(node.url, verify=node.verifier_key, state_file=tmp_path / "trust") as a,
+        Client(node.url, verify=node.verifier_key, state_file=tmp_path / "trust") as b,
+        ThreadPoolExecutor(4) as pool,
+    ):
+        list(pool.map(lambda client: client.transact(increment), [a, b] * 8))
+        assert [entry.json() for entry in a.history(prefix)] == list(range(16, 0, -1))
+        with Client(node.url, state_file=tmp_path / "trust") as later:
+            assert later.pin == a.pin
+
+
+def test_tasks_share_a_client(node: Node, prefix: str, tmp_path: Path) -> None:
+    async def increment(tx: AsyncTransaction) -> None:
+        entry, _ = await asyncio.gather(tx.get(prefix), tx.get(prefix + "other"))
+        tx.put(prefix, json=entry.json() + 1 if entry else 1)
+
+    async def source() -> AsyncIterator[bytes]:
+        yield b"7"
+
+    async def main() -> list[int]:
+        state = tmp_path / "trust"
+        async with AsyncClient(node.url, verify=node.verifier_key, state_file=state) as client:
+
+            async def follow(first: int) -> list[int]:
+                return [e.json() async for e in client.watch(prefix, from_seq=first, limit=5)]
+
+            follower = asyncio.create_task(follow((await client.put_stream(prefix, source())).seq))
+            await asyncio.gather(*(client.transact(increment) for _ in range(4)))
+            return await follower
+
+    assert asyncio.run(main()) == [7, 8, 9, 10, 11]
+
+
+@pytest.mark.parametrize("ending", ["break", "async break", "cancel"])
+def test_ending_a_watch_closes_its_connection(ending: str) -> None:
+    def serve(listener: socket.socket) -> bytes:
+        with listener.accept()[0] as connection:
+            connection.settimeout(60)
+            connection.recv(4096)
+            connection.sendall(WATCH)
+            return connection.recv(1)
+
+    async def main(listener: socket.socket) -> None:
+        served, received = asyncio.to_thread(serve, listener), asyncio.Event()
+        async with AsyncClient(url_of(listener)) as client:
+
+            async def follow() -> None:
+                async for _ in client.watch():
+                    received.set()
+                    if ending == "async break":
+                        break
+
+            async def end() -> None:
+                task = asyncio.create_task(follow())
+                await received.wait()
+                task.cancel()
+
+            assert (await asyncio.gather(served, end()))[0] == b""
+
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        if ending != "break":
+            return asyncio.run(main(listener))
+        with ThreadPoolExecutor(1) as pool, Client(url_of(listener)) as client:
+            served = pool.submit(serve, listener)
+            for _ in client.watch():
+                break
+            assert served.result() == b""

@@ -1,0 +1,65 @@
+"""A verifying client evaluates filters itself, and must select what the server selects."""
+
+from collections.abc import Iterator
+
+import pytest
+
+from scribe_ledger import Client, Put, ServerError
+from scribe_ledger.testing import Node
+
+FIELDS = [
+    *("10.50", "1e2", "-0", "9007199254740993", "1e99999999999", "true", "false", "null"),
+    *('"12.30"', '" 1"', '"a"', '"Z"', '"é"', r'"\ud83d\ude00"', r'"\uffff"', r'"a\n\"b"'),
+    *('"2026-03-01"', '"2026-03-01t02:00:00+02:00"', '"2026-03-01 00:00:00.000000001Z"'),
+    *('"2026-02-30"', '"2026-03-01T00:00:00"', '"0000-01-01"', "[]", '[1,"a",null,[2]]'),
+    *('["2026-03-01T00:00:00Z"]', '{"0":1,"b-c":2,"in":3}'),
+]
+VALUES = [f'{{"a":{field},"b":10.5}}'.encode() for field in FIELDS] + [
+    *(b"{}", b"7", b"", b"text", b'{"a":1,"a":2}', b'{"a":NaN}', b'{"a":1} x', b'{"a":"\xff"}'),
+    *(b'\xef\xbb\xbf {"a":1}\n', b'{"a":[1],"b":1}', b'{"a":true,"b":true}'),
+]
+VALID = r"""
+a == 10.5; a == 100; a == 0; a > 9007199254740992; a <= -3; 10 < a; a >= 1_0; a == .105e2; $ == 7
+a == true; a != false; a == null; a != nil; not a == 1; !(a == 1) && b > 1 || a == 1; a == 2
+a == 'a'; a < "a"; a > "\uffff"; a == "\ud83d\ude00"; a == "a\n\"b"; a == `a`; a == "\xe9"
+a in [1, "a", null]; a not in [true]; a in []; "a" in a; null in a; 2 not in a; $.b in $.a
+a[0] == 1; a[3][0] == 2; a["0"] == 1; $["a"]["b-c"] == 2; a.in == 3; a?.in == 3; a.x.y == null
+a == date("2026-03-01"); a > date("2026-03-01"); date(a) < date("1970-01-01"); date(a) == null
+a in [date("2026-03-01")]; date("2026-03-01") in a; number(a) > 10; number(a) != 12.3
+$.a == $.b; $.a != $.b; $.a >= $.b; $.x == $.y; number($.a) > $.b; a == number("10.5")
+"""
+INVALID = r"""
+a; a = 1; a == b; 1 == 1; a == True; a > null; a in (1); a in [b]; a == 1 AND b == 2; a <> 1
+a == "b; a[-1] == 1; len(a) == 1; date(a) == 1; a == date("soon"); (a == 1; a == 1 // b; a == 0x10
+a in [1,]; a in [1, date("2026-03-01")]; 1 in [1]; a == "\q"; a + 1 == 2
+"""
+
+
+def split(filters: str) -> list[str]:
+    return filters.strip().replace("\n", "; ").split("; ")
+
+
+@pytest.fixture(scope="module")
+def clients(node: Node) -> Iterator[tuple[Client, Client]]:
+    with Client(node.url) as plain, Client(node.url, verify=node.verifier_key) as verifying:
+        plain.batch([Put(f"filter/{i:02}", value) for i, value in enumerate(VALUES)])
+        yield plain, verifying
+
+
+@pytest.mark.parametrize("text", split(VALID))
+def test_selects_what_the_server_selects(clients: tuple[Client, Client], text: str) -> None:
+    server, local = ([e.value for e in client.range("filter/", filter=text)] for client in clients)
+    assert local == server
+
+
+@pytest.mark.parametrize("text", [*split(INVALID), "(" * 32 + "a == 1" + ")" * 32])
+def test_rejects_what_the_server_rejects(clients: tuple[Client, Client], text: str) -> None:
+    for client in clients:
+        with pytest.raises(ServerError, match="400 bad_request: filter: at position"):
+            next(client.range("filter/", filter=text))
+
+
+def test_limit_counts_matches(clients: tuple[Client, Client]) -> None:
+    for client in clients:
+        entries = client.entries("filter/", filter="a == true", keys_only=True, limit=2)
+        assert [(e.key, e.value) for e in entries] == [("filter/05", None), ("filter/36", None)]

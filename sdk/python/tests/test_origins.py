@@ -1,0 +1,90 @@
+"""Failovers and restores, which change the origin of a ledger. A proxy plays the ledger."""
+
+import json
+from base64 import b64encode
+from hashlib import sha256
+from pathlib import Path
+
+import pytest
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
+
+import scribe_ledger as scribe
+from proxy import Call, Proxy, Reply
+from scribe_ledger._proofs.merkle import leaf_hash, root_of
+
+
+class Ledger:
+    """A signing key and up to two entries, each of which is one letter."""
+
+    def __init__(self, origin: str, entries: str) -> None:
+        self.origin, self.leaves = origin, [leaf_hash(entry.encode()) for entry in entries]
+        self._key = Ed25519PrivateKey.generate()
+        public = b"\x01" + self._key.public_key().public_bytes_raw()
+        self._id = sha256(origin.encode() + b"\n" + public).digest()[:4]
+        self.verifier = f"{origin}+{self._id.hex()}+{b64encode(public).decode()}"
+        self.changes: list[str] = []
+
+    def sign(self, body: str) -> str:
+        return f"— {self.origin} {b64encode(self._id + self._key.sign(body.encode())).decode()}\n"
+
+    def succeed(self, former: "Ledger") -> None:
+        """Publish a failover that kept the first entry of former."""
+        body = (
+            f"scribe ledger keys, version 1\norigin {self.origin}\nafter 1\ncluster 1\n"
+            f"reason restored\nformer {former.origin} 1\nends {former.leaves[0].hex()}\n"
+            f"key {self.verifier}\n"
+        )
+        self.changes = [f"{body}\n{self.sign(body)}{former.sign(body)}"]
+
+    def serve(self, call: Call) -> Reply:
+        if call.target.startswith("/checkpoint?"):
+            root = b64encode(root_of(self.leaves)).decode()
+            body = f"{self.origin}\n{len(self.leaves)}\n{root}\n"
+            return Reply(body=f"{body}\n{self.sign(body)}".encode())
+        # One document serves as key changes, as a consistency proof and as an empty list.
+        fields = {"changes": self.changes, "entries": [], "from": 1, "to": 2}
+        return Reply(body=json.dumps(fields | {"proof": [self.leaves[-1].hex()]}).encode())
+
+
+def visit(proxy: Proxy, ledger: Ledger, key: str, folder: Path) -> str:
+    """Read the ledger with a new client, and return the pinned origin."""
+    proxy.handle = ledger.serve
+    with scribe.Client(proxy.url, verify=key, state_file=folder / "trust") as client:
+        assert not list(client.entries(from_seq=2))
+        assert client.pin
+        return client.pin.origin
+
+
+@pytest.mark.parametrize("entries", ["a", "ab"])
+def test_failover_is_followed(proxy: Proxy, tmp_path: Path, entries: str) -> None:
+    old, new = Ledger("test", "a"), Ledger("test/1", entries)
+    new.succeed(old)
+    assert visit(proxy, old, old.verifier, tmp_path) == "test"
+    assert visit(proxy, new, old.verifier, tmp_path) == "test/1"
+    old.leaves.append(leaf_hash(b"x"))
+    with pytest.raises(scribe.VerificationError, match="ended that origin at 1"):
+        visit(proxy, old, old.verifier, tmp_path)
+
+
+@pytest.mark.parametrize(
+    ("seen", "kept", "kind"), [("ax", "ab", scribe.RollbackError), ("a", "xb", scribe.ForkError)]
+)
+def test_failover_must_keep_what_was_seen(
+    proxy: Proxy, tmp_path: Path, seen: str, kept: str, kind: type[Exception]
+) -> None:
+    old, new = Ledger("test", seen), Ledger("test/1", kept)
+    new.succeed(old)
+    visit(proxy, old, old.verifier, tmp_path)
+    with pytest.raises(kind):
+        visit(proxy, new, old.verifier, tmp_path)
+
+
+def test_restore_needs_the_new_key_and_all_entries(proxy: Proxy, tmp_path: Path) -> None:
+    old, restored = Ledger("test", "ab"), Ledger("test/1", "ab")
+    visit(proxy, old, old.verifier, tmp_path)
+    with pytest.raises(scribe.VerificationError, match="not signed by a trusted key"):
+        visit(proxy, restored, old.verifier, tmp_path)
+    for other in (Ledger("test/2", "a"), Ledger("test/3", "ax"), Ledger("other", "ab")):
+        with pytest.raises(scribe.ForkError):
+            visit(proxy, other, other.verifier, tmp_path)
+    assert visit(proxy, restored, restored.verifier, tmp_path) == "test/1"

@@ -1,0 +1,162 @@
+"""What a verifying client remembers, and the lies that need no forged proof."""
+
+import json
+import os
+import shutil
+import stat
+import subprocess
+from datetime import timedelta
+from pathlib import Path
+
+import httpx
+import pytest
+
+import scribe_ledger as scribe
+from proxy import Call, Proxy, Reply, problem
+from scribe_ledger import Check, Client, Put
+from scribe_ledger.testing import Node
+
+
+def run_scribe(node: Node, *arguments: object) -> None:
+    """Run the scribe program that is next to scribe-node."""
+    program = Path(shutil.which(os.environ.get("SCRIBE_NODE", "scribe-node")) or "scribe-node")
+    command = program.with_name("scribe"), *arguments, "--endpoint", node.url
+    subprocess.run([str(part) for part in command], check=True, env={})
+
+
+def fetch(node: Node, target: str) -> bytes:
+    with httpx.Client(trust_env=False, timeout=60) as http:
+        return http.get(node.url + target).raise_for_status().content
+
+
+def test_state_file_is_shared_with_scribe(scribe_node: Node, tmp_path: Path) -> None:
+    node, state, key = scribe_node, tmp_path / "trust", tmp_path / "key"
+    key.write_text(node.verifier_key + "\r\n", encoding="utf-16")
+    with Client(node.url, verify=key, state_file=state) as client:
+        client.put("a", "1", prove=True)
+        run_scribe(node, "audit", "--key", key, "--state", state)
+        audit = json.loads(state.read_bytes())["audit"]
+        run_scribe(node, "signing", "rotate", "--overlap", "0s")
+        receipt = client.put("a", "2", prove=True)
+    fields = json.loads(state.read_bytes())
+    assert fields["audit"] == audit
+    assert fields["given_keys"] == [node.verifier_key] != [k["key"] for k in fields["keys"]]
+    assert stat.S_IMODE(state.stat().st_mode) == 0o600
+    assert receipt.proof
+    with pytest.raises(scribe.VerificationError):
+        scribe.check_proof(receipt.proof, key)
+    run_scribe(node, "verify", "a", "--state", state, "--save", tmp_path / "proof")
+    assert scribe.check_proof(tmp_path / "proof", fields["keys"][0]["key"], value="2").key == "a"
+
+
+def test_state_file_fails_closed(node: Node, scribe_node: Node, tmp_path: Path) -> None:
+    state = tmp_path / "trust"
+    with Client(node.url, verify=node.verifier_key, state_file=state) as client:
+        client.put("a", "1", prove=True)
+    saved = state.read_bytes()
+    other = Client(scribe_node.url, verify=scribe_node.verifier_key, state_file=state)
+    with other, pytest.raises(scribe.ForkError):
+        other.get("a")
+    assert state.read_bytes() == saved
+    state.write_bytes(b"")
+    with pytest.raises(scribe.StateFileError, match="restore the file"):
+        Client(node.url, verify=node.verifier_key, state_file=state)
+    homeless = Client(node.url, verify=node.verifier_key, state_file=tmp_path / "missing/trust")
+    with homeless, pytest.raises(scribe.StateFileError, match="cannot save"):
+        homeless.get("a")
+
+
+def test_max_age(node: Node, prefix: str) -> None:
+    with Client(node.url, verify=node.verifier_key, max_age=timedelta(hours=1)) as client:
+        seq = client.put(prefix, "a").seq
+        assert [entry.seq for entry in client.range(prefix)] == [seq]
+    with Client(node.url, verify=node.verifier_key, max_age=1e-6) as client:
+        with pytest.raises(scribe.StaleError):
+            client.get(prefix)
+        with pytest.raises(scribe.StaleError):
+            client.get_many([prefix])
+        for entries in (client.range(prefix), client.history(prefix), client.entries(prefix)):
+            with pytest.raises(scribe.StaleError):
+                next(entries)
+        assert client.get(prefix, as_of=seq)
+
+
+def test_reading_does_not_grow_the_ledger(ledger: Client) -> None:
+    ledger.put("a", "1")
+    sizes = set()
+    for _ in range(3):
+        assert [*ledger.range()] == [*ledger.history("a")]
+        assert ledger.pin
+        sizes.add(ledger.pin.size)
+    assert len(sizes) == 1
+
+
+def test_proof_must_reach_its_checkpoint(proxy: Proxy, node: Node, prefix: str) -> None:
+    def hide_recent_entries(call: Call) -> Reply:
+        if call.target.startswith(("/v1/proof/latest", "/v1/proof/range", "/v1/proof/history")):
+            call.target = call.target.replace("tail=1", "") + "&consistency=stale"
+        return call.forward()
+
+    with Client(node.url, verify=node.verifier_key) as writer:
+        writer.put(prefix, "old")
+        assert list(writer.history(prefix))
+        writer.put(prefix, "new", prove=True)
+    proxy.handle = hide_recent_entries
+    with Client(proxy.url, verify=node.verifier_key) as client:
+        entries = client.get(prefix), next(client.range(prefix)), next(client.history(prefix))
+        assert [entry and entry.text for entry in entries] == ["new"] * 3
+
+
+def test_forbidden_proof_causes_no_downgrade(proxy: Proxy, node: Node, prefix: str) -> None:
+    forbidden = problem(403, "forbidden")
+    proxy.handle = lambda c: forbidden if c.target.startswith("/v1/proof/") else c.forward()
+    with Client(proxy.url, verify=node.verifier_key) as client:
+        client.put(prefix, "a")
+        with pytest.raises(scribe.UnprovableError):
+            client.get(prefix)
+
+
+def test_proven_batch(proxy: Proxy, node: Node, prefix: str) -> None:
+    with Client(proxy.url, verify=node.verifier_key) as client:
+        ops = [Check(prefix, if_absent=True), Put(prefix, "genuine")]
+        receipt = client.batch(ops, prove=True)
+        assert receipt.proven
+        assert (receipt.proven.guarantee, receipt.proven.as_of) == ("current", receipt.seq)
+        # The first edit makes the failing check hold. The second alters the value.
+        edits = [(b'/","if_none', b'x","if_none', ops), (b"genuine", b"altered", ops[1:])]
+        for old, new, sent in edits:
+
+            def edit(call: Call, old: bytes = old, new: bytes = new) -> Reply:
+                call.body = call.body.replace(old, new)
+                return call.forward()
+
+            proxy.handle = edit
+            with pytest.raises(scribe.OutcomeUnknownError) as caught:
+                client.batch(sent, prove=True)
+            assert isinstance(caught.value.__cause__, scribe.VerificationError)
+
+
+def test_saved_responses(ledger: Client, scribe_node: Node) -> None:
+    node, key = scribe_node, scribe_node.verifier_key
+    ledger.batch([Put("a", "1"), Put("a", "2"), Put("b", "3")], prove=True)
+    older = scribe.check_checkpoint(fetch(node, "/checkpoint?current=1"), key)
+    windows = fetch(node, "/verify/a").decode().replace("\n", "\r\n").encode("utf-16")
+    assert scribe.check_proof(windows, key, key="a", value="2").seq == 1
+    latest = fetch(node, "/v1/proof/latest/a?value=1")
+    assert [entry.text for entry in scribe.check_latest(latest, key, "a").entries] == ["2"]
+    with pytest.raises(scribe.VerificationError):
+        scribe.check_latest(latest, key, "a", min_size=99)
+    history = scribe.check_history(fetch(node, "/v1/proof/history/a"), key, "a")
+    assert ([entry.seq for entry in history.entries], history.from_seq) == ([1, 0], 0)
+    page = fetch(node, "/v1/proof/range?limit=1")
+    first = scribe.check_range(page, key)
+    assert first.next_start
+    page = fetch(node, f"/v1/proof/range?cursor={json.loads(page)['next']}")
+    rest = scribe.check_range(page, key, start=first.next_start, as_of=first.as_of - 1)
+    assert ([entry.seq for entry in first.entries + rest.entries], rest.next_start) == (
+        [1, 2],
+        None,
+    )
+    newer = rest.checkpoint
+    proof = fetch(node, f"/v1/proof/consistency?from={older.size}&to={newer.size}")
+    scribe.check_consistency(proof, older, newer)
