@@ -54,11 +54,11 @@ func sdkLeaderKilled(t *testing.T) {
 	}
 	forEachLanguage(t, func(t *testing.T, watcher *driver) {
 		leader, prefix := c.leader(), watcher.name+"/"
-		puts := &workload{driver: watcher.startDriver(t), request: func(i int) sdkRequest { return putRequest(fmt.Sprint(prefix, "puts/", i), "v") }}
-		bulks := &workload{driver: watcher.startDriver(t), request: func(i int) sdkRequest {
+		puts := &workload{driver: watcher.newDriver(t), request: func(i int) sdkRequest { return putRequest(fmt.Sprint(prefix, "puts/", i), "v") }}
+		bulks := &workload{driver: watcher.newDriver(t), request: func(i int) sdkRequest {
 			return prefixRequest("bulk", fmt.Sprint(prefix, "bulk/", i, "/")).with("count", 200)
 		}}
-		transfers := &workload{driver: watcher.startDriver(t), request: func(int) sdkRequest {
+		transfers := &workload{driver: watcher.newDriver(t), request: func(int) sdkRequest {
 			return transferRequest(prefix+"accounts/a", prefix+"accounts/b", 1)
 		}}
 		others := c.except(leader)

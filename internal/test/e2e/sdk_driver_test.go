@@ -3,13 +3,10 @@
 package e2e
 
 import (
-	"bufio"
 	"encoding/json"
 	"fmt"
-	"os/exec"
 	"strings"
 	"testing"
-	"time"
 )
 
 // TestSDK runs one set of scenarios with every client. Select one with
@@ -43,6 +40,13 @@ import (
 // values, of which an absent one is 0. bulk writes the key prefix + i, with 8 digits, and the value
 // "v" + i for each i below count, with the bulk writer. The history of an unknown key is empty.
 func TestSDK(t *testing.T) {
+	t.Cleanup(func() {
+		for _, l := range languages {
+			for len(l.idle) > 0 {
+				(<-l.idle).stop()
+			}
+		}
+	})
 	for name, scenario := range map[string]func(*testing.T){
 		"one-node": sdkOneNode, "leader-killed": sdkLeaderKilled, "lost-responses": sdkLostResponses,
 		"access": sdkAccess, "forged": sdkForged, "tampered": sdkTampered, "rotation": sdkRotation,
@@ -58,20 +62,25 @@ func TestSDK(t *testing.T) {
 // A language is a client under test.
 type language struct {
 	name    string
-	command []string // of its driver, relative to the repository; empty for goDriver
+	command []string            // of its driver, relative to the repository; empty for goDriver
+	idle    chan *driverProcess // for reuse, because a start costs more than most scenarios
 }
 
-var languages = []language{
-	{"go", nil},
-	{"python", []string{"sdk/python/.venv/bin/python", "sdk/python/tests/driver.py"}},
-	{"python-async", []string{"sdk/python/.venv/bin/python", "sdk/python/tests/driver.py", "--async"}},
-	{"typescript", []string{"node", "sdk/typescript/test/driver.mjs"}},
+func newLanguage(name string, command ...string) *language {
+	return &language{name, command, make(chan *driverProcess, 64)}
 }
 
-// forEachLanguage runs a subtest for each language in turn, with a new driver.
+var languages = []*language{
+	newLanguage("go"),
+	newLanguage("python", "sdk/python/.venv/bin/python", "sdk/python/tests/driver.py"),
+	newLanguage("python-async", "sdk/python/.venv/bin/python", "sdk/python/tests/driver.py", "--async"),
+	newLanguage("typescript", "node", "sdk/typescript/test/driver.mjs"),
+}
+
+// forEachLanguage runs a subtest for each language in turn.
 func forEachLanguage(t *testing.T, test func(t *testing.T, d *driver)) {
 	for _, l := range languages {
-		t.Run(l.name, func(t *testing.T) { test(t, l.startDriver(t)) })
+		t.Run(l.name, func(t *testing.T) { test(t, l.newDriver(t)) })
 	}
 }
 
@@ -102,38 +111,30 @@ type sdkReceipt struct {
 
 // A driver serves the requests of one test, one at a time.
 type driver struct {
-	language
+	*language
 	t     *testing.T
 	serve func(sdkRequest) sdkAnswer
 }
 
-func (l language) startDriver(t *testing.T) *driver {
+// newDriver returns a driver for the rest of a test, which must begin with open.
+func (l *language) newDriver(t *testing.T) *driver {
 	if l.command == nil {
 		return &driver{l, t, (&goDriver{t: t}).serve}
 	}
-	cmd, stderr := exec.Command(l.command[0], l.command[1:]...), &output{}
-	cmd.Dir, cmd.Env, cmd.Stderr = "../../..", cleanEnv(), stderr
-	stdin, _ := cmd.StdinPipe() // Start reports a failure too.
-	stdout, _ := cmd.StdoutPipe()
-	if err := cmd.Start(); err != nil {
-		t.Fatalf("start the %s driver: %v; make test-sdk builds it", l.name, err)
+	var p *driverProcess
+	select {
+	case p = <-l.idle:
+	default:
+		p = startDriverProcess(t, l.command)
 	}
 	t.Cleanup(func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
+		if t.Failed() {
+			p.stop()
+		} else {
+			l.idle <- p
+		}
 	})
-	requests, answers := json.NewEncoder(stdin), json.NewDecoder(bufio.NewReader(stdout))
-	return &driver{l, t, func(r sdkRequest) (a sdkAnswer) {
-		defer time.AfterFunc(2*waitTimeout, func() { _ = cmd.Process.Kill() }).Stop()
-		err := requests.Encode(r)
-		if err == nil {
-			err = answers.Decode(&a)
-		}
-		if err != nil {
-			return sdkAnswer{Kind: "crash", Message: fmt.Sprintf("the driver exited or hung: %v\n%s", err, stderr.tail(4<<10))}
-		}
-		return a
-	}}
+	return &driver{l, t, p.serve}
 }
 
 // call sends a request, and fails the test if the client crashes. It may run in any goroutine.

@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -122,9 +123,11 @@ func editBodies(edit func([]byte) []byte) roundTripFunc {
 	}
 }
 
+// alterValue replaces genuineValue, and the second value of a bulk write, as text or base64.
 func alterValue(body []byte) []byte {
-	encode := func(s string) []byte { return base64.StdEncoding.AppendEncode(nil, []byte(s[:12])) }
-	return bytes.ReplaceAll(bytes.ReplaceAll(body, []byte(genuineValue), []byte(forgedValue)), encode(genuineValue), encode(forgedValue))
+	b64 := func(s string) string { return base64.StdEncoding.EncodeToString([]byte(s)) }
+	return []byte(strings.NewReplacer(genuineValue, forgedValue, b64(genuineValue[:12]), b64(forgedValue[:12]),
+		`"v1"`, `"v9"`, strconv.Quote(b64("v1")), strconv.Quote(b64("v9"))).Replace(string(body)))
 }
 
 var genuineEntry = regexp.MustCompile(`\{[^{}]*"value":"` + genuineValue + `"[^{}]*\}[,\n]`)
@@ -193,7 +196,7 @@ func (s *session) checkReceipts(g *gateway) {
 	g.use(&meddler{func(r *http.Request) *http.Response {
 		if isWrite(r) {
 			body, _ := io.ReadAll(r.Body) // The write fails if this does.
-			r.Body = io.NopCloser(bytes.NewReader(bytes.ReplaceAll(alterValue(body), []byte("00000001"), []byte("00000009"))))
+			r.Body = io.NopCloser(bytes.NewReader(alterValue(body)))
 		}
 		return nil
 	}})

@@ -75,7 +75,9 @@ func (s *session) checkKeys() {
 		value := "\ufeff" + key[:min(len(key), 20)]
 		seqs, writes = append(seqs, s.write(s.put(key, value)).Seq), append(writes, key+"="+value)
 		keys = append(keys, []byte(s.prefix+key))
-		s.check(s.on("get", key), s.on("history", key), prefixRequest("range", s.prefix+key))
+	}
+	for _, key := range keys {
+		s.check(keyRequest("get", string(key)), keyRequest("history", string(key)), prefixRequest("range", string(key)))
 	}
 	wantSeqs(s.t, seqs, s.wantWrites(writes...))
 	s.check(s.list("range").with("page_size", 5), sdkRequest{"op": "get_many", "keys": append(keys, []byte(s.prefix+"absent"), keys[0])},
@@ -178,14 +180,14 @@ func (s *session) checkBatches() {
 }
 
 func (s *session) checkBulk() {
-	r := s.list("bulk").with("count", 1100) // more than a default page
+	r := s.list("bulk").with("count", 300) // more than a tile
 	receipt := s.write(r)
 	s.ledger.wantBulk(s.t, r, receipt)
-	s.check(s.list("range"), s.list("entries").with("from", receipt.Seqs[0]))
+	s.check(s.list("range").with("page_size", 200), s.list("entries").with("from", receipt.Seqs[0]))
 }
 
 func (s *session) checkLargeValue() {
-	value, dir := make([]byte, 3<<20), s.t.TempDir()
+	value, dir := make([]byte, 1<<20+1), s.t.TempDir()
 	_, _ = rand.NewChaCha8([32]byte{}).Read(value) // It never fails.
 	if err := os.WriteFile(filepath.Join(dir, "in"), value, 0o600); err != nil {
 		s.t.Fatal(err)

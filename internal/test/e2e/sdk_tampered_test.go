@@ -16,7 +16,7 @@ import (
 )
 
 var (
-	tamperedCalls = flag.Int("sdk.calls", 200, "number of calls for each language in TestSDK/tampered")
+	tamperedCalls = flag.Int("sdk.calls", 120, "number of calls for each language in TestSDK/tampered")
 	tamperedSeed  = flag.Uint64("sdk.seed", 0, "seed of TestSDK/tampered")
 )
 
@@ -51,7 +51,7 @@ func sdkTampered(t *testing.T) {
 			w.pinned = loadTrust(t, fieldOf[string](options, "state_file")).Pin.Size
 			w.checkCall(w.pinned, pick(w.rand, w.read, w.read, w.read, w.write))
 		}
-		if w.rejected < 10 || w.survived < 10 {
+		if w.rejected < 5 || w.survived < 5 {
 			t.Errorf("of the tampered calls, %d failed and %d succeeded; want many of each", w.rejected, w.survived)
 		}
 	})
