@@ -15,7 +15,7 @@ node_modules/.installed: package.json package-lock.json
 
 dist/index.js: node_modules/.installed tsconfig.build.json $(SOURCES)
 	rm -rf dist
-	$(BIN)/tsc -p tsconfig.build.json
+	$(BIN)/tsc -p tsconfig.build.json --noCheck
 
 lint: tools ## check formatting, types and lint rules
 	$(BIN)/prettier --config .prettierrc.json --log-level warn --check src test bench *.js $(EXAMPLE)/*.ts

@@ -7,6 +7,12 @@ import { type LedgerRecord, OPS, type Op } from "./verify/record.js";
 /** The content type of a value that was stored without one. */
 export const ANY_BYTES = "application/octet-stream";
 
+/**
+ * What is proven about a result. `current`: it is the version that the request selects, or part of
+ * a list that omits nothing. `inclusion`: only that the version is in the ledger.
+ */
+export type Guarantee = "current" | "inclusion";
+
 /** The fields of a record that a list shows. */
 export type Metadata = Omit<LedgerRecord, "valueHash">;
 
@@ -14,6 +20,7 @@ export type Metadata = Omit<LedgerRecord, "valueHash">;
 export interface Listed {
   record: Metadata;
   value?: Uint8Array;
+  proven?: Guarantee;
 }
 
 /** One version of a key. */
@@ -27,10 +34,12 @@ export class Version<Value = Uint8Array> {
   /** The name of the writer's access key. It is empty in an open ledger, and from an unverified `get`. */
   readonly principal: string;
   readonly value: Value;
+  /** Undefined if the client does not verify. */
+  readonly proven?: Guarantee;
   readonly #key: ByteString;
 
   /** @internal */
-  constructor(record: Omit<Metadata, "op" | "size" | "leaf">, value: Value) {
+  constructor(record: Omit<Metadata, "op" | "size" | "leaf">, value: Value, proven?: Guarantee) {
     this.#key = record.key;
     this.key = toText(record.key);
     this.seq = record.seq;
@@ -38,6 +47,7 @@ export class Version<Value = Uint8Array> {
     this.contentType = toText(record.contentType) || ANY_BYTES;
     this.principal = toText(record.principal);
     this.value = value;
+    this.proven = proven;
   }
 
   get keyBytes(): Uint8Array {
@@ -68,8 +78,8 @@ export class Entry extends Version<Uint8Array | undefined> {
   readonly leafHash: string;
 
   /** @internal */
-  constructor({ record, value }: Listed) {
-    super(record, record.op === "delete" ? undefined : value);
+  constructor({ record, value, proven }: Listed) {
+    super(record, record.op === "delete" ? undefined : value, proven);
     this.op = record.op;
     this.size = Number(record.size);
     this.leafHash = record.leaf;

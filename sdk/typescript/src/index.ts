@@ -30,7 +30,7 @@ export type { CallOptions } from "./base/async.js";
 export type { Data } from "./base/bytes.js";
 export type { Bounds } from "./base/keyrange.js";
 export type { Time } from "./base/time.js";
-export type { Entry, Version } from "./entry.js";
+export type { Entry, Guarantee, Version } from "./entry.js";
 export type { Fetch } from "./http/transport.js";
 export type { Source } from "./http/upload.js";
 export type { Coverage, ProvenEntry } from "./offline.js";

@@ -32,7 +32,7 @@ export class ProvenEntry extends Entry {
 
   /** @internal */
   constructor(record: LedgerRecord, value?: Uint8Array) {
-    super({ record, value });
+    super({ record, value, proven: "inclusion" });
     this.valueHash = record.valueHash;
   }
 }

@@ -90,10 +90,10 @@ export class Transaction {
       const stored = size
         ? this.#reader.range(whole, { seq: size - 1n }, reverse, listing, this.#context)
         : [];
-      for await (const { record, value = new Uint8Array() } of stored) {
+      for await (const { record, value = new Uint8Array(), proven } of stored) {
         if (yield* ownUpTo(record.key)) continue;
         reach(record.key);
-        yield new Version(record, value);
+        yield new Version(record, value, proven);
       }
     } catch (error) {
       this.#fail(error);

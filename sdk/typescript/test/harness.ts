@@ -91,9 +91,8 @@ export class Ledger {
         "--log-level",
         "error",
       ];
-      const env = { ...process.env, ...this.env };
       const child = (this.process = spawn(NODE, [...args, ...this.flags], {
-        env,
+        env: this.env,
         stdio: ["ignore", "ignore", "inherit"],
       }));
       await once(child, "spawn");

@@ -48,7 +48,7 @@ export async function* selectEntries(
     to_time: timeParameter(to),
   };
   let count = 0;
-  for await (const { record, value } of read({
+  for await (const { record, value, proven } of read({
     pageSize,
     keysOnly: keysOnly && !matches,
     query: isLocal ? {} : query,
@@ -61,7 +61,7 @@ export async function* selectEntries(
     if ((isEarly && order === "newestFirst") || (isLate && order === "oldestFirst")) return;
     if (isEarly || isLate || (op ? record.op !== op : record.op === "segment")) continue;
     if (matches && !(record.op === "put" && value && matches(value))) continue;
-    yield new Entry({ record, value: keysOnly ? undefined : value });
+    yield new Entry({ record, value: keysOnly ? undefined : value, proven });
     if (++count === limit) return;
   }
 }

@@ -241,7 +241,7 @@ async function* includedVersions(
       await prover.checkAge(undefined, context);
     }
     isFirst = false;
-    yield await verifyListed(listed, record, listing.keysOnly);
+    yield { ...(await verifyListed(listed, record, listing.keysOnly)), proven: "inclusion" };
   }
   if (isFirst) throw unprovableAbsence();
 }

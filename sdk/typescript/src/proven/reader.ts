@@ -2,7 +2,7 @@ import { mapConcurrently, streamOf } from "../base/async.js";
 import type { ByteString } from "../base/bytes.js";
 import type { KeyRange } from "../base/keyrange.js";
 import { Sha256, hashValue } from "../base/sha256.js";
-import { ANY_BYTES, type Listed, Version } from "../entry.js";
+import { ANY_BYTES, type Guarantee, type Listed, Version } from "../entry.js";
 import { check } from "../errors.js";
 import type { Exchange } from "../http/exchange.js";
 import type { Context } from "../http/transport.js";
@@ -16,6 +16,11 @@ import { type Selection, select } from "./versions.js";
 
 const MAX_CONCURRENT_PROOFS = 8;
 
+/** A proven version, with its verified value or with a response whose body is not yet verified. */
+type Located<R> = { record: LedgerRecord; proven: Guarantee } & (
+  { value: Uint8Array } | { response: R }
+);
+
 /** Reads and verifies. A proof identifies each version, and the server supplies only its value. */
 export class ProvenReader implements Reader {
   constructor(private readonly prover: Prover) {}
@@ -27,10 +32,10 @@ export class ProvenReader implements Reader {
         plain.fetchValue(key, at, context),
       );
       if (!found) return null;
-      if (!("response" in found)) return new Version(found.record, found.value);
+      if (!("response" in found)) return new Version(found.record, found.value, found.proven);
       const { value } = found.response;
       verifyValue(found.record, value.length, await hashValue(value));
-      return new Version(found.record, value);
+      return new Version(found.record, value, found.proven);
     });
   }
 
@@ -47,7 +52,11 @@ export class ProvenReader implements Reader {
         const found = await this.locate(key, target, false, context, open);
         if (!found) return null;
         const chunks = "response" in found ? found.response.exchange.chunks() : [found.value];
-        return new Version(found.record, streamOf(verifyChunks(chunks, found.record), close));
+        return new Version(
+          found.record,
+          streamOf(verifyChunks(chunks, found.record), close),
+          found.proven,
+        );
       } catch (error) {
         close();
         throw error;
@@ -108,19 +117,14 @@ export class ProvenReader implements Reader {
     yield* watch(this.prover.transport, { ...request, from, verify }, context);
   }
 
-  /**
-   * Proves the live version that a target selects. The result has either its verified value, or
-   * the response of `fetch`, whose body the caller must verify.
-   */
+  /** Proves the live version that a target selects, and calls `fetch` if it needs the value. */
   private async locate<R extends { record: ValueHeaders }>(
     key: ByteString,
     target: Target,
     withValue: boolean,
     context: Context,
     fetch: (target: Target) => Promise<R | null>,
-  ): Promise<
-    { record: LedgerRecord; value: Uint8Array } | { record: LedgerRecord; response: R } | null
-  > {
+  ): Promise<Located<R> | null> {
     const { prover } = this;
     const checkNotLost = prover.own.expect(key, target);
     // Inclusion is all there is to prove about an exact version that exists.
@@ -141,12 +145,12 @@ export class ProvenReader implements Reader {
       if (selection.record?.op !== "put" || (target.isExact && selection.record.seq !== target.seq))
         return null;
       record = selection.record;
-      if (selection.value) return { record, value: selection.value };
+      if (selection.value) return { record, value: selection.value, proven: "current" };
       response = await fetch({ seq: record.seq, isExact: true });
       check(response, "the server withholds the value of a proven version");
     }
     verifyHeaders(response.record, record);
-    return { record, response };
+    return { record, response, proven: selection === LIMITED ? "inclusion" : "current" };
   }
 
   private async run<T>(context: Context, read: () => Promise<T>): Promise<T> {
@@ -161,7 +165,7 @@ export class ProvenReader implements Reader {
   private async *iterate(context: Context, list: AsyncIterable<Listed>): AsyncGenerator<Listed> {
     try {
       await this.prover.trust.load(context);
-      yield* list;
+      for await (const listed of list) yield { proven: "current", ...listed };
     } catch (error) {
       throw proofFailure(error);
     }

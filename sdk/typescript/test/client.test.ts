@@ -1,0 +1,285 @@
+import { createHash, randomBytes } from "node:crypto";
+import { Readable } from "node:stream";
+import {
+  Client,
+  ConditionFailedError,
+  InvalidArgumentError,
+  type WriterResult,
+  checkRange,
+} from "scribe-ledger";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { Ledger, collect } from "./harness.js";
+
+const ledger = new Ledger();
+beforeAll(() => ledger.start());
+afterAll(() => ledger.remove());
+
+const keysOf = async (list: AsyncIterable<{ key: string }>) =>
+  (await collect(list)).map(({ key }) => key);
+
+describe.each(["verified", "plain"])("%s", (mode) => {
+  const connect = () => new Client(ledger.url, mode === "verified" ? { verify: ledger.key } : {});
+  const at = (name: string) => `${mode}/${name}`;
+
+  test("an empty range, history and key are empty", async () => {
+    const client = connect();
+    expect(await client.get("none")).toBeNull();
+    expect(await client.getMany(["none"])).toEqual([null]);
+    expect(await collect(client.range({ prefix: "none" }))).toEqual([]);
+    expect(await collect(client.range({ start: "b", end: "a", reverse: true }))).toEqual([]);
+    expect(await collect(client.history("none"))).toEqual([]);
+    expect(await collect(client.entries({ prefix: "none" }))).toEqual([]);
+  });
+
+  test.each([
+    ".",
+    "..",
+    "a/../b",
+    "./",
+    "%2e",
+    "a b+c?#&",
+    "\ufeffé😀",
+    "\0",
+    "k".repeat(4096),
+    new Uint8Array([255, 0]),
+  ])("unusual key %# round-trips", async (key) => {
+    const client = connect();
+    const first = await client.put(key, "\ufeffone", {
+      ifAbsent: true,
+      prove: true,
+      contentType: "text/é",
+    });
+    await expect(client.put(key, "", { ifAbsent: true })).rejects.toThrow(ConditionFailedError);
+    await client.put(key, "", { ifSeq: first.seq });
+    expect((await client.get(key))?.text()).toBe("");
+    await client.delete(key);
+    expect(await client.get(key)).toBeNull();
+    for (const options of [{ seq: first.seq }, { asOf: first.seq }, { asOfTime: first.time }]) {
+      const version = await client.get(key, options);
+      expect([version?.text(), version?.time, version?.contentType]).toEqual([
+        "\ufeffone",
+        first.time,
+        "text/é",
+      ]);
+      expect(Buffer.from(version?.keyBytes ?? [])).toEqual(Buffer.from(key));
+    }
+    const history = await collect(client.history(key, { pageSize: 2, limit: 3 }));
+    expect(history.map((entry) => entry.value?.length)).toEqual([undefined, 0, 6]);
+  });
+
+  test("lists page, reverse, travel in time and continue from a position", async () => {
+    const client = connect();
+    const prefix = at("list/");
+    const keys = Array.from({ length: 600 }, (_, i) => prefix + String(i).padStart(3, "0"));
+    const { firstSeq, time } = await client.batch(
+      keys.map((key) => ({ op: "put", key, value: key })),
+      { prove: mode === "verified" },
+    );
+    await client.delete(keys[0]);
+    const pageSize = 250;
+    expect(await keysOf(client.range({ prefix, pageSize }))).toEqual(keys.slice(1));
+    expect(await keysOf(client.range({ prefix, pageSize, reverse: true, asOfTime: time }))).toEqual(
+      keys.toReversed(),
+    );
+    expect(await keysOf(client.range({ prefix, asOf: firstSeq + 1n, keysOnly: true }))).toEqual(
+      keys.slice(0, 2),
+    );
+    const [first] = await collect(client.entries({ prefix, limit: 1 }));
+    expect(
+      await keysOf(client.entries({ prefix, pageSize, after: first.position, op: "put" })),
+    ).toEqual(keys.slice(1));
+    expect(await keysOf(client.watch({ prefix, fromTime: time, op: "delete", limit: 1 }))).toEqual([
+      keys[0],
+    ]);
+    const lost = client.watch({ after: `${firstSeq}-0000000000000000` });
+    await expect(lost.next()).rejects.toMatchObject({ code: "history_changed" });
+  });
+
+  test("concurrent transactions see no phantoms", async () => {
+    const client = connect();
+    const prefix = at("seats/");
+    const book = (name: string) =>
+      client.transact(async (tx) => {
+        if ((await collect(tx.range({ prefix }))).length < 2) tx.put(prefix + name, "");
+      });
+    await Promise.all(["a", "b", "c", "d", "e"].map(book));
+    expect(await keysOf(client.range({ prefix }))).toHaveLength(2);
+  });
+
+  test("a transaction sees its own writes, and is applied once per key", async () => {
+    const client = connect();
+    const prefix = at("tx/");
+    await client.batch(["b", "d"].map((name) => ({ op: "put", key: prefix + name, value: "" })));
+    const once = () =>
+      client.transact(
+        (tx) => {
+          for (const name of ["a", "b", "e"]) tx.put(prefix + name, "new");
+          for (const name of ["c", "d"]) tx.delete(prefix + name);
+          return keysOf(tx.range({ prefix, reverse: true }));
+        },
+        { idempotencyKey: prefix },
+      );
+    const { value, receipt } = await once();
+    expect(value).toEqual(["e", "b", "a"].map((name) => prefix + name));
+    expect(receipt?.count).toBe(4);
+    expect(await once()).toEqual({ repeated: true, receipt });
+  });
+
+  test("a swallowed failure still fails a transaction", async () => {
+    const client = connect();
+    const result = client.transact(async (tx) => {
+      tx.put(at("swallowed"), "");
+      await tx.get("").catch(() => null);
+    });
+    await expect(result).rejects.toThrow(InvalidArgumentError);
+    expect(await client.get(at("swallowed"))).toBeNull();
+  });
+
+  test("a writer reports each outcome in order, also if its calls are not awaited", async () => {
+    const client = connect();
+    const results: WriterResult[] = [];
+    const writer = client.writer({ onResult: (result) => results.push(result) });
+    const key = at("bulk");
+    await Promise.all([
+      writer.delete(key),
+      writer.put(key, "1"),
+      writer.put(key, "2", { ifAbsent: true }),
+      writer.putJson(key, 3),
+      writer.flush(),
+    ]);
+    expect(results.map(({ error }) => error?.code)).toEqual([
+      "key_not_found",
+      undefined,
+      "precondition_failed",
+      undefined,
+    ]);
+    expect((await client.get(key))?.seq).toBe(results[3].seq);
+  });
+
+  test("a large value streams in both directions", async () => {
+    const client = connect();
+    const chunks = Array.from({ length: 40 }, () => randomBytes(65_537));
+    await client.putStream(at("large"), Readable.from(chunks));
+    const hash = createHash("sha256");
+    await (
+      await client.getStream(at("large"))
+    )?.value.pipeTo(new WritableStream({ write: (chunk) => void hash.update(chunk) }));
+    expect(hash.digest()).toEqual(createHash("sha256").update(Buffer.concat(chunks)).digest());
+  });
+
+  test("a failing source stores nothing", async () => {
+    const client = connect();
+    function* broken() {
+      yield randomBytes(10);
+      throw new Error("the disk failed");
+    }
+    await expect(client.putStream(at("broken"), Readable.from(broken()))).rejects.toThrow(
+      /^the disk failed/,
+    );
+    expect(await client.get(at("broken"))).toBeNull();
+  });
+});
+
+test("the client's filters select what the server's do", async () => {
+  const values = [
+    '{"a":10.50,"s":"é","t":["eu",1],"d":"2026-03-01","p":"12.30","n":{"in":true},"a-b":1}',
+    '{"a":9007199254740993,"b":9007199254740992,"s":"😀","d":"2026-03-01T01:00:00.000000001+01:00"}',
+    '\ufeff {"a":"10.5","a":2,"b":"10.5","s":"\\uffff","t":[null],"d":"2026-02-30"} ',
+    '{"a":null,"b":null,"s":true,"t":{"0":"eu"},"p":"1e2"}',
+    '{"a":-1e-2,"b":-0.01,"p":".5"}',
+    "[1,2]",
+    "7",
+    "{}",
+    "{",
+    "",
+  ];
+  const [plain, verifying] = [
+    new Client(ledger.url),
+    new Client(ledger.url, { verify: ledger.key }),
+  ];
+  await plain.batch(values.map((value, i) => ({ op: "put", key: `filter/${i}`, value })));
+  const select = (client: Client, filter: string) =>
+    keysOf(client.range({ prefix: "filter/", filter }));
+  const valid = [
+    "a == 10.5",
+    "a > 9007199254740992",
+    "1_0 < a",
+    "a <= -.01",
+    "a != null",
+    "a == nil",
+    "not a > 0 || s == 'é'",
+    "$.a == $.b",
+    "$.a >= $.b",
+    's > "\\uffff"',
+    "s == true",
+    '"eu" in t',
+    "null not in t",
+    't[0] == "eu"',
+    '$["a-b"] == 1',
+    "n.in == true",
+    "n?.x == null",
+    'd > date("2026-03-01")',
+    'date(d) in [date("2026-03-01 00:00:00Z")]',
+    "number(p) >= 0.5 and !(number(p) == 100)",
+    "a in [2, '10.5', null]",
+    "a in []",
+    "$ == 7",
+    "$[1] == 2",
+  ];
+  for (const filter of valid)
+    expect(await select(verifying, filter), filter).toEqual(await select(plain, filter));
+  for (const filter of [
+    "a",
+    "a = 1",
+    "s == open",
+    "1 == 1",
+    "a > null",
+    "a == 1 AND b == 1",
+    "a in [1,]",
+    "date(d) == 1",
+    "a == True",
+    "a == 0x10",
+  ]) {
+    await expect(select(plain, filter), filter).rejects.toMatchObject({ status: 400 });
+    await expect(select(verifying, filter), filter).rejects.toThrow(InvalidArgumentError);
+  }
+});
+
+test("saved range pages verify offline only if all are present", async () => {
+  await new Client(ledger.url).batch(
+    ["1", "2"].map((n) => ({ op: "put", key: `saved/${n}`, value: n })),
+  );
+  const pages = [];
+  for (let cursor: string | undefined = ""; cursor !== undefined;) {
+    const page: string = await ledger.read(
+      `/v1/proof/range?prefix=saved/&limit=1${cursor && "&cursor=" + cursor}`,
+    );
+    pages.push(Buffer.from("\ufeff" + page, "utf16le"));
+    cursor = (JSON.parse(page) as { next?: string }).next;
+  }
+  const { entries } = await checkRange(pages, ledger.key + "\r\n", { prefix: "saved/" });
+  expect(entries.map(({ key }) => key)).toEqual(["saved/1", "saved/2"]);
+  await expect(checkRange(pages[0], ledger.key, { prefix: "saved/" })).rejects.toThrow("last page");
+});
+
+test("bad input is rejected before anything is sent", async () => {
+  const client = new Client(ledger.url, { fetch: () => Promise.reject(new Error("sent")) });
+  const calls = [
+    () => client.put("", "v"),
+    () => client.put("k", "\ud800"),
+    () => client.put("k", {} as never),
+    () => client.put("k", "v", { ifSeq: undefined }),
+    () => client.put("k", "v", { ifseq: 1 } as never),
+    () => client.put("k", "v", { idempotencyKey: "a\nb" }),
+    () => client.putJson("k", undefined),
+    () => client.putStream("..", new Blob([])),
+    () => client.get("k", { seq: 2 ** 53 }),
+    () => client.get("k", { asOfTime: new Date(NaN) }),
+    () => client.batch([{ op: "check", key: "k" }]),
+    () => client.range({ pageSize: 0 }).next(),
+  ];
+  for (const call of calls)
+    await expect(call(), String(call)).rejects.toThrow(InvalidArgumentError);
+  for (const verify of ["", [], "ledger.key"])
+    expect(() => new Client(ledger.url, { verify })).toThrow("invalid verifier key");
+});

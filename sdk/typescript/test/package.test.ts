@@ -1,0 +1,104 @@
+// Installs the package outside the checkout, and runs the guide and the example as they are printed.
+
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { afterEach, beforeEach, expect, test } from "vitest";
+import { Ledger, PACKAGE, REPOSITORY, SCRIBE, run } from "./harness.js";
+
+const INSTALL = ["install", "--no-save", "--prefer-offline", "--no-audit", "--no-fund"];
+const read = (...path: string[]) => readFileSync(join(REPOSITORY, ...path), "utf8");
+const guide = read("docs/guides/typescript.md");
+
+let ledger: Ledger;
+let project: string;
+
+beforeEach(async () => {
+  ledger = await new Ledger().start();
+  project = join(ledger.dir, "project");
+  mkdirSync(project);
+  writeFileSync(join(project, "ledger.key"), await ledger.scribe("checkpoint", "--key"));
+});
+afterEach(() => ledger.remove());
+
+const inProject = async (command: string, ...args: string[]) =>
+  (await run(command, args, { cwd: project })).stdout;
+
+/** Saves the code blocks of a part of the guide, and returns the output that they promise. */
+function extract(part: string, file: string): string {
+  const code = [...part.matchAll(/^```[jt]s\n([^]*?)^```/gm)].map((match) => match[1]).join("");
+  writeFileSync(join(project, file), code.replaceAll("http://127.0.0.1:8001", ledger.url));
+  return [...code.matchAll(/console\.log.*; \/\/ (.*\n)/g)].map((match) => match[1]).join("");
+}
+
+async function runQuickStart(): Promise<void> {
+  const want = extract(guide.slice(0, guide.indexOf("## Write and read")), "hello.mjs");
+  expect(want).toBe("hello current\n");
+  expect(await inProject("node", "hello.mjs")).toBe(want);
+}
+
+test("the tarball runs the guide", async () => {
+  // npm would run `prepare`, which rewrites files that other tests are using.
+  const copy = join(ledger.dir, "copy");
+  for (const name of ["dist", "README.md", "LICENSE"])
+    cpSync(join(PACKAGE, name), join(copy, name), { recursive: true });
+  const manifest = JSON.parse(read("sdk/typescript/package.json")) as object;
+  writeFileSync(join(copy, "package.json"), JSON.stringify({ ...manifest, scripts: {} }));
+  writeFileSync(join(project, "package.json"), '{"type":"module"}');
+  await inProject(
+    "npm",
+    ...INSTALL,
+    "./" + (await inProject("npm", "pack", "--silent", copy)).trim(),
+  );
+  await runQuickStart();
+
+  extract(guide, "whole.ts");
+  const want = extract(guide.slice(0, guide.indexOf("## Connect securely")), "guide.ts");
+  const types = [
+    "--typeRoots",
+    join(PACKAGE, "node_modules/@types"),
+    "--types",
+    "node",
+    "--skipLibCheck",
+  ];
+  await inProject(
+    join(PACKAGE, "node_modules/.bin/tsc"),
+    "--strict",
+    "--module",
+    "nodenext",
+    ...types,
+    "whole.ts",
+    "guide.ts",
+  );
+  expect(await inProject("node", "guide.js")).toBe(want);
+});
+
+test("a git URL runs the quick start and the example", async () => {
+  const clone = join(ledger.dir, "clone");
+  for (const name of [
+    "package.json",
+    ".gitignore",
+    "sdk/typescript/src",
+    "sdk/typescript/package.json",
+    "sdk/typescript/tsconfig.build.json",
+  ]) {
+    cpSync(join(REPOSITORY, name), join(clone, name), { recursive: true });
+  }
+  const git = (...args: string[]) =>
+    run("git", ["-c", "user.name=test", "-c", "user.email=test@example.com", ...args], {
+      cwd: clone,
+    });
+  await git("init");
+  await git("add", ".");
+  await git("commit", "--no-gpg-sign", "-m", "snapshot");
+  for (const name of ["package.json", "audit-trail.ts"])
+    writeFileSync(join(project, name), read("examples/audit-trail", name));
+  await inProject("npm", ...INSTALL, `git+${pathToFileURL(clone).href}`);
+  await runQuickStart();
+
+  const printed = /```text\n([^]*?)```/.exec(read("examples/audit-trail/README.md"))?.[1];
+  const first = await inProject("npm", "start", "--silent", "--", ledger.url, "ledger.key");
+  expect(first.replace(/\d+-[0-9a-f]{16}|\S+Z/g, "…")).toBe(printed);
+  expect(await inProject("node", "audit-trail.js", ledger.url)).toBe(first);
+  await inProject(SCRIBE, "verify", "--proof", "raised.tlog-proof", "--key", "ledger.key");
+}, 300_000);

@@ -1,0 +1,146 @@
+import { once } from "node:events";
+import type { RequestListener, ServerResponse } from "node:http";
+import { Readable } from "node:stream";
+import { inspect } from "node:util";
+import { Client, type Fetch, OutcomeUnknownError, UnavailableError } from "scribe-ledger";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { Ledger, collect, serve } from "./harness.js";
+
+const ACCESS_KEY = "scribe_" + "a".repeat(52);
+
+const ledger = new Ledger();
+beforeAll(() => ledger.start());
+afterAll(() => ledger.remove());
+
+async function mock(listener: RequestListener): Promise<string> {
+  const { url, close } = await serve(listener);
+  onTestFinished(close);
+  return url;
+}
+
+/** Returns a fetch that loses the responses to its first `count` requests. */
+function losing(count: number): Fetch {
+  return async (url, init) => {
+    const response = await fetch(url, init);
+    if (count-- <= 0) return response;
+    await response.arrayBuffer();
+    throw new TypeError("fetch failed");
+  };
+}
+
+test("an endpoint that hangs is abandoned", async () => {
+  const client = new Client([await mock(() => undefined), ledger.url], { timeoutMs: 600_000 });
+  await client.put("hang", "v");
+  expect((await client.get("hang"))?.text()).toBe("v");
+});
+
+test("a timeout or an abort makes a write's outcome unknown, but not a read's", async () => {
+  const url = await mock(() => undefined);
+  const client = new Client(url, { timeoutMs: 20, attempts: 1 });
+  await expect(client.get("k")).rejects.toThrow(UnavailableError);
+  await expect(client.put("k", "v")).rejects.toThrow(OutcomeUnknownError);
+  const patient = new Client(url);
+  await expect(patient.get("k", { signal: AbortSignal.timeout(20) })).rejects.toMatchObject({
+    name: "TimeoutError",
+  });
+  await expect(patient.put("k", "v", { signal: AbortSignal.abort() })).rejects.toMatchObject({
+    name: "AbortError",
+  });
+  const controller = new AbortController();
+  const aborting = new Client(await mock(() => controller.abort()));
+  await expect(aborting.put("k", "v", { signal: controller.signal })).rejects.toThrow(
+    OutcomeUnknownError,
+  );
+});
+
+test("writes whose responses are lost are applied once", async () => {
+  const options = { verify: ledger.key, attempts: 1 };
+  const client = new Client(ledger.url, { ...options, fetch: losing(1) });
+  const error = (await client.put("lost", "1").catch((e: unknown) => e)) as OutcomeUnknownError;
+  await client.get("lost");
+  await client.put("lost", "1", { idempotencyKey: error.idempotencyKey });
+
+  const writer = new Client(ledger.url, { ...options, fetch: losing(1) }).writer();
+  await writer.put("lost", "2");
+  await expect(writer.flush()).rejects.toThrow(OutcomeUnknownError);
+  await writer.put("lost", "3");
+  await writer.flush();
+
+  const retrying = () => new Client(ledger.url, { verify: ledger.key, fetch: losing(1) });
+  await retrying().putStream("lost", Readable.from([Buffer.from("4")]));
+  await retrying().putStream("lost", new Blob(["5"]));
+  const large = Readable.from([Buffer.alloc(2 << 20)]);
+  await expect(retrying().putStream("lost/large", large)).rejects.toThrow(OutcomeUnknownError);
+  expect((await collect(client.history("lost"))).map((entry) => entry.text())).toEqual([
+    "5",
+    "4",
+    "3",
+    "2",
+    "1",
+  ]);
+});
+
+test("a watch outlasts a restart, during which writes are known not to be applied", async () => {
+  const client = new Client(ledger.url, { verify: ledger.key, attempts: 1 });
+  const { seq } = await client.put("watched", "1");
+  const interruptions: unknown[] = [];
+  const watch = client.watch({
+    prefix: "watched",
+    from: seq,
+    onInterrupt: (error) => interruptions.push(error),
+  });
+  expect((await watch.next()).value?.text()).toBe("1");
+  await ledger.kill();
+  const next = watch.next();
+  await expect.poll(() => interruptions.length, { timeout: 60_000 }).toBeGreaterThan(2);
+  await expect(client.put("watched", "never")).rejects.toThrow(UnavailableError);
+  await ledger.start();
+  await new Client(ledger.url).put("watched", "2");
+  expect((await next).value?.text()).toBe("2");
+  await watch.return();
+});
+
+test("seqs beyond 2^53 stay exact, and leaving a watch or a value closes its connection", async () => {
+  const seq = 2n ** 63n + 1n;
+  const time = "2026-03-01T10:00:00.000001Z";
+  const requests: (string | undefined)[] = [];
+  const closed: Promise<unknown>[] = [];
+  const client = new Client(
+    await mock((request, response: ServerResponse) => {
+      requests.push(request.url);
+      closed.push(once(response, "close"));
+      response.writeHead(200, { "x-scribe-seq": String(seq), "x-scribe-time": time });
+      response.write(
+        `{"seq":${seq},"time":"${time}","op":"put","key":"k","leaf_hash":"${"0".repeat(64)}"}\n`,
+      );
+    }),
+  );
+  expect(await collect(client.watch({ from: seq, limit: 1 }))).toMatchObject([{ seq, time }]);
+  const version = await client.getStream("k", { seq });
+  expect(version?.seq).toBe(seq);
+  await version?.value.cancel();
+  await Promise.all(closed);
+  expect(requests).toEqual([`/v1/watch?from=${seq}`, `/v1/kv/k?seq=${seq}`]);
+});
+
+test("an access key stays out of redirects, errors and plain HTTP", async () => {
+  let isFollowed = false;
+  const elsewhere = await mock((_, response) => response.end(String((isFollowed = true))));
+  const redirecting = await mock((_, response) =>
+    response.writeHead(307, { location: elsewhere }).end(),
+  );
+  const echoing = await mock((request, response) =>
+    response.writeHead(400).end(request.headers.authorization),
+  );
+  for (const url of [redirecting, echoing]) {
+    const client = new Client(url, { accessKey: ACCESS_KEY + "\r\n", attempts: 1 });
+    const error: unknown = await client.get("k").catch((e: unknown) => e);
+    expect(error).toBeInstanceOf(Error);
+    expect(inspect([error, client], { depth: null, showHidden: true })).not.toContain(ACCESS_KEY);
+  }
+  expect(isFollowed).toBe(false);
+  // The constructor sends nothing.
+  expect(() => new Client("http://ledger.invalid", { accessKey: ACCESS_KEY })).toThrow(
+    "plain HTTP",
+  );
+});

@@ -1,0 +1,158 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { cpSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import {
+  Client,
+  ForkError,
+  RollbackError,
+  StaleError,
+  TrustStoreError,
+  UnavailableError,
+  UnprovableError,
+  VerificationError,
+  checkProof,
+} from "scribe-ledger";
+import { tlsFetch, trustFile } from "scribe-ledger/node";
+import { afterEach, beforeEach, expect, test } from "vitest";
+import { Ledger, collect, tampering } from "./harness.js";
+
+let ledger: Ledger;
+beforeEach(() => void (ledger = new Ledger()));
+afterEach(() => ledger.remove());
+
+const path = (name: string) => join(ledger.dir, name);
+const connect = () =>
+  new Client(ledger.url, { verify: ledger.key, trust: trustFile(path("trust")) });
+
+test("the trust file is shared with scribe, and exposes a rollback and a fork", async () => {
+  await ledger.start();
+  await connect().put("a", "1", { prove: true });
+  await ledger.kill();
+  cpSync(path("data"), path("old"), { recursive: true });
+  await ledger.start();
+  writeFileSync(path("key"), ledger.key);
+  await Promise.all(["b", "c", "d"].map((key) => connect().put(key, "1", { prove: true })));
+  await ledger.scribe("verify", "d", "--key", "key", "--state", "trust", "--save", "proof");
+  expect(
+    (await checkProof(readFileSync(path("proof")), ledger.key, { key: "d", value: "1" })).entry.op,
+  ).toBe("put");
+  expect((await connect().get("d"))?.proven).toBe("current");
+
+  await ledger.kill();
+  rmSync(path("data"), { recursive: true });
+  renameSync(path("old"), path("data"));
+  await ledger.start();
+  const saved = readFileSync(path("trust"), "utf8");
+  await expect(connect().get("a")).rejects.toThrow(RollbackError);
+  await new Client(ledger.url).batch(
+    Array.from({ length: 20 }, () => ({ op: "put", key: "x", value: "" })),
+  );
+  await expect(connect().get("a")).rejects.toThrow(ForkError);
+  expect(readFileSync(path("trust"), "utf8")).toBe(saved);
+
+  writeFileSync(path("trust"), "");
+  await expect(connect().get("a")).rejects.toThrow(TrustStoreError);
+});
+
+test.runIf(process.platform === "linux")("an update waits for flock", async () => {
+  const holder = spawn("flock", [path("trust.lock"), "-c", "echo locked; cat"]);
+  await once(holder.stdout, "data");
+  const store = trustFile(path("trust"));
+  await expect(store.update(() => "early", AbortSignal.timeout(200))).rejects.toThrow("aborted");
+  expect(existsSync(path("trust"))).toBe(false);
+  holder.stdin.end();
+  const increment = () => store.update((state) => String(Number(Buffer.from(state ?? "0")) + 1));
+  await Promise.all(Array.from({ length: 10 }, increment));
+  expect(readFileSync(path("trust"), "utf8")).toBe("10");
+});
+
+test("false values, omissions, receipts and old states are rejected", async () => {
+  await ledger.start();
+  const honest = new Client(ledger.url, { verify: ledger.key });
+  await honest.put("a", "x".repeat(200_000));
+  await honest.put("b", "x");
+  const lying = (pattern: RegExp, edit: (body: string) => string) =>
+    new Client(ledger.url, { verify: ledger.key, fetch: tampering(pattern, edit) });
+
+  const altering = lying(/\/v1\/kv\//, (body) => "y" + body.slice(1));
+  await expect(altering.get("a")).rejects.toThrow(VerificationError);
+  let received = 0;
+  const sink = new WritableStream<Uint8Array>({
+    write: (chunk) => void (received += chunk.length),
+  });
+  await expect((await altering.getStream("a"))?.value.pipeTo(sink)).rejects.toThrow(
+    VerificationError,
+  );
+  expect(received).toBeLessThan(200_000);
+
+  const omitting = lying(/\/v1\/(range|entries|history)/, (body) =>
+    body.replace(/,?\{[^{]*"key":"b"[^}]*\}/, "").replace("[,", "["),
+  );
+  for (const list of [
+    omitting.range(),
+    omitting.range({ reverse: true }),
+    omitting.entries({ prefix: "b" }),
+    omitting.history("b"),
+  ]) {
+    await expect(collect(list)).rejects.toThrow(VerificationError);
+  }
+
+  const renumbering = lying(/\/v1\/kv\//, (body) => body.replace('"seq":', '"seq":1'));
+  await expect(renumbering.put("c", "x")).rejects.toMatchObject({
+    name: "OutcomeUnknownError",
+    cause: { name: "VerificationError" },
+  });
+  await expect(
+    new Client(ledger.url, { verify: ledger.key, maxAgeMs: 0.001 }).get("a"),
+  ).rejects.toThrow(StaleError);
+});
+
+test("a client certificate with prefixes gets inclusion proofs over a private CA", async () => {
+  for (const args of [["ca"], ["node", "node1", "127.0.0.1"], ["client", "orders"]])
+    await ledger.scribe("certs", ...args);
+  const pem = (name: string) => readFileSync(path(`certs/${name}.pem`));
+  const fetch = (ledger.fetch = tlsFetch({
+    ca: pem("ca"),
+    cert: pem("orders"),
+    key: pem("orders-key"),
+  }));
+  ledger.flags = [
+    "--tls-cert-file",
+    path("certs/node1.pem"),
+    "--tls-key-file",
+    path("certs/node1-key.pem"),
+    "--tls-client-ca-file",
+    path("certs/ca.pem"),
+  ];
+  await ledger.start();
+  const tls = [
+    "--ca-file",
+    "certs/ca.pem",
+    "--cert-file",
+    "certs/orders.pem",
+    "--key-file",
+    "certs/orders-key.pem",
+  ];
+  await ledger.scribe("key", "add", "admin", "--role", "admin", "--to", "admin.key", ...tls);
+  await ledger.scribe(
+    "key",
+    "add",
+    "orders",
+    "--role",
+    "writer",
+    "--prefix",
+    "orders/",
+    "--certificate",
+    "--key-from",
+    "admin.key",
+    ...tls,
+  );
+
+  const client = new Client(ledger.url, { verify: ledger.key, fetch, maxAgeMs: 600_000 });
+  await client.putStream("orders/1", new Blob(["book"]), { prove: true });
+  expect(await client.get("orders/1")).toMatchObject({ principal: "orders", proven: "inclusion" });
+  expect(await collect(client.history("orders/1"))).toMatchObject([{ proven: "inclusion" }]);
+  await expect(client.get("orders/2")).rejects.toThrow(UnprovableError);
+  await expect(new Client(ledger.url).put("orders/1", "")).rejects.toThrow(UnavailableError);
+});
