@@ -2,6 +2,9 @@ module github.com/scribe-ledger/scribe
 
 go 1.26.0
 
+// Some npm packages contain Go files.
+ignore node_modules
+
 require (
 	github.com/DeRuina/timberjack v1.4.9
 	github.com/FastFilter/xorfilter v0.5.1

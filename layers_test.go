@@ -279,7 +279,7 @@ func sourceFiles(t *testing.T) []sourceFile {
 			return err
 		}
 		name = filepath.ToSlash(name)
-		if d.IsDir() && (d.Name()[0] == '.' || d.Name() == "testdata" || isUnder(name, skipped)) {
+		if d.IsDir() && (d.Name()[0] == '.' || d.Name() == "testdata" || d.Name() == "node_modules" || isUnder(name, skipped)) {
 			return filepath.SkipDir
 		}
 		if path.Ext(name) != ".go" || path.Dir(name) == "." {

@@ -4,15 +4,14 @@ import ts from "typescript-eslint";
 // Paths are relative to the repository, so that the example is checked too.
 export default ts.config(
   js.configs.recommended,
+  ts.configs.strict,
   {
-    files: ["**/*.ts"],
-    extends: [ts.configs.strictTypeChecked],
-    languageOptions: {
-      parserOptions: { project: "tsconfig.json", tsconfigRootDir: import.meta.dirname },
-    },
+    // A missing await would skip a check. These rules need types, which makes them slow.
+    files: ["sdk/typescript/src/**"],
+    languageOptions: { parserOptions: { project: "tsconfig.build.json", tsconfigRootDir: import.meta.dirname } },
     rules: {
-      "@typescript-eslint/no-confusing-void-expression": ["error", { ignoreArrowShorthand: true }],
-      "@typescript-eslint/restrict-template-expressions": ["error", { allowNumber: true }],
+      "@typescript-eslint/no-floating-promises": "error",
+      "@typescript-eslint/no-misused-promises": ["error", { checksVoidReturn: false }],
     },
   },
   {

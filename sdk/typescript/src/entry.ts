@@ -63,7 +63,6 @@ export class Version<Value = Uint8Array> {
   }
 
   /** Parses the value as JSON. The type is the caller's claim, and is not checked. */
-  // eslint-disable-next-line @typescript-eslint/no-unnecessary-type-parameters
   json<T = unknown>(): T {
     return JSON.parse(this.text().replace(/^\ufeff/, "")) as T;
   }

@@ -93,16 +93,18 @@ export class Ledger {
       ];
       const child = (this.process = spawn(NODE, [...args, ...this.flags], {
         env: this.env,
-        stdio: ["ignore", "ignore", "inherit"],
+        stdio: ["ignore", "ignore", "pipe"],
       }));
+      let log = "";
+      child.stderr.on("data", (chunk) => (log += String(chunk)));
       await once(child, "spawn");
       while (child.exitCode === null) {
-        const [ready, key] = [await this.read("/readyz"), await this.read("/checkpoint/key")];
-        if (ready && key) return Object.assign(this, { key: key.trim() });
+        this.key = (await this.read("/readyz")) && (await this.read("/checkpoint/key")).trim();
+        if (this.key) return this;
         await setTimeout(20);
       }
       // Another process may have taken a port.
-      if (tries === 3) throw new Error(`${NODE} exited with status ${child.exitCode}`);
+      if (tries === 3) throw new Error(`${NODE} has exited: ${log}`);
     }
   }
 
@@ -118,7 +120,6 @@ export class Ledger {
   /** Runs the scribe command against the node, and returns its output. */
   async scribe(...args: string[]): Promise<string> {
     const env = {
-      ...process.env,
       SCRIBE_ENDPOINT: this.url,
       HOME: this.dir,
       XDG_CONFIG_HOME: this.dir,

@@ -6,7 +6,9 @@ import { pathToFileURL } from "node:url";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { Ledger, PACKAGE, REPOSITORY, SCRIBE, run } from "./harness.js";
 
-const INSTALL = ["install", "--no-save", "--prefer-offline", "--no-audit", "--no-fund"];
+const INSTALL = ["install", "--no-save"];
+// The install that builds a git dependency inherits only the environment.
+const env = { ...process.env, npm_config_prefer_offline: "true", npm_config_audit: "false", npm_config_update_notifier: "false" };
 const read = (...path: string[]) => readFileSync(join(REPOSITORY, ...path), "utf8");
 const guide = read("docs/guides/typescript.md");
 
@@ -22,7 +24,7 @@ beforeEach(async () => {
 afterEach(() => ledger.remove());
 
 const inProject = async (command: string, ...args: string[]) =>
-  (await run(command, args, { cwd: project })).stdout;
+  (await run(command, args, { cwd: project, env })).stdout;
 
 /** Saves the code blocks of a part of the guide, and returns the output that they promise. */
 function extract(part: string, file: string): string {

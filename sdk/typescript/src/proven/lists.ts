@@ -255,7 +255,10 @@ async function* withValues(
   records: LedgerRecord[],
   list?: AsyncIterable<Listed>,
 ): AsyncGenerator<Listed> {
-  if (!list) return yield* records.map((record) => ({ record }));
+  if (!list) {
+ yield* records.map((record) => ({ record }));
+ return;
+}
   let count = 0;
   for await (const listed of list) {
     yield await verifyListed(listed, records[count], false);

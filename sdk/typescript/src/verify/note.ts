@@ -110,9 +110,8 @@ export async function verifySigned(
 }
 
 function splitNote(note: string): { body: string; signatures: Signature[] } {
-  // eslint-disable-next-line no-control-regex -- A note has no control character but newline.
   check(
-    !/[\x00-\x09\x0b-\x1f\x7f]/.test(note) && isWellFormed(note),
+    !/[^\n -~\x80-\uffff]/.test(note) && isWellFormed(note),
     "a note has invalid characters",
   );
   const end = note.indexOf("\n\n") + 1;
