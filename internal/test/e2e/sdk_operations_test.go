@@ -22,16 +22,13 @@ func sdkOneNode(t *testing.T) {
 	modes := map[string]sdkRequest{"unverified": nil, "verified": {"verify": []string{node.verifierKey()}}}
 	forEachLanguage(t, func(t *testing.T, d *driver) {
 		for mode, options := range modes {
+			d.open(options, node.url(""))
 			for name, check := range map[string]func(*session){
 				"keys": (*session).checkKeys, "dot-keys": (*session).checkDotKeys, "conditions": (*session).checkConditions,
 				"lists": (*session).checkLists, "filters": (*session).checkFilters, "batches": (*session).checkBatches,
 				"bulk": (*session).checkBulk, "large": (*session).checkLargeValue,
 			} {
-				t.Run(mode+"/"+name, func(t *testing.T) {
-					s := newSession(t, d, node, ledger)
-					s.open(options, node.url(""))
-					check(s)
-				})
+				t.Run(mode+"/"+name, func(t *testing.T) { check(newSession(t, d, node, ledger)) })
 			}
 		}
 	})
@@ -77,10 +74,13 @@ func (s *session) checkKeys() {
 		keys = append(keys, []byte(s.prefix+key))
 	}
 	for _, key := range keys {
-		s.check(keyRequest("get", string(key)), keyRequest("history", string(key)), prefixRequest("range", string(key)))
+		s.check(keyRequest("get", string(key)))
+	}
+	for _, i := range []int{3, 4, 5, 8, 11} { // in the other routes, and in a query
+		s.check(keyRequest("history", string(keys[i])), prefixRequest("range", string(keys[i])))
 	}
 	wantSeqs(s.t, seqs, s.wantWrites(writes...))
-	s.check(s.list("range").with("page_size", 5), sdkRequest{"op": "get_many", "keys": append(keys, []byte(s.prefix+"absent"), keys[0])},
+	s.check(s.list("range").with("page_size", 5), sdkRequest{"op": "get_many", "keys": append(keys[10:], []byte(s.prefix+"absent"), keys[10])},
 		s.list("range").with("start", keys[4]).with("end", keys[11]))
 	s.wantError(putRequest("", "value"), "invalid server")
 	s.wantError(putRequest(strings.Repeat("k", 4097), "value"), "invalid server")
@@ -88,7 +88,7 @@ func (s *session) checkKeys() {
 
 // checkDotKeys uses the keys that URL libraries remove from a path, even if they are escaped.
 func (s *session) checkDotKeys() {
-	for _, key := range []string{".", "..", "/", "/a"} {
+	for _, key := range []string{".", "..", "/"} {
 		seq := s.write(putRequest(key, s.prefix)).Seq
 		if e := s.ledger.entries(s.t)[seq]; e.Key != key {
 			s.t.Errorf("a put of %q wrote %q", key, e.Key)

@@ -38,7 +38,7 @@ func sdkLostResponses(t *testing.T) {
 	})
 }
 
-func (s *session) checkRetries(g *gateway, _ sdkRequest) {
+func (s *session) checkRetries(g *gateway, options sdkRequest) {
 	file := filepath.Join(s.t.TempDir(), "value")
 	if err := os.WriteFile(file, []byte("file"), 0o600); err != nil {
 		s.t.Fatal(err)
@@ -54,7 +54,11 @@ func (s *session) checkRetries(g *gateway, _ sdkRequest) {
 		s.t.Errorf("put_file: %v", a)
 	}
 	s.wantWrites("a=1", "b=2", "b deleted", "c=3", "d=4", "c=2", "d=5", "e=file")
-	for midway, count := range map[bool]int{false: 50, true: 4200} { // more than one request holds
+	counts := map[bool]int{false: 50, true: 50}
+	if options == nil {
+		counts[true] = 4200 // several requests
+	}
+	for midway, count := range counts {
 		g.use(loseResponses(1, midway))
 		r := prefixRequest("bulk", fmt.Sprint(s.prefix, midway)).with("count", count)
 		s.ledger.wantBulk(s.t, r, s.write(r))

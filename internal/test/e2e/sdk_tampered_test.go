@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net/http"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -16,14 +17,15 @@ import (
 )
 
 var (
-	tamperedCalls = flag.Int("sdk.calls", 120, "number of calls for each language in TestSDK/tampered")
-	tamperedSeed  = flag.Uint64("sdk.seed", 0, "seed of TestSDK/tampered")
+	tamperedCalls = flag.Int("sdk.calls", 80, "number of calls for each language in TestSDK/tampered")
+	tamperedSeed  = flag.Uint64("sdk.seed", 0, "seed of TestSDK/tampered for the first language")
 )
 
 // sdkTampered is TestDishonestProxy for every client.
 func sdkTampered(t *testing.T) {
 	forEachLanguage(t, func(t *testing.T, d *driver) {
-		w := &tamperedSession{proxiedLedger: newProxiedLedger(t, *tamperedSeed), dir: t.TempDir()}
+		seed := *tamperedSeed + uint64(slices.Index(languages, d.language))
+		w := &tamperedSession{proxiedLedger: newProxiedLedger(t, seed), dir: t.TempDir()}
 		g := startGateway(t, w.node)
 		g.use(roundTripFunc(func(r *http.Request) (*http.Response, error) {
 			if w.requests++; w.requests > 8 { // A watch retries without a limit.

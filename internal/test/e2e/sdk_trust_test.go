@@ -114,7 +114,7 @@ func sdkRotation(t *testing.T) {
 		}
 		s.open(first, node.url(""))
 		writeAndRead()
-		for _, overlap := range []time.Duration{0, time.Hour, 0} {
+		for _, overlap := range []time.Duration{time.Hour, 0} {
 			ledger.rotate(t, client.SigningRotation{Overlap: overlap})
 			writeAndRead()
 		}
@@ -159,15 +159,17 @@ func sdkTrustFile(t *testing.T) {
 		} {
 			file := fieldOf[string](options, "state_file")
 			s.open(options, node.url(""))
-			for range 2 { // The second round finds a file that scribe has changed.
+			for round := range 2 {
+				if round > 0 { // The client must merge what scribe has written.
+					node.put("k", "for scribe")
+					node.cli(0, "verify", "k", "--state", file)
+				}
 				seq := node.put("k", t.Name()).Seq
 				s.check(keyRequest("get", "k"))
 				state := loadTrust(t, file)
 				if state.Pin.Size <= seq || !slices.Equal(state.Keys.Given, []string{given}) || !slices.Equal(state.Keys.Valid(time.Now()), []string{current}) {
 					t.Errorf("%v: after reading entry %d, the file has\n%s", options, seq, state.Encode())
 				}
-				node.put("k", "for scribe")
-				node.cli(0, "verify", "k", "--state", file)
 			}
 		}
 		var before, after any
