@@ -101,7 +101,7 @@ SDKS := python typescript
 SDK_MAKE = SCRIBE_NODE=$(abspath $(BIN))/scribe-node $(MAKE) -C sdk/$$sdk
 
 .PHONY: test-sdk
-test-sdk: build ## lint and test the SDKs, and run the scenario suite with every client (needs Python 3.10 and Node.js 20, or later)
+test-sdk: build ## lint and test the SDKs, and run the scenario suite with every client (needs Python, Node.js and Chromium)
 	@set -e; for sdk in $(SDKS); do $(SDK_MAKE) tools lint test; done
 	$(GO) test -tags sdk -count 1 -parallel 4 -run '^TestSDK$$' $(E2E)
 

@@ -369,8 +369,8 @@ func (w *proxiedLedger) feed() (o callResult) {
 	return o
 }
 
-// randomWrite returns a put or a delete, and a function that reports whether a ledger with the given
-// entries accepts it.
+// randomWrite returns a put or a delete, and a function that reports whether a ledger with the
+// given entries accepts it.
 func (w *proxiedLedger) randomWrite() (op client.BatchOp, holds func([]*client.Entry) bool) {
 	op = w.randomPut()
 	hasKey := func(e *client.Entry) bool { return e.Key == op.Key }

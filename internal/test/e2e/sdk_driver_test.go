@@ -12,12 +12,12 @@ import (
 // TestSDK runs one set of scenarios with every client. Select one with
 // -run 'TestSDK/<scenario>/<language>$'. The SDKs must be built first; see make test-sdk.
 //
-// The scenarios control a client through a driver: a program that reads one sdkRequest per line from
-// stdin, and writes one sdkAnswer per line to stdout. Keys and values are base64, seqs are JSON
+// The scenarios control a client through a driver: a program that reads one sdkRequest per line
+// from stdin, and writes one sdkAnswer per line to stdout. Keys and values are base64, seqs are
 // numbers, times are RFC 3339, and absent fields take the SDK's defaults. ENTRY is an sdkEntry.
 //
 //	op        fields                                                    result
-//	open      endpoints, verify, state_file, access_key, ca_file,       {}; closes the previous client
+//	open      endpoints, verify, state_file, access_key, ca_file,       {}
 //	          max_age_ms, attempts, timeout_ms
 //	put       key, value, content_type, if_seq, if_absent,              {"seq"}
 //	          idempotency_key, prove
@@ -39,6 +39,7 @@ import (
 // if_seq and if_absent. A transfer is one transaction that reads and writes two keys with decimal
 // values, of which an absent one is 0. bulk writes the key prefix + i, with 8 digits, and the value
 // "v" + i for each i below count, with the bulk writer. The history of an unknown key is empty.
+// open closes the previous client.
 func TestSDK(t *testing.T) {
 	t.Cleanup(func() {
 		for _, l := range languages {
@@ -88,7 +89,7 @@ func forEachLanguage(t *testing.T, test func(t *testing.T, d *driver)) {
 type sdkAnswer struct {
 	OK json.RawMessage `json:"ok"`
 	// Kind is condition_failed, unauthenticated, forbidden, server, unavailable, outcome_unknown,
-	// verification, unprovable, invalid (rejected before sending), or crash for any other exception.
+	// verification, unprovable, invalid (rejected before sending), or crash for anything else.
 	Kind           string `json:"error"`
 	Message        string `json:"message"`
 	Code           string `json:"code"`            // of the HTTP API, if any

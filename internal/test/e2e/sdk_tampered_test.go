@@ -33,7 +33,7 @@ func sdkTampered(t *testing.T) {
 			}
 			return w.proxy.RoundTrip(r)
 		}))
-		// The proxy shares state with the test, so it runs only while the test waits for the driver.
+		// The proxy shares state with the test, so it runs only during a call.
 		g.mu.Lock()
 		defer g.mu.Unlock()
 		w.driver = &driver{d.language, t, func(r sdkRequest) sdkAnswer {

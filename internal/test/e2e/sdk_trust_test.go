@@ -191,8 +191,8 @@ func sdkTrustFile(t *testing.T) {
 	node.cli(0, "audit", "--key", keyFile, "--state", shared)
 }
 
-// checkWaitsForLock checks that a read under a new checkpoint returns only after another process has
-// released the trust file's lock.
+// checkWaitsForLock checks that a read under a new checkpoint returns only after another process
+// has released the trust file's lock.
 func (s *session) checkWaitsForLock(file string) {
 	lock, err := trust.Lock(s.t.Context(), file)
 	if err != nil {
