@@ -100,6 +100,10 @@ test-full: test test-long ## run both tiers of tests
 SDKS := python typescript
 SDK_MAKE = SCRIBE_NODE=$(abspath $(BIN))/scribe-node $(MAKE) -C sdk/$$sdk
 
+.PHONY: sdk-tools
+sdk-tools:
+	@set -e; for sdk in $(SDKS); do $(SDK_MAKE) tools; done
+
 .PHONY: test-sdk
 test-sdk: build ## lint and test the SDKs, and run the scenario suite with every client (needs Python, Node.js and Chromium)
 	@set -e; for sdk in $(SDKS); do $(SDK_MAKE) tools lint test; done
