@@ -115,6 +115,15 @@ def test_tasks_share_a_client(node: Node, prefix: str, tmp_path: Path) -> None:
     assert asyncio.run(main()) == [7, 8, 9, 10, 11]
 
 
+def test_more_tasks_than_connections(node: Node, prefix: str) -> None:
+    async def main() -> None:
+        async with AsyncClient(node.url) as client:
+            receipts = await asyncio.gather(*(client.put(prefix, "") for _ in range(150)))
+            assert len({receipt.seq for receipt in receipts}) == 150
+
+    asyncio.run(main())
+
+
 @pytest.mark.parametrize("ending", ["break", "async break", "cancel"])
 def test_ending_a_watch_closes_its_connection(ending: str) -> None:
     def serve(listener: socket.socket) -> bytes:

@@ -35,9 +35,9 @@ def test_hung_endpoint_is_left(node: Node, prefix: str) -> None:
 def test_unsent_write_has_a_known_outcome() -> None:
     with socket.socket() as unlistening:
         unlistening.bind(("127.0.0.1", 0))
-        with Client(url_of(unlistening), attempts=1) as client:
-            with pytest.raises(scribe.UnavailableError):
-                client.put("a", "b")
+        client = Client(url_of(unlistening), attempts=1)
+        with client, pytest.raises(scribe.UnavailableError):
+            client.put("a", "b")
 
 
 @pytest.mark.parametrize(
@@ -121,6 +121,7 @@ def test_access_key_goes_nowhere_else(
         ({"endpoints": "localhost:8001"}, "invalid endpoint"),
         ({"endpoints": []}, "endpoints is empty"),
         ({"access_key": f"{SECRET} x"}, "invalid access_key"),
+        ({"access_key": Path(SECRET)}, "pass it as a str"),
         ({"access_key": ""}, "invalid access_key"),
         ({"verify": SECRET}, "invalid verifier key"),
         ({"verify": "ledger.key"}, "pathlib.Path"),

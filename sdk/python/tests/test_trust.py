@@ -142,6 +142,8 @@ def test_saved_responses(ledger: Client, scribe_node: Node) -> None:
     older = scribe.check_checkpoint(fetch(node, "/checkpoint?current=1"), key)
     windows = fetch(node, "/verify/a").decode().replace("\n", "\r\n").encode("utf-16")
     assert scribe.check_proof(windows, key, key="a", value="2").seq == 1
+    with pytest.raises(scribe.VerificationError, match="another key"):
+        scribe.check_proof(windows, key, key="b")
     latest = fetch(node, "/v1/proof/latest/a?value=1")
     assert [entry.text for entry in scribe.check_latest(latest, key, "a").entries] == ["2"]
     with pytest.raises(scribe.VerificationError):

@@ -19,6 +19,7 @@ DEFAULT_ENDPOINT = "http://127.0.0.1:8001"
 
 _MAX_FILE_BYTES = 4 << 20
 _ACCESS_KEY = re.compile(r"scribe_[!-~]{1,249}", re.IGNORECASE | re.ASCII)
+_SECRET_AS_PATH = re.compile(r"scribe_[a-z2-7]{52}\s*", re.IGNORECASE)
 
 
 def parse_endpoints(endpoints: str | Iterable[str]) -> list[httpx.URL]:
@@ -117,6 +118,8 @@ def _parse_endpoint(text: str) -> httpx.URL:
 
 
 def _load_access_key(source: FileName) -> str:
+    if isinstance(source, os.PathLike) and _SECRET_AS_PATH.fullmatch(os.fspath(source)):
+        raise ValueError("access_key is a path that holds the secret itself; pass it as a str")
     text = decode_text(source) if isinstance(source, str) else read_text(source, _MAX_FILE_BYTES)
     if not _ACCESS_KEY.fullmatch(text.strip()):
         raise ValueError(

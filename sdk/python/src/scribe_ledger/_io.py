@@ -11,14 +11,14 @@ import asyncio
 import ssl
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
-from typing import NamedTuple, Protocol, TypeVar, cast
+from typing import Generic, NamedTuple, Protocol, TypeVar, cast
 
 import httpx
 
 T = TypeVar("T")
 
-# A watch holds its connection, so a limit on connections would let watches block other calls.
-_LIMITS = httpx.Limits(max_connections=None, max_keepalive_connections=64)
+_MAX_IDLE = 128  # transports
+_MAX_WAITING = 128  # requests of an event loop that await their response headers
 
 
 class Exchange(NamedTuple):
@@ -44,23 +44,72 @@ class IO(Protocol):
     async def close(self) -> None: ...
 
 
+class _Pool(Generic[T]):
+    """Lends each request its own transport, which keeps its connection for the next request.
+
+    A shared transport would scan all its connections for every request. Safe for concurrent use.
+    """
+
+    def __init__(self, create: Callable[[], T]) -> None:
+        self._create = create
+        self._idle: list[T] = []
+        self._all: set[T] = set()
+
+    def acquire(self) -> T:
+        try:
+            return self._idle.pop()
+        except IndexError:
+            self._all.add(transport := self._create())
+            return transport
+
+    def release(self, transport: T) -> bool:
+        """Report whether the pool keeps the transport. Otherwise the caller must close it."""
+        if transport in self._all and len(self._idle) < _MAX_IDLE:
+            self._idle.append(transport)
+            return True
+        self._all.discard(transport)
+        return False
+
+    def drain(self) -> list[T]:
+        """Return all transports, including those in use, for the caller to close."""
+        transports, self._all, self._idle = self._all, set(), []
+        return list(transports)
+
+
 class AsyncIO:
     def __init__(self, tls: ssl.SSLContext) -> None:
-        self._transport = httpx.AsyncHTTPTransport(verify=tls, limits=_LIMITS)
+        self._pool = _Pool(lambda: httpx.AsyncHTTPTransport(verify=tls))
+        self._slots = asyncio.Semaphore(_MAX_WAITING)
 
     async def wrap_body(self, chunks: Iterator[bytes]) -> AsyncIterator[bytes]:
         for chunk in chunks:
             yield chunk
 
     async def send(self, request: httpx.Request) -> Exchange:
-        response = await self._transport.handle_async_request(request)
+        async def release() -> None:
+            if not self._pool.release(transport):
+                await transport.aclose()
+
+        async with self._slots:
+            transport = self._pool.acquire()
+            try:
+                response = await transport.handle_async_request(request)
+            except BaseException:
+                await release()
+                raise
         stream = cast(httpx.AsyncByteStream, response.stream)
         chunks = aiter(stream)
 
         async def read() -> bytes:
             return await anext(chunks, b"")
 
-        return Exchange(response.status_code, response.headers, read, stream.aclose)
+        async def close() -> None:
+            try:
+                await stream.aclose()
+            finally:
+                await release()
+
+        return Exchange(response.status_code, response.headers, read, close)
 
     async def sleep(self, seconds: float) -> None:
         await asyncio.sleep(seconds)
@@ -69,18 +118,28 @@ class AsyncIO:
         return await asyncio.to_thread(function)
 
     async def close(self) -> None:
-        await self._transport.aclose()
+        for transport in self._pool.drain():
+            await transport.aclose()
 
 
 class BlockingIO:
     def __init__(self, tls: ssl.SSLContext) -> None:
-        self._transport = httpx.HTTPTransport(verify=tls, limits=_LIMITS)
+        self._pool = _Pool(lambda: httpx.HTTPTransport(verify=tls))
 
     def wrap_body(self, chunks: Iterator[bytes]) -> Iterator[bytes]:
         return chunks
 
     async def send(self, request: httpx.Request) -> Exchange:
-        response = self._transport.handle_request(request)
+        def release() -> None:
+            if not self._pool.release(transport):
+                transport.close()
+
+        transport = self._pool.acquire()
+        try:
+            response = transport.handle_request(request)
+        except BaseException:
+            release()
+            raise
         stream = cast(httpx.SyncByteStream, response.stream)
         chunks = iter(stream)
 
@@ -89,6 +148,7 @@ class BlockingIO:
 
         async def close() -> None:
             stream.close()
+            release()
 
         return Exchange(response.status_code, response.headers, read, close)
 
@@ -99,7 +159,8 @@ class BlockingIO:
         return function()
 
     async def close(self) -> None:
-        self._transport.close()
+        for transport in self._pool.drain():
+            transport.close()
 
 
 def run(operation: Awaitable[T]) -> T:
