@@ -4,10 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/scribe-ledger/scribe/tier/objstore"
-	"github.com/scribe-ledger/scribe/vfs"
 )
 
 // An unmounted mount point works as a store, but objects written there are hidden once the volume
@@ -29,21 +27,9 @@ const (
 	ClaimJoined Claim = "joined"
 )
 
-var errUnmounted = errors.New("mount the folder, or put it back")
-
 // checkMounted returns an error if the store is a directory without a claim.
 func (t *Daemon) checkMounted(ctx context.Context) error {
-	if !strings.HasPrefix(t.opts.Store.Name(), "dir:") {
-		return nil
-	}
-	_, err := t.opts.Store.Head(ctx, objstore.LedgerName)
-	if errors.Is(err, objstore.ErrNotFound) {
-		return fmt.Errorf("%w: %s has no %s; %w", objstore.ErrNoBucket, t.opts.Store.Name(), objstore.LedgerName, errUnmounted)
-	}
-	if vfs.IsCorrupt(err) {
-		return nil // the claim exists, and publishing reports the corruption
-	}
-	return err
+	return objstore.CheckMounted(ctx, t.opts.Store)
 }
 
 // checkClaimable returns an error if the directory has no claim and must not be claimed.
@@ -55,7 +41,7 @@ func (t *Daemon) checkClaimable(ctx context.Context) error {
 		return nil
 	}
 	err := t.checkMounted(ctx)
-	if !errors.Is(err, errUnmounted) {
+	if !errors.Is(err, objstore.ErrUnmounted) {
 		return err
 	}
 	if _, missing := t.opts.Store.Head(ctx, objstore.LatestName); missing == nil {

@@ -96,7 +96,7 @@ func (s *Scrubber) repairObject(ctx context.Context, r manifest.Recorded, f *nod
 		s.updateCorrupt(r, func(b *corruptObject) { b.retryAt = s.host.Now().Add(trialValidity) })
 		s.log.Error("store denied access needed to repair corrupt object; will retry", "segment", id, "error", err,
 			"retry_in", trialValidity)
-	case again || errors.Is(err, errUnmounted) || ctx.Err() != nil:
+	case again || errors.Is(err, objstore.ErrUnmounted) || ctx.Err() != nil:
 		s.updateCorrupt(r, func(b *corruptObject) { b.retryAt = s.host.Now().Add(scrubPause) })
 		s.log.Warn("failed to repair corrupt object; will retry", "segment", id, "error", err,
 			"retry_in", scrubPause)

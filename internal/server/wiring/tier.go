@@ -34,6 +34,9 @@ func CanUsePrivateStore(fsys vfs.FS, c config.Config) bool {
 
 // NewRanges returns the reader for cold segments. cache and registry may be nil.
 func NewRanges(c config.Config, store objstore.Store, cache *objstore.RangeCache, registry prometheus.Registerer) *objstore.Ranges {
+	if !c.Tier.Private() { // the node's own folder is no mount point, and is repaired if it is lost
+		store = objstore.MountPoint{Store: store}
+	}
 	return objstore.NewRanges(store, objstore.RangesOptions{Deadline: c.Tier.ReadTimeout, Cache: cache, Registerer: registry,
 		AheadBytes: c.Memory.Scale(objstore.ReadAheadBytes)})
 }

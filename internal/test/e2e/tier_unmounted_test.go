@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 // TestUnmountedStoreGetsNoSegments checks that segments sealed while the store is an empty mount
@@ -29,6 +31,25 @@ func TestUnmountedStoreGetsNoSegments(t *testing.T) {
 	s.awaitLine("segment uploaded and read back")
 	s.evict()
 	s.get("/v1/kv/k").wantStatus(200).wantBody("v")
+}
+
+// TestReadFromUnmountedStore checks that an unmounted store is reported as an outage, and that only
+// an object that is missing from a mounted store is reported as corruption.
+func TestReadFromUnmountedStore(t *testing.T) {
+	store := filepath.Join(t.TempDir(), "store")
+	s := start(t, options{env: append(sharedDirStore(t), "SCRIBE_TIER_DIR="+store, "SCRIBE_TIER_POLICY_MIN_AGE=0")})
+	s.awaitLine("object store is ready")
+	s.put("k", "v")
+	s.seal()
+	s.evict()
+
+	testkit.NoError(t, os.Rename(store, store+".volume"))
+	testkit.NoError(t, os.Mkdir(store, 0o700))
+	s.get("/v1/kv/k").wantProblem(502, "cold_unavailable")
+	s.get("/v1/entries").wantProblem(502, "cold_unavailable")
+
+	testkit.NoError(t, os.Rename(filepath.Join(store+".volume", "ledger.json"), filepath.Join(store, "ledger.json")))
+	s.get("/v1/kv/k").wantProblem(500, "corrupt")
 }
 
 // TestStartOnAnEmptyMountPoint checks that a restart, a scrub and a new member all refuse to use an
