@@ -77,7 +77,10 @@ func pinAll(c *client.Client, n *node.Node) error {
 	if signed.Origin == pinned.Origin && signed.Size < pinned.Size {
 		return olderCopyError{&client.RollbackError{Pinned: pinned, Seen: signed.Checkpoint}}
 	}
-	_, err = c.Accept(context.Background(), signed.Note)
+	if _, err = c.Accept(context.Background(), signed.Note); client.Refused(err) {
+		return fmt.Errorf("the trust file or the verifier keys do not match this ledger: %w; check the paths, or "+
+			"delete the trust file and omit the old keys if you replaced or restored the ledger", err)
+	}
 	return err
 }
 

@@ -132,7 +132,8 @@ func TestPinsDetectOtherLedgers(t *testing.T) {
 		t.Errorf("an older copy: %v", err)
 	}
 	for _, pin := range []Option{state, key} {
-		if _, err := open(disk, other, []Option{pin}, useSmallLogFiles); !client.Refused(err) {
+		_, err := open(disk, other, []Option{pin}, useSmallLogFiles)
+		if wantError(t, err, "delete the trust file"); !client.Refused(err) {
 			t.Errorf("another ledger: %v", err)
 		}
 		wantRejected(t, t.TempDir(), "holds no ledger", pin)

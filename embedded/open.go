@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"runtime"
 	"sync"
 
 	"github.com/scribe-ledger/scribe/client"
@@ -26,7 +27,13 @@ var ErrInUse = errors.New("the directory is in use")
 //   - that of a cluster member, or of a node in a region;
 //   - one whose ledger uses an object store or a signing key outside the directory;
 //   - one that is protected by access keys, unless [WithAccessKey] is given.
+//
+// On Windows, Open returns an error that wraps [errors.ErrUnsupported].
 func Open(dir string, opts ...Option) (*client.Client, error) {
+	if runtime.GOOS == "windows" { // there, vfs maps a file by copying it, so the log would miss its own writes
+		return nil, fmt.Errorf("embedded: a ledger in a directory does not run on Windows: %w; run the program in WSL, "+
+			"or connect to a node with client.New", errors.ErrUnsupported)
+	}
 	if dir == "" {
 		return nil, errors.New("embedded: Open needs a directory; for a ledger without files, use OpenMemory")
 	}
