@@ -1,5 +1,6 @@
 """Retries, endpoints that fail, and where access keys are sent."""
 
+import asyncio
 import socket
 import traceback
 from pathlib import Path
@@ -9,7 +10,7 @@ import pytest
 
 import scribe_ledger as scribe
 from proxy import Call, Proxy, Reply, problem, url_of
-from scribe_ledger import Client
+from scribe_ledger import AsyncClient, Client
 from scribe_ledger.testing import Node, run_node
 
 SECRET = "scribe_" + "a" * 52
@@ -86,6 +87,19 @@ def test_malformed_page(proxy: Proxy, body: bytes) -> None:
     proxy.handle = lambda _: Reply(200, body)
     with Client(proxy.url) as client, pytest.raises(scribe.ProtocolError):
         next(client.range())
+
+
+def test_early_rejection_of_a_large_value(node: Node) -> None:
+    value = bytes(33 << 20)
+
+    async def put() -> None:
+        async with AsyncClient(node.url) as client:
+            await client.put("a", value)
+
+    with pytest.raises(scribe.ServerError, match="value_too_large"):
+        asyncio.run(put())
+    with Client(node.url) as client, pytest.raises(scribe.ServerError, match="value_too_large"):
+        client.put_stream("a", [value])
 
 
 def test_path_prefix(proxy: Proxy) -> None:

@@ -5,7 +5,9 @@ import os
 import shutil
 import stat
 import subprocess
+from base64 import b64encode
 from datetime import timedelta
+from hashlib import sha256
 from pathlib import Path
 
 import httpx
@@ -114,6 +116,28 @@ def test_forbidden_proof_causes_no_downgrade(proxy: Proxy, node: Node, prefix: s
         client.put(prefix, "a")
         with pytest.raises(scribe.UnprovableError):
             client.get(prefix)
+
+
+@pytest.mark.parametrize("is_always_unsigned", [False, True])
+def test_ledger_that_has_not_signed_yet(
+    proxy: Proxy, node: Node, prefix: str, is_always_unsigned: bool
+) -> None:
+    note = f"{node.verifier_key.partition('+')[0]}\n0\n{b64encode(sha256().digest()).decode()}\n"
+    absence = {"key": prefix, "as_of": 0, "found": False, "checkpoint": note, "segments": []}
+
+    def start_slowly(call: Call) -> Reply:
+        if call.target.startswith("/v1/proof/") and (is_always_unsigned or len(proxy.calls) == 2):
+            return Reply(body=json.dumps(absence).encode())
+        return problem(404, "no_route") if len(proxy.calls) == 3 else call.forward()
+
+    proxy.handle = start_slowly
+    with Client(proxy.url) as writer, Client(proxy.url, verify=node.verifier_key) as client:
+        writer.put(prefix, "a")
+        if is_always_unsigned:
+            with pytest.raises(scribe.VerificationError, match="unsigned"):
+                client.get(prefix)
+        else:
+            assert client.get(prefix)
 
 
 def test_proven_batch(proxy: Proxy, node: Node, prefix: str) -> None:

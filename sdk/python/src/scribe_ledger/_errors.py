@@ -67,6 +67,10 @@ class VerificationError(ScribeError):
     """A proof, a signature or a response failed verification."""
 
 
+class UnsignedError(VerificationError):
+    """A checkpoint has no signature at all."""
+
+
 class ForkError(VerificationError):
     """A checkpoint contradicts the pinned one. Keep the signed notes `pinned` and `seen`."""
 

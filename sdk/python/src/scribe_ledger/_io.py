@@ -163,6 +163,14 @@ class BlockingIO:
             transport.close()
 
 
+def withhold_body() -> Iterator[bytes]:
+    """Return a body that makes httpx skip to reading the response, as it does if a write fails."""
+    import httpcore  # httpx loads it on first use too
+
+    yield from ()
+    raise httpcore.WriteError
+
+
 def run(operation: Awaitable[T]) -> T:
     """Complete an operation that uses BlockingIO."""
     try:

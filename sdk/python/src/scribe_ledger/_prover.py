@@ -13,6 +13,7 @@ from ._errors import (
     ServerError,
     StaleError,
     UnprovableError,
+    UnsignedError,
     require,
 )
 from ._own_writes import OwnWrites
@@ -181,10 +182,16 @@ class Prover:
         The server chooses where the sorted trees end, and could hide a version after that point.
         Having those entries sorted instead would make an idle ledger grow with every read.
         """
+        had_pin = self.trust.pin is not None
         pinned, known = self.trust.size, self.own.known_size
         at_least = min(known, end or known) if known > pinned else 0
         try:
             page = await fetch(at_least)
+        except UnsignedError:
+            if had_pin:
+                raise
+            await self.trust.fetch_current()  # A new ledger may not have signed anything yet.
+            return await self._cover(fetch, end)
         except ServerError as error:
             if error.code != "bad_request" or not at_least:
                 raise

@@ -45,10 +45,6 @@ class Spool:
         if self.size > MAX_VALUE_BYTES:
             raise ValueError(f"a value must have at most {MAX_VALUE_BYTES >> 30} GiB")
 
-    def chunks(self) -> Iterator[bytes]:
-        self.file.seek(0)
-        return _read_chunks(self.file)
-
     async def fill(self, source: Source, layer: IO) -> None:
         if isinstance(source, AsyncIterable):
             async for chunk in source:
@@ -58,6 +54,23 @@ class Spool:
         end: Any = object()
         while (chunk := await layer.call_blocking(lambda: next(chunks, end))) is not end:
             self.write(chunk)
+
+
+class Upload:
+    """One attempt to send a large body."""
+
+    def __init__(self, body: bytes | Spool) -> None:
+        self.size = body.size if isinstance(body, Spool) else len(body)
+        self._file = body.file if isinstance(body, Spool) else io.BytesIO(body)
+        self._file.seek(0)
+
+    @property
+    def is_complete(self) -> bool:
+        """Whether the server may have received the last byte."""
+        return self._file.tell() == self.size
+
+    def chunks(self) -> Iterator[bytes]:
+        return _read_chunks(self._file)
 
 
 class ValueStream(io.BufferedReader):

@@ -4,13 +4,15 @@ import math
 import random
 import re
 import time
+from collections.abc import Awaitable, Iterator
+from contextlib import suppress
 
 import httpx
 
 from ._credentials import Credentials
 from ._errors import ProtocolError, ServerError, UnavailableError, outcome_unknown
-from ._io import IO, Exchange
-from ._streams import Spool
+from ._io import IO, Exchange, withhold_body
+from ._streams import Spool, Upload
 from ._wire import Request, Response, parse_problem
 
 _MIN_BACKOFF, _MAX_BACKOFF = 0.1, 2.0
@@ -18,6 +20,8 @@ _MAX_RATE_LIMIT_WAIT = 60
 _MIN_RETENTION = 600
 _MAX_PROBLEM_BYTES = 1 << 20
 _MIN_BYTES_PER_SECOND = 16 << 10
+_LARGE_BODY = 1 << 20
+_EARLY_REJECTION_TIMEOUT = 2
 _WATCH_SILENCE = 30  # three heartbeats
 
 # With TLS 1.3, a client learns that its certificate was rejected only after it has sent a request.
@@ -122,10 +126,7 @@ class Transport:
     async def _attempt(self, url: httpx.URL, request: Request) -> Response:
         self._check_open()
         timeouts = dict.fromkeys(("connect", "read", "write", "pool"), self._timeout)
-        try:
-            exchange = await self.io.send(self._build(url, request, timeouts))
-        except (httpx.TransportError, OSError) as error:
-            raise self._describe(error) from None
+        exchange = await self._start(url, request, timeouts)
         if request.is_watch and exchange.status == 200:
             timeouts["read"] = max(self._timeout, _WATCH_SILENCE)
             return Response(exchange.headers, unread=exchange)
@@ -142,19 +143,50 @@ class Transport:
             request.check(response)
         return response
 
-    def _build(self, url: httpx.URL, request: Request, timeouts: dict[str, float]) -> httpx.Request:
-        body, headers = request.body, self.credentials.authorize(request.headers)
-        if isinstance(body, Spool):
-            headers = headers | {"Content-Length": str(body.size)}
-        # httpx would normalize a target that is part of the URL.
-        target = url.raw_path.rstrip(b"/") + request.target.encode()
-        return httpx.Request(
-            request.method,
-            url,
-            headers=[(name.encode(), value.encode()) for name, value in headers.items()],
-            content=self.io.wrap_body(body.chunks()) if isinstance(body, Spool) else body,
-            extensions={"target": target, "timeout": timeouts},
-        )
+    async def _start(
+        self, url: httpx.URL, request: Request, timeouts: dict[str, float]
+    ) -> Exchange:
+        """Send a request, and return once the headers of the response have arrived."""
+        headers, body = self.credentials.authorize(request.headers), request.body
+
+        def send(
+            content: bytes | Iterator[bytes] | None, extra: dict[str, str]
+        ) -> Awaitable[Exchange]:
+            # httpx would normalize a target that is part of the URL.
+            target = url.raw_path.rstrip(b"/") + request.target.encode()
+            return self.io.send(
+                httpx.Request(
+                    request.method,
+                    url,
+                    headers=[(k.encode(), v.encode()) for k, v in (headers | extra).items()],
+                    content=self.io.wrap_body(content)
+                    if isinstance(content, Iterator)
+                    else content,
+                    extensions={"target": target, "timeout": timeouts},
+                )
+            )
+
+        # A node applies the lines of a stream as they arrive, and any other body only as a whole.
+        if not isinstance(body, Spool) and (len(body or b"") < _LARGE_BODY or request.is_stream):
+            try:
+                return await send(body, {})
+            except (httpx.TransportError, OSError) as error:
+                raise self._describe(error) from None
+        upload = Upload(body or b"")
+        length = {"Content-Length": str(upload.size)}
+        try:
+            return await send(upload.chunks(), length)
+        except (httpx.TransportError, OSError) as error:
+            failure = self._describe(error)
+            if upload.is_complete or not failure.was_sent:
+                raise failure from None
+            if not isinstance(error, httpx.TimeoutException):
+                # A node that rejects a request early resets the connection, and asyncio discards
+                # the response. Sending only the headers recovers it, and cannot apply the write.
+                timeouts["read"] = min(self._timeout, _EARLY_REJECTION_TIMEOUT)
+                with suppress(httpx.TransportError, OSError):
+                    return await send(withhold_body(), length | {"Expect": "100-continue"})
+            raise LinkError(str(failure), was_sent=False) from None
 
     async def _read_body(self, exchange: Exchange, limit: int, sink: Spool | None) -> bytes:
         chunks: list[bytes] = []

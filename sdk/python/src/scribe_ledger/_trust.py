@@ -73,11 +73,16 @@ class Trust:
         for attempt in range(_CHECKPOINT_ATTEMPTS):
             if attempt:  # An archive or an older server may lag by a second.
                 await self._transport.io.sleep(backoff(attempt))
-            note = await self.fetch("/checkpoint", params={"current": True})
+            try:
+                note = await self.fetch("/checkpoint", params={"current": True})
+            except ServerError as error:
+                if error.code == "no_route":  # A new ledger has not signed anything yet.
+                    continue
+                raise
             pin = await self.accept(parse_checkpoint(note.decode(errors="surrogateescape")))
             if pin.size >= at_least:
                 return pin
-        raise UnprovableError(f"no signed checkpoint covers entry {at_least - 1}")
+        raise UnprovableError(f"the server has no signed checkpoint of at least {at_least} entries")
 
     async def accept(self, seen: Checkpoint, paths: Paths | None = None) -> Checkpoint:
         """Check a checkpoint's signature and its consistency with the pin. Return the new pin."""

@@ -40,6 +40,7 @@ class Request:
     limit: int = MAX_RESPONSE_BYTES
     sink: Spool | None = None  # receives the body of the response
     is_write: bool = False
+    is_stream: bool = False
     is_watch: bool = False
     # Validates a successful response. Its error becomes the error of the attempt.
     check: Callable[[Response], None] | None = None

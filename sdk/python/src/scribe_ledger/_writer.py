@@ -132,7 +132,7 @@ class AsyncWriter:
         headers = transport.retention_header() | {"Content-Type": "application/x-ndjson"}
         body = bytes(self._body)
         await transport.send(
-            Request("POST", "/v1/stream", headers, body, is_write=True, check=parse)
+            Request("POST", "/v1/stream", headers, body, is_write=True, is_stream=True, check=parse)
         )
         return outcomes
 

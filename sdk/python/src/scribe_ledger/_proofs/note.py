@@ -10,7 +10,7 @@ from typing import NamedTuple
 from cryptography.exceptions import InvalidSignature
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
 
-from .._errors import VerificationError, require
+from .._errors import UnsignedError, VerificationError, require
 from .._results import Checkpoint
 from .document import decode_base64
 
@@ -101,6 +101,8 @@ def is_signed_by(note: str, verifier: Verifier) -> bool:
 def check_signature(checkpoint: Checkpoint, verifiers: Iterable[Verifier]) -> None:
     """Check that a key of the checkpoint's origin has signed it, and that none has invalidly."""
     signers = signers_of(checkpoint.note)
+    if not signers:
+        raise UnsignedError(f"the checkpoint of {checkpoint.size} entries is unsigned")
     trusted = [v for v in verifiers if v.origin == checkpoint.origin and v.signer in signers]
     if not trusted:
         raise VerificationError(
