@@ -235,9 +235,9 @@ test-dist: ## vet and test the packaging module
 	$(GO) test -C internal/tools/dist .
 
 .PHONY: portable
-portable: ## check that the command-line client builds for Windows and macOS
-	GOOS=windows $(GO) build -gcflags 'all=-N -l -dwarf=false' -o /dev/null ./cmd/scribe
-	GOOS=darwin $(GO) build -gcflags 'all=-N -l -dwarf=false' -o /dev/null ./cmd/scribe
+portable: ## check that the command-line client and package embedded build for Windows and macOS
+	GOOS=windows $(GO) build -gcflags 'all=-N -l -dwarf=false' ./cmd/scribe ./embedded
+	GOOS=darwin $(GO) build -gcflags 'all=-N -l -dwarf=false' ./cmd/scribe ./embedded
 
 .PHONY: staticcheck
 staticcheck: $(BIN)/staticcheck
