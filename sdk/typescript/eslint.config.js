@@ -8,7 +8,9 @@ export default ts.config(
   {
     // A missing await would skip a check. These rules need types, which makes them slow.
     files: ["sdk/typescript/src/**"],
-    languageOptions: { parserOptions: { project: "tsconfig.build.json", tsconfigRootDir: import.meta.dirname } },
+    languageOptions: {
+      parserOptions: { project: "tsconfig.build.json", tsconfigRootDir: import.meta.dirname },
+    },
     rules: {
       "@typescript-eslint/no-floating-promises": "error",
       "@typescript-eslint/no-misused-promises": ["error", { checksVoidReturn: false }],

@@ -30,7 +30,6 @@ export class ProvenEntry extends Entry {
   /** The SHA-256 of the value in hex. */
   readonly valueHash: string;
 
-  /** @internal */
   constructor(record: LedgerRecord, value?: Uint8Array) {
     super({ record, value, proven: "inclusion" });
     this.valueHash = record.valueHash;
@@ -62,16 +61,17 @@ export async function checkProof(
 ): Promise<{ entry: ProvenEntry; checkpoint: Checkpoint }> {
   checkOptions(expected, ["key", "seq", "value"]);
   const [verifiers, text] = [parseVerifiers(keys), decodeFile(proof)];
+  const [key, seq] = [
+    expected.key === undefined ? undefined : toKey(expected.key),
+    toSeq(expected.seq),
+  ];
   const isJson = text.trimStart().startsWith("{");
   const { record, checkpoint } = isJson
-    ? verifyInclusion(text, parseProof(text).key("key"))
+    ? verifyInclusion(text, key ?? parseProof(text).key("key"), seq)
     : verifyPortable(text);
   await verifySigned(checkpoint, verifiers);
-  check(
-    expected.key === undefined || record.key === toKey(expected.key),
-    "the proof is for another key",
-  );
-  check(record.seq === (toSeq(expected.seq) ?? record.seq), "the proof is for another version");
+  check(record.key === (key ?? record.key), "the proof is for another key");
+  check(record.seq === (seq ?? record.seq), "the proof is for another version");
   const value = expected.value === undefined ? undefined : toBytes(expected.value);
   if (value) {
     check(record.op === "put", "the entry is a delete, and has no value");

@@ -106,7 +106,11 @@ export class PlainReader implements Reader {
       .catch(nullIfNotFound);
   }
 
-  async getStream(key: ByteString, target: Target, context: Context) {
+  async getStream(
+    key: ByteString,
+    target: Target,
+    context: Context,
+  ): ReturnType<Reader["getStream"]> {
     const found = await this.openValue(key, target, context);
     return (
       found &&

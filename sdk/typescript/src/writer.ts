@@ -1,4 +1,4 @@
-import { type CallOptions, Mutex } from "./base/async.js";
+import { type CallOptions, Mutex, sleep } from "./base/async.js";
 import { type ByteString, type Data, toBytes, toText } from "./base/bytes.js";
 import { Fields } from "./base/fields.js";
 import { toKey } from "./base/keyrange.js";
@@ -25,7 +25,7 @@ import {
   unjustified,
   verifyReceipt,
 } from "./proven/writes.js";
-import { type Claim, parseReceipt, randomKey } from "./writes.js";
+import { type Claim, parsePlainReceipt, parseReceipt, randomKey } from "./writes.js";
 
 const MAX_CHUNK_OPS = 4096;
 const MAX_CHUNK_BYTES = 4 << 20;
@@ -55,14 +55,16 @@ class Chunk {
    * an operation must not see a later one on its key when the request is repeated.
    */
   readonly guarded = new Set<ByteString>();
-  lines = "";
+  readonly lines: string[] = [];
+  /** The approximate size of the request. */
+  size = 0;
   /** The ledger's size before the chunk was first sent. From then on, the chunk is closed. */
   known?: bigint;
   mayBeApplied = false;
 
   canAdd(op: Operation): boolean {
     const hasSpace =
-      this.ops.length < MAX_CHUNK_OPS && this.lines.length + op.value.length <= MAX_CHUNK_BYTES;
+      this.ops.length < MAX_CHUNK_OPS && this.size + op.value.length <= MAX_CHUNK_BYTES;
     return hasSpace && this.known === undefined && !this.guarded.has(op.key);
   }
 }
@@ -71,8 +73,8 @@ class Chunk {
  * Writes many operations in few requests. Each succeeds or fails independently, and they are
  * applied once, in order. Await each call, which bounds memory, and finish with `flush`.
  *
- * If a request fails, its operations and all later ones stay queued, including that of the call
- * that threw. `flush` sends them again.
+ * If a request fails, a later call throws. All operations that have no outcome stay queued,
+ * including that of this call, and `flush` sends them again.
  */
 export class Writer {
   readonly #chunks: Chunk[] = [];
@@ -80,6 +82,9 @@ export class Writer {
   readonly #transport: Transport;
   readonly #prover?: Prover;
   readonly #options: WriterOptions;
+  #background?: Promise<void>;
+  /** Errors of background requests that no call has thrown yet. */
+  readonly #failures: unknown[] = [];
 
   /** @internal */
   constructor(transport: Transport, prover: Prover | undefined, options: WriterOptions) {
@@ -94,7 +99,7 @@ export class Writer {
     options: WriterCondition & { contentType?: string } = {},
   ): Promise<void> {
     checkOptions(options, PUT_OPTIONS);
-    if (this.#add(newOperation("put", toKey(key), value, options))) await this.#drain(1);
+    if (this.#add(newOperation("put", toKey(key), value, options))) await this.#sendClosed();
   }
 
   async putJson(key: Data, value: unknown, options: WriterCondition = {}): Promise<void> {
@@ -103,26 +108,42 @@ export class Writer {
 
   async delete(key: Data, options: Pick<Condition, "ifSeq"> = {}): Promise<void> {
     checkOptions(options, ["ifSeq"]);
-    if (this.#add(newOperation("delete", toKey(key), "", options))) await this.#drain(1);
+    if (this.#add(newOperation("delete", toKey(key), "", options))) await this.#sendClosed();
   }
 
   /** Resolves once every operation is durable or rejected. */
-  flush(): Promise<void> {
-    return this.#drain(0);
+  async flush(): Promise<void> {
+    await this.#awaitBackground();
+    await this.#drain(0);
+    await this.#awaitBackground(); // A concurrent call may have sent some of the operations.
   }
 
-  /** Queues an operation, and reports whether an earlier chunk is waiting to be sent. */
+  /** Queues an operation, and reports whether that has closed an earlier chunk. */
   #add(op: Operation): boolean {
     const isSmall =
       op.value.length <= MAX_VALUE_BYTES / 3 || toBytes(op.value).length <= MAX_VALUE_BYTES;
     checkArgument(isSmall, "a writer accepts values of up to 47 MiB; use putStream");
     let chunk = this.#chunks.at(-1);
     if (!chunk?.canAdd(op)) this.#chunks.push((chunk = new Chunk()));
-    chunk.lines += encodeOperation(op, chunk.name + String(chunk.ops.length)) + "\n";
+    const line = encodeOperation(op, chunk.name + String(chunk.ops.length));
+    chunk.lines.push(line);
+    chunk.size += line.length;
     chunk.ops.push(op);
     if (this.#prover) chunk.digests.push(digestOf(op));
     if (op.op !== "put" || hasCondition(op)) chunk.guarded.add(op.key);
-    return this.#chunks.length > 1;
+    return chunk.ops.length === 1 && this.#chunks.length > 1;
+  }
+
+  /** Starts to send the closed chunks, so that the server works while the next one is filled. */
+  async #sendClosed(): Promise<void> {
+    await this.#awaitBackground();
+    this.#background = this.#drain(1).catch((error: unknown) => void this.#failures.push(error));
+    await sleep(0); // A loop of calls would otherwise keep the request from leaving.
+  }
+
+  async #awaitBackground(): Promise<void> {
+    await this.#background;
+    if (this.#failures.length > 0) throw this.#failures.shift();
   }
 
   #drain(keep: number): Promise<void> {
@@ -144,7 +165,7 @@ export class Writer {
       method: "POST",
       path: "/v1/stream",
       headers: { "content-type": "application/x-ndjson" },
-      body: toBytes(chunk.lines),
+      body: toBytes(chunk.lines.join("\n") + "\n"),
       write: { isBrief: true },
     };
     try {
@@ -192,6 +213,8 @@ async function readOutcomes(exchange: Exchange, chunk: Chunk): Promise<(Claim | 
     .split("\n")
     .slice(0, -1);
   const outcomes = lines.slice(0, chunk.ops.length).map((line) => {
+    const plain = parsePlainReceipt(line);
+    if (plain) return plain;
     const fields = Fields.parse(line);
     if (!fields.has("status")) return parseReceipt(fields);
     const error = errorOfProblem(fields);

@@ -1,7 +1,7 @@
 import { type ByteString, EMPTY, toBytes, toHex, toByteString } from "./base/bytes.js";
 import { Fields } from "./base/fields.js";
 import type { Hash } from "./base/sha256.js";
-import { formatNanos } from "./base/time.js";
+import { formatNanos, parseNanos } from "./base/time.js";
 import { ProtocolError, checkArgument } from "./errors.js";
 import type { Exchange } from "./http/exchange.js";
 import type { Context, Request, Transport, Upload } from "./http/transport.js";
@@ -9,6 +9,8 @@ import { keyPath, toHeaderValue, withQuery } from "./http/url.js";
 import { JSON_TYPE, type Operation, conditionHeaders, encodeOperation } from "./operation.js";
 
 const MAX_RECEIPT_BYTES = 1 << 20;
+const PLAIN_RECEIPT =
+  /^\{"seq":(\d{1,15}),"time":"([^"]+)","leaf_hash":"([0-9a-f]{64})","key":"[^"\\]*","size":(\d{1,15})(?:,"principal":"([\w.@-]+)")?\}$/;
 
 /** The result of a put or delete. */
 export interface Receipt {
@@ -65,6 +67,19 @@ export function parseReceipt(fields: Fields): Claim {
     time: fields.time("time"),
     entry: { size: fields.optionalUint("size") ?? 0n, principal, leaf: fields.hash("leaf_hash") },
     proof: fields.has("proof") ? fields.string("proof") : undefined,
+  };
+}
+
+/** Parses the usual form of a receipt several times faster, or returns undefined for any other. */
+export function parsePlainReceipt(line: string): Claim | undefined {
+  const match = PLAIN_RECEIPT.exec(line);
+  const time = match && parseNanos(match[2]);
+  if (!match || !time) return undefined;
+  const principal = (match[5] ?? EMPTY) as ByteString;
+  return {
+    seq: BigInt(Number(match[1])),
+    time,
+    entry: { size: BigInt(Number(match[4])), principal, leaf: match[3] },
   };
 }
 

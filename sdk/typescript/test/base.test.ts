@@ -11,6 +11,7 @@ test("SHA-256 agrees with Node.js at every padding boundary", () => {
   for (let length = 0; length < 300; length++) {
     const data = randomBytes(length);
     const got = hash
+      .reset()
       .update(data.subarray(0, length % 71))
       .update(data.subarray(length % 71))
       .digest();

@@ -259,6 +259,9 @@ test("saved range pages verify offline only if all are present", async () => {
   }
   const { entries } = await checkRange(pages, ledger.key + "\r\n", { prefix: "saved/" });
   expect(entries.map(({ key }) => key)).toEqual(["saved/1", "saved/2"]);
+  await expect(checkRange([...pages, pages[0]], ledger.key, { prefix: "saved/" })).rejects.toThrow(
+    "follows",
+  );
   await expect(checkRange(pages[0], ledger.key, { prefix: "saved/" })).rejects.toThrow("last page");
 });
 

@@ -8,7 +8,12 @@ import { Ledger, PACKAGE, REPOSITORY, SCRIBE, run } from "./harness.js";
 
 const INSTALL = ["install", "--no-save"];
 // The install that builds a git dependency inherits only the environment.
-const env = { ...process.env, npm_config_prefer_offline: "true", npm_config_audit: "false", npm_config_update_notifier: "false" };
+const env = {
+  ...process.env,
+  npm_config_prefer_offline: "true",
+  npm_config_audit: "false",
+  npm_config_update_notifier: "false",
+};
 const read = (...path: string[]) => readFileSync(join(REPOSITORY, ...path), "utf8");
 const guide = read("docs/guides/typescript.md");
 

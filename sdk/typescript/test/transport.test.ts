@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import type { RequestListener, ServerResponse } from "node:http";
-import { Readable } from "node:stream";
+import { PassThrough, Readable } from "node:stream";
 import { inspect } from "node:util";
 import { Client, type Fetch, OutcomeUnknownError, UnavailableError } from "scribe-ledger";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
@@ -78,6 +78,18 @@ test("writes whose responses are lost are applied once", async () => {
     "2",
     "1",
   ]);
+});
+
+test("a stream that is rejected midway continues on another endpoint", async () => {
+  const source = new PassThrough();
+  const overloaded = await mock((_, response) => response.writeHead(503).end());
+  const send: Fetch = (url, init) => {
+    if (url.startsWith(ledger.url + "/v1/kv")) source.end("second");
+    return fetch(url, init);
+  };
+  source.write("first ");
+  await new Client([overloaded, ledger.url], { fetch: send }).putStream("midway", source);
+  expect((await new Client(ledger.url).get("midway"))?.text()).toBe("first second");
 });
 
 test("a watch outlasts a restart, during which writes are known not to be applied", async () => {

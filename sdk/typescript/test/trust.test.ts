@@ -37,6 +37,11 @@ test("the trust file is shared with scribe, and exposes a rollback and a fork", 
   expect(
     (await checkProof(readFileSync(path("proof")), ledger.key, { key: "d", value: "1" })).entry.op,
   ).toBe("put");
+  for (const expected of [{ key: "c" }, { seq: 0 }, { value: "2" }]) {
+    await expect(checkProof(readFileSync(path("proof")), ledger.key, expected)).rejects.toThrow(
+      VerificationError,
+    );
+  }
   expect((await connect().get("d"))?.proven).toBe("current");
 
   await ledger.kill();

@@ -9,7 +9,6 @@ export type ByteString = string & { readonly brand: "ByteString" };
 export const EMPTY = "" as ByteString;
 
 const NOT_ASCII = /[\u0080-\uffff]/;
-const LONE_SURROGATE = /\p{Surrogate}/u;
 const encoder = /* @__PURE__ */ new TextEncoder();
 const lenient = /* @__PURE__ */ new TextDecoder("utf-8", { ignoreBOM: true });
 const strict = /* @__PURE__ */ new TextDecoder("utf-8", { ignoreBOM: true, fatal: true });
@@ -18,14 +17,10 @@ export function isAscii(text: string): boolean {
   return !NOT_ASCII.test(text);
 }
 
-export function isWellFormed(text: string): boolean {
-  return !LONE_SURROGATE.test(text);
-}
-
 /** Rejects anything that could not be stored exactly. */
 export function checkData(data: unknown): asserts data is Data {
   if (typeof data === "string") {
-    checkArgument(isWellFormed(data), "text has a lone surrogate, which UTF-8 cannot encode");
+    checkArgument(data.isWellFormed(), "text has a lone surrogate, which UTF-8 cannot encode");
   } else {
     checkArgument(data instanceof Uint8Array, "a key or value must be a string or a Uint8Array");
   }

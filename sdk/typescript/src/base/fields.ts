@@ -4,7 +4,6 @@ import {
   type Data,
   fromBase64,
   fromByteString,
-  isWellFormed,
   toByteString,
   toBytes,
   toExactText,
@@ -26,9 +25,6 @@ const asString = (v?: Json) => (typeof v === "string" ? v : undefined);
 const asUint = (v?: Json) => (v instanceof JsonNumber ? parseUint(v.text) : undefined);
 const asHash = (v?: Json) => (typeof v === "string" && isHash(v) ? v : undefined);
 const asBase64 = (v?: Json) => (typeof v === "string" ? fromBase64(v) : undefined);
-
-// The receipts of a bulk write share their time, and parsing it would dominate their cost.
-let lastTime: { text: string; nanos?: bigint } | undefined;
 
 /** Typed access to a JSON object. Each getter throws if its field is missing or invalid. */
 export class Fields {
@@ -92,9 +88,7 @@ export class Fields {
 
   /** Returns an RFC 3339 time as nanoseconds since the epoch. */
   time(name: string): bigint {
-    const text = this.string(name);
-    if (lastTime?.text !== text) lastTime = { text, nanos: parseNanos(text) };
-    return lastTime.nanos ?? this.fail(name);
+    return parseNanos(this.string(name)) ?? this.fail(name);
   }
 
   /** Returns a field that is sent either as text or in its `_b64` form. */
@@ -137,7 +131,7 @@ export class Fields {
 
   private isText(name: string): boolean {
     if (!this.has(name)) return false;
-    if (this.has(name + "_b64") || !isWellFormed(this.string(name))) this.fail(name);
+    if (this.has(name + "_b64") || !this.string(name).isWellFormed()) this.fail(name);
     return true;
   }
 

@@ -13,9 +13,9 @@ export const EMPTY_HASH = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca4959
 const NATIVE_BYTES = 4096;
 
 // prettier-ignore
-const INITIAL = [
+const INITIAL = /* @__PURE__ */ new Int32Array([
   0x6a09e667, 0xbb67ae85, 0x3c6ef372, 0xa54ff53a, 0x510e527f, 0x9b05688c, 0x1f83d9ab, 0x5be0cd19,
-];
+]);
 // prettier-ignore
 const ROUND_CONSTANTS = /* @__PURE__ */ new Int32Array([
   0x428a2f98, 0x71374491, 0xb5c0fbcf, 0xe9b5dba5, 0x3956c25b, 0x59f111f1, 0x923f82a4, 0xab1c5ed5,
@@ -30,7 +30,7 @@ const ROUND_CONSTANTS = /* @__PURE__ */ new Int32Array([
 const schedule = /* @__PURE__ */ new Int32Array(64);
 
 export function isHash(text: string): boolean {
-  return /^[0-9a-f]{64}$/.test(text);
+  return text.length === 64 && !/[^0-9a-f]/.test(text);
 }
 
 /** An incremental hash. */
@@ -69,7 +69,13 @@ export class Sha256 {
     return this;
   }
 
-  /** Returns the hash, and resets the state. */
+  reset(): this {
+    for (let i = 0; i < 8; i++) this.state[i] = INITIAL[i];
+    this.size = 0;
+    return this;
+  }
+
+  /** Returns the hash. Only `reset` may follow. */
   digest(): Hash {
     const { state, block, size } = this;
     block.fill(0, size & 63)[size & 63] = 0x80;
@@ -83,8 +89,6 @@ export class Sha256 {
       const digit = (state[i >> 3] >>> (28 - 4 * (i & 7))) & 15;
       digits[i] = digit + (digit < 10 ? 48 : 87);
     }
-    state.set(INITIAL);
-    this.size = 0;
     return String.fromCharCode(...digits);
   }
 }
@@ -92,11 +96,15 @@ export class Sha256 {
 const scratch = /* @__PURE__ */ new DataView(/* @__PURE__ */ new ArrayBuffer(8));
 const digits = /* @__PURE__ */ Array.from({ length: 64 }, () => 0);
 
-/** A shared instance, for hashes that are finished within one expression. */
-export const hasher = /* @__PURE__ */ new Sha256();
+const shared = /* @__PURE__ */ new Sha256();
+
+/** Starts a hash without allocating. It must be finished before the next one starts. */
+export function startHash(): Sha256 {
+  return shared.reset();
+}
 
 export function sha256(data: Uint8Array | ByteString): Hash {
-  return hasher.update(data).digest();
+  return startHash().update(data).digest();
 }
 
 /** Is like `sha256`, but faster for large values. */
@@ -106,7 +114,7 @@ export async function hashValue(value: Uint8Array): Promise<Hash> {
   return toHex(toByteString(new Uint8Array(digest)));
 }
 
-export function webCrypto(): SubtleCrypto {
+export function webCrypto(): typeof crypto.subtle {
   const subtle = (globalThis.crypto as Partial<Crypto> | undefined)?.subtle;
   if (subtle) return subtle;
   throw new ScribeError(

@@ -5,8 +5,16 @@ export type Time = Date | string;
 
 const RFC_3339 = /^(\d{4}-\d\d-\d\d)T(\d\d:\d\d:\d\d)(?:\.(\d+))?(Z|[+-]\d\d:\d\d)$/i;
 
+// The entries of a batch or bulk write share their time, and parsing it would dominate their cost.
+let last: { text: string; nanos?: bigint } = { text: "" };
+
 /** Parses RFC 3339 text to nanoseconds since the epoch, or returns undefined. */
 export function parseNanos(text: string): bigint | undefined {
+  if (last.text !== text) last = { text, nanos: parseRfc3339(text) };
+  return last.nanos;
+}
+
+function parseRfc3339(text: string): bigint | undefined {
   const match = RFC_3339.exec(text);
   if (!match) return undefined;
   const [, date, clock, fraction = "", zone] = match;

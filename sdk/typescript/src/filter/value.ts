@@ -1,6 +1,6 @@
 // The values that a filter compares, as docs/guides/queries.md defines them.
 
-import { isWellFormed, toByteString } from "../base/bytes.js";
+import { toByteString } from "../base/bytes.js";
 import { type Json, JsonNumber } from "../base/json.js";
 import { compare } from "../base/keyrange.js";
 import { parseNanos } from "../base/time.js";
@@ -57,5 +57,5 @@ export function order(a: Value, b: Value): number {
 }
 
 function toUtf8(text: string): string {
-  return toByteString(isWellFormed(text) ? text : text.replace(/\p{Surrogate}/gu, "\ufffd"));
+  return toByteString(text.toWellFormed());
 }

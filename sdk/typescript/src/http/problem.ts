@@ -49,8 +49,10 @@ export function mayHaveApplied(error: unknown): boolean {
     const isVague = ["", "outcome_unknown", "internal"].includes(error.code);
     return isVague && (error.status >= 500 || error.status === 429);
   }
-  const { code = "", syscall } = rootCause(error);
-  return !NOT_CONNECTED.test(code) && syscall !== "connect" && !isHandshakeFailure(error);
+  const { code = "", syscall, message } = rootCause(error);
+  // fetch refuses the ports of some other protocols.
+  const isUnsent = NOT_CONNECTED.test(code) || syscall === "connect" || message === "bad port";
+  return !isUnsent && !isHandshakeFailure(error);
 }
 
 export function isHandshakeFailure(error: unknown): boolean {
@@ -63,7 +65,7 @@ export function describeFailure(error: unknown): string {
   return messageOf(cause) || (cause.code ?? messageOf(error));
 }
 
-function rootCause(error: unknown): { code?: string; syscall?: string } {
+function rootCause(error: unknown): { code?: string; syscall?: string; message?: string } {
   return (error instanceof TypeError ? (error.cause ?? error) : error) ?? {};
 }
 

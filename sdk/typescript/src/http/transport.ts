@@ -44,7 +44,7 @@ export interface Context extends CallOptions {
 
 /** A request body that is produced for each attempt. */
 export interface Upload {
-  open(exchange: Exchange): BodyInit;
+  open(exchange: Exchange): Blob | ReadableStream<Uint8Array>;
   /** Reports whether `open` can be called again. */
   canRepeat(): boolean;
   /** The error of the body's source, if it has failed. */
@@ -123,6 +123,7 @@ export class Transport {
           return result;
         } catch (thrown) {
           const error: unknown = exchange.signal.aborted ? exchange.signal.reason : thrown;
+          if (upload) exchange.abort(error); // An early response does not end the upload.
           exchange.close();
           if (upload?.failure) throw upload.failure;
           isUncertain ||= mayHaveApplied(error);

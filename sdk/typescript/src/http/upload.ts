@@ -18,7 +18,6 @@ export class ValueUpload implements Upload {
   private readonly rest?: AsyncIterator<Uint8Array>;
   /** The reads from `rest` so far, unless they exceed MAX_REPLAY_BYTES. */
   private replay?: Promise<IteratorResult<Uint8Array>>[] = [];
-  private current?: Exchange;
 
   private constructor(
     private readonly source: Source,
@@ -41,13 +40,12 @@ export class ValueUpload implements Upload {
     const blob =
       source instanceof Blob ? source : await new Response(streamOf(upload.read())).blob();
     const buffered = new ValueUpload(blob, hashes);
-    if (hashes) for (const chunks = buffered.read(); !(await chunks.next()).done;);
+    if (hashes) await streamOf(buffered.read()).pipeTo(new WritableStream());
     return buffered;
   }
 
-  open(exchange: Exchange): BodyInit {
+  open(exchange: Exchange): Blob | ReadableStream<Uint8Array> {
     if (this.source instanceof Blob && !canStreamRequests()) return this.source.slice();
-    this.current = exchange;
     return streamOf(this.read(exchange));
   }
 
@@ -61,11 +59,11 @@ export class ValueUpload implements Upload {
   }
 
   private async *read(exchange?: Exchange): AsyncGenerator<Uint8Array> {
+    const { source } = this;
+    const chunks = source instanceof Blob ? chunksOf(source.stream()) : this.resume(exchange);
     const hash = new Sha256();
     try {
-      for await (const chunk of this.source instanceof Blob
-        ? chunksOf(this.source.stream())
-        : this.resume(exchange)) {
+      for await (const chunk of chunks) {
         checkArgument(chunk instanceof Uint8Array, "a stream must yield Uint8Array chunks");
         if (this.hashes) hash.update(chunk);
         exchange?.extend();
@@ -76,7 +74,8 @@ export class ValueUpload implements Upload {
       exchange?.abort(error);
       throw error;
     }
-    if (exchange === this.current) this.sent = hash;
+    exchange?.signal.throwIfAborted(); // A truncated value must not end normally.
+    this.sent = hash;
   }
 
   /** Yields the chunks that earlier attempts have read, and then the rest of the stream. */

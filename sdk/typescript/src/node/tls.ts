@@ -65,7 +65,11 @@ async function sendWith(
     };
     const outgoing = request(url, options, resolve).on("error", reject);
     if (body instanceof ReadableStream)
-      pipeline(Readable.from(chunksOf(body as ReadableStream<Uint8Array>), { objectMode: false }), outgoing, () => undefined);
+      pipeline(
+        Readable.from(chunksOf(body as ReadableStream<Uint8Array>), { objectMode: false }),
+        outgoing,
+        () => undefined,
+      );
     else outgoing.end(body);
   });
   const { statusCode: status, headersDistinct } = incoming;

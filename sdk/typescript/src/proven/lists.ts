@@ -256,9 +256,9 @@ async function* withValues(
   list?: AsyncIterable<Listed>,
 ): AsyncGenerator<Listed> {
   if (!list) {
- yield* records.map((record) => ({ record }));
- return;
-}
+    yield* records.map((record) => ({ record }));
+    return;
+  }
   let count = 0;
   for await (const listed of list) {
     yield await verifyListed(listed, records[count], false);

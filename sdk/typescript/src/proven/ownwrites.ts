@@ -28,7 +28,14 @@ export class OwnWrites {
   /** For generated keys of writes with an unknown outcome: what was known at first. */
   private readonly unsettled = new RecentMap<string, bigint>(REMEMBERED);
 
-  constructor(public origins: readonly string[]) {}
+  constructor(private origins: readonly string[]) {}
+
+  /** Records the ledger's origin, and reports whether the writes can have gone to it. */
+  narrowTo(origin: string): boolean {
+    if (!this.origins.includes(origin)) return false;
+    if (this.origins.length > 1) this.origins = [origin];
+    return true;
+  }
 
   begin(idempotencyKey: string, known: bigint, mayRepeat: boolean): PendingWrite {
     const earlier = this.unsettled.get(idempotencyKey);

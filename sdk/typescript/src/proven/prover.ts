@@ -65,9 +65,7 @@ export class Prover {
   /** The client's writes. A failover or restore changes the origin, and may reassign their seqs. */
   get own(): OwnWrites {
     const origin = this.trust.pin?.origin;
-    if (origin && !this.ownWrites.origins.includes(origin))
-      this.ownWrites = new OwnWrites([origin]);
-    else if (origin) this.ownWrites.origins = [origin];
+    if (origin && !this.ownWrites.narrowTo(origin)) this.ownWrites = new OwnWrites([origin]);
     return this.ownWrites;
   }
 

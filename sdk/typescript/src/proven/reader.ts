@@ -39,7 +39,7 @@ export class ProvenReader implements Reader {
     });
   }
 
-  getStream(key: ByteString, target: Target, context: Context) {
+  getStream(key: ByteString, target: Target, context: Context): ReturnType<Reader["getStream"]> {
     return this.run(context, async () => {
       const opened: Exchange[] = [];
       const open = async (at: Target) => {

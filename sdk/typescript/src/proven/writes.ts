@@ -1,4 +1,4 @@
-import { toByteString, toBytes, toText } from "../base/bytes.js";
+import { type ByteString, toByteString, toBytes, toText } from "../base/bytes.js";
 import { type Hash, hashValue, sha256 } from "../base/sha256.js";
 import {
   OutcomeUnknownError,
@@ -127,7 +127,7 @@ export function verifyReceipt(
   if (entry) {
     const isSame =
       entry.size === BigInt(digest.size) &&
-      entry.leaf === expectedLeaf(ops[0], digest, { seq, time, ...entry });
+      entry.leaf === expectedLeaf(ops[0], digest, seq, time, entry.principal);
     check(isSame, "the receipt does not match the request");
     own.checkPrincipal(entry.principal);
   }
@@ -191,7 +191,7 @@ async function proveEntries(
     const { leaf, principal } =
       records.shift() ?? (await prover.proveIncluded(op.key, seq, context));
     check(
-      leaf === expectedLeaf(op, digests[i], { seq, time: claim.time, principal }),
+      leaf === expectedLeaf(op, digests[i], seq, claim.time, principal),
       "the proven entry does not match the request",
     );
     prover.own.checkPrincipal(principal);
@@ -202,7 +202,9 @@ async function proveEntries(
 function expectedLeaf(
   { op, key, contentType }: Operation,
   digest: Digest,
-  { seq, time, principal }: Pick<LedgerRecord, "seq" | "time" | "principal">,
+  seq: bigint,
+  time: bigint,
+  principal: ByteString,
 ): Hash {
   const [size, valueHash] = [BigInt(digest.size), digest.hash];
   return leafOf({

@@ -1,7 +1,7 @@
 // Merkle trees as in RFC 6962 and RFC 9162.
 
 import type { ByteString } from "../base/bytes.js";
-import { EMPTY_HASH, type Hash, hasher } from "../base/sha256.js";
+import { EMPTY_HASH, type Hash, startHash } from "../base/sha256.js";
 import { check } from "../errors.js";
 
 /** The size and root of a tree, which must come from one signed source. */
@@ -11,11 +11,11 @@ export interface Tree {
 }
 
 export function leafHash(record: ByteString): Hash {
-  return hasher.byte(0).update(record).digest();
+  return startHash().byte(0).update(record).digest();
 }
 
 export function nodeHash(left: Hash, right: Hash): Hash {
-  return hasher.byte(1).hash(left).hash(right).digest();
+  return startHash().byte(1).hash(left).hash(right).digest();
 }
 
 /** Returns the number of leaves in the left subtree of a tree of `size` > 1 leaves. */

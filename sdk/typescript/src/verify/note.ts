@@ -6,13 +6,12 @@ import {
   decodeFile,
   fromBase64,
   fromByteString,
-  isWellFormed,
   toByteString,
   toBytes,
   toHex,
 } from "../base/bytes.js";
 import { parseUint } from "../base/fields.js";
-import { hasher, webCrypto } from "../base/sha256.js";
+import { startHash, webCrypto } from "../base/sha256.js";
 import { ScribeError, VerificationError, check, checkArgument } from "../errors.js";
 
 /** One verifier key, the content of a key file, or a list of either. */
@@ -110,10 +109,7 @@ export async function verifySigned(
 }
 
 function splitNote(note: string): { body: string; signatures: Signature[] } {
-  check(
-    !/[^\n -~\x80-\uffff]/.test(note) && isWellFormed(note),
-    "a note has invalid characters",
-  );
+  check(!/[^\n -~\x80-\uffff]/.test(note) && note.isWellFormed(), "a note has invalid characters");
   const end = note.indexOf("\n\n") + 1;
   if (end === 0) return { body: note, signatures: [] };
   const lines = note.slice(end + 1).split("\n");
@@ -134,10 +130,10 @@ function splitNote(note: string): { body: string; signatures: Signature[] } {
 function publicKeyOf(verifier: string): ByteString | undefined {
   const match = /^([^\s+]+)\+([0-9a-f]{8})\+(\S+)$/.exec(verifier);
   const key = match && fromBase64(match[3]);
-  if (!match || key?.length !== 33 || key[0] !== "\x01" || !isWellFormed(verifier))
+  if (!match || key?.length !== 33 || key[0] !== "\x01" || !verifier.isWellFormed())
     return undefined;
   const name = toByteString(match[1] + "\n");
-  const id = hasher.update(name).update(key).digest().slice(0, 8);
+  const id = startHash().update(name).update(key).digest().slice(0, 8);
   return id === match[2] ? (key.slice(1) as ByteString) : undefined;
 }
 

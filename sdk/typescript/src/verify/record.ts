@@ -1,6 +1,6 @@
 import { type ByteString, toHex } from "../base/bytes.js";
 import { type KeyRange, MAX_KEY_BYTES, contains } from "../base/keyrange.js";
-import { EMPTY_HASH, type Hash, hasher } from "../base/sha256.js";
+import { EMPTY_HASH, type Hash, startHash } from "../base/sha256.js";
 import { check } from "../errors.js";
 import { leafHash } from "./merkle.js";
 
@@ -85,16 +85,10 @@ export function parseRecord(data: ByteString): LedgerRecord {
 
 /** Returns the leaf hash of the record with these fields. */
 export function leafOf(r: Omit<LedgerRecord, "leaf">): Hash {
-  const micros = r.time / 1000n;
-  hasher
-    .byte(0)
-    .byte(1)
-    .byte(OPS.indexOf(r.op) + 1);
-  hasher.uint64(r.seq).uint64(micros);
-  hasher
-    .byte(r.key.length >> 8)
-    .byte(r.key.length)
-    .update(r.key);
+  const op = OPS.indexOf(r.op) + 1;
+  const hasher = startHash().byte(0).byte(1).byte(op).uint64(r.seq);
+  hasher.uint64(r.time / 1000n).byte(r.key.length >> 8);
+  hasher.byte(r.key.length).update(r.key);
   hasher.byte(r.contentType.length).update(r.contentType);
   hasher.byte(r.principal.length).update(r.principal);
   return hasher.uint64(r.size).hash(r.valueHash).digest();
