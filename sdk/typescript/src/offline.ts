@@ -1,7 +1,7 @@
 // Checks saved proofs. Nothing here performs I/O, so it cannot follow a key rotation: pass the
 // verifier key that was current when the proof was made.
 
-import { type Data, decodeFile, toBytes } from "./base/bytes.js";
+import { type Data, decodeFile, toByteString, toBytes } from "./base/bytes.js";
 import { type Bounds, rangeOf, toKey } from "./base/keyrange.js";
 import { hashValue } from "./base/sha256.js";
 import { Entry } from "./entry.js";
@@ -62,7 +62,7 @@ export async function checkProof(
   checkOptions(expected, ["key", "seq", "value"]);
   const [verifiers, text] = [parseVerifiers(keys), decodeFile(proof)];
   const [key, seq] = [
-    expected.key === undefined ? undefined : toKey(expected.key),
+    expected.key === undefined ? undefined : toByteString(expected.key),
     toSeq(expected.seq),
   ];
   const isJson = text.trimStart().startsWith("{");
