@@ -140,6 +140,29 @@ def test_ledger_that_has_not_signed_yet(
             assert client.get(prefix)
 
 
+@pytest.mark.parametrize("lie", ["altered", "duplicated", "replayed"])
+def test_writer_checks_receipts(proxy: Proxy, node: Node, prefix: str, lie: str) -> None:
+    def deceive(call: Call) -> Reply:
+        if call.method == "POST" and lie == "replayed":
+            return proxy.calls[0].forward()
+        if lie == "altered":
+            call.body = call.body.replace(b"genuine", b"altered")
+        reply = call.forward()
+        if call.method == "POST" and lie == "duplicated":
+            reply.body = reply.body.splitlines(keepends=True)[0] * 2
+        return reply
+
+    with Client(proxy.url, verify=node.verifier_key) as client:
+        writer = client.writer()
+        for _ in range(2):
+            writer.flush()
+            writer.put(prefix, "genuine")
+            writer.put(prefix, "genuine")
+        proxy.handle = deceive
+        with pytest.raises(scribe.OutcomeUnknownError, match="invalid proof"):
+            writer.flush()
+
+
 def test_proven_batch(proxy: Proxy, node: Node, prefix: str) -> None:
     with Client(proxy.url, verify=node.verifier_key) as client:
         ops = [Check(prefix, if_absent=True), Put(prefix, "genuine")]

@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import datetime, timedelta, timezone
+from functools import lru_cache
 from pathlib import Path
 
 Key = str | bytes
@@ -22,8 +23,10 @@ _POSITION = re.compile(r"(0|[1-9][0-9]{0,19})-[0-9a-f]{16}")
 
 
 def to_bytes(data: Value, name: str) -> bytes:
+    if type(data) is bytes:
+        return data
     if isinstance(data, str):
-        return data.encode(errors="surrogateescape")
+        return data.encode("utf-8", "surrogateescape")
     if isinstance(data, (bytes, bytearray, memoryview)):
         return bytes(data)
     raise TypeError(f"{name} must be str or bytes, not {type(data).__name__}")
@@ -105,6 +108,7 @@ def format_time(time: datetime) -> str:
     return time.astimezone(timezone.utc).isoformat(timespec="microseconds")[:-6] + "Z"
 
 
+@lru_cache(maxsize=16)  # The entries of one request share their time.
 def parse_time(text: str) -> datetime:
     """Parse a time as the ledger writes it: in UTC, with six fractional digits."""
     if len(text) != 27 or text[-1] != "Z":

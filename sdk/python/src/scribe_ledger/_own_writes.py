@@ -4,7 +4,7 @@ Most receipts have no proof, so this knowledge only ever makes the client reject
 """
 
 import threading
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import Generic, NamedTuple, TypeVar
 
 from ._errors import require
@@ -26,7 +26,7 @@ class Pending(NamedTuple):
 
 
 class _Recent(Generic[K, V]):
-    """A map that keeps the last _MIN_REMEMBERED keys, and at most twice as many."""
+    """A map that keeps the last _MIN_REMEMBERED keys, and a few times as many at most."""
 
     def __init__(self) -> None:
         self._newer: dict[K, V] = {}
@@ -36,9 +36,12 @@ class _Recent(Generic[K, V]):
         return self._newer.get(key, self._older.get(key))
 
     def set(self, key: K, value: V) -> None:
+        self.update([(key, value)])
+
+    def update(self, items: Iterable[tuple[K, V]]) -> None:
         if len(self._newer) >= _MIN_REMEMBERED:
             self._older, self._newer = self._newer, {}
-        self._newer[key] = value
+        self._newer.update(items)
 
 
 class OwnWrites:
@@ -98,6 +101,19 @@ class OwnWrites:
             for seq, key in enumerate(keys, first):
                 if seq >= (self._seqs.get(key) or 0):
                     self._seqs.set(key, seq)
+
+    def record_if_newest(
+        self, idempotency_keys: list[str], keys: list[bytes], seqs: list[int], known_size: int
+    ) -> bool:
+        """Record many receipts if they ascend and follow all others, which makes each one new."""
+        with self._lock:
+            self._forget_former_ledger()
+            if seqs[0] < max(known_size, self._size) or seqs != sorted(set(seqs)):
+                return False
+            self._size = seqs[-1] + 1
+            self._owners.update(zip(seqs, idempotency_keys, strict=True))
+            self._seqs.update(zip(keys, seqs, strict=True))
+            return True
 
     def check_principal(self, name: bytes, *, is_proven: bool) -> None:
         """Check that a receipt names the client's principal, once a proof has shown that."""

@@ -71,6 +71,21 @@ class WriteChecks:
         self.own.record(write, [op.key], claim.seq)
         return Receipt(claim.seq, claim.time, 1, is_repeated, claim.proof, proven)
 
+    def accept_in_bulk(
+        self, ops: list[Operation], keys: list[str], claims: list[Claim], known_size: int
+    ) -> bool:
+        """A fast path of check_receipt for unconditional puts. If it fails, check each receipt."""
+        principal = claims[0].principal
+        self.own.check_principal(principal, is_proven=False)
+        micros = {time: to_micros(time) for time in {claim.time for claim in claims}}
+        for op, (seq, time, size, _, leaf, _) in zip(ops, claims, strict=True):
+            fields = op.key, op.content_type.encode(), principal, len(op.value)
+            computed = compute_leaf(PUT, seq, micros[time], *fields, sha256(op.value).digest())
+            if computed != leaf or size != len(op.value):
+                return False
+        seqs = [claim.seq for claim in claims]
+        return self.own.record_if_newest(keys, [op.key for op in ops], seqs, known_size)
+
     async def check_batch(
         self, write: Pending, ops: Sequence[Operation], receipt: Receipt, *, prove: bool
     ) -> Receipt:

@@ -83,7 +83,8 @@ class AsyncWriter:
             return
         self._is_flushing = True
         try:
-            results = await self._check(await self._send())
+            results = await self._send()
+            await self._check(results)
         except OutcomeUnknownError:
             self._may_be_applied = True
             raise
@@ -99,7 +100,8 @@ class AsyncWriter:
         self._clear()
         for op, result in zip(ops, results, strict=True):
             if self._on_result:
-                self._on_result(decode_key(op.key), result)
+                reported = Receipt(result.seq, result.time) if isinstance(result, Claim) else result
+                self._on_result(decode_key(op.key), reported)
             elif isinstance(result, ServerError):
                 result.args = (f"cannot {op.kind} {decode_key(op.key)!r:.200}: {result}",)
                 raise result
@@ -136,21 +138,19 @@ class AsyncWriter:
         )
         return outcomes
 
-    async def _check(self, outcomes: list[Claim | ServerError]) -> list[Receipt | ServerError]:
-        checks = self._writes.checks
-        results: list[Receipt | ServerError] = []
+    async def _check(self, outcomes: list[Claim | ServerError]) -> None:
+        if not (checks := self._writes.checks):
+            return
+        claims = [outcome for outcome in outcomes if isinstance(outcome, Claim)]
+        is_plain = len(claims) == len(outcomes) and not self._guarded
+        if is_plain and checks.accept_in_bulk(self._ops, self._keys, claims, self._known_sizes[-1]):
+            return
         pending = zip(self._ops, self._keys, self._known_sizes, outcomes, strict=True)
         for op, key, known_size, outcome in pending:
-            if isinstance(outcome, ServerError):
-                if checks and not await checks.is_justified(outcome, [op], known_size):
-                    raise unjustified(outcome)
-                results.append(outcome)
-            elif checks:
-                write = Pending(key, known_size, may_repeat=False)
-                results.append(await checks.check_receipt(write, op, outcome))
-            else:
-                results.append(Receipt(outcome.seq, outcome.time))
-        return results
+            if isinstance(outcome, Claim):
+                await checks.check_receipt(Pending(key, known_size, may_repeat=False), op, outcome)
+            elif not await checks.is_justified(outcome, [op], known_size):
+                raise unjustified(outcome)
 
     def _check_idle(self) -> None:
         if self._is_flushing:
