@@ -44,7 +44,8 @@ export class AccessLimit {
       this.allowedAt = size;
       return result;
     } catch (error) {
-      if (!(error instanceof ForbiddenError) || !(await this.isLimited(context))) throw error;
+      if (!(error instanceof ForbiddenError)) throw error;
+      if (!(await this.isLimited(context))) throw forbiddenProof(error);
       this.provenAt = performance.now();
       return LIMITED;
     }
@@ -108,6 +109,10 @@ export function hashSecret(accessKey: string): Hash {
     .slice(0, 256)
     .replace(/.{8}/g, (byte) => String.fromCharCode(parseInt(byte, 2)));
   return sha256(bytes as ByteString);
+}
+
+export function forbiddenProof(cause: ForbiddenError): UnprovableError {
+  return new UnprovableError(`the access key may not fetch the proof: ${cause.message}`, { cause });
 }
 
 export function unprovableAbsence(): UnprovableError {

@@ -3,7 +3,6 @@ import { formatNanos, nowNanos } from "../base/time.js";
 import {
   ForbiddenError,
   StaleError,
-  UnprovableError,
   VerificationError,
   check,
   hasCode,
@@ -15,7 +14,7 @@ import { PlainReader } from "../reader.js";
 import { verifyInclusion } from "../verify/inclusion.js";
 import { type Checkpoint, originOf } from "../verify/note.js";
 import type { LedgerRecord } from "../verify/record.js";
-import { AccessLimit, type Identity } from "./access.js";
+import { AccessLimit, type Identity, forbiddenProof } from "./access.js";
 import { MAX_PROOF_BYTES } from "./lineage.js";
 import { OwnWrites } from "./ownwrites.js";
 import { MAX_RUN, RecordReader, max, min } from "./records.js";
@@ -215,10 +214,5 @@ export function proofFailure(cause: unknown): unknown {
       { cause },
     );
   }
-  if (cause instanceof ForbiddenError) {
-    return new UnprovableError(`the access key may not fetch the proof: ${cause.message}`, {
-      cause,
-    });
-  }
-  return cause;
+  return cause instanceof ForbiddenError ? forbiddenProof(cause) : cause;
 }

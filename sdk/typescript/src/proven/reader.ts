@@ -3,7 +3,7 @@ import type { ByteString } from "../base/bytes.js";
 import type { KeyRange } from "../base/keyrange.js";
 import { Sha256, hashValue } from "../base/sha256.js";
 import { ANY_BYTES, type Guarantee, type Listed, Version } from "../entry.js";
-import { check } from "../errors.js";
+import { ForbiddenError, check } from "../errors.js";
 import type { Exchange } from "../http/exchange.js";
 import type { Context } from "../http/transport.js";
 import type { Feed, Listing, Reader, Snapshot, Target, ValueHeaders } from "../reader.js";
@@ -66,7 +66,9 @@ export class ProvenReader implements Reader {
 
   getMany(keys: ByteString[], selector: Selector, context: Context): Promise<Snapshot> {
     return this.run(context, async () => {
-      const size = await proveSize(this.prover, selector, context);
+      const size = await proveSize(this.prover, selector, context).catch((error: unknown) => {
+        throw proofFailure(error);
+      });
       if (size === 0n) return { size, versions: keys.map(() => null) };
       const get = (key: ByteString) => this.get(key, { seq: size - 1n }, context);
       return { size, versions: await mapConcurrently(keys, MAX_CONCURRENT_PROOFS, get) };
@@ -158,7 +160,8 @@ export class ProvenReader implements Reader {
       await this.prover.trust.load(context);
       return await read();
     } catch (error) {
-      throw proofFailure(error);
+      // The caller may not read the value at all, whether or not it could be proven.
+      throw error instanceof ForbiddenError ? error : proofFailure(error);
     }
   }
 
