@@ -1,6 +1,7 @@
 // Merkle trees as in RFC 6962 and RFC 9162.
 
 import type { ByteString } from "../base/bytes.js";
+import { RecentMap } from "../base/recent.js";
 import { EMPTY_HASH, type Hash, startHash } from "../base/sha256.js";
 import { check } from "../errors.js";
 
@@ -16,6 +17,16 @@ export function leafHash(record: ByteString): Hash {
 
 export function nodeHash(left: Hash, right: Hash): Hash {
   return startHash().byte(1).hash(left).hash(right).digest();
+}
+
+// Inclusion proofs share the upper parts of their paths, and repeat those of the segment chain.
+const recentNodes = /* @__PURE__ */ new RecentMap<string, Hash>(2048);
+
+function cachedNodeHash(left: Hash, right: Hash): Hash {
+  const children = left + right;
+  const hash = recentNodes.get(children) ?? nodeHash(left, right);
+  recentNodes.set(children, hash);
+  return hash;
 }
 
 /** Returns the number of leaves in the left subtree of a tree of `size` > 1 leaves. */
@@ -36,10 +47,10 @@ export function verifyIncluded(leaf: Hash, index: bigint, proof: Hash[], tree: T
   for (const sibling of proof) {
     check(last > 0n, "an inclusion proof is too long");
     if (index & 1n || index === last) {
-      hash = nodeHash(sibling, hash);
+      hash = cachedNodeHash(sibling, hash);
       while (!(index & 1n) && index > 0n) [index, last] = [index >> 1n, last >> 1n];
     } else {
-      hash = nodeHash(hash, sibling);
+      hash = cachedNodeHash(hash, sibling);
     }
     [index, last] = [index >> 1n, last >> 1n];
   }
