@@ -10,7 +10,7 @@ import pytest
 
 import scribe_ledger as scribe
 from scribe_ledger._encoding import KeyRange, decode_text, from_micros, parse_time
-from scribe_ledger._proofs import inclusion, merkle, ranges, versions
+from scribe_ledger._proofs import inclusion, ranges, versions
 from scribe_ledger._proofs.keys import Keys, parse_valid_changes
 from scribe_ledger._proofs.note import check_signature, parse_checkpoint, parse_verifier
 from scribe_ledger._proofs.record import PUT, Record
@@ -83,7 +83,9 @@ def run_latest(proof: str, keys: list[str], request: Fields) -> Result:
     if "since" in request:
         notes = request["since"], page.checkpoint.note
         old, new = sorted((scribe.check_checkpoint(n, keys) for n in notes), key=lambda c: c.size)
-        merkle.check_consistency(old.size, old.root, new.size, new.root, page.consistency or [])
+        path = [sibling.hex() for sibling in page.consistency or []]
+        link = json.dumps({"from": old.size, "to": new.size, "proof": path})
+        scribe.check_consistency(link, old, new)
     else:
         scribe.check_latest(proof, keys, key, min_size=number(request, "min_as_of") or 0)
     result = {"as_of": str(page.as_of), "record": next(map(describe, page.records), None)}

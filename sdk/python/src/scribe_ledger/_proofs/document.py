@@ -61,7 +61,10 @@ class Document:
         if name not in self:
             return self.take_base64(f"{name}_b64")
         require(f"{name}_b64" not in self, "a key is given both as text and in base64")
-        return self.take(name, str).encode(errors="surrogatepass")
+        try:
+            return self.take(name, str).encode()
+        except UnicodeEncodeError:
+            raise VerificationError(f"invalid proof: {name} has a lone surrogate") from None
 
     def finish(self) -> None:
         require(not self._fields, "the proof has an unknown field")

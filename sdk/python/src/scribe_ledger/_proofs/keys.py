@@ -15,12 +15,13 @@ MAX_CHANGES = 256
 MAX_CHANGE_BYTES = 16 << 10
 
 _NUMBER = r"(?:0|[1-9][0-9]{0,19})"
+_TIME = r"[0-9-]{10}T[0-9:]{8}\.[0-9]{6}Z"
 _CHANGE = re.compile(
     r"scribe ledger keys, version 1\n"
-    rf"origin (?P<origin>\S+)\nafter (?P<after>{_NUMBER})\ncluster \S{{1,64}}\n"
+    rf"origin (?P<origin>\S+)\nafter (?P<after>{_NUMBER})\ncluster [^\x00-\x20]{{1,64}}\n"
     r"reason (?P<reason>founded|replaced|lost|restored)\n"
     rf"(?:former (?P<former>[^\s+]+) (?P<size>{_NUMBER})\n(?:ends (?P<root>[0-9a-f]{{64}})\n)?)?"
-    r"(?P<keys>(?:key \S+(?: until \S+)?\n){1,8})\n"
+    rf"(?P<keys>(?:key \S+(?: until {_TIME})?\n){{1,8}})\n"
 )
 
 
@@ -45,6 +46,8 @@ def parse_change(note: str) -> Change:
     """Parse a key change, which one of its own keys must have signed."""
     if len(note.encode()) > MAX_CHANGE_BYTES or not (match := _CHANGE.match(note)):
         raise ValueError("a key change is malformed")
+    if max(int(match["after"]), int(match["size"] or 0)) >= 1 << 64:
+        raise ValueError("a number in a key change exceeds 64 bits")
     origin, end = match["origin"], None
     lines = (line.split() for line in match["keys"].splitlines())
     keys = tuple(

@@ -1,5 +1,6 @@
 """Canonical records, as defined in docs/reference/format/record.md."""
 
+import re
 import struct
 from datetime import datetime
 from hashlib import sha256
@@ -16,6 +17,7 @@ MAX_RECORD_BYTES = 4668
 _HEAD = struct.Struct(">BBQqH")
 _TAIL = struct.Struct(">Q32s")
 _ZERO_HASH = bytes(32)
+_SEGMENT_ID = re.compile(rb"([0-9a-f]{16})-([0-9a-f]{16})")
 
 
 class Record(NamedTuple):
@@ -84,6 +86,9 @@ def parse_record(data: bytes) -> Record:
         require(size == 0, "a tombstone has a value")
     elif op == SEGMENT:
         require(principal_end == key_end + 2, "a segment record has a content type or principal")
+        require(size == 56, "the value of a segment record is not a descriptor")
+        seqs = _SEGMENT_ID.fullmatch(data, _HEAD.size, key_end)
+        require(seqs and seqs[1] <= seqs[2], "the key of a segment record is not a segment id")
     key, content_type = data[_HEAD.size : key_end], data[key_end + 1 : type_end]
     principal = data[type_end + 1 : principal_end]
     return Record(op, seq, micros, key, content_type, principal, size, digest, leaf_hash(data))
