@@ -7,7 +7,7 @@ import type { Hash } from "../base/sha256.js";
 import { VerificationError, check } from "../errors.js";
 import { type Tree, verifyIncluded } from "./merkle.js";
 import { type Checkpoint, parseCheckpoint } from "./note.js";
-import { type LedgerRecord, isVersionOf, parseRecord } from "./record.js";
+import { type LedgerRecord, isSegmentId, isVersionOf, parseRecord } from "./record.js";
 
 /** A record that is in the tree of a checkpoint. */
 export interface Included {
@@ -40,6 +40,11 @@ export function verifyInclusion(document: Data, key: ByteString, seq?: bigint): 
   if (proof.has("segment")) {
     const segment = proof.object("segment");
     const tree = { size: segment.uint("entries"), root: segment.hash("root") };
+    const id = segment.string("id");
+    check(isSegmentId(id), "the segment id is malformed");
+    const [first, last] = id.split("-").map((hex) => BigInt("0x" + hex));
+    check(first <= record.seq && record.seq <= last, "the segment does not cover the entry");
+    check(tree.size === last - first + 1n, "the segment's size differs from its id");
     verifyIncluded(record.leaf, segment.uint("ordinal"), segment.hashes("proof"), tree);
   }
   return { record, checkpoint };

@@ -117,6 +117,6 @@ export function isSelected(record: LedgerRecord, { seq, time }: Selector): boole
   return record.seq <= (seq ?? record.seq) && record.time <= (time ?? record.time);
 }
 
-function isSegmentId(key: string): boolean {
+export function isSegmentId(key: string): boolean {
   return /^[0-9a-f]{16}-[0-9a-f]{16}$/.test(key) && key.slice(0, 16) <= key.slice(17);
 }
