@@ -81,4 +81,16 @@ func forgeChain(s *suite, request object, prove func(l *ledger) object) {
 	invalid := new(ledger).put("a", "c", "e")
 	invalid.entries[2].rewrite = func(b []byte) []byte { return append(b, 0) }
 	reject("leaf with a trailing byte", invalid.seal(), "inconsistent field lengths")
+
+	// The left neighbor of "d" is a segment record that is not part of the chain.
+	neighbor := func(change func(*entry)) *ledger {
+		l := new(ledger).put("e").seal()
+		change(l.chain[0].record)
+		l.chain = []*segment{l.recordSegment(0, 1)}
+		return l
+	}
+	for _, key := range []string{"0-0", strings.ToUpper(tlog.SegmentID(0, 10)), "0000000000000001-0000000000000000"} {
+		reject("leaf is a segment record with the key "+key, neighbor(func(e *entry) { e.Key = []byte(key) }), "segment id")
+	}
+	reject("leaf is a segment record with a value of 57 bytes", neighbor(func(e *entry) { e.ValueSize++ }), "value of 57 bytes")
 }

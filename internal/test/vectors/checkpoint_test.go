@@ -40,6 +40,13 @@ func newSigner(name, label string) *signer {
 	}
 }
 
+// withAlgorithm returns k with another algorithm byte, and the key id that follows from it.
+func (k *signer) withAlgorithm(algorithm byte) *signer {
+	key := append([]byte{algorithm}, k.private.Public().(ed25519.PublicKey)...)
+	sum := sha256.Sum256(append([]byte(k.name+"\n"), key...))
+	return &signer{k.name, fmt.Sprintf("%s+%x+%s", k.name, sum[:4], b64(key)), sum[:4], k.private}
+}
+
 func (k *signer) signature(text string) string {
 	return b64(slices.Concat(k.id, ed25519.Sign(k.private, []byte(text))))
 }
@@ -127,6 +134,8 @@ func checkpointVectors(s *suite) {
 	s.reject("no blank line", nil, text+ledgerKey.line(text), notSignatures)
 	s.reject("no signature after the blank line", nil, text+"\n", notSignatures)
 	s.reject("no final newline", nil, strings.TrimSuffix(signed(text), "\n"), notSignatures)
+	s.reject("unterminated line after a valid signature", nil, signed(text)+strings.TrimSuffix(cosignature, "\n"), notSignatures)
+	s.reject("control character in a cosigner's name", nil, signed(text)+replaceOnce(cosignature, ".", "\x01"), untrusted)
 	s.reject("blank line after the signatures", nil, signed(text)+"\n", notSignatures)
 	s.reject("hyphen for the dash", nil, replaceOnce(signed(text), "—", "-"), notSignatures)
 	s.reject("other text after the signatures", nil, signed(text)+"comment\n", notSignatures)

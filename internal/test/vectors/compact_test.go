@@ -1,6 +1,8 @@
 package vectors
 
 import (
+	"slices"
+
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -61,6 +63,18 @@ func compactVectors(s *suite) {
 	descending := new(ledger).put("a", "a").seal(func(s *segment) { s.entries[0], s.entries[1] = s.entries[1], s.entries[0] })
 	s.reject("compact: descending ordinals", request, form(compactForm).page(descending, "", "").with("segments.0.ordinals", []any{1, 0}).
 		with("segments.0.records", []any{descending.entries[1].base64(), descending.entries[0].base64()}), "index 0 is out of order")
+
+	// Rule 7 allows any ordinals between versions of one key, and the outer ordinals are correct.
+	// Verifiers that take the leaves in list order accept the first two, and others the third.
+	versions := func(tamper ...func(*segment)) object {
+		return form(compactForm).page(new(ledger).put("a", "a", "a", "a").seal(tamper...), "", "")
+	}
+	const ordinals, records = "segments.0.ordinals", "segments.0.records"
+	s.reject("compact: repeated inner ordinal", request, versions().with(ordinals, []any{0, 1, 1, 3}), "index 1 is out of order")
+	s.reject("compact: swapped inner ordinals", request, versions().with(ordinals, []any{0, 2, 1, 3}), "index 1 is out of order")
+	swapped := versions(func(s *segment) { slices.Reverse(s.entries[1:3]) })
+	s.reject("compact: swapped inner ordinals and leaves", request,
+		swapped.with(ordinals, []any{0, 2, 1, 3}).with(records, versions().at(records)), "index 1 is out of order")
 
 	s.rule = "Compact form"
 	s.reject("compact: with a field of the default form", request, proof.with("segments.0.first", 0), "other form")

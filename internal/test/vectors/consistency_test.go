@@ -52,6 +52,15 @@ func consistencyVectors(s *suite) {
 	s.reject("the newer checkpoint has another root", request.with("to", fork(20).checkpoint()), proof, ": 23 leaves give root")
 	s.reject("proof between other sizes", request.with("to", signNote(checkpointText(origin, 40, l.root()), ledgerKey)), proof, "not a proof from 7 to 40")
 	s.reject("path ends below the root", request.with("to", signNote(checkpointText(origin, 40, l.root()), ledgerKey)), proof.with("to", 40), "got 6 hashes")
+	above := func(t *tree) string {
+		return signNote(checkpointText(origin, t.size(), merkle.NodeHash(otherHash, t.root())), ledgerKey)
+	}
+	s.reject("path continues above both roots", object{"from": above(l.prefix(7)), "to": above(&l.tree)},
+		proof.appended("proof", otherHash.String()).with("from_root", merkle.NodeHash(otherHash, l.prefix(7).root()).String()).
+			with("to_root", merkle.NodeHash(otherHash, l.root()).String()), "got 7 hashes")
+	s.reject("response names another from", request, proof.with("from", 6), "not a proof from 7 to 23")
+	s.reject("response names another to", request, proof.with("to", 24), "not a proof from 7 to 23")
+	s.reject("to plus 2^64", request, proof.with("to", plus2To64(23)), "invalid response")
 	s.reject("checkpoints of two origins", request.with("to", signNote(checkpointText(witnessKey.name, l.size(), l.root()), witnessKey)), proof,
 		"the origins differ").trusting(ledgerKey, witnessKey)
 	s.reject("checkpoint signed by an unknown key", request.with("to", signNote(l.unsigned(), otherKey)), proof, untrusted)

@@ -2,6 +2,9 @@ package vectors
 
 import (
 	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/scribe-ledger/scribe/merkle"
@@ -62,6 +65,8 @@ func inclusionVectors(s *suite) {
 	s.accept("sealed entry", request, withSegment, want)
 
 	s.rule = "Inclusion 1"
+	s.reject("valid proof of another key", keyRequest("d"), proof, "record has key")
+	s.reject("valid proof of an older version", request.with("seq", "3"), l.inclusion(l.entries[0]), "record has seq 0, want 3")
 	s.reject("record of another key", keyRequest("d"), proof.with("key", "d"), "record has key")
 	s.reject("response names another key", request, proof.with("key", "d"), "the response names")
 	s.reject("response names another seq", request, proof.with("seq", 0), "the response names")
@@ -83,8 +88,6 @@ func inclusionVectors(s *suite) {
 	forked := sample()
 	forked.entries[3].setValue([]byte("forged"))
 	s.reject("proof for an unsigned root", request, forked.inclusion(forked.entries[3]).with("ledger.checkpoint", l.checkpoint()), "checkpoint has root")
-	s.rule = "Inclusion: segment"
-	s.reject("wrong hash in the segment's proof", request, withSegment.with("segment.proof.0", otherHash.String()), "segment: merkle")
 
 	s.rule = "Records: value"
 	s.reject("another value", request.with("value_b64", b64("value 4")), proof, "got SHA-256")
@@ -93,15 +96,44 @@ func inclusionVectors(s *suite) {
 	s.reject("empty value for a tombstone", keyRequest("k").with("value_b64", ""), l.inclusion(l.entries[22]), "has no value")
 
 	forgeSignature(s, request, l, func(note string) any { return proof.with("ledger.checkpoint", note) })
+	forgeSegment(s, request, withSegment, l.entries[3])
 	forgeTree(s, request, proof)
 	forgeRecords(s)
 	forgeEncodings(s, request, proof, "seq", "ledger.proof.0", "record")
 	forgeBothForms(s, request, proof, "key")
+	forgeSurrogate(s, "the response names", func(l *ledger) object { return l.inclusion(l.entries[0]) })
 	s.rule = "JSON: missing fields"
 	one, only := onlyEntry(func(*entry) {})
 	for _, path := range one.inclusion(only).without("verified").without("segment").paths("") {
 		s.reject("missing field "+path, keyRequest("a"), one.inclusion(only).without(path), "document")
 	}
+}
+
+// forgeSegment adds the forgeries of the segment in a valid proof of e, which is entry 3 of a
+// segment with 8 entries.
+func forgeSegment(s *suite, request, proof object, e *entry) {
+	s.rule = "Inclusion: segment"
+	s.reject("wrong hash in the segment's proof", request, proof.with("segment.proof.0", otherHash.String()), "segment: merkle")
+	s.reject("segment id without leading zeros", request, proof.with("segment.id", "0-7"), "segment id")
+	s.reject("segment starts after the seq", request, proof.with("segment.id", tlog.SegmentID(4, 11)), "does not cover entry 3")
+	s.reject("segment id of another size", request, proof.with("segment.id", tlog.SegmentID(0, 8)), "does not have 8 entries")
+	s.reject("segment ends before the seq", request, proof.with("segment", object{"id": tlog.SegmentID(2, 2), "ordinal": 0,
+		"entries": 1, "root": e.leaf().String(), "proof": []any{}}), "does not cover entry 3")
+
+	// The following is valid for a verifier with unbounded integers.
+	s.rule = "JSON: numbers"
+	root, path := e.leaf(), []any{}
+	for range 64 {
+		root, path = merkle.NodeHash(root, otherHash), append(path, otherHash.String())
+	}
+	s.reject("segment of 2^64 entries", request, proof.with("segment", object{"id": tlog.SegmentID(0, 1<<64-1), "ordinal": 0,
+		"entries": plus2To64(0), "root": root.String(), "proof": path}), "document")
+}
+
+// rootWithSibling returns the root above the leaf of e and a right sibling of any length.
+func rootWithSibling(e *entry, sibling []byte) merkle.Hash {
+	leaf := e.leaf()
+	return sha256.Sum256(slices.Concat([]byte{1}, leaf[:], sibling))
 }
 
 // forgeTree adds the forgeries of an inclusion path, starting from a valid proof.
@@ -123,6 +155,13 @@ func forgeTree(s *suite, request, proof object) {
 	resigned("leaf hash without its prefix", one, 1, sha256.Sum256(e.encode()), []any{}, wrongRoot)
 	two := new(ledger).put("a", "b")
 	resigned("index equals the size", two, 1, two.entries[1].leaf(), []any{}, "out of range")
+
+	s.rule = "JSON: hashes"
+	for _, n := range []int{31, 33} {
+		sibling := make([]byte, n)
+		resigned(fmt.Sprintf("signed path with a hash of %d bytes", n), one, 2, rootWithSibling(e, sibling),
+			[]any{hex.EncodeToString(sibling)}, "lower-case hex")
+	}
 }
 
 // forgeRecords adds invalid records that a signed ledger contains.

@@ -8,20 +8,25 @@ import (
 	"strings"
 )
 
+// plus2To64 returns n + 2^64, which a parser that overflows reads as n.
+func plus2To64(n uint64) *big.Int {
+	sum := new(big.Int).SetUint64(n)
+	return sum.SetBit(sum, 64, 1)
+}
+
 // forgeEncodings adds forgeries that encode a number, a hash or base64 of a valid proof in another
 // way. A lenient parser reads the same values from most of them. Each argument is a path.
 func forgeEncodings(s *suite, request, proof object, number, hash string, padded ...string) {
 	s.rule = "JSON: numbers"
 	n := proof.at(number).(uint64)
-	wrapped := new(big.Int).SetUint64(n)
-	wrapped.SetBit(wrapped, 64, 1)
-	for _, text := range []string{fmt.Sprint(n, ".0"), fmt.Sprint(n, "e0"), fmt.Sprintf(`"%d"`, n), fmt.Sprint("0", n), fmt.Sprint("-", n), wrapped.String()} {
+	for _, text := range []string{fmt.Sprint(n, ".0"), fmt.Sprint(n, "e0"), fmt.Sprintf(`"%d"`, n), fmt.Sprint("0", n), fmt.Sprint("-", n), plus2To64(n).String()} {
 		s.reject(number+" is "+text, request, proof.withText(number, text), "document")
 	}
 	s.rule = "JSON: hashes"
 	digits := proof.at(hash).(string)
 	s.reject(hash+" in upper case", request, proof.with(hash, strings.ToUpper(digits)), "lower-case hex")
 	s.reject(hash+" with 65 digits", request, proof.with(hash, digits+"0"), "lower-case hex")
+	s.reject(hash+" with 66 digits", request, proof.with(hash, digits+"00"), "lower-case hex")
 	s.reject(hash+" with a newline", request, proof.with(hash, digits+"\n"), "lower-case hex")
 	s.rule = "JSON: base64"
 	for _, path := range padded {
@@ -41,6 +46,15 @@ func forgeEncodings(s *suite, request, proof object, number, hash string, padded
 func forgeBothForms(s *suite, request, proof object, name string) {
 	s.rule = "JSON: text or base64"
 	s.reject(name+" and "+name+"_b64", request, proof.with(name+"_b64", b64(proof[name].(string))), "document: "+name)
+}
+
+// forgeSurrogate adds a forgery that sends a binary key as a lone surrogate, which a lenient encoder
+// converts to that key. prove returns the proof of the ledger's first entry.
+func forgeSurrogate(s *suite, reason string, prove func(*ledger) object) {
+	s.rule = "JSON: text or base64"
+	const key = "\xed\xa0\x80"
+	proof := prove(new(ledger).put(key).seal()).without("key_b64")
+	s.reject("key is a lone surrogate", keyRequest(key), proof.withText("key", `"\ud800"`), reason)
 }
 
 // forgeFields adds, for each object of a valid proof, forgeries with an unknown and a duplicate

@@ -56,5 +56,7 @@ func optionalFieldVectors(s *suite, l *ledger) {
 	s.accept("since: the same checkpoint", since(&l.tree), proof.with("consistency", []any{}), l.latestResult("m", 18))
 	s.accept("since: a larger checkpoint", since(&later.tree), proof.with("consistency", later.consistencyFrom(23)), l.latestResult("m", 18))
 	s.reject("since: wrong hash", since(l.prefix(7)), proof.with("consistency.0", otherHash.String()), "give root")
+	s.reject("since: another origin", keyRequest("m").with("since", l.prefix(7).signedBy(witnessKey)), proof,
+		"the origins differ").trusting(ledgerKey, witnessKey)
 	s.reject("since: a fork", since(fork(2).prefix(7)), proof, "give root")
 }

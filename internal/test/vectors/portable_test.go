@@ -49,12 +49,19 @@ func portableVectors(s *suite) {
 		{"no index line", "index 3\n", "", "expected an index line"},
 		{"index with a leading zero", "index 3", "index 03", "expected an index line"},
 		{"index with a sign", "index 3", "index +3", "expected an index line"},
+		{"index plus 2^64", "index 3", fmt.Sprint("index ", plus2To64(3)), "expected an index line"},
 		{"record with stray bits", e.base64(), withStrayBits(e.base64()), "invalid extra data"},
 		{"hash with stray bits", hash, withStrayBits(hash), "invalid hash"},
 		{"hash of 3 bytes", hash, "AAAA", "invalid hash"},
 		{"hash without padding", hash, strings.TrimRight(hash, "="), "invalid hash"},
 	} {
 		s.reject(c.name, nil, replaceOnce(text, c.old, c.new), c.reason)
+	}
+	for _, n := range []int{31, 33} {
+		sibling := make([]byte, n)
+		note := signNote(checkpointText(origin, 2, rootWithSibling(only, sibling)), ledgerKey)
+		s.reject(fmt.Sprintf("signed path with a hash of %d bytes", n), nil,
+			replaceOnce(one.portable(only), "\n"+one.checkpoint(), b64(sibling)+"\n\n"+note), "invalid hash")
 	}
 	forgeSignature(s, nil, l, func(note string) any { return replaceOnce(text, l.checkpoint(), note) })
 }

@@ -53,6 +53,12 @@ func stateVectors(s *suite, l *ledger, overlap func(expiry string) string) {
 		with("key_changes", []any{signNote(failover(l.prefix(7)), first, failoverKey)})
 	accept("after a failover", ended, failoverKey, failoverKey)
 	s.reject("state: former origin beyond its end", request(ended), l.checkpoint(), "a failover ended that origin at 7")
+	// The former key is still trusted, so only the stored statement limits its origin.
+	endorsed := plain.with("checkpoint", l.signedBy(failoverKey)).appended("keys", object{"key": failoverKey.verifier}).
+		appended("given_keys", failoverKey.verifier).with("key_changes", []any{signNote(failover(l.prefix(7)), failoverKey)})
+	s.accept("state: trusted former key up to its end", request(endorsed), l.prefix(7).checkpoint(),
+		l.prefix(7).trustResult(first, first, failoverKey).with("pin", l.trustResult(failoverKey)["checkpoint"])).trusting()
+	s.reject("state: trusted former key beyond its end", request(endorsed), l.checkpoint(), "a failover ended that origin at 7").trusting()
 
 	s.rule = "Trust state"
 	for _, c := range []struct {
@@ -71,8 +77,11 @@ func stateVectors(s *suite, l *ledger, overlap func(expiry string) string) {
 		{"invalid checkpoint", plain.with("checkpoint", origin+"\n23\nroot\n"), "invalid checkpoint root"},
 		{"invalid key", plain.appended("keys", object{"key": origin}), "not a verifier key"},
 		{"key with a wrong id", plain.appended("keys", object{"key": replaceOnce(second.verifier, fmt.Sprintf("%x", second.id), "00000000")}), "not a verifier key"},
+		{"key of another algorithm", plain.appended("keys", object{"key": second.withAlgorithm(2).verifier}), "not a verifier key"},
+		{"expiry without a fraction", plain.with("keys.0.until", "2027-07-01T00:00:00Z"), "invalid expiry"},
 		{"invalid expiry", plain.with("keys.0.until", "next year"), "invalid expiry"},
 		{"given_keys without keys", plain.without("keys"), "given_keys without keys"},
+		{"other given_keys without keys", plain.without("keys").with("given_keys.0", otherKey.verifier), "given_keys without keys"},
 		{"invalid key change", plain.with("key_changes", []any{"text"}), "not a signed note"},
 		{"format 1 with a checkpoint of another key", formatOne.with("checkpoint", l.signedBy(otherKey)), "not signed by a key"},
 	} {

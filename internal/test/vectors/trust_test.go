@@ -30,8 +30,10 @@ func keyChange(after int, reason string, keys ...string) string {
 func (k *signer) until(expiry string) string { return k.verifier + " until " + expiry }
 
 // failover returns the text of the statement that ends the origin at t.
-func failover(t *tree) string {
-	return keyChange(1, fmt.Sprintf("restored\nformer %s %d\nends %s", origin, t.size(), t.root()), failoverKey.verifier)
+func failover(t *tree) string { return failoverTo(failoverKey, t) }
+
+func failoverTo(k *signer, t *tree) string {
+	return keyChange(1, fmt.Sprintf("restored\nformer %s %d\nends %s", origin, t.size(), t.root()), k.verifier)
 }
 
 // signedBy returns the checkpoint of t under the origin of k.
@@ -103,9 +105,17 @@ func trustVectors(s *suite) {
 		{"an unknown line", "\nkey ", "\nscope reads\nkey "},
 		{"an unknown reason", "replaced", "borrowed"},
 		{"a leading zero", "after 1", "after 01"},
+		{"a count plus 2^64", "after 1", fmt.Sprint("after ", plus2To64(1))},
+		{"a control character", "cluster 5", "cluster \x01"},
+		{"a key twice", "\nkey ", "\nkey " + second.verifier + "\nkey "},
 	} {
 		reject("change with "+c.name, second, signNote(replaceOnce(replace, c.old, c.new), first, second))
 	}
+	for _, expiry := range []string{"2027-07-01T00:00:00Z", "2027-07-01T00:00:00.000000+00:00", "2027-07-01T00:00:00,000000Z"} {
+		reject("change with the expiry "+expiry, second, overlap(expiry))
+	}
+	unknown := second.withAlgorithm(2)
+	reject("change to a key of another algorithm", unknown, signNote(keyChange(1, "replaced", unknown.verifier), first, unknown))
 
 	s.rule = "Keys: lost key, restore"
 	reject("lost key", second, signNote(keyChange(1, "lost", second.verifier), second))
@@ -125,6 +135,24 @@ func trustVectors(s *suite) {
 	reject("failover is not signed by the former key", failoverKey, signNote(failover(end), failoverKey))
 	reject("failover is signed by an expiring key", failoverKey, overlap(future), statement)
 	reject("failover is signed by the key of another origin", failoverKey, signNote(failover(end), witnessKey, failoverKey)).trusting(first, witnessKey)
+	reject("failover at a size plus 2^64", failoverKey,
+		signNote(replaceOnce(failover(end), " 7\n", fmt.Sprintf(" %d\n", plus2To64(7))), first, failoverKey))
+	toItself := func(t *tree) string { return signNote(failoverTo(second, t), first, second) }
+	reject("failover to the former origin", second, toItself(&l.tree))
+	accept("failover to the former origin is ignored", first, []*signer{first}, toItself(end))
+
+	// A statement that only the new origin has signed sets the end, but leaves the former key
+	// trusted. That key can then sign a second statement.
+	endorsed := signNote(failover(end), failoverKey)
+	next, sibling := newSigner(failoverKey.name, "next"), newSigner(origin+"/77e0c3d9", "sibling")
+	accept("second statement agrees", next, []*signer{failoverKey, next}, endorsed,
+		signNote(failoverTo(next, end), first, next)).trusting(first, failoverKey)
+	contradict := func(name string, by *signer, text string) {
+		reject("second statement has another "+name, by, endorsed, signNote(text, first, by)).trusting(first, failoverKey)
+	}
+	contradict("size", next, replaceOnce(failoverTo(next, end), " 7\n", " 8\n"))
+	contradict("root", next, failoverTo(next, fork(2).prefix(7)))
+	contradict("successor", sibling, failoverTo(sibling, end))
 
 	stateVectors(s, l, overlap)
 }
