@@ -1,7 +1,9 @@
-"""Transactions, and clients that threads or tasks share."""
+"""Transactions, and clients that threads, tasks or processes share."""
 
 import asyncio
 import socket
+import subprocess
+import sys
 from collections.abc import AsyncIterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
@@ -18,6 +20,24 @@ WATCH = (
     b"HTTP/1.1 200 OK\r\nX-Scribe-From: 0\r\n\r\n"
     b'{"seq":0,"time":"2026-01-01T00:00:00.000000Z","op":"delete","key":"a","leaf_hash":"00"}\n'
 )
+
+FORK = """
+client = Client(url)
+client.put(key, "parent")
+if os.fork() == 0:
+    print(client.get(key).text, flush=True)
+    client.close()
+    os._exit(0)
+os.wait()
+print(client.get(key).text)
+"""
+
+TWO_LOOPS = """
+client = AsyncClient(url)
+asyncio.run(client.put(key, "first"))
+print(asyncio.run(client.get(key)).text)
+asyncio.run(client.aclose())
+"""
 
 
 def test_transaction_sees_its_writes(client: Client, prefix: str) -> None:
@@ -122,6 +142,21 @@ def test_more_tasks_than_connections(node: Node, prefix: str) -> None:
             assert len({receipt.seq for receipt in receipts}) == 150
 
     asyncio.run(main())
+
+
+@pytest.mark.parametrize(
+    ("script", "printed"), [(FORK, "parent parent"), (TWO_LOOPS, "first")], ids=["fork", "loops"]
+)
+def test_connections_are_not_inherited(node: Node, prefix: str, script: str, printed: str) -> None:
+    """Processes that shared a connection would receive each other's responses."""
+    setup = f"""
+import asyncio, os, sys
+from scribe_ledger import AsyncClient, Client
+url, key = {node.url!r}, {prefix!r}
+sys.addaudithook(lambda event, _: event == "socket.connect" and print("connect", flush=True))
+"""
+    output = subprocess.check_output([sys.executable, "-c", setup + script], text=True)
+    assert output.split() == ["connect", "connect", *printed.split()]
 
 
 @pytest.mark.parametrize("ending", ["break", "async break", "cancel"])

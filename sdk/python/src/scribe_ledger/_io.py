@@ -8,9 +8,12 @@ Both use httpx transports directly, which follow no redirect and read no proxy v
 """
 
 import asyncio
+import os
 import ssl
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
+from contextlib import suppress
+from functools import lru_cache
 from typing import Generic, NamedTuple, Protocol, TypeVar, cast
 
 import httpx
@@ -48,38 +51,44 @@ class _Pool(Generic[T]):
     """Lends each request its own transport, which keeps its connection for the next request.
 
     A shared transport would scan all its connections for every request. Safe for concurrent use.
+
+    A transport belongs to the process or event loop that created it, which `owner` identifies. Any
+    other owner drops it unused: after a fork, two processes would read each other's responses.
     """
 
-    def __init__(self, create: Callable[[], T]) -> None:
-        self._create = create
+    def __init__(self, create: Callable[[], T], owner: Callable[[], object]) -> None:
+        self._create, self._owner = create, owner
         self._idle: list[T] = []
-        self._all: set[T] = set()
+        self._owners: dict[T, object] = {}
 
     def acquire(self) -> T:
-        try:
-            return self._idle.pop()
-        except IndexError:
-            self._all.add(transport := self._create())
+        owner = self._owner()
+        with suppress(IndexError):
+            while self._owners.get(transport := self._idle.pop()) != owner:
+                self._owners.pop(transport, None)
             return transport
+        self._owners[transport := self._create()] = owner
+        return transport
 
     def release(self, transport: T) -> bool:
         """Report whether the pool keeps the transport. Otherwise the caller must close it."""
-        if transport in self._all and len(self._idle) < _MAX_IDLE:
+        if transport in self._owners and len(self._idle) < _MAX_IDLE:
             self._idle.append(transport)
             return True
-        self._all.discard(transport)
+        self._owners.pop(transport, None)
         return False
 
     def drain(self) -> list[T]:
-        """Return all transports, including those in use, for the caller to close."""
-        transports, self._all, self._idle = self._all, set(), []
-        return list(transports)
+        """Return the caller's transports, including those in use, for it to close."""
+        owners, self._owners, self._idle = self._owners, {}, []
+        return [transport for transport, owner in owners.copy().items() if owner == self._owner()]
 
 
 class AsyncIO:
     def __init__(self, tls: ssl.SSLContext) -> None:
-        self._pool = _Pool(lambda: httpx.AsyncHTTPTransport(verify=tls))
-        self._slots = asyncio.Semaphore(_MAX_WAITING)
+        self._pool = _Pool(lambda: httpx.AsyncHTTPTransport(verify=tls), asyncio.get_running_loop)
+        # A semaphore works on only one event loop.
+        self._slots_of = lru_cache(maxsize=1)(lambda _: asyncio.Semaphore(_MAX_WAITING))
 
     async def wrap_body(self, chunks: Iterator[bytes]) -> AsyncIterator[bytes]:
         for chunk in chunks:
@@ -90,7 +99,7 @@ class AsyncIO:
             if not self._pool.release(transport):
                 await transport.aclose()
 
-        async with self._slots:
+        async with self._slots_of(asyncio.get_running_loop()):
             transport = self._pool.acquire()
             try:
                 response = await transport.handle_async_request(request)
@@ -124,7 +133,7 @@ class AsyncIO:
 
 class BlockingIO:
     def __init__(self, tls: ssl.SSLContext) -> None:
-        self._pool = _Pool(lambda: httpx.HTTPTransport(verify=tls))
+        self._pool = _Pool(lambda: httpx.HTTPTransport(verify=tls), os.getpid)
 
     def wrap_body(self, chunks: Iterator[bytes]) -> Iterator[bytes]:
         return chunks
