@@ -1,4 +1,4 @@
-"""Runs the guide and the example, and the quick start with each way to install the package."""
+"""Runs the README, the guide and the example, and the quick start with each way to install."""
 
 import re
 import shutil
@@ -37,6 +37,11 @@ def check_script(python: object, code: str, node: Node, folder: Path) -> None:
 
 def test_guide(scribe_node: Node, tmp_path: Path) -> None:
     code = "\n".join(code_blocks(GUIDE, "python")) + "\ntest_order_is_stored(ledger)"
+    check_script(sys.executable, code, scribe_node, tmp_path)
+
+
+def test_readme(scribe_node: Node, tmp_path: Path) -> None:
+    [code] = code_blocks(ROOT / "README.md", "python")
     check_script(sys.executable, code, scribe_node, tmp_path)
 
 
