@@ -17,11 +17,13 @@ FIELDS = [
 VALUES = [f'{{"a":{field},"b":10.5}}'.encode() for field in FIELDS] + [
     *(b"{}", b"7", b"", b"text", b'{"a":1,"a":2}', b'{"a":NaN}', b'{"a":1} x', b'{"a":"\xff"}'),
     *(b'\xef\xbb\xbf {"a":1}\n', b'{"a":[1],"b":1}', b'{"a":true,"b":true}'),
+    *(rb'{"a":"\udcff"}', rb'{"a":"\uD800\ud83d\ude00"}', rb'{"a":"\\udcff"}'),
 ]
 VALID = r"""
 a == 10.5; a == 100; a == 0; a > 9007199254740992; a <= -3; 10 < a; a >= 1_0; a == .105e2; $ == 7
 a == true; a != false; a == null; a != nil; not a == 1; !(a == 1) && b > 1 || a == 1; a == 2
 a == 'a'; a < "a"; a > "\uffff"; a == "\ud83d\ude00"; a == "a\n\"b"; a == `a`; a == "\xe9"
+a == "\ufffd"; a == "\ufffd\U0001f600"; a == `\udcff`
 a in [1, "a", null]; a not in [true]; a in []; "a" in a; null in a; 2 not in a; $.b in $.a
 a[0] == 1; a[3][0] == 2; a["0"] == 1; $["a"]["b-c"] == 2; a.in == 3; a?.in == 3; a.x.y == null
 a == date("2026-03-01"); a > date("2026-03-01"); date(a) < date("1970-01-01"); date(a) == null

@@ -15,7 +15,8 @@ _TIME = re.compile(
     r"(?:[T ](\d\d?):(\d\d):(\d\d)(?:[.,](\d+))?(?:Z|([+-])([01]\d|2[0-4]):([0-5]\d|60)))?",
     re.ASCII | re.IGNORECASE,
 )
-_SURROGATE = re.compile("[\ud800-\udfff]")
+# An escape sequence. Its group matches half of a surrogate pair, which a node reads as U+FFFD.
+_ESCAPE = re.compile(r"\\(?:u[dD][89abAB]..\\u[dD][c-fC-F]..|(u[dD][89a-fA-F][0-9a-fA-F]{2})|.)")
 _ORDERINGS = {"<": operator.lt, "<=": operator.le, ">": operator.gt, ">=": operator.ge}
 
 
@@ -26,7 +27,8 @@ class Instant(NamedTuple):
 
 def parse_json(value: bytes) -> Any:
     """Parse a value with exact numbers. Raise ValueError if it is not JSON."""
-    return _decoder.decode(value.decode(errors="surrogateescape").removeprefix("\ufeff").strip())
+    text = value.decode(errors="surrogateescape").removeprefix("\ufeff").strip()
+    return _decoder.decode(_ESCAPE.sub(lambda match: "\ufffd" if match[1] else match[0], text))
 
 
 def to_number(value: Any) -> Any:
@@ -60,17 +62,10 @@ def compare(left: Any, relation: str, right: Any) -> bool:
     if type(left) is not type(right) or left is OTHER or isinstance(left, list | dict):
         return False
     if isinstance(left, str):
-        left, right = _to_utf8(left), _to_utf8(right)
+        left, right = left.encode(errors="surrogateescape"), right.encode(errors="surrogateescape")
     if relation == "==":
         return bool(left == right)
     return not isinstance(left, bool | None) and bool(_ORDERINGS[relation](left, right))
-
-
-def _to_utf8(text: str) -> bytes:
-    try:
-        return text.encode(errors="surrogateescape")
-    except UnicodeEncodeError:
-        return _SURROGATE.sub("\ufffd", text).encode()
 
 
 def _reject_constant(name: str) -> None:
