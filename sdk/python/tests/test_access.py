@@ -97,6 +97,16 @@ def test_tls_failures(secured: Secured) -> None:
         asyncio.run(put(secured.options(access_key="scribe_" + "a" * 52)))
 
 
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
+def test_pem_files_saved_on_windows(secured: Secured, tmp_path: Path, encoding: str) -> None:
+    options = secured.options(access_key=ADMIN)
+    for name in ("ca_file", "cert_file", "key_file"):
+        (tmp_path / name).write_text(options[name].read_text(), encoding, newline="\r\n")
+        options[name] = tmp_path / name
+    with Client(**options) as client:
+        assert client.get("absent") is None
+
+
 @pytest.mark.parametrize("name", ["by-secret", "by-certificate"])
 def test_prefixes_allow_only_inclusion(secured: Secured, name: str) -> None:
     secret = secured.add_key(name, "writer", prefixes=[name], certificate=name == "by-certificate")
@@ -127,6 +137,8 @@ def test_neighbor_proofs(secured: Secured, tmp_path: Path) -> None:
         client.put("near/a", "")
         client.transact(lambda tx: tx.put("near/b", json=len(list(tx.range("near/")))))
         assert client.get("near/absent") is None
+        with pytest.raises(scribe.UnprovableError, match="as of a time"):
+            next(client.range("near/", as_of=datetime.now(timezone.utc)))
         assert [entry.text for entry in client.range("near/", reverse=True)] == ["1", ""]
 
 

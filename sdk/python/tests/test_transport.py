@@ -102,6 +102,11 @@ def test_early_rejection_of_a_large_value(node: Node) -> None:
         client.put_stream("a", [value])
 
 
+def test_unknown_route_names_the_remedy(node: Node) -> None:
+    with Client(node.url + "/v1") as client, pytest.raises(scribe.ServerError, match="upgrade"):
+        client.get("a")
+
+
 def test_path_prefix(proxy: Proxy) -> None:
     proxy.handle = lambda _: problem(404, "key_not_found")
     with Client(f"{proxy.url}/ledger/") as client:
@@ -136,6 +141,7 @@ def test_access_key_goes_nowhere_else(
         ({"endpoints": []}, "endpoints is empty"),
         ({"access_key": f"{SECRET} x"}, "invalid access_key"),
         ({"access_key": Path(SECRET)}, "pass it as a str"),
+        ({"cert_file": "a.pem", "key_file": SECRET}, "pass it as access_key"),
         ({"access_key": ""}, "invalid access_key"),
         ({"verify": SECRET}, "invalid verifier key"),
         ({"verify": "ledger.key"}, "pathlib.Path"),

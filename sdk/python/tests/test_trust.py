@@ -209,3 +209,8 @@ def test_saved_responses(ledger: Client, scribe_node: Node) -> None:
     newer = rest.checkpoint
     proof = fetch(node, f"/v1/proof/consistency?from={older.size}&to={newer.size}")
     scribe.check_consistency(proof, older, newer)
+
+
+def test_file_name_is_not_a_proof(node: Node) -> None:
+    with pytest.raises(scribe.VerificationError, match="pass a file as a pathlib"):
+        scribe.check_proof("contract.tlog-proof", node.verifier_key)

@@ -1,12 +1,16 @@
 """Endpoints, verifier keys, access keys and TLS settings."""
 
+import codecs
 import ipaddress
 import os
 import re
 import ssl
 from base64 import b32decode
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
 from hashlib import sha256
+from pathlib import Path
+from tempfile import TemporaryDirectory
 
 import httpx
 
@@ -67,6 +71,9 @@ class Credentials:
                 )
         if key_file and not cert_file:
             raise ValueError("key_file requires cert_file")
+        names = [str(name) for name in (ca_file, cert_file, key_file) if name]
+        if any(_SECRET_AS_PATH.fullmatch(name) for name in names):
+            raise ValueError("a TLS option holds an access key; pass it as access_key")
         self.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         try:
             if ca_file is not None:
@@ -74,10 +81,11 @@ class Credentials:
             elif any(url.scheme == "https" for url in endpoints):
                 self.tls.load_default_certs()
             if cert_file is not None:
-                self.tls.load_cert_chain(cert_file, key_file, password="")
+                with _as_ascii(cert_file) as cert, _as_ascii(key_file or cert_file) as key:
+                    self.tls.load_cert_chain(cert, key, password="")
         except OSError as error:
-            names = ", ".join(str(name) for name in (ca_file, cert_file, key_file) if name)
-            raise ValueError(f"cannot load the PEM files for TLS ({names}): {error}") from None
+            files = ", ".join(names)
+            raise ValueError(f"cannot load the PEM files for TLS ({files}): {error}") from None
 
     @property
     def has_secret(self) -> bool:
@@ -127,6 +135,21 @@ def _load_access_key(source: FileName) -> str:
             "of a file that contains it"
         )
     return text.strip()
+
+
+@contextmanager
+def _as_ascii(name: FileName) -> Iterator[FileName]:
+    """Provide a PEM file for `ssl`, which reads private keys only from files, and not in UTF-16."""
+    start = b""
+    if os.path.isfile(name):  # A pipe can be read only once.
+        with open(name, "rb") as file:
+            start = file.read(2)
+    if start not in (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE):
+        yield name
+        return
+    with TemporaryDirectory() as directory:  # Only its owner can read it.
+        (copy := Path(directory, "copy.pem")).write_text(_read_certificates(name))
+        yield copy
 
 
 def _read_certificates(name: FileName) -> str:

@@ -121,6 +121,8 @@ def _load(proof: Saved) -> str:
             text = read_text(proof, _MAX_PROOF_BYTES)
     except ValueError as error:
         raise VerificationError(f"invalid proof: {error}") from None
+    if isinstance(proof, str):
+        require("\n" in text or "{" in text, "expected its text; pass a file as a pathlib.Path")
     return text.rstrip("\r\n") + "\n"
 
 

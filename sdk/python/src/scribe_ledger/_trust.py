@@ -65,7 +65,8 @@ class Trust:
         except ForbiddenError as error:
             raise ProofDeniedError(
                 f"the access key may not fetch the proof: {error}; use an access key without "
-                "prefixes, or, except for entries and watch, one with --neighbor-proofs"
+                "prefixes; one with --neighbor-proofs suffices, except for entries, watch, and "
+                "range or get_many as of a time"
             ) from error
 
     async def fetch_current(self, at_least: int = 0) -> Checkpoint:

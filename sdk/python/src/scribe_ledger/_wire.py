@@ -127,6 +127,8 @@ def parse_failure(fields: dict[str, Any]) -> ServerError:
     """Return the error for a problem document, or for a line of a stream or a watch."""
     status, code = parse_uint(fields["status"]), str(fields.get("code", ""))
     message = f"{status} {code}".strip() + f": {fields.get('detail') or fields.get('title', '')}"
+    if code == "no_route":
+        message += "; check the endpoint's URL, or upgrade the node"
     printable = "".join(c if c.isprintable() else " " for c in message[:1000])
     error = server_error(printable.strip(": "), status, code)
     if type(fields.get("op_index")) is int:
