@@ -6,6 +6,7 @@ import pickle
 import tracemalloc
 from collections.abc import Callable, Iterable, Iterator
 from datetime import datetime, timedelta, timezone
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -44,6 +45,25 @@ def test_unusual_keys(client: Client, key: str | bytes) -> None:
     assert next(client.range(entry.key)).key_bytes == (key.encode() if type(key) is str else key)
     assert client.transact(lambda tx: tx.delete(next(tx.range(key)).key)).receipt
     assert [e.deleted for e in client.history(entry.key, limit=2)] == [True, False]
+
+
+def test_json_with_a_key_that_is_not_utf8(client: Client, prefix: str) -> None:
+    client.put(prefix, json={"key": "é\udcff"})
+    assert values([client.get(prefix)]) == [r'{"key":"é\udcff"}'.encode()]
+
+
+def test_get_many_agrees_with_get(client: Client, prefix: str) -> None:
+    client.put(prefix, "")
+    entries = client.get(prefix), *client.get_many([prefix])
+    assert [e and e.content_type for e in entries] == ["application/octet-stream"] * 2
+
+
+def test_extreme_times(client: Client, prefix: str) -> None:
+    client.put(prefix, "a")
+    first = datetime.min.replace(tzinfo=timezone(timedelta(hours=1)))
+    last = datetime.max.replace(tzinfo=timezone(timedelta(hours=-1)))
+    assert values(client.get(prefix, as_of=time) for time in (first, last)) == [None, b"a"]
+    assert values(client.entries(prefix, from_time=first, to_time=last)) == [b"a"]
 
 
 def test_time_travel(client: Client, prefix: str) -> None:
@@ -121,6 +141,16 @@ def test_writer_reports_each_result(client: Client, prefix: str) -> None:
         writer.delete(prefix + "absent")
 
 
+def test_writer_rejects_operations_after_its_block(client: Client, prefix: str) -> None:
+    with client.writer() as writer:
+        writer.put(prefix, "1")
+    with pytest.raises(RuntimeError, match="block has ended"):
+        writer.put(prefix, "never flushed")
+    with writer:
+        writer.put(prefix, "2")
+    assert values(client.history(prefix)) == [b"2", b"1"]
+
+
 def test_streams_use_bounded_memory(client: Client, prefix: str) -> None:
     chunks, digest = [bytes([i]) * (1 << 20) for i in range(16)], hashlib.sha256()
     tracemalloc.start()
@@ -175,6 +205,10 @@ def test_iterator_outlives_an_event_loop(client: Client, prefix: str) -> None:
         (lambda c: c.put("a", "b", content_type="a\r\nb: c"), "control character"),
         (lambda c: c.put("a", "b", idempotency_key=""), "1 to 64 bytes"),
         (lambda c: c.put_stream("a", "file.bin"), "must yield bytes"),
+        (lambda c: c.put_stream("a", ""), "pass an open binary file"),
+        (lambda c: c.put_stream("a", Path("file.bin")), "pass an open binary file"),
+        (lambda c: c.writer(asyncio.Queue[str]().put), "cannot be an async function"),
+        (lambda c: c.entries(after=12), "pass a seq as from_seq"),
         (lambda c: c.batch([("a", "b")]), "Put, Delete or Check"),
         (lambda c: c.watch(after="12"), "invalid position"),
     ],

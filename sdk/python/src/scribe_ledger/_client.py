@@ -93,6 +93,7 @@ class Writer:
         self._core = core
 
     def __enter__(self) -> "Writer":
+        run(self._core.__aenter__())
         return self
 
     def __exit__(

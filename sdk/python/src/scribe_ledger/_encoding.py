@@ -17,6 +17,8 @@ FileName = str | os.PathLike[str]
 MAX_KEY_BYTES = 4096
 
 _EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
+_EARLIEST = datetime.min.replace(tzinfo=timezone.utc)
+_LATEST = datetime.max.replace(tzinfo=timezone.utc)
 _MICROSECOND = timedelta(microseconds=1)
 _CONTROL = re.compile(r"[\x00-\x08\x0a-\x1f\x7f]")
 _POSITION = re.compile(r"(0|[1-9][0-9]{0,19})-[0-9a-f]{16}")
@@ -89,6 +91,8 @@ def clean_header(text: str, name: str, max_bytes: int) -> str:
 
 def seq_after(position: str) -> int:
     """Return the seq of the entry that follows a position."""
+    if not isinstance(position, str):
+        raise TypeError("after must be an Entry.position; pass a seq as from_seq")
     if position == "start":
         return 0
     if not (match := _POSITION.fullmatch(position)):
@@ -105,6 +109,7 @@ def from_micros(micros: int) -> datetime:
 
 
 def format_time(time: datetime) -> str:
+    time = min(max(time, _EARLIEST), _LATEST)  # In UTC, it could leave the range of datetime.
     return time.astimezone(timezone.utc).isoformat(timespec="microseconds")[:-6] + "Z"
 
 

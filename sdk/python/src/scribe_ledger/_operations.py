@@ -10,6 +10,7 @@ from ._encoding import Key, KeyRange, Value, check_int, clean_header, encode_key
 # The default of json=, which cannot be None, because None is a JSON value.
 NO_JSON: Any = ...
 
+_ENCODER = jsonlib.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"))
 _PLAIN_TEXT = re.compile(rb"[ !#-\[\]-~]*")
 
 
@@ -105,7 +106,7 @@ def encode_fields(op: Operation) -> bytes:
         return b'"op":"check","start_b64":"%b","end_b64":"%b","if_unchanged_since":%d' % bounds
     fields = b'"op":"%b","key%b"' % (op.kind.encode(), _encode_data(op.key))
     if op.content_type:
-        fields += b',"content_type":' + _encode_json(op.content_type).encode()
+        fields += b',"content_type":' + _encode_json(op.content_type)
     if op.if_seq is not None:
         fields += b',"if_match":%d' % op.if_seq
     if op.if_absent:
@@ -120,6 +121,6 @@ def _encode_data(data: bytes) -> bytes:
     return b'":"' + data if _PLAIN_TEXT.fullmatch(data) else b'_b64":"' + b64encode(data)
 
 
-_encode_json = jsonlib.JSONEncoder(
-    ensure_ascii=False, allow_nan=False, separators=(",", ":")
-).encode
+def _encode_json(value: Any) -> bytes:
+    """Return JSON in UTF-8. Surrogates, as in a key that is not UTF-8, become JSON escapes."""
+    return _ENCODER.encode(value).encode(errors="backslashreplace")

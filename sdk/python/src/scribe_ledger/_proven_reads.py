@@ -7,7 +7,7 @@ from datetime import datetime
 from hashlib import sha256
 
 from ._access import InclusionOnlyError
-from ._encoding import AsOf, KeyRange
+from ._encoding import AsOf, KeyRange, to_micros
 from ._errors import VerificationError, require
 from ._feed import Feed, check_entry
 from ._filter import apply_filter, without_filter
@@ -198,7 +198,7 @@ class ProvenReads(Reads):
         self, prefix: bytes, from_seq: int, after: str | None, listing: Listing, wanted: Listing
     ) -> Entries:
         size, pin = await self._prover.prove_size(None)
-        if wanted.from_time and not after:
+        if wanted.from_time and to_micros(wanted.from_time) > 0 and not after:
             earlier = wanted.from_time - datetime.resolution
             from_seq = max(from_seq, await self._prover.records.count_until(pin, earlier))
         feed = Feed(self._prover, pin, prefix, from_seq, listing)

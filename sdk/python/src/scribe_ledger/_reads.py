@@ -4,7 +4,7 @@ import json
 from base64 import b64encode
 from collections.abc import AsyncGenerator
 from contextlib import aclosing
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 from hashlib import sha256
 from typing import NamedTuple
@@ -124,7 +124,7 @@ class Reads:
                     raise ValueError(f"got {len(found)} entries for {len(wanted)} keys")
                 size = 0 if page["as_of_seq"] is None else parse_uint(page["as_of_seq"]) + 1
                 snapshot = snapshot or Snapshot(size, page.get("position"))
-            entries += found
+            entries += [e and replace(e, content_type=e.content_type or ANY_BYTES) for e in found]
         return entries, snapshot
 
     async def history(self, key: bytes, as_of: AsOf, listing: Listing) -> Entries:

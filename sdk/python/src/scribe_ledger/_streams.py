@@ -4,6 +4,7 @@ The file lets a client repeat an upload, and verify a download before it returns
 """
 
 import io
+import os
 import tempfile
 from collections.abc import AsyncIterable, Iterable, Iterator
 from hashlib import sha256
@@ -46,6 +47,8 @@ class Spool:
             raise ValueError(f"a value must have at most {MAX_VALUE_BYTES >> 30} GiB")
 
     async def fill(self, source: Source, layer: IO) -> None:
+        if isinstance(source, str | bytes | os.PathLike):
+            raise TypeError("a stream must yield bytes; pass an open binary file, or use put")
         if isinstance(source, AsyncIterable):
             async for chunk in source:
                 self.write(chunk)

@@ -1,5 +1,6 @@
 """Bulk writes."""
 
+import inspect
 import json
 from collections.abc import Callable
 from types import TracebackType
@@ -36,12 +37,15 @@ class AsyncWriter:
     """
 
     def __init__(self, writes: Writes, on_result: OnResult | None) -> None:
+        if inspect.iscoroutinefunction(on_result):
+            raise TypeError("on_result cannot be an async function; pass a plain function")
         self._writes, self._on_result = writes, on_result
         self._name, self._count = generate_idempotency_key(), 0
-        self._is_flushing = False
+        self._is_flushing = self._has_ended = False
         self._clear()
 
     async def __aenter__(self) -> "AsyncWriter":
+        self._has_ended = False
         return self
 
     async def __aexit__(
@@ -51,6 +55,7 @@ class AsyncWriter:
         traceback: TracebackType | None,
     ) -> None:
         """Flush, as a file does, unless the block was cancelled or the ledger is unreachable."""
+        self._has_ended = True
         is_down = isinstance(error, UnavailableError | OutcomeUnknownError)
         if isinstance(error, Exception | None) and not is_down:
             await self.flush()
@@ -108,6 +113,8 @@ class AsyncWriter:
 
     async def _add(self, op: Operation) -> None:
         self._check_idle()
+        if self._has_ended:
+            raise RuntimeError("the writer's with block has ended; write inside the block")
         if len(op.value) > _MAX_VALUE_BYTES:
             raise ValueError("a writer accepts values of up to 47 MiB; use put_stream")
         is_full = len(self._ops) == _MAX_OPS or len(self._body) + len(op.value) > _MAX_BYTES
