@@ -98,7 +98,7 @@ test-full: test test-long ## run both tiers of tests
 
 # Each SDK has its own Makefile, which installs pinned tools into the SDK's folder.
 SDKS := python typescript
-SDK_MAKE = SCRIBE_NODE=$(abspath $(BIN))/scribe-node $(MAKE) -C sdk/$$sdk
+SDK_MAKE = TEST_SCRIBE_NODE=$(abspath $(BIN))/scribe-node $(MAKE) -C sdk/$$sdk
 
 .PHONY: sdk-tools
 sdk-tools:

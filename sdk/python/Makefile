@@ -1,5 +1,5 @@
 PYTHON ?= python3
-export SCRIBE_NODE ?= $(abspath ../../.bin/scribe-node)
+export TEST_SCRIBE_NODE ?= $(abspath ../../.bin/scribe-node)
 
 BIN := .venv/bin
 SOURCES := src tests bench.py ../../examples/payments

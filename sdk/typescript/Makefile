@@ -1,5 +1,5 @@
-SCRIBE_NODE ?= ../../.bin/scribe-node
-export SCRIBE_NODE
+TEST_SCRIBE_NODE ?= ../../.bin/scribe-node
+export TEST_SCRIBE_NODE
 
 BIN := node_modules/.bin
 EXAMPLE := ../../examples/audit-trail

@@ -169,7 +169,7 @@ def test_closed_client(node: Node) -> None:
 def test_missing_node_program(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     with pytest.raises(RuntimeError, match="no-such-flag"), run_node("--no-such-flag"):
         pass
-    monkeypatch.delenv("SCRIBE_NODE", raising=False)
+    monkeypatch.delenv("TEST_SCRIBE_NODE", raising=False)
     monkeypatch.setenv("PATH", str(tmp_path))
-    with pytest.raises(FileNotFoundError, match="set SCRIBE_NODE"), run_node():
+    with pytest.raises(FileNotFoundError, match="set TEST_SCRIBE_NODE"), run_node():
         pass

@@ -13,7 +13,7 @@ import type { Vector } from "./vectors.js";
 
 export const PACKAGE = fileURLToPath(new URL("..", import.meta.url));
 export const REPOSITORY = resolve(PACKAGE, "../..");
-const NODE = resolve(process.env.SCRIBE_NODE ?? join(REPOSITORY, ".bin/scribe-node"));
+const NODE = resolve(process.env.TEST_SCRIBE_NODE ?? join(REPOSITORY, ".bin/scribe-node"));
 export const SCRIBE = join(dirname(NODE), "scribe");
 
 export const run = promisify(execFile);

@@ -30,14 +30,14 @@ class Node:
 def run_node(*flags: str) -> Iterator[Node]:
     """Run a node with an empty ledger on free ports, and delete its data afterwards.
 
-    The program is $SCRIBE_NODE, or scribe-node on the PATH. Flags are passed to it, and SCRIBE_
-    variables are not.
+    The program is $TEST_SCRIBE_NODE, or scribe-node on the PATH. Flags are passed to it, and
+    SCRIBE_ variables are not.
     """
-    name = os.environ.get("SCRIBE_NODE") or "scribe-node"
+    name = os.environ.get("TEST_SCRIBE_NODE") or "scribe-node"
     if not (program := shutil.which(name)):
         raise FileNotFoundError(
             f"cannot start a ledger: {name} was not found; put scribe-node on the PATH, or set "
-            "SCRIBE_NODE to its path (make build writes it to .bin/scribe-node)"
+            "TEST_SCRIBE_NODE to its path (make build writes it to .bin/scribe-node)"
         )
     environment = {k: v for k, v in os.environ.items() if not k.startswith("SCRIBE_")}
     with tempfile.TemporaryDirectory(prefix="scribe-") as directory:
