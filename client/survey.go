@@ -99,7 +99,7 @@ func (d *dispatcher) shouldLeave(ctx context.Context, endpoint string, want requ
 	})
 }
 
-// errLeave is the shared result that makes all waiting calls abandon an endpoint. It is not a
+// errLeave makes all calls that wait for the same survey abandon their endpoint. It is not a
 // timeout error, because a timeout would make each call survey again.
 var errLeave = errors.New("leave the endpoint")
 

@@ -165,8 +165,8 @@ func (s *writeStream) extendWriteDeadline() {
 	}
 }
 
-// sendResults sends a line for each result. If the stream ends before the request body does, it
-// also sends a final line.
+// sendResults sends a line for each result. If the server stops before it has read the whole
+// request body, a final line gives the reason.
 func (s *writeStream) sendResults() {
 	c, lines := s.c, uint64(0)
 	c.resp.out = c.resp.out[:0]

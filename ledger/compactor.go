@@ -75,8 +75,8 @@ func (l *Ledger) notifyPartition() {
 	l.notify()
 }
 
-// compareCompaction compares the recorded root of a compaction with the local root, if the
-// compaction is built. Otherwise installNextCompaction compares them later.
+// compareCompaction checks the root of a compaction's output against the recorded root. If this
+// member has not built the output yet, installNextCompaction compares them later.
 func (c *compactor) compareCompaction(d tlog.Descriptor) error {
 	c.l.progress.mu.Lock()
 	defer c.l.progress.mu.Unlock()

@@ -16,8 +16,8 @@ const (
 	pageBreakPerSegment = 6 << 10
 )
 
-// maxColdGaps limits the gaps that one page leaves in cold segments. A gap defeats read-ahead, so
-// each can cost a round trip to the object store.
+// maxColdGaps limits how often one page of a proof skips ahead in cold segments. A skip defeats
+// read-ahead, so each can cost a round trip to the object store.
 const maxColdGaps = 128
 
 // yieldProofKeys is the number of keys between calls of RangeProofOptions.Yield.

@@ -77,7 +77,7 @@ func (h *Hasher) Root(leaves []Hash) Hash {
 	return *h.hashBlocks(nil, h.nodes[0][:])
 }
 
-// setChild stores hash i of a level in its parent's message.
+// setChild copies hash i of a level into the buffer from which the parent node is hashed.
 func (h *Hasher) setChild(i int, child Hash) { *(*Hash)(h.nodes[i/2][1+i%2*HashSize:]) = child }
 
 // hashBlocks hashes a padded message given in two parts. The result is valid until the next call.

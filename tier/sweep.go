@@ -175,9 +175,9 @@ func (t *Daemon) crossesRecorded(span manifest.Range) bool {
 	})
 }
 
-// compactedObject returns the object name of the compaction that absorbed a segment, or "". Lagging
-// members, and scans that started before the compaction, read the input until they adopt that
-// object.
+// compactedObject returns the object name of the compaction that absorbed a segment, or "". The
+// segment may still be in use: lagging members read it until they switch to that object, and
+// earlier scans read it until they finish.
 func (t *Daemon) compactedObject(name string) string {
 	p, err := objstore.ParseSegmentName(name)
 	if err != nil {

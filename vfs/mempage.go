@@ -208,9 +208,9 @@ func (n *memNode) pinPages(length int64) error {
 // memWords is a page as machine words.
 type memWords [memPageBytes / 8]uint64
 
-// samePage compares two pages without race instrumentation. Another goroutine may store through a
-// mapping concurrently, just as it may while a disk controller reads the page. Comparing the arrays
-// with == would be instrumented despite the directive.
+// samePage compares two pages without race instrumentation. Another goroutine may write to a page
+// through a memory mapping meanwhile. A real disk controller has the same race. Comparing the
+// arrays with == would be instrumented despite the directive.
 //
 //go:norace
 //go:noinline

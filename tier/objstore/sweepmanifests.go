@@ -15,9 +15,9 @@ const maxLockedManifests = 16
 // that full tiles have superseded. Checkpoints are kept.
 //
 // A manifest is deleted once a manifest of a larger tree is older than Age. Readers of the old
-// manifest therefore have that long to reread latest. The published size only grows, so neither
-// latest nor a publisher about to update it can reference a smaller manifest. Manifests of the
-// published size are kept.
+// manifest therefore have that long to reread the "latest" pointer. The published size only grows,
+// so that pointer never returns to the manifest of a smaller tree. Manifests of the published size
+// are kept.
 func (s *sweep) sweepManifestPage(ctx context.Context) error {
 	page, err := s.store.List(ctx, ManifestPrefix, s.at.after, 0)
 	if err != nil {

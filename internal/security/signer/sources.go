@@ -13,8 +13,8 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// SourcesFileName is the name of the file in the data directory that records where the keys in the
-// node's own key file came from. Each line is a source and a verifier key, separated by a space. It
+// SourcesFileName names a file in the data directory. It records the source of each key in the
+// node's own key file. Each line is a source and a verifier key, separated by a space. It
 // is a separate file so that older versions can still read the key file.
 const SourcesFileName = "signing-key-sources"
 
