@@ -1,4 +1,4 @@
-// Installs the package outside the checkout, and runs the guide and the example as they are printed.
+// Installs the package outside the checkout, and runs the docs and the example as they are printed.
 
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -31,7 +31,7 @@ afterEach(() => ledger.remove());
 const inProject = async (command: string, ...args: string[]) =>
   (await run(command, args, { cwd: project, env })).stdout;
 
-/** Saves the code blocks of a part of the guide, and returns the output that they promise. */
+/** Saves the code blocks of a part of a page, and returns the output that they promise. */
 function extract(part: string, file: string): string {
   const code = [...part.matchAll(/^```[jt]s\n([^]*?)^```/gm)].map((match) => match[1]).join("");
   writeFileSync(join(project, file), code.replaceAll("http://127.0.0.1:8001", ledger.url));
@@ -44,7 +44,7 @@ async function runQuickStart(): Promise<void> {
   expect(await inProject("node", "hello.mjs")).toBe(want);
 }
 
-test("the tarball runs the guide", async () => {
+test("the tarball runs the README and the guide", async () => {
   // npm would run `prepare`, which rewrites files that other tests are using.
   const copy = join(ledger.dir, "copy");
   for (const name of ["dist", "README.md", "LICENSE"])
@@ -78,6 +78,10 @@ test("the tarball runs the guide", async () => {
     "guide.ts",
   );
   expect(await inProject("node", "guide.js")).toBe(want);
+
+  // The guide needs a key that the README writes to be absent, so the README runs last.
+  expect(extract(read("README.md"), "readme.mjs")).toBe("one book\n");
+  expect(await inProject("node", "readme.mjs")).toBe("one book\n");
 });
 
 test("a git URL runs the quick start and the example", async () => {
