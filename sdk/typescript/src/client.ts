@@ -11,11 +11,11 @@ import { type Source, ValueUpload } from "./http/upload.js";
 import { isDotSegment } from "./http/url.js";
 import {
   type BatchOp,
-  JSON_TYPE,
   type Operation,
   newOperation,
   parseOperation,
   stringify,
+  withJsonType,
 } from "./operation.js";
 import {
   type AsOfOptions,
@@ -29,6 +29,7 @@ import {
   type RangeOptions,
   type WatchOptions,
   type WriteOptions,
+  checkArray,
   checkOptions,
   toFirstSeq,
   toSelector,
@@ -66,7 +67,7 @@ export class Client {
   readonly #reader: Reader;
 
   /** Takes the URLs of one or more nodes, and sends nothing yet. */
-  constructor(endpoints: string | readonly string[], options: ClientOptions = {}) {
+  constructor(endpoints: string | URL | readonly (string | URL)[], options: ClientOptions = {}) {
     checkOptions(options, KNOWN.client);
     const { verify, trust, maxAgeMs, accessKey } = options;
     const verifies = verify !== undefined || trust !== undefined;
@@ -113,6 +114,7 @@ export class Client {
   /** Reads several keys from one state of the ledger. */
   async getMany(keys: readonly Data[], options: AsOfOptions = {}): Promise<(Version | null)[]> {
     checkOptions(options, KNOWN.getMany);
+    checkArray("keys", keys);
     const context = { signal: options.signal };
     return (await this.#reader.getMany(keys.map(toKey), toSelector(options), context)).versions;
   }
@@ -169,15 +171,17 @@ export class Client {
   /** Appends a version of a key. */
   async put(key: Data, value: Data, options: PutOptions = {}): Promise<Receipt> {
     checkOptions(options, KNOWN.put);
-    return this.#writeOne(newOperation("put", toKey(key), value, options), options);
+    // The value is hashed and sent later, when the caller may have reused its buffer.
+    const copy = value instanceof Uint8Array ? new Uint8Array(value) : value;
+    return this.#writeOne(newOperation("put", toKey(key), copy, options), options);
   }
 
   /** Appends `JSON.stringify(value)` with the content type `application/json`. */
   async putJson(key: Data, value: unknown, options: PutOptions = {}): Promise<Receipt> {
-    return this.put(key, stringify(value), { contentType: JSON_TYPE, ...options });
+    return this.put(key, stringify(value), withJsonType(options));
   }
 
-  /** Is like `put` for a large value. Only a Blob is sent again once its upload has begun. */
+  /** Is like `put` for a large value. A stream serves only one call, even if that fails. */
   async putStream(key: Data, source: Source, options: PutOptions = {}): Promise<Receipt> {
     checkOptions(options, KNOWN.put);
     const contentType = options.contentType ?? (source instanceof Blob ? source.type : undefined);
@@ -199,6 +203,7 @@ export class Client {
   /** Applies all operations or none. Conditions see the state before the batch. */
   async batch(ops: readonly BatchOp[], options: WriteOptions = {}): Promise<BatchReceipt> {
     checkOptions(options, KNOWN.batch);
+    checkArray("ops", ops);
     const { idempotencyKey, prove, signal } = options;
     checkArgument(this.#verifies || !prove, "a batch with prove requires the option verify");
     return this.#writeBatch(ops.map(parseOperation), toWriteKey(idempotencyKey), { signal }, prove);
@@ -223,7 +228,9 @@ export class Client {
   }
 
   /** Returns a verified checkpoint of everything that is committed. It requires `verify`. */
-  async checkpoint({ signal }: CallOptions = {}): Promise<Checkpoint> {
+  async checkpoint(options: CallOptions = {}): Promise<Checkpoint> {
+    checkOptions(options, KNOWN.checkpoint);
+    const { signal } = options;
     checkArgument(this.#prover, "checkpoint requires the option verify");
     await this.#prover.trust.load({ signal });
     return { ...(await this.#prover.currentCheckpoint({ signal })) };

@@ -1,4 +1,4 @@
-import { type ByteString, fromByteString, toExactText, toText } from "./base/bytes.js";
+import { type ByteString, type Bytes, fromByteString, toExactText, toText } from "./base/bytes.js";
 import type { Fields } from "./base/fields.js";
 import { formatNanos } from "./base/time.js";
 import { ProtocolError, ScribeError } from "./errors.js";
@@ -19,12 +19,12 @@ export type Metadata = Omit<LedgerRecord, "valueHash">;
 /** An entry as the server lists it, or as a proof shows it. */
 export interface Listed {
   record: Metadata;
-  value?: Uint8Array;
+  value?: Bytes;
   proven?: Guarantee;
 }
 
 /** One version of a key. */
-export class Version<Value = Uint8Array> {
+export class Version<Value = Bytes> {
   /** The key as text. Use `keyBytes` if it may not be UTF-8. */
   readonly key: string;
   readonly seq: bigint;
@@ -50,7 +50,7 @@ export class Version<Value = Uint8Array> {
     this.proven = proven;
   }
 
-  get keyBytes(): Uint8Array {
+  get keyBytes(): Bytes {
     return fromByteString(this.#key);
   }
 
@@ -69,7 +69,7 @@ export class Version<Value = Uint8Array> {
 }
 
 /** One entry of the ledger. It has no value if it is a delete, or was listed with `keysOnly`. */
-export class Entry extends Version<Uint8Array | undefined> {
+export class Entry extends Version<Bytes | undefined> {
   readonly op: Op;
   /** The length of the value in bytes. */
   readonly size: number;

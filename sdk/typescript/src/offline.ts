@@ -1,7 +1,7 @@
 // Checks saved proofs. Nothing here performs I/O, so it cannot follow a key rotation: pass the
 // verifier key that was current when the proof was made.
 
-import { type Data, decodeFile, toByteString, toBytes } from "./base/bytes.js";
+import { type Bytes, type Data, decodeFile, toByteString, toBytes } from "./base/bytes.js";
 import { type Bounds, rangeOf, toKey } from "./base/keyrange.js";
 import { hashValue } from "./base/sha256.js";
 import { Entry } from "./entry.js";
@@ -30,7 +30,7 @@ export class ProvenEntry extends Entry {
   /** The SHA-256 of the value in hex. */
   readonly valueHash: string;
 
-  constructor(record: LedgerRecord, value?: Uint8Array) {
+  constructor(record: LedgerRecord, value?: Bytes) {
     super({ record, value, proven: "inclusion" });
     this.valueHash = record.valueHash;
   }
@@ -72,7 +72,7 @@ export async function checkProof(
   await verifySigned(checkpoint, verifiers);
   check(record.key === (key ?? record.key), "the proof is for another key");
   check(record.seq === (seq ?? record.seq), "the proof is for another version");
-  const value = expected.value === undefined ? undefined : toBytes(expected.value);
+  const value = expected.value === undefined ? undefined : new Uint8Array(toBytes(expected.value));
   if (value) {
     check(record.op === "put", "the entry is a delete, and has no value");
     verifyValue(record, value.length, await hashValue(value));

@@ -57,6 +57,7 @@ export function newOperation(
     count > 0 || !("ifSeq" in options),
     "ifSeq is undefined; for a key that must not exist, set ifAbsent",
   );
+  checkArgument(count > 0 || !("ifUnchangedSince" in options), "ifUnchangedSince is undefined");
   checkArgument(count <= 1, "set only one of ifSeq, ifAbsent and ifUnchangedSince");
   checkArgument(count > 0 || op !== "check", "a check needs a condition");
   const type = contentType ? toHeaderValue("contentType", contentType, 255) : EMPTY;
@@ -80,13 +81,18 @@ export function parseOperation(op: BatchOp): Operation {
   if (op.op !== "put") return newOperation(op.op, toKey(op.key), "", op);
   if (!("json" in op)) return newOperation("put", toKey(op.key), op.value, op);
   checkArgument(!("value" in op), "a put has either value or json");
-  return newOperation("put", toKey(op.key), stringify(op.json), { contentType: JSON_TYPE, ...op });
+  return newOperation("put", toKey(op.key), stringify(op.json), withJsonType(op));
 }
 
 export function stringify(value: unknown): string {
   const text = JSON.stringify(value) as string | undefined;
   checkArgument(text !== undefined, "the value has no JSON form");
   return text;
+}
+
+/** Sets the content type of JSON, unless the options have another. */
+export function withJsonType<T extends object>(options: T & { contentType?: string }): T {
+  return { ...options, contentType: options.contentType ?? JSON_TYPE };
 }
 
 export function hasCondition(op: Operation): boolean {

@@ -132,11 +132,18 @@ export function toFirstSeq({ from, after }: FeedOptions): bigint | undefined {
 
 /** Rejects a misspelled option, which would otherwise drop a condition or verification silently. */
 export function checkOptions(options: object, known: readonly string[]): void {
-  checkArgument(typeof options === "object", "options must be an object");
+  checkArgument(
+    typeof options === "object" && (options as unknown) !== null,
+    "options must be an object",
+  );
   for (const name in options) {
     if (!known.includes(name))
       checkArgument(false, `unknown option ${name}; expected ${known.join(", ")}`);
   }
+}
+
+export function checkArray(name: string, items: unknown): void {
+  checkArgument(Array.isArray(items), `${name} must be an array`);
 }
 
 export const CONDITION = ["ifSeq", "ifAbsent", "ifUnchangedSince"];
@@ -159,5 +166,6 @@ export const KNOWN = {
   delete: [...WRITE, ...CONDITION],
   batch: WRITE,
   transact: ["signal", "idempotencyKey", "attempts"],
+  checkpoint: ["signal"],
   writer: ["signal", "onResult"],
 };

@@ -1,11 +1,11 @@
-import type { ByteString } from "./base/bytes.js";
+import { type ByteString, type Bytes, toBytes } from "./base/bytes.js";
 import { Fields, parseUint } from "./base/fields.js";
 import { type KeyRange, contains, isEmpty, rangeOfKey } from "./base/keyrange.js";
 import { parseNanos } from "./base/time.js";
-import { toBytes } from "./base/bytes.js";
 import { type Listed, Version, parseListed } from "./entry.js";
 import { ProtocolError, hasCode, isNotFound } from "./errors.js";
 import type { Exchange } from "./http/exchange.js";
+import { checkApplied } from "./http/problem.js";
 import type { Context, Transport } from "./http/transport.js";
 import { type Query, isDotSegment, keyPath, selectorQuery, withQuery } from "./http/url.js";
 import type { Selector } from "./verify/record.js";
@@ -83,7 +83,7 @@ export class PlainReader implements Reader {
     key: ByteString,
     target: Target,
     context: Context,
-  ): Promise<{ record: ValueHeaders; value: Uint8Array } | null> {
+  ): Promise<{ record: ValueHeaders; value: Bytes } | null> {
     if (isDotSegment(key)) {
       const listing = { pageSize: 1, keysOnly: false };
       for await (const { record, value } of this.range(
@@ -236,7 +236,7 @@ export class PlainReader implements Reader {
           headers: exchange.response.headers,
         }),
       );
-      checkFilterApplied(headers);
+      checkApplied("filter", headers);
       const page = Fields.parse(body);
       for (const fields of page.objects("entries")) {
         context.signal?.throwIfAborted();
@@ -276,13 +276,6 @@ export class PlainReader implements Reader {
     checkOrder(versions.length <= keys.length && (versions.length > 0 || keys.length === 0));
     const size = (page.optionalUint("as_of_seq") ?? -1n) + 1n;
     return { size, position: page.string("position", "") || undefined, versions };
-  }
-}
-
-/** Rejects the response of a node that predates filter expressions. */
-export function checkFilterApplied(headers: Headers): void {
-  if (headers.get("x-scribe-ignored")?.split(", ").includes("filter")) {
-    throw new ProtocolError("the node ignored the filter; upgrade it");
   }
 }
 

@@ -4,11 +4,11 @@ import { Fields, parseUint } from "./base/fields.js";
 import { type Listed, parseListed, positionOf } from "./entry.js";
 import { ProtocolError, ScribeError, ServerError, UnavailableError } from "./errors.js";
 import type { Exchange } from "./http/exchange.js";
-import { errorOfProblem, isTemporary } from "./http/problem.js";
+import { checkApplied, errorOfProblem, isTemporary } from "./http/problem.js";
 import { type Context, type Transport, retryDelay } from "./http/transport.js";
 import { type Query, withQuery } from "./http/url.js";
 import { seqAfter } from "./options.js";
-import { checkFilterApplied, checkOrder } from "./reader.js";
+import { checkOrder } from "./reader.js";
 
 /** How long a node may be silent before it is abandoned: three heartbeats. */
 const SILENCE_MS = 30_000;
@@ -42,7 +42,7 @@ export async function* watch(
       const headers = { accept: "application/x-ndjson" };
       exchange = await transport.send({ path, headers, staysOpen: true }, context, (open) => open);
       const received = exchange.response.headers;
-      checkFilterApplied(received);
+      checkApplied("filter", received);
       from ??= parseUint(received.get("x-scribe-from") ?? "");
       if (from === undefined) throw new ProtocolError("a watch lacks X-Scribe-From");
       adopt(received.get("x-scribe-position"));

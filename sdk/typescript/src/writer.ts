@@ -7,12 +7,12 @@ import type { Exchange } from "./http/exchange.js";
 import { errorOfProblem } from "./http/problem.js";
 import type { Request, Transport } from "./http/transport.js";
 import {
-  JSON_TYPE,
   type Operation,
   encodeOperation,
   hasCondition,
   newOperation,
   stringify,
+  withJsonType,
 } from "./operation.js";
 import { type Condition, checkOptions } from "./options.js";
 import { isJustified } from "./proven/conditions.js";
@@ -103,7 +103,7 @@ export class Writer {
   }
 
   async putJson(key: Data, value: unknown, options: WriterCondition = {}): Promise<void> {
-    await this.put(key, stringify(value), { contentType: JSON_TYPE, ...options });
+    await this.put(key, stringify(value), withJsonType(options));
   }
 
   async delete(key: Data, options: Pick<Condition, "ifSeq"> = {}): Promise<void> {
@@ -212,12 +212,13 @@ async function readOutcomes(exchange: Exchange, chunk: Chunk): Promise<(Claim | 
   const lines = toText(await exchange.bytes())
     .split("\n")
     .slice(0, -1);
-  const outcomes = lines.slice(0, chunk.ops.length).map((line) => {
+  const outcomes = lines.slice(0, chunk.ops.length).map((line, i) => {
     const plain = parsePlainReceipt(line);
     if (plain) return plain;
     const fields = Fields.parse(line);
     if (!fields.has("status")) return parseReceipt(fields);
-    const error = errorOfProblem(fields);
+    const subject = `key ${JSON.stringify(toText(chunk.ops[i].key).slice(0, 200))}: `;
+    const error = errorOfProblem(fields, undefined, subject);
     if (error.status >= 500 || fields.has("resume")) throw error;
     return error;
   });

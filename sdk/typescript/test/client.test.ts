@@ -1,4 +1,6 @@
 import { createHash, randomBytes } from "node:crypto";
+import { createReadStream } from "node:fs";
+import { join } from "node:path";
 import { Readable } from "node:stream";
 import {
   Client,
@@ -178,6 +180,47 @@ describe.each(["verified", "plain"])("%s", (mode) => {
     );
     expect(await client.get(at("broken"))).toBeNull();
   });
+
+  test("a stream that an earlier call has used is not stored as an empty value", async () => {
+    const client = connect();
+    const source = Readable.from([Buffer.from("whole")]);
+    await client.putStream(at("used"), source);
+    await expect(client.putStream(at("used"), source)).rejects.toThrow("open it again");
+    expect((await client.get(at("used")))?.text()).toBe("whole");
+  });
+
+  test("the caller may reuse a buffer as soon as put has returned", async () => {
+    const client = connect();
+    const buffer = Buffer.from("one");
+    const written = client.put(at("reused"), buffer);
+    buffer.write("two");
+    await written;
+    expect((await client.get(at("reused")))?.text()).toBe("one");
+  });
+
+  test("a writer's rejection names the key", async () => {
+    const writer = connect().writer();
+    await writer.delete(at("never"));
+    await expect(writer.flush()).rejects.toThrow(`key "${at("never")}"`);
+  });
+});
+
+test("a file that cannot be opened fails putStream, and not the process", async () => {
+  const source = createReadStream(join(ledger.dir, "missing"));
+  const closed = new Promise<void>((resolve) => source.on("close", resolve));
+  // The upload starts only after the stream has emitted its error.
+  const client = new Client(ledger.url, {
+    fetch: (url, init) => closed.then(() => fetch(url, init)),
+  });
+  await expect(client.putStream("missing", source)).rejects.toThrow("ENOENT");
+});
+
+test("an endpoint may be a URL object, and values are accepted by web APIs", async () => {
+  const client = new Client(new URL(ledger.url));
+  await client.putJson("web", 1, { contentType: undefined });
+  const version = await client.get("web");
+  expect(version?.contentType).toBe("application/json");
+  expect(await new Response(version?.value).text()).toBe("1");
 });
 
 test("the client's filters select what the server's do", async () => {
@@ -272,6 +315,11 @@ test("bad input is rejected before anything is sent", async () => {
     () => client.put("k", "\ud800"),
     () => client.put("k", {} as never),
     () => client.put("k", "v", { ifSeq: undefined }),
+    () => client.put("k", "v", { ifUnchangedSince: undefined }),
+    () => client.get("k", null as never),
+    () => client.getMany("k" as never),
+    () => client.batch({} as never),
+    () => new Client(ledger.url, { verify: ledger.key }).checkpoint({ asOf: 1 } as never),
     () => client.put("k", "v", { ifseq: 1 } as never),
     () => client.put("k", "v", { idempotencyKey: "a\nb" }),
     () => client.putJson("k", undefined),

@@ -34,6 +34,32 @@ test("an endpoint that hangs is abandoned", async () => {
   expect((await client.get("hang"))?.text()).toBe("v");
 });
 
+test("a node of an older version is reported as such, and not as dishonest", async () => {
+  const note = await ledger.read("/checkpoint?current=1");
+  const url = await mock((request, response) => {
+    if (request.url === "/checkpoint?current=1") {
+      response.writeHead(200, { "x-scribe-ignored": "current" }).end(note);
+    } else {
+      response.writeHead(404, { "content-type": "application/problem+json" });
+      response.end('{"code":"no_route","detail":"there is nothing at this path"}');
+    }
+  });
+  await expect(new Client(url).getMany(["k"])).rejects.toThrow("upgrade the node");
+  await expect(new Client(url, { verify: ledger.key }).checkpoint()).rejects.toThrow(
+    "upgrade the node",
+  );
+});
+
+test("the timeout ends a response whose body never settles", async () => {
+  // Node.js 20 returns such a body, which ignores the signal, if its gzip data is corrupt.
+  const headers = { "x-scribe-seq": "0", "x-scribe-time": "2026-03-01T10:00:00Z" };
+  const fetch = () => Promise.resolve(new Response(new ReadableStream(), { headers }));
+  const client = new Client(ledger.url, { fetch, timeoutMs: 20, attempts: 1 });
+  await expect(client.get("k")).rejects.toThrow(UnavailableError);
+  const version = await client.getStream("k");
+  await expect(version?.value.getReader().read()).rejects.toThrow(UnavailableError);
+});
+
 test("a timeout or an abort makes a write's outcome unknown, but not a read's", async () => {
   const url = await mock(() => undefined);
   const client = new Client(url, { timeoutMs: 20, attempts: 1 });

@@ -60,6 +60,15 @@ test("the trust file is shared with scribe, and exposes a rollback and a fork", 
   await expect(connect().get("a")).rejects.toThrow(TrustStoreError);
 });
 
+test("the trust file of a replaced ledger names the remedy", async () => {
+  await ledger.start();
+  await connect().put("a", "1", { prove: true });
+  await ledger.kill();
+  rmSync(path("data"), { recursive: true });
+  await ledger.start();
+  await expect(connect().checkpoint()).rejects.toThrow(/replaced.*a new trust state/);
+});
+
 test.runIf(process.platform === "linux")("an update waits for flock", async () => {
   const holder = spawn("flock", [path("trust.lock"), "-c", "echo locked; cat"]);
   await once(holder.stdout, "data");

@@ -79,10 +79,14 @@ export async function mapConcurrently<T, R>(
 }
 
 /** Iterates over a stream, which not every browser can do natively, and cancels it on exit. */
-export async function* chunksOf(stream: ReadableStream<Uint8Array>): AsyncGenerator<Uint8Array> {
+export async function* chunksOf(
+  stream: ReadableStream<Uint8Array>,
+  signal?: AbortSignal,
+): AsyncGenerator<Uint8Array> {
   const reader = stream.getReader();
+  const next = () => abortable(reader.read(), signal);
   try {
-    for (let read = await reader.read(); !read.done; read = await reader.read()) yield read.value;
+    for (let read = await next(); !read.done; read = await next()) yield read.value;
   } finally {
     reader.cancel().catch(() => undefined);
   }

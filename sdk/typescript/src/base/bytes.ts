@@ -3,6 +3,9 @@ import { checkArgument } from "../errors.js";
 /** A key or value: text, which is stored as UTF-8, or bytes. */
 export type Data = string | Uint8Array;
 
+/** A `Uint8Array<ArrayBuffer>`, which web APIs require. Before 5.7, TypeScript cannot spell it. */
+export type Bytes = ReturnType<Uint8Array["slice"]>;
+
 /** Bytes as a string with one character per byte. It compares bytewise and can index a Map. */
 export type ByteString = string & { readonly brand: "ByteString" };
 
@@ -26,6 +29,8 @@ export function checkData(data: unknown): asserts data is Data {
   }
 }
 
+export function toBytes(data: string): Bytes;
+export function toBytes(data: Data): Uint8Array;
 export function toBytes(data: Data): Uint8Array {
   checkData(data);
   return typeof data === "string" ? encoder.encode(data) : data;
@@ -41,7 +46,7 @@ export function toByteString(data: Data): ByteString {
   return out as ByteString;
 }
 
-export function fromByteString(text: ByteString): Uint8Array {
+export function fromByteString(text: ByteString): Bytes {
   const bytes = new Uint8Array(text.length);
   for (let i = 0; i < text.length; i++) bytes[i] = text.charCodeAt(i);
   return bytes;
@@ -78,7 +83,7 @@ export function toHex(bytes: string): string {
   return out;
 }
 
-export function concat(chunks: readonly Uint8Array[]): Uint8Array {
+export function concat(chunks: readonly Uint8Array[]): Bytes {
   const out = new Uint8Array(chunks.reduce((size, chunk) => size + chunk.length, 0));
   let at = 0;
   for (const chunk of chunks) {

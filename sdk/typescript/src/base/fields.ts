@@ -1,6 +1,7 @@
 import { ProtocolError, messageOf } from "../errors.js";
 import {
   type ByteString,
+  type Bytes,
   type Data,
   fromBase64,
   fromByteString,
@@ -97,7 +98,7 @@ export class Fields {
   }
 
   /** Is like `key`, but returns an array. */
-  bytes(name: string): Uint8Array {
+  bytes(name: string): Bytes {
     return this.isText(name) ? toBytes(this.string(name)) : fromByteString(this.key(name));
   }
 

@@ -1,6 +1,7 @@
-import { chunksOf, onAbort } from "../base/async.js";
-import { concat } from "../base/bytes.js";
-import { ProtocolError } from "../errors.js";
+import { abortable, chunksOf, onAbort } from "../base/async.js";
+import { type Bytes, concat } from "../base/bytes.js";
+import { ProtocolError, UnavailableError } from "../errors.js";
+import { describeFailure } from "./problem.js";
 
 /** The largest response that is held in memory, unless its route has a lower limit. */
 export const MAX_RESPONSE_BYTES = 512 << 20;
@@ -16,9 +17,9 @@ export class Exchange {
   constructor(
     readonly endpoint: string,
     private readonly timeoutMs: number,
-    signal?: AbortSignal,
+    private readonly caller?: AbortSignal,
   ) {
-    this.unsubscribe = onAbort(signal, () => this.abort(signal?.reason));
+    this.unsubscribe = onAbort(caller, () => this.abort(caller?.reason));
     this.extend();
   }
 
@@ -34,11 +35,12 @@ export class Exchange {
   }
 
   /** Reads the whole body within the timeout. */
-  async bytes(limit = MAX_RESPONSE_BYTES): Promise<Uint8Array> {
-    const chunks: Uint8Array[] = [];
+  async bytes(limit = MAX_RESPONSE_BYTES): Promise<Bytes> {
+    const chunks: Bytes[] = [];
     const reader = this.response.body?.getReader();
     for (let size = 0; reader;) {
-      const { done, value } = await reader.read();
+      // In Node.js 20, a body with corrupt gzip data neither ends nor observes the signal.
+      const { done, value } = await abortable(reader.read(), this.signal);
       if (done) break;
       chunks.push(value);
       if ((size += value.length) > limit) throw this.tooLarge(limit);
@@ -51,11 +53,19 @@ export class Exchange {
   async *chunks(idleMs = this.timeoutMs): AsyncGenerator<Uint8Array> {
     try {
       this.extend(idleMs);
-      for await (const chunk of this.response.body ? chunksOf(this.response.body) : []) {
+      for await (const chunk of this.response.body
+        ? chunksOf(this.response.body, this.signal)
+        : []) {
         this.pause();
         yield chunk;
         this.extend(idleMs);
       }
+    } catch (cause) {
+      this.caller?.throwIfAborted();
+      throw new UnavailableError(
+        `the response from ${this.endpoint} was interrupted: ${describeFailure(cause)}`,
+        { cause },
+      );
     } finally {
       this.close();
     }

@@ -3,6 +3,7 @@ import {
   ConditionFailedError,
   ForbiddenError,
   type Problem,
+  ProtocolError,
   ServerError,
   UnauthenticatedError,
   messageOf,
@@ -27,15 +28,31 @@ export function errorOfResponse(status: number, headers: Headers, body: string):
   return newServerError(body, { status, code: "", retryAfterMs });
 }
 
-/** Converts a problem document, or an error line of a watch or stream. */
-export function errorOfProblem(fields: Fields, known?: Omit<Problem, "code">): ServerError {
+/** Converts a problem document or an error line. `subject` precedes the server's explanation. */
+export function errorOfProblem(
+  fields: Fields,
+  known?: Omit<Problem, "code">,
+  subject = "",
+): ServerError {
   const opIndex = fields.optionalUint("op_index");
-  return newServerError(fields.string("detail", fields.string("title", "")), {
+  const [code, detail] = [
+    fields.string("code", ""),
+    fields.string("detail", fields.string("title", "")),
+  ];
+  const remedy = code === "no_route" ? "; check the endpoint's URL, or upgrade the node" : "";
+  return newServerError(subject + detail + remedy, {
     ...known,
     status: known?.status ?? Number(fields.uint("status")),
-    code: fields.string("code", ""),
+    code,
     opIndex: opIndex === undefined ? undefined : Number(opIndex),
   });
+}
+
+/** Rejects the response of a node that predates a query parameter. */
+export function checkApplied(parameter: string, headers: Headers): void {
+  if (headers.get("x-scribe-ignored")?.split(", ").includes(parameter)) {
+    throw new ProtocolError(`the node ignored the parameter ${parameter}; upgrade the node`);
+  }
 }
 
 /** Reports whether a later attempt can succeed where the server has sent this error. */

@@ -79,7 +79,11 @@ export class Transport {
   private readonly fetch: Fetch;
   private preferred = 0;
 
-  constructor(endpoints: readonly string[], options: TransportOptions, needsSignatures: boolean) {
+  constructor(
+    endpoints: readonly (string | URL)[],
+    options: TransportOptions,
+    needsSignatures: boolean,
+  ) {
     const { attempts = 5, timeoutMs = 60_000, fetch: send } = options;
     checkArgument(endpoints.length > 0, "a client needs at least one endpoint");
     checkArgument(Number.isInteger(attempts) && attempts > 0, "attempts must be 1 or more");

@@ -10,6 +10,9 @@ export type Source = Blob | ReadableStream<Uint8Array> | AsyncIterable<Uint8Arra
 /** How much of a stream is kept for a retry, because fetch may read ahead before it connects. */
 const MAX_REPLAY_BYTES = 1 << 20;
 
+/** The streams that uploads have taken. Reading one again would yield a truncated value. */
+const taken = /* @__PURE__ */ new WeakSet<Source>();
+
 /** Streams a value with bounded memory, and optionally hashes what it sends. */
 export class ValueUpload implements Upload {
   failure?: Error;
@@ -24,7 +27,13 @@ export class ValueUpload implements Upload {
     private readonly hashes: boolean,
   ) {
     if (source instanceof Blob) return;
+    checkArgument(!taken.has(source), "an earlier call has used the stream; open it again");
+    taken.add(source);
     this.rest = "getReader" in source ? chunksOf(source) : source[Symbol.asyncIterator]();
+    // Until a Node.js stream is first read, its errors have no listener and end the process.
+    const first = this.rest.next().then(copyChunk);
+    first.catch(() => undefined);
+    this.replay = [first];
   }
 
   static async create(source: Source, hashes: boolean): Promise<ValueUpload> {

@@ -7,8 +7,11 @@ import type { Selector } from "../verify/record.js";
 export type Query = Record<string, string | bigint | number | boolean | undefined>;
 
 /** Validates an endpoint, and returns its URL without a trailing slash. */
-export function parseEndpoint(endpoint: string): string {
-  const url = typeof endpoint === "string" ? parseUrl(endpoint) : undefined;
+export function parseEndpoint(endpoint: string | URL): string {
+  const url =
+    typeof endpoint === "string" || endpoint instanceof URL
+      ? parseUrl(String(endpoint))
+      : undefined;
   checkArgument(
     url &&
       /^https?:$/.test(url.protocol) &&

@@ -82,7 +82,9 @@ export async function verifyAcrossOrigins(
   ) {
     throw fork(`the origin is ${seen.origin}, not ${pin.origin}`);
   } else if (seen.size < pin.size) {
-    throw fork("the ledger was restored, and pinned entries are missing");
+    throw fork(
+      "the ledger was restored or replaced, and pinned entries are missing; if that was intended, start with a new trust state",
+    );
   }
   await verifySameTree(transport, pin, seen, context);
 }

@@ -1,5 +1,5 @@
 import { mapConcurrently, streamOf } from "../base/async.js";
-import type { ByteString } from "../base/bytes.js";
+import type { ByteString, Bytes } from "../base/bytes.js";
 import type { KeyRange } from "../base/keyrange.js";
 import { Sha256, hashValue } from "../base/sha256.js";
 import { ANY_BYTES, type Guarantee, type Listed, Version } from "../entry.js";
@@ -18,7 +18,7 @@ const MAX_CONCURRENT_PROOFS = 8;
 
 /** A proven version, with its verified value or with a response whose body is not yet verified. */
 type Located<R> = { record: LedgerRecord; proven: Guarantee } & (
-  { value: Uint8Array } | { response: R }
+  { value: Bytes } | { response: R }
 );
 
 /** Reads and verifies. A proof identifies each version, and the server supplies only its value. */

@@ -12,6 +12,7 @@ import {
   hasCode,
   messageOf,
 } from "../errors.js";
+import { checkApplied } from "../http/problem.js";
 import type { Context, Transport } from "../http/transport.js";
 import {
   type Keyring,
@@ -89,7 +90,14 @@ export class Trust {
 
   /** Accepts a checkpoint of everything that is committed, and returns the pin. */
   async refresh(context: Context): Promise<Checkpoint> {
-    const note = await this.transport.get("/checkpoint?current=1", context, MAX_PROOF_BYTES);
+    const note = await this.transport.send(
+      { path: "/checkpoint?current=1" },
+      context,
+      (exchange) => {
+        checkApplied("current", exchange.response.headers);
+        return exchange.bytes(MAX_PROOF_BYTES);
+      },
+    );
     const seen = parseCheckpoint(new TextDecoder().decode(note));
     await this.accept(seen, context);
     return this.pin ?? seen;

@@ -1,6 +1,6 @@
 // Proves which versions a key has.
 
-import type { ByteString } from "../base/bytes.js";
+import type { ByteString, Bytes } from "../base/bytes.js";
 import { rangeOfKey } from "../base/keyrange.js";
 import { check } from "../errors.js";
 import type { Context } from "../http/transport.js";
@@ -14,7 +14,7 @@ import { MAX_PAGE_BYTES, type Prover } from "./prover.js";
 /** The version that a selector is proven to select, if any, and its value if the proof had it. */
 export interface Selection {
   record?: LedgerRecord;
-  value?: Uint8Array;
+  value?: Bytes;
 }
 
 /** Proves the newest version that a selector admits, which may be a delete. */

@@ -1,4 +1,4 @@
-import { type ByteString, type Data, fromByteString } from "../base/bytes.js";
+import { type ByteString, type Bytes, type Data, fromByteString } from "../base/bytes.js";
 import type { Fields } from "../base/fields.js";
 import { type Hash, sha256 } from "../base/sha256.js";
 import { check } from "../errors.js";
@@ -15,7 +15,7 @@ export interface Latest {
   /** A put or a delete, or undefined if the key has no version. */
   record?: LedgerRecord;
   /** The verified value, if the proof has it. */
-  value?: Uint8Array;
+  value?: Bytes;
   /** The last entry of the checkpoint, if the proof has a tail. */
   last?: LedgerRecord;
   /** The consistency proof that was requested with `since`, not yet verified. */
