@@ -73,6 +73,8 @@ export class Client {
     const verifies = verify !== undefined || trust !== undefined;
     this.#transport = new Transport([endpoints].flat(), options, verifies);
     if (!verifies) {
+      // An unset environment variable must not turn verification off.
+      checkArgument(!("verify" in options), "verify is undefined; pass a verifier key, or omit it");
       checkArgument(maxAgeMs === undefined, "maxAgeMs requires the option verify");
       this.#reader = new PlainReader(this.#transport);
       return;

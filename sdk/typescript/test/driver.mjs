@@ -50,7 +50,7 @@ let client;
 const operations = {
   open(r) {
     client = new scribe.Client(r.endpoints ?? [], {
-      verify: r.verify,
+      ...(r.verify && { verify: r.verify }),
       trust: r.state_file && trustFile(r.state_file),
       accessKey: r.access_key,
       fetch: r.ca_file && tlsFetch({ ca: readFileSync(r.ca_file) }),
