@@ -333,4 +333,5 @@ test("bad input is rejected before anything is sent", async () => {
     await expect(call(), String(call)).rejects.toThrow(InvalidArgumentError);
   for (const verify of ["", [], "ledger.key"])
     expect(() => new Client(ledger.url, { verify })).toThrow("invalid verifier key");
+  expect(() => new Client(ledger.url, { verify: undefined })).toThrow("verify is undefined");
 });
