@@ -121,7 +121,7 @@ var layers = []map[string]string{
 			objstore regions segfile sign signer tier tlog trust vfs wal`,
 	},
 	{
-		"embedded": `client config httpapi identity manifest node nodeapi objstore raft recovery
+		"embedded": `client config httpapi httpserver identity manifest node nodeapi objstore raft recovery
 			sign signer tlog trust vfs wiring`,
 	},
 	{

@@ -13,6 +13,7 @@ import (
 	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/server/config"
+	"github.com/scribe-ledger/scribe/internal/server/httpserver"
 	"github.com/scribe-ledger/scribe/internal/server/wiring"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
@@ -28,7 +29,7 @@ const responseGrace = 100 * time.Millisecond
 type localLedger struct {
 	node   *node.Node
 	ranges *objstore.Ranges // nil without a cold tier
-	server *pipeServer
+	server *httpserver.PipeServer
 
 	closing    chan struct{} // closed by close
 	supervisor sync.WaitGroup
@@ -60,7 +61,7 @@ func startLedger(fsys vfs.FS, c config.Config, self raft.Member, logger *slog.Lo
 	}
 	api := wiring.APIOptions(c)
 	api.Backend, api.Logger = httpapi.Always(soleBackend{wiring.NewBackend(l.node)}), logger
-	l.server = servePipes(httpapi.New(api).Server())
+	l.server = httpserver.ServePipes(httpapi.New(api).Server())
 	l.supervisor.Go(l.supervise)
 	return l, nil
 }
@@ -72,7 +73,7 @@ func (l *localLedger) supervise() {
 	case <-l.closing:
 		l.node.Retire(context.Background()) // a bounded wait for the writes in flight
 	}
-	l.server.stop(responseGrace)
+	l.server.Stop(responseGrace)
 }
 
 // close stops the ledger and releases its directory. It returns the failure of the node, if any.
@@ -81,7 +82,7 @@ func (l *localLedger) close() error {
 	close(l.closing)
 	l.supervisor.Wait()
 	err := errors.Join(l.node.Err(), l.node.Close(), l.closeTier())
-	l.server.wait() // closing the node has unblocked the handlers
+	l.server.Wait() // closing the node has unblocked the handlers
 	return err
 }
 
@@ -113,7 +114,7 @@ func (l *localLedger) RoundTrip(r *http.Request) (*http.Response, error) {
 		}
 		return nil, err
 	}
-	return l.server.transport.RoundTrip(r)
+	return l.server.RoundTrip(r)
 }
 
 // sleep implements client.Options.Sleep. It ends early when the ledger stops, so that the next

@@ -2,13 +2,11 @@ package main
 
 import (
 	"context"
-	"fmt"
-	"net"
 	"net/http"
-	"sync"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/httpapi"
+	"github.com/scribe-ledger/scribe/internal/server/httpserver"
 	"github.com/scribe-ledger/scribe/internal/storage/readonly"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
@@ -32,70 +30,12 @@ func withArchive(ctx context.Context, store objstore.Store, do func(*client.Clie
 		return err
 	}
 	defer a.Close()
-	pipe := newPipeListener()
-	server := httpapi.New(httpapi.Options{Backend: httpapi.Always(a)}).Server()
-	served := make(chan error, 1)
-	go func() { served <- server.Serve(pipe) }()
-	c, err := client.New([]string{"http://archive"}, client.Options{Name: store.Name(), Rounds: 1, HTTPClient: pipe.httpClient()})
+	server := httpserver.ServePipes(httpapi.New(httpapi.Options{Backend: httpapi.Always(a)}).Server())
+	defer server.Stop(0)
+	c, err := client.New([]string{"http://archive"}, client.Options{Name: store.Name(), Rounds: 1,
+		HTTPClient: &http.Client{Transport: server}})
 	if err != nil {
 		return err
 	}
-	err = do(c)
-	c.CloseIdleConnections()
-	server.Close()
-	<-served
-	return err
-}
-
-// pipeListener is a net.Listener with in-memory connections.
-type pipeListener struct {
-	conns  chan net.Conn
-	closed chan struct{}
-	once   sync.Once
-}
-
-func newPipeListener() *pipeListener {
-	return &pipeListener{conns: make(chan net.Conn), closed: make(chan struct{})}
-}
-
-// Accept implements net.Listener.
-func (l *pipeListener) Accept() (net.Conn, error) {
-	select {
-	case c := <-l.conns:
-		return c, nil
-	case <-l.closed:
-		return nil, net.ErrClosed
-	}
-}
-
-// Close implements net.Listener.
-func (l *pipeListener) Close() error {
-	l.once.Do(func() { close(l.closed) })
-	return nil
-}
-
-// Addr implements net.Listener.
-func (l *pipeListener) Addr() net.Addr { return pipeAddr{} }
-
-type pipeAddr struct{}
-
-func (pipeAddr) Network() string { return "pipe" }
-func (pipeAddr) String() string  { return "pipe" }
-
-func (l *pipeListener) dial(ctx context.Context, _, _ string) (net.Conn, error) {
-	ours, theirs := net.Pipe()
-	select {
-	case l.conns <- theirs:
-		return ours, nil
-	case <-l.closed:
-		return nil, net.ErrClosed
-	case <-ctx.Done():
-		return nil, fmt.Errorf("connect to the archive: %w", ctx.Err())
-	}
-}
-
-// httpClient returns an HTTP client that connects to the listener.
-func (l *pipeListener) httpClient() *http.Client {
-	return &http.Client{Transport: &http.Transport{DialContext: l.dial, DisableCompression: true},
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	return do(c)
 }

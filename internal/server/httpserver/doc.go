@@ -1,6 +1,6 @@
 // Package httpserver manages the connections of the HTTP port: their number, TLS and shutdown. It
 // serves the most common requests on a fast path that costs half as much as net/http, and passes
-// all others to net/http.
+// all others to net/http. A [PipeServer] serves a client in the same process, without a port.
 //
 // Every connection starts on the fast path. While its requests conform to the HTTP subset in
 // grammar.go, the fast path reuses one http.Request to call the handler. At the first byte outside

@@ -1,4 +1,4 @@
-package embedded
+package httpserver
 
 import (
 	"context"
@@ -11,18 +11,18 @@ import (
 // maxIdlePipes is the number of connections that are kept for later calls.
 const maxIdlePipes = 256
 
-// A pipeServer serves HTTP over in-memory connections. Unlike direct calls of the handler,
+// A PipeServer serves HTTP over in-memory connections. Unlike direct calls of the handler,
 // connections give streams the flow control and deadlines that the API relies on.
-type pipeServer struct {
+type PipeServer struct {
 	transport *http.Transport // reaches the server
 	server    *http.Server
 	running   sync.WaitGroup // the accept loop and the connections
 }
 
-// servePipes starts server and takes ownership of it.
-func servePipes(server *http.Server) *pipeServer {
+// ServePipes starts server and takes ownership of it.
+func ServePipes(server *http.Server) *PipeServer {
 	l := &pipeListener{conns: make(chan net.Conn), closed: make(chan struct{})}
-	s := &pipeServer{server: server,
+	s := &PipeServer{server: server,
 		transport: &http.Transport{DialContext: l.dial, DisableCompression: true, MaxIdleConnsPerHost: maxIdlePipes}}
 	// If the server closed an idle connection, a write that raced with that would be in doubt.
 	server.IdleTimeout = -1
@@ -34,12 +34,17 @@ func servePipes(server *http.Server) *pipeServer {
 			s.running.Done()
 		}
 	}
-	s.running.Go(func() { _ = server.Serve(l) }) // returns only after stop
+	s.running.Go(func() { _ = server.Serve(l) }) // returns only after Stop
 	return s
 }
 
-// stop ends watches and streams, waits up to grace for other responses, and closes all connections.
-func (s *pipeServer) stop(grace time.Duration) {
+// RoundTrip implements http.RoundTripper. It sends r to the server, whatever its URL's host.
+func (s *PipeServer) RoundTrip(r *http.Request) (*http.Response, error) {
+	return s.transport.RoundTrip(r)
+}
+
+// Stop ends watches and streams, waits up to grace for other responses, and closes all connections.
+func (s *PipeServer) Stop(grace time.Duration) {
 	s.transport.CloseIdleConnections()
 	ctx, cancel := context.WithTimeout(context.Background(), grace)
 	defer cancel()
@@ -47,8 +52,8 @@ func (s *pipeServer) stop(grace time.Duration) {
 	_ = s.server.Close()       // closing a pipe cannot fail
 }
 
-// wait returns once all handlers have returned. It must follow stop.
-func (s *pipeServer) wait() { s.running.Wait() }
+// Wait returns once all handlers have returned. It must follow Stop.
+func (s *PipeServer) Wait() { s.running.Wait() }
 
 // A pipeListener is a net.Listener for the connections that its dial method creates.
 type pipeListener struct {
