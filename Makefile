@@ -117,6 +117,11 @@ bench-sdk: build ## measure the bulk writes and verified reads of the SDKs
 CONCURRENT := ./client ./httpapi ./ledger ./wal ./tier/... ./witness ./cmd/scribe-node \
   ./internal/base/... ./internal/cluster/... ./internal/security/... ./internal/server/... ./internal/storage/...
 
+# Compiles what race-concurrent needs, so that CI can do that while other tests wait.
+.PHONY: race-compile
+race-compile:
+	$(GO) list -race -test -export $(CONCURRENT) >/dev/null
+
 .PHONY: race-concurrent
 race-concurrent: $(BIN)/versitygw ## run the tests of the concurrent packages under the race detector
 	$(GO) test -race -short -timeout 20m $(CONCURRENT)
