@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -38,11 +39,19 @@ func isHandshakeAlert(err error) bool {
 }
 
 // writeProgress tracks how much of a request was written over TLS.
-type writeProgress struct{ watched, headers, broken atomic.Bool }
+type writeProgress struct {
+	watched, headers, broken atomic.Bool
+	newConn                  atomic.Pointer[tls.Conn] // nil unless the request is its first
+}
 
 func (p *writeProgress) withTrace(ctx context.Context) context.Context {
 	p.watched.Store(true)
 	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		GotConn: func(got httptrace.GotConnInfo) {
+			if conn, ok := got.Conn.(*tls.Conn); ok && !got.Reused {
+				p.newConn.Store(conn)
+			}
+		},
 		WroteHeaders: func() { p.headers.Store(true) },
 		WroteRequest: func(w httptrace.WroteRequestInfo) { p.broken.Store(w.Err != nil) },
 	})
@@ -53,6 +62,20 @@ func (p *writeProgress) withTrace(ctx context.Context) context.Context {
 // be writing.
 func (p *writeProgress) isIncomplete(ctx context.Context) bool {
 	return p.watched.Load() && ctx.Err() == nil && (p.broken.Load() || !p.headers.Load())
+}
+
+// findAlert returns the alert that ended a new connection before the request was written, or nil.
+// net/http drops that alert for HTTP/2, but the connection keeps its first read error.
+func (p *writeProgress) findAlert(ctx context.Context) error {
+	conn := p.newConn.Load()
+	if conn == nil || p.headers.Load() || ctx.Err() != nil {
+		return nil
+	}
+	_ = conn.Close() // it has failed already, and Read must not block
+	if _, err := conn.Read(make([]byte, 1)); isHandshakeAlert(err) {
+		return err
+	}
+	return nil
 }
 
 // An unsentError is the error of a request that was not written completely.
@@ -68,7 +91,8 @@ func (d *dispatcher) diagnoseWriteError(ctx context.Context, endpoint string, er
 	if isDial(err) || isHandshake(err) {
 		return err
 	}
-	req, wrong := http.NewRequestWithContext(ctx, http.MethodGet, endpoint+"/livez", nil)
+	var probe writeProgress
+	req, wrong := http.NewRequestWithContext(probe.withTrace(ctx), http.MethodGet, endpoint+"/livez", nil)
 	if wrong != nil {
 		return err
 	}
@@ -78,8 +102,10 @@ func (d *dispatcher) diagnoseWriteError(ctx context.Context, endpoint string, er
 		return err
 	}
 	var was, is *url.Error
-	if isHandshake(refused) && errors.As(err, &was) && errors.As(refused, &is) {
-		return &url.Error{Op: was.Op, URL: was.URL, Err: is.Err}
+	if errors.As(err, &was) && errors.As(refused, &is) {
+		if cause := cmp.Or(probe.findAlert(ctx), is.Err); isHandshake(cause) {
+			return &url.Error{Op: was.Op, URL: was.URL, Err: cause}
+		}
 	}
 	return err
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httptrace"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -81,4 +82,35 @@ func TestFailedHandshake(t *testing.T) {
 	if _, err := New(nil, Options{TLS: trusting, HTTPClient: http.DefaultClient}); err == nil {
 		t.Error("TLS is taken beside an HTTPClient, where it has no effect")
 	}
+}
+
+// If the server's alert closes an HTTP/2 connection before its first request, net/http drops the
+// alert. The client must still name it.
+func TestAlertBeforeFirstRequest(t *testing.T) {
+	s := httptest.NewUnstartedServer(http.NotFoundHandler())
+	s.TLS, s.EnableHTTP2 = &tls.Config{ClientAuth: tls.RequireAnyClientCert}, true
+	s.StartTLS()
+	defer s.Close()
+	roots := x509.NewCertPool()
+	roots.AddCert(s.Certificate())
+	c, err := New([]string{s.URL}, Options{TLS: &tls.Config{RootCAs: roots}, Rounds: 1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	awaitClose := func(info httptrace.GotConnInfo) {
+		for info.Conn.SetReadDeadline(time.Time{}) == nil {
+			time.Sleep(time.Millisecond)
+		}
+	}
+	ctx := httptrace.WithClientTrace(t.Context(), &httptrace.ClientTrace{GotConn: awaitClose})
+	// A failed write of the connection preface can hide the alert in another way.
+	for range 50 {
+		if _, err = c.Put(ctx, "a", nil, PutOptions{}); isHandshakeAlert(err) {
+			return
+		}
+		if err == nil || strings.Contains(err.Error(), "could not be established") {
+			break
+		}
+	}
+	t.Errorf("got %v, want the alert", err)
 }
