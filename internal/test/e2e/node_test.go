@@ -16,7 +16,12 @@ import (
 
 // waitTimeout is how long a test waits for something that should happen immediately. An idle
 // machine needs a hundredth of it.
-const waitTimeout = 30 * time.Second
+var waitTimeout = func() time.Duration {
+	if raceEnabled { // a flush or a snapshot is more than ten times slower
+		return 2 * time.Minute
+	}
+	return 30 * time.Second
+}()
 
 // A process is a running binary under test, usually scribe-node.
 type process struct {
