@@ -113,9 +113,9 @@ test-sdk: build ## lint and test the SDKs, and run the scenario suite with every
 bench-sdk: build ## measure the bulk writes and verified reads of the SDKs
 	@set -e; for sdk in $(SDKS); do $(SDK_MAKE) tools bench; done
 
-# The packages whose goroutines share state.
-CONCURRENT := ./client ./httpapi ./ledger ./wal ./tier/... ./witness ./cmd/scribe-node \
-  ./internal/base/... ./internal/cluster/... ./internal/security/... ./internal/server/... ./internal/storage/...
+# The packages with the most concurrency, slowest first. `make race` covers all packages.
+CONCURRENT := ./internal/cluster/node ./httpapi ./ledger ./wal ./client ./tier ./witness ./cmd/scribe-node \
+  ./internal/base/... ./internal/cluster/... ./internal/security/... ./internal/server/...
 
 # Compiles what race-concurrent needs, so that CI can do that while other tests wait.
 .PHONY: race-compile
