@@ -1,7 +1,7 @@
 import type { CallOptions } from "./base/async.js";
 import { type Data, toByteString } from "./base/bytes.js";
+import { requireEd25519 } from "./base/ed25519.js";
 import { rangeOf, toKey } from "./base/keyrange.js";
-import { webCrypto } from "./base/sha256.js";
 import { formatNanos } from "./base/time.js";
 import type { Entry, Version } from "./entry.js";
 import { checkArgument } from "./errors.js";
@@ -79,7 +79,7 @@ export class Client {
       this.#reader = new PlainReader(this.#transport);
       return;
     }
-    webCrypto();
+    requireEd25519();
     checkArgument(
       maxAgeMs === undefined || (maxAgeMs > 0 && maxAgeMs < Infinity),
       "maxAgeMs must be positive",

@@ -7,7 +7,9 @@ export {
   checkProof,
   checkRange,
 } from "./offline.js";
+export { setEd25519Fallback } from "./base/ed25519.js";
 export { trustStorage } from "./proven/store.js";
+export { tracePath } from "./trace.js";
 export {
   ConditionFailedError,
   ForbiddenError,
@@ -28,6 +30,7 @@ export {
 
 export type { CallOptions } from "./base/async.js";
 export type { Data } from "./base/bytes.js";
+export type { Ed25519Verify } from "./base/ed25519.js";
 export type { Bounds } from "./base/keyrange.js";
 export type { Time } from "./base/time.js";
 export type { Entry, Guarantee, Version } from "./entry.js";
@@ -50,8 +53,10 @@ export type {
   WriteOptions,
 } from "./options.js";
 export type { TrustStore } from "./proven/store.js";
+export type { Path, PathInput } from "./trace.js";
 export type { TransactOptions, TransactResult } from "./transact.js";
 export type { Transaction } from "./transaction.js";
+export type { PathStep } from "./verify/merkle.js";
 export type { Checkpoint, VerifierKeys } from "./verify/note.js";
 export type { Op } from "./verify/record.js";
 export type { Writer, WriterOptions, WriterResult } from "./writer.js";

@@ -1,7 +1,6 @@
 // SHA-256 (FIPS 180-4). WebCrypto cannot hash a stream, and each of its asynchronous digests takes
 // many times longer than hashing a Merkle node here.
 
-import { ScribeError } from "../errors.js";
 import { type ByteString, toByteString, toHex } from "./bytes.js";
 
 /** A SHA-256 hash as 64 lower-case hex digits. */
@@ -109,17 +108,15 @@ export function sha256(data: Uint8Array | ByteString): Hash {
 
 /** Is like `sha256`, but faster for large values. */
 export async function hashValue(value: Uint8Array): Promise<Hash> {
-  if (value.length < NATIVE_BYTES) return sha256(value);
-  const digest = await webCrypto().digest("SHA-256", value as BufferSource);
+  const subtle = value.length >= NATIVE_BYTES && webCrypto();
+  if (!subtle) return sha256(value);
+  const digest = await subtle.digest("SHA-256", value as BufferSource);
   return toHex(toByteString(new Uint8Array(digest)));
 }
 
-export function webCrypto(): typeof crypto.subtle {
-  const subtle = (globalThis.crypto as Partial<Crypto> | undefined)?.subtle;
-  if (subtle) return subtle;
-  throw new ScribeError(
-    "cannot verify: WebCrypto is missing; serve the page over HTTPS or from localhost, or use Node.js 20 or later",
-  );
+/** Returns WebCrypto, which browsers withhold from pages on plain HTTP. */
+export function webCrypto(): typeof crypto.subtle | undefined {
+  return (globalThis.crypto as Partial<Crypto> | undefined)?.subtle;
 }
 
 function hexValue(code: number): number {

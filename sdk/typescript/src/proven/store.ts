@@ -17,7 +17,10 @@ export interface TrustStore {
   ): Promise<void>;
 }
 
-/** Returns a store for browsers that keeps the state in one item, and excludes other tabs. */
+/**
+ * Returns a store for browsers that keeps the state in one item, and excludes other tabs. A page on
+ * plain HTTP has no locks: if two tabs save at the same instant, the older checkpoint may remain.
+ */
 export function trustStorage(
   storage: { getItem(name: string): string | null; setItem(name: string, value: string): void },
   name = "scribe-ledger.trust",
@@ -28,11 +31,13 @@ export function trustStorage(
     load: () => Promise.resolve().then(load),
     async update(change, signal) {
       const locks = (globalThis.navigator as Partial<Navigator> | undefined)?.locks;
-      if (!locks) throw new TrustStoreError("Web Locks are missing; in Node.js, use trustFile");
-      await locks.request(name, { signal }, () => {
+      const save = () => {
         const next = change(load());
         if (next !== undefined) storage.setItem(name, next);
-      });
+      };
+      if (locks) await locks.request(name, { signal }, save);
+      else if ((globalThis.isSecureContext as boolean | undefined) === false) save();
+      else throw new TrustStoreError("Web Locks are missing; in Node.js, use trustFile");
     },
   };
 }

@@ -11,6 +11,13 @@ export interface Tree {
   root: Hash;
 }
 
+/** One level of an inclusion proof: a sibling, its side, and the hash of their parent. */
+export interface PathStep {
+  sibling: Hash;
+  side: "left" | "right";
+  hash: Hash;
+}
+
 export function leafHash(record: ByteString): Hash {
   return startHash().byte(0).update(record).digest();
 }
@@ -42,20 +49,30 @@ export function rootOf(leaves: readonly Hash[], from = 0, to = leaves.length): H
 }
 
 export function verifyIncluded(leaf: Hash, index: bigint, proof: Hash[], tree: Tree): void {
-  check(index < tree.size, "a leaf is beyond the end of its tree");
-  let [hash, last] = [leaf, tree.size - 1n];
+  const root = climb(leaf, index, tree.size, proof);
+  check(root === tree.root, "an inclusion proof does not lead to the root");
+}
+
+/** Returns the root that an inclusion proof leads to, and appends each level to `steps`. */
+export function climb(
+  leaf: Hash,
+  index: bigint,
+  size: bigint,
+  proof: readonly Hash[],
+  steps?: PathStep[],
+): Hash {
+  check(index < size, "a leaf is beyond the end of its tree");
+  let [hash, last] = [leaf, size - 1n];
   for (const sibling of proof) {
     check(last > 0n, "an inclusion proof is too long");
-    if (index & 1n || index === last) {
-      hash = cachedNodeHash(sibling, hash);
-      while (!(index & 1n) && index > 0n) [index, last] = [index >> 1n, last >> 1n];
-    } else {
-      hash = cachedNodeHash(hash, sibling);
-    }
+    const isLeft = index & 1n || index === last;
+    hash = isLeft ? cachedNodeHash(sibling, hash) : cachedNodeHash(hash, sibling);
+    steps?.push({ sibling, side: isLeft ? "left" : "right", hash });
+    while (isLeft && !(index & 1n) && index > 0n) [index, last] = [index >> 1n, last >> 1n];
     [index, last] = [index >> 1n, last >> 1n];
   }
   check(last === 0n, "an inclusion proof is too short");
-  check(hash === tree.root, "an inclusion proof does not lead to the root");
+  return hash;
 }
 
 /** Verifies that `leaves` are consecutive from `first`, given the proofs of the outer two. */

@@ -10,9 +10,10 @@ import {
   toBytes,
   toHex,
 } from "../base/bytes.js";
+import { verifyEd25519 } from "../base/ed25519.js";
 import { parseUint } from "../base/fields.js";
-import { startHash, webCrypto } from "../base/sha256.js";
-import { ScribeError, VerificationError, check, checkArgument } from "../errors.js";
+import { startHash } from "../base/sha256.js";
+import { VerificationError, check, checkArgument } from "../errors.js";
 
 /** One verifier key, the content of a key file, or a list of either. */
 export type VerifierKeys = Data | readonly Data[];
@@ -138,15 +139,6 @@ function publicKeyOf(verifier: string): ByteString | undefined {
 }
 
 async function isValidSignature(verifier: string, signature: ByteString, body: string) {
-  const [subtle, raw] = [webCrypto(), publicKeyOf(verifier)];
-  if (!raw) return false;
-  const key = await subtle
-    .importKey("raw", fromByteString(raw) as BufferSource, "Ed25519", false, ["verify"])
-    .catch((cause: unknown) => {
-      throw new ScribeError("cannot verify: WebCrypto lacks Ed25519; update the browser", {
-        cause,
-      });
-    });
-  const [claimed, data] = [fromByteString(signature), toBytes(body)] as BufferSource[];
-  return subtle.verify("Ed25519", key, claimed, data);
+  const key = publicKeyOf(verifier);
+  return !!key && verifyEd25519(fromByteString(signature), toBytes(body), fromByteString(key));
 }
