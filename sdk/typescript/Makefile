@@ -5,7 +5,7 @@ BIN := node_modules/.bin
 EXAMPLE := ../../examples/audit-trail
 SOURCES := $(shell find src -name '*.ts')
 
-.PHONY: tools lint format test bench
+.PHONY: tools page lint format test bench
 
 tools: dist/index.js ## install the pinned tools, and build the package
 
@@ -17,14 +17,18 @@ dist/index.js: node_modules/.installed tsconfig.build.json $(SOURCES)
 	rm -rf dist
 	$(BIN)/tsc -p tsconfig.build.json --noCheck
 
-lint: tools ## check formatting, types and lint rules
-	$(BIN)/prettier --config .prettierrc.json --log-level warn --check src test bench *.js $(EXAMPLE)/*.ts
+page: node_modules/.installed ## build the evidence page for Go, Python and TypeScript
+	node page/build.mjs
+
+lint: tools ## check formatting, types, lint rules and generated files
+	node page/build.mjs --check
+	$(BIN)/prettier --config .prettierrc.json --log-level warn --check src page test bench *.js $(EXAMPLE)/*.ts
 	$(BIN)/tsc
 	cd ../.. && sdk/typescript/$(BIN)/eslint -c sdk/typescript/eslint.config.js \
-	  sdk/typescript/src sdk/typescript/test sdk/typescript/bench examples/audit-trail/*.ts
+	  sdk/typescript/src sdk/typescript/page sdk/typescript/test sdk/typescript/bench examples/audit-trail/*.ts
 
 format: node_modules/.installed
-	$(BIN)/prettier --config .prettierrc.json --log-level warn --write src test bench *.js $(EXAMPLE)/*.ts
+	$(BIN)/prettier --config .prettierrc.json --log-level warn --write src page test bench *.js $(EXAMPLE)/*.ts
 
 test: tools ## run the tests, which need Chromium on PATH or in $CHROMIUM
 	$(BIN)/vitest run

@@ -5,6 +5,8 @@ import { rangeOf, toKey } from "./base/keyrange.js";
 import { formatNanos } from "./base/time.js";
 import type { Entry, Version } from "./entry.js";
 import { checkArgument } from "./errors.js";
+import type { Evidence } from "./evidence/evidence.js";
+import { requestEvidence } from "./evidence/request.js";
 import { selectEntries } from "./filter/selection.js";
 import { type Context, Transport, parseAccessKey } from "./http/transport.js";
 import { type Source, ValueUpload } from "./http/upload.js";
@@ -22,6 +24,7 @@ import {
   type ClientOptions,
   type DeleteOptions,
   type EntriesOptions,
+  type EvidenceOptions,
   type GetOptions,
   type HistoryOptions,
   KNOWN,
@@ -236,6 +239,15 @@ export class Client {
     checkArgument(this.#prover, "checkpoint requires the option verify");
     await this.#prover.trust.load({ signal });
     return { ...(await this.#prover.currentCheckpoint({ signal })) };
+  }
+
+  /**
+   * Returns records with proof that none is altered or missing, as a file that others can check.
+   * Without `verify`, the evidence is checked against the key that the server names.
+   */
+  async evidence(options: EvidenceOptions = {}): Promise<Evidence> {
+    checkOptions(options, KNOWN.evidence);
+    return requestEvidence(this.#transport, this.#prover, options);
   }
 
   get #verifies(): boolean {

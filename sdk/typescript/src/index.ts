@@ -8,6 +8,7 @@ export {
   checkRange,
 } from "./offline.js";
 export { setEd25519Fallback } from "./base/ed25519.js";
+export { checkEvidence, evidenceHtml, evidenceKey, fingerprint } from "./evidence/evidence.js";
 export { trustStorage } from "./proven/store.js";
 export { tracePath } from "./trace.js";
 export {
@@ -34,6 +35,7 @@ export type { Ed25519Verify } from "./base/ed25519.js";
 export type { Bounds } from "./base/keyrange.js";
 export type { Time } from "./base/time.js";
 export type { Entry, Guarantee, Version } from "./entry.js";
+export type { Evidence, EvidenceClaim } from "./evidence/evidence.js";
 export type { Fetch } from "./http/transport.js";
 export type { Source } from "./http/upload.js";
 export type { Coverage, ProvenEntry } from "./offline.js";
@@ -44,6 +46,7 @@ export type {
   Condition,
   DeleteOptions,
   EntriesOptions,
+  EvidenceOptions,
   GetOptions,
   HistoryOptions,
   PutOptions,

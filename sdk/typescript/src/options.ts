@@ -77,6 +77,20 @@ export interface WatchOptions extends Omit<FilterOptions, "toTime">, FeedOptions
   onInterrupt?: (error: unknown) => void;
 }
 
+/** Selects the keys and the period of evidence. A period without an end ends now. */
+export interface EvidenceOptions extends CallOptions, Bounds {
+  /** Selects all puts and deletes of the period, instead of the newest version of each live key. */
+  history?: boolean;
+  /** Includes the values, and not only their hashes. The default is true. */
+  values?: boolean;
+  /** The last time in the period. It excludes `fromTime` and `toTime`. */
+  asOfTime?: Time;
+  /** The first time in the period. */
+  fromTime?: Time;
+  /** The first time after the period. */
+  toTime?: Time;
+}
+
 /** A condition on a key. Set at most one of the three. */
 export interface Condition {
   /** The key is live at exactly this version. */
@@ -149,6 +163,7 @@ export function checkArray(name: string, items: unknown): void {
 export const CONDITION = ["ifSeq", "ifAbsent", "ifUnchangedSince"];
 const WRITE = ["signal", "idempotencyKey", "prove"];
 const AS_OF = ["asOf", "asOfTime"];
+const BOUNDS = ["prefix", "start", "end"];
 const FILTER = ["signal", "filter", "op", "fromTime", "keysOnly", "limit"];
 const LIST = [...FILTER, "toTime", "pageSize"];
 const FEED = ["prefix", "from", "after"];
@@ -159,7 +174,7 @@ export const KNOWN = {
   get: ["signal", "seq", ...AS_OF],
   getMany: ["signal", ...AS_OF],
   history: [...LIST, ...AS_OF],
-  range: [...LIST, ...AS_OF, "prefix", "start", "end", "reverse"],
+  range: [...LIST, ...AS_OF, ...BOUNDS, "reverse"],
   entries: [...LIST, ...FEED],
   watch: [...FILTER, ...FEED, "onInterrupt"],
   put: [...WRITE, ...CONDITION, "contentType"],
@@ -167,5 +182,6 @@ export const KNOWN = {
   batch: WRITE,
   transact: ["signal", "idempotencyKey", "attempts"],
   checkpoint: ["signal"],
+  evidence: ["signal", ...BOUNDS, "history", "values", "asOfTime", "fromTime", "toTime"],
   writer: ["signal", "onResult"],
 };

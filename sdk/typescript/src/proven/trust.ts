@@ -110,8 +110,13 @@ export class Trust {
     return pin;
   }
 
+  /** Returns the keys that may sign a checkpoint now. */
+  keysFor({ origin }: Checkpoint): string[] {
+    return validKeys(this.keys, origin, nowNanos());
+  }
+
   private async verifySignature(seen: Checkpoint, context: Context): Promise<void> {
-    const valid = () => validKeys(this.keys, seen.origin, nowNanos());
+    const valid = () => this.keysFor(seen);
     const [before, signers] = [this.keys, signersOf(seen.note).join()];
     const isTrusted = await isSigned(seen, valid());
     if (signers && (!isTrusted || (signers !== this.askedFor && mayBeOutdated(this.keys, seen)))) {
@@ -184,10 +189,7 @@ export class Trust {
     if (state) {
       const { pin } = this;
       // A pin whose signer turns out to be retired proves nothing.
-      const isVoid =
-        pin &&
-        pin.size > state.pin.size &&
-        !(await isSigned(pin, validKeys(this.keys, pin.origin, nowNanos())));
+      const isVoid = pin && pin.size > state.pin.size && !(await isSigned(pin, this.keysFor(pin)));
       if (pin && !isVoid) {
         const [older, newer] = isNewer(state.pin, pin) ? [pin, state.pin] : [state.pin, pin];
         await this.verifyConsistent(older, newer, context);

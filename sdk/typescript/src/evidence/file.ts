@@ -1,0 +1,57 @@
+// The two forms of an evidence file: a JSON document, and a page that embeds one.
+
+import { type Data, checkData, toBytes } from "../base/bytes.js";
+import { sha256 } from "../base/sha256.js";
+import { VerificationError, check } from "../errors.js";
+import { PAGE_HASHES, PAGE_TEMPLATE } from "./template.js";
+
+export const MAX_EVIDENCE_BYTES = 256 << 20;
+
+const OPEN = '<script type="application/json" id="evidence">';
+const CLOSE = "</script>";
+
+/**
+ * Returns the document in a file of either form. A page must be a known template, because a forger
+ * could keep a valid document and show something else.
+ */
+export function extractDocument(file: Data): string {
+  const text = decode(file).replaceAll("\r\n", "\n");
+  if (/^[ \t\r\n]*\{/.test(text)) return text;
+  const start = text.indexOf(OPEN) + OPEN.length;
+  const end = text.indexOf(CLOSE, start);
+  check(
+    start >= OPEN.length && end >= 0,
+    "the file is neither evidence in JSON nor an evidence page",
+  );
+  const json = text.slice(start, end);
+  const template = text.slice(0, start) + text.slice(end).trimEnd() + "\n";
+  check(
+    !json.includes("<") && PAGE_HASHES.includes(sha256(toBytes(template))),
+    "the page around the evidence was altered, or was made by a newer version; upgrade this package, or ask for the JSON form",
+  );
+  return json;
+}
+
+/** Returns the page for a document. */
+export function embedDocument(json: string): string {
+  const at = PAGE_TEMPLATE.indexOf(OPEN) + OPEN.length;
+  const escaped = json.trim().replaceAll("<", "\\u003c");
+  return PAGE_TEMPLATE.slice(0, at) + escaped + PAGE_TEMPLATE.slice(at);
+}
+
+/** Is stricter than `decodeFile`, because every character of a value counts. */
+function decode(file: Data): string {
+  if (typeof file !== "string") checkData(file);
+  check(file.length <= MAX_EVIDENCE_BYTES, "the file is larger than 256 MiB");
+  if (typeof file === "string") {
+    check(file.isWellFormed(), "the file is not text");
+    return file.replace(/^\ufeff/, "");
+  }
+  const mark = (file[0] << 8) | file[1];
+  const encoding = mark === 0xfffe ? "utf-16le" : mark === 0xfeff ? "utf-16be" : "utf-8";
+  try {
+    return new TextDecoder(encoding, { fatal: true }).decode(file);
+  } catch (cause) {
+    throw new VerificationError("verification failed: the file is not text", { cause });
+  }
+}

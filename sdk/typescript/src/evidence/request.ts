@@ -1,0 +1,98 @@
+// Requests evidence, and checks that it answers the request.
+
+import { toByteString, toExactText } from "../base/bytes.js";
+import { isEmpty } from "../base/keyrange.js";
+import { type Time, formatNanos, nowNanos, toNanos } from "../base/time.js";
+import { check, checkArgument } from "../errors.js";
+import type { Transport } from "../http/transport.js";
+import { withQuery } from "../http/url.js";
+import type { EvidenceOptions } from "../options.js";
+import type { Prover } from "../proven/prover.js";
+import { type Claim, MICROSECOND, endOf, keysOf } from "../verify/claim.js";
+import { verifyEvidence } from "../verify/evidence.js";
+import { type Evidence, toEvidence } from "./evidence.js";
+import { MAX_EVIDENCE_BYTES } from "./file.js";
+
+/** How far the ledger's clock may be behind the client's, in nanoseconds. */
+const MAX_SKEW = 300_000_000_000n;
+
+/** Returns verified evidence. Without a prover, it trusts the key that the document names. */
+export async function requestEvidence(
+  transport: Transport,
+  prover: Prover | undefined,
+  options: EvidenceOptions,
+): Promise<Evidence> {
+  const [asked, askedAt, context] = [toClaim(options), nowNanos(), { signal: options.signal }];
+  await prover?.trust.load(context);
+  const written = prover?.own.size ?? 0n;
+  const body = await transport.get(pathOf(asked), context, MAX_EVIDENCE_BYTES);
+  const json = toExactText(body) ?? "";
+  const statement = await verifyEvidence(json);
+  const isOpenEnded = verifyAnswers(statement.claim, asked, askedAt);
+  if (!prover) return toEvidence(json, statement, [statement.namedKey]);
+  await prover.trust.accept(statement.checkpoint, context);
+  // A failover resets the client's writes.
+  const coversWrites = statement.afterSeq >= written || statement.afterSeq >= prover.own.size;
+  check(
+    !isOpenEnded || coversWrites,
+    "the period omits a write for which the client has a receipt",
+  );
+  return toEvidence(json, statement, prover.trust.keysFor(statement.checkpoint));
+}
+
+function toClaim(options: EvidenceOptions): Claim {
+  const { prefix = "", start = "", end = "", history = false, values = true } = options;
+  const claim = {
+    prefix: toByteString(prefix),
+    start: toByteString(start),
+    end: toByteString(end),
+    history,
+    values,
+    fromTime: toLedgerTime(options.fromTime, "up"),
+    toTime: toLedgerTime(options.toTime, "up"),
+    asOfTime: toLedgerTime(options.asOfTime, "down"),
+  };
+  const { fromTime, toTime, asOfTime } = claim;
+  const areFlags = typeof history === "boolean" && typeof values === "boolean";
+  checkArgument(areFlags, "history and values must be true or false");
+  checkArgument(!isEmpty(keysOf(claim)), "no key can match prefix, start and end");
+  checkArgument(
+    asOfTime === undefined || (fromTime ?? toTime) === undefined,
+    "set either asOfTime, or fromTime and toTime",
+  );
+  checkArgument(
+    fromTime === undefined || toTime === undefined || fromTime < toTime,
+    "fromTime must be before toTime",
+  );
+  return claim;
+}
+
+/** Rounds to whole microseconds, in the direction that selects the same entries. */
+function toLedgerTime(time: Time | undefined, direction: "up" | "down"): bigint | undefined {
+  if (time === undefined) return undefined;
+  const nanos = toNanos(time) + (direction === "up" ? MICROSECOND - 1n : 0n);
+  return nanos - (((nanos % MICROSECOND) + MICROSECOND) % MICROSECOND);
+}
+
+function pathOf({ fromTime, toTime, asOfTime, ...selection }: Claim): string {
+  const format = (time?: bigint) => (time === undefined ? undefined : formatNanos(time));
+  return withQuery("/v1/proof/evidence", {
+    ...selection,
+    from_time: format(fromTime),
+    to_time: format(toTime),
+    as_of_time: format(asOfTime),
+  });
+}
+
+/** Verifies that a claim is the requested one, and reports whether the server chose its end. */
+function verifyAnswers(claim: Claim, asked: Claim, askedAt: bigint): boolean {
+  for (const name of ["prefix", "start", "end", "history", "values", "fromTime"] as const) {
+    check(claim[name] === asked[name], `the evidence has another ${name} than requested`);
+  }
+  const [end = 0n, askedEnd] = [endOf(claim), endOf(asked)];
+  if (end === askedEnd) return false;
+  if (askedEnd === undefined) return true;
+  check(end < askedEnd, "the period ends later than requested");
+  check(askedEnd > askedAt - MAX_SKEW, "the period ends earlier than requested");
+  return true;
+}
