@@ -196,10 +196,9 @@ func (c *compactor) nextCompaction() (span manifest.Range, inputs []*table, err 
 	p := c.l.partition.Load()
 	spans := append(v.adoptableCompactions(p), p.compactions...)
 	// A recorded segment that spans several local tables is a compaction that this replica lacks.
+	// A pending compaction that covers it may stall, and the segment must still be uploaded.
 	for _, r := range p.recorded {
-		if r := (manifest.Range{FirstSeq: r.FirstSeq, LastSeq: r.LastSeq}); !p.overlapsCompaction(r) {
-			spans = append(spans, r)
-		}
+		spans = append(spans, manifest.Range{FirstSeq: r.FirstSeq, LastSeq: r.LastSeq})
 	}
 	if i := slices.Index(spans, c.failed); i >= 0 {
 		spans = slices.Concat(spans[i+1:], spans[:i+1])

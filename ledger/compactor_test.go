@@ -319,20 +319,7 @@ func TestCompactCorrupt(t *testing.T) {
 		c.segment(i, true)
 	}
 	c.proposeDue()
-	name := l.dir.segmentFile(l.Manifest().Segments[1].ID)
-	f, err := mem.OpenRW(name)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var b [1]byte
-	if _, err := f.ReadAt(b[:], 40); err != nil {
-		t.Fatal(err)
-	}
-	b[0] ^= 4
-	if _, err := f.WriteAt(b[:], 40); err != nil {
-		t.Fatal(err)
-	}
-	f.Close()
+	name := flipSegmentBit(t, c.leader, l.Manifest().Segments[1].ID)
 	var corrupt *vfs.CorruptError
 	if _, err := l.CompactStep(); !errors.As(err, &corrupt) || corrupt.File != name || corruptErr == nil {
 		t.Fatalf("%v, reported %v", err, corruptErr)
@@ -364,4 +351,48 @@ func TestCompactChecksLeaves(t *testing.T) {
 	if got := l.MergedRoots(); len(got) > 0 {
 		t.Errorf("built are %+v", got)
 	}
+}
+
+// TestRecordedCompactionInsideStalledOne checks that a replica builds a recorded compaction that it
+// lacks, even if a pending compaction that covers it cannot be built. A leader could otherwise
+// never upload that segment.
+func TestRecordedCompactionInsideStalledOne(t *testing.T) {
+	c := newReplicaPair(t)
+	for i := range 3 {
+		c.segment(i, true)
+	}
+	l := c.follower.l
+	g := l.Manifest().Segments
+	inner := manifest.Range{FirstSeq: g[1].FirstSeq, LastSeq: g[2].LastSeq}
+	c.apply(command.EncodeMerge(inner))
+	c.merge(c.leader)
+	c.apply(command.EncodeMerge(manifest.Range{FirstSeq: 0, LastSeq: inner.LastSeq}))
+	flipSegmentBit(t, c.follower, g[0].ID)
+	for range 6 {
+		_, _ = l.CompactStep() // the pending compaction fails each time
+	}
+	late := l.UntieredInMerges()
+	if len(late) != 2 || late[1].FirstSeq != inner.FirstSeq || late[1].LastSeq != inner.LastSeq {
+		t.Fatalf("%d segments can be uploaded, want the first and %+v", len(late), inner)
+	}
+}
+
+// flipSegmentBit corrupts the first block of a segment file, and returns the file's name.
+func flipSegmentBit(t *testing.T, r *replica, id string) string {
+	t.Helper()
+	name := r.l.dir.segmentFile(id)
+	f, err := r.mem.OpenRW(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	var b [1]byte
+	if _, err := f.ReadAt(b[:], 40); err != nil {
+		t.Fatal(err)
+	}
+	b[0] ^= 4
+	if _, err := f.WriteAt(b[:], 40); err != nil {
+		t.Fatal(err)
+	}
+	return name
 }
