@@ -27,7 +27,7 @@ type compactionPlanner struct {
 // planDue returns the compactions that are due under the current write load.
 func (c *compactionPlanner) planDue(p *partition, state *manifest.State) []manifest.Range {
 	limits := c.limits()
-	if c.pace.isBusy(c.opts.Now()) {
+	if c.pace.shouldDefer(c.opts.Now()) {
 		limits.FanIn = min(busyFanIn*limits.FanIn, limits.MaxFanIn)
 	}
 	c.mu.Lock()

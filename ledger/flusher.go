@@ -92,7 +92,7 @@ func (f *flusher) buildSegment(s *sealed) error {
 	now := f.l.opts.Now()
 	took := now.Sub(began)
 	if s.mem.Bytes() >= f.l.opts.SealBytes {
-		f.l.planner.pace.recordFlush(now, took)
+		f.l.planner.pace.recordFlush(now, took, info.Entries, t.Keys())
 	}
 	f.l.metrics.flushSeconds.Observe(took.Seconds())
 	f.l.metrics.flushedBytes.Add(float64(info.Bytes))
