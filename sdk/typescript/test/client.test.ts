@@ -97,6 +97,14 @@ describe.each(["verified", "plain"])("%s", (mode) => {
     await expect(lost.next()).rejects.toMatchObject({ code: "history_changed" });
   });
 
+  test("repeated reads as of a future time see later writes", async () => {
+    const [client, prefix, asOfTime] = [connect(), at("future/"), "2200-01-01T00:00:00Z"];
+    for (const count of [1, 2]) {
+      await client.put(prefix + count, "");
+      expect(await keysOf(client.range({ prefix, asOfTime }))).toHaveLength(count);
+    }
+  });
+
   test("concurrent transactions see no phantoms", async () => {
     const client = connect();
     const prefix = at("seats/");

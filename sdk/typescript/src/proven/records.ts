@@ -3,6 +3,7 @@ import type { Hash } from "../base/sha256.js";
 import { check } from "../errors.js";
 import type { Context, Transport } from "../http/transport.js";
 import { type Tree, nodeHash, rootOf, split } from "../verify/merkle.js";
+import type { Checkpoint } from "../verify/note.js";
 import { ByteReader, type LedgerRecord, parseRecord } from "../verify/record.js";
 
 const TILE_WIDTH = 256n;
@@ -23,6 +24,8 @@ export function max(a: bigint, b: bigint): bigint {
 export class RecordReader {
   /** The hash tiles of the last run that was proven, by path. A live watch reuses them. */
   private tiles = new Map<string, Hash[]>();
+  /** The result of the last `countUntil`, so that several reads as of one time bisect once. */
+  private counted?: { origin: string; time: bigint; count: bigint; size: bigint };
 
   constructor(private readonly transport: Transport) {}
 
@@ -61,8 +64,14 @@ export class RecordReader {
   }
 
   /** Returns the number of entries at or before a time. Times never decrease, so it bisects. */
-  async countUntil(time: bigint, tree: Tree, context: Context): Promise<bigint> {
-    let [low, high] = [0n, tree.size];
+  async countUntil(time: bigint, tree: Checkpoint, context: Context): Promise<bigint> {
+    const { origin, size } = tree;
+    let [low, high] = [0n, size];
+    const known = this.counted;
+    if (known?.origin === origin && known.time === time && known.size <= size) {
+      if (known.count < known.size) return known.count;
+      low = known.count;
+    }
     while (low < high) {
       const middle = (low + high) / 2n;
       const first = middle - (middle % TILE_WIDTH);
@@ -76,6 +85,7 @@ export class RecordReader {
         else low = record.seq + 1n;
       }
     }
+    this.counted = { origin, time, count: high, size };
     return high;
   }
 
