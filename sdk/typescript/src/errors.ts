@@ -105,7 +105,7 @@ export class RollbackError extends VerificationError {
   override name = "RollbackError";
 }
 
-/** The newest proven entry is older than `maxAgeMs`. */
+/** The newest proven entry is older than `maxAgeMs`, or evidence ends earlier than requested. */
 export class StaleError extends VerificationError {
   override name = "StaleError";
 }

@@ -27,6 +27,7 @@ from ._errors import (
     UnprovableError,
     VerificationError,
 )
+from ._evidence import check_evidence, evidence_html, evidence_key, fingerprint
 from ._offline import (
     check_checkpoint,
     check_consistency,
@@ -36,7 +37,16 @@ from ._offline import (
     check_range,
 )
 from ._operations import Check, Delete, Operation, Put
-from ._results import Checkpoint, Entry, Evidence, Proven, Receipt, TransactionResult
+from ._results import (
+    Checkpoint,
+    Entry,
+    Evidence,
+    EvidenceClaim,
+    EvidenceFile,
+    Proven,
+    Receipt,
+    TransactionResult,
+)
 from ._streams import ValueStream
 from ._transaction import AsyncTransaction
 from ._writer import AsyncWriter
@@ -53,6 +63,8 @@ __all__ = [
     "Delete",
     "Entry",
     "Evidence",
+    "EvidenceClaim",
+    "EvidenceFile",
     "ForbiddenError",
     "ForkError",
     "NotFoundError",
@@ -77,10 +89,14 @@ __all__ = [
     "Writer",
     "check_checkpoint",
     "check_consistency",
+    "check_evidence",
     "check_history",
     "check_latest",
     "check_proof",
     "check_range",
+    "evidence_html",
+    "evidence_key",
+    "fingerprint",
 ]
 
 # Tracebacks and pickles name the public module.

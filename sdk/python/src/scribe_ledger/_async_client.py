@@ -15,17 +15,19 @@ from ._encoding import (
     Value,
     check_as_of,
     check_int,
+    decode_key,
     encode_key,
     encode_keys,
     seq_after,
     to_bytes,
 )
+from ._evidence_request import request_evidence
 from ._io import IO, AsyncIO
 from ._operations import NO_JSON, Delete, Operation, Put
 from ._proven_reads import ProvenReads
 from ._prover import Prover
 from ._reads import Listing, Reads, take
-from ._results import Checkpoint, Entry, Receipt, TransactionResult
+from ._results import Checkpoint, Entry, EvidenceClaim, EvidenceFile, Receipt, TransactionResult
 from ._statefile import StateFile
 from ._streams import Source, Spool, ValueStream
 from ._transaction import AsyncTransaction, transact
@@ -77,12 +79,13 @@ class AsyncClient:
         layer, seconds = self._io_layer(credentials.tls), _to_seconds(timeout, "timeout")
         self._transport = transport = Transport(layer, urls, credentials, seconds, attempts)
         self._trust, self._reads, checks = None, Reads(transport), None
+        self._prover: Prover | None = None
         if verify is not None or state_file is not None:
             given = [] if verify is None else load_verifiers(verify)
             file = None if state_file is None else StateFile(state_file)
             self._trust = Trust(transport, given, file)
             age = None if max_age is None else _to_seconds(max_age, "max_age")
-            prover = Prover(transport, self._trust, age)
+            self._prover = prover = Prover(transport, self._trust, age)
             self._reads = ProvenReads(transport, prover)
             checks = WriteChecks(prover, has_secret=credentials.has_secret)
         elif max_age is not None:
@@ -171,6 +174,27 @@ class AsyncClient:
         if prove and not self._trust:
             raise ValueError("proving a batch requires verify")
         return await self._writes.batch(ops, idempotency_key, prove=prove)
+
+    async def evidence(
+        self,
+        prefix: Key = "",
+        *,
+        start: Key = "",
+        end: Key = "",
+        history: bool = False,
+        values: bool = True,
+        as_of_time: datetime | None = None,
+        from_time: datetime | None = None,
+        to_time: datetime | None = None,
+    ) -> EvidenceFile:
+        """Return records with proof that none is altered or missing, for others to check.
+
+        `EvidenceClaim` describes the arguments. A period without an end ends now. Without `verify`,
+        the evidence is checked against the key that the server names.
+        """
+        prefix, start, end = (decode_key(to_bytes(key, "a key")) for key in (prefix, start, end))
+        asked = EvidenceClaim(prefix, start, end, history, values, from_time, to_time, as_of_time)
+        return await request_evidence(self._transport, self._prover, asked)
 
     async def transact(
         self,

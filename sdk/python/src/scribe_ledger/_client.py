@@ -190,6 +190,7 @@ class Client:
     get = _blocking(AsyncClient.get)
     get_stream = _blocking(AsyncClient.get_stream)
     get_many = _blocking(AsyncClient.get_many)
+    evidence = _blocking(AsyncClient.evidence)
     history = _iterating(AsyncClient.history)
     range = _iterating(AsyncClient.range)
     entries = _iterating(AsyncClient.entries)

@@ -85,7 +85,7 @@ class RollbackError(VerificationError):
 
 
 class StaleError(VerificationError):
-    """The response may be older than `max_age`."""
+    """The response may be older than `max_age`, or evidence ends earlier than requested."""
 
 
 class UnprovableError(ScribeError):

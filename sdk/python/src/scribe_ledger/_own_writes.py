@@ -63,6 +63,13 @@ class OwnWrites:
         self._unsettled: _Recent[str, Pending] = _Recent()
 
     @property
+    def size(self) -> int:
+        """The number of entries that exist according to the receipts."""
+        with self._lock:
+            self._forget_former_ledger()
+            return self._size
+
+    @property
     def known_size(self) -> int:
         """The number of entries that exist according to the pin and the receipts."""
         with self._lock:

@@ -38,7 +38,8 @@ class Entry:
     A key that is not UTF-8 has surrogate escapes, like a file name, and every call accepts it in
     that form. `value` is None for a tombstone, and if values were not requested. `position` is the
     point after the entry, from which `entries` and `watch` can resume. An unverified `get` reports
-    neither `position` nor `principal`. `proven` is None unless the client verifies.
+    neither `position` nor `principal`. `proven` is None unless the client verifies, and
+    `value_sha256` is None unless the entry comes from a proof.
     """
 
     key: str
@@ -51,6 +52,7 @@ class Entry:
     principal: str = ""
     position: str | None = None
     proven: Proven | None = field(default=None, repr=False, compare=False)
+    value_sha256: bytes | None = field(default=None, repr=False, compare=False)
 
     @property
     def key_bytes(self) -> bytes:
@@ -113,3 +115,48 @@ class Evidence:
     as_of: int
     from_seq: int = 0
     next_start: bytes | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class EvidenceClaim:
+    """The keys and the period for which an evidence file is complete.
+
+    `prefix`, `start` and `end` are empty unless they restrict the keys. With `history`, the records
+    are all puts and deletes of the period, and otherwise the newest version of each live key. The
+    period starts at `from_time` or with the ledger. It ends before `to_time` or at `as_of_time`.
+    """
+
+    prefix: str
+    start: str
+    end: str
+    history: bool
+    values: bool
+    from_time: datetime | None
+    to_time: datetime | None
+    as_of_time: datetime | None
+
+
+@dataclass(frozen=True, slots=True)
+class EvidenceFile:
+    """A verified evidence file.
+
+    Attributes:
+        id: Names the claim and its checkpoint. It is not a signature.
+        records: All records that the claim selects: by seq with history, and otherwise by key.
+        verifier_key: The trusted key that signed the checkpoint. `fingerprint` is its fingerprint.
+        cosigners: The names of other signers, such as witnesses. Their signatures are not verified.
+        neighbor_keys: The keys outside the claim whose names and metadata the file reveals.
+        other_records: The number of further versions of the claimed keys whose metadata it reveals.
+        json: The JSON form of the file.
+    """
+
+    id: str
+    claim: EvidenceClaim
+    records: list[Entry] = field(repr=False)
+    checkpoint: Checkpoint
+    verifier_key: str
+    fingerprint: str
+    cosigners: list[str]
+    neighbor_keys: list[str]
+    other_records: int
+    json: str = field(repr=False)

@@ -3,7 +3,7 @@
 import { toByteString, toExactText } from "../base/bytes.js";
 import { isEmpty } from "../base/keyrange.js";
 import { type Time, formatNanos, nowNanos, toNanos } from "../base/time.js";
-import { check, checkArgument } from "../errors.js";
+import { StaleError, check, checkArgument } from "../errors.js";
 import type { Transport } from "../http/transport.js";
 import { withQuery } from "../http/url.js";
 import type { EvidenceOptions } from "../options.js";
@@ -84,15 +84,19 @@ function pathOf({ fromTime, toTime, asOfTime, ...selection }: Claim): string {
   });
 }
 
-/** Verifies that a claim is the requested one, and reports whether the server chose its end. */
+/**
+ * Verifies that a claim is the requested one, and reports whether the server chose its end. A server
+ * may end a period now, because it cannot prove the future, but no earlier.
+ */
 function verifyAnswers(claim: Claim, asked: Claim, askedAt: bigint): boolean {
   for (const name of ["prefix", "start", "end", "history", "values", "fromTime"] as const) {
     check(claim[name] === asked[name], `the evidence has another ${name} than requested`);
   }
   const [end = 0n, askedEnd] = [endOf(claim), endOf(asked)];
   if (end === askedEnd) return false;
-  if (askedEnd === undefined) return true;
-  check(end < askedEnd, "the period ends later than requested");
-  check(askedEnd > askedAt - MAX_SKEW, "the period ends earlier than requested");
-  return true;
+  check(askedEnd === undefined || end < askedEnd, "the period ends later than requested");
+  if (end >= askedAt - MAX_SKEW) return true;
+  throw new StaleError(
+    `the period ends earlier than requested, at ${formatNanos(claim.asOfTime ?? end)}; if the server is an archive or a clock is wrong, request a period that ends by then`,
+  );
 }

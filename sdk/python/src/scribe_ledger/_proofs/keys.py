@@ -140,8 +140,10 @@ class Keys:
                 f"failover ended that origin at {succession.end.size}; use a member of the new "
                 "cluster"
             )
-        valid = (key for key in self.current + self.former if not key.until or now < key.until)
-        check_signature(checkpoint, (key.verifier for key in valid))
+        check_signature(checkpoint, self.valid_at(now))
+
+    def valid_at(self, now: datetime) -> list[Verifier]:
+        return [key for key, until in self.current + self.former if not until or now < until]
 
     def _rotate(self, change: Change, retired: list[TrustedKey]) -> "Keys":
         if not retired:

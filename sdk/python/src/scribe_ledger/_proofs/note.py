@@ -98,8 +98,8 @@ def is_signed_by(note: str, verifier: Verifier) -> bool:
     return bool(signatures)
 
 
-def check_signature(checkpoint: Checkpoint, verifiers: Iterable[Verifier]) -> None:
-    """Check that a key of the checkpoint's origin has signed it, and that none has invalidly."""
+def check_signature(checkpoint: Checkpoint, verifiers: Iterable[Verifier]) -> list[Verifier]:
+    """Return the keys of the checkpoint's origin that signed it: at least one, none invalidly."""
     signers = signers_of(checkpoint.note)
     if not signers:
         raise UnsignedError(f"the checkpoint of {checkpoint.size} entries is unsigned")
@@ -112,3 +112,4 @@ def check_signature(checkpoint: Checkpoint, verifiers: Iterable[Verifier]) -> No
         )
     for verifier in trusted:
         require(is_signed_by(checkpoint.note, verifier), "the checkpoint's signature is invalid")
+    return trusted

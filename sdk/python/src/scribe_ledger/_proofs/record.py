@@ -65,6 +65,7 @@ class Record(NamedTuple):
             self.principal.decode(errors="replace"),
             f"{self.seq}-{self.leaf[:8].hex()}",
             proven,
+            self.digest,
         )
 
 

@@ -1,0 +1,113 @@
+"""Evidence files in their two forms: a JSON document, and a page that embeds one."""
+
+import codecs
+import re
+from collections.abc import Iterable
+from hashlib import sha256
+from importlib import resources
+from pathlib import Path
+
+from ._credentials import Verify, load_verifiers
+from ._encoding import decode_key
+from ._errors import VerificationError, require
+from ._offline import Saved
+from ._proofs.document import parse_document
+from ._proofs.evidence import Statement, check_document, take_named_key
+from ._proofs.note import Verifier, check_signature, parse_signatures
+from ._results import EvidenceFile, Proven
+
+MAX_EVIDENCE_BYTES = 256 << 20
+
+_OPEN, _CLOSE = '<script type="application/json" id="evidence">', "</script>"
+_JSON_FORM = re.compile(r"[ \t\r\n]*\{")
+
+
+def check_evidence(file: Saved, verify: Verify) -> EvidenceFile:
+    """Check an evidence file in its JSON or HTML form. Compare `claim` with what you expect.
+
+    `file` is a `Path` or the content. `verify` must name the key that signed the file.
+    """
+    verifiers, text = load_verifiers(verify), _extract_document(file)
+    return accept_statement(text, check_document(text), verifiers)
+
+
+def evidence_html(evidence: EvidenceFile) -> str:
+    """Return the HTML form: one page that verifies and shows the evidence. Save it as UTF-8."""
+    document = evidence.json.strip().replace("<", "\\u003c")
+    return _read_resource("evidence_page.html").replace(_OPEN, _OPEN + document, 1)
+
+
+def evidence_key(file: Saved) -> str:
+    """Return the verifier key that an evidence file names. A forged file names the forger's key."""
+    return take_named_key(parse_document(_extract_document(file))).text
+
+
+def fingerprint(key: Verify) -> str:
+    """Return the SHA-256 of a verifier key in hex, by which people compare keys."""
+    verifier, *others = set(load_verifiers(key))
+    if others:
+        raise ValueError("a fingerprint is that of one verifier key, not several")
+    return sha256(verifier.text.encode()).hexdigest()
+
+
+def accept_statement(text: str, statement: Statement, trusted: Iterable[Verifier]) -> EvidenceFile:
+    """Check that a trusted key has signed the checkpoint of a statement."""
+    checkpoint = statement.checkpoint
+    signed = check_signature(checkpoint, trusted)
+    key = (statement.named_key if statement.named_key in signed else signed[0]).text
+    names = dict.fromkeys(signer.name for signer, _ in parse_signatures(checkpoint.note))
+    proven = Proven("inclusion", checkpoint)
+    return EvidenceFile(
+        id=statement.id.hex(),
+        claim=statement.claim,
+        records=[record.to_entry(value, proven) for record, value in statement.rows],
+        checkpoint=checkpoint,
+        verifier_key=key,
+        fingerprint=fingerprint(key),
+        cosigners=[name for name in names if name != checkpoint.origin],
+        neighbor_keys=[decode_key(key) for key in statement.neighbor_keys],
+        other_records=statement.other_records,
+        json=text,
+    )
+
+
+def _extract_document(file: Saved) -> str:
+    """Return the document in a file of either form.
+
+    A page must be a known template, because a forger could keep a valid document and show
+    something else.
+    """
+    text = _decode(file).replace("\r\n", "\n")
+    if _JSON_FORM.match(text):
+        return text
+    head, _, rest = text.partition(_OPEN)
+    document, is_page, tail = rest.partition(_CLOSE)
+    hint = "; pass a file as a pathlib.Path" if isinstance(file, str) and "\n" not in file else ""
+    require(is_page, f"the file is neither evidence in JSON nor an evidence page{hint}")
+    template = head + _OPEN + _CLOSE + tail.rstrip(" \t\r\n") + "\n"
+    is_known = sha256(template.encode()).hexdigest() in _read_resource("evidence_pages.txt").split()
+    require(
+        is_known and "<" not in document,
+        "the page around the evidence was altered, or was made by a newer version; upgrade this "
+        "package, or ask for the JSON form",
+    )
+    return document
+
+
+def _decode(file: Saved) -> str:
+    """Decode more strictly than `decode_text`, because every character of a value counts."""
+    if not isinstance(file, str | bytes):
+        with Path(file).open("rb") as stream:
+            file = stream.read(MAX_EVIDENCE_BYTES + 1)
+    require(len(file) <= MAX_EVIDENCE_BYTES, "the file is larger than 256 MiB")
+    try:
+        data = file.encode() if isinstance(file, str) else file
+        is_wide = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
+        return data.decode("utf-16" if is_wide else "utf-8-sig")
+    except UnicodeError:
+        raise VerificationError("invalid proof: the file is not UTF-8 or UTF-16 text") from None
+
+
+def _read_resource(name: str) -> str:
+    """Read a file that sdk/typescript/page/build.mjs generates."""
+    return resources.files(__package__).joinpath(name).read_text("ascii")

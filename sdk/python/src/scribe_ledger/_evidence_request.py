@@ -1,0 +1,86 @@
+"""Requests evidence, and checks that it answers the request."""
+
+from dataclasses import asdict
+from datetime import datetime, timedelta, timezone
+
+from ._encoding import KeyRange, check_time, to_bytes, to_micros
+from ._errors import StaleError, require
+from ._evidence import MAX_EVIDENCE_BYTES, accept_statement
+from ._proofs.claim import end_of
+from ._proofs.evidence import check_document
+from ._prover import Prover
+from ._results import EvidenceClaim, EvidenceFile
+from ._transport import Transport
+from ._wire import Request, build_target, parsing
+
+# How far the ledger's clock may be behind the client's.
+_MAX_SKEW = timedelta(minutes=5)
+
+
+async def request_evidence(
+    transport: Transport, prover: Prover | None, asked: EvidenceClaim
+) -> EvidenceFile:
+    """Return verified evidence. Without a prover, trust the key that the document names."""
+    _check_arguments(asked)
+    asked_at, written = datetime.now(timezone.utc), prover.own.size if prover else 0
+    keys = {name: to_bytes(getattr(asked, name), name) for name in ("prefix", "start", "end")}
+    target = build_target("/v1/proof/evidence", params=asdict(asked) | keys)
+    request = Request("GET", target, {"X-Scribe-Signature": "required"}, limit=MAX_EVIDENCE_BYTES)
+    response = await transport.send(request)
+    with parsing("evidence"):
+        text = response.body.decode()
+    statement = check_document(text)
+    is_open_ended = _check_answers(statement.claim, asked, asked_at)
+    if not prover:
+        return accept_statement(text, statement, [statement.named_key])
+    await prover.trust.accept(statement.checkpoint)
+    if is_open_ended:
+        covers_writes = statement.after_seq >= min(
+            written, prover.own.size
+        )  # A failover resets it.
+        require(covers_writes, "the period omits a write for which the client has a receipt")
+    return accept_statement(text, statement, prover.trust.keys.valid_at(datetime.now(timezone.utc)))
+
+
+def _check_arguments(asked: EvidenceClaim) -> None:
+    for name in ("from_time", "to_time", "as_of_time"):
+        check_time(getattr(asked, name), name)
+    if not isinstance(asked.history, bool) or not isinstance(asked.values, bool):
+        raise TypeError("history and values must be True or False")
+    if KeyRange.of(asked.prefix, asked.start, asked.end).is_empty:
+        raise ValueError("no key can match prefix, start and end")
+    if asked.as_of_time and (asked.from_time or asked.to_time):
+        raise ValueError("pass either as_of_time, or from_time and to_time")
+    if asked.from_time and asked.to_time and to_micros(asked.from_time) >= to_micros(asked.to_time):
+        raise ValueError("from_time must be before to_time")
+
+
+def _check_answers(claim: EvidenceClaim, asked: EvidenceClaim, asked_at: datetime) -> bool:
+    """Check that a claim is the requested one. Report whether the server chose its end.
+
+    A server may end a period now, because it cannot prove the future, but no earlier.
+    """
+    for name, value in _selection(claim).items():
+        require(value == _selection(asked)[name], f"the evidence has another {name} than requested")
+    end, asked_end = end_of(claim) or 0, end_of(asked)
+    if end == asked_end:
+        return False
+    require(asked_end is None or end < asked_end, "the period ends later than requested")
+    if end < to_micros(asked_at - _MAX_SKEW):
+        raise StaleError(
+            f"the period ends earlier than requested, at {claim.to_time or claim.as_of_time}; if "
+            "the server is an archive or a clock is wrong, request a period that ends by then"
+        )
+    return True
+
+
+def _selection(claim: EvidenceClaim) -> dict[str, object]:
+    """Return all of a claim but its end. A datetime in a repeated hour equals none in UTC."""
+    return {
+        "prefix": claim.prefix,
+        "start": claim.start,
+        "end": claim.end,
+        "history": claim.history,
+        "values": claim.values,
+        "from_time": claim.from_time and to_micros(claim.from_time),
+    }

@@ -1,0 +1,161 @@
+"""Evidence documents: the records of a key range and a period, with proof that none is missing."""
+
+import math
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from .._encoding import KeyRange, to_micros
+from .._errors import VerificationError, require
+from .._results import Checkpoint, EvidenceClaim
+from . import merkle
+from .chain import Chain
+from .claim import FORMAT, compute_id, end_of, take_claim, take_exact, take_optional, take_time
+from .document import Document, parse_document
+from .note import Verifier, check_signature, parse_verifier
+from .ranges import select_newest
+from .record import DELETE, PUT, SEGMENT, Record
+
+
+@dataclass(slots=True)
+class Statement:
+    """What a document proves to someone who trusts its checkpoint."""
+
+    id: bytes
+    claim: EvidenceClaim
+    checkpoint: Checkpoint
+    named_key: Verifier  # has signed the checkpoint, but need not be trusted
+    rows: list[tuple[Record, bytes | None]]
+    neighbor_keys: list[bytes]
+    other_records: int
+    after_seq: int  # of an entry after the period
+
+
+class _Scope:
+    """A claim in the form that its rules need."""
+
+    def __init__(self, claim: EvidenceClaim) -> None:
+        self.keys = KeyRange.of(claim.prefix, claim.start, claim.end)
+        self.history = claim.history
+        self._from = to_micros(claim.from_time) if claim.from_time else -math.inf
+        self._end = math.inf if (end := end_of(claim)) is None else end
+
+    def is_early(self, record: Record) -> bool:
+        return record.micros < self._from
+
+    def is_late(self, record: Record) -> bool:
+        return record.micros >= self._end
+
+    def select(self, records: list[Record]) -> list[Record]:
+        """Return the records that a document must list, in their order."""
+        timely = (r for r in records if not self.is_early(r) and not self.is_late(r))
+        if not self.history:
+            return [record for record in select_newest(timely, self.keys) if record.op == PUT]
+        versions = (r for r in timely if r.op != SEGMENT and r.key in self.keys)
+        return sorted(versions, key=lambda record: record.seq)
+
+
+def check_document(text: str) -> Statement:
+    """Check a document under the key that it names. The caller must decide whether to trust it."""
+    document = parse_document(text)
+    named_key = take_named_key(document)
+    claim, chain = take_claim(document.take("claim", Document)), Chain(document)
+    check_signature(chain.checkpoint, [named_key])
+    id_ = document.take_hash("id")
+    is_named = id_ == compute_id(claim, chain.checkpoint)
+    require(is_named, "the keys, period or checkpoint differ from the file's id")
+
+    scope = _Scope(claim)
+    leaves: list[Record] = []
+    for fields in chain.segments:
+        segment = chain.take_segment(fields)
+        records, ordinals = segment.take_run(fields, compact=True)
+        fields.finish()
+        _check_nothing_missing(records, ordinals, segment.size, scope)
+        leaves += records
+    bounds = _take_bounds(document, chain, scope)
+    listed, proven = document.take_list("records", Document), scope.select(leaves)
+    document.finish()
+    counts = f"lists {len(listed)} records, but its proofs show {len(proven)}"
+    require(len(listed) == len(proven), f"the file {counts}")
+    rows = [(r, _take_row(row, r, claim.values)) for row, r in zip(listed, proven, strict=True)]
+
+    revealed = [record for record in leaves + bounds if record.op != SEGMENT]
+    neighbors = sorted({record.key for record in revealed if record.key not in scope.keys})
+    others = len({record.seq for record in revealed if record.key in scope.keys}) - len(rows)
+    return Statement(
+        id_, claim, chain.checkpoint, named_key, rows, neighbors, others, bounds[0].seq
+    )
+
+
+def take_named_key(document: Document) -> Verifier:
+    is_known = "format" in document and document.take("format", str) == FORMAT
+    require(is_known, f"the file is not evidence in the format {FORMAT}")
+    try:
+        return parse_verifier(document.take("verifier_key", str))
+    except ValueError:
+        raise VerificationError("invalid proof: the file's verifier key is malformed") from None
+
+
+def _take_bounds(document: Document, chain: Chain, scope: _Scope) -> list[Record]:
+    """Check that all entries which the chain does not cover are outside the period.
+
+    This follows from one entry at each end, because times never decrease. Return these entries,
+    the later one first.
+    """
+    after = _take_bound(document.take("after", Document), chain.checkpoint)
+    is_closed = after.seq <= chain.as_of and scope.is_late(after)
+    require(is_closed, "records may be missing at the end of the period")
+    if chain.rest == 0:
+        require("before" not in document, "the start of the period has a needless bound")
+        return [after]
+    problem = "records may be missing at the start of the period"
+    require("before" in document, problem)
+    before = _take_bound(document.take("before", Document), chain.checkpoint)
+    require(before.seq + 1 >= chain.rest and scope.is_early(before), problem)
+    return [after, before]
+
+
+def _take_bound(fields: Document, checkpoint: Checkpoint) -> Record:
+    record, path = fields.take_record(), fields.take_hashes("proof")
+    require(fields.take("index", int) == record.seq, "a bound's index is not its record's seq")
+    fields.finish()
+    merkle.check_inclusion(record.leaf, record.seq, checkpoint.size, path, checkpoint.root)
+    return record
+
+
+def _check_nothing_missing(
+    records: list[Record], ordinals: Sequence[int], size: int, scope: _Scope
+) -> None:
+    """Check that no omitted leaf of a segment can belong to the result."""
+    start, end = scope.keys.start, scope.keys.end
+    require(ordinals[0] == 0 or records[0].is_before(start), "keys may be missing on the left")
+    is_closed = ordinals[-1] == size - 1 or (end and not records[-1].is_before(end))
+    require(is_closed, "keys may be missing on the right")
+    for i in range(1, len(records)):
+        if ordinals[i] != ordinals[i - 1] + 1:
+            newer, older = records[i - 1], records[i]
+            require(newer.is_version_of(older.key), "keys may be missing in a gap")
+            is_superseded = not scope.history and not scope.is_late(newer)
+            is_irrelevant = scope.is_late(older) or scope.is_early(newer) or is_superseded
+            require(is_irrelevant, "versions of a key may be missing in a gap")
+
+
+def _take_row(fields: Document, record: Record, has_values: bool) -> bytes | None:
+    """Check that a listed record is the proven one, and return its value."""
+    is_equal = (
+        fields.take("seq", int) == record.seq
+        and to_micros(take_time(fields, "time")) == record.micros
+        and fields.take("op", str) == ("delete" if record.op == DELETE else "put")
+        and take_exact(fields, "key") == record.key
+        and fields.take("size", int) == record.size
+        and take_optional(fields, "content_type") == record.content_type
+        and take_optional(fields, "principal") == record.principal
+        and fields.take_hash("value_sha256") == record.digest
+    )
+    require(is_equal, f"a record of the file differs from the ledger's entry {record.seq}")
+    value = None
+    if has_values and record.op == PUT:
+        value = take_exact(fields, "value")
+        record.check_value(value)
+    fields.finish()
+    return value
