@@ -30,6 +30,7 @@ var layers = []map[string]string{
 		"internal/base/socket":      "",
 		"internal/base/wire":        "",
 		"internal/server/admission": "",
+		"internal/server/console":   "",
 		"merkle":                    "",
 		"raft":                      "",
 		"vfs":                       "",
@@ -133,7 +134,7 @@ var layers = []map[string]string{
 		"cmd/scribe-cluster": "certs client config signer",
 		"cmd/scribe-demo":    "client",
 		"cmd/scribe-node": `access archive bootstrap certs client clock
-			condition config diag discovery failover httpapi httpserver humanize identity ledger logflow
+			condition config console diag discovery failover httpapi httpserver humanize identity ledger logflow
 			merkle node nodeapi objopen objstore quota raft readonly recovery
 			plaintext reload sign signer socket tier transport vfs wiring witness`,
 	},

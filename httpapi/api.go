@@ -213,6 +213,9 @@ func (a *API) registerRoutes() {
 	get("/readyz", classHealth, health(healthHandler.getReadiness))
 	monitor("/metrics", classMetrics, health(healthHandler.getMetricsSummary))
 	monitor("/metrics/prometheus", classMetrics, health(healthHandler.getMetricsText))
+	get("/v1/whoami", classIndex, keys(keysHandler.describeCaller))
+	get("/ui", classIndex, health(healthHandler.serveConsole))
+	get("/ui/*file", classIndex, health(healthHandler.serveConsole))
 	get("/v1/openapi.yaml", classIndex, serveOpenAPI)
 	get("/", classIndex, health(healthHandler.getIndex))
 	for _, method := range append(knownMethods(), "") {

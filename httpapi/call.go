@@ -290,7 +290,7 @@ func (c *call) sendProblem(p *problem) {
 	}
 	switch p.status {
 	case http.StatusUnauthorized:
-		c.resp.w.Header()["Www-Authenticate"] = c.resp.fixed.challenges
+		c.resp.w.Header()["Www-Authenticate"] = c.resp.fixed.challengesFor(c.req.Header)
 	case http.StatusTooManyRequests:
 		c.resp.head.addUint("Retry-After", retrySeconds(p.retryAfter))
 	case http.StatusServiceUnavailable, http.StatusInsufficientStorage:

@@ -218,3 +218,12 @@ func isValidRequestID(s string) bool {
 	}
 	return true
 }
+
+// challengesFor returns the WWW-Authenticate values for a request. A script that sends
+// X-Requested-With is not offered Basic, for which the browser would open its own password prompt.
+func (f *fixedHeaders) challengesFor(h http.Header) []string {
+	if h["X-Requested-With"] != nil {
+		return f.challenges[1:]
+	}
+	return f.challenges
+}

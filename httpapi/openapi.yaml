@@ -1005,6 +1005,44 @@ paths:
           content:
             text/plain: {schema: {type: string}}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/whoami:
+    get:
+      operationId: whoami
+      summary: Describe the caller's access
+      description: Credentials are optional, but an invalid access key is rejected.
+      security: []
+      responses:
+        '200':
+          description: The caller's access key, if any, and its permissions.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Caller'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /ui:
+    get:
+      operationId: console
+      summary: Open the web console
+      security: []
+      responses:
+        '200':
+          description: The console's page.
+          content:
+            text/html: {schema: {type: string}}
+        '304': {description: The page is unchanged.}
+        default: {$ref: '#/components/responses/Problem'}
+  /ui/{file}:
+    get:
+      operationId: consoleFile
+      summary: Read a file of the web console
+      security: []
+      parameters:
+        - {name: file, in: path, required: true, description: The name of the file., schema: {type: string}}
+      responses:
+        '200':
+          description: The file.
+          content:
+            "*/*": {schema: {type: string}}
+        '304': {description: The file is unchanged.}
+        default: {$ref: '#/components/responses/Problem'}
   /v1/openapi.yaml:
     get:
       operationId: openAPI
@@ -1736,6 +1774,21 @@ components:
         neighbor_proofs: {type: boolean}
         key: {type: string}
         previous_expires: {type: string, format: date-time}
+    Caller:
+      type: object
+      required: [protected, permissions]
+      additionalProperties: false
+      properties:
+        protected: {type: boolean, description: Whether the ledger requires an access key.}
+        name: {type: string, description: The name of the access key. Absent for an anonymous caller.}
+        role: {type: string}
+        prefixes: {type: array, items: {type: string}, description: Absent if all keys are allowed.}
+        neighbor_proofs: {type: boolean}
+        expires: {type: string, format: date-time}
+        permissions:
+          type: array
+          description: Any of inspect, inspect_neighbors, inspect_all, read, write, operate, add_members and administer.
+          items: {type: string}
     AccessKeys:
       type: object
       required: [keys]

@@ -35,6 +35,9 @@ type Options struct {
 	Access func() Access
 	// Debug supplies /v1/admin/debug. By default, only profiles are available.
 	Debug *diag.Recorder
+	// Console returns the handler for /ui or a path under it, or nil if there is no such file. By
+	// default, there is no web console.
+	Console func(path string) http.Handler
 
 	// MaxKeyBytes is the maximum key length. The default and upper limit are ledger.MaxKeyBytes.
 	MaxKeyBytes int

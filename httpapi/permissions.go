@@ -79,6 +79,10 @@ func routePermissions() map[string][]access.Permission {
 		"GET /checkpoint/key":         {access.Nothing},
 		"GET /checkpoint/key/changes": {access.Inspect},
 
+		"GET /v1/whoami": {access.Nothing},
+		"GET /ui":        {access.Nothing},
+		"GET /ui/*file":  {access.Nothing},
+
 		"GET /health":   {access.Nothing}, // /health and /readyz show more detail to operators
 		"GET /readyz":   {access.Nothing},
 		"GET /livez":    {access.Nothing},

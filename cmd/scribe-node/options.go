@@ -11,6 +11,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/server/config"
+	"github.com/scribe-ledger/scribe/internal/server/console"
 	"github.com/scribe-ledger/scribe/internal/server/wiring"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -27,6 +28,7 @@ func (p *process) apiOptions() httpapi.Options {
 	opts := wiring.APIOptions(p.config)
 	opts.Backend, opts.Access = p.slot.backend, p.access.healthReport
 	opts.Logger, opts.Registerer, opts.Gatherer = p.logs.Logger, p.registry, p.registry
+	opts.Console = console.Lookup
 	if p.access.audit != nil {
 		opts.Audit = p.access.audit.recordEvent
 	}

@@ -1,0 +1,45 @@
+// Bundles the console into ../dist. With --check, it fails if ../dist differs from the result.
+import { mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { basename, join } from "node:path";
+import { TextEncoder } from "node:util";
+import process from "node:process";
+import { build } from "esbuild";
+
+const ROOT = import.meta.dirname;
+const DIST = join(ROOT, "../dist");
+const read = (...path) => readFileSync(join(ROOT, ...path));
+
+const { outputFiles } = await build({
+  absWorkingDir: ROOT,
+  entryPoints: { console: "src/main.tsx" },
+  outdir: DIST,
+  bundle: true,
+  minify: true,
+  format: "esm",
+  target: ["chrome111", "firefox115", "safari16.4"],
+  legalComments: "none",
+  write: false,
+});
+
+const licenses = Object.keys(JSON.parse(read("package.json")).dependencies).map(
+  (name) => `${name}\n\n${read("node_modules", name, "LICENSE")}`,
+);
+
+const files = new Map([
+  ...outputFiles.map(({ path, contents }) => [basename(path), contents]),
+  ...readdirSync(join(ROOT, "public")).map((name) => [name, read("public", name)]),
+  ["licenses.txt", new TextEncoder().encode(licenses.join("\n\n"))],
+]);
+
+if (process.argv.includes("--check")) {
+  const names = readdirSync(DIST);
+  const isCurrent = (name) => files.has(name) && read("../dist", name).equals(files.get(name));
+  if (names.length !== files.size || !names.every(isCurrent)) {
+    process.stderr.write("the console's bundle is out of date; run `make console` and commit it\n");
+    process.exit(1);
+  }
+} else {
+  rmSync(DIST, { recursive: true, force: true });
+  mkdirSync(DIST);
+  for (const [name, contents] of files) writeFileSync(join(DIST, name), contents);
+}

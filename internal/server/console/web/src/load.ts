@@ -1,0 +1,51 @@
+import { useEffect, useState } from "preact/hooks";
+
+/** The state of a load. After a failed refresh, it has both the error and the previous value. */
+export interface Loaded<T> {
+  value?: T;
+  error?: unknown;
+  reload(): void;
+}
+
+/**
+ * Calls `load` whenever `inputs` change, and aborts the previous call. With `everyMs`, it repeats
+ * the call that long after each result, while the tab is visible. A result is never returned for
+ * other inputs than its own.
+ */
+export function useLoad<T>(
+  load: (signal: AbortSignal) => Promise<T>,
+  inputs: unknown[],
+  everyMs?: number,
+): Loaded<T> {
+  const [state, setState] = useState<{ inputs: unknown[]; value?: T; error?: unknown }>();
+  const [reloads, setReloads] = useState(0);
+  const isCurrent = (s: typeof state) => s?.inputs.every((v, i) => Object.is(v, inputs[i]));
+
+  useEffect(() => {
+    const abort = new AbortController();
+    const { signal } = abort;
+    void (async () => {
+      do {
+        try {
+          const value = await load(signal);
+          if (!signal.aborted) setState({ inputs, value });
+        } catch (error) {
+          if (!signal.aborted) setState((s) => ({ ...(isCurrent(s) && s), inputs, error }));
+        }
+        if (everyMs) await pause(everyMs);
+      } while (everyMs && !signal.aborted);
+    })();
+    return () => abort.abort();
+  }, [...inputs, reloads]);
+
+  const { value, error } = (isCurrent(state) && state) || {};
+  return { value, error, reload: () => setReloads((n) => n + 1) };
+}
+
+/** Waits for `ms`, and then until the tab is visible. */
+async function pause(ms: number): Promise<void> {
+  await new Promise((resolve) => setTimeout(resolve, ms));
+  while (document.hidden) {
+    await new Promise((resolve) => addEventListener("visibilitychange", resolve, { once: true }));
+  }
+}

@@ -1,0 +1,46 @@
+import { createContext } from "preact";
+import { useContext } from "preact/hooks";
+import type { Fetch } from "scribe-ledger";
+import type { RequestOptions } from "./api.js";
+
+export type Permission =
+  | "inspect" // entries without their values, and proofs of single entries
+  | "inspect_neighbors" // proofs of the newest version, of histories and of ranges
+  | "inspect_all" // data that reveals keys anywhere in the ledger
+  | "read"
+  | "write"
+  | "operate"
+  | "add_members"
+  | "administer";
+
+/** The response of /v1/whoami. It has no name if the caller is anonymous. */
+export interface Identity {
+  protected: boolean;
+  name?: string;
+  role?: string;
+  /** Absent if all keys are allowed. */
+  prefixes?: string[];
+  neighbor_proofs?: boolean;
+  expires?: string;
+  permissions: Permission[];
+}
+
+/** The signed-in user. Pages are mounted again when it changes. */
+export interface Session {
+  identity: Identity;
+  may(permission: Permission): boolean;
+  /** Adds the credentials, and ends the session if the node rejects them. Give it to the SDK. */
+  fetch: Fetch;
+  /** Calls a JSON route that the SDK does not cover. It throws an ApiError. */
+  request<T>(path: string, options?: RequestOptions): Promise<T>;
+  /** Continues with another access key. It throws an ApiError if the node rejects the key. */
+  signIn(accessKey: string): Promise<void>;
+  /** Forgets the access key. It is absent if the browser supplies the credentials, or none. */
+  signOut?: () => void;
+}
+
+export const SessionContext = createContext<Session | undefined>(undefined);
+
+export function useSession(): Session {
+  return useContext(SessionContext) as Session; // Pages are rendered only inside a session.
+}

@@ -1,0 +1,81 @@
+import { useEffect, useState } from "preact/hooks";
+import type { Fetch } from "scribe-ledger";
+import { ApiError, fetchWithKey, request } from "../api.js";
+import { type Identity, type Session, SessionContext } from "../session.js";
+import { ErrorState, Loading } from "../ui/index.js";
+import { Frame } from "./frame.js";
+import { Entrance, SignIn } from "./signin.js";
+
+const RETRY_MS = 2000;
+
+type State =
+  | { step: "connecting"; error?: unknown }
+  | { step: "signed-out"; reason?: string }
+  | { step: "signed-in"; session: Session; id: number };
+
+let sessions = 0;
+
+/** Owns the session. The access key exists only in the closure of the session's fetch. */
+export function App() {
+  const [state, setState] = useState<State>({ step: "connecting" });
+
+  async function signIn(accessKey?: string): Promise<void> {
+    const send = fetchWithKey(accessKey);
+    const identity = await request<Identity>(send, "/v1/whoami");
+    if (identity.protected && !identity.name) return setState({ step: "signed-out" });
+
+    const id = ++sessions;
+    const end = (reason?: string) =>
+      setState((s) => (s.step === "signed-in" && s.id === id ? { step: "signed-out", reason } : s));
+    const fetch: Fetch = async (url, init) => {
+      const response = await send(url, init);
+      if (response.status === 401) end(describeRejection(identity));
+      return response;
+    };
+    const session: Session = {
+      identity,
+      may: (permission) => identity.permissions.includes(permission),
+      fetch,
+      request: (path, options) => request(fetch, path, options),
+      signIn,
+      signOut: accessKey ? () => end() : undefined,
+    };
+    setState({ step: "signed-in", session, id });
+  }
+
+  useEffect(() => {
+    const connect = () =>
+      signIn().catch((error: unknown) => {
+        if (error instanceof ApiError && error.status === 401) {
+          return setState({ step: "signed-out", reason: error.message });
+        }
+        setState({ step: "connecting", error });
+        setTimeout(connect, RETRY_MS);
+      });
+    void connect();
+  }, []);
+
+  switch (state.step) {
+    case "connecting":
+      return state.error ? (
+        <Entrance title="Connecting">
+          <ErrorState title="The node is not ready" error={state.error} />
+          <Loading label="Trying again" />
+        </Entrance>
+      ) : null;
+    case "signed-out":
+      return <SignIn reason={state.reason} signIn={signIn} />;
+    case "signed-in":
+      return (
+        <SessionContext.Provider value={state.session}>
+          <Frame key={state.id} />
+        </SessionContext.Provider>
+      );
+  }
+}
+
+function describeRejection({ name }: Identity): string {
+  return name
+    ? `The access key ${name} was revoked or replaced, or it has expired.`
+    : "The ledger is now protected.";
+}
