@@ -109,7 +109,10 @@ export async function addKey(
 ): Promise<string> {
   const response = await ledger.fetch(`${ledger.url}/v1/admin/keys`, {
     method: "POST",
-    headers: adminKey ? { authorization: `Bearer ${adminKey}` } : {},
+    headers: {
+      "content-type": "application/json",
+      ...(adminKey && { authorization: `Bearer ${adminKey}` }),
+    },
     body: JSON.stringify(key),
   });
   const body = await response.text();
