@@ -1,5 +1,5 @@
 import type { CallOptions } from "./base/async.js";
-import { type Data, toByteString } from "./base/bytes.js";
+import { type Data, toByteString, toBytes } from "./base/bytes.js";
 import { requireEd25519 } from "./base/ed25519.js";
 import { rangeOf, toKey } from "./base/keyrange.js";
 import { formatNanos } from "./base/time.js";
@@ -28,8 +28,10 @@ import {
   type GetOptions,
   type HistoryOptions,
   KNOWN,
+  type ProveOptions,
   type PutOptions,
   type RangeOptions,
+  type Seq,
   type WatchOptions,
   type WriteOptions,
   checkArray,
@@ -39,6 +41,7 @@ import {
   toSeq,
 } from "./options.js";
 import { hashSecret } from "./proven/access.js";
+import { type Inclusion, proveInclusion } from "./proven/inclusion.js";
 import { Prover } from "./proven/prover.js";
 import { ProvenReader } from "./proven/reader.js";
 import { type CheckedWrite, sendChecked } from "./proven/writes.js";
@@ -248,6 +251,17 @@ export class Client {
   async evidence(options: EvidenceOptions = {}): Promise<Evidence> {
     checkOptions(options, KNOWN.evidence);
     return requestEvidence(this.#transport, this.#prover, options);
+  }
+
+  /**
+   * Proves that the put or delete with this seq is in the ledger and, if `value` is set, that it has
+   * that value. It requires `verify`, but no right to read values or to see other keys.
+   */
+  async prove(key: Data, seq: Seq, options: ProveOptions = {}): Promise<Inclusion> {
+    checkOptions(options, KNOWN.prove);
+    checkArgument(this.#prover, "prove requires the option verify");
+    const value = options.value === undefined ? undefined : toBytes(options.value);
+    return proveInclusion(this.#prover, toKey(key), toSeq(seq), value, { signal: options.signal });
   }
 
   get #verifies(): boolean {

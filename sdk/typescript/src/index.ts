@@ -49,12 +49,14 @@ export type {
   EvidenceOptions,
   GetOptions,
   HistoryOptions,
+  ProveOptions,
   PutOptions,
   RangeOptions,
   Seq,
   WatchOptions,
   WriteOptions,
 } from "./options.js";
+export type { Inclusion } from "./proven/inclusion.js";
 export type { TrustStore } from "./proven/store.js";
 export type { Path, PathInput } from "./trace.js";
 export type { TransactOptions, TransactResult } from "./transact.js";

@@ -34,6 +34,11 @@ export interface GetOptions extends AsOfOptions {
   seq?: Seq;
 }
 
+export interface ProveOptions extends CallOptions {
+  /** The value that the version must have. */
+  value?: Data;
+}
+
 /** Selects the entries that meet all conditions. */
 export interface FilterOptions extends CallOptions {
   /** An expression over JSON values, such as `amount > 10 and "eu" in tags`. */
@@ -182,6 +187,7 @@ export const KNOWN = {
   batch: WRITE,
   transact: ["signal", "idempotencyKey", "attempts"],
   checkpoint: ["signal"],
+  prove: ["signal", "value"],
   evidence: ["signal", ...BOUNDS, "history", "values", "asOfTime", "fromTime", "toTime"],
   writer: ["signal", "onResult"],
 };

@@ -3,7 +3,7 @@ import { hashValue, isHash } from "./base/sha256.js";
 import { checkArgument } from "./errors.js";
 import { type PathStep, climb, leafHash } from "./verify/merkle.js";
 
-/** The parts of an inclusion proof, as in a response of `/verify/<key>`. */
+/** The parts of an inclusion proof, as `Client.prove` returns them. */
 export interface PathInput {
   value?: Uint8Array;
   record: Uint8Array;

@@ -2,6 +2,7 @@ import { createPublicKey, verify } from "node:crypto";
 import {
   Client,
   type Ed25519Verify,
+  VerificationError,
   checkCheckpoint,
   checkProof,
   setEd25519Fallback,
@@ -58,19 +59,20 @@ test("the fallback is used only if WebCrypto lacks Ed25519", async () => {
   expect(fallback).toHaveBeenCalledOnce();
 });
 
-test("tracePath leads to the checkpoint's root, unless a part is altered", async () => {
-  const client = new Client(ledger.url);
+test("prove returns a path that leads to the root, unless a part is altered", async () => {
+  const client = new Client(ledger.url, { verify: ledger.key });
   for (let i = 0; i < 7; i++) await client.put(`path/${i}`, "value", { prove: true });
-  const text = await ledger.read("/verify/path/5");
-  const { entry, checkpoint } = await checkProof(text, ledger.key);
-  const proof = JSON.parse(text) as { record: string; ledger: { proof: string[] } };
-  const input = {
-    value: Buffer.from("value"),
-    record: Buffer.from(proof.record, "base64"),
-    index: entry.seq,
-    size: checkpoint.size,
-    siblings: proof.ledger.proof,
-  };
+  const { seq } = await client.put("path/5", "value");
+  await client.put("path/6", "later", { prove: true });
+  await expect(client.prove("path/5", seq, { value: "other" })).rejects.toThrow("value's hash");
+  await expect(client.prove("path/6", seq)).rejects.toThrow(VerificationError);
+  const {
+    entry,
+    checkpoint,
+    proof,
+    path: input,
+  } = await client.prove("path/5", seq, { value: "value" });
+  expect(await checkProof(proof, ledger.key, { value: "value" })).toEqual({ entry, checkpoint });
   const path = await tracePath(input);
   const { valueHash, leafHash } = entry;
   expect(path).toMatchObject({ valueHash, leafHash, root: checkpoint.root });

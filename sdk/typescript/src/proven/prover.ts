@@ -11,7 +11,7 @@ import {
 import type { Context, Transport } from "../http/transport.js";
 import { isDotSegment, keyPath, timeParameter, withQuery } from "../http/url.js";
 import { PlainReader } from "../reader.js";
-import { verifyInclusion } from "../verify/inclusion.js";
+import { type Included, verifyInclusion } from "../verify/inclusion.js";
 import { type Checkpoint, originOf } from "../verify/note.js";
 import type { LedgerRecord } from "../verify/record.js";
 import { AccessLimit, type Identity, forbiddenProof } from "./access.js";
@@ -96,15 +96,20 @@ export class Prover {
       check(record.key === key, "the record is not a version of the requested key");
       return record;
     }
+    return (await this.fetchInclusion(key, seq, context)).record;
+  }
+
+  /** Returns the verified inclusion proof of a version, whose checkpoint has been accepted. */
+  async fetchInclusion(key: ByteString, seq: bigint, context: Context): Promise<Included> {
     const document = await this.transport.get(
       withQuery(keyPath("/verify/", key), { seq }),
       context,
       MAX_PROOF_BYTES,
     );
-    const { record, checkpoint } = verifyInclusion(document, key, seq);
-    await this.trust.accept(checkpoint, context);
-    this.rememberTime(record);
-    return record;
+    const included = verifyInclusion(document, key, seq);
+    await this.trust.accept(included.checkpoint, context);
+    this.rememberTime(included.record);
+    return included;
   }
 
   /**

@@ -13,6 +13,9 @@ import { type LedgerRecord, isSegmentId, isVersionOf, parseRecord } from "./reco
 export interface Included {
   record: LedgerRecord;
   checkpoint: Checkpoint;
+  /** The encoded record. */
+  data: ByteString;
+  siblings: Hash[];
 }
 
 const PORTABLE = /^c2sp\.org\/tlog-proof@v1\nextra (.+)\nindex (.+)\n((?:.+\n){0,64})\n([^]+)$/;
@@ -25,7 +28,8 @@ export function parseProof(document: Data): Fields {
 export function verifyInclusion(document: Data, key: ByteString, seq?: bigint): Included {
   const proof = parseProof(document);
   const ledger = proof.object("ledger");
-  const record = parseRecord(proof.base64("record"));
+  const [data, siblings] = [proof.base64("record"), ledger.hashes("proof")];
+  const record = parseRecord(data);
   const checkpoint = parseCheckpoint(ledger.string("checkpoint"));
   check(isVersionOf(record, key), "the record is not a version of the requested key");
   check(proof.key("key") === key, "the proof names another key");
@@ -36,7 +40,7 @@ export function verifyInclusion(document: Data, key: ByteString, seq?: bigint): 
   check(record.valueHash === proof.hash("value_sha256"), "value_sha256 differs from the record");
   check(checkpoint.size === ledger.uint("tree_size"), "tree_size differs from the checkpoint");
   check(checkpoint.root === ledger.hash("root"), "the root differs from the checkpoint");
-  verifyIncluded(record.leaf, record.seq, ledger.hashes("proof"), checkpoint);
+  verifyIncluded(record.leaf, record.seq, siblings, checkpoint);
   if (proof.has("segment")) {
     const segment = proof.object("segment");
     const tree = { size: segment.uint("entries"), root: segment.hash("root") };
@@ -47,7 +51,7 @@ export function verifyInclusion(document: Data, key: ByteString, seq?: bigint): 
     check(tree.size === last - first + 1n, "the segment's size differs from its id");
     verifyIncluded(record.leaf, segment.uint("ordinal"), segment.hashes("proof"), tree);
   }
-  return { record, checkpoint };
+  return { record, checkpoint, data, siblings };
 }
 
 /** Verifies a C2SP tlog-proof. */
@@ -60,13 +64,19 @@ export function verifyPortable(text: string): Included {
   const [record, checkpoint] = [parseRecord(data), parseCheckpoint(note)];
   check(record.op !== "segment", "the record is not a put or a delete");
   check(record.seq === parseUint(index), "the proof's index is not the record's seq");
-  const path = (lines.match(/.+/g) ?? []).map((line) => {
+  const siblings = (lines.match(/.+/g) ?? []).map((line) => {
     const hash = fromBase64(line);
     check(hash?.length === 32, "a hash of the proof is malformed");
     return toHex(hash);
   });
-  verifyIncluded(record.leaf, record.seq, path, checkpoint);
-  return { record, checkpoint };
+  verifyIncluded(record.leaf, record.seq, siblings, checkpoint);
+  return { record, checkpoint, data, siblings };
+}
+
+export function formatPortable({ record, checkpoint, data, siblings }: Included): string {
+  const toByte = (digits: string) => String.fromCharCode(parseInt(digits, 16));
+  const lines = siblings.map((hash) => btoa(hash.replace(/../g, toByte)) + "\n").join("");
+  return `c2sp.org/tlog-proof@v1\nextra ${btoa(data)}\nindex ${record.seq}\n${lines}\n${checkpoint.note}`;
 }
 
 /** Returns the hashes in a response of `/v1/proof/consistency`, for `verifyPrefix`. */
