@@ -1,11 +1,108 @@
-import { toText } from "../src/base/bytes.js";
-import { fingerprintOf, verifyEvidence } from "../src/verify/evidence.js";
+// The script of an evidence page. It shows nothing of the document until all of it is verified.
 
-const [title, body] = document.querySelectorAll("h1, pre");
-verifyEvidence(document.getElementById("evidence")?.textContent ?? "").then(
-  ({ namedKey, rows }) => {
-    title.textContent = `Verified under the key ${fingerprintOf(namedKey)}`;
-    body.textContent = rows.map(({ record }) => `${record.seq} ${toText(record.key)}`).join("\n");
-  },
-  (error: unknown) => (title.textContent = String(error)),
-);
+import { ScribeError, VerificationError, messageOf } from "../src/errors.js";
+import {
+  type Statement,
+  cosignersOf,
+  fingerprintOf,
+  verifyEvidence,
+} from "../src/verify/evidence.js";
+import { type Content, byId, count, element, fill, showBytes, showName } from "./dom.js";
+import { showTable } from "./table.js";
+import * as words from "./words.js";
+
+const MAX_NEIGHBORS = 50;
+
+type State = "unchecked" | "verified" | "rejected";
+
+function showVerdict(state: State, headline: string, ...detail: Content): void {
+  byId("verdict").dataset.state = state;
+  fill("headline", headline);
+  fill("detail", ...detail);
+}
+
+function showReport(statement: Statement): void {
+  const { id, claim, checkpoint, namedKey, neighborKeys } = statement;
+  byId("report").after(byId<HTMLTemplateElement>("report").content);
+  fill("keys", ...words.describeKeys(claim));
+  fill("period", ...words.describePeriod(claim));
+  fill("versions", words.describeVersions(claim));
+  fill("origin", showName(checkpoint.origin));
+  showTable(statement.rows);
+
+  const toItem = (content: Node | string) => element("li", "", content);
+  const neighbors: Content = neighborKeys.slice(0, MAX_NEIGHBORS).map(showBytes);
+  const unlisted = neighborKeys.length - neighbors.length;
+  if (unlisted > 0) neighbors.push(`and ${count(unlisted, "other")}`);
+  fill("reveals", words.describeRevealed(statement));
+  fill("neighbors", ...neighbors.map(toItem));
+  const witnesses = cosignersOf(checkpoint);
+  fill("witnessed", words.describeWitnesses(witnesses));
+  fill("witnesses", ...witnesses.map(showName).map(toItem));
+
+  fill("id", id);
+  fill("key", showName(namedKey));
+  const size = count(checkpoint.size, "entry", "entries");
+  fill("checkpoint", `${size}, with the root hash `, showName(checkpoint.root));
+  document.title = `Ledger evidence ${id.slice(0, 8)}`;
+  document.documentElement.style.setProperty("--footer", `"Evidence ID ${id}"`);
+  Object.assign(byId("print"), { hidden: false, onclick: () => print() });
+  showSigner(statement);
+}
+
+/** Shows the fingerprint, and the verdict that follows from comparing it with the reader's. */
+function showSigner(statement: Statement): void {
+  const fingerprint = fingerprintOf(statement.namedKey);
+  const groups = fingerprint.match(/.{8}/g) ?? [];
+  fill("fingerprint", ...groups.flatMap((group) => [element("code", "", group), " "]));
+  const input = byId<HTMLInputElement>("expected");
+  const compare = () => {
+    const text = input.value.trim().toWellFormed();
+    const isKey = /\+[0-9a-f]{8}\+\S{44}$/.test(text);
+    const expected = isKey ? fingerprintOf(text) : text.replace(/[\s:-]/g, "").toLowerCase();
+    if (expected === fingerprint) {
+      fill("comparison", "The fingerprints match.");
+      const detail = "The proofs hold, and the file is signed with the key that you expected.";
+      showVerdict("verified", words.describeResult(statement), detail);
+    } else if (/^[0-9a-f]{64}$/.test(expected)) {
+      fill("comparison", "The fingerprints differ.");
+      const detail = "Do not rely on its records. Check your fingerprint, then ask the issuer.";
+      showVerdict("rejected", "This file is signed with another key than you expected", detail);
+    } else {
+      fill(
+        "comparison",
+        text && "Not compared yet: a fingerprint has 64 digits and letters a to f.",
+      );
+      const step = element("b", "", "One step is left for you: check who signed it.");
+      const detail = "The proofs hold under the signing key that this file names. ";
+      showVerdict("verified", words.describeResult(statement), detail, step);
+    }
+  };
+  input.oninput = compare;
+  compare();
+}
+
+function showFailure(error: unknown): void {
+  for (const part of document.querySelectorAll("main > :not(#verdict, #independent)"))
+    part.remove();
+  const message = messageOf(error).replace("verification failed: ", "");
+  const reason = element("span", "reason", "Reason: ", showName(message));
+  if (error instanceof VerificationError) {
+    const detail = "It was altered or damaged, so its records are not shown. Ask for a new file.";
+    showVerdict("rejected", "Rejected: do not rely on this file", detail, reason);
+    return;
+  }
+  // The verifier's only other error is that of a missing Ed25519.
+  const cause = error instanceof ScribeError ? "It lacks Ed25519 signatures (WebCrypto). " : "";
+  const remedy =
+    "Save the file, and open it in a current version of Chrome, Edge, Firefox or Safari.";
+  showVerdict(
+    "unchecked",
+    "This browser cannot check the file",
+    cause + remedy,
+    ...(cause ? [] : [reason]),
+  );
+}
+
+showVerdict("unchecked", "Checking the file\u2026");
+verifyEvidence(byId("evidence").textContent).then(showReport).catch(showFailure);
