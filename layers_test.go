@@ -51,6 +51,7 @@ var layers = []map[string]string{
 	{
 		"internal/base/diag":        "access vfs",
 		"internal/base/runbook":     "condition",
+		"internal/base/evidence":    "merkle tlog",
 		"internal/cluster/identity": "bootstrap merkle raft vfs wal",
 		"internal/storage/memtable": "merkle tlog",
 		"sign":                      "merkle tlog",
@@ -99,7 +100,7 @@ var layers = []map[string]string{
 			raft segfile tlog vfs wal`,
 	},
 	{
-		"httpapi": `access admission clock command condition diag failover feed httpserver jsonfilter logflow
+		"httpapi": `access admission clock command condition diag evidence failover feed httpserver jsonfilter logflow
 			ledger manifest merkle metricset nodeapi objstore position quota request runbook sign tlog vfs`,
 		"internal/admin/audit": `access archive command identity manifest merkle objstore
 			segfile sign sstable tlog trust vfs`,

@@ -16,13 +16,14 @@ import (
 
 // API is the HTTP handler. It is safe for concurrent use and does not need to be closed.
 type API struct {
-	opt     Options
-	router  *httprouter.Router
-	budget  *quota.Budget
-	scans   *scanQueue
-	metrics *metrics
-	fixed   fixedHeaders
-	ids     requestIDs
+	opt      Options
+	router   *httprouter.Router
+	budget   *quota.Budget
+	scans    *scanQueue
+	evidence *evidenceLimits
+	metrics  *metrics
+	fixed    fixedHeaders
+	ids      requestIDs
 
 	// keyRoutes serves single keys, and fallbackRoutes serves paths that match no route. Both are
 	// indexed by method, with "" for unknown methods. They are read-only after New returns.
@@ -93,6 +94,7 @@ func newAPI(opt Options, needs map[string][]access.Permission) *API {
 	a.chunkPool.New = func() any { return new([readChunkSize]byte) }
 	a.metrics = newMetrics(a)
 	a.scans = newScanQueue(&a.opt)
+	a.evidence = newEvidenceLimits(opt.Registerer)
 	a.callers = newRateLimits(opt, a.metrics)
 	a.closing, a.cancelClosing = context.WithCancel(context.Background())
 	a.logs = newRequestLogs(&a.opt)
@@ -113,7 +115,7 @@ func (a *API) registerRoutes() {
 	opt := &a.opt
 	kv := bind(kvHandler{opt: opt, chunkPool: &a.chunkPool}.withBackend)
 	lists := bind(listHandler{}.withBackend)
-	proofs := bind(proofHandler{opt: opt}.withBackend)
+	proofs := bind(proofHandler{opt: opt, evidence: a.evidence}.withBackend)
 	streams := bind(newStreamHandler(a.closing, opt, a.budget).withBackend)
 	cluster := bind(clusterHandler{}.withBackend)
 	admin := bind(adminHandler{opt: opt, closing: a.closing,
@@ -155,6 +157,7 @@ func (a *API) registerRoutes() {
 	get("/v1/proof/history/*key", classRangeProof, proofs(proofHandler.proveHistory))
 	get("/v1/proof/access", classVerify, kv(kvHandler.proveAccess))
 	get("/v1/proof/range", classRangeProof, proofs(proofHandler.proveRange))
+	get("/v1/proof/evidence", classEvidence, proofs(proofHandler.proveEvidence))
 	get("/v1/manifest", classManifest, admin(adminHandler.getManifest))
 	get("/v1/segments", classManifest, admin(adminHandler.listSegments))
 	a.addRoute("/v1/admin/seal", &route{class: classAdmin, method: http.MethodPost, handler: admin(adminHandler.runSeal)})

@@ -89,6 +89,9 @@ type ProofReader interface {
 	ProveRange(opts ledger.RangeProofOptions, cover ledger.Cover) (*ledger.RangeProof, error)
 	// ProveHistory proves consecutive versions of key. It has the errors of ProveLatest.
 	ProveHistory(key []byte, opts ledger.HistoryProofOptions, cover ledger.Cover) (*ledger.RangeProof, error)
+	// ProveEvidence proves all versions of a key range in a period. It has the errors of
+	// ProveLatest, and *ledger.UnboundedError.
+	ProveEvidence(opts ledger.EvidenceOptions, cover ledger.Cover) (*ledger.Evidence, error)
 }
 
 // Writer appends entries to the ledger.

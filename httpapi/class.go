@@ -19,6 +19,7 @@ const (
 	classConsistency
 	classLatestProof
 	classRangeProof
+	classEvidence
 	classCheckpoint
 	classTile
 	classManifest
@@ -61,6 +62,8 @@ func (c routeClass) String() string {
 		return "latest_proof"
 	case classRangeProof:
 		return "range_proof"
+	case classEvidence:
+		return "evidence"
 	case classCheckpoint:
 		return "checkpoint"
 	case classTile:

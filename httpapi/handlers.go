@@ -57,7 +57,8 @@ type proofHandler struct {
 		StatusReporter
 		EntryReader
 	}
-	opt *Options
+	opt      *Options
+	evidence *evidenceLimits
 }
 
 func (h proofHandler) withBackend(b Backend) proofHandler {

@@ -47,6 +47,7 @@ func (h healthHandler) getIndex(c *call) error {
 		"consistency": "/v1/proof/consistency",
 		"latest":      "/v1/proof/latest/{key}",
 		"complete":    "/v1/proof/range",
+		"evidence":    "/v1/proof/evidence",
 		"checkpoint":  "/checkpoint",
 		"tiles":       "/tile/{level}/{index}",
 		"manifest":    "/v1/manifest",

@@ -183,14 +183,15 @@ func appendSegmentEntry(dst []byte, i int, s *ledger.SegmentInclusion) []byte {
 	if i > 0 {
 		dst = append(dst, ',')
 	}
-	dst = append(dst, `{"entry":{"record":`...)
-	dst = appendBase64(dst, s.Record)
-	dst = append(dst, `,"index":`...)
-	dst = strconv.AppendUint(dst, s.Seq, 10)
-	dst = append(dst, `,"proof":`...)
-	dst = appendHashes(dst, s.Inclusion)
-	dst = append(dst, `},"value":`...)
-	return appendBase64(dst, s.Descriptor)
+	dst = appendIncluded(append(dst, `{"entry":`...), s.Record, s.Seq, s.Inclusion)
+	return appendBase64(append(dst, `,"value":`...), s.Descriptor)
+}
+
+// appendIncluded appends a record with its inclusion proof in the ledger tree.
+func appendIncluded(dst, record []byte, seq uint64, proof []merkle.Hash) []byte {
+	dst = appendBase64(append(dst, `{"record":`...), record)
+	dst = strconv.AppendUint(append(dst, `,"index":`...), seq, 10)
+	return append(appendHashes(append(dst, `,"proof":`...), proof), '}')
 }
 
 func appendBase64(dst, b []byte) []byte {

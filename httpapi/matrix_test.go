@@ -62,6 +62,8 @@ var accessMatrix = []struct{ request, body, in string }{
 	{"GET /v1/proof/history/own/1", "", "reader writer auditor admin"},
 	{"GET /v1/proof/access", "", "reader reader-own writer writer-own auditor auditor-own admin"},
 	{"GET /v1/proof/range?prefix=own/", "", "reader writer auditor admin"},
+	{"GET /v1/proof/evidence?prefix=own/", "", "reader writer auditor admin"},
+	{"GET /v1/proof/evidence?prefix=own/&values=1", "", "reader writer admin"},
 	{"GET /checkpoint", "", "reader reader-own writer writer-own auditor auditor-own admin"},
 	{"GET /checkpoint/key", "", everybody},
 	{"GET /checkpoint/key/changes", "", "reader reader-own writer writer-own auditor auditor-own admin"},

@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -633,6 +634,10 @@ func (m *model) ProveHistory(key []byte, _ ledger.HistoryProofOptions, _ ledger.
 
 func (m *model) ProveRange(o ledger.RangeProofOptions, _ ledger.Cover) (*ledger.RangeProof, error) {
 	return &ledger.RangeProof{Start: o.Start, End: o.End}, nil
+}
+
+func (m *model) ProveEvidence(ledger.EvidenceOptions, ledger.Cover) (*ledger.Evidence, error) {
+	return nil, &ledger.UnboundedError{Latest: math.MinInt64}
 }
 
 func (m *model) Provable(context.Context, []byte, []byte, uint64) error { return nil }

@@ -467,6 +467,43 @@ paths:
           content:
             application/json: {schema: {$ref: '#/components/schemas/RangeProof'}}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/proof/evidence:
+    get:
+      operationId: proveEvidence
+      summary: Make an evidence file for a key range and a period
+      description: >-
+        Without an end, or with an end in the future, the period ends now, and the claim states the
+        real end.
+      parameters:
+        - $ref: '#/components/parameters/prefix'
+        - $ref: '#/components/parameters/start'
+        - $ref: '#/components/parameters/end'
+        - name: history
+          in: query
+          description: Include every version in the period, instead of the newest version of each live key.
+          schema: {$ref: '#/components/schemas/Flag'}
+        - name: values
+          in: query
+          description: Include the values.
+          schema: {$ref: '#/components/schemas/Flag'}
+        - name: as_of_time
+          in: query
+          description: The last moment of the period. Excludes from_time and to_time.
+          schema: {type: string, format: date-time}
+        - name: from_time
+          in: query
+          description: The start of the period, inclusive.
+          schema: {type: string, format: date-time}
+        - name: to_time
+          in: query
+          description: The end of the period, exclusive.
+          schema: {type: string, format: date-time}
+      responses:
+        '200':
+          description: The document.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Evidence'}}
+        default: {$ref: '#/components/responses/Problem'}
   /checkpoint:
     get:
       operationId: checkpoint
@@ -1337,6 +1374,7 @@ components:
       enum: [bad_request, key_empty, key_too_long, unauthenticated, forbidden, key_not_found, version_not_found, no_route,
         member_not_found, access_key_not_found, method_not_allowed, read_only, request_timeout, no_cold_tier, membership_conflict,
         access_key_conflict, signing_key_conflict, precondition_failed, value_too_large, batch_too_large, unsupported_media_type,
+        evidence_too_large, period_not_provable,
         range_not_satisfiable, idempotency_mismatch, rate_limited, corrupt, internal, cold_unavailable, overloaded, no_leader, not_ready,
         no_signer, history_changed, outcome_unknown, disk_full, idempotency_key_not_found]
     BinaryOperations:
@@ -1621,6 +1659,51 @@ components:
         last_proof: {type: array, items: {$ref: '#/components/schemas/Hash'}}
         ordinals: {type: array, items: {type: integer, format: int64, minimum: 0}}
         hashes: {type: array, items: {$ref: '#/components/schemas/Hash'}}
+    Evidence:
+      type: object
+      required: [format, id, claim, records, verifier_key, checkpoint, as_of, after, segments]
+      properties:
+        format: {type: string, enum: [scribe-evidence-v1]}
+        id: {$ref: '#/components/schemas/Hash'}
+        claim: {$ref: '#/components/schemas/EvidenceClaim'}
+        records: {type: array, items: {$ref: '#/components/schemas/EvidenceRecord'}}
+        verifier_key: {type: string}
+        checkpoint: {type: string}
+        as_of: {type: integer, format: int64, minimum: 0}
+        before: {$ref: '#/components/schemas/SegmentEntry'}
+        after: {$ref: '#/components/schemas/SegmentEntry'}
+        segments: {type: array, items: {$ref: '#/components/schemas/SegmentRun'}}
+    EvidenceClaim:
+      type: object
+      description: Has either as_of_time, or to_time and optionally from_time.
+      required: [history, values]
+      properties:
+        prefix: {type: string}
+        prefix_b64: {type: string, format: byte}
+        start: {type: string}
+        start_b64: {type: string, format: byte}
+        end: {type: string}
+        end_b64: {type: string, format: byte}
+        history: {type: boolean}
+        values: {type: boolean}
+        from_time: {type: string, format: date-time}
+        to_time: {type: string, format: date-time}
+        as_of_time: {type: string, format: date-time}
+    EvidenceRecord:
+      type: object
+      required: [seq, time, op, size, value_sha256]
+      properties:
+        seq: {type: integer, format: int64, minimum: 0}
+        time: {type: string, format: date-time}
+        op: {type: string, enum: [put, delete]}
+        key: {type: string}
+        key_b64: {type: string, format: byte}
+        size: {type: integer, format: int64, minimum: 0}
+        content_type: {type: string}
+        principal: {type: string}
+        value_sha256: {$ref: '#/components/schemas/Hash'}
+        value: {type: string}
+        value_b64: {type: string, format: byte}
     KeyChanges:
       type: object
       required: [changes]

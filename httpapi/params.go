@@ -51,6 +51,7 @@ func paramsOf(method, path string) []string {
 		"GET /v1/proof/history/*key":  "as_of limit" + version + fresh,
 		"GET /v1/proof/access":        fresh,
 		"GET /v1/proof/range":         "prefix start end as_of as_of_seq as_of_time compact" + page + fresh,
+		"GET /v1/proof/evidence":      "prefix start end history values as_of_time from_time to_time",
 		"GET /checkpoint":             "current" + fresh,
 		"GET /checkpoint/key/changes": fresh,
 		"GET /tile/*tile":             fresh,
@@ -79,7 +80,8 @@ func checkSelectors(q *query, known []string) error {
 		default:
 			continue
 		}
-		isList := slices.Contains(known, "limit") || slices.Contains(known, "cursor") || slices.Contains(known, "json")
+		isList := slices.Contains(known, "limit") || slices.Contains(known, "cursor") || slices.Contains(known, "json") ||
+			slices.Contains(known, "history")
 		if isList && p.value != "" && !slices.Contains(known, p.name) {
 			return badRequest("this route does not support the query parameter " + p.name + "; it takes " + strings.Join(known, ", "))
 		}

@@ -34,6 +34,8 @@ const (
 	codeIdempotency      = "idempotency_mismatch"
 	codeOutcomeNotFound  = "idempotency_key_not_found"
 	codeHistoryChanged   = "history_changed"
+	codeEvidenceTooLarge = "evidence_too_large"
+	codePeriod           = "period_not_provable"
 	codeCorrupt          = "corrupt"
 	codeInternal         = "internal"
 	codeMemberUnknown    = "member_not_found"
@@ -264,6 +266,10 @@ func (p *problem) title() string {
 		return "No write with the idempotency key is remembered"
 	case codeHistoryChanged:
 		return "The position belongs to another history"
+	case codeEvidenceTooLarge:
+		return "The evidence is too large"
+	case codePeriod:
+		return "The period cannot be proven"
 	case codeCorrupt:
 		return "Stored data is corrupt"
 	case codeMemberUnknown:

@@ -88,7 +88,7 @@ func parseRangeProofQuery(q *query) (opts ledger.RangeProofOptions, position cur
 		return opts, position, err
 	}
 	if opts.End != nil && bytes.Compare(opts.Start, opts.End) >= 0 {
-		return opts, position, badRequest("the range is empty: start must be less than end, and the range must overlap prefix")
+		return opts, position, emptyRange()
 	}
 	if opts.Keys, err = q.parseLimit(); err != nil {
 		return opts, position, err
@@ -125,6 +125,10 @@ func parseRangeProofQuery(q *query) (opts ledger.RangeProofOptions, position cur
 	}
 	opts.AsOf, opts.Start = from.pinned, from.last
 	return opts, from, nil
+}
+
+func emptyRange() *problem {
+	return badRequest("the range is empty: start must be less than end, and the range must overlap prefix")
 }
 
 func appendRangeProof(dst []byte, p *ledger.RangeProof, next string) []byte {

@@ -122,6 +122,14 @@ func (r *run) skipPending(afterVersion bool) error {
 	return r.appendPending()
 }
 
+// skipVersions moves past the versions of key with a seq of at least minSeq, as skipPending does.
+func (r *run) skipVersions(key []byte, minSeq uint64, afterVersion bool) error {
+	if err := r.countVersions(key, minSeq); err != nil {
+		return err
+	}
+	return r.skipPending(afterVersion)
+}
+
 // prove proves the run's records in the segment's tree, and verifies the proof. Only the compact
 // form can have gaps.
 func (r *run) prove(compact bool) (out RunOfSegment, err error) {

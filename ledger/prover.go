@@ -71,18 +71,26 @@ func (pr *prover) checkpointOverChain(c chain, size uint64, cover Cover) (sign.S
 
 // includeRecords proves the inclusion of the links' records under a checkpoint, newest link first.
 func (pr *prover) includeRecords(c chain, signed *sign.Signed) ([]SegmentInclusion, error) {
-	tree := pr.tree.Load()
 	out := make([]SegmentInclusion, len(c))
 	for i := range out {
 		r := c[len(c)-1-i].record
-		path, err := tree.Inclusion(r.seq, signed.Size, pr.ledger)
+		path, err := pr.includeLeaf(r.leaf, r.seq, signed)
 		if err != nil {
 			return nil, err
-		}
-		if err := merkle.VerifyInclusion(r.leaf, r.seq, signed.Size, path, signed.Root); err != nil {
-			return nil, &vfs.CorruptError{File: pr.segments.dir.segmentDir(), Reason: fmt.Sprintf("ledger tree at entry %d: %v", r.seq, err)}
 		}
 		out[i] = SegmentInclusion{Seq: r.seq, Record: r.record, Descriptor: r.descriptor, Inclusion: path}
 	}
 	return out, nil
+}
+
+// includeLeaf proves the inclusion of entry seq under a checkpoint, and verifies the proof.
+func (pr *prover) includeLeaf(leaf merkle.Hash, seq uint64, signed *sign.Signed) ([]merkle.Hash, error) {
+	path, err := pr.tree.Load().Inclusion(seq, signed.Size, pr.ledger)
+	if err != nil {
+		return nil, err
+	}
+	if err := merkle.VerifyInclusion(leaf, seq, signed.Size, path, signed.Root); err != nil {
+		return nil, &vfs.CorruptError{File: pr.segments.dir.segmentDir(), Reason: fmt.Sprintf("ledger tree at entry %d: %v", seq, err)}
+	}
+	return path, nil
 }

@@ -187,4 +187,8 @@ func (a *placeholder) ProveRange(ledger.RangeProofOptions, ledger.Cover) (*ledge
 	return nil, a.err()
 }
 
+func (a *placeholder) ProveEvidence(ledger.EvidenceOptions, ledger.Cover) (*ledger.Evidence, error) {
+	return nil, a.err()
+}
+
 func (a *placeholder) Provable(context.Context, []byte, []byte, uint64) error { return a.err() }

@@ -34,5 +34,12 @@ func (a *Archive) ProveHistory(key []byte, opts ledger.HistoryProofOptions, _ le
 	})
 }
 
+// ProveEvidence is like Ledger.ProveEvidence, using the published checkpoint.
+func (a *Archive) ProveEvidence(opts ledger.EvidenceOptions, _ ledger.Cover) (*ledger.Evidence, error) {
+	return readCurrent(a, func(e *publication) (*ledger.Evidence, error) {
+		return e.ledger.ProveEvidence(opts, e.coveringCheckpoint)
+	})
+}
+
 // Provable does nothing, because all published entries are sealed.
 func (a *Archive) Provable(context.Context, []byte, []byte, uint64) error { return nil }

@@ -128,7 +128,7 @@ func TestMethods(t *testing.T) {
 	for path, allowed := range map[string]string{
 		"/v1/kv/k": "GET HEAD PUT DELETE", "/k": "GET HEAD PUT DELETE", "/v1/history/k": "GET HEAD", "/v1/range": "GET HEAD",
 		"/v1/entries": "GET HEAD", "/v1/batch": "POST", "/verify/k": "GET HEAD", "/v1/proof/consistency": "GET HEAD",
-		"/v1/proof/latest/k": "GET HEAD", "/v1/proof/range": "GET HEAD",
+		"/v1/proof/latest/k": "GET HEAD", "/v1/proof/range": "GET HEAD", "/v1/proof/evidence": "GET HEAD",
 		"/v1/manifest": "GET HEAD", "/v1/segments": "GET HEAD", "/v1/admin/seal": "POST", "/cluster/status": "GET HEAD",
 		"/cluster/members": "GET HEAD", "/cluster/leader": "GET HEAD", "/health": "GET HEAD", "/livez": "GET HEAD",
 		"/readyz": "GET HEAD", "/metrics": "GET HEAD", "/metrics/prometheus": "GET HEAD", "/": "GET HEAD",

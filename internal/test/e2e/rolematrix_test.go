@@ -67,6 +67,7 @@ GET    /v1/proof/latest/orders/1     401  401      200    403      200    403   
 GET    /v1/proof/history/orders/1    401  401      200    403      200    403      200     403       403      200 orders/1
 GET    /v1/proof/access              401  401      200    200      200    200      200     200       403      200
 GET    /v1/proof/range?prefix=orders 401  401      200    403      200    403      200     403       403      200 orders
+GET    /v1/proof/evidence?prefix=orders 401 401    200    403      200    403      200     403       403      200 orders
 GET    /v1/manifest                  401  401      200    403      200    403      200     403       200      200
 GET    /v1/segments                  401  401      200    403      200    403      200     403       200      200
 

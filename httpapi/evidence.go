@@ -1,0 +1,227 @@
+package httpapi
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"math"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/base/evidence"
+	"github.com/scribe-ledger/scribe/internal/cluster/clock"
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/sign"
+)
+
+const (
+	// cosignWait limits the wait for a published checkpoint. A ledger contacts its witnesses once
+	// per second and by default waits 5 s for them.
+	cosignWait = 7 * time.Second
+	cosignPoll = 20 * time.Millisecond
+)
+
+// openEnd is the To of a claim whose request names no end.
+const openEnd = math.MaxInt64
+
+// An evidenceRequest is one call of /v1/proof/evidence.
+type evidenceRequest struct {
+	proofHandler
+	c          *call
+	claim      evidence.Claim
+	start, end []byte // the claim's key range
+	meter      evidenceMeter
+}
+
+// proveEvidence serves /v1/proof/evidence: a document with all records of a key range and a period,
+// and the proof that they are complete.
+func (h proofHandler) proveEvidence(c *call) error {
+	q, err := c.req.parseQuery()
+	if err != nil {
+		return err
+	}
+	r := evidenceRequest{proofHandler: h, c: c, meter: evidenceMeter{limits: h.evidence, c: c}}
+	if r.claim, err = parseClaim(&q); err != nil {
+		return err
+	}
+	if r.start, r.end, err = q.parseBounds(); err != nil {
+		return err
+	}
+	if r.end != nil && bytes.Compare(r.start, r.end) >= 0 {
+		return emptyRange()
+	}
+	if err := c.auth.checkSpan(r.start, r.end); err != nil {
+		return err
+	}
+	if r.claim.Values && !c.auth.canReadValues() {
+		return forbidden("your access key cannot read values; request evidence without values")
+	}
+	if err := c.read.awaitConsistency(&q); err != nil {
+		return err
+	}
+	if err := (keyProbe{c, h.backend, h.backend.NextSeq()}).checkBounds(&q); err != nil {
+		return err
+	}
+	e, err := r.prove()
+	if err != nil {
+		return proofError(err)
+	}
+	if err := r.encode(e); err != nil {
+		return err
+	}
+	if err := c.resp.reserveOut(); err != nil {
+		return err
+	}
+	c.resp.sendJSON(http.StatusOK, c.resp.out)
+	return nil
+}
+
+// parseClaim returns the claim that q requests. Its To is openEnd if q names no end.
+func parseClaim(q *query) (c evidence.Claim, err error) {
+	var errs [8]error
+	c.Prefix, _, errs[0] = q.get("prefix")
+	c.Start, _, errs[1] = q.get("start")
+	c.End, _, errs[2] = q.get("end")
+	c.History, errs[3] = q.getBool("history")
+	c.Values, errs[4] = q.getBool("values")
+	var from, to *int64
+	from, errs[5] = q.getTimeBound("from_time")
+	to, errs[6] = q.getTimeBound("to_time")
+	asOf, hasAsOf, err := q.getMicros("as_of_time")
+	errs[7] = err
+	if err := cmp.Or(errs[:]...); err != nil {
+		return c, err
+	}
+	c.From, c.To, c.AsOf = evidence.Beginning, openEnd, from == nil && to == nil
+	if from != nil {
+		c.From = *from
+	}
+	switch {
+	case hasAsOf && !c.AsOf:
+		return c, badRequest("as_of_time cannot be combined with from_time or to_time")
+	case hasAsOf:
+		c.To = asOf + 1
+	case to != nil:
+		c.To = *to
+	}
+	switch yearOne := (time.Time{}).UnixMicro(); {
+	case c.From >= c.To:
+		return c, badRequest("the period is empty: from_time must be before to_time")
+	case c.To <= yearOne || from != nil && c.From < yearOne:
+		return c, badRequest("the period must not begin or end before the year 1")
+	}
+	return c, nil
+}
+
+// prove builds the proof. If no segment record follows the period yet, it has a tree recorded. If
+// the period has not ended by then, it moves the claim's end to the time of that tree.
+func (r *evidenceRequest) prove() (*ledger.Evidence, error) {
+	size := r.backend.NextSeq()
+	wait, cancel := r.c.req.waitContext()
+	defer cancel()
+	for {
+		if err := r.c.admitScan(); err != nil {
+			return nil, err
+		}
+		e, err := r.backend.ProveEvidence(ledger.EvidenceOptions{Start: r.start, End: r.end, From: r.claim.From, To: r.claim.To,
+			History: r.claim.History, Values: r.claim.Values, Progress: r.meter.progress}, r.cosignedCheckpoint)
+		unbounded := &ledger.UnboundedError{Latest: evidence.Beginning}
+		if !errors.As(err, &unbounded) && !errors.Is(err, ledger.ErrUnrecorded) {
+			return e, err
+		}
+		if err := r.findEnd(wait, unbounded.Latest, size); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// findEnd makes progress toward a provable end of the period. latest is the time of the newest
+// bound. The period may end there only if it then includes the first size entries.
+func (r *evidenceRequest) findEnd(ctx context.Context, latest int64, size uint64) error {
+	if _, isArchive := r.backend.(Archive); isArchive {
+		if r.claim.To != openEnd || latest <= r.claim.From {
+			return periodUnprovable("this archive ends too early", latest)
+		}
+		r.claim.To = latest
+		return nil
+	}
+	if latest == evidence.Beginning {
+		return r.recordBound(ctx, latest)
+	}
+	switch covered, err := r.backend.SeqAtTime(latest - 1); {
+	case err != nil:
+		return err
+	case covered < size:
+		return r.recordBound(ctx, latest)
+	case latest <= r.claim.From:
+		return periodUnprovable("it has not begun yet", latest)
+	}
+	r.claim.To = latest
+	return nil
+}
+
+// recordBound has a tree recorded, whose record carries the current time. latest is the time of the
+// newest bound so far.
+func (r *evidenceRequest) recordBound(ctx context.Context, latest int64) error {
+	size := r.backend.NextSeq()
+	if size == 0 {
+		return periodUnprovable("the ledger has no entries, and only an entry can prove a time", latest)
+	}
+	if now := r.backend.Clock(); now.LedgerAhead() > clock.Tolerance {
+		return periodUnprovable("the ledger's time is ahead of the clock, and stands still until the clock reaches it", latest)
+	}
+	r.c.turn.end()
+	if err := cmp.Or(ctx.Err(), r.backend.Provable(ctx, nil, nil, size)); err != nil {
+		return err
+	}
+	if r.backend.NextSeq() == size {
+		return ledger.ErrUnrecorded
+	}
+	return nil
+}
+
+// periodUnprovable returns the problem for a period that ends after latest, the last provable end.
+func periodUnprovable(cause string, latest int64) *problem {
+	detail := "cannot prove the period: " + cause
+	if latest != evidence.Beginning {
+		detail += "; the latest provable time is " + evidence.FormatTime(latest-1)
+	}
+	return &problem{status: http.StatusUnprocessableEntity, code: codePeriod, detail: detail}
+}
+
+// cosignedCheckpoint returns a signed checkpoint that covers entry seq. If the ledger has
+// witnesses, it waits a limited time for the published checkpoint, which has their cosignatures.
+func (r *evidenceRequest) cosignedCheckpoint(seq uint64) (sign.Signed, error) {
+	r.c.turn.end()
+	signed, err := r.c.read.awaitCheckpoint(seq)
+	if err != nil || len(r.backend.SigningStatus().Witnesses) == 0 {
+		return signed, err
+	}
+	wait, cancel := context.WithTimeout(r.c.req.Context(), min(cosignWait, r.opt.RequestTimeout))
+	defer cancel()
+	for {
+		if state := r.backend.Signing(); state != nil && state.Shown.Size > seq {
+			return state.Shown, nil
+		}
+		select {
+		case <-time.After(cosignPoll):
+		case <-wait.Done():
+			return signed, r.c.req.Context().Err()
+		}
+	}
+}
+
+// newestSigner returns the ledger's newest key that has signed a checkpoint.
+func newestSigner(state *sign.State, note string) (string, error) {
+	if state != nil {
+		for _, key := range slices.Backward(state.Keys) {
+			if _, err := sign.Open(note, key.Verifier); err == nil {
+				return key.Verifier, nil
+			}
+		}
+	}
+	return "", &problem{status: http.StatusServiceUnavailable, code: codeNoSigner,
+		detail: "cannot make evidence: none of the ledger's current keys has signed its checkpoint; retry"}
+}

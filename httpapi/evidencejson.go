@@ -1,0 +1,84 @@
+package httpapi
+
+import (
+	"slices"
+	"strconv"
+
+	"github.com/scribe-ledger/scribe/internal/base/evidence"
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// encode sets the response buffer to the document of e. Each record and each segment is on a line
+// of its own, for people who open the file.
+func (r *evidenceRequest) encode(e *ledger.Evidence) error {
+	key, err := newestSigner(r.backend.Signing(), e.Checkpoint.Note)
+	if err != nil {
+		return err
+	}
+	dst := slices.Grow(r.c.resp.out[:0], r.meter.length+r.meter.length/4)
+	dst = appendHash(append(dst, `{"format":"`+evidence.Format+`","id":`...), r.claim.ID(&e.Checkpoint.Checkpoint))
+	dst = append(appendClaim(append(dst, ",\n"+`"claim":`...), &r.claim), ",\n"+`"records":[`...)
+	for i := range e.Versions {
+		if i > 0 {
+			dst = append(dst, ',')
+		}
+		if dst, err = r.appendVersion(append(dst, '\n'), &e.Versions[i]); err != nil {
+			return err
+		}
+		if err := r.meter.grow(len(dst)); err != nil {
+			return err
+		}
+	}
+	dst = appendString(append(dst, "],\n"+`"verifier_key":`...), key)
+	dst = appendString(append(dst, `,"checkpoint":`...), e.Checkpoint.Note)
+	dst = strconv.AppendUint(append(dst, `,"as_of":`...), e.AsOf, 10)
+	if b := e.Before; b != nil {
+		dst = appendIncluded(append(dst, ",\n"+`"before":`...), b.Record, b.Seq, b.Inclusion)
+	}
+	dst = appendIncluded(append(dst, ",\n"+`"after":`...), e.After.Record, e.After.Seq, e.After.Inclusion)
+	dst = append(dst, ",\n"+`"segments":[`...)
+	for i := range e.Segments {
+		s := &e.Segments[i]
+		dst = append(appendRun(appendSegmentEntry(dst, i, &s.SegmentInclusion), s), "}\n"...)
+	}
+	r.c.resp.out = append(dst, "]}\n"...)
+	return r.meter.grow(len(r.c.resp.out))
+}
+
+func appendClaim(dst []byte, c *evidence.Claim) []byte {
+	from, to, asOf := c.Times()
+	dst = strconv.AppendBool(append(dst, `{"history":`...), c.History)
+	dst = strconv.AppendBool(append(dst, `,"values":`...), c.Values)
+	for _, field := range [][2]string{{"prefix", c.Prefix}, {"start", c.Start}, {"end", c.End},
+		{"from_time", from}, {"to_time", to}, {"as_of_time", asOf}} {
+		dst = appendUnlessEmpty(dst, field[0], field[1])
+	}
+	return append(dst, '}')
+}
+
+// appendVersion appends one record of the result. It reads a large value, which the proof omits.
+func (r *evidenceRequest) appendVersion(dst []byte, e *ledger.Entry) ([]byte, error) {
+	dst = strconv.AppendUint(append(appendEntryHead(dst, e), `,"size":`...), e.ValueSize, 10)
+	dst = appendUnlessEmpty(dst, "content_type", e.ContentType)
+	dst = appendUnlessEmpty(dst, "principal", e.Principal)
+	dst = appendHash(append(dst, `,"value_sha256":`...), e.ValueHash)
+	if r.claim.Values && e.Op == tlog.OpPut {
+		if uint64(len(e.Value)) != e.ValueSize {
+			var err error
+			if e, err = r.backend.Get(e.Key, ledger.Selector{Kind: ledger.BySeq, Seq: e.Seq}); err != nil {
+				return nil, err
+			}
+		}
+		dst = appendBytesField(append(dst, ','), "value", e.Value)
+	}
+	return append(dst, '}'), nil
+}
+
+// appendUnlessEmpty appends a comma and a field as appendBytesField does, unless s is empty.
+func appendUnlessEmpty(dst []byte, name, s string) []byte {
+	if s == "" {
+		return dst
+	}
+	return appendBytesField(append(dst, ','), name, []byte(s))
+}

@@ -1,0 +1,80 @@
+package httpapi
+
+import (
+	"fmt"
+	"net/http"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/scribe-ledger/scribe/ledger"
+)
+
+// evidenceLimits bounds an evidence document, which is built and verified in memory.
+type evidenceLimits struct {
+	records, leaves, bytes int
+	rejected               *prometheus.CounterVec
+}
+
+func newEvidenceLimits(reg prometheus.Registerer) *evidenceLimits {
+	l := &evidenceLimits{records: 100_000, leaves: 500_000, bytes: 128 << 20,
+		rejected: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "scribe_http_evidence_refusals_total",
+			Help: "Requests for evidence that were rejected as too large, by the limit that they exceeded."}, []string{"limit"})}
+	for _, limit := range []string{"records", "leaves", "bytes"} {
+		l.rejected.WithLabelValues(limit)
+	}
+	if reg != nil {
+		reg.MustRegister(l.rejected)
+	}
+	return l
+}
+
+// check returns a problem if a document of the given size and encoded length exceeds a limit.
+func (l *evidenceLimits) check(size ledger.EvidenceSize, length int) error {
+	var limit, detail string
+	switch {
+	case size.Versions > l.records:
+		limit, detail = "records", fmt.Sprintf("more than %d records; narrow the keys or the period", l.records)
+	case size.Leaves > l.leaves:
+		limit, detail = "leaves", fmt.Sprintf("more than %d leaves, because it must account for every key in the range, "+
+			"also outside the period; narrow the keys", l.leaves)
+	case length > l.bytes:
+		limit, detail = "bytes", fmt.Sprintf("more than %d MiB; omit the values, or narrow the keys or the period", l.bytes>>20)
+	default:
+		return nil
+	}
+	l.rejected.WithLabelValues(limit).Inc()
+	return &problem{status: http.StatusUnprocessableEntity, code: codeEvidenceTooLarge, detail: "the evidence would have " + detail}
+}
+
+// recordJSONBytes is the least JSON that one record of the result adds, without key and value.
+const recordJSONBytes = 150
+
+// An evidenceMeter applies the limits, the memory budget and the scan turns to one document.
+type evidenceMeter struct {
+	limits   *evidenceLimits
+	c        *call
+	size     ledger.EvidenceSize
+	length   int // the least length of the encoded document
+	reserved int
+}
+
+// progress implements ledger.EvidenceOptions.Progress.
+func (m *evidenceMeter) progress(size ledger.EvidenceSize) error {
+	m.size = size
+	return m.grow(size.LeafBytes/3*4 + size.Versions*recordJSONBytes + size.ValueBytes)
+}
+
+// grow accounts for a document of at least length bytes, and lets other scans take their turn.
+func (m *evidenceMeter) grow(length int) error {
+	m.length = max(m.length, length)
+	if err := m.limits.check(m.size, m.length); err != nil {
+		return err
+	}
+	if need := 2 * m.length; need > m.reserved { // the proof and its encoding
+		if err := m.c.usage.reserveMemory(need + smallBytes - m.reserved); err != nil {
+			return err
+		}
+		m.reserved = need + smallBytes
+	}
+	return m.c.turn.yield()
+}

@@ -1,0 +1,58 @@
+// Package evidence defines the claim of an evidence file, which the node that builds the file and
+// the client that verifies it must interpret identically. See docs/reference/format/evidence.md.
+package evidence
+
+import (
+	"crypto/sha256"
+	"encoding/base64"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// Format is the value of a document's "format" field.
+const Format = "scribe-evidence-v1"
+
+// TimeLayout is the only spelling of a time in a document.
+const TimeLayout = "2006-01-02T15:04:05.000000Z"
+
+// Beginning is the From of a period that has no start.
+const Beginning = math.MinInt64
+
+// A Claim states which records an evidence file contains.
+type Claim struct {
+	Prefix, Start, End string // all that are not empty apply
+	History, Values    bool
+	From, To           int64 // the period [From, To), in microseconds since the epoch
+	AsOf               bool  // the end is written as as_of_time, which is To - 1
+}
+
+// Times returns the claim's from_time, to_time and as_of_time, with "" for those that are absent.
+func (c *Claim) Times() (from, to, asOf string) {
+	if c.From != Beginning {
+		from = FormatTime(c.From)
+	}
+	if c.AsOf {
+		return from, "", FormatTime(c.To - 1)
+	}
+	return from, FormatTime(c.To), ""
+}
+
+// ID returns the hash that names the claim under a checkpoint.
+func (c *Claim) ID(checkpoint *tlog.Checkpoint) merkle.Hash {
+	b64 := func(s string) string { return base64.StdEncoding.EncodeToString([]byte(s)) }
+	digit := map[bool]int{true: 1}
+	from, to, asOf := c.Times()
+	var text []byte
+	for _, line := range []any{Format, checkpoint.Origin, checkpoint.Size, b64(string(checkpoint.Root[:])),
+		b64(c.Prefix), b64(c.Start), b64(c.End), digit[c.History], digit[c.Values], from, to, asOf} {
+		text = fmt.Appendln(text, line)
+	}
+	return sha256.Sum256(text)
+}
+
+// FormatTime formats microseconds since the epoch with TimeLayout.
+func FormatTime(micros int64) string { return time.UnixMicro(micros).UTC().Format(TimeLayout) }

@@ -1,0 +1,204 @@
+package ledger
+
+import (
+	"bytes"
+	"cmp"
+	"math"
+	"slices"
+
+	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/sign"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// EvidenceOptions selects the versions for ProveEvidence.
+type EvidenceOptions struct {
+	Start, End []byte // key bounds; a nil End is unbounded
+	From, To   int64  // the period [From, To), in microseconds; From is math.MinInt64 for no start
+	History    bool   // select every version, instead of the newest version of each live key
+	Values     bool
+	// Progress, if set, is called at short intervals with the size of the proof so far, and with
+	// its final size. An error ends the proof.
+	Progress func(EvidenceSize) error
+}
+
+// EvidenceSize measures an Evidence.
+type EvidenceSize struct {
+	Versions   int // selected versions
+	Leaves     int // records in all segments, including the selected ones
+	LeafBytes  int // size of those records and of the hashes between them
+	ValueBytes int // size of the selected values, if they are requested
+}
+
+// Evidence proves all versions of a key range in a period. See docs/reference/format/evidence.md
+// for why it is sound.
+type Evidence struct {
+	// Versions is the result: in seq order with History, and otherwise in key order. Value is nil
+	// unless Values is set, and may be nil for a large value.
+	Versions      []Entry
+	Checkpoint    sign.Signed
+	AsOf          uint64
+	Before, After *Bound         // Before is nil if the segments start at seq 0
+	Segments      []RunOfSegment // newest first, in the compact form
+}
+
+// ProveEvidence proves the versions that opts selects. It returns the errors of ProveLatest and of
+// opts.Progress, and an *UnboundedError if the ledger must record a tree first.
+func (l *Ledger) ProveEvidence(opts EvidenceOptions, cover Cover) (_ *Evidence, err error) {
+	defer func() { l.corruption.report(err) }()
+	v, err := l.acquire()
+	if err != nil {
+		return nil, err
+	}
+	defer v.release()
+	c, err := v.provableChain()
+	if err != nil {
+		return nil, err
+	}
+	p, err := v.locatePeriod(c, opts.From, opts.To, l.NextSeq())
+	if err != nil {
+		return nil, l.segments.unlessClosed(err)
+	}
+	e := &Evidence{AsOf: p.asOf, Before: p.before, After: p.after}
+	if err := l.segments.collectEvidence(e, &p, opts); err != nil {
+		return nil, l.segments.unlessClosed(err)
+	}
+	if e.Checkpoint, err = l.prover.checkpointOverChain(p.links, max(p.asOf, p.after.Seq+1), cover); err != nil {
+		return nil, err
+	}
+	inclusions, err := l.prover.includeRecords(p.links, &e.Checkpoint)
+	if err != nil {
+		return nil, err
+	}
+	for i := range inclusions {
+		e.Segments[i].SegmentInclusion = inclusions[i]
+	}
+	for _, b := range []*Bound{e.Before, e.After} {
+		if b != nil && err == nil {
+			b.Inclusion, err = l.prover.includeLeaf(merkle.LeafHash(b.Record), b.Seq, &e.Checkpoint)
+		}
+	}
+	return e, err
+}
+
+// collectEvidence sets the versions of e, and its segments except for their inclusion proofs.
+func (s *segments) collectEvidence(e *Evidence, p *period, opts EvidenceOptions) error {
+	c := p.links
+	runs := make([]*run, len(c))
+	if err := s.forEach(len(c), c.hasCold(), func(i int) (err error) {
+		runs[i], err = beginRun(&c[i], opts.Start, math.MaxUint64)
+		return c[i].wrapError(err)
+	}); err != nil {
+		return err
+	}
+	sel := selection{EvidenceOptions: opts, period: p, decided: make(map[string]bool)}
+	for _, r := range slices.Backward(runs) {
+		if err := sel.appendRange(r); err != nil {
+			return err
+		}
+		part, err := r.prove(true)
+		if err != nil {
+			return r.t.wrapError(err)
+		}
+		e.Segments = append(e.Segments, part)
+	}
+	slices.SortFunc(sel.versions, func(a, b Entry) int {
+		if opts.History {
+			return cmp.Compare(a.Seq, b.Seq)
+		}
+		return bytes.Compare(a.Key, b.Key)
+	})
+	e.Versions = sel.versions
+	return nil
+}
+
+// A selection collects the result of an Evidence from its runs, newest run first.
+type selection struct {
+	EvidenceOptions
+	period   *period
+	versions []Entry
+	decided  map[string]bool // without History: keys whose newest version in the period was found
+	size     EvidenceSize    // Leaves and LeafBytes exclude the current run
+	steps    int
+}
+
+// appendRange appends the range's keys and its right neighbor to r.
+func (s *selection) appendRange(r *run) error {
+	var key []byte
+	for r.head != nil && (s.End == nil || bytes.Compare(r.head.Key, s.End) < 0) {
+		key = append(key[:0], r.head.Key...)
+		if err := s.appendKey(r, key); err != nil {
+			return err
+		}
+	}
+	if err := r.appendHead(); err != nil {
+		return r.t.wrapError(err)
+	}
+	s.size = s.sizeWith(r)
+	return s.report(s.size)
+}
+
+// appendKey appends the versions of key that are in the period, or only the newest of them. Of the
+// versions on either side, it appends just enough to prove that they are outside the result.
+func (s *selection) appendKey(r *run, key []byte) error {
+	if err := r.skipVersions(key, s.period.end, false); err != nil {
+		return r.t.wrapError(err)
+	}
+	superseded := false
+	for !superseded && r.isAt(key) && r.head.Seq >= s.period.first {
+		s.add(r.head)
+		if err := r.appendHead(); err != nil {
+			return r.t.wrapError(err)
+		}
+		if superseded = !s.History; !superseded {
+			if err := s.step(r); err != nil {
+				return err
+			}
+		}
+	}
+	if err := r.skipVersions(key, 0, superseded); err != nil {
+		return r.t.wrapError(err)
+	}
+	return s.step(r)
+}
+
+// add copies a version in the period into the result, if it belongs there.
+func (s *selection) add(version *Entry) {
+	if !s.History {
+		if s.decided[string(version.Key)] {
+			return
+		}
+		if s.decided[string(version.Key)] = true; version.Op == tlog.OpDelete {
+			return
+		}
+	}
+	version.Sum()
+	e := Entry{Record: version.Record}
+	if e.Key = bytes.Clone(e.Key); s.Values {
+		e.Value = bytes.Clone(version.Value)
+		s.size.ValueBytes += int(e.ValueSize)
+	}
+	s.versions = append(s.versions, e)
+	s.size.Versions++
+}
+
+// step counts a key or version of r, and reports the progress at intervals.
+func (s *selection) step(r *run) error {
+	if s.steps++; s.steps%yieldProofKeys != 0 {
+		return nil
+	}
+	return s.report(s.sizeWith(r))
+}
+
+func (s *selection) sizeWith(r *run) EvidenceSize {
+	size := s.size
+	size.Leaves, size.LeafBytes = size.Leaves+len(r.records), size.LeafBytes+r.bytes
+	return size
+}
+
+func (s *selection) report(size EvidenceSize) error {
+	if s.Progress == nil {
+		return nil
+	}
+	return s.Progress(size)
+}
