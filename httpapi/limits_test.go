@@ -103,12 +103,14 @@ func TestSteadyBody(t *testing.T) {
 // A small body that arrives in parts gets the body timeout, not the remainder of the header
 // timeout.
 func TestSmallSteadyBody(t *testing.T) {
-	r := newTestServer(t, func(o *Options) { o.BodyTimeout, o.HeaderTimeout = time.Minute, 100*time.Millisecond })
+	t.Parallel()
+	const headerTimeout = 2 * time.Second // enough for a busy machine to send the headers
+	r := newTestServer(t, func(o *Options) { o.BodyTimeout, o.HeaderTimeout = time.Minute, headerTimeout })
 	for _, pieces := range []string{"Content-Length: 6\r\n\r\nabc|def", "Transfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n|3\r\ndef\r\n0\r\n\r\n"} {
 		conn := r.dial()
 		first, rest, _ := strings.Cut(pieces, "|")
 		fmt.Fprintf(conn, "PUT /v1/kv/a HTTP/1.1\r\nHost: x\r\n%s", first)
-		<-time.After(300 * time.Millisecond)
+		<-time.After(headerTimeout + 200*time.Millisecond)
 		fmt.Fprint(conn, rest)
 		r.readReply(conn, "PUT").wantStatus(t, 201)
 		conn.Close()

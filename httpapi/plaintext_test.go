@@ -54,13 +54,21 @@ func TestRejectedByTLS(t *testing.T) {
 			t.Errorf("%s: %d, %+v, %v", method, resp.StatusCode, problem, err)
 		}
 	}
+	transport, _ := s.Client().Transport.(*http.Transport)
 	for range 20 {
-		_, err := s.Client().Post(s.URL, "", strings.NewReader("x"))
+		// net/http may report its own closing of the connection instead of the alert.
+		conn, err := tls.Dial("tcp", l.Addr().String(), transport.TLSClientConfig)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err = io.WriteString(conn, "POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 1\r\n\r\nx"); err == nil {
+			_, err = conn.Read(make([]byte, 1))
+		}
+		conn.Close()
 		if err == nil || !strings.Contains(err.Error(), "certificate required") {
 			t.Fatalf("without a certificate: %v", err)
 		}
 	}
-	transport, _ := s.Client().Transport.(*http.Transport)
 	transport.TLSClientConfig.Certificates = s.TLS.Certificates
 	resp, err := s.Client().Get(s.URL + "/livez")
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -107,6 +108,10 @@ func TestOpenRequests(t *testing.T) {
 // TestInvalidKeyFlood checks that a flood of invalid access keys gets 429 at its source address,
 // and that a valid key is still served from any address.
 func TestInvalidKeyFlood(t *testing.T) {
+	synctest.Test(t, testInvalidKeyFlood) // no time passes, so the limit does not recover
+}
+
+func testInvalidKeyFlood(t *testing.T) {
 	m := newModel()
 	ring := protectModel(t, m)
 	registry := prometheus.NewRegistry()
