@@ -1,4 +1,3 @@
-// Package embeddedtest gives unit tests a real ledger in memory.
 package embeddedtest
 
 import (

@@ -49,13 +49,14 @@ def test_transaction_sees_its_writes(client: Client, prefix: str) -> None:
         tx.delete(prefix + "b")
         tx.delete(prefix + "never")
         assert tx.get(prefix + "b") is None
-        listed = [e.key[-1] + e.text for e in tx.range(prefix)]
-        assert [e.key[-1] + e.text for e in tx.range(prefix, reverse=True)] == listed[::-1]
+        listed = [f"{e.key[-1]}={e.text}" for e in tx.range(prefix)]
+        backwards = [f"{e.key[-1]}={e.text}" for e in tx.range(prefix, reverse=True)]
+        assert backwards == listed[::-1]
         return listed
 
     result = client.transact(edit, idempotency_key=prefix)
-    assert result.value == ["anew", "dnew", "fold", "gnew"]
-    assert result.value == [e.key[-1] + e.text for e in client.range(prefix)]
+    assert result.value == ["a=new", "d=new", "f=old", "g=new"]
+    assert result.value == [f"{e.key[-1]}={e.text}" for e in client.range(prefix)]
     assert result.receipt
     assert result.receipt.count == 4
     again = client.transact(edit, idempotency_key=prefix)

@@ -1,0 +1,2 @@
+// Package embeddedtest gives unit tests a real ledger in memory.
+package embeddedtest
