@@ -25,7 +25,8 @@ function showReport(statement: Statement): void {
   const { id, claim, checkpoint, namedKey, neighborKeys } = statement;
   byId("report").after(byId<HTMLTemplateElement>("report").content);
   fill("keys", ...words.describeKeys(claim));
-  fill("period", ...words.describePeriod(claim));
+  fill("from", ...words.describeStart(claim));
+  fill("until", ...words.describeEnd(claim));
   fill("versions", words.describeVersions(claim));
   fill("origin", showName(checkpoint.origin));
   showTable(statement.rows);

@@ -29,6 +29,7 @@ export function showTable(rows: Row[]): void {
   fill("count", count(rows.length, "record"));
   fill("columns", ...columns.map((name) => element("th", classOf(name), name)));
   search.hidden = rows.length < 2;
+  byId("legend").hidden = rows.length === 0;
 
   let [matches, limit, isPrinting] = [rows, FIRST_ROWS, false];
   const extend = () => {

@@ -5,8 +5,9 @@ import type { Claim } from "../src/verify/claim.js";
 import type { Statement } from "../src/verify/evidence.js";
 import { type Content, count, element, showBytes } from "./dom.js";
 
-export function describeResult({ rows }: Statement): string {
-  if (rows.length === 0) return "Verified: the ledger has no such records";
+export function describeResult({ rows, claim }: Statement): string {
+  const kind = claim.history ? "records" : "undeleted records";
+  if (rows.length === 0) return `Verified: no ${kind} for these keys and this period`;
   return `Verified: ${count(rows.length, "record")}, complete and unaltered`;
 }
 
@@ -23,10 +24,12 @@ export function describeKeys({ prefix, start, end }: Claim): Content {
   return words.length > 0 ? ["Those whose key (name) ", ...words] : ["Those of the whole ledger"];
 }
 
-export function describePeriod({ fromTime, toTime, asOfTime = 0n }: Claim): Content {
-  const from = fromTime === undefined ? "the start of the ledger" : showTime(fromTime);
-  const until = toTime === undefined ? " up to and including " : " until just before ";
-  return ["From ", from, until, showTime(toTime ?? asOfTime)];
+export function describeStart({ fromTime }: Claim): Content {
+  return [fromTime === undefined ? "The start of the ledger" : showTime(fromTime)];
+}
+
+export function describeEnd({ toTime, asOfTime = 0n }: Claim): Content {
+  return [showTime(toTime ?? asOfTime), toTime === undefined ? " (included)" : " (not included)"];
 }
 
 export function describeVersions({ history, values, fromTime }: Claim): string {
@@ -41,13 +44,12 @@ export function describeVersions({ history, values, fromTime }: Claim): string {
 }
 
 export function describeRevealed({ neighborKeys, otherRecords }: Statement): string {
-  const others = `${count(otherRecords, "unlisted version")} of the covered keys`;
-  const neighbors = `${count(neighborKeys.length, "neighboring key")}:`;
-  const parts = [otherRecords > 0 && others, neighborKeys.length > 0 && neighbors].filter(Boolean);
+  const parts = [
+    otherRecords > 0 && `${count(otherRecords, "unlisted version")} of the covered keys`,
+    neighborKeys.length > 0 && `${count(neighborKeys.length, "neighboring key")}, named below`,
+  ].filter(Boolean);
   if (parts.length === 0) return "The proofs reveal no other records.";
-  const metadata = "the name, time, writer, type, size and hash, but not the value,";
-  const end = neighborKeys.length > 0 ? "" : ".";
-  return `To show that nothing is missing, the proofs include ${metadata} of ${parts.join(", and of ")}${end}`;
+  return `To show that nothing is missing, the proofs mention ${parts.join(" and ")}. They give the name, time, writer, type, size and hash, but not the value. A hash can confirm a guess of the value.`;
 }
 
 export function describeWitnesses(names: string[]): string {

@@ -1,9 +1,10 @@
-import { existsSync, readFileSync } from "node:fs";
-import { delimiter, join } from "node:path";
-import { type Browser, type Page, chromium } from "playwright-core";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import type { Browser, Page } from "playwright-core";
 import type * as Scribe from "scribe-ledger";
 import { transformWithOxc } from "vite";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { launchChromium, skipsChromium } from "./chromium.js";
 import { Ledger, PACKAGE, loadVectors, serve } from "./harness.js";
 import * as Vectors from "./vectors.js";
 
@@ -17,23 +18,13 @@ const PAGE = `<script type="module">
   Object.assign(window, { scribe, vectors });
 </script>`;
 
-const executablePath =
-  process.env.CHROMIUM ??
-  (process.env.PATH ?? "")
-    .split(delimiter)
-    .flatMap((dir) =>
-      ["chromium", "chromium-browser", "google-chrome"].map((name) => join(dir, name)),
-    )
-    .find((path) => existsSync(path));
-
-describe.skipIf(!executablePath && !process.env.CI)("in Chromium", () => {
+describe.skipIf(skipsChromium)("in Chromium", () => {
   const ledger = new Ledger();
   let site: Awaited<ReturnType<typeof serve>>;
   let browser: Browser | undefined;
   let page: Page;
 
   beforeAll(async () => {
-    if (!executablePath) throw new Error("Chromium is missing: install it, or set CHROMIUM");
     const runner = await transformWithOxc(
       readFileSync(join(PACKAGE, "test/vectors.ts"), "utf8"),
       "vectors.ts",
@@ -47,14 +38,7 @@ describe.skipIf(!executablePath && !process.env.CI)("in Chromium", () => {
     });
     ledger.env.SCRIBE_ACCESS_CORS_ORIGINS = site.url;
     await ledger.start();
-    // No name resolves, except for one that makes the page an insecure context.
-    const args = [
-      "--disable-gpu",
-      "--disable-quic",
-      "--host-resolver-rules=MAP insecure.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
-      "--no-proxy-server",
-    ];
-    browser = await chromium.launch({ executablePath, args });
+    browser = await launchChromium();
     page = await browser.newPage();
     await page.goto(site.url);
   });

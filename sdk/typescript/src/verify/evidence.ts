@@ -21,7 +21,7 @@ import { parseProof } from "./inclusion.js";
 import { verifyIncluded } from "./merkle.js";
 import { type Checkpoint, isSigned, isVerifier, signersOf } from "./note.js";
 import { keepNewest } from "./range.js";
-import { type LedgerRecord, isBefore, parseRecord, verifyValue } from "./record.js";
+import { type LedgerRecord, isBefore, parseRecord } from "./record.js";
 import { type Run, SegmentChain, verifyLeaves } from "./segments.js";
 
 /** What a document proves to someone who trusts its checkpoint. */
@@ -196,7 +196,8 @@ async function verifyRows(listed: Fields[], proven: LedgerRecord[], hasValues: b
     const hasValue = hasValues && record.op === "put";
     check(fields.hasBytes("value") === hasValue, "a value is missing or unexpected");
     const value = hasValue ? fromByteString(exactBytes(fields, "value")) : undefined;
-    if (value) verifyValue(record, value.length, await hashValue(value));
+    const isIntact = !value || (BigInt(value.length) === record.size && (await hashValue(value)) === record.valueHash);
+    check(isIntact, `the value of entry ${record.seq} differs from its hash in the ledger`);
     rows.push({ record, value });
   }
   return rows;
