@@ -34,17 +34,19 @@ type Complete struct {
 }
 
 type wireComplete struct {
-	Start      *string `json:"start"`
-	StartB64   *string `json:"start_b64"`
-	End        *string `json:"end"`
-	EndB64     *string `json:"end_b64"`
-	AsOf       *uint64 `json:"as_of"`
-	Checkpoint *string `json:"checkpoint"`
-	Segments   []struct {
-		wireRecorded
-		wireRun
-	} `json:"segments"`
-	Next *string `json:"next"`
+	Start      *string       `json:"start"`
+	StartB64   *string       `json:"start_b64"`
+	End        *string       `json:"end"`
+	EndB64     *string       `json:"end_b64"`
+	AsOf       *uint64       `json:"as_of"`
+	Checkpoint *string       `json:"checkpoint"`
+	Segments   []wireSegment `json:"segments"`
+	Next       *string       `json:"next"`
+}
+
+type wireSegment struct {
+	wireRecorded
+	wireRun
 }
 
 // CheckComplete verifies a response from /v1/proof/range offline, in the default or the compact
@@ -85,7 +87,7 @@ func CheckComplete(answer []byte, claim CompleteClaim) (*Complete, error) {
 	if s.next != 0 {
 		return nil, invalidProof("segment", "no segment covers the entries below %d", s.next)
 	}
-	p.keepNewest()
+	p.Newest = newestByKey(p.Newest)
 	return p, nil
 }
 
@@ -163,10 +165,10 @@ func (p *Complete) endsBefore(r *tlog.Record) bool {
 	return string(r.Key) >= p.End || string(r.Key)+"\x00" >= p.End && r.Seq < p.AsOf
 }
 
-// keepNewest sorts the versions and keeps only the newest of each key.
-func (p *Complete) keepNewest() {
-	slices.SortFunc(p.Newest, func(a, b tlog.Record) int {
+// newestByKey sorts the versions and keeps only the newest of each key.
+func newestByKey(versions []tlog.Record) []tlog.Record {
+	slices.SortFunc(versions, func(a, b tlog.Record) int {
 		return cmp.Or(bytes.Compare(a.Key, b.Key), cmp.Compare(b.Seq, a.Seq))
 	})
-	p.Newest = slices.CompactFunc(p.Newest, func(a, b tlog.Record) bool { return bytes.Equal(a.Key, b.Key) })
+	return slices.CompactFunc(versions, func(a, b tlog.Record) bool { return bytes.Equal(a.Key, b.Key) })
 }

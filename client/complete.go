@@ -65,7 +65,7 @@ func (c *Client) VerifyRange(ctx context.Context, o CompleteOptions) iter.Seq2[*
 			rest, cursor := CompleteClaim{Start: p.End, End: claim.End, AsOf: p.AsOf}, p.Next
 			p.AsOf, p.Checkpoint = x.asOf, x.checkpoint
 			p.Newest = append(p.Newest, x.versionsIn(p.Start, p.End)...)
-			p.keepNewest()
+			p.Newest = newestByKey(p.Newest)
 			if !yield(p, nil) || cursor == "" {
 				return
 			}

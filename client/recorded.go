@@ -2,6 +2,7 @@ package client
 
 import (
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"time"
 
@@ -16,12 +17,37 @@ import (
 // wireRecorded is the part of a proof that identifies a segment: the entry that records it, and
 // that entry's value.
 type wireRecorded struct {
-	Entry *struct {
-		Record *string    `json:"record"`
-		Index  *uint64    `json:"index"`
-		Proof  []wireHash `json:"proof"`
-	} `json:"entry"`
-	Value *string `json:"value"`
+	Entry *wireIncluded `json:"entry"`
+	Value *string       `json:"value"`
+}
+
+// wireIncluded is a record with its inclusion proof in the ledger tree.
+type wireIncluded struct {
+	Record *string    `json:"record"`
+	Index  *uint64    `json:"index"`
+	Proof  []wireHash `json:"proof"`
+}
+
+// verify checks that the record is included in a checkpoint, and returns it.
+func (w *wireIncluded) verify(c *tlog.Checkpoint) (r tlog.Record, err error) {
+	if w.Record == nil || w.Index == nil || w.Proof == nil {
+		return r, errors.New("a field is missing")
+	}
+	record, err := decodeRecord(*w.Record)
+	if err != nil {
+		return r, fmt.Errorf("record: %w", err)
+	}
+	if r, err = tlog.ParseRecord(record); err != nil {
+		return r, err
+	}
+	if r.Seq != *w.Index {
+		return r, fmt.Errorf("record has seq %d, but the response names %d", r.Seq, *w.Index)
+	}
+	proof, err := parseHashes(w.Proof)
+	if err != nil {
+		return r, err
+	}
+	return r, merkle.VerifyInclusion(merkle.LeafHash(record), r.Seq, c.Size, proof, c.Root)
 }
 
 // A segmentChain verifies the segments of a proof in order, from newest to oldest.
@@ -55,14 +81,10 @@ func openSegments(note *string, asOf *uint64, verifiers []string) (*segmentChain
 // verifyNext checks that the ledger has recorded the segment, and that the segment ends just before
 // s.next. Segments are verified from newest to oldest.
 func (s *segmentChain) verifyNext(w *wireRecorded) (d tlog.Descriptor, err error) {
-	if w.Entry == nil || w.Entry.Record == nil || w.Entry.Index == nil || w.Entry.Proof == nil || w.Value == nil {
+	if w.Entry == nil || w.Value == nil {
 		return d, invalidProof("document", "a segment field is missing")
 	}
-	record, err := decodeRecord(*w.Entry.Record)
-	if err != nil {
-		return d, invalidProof("segment", "record: %w", err)
-	}
-	r, err := tlog.ParseRecord(record)
+	r, err := w.Entry.verify(&s.checkpoint)
 	if err != nil {
 		return d, invalidProof("segment", "%w", err)
 	}
@@ -76,19 +98,10 @@ func (s *segmentChain) verifyNext(w *wireRecorded) (d tlog.Descriptor, err error
 	switch {
 	case r.Op != tlog.OpSegment:
 		return d, invalidProof("segment", "entry %d is not a segment record", r.Seq)
-	case r.Seq != *w.Entry.Index:
-		return d, invalidProof("segment", "record has seq %d, but the response names %d", r.Seq, *w.Entry.Index)
 	case merkle.Hash(sha256.Sum256(value)) != r.ValueHash || string(r.Key) != d.ID():
 		return d, invalidProof("segment", "entry %d records a different segment", r.Seq)
 	case s.next == 0 || d.LastSeq != s.next-1 || r.Seq <= d.LastSeq:
 		return d, invalidProof("segment", "got %s, recorded by entry %d, want a segment that ends before entry %d", d.ID(), r.Seq, s.next)
-	}
-	proof, err := parseHashes(w.Entry.Proof)
-	if err != nil {
-		return d, invalidProof("segment", "%w", err)
-	}
-	if err := merkle.VerifyInclusion(merkle.LeafHash(record), r.Seq, s.checkpoint.Size, proof, s.checkpoint.Root); err != nil {
-		return d, invalidProof("segment", "%s: %w", d.ID(), err)
 	}
 	if s.recorded.IsZero() {
 		s.recorded = time.UnixMicro(r.Time).UTC()

@@ -26,10 +26,20 @@ func decodeStrict(data []byte, to any) error {
 	if len(data) > maxProofPageBytes {
 		return fmt.Errorf("document has %d bytes, want at most %d", len(data), maxProofPageBytes)
 	}
-	if !utf8.Valid(data) {
+	return (&strictDecoder{rest: string(data)}).decodeDocument(to)
+}
+
+// decodeExact is like decodeStrict for a document that people may also read with other parsers. It
+// rejects null and lone surrogates, and leaves the limit on its size to the caller.
+func decodeExact(document string, to any) error {
+	return (&strictDecoder{rest: document, exact: true}).decodeDocument(to)
+}
+
+func (d *strictDecoder) decodeDocument(to any) error {
+	if !utf8.ValidString(d.rest) {
 		return errors.New("invalid UTF-8")
 	}
-	d := strictDecoder{rest: string(data), fields: make(map[reflect.Type][]taggedField)}
+	d.fields = make(map[reflect.Type][]taggedField)
 	if err := d.decodeValue(reflect.ValueOf(to).Elem()); err != nil {
 		return err
 	}
@@ -43,9 +53,15 @@ func decodeStrict(data []byte, to any) error {
 // path.
 const sliceBytes = 384
 
+// maxItems limits the array elements of a document, which take far more memory than their text can.
+// The largest valid documents have about three million.
+const maxItems = 4 << 20
+
 // A strictDecoder holds the state of decodeStrict.
 type strictDecoder struct {
 	rest   string // the unread input
+	exact  bool   // see decodeExact
+	items  int    // array elements so far
 	fields map[reflect.Type][]taggedField
 }
 
@@ -74,7 +90,7 @@ func (d *strictDecoder) unexpected(want string) error {
 
 // decodeValue decodes the next value into v.
 func (d *strictDecoder) decodeValue(v reflect.Value) error {
-	if d.consume("null") {
+	if !d.exact && d.consume("null") {
 		return nil
 	}
 	switch v.Kind() {
@@ -86,6 +102,9 @@ func (d *strictDecoder) decodeValue(v reflect.Value) error {
 	case reflect.Slice:
 		v.Set(reflect.MakeSlice(v.Type(), 0, 0)) // an empty array differs from a missing one
 		return d.decodeItems("[", "]", func() error {
+			if d.items++; d.items > maxItems {
+				return fmt.Errorf("document has more than %d array elements", maxItems)
+			}
 			if v.Len() == v.Cap() {
 				v.Grow(max(1, sliceBytes/int(v.Type().Elem().Size())))
 			}
@@ -187,10 +206,32 @@ func (d *strictDecoder) readString() (string, error) {
 			d.rest = in[i+1:]
 			var s string
 			err := json.Unmarshal([]byte(in[:i+1]), &s)
+			if err == nil && d.exact && strings.ContainsRune(s, utf8.RuneError) && hasLoneSurrogate(in[:i]) {
+				err = errors.New("a string contains a lone surrogate")
+			}
 			return s, err
 		}
 	}
 	return "", errors.New("a string is not terminated, or contains a control character")
+}
+
+// hasLoneSurrogate reports whether the text of a valid JSON string escapes half of a UTF-16 pair.
+func hasLoneSurrogate(text string) bool {
+	expectsLow := false
+	for i := 0; i < len(text); i++ {
+		var unit uint64
+		if text[i] == '\\' {
+			if i++; text[i] == 'u' {
+				unit, _ = strconv.ParseUint(text[i+1:i+5], 16, 16)
+				i += 4
+			}
+		}
+		if expectsLow != (unit&0xfc00 == 0xdc00) {
+			return true
+		}
+		expectsLow = unit&0xfc00 == 0xd800
+	}
+	return expectsLow
 }
 
 // isUnescaped reports whether s has no backslash and no control character.

@@ -51,7 +51,7 @@ func TestVectors(t *testing.T) {
 	for kind, verify := range map[string]func(*vector) (vectorResult, error){
 		"checkpoint": (*vector).checkpoint, "inclusion": (*vector).inclusion, "portable": (*vector).portable,
 		"consistency": (*vector).consistency, "latest": (*vector).latest, "history": (*vector).history,
-		"range": (*vector).keyRange, "trust": (*vector).trust,
+		"range": (*vector).keyRange, "trust": (*vector).trust, "evidence": (*vector).evidence,
 	} {
 		var vectors []*vector
 		text, err := os.ReadFile("../sdk/testdata/" + kind + ".json")
@@ -206,6 +206,28 @@ func (v *vector) keyRange() (vectorResult, error) {
 		got["next"] = p.Next
 	}
 	return got, nil
+}
+
+// evidence also checks that the HTML form has the same outcome.
+func (v *vector) evidence() (vectorResult, error) {
+	page, err := (&EvidenceFile{document: v.Proof}).HTML()
+	fromPage, pageErr := CheckEvidence(page, v.Keys...)
+	f, fileErr := CheckEvidence([]byte(v.Proof), v.Keys...)
+	if err != nil || (pageErr == nil) != (fileErr == nil) || f != nil && !reflect.DeepEqual(f.Records, fromPage.Records) {
+		v.t.Errorf("%s: the page (%v, %v) differs from the document (%v)", v.Name, err, pageErr, fileErr)
+	}
+	if fileErr != nil {
+		return nil, fileErr
+	}
+	records, neighbors := []any{}, []any{}
+	for _, e := range f.Records {
+		records = append(records, describeRecord(&e.Record))
+	}
+	for _, key := range f.NeighborKeys {
+		neighbors = append(neighbors, base64.StdEncoding.EncodeToString([]byte(key)))
+	}
+	return vectorResult{"checkpoint": describeCheckpoint(f.Checkpoint.Checkpoint), "id": f.ID.String(), "records": records,
+		"neighbor_keys_b64": neighbors, "other_records": fmt.Sprint(f.OtherRecords)}, nil
 }
 
 func (v *vector) trust() (vectorResult, error) {

@@ -5,9 +5,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"math"
 	"net/http"
-	"slices"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/evidence"
@@ -22,9 +20,6 @@ const (
 	cosignWait = 7 * time.Second
 	cosignPoll = 20 * time.Millisecond
 )
-
-// openEnd is the To of a claim whose request names no end.
-const openEnd = math.MaxInt64
 
 // An evidenceRequest is one call of /v1/proof/evidence.
 type evidenceRequest struct {
@@ -78,7 +73,7 @@ func (h proofHandler) proveEvidence(c *call) error {
 	return nil
 }
 
-// parseClaim returns the claim that q requests. Its To is openEnd if q names no end.
+// parseClaim returns the claim that q requests. Its To is evidence.OpenEnd if q names no end.
 func parseClaim(q *query) (c evidence.Claim, err error) {
 	var errs [8]error
 	c.Prefix, _, errs[0] = q.get("prefix")
@@ -94,7 +89,7 @@ func parseClaim(q *query) (c evidence.Claim, err error) {
 	if err := cmp.Or(errs[:]...); err != nil {
 		return c, err
 	}
-	c.From, c.To, c.AsOf = evidence.Beginning, openEnd, from == nil && to == nil
+	c.From, c.To, c.AsOf = evidence.Beginning, evidence.OpenEnd, from == nil && to == nil
 	if from != nil {
 		c.From = *from
 	}
@@ -141,7 +136,7 @@ func (r *evidenceRequest) prove() (*ledger.Evidence, error) {
 // bound. The period may end there only if it then includes the first size entries.
 func (r *evidenceRequest) findEnd(ctx context.Context, latest int64, size uint64) error {
 	if _, isArchive := r.backend.(Archive); isArchive {
-		if r.claim.To != openEnd || latest <= r.claim.From {
+		if r.claim.To != evidence.OpenEnd || latest <= r.claim.From {
 			return periodUnprovable("this archive ends too early", latest)
 		}
 		r.claim.To = latest
@@ -216,7 +211,7 @@ func (r *evidenceRequest) cosignedCheckpoint(seq uint64) (sign.Signed, error) {
 // newestSigner returns the ledger's newest key that has signed a checkpoint.
 func newestSigner(state *sign.State, note string) (string, error) {
 	if state != nil {
-		for _, key := range slices.Backward(state.Keys) {
+		for _, key := range state.Keys { // newest first
 			if _, err := sign.Open(note, key.Verifier); err == nil {
 				return key.Verifier, nil
 			}

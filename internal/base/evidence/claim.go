@@ -19,8 +19,10 @@ const Format = "scribe-evidence-v1"
 // TimeLayout is the only spelling of a time in a document.
 const TimeLayout = "2006-01-02T15:04:05.000000Z"
 
-// Beginning is the From of a period that has no start.
-const Beginning = math.MinInt64
+const (
+	Beginning = math.MinInt64 // the From of a period that has no start
+	OpenEnd   = math.MaxInt64 // the To of a request that leaves the end to the server
+)
 
 // A Claim states which records an evidence file contains.
 type Claim struct {
@@ -35,7 +37,10 @@ func (c *Claim) Times() (from, to, asOf string) {
 	if c.From != Beginning {
 		from = FormatTime(c.From)
 	}
-	if c.AsOf {
+	switch {
+	case c.To == OpenEnd:
+		return from, "", ""
+	case c.AsOf:
 		return from, "", FormatTime(c.To - 1)
 	}
 	return from, FormatTime(c.To), ""

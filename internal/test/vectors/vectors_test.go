@@ -14,7 +14,7 @@ func TestVectorsAreCurrent(t *testing.T) {
 	for kind, generate := range map[string]func(*suite){
 		"checkpoint": checkpointVectors, "inclusion": inclusionVectors, "portable": portableVectors,
 		"consistency": consistencyVectors, "latest": latestVectors, "history": historyVectors,
-		"range": rangeVectors, "trust": trustVectors,
+		"range": rangeVectors, "trust": trustVectors, "evidence": evidenceVectors,
 	} {
 		var s suite
 		generate(&s)

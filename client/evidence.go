@@ -1,0 +1,135 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/base/evidence"
+)
+
+// EvidenceOptions selects the records of an evidence file: those of a key range and a period.
+type EvidenceOptions struct {
+	Prefix, Start, End string // all that are set apply; End is exclusive
+	// History selects every put and delete in the period. The default is each key's newest version
+	// in the period, unless that is a delete.
+	History  bool
+	NoValues bool // include only the size and SHA-256 of each value
+	// The period either ends with AsOfTime, or starts at FromTime and ends before ToTime. Each can
+	// be zero. Without an end, or with an end in the future, the period ends now.
+	AsOfTime, FromTime, ToTime time.Time
+}
+
+// maxClockSkew is how long ago a period may end, if the server has chosen its end.
+const maxClockSkew = 5 * time.Minute
+
+// MakeEvidence returns a file that proves to anyone with the ledger's verifier key which records a
+// key range has in a period. See docs/guides/evidence.md. The file's Claim has the real end of the
+// period. Check its NeighborKeys before you hand it over.
+//
+// MakeEvidence verifies the file, and accepts its checkpoint as Verify does. Without
+// Options.Verifiers, it verifies the file with the key that the file names. It returns an *Error
+// with CodeEvidenceTooLarge or CodePeriodNotProvable if the server cannot make the file, and
+// ErrUnprovable if the server is too old.
+func (c *Client) MakeEvidence(ctx context.Context, o EvidenceOptions) (*EvidenceFile, error) {
+	want, err := o.toClaim()
+	if err != nil {
+		return nil, err
+	}
+	began, written := c.now(), c.own.receiptSize()
+	a, err := c.do(ctx, &call{method: http.MethodGet, target: evidenceTarget(&want), limit: maxEvidenceBytes})
+	if IsCode(err, CodeNoRoute) {
+		return nil, fmt.Errorf("%w: the server is too old to make evidence files; upgrade it", ErrUnprovable)
+	}
+	if err != nil {
+		return nil, err
+	}
+	s, err := checkStatement(string(a.body))
+	if err != nil {
+		return nil, err
+	}
+	got := s.claim
+	if got.To = max(got.To, want.To); got != want {
+		return nil, invalidProof("claim", "the evidence is not for the requested keys and period")
+	}
+	if _, err := c.Accept(ctx, s.chain.note); err != nil {
+		return nil, err
+	}
+	if s.claim.To < want.To {
+		if err := c.checkChosenEnd(s, began, min(written, c.own.receiptSize())); err != nil { // a failover voids receipts
+			return nil, err
+		}
+	}
+	if !c.verifiesReads() {
+		return s.toFile(s.key), nil
+	}
+	return s.trust(c.verifiersOf(s.chain.checkpoint.Origin))
+}
+
+// checkChosenEnd checks a period that the server has ended for a request made at the time began.
+// It must end at its bound, be recent, and include the first written entries. Otherwise a proxy
+// could omit the newest records by sending older evidence.
+func (c *Client) checkChosenEnd(s *statement, began time.Time, written uint64) error {
+	stale := &StaleError{Checkpoint: s.chain.checkpoint, Newest: time.UnixMicro(s.after.Time).UTC(), MaxAge: maxClockSkew}
+	if c.opts.MaxAge > 0 {
+		stale.MaxAge = min(stale.MaxAge, c.opts.MaxAge)
+	}
+	if s.claim.To == s.after.Time && began.Sub(stale.Newest) <= stale.MaxAge && s.after.Seq >= written {
+		return nil
+	}
+	stale.Err = fmt.Errorf("the period ends earlier than requested, at %s; if the server is an archive or a clock is wrong, "+
+		"request a period that ends by then", evidence.FormatTime(s.claim.To-1))
+	return stale
+}
+
+// toClaim returns the claim that o requests.
+func (o *EvidenceOptions) toClaim() (evidence.Claim, error) {
+	roundUp := func(t time.Time) int64 { return t.Add(time.Microsecond - 1).UnixMicro() }
+	c := evidence.Claim{Prefix: o.Prefix, Start: o.Start, End: o.End, History: o.History, Values: !o.NoValues,
+		From: evidence.Beginning, To: evidence.OpenEnd, AsOf: o.FromTime.IsZero() && o.ToTime.IsZero()}
+	if !o.FromTime.IsZero() {
+		c.From = roundUp(o.FromTime)
+	}
+	if !o.ToTime.IsZero() {
+		c.To = roundUp(o.ToTime)
+	}
+	if !o.AsOfTime.IsZero() {
+		if c.To = o.AsOfTime.UnixMicro() + 1; !c.AsOf {
+			return c, errors.New("client: AsOfTime cannot be combined with FromTime or ToTime")
+		}
+	}
+	if c.From >= c.To {
+		return c, errors.New("client: the period is empty: FromTime must be before ToTime")
+	}
+	return c, nil
+}
+
+// optionsOf is the inverse of toClaim.
+func optionsOf(c *evidence.Claim) EvidenceOptions {
+	o := EvidenceOptions{Prefix: c.Prefix, Start: c.Start, End: c.End, History: c.History, NoValues: !c.Values}
+	if c.From != evidence.Beginning {
+		o.FromTime = time.UnixMicro(c.From).UTC()
+	}
+	if c.AsOf {
+		o.AsOfTime = time.UnixMicro(c.To - 1).UTC()
+	} else {
+		o.ToTime = time.UnixMicro(c.To).UTC()
+	}
+	return o
+}
+
+func evidenceTarget(c *evidence.Claim) string {
+	from, to, asOf := c.Times()
+	var q query
+	q.addFlag("history", c.History)
+	q.addFlag("values", c.Values)
+	for _, p := range [][2]string{{"prefix", c.Prefix}, {"start", c.Start}, {"end", c.End},
+		{"from_time", from}, {"to_time", to}, {"as_of_time", asOf}} {
+		if p[1] != "" {
+			q.add(p[0], p[1])
+		}
+	}
+	return "/v1/proof/evidence" + q.String()
+}

@@ -1,0 +1,123 @@
+package client
+
+import (
+	"crypto/sha256"
+	_ "embed"
+	"encoding/hex"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/scribe-ledger/scribe/internal/base/plaintext"
+	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// maxEvidenceBytes limits an evidence file in either form.
+const maxEvidenceBytes = 256 << 20
+
+// The HTML form is a page with the JSON document between these tags. Both files are generated from
+// sdk/typescript/page.
+const documentOpen, documentClose = `<script type="application/json" id="evidence">`, "</script>"
+
+var (
+	//go:embed evidence_page.html
+	evidencePage string
+	//go:embed evidence_pages.txt
+	knownPages string // the SHA-256 of every released page, one per line
+)
+
+// An EvidenceFile is a verified statement of the records that a key range has in a period. Its
+// fields describe the file; changing them does not change it.
+type EvidenceFile struct {
+	ID    merkle.Hash     // names the claim and the checkpoint, such as on paper
+	Claim EvidenceOptions // exactly one of AsOfTime and ToTime is set
+	// Records has all records that Claim selects: in seq order with History, and otherwise in key
+	// order.
+	Records     []EvidenceRecord
+	Checkpoint  SignedCheckpoint
+	VerifierKey string   // the key with which the checkpoint was verified; see [Fingerprint]
+	Cosigners   []string // names of the other signers, such as witnesses; verified only by a Policy
+	// The proofs also reveal records that are not in Records: everything except their values.
+	NeighborKeys []string // their keys outside the claimed range, sorted
+	OtherRecords int      // their number inside the range: superseded, deleted or outside the period
+
+	document string
+}
+
+// An EvidenceRecord is a put or a delete in an evidence file.
+type EvidenceRecord struct {
+	tlog.Record
+	Value []byte // nil for a delete, and with NoValues
+}
+
+// CheckEvidence verifies an evidence file offline, in the JSON or the HTML form. One of the verifier
+// keys must have signed it, so an old file needs the key that was current when it was made. The
+// caller must check that the file's Claim is the one that it expects. [Refused] reports true for
+// all errors.
+func CheckEvidence(data []byte, verifiers ...string) (*EvidenceFile, error) {
+	if len(data) > maxEvidenceBytes {
+		return nil, invalidProof("document", "an evidence file has at most %d MiB", maxEvidenceBytes>>20)
+	}
+	document, err := documentOf(plaintext.Decode(data))
+	if err != nil {
+		return nil, err
+	}
+	s, err := checkStatement(document)
+	if err != nil {
+		return nil, err
+	}
+	return s.trust(strings.Fields(strings.Join(verifiers, " ")))
+}
+
+// documentOf returns the JSON document of a file. It accepts only an unaltered page, because any
+// other page could show something else than the document.
+func documentOf(file string) (string, error) {
+	const space = " \t\r\n"
+	if strings.HasPrefix(strings.TrimLeft(file, space), "{") {
+		return file, nil
+	}
+	head, rest, _ := strings.Cut(file, documentOpen)
+	document, tail, found := strings.Cut(rest, documentClose)
+	if !found {
+		return "", invalidProof("document", "the file is not evidence in the JSON or the HTML form")
+	}
+	sum := sha256.Sum256([]byte(head + documentOpen + documentClose + strings.TrimRight(tail, space) + "\n"))
+	if strings.Contains(document, "<") || !slices.Contains(strings.Fields(knownPages), hex.EncodeToString(sum[:])) {
+		return "", invalidProof("page", "the page was altered, or was made by a newer version of Scribe")
+	}
+	return document, nil
+}
+
+// JSON returns the file in the JSON form.
+func (f *EvidenceFile) JSON() []byte { return []byte(f.document) }
+
+// HTML returns the file as a self-contained page that verifies and shows the records. It fails if
+// the page would be too large for verifiers.
+func (f *EvidenceFile) HTML() ([]byte, error) {
+	const escaped = `\u003c`
+	if len(evidencePage)+len(f.document)+strings.Count(f.document, "<")*(len(escaped)-1) > maxEvidenceBytes {
+		return nil, fmt.Errorf("client: the page would have more than %d MiB; use the JSON form", maxEvidenceBytes>>20)
+	}
+	head, tail, _ := strings.Cut(evidencePage, documentOpen)
+	return []byte(head + documentOpen + strings.ReplaceAll(f.document, "<", escaped) + tail), nil
+}
+
+// CheckPolicy checks the file's checkpoint against a policy.
+func (f *EvidenceFile) CheckPolicy(p Policy) error {
+	if _, err := p.Open(f.Checkpoint.Note, f.VerifierKey); err != nil {
+		return &UnwitnessedError{Checkpoint: f.Checkpoint.Checkpoint, Err: err}
+	}
+	return nil
+}
+
+// Fingerprint returns the SHA-256 of a verifier key as 8 groups of 8 hex digits, for people to
+// compare.
+func Fingerprint(verifier string) string {
+	sum := sha256.Sum256([]byte(strings.TrimSpace(verifier)))
+	var groups []string
+	for group := range slices.Chunk(sum[:], 4) {
+		groups = append(groups, hex.EncodeToString(group))
+	}
+	return strings.Join(groups, " ")
+}

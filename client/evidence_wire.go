@@ -1,0 +1,166 @@
+package client
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"time"
+	"unicode/utf8"
+
+	"golang.org/x/mod/sumdb/note"
+
+	"github.com/scribe-ledger/scribe/internal/base/evidence"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+type wireEvidence struct {
+	Format      *string              `json:"format"`
+	ID          *string              `json:"id"`
+	Claim       *wireClaim           `json:"claim"`
+	Records     []wireEvidenceRecord `json:"records"`
+	VerifierKey *string              `json:"verifier_key"`
+	Checkpoint  *string              `json:"checkpoint"`
+	AsOf        *uint64              `json:"as_of"`
+	Before      *wireIncluded        `json:"before"`
+	After       *wireIncluded        `json:"after"`
+	Segments    []wireSegment        `json:"segments"`
+}
+
+type wireClaim struct {
+	Prefix    *string `json:"prefix"`
+	PrefixB64 *string `json:"prefix_b64"`
+	Start     *string `json:"start"`
+	StartB64  *string `json:"start_b64"`
+	End       *string `json:"end"`
+	EndB64    *string `json:"end_b64"`
+	History   *bool   `json:"history"`
+	Values    *bool   `json:"values"`
+	FromTime  *string `json:"from_time"`
+	ToTime    *string `json:"to_time"`
+	AsOfTime  *string `json:"as_of_time"`
+}
+
+type wireEvidenceRecord struct {
+	Seq            *uint64 `json:"seq"`
+	Time           *string `json:"time"`
+	Op             *string `json:"op"`
+	Key            *string `json:"key"`
+	KeyB64         *string `json:"key_b64"`
+	Size           *uint64 `json:"size"`
+	ContentType    *string `json:"content_type"`
+	ContentTypeB64 *string `json:"content_type_b64"`
+	Principal      *string `json:"principal"`
+	PrincipalB64   *string `json:"principal_b64"`
+	ValueHash      *string `json:"value_sha256"`
+	Value          *string `json:"value"`
+	ValueB64       *string `json:"value_b64"`
+}
+
+// decodeEvidence decodes a document, and checks its format and its required top-level fields.
+func decodeEvidence(document string) (*wireEvidence, error) {
+	var w wireEvidence
+	err := decodeExact(document, &w)
+	switch {
+	case w.Format != nil && *w.Format != evidence.Format:
+		return nil, invalidProof("document", "the file has the format %.40q, but this version of Scribe reads only %s", *w.Format, evidence.Format)
+	case err != nil:
+		return nil, invalidProof("document", "%w", err)
+	case w.Format == nil || w.ID == nil || w.Claim == nil || w.Records == nil || w.VerifierKey == nil || w.After == nil || w.Segments == nil:
+		return nil, invalidProof("document", "a required field is missing: format, id, claim, records, verifier_key, after or segments")
+	}
+	if _, err := note.NewVerifier(*w.VerifierKey); err != nil {
+		return nil, invalidProof("document", "verifier_key is malformed")
+	}
+	return &w, nil
+}
+
+func (w *wireClaim) parse() (c evidence.Claim, err error) {
+	switch {
+	case w.History == nil || w.Values == nil || w.ToTime == nil && w.AsOfTime == nil:
+		return c, errors.New("a required field is missing: history, values or the end of the period")
+	case w.AsOfTime != nil && (w.FromTime != nil || w.ToTime != nil):
+		return c, errors.New("as_of_time excludes from_time and to_time")
+	}
+	c = evidence.Claim{History: *w.History, Values: *w.Values, From: evidence.Beginning, AsOf: w.AsOfTime != nil}
+	var errs [5]error
+	c.Prefix, errs[0] = optionalBytes(w.Prefix, w.PrefixB64)
+	c.Start, errs[1] = optionalBytes(w.Start, w.StartB64)
+	c.End, errs[2] = optionalBytes(w.End, w.EndB64)
+	if c.To, errs[3] = exactTime(*cmp.Or(w.ToTime, w.AsOfTime)); c.AsOf {
+		c.To++
+	}
+	if w.FromTime != nil {
+		c.From, errs[4] = exactTime(*w.FromTime)
+	}
+	if err = cmp.Or(errs[:]...); err == nil && c.From >= c.To {
+		err = errors.New("the period is empty")
+	}
+	return c, err
+}
+
+// exactTime parses a time in the only spelling that a document allows.
+func exactTime(text string) (micros int64, err error) {
+	t, err := time.Parse(evidence.TimeLayout, text)
+	if err != nil || t.Year() < 1 || evidence.FormatTime(t.UnixMicro()) != text {
+		return 0, fmt.Errorf("time %.40q is not of the form %s", text, evidence.TimeLayout)
+	}
+	return t.UnixMicro(), nil
+}
+
+// exactBytes is like joinBytes, but accepts base64 only for bytes that are not UTF-8.
+func exactBytes(text, b64 *string) (s string, ok bool, err error) {
+	if s, ok, err = joinBytes(text, b64); ok && b64 != nil && utf8.ValidString(s) {
+		return "", false, errors.New("text is encoded as base64")
+	}
+	return s, ok, err
+}
+
+// optionalBytes is like exactBytes for a field that is omitted if it is empty.
+func optionalBytes(text, b64 *string) (string, error) {
+	s, ok, err := exactBytes(text, b64)
+	if ok && s == "" {
+		err = errors.New("an empty field must be omitted")
+	}
+	return s, err
+}
+
+// matchRecords checks that a document lists exactly the proven records, and returns them.
+func matchRecords(listed []wireEvidenceRecord, proven []tlog.Record, values bool) ([]EvidenceRecord, error) {
+	if len(listed) != len(proven) {
+		return nil, invalidProof("records", "the file lists %d records, but its proofs show %d", len(listed), len(proven))
+	}
+	entries := make([]EvidenceRecord, len(listed))
+	for i := range listed {
+		var err error
+		if entries[i], err = listed[i].match(&proven[i], values); err != nil {
+			return nil, invalidProof("records", "record %d of the file, which must be entry %d: %w", i+1, proven[i].Seq, err)
+		}
+	}
+	return entries, nil
+}
+
+func (w *wireEvidenceRecord) match(r *tlog.Record, values bool) (e EvidenceRecord, err error) {
+	key, hasKey, keyErr := exactBytes(w.Key, w.KeyB64)
+	contentType, typeErr := optionalBytes(w.ContentType, w.ContentTypeB64)
+	principal, principalErr := optionalBytes(w.Principal, w.PrincipalB64)
+	value, hasValue, valueErr := exactBytes(w.Value, w.ValueB64)
+	if err := cmp.Or(keyErr, typeErr, principalErr, valueErr); err != nil {
+		return e, err
+	}
+	if e.Record = *r; hasValue {
+		e.Value = []byte(value)
+	}
+	switch {
+	case w.Seq == nil || w.Time == nil || w.Op == nil || !hasKey || w.Size == nil || w.ValueHash == nil:
+		return e, errors.New("a field is missing")
+	case *w.Seq != r.Seq || *w.Time != evidence.FormatTime(r.Time) || *w.Op != r.Op.String() || key != string(r.Key) ||
+		*w.Size != r.ValueSize || contentType != r.ContentType || principal != r.Principal || *w.ValueHash != r.ValueHash.String():
+		return e, errors.New("it differs from that entry")
+	case hasValue != (values && r.Op == tlog.OpPut):
+		return e, errors.New("its value is missing or unexpected")
+	case hasValue && (uint64(len(value)) != r.ValueSize || sha256.Sum256(e.Value) != r.ValueHash):
+		return e, errors.New("its value was altered")
+	}
+	return e, nil
+}
