@@ -14,6 +14,7 @@ const { outputFiles } = await build({
   entryPoints: { console: "src/main.tsx" },
   outdir: DIST,
   bundle: true,
+  splitting: true, // a dynamic import gets a file of its own
   minify: true,
   format: "esm",
   target: ["chrome111", "firefox115", "safari16.4"],
