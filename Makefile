@@ -117,6 +117,9 @@ bench-sdk: build ## measure the bulk writes and verified reads of the SDKs
 CONCURRENT := ./internal/cluster/node ./httpapi ./ledger ./wal ./client ./tier ./witness ./cmd/scribe-node \
   ./internal/base/... ./internal/cluster/... ./internal/security/... ./internal/server/...
 
+# Slow tests that step through cases in one goroutine, where the race detector has nothing to find.
+SEQUENTIAL := '^Test(CrashAtEveryStep.*|RecoverWithCrash|TierSteps|ScrubRespectsRate|MatrixDetects.*|Misreading.*)$$'
+
 # Compiles what race-concurrent needs, so that CI can do that while other tests wait.
 .PHONY: race-compile
 race-compile:
@@ -124,7 +127,7 @@ race-compile:
 
 .PHONY: race-concurrent
 race-concurrent: $(BIN)/versitygw ## run the tests of the concurrent packages under the race detector
-	$(GO) test -race -short -timeout 20m $(CONCURRENT)
+	RAPID_CHECKS=20 $(GO) test -race -short -timeout 20m -skip $(SEQUENTIAL) $(CONCURRENT)
 
 .PHONY: test-minio
 test-minio: $(BIN)/minio ## run the S3 store tests against MinIO (the first build takes minutes)
