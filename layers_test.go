@@ -135,8 +135,8 @@ var layers = []map[string]string{
 		"cmd/scribe-cluster": "certs client config signer",
 		"cmd/scribe-demo":    "client",
 		"cmd/scribe-node": `access archive bootstrap certs client clock
-			condition config console diag discovery failover httpapi httpserver humanize identity ledger logflow
-			merkle node nodeapi objopen objstore quota raft readonly recovery
+			condition config console diag discovery doctor failover httpapi httpserver humanize identity ledger
+			logflow merkle node nodeapi objopen objstore quota raft readonly recovery
 			plaintext reload sign signer socket tier transport vfs wiring witness`,
 	},
 }

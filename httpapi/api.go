@@ -36,6 +36,7 @@ type API struct {
 	logs      requestLogs
 	origins   *corsPolicy
 	preflight *route // serves CORS preflight requests
+	console   *route // serves the files of the web console
 
 	draining      atomic.Bool     // the server is about to shut down
 	closing       context.Context // done once the server shuts down
@@ -101,6 +102,8 @@ func newAPI(opt Options, needs map[string][]access.Permission) *API {
 	a.origins = newCORSPolicy(opt.Origins)
 	a.preflight = &route{class: classOther, method: http.MethodOptions, handler: servePreflight}
 	a.prepareRoute(a.preflight, []access.Permission{access.Nothing})
+	a.console = &route{class: classIndex, method: http.MethodGet, handler: a.serveConsole}
+	a.prepareRoute(a.console, []access.Permission{access.Nothing})
 	// Only Lookup is used, which neither redirects nor cleans paths. These settings document that.
 	a.router.RedirectTrailingSlash = false
 	a.router.RedirectFixedPath = false
@@ -192,6 +195,7 @@ func (a *API) registerRoutes() {
 	monitor("/cluster/status", classCluster, cluster(clusterHandler.getStatus))
 	monitor("/cluster/members", classCluster, cluster(clusterHandler.getMembers))
 	monitor("/cluster/leader", classCluster, cluster(clusterHandler.getLeader))
+	monitor("/cluster/diagnosis", classCluster, a.getDiagnosis)
 	monitor("/cluster/relay/*target", classCluster, a.relayRequest)
 	for path, handler := range map[string]func(*call) error{
 		"/cluster/join":            cluster(clusterHandler.addMember),
@@ -217,8 +221,6 @@ func (a *API) registerRoutes() {
 	monitor("/metrics", classMetrics, health(healthHandler.getMetricsSummary))
 	monitor("/metrics/prometheus", classMetrics, health(healthHandler.getMetricsText))
 	get("/v1/whoami", classIndex, keys(keysHandler.describeCaller))
-	get("/ui", classIndex, health(healthHandler.serveConsole))
-	get("/ui/*file", classIndex, health(healthHandler.serveConsole))
 	get("/v1/openapi.yaml", classIndex, serveOpenAPI)
 	get("/", classIndex, health(healthHandler.getIndex))
 	for _, method := range append(knownMethods(), "") {
@@ -271,6 +273,10 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			a.serve(rt, key, w, r)
 			return
 		}
+	}
+	if a.isConsoleRequest(r, path) {
+		a.serve(a.console, path, w, r)
+		return
 	}
 	if handle, params, _ := a.router.Lookup(r.Method, path); handle != nil {
 		handle(w, r, params)

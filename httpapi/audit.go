@@ -80,6 +80,7 @@ func routeAuditEvents() map[string]string {
 		"GET /cluster/status":        notAudited,
 		"GET /cluster/members":       notAudited,
 		"GET /cluster/relay/*target": notAudited,
+		"GET /cluster/diagnosis":     notAudited,
 		"GET /cluster/leader":        notAudited,
 	}
 }

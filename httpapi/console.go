@@ -1,14 +1,27 @@
 package httpapi
 
-import "net/http"
+import (
+	"net/http"
+	"strings"
+)
 
-// serveConsole serves /ui and the files under it.
-func (h healthHandler) serveConsole(c *call) error {
-	if h.opt.Console == nil {
-		return noRoute()
+// isConsoleRequest reports whether r asks for a file of the web console. A browser also gets the
+// console at /. The files are not part of the API, and are the same for every caller.
+func (a *API) isConsoleRequest(r *http.Request, path string) bool {
+	if a.opt.Console == nil || r.Method != http.MethodGet && r.Method != http.MethodHead {
+		return false
 	}
-	path, _ := splitTarget(c.req.Request)
-	file := h.opt.Console(path)
+	return path == "/ui" || strings.HasPrefix(path, "/ui/") || path == "/" && prefersMediaType(r.Header, "text/html")
+}
+
+// serveConsole serves a request for which isConsoleRequest is true.
+func (a *API) serveConsole(c *call) error {
+	path := c.req.rawKey
+	if path == "/" {
+		c.resp.addVary("Accept")
+		path = "/ui"
+	}
+	file := a.opt.Console(path)
 	if file == nil {
 		return noRoute()
 	}

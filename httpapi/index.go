@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// indexPage is the HTML page served at / to browsers. It has no scripts and loads no resources.
+// indexPage is the HTML page served at / to browsers if there is no console. It has no scripts and
+// loads no resources.
 const indexPage = `<!doctype html>
 <html lang="en"><head><meta charset="utf-8"><title>Scribe Ledger</title>
 <style>body{font:16px/1.5 system-ui,sans-serif;max-width:44rem;margin:3rem auto;padding:0 1rem}

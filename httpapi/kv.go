@@ -3,6 +3,7 @@ package httpapi
 import (
 	"crypto/sha256"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -82,12 +83,18 @@ func (h kvHandler) sendValue(c *call, e *ledger.Entry, part request.ByteRange) e
 	return nil
 }
 
-// isActiveContent reports whether a browser may run scripts in a document of this type, which is
-// true of HTML and all XML types. Such values are sandboxed so that they cannot act with the
-// privileges of this origin, which also serves the admin routes. Browsers display or download other
-// types, and nosniff keeps them from being treated as HTML or XML.
+// isActiveContent reports whether a browser may run scripts in a document of this type. That is
+// true of HTML, of all XML types including text/xsl and text/rdf, and of multipart types, whose
+// parts have their own types. Such values are sandboxed so that they cannot act with the privileges
+// of this origin, which also serves the console and the admin routes. Browsers display or download
+// other types, and nosniff keeps them from being treated as HTML or XML.
 func isActiveContent(contentType string) bool {
-	return containsFold(contentType, "html") || containsFold(contentType, "xml")
+	switch contentType {
+	case defaultContentType, "application/json", "text/plain":
+		return false
+	}
+	return slices.ContainsFunc([]string{"html", "xml", "xsl", "rdf", "multipart"},
+		func(part string) bool { return containsFold(contentType, part) })
 }
 
 // containsFold reports whether s contains part, ignoring case.

@@ -67,6 +67,7 @@ func TestActiveContentIsSandboxed(t *testing.T) {
 	r := newTestServer(t, nil)
 	for contentType, policy := range map[string]string{"text/html": "sandbox", "Text/HTML; charset=utf-8": "sandbox",
 		"image/svg+XML": "sandbox", "application/xhtml+xml": "sandbox", "text/xml": "sandbox", "text/plain": "",
+		"text/xsl": "sandbox", "text/rdf": "sandbox", "multipart/x-mixed-replace; boundary=a": "sandbox",
 		"application/json": "", "image/png": "", "ml": ""} {
 		r.put("/v1/kv/a", strings.Repeat("x", netBuffer+1), "Content-Type: "+contentType).wantStatus(t, 201)
 		r.get("/v1/kv/a").wantStatus(t, 200).wantHeaders(t, "Content-Security-Policy", policy, "X-Content-Type-Options", "nosniff",

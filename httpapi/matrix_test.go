@@ -89,6 +89,7 @@ var accessMatrix = []struct{ request, body, in string }{
 	{"GET /cluster/status", "", "maintainer operator admin"},
 	{"GET /cluster/members", "", "maintainer operator admin"},
 	{"GET /cluster/relay/1/health", "", "maintainer operator admin"},
+	{"GET /cluster/diagnosis", "", "maintainer operator admin"},
 	{"GET /cluster/leader", "", "maintainer operator admin"},
 	{"POST /cluster/join", `{"node_id":4,"raft_addr":"h:1"}`, "operator admin"},
 	{"POST /cluster/leave", `{"node_id":4}`, "maintainer operator admin"},
@@ -106,6 +107,7 @@ var accessMatrix = []struct{ request, body, in string }{
 	{"GET /v1/admin/debug/log", "", "maintainer operator admin"},
 	{"GET /metrics/prometheus", "", "maintainer operator admin"},
 
+	{"GET /v1/whoami", "", anyKey + " anonymous"},
 	{"GET /health", "", everybody},
 	{"GET /readyz", "", everybody},
 	{"GET /livez", "", everybody},
@@ -154,6 +156,7 @@ func checkMatrix(t testing.TB, needs map[string][]access.Permission, route strin
 				want := "allowed"
 				switch {
 				case row.in == everybody || slices.Contains(strings.Fields(row.in), name):
+				case header == "" && strings.HasSuffix(row.in, " anonymous"):
 				case ring[name] == "":
 					want = "401"
 				default:

@@ -113,6 +113,15 @@ type latencyJSON struct {
 	P50   float64 `json:"p50_ms"`
 	P95   float64 `json:"p95_ms"`
 	P99   float64 `json:"p99_ms"`
+	// Buckets holds pairs of an upper bound and a count. The difference between two responses gives
+	// the latencies of the time between them.
+	Buckets [][2]float64 `json:"buckets"`
+}
+
+// diskJSON describes the file system of the data directory.
+type diskJSON struct {
+	Free    uint64 `json:"free_bytes"`
+	Reserve uint64 `json:"reserve_bytes"` // writes are rejected below this
 }
 
 // getMetricsSummary serves /metrics. It returns a JSON summary, or the Prometheus text format if
@@ -124,9 +133,14 @@ func (h healthHandler) getMetricsSummary(c *call) error {
 	routes := make(map[string]latencyJSON)
 	for cl := range numClasses {
 		count, at := h.metrics.latencies[cl].Quantiles(0.5, 0.95, 0.99)
-		if count > 0 {
-			routes[cl.String()] = latencyJSON{count, toMillis(at[0]), toMillis(at[1]), toMillis(at[2])}
+		if count == 0 {
+			continue
 		}
+		var buckets [][2]float64
+		for bound, n := range h.metrics.latencies[cl].Buckets() {
+			buckets = append(buckets, [2]float64{toMillis(bound), float64(n)})
+		}
+		routes[cl.String()] = latencyJSON{count, toMillis(at[0]), toMillis(at[1]), toMillis(at[2]), buckets}
 	}
 	s := h.backend.Status()
 	return c.resp.encodeJSON(http.StatusOK, struct {
@@ -140,10 +154,12 @@ func (h healthHandler) getMetricsSummary(c *call) error {
 		InFlight      int64                  `json:"requests_in_flight"`
 		InFlightBytes int64                  `json:"in_flight_bytes"`
 		Routes        map[string]latencyJSON `json:"routes"`
+		Disk          diskJSON               `json:"disk,omitzero"`
 		Tier          *tierStatusJSON        `json:"tier,omitempty"`
 		Signing       *signingJSON           `json:"signing,omitempty"`
 	}{s.NodeID, s.Role, time.Since(h.metrics.started).Seconds(), s.Term, s.CommitIndex, s.AppliedIndex, s.TreeSize,
-		h.inFlight.Load(), h.budget.Held(), routes, tierSummary(h.backend.TierStatus()), signingOf(h.backend.SigningStatus())})
+		h.inFlight.Load(), h.budget.Held(), routes, diskJSON{s.FreeBytes, s.ReserveBytes},
+		tierSummary(h.backend.TierStatus()), signingOf(h.backend.SigningStatus())})
 }
 
 func toMillis(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }

@@ -864,6 +864,17 @@ paths:
             text/plain: {schema: {type: string}}
             application/octet-stream: {schema: {type: string, format: binary}}
         default: {$ref: '#/components/responses/Problem'}
+  /cluster/diagnosis:
+    get:
+      operationId: diagnosis
+      summary: List the cluster's problems with their remedies
+      description: Runs the checks of scribe doctor on the members that this node reaches within 3 seconds.
+      responses:
+        '200':
+          description: The findings, most urgent first.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Diagnosis'}}
+        default: {$ref: '#/components/responses/Problem'}
   /cluster/leader:
     get:
       operationId: leader
@@ -1054,32 +1065,6 @@ paths:
           content:
             application/json: {schema: {$ref: '#/components/schemas/Caller'}}
         default: {$ref: '#/components/responses/Problem'}
-  /ui:
-    get:
-      operationId: console
-      summary: Open the web console
-      security: []
-      responses:
-        '200':
-          description: The console's page.
-          content:
-            text/html: {schema: {type: string}}
-        '304': {description: The page is unchanged.}
-        default: {$ref: '#/components/responses/Problem'}
-  /ui/{file}:
-    get:
-      operationId: consoleFile
-      summary: Read a file of the web console
-      security: []
-      parameters:
-        - {name: file, in: path, required: true, description: The name of the file., schema: {type: string}}
-      responses:
-        '200':
-          description: The file.
-          content:
-            "*/*": {schema: {type: string}}
-        '304': {description: The file is unchanged.}
-        default: {$ref: '#/components/responses/Problem'}
   /v1/openapi.yaml:
     get:
       operationId: openAPI
@@ -1096,7 +1081,7 @@ paths:
       summary: List the routes
       responses:
         '200':
-          description: The routes, as an HTML page if the Accept header prefers it.
+          description: The routes, or the web console if the Accept header prefers HTML. The console needs no credentials.
           content:
             application/json: {schema: {$ref: '#/components/schemas/Index'}}
             text/html: {schema: {type: string}}
@@ -1857,10 +1842,35 @@ components:
         neighbor_proofs: {type: boolean}
         key: {type: string}
         previous_expires: {type: string, format: date-time}
+    Diagnosis:
+      type: object
+      required: [status, members, answered, leader, findings]
+      properties:
+        status: {type: string, enum: [ok, notice, warning, critical]}
+        members: {type: integer, minimum: 0}
+        answered: {type: integer, minimum: 0}
+        leader: {type: integer, format: int64, minimum: 0}
+        findings: {type: array, items: {$ref: '#/components/schemas/Finding'}}
+    Finding:
+      type: object
+      required: [urgency, heading, runbook, problem, evidence, steps]
+      properties:
+        urgency: {type: string, enum: [notice, warning, critical]}
+        heading: {type: string}
+        runbook: {type: string}
+        problem: {type: string}
+        evidence: {type: array, items: {type: string}}
+        steps:
+          type: array
+          items:
+            type: object
+            required: [do, command]
+            properties:
+              do: {type: string}
+              command: {type: string}
     Caller:
       type: object
       required: [protected, permissions]
-      additionalProperties: false
       properties:
         protected: {type: boolean, description: Whether the ledger requires an access key.}
         name: {type: string, description: The name of the access key. Absent for an anonymous caller.}
@@ -2210,6 +2220,12 @@ components:
         requests_in_flight: {type: integer, format: int64, minimum: 0}
         in_flight_bytes: {type: integer, format: int64, minimum: 0}
         routes: {type: object, additionalProperties: {$ref: '#/components/schemas/Latency'}}
+        disk:
+          type: object
+          required: [free_bytes, reserve_bytes]
+          properties:
+            free_bytes: {type: integer, format: int64, minimum: 0}
+            reserve_bytes: {type: integer, format: int64, minimum: 0}
         tier: {$ref: '#/components/schemas/TierStatus'}
         signing: {$ref: '#/components/schemas/Signing'}
     Latency:
@@ -2220,6 +2236,10 @@ components:
         p50_ms: {type: number}
         p95_ms: {type: number}
         p99_ms: {type: number}
+        buckets:
+          type: array
+          description: The non-empty buckets since startup, each as its upper bound in milliseconds and its count.
+          items: {type: array, items: {type: number}, minItems: 2, maxItems: 2}
     Index:
       type: object
       required: [name, node_id, cluster_id, routes]

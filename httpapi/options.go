@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"context"
 	"log/slog"
 	"math"
 	"net/http"
@@ -38,6 +39,9 @@ type Options struct {
 	// Console returns the handler for /ui or a path under it, or nil if there is no such file. By
 	// default, there is no web console.
 	Console func(path string) http.Handler
+	// Diagnose returns the body of /cluster/diagnosis for the node self. It reads the status routes
+	// of that node and of the other members through relay. By default, the route responds with 404.
+	Diagnose func(ctx context.Context, relay Relay, self uint64) any
 
 	// MaxKeyBytes is the maximum key length. The default and upper limit are ledger.MaxKeyBytes.
 	MaxKeyBytes int

@@ -49,6 +49,7 @@ func routePermissions() map[string][]access.Permission {
 		"GET /cluster/status":           {access.Operate},
 		"GET /cluster/members":          {access.Operate},
 		"GET /cluster/relay/*target":    {access.Operate},
+		"GET /cluster/diagnosis":        {access.Operate},
 		"GET /cluster/leader":           {access.Operate},
 		"POST /cluster/join":            {access.AddMembers},
 		"POST /cluster/leave":           {access.Operate},
@@ -81,8 +82,6 @@ func routePermissions() map[string][]access.Permission {
 		"GET /checkpoint/key/changes": {access.Inspect},
 
 		"GET /v1/whoami": {access.Nothing},
-		"GET /ui":        {access.Nothing},
-		"GET /ui/*file":  {access.Nothing},
 
 		"GET /health":   {access.Nothing}, // /health and /readyz show more detail to operators
 		"GET /readyz":   {access.Nothing},

@@ -81,26 +81,52 @@ func (a *API) relayRequest(c *call) error {
 	}
 	ctx, cancel := context.WithTimeout(c.req.Context(), relayTimeout+time.Duration(min(seconds, diag.MaxCPUSeconds))*time.Second)
 	defer cancel()
-	defer context.AfterFunc(a.closing, cancel)()
-	var result []byte
-	if id == c.backend.Status().NodeID {
-		result = a.ServeRelayed(ctx, path)
-	} else if node, ok := c.backend.(MemberQuerier); ok {
-		if result, err = node.QueryMember(ctx, id, path); err != nil {
-			return err
-		}
-	}
-	status := 0
-	if len(result) >= 2 {
-		status = int(binary.BigEndian.Uint16(result))
-	}
-	if status != http.StatusOK && (status != http.StatusServiceUnavailable || path != "/health") {
-		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "node " + member + " did not serve the relayed request"}
+	status, body, err := a.queryMember(ctx, c.backend, id, path)
+	if err != nil {
+		return err
 	}
 	c.resp.head.add("Content-Type", mediaType)
 	c.resp.head.add("Cache-Control", "no-store")
-	c.resp.send(status, result[2:])
+	c.resp.send(status, body)
 	return nil
+}
+
+// A Relay returns the body of a member's response to a GET of a status or metrics route.
+type Relay = func(ctx context.Context, member uint64, path string) ([]byte, error)
+
+// getDiagnosis serves GET /cluster/diagnosis.
+func (a *API) getDiagnosis(c *call) error {
+	if a.opt.Diagnose == nil {
+		return noRoute()
+	}
+	relay := func(ctx context.Context, member uint64, path string) ([]byte, error) {
+		_, body, err := a.queryMember(ctx, c.backend, member, path)
+		return body, err
+	}
+	return c.resp.encodeJSON(http.StatusOK, a.opt.Diagnose(c.req.Context(), relay, c.backend.Status().NodeID))
+}
+
+// queryMember returns the response of a member, which may be this node, to a relayed request.
+func (a *API) queryMember(ctx context.Context, b Backend, id uint64, target string) (status int, body []byte, err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(a.closing, cancel)()
+	var result []byte
+	if id == b.Status().NodeID {
+		result = a.ServeRelayed(ctx, target)
+	} else if node, ok := b.(MemberQuerier); ok {
+		if result, err = node.QueryMember(ctx, id, target); err != nil {
+			return 0, nil, err
+		}
+	}
+	if len(result) >= 2 {
+		status = int(binary.BigEndian.Uint16(result))
+	}
+	if status != http.StatusOK && (status != http.StatusServiceUnavailable || target != "/health") {
+		return 0, nil, &nodeapi.Unavailable{Reason: nodeapi.NotReady,
+			Detail: "node " + strconv.FormatUint(id, 10) + " did not serve the relayed request"}
+	}
+	return status, result[2:], nil
 }
 
 // ServeRelayed serves a request that another member has authorized, and returns the encoded

@@ -137,6 +137,8 @@ func (c *cluster) printUsage(leader uint64) {
 		variables += " SCRIBE_KEY_FROM=" + c.opts.adminKey
 	}
 	fmt.Fprintf(c.out, `
+  Web console: %[1]s/ui
+
   Write to one node, read from another:
     %[6]s -X PUT --data 'hello, cluster' %[1]s/v1/kv/greeting
     %[6]s %[2]s/v1/kv/greeting

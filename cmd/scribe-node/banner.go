@@ -12,6 +12,7 @@ func (p *process) printBanner() {
 	fmt.Fprintf(p.stderr, `
   Scribe Ledger, node %d
   API      %s/
+  console  %[2]s/ui
   metrics  %[2]s/metrics
   data     %s
 `, p.config.Node.ID, url, p.config.Node.DataDir)

@@ -1,13 +1,16 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/scribe-ledger/scribe/httpapi"
+	"github.com/scribe-ledger/scribe/internal/admin/doctor"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/server/config"
@@ -28,11 +31,17 @@ func (p *process) apiOptions() httpapi.Options {
 	opts := wiring.APIOptions(p.config)
 	opts.Backend, opts.Access = p.slot.backend, p.access.healthReport
 	opts.Logger, opts.Registerer, opts.Gatherer = p.logs.Logger, p.registry, p.registry
-	opts.Console = console.Lookup
+	opts.Console, opts.Diagnose = console.Lookup, p.diagnose
 	if p.access.audit != nil {
 		opts.Audit = p.access.audit.recordEvent
 	}
 	return opts
+}
+
+// diagnose implements httpapi.Options.Diagnose with the checks of scribe doctor.
+func (p *process) diagnose(ctx context.Context, relay httpapi.Relay, self uint64) any {
+	scheme, _, _ := strings.Cut(p.apiURL(""), "://")
+	return doctor.Diagnose(doctor.AskMembers(ctx, relay, self, scheme))
 }
 
 // explainOpenError adds a one-line explanation and remedy to an error from opening the data

@@ -91,7 +91,7 @@ func (p *process) runReader(addr string) error {
 	at := p.reader.Published()
 	p.logs.Info("serving an archive", "url", p.apiURL(addr), "store", p.tier.store.Name(), "ledger", at.Identity.LedgerID,
 		"entries", at.Checkpoint.Size, "root", at.Checkpoint.Root, "version", version())
-	fmt.Fprintf(p.stderr, "\n  Scribe Ledger, reader of %s\n  API      %s/\n  entries  %d, root %s\n",
+	fmt.Fprintf(p.stderr, "\n  Scribe Ledger, reader of %s\n  API      %s/\n  console  %[2]s/ui\n  entries  %d, root %s\n",
 		p.tier.store.Name(), p.apiURL(config.Dialable(addr)), at.Checkpoint.Size, at.Checkpoint.Root)
 	p.logExposure()
 	p.printOpenPorts()

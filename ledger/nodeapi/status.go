@@ -42,6 +42,8 @@ type Status struct {
 	Moved map[uint64]string
 	// the members that have returned from every failover that lost them, even if removed since
 	Returned []uint64
+	// the free space of the data directory, and how much of it writes must leave; 0 if unknown
+	FreeBytes, ReserveBytes uint64
 }
 
 // A Condition is the stable code of a problem that a node reports.

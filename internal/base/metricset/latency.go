@@ -1,6 +1,7 @@
 package metricset
 
 import (
+	"iter"
 	"math/bits"
 	"sync/atomic"
 	"time"
@@ -77,6 +78,24 @@ func (l *Latency) Quantiles(qs ...float64) (count uint64, at []time.Duration) {
 		}
 	}
 	return count, at
+}
+
+// Buckets yields the exclusive upper bound and the count of each non-empty bucket, in ascending
+// order. It merges the fine buckets into four per power of two.
+func (l *Latency) Buckets() iter.Seq2[time.Duration, uint64] {
+	return func(yield func(time.Duration, uint64) bool) {
+		var count uint64
+		for b := range latencyBuckets {
+			count += l.buckets[b].Load()
+			if count == 0 || b%(latencySteps/4) != 0 && b < latencyBuckets-1 {
+				continue
+			}
+			if !yield(latencyUpper(b), count) {
+				return
+			}
+			count = 0
+		}
+	}
 }
 
 // Histogram returns l as a Prometheus histogram. It is exact because its bounds coincide with those

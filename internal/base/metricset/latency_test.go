@@ -36,3 +36,20 @@ func TestLatencyBuckets(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestBucketsBoundEveryObservation(t *testing.T) {
+	for d := 5 * time.Microsecond; d < time.Minute; d += d / 7 {
+		var l Latency
+		l.Observe(d)
+		l.Observe(d)
+		var total uint64
+		for bound, n := range l.Buckets() {
+			if total += n; bound <= d || bound > d+d/4 {
+				t.Errorf("%v is in the bucket below %v", d, bound)
+			}
+		}
+		if total != 2 {
+			t.Errorf("%v was counted %d times, want 2", d, total)
+		}
+	}
+}

@@ -20,7 +20,11 @@ import (
 )
 
 // Status returns a snapshot of the node's view of itself and the cluster. It never blocks.
-func (n *Node) Status() nodeapi.Status { return n.reporter.nodeStatus() }
+func (n *Node) Status() nodeapi.Status {
+	s := n.reporter.nodeStatus()
+	s.FreeBytes, s.ReserveBytes = uint64(max(n.space.free.Load(), 0)), uint64(n.space.reserve.Load())
+	return s
+}
 
 // FeatureLevel returns Status().Level without the cost of the rest of the status.
 func (n *Node) FeatureLevel() uint16 { return n.status.Load().Members.Level }

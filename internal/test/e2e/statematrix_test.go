@@ -24,6 +24,7 @@ const (
 	monitoring                 // accepts the last known keys
 	regionRecovery             // accepts the last known keys on a node without a leader
 	tailRecovery               // accepts the last known keys on a fenced node
+	identifying                // like monitoring, but admits every known access key and anonymous callers
 )
 
 // stateRoutes lists every route of openapi.yaml with the roles that may use it.
@@ -46,9 +47,10 @@ var stateRoutes = []struct {
 	{needsCurrentKeys, "admin", `POST /v1/admin/backup, GET /v1/admin/keys, POST /v1/admin/keys, DELETE /v1/admin/keys/{name},
 		POST /v1/admin/keys/{name}/rotate, POST /v1/admin/signing/rotate, GET /v1/admin/reconcile, POST /v1/admin/reconcile`},
 	{monitoring, "maintainer operator admin", `GET /metrics, GET /metrics/prometheus, GET /cluster/status, GET /cluster/members,
-		GET /cluster/leader, GET /cluster/relay/{target}, GET /v1/admin/tier, GET /v1/admin/debug/{part}`},
+		GET /cluster/leader, GET /cluster/diagnosis, GET /cluster/relay/{target}, GET /v1/admin/tier, GET /v1/admin/debug/{part}`},
 	{regionRecovery, "admin", "POST /cluster/failover, GET /v1/admin/failback, POST /v1/admin/failback"},
 	{tailRecovery, "admin", "GET /v1/admin/tail/{cluster}"},
+	{identifying, "", "GET /v1/whoami"},
 	{public, "", "GET /health, GET /readyz, GET /livez, GET /checkpoint/key"},
 }
 
@@ -232,6 +234,10 @@ func (st *nodeState) expect(kind routeKind, roles, role string) string {
 	known := st.knows == "" || st.knows == role
 	switch {
 	case kind == public:
+		return "admitted"
+	case kind == identifying && st.expect(monitoring, roles, role) == "unavailable":
+		return "unavailable"
+	case kind == identifying:
 		return "admitted"
 	case st.why != "" && !slices.Contains(st.accepts, kind), kind == monitoring && role != "" && !known:
 		return "unavailable"

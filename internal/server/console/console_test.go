@@ -1,0 +1,101 @@
+package console
+
+import (
+	"compress/gzip"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+func get(t *testing.T, path string, header http.Header) *httptest.ResponseRecorder {
+	t.Helper()
+	file := Lookup(path)
+	if file == nil {
+		t.Fatalf("no file at %s", path)
+	}
+	w := httptest.NewRecorder()
+	file.ServeHTTP(w, &http.Request{Method: http.MethodGet, Header: header})
+	return w
+}
+
+func TestPageLinksResolveUnderAnyPrefix(t *testing.T) {
+	for _, page := range []string{"/ui", "/ui/"} {
+		links := regexp.MustCompile(`(?:href|src)="([^"]*)"`).FindAllStringSubmatch(get(t, page, nil).Body.String(), -1)
+		if len(links) == 0 {
+			t.Fatalf("%s has no links", page)
+		}
+		for _, link := range links {
+			target, err := (&url.URL{Path: "/prefix" + page}).Parse(link[1])
+			if err != nil {
+				t.Fatal(err)
+			}
+			if path, ok := strings.CutPrefix(target.String(), "/prefix"); !ok || Lookup(path) == nil {
+				t.Errorf("%s links to %s", page, target)
+			}
+		}
+	}
+}
+
+func TestEveryFileIsTypedAndRestricted(t *testing.T) {
+	for path := range files() {
+		h := get(t, path, nil).Header()
+		if h.Get("Content-Type") == "" || h.Get("X-Content-Type-Options") != "nosniff" ||
+			!strings.HasPrefix(h.Get("Content-Security-Policy"), "default-src 'none'; script-src 'self';") {
+			t.Errorf("%s has the headers %v", path, h)
+		}
+	}
+}
+
+func TestUnknownPaths(t *testing.T) {
+	for _, path := range []string{"", "/ui/none.js", "/ui/../console.go", "/ui/dist/console.js", "/ui//console.js"} {
+		if Lookup(path) != nil {
+			t.Errorf("%q is served", path)
+		}
+	}
+}
+
+func TestCompression(t *testing.T) {
+	const path = "/ui/console.js"
+	plain := get(t, path, nil).Body.String()
+	for accept, want := range map[string]bool{"gzip": true, "br, GZIP;q=0.5": true, "gzip; q=0": false, "br": false} {
+		w := get(t, path, http.Header{"Accept-Encoding": {accept}})
+		if got := w.Header().Get("Content-Encoding") == "gzip"; got != want {
+			t.Fatalf("Accept-Encoding %q: compressed is %t", accept, got)
+		}
+		var body io.Reader = w.Body
+		if want {
+			var err error
+			if body, err = gzip.NewReader(body); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if got, err := io.ReadAll(body); err != nil || string(got) != plain {
+			t.Errorf("Accept-Encoding %q: the body differs (%v)", accept, err)
+		}
+	}
+}
+
+func TestRevalidation(t *testing.T) {
+	cached := http.Header{"If-None-Match": {get(t, "/ui", nil).Header().Get("Etag")}}
+	if w := get(t, "/ui", cached); w.Code != http.StatusNotModified || w.Body.Len() > 0 {
+		t.Errorf("the same file: status %d with %d bytes", w.Code, w.Body.Len())
+	}
+	if w := get(t, "/ui/console.js", cached); w.Code != http.StatusOK {
+		t.Errorf("another file: status %d", w.Code)
+	}
+}
+
+// TestSize leaves a quarter of the first view's 200 KB for the responses of the API.
+func TestSize(t *testing.T) {
+	total := 0
+	for _, f := range files() {
+		total += len(f.gzipped)
+	}
+	if total > 150_000 {
+		t.Errorf("the compressed files have %d bytes", total)
+	}
+}
