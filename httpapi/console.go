@@ -19,6 +19,12 @@ func (a *API) serveConsole(c *call) error {
 	path := c.req.rawKey
 	if path == "/" {
 		c.resp.addVary("Accept")
+		// The page's relative links would fail if the proxy's path had no trailing slash.
+		if prefix := pathPrefix(c.req.Header); prefix != "" {
+			c.resp.head.add("Location", prefix+"/ui")
+			c.resp.send(http.StatusFound, nil)
+			return nil
+		}
 		path = "/ui"
 	}
 	file := a.opt.Console(path)

@@ -25,6 +25,7 @@ func TestConsoleNeedsNoCredentials(t *testing.T) {
 			t.Errorf("%s served %q, want %q", request, got, want)
 		}
 	}
+	doRequest(api, "GET /", "", "Accept: text/html", "X-Forwarded-Prefix: /ledger").wantStatus(t, 302).wantHeaders(t, "Location", "/ledger/ui")
 	doRequest(api, "GET /ui/../v1/range", "").wantProblem(t, 404, codeNoRoute)
 	for _, request := range []string{"GET /", "GET /uid", "PUT /ui", "POST /ui/a.js"} {
 		doRequest(api, request, "", "Accept: */*").wantProblem(t, 401, codeUnauthenticated)

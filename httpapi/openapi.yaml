@@ -1085,6 +1085,7 @@ paths:
           content:
             application/json: {schema: {$ref: '#/components/schemas/Index'}}
             text/html: {schema: {type: string}}
+        '302': {description: 'The console is at X-Forwarded-Prefix followed by /ui.'}
         default: {$ref: '#/components/responses/Problem'}
   /{key}:
     get:
@@ -1850,8 +1851,8 @@ components:
         members: {type: integer, minimum: 0}
         answered: {type: integer, minimum: 0}
         leader: {type: integer, format: int64, minimum: 0}
-        findings: {type: array, items: {$ref: '#/components/schemas/Finding'}}
-    Finding:
+        findings: {type: array, items: {$ref: '#/components/schemas/Advice'}}
+    Advice:
       type: object
       required: [urgency, heading, runbook, problem, evidence, steps]
       properties:

@@ -20,6 +20,8 @@ export interface RequestOptions {
   method?: "POST" | "DELETE";
   body?: object;
   signal?: AbortSignal;
+  /** Limits a read. An action takes as long as it needs. */
+  timeoutMs?: number;
 }
 
 /** Returns a fetch that authenticates with an access key, or else as the browser would. */
@@ -33,15 +35,15 @@ export function fetchWithKey(accessKey?: string): Fetch {
   };
 }
 
-/** Calls a JSON route that the SDK does not cover. Only reads have a timeout. */
+/** Calls a JSON route that the SDK does not cover. */
 export async function request<T>(
   send: Fetch,
   path: string,
-  { method, body, signal }: RequestOptions = {},
+  { method, body, signal, timeoutMs = TIMEOUT_MS }: RequestOptions = {},
 ): Promise<T> {
   const abort = new AbortController();
   const cancel = () => abort.abort();
-  const timer = method ? undefined : setTimeout(cancel, TIMEOUT_MS);
+  const timer = method ? undefined : setTimeout(cancel, timeoutMs);
   signal?.addEventListener("abort", cancel);
   try {
     const response = await send(ENDPOINT + path, {
@@ -64,10 +66,7 @@ export async function request<T>(
 async function parseResponse<T>(response: Response): Promise<T> {
   const { status, headers } = response;
   const type = headers.get("content-type") ?? "";
-  // A failing health check has status 503 and an ordinary body.
-  if (type === "application/json" && (response.ok || response.url.endsWith("/health"))) {
-    return (await response.json()) as T;
-  }
+  if (response.ok && type === "application/json") return (await response.json()) as T;
   if (type !== "application/problem+json") {
     throw new ApiError(`unexpected response with status ${status}; check the proxy`, status);
   }

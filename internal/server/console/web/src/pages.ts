@@ -1,6 +1,8 @@
 import type { ComponentType } from "preact";
+import { Admin } from "./admin/admin.js";
 import { Overview } from "./overview/overview.js";
 import type { Permission } from "./session.js";
+import { Storage } from "./storage/storage.js";
 import type { IconName } from "./ui/index.js";
 
 export interface Page {
@@ -16,4 +18,12 @@ export interface Page {
 /** The pages in the order of the navigation. A role starts on the first one that it may use. */
 export const PAGES: Page[] = [
   { name: "overview", title: "Overview", icon: "pulse", needs: ["operate"], component: Overview },
+  {
+    name: "storage",
+    title: "Storage",
+    icon: "layers",
+    needs: ["operate", "inspect_all"],
+    component: Storage,
+  },
+  { name: "admin", title: "Admin", icon: "sliders", needs: ["operate"], component: Admin },
 ];

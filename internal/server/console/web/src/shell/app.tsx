@@ -1,12 +1,14 @@
 import { useEffect, useState } from "preact/hooks";
 import type { Fetch } from "scribe-ledger";
 import { ApiError, fetchWithKey, request } from "../api.js";
+import { useLoad } from "../load.js";
 import { type Identity, type Session, SessionContext } from "../session.js";
 import { ErrorState, Loading } from "../ui/index.js";
 import { Frame } from "./frame.js";
 import { Entrance, SignIn } from "./signin.js";
 
 const RETRY_MS = 2000;
+const RECHECK_MS = 5000;
 
 type State =
   | { step: "connecting"; error?: unknown }
@@ -19,17 +21,20 @@ let sessions = 0;
 export function App() {
   const [state, setState] = useState<State>({ step: "connecting" });
 
+  /** Ends a session, unless another one has replaced it. */
+  function end(id: number, reason?: string): void {
+    setState((s) => (s.step === "signed-in" && s.id === id ? { step: "signed-out", reason } : s));
+  }
+
   async function signIn(accessKey?: string): Promise<void> {
     const send = fetchWithKey(accessKey);
     const identity = await request<Identity>(send, "/v1/whoami");
     if (identity.protected && !identity.name) return setState({ step: "signed-out" });
 
     const id = ++sessions;
-    const end = (reason?: string) =>
-      setState((s) => (s.step === "signed-in" && s.id === id ? { step: "signed-out", reason } : s));
     const fetch: Fetch = async (url, init) => {
       const response = await send(url, init);
-      if (response.status === 401) end(describeRejection(identity));
+      if (response.status === 401) end(id, describeRejection(identity));
       return response;
     };
     const session: Session = {
@@ -38,7 +43,7 @@ export function App() {
       fetch,
       request: (path, options) => request(fetch, path, options),
       signIn,
-      signOut: accessKey ? () => end() : undefined,
+      signOut: accessKey ? () => end(id) : undefined,
     };
     setState({ step: "signed-in", session, id });
   }
@@ -55,14 +60,24 @@ export function App() {
     void connect();
   }, []);
 
+  // A session also ends on a page that makes no requests.
+  async function recheck(signal: AbortSignal): Promise<void> {
+    if (state.step !== "signed-in") return;
+    const { identity, request } = state.session;
+    const now = await request<Identity>("/v1/whoami", { signal });
+    if (now.protected && !now.name) end(state.id, describeRejection(identity));
+  }
+  useLoad(recheck, [state], RECHECK_MS);
+
   switch (state.step) {
     case "connecting":
-      return state.error ? (
+      if (!state.error) return <Loading label="Connecting" />;
+      return (
         <Entrance title="Connecting">
           <ErrorState title="The node is not ready" error={state.error} />
           <Loading label="Trying again" />
         </Entrance>
-      ) : null;
+      );
     case "signed-out":
       return <SignIn reason={state.reason} signIn={signIn} />;
     case "signed-in":

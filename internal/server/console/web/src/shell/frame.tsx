@@ -1,12 +1,9 @@
 import { useEffect, useErrorBoundary, useRef } from "preact/hooks";
-import { useLoad } from "../load.js";
 import { PAGES, type Page } from "../pages.js";
 import { href, useRoute } from "../router.js";
 import { useSession } from "../session.js";
 import { Button, EmptyState, ErrorState, Icon, PageHeader } from "../ui/index.js";
 import { Brand } from "./brand.js";
-
-const RECHECK_MS = 5000;
 
 /** The navigation and the current page. */
 export function Frame() {
@@ -15,9 +12,6 @@ export function Frame() {
   const main = useRef<HTMLElement>(null);
   const allowed = PAGES.filter(({ needs }) => needs.some(session.may));
   const page = route.page ? allowed.find(({ name }) => name === route.page) : allowed[0];
-
-  // A revoked key ends the session even on a page that makes no requests.
-  useLoad((signal) => session.request("/v1/whoami", { signal }), [], RECHECK_MS);
 
   const shown = useRef(page);
   useEffect(() => {

@@ -28,6 +28,10 @@ export function formatDuration(seconds: number): string {
 
 /** Turns a message of the node or the SDK into a sentence. */
 export function sentence(message: string): string {
-  const text = message.replace(/^[a-z](?=[a-z]*[ :,])/, (letter) => letter.toUpperCase());
-  return /[.!?]$/.test(text) ? text : text + ".";
+  return capitalize(message) + (/[.!?]$/.test(message) ? "" : ".");
+}
+
+/** Capitalizes the first word, unless it is an identifier such as a URL or a setting. */
+export function capitalize(text: string): string {
+  return text.replace(/^[a-z](?=[a-z]*[:,]?( |$))/, (letter) => letter.toUpperCase());
 }

@@ -68,6 +68,22 @@ export function Facts({ facts }: { facts: Record<string, ComponentChildren> }) {
   );
 }
 
+/** The headline figures of a page. */
+export function Stats({ stats }: { stats: { label: string; value: string; note: string }[] }) {
+  return (
+    <dl class="stats">
+      {stats.map(({ label, value, note }) => (
+        <div key={label} class="card">
+          <dt>{label}</dt>
+          <dd>
+            <strong>{value}</strong> {note}
+          </dd>
+        </div>
+      ))}
+    </dl>
+  );
+}
+
 /** Text to be copied, such as a shell command. */
 export function Command({ text, label = "Copy command" }: { text: string; label?: string }) {
   return (

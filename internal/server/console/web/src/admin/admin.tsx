@@ -1,0 +1,41 @@
+import "./admin.css";
+import { type Status, isArchive } from "../cluster.js";
+import { useLoad } from "../load.js";
+import { useSession } from "../session.js";
+import { Card, EmptyState, ErrorState, Loading, PageHeader } from "../ui/index.js";
+import { AccessKeys } from "./keys.js";
+import { Maintenance } from "./maintenance.js";
+
+const POLL_MS = 2000;
+
+export function Admin() {
+  const { request, may } = useSession();
+  const {
+    value: status,
+    error,
+    reload,
+  } = useLoad((signal) => request<Status>("/cluster/status", { signal }), [], POLL_MS);
+  return (
+    <>
+      <PageHeader title="Admin" description="Every action asks before it changes anything" />
+      {error ? (
+        <ErrorState title="This node does not report its status" error={error} />
+      ) : (
+        !status && <Loading />
+      )}
+      {status &&
+        (isArchive(status) ? (
+          <Card>
+            <EmptyState icon="lock" title="This node serves a read-only archive">
+              <p>Manage access keys and storage on a member of the cluster.</p>
+            </EmptyState>
+          </Card>
+        ) : (
+          <>
+            {may("administer") && <AccessKeys />}
+            <Maintenance status={status} onChange={reload} />
+          </>
+        ))}
+    </>
+  );
+}

@@ -1,0 +1,175 @@
+import { useState } from "preact/hooks";
+import { useLoad } from "../load.js";
+import { useSession } from "../session.js";
+import {
+  Badge,
+  Button,
+  Card,
+  Command,
+  ConfirmDialog,
+  Dialog,
+  EmptyState,
+  ErrorState,
+  Loading,
+  Table,
+  Time,
+  UserText,
+  usePaging,
+} from "../ui/index.js";
+import { type AccessKey, KEYS_PATH, pathOf } from "./accesskey.js";
+import { CreateKey } from "./create.js";
+import { Protect, RotateKey } from "./secrets.js";
+
+type Asking = { action: "create" | "protect" } | { action: "rotate" | "revoke"; key: AccessKey };
+
+export function AccessKeys() {
+  const { identity, request } = useSession();
+  const [asking, ask] = useState<Asking>();
+  const [issued, setIssued] = useState<AccessKey>();
+  // The list is not polled, because the audit trail records each request for it.
+  const { value, error, reload } = useLoad(
+    (signal) => request<{ keys: AccessKey[] }>(KEYS_PATH, { signal }),
+    [],
+  );
+  const { rows, controls } = usePaging(value?.keys ?? []);
+  const dialog = {
+    onClose: () => ask(undefined),
+    onIssue(key: AccessKey) {
+      setIssued(key);
+      reload();
+    },
+  };
+
+  return (
+    <Card
+      title="Access keys"
+      actions={
+        identity.protected && (
+          <Button variant="primary" icon="plus" onClick={() => ask({ action: "create" })}>
+            Create key…
+          </Button>
+        )
+      }
+    >
+      {error ? (
+        <ErrorState title="The access keys were not loaded" error={error} retry={reload} />
+      ) : (
+        !value && <Loading />
+      )}
+      {!identity.protected && value && (
+        <EmptyState icon="unlock" title="This ledger is open">
+          <p>
+            Anyone who can reach a node can read, write and administer it. The first access key
+            protects it.
+          </p>
+          <Button variant="primary" onClick={() => ask({ action: "protect" })}>
+            Protect the ledger…
+          </Button>
+        </EmptyState>
+      )}
+      {rows.length > 0 && <KeyTable keys={rows} ask={ask} />}
+      {controls}
+      {asking?.action === "protect" && <Protect onClose={dialog.onClose} />}
+      {asking?.action === "create" && <CreateKey {...dialog} />}
+      {asking?.action === "rotate" && <RotateKey accessKey={asking.key} {...dialog} />}
+      {asking?.action === "revoke" && (
+        <ConfirmDialog
+          title={`Revoke ${asking.key.name}?`}
+          action="Revoke"
+          danger
+          onConfirm={() => request(pathOf(asking.key), { method: "DELETE" }).then(reload)}
+          onClose={dialog.onClose}
+        >
+          <p>
+            Every client that uses this key loses access immediately
+            {asking.key.name === identity.name && ", and you are signed out"}. This cannot be
+            undone.
+          </p>
+        </ConfirmDialog>
+      )}
+      {issued?.key && !asking && (
+        <Dialog title={`The secret of ${issued.name}`} onClose={() => setIssued(undefined)}>
+          <p>Copy it now. It is shown only once, because the ledger stores only its hash.</p>
+          <Command text={issued.key} label="Copy secret" />
+          <div class="row end">
+            <Button variant="primary" onClick={() => setIssued(undefined)}>
+              Done
+            </Button>
+          </div>
+        </Dialog>
+      )}
+    </Card>
+  );
+}
+
+function KeyTable({ keys, ask }: { keys: AccessKey[]; ask(asking: Asking): void }) {
+  const { identity } = useSession();
+  return (
+    <Table
+      label="Access keys"
+      rows={keys}
+      rowKey={(key) => key.name}
+      columns={[
+        {
+          title: "Name",
+          cell: (key) => (
+            <div class="row">
+              <strong>
+                <UserText text={key.name} />
+              </strong>
+              {key.name === identity.name && <Badge tone="info">You</Badge>}
+              {key.certificate && <Badge>Certificate</Badge>}
+              {key.expires && Date.parse(key.expires) < Date.now() && (
+                <Badge tone="warning">Expired</Badge>
+              )}
+            </div>
+          ),
+        },
+        { title: "Role", cell: (key) => key.role },
+        {
+          title: "Prefixes",
+          optional: true,
+          cell: (key) => (
+            <div class="row">
+              {key.prefixes.length === 0 && <span class="muted">Whole ledger</span>}
+              {key.prefixes.map((prefix) => (
+                <code key={prefix} class="prefix">
+                  <UserText text={prefix} />
+                </code>
+              ))}
+              {key.neighbor_proofs && <Badge>Neighbor proofs</Badge>}
+            </div>
+          ),
+        },
+        {
+          title: "Expires",
+          optional: true,
+          cell: (key) =>
+            key.expires ? <Time value={key.expires} /> : <span class="muted">Never</span>,
+        },
+        {
+          title: "Actions",
+          kind: "actions",
+          cell: (key) => (
+            <>
+              <Button
+                variant="quiet"
+                aria-label={`Rotate ${key.name}`}
+                onClick={() => ask({ action: "rotate", key })}
+              >
+                Rotate
+              </Button>
+              <Button
+                variant="quiet"
+                aria-label={`Revoke ${key.name}`}
+                onClick={() => ask({ action: "revoke", key })}
+              >
+                Revoke
+              </Button>
+            </>
+          ),
+        },
+      ]}
+    />
+  );
+}
