@@ -9,6 +9,7 @@ import traceback
 from base64 import b64decode, b64encode
 from collections.abc import AsyncIterable
 from datetime import datetime
+from pathlib import Path
 from typing import Any
 
 import scribe_ledger as scribe
@@ -30,6 +31,7 @@ ERROR_KINDS: list[tuple[type[Exception], str]] = [
     (ValueError, "invalid"),
 ]
 RENAMED = {"from": "from_seq", "as_of_time": "as_of", "count": "limit"}
+TIMES = ["as_of_time", "from_time", "to_time"]
 
 
 async def result_of(call: Any) -> Any:
@@ -134,6 +136,17 @@ class Driver:
             await result_of(writer.put(prefix + b"%08d" % i, f"v{i}"))
         await result_of(writer.flush())
         return {"seqs": seqs}
+
+    async def evidence(self, fields: Fields) -> list[Fields | None]:
+        path = Path(fields.pop("path"))
+        times = {name: parse_time(fields.pop(name)) for name in TIMES if name in fields}
+        evidence = await result_of(self.client.evidence(**to_arguments(fields), **times))
+        path.write_text(scribe.evidence_html(evidence), "utf-8")  # noqa: ASYNC240
+        return [encode_entry(entry) for entry in evidence.records]
+
+    async def check_evidence(self, fields: Fields) -> list[Fields | None]:
+        evidence = scribe.check_evidence(Path(fields["path"]), fields["verify"])
+        return [encode_entry(entry) for entry in evidence.records]
 
     async def put_file(self, fields: Fields) -> Fields:
         with open(fields.pop("path"), "rb") as file:  # noqa: ASYNC230

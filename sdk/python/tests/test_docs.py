@@ -16,6 +16,7 @@ PROJECT = Path(__file__).parents[1]
 ROOT = PROJECT.parents[1]
 GUIDE = ROOT / "docs/guides/python.md"
 PIP = [sys.executable, "-m", "pip", "--quiet", "--disable-pip-version-check"]
+PAGE_FILES = ["evidence_page.html", "evidence_pages.txt"]
 OFFLINE = ["--no-index", "--no-deps", "--no-build-isolation"]
 
 
@@ -74,6 +75,7 @@ def test_installed_package(source: str, node: Node, tmp_path: Path) -> None:
     origin = f"import scribe_ledger\nassert scribe_ledger.__file__.startswith({str(site)!r})\n"
     blocks = code_blocks(GUIDE, "python")
     check_script(python, origin + blocks[0], node, tmp_path)
+    assert all((site / "scribe_ledger" / name).exists() for name in PAGE_FILES)
     if source == "wheel":
         (tmp_path / "test_application.py").write_text(origin + blocks[-1])
         assert "1 passed" in run(tmp_path, python, "-m", "pytest", "-q", "test_application.py")

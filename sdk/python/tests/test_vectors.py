@@ -9,8 +9,8 @@ from typing import Any
 import pytest
 
 import scribe_ledger as scribe
-from scribe_ledger._encoding import KeyRange, decode_text, from_micros, parse_time
-from scribe_ledger._proofs import inclusion, ranges, versions
+from scribe_ledger._encoding import KeyRange, decode_text, from_micros, parse_time, to_bytes
+from scribe_ledger._proofs import evidence, inclusion, ranges, versions
 from scribe_ledger._proofs.keys import Keys, parse_valid_changes
 from scribe_ledger._proofs.note import check_signature, parse_checkpoint, parse_verifier
 from scribe_ledger._proofs.record import PUT, Record
@@ -97,10 +97,10 @@ def run_latest(proof: str, keys: list[str], request: Fields) -> Result:
 def run_history(proof: str, keys: list[str], request: Fields) -> Result:
     key, micros = b64decode(request["key_b64"]), number(request, "as_of_time")
     as_of = number(request, "as_of_seq") if micros is None else from_micros(micros)
-    evidence = scribe.check_history(proof, keys, key, as_of=as_of)
+    history = scribe.check_history(proof, keys, key, as_of=as_of)
     records = [describe(record) for record in versions.check_history(proof, key, as_of).records]
-    bounds = {"as_of": str(evidence.as_of), "from": str(evidence.from_seq)}
-    return evidence.checkpoint, bounds | {"records": records}
+    bounds = {"as_of": str(history.as_of), "from": str(history.from_seq)}
+    return history.checkpoint, bounds | {"records": records}
 
 
 def run_range(proof: str, keys: list[str], request: Fields) -> Result:
@@ -113,6 +113,17 @@ def run_range(proof: str, keys: list[str], request: Fields) -> Result:
         "end_b64": encode(page.keys.end),
         "next": page.cursor,
         "records": [describe(record) for record in page.records],
+    }
+
+
+def run_evidence(proof: str, keys: list[str], request: Fields) -> Result:
+    file = scribe.check_evidence(proof, keys)
+    assert scribe.check_evidence(scribe.evidence_html(file), keys).records == file.records
+    return file.checkpoint, {
+        "id": file.id,
+        "records": [describe(record) for record, _ in evidence.check_document(proof).rows],
+        "neighbor_keys_b64": [encode(to_bytes(key, "a key")) for key in file.neighbor_keys],
+        "other_records": str(file.other_records),
     }
 
 

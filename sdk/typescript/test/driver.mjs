@@ -1,6 +1,6 @@
 // Serves the scenario suite. internal/test/e2e/sdk_driver_test.go documents the protocol.
 
-import { createWriteStream, openAsBlob, readFileSync } from "node:fs";
+import { createWriteStream, openAsBlob, readFileSync, writeFileSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { pipeline } from "node:stream/promises";
 import * as scribe from "scribe-ledger";
@@ -129,6 +129,15 @@ const operations = {
     await writer.flush();
     return { seqs };
   },
+  async evidence(r) {
+    const [prefix, start, end] = [r.prefix, r.start, r.end].map(decode);
+    const period = { asOfTime: r.as_of_time, fromTime: r.from_time, toTime: r.to_time };
+    const evidence = await client.evidence({ prefix, start, end, history: r.history, ...period });
+    writeFileSync(r.path, scribe.evidenceHtml(evidence));
+    return evidence.records.map(entryOf);
+  },
+  check_evidence: async (r) =>
+    (await scribe.checkEvidence(readFileSync(r.path), r.verify)).records.map(entryOf),
   put_file: async (r) => ({
     seq: (await client.putStream(decode(r.key), await openAsBlob(r.path))).seq,
   }),

@@ -60,6 +60,13 @@ export function tampering(pattern: RegExp, edit: (body: string) => string): Fetc
   };
 }
 
+/** Adds a made-up signature to the checkpoint of an evidence document. */
+export function cosigned(json: string, name: string): string {
+  const document = JSON.parse(json) as { checkpoint: string };
+  document.checkpoint += `— ${name} ${btoa("x".repeat(76))}\n`;
+  return JSON.stringify(document);
+}
+
 /** A real node with a temporary directory. */
 export class Ledger {
   readonly dir = mkdtempSync(join(tmpdir(), "scribe-ts-"));

@@ -116,6 +116,17 @@ const verifiers: Record<string, (vector: Vector) => Promise<object>> = {
       records: page.records.map((record) => recordOf(new ProvenEntry(record))),
     };
   },
+  async evidence({ proof, keys }) {
+    const evidence = await scribe.checkEvidence(proof, keys);
+    const { id, records } = await scribe.checkEvidence(scribe.evidenceHtml(evidence), keys);
+    return {
+      checkpoint: summarize(evidence.checkpoint),
+      id,
+      records: records.map(recordOf),
+      neighbor_keys_b64: evidence.neighborKeys.map((key) => btoa(toByteString(key))),
+      other_records: String(evidence.otherRecords),
+    };
+  },
   async trust({ proof, keys, request }) {
     const [file, now] = [
       bytes(request.state_b64),

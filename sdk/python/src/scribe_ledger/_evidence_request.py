@@ -3,7 +3,7 @@
 from dataclasses import asdict
 from datetime import datetime, timedelta, timezone
 
-from ._encoding import KeyRange, check_time, to_bytes, to_micros
+from ._encoding import KeyRange, check_time, format_time, from_micros, to_bytes, to_micros
 from ._errors import StaleError, require
 from ._evidence import MAX_EVIDENCE_BYTES, accept_statement
 from ._proofs.claim import end_of
@@ -13,8 +13,8 @@ from ._results import EvidenceClaim, EvidenceFile
 from ._transport import Transport
 from ._wire import Request, build_target, parsing
 
-# How far the ledger's clock may be behind the client's.
-_MAX_SKEW = timedelta(minutes=5)
+# How far the ledger's clock may be behind the client's, in seconds.
+_MAX_SKEW = 300.0
 
 
 async def request_evidence(
@@ -22,7 +22,9 @@ async def request_evidence(
 ) -> EvidenceFile:
     """Return verified evidence. Without a prover, trust the key that the document names."""
     _check_arguments(asked)
-    asked_at, written = datetime.now(timezone.utc), prover.own.size if prover else 0
+    max_age = min(prover.max_age, _MAX_SKEW) if prover and prover.max_age else _MAX_SKEW
+    recent = datetime.now(timezone.utc) - timedelta(seconds=max_age)
+    written = prover.own.size if prover else 0
     keys = {name: to_bytes(getattr(asked, name), name) for name in ("prefix", "start", "end")}
     target = build_target("/v1/proof/evidence", params=asdict(asked) | keys)
     request = Request("GET", target, {"X-Scribe-Signature": "required"}, limit=MAX_EVIDENCE_BYTES)
@@ -30,14 +32,13 @@ async def request_evidence(
     with parsing("evidence"):
         text = response.body.decode()
     statement = check_document(text)
-    is_open_ended = _check_answers(statement.claim, asked, asked_at)
+    is_open_ended = _check_answers(statement.claim, asked, recent)
     if not prover:
         return accept_statement(text, statement, [statement.named_key])
     await prover.trust.accept(statement.checkpoint)
     if is_open_ended:
-        covers_writes = statement.after_seq >= min(
-            written, prover.own.size
-        )  # A failover resets it.
+        written = min(written, prover.own.size)  # A failover voids receipts.
+        covers_writes = statement.after_seq >= written
         require(covers_writes, "the period omits a write for which the client has a receipt")
     return accept_statement(text, statement, prover.trust.keys.valid_at(datetime.now(timezone.utc)))
 
@@ -55,10 +56,10 @@ def _check_arguments(asked: EvidenceClaim) -> None:
         raise ValueError("from_time must be before to_time")
 
 
-def _check_answers(claim: EvidenceClaim, asked: EvidenceClaim, asked_at: datetime) -> bool:
+def _check_answers(claim: EvidenceClaim, asked: EvidenceClaim, recent: datetime) -> bool:
     """Check that a claim is the requested one. Report whether the server chose its end.
 
-    A server may end a period now, because it cannot prove the future, but no earlier.
+    A server may end a period now, because it cannot prove the future, but not before `recent`.
     """
     for name, value in _selection(claim).items():
         require(value == _selection(asked)[name], f"the evidence has another {name} than requested")
@@ -66,10 +67,11 @@ def _check_answers(claim: EvidenceClaim, asked: EvidenceClaim, asked_at: datetim
     if end == asked_end:
         return False
     require(asked_end is None or end < asked_end, "the period ends later than requested")
-    if end < to_micros(asked_at - _MAX_SKEW):
+    if end < to_micros(recent):
+        last = format_time(from_micros(max(end - 1, 0)))
         raise StaleError(
-            f"the period ends earlier than requested, at {claim.to_time or claim.as_of_time}; if "
-            "the server is an archive or a clock is wrong, request a period that ends by then"
+            f"the period ends earlier than requested, at {last}; if the server is an archive or "
+            "a clock is wrong, request a period that ends by then"
         )
     return True
 

@@ -40,7 +40,7 @@ class Prover:
         self.records = Records(trust)
         self._limit = AccessLimit(trust, transport.credentials)
         self._reads = Reads(transport)
-        self._max_age = max_age
+        self.max_age = max_age
 
     async def prove_included(self, key: bytes, seq: int) -> tuple[Record, Proven]:
         record, checkpoint = check_inclusion(await self.trust.fetch("/verify/", key, {"seq": seq}))
@@ -146,7 +146,7 @@ class Prover:
 
     async def check_age(self, under: Checkpoint, size: int | None) -> None:
         """Check that one of the first size entries, or with None any entry, is within max_age."""
-        max_age = self._max_age
+        max_age = self.max_age
         if max_age is None:
             return
         if self.records.knows_recent(self.trust.size if size is None else size, max_age):

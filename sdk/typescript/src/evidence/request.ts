@@ -2,7 +2,7 @@
 
 import { toByteString, toExactText } from "../base/bytes.js";
 import { isEmpty } from "../base/keyrange.js";
-import { type Time, formatNanos, nowNanos, toNanos } from "../base/time.js";
+import { type Time, formatNanos, toNanos } from "../base/time.js";
 import { StaleError, check, checkArgument } from "../errors.js";
 import type { Transport } from "../http/transport.js";
 import { withQuery } from "../http/url.js";
@@ -13,8 +13,8 @@ import { verifyEvidence } from "../verify/evidence.js";
 import { type Evidence, toEvidence } from "./evidence.js";
 import { MAX_EVIDENCE_BYTES } from "./file.js";
 
-/** How far the ledger's clock may be behind the client's, in nanoseconds. */
-const MAX_SKEW = 300_000_000_000n;
+/** How far the ledger's clock may be behind the client's. */
+const MAX_SKEW_MS = 300_000;
 
 /** Returns verified evidence. Without a prover, it trusts the key that the document names. */
 export async function requestEvidence(
@@ -22,13 +22,15 @@ export async function requestEvidence(
   prover: Prover | undefined,
   options: EvidenceOptions,
 ): Promise<Evidence> {
-  const [asked, askedAt, context] = [toClaim(options), nowNanos(), { signal: options.signal }];
+  const [asked, context] = [toClaim(options), { signal: options.signal }];
+  const maxAgeMs = Math.min(prover?.maxAgeMs ?? Infinity, MAX_SKEW_MS);
+  const recent = toNanos(new Date(Date.now() - maxAgeMs));
   await prover?.trust.load(context);
   const written = prover?.own.size ?? 0n;
   const body = await transport.get(pathOf(asked), context, MAX_EVIDENCE_BYTES);
   const json = toExactText(body) ?? "";
   const statement = await verifyEvidence(json);
-  const isOpenEnded = verifyAnswers(statement.claim, asked, askedAt);
+  const isOpenEnded = verifyAnswers(statement.claim, asked, recent);
   if (!prover) return toEvidence(json, statement, [statement.namedKey]);
   await prover.trust.accept(statement.checkpoint, context);
   // A failover resets the client's writes.
@@ -86,17 +88,17 @@ function pathOf({ fromTime, toTime, asOfTime, ...selection }: Claim): string {
 
 /**
  * Verifies that a claim is the requested one, and reports whether the server chose its end. A server
- * may end a period now, because it cannot prove the future, but no earlier.
+ * may end a period now, because it cannot prove the future, but not before `recent`.
  */
-function verifyAnswers(claim: Claim, asked: Claim, askedAt: bigint): boolean {
+function verifyAnswers(claim: Claim, asked: Claim, recent: bigint): boolean {
   for (const name of ["prefix", "start", "end", "history", "values", "fromTime"] as const) {
     check(claim[name] === asked[name], `the evidence has another ${name} than requested`);
   }
   const [end = 0n, askedEnd] = [endOf(claim), endOf(asked)];
   if (end === askedEnd) return false;
   check(askedEnd === undefined || end < askedEnd, "the period ends later than requested");
-  if (end >= askedAt - MAX_SKEW) return true;
+  if (end >= recent) return true;
   throw new StaleError(
-    `the period ends earlier than requested, at ${formatNanos(claim.asOfTime ?? end)}; if the server is an archive or a clock is wrong, request a period that ends by then`,
+    `the period ends earlier than requested, at ${formatNanos(end - MICROSECOND)}; if the server is an archive or a clock is wrong, request a period that ends by then`,
   );
 }

@@ -52,7 +52,7 @@ export class Prover {
     verifiers: readonly string[],
     identity: Identity,
     store?: TrustStore,
-    private readonly maxAgeMs?: number,
+    readonly maxAgeMs?: number,
   ) {
     this.trust = new Trust(transport, verifiers, store);
     this.records = new RecordReader(transport);

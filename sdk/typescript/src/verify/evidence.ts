@@ -196,7 +196,9 @@ async function verifyRows(listed: Fields[], proven: LedgerRecord[], hasValues: b
     const hasValue = hasValues && record.op === "put";
     check(fields.hasBytes("value") === hasValue, "a value is missing or unexpected");
     const value = hasValue ? fromByteString(exactBytes(fields, "value")) : undefined;
-    const isIntact = !value || (BigInt(value.length) === record.size && (await hashValue(value)) === record.valueHash);
+    const isIntact =
+      !value ||
+      (BigInt(value.length) === record.size && (await hashValue(value)) === record.valueHash);
     check(isIntact, `the value of entry ${record.seq} differs from its hash in the ledger`);
     rows.push({ record, value });
   }

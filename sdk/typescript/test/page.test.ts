@@ -1,0 +1,219 @@
+// Opens evidence pages in Chromium as their readers do: from a file, without a network.
+
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import axe from "axe-core";
+import type { Browser, Page } from "playwright-core";
+import { Client, type Evidence, evidenceHtml, fingerprint } from "scribe-ledger";
+import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
+import { launchChromium, skipsChromium } from "./chromium.js";
+import { Ledger, cosigned, loadVectors } from "./harness.js";
+
+const MARKUP = `</script><img src="x.png" onerror="alert(1)"><svg onload="alert(1)"/>`;
+const LONG = "line\n".repeat(50) + "the end";
+const BINARY = new Uint8Array([37, 80, 68, 70, 0, 255]);
+
+describe.skipIf(skipsChromium)("an evidence page", () => {
+  const ledger = new Ledger();
+  const path = join(ledger.dir, "evidence.html");
+  const url = pathToFileURL(path).href;
+  /** Requests, dialogs, errors and violations of the content security policy. */
+  const incidents: string[] = [];
+  let browser: Browser;
+  let page: Page;
+  let client: Client;
+  let evidence: Evidence;
+
+  beforeAll(async () => {
+    [browser] = await Promise.all([launchChromium(), ledger.start()]);
+    page = await browser.newPage({ offline: true });
+    page.on("request", (request) => request.url() === url || incidents.push(request.url()));
+    page.on("dialog", (dialog) => incidents.push(dialog.message()) && dialog.dismiss());
+    page.on("console", (message) => incidents.push(message.text()));
+    page.on("pageerror", (error) => incidents.push(error.message));
+    client = new Client(ledger.url, { verify: ledger.key });
+    await client.batch([
+      { op: "put", key: "b/<b>neighbor", value: "secret" },
+      { op: "put", key: "c/json", json: { cents: 1200 } },
+      { op: "put", key: `c/${MARKUP}`, value: MARKUP, contentType: "text/html" },
+      { op: "put", key: "c/\u202egnp.exe\n", value: "a\u200b\x1b\tb\nc" },
+      {
+        op: "put",
+        key: new Uint8Array([99, 47, 255]),
+        value: BINARY,
+        contentType: "application/pdf",
+      },
+      { op: "put", key: "c/" + "long".repeat(50), value: LONG },
+    ]);
+    await client.delete("c/json");
+    const many = Array.from({ length: 250 }, (_, i) => `many/${i}`);
+    await client.batch(many.map((key) => ({ op: "put", key, value: key })));
+    evidence = await client.evidence({ prefix: "c/", history: true });
+  });
+
+  afterEach(() => expect(incidents.splice(0)).toEqual([]));
+
+  afterAll(async () => {
+    await browser.close();
+    await ledger.remove();
+  });
+
+  /** Opens the page for a document, and returns the state of its verdict and its entries. */
+  async function open(json: string, tab = page, save = (html: string): string | Buffer => html) {
+    writeFileSync(path, save(evidenceHtml({ json } as Evidence)));
+    await tab.goto(url);
+    return tab.evaluate(async () => {
+      const verdict = document.getElementById("verdict") as HTMLElement;
+      while (verdict.textContent.includes("Checking")) await new Promise((r) => setTimeout(r));
+      const seqs = [...document.querySelectorAll("td.entry")].map((cell) => cell.textContent);
+      return { state: verdict.dataset.state, seqs };
+    });
+  }
+
+  const cells = (column: string) => page.locator(`td.${column}`).allTextContents();
+
+  async function expectAccessible(): Promise<void> {
+    const { violations } = await page.evaluate<axe.AxeResults>("axe.run()");
+    expect(violations.map(({ id, nodes }) => `${id}: ${nodes[0].html}`)).toEqual([]);
+    expect(await page.evaluate("document.documentElement.scrollWidth > innerWidth")).toBe(false);
+  }
+
+  test("passes the vectors", async () => {
+    const vectors = loadVectors("evidence");
+    const inputs = vectors.map(({ proof, keys }) => ({ proof, trusted: fingerprint(keys[0]) }));
+    await open("");
+    // Running the page's script on a fresh body is many times faster than loading a file.
+    const results = await page.evaluate(
+      async ({ html, inputs }) => {
+        const pristine = new DOMParser().parseFromString(html, "text/html").body;
+        const results = [];
+        for (const { proof, trusted } of inputs) {
+          document.body = pristine.cloneNode(true) as HTMLElement;
+          const [data, inert] = document.scripts;
+          data.text = proof;
+          inert.replaceWith(Object.assign(document.createElement("script"), { text: inert.text }));
+          const verdict = document.getElementById("verdict") as HTMLElement;
+          await new Promise((r) => new MutationObserver(r).observe(verdict, { attributes: true }));
+          const { state } = verdict.dataset;
+          const seqs = [...document.querySelectorAll("td.entry")].map((cell) => cell.textContent);
+          const input = document.querySelector<HTMLInputElement>("#expected");
+          if (input) Object.assign(input, { value: trusted }).dispatchEvent(new Event("input"));
+          results.push({ state, seqs, compared: verdict.dataset.state });
+        }
+        return results;
+      },
+      { html: evidenceHtml({ json: "" } as Evidence), inputs },
+    );
+    for (const [i, { name, want }] of vectors.entries()) {
+      const { state, seqs, compared } = results[i];
+      const records = (want as { records: { seq: string }[] } | undefined)?.records;
+      if (records) expect([state, seqs], name).toEqual(["verified", records.map(({ seq }) => seq)]);
+      // Only the reader can tell that a key is not the ledger's.
+      else if (state === "verified") expect(compared, name).toBe("rejected");
+      else expect([state, seqs], name).toEqual(["rejected", []]);
+    }
+  });
+
+  test("states the claim, and shows users' text as text", async () => {
+    await open(evidence.json);
+    expect(await page.innerText("h1")).toBe("Verified: 6 records, complete and unaltered");
+    expect(await page.innerText("dl")).toMatch(
+      /begins with c\/[^]*start of the ledger[^]*Every version/,
+    );
+    expect((await cells("key")).slice(1, 4)).toEqual([
+      `c/${MARKUP}`,
+      "c/U+202Egnp.exeU+000A",
+      "c/\\xFF",
+    ]);
+    expect(await cells("value")).toEqual([
+      '{"cents":1200}',
+      MARKUP,
+      "aU+200BU+001B\tb\nc",
+      `6 bytes, application/pdfSHA-256 ${evidence.records[3].valueHash}Save`,
+      "line\nline\nline\nline\nline … continues Show more",
+      "Deleted",
+    ]);
+    expect(await page.innerText("#neighbors")).toContain("b/<b>neighbor");
+    expect(await page.locator("img, svg").count()).toBe(0);
+
+    await page.getByRole("button", { name: "Show more" }).press("Enter");
+    expect((await cells("value"))[4]).toBe(LONG);
+    const [download] = await Promise.all([page.waitForEvent("download"), page.click("td button")]);
+    expect(download.suggestedFilename()).toBe("entry-4.pdf");
+    expect(readFileSync(await download.path())).toEqual(Buffer.from(BINARY));
+  });
+
+  test("does not present the name of a witness as checked", async () => {
+    await open(cosigned(evidence.json, "bank.example"));
+    expect(await page.innerText("#witnesses")).toBe("bank.example");
+    expect(await page.innerText("#witnessed")).toContain("has not checked them");
+  });
+
+  test("compares the fingerprint", async () => {
+    await open(evidence.json, page, (html) =>
+      Buffer.from("\ufeff" + html.replaceAll("\n", "\r\n"), "utf16le"),
+    );
+    const shown = (await page.textContent("#fingerprint")) ?? "";
+    expect(shown.replaceAll(" ", "")).toBe(evidence.fingerprint);
+    for (const [typed, verdict] of [
+      [shown.toUpperCase(), "the key that you expected"],
+      [shown.slice(0, 20), "One step is left"],
+      [ledger.key, "the key that you expected"],
+      ["0".repeat(64), "another key"],
+    ]) {
+      await page.fill("#expected", typed);
+      expect(await page.innerText("#verdict")).toContain(verdict);
+    }
+  });
+
+  test("shows a long table in parts, and prints all of it", async () => {
+    const { seqs } = await open((await client.evidence({ prefix: "many/" })).json);
+    expect([seqs.length, await page.innerText("#shown")]).toEqual([
+      200,
+      "Showing 200 of 250 records.",
+    ]);
+    await page.click("#more");
+    expect(new Set(await cells("key")).size).toBe(250);
+    await page.fill("#search", "MANY/99");
+    expect(await cells("key")).toEqual(["many/99"]);
+    await page.evaluate("dispatchEvent(new Event('beforeprint'))");
+    expect(await cells("key")).toHaveLength(250);
+    await page.evaluate("dispatchEvent(new Event('afterprint'))");
+    expect(await cells("key")).toEqual(["many/99"]);
+  });
+
+  test("is accessible in both color schemes, narrow and wide", async () => {
+    await open(evidence.json);
+    await page.evaluate(axe.source);
+    for (const [colorScheme, width] of [
+      ["dark", 360],
+      ["light", 1440],
+    ] as const) {
+      await page.emulateMedia({ colorScheme });
+      await page.setViewportSize({ width, height: 900 });
+      await expectAccessible();
+    }
+  });
+
+  test("shows the reason for a rejection, and nothing of the file", async () => {
+    await open(evidence.json.replace("1200", "1300"));
+    expect(await page.innerText("#verdict")).toMatch(/Rejected[^]*value of entry 1 differs/);
+    expect(await page.locator("table, dl").count()).toBe(0);
+    await page.evaluate(axe.source);
+    await expectAccessible();
+  });
+
+  test.each([
+    ["WebCrypto", "delete Crypto.prototype.subtle"],
+    ["Ed25519", "SubtleCrypto.prototype.importKey = () => Promise.reject(new Error())"],
+    ["JavaScript", ""],
+  ])("verifies nothing without %s", async (missing, script) => {
+    const tab = await browser.newPage({ javaScriptEnabled: script !== "" });
+    if (script) await tab.addInitScript(script);
+    expect(await open(evidence.json, tab)).toEqual({ state: "unchecked", seqs: [] });
+    expect(await tab.innerText("#verdict")).toContain(missing);
+    expect(await tab.innerText("body")).not.toMatch(/verified|proven/i);
+    await tab.close();
+  });
+});
