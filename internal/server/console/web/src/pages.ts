@@ -1,5 +1,6 @@
 import type { ComponentType } from "preact";
 import { Admin } from "./admin/admin.js";
+import { Browse, Verify } from "./lazy.js";
 import { Overview } from "./overview/overview.js";
 import type { Permission } from "./session.js";
 import { Storage } from "./storage/storage.js";
@@ -18,6 +19,14 @@ export interface Page {
 /** The pages in the order of the navigation. A role starts on the first one that it may use. */
 export const PAGES: Page[] = [
   { name: "overview", title: "Overview", icon: "pulse", needs: ["operate"], component: Overview },
+  { name: "browse", title: "Browse", icon: "list", needs: ["inspect"], component: Browse },
+  {
+    name: "verify",
+    title: "Verify",
+    icon: "shield",
+    needs: ["inspect", "operate"],
+    component: Verify,
+  },
   {
     name: "storage",
     title: "Storage",

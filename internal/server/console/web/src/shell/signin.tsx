@@ -1,5 +1,7 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
+import { Verify } from "../lazy.js";
+import { href, useRoute } from "../router.js";
 import { Button, Checkbox, ErrorState, Field, Notice, sentence, useAction } from "../ui/index.js";
 import { Brand } from "./brand.js";
 
@@ -23,7 +25,24 @@ interface Props {
   signIn(accessKey: string): Promise<void>;
 }
 
-export function SignIn({ reason, signIn }: Props) {
+/** Asks for an access key. Checking a file needs none. */
+export function SignIn(props: Props) {
+  const { page, params } = useRoute();
+  if (page !== "verify" || String(params)) return <SignInForm {...props} />;
+  return (
+    <main class="public stack">
+      <div class="heading">
+        <Brand />
+        <a class="button" href={href("")}>
+          Sign in
+        </a>
+      </div>
+      <Verify />
+    </main>
+  );
+}
+
+function SignInForm({ reason, signIn }: Props) {
   const input = useRef<HTMLInputElement>(null);
   const [acceptsPlain, setAcceptsPlain] = useState(false);
   const action = useAction(async () => signIn(parseAccessKey(input.current?.value ?? "")));
@@ -59,6 +78,7 @@ export function SignIn({ reason, signIn }: Props) {
       <p class="muted small">
         An admin creates access keys on the Admin page, or with <code>scribe key add</code>.
       </p>
+      <a href={href("verify")}>Check an evidence file without signing in</a>
     </Entrance>
   );
 }

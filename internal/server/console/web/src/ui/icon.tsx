@@ -4,7 +4,6 @@ const CIRCLE = "M12 3a9 9 0 1 0 0 18 9 9 0 0 0 0-18z";
 const PATHS = {
   alert: "M12 4 2.5 20h19zM12 10v4.5M12 17.3v.2",
   check: "m5 12.5 4.5 4.5L19 7.5",
-  clock: CIRCLE + "M12 7.5V12l3 2",
   close: "M6 6l12 12M18 6 6 18",
   copy: "M9 9h11v11H9zM15 5V4H4v11h1",
   download: "M12 4v11m-4.5-4.5L12 15l4.5-4.5M5 20h14",

@@ -1,0 +1,74 @@
+// The columns that lists of entries share.
+
+import { Badge, Bytes, type Column, Icon, Time, UserText } from "../ui/index.js";
+import { imageType, previewText } from "./formats.js";
+import { type Query, linkTo, linkToProof } from "./query.js";
+import type { Row } from "./rows.js";
+
+/** Shortens long keys in lists. */
+const MAX_NAME_BYTES = 200;
+
+export function Name({ name }: { name: Uint8Array }) {
+  return (
+    <span class="mono">
+      <UserText text={name.subarray(0, MAX_NAME_BYTES)} />
+      {name.length > MAX_NAME_BYTES && "…"}
+    </span>
+  );
+}
+
+export function Preview({ row: { op, value, contentType } }: { row: Row }) {
+  if (op === "delete") return <Badge tone="danger">Deleted</Badge>;
+  const text = value && previewText(value);
+  const kind = value?.length === 0 ? "Empty" : ((value && imageType(value)) ?? contentType);
+  return (
+    <span class={text ? "preview mono" : "preview muted"}>
+      <UserText text={text || kind} />
+    </span>
+  );
+}
+
+/** Links to the drawing of the row's proof. */
+function ProofLink({ row: { keyBytes, seq, proven } }: { row: Row }) {
+  if (!proven) return <Badge tone="warning">Not verified</Badge>;
+  const label = `Entry ${seq} is verified. Show its proof`;
+  const tone = proven === "current" ? "ok" : "info";
+  return (
+    <a
+      class={`proof-link ${tone}`}
+      href={linkToProof(keyBytes, seq)}
+      aria-label={label}
+      title={label}
+    >
+      <Icon name="shield" />
+    </a>
+  );
+}
+
+export function Writer({ row: { principal } }: { row: Row }) {
+  return principal ? <UserText text={principal} /> : <span class="muted">anonymous</span>;
+}
+
+export const DETAIL_COLUMNS: Column<Row>[] = [
+  { title: "Value", cell: (row) => <Preview row={row} /> },
+  { title: "Size", kind: "number", optional: true, cell: (row) => <Bytes value={row.size} /> },
+  { title: "Writer", optional: true, cell: (row) => <Writer row={row} /> },
+  { title: "Written", optional: true, cell: (row) => <Time value={row.time} /> },
+  { title: "Seq", kind: "number", optional: true, cell: (row) => String(row.seq) },
+  { title: "Proof", kind: "actions", cell: (row) => <ProofLink row={row} /> },
+];
+
+/** Returns the columns of a list in seq order. */
+export function changeColumns({ view, prefix }: Query): Column<Row>[] {
+  return [
+    {
+      title: "Key",
+      cell: ({ keyBytes: key, seq }) => (
+        <a class="entry-link" href={linkTo({ view, prefix, key, seq })}>
+          <Name name={key} />
+        </a>
+      ),
+    },
+    ...DETAIL_COLUMNS,
+  ];
+}

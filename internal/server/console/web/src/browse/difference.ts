@@ -1,0 +1,61 @@
+import { structuredPatch } from "diff";
+import { decodeText, hexDump, indentJson } from "./formats.js";
+
+const MAX_BINARY_BYTES = 256 << 10;
+/** Bounds the time of a comparison, which grows with the square of the changed lines. */
+const MAX_CHANGED_LINES = 1000;
+const MAX_LINE_CHARACTERS = 2000;
+
+export interface Line {
+  kind: "same" | "removed" | "added" | "gap";
+  text: string;
+  /** The line's number in the older and in the newer value. */
+  before?: number;
+  after?: number;
+}
+
+export type Difference =
+  | { kind: "equal" }
+  | { kind: "tooLarge" }
+  | { kind: "lines"; format: "JSON" | "text" | "hex"; lines: Line[] };
+
+/** Compares two values line by line: as indented JSON, as text or in hex, whichever fits both. */
+export function compareValues(older: Uint8Array, newer: Uint8Array): Difference {
+  if (older.length === newer.length && older.every((byte, i) => byte === newer[i])) {
+    return { kind: "equal" };
+  }
+  const [a, b] = [decodeText(older), decodeText(newer)];
+  if (a === undefined || b === undefined) {
+    if (Math.max(older.length, newer.length) > MAX_BINARY_BYTES) return { kind: "tooLarge" };
+    return compareLines("hex", hexDump(older), hexDump(newer));
+  }
+  const [x, y] = [a && indentJson(a), b && indentJson(b)];
+  // Values that differ only in white space are compared as text, which shows that.
+  const isJson = x !== undefined && y !== undefined && x !== y;
+  return isJson ? compareLines("JSON", x, y) : compareLines("text", a, b);
+}
+
+function compareLines(format: "JSON" | "text" | "hex", older: string, newer: string): Difference {
+  // Ending both with a newline makes a missing one show as a line of its own.
+  const [a, b] = [older, newer].map((text) => text && text + "\n");
+  const options = { context: 3, maxEditLength: MAX_CHANGED_LINES, timeout: 3000 };
+  const patch = structuredPatch("", "", a, b, "", "", options);
+  if (!patch) return { kind: "tooLarge" };
+  const lines: Line[] = [];
+  for (const hunk of patch.hunks) {
+    let [before, after] = [hunk.oldStart, hunk.newStart];
+    if (before > 1) lines.push({ kind: "gap", text: "" });
+    for (const line of hunk.lines) {
+      const text = clip(line.slice(1));
+      if (line[0] === "-") lines.push({ kind: "removed", text, before: before++ });
+      else if (line[0] === "+") lines.push({ kind: "added", text, after: after++ });
+      else lines.push({ kind: "same", text, before: before++, after: after++ });
+    }
+  }
+  return { kind: "lines", format, lines };
+}
+
+function clip(line: string): string {
+  const rest = line.length - MAX_LINE_CHARACTERS;
+  return rest > 0 ? `${line.slice(0, MAX_LINE_CHARACTERS)}… (${rest} more characters)` : line;
+}

@@ -1,0 +1,97 @@
+import { useEffect, useMemo, useState } from "preact/hooks";
+import { UnprovableError } from "scribe-ledger";
+import { Button, Dialog, Field, formatBytes, formatCount, plural, useAction } from "../ui/index.js";
+import { type Ledger, useLedger } from "../verify/ledger.js";
+import { Failure } from "../verify/verdict.js";
+import { type Query, momentOf } from "./query.js";
+import { type Row, mapConcurrently, proveRow } from "./rows.js";
+import { fileName, saveFile } from "./save.js";
+import { type TableFormat, encodeEntry, encodeHeader } from "./tables.js";
+
+const MAX_ROWS = 100_000;
+const MAX_BYTES = 128 << 20;
+const BATCH_ROWS = 50;
+
+/** Saves all pages of a list. A failed check saves nothing. */
+export function DownloadDialog({ query, onClose }: { query: Query; onClose(): void }) {
+  const ledger = useLedger();
+  const [format, setFormat] = useState<TableFormat>("csv");
+  const [count, setCount] = useState(0);
+  const abort = useMemo(() => new AbortController(), []);
+  useEffect(() => () => abort.abort(), []);
+
+  const { run, isBusy, error } = useAction(async () => {
+    const parts = [encodeHeader(format)];
+    let bytes = 0;
+    for await (const row of readAll(ledger, query, abort.signal)) {
+      bytes += row.value?.length ?? 0;
+      if (parts.push(encodeEntry(format, row)) > MAX_ROWS + 1 || bytes > MAX_BYTES) {
+        const limits = `${formatCount(MAX_ROWS)} rows or ${formatBytes(MAX_BYTES)}`;
+        throw new Error(`the list has more than ${limits}; narrow it, or use scribe export`);
+      }
+      if (parts.length % BATCH_ROWS === 0) setCount(parts.length);
+    }
+    abort.signal.throwIfAborted();
+    saveFile(`${fileName(query.prefix, "ledger")}-${query.view}.${format}`, parts);
+    onClose();
+  });
+
+  return (
+    <Dialog title={`Download these ${query.view}`} onClose={onClose}>
+      <form class="stack" onSubmit={run}>
+        <p>
+          The file has all pages of the list, including all folders. Its field <code>proven</code>{" "}
+          says what this browser verified for each row. Unlike evidence, it proves nothing to
+          others.
+        </p>
+        <Field label="Format">
+          <select
+            value={format}
+            onChange={(event) => setFormat(event.currentTarget.value as TableFormat)}
+          >
+            <option value="csv">CSV, for spreadsheets</option>
+            <option value="ndjson">NDJSON, with exact values</option>
+          </select>
+        </Field>
+        {error !== undefined && <Failure title="Nothing was saved" error={error} />}
+        <div class="row end">
+          {isBusy && <span class="muted small">{plural(count, "row")}</span>}
+          <Button onClick={onClose}>Cancel</Button>
+          <Button type="submit" variant="primary" icon="download" busy={isBusy}>
+            Download
+          </Button>
+        </div>
+      </form>
+    </Dialog>
+  );
+}
+
+/** Yields a whole list with its values, and proves as much as the access key allows. */
+async function* readAll(ledger: Ledger, query: Query, signal: AbortSignal): AsyncGenerator<Row> {
+  const { plain, verified } = ledger;
+  const { view, prefix, filter, op, fromTime, toTime } = query;
+  const options = { prefix, filter, fromTime, toTime, keysOnly: !ledger.mayReadValues, signal };
+  const range = { ...options, ...momentOf(query) };
+  if (view === "keys" && verified && ledger.mayProveLists) {
+    let hasBegun = false;
+    try {
+      for await (const entry of verified.range(range)) {
+        hasBegun = true;
+        yield entry;
+      }
+      return;
+    } catch (error) {
+      // An access key with prefixes gets no proof of a range that extends beyond them.
+      if (!(error instanceof UnprovableError) || ledger.mayProveFeeds || hasBegun) throw error;
+    }
+  }
+  const batch: Row[] = [];
+  const prove = () =>
+    mapConcurrently(batch.splice(0), (row) => proveRow(ledger, row, Infinity, signal));
+  for await (const entry of view === "keys"
+    ? plain.range(range)
+    : plain.entries({ ...options, op })) {
+    if (batch.push(entry) === BATCH_ROWS || entry.size > 1 << 20) yield* await prove();
+  }
+  yield* await prove();
+}

@@ -1,0 +1,113 @@
+import { useEffect, useMemo, useState } from "preact/hooks";
+import { type Evidence, evidenceHtml } from "scribe-ledger";
+import { Button, Checkbox, Dialog, Field, Notice, useAction } from "../ui/index.js";
+import { Claim, Disclosure, describeKeys } from "../verify/claim.js";
+import { useLedger } from "../verify/ledger.js";
+import { Failure } from "../verify/verdict.js";
+import { afterKey } from "./keys.js";
+import { type Query, parseTime } from "./query.js";
+import { fileName, saveFile } from "./save.js";
+
+const TIME_EXAMPLE = "2026-03-01 10:30";
+
+/** Makes evidence for the open key or prefix, and says what it reveals before it is saved. */
+export function EvidenceDialog({ query, onClose }: { query: Query; onClose(): void }) {
+  const { verified, mayReadValues } = useLedger();
+  const { key, prefix } = query;
+  const bounds = key ? { start: key, end: afterKey(key) } : { prefix };
+  const [history, setHistory] = useState(key !== undefined || query.view !== "keys");
+  const [values, setValues] = useState(mayReadValues);
+  const [from, setFrom] = useState(query.fromTime ?? "");
+  const [end, setEnd] = useState(query.asOfTime ?? query.toTime ?? "");
+  const [made, setMade] = useState<{ evidence: Evidence; isShortened: boolean }>();
+  const abort = useMemo(() => new AbortController(), []);
+  useEffect(() => () => abort.abort(), []);
+  // Without a start, a snapshot includes its last moment, as the list on the page does.
+  const isSnapshot = !from.trim() && query.toTime === undefined && (!history || !!query.asOfTime);
+
+  const { run, isBusy, error } = useAction(async () => {
+    const [fromTime, endTime] = [from, end].map((t) =>
+      t.trim() ? parseTime(t.trim()) : undefined,
+    );
+    const period = isSnapshot ? { asOfTime: endTime } : { fromTime, toTime: endTime };
+    const options = { ...bounds, ...period, history, values, signal: abort.signal };
+    const evidence = await verified?.evidence(options);
+    if (!evidence) return;
+    const { asOfTime, toTime = asOfTime } = evidence.claim;
+    setMade({ evidence, isShortened: Date.parse(toTime ?? "") < Date.parse(endTime ?? "") - 1 });
+  });
+
+  if (made) {
+    const { evidence, isShortened } = made;
+    const name = `${fileName(key ?? prefix, "ledger")}-evidence`;
+    return (
+      <Dialog key="save" title="Save the evidence" onClose={onClose}>
+        <Claim evidence={evidence} />
+        {isShortened && (
+          <Notice tone="warning" title="The period was shortened">
+            The requested end is in the future, so the evidence ends now.
+          </Notice>
+        )}
+        <Disclosure evidence={evidence} />
+        <div class="row end">
+          <Button onClick={onClose}>Close</Button>
+          <Button onClick={() => saveFile(`${name}.json`, [evidence.json])}>Save as JSON</Button>
+          <Button
+            variant="primary"
+            icon="download"
+            onClick={() => saveFile(`${name}.html`, [evidenceHtml(evidence)])}
+          >
+            Save as HTML
+          </Button>
+        </div>
+      </Dialog>
+    );
+  }
+  return (
+    <Dialog key="options" title="Make evidence" onClose={onClose}>
+      <form class="stack" onSubmit={run}>
+        <p>
+          One file with the records of {describeKeys(bounds)}, and the proof that none is altered or
+          missing. Anyone can check it offline.
+        </p>
+        <div>
+          <Checkbox
+            label="Every version, including deletes"
+            checked={history}
+            onChange={setHistory}
+          />
+          {mayReadValues && (
+            <Checkbox label="Include the values" checked={values} onChange={setValues} />
+          )}
+        </div>
+        <Field label="From (UTC)" hint="If empty, from the start of the ledger.">
+          <input
+            placeholder={TIME_EXAMPLE}
+            value={from}
+            onInput={(e) => setFrom(e.currentTarget.value)}
+          />
+        </Field>
+        <Field label={isSnapshot ? "As of (UTC)" : "Before (UTC)"} hint="If empty, until now.">
+          <input
+            placeholder={TIME_EXAMPLE}
+            value={end}
+            onInput={(e) => setEnd(e.currentTarget.value)}
+          />
+        </Field>
+        {(query.filter ?? query.op ?? query.asOf) !== undefined && (
+          <Notice tone="warning">
+            Evidence selects only by key and time. The page's seq, JSON filter and operation do not
+            apply.
+          </Notice>
+        )}
+        {error !== undefined && <Failure title="No evidence was made" error={error} />}
+        <div class="row end">
+          <Button onClick={onClose}>Cancel</Button>
+          <Button type="submit" variant="primary" busy={isBusy}>
+            Continue
+          </Button>
+        </div>
+      </form>
+    </Dialog>
+  );
+}

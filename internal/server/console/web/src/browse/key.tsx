@@ -1,0 +1,148 @@
+import { useState } from "preact/hooks";
+import { useSession } from "../session.js";
+import { Button, Bytes, Card, EmptyState, Facts, Loading, Time, UserText } from "../ui/index.js";
+import { type Ledger, useLedger, useRead } from "../verify/ledger.js";
+import { Failure, Verdict } from "../verify/verdict.js";
+import { Writer } from "./cells.js";
+import { Comparison } from "./compare.js";
+import { DeleteDialog, PutDialog } from "./edit.js";
+import { EvidenceDialog } from "./evidence.js";
+import { toBase64 } from "./formats.js";
+import type { Key } from "./keys.js";
+import { type Page, listVersions } from "./listing.js";
+import { Breadcrumbs, PastNotice } from "./place.js";
+import { type Query, isPast, linkTo, linkToProof, momentOf } from "./query.js";
+import type { Row } from "./rows.js";
+import { Timeline } from "./timeline.js";
+import { Value, loadVersion } from "./value.js";
+
+export type KeyQuery = Query & { key: Key };
+
+/** Shows one version of a key beside the key's history. */
+export function KeyView({ query }: { query: KeyQuery }) {
+  const { may } = useSession();
+  const { verified, mayProveLists } = useLedger();
+  const [dialog, setDialog] = useState<"evidence" | "put" | "delete">();
+  const [reloads, setReloads] = useState(0);
+  const { key, seq, compare } = query;
+  const inputs = [toBase64(key), query.asOf, query.asOfTime, reloads];
+  const shown = useRead((ledger, signal) => selectVersion(ledger, query, signal), [...inputs, seq]);
+  const row = shown.value?.rows.at(0);
+  const mayChange = may("write") && shown.value && seq === undefined && !isPast(query);
+  const live = row?.op === "put" ? row : undefined;
+  // The key may have changed, whether or not the write has succeeded.
+  const closeAndReload = () => {
+    setDialog(undefined);
+    setReloads((n) => n + 1);
+  };
+
+  return (
+    <>
+      <div class="heading">
+        <Breadcrumbs query={query} />
+        <div class="row">
+          {verified && mayProveLists && (
+            <Button icon="shield" onClick={() => setDialog("evidence")}>
+              Evidence
+            </Button>
+          )}
+          {mayChange && live && (
+            <Button icon="trash" onClick={() => setDialog("delete")}>
+              Delete
+            </Button>
+          )}
+          {mayChange && (
+            <Button variant="primary" icon="edit" onClick={() => setDialog("put")}>
+              {live ? "Edit" : "Put a value"}
+            </Button>
+          )}
+        </div>
+      </div>
+      <PastNotice query={query} />
+      {shown.error ? (
+        <Failure title="The key could not be read" error={shown.error} retry={shown.reload} />
+      ) : (
+        <div class="key-view">
+          {!shown.value ? (
+            <Card>
+              <Loading label="Reading and verifying" />
+            </Card>
+          ) : !row ? (
+            <Absent query={query} page={shown.value} />
+          ) : compare === undefined ? (
+            <VersionCard query={query} row={row} />
+          ) : (
+            <Comparison query={query} row={row} other={compare} />
+          )}
+          <Timeline query={query} inputs={inputs} selected={row?.seq} />
+        </div>
+      )}
+      {dialog === "evidence" && (
+        <EvidenceDialog query={query} onClose={() => setDialog(undefined)} />
+      )}
+      {dialog === "put" && <PutDialog target={key} replaces={live} onClose={closeAndReload} />}
+      {dialog === "delete" && live && <DeleteDialog row={live} onClose={closeAndReload} />}
+    </>
+  );
+}
+
+async function selectVersion(ledger: Ledger, query: KeyQuery, signal: AbortSignal): Promise<Page> {
+  const { key, seq } = query;
+  return seq === undefined
+    ? listVersions(ledger, key, momentOf(query), 1, signal)
+    : loadVersion(ledger, key, seq, signal);
+}
+
+function VersionCard({ query, row }: { query: KeyQuery; row: Row }) {
+  const isPut = row.op === "put";
+  return (
+    <Card
+      title={`${isPut ? "Version" : "Deleted by entry"} ${row.seq}`}
+      actions={
+        query.seq !== undefined && (
+          <a href={linkTo({ ...query, seq: undefined })}>Show the newest</a>
+        )
+      }
+    >
+      <Value key={String(row.seq)} row={row}>
+        <p class="coverage">
+          <Verdict proven={row.proven} /> {describeGuarantee(query, row)}{" "}
+          {row.proven && <a href={linkToProof(query.key, row.seq)}>Show the proof</a>}
+        </p>
+        <Facts
+          facts={{
+            Written: <Time value={row.time} />,
+            Writer: <Writer row={row} />,
+            "Content type": isPut ? <UserText text={row.contentType} /> : undefined,
+            Size: isPut ? <Bytes value={row.size} /> : undefined,
+          }}
+        />
+      </Value>
+    </Card>
+  );
+}
+
+function describeGuarantee(query: Query, { proven }: Row): string {
+  if (!proven) return "This is only the node's claim.";
+  if (proven === "current") {
+    return `This ${isPast(query) ? "was" : "is"} the newest version in the signed ledger.`;
+  }
+  return query.seq === undefined
+    ? "This version is in the signed ledger. Not proven, because the access key has prefixes: that it is the newest."
+    : "This version is in the signed ledger.";
+}
+
+function Absent({ query, page }: { query: Query; page: Page }) {
+  const isProven = page.proven === "current";
+  const title = query.seq === undefined ? "This key has no versions" : "No such version";
+  return (
+    <Card>
+      <EmptyState icon="search" title={title}>
+        <p class="coverage">
+          <Verdict proven={isProven ? "current" : undefined} />{" "}
+          {isProven ? "The signed ledger proves this." : "This is only the node's claim."}
+        </p>
+      </EmptyState>
+    </Card>
+  );
+}

@@ -1,0 +1,212 @@
+import { useRef, useState } from "preact/hooks";
+import { ENDPOINT } from "../api.js";
+import { useSession } from "../session.js";
+import {
+  Button,
+  Card,
+  type Column,
+  Command,
+  EmptyState,
+  Icon,
+  Loading,
+  Table,
+  plural,
+} from "../ui/index.js";
+import { useLedger, useRead } from "../verify/ledger.js";
+import { Failure, Verdict } from "../verify/verdict.js";
+import { DETAIL_COLUMNS, Name, changeColumns } from "./cells.js";
+import { DownloadDialog } from "./download.js";
+import { PutDialog } from "./edit.js";
+import { EvidenceDialog } from "./evidence.js";
+import { parentOf } from "./keys.js";
+import { type KeyRow, type Page, listChanges, listKeys } from "./listing.js";
+import { LiveTail } from "./live.js";
+import { Breadcrumbs, PastNotice } from "./place.js";
+import {
+  type Query,
+  type View,
+  countFilters,
+  isPast,
+  linkTo,
+  linkToList,
+  momentOf,
+} from "./query.js";
+import { SearchForm } from "./search.js";
+
+const VIEWS: [View, string][] = [
+  ["keys", "Keys"],
+  ["changes", "Changes"],
+  ["live", "Live"],
+];
+
+/** Shows the keys under a prefix, their changes, or their live tail. */
+export function ListView({ query }: { query: Query }) {
+  const { may } = useSession();
+  const { verified, mayProveLists } = useLedger();
+  const [dialog, setDialog] = useState<"download" | "evidence" | "put">();
+  const [reloads, setReloads] = useState(0);
+  const close = () => setDialog(undefined);
+  const id = `${linkTo(query)} ${reloads}`;
+  return (
+    <>
+      <div class="heading">
+        <Breadcrumbs query={query} />
+        <div class="row">
+          {query.view !== "live" && (
+            <Button icon="download" onClick={() => setDialog("download")}>
+              Download
+            </Button>
+          )}
+          {verified && mayProveLists && (
+            <Button icon="shield" onClick={() => setDialog("evidence")}>
+              Evidence
+            </Button>
+          )}
+          {may("write") && !isPast(query) && (
+            <Button variant="primary" icon="plus" onClick={() => setDialog("put")}>
+              New key
+            </Button>
+          )}
+        </div>
+      </div>
+      <PastNotice query={query} />
+      <Card class="listing">
+        <nav class="view-tabs" aria-label="Views">
+          {VIEWS.map(([view, title]) => (
+            <a href={linkToList(query, { view })} aria-current={view === query.view && "page"}>
+              {title}
+            </a>
+          ))}
+        </nav>
+        <SearchForm query={query} reload={() => setReloads(reloads + 1)} />
+        {query.view === "live" ? (
+          <LiveTail key={id} query={query} />
+        ) : (
+          <Rows id={id} query={query} />
+        )}
+      </Card>
+      {dialog === "download" && <DownloadDialog query={query} onClose={close} />}
+      {dialog === "evidence" && <EvidenceDialog query={query} onClose={close} />}
+      {dialog === "put" && <PutDialog prefix={query.prefix} onClose={close} />}
+    </>
+  );
+}
+
+function Rows({ id, query }: { id: string; query: Query }) {
+  const isKeys = query.view === "keys";
+  const {
+    value: page,
+    error,
+    reload,
+  } = useRead((ledger, signal) => (isKeys ? listKeys : listChanges)(ledger, query, signal), [id]);
+  // Lists only run forward, so the way back is remembered.
+  const earlier = useRef(new Map<string, string>()).current;
+  if (error) return <Failure title="The list could not be read" error={error} retry={reload} />;
+  if (!page) return <Loading label="Reading and verifying" />;
+
+  const next = page.next && linkToList(query, page.next);
+  if (next) earlier.set(next, linkTo(query));
+  const previous = earlier.get(linkTo(query));
+  const isFirst = (query.start ?? query.from) === undefined;
+  return (
+    <>
+      <Coverage query={query} page={page} />
+      {page.rows.length === 0 ? (
+        <NoRows query={query} />
+      ) : (
+        <Table
+          label={isKeys ? "Keys" : "Changes"}
+          columns={isKeys ? keyColumns(query) : changeColumns(query)}
+          rows={page.rows}
+          rowKey={(row) => String(row.seq)}
+        />
+      )}
+      {(next || !isFirst) && (
+        <nav class="row end" aria-label="Paging">
+          <span class="muted small">{plural(page.rows.length, "row")}</span>
+          {!isFirst && (
+            <a class="button" href={previous ?? linkToList(query)}>
+              {previous ? "Previous page" : "First page"}
+            </a>
+          )}
+          {next && (
+            <a class="button" href={next}>
+              Next page
+            </a>
+          )}
+        </nav>
+      )}
+    </>
+  );
+}
+
+/** Says what is proven about a page, and what is not. */
+function Coverage({ query, page: { proven, rows } }: { query: Query; page: Page }) {
+  const cause =
+    countFilters(query) > 0
+      ? "the node applied the filters"
+      : "this access key gets no proof of the whole range";
+  let text = "Nothing on this page is proven.";
+  if (proven === "current") {
+    text = `Each row is the newest version${isPast(query) ? " at that moment" : ""}, and no key is omitted.`;
+  } else if (proven && rows.length === 0) {
+    text = "Not proven: that nothing matches.";
+  } else if (proven && query.view === "changes") {
+    text =
+      "Each row is in the ledger. Not proven: that the node listed exactly the matching changes.";
+  } else if (proven) {
+    text = `Each row is in the ledger. Not proven, because ${cause}: that it is the newest version, and that the list has exactly the matching keys.`;
+  }
+  return (
+    <p class="coverage">
+      <Verdict proven={rows.length > 0 || proven === "current" ? proven : undefined} /> {text}
+    </p>
+  );
+}
+
+function keyColumns(query: Query): Column<KeyRow>[] {
+  const shared = parentOf(query.prefix).length;
+  return [
+    {
+      title: "Key",
+      cell: ({ keyBytes: key, folder }) => (
+        <a
+          class="entry-link"
+          href={
+            folder ? linkToList(query, { prefix: folder }) : linkTo({ key, ...momentOf(query) })
+          }
+        >
+          <Icon name={folder ? "folder" : "file"} />
+          {/* A key can be equal to its folder. */}
+          <Name name={(folder ?? key).subarray(key.length > shared ? shared : 0)} />
+        </a>
+      ),
+    },
+    ...DETAIL_COLUMNS.map((column) => ({
+      ...column,
+      cell: (row: KeyRow) => !row.folder && column.cell(row),
+    })),
+  ];
+}
+
+function NoRows({ query }: { query: Query }) {
+  const { may, identity } = useSession();
+  const isNarrowed = query.prefix.length > 0 || countFilters(query) > 0 || isPast(query);
+  if (isNarrowed || (query.start ?? query.from) !== undefined || identity.prefixes) {
+    return (
+      <EmptyState icon="search" title={`No ${query.view} match`}>
+        <p>Try a shorter prefix, or fewer filters. Prefixes are case-sensitive.</p>
+      </EmptyState>
+    );
+  }
+  return (
+    <EmptyState icon="list" title="The ledger has no keys yet">
+      {may("write") && (
+        <>
+          <p>Choose New key, or write the first one from a terminal:</p>
+          <Command text={`scribe put greeting 'hello, ledger' --endpoint ${ENDPOINT}`} />
+        </>
+      )}
+    </EmptyState>
+  );
+}

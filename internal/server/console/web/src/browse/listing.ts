@@ -1,0 +1,161 @@
+// Reads one page of keys, changes or versions. The node's plain list plans each page, because it is
+// cheap and tells which values are small enough to load. What is shown then comes from proofs.
+
+import { type Client, type Guarantee, UnprovableError } from "scribe-ledger";
+import type { Ledger } from "../verify/ledger.js";
+import { type Key, afterFolder, afterKey, folderOf, isSameKey } from "./keys.js";
+import { type Query, countFilters, momentOf } from "./query.js";
+import {
+  type Row,
+  collect,
+  expectMatch,
+  haveSameSeqs,
+  isSmall,
+  mapConcurrently,
+  proveRow,
+  proveRows,
+  proveRun,
+  toRow,
+} from "./rows.js";
+
+export const PAGE_SIZE = 50;
+
+/** A key, or a folder with its first key. */
+export type KeyRow = Row & { folder?: Key };
+
+export interface Page {
+  rows: KeyRow[];
+  /** "current" if the page omits nothing, and "inclusion" if only its rows are proven. */
+  proven?: Guarantee;
+  /** Where the next page starts, if there is one. */
+  next?: Pick<Query, "start" | "from">;
+}
+
+type Moment = ReturnType<typeof momentOf>;
+
+/** Successive rows that one range proof covers. */
+interface Span {
+  start?: Key;
+  end?: Key;
+  rows: KeyRow[];
+}
+
+export async function listKeys(ledger: Ledger, query: Query, signal: AbortSignal): Promise<Page> {
+  const { verified } = ledger;
+  const moment = momentOf(query);
+  if (verified) {
+    // All requests read one state. This also checks the key and the history if the page is empty.
+    const { size } = await verified.checkpoint({ signal });
+    if (size === 0n) return { rows: [], proven: "current" };
+    if (!moment.asOfTime && (moment.asOf ?? size) >= size) moment.asOf = size - 1n;
+  }
+  const listed = await scan(ledger.plain, query, moment, signal);
+  const following = listed.splice(PAGE_SIZE).at(0);
+  const next = following && { start: following.folder ?? following.keyBytes };
+
+  if (verified && ledger.mayProveLists && countFilters(query) === 0) {
+    const prove = async ({ start, end, rows }: Span) => {
+      const keysOnly = !ledger.mayReadValues || rows.length === 0 || !rows.every(isSmall);
+      const range = { prefix: query.prefix, start, end, ...moment, keysOnly };
+      const limits = { limit: rows.length + 1, pageSize: 1000 };
+      const entries = await collect(verified.range({ ...range, ...limits, signal }));
+      expectMatch(haveSameSeqs(entries, rows));
+      expectMatch(entries.every((entry, i) => isSameKey(entry.keyBytes, rows[i].keyBytes)));
+      return entries.map((entry, i) => ({ ...toRow(entry), folder: rows[i].folder }));
+    };
+    try {
+      const spans = await mapConcurrently(toSpans(listed, query.start, next?.start), prove);
+      return { rows: spans.flat(), proven: "current", next };
+    } catch (error) {
+      // An access key with prefixes gets no proof of a range that extends beyond them.
+      if (!(error instanceof UnprovableError) || ledger.mayProveFeeds) throw error;
+    }
+  }
+  const rows = await proveRows(ledger, listed, signal);
+  const withFolders = rows.map((row, i) => ({ ...row, folder: listed[i].folder }));
+  return { rows: withFolders, proven: verified && "inclusion", next };
+}
+
+/** Lists puts and deletes, oldest first. */
+export async function listChanges(
+  ledger: Ledger,
+  query: Query,
+  signal: AbortSignal,
+): Promise<Page> {
+  const { prefix, from, filter, op, fromTime, toTime } = query;
+  const selection = { prefix, from, filter, op, fromTime, toTime, keysOnly: true };
+  const listed = await collect(
+    ledger.plain.entries({ ...selection, limit: PAGE_SIZE + 1, signal }),
+  );
+  const following = listed.splice(PAGE_SIZE).at(0);
+  const rows = await ((filter ?? op)
+    ? proveRows(ledger, listed, signal)
+    : proveRun(ledger, prefix, listed, signal));
+  const next = following && { from: following.seq };
+  return { rows, proven: ledger.verified && "inclusion", next };
+}
+
+/** Lists at most `limit` versions of a key without their values, newest first. */
+export async function listVersions(
+  ledger: Ledger,
+  key: Key,
+  moment: Moment,
+  limit: number,
+  signal: AbortSignal,
+): Promise<Page> {
+  const { plain, verified, mayProveLists } = ledger;
+  const options = { ...moment, keysOnly: true, limit, signal };
+  if (verified && mayProveLists) {
+    const entries = await collect(verified.history(key, options));
+    return { rows: entries.map((entry) => toRow(entry)), proven: "current" };
+  }
+  const listed = await collect(plain.history(key, options));
+  const rows = await mapConcurrently(listed, (entry) => proveRow(ledger, entry, -1, signal));
+  return { rows, proven: verified && "inclusion" };
+}
+
+/** Lists one row more than a page. It skips the rest of each folder, however large that is. */
+async function scan(plain: Client, query: Query, moment: Moment, signal: AbortSignal) {
+  const { prefix, filter, fromTime, toTime } = query;
+  const selection = { prefix, filter, fromTime, toTime, ...moment, keysOnly: true, signal };
+  const isFlat = query.isFlat || countFilters(query) > 0;
+  const rows: KeyRow[] = [];
+  for (let start = query.start, limit = PAGE_SIZE + 1; rows.length <= PAGE_SIZE;) {
+    const [entries, before] = [
+      await collect(plain.range({ ...selection, start, limit })),
+      rows.length,
+    ];
+    for (const entry of entries) {
+      const folder = isFlat ? undefined : folderOf(entry.keyBytes, prefix);
+      const previous = rows.at(-1)?.folder;
+      if (!folder || !previous || !isSameKey(folder, previous)) {
+        rows.push({ ...toRow(entry), folder });
+      }
+    }
+    if (entries.length < limit) break;
+    const { folder, keyBytes } = rows[rows.length - 1];
+    start = folder ? afterFolder(folder) : afterKey(keyBytes);
+    limit = rows.length - before > 1 || !folder ? PAGE_SIZE + 1 : 2;
+  }
+  return rows.slice(0, PAGE_SIZE + 1);
+}
+
+/**
+ * Divides a page into spans, which leave out only the further keys of its folders. A span has
+ * either small values or large ones.
+ */
+function toSpans(rows: KeyRow[], start?: Key, end?: Key): Span[] {
+  const spans: Span[] = [];
+  let span: Span = { start, rows: [] };
+  const cut = (end: Key, start: Key) => {
+    spans.push({ ...span, end });
+    span = { start, rows: [] };
+  };
+  for (const row of rows) {
+    const { keyBytes: key, folder } = row;
+    if (span.rows.some((other) => isSmall(other) !== isSmall(row))) cut(key, key);
+    span.rows.push(row);
+    if (folder) cut(afterKey(key), afterFolder(folder));
+  }
+  return [...spans, { ...span, end }];
+}

@@ -1,0 +1,53 @@
+// Shows where and when in the ledger the user is.
+
+import { useEffect, useRef } from "preact/hooks";
+import { Notice, UserText } from "../ui/index.js";
+import { toBase64 } from "./formats.js";
+import { pathTo } from "./keys.js";
+import { type Query, isPast, linkTo, linkToList } from "./query.js";
+
+const MAX_CRUMBS = 12;
+
+/** Links to each folder above the open key or prefix. */
+export function Breadcrumbs({ query }: { query: Query }) {
+  const place = query.key ?? query.prefix;
+  const path = pathTo(place).slice(-MAX_CRUMBS);
+  const nav = useRef<HTMLElement>(null);
+  const id = [toBase64(place), query.key ? "key" : query.view].join();
+  const shown = useRef<string>(undefined);
+  useEffect(() => {
+    // The link that led here is gone, and with it the focus.
+    const isLost = shown.current !== undefined || history.length > 1;
+    if (isLost && document.activeElement === document.body) nav.current?.focus();
+    shown.current = id;
+  }, [id]);
+
+  return (
+    <nav ref={nav} class="crumbs" aria-label="Key path" tabIndex={-1}>
+      <ol>
+        {[place.subarray(0, 0), ...path].map((prefix, i, all) => {
+          const name = i ? <UserText text={prefix.subarray(all[i - 1].length)} /> : "All keys";
+          return (
+            <li class={i ? "mono" : ""}>
+              {i === path.length ? (
+                <strong aria-current="page">{name}</strong>
+              ) : (
+                <a href={linkToList(query, { prefix })}>{name}</a>
+              )}
+            </li>
+          );
+        })}
+      </ol>
+    </nav>
+  );
+}
+
+export function PastNotice({ query }: { query: Query }) {
+  if (!isPast(query)) return null;
+  return (
+    <Notice tone="info">
+      This is the ledger as of <strong>{query.asOfTime ?? `entry ${query.asOf}`}</strong>.{" "}
+      <a href={linkTo({ ...query, asOf: undefined, asOfTime: undefined })}>Return to the present</a>
+    </Notice>
+  );
+}

@@ -1,0 +1,118 @@
+// The state of the Browse page, which is kept in the URL.
+
+import type { Op } from "scribe-ledger";
+import { type Params, href } from "../router.js";
+import { type Key, keyParam, parseKeyParam } from "./keys.js";
+
+export type View = "keys" | "changes" | "live";
+
+export interface Query {
+  view: View;
+  prefix: Key;
+  /** Lists all keys under the prefix instead of folders. */
+  isFlat: boolean;
+  /** Where the page starts: a key in a list of keys, and a seq in a list of changes or versions. */
+  start?: Key;
+  from?: bigint;
+  asOf?: bigint;
+  asOfTime?: string;
+  filter?: string;
+  op?: Op;
+  fromTime?: string;
+  toTime?: string;
+  /** The key that is open, its version, and the version to compare that with. */
+  key?: Key;
+  seq?: bigint;
+  compare?: bigint;
+}
+
+const TIME = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(:\d\d(?:\.\d+)?)?)? ?(Z|UTC|[+-]\d\d:\d\d)?$/i;
+
+/** Parses the parameters of a link. It ignores those that the view does not support. */
+export function parseQuery(params: URLSearchParams): Query {
+  const optional = <T>(name: string, parse: (text: string) => T) => {
+    const text = params.get(name)?.trim();
+    return text ? parse(text) : undefined;
+  };
+  const [start, key] = ["start", "key"].map((name) => parseKeyParam(params, name));
+  const view = (["changes", "live"] as const).find((v) => v === params.get("view")) ?? "keys";
+  const op = (["put", "delete"] as const).find((op) => op === params.get("op"));
+  return {
+    view,
+    prefix: parseKeyParam(params, "prefix"),
+    isFlat: params.has("flat"),
+    start: start.length > 0 ? start : undefined,
+    from: optional("from", parseSeq),
+    ...(view === "keys" ? optional("as_of", parseMoment) : { op }),
+    filter: optional("filter", String),
+    ...(view !== "live" && {
+      fromTime: optional("from_time", parseTime),
+      toTime: optional("to_time", parseTime),
+    }),
+    key: key.length > 0 ? key : undefined,
+    seq: optional("seq", parseSeq),
+    compare: optional("compare", parseSeq),
+  };
+}
+
+/** Returns the link to a query. */
+export function linkTo(query: Partial<Query>): string {
+  const params: Params = {
+    view: query.view === "keys" ? undefined : query.view,
+    ...keyParam("prefix", query.prefix),
+    ...keyParam("key", query.key),
+    flat: query.isFlat ? "1" : undefined,
+    as_of: query.asOf?.toString() ?? query.asOfTime,
+    filter: query.filter,
+    op: query.op,
+    from_time: query.fromTime,
+    to_time: query.toTime,
+    ...keyParam("start", query.start),
+    from: query.from?.toString(),
+    seq: query.seq?.toString(),
+    compare: query.compare?.toString(),
+  };
+  return href("browse", params);
+}
+
+/** Returns the link to the first page of a list that differs from `query` in `changes`. */
+export function linkToList(query: Query, changes: Partial<Query> = {}): string {
+  const reset = { start: undefined, from: undefined, key: undefined };
+  return linkTo({ ...query, ...reset, seq: undefined, compare: undefined, ...changes });
+}
+
+export function linkToProof(key: Key, seq: bigint): string {
+  return href("verify", { ...keyParam("key", key), seq: String(seq) });
+}
+
+/** Returns the options of the SDK that select a state of the ledger. */
+export function momentOf({ asOf, asOfTime }: Query): Pick<Query, "asOf" | "asOfTime"> {
+  return { asOf, asOfTime };
+}
+
+export function isPast({ asOf, asOfTime }: Query): boolean {
+  return (asOf ?? asOfTime) !== undefined;
+}
+
+export function countFilters({ filter, op, fromTime, toTime }: Query): number {
+  return [filter, op, fromTime, toTime].filter(Boolean).length;
+}
+
+export function parseSeq(text: string): bigint {
+  if (/^#?\d{1,19}$/.test(text)) return BigInt(text.replace("#", ""));
+  throw new Error(`invalid seq "${text}": expected the number of an entry`);
+}
+
+/** Parses a seq or a time. */
+export function parseMoment(text: string): Pick<Query, "asOf" | "asOfTime"> {
+  return /^#?\d+$/.test(text) ? { asOf: parseSeq(text) } : { asOfTime: parseTime(text) };
+}
+
+/** Converts a date with an optional time and zone to RFC 3339. The default zone is UTC. */
+export function parseTime(text: string): string {
+  const [, date, clock = "00:00", seconds = ":00", zone = "Z"] = TIME.exec(text) ?? [];
+  const time = `${date}T${clock}${seconds}${/^[zu]/i.test(zone) ? "Z" : zone}`;
+  // Date.parse accepts February 30.
+  if (Date.parse(time) >= 0 && new Date(`${date}T${clock}Z`).toJSON().startsWith(date)) return time;
+  throw new Error(`invalid time "${text}": expected a form such as 2026-03-01 or 2026-03-01 10:30`);
+}

@@ -1,0 +1,103 @@
+// Turns entries that the node has listed into rows that may be shown.
+
+import { type Entry, InvalidArgumentError, VerificationError } from "scribe-ledger";
+import type { Ledger } from "../verify/ledger.js";
+import type { Key } from "./keys.js";
+
+/** An entry that is ready to be shown. `proven` covers all of its fields, including `value`. */
+export type Row = Pick<
+  Entry,
+  "keyBytes" | "seq" | "time" | "op" | "size" | "contentType" | "principal" | "value" | "proven"
+>;
+
+/** The largest value that a list loads. */
+export const PREVIEW_BYTES = 2048;
+
+/** Browsers open six connections to a node, and the live tail holds one. */
+const MAX_CONCURRENT = 4;
+/** The most records that are read to prove a run of entries. */
+const MAX_RUN = 2048n;
+
+export function toRow(entry: Row, changes: Partial<Row> = {}): Row {
+  const { keyBytes, seq, time, op, size, contentType, principal, value, proven } = entry;
+  return { keyBytes, seq, time, op, size, contentType, principal, value, proven, ...changes };
+}
+
+/** Proves that a listed entry is in the ledger, and loads its value if that is small enough. */
+export async function proveRow(
+  { plain, verified, mayReadValues }: Ledger,
+  listed: Row,
+  maxValueBytes: number,
+  signal: AbortSignal,
+): Promise<Row> {
+  const { keyBytes: key, seq } = listed;
+  const isWanted = mayReadValues && listed.op === "put" && listed.size <= maxValueBytes;
+  const value = isWanted
+    ? (listed.value ?? (await plain.get(key, { seq, signal }))?.value)
+    : undefined;
+  const unproven = toRow(listed, { value, proven: undefined });
+  if (!verified) return unproven;
+  try {
+    const { entry } = await verified.prove(key, seq, { value, signal });
+    expectMatch(entry.op === listed.op && entry.size === listed.size);
+    return toRow(entry);
+  } catch (error) {
+    // Browsers remove the keys "." and ".." from the URL of the proof.
+    if (error instanceof InvalidArgumentError && key.length <= 2) return unproven;
+    throw error;
+  }
+}
+
+export function proveRows(ledger: Ledger, listed: Row[], signal: AbortSignal): Promise<Row[]> {
+  return mapConcurrently(listed, (entry) => proveRow(ledger, entry, PREVIEW_BYTES, signal));
+}
+
+/**
+ * Is like `proveRows` for successive entries with a prefix. If they lie close together, a few
+ * requests prove them all.
+ */
+export async function proveRun(
+  ledger: Ledger,
+  prefix: Key,
+  listed: Row[],
+  signal: AbortSignal,
+): Promise<Row[]> {
+  const { verified, mayProveFeeds, mayReadValues } = ledger;
+  const isDense = listed.length > 1 && listed[listed.length - 1].seq - listed[0].seq < MAX_RUN;
+  if (!verified || !mayProveFeeds || !isDense || !listed.every(isSmall)) {
+    return proveRows(ledger, listed, signal);
+  }
+  const run = { prefix, from: listed[0].seq, limit: listed.length };
+  const entries = await collect(verified.entries({ ...run, keysOnly: !mayReadValues, signal }));
+  expectMatch(haveSameSeqs(entries, listed));
+  return entries.map((entry) => toRow(entry, { proven: "inclusion" }));
+}
+
+export function isSmall({ size }: Row): boolean {
+  return size <= PREVIEW_BYTES;
+}
+
+export function haveSameSeqs(a: Row[], b: Row[]): boolean {
+  return a.length === b.length && a.every(({ seq }, i) => seq === b[i].seq);
+}
+
+export function expectMatch(isMatch: boolean): void {
+  if (!isMatch) throw new VerificationError("the node's list differs from its proof");
+}
+
+export async function collect<T>(items: AsyncIterable<T>): Promise<T[]> {
+  const list: T[] = [];
+  for await (const item of items) list.push(item);
+  return list;
+}
+
+/** Maps items in order, a few at a time. It starts no further call after a failure. */
+export async function mapConcurrently<T, R>(items: T[], map: (item: T) => Promise<R>) {
+  const results: R[] = [];
+  let next = 0;
+  const work = async () => {
+    for (let i; (i = next++) < items.length;) results[i] = await map(items[i]);
+  };
+  await Promise.all(Array.from({ length: MAX_CONCURRENT }, work)).finally(() => (next = Infinity));
+  return results;
+}

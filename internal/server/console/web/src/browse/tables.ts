@@ -1,0 +1,54 @@
+// Encodes entries as CSV and NDJSON, with the field names of the HTTP API.
+
+import { decodeText, toBase64 } from "./formats.js";
+import type { Row } from "./rows.js";
+
+export type TableFormat = "csv" | "ndjson";
+
+const COLUMNS = [
+  ...["key", "seq", "time", "op", "principal", "content_type", "size", "proven"],
+  ...["value", "key_b64", "value_b64"],
+];
+
+/** Matches -5, +1.5e3, -1.234,50, -1 234 and -5%. */
+const NUMBER = /^[-+]?[.,]?\d+(?:[.,' \u00a0\u202f]\d+)*\.?(?:[eE][-+]?\d+)?%?$/;
+
+/** Returns what precedes the first entry. The byte-order mark makes Excel detect UTF-8. */
+export function encodeHeader(format: TableFormat): string {
+  return format === "csv" ? `\ufeff${COLUMNS.join()}\r\n` : "";
+}
+
+export function encodeEntry(format: TableFormat, entry: Row): string {
+  const fields: Partial<Record<string, string | number | bigint>> = {
+    ...bytesField("key", entry.keyBytes),
+    seq: entry.seq,
+    time: entry.time,
+    op: entry.op,
+    principal: entry.principal || undefined,
+    content_type: entry.op === "put" ? entry.contentType : undefined,
+    size: entry.size,
+    proven: entry.proven ?? "unverified",
+    ...(entry.value && bytesField("value", entry.value)),
+  };
+  if (format === "csv") {
+    return COLUMNS.map((name) => encodeCell(String(fields[name] ?? ""))).join() + "\r\n";
+  }
+  const members = Object.entries(fields).flatMap(([name, value]) =>
+    value === undefined
+      ? []
+      : `"${name}":${typeof value === "string" ? JSON.stringify(value) : value}`,
+  );
+  return `{${members.join()}}\n`;
+}
+
+/** Quotes a cell and defuses a formula, by the rules of `scribe export`. */
+export function encodeCell(cell: string): string {
+  const trimmed = cell.replace(/^[\s\u0085]+/, "").trimEnd();
+  if (/^[=+\-@＝＋－＠][^]/.test(trimmed) && !NUMBER.test(trimmed)) cell = "'" + cell;
+  return /["\r\n,;\t]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell;
+}
+
+function bytesField(name: string, bytes: Uint8Array): Record<string, string> {
+  const text = decodeText(bytes);
+  return text === undefined ? { [`${name}_b64`]: toBase64(bytes) } : { [name]: text };
+}

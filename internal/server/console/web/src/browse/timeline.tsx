@@ -1,0 +1,95 @@
+import { Badge, Bytes, Card, Loading, Time } from "../ui/index.js";
+import { useRead } from "../verify/ledger.js";
+import { Failure } from "../verify/verdict.js";
+import { Writer } from "./cells.js";
+import type { KeyQuery } from "./key.js";
+import { parentOf } from "./keys.js";
+import { listVersions } from "./listing.js";
+import { isPast, linkTo, momentOf } from "./query.js";
+
+const PAGE_SIZE = 20;
+
+const COVERAGE = {
+  current: "Verified: no version is omitted.",
+  inclusion: "Each version is verified. Not proven: that none is omitted.",
+  none: "Not verified.",
+};
+
+/** Lists the versions of a key. It reads them again when `inputs` change. */
+export function Timeline(props: { query: KeyQuery; inputs: unknown[]; selected?: bigint }) {
+  const { query, selected } = props;
+  const { key, from } = query;
+  const moment = from === undefined ? momentOf(query) : { asOf: from };
+  const { value, error, reload } = useRead(
+    (ledger, signal) => listVersions(ledger, key, moment, PAGE_SIZE + 1, signal),
+    [...props.inputs, from],
+  );
+  if (value?.rows.length === 0 && from === undefined) return null;
+  const older = value?.rows.at(PAGE_SIZE);
+  return (
+    <Card title="History" description={value && COVERAGE[value.proven ?? "none"]}>
+      {error !== undefined && <Failure title="No history" error={error} retry={reload} />}
+      {!value && !error && <Loading />}
+      {value && (
+        <ol class="timeline" aria-label="Versions">
+          {value.rows.slice(0, PAGE_SIZE).map((row, i) => {
+            const { seq } = row;
+            const isNewest = i === 0 && from === undefined;
+            const link = linkTo({ ...query, seq: isNewest ? undefined : seq, compare: undefined });
+            const isShown = seq === selected || seq === query.compare;
+            return (
+              <li key={String(seq)} class={`${row.op} ${isShown ? "shown" : ""}`}>
+                <div class="row">
+                  <a class="version" href={link} aria-current={seq === selected && "true"}>
+                    Version {String(seq)}
+                  </a>
+                  {row.op === "delete" && <Badge tone="danger">Deleted</Badge>}
+                  {isNewest && !isPast(query) && <Badge>Newest</Badge>}
+                  {selected !== undefined && !isShown && (
+                    <a
+                      class="compare"
+                      href={linkTo({ ...query, compare: seq })}
+                      aria-label={`Compare with version ${seq}`}
+                    >
+                      Compare
+                    </a>
+                  )}
+                </div>
+                <a
+                  class="moment"
+                  href={linkTo({ prefix: parentOf(key), asOf: seq })}
+                  title="Browse the ledger as of this entry"
+                >
+                  <Time value={row.time} />
+                </a>
+                <div class="muted small">
+                  <Writer row={row} />
+                  {row.op === "put" && (
+                    <>
+                      {" · "}
+                      <Bytes value={row.size} />
+                    </>
+                  )}
+                </div>
+              </li>
+            );
+          })}
+        </ol>
+      )}
+      {(older || from !== undefined) && (
+        <div class="row">
+          {from !== undefined && (
+            <a class="button" href={linkTo({ ...query, from: undefined })}>
+              Newest versions
+            </a>
+          )}
+          {older && (
+            <a class="button" href={linkTo({ ...query, from: older.seq })}>
+              Older versions
+            </a>
+          )}
+        </div>
+      )}
+    </Card>
+  );
+}

@@ -1,0 +1,65 @@
+import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
+import { VerificationError } from "scribe-ledger";
+import { Button, EmptyState, Loading, formatBytes } from "../ui/index.js";
+import { type Ledger, useLedger, useRead } from "../verify/ledger.js";
+import { Failure } from "../verify/verdict.js";
+import type { Key } from "./keys.js";
+import { type Page, listVersions } from "./listing.js";
+import { type Row, toRow } from "./rows.js";
+import { Viewer } from "./viewer.js";
+
+/** A larger value is loaded only on request. */
+export const MAX_AUTOMATIC_BYTES = 4 << 20;
+
+/** Reads the record of exactly one version. The page has no rows if there is no such version. */
+export async function loadVersion(
+  ledger: Ledger,
+  key: Key,
+  seq: bigint,
+  signal: AbortSignal,
+): Promise<Page> {
+  const { rows, proven } = await listVersions(ledger, key, { asOf: seq }, 1, signal);
+  const exact = rows.filter((row) => row.seq === seq);
+  return { rows: exact.map((row) => toRow(row, { proven: row.proven && "inclusion" })), proven };
+}
+
+/** Reads the value of a version, which is verified if the row is. A delete has an empty value. */
+export async function loadValue(ledger: Ledger, row: Row, signal: AbortSignal) {
+  if (row.op === "delete") return new Uint8Array();
+  const client = (row.proven && ledger.verified) || ledger.plain;
+  const version = await client.get(row.keyBytes, { seq: row.seq, signal });
+  if (!version) throw new VerificationError("the node withholds the value of a listed version");
+  return version.value;
+}
+
+/** Loads and shows the value of a row. Its children are withheld until the value is verified. */
+export function Value({ row, children }: { row: Row; children: ComponentChildren }) {
+  const { mayReadValues } = useLedger();
+  const [isWanted, setIsWanted] = useState(row.size <= MAX_AUTOMATIC_BYTES);
+  const isLoaded = row.op === "put" && mayReadValues && isWanted;
+  const { value, error, reload } = useRead(
+    async (ledger, signal) => (isLoaded ? loadValue(ledger, row, signal) : undefined),
+    [isLoaded],
+  );
+  if (error) return <Failure title="The value could not be read" error={error} retry={reload} />;
+  if (isLoaded && !value) return <Loading label="Reading and verifying" />;
+  return (
+    <>
+      {children}
+      {value ? (
+        <Viewer name={row.keyBytes} bytes={value} />
+      ) : row.op === "delete" ? (
+        <EmptyState icon="trash" title="The key was deleted">
+          <p>Its earlier versions remain in the history.</p>
+        </EmptyState>
+      ) : mayReadValues ? (
+        <EmptyState icon="file" title="This value is large">
+          <Button onClick={() => setIsWanted(true)}>Load {formatBytes(row.size)}</Button>
+        </EmptyState>
+      ) : (
+        <EmptyState icon="lock" title="This role cannot read values" />
+      )}
+    </>
+  );
+}

@@ -1,0 +1,94 @@
+// Describes verified evidence.
+
+import type { Bounds, Data, Evidence } from "scribe-ledger";
+import { afterKey, encodeText, isSameKey } from "../browse/keys.js";
+import { Facts, Notice, UserText, formatCount, plural } from "../ui/index.js";
+import { Fingerprint } from "./verdict.js";
+
+export function Claim({ evidence }: { evidence: Evidence }) {
+  const { claim, records, checkpoint, cosigners } = evidence;
+  const { fromTime, toTime, asOfTime } = claim;
+  const content = claim.history ? "every put and delete" : "the newest version of each live key";
+  return (
+    <div class="claim">
+      <Facts
+        facts={{
+          Keys: describeKeys(claim),
+          Period: `from ${fromTime ?? "the start of the ledger"} ${asOfTime ? `through ${asOfTime}` : `to just before ${toTime}`}`,
+          Records: `${formatCount(records.length)}: ${content}, ${claim.values ? "with" : "without"} values`,
+          Checkpoint: (
+            <>
+              {plural(checkpoint.size, "entry", "entries")} of <UserText text={checkpoint.origin} />
+            </>
+          ),
+          Witnesses:
+            cosigners.length === 0 ? (
+              "no witness signatures"
+            ) : (
+              <UserText text={`${cosigners.join(", ")} (not verified here)`} />
+            ),
+          Fingerprint: <Fingerprint digits={evidence.fingerprint} />,
+        }}
+      />
+    </div>
+  );
+}
+
+/** Says what a file reveals beyond its records. */
+export function Disclosure({ evidence: { neighborKeys, otherRecords } }: { evidence: Evidence }) {
+  const others = otherRecords > 0 && (
+    <p>
+      It has the time, writer, size and value hash of {plural(otherRecords, "further version")} of
+      the selected keys.
+    </p>
+  );
+  if (neighborKeys.length === 0) {
+    return (
+      <Notice tone="info" title="The file names no other keys">
+        {others}
+      </Notice>
+    );
+  }
+  return (
+    <Notice
+      tone="warning"
+      title={`The file reveals ${plural(neighborKeys.length, "neighboring key")}`}
+    >
+      <p>The proof of completeness has their names, times, writers, sizes and value hashes:</p>
+      <div class="neighbors" role="group" aria-label="Neighboring keys" tabIndex={0}>
+        <ul class="mono">
+          {neighborKeys.map((key) => (
+            <li>
+              <UserText text={key} />
+            </li>
+          ))}
+        </ul>
+      </div>
+      {others}
+    </Notice>
+  );
+}
+
+export function describeKeys(bounds: Bounds) {
+  const toKey = (key: Data = "") => (typeof key === "string" ? encodeText(key) : key);
+  const [prefix, start, end] = [bounds.prefix, bounds.start, bounds.end].map(toKey);
+  const part = (words: string, key: Uint8Array) =>
+    key.length > 0 && (
+      <>
+        {words}{" "}
+        <code>
+          <UserText text={key} />
+        </code>
+      </>
+    );
+  if (prefix.length === 0 && start.length > 0 && isSameKey(afterKey(start), end)) {
+    return part("the key", start);
+  }
+  return (
+    <>
+      all keys{part(" that start with", prefix)}
+      {part(" from", start)}
+      {part(" before", end)}
+    </>
+  );
+}

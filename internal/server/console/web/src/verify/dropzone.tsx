@@ -1,0 +1,184 @@
+import { useEffect, useRef, useState } from "preact/hooks";
+import { type ProvenEntry, VerificationError } from "scribe-ledger";
+import { Name, Writer } from "../browse/cells.js";
+import { Pager, Viewer } from "../browse/viewer.js";
+import { previewText } from "../browse/formats.js";
+import { useLoad } from "../load.js";
+import {
+  Badge,
+  Button,
+  Bytes,
+  Card,
+  type Column,
+  Dialog,
+  Facts,
+  Icon,
+  Loading,
+  Notice,
+  Table,
+  Time,
+  UserText,
+  plural,
+} from "../ui/index.js";
+import { Claim } from "./claim.js";
+import { type CheckedFile, checkFile } from "./files.js";
+import type { Pin } from "./pin.js";
+import { describeFailure } from "./verdict.js";
+
+const PAGE_SIZE = 50;
+
+export function DropZone({ pin }: { pin: Pin | undefined }) {
+  const input = useRef<HTMLInputElement>(null);
+  const [file, setFile] = useState<File>();
+  const isOver = useDrop(setFile);
+  const { value, error } = useLoad(async () => file && checkFile(file, pin), [file, pin]);
+  return (
+    <Card
+      title="Check a file"
+      description="The file stays in this browser, and its own script never runs."
+    >
+      <div class={`dropzone ${isOver ? "over" : ""}`}>
+        <Icon name="file" />
+        <p>
+          {file ? (
+            <strong>
+              <UserText text={file.name} />
+            </strong>
+          ) : (
+            "Drop evidence (.html or .json) or a .tlog-proof file here"
+          )}
+        </p>
+        <Button onClick={() => input.current?.click()}>Choose a file</Button>
+        <input
+          ref={input}
+          type="file"
+          hidden
+          onChange={({ currentTarget }) => {
+            setFile(currentTarget.files?.[0] ?? file);
+            currentTarget.value = ""; // The same file can then be chosen again.
+          }}
+        />
+      </div>
+      {error instanceof Error && (
+        <Notice
+          tone="danger"
+          title={error instanceof VerificationError ? "Rejected" : "Not checked"}
+        >
+          <p>
+            <UserText text={describeFailure(error)} />
+          </p>
+          <p>Do not rely on anything that this file shows.</p>
+        </Notice>
+      )}
+      {file && !value && !error && <Loading label="Checking" />}
+      {value && <Result checked={value} />}
+    </Card>
+  );
+}
+
+/** Accepts a file anywhere on the page: next to the zone, the browser would open it instead. */
+function useDrop(onFile: (file: File) => void): boolean {
+  const [isOver, setIsOver] = useState(false);
+  useEffect(() => {
+    const abort = new AbortController();
+    const handle = (event: DragEvent) => {
+      if (!event.dataTransfer?.types.includes("Files")) return;
+      event.preventDefault();
+      setIsOver(event.type === "dragover");
+      const file = event.dataTransfer.files.item(0);
+      if (event.type === "drop" && file) onFile(file);
+    };
+    for (const type of ["dragover", "dragleave", "drop"] as const) {
+      addEventListener(type, handle, { signal: abort.signal });
+    }
+    return () => abort.abort();
+  }, []);
+  return isOver;
+}
+
+function Result({ checked: { signer, records, checkpoint, evidence } }: { checked: CheckedFile }) {
+  const claim = evidence
+    ? "The records are unaltered, and complete for the keys and the period below."
+    : "The entry is in the ledger. The file does not prove that it is the newest version.";
+  return (
+    <>
+      {signer === "pinned" ? (
+        <Notice tone="ok" title="Verified, and signed by the pinned key">
+          {claim}
+        </Notice>
+      ) : signer === "retired" ? (
+        <Notice tone="warning" title="Signed by the pinned key, which has since been retired">
+          The proofs hold. Rely on them only if you received the file before the key was retired.
+        </Notice>
+      ) : (
+        <Notice tone="warning" title="Not signed by the pinned key">
+          The proofs hold under the key in the file, but anyone can make such a file with a key of
+          their own. Rely on it only if the fingerprint below matches one that you got elsewhere.
+        </Notice>
+      )}
+      {evidence ? (
+        <Claim evidence={evidence} />
+      ) : (
+        <div class="claim">
+          <Facts
+            facts={{
+              Checkpoint: (
+                <>
+                  {plural(checkpoint.size, "entry", "entries")} of{" "}
+                  <UserText text={checkpoint.origin} />
+                </>
+              ),
+              "Value hash": <code>{records[0].valueHash}</code>,
+            }}
+          />
+        </div>
+      )}
+      {records.length > 0 && <Records records={records} />}
+    </>
+  );
+}
+
+function Records({ records }: { records: ProvenEntry[] }) {
+  const [index, setIndex] = useState(0);
+  const [opened, setOpened] = useState<ProvenEntry>();
+  const columns: Column<ProvenEntry>[] = [
+    { title: "Key", cell: (row) => <Name name={row.keyBytes} /> },
+    {
+      title: "Value",
+      cell: (row) =>
+        row.op === "delete" ? (
+          <Badge tone="danger">Deleted</Badge>
+        ) : row.value ? (
+          <button type="button" class="preview mono" onClick={() => setOpened(row)}>
+            <UserText text={previewText(row.value.subarray(0, 2048))?.trim() || "Show the value"} />
+          </button>
+        ) : (
+          <span class="muted">Not in the file</span>
+        ),
+    },
+    { title: "Size", kind: "number", optional: true, cell: (row) => <Bytes value={row.size} /> },
+    { title: "Writer", cell: (row) => <Writer row={row} /> },
+    { title: "Written", cell: (row) => <Time value={row.time} /> },
+    { title: "Seq", kind: "number", cell: (row) => String(row.seq) },
+  ];
+  const count = Math.ceil(records.length / PAGE_SIZE);
+  return (
+    <>
+      <Table
+        label="Records"
+        columns={columns}
+        rows={records.slice(index * PAGE_SIZE, (index + 1) * PAGE_SIZE)}
+        rowKey={(row) => String(row.seq)}
+      />
+      {count > 1 && <Pager index={index} count={count} onChange={setIndex} />}
+      {opened?.value && (
+        <Dialog title={<UserText text={opened.keyBytes} />} onClose={() => setOpened(undefined)}>
+          <Viewer name={opened.keyBytes} bytes={opened.value} />
+          <div class="row end">
+            <Button onClick={() => setOpened(undefined)}>Close</Button>
+          </div>
+        </Dialog>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,90 @@
+import { type ComponentChildren, createContext } from "preact";
+import { useContext, useMemo, useState } from "preact/hooks";
+import { Client, ServerError } from "scribe-ledger";
+import { ENDPOINT } from "../api.js";
+import { type Loaded, useLoad } from "../load.js";
+import { useSession } from "../session.js";
+import { Button, Loading, Notice } from "../ui/index.js";
+import { type Pin, ensurePin, trustStore } from "./pin.js";
+import { Failure } from "./verdict.js";
+
+/** The SDK clients of a session. Only results of `verified` may be shown as verified. */
+export interface Ledger {
+  pin: Pin;
+  plain: Client;
+  /** Absent while no member can sign. */
+  verified?: Client;
+  mayReadValues: boolean;
+  /** Whether the access key may fetch proofs of ranges, histories and absence. */
+  mayProveLists: boolean;
+  /** Whether it may read the record of every entry. */
+  mayProveFeeds: boolean;
+  /** Continues without verification if `error` says that no member can sign. */
+  report(error: unknown): void;
+}
+
+const LedgerContext = createContext<Ledger | undefined>(undefined);
+
+/** Pins the ledger's key if there is no pin yet, and then renders its children. */
+export function LedgerProvider({ children }: { children: ComponentChildren }) {
+  const { fetch, may } = useSession();
+  const [isSigned, setIsSigned] = useState(true);
+  const { value: pin, error, reload } = useLoad(ensurePin, []);
+  const ledger = useMemo((): Ledger | undefined => {
+    if (!pin) return undefined;
+    const options = { fetch, attempts: 3 };
+    const trusting = { ...options, verify: pin.key, trust: trustStore(pin) };
+    return {
+      pin,
+      plain: new Client(ENDPOINT, options),
+      verified: isSigned ? new Client(ENDPOINT, trusting) : undefined,
+      mayReadValues: may("read"),
+      mayProveLists: may("inspect_neighbors"),
+      mayProveFeeds: may("inspect_all"),
+      report: (error) => lacksSigner(error) && setIsSigned(false),
+    };
+  }, [pin, isSigned]);
+
+  if (error) return <Failure title="No key could be pinned" error={error} retry={reload} />;
+  if (!ledger) return <Loading />;
+  return (
+    <LedgerContext.Provider value={ledger}>
+      {!isSigned && (
+        <Notice tone="warning" title="Nothing here is verified">
+          <p>
+            The node reports that no member can sign a checkpoint, so everything below is only its
+            claim. Start a member that holds the signing key; <code>scribe doctor</code> says which.
+          </p>
+          <Button onClick={() => setIsSigned(true)}>Try to verify again</Button>
+        </Notice>
+      )}
+      {children}
+    </LedgerContext.Provider>
+  );
+}
+
+export function useLedger(): Ledger {
+  return useContext(LedgerContext) as Ledger; // It is used only inside a provider.
+}
+
+/** Is like `useLoad` for a read of the ledger, but keeps no earlier result after a failure. */
+export function useRead<T>(
+  read: (ledger: Ledger, signal: AbortSignal) => Promise<T>,
+  inputs: unknown[],
+): Loaded<T> {
+  const ledger = useLedger();
+  const loaded = useLoad(
+    (signal) =>
+      read(ledger, signal).catch((error: unknown) => {
+        ledger.report(error);
+        throw error;
+      }),
+    [ledger, ...inputs],
+  );
+  return loaded.error ? { ...loaded, value: undefined } : loaded;
+}
+
+export function lacksSigner(error: unknown): boolean {
+  if (error instanceof ServerError) return error.code === "no_signer";
+  return error instanceof Error && lacksSigner(error.cause);
+}

@@ -1,0 +1,61 @@
+// Says what was proven, and what has failed.
+
+import {
+  ForkError,
+  type Guarantee,
+  RollbackError,
+  TrustStoreError,
+  VerificationError,
+} from "scribe-ledger";
+import { href } from "../router.js";
+import { Badge, Button, ErrorState, Notice, UserText, sentence } from "../ui/index.js";
+
+export function Verdict({ proven }: { proven: Guarantee | undefined }) {
+  if (!proven) {
+    return (
+      <Badge tone="warning" icon="alert">
+        Not verified
+      </Badge>
+    );
+  }
+  return (
+    <Badge tone={proven === "current" ? "ok" : "info"} icon="shield">
+      {proven === "current" ? "Verified: current" : "Verified: included"}
+    </Badge>
+  );
+}
+
+/** Shows why a read failed. A failed check gets a stronger message than an outage. */
+export function Failure(props: { title: string; error: unknown; retry?: () => void }) {
+  const { error, retry } = props;
+  if (!(error instanceof VerificationError || error instanceof TrustStoreError)) {
+    return <ErrorState {...props} />;
+  }
+  const isRewritten = error instanceof ForkError || error instanceof RollbackError;
+  return (
+    <Notice tone="danger" title={isRewritten ? "The history has changed" : "Verification failed"}>
+      <p>
+        <UserText text={describeFailure(error)} />
+      </p>
+      <p>
+        The response is not shown.{" "}
+        {isRewritten
+          ? "The ledger has lost or replaced entries that this browser has already verified."
+          : "Either the node or the network is sending false data, or this is another ledger than the pinned one."}
+      </p>
+      <div class="row">
+        {retry && <Button onClick={retry}>Try again</Button>}
+        <a href={href("verify")}>Review the pinned key</a>
+      </div>
+    </Notice>
+  );
+}
+
+export function describeFailure(error: Error): string {
+  return sentence(error.message.replace(/^verification failed: /, ""));
+}
+
+/** Shows a fingerprint in groups, as the `scribe` command and evidence files do. */
+export function Fingerprint({ digits }: { digits: string }) {
+  return <code class="fingerprint">{digits.match(/.{8}/g)?.join(" ")}</code>;
+}

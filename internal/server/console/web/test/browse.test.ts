@@ -1,0 +1,230 @@
+import { Client, type Receipt, checkEvidence } from "scribe-ledger";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { Ledger, checkView, open } from "./harness.js";
+import { ORDER, button, download, field, go, link, names, seeText, writeSample } from "./sample.js";
+
+const ledger = new Ledger();
+let client: Client;
+let versions: Receipt[];
+
+beforeAll(async () => {
+  await ledger.start();
+  client = new Client(ledger.url);
+  versions = await writeSample(ledger);
+});
+afterAll(() => ledger.remove());
+
+const browse = (query = "") => open(`${ledger.url}/ui#/browse?${query}`);
+
+test("folders lead to a value, its history and its changes, and Back returns", async () => {
+  const page = await browse();
+  await expect.poll(() => names(page)).toEqual(["customers/", "greeting"]);
+  await link(page, "customers/").click();
+  await link(page, "42/").press("Enter");
+  await expect.poll(() => names(page)).toEqual(["avatar", "note", "order"]);
+  await seeText(page, "no key is omitted");
+  await checkView(page, "browse-keys");
+
+  await link(page, "order").click();
+  const value = field(page, "Value");
+  expect(await value.textContent()).toMatch(
+    /"id": 9007199254740993,[^]*"tag": 1,\n {2}"tag": 2.50/,
+  );
+  await seeText(page, "Verified: current");
+  await seeText(page, "no version is omitted");
+  expect(await page.locator(".timeline .version").count()).toBe(3);
+  await checkView(page, "browse-value");
+  await button(page, "Hex").press("Space");
+  await expect.poll(() => value.textContent()).toMatch(/^00000000 {2}7b 22 69 64/);
+
+  await link(page, `Version ${versions[1].seq}`).click();
+  await seeText(page, "Verified: included");
+  expect(await value.textContent()).toContain('"paid"');
+  expect(await button(page, "Edit").count()).toBe(0);
+  await link(page, `Compare with version ${versions[0].seq}`).press("Enter");
+  await expect
+    .poll(() => page.locator("del, ins").allTextContents())
+    .toEqual(['  "status": "open",', '  "status": "paid",']);
+  await checkView(page, "browse-difference");
+  for (let i = 0; i < 3; i++) await page.goBack();
+  await link(page, "avatar").click();
+  const image = page.getByRole("img", { name: "The stored value" });
+  await expect.poll(() => image.evaluate((img: HTMLImageElement) => img.naturalWidth)).toBe(1);
+});
+
+test("pages cover every key and folder once", async () => {
+  const keys = Array.from({ length: 60 }, (_, i) => String(i).padStart(2, "0"));
+  await client.batch([
+    ...keys.map((name) => ({ op: "put" as const, key: `many/10/${name}`, value: "" })),
+    ...keys.map((name) => ({
+      op: "put" as const,
+      key: `many/${name}`,
+      value: name === "20" ? "x".repeat(5000) : name,
+    })),
+  ]);
+  const all = keys.toSpliced(11, 0, "10/");
+  const page = await browse("prefix=many/");
+  await expect.poll(() => names(page)).toEqual(all.slice(0, 50));
+  await link(page, "Next page").click();
+  await expect.poll(() => names(page)).toEqual(all.slice(50));
+  await link(page, "Previous page").click();
+  await page.getByLabel("Folders").click();
+  await expect.poll(() => names(page)).toContain("10/00");
+});
+
+test("the ledger as of a seq or a time, filters and changes", async () => {
+  const page = await browse("prefix=customers/42/");
+  const apply = async (name: string, text: string) => {
+    await field(page, name).fill(text);
+    await page.keyboard.press("Enter");
+  };
+  await apply("As of", String(versions[2].seq - 2n));
+  await expect.poll(() => names(page)).toEqual(["avatar", "coupon", "note", "order"]);
+  await apply("As of", "last week");
+  await seeText(page, "Invalid time");
+  await apply("As of", versions[0].time);
+  await expect.poll(() => names(page)).toEqual(["order"]);
+  await link(page, "order").click();
+  expect(await field(page, "Value").textContent()).toContain('"open"');
+  await link(page, "Return to the present").click();
+  await seeText(page, '"shipped"');
+
+  await link(page, "customers/").click();
+  await button(page, "Filters").click();
+  await apply("JSON filter", "cents > 500");
+  await expect.poll(() => names(page)).toEqual(["42/order", "43/order"]);
+  await seeText(page, "Not proven, because the node applied the filters");
+  await link(page, "Changes").click();
+  await expect.poll(() => names(page)).toEqual([ORDER, ORDER, "customers/43/order", ORDER]);
+  await checkView(page, "browse-changes");
+  await apply("JSON filter", "cents >");
+  await seeText(page, "filter: at position");
+  await field(page, "Operation").selectOption("delete");
+  await apply("JSON filter", "");
+  await expect.poll(() => names(page)).toEqual(["customers/42/coupon"]);
+});
+
+test("a writer creates, edits and deletes, but never overwrites an unseen version", async () => {
+  const page = await browse("prefix=drafts/");
+  await seeText(page, "No keys match");
+  await button(page, "New key").click();
+  await field(page, "Key").fill("drafts/a");
+  await field(page, "Value").fill('{"n":1}');
+  await checkView(page, "browse-new-key");
+  await button(page, "Save").click();
+  await button(page, "Edit").press("Enter");
+  const editor = page.getByRole("textbox", { name: "Value" });
+  await editor.fill('{"n":2}');
+  expect((await client.get("drafts/a"))?.contentType).toBe("application/json");
+  await client.put("drafts/a", "from elsewhere");
+  await button(page, "Save").click();
+  await seeText(page, "so nothing was written");
+  await page.keyboard.press("Escape");
+  await seeText(page, "from elsewhere");
+
+  await button(page, "Edit").click();
+  await editor.fill("edited");
+  await button(page, "Save").click();
+  await page.getByRole("group", { name: "Value" }).getByText("edited").waitFor();
+  await button(page, "Delete").click();
+  await button(page, "Cancel").click();
+  await button(page, "Delete").click();
+  expect((await client.get("drafts/a"))?.text()).toBe("edited");
+  await page.getByRole("dialog").getByRole("button", { name: "Delete" }).click();
+  await seeText(page, "The key was deleted");
+  expect(await client.get("drafts/a")).toBeNull();
+});
+
+test("downloads have the whole list, and evidence names its neighbors first", async () => {
+  const page = await browse("prefix=customers/42/");
+  const save = async (format: string) => {
+    await button(page, "Download").click();
+    await field(page, "Format").selectOption(format);
+    return download(page.getByRole("dialog").getByRole("button", { name: "Download" }));
+  };
+  const csv = await save("csv");
+  expect(csv.name).toBe("customers-42-keys.csv");
+  expect(csv.text).toMatch(/^customers\/42\/note,.*,current,'=SUM\(A1\),,\r$/m);
+  const lines = (await save("ndjson")).text.trim().split("\n");
+  expect(lines.map((line) => JSON.parse(line) as unknown)).toMatchObject([
+    { key: "customers/42/avatar", value_b64: expect.stringMatching(/^iVBOR/) },
+    { value: "=SUM(A1)", proven: "current" },
+    { seq: Number(versions[2].seq), value: expect.stringContaining("9007199254740993") },
+  ]);
+
+  await button(page, "Evidence").click();
+  await page.getByLabel("Every version").check();
+  await field(page, "Before (UTC)").fill("2200-01-01");
+  await button(page, "Continue").click();
+  await seeText(page, "The period was shortened");
+  const neighbors = await field(page, "Neighboring keys").locator("li").allTextContents();
+  await checkView(page, "browse-evidence");
+  const evidence = await checkEvidence(
+    (await download(button(page, "Save as HTML"))).text,
+    ledger.key,
+  );
+  expect(evidence.records).toHaveLength(7);
+  expect(neighbors).toEqual(evidence.neighborKeys);
+  expect(neighbors).toContain("customers/43/order");
+});
+
+test("hostile keys, values and content types stay text", async () => {
+  const markup = '<img src=x onerror="alert(1)"><script>alert(2)</script>';
+  const svg = '<svg xmlns="http://www.w3.org/2000/svg" onload="alert(3)"/>';
+  await client.batch([
+    { op: "put", key: "x/<b>\u202egnp.exe\n", value: markup, contentType: `text/html;${markup}` },
+    { op: "put", key: "x/svg", value: svg, contentType: "image/svg+xml" },
+    { op: "put", key: Uint8Array.of(120, 47, 255), value: Uint8Array.of(0, 255) },
+    { op: "put", key: "..", value: "two dots" },
+  ]);
+  const page = await browse("prefix=x/");
+  const shown = ["<b>\\u{202e}gnp.exe\\x0a", "svg", "\\xff"];
+  await expect.poll(() => names(page)).toEqual(shown);
+  for (const [i, value] of [markup, svg, "00 ff"].entries()) {
+    await page.locator(".entry-link").nth(i).click();
+    expect(await field(page, "Value").textContent()).toContain(value);
+    expect(await page.locator("main :is(img, script, b, iframe, object)").count()).toBe(0);
+    if (i === 0) await seeText(page, `text/html;${markup}`);
+    if (i === 1)
+      expect(await download(button(page, "Save value"))).toEqual({ name: "svg", text: svg });
+    await page.goBack();
+    await expect.poll(() => names(page)).toEqual(shown);
+  }
+  await go(page, "browse?key=..");
+  await seeText(page, "two dots");
+  await go(page, "browse?key=a&seq=x");
+  await seeText(page, "This link is invalid");
+});
+
+test("a large value is loaded on request, and shown in parts", async () => {
+  await client.put("large", "x".repeat(5 << 20) + "the end");
+  const page = await browse("key=large");
+  await button(page, "Load 5.0 MiB").click();
+  expect(await field(page, "Value").textContent()).toHaveLength(32 << 10);
+  await page.getByLabel("Part").fill("9999");
+  await page.keyboard.press("Enter");
+  await expect.poll(() => field(page, "Value").textContent()).toBe("the end");
+});
+
+test("the live tail pauses, resumes, and says what it skips", async () => {
+  const page = await browse("view=live&prefix=live/");
+  await page.getByRole("status").getByText("Live").waitFor();
+  await client.put("live/1", "one");
+  await client.put("elsewhere", "");
+  await expect.poll(() => names(page)).toEqual(["live/1"]);
+  await button(page, "Pause").click();
+  await seeText(page, "Paused");
+  await client.delete("live/1");
+  await button(page, "Resume").press("Enter");
+  await seeText(page, "2 received, 0 skipped");
+  await checkView(page, "browse-live");
+
+  await client.batch(
+    Array.from({ length: 2000 }, (_, i) => ({ op: "put", key: `live/${i}`, json: i })),
+  );
+  await seeText(page, "2,002 received");
+  await seeText(page, "skipped to keep up");
+  const rows = await names(page);
+  expect(rows[0]).toBe("live/1999");
+  expect(rows.length).toBeLessThanOrEqual(100);
+});

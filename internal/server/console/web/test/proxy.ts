@@ -1,0 +1,43 @@
+import { request } from "node:http";
+import { buffer } from "node:stream/consumers";
+import { onTestFinished } from "vitest";
+import { type Ledger, serve } from "./harness.js";
+
+/** Changes the responses to matching URLs: `edit` their bodies, or `reject` the requests. */
+export interface Lie {
+  url: RegExp;
+  edit?: (body: string) => string;
+  reject?: { status: number; code: string };
+}
+
+/** Starts a proxy on loopback for the current test. It is honest while `lie` is undefined. */
+export async function startProxy(target: Ledger) {
+  const proxy = { url: "", port: 0, target, lie: undefined as Lie | undefined };
+  const { url, port, close } = await serve((incoming, outgoing) => {
+    const { method, url: path = "" } = incoming;
+    const { edit, reject } = (proxy.lie?.url.test(path) && proxy.lie) || {};
+    if (reject) {
+      outgoing.writeHead(reject.status, { "content-type": "application/problem+json" });
+      return outgoing.end(JSON.stringify({ ...reject, detail: "rejected by the proxy" }));
+    }
+    const headers = { ...incoming.headers };
+    delete headers.host;
+    delete headers.origin;
+    const forwarded = request(proxy.target.url + path, { method, headers }, (response) => {
+      if (!edit) {
+        outgoing.writeHead(response.statusCode ?? 502, response.headers).flushHeaders();
+        return response.pipe(outgoing);
+      }
+      delete response.headers["content-length"];
+      outgoing.writeHead(response.statusCode ?? 502, response.headers);
+      buffer(response).then(
+        (body) => outgoing.end(edit(body.toString("latin1")), "latin1"),
+        () => outgoing.destroy(),
+      );
+    });
+    outgoing.on("close", () => forwarded.destroy());
+    incoming.pipe(forwarded).on("error", () => outgoing.destroy());
+  });
+  onTestFinished(() => void close());
+  return Object.assign(proxy, { url, port });
+}
