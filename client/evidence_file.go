@@ -56,10 +56,7 @@ type EvidenceRecord struct {
 // caller must check that the file's Claim is the one that it expects. [Refused] reports true for
 // all errors.
 func CheckEvidence(data []byte, verifiers ...string) (*EvidenceFile, error) {
-	if len(data) > maxEvidenceBytes {
-		return nil, invalidProof("document", "an evidence file has at most %d MiB", maxEvidenceBytes>>20)
-	}
-	document, err := documentOf(plaintext.Decode(data))
+	document, err := documentOf(data)
 	if err != nil {
 		return nil, err
 	}
@@ -70,10 +67,29 @@ func CheckEvidence(data []byte, verifiers ...string) (*EvidenceFile, error) {
 	return s.trust(strings.Fields(strings.Join(verifiers, " ")))
 }
 
+// EvidenceKey returns the verifier key that an evidence file names, without verifying the file.
+// Anyone can make a valid file with a key of their own, so compare the key's [Fingerprint] with one
+// from the ledger's operator before you pass it to CheckEvidence.
+func EvidenceKey(data []byte) (string, error) {
+	document, err := documentOf(data)
+	if err != nil {
+		return "", err
+	}
+	w, err := decodeEvidence(document)
+	if err != nil {
+		return "", err
+	}
+	return *w.VerifierKey, nil
+}
+
 // documentOf returns the JSON document of a file. It accepts only an unaltered page, because any
 // other page could show something else than the document.
-func documentOf(file string) (string, error) {
+func documentOf(data []byte) (string, error) {
+	if len(data) > maxEvidenceBytes {
+		return "", invalidProof("document", "an evidence file has at most %d MiB", maxEvidenceBytes>>20)
+	}
 	const space = " \t\r\n"
+	file := plaintext.Decode(data)
 	if strings.HasPrefix(strings.TrimLeft(file, space), "{") {
 		return file, nil
 	}

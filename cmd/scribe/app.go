@@ -145,6 +145,7 @@ func (a *app) addCommands(root *cobra.Command) {
 		newExportCommand(run, env, out))
 	addGroup("Verification",
 		newVerifyCommand(run, env, out, exit),
+		newEvidenceCommand(run, out),
 		newTrustCommand(run, out, env.known),
 		newCheckpointCommand(run, out),
 		newAuditCommand(env, conn, out, exit),

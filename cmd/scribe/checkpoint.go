@@ -15,7 +15,7 @@ import (
 type checkpointCmd struct {
 	out *printer
 
-	key bool
+	key, fingerprint bool
 }
 
 func newCheckpointCommand(run *runner, out *printer) *cobra.Command {
@@ -30,20 +30,26 @@ change it.
 
 With --key, it prints the verifier key instead, or one key per line during a key
 rotation. The key comes from the server, so compare it with the one that the
-ledger's operator has published before you trust it.`,
+ledger's operator has published before you trust it.
+
+With --fingerprint, it prints the SHA-256 of each key, which evidence files show.
+Give it to their recipients by another channel than the file.`,
 		Example: `  scribe checkpoint
   scribe checkpoint --key > ledger.key
+  scribe checkpoint --fingerprint
   scribe verify greeting --key ledger.key
   scribe checkpoint --json
   scribe checkpoint --bucket s3://archive/ledger`,
 		Args: cobra.NoArgs,
 	}
 	cmd.Flags().BoolVar(&cc.key, "key", false, "print the ledger's verifier key")
+	cmd.Flags().BoolVar(&cc.fingerprint, "fingerprint", false, "print the fingerprint of the ledger's verifier key")
+	cmd.MarkFlagsMutuallyExclusive("key", "fingerprint")
 	return run.withClientOrArchive(cmd, cc.run)
 }
 
 func (cc *checkpointCmd) run(ctx context.Context, c *client.Client, _ []string) error {
-	if cc.key {
+	if cc.key || cc.fingerprint {
 		return cc.printVerifiers(ctx, c)
 	}
 	s, err := c.Checkpoint(ctx)
@@ -67,11 +73,16 @@ func (cc *checkpointCmd) printVerifiers(ctx context.Context, c *client.Client) e
 	if err != nil {
 		return err
 	}
-	if cc.out.json {
-		return json.NewEncoder(cc.out.stdout).Encode(struct {
-			Keys []string `json:"keys"`
-		}{keys})
+	doc := struct {
+		Keys         []string `json:"keys"`
+		Fingerprints []string `json:"fingerprints,omitempty"`
+	}{Keys: keys}
+	lines := keys
+	if cc.fingerprint {
+		for _, key := range keys {
+			doc.Fingerprints = append(doc.Fingerprints, client.Fingerprint(key))
+		}
+		lines = doc.Fingerprints
 	}
-	_, err = io.WriteString(cc.out.stdout, strings.Join(keys, "\n")+"\n")
-	return err
+	return cc.out.printResult(doc, "%s", strings.Join(lines, "\n"))
 }

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/plaintext"
 	"github.com/scribe-ledger/scribe/internal/security/trust"
@@ -94,6 +95,16 @@ func (k knownLedgers) findFile(files, keys, changes []string) (string, error) {
 		}
 	}
 	return "", nil
+}
+
+// hasKey reports whether key is a current verifier key of a known ledger. It ignores files that it
+// cannot read.
+func (k knownLedgers) hasKey(key string) bool {
+	files, _ := k.listFiles("")
+	return slices.ContainsFunc(files, func(file string) bool {
+		s, err := trust.Load(k.path(file))
+		return err == nil && slices.Contains(s.Keys.Valid(time.Now()), key)
+	})
 }
 
 func (k knownLedgers) readAddresses() (list []knownAddress, err error) {

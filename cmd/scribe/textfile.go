@@ -18,15 +18,29 @@ const privateKeyMark = "PRIVATE+KEY+"
 // limit+1 bytes, which its parser then rejects as too long. Private keys are rejected here, because
 // parsers quote invalid input in their errors.
 func readText(name string, limit int) (string, error) {
-	f, err := os.Open(name)
+	b, err := readLimited(name, limit)
 	if err != nil {
 		return "", err
+	}
+	return publicText(name, b, limit)
+}
+
+// readLimited reads at most limit+1 bytes of a file.
+func readLimited(name string, limit int) ([]byte, error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, err
 	}
 	defer f.Close()
 	b, err := io.ReadAll(io.LimitReader(f, int64(limit)+1))
 	if err != nil {
-		return "", fmt.Errorf("reading %s: %w", name, err)
+		return nil, fmt.Errorf("reading %s: %w", name, err)
 	}
+	return b, nil
+}
+
+// publicText implements readText for content that has been read.
+func publicText(name string, b []byte, limit int) (string, error) {
 	text := plainText(b, limit)
 	if strings.HasPrefix(strings.TrimSpace(text), privateKeyMark) {
 		return "", fmt.Errorf("%s contains a private key, which only a node needs; scribe checkpoint --key prints the public key", name)

@@ -13,7 +13,7 @@ import (
 
 // verifyFlags holds the flags of scribe verify.
 type verifyFlags struct {
-	trust                 trustFlags
+	fingerprint           string
 	seq, value            string
 	save, saveValue, file string
 	latest                bool
@@ -26,15 +26,14 @@ type verifyCmd struct {
 	env  *environment
 	out  *printer
 	exit *exitPolicy
-	conn *connector
 
 	cmd   *cobra.Command
 	flags verifyFlags
-	trust verifyTrust
+	trust *ledgerTrust
 }
 
 func newVerifyCommand(run *runner, env *environment, out *printer, exit *exitPolicy) *cobra.Command {
-	vc := &verifyCmd{env: env, out: out, exit: exit, conn: run.conn}
+	vc := &verifyCmd{env: env, out: out, exit: exit}
 	cmd := &cobra.Command{
 		Use:   "verify KEY | --prefix PREFIX | --proof FILE",
 		Short: "Verify that a version is in the ledger",
@@ -71,6 +70,11 @@ a server. An old proof requires the key that was in use at the time. The proof
 does not contain the value: --save-value FILE writes it, and --value @FILE
 checks it.
 
+With --latest or a range, --save FILE writes an evidence file instead, as scribe
+evidence does: a page if FILE ends in .html, and otherwise JSON. It contains the
+values, unless you add --no-value. --proof FILE checks both forms. It needs the
+ledger's key from --key, from --fingerprint, or from a remembered ledger.
+
 With --key, --policy or --proof, the exit status is 5 if verification fails, and
 1 if it could not be completed.`,
 		Example: `  scribe verify greeting
@@ -80,6 +84,7 @@ With --key, --policy or --proof, the exit status is 5 if verification fails, and
   scribe verify --proof greeting.tlog-proof --key ledger.key --value @greeting.txt
   scribe verify greeting --key ledger.key --latest
   scribe verify --prefix orders/ --key ledger.key
+  scribe verify --proof statement.html --key ledger.key
   scribe verify greeting --seq 0 --no-value --json
   scribe verify greeting --bucket s3://archive/ledger --state ledger.trust`,
 		Args: func(cmd *cobra.Command, args []string) error {
@@ -95,12 +100,13 @@ With --key, --policy or --proof, the exit status is 5 if verification fails, and
 	vc.cmd = cmd
 	f := cmd.Flags()
 	f.StringVar(&vc.flags.seq, "seq", "", "verify the version with this seq instead of the newest")
-	vc.flags.trust.addFlags(cmd)
+	vc.trust = newLedgerTrust(cmd, run)
 	f.StringVar(&vc.flags.value, "value", "", "expected `VALUE` (or - or @FILE) to check instead of the server's")
 	f.BoolVar(&vc.flags.opts.NoValue, "no-value", false, "do not fetch the value to check its hash")
-	f.StringVar(&vc.flags.save, "save", "", "write a portable proof to `FILE`, conventionally named *.tlog-proof")
+	f.StringVar(&vc.flags.save, "save", "", "write a portable proof (*.tlog-proof) to `FILE`; with --latest or a range, an evidence file")
 	f.StringVar(&vc.flags.saveValue, "save-value", "", "write the verified value to `FILE`")
-	f.StringVar(&vc.flags.file, "proof", "", "verify the portable proof in `FILE`, without a server")
+	f.StringVar(&vc.flags.file, "proof", "", "verify the portable proof or evidence in `FILE`, without a server")
+	f.StringVar(&vc.flags.fingerprint, "fingerprint", "", "with --proof, trust the key that an evidence file names if it has this `FINGERPRINT`")
 	addInclusionFlag(cmd, &vc.flags.opts.InclusionOnly)
 	cmd.MarkFlagsMutuallyExclusive("value", "no-value")
 	cmd.MarkFlagsMutuallyExclusive("save-value", "no-value")
@@ -111,6 +117,9 @@ With --key, --policy or --proof, the exit status is 5 if verification fails, and
 	}
 	online := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if cmd.Flags().Changed("fingerprint") && (vc.flags.file == "" || vc.flags.fingerprint == "") {
+			return &usageError{"--fingerprint requires a value, and --proof with an evidence file"}
+		}
 		if vc.flags.file == "" {
 			return online(cmd, args)
 		}
@@ -123,10 +132,13 @@ With --key, --policy or --proof, the exit status is 5 if verification fails, and
 
 func (vc *verifyCmd) run(ctx context.Context, c *client.Client, args []string) error {
 	vc.flags.opts.HasValue = vc.cmd.Flags().Changed("value")
-	if isRangeProof(vc.cmd) {
-		return vc.verifyRange(ctx, c)
+	switch {
+	case !isRangeProof(vc.cmd):
+		return vc.verifyKey(ctx, c, args[0])
+	case vc.flags.save != "":
+		return vc.saveRange(ctx, c)
 	}
-	return vc.verifyKey(ctx, c, args[0])
+	return vc.verifyRange(ctx, c)
 }
 
 func (vc *verifyCmd) verifyKey(ctx context.Context, c *client.Client, key string) (err error) {
@@ -138,7 +150,10 @@ func (vc *verifyCmd) verifyKey(ctx context.Context, c *client.Client, key string
 			return err
 		}
 	}
-	if err := vc.establishTrust(ctx, c); err != nil {
+	if vc.flags.latest && vc.flags.save != "" {
+		return vc.saveLatest(ctx, c, key)
+	}
+	if err := vc.trust.establish(ctx, c); err != nil {
 		return err
 	}
 	if vc.flags.latest {
@@ -147,7 +162,7 @@ func (vc *verifyCmd) verifyKey(ctx context.Context, c *client.Client, key string
 	e, err := vc.verifyVersion(ctx, c, key)
 	if err == nil {
 		var file string
-		if file, err = vc.rememberLedger(ctx, c); file != "" {
+		if file, err = vc.trust.remember(ctx, c); file != "" {
 			e.Steps = append(e.Steps, client.Step{Name: "state", Detail: "the checkpoint is remembered in " + file})
 		}
 	}
@@ -165,7 +180,7 @@ func (vc *verifyCmd) verifyKey(ctx context.Context, c *client.Client, key string
 // server withholds, because a server could hide a modified value that way.
 func (vc *verifyCmd) verifyVersion(ctx context.Context, c *client.Client, key string) (*client.Evidence, error) {
 	e, err := c.Verify(ctx, key, vc.flags.opts)
-	if vc.continueUnsigned(c, err) {
+	if vc.trust.continueUnsigned(c, err) {
 		e, err = c.Verify(ctx, key, vc.flags.opts)
 	}
 	if e == nil {
@@ -198,16 +213,24 @@ func (v *verifyFlags) saveEvidence(e *client.Evidence) error {
 	return writeOutput(v.saveValue, e.Value)
 }
 
-// verifyFile verifies a portable proof without a server.
+// verifyFile verifies a portable proof or an evidence file without a server.
 func (vc *verifyCmd) verifyFile(args []string) error {
-	keys, policy, err := loadTrust(vc.env, vc.exit, vc.flags.trust.keys, vc.flags.trust.policy)
+	keys, policy, err := loadTrust(vc.env, vc.exit, vc.trust.flags.keys, vc.trust.flags.policy)
 	if err != nil {
 		return err
 	}
-	if len(keys) == 0 {
+	data, err := readInterruptibly(vc.env.interrupted, func() ([]byte, error) { return readLimited(vc.flags.file, maxProofFileBytes) })
+	switch {
+	case err != nil:
+		return err
+	case isEvidence(data):
+		return vc.verifyEvidence(data, keys, policy, args)
+	case vc.flags.fingerprint != "":
+		return &usageError{vc.flags.file + " is not an evidence file, so it requires --key instead of --fingerprint"}
+	case len(keys) == 0:
 		return &usageError{"--proof requires --key, the verifier key of the ledger that signed the proof"}
 	}
-	text, err := vc.env.awaitText(vc.flags.file, tlog.MaxProofBytes)
+	text, err := publicText(vc.flags.file, data[:min(len(data), tlog.MaxProofBytes+1)], tlog.MaxProofBytes)
 	if err != nil {
 		return err
 	}

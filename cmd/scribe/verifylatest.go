@@ -21,16 +21,17 @@ func (v *verifyFlags) addLatestFlags(cmd *cobra.Command) {
 	f.StringVar(&v.span.Prefix, "prefix", "", "prove all keys with this prefix")
 	f.StringVar(&v.span.Start, "start", "", "prove all keys starting at this one")
 	f.StringVar(&v.span.End, "end", "", "prove all keys before this one")
-	// a portable proof does not show that a version is the newest
-	for _, other := range []string{"seq", "proof", "save", "inclusion-only"} {
+	for _, other := range []string{"seq", "proof", "inclusion-only"} {
 		cmd.MarkFlagsMutuallyExclusive("latest", other)
 	}
 	for _, bound := range []string{"prefix", "start", "end"} {
-		for _, other := range []string{"seq", "proof", "save", "value", "save-value"} {
+		for _, other := range []string{"seq", "proof", "value", "save-value"} {
 			cmd.MarkFlagsMutuallyExclusive(bound, other)
 		}
 	}
 }
+
+var errEmptyRange = &usageError{"the range is empty: --start must be less than --end, and the range must overlap --prefix"}
 
 func isRangeProof(cmd *cobra.Command) bool {
 	f := cmd.Flags()
@@ -73,7 +74,7 @@ type versionJSON struct {
 
 func (vc *verifyCmd) verifyLatest(ctx context.Context, c *client.Client, key string) error {
 	l, err := c.VerifyLatest(ctx, key, client.LatestOptions{SealedOnly: vc.exit.offline})
-	if vc.continueUnsigned(c, err) {
+	if vc.trust.continueUnsigned(c, err) {
 		return vc.verifyLatest(ctx, c, key)
 	}
 	e := &client.Evidence{}
@@ -91,7 +92,7 @@ func (vc *verifyCmd) verifyLatest(ctx context.Context, c *client.Client, key str
 		err = errors.New("cannot save the value: the key has no version")
 	}
 	if err == nil {
-		_, err = vc.rememberLedger(ctx, c)
+		_, err = vc.trust.remember(ctx, c)
 	}
 	if err == nil {
 		err = vc.flags.saveEvidence(e)
@@ -116,7 +117,7 @@ func (vc *verifyCmd) verifyLatest(ctx context.Context, c *client.Client, key str
 // verifyRange lists the live keys in a range as their proofs arrive. Only the last line confirms
 // that the list is complete.
 func (vc *verifyCmd) verifyRange(ctx context.Context, c *client.Client) error {
-	if err := vc.establishTrust(ctx, c); err != nil {
+	if err := vc.trust.establish(ctx, c); err != nil {
 		return err
 	}
 	vc.flags.span.SealedOnly = vc.exit.offline
@@ -130,7 +131,7 @@ func (vc *verifyCmd) listRange(ctx context.Context, c *client.Client) error {
 		extentJSON
 	}
 	for p, err := range c.VerifyRange(ctx, vc.flags.span) {
-		if !sum.Verified && vc.continueUnsigned(c, err) {
+		if !sum.Verified && vc.trust.continueUnsigned(c, err) {
 			return vc.listRange(ctx, c)
 		}
 		if err != nil {
@@ -144,9 +145,9 @@ func (vc *verifyCmd) listRange(ctx context.Context, c *client.Client) error {
 		sum.extentJSON = vc.extentOf(p.AsOf, p.Checkpoint)
 	}
 	if !sum.Verified {
-		return &usageError{"the range is empty: --start must be less than --end, and the range must overlap --prefix"}
+		return errEmptyRange
 	}
-	if _, err := vc.rememberLedger(ctx, c); err != nil {
+	if _, err := vc.trust.remember(ctx, c); err != nil {
 		return err
 	}
 	return vc.printConclusion(fmt.Sprintf("the range has %d live and %d deleted keys, and no others,", sum.Live,

@@ -1,0 +1,189 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
+)
+
+// evidenceCmd implements scribe evidence.
+type evidenceCmd struct {
+	evidenceSaver
+
+	opts                   client.EvidenceOptions
+	asOf, from, to, output string
+}
+
+func newEvidenceCommand(run *runner, out *printer) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "evidence --prefix PREFIX -o FILE",
+		Short: "Export records with a proof that none is altered or missing",
+		Long: `Evidence writes the records of a key range and a period to a file, with the proof
+that they are complete. Anyone who has the ledger's verifier key or its
+fingerprint can check the file with scribe verify --proof FILE, without a server.
+
+FILE.html is a page that opens offline, checks itself and can be printed.
+FILE.json has the same content for programs.
+
+By default, the file has the newest version of each key that is not deleted.
+--history selects every put and delete instead. Only versions written in the
+period count, and the period ends now unless a flag sets an earlier end.
+
+The proof reveals some keys on either side of the range, and versions inside it
+that are not selected, but never their values. Evidence names those keys on
+standard error before it writes the file. It trusts and remembers the ledger as
+scribe verify does.`,
+		Example: `  scribe evidence --prefix customers/42/ -o statement.html
+  scribe evidence --prefix customers/42/ --history --from-time 2026-03-01 --to-time 2026-04-01 -o march.html
+  scribe evidence --prefix orders/ --as-of-time 2026-03-31T23:59:59Z --no-values -o orders.json
+  scribe verify --proof statement.html --key ledger.key`,
+		Args: cobra.NoArgs,
+	}
+	ec := &evidenceCmd{evidenceSaver: evidenceSaver{out, newLedgerTrust(cmd, run)}}
+	f := cmd.Flags()
+	f.StringVar(&ec.opts.Prefix, "prefix", "", "include the keys with this prefix; '' selects all keys")
+	f.StringVar(&ec.opts.Start, "start", "", "include the keys starting at this one")
+	f.StringVar(&ec.opts.End, "end", "", "include the keys before this one")
+	f.BoolVar(&ec.opts.History, "history", false, "include every put and delete, not only the newest version of each key")
+	f.BoolVar(&ec.opts.NoValues, "no-values", false, "include only the size and SHA-256 of each value")
+	f.StringVar(&ec.asOf, "as-of-time", "", "include versions written at or before `TIME`, such as "+timeForms)
+	f.StringVar(&ec.from, "from-time", "", "include versions written at or after `TIME`")
+	f.StringVar(&ec.to, "to-time", "", "include versions written before `TIME`")
+	f.StringVarP(&ec.output, "output", "o", "", "write to `FILE`, which must end in .html or .json")
+	cmd.MarkFlagsMutuallyExclusive("as-of-time", "from-time")
+	cmd.MarkFlagsMutuallyExclusive("as-of-time", "to-time")
+	return run.withClientOrArchive(cmd, ec.run)
+}
+
+func (ec *evidenceCmd) run(ctx context.Context, c *client.Client, _ []string) error {
+	switch {
+	case !isRangeProof(ec.trust.cmd):
+		return &usageError{"select the keys with --prefix, --start or --end; --prefix '' selects all keys"}
+	case ec.output == "":
+		return &usageError{"name the file to write with -o FILE.html or -o FILE.json"}
+	case !isPageName(ec.output) && !strings.EqualFold(filepath.Ext(ec.output), ".json"):
+		return &usageError{fmt.Sprintf("cannot tell the form of %q: the name must end in .html or .json", ec.output)}
+	}
+	if err := ec.parsePeriod(); err != nil {
+		return err
+	}
+	f, err := ec.fetch(ctx, c, ec.opts)
+	if err != nil {
+		return err
+	}
+	return ec.save(f, ec.output)
+}
+
+func (ec *evidenceCmd) parsePeriod() error {
+	o := &ec.opts
+	for _, flag := range []struct {
+		name, text string
+		to         *time.Time
+	}{{"as-of-time", ec.asOf, &o.AsOfTime}, {"from-time", ec.from, &o.FromTime}, {"to-time", ec.to, &o.ToTime}} {
+		if flag.text == "" && ec.trust.cmd.Flags().Changed(flag.name) { // an unset shell variable must not widen the period
+			return &usageError{"--" + flag.name + " must not be empty"}
+		}
+		var err error
+		if *flag.to, err = ec.trust.env.parseTimeFlag("--"+flag.name, flag.text); err != nil {
+			return err
+		}
+	}
+	if !o.ToTime.IsZero() && !o.FromTime.Before(o.ToTime) {
+		return &usageError{"the period is empty: --from-time must be before --to-time"}
+	}
+	return nil
+}
+
+// isPageName reports whether a file name selects the HTML form.
+func isPageName(name string) bool {
+	ext := strings.ToLower(filepath.Ext(name))
+	return ext == ".html" || ext == ".htm"
+}
+
+// evidenceSaver makes the files of scribe evidence and scribe verify --save.
+type evidenceSaver struct {
+	out   *printer
+	trust *ledgerTrust
+}
+
+// fetch returns verified evidence, and remembers its checkpoint.
+func (es evidenceSaver) fetch(ctx context.Context, c *client.Client, o client.EvidenceOptions) (*client.EvidenceFile, error) {
+	if !hasKeyInRange(&o, max(o.Prefix, o.Start)) {
+		return nil, errEmptyRange
+	}
+	if err := es.trust.establish(ctx, c); err != nil {
+		return nil, err
+	}
+	f, err := c.MakeEvidence(ctx, o)
+	// An archive that this process reads ends where it says, however long ago that is.
+	if stale, ok := errors.AsType[*client.StaleError](err); ok && es.trust.exit.offline {
+		if o.FromTime.IsZero() {
+			o.AsOfTime = stale.Newest.Add(-time.Microsecond)
+		} else {
+			o.ToTime = stale.Newest
+		}
+		f, err = c.MakeEvidence(ctx, o)
+	}
+	if client.IsCode(err, client.CodeForbidden) && strings.Contains(err.Error(), "without values") {
+		flag := map[string]string{"evidence": "--no-values", "verify": "--no-value"}[es.trust.cmd.Name()]
+		return nil, fmt.Errorf("%w: add %s", err, flag)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if got := &f.Claim; o.ToTime.After(got.ToTime.Add(time.Microsecond)) || o.AsOfTime.After(got.AsOfTime.Add(time.Microsecond)) {
+		fmt.Fprintf(es.out.stderr, "scribe: the requested end is in the future, so the period was shortened: %s\n", describePeriod(got))
+	}
+	_, err = es.trust.remember(ctx, c)
+	return f, err
+}
+
+// save reports what f reveals, writes it in the form that name selects, and prints its summary.
+func (es evidenceSaver) save(f *client.EvidenceFile, name string) (err error) {
+	var data []byte
+	if !isPageName(name) {
+		data = f.JSON()
+	} else if data, err = f.HTML(); err != nil {
+		return err
+	}
+	es.noteRevealed(f)
+	if err := writeFile(es.trust.env.fs, name, data); err != nil {
+		return fmt.Errorf("cannot write %s: %w", name, err)
+	}
+	r := evidenceReport{file: f, name: name, policy: es.trust.flags.policy != "", trusted: es.trust.keyed}
+	if es.out.json {
+		return r.printJSON(es.out.stdout, false)
+	}
+	return r.printSummary(es.out.stdout, fmt.Sprintf("wrote %s to %s (%s)", humanize.Count(len(f.Records), "record", "records"),
+		name, humanize.Size(uint64(len(data)))))
+}
+
+func (es evidenceSaver) noteRevealed(f *client.EvidenceFile) {
+	const fields = "time, writer, content type, size and SHA-256, but no values"
+	if len(f.NeighborKeys) == 0 {
+		fmt.Fprintln(es.out.stderr, "scribe: the file reveals no neighboring keys")
+	} else {
+		fmt.Fprintf(es.out.stderr, "scribe: the file reveals %s (%s):\n",
+			humanize.Count(len(f.NeighborKeys), "neighboring key", "neighboring keys"), fields)
+	}
+	for _, key := range f.NeighborKeys {
+		fmt.Fprintln(es.out.stderr, "  "+humanize.Key(key))
+	}
+	if f.OtherRecords > 0 {
+		fmt.Fprintf(es.out.stderr, "scribe: inside the range, it also reveals %s superseded, deleted or outside the period (key, %s)\n",
+			humanize.Count(f.OtherRecords, "version that is", "versions that are"), fields)
+	}
+}
+
+// hasKeyInRange reports whether key is among the keys that o selects.
+func hasKeyInRange(o *client.EvidenceOptions, key string) bool {
+	return strings.HasPrefix(key, o.Prefix) && key >= o.Start && (o.End == "" || key < o.End)
+}

@@ -1,0 +1,125 @@
+package main
+
+import (
+	"bufio"
+	"encoding/json"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
+)
+
+// evidenceReport describes a valid evidence file.
+type evidenceReport struct {
+	file    *client.EvidenceFile
+	name    string
+	trusted bool // its key was given or remembered, and not only named by the file or the server
+	policy  bool // its cosignatures have met a policy
+}
+
+// printSummary prints the claim in words, followed by a conclusion.
+func (r *evidenceReport) printSummary(w io.Writer, conclusion string) error {
+	f, c := r.file, &r.file.Claim
+	selected, values := "the newest version of each key, unless it is a delete", "with values"
+	if c.History {
+		selected = "every put and delete"
+	}
+	if c.NoValues {
+		values = "without values"
+	}
+	witnesses := "no witness signatures"
+	if names := humanize.Line(strings.Join(f.Cosigners, ", ")); names != "" && r.policy {
+		witnesses = names + "; the checkpoint meets the policy"
+	} else if names != "" {
+		witnesses = names + "; not verified without --policy"
+	}
+	out := bufio.NewWriter(w)
+	for _, line := range [][2]string{
+		{"keys", describeKeys(c)},
+		{"period", describePeriod(c)},
+		{"records", fmt.Sprintf("%d, %s: %s", len(f.Records), values, selected)},
+		{"ledger", fmt.Sprintf("%s, %d entries, root %s", humanize.Line(f.Checkpoint.Origin), f.Checkpoint.Size, f.Checkpoint.Root)},
+		{"witnesses", witnesses},
+		{"fingerprint", client.Fingerprint(f.VerifierKey)},
+		{"id", f.ID.String()},
+	} {
+		fmt.Fprintf(out, "%-12s %s\n", line[0], line[1])
+	}
+	fmt.Fprintln(out, conclusion)
+	return out.Flush()
+}
+
+// printRecords prints one line for each record, without its value.
+func (r *evidenceReport) printRecords(w io.Writer) error {
+	out := bufio.NewWriter(w)
+	for _, e := range r.file.Records {
+		fmt.Fprintf(out, "%10d  %s  %-6s  %12d  %s\n", e.Seq, formatClaimTime(time.UnixMicro(e.Time)), e.Op, e.ValueSize, humanize.Key(string(e.Key)))
+	}
+	return out.Flush()
+}
+
+func describeKeys(c *client.EvidenceOptions) string {
+	text := "all keys"
+	for _, part := range [][2]string{{" with the prefix ", c.Prefix}, {" from ", c.Start}, {" before ", c.End}} {
+		if part[1] != "" {
+			text += part[0] + humanize.Key(part[1])
+		}
+	}
+	if c.Prefix == "" && c.End == c.Start+"\x00" {
+		return "the key " + humanize.Key(c.Start)
+	}
+	return text
+}
+
+func describePeriod(c *client.EvidenceOptions) string {
+	switch {
+	case c.ToTime.IsZero():
+		return "up to and including " + formatClaimTime(c.AsOfTime)
+	case c.FromTime.IsZero():
+		return "before " + formatClaimTime(c.ToTime)
+	}
+	return "from " + formatClaimTime(c.FromTime) + " until just before " + formatClaimTime(c.ToTime)
+}
+
+func formatClaimTime(t time.Time) string { return t.UTC().Format(humanize.TimeLayout) }
+
+// printJSON prints the report as one object. Its claim and records are as in the file, so that
+// scripts can extract them from either form. records is omitted unless withRecords is set.
+func (r *evidenceReport) printJSON(w io.Writer, withRecords bool) error {
+	f := r.file
+	var doc struct {
+		Verified     bool               `json:"verified"`
+		File         string             `json:"file"`
+		ID           string             `json:"id"`
+		Claim        json.RawMessage    `json:"claim"`
+		Count        int                `json:"count"`
+		Origin       string             `json:"origin"`
+		TreeSize     uint64             `json:"tree_size"`
+		Root         string             `json:"root"`
+		Signed       bool               `json:"signed"`
+		Key          string             `json:"verifier_key"`
+		Fingerprint  string             `json:"fingerprint"`
+		Cosigners    []string           `json:"cosigners"`
+		Witnessed    bool               `json:"meets_policy"`
+		NeighborKeys []humanize.JSONKey `json:"neighbor_keys"`
+		OtherRecords int                `json:"other_records"`
+		Records      json.RawMessage    `json:"records,omitempty"`
+	}
+	if err := json.Unmarshal(f.JSON(), &doc); err != nil { // sets ID, Claim and Records
+		return err
+	}
+	if !withRecords {
+		doc.Records = nil
+	}
+	doc.Verified, doc.Signed, doc.Witnessed, doc.File = true, r.trusted, r.policy, r.name
+	doc.Origin, doc.TreeSize, doc.Root = f.Checkpoint.Origin, f.Checkpoint.Size, f.Checkpoint.Root.String()
+	doc.Key, doc.Fingerprint, doc.Cosigners = f.VerifierKey, client.Fingerprint(f.VerifierKey), append([]string{}, f.Cosigners...)
+	doc.Count, doc.OtherRecords, doc.NeighborKeys = len(f.Records), f.OtherRecords, []humanize.JSONKey{}
+	for _, key := range f.NeighborKeys {
+		doc.NeighborKeys = append(doc.NeighborKeys, humanize.KeyJSON(key))
+	}
+	return json.NewEncoder(w).Encode(&doc)
+}

@@ -1,0 +1,144 @@
+package main
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/base/plaintext"
+	"github.com/scribe-ledger/scribe/tlog"
+	"github.com/scribe-ledger/scribe/witness"
+)
+
+// maxProofFileBytes is the maximum size of an evidence file, the largest kind of proof.
+const maxProofFileBytes = 256 << 20
+
+// isEvidence reports whether a file starts like either form of evidence.
+func isEvidence(data []byte) bool {
+	start := strings.TrimSpace(plaintext.Decode(data[:min(len(data), 1024)]))
+	return strings.HasPrefix(start, "{") || strings.HasPrefix(start, "<")
+}
+
+// verifyEvidence verifies an evidence file without a server. Without keys, the key that the file
+// names must have the fingerprint given by the flag, or belong to a known ledger.
+func (vc *verifyCmd) verifyEvidence(data []byte, keys []string, policy *witness.Policy, args []string) error {
+	vc.exit.hasTrustedKey = true // a file that fails its checks is invalid under any key
+	r := evidenceReport{name: vc.flags.file, trusted: len(keys) > 0 || vc.flags.fingerprint != "", policy: policy != nil}
+	fingerprint, err := parseFingerprint(vc.flags.fingerprint)
+	if err != nil {
+		return err
+	}
+	if len(keys) == 0 {
+		var named string
+		named, err = client.EvidenceKey(data)
+		keys, r.trusted = []string{named}, r.trusted || vc.env.known.hasKey(named)
+	}
+	if err == nil {
+		r.file, err = client.CheckEvidence(data, keys...)
+	}
+	if err == nil {
+		err = vc.checkExpectations(r.file, fingerprint, policy, args)
+	}
+	if client.Refused(err) {
+		_ = vc.out.printResult(map[string]bool{"verified": false}, "FAIL") // the error matters more
+	}
+	switch {
+	case err != nil:
+		return fmt.Errorf("%s: %w", r.name, err)
+	case !r.trusted:
+		return &usageError{fmt.Sprintf("%s is consistent, but anyone could have made it: it is signed by an unknown key with the "+
+			"fingerprint %s; get the ledger's key or fingerprint from its operator, and pass it with --key or --fingerprint",
+			r.name, client.Fingerprint(keys[0]))}
+	case vc.out.json:
+		return r.printJSON(vc.out.stdout, true)
+	}
+	if err := r.printRecords(vc.out.stdout); err != nil {
+		return err
+	}
+	return r.printSummary(vc.out.stdout, "verified: the ledger has "+humanize.Count(len(r.file.Records), "such record", "such records")+
+		" for these keys and this period; none is altered or missing")
+}
+
+// checkExpectations checks a valid file against the flags and the KEY argument.
+func (vc *verifyCmd) checkExpectations(f *client.EvidenceFile, fingerprint string, policy *witness.Policy, args []string) error {
+	if got := client.Fingerprint(f.VerifierKey); fingerprint != "" && strings.ReplaceAll(got, " ", "") != fingerprint {
+		return &client.ProofError{Step: "signature", Err: errors.New("the file is signed by a key with another fingerprint: " + got)}
+	}
+	if policy != nil {
+		if err := f.CheckPolicy(policy); err != nil {
+			return err
+		}
+	}
+	if len(args) > 0 && !hasKeyInRange(&f.Claim, args[0]) {
+		return &client.ProofError{Step: "record",
+			Err: fmt.Errorf("the file covers %s, not %s", describeKeys(&f.Claim), humanize.Key(args[0]))}
+	}
+	if !vc.flags.opts.HasValue {
+		return nil
+	}
+	if len(args) == 0 {
+		return &usageError{"with an evidence file, --value requires KEY"}
+	}
+	value, err := vc.env.awaitValue([]string{vc.flags.value})
+	if err != nil {
+		return err
+	}
+	return checkNewestValue(f, args[0], value)
+}
+
+// checkNewestValue checks that the newest record of key in f is a put of value.
+func checkNewestValue(f *client.EvidenceFile, key string, value []byte) error {
+	for _, e := range slices.Backward(f.Records) {
+		if string(e.Key) != key {
+			continue
+		}
+		if e.Op == tlog.OpPut && e.ValueHash == sha256.Sum256(value) {
+			return nil
+		}
+		return &client.ProofError{Step: "value", Err: fmt.Errorf("entry %d, the key's newest version, is not a put of that value", e.Seq)}
+	}
+	return &client.ProofError{Step: "value", Err: errors.New("the key has no live version")}
+}
+
+// parseFingerprint returns the hex digits of a fingerprint, or "" if text is empty.
+func parseFingerprint(text string) (string, error) {
+	digits := strings.ToLower(strings.Join(strings.Fields(text), ""))
+	if sum, err := hex.DecodeString(digits); text != "" && (err != nil || len(sum) != sha256.Size) {
+		return "", &usageError{"--fingerprint must have all 64 hex digits that scribe checkpoint --fingerprint prints"}
+	}
+	return digits, nil
+}
+
+// saveRange implements --save for a range: it writes an evidence file.
+func (vc *verifyCmd) saveRange(ctx context.Context, c *client.Client) error {
+	saver, span := evidenceSaver{vc.out, vc.trust}, &vc.flags.span
+	f, err := saver.fetch(ctx, c, client.EvidenceOptions{Prefix: span.Prefix, Start: span.Start, End: span.End, NoValues: vc.flags.opts.NoValue})
+	if err != nil {
+		return err
+	}
+	return saver.save(f, vc.flags.save)
+}
+
+// saveLatest implements --latest with --save: it writes an evidence file for one key.
+func (vc *verifyCmd) saveLatest(ctx context.Context, c *client.Client, key string) error {
+	saver, flags := evidenceSaver{vc.out, vc.trust}, &vc.flags
+	f, err := saver.fetch(ctx, c, client.EvidenceOptions{Start: key, End: key + "\x00", NoValues: flags.opts.NoValue || flags.opts.HasValue && flags.saveValue == ""})
+	if err == nil && flags.opts.HasValue {
+		err = checkNewestValue(f, key, flags.opts.Value)
+	}
+	if err == nil && flags.saveValue != "" {
+		if err = errors.New("cannot save the value: the key has no live version"); len(f.Records) > 0 {
+			err = writeOutput(flags.saveValue, f.Records[0].Value)
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", humanize.Key(key), err)
+	}
+	return saver.save(f, flags.save)
+}
