@@ -113,6 +113,25 @@ test-sdk: build ## lint and test the SDKs, and run the scenario suite with every
 bench-sdk: build ## measure the bulk writes and verified reads of the SDKs
 	@set -e; for sdk in $(SDKS); do $(SDK_MAKE) tools bench; done
 
+# The console's bundle is committed, so only a change to the console or the SDK needs Node.js.
+CONSOLE_MAKE = TEST_SCRIBE_NODE=$(abspath $(BIN))/scribe-node $(MAKE) -C internal/server/console/web
+
+.PHONY: console-tools
+console-tools:
+	@$(CONSOLE_MAKE) tools
+
+.PHONY: console
+console: ## rebuild the web console's bundle, which scribe-node embeds (needs Node.js)
+	@$(CONSOLE_MAKE) build
+
+.PHONY: test-console
+test-console: build ## check that the console's bundle is current, lint it, and test it (needs Node.js, Chromium and curl)
+	@$(CONSOLE_MAKE) check lint test
+
+.PHONY: bench-console
+bench-console: build ## measure the console in Chromium; the ledger of the first view has KEYS (100000) keys
+	@$(CONSOLE_MAKE) bench
+
 # The packages with the most concurrency, slowest first. `make race` covers all packages.
 CONCURRENT := ./internal/cluster/node ./httpapi ./ledger ./wal ./client ./tier ./witness ./cmd/scribe-node \
   ./internal/base/... ./internal/cluster/... ./internal/security/... ./internal/server/...

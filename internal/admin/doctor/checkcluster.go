@@ -208,7 +208,11 @@ func (d *diagnosis) checkMembers() {
 			d.addFinding(Warning, runbook.MemberDown, name+" on this machine is not running", "no process uses "+d.local.Dir+lastContactSuffix(m),
 				Step{"Check why it stopped", logCommand}, Step{"Start it", startCommand})
 		case n == nil && missed:
-			d.addFinding(Warning, runbook.MemberDown, "a member responds neither to the leader nor to this check", name+": "+d.failedAttempt(m).Failure+lastContactSuffix(m),
+			problem := "a member responds neither to the leader nor to this command"
+			if d.isInMember {
+				problem = "a member is down or cut off"
+			}
+			d.addFinding(Warning, runbook.MemberDown, problem, name+": "+d.failedAttempt(m).Failure+lastContactSuffix(m),
 				Step{"Start it, on its machine", startCommand}, Step{"If it is running or does not start, run on its machine", "scribe doctor"})
 		case n == nil && !d.failedAttempt(m).Barred:
 			d.reportUnreachable(name + ": " + d.failedAttempt(m).Failure)

@@ -37,12 +37,14 @@ type diagnosis struct {
 	members []client.Member // according to best
 	leader  uint64          // 0 if no node knows of one
 
+	isInMember bool // see Facts.IsInMember
+
 	explained map[uint64]bool // nodes whose absence has a known cause
 	findings  []Finding
 }
 
 func newDiagnosis(f Facts) *diagnosis {
-	d := &diagnosis{asked: f.Nodes, explained: map[uint64]bool{}, findings: []Finding{}}
+	d := &diagnosis{asked: f.Nodes, isInMember: f.IsInMember, explained: map[uint64]bool{}, findings: []Finding{}}
 	if f.Local != nil {
 		d.local = *f.Local
 	}

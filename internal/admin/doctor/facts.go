@@ -13,6 +13,8 @@ import (
 type Facts struct {
 	Nodes []Node // the endpoints' nodes come first
 	Local *Local // nil if this machine has no node
+	// IsInMember indicates that a member gathered the facts, not a command.
+	IsInMember bool
 }
 
 // Node is the result of querying one URL.

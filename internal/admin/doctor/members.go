@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -27,7 +28,7 @@ func AskMembers(ctx context.Context, relay Relay, self uint64, scheme string) Fa
 		own.URL = scheme + "://" + addr
 	}
 	if own.Status == nil {
-		return Facts{Nodes: []Node{own}}
+		return Facts{Nodes: []Node{own}, IsInMember: true}
 	}
 	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
 	defer cancel()
@@ -41,7 +42,7 @@ func AskMembers(ctx context.Context, relay Relay, self uint64, scheme string) Fa
 		})
 	}
 	asked.Wait()
-	return Facts{Nodes: append([]Node{own}, nodes...)}
+	return Facts{Nodes: append([]Node{own}, nodes...), IsInMember: true}
 }
 
 // askMember returns a member's facts, or only the reason why they are incomplete.
@@ -62,7 +63,8 @@ func askMember(ctx context.Context, relay Relay, id uint64) Node {
 		case err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded):
 			return Node{Failure: fmt.Sprintf("no response within %v", memberTimeout)}
 		case err != nil:
-			return Node{Failure: err.Error()}
+			causes := strings.Split(err.Error(), ": ") // the outer ones repeat the member's ID
+			return Node{Failure: causes[len(causes)-1]}
 		}
 	}
 	n.FreeBytes, n.ReserveBytes = metrics.Disk.Free, metrics.Disk.Reserve

@@ -175,6 +175,7 @@ func (c *contract) walkOperations(self uint64) {
 	c.send(400, "GET /cluster/relay/1/v1/kv/a")
 	c.send(200, "GET /metrics", "Accept", "text/plain")
 	c.send(200, "GET /", "Accept", "text/html")
+	c.send(302, "GET /", "Accept", "text/html", "X-Forwarded-Prefix", "/ledger")
 	c.send(200, fmt.Sprintf(`POST /cluster/join {"node_id":9,"raft_addr":%q,"learner":true}`, freePorts(c.t, 1)[0]))
 	c.send(200, `POST /cluster/demote {"node_id":9}`)
 	c.send(200, `POST /cluster/leave {"node_id":9}`)

@@ -43,7 +43,11 @@ func (b *builder) build(platform string, files, results tree) error {
 	if err != nil {
 		return err
 	}
-	if files[docDir+"copyright"], err = licences(files[docDir+"LICENSE"], deps); err != nil {
+	console, err := os.ReadFile(filepath.Join(b.source, "internal/server/console/dist/licenses.txt"))
+	if err != nil {
+		return err
+	}
+	if files[docDir+"copyright"], err = licences(files[docDir+"LICENSE"], console, deps); err != nil {
 		return err
 	}
 	name := "scribe_" + b.packaged + "_" + strings.ReplaceAll(platform, "/", "_")
@@ -81,7 +85,7 @@ func (b *builder) goCommand(platform string, args ...string) (string, error) {
 func (b *builder) documents() (tree, error) {
 	files, source := tree{}, os.DirFS(b.source)
 	for _, pattern := range []string{"LICENSE", "*.md", "docs/*.md", "docs/*/*.md", "docs/*/*/*.md",
-		"docs/reference/*.svg", "docs/reference/*.toml",
+		"docs/*.png", "docs/reference/*.svg", "docs/reference/*.toml",
 		"deploy/systemd/*.service", "deploy/package/*.toml", "deploy/prometheus/alerts.yml", "deploy/grafana/scribe.json"} {
 		names, err := fs.Glob(source, pattern)
 		if err != nil {

@@ -74,8 +74,8 @@ var licenceFile = regexp.MustCompile(`(?i)^(licen[cs]e|copying|notice|patents)(-
 
 // licences concatenates the project's licence with the licences and notices in and above each
 // dependency's directory. A dependency without a licence is an error.
-func licences(own []byte, deps []dependency) ([]byte, error) {
-	texts := tree{}
+func licences(own, console []byte, deps []dependency) ([]byte, error) {
+	texts := tree{"The libraries of the web console": console}
 	for _, d := range deps {
 		found := false
 		for dir := d.dir; len(dir) >= len(d.moduleDir); dir = filepath.Dir(dir) {

@@ -38,14 +38,13 @@ export interface Status {
   regions?: { list: Region[] };
 }
 
-/** /v1/admin/tier */
 export interface Tier {
   store: string;
   usable: boolean;
   problem?: string;
   waiting: number;
   waiting_bytes: number;
-  local_bytes: number;
+  cold_segments: number;
   cold_bytes: number;
   published: number;
 }
@@ -60,6 +59,7 @@ export interface Metrics {
   tree_size: number;
   routes: Record<string, { count: number; buckets?: Bucket[] } | undefined>;
   disk?: { free_bytes: number; reserve_bytes: number };
+  /** Absent if the node has no object store. */
   tier?: Tier;
 }
 

@@ -41,7 +41,7 @@ test("an empty ledger shows commands that work, and polling stops in a hidden ta
 });
 
 test("three nodes: a transfer of leadership, and the loss of one, two and all", async () => {
-  const nodes = await startCluster(["eu-west", "eu-west", "us-east"]);
+  const nodes = await startCluster(["eu-west", "us-east", "us-east"]);
   onTestFinished(async () => void (await Promise.all(nodes.map((node) => node.remove()))));
   const status = () => call<Status>(nodes[0], "GET /cluster/status");
   await expect.poll(async () => (await status()).members.every((m) => m.healthy)).toBe(true);
@@ -52,6 +52,9 @@ test("three nodes: a transfer of leadership, and the loss of one, two and all", 
   await page.getByLabel("New leader").selectOption(`${successor}`);
   await page.getByRole("button", { name: "Transfer leadership", exact: true }).click();
   await page.getByText(`Node ${successor} is now the leader`).waitFor();
+
+  await page.getByRole("link", { name: "Storage" }).click();
+  await page.getByText("Not configured").waitFor();
 
   await page.getByRole("link", { name: "Overview" }).click();
   const members = page.getByRole("table", { name: "Members" });
@@ -72,7 +75,7 @@ test("three nodes: a transfer of leadership, and the loss of one, two and all", 
   await nodes[successor - 1].kill();
   await row(successor).getByText("Down").waitFor();
   const problems = page.getByRole("region", { name: "Problems" });
-  await problems.getByText("A member responds neither").waitFor();
+  await problems.getByText("A member is down or cut off").waitFor();
   await problems.getByText("systemctl start scribe").first().waitFor();
   await page.getByText("2 of 3", { exact: true }).waitFor();
   await checkView(page, "overview-degraded");

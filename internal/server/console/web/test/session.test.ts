@@ -1,6 +1,9 @@
+import { readFileSync } from "node:fs";
 import { request } from "node:http";
+import { join } from "node:path";
 import type { Page } from "playwright-core";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { tlsFetch } from "../../../../../sdk/typescript/src/node/index.js";
 import { call } from "./cluster.js";
 import { INSECURE_HOST, Ledger, addKey, checkView, open, serve, signIn } from "./harness.js";
 
@@ -57,7 +60,7 @@ test("a role sees only the pages that it may use", async () => {
   const rejected: string[] = [];
   page.on("response", (response) => response.status() === 403 && rejected.push(response.url()));
   const keys = [
-    { role: "maintainer", sees: ["Overview", "Storage", "Admin"] },
+    { role: "maintainer", sees: ["Overview", "Verify", "Storage", "Admin"] },
     { role: "auditor", sees: ["Browse", "Verify", "Storage"] },
     { role: "writer", prefixes: ["a/"], sees: ["Browse", "Verify"] },
   ];
@@ -88,6 +91,33 @@ test("a key crosses plain HTTP only with consent", async () => {
   expect(await page.getByRole("button", { name: "Sign in" }).isDisabled()).toBe(true);
   await page.getByLabel("Send it anyway").check();
   await signIn(page, adminKey);
+});
+
+test("a client certificate signs in without a prompt", async () => {
+  const secure = new Ledger();
+  onTestFinished(() => secure.remove());
+  for (const args of ["ca", "node node1 127.0.0.1", "client alice"]) {
+    await secure.scribe("certs", ...args.split(" "));
+  }
+  const path = (name: string) => join(secure.dir, `certs/${name}.pem`);
+  const [ca, cert, key] = ["ca", "alice", "alice-key"].map((name) => readFileSync(path(name)));
+  secure.fetch = tlsFetch({ ca, cert, key });
+  secure.flags = [
+    "--tls-cert-file",
+    path("node1"),
+    "--tls-key-file",
+    path("node1-key"),
+    "--tls-client-ca-file",
+    path("ca"),
+  ];
+  await secure.start();
+  const secret = await addKey(secure, { name: "root", role: "admin" });
+  await addKey(secure, { name: "alice", role: "operator", certificate: true }, secret);
+
+  const clientCertificates = [{ origin: secure.url, cert, key }];
+  const page = await open(`${secure.url}/ui`, { clientCertificates, ignoreHTTPSErrors: true });
+  await page.getByRole("banner").getByText("alice").waitFor();
+  await page.getByRole("table", { name: "Members" }).waitFor();
 });
 
 test("the console works under the path prefix of a proxy", async () => {

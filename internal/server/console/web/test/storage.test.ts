@@ -1,3 +1,4 @@
+import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { type Segment, toBlocks } from "../src/storage/segments.js";
 import { call } from "./cluster.js";
@@ -52,6 +53,16 @@ test("segments are sealed, tiered and drawn where they are", async () => {
   await expect.poll(places).toEqual(["Cold"]);
   await page.getByRole("button", { name: "Show all" }).click();
   await expect.poll(places).toHaveLength(3);
+
+  const archive = new Ledger();
+  archive.flags = ["--read-only", "--bucket", join(ledger.dir, "data/cold")];
+  onTestFinished(() => archive.remove());
+  const reader = await open(`${(await archive.start()).url}/ui`);
+  await reader.getByText("A read-only archive of cluster").waitFor();
+  await reader.getByRole("status").getByText("Healthy").waitFor();
+  await reader.getByRole("link", { name: "Storage" }).click();
+  await reader.getByText("Cold 2 segments").waitFor();
+  await reader.close();
 
   await page.route("**/v1/segments", (route) =>
     route.fulfill({ json: { segments: manySegments() } }),

@@ -21,12 +21,13 @@ import { Problems, Verdict } from "./problems.js";
 import { FirstCommands, useIsEmpty } from "./start.js";
 
 const STATUS_MS = 1000;
+const STATUS_TIMEOUT_MS = 5000;
 const DIAGNOSIS_MS = 5000;
 
 export function Overview() {
   const { request } = useSession();
   const { value: last, error } = useLoad(
-    (signal) => request<Status>("/cluster/status", { signal }),
+    (signal) => request<Status>("/cluster/status", { signal, timeoutMs: STATUS_TIMEOUT_MS }),
     [],
     STATUS_MS,
   );
@@ -71,8 +72,8 @@ export function Overview() {
           <Problems findings={findings?.findings ?? []} />
           {isEmpty && status.leader !== 0 && <FirstCommands />}
           <Stats stats={statsOf(status, metrics)} />
-          <Activity samples={history.samples} />
           {status.members.length > 0 && <Members status={status} metrics={metrics} />}
+          <Activity samples={history.samples} />
           {status.regions && <Regions regions={status.regions.list} />}
         </>
       )}
@@ -89,18 +90,12 @@ function describeSource(status: Status): string {
 
 function statsOf(status: Status, metrics: Metrics[]) {
   const { members, leader, term } = status;
-  const tier = metrics.find((node) => node.node_id === status.node_id)?.tier;
   const entries = { label: "Entries", value: formatCount(status.tree_size), note: "in the ledger" };
-  if (isArchive(status)) {
-    return [
-      entries,
-      {
-        label: "Segments",
-        value: tier ? formatBytes(tier.cold_bytes) : "–",
-        note: "in the object store",
-      },
-    ];
-  }
+  const coldTier = {
+    label: "Cold tier",
+    ...describeTier(metrics.find((node) => node.node_id === status.node_id)),
+  };
+  if (isArchive(status)) return [entries, coldTier];
   return [
     {
       label: "Members up",
@@ -113,12 +108,17 @@ function statsOf(status: Status, metrics: Metrics[]) {
       note: leader ? `term ${formatCount(term)}` : "writes are rejected",
     },
     entries,
-    {
-      label: "Local segments",
-      value: tier ? formatBytes(tier.local_bytes) : "–",
-      note: tier ? `${formatBytes(tier.cold_bytes)} in the cold tier` : "on this node",
-    },
+    coldTier,
   ];
+}
+
+function describeTier(node: Metrics | undefined) {
+  if (!node) return { value: "–", note: "" };
+  if (!node.tier) return { value: "None", note: "no object store is configured" };
+  return {
+    value: formatBytes(node.tier.cold_bytes),
+    note: plural(node.tier.cold_segments, "segment"),
+  };
 }
 
 /** Explains a failed poll, and links to the consoles of the other members. */

@@ -33,7 +33,7 @@ export function FirstCommands() {
   const steps = {
     "Write a value": `${curl} -X PUT --data 'hello, ledger' ${ENDPOINT}/v1/kv/greeting`,
     "Read it back": `${curl} ${ENDPOINT}/v1/kv/greeting`,
-    "Verify it against a signed checkpoint": `scribe verify greeting --endpoint ${ENDPOINT}`,
+    "Verify it (in a clone, the program is .bin/scribe)": `scribe verify greeting --endpoint ${ENDPOINT}`,
   };
   return (
     <Card

@@ -1,6 +1,6 @@
 import "./storage.css";
 import { useState } from "preact/hooks";
-import type { Status, Tier } from "../cluster.js";
+import type { Metrics, Tier } from "../cluster.js";
 import { useLoad } from "../load.js";
 import { href } from "../router.js";
 import { useSession } from "../session.js";
@@ -33,17 +33,16 @@ export function Storage() {
   const [selected, select] = useState<Block>();
   const { value, error, reload } = useLoad(
     async (signal) => {
-      const [{ segments }, status, tier] = await Promise.all([
+      const [{ segments }, metrics] = await Promise.all([
         request<{ segments: Segment[] }>("/v1/segments", { signal }),
-        may("operate") ? request<Status>("/cluster/status", { signal }) : undefined,
-        may("operate") ? request<Tier>("/v1/admin/tier", { signal }) : undefined,
+        may("operate") ? request<Metrics>("/metrics", { signal }) : undefined,
       ]);
-      return { segments, status, tier };
+      return { segments, metrics };
     },
     [],
     POLL_MS,
   );
-  const { segments = [], status, tier } = value ?? {};
+  const { segments = [], metrics } = value ?? {};
 
   return (
     <>
@@ -72,7 +71,7 @@ export function Storage() {
           <Stats stats={statsOf(segments)} />
           <SegmentMap
             segments={segments}
-            size={status?.tree_size}
+            size={metrics?.tree_size}
             selected={selected}
             onSelect={select}
           />
@@ -84,7 +83,7 @@ export function Storage() {
           />
         </>
       )}
-      {tier && <ColdTier tier={tier} />}
+      {metrics && <ColdTier tier={metrics.tier} />}
     </>
   );
 }
@@ -182,7 +181,17 @@ function Key({ text, base64 }: { text?: string; base64?: string }) {
   );
 }
 
-function ColdTier({ tier }: { tier: Tier }) {
+function ColdTier({ tier }: { tier?: Tier }) {
+  if (!tier) {
+    return (
+      <Card title="Cold tier" actions={<Badge>Not configured</Badge>}>
+        <p>
+          All segments stay on the members' disks. To keep them in an object store, set{" "}
+          <code>tier.dir</code> or <code>tier.s3</code> on every member.
+        </p>
+      </Card>
+    );
+  }
   const isWell = tier.usable && !tier.problem;
   return (
     <Card
@@ -200,7 +209,7 @@ function ColdTier({ tier }: { tier: Tier }) {
         facts={{
           "Object store": (
             <code>
-              <UserText text={tier.store || "None"} />
+              <UserText text={tier.store} />
             </code>
           ),
           "Waiting for upload": `${plural(tier.waiting, "segment")}, ${formatBytes(tier.waiting_bytes)}`,
