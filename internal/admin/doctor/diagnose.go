@@ -94,7 +94,7 @@ func hasBetterView(a, b *client.Status) bool {
 func (d *diagnosis) addFinding(u Urgency, h runbook.Heading, problem, evidence string, steps ...Step) {
 	at := slices.IndexFunc(d.findings, func(f Finding) bool { return f.Problem == problem })
 	if at < 0 {
-		at, d.findings = len(d.findings), append(d.findings, Finding{Heading: h, Runbook: h.Link(), Problem: problem})
+		at, d.findings = len(d.findings), append(d.findings, Finding{Heading: h, Runbook: h.Link(), Problem: problem, Steps: []Step{}})
 	}
 	f := &d.findings[at]
 	if f.Urgency = max(f.Urgency, u); !slices.Contains(f.Evidence, evidence) {

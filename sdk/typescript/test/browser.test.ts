@@ -5,7 +5,7 @@ import type * as Scribe from "scribe-ledger";
 import { transformWithOxc } from "vite";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { launchChromium, skipsChromium } from "./chromium.js";
-import { Ledger, PACKAGE, loadVectors, serve } from "./harness.js";
+import { Ledger, PACKAGE, type Vector, loadVectors, serve } from "./harness.js";
 import * as Vectors from "./vectors.js";
 
 // The page defines these.
@@ -53,7 +53,7 @@ describe.skipIf(skipsChromium)("in Chromium", () => {
     const list = loadVectors(kind);
     const results = await page.evaluate(
       ({ kind, json }) =>
-        Promise.all((JSON.parse(json) as Vectors.Vector[]).map((v) => vectors.runVector(kind, v))),
+        Promise.all((JSON.parse(json) as Vector[]).map((v) => vectors.runVector(kind, v))),
       { kind, json: JSON.stringify(list) },
     );
     expect(results).toEqual(list.map((vector) => (vector.reject ? "rejected" : vector.want)));

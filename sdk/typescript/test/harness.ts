@@ -9,7 +9,6 @@ import { setTimeout } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import type { Fetch } from "scribe-ledger";
-import type { Vector } from "./vectors.js";
 
 export const PACKAGE = fileURLToPath(new URL("..", import.meta.url));
 export const REPOSITORY = resolve(PACKAGE, "../..");
@@ -17,6 +16,15 @@ const NODE = resolve(process.env.TEST_SCRIBE_NODE ?? join(REPOSITORY, ".bin/scri
 export const SCRIBE = join(dirname(NODE), "scribe");
 
 export const run = promisify(execFile);
+
+export interface Vector {
+  name: string;
+  keys: string[];
+  request: Partial<Record<string, string>> & { changes?: string[] };
+  proof: string;
+  want?: unknown;
+  reject?: boolean;
+}
 
 export function loadVectors(kind: string): Vector[] {
   return JSON.parse(

@@ -14,15 +14,7 @@ import {
 import { parseCheckpoint, verifySigned } from "../dist/verify/note.js";
 import { verifyRange } from "../dist/verify/range.js";
 import { parseState } from "../dist/verify/state.js";
-
-export interface Vector {
-  name: string;
-  keys: string[];
-  request: Partial<Record<string, string>> & { changes?: string[] };
-  proof: string;
-  want?: unknown;
-  reject?: boolean;
-}
+import type { Vector } from "./harness.js";
 
 const binary = (base64 = "") => atob(base64) as ByteString;
 const bytes = (base64?: string) =>

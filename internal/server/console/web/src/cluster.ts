@@ -44,8 +44,6 @@ export interface Tier {
   problem?: string;
   waiting: number;
   waiting_bytes: number;
-  cold_segments: number;
-  cold_bytes: number;
   published: number;
 }
 

@@ -121,7 +121,7 @@ function optionsOf(
         ...axis,
         size: (_chart, labels) => 10 + 6 * Math.max(...(labels ?? [""]).map((s) => s.length)),
         grid: { stroke: () => token("--border"), width: 1 },
-        space: 28,
+        space: 22,
         ...(props.isBinary && { incrs: BINARY_STEPS }),
         values: (_chart, values) =>
           values.map((value) => (value === 0 ? "0" : props.format(value))),

@@ -10,7 +10,6 @@ import {
   Notice,
   PageHeader,
   Stats,
-  formatBytes,
   formatCount,
   plural,
   sentence,
@@ -55,7 +54,7 @@ export function Overview() {
           <span class="verdict" role="status">
             {error ? (
               <Badge tone="danger" icon="alert">
-                Unreachable
+                No status
               </Badge>
             ) : (
               <Verdict diagnosis={findings} />
@@ -91,11 +90,11 @@ function describeSource(status: Status): string {
 function statsOf(status: Status, metrics: Metrics[]) {
   const { members, leader, term } = status;
   const entries = { label: "Entries", value: formatCount(status.tree_size), note: "in the ledger" };
-  const coldTier = {
-    label: "Cold tier",
-    ...describeTier(metrics.find((node) => node.node_id === status.node_id)),
+  const archived = {
+    label: "Archived",
+    ...describeArchive(metrics.find((node) => node.node_id === status.node_id)),
   };
-  if (isArchive(status)) return [entries, coldTier];
+  if (isArchive(status)) return [entries, archived];
   return [
     {
       label: "Members up",
@@ -108,17 +107,14 @@ function statsOf(status: Status, metrics: Metrics[]) {
       note: leader ? `term ${formatCount(term)}` : "writes are rejected",
     },
     entries,
-    coldTier,
+    archived,
   ];
 }
 
-function describeTier(node: Metrics | undefined) {
+function describeArchive(node: Metrics | undefined) {
   if (!node) return { value: "–", note: "" };
   if (!node.tier) return { value: "None", note: "no object store is configured" };
-  return {
-    value: formatBytes(node.tier.cold_bytes),
-    note: plural(node.tier.cold_segments, "segment"),
-  };
+  return { value: formatCount(node.tier.published), note: "entries in the cold tier" };
 }
 
 /** Explains a failed poll, and links to the consoles of the other members. */

@@ -40,10 +40,14 @@ interface ConfirmProps extends DialogProps {
 /** Asks before an action. Its children explain the action, and may include form fields. */
 export function ConfirmDialog(props: ConfirmProps) {
   const { title, onClose, children } = props;
-  const { run, isBusy, error } = useAction(() => props.onConfirm().then(onClose));
+  const form = useRef<HTMLFormElement>(null);
+  const { run, isBusy, error } = useAction(async () => {
+    await props.onConfirm();
+    if (form.current) onClose(); // The user may have closed this dialog and opened another.
+  });
   return (
     <Dialog title={title} onClose={onClose}>
-      <form class="stack" onSubmit={run}>
+      <form ref={form} class="stack" onSubmit={run}>
         {children}
         {error !== undefined && <ErrorState title="The action has failed" error={error} />}
         <div class="row end">
