@@ -1,5 +1,7 @@
 import { Client, type Receipt, checkEvidence } from "scribe-ledger";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import type { Status } from "../src/cluster.js";
+import { call, startCluster } from "./cluster.js";
 import { Ledger, checkView, open } from "./harness.js";
 import { ORDER, button, download, field, go, link, names, seeText, writeSample } from "./sample.js";
 
@@ -227,4 +229,28 @@ test("the live tail pauses, resumes, and says what it skips", async () => {
   const rows = await names(page);
   expect(rows[0]).toBe("live/1999");
   expect(rows.length).toBeLessThanOrEqual(100);
+});
+
+test("the live tail misses nothing when its own node or the leader is killed", async () => {
+  const nodes = await startCluster(["eu", "eu", "eu"]);
+  onTestFinished(async () => void (await Promise.all(nodes.map((node) => node.remove()))));
+  const writer = new Client(
+    nodes.map(({ url }) => url),
+    { attempts: 100 },
+  );
+  await writer.put("first", "", { prove: true });
+  const { leader } = await call<Status>(nodes[0], "GET /cluster/status");
+  const own = nodes[Number(leader) % 3];
+  const page = await open(`${own.url}/ui#/browse?view=live&prefix=tail/`);
+  await page.getByRole("status").getByText("Live").waitFor();
+
+  await own.kill();
+  await seeText(page, "Reconnecting");
+  await writer.put("tail/1", "written while its node was down");
+  await own.start();
+  await expect.poll(() => names(page)).toEqual(["tail/1"]);
+  await nodes[Number(leader) - 1].kill();
+  await writer.put("tail/2", "written under a new leader");
+  await expect.poll(() => names(page)).toEqual(["tail/2", "tail/1"]);
+  await seeText(page, "Verified: included");
 });

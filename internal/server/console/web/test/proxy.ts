@@ -10,12 +10,12 @@ export interface Lie {
   reject?: { status: number; code: string };
 }
 
-/** Starts a proxy on loopback for the current test. It is honest while `lie` is undefined. */
+/** Starts a proxy on loopback for the current test. It is honest while `lies` is empty. */
 export async function startProxy(target: Ledger) {
-  const proxy = { url: "", port: 0, target, lie: undefined as Lie | undefined };
+  const proxy = { lies: [] as Lie[] };
   const { url, port, close } = await serve((incoming, outgoing) => {
     const { method, url: path = "" } = incoming;
-    const { edit, reject } = (proxy.lie?.url.test(path) && proxy.lie) || {};
+    const { edit, reject } = proxy.lies.find((lie) => lie.url.test(path)) ?? {};
     if (reject) {
       outgoing.writeHead(reject.status, { "content-type": "application/problem+json" });
       return outgoing.end(JSON.stringify({ ...reject, detail: "rejected by the proxy" }));
@@ -23,7 +23,7 @@ export async function startProxy(target: Ledger) {
     const headers = { ...incoming.headers };
     delete headers.host;
     delete headers.origin;
-    const forwarded = request(proxy.target.url + path, { method, headers }, (response) => {
+    const forwarded = request(target.url + path, { method, headers }, (response) => {
       if (!edit) {
         outgoing.writeHead(response.statusCode ?? 502, response.headers).flushHeaders();
         return response.pipe(outgoing);

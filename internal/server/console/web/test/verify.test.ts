@@ -1,6 +1,7 @@
 import type { Page } from "playwright-core";
 import { Client, checkProof, evidenceHtml, fingerprint } from "scribe-ledger";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { call } from "./cluster.js";
 import { INSECURE_HOST, Ledger, addKey, checkView, open, signIn } from "./harness.js";
 import { type Lie, startProxy } from "./proxy.js";
 import { ORDER, button, download, field, go, link, names, seeText, writeSample } from "./sample.js";
@@ -155,7 +156,7 @@ describe.each(["127.0.0.1", INSECURE_HOST])("through a proxy at %s", (host) => {
   if (host !== INSECURE_HOST) {
     lies.push(
       ["prefix=greet", replacing(/^\/v1\/range/, "hello", "FORGE")],
-      ["prefix=customers/", replacing(/^\/v1\/range/, /\{[^{]*customers\/41[^}]*\},/, "")],
+      ["prefix=customers/", replacing(/^\/v1\/range/, /\{[^{]*customers\/41.*?\},(?=\{)/, "")],
       ["view=changes", replacing(/^\/v1\/entries/, '"greeting"', '"FORGE"')],
     );
   }
@@ -166,11 +167,11 @@ describe.each(["127.0.0.1", INSECURE_HOST])("through a proxy at %s", (host) => {
     expect(await page.evaluate(() => "subtle" in crypto)).toBe(host !== INSECURE_HOST);
     await seeText(page, host === INSECURE_HOST ? "A JavaScript library" : "WebCrypto");
     for (const [query, lie] of lies) {
-      proxy.lie = lie;
+      proxy.lies = [lie];
       await go(page, `browse?${query}`);
       await seeText(page, "Verification failed");
       expect(await mainText(page), query).not.toMatch(/FORGE|Verified: /);
-      proxy.lie = undefined;
+      proxy.lies = [];
       await button(page, "Try again").click();
       await seeText(page, /^Verified: /);
     }
@@ -179,16 +180,24 @@ describe.each(["127.0.0.1", INSECURE_HOST])("through a proxy at %s", (host) => {
 
 test("without a signer, the console works and says that nothing is verified", async () => {
   const proxy = await startProxy(ledger);
-  proxy.lie = {
-    url: /^\/(checkpoint\?|verify|v1\/proof)/,
-    reject: { status: 503, code: "no_signer" },
-  };
+  const principal = "<img src=x onerror=alert(1)>";
+  proxy.lies = [
+    {
+      url: /^\/(checkpoint\?|verify|v1\/proof)/,
+      reject: { status: 503, code: "no_signer" },
+    },
+    {
+      url: /^\/v1\/history/,
+      edit: (body) => body.replace('"op"', `"principal":"${principal}","op"`),
+    },
+  ];
   const page = await open(`${proxy.url}/ui#/browse`);
   await link(page, "greeting").click();
   await field(page, "Value").getByText("hello, ledger").waitFor();
   expect(await mainText(page)).toMatch(/Nothing here is verified[^]*Not verified/);
-  expect(await mainText(page)).not.toContain("Verified");
-  proxy.lie = undefined;
+  expect(await mainText(page)).not.toMatch(/Verified|Proven/);
+  await seeText(page, principal);
+  proxy.lies = [];
   await button(page, "Try to verify again").click();
   await seeText(page, "Verified: current");
 });
@@ -230,4 +239,21 @@ test.each([
   expect(await page.evaluate(() => JSON.stringify([localStorage, location]))).not.toContain(
     accessKey,
   );
+});
+
+test("the pin follows a key rotation", async () => {
+  const rotating = await new Ledger().start();
+  onTestFinished(() => rotating.remove());
+  const page = await open(`${rotating.url}/ui#/verify`);
+  await seeText(page, "There is no key to prove yet");
+  const { key } = await call<{ key: string }>(rotating, "POST /v1/admin/signing/rotate", {
+    overlap: "0s",
+  });
+  await new Client(rotating.url).put("after", "rotation");
+  await page.reload();
+  await seeText(page, "The proof holds");
+  await seeText(page, "endorsed a successor");
+  expect(await mainText(page)).toContain(grouped(key));
+  expect(await page.getByRole("alert").count()).toBe(0);
+  await checkView(page, "verify");
 });

@@ -20,10 +20,7 @@ export default function Browse() {
   }
   return (
     <>
-      <PageHeader
-        title="Browse"
-        description="Keys, values and their history, verified in this browser."
-      />
+      <PageHeader title="Browse" />
       <LedgerProvider>
         {query.key ? <KeyView query={{ ...query, key: query.key }} /> : <ListView query={query} />}
       </LedgerProvider>

@@ -30,7 +30,13 @@ export function Preview({ row: { op, value, contentType } }: { row: Row }) {
 
 /** Links to the drawing of the row's proof. */
 function ProofLink({ row: { keyBytes, seq, proven } }: { row: Row }) {
-  if (!proven) return <Badge tone="warning">Not verified</Badge>;
+  if (!proven) {
+    return (
+      <span class="proof-link warning" role="img" aria-label="Not verified" title="Not verified">
+        <Icon name="alert" />
+      </span>
+    );
+  }
   const label = `Entry ${seq} is verified. Show its proof`;
   const tone = proven === "current" ? "ok" : "info";
   return (

@@ -52,6 +52,8 @@ function compareLines(format: "JSON" | "text" | "hex", older: string, newer: str
       else lines.push({ kind: "same", text, before: before++, after: after++ });
     }
   }
+  const last = patch.hunks[patch.hunks.length - 1];
+  if (last.oldStart + last.oldLines < a.split("\n").length) lines.push({ kind: "gap", text: "" });
   return { kind: "lines", format, lines };
 }
 

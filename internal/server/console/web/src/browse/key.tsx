@@ -10,7 +10,7 @@ import { EvidenceDialog } from "./evidence.js";
 import { toBase64 } from "./formats.js";
 import type { Key } from "./keys.js";
 import { type Page, listVersions } from "./listing.js";
-import { Breadcrumbs, PastNotice } from "./place.js";
+import { Breadcrumbs, PastNotice, useDialog } from "./place.js";
 import { type Query, isPast, linkTo, linkToProof, momentOf } from "./query.js";
 import type { Row } from "./rows.js";
 import { Timeline } from "./timeline.js";
@@ -22,7 +22,7 @@ export type KeyQuery = Query & { key: Key };
 export function KeyView({ query }: { query: KeyQuery }) {
   const { may } = useSession();
   const { verified, mayProveLists } = useLedger();
-  const [dialog, setDialog] = useState<"evidence" | "put" | "delete">();
+  const [dialog, setDialog] = useDialog<"evidence" | "put" | "delete">();
   const [reloads, setReloads] = useState(0);
   const { key, seq, compare } = query;
   const inputs = [toBase64(key), query.asOf, query.asOfTime, reloads];
@@ -40,7 +40,7 @@ export function KeyView({ query }: { query: KeyQuery }) {
     <>
       <div class="heading">
         <Breadcrumbs query={query} />
-        <div class="row">
+        <div class="row place-actions">
           {verified && mayProveLists && (
             <Button icon="shield" onClick={() => setDialog("evidence")}>
               Evidence

@@ -21,7 +21,7 @@ import { EvidenceDialog } from "./evidence.js";
 import { parentOf } from "./keys.js";
 import { type KeyRow, type Page, listChanges, listKeys } from "./listing.js";
 import { LiveTail } from "./live.js";
-import { Breadcrumbs, PastNotice } from "./place.js";
+import { Breadcrumbs, PastNotice, useDialog } from "./place.js";
 import {
   type Query,
   type View,
@@ -43,7 +43,7 @@ const VIEWS: [View, string][] = [
 export function ListView({ query }: { query: Query }) {
   const { may } = useSession();
   const { verified, mayProveLists } = useLedger();
-  const [dialog, setDialog] = useState<"download" | "evidence" | "put">();
+  const [dialog, setDialog] = useDialog<"download" | "evidence" | "put">();
   const [reloads, setReloads] = useState(0);
   const close = () => setDialog(undefined);
   const id = `${linkTo(query)} ${reloads}`;
@@ -51,7 +51,7 @@ export function ListView({ query }: { query: Query }) {
     <>
       <div class="heading">
         <Breadcrumbs query={query} />
-        <div class="row">
+        <div class="row place-actions">
           {query.view !== "live" && (
             <Button icon="download" onClick={() => setDialog("download")}>
               Download
@@ -157,6 +157,8 @@ function Coverage({ query, page: { proven, rows } }: { query: Query; page: Page 
   } else if (proven) {
     text = `Each row is in the ledger. Not proven, because ${cause}: that it is the newest version, and that the list has exactly the matching keys.`;
   }
+  if (proven && rows.some((row) => !row.proven))
+    text += " The rows with a warning sign are not verified.";
   return (
     <p class="coverage">
       <Verdict proven={rows.length > 0 || proven === "current" ? proven : undefined} /> {text}

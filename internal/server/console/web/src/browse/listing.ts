@@ -9,7 +9,7 @@ import {
   type Row,
   collect,
   expectMatch,
-  haveSameSeqs,
+  haveSameEntries,
   isSmall,
   mapConcurrently,
   proveRow,
@@ -18,7 +18,9 @@ import {
   toRow,
 } from "./rows.js";
 
-export const PAGE_SIZE = 50;
+const PAGE_SIZE = 50;
+/** How far the ledger's clock may be behind the browser's. */
+const MAX_SKEW_MS = 300_000;
 
 /** A key, or a folder with its first key. */
 export type KeyRow = Row & { folder?: Key };
@@ -59,8 +61,13 @@ export async function listKeys(ledger: Ledger, query: Query, signal: AbortSignal
       const range = { prefix: query.prefix, start, end, ...moment, keysOnly };
       const limits = { limit: rows.length + 1, pageSize: 1000 };
       const entries = await collect(verified.range({ ...range, ...limits, signal }));
-      expectMatch(haveSameSeqs(entries, rows));
-      expectMatch(entries.every((entry, i) => isSameKey(entry.keyBytes, rows[i].keyBytes)));
+      const isSame = haveSameEntries(entries, rows);
+      if (!isSame && Date.parse(moment.asOfTime ?? "") > Date.now() - MAX_SKEW_MS) {
+        throw new Error(
+          "the list changed while it was read; choose a time that is further in the past",
+        );
+      }
+      expectMatch(isSame);
       return entries.map((entry, i) => ({ ...toRow(entry), folder: rows[i].folder }));
     };
     try {

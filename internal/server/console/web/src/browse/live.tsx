@@ -1,4 +1,4 @@
-import { Component, Fragment } from "preact";
+import { Component } from "preact";
 import { useEffect, useMemo, useReducer, useState } from "preact/hooks";
 import { Badge, Button, type Column, EmptyState, formatCount, plural } from "../ui/index.js";
 import { useLedger } from "../verify/ledger.js";
@@ -20,10 +20,10 @@ const STATUS = {
 export function LiveTail({ query }: { query: Query }) {
   const ledger = useLedger();
   const [, render] = useReducer((n: number) => n + 1, 0);
-  const tail = useMemo(() => new Tail(ledger, query, () => render(undefined)), [ledger]);
   const [isPaused, setIsPaused] = useState(false);
   const [retries, setRetries] = useState(0);
-  useEffect(() => (isPaused ? undefined : tail.start()), [tail, isPaused, retries]);
+  const tail = useMemo(() => new Tail(ledger, query, () => render(undefined)), [ledger, retries]);
+  useEffect(() => (isPaused ? undefined : tail.start()), [tail, isPaused]);
 
   const { status, rows, received, skipped, error } = tail.state;
   const [tone, label] = STATUS[error ? "stopped" : isPaused ? "paused" : status];
@@ -92,7 +92,7 @@ class Line extends Component<{ row: TailRow; columns: Column<Row>[] }> {
   override render() {
     const { row, columns } = this.props;
     return (
-      <Fragment>
+      <>
         <tr>
           {columns.map((column) => (
             <td class={classOf(column)}>{column.cell(row)}</td>
@@ -107,7 +107,7 @@ class Line extends Component<{ row: TailRow; columns: Column<Row>[] }> {
             </td>
           </tr>
         )}
-      </Fragment>
+      </>
     );
   }
 }

@@ -1,8 +1,7 @@
 // Shows where and when in the ledger the user is.
 
-import { useEffect, useRef } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { Notice, UserText } from "../ui/index.js";
-import { toBase64 } from "./formats.js";
 import { pathTo } from "./keys.js";
 import { type Query, isPast, linkTo, linkToList } from "./query.js";
 
@@ -13,14 +12,11 @@ export function Breadcrumbs({ query }: { query: Query }) {
   const place = query.key ?? query.prefix;
   const path = pathTo(place).slice(-MAX_CRUMBS);
   const nav = useRef<HTMLElement>(null);
-  const id = [toBase64(place), query.key ? "key" : query.view].join();
-  const shown = useRef<string>(undefined);
   useEffect(() => {
     // The link that led here is gone, and with it the focus.
-    const isLost = shown.current !== undefined || history.length > 1;
-    if (isLost && document.activeElement === document.body) nav.current?.focus();
-    shown.current = id;
-  }, [id]);
+    const isLost = document.activeElement === document.body;
+    if (isLost && navigator.userActivation?.hasBeenActive) nav.current?.focus();
+  }, [location.hash]);
 
   return (
     <nav ref={nav} class="crumbs" aria-label="Key path" tabIndex={-1}>
@@ -50,4 +46,12 @@ export function PastNotice({ query }: { query: Query }) {
       <a href={linkTo({ ...query, asOf: undefined, asOfTime: undefined })}>Return to the present</a>
     </Notice>
   );
+}
+
+/** Holds the name of the open dialog. Navigating closes it, because it concerns the previous place. */
+export function useDialog<Name extends string>() {
+  const [opened, setOpened] = useState<{ name: Name; hash: string }>();
+  if (opened && opened.hash !== location.hash) setOpened(undefined);
+  const setDialog = (name?: Name) => setOpened(name && { name, hash: location.hash });
+  return [opened?.name, setDialog] as const;
 }

@@ -2,7 +2,7 @@
 
 import { type Entry, InvalidArgumentError, VerificationError } from "scribe-ledger";
 import type { Ledger } from "../verify/ledger.js";
-import type { Key } from "./keys.js";
+import { type Key, isSameKey } from "./keys.js";
 
 /** An entry that is ready to be shown. `proven` covers all of its fields, including `value`. */
 export type Row = Pick<
@@ -11,7 +11,7 @@ export type Row = Pick<
 >;
 
 /** The largest value that a list loads. */
-export const PREVIEW_BYTES = 2048;
+const PREVIEW_BYTES = 2048;
 
 /** Browsers open six connections to a node, and the live tail holds one. */
 const MAX_CONCURRENT = 4;
@@ -69,7 +69,7 @@ export async function proveRun(
   }
   const run = { prefix, from: listed[0].seq, limit: listed.length };
   const entries = await collect(verified.entries({ ...run, keysOnly: !mayReadValues, signal }));
-  expectMatch(haveSameSeqs(entries, listed));
+  expectMatch(haveSameEntries(entries, listed));
   return entries.map((entry) => toRow(entry, { proven: "inclusion" }));
 }
 
@@ -77,8 +77,10 @@ export function isSmall({ size }: Row): boolean {
   return size <= PREVIEW_BYTES;
 }
 
-export function haveSameSeqs(a: Row[], b: Row[]): boolean {
-  return a.length === b.length && a.every(({ seq }, i) => seq === b[i].seq);
+export function haveSameEntries(a: Row[], b: Row[]): boolean {
+  const isSame = (row: Row, i: number) =>
+    row.seq === b[i].seq && isSameKey(row.keyBytes, b[i].keyBytes);
+  return a.length === b.length && a.every(isSame);
 }
 
 export function expectMatch(isMatch: boolean): void {

@@ -10,7 +10,7 @@ import { isPast, linkTo, momentOf } from "./query.js";
 const PAGE_SIZE = 20;
 
 const COVERAGE = {
-  current: "Verified: no version is omitted.",
+  current: "Proven: no version is omitted.",
   inclusion: "Each version is verified. Not proven: that none is omitted.",
   none: "Not verified.",
 };

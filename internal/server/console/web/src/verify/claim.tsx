@@ -14,7 +14,8 @@ export function Claim({ evidence }: { evidence: Evidence }) {
       <Facts
         facts={{
           Keys: describeKeys(claim),
-          Period: `from ${fromTime ?? "the start of the ledger"} ${asOfTime ? `through ${asOfTime}` : `to just before ${toTime}`}`,
+          From: fromTime ? formatTime(fromTime) : "the start of the ledger",
+          [asOfTime ? "As of" : "Before"]: formatTime(asOfTime ?? toTime ?? ""),
           Records: `${formatCount(records.length)}: ${content}, ${claim.values ? "with" : "without"} values`,
           Checkpoint: (
             <>
@@ -27,11 +28,17 @@ export function Claim({ evidence }: { evidence: Evidence }) {
             ) : (
               <UserText text={`${cosigners.join(", ")} (not verified here)`} />
             ),
+          Id: <code>{evidence.id}</code>,
           Fingerprint: <Fingerprint digits={evidence.fingerprint} />,
         }}
       />
     </div>
   );
+}
+
+/** Keeps the microseconds, because they decide which records belong to the period. */
+function formatTime(time: string): string {
+  return time.replace("T", " ").replace(/(\.0{6})?Z$/, " UTC");
 }
 
 /** Says what a file reveals beyond its records. */

@@ -1,8 +1,8 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import { type ProvenEntry, VerificationError } from "scribe-ledger";
 import { Name, Writer } from "../browse/cells.js";
-import { Pager, Viewer } from "../browse/viewer.js";
 import { previewText } from "../browse/formats.js";
+import { Viewer } from "../browse/viewer.js";
 import { useLoad } from "../load.js";
 import {
   Badge,
@@ -19,13 +19,12 @@ import {
   Time,
   UserText,
   plural,
+  usePaging,
 } from "../ui/index.js";
 import { Claim } from "./claim.js";
 import { type CheckedFile, checkFile } from "./files.js";
 import type { Pin } from "./pin.js";
 import { describeFailure } from "./verdict.js";
-
-const PAGE_SIZE = 50;
 
 export function DropZone({ pin }: { pin: Pin | undefined }) {
   const input = useRef<HTMLInputElement>(null);
@@ -34,6 +33,7 @@ export function DropZone({ pin }: { pin: Pin | undefined }) {
   const { value, error } = useLoad(async () => file && checkFile(file, pin), [file, pin]);
   return (
     <Card
+      class="file-check"
       title="Check a file"
       description="The file stays in this browser, and its own script never runs."
     >
@@ -139,7 +139,7 @@ function Result({ checked: { signer, records, checkpoint, evidence } }: { checke
 }
 
 function Records({ records }: { records: ProvenEntry[] }) {
-  const [index, setIndex] = useState(0);
+  const { rows, controls } = usePaging(records);
   const [opened, setOpened] = useState<ProvenEntry>();
   const columns: Column<ProvenEntry>[] = [
     { title: "Key", cell: (row) => <Name name={row.keyBytes} /> },
@@ -161,16 +161,11 @@ function Records({ records }: { records: ProvenEntry[] }) {
     { title: "Written", cell: (row) => <Time value={row.time} /> },
     { title: "Seq", kind: "number", cell: (row) => String(row.seq) },
   ];
-  const count = Math.ceil(records.length / PAGE_SIZE);
+
   return (
     <>
-      <Table
-        label="Records"
-        columns={columns}
-        rows={records.slice(index * PAGE_SIZE, (index + 1) * PAGE_SIZE)}
-        rowKey={(row) => String(row.seq)}
-      />
-      {count > 1 && <Pager index={index} count={count} onChange={setIndex} />}
+      <Table label="Records" columns={columns} rows={rows} rowKey={(row) => String(row.seq)} />
+      {controls}
       {opened?.value && (
         <Dialog title={<UserText text={opened.keyBytes} />} onClose={() => setOpened(undefined)}>
           <Viewer name={opened.keyBytes} bytes={opened.value} />

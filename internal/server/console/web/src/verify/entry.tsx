@@ -1,55 +1,44 @@
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import type { Inclusion } from "scribe-ledger";
 import { parseKeyParam } from "../browse/keys.js";
 import { listVersions } from "../browse/listing.js";
-import { linkTo, parseSeq } from "../browse/query.js";
+import { parseSeq } from "../browse/query.js";
+import { collect } from "../browse/rows.js";
 import { fileName, saveFile } from "../browse/save.js";
 import { MAX_AUTOMATIC_BYTES, loadValue, loadVersion } from "../browse/value.js";
 import { navigate, useRoute } from "../router.js";
-import { Button, Card, Field, Loading, UserText } from "../ui/index.js";
+import { Button, Card, EmptyState, Field, Loading } from "../ui/index.js";
 import { type Ledger, useRead } from "./ledger.js";
 import { ProofPath } from "./path.js";
 import { Failure } from "./verdict.js";
 
-/** Draws the proof of the entry that the route names, or asks for one. */
-export function EntryProof() {
+/** Draws the proof of the entry that the route names, or else of the ledger's first key. */
+export function EntryProof({ onChecked }: { onChecked(): void }) {
   const { params } = useRoute();
   const { value, error, reload } = useRead(
     (ledger, signal) => loadProof(ledger, params, signal),
     [String(params)],
   );
-  if (!value) {
-    return (
-      <Card
-        title="Follow a proof"
-        description="See the path from an entry to the signed checkpoint, and what one changed byte does to it."
-      >
-        <EntryForm key={String(params)} params={params} />
-        {error !== undefined && <Failure title="No proof" error={error} retry={reload} />}
-        {value === undefined && !error && params.has("seq") && <Loading />}
-      </Card>
-    );
-  }
-  const { keyBytes: key, seq } = value.entry;
-  const save = () => saveFile(`${fileName(key, "entry")}.tlog-proof`, [value.proof]);
+  useEffect(onChecked, [value]);
+  const save = ({ entry, proof }: Inclusion) =>
+    saveFile(`${fileName(entry.keyBytes, "entry")}.tlog-proof`, [proof]);
   return (
     <Card
-      title={`Proof of entry ${seq}`}
-      description={
-        <a class="mono" href={linkTo({ key, seq })}>
-          <UserText text={key} />
-        </a>
-      }
+      title="From an entry to the checkpoint"
+      description="Follow the proof of any version, and see what one changed byte does to it."
       actions={
-        <>
-          <Button onClick={() => navigate("verify")}>Another entry</Button>
-          <Button icon="download" onClick={save}>
+        value && (
+          <Button icon="download" onClick={() => save(value)}>
             Save proof
           </Button>
-        </>
+        )
       }
     >
-      <ProofPath key={value.proof} proof={value} />
+      <EntryForm key={String(params)} params={params} />
+      {error !== undefined && <Failure title="No proof" error={error} retry={reload} />}
+      {value === undefined && !error && <Loading label="Reading and verifying" />}
+      {value === null && <EmptyState icon="shield" title="There is no key to prove yet" />}
+      {value && <ProofPath key={value.proof} proof={value} />}
     </Card>
   );
 }
@@ -78,14 +67,16 @@ function EntryForm({ params }: { params: URLSearchParams }) {
   );
 }
 
-/** Returns null if the route names no entry. */
+/** Returns null if the route names no key, and the ledger has none. */
 async function loadProof(
   ledger: Ledger,
   params: URLSearchParams,
   signal: AbortSignal,
 ): Promise<Inclusion | null> {
-  const [key, seq] = [parseKeyParam(params, "key"), params.get("seq")];
-  if (key.length === 0) return null;
+  const [named, seq] = [parseKeyParam(params, "key"), params.get("seq")];
+  const first = () => collect(ledger.plain.range({ limit: 1, keysOnly: true, signal }));
+  const key = named.length > 0 ? named : (await first()).at(0)?.keyBytes;
+  if (!key) return null;
   if (!ledger.verified) throw new Error("there are no proofs while no member can sign");
   const { rows } = await (seq
     ? loadVersion(ledger, key, parseSeq(seq), signal)

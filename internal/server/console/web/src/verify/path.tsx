@@ -2,7 +2,8 @@ import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import type { Inclusion } from "scribe-ledger";
 import { toHex } from "../browse/formats.js";
-import { Badge, Button, Field, Loading, Notice, formatCount, plural } from "../ui/index.js";
+import { linkTo } from "../browse/query.js";
+import { Badge, Button, Field, Loading, Notice, UserText, plural } from "../ui/index.js";
 import { useLedger } from "./ledger.js";
 import { trustedKeys } from "./pin.js";
 import { type Change, type Outcome, type Part, evaluate, partsOf } from "./tamper.js";
@@ -34,6 +35,7 @@ export function ProofPath({ proof }: { proof: Inclusion }) {
 
   const { genuine, outcome } = shown;
   const { path, valueMatches, rootMatches, isSigned } = outcome;
+  const { keyBytes: key, seq } = proof.entry;
   const parts = partsOf(proof);
   const apply = (event: Event) => {
     event.preventDefault();
@@ -57,6 +59,12 @@ export function ProofPath({ proof }: { proof: Inclusion }) {
   return (
     <div class="proof">
       <div class="stack">
+        <h3>
+          Entry {String(seq)}:{" "}
+          <a class="mono" href={linkTo({ key, seq })}>
+            <UserText text={key} />
+          </a>
+        </h3>
         <Summary outcome={outcome} change={shown.change} />
         <form class="tamper" onSubmit={apply}>
           <Field label="Part">
@@ -87,9 +95,9 @@ export function ProofPath({ proof }: { proof: Inclusion }) {
           </div>
         </form>
         <p class="muted small">
-          Outlined parts came from the node; click one to change it. This browser computed the
-          filled hashes. {plural(path.steps.length, "sibling")} tie the entry to a ledger of{" "}
-          {formatCount(proof.checkpoint.size)} entries. A change affects only this drawing.
+          Outlined parts came from the node: click one to change it in this drawing. This browser
+          computed the filled hashes. The checkpoint covers{" "}
+          {plural(proof.checkpoint.size, "entry", "entries")}.
         </p>
       </div>
       <ol class="path" aria-label="Path from the entry to the checkpoint">

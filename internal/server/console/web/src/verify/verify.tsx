@@ -14,11 +14,13 @@ export default function Verify() {
   const session = useContext(SessionContext);
   const { params } = useRoute();
   const [changes, setChanges] = useState(0);
+  // A check can advance the remembered checkpoint, or follow a key rotation.
+  const [, setChecks] = useState(0);
   const pin = useLoad(ensurePin, [changes]);
   const hasEntry = params.has("key") || params.has("key_b64");
   const proof = session?.may("inspect") && pin.value && (
     <LedgerProvider key="proof">
-      <EntryProof />
+      <EntryProof onChecked={() => setChecks((n) => n + 1)} />
     </LedgerProvider>
   );
   return (
