@@ -13,6 +13,8 @@ QUIET ?= 1h
 PEERS ?=
 # Build tags of the tests that need root, other programs or a long time.
 TAGS := alerts,containers,netns,proxies,regions,runbook,sdk,upgrade
+# By default, a program built with -race waits a second before it exits, and the tests run thousands.
+export GORACE ?= atexit_sleep_ms=0
 # The interop module needs a newer Go than the main module. The go command downloads it.
 INTEROP_GO ?= GOTOOLCHAIN=go1.27.3 $(GO)
 
