@@ -8,7 +8,8 @@ export {
   checkRange,
 } from "./offline.js";
 export { setEd25519Fallback } from "./base/ed25519.js";
-export { checkEvidence, evidenceHtml, evidenceKey, fingerprint } from "./evidence/evidence.js";
+export { fingerprint } from "./evidence/evidence.js";
+export { checkEvidence, evidenceHtml, evidenceKey } from "./evidence/file.js";
 export { trustStorage } from "./proven/store.js";
 export { tracePath } from "./trace.js";
 export {

@@ -1,26 +1,19 @@
-// Checks evidence files offline, and turns them into pages.
+// Verified evidence. It does not import the page template, so bundlers can keep that apart.
 
 import { type ByteString, type Data, fromByteString, toExactText } from "../base/bytes.js";
 import { formatNanos } from "../base/time.js";
 import { checkArgument } from "../errors.js";
 import { ProvenEntry } from "../offline.js";
-import {
-  type Statement,
-  cosignersOf,
-  fingerprintOf,
-  namedKeyOf,
-  verifyEvidence,
-} from "../verify/evidence.js";
-import { parseProof } from "../verify/inclusion.js";
+import { type Statement, cosignersOf, fingerprintOf } from "../verify/evidence.js";
 import {
   type Checkpoint,
-  type VerifierKeys,
   findSigners,
   originOf,
   parseVerifiers,
   verifySigned,
 } from "../verify/note.js";
-import { embedDocument, extractDocument } from "./file.js";
+
+export const MAX_EVIDENCE_BYTES = 256 << 20;
 
 /** The keys and the period for which evidence is complete. A key is text if it is UTF-8. */
 export interface EvidenceClaim {
@@ -59,22 +52,6 @@ export interface Evidence {
   otherRecords: number;
   /** The JSON form of the file. */
   json: string;
-}
-
-/** Verifies an evidence file in its JSON or HTML form. Check that `claim` is what you expect. */
-export async function checkEvidence(file: Data, keys: VerifierKeys): Promise<Evidence> {
-  const [verifiers, json] = [parseVerifiers(keys), extractDocument(file)];
-  return toEvidence(json, await verifyEvidence(json), verifiers);
-}
-
-/** Returns the HTML form: one page that verifies and shows the evidence without a network. */
-export function evidenceHtml(evidence: Evidence): string {
-  return embedDocument(evidence.json);
-}
-
-/** Returns the verifier key that an evidence file names. A forged file names the forger's key. */
-export function evidenceKey(file: Data): string {
-  return namedKeyOf(parseProof(extractDocument(file)));
 }
 
 /** Returns the SHA-256 of a verifier key in hex, by which people compare keys. */

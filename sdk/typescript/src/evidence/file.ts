@@ -3,18 +3,36 @@
 import { type Data, checkData, toBytes } from "../base/bytes.js";
 import { sha256 } from "../base/sha256.js";
 import { VerificationError, check } from "../errors.js";
+import { namedKeyOf, verifyEvidence } from "../verify/evidence.js";
+import { parseProof } from "../verify/inclusion.js";
+import { type VerifierKeys, parseVerifiers } from "../verify/note.js";
+import { type Evidence, MAX_EVIDENCE_BYTES, toEvidence } from "./evidence.js";
 import { PAGE_HASHES, PAGE_TEMPLATE } from "./template.js";
-
-export const MAX_EVIDENCE_BYTES = 256 << 20;
 
 const OPEN = '<script type="application/json" id="evidence">';
 const CLOSE = "</script>";
+
+/** Verifies an evidence file in its JSON or HTML form. Check that `claim` is what you expect. */
+export async function checkEvidence(file: Data, keys: VerifierKeys): Promise<Evidence> {
+  const [verifiers, json] = [parseVerifiers(keys), extractDocument(file)];
+  return toEvidence(json, await verifyEvidence(json), verifiers);
+}
+
+/** Returns the HTML form: one page that verifies and shows the evidence without a network. */
+export function evidenceHtml(evidence: Evidence): string {
+  return embedDocument(evidence.json);
+}
+
+/** Returns the verifier key that an evidence file names. A forged file names the forger's key. */
+export function evidenceKey(file: Data): string {
+  return namedKeyOf(parseProof(extractDocument(file)));
+}
 
 /**
  * Returns the document in a file of either form. A page must be a known template, because a forger
  * could keep a valid document and show something else.
  */
-export function extractDocument(file: Data): string {
+function extractDocument(file: Data): string {
   const text = decode(file).replaceAll("\r\n", "\n");
   if (/^[ \t\r\n]*\{/.test(text)) return text;
   const start = text.indexOf(OPEN) + OPEN.length;
@@ -33,7 +51,7 @@ export function extractDocument(file: Data): string {
 }
 
 /** Returns the page for a document. */
-export function embedDocument(json: string): string {
+function embedDocument(json: string): string {
   const at = PAGE_TEMPLATE.indexOf(OPEN) + OPEN.length;
   const escaped = json.trim().replaceAll("<", "\\u003c");
   return PAGE_TEMPLATE.slice(0, at) + escaped + PAGE_TEMPLATE.slice(at);

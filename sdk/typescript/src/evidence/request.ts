@@ -10,8 +10,7 @@ import type { EvidenceOptions } from "../options.js";
 import type { Prover } from "../proven/prover.js";
 import { type Claim, MICROSECOND, endOf, keysOf } from "../verify/claim.js";
 import { verifyEvidence } from "../verify/evidence.js";
-import { type Evidence, toEvidence } from "./evidence.js";
-import { MAX_EVIDENCE_BYTES } from "./file.js";
+import { type Evidence, MAX_EVIDENCE_BYTES, toEvidence } from "./evidence.js";
 
 /** How far the ledger's clock may be behind the client's. */
 const MAX_SKEW_MS = 300_000;
