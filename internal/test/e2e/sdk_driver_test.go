@@ -34,6 +34,9 @@ import (
 //	bulk      prefix, count                                             {"seqs"}
 //	put_file  key, path                                                 {"seq"}
 //	get_file  key, path                                                 {"seq"}
+//	evidence  prefix, start, end, history, as_of_time, from_time,       the records; writes the page
+//	          to_time, path
+//	check_evidence  path, verify                                        the records
 //
 // as_of is the last seq that a read sees. Each of ops has op (put, delete or check), key, value,
 // if_seq and if_absent. A transfer is one transaction that reads and writes two keys with decimal
@@ -51,7 +54,7 @@ func TestSDK(t *testing.T) {
 	for name, scenario := range map[string]func(*testing.T){
 		"one-node": sdkOneNode, "leader-killed": sdkLeaderKilled, "lost-responses": sdkLostResponses,
 		"access": sdkAccess, "forged": sdkForged, "tampered": sdkTampered, "rotation": sdkRotation,
-		"trust-file": sdkTrustFile,
+		"trust-file": sdkTrustFile, "evidence": sdkEvidence,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -98,6 +98,10 @@ func (g *goDriver) dispatch(ctx context.Context, r sdkRequest) (any, error) {
 		})
 	case "bulk":
 		return g.bulk(ctx, prefix, fieldOf[int](r, "count"))
+	case "evidence":
+		return g.makeEvidence(ctx, r)
+	case "check_evidence":
+		return g.checkEvidence(r)
 	case "put_file":
 		f, err := os.Open(fieldOf[string](r, "path"))
 		if err != nil {

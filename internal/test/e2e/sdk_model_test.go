@@ -89,10 +89,11 @@ func (d *driver) wantRead(entries []*client.Entry, reads ...sdkRequest) {
 func (r sdkRequest) correctResult(entries []*client.Entry) (lines []string) {
 	seq, asOf, at := r.seq("seq"), r.seq("as_of"), fieldOf[time.Time](r, "as_of_time")
 	prefix, start, end, from := r.text("prefix"), r.text("start"), r.text("end"), fieldOf[uint64](r, "from")
+	fromTime, toTime := fieldOf[time.Time](r, "from_time"), fieldOf[time.Time](r, "to_time")
 	selects := func(e *client.Entry) bool {
 		return (seq == nil || e.Seq == *seq) && (asOf == nil || e.Seq <= *asOf) && (at.IsZero() || !e.Time.After(at)) &&
 			strings.HasPrefix(e.Key, prefix) && e.Key >= start && (end == "" || e.Key < end) && e.Seq >= from &&
-			(r["key"] == nil || e.Key == r.text("key"))
+			!e.Time.Before(fromTime) && (toTime.IsZero() || e.Time.Before(toTime)) && (r["key"] == nil || e.Key == r.text("key"))
 	}
 	var list []*client.Entry
 	switch r["op"] {
@@ -110,6 +111,11 @@ func (r sdkRequest) correctResult(entries []*client.Entry) (lines []string) {
 		list = versionsWhere(entries, selects)
 	case "range":
 		if list = liveWhere(entries, selects); fieldOf[bool](r, "reverse") {
+			slices.Reverse(list)
+		}
+	case "evidence":
+		if list = liveWhere(entries, selects); fieldOf[bool](r, "history") {
+			list = versionsWhere(entries, selects)
 			slices.Reverse(list)
 		}
 	case "entries", "watch":
