@@ -56,6 +56,7 @@ type treeRecorder struct {
 	status    *atomic.Pointer[raft.Status]
 	lifecycle *lifecycle
 	submitter *submitter
+	barrier   func(context.Context) error // see Node.Barrier
 
 	proposing chan struct{} // semaphore of capacity 1
 	idleAt    time.Time     // the last tree without a put or delete; guarded by proposing
@@ -105,7 +106,18 @@ func (r *treeRecorder) propose(ctx context.Context, before ledger.ProofCoverage,
 	if _, err := r.submitter.submit(ctx, newProposal(command.EncodeTree(size))); err != nil {
 		return err
 	}
-	if after := r.ledger.ProofCoverage(); after.Sorted == before.Sorted && after.Sealed == before.Sealed {
+	hasAdvanced := func() bool {
+		after := r.ledger.ProofCoverage()
+		return after.Sorted != before.Sorted || after.Sealed != before.Sealed
+	}
+	if hasAdvanced() {
+		return nil
+	}
+	// On a follower, the leader's response can arrive before the command is applied locally.
+	if err := r.barrier(ctx); err != nil {
+		return err
+	}
+	if !hasAdvanced() {
 		return &nodeapi.Unavailable{Reason: nodeapi.NotReady,
 			Detail: "cannot build the proof: the ledger has not recorded its last segment yet; retry"}
 	}

@@ -80,7 +80,7 @@ func (n *Node) createComponents() {
 		sealing: make(chan struct{}, 1), compacting: make(chan struct{}, 1),
 	}
 	n.trees = &treeRecorder{
-		ledger: n.ledger, status: &n.status, lifecycle: n.lifecycle, submitter: n.submitter,
+		ledger: n.ledger, status: &n.status, lifecycle: n.lifecycle, submitter: n.submitter, barrier: n.Barrier,
 		proposing: make(chan struct{}, 1),
 	}
 	n.changeSubmitter = &changeSubmitter{

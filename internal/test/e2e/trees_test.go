@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/client"
@@ -34,6 +35,9 @@ func TestTreesInACluster(t *testing.T) {
 	key := leader.verifierKey()
 	follower := c.except(leader)[0]
 	follower.writeAndProve(key, "a/", 9)
+	if log := follower.log.String(); strings.Contains(log, "has not recorded its last segment") {
+		t.Errorf("the follower did not wait for its own trees:\n%s", log)
+	}
 	leader.writeAndProve(key, "b/", 9)
 	follower.kill()
 	leader.writeAndProve(key, "c/", 3)
