@@ -131,6 +131,11 @@
 // check: it trusts the first checkpoint that the server sends, and checks later ones against the
 // pin.
 //
+// # Evidence files
+//
+// [Client.MakeEvidence] returns the records of a key range and a period, with the proof that they
+// are complete. Anyone can verify that file offline with [CheckEvidence], or open its HTML form.
+//
 // # Bounding the age of a result
 //
 // A ledger with regions signs times. A signed time states that every write acknowledged before that

@@ -137,7 +137,7 @@ func (r *evidenceRequest) prove() (*ledger.Evidence, error) {
 func (r *evidenceRequest) findEnd(ctx context.Context, latest int64, size uint64) error {
 	if _, isArchive := r.backend.(Archive); isArchive {
 		if r.claim.To != evidence.OpenEnd || latest <= r.claim.From {
-			return periodUnprovable("this archive ends too early", latest)
+			return periodUnprovable("the archive ends too early, as it proves a segment only once a later one is published", latest)
 		}
 		r.claim.To = latest
 		return nil

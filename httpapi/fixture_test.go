@@ -32,6 +32,7 @@ type ledgerFixture struct {
 	api          *API
 	sealBytes    int64
 	recordsTrees bool // Provable does not seal
+	clockStopped bool // new entries get the time of the previous one
 }
 
 type modelBackend struct{ *model }
@@ -73,7 +74,9 @@ func (x *ledgerFixture) restart() {
 // applyCommand appends a command to the log, and the resulting entries to all.
 func (x *ledgerFixture) applyCommand(data []byte) {
 	data = bytes.Clone(data)
-	command.StampTime(data, int64(len(x.log)+1)*1000)
+	if !x.clockStopped {
+		command.StampTime(data, int64(len(x.log)+1)*1000)
+	}
 	x.log = append(x.log, data)
 	if _, err := x.l.Apply(uint64(len(x.log)), 1, bytes.Clone(data)); err != nil {
 		x.t.Fatal(err)
@@ -205,7 +208,7 @@ func (x *ledgerFixture) Signing() *sign.State {
 	if err != nil {
 		x.t.Errorf("signing: %v", err)
 	}
-	return &sign.State{Origin: signed.Origin, Newest: signed, Shown: signed}
+	return &sign.State{Origin: signed.Origin, Keys: []sign.Public{{Verifier: x.key.Verifier()}}, Newest: signed, Shown: signed}
 }
 
 // get sends a request and returns the body, which must have status 200.

@@ -39,6 +39,8 @@ func TestNeighborProofs(t *testing.T) {
 		"/v1/proof/latest/own":                  403,
 		"/v1/proof/range":                       403,
 		"/v1/proof/range?prefix=own":            403,
+		"/v1/proof/evidence?prefix=own":         403,
+		"/v1/proof/evidence":                    403,
 		"/v1/proof/range?prefix=other/":         403,
 		"/v1/proof/range?start=own/":            403,
 		"/v1/proof/range?end=b":                 403,

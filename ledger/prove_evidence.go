@@ -11,6 +11,10 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
+// maxEvidenceValue is the size of the largest value that an Evidence holds. It limits the memory that
+// the proof can gain between two calls of Progress.
+const maxEvidenceValue = 32 << 10
+
 // EvidenceOptions selects the versions for ProveEvidence.
 type EvidenceOptions struct {
 	Start, End []byte // key bounds; a nil End is unbounded
@@ -172,11 +176,13 @@ func (s *selection) add(version *Entry) {
 			return
 		}
 	}
-	version.Sum()
-	e := Entry{Record: version.Record}
-	if e.Key = bytes.Clone(e.Key); s.Values {
-		e.Value = bytes.Clone(version.Value)
-		s.size.ValueBytes += int(e.ValueSize)
+	e := *version
+	e.Sum()
+	e.Key, e.Value = bytes.Clone(e.Key), nil
+	if s.Values {
+		if s.size.ValueBytes += int(e.ValueSize); e.ValueSize <= maxEvidenceValue {
+			e.Value = bytes.Clone(version.Value)
+		}
 	}
 	s.versions = append(s.versions, e)
 	s.size.Versions++

@@ -122,16 +122,7 @@ func (es evidenceSaver) fetch(ctx context.Context, c *client.Client, o client.Ev
 	if err := es.trust.establish(ctx, c); err != nil {
 		return nil, err
 	}
-	f, err := c.MakeEvidence(ctx, o)
-	// An archive that this process reads ends where it says, however long ago that is.
-	if stale, ok := errors.AsType[*client.StaleError](err); ok && es.trust.exit.offline {
-		if o.FromTime.IsZero() {
-			o.AsOfTime = stale.Newest.Add(-time.Microsecond)
-		} else {
-			o.ToTime = stale.Newest
-		}
-		f, err = c.MakeEvidence(ctx, o)
-	}
+	f, err := es.request(ctx, c, o)
 	if client.IsCode(err, client.CodeForbidden) && strings.Contains(err.Error(), "without values") {
 		flag := map[string]string{"evidence": "--no-values", "verify": "--no-value"}[es.trust.cmd.Name()]
 		return nil, fmt.Errorf("%w: add %s", err, flag)
@@ -139,11 +130,30 @@ func (es evidenceSaver) fetch(ctx context.Context, c *client.Client, o client.Ev
 	if err != nil {
 		return nil, err
 	}
-	if got := &f.Claim; o.ToTime.After(got.ToTime.Add(time.Microsecond)) || o.AsOfTime.After(got.AsOfTime.Add(time.Microsecond)) {
+	switch got := &f.Claim; {
+	case o.ToTime.After(got.ToTime) || o.AsOfTime.Sub(got.AsOfTime) >= time.Microsecond:
 		fmt.Fprintf(es.out.stderr, "scribe: the requested end is in the future, so the period was shortened: %s\n", describePeriod(got))
+	case es.trust.exit.offline && o.ToTime.IsZero() && o.AsOfTime.IsZero():
+		fmt.Fprintf(es.out.stderr, "scribe: the archive may have newer records, but proves only the period %s\n", describePeriod(got))
 	}
 	_, err = es.trust.remember(ctx, c)
 	return f, err
+}
+
+// request calls MakeEvidence. An archive that this process reads may end the period at any time,
+// however long ago.
+func (es evidenceSaver) request(ctx context.Context, c *client.Client, o client.EvidenceOptions) (*client.EvidenceFile, error) {
+	f, err := c.MakeEvidence(ctx, o)
+	stale, ok := errors.AsType[*client.StaleError](err)
+	switch {
+	case !ok || !es.trust.exit.offline:
+		return f, err
+	case o.FromTime.IsZero():
+		o.AsOfTime = stale.Newest.Add(-time.Microsecond)
+	default:
+		o.ToTime = stale.Newest
+	}
+	return c.MakeEvidence(ctx, o)
 }
 
 // save reports what f reveals, writes it in the form that name selects, and prints its summary.
