@@ -70,7 +70,7 @@ export function CreateKey(props: { onIssue(key: AccessKey): void; onClose(): voi
         >
           <textarea
             class="mono"
-            rows={2}
+            rows={3}
             spellcheck={false}
             autocapitalize="off"
             value={lines}

@@ -115,7 +115,7 @@ function optionsOf(
         grid: { show: false },
         space: 64,
         incrs: [10, 15, 30, 60, 120, 300],
-        values: (_chart, times) => times.map((t) => new Date(t * 1000).toISOString().slice(11, 19)),
+        values: (chart, times) => times.map((time) => timeLabel(chart, time)),
       },
       {
         ...axis,
@@ -142,6 +142,12 @@ function optionsOf(
 function timeRange(times: ArrayLike<number>): [number, number] {
   const end = times[times.length - 1] ?? Date.now() / 1000;
   return [end - Math.min(Math.max(end - (times[0] ?? end), MIN_SECONDS), WINDOW_SECONDS), end];
+}
+
+/** Returns the time of day, unless the right edge would cut it off. */
+function timeLabel(chart: uPlot, time: number): string {
+  const margin = chart.bbox.width / uPlot.pxRatio - chart.valToPos(time, "x");
+  return margin < 24 ? "" : new Date(time * 1000).toISOString().slice(11, 19);
 }
 
 /** Returns the indexes of the values that have no neighbor, and so are part of no line. */
