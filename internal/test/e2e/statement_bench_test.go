@@ -19,7 +19,7 @@ func BenchmarkEvidence(b *testing.B) {
 		for i := range ops {
 			ops[i] = fmt.Sprintf(`{"op":"put","key":"customers/%d/%07d","value":%q}`, (first+i)%customers, first+i, value)
 		}
-		s.batch(`{"ops":[` + strings.Join(ops, ",") + "]}").wantStatus(200)
+		s.batch(`{"ops":[` + strings.Join(ops, ",") + "]}").wantStatus(201)
 	}
 	verifiers := s.verifierKeys()
 	c, err := client.New([]string{s.url("")}, client.Options{Verifiers: verifiers})
