@@ -9,6 +9,22 @@ const ROOT = import.meta.dirname;
 const DIST = join(ROOT, "../dist");
 const read = (...path) => readFileSync(join(ROOT, ...path));
 
+// esbuild loads all that a package exports together. This moves the template of the evidence page,
+// which is a third of the SDK, into the chunk of src/verify/template.ts.
+const splitTemplate = {
+  name: "split-template",
+  setup({ onResolve }) {
+    const path = join(ROOT, "../../../../sdk/typescript/src/evidence/file.ts");
+    onResolve({ filter: /^scribe-ledger$/ }, ({ importer }) =>
+      basename(importer) === "template.ts" ? { path } : undefined,
+    );
+    onResolve({ filter: /^\.\/evidence\/file\.js$/ }, () => ({
+      external: true,
+      sideEffects: false,
+    }));
+  },
+};
+
 const { outputFiles } = await build({
   absWorkingDir: ROOT,
   entryPoints: { console: "src/main.tsx" },
@@ -19,6 +35,7 @@ const { outputFiles } = await build({
   format: "esm",
   target: ["chrome111", "firefox115", "safari16.4"],
   legalComments: "none",
+  plugins: [splitTemplate],
   write: false,
 });
 

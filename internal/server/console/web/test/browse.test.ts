@@ -74,6 +74,17 @@ test("pages cover every key and folder once", async () => {
   await expect.poll(() => names(page)).toContain("10/00");
 });
 
+test("many folders are proven on request", async () => {
+  const keys = [...Array.from({ length: 12 }, (_, i) => `${i + 10}/a`), "key"];
+  await client.batch(keys.map((key) => ({ op: "put", key: `wide/${key}`, value: "v" })));
+  const page = await browse("prefix=wide/");
+  await seeText(page, "Not yet proven: that the folders exist");
+  await link(page, /is verified/).waitFor();
+  await link(page, "Prove that too").click();
+  await seeText(page, "no key is omitted");
+  expect(await names(page)).toHaveLength(13);
+});
+
 test("the ledger as of a seq or a time, filters and changes", async () => {
   const page = await browse("prefix=customers/42/");
   const apply = async (name: string, text: string) => {

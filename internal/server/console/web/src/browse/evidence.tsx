@@ -1,5 +1,5 @@
 import { useEffect, useMemo, useState } from "preact/hooks";
-import { type Evidence, evidenceHtml } from "scribe-ledger";
+import type { Evidence } from "scribe-ledger";
 import { Button, Checkbox, Dialog, Field, Notice, useAction } from "../ui/index.js";
 import { Claim, Disclosure, describeKeys } from "../verify/claim.js";
 import { useLedger } from "../verify/ledger.js";
@@ -19,7 +19,11 @@ export function EvidenceDialog({ query, onClose }: { query: Query; onClose(): vo
   const [values, setValues] = useState(mayReadValues);
   const [from, setFrom] = useState(query.fromTime ?? "");
   const [end, setEnd] = useState(query.asOfTime ?? query.toTime ?? "");
-  const [made, setMade] = useState<{ evidence: Evidence; isShortened: boolean }>();
+  const [made, setMade] = useState<{
+    evidence: Evidence;
+    toHtml(): string;
+    isShortened: boolean;
+  }>();
   const abort = useMemo(() => new AbortController(), []);
   useEffect(() => () => abort.abort(), []);
   // Without a start, a snapshot includes its last moment, as the list on the page does.
@@ -33,12 +37,17 @@ export function EvidenceDialog({ query, onClose }: { query: Query; onClose(): vo
     const options = { ...bounds, ...period, history, values, signal: abort.signal };
     const evidence = await verified?.evidence(options);
     if (!evidence) return;
+    const { evidenceHtml } = await import("../verify/template.js");
     const { asOfTime, toTime = asOfTime } = evidence.claim;
-    setMade({ evidence, isShortened: Date.parse(toTime ?? "") < Date.parse(endTime ?? "") - 1 });
+    setMade({
+      evidence,
+      toHtml: () => evidenceHtml(evidence),
+      isShortened: Date.parse(toTime ?? "") < Date.parse(endTime ?? "") - 1,
+    });
   });
 
   if (made) {
-    const { evidence, isShortened } = made;
+    const { evidence, toHtml, isShortened } = made;
     const name = `${fileName(key ?? prefix, "ledger")}-evidence`;
     return (
       <Dialog key="save" title="Save the evidence" onClose={onClose}>
@@ -55,7 +64,7 @@ export function EvidenceDialog({ query, onClose }: { query: Query; onClose(): vo
           <Button
             variant="primary"
             icon="download"
-            onClick={() => saveFile(`${name}.html`, [evidenceHtml(evidence)])}
+            onClick={() => saveFile(`${name}.html`, [toHtml()])}
           >
             Save as HTML
           </Button>

@@ -13,13 +13,14 @@ import {
   plural,
 } from "../ui/index.js";
 import { useLedger, useRead } from "../verify/ledger.js";
-import { Failure, Verdict } from "../verify/verdict.js";
+import { Failure } from "../verify/verdict.js";
 import { DETAIL_COLUMNS, Name, changeColumns } from "./cells.js";
+import { Coverage } from "./coverage.js";
 import { DownloadDialog } from "./download.js";
 import { PutDialog } from "./edit.js";
 import { EvidenceDialog } from "./evidence.js";
 import { parentOf } from "./keys.js";
-import { type KeyRow, type Page, listChanges, listKeys } from "./listing.js";
+import { type KeyRow, listChanges, listKeys } from "./listing.js";
 import { LiveTail } from "./live.js";
 import { Breadcrumbs, PastNotice, useDialog } from "./place.js";
 import {
@@ -105,8 +106,9 @@ function Rows({ id, query }: { id: string; query: Query }) {
   if (!page) return <Loading label="Reading and verifying" />;
 
   const next = page.next && linkToList(query, page.next);
-  if (next) earlier.set(next, linkTo(query));
-  const previous = earlier.get(linkTo(query));
+  const own = linkTo({ ...query, provesFolders: false });
+  if (next) earlier.set(next, own);
+  const previous = earlier.get(own);
   const isFirst = (query.start ?? query.from) === undefined;
   return (
     <>
@@ -137,32 +139,6 @@ function Rows({ id, query }: { id: string; query: Query }) {
         </nav>
       )}
     </>
-  );
-}
-
-/** Says what is proven about a page, and what is not. */
-function Coverage({ query, page: { proven, rows } }: { query: Query; page: Page }) {
-  const cause =
-    countFilters(query) > 0
-      ? "the node applied the filters"
-      : "this access key gets no proof of the whole range";
-  let text = "Nothing on this page is proven.";
-  if (proven === "current") {
-    text = `Each row is the newest version${isPast(query) ? " at that moment" : ""}, and no key is omitted.`;
-  } else if (proven && rows.length === 0) {
-    text = "Not proven: that nothing matches.";
-  } else if (proven && query.view === "changes") {
-    text =
-      "Each row is in the ledger. Not proven: that the node listed exactly the matching changes.";
-  } else if (proven) {
-    text = `Each row is in the ledger. Not proven, because ${cause}: that it is the newest version, and that the list has exactly the matching keys.`;
-  }
-  if (proven && rows.some((row) => !row.proven))
-    text += " The rows with a warning sign are not verified.";
-  return (
-    <p class="coverage">
-      <Verdict proven={rows.length > 0 || proven === "current" ? proven : undefined} /> {text}
-    </p>
   );
 }
 

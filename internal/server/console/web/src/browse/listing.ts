@@ -1,7 +1,7 @@
 // Reads one page of keys, changes or versions. The node's plain list plans each page, because it is
 // cheap and tells which values are small enough to load. What is shown then comes from proofs.
 
-import { type Client, type Guarantee, UnprovableError } from "scribe-ledger";
+import { type Client, type Guarantee, type RangeOptions, UnprovableError } from "scribe-ledger";
 import type { Ledger } from "../verify/ledger.js";
 import { type Key, afterFolder, afterKey, folderOf, isSameKey } from "./keys.js";
 import { type Query, countFilters, momentOf } from "./query.js";
@@ -19,6 +19,14 @@ import {
 } from "./rows.js";
 
 const PAGE_SIZE = 50;
+/**
+ * Each folder costs a range proof, which has about 2.5 KB for each segment. With more folders, or
+ * in a larger ledger, they are proven only on request.
+ */
+const MAX_PROVEN_FOLDERS = 10;
+const MAX_SMALL_LEDGER = 1_000_000n;
+/** How many keys are requested at first, and after a folder that had more. */
+const PROBE_KEYS = 4;
 /** How far the ledger's clock may be behind the browser's. */
 const MAX_SKEW_MS = 300_000;
 
@@ -29,6 +37,8 @@ export interface Page {
   rows: KeyRow[];
   /** "current" if the page omits nothing, and "inclusion" if only its rows are proven. */
   proven?: Guarantee;
+  /** Set if the keys are current, but the folders are only the node's claim. */
+  skipsFolders?: boolean;
   /** Where the next page starts, if there is one. */
   next?: Pick<Query, "start" | "from">;
 }
@@ -45,34 +55,29 @@ interface Span {
 export async function listKeys(ledger: Ledger, query: Query, signal: AbortSignal): Promise<Page> {
   const { verified } = ledger;
   const moment = momentOf(query);
-  if (verified) {
-    // All requests read one state. This also checks the key and the history if the page is empty.
-    const { size } = await verified.checkpoint({ signal });
-    if (size === 0n) return { rows: [], proven: "current" };
-    if (!moment.asOfTime && (moment.asOf ?? size) >= size) moment.asOf = size - 1n;
-  }
+  // All requests read one state. This also checks the key and the history if the page is empty.
+  const size = (await verified?.checkpoint({ signal }))?.size;
+  if (size === 0n) return { rows: [], proven: "current" };
+  if (size && !moment.asOfTime && (moment.asOf ?? size) >= size) moment.asOf = size - 1n;
+
   const listed = await scan(ledger.plain, query, moment, signal);
   const following = listed.splice(PAGE_SIZE).at(0);
   const next = following && { start: following.folder ?? following.keyBytes };
+  const folders = listed.filter((row) => row.folder).length;
+  const isCheap = folders <= MAX_PROVEN_FOLDERS && (size ?? 0n) <= MAX_SMALL_LEDGER;
+  const skipsFolders = folders > 0 && !isCheap && !query.provesFolders;
 
   if (verified && ledger.mayProveLists && countFilters(query) === 0) {
-    const prove = async ({ start, end, rows }: Span) => {
-      const keysOnly = !ledger.mayReadValues || rows.length === 0 || !rows.every(isSmall);
-      const range = { prefix: query.prefix, start, end, ...moment, keysOnly };
-      const limits = { limit: rows.length + 1, pageSize: 1000 };
-      const entries = await collect(verified.range({ ...range, ...limits, signal }));
-      const isSame = haveSameEntries(entries, rows);
-      if (!isSame && Date.parse(moment.asOfTime ?? "") > Date.now() - MAX_SKEW_MS) {
-        throw new Error(
-          "the list changed while it was read; choose a time that is further in the past",
-        );
-      }
-      expectMatch(isSame);
-      return entries.map((entry, i) => ({ ...toRow(entry), folder: rows[i].folder }));
-    };
+    const range = { prefix: query.prefix, ...moment, signal };
     try {
-      const spans = await mapConcurrently(toSpans(listed, query.start, next?.start), prove);
-      return { rows: spans.flat(), proven: "current", next };
+      const spans = await mapConcurrently(
+        toSpans(listed, query.start, next?.start),
+        async (span) =>
+          skipsFolders && span.rows.every((row) => row.folder)
+            ? span.rows
+            : proveSpan(verified, span, { ...range, keysOnly: !ledger.mayReadValues }),
+      );
+      return { rows: spans.flat(), proven: "current", skipsFolders, next };
     } catch (error) {
       // An access key with prefixes gets no proof of a range that extends beyond them.
       if (!(error instanceof UnprovableError) || ledger.mayProveFeeds) throw error;
@@ -127,11 +132,12 @@ async function scan(plain: Client, query: Query, moment: Moment, signal: AbortSi
   const selection = { prefix, filter, fromTime, toTime, ...moment, keysOnly: true, signal };
   const isFlat = query.isFlat || countFilters(query) > 0;
   const rows: KeyRow[] = [];
-  for (let start = query.start, limit = PAGE_SIZE + 1; rows.length <= PAGE_SIZE;) {
-    const [entries, before] = [
-      await collect(plain.range({ ...selection, start, limit })),
-      rows.length,
-    ];
+  for (
+    let start = query.start, limit = isFlat ? PAGE_SIZE + 1 : PROBE_KEYS;
+    rows.length <= PAGE_SIZE;
+  ) {
+    const entries = await collect(plain.range({ ...selection, start, limit }));
+    const before = rows.length;
     for (const entry of entries) {
       const folder = isFlat ? undefined : folderOf(entry.keyBytes, prefix);
       const previous = rows.at(-1)?.folder;
@@ -142,7 +148,7 @@ async function scan(plain: Client, query: Query, moment: Moment, signal: AbortSi
     if (entries.length < limit) break;
     const { folder, keyBytes } = rows[rows.length - 1];
     start = folder ? afterFolder(folder) : afterKey(keyBytes);
-    limit = rows.length - before > 1 || !folder ? PAGE_SIZE + 1 : 2;
+    limit = rows.length - before > 1 || !folder ? PAGE_SIZE + 1 : PROBE_KEYS;
   }
   return rows.slice(0, PAGE_SIZE + 1);
 }
@@ -165,4 +171,24 @@ function toSpans(rows: KeyRow[], start?: Key, end?: Key): Span[] {
     if (folder) cut(afterKey(key), afterFolder(folder));
   }
   return [...spans, { ...span, end }];
+}
+
+/** Proves that a span has exactly its rows, and loads their values if they are small. */
+async function proveSpan(
+  verified: Client,
+  { start, end, rows }: Span,
+  range: RangeOptions,
+): Promise<KeyRow[]> {
+  const keysOnly = range.keysOnly || rows.every((row) => row.folder) || !rows.every(isSmall);
+  // A page of a proof also counts deleted keys.
+  const limits = { limit: rows.length + 1, pageSize: 1000 };
+  const entries = await collect(verified.range({ ...range, start, end, keysOnly, ...limits }));
+  const isSame = haveSameEntries(entries, rows);
+  if (!isSame && new Date(range.asOfTime ?? 0).getTime() > Date.now() - MAX_SKEW_MS) {
+    throw new Error(
+      "the list changed while it was read; choose a time that is further in the past",
+    );
+  }
+  expectMatch(isSame);
+  return entries.map((entry, i) => ({ ...toRow(entry), folder: rows[i].folder }));
 }

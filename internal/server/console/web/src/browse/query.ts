@@ -11,6 +11,8 @@ export interface Query {
   prefix: Key;
   /** Lists all keys under the prefix instead of folders. */
   isFlat: boolean;
+  /** Proves the folders of the page, however many proofs that takes. */
+  provesFolders: boolean;
   /** Where the page starts: a key in a list of keys, and a seq in a list of changes or versions. */
   start?: Key;
   from?: bigint;
@@ -41,6 +43,7 @@ export function parseQuery(params: URLSearchParams): Query {
     view,
     prefix: parseKeyParam(params, "prefix"),
     isFlat: params.has("flat"),
+    provesFolders: params.has("prove"),
     start: start.length > 0 ? start : undefined,
     from: optional("from", parseSeq),
     ...(view === "keys" ? optional("as_of", parseMoment) : { op }),
@@ -62,6 +65,7 @@ export function linkTo(query: Partial<Query>): string {
     ...keyParam("prefix", query.prefix),
     ...keyParam("key", query.key),
     flat: query.isFlat ? "1" : undefined,
+    prove: query.provesFolders ? "1" : undefined,
     as_of: query.asOf?.toString() ?? query.asOfTime,
     filter: query.filter,
     op: query.op,
@@ -77,7 +81,7 @@ export function linkTo(query: Partial<Query>): string {
 
 /** Returns the link to the first page of a list that differs from `query` in `changes`. */
 export function linkToList(query: Query, changes: Partial<Query> = {}): string {
-  const reset = { start: undefined, from: undefined, key: undefined };
+  const reset = { start: undefined, from: undefined, key: undefined, provesFolders: false };
   return linkTo({ ...query, ...reset, seq: undefined, compare: undefined, ...changes });
 }
 

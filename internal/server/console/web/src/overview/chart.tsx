@@ -1,6 +1,7 @@
 import "uplot/dist/uPlot.min.css";
 import { useEffect, useRef, useState } from "preact/hooks";
-import uPlot from "uplot";
+import type uPlot from "uplot";
+import { useLoad } from "../load.js";
 import { Card } from "../ui/index.js";
 import { type Sample, WINDOW_SECONDS } from "./samples.js";
 
@@ -31,9 +32,12 @@ export function Chart(props: Props) {
   const plot = useRef<uPlot>(undefined);
   const [pointed, setPointed] = useState<number | null>();
 
+  const Plot = useLoad(() => import("uplot"), []).value?.default;
+
   useEffect(() => {
+    if (!Plot) return;
     const element = box.current as HTMLElement;
-    const chart = (plot.current = new uPlot(
+    const chart = (plot.current = new Plot(
       optionsOf(props, element, setPointed),
       undefined,
       element,
@@ -49,12 +53,12 @@ export function Chart(props: Props) {
       observer.disconnect();
       chart.destroy();
     };
-  }, []);
+  }, [Plot]);
 
   useEffect(() => {
     const columns = fields.map((field) => samples.map((sample) => sample[field] ?? null));
     plot.current?.setData([samples.map(({ time }) => time), ...columns]);
-  }, [samples]);
+  }, [samples, Plot]);
 
   const shown = samples.at(pointed ?? -1);
   const isEmpty = !samples.some((sample) => sample[fields[0]] !== undefined);

@@ -1,14 +1,8 @@
 // Checks a file with the SDK alone. The file is never rendered, and never sent to the node.
 
-import {
-  type Checkpoint,
-  type Evidence,
-  type ProvenEntry,
-  checkEvidence,
-  checkProof,
-  evidenceKey,
-} from "scribe-ledger";
+import { type Checkpoint, type Evidence, type ProvenEntry, checkProof } from "scribe-ledger";
 import { type Pin, trustedKeys } from "./pin.js";
+import { checkEvidence, evidenceKey } from "./template.js";
 
 const MAX_FILE_BYTES = 256 << 20;
 
