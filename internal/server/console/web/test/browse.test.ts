@@ -209,6 +209,20 @@ test("hostile keys, values and content types stay text", async () => {
   await seeText(page, "This link is invalid");
 });
 
+test("the longest keys can be listed and opened on a phone", async () => {
+  const folder = "é".repeat(2045) + "/";
+  await client.batch(
+    ["a/1", "b"].map((name) => ({ op: "put", key: `l/${folder}${name}`, value: "long" })),
+  );
+  const page = await open(`${ledger.url}/ui#/browse?prefix=l/`, {
+    viewport: { width: 360, height: 740 },
+  });
+  await page.locator(".entry-link").click();
+  await link(page, "b").click();
+  await field(page, "Value").getByText("long").waitFor();
+  expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBe(360);
+});
+
 test("a large value is loaded on request, and shown in parts", async () => {
   await client.put("large", "x".repeat(5 << 20) + "the end");
   const page = await browse("key=large");

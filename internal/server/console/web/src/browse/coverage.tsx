@@ -38,6 +38,6 @@ function describe(query: Query, { proven, rows, skipsFolders }: Page): string {
   const cause =
     countFilters(query) > 0
       ? "the node applied the filters"
-      : "this access key gets no proof of the whole range";
+      : "the node gives no proof of the whole range";
   return `Each row is in the ledger. Not proven, because ${cause}: that it is the newest version, and that the list has exactly the matching keys.`;
 }

@@ -1,5 +1,5 @@
 import { structuredPatch } from "diff";
-import { decodeText, hexDump, indentJson } from "./formats.js";
+import { decodeText, hexDump, indentJson, looksBinary } from "./formats.js";
 
 const MAX_BINARY_BYTES = 256 << 10;
 /** Bounds the time of a comparison, which grows with the square of the changed lines. */
@@ -25,7 +25,7 @@ export function compareValues(older: Uint8Array, newer: Uint8Array): Difference 
     return { kind: "equal" };
   }
   const [a, b] = [decodeText(older), decodeText(newer)];
-  if (a === undefined || b === undefined) {
+  if (a === undefined || b === undefined || looksBinary(a) || looksBinary(b)) {
     if (Math.max(older.length, newer.length) > MAX_BINARY_BYTES) return { kind: "tooLarge" };
     return compareLines("hex", hexDump(older), hexDump(newer));
   }

@@ -1,7 +1,6 @@
 import { useEffect, useMemo, useState } from "preact/hooks";
-import { UnprovableError } from "scribe-ledger";
 import { Button, Dialog, Field, formatBytes, formatCount, plural, useAction } from "../ui/index.js";
-import { type Ledger, useLedger } from "../verify/ledger.js";
+import { type Ledger, lacksListProof, useLedger } from "../verify/ledger.js";
 import { Failure } from "../verify/verdict.js";
 import { type Query, momentOf } from "./query.js";
 import { type Row, mapConcurrently, proveRow } from "./rows.js";
@@ -81,8 +80,7 @@ async function* readAll(ledger: Ledger, query: Query, signal: AbortSignal): Asyn
       }
       return;
     } catch (error) {
-      // An access key with prefixes gets no proof of a range that extends beyond them.
-      if (!(error instanceof UnprovableError) || ledger.mayProveFeeds || hasBegun) throw error;
+      if (hasBegun || !lacksListProof(ledger, error)) throw error;
     }
   }
   const batch: Row[] = [];

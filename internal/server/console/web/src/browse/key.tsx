@@ -128,7 +128,7 @@ function describeGuarantee(query: Query, { proven }: Row): string {
     return `This ${isPast(query) ? "was" : "is"} the newest version in the signed ledger.`;
   }
   return query.seq === undefined
-    ? "This version is in the signed ledger. Not proven, because the access key has prefixes: that it is the newest."
+    ? "This version is in the signed ledger. Not proven, because the node gives no such proof: that it is the newest."
     : "This version is in the signed ledger.";
 }
 

@@ -1,8 +1,8 @@
 // Reads one page of keys, changes or versions. The node's plain list plans each page, because it is
 // cheap and tells which values are small enough to load. What is shown then comes from proofs.
 
-import { type Client, type Guarantee, type RangeOptions, UnprovableError } from "scribe-ledger";
-import type { Ledger } from "../verify/ledger.js";
+import type { Client, Guarantee, RangeOptions } from "scribe-ledger";
+import { type Ledger, lacksListProof } from "../verify/ledger.js";
 import { type Key, afterFolder, afterKey, folderOf, isSameKey } from "./keys.js";
 import { type Query, countFilters, momentOf } from "./query.js";
 import {
@@ -79,8 +79,7 @@ export async function listKeys(ledger: Ledger, query: Query, signal: AbortSignal
       );
       return { rows: spans.flat(), proven: "current", skipsFolders, next };
     } catch (error) {
-      // An access key with prefixes gets no proof of a range that extends beyond them.
-      if (!(error instanceof UnprovableError) || ledger.mayProveFeeds) throw error;
+      if (!lacksListProof(ledger, error)) throw error;
     }
   }
   const rows = await proveRows(ledger, listed, signal);
@@ -118,8 +117,12 @@ export async function listVersions(
   const { plain, verified, mayProveLists } = ledger;
   const options = { ...moment, keysOnly: true, limit, signal };
   if (verified && mayProveLists) {
-    const entries = await collect(verified.history(key, options));
-    return { rows: entries.map((entry) => toRow(entry)), proven: "current" };
+    try {
+      const entries = await collect(verified.history(key, options));
+      return { rows: entries.map((entry) => toRow(entry)), proven: "current" };
+    } catch (error) {
+      if (!lacksListProof(ledger, error)) throw error;
+    }
   }
   const listed = await collect(plain.history(key, options));
   const rows = await mapConcurrently(listed, (entry) => proveRow(ledger, entry, -1, signal));

@@ -35,6 +35,7 @@ export async function proveRow(
   const value = isWanted
     ? (listed.value ?? (await plain.get(key, { seq, signal }))?.value)
     : undefined;
+  if (isWanted && !value) throw withheldValue();
   const unproven = toRow(listed, { value, proven: undefined });
   if (!verified) return unproven;
   try {
@@ -85,6 +86,10 @@ export function haveSameEntries(a: Row[], b: Row[]): boolean {
 
 export function expectMatch(isMatch: boolean): void {
   if (!isMatch) throw new VerificationError("the node's list differs from its proof");
+}
+
+export function withheldValue(): Error {
+  return new VerificationError("the node withholds the value of a listed version");
 }
 
 export async function collect<T>(items: AsyncIterable<T>): Promise<T[]> {

@@ -1,12 +1,11 @@
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
-import { VerificationError } from "scribe-ledger";
 import { Button, EmptyState, Loading, formatBytes } from "../ui/index.js";
 import { type Ledger, useLedger, useRead } from "../verify/ledger.js";
 import { Failure } from "../verify/verdict.js";
 import type { Key } from "./keys.js";
 import { type Page, listVersions } from "./listing.js";
-import { type Row, toRow } from "./rows.js";
+import { type Row, toRow, withheldValue } from "./rows.js";
 import { Viewer } from "./viewer.js";
 
 /** A larger value is loaded only on request. */
@@ -29,7 +28,7 @@ export async function loadValue(ledger: Ledger, row: Row, signal: AbortSignal) {
   if (row.op === "delete") return new Uint8Array();
   const client = (row.proven && ledger.verified) || ledger.plain;
   const version = await client.get(row.keyBytes, { seq: row.seq, signal });
-  if (!version) throw new VerificationError("the node withholds the value of a listed version");
+  if (!version) throw withheldValue();
   return version.value;
 }
 

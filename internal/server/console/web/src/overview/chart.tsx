@@ -150,7 +150,7 @@ function timeRange(times: ArrayLike<number>): [number, number] {
 
 /** Returns the time of day, unless the right edge would cut it off. */
 function timeLabel(chart: uPlot, time: number): string {
-  const margin = chart.bbox.width / uPlot.pxRatio - chart.valToPos(time, "x");
+  const margin = chart.bbox.width / devicePixelRatio - chart.valToPos(time, "x");
   return margin < 24 ? "" : new Date(time * 1000).toISOString().slice(11, 19);
 }
 

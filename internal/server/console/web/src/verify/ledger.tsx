@@ -1,6 +1,6 @@
 import { type ComponentChildren, createContext } from "preact";
 import { useContext, useMemo, useState } from "preact/hooks";
-import { Client, ServerError } from "scribe-ledger";
+import { Client, ServerError, UnprovableError } from "scribe-ledger";
 import { ENDPOINT } from "../api.js";
 import { type Loaded, useLoad } from "../load.js";
 import { useSession } from "../session.js";
@@ -85,6 +85,18 @@ export function useRead<T>(
 }
 
 export function lacksSigner(error: unknown): boolean {
-  if (error instanceof ServerError) return error.code === "no_signer";
-  return error instanceof Error && lacksSigner(error.cause);
+  return codeOf(error) === "no_signer";
+}
+
+/**
+ * Reports whether a proof of a list failed although single entries can be proven. An access key with
+ * prefixes gets no proof of a range beyond them, and an archive has none for its last segment.
+ */
+export function lacksListProof(ledger: Ledger, error: unknown): boolean {
+  return error instanceof UnprovableError ? !ledger.mayProveFeeds : codeOf(error) === "not_ready";
+}
+
+function codeOf(error: unknown): string | undefined {
+  if (error instanceof ServerError) return error.code;
+  return error instanceof Error ? codeOf(error.cause) : undefined;
 }
