@@ -141,13 +141,21 @@ def test_another_end(node: Node, proxy: Proxy, times: list[Any]) -> None:
     with Client(proxy.url, verify=node.verifier_key) as client:
         with pytest.raises(VerificationError, match="later than requested"):
             client.evidence(to_time=times[2])
-        client.put("z", "1")
-        with pytest.raises(VerificationError, match="omits a write"):
+        with pytest.raises(VerificationError, match="earlier than the entry"):
             client.evidence()
     with Client(proxy.url, verify=node.verifier_key, max_age=1e-6) as client:
         for to_time in (times[4], FUTURE, None):
             with pytest.raises(scribe.StaleError, match="earlier than requested"):
                 client.evidence(to_time=to_time)
+
+
+def test_replay(node: Node, proxy: Proxy, evidence: EvidenceFile) -> None:
+    replay = Reply(body=evidence.json.encode())
+    proxy.handle = lambda call: replay if "/evidence" in call.target else call.forward()
+    with Client(proxy.url, verify=node.verifier_key) as client:
+        client.put("z", "1")
+        with pytest.raises(VerificationError, match="omits a write"):
+            client.evidence("c/")
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-16-le", "utf-16-be"])

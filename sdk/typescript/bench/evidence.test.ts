@@ -30,17 +30,23 @@ test("evidence for 10,000 records is made in 5 s, and checked and shown in 5 s",
   const browser = await launchChromium();
   onTestFinished(() => browser.close());
   const page = await browser.newPage();
+  const devtools = await page.context().newCDPSession(page);
+  await devtools.send("Performance.enable", { timeDomain: "threadTicks" });
   start = performance.now();
   await page.goto(pathToFileURL(path).href);
   await page.locator("h1", { hasText: "Verified: 10,000 records" }).waitFor();
   await page.evaluate(() => new Promise((r) => requestAnimationFrame(() => setTimeout(r))));
   const shownMs = performance.now() - start;
+  const { metrics } = await devtools.send("Performance.getMetrics");
+  const cpuMs = 1000 * (metrics.find(({ name }) => name === "TaskDuration")?.value ?? NaN);
 
   const [made, shown, size] = [
     madeMs.toFixed(0),
     shownMs.toFixed(0),
     (html.length / 1e6).toFixed(1),
   ];
-  console.log(`evidence of ${size} MB: made in ${made} ms, checked and shown in ${shown} ms`);
+  console.log(
+    `evidence of ${size} MB: made in ${made} ms, checked and shown in ${shown} ms (${cpuMs.toFixed(0)} of the page's CPU)`,
+  );
   expect(Math.max(madeMs, shownMs)).toBeLessThan(LIMIT_MS);
 });

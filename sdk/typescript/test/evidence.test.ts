@@ -140,8 +140,11 @@ test.each([
 test("valid evidence with another end of the period is rejected", async () => {
   const proxied = misled((query) => query.set("to_time", times[3]));
   await expect(proxied.evidence({ toTime: times[2] })).rejects.toThrow("later than requested");
-  await proxied.put("z", "1");
-  await expect(proxied.evidence()).rejects.toThrow("omits a write");
+  await expect(proxied.evidence()).rejects.toThrow("earlier than the entry");
+  const fetch = tampering(/evidence/, () => Buffer.from(evidence.json).toString("latin1"));
+  const replayed = new Client(ledger.url, { verify: ledger.key, fetch });
+  await replayed.put("z", "1");
+  await expect(replayed.evidence({ prefix: "c/" })).rejects.toThrow("omits a write");
   vi.setSystemTime(Date.now() + 6 * 60_000);
   for (const toTime of [times[4], "2999-01-01T00:00:00Z", undefined]) {
     await expect(proxied.evidence({ toTime })).rejects.toThrow(StaleError);

@@ -7,7 +7,7 @@ from ._encoding import KeyRange, check_time, format_time, from_micros, to_bytes,
 from ._errors import StaleError, require
 from ._evidence import MAX_EVIDENCE_BYTES, accept_statement
 from ._proofs.claim import end_of
-from ._proofs.evidence import check_document
+from ._proofs.evidence import Statement, check_document
 from ._prover import Prover
 from ._results import EvidenceClaim, EvidenceFile
 from ._transport import Transport
@@ -32,13 +32,13 @@ async def request_evidence(
     with parsing("evidence"):
         text = response.body.decode()
     statement = check_document(text)
-    is_open_ended = _check_answers(statement.claim, asked, recent)
+    is_open_ended = _check_answers(statement, asked, recent)
     if not prover:
         return accept_statement(text, statement, [statement.named_key])
     await prover.trust.accept(statement.checkpoint)
     if is_open_ended:
         written = min(written, prover.own.size)  # A failover voids receipts.
-        covers_writes = statement.after_seq >= written
+        covers_writes = statement.after.seq >= written
         require(covers_writes, "the period omits a write for which the client has a receipt")
     return accept_statement(text, statement, prover.trust.keys.valid_at(datetime.now(timezone.utc)))
 
@@ -56,11 +56,12 @@ def _check_arguments(asked: EvidenceClaim) -> None:
         raise ValueError("from_time must be before to_time")
 
 
-def _check_answers(claim: EvidenceClaim, asked: EvidenceClaim, recent: datetime) -> bool:
+def _check_answers(statement: Statement, asked: EvidenceClaim, recent: datetime) -> bool:
     """Check that a claim is the requested one. Report whether the server chose its end.
 
     A server may end a period now, because it cannot prove the future, but not before `recent`.
     """
+    claim = statement.claim
     for name, value in _selection(claim).items():
         require(value == _selection(asked)[name], f"the evidence has another {name} than requested")
     end, asked_end = end_of(claim) or 0, end_of(asked)
@@ -73,6 +74,9 @@ def _check_answers(claim: EvidenceClaim, asked: EvidenceClaim, recent: datetime)
             f"the period ends earlier than requested, at {last}; if the server is an archive or "
             "a clock is wrong, request a period that ends by then"
         )
+    # Otherwise a proxy could keep a recent bound, and drop the entries just before it.
+    is_at_bound = end == statement.after.micros
+    require(is_at_bound, "the period ends earlier than the entry that proves its end")
     return True
 
 

@@ -9,7 +9,7 @@ import { withQuery } from "../http/url.js";
 import type { EvidenceOptions } from "../options.js";
 import type { Prover } from "../proven/prover.js";
 import { type Claim, MICROSECOND, endOf, keysOf } from "../verify/claim.js";
-import { verifyEvidence } from "../verify/evidence.js";
+import { type Statement, verifyEvidence } from "../verify/evidence.js";
 import { type Evidence, MAX_EVIDENCE_BYTES, toEvidence } from "./evidence.js";
 
 /** How far the ledger's clock may be behind the client's. */
@@ -29,11 +29,11 @@ export async function requestEvidence(
   const body = await transport.get(pathOf(asked), context, MAX_EVIDENCE_BYTES);
   const json = toExactText(body) ?? "";
   const statement = await verifyEvidence(json);
-  const isOpenEnded = verifyAnswers(statement.claim, asked, recent);
+  const isOpenEnded = verifyAnswers(statement, asked, recent);
   if (!prover) return toEvidence(json, statement, [statement.namedKey]);
   await prover.trust.accept(statement.checkpoint, context);
   // A failover resets the client's writes.
-  const coversWrites = statement.afterSeq >= written || statement.afterSeq >= prover.own.size;
+  const coversWrites = statement.after.seq >= written || statement.after.seq >= prover.own.size;
   check(
     !isOpenEnded || coversWrites,
     "the period omits a write for which the client has a receipt",
@@ -89,15 +89,19 @@ function pathOf({ fromTime, toTime, asOfTime, ...selection }: Claim): string {
  * Verifies that a claim is the requested one, and reports whether the server chose its end. A server
  * may end a period now, because it cannot prove the future, but not before `recent`.
  */
-function verifyAnswers(claim: Claim, asked: Claim, recent: bigint): boolean {
+function verifyAnswers({ claim, after }: Statement, asked: Claim, recent: bigint): boolean {
   for (const name of ["prefix", "start", "end", "history", "values", "fromTime"] as const) {
     check(claim[name] === asked[name], `the evidence has another ${name} than requested`);
   }
   const [end = 0n, askedEnd] = [endOf(claim), endOf(asked)];
   if (end === askedEnd) return false;
   check(askedEnd === undefined || end < askedEnd, "the period ends later than requested");
-  if (end >= recent) return true;
-  throw new StaleError(
-    `the period ends earlier than requested, at ${formatNanos(end - MICROSECOND)}; if the server is an archive or a clock is wrong, request a period that ends by then`,
-  );
+  if (end < recent) {
+    throw new StaleError(
+      `the period ends earlier than requested, at ${formatNanos(end - MICROSECOND)}; if the server is an archive or a clock is wrong, request a period that ends by then`,
+    );
+  }
+  // Otherwise a proxy could keep a recent bound, and drop the entries just before it.
+  check(end === after.time, "the period ends earlier than the entry that proves its end");
+  return true;
 }

@@ -95,7 +95,7 @@ export function optionalBytes(fields: Fields, name: string): ByteString {
 }
 
 export function exactTime(fields: Fields, name: string): bigint {
-  const isExact = /^[\d-]{10}T[\d:]{8}\.\d{6}Z$/.test(fields.string(name));
+  const isExact = /^(?!0000)[\d-]{10}T[\d:]{8}\.\d{6}Z$/.test(fields.string(name));
   check(isExact, `${name} is not a time in UTC with six fractional digits`);
   return fields.time(name);
 }

@@ -36,8 +36,8 @@ export interface Statement {
   neighborKeys: ByteString[];
   /** The number of revealed versions of the claimed keys that are not among the rows. */
   otherRecords: number;
-  /** The seq of an entry after the period. */
-  afterSeq: bigint;
+  /** The entry that proves the end of the period. */
+  after: LedgerRecord;
 }
 
 export interface Row {
@@ -90,7 +90,7 @@ export async function verifyEvidence(json: string): Promise<Statement> {
     rows,
     neighborKeys: [...new Set(outside)].sort(),
     otherRecords: new Set(inside).size - rows.length,
-    afterSeq: bounds[0].seq,
+    after: bounds[0],
   };
 }
 

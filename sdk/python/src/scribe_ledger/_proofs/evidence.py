@@ -27,7 +27,7 @@ class Statement:
     rows: list[tuple[Record, bytes | None]]
     neighbor_keys: list[bytes]
     other_records: int
-    after_seq: int  # of an entry after the period
+    after: Record  # proves the end of the period
 
 
 class _Scope:
@@ -82,9 +82,7 @@ def check_document(text: str) -> Statement:
     revealed = [record for record in leaves + bounds if record.op != SEGMENT]
     neighbors = sorted({record.key for record in revealed if record.key not in scope.keys})
     others = len({record.seq for record in revealed if record.key in scope.keys}) - len(rows)
-    return Statement(
-        id_, claim, chain.checkpoint, named_key, rows, neighbors, others, bounds[0].seq
-    )
+    return Statement(id_, claim, chain.checkpoint, named_key, rows, neighbors, others, bounds[0])
 
 
 def take_named_key(document: Document) -> Verifier:
