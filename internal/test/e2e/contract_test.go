@@ -93,6 +93,11 @@ func (c *contract) send(status int, request string, headers ...string) *response
 	switch {
 	case op.OperationID == "watch" && status == 200:
 		a = c.firstEvent(target, r.Header)
+	case status == 302:
+		var err error
+		if a, err = c.node.try(plainClient(), method, target, nil, headers...); err != nil {
+			c.t.Fatal(err)
+		}
 	case c.proxy != nil && prismMatches(in, status):
 		a = c.proxy.do(method, target, []byte(body), headers...)
 		c.t.Logf("through Prism: %s %s", method, target)

@@ -121,11 +121,13 @@ func TestInvalidTargets(t *testing.T) {
 			// net/http responds itself, without a problem body
 			s.sendTarget(method, "/v1/kv/"+raw, "").wantStatus(400)
 		}
-		for _, target := range []string{"/a/", "/a/b", "//", "//a", "/v1", "/v1/", "/tile", "/debug", "/ui", "/debug/pprof/",
+		for _, target := range []string{"/a/", "/a/b", "//", "//a", "/v1", "/v1/", "/tile", "/debug", "/ui/none", "/debug/pprof/",
 			"/v1/nothing", "/v1/kv"} {
 			s.sendTarget(method, target, "").wantProblem(404, "no_route")
 		}
 	}
+	s.sendTarget("PUT", "/ui", "").wantProblem(404, "no_route")
+	s.get("/ui").wantStatus(200).wantHeader("Content-Type", "text/html; charset=utf-8")
 	s.get("/tile/0/0").wantProblem(404, "no_route")
 	s.sendTarget("PUT", "/tile/0/0", "").wantProblem(405, "method_not_allowed")
 	s.get("/v1/history/").wantProblem(400, "key_empty")
