@@ -57,7 +57,11 @@ func (h keysHandler) describeCaller(c *call) error {
 		caller.Name, caller.Role, caller.Prefixes = who.Name, who.Role, who.Prefixes
 		caller.NeighborProofs, caller.Expires = who.NeighborProofs, keys.Key(who.Name).Expires
 	}
+	_, isArchive := h.backend.(Archive)
 	for _, p := range permissionNames {
+		if isArchive && p.permission == access.Write {
+			continue
+		}
 		if !keys.Protected() || who != nil && who.May(p.permission) {
 			caller.Permissions = append(caller.Permissions, p.name)
 		}

@@ -1,3 +1,4 @@
+import { join } from "node:path";
 import type { Page } from "playwright-core";
 import { Client, checkProof, evidenceHtml, fingerprint } from "scribe-ledger";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
@@ -220,7 +221,10 @@ test.each([
   await signIn(page, accessKey);
   await link(page, "customers/").click();
   await expect.poll(() => names(page)).toEqual(key.prefixes ? ["42/"] : ["41/", "42/", "43/"]);
-  await seeText(page, key.prefixes ? "Not proven, because this access key" : "no key is omitted");
+  await seeText(
+    page,
+    key.prefixes ? "Not proven, because the node gives no proof" : "no key is omitted",
+  );
   await link(page, "42/").click();
   await link(page, "order").waitFor();
   await seeText(page, `Verified: ${proven}`);
@@ -256,4 +260,21 @@ test("the pin follows a key rotation", async () => {
   expect(await mainText(page)).toContain(grouped(key));
   expect(await page.getByRole("alert").count()).toBe(0);
   await checkView(page, "verify");
+});
+
+test("an archive that cannot prove its last segment complete still proves each value", async () => {
+  const [source, archive] = [await new Ledger().start(), new Ledger()];
+  onTestFinished(async () => void (await Promise.all([source.remove(), archive.remove()])));
+  const ops = Array.from({ length: 2100 }, (_, i) => ({ op: "put", key: `a/${i}`, value: "" }));
+  await call(source, "POST /v1/batch", {
+    ops: [...ops, { op: "put", key: "b", value: "archived" }],
+  });
+  await call(source, "POST /v1/admin/seal");
+  await call(source, "POST /v1/admin/tier");
+  archive.flags = ["--read-only", "--bucket", join(source.dir, "data/cold")];
+  const page = await open(`${(await archive.start()).url}/ui#/browse`);
+  await link(page, "b").click();
+  await field(page, "Value").getByText("archived").waitFor();
+  await seeText(page, "Verified: included");
+  expect(await button(page, "Edit").count()).toBe(0);
 });

@@ -25,7 +25,7 @@ export function LiveTail({ query }: { query: Query }) {
   const tail = useMemo(() => new Tail(ledger, query, () => render(undefined)), [ledger, retries]);
   useEffect(() => (isPaused ? undefined : tail.start()), [tail, isPaused]);
 
-  const { status, rows, received, skipped, error } = tail.state;
+  const { status, rows, received, skipped, jumps, error } = tail.state;
   const [tone, label] = STATUS[error ? "stopped" : isPaused ? "paused" : status];
   const columns = changeColumns(query);
   return (
@@ -39,6 +39,7 @@ export function LiveTail({ query }: { query: Query }) {
           </span>
           <span class="muted small tally">
             {formatCount(received)} received, {formatCount(skipped)} skipped
+            {jumps > 0 && `; fell behind ${plural(jumps, "time")} and missed more`}
           </span>
         </div>
         <Button icon={isPaused ? "play" : "pause"} onClick={() => setIsPaused(!isPaused)}>

@@ -29,11 +29,13 @@ export interface TailState {
   rows: TailRow[];
   received: number;
   skipped: number;
+  /** How often the tail has jumped to the present. */
+  jumps: number;
   error?: unknown;
 }
 
 export class Tail {
-  state: TailState = { status: "connecting", rows: [], received: 0, skipped: 0 };
+  state: TailState = { status: "connecting", rows: [], received: 0, skipped: 0, jumps: 0 };
   /** The entries that await their proof, oldest first. */
   private pending: TailRow[] = [];
   /** Where the watch continues. */
@@ -101,6 +103,7 @@ export class Tail {
       late = lag - this.leastLag > MAX_LAG_MS ? late + 1 : 0;
       if (late === MAX_LATE_ENTRIES) {
         [this.cursor, this.hasJumped] = [{}, true];
+        this.update({ jumps: this.state.jumps + 1 });
         return;
       }
       if (performance.now() > sliceEnd) {

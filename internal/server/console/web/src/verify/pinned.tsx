@@ -55,6 +55,7 @@ export function PinnedKey({ pin: loaded, onChange }: { pin: Loaded<Pin>; onChang
           danger
           onConfirm={async () => {
             forgetPin(pin);
+            close();
             onChange();
           }}
           onClose={close}
