@@ -4,12 +4,14 @@
 import { UnavailableError } from "scribe-ledger";
 import { type Ledger, lacksSigner } from "../verify/ledger.js";
 import type { Query } from "./query.js";
-import { type Row, proveRows, proveRun, toRow } from "./rows.js";
+import { type Row, proveRows, proveRun } from "./rows.js";
 
 export const MAX_ROWS = 100;
 /** The most entries that one round proves, and the pause between rounds. */
 const ROUND_ROWS = 50;
 const ROUND_MS = 250;
+/** The pause after a round that has skipped entries. It leaves time to read, and to receive. */
+const BUSY_ROUND_MS = 1000;
 const RETRY_MS = 1000;
 /** How long the watch may occupy the page before it lets input through. */
 const SLICE_MS = 8;
@@ -37,7 +39,7 @@ export interface TailState {
 export class Tail {
   state: TailState = { status: "connecting", rows: [], received: 0, skipped: 0, jumps: 0 };
   /** The entries that await their proof, oldest first. */
-  private pending: TailRow[] = [];
+  private pending: { entry: Row; skipped: number }[] = [];
   /** Where the watch continues. */
   private cursor: { from?: bigint; after?: string } = {};
   private received = 0;
@@ -96,7 +98,7 @@ export class Tail {
     let [sliceEnd, late] = [0, 0];
     for await (const entry of plain.watch(options)) {
       this.cursor = { after: entry.position };
-      this.enqueue(toRow(entry));
+      this.enqueue(entry);
       // Comparing with the least lag so far makes the two clocks' difference irrelevant.
       const lag = Date.now() - Date.parse(entry.time);
       this.leastLag = Math.min(this.leastLag, lag);
@@ -107,38 +109,39 @@ export class Tail {
         return;
       }
       if (performance.now() > sliceEnd) {
-        await sleep(0);
+        await nextTask();
         sliceEnd = performance.now() + SLICE_MS;
       }
     }
   }
 
-  private enqueue(row: Row): void {
+  private enqueue(entry: Row): void {
     this.received++;
-    this.pending.push({ ...row, skipped: this.hasJumped ? Infinity : 0 });
+    this.pending.push({ entry, skipped: this.hasJumped ? Infinity : 0 });
     this.hasJumped = false;
     this.trimPending();
   }
 
   private trimPending(): void {
-    while (this.pending.length > ROUND_ROWS) {
-      const [dropped, oldest] = [this.pending.shift() as TailRow, this.pending[0]];
-      oldest.skipped += dropped.skipped + 1;
+    const { pending } = this;
+    for (; pending.length > ROUND_ROWS; pending.shift()) {
+      pending[1].skipped += pending[0].skipped + 1;
     }
   }
 
   /** Proves the pending entries, and then shows them. */
   private async prove(signal: AbortSignal): Promise<void> {
     const { ledger, query, received } = this;
-    const listed = this.pending.splice(0);
-    if (listed.length === 0) return;
+    const round = this.pending.splice(0);
+    if (round.length === 0) return;
+    const listed = round.map(({ entry }) => entry);
     try {
-      const isRun = !query.filter && !query.op && !listed.slice(1).some((row) => row.skipped);
+      const isRun = !query.filter && !query.op && !round.slice(1).some((row) => row.skipped);
       const proven = await (isRun
         ? proveRun(ledger, query.prefix, listed, signal)
         : proveRows(ledger, listed, signal));
       signal.throwIfAborted();
-      const fresh = proven.map((row, i) => ({ ...row, skipped: listed[i].skipped })).reverse();
+      const fresh = proven.map((row, i) => ({ ...row, skipped: round[i].skipped })).reverse();
       this.update({
         status: "live",
         rows: [...fresh, ...this.state.rows].slice(0, MAX_ROWS),
@@ -146,10 +149,11 @@ export class Tail {
         skipped: this.state.skipped + received - this.state.received - fresh.length,
       });
     } catch (error) {
-      this.pending.unshift(...listed);
+      this.pending.unshift(...round);
       this.trimPending();
       throw error;
     }
+    if (round[0].skipped > 0) await sleep(BUSY_ROUND_MS - ROUND_MS);
   }
 
   private update(changes: Partial<TailState>): void {
@@ -160,4 +164,13 @@ export class Tail {
 
 function sleep(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
+}
+
+/** Lets the browser handle input. Unlike a timer, it has no minimum delay. */
+function nextTask(): Promise<unknown> {
+  const { port1, port2 } = new MessageChannel();
+  return new Promise((resolve) => {
+    port1.onmessage = resolve;
+    port2.postMessage(null);
+  }).finally(() => port1.close());
 }
