@@ -112,10 +112,12 @@ func optionsOf(c *evidence.Claim) EvidenceOptions {
 	if c.From != evidence.Beginning {
 		o.FromTime = time.UnixMicro(c.From).UTC()
 	}
+	end, micros := &o.ToTime, c.To
 	if c.AsOf {
-		o.AsOfTime = time.UnixMicro(c.To - 1).UTC()
-	} else {
-		o.ToTime = time.UnixMicro(c.To).UTC()
+		end, micros = &o.AsOfTime, c.To-1
+	}
+	if *end = time.UnixMicro(micros).UTC(); end.IsZero() {
+		*end = end.Add(time.Nanosecond) // the zero time would mean that the period ends now
 	}
 	return o
 }

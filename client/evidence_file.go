@@ -89,7 +89,7 @@ func documentOf(data []byte) (string, error) {
 		return "", invalidProof("document", "an evidence file has at most %d MiB", maxEvidenceBytes>>20)
 	}
 	const space = " \t\r\n"
-	file := plaintext.Decode(data)
+	file := plaintext.DecodeDocument(data)
 	if strings.HasPrefix(strings.TrimLeft(file, space), "{") {
 		return file, nil
 	}
@@ -100,7 +100,8 @@ func documentOf(data []byte) (string, error) {
 	}
 	sum := sha256.Sum256([]byte(head + documentOpen + documentClose + strings.TrimRight(tail, space) + "\n"))
 	if strings.Contains(document, "<") || !slices.Contains(strings.Fields(knownPages), hex.EncodeToString(sum[:])) {
-		return "", invalidProof("page", "the page was altered, or was made by a newer version of Scribe")
+		return "", invalidProof("page", "the page was altered, was saved again by a browser, or was made by a newer version of Scribe; "+
+			"use the original file, upgrade, or ask for the JSON form")
 	}
 	return document, nil
 }

@@ -65,6 +65,7 @@ func TestAlteredEvidencePageIsRejected(t *testing.T) {
 		"script after":     page + "<script>forge()</script>",
 		"changed script":   strings.Replace(page, "<script>", "<script>forge();", 1),
 		"second document":  strings.Replace(page, documentOpen, documentOpen+v.Proof+documentClose+documentOpen, 1),
+		"inner BOM":        strings.Replace(page, "\n<main>", "\n\ufeff<main>", 1),
 		"unescaped markup": strings.Replace(page, `\u003c!--`, "<!--", 1),
 		"truncated":        page[:len(page)/2],
 		"no document":      evidencePage,

@@ -248,6 +248,7 @@ func isUnescaped(s string) bool {
 
 // readUint reads a number that is written with digits only.
 func (d *strictDecoder) readUint() (uint64, error) {
+	d.skipSpace()
 	rest := strings.TrimLeft(d.rest, "0123456789")
 	digits := d.rest[:len(d.rest)-len(rest)]
 	n, err := strconv.ParseUint(digits, 10, 64)

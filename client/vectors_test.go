@@ -219,6 +219,9 @@ func (v *vector) evidence() (vectorResult, error) {
 	if fileErr != nil {
 		return nil, fileErr
 	}
+	if f.Claim.AsOfTime.IsZero() == f.Claim.ToTime.IsZero() {
+		v.t.Errorf("%s: the claim must have exactly one end: %+v", v.Name, f.Claim)
+	}
 	records, neighbors := []any{}, []any{}
 	for _, e := range f.Records {
 		records = append(records, describeRecord(&e.Record))

@@ -95,6 +95,9 @@ func (ec *evidenceCmd) parsePeriod() error {
 		if *flag.to, err = ec.trust.env.parseTimeFlag("--"+flag.name, flag.text); err != nil {
 			return err
 		}
+		if flag.text != "" && flag.to.IsZero() && flag.to != &o.FromTime { // the zero time means no end
+			return &usageError{"--" + flag.name + " must be after the start of the year 1"}
+		}
 	}
 	if !o.ToTime.IsZero() && !o.FromTime.Before(o.ToTime) {
 		return &usageError{"the period is empty: --from-time must be before --to-time"}

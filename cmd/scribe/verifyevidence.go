@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
@@ -30,7 +31,7 @@ func isEvidence(data []byte) bool {
 func (vc *verifyCmd) verifyEvidence(data []byte, keys []string, policy *witness.Policy, args []string) error {
 	vc.exit.hasTrustedKey = true // a file that fails its checks is invalid under any key
 	r := evidenceReport{name: vc.flags.file, trusted: len(keys) > 0 || vc.flags.fingerprint != "", policy: policy != nil}
-	fingerprint, err := parseFingerprint(vc.flags.fingerprint)
+	fingerprints, err := parseFingerprints(vc.flags.fingerprint)
 	if err != nil {
 		return err
 	}
@@ -43,7 +44,7 @@ func (vc *verifyCmd) verifyEvidence(data []byte, keys []string, policy *witness.
 		r.file, err = client.CheckEvidence(data, keys...)
 	}
 	if err == nil {
-		err = vc.checkExpectations(r.file, fingerprint, policy, args)
+		err = vc.checkExpectations(r.file, fingerprints, policy, args)
 	}
 	if client.Refused(err) {
 		_ = vc.out.printResult(map[string]bool{"verified": false}, "FAIL") // the error matters more
@@ -66,8 +67,9 @@ func (vc *verifyCmd) verifyEvidence(data []byte, keys []string, policy *witness.
 }
 
 // checkExpectations checks a valid file against the flags and the KEY argument.
-func (vc *verifyCmd) checkExpectations(f *client.EvidenceFile, fingerprint string, policy *witness.Policy, args []string) error {
-	if got := client.Fingerprint(f.VerifierKey); fingerprint != "" && strings.ReplaceAll(got, " ", "") != fingerprint {
+func (vc *verifyCmd) checkExpectations(f *client.EvidenceFile, fingerprints []string, policy *witness.Policy, args []string) error {
+	got := client.Fingerprint(f.VerifierKey)
+	if len(fingerprints) > 0 && !slices.Contains(fingerprints, strings.ReplaceAll(got, " ", "")) {
 		return &client.ProofError{Step: "signature", Err: errors.New("the file is signed by a key with another fingerprint: " + got)}
 	}
 	if policy != nil {
@@ -106,13 +108,18 @@ func checkNewestValue(f *client.EvidenceFile, key string, value []byte) error {
 	return &client.ProofError{Step: "value", Err: errors.New("the key has no live version")}
 }
 
-// parseFingerprint returns the hex digits of a fingerprint, or "" if text is empty.
-func parseFingerprint(text string) (string, error) {
-	digits := strings.ToLower(strings.Join(strings.Fields(text), ""))
-	if sum, err := hex.DecodeString(digits); text != "" && (err != nil || len(sum) != sha256.Size) {
-		return "", &usageError{"--fingerprint must have all 64 hex digits that scribe checkpoint --fingerprint prints"}
+// parseFingerprints returns the hex digits of each fingerprint in text. A ledger has two during a
+// key rotation.
+func parseFingerprints(text string) (fingerprints []string, err error) {
+	isSeparator := func(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(":-\ufeff", r) }
+	sums, err := hex.DecodeString(strings.Join(strings.FieldsFunc(text, isSeparator), ""))
+	if text != "" && (err != nil || len(sums) == 0 || len(sums)%sha256.Size != 0) {
+		return nil, &usageError{"--fingerprint must have all 64 hex digits that scribe checkpoint --fingerprint prints"}
 	}
-	return digits, nil
+	for sum := range slices.Chunk(sums, sha256.Size) {
+		fingerprints = append(fingerprints, hex.EncodeToString(sum))
+	}
+	return fingerprints, nil
 }
 
 // saveRange implements --save for a range: it writes an evidence file.

@@ -12,6 +12,11 @@ const byteOrderMark = "\ufeff"
 // to LF. It removes a byte-order mark from the start of every line, because joined files keep
 // theirs.
 func Decode(b []byte) string {
+	return strings.ReplaceAll(DecodeDocument(b), "\n"+byteOrderMark, "\n")
+}
+
+// DecodeDocument is like Decode, but removes only a leading byte-order mark.
+func DecodeDocument(b []byte) string {
 	text := string(b)
 	for _, order := range []binary.ByteOrder{binary.LittleEndian, binary.BigEndian} {
 		if len(b) >= 2 && len(b)%2 == 0 && order.Uint16(b) == '\ufeff' {
@@ -22,8 +27,7 @@ func Decode(b []byte) string {
 			text = string(utf16.Decode(units))
 		}
 	}
-	text = strings.ReplaceAll(strings.TrimPrefix(text, byteOrderMark), "\n"+byteOrderMark, "\n")
-	return strings.ReplaceAll(text, "\r\n", "\n")
+	return strings.ReplaceAll(strings.TrimPrefix(text, byteOrderMark), "\r\n", "\n")
 }
 
 // DecodeLines is like Decode for formats in which every line is terminated, such as signed notes.

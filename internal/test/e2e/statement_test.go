@@ -87,6 +87,10 @@ func TestEvidenceCommands(t *testing.T) {
 	wantText(t, s.cli(0, "verify", "--proof", page, "--fingerprint", fingerprint), "c/42/", fingerprint, "no witness signatures", "verified: ")
 	wantText(t, s.cli(2, "verify", "--proof", page), "anyone could have made it", fingerprint)
 	wantText(t, s.cli(5, "verify", "--proof", page, "--fingerprint", strings.Repeat("0", 64)), "another fingerprint")
+	// scribe checkpoint prints two fingerprints during a rotation.
+	s.cli(0, "verify", "--proof", page, "--fingerprint", "\ufeff"+strings.Repeat("00:", 32)+"\r\n"+strings.ReplaceAll(fingerprint, " ", "-"))
+	s.cli(2, "verify", "--proof", page, "--fingerprint", fingerprint+"00")
+	s.cli(2, "verify", "--proof", page, "--fingerprint", " ")
 	_, policy, _ := strings.Cut(newCosigner(t).env, "=")
 	wantText(t, s.cli(5, "verify", "--proof", page, "--key", key, "--policy", policy), "does not meet the policy")
 	_, stranger := keygen(t, "example.com/other")
@@ -134,6 +138,7 @@ func TestEvidenceCommands(t *testing.T) {
 		"-o a.json": "--prefix", "--prefix a": "-o FILE", "--prefix a -o a.pdf": ".html or .json",
 		"--start b --end a -o a.json": "range is empty", "--prefix a -o a.json --to-time=": "must not be empty",
 		"--prefix a -o a.json --from-time 2026-02-01Z --to-time 2026-01-01": "--from-time must be",
+		"--prefix a -o a.json --to-time 0001-01-01T00:00:00Z":               "--to-time must be after",
 	} {
 		wantText(t, s.cli(2, append([]string{"evidence"}, strings.Fields(args)...)...), want)
 	}

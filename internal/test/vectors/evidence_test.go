@@ -3,6 +3,7 @@ package vectors
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -199,6 +200,7 @@ func forgeClaims(s *suite) {
 	s.rejectFile("id in upper case", file.with("id", strings.ToUpper(file["id"].(string))), otherID)
 
 	s.rule = "Evidence: claim"
+	s.acceptStatement("as of the earliest time", tiny().changed(func(s *statement) { s.to = time.Time{}.UnixMicro() + 1 }))
 	from, to, _ := st.times()
 	asOf := formatTime(st.to - 1)
 	s.rejectFile("empty period", st.during(timeOf(2), timeOf(2)).file(), "period is empty")
@@ -229,6 +231,7 @@ func forgeEvidenceDocument(s *suite) {
 	s.rejectFile("malformed verifier_key", file.with("verifier_key", origin), "malformed")
 
 	s.rule = "Evidence: document"
+	s.accept("indented", object{}, encodeJSON(file, " "), st.result())
 	s.rejectFile("unknown format", file.with("format", "scribe-evidence-v2"), "format")
 	s.rejectFile("null prefix", file.with("claim.prefix", nil), "document")
 	s.rejectFile("null before", tiny().file().with("before", nil), "document")
