@@ -59,13 +59,12 @@ function showSigner(statement: Statement): void {
   const input = byId<HTMLInputElement>("expected");
   const compare = () => {
     const text = input.value.trim().toWellFormed();
-    const isKey = /\+[0-9a-f]{8}\+\S{44}$/.test(text);
-    const expected = isKey ? fingerprintOf(text) : text.replace(/[\s:-]/g, "").toLowerCase();
-    if (expected === fingerprint) {
+    const expected = parseFingerprints(text);
+    if (expected.includes(fingerprint)) {
       fill("comparison", "The fingerprints match.");
       const detail = "The proofs hold, and the file is signed with the key that you expected.";
       showVerdict("verified", words.describeResult(statement), detail);
-    } else if (/^[0-9a-f]{64}$/.test(expected)) {
+    } else if (expected.length > 0) {
       fill("comparison", "The fingerprints differ.");
       const detail = "Do not rely on its records. Check your fingerprint, then ask the issuer.";
       showVerdict("rejected", "This file is signed with another key than you expected", detail);
@@ -81,6 +80,14 @@ function showSigner(statement: Statement): void {
   };
   input.oninput = compare;
   compare();
+}
+
+/** Accepts fingerprints or verifier keys. A ledger has two during a key rotation. */
+function parseFingerprints(text: string): string[] {
+  const keys = text.match(/\S+?\+[0-9a-f]{8}\+\S{44}/g);
+  if (keys) return keys.map(fingerprintOf);
+  const digits = text.replace(/[\s:-]/g, "").toLowerCase();
+  return /^([0-9a-f]{64})+$/.test(digits) ? (digits.match(/.{64}/g) ?? []) : [];
 }
 
 function showFailure(error: unknown): void {

@@ -73,7 +73,7 @@ export function showTable(rows: Row[]): void {
   const paper = matchMedia("print");
   paper.onchange = () => setPrinting(paper.matches);
   isPrinting = paper.matches;
-  extend();
+  redraw(); // A copy that the browser has saved contains the rows that were shown then.
 }
 
 function showRow(row: Row, hasWriters: boolean, isExpanded: boolean): HTMLElement {

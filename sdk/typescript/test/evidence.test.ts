@@ -181,6 +181,7 @@ test("an altered page is rejected, although its document is valid", async () => 
     page.replace("\\u003c!--", "<!--"),
     page + "<p>Paid in full</p>",
     page + page,
+    page + "\u00a0",
   ];
   for (const altered of pages) {
     await expect(checkEvidence(altered, ledger.key)).rejects.toThrow("page around the evidence");

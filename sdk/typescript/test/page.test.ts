@@ -161,6 +161,10 @@ describe.skipIf(skipsChromium)("an evidence page", () => {
       [shown.slice(0, 20), "One step is left"],
       [ledger.key, "the key that you expected"],
       ["0".repeat(64), "another key"],
+      // A ledger has two keys during a rotation.
+      [`${"0".repeat(64)} ${shown}`, "the key that you expected"],
+      [`${ledger.key} x${ledger.key}`, "the key that you expected"],
+      [`x${ledger.key}`, "another key"],
     ]) {
       await page.fill("#expected", typed);
       expect(await page.innerText("#verdict")).toContain(verdict);
@@ -181,6 +185,13 @@ describe.skipIf(skipsChromium)("an evidence page", () => {
     expect(await cells("key")).toHaveLength(250);
     await page.evaluate("dispatchEvent(new Event('afterprint'))");
     expect(await cells("key")).toEqual(["many/99"]);
+  });
+
+  test("draws the table again in a copy that the browser has saved", async () => {
+    const { seqs } = await open(evidence.json);
+    await page.fill("#search", "deleted");
+    const saved = await page.content();
+    expect(await open("", page, () => saved)).toEqual({ state: "verified", seqs });
   });
 
   test("is accessible in both color schemes, narrow and wide", async () => {

@@ -11,6 +11,8 @@ import { PAGE_HASHES, PAGE_TEMPLATE } from "./template.js";
 
 const OPEN = '<script type="application/json" id="evidence">';
 const CLOSE = "</script>";
+/** The lookbehind keeps the search linear. */
+const FINAL_SPACE = /(?<![ \t\r\n])[ \t\r\n]+$/;
 
 /** Verifies an evidence file in its JSON or HTML form. Check that `claim` is what you expect. */
 export async function checkEvidence(file: Data, keys: VerifierKeys): Promise<Evidence> {
@@ -42,7 +44,7 @@ function extractDocument(file: Data): string {
     "the file is neither evidence in JSON nor an evidence page",
   );
   const json = text.slice(start, end);
-  const template = text.slice(0, start) + text.slice(end).trimEnd() + "\n";
+  const template = text.slice(0, start) + text.slice(end).replace(FINAL_SPACE, "") + "\n";
   check(
     !json.includes("<") && PAGE_HASHES.includes(sha256(toBytes(template))),
     "the page around the evidence was altered, or was made by a newer version; upgrade this package, or ask for the JSON form",
