@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -69,7 +70,7 @@ func decodeEvidence(document string) (*wireEvidence, error) {
 	case w.Format == nil || w.ID == nil || w.Claim == nil || w.Records == nil || w.VerifierKey == nil || w.After == nil || w.Segments == nil:
 		return nil, invalidProof("document", "a required field is missing: format, id, claim, records, verifier_key, after or segments")
 	}
-	if _, err := note.NewVerifier(*w.VerifierKey); err != nil {
+	if _, err := note.NewVerifier(*w.VerifierKey); err != nil || strings.ContainsAny(*w.VerifierKey, "\r\n") {
 		return nil, invalidProof("document", "verifier_key is malformed")
 	}
 	return &w, nil

@@ -229,6 +229,7 @@ func forgeEvidenceDocument(s *suite) {
 	s.rejectFile("signed by the forger's key, which the file names", signedBy(otherKey).with("verifier_key", otherKey.verifier), "not by a trusted key")
 	s.rejectFile("names a key that has not signed", file.with("verifier_key", otherKey.verifier), "not by a trusted key").trusting(ledgerKey, otherKey)
 	s.rejectFile("malformed verifier_key", file.with("verifier_key", origin), "malformed")
+	s.rejectFile("line break after verifier_key", file.with("verifier_key", ledgerKey.verifier+"\n"), "malformed")
 
 	s.rule = "Evidence: document"
 	s.accept("indented", object{}, encodeJSON(file, " "), st.result())
