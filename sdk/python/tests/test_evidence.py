@@ -170,6 +170,11 @@ def test_saved_files(encoding: str, evidence: EvidenceFile, node: Node, tmp_path
             assert scribe.evidence_key(file) == node.verifier_key
 
 
+def test_page_too_large_for_verifiers(evidence: EvidenceFile) -> None:
+    with pytest.raises(ValueError, match="use the JSON form"):
+        scribe.evidence_html(replace(evidence, json="<" * (43 << 20)))
+
+
 def test_altered_page(evidence: EvidenceFile, node: Node) -> None:
     page = scribe.evidence_html(evidence)
     for altered in (

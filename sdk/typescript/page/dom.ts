@@ -4,8 +4,8 @@ import { type ByteString, fromByteString, toExactText } from "../src/base/bytes.
 
 export type Content = (Node | string)[];
 
-/** Characters that are invisible, or that change how other characters are laid out. */
-const HIDDEN = /([\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{DI}])/u;
+/** Characters that are invisible, pass for a space, or change how others are laid out. */
+const HIDDEN = /(^ | $|(?! )[\p{Cc}\p{Cf}\p{Z}\p{DI}])/u;
 const HIDDEN_IN_LINES = /((?![\t\n]|\r\n)[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{DI}])/u;
 
 export function byId<T extends HTMLElement = HTMLElement>(id: string): T {

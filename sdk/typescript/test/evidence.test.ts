@@ -192,6 +192,11 @@ test("an altered page is rejected, although its document is valid", async () => 
   }
 });
 
+test("a page that verifiers would reject as too large is not made", () => {
+  const json = "<".repeat(43 << 20);
+  expect(() => evidenceHtml({ ...evidence, json }).length).toThrow("use the JSON form");
+});
+
 test("scribe checks the page, and prints the same fingerprint", async () => {
   writeFileSync(join(ledger.dir, "ledger.key"), ledger.key);
   writeFileSync(join(ledger.dir, "page.html"), evidenceHtml(evidence));

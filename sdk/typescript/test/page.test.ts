@@ -144,6 +144,14 @@ describe.skipIf(skipsChromium)("an evidence page", () => {
     expect(readFileSync(await download.path())).toEqual(Buffer.from(BINARY));
   });
 
+  test("marks the spaces that a reader could overlook in a key", async () => {
+    await client.batch(
+      ["s/a b", "s/a b ", "s/a\u00a0b"].map((key) => ({ op: "put", key, value: "" })),
+    );
+    await open((await client.evidence({ prefix: "s/" })).json);
+    expect(await cells("key")).toEqual(["s/a b", "s/a bU+0020", "s/aU+00A0b"]);
+  });
+
   test("does not present the name of a witness as checked", async () => {
     await open(cosigned(evidence.json, "bank.example"));
     expect(await page.innerText("#witnesses")).toBe("bank.example");

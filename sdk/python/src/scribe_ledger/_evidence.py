@@ -19,6 +19,7 @@ from ._results import EvidenceFile, Proven
 MAX_EVIDENCE_BYTES = 256 << 20
 
 _OPEN, _CLOSE = '<script type="application/json" id="evidence">', "</script>"
+_ESCAPE = "\\u003c"
 _JSON_FORM = re.compile(r"[ \t\r\n]*\{")
 
 
@@ -33,8 +34,11 @@ def check_evidence(file: Saved, verify: Verify) -> EvidenceFile:
 
 def evidence_html(evidence: EvidenceFile) -> str:
     """Return the HTML form: one page that verifies and shows the evidence. Save it as UTF-8."""
-    document = evidence.json.strip().replace("<", "\\u003c")
-    return _read_resource("evidence_page.html").replace(_OPEN, _OPEN + document, 1)
+    template, document = _read_resource("evidence_page.html"), evidence.json.strip()
+    size = len(template) + len(document.encode()) + document.count("<") * (len(_ESCAPE) - 1)
+    if size > MAX_EVIDENCE_BYTES:
+        raise ValueError("the page would be larger than 256 MiB; use the JSON form")
+    return template.replace(_OPEN, _OPEN + document.replace("<", _ESCAPE), 1)
 
 
 def evidence_key(file: Saved) -> str:

@@ -2,7 +2,7 @@
 
 import { type Data, checkData, toBytes } from "../base/bytes.js";
 import { sha256 } from "../base/sha256.js";
-import { VerificationError, check } from "../errors.js";
+import { VerificationError, check, checkArgument } from "../errors.js";
 import { namedKeyOf, verifyEvidence } from "../verify/evidence.js";
 import { parseProof } from "../verify/inclusion.js";
 import { type VerifierKeys, parseVerifiers } from "../verify/note.js";
@@ -11,6 +11,7 @@ import { PAGE_HASHES, PAGE_TEMPLATE } from "./template.js";
 
 const OPEN = '<script type="application/json" id="evidence">';
 const CLOSE = "</script>";
+const ESCAPE = "\\u003c";
 /** The lookbehind keeps the search linear. */
 const FINAL_SPACE = /(?<![ \t\r\n])[ \t\r\n]+$/;
 
@@ -54,8 +55,15 @@ function extractDocument(file: Data): string {
 
 /** Returns the page for a document. */
 function embedDocument(json: string): string {
+  const bytes = toBytes(json);
+  let size = PAGE_TEMPLATE.length + bytes.length;
+  for (let i = 0; i < bytes.length; i++) if (bytes[i] === 0x3c) size += ESCAPE.length - 1;
+  checkArgument(
+    size <= MAX_EVIDENCE_BYTES,
+    "the page would be larger than 256 MiB; use the JSON form",
+  );
   const at = PAGE_TEMPLATE.indexOf(OPEN) + OPEN.length;
-  const escaped = json.trim().replaceAll("<", "\\u003c");
+  const escaped = json.trim().replaceAll("<", ESCAPE);
   return PAGE_TEMPLATE.slice(0, at) + escaped + PAGE_TEMPLATE.slice(at);
 }
 
