@@ -135,7 +135,7 @@ func (es evidenceSaver) fetch(ctx context.Context, c *client.Client, o client.Ev
 	}
 	switch got := &f.Claim; {
 	case o.ToTime.After(got.ToTime) || o.AsOfTime.Sub(got.AsOfTime) >= time.Microsecond:
-		fmt.Fprintf(es.out.stderr, "scribe: the requested end is in the future, so the period was shortened: %s\n", describePeriod(got))
+		fmt.Fprintf(es.out.stderr, "scribe: the ledger has not reached the requested end, so the period was shortened: %s\n", describePeriod(got))
 	case es.trust.exit.offline && o.ToTime.IsZero() && o.AsOfTime.IsZero():
 		fmt.Fprintf(es.out.stderr, "scribe: the archive may have newer records, but proves only the period %s\n", describePeriod(got))
 	}
