@@ -28,6 +28,9 @@ const connect = () =>
 test("the trust file is shared with scribe, and exposes a rollback and a fork", async () => {
   await ledger.start();
   await connect().put("a", "1", { prove: true });
+  const running = new Client(ledger.url, { verify: ledger.key });
+  await running.get("a");
+  await running.checkpoint();
   await ledger.kill();
   cpSync(path("data"), path("old"), { recursive: true });
   await ledger.start();
@@ -43,6 +46,7 @@ test("the trust file is shared with scribe, and exposes a rollback and a fork", 
     );
   }
   expect((await connect().get("d"))?.proven).toBe("current");
+  await running.get("d");
 
   await ledger.kill();
   rmSync(path("data"), { recursive: true });
@@ -50,6 +54,9 @@ test("the trust file is shared with scribe, and exposes a rollback and a fork", 
   await ledger.start();
   const saved = readFileSync(path("trust"), "utf8");
   await expect(connect().get("a")).rejects.toThrow(RollbackError);
+  // This client has accepted the old checkpoint before.
+  await expect(running.checkpoint()).rejects.toThrow(RollbackError);
+  await expect(running.get("a")).rejects.toThrow(RollbackError);
   await new Client(ledger.url).batch(
     Array.from({ length: 20 }, () => ({ op: "put", key: "x", value: "" })),
   );

@@ -137,7 +137,12 @@ export class Prover {
     let later: LedgerRecord[] | undefined = [];
     if (proof.asOf < target) later = await this.readGap(proof.asOf, target, context);
     if (!later) {
-      [proof, later] = [await fetch(target), []];
+      later = [];
+      proof = await fetch(target).catch(async (error: unknown) => {
+        // The ledger lacks entries that are known to exist. Its checkpoint exposes a rollback.
+        if (hasCode(error, "bad_request")) await this.currentCheckpoint(context);
+        throw error;
+      });
       check(proof.asOf >= target, "the proof covers fewer entries than are known to exist");
     }
     const size = min(max(proof.asOf, target), atMost);

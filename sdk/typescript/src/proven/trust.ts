@@ -90,6 +90,7 @@ export class Trust {
 
   /** Accepts a checkpoint of everything that is committed, and returns the pin. */
   async refresh(context: Context): Promise<Checkpoint> {
+    const earlier = this.pin;
     const note = await this.transport.send(
       { path: "/checkpoint?current=1" },
       context,
@@ -100,6 +101,10 @@ export class Trust {
     );
     const seen = parseCheckpoint(new TextDecoder().decode(note));
     await this.accept(seen, context);
+    // A ledger that was rolled back can present a checkpoint that has already been accepted.
+    if (earlier?.origin === seen.origin && seen.size < earlier.size) {
+      await verifySameTree(this.transport, earlier, seen, context);
+    }
     return this.pin ?? seen;
   }
 
