@@ -5,6 +5,8 @@ const MAX_BINARY_BYTES = 256 << 10;
 /** Bounds the time of a comparison, which grows with the square of the changed lines. */
 const MAX_CHANGED_LINES = 1000;
 const MAX_LINE_CHARACTERS = 2000;
+/** How much of a long line is shown before its first change. */
+const LEADING_CHARACTERS = 40;
 
 export interface Line {
   kind: "same" | "removed" | "added" | "gap";
@@ -46,7 +48,7 @@ function compareLines(format: "JSON" | "text" | "hex", older: string, newer: str
     let [before, after] = [hunk.oldStart, hunk.newStart];
     if (before > 1) lines.push({ kind: "gap", text: "" });
     for (const line of hunk.lines) {
-      const text = clip(line.slice(1));
+      const text = line.slice(1);
       if (line[0] === "-") lines.push({ kind: "removed", text, before: before++ });
       else if (line[0] === "+") lines.push({ kind: "added", text, after: after++ });
       else lines.push({ kind: "same", text, before: before++, after: after++ });
@@ -54,10 +56,30 @@ function compareLines(format: "JSON" | "text" | "hex", older: string, newer: str
   }
   const last = patch.hunks[patch.hunks.length - 1];
   if (last.oldStart + last.oldLines < a.split("\n").length) lines.push({ kind: "gap", text: "" });
-  return { kind: "lines", format, lines };
+  return { kind: "lines", format, lines: clipLines(lines) };
 }
 
-function clip(line: string): string {
-  const rest = line.length - MAX_LINE_CHARACTERS;
-  return rest > 0 ? `${line.slice(0, MAX_LINE_CHARACTERS)}… (${rest} more characters)` : line;
+/** Shortens long lines. A replaced line and its replacement keep the place where they first differ. */
+function clipLines(lines: Line[]): Line[] {
+  const starts = new Map<Line, number>();
+  let removed: Line[] = [];
+  for (const line of lines) {
+    if (line.kind === "removed") removed.push(line);
+    else if (line.kind !== "added") removed = [];
+    const replaced = line.kind === "added" && removed.shift();
+    if (!replaced) continue;
+    let same = 0;
+    while (same < line.text.length && line.text[same] === replaced.text[same]) same++;
+    const start = same - LEADING_CHARACTERS;
+    if (same + LEADING_CHARACTERS > MAX_LINE_CHARACTERS)
+      starts.set(replaced, start).set(line, start);
+  }
+  return lines.map((line) => ({ ...line, text: clip(line.text, starts.get(line)) }));
+}
+
+function clip(line: string, start = 0): string {
+  const end = start + MAX_LINE_CHARACTERS;
+  const before = start > 0 ? `(${start} characters) …` : "";
+  const after = line.length > end ? `… (${line.length - end} more characters)` : "";
+  return before + line.slice(start, end) + after;
 }
