@@ -1,11 +1,11 @@
 // Puts and deletes. Each is conditional on the version that the user has seen.
 
 import { useState } from "preact/hooks";
-import { ConditionFailedError, OutcomeUnknownError } from "scribe-ledger";
+import { ConditionFailedError, OutcomeUnknownError, ServerError } from "scribe-ledger";
 import { ConfirmDialog, Dialog, Field, Loading, Notice, UserText } from "../ui/index.js";
 import { useLedger, useRead } from "../verify/ledger.js";
 import { Failure } from "../verify/verdict.js";
-import { decodeText, isJson } from "./formats.js";
+import { decodeText, isJson, toBase64 } from "./formats.js";
 import { type Key, encodeText } from "./keys.js";
 import { linkTo } from "./query.js";
 import type { Row } from "./rows.js";
@@ -43,6 +43,7 @@ export function PutDialog(props: PutProps) {
 /** `initial` is undefined if the present value cannot be edited as text. */
 function PutForm({ target, prefix, replaces, onClose, initial }: PutProps & { initial?: string }) {
   const { plain } = useLedger();
+  const idempotencyKey = useIdempotencyKey();
   const [name, setName] = useState((prefix && decodeText(prefix)) ?? "");
   const [text, setText] = useState(initial ?? "");
   const [type, setType] = useState(replaces?.contentType ?? "");
@@ -57,7 +58,7 @@ function PutForm({ target, prefix, replaces, onClose, initial }: PutProps & { in
   async function put(): Promise<void> {
     const key = target ?? encodeText(name);
     const condition = replaces ? { ifSeq: replaces.seq } : { ifAbsent: true };
-    const options = { ...condition, contentType: type || guessedType };
+    const options = { ...condition, idempotencyKey, contentType: type || guessedType };
     const value = file ? new Uint8Array(await file.arrayBuffer()) : text;
     await plain.put(key, value, options).catch((error: unknown) => explain(error, replaces));
     if (!target) location.assign(linkTo({ key }));
@@ -127,8 +128,9 @@ function PutForm({ target, prefix, replaces, onClose, initial }: PutProps & { in
 
 export function DeleteDialog({ row, onClose }: { row: Row; onClose(): void }) {
   const { plain } = useLedger();
+  const options = { ifSeq: row.seq, idempotencyKey: useIdempotencyKey() };
   const remove = () =>
-    plain.delete(row.keyBytes, { ifSeq: row.seq }).catch((error: unknown) => explain(error, row));
+    plain.delete(row.keyBytes, options).catch((error: unknown) => explain(error, row));
   return (
     <ConfirmDialog
       title="Delete this key?"
@@ -145,11 +147,21 @@ export function DeleteDialog({ row, onClose }: { row: Row; onClose(): void }) {
   );
 }
 
+/** Returns one key for all attempts of a dialog, so that a retry gets the first one's outcome. */
+function useIdempotencyKey(): string {
+  const [key] = useState(() => toBase64(crypto.getRandomValues(new Uint8Array(18))));
+  return key;
+}
+
 /** Throws the error of a write, with a remedy that applies to the console. */
 function explain(cause: unknown, replaces: Row | undefined): never {
   if (cause instanceof OutcomeUnknownError) {
     const remedy = "trying again is safe, because it cannot be applied twice";
     throw new Error(`the node did not confirm the write; ${remedy}`, { cause });
+  }
+  if (cause instanceof ServerError && cause.code === "idempotency_mismatch") {
+    const remedy = "close this dialog, and edit the key";
+    throw new Error(`your earlier attempt was written, but not this change; ${remedy}`, { cause });
   }
   if (!(cause instanceof ConditionFailedError)) throw cause;
   const message = replaces

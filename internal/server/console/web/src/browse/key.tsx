@@ -39,7 +39,8 @@ export function KeyView({ query }: { query: KeyQuery }) {
   return (
     <>
       <div class="heading">
-        <Breadcrumbs query={query} />
+        {/* A reload removes the button that has the focus. New breadcrumbs take it. */}
+        <Breadcrumbs key={reloads} query={query} />
         <div class="row place-actions">
           {verified && mayProveLists && (
             <Button icon="shield" onClick={() => setDialog("evidence")}>
