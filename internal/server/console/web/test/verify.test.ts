@@ -59,6 +59,11 @@ test("the path leads to the checkpoint, and one changed byte breaks it", async (
   await checkView(page, "verify-path");
   await button(page, "Restore").click();
   await seeText(page, "The proof holds");
+
+  expect(await check(page, "empty.txt", "")).toContain("Rejected");
+  expect(await page.getByText("The proof holds").count()).toBe(0);
+  await button(page, "Clear").click();
+  await seeText(page, "The proof holds");
 });
 
 test("the drop zone checks all three kinds of file, without a session", async () => {

@@ -26,18 +26,29 @@ import { type CheckedFile, checkFile } from "./files.js";
 import type { Pin } from "./pin.js";
 import { describeFailure } from "./verdict.js";
 
-export function DropZone({ pin }: { pin: Pin | undefined }) {
+interface Props {
+  pin: Pin | undefined;
+  file: File | undefined;
+  setFile(file?: File): void;
+}
+
+export function DropZone({ pin, file, setFile }: Props) {
   const input = useRef<HTMLInputElement>(null);
-  const [file, setFile] = useState<File>();
+  const zone = useRef<HTMLDivElement>(null);
   const isOver = useDrop(setFile);
   const { value, error } = useLoad(async () => file && checkFile(file, pin), [file, pin]);
+  useEffect(() => {
+    // A file can be dropped while the zone is out of view.
+    if (file) zone.current?.scrollIntoView({ block: "center" });
+  }, [file, value, error]);
   return (
     <Card
       class="file-check"
       title="Check a file"
       description="The file stays in this browser, and its own script never runs."
+      actions={file && <Button onClick={() => setFile()}>Clear</Button>}
     >
-      <div class={`dropzone ${isOver ? "over" : ""}`}>
+      <div ref={zone} class={`dropzone ${isOver ? "over" : ""}`}>
         <Icon name="file" />
         <p>
           {file ? (

@@ -1,5 +1,6 @@
 import { useEffect, useState } from "preact/hooks";
 import type { Inclusion } from "scribe-ledger";
+import { decodeText } from "../browse/formats.js";
 import { parseKeyParam } from "../browse/keys.js";
 import { listVersions } from "../browse/listing.js";
 import { parseSeq } from "../browse/query.js";
@@ -83,6 +84,11 @@ async function loadProof(
     : listVersions(ledger, key, {}, 1, signal));
   const row = rows.at(0);
   if (!row) throw new Error(`the key has no ${seq ? `version ${seq}` : "versions"}`);
+  const name = decodeText(key);
+  if (name === "." || name === "..") {
+    const command = `scribe verify ${name} --seq ${row.seq}`;
+    throw new Error(`browsers remove the key "${name}" from the URL of its proof; run ${command}`);
+  }
   const hasValue = ledger.mayReadValues && row.op === "put" && row.size <= MAX_AUTOMATIC_BYTES;
   const value = hasValue ? await loadValue(ledger, row, signal) : undefined;
   return ledger.verified.prove(key, row.seq, { value, signal });

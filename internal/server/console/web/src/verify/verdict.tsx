@@ -52,7 +52,7 @@ export function Failure(props: { title: string; error: unknown; retry?: () => vo
 }
 
 export function describeFailure(error: Error): string {
-  return sentence(error.message.replace(/^verification failed: /, ""));
+  return sentence(error.message.replaceAll("verification failed: ", ""));
 }
 
 /** Shows a fingerprint in groups, as the `scribe` command and evidence files do. */

@@ -1,4 +1,4 @@
-import { useContext, useState } from "preact/hooks";
+import { useContext, useLayoutEffect, useState } from "preact/hooks";
 import { useLoad } from "../load.js";
 import { useRoute } from "../router.js";
 import { SessionContext } from "../session.js";
@@ -17,8 +17,11 @@ export default function Verify() {
   // A check can advance the remembered checkpoint, or follow a key rotation.
   const [, setChecks] = useState(0);
   const pin = useLoad(ensurePin, [changes]);
+  const [file, setFile] = useState<File>();
+  useLayoutEffect(() => setFile(undefined), [String(params)]);
   const hasEntry = params.has("key") || params.has("key_b64");
-  const proof = session?.may("inspect") && pin.value && (
+  // The verdict on an entry could be mistaken for the verdict on the file.
+  const proof = !file && session?.may("inspect") && pin.value && (
     <LedgerProvider key="proof">
       <EntryProof onChecked={() => setChecks((n) => n + 1)} />
     </LedgerProvider>
@@ -32,7 +35,7 @@ export default function Verify() {
       {[
         hasEntry && proof,
         <PinnedKey key="pin" pin={pin} onChange={() => setChanges((n) => n + 1)} />,
-        <DropZone key="files" pin={pin.value} />,
+        <DropZone key="files" pin={pin.value} file={file} setFile={setFile} />,
         !hasEntry && proof,
       ]}
     </>
