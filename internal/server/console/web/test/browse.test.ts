@@ -93,6 +93,8 @@ test("the ledger as of a seq or a time, filters and changes", async () => {
   };
   await apply("As of", String(versions[2].seq - 2n));
   await expect.poll(() => names(page)).toEqual(["avatar", "coupon", "note", "order"]);
+  await apply("As of", "999999");
+  await seeText(page, "The ledger has not reached entry 999999");
   await apply("As of", "last week");
   await seeText(page, "Invalid time");
   await apply("As of", versions[0].time);
@@ -137,8 +139,20 @@ test("a writer creates, edits and deletes, but never overwrites an unseen versio
 
   await button(page, "Edit").click();
   await editor.fill("edited");
+  // The write is applied, but the page gets an error that the SDK does not retry.
+  await page.route(
+    "**/v1/kv/**",
+    async (route) => {
+      await route.fetch();
+      await route.fulfill({ status: 201, body: "cut off" });
+    },
+    { times: 1 },
+  );
+  await button(page, "Save").click();
+  await seeText(page, "The action has failed");
   await button(page, "Save").click();
   await page.getByRole("group", { name: "Value" }).getByText("edited").waitFor();
+  await page.locator(".crumbs:focus").waitFor();
   await button(page, "Delete").click();
   await button(page, "Cancel").click();
   await button(page, "Delete").click();
@@ -205,6 +219,8 @@ test("hostile keys, values and content types stay text", async () => {
   }
   await go(page, "browse?key=..");
   await seeText(page, "two dots");
+  await link(page, "Show the proof").click();
+  await seeText(page, "run scribe verify .. --seq");
   await go(page, "browse?key=a&seq=x");
   await seeText(page, "This link is invalid");
 });

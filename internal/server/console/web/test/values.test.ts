@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { compareValues } from "../src/browse/difference.js";
 import { imageType, indentJson, paginate, tokenizeJson } from "../src/browse/formats.js";
 import { encodeText, keyParam, parseKeyParam } from "../src/browse/keys.js";
-import { parseTime } from "../src/browse/query.js";
+import { parseMoment, parseTime } from "../src/browse/query.js";
 import { encodeCell } from "../src/browse/tables.js";
 import { href } from "../src/router.js";
 
@@ -46,6 +46,11 @@ test("a difference shows every change, or says that there are too many", () => {
   expect(changes("a", "a\n")).toEqual(["added "]);
   expect(changes("[1,2]", "[1,3]")).toEqual(["removed   2", "added   3"]);
   expect(changes("[1]", "[ 1]")).toEqual(["removed [1]", "added [ 1]"]);
+  const long = "x".repeat(5000);
+  expect(changes(`${long}1`, `${long}2`)).toEqual([
+    `removed (4960 characters) …${long.slice(-40)}1`,
+    `added (4960 characters) …${long.slice(-40)}2`,
+  ]);
   expect(changes("a\n".repeat(600), "b\n".repeat(600))).toBe("tooLarge");
   expect(compareValues(Uint8Array.of(255), Uint8Array.of(254))).toMatchObject({ format: "hex" });
 });
@@ -66,6 +71,11 @@ test("any key survives a link", () => {
     const query = href("browse", keyParam("key", key)).split("?")[1];
     expect(parseKeyParam(new URLSearchParams(query), "key")).toEqual(key);
   }
+});
+
+test("as of a time that the console shows includes its whole second", () => {
+  expect(parseMoment("2026-03-01 10:30:05 UTC").asOfTime).toBe("2026-03-01T10:30:05.999999Z");
+  expect(parseMoment("2026-03-01T10:30:05Z").asOfTime).toBe("2026-03-01T10:30:05Z");
 });
 
 test("a time is in UTC unless it has a zone", () => {

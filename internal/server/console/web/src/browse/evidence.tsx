@@ -5,7 +5,7 @@ import { Claim, Disclosure, describeKeys } from "../verify/claim.js";
 import { useLedger } from "../verify/ledger.js";
 import { Failure } from "../verify/verdict.js";
 import { afterKey } from "./keys.js";
-import { type Query, parseTime } from "./query.js";
+import { type Query, includeShownSecond, parseTime } from "./query.js";
 import { fileName, saveFile } from "./save.js";
 
 const TIME_EXAMPLE = "2026-03-01 10:30";
@@ -30,9 +30,10 @@ export function EvidenceDialog({ query, onClose }: { query: Query; onClose(): vo
   const isSnapshot = !from.trim() && query.toTime === undefined && (!history || !!query.asOfTime);
 
   const { run, isBusy, error } = useAction(async () => {
-    const [fromTime, endTime] = [from, end].map((t) =>
-      t.trim() ? parseTime(t.trim()) : undefined,
-    );
+    const [fromTime, endTime] = [
+      from.trim(),
+      isSnapshot ? includeShownSecond(end.trim()) : end.trim(),
+    ].map((text) => (text ? parseTime(text) : undefined));
     const period = isSnapshot ? { asOfTime: endTime } : { fromTime, toTime: endTime };
     const options = { ...bounds, ...period, history, values, signal: abort.signal };
     const evidence = await verified?.evidence(options);

@@ -2,6 +2,7 @@
 
 import { useEffect, useRef, useState } from "preact/hooks";
 import { Notice, UserText } from "../ui/index.js";
+import { useRead } from "../verify/ledger.js";
 import { pathTo } from "./keys.js";
 import { type Query, isPast, linkTo, linkToList } from "./query.js";
 
@@ -39,10 +40,23 @@ export function Breadcrumbs({ query }: { query: Query }) {
 }
 
 export function PastNotice({ query }: { query: Query }) {
+  const { asOf, asOfTime } = query;
+  const { value: isFuture } = useRead(
+    async ({ verified }, signal) =>
+      asOf === undefined
+        ? Date.parse(asOfTime ?? "") > Date.now()
+        : verified && asOf >= (await verified.checkpoint({ signal })).size,
+    [asOf, asOfTime],
+  );
   if (!isPast(query)) return null;
+  const moment = <strong>{asOfTime ?? `entry ${asOf}`}</strong>;
   return (
-    <Notice tone="info">
-      This is the ledger as of <strong>{query.asOfTime ?? `entry ${query.asOf}`}</strong>.{" "}
+    <Notice tone={isFuture ? "warning" : "info"}>
+      {isFuture ? (
+        <>The ledger has not reached {moment}, so this is its newest state.</>
+      ) : (
+        <>This is the ledger as of {moment}.</>
+      )}{" "}
       <a href={linkTo({ ...query, asOf: undefined, asOfTime: undefined })}>Return to the present</a>
     </Notice>
   );

@@ -109,7 +109,17 @@ export function parseSeq(text: string): bigint {
 
 /** Parses a seq or a time. */
 export function parseMoment(text: string): Pick<Query, "asOf" | "asOfTime"> {
-  return /^#?\d+$/.test(text) ? { asOf: parseSeq(text) } : { asOfTime: parseTime(text) };
+  return /^#?\d+$/.test(text)
+    ? { asOf: parseSeq(text) }
+    : { asOfTime: parseTime(includeShownSecond(text)) };
+}
+
+/**
+ * Extends a time that was copied from the console to the end of its second. The console omits the
+ * fraction, so the ledger as of that time would otherwise lack the version shown beside it.
+ */
+export function includeShownSecond(text: string): string {
+  return text.replace(/(?<= \d\d:\d\d:\d\d) UTC$/, ".999999 UTC");
 }
 
 /** Converts a date with an optional time and zone to RFC 3339. The default zone is UTC. */
