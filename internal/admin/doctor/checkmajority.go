@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/base/runbook"
 )
 
@@ -101,10 +102,10 @@ func describeLostMajority(voters []client.Member, missing map[uint64]bool) strin
 		switch needed := size/2 + 1; {
 		case up >= needed:
 		case isJoint:
-			return fmt.Sprintf("there is no leader: a change of voters is unfinished, and of the %d voters %s it, %d are needed and %d are available",
-				size, set.when, needed, up)
+			return fmt.Sprintf("there is no leader: a change of voters is unfinished, and of the %d voters %s it, %d are needed and %s available",
+				size, set.when, needed, humanize.Count(up, "is", "are"))
 		default:
-			return fmt.Sprintf("there is no leader: of %d voters, %d are needed and %d are available", size, needed, up)
+			return fmt.Sprintf("there is no leader: of %d voters, %d are needed and %s available", size, needed, humanize.Count(up, "is", "are"))
 		}
 	}
 	return ""
