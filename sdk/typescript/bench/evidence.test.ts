@@ -3,9 +3,10 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
+import { chromium } from "playwright-core";
 import { Client, evidenceHtml } from "scribe-ledger";
 import { expect, onTestFinished, test } from "vitest";
-import { launchChromium } from "../test/chromium.js";
+import { launchOptions } from "../test/chromium.js";
 import { Ledger } from "../test/harness.js";
 
 const RECORDS = 10_000;
@@ -27,7 +28,7 @@ test("evidence for 10,000 records is made in 5 s, and checked and shown in 5 s",
   const path = join(ledger.dir, "evidence.html");
   writeFileSync(path, html);
 
-  const browser = await launchChromium();
+  const browser = await chromium.launch(launchOptions());
   onTestFinished(() => browser.close());
   const page = await browser.newPage();
   const devtools = await page.context().newCDPSession(page);

@@ -1,10 +1,10 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Browser, Page } from "playwright-core";
+import { type Browser, type Page, chromium } from "playwright-core";
 import type * as Scribe from "scribe-ledger";
 import { transformWithOxc } from "vite";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { launchChromium, skipsChromium } from "./chromium.js";
+import { launchOptions, skipsChromium } from "./chromium.js";
 import { Ledger, PACKAGE, type Vector, loadVectors, serve } from "./harness.js";
 import * as Vectors from "./vectors.js";
 
@@ -38,7 +38,7 @@ describe.skipIf(skipsChromium)("in Chromium", () => {
     });
     ledger.env.SCRIBE_ACCESS_CORS_ORIGINS = site.url;
     await ledger.start();
-    browser = await launchChromium();
+    browser = await chromium.launch(launchOptions());
     page = await browser.newPage();
     await page.goto(site.url);
   });

@@ -1,6 +1,5 @@
 import { existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
-import { type Browser, chromium } from "playwright-core";
 
 const executablePath =
   process.env.CHROMIUM ??
@@ -14,7 +13,8 @@ const executablePath =
 /** Without Chromium, the tests that need it are skipped, except in CI. */
 export const skipsChromium = !executablePath && !process.env.CI;
 
-export function launchChromium(): Promise<Browser> {
+/** Returns the options for Playwright's `chromium.launch`. The console's tests use them too. */
+export function launchOptions(): { executablePath: string; args: string[] } {
   if (!executablePath) throw new Error("Chromium is missing: install it, or set CHROMIUM");
   // No name resolves, except for one that makes a page an insecure context.
   const args = [
@@ -23,5 +23,5 @@ export function launchChromium(): Promise<Browser> {
     "--host-resolver-rules=MAP insecure.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
     "--no-proxy-server",
   ];
-  return chromium.launch({ executablePath, args });
+  return { executablePath, args };
 }

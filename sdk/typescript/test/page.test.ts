@@ -4,10 +4,10 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import axe from "axe-core";
-import type { Browser, Page } from "playwright-core";
+import { type Browser, type Page, chromium } from "playwright-core";
 import { Client, type Evidence, evidenceHtml, fingerprint } from "scribe-ledger";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
-import { launchChromium, skipsChromium } from "./chromium.js";
+import { launchOptions, skipsChromium } from "./chromium.js";
 import { Ledger, cosigned, loadVectors } from "./harness.js";
 
 const MARKUP = `</script><img src="x.png" onerror="alert(1)"><svg onload="alert(1)"/>`;
@@ -26,7 +26,7 @@ describe.skipIf(skipsChromium)("an evidence page", () => {
   let evidence: Evidence;
 
   beforeAll(async () => {
-    [browser] = await Promise.all([launchChromium(), ledger.start()]);
+    [browser] = await Promise.all([chromium.launch(launchOptions()), ledger.start()]);
     page = await browser.newPage({ offline: true });
     page.on("request", (request) => request.url() === url || incidents.push(request.url()));
     page.on("dialog", (dialog) => incidents.push(dialog.message()) && dialog.dismiss());

@@ -1,8 +1,9 @@
-import { existsSync, mkdirSync } from "node:fs";
-import { delimiter, join } from "node:path";
+import { mkdirSync } from "node:fs";
+import { join } from "node:path";
 import axe from "axe-core";
 import { type Browser, type BrowserContextOptions, type Page, chromium } from "playwright-core";
 import { expect, onTestFinished } from "vitest";
+import { launchOptions } from "../../../../../sdk/typescript/test/chromium.js";
 import { Ledger } from "../../../../../sdk/typescript/test/harness.js";
 
 export { Ledger, freePort, run, serve } from "../../../../../sdk/typescript/test/harness.js";
@@ -17,20 +18,7 @@ let browser: Promise<Browser> | undefined;
 
 /** Returns the browser that all tests share. It exits with this process. */
 function launch(): Promise<Browser> {
-  const executablePath =
-    process.env.CHROMIUM ??
-    (process.env.PATH ?? "")
-      .split(delimiter)
-      .flatMap((dir) => ["chromium", "chromium-browser", "google-chrome"].map((n) => join(dir, n)))
-      .find((path) => existsSync(path));
-  if (!executablePath) throw new Error("Chromium is missing: install it, or set CHROMIUM");
-  const args = [
-    "--disable-gpu",
-    "--disable-quic",
-    "--no-proxy-server",
-    `--host-resolver-rules=MAP ${INSECURE_HOST} 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1`,
-  ];
-  return (browser ??= chromium.launch({ executablePath, args }));
+  return (browser ??= chromium.launch(launchOptions()));
 }
 
 /**
