@@ -48,7 +48,7 @@ function extractDocument(file: Data): string {
   const template = text.slice(0, start) + text.slice(end).replace(FINAL_SPACE, "") + "\n";
   check(
     !json.includes("<") && PAGE_HASHES.includes(sha256(toBytes(template))),
-    "the page around the evidence was altered, or was made by a newer version; upgrade this package, or ask for the JSON form",
+    "the page around the evidence was altered, or was made by a newer version; use the original file, upgrade, or ask for the JSON form",
   );
   return json;
 }
