@@ -148,7 +148,7 @@ race-compile:
 
 .PHONY: race-concurrent
 race-concurrent: $(BIN)/versitygw ## run the tests of the concurrent packages under the race detector
-	RAPID_CHECKS=20 $(GO) test -race -short -timeout 20m -skip $(SEQUENTIAL) $(CONCURRENT)
+	$(GO) test -race -short -timeout 20m -skip $(SEQUENTIAL) $(CONCURRENT)
 
 .PHONY: test-minio
 test-minio: $(BIN)/minio ## run the S3 store tests against MinIO (the first build takes minutes)
