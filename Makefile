@@ -91,9 +91,11 @@ test: $(BIN)/versitygw ## run the quick tests (needs only Go; under 5 minutes)
 	  exit $$status
 
 # The end-to-end tests mostly wait, so four run at a time.
+LONG ?= $(E2E) $(SIM)
+
 .PHONY: test-long
 test-long: $(BIN)/versitygw ## run the remaining end-to-end and simulator tests (needs bash, curl and git)
-	$(GO) test -timeout 30m -parallel 4 -skip $(SMOKE) $(E2E) $(SIM)
+	$(GO) test -timeout 30m -parallel 4 -skip $(SMOKE) $(LONG)
 
 .PHONY: test-full
 test-full: test test-long ## run both tiers of tests
@@ -135,7 +137,7 @@ bench-console: build ## measure the console in Chromium; the ledger of the first
 	@$(CONSOLE_MAKE) bench
 
 # The packages with the most concurrency, slowest first. `make race` covers all packages.
-CONCURRENT := ./internal/cluster/node ./httpapi ./ledger ./wal ./client ./tier ./witness ./cmd/scribe-node \
+CONCURRENT := ./internal/cluster/node ./httpapi ./ledger ./wal ./client ./tier ./witness \
   ./internal/base/... ./internal/cluster/... ./internal/security/... ./internal/server/...
 
 # Slow tests that step through cases in one goroutine, where the race detector has nothing to find.
