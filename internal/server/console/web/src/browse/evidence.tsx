@@ -55,7 +55,7 @@ export function EvidenceDialog({ query, onClose }: { query: Query; onClose(): vo
         <Claim evidence={evidence} />
         {isShortened && (
           <Notice tone="warning" title="The period was shortened">
-            The requested end is in the future, so the evidence ends now.
+            The ledger has not reached the requested end, so the evidence ends earlier.
           </Notice>
         )}
         <Disclosure evidence={evidence} />

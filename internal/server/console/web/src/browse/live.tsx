@@ -1,6 +1,14 @@
 import { Component } from "preact";
 import { useEffect, useMemo, useReducer, useState } from "preact/hooks";
-import { Badge, Button, type Column, EmptyState, formatCount, plural } from "../ui/index.js";
+import {
+  Badge,
+  Button,
+  type Column,
+  EmptyState,
+  classOf,
+  formatCount,
+  plural,
+} from "../ui/index.js";
 import { useLedger } from "../verify/ledger.js";
 import { Failure, Verdict } from "../verify/verdict.js";
 import { changeColumns } from "./cells.js";
@@ -111,8 +119,4 @@ class Line extends Component<{ row: TailRow; columns: Column<Row>[] }> {
       </>
     );
   }
-}
-
-function classOf({ kind, optional }: Column<Row>): string {
-  return `${kind ?? ""} ${optional ? "optional" : ""}`;
 }

@@ -12,5 +12,5 @@ export { Icon, type IconName } from "./icon.js";
 export { Badge, Card, Command, Facts, PageHeader, Stats, type Tone } from "./layout.js";
 export { EmptyState, ErrorState, Loading, Notice } from "./states.js";
 export { usePaging } from "./paging.js";
-export { type Column, Table } from "./table.js";
+export { type Column, Table, classOf } from "./table.js";
 export { Bytes, Time, UserText } from "./text.js";

@@ -20,8 +20,6 @@ interface Props<Row> {
 /** A table that scrolls sideways, also by keyboard, if it does not fit. */
 export function Table<Row>({ label, columns, rows, rowKey }: Props<Row>) {
   const shown = columns.filter((column) => column !== false);
-  const classOf = ({ kind, optional }: Column<Row>) =>
-    `${kind ?? ""} ${optional ? "optional" : ""}`;
   return (
     <div class="table" role="group" aria-label={label} tabIndex={0}>
       <table aria-label={label}>
@@ -46,4 +44,9 @@ export function Table<Row>({ label, columns, rows, rowKey }: Props<Row>) {
       </table>
     </div>
   );
+}
+
+/** Returns the CSS classes of a column's cells. */
+export function classOf<Row>({ kind, optional }: Column<Row>): string {
+  return `${kind ?? ""} ${optional ? "optional" : ""}`;
 }
