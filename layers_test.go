@@ -53,6 +53,7 @@ var layers = []map[string]string{
 		"internal/base/runbook":     "condition",
 		"internal/base/evidence":    "merkle tlog",
 		"internal/cluster/identity": "bootstrap merkle raft vfs wal",
+		"internal/storage/index":    "access jsonfilter tlog",
 		"internal/storage/memtable": "merkle tlog",
 		"sign":                      "merkle tlog",
 		"sstable":                   "merkle segfile tlog vfs wire",

@@ -1,0 +1,18 @@
+// Package index defines indexes over the fields of JSON values: their definitions, the entries that
+// store them, and the key ranges that answer a query. See docs/reference/format/index.md.
+//
+// A document is a put whose key has an index's prefix. A row is an ordinary ledger entry that
+// states that one version of a document has certain field values. Rows are never changed or
+// deleted, so a write does not read the previous version. A query for current documents skips the
+// rows of versions that have been replaced.
+//
+// # Invariants
+//
+//   - The keys from [Root] on belong to indexes once the first index is added. Their entries have
+//     the principal [Principal], which no client can have.
+//   - An index has exactly one row for each [Tuple] of each version of a document, once it is ready.
+//     The rows of a write precede its documents, so this holds for every later size of the ledger.
+//   - The tuples of a value are part of the stored format: [Definition.Tuples] must not change.
+//
+// The package performs no I/O and reads no clock. Nodes, auditors and clients share it.
+package index

@@ -1,0 +1,85 @@
+package index
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+
+	"github.com/scribe-ledger/scribe/internal/base/jsonfilter"
+	"github.com/scribe-ledger/scribe/internal/security/access"
+)
+
+// A Query selects tuples. Eq has the values of the leading fields. From, which is inclusive, and
+// To, which is exclusive, bound the next field unless they are empty.
+type Query struct {
+	Eq       []string
+	From, To string
+}
+
+// A Span is the range [Start, End) of the keys of rows. It is empty unless Start is less than End.
+type Span struct{ Start, End []byte }
+
+// Contains reports whether key is in the span.
+func (s Span) Contains(key []byte) bool {
+	return bytes.Compare(key, s.Start) >= 0 && bytes.Compare(key, s.End) < 0
+}
+
+// Span returns the rows that q selects. An error describes a mistake in q to its author.
+func (d *Definition) Span(q Query) (s Span, err error) {
+	switch n := len(d.Fields); {
+	case len(q.Eq) > n:
+		return s, fmt.Errorf("eq is given %d times, but the fields of index %s are %s", len(q.Eq), d.Name, d.describeFields())
+	case len(q.Eq) == n && q.From+q.To != "":
+		return s, fmt.Errorf("from and to apply to the field after those of eq, but the fields of index %s are %s",
+			d.Name, d.describeFields())
+	}
+	prefix := appendRowHeader(nil, d.ID)
+	for i, text := range q.Eq {
+		if prefix, err = d.Fields[i].appendParsed(prefix, "eq", text); err != nil {
+			return s, err
+		}
+	}
+	prefix = slices.Clip(prefix)
+	s = Span{prefix, access.After(string(prefix))}
+	if q.From != "" {
+		s.Start, err = d.Fields[len(q.Eq)].appendParsed(prefix, "from", q.From)
+	}
+	if q.To != "" && err == nil {
+		s.End, err = d.Fields[len(q.Eq)].appendParsed(prefix, "to", q.To)
+	}
+	return s, err
+}
+
+func (d *Definition) describeFields() (text string) {
+	for i, f := range d.Fields {
+		if i > 0 {
+			text += ", "
+		}
+		text += f.Path + ":" + string(f.Type)
+	}
+	return text
+}
+
+// appendParsed encodes the value of a query's parameter.
+func (f *Field) appendParsed(dst []byte, param, text string) ([]byte, error) {
+	want := fmt.Sprintf("text of at most %d bytes", MaxValueBytes)
+	switch f.Type {
+	case Text:
+		if len(text) <= MaxValueBytes {
+			return appendText(dst, text), nil
+		}
+	case Number:
+		if v, ok := jsonfilter.ParseAs(jsonfilter.Number, text); ok {
+			if dst, ok := appendNumber(dst, v.Number); ok {
+				return dst, nil
+			}
+		}
+		want = "a number such as 1234.5"
+	case Time:
+		if v, ok := jsonfilter.ParseAs(jsonfilter.Time, text); ok {
+			return appendTime(dst, v.Time), nil
+		}
+		want = "a time such as 2026-03-01 or 2026-03-01T09:30:00Z"
+	}
+	return nil, fmt.Errorf("%s is %.80q, but field %s needs %s", param, text, f.Path, want)
+}
