@@ -74,7 +74,7 @@ var layers = []map[string]string{
 	{
 		"internal/server/request":  "access command jsonfilter tlog",
 		"internal/storage/objopen": "config objstore reload s3store vfs",
-		"ledger": `access command condition hashindex manifest memtable merkle
+		"ledger": `access command condition hashindex index manifest memtable merkle
 			metricset quota segfile sign sstable tlog vfs`,
 		"ledger/nodeapi": "client condition identity merkle objstore",
 	},

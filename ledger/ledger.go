@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -25,6 +26,7 @@ type Ledger struct {
 	partition atomic.Pointer[partition]     // segment layout according to the log; set by the applier
 	access    atomic.Pointer[access.Table]  // access key table; set by the applier
 	signing   atomic.Pointer[sign.State]    // signing state; set by the applier
+	indexes   atomic.Pointer[index.Table]   // index table; set by the applier
 	applied   atomic.Uint64                 // Raft index of the last applied command
 	published atomic.Uint64                 // number of entries visible to readers
 	resized   atomic.Pointer[chan struct{}] // closed when published changes; nil if unobserved

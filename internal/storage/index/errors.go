@@ -1,0 +1,22 @@
+package index
+
+import (
+	"errors"
+	"fmt"
+)
+
+// The reasons why an index cannot be added or dropped.
+var (
+	ErrExists   = errors.New("an index with this name and another definition exists: drop it first, or choose another name")
+	ErrNotFound = errors.New("no index has this name")
+	ErrTooMany  = fmt.Errorf("a ledger can have at most %d indexes: drop one first", MaxIndexes)
+)
+
+// A RootInUseError indicates that a ledger cannot have indexes, because a client has written a key
+// with the prefix Root.
+type RootInUseError struct{ Key []byte }
+
+func (e *RootInUseError) Error() string {
+	return fmt.Sprintf("cannot add an index: indexes need the keys that start with %d bytes 0xFF, and the ledger has the key %.80q",
+		len(Root), e.Key)
+}
