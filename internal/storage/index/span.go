@@ -24,6 +24,17 @@ func (s Span) Contains(key []byte) bool {
 	return bytes.Compare(key, s.Start) >= 0 && bytes.Compare(key, s.End) < 0
 }
 
+// Intersect returns the keys that are in both spans.
+func (s Span) Intersect(t Span) Span {
+	if bytes.Compare(t.Start, s.Start) > 0 {
+		s.Start = t.Start
+	}
+	if bytes.Compare(t.End, s.End) < 0 {
+		s.End = t.End
+	}
+	return s
+}
+
 // Span returns the rows that q selects. An error describes a mistake in q to its author.
 func (d *Definition) Span(q Query) (s Span, err error) {
 	switch n := len(d.Fields); {

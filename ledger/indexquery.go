@@ -1,0 +1,257 @@
+package ledger
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// ErrIndexNotReady means that an index was incomplete, or did not exist, at the size of a query.
+var ErrIndexNotReady = errors.New("ledger: the index is not ready")
+
+// An IndexQuery selects the documents that have a row in a span, in the order of those rows. A
+// version with several rows in the span is returned at the first one in the query's direction.
+type IndexQuery struct {
+	Index *index.Definition
+	Span  index.Span
+	// Rest, if set, is the part of Span to read. See IndexIterator.Rest.
+	Rest *index.Span
+	// Size is the ledger size at which rows are read. The index must be ready at that size.
+	Size uint64
+	// AsOf is the last seq at which documents are read. It may precede the index.
+	AsOf     uint64
+	History  bool // also return the versions that were replaced or deleted
+	Reverse  bool
+	KeysOnly bool // do not read large values
+	// Visible, if set, selects the keys of documents. Other rows affect neither Work nor Rest.
+	Visible func(key []byte) bool
+	// MaxWork, unless it is zero, ends the iteration once IndexIterator.Work has reached it.
+	MaxWork int
+	Yield   func() error // as in ScanOptions
+}
+
+// An IndexIterator iterates over the documents of an IndexQuery.
+type IndexIterator interface {
+	Iterator
+	// Row returns the key of the current document's row.
+	Row() []byte
+	// Rest returns the part of the span after the rows that have been examined. Unless the query is
+	// for history, it does not divide a group. Its slices are never modified.
+	Rest() index.Span
+	// Work returns the number of lookups so far. Parsing a large document counts as several.
+	Work() int
+	// IsTruncated reports whether MaxWork ended the iteration.
+	IsTruncated() bool
+}
+
+const (
+	// maxRowSteps is the number of rows that a query steps over before it seeks.
+	maxRowSteps = 16
+	// yieldRows is the number of candidates between calls of IndexQuery.Yield.
+	yieldRows = 64
+	// bytesPerLookup is the number of parsed bytes that count as one lookup.
+	bytesPerLookup = 1 << 10
+)
+
+// QueryIndex starts a query. It fails with ErrIndexNotReady, or with ErrRebuilding if the ledger
+// has fewer than q.Size entries.
+func (l *Ledger) QueryIndex(q IndexQuery) (IndexIterator, error) {
+	if q.Size > l.published.Load() {
+		return nil, ErrRebuilding
+	}
+	v, err := l.acquire()
+	if err != nil {
+		return nil, err
+	}
+	if err := v.checkIndexReady(q.Index, q.Size); err != nil {
+		v.release()
+		l.corruption.report(err)
+		return nil, err
+	}
+	q.AsOf = min(q.AsOf, q.Size-1)
+	it := &indexIterator{iterator: iterator{ledger: l, view: v, lazy: q.KeysOnly}, q: q, rest: q.Span}
+	if q.Rest != nil {
+		it.rest = q.Span.Intersect(*q.Rest)
+	}
+	it.rows.open(v, &ScanOptions{Start: it.rest.Start, End: it.rest.End, Reverse: q.Reverse, AsOf: q.Size - 1, KeysOnly: true})
+	return it, nil
+}
+
+// checkIndexReady reads the entry that defines d, because the table of indexes may be newer than
+// the first size entries.
+func (v *view) checkIndexReady(d *index.Definition, size uint64) error {
+	if size == 0 {
+		return ErrIndexNotReady
+	}
+	e, err := v.get(index.DefinitionKey(d.Name), size-1, false)
+	if err == nil && (e == nil || !index.IsRecord(&e.Record) || !bytes.Equal(e.Value, d.Encode(true))) {
+		return ErrIndexNotReady
+	}
+	return err
+}
+
+type indexIterator struct {
+	iterator
+	q    IndexQuery
+	rows keyMerger
+	rest index.Span
+	row  []byte // the key of the row being examined
+
+	work, candidates int
+	isTruncated      bool
+}
+
+func (it *indexIterator) Row() []byte       { return it.row }
+func (it *indexIterator) Rest() index.Span  { return it.rest }
+func (it *indexIterator) Work() int         { return it.work }
+func (it *indexIterator) IsTruncated() bool { return it.isTruncated }
+
+// Next moves to the next document.
+func (it *indexIterator) Next() bool {
+	for it.entry = nil; it.view != nil && it.err == nil && it.moveInto(it.rest); {
+		if it.isTruncated = it.q.MaxWork > 0 && it.work >= it.q.MaxWork; it.isTruncated {
+			return false
+		}
+		e, err := it.examineCandidate()
+		if it.candidates++; err == nil && it.candidates%yieldRows == 0 && it.q.Yield != nil {
+			err = it.q.Yield()
+		}
+		if it.err = err; err == nil && e != nil {
+			return it.setCurrent(e, documentValue{it.view, e})
+		}
+	}
+	if it.err == nil {
+		it.err = it.rows.err
+	}
+	it.ledger.corruption.report(it.err)
+	return false
+}
+
+// moveInto moves to the first visible row that does not precede s, and reports whether there is one.
+func (it *indexIterator) moveInto(s index.Span) bool {
+	m := &it.rows
+	if !m.started {
+		m.next()
+	}
+	for steps := 0; m.head() != nil; steps++ {
+		key, bound := m.head().Key, s.Start
+		if it.q.Reverse {
+			bound = s.End
+		}
+		switch isBefore := bytes.Compare(key, bound) < 0; {
+		case isBefore == it.q.Reverse && it.isVisible(key):
+			return it.err == nil
+		case isBefore == it.q.Reverse || steps < maxRowSteps:
+			m.next()
+		default:
+			m.seek(bound)
+		}
+		if steps%yieldKeys == yieldKeys-1 && it.q.Yield != nil {
+			if it.err = it.q.Yield(); it.err != nil {
+				break
+			}
+		}
+	}
+	return false
+}
+
+func (it *indexIterator) isVisible(rowKey []byte) bool {
+	if it.q.Visible == nil {
+		return true
+	}
+	r, ok := it.q.Index.ParseRow(rowKey)
+	return !ok || it.q.Visible(r.Key)
+}
+
+// examineCandidate consumes the current row or, for current documents, its group. It returns the
+// document if that is a result.
+func (it *indexIterator) examineCandidate() (*Entry, error) {
+	it.work++
+	key := bytes.Clone(it.rows.head().Key)
+	r, ok := it.q.Index.ParseRow(key)
+	if !ok {
+		return nil, fmt.Errorf("ledger: entry %d is not a valid row of index %s", it.rows.head().Seq, it.q.Index.Name)
+	}
+	consumed, asOf := index.Span{Start: key, End: keyAfter(key)}, r.Seq
+	group := slices.Clip(index.Group(key))
+	if !it.q.History {
+		consumed, asOf = index.Span{Start: group, End: access.After(string(group))}, it.q.AsOf
+	}
+	if it.q.Reverse {
+		it.rest.End = consumed.Start
+	} else {
+		it.rest.Start = consumed.End
+	}
+	if asOf > it.q.AsOf {
+		return nil, nil
+	}
+	e, err := it.view.get(r.Key, asOf, true)
+	if err != nil || e == nil || e.Op != tlog.OpPut {
+		return nil, err
+	}
+	if e.Seq != r.Seq {
+		version := index.Span{Start: binary.BigEndian.AppendUint64(group, e.Seq), End: binary.BigEndian.AppendUint64(group, e.Seq+1)}
+		if it.q.History || !it.moveInto(version) || !version.Contains(it.rows.head().Key) {
+			return nil, it.err
+		}
+		key = bytes.Clone(it.rows.head().Key)
+		r, _ = it.q.Index.ParseRow(key)
+	}
+	if it.row = key; r.HasSiblings {
+		if isFirst, err := it.isFirstRow(r, e); !isFirst {
+			return nil, err
+		}
+	}
+	return e, nil
+}
+
+// isFirstRow reports whether no other row of the document e precedes r in the query's whole span.
+// Deriving the rows again keeps a query's memory and cursor independent of its results.
+func (it *indexIterator) isFirstRow(r index.Row, e *Entry) (bool, error) {
+	value, err := documentValue{it.view, e}.Value()
+	if err != nil {
+		return false, err
+	}
+	it.work += len(value) / bytesPerLookup
+	tuples, _ := it.q.Index.Tuples(r.Key, &index.Value{Bytes: value})
+	i, found := slices.BinarySearchFunc(tuples, r.Tuple, func(a, b index.Tuple) int { return bytes.Compare(a, b) })
+	if it.q.Reverse {
+		i++
+	} else {
+		i--
+	}
+	if !found || i < 0 || i >= len(tuples) {
+		return true, nil
+	}
+	r.Tuple = tuples[i]
+	return !it.q.Span.Contains(r.AppendKey(nil)), nil
+}
+
+// Close releases the segments. It may be called more than once.
+func (it *indexIterator) Close() error {
+	it.rows = keyMerger{}
+	return it.iterator.Close()
+}
+
+// documentValue reads the value that a lookup may have left out.
+type documentValue struct {
+	view  *view
+	entry *Entry
+}
+
+func (d documentValue) Value() ([]byte, error) {
+	if d.entry.Value != nil || d.entry.ValueSize == 0 {
+		return d.entry.Value, nil
+	}
+	e, err := d.view.entryAt(d.entry.Seq, false)
+	if err != nil {
+		return nil, err
+	}
+	return e.Value, nil
+}
