@@ -66,7 +66,7 @@ var layers = []map[string]string{
 		"client":                 "access backoff certs evidence jsonfilter merkle plaintext position reload sign tlog trust",
 		"internal/cluster/clock": "merkle sign wire",
 		"internal/server/config": "bootstrap objstore plaintext sign",
-		"ledger/command":         "access manifest merkle sign tlog wire",
+		"ledger/command":         "access index manifest merkle sign tlog wire",
 		"tier/archive":           "manifest merkle objstore sign tlog vfs",
 		"tier/objstore/s3store":  "objstore",
 		"witness":                "merkle metricset sign",
@@ -95,7 +95,7 @@ var layers = []map[string]string{
 	},
 	{
 		"internal/cluster/node": `access archive bootstrap catchup clock command condition
-			failover identity ledger membership merkle metricset nodeapi objstore raft regions sign
+			failover identity index ledger membership merkle metricset nodeapi objstore raft regions sign
 			signer tier tlog vfs wal wire`,
 		"internal/cluster/recovery": `bootstrap command identity ledger manifest merkle nodeapi
 			raft segfile tlog vfs wal`,

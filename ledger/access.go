@@ -1,6 +1,8 @@
 package ledger
 
 import (
+	"cmp"
+
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -39,9 +41,10 @@ func (a *applier) authorizeWrite(w *Command) error {
 // applyReserved applies one of the ledger's own writes, which may change the access keys.
 func (a *applier) applyReserved(c *command.Command, now int64, commandBytes int, res *Result) {
 	keys := a.l.access.Load()
-	if res.Err = validateReserved(keys, &c.Write, &c.Reserved); res.Err != nil {
+	if res.Err = cmp.Or(a.admitToIndexes(c), validateReserved(keys, &c.Write, &c.Reserved)); res.Err != nil {
 		return
 	}
+	a.appendRowsOfWrite(c, now)
 	for i := range c.Write.Ops {
 		op := &c.Write.Ops[i]
 		var value []byte // nil for a delete

@@ -24,7 +24,7 @@ func keyCommand(t testing.TB, by *access.Table, principal, name string, role acc
 		}
 		op.Op, op.Value = tlog.OpPut, value
 	}
-	data, err := command.EncodeReserved(&Command{Principal: principal, Ops: []WriteOp{op}}, command.Reserved{Prefix: "sys/", Basis: by.Revision()})
+	data, err := command.EncodeReserved(&Command{Principal: principal, Ops: []WriteOp{op}}, command.Reserved{Prefix: "sys/", Basis: by.Revision()}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -67,6 +67,7 @@ type applier struct {
 	sealedThrough uint64 // entries below this seq are in sealed memtables or segments
 	window        *manifest.IdempotencyWindow
 	members       []byte
+	indexes       indexState
 
 	sharedWindow atomic.Pointer[manifest.IdempotencyWindow] // window, for other goroutines
 
@@ -87,6 +88,7 @@ func (a *applier) resetTo(state *manifest.State, active *memtable.Table, window 
 	a.sharedWindow.Store(window)
 	a.next, a.sealedThrough = state.TreeSize, state.TreeSize
 	a.lastTime, a.members = state.LastTime, state.Members
+	a.indexes = indexState{table: a.l.Indexes(), fences: fencePlan{start: a.next}}
 	a.l.lastTime.Store(a.lastTime)
 }
 
@@ -131,6 +133,7 @@ func (a *applier) append(e *Entry, retain bool) {
 
 // publish atomically makes the pending entries visible to readers.
 func (a *applier) publish() error {
+	a.publishIndexes()
 	from := a.l.published.Load()
 	if from == a.next {
 		return nil

@@ -18,7 +18,7 @@ func (a *applier) applyCommand(committed *Committed, res *Result) error {
 	now := max(c.Time, a.lastTime)
 	switch c.Kind {
 	case command.KindWrite, command.KindReconciled, command.KindExtended:
-		return a.applyWrite(&c.Write, c.Lookups, now, len(committed.Data), res)
+		return a.applyWrite(c, now, len(committed.Data), res)
 	case command.KindReserved:
 		a.applyReserved(c, now, len(committed.Data), res)
 		return nil
@@ -50,11 +50,22 @@ func (a *applier) applyCommand(committed *Committed, res *Result) error {
 	case command.KindSigners:
 		a.applySigners(&c.Signers, now, res)
 		return a.publish()
+	case command.KindAddIndex, command.KindDropIndex:
+		res.Receipt = Receipt{FirstSeq: a.next, Time: now}
+		res.Err = a.applyIndexChange(c, now)
+		return a.publish()
+	case command.KindBackfill:
+		res.Err = a.applyBackfill(c, now)
+		return a.publish()
 	}
 	return nil
 }
 
-func (a *applier) applyWrite(w *Command, found Lookups, now int64, commandBytes int, res *Result) error {
+func (a *applier) applyWrite(c *command.Command, now int64, commandBytes int, res *Result) error {
+	w, found := &c.Write, c.Lookups
+	if res.Err = a.admitToIndexes(c); res.Err != nil {
+		return nil
+	}
 	if res.Err = a.authorizeWrite(w); res.Err != nil {
 		return nil
 	}
@@ -72,6 +83,7 @@ func (a *applier) applyWrite(w *Command, found Lookups, now int64, commandBytes 
 	if res.Err, err = a.checkPreconditionsWithRetry(w, found); res.Err != nil || err != nil {
 		return err
 	}
+	a.appendRowsOfWrite(c, now)
 	a.appendWrite(w, now, commandBytes, res)
 	return nil
 }
@@ -152,9 +164,10 @@ func (a *applier) applySeal(first, index, term uint64) {
 		members:   a.members,
 		access:    a.l.access.Load(),
 		signing:   a.l.signing.Load(),
+		indexes:   a.indexes.table,
 	}
 	a.active = memtable.New(a.next, memtable.Options{Keys: a.active.Keys(), LinkRun: a.l.opts.linkRun})
-	a.sealedThrough = a.next
+	a.sealedThrough, a.indexes.fences = a.next, fencePlan{start: a.next}
 	a.l.updateView(func(v *view) {
 		v.active, v.retained = a.active, &retainedSet{expected: len(s.retained.keys)}
 		v.sealed = append([]*sealed{s}, v.sealed...)

@@ -7,6 +7,7 @@ import (
 	"path"
 	"runtime"
 
+	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -178,6 +179,9 @@ func (f *flusher) installSegment(v *view, s *sealed) error {
 	})
 	if encoded := s.signing.Encode(); err == nil && encoded != state.Setting(signingSetting) {
 		state, err = state.WithSetting(signingSetting, encoded)
+	}
+	if encoded := s.indexes.Encode(); err == nil && encoded != state.Setting(index.Setting) {
+		state, err = state.WithSetting(index.Setting, encoded)
 	}
 	if err != nil {
 		return fmt.Errorf("install segment %s: %w", info.ID, err)

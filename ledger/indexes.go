@@ -1,7 +1,94 @@
 package ledger
 
-import "github.com/scribe-ledger/scribe/internal/storage/index"
+import (
+	"bytes"
+
+	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/internal/storage/memtable"
+	"github.com/scribe-ledger/scribe/ledger/command"
+	"github.com/scribe-ledger/scribe/tlog"
+)
 
 // Indexes returns the index table as of the last applied command, or nil if the ledger never had
 // an index. A caller that has read an entry gets a table at least as new as that entry.
 func (l *Ledger) Indexes() *index.Table { return l.indexes.Load() }
+
+// CheckAddIndex returns the reason why d cannot be added now: index.ErrExists, index.ErrTooMany or
+// an *index.RootInUseError. Otherwise it reports whether the ledger already has the index.
+func (l *Ledger) CheckAddIndex(d index.Definition) (exists bool, err error) {
+	key := l.peekView().lastReservedKey()
+	t := l.Indexes() // after the key, which may be that of the first index
+	if t == nil && key != nil {
+		return false, &index.RootInUseError{Key: key}
+	}
+	return t.CheckAdd(d)
+}
+
+// lastReservedKey returns the greatest key from index.Root on that was ever written, or nil. It
+// performs no I/O.
+func (v *view) lastReservedKey() (last []byte) {
+	consider := func(key []byte) {
+		if index.IsReserved(key) && bytes.Compare(key, last) > 0 {
+			last = bytes.Clone(key)
+		}
+	}
+	for _, s := range v.state.Segments {
+		consider(s.MaxKey)
+	}
+	memtables := []*memtable.Table{v.active}
+	for _, s := range v.sealed {
+		memtables = append(memtables, s.mem)
+	}
+	for _, m := range memtables {
+		source := newMemtableSource(m, &ScanOptions{Start: []byte(index.Root), Reverse: true, AsOf: ^uint64(0), allDeletes: true})
+		if source.Next() {
+			consider(source.Entry().Key)
+		}
+	}
+	return last
+}
+
+// applyIndexChange adds or drops an index. If that is no longer possible or necessary, it returns
+// ErrStaleLookups, and the proposer finds the reason in its own table.
+func (a *applier) applyIndexChange(c *command.Command, now int64) error {
+	d := c.IndexChange.Definition
+	if a.l.access.Load().Protected() && c.IndexChange.Principal == "" {
+		return ErrAnonymous
+	}
+	if c.Kind == command.KindAddIndex {
+		if exists, err := a.l.CheckAddIndex(*d); exists || err != nil {
+			return ErrStaleLookups
+		}
+		a.appendDefinition(a.indexes.edit().Add(*d, a.next), now)
+		return nil
+	}
+	x := a.indexes.table.ByID(d.ID)
+	if x == nil {
+		return ErrStaleLookups
+	}
+	a.appendIndexEntry(tlog.OpDelete, index.DefinitionKey(x.Name), now)
+	a.indexes.edit().Drop(d.ID)
+	return nil
+}
+
+// applyBackfill appends the rows of earlier documents, and declares the index ready after the last
+// one. It returns ErrStaleLookups unless the command continues exactly where the last one ended.
+func (a *applier) applyBackfill(c *command.Command, now int64) error {
+	f := c.Backfill
+	if x := a.indexes.table.ByID(f.Index); x == nil || x.Ready || x.Backfilled != f.From || f.To > x.Added {
+		return ErrStaleLookups
+	}
+	a.appendRows(c, 0, now)
+	x := a.indexes.edit().ByID(f.Index)
+	if x.Backfilled = f.To; f.To == x.Added {
+		x.Ready, x.Completed = true, a.next
+		a.appendDefinition(x, now)
+	}
+	return nil
+}
+
+func (a *applier) appendDefinition(x *index.Index, now int64) {
+	value := x.Encode(x.Ready)
+	a.append(&Entry{Value: value, Record: tlog.Record{Op: tlog.OpPut, Seq: a.next, Time: now, Key: index.DefinitionKey(x.Name),
+		ContentType: index.DefinitionType, Principal: index.Principal, ValueSize: uint64(len(value))}}, false)
+}

@@ -3,6 +3,7 @@ package ledger
 import (
 	"strings"
 
+	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
 )
@@ -34,7 +35,7 @@ func (l *Ledger) Manifest() ManifestInfo {
 	out := ManifestInfo{Version: v.state.Version, AppliedIndex: v.state.AppliedIndex, TreeSize: v.state.TreeSize,
 		Settings: make(map[string]string, len(v.state.Settings))}
 	for _, s := range v.state.Settings {
-		if s.Name != signingSetting {
+		if s.Name != signingSetting && s.Name != index.Setting {
 			out.Settings[s.Name] = s.Value
 		}
 	}

@@ -93,7 +93,7 @@ func (x *machine) changeKeys(t *rapid.T) {
 	} else {
 		cmd.Ops[0].Value = rapid.SliceOfN(rapid.Byte(), 0, 20).Draw(t, "value")
 	}
-	data, err := command.EncodeReserved(cmd, r)
+	data, err := command.EncodeReserved(cmd, r, nil)
 	if err != nil {
 		t.Fatalf("encode: %v", err)
 	}

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/internal/storage/memtable"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/sign"
@@ -85,6 +86,7 @@ type sealed struct {
 	members     []byte
 	access      *access.Table
 	signing     *sign.State
+	indexes     *index.Table
 
 	built    *table           // its segment, once durable; guarded by progress.mu
 	info     sstable.Info     // describes built; guarded by progress.mu

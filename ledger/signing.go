@@ -73,8 +73,9 @@ func (a *applier) applySigners(s *command.Signers, now int64, res *Result) {
 	res.Receipt = Receipt{FirstSeq: a.next, Time: now}
 	if replaces {
 		res.Receipt.Count = 1
-		value := []byte(s.Note)
-		a.append(&Entry{Value: value, Record: tlog.Record{Op: tlog.OpPut, Seq: a.next, Time: now, Key: command.SignersKey(keys.Prefix()),
+		key, value := command.SignersKey(keys.Prefix()), []byte(s.Note)
+		a.indexes.countNotJSON(key)
+		a.append(&Entry{Value: value, Record: tlog.Record{Op: tlog.OpPut, Seq: a.next, Time: now, Key: key,
 			ContentType: signersType, Principal: s.Principal, ValueSize: uint64(len(value))}}, false)
 	}
 	a.l.signing.Store(next)

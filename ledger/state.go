@@ -5,6 +5,7 @@ import (
 	"path"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/internal/storage/memtable"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -71,6 +72,7 @@ type derivedState struct {
 	access *access.Table
 
 	signing *sign.State
+	indexes *index.Table
 }
 
 // deriveState builds the in-memory state for a manifest. It takes ownership of one reference to
@@ -130,7 +132,11 @@ func (l *Ledger) deriveState(state *manifest.State, tables []*table) (*derivedSt
 	if err != nil {
 		return fail(&vfs.CorruptError{File: path.Join(l.dir.path, manifestName), Reason: err.Error()})
 	}
-	return &derivedState{view: v, tree: tree, window: m, access: keys, signing: signing}, nil
+	indexes, err := index.DecodeTable(state.Setting(index.Setting))
+	if err != nil {
+		return fail(&vfs.CorruptError{File: path.Join(l.dir.path, manifestName), Reason: err.Error()})
+	}
+	return &derivedState{view: v, tree: tree, window: m, access: keys, signing: signing, indexes: indexes}, nil
 }
 
 // replaceState makes a derived state current. Readers that hold an older view continue to use it.
@@ -148,6 +154,7 @@ func (l *Ledger) replaceState(a *derivedState) error {
 	// it, and a reader that finds an entry must see the access keys that protect it.
 	l.access.Store(a.access)
 	l.signing.Store(a.signing)
+	l.indexes.Store(a.indexes)
 	l.tree.Store(a.tree)
 	l.makeCurrent(a.view)
 	l.publishSize(state.TreeSize)

@@ -28,6 +28,7 @@ func (a *applier) applyTree(size uint64, now int64) error {
 		return err
 	}
 	a.active.AddTree(x, a.next-1)
+	a.indexes.fences = fencePlan{start: x.End()}
 	a.l.metrics.trees.Inc()
 	a.l.metrics.treeEntries.Add(float64(x.Descriptor().Entries))
 	return nil

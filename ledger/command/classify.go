@@ -2,18 +2,27 @@ package command
 
 import "fmt"
 
-// IsWrite reports whether an encoded command is a client write. Client writes consume disk space,
-// whereas internal commands free it or need very little. An access key can therefore be revoked on
-// a full disk.
-func IsWrite(data []byte) bool {
-	return len(data) > 0 && Kind(data[0]).IsWrite()
+// kindOf returns the kind that an encoded command has once it is decoded, or 0.
+func kindOf(data []byte) Kind {
+	switch {
+	case len(data) == 0:
+		return 0
+	case Kind(data[0]) == KindIndexed && len(data) > HeaderBytes:
+		return Kind(data[HeaderBytes])
+	}
+	return Kind(data[0])
 }
+
+// IsWrite reports whether an encoded command is a client write or a backfill. These consume disk
+// space, whereas other commands free it or need very little. An access key can therefore be revoked
+// on a full disk.
+func IsWrite(data []byte) bool { return kindOf(data).IsWrite() || kindOf(data) == KindBackfill }
 
 // IsWrite reports whether k is one of the kinds that encode a client write.
 func (k Kind) IsWrite() bool { return k == KindWrite || k == KindReconciled || k == KindExtended }
 
 // IsReserved reports whether an encoded command is a write under the reserved prefix.
-func IsReserved(data []byte) bool { return len(data) > 0 && Kind(data[0]) == KindReserved }
+func IsReserved(data []byte) bool { return kindOf(data) == KindReserved }
 
 // NeedsLevel returns the feature level that all members must support before the command may be
 // proposed (see docs/reference/format/levels.md).
@@ -26,7 +35,7 @@ func NeedsLevel(data []byte) uint16 {
 		return 2
 	case KindSigned, KindSigners:
 		return 3
-	case KindTree, KindReconciled, KindExtended:
+	case KindTree, KindReconciled, KindExtended, KindIndexed, KindAddIndex, KindDropIndex, KindBackfill:
 		return 5
 	}
 	return 0
@@ -53,8 +62,7 @@ func CheckForwarded(data []byte) error {
 	if err != nil {
 		return err
 	}
-	if !IsWrite(data) && c.Kind != KindReserved && c.Kind != KindSeal && c.Kind != KindMerge &&
-		c.Kind != KindSigned && c.Kind != KindSigners && c.Kind != KindTree {
+	if c.Kind == KindRecord || c.Kind == KindCheck || c.Kind == KindTiered {
 		return fmt.Errorf("%w: kind %d cannot be forwarded", ErrMalformed, c.Kind)
 	}
 	return nil

@@ -32,6 +32,13 @@ const (
 	// KindExtended is a write with checks, a retention or the batch mark, and optionally claims. It
 	// requires feature level 5.
 	KindExtended Kind = 12
+	// KindIndexed wraps a write of any kind with its index rows. A decoded Command has the kind of
+	// the write. It and the following kinds require feature level 5.
+	KindIndexed   Kind = 13
+	KindAddIndex  Kind = 14
+	KindDropIndex Kind = 15
+	// KindBackfill appends the rows of documents that precede their index.
+	KindBackfill Kind = 16
 )
 
 // A Command is a decoded command. Kind determines which fields other than Time are set. Slices
@@ -50,6 +57,14 @@ type Command struct {
 	Signed   Signed          // KindSigned
 	Signers  Signers         // KindSigners
 	Size     uint64          // KindTree: the number of entries that proofs should cover
+
+	// IndexRevision is the revision of the index table from which the Rows of a write were derived.
+	IndexRevision uint64
+	Rows          Rows        // writes and KindBackfill; see Documents
+	Backfill      Backfill    // KindBackfill
+	IndexChange   IndexChange // KindAddIndex, KindDropIndex
+
+	document Document // buffer for Documents
 }
 
 // A RootCheck is the agreed root of the ledger's first Size entries.

@@ -256,7 +256,7 @@ func FuzzDecode(f *testing.F) {
 	}
 	for _, op := range full.Ops {
 		op.Conditions = nil
-		data, err := EncodeReserved(&Write{Principal: "root", Ops: []Op{op}}, Reserved{Prefix: "k", Basis: 9})
+		data, err := EncodeReserved(&Write{Principal: "root", Ops: []Op{op}}, Reserved{Prefix: "k", Basis: 9}, nil)
 		if err != nil {
 			f.Fatal(err)
 		}
@@ -290,7 +290,7 @@ func FuzzDecode(f *testing.F) {
 		case KindWrite, KindReconciled, KindExtended:
 			again, err = EncodeWithLookups(&c.Write, c.Lookups)
 		case KindReserved:
-			again, err = EncodeReserved(&c.Write, c.Reserved)
+			again, err = EncodeReserved(&c.Write, c.Reserved, nil)
 		default:
 			return
 		}

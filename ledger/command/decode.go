@@ -23,7 +23,8 @@ func Decode(data []byte) (Command, error) {
 // Reset drops the command's references to its encoded data and keeps the ops slice for reuse.
 func (c *Command) Reset() {
 	clear(c.Write.Ops)
-	c.Write.Checks = nil
+	c.Write.Checks, c.Rows, c.document.Key = nil, Rows{}, nil
+	clear(c.document.Tuples[:cap(c.document.Tuples)])
 	if cap(c.Write.Ops) > maxRetainedOps {
 		c.Write.Ops = nil
 	}
@@ -32,10 +33,13 @@ func (c *Command) Reset() {
 // Decode parses an encoded command into c, which must be zero or reset. It allocates at most a
 // small multiple of len(data).
 func (c *Command) Decode(data []byte) error {
-	room := c.Write.Ops[:0]
+	ops, tuples := c.Write.Ops[:0], c.document.Tuples[:0]
 	d := wire.NewDecoder(data)
 	*c = Command{Kind: Kind(d.U8()), Time: int64(d.BE64())}
-	c.Write.Ops = room
+	c.Write.Ops, c.document.Tuples = ops, tuples
+	if c.Kind == KindIndexed {
+		c.unwrapIndexed(&d)
+	}
 	switch c.Kind {
 	case KindReconciled:
 		c.Write.Claims = decodeClaims(&d)
@@ -71,10 +75,14 @@ func (c *Command) Decode(data []byte) error {
 		c.Signers = decodeSigners(&d)
 	case KindTree:
 		c.Size = d.BE64()
+	case KindAddIndex, KindDropIndex:
+		c.IndexChange = decodeIndexChange(&d, c.Kind)
+	case KindBackfill:
+		c.decodeBackfill(&d)
 	default:
 		return fmt.Errorf("%w: kind %d", ErrMalformed, c.Kind)
 	}
-	if !d.Done() {
+	if !d.Done() || !c.validateRows() {
 		return fmt.Errorf("%w: cannot decode kind %d from %d bytes", ErrMalformed, c.Kind, len(data))
 	}
 	for i := range c.Write.Ops {

@@ -10,7 +10,7 @@ import (
 
 // Info describes a command, for display and for offline log tools.
 type Info struct {
-	Kind     string // write, seal, record, check, merge, tiered, reserved, signed, signers, tree
+	Kind     string // write, seal, record, check, merge, tiered, reserved, signed, signers, tree, index, backfill
 	Time     int64  // microseconds since the epoch; 0 until the leader stamps it
 	Ops      []Op
 	Recorded *tlog.Descriptor // set for a record command
@@ -69,6 +69,18 @@ func Describe(data []byte) (Info, error) {
 	case KindCheck:
 		out.Kind, out.Check = "check", &c.Check
 		out.Summary = fmt.Sprintf("the first %d entries have root %s", c.Check.Size, c.Check.Root)
+	case KindAddIndex:
+		d := c.IndexChange.Definition
+		out.Kind, out.Summary = "index", fmt.Sprintf("add %s over the prefix %.64q", d.Name, d.Prefix)
+	case KindDropIndex:
+		out.Kind, out.Summary = "index", "drop "+c.IndexChange.Definition.Name
+	case KindBackfill:
+		f := c.Backfill
+		out.Kind = "backfill"
+		out.Summary = fmt.Sprintf("%d rows of index %d, for the documents from seq %d and before seq %d", c.Rows.Count, f.Index, f.From, f.To)
+	}
+	if c.IndexRevision != 0 {
+		out.Summary += fmt.Sprintf(", with %d index rows as of revision %d", c.Rows.Count, c.IndexRevision)
 	}
 	return out, nil
 }

@@ -6,6 +6,7 @@ import (
 	"runtime"
 
 	"github.com/scribe-ledger/scribe/internal/base/wire"
+	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -36,6 +37,10 @@ import (
 //	                   count uvarint · checks · body of a write; the flags select the fields
 //	check:             is range u8 · key length uvarint · key · end length uvarint · end (only for
 //	                   a range) · condition
+//	body of an indexed write:  kind u8 · index revision uvarint · rows length uvarint · rows (see
+//	                   Rows) · body of a write of that kind
+//	body of an added or dropped index:  principal length u8 · principal · definition
+//	body of a backfill:  index ID uvarint · from seq uvarint · to seq uvarint · rows
 //
 // The timestamp is at a fixed offset, so the leader can stamp a command that another member
 // encoded.
@@ -43,9 +48,12 @@ import (
 // EncodeWrite encodes a write without lookups.
 func EncodeWrite(w *Write) ([]byte, error) { return EncodeWithLookups(w, Lookups{}) }
 
-// EncodeWithLookups encodes a write and its lookups, with a zero timestamp. It rejects a write that
-// exceeds an API limit. The caller must enforce any lower configured limits.
-func EncodeWithLookups(w *Write, found Lookups) ([]byte, error) {
+// EncodeWithLookups encodes a write for a ledger without indexes.
+func EncodeWithLookups(w *Write, found Lookups) ([]byte, error) { return EncodeIndexed(w, found, nil) }
+
+// EncodeIndexed encodes a write, its lookups and its rows in t's indexes, with a zero timestamp. It
+// rejects a write that exceeds an API limit. The caller must enforce any lower configured limits.
+func EncodeIndexed(w *Write, found Lookups, t *index.Table) ([]byte, error) {
 	size, err := w.validate()
 	if err != nil {
 		return nil, err
@@ -53,18 +61,29 @@ func EncodeWithLookups(w *Write, found Lookups) ([]byte, error) {
 	if err := found.validate(w); err != nil {
 		return nil, err
 	}
-	b := make([]byte, HeaderBytes, HeaderBytes+size+binary.MaxVarintLen64+found.maxBytes())
-	switch {
-	case w.IsExtended():
-		b[0] = byte(KindExtended)
+	kind := w.kind()
+	b, err := newWriteCommand(kind, size+binary.MaxVarintLen64+found.maxBytes(), t, w.Ops)
+	if err != nil {
+		return nil, err
+	}
+	switch kind {
+	case KindExtended:
 		b = w.appendExtension(b, found.KeysUnusedBelow)
-	case len(w.Claims) > 0:
-		b[0] = byte(KindReconciled)
+	case KindReconciled:
 		b = appendClaims(b, w.Claims)
-	default:
-		b[0] = byte(KindWrite)
 	}
 	return found.append(w.append(b)), nil
+}
+
+// kind returns the kind that encodes a client's write.
+func (w *Write) kind() Kind {
+	switch {
+	case w.IsExtended():
+		return KindExtended
+	case len(w.Claims) > 0:
+		return KindReconciled
+	}
+	return KindWrite
 }
 
 // validate checks the write against the limits and returns an upper bound on its encoded size.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/storage/index"
 )
 
 // Reserved holds the extra fields of an internal write, which changes access keys or appends to the
@@ -44,8 +45,9 @@ func (r *Reserved) validate(w *Write) error {
 	return nil
 }
 
-// EncodeReserved encodes a write under the reserved prefix, with a zero timestamp.
-func EncodeReserved(w *Write, r Reserved) ([]byte, error) {
+// EncodeReserved encodes a write under the reserved prefix and its rows in t's indexes, with a zero
+// timestamp.
+func EncodeReserved(w *Write, r Reserved, t *index.Table) ([]byte, error) {
 	size, err := w.validate()
 	if err == nil {
 		err = r.validate(w)
@@ -53,8 +55,10 @@ func EncodeReserved(w *Write, r Reserved) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := make([]byte, HeaderBytes, HeaderBytes+2+len(r.Prefix)+8+size)
-	b[0] = byte(KindReserved)
+	b, err := newWriteCommand(KindReserved, 2+len(r.Prefix)+8+size, t, w.Ops)
+	if err != nil {
+		return nil, err
+	}
 	b = binary.BigEndian.AppendUint16(b, uint16(len(r.Prefix)))
 	b = append(b, r.Prefix...)
 	return w.append(binary.BigEndian.AppendUint64(b, r.Basis)), nil

@@ -23,7 +23,7 @@ func TestReservedRoundTrip(t *testing.T) {
 		for i := range w.Ops {
 			w.Ops[i].Key, w.Ops[i].Conditions = append([]byte(r.Prefix), w.Ops[i].Key...), nil
 		}
-		data, err := EncodeReserved(w, r)
+		data, err := EncodeReserved(w, r, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -67,7 +67,7 @@ func TestReservedRejects(t *testing.T) {
 		"condition":                  {"p/", Write{Ops: conditional}, false},
 		"nothing":                    {"p/", Write{}, false},
 	} {
-		if _, err := EncodeReserved(&c.w, Reserved{Prefix: c.prefix}); (err == nil) != c.good {
+		if _, err := EncodeReserved(&c.w, Reserved{Prefix: c.prefix}, nil); (err == nil) != c.good {
 			t.Errorf("%s: encoded with %v", name, err)
 		}
 		// Encode it without validation.
@@ -81,7 +81,7 @@ func TestReservedRejects(t *testing.T) {
 }
 
 func TestDescribeReserved(t *testing.T) {
-	data, err := EncodeReserved(&Write{Ops: []Op{{Op: tlog.OpDelete, Key: []byte("p/keys/bob")}}}, Reserved{Prefix: "p/", Basis: 12})
+	data, err := EncodeReserved(&Write{Ops: []Op{{Op: tlog.OpDelete, Key: []byte("p/keys/bob")}}}, Reserved{Prefix: "p/", Basis: 12}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

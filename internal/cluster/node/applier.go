@@ -51,6 +51,7 @@ type applier struct {
 	reads      *readIndexer
 	writer     *logWriter
 	installer  *snapshotInstaller
+	backfiller *backfiller
 	inbox      *inbox
 	fail       func(error)
 
@@ -186,6 +187,7 @@ func (a *applier) applyEntries(entries []raft.Entry) (left []raft.Entry, err err
 		a.health.updateLocalReads()
 		a.inbox.reportProgress(0, last.Index, maintenance)
 		a.signer.Applied()
+		a.backfiller.wake()
 		a.responses.flush()
 	}
 	return left, err

@@ -102,7 +102,7 @@ func TestKeysWaitForLastMember(t *testing.T) {
 		t.Errorf("with a member of an older version: %v", err)
 	}
 	op := ledger.WriteOp{Op: tlog.OpPut, Key: []byte("p/keys/x")}
-	data, err := command.EncodeReserved(&ledger.Command{Ops: []ledger.WriteOp{op}}, command.Reserved{Prefix: "p/"})
+	data, err := command.EncodeReserved(&ledger.Command{Ops: []ledger.WriteOp{op}}, command.Reserved{Prefix: "p/"}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

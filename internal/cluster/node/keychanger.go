@@ -68,7 +68,7 @@ type keyChanger struct {
 
 // changeAccessKeys implements [Node.ChangeKeys].
 func (kc *keyChanger) changeAccessKeys(ctx context.Context, principal string, change func(*access.Table) (access.Change, error)) error {
-	if err := kc.awaitLevel(ctx, levelKeys); err != nil {
+	if err := kc.awaitLevel(ctx, levelKeys, "access keys"); err != nil {
 		return err
 	}
 	for {
@@ -85,7 +85,8 @@ func (kc *keyChanger) changeAccessKeys(ctx context.Context, principal string, ch
 		switch result, err := kc.submitter.submit(ctx, p); {
 		case err != nil:
 			return err
-		case errors.Is(result.Err, ledger.ErrKeysChanged), errors.Is(result.Err, ledger.ErrAnonymous):
+		case errors.Is(result.Err, ledger.ErrKeysChanged), errors.Is(result.Err, ledger.ErrAnonymous),
+			errors.Is(result.Err, ledger.ErrStaleLookups):
 			continue // another change came first, so validate against the new table
 		case result.Err != nil:
 			return result.Err
@@ -103,7 +104,7 @@ func (kc *keyChanger) changeAccessKeys(ctx context.Context, principal string, ch
 func (kc *keyChanger) beginAccessKeyChange(principal string, deadline time.Time, change func(*access.Table) (access.Change, error)) *Pending {
 	_, reason := kc.net.levels().Blocker(kc.status.Load().Members, levelKeys)
 	if kc.status.Load().Members.Level < levelKeys {
-		return &Pending{done: true, err: keysUnsupportedError(reason)}
+		return &Pending{done: true, err: unsupportedError("access keys", reason)}
 	}
 	p, err := kc.prepareChange(principal, change)
 	if err != nil {
@@ -129,7 +130,7 @@ func (kc *keyChanger) prepareChange(principal string, change func(*access.Table)
 			return nil, err
 		}
 	}
-	return newReservedProposal(principal, c)
+	return kc.newReservedProposal(principal, c)
 }
 
 // checkPrefix rejects a reserved prefix if client entries already exist under it. Those entries
@@ -153,7 +154,7 @@ func (kc *keyChanger) checkPrefix(prefix string) error {
 // awaitLevel waits until the cluster reaches a feature level. A new cluster reaches it almost
 // immediately. A cluster with a member on an older version never reaches it, and the error names
 // that member.
-func (kc *keyChanger) awaitLevel(ctx context.Context, level uint16) error {
+func (kc *keyChanger) awaitLevel(ctx context.Context, level uint16, feature string) error {
 	const pollInterval = 20 * time.Millisecond
 	for deadline := time.Now().Add(startGrace); ; {
 		st := kc.status.Load()
@@ -162,11 +163,11 @@ func (kc *keyChanger) awaitLevel(ctx context.Context, level uint16) error {
 		}
 		older, reason := kc.net.levels().Blocker(st.Members, level)
 		if older || time.Now().After(deadline) {
-			return keysUnsupportedError(reason)
+			return unsupportedError(feature, reason)
 		}
 		select {
 		case <-ctx.Done():
-			return keysUnsupportedError(reason)
+			return unsupportedError(feature, reason)
 		case <-kc.lifecycle.ended:
 			return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the node has stopped"}
 		case <-time.After(pollInterval):
@@ -184,16 +185,10 @@ func (kc *keyChanger) writeAuditEntry(ctx context.Context, principal, name strin
 	if access.IsKeyEntry(keys.Prefix(), key) {
 		return fmt.Errorf("node: %s is an access key entry, not an audit trail entry", key)
 	}
-	p, err := newReservedProposal(principal,
-		access.Change{Prefix: keys.Prefix(), Key: key, Value: append([]byte{}, value...)})
-	if err != nil {
-		return err
-	}
-	result, err := kc.submitter.submit(ctx, p)
-	if err != nil {
-		return err
-	}
-	return result.Err
+	_, err := kc.submitter.submitFresh(ctx, func() (*proposal, error) {
+		return kc.newReservedProposal(principal, access.Change{Prefix: keys.Prefix(), Key: key, Value: append([]byte{}, value...)})
+	})
+	return err
 }
 
 // replaceSigningKey implements [Node.ReplaceKey].
@@ -240,22 +235,22 @@ func (kc *keyChanger) replaceSigningKey(ctx context.Context, principal string, r
 }
 
 // newReservedProposal returns a proposal for a write under the reserved prefix.
-func newReservedProposal(principal string, c access.Change) (*proposal, error) {
+func (kc *keyChanger) newReservedProposal(principal string, c access.Change) (*proposal, error) {
 	op := ledger.WriteOp{Op: tlog.OpDelete, Key: c.Key}
 	if c.Value != nil {
 		op.Op, op.ContentType, op.Value = tlog.OpPut, entryType, c.Value
 	}
 	data, err := command.EncodeReserved(&ledger.Command{Principal: principal, Ops: []ledger.WriteOp{op}},
-		command.Reserved{Prefix: c.Prefix, Basis: c.Basis})
+		command.Reserved{Prefix: c.Prefix, Basis: c.Basis}, kc.ledger.Indexes())
 	if err != nil {
 		return nil, err
 	}
 	return newProposal(data), nil
 }
 
-// keysUnsupportedError returns the error for a cluster in which a member does not support access
-// keys.
-func keysUnsupportedError(reason string) error {
+// unsupportedError returns the error for a cluster in which a member does not support a feature,
+// which is a plural noun.
+func unsupportedError(feature, reason string) error {
 	return &nodeapi.Unavailable{Reason: nodeapi.NotReady,
-		Detail: "access keys require a version that every member supports: " + reason}
+		Detail: feature + " require a version that every member supports: " + reason}
 }

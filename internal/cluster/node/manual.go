@@ -52,7 +52,7 @@ func (p *Pending) poll() {
 
 // Begin is the non-blocking form of Write, for manual mode. A zero deadline means no deadline.
 func (n *Node) Begin(cmd *ledger.Command, deadline time.Time) *Pending {
-	p, err := n.submitter.prepareWrite(context.Background(), cmd)
+	p, err := n.submitter.prepareWrite(context.Background(), cmd, n.ledger.Indexes())
 	if err != nil {
 		return &Pending{done: true, err: err}
 	}

@@ -24,6 +24,7 @@ type metrics struct {
 	replaced         prometheus.Counter
 	regionTransfers  prometheus.Counter
 	diskRejections   prometheus.Counter
+	backfillFailures prometheus.Counter
 }
 
 func newMetrics() *metrics {
@@ -48,6 +49,8 @@ func newMetrics() *metrics {
 			"member, or were out of range.")
 	m.diskRejections = counter("scribe_node_disk_refused_writes_total",
 		"Writes that this node rejected as the leader for lack of disk space.")
+	m.backfillFailures = counter("scribe_index_backfill_failures_total",
+		"Attempts to index existing documents that failed on this node as the leader. They are retried.")
 	m.replaced = counter("scribe_members_replaced_total",
 		"Removals of dead members that this node proposed because of cluster.replace_after.")
 	m.regionTransfers = counter("scribe_region_transfers_total",

@@ -84,6 +84,7 @@ type Node struct {
 	changeSubmitter   *changeSubmitter
 	auth              *authState
 	keyChanger        *keyChanger
+	indexChanger      *indexChanger
 	peers             *peerTracker
 	keyHolders        *keyHolders
 	leaderStatus      *leaderStatusExchange
@@ -92,10 +93,11 @@ type Node struct {
 	commitHint        *commitHint
 
 	// Components that run a goroutine.
-	loop    *raftLoop
-	writer  *logWriter
-	applier *applier
-	cleaner *logCleaner
+	loop       *raftLoop
+	writer     *logWriter
+	applier    *applier
+	backfiller *backfiller
+	cleaner    *logCleaner
 }
 
 // Ledger returns the applied state, for reading.

@@ -72,6 +72,9 @@ type Options struct {
 	// is called concurrently. By default, all queries are rejected.
 	ServeQuery func(ctx context.Context, query string) []byte
 
+	// BackfillEntries limits the entries that one backfill command covers. The default is 16,384.
+	BackfillEntries int
+
 	// Manual starts no goroutines. The caller runs Tick, Turn, PersistStep and the other steps, and
 	// uses Begin instead of Write. All calls must come from one goroutine.
 	Manual bool

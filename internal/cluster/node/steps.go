@@ -3,11 +3,11 @@ package node
 import "errors"
 
 // The steps of a node are Tick, Turn, PersistStep, ApplyStep, CleanLogStep, FlushStep, CompactStep,
-// FetchStep, ServeStep, SignStep, TierStep and ScrubStep. In production, goroutines run them. With
-// Options.Manual, the caller runs them in any order and at any time, and nothing else happens. Each
-// step reports whether it did any work. Its effect depends only on the node's earlier inputs,
-// Options.Now and Options.Seed. Any error other than ErrBlocked means that the node has failed (see
-// Node.Err).
+// FetchStep, ServeStep, SignStep, TierStep, BackfillStep and ScrubStep. In production, goroutines
+// run them. With Options.Manual, the caller runs them in any order and at any time, and nothing else
+// happens. Each step reports whether it did any work. Its effect depends only on the node's earlier
+// inputs, Options.Now and Options.Seed. Any error other than ErrBlocked means that the node has
+// failed (see Node.Err).
 
 // ErrBlocked indicates that a step cannot proceed yet and should be retried later. The step has
 // left no partial work behind. PersistStep returns it when the disk has no space for the log.
@@ -99,6 +99,14 @@ func (n *Node) TierStep() (worked bool, err error) {
 		return false, err
 	}
 	return n.tier != nil && !n.rebuilding.Load() && !n.failover.Halted() && n.tier.Step(), nil
+}
+
+// BackfillStep proposes the rows of the next documents that precede their index, on the leader.
+func (n *Node) BackfillStep() (worked bool, err error) {
+	if err := n.Err(); err != nil {
+		return false, err
+	}
+	return !n.rebuilding.Load() && !n.failover.Halted() && n.backfiller.step(), nil
 }
 
 // ScrubStep verifies the next copy that is scheduled. The copy is a local file, or may be an object

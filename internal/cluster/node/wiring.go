@@ -61,7 +61,7 @@ func (n *Node) createComponents() {
 	n.queue = &proposalQueue{opts: &n.opts, raft: n.raft}
 	n.submitter = &submitter{
 		ledger: n.ledger, rebuilding: &n.rebuilding, lifecycle: n.lifecycle, clock: n.clock,
-		health: n.health, queue: n.queue, inbox: n.inbox, status: &n.status,
+		health: n.health, queue: n.queue, inbox: n.inbox, status: &n.status, barrier: n.Barrier,
 		initialLevel: &initialLevel{status: &n.status, net: n.net, lifecycle: n.lifecycle},
 	}
 	n.responses = &responseBuffer{net: n.net, metrics: n.metrics}
@@ -93,6 +93,9 @@ func (n *Node) createComponents() {
 	n.keyChanger = &keyChanger{
 		opts: &n.opts, ledger: n.ledger, status: &n.status, signer: n.signer,
 		lifecycle: n.lifecycle, net: n.net, clock: n.clock, submitter: n.submitter, reads: n.reads,
+	}
+	n.indexChanger = &indexChanger{
+		opts: &n.opts, ledger: n.ledger, submitter: n.submitter, reads: n.reads, keys: n.keyChanger,
 	}
 
 	// The view of the cluster.
@@ -136,12 +139,16 @@ func (n *Node) createComponents() {
 		commitHint: n.commitHint, cleaner: n.cleaner, inbox: n.inbox, fail: n.fail,
 		wakeup: make(chan struct{}, 1),
 	}
+	n.backfiller = &backfiller{
+		opts: &n.opts, ledger: n.ledger, status: &n.status, metrics: n.metrics, submitter: n.submitter,
+		wakeup: make(chan struct{}, 1),
+	}
 	n.applier = &applier{
 		opts: &n.opts, ledger: n.ledger, status: &n.status, applied: &n.applied, steps: &n.steps,
 		waiters: &n.waiters, applyQueue: &n.applyQueue, responses: n.responses, signer: n.signer,
 		failover: n.failover, lifecycle: n.lifecycle, clock: n.clock, health: n.health,
 		queue: n.queue, submitter: n.submitter, reads: n.reads, writer: n.writer,
-		installer: n.installer, inbox: n.inbox, fail: n.fail,
+		installer: n.installer, backfiller: n.backfiller, inbox: n.inbox, fail: n.fail,
 		wakeup: make(chan struct{}, 1),
 	}
 	n.loop = n.newRaftLoop()

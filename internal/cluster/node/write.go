@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -27,6 +28,7 @@ import (
 //     command was rejected when it was applied. Nothing was appended.
 //   - *vfs.CorruptError or *ledger.ColdError if a precondition depends on a segment that is corrupt
 //     or cannot be read from the object store. Nothing was proposed.
+//   - command.ErrTooManyRows. Nothing was proposed.
 //   - *nodeapi.Unavailable, whose Reason indicates whether the write may still be applied.
 func (n *Node) Write(ctx context.Context, cmd *ledger.Command) (ledger.Receipt, error) {
 	if len(cmd.Ops) > 0 || len(cmd.Checks) == 0 {
@@ -65,6 +67,7 @@ type submitter struct {
 	queue      *proposalQueue
 	inbox      *inbox
 	status     *atomic.Pointer[raft.Status]
+	barrier    func(context.Context) error // see Node.Barrier
 
 	initialLevel *initialLevel
 
@@ -74,8 +77,14 @@ type submitter struct {
 // write implements [Node.Write].
 func (s *submitter) write(ctx context.Context, cmd *ledger.Command) (ledger.Receipt, error) {
 	s.awaitInitialLevel(ctx, cmd)
+	return s.submitFresh(ctx, func() (*proposal, error) { return s.prepareWrite(ctx, cmd, s.ledger.Indexes()) })
+}
+
+// submitFresh submits the proposal that prepare returns, and repeats that while its lookups or its
+// index rows turn out to be stale. A stale command appends nothing.
+func (s *submitter) submitFresh(ctx context.Context, prepare func() (*proposal, error)) (ledger.Receipt, error) {
 	for {
-		p, err := s.prepareWrite(ctx, cmd)
+		p, err := prepare()
 		if err != nil {
 			return ledger.Receipt{}, err
 		}
@@ -83,10 +92,12 @@ func (s *submitter) write(ctx context.Context, cmd *ledger.Command) (ledger.Rece
 		if err != nil {
 			return ledger.Receipt{}, err
 		}
-		// Stale lookups append nothing. This node has now applied the command, so new lookups are
-		// recent. They fail once ctx has ended.
 		if !errors.Is(result.Err, ledger.ErrStaleLookups) {
 			return result.Receipt, result.Err
+		}
+		// On a follower, the leader's response can arrive before the command is applied locally.
+		if err := s.barrier(ctx); err != nil {
+			return ledger.Receipt{}, err
 		}
 	}
 }
@@ -103,6 +114,20 @@ func (s *submitter) awaitInitialLevel(ctx context.Context, cmds ...*ledger.Comma
 // writeAll implements [Node.WriteAll].
 func (s *submitter) writeAll(ctx context.Context, cmds []*ledger.Command) []ledger.Result {
 	s.awaitInitialLevel(ctx, cmds...)
+	out := s.submitChain(ctx, cmds)
+	// The commands are adjacent in the log and share a revision of the indexes. If the first is
+	// stale, so are the others, and none has any effect.
+	for len(out) > 0 && errors.Is(out[0].Err, ledger.ErrStaleLookups) && len(cmds[0].Checks) == 0 {
+		if err := s.barrier(ctx); err != nil {
+			return slices.Repeat([]ledger.Result{{Err: err}}, len(cmds))
+		}
+		out = s.submitChain(ctx, cmds)
+	}
+	return out
+}
+
+// submitChain makes one attempt at writeAll.
+func (s *submitter) submitChain(ctx context.Context, cmds []*ledger.Command) []ledger.Result {
 	chain, rejection := s.enqueueChain(ctx, cmds)
 	out := make([]ledger.Result, len(cmds))
 	for i := range out {
@@ -124,8 +149,9 @@ func (s *submitter) writeAll(ctx context.Context, cmds []*ledger.Command) []ledg
 // enqueueChain enqueues the longest prefix of cmds that can be accepted. It also returns the error
 // that rejected the next command, if any.
 func (s *submitter) enqueueChain(ctx context.Context, cmds []*ledger.Command) (chain []*proposal, rejection error) {
+	indexes := s.ledger.Indexes()
 	for _, cmd := range cmds {
-		p, err := s.prepareWrite(ctx, cmd)
+		p, err := s.prepareWrite(ctx, cmd, indexes)
 		if rejection = err; err != nil {
 			break
 		}
@@ -142,10 +168,10 @@ func (s *submitter) enqueueChain(ctx context.Context, cmds []*ledger.Command) (c
 	return chain, rejection
 }
 
-// prepareWrite performs the precondition lookups for cmd and encodes it. Each node does this for
-// its own clients. The results remain valid wherever the command is proposed, however often it is
-// forwarded.
-func (s *submitter) prepareWrite(ctx context.Context, cmd *ledger.Command) (*proposal, error) {
+// prepareWrite performs the precondition lookups for cmd and encodes it with its index rows. Each
+// node does this for its own clients. The results remain valid wherever the command is proposed,
+// however often it is forwarded.
+func (s *submitter) prepareWrite(ctx context.Context, cmd *ledger.Command, indexes *index.Table) (*proposal, error) {
 	if s.rebuilding.Load() {
 		return nil, &nodeapi.Unavailable{Reason: nodeapi.NotReady,
 			Detail: "this node is being rebuilt from the other members"}
@@ -158,7 +184,7 @@ func (s *submitter) prepareWrite(ctx context.Context, cmd *ledger.Command) (*pro
 	if err != nil {
 		return nil, lookupError(ctx, err)
 	}
-	data, err := command.EncodeWithLookups(cmd, found)
+	data, err := command.EncodeIndexed(cmd, found, indexes)
 	if err != nil {
 		return nil, err
 	}

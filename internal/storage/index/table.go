@@ -1,6 +1,9 @@
 package index
 
-import "slices"
+import (
+	"bytes"
+	"slices"
+)
 
 // An Index is a definition and its state.
 type Index struct {
@@ -10,14 +13,18 @@ type Index struct {
 	// Backfilled is the seq below which the earlier documents have their rows.
 	Backfilled uint64
 	Ready      bool
-	Rows       uint64
-	Outcomes   [NumOutcomes]uint64 // counts versions of documents
+	// Completed is the seq of the entry that declared the index ready. All backfilled rows precede it.
+	Completed uint64
+	Rows      uint64
+	Outcomes  [NumOutcomes]uint64 // counts versions of documents
 }
 
-// A Table is the replicated state of a ledger's indexes. It is immutable. The nil Table is that of
-// a ledger that never had an index, in which keys from Root on are ordinary keys.
+// A Table is the replicated state of a ledger's indexes. It is immutable once it is shared. The nil
+// Table is that of a ledger that never had an index, in which keys from Root on are ordinary keys.
 type Table struct {
 	indexes []Index // in the order of their IDs
+	lastID  uint32
+	changes uint64 // the number of indexes that were added or dropped
 }
 
 // All returns the indexes, which the caller must not modify.
@@ -30,11 +37,69 @@ func (t *Table) All() []Index {
 
 // Find returns the named index, or nil.
 func (t *Table) Find(name string) *Index {
-	if i := slices.IndexFunc(t.All(), func(x Index) bool { return x.Name == name }); i >= 0 {
-		return &t.indexes[i]
+	return t.find(func(x *Index) bool { return x.Name == name })
+}
+
+// ByID returns the index with this ID, or nil.
+func (t *Table) ByID(id uint32) *Index { return t.find(func(x *Index) bool { return x.ID == id }) }
+
+// Building returns the oldest index that is not ready, or nil.
+func (t *Table) Building() *Index { return t.find(func(x *Index) bool { return !x.Ready }) }
+
+func (t *Table) find(matches func(*Index) bool) *Index {
+	for i := range t.All() {
+		if x := &t.indexes[i]; matches(x) {
+			return x
+		}
 	}
 	return nil
 }
 
 // Hides reports whether key belongs to the indexes, and not to the ledger's clients.
 func (t *Table) Hides(key []byte) bool { return t != nil && IsReserved(key) }
+
+// Revision identifies the set of definitions. It is 0 if and only if the set is empty.
+func (t *Table) Revision() uint64 {
+	if len(t.All()) == 0 {
+		return 0
+	}
+	return t.changes
+}
+
+// CheckAdd returns ErrExists or ErrTooMany if d cannot be added, and otherwise reports whether the
+// table already has it. It ignores d's ID.
+func (t *Table) CheckAdd(d Definition) (exists bool, err error) {
+	if x := t.Find(d.Name); x != nil {
+		if d.ID = x.ID; !bytes.Equal(d.Encode(false), x.Encode(false)) {
+			return false, ErrExists
+		}
+		return true, nil
+	}
+	if len(t.All()) >= MaxIndexes {
+		return false, ErrTooMany
+	}
+	return false, nil
+}
+
+// Clone returns a copy, whose indexes the caller may modify until it shares the copy.
+func (t *Table) Clone() *Table {
+	if t == nil {
+		return new(Table)
+	}
+	return &Table{slices.Clone(t.indexes), t.lastID, t.changes}
+}
+
+// Add adds d under the next ID to a table that is not shared. seq is that of the definition's entry.
+func (t *Table) Add(d Definition, seq uint64) *Index {
+	t.changes++
+	t.lastID++
+	d.ID = t.lastID
+	t.indexes = append(t.indexes, Index{Definition: &d, Added: seq})
+	return &t.indexes[len(t.indexes)-1]
+}
+
+// Drop removes an index from a table that is not shared.
+func (t *Table) Drop(id uint32) {
+	t.changes++
+	t.indexes = slices.DeleteFunc(t.indexes, func(x Index) bool { return x.ID == id })
+}

@@ -1,0 +1,107 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/raft"
+)
+
+const (
+	defaultBackfillEntries = 16 << 10
+	// backfillTimeout is how long a backfill command may wait to be applied before it is read and
+	// proposed again. A duplicate has no effect.
+	backfillTimeout = 30 * time.Second
+	// backfillRetry is the pause after a failure.
+	backfillRetry = time.Second
+	// A backfill that has only failed for backfillWarnAfter is reported every backfillWarnEvery.
+	backfillWarnAfter = 10 * time.Second
+	backfillWarnEvery = time.Minute
+)
+
+// backfiller indexes the documents that precede an index, while this node is the leader. It has one
+// command in flight at a time. Its progress is in the replicated index table, so any leader
+// continues where the last one stopped.
+type backfiller struct {
+	opts      *Options
+	ledger    *ledger.Ledger
+	status    *atomic.Pointer[raft.Status]
+	metrics   *metrics
+	submitter *submitter
+
+	wakeup chan struct{} // capacity 1
+
+	// Owned by the caller of step.
+	pending *Pending
+	retryAt time.Time
+	warnAt  time.Time // zero unless the last attempt failed
+}
+
+// wake is called after entries were applied. They may have added an index, resolved the pending
+// command or started this node's term.
+func (b *backfiller) wake() {
+	if b.ledger.Indexes().Building() != nil {
+		signal(b.wakeup)
+	}
+}
+
+// pause returns how long to wait for a wakeup before the next step, or 0 if there is no limit.
+func (b *backfiller) pause() time.Duration {
+	if b.ledger.Indexes().Building() == nil {
+		return 0
+	}
+	return backfillRetry
+}
+
+// step proposes the next backfill command once the last one has an outcome.
+func (b *backfiller) step() (worked bool) {
+	x := b.ledger.Indexes().Building()
+	if x == nil || b.status.Load().Role != raft.Leader {
+		b.pending, b.warnAt = nil, time.Time{}
+		return false
+	}
+	if b.pending != nil {
+		_, err, done := b.pending.Outcome()
+		if done {
+			b.pending = nil
+			b.noteOutcome(x, err)
+		}
+		return done // x may predate the outcome
+	}
+	if b.opts.Now().Before(b.retryAt) {
+		return false
+	}
+	data, err := b.ledger.NextBackfill(x, cmp.Or(b.opts.BackfillEntries, defaultBackfillEntries))
+	if err != nil {
+		b.noteOutcome(x, err)
+		return false
+	}
+	if !b.opts.Manual {
+		b.submitter.applyBackpressure(context.Background(), len(data))
+	}
+	b.pending = b.submitter.begin(newProposal(data), b.opts.Now().Add(backfillTimeout))
+	return true
+}
+
+// noteOutcome delays the next attempt after a failure, and warns if the failures persist.
+func (b *backfiller) noteOutcome(x *index.Index, err error) {
+	if err == nil || errors.Is(err, ledger.ErrStaleLookups) {
+		b.warnAt = time.Time{}
+		return
+	}
+	now := b.opts.Now()
+	b.retryAt = now.Add(backfillRetry)
+	b.metrics.backfillFailures.Inc()
+	if b.warnAt.IsZero() {
+		b.warnAt = now.Add(backfillWarnAfter)
+	} else if now.After(b.warnAt) {
+		b.warnAt = now.Add(backfillWarnEvery)
+		b.opts.Logger.Warn("cannot index the existing documents; the index answers no queries until the cause is removed",
+			"index", x.Name, "next_seq", x.Backfilled, "error", err, "retry_in", backfillRetry)
+	}
+}

@@ -1,0 +1,76 @@
+package index
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+)
+
+// Setting is the name of the manifest setting that stores the table at the seal point.
+const Setting = "indexes"
+
+// Encode returns the value of the manifest setting, which is empty for the nil Table. A line with
+// the last ID and the number of changes is followed by a line for each index: its counters, and
+// then its definition.
+func (t *Table) Encode() string {
+	if t == nil {
+		return ""
+	}
+	b := fmt.Appendf(nil, "%d %d", t.lastID, t.changes)
+	for i := range t.indexes {
+		x := &t.indexes[i]
+		b = append(b, '\n')
+		for _, n := range x.counters() {
+			b = fmt.Appendf(b, "%d ", *n)
+		}
+		b = append(b, x.Encode(x.Ready)...)
+	}
+	return string(b)
+}
+
+// counters lists the numbers of the index's state in their stored order.
+func (x *Index) counters() []*uint64 {
+	counters := []*uint64{&x.Added, &x.Backfilled, &x.Completed, &x.Rows}
+	for i := range x.Outcomes {
+		counters = append(counters, &x.Outcomes[i])
+	}
+	return counters
+}
+
+// DecodeTable reverses Table.Encode. It rejects any other spelling.
+func DecodeTable(setting string) (*Table, error) {
+	if setting == "" {
+		return nil, nil
+	}
+	t, lines := new(Table), strings.Split(setting, "\n")
+	_, err := fmt.Sscan(lines[0], &t.lastID, &t.changes)
+	for i := 1; i < len(lines) && err == nil; i++ {
+		err = t.decodeIndex(lines[i])
+	}
+	if err == nil && (t.Encode() != setting || t.changes == 0) {
+		err = errors.New("not in its canonical form")
+	}
+	if err != nil {
+		return nil, fmt.Errorf("invalid index table: %w", err)
+	}
+	return t, nil
+}
+
+func (t *Table) decodeIndex(line string) (err error) {
+	var x Index
+	for _, n := range x.counters() {
+		var digits string
+		digits, line, _ = strings.Cut(line, " ")
+		if _, err := fmt.Sscan(digits, n); err != nil {
+			return err
+		}
+	}
+	if x.Definition, x.Ready, err = ParseDefinition([]byte(line)); err != nil {
+		return err
+	}
+	if x.ID > t.lastID || x.Backfilled > x.Added || t.ByID(x.ID) != nil || t.Find(x.Name) != nil {
+		return fmt.Errorf("index %s is inconsistent", x.Name)
+	}
+	t.indexes = append(t.indexes, x)
+	return nil
+}

@@ -1,0 +1,49 @@
+package ledger
+
+import (
+	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/ledger/command"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// A backfill command ends with the document that reaches one of these limits. Client writes wait
+// while it is applied, which takes a few milliseconds.
+const (
+	backfillRows      = 4096
+	backfillRowBytes  = 1 << 20
+	backfillReadBytes = 16 << 20
+)
+
+// NextBackfill reads the next documents of an index that is not ready, at most limit entries, and
+// returns the command that appends their rows. It may wait for the object store.
+func (l *Ledger) NextBackfill(x *index.Index, limit int) ([]byte, error) {
+	f := command.Backfill{Index: x.ID, From: x.Backfilled, To: x.Added}
+	var rows command.Rows
+	if f.From == f.To {
+		return command.EncodeBackfill(f, &rows), nil
+	}
+	span := KeySpan{Start: []byte(x.Prefix), End: access.After(x.Prefix)}
+	if span.End == nil {
+		span.End = []byte(index.Root)
+	}
+	it, err := l.Entries(EntriesOptions{From: f.From, End: f.To, Only: &Selection{Spans: []KeySpan{span}}})
+	if err != nil {
+		return nil, err
+	}
+	defer it.Close()
+	for entries, bytes := 1, 0; it.Next(); entries++ {
+		e := it.Entry()
+		if bytes += len(e.Value); e.Op == tlog.OpPut {
+			rows.AddVersion(x.Definition, e.Seq, e.Key, e.Value)
+		}
+		if entries >= limit || bytes >= backfillReadBytes || rows.Count >= backfillRows || rows.Bytes >= backfillRowBytes {
+			f.To = e.Seq + 1
+			break
+		}
+	}
+	if err := it.Err(); err != nil {
+		return nil, err
+	}
+	return command.EncodeBackfill(f, &rows), nil
+}

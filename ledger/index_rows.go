@@ -1,0 +1,115 @@
+package ledger
+
+import (
+	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/internal/storage/memtable"
+	"github.com/scribe-ledger/scribe/ledger/command"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// indexState is the applier's state for indexes.
+type indexState struct {
+	table    *index.Table // includes the pending entries
+	isEdited bool         // table is a copy that readers do not have yet
+	fences   fencePlan
+	key      []byte // buffer for the key of a row
+}
+
+// edit returns the table for modification. It is copied once per batch, and not once per write.
+func (s *indexState) edit() *index.Table {
+	if !s.isEdited {
+		s.table, s.isEdited = s.table.Clone(), true
+	}
+	return s.table
+}
+
+// publishIndexes makes the table visible to readers. It must precede the publication of entries.
+func (a *applier) publishIndexes() {
+	if a.indexes.isEdited {
+		a.indexes.isEdited = false
+		a.l.indexes.Store(a.indexes.table)
+	}
+}
+
+// A fencePlan places a fence in each segment and tree that has rows. The next trees start at the
+// end of the last one, and then every memtable.MaxTreeEntries entries. The plan is reset by each
+// seal and tree, so it depends only on the log since the seal point.
+type fencePlan struct {
+	start       uint64 // of the next tree
+	fencedUntil uint64 // a row below this seq is in the same tree as a fence
+}
+
+// place reports whether the entry seq must be a fence instead of a row, and assumes that it is.
+func (p *fencePlan) place(seq uint64) bool {
+	if seq < p.fencedUntil {
+		return false
+	}
+	p.fencedUntil = seq - (seq-p.start)%memtable.MaxTreeEntries + memtable.MaxTreeEntries
+	return true
+}
+
+// endOfRows returns the seq that follows count rows and their fences, if they start at seq.
+func (p fencePlan) endOfRows(seq uint64, count int) uint64 {
+	for ; count > 0; seq++ {
+		if !p.place(seq) {
+			count--
+		}
+	}
+	return seq
+}
+
+// admitToIndexes rejects a write whose rows were derived from other definitions than the current
+// ones, or that has a key of the indexes.
+func (a *applier) admitToIndexes(c *command.Command) error {
+	t := a.indexes.table
+	if c.IndexRevision != t.Revision() {
+		return ErrStaleLookups
+	}
+	for i := 0; t != nil && i < len(c.Write.Ops); i++ {
+		if t.Hides(c.Write.Ops[i].Key) {
+			return ErrReserved
+		}
+	}
+	return nil
+}
+
+// appendRowsOfWrite appends the rows of a write, whose own entries must follow immediately.
+func (a *applier) appendRowsOfWrite(c *command.Command, now int64) {
+	if c.IndexRevision != 0 {
+		a.appendRows(c, a.indexes.fences.endOfRows(a.next, c.Rows.Count), now)
+	}
+}
+
+// appendRows appends the rows of a command and counts its documents. The seq of a document is its
+// position plus base.
+func (a *applier) appendRows(c *command.Command, base uint64, now int64) {
+	s := &a.indexes
+	for d := range c.Documents() {
+		if x := s.edit().ByID(d.Index); x != nil {
+			x.Outcomes[d.Outcome]++
+			x.Rows += uint64(len(d.Tuples))
+		}
+		row := index.Row{Index: d.Index, Key: d.Key, Seq: base + d.Position, HasSiblings: len(d.Tuples) > 1}
+		for _, row.Tuple = range d.Tuples {
+			for s.fences.place(a.next) {
+				a.appendIndexEntry(tlog.OpPut, []byte(index.FenceKey), now)
+			}
+			s.key = row.AppendKey(s.key[:0])
+			a.appendIndexEntry(tlog.OpPut, s.key, now)
+		}
+	}
+}
+
+// appendIndexEntry appends an entry without a value.
+func (a *applier) appendIndexEntry(op tlog.Op, key []byte, now int64) {
+	a.append(&Entry{Record: tlog.Record{Op: op, Seq: a.next, Time: now, Key: key, Principal: index.Principal}}, false)
+}
+
+// countNotJSON counts a put that the ledger appends without rows, because its value is not JSON.
+func (s *indexState) countNotJSON(key []byte) {
+	for _, x := range s.table.All() {
+		if x.Covers(key) {
+			s.edit().ByID(x.ID).Outcomes[index.NotJSON]++
+		}
+	}
+}
