@@ -1,12 +1,8 @@
 // The script of an evidence page. It shows nothing of the document until all of it is verified.
 
 import { ScribeError, VerificationError, messageOf } from "../src/errors.js";
-import {
-  type Statement,
-  cosignersOf,
-  fingerprintOf,
-  verifyEvidence,
-} from "../src/verify/evidence.js";
+import { cosignersOf, fingerprintOf } from "../src/verify/document.js";
+import { type Statement, verifyEvidence } from "../src/verify/evidence.js";
 import { type Content, byId, count, element, fill, showBytes, showName } from "./dom.js";
 import { showTable } from "./table.js";
 import * as words from "./words.js";
@@ -22,12 +18,9 @@ function showVerdict(state: State, headline: string, ...detail: Content): void {
 }
 
 function showReport(statement: Statement): void {
-  const { id, claim, checkpoint, namedKey, neighborKeys } = statement;
+  const { id, checkpoint, namedKey, neighborKeys } = statement;
   byId("report").after(byId<HTMLTemplateElement>("report").content);
-  fill("keys", ...words.describeKeys(claim));
-  fill("from", ...words.describeStart(claim));
-  fill("until", ...words.describeEnd(claim));
-  fill("versions", words.describeVersions(claim));
+  showClaim(statement);
   fill("origin", showName(checkpoint.origin));
   showTable(statement.rows);
 
@@ -49,6 +42,24 @@ function showReport(statement: Statement): void {
   document.documentElement.style.setProperty("--footer", `"Evidence ID ${id}"`);
   Object.assign(byId("print"), { hidden: false, onclick: () => print() });
   showSigner(statement);
+}
+
+function showClaim(statement: Statement): void {
+  const otherKind = "query" in statement ? ".of-range" : ".of-query";
+  for (const part of document.querySelectorAll(otherKind)) part.remove();
+  if ("query" in statement) {
+    fill("keys", ...words.describeKeys({ prefix: statement.definition.prefix }));
+    fill("conditions", ...words.describeConditions(statement));
+    fill("until", ...words.describeState(statement));
+    fill("versions", words.describeMatches(statement.query));
+    fill("index", showName(statement.query.index));
+  } else {
+    const { claim } = statement;
+    fill("keys", ...words.describeKeys(claim));
+    fill("from", ...words.describeStart(claim));
+    fill("until", ...words.describeEnd(claim));
+    fill("versions", words.describeVersions(claim));
+  }
 }
 
 /** Shows the fingerprint, and the verdict that follows from comparing it with the reader's. */

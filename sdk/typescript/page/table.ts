@@ -2,7 +2,7 @@
 
 import { type Bytes, toExactText, toText } from "../src/base/bytes.js";
 import { formatNanos } from "../src/base/time.js";
-import type { Row } from "../src/verify/evidence.js";
+import type { Row } from "../src/verify/document.js";
 import type { LedgerRecord } from "../src/verify/record.js";
 import { type Content, button, byId, count, element, fill, showBytes, showLines } from "./dom.js";
 

@@ -3,15 +3,22 @@
 import { formatNanos } from "../src/base/time.js";
 import type { Claim } from "../src/verify/claim.js";
 import type { Statement } from "../src/verify/evidence.js";
-import { type Content, count, element, showBytes } from "./dom.js";
+import type { QueryClaim, QueryStatement } from "../src/verify/query.js";
+import { type Content, count, element, showBytes, showName } from "./dom.js";
 
-export function describeResult({ rows, claim }: Statement): string {
-  const kind = claim.history ? "records" : "undeleted records";
-  if (rows.length === 0) return `Verified: no ${kind} for these keys and this period`;
-  return `Verified: ${count(rows.length, "record")}, complete and unaltered`;
+const WITHOUT_VALUES = " The values are left out; their hashes identify them.";
+
+export function describeResult(statement: Statement): string {
+  const { length } = statement.rows;
+  if (length > 0) return `Verified: ${count(length, "record")}, complete and unaltered`;
+  if ("query" in statement) {
+    return `Verified: no ${statement.query.history ? "" : "current "}records match this search`;
+  }
+  const kind = statement.claim.history ? "records" : "undeleted records";
+  return `Verified: no ${kind} for these keys and this period`;
 }
 
-export function describeKeys({ prefix, start, end }: Claim): Content {
+export function describeKeys({ prefix, start, end }: Partial<Claim>): Content {
   if (!prefix && start && end === start + "\0") return ["Those with the key ", showBytes(start)];
   const conditions = [
     ["begins with ", prefix],
@@ -19,8 +26,8 @@ export function describeKeys({ prefix, start, end }: Claim): Content {
     ["sorts before ", end],
   ] as const;
   const words = conditions
-    .filter(([, key]) => key)
-    .flatMap(([text, key], i) => [i > 0 ? " and " : "", text, showBytes(key)]);
+    .flatMap(([text, key]) => (key ? [" and ", text, showBytes(key)] : []))
+    .slice(1);
   return words.length > 0 ? ["Those whose key (name) ", ...words] : ["Those of the whole ledger"];
 }
 
@@ -40,16 +47,64 @@ export function describeVersions({ history, values, fromTime }: Claim): string {
   const versions = history
     ? "Every version and every deletion in the period, oldest first."
     : newest + " Earlier versions and deleted keys are not listed.";
-  return values ? versions : versions + " The values are left out; their hashes identify them.";
+  return values ? versions : versions + WITHOUT_VALUES;
 }
 
-export function describeRevealed({ neighborKeys, otherRecords }: Statement): string {
+/** Returns one line for each field of the index, because a record needs all of them. */
+export function describeConditions({ definition, query }: QueryStatement): Content {
+  const { eq, from, to } = query;
+  return definition.fields.map(({ path, type }, i) => {
+    const [atLeast, below] = {
+      text: ["sorts at or after ", "sorts before "],
+      number: ["is at least ", "is less than "],
+      time: ["is at or after ", "is before "],
+    }[type];
+    const show = (value: string): Content => {
+      const unit = type === "time" && value.length === 10 ? " (00:00 UTC)" : "";
+      return value ? [showName(value), unit] : ["empty"];
+    };
+    const bounds = [
+      ...(from ? [" and ", atLeast, ...show(from)] : []),
+      ...(to ? [" and ", below, ...show(to)] : []),
+    ].slice(1);
+    let condition: Content = [`is any ${type}`];
+    if (i < eq.length) condition = ["is ", ...show(eq[i])];
+    else if (i === eq.length && bounds.length > 0) condition = bounds;
+    return element("div", "", `The ${type} field `, showName(path), " ", ...condition);
+  });
+}
+
+export function describeState({ query, completeBefore }: QueryStatement): Content {
+  const entry = `Entry ${query.size - 1n} of the ledger (included).`;
+  if (completeBefore === undefined) return [entry];
+  return [
+    entry,
+    " This covers everything that was recorded before ",
+    showTime(completeBefore),
+    ".",
+  ];
+}
+
+export function describeMatches({ history, values }: QueryClaim): string {
+  const versions = history
+    ? "Every version that matches, even if it was later replaced or deleted. Deletions are not listed."
+    : "Only the newest version of each key, if it matches. Earlier versions and deleted keys are not listed.";
+  return values ? versions : versions + WITHOUT_VALUES;
+}
+
+export function describeRevealed(statement: Statement): string {
+  const { neighborKeys, otherRecords } = statement;
   const parts = [
     otherRecords > 0 && `${count(otherRecords, "unlisted version")} of the covered keys`,
     neighborKeys.length > 0 && `${count(neighborKeys.length, "neighboring key")}, named below`,
   ].filter(Boolean);
-  if (parts.length === 0) return "The proofs reveal no other records.";
-  return `To show that nothing is missing, the proofs mention ${parts.join(" and ")}. They give the name, time, writer, type, size and hash, but not the value. A hash can confirm a guess of the value.`;
+  const others = "query" in statement ? statement.otherRows : 0;
+  const rows =
+    "query" in statement
+      ? ` Rows of the index also give the searched fields of the records that they name, including earlier values${others > 0 ? `, and ${count(others, "row")} outside this search ${others > 1 ? "are" : "is"} included` : ""}.`
+      : "";
+  if (parts.length === 0) return "The proofs reveal no other records." + rows;
+  return `To show that nothing is missing, the proofs mention ${parts.join(" and ")}. They give the name, time, writer, type, size and hash, but not the value. A hash can confirm a guess of the value.${rows}`;
 }
 
 export function describeWitnesses(names: string[]): string {

@@ -5,12 +5,13 @@ import { rangeOf, toKey } from "./base/keyrange.js";
 import { formatNanos } from "./base/time.js";
 import type { Entry, Version } from "./entry.js";
 import { checkArgument } from "./errors.js";
-import type { Evidence } from "./evidence/evidence.js";
-import { requestEvidence } from "./evidence/request.js";
+import type { Evidence, EvidenceClaim, IndexClaim } from "./evidence/evidence.js";
+import { requestEvidence, requestIndexEvidence } from "./evidence/request.js";
 import { selectEntries } from "./filter/selection.js";
 import { type Context, Transport, parseAccessKey } from "./http/transport.js";
 import { type Source, ValueUpload } from "./http/upload.js";
 import { isDotSegment } from "./http/url.js";
+import { type Index, addIndex, dropIndex, listIndexes, toSearch } from "./indexes.js";
 import {
   type BatchOp,
   type Operation,
@@ -27,9 +28,12 @@ import {
   type EvidenceOptions,
   type GetOptions,
   type HistoryOptions,
+  type IndexEvidenceOptions,
+  type IndexOptions,
   KNOWN,
   type ProveOptions,
   type PutOptions,
+  type QueryOptions,
   type RangeOptions,
   type Seq,
   type WatchOptions,
@@ -144,6 +148,16 @@ export class Client {
     );
   }
 
+  /** Lists the documents that an index selects, ordered by their fields, from one state. */
+  async *query(index: string, options: QueryOptions = {}): AsyncGenerator<Entry, void> {
+    checkOptions(options, KNOWN.query);
+    const { reverse = false, signal } = options;
+    const search = toSearch(index, options);
+    yield* selectEntries(options, "byKey", this.#verifies, (listing) =>
+      this.#reader.query(search, toSelector(options), reverse, listing, { signal }),
+    );
+  }
+
   /** Lists the puts and deletes of the ledger in seq order. */
   async *entries(options: EntriesOptions = {}): AsyncGenerator<Entry, void> {
     checkOptions(options, KNOWN.entries);
@@ -235,6 +249,24 @@ export class Client {
     return new Writer(this.#transport, this.#prover, options);
   }
 
+  /** Adds an index over fields of JSON values. It succeeds if the same index exists already. */
+  async addIndex(name: string, options: IndexOptions): Promise<Index> {
+    checkOptions(options, KNOWN.addIndex);
+    return addIndex(this.#transport, name, options);
+  }
+
+  /** Lists the indexes. The list is not verified. */
+  async indexes(options: CallOptions = {}): Promise<Index[]> {
+    checkOptions(options, KNOWN.indexes);
+    return listIndexes(this.#transport, { signal: options.signal });
+  }
+
+  /** Drops an index. Its rows remain in the ledger. */
+  async dropIndex(name: string, options: CallOptions = {}): Promise<void> {
+    checkOptions(options, KNOWN.dropIndex);
+    await dropIndex(this.#transport, name, { signal: options.signal });
+  }
+
   /** Returns a verified checkpoint of everything that is committed. It requires `verify`. */
   async checkpoint(options: CallOptions = {}): Promise<Checkpoint> {
     checkOptions(options, KNOWN.checkpoint);
@@ -248,7 +280,15 @@ export class Client {
    * Returns records with proof that none is altered or missing, as a file that others can check.
    * Without `verify`, the evidence is checked against the key that the server names.
    */
-  async evidence(options: EvidenceOptions = {}): Promise<Evidence> {
+  evidence(options?: EvidenceOptions): Promise<Evidence<EvidenceClaim>>;
+  /** Returns the evidence of an index's query. */
+  evidence(options: IndexEvidenceOptions): Promise<Evidence<IndexClaim>>;
+  async evidence(options: EvidenceOptions | IndexEvidenceOptions = {}): Promise<Evidence> {
+    checkOptions(options, [...new Set([...KNOWN.evidence, ...KNOWN.indexEvidence])]);
+    if ("index" in options) {
+      checkOptions(options, KNOWN.indexEvidence);
+      return requestIndexEvidence(this.#transport, this.#prover, this.#reader, options);
+    }
     checkOptions(options, KNOWN.evidence);
     return requestEvidence(this.#transport, this.#prover, options);
   }

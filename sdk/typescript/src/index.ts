@@ -36,9 +36,10 @@ export type { Ed25519Verify } from "./base/ed25519.js";
 export type { Bounds } from "./base/keyrange.js";
 export type { Time } from "./base/time.js";
 export type { Entry, Guarantee, Version } from "./entry.js";
-export type { Evidence, EvidenceClaim } from "./evidence/evidence.js";
+export type { Evidence, EvidenceClaim, IndexClaim } from "./evidence/evidence.js";
 export type { Fetch } from "./http/transport.js";
 export type { Source } from "./http/upload.js";
+export type { Index } from "./indexes.js";
 export type { Coverage, ProvenEntry } from "./offline.js";
 export type { BatchOp } from "./operation.js";
 export type {
@@ -50,8 +51,12 @@ export type {
   EvidenceOptions,
   GetOptions,
   HistoryOptions,
+  IndexEvidenceOptions,
+  IndexOptions,
+  IndexValue,
   ProveOptions,
   PutOptions,
+  QueryOptions,
   RangeOptions,
   Seq,
   WatchOptions,
@@ -62,6 +67,7 @@ export type { TrustStore } from "./proven/store.js";
 export type { Path, PathInput } from "./trace.js";
 export type { TransactOptions, TransactResult } from "./transact.js";
 export type { Transaction } from "./transaction.js";
+export type { IndexField } from "./verify/definition.js";
 export type { PathStep } from "./verify/merkle.js";
 export type { Checkpoint, VerifierKeys } from "./verify/note.js";
 export type { Op } from "./verify/record.js";

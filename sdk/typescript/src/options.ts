@@ -6,6 +6,7 @@ import { type Time, toNanos } from "./base/time.js";
 import { checkArgument } from "./errors.js";
 import type { TransportOptions } from "./http/transport.js";
 import type { TrustStore } from "./proven/store.js";
+import type { IndexField } from "./verify/definition.js";
 import type { VerifierKeys } from "./verify/note.js";
 import type { Op, Selector } from "./verify/record.js";
 
@@ -66,7 +67,36 @@ export interface RangeOptions extends ListOptions, AsOfOptions, Bounds {
   reverse?: boolean;
 }
 
-/** Selects entries in seq order. Segment records are omitted, unless `op` is `"segment"`. */
+export interface IndexOptions extends CallOptions {
+  /** The prefix of the keys to index. The default is all keys. */
+  prefix?: Data;
+  /** Each is an object, or text such as `"customer.id"` or `"date:time"`. The default type is text. */
+  fields: readonly (string | IndexField)[];
+  /** Waits until the existing documents are indexed. The default is true. */
+  wait?: boolean;
+}
+
+/** The value of an indexed field. Pass a number as text if it has more digits than a `number`. */
+export type IndexValue = string | number | bigint | boolean | Date;
+
+/** Selects documents by their indexed fields. */
+export interface IndexTerms {
+  /** The value of the index's first field, or those of its leading fields. */
+  eq?: IndexValue | readonly IndexValue[];
+  /** The lowest value of the next field. */
+  from?: IndexValue;
+  /** The value of the next field before which the query ends. */
+  to?: IndexValue;
+  /** Selects every matching put, even if it has been replaced or deleted. */
+  history?: boolean;
+}
+
+export interface QueryOptions extends Omit<ListOptions, "op">, AsOfOptions, IndexTerms {
+  /** Lists in descending order of the fields. */
+  reverse?: boolean;
+}
+
+/** Selects entries in seq order, except those of indexes. Segment records need `op: "segment"`. */
 export interface FeedOptions {
   prefix?: Data;
   /** The first seq. */
@@ -94,6 +124,13 @@ export interface EvidenceOptions extends CallOptions, Bounds {
   fromTime?: Time;
   /** The first time after the period. */
   toTime?: Time;
+}
+
+/** Selects the query of evidence. */
+export interface IndexEvidenceOptions extends AsOfOptions, IndexTerms {
+  index: string;
+  /** Includes the values, and not only their hashes. The default is true. */
+  values?: boolean;
 }
 
 /** A condition on a key. Set at most one of the three. */
@@ -171,6 +208,7 @@ const AS_OF = ["asOf", "asOfTime"];
 const BOUNDS = ["prefix", "start", "end"];
 const FILTER = ["signal", "filter", "op", "fromTime", "keysOnly", "limit"];
 const LIST = [...FILTER, "toTime", "pageSize"];
+const TERMS = ["eq", "from", "to", "history"];
 const FEED = ["prefix", "from", "after"];
 
 /** The options of each call. */
@@ -180,6 +218,7 @@ export const KNOWN = {
   getMany: ["signal", ...AS_OF],
   history: [...LIST, ...AS_OF],
   range: [...LIST, ...AS_OF, ...BOUNDS, "reverse"],
+  query: [...LIST.filter((name) => name !== "op"), ...AS_OF, ...TERMS, "reverse"],
   entries: [...LIST, ...FEED],
   watch: [...FILTER, ...FEED, "onInterrupt"],
   put: [...WRITE, ...CONDITION, "contentType"],
@@ -189,5 +228,9 @@ export const KNOWN = {
   checkpoint: ["signal"],
   prove: ["signal", "value"],
   evidence: ["signal", ...BOUNDS, "history", "values", "asOfTime", "fromTime", "toTime"],
+  indexEvidence: ["signal", "index", ...TERMS, ...AS_OF, "values"],
+  addIndex: ["signal", "prefix", "fields", "wait"],
+  indexes: ["signal"],
+  dropIndex: ["signal"],
   writer: ["signal", "onResult"],
 };

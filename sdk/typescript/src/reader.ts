@@ -8,6 +8,7 @@ import type { Exchange } from "./http/exchange.js";
 import { checkApplied } from "./http/problem.js";
 import type { Context, Transport } from "./http/transport.js";
 import { type Query, isDotSegment, keyPath, selectorQuery, withQuery } from "./http/url.js";
+import { type Search, searchQuery } from "./indexes.js";
 import type { Selector } from "./verify/record.js";
 import { streamOf } from "./base/async.js";
 
@@ -54,6 +55,13 @@ export interface Reader {
   ): AsyncIterable<Listed>;
   range(
     range: KeyRange,
+    selector: Selector,
+    reverse: boolean,
+    listing: Listing,
+    context: Context,
+  ): AsyncIterable<Listed>;
+  query(
+    search: Search,
     selector: Selector,
     reverse: boolean,
     listing: Listing,
@@ -191,6 +199,22 @@ export class PlainReader implements Reader {
     }
   }
 
+  query(
+    search: Search,
+    selector: Selector,
+    reverse: boolean,
+    listing: Listing,
+    context: Context,
+  ): AsyncGenerator<Listed> {
+    const options = { reverse, ...selectorQuery(selector), keys_only: listing.keysOnly };
+    return this.list(
+      `/v1/index/${search.index}`,
+      { ...searchQuery(search), ...options },
+      listing,
+      context,
+    );
+  }
+
   async *entries(
     { prefix, from, after }: Feed,
     listing: Listing,
@@ -245,7 +269,8 @@ export class PlainReader implements Reader {
       const next = page.string("next", "");
       if (!next) return;
       // A position is the better cursor, because it also identifies the ledger's history.
-      const cursor = (path !== "/v1/range" && headers.get("x-scribe-position")) || next;
+      const isInSeqOrder = path === "/v1/entries" || path.startsWith("/v1/history/");
+      const cursor = (isInSeqOrder && headers.get("x-scribe-position")) || next;
       checkOrder(cursor !== query.cursor);
       query.cursor = cursor;
     }

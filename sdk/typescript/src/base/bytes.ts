@@ -67,6 +67,12 @@ export function toExactText(bytes: Uint8Array): string | undefined {
   }
 }
 
+/** Returns bytes as text if they are UTF-8, and otherwise as an array. */
+export function toData(data: ByteString): Data {
+  const bytes = fromByteString(data);
+  return toExactText(bytes) ?? bytes;
+}
+
 /** Decodes canonical base64, or returns undefined for any other text. */
 export function fromBase64(text: string): ByteString | undefined {
   try {

@@ -48,7 +48,8 @@ export function compare<T extends string | bigint | number>(a: T, b: T): number 
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
-function afterPrefix(prefix: ByteString): ByteString {
+/** Returns the first key after all keys with a prefix, or EMPTY if there is none. */
+export function afterPrefix(prefix: ByteString): ByteString {
   const stem = prefix.replace(/\xff+$/, "");
   if (!stem) return EMPTY;
   return (stem.slice(0, -1) +

@@ -1,10 +1,12 @@
 // Verified evidence. It does not import the page template, so bundlers can keep that apart.
 
-import { type ByteString, type Data, fromByteString, toExactText } from "../base/bytes.js";
+import { type Data, toData } from "../base/bytes.js";
 import { formatNanos } from "../base/time.js";
 import { checkArgument } from "../errors.js";
 import { ProvenEntry } from "../offline.js";
-import { type Statement, cosignersOf, fingerprintOf } from "../verify/evidence.js";
+import type { Claim } from "../verify/claim.js";
+import type { IndexField } from "../verify/definition.js";
+import { type Signed, cosignersOf, fingerprintOf } from "../verify/document.js";
 import {
   type Checkpoint,
   findSigners,
@@ -12,8 +14,7 @@ import {
   parseVerifiers,
   verifySigned,
 } from "../verify/note.js";
-
-export const MAX_EVIDENCE_BYTES = 256 << 20;
+import type { QueryStatement } from "../verify/query.js";
 
 /** The keys and the period for which evidence is complete. A key is text if it is UTF-8. */
 export interface EvidenceClaim {
@@ -32,12 +33,31 @@ export interface EvidenceClaim {
   asOfTime?: string;
 }
 
-/** A verified evidence file. */
-export interface Evidence {
+/** The query for which evidence is complete. */
+export interface IndexClaim {
+  index: string;
+  /** The index covers the JSON values with this key prefix that have all of these fields. */
+  definition: { prefix: Data; fields: IndexField[] };
+  /** The values of the leading fields. */
+  eq: string[];
+  /** Like `to`, it is empty if it does not bound the next field. */
+  from: string;
+  to: string;
+  /** Whether the records are all matching puts, or only current versions. */
+  history: boolean;
+  values: boolean;
+  /** The records are those of the ledger's first `size` entries. */
+  size: bigint;
+  /** Every entry with an earlier time is among those. */
+  completeBefore?: string;
+}
+
+/** A verified evidence file. That of a query has `index` in its claim. */
+export interface Evidence<Kind = EvidenceClaim | IndexClaim> {
   /** Names the claim and its checkpoint. It is not a signature. */
   id: string;
-  claim: EvidenceClaim;
-  /** All records that the claim selects: by seq with `history`, and otherwise by key. */
+  claim: Kind;
+  /** All records that the claim selects: in the index's order, by seq with `history`, or by key. */
   records: ProvenEntry[];
   checkpoint: Checkpoint;
   /** The trusted key that signed the checkpoint. */
@@ -50,6 +70,8 @@ export interface Evidence {
   neighborKeys: Data[];
   /** The number of further versions of the claimed keys whose metadata the file reveals. */
   otherRecords: number;
+  /** The number of index rows outside the query that the file reveals. They hold field values. */
+  otherRows: number;
   /** The JSON form of the file. */
   json: string;
 }
@@ -62,29 +84,21 @@ export function fingerprint(key: Data): string {
 }
 
 /** Verifies that a trusted key has signed the checkpoint of a statement. */
-export async function toEvidence(
+export async function toEvidence<Kind>(
   json: string,
-  { id, claim, checkpoint, namedKey, rows, neighborKeys, otherRecords }: Statement,
+  claim: Kind,
+  statement: Signed & { otherRows?: number },
   trusted: readonly string[],
-): Promise<Evidence> {
+): Promise<Evidence<Kind>> {
+  const { id, checkpoint, namedKey, rows, neighborKeys, otherRecords, otherRows = 0 } = statement;
   await verifySigned(checkpoint, trusted);
   const own = trusted.filter((key) => originOf(key) === checkpoint.origin);
   const [verifierKey] = own.includes(namedKey)
     ? [namedKey]
     : await findSigners(checkpoint.note, own);
-  const format = (time?: bigint) => (time === undefined ? undefined : formatNanos(time));
   return {
     id,
-    claim: {
-      prefix: toData(claim.prefix),
-      start: toData(claim.start),
-      end: toData(claim.end),
-      history: claim.history,
-      values: claim.values,
-      fromTime: format(claim.fromTime),
-      toTime: format(claim.toTime),
-      asOfTime: format(claim.asOfTime),
-    },
+    claim,
     records: rows.map(({ record, value }) => new ProvenEntry(record, value)),
     checkpoint,
     verifierKey,
@@ -92,11 +106,32 @@ export async function toEvidence(
     cosigners: cosignersOf(checkpoint),
     neighborKeys: neighborKeys.map(toData),
     otherRecords,
+    otherRows,
     json,
   };
 }
 
-function toData(key: ByteString): Data {
-  const bytes = fromByteString(key);
-  return toExactText(bytes) ?? bytes;
+export function toRangeClaim(claim: Claim): EvidenceClaim {
+  return {
+    prefix: toData(claim.prefix),
+    start: toData(claim.start),
+    end: toData(claim.end),
+    history: claim.history,
+    values: claim.values,
+    fromTime: formatTime(claim.fromTime),
+    toTime: formatTime(claim.toTime),
+    asOfTime: formatTime(claim.asOfTime),
+  };
+}
+
+export function toIndexClaim({ query, definition, completeBefore }: QueryStatement): IndexClaim {
+  return {
+    ...query,
+    definition: { prefix: toData(definition.prefix), fields: definition.fields },
+    completeBefore: formatTime(completeBefore),
+  };
+}
+
+export function formatTime(time?: bigint): string | undefined {
+  return time === undefined ? undefined : formatNanos(time);
 }

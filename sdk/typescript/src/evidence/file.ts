@@ -3,10 +3,11 @@
 import { type Data, checkData, toBytes } from "../base/bytes.js";
 import { sha256 } from "../base/sha256.js";
 import { VerificationError, check, checkArgument } from "../errors.js";
-import { namedKeyOf, verifyEvidence } from "../verify/evidence.js";
+import { MAX_EVIDENCE_BYTES, namedKeyOf } from "../verify/document.js";
+import { verifyEvidence } from "../verify/evidence.js";
 import { parseProof } from "../verify/inclusion.js";
 import { type VerifierKeys, parseVerifiers } from "../verify/note.js";
-import { type Evidence, MAX_EVIDENCE_BYTES, toEvidence } from "./evidence.js";
+import { type Evidence, toEvidence, toIndexClaim, toRangeClaim } from "./evidence.js";
 import { PAGE_HASHES, PAGE_TEMPLATE } from "./template.js";
 
 const OPEN = '<script type="application/json" id="evidence">';
@@ -18,7 +19,9 @@ const FINAL_SPACE = /(?<![ \t\r\n])[ \t\r\n]+$/;
 /** Verifies an evidence file in its JSON or HTML form. Check that `claim` is what you expect. */
 export async function checkEvidence(file: Data, keys: VerifierKeys): Promise<Evidence> {
   const [verifiers, json] = [parseVerifiers(keys), extractDocument(file)];
-  return toEvidence(json, await verifyEvidence(json), verifiers);
+  const statement = await verifyEvidence(json);
+  const claim = "query" in statement ? toIndexClaim(statement) : toRangeClaim(statement.claim);
+  return toEvidence(json, claim, statement, verifiers);
 }
 
 /** Returns the HTML form: one page that verifies and shows the evidence without a network. */

@@ -6,11 +6,24 @@ import { type Time, formatNanos, toNanos } from "../base/time.js";
 import { StaleError, check, checkArgument } from "../errors.js";
 import type { Transport } from "../http/transport.js";
 import { withQuery } from "../http/url.js";
-import type { EvidenceOptions } from "../options.js";
+import { toSearch } from "../indexes.js";
+import { type EvidenceOptions, type IndexEvidenceOptions, toSelector } from "../options.js";
 import type { Prover } from "../proven/prover.js";
+import { fetchQuery } from "../proven/queries.js";
+import type { Reader } from "../reader.js";
 import { type Claim, MICROSECOND, endOf, keysOf } from "../verify/claim.js";
-import { type Statement, verifyEvidence } from "../verify/evidence.js";
-import { type Evidence, MAX_EVIDENCE_BYTES, toEvidence } from "./evidence.js";
+import { MAX_EVIDENCE_BYTES } from "../verify/document.js";
+import { type RangeStatement, verifyRangeEvidence } from "../verify/evidence.js";
+import { parseProof } from "../verify/inclusion.js";
+import {
+  type Evidence,
+  type EvidenceClaim,
+  type IndexClaim,
+  formatTime,
+  toEvidence,
+  toIndexClaim,
+  toRangeClaim,
+} from "./evidence.js";
 
 /** How far the ledger's clock may be behind the client's. */
 const MAX_SKEW_MS = 300_000;
@@ -20,7 +33,7 @@ export async function requestEvidence(
   transport: Transport,
   prover: Prover | undefined,
   options: EvidenceOptions,
-): Promise<Evidence> {
+): Promise<Evidence<EvidenceClaim>> {
   const [asked, context] = [toClaim(options), { signal: options.signal }];
   const maxAgeMs = Math.min(prover?.maxAgeMs ?? Infinity, MAX_SKEW_MS);
   const recent = toNanos(new Date(Date.now() - maxAgeMs));
@@ -28,9 +41,10 @@ export async function requestEvidence(
   const written = prover?.own.size ?? 0n;
   const body = await transport.get(pathOf(asked), context, MAX_EVIDENCE_BYTES);
   const json = toExactText(body) ?? "";
-  const statement = await verifyEvidence(json);
+  const statement = await verifyRangeEvidence(parseProof(json));
+  const claim = toRangeClaim(statement.claim);
   const isOpenEnded = verifyAnswers(statement, asked, recent);
-  if (!prover) return toEvidence(json, statement, [statement.namedKey]);
+  if (!prover) return toEvidence(json, claim, statement, [statement.namedKey]);
   await prover.trust.accept(statement.checkpoint, context);
   // A failover resets the client's writes.
   const coversWrites = statement.after.seq >= written || statement.after.seq >= prover.own.size;
@@ -38,7 +52,34 @@ export async function requestEvidence(
     !isOpenEnded || coversWrites,
     "the period omits a write for which the client has a receipt",
   );
-  return toEvidence(json, statement, prover.trust.keysFor(statement.checkpoint));
+  return toEvidence(json, claim, statement, prover.trust.keysFor(statement.checkpoint));
+}
+
+/** Is like `requestEvidence` for a query. */
+export async function requestIndexEvidence(
+  transport: Transport,
+  prover: Prover | undefined,
+  reader: Reader,
+  options: IndexEvidenceOptions,
+): Promise<Evidence<IndexClaim>> {
+  const { values = true, signal } = options;
+  const [search, selector, context] = [
+    toSearch(options.index, options),
+    toSelector(options),
+    { signal },
+  ];
+  checkArgument(typeof values === "boolean", "values must be true or false");
+  let atMost = selector.seq === undefined ? undefined : selector.seq + 1n;
+  if (selector.time !== undefined) atMost = (await reader.getMany([], selector, context)).size;
+  checkArgument(atMost !== 0n, "asOfTime precedes the ledger's first entry");
+  await prover?.trust.load(context);
+  const { size } = await (prover?.currentCheckpoint(context) ?? reader.getMany([], {}, context));
+  const proof = await fetchQuery(transport, { ...search, values, atMost }, size, context);
+  await prover?.trust.accept(proof.checkpoint, context);
+  check(proof.asOf >= size, "the proof covers fewer entries than are known to exist");
+  if (proof.query.size !== atMost) await prover?.checkAge(proof.asOf, context);
+  const trusted = prover?.trust.keysFor(proof.checkpoint) ?? [proof.namedKey];
+  return toEvidence(proof.json, toIndexClaim(proof), proof, trusted);
 }
 
 function toClaim(options: EvidenceOptions): Claim {
@@ -76,12 +117,11 @@ function toLedgerTime(time: Time | undefined, direction: "up" | "down"): bigint 
 }
 
 function pathOf({ fromTime, toTime, asOfTime, ...selection }: Claim): string {
-  const format = (time?: bigint) => (time === undefined ? undefined : formatNanos(time));
   return withQuery("/v1/proof/evidence", {
     ...selection,
-    from_time: format(fromTime),
-    to_time: format(toTime),
-    as_of_time: format(asOfTime),
+    from_time: formatTime(fromTime),
+    to_time: formatTime(toTime),
+    as_of_time: formatTime(asOfTime),
   });
 }
 
@@ -89,7 +129,7 @@ function pathOf({ fromTime, toTime, asOfTime, ...selection }: Claim): string {
  * Verifies that a claim is the requested one, and reports whether the server chose its end. A server
  * may end a period now, because it cannot prove the future, but not before `recent`.
  */
-function verifyAnswers({ claim, after }: Statement, asked: Claim, recent: bigint): boolean {
+function verifyAnswers({ claim, after }: RangeStatement, asked: Claim, recent: bigint): boolean {
   for (const name of ["prefix", "start", "end", "history", "values", "fromTime"] as const) {
     check(claim[name] === asked[name], `the evidence has another ${name} than requested`);
   }

@@ -5,7 +5,7 @@ import { checkArgument } from "../errors.js";
 import { timeParameter } from "../http/url.js";
 import type { ListOptions } from "../options.js";
 import type { Listing } from "../reader.js";
-import { OPS } from "../verify/record.js";
+import { OPS, isIndexRecord } from "../verify/record.js";
 import { compileFilter } from "./expression.js";
 
 /** The order of a list in time, which decides whether a time bound ends it. */
@@ -60,6 +60,7 @@ export async function* selectEntries(
     ];
     if ((isEarly && order === "newestFirst") || (isLate && order === "oldestFirst")) return;
     if (isEarly || isLate || (op ? record.op !== op : record.op === "segment")) continue;
+    if (isIndexRecord(record)) continue;
     if (matches && !(record.op === "put" && value && matches(value))) continue;
     yield new Entry({ record, value: keysOnly ? undefined : value, proven });
     if (++count === limit) return;

@@ -3,8 +3,11 @@ import { formatNanos } from "../base/time.js";
 import { checkArgument } from "../errors.js";
 import type { Selector } from "../verify/record.js";
 
-/** Query parameters. Strings are ByteStrings, and undefined, false and "" are omitted. */
-export type Query = Record<string, string | bigint | number | boolean | undefined>;
+/**
+ * Query parameters. Strings are ByteStrings, and undefined, false and "" are omitted.
+ * An array repeats its parameter, also for "".
+ */
+export type Query = Record<string, string | string[] | bigint | number | boolean | undefined>;
 
 /** Validates an endpoint, and returns its URL without a trailing slash. */
 export function parseEndpoint(endpoint: string | URL): string {
@@ -41,8 +44,10 @@ export function withQuery(path: string, query: Query): string {
   let separator = "?";
   for (const [name, value] of Object.entries(query)) {
     if (value === undefined || value === false || value === "") continue;
-    path += `${separator}${name}=${value === true ? "1" : percentEncode(String(value))}`;
-    separator = "&";
+    for (const item of [value].flat()) {
+      path += `${separator}${name}=${item === true ? "1" : percentEncode(String(item))}`;
+      separator = "&";
+    }
   }
   return path;
 }

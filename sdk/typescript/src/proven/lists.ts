@@ -12,6 +12,7 @@ import { type RangeClaim, keepNewest, verifyRange } from "../verify/range.js";
 import {
   type LedgerRecord,
   type Selector,
+  isIndexRecord,
   isSelected,
   isVersionIn,
   verifyValue,
@@ -124,13 +125,11 @@ export class FeedChecker {
     return proven;
   }
 
-  /** Verifies that no entry before `seq` has been omitted. */
+  /** Verifies that no entry before `seq` has been omitted, other than those of indexes. */
   async skipTo(seq: bigint): Promise<void> {
     for (; this.next < seq; this.advance()) {
-      check(
-        !this.isSelected(this.ahead.at(-1) ?? (await this.readAhead())),
-        "the list omits an entry",
-      );
+      const record = this.ahead.at(-1) ?? (await this.readAhead());
+      check(isIndexRecord(record) || !this.isSelected(record), "the list omits an entry");
     }
   }
 

@@ -13,7 +13,7 @@ import { isDotSegment, keyPath, timeParameter, withQuery } from "../http/url.js"
 import { PlainReader } from "../reader.js";
 import { type Included, verifyInclusion } from "../verify/inclusion.js";
 import { type Checkpoint, originOf } from "../verify/note.js";
-import type { LedgerRecord } from "../verify/record.js";
+import { type LedgerRecord, isClientRecord } from "../verify/record.js";
 import { AccessLimit, type Identity, forbiddenProof } from "./access.js";
 import { MAX_PROOF_BYTES } from "./lineage.js";
 import { OwnWrites } from "./ownwrites.js";
@@ -117,26 +117,30 @@ export class Prover {
    * The server chooses where a proof's segments end, and could hide a version after that. The
    * entries up to the checkpoint are therefore read as well. Having them sorted instead would add
    * an entry to the ledger for every read.
+   *
+   * A caller that cannot apply later entries passes `changes`. All known entries are then read, also
+   * after `atMost`, and the proof is requested again if one of them changes it.
    */
   async proveCurrent<T extends Covering>(
     fetch: (atLeast?: bigint) => Promise<T>,
     atMost: bigint | undefined,
     context: Context,
+    changes?: (record: LedgerRecord, proof: T) => boolean,
   ): Promise<Extended<T>> {
-    const known = this.knownSize;
+    const [known, reach] = [this.knownSize, changes ? undefined : atMost];
     let proof: T;
     try {
-      proof = await fetch(min(known, atMost) > this.trust.size ? min(known, atMost) : undefined);
+      proof = await fetch(min(known, reach) > this.trust.size ? min(known, reach) : undefined);
     } catch (error) {
       if (!hasCode(error, "bad_request") || known <= this.trust.size) throw error;
       // The ledger has fewer entries than a receipt implies, which only a failover justifies.
       await this.currentCheckpoint(context);
       proof = await fetch();
     }
-    const target = min(max(min(known, this.knownSize), proof.checkpoint.size), atMost);
+    const target = min(max(min(known, this.knownSize), proof.checkpoint.size), reach);
     let later: LedgerRecord[] | undefined = [];
     if (proof.asOf < target) later = await this.readGap(proof.asOf, target, context);
-    if (!later) {
+    if (!later || later.some((record) => changes?.(record, proof))) {
       later = [];
       proof = await fetch(target).catch(async (error: unknown) => {
         // The ledger lacks entries that are known to exist. Its checkpoint exposes a rollback.
@@ -171,7 +175,7 @@ export class Prover {
         listing,
         context,
       )) {
-        if (record.op === "segment") continue;
+        if (!isClientRecord(record)) continue;
         last = await this.proveIncluded(record.key, record.seq, context);
         break;
       }

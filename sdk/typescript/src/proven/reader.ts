@@ -6,12 +6,14 @@ import { ANY_BYTES, type Guarantee, type Listed, Version } from "../entry.js";
 import { ForbiddenError, check } from "../errors.js";
 import type { Exchange } from "../http/exchange.js";
 import type { Context } from "../http/transport.js";
+import type { Search } from "../indexes.js";
 import type { Feed, Listing, Reader, Snapshot, Target, ValueHeaders } from "../reader.js";
 import { type LedgerRecord, type Selector, isSelected, verifyValue } from "../verify/record.js";
 import { type WatchRequest, watch } from "../watch.js";
 import { LIMITED, unprovableAbsence } from "./access.js";
 import { FeedChecker, proveHistory, proveRange, proveSize } from "./lists.js";
 import { type Prover, proofFailure } from "./prover.js";
+import { proveQuery } from "./queries.js";
 import { type Selection, select } from "./versions.js";
 
 const MAX_CONCURRENT_PROOFS = 8;
@@ -83,6 +85,13 @@ export class ProvenReader implements Reader {
     return this.iterate(
       context,
       proveRange(this.prover, range, selector, reverse, listing, context),
+    );
+  }
+
+  query(search: Search, selector: Selector, reverse: boolean, listing: Listing, context: Context) {
+    return this.iterate(
+      context,
+      proveQuery(this.prover, search, selector, reverse, listing, context),
     );
   }
 

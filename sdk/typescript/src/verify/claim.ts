@@ -1,20 +1,10 @@
 // The claim of an evidence file: the keys and the period for which its records are complete.
 
-import {
-  type ByteString,
-  EMPTY,
-  fromByteString,
-  toByteString,
-  toExactText,
-} from "../base/bytes.js";
+import { type ByteString, EMPTY, fromByteString, toExactText } from "../base/bytes.js";
 import type { Fields } from "../base/fields.js";
 import { type KeyRange, isEmpty, rangeOf } from "../base/keyrange.js";
-import { type Hash, sha256 } from "../base/sha256.js";
 import { formatNanos } from "../base/time.js";
 import { check } from "../errors.js";
-import type { Checkpoint } from "./note.js";
-
-export const FORMAT = "scribe-evidence-v1";
 
 /** The resolution of the ledger's times, in nanoseconds. */
 export const MICROSECOND = 1000n;
@@ -56,20 +46,15 @@ export function endOf({ toTime, asOfTime }: Claim): bigint | undefined {
   return asOfTime === undefined ? toTime : asOfTime + MICROSECOND;
 }
 
-/** Returns the id of the statement that a claim makes under a checkpoint. */
-export function idOf(claim: Claim, { note }: Checkpoint): Hash {
-  const lines = [
-    FORMAT,
-    ...note.split("\n", 3),
+/** Returns the lines that a claim contributes to the id. */
+export function linesOf(claim: Claim): (string | number)[] {
+  return [
     ...[claim.prefix, claim.start, claim.end].map((key) => btoa(key)),
     ...[claim.history, claim.values].map(Number),
     ...[claim.fromTime, claim.toTime, claim.asOfTime].map((time) =>
       time === undefined ? "" : formatNanos(time),
     ),
   ];
-  const text = lines.join("\n") + "\n";
-  check(text.isWellFormed(), "a note has invalid characters");
-  return sha256(toByteString(text));
 }
 
 // Each value of an evidence file has one spelling, so that all readers of the file see the same.

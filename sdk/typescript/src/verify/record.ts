@@ -9,6 +9,9 @@ export type Op = "put" | "delete" | "segment";
 
 export const OPS: readonly Op[] = ["put", "delete", "segment"];
 
+/** The prefix of the keys of all index entries. */
+export const INDEX_ROOT = "\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff";
+
 /** What the ledger commits to for one entry. */
 export interface LedgerRecord {
   op: Op;
@@ -104,8 +107,21 @@ export function isVersionOf(record: LedgerRecord, key: ByteString): boolean {
   return record.op !== "segment" && record.key === key;
 }
 
+/** Reports whether an entry belongs to the indexes. Such entries sort after all keys of clients. */
+export function isIndexRecord({
+  key,
+  principal,
+}: Pick<LedgerRecord, "key" | "principal">): boolean {
+  return principal === ":index" && key.startsWith(INDEX_ROOT);
+}
+
+/** Reports whether an entry is a put or delete that does not belong to the indexes. */
+export function isClientRecord(record: Pick<LedgerRecord, "op" | "key" | "principal">): boolean {
+  return record.op !== "segment" && !isIndexRecord(record);
+}
+
 export function isVersionIn(record: LedgerRecord, range: KeyRange): boolean {
-  return record.op !== "segment" && contains(range, record.key);
+  return isClientRecord(record) && contains(range, record.key);
 }
 
 /** Reports whether `record` sorts before all versions of `key` in a segment tree. */

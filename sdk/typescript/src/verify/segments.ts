@@ -10,6 +10,8 @@ import { ByteReader, type LedgerRecord, parseRecord, verifyValue } from "./recor
 export interface Segment extends Tree {
   firstSeq: bigint;
   lastSeq: bigint;
+  /** The entry that records the segment. */
+  entry: LedgerRecord;
 }
 
 /** Leaves of a segment: at least one record, and the ordinal of each. */
@@ -48,7 +50,7 @@ export class SegmentChain {
     check(size === lastSeq - firstSeq + 1n, "a segment's size differs from its range");
     check(lastSeq + 1n === this.rest, "the segments have a gap or overlap");
     this.rest = firstSeq;
-    return { firstSeq, lastSeq, size, root: reader.hash() };
+    return { firstSeq, lastSeq, size, root: reader.hash(), entry: record };
   }
 }
 
@@ -77,6 +79,12 @@ export function verifyLeaves(fields: Fields, segment: Segment): Run {
   const first = fields.uint("first");
   verifyRun(leaves, first, fields.hashes("first_proof"), fields.hashes("last_proof"), segment);
   return { records, ordinals: records.map((_, i) => first + BigInt(i)) };
+}
+
+/** Is like `verifyLeaves`, but accepts only the compact form. */
+export function verifyCompact(fields: Fields, segment: Segment): Run {
+  check(fields.has("ordinals"), "a segment is not in the compact form");
+  return verifyLeaves(fields, segment);
 }
 
 function precedes(a: LedgerRecord, b: LedgerRecord): boolean {

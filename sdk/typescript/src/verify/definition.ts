@@ -1,0 +1,160 @@
+// Index definitions and the keys of their rows, as docs/reference/format/index.md specifies them.
+
+import { type ByteString, toByteString } from "../base/bytes.js";
+import { Fields } from "../base/fields.js";
+import { afterPrefix } from "../base/keyrange.js";
+import { parseNanos } from "../base/time.js";
+import { VerificationError, check } from "../errors.js";
+import { toNumber } from "../filter/value.js";
+import { ByteReader, INDEX_ROOT, type LedgerRecord, isIndexRecord } from "./record.js";
+
+export const FIELD_TYPES = ["text", "number", "time"] as const;
+
+/** An indexed field. `path` has member names or array indexes, separated by dots. */
+export interface IndexField {
+  path: string;
+  type: (typeof FIELD_TYPES)[number];
+}
+
+export interface Definition {
+  id: bigint;
+  name: string;
+  prefix: ByteString;
+  fields: IndexField[];
+  isReady: boolean;
+}
+
+/** `eq` has the values of the leading fields. Unless empty, `from` and `to` bound the next. */
+export interface Terms {
+  eq: string[];
+  from: string;
+  to: string;
+}
+
+/** The keys of rows in [start, end). It is empty unless `start` is less than `end`. */
+export interface Span {
+  start: ByteString;
+  end: ByteString;
+}
+
+/** States that the version `seq` of the document `key` has certain field values. */
+export interface IndexRow {
+  rowKey: ByteString;
+  /** The prefix of `rowKey` that all rows with these values and this document share. */
+  group: string;
+  key: ByteString;
+  seq: bigint;
+  /** Whether the version has other rows in the index. */
+  hasSiblings: boolean;
+}
+
+const ROWS = INDEX_ROOT + "\x02";
+const TRAILER_BYTES = 9;
+const MAX_VALUE_BYTES = 512;
+const NUMBER = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d{1,9})?$/i;
+const TIME =
+  /^(?!0000)(\d{4}-\d\d-\d\d)(?:[T ](\d\d:[0-5]\d:[0-5]\d(?:\.\d{1,9})?(?:Z|[+-](?:[01]\d|2[0-3]):[0-5]\d)))?$/i;
+
+/* eslint-disable no-control-regex -- These match bytes. */
+const ENCODED = {
+  text: /^[^]*?\0\x01/,
+  number: /^(?:\x02|\x03[^]{2}[^\0]*\0|\x01[^]{2}[^\xff]*\xff)/,
+  time: /^[^]{8}/,
+};
+/* eslint-enable no-control-regex */
+
+export function isIndexName(name: string): boolean {
+  return /^[a-zA-Z\d][\w.-]{0,63}$/.test(name);
+}
+
+export function definitionKey(name: string): ByteString {
+  return `${INDEX_ROOT}\0${name}` as ByteString;
+}
+
+export function parseDefinition(text: string): Definition {
+  const json = Fields.parse(text, VerificationError);
+  json.only("id", "name", "prefix_b64", "fields", "ready");
+  const fields = json.objects("fields").map((field) => {
+    const type = FIELD_TYPES.find((name) => name === field.string("type"));
+    check(type, "a field of the index has an unknown type");
+    return { path: field.only("path", "type").string("path"), type };
+  });
+  const [id, name, isReady] = [json.uint("id"), json.string("name"), json.boolean("ready")];
+  const prefix = json.base64("prefix_b64");
+  const members = { id: Number(id), name, prefix_b64: btoa(prefix), fields, ready: isReady };
+  const isValid = id < 1n << 32n && isIndexName(name) && fields.length > 0;
+  check(isValid && JSON.stringify(members) === text, "the index's definition is malformed");
+  return { id, name, prefix, fields, isReady };
+}
+
+/** Returns the rows that a query selects. */
+export function spanOf({ id, fields }: Definition, { eq, from, to }: Terms): Span {
+  check(eq.length + (from || to ? 1 : 0) <= fields.length, "the query has too many values");
+  const encode = (text: string, i: number) => {
+    const { path, type } = fields[i];
+    const encoded = { text: encodeText, number: encodeNumber, time: encodeTime }[type](text);
+    check(encoded, `a value of the query is not valid for the ${type} field ${path}`);
+    return encoded;
+  };
+  const prefix = (ROWS + bigEndian(id, 4) + eq.map(encode).join("")) as ByteString;
+  const bound = (text: string) => (prefix + encode(text, eq.length)) as ByteString;
+  return { start: from ? bound(from) : prefix, end: to ? bound(to) : afterPrefix(prefix) };
+}
+
+/** Reports whether a record is a row of any index. */
+export function isRow(record: LedgerRecord): boolean {
+  return isIndexRecord(record) && record.key.startsWith(ROWS);
+}
+
+/** Returns the row that a record states, or undefined if it is not a row of this index. */
+export function parseRow({ id, fields }: Definition, record: LedgerRecord): IndexRow | undefined {
+  const [rowKey, header] = [record.key, ROWS + bigEndian(id, 4)];
+  if (!isIndexRecord(record) || record.op !== "put" || !rowKey.startsWith(header)) return undefined;
+  const group = rowKey.slice(0, -TRAILER_BYTES);
+  let rest = group.slice(header.length);
+  for (const { type } of fields) {
+    const value = ENCODED[type].exec(rest);
+    if (!value) return undefined;
+    rest = rest.slice(value[0].length);
+  }
+  const key = rest.slice(0, -2).replaceAll("\0\xff", "\0") as ByteString;
+  const trailer = new ByteReader(rowKey.slice(-TRAILER_BYTES) as ByteString);
+  const [seq, flag] = [trailer.uint64(), trailer.uint(1)];
+  if (!key || terminate(key) !== rest || flag > 1) return undefined;
+  return { rowKey, group, key, seq, hasSiblings: flag === 1 };
+}
+
+// Each encoding sorts like its values. An encoder returns undefined if the text is invalid.
+
+function encodeText(text: string): string | undefined {
+  const bytes = toByteString(text);
+  return bytes.length <= MAX_VALUE_BYTES ? terminate(bytes) : undefined;
+}
+
+function terminate(bytes: ByteString): string {
+  return bytes.replaceAll("\0", "\0\xff") + "\0\x01";
+}
+
+function encodeNumber(text: string): string | undefined {
+  const number = NUMBER.test(text) && toNumber(text);
+  if (!number || typeof number !== "object") return undefined;
+  const { sign, digits, exponent } = number;
+  if (sign === 0) return "\x02";
+  if (digits.length > MAX_VALUE_BYTES || exponent < -0x8000 || exponent > 0x7fff) return undefined;
+  const magnitude = bigEndian(BigInt(exponent + 0x8000), 2) + digits + "\0";
+  if (sign > 0) return "\x03" + magnitude;
+  return "\x01" + magnitude.replace(/[^]/g, (c) => String.fromCharCode(255 - c.charCodeAt(0)));
+}
+
+function encodeTime(text: string): string | undefined {
+  const [, date, clock = "00:00:00Z"] = TIME.exec(text) ?? [];
+  const nanos = parseNanos(`${date}T${clock}`);
+  // The sum is positive, so the division rounds down.
+  return nanos === undefined ? undefined : bigEndian((nanos + (1000n << 63n)) / 1000n, 8);
+}
+
+function bigEndian(n: bigint, length: number): string {
+  let bytes = "";
+  for (; bytes.length < length; n >>= 8n) bytes = String.fromCharCode(Number(n & 255n)) + bytes;
+  return bytes;
+}
