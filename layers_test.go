@@ -107,13 +107,13 @@ var layers = []map[string]string{
 			segfile sign sstable tlog trust vfs`,
 		"internal/admin/backup": `archive identity ledger manifest merkle node objstore
 			segfile tier tlog vfs`,
-		"internal/admin/bulk":     "access client tlog",
+		"internal/admin/bulk":     "access client index tlog",
 		"internal/admin/failback": "client identity merkle raft recovery",
-		"internal/admin/fsck": `access archive bootstrap command discovery identity ledger
+		"internal/admin/fsck": `access archive bootstrap command discovery identity index ledger
 			manifest merkle objstore raft signer sstable tlog vfs wal`,
 		"internal/admin/inspect": `access archive bootstrap command humanize identity ledger
 			manifest objstore raft sstable tlog vfs wal`,
-		"internal/admin/reconcile": "access client command manifest merkle recovery tlog",
+		"internal/admin/reconcile": "access client command index manifest merkle recovery tlog",
 		"internal/storage/readonly": `access archive clock condition ledger merkle metricset
 			nodeapi objstore raft sign tier tlog vfs`,
 	},

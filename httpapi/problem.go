@@ -10,6 +10,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -146,6 +147,8 @@ func classifyError(err error, write bool) *problem {
 	case errors.Is(err, ledger.ErrIdempotencyMismatch):
 		return &problem{status: http.StatusUnprocessableEntity, code: codeIdempotency,
 			detail: "the Idempotency-Key was used for a different request"}
+	case errors.Is(err, command.ErrTooManyRows):
+		return &problem{status: http.StatusRequestEntityTooLarge, code: codeBatchTooLarge, detail: err.Error()}
 	case errors.Is(err, ledger.ErrAnonymous):
 		return unauthenticated("the ledger became protected after this request was sent, and now requires an access key; nothing was written")
 	case errors.Is(err, ledger.ErrReserved):

@@ -110,7 +110,7 @@ func (s *writeStream) commitChunks(chunks []*streamChunk) error {
 			}
 			if err == nil {
 				done = at + n
-			} else if !errors.Is(err, errKeyInUse) {
+			} else if !errors.Is(err, errKeyInUse) && !errors.Is(err, command.ErrTooManyRows) {
 				return err
 			}
 		}
@@ -124,21 +124,33 @@ func (s *writeStream) commitOps(ops []*request.StreamOp) error {
 	if len(ops) == 0 {
 		return nil
 	}
-	g := commitGroup{ops: make([]ledger.WriteOp, 0, len(ops))}
-	for _, op := range ops {
+	g, first := commitGroup{ops: make([]ledger.WriteOp, 0, len(ops))}, 0
+	for i, op := range ops {
 		if !g.canAdd(op, s.stopOnError) {
-			if err := s.proposeGroup(&g); err != nil {
+			if err := s.proposeOrSplit(&g, ops[first:i]); err != nil {
 				return err
 			}
-			g = commitGroup{ops: g.ops[len(g.ops):]}
+			g, first = commitGroup{ops: g.ops[len(g.ops):]}, i
 		}
 		g.addOp(op)
 	}
-	return s.proposeGroup(&g)
+	return s.proposeOrSplit(&g, ops[first:])
+}
+
+// proposeOrSplit proposes the group of ops, or each half of them if it has too many index rows.
+func (s *writeStream) proposeOrSplit(g *commitGroup, ops []*request.StreamOp) error {
+	err := s.proposeGroup(g)
+	if !errors.Is(err, command.ErrTooManyRows) || len(ops) == 1 {
+		return err
+	}
+	if err := s.commitOps(ops[:len(ops)/2]); err != nil {
+		return err
+	}
+	return s.commitOps(ops[len(ops)/2:])
 }
 
 // proposeGroup writes a group and queues its results. If it returns an error, the stream ends after
-// those results, unless the error is errKeyInUse.
+// those results, unless the error is errKeyInUse or command.ErrTooManyRows, which have none.
 func (s *writeStream) proposeGroup(g *commitGroup) (end error) {
 	c := s.c
 	outcomes, err := s.writeAll(g.commands)
@@ -147,6 +159,9 @@ func (s *writeStream) proposeGroup(g *commitGroup) (end error) {
 	}
 	if len(outcomes) == 1 && isKeyInUse(g.commands[0], outcomes[0].Err) {
 		return errKeyInUse
+	}
+	if len(outcomes) > 0 && errors.Is(outcomes[0].Err, command.ErrTooManyRows) {
+		return command.ErrTooManyRows
 	}
 	done := make([]streamResult, 0, len(g.steps))
 	for _, step := range g.steps {

@@ -33,6 +33,10 @@ func (r *reconcileCmd) processTail(ctx context.Context, c *client.Client, t *rec
 				"scribe key or scribe signing",
 				row.Op, humanize.Key(row.Key()), row.Time.Format(time.RFC3339))
 		}
+		if row.State == reconcile.IndexChange {
+			r.printWarning("an index change in the lost region is NOT in effect here: %s at %s; repeat it with scribe index",
+				describeIndexChange(row), row.Time.Format(time.RFC3339))
+		}
 		if r.out.json {
 			return json.NewEncoder(r.out.stdout).Encode(rowJSON(row))
 		}
@@ -58,6 +62,13 @@ func (r *reconcileCmd) processTail(ctx context.Context, c *client.Client, t *rec
 		return err
 	}
 	return r.printSummary(ctx, t, counts, rows > 0)
+}
+
+func describeIndexChange(row *reconcile.Row) string {
+	if row.Op == client.OpDelete {
+		return "drop " + humanize.Key(row.Index)
+	}
+	return "add " + humanize.Key(row.Index)
 }
 
 // rowJSON adds the value to row, encoded as in lists of entries.
@@ -87,8 +98,11 @@ func printRow(ctx context.Context, c *client.Client, w io.Writer, row *reconcile
 	if row.Unconfirmed {
 		state += ", unconfirmed"
 	}
-	_, err = fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\t%s\n", row.Seq, row.Time.Format(time.RFC3339), humanize.Key(row.Key()),
-		previewWrite(row.Op, row.Size, row.Value, row.Principal), state, since)
+	key, lost := humanize.Key(row.Key()), previewWrite(row.Op, row.Size, row.Value, row.Principal)
+	if row.State == reconcile.IndexChange {
+		key, lost = "-", "index "+describeIndexChange(row)
+	}
+	_, err = fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\t%s\n", row.Seq, row.Time.Format(time.RFC3339), key, lost, state, since)
 	return err
 }
 
@@ -128,6 +142,7 @@ func (r *reconcileCmd) printSummary(ctx context.Context, t *reconcile.Tail, coun
 		{reconcile.Missing, "not appended, with no newer version"},
 		{reconcile.Conflict, "not appended, with a newer version, or in or after a batch that has one"},
 		{reconcile.KeyChange, "KEY CHANGES, which are never appended"},
+		{reconcile.IndexChange, "indexes that were added or dropped, which is never repeated"},
 		{reconcile.Reserved, "audit trail and reconcile entries, which are never appended"},
 	} {
 		n := counts[line.state]

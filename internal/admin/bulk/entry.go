@@ -8,6 +8,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/tidwall/gjson"
+
+	"github.com/scribe-ledger/scribe/internal/storage/index"
 )
 
 // maxTextBytes is the longest value that is written as text. Escaping a longer one could exceed
@@ -17,11 +19,14 @@ const maxTextBytes = MaxRecordBytes / 8
 const keyHint = "specify how to build keys from rows, such as --key 'orders/{id}'"
 
 // parseEntry parses an entry in the format of the API or of an export. wanted is false for the
-// ledger's own segment entries.
+// ledger's own segment and index entries.
 func parseEntry(object []byte) (rec Record, wanted bool, err error) {
 	fields, err := entryFields(gjson.ParseBytes(object))
 	if err != nil {
 		return rec, false, err
+	}
+	if fields["principal"].Str == index.Principal {
+		return rec, false, nil
 	}
 	switch op := fields["op"].String(); op {
 	case "segment":
@@ -59,6 +64,7 @@ func entryFields(object gjson.Result) (map[string]gjson.Result, error) {
 			fields[name] = value
 		case "seq", "time", "size", "principal", "leaf_hash":
 			if object.Get("seq").Type == gjson.Number {
+				fields[name] = value
 				continue
 			}
 			fallthrough

@@ -12,6 +12,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/signer"
+	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/raft"
@@ -166,6 +167,9 @@ func (c *checker) checkOpaque(file string) {
 	}
 	if _, err := access.Decode(c.state.Access); err != nil {
 		c.addCorruption(KindManifest, file, 0, "the access keys", remedyManifest, "invalid access key table: %v", err)
+	}
+	if _, err := index.DecodeTable(c.state.Setting(index.Setting)); err != nil {
+		c.addCorruption(KindManifest, file, 0, "the indexes", remedyManifest, "%v", err)
 	}
 	if c.state.TreeSize == 0 {
 		return

@@ -30,7 +30,9 @@ const (
 	// a delete of a key that is not live; this run appended only its companion
 	Void      State = "void"
 	KeyChange State = "key_change" // an access key or signing key change; never appended
-	Reserved  State = "reserved"   // any other entry under the reserved prefix or Prefix; never appended
+	// an index was added or dropped; never appended
+	IndexChange State = "index_change"
+	Reserved    State = "reserved" // any other entry under the reserved prefix or Prefix; never appended
 )
 
 // Row is an entry of the tail and its state relative to the ledger.
@@ -38,6 +40,7 @@ type Row struct {
 	Origin
 	Value []byte `json:"-"`
 	State State  `json:"state"`
+	Index string `json:"index,omitempty"` // the name of the index of an IndexChange
 	// the key's newest version, without its value, if a client wrote it after the histories diverged
 	Since *client.Entry `json:"since,omitempty"`
 }

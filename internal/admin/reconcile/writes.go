@@ -1,12 +1,14 @@
 package reconcile
 
 import (
+	"bytes"
 	"errors"
 	"io"
 	"strings"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
+	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -65,6 +67,8 @@ type writeReader struct {
 	entries  *recovery.TailReader
 	requests map[uint64]*manifest.KeyedWrite // by first seq
 	ahead    *Row                            // the first row of the next write
+	// followsIndexRows indicates that ahead starts a request, because a request's index rows precede it.
+	followsIndexRows bool
 }
 
 func (t *Tail) newWriteReader() (*writeReader, error) {
@@ -80,19 +84,37 @@ func (t *Tail) newWriteReader() (*writeReader, error) {
 	return r, err
 }
 
-// nextRow returns the next entry that is not a segment record, or nil at the end.
+// nextRow returns the next entry that somebody requested, or nil at the end. The surviving ledger
+// writes its own segment records and index rows.
 func (r *writeReader) nextRow() (*Row, error) {
-	for {
+	for r.followsIndexRows = false; ; {
 		e, err := r.entries.Next()
 		switch {
 		case errors.Is(err, io.EOF):
 			return nil, nil
 		case err != nil:
 			return nil, err
-		case e.Seq >= r.tail.Common && e.Op != tlog.OpSegment:
+		case e.Seq < r.tail.Common || e.Op == tlog.OpSegment:
+		case !index.IsRecord(&e.Record):
 			return &Row{Origin: originOf(r.tail.TailHeader, e), Value: e.Value, State: r.tail.initialState(e)}, nil
+		case changedIndex(e) != "":
+			return &Row{Origin: originOf(r.tail.TailHeader, e), Value: e.Value, State: IndexChange, Index: changedIndex(e)}, nil
+		default:
+			r.followsIndexRows = true
 		}
 	}
+}
+
+// changedIndex returns the name of the index that an index entry adds or drops, if it does.
+func changedIndex(e *recovery.TailEntry) string {
+	name, isDefinition := bytes.CutPrefix(e.Key, index.DefinitionKey(""))
+	if !isDefinition {
+		return ""
+	}
+	if _, isReady, _ := index.ParseDefinition(e.Value); isReady {
+		return "" // the end of a backfill
+	}
+	return string(name)
 }
 
 // next returns the next write, or nil at the end.
@@ -111,7 +133,7 @@ func (r *writeReader) next() (w *write, err error) {
 			return nil, err
 		}
 		row := r.ahead
-		if row == nil || r.requests[row.Seq] != nil || !w.continuesWith(row) {
+		if row == nil || r.followsIndexRows || r.requests[row.Seq] != nil || !w.continuesWith(row) {
 			break
 		}
 		if w.bytes += len(row.Value); isCompanionKey(row.Key()) {

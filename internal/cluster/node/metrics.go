@@ -80,6 +80,19 @@ func (n *Node) registerMetrics() {
 	gauge("scribe_node_applied_index", "Raft index of the last applied entry.", func() float64 {
 		return float64(n.applied.index.Load())
 	})
+	gauge("scribe_index_rows", "Rows of the existing indexes.", func() (rows float64) {
+		for _, x := range n.ledger.Indexes().All() {
+			rows += float64(x.Rows)
+		}
+		return rows
+	})
+	gauge("scribe_index_backfill_remaining_entries", "Entries that backfills have yet to cover, summed over the indexes.",
+		func() (entries float64) {
+			for _, x := range n.ledger.Indexes().All() {
+				entries += float64(x.Added - x.Backfilled)
+			}
+			return entries
+		})
 	gauge("scribe_node_term", "Current Raft term.", func() float64 { return float64(n.status.Load().Term) })
 	gauge("scribe_node_relay",
 		"ID of the member that relays entries to this node, or 0 if the leader sends them directly.",

@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
@@ -77,6 +78,21 @@ func firstChain(pending []*proposal) (count, size int) {
 		count++
 	}
 	return count, size
+}
+
+// chainSize is the total size of the commands of a chain. Their caller has bounded their values, but
+// not their index rows.
+type chainSize struct{ bytes, rows, rowBytes int }
+
+// add counts an encoded write. It returns command.ErrTooManyRows once the chain has more rows than
+// one command may have, or no longer fits in a batch.
+func (s *chainSize) add(data []byte) error {
+	c, err := command.Decode(data)
+	*s = chainSize{s.bytes + len(data), s.rows + c.Rows.Count, s.rowBytes + c.Rows.Bytes}
+	if s.bytes > maxBatchBytes || s.rows > command.MaxRows || s.rowBytes > command.MaxRowBytes {
+		return command.ErrTooManyRows
+	}
+	return err
 }
 
 // brokenChain returns the outcome of a chained write that the leader did not accept.

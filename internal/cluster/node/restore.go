@@ -5,7 +5,9 @@ import (
 	"fmt"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/tier/archive"
 )
@@ -51,6 +53,9 @@ func (d *dirOpener) writeRestoredState(id *identity.Record) error {
 		if err := d.identity.markKeys(); err != nil {
 			return err
 		}
+	}
+	if p.State.Setting(index.Setting) != "" { // no write could be encoded at a lower level
+		members.Level, id.Format = command.LevelIndexes, max(id.Format, identity.FormatOf(command.LevelIndexes))
 	}
 	if err := ledger.PutRestored(d.opts.FS, d.opts.Dir, p.State, raft.AppendMembership(nil, members)); err != nil {
 		return err

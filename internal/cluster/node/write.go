@@ -52,6 +52,9 @@ func (n *Node) Write(ctx context.Context, cmd *ledger.Command) (ledger.Receipt, 
 // The commands form a chain, which enters the inbox atomically and is never split across batches,
 // so that it reaches a single leader in one piece. Commands that this leader does not accept are
 // rejected instead of being retried with the next leader.
+//
+// If the commands have too many index rows together, none is proposed, and every result is
+// command.ErrTooManyRows. That never happens to a single op.
 func (n *Node) WriteAll(ctx context.Context, cmds []*ledger.Command) []ledger.Result {
 	return n.submitter.writeAll(ctx, cmds)
 }
@@ -129,6 +132,9 @@ func (s *submitter) writeAll(ctx context.Context, cmds []*ledger.Command) []ledg
 // submitChain makes one attempt at writeAll.
 func (s *submitter) submitChain(ctx context.Context, cmds []*ledger.Command) []ledger.Result {
 	chain, rejection := s.enqueueChain(ctx, cmds)
+	if errors.Is(rejection, command.ErrTooManyRows) {
+		return slices.Repeat([]ledger.Result{{Err: rejection}}, len(cmds))
+	}
 	out := make([]ledger.Result, len(cmds))
 	for i := range out {
 		var err error
@@ -150,8 +156,15 @@ func (s *submitter) submitChain(ctx context.Context, cmds []*ledger.Command) []l
 // that rejected the next command, if any.
 func (s *submitter) enqueueChain(ctx context.Context, cmds []*ledger.Command) (chain []*proposal, rejection error) {
 	indexes := s.ledger.Indexes()
+	var size chainSize
 	for _, cmd := range cmds {
 		p, err := s.prepareWrite(ctx, cmd, indexes)
+		if err == nil && len(cmds) > 1 && indexes.Revision() != 0 {
+			err = size.add(p.data)
+		}
+		if errors.Is(err, command.ErrTooManyRows) {
+			return nil, err
+		}
 		if rejection = err; err != nil {
 			break
 		}
