@@ -86,7 +86,7 @@ var layers = []map[string]string{
 		"internal/cluster/membership": "humanize identity nodeapi raft wire",
 		"internal/security/signer": `clock command identity ledger merkle metricset nodeapi
 			plaintext raft sign tlog vfs wire`,
-		"internal/server/feed": "access ledger",
+		"internal/server/feed": "access index ledger",
 		"tier": `archive condition humanize ledger manifest merkle metricset nodeapi
 			objstore quota raft segfile sstable tlog vfs wire`,
 	},
@@ -102,7 +102,7 @@ var layers = []map[string]string{
 	},
 	{
 		"httpapi": `access admission clock command condition diag evidence failover feed httpserver jsonfilter logflow
-			ledger manifest merkle metricset nodeapi objstore position quota request runbook sign tlog vfs`,
+			index ledger manifest merkle metricset nodeapi objstore position quota request runbook sign tlog vfs`,
 		"internal/admin/audit": `access archive command identity manifest merkle objstore
 			segfile sign sstable tlog trust vfs`,
 		"internal/admin/backup": `archive identity ledger manifest merkle node objstore
@@ -114,7 +114,7 @@ var layers = []map[string]string{
 		"internal/admin/inspect": `access archive bootstrap command humanize identity ledger
 			manifest objstore raft sstable tlog vfs wal`,
 		"internal/admin/reconcile": "access client command index manifest merkle recovery tlog",
-		"internal/storage/readonly": `access archive clock condition ledger merkle metricset
+		"internal/storage/readonly": `access archive clock condition index ledger merkle metricset
 			nodeapi objstore raft sign tier tlog vfs`,
 	},
 	{
@@ -136,7 +136,7 @@ var layers = []map[string]string{
 		"cmd/scribe-cluster": "certs client config signer",
 		"cmd/scribe-demo":    "client",
 		"cmd/scribe-node": `access archive bootstrap certs client clock
-			condition config console diag discovery doctor failover httpapi httpserver humanize identity ledger
+			condition config console diag discovery doctor failover httpapi httpserver humanize identity index ledger
 			logflow merkle node nodeapi objopen objstore quota raft readonly recovery
 			plaintext reload sign signer socket tier transport vfs wiring witness`,
 	},

@@ -102,7 +102,7 @@ func newAPI(opt Options, needs map[string][]access.Permission) *API {
 	a.origins = newCORSPolicy(opt.Origins)
 	a.preflight = &route{class: classOther, method: http.MethodOptions, handler: servePreflight}
 	a.prepareRoute(a.preflight, []access.Permission{access.Nothing})
-	a.console = &route{class: classIndex, method: http.MethodGet, handler: a.serveConsole}
+	a.console = &route{class: classHome, method: http.MethodGet, handler: a.serveConsole}
 	a.prepareRoute(a.console, []access.Permission{access.Nothing})
 	// Only Lookup is used, which neither redirects nor cleans paths. These settings document that.
 	a.router.RedirectTrailingSlash = false
@@ -124,6 +124,7 @@ func (a *API) registerRoutes() {
 	admin := bind(adminHandler{opt: opt, closing: a.closing,
 		backups: newConcurrencyLimit("backups", maxBackups, opt.Registerer)}.withBackend)
 	keys := bind(keysHandler{}.withBackend)
+	indexes := bind(indexHandler{}.withBackend)
 	health := bind(healthHandler{opt: opt, metrics: a.metrics, budget: a.budget,
 		inFlight: &a.inFlight, draining: &a.draining}.withBackend)
 
@@ -148,6 +149,12 @@ func (a *API) registerRoutes() {
 	get("/v1/range", classRange, lists(listHandler.listRange))
 	a.addRoute("/v1/get", &route{class: classGetMany, method: http.MethodPost, handler: lists(listHandler.getMany)})
 	get("/v1/entries", classEntries, lists(listHandler.listEntries))
+	get("/v1/index", classManifest, indexes(indexHandler.listIndexes))
+	get("/v1/index/:name", classQuery, lists(listHandler.queryIndex))
+	a.addRoute("/v1/admin/indexes",
+		&route{class: classAdmin, method: http.MethodPost, handler: indexes(indexHandler.addIndex), writes: true})
+	a.addRoute("/v1/admin/indexes/:name",
+		&route{class: classAdmin, method: http.MethodDelete, handler: indexes(indexHandler.dropIndex), writes: true})
 	a.addRoute("/v1/batch", &route{class: classBatch, method: http.MethodPost, handler: kv(kvHandler.writeBatch),
 		writes: true, batch: true})
 	get("/v1/idempotency/*key", classEntries, kv(kvHandler.getOutcome))
@@ -220,9 +227,9 @@ func (a *API) registerRoutes() {
 	get("/readyz", classHealth, health(healthHandler.getReadiness))
 	monitor("/metrics", classMetrics, health(healthHandler.getMetricsSummary))
 	monitor("/metrics/prometheus", classMetrics, health(healthHandler.getMetricsText))
-	get("/v1/whoami", classIndex, keys(keysHandler.describeCaller))
-	get("/v1/openapi.yaml", classIndex, serveOpenAPI)
-	get("/", classIndex, health(healthHandler.getIndex))
+	get("/v1/whoami", classHome, keys(keysHandler.describeCaller))
+	get("/v1/openapi.yaml", classHome, serveOpenAPI)
+	get("/", classHome, health(healthHandler.getHome))
 	for _, method := range append(knownMethods(), "") {
 		rt := &route{class: classOther, method: method, handler: a.serveUnrouted}
 		a.prepareRoute(rt, a.needs[unroutedPattern])

@@ -21,7 +21,7 @@ type AuditEvent struct {
 	RequestID string     `json:"request_id"`
 	Method    string     `json:"method"`
 	Route     string     `json:"route"`
-	About     string     `json:"about,omitempty"` // the access key or node that was changed
+	About     string     `json:"about,omitempty"` // the access key, index or node that was changed
 	Status    int        `json:"status"`
 	Outcome   string     `json:"outcome"` // "ok", "aborted", or the problem code
 }
@@ -54,17 +54,19 @@ func routeAuditEvents() map[string]string {
 		"POST /cluster/failover":  AuditMember,
 		"POST /v1/admin/failback": AuditMember,
 
-		"POST /cluster/upgrade/confirm": AuditAdmin,
-		"POST /v1/admin/seal":           AuditAdmin,
-		"POST /v1/admin/compact":        AuditAdmin,
-		"POST /v1/admin/tier":           AuditAdmin,
-		"POST /v1/admin/scrub":          AuditAdmin,
-		"POST /v1/admin/backup":         AuditAdmin,
-		"POST /v1/admin/signing/rotate": AuditAdmin,
-		"GET /v1/admin/failback":        AuditAdmin,
-		"GET /v1/admin/tail/:cluster":   AuditAdmin,
-		"GET /v1/admin/reconcile":       AuditAdmin,
-		"POST /v1/admin/reconcile":      AuditAdmin,
+		"POST /cluster/upgrade/confirm":  AuditAdmin,
+		"POST /v1/admin/seal":            AuditAdmin,
+		"POST /v1/admin/compact":         AuditAdmin,
+		"POST /v1/admin/tier":            AuditAdmin,
+		"POST /v1/admin/scrub":           AuditAdmin,
+		"POST /v1/admin/backup":          AuditAdmin,
+		"POST /v1/admin/signing/rotate":  AuditAdmin,
+		"POST /v1/admin/indexes":         AuditAdmin,
+		"DELETE /v1/admin/indexes/:name": AuditAdmin,
+		"GET /v1/admin/failback":         AuditAdmin,
+		"GET /v1/admin/tail/:cluster":    AuditAdmin,
+		"GET /v1/admin/reconcile":        AuditAdmin,
+		"POST /v1/admin/reconcile":       AuditAdmin,
 
 		// the ledger itself records writes
 		"PUT /v1/kv/*key":    notAudited,

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/storage/index"
 )
 
 // Protected reports whether the ledger requires an access key for every request, as far as b knows.
@@ -55,6 +56,7 @@ type authBackend interface {
 	KeyManager
 	StatusReporter
 	Barrier(ctx context.Context) error
+	Indexes() *index.Table
 }
 
 // hasSynced reports whether the backend has passed a read barrier since it started.
@@ -252,12 +254,30 @@ func (az *authorization) checkSpan(start, end []byte) error {
 	return forbidden("the range extends beyond the prefixes that your access key allows")
 }
 
-// checkWritable is like checkKey, but also rejects keys under the reserved prefix.
+// checkWritable is like checkKey, but also rejects keys under the reserved prefixes.
 func (az *authorization) checkWritable(key []byte) error {
 	if az.keys.Reserved(key) {
 		return forbidden("only the ledger itself can write under the reserved prefix " + az.keys.Prefix())
 	}
+	if az.isIndexKey(key) {
+		return forbidden("the keys that start with 12 bytes 0xFF are reserved for indexes")
+	}
 	return az.checkKey(key)
+}
+
+// isIndexKey reports whether key belongs to the indexes. No prefix of an access key covers such a
+// key, because prefixes are UTF-8.
+func (az *authorization) isIndexKey(key []byte) bool {
+	return index.IsReserved(key) && az.backend.Indexes() != nil
+}
+
+// clientEnd returns the end of a key range, lowered to exclude index entries. The caller must have
+// chosen its read point before.
+func (az *authorization) clientEnd(end []byte) []byte {
+	if (end == nil || index.IsReserved(end)) && az.backend.Indexes() != nil {
+		return []byte(index.Root)
+	}
+	return end
 }
 
 // hasPrefixes reports whether the caller is restricted to certain key prefixes.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/cluster/clock"
 	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -20,6 +21,7 @@ type Backend interface {
 	Maintainer
 	Membership
 	KeyManager
+	IndexManager
 	StatusReporter
 }
 
@@ -61,6 +63,11 @@ type EntryReader interface {
 	// SeqAtTime returns the number of entries with a time at or before t, in microseconds. A read
 	// with as_of_time=t sees the seqs below that number.
 	SeqAtTime(t int64) (uint64, error)
+	// Indexes returns the indexes, or nil if the ledger never had one. The table is at least as new
+	// as any entry that the caller has read.
+	Indexes() *index.Table
+	// QueryIndex iterates over the documents that an index selects. It can return ErrIndexNotReady.
+	QueryIndex(q ledger.IndexQuery) (ledger.IndexIterator, error)
 }
 
 // ProofReader reads proofs, tiles, signatures and the manifest.
@@ -182,6 +189,14 @@ type KeyManager interface {
 	// *nodeapi.KeyElsewhereError, *nodeapi.ChangeError or sign.ErrNoSigner. ReplaceKey can also
 	// return *nodeapi.Unavailable.
 	ReplaceKey(ctx context.Context, principal string, r nodeapi.KeyReplacement) (nodeapi.ReplacedKey, error)
+}
+
+// IndexManager adds and drops indexes. Its methods return the errors of package index, or
+// *nodeapi.Unavailable.
+type IndexManager interface {
+	// AddIndex returns once the definition is committed. It succeeds if the same index exists.
+	AddIndex(ctx context.Context, principal string, d index.Definition) error
+	DropIndex(ctx context.Context, principal, name string) error
 }
 
 // StatusReporter reports the node's state. Its methods never block.

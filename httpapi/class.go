@@ -11,6 +11,7 @@ const (
 	classGetMany
 	classHistory
 	classRange
+	classQuery
 	classEntries
 	classBatch
 	classWatch
@@ -27,7 +28,7 @@ const (
 	classCluster
 	classHealth
 	classMetrics
-	classIndex
+	classHome
 	classOther
 	numClasses
 )
@@ -46,6 +47,8 @@ func (c routeClass) String() string {
 		return "history"
 	case classRange:
 		return "range"
+	case classQuery:
+		return "index_query"
 	case classEntries:
 		return "entries"
 	case classBatch:
@@ -78,7 +81,7 @@ func (c routeClass) String() string {
 		return "health"
 	case classMetrics:
 		return "metrics"
-	case classIndex:
+	case classHome:
 		return "index"
 	}
 	return "other"

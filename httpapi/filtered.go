@@ -7,6 +7,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/server/feed"
+	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -31,6 +32,12 @@ func parseFilter(c *call, q *query) (f listFilter, err error) {
 	}
 	if f.Op, err = q.parseOp(); err != nil {
 		return f, err
+	}
+	if f.showsIndexEntries, err = q.getBool("index_rows"); err != nil {
+		return f, err
+	}
+	if f.showsIndexEntries && c.auth.hasPrefixes() {
+		return f, forbidden("index_rows covers the whole ledger and requires an access key without prefixes")
 	}
 	if f.params = q.getAll("where"); len(f.params) > maxFields {
 		return f, badRequest(fmt.Sprintf("where can be given at most %d times", maxFields))
@@ -149,7 +156,8 @@ type filteredWalk struct {
 	reader    EntryReader
 	filter    *listFilter // nil if no entries are skipped
 	order     timeOrder
-	scanLimit int // limit on entries scanned, along with maxScannedBytes; 0 disables both
+	query     *feed.QueryPosition // nil unless the walk is an index query
+	scanLimit int                 // limit on entries scanned, along with maxScannedBytes; 0 disables both
 
 	scanned, bytes int
 	truncated      bool        // the scan limit was reached; Entry is the last entry scanned
@@ -170,6 +178,7 @@ func (f *filteredWalk) Next() bool {
 			}
 		}
 		if f.truncated = f.scanLimit > 0 && (f.scanned == f.scanLimit || f.bytes >= maxScannedBytes); f.truncated || !f.Walk.Next() {
+			f.truncated = f.truncated || f.query != nil && f.query.IsTruncated
 			return false
 		}
 		if f.scanned++; f.scanned%1024 == 0 {
@@ -194,6 +203,9 @@ func (f *filteredWalk) Next() bool {
 
 // matchEntry reports whether e passes the filter. It loads the value if necessary.
 func (f *filteredWalk) matchEntry(e *ledger.Entry) bool {
+	if index.IsRecord(&e.Record) && !f.filter.showsIndexEntries {
+		return false
+	}
 	spaced := !f.filter.MatchesRecord(&e.Record)
 	if spaced && !f.filter.matchesSpacedRecord(e) || f.c.auth.hasPrefixes() && (e.Op == tlog.OpSegment || !f.c.auth.principal.Covers(e.Key)) {
 		return false

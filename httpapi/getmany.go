@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"bytes"
-	"errors"
 	"mime"
 	"net/http"
 	"strconv"
@@ -10,8 +9,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/server/feed"
 	"github.com/scribe-ledger/scribe/internal/server/request"
-	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/internal/storage/index"
 )
 
 // maxLookupTime is how long one response looks up keys. Each key can cost a request to the object
@@ -115,11 +113,11 @@ func (w *listWriter) addVersions(r EntryReader, keys [][]byte, size uint64) erro
 				return err
 			}
 		}
-		e, err := peekLive(r, keys[n], size)
+		e, err := feed.PeekLive(r, keys[n], size)
 		if err != nil {
 			return err
 		}
-		if e == nil {
+		if e == nil || index.IsRecord(&e.Record) {
 			w.buf = append(append(w.buf, comma...), "null"...)
 			continue
 		}
@@ -137,25 +135,4 @@ func (w *listWriter) addVersions(r EntryReader, keys [][]byte, size uint64) erro
 	}
 	w.buf = append(w.buf, "}\n"...)
 	return nil
-}
-
-// peekLive returns the live version of key among the first size entries, or nil if there is none.
-func peekLive(r EntryReader, key []byte, size uint64) (*ledger.Entry, error) {
-	if size == 0 {
-		return nil, nil
-	}
-	e, err := r.Peek(key, ledger.Selector{Kind: ledger.AsOfSeq, Seq: size - 1})
-	if r.NextSeq() < size { // the ledger was reset, and the lookup saw an earlier state
-		return nil, ledger.ErrRebuilding
-	}
-	if _, isAbsent := errors.AsType[*ledger.NotFoundError](err); isAbsent {
-		return nil, nil
-	}
-	if err != nil || e.Leaf != (merkle.Hash{}) {
-		return e, err
-	}
-	hashed := *e // the entry may be shared with other readers
-	hashed.ValueHash = valueSum(e)
-	hashed.Leaf = hashed.Record.LeafHash()
-	return &hashed, nil
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/internal/server/feed"
+	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
@@ -39,7 +40,7 @@ func (h kvHandler) withBackend(b Backend) kvHandler {
 	return h
 }
 
-// listHandler serves key histories, range scans and the list of entries.
+// listHandler serves key histories, range scans, index queries and the list of entries.
 type listHandler struct {
 	backend EntryReader
 }
@@ -144,7 +145,20 @@ func (h keysHandler) withBackend(b Backend) keysHandler {
 	return h
 }
 
-// healthHandler serves health probes, metrics and the index page.
+// indexHandler lists, adds and drops indexes.
+type indexHandler struct {
+	backend interface {
+		IndexManager
+		Indexes() *index.Table
+	}
+}
+
+func (h indexHandler) withBackend(b Backend) indexHandler {
+	h.backend = b
+	return h
+}
+
+// healthHandler serves health probes, metrics and the home page.
 type healthHandler struct {
 	backend  StatusReporter
 	opt      *Options

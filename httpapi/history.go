@@ -4,6 +4,7 @@ import (
 	"math"
 	"strconv"
 
+	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/server/feed"
 	"github.com/scribe-ledger/scribe/ledger"
 )
@@ -63,6 +64,9 @@ func (h listHandler) listHistory(c *call) error {
 	if err != nil {
 		return err
 	}
+	if c.auth.isIndexKey(key) {
+		return hiddenIndexKey()
+	}
 	if !exists {
 		return c.read.explainNotFound(key, ledger.Selector{}, &ledger.NotFoundError{})
 	}
@@ -115,6 +119,8 @@ func (h listHandler) listEntries(c *call) error {
 	if err != nil {
 		return err
 	}
+	// Without a filter on keys, operations or values, the list has every seq, as verifiers expect.
+	f.showsIndexEntries = f.showsIndexEntries || len(f.Prefix) == 0 && f.Op == 0 && len(f.Fields) == 0
 	from, _, err := q.getUint("from")
 	if err != nil {
 		return err
@@ -152,5 +158,13 @@ func (h listHandler) listEntries(c *call) error {
 	}
 	p.positions = true
 	p.next = func(_ []byte, lastSeq uint64) string { return strconv.FormatUint(lastSeq+1, 10) }
-	return h.sendList(c, walkFeed(c, h.backend, from, end, &f, p.values), p)
+	found, err := findCandidates(c, h.backend, &f, f.Prefix, access.After(string(f.Prefix)), from, end)
+	if err != nil {
+		return err
+	}
+	it := walkFeed(c, h.backend, from, end, &f, p.values)
+	if p.index = found.index; p.index != "" {
+		it.Walk = found.bySeq(h.backend)
+	}
+	return h.sendList(c, it, p)
 }

@@ -33,6 +33,9 @@ func (h kvHandler) getKey(c *call) error {
 		}
 	}
 	e, err := h.backend.Peek(key, sel)
+	if c.auth.isIndexKey(key) {
+		return hiddenIndexKey()
+	}
 	if err != nil {
 		return c.read.explainNotFound(key, sel, err)
 	}

@@ -17,6 +17,9 @@ type page struct {
 	next func(lastKey []byte, lastSeq uint64) string
 	// positions is set if the cursor is a plain seq, which a JSON page supplements with a position.
 	positions bool
+	// isSparse is set if a page can be empty and have a cursor, even without a filter.
+	isSparse bool
+	index    string // the index that found the entries for a filter, if any
 }
 
 // parsePage parses the parameters that all lists share. keysParam names the flag that omits values.
@@ -56,7 +59,10 @@ func (h listHandler) sendList(c *call, it *filteredWalk, p page) error {
 	if err := c.admitScan(); err != nil {
 		return err
 	}
-	if it.filter != nil && (!it.filter.MatchesAll() || c.auth.hasPrefixes()) {
+	if p.index != "" {
+		c.resp.head.add("X-Scribe-Index", p.index)
+	}
+	if p.isSparse || it.filter != nil && (!it.filter.MatchesAll() || c.auth.hasPrefixes()) {
 		c.resp.head.add("X-Scribe-Filtered", "1")
 		if !p.ndjson {
 			it.scanLimit = maxScanned
@@ -134,6 +140,9 @@ func (w *listWriter) addPage(p *page) error {
 	w.buf = append(w.buf, ']')
 	if next != "" {
 		w.buf = appendString(append(w.buf, `,"next":`...), next)
+	}
+	if p.index != "" {
+		w.buf = appendString(append(w.buf, `,"index":`...), p.index)
 	}
 	w.buf = append(w.buf, "}\n"...)
 	return it.Err()

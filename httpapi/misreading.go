@@ -31,6 +31,8 @@ type listFilter struct {
 	params []param // the source of each of Fields
 	// isNewest, if set, is another condition. See narrowScan.
 	isNewest func(*ledger.Entry) (bool, error)
+	// showsIndexEntries lets definitions, fences and rows pass the filter.
+	showsIndexEntries bool
 
 	prefix       param
 	spacedPrefix []byte // the alternative to Prefix, or nil

@@ -241,6 +241,7 @@ paths:
         - $ref: '#/components/parameters/filter'
         - $ref: '#/components/parameters/json'
         - $ref: '#/components/parameters/keys_only'
+        - $ref: '#/components/parameters/index_rows'
         - $ref: '#/components/parameters/to_time'
         - $ref: '#/components/parameters/limit'
         - $ref: '#/components/parameters/cursor'
@@ -249,6 +250,61 @@ paths:
       responses:
         '200':
           description: A page of entries, or one entry per line for NDJSON.
+          headers:
+            X-Scribe-Filtered: {$ref: '#/components/headers/X-Scribe-Filtered'}
+            X-Scribe-Index: {$ref: '#/components/headers/X-Scribe-Index'}
+            X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+            X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/List'}}
+            application/x-ndjson: {schema: {$ref: '#/components/schemas/Entry'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/index:
+    get:
+      operationId: listIndexes
+      summary: List the indexes
+      parameters:
+        - $ref: '#/components/parameters/consistency'
+        - $ref: '#/components/parameters/max_staleness'
+      responses:
+        '200':
+          description: The indexes. An access key with prefixes sees those that overlap them, without counts.
+          headers:
+            X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+            X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/FieldIndexes'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/index/{name}:
+    get:
+      operationId: queryIndex
+      summary: List documents by the values of indexed fields
+      parameters:
+        - $ref: '#/components/parameters/index_name'
+        - {name: eq, in: query, explode: true, schema: {type: array, items: {type: string}},
+           description: "The values of the leading fields, in order."}
+        - {name: from, in: query, schema: {type: string}, description: The lowest value of the next field.}
+        - {name: to, in: query, schema: {type: string}, description: The value of the next field before which the list ends.}
+        - {name: history, in: query, schema: {$ref: '#/components/schemas/Flag'},
+           description: Also list the versions that were replaced or deleted.}
+        - $ref: '#/components/parameters/reverse'
+        - $ref: '#/components/parameters/as_of_seq'
+        - $ref: '#/components/parameters/as_of_time'
+        - $ref: '#/components/parameters/prefix'
+        - $ref: '#/components/parameters/from_time'
+        - $ref: '#/components/parameters/op'
+        - $ref: '#/components/parameters/where'
+        - $ref: '#/components/parameters/filter'
+        - $ref: '#/components/parameters/json'
+        - $ref: '#/components/parameters/keys_only'
+        - $ref: '#/components/parameters/to_time'
+        - $ref: '#/components/parameters/limit'
+        - $ref: '#/components/parameters/cursor'
+        - $ref: '#/components/parameters/consistency'
+        - $ref: '#/components/parameters/max_staleness'
+      responses:
+        '200':
+          description: A page of entries in the order of field values, key and seq, or one entry per line for NDJSON.
           headers:
             X-Scribe-Filtered: {$ref: '#/components/headers/X-Scribe-Filtered'}
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
@@ -270,6 +326,7 @@ paths:
         - $ref: '#/components/parameters/filter'
         - $ref: '#/components/parameters/json'
         - $ref: '#/components/parameters/keys_only'
+        - $ref: '#/components/parameters/index_rows'
         - $ref: '#/components/parameters/to_time'
         - $ref: '#/components/parameters/limit'
         - $ref: '#/components/parameters/cursor'
@@ -282,6 +339,7 @@ paths:
             X-Scribe-Position: {$ref: '#/components/headers/X-Scribe-Position'}
             X-Scribe-Beyond-End: {$ref: '#/components/headers/X-Scribe-Beyond-End'}
             X-Scribe-Filtered: {$ref: '#/components/headers/X-Scribe-Filtered'}
+            X-Scribe-Index: {$ref: '#/components/headers/X-Scribe-Index'}
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
             X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
           content:
@@ -301,6 +359,7 @@ paths:
         - $ref: '#/components/parameters/filter'
         - $ref: '#/components/parameters/json'
         - $ref: '#/components/parameters/keys_only'
+        - $ref: '#/components/parameters/index_rows'
         - $ref: '#/components/parameters/whole_batches'
         - $ref: '#/components/parameters/rejected_to_time'
         - $ref: '#/components/parameters/consistency'
@@ -754,6 +813,32 @@ paths:
           content:
             text/plain: {schema: {type: string}}
             application/octet-stream: {schema: {type: string, format: binary}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/indexes:
+    post:
+      operationId: addIndex
+      summary: Add an index; existing documents are indexed in the background
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/NewFieldIndex'}}
+      responses:
+        '201':
+          description: The index, which may have existed with the same definition.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/FieldIndex'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/indexes/{name}:
+    delete:
+      operationId: dropIndex
+      summary: Drop an index; its rows stay in the ledger
+      parameters:
+        - $ref: '#/components/parameters/index_name'
+      responses:
+        '200':
+          description: The operation has completed.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Revoked'}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/admin/keys:
     get:
@@ -1213,6 +1298,7 @@ components:
     X-Scribe-Proof: {schema: {type: string}, description: The version's base64-encoded C2SP tlog-proof. Sent only with proof=1.}
     X-Scribe-Applied: {schema: {type: integer, format: int64, minimum: 0}, description: The last seq that this node has applied. Sent only for a stale read.}
     X-Scribe-Filtered: {schema: {type: string, enum: ['1']}, description: Present if entries may have been filtered out.}
+    X-Scribe-Index: {schema: {type: string}, description: The index that found the entries for a filter.}
   parameters:
     key:
       {name: key, in: path, required: true, schema: {type: string},
@@ -1261,6 +1347,12 @@ components:
     keys_only:
       {name: keys_only, in: query, schema: {$ref: '#/components/schemas/Flag'},
        description: Omit the values.}
+    index_name:
+      {name: name, in: path, required: true, schema: {type: string},
+       description: The name of an index.}
+    index_rows:
+      {name: index_rows, in: query, schema: {$ref: '#/components/schemas/Flag'},
+       description: Include the entries that store indexes. Requires an access key without prefixes.}
     whole_batches:
       {name: whole_batches, in: query, schema: {$ref: '#/components/schemas/Flag'},
        description: Send the selected entries of a batch as one event. Requires feature level 5.}
@@ -1360,7 +1452,7 @@ components:
       enum: [bad_request, key_empty, key_too_long, unauthenticated, forbidden, key_not_found, version_not_found, no_route,
         member_not_found, access_key_not_found, method_not_allowed, read_only, request_timeout, no_cold_tier, membership_conflict,
         access_key_conflict, signing_key_conflict, precondition_failed, value_too_large, batch_too_large, unsupported_media_type,
-        evidence_too_large, period_not_provable,
+        evidence_too_large, period_not_provable, index_not_found, index_building, index_conflict,
         range_not_satisfiable, idempotency_mismatch, rate_limited, corrupt, internal, cold_unavailable, overloaded, no_leader, not_ready,
         no_signer, history_changed, outcome_unknown, disk_full, idempotency_key_not_found]
     BinaryOperations:
@@ -1531,6 +1623,48 @@ components:
       properties:
         entries: {type: array, items: {$ref: '#/components/schemas/Entry'}}
         next: {type: string}
+        index: {type: string, description: The index that found the entries for a filter.}
+    IndexField:
+      type: object
+      required: [path]
+      properties:
+        path: {type: string, description: Member names or array indexes separated by dots.}
+        type: {type: string, enum: [text, number, time], default: text}
+    NewFieldIndex:
+      type: object
+      required: [name, fields]
+      properties:
+        name: {type: string}
+        prefix: {type: string}
+        prefix_b64: {type: string, format: byte}
+        fields: {type: array, minItems: 1, maxItems: 8, items: {$ref: '#/components/schemas/IndexField'}}
+    FieldIndex:
+      type: object
+      required: [name, id, fields, state, progress]
+      properties:
+        name: {type: string}
+        id: {type: integer, format: int64, minimum: 1}
+        prefix: {type: string}
+        prefix_b64: {type: string, format: byte}
+        fields: {type: array, items: {$ref: '#/components/schemas/IndexField'}}
+        state: {type: string, enum: [building, ready]}
+        progress: {type: number, minimum: 0, maximum: 1}
+        documents: {type: integer, format: int64, minimum: 0, description: The versions that have rows.}
+        rows: {type: integer, format: int64, minimum: 0}
+        skipped: {$ref: '#/components/schemas/SkippedDocuments'}
+    SkippedDocuments:
+      type: object
+      required: [not_json, missing_field, wrong_type, too_long]
+      properties:
+        not_json: {type: integer, format: int64, minimum: 0}
+        missing_field: {type: integer, format: int64, minimum: 0}
+        wrong_type: {type: integer, format: int64, minimum: 0}
+        too_long: {type: integer, format: int64, minimum: 0}
+    FieldIndexes:
+      type: object
+      required: [indexes]
+      properties:
+        indexes: {type: array, items: {$ref: '#/components/schemas/FieldIndex'}}
     Proof:
       type: object
       required: [seq, verified, record, leaf_hash, value_sha256, ledger, segment]

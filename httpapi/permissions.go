@@ -23,6 +23,11 @@ func routePermissions() map[string][]access.Permission {
 		"POST /v1/batch":     {access.Write},
 		"POST /v1/stream":    {access.Write},
 
+		"GET /v1/index":                  {access.Inspect, access.Operate},
+		"GET /v1/index/:name":            {access.Read}, // a result reveals the values of fields
+		"POST /v1/admin/indexes":         {access.Administer},
+		"DELETE /v1/admin/indexes/:name": {access.Administer},
+
 		"GET /v1/idempotency/*key": {access.Write}, // reports only the caller's own writes
 
 		"GET /v1/history/*key":       {access.Inspect}, // these four omit values unless the role can read them

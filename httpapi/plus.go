@@ -24,6 +24,17 @@ func (p param) withSpaces() string {
 	return string(value)
 }
 
+// withSpaces returns q with spaces for the raw + in the named parameters, and those that had one.
+func (q *query) withSpaces(names ...string) (spaced query, suspects []param) {
+	spaced.params = slices.Clone(q.params)
+	for i, p := range q.params {
+		if slices.Contains(names, p.name) && p.hasRawPlus() {
+			suspects, spaced.params[i].value = append(suspects, p), p.withSpaces()
+		}
+	}
+	return spaced, suspects
+}
+
 // spellings returns advice that shows the two unambiguous ways to send p.
 func (p param) spellings() string {
 	return fmt.Sprintf("+ in a query is a plus sign: send %[1]s=%.1024[2]s for a space, or %[1]s=%.1024[3]s for a plus sign",
@@ -88,7 +99,7 @@ type keyProbe struct {
 
 // hasKeyIn reports whether a key exists in [start, end). A nil end means no upper bound.
 func (k keyProbe) hasKeyIn(start, end []byte) (bool, error) {
-	if k.size == 0 || end != nil && string(start) >= string(end) {
+	if end = k.c.auth.clientEnd(end); k.size == 0 || end != nil && string(start) >= string(end) {
 		return false, nil
 	}
 	walk := feed.Scan(k.source, ledger.ScanOptions{KeysOnly: true, AsOf: k.size - 1, Yield: k.c.turn.yield}, k.c.auth.visibleSpans(start, end))
@@ -112,13 +123,7 @@ func (k keyProbe) isOnlySecond(start1, end1, start2, end2 []byte) (bool, error) 
 // empty only because of it, or start or end names a key that exists only with a space. The second
 // case would skip or add keys without emptying the range. It takes at most six seeks.
 func (k keyProbe) checkBounds(q *query) error {
-	var suspects []param
-	spaced := query{params: slices.Clone(q.params)}
-	for i, p := range q.params {
-		if (p.name == "prefix" || p.name == "start" || p.name == "end") && p.hasRawPlus() {
-			suspects, spaced.params[i].value = append(suspects, p), p.withSpaces()
-		}
-	}
+	spaced, suspects := q.withSpaces("prefix", "start", "end")
 	if suspects == nil {
 		return nil
 	}

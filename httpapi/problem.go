@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/server/request"
+	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -37,6 +38,9 @@ const (
 	codeHistoryChanged   = "history_changed"
 	codeEvidenceTooLarge = "evidence_too_large"
 	codePeriod           = "period_not_provable"
+	codeIndexNotFound    = "index_not_found"
+	codeIndexBuilding    = "index_building"
+	codeIndexConflict    = "index_conflict"
 	codeCorrupt          = "corrupt"
 	codeInternal         = "internal"
 	codeMemberUnknown    = "member_not_found"
@@ -153,6 +157,10 @@ func classifyError(err error, write bool) *problem {
 		return unauthenticated("the ledger became protected after this request was sent, and now requires an access key; nothing was written")
 	case errors.Is(err, ledger.ErrReserved):
 		return forbidden("only the ledger itself can write under its reserved prefix")
+	case errors.Is(err, ledger.ErrIndexNotReady):
+		return &problem{status: http.StatusServiceUnavailable, code: codeNotReady, detail: "the index changed during the query; try again"}
+	case errors.Is(err, index.ErrExists), errors.Is(err, index.ErrTooMany), errors.As(err, new(*index.RootInUseError)):
+		return &problem{status: http.StatusConflict, code: codeIndexConflict, detail: err.Error()}
 	case errors.As(err, &invalid):
 		return payloadProblem(invalid)
 	case errors.As(err, &unavailable):
@@ -273,6 +281,12 @@ func (p *problem) title() string {
 		return "The evidence is too large"
 	case codePeriod:
 		return "The period cannot be proven"
+	case codeIndexNotFound:
+		return "There is no such index"
+	case codeIndexBuilding:
+		return "The index is still being built"
+	case codeIndexConflict:
+		return "The index cannot be added"
 	case codeCorrupt:
 		return "Stored data is corrupt"
 	case codeMemberUnknown:

@@ -30,72 +30,34 @@ func (h listHandler) listRange(c *call) error {
 	if opts.Reverse, err = q.getBool("reverse"); err != nil {
 		return err
 	}
-	pin, err := q.parseReadPoint()
+	start, err := q.parseScanStart()
 	if err != nil {
 		return err
-	}
-	position := cursor{reverse: opts.Reverse, bounds: boundsHash(opts.Start, opts.End)}
-	token, resumed, err := q.get("cursor")
-	if err != nil {
-		return err
-	}
-	resumed = resumed && token != ""
-	var from cursor
-	if resumed {
-		if from, err = decodeCursor(token); err != nil {
-			return err
-		}
 	}
 	if err := c.read.awaitConsistency(&q); err != nil {
 		return err
 	}
-	next := h.backend.NextSeq()
-	if pin.byTime {
-		if pin.newest, err = c.read.meansNewest(pin.micros); err != nil {
-			return err
-		}
-	}
-	size, wanted, err := pin.resolveSize(h.backend)
+	position, isEmpty, err := start.resolve(c, h.backend, cursor{reverse: opts.Reverse, bounds: boundsHash(opts.Start, opts.End)},
+		opts.Start, opts.End)
 	if err != nil {
 		return err
 	}
-	if !resumed && (!pin.bySeq || pin.seq >= h.backend.NextSeq()) {
-		if err := c.read.checkDecided(opts.Start, opts.End); err != nil {
-			return err
-		}
+	if isEmpty {
+		return h.sendEmptyList(c, p)
 	}
 	bounds := opts
-	if resumed {
-		if from.pinned >= next && pin.byTime {
-			wanted = from.pinned // this node cannot resolve the time to a seq yet
-		}
-		if err := from.checkQuery(&position, &pin, wanted); err != nil {
-			return err
-		}
-		if err := c.read.checkResumePoint(from.resumePoint(from.pinned + 1)); err != nil {
-			return err
-		}
-		position = from
-		opts = feed.After(opts, from.last)
-	} else {
-		if size == 0 {
-			return h.sendEmptyList(c, p)
-		}
-		if err := (keyProbe{c, h.backend, size}).checkBounds(&q); err != nil {
-			return err
-		}
-		position.pinned, position.clamped = size-1, pin.newest || pin.bySeq && wanted > size-1
+	if start.from != nil {
+		opts = feed.After(opts, position.last)
+	} else if err := (keyProbe{c, h.backend, position.pinned + 1}).checkBounds(&q); err != nil {
+		return err
+	}
+	if !f.showsIndexEntries {
+		opts.End, bounds.End = c.auth.clientEnd(opts.End), c.auth.clientEnd(bounds.End)
 	}
 	if opts.End != nil && bytes.Compare(opts.Start, opts.End) >= 0 {
 		return h.sendEmptyList(c, p)
 	}
-	p.next = func(lastKey []byte, _ uint64) string {
-		if !position.tagged {
-			position.setHistory(c.read.pointAt(position.pinned + 1))
-		}
-		position.last = lastKey
-		return position.encode()
-	}
+	p.next = func(lastKey []byte, _ uint64) string { return position.continueAt(c, lastKey) }
 	since, asOf, err := f.narrowScan(h.backend, position.pinned)
 	if err != nil {
 		return err
@@ -105,7 +67,15 @@ func (h listHandler) listRange(c *call) error {
 		return feed.Scan(h.backend, o, c.auth.visibleSpans(o.Start, o.End))
 	}
 	f.rewind = func() []*feed.Walk { return []*feed.Walk{scan(bounds)} }
-	return h.sendList(c, &filteredWalk{Walk: scan(opts), c: c, reader: h.backend, filter: &f}, p)
+	found, err := findCandidates(c, h.backend, &f, opts.Start, opts.End, since, asOf+1)
+	if err != nil {
+		return err
+	}
+	it := &filteredWalk{Walk: scan(opts), c: c, reader: h.backend, filter: &f}
+	if p.index = found.index; p.index != "" {
+		it.Walk = found.byKey(h.backend, asOf, opts.Reverse)
+	}
+	return h.sendList(c, it, p)
 }
 
 // earlyShare is the fraction of a ledger's entries within which to_time makes a scan read the past.
@@ -155,64 +125,4 @@ func (q *query) parseBounds() (start, end []byte, err error) {
 		end = []byte(to)
 	}
 	return start, end, nil
-}
-
-// A pin is the point in history that a scan reads at: the present, a seq or a time.
-type pin struct {
-	bySeq, byTime bool
-	seq           uint64
-	micros        int64
-	newest        bool // the time refers to the present; see meansNewest
-}
-
-func (q *query) parseReadPoint() (pin, error) {
-	var p pin
-	var err error
-	if p.seq, p.bySeq, err = q.getUint("as_of_seq"); err != nil {
-		return p, err
-	}
-	if p.micros, p.byTime, err = q.getMicros("as_of_time"); err != nil {
-		return p, err
-	}
-	if p.bySeq && p.byTime {
-		return p, badRequest("as_of_seq and as_of_time are mutually exclusive")
-	}
-	return p, nil
-}
-
-// resolveSize returns the number of entries that the scan sees and the last requested seq. That seq
-// may be past the end of the ledger.
-func (p *pin) resolveSize(r EntryReader) (size, wanted uint64, err error) {
-	size = r.NextSeq()
-	switch {
-	case p.bySeq:
-		if p.seq < size {
-			size = p.seq + 1
-		}
-		return size, p.seq, nil
-	case p.byTime && !p.newest:
-		n, err := r.SeqAtTime(p.micros)
-		size = min(size, n)
-		return size, size - min(size, 1), err
-	}
-	return size, size - min(size, 1), nil
-}
-
-// checkQuery returns an error if the cursor was issued for a different query. If the query includes
-// a read point, the read point must match the one pinned in the cursor. A scan that requested a
-// point past the end of the ledger was pinned to the end.
-func (k *cursor) checkQuery(query *cursor, p *pin, wanted uint64) error {
-	ok := k.reverse == query.reverse && k.bounds == query.bounds
-	switch {
-	case p.bySeq && k.clamped:
-		ok = ok && wanted > k.pinned
-	case p.bySeq:
-		ok = ok && wanted == k.pinned
-	case p.byTime && !k.clamped:
-		ok = ok && wanted >= k.pinned
-	}
-	if !ok {
-		return badRequest("the cursor belongs to a different query; repeat the query that returned it")
-	}
-	return nil
 }

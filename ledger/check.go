@@ -49,6 +49,9 @@ func (l *Ledger) lookUpVersions(ctx context.Context, w *Command) (Lookups, error
 		return Lookups{}, err
 	}
 	defer v.release()
+	if l.Indexes() != nil && len(w.Checks) > 0 {
+		w = &Command{Ops: w.Ops, Checks: withoutIndexEntries(w.Checks)}
+	}
 	found := Lookups{Size: size, Newest: make([]Lookup, n)}
 	if !l.opts.Manual && n > 1 && slices.ContainsFunc(v.tables, (*table).isCold) {
 		err = v.findConcurrently(ctx, w, found)

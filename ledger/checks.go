@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -79,11 +80,23 @@ func (a *applier) evaluateChecks(checks []Check, size uint64, older []Lookup) er
 	// Check rejects a seq beyond size, so every entry from size on is a change.
 	ranges.index()
 	for seq, key := range a.active.Writes(size, a.next) {
-		if i, changed := ranges.find(key); changed {
+		if i, changed := ranges.find(key); changed && !a.l.Indexes().Hides(key) {
 			return failedCheck(i, Lookup{Exists: true, Seq: seq})
 		}
 	}
 	return nil
+}
+
+// withoutIndexEntries returns checks whose ranges end before the index entries. The rows of a
+// document outside a range must not cause a conflict.
+func withoutIndexEntries(checks []Check) []Check {
+	checks = slices.Clone(checks)
+	for i, c := range checks {
+		if c.IsRange && (len(c.End) == 0 || index.IsReserved(c.End)) {
+			checks[i].End = []byte(index.Root)
+		}
+	}
+	return checks
 }
 
 // A rangeSet finds a range check that contains a key in logarithmic time.

@@ -12,7 +12,7 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// ErrIndexNotReady means that an index was incomplete, or did not exist, at the size of a query.
+// ErrIndexNotReady means that an index was incomplete at the size of a query, or has been dropped.
 var ErrIndexNotReady = errors.New("ledger: the index is not ready")
 
 // An IndexQuery selects the documents that have a row in a span, in the order of those rows. A
@@ -65,13 +65,11 @@ func (l *Ledger) QueryIndex(q IndexQuery) (IndexIterator, error) {
 	if q.Size > l.published.Load() {
 		return nil, ErrRebuilding
 	}
+	if x := l.Indexes().Find(q.Index.Name); x == nil || x.ID != q.Index.ID || !x.Ready || x.Completed >= q.Size {
+		return nil, ErrIndexNotReady
+	}
 	v, err := l.acquire()
 	if err != nil {
-		return nil, err
-	}
-	if err := v.checkIndexReady(q.Index, q.Size); err != nil {
-		v.release()
-		l.corruption.report(err)
 		return nil, err
 	}
 	q.AsOf = min(q.AsOf, q.Size-1)
@@ -81,19 +79,6 @@ func (l *Ledger) QueryIndex(q IndexQuery) (IndexIterator, error) {
 	}
 	it.rows.open(v, &ScanOptions{Start: it.rest.Start, End: it.rest.End, Reverse: q.Reverse, AsOf: q.Size - 1, KeysOnly: true})
 	return it, nil
-}
-
-// checkIndexReady reads the entry that defines d, because the table of indexes may be newer than
-// the first size entries.
-func (v *view) checkIndexReady(d *index.Definition, size uint64) error {
-	if size == 0 {
-		return ErrIndexNotReady
-	}
-	e, err := v.get(index.DefinitionKey(d.Name), size-1, false)
-	if err == nil && (e == nil || !index.IsRecord(&e.Record) || !bytes.Equal(e.Value, d.Encode(true))) {
-		return ErrIndexNotReady
-	}
-	return err
 }
 
 type indexIterator struct {
@@ -123,7 +108,7 @@ func (it *indexIterator) Next() bool {
 			err = it.q.Yield()
 		}
 		if it.err = err; err == nil && e != nil {
-			return it.setCurrent(e, documentValue{it.view, e})
+			return it.setCurrent(WithLeaf(e), documentValue{it.view, e})
 		}
 	}
 	if it.err == nil {

@@ -2,9 +2,11 @@ package ledger
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"sort"
 	"time"
 
+	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -166,4 +168,17 @@ func (v *view) countUntil(t int64, next uint64) (uint64, error) {
 		return err != nil || e.Time > t
 	})
 	return table.first + uint64(n), failed
+}
+
+// WithLeaf returns e, which came from Get or Peek, or a copy of it that has its leaf hash.
+func WithLeaf(e *Entry) *Entry {
+	if e.Leaf != (merkle.Hash{}) {
+		return e
+	}
+	hashed := *e
+	if e.ValueHash == (merkle.Hash{}) {
+		hashed.ValueHash = sha256.Sum256(e.Value)
+	}
+	hashed.Leaf = hashed.Record.LeafHash()
+	return &hashed
 }

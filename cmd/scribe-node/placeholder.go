@@ -10,6 +10,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/clock"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -138,6 +139,16 @@ func (a *placeholder) ReplaceKey(context.Context, string, nodeapi.KeyReplacement
 }
 
 func (a *placeholder) KeyChanges() ([]string, error) { return nil, a.err() }
+
+func (a *placeholder) Indexes() *index.Table { return nil }
+
+func (a *placeholder) QueryIndex(ledger.IndexQuery) (ledger.IndexIterator, error) {
+	return nil, a.err()
+}
+
+func (a *placeholder) AddIndex(context.Context, string, index.Definition) error { return a.err() }
+
+func (a *placeholder) DropIndex(context.Context, string, string) error { return a.err() }
 
 func (a *placeholder) Record(context.Context, string, string, []byte) error { return a.err() }
 

@@ -14,9 +14,9 @@ import (
 // TextEquals is a where condition. It compares a string field by its decoded text and any other
 // field by its raw JSON, so 42 matches "42" but not 42.0.
 type TextEquals struct {
-	Path    []string // member names or array indexes
-	Text    string
-	pattern string // Path in gjson syntax
+	Path     []string // member names or array indexes
+	Text     string
+	patterns []string // Path in gjson syntax
 }
 
 // ParseWhere parses path:text. The path consists of member names or array indexes separated by
@@ -32,7 +32,7 @@ func ParseWhere(condition string) (*Condition, error) {
 	for i, name := range names {
 		escaped[i] = gjson.Escape(name) // no wildcards, queries or modifiers
 	}
-	c := &Condition{Param: "where", Text: condition, Root: &TextEquals{names, text, strings.Join(escaped, ".")}, cost: 1}
+	c := &Condition{Param: "where", Text: condition, Root: &TextEquals{names, text, escaped}, cost: 1}
 	if len(condition) <= MaxLength {
 		c.addEquivalentFilters(path, text)
 	}
@@ -41,11 +41,15 @@ func ParseWhere(condition string) (*Condition, error) {
 
 func (n *TextEquals) holds(root gjson.Result) bool { return n.equals(n.find(root)) }
 
-func (n *TextEquals) find(root gjson.Result) gjson.Result {
-	if root.Type != gjson.JSON { // gjson also finds fields in JSON that is embedded in a string
-		return gjson.Result{}
+// find takes one step at a time, because a gjson path also searches duplicates of a member.
+func (n *TextEquals) find(at gjson.Result) gjson.Result {
+	for _, pattern := range n.patterns {
+		if at.Type != gjson.JSON { // gjson also finds fields in JSON that is embedded in a string
+			return gjson.Result{}
+		}
+		at = gjson.Get(at.Raw, pattern)
 	}
-	return gjson.Get(root.Raw, n.pattern)
+	return at
 }
 
 func (n *TextEquals) equals(found gjson.Result) bool {

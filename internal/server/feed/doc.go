@@ -34,6 +34,7 @@
 //	}
 //
 // [Selected] walks only the entries with certain keys, and the ledger skips the others unread.
+// [Query] walks the results of an index query, and [Lookups] a list of versions.
 //
 // Invariants:
 //   - A Walk yields the same entries as a single iterator would, despite concurrent writes, flushes

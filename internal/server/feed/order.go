@@ -10,6 +10,8 @@ import (
 
 // Source is the part of *ledger.Ledger that a Walk or Value reads from.
 type Source interface {
+	NextSeq() uint64
+	QueryIndex(q ledger.IndexQuery) (ledger.IndexIterator, error)
 	Entries(o ledger.EntriesOptions) (ledger.Iterator, error)
 	History(key []byte, before uint64, values bool) (ledger.Iterator, error)
 	Scan(opts ledger.ScanOptions) (ledger.Iterator, error)

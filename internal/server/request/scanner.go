@@ -236,18 +236,7 @@ func parseHex4(b []byte) (r rune, ok bool) {
 // rejects duplicate fields and those that member reports as unknown.
 func DecodeObject(body []byte, member func(s *Scanner, name string) (known bool, err error)) error {
 	s := &Scanner{b: body}
-	seen := make(map[string]bool)
-	err := s.scanObject(func(raw []byte) (err error) {
-		name := string(raw)
-		if seen[name] {
-			return s.Errorf("duplicate field %q", name[:min(len(name), 40)])
-		}
-		seen[name] = true
-		if known, err := member(s, name); err != nil || known {
-			return err
-		}
-		return s.unknownField(raw)
-	})
+	err := s.Object(func(name string) (bool, error) { return member(s, name) })
 	switch {
 	case err != nil:
 		return err
@@ -255,4 +244,20 @@ func DecodeObject(body []byte, member func(s *Scanner, name string) (known bool,
 		return s.Errorf("unexpected data after the object")
 	}
 	return nil
+}
+
+// Object scans an object as DecodeObject does.
+func (s *Scanner) Object(member func(name string) (known bool, err error)) error {
+	seen := make(map[string]bool)
+	return s.scanObject(func(raw []byte) (err error) {
+		name := string(raw)
+		if seen[name] {
+			return s.Errorf("duplicate field %q", name[:min(len(name), 40)])
+		}
+		seen[name] = true
+		if known, err := member(name); err != nil || known {
+			return err
+		}
+		return s.unknownField(raw)
+	})
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/clock"
 	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -139,6 +140,29 @@ func (a *Archive) Scan(opts ledger.ScanOptions) (ledger.Iterator, error) {
 func (a *Archive) Entries(o ledger.EntriesOptions) (ledger.Iterator, error) {
 	return openIterator(a, func(e *publication) (ledger.Iterator, error) { return e.ledger.Entries(o) })
 }
+
+// Indexes returns the published indexes.
+func (a *Archive) Indexes() *index.Table { return a.current.Load().ledger.Indexes() }
+
+// QueryIndex is Ledger.QueryIndex.
+func (a *Archive) QueryIndex(q ledger.IndexQuery) (ledger.IndexIterator, error) {
+	return readCurrent(a, func(e *publication) (ledger.IndexIterator, error) {
+		it, err := e.ledger.QueryIndex(q)
+		if err != nil {
+			return nil, err
+		}
+		return indexIterator{it, iterator{it, a, e}}, nil
+	})
+}
+
+// indexIterator is like iterator for an index query.
+type indexIterator struct {
+	ledger.IndexIterator
+	refreshing iterator
+}
+
+func (it indexIterator) Err() error             { return it.refreshing.Err() }
+func (it indexIterator) Value() ([]byte, error) { return it.refreshing.Value() }
 
 // SeqAtTime is Ledger.SeqAtTime.
 func (a *Archive) SeqAtTime(t int64) (uint64, error) {
@@ -339,3 +363,11 @@ func (a *Archive) ReplaceKey(context.Context, string, nodeapi.KeyReplacement) (n
 func (a *Archive) Record(context.Context, string, string, []byte) error {
 	return readOnlyError(noWrites)
 }
+
+// AddIndex is not supported by a reader.
+func (a *Archive) AddIndex(context.Context, string, index.Definition) error {
+	return readOnlyError(noWrites)
+}
+
+// DropIndex is not supported by a reader.
+func (a *Archive) DropIndex(context.Context, string, string) error { return readOnlyError(noWrites) }

@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// indexPage is the HTML page served at / to browsers if there is no console. It has no scripts and
+// homePage is the HTML page served at / to browsers if there is no console. It has no scripts and
 // loads no resources.
-const indexPage = `<!doctype html>
+const homePage = `<!doctype html>
 <html lang="en"><head><meta charset="utf-8"><title>Scribe Ledger</title>
 <style>body{font:16px/1.5 system-ui,sans-serif;max-width:44rem;margin:3rem auto;padding:0 1rem}
 code,pre{font:14px/1.5 ui-monospace,monospace}pre{background:#8881;padding:.8rem;overflow:auto}</style></head>
@@ -26,13 +26,13 @@ curl http://HOST/verify/greeting</pre>
 </ul></body></html>
 `
 
-// getIndex serves /, which identifies the server and lists its routes.
-func (h healthHandler) getIndex(c *call) error {
+// getHome serves /, which identifies the server and lists its routes.
+func (h healthHandler) getHome(c *call) error {
 	prefix := pathPrefix(c.req.Header)
 	if c.resp.negotiate("text/html") {
 		c.resp.head.add("Content-Type", "text/html; charset=utf-8")
 		c.resp.head.add("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'")
-		c.resp.send(http.StatusOK, []byte(strings.ReplaceAll(indexPage, `href=".`, `href="`+cmp.Or(prefix, "."))))
+		c.resp.send(http.StatusOK, []byte(strings.ReplaceAll(homePage, `href=".`, `href="`+cmp.Or(prefix, "."))))
 		return nil
 	}
 	routes := map[string]string{
@@ -40,6 +40,8 @@ func (h healthHandler) getIndex(c *call) error {
 		"get":         "/v1/get",
 		"history":     "/v1/history/{key}",
 		"range":       "/v1/range",
+		"indexes":     "/v1/index",
+		"query":       "/v1/index/{name}",
 		"batch":       "/v1/batch",
 		"entries":     "/v1/entries",
 		"watch":       "/v1/watch",

@@ -1,0 +1,20 @@
+package httpapi
+
+import (
+	"context"
+
+	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/ledger"
+)
+
+// The model has no indexes. The tests of indexes use real nodes.
+
+func (m *model) Indexes() *index.Table { return nil }
+
+func (m *model) QueryIndex(ledger.IndexQuery) (ledger.IndexIterator, error) {
+	return nil, ledger.ErrIndexNotReady
+}
+
+func (m *model) AddIndex(context.Context, string, index.Definition) error { return index.ErrTooMany }
+
+func (m *model) DropIndex(context.Context, string, string) error { return index.ErrNotFound }

@@ -1,0 +1,160 @@
+package httpapi
+
+import (
+	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/server/feed"
+	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/ledger"
+)
+
+// maxQueryWork limits the lookups for one page of an index query. It is lower than maxScanned,
+// because each lookup is a random read.
+const maxQueryWork = 1 << 14
+
+// queryIndex serves /v1/index/<name>. Its cursor is that of a range over the rows. The cursor need
+// not pin the rows, because a ready index only gains rows for newer documents.
+func (h listHandler) queryIndex(c *call) error {
+	name, err := parseIndexName(c)
+	if err != nil {
+		return err
+	}
+	q, err := c.req.parseQuery()
+	if err != nil {
+		return err
+	}
+	p, err := parsePage(c, &q, "keys_only")
+	if err != nil {
+		return err
+	}
+	f, err := parseFeedFilter(c, &q)
+	if err != nil {
+		return err
+	}
+	iq := ledger.IndexQuery{KeysOnly: !p.values && len(f.Fields) == 0, Yield: c.turn.yield}
+	if iq.History, err = q.getBool("history"); err != nil {
+		return err
+	}
+	if iq.Reverse, err = q.getBool("reverse"); err != nil {
+		return err
+	}
+	start, err := q.parseScanStart()
+	if err != nil {
+		return err
+	}
+	if err := c.read.awaitConsistency(&q); err != nil {
+		return err
+	}
+	x, err := findReadyIndex(c, h.backend.Indexes(), name)
+	if err != nil {
+		return err
+	}
+	if iq.Span, err = q.parseSpan(x.Definition); err != nil {
+		return err
+	}
+	position, isEmpty, err := start.resolve(c, h.backend, cursor{reverse: iq.Reverse, bounds: queryHash(&iq)},
+		[]byte(x.Prefix), access.After(x.Prefix))
+	if err != nil {
+		return err
+	}
+	if p.isSparse = true; isEmpty {
+		return h.sendEmptyList(c, p)
+	}
+	iq.Index, iq.AsOf, iq.Size = x.Definition, position.pinned, h.backend.NextSeq()
+	if c.auth.hasPrefixes() {
+		iq.Visible = c.auth.principal.Covers
+	}
+	if start.from == nil {
+		if err := checkQueryValues(h.backend, &q, iq); err != nil {
+			return err
+		}
+	}
+	return h.sendDocuments(c, iq, &f, p, position)
+}
+
+// sendDocuments sends the results of iq that follow position.
+func (h listHandler) sendDocuments(c *call, iq ledger.IndexQuery, f *listFilter, p page, position cursor) error {
+	whole := iq
+	whole.MaxWork = recheckPages * maxQueryWork
+	f.rewind = func() []*feed.Walk {
+		walk, _ := feed.Query(h.backend, whole)
+		return []*feed.Walk{walk}
+	}
+	if f.prefix.hasRawPlus() {
+		f.spacedPrefix = []byte(f.prefix.withSpaces())
+	}
+	if position.last != nil && iq.Reverse {
+		iq.Rest = &index.Span{Start: iq.Span.Start, End: position.last}
+	} else if position.last != nil {
+		iq.Rest = &index.Span{Start: position.last, End: iq.Span.End}
+	}
+	if !p.ndjson {
+		iq.MaxWork = maxQueryWork
+	}
+	walk, at := feed.Query(h.backend, iq)
+	it := &filteredWalk{Walk: walk, c: c, reader: h.backend, filter: f, query: at}
+	p.next = func([]byte, uint64) string {
+		rest := at.From // the page does not include the current entry
+		if it.truncated {
+			rest = at.After
+		}
+		if iq.Reverse {
+			return position.continueAt(c, rest.End)
+		}
+		return position.continueAt(c, rest.Start)
+	}
+	return h.sendList(c, it, p)
+}
+
+// parseSpan returns the rows of d that eq, from and to select.
+func (q *query) parseSpan(d *index.Definition) (s index.Span, err error) {
+	var values index.Query
+	for _, p := range q.getAll("eq") {
+		values.Eq = append(values.Eq, p.value)
+	}
+	if values.From, _, err = q.get("from"); err != nil {
+		return s, err
+	}
+	if values.To, _, err = q.get("to"); err != nil {
+		return s, err
+	}
+	if s, err = d.Span(values); err != nil {
+		return s, badRequest(err.Error())
+	}
+	return s, nil
+}
+
+// queryHash identifies the rows of a query, and so its index, and the kind of its results.
+func queryHash(iq *ledger.IndexQuery) uint64 {
+	hash := boundsHash(iq.Span.Start, iq.Span.End)
+	if iq.History {
+		return ^hash
+	}
+	return hash
+}
+
+// checkQueryValues returns a problem if a query is empty only because a raw + stands for a space.
+func checkQueryValues(r EntryReader, q *query, iq ledger.IndexQuery) error {
+	spaced, suspects := q.withSpaces("eq", "from", "to")
+	if suspects == nil {
+		return nil
+	}
+	spacedSpan, err := spaced.parseSpan(iq.Index)
+	if err != nil { // a time's offset or a number's exponent
+		return nil
+	}
+	iq.KeysOnly, iq.MaxWork = true, maxQueryWork
+	probe := func(s index.Span) (isFound, isEmpty bool, err error) {
+		iq.Span = s
+		walk, at := feed.Query(r, iq)
+		defer walk.Close()
+		isFound = walk.Next()
+		return isFound, !isFound && !at.IsTruncated && walk.Err() == nil, walk.Err()
+	}
+	if _, isEmpty, err := probe(iq.Span); !isEmpty {
+		return err
+	}
+	if isFound, _, err := probe(spacedSpan); !isFound {
+		return err
+	}
+	return spaceMeant(suspects...)
+}

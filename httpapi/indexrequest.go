@@ -1,0 +1,94 @@
+package httpapi
+
+import (
+	"cmp"
+	"encoding/base64"
+	"strconv"
+	"strings"
+
+	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/server/request"
+	"github.com/scribe-ledger/scribe/internal/storage/index"
+)
+
+// maxIndexBody is large enough for the longest definition, with every byte escaped.
+const maxIndexBody = 32 << 10
+
+// readIndexRequest reads a definition strictly. If a misspelled prefix were ignored, the index would
+// permanently publish field values of the whole ledger.
+func readIndexRequest(c *call) (d index.Definition, err error) {
+	if err := checkJSONType(c.req.Header.Get("Content-Type")); err != nil {
+		c.body.unread = true
+		return d, err
+	}
+	body, err := c.body.readAll(maxIndexBody, func() error {
+		return badRequest("the definition of an index must be at most " + strconv.Itoa(maxIndexBody) + " bytes")
+	})
+	if err != nil {
+		return d, err
+	}
+	hasPrefix := false
+	err = request.DecodeObject(body, func(s *request.Scanner, name string) (known bool, err error) {
+		switch name {
+		case "name":
+			d.Name, err = s.Text()
+		case "prefix", "prefix_b64":
+			if hasPrefix {
+				return true, s.Errorf("prefix and prefix_b64 are mutually exclusive")
+			}
+			hasPrefix = true
+			d.Prefix, err = scanIndexPrefix(s, name == "prefix_b64")
+		case "fields":
+			err = s.Array(func(int) error {
+				f, err := scanIndexField(s)
+				d.Fields = append(d.Fields, f)
+				return err
+			})
+		default:
+			return false, nil
+		}
+		return true, err
+	})
+	if err != nil {
+		return d, err
+	}
+	if err := d.Validate(); err != nil {
+		return d, badRequest(access.Redact(err.Error()))
+	}
+	return d, nil
+}
+
+func scanIndexPrefix(s *request.Scanner, isBase64 bool) (string, error) {
+	text, err := s.Text()
+	if err != nil || !isBase64 {
+		return text, err
+	}
+	prefix, err := base64.StdEncoding.Strict().DecodeString(text)
+	if err != nil {
+		return "", s.Errorf("prefix_b64 must be standard base64 with padding")
+	}
+	return string(prefix), nil
+}
+
+func scanIndexField(s *request.Scanner) (index.Field, error) {
+	var path, kind string
+	err := s.Object(func(name string) (known bool, err error) {
+		switch {
+		case name == "path":
+			path, err = s.Text()
+		case name != "type":
+			return false, nil
+		case !s.Null():
+			kind, err = s.Text()
+		}
+		return true, err
+	})
+	if err != nil {
+		return index.Field{}, err
+	}
+	f, err := index.NewField(path, cmp.Or(index.Type(strings.ToLower(kind)), index.Text))
+	if err != nil {
+		return f, badRequest(err.Error())
+	}
+	return f, nil
+}
