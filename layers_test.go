@@ -63,7 +63,7 @@ var layers = []map[string]string{
 		"internal/security/trust": "plaintext sign tlog vfs",
 	},
 	{
-		"client":                 "access backoff certs evidence jsonfilter merkle plaintext position reload sign tlog trust",
+		"client":                 "access backoff certs evidence index jsonfilter merkle plaintext position reload sign tlog trust",
 		"internal/cluster/clock": "merkle sign wire",
 		"internal/server/config": "bootstrap objstore plaintext sign",
 		"ledger/command":         "access index manifest merkle sign tlog wire",

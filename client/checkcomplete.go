@@ -136,7 +136,7 @@ func (p *Complete) addRun(w *wireRun, d *tlog.Descriptor) error {
 			return invalidProof("leaf", "the range may have more records between leaves %d and %d of segment %s",
 				ordinals[i-1], ordinals[i], d.ID())
 		}
-		if r.Seq < p.AsOf && isVersionIn(&r, p.Start, p.End) {
+		if r.Seq < p.AsOf && isClientVersionIn(&r, p.Start, p.End) {
 			p.Newest = append(p.Newest, r)
 		}
 	}
@@ -159,6 +159,9 @@ func (p *Complete) startsAfter(r *tlog.Record) bool {
 // endsBefore reports whether a run that ends at r misses no newest version in the range. If r has
 // the range's last possible key, any later records of that key are older versions.
 func (p *Complete) endsBefore(r *tlog.Record) bool {
+	if isIndexRecord(r) {
+		return true
+	}
 	if r.Op == tlog.OpSegment || p.End == "" {
 		return false
 	}

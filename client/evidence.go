@@ -20,6 +20,9 @@ type EvidenceOptions struct {
 	// The period either ends with AsOfTime, or starts at FromTime and ends before ToTime. Each can
 	// be zero. Without an end, or with an end in the future, the period ends now.
 	AsOfTime, FromTime, ToTime time.Time
+	// Query, if set, selects the documents that an index finds, instead of a key range and a period.
+	// History then selects every matching put. Of the times, only AsOfTime can be set.
+	Query *IndexQuery
 }
 
 // maxClockSkew is how long ago a period may end, if the server has chosen its end.
@@ -34,6 +37,9 @@ const maxClockSkew = 5 * time.Minute
 // with CodeEvidenceTooLarge or CodePeriodNotProvable if the server cannot make the file, and
 // ErrUnprovable if the server is too old.
 func (c *Client) MakeEvidence(ctx context.Context, o EvidenceOptions) (*EvidenceFile, error) {
+	if o.Query != nil {
+		return c.makeIndexEvidence(ctx, &o)
+	}
 	want, err := o.toClaim()
 	if err != nil {
 		return nil, err
@@ -62,10 +68,15 @@ func (c *Client) MakeEvidence(ctx context.Context, o EvidenceOptions) (*Evidence
 			return nil, err
 		}
 	}
+	return c.trustFile(&s.attestation)
+}
+
+// trustFile verifies a file with the client's verifier keys, if it has any.
+func (c *Client) trustFile(a *attestation) (*EvidenceFile, error) {
 	if !c.verifiesReads() {
-		return s.toFile(s.key), nil
+		return a.toFile(), nil
 	}
-	return s.trust(c.verifiersOf(s.chain.checkpoint.Origin))
+	return a.trust(c.verifiersOf(a.chain.checkpoint.Origin))
 }
 
 // checkChosenEnd checks a period that the server has ended for a request made at the time began.

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/base/evidence"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -14,13 +13,10 @@ import (
 // A statement is what an evidence document proves to someone who trusts its checkpoint. The rules
 // are those of docs/reference/format/evidence.md.
 type statement struct {
-	document string
-	key      string // the key that the document names; it has signed, but need not be trusted
-	claim    evidence.Claim
-	keys     readRange
-	chain    *segmentChain
-	after    tlog.Record
-	records  []EvidenceRecord
+	attestation
+	claim evidence.Claim
+	keys  readRange
+	after tlog.Record
 
 	inside    map[uint64]bool // the seqs of the revealed versions in keys
 	neighbors map[string]bool // the keys of the other revealed versions
@@ -32,7 +28,7 @@ func checkStatement(document string) (_ *statement, err error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &statement{document: document, key: *w.VerifierKey, inside: make(map[uint64]bool), neighbors: make(map[string]bool)}
+	s := &statement{inside: make(map[uint64]bool), neighbors: make(map[string]bool)}
 	if s.claim, err = w.Claim.parse(); err != nil {
 		return nil, invalidProof("claim", "%w", err)
 	}
@@ -40,10 +36,11 @@ func checkStatement(document string) (_ *statement, err error) {
 	if s.keys.end != "" && s.keys.start >= s.keys.end {
 		return nil, invalidProof("claim", "the key range is empty")
 	}
-	if s.chain, err = openSegments(w.Checkpoint, w.AsOf, []string{s.key}); err != nil {
+	if s.attestation, err = w.open(document); err != nil {
 		return nil, err
 	}
-	if *w.ID != s.claim.ID(&s.chain.checkpoint).String() {
+	f := &s.file
+	if f.ID = s.claim.ID(&s.chain.checkpoint); *w.ID != f.ID.String() {
 		return nil, invalidProof("claim", "the keys, period or checkpoint differ from the file's id")
 	}
 	var versions []tlog.Record
@@ -55,29 +52,24 @@ func checkStatement(document string) (_ *statement, err error) {
 	if err := s.checkPeriod(w); err != nil {
 		return nil, err
 	}
-	if s.records, err = matchRecords(w.Records, s.selectResult(versions), s.claim.Values); err != nil {
+	if f.Records, err = matchRecords(w.Records, s.selectResult(versions), s.claim.Values); err != nil {
 		return nil, err
 	}
+	f.Claim, f.NeighborKeys, f.OtherRecords = optionsOf(&s.claim), slices.Sorted(maps.Keys(s.neighbors)), len(s.inside)-len(f.Records)
 	return s, nil
 }
 
 // appendVersions verifies the next segment, and appends its versions in the range and the period.
 func (s *statement) appendVersions(dst []tlog.Record, w *wireSegment) ([]tlog.Record, error) {
-	d, err := s.chain.verifyNext(&w.wireRecorded)
-	if err != nil {
-		return nil, err
-	}
-	if !w.isCompact() {
-		return nil, invalidProof("document", "a field of the compact form is missing from segment %s", d.ID())
-	}
-	records, ordinals, err := w.verify(&d)
+	d, records, ordinals, err := s.chain.verifyCompact(w)
 	if err != nil {
 		return nil, err
 	}
 	if ordinals[0] > 0 && !isBefore(&records[0], s.keys.start) {
 		return nil, invalidProof("leaf", "the range may have more records before leaf %d of segment %s", ordinals[0], d.ID())
 	}
-	if last := len(records) - 1; ordinals[last] < d.Entries-1 && (s.keys.end == "" || isBefore(&records[last], s.keys.end)) {
+	if last := len(records) - 1; ordinals[last] < d.Entries-1 && !isIndexRecord(&records[last]) &&
+		(s.keys.end == "" || isBefore(&records[last], s.keys.end)) {
 		return nil, invalidProof("leaf", "%w after leaf %d of segment %s", errOpenEnded, ordinals[last], d.ID())
 	}
 	for i := range records {
@@ -86,7 +78,7 @@ func (s *statement) appendVersions(dst []tlog.Record, w *wireSegment) ([]tlog.Re
 			return nil, invalidProof("leaf", "the range may have more records between leaves %d and %d of segment %s",
 				ordinals[i-1], ordinals[i], d.ID())
 		}
-		if s.reveal(r); isVersionIn(r, s.keys.start, s.keys.end) && r.Time >= s.claim.From && r.Time < s.claim.To {
+		if s.reveal(r); isClientVersionIn(r, s.keys.start, s.keys.end) && r.Time >= s.claim.From && r.Time < s.claim.To {
 			dst = append(dst, *r)
 		}
 	}
@@ -129,7 +121,7 @@ func (s *statement) checkPeriod(w *wireEvidence) (err error) {
 // reveal notes that the document shows r.
 func (s *statement) reveal(r *tlog.Record) {
 	switch key := string(r.Key); {
-	case r.Op == tlog.OpSegment:
+	case r.Op == tlog.OpSegment || isIndexRecord(r):
 	case s.keys.contains(key):
 		s.inside[r.Seq] = true
 	default:
@@ -145,31 +137,4 @@ func (s *statement) selectResult(versions []tlog.Record) []tlog.Record {
 		return versions
 	}
 	return slices.DeleteFunc(newestByKey(versions), func(r tlog.Record) bool { return r.Op == tlog.OpDelete })
-}
-
-// trust returns the file if one of the verifier keys has signed its checkpoint.
-func (s *statement) trust(verifiers []string) (*EvidenceFile, error) {
-	note := s.chain.note
-	if err := openSigned(note, s.chain.checkpoint, verifiers); err != nil {
-		return nil, err
-	}
-	key := s.key
-	if !slices.Contains(verifiers, key) { // During a rotation, two keys sign.
-		key = verifiers[slices.IndexFunc(verifiers, func(v string) bool { return openSigned(note, s.chain.checkpoint, []string{v}) == nil })]
-	}
-	return s.toFile(key), nil
-}
-
-func (s *statement) toFile(verifier string) *EvidenceFile {
-	c := s.chain.checkpoint
-	f := &EvidenceFile{ID: s.claim.ID(&c), Claim: optionsOf(&s.claim), Records: s.records,
-		Checkpoint: SignedCheckpoint{c, s.chain.note}, VerifierKey: verifier, document: s.document,
-		NeighborKeys: slices.Sorted(maps.Keys(s.neighbors)), OtherRecords: len(s.inside) - len(s.records)}
-	signers, _ := signersOf(s.chain.note)
-	for _, signer := range signers {
-		if name, _, _ := strings.Cut(signer, "+"); name != c.Origin && !slices.Contains(f.Cosigners, name) {
-			f.Cosigners = append(f.Cosigners, name)
-		}
-	}
-	return f
 }

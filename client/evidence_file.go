@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	_ "embed"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -27,22 +28,70 @@ var (
 	knownPages string // the SHA-256 of every released page, one per line
 )
 
-// An EvidenceFile is a verified statement of the records that a key range has in a period. Its
-// fields describe the file; changing them does not change it.
+// An EvidenceFile is a verified statement of the records that a key range has in a period, or of the
+// answer to an index query. Its fields describe the file; changing them does not change it.
 type EvidenceFile struct {
 	ID    merkle.Hash     // names the claim and the checkpoint, such as on paper
-	Claim EvidenceOptions // exactly one of AsOfTime and ToTime is set
-	// Records has all records that Claim selects: in seq order with History, and otherwise in key
-	// order.
+	Claim EvidenceOptions // exactly one of AsOfTime, ToTime and Query is set
+	// Records has all records that Claim selects: in the order of the index with Query, in seq order
+	// with History, and otherwise in key order.
 	Records     []EvidenceRecord
 	Checkpoint  SignedCheckpoint
 	VerifierKey string   // the key with which the checkpoint was verified; see [Fingerprint]
 	Cosigners   []string // names of the other signers, such as witnesses; verified only by a Policy
 	// The proofs also reveal records that are not in Records: everything except their values.
-	NeighborKeys []string // their keys outside the claimed range, sorted
-	OtherRecords int      // their number inside the range: superseded, deleted or outside the period
+	NeighborKeys []string       // their keys outside the claimed range, sorted
+	OtherRecords int            // their number inside the range: superseded, deleted or outside the period
+	Index        *IndexEvidence // set if Claim.Query is; NeighborKeys then has all keys that are not in Records
 
 	document string
+}
+
+// An attestation is a file that is valid under the key that it names, which need not be trusted.
+type attestation struct {
+	file  EvidenceFile // without its checkpoint and cosigners
+	chain *segmentChain
+}
+
+// checkDocument verifies a document in either format with the key that it names.
+func checkDocument(document string) (*attestation, error) {
+	s, err := checkStatement(document)
+	if err == nil {
+		return &s.attestation, nil
+	}
+	answer, indexErr := checkIndexStatement(document)
+	switch {
+	case errors.Is(indexErr, errOtherFormat):
+		return nil, err
+	case indexErr != nil:
+		return nil, indexErr
+	}
+	return answer.toAttestation()
+}
+
+// trust returns the file if one of the verifier keys has signed its checkpoint.
+func (a *attestation) trust(verifiers []string) (*EvidenceFile, error) {
+	note, c := a.chain.note, a.chain.checkpoint
+	if err := openSigned(note, c, verifiers); err != nil {
+		return nil, err
+	}
+	f := a.toFile()
+	if !slices.Contains(verifiers, f.VerifierKey) { // During a rotation, two keys sign.
+		f.VerifierKey = verifiers[slices.IndexFunc(verifiers, func(v string) bool { return openSigned(note, c, []string{v}) == nil })]
+	}
+	return f, nil
+}
+
+func (a *attestation) toFile() *EvidenceFile {
+	f := a.file
+	f.Checkpoint = SignedCheckpoint{a.chain.checkpoint, a.chain.note}
+	signers, _ := signersOf(a.chain.note)
+	for _, signer := range signers {
+		if name, _, _ := strings.Cut(signer, "+"); name != f.Checkpoint.Origin && !slices.Contains(f.Cosigners, name) {
+			f.Cosigners = append(f.Cosigners, name)
+		}
+	}
+	return &f
 }
 
 // An EvidenceRecord is a put or a delete in an evidence file.
@@ -60,11 +109,11 @@ func CheckEvidence(data []byte, verifiers ...string) (*EvidenceFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	s, err := checkStatement(document)
+	a, err := checkDocument(document)
 	if err != nil {
 		return nil, err
 	}
-	return s.trust(strings.Fields(strings.Join(verifiers, " ")))
+	return a.trust(strings.Fields(strings.Join(verifiers, " ")))
 }
 
 // EvidenceKey returns the verifier key that an evidence file names, without verifying the file.
@@ -73,6 +122,11 @@ func CheckEvidence(data []byte, verifiers ...string) (*EvidenceFile, error) {
 func EvidenceKey(data []byte) (string, error) {
 	document, err := documentOf(data)
 	if err != nil {
+		return "", err
+	}
+	if w, err := decodeIndexProof(document); err == nil {
+		return *w.VerifierKey, nil
+	} else if !errors.Is(err, errOtherFormat) {
 		return "", err
 	}
 	w, err := decodeEvidence(document)

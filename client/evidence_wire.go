@@ -15,17 +15,22 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-type wireEvidence struct {
+// wireStatement holds the fields that both formats of evidence have.
+type wireStatement struct {
 	Format      *string              `json:"format"`
 	ID          *string              `json:"id"`
-	Claim       *wireClaim           `json:"claim"`
 	Records     []wireEvidenceRecord `json:"records"`
 	VerifierKey *string              `json:"verifier_key"`
 	Checkpoint  *string              `json:"checkpoint"`
 	AsOf        *uint64              `json:"as_of"`
-	Before      *wireIncluded        `json:"before"`
-	After       *wireIncluded        `json:"after"`
 	Segments    []wireSegment        `json:"segments"`
+}
+
+type wireEvidence struct {
+	wireStatement
+	Claim  *wireClaim    `json:"claim"`
+	Before *wireIncluded `json:"before"`
+	After  *wireIncluded `json:"after"`
 }
 
 type wireClaim struct {
@@ -64,16 +69,31 @@ func decodeEvidence(document string) (*wireEvidence, error) {
 	err := decodeExact(document, &w)
 	switch {
 	case w.Format != nil && *w.Format != evidence.Format:
-		return nil, invalidProof("document", "the file has the format %.40q, but this version of Scribe reads only %s", *w.Format, evidence.Format)
+		return nil, invalidProof("document", "the file has the format %.40q, but this version of Scribe reads only %s and %s",
+			*w.Format, evidence.Format, evidence.IndexFormat)
 	case err != nil:
 		return nil, invalidProof("document", "%w", err)
-	case w.Format == nil || w.ID == nil || w.Claim == nil || w.Records == nil || w.VerifierKey == nil || w.After == nil || w.Segments == nil:
-		return nil, invalidProof("document", "a required field is missing: format, id, claim, records, verifier_key, after or segments")
+	case w.Claim == nil || w.After == nil:
+		return nil, invalidProof("document", "a required field is missing: claim or after")
+	}
+	return &w, w.checkFields()
+}
+
+func (w *wireStatement) checkFields() error {
+	if w.Format == nil || w.ID == nil || w.Records == nil || w.VerifierKey == nil || w.Segments == nil {
+		return invalidProof("document", "a required field is missing: format, id, records, verifier_key or segments")
 	}
 	if _, err := note.NewVerifier(*w.VerifierKey); err != nil || strings.ContainsAny(*w.VerifierKey, "\r\n") {
-		return nil, invalidProof("document", "verifier_key is malformed")
+		return invalidProof("document", "verifier_key is malformed")
 	}
-	return &w, nil
+	return nil
+}
+
+// open verifies the checkpoint of a document with the key that it names.
+func (w *wireStatement) open(document string) (a attestation, err error) {
+	a.file.document, a.file.VerifierKey = document, *w.VerifierKey
+	a.chain, err = openSegments(w.Checkpoint, w.AsOf, []string{*w.VerifierKey})
+	return a, err
 }
 
 func (w *wireClaim) parse() (c evidence.Claim, err error) {

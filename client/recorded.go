@@ -56,6 +56,7 @@ type segmentChain struct {
 	note       string
 	next       uint64 // the next segment must end just before this seq
 	recorded   time.Time
+	entries    []tlog.Record // that record the segments so far
 }
 
 // openSegments parses and verifies the checkpoint of a proof that covers asOf entries.
@@ -106,8 +107,20 @@ func (s *segmentChain) verifyNext(w *wireRecorded) (d tlog.Descriptor, err error
 	if s.recorded.IsZero() {
 		s.recorded = time.UnixMicro(r.Time).UTC()
 	}
-	s.next = d.FirstSeq
+	s.next, s.entries = d.FirstSeq, append(s.entries, r)
 	return d, nil
+}
+
+// verifyCompact verifies the next segment and its leaves, which must be in the compact form.
+func (s *segmentChain) verifyCompact(w *wireSegment) (d tlog.Descriptor, records []tlog.Record, ordinals []uint64, err error) {
+	if d, err = s.verifyNext(&w.wireRecorded); err != nil {
+		return d, nil, nil, err
+	}
+	if !w.isCompact() {
+		return d, nil, nil, invalidProof("document", "a field of the compact form is missing from segment %s", d.ID())
+	}
+	records, ordinals, err = w.verify(&d)
+	return d, records, ordinals, err
 }
 
 // parseSegmentLeaf parses a record of a segment, and checks that its seq is in the segment's range.

@@ -92,7 +92,7 @@ func (c *Client) extendToPin(ctx context.Context, fetch sealedProof, keys span, 
 // is unbounded.
 func (x *extent) versionsIn(start, end string) (out []tlog.Record) {
 	for _, r := range x.unsealed {
-		if isVersionIn(&r, start, end) {
+		if isClientVersionIn(&r, start, end) {
 			out = append(out, r)
 		}
 	}
@@ -101,6 +101,11 @@ func (x *extent) versionsIn(start, end string) (out []tlog.Record) {
 
 func isVersionIn(r *tlog.Record, start, end string) bool {
 	return r.Op != tlog.OpSegment && string(r.Key) >= start && (end == "" || string(r.Key) < end)
+}
+
+// isClientVersionIn is like isVersionIn, but excludes index entries, which no range contains.
+func isClientVersionIn(r *tlog.Record, start, end string) bool {
+	return isVersionIn(r, start, end) && !isIndexRecord(r)
 }
 
 // addAsOf requests a proof that covers at least size entries. In a localRead, a size of 0 keeps the

@@ -39,6 +39,7 @@ type vector struct {
 
 		From, To, Since string
 		Changes         []string
+		Page            bool
 		Now             time.Time
 	}
 
@@ -51,7 +52,7 @@ func TestVectors(t *testing.T) {
 	for kind, verify := range map[string]func(*vector) (vectorResult, error){
 		"checkpoint": (*vector).checkpoint, "inclusion": (*vector).inclusion, "portable": (*vector).portable,
 		"consistency": (*vector).consistency, "latest": (*vector).latest, "history": (*vector).history,
-		"range": (*vector).keyRange, "trust": (*vector).trust, "evidence": (*vector).evidence,
+		"range": (*vector).keyRange, "trust": (*vector).trust, "evidence": (*vector).evidence, "index": (*vector).index,
 	} {
 		var vectors []*vector
 		text, err := os.ReadFile("../sdk/testdata/" + kind + ".json")
@@ -219,9 +220,30 @@ func (v *vector) evidence() (vectorResult, error) {
 	if fileErr != nil {
 		return nil, fileErr
 	}
-	if f.Claim.AsOfTime.IsZero() == f.Claim.ToTime.IsZero() {
+	if f.Claim.Query == nil && f.Claim.AsOfTime.IsZero() == f.Claim.ToTime.IsZero() {
 		v.t.Errorf("%s: the claim must have exactly one end: %+v", v.Name, f.Claim)
 	}
+	return describeFile(f), nil
+}
+
+// index verifies an evidence file, or a page as a client does that has requested one.
+func (v *vector) index() (vectorResult, error) {
+	if !v.Request.Page {
+		return v.evidence()
+	}
+	s, err := checkIndexStatement(v.Proof)
+	if err != nil {
+		return nil, err
+	}
+	s.describe()
+	f, err := s.trust(v.Keys)
+	if err != nil {
+		return nil, err
+	}
+	return describeFile(f), nil
+}
+
+func describeFile(f *EvidenceFile) vectorResult {
 	records, neighbors := []any{}, []any{}
 	for _, e := range f.Records {
 		records = append(records, describeRecord(&e.Record))
@@ -229,8 +251,14 @@ func (v *vector) evidence() (vectorResult, error) {
 	for _, key := range f.NeighborKeys {
 		neighbors = append(neighbors, base64.StdEncoding.EncodeToString([]byte(key)))
 	}
-	return vectorResult{"checkpoint": describeCheckpoint(f.Checkpoint.Checkpoint), "id": f.ID.String(), "records": records,
-		"neighbor_keys_b64": neighbors, "other_records": fmt.Sprint(f.OtherRecords)}, nil
+	got := vectorResult{"checkpoint": describeCheckpoint(f.Checkpoint.Checkpoint), "id": f.ID.String(), "records": records,
+		"neighbor_keys_b64": neighbors}
+	if f.Index != nil {
+		got["size"], got["other_rows"] = fmt.Sprint(f.Index.Size), fmt.Sprint(len(f.Index.OtherRows))
+	} else {
+		got["other_records"] = fmt.Sprint(f.OtherRecords)
+	}
+	return got
 }
 
 func (v *vector) trust() (vectorResult, error) {

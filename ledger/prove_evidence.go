@@ -176,16 +176,21 @@ func (s *selection) add(version *Entry) {
 			return
 		}
 	}
+	s.versions = append(s.versions, s.size.addVersion(version, s.Values))
+}
+
+// addVersion counts a version of the result, and returns a copy that has its value only if that is
+// requested and small.
+func (s *EvidenceSize) addVersion(version *Entry, values bool) Entry {
 	e := *version
 	e.Sum()
 	e.Key, e.Value = bytes.Clone(e.Key), nil
-	if s.Values {
-		if s.size.ValueBytes += int(e.ValueSize); e.ValueSize <= maxEvidenceValue {
+	if s.Versions++; values {
+		if s.ValueBytes += int(e.ValueSize); e.ValueSize <= maxEvidenceValue {
 			e.Value = bytes.Clone(version.Value)
 		}
 	}
-	s.versions = append(s.versions, e)
-	s.size.Versions++
+	return e
 }
 
 // step counts a key or version of r, and reports the progress at intervals.

@@ -60,14 +60,22 @@ func (r *run) appendHead() error {
 	if r.head == nil {
 		return nil
 	}
-	e := *r.head
-	e.Sum()
-	record, err := tlog.AppendRecord(nil, &e.Record)
+	record, err := r.t.encodeRecord(*r.head)
 	if err != nil {
-		return r.t.corruptError(fmt.Sprintf("entry %d: %v", e.Seq, err))
+		return err
 	}
 	r.records, r.ordinals, r.bytes = append(r.records, record), append(r.ordinals, r.at), r.bytes+len(record)
 	return r.seek(r.at + 1)
+}
+
+// encodeRecord returns the canonical record of one of the link's entries.
+func (t *link) encodeRecord(e Entry) ([]byte, error) {
+	e.Sum()
+	record, err := tlog.AppendRecord(make([]byte, 0, recordOverhead+len(e.Key)+len(e.ContentType)+len(e.Principal)), &e.Record)
+	if err != nil {
+		return nil, t.corruptError(fmt.Sprintf("entry %d: %v", e.Seq, err))
+	}
+	return record, nil
 }
 
 // countVersions sets pending to the number of versions of key, from head onwards, with a seq of at

@@ -46,15 +46,26 @@ func (c *Claim) Times() (from, to, asOf string) {
 
 // ID returns the hash that names the claim under a checkpoint.
 func (c *Claim) ID(checkpoint *tlog.Checkpoint) merkle.Hash {
-	b64 := func(s string) string { return base64.StdEncoding.EncodeToString([]byte(s)) }
-	digit := map[bool]int{true: 1}
 	from, to, asOf := c.Times()
+	return hashLines(Format, checkpoint, b64(c.Prefix), b64(c.Start), b64(c.End), digit(c.History), digit(c.Values), from, to, asOf)
+}
+
+// hashLines returns the id of a document, given the lines that describe its claim.
+func hashLines(format string, checkpoint *tlog.Checkpoint, claim ...any) merkle.Hash {
 	var text []byte
-	for _, line := range []any{Format, checkpoint.Origin, checkpoint.Size, b64(string(checkpoint.Root[:])),
-		b64(c.Prefix), b64(c.Start), b64(c.End), digit[c.History], digit[c.Values], from, to, asOf} {
+	for _, line := range append([]any{format, checkpoint.Origin, checkpoint.Size, b64(checkpoint.Root[:])}, claim...) {
 		text = fmt.Appendln(text, line)
 	}
 	return sha256.Sum256(text)
+}
+
+func b64[T string | []byte](b T) string { return base64.StdEncoding.EncodeToString([]byte(b)) }
+
+func digit(b bool) int {
+	if b {
+		return 1
+	}
+	return 0
 }
 
 // FormatTime formats microseconds since the epoch with TimeLayout.

@@ -1,3 +1,4 @@
-// Package evidence defines the claim of an evidence file, which the node that builds the file and
-// the client that verifies it must interpret identically. See docs/reference/format/evidence.md.
+// Package evidence defines the claims of evidence files, which the node that builds a file and the
+// client that verifies it must interpret identically. See evidence.md and index-proof.md in
+// docs/reference/format.
 package evidence

@@ -27,6 +27,11 @@ func IsRecord(r *tlog.Record) bool { return r.Principal == Principal }
 // IsReserved reports whether key has the prefix Root.
 func IsReserved(key []byte) bool { return len(key) >= len(Root) && string(key[:len(Root)]) == Root }
 
+// IsRow reports whether key, which must be that of an index entry, is the key of a row.
+func IsRow(key []byte) bool {
+	return len(key) >= len(rowPrefix) && string(key[:len(rowPrefix)]) == rowPrefix
+}
+
 // DefinitionKey returns the key of the entries that define the named index.
 func DefinitionKey(name string) []byte { return []byte(definitionPrefix + name) }
 

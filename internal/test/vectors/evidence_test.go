@@ -15,6 +15,10 @@ func evidenceVectors(s *suite) {
 	forgeRecordList(s)
 	forgeClaims(s)
 	forgeEvidenceDocument(s)
+	fenceVectors(s, func(l *ledger, start string, positions ...int) (request, proof, want object) {
+		st := l.state(start, "").showing(0, positions...)
+		return object{}, st.file(), st.result()
+	})
 }
 
 func (s *suite) acceptStatement(name string, st statement) *vector {

@@ -52,7 +52,7 @@ func rangeRequest(start, end string) object {
 func (l *ledger) rangeResult(start, end string, asOf uint64) object {
 	newest := make(map[string]*entry)
 	for _, e := range l.entries {
-		if key := string(e.Key); e.Op != tlog.OpSegment && e.Seq < asOf && key >= start && (end == "" || key < end) {
+		if key := string(e.Key); e.Op != tlog.OpSegment && !e.isIndexEntry() && e.Seq < asOf && key >= start && (end == "" || key < end) {
 			newest[key] = e
 		}
 	}
@@ -92,6 +92,9 @@ func rangeVectors(s *suite) {
 	}
 	s.reject("whole ledger without start", rangeRequest("", ""), new(ledger).claimRange("", "").without("start"), "missing")
 	s.reject("empty ledger without segments", rangeRequest("", ""), new(ledger).claimRange("", "").without("segments"), "missing")
+	fenceVectors(s, func(l *ledger, start string, positions ...int) (request, proof, want object) {
+		return rangeRequest(start, ""), l.claimRange(start, "", l.chain[0].multi(positions...)), l.rangeResult(start, "", l.asOf())
+	})
 }
 
 // formVectors adds the vectors that apply to both forms.

@@ -70,7 +70,7 @@ func (s statement) bounds() (lo, hi string) {
 
 func (s statement) hasKey(e *entry) bool {
 	lo, hi := s.bounds()
-	return !e.isBefore(lo) && (hi == "" || e.isBefore(hi))
+	return !e.isIndexEntry() && !e.isBefore(lo) && (hi == "" || e.isBefore(hi))
 }
 
 func (s statement) positions(g *segment) (out []int) {
@@ -170,7 +170,7 @@ func (s statement) result() object {
 	records, inside, outside := s.selectFrom(s.l.entries), map[*entry]bool{}, map[string]bool{}
 	for _, e := range append(s.leaves(), s.before, s.after) {
 		switch {
-		case e == nil || e.Op == tlog.OpSegment:
+		case e == nil || e.Op == tlog.OpSegment || e.isIndexEntry():
 		case s.hasKey(e):
 			inside[e] = true
 		default:

@@ -14,7 +14,7 @@ func TestVectorsAreCurrent(t *testing.T) {
 	for kind, generate := range map[string]func(*suite){
 		"checkpoint": checkpointVectors, "inclusion": inclusionVectors, "portable": portableVectors,
 		"consistency": consistencyVectors, "latest": latestVectors, "history": historyVectors,
-		"range": rangeVectors, "trust": trustVectors, "evidence": evidenceVectors,
+		"range": rangeVectors, "trust": trustVectors, "evidence": evidenceVectors, "index": indexVectors,
 	} {
 		var s suite
 		generate(&s)
@@ -25,16 +25,21 @@ func TestVectorsAreCurrent(t *testing.T) {
 			}
 			names[v.Name] = true
 		}
-		name, want := filepath.Join("../../../sdk/testdata", kind+".json"), encodeJSON(s.vectors, " ")
-		if os.Getenv("UPDATE_VECTORS") != "" {
-			if err := os.WriteFile(name, []byte(want), 0o644); err != nil {
-				t.Fatal(err)
-			}
+		checkFile(t, kind, s.vectors)
+	}
+	checkFile(t, "index_spans", spanVectors())
+}
+
+func checkFile(t *testing.T, kind string, vectors any) {
+	name, want := filepath.Join("../../../sdk/testdata", kind+".json"), encodeJSON(vectors, " ")
+	if os.Getenv("UPDATE_VECTORS") != "" {
+		if err := os.WriteFile(name, []byte(want), 0o644); err != nil {
+			t.Fatal(err)
 		}
-		got, err := os.ReadFile(name)
-		if err != nil || string(bytes.ReplaceAll(got, []byte("\r\n"), []byte("\n"))) != want {
-			t.Errorf("%s is not current (%v): run UPDATE_VECTORS=1 go test ./internal/test/vectors", name, err)
-		}
+	}
+	got, err := os.ReadFile(name)
+	if err != nil || string(bytes.ReplaceAll(got, []byte("\r\n"), []byte("\n"))) != want {
+		t.Errorf("%s is not current (%v): run UPDATE_VECTORS=1 go test ./internal/test/vectors", name, err)
 	}
 }
 

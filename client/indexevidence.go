@@ -1,0 +1,144 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/base/evidence"
+	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// An IndexQuery selects the documents of an evidence file by their field values.
+type IndexQuery struct {
+	Index    string
+	Eq       []string // the values of the leading fields
+	From, To string   // bound the next field unless they are empty; To is exclusive
+	AsOfSeq  *uint64  // nil means now; cannot be combined with AsOfTime
+}
+
+// IndexEvidence describes the answer to an IndexQuery.
+type IndexEvidence struct {
+	// The proven definition of the index. Check that it has the fields that you expect.
+	Prefix string
+	Fields []string // as path:type
+	// The documents are as of the ledger's first Size entries. These include every entry with a time
+	// before CompleteBefore.
+	Size           uint64
+	CompleteBefore time.Time
+	// OtherRows has the rows outside the query that the file reveals, with their field values.
+	OtherRows []OtherRow
+}
+
+// An OtherRow is a row that an evidence file reveals. A row of another index cannot be decoded
+// without that index's definition, and has the zero value.
+type OtherRow struct {
+	Key    string   // of the row's document
+	Values []string // one for each field
+}
+
+// makeIndexEvidence implements MakeEvidence for a query.
+func (c *Client) makeIndexEvidence(ctx context.Context, o *EvidenceOptions) (*EvidenceFile, error) {
+	q := o.Query
+	switch {
+	case o.Prefix+o.Start+o.End != "" || !o.FromTime.IsZero() || !o.ToTime.IsZero():
+		return nil, errors.New("client: Query cannot be combined with Prefix, Start, End, FromTime or ToTime")
+	case q.AsOfSeq != nil && !o.AsOfTime.IsZero():
+		return nil, errors.New("client: AsOfSeq cannot be combined with AsOfTime")
+	}
+	p := queryProver{c: c, want: evidence.IndexClaim{Index: q.Index, Eq: q.Eq, From: q.From, To: q.To, History: o.History, Values: !o.NoValues}}
+	now, err := c.coverOwnWrites(ctx)
+	if err != nil {
+		return nil, err
+	}
+	switch p.want.Size = now.Size; {
+	case q.AsOfSeq != nil && *q.AsOfSeq < now.Size:
+		p.want.Size = *q.AsOfSeq + 1
+	case !o.AsOfTime.IsZero():
+		if p.want.Size, err = c.records.proveTimeBoundary(ctx, o.AsOfTime, now); err != nil {
+			return nil, proofRequestError("proving the time", err)
+		}
+		if p.want.Size == 0 {
+			return nil, fmt.Errorf("%w: the ledger has no entry as early as %s", ErrUnprovable, o.AsOfTime.UTC().Format(timeLayout))
+		}
+	}
+	// A file cannot be extended with later entries, so its segments must cover the whole answer.
+	s, _, err := p.fetchFirst(ctx, p.want.Size)
+	if err != nil {
+		return nil, err
+	}
+	a, err := s.toAttestation()
+	if err != nil {
+		return nil, err
+	}
+	return c.trustFile(a)
+}
+
+// coverOwnWrites returns a current checkpoint that covers the client's receipts.
+func (c *Client) coverOwnWrites(ctx context.Context) (tlog.Checkpoint, error) {
+	now, err := c.currentCheckpoint(ctx)
+	if known := c.own.knownSize(); err == nil && known > now.Size {
+		return c.awaitCheckpoint(ctx, known)
+	}
+	return now, err
+}
+
+// toAttestation returns the statement as an evidence file, which must not be a page.
+func (s *indexStatement) toAttestation() (*attestation, error) {
+	if s.claim.PageEnd != nil {
+		return nil, invalidProof("claim", "the file is one page of an answer, and not all of it")
+	}
+	s.describe()
+	return &s.attestation, nil
+}
+
+// describe sets the fields of s.file.
+func (s *indexStatement) describe() {
+	c := &s.claim
+	answer := &IndexEvidence{Prefix: s.definition.Prefix, Size: c.Size}
+	for _, f := range s.definition.Fields {
+		answer.Fields = append(answer.Fields, f.Path+":"+string(f.Type))
+	}
+	neighbors := make(map[string]bool)
+	shown := [][]tlog.Record{s.chain.entries}
+	for i := range s.segments {
+		shown = append(shown, s.segments[i].records)
+	}
+	for _, records := range shown {
+		for i := range records {
+			s.reveal(&records[i], answer, neighbors)
+		}
+	}
+	for i := range s.records {
+		delete(neighbors, string(s.records[i].Key))
+	}
+	s.file.ID, s.file.Records, s.file.Index = c.ID(&s.chain.checkpoint), s.records, answer
+	s.file.NeighborKeys = slices.Sorted(maps.Keys(neighbors))
+	s.file.Claim = EvidenceOptions{History: c.History, NoValues: !c.Values,
+		Query: &IndexQuery{Index: c.Index, Eq: c.Eq, From: c.From, To: c.To, AsOfSeq: new(c.Size - 1)}}
+}
+
+// reveal notes that the document shows r.
+func (s *indexStatement) reveal(r *tlog.Record, answer *IndexEvidence, keys map[string]bool) {
+	if at := time.UnixMicro(r.Time).UTC(); r.Seq <= answer.Size && (answer.CompleteBefore.IsZero() || at.After(answer.CompleteBefore)) {
+		answer.CompleteBefore = at
+	}
+	if !isIndexRecord(r) {
+		if r.Op != tlog.OpSegment {
+			keys[string(r.Key)] = true
+		}
+		return
+	}
+	var other OtherRow
+	if row, ok := s.definition.ParseRow(r.Key); ok {
+		keys[string(row.Key)] = true
+		other = OtherRow{Key: string(row.Key), Values: s.definition.Values(row.Tuple)}
+	}
+	if index.IsRow(r.Key) && !s.span.Contains(r.Key) {
+		answer.OtherRows = append(answer.OtherRows, other)
+	}
+}

@@ -1,0 +1,178 @@
+package client
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"sort"
+
+	"github.com/scribe-ledger/scribe/internal/base/evidence"
+	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// An indexStatement is what the proof of an index query proves to someone who trusts its
+// checkpoint. The rules are those of docs/reference/format/index-proof.md.
+type indexStatement struct {
+	attestation
+	claim      evidence.IndexClaim
+	asOf       uint64
+	definition *index.Definition
+	whole      index.Span // the rows of the claim
+	span       index.Span // the part of whole that the proof covers
+	segments   []shownLeaves
+	rows       []shownRow  // the shown rows in span, in order
+	matches    []*shownRow // the rows that have a result, in order
+	records    []EvidenceRecord
+}
+
+// shownLeaves holds the verified leaves of a segment.
+type shownLeaves struct {
+	tlog.Descriptor
+	records  []tlog.Record
+	ordinals []uint64
+}
+
+// hasGapBefore reports whether leaves are omitted directly before records[i], or at the end of the
+// segment if i is len(records).
+func (g *shownLeaves) hasGapBefore(i int) bool {
+	switch i {
+	case 0:
+		return g.ordinals[0] > 0
+	case len(g.ordinals):
+		return g.ordinals[i-1] < g.Entries-1
+	}
+	return g.ordinals[i] != g.ordinals[i-1]+1
+}
+
+// search returns the position of the first record that is not before the version (key, maxSeq),
+// and that record if it is a version of key.
+func (g *shownLeaves) search(key []byte, maxSeq uint64) (int, *tlog.Record) {
+	i := sort.Search(len(g.records), func(i int) bool {
+		r := &g.records[i]
+		order := bytes.Compare(r.Key, key)
+		return r.Op != tlog.OpSegment && (order > 0 || order == 0 && r.Seq <= maxSeq)
+	})
+	if i == len(g.records) || !bytes.Equal(g.records[i].Key, key) {
+		return i, nil
+	}
+	return i, &g.records[i]
+}
+
+// isIndexRecord reports whether r is a definition, a fence or a row. Only other index records can
+// follow it in a segment.
+func isIndexRecord(r *tlog.Record) bool {
+	return index.IsRecord(r) && r.Op != tlog.OpSegment && index.IsReserved(r.Key)
+}
+
+// checkIndexStatement verifies a document with the key that it names.
+func checkIndexStatement(document string) (*indexStatement, error) {
+	w, err := decodeIndexProof(document)
+	if err != nil {
+		return nil, err
+	}
+	s := new(indexStatement)
+	if s.claim, err = w.parseClaim(); err != nil {
+		return nil, invalidProof("claim", "%w", err)
+	}
+	if s.attestation, err = w.open(document); err != nil {
+		return nil, err
+	}
+	if s.asOf = *w.AsOf; *w.ID != s.claim.ID(&s.chain.checkpoint).String() {
+		return nil, invalidProof("claim", "the query or the checkpoint differ from the file's id")
+	}
+	if s.claim.Size == 0 || s.claim.Size > s.asOf {
+		return nil, invalidProof("claim", "size is %d, want 1 to %d", s.claim.Size, s.asOf)
+	}
+	if err := s.checkSegments(w.Segments); err != nil {
+		return nil, err
+	}
+	if err := s.checkDefinition([]byte(*w.Definition)); err != nil {
+		return nil, err
+	}
+	if err := s.setSpan(w.Page != nil); err != nil {
+		return nil, err
+	}
+	if err := s.collectRows(); err != nil {
+		return nil, err
+	}
+	var results []tlog.Record
+	for _, row := range firstOfEachVersion(s.matches, make(map[uint64]bool), true) {
+		results = append(results, *row.result)
+	}
+	s.records, err = matchRecords(w.Records, results, s.claim.Values)
+	return s, err
+}
+
+// checkSegments verifies a complete chain and its leaves.
+func (s *indexStatement) checkSegments(segments []wireSegment) (err error) {
+	s.segments = make([]shownLeaves, len(segments))
+	for i := range segments {
+		g := &s.segments[i]
+		if g.Descriptor, g.records, g.ordinals, err = s.chain.verifyCompact(&segments[i]); err != nil {
+			return err
+		}
+	}
+	if s.chain.next != 0 {
+		return invalidProof("segment", "no segment covers the entries below %d", s.chain.next)
+	}
+	return nil
+}
+
+// newest returns the newest version of key among the first size entries, or nil if there is none.
+func (s *indexStatement) newest(key []byte, size uint64) (*tlog.Record, error) {
+	for i := range s.segments {
+		g := &s.segments[i]
+		if g.FirstSeq >= size {
+			continue
+		}
+		at, version := g.search(key, size-1)
+		if g.hasGapBefore(at) {
+			return nil, invalidProof("leaf", "segment %s may have a newer version of key %.100q", g.ID(), key)
+		}
+		if version != nil {
+			return version, nil
+		}
+	}
+	return nil, nil
+}
+
+// checkDefinition verifies that value is the current definition of the claimed index.
+func (s *indexStatement) checkDefinition(value []byte) error {
+	name := s.claim.Index
+	r, err := s.newest(index.DefinitionKey(name), s.asOf)
+	switch {
+	case err != nil:
+		return err
+	case r == nil || !isIndexRecord(r) || r.Op != tlog.OpPut:
+		return invalidProof("definition", "the ledger has no index %.80q", name)
+	case r.ValueSize != uint64(len(value)) || r.ValueHash != sha256.Sum256(value):
+		return invalidProof("definition", "the definition differs from entry %d", r.Seq)
+	}
+	var isReady bool
+	switch s.definition, isReady, err = index.ParseDefinition(value); {
+	case err != nil:
+		return invalidProof("definition", "%w", err)
+	case s.definition.Name != name:
+		return invalidProof("definition", "entry %d defines index %s, not %.80q", r.Seq, s.definition.Name, name)
+	case !isReady:
+		return invalidProof("definition", "index %s is not complete", name)
+	}
+	return nil
+}
+
+// setSpan determines the rows that the proof must cover.
+func (s *indexStatement) setSpan(isPage bool) (err error) {
+	c := &s.claim
+	if s.whole, err = s.definition.PortableSpan(index.Query{Eq: c.Eq, From: c.From, To: c.To}); err != nil {
+		return invalidProof("claim", "%w", err)
+	}
+	if s.span = s.whole; !isPage {
+		return nil
+	}
+	s.span = index.Span{Start: c.PageStart, End: c.PageEnd}
+	left, right := bytes.Compare(s.whole.Start, c.PageStart), bytes.Compare(c.PageEnd, s.whole.End)
+	if left > 0 || right > 0 || left == 0 && right == 0 || bytes.Compare(c.PageStart, c.PageEnd) >= 0 {
+		return invalidProof("claim", "the page is not a proper part of the query's rows")
+	}
+	return nil
+}

@@ -1,0 +1,133 @@
+package client
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"github.com/scribe-ledger/scribe/internal/base/evidence"
+	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// A queryProver fetches and verifies the proofs of one index query.
+type queryProver struct {
+	c *Client
+	// want is the claim of the next proof. Its Size is an upper bound, or 0. Its PageStart or PageEnd
+	// is set where an earlier page has ended.
+	want        evidence.IndexClaim
+	limit       uint64 // candidates per page; 0 requests the whole answer
+	reverse     bool
+	consistency Consistency
+}
+
+// fetchFirst returns the first page, which covers at least atLeast entries, and its extension to
+// the pin. The definition is current at the pin even if the documents are from the past, because
+// an index of the same name may have had other fields before.
+func (p *queryProver) fetchFirst(ctx context.Context, atLeast uint64) (s *indexStatement, x extent, err error) {
+	fetch := func(atLeast uint64) (_ string, _ uint64, err error) {
+		if s, err = p.fetch(ctx, atLeast); err != nil {
+			return "", 0, err
+		}
+		return s.chain.note, s.asOf, nil
+	}
+	if x, err = p.c.extendToPin(ctx, fetch, span{}, atLeast, false); err != nil {
+		return nil, x, err
+	}
+	key := index.DefinitionKey(p.want.Index)
+	if slices.ContainsFunc(x.unsealed, func(r tlog.Record) bool { return bytes.Equal(r.Key, key) }) {
+		// Without a localRead, so that the server sorts those entries.
+		x, err = p.c.extendToPin((*localRead)(nil).attachTo(ctx), fetch, span{}, x.asOf, true)
+	}
+	return s, x, err
+}
+
+// fetchNext returns the page after s, which must cover at least the same documents.
+func (p *queryProver) fetchNext(ctx context.Context, s *indexStatement) (*indexStatement, error) {
+	if p.reverse {
+		p.want.PageEnd = s.span.Start
+	} else {
+		p.want.PageStart = s.span.End
+	}
+	p.consistency = Consistency{}
+	next, err := p.fetch(withMinEntries(ctx, s.asOf), s.asOf)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := p.c.acceptCosigned(ctx, next.chain.note); err != nil {
+		return nil, err
+	}
+	if next.definition.ID != s.definition.ID {
+		return nil, fmt.Errorf("%w: index %s was created again during the query; repeat it", ErrUnprovable, p.want.Index)
+	}
+	return next, nil
+}
+
+// fetch returns a proof for p.want that covers at least atLeast entries. The caller must still
+// accept its checkpoint.
+func (p *queryProver) fetch(ctx context.Context, atLeast uint64) (*indexStatement, error) {
+	a, err := p.c.do(ctx, &call{method: http.MethodGet, target: p.target(ctx, atLeast), limit: maxEvidenceBytes})
+	if IsCode(err, CodeNoRoute) {
+		return nil, fmt.Errorf("%w: the server is too old for indexes; upgrade it", ErrUnprovable)
+	}
+	if err != nil {
+		return nil, proofRequestError("proving the query", err)
+	}
+	s, err := checkIndexStatement(string(a.body))
+	if err != nil {
+		return nil, err
+	}
+	// A page begins where the previous one ended, and only a limit may end it early.
+	start, end := cmp.Or(string(p.want.PageStart), string(s.whole.Start)), cmp.Or(string(p.want.PageEnd), string(s.whole.End))
+	hasStart, hasEnd := string(s.span.Start) == start, string(s.span.End) == end
+	switch {
+	case s.asOf < atLeast:
+		return nil, shortProofError(s.asOf, atLeast)
+	case !isSameQuery(&s.claim, &p.want) || s.claim.Size != min(s.asOf, cmp.Or(p.want.Size, s.asOf)):
+		return nil, invalidProof("claim", "the proof is not for the requested query")
+	case !hasStart && (p.limit == 0 || !p.reverse), !hasEnd && (p.limit == 0 || p.reverse):
+		return nil, invalidProof("claim", "the proof is not for the requested page")
+	}
+	return s, nil
+}
+
+func (p *queryProver) target(ctx context.Context, atLeast uint64) string {
+	var q query
+	w := &p.want
+	for _, value := range w.Eq {
+		q.add("eq", value)
+	}
+	for _, param := range [][2]string{{"from", w.From}, {"to", w.To}, {"start", string(w.PageStart)}, {"end", string(w.PageEnd)}} {
+		if param[1] != "" {
+			q.add(param[0], param[1])
+		}
+	}
+	q.addFlag("history", w.History)
+	q.addFlag("values", w.Values)
+	q.addFlag("reverse", p.reverse)
+	if p.limit > 0 {
+		q.addUint("limit", p.limit)
+	}
+	if w.Size > 0 {
+		q.addUint("as_of_seq", w.Size-1)
+	}
+	q.addAsOf(ctx, atLeast)
+	p.consistency.addTo(&q)
+	return "/v1/proof/index/" + percentEncode(w.Index, "", false) + q.String()
+}
+
+// isLast reports whether no page follows s.
+func (p *queryProver) isLast(s *indexStatement) bool {
+	if p.reverse {
+		return bytes.Equal(s.span.Start, s.whole.Start)
+	}
+	return bytes.Equal(s.span.End, s.whole.End)
+}
+
+// isSameQuery reports whether two claims are equal, except for their sizes and pages.
+func isSameQuery(a, b *evidence.IndexClaim) bool {
+	return a.Index == b.Index && slices.Equal(a.Eq, b.Eq) && a.From == b.From && a.To == b.To && a.History == b.History && a.Values == b.Values
+}

@@ -1,0 +1,193 @@
+package ledger
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/sha256"
+	"errors"
+	"slices"
+
+	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// IndexProofOptions specifies the query for ProveIndex.
+type IndexProofOptions struct {
+	Definition      *index.Definition
+	Span            index.Span
+	History, Values bool   // as in EvidenceOptions
+	AtMost          uint64 // if not 0, documents are as of at most this many entries
+	// Limit, if not 0, lets the proof cover only a page of Span: its first Limit candidates, or its
+	// last with Reverse. The page has fewer if its records and values would exceed Bytes.
+	Limit, Bytes int
+	Reverse      bool
+	Progress     func(EvidenceSize) error // as in EvidenceOptions
+}
+
+// An IndexProof proves all documents that have a row in a span. See
+// docs/reference/format/index-proof.md for why it is sound.
+type IndexProof struct {
+	Evidence            // without bounds; Versions is in the order of their first rows
+	Span     index.Span // the part of the requested span that is covered
+	Size     uint64     // the documents are as of this many entries
+}
+
+// errPageFull indicates that a page exceeds IndexProofOptions.Bytes.
+var errPageFull = errors.New("the page is too large")
+
+// ProveIndex proves the answer to a query. It returns the errors of ProveLatest and of
+// opts.Progress. It returns ErrUnrecorded unless opts.Definition is ready and current among the
+// provable entries.
+func (l *Ledger) ProveIndex(opts IndexProofOptions, cover Cover) (_ *IndexProof, err error) {
+	defer func() { l.corruption.report(err) }()
+	v, err := l.acquire()
+	if err != nil {
+		return nil, err
+	}
+	defer v.release()
+	c, err := v.provableChain()
+	if err != nil {
+		return nil, err
+	}
+	var b *indexProver
+	for err = errPageFull; errors.Is(err, errPageFull); opts.Limit = max(1, min(opts.Limit, b.candidates)/2) {
+		b = &indexProver{IndexProofOptions: opts, segments: l.prover.segments, asOf: min(c.size(), cmp.Or(opts.AtMost, c.size()))}
+		err = b.collect(v, c)
+	}
+	if err != nil {
+		return nil, l.segments.unlessClosed(err)
+	}
+	p := &IndexProof{Evidence{Versions: b.versions(), AsOf: c.size()}, b.Span, b.asOf}
+	p.Segments = make([]RunOfSegment, len(c))
+	if err := l.segments.forEach(len(c), c.hasCold(), func(i int) (err error) {
+		p.Segments[len(c)-1-i], err = b.excerpts[i].prove()
+		return err
+	}); err != nil {
+		return nil, l.segments.unlessClosed(err)
+	}
+	inclusions, signed, err := l.prover.proveRecords(c, cover)
+	for i := range inclusions {
+		p.Segments[i].SegmentInclusion = inclusions[i]
+	}
+	p.Checkpoint = signed
+	return p, err
+}
+
+// An indexProver chooses the leaves of one IndexProof.
+type indexProver struct {
+	IndexProofOptions
+	segments *segments
+	asOf     uint64     // IndexProof.Size
+	excerpts []*excerpt // one per link, oldest first
+
+	rows       []shownRow       // the rows of Span that are shown and older than asOf
+	gaps       []rowGap         // the rows of Span that are not shown
+	candidates int              // an upper bound for the Limit that would select the same page
+	results    map[uint64]Entry // by seq
+	size       EvidenceSize
+	steps      int
+}
+
+// collect shows all leaves that the rules require.
+func (b *indexProver) collect(v *view, c chain) error {
+	b.results = make(map[uint64]Entry)
+	for i := range c {
+		b.excerpts = append(b.excerpts, newExcerpt(&c[i], &b.size))
+	}
+	if err := b.showRows(c.hasCold()); err != nil {
+		return err
+	}
+	if err := b.showDefinition(c.size()); err != nil {
+		return err
+	}
+	showDocuments := b.showCurrent
+	if b.History {
+		showDocuments = b.showHistory
+	}
+	if err := showDocuments(); err != nil {
+		return err
+	}
+	if b.Limit == 0 && b.asOf < c.size() {
+		if err := b.showBound(v); err != nil {
+			return err
+		}
+	}
+	return b.report()
+}
+
+// showDefinition shows the index's newest definition among the first asOf entries.
+func (b *indexProver) showDefinition(asOf uint64) error {
+	want, isCurrent := sha256.Sum256(b.Definition.Encode(true)), false
+	err := b.showNewest([][]byte{index.DefinitionKey(b.Definition.Name)}, asOf, func(e Entry) error {
+		e.Sum()
+		isCurrent = e.Op == tlog.OpPut && e.ValueHash == want
+		return nil
+	})
+	if err == nil && !isCurrent {
+		return ErrUnrecorded
+	}
+	return err
+}
+
+// showBound shows the first entry that the answer excludes. Its time proves until when the answer
+// is complete.
+func (b *indexProver) showBound(v *view) (err error) {
+	x := b.excerptOf(b.asOf)
+	e, err := v.entryAt(b.asOf, true)
+	if err != nil {
+		return x.wrapError(err)
+	}
+	var ordinal uint64
+	if e.Op == tlog.OpSegment {
+		ordinal, _, err = x.countRecords(e.Seq)
+	} else {
+		ordinal, err = x.search(e.Key, e.Seq)
+	}
+	if err == nil {
+		_, err = x.show(ordinal)
+	}
+	return err
+}
+
+// excerptOf returns the excerpt of the link that has the entry seq.
+func (b *indexProver) excerptOf(seq uint64) *excerpt {
+	return b.excerpts[slices.IndexFunc(b.excerpts, func(x *excerpt) bool { return seq <= x.LastSeq })]
+}
+
+// versions returns the results in the order of their first rows.
+func (b *indexProver) versions() []Entry {
+	slices.SortFunc(b.rows, func(x, y shownRow) int { return bytes.Compare(x.key, y.key) })
+	versions := make([]Entry, 0, len(b.results))
+	for _, row := range b.rows {
+		if e, ok := b.results[row.Seq]; ok {
+			versions = append(versions, e)
+			delete(b.results, row.Seq)
+		}
+	}
+	return versions
+}
+
+// addResult adds a version to the results, unless it is already among them.
+func (b *indexProver) addResult(version *Entry) {
+	if _, ok := b.results[version.Seq]; !ok {
+		b.results[version.Seq] = b.size.addVersion(version, b.Values)
+	}
+}
+
+// step counts a unit of work, and reports the progress at intervals.
+func (b *indexProver) step() error {
+	if b.steps++; b.steps%yieldProofKeys != 0 {
+		return nil
+	}
+	return b.report()
+}
+
+func (b *indexProver) report() error {
+	switch {
+	case b.Limit > 1 && b.candidates > 1 && b.size.LeafBytes+b.size.ValueBytes > b.Bytes:
+		return errPageFull
+	case b.Progress != nil:
+		return b.Progress(b.size)
+	}
+	return nil
+}

@@ -1,0 +1,149 @@
+package ledger
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"slices"
+)
+
+// showCurrent shows the newest version of each candidate's key, and the rows that decide whether
+// that version is a result.
+func (b *indexProver) showCurrent() error {
+	keys, hasRow := make([][]byte, len(b.rows)), make(map[uint64]bool, len(b.rows))
+	for i, row := range b.rows {
+		keys[i], hasRow[row.Seq] = row.Key, true
+	}
+	slices.SortFunc(keys, bytes.Compare)
+	gapsOf := make(map[string][]rowGap)
+	for _, gap := range b.gaps {
+		gapsOf[string(gap.first.Key)] = append(gapsOf[string(gap.first.Key)], gap)
+	}
+	return b.showNewest(slices.CompactFunc(keys, bytes.Equal), b.asOf, func(newest Entry) error {
+		isResult := hasRow[newest.Seq]
+		for _, gap := range gapsOf[string(newest.Key)] {
+			found, err := b.splitGap(&gap, newest.Seq)
+			if isResult = isResult || found; err != nil {
+				return err
+			}
+		}
+		if isResult {
+			b.addResult(&newest)
+		}
+		return nil
+	})
+}
+
+// splitGap reports whether a gap has the row of the version seq. It shows that row, or else the
+// rows on both sides of its place.
+func (b *indexProver) splitGap(gap *rowGap, seq uint64) (found bool, err error) {
+	if seq <= gap.first.Seq || seq >= gap.last.Seq {
+		return false, nil
+	}
+	ordinal, err := gap.searchGroup(gap.first.key, seq)
+	if err != nil {
+		return false, err
+	}
+	row, err := b.showRow(gap.excerpt, ordinal)
+	if err == nil && row.Seq != seq {
+		_, err = gap.show(ordinal - 1)
+	}
+	return row.Seq == seq, err
+}
+
+// showNewest shows the newest version of each key among the first asOf entries, and its absence
+// from all newer links. The keys must be sorted and distinct. It calls found with each version.
+func (b *indexProver) showNewest(keys [][]byte, asOf uint64, found func(Entry) error) (err error) {
+	for _, x := range slices.Backward(b.excerpts) {
+		if x.FirstSeq < asOf && err == nil {
+			keys, err = b.showPositions(x, keys, asOf-1, found)
+		}
+	}
+	return err
+}
+
+// showPositions is showNewest for one link. It returns the keys that the link does not have, in the
+// memory of keys.
+func (b *indexProver) showPositions(x *excerpt, keys [][]byte, maxSeq uint64, found func(Entry) error) ([][]byte, error) {
+	absent := keys[:0]
+	for searches := 0; len(keys) > 0; searches++ {
+		if searches == 1 { // often one search places all keys
+			if err := b.prefetch(x, len(keys), func(i int) ([]byte, uint64) { return keys[i], maxSeq }); err != nil {
+				return nil, err
+			}
+		}
+		ordinal, err := x.search(keys[0], maxSeq)
+		if err != nil {
+			return nil, err
+		}
+		next, err := x.showAround(ordinal)
+		switch {
+		case err != nil:
+			return nil, err
+		case next == nil:
+			return append(absent, keys...), nil
+		case bytes.Equal(next.Key, keys[0]):
+			keys, err = keys[1:], found(*next)
+		default: // all keys before next share this position
+			n, _ := slices.BinarySearchFunc(keys[1:], next.Key, bytes.Compare)
+			absent, keys = append(absent, keys[:n+1]...), keys[n+1:]
+		}
+		if err := cmp.Or(err, b.step()); err != nil {
+			return nil, err
+		}
+	}
+	return absent, nil
+}
+
+// showHistory shows the version that each row names.
+func (b *indexProver) showHistory() error {
+	rowsOf := make(map[*excerpt][]shownRow)
+	for _, row := range b.rows {
+		x := b.excerptOf(row.Seq)
+		rowsOf[x] = append(rowsOf[x], row)
+	}
+	for _, x := range b.excerpts {
+		rows := rowsOf[x]
+		if err := b.prefetch(x, len(rows), func(i int) ([]byte, uint64) { return rows[i].Key, rows[i].Seq }); err != nil {
+			return err
+		}
+		for _, row := range rows {
+			if err := b.showVersion(x, row.Key, row.Seq); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// showVersion shows a version that the link must have, and adds it to the results.
+func (b *indexProver) showVersion(x *excerpt, key []byte, seq uint64) error {
+	ordinal, err := x.search(key, seq)
+	if err != nil {
+		return err
+	}
+	e, err := x.show(ordinal)
+	if err != nil {
+		return err
+	}
+	if e.Seq != seq {
+		return x.corruptError(fmt.Sprintf("entry %d does not have the key that its index row names", seq))
+	}
+	b.addResult(e)
+	return b.step()
+}
+
+// prefetch searches a cold link for n versions concurrently, so that the cache has their blocks.
+func (b *indexProver) prefetch(x *excerpt, n int, version func(i int) (key []byte, maxSeq uint64)) error {
+	if !x.isCold() || n > maxPrefetch {
+		return nil
+	}
+	return b.segments.forEach(n, true, func(i int) error {
+		_, err := x.search(version(i))
+		return err
+	})
+}
+
+// maxPrefetch limits the blocks that prefetch relies on the cache to hold. More versions than that
+// are dense enough for read-ahead.
+const maxPrefetch = 2_000

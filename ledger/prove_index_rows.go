@@ -1,0 +1,217 @@
+package ledger
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/scribe-ledger/scribe/internal/storage/index"
+)
+
+// A shownRow is a row in the span of an IndexProof.
+type shownRow struct {
+	index.Row
+	key []byte
+}
+
+// A rowGap is a run of rows that a link omits between two rows of one group.
+type rowGap struct {
+	*excerpt
+	first, last shownRow
+}
+
+// A rowRange is the ordinals [lo, hi) of a link's rows.
+type rowRange struct {
+	*excerpt
+	lo, hi uint64
+	head   []byte // while a page is measured: the key of the next row, or nil if there is none
+}
+
+// showRows narrows Span to a page, and shows its rows and their neighbors.
+func (b *indexProver) showRows(isCold bool) error {
+	ranges, err := b.locateSpan(isCold)
+	if err != nil {
+		return err
+	}
+	if b.Limit > 0 && b.candidates > b.Limit {
+		if err := b.narrowSpan(ranges); err != nil {
+			return err
+		}
+		if ranges, err = b.locateSpan(isCold); err != nil {
+			return err
+		}
+	}
+	for _, r := range ranges {
+		if _, err := r.showAround(r.lo); err != nil {
+			return err
+		}
+		for r.lo < r.hi {
+			if err := b.showGroup(r); err != nil {
+				return err
+			}
+		}
+		if _, err := r.showAround(r.hi); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// locateSpan returns the rows of Span in each link, and counts them as candidates.
+func (b *indexProver) locateSpan(isCold bool) ([]*rowRange, error) {
+	ranges := make([]*rowRange, len(b.excerpts))
+	if err := b.segments.forEach(len(ranges), isCold, func(i int) error {
+		x := b.excerpts[i]
+		lo, loErr := x.search(b.Span.Start, math.MaxUint64)
+		hi, hiErr := x.search(b.Span.End, math.MaxUint64)
+		ranges[i] = &rowRange{excerpt: x, lo: lo, hi: max(lo, hi)}
+		return cmp.Or(loErr, hiErr)
+	}); err != nil {
+		return nil, err
+	}
+	b.candidates = 0
+	for _, r := range ranges {
+		b.candidates += int(r.hi - r.lo)
+	}
+	return ranges, nil
+}
+
+// showGroup shows the first row of r and moves past it. Unless every row is a result, it also moves
+// past the rest of the group, and shows its last row.
+func (b *indexProver) showGroup(r *rowRange) error {
+	first, err := b.showRow(r.excerpt, r.lo)
+	if r.lo++; err != nil || b.History && first.Seq < b.asOf {
+		return err
+	}
+	next := r.lo
+	if err := r.skipGroup(first.key); err != nil || r.lo == next {
+		return err
+	}
+	last, err := b.showRow(r.excerpt, r.lo-1)
+	if r.lo > next+1 {
+		b.gaps = append(b.gaps, rowGap{r.excerpt, first, last})
+	}
+	return err
+}
+
+// showRow shows the row at an ordinal.
+func (b *indexProver) showRow(x *excerpt, ordinal uint64) (row shownRow, err error) {
+	e, err := x.show(ordinal)
+	if err != nil {
+		return row, err
+	}
+	var ok bool
+	if row.Row, ok = b.Definition.ParseRow(e.Key); !ok {
+		return row, x.corruptError(fmt.Sprintf("entry %d is not a row of index %s", e.Seq, b.Definition.Name))
+	}
+	if row.key = e.Key; row.Seq < b.asOf {
+		b.rows = append(b.rows, row)
+	}
+	return row, b.step()
+}
+
+// skipGroup moves lo past the rows in the group of a row. It searches only if there are any.
+func (r *rowRange) skipGroup(row []byte) error {
+	if r.lo == r.hi {
+		return nil
+	}
+	next, err := r.read(r.lo)
+	if err != nil || !bytes.HasPrefix(next.Key, index.Group(row)) {
+		return err
+	}
+	end, err := r.searchGroup(row, math.MaxUint64)
+	r.lo = max(r.lo+1, min(end, r.hi))
+	return err
+}
+
+// searchGroup returns the ordinal of the first row in the group of a row with a Seq of at least
+// seq, or the ordinal that it would have.
+func (x *excerpt) searchGroup(row []byte, seq uint64) (uint64, error) {
+	return x.search(binary.BigEndian.AppendUint64(slices.Clip(index.Group(row)), seq), math.MaxUint64)
+}
+
+// narrowSpan reduces Span to its first Limit candidates, or to its last. A candidate is a group, or
+// a row with History.
+func (b *indexProver) narrowSpan(ranges []*rowRange) error {
+	for _, r := range ranges {
+		if err := r.readHead(b.Reverse); err != nil {
+			return err
+		}
+	}
+	var last []byte
+	for taken := 0; ; {
+		r := nextRange(ranges, b.Reverse)
+		if r == nil {
+			return nil
+		}
+		candidate := r.head
+		if !b.History {
+			candidate = index.Group(candidate)
+		}
+		switch {
+		case bytes.Equal(candidate, last):
+		case taken < b.Limit:
+			taken, last = taken+1, candidate
+		case b.Reverse:
+			b.Span.Start = last
+			return nil
+		default:
+			b.Span.End = candidate
+			return nil
+		}
+		if err := cmp.Or(b.passCandidate(r), r.readHead(b.Reverse), b.step()); err != nil {
+			return err
+		}
+	}
+}
+
+// passCandidate removes the head from r, and with it the rows of its group that cannot add a result.
+func (b *indexProver) passCandidate(r *rowRange) error {
+	_, seq, _ := index.RowHeader(r.head)
+	isResult := b.History && seq < b.asOf
+	switch {
+	case !b.Reverse && isResult:
+		r.lo++
+	case !b.Reverse:
+		r.lo++
+		return r.skipGroup(r.head)
+	case isResult:
+		r.hi--
+	default:
+		from := uint64(0)
+		if b.History {
+			from = b.asOf
+		}
+		start, err := r.searchGroup(r.head, from)
+		r.hi = max(r.lo, min(start, r.hi-1))
+		return err
+	}
+	return nil
+}
+
+func (r *rowRange) readHead(reverse bool) error {
+	ordinal := r.lo
+	if r.head = nil; r.lo == r.hi {
+		return nil
+	} else if reverse {
+		ordinal = r.hi - 1
+	}
+	e, err := r.read(ordinal)
+	if err == nil {
+		r.head = e.Key
+	}
+	return err
+}
+
+// nextRange returns the range whose head comes first in a direction, or nil if all are empty.
+func nextRange(ranges []*rowRange, reverse bool) (next *rowRange) {
+	for _, r := range ranges {
+		if r.head != nil && (next == nil || bytes.Compare(r.head, next.head) < 0 != reverse) {
+			next = r
+		}
+	}
+	return next
+}
