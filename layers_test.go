@@ -130,7 +130,7 @@ var layers = []map[string]string{
 	{
 		"embedded/embeddedtest": "client embedded",
 		"cmd/scribe": `access archive audit backup bootstrap bulk certs client
-			config diag doctor failback fsck httpapi httpserver humanize identity inspect merkle objopen
+			config diag doctor failback fsck httpapi httpserver humanize identity index inspect merkle objopen
 			objstore plaintext position readonly reconcile recovery reload segfile sign sstable tlog trust vfs
 			witness`,
 		"cmd/scribe-cluster": "certs client config signer",

@@ -28,6 +28,9 @@ const (
 	CodeAccessKeyNotFound   Code = "access_key_not_found"
 	CodeAccessKeyConflict   Code = "access_key_conflict"
 	CodeSigningKeyConflict  Code = "signing_key_conflict"
+	CodeIndexNotFound       Code = "index_not_found"
+	CodeIndexBuilding       Code = "index_building" // 409; see Client.AwaitIndex
+	CodeIndexConflict       Code = "index_conflict"
 	CodeOverloaded          Code = "overloaded"
 	CodeNoLeader            Code = "no_leader"
 	CodeNotReady            Code = "not_ready"

@@ -127,3 +127,14 @@ func takeWatchFilter(o *WatchOptions) (localFilter, error) {
 	o.Filter, o.KeysOnly = nil, !f.needsValues()
 	return f, nil
 }
+
+// keepEntries returns the entries of list for which keep holds, and its error.
+func keepEntries(list iter.Seq2[*Entry, error], keep func(*Entry) bool) iter.Seq2[*Entry, error] {
+	return func(yield func(*Entry, error) bool) {
+		for e, err := range list {
+			if (err != nil || keep(e)) && !yield(e, err) {
+				return
+			}
+		}
+	}
+}

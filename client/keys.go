@@ -82,7 +82,7 @@ func (c *Client) AddKey(ctx context.Context, k NewAccessKey) (AccessKey, error) 
 	}
 	var out AccessKey
 	k.GeneratedSecret = "" // not a field of the request
-	err = c.changeKeys(ctx, http.MethodPost, keysPath, struct {
+	err = c.changeJSON(ctx, http.MethodPost, keysPath, struct {
 		AccessKey
 		Hash   *access.Hash `json:"secret_sha256,omitempty"`
 		Prefix string       `json:"reserved_prefix,omitempty"`
@@ -98,7 +98,7 @@ func (c *Client) RotateKey(ctx context.Context, name, secret string, overlap tim
 	if err != nil {
 		return out, err
 	}
-	err = c.changeKeys(ctx, http.MethodPost, keyPath(keysPath+"/", name)+"/rotate", struct {
+	err = c.changeJSON(ctx, http.MethodPost, keyPath(keysPath+"/", name)+"/rotate", struct {
 		Hash    *access.Hash `json:"secret_sha256,omitempty"`
 		Overlap string       `json:"overlap"`
 	}{hash, overlap.String()}, &out)
@@ -108,7 +108,7 @@ func (c *Client) RotateKey(ctx context.Context, name, secret string, overlap tim
 // RevokeKey revokes an access key. It takes effect immediately on every node that is in contact
 // with the leader.
 func (c *Client) RevokeKey(ctx context.Context, name string) error {
-	err := c.changeKeys(ctx, http.MethodDelete, keyPath(keysPath+"/", name), nil, new(struct{}))
+	err := c.changeJSON(ctx, http.MethodDelete, keyPath(keysPath+"/", name), nil, new(struct{}))
 	if errors.As(err, new(*OutcomeUnknownError)) && IsCode(err, CodeAccessKeyNotFound) {
 		return nil // An earlier attempt revoked it.
 	}
@@ -127,7 +127,7 @@ func hashOf(secret string) (*access.Hash, error) {
 	return &hash, nil
 }
 
-func (c *Client) changeKeys(ctx context.Context, method, target string, of, out any) error {
+func (c *Client) changeJSON(ctx context.Context, method, target string, of, out any) error {
 	r := &call{method: method, target: target, change: true}
 	if of != nil {
 		body, err := json.Marshal(of)

@@ -3,8 +3,11 @@ package client
 import (
 	"context"
 	"errors"
+	"fmt"
 	"iter"
 	"time"
+
+	"github.com/scribe-ledger/scribe/internal/storage/index"
 )
 
 // RangeOptions configures [Client.Range]. The scan returns the newest live versions as of its
@@ -19,6 +22,8 @@ type RangeOptions struct {
 	Consistency
 	Filter   *Filter   // optional
 	AsOfTime time.Time // zero means now; cannot be combined with AsOfSeq
+	// IndexRows includes the entries that store indexes. It cannot be combined with Options.Verifiers.
+	IndexRows bool
 }
 
 // HistoryOptions configures [Client.History].
@@ -46,6 +51,9 @@ type EntriesOptions struct {
 	After string
 	// BeyondEnd, if set, is called with the size of the ledger if From is greater.
 	BeyondEnd func(size uint64)
+	// IndexRows includes the entries that store indexes even if the list is filtered by prefix,
+	// operation or value.
+	IndexRows bool
 }
 
 const defaultPageSize = 1000
@@ -62,6 +70,9 @@ const defaultPageSize = 1000
 func (c *Client) Range(ctx context.Context, o RangeOptions) iter.Seq2[*Entry, error] {
 	if o.AsOfSeq != nil && !o.AsOfTime.IsZero() {
 		return failedList(errors.New("client: RangeOptions.AsOfSeq cannot be combined with AsOfTime"))
+	}
+	if c.verifiesReads() && o.IndexRows {
+		return failedList(fmt.Errorf("%w: a proven range has no index entries; list them with Entries", ErrUnprovable))
 	}
 	if c.verifiesReads() && o.Filter.isSet() {
 		f := localFilter{o.Filter, unordered, o.Limit, o.KeysOnly}
@@ -115,7 +126,8 @@ func (c *Client) Entries(ctx context.Context, o EntriesOptions) iter.Seq2[*Entry
 	if c.verifiesReads() && o.Filter.isSet() {
 		f := localFilter{o.Filter, oldestFirst, o.Limit, o.KeysOnly}
 		o.Filter, o.Limit, o.KeysOnly = nil, 0, !f.needsValues()
-		return f.apply(c.Entries(ctx, o))
+		showsRows := o.IndexRows || f.Op == "" && !f.hasValueConditions()
+		return f.apply(keepEntries(c.Entries(ctx, o), func(e *Entry) bool { return showsRows || e.Principal != index.Principal }))
 	}
 	if c.verifiesReads() {
 		return listOf(func(yield func(*Entry) bool) error {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 
+	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -14,6 +15,7 @@ type feedChecker struct {
 	c       *Client
 	prefix  []byte
 	values  bool            // values were requested
+	rows    bool            // index entries were requested
 	next    uint64          // every selected entry below this seq has been checked
 	end     uint64          // if not 0, no entry from this seq on will be checked
 	under   tlog.Checkpoint // accepted; replaced when it does not cover an entry
@@ -41,7 +43,7 @@ func (f *feedChecker) check(ctx context.Context, e *Entry) error {
 		return err
 	}
 	if !f.selects(r) {
-		return invalidProof("record", "entry %d does not have the requested prefix", r.Seq)
+		return invalidProof("record", "entry %d was not requested", r.Seq)
 	}
 	if err := checkEntry(e, r, f.values); err != nil {
 		return err
@@ -66,6 +68,9 @@ func (f *feedChecker) skipTo(ctx context.Context, seq uint64) error {
 }
 
 func (f *feedChecker) selects(r *tlog.Record) bool {
+	if index.IsRecord(r) && !f.rows {
+		return false
+	}
 	return len(f.prefix) == 0 || r.Op != tlog.OpSegment && bytes.HasPrefix(r.Key, f.prefix)
 }
 
@@ -101,7 +106,7 @@ func (c *Client) provenEntries(ctx context.Context, o EntriesOptions, yield func
 	if err != nil {
 		return err
 	}
-	feed := feedChecker{c: c, prefix: []byte(o.Prefix), values: !o.KeysOnly, next: o.From, under: begun}
+	feed := feedChecker{c: c, prefix: []byte(o.Prefix), values: !o.KeysOnly, rows: o.IndexRows || o.Prefix == "", next: o.From, under: begun}
 	if o.Limit > 0 && o.Prefix == "" {
 		feed.end = o.From + o.Limit
 	}
@@ -124,7 +129,7 @@ func (c *Client) provenEntries(ctx context.Context, o EntriesOptions, yield func
 // startProvenWatch returns the checker for a watch. Without o.From, the watch starts at the end of
 // a signed checkpoint, because a start that the server names could skip entries.
 func (c *Client) startProvenWatch(ctx context.Context, o *WatchOptions) (*feedChecker, error) {
-	feed := &feedChecker{c: c, prefix: []byte(o.Prefix), values: !o.KeysOnly}
+	feed := &feedChecker{c: c, prefix: []byte(o.Prefix), values: !o.KeysOnly, rows: o.IndexRows}
 	if o.From == nil {
 		var err error
 		if feed.under, err = c.currentCheckpoint(ctx); err != nil {

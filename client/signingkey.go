@@ -42,7 +42,7 @@ func (c *Client) RotateSigningKey(ctx context.Context, r SigningRotation) (Signi
 	if err != nil {
 		return out, err
 	}
-	err = c.changeKeys(ctx, http.MethodPost, "/v1/admin/signing/rotate", struct {
+	err = c.changeJSON(ctx, http.MethodPost, "/v1/admin/signing/rotate", struct {
 		Overlap  string `json:"overlap"`
 		Lost     bool   `json:"lost"`
 		Key      string `json:"key,omitempty"`

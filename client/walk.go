@@ -43,6 +43,7 @@ func (w *rangeWalk) nextTarget(limit uint64, cursor string) string {
 	}
 	q.addUint("limit", limit)
 	q.addFlag("reverse", w.o.Reverse)
+	q.addFlag("index_rows", w.o.IndexRows)
 	q.addFlag("keys_only", w.o.KeysOnly)
 	w.o.Consistency.addTo(&q)
 	w.o.Filter.addTo(&q)
@@ -117,6 +118,7 @@ func (w *entriesWalk) nextTarget(limit uint64, cursor string) string {
 		q.add("cursor", cursor)
 	}
 	q.addUint("from", w.o.From)
+	q.addFlag("index_rows", w.o.IndexRows)
 	q.addUint("limit", limit)
 	q.addFlag("keys_only", w.o.KeysOnly)
 	w.o.Consistency.addTo(&q)

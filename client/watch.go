@@ -40,6 +40,7 @@ type WatchOptions struct {
 	// BeyondEnd, if set, is called with the size of the ledger if From is greater. The watch then
 	// skips the entries below From.
 	BeyondEnd func(size uint64)
+	IndexRows bool // include the entries that store indexes
 }
 
 // Watch yields each entry once, in seq order: first existing entries, then new ones as they are
@@ -136,6 +137,7 @@ func (w *watch) newCall() *call {
 		q.add("prefix", w.o.Prefix)
 	}
 	q.addFlag("keys_only", w.o.KeysOnly)
+	q.addFlag("index_rows", w.o.IndexRows)
 	q.addFlag("whole_batches", w.yieldBatch != nil)
 	w.o.Filter.addTo(&q)
 	r := &call{method: http.MethodGet, target: watchPath + q.String(), header: map[string]string{"Accept": mediaNDJSON}, limit: 1 << 20}

@@ -139,6 +139,7 @@ func (a *app) addCommands(root *cobra.Command) {
 		newOutcomeCommand(run, out),
 		newHistoryCommand(run, env, out, exit),
 		newRangeCommand(run, env, out, exit),
+		newIndexCommand(run, env, out, exit),
 		newEntriesCommand(run, env, out, exit),
 		newWatchCommand(run, env, out, exit),
 		newImportCommand(run, env, out),

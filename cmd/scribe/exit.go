@@ -82,13 +82,15 @@ func detailedExitCode(err error) int {
 		return exitOutcomeUnknown
 	case client.Refused(err), tlsHint(err) != "", errors.Is(err, context.Canceled):
 		return exitFailure
-	case errors.Is(err, errNoKeys),
+	case errors.Is(err, errNoKeys), errors.Is(err, errNoIndex),
 		client.IsCode(err, client.CodeKeyNotFound, client.CodeVersionNotFound, client.CodeAccessKeyNotFound, "member_not_found",
-			client.CodeIdempotencyKeyNotFound):
+			client.CodeIdempotencyKeyNotFound, client.CodeIndexNotFound):
 		return exitNotFound
 	case client.IsCode(err, client.CodePreconditionFailed, client.CodeIdempotencyMismatch, client.CodeAccessKeyConflict,
-		client.CodeSigningKeyConflict, "membership_conflict"):
+		client.CodeSigningKeyConflict, "membership_conflict", client.CodeIndexConflict):
 		return exitConflict
+	case client.IsCode(err, client.CodeIndexBuilding):
+		return exitUnavailable
 	case errors.As(err, &response):
 		switch response.Status {
 		case http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:

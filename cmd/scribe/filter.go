@@ -47,6 +47,26 @@ func (env *environment) parseFilter(f *filterFlags) (out *client.Filter, err err
 	return out, err
 }
 
+func addIndexRowsFlag(cmd *cobra.Command, value *bool) {
+	cmd.Flags().BoolVar(value, "index-rows", false, "include the entries that store indexes")
+}
+
+// readPointFlags holds the point in history at which a list is read.
+type readPointFlags struct{ asOfSeq, asOfTime string }
+
+func (f *readPointFlags) addFlags(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&f.asOfSeq, "as-of-seq", "", "read the ledger as of this seq")
+	cmd.Flags().StringVar(&f.asOfTime, "as-of-time", "", "read the ledger as of `TIME`, such as "+timeForms)
+	cmd.MarkFlagsMutuallyExclusive("as-of-seq", "as-of-time")
+}
+
+func (f *readPointFlags) parse(env *environment) (seq *uint64, at time.Time, err error) {
+	if seq, err = optionalSeq("--as-of-seq", f.asOfSeq); err == nil {
+		at, err = env.parseTimeFlag("--as-of-time", f.asOfTime)
+	}
+	return seq, at, err
+}
+
 const timeForms = "2026-11-22, '2026-11-22 10:00' or 2026-11-22T10:00:00Z"
 
 // parseTimeFlag parses the value of a time flag, and returns the zero time if it is empty. It

@@ -92,10 +92,10 @@ type rangeCmd struct {
 	out  *printer
 	exit *exitPolicy
 
-	opts              client.RangeOptions
-	asOfSeq, asOfTime string
-	trust             trustFlags
-	conditions        filterFlags
+	opts       client.RangeOptions
+	point      readPointFlags
+	trust      trustFlags
+	conditions filterFlags
 }
 
 func newRangeCommand(run *runner, env *environment, out *printer, exit *exitPolicy) *cobra.Command {
@@ -123,9 +123,8 @@ With --key, every entry is proven, and so is that no key is omitted.`,
 	cmd.Flags().Uint64Var(&rc.opts.Limit, "limit", 0, "maximum number of keys to list; 0 lists all")
 	cmd.Flags().BoolVar(&rc.opts.Reverse, "reverse", false, "list in descending key order")
 	cmd.Flags().BoolVar(&rc.opts.KeysOnly, "keys-only", false, "with --json, omit the values")
-	cmd.Flags().StringVar(&rc.asOfSeq, "as-of-seq", "", "read the ledger as of this seq")
-	cmd.Flags().StringVar(&rc.asOfTime, "as-of-time", "", "read the ledger as of `TIME`, such as "+timeForms)
-	cmd.MarkFlagsMutuallyExclusive("as-of-seq", "as-of-time")
+	addIndexRowsFlag(cmd, &rc.opts.IndexRows)
+	rc.point.addFlags(cmd)
 	rc.trust.addFlags(cmd)
 	rc.conditions.addAllFlags(cmd)
 	return run.withClientOrArchive(cmd, rc.run)
@@ -138,13 +137,8 @@ func (rc *rangeCmd) run(ctx context.Context, c *client.Client, args []string) (e
 	if rc.opts.Filter, err = rc.env.parseFilter(&rc.conditions); err != nil {
 		return err
 	}
-	if rc.opts.AsOfSeq, err = optionalSeq("--as-of-seq", rc.asOfSeq); err != nil {
+	if rc.opts.AsOfSeq, rc.opts.AsOfTime, err = rc.point.parse(rc.env); err != nil {
 		return err
-	}
-	if rc.asOfTime != "" {
-		if rc.opts.AsOfTime, err = rc.env.parseTimeFlag("--as-of-time", rc.asOfTime); err != nil {
-			return err
-		}
 	}
 	if err := rc.trust.apply(rc.env, rc.exit, c); err != nil {
 		return err
@@ -170,8 +164,8 @@ func newEntriesCommand(run *runner, env *environment, out *printer, exit *exitPo
 		Use:   "entries",
 		Short: "List entries in seq order",
 		Long: `Entries lists the ledger's entries in seq order, including the entries that
-record segments. With --key, every entry is proven, and so is that none is
-omitted.`,
+record segments and, unless it is filtered, those that store indexes. With --key,
+every entry is proven, and so is that none is omitted.`,
 		Example: `  scribe entries --limit 20
   scribe entries --from-time 2026-03-01 --to-time 2026-04-01 --where user.id:42
   scribe entries --from 1000 --json > ledger.ndjson
@@ -183,6 +177,7 @@ omitted.`,
 	cmd.Flags().Uint64Var(&ec.opts.Limit, "limit", 0, "maximum number of entries to list; 0 lists all")
 	cmd.Flags().BoolVar(&ec.opts.KeysOnly, "keys-only", false, "with --json, omit the values")
 	cmd.Flags().StringVar(&ec.opts.Prefix, "prefix", "", "include only keys with this prefix")
+	addIndexRowsFlag(cmd, &ec.opts.IndexRows)
 	ec.conditions.addAllFlags(cmd)
 	ec.trust.addFlags(cmd)
 	return run.withClientOrArchive(cmd, ec.run)

@@ -55,6 +55,7 @@ end of a batch. With --json, each line is {"entries":[…],"position":"…"}.`,
 	cmd.Flags().Uint64Var(&wc.limit, "limit", 0, "stop after this many entries; 0 means never")
 	cmd.Flags().BoolVar(&wc.opts.KeysOnly, "keys-only", false, "with --json, omit the values")
 	cmd.Flags().BoolVar(&wc.whole, "whole-batches", false, "print the entries of a batch together; with --json, on one line")
+	addIndexRowsFlag(cmd, &wc.opts.IndexRows)
 	wc.conditions.addFlags(cmd)
 	wc.trust.addFlags(cmd)
 	return run.withClient(cmd, wc.run)

@@ -1,0 +1,90 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"net/http"
+	"strings"
+	"time"
+)
+
+// QueryOptions configures [Client.Query]. Values are given as text: a number such as "19.99", or a
+// time such as "2026-03-01" (midnight UTC) or "2026-03-01T09:30:00Z".
+type QueryOptions struct {
+	Eq       []string // the values of the leading fields, in order
+	From, To string   // bound the next field unless they are empty; To is exclusive
+	History  bool     // also list the versions that were replaced or deleted
+	Prefix   string   // only keys with this prefix
+	Filter   *Filter  // optional
+
+	AsOfSeq  *uint64   // nil means now
+	AsOfTime time.Time // zero means now; cannot be combined with AsOfSeq
+	Limit    uint64    // total entries; 0 means no limit
+	PageSize uint64    // entries per request; 0 means 1,000
+	Reverse  bool      // descending order
+	KeysOnly bool      // omit values
+	Consistency
+}
+
+// Query iterates over the documents that the named index selects, in the order of their field
+// values, keys and seqs. All of them are read at one point in the ledger's history. It fails with
+// CodeIndexNotFound or CodeIndexBuilding if the index cannot answer.
+//
+// With Options.Verifiers, each entry is proven, and so is that the index has no other.
+func (c *Client) Query(ctx context.Context, name string, o QueryOptions) iter.Seq2[*Entry, error] {
+	switch {
+	case name == "":
+		return failedList(errNoIndexName)
+	case o.AsOfSeq != nil && !o.AsOfTime.IsZero():
+		return failedList(errors.New("client: QueryOptions.AsOfSeq cannot be combined with AsOfTime"))
+	case !c.verifiesReads():
+		return c.walkPages(ctx, o.Limit, o.PageSize, func() walker { return &queryWalk{name, o} })
+	case o.Filter.isSet() || o.Prefix != "":
+		f, prefix := localFilter{cmp.Or(o.Filter, new(Filter)), unordered, o.Limit, o.KeysOnly}, o.Prefix
+		o.Filter, o.Prefix, o.Limit, o.KeysOnly = nil, "", 0, !f.needsValues()
+		return f.apply(keepEntries(c.Query(ctx, name, o), func(e *Entry) bool { return strings.HasPrefix(e.Key, prefix) }))
+	}
+	return failedList(fmt.Errorf("%w: this client cannot verify index queries", ErrUnprovable))
+}
+
+type queryWalk struct {
+	name string
+	o    QueryOptions
+}
+
+func (w *queryWalk) nextTarget(limit uint64, cursor string) string {
+	var q query
+	for _, value := range w.o.Eq {
+		q.add("eq", value)
+	}
+	for _, p := range [][2]string{{"from", w.o.From}, {"to", w.o.To}, {"prefix", w.o.Prefix}, {"cursor", cursor}} {
+		if p[1] != "" {
+			q.add(p[0], p[1])
+		}
+	}
+	if w.o.AsOfSeq != nil {
+		q.addUint("as_of_seq", *w.o.AsOfSeq)
+	}
+	if !w.o.AsOfTime.IsZero() {
+		AsOfTime(w.o.AsOfTime).addTo(&q)
+	}
+	q.addUint("limit", limit)
+	q.addFlag("history", w.o.History)
+	q.addFlag("reverse", w.o.Reverse)
+	q.addFlag("keys_only", w.o.KeysOnly)
+	w.o.Consistency.addTo(&q)
+	w.o.Filter.addTo(&q)
+	return keyPath("/v1/index/", w.name) + q.String()
+}
+
+func (w *queryWalk) startPage(http.Header) error { return nil }
+
+func (w *queryWalk) checkEntry(e *Entry) error {
+	if e.Op != OpPut || !strings.HasPrefix(e.Key, w.o.Prefix) || w.o.AsOfSeq != nil && e.Seq > *w.o.AsOfSeq {
+		return fmt.Errorf("entry %d is not a result of the query", e.Seq)
+	}
+	return nil
+}

@@ -1,0 +1,154 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/spf13/cobra"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
+)
+
+func newIndexCommand(run *runner, env *environment, out *printer, exit *exitPolicy) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:     "index",
+		Aliases: []string{"indexes"},
+		Short:   "Find documents by the fields of their JSON values",
+		Long: `Index manages and queries indexes over the fields of JSON values. The time of a
+query depends on its results, not on the size of the ledger, and its answer can
+be proven complete.`,
+		Example: `  scribe index add by-customer --prefix transfers/ --field customer.id --field date:time
+  scribe index query by-customer --eq 42 --from 2026-03-01 --to 2026-04-01`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	cmd.AddCommand(newIndexAddCommand(run, out), newIndexListCommand(run, out), newIndexStatusCommand(run, out),
+		newIndexQueryCommand(run, env, out, exit), newIndexDropCommand(run, out))
+	return cmd
+}
+
+func newIndexListCommand(run *runner, out *printer) *cobra.Command {
+	return run.withClientOrArchive(&cobra.Command{
+		Use:     "list",
+		Aliases: []string{"ls"},
+		Short:   "List the indexes",
+		Long:    `List shows the name, state, prefix and fields of each index.`,
+		Example: `  scribe index list`,
+		Args:    cobra.NoArgs,
+	}, func(ctx context.Context, c *client.Client, _ []string) error {
+		indexes, err := c.Indexes(ctx)
+		if err != nil || out.json || len(indexes) == 0 {
+			return cmp.Or(err, out.printIndexes(indexes))
+		}
+		table := tabwriter.NewWriter(out.stdout, 0, 0, 2, ' ', 0)
+		fmt.Fprintln(table, "NAME\tSTATE\tPREFIX\tFIELDS")
+		for _, x := range indexes {
+			fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", x.Name, describeIndexState(x), describeIndexPrefix(x), describeIndexFields(x))
+		}
+		return table.Flush()
+	})
+}
+
+func newIndexStatusCommand(run *runner, out *printer) *cobra.Command {
+	return run.withClientOrArchive(&cobra.Command{
+		Use:   "status [NAME]",
+		Short: "Show the progress of an index, and what it has skipped",
+		Long: `Status shows the progress and the counts of one index, or of all. Each version of
+a key counts as a document. A skipped document was written normally, but queries
+do not find it.`,
+		Example: `  scribe index status
+  scribe index status by-customer --json`,
+		Args: cobra.MaximumNArgs(1),
+	}, func(ctx context.Context, c *client.Client, args []string) error {
+		indexes, err := c.Indexes(ctx)
+		if err != nil {
+			return err
+		}
+		if len(args) > 0 {
+			if indexes = slices.DeleteFunc(indexes, func(x client.Index) bool { return x.Name != args[0] }); len(indexes) == 0 {
+				return fmt.Errorf("%w %s; see scribe index list", errNoIndex, humanize.Key(args[0]))
+			}
+		}
+		return out.printIndexes(indexes)
+	})
+}
+
+var errNoIndex = errors.New("no index is named")
+
+func newIndexDropCommand(run *runner, out *printer) *cobra.Command {
+	return run.withClient(&cobra.Command{
+		Use:     "drop NAME",
+		Aliases: []string{"rm", "remove", "delete"},
+		Short:   "Stop maintaining an index",
+		Long: `Drop removes an index, so that writes no longer add rows to it. It frees no space:
+the existing rows, and the field values in them, stay in the ledger.`,
+		Example: `  scribe index drop by-customer`,
+		Args:    cobra.ExactArgs(1),
+	}, func(ctx context.Context, c *client.Client, args []string) error {
+		if err := c.DropIndex(ctx, args[0]); err != nil {
+			return err
+		}
+		return out.printResult(map[string]string{"name": args[0]}, "dropped index %s; its rows stay in the ledger", args[0])
+	})
+}
+
+// printIndexes prints the status of each index.
+func (pr *printer) printIndexes(indexes []client.Index) error {
+	for i, x := range indexes {
+		text := fmt.Sprintf("name       %s\nstate      %s\nprefix     %s\nfields     %s",
+			x.Name, describeIndexState(x), describeIndexPrefix(x), describeIndexFields(x))
+		if n := x.Counts; n != nil {
+			text += fmt.Sprintf("\ndocuments  %d\nrows       %d\nskipped    %s", n.Documents, n.Rows, cmp.Or(describeSkipped(n), "0"))
+		}
+		if i > 0 {
+			text = "\n" + text
+		}
+		if err := pr.printResult(x, "%s", text); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func describeIndexState(x client.Index) string {
+	if x.Ready {
+		return "ready"
+	}
+	return fmt.Sprintf("building (%d%%)", int(100*x.Progress))
+}
+
+func describeIndexPrefix(x client.Index) string {
+	if x.Prefix == "" {
+		return "(all keys)"
+	}
+	return humanize.Key(x.Prefix)
+}
+
+func describeIndexFields(x client.Index) string {
+	fields := make([]string, len(x.Fields))
+	for i, f := range x.Fields {
+		fields[i] = humanize.Line(f.Path + ":" + f.Type)
+	}
+	return strings.Join(fields, ", ")
+}
+
+// describeSkipped lists the causes for which documents have no row, or returns "".
+func describeSkipped(n *client.IndexCounts) string {
+	var causes []string
+	add := func(count uint64, cause string) {
+		if count > 0 {
+			causes = append(causes, fmt.Sprint(count, " ", cause))
+		}
+	}
+	add(n.Skipped.NotJSON, "not JSON")
+	add(n.Skipped.MissingField, "with a missing field")
+	add(n.Skipped.WrongType, "with a field of another type")
+	add(n.Skipped.TooLong, "too long")
+	return strings.Join(causes, ", ")
+}

@@ -1,0 +1,127 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/storage/index"
+)
+
+// indexAddCmd implements scribe index add.
+type indexAddCmd struct {
+	out *printer
+
+	prefix string
+	fields []string
+	noWait bool
+}
+
+func newIndexAddCommand(run *runner, out *printer) *cobra.Command {
+	ic := &indexAddCmd{out: out}
+	cmd := &cobra.Command{
+		Use:     "add NAME",
+		Aliases: []string{"create"},
+		Short:   "Add an index and wait until it is ready",
+		Long: `Add creates an index over fields of the JSON values under a prefix. Give the
+fields that queries test for equality first, and the field for a range last. If
+a field is an array, each element is indexed.
+
+The ledger indexes existing documents in the background. Add waits for that, but
+the work continues if it is interrupted, and it is safe to repeat the command.
+
+The indexed values become keys of the ledger, which can never be removed. Upgrade
+the clients that verify reads before you add a ledger's first index.`,
+		Example: `  scribe index add by-customer --prefix transfers/ --field customer.id --field date:time
+  scribe index add by-amount --prefix transfers/ --field amount:number --no-wait`,
+		Args: cobra.ExactArgs(1),
+	}
+	cmd.Flags().StringVar(&ic.prefix, "prefix", "", "index only keys with this prefix (default all keys)")
+	cmd.Flags().StringArrayVar(&ic.fields, "field", nil,
+		"index `PATH[:TYPE]`, such as customer.id or date:time; TYPE is text (default), number or time (repeatable)")
+	cmd.Flags().BoolVar(&ic.noWait, "no-wait", false, "do not wait until existing documents are indexed")
+	return run.withClient(cmd, ic.run)
+}
+
+func (ic *indexAddCmd) run(ctx context.Context, c *client.Client, args []string) error {
+	d, err := ic.parseDefinition(args[0])
+	if err != nil {
+		return &usageError{err.Error()}
+	}
+	x, err := c.AddIndex(ctx, d)
+	if err != nil {
+		return err
+	}
+	if !x.Ready && ic.noWait {
+		return ic.out.printResult(x, "added index %s; scribe index status %[1]s shows its progress", x.Name)
+	}
+	if x, err = ic.await(ctx, c, x.Name); err != nil {
+		return fmt.Errorf("index %s was added, but waiting for it failed: %w", d.Name, err)
+	}
+	text := "index " + x.Name + " is ready"
+	if n := x.Counts; n != nil {
+		text += ": " + humanize.Count(int(n.Documents), "document", "documents")
+		if skipped := describeSkipped(n); skipped != "" {
+			text += "; skipped " + skipped
+		}
+	}
+	return ic.out.printResult(x, "%s", text)
+}
+
+func (ic *indexAddCmd) await(ctx context.Context, c *client.Client, name string) (client.Index, error) {
+	const steps = 1000
+	move, end := ic.out.startProgressWith("indexing")
+	defer end()
+	return c.AwaitIndex(ctx, name, func(x client.Index) {
+		if move != nil {
+			move(int64(x.Progress*steps), steps)
+		}
+	})
+}
+
+// parseDefinition checks the flags as a node would, so that a mistake is a usage error.
+func (ic *indexAddCmd) parseDefinition(name string) (d client.IndexDefinition, err error) {
+	if len(ic.fields) == 0 {
+		return d, errors.New("name at least one field, such as --field customer.id")
+	}
+	checked := index.Definition{Name: name, Prefix: ic.prefix}
+	for _, text := range ic.fields {
+		f, err := parseIndexField(text)
+		if err != nil {
+			return d, err
+		}
+		checked.Fields = append(checked.Fields, f)
+		d.Fields = append(d.Fields, client.IndexField{Path: f.Path, Type: string(f.Type)})
+	}
+	d.Name, d.Prefix = name, ic.prefix
+	return d, checked.Validate()
+}
+
+// parseIndexField parses PATH[:TYPE]. It rejects the syntax of other tools, which would be taken as
+// a member's name and permanently add an index that finds nothing.
+func parseIndexField(text string) (index.Field, error) {
+	path, kind := text, index.Text
+	if i := strings.LastIndexByte(text, ':'); i >= 0 {
+		path, kind = text[:i], index.Type(strings.ToLower(strings.TrimSpace(text[i+1:])))
+	}
+	switch kind {
+	case "string", "bool", "boolean":
+		kind = index.Text
+	case "int", "integer", "float", "decimal", "numeric":
+		kind = index.Number
+	case "date", "datetime", "timestamp":
+		kind = index.Time
+	}
+	switch path = strings.TrimPrefix(strings.TrimSpace(path), "$."); {
+	case strings.Contains(path, ","):
+		return index.Field{}, fmt.Errorf("--field %q has a comma: repeat --field for each field", text)
+	case strings.ContainsAny(path, "[]*"):
+		return index.Field{}, fmt.Errorf("--field %q: write items.sku for every element of an array, or items.0.sku for the first", text)
+	}
+	return index.NewField(path, kind)
+}
