@@ -103,7 +103,7 @@ var layers = []map[string]string{
 	{
 		"httpapi": `access admission clock command condition diag evidence failover feed httpserver jsonfilter logflow
 			index ledger manifest merkle metricset nodeapi objstore position quota request runbook sign tlog vfs`,
-		"internal/admin/audit": `access archive command identity manifest merkle objstore
+		"internal/admin/audit": `access archive command identity index manifest merkle objstore
 			segfile sign sstable tlog trust vfs`,
 		"internal/admin/backup": `archive identity ledger manifest merkle node objstore
 			segfile tier tlog vfs`,

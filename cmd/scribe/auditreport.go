@@ -19,6 +19,7 @@ type auditJSON struct {
 	Entries    uint64        `json:"entries"`
 	ValueBytes uint64        `json:"value_bytes"`
 	Segments   uint64        `json:"segments"`
+	Indexes    int           `json:"indexes,omitempty"`
 	Uncovered  uint64        `json:"uncovered,omitempty"`
 	Behind     bool          `json:"behind,omitempty"`
 	More       bool          `json:"more,omitempty"`
@@ -45,7 +46,7 @@ type findingJSON struct {
 func (pr *printer) printAuditJSON(source, known, shown string, r *audit.Report) error {
 	out := auditJSON{Source: source, Clean: r.Clean() && !r.Behind, Origin: r.Checkpoint.Origin, TreeSize: r.Checkpoint.Size,
 		Before: r.Before, Entries: r.Entries, ValueBytes: r.ValueBytes, Segments: r.Records,
-		Uncovered: r.Uncovered, Behind: r.Behind,
+		Indexes: r.Indexes, Uncovered: r.Uncovered, Behind: r.Behind,
 		More: r.More, Findings: []findingJSON{}, Checkpoint: r.Note, NoValues: r.NoValues,
 		ShownKeys: strings.Fields(shown), NewKeys: r.NewKeys}
 	if r.Stopped != nil {
@@ -96,6 +97,9 @@ func (pr *printer) printAuditReport(source, known, shown string, r *audit.Report
 	if r.Entries > 0 {
 		out.Printf("read        %d entries, %s of values\n", r.Entries, humanize.Size(r.ValueBytes))
 		out.Printf("segments    %d segment records compared with their sorted entries\n", r.Records)
+	}
+	if r.Indexes > 0 {
+		out.Printf("indexes     %d compared with their documents\n", r.Indexes)
 	}
 	if r.Uncovered > 0 {
 		out.Printf("not signed  %d newer entries are in the segments; no stored checkpoint covers them\n", r.Uncovered)

@@ -50,7 +50,7 @@ func New(state *State, opts Options) *Auditor {
 	}
 	a.state.Keys = a.state.Keys.WithGiven(opts.Keys)
 	if opts.All || a.state.NoValues && !opts.NoValues {
-		a.state.Edge, a.state.Sorted, a.state.LastTime, a.state.NoValues = nil, nil, nil, false
+		a.state.restart()
 	}
 	return a
 }
@@ -66,7 +66,8 @@ func (a *Auditor) State() *State {
 
 // saveProgress records the entries up to p's frontier as audited. They must be a proven prefix of
 // p's checkpoint.
-func (a *Auditor) saveProgress(p *treeCursor, sorted []tlog.Descriptor, times *timeCheck) error {
+func (a *Auditor) saveProgress(p *treeCursor, sorted []tlog.Descriptor, times *timeCheck, rows *rowTally) error {
+	a.state.indexes, *rows = a.state.indexes.with(rows), rows.empty()
 	a.state.LastTime = nil
 	if times.last != nil && times.next == p.frontier.Size() {
 		a.state.LastTime = new(*times.last)

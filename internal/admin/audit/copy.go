@@ -51,6 +51,7 @@ type copyAudit struct {
 	r    *Report
 
 	leaves  seqSorter
+	rows    rowTally
 	tiles   tileCheck            // has no bucket unless the copy is an archive
 	sorted  map[span]merkle.Hash // segment roots computed from verified entries
 	wanted  []span               // segments that the ledger appears to record and whose root is not yet known
@@ -64,6 +65,10 @@ type copyAudit struct {
 // Copy audits the entries of c from the previous step up to c's checkpoint. Verification failures
 // are findings in the report; an error means that the audit could not be performed.
 func (a *Auditor) Copy(ctx context.Context, c Copy) (*Report, error) {
+	return a.withIndexes(c, func() (*Report, error) { return a.copyPass(ctx, c) })
+}
+
+func (a *Auditor) copyPass(ctx context.Context, c Copy) (*Report, error) {
 	r := &Report{}
 	// a copy may lag another source, but not itself
 	p, err := a.acceptCheckpoint(ctx, c, c.Name() != a.state.Source, r)
@@ -71,7 +76,7 @@ func (a *Auditor) Copy(ctx context.Context, c Copy) (*Report, error) {
 		return r.finishWithError(err)
 	}
 	s := &copyAudit{a: a, copy: c, p: p, r: r, sorted: make(map[span]merkle.Hash), settled: make(map[span]bool),
-		leaves: seqSorter{newScratch: a.opts.Scratch, times: a.startTimeCheck(p.to.Size)}}
+		leaves: seqSorter{newScratch: a.opts.Scratch, times: a.startTimeCheck(p.to.Size)}, rows: a.startRowTally(p.to.Size)}
 	s.tiles.bucket, _ = c.(*Bucket)
 	for _, d := range a.state.Sorted {
 		s.sorted[span{d.FirstSeq, d.LastSeq}] = d.Root
@@ -186,5 +191,5 @@ func (s *copyAudit) saveIfVerified() error {
 	if !s.r.Clean() || s.p.proofMissing || len(s.broken) > 0 || len(s.records) > 0 || s.p.frontier.Size() <= s.r.Before || s.p.provenSize != s.p.frontier.Size() {
 		return nil
 	}
-	return s.a.saveProgress(s.p, s.unrecordedRoots(), &s.leaves.times)
+	return s.a.saveProgress(s.p, s.unrecordedRoots(), &s.leaves.times, &s.rows)
 }

@@ -16,6 +16,8 @@
 //   - Every new segment entry (op 3), including those of compactions, records the root of its
 //     entries in sorted order. Proofs that a key is absent or that a version is the latest depend
 //     on this but cannot establish it.
+//   - Every index that was declared ready has exactly the rows that its documents need, and had
+//     each in time. Proofs of queries depend on this.
 //   - When auditing files, every byte is correct: checksums, indexes, filters and the stored hashes
 //     used for proofs.
 //
@@ -30,6 +32,10 @@
 // order computes the roots of all segments that the entries have ever belonged to (forest). If the
 // ledger root differs, consistency proofs against the signed root locate each modified entry
 // (treeCursor).
+//
+// A backfilled row can be far from its document, so the audit compares sums of hashes instead of
+// pairing the two (rowBalance). The sums need the definitions from entry 0 on, so the audit starts
+// again when it finds that an index was added or dropped.
 //
 // # Resource usage
 //

@@ -33,6 +33,7 @@ type feedAudit struct {
 	leaves  []merkle.Hash
 	leaf    leafHasher
 	times   timeCheck
+	rows    rowTally
 	total   uint64
 }
 
@@ -43,13 +44,18 @@ const defaultBatchEntries = 1 << 16
 // Feed audits the entries of feed from the previous step up to its checkpoint. Verification
 // failures are findings in the report; an error means that the audit could not be completed.
 func (a *Auditor) Feed(ctx context.Context, feed Feed) (*Report, error) {
+	return a.withIndexes(feed, func() (*Report, error) { return a.feedPass(ctx, feed) })
+}
+
+func (a *Auditor) feedPass(ctx context.Context, feed Feed) (*Report, error) {
 	r := &Report{}
 	p, err := a.acceptCheckpoint(ctx, feed, true, r)
 	if p == nil || err != nil {
 		return r, err
 	}
 	a.runs.newScratch = a.opts.Scratch
-	s := &feedAudit{a: a, feed: feed, p: p, r: r, total: p.to.Size - p.frontier.Size(), times: a.startTimeCheck(p.to.Size)}
+	s := &feedAudit{a: a, feed: feed, p: p, r: r, total: p.to.Size - p.frontier.Size(), times: a.startTimeCheck(p.to.Size),
+		rows: a.startRowTally(p.to.Size)}
 	if err = s.run(ctx); err != nil || !r.Clean() {
 		err = errors.Join(err, a.runs.close()) // the runs may contain unverified entries
 	}
@@ -66,7 +72,7 @@ func (s *feedAudit) run(ctx context.Context) error {
 			return err
 		}
 		if s.r.Clean() && !p.proofMissing {
-			if err := a.saveProgress(p, nil, &s.times); err != nil {
+			if err := a.saveProgress(p, nil, &s.times, &s.rows); err != nil {
 				return err
 			}
 		}
@@ -130,6 +136,7 @@ func (s *feedAudit) readEntries(ctx context.Context, p *treeCursor, to uint64, f
 // a segment entry.
 func (s *feedAudit) recordEntry(e *sstable.Entry) {
 	s.times.add(e.Seq, e.Time)
+	s.rows.add(e)
 	s.r.ValueBytes += uint64(len(e.Value))
 	if s.r.Entries++; s.r.Entries%merkle.TileWidth == 0 || s.r.Entries == s.total {
 		s.a.reportProgress(s.r.Entries, s.total)

@@ -20,6 +20,7 @@ const (
 	KindEntry      Kind = "entry"      // an entry differs from the one that the log signed
 	KindSegment    Kind = "segment"    // a segment's recorded root does not match its entries
 	KindInvariant  Kind = "invariant"  // the log has signed entries that break one of its rules
+	KindIndex      Kind = "index"      // the rows of an index do not match its documents
 	KindFile       Kind = "file"       // a file or object is corrupt
 	KindTree       Kind = "tree"       // stored ledger tree hashes do not match the entries
 )
@@ -73,6 +74,7 @@ type Report struct {
 	Entries    uint64 // entries read and hashed
 	ValueBytes uint64 // total size of their values
 	Records    uint64 // segment entries whose roots were recomputed
+	Indexes    int    // indexes whose rows were compared with their documents
 	Uncovered  uint64 // entries not yet covered by a signed checkpoint
 
 	Findings []Finding

@@ -29,7 +29,7 @@ func (s *copyAudit) auditSegment(ctx context.Context, g Segment, spans []span) e
 	if err := s.leaves.startSegment(g.First, g.Last-g.First+1); err != nil {
 		return err
 	}
-	found, err := walkSegment(ctx, t, f, &s.leaves, func(entries int) {
+	found, err := walkSegment(ctx, t, f, &s.leaves, &s.rows, func(entries int) {
 		s.done += uint64(entries)
 		s.a.reportProgress(s.done, s.total)
 	})

@@ -25,6 +25,13 @@ type State struct {
 	Edge       *tlog.Frontier // frontier of the audited entries, a prefix of the checkpoint
 	// Sorted holds the roots of audited segments that the ledger has not recorded yet.
 	Sorted []tlog.Descriptor
+
+	indexes *indexState
+}
+
+// restart discards the progress, so that the next step starts at entry 0.
+func (s *State) restart() {
+	s.Edge, s.Sorted, s.LastTime, s.NoValues, s.indexes = nil, nil, nil, false, s.indexes.restarted()
 }
 
 // maxSorted limits the number of saved roots. An omitted root is recomputed when the ledger records
@@ -42,6 +49,7 @@ type progressText struct {
 	Edge       string       `json:"frontier"`
 	LastTime   *int64       `json:"last_time,omitempty"`
 	Sorted     []sortedText `json:"sorted,omitempty"`
+	Indexes    *indexState  `json:"indexes,omitempty"`
 }
 
 type sortedText struct {
@@ -68,7 +76,7 @@ func (s *State) currentFrontier() tlog.Frontier {
 func (s *State) Encode() []byte {
 	edge := s.currentFrontier()
 	t := progressText{LastTime: s.LastTime, Checkpoint: s.Checkpoint.Note, Source: s.Source, NoValues: s.NoValues,
-		Edge: base64.StdEncoding.EncodeToString(edge.Marshal())}
+		Edge: base64.StdEncoding.EncodeToString(edge.Marshal()), Indexes: s.indexes}
 	for i := range s.Sorted {
 		t.Sorted = append(t.Sorted, sortedText{s.Sorted[i].ID(), s.Sorted[i].Root.String()})
 	}
@@ -123,6 +131,11 @@ func StateOf(shared trust.State) (*State, error) {
 	}
 	if n := s.Edge.Size(); n > c.Size || n == c.Size && s.Edge.Root() != c.Root {
 		return wrong("frontier", errors.New("does not match the checkpoint"))
+	}
+	if s.indexes = t.Indexes; s.indexes != nil {
+		if err := s.indexes.parseDefinitions(); err != nil {
+			return wrong("indexes", err)
+		}
 	}
 	if len(t.Sorted) > maxSorted {
 		return wrong("sorted", fmt.Errorf("%d segments", len(t.Sorted)))

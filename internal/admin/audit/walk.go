@@ -2,6 +2,7 @@ package audit
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -37,13 +38,15 @@ type chunkWalker struct {
 	leaf  leafHasher
 	times []int64 // of the entries in the batch
 	found walkResult
+	rows  rowTally
 	order orderCheck
 }
 
-// walkSegment verifies a segment file in parallel and adds its leaves to f and leaves. Corruption
-// is reported in the result; an error comes from the source or the context. progress receives the
-// number of additional entries read.
-func walkSegment(ctx context.Context, t *sstable.Table, f *forest, leaves *seqSorter, progress func(entries int)) (found walkResult, err error) {
+// walkSegment verifies a segment file in parallel and adds its entries to f, leaves and rows.
+// Corruption is reported in the result; an error comes from the source or the context. progress
+// receives the number of additional entries read.
+func walkSegment(ctx context.Context, t *sstable.Table, f *forest, leaves *seqSorter, rows *rowTally,
+	progress func(entries int)) (found walkResult, err error) {
 	v, err := t.Verification()
 	if err != nil {
 		return found, err
@@ -55,7 +58,7 @@ func walkSegment(ctx context.Context, t *sstable.Table, f *forest, leaves *seqSo
 	// more than the processors, since some wait for their turn
 	idle := make(chan *chunkWalker, 2*runtime.GOMAXPROCS(0))
 	for range cap(idle) {
-		idle <- &chunkWalker{}
+		idle <- &chunkWalker{rows: rows.empty()}
 	}
 	var last orderCheck
 	taken, joined := closedChan(), closedChan()
@@ -70,7 +73,7 @@ func walkSegment(ctx context.Context, t *sstable.Table, f *forest, leaves *seqSo
 		wg.Go(func() {
 			defer func() { idle <- w }()
 			first, end := v.Ordinals(n)
-			err := w.readChunk(ctx, v, n)
+			err := w.readChunk(ctx, t, v, n)
 			if err == nil {
 				w.groupByTree(f)
 			}
@@ -89,6 +92,7 @@ func walkSegment(ctx context.Context, t *sstable.Table, f *forest, leaves *seqSo
 			case err == nil:
 				w.appendToTrees()
 				found.add(&w.found)
+				rows.merge(&w.rows)
 			case isCorruption(err):
 				found.corruption = append(found.corruption, chunkCorruption{first, end, err})
 			default:
@@ -143,14 +147,15 @@ func (w *walkResult) add(o *walkResult) {
 }
 
 // readChunk verifies chunk n and collects its leaves.
-func (w *chunkWalker) readChunk(ctx context.Context, v *sstable.Verification, n int) error {
+func (w *chunkWalker) readChunk(ctx context.Context, t *sstable.Table, v *sstable.Verification, n int) error {
 	w.reset()
-	w.found, w.order, w.times = walkResult{}, orderCheck{}, w.times[:0]
-	var wrong error
+	w.found, w.rows, w.order, w.times = walkResult{}, w.rows.empty(), orderCheck{}, w.times[:0]
+	var wrong, unread error
 	err := v.Piece(ctx, n, func(e *sstable.Entry) merkle.Hash {
 		leaf := w.leaf.hashRecord(&e.Record)
 		w.add(e.Seq, leaf)
 		w.times = append(w.times, e.Time)
+		unread = cmp.Or(unread, w.rows.addStored(t, e))
 		w.found.entries++
 		w.found.valueBytes += e.ValueSize
 		if err := w.order.checkNext(&sortKey{e.Op, e.Seq, e.Key}); err != nil && wrong == nil {
@@ -168,7 +173,7 @@ func (w *chunkWalker) readChunk(ctx context.Context, v *sstable.Verification, n 
 	if err == nil && wrong != nil {
 		err = &vfs.CorruptError{Reason: wrong.Error()}
 	}
-	return err
+	return cmp.Or(err, unread)
 }
 
 // commitLeaves checks the chunk's order against its predecessor and assigns its leaves their

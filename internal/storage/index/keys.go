@@ -1,6 +1,7 @@
 package index
 
 import (
+	"bytes"
 	"encoding/binary"
 
 	"github.com/scribe-ledger/scribe/tlog"
@@ -22,7 +23,7 @@ const (
 )
 
 // IsRecord reports whether r is a definition, a fence or a row.
-func IsRecord(r *tlog.Record) bool { return r.Principal == Principal }
+func IsRecord(r *tlog.Record) bool { return r.Principal == Principal && IsReserved(r.Key) }
 
 // IsReserved reports whether key has the prefix Root.
 func IsReserved(key []byte) bool { return len(key) >= len(Root) && string(key[:len(Root)]) == Root }
@@ -34,6 +35,15 @@ func IsRow(key []byte) bool {
 
 // DefinitionKey returns the key of the entries that define the named index.
 func DefinitionKey(name string) []byte { return []byte(definitionPrefix + name) }
+
+// DefinitionName reverses DefinitionKey.
+func DefinitionName(key []byte) (name string, ok bool) {
+	rest, ok := bytes.CutPrefix(key, []byte(definitionPrefix))
+	if !ok {
+		return "", false
+	}
+	return string(rest), true
+}
 
 // A Tuple has one value for each field of an index, in an encoding that preserves their order.
 type Tuple []byte

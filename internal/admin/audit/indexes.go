@@ -1,0 +1,69 @@
+package audit
+
+import (
+	"errors"
+	"fmt"
+)
+
+// maxIndexPasses limits the passes of one step. Three suffice unless indexes change meanwhile: one
+// to notice missed definitions, one to find them, and one to compare their rows.
+const maxIndexPasses = 4
+
+// withIndexes runs a pass over the new entries of source, and then checks the indexes. That can
+// require further passes over all entries.
+func (a *Auditor) withIndexes(source Source, pass func() (*Report, error)) (*Report, error) {
+	var newKeys []string
+	for n := 1; ; n++ {
+		r, err := pass()
+		if r.NewKeys == nil {
+			r.NewKeys = newKeys
+		}
+		s := a.state.indexes
+		switch {
+		case err != nil || !r.Clean() || r.Behind || r.NoValues || s == nil:
+			return r, err
+		case s.Invalid != nil && s.FromStart:
+			r.add(Finding{Kind: KindIndex, File: source.Name(), Seq: s.Invalid, Problem: "the entry has a key that is " +
+				"reserved for indexes, but is not a valid definition or row: proofs of queries and ranges may be false"})
+			return r, nil
+		case s.Invalid == nil && !s.Outdated:
+			s.report(r, source.Name())
+			return r, nil
+		case n == maxIndexPasses:
+			return r, errors.New("indexes were added or dropped during each pass of the audit; run it again")
+		}
+		newKeys = r.NewKeys
+		a.state.restart()
+		if err := a.runs.close(); err != nil {
+			return r, err
+		}
+	}
+}
+
+// report adds a finding for each index whose rows do not match its documents. An index that was
+// never ready has made no claim.
+func (s *indexState) report(r *Report, file string) {
+	for i := range s.Indexes {
+		x := &s.Indexes[i]
+		if x.Ready == nil {
+			continue
+		}
+		r.Indexes++
+		b := &x.Balance
+		f := Finding{Kind: KindIndex, File: file, Seq: b.onlyDocument()}
+		switch {
+		case b.Rows > 0:
+			f.Problem = fmt.Sprintf("lacks rows that its documents need (%d), so queries omit documents", b.Rows)
+		case b.Rows < 0:
+			f.Problem = fmt.Sprintf("has rows that no document needs (%d), so queries may return wrong documents", -b.Rows)
+		case b.Hash != [2]uint64{}:
+			f.Problem = "has rows that do not match their documents, so queries may be wrong"
+		case b.Late > *x.Ready:
+			f.Seq, f.Problem = &b.Late, "got this row after its document, so earlier queries may have omitted the document"
+		default:
+			continue
+		}
+		f.Problem = "index " + x.Name + " " + f.Problem
+		r.add(f)
+	}
+}

@@ -1,0 +1,149 @@
+package audit
+
+import (
+	"cmp"
+	"crypto/rand"
+	"errors"
+	"slices"
+
+	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/sstable"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// indexState is what the audited entries have shown about the ledger's indexes. It is nil until
+// there is an index entry, and immutable once it is part of a State.
+type indexState struct {
+	Secret  []byte         `json:"secret"`
+	Indexes []auditedIndex `json:"indexes"` // including dropped ones, in the order of their IDs
+	Next    uint64         `json:"next"`    // the changes below this seq have been applied
+	// FromStart indicates that no change can have been missed. An earlier version of the auditor may
+	// have passed over some.
+	FromStart bool `json:"from_start"`
+	// Outdated indicates that an index was added or dropped after the balances were started.
+	Outdated bool    `json:"outdated,omitempty"`
+	Invalid  *uint64 `json:"invalid,omitempty"` // the seq of an entry that breaks the rules
+}
+
+type auditedIndex struct {
+	*index.Definition `json:"-"`
+	Text              string     `json:"definition"`      // the value of the entry that added it
+	Ready             *uint64    `json:"ready,omitempty"` // the seqs of these changes
+	Dropped           *uint64    `json:"dropped,omitempty"`
+	Balance           rowBalance `json:"balance"`
+}
+
+const secretBytes = 16
+
+// parseDefinitions completes a decoded state.
+func (s *indexState) parseDefinitions() (err error) {
+	if len(s.Secret) != secretBytes {
+		return errors.New("the secret has the wrong length")
+	}
+	for i := 0; i < len(s.Indexes) && err == nil; i++ {
+		s.Indexes[i].Definition, _, err = index.ParseDefinition([]byte(s.Indexes[i].Text))
+	}
+	return err
+}
+
+// position returns the position of the index with the given ID, or -1.
+func (s *indexState) position(id uint32) int {
+	if s == nil {
+		return -1
+	}
+	return slices.IndexFunc(s.Indexes, func(x auditedIndex) bool { return x.ID == id })
+}
+
+// covers reports whether a put of key is a document of any index.
+func (s *indexState) covers(key []byte) bool {
+	return s != nil && slices.ContainsFunc(s.Indexes, func(x auditedIndex) bool { return x.Covers(key) })
+}
+
+func (s *indexState) lastID() uint32 {
+	if n := len(s.Indexes); n > 0 {
+		return s.Indexes[n-1].ID
+	}
+	return 0
+}
+
+func (s *indexState) clone() *indexState {
+	c := *s
+	c.Indexes = slices.Clone(s.Indexes)
+	return &c
+}
+
+// restarted returns the state for an audit that starts again at entry 0.
+func (s *indexState) restarted() *indexState {
+	if s == nil || s.Invalid != nil {
+		return nil
+	}
+	s = s.clone()
+	s.Outdated = false
+	for i := range s.Indexes {
+		s.Indexes[i].Balance = rowBalance{}
+	}
+	return s
+}
+
+// with returns the state after the entries of t, which must have been verified.
+func (s *indexState) with(t *rowTally) *indexState {
+	switch {
+	case s != nil:
+		s = s.clone()
+	case len(t.changes) == 0 && t.lastID == 0 && t.invalid == nil:
+		return nil
+	default:
+		s = &indexState{Secret: make([]byte, secretBytes), FromStart: t.from == 0}
+		rand.Read(s.Secret) // never fails (crypto/rand)
+	}
+	for i := range t.balances {
+		s.Indexes[i].Balance.merge(&t.balances[i])
+	}
+	slices.SortFunc(t.changes, func(a, b indexChange) int { return cmp.Compare(a.seq, b.seq) })
+	for _, c := range t.changes {
+		if c.seq >= s.Next && !s.apply(c) {
+			s.Invalid = cmp.Or(s.Invalid, &c.seq)
+		}
+		s.Next = max(s.Next, c.seq+1)
+	}
+	if s.Invalid = cmp.Or(s.Invalid, t.invalid); t.lastID > s.lastID() {
+		s.Invalid = cmp.Or(s.Invalid, &t.lastRow)
+	}
+	return s
+}
+
+// An indexChange is an entry that adds an index, declares it ready, or drops it.
+type indexChange struct {
+	seq        uint64
+	name       string
+	definition *index.Definition // nil for a drop
+	ready      bool
+}
+
+func parseIndexChange(e *sstable.Entry) (c indexChange, ok bool) {
+	if c.name, ok = index.DefinitionName(e.Key); !ok {
+		return c, false
+	}
+	if c.seq = e.Seq; e.Op == tlog.OpDelete {
+		return c, true
+	}
+	var err error
+	c.definition, c.ready, err = index.ParseDefinition(e.Value)
+	return c, err == nil && c.definition.Name == c.name
+}
+
+// apply applies a change, and reports whether it is allowed after the earlier ones.
+func (s *indexState) apply(c indexChange) bool {
+	i := slices.IndexFunc(s.Indexes, func(x auditedIndex) bool { return x.Name == c.name && x.Dropped == nil })
+	switch d := c.definition; {
+	case i < 0 && d != nil && !c.ready && d.ID == s.lastID()+1:
+		s.Indexes, s.Outdated = append(s.Indexes, auditedIndex{Definition: d, Text: string(d.Encode(false))}), true
+	case i >= 0 && d == nil:
+		s.Indexes[i].Dropped, s.Outdated = &c.seq, true
+	case i >= 0 && c.ready && s.Indexes[i].Ready == nil && string(d.Encode(false)) == s.Indexes[i].Text:
+		s.Indexes[i].Ready = &c.seq
+	default:
+		return false
+	}
+	return true
+}

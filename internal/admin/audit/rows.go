@@ -1,0 +1,160 @@
+package audit
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/binary"
+
+	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/sstable"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// A rowBalance is the difference between the rows that an index's documents need and the rows that
+// the ledger has. All sums wrap around, so entries can be added in any order.
+type rowBalance struct {
+	// Hash sums the rows' hashes. They are keyed with the auditor's secret, so the ledger cannot
+	// choose wrong rows that cancel out.
+	Hash [2]uint64 `json:"hash"`
+	Rows int64     `json:"rows"`
+	// Seqs and Squares sum the seqs of the rows' documents. They identify a single wrong document.
+	Seqs    uint64 `json:"seqs"`
+	Squares uint64 `json:"squares"`
+	// Late is the seq of the last row that follows its document. Only a backfill may write one.
+	Late uint64 `json:"late"`
+}
+
+func (b *rowBalance) merge(o *rowBalance) {
+	b.Hash = [2]uint64{b.Hash[0] + o.Hash[0], b.Hash[1] + o.Hash[1]}
+	b.Rows, b.Seqs, b.Squares, b.Late = b.Rows+o.Rows, b.Seqs+o.Seqs, b.Squares+o.Squares, max(b.Late, o.Late)
+}
+
+// onlyDocument returns the seq of a document that accounts for the whole difference, if one does.
+func (b *rowBalance) onlyDocument() *uint64 {
+	if b.Rows == 0 {
+		return nil
+	}
+	seq, n := uint64(int64(b.Seqs)/b.Rows), uint64(b.Rows)
+	if n*seq != b.Seqs || n*seq*seq != b.Squares {
+		return nil
+	}
+	return &seq
+}
+
+// A rowTally collects what the entries in [from, to) contribute to an indexState.
+type rowTally struct {
+	known    *indexState // may be nil; is not modified
+	from, to uint64
+
+	balances []rowBalance // nil, or one for each known index
+	changes  []indexChange
+	lastID   uint32  // the greatest index ID of a row
+	lastRow  uint64  // the seq of such a row
+	invalid  *uint64 // the seq of an entry that does not belong under index.Root
+	buffer   []byte
+}
+
+// startRowTally returns a tally of the entries from the audited ones up to end. Without values, it
+// ignores all entries.
+func (a *Auditor) startRowTally(end uint64) rowTally {
+	if a.opts.NoValues {
+		return rowTally{}
+	}
+	return rowTally{known: a.state.indexes, from: a.state.Audited(), to: end}
+}
+
+// empty returns a tally of the same range to which nothing has been added.
+func (t *rowTally) empty() rowTally { return rowTally{known: t.known, from: t.from, to: t.to} }
+
+// addStored is like add for an entry of a segment, which lacks its value if that is large.
+func (t *rowTally) addStored(segment *sstable.Table, e *sstable.Entry) error {
+	if uint64(len(e.Value)) < e.ValueSize && (index.IsRecord(&e.Record) || t.known.covers(e.Key)) {
+		whole, err := segment.GetBySeq(e.Seq, false)
+		if err != nil {
+			return err
+		}
+		if sha256.Sum256(whole.Value) != e.ValueHash {
+			return corruptionf(segment.Info().ID, "the value of entry %d changed while it was audited", e.Seq)
+		}
+		e = &sstable.Entry{Record: e.Record, Value: whole.Value}
+	}
+	t.add(e)
+	return nil
+}
+
+func (t *rowTally) add(e *sstable.Entry) {
+	switch {
+	case e.Seq < t.from || e.Seq >= t.to:
+	case index.IsRecord(&e.Record):
+		t.addIndexEntry(e)
+	case t.known == nil:
+	case index.IsReserved(e.Key):
+		t.invalid = new(e.Seq)
+	case e.Op == tlog.OpPut:
+		t.addDocument(e)
+	}
+}
+
+func (t *rowTally) addDocument(e *sstable.Entry) {
+	value := index.Value{Bytes: e.Value}
+	for i := range t.known.Indexes {
+		x := &t.known.Indexes[i]
+		if !x.Covers(e.Key) || x.Dropped != nil && e.Seq > *x.Dropped {
+			continue
+		}
+		tuples, _ := x.Tuples(e.Key, &value)
+		for _, tuple := range tuples {
+			row := index.Row{Index: x.ID, Tuple: tuple, Key: e.Key, Seq: e.Seq, HasSiblings: len(tuples) > 1}
+			t.buffer = row.AppendKey(append(t.buffer[:0], t.known.Secret...))
+			t.countRow(i, +1, e.Seq, 0)
+		}
+	}
+}
+
+func (t *rowTally) addIndexEntry(e *sstable.Entry) {
+	if change, ok := parseIndexChange(e); ok {
+		t.changes = append(t.changes, change)
+		return
+	}
+	id, document, isRow := index.RowHeader(e.Key)
+	if e.Op != tlog.OpPut || e.ValueSize > 0 || !isRow && string(e.Key) != index.FenceKey {
+		t.invalid = new(e.Seq)
+		return
+	}
+	if id > t.lastID {
+		t.lastID, t.lastRow = id, e.Seq
+	}
+	if i := t.known.position(id); isRow && i >= 0 {
+		var late uint64
+		if e.Seq > document {
+			late = e.Seq
+		}
+		t.buffer = append(append(t.buffer[:0], t.known.Secret...), e.Key...)
+		t.countRow(i, -1, document, late)
+	}
+}
+
+// countRow adds the row in t.buffer to the balance of index i. sign is +1 for a row that is needed,
+// and -1 for one that is present.
+func (t *rowTally) countRow(i int, sign int64, document, late uint64) {
+	sum, n := sha256.Sum256(t.buffer), uint64(sign)
+	t.balance(i).merge(&rowBalance{Hash: [2]uint64{n * binary.BigEndian.Uint64(sum[:]), n * binary.BigEndian.Uint64(sum[8:])},
+		Rows: sign, Seqs: n * document, Squares: n * document * document, Late: late})
+}
+
+func (t *rowTally) balance(i int) *rowBalance {
+	if t.balances == nil {
+		t.balances = make([]rowBalance, len(t.known.Indexes))
+	}
+	return &t.balances[i]
+}
+
+func (t *rowTally) merge(o *rowTally) {
+	for i := range o.balances {
+		t.balance(i).merge(&o.balances[i])
+	}
+	if o.lastID > t.lastID {
+		t.lastID, t.lastRow = o.lastID, o.lastRow
+	}
+	t.changes, t.invalid = append(t.changes, o.changes...), cmp.Or(t.invalid, o.invalid)
+}
