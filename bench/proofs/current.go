@@ -39,7 +39,7 @@ type comparison struct {
 func compareReads(ctx context.Context, verifiers []string) (err error) {
 	m := &comparison{transport: &countingTransport{}, verifiers: verifiers}
 	m.transport.MaxIdleConnsPerHost = *readers
-	m.client, err = client.New([]string{"http://" + *listen},
+	m.client, err = client.New([]string{node.URL()},
 		client.Options{Verifiers: verifiers, HTTPClient: &http.Client{Transport: m.transport}})
 	if err != nil {
 		return err
@@ -71,7 +71,7 @@ func (m *comparison) readNewest(ctx context.Context, key string) error {
 
 // readPlainProof verifies the newest-version proof that a request without parameters returns.
 func (m *comparison) readPlainProof(_ context.Context, key string) error {
-	answer, err := fetch(http.MethodGet, "/v1/proof/latest/"+escapeKey(key), nil)
+	answer, err := node.Fetch(http.MethodGet, "/v1/proof/latest/"+escapeKey(key), nil)
 	if err == nil {
 		_, err = client.CheckLatest(answer, client.LatestClaim{Key: key, Verifiers: m.verifiers})
 	}

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/scribe-ledger/scribe/bench/internal/localnode"
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/test/dataset"
 	"github.com/scribe-ledger/scribe/sign"
@@ -30,6 +31,8 @@ var (
 	soak    = flag.Duration("soak", 0, "how long to prove recent writes beside 5,000 writes per second")
 )
 
+var node *localnode.Node // set by run
+
 func main() {
 	flag.Parse()
 	log.SetFlags(0)
@@ -38,16 +41,15 @@ func main() {
 	}
 }
 
-func run(ctx context.Context) error {
+func run(ctx context.Context) (err error) {
 	if *entries == 0 || *samples < 1 || *readers < 1 || *round <= 0 {
 		return errors.New("-entries, -samples, -readers and -round must be positive")
 	}
-	stop, err := startNode()
-	if err != nil {
+	if node, err = localnode.Start(*nodeBin, *listen, *dataDir); err != nil {
 		return err
 	}
-	defer stop()
-	c, err := client.New([]string{"http://" + *listen}, client.Options{})
+	defer node.Stop()
+	c, err := client.New([]string{node.URL()}, client.Options{})
 	if err != nil {
 		return err
 	}
@@ -130,7 +132,7 @@ func (k *kind) measure() error {
 	for range *samples {
 		key := keyOf(k.first + rand.Uint64N(*entries))
 		began := time.Now()
-		answer, err := fetch(http.MethodGet, k.target+escapeKey(key), nil)
+		answer, err := node.Fetch(http.MethodGet, k.target+escapeKey(key), nil)
 		if err != nil {
 			return err
 		}

@@ -24,7 +24,7 @@ func writeBatch(n int) error {
 	for range n {
 		body = appendPut(body, newKeyNumber())
 	}
-	_, err := fetch(http.MethodPost, "/v1/batch", body)
+	_, err := node.Fetch(http.MethodPost, "/v1/batch", body)
 	return err
 }
 
@@ -55,7 +55,7 @@ func startWrites() (stop func() (int, error)) {
 
 // readMetrics returns the node's metrics by name.
 func readMetrics() (map[string]float64, error) {
-	text, err := fetch(http.MethodGet, "/metrics/prometheus", nil)
+	text, err := node.Fetch(http.MethodGet, "/metrics/prometheus", nil)
 	metrics := make(map[string]float64)
 	for line := range strings.Lines(string(text)) {
 		if f := strings.Fields(line); len(f) == 2 {
@@ -68,13 +68,13 @@ func readMetrics() (map[string]float64, error) {
 // countSegments proves recent writes for a time, beside a steady stream of other writes. It prints
 // how many segments were flushed, and how many of them the size of the memtable does not explain.
 func countSegments(ctx context.Context, verifiers []string, d time.Duration) error {
-	c, err := client.New([]string{"http://" + *listen}, client.Options{Verifiers: verifiers})
+	c, err := client.New([]string{node.URL()}, client.Options{Verifiers: verifiers})
 	if err != nil {
 		return err
 	}
 	m := &comparison{client: c, verifiers: verifiers}
 	const calibration = 1000 // writes that show how much of the memtable one write takes
-	if _, err = fetch(http.MethodPost, "/v1/admin/seal", nil); err == nil {
+	if _, err = node.Fetch(http.MethodPost, "/v1/admin/seal", nil); err == nil {
 		err = writeBatch(calibration)
 	}
 	if err != nil {
@@ -109,7 +109,7 @@ func countSegments(ctx context.Context, verifiers []string, d time.Duration) err
 
 // readRangeProof verifies the range proof that starts at key.
 func (m *comparison) readRangeProof(_ context.Context, key string) error {
-	answer, err := fetch(http.MethodGet, "/v1/proof/range?limit=10&start="+escapeKey(key), nil)
+	answer, err := node.Fetch(http.MethodGet, "/v1/proof/range?limit=10&start="+escapeKey(key), nil)
 	if err == nil {
 		_, err = client.CheckComplete(answer, client.CompleteClaim{Start: key, Verifiers: m.verifiers})
 	}

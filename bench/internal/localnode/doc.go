@@ -1,0 +1,2 @@
+// Package localnode runs a single scribe-node for a benchmark.
+package localnode

@@ -1,0 +1,100 @@
+package localnode
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"time"
+
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// A Node is a running scribe-node without a cold tier.
+type Node struct {
+	Address string
+	cmd     *exec.Cmd
+	scratch string // the data directory, if it is temporary
+}
+
+// Start runs program and waits until it is ready. An empty dir selects a temporary directory.
+func Start(program, address, dir string) (*Node, error) {
+	free, err := net.Listen("tcp", address) // Fail if the port is in use, to avoid filling another ledger.
+	if err != nil {
+		return nil, err
+	}
+	n := &Node{Address: free.Addr().String()}
+	free.Close()
+	if dir == "" {
+		if dir, err = os.MkdirTemp("", "scribe-bench-"); err != nil {
+			return nil, err
+		}
+		n.scratch = dir
+	}
+	n.cmd = exec.Command(program, "--listen", n.Address, "--raft-listen", "127.0.0.1:0", "--data-dir", dir, "--log-level", "warn")
+	n.cmd.Env, n.cmd.Stderr = append(os.Environ(), "SCRIBE_TIER_BACKEND=none"), os.Stderr
+	if err = n.cmd.Start(); err == nil {
+		for range 600 {
+			if _, err = n.Fetch(http.MethodGet, "/readyz", nil); err == nil {
+				return n, nil
+			}
+			time.Sleep(50 * time.Millisecond)
+		}
+	}
+	n.Stop()
+	return nil, err
+}
+
+// Stop ends the process and removes a temporary directory.
+func (n *Node) Stop() {
+	if n.cmd.Process != nil {
+		n.cmd.Process.Signal(os.Interrupt)
+		n.cmd.Wait()
+	}
+	if n.scratch != "" {
+		os.RemoveAll(n.scratch)
+	}
+}
+
+// URL returns the node's endpoint.
+func (n *Node) URL() string { return "http://" + n.Address }
+
+// Settle seals and compacts, so that no background work runs during a measurement.
+func (n *Node) Settle() error {
+	_, err := n.Fetch(http.MethodPost, "/v1/admin/seal", nil)
+	if err == nil {
+		_, err = n.Fetch(http.MethodPost, "/v1/admin/compact", nil)
+	}
+	return err
+}
+
+// AppendPut appends a put to a batch in binary form.
+func AppendPut(batch, key, value []byte) []byte {
+	batch = append(binary.AppendUvarint(append(batch, byte(tlog.OpPut)), uint64(len(key))), key...)
+	return append(binary.AppendUvarint(batch, uint64(len(value))), value...)
+}
+
+// Fetch returns the body of a successful response. batch is nil or a batch in binary form.
+func (n *Node) Fetch(method, target string, batch []byte) ([]byte, error) {
+	r, err := http.NewRequest(method, n.URL()+target, bytes.NewReader(batch))
+	if err != nil {
+		return nil, err
+	}
+	if batch != nil {
+		r.Header.Set("Content-Type", "application/x-scribe-batch")
+	}
+	resp, err := http.DefaultClient.Do(r)
+	if err != nil {
+		return nil, err
+	}
+	defer resp.Body.Close()
+	b, err := io.ReadAll(resp.Body)
+	if err == nil && resp.StatusCode/100 != 2 {
+		err = fmt.Errorf("%s: %s: %s", target, resp.Status, b)
+	}
+	return b, err
+}
