@@ -1,0 +1,141 @@
+package audit
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
+	"github.com/scribe-ledger/scribe/sstable"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// addIndex indexes a field of the documents under d/, and waits for the backfill.
+func (l *testLedger) addIndex(path string) {
+	l.t.Helper()
+	field, err := index.NewField(path, index.Text)
+	testkit.NoError(l.t, err)
+	testkit.NoError(l.t, l.Node.AddIndex(l.t.Context(), "", index.Definition{Name: "by-" + path, Prefix: "d/", Fields: []index.Field{field}}))
+	for deadline := time.Now().Add(time.Minute); !l.Node.Ledger().Indexes().Find("by-" + path).Ready; time.Sleep(time.Millisecond) {
+		if time.Now().After(deadline) {
+			l.t.Fatal("the backfill does not end")
+		}
+	}
+}
+
+// putDocuments writes 20 versions, of which some have no rows, and returns the seq of the last.
+func (l *testLedger) putDocuments() (last uint64) {
+	l.Put("d/text", []byte("not JSON"))
+	l.Put("other", []byte(`{"tags":"a"}`))
+	l.Delete("d/text")
+	for i := range 17 {
+		last = l.Put(fmt.Sprint("d/", i%5), fmt.Appendf(nil, `{"owner":%d,"tags":["a","b%d"]}`, i%3, i))
+	}
+	return last
+}
+
+func TestHonestIndexesPassInSteps(t *testing.T) {
+	l := newLedger(t)
+	var state *State
+	step := func(wantIndexes int, wantAll bool) {
+		t.Helper()
+		l.Put("d/large", fmt.Appendf(nil, `{"padding":"%s","owner":7,"tags":"z"}`, strings.Repeat("x", 1<<20)))
+		l.putDocuments()
+		l.publish()
+		var r *Report
+		r, state = l.audit(state, Options{})
+		requireClean(t, r)
+		if r.Indexes != wantIndexes || (r.Before == 0) != wantAll {
+			t.Fatalf("%d indexes compared after %d audited entries", r.Indexes, r.Before)
+		}
+	}
+	step(0, true)
+	if state.indexes != nil {
+		t.Error("a ledger without indexes has an index state")
+	}
+	l.addIndex("tags")
+	step(1, true)
+	if state.indexes.Indexes[0].Balance.Late == 0 {
+		t.Error("the backfilled rows were not counted")
+	}
+	l.Compact()
+	step(1, false)
+	testkit.NoError(t, l.Node.DropIndex(t.Context(), "", "by-tags"))
+	l.putDocuments()
+	l.addIndex("tags")
+	l.addIndex("owner")
+	step(3, true)
+	state.indexes = nil // as left by an auditor that does not know indexes
+	step(3, true)
+	step(3, false)
+}
+
+func TestWrongRowsAreFound(t *testing.T) {
+	l := newLedger(t)
+	old := l.putDocuments()
+	l.addIndex("tags")
+	ready := l.Node.Ledger().NextSeq()
+	recent := l.putDocuments()
+	spare := l.Put("spare", nil)
+	testkit.NoError(t, l.Node.DropIndex(t.Context(), "", "by-tags")) // which must not hide a fault
+	honest := l.feed(nil).entries
+	rowOf := func(document uint64) *sstable.Entry {
+		return &honest[slices.IndexFunc(honest, func(e sstable.Entry) bool {
+			_, seq, ok := index.RowHeader(e.Key)
+			return ok && seq == document
+		})]
+	}
+	fence := func(e *sstable.Entry) { e.Key, e.Principal = []byte(index.FenceKey), index.Principal }
+	become := func(o *sstable.Entry) func(*sstable.Entry) {
+		return func(e *sstable.Entry) { e.Key, e.Principal, e.ContentType = o.Key, o.Principal, o.ContentType }
+	}
+	type changes map[uint64]func(*sstable.Entry)
+	for name, c := range map[string]struct {
+		changes changes
+		problem string
+		seq     *uint64
+	}{
+		"honest":           {},
+		"omitted":          {changes{rowOf(recent).Seq: fence}, "lacks rows", &recent},
+		"not backfilled":   {changes{rowOf(old).Seq: fence}, "lacks rows", &old},
+		"several omitted":  {changes{rowOf(old).Seq: fence, rowOf(recent).Seq: fence}, "lacks rows", nil},
+		"repeated":         {changes{spare: become(rowOf(recent))}, "no document needs", &recent},
+		"delayed":          {changes{rowOf(recent).Seq: fence, spare: become(rowOf(recent))}, "after its document", &spare},
+		"of another value": {changes{recent: func(e *sstable.Entry) { e.Value = []byte(`{"owner":1,"tags":["a","c16"]}`) }}, "do not match", nil},
+		"deleted": {changes{spare: func(e *sstable.Entry) {
+			become(rowOf(recent))(e)
+			e.Op, e.ContentType = tlog.OpDelete, ""
+		}}, "not a valid definition or row", &spare},
+		"hidden key": {changes{spare: func(e *sstable.Entry) { e.Key = []byte(index.Root + "a") }}, "not a valid definition or row", &spare},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := l.feed(func(e *sstable.Entry) {
+				if change := c.changes[e.Seq]; change != nil {
+					change(e)
+				}
+			})
+			a := f.auditor(nil, Options{BatchEntries: 16})
+			f.size = ready
+			f.runAudit(a)
+			f.size = 0
+			for range 2 { // a finding persists
+				r := f.runAudit(a)
+				if c.problem == "" {
+					requireClean(t, r)
+					continue
+				}
+				if len(r.Findings) != 1 {
+					t.Fatalf("findings: %v", r.Findings)
+				}
+				got := r.Findings[0]
+				if got.Kind != KindIndex || !strings.Contains(got.Problem, c.problem) || (got.Seq == nil) != (c.seq == nil) ||
+					c.seq != nil && *got.Seq != *c.seq {
+					t.Errorf("got %v, want %q", &got, c.problem)
+				}
+			}
+		})
+	}
+}
