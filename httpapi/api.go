@@ -168,6 +168,7 @@ func (a *API) registerRoutes() {
 	get("/v1/proof/access", classVerify, kv(kvHandler.proveAccess))
 	get("/v1/proof/range", classRangeProof, proofs(proofHandler.proveRange))
 	get("/v1/proof/evidence", classEvidence, proofs(proofHandler.proveEvidence))
+	get("/v1/proof/index/:name", classRangeProof, proofs(proofHandler.proveIndex))
 	get("/v1/manifest", classManifest, admin(adminHandler.getManifest))
 	get("/v1/segments", classManifest, admin(adminHandler.listSegments))
 	a.addRoute("/v1/admin/seal", &route{class: classAdmin, method: http.MethodPost, handler: admin(adminHandler.runSeal)})

@@ -99,6 +99,8 @@ type ProofReader interface {
 	// ProveEvidence proves all versions of a key range in a period. It has the errors of
 	// ProveLatest, and *ledger.UnboundedError.
 	ProveEvidence(opts ledger.EvidenceOptions, cover ledger.Cover) (*ledger.Evidence, error)
+	// ProveIndex proves the answer to an index query. It has the errors of ProveLatest.
+	ProveIndex(opts ledger.IndexProofOptions, cover ledger.Cover) (*ledger.IndexProof, error)
 }
 
 // Writer appends entries to the ledger.

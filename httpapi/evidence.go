@@ -23,11 +23,9 @@ const (
 
 // An evidenceRequest is one call of /v1/proof/evidence.
 type evidenceRequest struct {
-	proofHandler
-	c          *call
+	evidenceWriter
 	claim      evidence.Claim
 	start, end []byte // the claim's key range
-	meter      evidenceMeter
 }
 
 // proveEvidence serves /v1/proof/evidence: a document with all records of a key range and a period,
@@ -37,7 +35,7 @@ func (h proofHandler) proveEvidence(c *call) error {
 	if err != nil {
 		return err
 	}
-	r := evidenceRequest{proofHandler: h, c: c, meter: evidenceMeter{limits: h.evidence, c: c}}
+	r := evidenceRequest{evidenceWriter: h.newEvidenceWriter(c)}
 	if r.claim, err = parseClaim(&q); err != nil {
 		return err
 	}
@@ -63,14 +61,8 @@ func (h proofHandler) proveEvidence(c *call) error {
 	if err != nil {
 		return proofError(err)
 	}
-	if err := r.encode(e); err != nil {
-		return err
-	}
-	if err := c.resp.reserveOut(); err != nil {
-		return err
-	}
-	c.resp.sendJSON(http.StatusOK, c.resp.out)
-	return nil
+	dst := r.beginDocument(evidence.Format, r.claim.ID(&e.Checkpoint.Checkpoint))
+	return r.sendDocument(appendClaim(dst, &r.claim), e, r.claim.Values)
 }
 
 // parseClaim returns the claim that q requests. Its To is evidence.OpenEnd if q names no end.
@@ -188,7 +180,7 @@ func periodUnprovable(cause string, latest int64) *problem {
 
 // cosignedCheckpoint returns a signed checkpoint that covers entry seq. If the ledger has
 // witnesses, it waits a limited time for the published checkpoint, which has their cosignatures.
-func (r *evidenceRequest) cosignedCheckpoint(seq uint64) (sign.Signed, error) {
+func (r *evidenceWriter) cosignedCheckpoint(seq uint64) (sign.Signed, error) {
 	r.c.turn.end()
 	signed, err := r.c.read.awaitCheckpoint(seq)
 	if err != nil || len(r.backend.SigningStatus().Witnesses) == 0 {

@@ -1,29 +1,47 @@
 package httpapi
 
 import (
+	"net/http"
 	"slices"
 	"strconv"
 
 	"github.com/scribe-ledger/scribe/internal/base/evidence"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// encode sets the response buffer to the document of e. Each record and each segment is on a line
-// of its own, for people who open the file.
-func (r *evidenceRequest) encode(e *ledger.Evidence) error {
+// An evidenceWriter sends one evidence document, of a key range or of an index query.
+type evidenceWriter struct {
+	proofHandler
+	c     *call
+	meter evidenceMeter
+}
+
+func (h proofHandler) newEvidenceWriter(c *call) evidenceWriter {
+	return evidenceWriter{h, c, evidenceMeter{limits: h.evidence, c: c}}
+}
+
+// beginDocument returns the text that precedes the claim.
+func (r *evidenceWriter) beginDocument(format string, id merkle.Hash) []byte {
+	dst := slices.Grow(r.c.resp.out[:0], r.meter.length+r.meter.length/4)
+	dst = appendString(append(dst, `{"format":`...), format)
+	return append(appendHash(append(dst, `,"id":`...), id), ",\n"+`"claim":`...)
+}
+
+// sendDocument completes the document in dst with e, and sends it. Each record and each segment is
+// on a line of its own, for people who open the file.
+func (r *evidenceWriter) sendDocument(dst []byte, e *ledger.Evidence, values bool) error {
 	key, err := newestSigner(r.backend.Signing(), e.Checkpoint.Note)
 	if err != nil {
 		return err
 	}
-	dst := slices.Grow(r.c.resp.out[:0], r.meter.length+r.meter.length/4)
-	dst = appendHash(append(dst, `{"format":"`+evidence.Format+`","id":`...), r.claim.ID(&e.Checkpoint.Checkpoint))
-	dst = append(appendClaim(append(dst, ",\n"+`"claim":`...), &r.claim), ",\n"+`"records":[`...)
+	dst = append(dst, ",\n"+`"records":[`...)
 	for i := range e.Versions {
 		if i > 0 {
 			dst = append(dst, ',')
 		}
-		if dst, err = r.appendVersion(append(dst, '\n'), &e.Versions[i]); err != nil {
+		if dst, err = r.appendVersion(append(dst, '\n'), &e.Versions[i], values); err != nil {
 			return err
 		}
 		if err := r.meter.grow(len(dst)); err != nil {
@@ -36,14 +54,23 @@ func (r *evidenceRequest) encode(e *ledger.Evidence) error {
 	if b := e.Before; b != nil {
 		dst = appendIncluded(append(dst, ",\n"+`"before":`...), b.Record, b.Seq, b.Inclusion)
 	}
-	dst = appendIncluded(append(dst, ",\n"+`"after":`...), e.After.Record, e.After.Seq, e.After.Inclusion)
+	if b := e.After; b != nil {
+		dst = appendIncluded(append(dst, ",\n"+`"after":`...), b.Record, b.Seq, b.Inclusion)
+	}
 	dst = append(dst, ",\n"+`"segments":[`...)
 	for i := range e.Segments {
 		s := &e.Segments[i]
 		dst = append(appendRun(appendSegmentEntry(dst, i, &s.SegmentInclusion), s), "}\n"...)
 	}
 	r.c.resp.out = append(dst, "]}\n"...)
-	return r.meter.grow(len(r.c.resp.out))
+	if err := r.meter.grow(len(r.c.resp.out)); err != nil {
+		return err
+	}
+	if err := r.c.resp.reserveOut(); err != nil {
+		return err
+	}
+	r.c.resp.sendJSON(http.StatusOK, r.c.resp.out)
+	return nil
 }
 
 func appendClaim(dst []byte, c *evidence.Claim) []byte {
@@ -58,12 +85,12 @@ func appendClaim(dst []byte, c *evidence.Claim) []byte {
 }
 
 // appendVersion appends one record of the result. It reads a large value, which the proof omits.
-func (r *evidenceRequest) appendVersion(dst []byte, e *ledger.Entry) ([]byte, error) {
+func (r *evidenceWriter) appendVersion(dst []byte, e *ledger.Entry, values bool) ([]byte, error) {
 	dst = strconv.AppendUint(append(appendEntryHead(dst, e), `,"size":`...), e.ValueSize, 10)
 	dst = appendUnlessEmpty(dst, "content_type", e.ContentType)
 	dst = appendUnlessEmpty(dst, "principal", e.Principal)
 	dst = appendHash(append(dst, `,"value_sha256":`...), e.ValueHash)
-	if r.claim.Values && e.Op == tlog.OpPut {
+	if values && e.Op == tlog.OpPut {
 		if uint64(len(e.Value)) != e.ValueSize {
 			var err error
 			if e, err = r.backend.Get(e.Key, ledger.Selector{Kind: ledger.BySeq, Seq: e.Seq}); err != nil {

@@ -640,4 +640,8 @@ func (m *model) ProveEvidence(ledger.EvidenceOptions, ledger.Cover) (*ledger.Evi
 	return nil, &ledger.UnboundedError{Latest: math.MinInt64}
 }
 
+func (m *model) ProveIndex(ledger.IndexProofOptions, ledger.Cover) (*ledger.IndexProof, error) {
+	return nil, ledger.ErrUnrecorded
+}
+
 func (m *model) Provable(context.Context, []byte, []byte, uint64) error { return nil }

@@ -202,4 +202,8 @@ func (a *placeholder) ProveEvidence(ledger.EvidenceOptions, ledger.Cover) (*ledg
 	return nil, a.err()
 }
 
+func (a *placeholder) ProveIndex(ledger.IndexProofOptions, ledger.Cover) (*ledger.IndexProof, error) {
+	return nil, a.err()
+}
+
 func (a *placeholder) Provable(context.Context, []byte, []byte, uint64) error { return a.err() }

@@ -41,5 +41,12 @@ func (a *Archive) ProveEvidence(opts ledger.EvidenceOptions, _ ledger.Cover) (*l
 	})
 }
 
+// ProveIndex is like Ledger.ProveIndex, using the published checkpoint.
+func (a *Archive) ProveIndex(opts ledger.IndexProofOptions, _ ledger.Cover) (*ledger.IndexProof, error) {
+	return readCurrent(a, func(e *publication) (*ledger.IndexProof, error) {
+		return e.ledger.ProveIndex(opts, e.coveringCheckpoint)
+	})
+}
+
 // Provable does nothing, because all published entries are sealed.
 func (a *Archive) Provable(context.Context, []byte, []byte, uint64) error { return nil }

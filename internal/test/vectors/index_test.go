@@ -61,7 +61,7 @@ func (a answer) request() object {
 func validAnswers(s *suite) {
 	l := colors()
 	s.rule = "Index 6"
-	s.acceptAnswer("current documents", l.query(byColor, "green").hiding(3, 12))
+	s.acceptAnswer("current documents", l.query(byColor, "green"))
 	s.acceptAnswer("documents of the past", l.query(byColor, "green").asOf(16).hiding(3))
 	s.acceptAnswer("past that ends between a row and its document", single().query(byColor).asOf(3))
 	s.acceptAnswer("newer segment shows no document", l.query(byColor, "green").asOf(12).hiding(15, 16, 19))

@@ -1,0 +1,159 @@
+package httpapi
+
+import (
+	"bytes"
+	"cmp"
+	"strconv"
+
+	"github.com/scribe-ledger/scribe/internal/base/evidence"
+	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/merkle"
+)
+
+// An indexProofRequest is one call of /v1/proof/index/<name>.
+type indexProofRequest struct {
+	evidenceWriter
+	claim evidence.IndexClaim
+	opts  ledger.IndexProofOptions
+	whole index.Span // the rows of the claim, of which opts.Span may be a part
+}
+
+// proveIndex serves /v1/proof/index/<name>: the answer to a query, or a page of it, with the proof
+// that it is complete.
+func (h proofHandler) proveIndex(c *call) error {
+	q, err := c.req.parseQuery()
+	if err != nil {
+		return err
+	}
+	r := indexProofRequest{evidenceWriter: h.newEvidenceWriter(c)}
+	if err := r.parse(&q); err != nil {
+		return err
+	}
+	if c.auth.hasPrefixes() {
+		return forbidden("the proof of an index query reveals other keys, so it needs an access key without prefixes")
+	}
+	size, err := h.awaitProofRead(c, &q, 0)
+	if err != nil {
+		return err
+	}
+	if err := r.setSpan(&q); err != nil {
+		return err
+	}
+	if err := r.awaitProvable(&q, size); err != nil {
+		return err
+	}
+	if err := c.admitScan(); err != nil {
+		return err
+	}
+	cover := r.cosignedCheckpoint
+	if r.opts.Limit > 0 {
+		cover = c.read.checkpointFor
+	}
+	r.opts.Bytes, r.opts.Progress = h.opt.MaxPageBytes/2, r.meter.progress
+	p, err := h.backend.ProveIndex(r.opts, cover)
+	if err == nil && p.AsOf < size {
+		err = merkle.ErrRange
+	}
+	if err != nil {
+		return proofError(err)
+	}
+	return r.send(p)
+}
+
+// parse reads the parameters that do not depend on the definition.
+func (r *indexProofRequest) parse(q *query) error {
+	c := &r.claim
+	for _, p := range q.getAll("eq") {
+		c.Eq = append(c.Eq, p.value)
+	}
+	var errs [8]error
+	var at pin
+	c.Index, errs[0] = parseIndexName(r.c)
+	c.From, _, errs[1] = q.get("from")
+	c.To, _, errs[2] = q.get("to")
+	c.History, errs[3] = q.getBool("history")
+	c.Values, errs[4] = q.getBool("values")
+	r.opts.Reverse, errs[5] = q.getBool("reverse")
+	r.opts.Limit, errs[6] = q.parseLimit()
+	at, errs[7] = q.parseReadPoint()
+	if err := cmp.Or(errs[:]...); err != nil {
+		return err
+	}
+	if at.byTime {
+		return badRequest("this route does not support as_of_time; use as_of_seq")
+	}
+	if at.bySeq {
+		r.opts.AtMost = at.seq + 1 // 0 after an overflow, which means no limit
+	}
+	r.opts.History, r.opts.Values, r.opts.Limit = c.History, c.Values, min(r.opts.Limit, maxLimit)
+	return nil
+}
+
+// setSpan looks up the index, and determines the rows that q requests.
+func (r *indexProofRequest) setSpan(q *query) error {
+	x, err := findReadyIndex(r.c, r.backend.Indexes(), r.claim.Index)
+	if err != nil {
+		return err
+	}
+	if r.whole, err = x.PortableSpan(index.Query{Eq: r.claim.Eq, From: r.claim.From, To: r.claim.To}); err != nil {
+		return badRequest(err.Error())
+	}
+	r.opts.Definition, r.opts.Span = x.Definition, r.whole
+	start, _, startErr := q.get("start")
+	end, _, endErr := q.get("end")
+	if err := cmp.Or(startErr, endErr); err != nil || start+end == "" {
+		return err
+	}
+	s := &r.opts.Span
+	s.Start, s.End = []byte(cmp.Or(start, string(s.Start))), []byte(cmp.Or(end, string(s.End)))
+	if !r.whole.Contains(s.Start) || bytes.Compare(s.Start, s.End) >= 0 || bytes.Compare(s.End, r.whole.End) > 0 {
+		return badRequest("start and end must be the bounds of a page of the same query; if the index was created again, restart the query")
+	}
+	return nil
+}
+
+// awaitProvable waits until proofs cover the first size entries, the definition, and the requested
+// documents. Rows precede the one or the other.
+func (r *indexProofRequest) awaitProvable(q *query, size uint64) error {
+	d := r.opts.Definition
+	start, end := []byte(d.Prefix), access.After(d.Prefix)
+	if end == nil {
+		end = []byte(index.Root)
+	}
+	if at := r.opts.AtMost; at > 0 && at <= max(size, r.backend.Manifest().TreeSize) {
+		end = start // newer versions need not become provable
+	}
+	key := index.DefinitionKey(d.Name)
+	if err := r.sortForProof(r.c, q, start, end, size); err != nil {
+		return err
+	}
+	return r.sortForProof(r.c, q, key, append(bytes.Clone(key), 0), size)
+}
+
+// send encodes and sends the document of p.
+func (r *indexProofRequest) send(p *ledger.IndexProof) error {
+	c := &r.claim
+	if c.Size = p.Size; !bytes.Equal(p.Span.Start, r.whole.Start) || !bytes.Equal(p.Span.End, r.whole.End) {
+		c.PageStart, c.PageEnd = p.Span.Start, p.Span.End
+	}
+	dst := r.beginDocument(evidence.IndexFormat, c.ID(&p.Checkpoint.Checkpoint))
+	dst = append(appendString(append(dst, `{"index":`...), c.Index), `,"eq":[`...)
+	for i, value := range c.Eq {
+		if i > 0 {
+			dst = append(dst, ',')
+		}
+		dst = appendString(dst, value)
+	}
+	dst = appendUnlessEmpty(appendUnlessEmpty(append(dst, ']'), "from", c.From), "to", c.To)
+	dst = strconv.AppendBool(append(dst, `,"history":`...), c.History)
+	dst = strconv.AppendBool(append(dst, `,"values":`...), c.Values)
+	dst = append(strconv.AppendUint(append(dst, `,"size":`...), c.Size, 10), '}')
+	if c.PageEnd != nil {
+		dst = appendBase64(append(dst, ",\n"+`"page":{"start":`...), c.PageStart)
+		dst = append(appendBase64(append(dst, `,"end":`...), c.PageEnd), '}')
+	}
+	dst = appendString(append(dst, ",\n"+`"definition":`...), string(r.opts.Definition.Encode(true)))
+	return r.sendDocument(dst, &p.Evidence, c.Values)
+}
