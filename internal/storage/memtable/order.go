@@ -58,18 +58,31 @@ func orderWith(order uint64, i, slot int) uint64 {
 	return below + 1 | uint64(slot)<<at | order&^(1<<at-1)<<4
 }
 
-// A head is a key together with its first 16 bytes as integers.
+// A head is a key together with its first 16 bytes as integers. Unequal heads are ordered like
+// their keys.
+//
+// The keys of indexes start with many bytes 0xFF, which would leave nothing to compare. The head of
+// a key that starts with 0xFF is therefore 0xFF, the number of such bytes, and the next 14 bytes.
 type head struct {
 	hi, lo uint64
 	key    []byte
 }
 
 func headOf(key []byte) head {
-	if len(key) >= 16 {
+	if len(key) >= 16 && key[0] != 0xff {
 		return head{binary.BigEndian.Uint64(key), binary.BigEndian.Uint64(key[8:]), key}
 	}
 	var b [16]byte
-	copy(b[:], key)
+	run := 0
+	for run < min(len(key), 0xff) && key[run] == 0xff {
+		run++
+	}
+	if run == 0 {
+		copy(b[:], key)
+	} else {
+		b[0], b[1] = 0xff, byte(run)
+		copy(b[2:], key[run:])
+	}
 	return head{binary.BigEndian.Uint64(b[:]), binary.BigEndian.Uint64(b[8:]), key}
 }
 
@@ -106,7 +119,7 @@ func (o *keyOrder) compareSlot(n *node, slot int, h *head, d *arena) int {
 		return 1
 	}
 	k := o.keys.at(n.key[slot])
-	if k.size <= 16 && len(h.key) <= 16 {
+	if k.size <= 16 && len(h.key) <= 16 && h.hi>>56 != 0xff {
 		return int(k.size) - len(h.key) // equal apart from trailing zeros
 	}
 	return bytes.Compare(d.get(k.at, uint32(k.size)), h.key)
