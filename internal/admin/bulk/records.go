@@ -119,7 +119,7 @@ func (r *reader) emitObject(object []byte, line int) error {
 	case err != nil:
 	case r.Key == nil:
 		if rec, wanted, err = parseEntry(object); err == nil && !wanted {
-			r.notef("line %d: skipped the ledger's own segment entries", line)
+			r.notef("line %d: skipped the ledger's own segment and index entries", line)
 		}
 	default:
 		rec.Key, err = r.buildKey(object, line)

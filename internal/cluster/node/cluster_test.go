@@ -198,7 +198,7 @@ func (c *cluster) kill(id uint64) {
 // pause stops a node from running any step. After resume, it processes everything that arrived in
 // the meantime.
 func (c *cluster) pause(id uint64) {
-	for _, step := range []string{"tick", "turn", "persist", "apply", "flush", "compact", "keep", "fetch", "serve", "tier", "sign"} {
+	for _, step := range []string{"tick", "turn", "persist", "apply", "flush", "compact", "keep", "fetch", "serve", "tier", "sign", "backfill"} {
 		c.member(id).suspended[step] = true
 	}
 }
@@ -258,7 +258,7 @@ func (c *cluster) step(m *machine) (worked bool) {
 		do   func() (bool, error)
 	}{{"turn", n.Turn}, {"persist", n.PersistStep}, {"apply", n.ApplyStep}, {"flush", n.FlushStep},
 		{"compact", n.CompactStep}, {"keep", n.CleanLogStep}, {"fetch", n.FetchStep}, {"serve", n.ServeStep},
-		{"tier", n.TierStep}, {"sign", n.SignStep}} {
+		{"tier", n.TierStep}, {"sign", n.SignStep}, {"backfill", n.BackfillStep}} {
 		if m.suspended[s.name] || m.node != n {
 			continue
 		}
