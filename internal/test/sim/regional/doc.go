@@ -12,6 +12,13 @@
 //
 // TestBank runs the workload of package bank on one cluster whose members fail (bank_test.go).
 //
+// # Indexes
+//
+// TestIndexes writes documents and adds and drops indexes during the incidents of TestOperator, and
+// compares queries as of every version with a scan. It runs a tenth of -seeds:
+//
+//	go test ./internal/test/sim/regional -run 'TestIndexes$' -seeds 2000
+//
 // # The operator
 //
 // In TestOperator, the seed selects the members, whether there is a lease (regions.fence_after), and

@@ -63,7 +63,7 @@ func (s *supervisor) start(p *process) error {
 			DeleteAfter: s.deleteAfter, FetchReads: -1}
 	}
 	o.Ledger = ledger.Options{SealBytes: 2 << 10, SealAge: 2 * time.Second, BlockBytes: 4 << 10, BlockCacheBytes: -1, CompactFanIn: 3}
-	o.WAL.FileBytes, o.ElectionTicks, o.ScrubBytesPerSecond = logFileBytes, 4, -1
+	o.WAL.FileBytes, o.ElectionTicks, o.ScrubBytesPerSecond, o.BackfillEntries = logFileBytes, 4, -1, 4
 	o.Location = node.LocationOptions{ClusterName: p.clusterName, Host: fmt.Sprint(p.machine), InstanceAt: func(addr string) uint64 {
 		if other := s.w.machineAt(addr); other != nil && other.Node != nil && !s.w.isCut(p, other) {
 			return other.Instance()
@@ -115,6 +115,10 @@ func skipSleep(ctx context.Context, _ time.Duration) error { return ctx.Err() }
 func (s *supervisor) runSteps(p *process) {
 	steps := []func() (bool, error){p.Turn, p.PersistStep, p.ApplyStep, p.FetchStep, p.ServeStep,
 		p.CleanLogStep, p.FlushStep, p.CompactStep, p.TierStep, p.SignStep}
+	if s.w.now%(2*s.w.step) == 0 { // slowly, so that incidents interrupt a backfill
+		worked, _ := p.BackfillStep()
+		p.woken = p.woken || worked
+	}
 	switch since := s.w.now - p.phase; {
 	case since%s.w.heartbeat != 0:
 		steps = steps[:5]
