@@ -98,13 +98,17 @@ export function describeRevealed(statement: Statement): string {
     otherRecords > 0 && `${count(otherRecords, "unlisted version")} of the covered keys`,
     neighborKeys.length > 0 && `${count(neighborKeys.length, "neighboring key")}, named below`,
   ].filter(Boolean);
-  const others = "query" in statement ? statement.otherRows : 0;
-  const rows =
-    "query" in statement
-      ? ` Rows of the index also give the searched fields of the records that they name, including earlier values${others > 0 ? `, and ${count(others, "row")} outside this search ${others > 1 ? "are" : "is"} included` : ""}.`
-      : "";
+  const rows = "query" in statement ? describeRows(statement) : "";
   if (parts.length === 0) return "The proofs reveal no other records." + rows;
   return `To show that nothing is missing, the proofs mention ${parts.join(" and ")}. They give the name, time, writer, type, size and hash, but not the value. A hash can confirm a guess of the value.${rows}`;
+}
+
+function describeRows({ otherRows }: QueryStatement): string {
+  const rows =
+    " The rows of the index also give the searched fields of the records that they name, including earlier values.";
+  return otherRows > 0
+    ? `${rows} The file has ${count(otherRows, "row")} outside this search.`
+    : rows;
 }
 
 export function describeWitnesses(names: string[]): string {

@@ -276,13 +276,13 @@ export class Client {
     return { ...(await this.#prover.currentCheckpoint({ signal })) };
   }
 
+  /** Returns the evidence of an index's query. */
+  evidence(options: IndexEvidenceOptions): Promise<Evidence<IndexClaim>>;
   /**
    * Returns records with proof that none is altered or missing, as a file that others can check.
    * Without `verify`, the evidence is checked against the key that the server names.
    */
   evidence(options?: EvidenceOptions): Promise<Evidence<EvidenceClaim>>;
-  /** Returns the evidence of an index's query. */
-  evidence(options: IndexEvidenceOptions): Promise<Evidence<IndexClaim>>;
   async evidence(options: EvidenceOptions | IndexEvidenceOptions = {}): Promise<Evidence> {
     checkOptions(options, [...new Set([...KNOWN.evidence, ...KNOWN.indexEvidence])]);
     if ("index" in options) {

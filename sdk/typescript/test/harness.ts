@@ -26,10 +26,8 @@ export interface Vector {
   reject?: boolean;
 }
 
-export function loadVectors(kind: string): Vector[] {
-  return JSON.parse(
-    readFileSync(join(REPOSITORY, `sdk/testdata/${kind}.json`), "utf8"),
-  ) as Vector[];
+export function loadVectors<T = Vector>(kind: string): T[] {
+  return JSON.parse(readFileSync(join(REPOSITORY, `sdk/testdata/${kind}.json`), "utf8")) as T[];
 }
 
 export async function collect<T>(items: AsyncIterable<T>): Promise<T[]> {

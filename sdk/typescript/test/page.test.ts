@@ -80,7 +80,9 @@ describe.skipIf(skipsChromium)("an evidence page", () => {
   }
 
   test("passes the vectors", async () => {
-    const vectors = loadVectors("evidence");
+    const vectors = ["evidence", "index"]
+      .flatMap((kind) => loadVectors(kind))
+      .filter(({ request }) => !request.page);
     const inputs = vectors.map(({ proof, keys }) => ({ proof, trusted: fingerprint(keys[0]) }));
     await open("");
     // Running the page's script on a fresh body is many times faster than loading a file.
@@ -113,6 +115,23 @@ describe.skipIf(skipsChromium)("an evidence page", () => {
       else if (state === "verified") expect(compared, name).toBe("rejected");
       else expect([state, seqs], name).toEqual(["rejected", []]);
     }
+  });
+
+  test("states a query, and what its index cannot find", async () => {
+    await client.putJson("t/1", { who: MARKUP, date: "2026-03-05" });
+    await client.putJson("t/2", { who: "other", date: "2026-03-05" });
+    await client.addIndex("by-who", { prefix: "t/", fields: ["who", "date:time"] });
+    const { json } = await client.evidence({ index: "by-who", eq: MARKUP, to: "2026-04-01" });
+    await open(json);
+    expect(await page.innerText("h1")).toBe("Verified: 1 record, complete and unaltered");
+    expect(await page.innerText("#conditions")).toBe(
+      `The text field who is ${MARKUP}\nThe time field date is before 2026-04-01 (00:00 UTC)`,
+    );
+    const meaning = await page.innerText("#meaning");
+    expect(meaning).toMatch(/records that the index skips[^]*1 row outside[^]*t\/2/);
+    expect(meaning).not.toContain("period");
+    await page.evaluate(axe.source);
+    await expectAccessible();
   });
 
   test("states the claim, and shows users' text as text", async () => {

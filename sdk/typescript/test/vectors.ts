@@ -2,8 +2,10 @@
 
 import { type ByteString, fromByteString, toByteString } from "../dist/base/bytes.js";
 import { formatNanos, parseNanos } from "../dist/base/time.js";
+import { toEvidence, toIndexClaim } from "../dist/evidence/evidence.js";
 import * as scribe from "../dist/index.js";
 import { ProvenEntry } from "../dist/offline.js";
+import { parseProof } from "../dist/verify/inclusion.js";
 import {
   follow,
   newKeyring,
@@ -12,6 +14,7 @@ import {
   withGiven,
 } from "../dist/verify/keyring.js";
 import { parseCheckpoint, verifySigned } from "../dist/verify/note.js";
+import { verifyQuery } from "../dist/verify/query.js";
 import { verifyRange } from "../dist/verify/range.js";
 import { parseState } from "../dist/verify/state.js";
 import type { Vector } from "./harness.js";
@@ -106,6 +109,21 @@ const verifiers: Record<string, (vector: Vector) => Promise<object>> = {
       end_b64: btoa(page.end),
       next: page.next ?? null,
       records: page.records.map((record) => recordOf(new ProvenEntry(record))),
+    };
+  },
+  async index({ proof, keys, request }) {
+    const checkPage = async () => {
+      const statement = await verifyQuery(parseProof(proof));
+      return toEvidence(proof, toIndexClaim(statement), statement, keys);
+    };
+    const evidence = await (request.page ? checkPage() : scribe.checkEvidence(proof, keys));
+    return {
+      checkpoint: summarize(evidence.checkpoint),
+      id: evidence.id,
+      size: "index" in evidence.claim && String(evidence.claim.size),
+      records: evidence.records.map(recordOf),
+      neighbor_keys_b64: evidence.neighborKeys.map((key) => btoa(toByteString(key))),
+      other_rows: String(evidence.otherRows),
     };
   },
   async evidence({ proof, keys }) {

@@ -59,6 +59,7 @@ export async function* proveHistory(
   if (page === LIMITED) return yield* includedVersions(prover, key, selector, listing, context);
   for (; !page.done; page = await pages.next()) {
     const records = page.value;
+    if (records.some(isIndexRecord)) return;
     const values = () =>
       prover.plain.history(key, { seq: records[0].seq }, pageOf(records), context);
     yield* withValues(records, listing.keysOnly ? undefined : values());

@@ -16,6 +16,8 @@ import { proveSize } from "./lists.js";
 import type { Prover } from "./prover.js";
 import { min } from "./records.js";
 
+const USUAL_PAGE_SIZE = 1000;
+
 interface ProofRequest extends Search {
   values: boolean;
   /** Selects the documents of at most this many entries. */
@@ -55,6 +57,8 @@ export async function* proveQuery(
     }
     edge = part[far];
     if (edge === span[far]) return;
+    // The limit also counts documents that no longer match, and there may be many of those.
+    if (proof.rows.length < paging.limit && paging.limit < USUAL_PAGE_SIZE) paging.limit *= 2;
     const next = { ...request, atMost: query.size, paging: { ...paging, [near]: edge } };
     proof = await fetchQuery(prover.transport, next, proof.asOf, context);
     await prover.trust.accept(proof.checkpoint, context);

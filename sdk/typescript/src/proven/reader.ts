@@ -8,7 +8,13 @@ import type { Exchange } from "../http/exchange.js";
 import type { Context } from "../http/transport.js";
 import type { Search } from "../indexes.js";
 import type { Feed, Listing, Reader, Snapshot, Target, ValueHeaders } from "../reader.js";
-import { type LedgerRecord, type Selector, isSelected, verifyValue } from "../verify/record.js";
+import {
+  type LedgerRecord,
+  type Selector,
+  isIndexRecord,
+  isSelected,
+  verifyValue,
+} from "../verify/record.js";
 import { type WatchRequest, watch } from "../watch.js";
 import { LIMITED, unprovableAbsence } from "./access.js";
 import { FeedChecker, proveHistory, proveRange, proveSize } from "./lists.js";
@@ -156,6 +162,7 @@ export class ProvenReader implements Reader {
       if (selection.record?.op !== "put" || (target.isExact && selection.record.seq !== target.seq))
         return null;
       record = selection.record;
+      if (isIndexRecord(record)) return null;
       if (selection.value) return { record, value: selection.value, proven: "current" };
       response = await fetch({ seq: record.seq, isExact: true });
       check(response, "the server withholds the value of a proven version");
