@@ -10,16 +10,21 @@ import pytest
 
 import scribe_ledger as scribe
 from scribe_ledger._encoding import KeyRange, decode_text, from_micros, parse_time, to_bytes
-from scribe_ledger._proofs import evidence, inclusion, ranges, versions
+from scribe_ledger._evidence import accept_statement
+from scribe_ledger._proofs import evidence, inclusion, query, ranges, versions
+from scribe_ledger._proofs.definition import parse_definition
+from scribe_ledger._proofs.document import parse_document
 from scribe_ledger._proofs.keys import Keys, parse_valid_changes
 from scribe_ledger._proofs.note import check_signature, parse_checkpoint, parse_verifier
 from scribe_ledger._proofs.record import PUT, Record
 from scribe_ledger._proofs.state import encode_state, parse_state
+from scribe_ledger._proofs.statement import Head
 
 Fields = dict[str, Any]
 Result = tuple[scribe.Checkpoint, Fields]
 
 TESTDATA = Path(__file__).parents[2] / "testdata"
+SPANS = TESTDATA / "index_spans.json"
 
 
 def encode(data: bytes) -> str:
@@ -127,6 +132,21 @@ def run_evidence(proof: str, keys: list[str], request: Fields) -> Result:
     }
 
 
+def run_index(proof: str, keys: list[str], request: Fields) -> Result:
+    file = None if request.get("page") else scribe.check_evidence(proof, keys)
+    document = parse_document(file.json if file else proof)
+    statement = query.check_query(document, Head(document))
+    file = file or accept_statement(proof, statement, map(parse_verifier, keys))
+    assert isinstance(file.claim, scribe.IndexClaim)
+    return file.checkpoint, {
+        "id": file.id,
+        "size": str(file.claim.size),
+        "records": [describe(record) for record, _ in statement.rows],
+        "neighbor_keys_b64": [encode(to_bytes(key, "a key")) for key in file.neighbor_keys],
+        "other_rows": str(file.other_rows),
+    }
+
+
 def run_trust(proof: str, keys: list[str], request: Fields) -> Result:
     trusted = Keys()
     result: Fields = {}
@@ -151,6 +171,7 @@ RUNNERS: dict[str, Callable[[str, list[str], Fields], Result]] = {
 VECTORS = [
     pytest.param(path.stem, vector, id=f"{path.stem}: {vector['name']}")
     for path in sorted(TESTDATA.glob("*.json"))
+    if path != SPANS
     for vector in json.loads(path.read_bytes())
 ]
 
@@ -168,3 +189,16 @@ def test_vector(kind: str, vector: Fields) -> None:
     else:
         checkpoint, result = RUNNERS[kind](*arguments)
         assert {"checkpoint": describe_checkpoint(checkpoint)} | result == vector["want"]
+
+
+@pytest.mark.parametrize("vector", json.loads(SPANS.read_bytes()), ids=lambda v: v["name"])
+def test_span(vector: Fields) -> None:
+    def compute() -> KeyRange:
+        definition = parse_definition(vector["definition"])
+        return definition.compute_span(tuple(vector["eq"]), vector["from"], vector["to"])
+
+    if vector.get("reject"):
+        with pytest.raises(scribe.VerificationError):
+            compute()
+    else:
+        assert compute() == KeyRange(b64decode(vector["start_b64"]), b64decode(vector["end_b64"]))

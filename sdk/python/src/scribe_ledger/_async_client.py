@@ -21,13 +21,23 @@ from ._encoding import (
     seq_after,
     to_bytes,
 )
-from ._evidence_request import request_evidence
+from ._evidence_request import request_evidence, request_index_evidence
+from ._indexes import Equal, IndexValue, add_index, drop_index, list_indexes, to_search
 from ._io import IO, AsyncIO
 from ._operations import NO_JSON, Delete, Operation, Put
 from ._proven_reads import ProvenReads
 from ._prover import Prover
 from ._reads import Listing, Reads, take
-from ._results import Checkpoint, Entry, EvidenceClaim, EvidenceFile, Receipt, TransactionResult
+from ._results import (
+    Checkpoint,
+    Entry,
+    EvidenceClaim,
+    EvidenceFile,
+    Index,
+    IndexField,
+    Receipt,
+    TransactionResult,
+)
 from ._statefile import StateFile
 from ._streams import Source, Spool, ValueStream
 from ._transaction import AsyncTransaction, transact
@@ -186,15 +196,51 @@ class AsyncClient:
         as_of_time: datetime | None = None,
         from_time: datetime | None = None,
         to_time: datetime | None = None,
+        index: str | None = None,
+        eq: Equal = (),
+        from_: IndexValue | None = None,
+        to: IndexValue | None = None,
+        as_of: AsOf = None,
     ) -> EvidenceFile:
         """Return records with proof that none is altered or missing, for others to check.
 
         `EvidenceClaim` describes the arguments. A period without an end ends now. Without `verify`,
         the evidence is checked against the key that the server names.
+
+        With `index`, the records are those of a `query`, and `eq`, `from_`, `to` and `as_of` take
+        the place of the keys and the period.
         """
+        if index is not None:
+            if prefix or start or end or from_time or to_time or (as_of_time and as_of is not None):
+                raise ValueError("with index, pass only eq, from_, to, history, values and as_of")
+            search, as_of = to_search(index, eq, from_, to, history), as_of_time or as_of
+            check_as_of(as_of)
+            return await request_index_evidence(
+                self._transport, self._prover, search, values, as_of
+            )
+        if (eq, from_, to, as_of) != ((), None, None, None):
+            raise ValueError("eq, from_, to and as_of require index")
         prefix, start, end = (decode_key(to_bytes(key, "a key")) for key in (prefix, start, end))
         asked = EvidenceClaim(prefix, start, end, history, values, from_time, to_time, as_of_time)
         return await request_evidence(self._transport, self._prover, asked)
+
+    async def add_index(
+        self, name: str, *, prefix: Key = "", fields: Iterable[str | IndexField], wait: bool = True
+    ) -> Index:
+        """Add an index over fields of the JSON values under a prefix, unless it exists already.
+
+        A field is a path such as "customer.id", which may end in ":text" (the default), ":number"
+        or ":time". `wait` waits until the existing documents are indexed.
+        """
+        return await add_index(self._transport, name, prefix, fields, wait)
+
+    async def indexes(self) -> list[Index]:
+        """Return the indexes. The list is not verified."""
+        return await list_indexes(self._transport)
+
+    async def drop_index(self, name: str) -> None:
+        """Drop an index. Its rows remain in the ledger."""
+        await drop_index(self._transport, name)
 
     async def transact(
         self,
@@ -285,6 +331,34 @@ class AsyncClient:
         keys = KeyRange.of(prefix, start, end)
         listing = Listing(filter, from_time, to_time, keys_only, limit, page_size)
         return take(self._reads.range(keys, as_of, listing, reverse=reverse), limit)
+
+    def query(
+        self,
+        index: str,
+        *,
+        eq: Equal = (),
+        from_: IndexValue | None = None,
+        to: IndexValue | None = None,
+        history: bool = False,
+        reverse: bool = False,
+        as_of: AsOf = None,
+        filter: str | None = None,
+        from_time: datetime | None = None,
+        to_time: datetime | None = None,
+        keys_only: bool = False,
+        limit: int | None = None,
+        page_size: int = 1000,
+    ) -> AsyncGenerator[Entry, None]:
+        """Iterate over the documents that an index selects, ordered by their fields.
+
+        `eq` is the value of the first field, or a list for the leading fields. The next field is
+        from `from_` to before `to`. `history` also selects replaced and deleted versions. The other
+        arguments are those of `range`.
+        """
+        check_as_of(as_of)
+        search = to_search(index, eq, from_, to, history)
+        listing = Listing(filter, from_time, to_time, keys_only, limit, page_size)
+        return take(self._reads.query(search, as_of, listing, reverse), limit)
 
     def entries(
         self,

@@ -3,18 +3,21 @@
 import codecs
 import re
 from collections.abc import Iterable
+from dataclasses import asdict
 from hashlib import sha256
 from importlib import resources
 from pathlib import Path
 
 from ._credentials import Verify, load_verifiers
-from ._encoding import decode_key
+from ._encoding import decode_key, from_micros
 from ._errors import VerificationError, require
 from ._offline import Saved
 from ._proofs.document import parse_document
-from ._proofs.evidence import Statement, check_document, take_named_key
+from ._proofs.evidence import RangeStatement, check_document
 from ._proofs.note import Verifier, check_signature, parse_signatures
-from ._results import EvidenceFile, Proven
+from ._proofs.query import QueryStatement
+from ._proofs.statement import take_format_and_key
+from ._results import EvidenceFile, IndexClaim, Proven
 
 MAX_EVIDENCE_BYTES = 256 << 20
 
@@ -43,7 +46,7 @@ def evidence_html(evidence: EvidenceFile) -> str:
 
 def evidence_key(file: Saved) -> str:
     """Return the verifier key that an evidence file names. A forged file names the forger's key."""
-    return take_named_key(parse_document(_extract_document(file))).text
+    return take_format_and_key(parse_document(_extract_document(file)))[1].text
 
 
 def fingerprint(key: Verify) -> str:
@@ -54,16 +57,18 @@ def fingerprint(key: Verify) -> str:
     return sha256(verifier.text.encode()).hexdigest()
 
 
-def accept_statement(text: str, statement: Statement, trusted: Iterable[Verifier]) -> EvidenceFile:
+def accept_statement(
+    text: str, statement: RangeStatement | QueryStatement, trusted: Iterable[Verifier]
+) -> EvidenceFile:
     """Check that a trusted key has signed the checkpoint of a statement."""
-    checkpoint = statement.checkpoint
+    head, checkpoint = statement.head, statement.head.chain.checkpoint
     signed = check_signature(checkpoint, trusted)
-    key = (statement.named_key if statement.named_key in signed else signed[0]).text
+    key = (head.named_key if head.named_key in signed else signed[0]).text
     names = dict.fromkeys(signer.name for signer, _ in parse_signatures(checkpoint.note))
     proven = Proven("inclusion", checkpoint)
     return EvidenceFile(
-        id=statement.id.hex(),
-        claim=statement.claim,
+        id=head.id.hex(),
+        claim=_to_claim(statement) if isinstance(statement, QueryStatement) else statement.claim,
         records=[record.to_entry(value, proven) for record, value in statement.rows],
         checkpoint=checkpoint,
         verifier_key=key,
@@ -72,6 +77,19 @@ def accept_statement(text: str, statement: Statement, trusted: Iterable[Verifier
         neighbor_keys=[decode_key(key) for key in statement.neighbor_keys],
         other_records=statement.other_records,
         json=text,
+        other_rows=statement.other_rows if isinstance(statement, QueryStatement) else 0,
+    )
+
+
+def _to_claim(statement: QueryStatement) -> IndexClaim:
+    definition, micros = statement.definition, statement.complete_before
+    return IndexClaim(
+        **asdict(statement.search),
+        index_prefix=decode_key(definition.prefix),
+        fields=definition.fields,
+        values=statement.values,
+        size=statement.size,
+        complete_before=None if micros is None else from_micros(micros),
     )
 
 
@@ -92,8 +110,8 @@ def _extract_document(file: Saved) -> str:
     is_known = sha256(template.encode()).hexdigest() in _read_resource("evidence_pages.txt").split()
     require(
         is_known and "<" not in document,
-        "the page around the evidence was altered, or was made by a newer version; upgrade this "
-        "package, or ask for the JSON form",
+        "the page around the evidence was altered, or was made by a newer version; use the "
+        "original file, upgrade, or ask for the JSON form",
     )
     return document
 

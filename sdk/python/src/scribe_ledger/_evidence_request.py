@@ -3,15 +3,18 @@
 from dataclasses import asdict
 from datetime import datetime, timedelta, timezone
 
-from ._encoding import KeyRange, check_time, format_time, from_micros, to_bytes, to_micros
-from ._errors import StaleError, require
+from ._encoding import AsOf, KeyRange, check_time, format_time, from_micros, to_bytes, to_micros
+from ._errors import StaleError, VerificationError, require
 from ._evidence import MAX_EVIDENCE_BYTES, accept_statement
 from ._proofs.claim import end_of
-from ._proofs.evidence import Statement, check_document
+from ._proofs.evidence import RangeStatement, check_document
+from ._proofs.query import Search
+from ._proven_queries import ProofRequest
 from ._prover import Prover
+from ._reads import Reads
 from ._results import EvidenceClaim, EvidenceFile
 from ._transport import Transport
-from ._wire import Request, build_target, parsing
+from ._wire import Params, Request, build_target, parsing
 
 # How far the ledger's clock may be behind the client's, in seconds.
 _MAX_SKEW = 300.0
@@ -26,21 +29,56 @@ async def request_evidence(
     recent = datetime.now(timezone.utc) - timedelta(seconds=max_age)
     written = prover.own.size if prover else 0
     keys = {name: to_bytes(getattr(asked, name), name) for name in ("prefix", "start", "end")}
-    target = build_target("/v1/proof/evidence", params=asdict(asked) | keys)
-    request = Request("GET", target, {"X-Scribe-Signature": "required"}, limit=MAX_EVIDENCE_BYTES)
-    response = await transport.send(request)
-    with parsing("evidence"):
-        text = response.body.decode()
+    text = await _fetch(transport, "/v1/proof/evidence", asdict(asked) | keys)
     statement = check_document(text)
+    if not isinstance(statement, RangeStatement):
+        raise VerificationError("invalid proof: the evidence is that of a query, not of keys")
     is_open_ended = _check_answers(statement, asked, recent)
     if not prover:
-        return accept_statement(text, statement, [statement.named_key])
-    await prover.trust.accept(statement.checkpoint)
+        return accept_statement(text, statement, [statement.head.named_key])
+    await prover.trust.accept(statement.head.chain.checkpoint)
     if is_open_ended:
         written = min(written, prover.own.size)  # A failover voids receipts.
         covers_writes = statement.after.seq >= written
         require(covers_writes, "the period omits a write for which the client has a receipt")
     return accept_statement(text, statement, prover.trust.keys.valid_at(datetime.now(timezone.utc)))
+
+
+async def request_index_evidence(
+    transport: Transport, prover: Prover | None, search: Search, values: bool, as_of: AsOf
+) -> EvidenceFile:
+    """Like `request_evidence`, for a query."""
+
+    async def count_entries(as_of: AsOf) -> int:
+        if prover:
+            return (await prover.prove_size(as_of))[0]
+        return (await Reads(transport).get_many([], as_of))[1].size
+
+    if not isinstance(values, bool):
+        raise TypeError("values must be True or False")
+    if isinstance(as_of, datetime):
+        as_of = await count_entries(as_of) - 1
+    if as_of == -1:
+        raise ValueError("as_of_time precedes the ledger's first entry")
+    # The definition must be current even for an earlier state, which has no age.
+    if prover and as_of is not None:
+        size = (await prover.fetch_current()).size
+    else:
+        size = await count_entries(None)
+    request = ProofRequest(search, values, as_of)
+    text = await _fetch(transport, f"/v1/proof/index/{search.index}", request.params(size))
+    statement = request.check(text, size)
+    if not prover:
+        return accept_statement(text, statement, [statement.head.named_key])
+    await prover.trust.accept(statement.head.chain.checkpoint)
+    return accept_statement(text, statement, prover.trust.keys.valid_at(datetime.now(timezone.utc)))
+
+
+async def _fetch(transport: Transport, path: str, params: Params) -> str:
+    target, headers = build_target(path, params=params), {"X-Scribe-Signature": "required"}
+    response = await transport.send(Request("GET", target, headers, limit=MAX_EVIDENCE_BYTES))
+    with parsing("evidence"):
+        return response.body.decode()
 
 
 def _check_arguments(asked: EvidenceClaim) -> None:
@@ -56,7 +94,7 @@ def _check_arguments(asked: EvidenceClaim) -> None:
         raise ValueError("from_time must be before to_time")
 
 
-def _check_answers(statement: Statement, asked: EvidenceClaim, recent: datetime) -> bool:
+def _check_answers(statement: RangeStatement, asked: EvidenceClaim, recent: datetime) -> bool:
     """Check that a claim is the requested one. Report whether the server chose its end.
 
     A server may end a period now, because it cannot prove the future, but not before `recent`.

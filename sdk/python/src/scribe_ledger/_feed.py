@@ -3,7 +3,7 @@
 from collections import deque
 
 from ._errors import UnprovableError, require
-from ._proofs.record import PUT, SEGMENT, Record
+from ._proofs.record import PUT, Record
 from ._prover import Prover
 from ._reads import Listing
 from ._results import Checkpoint, Entry, Proven
@@ -44,7 +44,7 @@ class Feed:
         return self._records.popleft()
 
     def _selects(self, record: Record) -> bool:
-        return record.op != SEGMENT and record.key.startswith(self._prefix)
+        return record.is_client and record.key.startswith(self._prefix)
 
 
 def check_entry(listed: Entry, record: Record, proven: Proven, listing: Listing) -> Entry:

@@ -11,7 +11,9 @@ from ._encoding import AsOf, KeyRange, to_micros
 from ._errors import VerificationError, require
 from ._feed import Feed, check_entry
 from ._filter import apply_filter, without_filter
+from ._proofs.query import Search
 from ._proofs.record import PUT, Record
+from ._proven_queries import prove_query
 from ._prover import Prover, check_not_lost
 from ._reads import Entries, Listing, Reads, Snapshot
 from ._results import Entry, Proven
@@ -76,6 +78,10 @@ class ProvenReads(Reads):
         entries = self._list_range(keys, as_of, without_filter(listing), reverse)
         return apply_filter(entries, listing)
 
+    def query(self, search: Search, as_of: AsOf, listing: Listing, reverse: bool) -> Entries:
+        entries = prove_query(self._prover, search, as_of, without_filter(listing), reverse)
+        return apply_filter(entries, listing)
+
     def entries(self, prefix: bytes, from_seq: int, after: str | None, listing: Listing) -> Entries:
         entries = self._list_feed(prefix, from_seq, after, without_filter(listing), listing)
         return apply_filter(entries, listing, order="oldest first")
@@ -118,7 +124,7 @@ class ProvenReads(Reads):
     async def _load_value(
         self, record: Record, value: bytes | None, proven: Proven, sink: Spool | None
     ) -> Entry | None:
-        if record.op != PUT:
+        if record.op != PUT or record.is_index:
             return None
         if value is not None:
             return _to_value(record, value, proven)
@@ -130,7 +136,7 @@ class ProvenReads(Reads):
         try:
             pages = self._prover.prove_versions(key, as_of, listing.first_page_size)
             async for records, proven in pages:
-                if records:
+                if records and not records[0].is_index:
                     page = Listing(page_size=len(records))
                     listed = super().history(key, records[0].seq, page)
                     async for entry in _join_values(records, proven, listed, listing):

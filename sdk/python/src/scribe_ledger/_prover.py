@@ -66,7 +66,7 @@ class Prover:
             return page
 
         own_seq = self.own.last_seq_of(key)
-        page, later, proven = await self._limit.guard(lambda: self._cover(fetch, None))
+        page, later, proven = await self._limit.guard(lambda: self.cover(fetch, None))
         versions = [record for record in later if record.is_version_of(key)]
         newest = next(reversed(page.records + versions), None)
         check_not_lost(own_seq, newest, None)
@@ -83,7 +83,7 @@ class Prover:
             return page
 
         own_seq, end = self.own.last_seq_of(key), _size_at(as_of)
-        page, later, proven = await self._limit.guard(lambda: self._cover(fetch, end))
+        page, later, proven = await self._limit.guard(lambda: self.cover(fetch, end))
         records = [record for record in reversed(later) if record.is_version_of(key)] + page.records
         rest, is_first = min(page.from_seq, end or page.from_seq), True
         while True:
@@ -121,7 +121,7 @@ class Prover:
             await self.trust.accept(page.checkpoint)
             return page
 
-        page, later, proven = await self._cover(fetch, _size_at(as_of))
+        page, later, proven = await self.cover(fetch, _size_at(as_of))
         while True:
             yield select_newest(page.records + later, page.keys), proven
             if page.cursor is None:
@@ -133,16 +133,21 @@ class Prover:
         end, pin = _size_at(as_of), self.trust.pin
         if end and pin and end <= pin.size:
             return end, pin
-        known = self.own.known_size
-        pin = await self.trust.fetch_current()
-        if pin.size < (known := min(known, self.own.known_size)):  # A failover voids receipts.
-            raise _lost_receipt(known)
+        pin = await self.fetch_current()
         size = min(pin.size, end or pin.size)
         if isinstance(as_of, datetime):
             size = await self.records.count_until(pin, as_of)
         if size == pin.size:
             await self.check_age(pin, size)
         return size, pin
+
+    async def fetch_current(self) -> Checkpoint:
+        """Return a checkpoint of all committed entries, including the client's own writes."""
+        known = self.own.known_size
+        pin = await self.trust.fetch_current()
+        if pin.size < (known := min(known, self.own.known_size)):  # A failover voids receipts.
+            raise _lost_receipt(known)
+        return pin
 
     async def check_age(self, under: Checkpoint, size: int | None) -> None:
         """Check that one of the first size entries, or with None any entry, is within max_age."""
@@ -174,24 +179,31 @@ class Prover:
             chosen = entry
         return (await self.prove_included(chosen.key_bytes, chosen.seq))[0] if chosen else None
 
-    async def _cover(
-        self, fetch: Callable[[int], Awaitable[P]], end: int | None
+    async def cover(
+        self,
+        fetch: Callable[[int], Awaitable[P]],
+        end: int | None,
+        changes: Callable[[Record, P], bool] | None = None,
     ) -> tuple[P, list[Record], Proven]:
         """Fetch a proof, and the entries after it up to its checkpoint and the pin, or up to end.
 
         The server chooses where the sorted trees end, and could hide a version after that point.
         Having those entries sorted instead would make an idle ledger grow with every read.
+
+        A caller that cannot apply later entries passes `changes`. All known entries are then read,
+        also after end, and the proof is requested again if one of them changes it.
         """
         had_pin = self.trust.pin is not None
         pinned, known = self.trust.size, self.own.known_size
-        at_least = min(known, end or known) if known > pinned else 0
+        reach = None if changes else end
+        at_least = min(known, reach or known) if known > pinned else 0
         try:
             page = await fetch(at_least)
         except UnsignedError:
             if had_pin:
                 raise
             await self.trust.fetch_current()  # A new ledger may not have signed anything yet.
-            return await self._cover(fetch, end)
+            return await self.cover(fetch, end, changes)
         except ServerError as error:
             if error.code != "bad_request" or not at_least:
                 raise
@@ -199,14 +211,16 @@ class Prover:
                 raise
             if self.own.known_size >= known:
                 raise _lost_receipt(known) from error
-            return await self._cover(fetch, end)  # A failover has voided the receipts.
+            return await self.cover(fetch, end, changes)  # A failover has voided the receipts.
         require(page.as_of >= at_least, "the proof does not cover this client's writes")
         under, later = page.checkpoint, []
         pin = self.trust.pin or under
-        target = min(max(pinned, under.size), pin.size, end or pin.size)
+        target = min(max(pinned, under.size), pin.size, reach or pin.size)
         if 0 < target - page.as_of <= MAX_RUN:
             with suppress(ProofDeniedError):
                 later, under = await self.records.read(pin, page.as_of, target), pin
+        if changes and any(changes(record, page) for record in later):
+            later = []
         if page.as_of + len(later) < target:
             page = await fetch(target)
             require(page.as_of >= target, "the proof does not reach the newest known checkpoint")

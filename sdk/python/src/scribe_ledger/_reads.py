@@ -11,6 +11,8 @@ from typing import NamedTuple
 
 from ._encoding import AsOf, KeyRange, check_int, check_time, decode_key, parse_time
 from ._errors import NotFoundError, ProtocolError
+from ._indexes import search_params
+from ._proofs.query import Search
 from ._results import Entry
 from ._streams import MAX_VALUE_BYTES, Spool
 from ._transport import Transport
@@ -151,6 +153,11 @@ class Reads:
         async for entry in self._list("/v1/range", b"", params, listing, position):
             yield entry
 
+    def query(self, search: Search, as_of: AsOf, listing: Listing, reverse: bool) -> Entries:
+        params = search_params(search) | as_of_param(as_of)
+        params |= {"reverse": reverse, "keys_only": listing.keys_only}
+        return self._list("/v1/index/", search.index.encode(), params, listing)
+
     def entries(self, prefix: bytes, from_seq: int, after: str | None, listing: Listing) -> Entries:
         params: Params = {"prefix": prefix, "keys_only": listing.keys_only}
         params |= {"cursor": after} if after else {"from": from_seq}
@@ -182,13 +189,16 @@ class Reads:
                     raise TypeError("next is not a string")
             if entries and listing.is_filtered and not is_filtered:
                 raise ProtocolError("the server ignored the filter; upgrade it")
-            if cursor and (cursor == params.get("cursor") or not (entries or is_filtered)):
+            may_be_empty = is_filtered or path == "/v1/index/"  # Both limit the work for a page.
+            if cursor and (cursor == params.get("cursor") or not (entries or may_be_empty)):
                 raise ProtocolError(f"a page of {path} makes no progress")
             for entry in filter(None, entries):
                 yield entry
             if not cursor:
                 return
-            params |= {"cursor": cursor, "from": None}
+            params |= {"cursor": cursor}
+            if path == "/v1/entries":
+                params.pop("from", None)
 
     def _check_digest(self, header: str, body: bytes, sink: Spool | None) -> None:
         digest = (sink.hash if sink else sha256(body)).digest()

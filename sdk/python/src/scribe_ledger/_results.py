@@ -3,9 +3,10 @@
 import json
 from dataclasses import dataclass, field
 from datetime import datetime
-from typing import Any, Generic, Literal, TypeVar
+from typing import Any, Generic, Literal, NamedTuple, TypeVar
 
 T = TypeVar("T")
+FieldType = Literal["text", "number", "time"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -136,22 +137,73 @@ class EvidenceClaim:
     as_of_time: datetime | None
 
 
+class IndexField(NamedTuple):
+    """An indexed field. `path` has member names or array indexes, separated by dots."""
+
+    path: str
+    type: FieldType = "text"
+
+
+@dataclass(frozen=True, slots=True)
+class Index:
+    """An index, as the server describes it. It answers queries once it is ready.
+
+    `progress` is from 0 to 1. `documents` counts indexed versions, and `skipped` the others by
+    cause: not_json, missing_field, wrong_type and too_long. An access key with prefixes sees no
+    counts.
+    """
+
+    name: str
+    id: int
+    prefix: str
+    fields: tuple[IndexField, ...]
+    state: Literal["building", "ready"]
+    progress: float
+    documents: int | None
+    rows: int | None
+    skipped: dict[str, int] | None
+
+
+@dataclass(frozen=True, slots=True)
+class IndexClaim:
+    """The query for which an evidence file is complete.
+
+    The index covers the JSON values under `index_prefix` that have all `fields`. `eq` has the
+    values of the leading fields, and `from_` and `to` bound the next unless they are empty. The
+    records are the matching current versions, or with `history` all matching puts, among the
+    ledger's first `size` entries. Those include every entry from before `complete_before`.
+    """
+
+    index: str
+    index_prefix: str
+    fields: tuple[IndexField, ...]
+    eq: tuple[str, ...]
+    from_: str
+    to: str
+    history: bool
+    values: bool
+    size: int
+    complete_before: datetime | None
+
+
 @dataclass(frozen=True, slots=True)
 class EvidenceFile:
     """A verified evidence file.
 
     Attributes:
         id: Names the claim and its checkpoint. It is not a signature.
-        records: All records that the claim selects: by seq with history, and otherwise by key.
+        records: All records that the claim selects: in the index's order, by seq with history, or
+            by key.
         verifier_key: The trusted key that signed the checkpoint. `fingerprint` is its fingerprint.
         cosigners: The names of other signers, such as witnesses. Their signatures are not verified.
         neighbor_keys: The keys outside the claim whose names and metadata the file reveals.
         other_records: The number of further versions of the claimed keys whose metadata it reveals.
+        other_rows: The number of index rows outside the query, whose field values it reveals.
         json: The JSON form of the file.
     """
 
     id: str
-    claim: EvidenceClaim
+    claim: EvidenceClaim | IndexClaim
     records: list[Entry] = field(repr=False)
     checkpoint: Checkpoint
     verifier_key: str
@@ -160,3 +212,4 @@ class EvidenceFile:
     neighbor_keys: list[str]
     other_records: int
     json: str = field(repr=False)
+    other_rows: int = 0

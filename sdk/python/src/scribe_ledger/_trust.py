@@ -54,19 +54,25 @@ class Trust:
     def size(self) -> int:
         return pin.size if (pin := self.pin) else 0
 
-    async def fetch(self, path: str, key: bytes = b"", params: Params | None = None) -> bytes:
+    async def fetch(
+        self,
+        path: str,
+        key: bytes = b"",
+        params: Params | None = None,
+        limit: int = _MAX_PROOF_BYTES,
+    ) -> bytes:
         """Fetch a proof. "Not found" is never a valid response, because absence has a proof too."""
         target, headers = build_target(path, key, params), {"X-Scribe-Signature": "required"}
         try:
-            request = Request("GET", target, headers, limit=_MAX_PROOF_BYTES)
+            request = Request("GET", target, headers, limit=limit)
             return (await self._transport.send(request)).body
         except NotFoundError as error:
             raise VerificationError(f"invalid proof: the server withholds it: {error}") from None
         except ForbiddenError as error:
             raise ProofDeniedError(
                 f"the access key may not fetch the proof: {error}; use an access key without "
-                "prefixes; one with --neighbor-proofs suffices, except for entries, watch, and "
-                "range or get_many as of a time"
+                "prefixes; one with --neighbor-proofs suffices, except for query, entries, watch, "
+                "and range or get_many as of a time"
             ) from error
 
     async def fetch_current(self, at_least: int = 0) -> Checkpoint:

@@ -14,10 +14,11 @@ import httpx
 from ._encoding import AsOf, decode_key, format_time, parse_time
 from ._errors import ProtocolError, ServerError, server_error
 from ._io import Exchange
+from ._proofs.record import INDEX_PRINCIPAL
 from ._results import Entry
 from ._streams import Spool
 
-Params = dict[str, str | bytes | int | datetime | None]
+Params = dict[str, str | bytes | int | datetime | tuple[str, ...] | None]
 
 # A page can hold a value of 64 MiB in which every byte is escaped.
 MAX_RESPONSE_BYTES = 512 << 20
@@ -47,14 +48,18 @@ class Request:
 
 
 def build_target(path: str, key: bytes = b"", params: Params | None = None) -> str:
-    """Return a path with a key and a query, which omits None, False and empty parameters."""
+    """Return a path with a key and a query, which omits None, False and empty parameters.
+
+    A tuple repeats its parameter, also for empty elements.
+    """
     segment = quote(key, safe="")
     if segment in (".", ".."):  # A proxy could normalize these.
         segment = segment.replace(".", "%2E")
     query = "&".join(
-        f"{name}={_encode_param(value)}"
+        f"{name}={_encode_param(item)}"
         for name, value in (params or {}).items()
         if value or type(value) is int
+        for item in (value if isinstance(value, tuple) else [value])
     )
     return f"{path}{segment}?{query}" if query else path + segment
 
@@ -83,8 +88,8 @@ def parse_uint(number: Any) -> int:
 
 
 def parse_entry(fields: dict[str, Any]) -> Entry | None:
-    """Parse an entry of a list. Return None for the ledger's own record of a segment."""
-    if fields["op"] == "segment":
+    """Parse an entry of a list. Return None for the entries of segments and indexes."""
+    if fields["op"] == "segment" or fields.get("principal") == INDEX_PRINCIPAL:
         return None
     is_deleted = {"put": False, "delete": True}[fields["op"]]
     key = fields["key"] if "key" in fields else decode_key(b64decode(fields["key_b64"]))

@@ -19,7 +19,7 @@ from ._errors import (
 from ._operations import Operation, RangeCheck, has_condition
 from ._own_writes import Pending
 from ._proofs.inclusion import check_portable
-from ._proofs.record import DELETE, PUT, SEGMENT, Record, compute_leaf
+from ._proofs.record import DELETE, PUT, Record, compute_leaf
 from ._prover import Prover
 from ._results import Checkpoint, Proven, Receipt
 from ._streams import Spool
@@ -186,7 +186,7 @@ class WriteChecks:
             [record] = await self._prover.records.read(under, seq, seq + 1)
         except ProofDeniedError:  # The access key has prefixes.
             return True
-        return record.op != SEGMENT and record.key in check.keys
+        return record.is_client and record.key in check.keys
 
 
 def _compute_leaf(

@@ -31,6 +31,7 @@ class Segment(NamedTuple):
     last_seq: int
     size: int
     root: bytes
+    entry: Record  # records the segment
 
     def check_seq(self, record: Record) -> None:
         require(self.first_seq <= record.seq <= self.last_seq, "a record is outside its segment")
@@ -66,8 +67,7 @@ class Chain:
         path = entry.take_hashes("proof")
         entry.finish()
         require(len(descriptor) == _DESCRIPTOR.size, "a segment descriptor is malformed")
-        segment = Segment(*_DESCRIPTOR.unpack(descriptor))
-        first, last = segment.first_seq, segment.last_seq
+        first, last, size, root = _DESCRIPTOR.unpack(descriptor)
         require(record.op == SEGMENT, "a segment is not recorded by a segment record")
         require(record.seq == index, "the index is not the seq of the segment record")
         require(record.size == len(descriptor), "a segment record has the wrong value length")
@@ -77,10 +77,10 @@ class Chain:
         require(record.key == b"%016x-%016x" % (first, last), "a segment record has the wrong key")
         merkle.check_inclusion(record.leaf, index, self.checkpoint.size, path, self.checkpoint.root)
         require(first <= last < index, "a segment is recorded before its entries")
-        require(segment.size == last - first + 1, "the size of a segment contradicts its seqs")
+        require(size == last - first + 1, "the size of a segment contradicts its seqs")
         require(last + 1 == self.rest, "the segments are not contiguous")
         self.rest = first
-        return segment
+        return Segment(first, last, size, root, record)
 
     def check_complete(self) -> None:
         require(self.rest == 0, "the segments do not reach the start of the ledger")

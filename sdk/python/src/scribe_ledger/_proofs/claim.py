@@ -3,14 +3,11 @@
 import re
 from base64 import b64encode
 from datetime import datetime
-from hashlib import sha256
 
 from .._encoding import KeyRange, decode_key, format_time, parse_time, to_bytes, to_micros
 from .._errors import VerificationError, require
-from .._results import Checkpoint, EvidenceClaim
+from .._results import EvidenceClaim
 from .document import Document
-
-FORMAT = "scribe-evidence-v1"
 
 _TIME = re.compile(r"\d{4}-\d\d-\d\dT([01]\d|2[0-3]):\d\d:\d\d\.\d{6}Z", re.ASCII)
 
@@ -36,18 +33,15 @@ def end_of(claim: EvidenceClaim) -> int | None:
     return to_micros(claim.to_time) if claim.to_time else None
 
 
-def compute_id(claim: EvidenceClaim, checkpoint: Checkpoint) -> bytes:
-    """Return the id of the statement that a claim makes under a checkpoint."""
+def describe_claim(claim: EvidenceClaim) -> list[object]:
+    """Return the lines that a claim contributes to the id."""
     keys = claim.prefix, claim.start, claim.end
     times = claim.from_time, claim.to_time, claim.as_of_time
-    lines = [
-        FORMAT,
-        *checkpoint.note.split("\n")[:3],
+    return [
         *(b64encode(to_bytes(key, "a key")).decode() for key in keys),
         *(str(int(flag)) for flag in (claim.history, claim.values)),
         *(format_time(time) if time else "" for time in times),
     ]
-    return sha256("".join(line + "\n" for line in lines).encode()).digest()
 
 
 # Each value of an evidence file has one spelling, so that all readers of the file see the same.

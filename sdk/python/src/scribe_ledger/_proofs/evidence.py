@@ -5,28 +5,21 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from .._encoding import KeyRange, to_micros
-from .._errors import VerificationError, require
+from .._errors import require
 from .._results import Checkpoint, EvidenceClaim
 from . import merkle
 from .chain import Chain
-from .claim import FORMAT, compute_id, end_of, take_claim, take_exact, take_optional, take_time
+from .claim import describe_claim, end_of, take_claim
 from .document import Document, parse_document
-from .note import Verifier, check_signature, parse_verifier
+from .query import QueryStatement, check_query
 from .ranges import select_newest
-from .record import DELETE, PUT, SEGMENT, Record
+from .record import PUT, Record
+from .statement import QUERY_FORMAT, Head, Statement, take_rows
 
 
 @dataclass(slots=True)
-class Statement:
-    """What a document proves to someone who trusts its checkpoint."""
-
-    id: bytes
+class RangeStatement(Statement):
     claim: EvidenceClaim
-    checkpoint: Checkpoint
-    named_key: Verifier  # has signed the checkpoint, but need not be trusted
-    rows: list[tuple[Record, bytes | None]]
-    neighbor_keys: list[bytes]
-    other_records: int
     after: Record  # proves the end of the period
 
 
@@ -50,19 +43,19 @@ class _Scope:
         timely = (r for r in records if not self.is_early(r) and not self.is_late(r))
         if not self.history:
             return [record for record in select_newest(timely, self.keys) if record.op == PUT]
-        versions = (r for r in timely if r.op != SEGMENT and r.key in self.keys)
+        versions = (r for r in timely if r.is_client and r.key in self.keys)
         return sorted(versions, key=lambda record: record.seq)
 
 
-def check_document(text: str) -> Statement:
+def check_document(text: str) -> RangeStatement | QueryStatement:
     """Check a document under the key that it names. The caller must decide whether to trust it."""
     document = parse_document(text)
-    named_key = take_named_key(document)
-    claim, chain = take_claim(document.take("claim", Document)), Chain(document)
-    check_signature(chain.checkpoint, [named_key])
-    id_ = document.take_hash("id")
-    is_named = id_ == compute_id(claim, chain.checkpoint)
-    require(is_named, "the keys, period or checkpoint differ from the file's id")
+    head = Head(document)
+    if head.format == QUERY_FORMAT:
+        require("page" not in document, "the file is only one page of a query")
+        return check_query(document, head)
+    claim, chain = take_claim(document.take("claim", Document)), head.chain
+    head.check_id(describe_claim(claim), "keys, period")
 
     scope = _Scope(claim)
     leaves: list[Record] = []
@@ -73,25 +66,13 @@ def check_document(text: str) -> Statement:
         _check_nothing_missing(records, ordinals, segment.size, scope)
         leaves += records
     bounds = _take_bounds(document, chain, scope)
-    listed, proven = document.take_list("records", Document), scope.select(leaves)
+    rows = take_rows(document, scope.select(leaves), claim.values)
     document.finish()
-    counts = f"lists {len(listed)} records, but its proofs show {len(proven)}"
-    require(len(listed) == len(proven), f"the file {counts}")
-    rows = [(r, _take_row(row, r, claim.values)) for row, r in zip(listed, proven, strict=True)]
 
-    revealed = [record for record in leaves + bounds if record.op != SEGMENT]
+    revealed = [record for record in leaves + bounds if record.is_client]
     neighbors = sorted({record.key for record in revealed if record.key not in scope.keys})
     others = len({record.seq for record in revealed if record.key in scope.keys}) - len(rows)
-    return Statement(id_, claim, chain.checkpoint, named_key, rows, neighbors, others, bounds[0])
-
-
-def take_named_key(document: Document) -> Verifier:
-    is_known = "format" in document and document.take("format", str) == FORMAT
-    require(is_known, f"the file is not evidence in the format {FORMAT}")
-    try:
-        return parse_verifier(document.take("verifier_key", str))
-    except ValueError:
-        raise VerificationError("invalid proof: the file's verifier key is malformed") from None
+    return RangeStatement(head, rows, neighbors, others, claim, bounds[0])
 
 
 def _take_bounds(document: Document, chain: Chain, scope: _Scope) -> list[Record]:
@@ -127,8 +108,8 @@ def _check_nothing_missing(
     """Check that no omitted leaf of a segment can belong to the result."""
     start, end = scope.keys.start, scope.keys.end
     require(ordinals[0] == 0 or records[0].is_before(start), "keys may be missing on the left")
-    is_closed = ordinals[-1] == size - 1 or (end and not records[-1].is_before(end))
-    require(is_closed, "keys may be missing on the right")
+    ends_late = records[-1].is_index or (end and not records[-1].is_before(end))
+    require(ordinals[-1] == size - 1 or ends_late, "keys may be missing on the right")
     for i in range(1, len(records)):
         if ordinals[i] != ordinals[i - 1] + 1:
             newer, older = records[i - 1], records[i]
@@ -136,24 +117,3 @@ def _check_nothing_missing(
             is_superseded = not scope.history and not scope.is_late(newer)
             is_irrelevant = scope.is_late(older) or scope.is_early(newer) or is_superseded
             require(is_irrelevant, "versions of a key may be missing in a gap")
-
-
-def _take_row(fields: Document, record: Record, has_values: bool) -> bytes | None:
-    """Check that a listed record is the proven one, and return its value."""
-    is_equal = (
-        fields.take("seq", int) == record.seq
-        and to_micros(take_time(fields, "time")) == record.micros
-        and fields.take("op", str) == ("delete" if record.op == DELETE else "put")
-        and take_exact(fields, "key") == record.key
-        and fields.take("size", int) == record.size
-        and take_optional(fields, "content_type") == record.content_type
-        and take_optional(fields, "principal") == record.principal
-        and fields.take_hash("value_sha256") == record.digest
-    )
-    require(is_equal, f"a record of the file differs from the ledger's entry {record.seq}")
-    value = None
-    if has_values and record.op == PUT:
-        value = take_exact(fields, "value")
-        record.check_value(value)
-    fields.finish()
-    return value

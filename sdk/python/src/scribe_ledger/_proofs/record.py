@@ -14,6 +14,9 @@ from .merkle import EMPTY_HASH, leaf_hash
 PUT, DELETE, SEGMENT = 1, 2, 3
 MAX_RECORD_BYTES = 4668
 
+# All index entries have this key prefix and this principal.
+INDEX_ROOT, INDEX_PRINCIPAL = b"\xff" * 12, ":index"
+
 _HEAD = struct.Struct(">BBQqH")
 _TAIL = struct.Struct(">Q32s")
 _ZERO_HASH = bytes(32)
@@ -30,6 +33,16 @@ class Record(NamedTuple):
     size: int
     digest: bytes
     leaf: bytes
+
+    @property
+    def is_index(self) -> bool:
+        """Whether the entry belongs to the indexes. Such entries sort after all keys of clients."""
+        return self.key.startswith(INDEX_ROOT) and self.principal == INDEX_PRINCIPAL.encode()
+
+    @property
+    def is_client(self) -> bool:
+        """Whether the entry is a put or delete that does not belong to the indexes."""
+        return self.op != SEGMENT and not self.is_index
 
     def is_before(self, key: bytes) -> bool:
         """Report whether the record sorts before all versions of key in a segment."""

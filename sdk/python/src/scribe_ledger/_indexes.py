@@ -1,0 +1,119 @@
+"""Manages indexes, and converts the terms of their queries."""
+
+import json
+from base64 import b64decode, b64encode
+from collections.abc import Iterable, Sequence
+from datetime import date, datetime
+from decimal import Decimal
+from itertools import count
+from typing import Any
+
+from ._encoding import Key, check_time, decode_key, format_time, to_bytes
+from ._errors import ScribeError
+from ._proofs.definition import INDEX_NAME
+from ._proofs.query import Search
+from ._results import Index, IndexField
+from ._transport import Transport, backoff
+from ._wire import Params, Request, parse_uint, parsing
+
+IndexValue = str | int | float | Decimal | date
+Equal = IndexValue | Sequence[IndexValue]
+
+
+async def list_indexes(transport: Transport) -> list[Index]:
+    response = await transport.send(Request("GET", "/v1/index"))
+    with parsing("list of indexes"):
+        return [_parse_index(fields) for fields in json.loads(response.body)["indexes"]]
+
+
+async def add_index(
+    transport: Transport, name: str, prefix: Key, fields: Iterable[str | IndexField], wait: bool
+) -> Index:
+    _check_name(name)
+    if isinstance(fields, str | IndexField):
+        raise TypeError('fields must be a list, such as ["customer.id", "date:time"]')
+    definition: dict[str, object] = {"name": name, "fields": list(map(_format_field, fields))}
+    data = to_bytes(prefix, "prefix")
+    try:
+        definition["prefix"] = data.decode()
+    except UnicodeDecodeError:
+        definition["prefix_b64"] = b64encode(data).decode()
+    headers, body = {"Content-Type": "application/json"}, json.dumps(definition).encode()
+    response = await transport.send(Request("POST", "/v1/admin/indexes", headers, body))
+    with parsing("index"):
+        index = _parse_index(json.loads(response.body))
+    attempts = count()
+    while wait and index.state != "ready":
+        await transport.io.sleep(backoff(next(attempts)))
+        current = {listed.id: listed for listed in await list_indexes(transport)}
+        if index.id not in current:
+            raise ScribeError(f"index {name} was dropped before it was ready")
+        index = current[index.id]
+    return index
+
+
+async def drop_index(transport: Transport, name: str) -> None:
+    _check_name(name)
+    await transport.send(Request("DELETE", f"/v1/admin/indexes/{name}"))
+
+
+def to_search(
+    index: str, eq: Equal, from_: IndexValue | None, to: IndexValue | None, history: bool
+) -> Search:
+    _check_name(index)
+    if not isinstance(history, bool):
+        raise TypeError("history must be True or False")
+    values: Sequence[object] = eq if isinstance(eq, list | tuple) else [eq]
+    low, high = ("" if bound is None else _format_value(bound) for bound in (from_, to))
+    return Search(index, tuple(map(_format_value, values)), low, high, history)
+
+
+def search_params(search: Search) -> Params:
+    return {"eq": search.eq, "from": search.from_, "to": search.to, "history": search.history}
+
+
+def _check_name(name: str) -> None:
+    if not isinstance(name, str) or not INDEX_NAME.fullmatch(name):
+        raise ValueError(
+            "an index name must have up to 64 letters, digits and . _ -, starting with a letter "
+            "or digit"
+        )
+
+
+def _format_value(value: object) -> str:
+    if isinstance(value, str):
+        return value
+    if isinstance(value, bool):
+        return json.dumps(value)
+    if isinstance(value, datetime):
+        check_time(value, "a time in eq, from_ or to")
+        return format_time(value)
+    if not isinstance(value, int | float | Decimal | date):
+        kind = type(value).__name__
+        raise TypeError(f"eq, from_ and to must be text, numbers, booleans or times, not {kind}")
+    if not isinstance(value, date) and not Decimal(value).is_finite():
+        raise ValueError(f"a number in eq, from_ or to must be finite, got {value}")
+    return str(value)
+
+
+def _format_field(field: str | IndexField) -> dict[str, str]:
+    if isinstance(field, IndexField):
+        return field._asdict()
+    if not isinstance(field, str):
+        raise TypeError(f"a field must be a str or an IndexField, not {type(field).__name__}")
+    path, colon, type_ = field.rpartition(":")
+    return {"path": path, "type": type_} if colon else {"path": field}
+
+
+def _parse_index(fields: dict[str, Any]) -> Index:
+    return Index(
+        name=fields["name"],
+        id=parse_uint(fields["id"]),
+        prefix=fields.get("prefix") or decode_key(b64decode(fields.get("prefix_b64", ""))),
+        fields=tuple(IndexField(field["path"], field["type"]) for field in fields["fields"]),
+        state=fields["state"],
+        progress=float(fields["progress"]),
+        documents=fields.get("documents"),
+        rows=fields.get("rows"),
+        skipped=fields.get("skipped"),
+    )

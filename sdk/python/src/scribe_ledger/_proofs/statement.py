@@ -1,0 +1,80 @@
+"""What the evidence of a key range and the evidence of a query have in common."""
+
+from dataclasses import dataclass
+from hashlib import sha256
+
+from .._encoding import to_micros
+from .._errors import VerificationError, require
+from .chain import Chain
+from .claim import take_exact, take_optional, take_time
+from .document import Document
+from .note import Verifier, check_signature, parse_verifier
+from .record import DELETE, PUT, Record
+
+RANGE_FORMAT, QUERY_FORMAT = "scribe-evidence-v1", "scribe-index-evidence-v1"
+
+Rows = list[tuple[Record, bytes | None]]
+
+
+class Head:
+    """The fields that precede the rules of a format. `named_key` has signed, but is not trusted."""
+
+    def __init__(self, document: Document) -> None:
+        self.format, self.named_key = take_format_and_key(document)
+        self.id = document.take_hash("id")
+        self.chain = Chain(document)
+        check_signature(self.chain.checkpoint, [self.named_key])
+
+    def check_id(self, claim_lines: list[object], subject: str) -> None:
+        lines = [self.format, *self.chain.checkpoint.note.split("\n")[:3], *claim_lines]
+        computed = sha256("".join(f"{line}\n" for line in lines).encode()).digest()
+        require(self.id == computed, f"the {subject} or checkpoint differ from the file's id")
+
+
+@dataclass(slots=True)
+class Statement:
+    """What a document of either format proves to someone who trusts its checkpoint."""
+
+    head: Head
+    rows: Rows
+    neighbor_keys: list[bytes]
+    other_records: int
+
+
+def take_format_and_key(document: Document) -> tuple[str, Verifier]:
+    format_ = document.take("format", str) if "format" in document else ""
+    problem = f"the file is not evidence in the format {RANGE_FORMAT} or {QUERY_FORMAT}"
+    require(format_ in (RANGE_FORMAT, QUERY_FORMAT), problem)
+    try:
+        return format_, parse_verifier(document.take("verifier_key", str))
+    except ValueError:
+        raise VerificationError("invalid proof: the file's verifier key is malformed") from None
+
+
+def take_rows(document: Document, proven: list[Record], has_values: bool) -> Rows:
+    """Check that a document lists exactly the proven records, and return them with their values."""
+    listed = document.take_list("records", Document)
+    counts = f"lists {len(listed)} records, but its proofs show {len(proven)}"
+    require(len(listed) == len(proven), f"the file {counts}")
+    return [(r, _take_row(row, r, has_values)) for row, r in zip(listed, proven, strict=True)]
+
+
+def _take_row(fields: Document, record: Record, has_values: bool) -> bytes | None:
+    """Check that a listed record is the proven one, and return its value."""
+    is_equal = (
+        fields.take("seq", int) == record.seq
+        and to_micros(take_time(fields, "time")) == record.micros
+        and fields.take("op", str) == ("delete" if record.op == DELETE else "put")
+        and take_exact(fields, "key") == record.key
+        and fields.take("size", int) == record.size
+        and take_optional(fields, "content_type") == record.content_type
+        and take_optional(fields, "principal") == record.principal
+        and fields.take_hash("value_sha256") == record.digest
+    )
+    require(is_equal, f"a record of the file differs from the ledger's entry {record.seq}")
+    value = None
+    if has_values and record.op == PUT:
+        value = take_exact(fields, "value")
+        record.check_value(value)
+    fields.finish()
+    return value

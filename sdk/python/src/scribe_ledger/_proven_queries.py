@@ -1,0 +1,102 @@
+"""Verified queries of an index. Each page is a proof, which has the values too."""
+
+from dataclasses import dataclass, field, replace
+from datetime import datetime
+
+from ._encoding import AsOf
+from ._errors import require
+from ._evidence import MAX_EVIDENCE_BYTES
+from ._indexes import search_params
+from ._proofs.chain import Page
+from ._proofs.definition import definition_key
+from ._proofs.document import parse_document
+from ._proofs.query import QueryStatement, Search, check_query
+from ._proofs.record import Record
+from ._proofs.statement import Head
+from ._prover import Prover
+from ._reads import Entries, Listing
+from ._wire import Params
+
+
+@dataclass(frozen=True, slots=True)
+class ProofRequest:
+    """Asks for the documents as of a seq. Without paging, the proof covers the whole query."""
+
+    search: Search
+    values: bool
+    as_of: int | None
+    paging: Params = field(default_factory=dict)
+
+    def params(self, at_least: int) -> Params:
+        state: Params = {"values": self.values, "as_of_seq": self.as_of, "as_of": at_least or None}
+        return search_params(self.search) | state | self.paging
+
+    def check(self, data: bytes | str, at_least: int) -> QueryStatement:
+        """Check that a proof answers the request. The caller must decide whether to trust it."""
+        document = parse_document(data)
+        proof = check_query(document, Head(document))
+        is_requested = (proof.search, proof.values) == (self.search, self.values)
+        require(is_requested, "the proof answers another query than requested")
+        require(proof.as_of >= at_least, "the proof covers too few entries")
+        size = proof.as_of if self.as_of is None else min(proof.as_of, self.as_of + 1)
+        require(proof.size == size, "the proof is for another state than requested")
+        is_whole = proof.covered == proof.span
+        require(self.paging or is_whole, "the proof covers only a part of the query")
+        return proof
+
+
+@dataclass(slots=True)
+class _QueryPage(Page):
+    proof: QueryStatement
+
+
+async def prove_query(
+    prover: Prover, search: Search, as_of: AsOf, listing: Listing, reverse: bool
+) -> Entries:
+    is_empty = False
+    if isinstance(as_of, datetime):
+        size, _ = await prover.prove_size(as_of)
+        # Even a state without entries needs a proof, which shows that the index exists.
+        as_of, is_empty = max(size - 1, 0), size == 0
+    limit = listing.first_page_size
+    request = ProofRequest(
+        search, not listing.keys_only, as_of, {"limit": limit, "reverse": reverse}
+    )
+    end = None if as_of is None else as_of + 1
+
+    async def fetch(at_least: int, request: ProofRequest = request) -> _QueryPage:
+        path, params = f"/v1/proof/index/{search.index}", request.params(at_least)
+        body = await prover.trust.fetch(path, params=params, limit=MAX_EVIDENCE_BYTES)
+        proof = request.check(body, at_least)
+        await prover.trust.accept(proof.head.chain.checkpoint)
+        return _QueryPage(proof.head.chain.checkpoint, proof.as_of, [], proof)
+
+    def changes(record: Record, page: _QueryPage) -> bool:
+        # The definition must be current even for an earlier state, or a dropped index of the same
+        # name could answer with other fields.
+        if not record.is_client:
+            return record.key == definition_key(search.index)
+        is_selected = end is None or record.seq < end
+        return is_selected and record.key.startswith(page.proof.definition.prefix)
+
+    page, _, proven = await prover.cover(fetch, end, changes)
+    first = proof = page.proof
+    near, far = ("end", "start") if reverse else ("start", "end")
+    edge, returned = getattr(first.span, near), set()
+    while not is_empty:
+        require(getattr(proof.covered, near) == edge, "a page does not continue the previous one")
+        by_seq = {record.seq: record.to_entry(value, proven) for record, value in proof.rows}
+        for row in reversed(proof.matches) if reverse else proof.matches:
+            if row.seq not in returned:
+                yield by_seq[row.seq]
+            if row.has_siblings:
+                returned.add(row.seq)
+        if (edge := getattr(proof.covered, far)) == getattr(first.span, far):
+            return
+        # The limit also counts documents that no longer match, and there may be many of those.
+        if len(proof.rows) < limit < Listing().page_size:
+            limit *= 2
+        paging = request.paging | {"limit": limit, near: edge}
+        rest = replace(request, as_of=first.size - 1, paging=paging)
+        proof = (await fetch(first.as_of, rest)).proof
+        require(proof.definition == first.definition, "the index was replaced during the query")
