@@ -6,11 +6,13 @@ export interface Route {
   params: URLSearchParams;
 }
 
-/** Parameters of a route. Those that are undefined or empty are omitted. */
-export type Params = Record<string, string | undefined>;
+/** Parameters of a route. Those that are undefined or empty are omitted. An array repeats one. */
+export type Params = Record<string, string | string[] | undefined>;
 
 export function href(page: string, params: Params = {}): string {
-  const present = Object.entries(params).filter((entry): entry is [string, string] => !!entry[1]);
+  const present = Object.entries(params).flatMap(([name, value]) =>
+    value ? [value].flat().map((item) => [name, item]) : [],
+  );
   const query = new URLSearchParams(present).toString().replaceAll("%2F", "/");
   return `#/${page}${query && "?"}${query}`;
 }

@@ -3,6 +3,7 @@ import { type Status, isArchive } from "../cluster.js";
 import { useLoad } from "../load.js";
 import { useSession } from "../session.js";
 import { Card, EmptyState, ErrorState, Loading, PageHeader } from "../ui/index.js";
+import { Indexes } from "./indexes.js";
 import { AccessKeys } from "./keys.js";
 import { Maintenance } from "./maintenance.js";
 
@@ -33,6 +34,7 @@ export function Admin() {
         ) : (
           <>
             {may("administer") && <AccessKeys />}
+            {may("administer") && <Indexes />}
             <Maintenance status={status} onChange={reload} />
           </>
         ))}

@@ -1,6 +1,7 @@
 import { useRoute } from "../router.js";
 import { ErrorState, PageHeader } from "../ui/index.js";
 import { LedgerProvider } from "../verify/ledger.js";
+import { IndexView } from "./indexview.js";
 import { KeyView } from "./key.js";
 import { ListView } from "./list.js";
 import { type Query, parseQuery } from "./query.js";
@@ -22,7 +23,13 @@ export default function Browse() {
     <>
       <PageHeader title="Browse" />
       <LedgerProvider>
-        {query.key ? <KeyView query={{ ...query, key: query.key }} /> : <ListView query={query} />}
+        {query.key ? (
+          <KeyView query={{ ...query, key: query.key }} />
+        ) : query.view === "index" ? (
+          <IndexView query={query} />
+        ) : (
+          <ListView query={query} />
+        )}
       </LedgerProvider>
     </>
   );

@@ -1,7 +1,9 @@
 import { useEffect, useMemo, useState } from "preact/hooks";
+import type { Client } from "scribe-ledger";
 import { Button, Dialog, Field, formatBytes, formatCount, plural, useAction } from "../ui/index.js";
 import { type Ledger, lacksListProof, useLedger } from "../verify/ledger.js";
 import { Failure } from "../verify/verdict.js";
+import { optionsOf } from "./matches.js";
 import { type Query, momentOf } from "./query.js";
 import { type Row, mapConcurrently, proveRow } from "./rows.js";
 import { fileName, saveFile } from "./save.js";
@@ -15,6 +17,7 @@ const BATCH_ROWS = 50;
 export function DownloadDialog({ query, onClose }: { query: Query; onClose(): void }) {
   const ledger = useLedger();
   const [format, setFormat] = useState<TableFormat>("csv");
+  const noun = query.search ? "results" : query.view;
   const [count, setCount] = useState(0);
   const abort = useMemo(() => new AbortController(), []);
   useEffect(() => () => abort.abort(), []);
@@ -31,17 +34,18 @@ export function DownloadDialog({ query, onClose }: { query: Query; onClose(): vo
       if (parts.length % BATCH_ROWS === 0) setCount(parts.length);
     }
     abort.signal.throwIfAborted();
-    saveFile(`${fileName(query.prefix, "ledger")}-${query.view}.${format}`, parts);
+    const name = query.search?.index ?? fileName(query.prefix, "ledger");
+    saveFile(`${name}-${noun}.${format}`, parts);
     onClose();
   });
 
   return (
-    <Dialog title={`Download these ${query.view}`} onClose={onClose}>
+    <Dialog title={`Download these ${noun}`} onClose={onClose}>
       <form class="stack" onSubmit={run}>
         <p>
-          The file has all pages of the list, including all folders. Its field <code>proven</code>{" "}
-          says what this browser verified for each row. Unlike evidence, it proves nothing to
-          others.
+          The file has all pages of the list{!query.search && ", including all folders"}. Its field{" "}
+          <code>proven</code> says what this browser verified for each row. Unlike evidence, it
+          proves nothing to others.
         </p>
         <Field label="Format">
           <select
@@ -68,13 +72,16 @@ export function DownloadDialog({ query, onClose }: { query: Query; onClose(): vo
 /** Yields a whole list with its values, and proves as much as the access key allows. */
 async function* readAll(ledger: Ledger, query: Query, signal: AbortSignal): AsyncGenerator<Row> {
   const { plain, verified } = ledger;
-  const { view, prefix, filter, op, fromTime, toTime } = query;
+  const { view, prefix, filter, op, fromTime, toTime, search } = query;
   const options = { prefix, filter, fromTime, toTime, keysOnly: !ledger.mayReadValues, signal };
-  const range = { ...options, ...momentOf(query) };
-  if (view === "keys" && verified && ledger.mayProveLists) {
+  const list = (client: Client) =>
+    search
+      ? client.query(search.index, { ...optionsOf(query, search), reverse: search.reverse, signal })
+      : client.range({ ...options, ...momentOf(query) });
+  if (view !== "changes" && verified && ledger.mayProveLists) {
     let hasBegun = false;
     try {
-      for await (const entry of verified.range(range)) {
+      for await (const entry of list(verified)) {
         hasBegun = true;
         yield entry;
       }
@@ -86,9 +93,7 @@ async function* readAll(ledger: Ledger, query: Query, signal: AbortSignal): Asyn
   const batch: Row[] = [];
   const prove = () =>
     mapConcurrently(batch.splice(0), (row) => proveRow(ledger, row, Infinity, signal));
-  for await (const entry of view === "keys"
-    ? plain.range(range)
-    : plain.entries({ ...options, op })) {
+  for await (const entry of view === "changes" ? plain.entries({ ...options, op }) : list(plain)) {
     if (batch.push(entry) === BATCH_ROWS || entry.size > 1 << 20) yield* await prove();
   }
   yield* await prove();

@@ -5,10 +5,17 @@ import { Claim, Disclosure, describeKeys } from "../verify/claim.js";
 import { useLedger } from "../verify/ledger.js";
 import { Failure } from "../verify/verdict.js";
 import { afterKey } from "./keys.js";
-import { type Query, includeShownSecond, parseTime } from "./query.js";
+import { optionsOf } from "./matches.js";
+import { type Query, type Search, includeShownSecond, parseTime } from "./query.js";
 import { fileName, saveFile } from "./save.js";
 
 const TIME_EXAMPLE = "2026-03-01 10:30";
+
+interface Made {
+  evidence: Evidence;
+  toHtml(): string;
+  isShortened?: boolean;
+}
 
 /** Makes evidence for the open key or prefix, and says what it reveals before it is saved. */
 export function EvidenceDialog({ query, onClose }: { query: Query; onClose(): void }) {
@@ -19,11 +26,7 @@ export function EvidenceDialog({ query, onClose }: { query: Query; onClose(): vo
   const [values, setValues] = useState(mayReadValues);
   const [from, setFrom] = useState(query.fromTime ?? "");
   const [end, setEnd] = useState(query.asOfTime ?? query.toTime ?? "");
-  const [made, setMade] = useState<{
-    evidence: Evidence;
-    toHtml(): string;
-    isShortened: boolean;
-  }>();
+  const [made, setMade] = useState<Made>();
   const abort = useMemo(() => new AbortController(), []);
   useEffect(() => () => abort.abort(), []);
   // Without a start, a snapshot includes its last moment, as the list on the page does.
@@ -38,43 +41,15 @@ export function EvidenceDialog({ query, onClose }: { query: Query; onClose(): vo
     const options = { ...bounds, ...period, history, values, signal: abort.signal };
     const evidence = await verified?.evidence(options);
     if (!evidence) return;
-    const { evidenceHtml } = await import("../verify/template.js");
     const { asOfTime, toTime = asOfTime } = evidence.claim;
-    setMade({
-      evidence,
-      toHtml: () => evidenceHtml(evidence),
-      isShortened: Date.parse(toTime ?? "") < Date.parse(endTime ?? "") - 1,
-    });
+    const isShortened = Date.parse(toTime ?? "") < Date.parse(endTime ?? "") - 1;
+    setMade({ ...(await withPage(evidence)), isShortened });
   });
 
-  if (made) {
-    const { evidence, toHtml, isShortened } = made;
-    const name = `${fileName(key ?? prefix, "ledger")}-evidence`;
-    return (
-      <Dialog key="save" title="Save the evidence" onClose={onClose}>
-        <Claim evidence={evidence} />
-        {isShortened && (
-          <Notice tone="warning" title="The period was shortened">
-            The ledger has not reached the requested end, so the evidence ends earlier.
-          </Notice>
-        )}
-        <Disclosure evidence={evidence} />
-        <div class="row end">
-          <Button onClick={onClose}>Close</Button>
-          <Button onClick={() => saveFile(`${name}.json`, [evidence.json])}>Save as JSON</Button>
-          <Button
-            variant="primary"
-            icon="download"
-            onClick={() => saveFile(`${name}.html`, [toHtml()])}
-          >
-            Save as HTML
-          </Button>
-        </div>
-      </Dialog>
-    );
-  }
+  if (made)
+    return <SaveDialog {...made} subject={fileName(key ?? prefix, "ledger")} onClose={onClose} />;
   return (
-    <Dialog key="options" title="Make evidence" onClose={onClose}>
+    <Dialog title="Make evidence" onClose={onClose}>
       <form class="stack" onSubmit={run}>
         <p>
           One file with the records of {describeKeys(bounds)}, and the proof that none is altered or
@@ -118,6 +93,73 @@ export function EvidenceDialog({ query, onClose }: { query: Query; onClose(): vo
           </Button>
         </div>
       </form>
+    </Dialog>
+  );
+}
+
+/** Is like `EvidenceDialog` for the query of an index. */
+export function QueryEvidenceDialog(props: { query: Query; search: Search; onClose(): void }) {
+  const { query, search, onClose } = props;
+  const { verified } = useLedger();
+  const [values, setValues] = useState(true);
+  const [made, setMade] = useState<Made>();
+  const abort = useMemo(() => new AbortController(), []);
+  useEffect(() => () => abort.abort(), []);
+  const { run, isBusy, error } = useAction(async () => {
+    const options = { index: search.index, ...optionsOf(query, search), values };
+    const evidence = await verified?.evidence({ ...options, signal: abort.signal });
+    if (evidence) setMade(await withPage(evidence));
+  });
+
+  if (made) return <SaveDialog {...made} subject={search.index} onClose={onClose} />;
+  return (
+    <Dialog title="Make evidence" onClose={onClose}>
+      <form class="stack" onSubmit={run}>
+        <p>
+          One file with all results of this query, and the proof that none is altered or missing.
+          Anyone can check it offline.
+        </p>
+        <Checkbox label="Include the values" checked={values} onChange={setValues} />
+        {error !== undefined && <Failure title="No evidence was made" error={error} />}
+        <div class="row end">
+          <Button onClick={onClose}>Cancel</Button>
+          <Button type="submit" variant="primary" busy={isBusy}>
+            Continue
+          </Button>
+        </div>
+      </form>
+    </Dialog>
+  );
+}
+
+async function withPage(evidence: Evidence): Promise<Made> {
+  const { evidenceHtml } = await import("../verify/template.js");
+  return { evidence, toHtml: () => evidenceHtml(evidence) };
+}
+
+function SaveDialog(props: Made & { subject: string; onClose(): void }) {
+  const { evidence, toHtml, isShortened, onClose } = props;
+  const name = `${props.subject}-evidence`;
+  return (
+    <Dialog title="Save the evidence" onClose={onClose}>
+      <Claim evidence={evidence} />
+      {isShortened && (
+        <Notice tone="warning" title="The period was shortened">
+          The ledger has not reached the requested end, so the evidence ends earlier.
+        </Notice>
+      )}
+      <Disclosure evidence={evidence} />
+      <div class="row end">
+        <Button onClick={onClose}>Close</Button>
+        <Button onClick={() => saveFile(`${name}.json`, [evidence.json])}>Save as JSON</Button>
+        <Button
+          variant="primary"
+          icon="download"
+          onClick={() => saveFile(`${name}.html`, [toHtml()])}
+        >
+          Save as HTML
+        </Button>
+      </div>
     </Dialog>
   );
 }

@@ -22,23 +22,9 @@ import { EvidenceDialog } from "./evidence.js";
 import { parentOf } from "./keys.js";
 import { type KeyRow, listChanges, listKeys } from "./listing.js";
 import { LiveTail } from "./live.js";
-import { Breadcrumbs, PastNotice, useDialog } from "./place.js";
-import {
-  type Query,
-  type View,
-  countFilters,
-  isPast,
-  linkTo,
-  linkToList,
-  momentOf,
-} from "./query.js";
+import { Breadcrumbs, PastNotice, ViewTabs, useDialog } from "./place.js";
+import { type Query, countFilters, isPast, linkTo, linkToList, momentOf } from "./query.js";
 import { SearchForm } from "./search.js";
-
-const VIEWS: [View, string][] = [
-  ["keys", "Keys"],
-  ["changes", "Changes"],
-  ["live", "Live"],
-];
 
 /** Shows the keys under a prefix, their changes, or their live tail. */
 export function ListView({ query }: { query: Query }) {
@@ -72,13 +58,7 @@ export function ListView({ query }: { query: Query }) {
       </div>
       <PastNotice query={query} />
       <Card class="listing">
-        <nav class="view-tabs" aria-label="Views">
-          {VIEWS.map(([view, title]) => (
-            <a href={linkToList(query, { view })} aria-current={view === query.view && "page"}>
-              {title}
-            </a>
-          ))}
-        </nav>
+        <ViewTabs query={query} />
         <SearchForm query={query} reload={() => setReloads(reloads + 1)} />
         {query.view === "live" ? (
           <LiveTail key={id} query={query} />

@@ -2,11 +2,31 @@
 
 import { useEffect, useRef, useState } from "preact/hooks";
 import { Notice, UserText } from "../ui/index.js";
-import { useRead } from "../verify/ledger.js";
+import { useLedger, useRead } from "../verify/ledger.js";
 import { pathTo } from "./keys.js";
-import { type Query, isPast, linkTo, linkToList } from "./query.js";
+import { type Query, type View, isPast, linkTo, linkToList } from "./query.js";
 
 const MAX_CRUMBS = 12;
+
+const VIEWS: [View, string][] = [
+  ["keys", "Keys"],
+  ["changes", "Changes"],
+  ["live", "Live"],
+  ["index", "Indexes"],
+];
+
+export function ViewTabs({ query }: { query: Query }) {
+  const { mayReadValues } = useLedger();
+  return (
+    <nav class="view-tabs" aria-label="Views">
+      {VIEWS.filter(([view]) => view !== "index" || mayReadValues).map(([view, title]) => (
+        <a href={linkToList(query, { view })} aria-current={view === query.view && "page"}>
+          {title}
+        </a>
+      ))}
+    </nav>
+  );
+}
 
 /** Links to each folder above the open key or prefix. */
 export function Breadcrumbs({ query }: { query: Query }) {

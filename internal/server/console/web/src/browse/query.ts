@@ -4,7 +4,17 @@ import type { Op } from "scribe-ledger";
 import { type Params, href } from "../router.js";
 import { type Key, keyParam, parseKeyParam } from "./keys.js";
 
-export type View = "keys" | "changes" | "live";
+export type View = "keys" | "changes" | "live" | "index";
+
+/** A query of an index. Unless empty, `from` and `to` bound the field after those of `eq`. */
+export interface Search {
+  index: string;
+  eq: string[];
+  from: string;
+  to: string;
+  history: boolean;
+  reverse: boolean;
+}
 
 export interface Query {
   view: View;
@@ -22,6 +32,7 @@ export interface Query {
   op?: Op;
   fromTime?: string;
   toTime?: string;
+  search?: Search;
   /** The key that is open, its version, and the version to compare that with. */
   key?: Key;
   seq?: bigint;
@@ -37,7 +48,8 @@ export function parseQuery(params: URLSearchParams): Query {
     return text ? parse(text) : undefined;
   };
   const [start, key] = ["start", "key"].map((name) => parseKeyParam(params, name));
-  const view = (["changes", "live"] as const).find((v) => v === params.get("view")) ?? "keys";
+  const view =
+    (["changes", "live", "index"] as const).find((v) => v === params.get("view")) ?? "keys";
   const op = (["put", "delete"] as const).find((op) => op === params.get("op"));
   return {
     view,
@@ -46,22 +58,39 @@ export function parseQuery(params: URLSearchParams): Query {
     provesFolders: params.has("prove"),
     start: start.length > 0 ? start : undefined,
     from: optional("from", parseSeq),
-    ...(view === "keys" ? optional("as_of", parseMoment) : { op }),
+    ...(view === "keys" || view === "index" ? optional("as_of", parseMoment) : { op }),
     filter: optional("filter", String),
     ...(view !== "live" && {
       fromTime: optional("from_time", parseTime),
       toTime: optional("to_time", parseTime),
     }),
+    search: view === "index" ? parseSearch(params) : undefined,
     key: key.length > 0 ? key : undefined,
     seq: optional("seq", parseSeq),
     compare: optional("compare", parseSeq),
   };
 }
 
+export function newSearch(index: string): Search {
+  return { index, eq: [], from: "", to: "", history: false, reverse: false };
+}
+
+function parseSearch(params: URLSearchParams): Search | undefined {
+  const [index, from, to] = ["index", "min", "before"].map((name) => params.get(name) ?? "");
+  const [history, reverse] = [params.has("history"), params.has("reverse")];
+  return index ? { index, eq: params.getAll("eq"), from, to, history, reverse } : undefined;
+}
+
+function searchParams({ index, eq, from, to, history, reverse }: Search): Params {
+  const flag = (isSet: boolean) => (isSet ? "1" : undefined);
+  return { index, eq, min: from, before: to, history: flag(history), reverse: flag(reverse) };
+}
+
 /** Returns the link to a query. */
 export function linkTo(query: Partial<Query>): string {
   const params: Params = {
     view: query.view === "keys" ? undefined : query.view,
+    ...(query.view === "index" && query.search && searchParams(query.search)),
     ...keyParam("prefix", query.prefix),
     ...keyParam("key", query.key),
     flat: query.isFlat ? "1" : undefined,

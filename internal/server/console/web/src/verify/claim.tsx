@@ -1,22 +1,18 @@
 // Describes verified evidence.
 
-import type { Bounds, Data, Evidence } from "scribe-ledger";
+import type { Bounds, Data, Evidence, EvidenceClaim, IndexClaim } from "scribe-ledger";
 import { afterKey, encodeText, isSameKey } from "../browse/keys.js";
 import { Facts, Notice, UserText, formatCount, plural } from "../ui/index.js";
 import { Fingerprint } from "./verdict.js";
 
 export function Claim({ evidence }: { evidence: Evidence }) {
   const { claim, records, checkpoint, cosigners } = evidence;
-  const { fromTime, toTime, asOfTime } = claim;
-  const content = claim.history ? "every put and delete" : "the newest version of each live key";
   return (
     <div class="claim">
       <Facts
         facts={{
-          Keys: describeKeys(claim),
-          From: fromTime ? formatTime(fromTime) : "the start of the ledger",
-          [asOfTime ? "As of" : "Before"]: formatTime(asOfTime ?? toTime ?? ""),
-          Records: `${formatCount(records.length)}: ${content}, ${claim.values ? "with" : "without"} values`,
+          ...("index" in claim ? queryFacts(claim) : rangeFacts(claim)),
+          Records: `${formatCount(records.length)}: ${describeContent(claim)}, ${claim.values ? "with" : "without"} values`,
           Checkpoint: (
             <>
               {plural(checkpoint.size, "entry", "entries")} of <UserText text={checkpoint.origin} />
@@ -36,18 +32,77 @@ export function Claim({ evidence }: { evidence: Evidence }) {
   );
 }
 
+function rangeFacts(claim: EvidenceClaim) {
+  const { fromTime, toTime, asOfTime } = claim;
+  return {
+    Keys: describeKeys(claim),
+    From: fromTime ? formatTime(fromTime) : "the start of the ledger",
+    [asOfTime ? "As of" : "Before"]: formatTime(asOfTime ?? toTime ?? ""),
+  };
+}
+
+function queryFacts({ index, definition, eq, from, to, size, completeBefore }: IndexClaim) {
+  const code = (text: string) => (
+    <code>
+      <UserText text={text || '""'} />
+    </code>
+  );
+  const describe = (type: string, i: number) => {
+    if (i < eq.length) return code(eq[i]);
+    if (i > eq.length || !(from || to)) return `any ${type}`;
+    return (
+      <>
+        {from && <>at least {code(from)}</>} {from && to && "and "}
+        {to && <>below {code(to)}</>}
+      </>
+    );
+  };
+  const covered = completeBefore && `, which covers all before ${formatTime(completeBefore)}`;
+  return {
+    Index: (
+      <>
+        {index}, of {describeKeys({ prefix: definition.prefix })}
+      </>
+    ),
+    Where: definition.fields.map(({ path, type }, i) => (
+      <div>
+        {code(path)} is {describe(type, i)}
+      </div>
+    )),
+    "Not covered":
+      "values that are not JSON, or whose field is missing, of another type or too long",
+    "As of": `entry ${size - 1n}${covered ?? ""}`,
+  };
+}
+
+function describeContent(claim: Evidence["claim"]): string {
+  if ("index" in claim) return claim.history ? "every matching put" : "each matching live key";
+  return claim.history ? "every put and delete" : "the newest version of each live key";
+}
+
 /** Keeps the microseconds, because they decide which records belong to the period. */
 function formatTime(time: string): string {
   return time.replace("T", " ").replace(/(\.0{6})?Z$/, " UTC");
 }
 
 /** Says what a file reveals beyond its records. */
-export function Disclosure({ evidence: { neighborKeys, otherRecords } }: { evidence: Evidence }) {
-  const others = otherRecords > 0 && (
-    <p>
-      It has the time, writer, size and value hash of {plural(otherRecords, "further version")} of
-      the selected keys.
-    </p>
+export function Disclosure({ evidence }: { evidence: Evidence }) {
+  const { claim, neighborKeys, otherRecords, otherRows } = evidence;
+  const others = (
+    <>
+      {otherRecords > 0 && (
+        <p>
+          It has the time, writer, size and value hash of {plural(otherRecords, "further version")}{" "}
+          of the selected keys.
+        </p>
+      )}
+      {"index" in claim && (
+        <p>
+          Its index rows reveal the indexed fields of the keys that they name, including earlier
+          values. {otherRows > 0 && `It has ${plural(otherRows, "row")} outside the query.`}
+        </p>
+      )}
+    </>
   );
   if (neighborKeys.length === 0) {
     return (

@@ -109,7 +109,7 @@ function useDrop(onFile: (file: File) => void): boolean {
 
 function Result({ checked: { signer, records, checkpoint, evidence } }: { checked: CheckedFile }) {
   const claim = evidence
-    ? "The records are unaltered, and complete for the keys and the period below."
+    ? `The records are unaltered, and complete for ${"index" in evidence.claim ? "the query" : "the keys and the period"} below.`
     : "The entry is in the ledger. The file does not prove that it is the newest version.";
   return (
     <>

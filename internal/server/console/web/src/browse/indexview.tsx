@@ -1,0 +1,191 @@
+import { useState } from "preact/hooks";
+import type { Index } from "scribe-ledger";
+import { href } from "../router.js";
+import { useSession } from "../session.js";
+import {
+  Button,
+  Card,
+  type Column,
+  EmptyState,
+  Loading,
+  Notice,
+  Table,
+  plural,
+} from "../ui/index.js";
+import { describeKeys } from "../verify/claim.js";
+import { useLedger, useRead } from "../verify/ledger.js";
+import { Failure, Verdict } from "../verify/verdict.js";
+import { DETAIL_COLUMNS, Name } from "./cells.js";
+import { DownloadDialog } from "./download.js";
+import { QueryEvidenceDialog } from "./evidence.js";
+import type { Page } from "./listing.js";
+import { listMatches } from "./matches.js";
+import { PastNotice, ViewTabs, useDialog } from "./place.js";
+import { type Query, type Search, linkTo, momentOf, newSearch } from "./query.js";
+import type { Row } from "./rows.js";
+import { TermsForm } from "./terms.js";
+
+/** The numbers of results that the page shows, one after the other. */
+const LIMITS = [50, 200, 1000];
+
+/** Queries an index. Without one in the link, it takes the first. */
+export function IndexView({ query: linked }: { query: Query }) {
+  const { verified, mayProveFeeds } = useLedger();
+  const [dialog, setDialog] = useDialog<"download" | "evidence">();
+  const [reloads, setReloads] = useState(0);
+  const {
+    value: indexes,
+    error,
+    reload,
+  } = useRead(({ plain }, signal) => plain.indexes({ signal }), []);
+  const search = linked.search ?? newSearch(indexes?.at(0)?.name ?? "");
+  const query = { ...linked, search };
+  const index = indexes?.find(({ name }) => name === search.index);
+  const close = () => setDialog(undefined);
+  const refresh = () => {
+    reload();
+    setReloads(reloads + 1);
+  };
+  return (
+    <>
+      <div class="heading">
+        <p class="index-scope">
+          {index ? (
+            <>JSON values of {describeKeys({ prefix: index.prefix })}</>
+          ) : (
+            "JSON values by their fields"
+          )}
+        </p>
+        {index?.state === "ready" && (
+          <div class="row place-actions">
+            <Button icon="download" onClick={() => setDialog("download")}>
+              Download
+            </Button>
+            {verified && mayProveFeeds && (
+              <Button icon="shield" onClick={() => setDialog("evidence")}>
+                Evidence
+              </Button>
+            )}
+          </div>
+        )}
+      </div>
+      <PastNotice query={query} />
+      <Card class="listing">
+        <ViewTabs query={query} />
+        {error ? (
+          <Failure title="The indexes were not loaded" error={error} retry={reload} />
+        ) : !indexes ? (
+          <Loading />
+        ) : indexes.length === 0 ? (
+          <NoIndexes />
+        ) : (
+          <>
+            <TermsForm query={query} search={search} indexes={indexes} reload={refresh} />
+            {index?.state === "ready" ? (
+              <Matches key={`${linkTo(query)} ${reloads}`} query={query} search={search} />
+            ) : (
+              <NotReady index={index} retry={refresh} />
+            )}
+          </>
+        )}
+      </Card>
+      {dialog === "download" && <DownloadDialog query={query} onClose={close} />}
+      {dialog === "evidence" && (
+        <QueryEvidenceDialog query={query} search={search} onClose={close} />
+      )}
+    </>
+  );
+}
+
+function Matches({ query, search }: { query: Query; search: Search }) {
+  const [step, setStep] = useState(0);
+  const {
+    value: page,
+    error,
+    reload,
+  } = useRead((ledger, signal) => listMatches(ledger, query, search, LIMITS[step], signal), [step]);
+  if (error) return <Failure title="The query has failed" error={error} retry={reload} />;
+  if (!page) return <Loading label="Reading and verifying" />;
+  const { rows, proven, hasMore } = page;
+  const key: Column<Row> = {
+    title: "Key",
+    cell: ({ keyBytes: key, seq }) => (
+      <a
+        class="entry-link"
+        href={linkTo(search.history ? { key, seq } : { key, ...momentOf(query) })}
+      >
+        <Name name={key} />
+      </a>
+    ),
+  };
+  return (
+    <>
+      <p class="coverage">
+        <Verdict proven={rows.length > 0 || proven === "current" ? proven : undefined} />{" "}
+        {describe(search, page)}
+      </p>
+      {rows.length === 0 ? (
+        <EmptyState icon="search" title="No values match">
+          <p>Text is case-sensitive. The index skips a value that lacks one of its fields.</p>
+        </EmptyState>
+      ) : (
+        <Table
+          label="Results"
+          columns={[key, ...DETAIL_COLUMNS]}
+          rows={rows}
+          rowKey={(row) => String(row.seq)}
+        />
+      )}
+      {hasMore && (
+        <div class="row end">
+          <span class="muted small">
+            The first {plural(rows.length, "result")}. A download has all.
+          </span>
+          {step + 1 < LIMITS.length && <Button onClick={() => setStep(step + 1)}>Show more</Button>}
+        </div>
+      )}
+    </>
+  );
+}
+
+function describe({ history }: Search, { proven, rows }: Page): string {
+  if (!proven) return "Nothing on this page is proven.";
+  if (proven === "current") {
+    const versions = history
+      ? "Replaced versions are included"
+      : "Each key is at its newest version";
+    return `${versions}, and no match is omitted. Only evidence proves which fields the index has.`;
+  }
+  if (rows.length === 0) return "Not proven: that nothing matches.";
+  return "Each row is in the ledger. Not proven, because the node gives no proof of the query: that the list has exactly the matching versions.";
+}
+
+function NotReady({ index, retry }: { index?: Index; retry(): void }) {
+  if (!index) {
+    return (
+      <Notice tone="warning" title="The index does not exist">
+        Choose another one.
+      </Notice>
+    );
+  }
+  return (
+    <Notice tone="info" title={`The index is being built: ${Math.floor(index.progress * 100)}%`}>
+      <p>It answers once all existing values are indexed.</p>
+      <Button onClick={retry}>Try again</Button>
+    </Notice>
+  );
+}
+
+function NoIndexes() {
+  const { may } = useSession();
+  return (
+    <EmptyState icon="search" title="No indexes">
+      <p>An index finds JSON values by their fields, and proves that it omits none.</p>
+      {may("administer") && (
+        <p>
+          <a href={href("admin")}>Add one on the Admin page</a>
+        </p>
+      )}
+    </EmptyState>
+  );
+}

@@ -1,0 +1,49 @@
+// Reads the documents that a query of an index selects.
+
+import type { QueryOptions } from "scribe-ledger";
+import { type Ledger, lacksListProof } from "../verify/ledger.js";
+import type { Page } from "./listing.js";
+import { type Query, type Search, momentOf } from "./query.js";
+import { type Row, collect, haveSameEntries, isSmall, proveRows, toRow } from "./rows.js";
+
+/** Returns the options of the SDK for a query. */
+export function optionsOf(query: Query, { eq, from, to, history }: Search) {
+  return { eq, from, to, history, ...momentOf(query) } satisfies QueryOptions;
+}
+
+/** Lists the first `limit` results, with the values that are small. */
+export async function listMatches(
+  ledger: Ledger,
+  query: Query,
+  search: Search,
+  limit: number,
+  signal: AbortSignal,
+): Promise<Page & { hasMore: boolean }> {
+  const { plain, verified } = ledger;
+  const options = { ...optionsOf(query, search), reverse: search.reverse, signal };
+  const plan = { keysOnly: true, limit: limit + 1 };
+  if (verified && ledger.mayProveFeeds) {
+    // Both requests read one state.
+    const { size } = await verified.checkpoint({ signal });
+    if (!options.asOfTime && (options.asOf ?? size) >= size) options.asOf = size - 1n;
+    try {
+      const listed = await collect(verified.query(search.index, { ...options, ...plan }));
+      const hasMore = listed.splice(limit).length > 0;
+      const count = listed.every(isSmall) ? listed.length : 0;
+      let loaded: Row[] = await collect(verified.query(search.index, { ...options, limit: count }));
+      // The state of a time that the ledger has not reached can have changed.
+      if (!haveSameEntries(loaded, listed)) loaded = await proveRows(ledger, listed, signal);
+      const rows = loaded.map((row) => toRow(row, { proven: row.proven && "current" }));
+      return { rows, proven: "current", hasMore };
+    } catch (error) {
+      if (!lacksListProof(ledger, error)) throw error;
+    }
+  }
+  const listed = await collect(plain.query(search.index, { ...options, ...plan }));
+  const hasMore = listed.splice(limit).length > 0;
+  return {
+    rows: await proveRows(ledger, listed, signal),
+    proven: verified && "inclusion",
+    hasMore,
+  };
+}

@@ -1,0 +1,122 @@
+import { useState } from "preact/hooks";
+import type { Index, IndexField } from "scribe-ledger";
+import { Button, Checkbox, ErrorState, Field, useAction } from "../ui/index.js";
+import { type Query, type Search, linkToList, newSearch, parseMoment, parseTime } from "./query.js";
+
+const EXAMPLES = { text: "", number: "1234.5", time: "2026-03-01 10:30 (UTC)" };
+
+interface Props {
+  query: Query;
+  search: Search;
+  indexes: Index[];
+  /** Runs if nothing has changed. */
+  reload(): void;
+}
+
+/** Edits a query: a value for each leading field, and a range on the next. */
+export function TermsForm({ query, search, indexes, reload }: Props) {
+  const fields = indexes.find(({ name }) => name === search.index)?.fields ?? [];
+  const link = linkToList(query);
+  const initial = { ...search, link, asOf: query.asOf?.toString() ?? query.asOfTime ?? "" };
+  const [edited, setDraft] = useState(initial);
+  if (edited.link !== link) setDraft(initial);
+  const draft = edited.link === link ? edited : initial;
+  const countFilled = (eq: string[]) => [...eq.slice(0, fields.length), ""].indexOf("");
+  const filled = countFilled(draft.eq);
+  const next = fields.at(filled);
+  const bind = (name: "from" | "to" | "asOf") => ({
+    value: draft[name],
+    onInput: (event: { currentTarget: { value: string } }) =>
+      setDraft({ ...draft, [name]: event.currentTarget.value }),
+  });
+  const setValue = (at: number, value: string) => {
+    const eq = fields.map((_, i) => (i === at ? value : (draft.eq.at(i) ?? "")));
+    // A range must not move to another field.
+    setDraft({
+      ...draft,
+      eq,
+      ...(countFilled(eq) !== countFilled(draft.eq) && { from: "", to: "" }),
+    });
+  };
+
+  const { run, error } = useAction(async () => {
+    const { index, history, reverse } = draft;
+    const eq = draft.eq.slice(0, filled).map((text, i) => toTerm(text, fields[i]));
+    const [from, to] = [draft.from, draft.to].map((text) => (next ? toTerm(text, next) : ""));
+    const moment = draft.asOf.trim() ? parseMoment(draft.asOf.trim()) : {};
+    const changes = { search: { index, eq, from, to, history, reverse } };
+    const target = linkToList(query, { ...changes, asOf: moment.asOf, asOfTime: moment.asOfTime });
+    if (target === location.hash) reload();
+    else location.assign(target);
+  });
+
+  return (
+    <form class="search terms" role="search" onSubmit={run} autocomplete="off" spellcheck={false}>
+      <div class="search-row">
+        <Field label="Index">
+          <select
+            value={search.index}
+            onChange={(event) =>
+              location.assign(linkToList(query, { search: newSearch(event.currentTarget.value) }))
+            }
+          >
+            {indexes.map(({ name }) => (
+              <option>{name}</option>
+            ))}
+          </select>
+        </Field>
+        {fields.map(({ path, type }, i) => (
+          <Field label={`${path} is`}>
+            <input
+              class="mono"
+              autocapitalize="off"
+              disabled={i > filled}
+              placeholder={i > filled ? `Needs ${fields[i - 1].path}` : `Any ${type}`}
+              value={i > filled ? "" : (draft.eq.at(i) ?? "")}
+              onInput={(event) => setValue(i, event.currentTarget.value)}
+            />
+          </Field>
+        ))}
+      </div>
+      <div class="search-row">
+        {next && (
+          <>
+            <Field label={`${next.path} from`}>
+              <input class="mono" placeholder={EXAMPLES[next.type]} {...bind("from")} />
+            </Field>
+            <Field label={`${next.path} before`}>
+              <input class="mono" placeholder={EXAMPLES[next.type]} {...bind("to")} />
+            </Field>
+          </>
+        )}
+        <Field label="As of">
+          <input placeholder="Now, a seq or a UTC time" {...bind("asOf")} />
+        </Field>
+      </div>
+      <div class="row">
+        <Button type="submit" icon="search">
+          Apply
+        </Button>
+        <Checkbox
+          label="All versions"
+          checked={draft.history}
+          onChange={(history) => setDraft({ ...draft, history })}
+        />
+        <Checkbox
+          label="Descending"
+          checked={draft.reverse}
+          onChange={(reverse) => setDraft({ ...draft, reverse })}
+        />
+      </div>
+      {error !== undefined && <ErrorState title="Nothing was applied" error={error} />}
+    </form>
+  );
+}
+
+function toTerm(text: string, { type }: IndexField): string {
+  if (type === "text") return text;
+  const trimmed = text.trim();
+  // The node accepts dates and RFC 3339, also before 1970.
+  const isPortable = /^(\d{4}-\d\d-\d\d(T[\d:]{8}[\d.]*(Z|[+-][\d:]{5}))?)?$/.test(trimmed);
+  return type === "number" || isPortable ? trimmed : parseTime(trimmed);
+}
