@@ -25,7 +25,7 @@ type IndexQuery struct {
 type IndexEvidence struct {
 	// The proven definition of the index. Check that it has the fields that you expect.
 	Prefix string
-	Fields []string // as path:type
+	Fields []IndexField
 	// The documents are as of the ledger's first Size entries. These include every entry with a time
 	// before CompleteBefore.
 	Size           uint64
@@ -101,7 +101,7 @@ func (s *indexStatement) describe() {
 	c := &s.claim
 	answer := &IndexEvidence{Prefix: s.definition.Prefix, Size: c.Size}
 	for _, f := range s.definition.Fields {
-		answer.Fields = append(answer.Fields, f.Path+":"+string(f.Type))
+		answer.Fields = append(answer.Fields, IndexField{Path: f.Path, Type: string(f.Type)})
 	}
 	neighbors := make(map[string]bool)
 	shown := [][]tlog.Record{s.chain.entries}

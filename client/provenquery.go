@@ -45,15 +45,10 @@ func (p *queryProver) fetchFirst(ctx context.Context, atLeast uint64) (s *indexS
 	return s, x, err
 }
 
-// fetchNext returns the page after s, which must cover at least the same documents.
-func (p *queryProver) fetchNext(ctx context.Context, s *indexStatement) (*indexStatement, error) {
-	if p.reverse {
-		p.want.PageEnd = s.span.Start
-	} else {
-		p.want.PageStart = s.span.End
-	}
+// fetchAgain is like fetch for a query that s has begun. It also accepts the checkpoint.
+func (p *queryProver) fetchAgain(ctx context.Context, s *indexStatement, atLeast uint64) (*indexStatement, error) {
 	p.consistency = Consistency{}
-	next, err := p.fetch(withMinEntries(ctx, s.asOf), s.asOf)
+	next, err := p.fetch(ctx, atLeast)
 	if err != nil {
 		return nil, err
 	}
@@ -119,12 +114,14 @@ func (p *queryProver) target(ctx context.Context, atLeast uint64) string {
 	return "/v1/proof/index/" + percentEncode(w.Index, "", false) + q.String()
 }
 
-// isLast reports whether no page follows s.
-func (p *queryProver) isLast(s *indexStatement) bool {
+// turnPage selects the rows that follow s, and reports whether there are any.
+func (p *queryProver) turnPage(s *indexStatement) bool {
 	if p.reverse {
-		return bytes.Equal(s.span.Start, s.whole.Start)
+		p.want.PageEnd = s.span.Start
+		return !bytes.Equal(s.span.Start, s.whole.Start)
 	}
-	return bytes.Equal(s.span.End, s.whole.End)
+	p.want.PageStart = s.span.End
+	return !bytes.Equal(s.span.End, s.whole.End)
 }
 
 // isSameQuery reports whether two claims are equal, except for their sizes and pages.

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/evidence"
@@ -60,6 +61,9 @@ func (h proofHandler) proveEvidence(c *call) error {
 	e, err := r.prove()
 	if err != nil {
 		return proofError(err)
+	}
+	if slices.ContainsFunc(e.Segments, endsWithRow) {
+		return errRevealsRow
 	}
 	dst := r.beginDocument(evidence.Format, r.claim.ID(&e.Checkpoint.Checkpoint))
 	return r.sendDocument(appendClaim(dst, &r.claim), e, r.claim.Values)

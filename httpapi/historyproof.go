@@ -18,7 +18,7 @@ const maxRecordOverhead = tlog.MaxRecordBytes - ledger.MaxKeyBytes
 // proveHistory serves /v1/proof/history/<key>: consecutive versions of a key, starting with the
 // newest one as of a seq or time. The response has the form of a range proof.
 func (h proofHandler) proveHistory(c *call) error {
-	key, q, sel, err := c.parseVersionRequest()
+	key, q, sel, err := parseProofRequest(c)
 	if err != nil {
 		return err
 	}
@@ -67,6 +67,9 @@ func (h proofHandler) proveHistory(c *call) error {
 	}
 	if err == nil && p.AsOf < size {
 		err = merkle.ErrRange
+	}
+	if err == nil {
+		err = c.auth.checkNeighbors(p)
 	}
 	if err != nil {
 		return proofError(err)

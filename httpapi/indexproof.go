@@ -3,6 +3,7 @@ package httpapi
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"strconv"
 
 	"github.com/scribe-ledger/scribe/internal/base/evidence"
@@ -55,6 +56,9 @@ func (h proofHandler) proveIndex(c *call) error {
 	p, err := h.backend.ProveIndex(r.opts, cover)
 	if err == nil && p.AsOf < size {
 		err = merkle.ErrRange
+	}
+	if _, isArchive := h.backend.(Archive); isArchive && (errors.Is(err, merkle.ErrRange) || errors.Is(err, ledger.ErrUnrecorded)) {
+		return periodUnprovable("the archive proves a segment only once a later one is published; query an earlier seq or time", evidence.Beginning)
 	}
 	if err != nil {
 		return proofError(err)

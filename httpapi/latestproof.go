@@ -79,7 +79,7 @@ const segmentProofBytes = 8 << 10
 
 // proveLatest serves /v1/proof/latest/<key>.
 func (h proofHandler) proveLatest(c *call) error {
-	key, q, sel, err := c.parseVersionRequest()
+	key, q, sel, err := parseProofRequest(c)
 	if err != nil {
 		return err
 	}
@@ -101,6 +101,9 @@ func (h proofHandler) proveLatest(c *call) error {
 		return err
 	}
 	p, err := h.buildLatestProof(c, &q, key, size, extras)
+	if err == nil {
+		err = c.auth.checkLeaves(p)
+	}
 	if err != nil {
 		return proofError(err)
 	}

@@ -563,6 +563,39 @@ paths:
           content:
             application/json: {schema: {$ref: '#/components/schemas/Evidence'}}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/proof/index/{name}:
+    get:
+      operationId: proveIndex
+      summary: Prove the answer to an index query
+      description: Without limit, start and end, the response is an evidence file.
+      parameters:
+        - $ref: '#/components/parameters/index_name'
+        - {name: eq, in: query, explode: true, schema: {type: array, items: {type: string}},
+           description: "The values of the leading fields, in order."}
+        - {name: from, in: query, schema: {type: string}, description: The lowest value of the next field.}
+        - {name: to, in: query, schema: {type: string}, description: The value of the next field before which the answer ends.}
+        - {name: history, in: query, schema: {$ref: '#/components/schemas/Flag'},
+           description: Also include the versions that were replaced or deleted.}
+        - {name: values, in: query, schema: {$ref: '#/components/schemas/Flag'}, description: Include the values.}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1},
+           description: "Prove only a page with at most this many results. Values above 10,000 are capped."}
+        - {name: reverse, in: query, schema: {$ref: '#/components/schemas/Flag'}, description: Prove the last page instead of the first.}
+        - {name: start, in: query, schema: {type: string}, description: "The end of the previous page, as percent-encoded bytes."}
+        - {name: end, in: query, schema: {type: string}, description: "With reverse, the start of the previous page."}
+        - $ref: '#/components/parameters/as_of'
+        - $ref: '#/components/parameters/as_of_seq'
+        - $ref: '#/components/parameters/rejected_as_of_time'
+        - $ref: '#/components/parameters/consistency'
+        - $ref: '#/components/parameters/max_staleness'
+      responses:
+        '200':
+          description: The document.
+          headers:
+            X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+            X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/IndexProof'}}
+        default: {$ref: '#/components/responses/Problem'}
   /checkpoint:
     get:
       operationId: checkpoint
@@ -1793,6 +1826,38 @@ components:
         before: {$ref: '#/components/schemas/SegmentEntry'}
         after: {$ref: '#/components/schemas/SegmentEntry'}
         segments: {type: array, items: {$ref: '#/components/schemas/SegmentRun'}}
+    IndexProof:
+      type: object
+      required: [format, id, claim, definition, records, verifier_key, checkpoint, as_of, segments]
+      properties:
+        format: {type: string, enum: [scribe-index-evidence-v1]}
+        id: {$ref: '#/components/schemas/Hash'}
+        claim: {$ref: '#/components/schemas/IndexClaim'}
+        page: {$ref: '#/components/schemas/IndexPage'}
+        definition: {type: string}
+        records: {type: array, items: {$ref: '#/components/schemas/EvidenceRecord'}}
+        verifier_key: {type: string}
+        checkpoint: {type: string}
+        as_of: {type: integer, format: int64, minimum: 0}
+        segments: {type: array, items: {$ref: '#/components/schemas/SegmentRun'}}
+    IndexClaim:
+      type: object
+      required: [index, eq, history, values, size]
+      properties:
+        index: {type: string}
+        eq: {type: array, items: {type: string}}
+        from: {type: string}
+        to: {type: string}
+        history: {type: boolean}
+        values: {type: boolean}
+        size: {type: integer, format: int64, minimum: 1}
+    IndexPage:
+      type: object
+      description: The keys of the rows that the proof covers. Absent if it covers the whole query.
+      required: [start, end]
+      properties:
+        start: {type: string, format: byte}
+        end: {type: string, format: byte}
     EvidenceClaim:
       type: object
       description: Has either as_of_time, or to_time and optionally from_time.

@@ -61,6 +61,9 @@ func (h proofHandler) proveRange(c *call) error {
 	if err == nil && p.AsOf < min(size, cmp.Or(opts.AtMost, size)) {
 		err = merkle.ErrRange
 	}
+	if err == nil {
+		err = c.auth.checkNeighbors(p)
+	}
 	if err != nil {
 		return proofError(err)
 	}

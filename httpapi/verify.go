@@ -15,7 +15,7 @@ import (
 
 // proveInclusion serves /verify/<key>. It verifies the proof before sending it.
 func (h proofHandler) proveInclusion(c *call) error {
-	key, q, sel, err := c.parseVersionRequest()
+	key, q, sel, err := parseProofRequest(c)
 	if err != nil {
 		return err
 	}

@@ -63,6 +63,7 @@ func (l *Ledger) ProveEvidence(opts EvidenceOptions, cover Cover) (_ *Evidence, 
 	if err != nil {
 		return nil, l.segments.unlessClosed(err)
 	}
+	opts.Start, opts.End = l.withoutIndexes(opts.Start, opts.End)
 	e := &Evidence{AsOf: p.asOf, Before: p.before, After: p.after}
 	if err := l.segments.collectEvidence(e, &p, opts); err != nil {
 		return nil, l.segments.unlessClosed(err)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
 )
@@ -73,6 +74,7 @@ func (l *Ledger) ProveRange(opts RangeProofOptions, cover Cover) (_ *RangeProof,
 	if p.AsOf < opts.AsOf {
 		return nil, fmt.Errorf("%w: proofs cover %d entries so far, not %d", merkle.ErrRange, p.AsOf, opts.AsOf)
 	}
+	opts.Start, opts.End = l.withoutIndexes(opts.Start, opts.End)
 	runs, err := l.segments.collectRuns(c, opts, p)
 	if err != nil {
 		return nil, l.segments.unlessClosed(err)
@@ -91,4 +93,18 @@ func (l *Ledger) ProveRange(opts RangeProofOptions, cover Cover) (_ *RangeProof,
 		p.Segments = append(p.Segments, part)
 	}
 	return p, nil
+}
+
+// withoutIndexes limits a key range to the keys of clients. A proof still states the requested
+// range, because its right neighbor shows that only index entries follow. The caller must already
+// have its chain.
+func (l *Ledger) withoutIndexes(start, end []byte) (_, _ []byte) {
+	table, root := l.Indexes(), []byte(index.Root)
+	if table.Hides(start) {
+		start = root
+	}
+	if table.Hides(end) || end == nil && table.Hides(root) {
+		end = root
+	}
+	return start, end
 }

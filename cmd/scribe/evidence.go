@@ -19,12 +19,13 @@ type evidenceCmd struct {
 	evidenceSaver
 
 	opts                   client.EvidenceOptions
+	query                  evidenceQueryFlags
 	asOf, from, to, output string
 }
 
 func newEvidenceCommand(run *runner, out *printer) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "evidence --prefix PREFIX -o FILE",
+		Use:   "evidence {--prefix PREFIX | --index NAME} -o FILE",
 		Short: "Export records with a proof that none is altered or missing",
 		Long: `Evidence writes the records of a key range and a period to a file, with the proof
 that they are complete. Anyone who has the ledger's verifier key or its
@@ -40,7 +41,11 @@ period count, and the period ends now unless a flag sets an earlier end.
 The proof reveals some keys on either side of the range, and versions inside it
 that are not selected, but never their values. Evidence names those keys on
 standard error before it writes the file. It trusts and remembers the ledger as
-scribe verify does.`,
+scribe verify does.
+
+With --index, the file has the answer to a query, as scribe index query gives it,
+and --history selects every matching put. That proof also reveals the indexed
+field values of some documents just outside the query.`,
 		Example: `  scribe evidence --prefix customers/42/ -o statement.html
   scribe evidence --prefix customers/42/ --history --from-time 2026-03-01 --to-time 2026-04-01 -o march.html
   scribe evidence --prefix orders/ --as-of-time 2026-03-31T23:59:59Z --no-values -o orders.json
@@ -58,15 +63,18 @@ scribe verify does.`,
 	f.StringVar(&ec.from, "from-time", "", "include versions written at or after `TIME`")
 	f.StringVar(&ec.to, "to-time", "", "include versions written before `TIME`")
 	f.StringVarP(&ec.output, "output", "o", "", "write to `FILE`, which must end in .html or .json")
+	ec.query.register(cmd)
 	cmd.MarkFlagsMutuallyExclusive("as-of-time", "from-time")
 	cmd.MarkFlagsMutuallyExclusive("as-of-time", "to-time")
 	return run.withClientOrArchive(cmd, ec.run)
 }
 
-func (ec *evidenceCmd) run(ctx context.Context, c *client.Client, _ []string) error {
-	switch {
-	case !isRangeProof(ec.trust.cmd):
-		return &usageError{"select the keys with --prefix, --start or --end; --prefix '' selects all keys"}
+func (ec *evidenceCmd) run(ctx context.Context, c *client.Client, _ []string) (err error) {
+	switch ec.opts.Query, err = ec.query.parse(ec.trust.cmd); {
+	case err != nil:
+		return err
+	case ec.opts.Query == nil && !isRangeProof(ec.trust.cmd):
+		return &usageError{"select the keys with --prefix, --start or --end; --prefix '' selects all keys; or select documents with --index"}
 	case ec.output == "":
 		return &usageError{"name the file to write with -o FILE.html or -o FILE.json"}
 	case !isPageName(ec.output) && !strings.EqualFold(filepath.Ext(ec.output), ".json"):
@@ -134,6 +142,10 @@ func (es evidenceSaver) fetch(ctx context.Context, c *client.Client, o client.Ev
 		return nil, err
 	}
 	switch got := &f.Claim; {
+	case o.Query != nil:
+		if asked := o.Query.AsOfSeq; asked != nil && *asked > *got.Query.AsOfSeq {
+			fmt.Fprintf(es.out.stderr, "scribe: the ledger has not reached entry %d, so the file is as of entry %d\n", *asked, *got.Query.AsOfSeq)
+		}
 	case o.ToTime.After(got.ToTime) || o.AsOfTime.Sub(got.AsOfTime) >= time.Microsecond:
 		fmt.Fprintf(es.out.stderr, "scribe: the ledger has not reached the requested end, so the period was shortened: %s\n", describePeriod(got))
 	case es.trust.exit.offline && o.ToTime.IsZero() && o.AsOfTime.IsZero():
@@ -149,7 +161,7 @@ func (es evidenceSaver) request(ctx context.Context, c *client.Client, o client.
 	f, err := c.MakeEvidence(ctx, o)
 	stale, ok := errors.AsType[*client.StaleError](err)
 	switch {
-	case !ok || !es.trust.exit.offline:
+	case !ok || !es.trust.exit.offline || o.Query != nil:
 		return f, err
 	case o.FromTime.IsZero():
 		o.AsOfTime = stale.Newest.Add(-time.Microsecond)
@@ -189,6 +201,9 @@ func (es evidenceSaver) noteRevealed(f *client.EvidenceFile) {
 	}
 	for _, key := range f.NeighborKeys {
 		fmt.Fprintln(es.out.stderr, "  "+humanize.Key(key))
+	}
+	if f.Index != nil {
+		noteOtherRows(es.out.stderr, f.Index)
 	}
 	if f.OtherRecords > 0 {
 		fmt.Fprintf(es.out.stderr, "scribe: inside the range, it also reveals %s superseded, deleted or outside the period (key, %s)\n",

@@ -27,6 +27,12 @@ func (r *evidenceReport) printSummary(w io.Writer, conclusion string) error {
 	if c.History {
 		selected = "every put and delete"
 	}
+	claim := [][2]string{{"keys", describeKeys(c)}, {"period", describePeriod(c)}}
+	if f.Index != nil {
+		if claim, selected = describeAnswer(f), "each key whose newest version matches"; c.History {
+			selected = "every matching put, also if it was replaced or deleted"
+		}
+	}
 	if c.NoValues {
 		values = "without values"
 	}
@@ -37,15 +43,13 @@ func (r *evidenceReport) printSummary(w io.Writer, conclusion string) error {
 		witnesses = names + "; not verified without --policy"
 	}
 	out := bufio.NewWriter(w)
-	for _, line := range [][2]string{
-		{"keys", describeKeys(c)},
-		{"period", describePeriod(c)},
+	for _, line := range append(claim, [][2]string{
 		{"records", fmt.Sprintf("%d, %s: %s", len(f.Records), values, selected)},
 		{"ledger", fmt.Sprintf("%s, %d entries, root %s", humanize.Line(f.Checkpoint.Origin), f.Checkpoint.Size, f.Checkpoint.Root)},
 		{"witnesses", witnesses},
 		{"fingerprint", client.Fingerprint(f.VerifierKey)},
 		{"id", f.ID.String()},
-	} {
+	}...) {
 		fmt.Fprintf(out, "%-12s %s\n", line[0], line[1])
 	}
 	fmt.Fprintln(out, conclusion)
@@ -106,6 +110,7 @@ func (r *evidenceReport) printJSON(w io.Writer, withRecords bool) error {
 		Witnessed    bool               `json:"meets_policy"`
 		NeighborKeys []humanize.JSONKey `json:"neighbor_keys"`
 		OtherRecords int                `json:"other_records"`
+		Index        *answerJSON        `json:"index,omitempty"`
 		Records      json.RawMessage    `json:"records,omitempty"`
 	}
 	if err := json.Unmarshal(f.JSON(), &doc); err != nil { // sets ID, Claim and Records
@@ -114,6 +119,7 @@ func (r *evidenceReport) printJSON(w io.Writer, withRecords bool) error {
 	if !withRecords {
 		doc.Records = nil
 	}
+	doc.Index = toAnswerJSON(f.Index)
 	doc.Verified, doc.Signed, doc.Witnessed, doc.File = true, r.trusted, r.policy, r.name
 	doc.Origin, doc.TreeSize, doc.Root = f.Checkpoint.Origin, f.Checkpoint.Size, f.Checkpoint.Root.String()
 	doc.Key, doc.Fingerprint, doc.Cosigners = f.VerifierKey, client.Fingerprint(f.VerifierKey), append([]string{}, f.Cosigners...)

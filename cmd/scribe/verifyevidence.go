@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -62,8 +63,12 @@ func (vc *verifyCmd) verifyEvidence(data []byte, keys []string, policy *witness.
 	if err := r.printRecords(vc.out.stdout); err != nil {
 		return err
 	}
+	subject := "these keys and this period"
+	if r.file.Index != nil {
+		subject = "this query"
+	}
 	return r.printSummary(vc.out.stdout, "verified: the ledger has "+humanize.Count(len(r.file.Records), "such record", "such records")+
-		" for these keys and this period; none is altered or missing")
+		" for "+subject+"; none is altered or missing")
 }
 
 // checkExpectations checks a valid file against the flags and the KEY argument.
@@ -76,6 +81,10 @@ func (vc *verifyCmd) checkExpectations(f *client.EvidenceFile, fingerprints []st
 		if err := f.CheckPolicy(policy); err != nil {
 			return err
 		}
+	}
+	isArg := func(e client.EvidenceRecord) bool { return string(e.Key) == args[0] }
+	if len(args) > 0 && f.Index != nil && !slices.ContainsFunc(f.Records, isArg) {
+		return &client.ProofError{Step: "record", Err: fmt.Errorf("the answer in the file does not include %s", humanize.Key(args[0]))}
 	}
 	if len(args) > 0 && !hasKeyInRange(&f.Claim, args[0]) {
 		return &client.ProofError{Step: "record",
@@ -96,7 +105,8 @@ func (vc *verifyCmd) checkExpectations(f *client.EvidenceFile, fingerprints []st
 
 // checkNewestValue checks that the newest record of key in f is a put of value.
 func checkNewestValue(f *client.EvidenceFile, key string, value []byte) error {
-	for _, e := range slices.Backward(f.Records) {
+	bySeq := slices.SortedFunc(slices.Values(f.Records), func(a, b client.EvidenceRecord) int { return cmp.Compare(b.Seq, a.Seq) })
+	for _, e := range bySeq {
 		if string(e.Key) != key {
 			continue
 		}

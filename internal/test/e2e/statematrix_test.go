@@ -32,7 +32,7 @@ var stateRoutes = []struct {
 	kind          routeKind
 	roles, routes string
 }{
-	{needsCurrentKeys, "reader writer admin", "GET /v1/kv/{key}, GET /{key}, POST /v1/get, GET /v1/index/{name}"},
+	{needsCurrentKeys, "reader writer admin", "GET /v1/kv/{key}, GET /{key}, POST /v1/get, GET /v1/index/{name}, GET /v1/proof/index/{name}"},
 	{needsCurrentKeys, "writer admin", `PUT /v1/kv/{key}, PUT /{key}, DELETE /v1/kv/{key}, DELETE /{key}, POST /v1/batch,
 		POST /v1/stream, GET /v1/idempotency/{key}`},
 	{needsCurrentKeys, "reader writer auditor admin", `GET /v1/history/{key}, GET /v1/range, GET /v1/entries, GET /v1/watch,

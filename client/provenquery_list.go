@@ -1,0 +1,140 @@
+package client
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/scribe-ledger/scribe/internal/base/evidence"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// provenQuery implements Query, without its filters, for a client with verifier keys.
+func (c *Client) provenQuery(ctx context.Context, name string, o QueryOptions, yield func(*Entry) bool) error {
+	ctx, err := c.startBoundedRead(ctx, o.Consistency)
+	if err != nil {
+		return err
+	}
+	pageSize := cmp.Or(o.PageSize, defaultPageSize)
+	p := queryProver{c: c, limit: min(pageSize, cmp.Or(o.Limit, pageSize)), reverse: o.Reverse, consistency: o.Consistency,
+		want: evidence.IndexClaim{Index: name, Eq: o.Eq, From: o.From, To: o.To, History: o.History, Values: !o.KeysOnly}}
+	if o.AsOfSeq != nil {
+		p.want.Size = *o.AsOfSeq + 1
+	} else if !o.AsOfTime.IsZero() {
+		if p.want.Size, err = p.sizeAt(ctx, &o); err != nil || p.want.Size == 0 {
+			return err
+		}
+	}
+	s, x, err := p.fetchCurrent(ctx)
+	if err != nil {
+		return err
+	}
+	p.want.Size = min(x.asOf, cmp.Or(p.want.Size, x.asOf))
+	ctx, proven := withMinEntries(ctx, x.asOf), Proven{Guarantee: Current, AsOf: p.want.Size, Checkpoint: x.checkpoint}
+	seen, count := make(map[uint64]bool), uint64(0)
+	for {
+		if s.claim.Size < p.want.Size && s.endsInsideWrite() {
+			if s, err = p.fetchAgain(ctx, s, p.want.Size); err != nil {
+				return err
+			}
+		}
+		rows, values := s.extend(x.unsealed, p.want.Size), s.valuesBySeq()
+		if o.Reverse {
+			slices.Reverse(rows)
+		}
+		for _, row := range firstOfEachVersion(rows, seen, false) {
+			e, err := p.entryOf(ctx, row.result, values)
+			if err != nil {
+				return err
+			}
+			e.Proven = proven
+			if count++; !yield(e) || count == o.Limit {
+				return nil
+			}
+		}
+		if !p.turnPage(s) {
+			return nil
+		}
+		p.limit = min(pageSize, 2*p.limit) // some candidates were not results
+		if s, err = p.fetchAgain(ctx, s, s.asOf); err != nil {
+			return err
+		}
+	}
+}
+
+// fetchCurrent is like fetchFirst, and also covers the client's own writes.
+func (p *queryProver) fetchCurrent(ctx context.Context) (s *indexStatement, x extent, err error) {
+	err = p.c.coveringOwnWrites(ctx, 0, func(atLeast uint64) (err error) {
+		s, x, err = p.fetchFirst(ctx, atLeast)
+		return err
+	})
+	return s, x, err
+}
+
+// sizeAt returns the proven number of entries with a time at or before o.AsOfTime.
+func (p queryProver) sizeAt(ctx context.Context, o *QueryOptions) (uint64, error) {
+	p.limit, p.want.Values = 1, false
+	_, x, err := p.fetchCurrent(ctx)
+	if err != nil {
+		return 0, err
+	}
+	size, err := p.c.records.proveTimeBoundary(ctx, o.AsOfTime, x.checkpoint)
+	return min(size, x.asOf), proofRequestError("proving the time", err)
+}
+
+// entryOf returns the entry of a proven record. It fetches a requested value that the proof lacks.
+func (p *queryProver) entryOf(ctx context.Context, r *tlog.Record, values map[uint64][]byte) (*Entry, error) {
+	if value, ok := values[r.Seq]; ok || !p.want.Values {
+		e := entryOf(r)
+		e.Value, e.HasValue = value, p.want.Values
+		return e, nil
+	}
+	for e, err := range p.c.listEntries(ctx, EntriesOptions{From: r.Seq, Limit: 1}) {
+		if err != nil {
+			return nil, err
+		}
+		return e, checkEntry(e, r, true)
+	}
+	return nil, invalidProof("record", "list omits entry %d", r.Seq)
+}
+
+func (s *indexStatement) valuesBySeq() map[uint64][]byte {
+	values := make(map[uint64][]byte, len(s.records))
+	for i := range s.records {
+		values[s.records[i].Seq] = s.records[i].Value
+	}
+	return values
+}
+
+// endsInsideWrite reports whether the segments end between a row of the span and its document.
+// The last row of each group is shown, so the proof cannot hide that.
+func (s *indexStatement) endsInsideWrite() bool {
+	return slices.ContainsFunc(s.rows, func(row shownRow) bool { return row.Seq >= s.asOf })
+}
+
+// extend returns the rows that have a result as of size entries, in order. later must hold all
+// versions from s.claim.Size up to size, and s must not end inside a write.
+func (s *indexStatement) extend(later []tlog.Record, size uint64) []*shownRow {
+	bySeq, newest := make(map[uint64]*tlog.Record), make(map[string]uint64)
+	var added []*shownRow
+	for i := range later {
+		switch r := &later[i]; {
+		case r.Seq < s.claim.Size || r.Seq >= size || r.Op == tlog.OpSegment:
+		case !isIndexRecord(r):
+			bySeq[r.Seq], newest[string(r.Key)] = r, r.Seq
+		case s.span.Contains(r.Key):
+			if row, ok := s.definition.ParseRow(r.Key); ok {
+				added = append(added, &shownRow{Row: row, key: r.Key})
+			}
+		}
+	}
+	rows := slices.Clone(s.matches)
+	for _, row := range added {
+		if r := bySeq[row.Seq]; r != nil && r.Op == tlog.OpPut && bytes.Equal(r.Key, row.Key) {
+			row.result, rows = r, append(rows, row)
+		}
+	}
+	slices.SortFunc(rows, func(a, b *shownRow) int { return bytes.Compare(a.key, b.key) })
+	return slices.DeleteFunc(rows, func(row *shownRow) bool { return !s.claim.History && newest[string(row.Key)] > row.Seq })
+}

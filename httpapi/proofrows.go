@@ -1,0 +1,48 @@
+package httpapi
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// Index rows hold field values, so they must not be the neighbors in an evidence file of a key
+// range, or in a proof for a caller with prefixes. Fences ensure that; the checks here fail closed.
+
+var errRevealsRow = errors.New("the proof would reveal an index row, because a segment lacks its fence; run scribe audit")
+
+func isRowRecord(record []byte) bool {
+	r, err := tlog.ParseRecord(record)
+	return err != nil || index.IsRecord(&r) && index.IsRow(r.Key)
+}
+
+// endsWithRow reports whether a run has a row. Rows sort last.
+func endsWithRow(s ledger.RunOfSegment) bool { return isRowRecord(s.Records[len(s.Records)-1]) }
+
+// checkNeighbors returns an error if the caller must not see the right neighbors in p.
+func (az *authorization) checkNeighbors(p *ledger.RangeProof) error {
+	if az.hasPrefixes() && slices.ContainsFunc(p.Segments, endsWithRow) {
+		return errRevealsRow
+	}
+	return nil
+}
+
+// checkLeaves is like checkNeighbors for a newest-version proof.
+func (az *authorization) checkLeaves(p *ledger.LatestProof) error {
+	hasRow := func(s ledger.PlaceInSegment) bool { return isRowRecord(s.Leaves[len(s.Leaves)-1].Record) }
+	if az.hasPrefixes() && slices.ContainsFunc(p.Segments, hasRow) {
+		return errRevealsRow
+	}
+	return nil
+}
+
+// parseProofRequest is parseVersionRequest for a proof, which exists for the keys of indexes too.
+func parseProofRequest(c *call) (key []byte, q query, sel ledger.Selector, err error) {
+	if key, q, sel, err = c.parseVersionRequest(); err == nil && c.auth.hasPrefixes() && c.auth.isIndexKey(key) {
+		err = forbidden("the key belongs to the indexes, which an access key with prefixes cannot read")
+	}
+	return key, q, sel, err
+}
