@@ -29,12 +29,18 @@ type queryProver struct {
 // an index of the same name may have had other fields before.
 func (p *queryProver) fetchFirst(ctx context.Context, atLeast uint64) (s *indexStatement, x extent, err error) {
 	fetch := func(atLeast uint64) (_ string, _ uint64, err error) {
-		if s, err = p.fetch(ctx, atLeast); err != nil {
+		page, err := p.fetch(ctx, atLeast)
+		if err != nil {
 			return "", 0, err
 		}
+		s = page
 		return s.chain.note, s.asOf, nil
 	}
-	if x, err = p.c.extendToPin(ctx, fetch, span{}, atLeast, false); err != nil {
+	x, err = p.c.extendToPin(ctx, fetch, span{}, atLeast, false)
+	if s != nil && IsCode(err, CodePeriodNotProvable) && p.c.Pin().Size <= s.asOf+maxUnsealed {
+		x, err = p.readToPin(ctx, s)
+	}
+	if err != nil {
 		return nil, x, err
 	}
 	key := index.DefinitionKey(p.want.Index)
@@ -43,6 +49,26 @@ func (p *queryProver) fetchFirst(ctx context.Context, atLeast uint64) (s *indexS
 		x, err = p.c.extendToPin((*localRead)(nil).attachTo(ctx), fetch, span{}, x.asOf, true)
 	}
 	return s, x, err
+}
+
+// readToPin extends an accepted proof with entry bundles, however many that takes. An archive
+// cannot prove its last segment otherwise.
+func (p *queryProver) readToPin(ctx context.Context, s *indexStatement) (extent, error) {
+	x, definitionKey := extent{checkpoint: p.c.Pin(), asOf: s.asOf}, index.DefinitionKey(p.want.Index)
+	for x.asOf < x.checkpoint.Size {
+		end := min(x.asOf+maxRun, x.checkpoint.Size)
+		records, err := p.c.records.provenRecords(ctx, x.checkpoint, x.asOf, end)
+		if err != nil {
+			return x, err
+		}
+		for _, r := range records {
+			if s.definition.Covers(r.Key) || s.whole.Contains(r.Key) || bytes.Equal(r.Key, definitionKey) {
+				x.unsealed = append(x.unsealed, r)
+			}
+		}
+		x.asOf = end
+	}
+	return x, p.c.checkAge(ctx, x.checkpoint)
 }
 
 // fetchAgain is like fetch for a query that s has begun. It also accepts the checkpoint.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
+	"net/http"
 	"strconv"
 
 	"github.com/scribe-ledger/scribe/internal/base/evidence"
@@ -54,16 +55,23 @@ func (h proofHandler) proveIndex(c *call) error {
 	}
 	r.opts.Bytes, r.opts.Progress = h.opt.MaxPageBytes/2, r.meter.progress
 	p, err := h.backend.ProveIndex(r.opts, cover)
-	if err == nil && p.AsOf < size {
-		err = merkle.ErrRange
-	}
-	if _, isArchive := h.backend.(Archive); isArchive && (errors.Is(err, merkle.ErrRange) || errors.Is(err, ledger.ErrUnrecorded)) {
-		return periodUnprovable("the archive proves a segment only once a later one is published; query an earlier seq or time", evidence.Beginning)
-	}
-	if err != nil {
+	_, isArchive := h.backend.(Archive)
+	switch {
+	case isArchive && errors.Is(err, ledger.ErrUnrecorded):
+		return unprovableInArchive("the index is not ready among its provable entries; query a node")
+	case err != nil:
 		return proofError(err)
+	case p.AsOf >= size:
+		return r.send(p)
+	case isArchive:
+		return unprovableInArchive("query as of seq " + strconv.FormatUint(p.AsOf-1, 10) + " or earlier")
 	}
-	return r.send(p)
+	return proofError(merkle.ErrRange)
+}
+
+func unprovableInArchive(remedy string) *problem {
+	return &problem{status: http.StatusUnprocessableEntity, code: codePeriod,
+		detail: "cannot prove the query: an archive proves a segment only once a later one is published; " + remedy}
 }
 
 // parse reads the parameters that do not depend on the definition.
