@@ -47,7 +47,7 @@ func (c *Client) Query(ctx context.Context, name string, o QueryOptions) iter.Se
 		o.Filter, o.Prefix, o.Limit, o.KeysOnly = nil, "", 0, !f.needsValues()
 		return f.apply(keepEntries(c.Query(ctx, name, o), func(e *Entry) bool { return strings.HasPrefix(e.Key, prefix) }))
 	}
-	return failedList(fmt.Errorf("%w: this client cannot verify index queries", ErrUnprovable))
+	return listOf(func(yield func(*Entry) bool) error { return c.provenQuery(ctx, name, o, yield) })
 }
 
 type queryWalk struct {
