@@ -79,7 +79,6 @@ func (c *caller) RoundTrip(r *http.Request) (*http.Response, error) {
 	in.Header, in.ContentLength = r.Header, r.ContentLength
 	out, running := &response{ResponseRecorder: httptest.NewRecorder()}, p.Node
 	if r.URL.Path == "/v1/watch" {
-		in.URL.RawQuery += "&index_rows=1" // the watcher checks that the seqs are dense
 		out.disconnect = cancel
 	}
 	isAborted := serveAborting(api, out, in)

@@ -58,7 +58,8 @@ func (v *watcher) follow(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	o := client.WatchOptions{From: new(uint64), After: v.position, KeysOnly: true, Interrupted: func(err error) { v.problem = err }}
+	o := client.WatchOptions{From: new(uint64), After: v.position, KeysOnly: true, IndexRows: true,
+		Interrupted: func(err error) { v.problem = err }}
 	for e, err := range c.Watch(ctx, o) {
 		if err != nil {
 			return err
