@@ -33,8 +33,10 @@ export interface EvidenceClaim {
   asOfTime?: string;
 }
 
-/** The query for which evidence is complete. */
-export interface IndexClaim {
+type RangeOnly = Exclude<keyof EvidenceClaim, "history" | "values">;
+
+/** The query for which evidence is complete. It has no key range and no period. */
+export interface IndexClaim extends Partial<Record<RangeOnly, never>> {
   index: string;
   /** The index covers the JSON values with this key prefix that have all of these fields. */
   definition: { prefix: Data; fields: IndexField[] };
