@@ -1,4 +1,4 @@
-import{I as p,Ka as m,Qa as l,Ra as g,Sa as y,fb as v,j as h,lb as b,mb as w,nb as x,s,t as f,w as u,x as d}from"./chunk-HTCYDS7Q.js";var k=["0eb6a4f87601375d7e487abfd6db4709fc2160b78478e5d178b7a8e704ff14c1","e0324c53d5e07218981a7c01564ba0a8bf7a56eb3f55f52de5f5ef85ef132cc3"],a=`<!doctype html>
+import{I as p,Ka as m,Qa as l,Ra as g,Sa as y,fb as v,j as h,lb as b,mb as w,nb as x,s,t as f,w as u,x as d}from"./chunk-YPVI4EK5.js";var k=["0eb6a4f87601375d7e487abfd6db4709fc2160b78478e5d178b7a8e704ff14c1","e0324c53d5e07218981a7c01564ba0a8bf7a56eb3f55f52de5f5ef85ef132cc3"],a=`<!doctype html>
 <html lang="en">
 <head>
 <meta charset="utf-8" />
