@@ -50,7 +50,7 @@ func (x provenIndex) write(key, value string) {
 	if value == "" {
 		op.Op = tlog.OpDelete
 	}
-	x.apply(command.EncodeIndexed(&ledger.Command{Ops: []ledger.WriteOp{op}}, nil, x.l.Indexes()))
+	x.apply(command.EncodeIndexed(&ledger.Command{Ops: []ledger.WriteOp{op}}, command.Lookups{}, x.l.Indexes()))
 }
 
 func (x provenIndex) recordTree() { x.applyCommand(command.EncodeTree(x.l.NextSeq())) }
