@@ -267,6 +267,9 @@ func FuzzDecode(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Add(extended)
+	for _, data := range indexCommands(f) {
+		f.Add(data)
+	}
 	f.Add(EncodeSeal(SealAny))
 	f.Add(EncodeMerge(manifest.Range{FirstSeq: 3, LastSeq: 12}))
 	f.Add(EncodeTiered(&Tiered{Object: manifest.Object{Name: "o", Bytes: 2, MetaOffset: 1}}))
@@ -285,6 +288,7 @@ func FuzzDecode(f *testing.F) {
 			}
 			return
 		}
+		c.IndexRevision, c.Rows, c.document = 0, Rows{}, Document{} // encoding derives them from a table
 		var again []byte
 		switch c.Kind {
 		case KindWrite, KindReconciled, KindExtended:
