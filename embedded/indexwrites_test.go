@@ -34,8 +34,8 @@ func TestWritesWithManyRows(t *testing.T) {
 	if err := w.Flush(ctx); err != nil {
 		t.Fatal(err)
 	}
-	if x, err := c.AwaitIndex(ctx, "grid", func(client.Index) {}); err != nil || x.Rows != 256*documents {
-		t.Errorf("%d rows, %v", x.Rows, err)
+	if x, err := c.AwaitIndex(ctx, "grid", func(client.Index) {}); err != nil || x.Counts.Rows != 256*documents {
+		t.Errorf("%d rows, %v", x.Counts.Rows, err)
 	}
 	if n, err := bulk.Export(ctx, c, new(bytes.Buffer), bulk.ExportOptions{}); err != nil || n != documents {
 		t.Errorf("%d keys were exported, %v", n, err)

@@ -9,6 +9,10 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+
+	"github.com/tidwall/gjson"
+
+	"github.com/scribe-ledger/scribe/internal/storage/index"
 )
 
 // MaxRecordBytes is the maximum size of a record in a file. It fits the largest ledger value in
@@ -118,8 +122,12 @@ func (r *reader) emitObject(object []byte, line int) error {
 	switch {
 	case err != nil:
 	case r.Key == nil:
-		if rec, wanted, err = parseEntry(object); err == nil && !wanted {
-			r.notef("line %d: skipped the ledger's own segment and index entries", line)
+		switch rec, wanted, err = parseEntry(object); {
+		case err != nil || wanted:
+		case gjson.GetBytes(object, "principal").Str == index.Principal:
+			r.notef("line %d: skipped the ledger's own index entries", line)
+		default:
+			r.notef("line %d: skipped the ledger's own segment entries", line)
 		}
 	default:
 		rec.Key, err = r.buildKey(object, line)
