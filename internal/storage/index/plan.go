@@ -107,12 +107,17 @@ func (c *constraint) isField(o jsonfilter.Operand) bool {
 // addText adds a where condition, which matches a string by its content and all else by its literal.
 func (c *constraint) addText(text string) {
 	number, isNumber := jsonfilter.ParseAs(jsonfilter.Number, text)
-	isLiteral := json.Valid([]byte(text))
+	asString, isLiteral := jsonfilter.Value{Kind: jsonfilter.String, Text: text}, json.Valid([]byte(text))
 	switch {
 	case c.field.Type == Number && isNumber && c.areTypesRight:
 		c.addOneOf(number)
-	case !isLiteral || c.field.Type == Text && (isNumber || text == "true" || text == "false"):
-		c.addOneOf(jsonfilter.Value{Kind: jsonfilter.String, Text: text})
+	case c.field.Type == Text && isNumber:
+		c.addOneOf(asString, number) // an array with that number shows that the condition was misread
+		if c.oneOf == nil {
+			c.addOneOf(asString)
+		}
+	case !isLiteral || c.field.Type == Text && (text == "true" || text == "false"):
+		c.addOneOf(asString)
 	}
 }
 

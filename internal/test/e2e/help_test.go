@@ -85,6 +85,8 @@ func (s *sample) prepare(command string) {
 		s.mustRun("scribe context add local")
 	case "key list", "key rotate", "key revoke":
 		s.mustRun("scribe key add alice --role admin --to alice.key; scribe login --key-from alice.key; scribe key add orders --role writer")
+	case "index list", "index status", "index query", "index drop":
+		s.mustRun(`scribe put transfers/1 '{"customer":{"id":42}}'; scribe index add by-customer --field customer.id`)
 	case "trust", "trust show", "trust forget":
 		s.mustRun("scribe put greeting hello; scribe verify greeting")
 	case "fsck", "region tail":
