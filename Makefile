@@ -141,7 +141,7 @@ CONCURRENT := ./internal/cluster/node ./httpapi ./ledger ./wal ./client ./tier .
   ./internal/base/... ./internal/cluster/... ./internal/security/... ./internal/server/...
 
 # Slow tests that step through cases in one goroutine, where the race detector has nothing to find.
-SEQUENTIAL := '^Test(CrashAtEveryStep.*|RecoverWithCrash|TierSteps|ScrubRespectsRate|MatrixDetects.*|Misreading.*)$$'
+SEQUENTIAL := '^Test(CrashAtEveryStepOfStart|TierSteps|MatrixDetects.*|Misreading.*)$$'
 
 # Compiles what race-concurrent needs, so that CI can do that while other tests wait.
 .PHONY: race-compile

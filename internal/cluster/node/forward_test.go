@@ -235,10 +235,7 @@ func TestForwardQueueIsBounded(t *testing.T) {
 // TestOutcomesUnderFaults writes through all nodes of a cluster whose messages are dropped,
 // delayed, duplicated and reordered, and whose nodes stall, crash and restart.
 func TestOutcomesUnderFaults(t *testing.T) {
-	seeds := uint64(60)
-	if testing.Short() {
-		seeds = 10
-	}
+	const seeds uint64 = 60
 	var acked, rejected, unknown int
 	for seed := range seeds {
 		rng := rand.New(rand.NewPCG(seed, 1))
