@@ -88,7 +88,11 @@ def _format_value(value: object) -> str:
     if isinstance(value, datetime):
         check_time(value, "a time in eq, from_ or to")
         return format_time(value)
-    if not isinstance(value, int | float | Decimal | date):
+    if isinstance(value, float) and value.is_integer() and abs(value) <= 2**53:
+        value = int(value)  # In a text field, only these digits find both 42 and 42.0.
+    if isinstance(value, int):
+        return str(int(value))  # The str of an enum member is its name.
+    if not isinstance(value, float | Decimal | date):
         kind = type(value).__name__
         raise TypeError(f"eq, from_ and to must be text, numbers, booleans or times, not {kind}")
     if not isinstance(value, date) and not Decimal(value).is_finite():
