@@ -5,16 +5,22 @@ import json
 from collections.abc import Iterable, Iterator
 from datetime import date, datetime, timezone
 from decimal import Decimal
+from enum import Enum
 from typing import Any
+from urllib.parse import parse_qs
 
 import pytest
 
 import scribe_ledger as scribe
-from proxy import Call, Proxy, Reply
+from proxy import Call, Proxy, Reply, problem
 from scribe_ledger import AsyncClient, Client, Entry, IndexField, Put, Receipt, VerificationError
 from scribe_ledger.testing import Node, run_node
 
 LONG_AGO = datetime(2001, 1, 1, tzinfo=timezone.utc)
+
+
+class Customer(int, Enum):
+    ALICE = 42
 
 
 def transfer(id_: object, day: str, cents: float = 1, tags: str = "") -> dict[str, object]:
@@ -62,6 +68,8 @@ def misled(node: Node, proxy: Proxy) -> Iterator[Client]:
 
 QUERIES: list[tuple[str, dict[str, Any], str]] = [
     ("by-customer", {"eq": 42}, "b a c"),
+    ("by-customer", {"eq": 42.0}, "b a c"),
+    ("by-customer", {"eq": Customer.ALICE}, "b a c"),
     ("by-customer", {"eq": ["42"], "from_": LONG_AGO, "to": date(2026, 4, 1)}, "b a"),
     ("by-customer", {"eq": 42, "reverse": True, "page_size": 1}, "c a b"),
     ("by-customer", {"eq": 42, "history": True, "page_size": 2}, "b moved gone a c"),
@@ -142,6 +150,20 @@ def test_evidence(client: Client, node: Node, early: Receipt) -> None:
     assert (checked.claim, checked.records) == (claim, evidence.records)
     past = client.evidence(index="by-customer", eq=42, as_of=early.time, values=False)
     assert (keys_of(past.records), past.records[0].value) == ("moved gone a", None)
+
+
+def test_evidence_of_the_past_needs_no_later_segment(
+    node: Node, proxy: Proxy, early: Receipt
+) -> None:
+    def act_as_archive(call: Call) -> Reply:
+        as_of = int(parse_qs(call.target).get("as_of", ["0"])[0])
+        return problem(422, "period_not_provable") if as_of > early.seq + 1 else call.forward()
+
+    proxy.handle = act_as_archive
+    for verify in node.verifier_key, None:
+        with Client(proxy.url, verify=verify) as client:
+            past = client.evidence(index="by-customer", eq=42, as_of=early.seq)
+            assert keys_of(past.records) == "moved gone a"
 
 
 def test_proxy_omits_a_document(misled: Client, proxy: Proxy) -> None:

@@ -125,6 +125,19 @@ describe.each(["unverified", "verified"])("%s", (mode) => {
   });
 });
 
+test("evidence of the past needs no later segment, which an archive cannot prove", async () => {
+  const archive: Fetch = (url, init) => {
+    const asOf = BigInt(new URL(url).searchParams.get("as_of") ?? 0);
+    return asOf > early.seq + 1n
+      ? Promise.resolve(new Response("", { status: 422 }))
+      : fetch(url, init);
+  };
+  for (const client of [verifying(archive), new Client(ledger.url, { fetch: archive })]) {
+    const past = await client.evidence({ index: "by-customer", eq: 42, asOf: early.seq });
+    expect(past.records).toHaveLength(3);
+  }
+});
+
 describe("a proxy is caught if it", () => {
   const expectCaught = (
     client: Client,

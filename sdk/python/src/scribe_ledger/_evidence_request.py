@@ -9,7 +9,7 @@ from ._evidence import MAX_EVIDENCE_BYTES, accept_statement
 from ._proofs.claim import end_of
 from ._proofs.evidence import RangeStatement, check_document
 from ._proofs.query import Search
-from ._proven_queries import ProofRequest
+from ._proven_queries import ProofRequest, prove_current
 from ._prover import Prover
 from ._reads import Reads
 from ._results import EvidenceClaim, EvidenceFile
@@ -60,18 +60,17 @@ async def request_index_evidence(
         as_of = await count_entries(as_of) - 1
     if as_of == -1:
         raise ValueError("as_of_time precedes the ledger's first entry")
-    # The definition must be current even for an earlier state, which has no age.
-    if prover and as_of is not None:
-        size = (await prover.fetch_current()).size
-    else:
-        size = await count_entries(None)
+    # A file cannot be extended with later entries, so its segments must cover the whole answer.
+    size = (await prover.fetch_current()).size if prover else await count_entries(None)
+    size = size if as_of is None else min(size, as_of + 1)
     request = ProofRequest(search, values, as_of)
-    text = await _fetch(transport, f"/v1/proof/index/{search.index}", request.params(size))
-    statement = request.check(text, size)
     if not prover:
+        text = await _fetch(transport, f"/v1/proof/index/{search.index}", request.params(size))
+        statement = request.check(text, size)
         return accept_statement(text, statement, [statement.head.named_key])
-    await prover.trust.accept(statement.head.chain.checkpoint)
-    return accept_statement(text, statement, prover.trust.keys.valid_at(datetime.now(timezone.utc)))
+    page, _ = await prove_current(prover, request, size)
+    trusted = prover.trust.keys.valid_at(datetime.now(timezone.utc))
+    return accept_statement(page.body.decode(), page.proof, trusted)
 
 
 async def _fetch(transport: Transport, path: str, params: Params) -> str:

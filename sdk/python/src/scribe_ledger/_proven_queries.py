@@ -15,6 +15,7 @@ from ._proofs.record import Record
 from ._proofs.statement import Head
 from ._prover import Prover
 from ._reads import Entries, Listing
+from ._results import Proven
 from ._wire import Params
 
 
@@ -46,8 +47,9 @@ class ProofRequest:
 
 
 @dataclass(slots=True)
-class _QueryPage(Page):
+class QueryPage(Page):
     proof: QueryStatement
+    body: bytes
 
 
 async def prove_query(
@@ -62,24 +64,7 @@ async def prove_query(
     request = ProofRequest(
         search, not listing.keys_only, as_of, {"limit": limit, "reverse": reverse}
     )
-    end = None if as_of is None else as_of + 1
-
-    async def fetch(at_least: int, request: ProofRequest = request) -> _QueryPage:
-        path, params = f"/v1/proof/index/{search.index}", request.params(at_least)
-        body = await prover.trust.fetch(path, params=params, limit=MAX_EVIDENCE_BYTES)
-        proof = request.check(body, at_least)
-        await prover.trust.accept(proof.head.chain.checkpoint)
-        return _QueryPage(proof.head.chain.checkpoint, proof.as_of, [], proof)
-
-    def changes(record: Record, page: _QueryPage) -> bool:
-        # The definition must be current even for an earlier state, or a dropped index of the same
-        # name could answer with other fields.
-        if not record.is_client:
-            return record.key == definition_key(search.index)
-        is_selected = end is None or record.seq < end
-        return is_selected and record.key.startswith(page.proof.definition.prefix)
-
-    page, _, proven = await prover.cover(fetch, end, changes)
+    page, proven = await prove_current(prover, request)
     first = proof = page.proof
     near, far = ("end", "start") if reverse else ("start", "end")
     edge, returned = getattr(first.span, near), set()
@@ -98,5 +83,34 @@ async def prove_query(
             limit *= 2
         paging = request.paging | {"limit": limit, near: edge}
         rest = replace(request, as_of=first.size - 1, paging=paging)
-        proof = (await fetch(first.as_of, rest)).proof
+        proof = (await _fetch_page(prover, rest, first.as_of)).proof
         require(proof.definition == first.definition, "the index was replaced during the query")
+
+
+async def prove_current(
+    prover: Prover, request: ProofRequest, min_size: int = 0
+) -> tuple[QueryPage, Proven]:
+    """Return a proof of at least min_size entries that no known entry changes."""
+    end = None if request.as_of is None else request.as_of + 1
+
+    async def fetch(at_least: int) -> QueryPage:
+        return await _fetch_page(prover, request, max(at_least, min_size))
+
+    def changes(record: Record, page: QueryPage) -> bool:
+        # The definition must be current even for an earlier state, or a dropped index of the same
+        # name could answer with other fields.
+        if not record.is_client:
+            return record.key == definition_key(request.search.index)
+        is_selected = end is None or record.seq < end
+        return is_selected and record.key.startswith(page.proof.definition.prefix)
+
+    page, _, proven = await prover.cover(fetch, end, changes)
+    return page, proven
+
+
+async def _fetch_page(prover: Prover, request: ProofRequest, at_least: int) -> QueryPage:
+    path, params = f"/v1/proof/index/{request.search.index}", request.params(at_least)
+    body = await prover.trust.fetch(path, params=params, limit=MAX_EVIDENCE_BYTES)
+    proof = request.check(body, at_least)
+    await prover.trust.accept(proof.head.chain.checkpoint)
+    return QueryPage(proof.head.chain.checkpoint, proof.as_of, [], proof, body)

@@ -9,7 +9,8 @@ import { withQuery } from "../http/url.js";
 import { toSearch } from "../indexes.js";
 import { type EvidenceOptions, type IndexEvidenceOptions, toSelector } from "../options.js";
 import type { Prover } from "../proven/prover.js";
-import { fetchQuery } from "../proven/queries.js";
+import { fetchQuery, proveCurrentQuery } from "../proven/queries.js";
+import { min } from "../proven/records.js";
 import type { Reader } from "../reader.js";
 import { type Claim, MICROSECOND, endOf, keysOf } from "../verify/claim.js";
 import { MAX_EVIDENCE_BYTES } from "../verify/document.js";
@@ -74,10 +75,12 @@ export async function requestIndexEvidence(
   checkArgument(atMost !== 0n, "asOfTime precedes the ledger's first entry");
   await prover?.trust.load(context);
   const { size } = await (prover?.currentCheckpoint(context) ?? reader.getMany([], {}, context));
-  const proof = await fetchQuery(transport, { ...search, values, atMost }, size, context);
-  await prover?.trust.accept(proof.checkpoint, context);
-  check(proof.asOf >= size, "the proof covers fewer entries than are known to exist");
-  if (proof.query.size !== atMost) await prover?.checkAge(proof.asOf, context);
+  // A file cannot be extended with later entries, so its segments must cover the whole answer.
+  const [request, needed] = [{ ...search, values, atMost }, min(size, atMost)];
+  const proof = await (prover
+    ? proveCurrentQuery(prover, request, context, needed)
+    : fetchQuery(transport, request, needed, context));
+  check(proof.asOf >= needed, "the proof covers fewer entries than are known to exist");
   const trusted = prover?.trust.keysFor(proof.checkpoint) ?? [proof.namedKey];
   return toEvidence(proof.json, toIndexClaim(proof), proof, trusted);
 }

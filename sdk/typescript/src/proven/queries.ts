@@ -14,7 +14,7 @@ import { type QueryStatement, verifyQuery } from "../verify/query.js";
 import { type LedgerRecord, type Selector, isClientRecord } from "../verify/record.js";
 import { proveSize } from "./lists.js";
 import type { Prover } from "./prover.js";
-import { min } from "./records.js";
+import { max, min } from "./records.js";
 
 const USUAL_PAGE_SIZE = 1000;
 
@@ -68,17 +68,20 @@ export async function* proveQuery(
 }
 
 /**
- * Obtains a proof that no known entry changes. The definition must be current even for an earlier
- * state, or a dropped index of the same name could answer with other fields.
+ * Obtains a proof of at least `minSize` entries that no known entry changes. The definition must be
+ * current even for an earlier state, or a dropped index of the same name could answer with other
+ * fields.
  */
-async function proveCurrentQuery(
+export async function proveCurrentQuery(
   prover: Prover,
   request: ProofRequest,
   context: Context,
+  minSize?: bigint,
 ): Promise<QueryProof> {
   const { index, atMost } = request;
   const fetch = async (atLeast?: bigint) => {
-    const proof = await fetchQuery(prover.transport, request, atLeast, context);
+    const size = atLeast === undefined ? minSize : max(atLeast, minSize ?? 0n);
+    const proof = await fetchQuery(prover.transport, request, size, context);
     await prover.trust.accept(proof.checkpoint, context);
     return proof;
   };
