@@ -139,3 +139,18 @@ func TestWrongRowsAreFound(t *testing.T) {
 		})
 	}
 }
+
+// Verifiers end a range at an index record, so a fence could hide the keys that follow it.
+func TestFenceWithoutIndexIsFound(t *testing.T) {
+	l := newLedger(t)
+	spare := l.Put("spare", nil)
+	l.Put(index.Root+"hidden", nil)
+	f := l.feed(func(e *sstable.Entry) {
+		if e.Seq == spare {
+			e.Key, e.Principal = []byte(index.FenceKey), index.Principal
+		}
+	})
+	if r := f.runAudit(f.auditor(nil, Options{})); len(r.Findings) != 1 || r.Findings[0].Kind != KindIndex {
+		t.Errorf("findings: %v", r.Findings)
+	}
+}

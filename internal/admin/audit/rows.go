@@ -48,8 +48,8 @@ type rowTally struct {
 
 	balances []rowBalance // nil, or one for each known index
 	changes  []indexChange
-	lastID   uint32  // the greatest index ID of a row
-	lastRow  uint64  // the seq of such a row
+	lastID   uint32  // the greatest index ID of a row; at least 1 after a fence
+	lastRow  uint64  // the seq of such an entry
 	invalid  *uint64 // the seq of an entry that does not belong under index.Root
 	buffer   []byte
 }
@@ -121,8 +121,8 @@ func (t *rowTally) addIndexEntry(e *sstable.Entry) {
 		t.invalid = new(e.Seq)
 		return
 	}
-	if id > t.lastID {
-		t.lastID, t.lastRow = id, e.Seq
+	if needed := max(id, 1); needed > t.lastID {
+		t.lastID, t.lastRow = needed, e.Seq
 	}
 	if i := t.known.position(id); isRow && i >= 0 {
 		var late uint64
