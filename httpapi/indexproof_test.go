@@ -3,6 +3,7 @@ package httpapi
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -194,12 +195,29 @@ func (x provenIndex) checkEvidenceOfQuery(plain, proven *client.Client, o client
 	if !slices.Equal(got, want) {
 		x.t.Fatalf("evidence of %+v:\ngot  %q\nwant %q", o, got, want)
 	}
-	if until := f.Index.CompleteBefore; until.UnixMicro() != x.all[f.Index.Size].Time || o.AsOfSeq == nil && o.AsOfTime.IsZero() && until.Before(began) {
-		x.t.Fatalf("evidence of %+v is complete before %v, want the time of entry %d", o, until, f.Index.Size)
+	bound := findTimeBound(x.t, f)
+	if until := f.Index.CompleteBefore; until.UnixMicro() != x.all[bound].Time || o.AsOfSeq == nil && o.AsOfTime.IsZero() && until.Before(began) {
+		x.t.Fatalf("evidence of %+v is complete before %v, want the time of entry %d", o, until, bound)
 	}
 	if again, err := client.CheckEvidence(f.JSON(), x.key.Verifier()); err != nil || !reflect.DeepEqual(again, f) {
 		x.t.Fatalf("evidence of %+v differs offline: %v", o, err)
 	}
+}
+
+// findTimeBound returns the seq of the entry whose time f must prove: the first one that the answer
+// excludes, unless it is neither in a segment nor the entry of one.
+func findTimeBound(t rapid.TB, f *client.EvidenceFile) uint64 {
+	var file struct {
+		AsOf     uint64 `json:"as_of"`
+		Segments []struct{ Entry struct{ Index uint64 } }
+	}
+	if err := json.Unmarshal(f.JSON(), &file); err != nil {
+		t.Fatal(err)
+	}
+	if size := f.Index.Size; size < file.AsOf || size == file.Segments[0].Entry.Index {
+		return size
+	}
+	return f.Index.Size - 1
 }
 
 // newProvenIndex returns a ledger in which d/1 to d/3 have the text x.
@@ -212,6 +230,28 @@ func newProvenIndex(t *testing.T) provenIndex {
 	}
 	x.recordTree()
 	return x
+}
+
+// TestIndexEvidenceIsCurrentAfterCompaction checks a file that ends with a compacted segment, whose
+// entry is too new to prove a time.
+func TestIndexEvidenceIsCurrentAfterCompaction(t *testing.T) {
+	x := newProvenIndex(t)
+	x.seal()
+	x.runMaintenance(100)
+	for _, key := range []string{"a", "b", "c"} { // the proof needs none of these
+		x.write(key, "v")
+	}
+	last := x.all[len(x.all)-1]
+	x.seal()
+	x.runMaintenance(100)
+	f, err := x.newClient(withoutSorting, x.key.Verifier()).MakeEvidence(t.Context(),
+		client.EvidenceOptions{Query: &client.IndexQuery{Index: "i", AsOfSeq: &last.Seq}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, want := f.Index.CompleteBefore, time.UnixMicro(last.Time); !got.Equal(want) {
+		t.Errorf("the file is complete before %v, want %v", got, want)
+	}
 }
 
 // TestDishonestAnswersAreRejected puts a proxy between the client and the server. The vectors have

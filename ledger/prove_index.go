@@ -107,8 +107,10 @@ func (b *indexProver) collect(v *view, c chain) error {
 	if err := showDocuments(); err != nil {
 		return err
 	}
-	if b.Limit == 0 && b.asOf < c.size() {
-		if err := b.showBound(v); err != nil {
+	// The file's time is that of the first entry that the answer excludes, which is often the newest
+	// link's record. If the file cannot show that entry, the time is that of the one before it.
+	if b.Limit == 0 && b.asOf != c[len(c)-1].record.seq {
+		if err := b.showEntry(v, min(b.asOf, c.size()-1)); err != nil {
 			return err
 		}
 	}
@@ -129,11 +131,10 @@ func (b *indexProver) showDefinition(asOf uint64) error {
 	return err
 }
 
-// showBound shows the first entry that the answer excludes. Its time proves until when the answer
-// is complete.
-func (b *indexProver) showBound(v *view) (err error) {
-	x := b.excerptOf(b.asOf)
-	e, err := v.entryAt(b.asOf, true)
+// showEntry shows the entry seq, which the chain must cover.
+func (b *indexProver) showEntry(v *view, seq uint64) (err error) {
+	x := b.excerptOf(seq)
+	e, err := v.entryAt(seq, true)
 	if err != nil {
 		return x.wrapError(err)
 	}
