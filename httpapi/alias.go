@@ -6,6 +6,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/server/httpserver"
+	"github.com/scribe-ledger/scribe/internal/storage/index"
 )
 
 // These aliases let other modules name the internal types that this package's API uses.
@@ -32,4 +33,15 @@ type (
 	FreshnessSigned  = clock.SignedTime
 	HTTPOptions      = httpserver.Options
 	HTTPServer       = httpserver.Server
+	IndexDefinition  = index.Definition
+	IndexField       = index.Field
+	IndexOutcome     = index.Outcome
+	IndexQuery       = index.Query
+	IndexRow         = index.Row
+	IndexSpan        = index.Span
+	IndexState       = index.Index
+	IndexTable       = index.Table
+	IndexTuple       = index.Tuple
+	IndexType        = index.Type
+	IndexValue       = index.Value
 )

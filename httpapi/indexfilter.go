@@ -47,7 +47,7 @@ func findCandidates(c *call, r EntryReader, f *listFilter, start, end []byte, fr
 		after := access.After(x.Prefix)
 		hasAllKeys := string(start) >= x.Prefix && (after == nil || end != nil && bytes.Compare(end, after) <= 0)
 		if hasAllKeys && x.Completed < size && c.auth.checkSpan([]byte(x.Prefix), after) == nil {
-			if plan, ok := x.Plan(f.Fields); ok {
+			if plan, ok := index.NewPlan(&x, f.Fields); ok {
 				plans = append(plans, plan)
 			}
 		}

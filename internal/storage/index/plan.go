@@ -21,9 +21,9 @@ type Plan struct {
 	Score int    // grows with the number of fields that narrow the spans
 }
 
-// Plan returns the plan for the documents that meet all conditions. ok is false unless they
+// NewPlan returns x's plan for the documents that meet all conditions. ok is false unless they
 // constrain the first field, and the counts show that no skipped document can meet them.
-func (x *Index) Plan(conditions jsonfilter.Set) (p Plan, ok bool) {
+func NewPlan(x *Index, conditions jsonfilter.Set) (p Plan, ok bool) {
 	if !x.Ready || x.Outcomes[TooLong] > 0 {
 		return Plan{}, false
 	}
