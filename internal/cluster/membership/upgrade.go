@@ -30,6 +30,9 @@ func (l Levels) Understood(members raft.Membership) uint16 {
 // cause.
 func (l Levels) Blocker(members raft.Membership, level uint16) (older bool, why string) {
 	why = "the members are about to agree on the feature level; try again"
+	if members.Level >= maxAutoLevel {
+		why = "the upgrade is not confirmed; run scribe upgrade confirm, which rules out a downgrade"
+	}
 	for _, m := range members.Members {
 		switch has, told := l(m.ID); {
 		case told && has < level:
