@@ -48,6 +48,9 @@ func (h listHandler) queryIndex(c *call) error {
 	if err != nil {
 		return err
 	}
+	if err := checkIgnoredValues(c, x.Definition); err != nil {
+		return err
+	}
 	if iq.Span, err = q.parseSpan(x.Definition); err != nil {
 		return err
 	}
@@ -107,20 +110,25 @@ func (h listHandler) sendDocuments(c *call, iq ledger.IndexQuery, f *listFilter,
 
 // parseSpan returns the rows of d that eq, from and to select.
 func (q *query) parseSpan(d *index.Definition) (s index.Span, err error) {
-	var values index.Query
-	for _, p := range q.getAll("eq") {
-		values.Eq = append(values.Eq, p.value)
-	}
-	if values.From, _, err = q.get("from"); err != nil {
-		return s, err
-	}
-	if values.To, _, err = q.get("to"); err != nil {
+	values, err := q.parseIndexValues()
+	if err != nil {
 		return s, err
 	}
 	if s, err = d.Span(values); err != nil {
 		return s, badRequest(err.Error())
 	}
 	return s, nil
+}
+
+// parseIndexValues returns the texts of eq, from and to.
+func (q *query) parseIndexValues() (values index.Query, err error) {
+	for _, p := range q.getAll("eq") {
+		values.Eq = append(values.Eq, p.value)
+	}
+	if values.From, _, err = q.get("from"); err == nil {
+		values.To, _, err = q.get("to")
+	}
+	return values, err
 }
 
 // queryHash identifies the rows of a query, and so its index, and the kind of its results.
@@ -130,31 +138,4 @@ func queryHash(iq *ledger.IndexQuery) uint64 {
 		return ^hash
 	}
 	return hash
-}
-
-// checkQueryValues returns a problem if a query is empty only because a raw + stands for a space.
-func checkQueryValues(r EntryReader, q *query, iq ledger.IndexQuery) error {
-	spaced, suspects := q.withSpaces("eq", "from", "to")
-	if suspects == nil {
-		return nil
-	}
-	spacedSpan, err := spaced.parseSpan(iq.Index)
-	if err != nil { // a time's offset or a number's exponent
-		return nil
-	}
-	iq.KeysOnly, iq.MaxWork = true, maxQueryWork
-	probe := func(s index.Span) (isFound, isEmpty bool, err error) {
-		iq.Span = s
-		walk, at := feed.Query(r, iq)
-		defer walk.Close()
-		isFound = walk.Next()
-		return isFound, !isFound && !at.IsTruncated && walk.Err() == nil, walk.Err()
-	}
-	if _, isEmpty, err := probe(iq.Span); !isEmpty {
-		return err
-	}
-	if isFound, _, err := probe(spacedSpan); !isFound {
-		return err
-	}
-	return spaceMeant(suspects...)
 }

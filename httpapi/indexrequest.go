@@ -3,6 +3,7 @@ package httpapi
 import (
 	"cmp"
 	"encoding/base64"
+	"fmt"
 	"strconv"
 	"strings"
 
@@ -86,7 +87,13 @@ func scanIndexField(s *request.Scanner) (index.Field, error) {
 	if err != nil {
 		return index.Field{}, err
 	}
-	f, err := index.NewField(path, cmp.Or(index.Type(strings.ToLower(kind)), index.Text))
+	if i := strings.LastIndexByte(path, ':'); i >= 0 && kind == "" {
+		switch t := index.Type(path[i+1:]); t { // the syntax of scribe index add
+		case index.Text, index.Number, index.Time:
+			return index.Field{}, badRequest(fmt.Sprintf(`field %.80q ends with a type: send %s in "type"`, path, t))
+		}
+	}
+	f, err := index.ParseField(path, cmp.Or(index.Type(strings.ToLower(kind)), index.Text))
 	if err != nil {
 		return f, badRequest(err.Error())
 	}

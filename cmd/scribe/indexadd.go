@@ -102,8 +102,7 @@ func (ic *indexAddCmd) parseDefinition(name string) (d client.IndexDefinition, e
 	return d, checked.Validate()
 }
 
-// parseIndexField parses PATH[:TYPE]. It rejects the syntax of other tools, which would be taken as
-// a member's name and permanently add an index that finds nothing.
+// parseIndexField parses PATH[:TYPE]. It accepts the names that other tools have for the types.
 func parseIndexField(text string) (index.Field, error) {
 	path, kind := text, index.Text
 	if i := strings.LastIndexByte(text, ':'); i >= 0 {
@@ -117,11 +116,8 @@ func parseIndexField(text string) (index.Field, error) {
 	case "date", "datetime", "timestamp":
 		kind = index.Time
 	}
-	switch path = strings.TrimPrefix(strings.TrimSpace(path), "$."); {
-	case strings.Contains(path, ","):
+	if strings.Contains(path, ",") {
 		return index.Field{}, fmt.Errorf("--field %q has a comma: repeat --field for each field", text)
-	case strings.ContainsAny(path, "[]*"):
-		return index.Field{}, fmt.Errorf("--field %q: write items.sku for every element of an array, or items.0.sku for the first", text)
 	}
-	return index.NewField(path, kind)
+	return index.ParseField(strings.TrimSpace(path), kind)
 }

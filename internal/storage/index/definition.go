@@ -51,6 +51,19 @@ func NewField(path string, t Type) (Field, error) {
 	return Field{Path: path, Type: t, steps: steps}, nil
 }
 
+// foreignPath matches a subscript, a wildcard or the whole value in JSONPath or a filter.
+var foreignPath = compileOnce(`\[(\d*|\*|['"].*)\]|(^|\.)\*($|\.)|^\$$`)
+
+// ParseField is like NewField, for a path that a person has typed. It removes a leading "$." and
+// rejects the other syntax of JSONPath, which would be taken as a member's name and permanently add
+// an index that finds nothing.
+func ParseField(path string, t Type) (Field, error) {
+	if path = strings.TrimPrefix(path, "$."); foreignPath().MatchString(path) {
+		return Field{}, fmt.Errorf("invalid field %.80q: write items.sku for every element of an array, or items.0.sku for the first", path)
+	}
+	return NewField(path, t)
+}
+
 // CheckName returns an error unless name can name an index.
 func CheckName(name string) error {
 	isInvalid := func(r rune) bool {

@@ -39,10 +39,10 @@ func (s Span) Intersect(t Span) Span {
 func (d *Definition) Span(q Query) (s Span, err error) {
 	switch n := len(d.Fields); {
 	case len(q.Eq) > n:
-		return s, fmt.Errorf("eq is given %d times, but the fields of index %s are %s", len(q.Eq), d.Name, d.describeFields())
+		return s, fmt.Errorf("eq is given %d times, but the fields of index %s are %s", len(q.Eq), d.Name, d.DescribeFields())
 	case len(q.Eq) == n && q.From+q.To != "":
 		return s, fmt.Errorf("from and to apply to the field after those of eq, but the fields of index %s are %s",
-			d.Name, d.describeFields())
+			d.Name, d.DescribeFields())
 	}
 	prefix := appendRowHeader(nil, d.ID)
 	for i, text := range q.Eq {
@@ -61,7 +61,8 @@ func (d *Definition) Span(q Query) (s Span, err error) {
 	return s, err
 }
 
-func (d *Definition) describeFields() (text string) {
+// DescribeFields lists the fields and their types for a message.
+func (d *Definition) DescribeFields() (text string) {
 	for i, f := range d.Fields {
 		if i > 0 {
 			text += ", "
@@ -90,7 +91,7 @@ func (f *Field) appendParsed(dst []byte, param, text string) ([]byte, error) {
 		if v, ok := jsonfilter.ParseAs(jsonfilter.Time, text); ok {
 			return appendTime(dst, v.Time), nil
 		}
-		want = "a time such as 2026-03-01 or 2026-03-01T09:30:00Z"
+		want = "a time with seconds and a zone, such as 2026-03-01T09:30:00Z, or a date such as 2026-03-01"
 	}
 	return nil, fmt.Errorf("%s is %.80q, but field %s needs %s", param, text, f.Path, want)
 }
