@@ -219,7 +219,7 @@ interop: build ## check real clusters with Tessera, torchwood, litewitness and s
 	$(INTEROP_GO) test -C internal/test/interop -count 1 -parallel 8 -timeout 20m $(INTEROP)
 
 .PHONY: sim
-sim: sim-seeds sim-operator sim-bank ## simulate SEEDS (2000) clusters under faults and as many under an operator, and check each Raft property 10,000 times
+sim: sim-seeds sim-operator sim-bank sim-indexes ## simulate SEEDS (2000) clusters under faults and as many under an operator, and check each Raft property 10,000 times
 	$(GO) test ./raft -run TestProperty -rapid.checks=10000 -timeout 30m
 
 .PHONY: sim-seeds
@@ -235,6 +235,10 @@ sim-operator: ## simulate an operator's mistakes, failovers and restores for SEE
 .PHONY: sim-bank
 sim-bank: ## simulate concurrent transactions under faults for a tenth of SEEDS (2000)
 	$(GO) test $(SIM)/regional -run '^TestBank$$' -count 1 -timeout 0 -seeds $(SEEDS)
+
+.PHONY: sim-indexes
+sim-indexes: ## compare index queries with scans under faults for a fortieth of SEEDS (2000)
+	$(GO) test $(SIM)/regional -run '^TestIndexes$$' -count 1 -timeout 0 -seeds $$(($(SEEDS) / 4))
 
 .PHONY: metamorphic
 metamorphic: ## run OPS (10000) random operations on differently configured ledgers and compare the results

@@ -21,6 +21,9 @@ const indexShare = 10
 
 const (
 	killedInBackfill event = "leader killed during a backfill"
+	changedLeader    event = "backfill resumed by another leader"
+	restoredIndex    event = "index restored from an archive"
+	failedOverIndex  event = "index kept by a failover"
 	recreated        event = "index dropped and added again"
 	queried          event = "query compared with a scan"
 )
@@ -34,7 +37,7 @@ func TestIndexes(t *testing.T) {
 	}
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // the goroutines take turns anyway
 	total := counts{}
-	required := []event{killedInBackfill, recreated, queried, compacted, evicted, wipedAll, failedOver}
+	required := []event{killedInBackfill, changedLeader, compacted, evicted, restoredIndex, failedOverIndex, recreated, queried}
 	isMissing := func(e event) bool { return total[e] == 0 && n >= defaultSeeds/indexShare && !t.Failed() }
 	for i := 0; i < n || i < defaultSeeds && slices.ContainsFunc(required, isMissing); i++ {
 		t.Run(fmt.Sprint(from+i), func(t *testing.T) {
@@ -65,6 +68,7 @@ func runIndexes(t *testing.T, seed int, total counts) {
 	o.isLastIncident = true
 	[]func(){o.makeMistakes, o.loseRegion, o.loseAllDisks, o.loseRegion}[seed%4]()
 	o.settle()
+	load.countSurvivor()
 	load.recreateIndex()
 	load.stopped = true
 	o.checkMembers()
@@ -186,8 +190,21 @@ func (l *indexLoad) killDuringBackfill() {
 		crash(p)
 		l.runFor(l.upTo(3 * time.Second))
 		p.start()
+		if next := l.awaitLeader(); next != p && next.Ledger().Indexes().Building() != nil {
+			l.count(changedLeader)
+		}
 	}
-	l.awaitLeader()
+}
+
+// countSurvivor counts the incident if the index "first", which is older, has outlasted it.
+func (l *indexLoad) countSurvivor() {
+	switch seen := l.supervisor.counts; {
+	case l.awaitLeader().Ledger().Indexes().Find("first") == nil:
+	case seen[wipedAll] > 0:
+		l.count(restoredIndex)
+	case seen[failedOver] > 0:
+		l.count(failedOverIndex)
+	}
 }
 
 func (l *indexLoad) recreateIndex() {
