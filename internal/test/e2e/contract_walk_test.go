@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"os"
 	"strings"
 	"testing"
@@ -35,6 +36,7 @@ func TestContract(t *testing.T) {
 			c.walkWrites()
 			c.walkProofs()
 			c.walkLists()
+			c.walkQueries()
 			c.walkOperations(at.id)
 			c.walkRotation(members.nodes)
 			c.walkFailback()
@@ -157,6 +159,39 @@ func (c *contract) walkLists() {
 		c.send(409, "GET "+path+"?cursor=0-0123456789abcdef")
 	}
 	c.send(400, "GET /v1/watch?to_time="+walkLater)
+}
+
+func (c *contract) walkQueries() {
+	c.send(201, `POST /v1/admin/indexes {"name":"users","prefix":"a","fields":[{"path":"user.id","type":"number"}]}`)
+	c.send(409, `POST /v1/admin/indexes {"name":"users","prefix_b64":"/w==","fields":[{"path":"user.id"}]}`)
+	c.send(201, `PUT /v1/kv/a/2 {"user":{"id":42}}`)
+	eventually(c.t, func() string {
+		if !strings.Contains(string(c.send(200, "GET /v1/index").body), `"ready"`) {
+			return "the index is not ready"
+		}
+		return ""
+	})
+	c.send(200, "GET /v1/index?"+walkFresh)
+	c.walkPages("/v1/index/users?from=1&to=50&history=1&reverse=1&as_of_seq=999")
+	c.send(200, "GET /v1/index/users?eq=42&as_of_time="+walkLater+"&to_time="+walkLater+"&"+walkFilters)
+	c.send(200, "GET /v1/index/users", "Accept", walkLines)
+	c.send(200, "GET /v1/proof/index/users?eq=42&values=1&as_of=1")
+	c.send(200, "GET /v1/proof/index/users?from=1&to=50&history=1&as_of_seq=999&"+walkFresh)
+	for bound, target := range map[string]string{"start": "/v1/proof/index/users?limit=1", "end": "/v1/proof/index/users?limit=1&reverse=1"} {
+		var first struct{ Page struct{ Start, End []byte } }
+		c.check(target, json.Unmarshal(c.send(200, "GET "+target).body, &first))
+		next := map[string][]byte{"start": first.Page.End, "end": first.Page.Start}[bound]
+		c.send(200, "GET "+target+"&"+bound+"="+url.PathEscape(string(next)))
+	}
+	c.send(400, "GET /v1/proof/index/users?as_of_time="+walkLater)
+	for _, path := range []string{"/v1/range", "/v1/entries"} {
+		c.send(200, "GET "+path+"?prefix=a&where=user.id:42").wantHeader("X-Scribe-Index", "users")
+		c.send(200, "GET "+path+"?index_rows=1")
+	}
+	c.send(200, "GET /v1/watch?from=0&index_rows=1")
+	c.send(200, "DELETE /v1/admin/indexes/users")
+	c.send(404, "GET /v1/index/users")
+	c.send(404, "GET /v1/proof/index/users")
 }
 
 func (c *contract) walkOperations(self uint64) {
