@@ -381,8 +381,14 @@ func TestIndexProofsStaySmall(t *testing.T) {
 	x.seal()
 	x.runMaintenance(1000)
 	for _, query := range []string{"eq=x", "eq=x&as_of_seq=400", "eq=x&as_of_seq=9&history=1"} {
-		if body := string(x.get("/v1/proof/index/i?" + query)); len(body) > 6000*strings.Count(body, `"ordinals"`) {
-			t.Errorf("%s: the proof has %d bytes for %d segments", query, len(body), strings.Count(body, `"ordinals"`))
+		var proof struct{ Segments []struct{ Ordinals []uint64 } }
+		if err := json.Unmarshal(x.get("/v1/proof/index/i?"+query), &proof); err != nil || len(proof.Segments) == 0 {
+			t.Fatalf("%s: %d segments, %v", query, len(proof.Segments), err)
+		}
+		for _, s := range proof.Segments {
+			if len(s.Ordinals) > 14 {
+				t.Errorf("%s: the proof shows %d leaves of a segment", query, len(s.Ordinals))
+			}
 		}
 	}
 	for i := range 4 {

@@ -50,6 +50,8 @@ var accessMatrix = []struct{ request, body, in string }{
 	{"GET /v1/entries", "", "reader reader-own writer writer-own auditor auditor-own admin"},
 	{"GET /v1/entries?where=a:1", "", "reader reader-own writer writer-own admin"},
 	{"GET /v1/range?where=a:1", "", "reader reader-own writer writer-own admin"},
+	{"GET /v1/index", "", anyKey},
+	{"GET /v1/index/none", "", "reader reader-own writer writer-own admin"},
 	{"HEAD /v1/watch", "", "reader reader-own writer writer-own auditor auditor-own admin"},
 	{"POST /v1/stream", "", "writer writer-own admin"},
 	{"GET /v1/idempotency/none", "", "writer writer-own admin"},
@@ -64,6 +66,7 @@ var accessMatrix = []struct{ request, body, in string }{
 	{"GET /v1/proof/range?prefix=own/", "", "reader writer auditor admin"},
 	{"GET /v1/proof/evidence?prefix=own/", "", "reader writer auditor admin"},
 	{"GET /v1/proof/evidence?prefix=own/&values=1", "", "reader writer admin"},
+	{"GET /v1/proof/index/none", "", "reader writer admin"},
 	{"GET /checkpoint", "", "reader reader-own writer writer-own auditor auditor-own admin"},
 	{"GET /checkpoint/key", "", everybody},
 	{"GET /checkpoint/key/changes", "", "reader reader-own writer writer-own auditor auditor-own admin"},
@@ -81,6 +84,8 @@ var accessMatrix = []struct{ request, body, in string }{
 	{"GET /v1/admin/tier", "", "maintainer operator admin"},
 	{"POST /v1/admin/scrub", "", "maintainer operator admin"},
 	{"POST /v1/admin/backup", "", "admin"},
+	{"POST /v1/admin/indexes", "{}", "admin"},
+	{"DELETE /v1/admin/indexes/none", "", "admin"},
 	{"GET /v1/openapi.yaml", "", anyKey},
 	{"GET /v1/admin/keys", "", "admin"},
 	{"POST /v1/admin/keys", `{"name":"x","role":"reader","secret_sha256":"` + strings.Repeat("0", 64) + `"}`, "admin"},
@@ -124,7 +129,7 @@ var accessMatrix = []struct{ request, body, in string }{
 func checkMatrix(t testing.TB, needs map[string][]access.Permission, route string) (wrong []string) {
 	rows := slices.Clone(accessMatrix)
 	if route != "" {
-		like, _, _ := strings.Cut(route, "*")
+		like, _, _ := strings.Cut(strings.ReplaceAll(route, ":", "*"), "*")
 		slices.SortStableFunc(rows, func(a, b struct{ request, body, in string }) int {
 			return boolInt(strings.HasPrefix(b.request, like)) - boolInt(strings.HasPrefix(a.request, like))
 		})
