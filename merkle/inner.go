@@ -1,6 +1,9 @@
 package merkle
 
-import "fmt"
+import (
+	"fmt"
+	"sync"
+)
 
 const (
 	// groupLevel is the lowest level stored in Inner. Below it, a proof hashes at most 2^groupLevel
@@ -18,9 +21,10 @@ type Inner [2*tileGroups - 2]Hash // level by level, lowest first
 // InnerOf computes the inner nodes of a tile from its leaves. If there are fewer than 256,
 // incomplete nodes are zero.
 func InnerOf(leaves []Hash) *Inner {
-	in := new(Inner)
+	in, h := new(Inner), hashers.Get().(*Hasher)
+	defer hashers.Put(h)
 	for i := range len(leaves) / groupWidth {
-		in[i] = RootOf(leaves[i*groupWidth : (i+1)*groupWidth])
+		in[i] = h.Root(leaves[i*groupWidth : (i+1)*groupWidth])
 	}
 	for level := uint(groupLevel + 1); level < TileHeight; level++ {
 		for i := range len(leaves) >> level {
@@ -29,6 +33,8 @@ func InnerOf(leaves []Hash) *Inner {
 	}
 	return in
 }
+
+var hashers = sync.Pool{New: func() any { return new(Hasher) }}
 
 // Root returns the hash of the tile, which must be complete.
 func (in *Inner) Root() Hash { return NodeHash(in[len(in)-2], in[len(in)-1]) }
