@@ -5,6 +5,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	"github.com/scribe-ledger/scribe/merkle"
 )
 
 // showCurrent shows the newest version of each candidate's key, and the rows that decide whether
@@ -133,14 +135,24 @@ func (b *indexProver) showVersion(x *excerpt, key []byte, seq uint64) error {
 	return b.step()
 }
 
-// prefetch searches a cold link for n versions concurrently, so that the cache has their blocks.
+// prefetch reads what the proof of n versions needs from a link into the cache, concurrently: their
+// blocks, and the inner nodes of their tiles.
 func (b *indexProver) prefetch(x *excerpt, n int, version func(i int) (key []byte, maxSeq uint64)) error {
-	if !x.isCold() || n > maxPrefetch {
+	if n > maxPrefetch || n < 2*minShare && !x.isCold() {
 		return nil
 	}
-	return b.segments.forEach(n, true, func(i int) error {
-		_, err := x.search(version(i))
-		return err
+	return b.segments.forShares(n, x.isCold(), func(from, to int) error {
+		for i, lastTile := from, x.Entries; i < to; i++ {
+			ordinal, err := x.search(version(i))
+			if tile := ordinal / merkle.TileWidth; err == nil && ordinal < x.Entries && tile != lastTile {
+				_, err = x.Inclusion(ordinal)
+				lastTile, err = tile, x.wrapError(err)
+			}
+			if err != nil {
+				return err
+			}
+		}
+		return nil
 	})
 }
 

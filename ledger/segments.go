@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"context"
+	"runtime"
 	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
@@ -85,6 +86,19 @@ func (s *segments) forEach(n int, concurrent bool, do func(i int) error) error {
 		})
 	}
 	return group.Wait()
+}
+
+// minShare is the least number of local reads that is worth a goroutine.
+const minShare = 8
+
+// forShares divides n random reads into shares, and calls do for each concurrently. Local reads get
+// one share per processor. Cold reads mostly wait, so each is a share.
+func (s *segments) forShares(n int, isCold bool, do func(from, to int) error) error {
+	shares := n
+	if !isCold {
+		shares = max(1, min(n/minShare, runtime.GOMAXPROCS(0)))
+	}
+	return s.forEach(shares, shares > 1, func(i int) error { return do(i*n/shares, (i+1)*n/shares) })
 }
 
 // fileOf returns the path of the local file that backs t.

@@ -77,16 +77,22 @@ func (l *Ledger) QueryIndex(q IndexQuery) (IndexIterator, error) {
 	if q.Rest != nil {
 		it.rest = q.Span.Intersect(*q.Rest)
 	}
-	it.rows.open(v, &ScanOptions{Start: it.rest.Start, End: it.rest.End, Reverse: q.Reverse, AsOf: q.Size - 1, KeysOnly: true})
+	it.openRows(&it.rows)
 	return it, nil
+}
+
+// openRows opens m on the rows that have not been examined.
+func (it *indexIterator) openRows(m *keyMerger) {
+	m.open(it.view, &ScanOptions{Start: it.rest.Start, End: it.rest.End, Reverse: it.q.Reverse, AsOf: it.q.Size - 1, KeysOnly: true})
 }
 
 type indexIterator struct {
 	iterator
-	q    IndexQuery
-	rows keyMerger
-	rest index.Span
-	row  []byte // the key of the row being examined
+	q     IndexQuery
+	rows  keyMerger
+	ahead lookahead
+	rest  index.Span
+	row   []byte // the key of the row being examined
 
 	work, candidates int
 	isTruncated      bool
@@ -176,7 +182,7 @@ func (it *indexIterator) examineCandidate() (*Entry, error) {
 	if asOf > it.q.AsOf {
 		return nil, nil
 	}
-	e, err := it.view.get(r.Key, asOf, true)
+	e, err := it.lookUp(r.Key, asOf)
 	if err != nil || e == nil || e.Op != tlog.OpPut {
 		return nil, err
 	}
@@ -220,7 +226,7 @@ func (it *indexIterator) isFirstRow(r index.Row, e *Entry) (bool, error) {
 
 // Close releases the segments. It may be called more than once.
 func (it *indexIterator) Close() error {
-	it.rows = keyMerger{}
+	it.rows, it.ahead = keyMerger{}, lookahead{}
 	return it.iterator.Close()
 }
 
