@@ -44,7 +44,7 @@ func (x *writableFixture) Write(ctx context.Context, cmd *ledger.Command) (ledge
 		return ledger.Receipt{FirstSeq: size}, err
 	}
 	found, err := x.l.Check(ctx, cmd)
-	data, encodeErr := command.EncodeWithLookups(cmd, found)
+	data, encodeErr := command.EncodeIndexed(cmd, found, nil)
 	if err := cmp.Or(err, encodeErr); err != nil {
 		return ledger.Receipt{}, err
 	}

@@ -15,7 +15,7 @@ import (
 const maxColdLookups = 16
 
 // Check looks up the keys and idempotency keys that a command's outcome depends on, for
-// command.EncodeWithLookups.
+// command.EncodeIndexed.
 //
 // Corruption or an unavailable object store is thus detected before the command is replicated, and
 // only its client sees the error. A command that depends on no key has no lookups. Check does not

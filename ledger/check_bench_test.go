@@ -44,7 +44,7 @@ func benchConditional(b *testing.B, l *Ledger, commands []*Command, found bool) 
 				b.Fatal(err)
 			}
 		}
-		if encoded[i], err = command.EncodeWithLookups(cmd, f); err != nil {
+		if encoded[i], err = command.EncodeIndexed(cmd, f, nil); err != nil {
 			b.Fatal(err)
 		}
 	}

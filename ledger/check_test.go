@@ -60,7 +60,7 @@ func (x *tieredPair) apply(t testing.TB, data []byte) (res Result, stalled bool)
 
 func (x *tieredPair) write(t testing.TB, cmd *Command, found Lookups) (res Result, stalled bool) {
 	t.Helper()
-	data, err := command.EncodeWithLookups(cmd, found)
+	data, err := command.EncodeIndexed(cmd, found, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -245,7 +245,7 @@ func TestLookupsCoverOnlyTheirSize(t *testing.T) {
 			index := uint64(0)
 			apply := func(ops []WriteOp, f Lookups) Result {
 				index++
-				data, err := command.EncodeWithLookups(&Command{Ops: ops}, f)
+				data, err := command.EncodeIndexed(&Command{Ops: ops}, f, nil)
 				if err != nil {
 					t.Fatal(err)
 				}

@@ -59,7 +59,7 @@ func (x *tieredPair) drawCheck(t *rapid.T) Check {
 // applyChecked applies a write with checks and compares its outcome with the model.
 func (x *tieredPair) applyChecked(t testing.TB, w pendingWrite) error {
 	t.Helper()
-	data, err := command.EncodeWithLookups(w.cmd, w.found)
+	data, err := command.EncodeIndexed(w.cmd, w.found, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -140,7 +140,7 @@ func TestRangeChecksInLargeMemtable(t *testing.T) {
 	l := newReplica(t, func(o *Options) { o.SealBytes = 1 << 30 }).l
 	index := uint64(0)
 	apply := func(cmd *Command, found Lookups) error {
-		data, err := command.EncodeWithLookups(cmd, found)
+		data, err := command.EncodeIndexed(cmd, found, nil)
 		if err != nil {
 			t.Fatal(err)
 		}

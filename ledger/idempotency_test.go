@@ -26,7 +26,7 @@ func (c *cluster) submit(l *Ledger, cmd *Command) Result {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	data, err := command.EncodeWithLookups(cmd, found)
+	data, err := command.EncodeIndexed(cmd, found, nil)
 	if err != nil {
 		c.t.Fatal(err)
 	}

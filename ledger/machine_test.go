@@ -187,7 +187,7 @@ func (x *machine) bulk(t *rapid.T) {
 func (x *machine) submit(t *rapid.T, cmd *Command) { x.submitFound(t, cmd, Lookups{}) }
 
 func (x *machine) submitFound(t *rapid.T, cmd *Command, found Lookups) {
-	data, err := command.EncodeWithLookups(cmd, found)
+	data, err := command.EncodeIndexed(cmd, found, nil)
 	if err != nil {
 		t.Fatalf("encode: %v", err)
 	}

@@ -83,7 +83,7 @@ func TestCommandRoundTrip(t *testing.T) {
 			t.Fatal(err)
 		}
 		found := drawLookups(t, cmd)
-		data, err := EncodeWithLookups(cmd, found)
+		data, err := EncodeIndexed(cmd, found, nil)
 		if err != nil || !bytes.HasPrefix(data, bare) || len(found.Newest) == 0 && len(data) != len(bare) {
 			t.Fatalf("%d bytes with lookups, %d without, %v", len(data), len(bare), err)
 		}
@@ -226,7 +226,7 @@ func TestInvalidLookupsRejected(t *testing.T) {
 			t.Fatal(err)
 		}
 		want := append(bytes.Clone(bare), c.bytes...)
-		if got, err := EncodeWithLookups(&Write{Ops: c.ops}, c.found); len(c.found.Newest) > 0 &&
+		if got, err := EncodeIndexed(&Write{Ops: c.ops}, c.found, nil); len(c.found.Newest) > 0 &&
 			(c.good && !bytes.Equal(got, want) || c.good != (err == nil) || !c.good && !errors.Is(err, errLookups)) {
 			t.Errorf("%s: encoded as %x, %v, want %x", name, got, err, want)
 		}
@@ -247,7 +247,7 @@ func FuzzDecode(f *testing.F) {
 	}}
 	for _, cmd := range []Write{full, {Ops: full.Ops[1:]}} {
 		for _, found := range []Lookups{{}, {Size: 9, Newest: []Lookup{{true, true, 8}, {}}[:len(cmd.Ops)]}} {
-			data, err := EncodeWithLookups(&cmd, found)
+			data, err := EncodeIndexed(&cmd, found, nil)
 			if err != nil {
 				f.Fatal(err)
 			}
@@ -292,7 +292,7 @@ func FuzzDecode(f *testing.F) {
 		var again []byte
 		switch c.Kind {
 		case KindWrite, KindReconciled, KindExtended:
-			again, err = EncodeWithLookups(&c.Write, c.Lookups)
+			again, err = EncodeIndexed(&c.Write, c.Lookups, nil)
 		case KindReserved:
 			again, err = EncodeReserved(&c.Write, c.Reserved, nil)
 		default:

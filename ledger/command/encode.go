@@ -45,11 +45,8 @@ import (
 // The timestamp is at a fixed offset, so the leader can stamp a command that another member
 // encoded.
 
-// EncodeWrite encodes a write without lookups.
-func EncodeWrite(w *Write) ([]byte, error) { return EncodeWithLookups(w, Lookups{}) }
-
-// EncodeWithLookups encodes a write for a ledger without indexes.
-func EncodeWithLookups(w *Write, found Lookups) ([]byte, error) { return EncodeIndexed(w, found, nil) }
+// EncodeWrite encodes a write without lookups, for a ledger without indexes.
+func EncodeWrite(w *Write) ([]byte, error) { return EncodeIndexed(w, Lookups{}, nil) }
 
 // EncodeIndexed encodes a write, its lookups and its rows in t's indexes, with a zero timestamp. It
 // rejects a write that exceeds an API limit. The caller must enforce any lower configured limits.

@@ -43,7 +43,7 @@ func TestExtendedRoundTrip(t *testing.T) {
 		if w.Checks != nil {
 			found = Lookups{Size: 9, Newest: []Lookup{{true, true, 7}, {}}[:len(w.Checks)]}
 		}
-		data, err := EncodeWithLookups(w, found)
+		data, err := EncodeIndexed(w, found, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
