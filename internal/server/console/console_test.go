@@ -89,13 +89,43 @@ func TestRevalidation(t *testing.T) {
 	}
 }
 
-// TestSize leaves a quarter of the first view's 200 KB for the responses of the API.
+// TestSize leaves a quarter of the first view's 200 KB for the responses of the API. A view loads
+// one of the modules that console.js imports on demand, and at most everything that this imports.
 func TestSize(t *testing.T) {
-	total := 0
-	for _, f := range files() {
-		total += len(f.gzipped)
+	const entry = "/ui/console.js"
+	static, onDemand := importsOf(entry)
+	if len(onDemand) == 0 {
+		t.Fatal("console.js imports no view")
 	}
-	if total > 150_000 {
-		t.Errorf("the compressed files have %d bytes", total)
+	for _, view := range onDemand {
+		isLoaded := map[string]bool{entry: true}
+		for queue := append([]string{view}, static...); len(queue) > 0; queue = queue[1:] {
+			if !isLoaded[queue[0]] {
+				isLoaded[queue[0]] = true
+				now, later := importsOf(queue[0])
+				queue = append(append(queue, now...), later...)
+			}
+		}
+		total := 0
+		for path, f := range files() {
+			if isLoaded[path] || !strings.HasSuffix(path, ".js") {
+				total += len(f.gzipped)
+			}
+		}
+		if total > 150_000 {
+			t.Errorf("the compressed files of %s have %d bytes", view, total)
+		}
 	}
+}
+
+// importsOf returns the paths of the modules that a module imports.
+func importsOf(path string) (static, onDemand []string) {
+	for _, m := range regexp.MustCompile(`(\(?)"\./([^"]+\.js)"`).FindAllStringSubmatch(string(files()[path].plain), -1) {
+		if m[1] == "" {
+			static = append(static, "/ui/"+m[2])
+		} else {
+			onDemand = append(onDemand, "/ui/"+m[2])
+		}
+	}
+	return static, onDemand
 }
