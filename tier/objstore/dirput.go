@@ -106,6 +106,18 @@ func (d *Dir) checkAbsent(name string) error {
 	return ErrExists
 }
 
+// Sync implements Syncer.
+func (d *Dir) Sync(ctx context.Context, key string) error {
+	err := errors.Join(CheckKey(key), ctx.Err())
+	if err == nil {
+		err = d.fs.SyncDir(path.Dir(d.keyPath(key)))
+	}
+	if err != nil {
+		return d.wrapError("sync", key, err)
+	}
+	return nil
+}
+
 // Replace implements Store.
 func (d *Dir) Replace(ctx context.Context, key string, body Body, ifMatch string, opts PutOptions) (Object, error) {
 	if err := CheckReplace(key, body, opts); err != nil {

@@ -58,6 +58,21 @@ type Store interface {
 	Name() string
 }
 
+// A Syncer is a Store in which an object can be visible before it is durable, if its Put has not
+// returned.
+type Syncer interface {
+	// Sync makes an existing object durable.
+	Sync(ctx context.Context, key string) error
+}
+
+// Sync makes an object durable that the caller has found, but has not put.
+func Sync(ctx context.Context, s Store, key string) error {
+	if syncer, ok := s.(Syncer); ok {
+		return syncer.Sync(ctx, key)
+	}
+	return nil
+}
+
 // Limits common to all stores.
 const (
 	MaxReplaceBytes = 4 << 20 // largest object that Replace accepts

@@ -109,3 +109,12 @@ func (f *folder) AbortUpload(ctx context.Context, u objstore.Upload) error {
 	}
 	return d.AbortUpload(ctx, u)
 }
+
+// Sync implements objstore.Syncer.
+func (f *folder) Sync(ctx context.Context, key string) error {
+	d, err := f.open()
+	if err != nil {
+		return err
+	}
+	return d.Sync(ctx, key)
+}
