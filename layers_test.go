@@ -53,29 +53,32 @@ var layers = []map[string]string{
 		"internal/base/runbook":     "condition",
 		"internal/base/evidence":    "merkle tlog",
 		"internal/cluster/identity": "bootstrap merkle raft vfs wal",
-		"internal/storage/index":    "access jsonfilter tlog",
+		"internal/storage/system":   "tlog",
 		"internal/storage/memtable": "merkle tlog",
 		"sign":                      "merkle tlog",
 		"sstable":                   "merkle segfile tlog vfs wire",
 		"tier/objstore":             "backoff merkle metricset segfile tlog vfs wire",
 	},
 	{
-		"internal/security/trust": "plaintext sign tlog vfs",
+		"internal/security/erasure": "system wire",
+		"internal/security/trust":   "plaintext sign tlog vfs",
+		"internal/storage/index":    "access jsonfilter system tlog",
 	},
 	{
-		"client":                 "access backoff certs evidence index jsonfilter merkle plaintext position reload sign tlog trust",
-		"internal/cluster/clock": "merkle sign wire",
-		"internal/server/config": "bootstrap objstore plaintext sign",
-		"ledger/command":         "access index manifest merkle sign tlog wire",
-		"tier/archive":           "manifest merkle objstore sign tlog vfs",
-		"tier/objstore/s3store":  "objstore",
-		"witness":                "merkle metricset sign",
+		"client":                    "access backoff certs evidence index jsonfilter merkle plaintext position reload sign system tlog trust",
+		"internal/cluster/clock":    "merkle sign wire",
+		"internal/security/subject": "erasure objstore plaintext vfs wire",
+		"internal/server/config":    "bootstrap objstore plaintext sign",
+		"ledger/command":            "access index manifest merkle sign tlog wire",
+		"tier/archive":              "manifest merkle objstore sign tlog vfs",
+		"tier/objstore/s3store":     "objstore",
+		"witness":                   "merkle metricset sign",
 	},
 	{
 		"internal/server/request":  "access command jsonfilter tlog",
 		"internal/storage/objopen": "config objstore reload s3store vfs",
 		"ledger": `access command condition hashindex index manifest memtable merkle
-			metricset quota segfile sign sstable tlog vfs`,
+			metricset quota segfile sign sstable system tlog vfs`,
 		"ledger/nodeapi": "client condition identity merkle objstore",
 	},
 	{
@@ -102,18 +105,18 @@ var layers = []map[string]string{
 	},
 	{
 		"httpapi": `access admission clock command condition diag evidence failover feed httpserver jsonfilter logflow
-			index ledger manifest merkle metricset nodeapi objstore position quota request runbook sign tlog vfs`,
+			index ledger manifest merkle metricset nodeapi objstore position quota request runbook sign system tlog vfs`,
 		"internal/admin/audit": `access archive command identity index manifest merkle objstore
-			segfile sign sstable tlog trust vfs`,
+			segfile sign sstable system tlog trust vfs`,
 		"internal/admin/backup": `archive identity ledger manifest merkle node objstore
 			segfile tier tlog vfs`,
-		"internal/admin/bulk":     "access client index tlog",
+		"internal/admin/bulk":     "access client system tlog",
 		"internal/admin/failback": "client identity merkle raft recovery",
 		"internal/admin/fsck": `access archive bootstrap command discovery identity index ledger
 			manifest merkle objstore raft signer sstable tlog vfs wal`,
 		"internal/admin/inspect": `access archive bootstrap command humanize identity ledger
 			manifest objstore raft sstable tlog vfs wal`,
-		"internal/admin/reconcile": "access client command index manifest merkle recovery tlog",
+		"internal/admin/reconcile": "access client command index manifest merkle recovery system tlog",
 		"internal/storage/readonly": `access archive clock condition index ledger merkle metricset
 			nodeapi objstore raft sign tier tlog vfs`,
 	},
@@ -250,7 +253,7 @@ func TestOnlyS3StoreImportsAWSSDK(t *testing.T) {
 func TestPureCores(t *testing.T) {
 	pure := []string{
 		"raft", "merkle", "tlog", "ledger/command", "ledger/manifest", "internal/base/wire", "internal/base/hashindex",
-		"internal/base/position", "internal/cluster/bootstrap", "internal/server/request",
+		"internal/base/position", "internal/cluster/bootstrap", "internal/security/erasure", "internal/server/request",
 	}
 	// These parse times and addresses or name a duration, and need the packages that define those types.
 	exempt := []string{"internal/server/request/address.go", "internal/server/request/time.go",

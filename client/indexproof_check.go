@@ -7,6 +7,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/evidence"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -61,7 +62,7 @@ func (g *shownLeaves) search(key []byte, maxSeq uint64) (int, *tlog.Record) {
 // isIndexRecord reports whether r is a definition, a fence or a row. Only other index records can
 // follow it in a segment.
 func isIndexRecord(r *tlog.Record) bool {
-	return index.IsRecord(r) && r.Op != tlog.OpSegment && index.IsReserved(r.Key)
+	return system.IsRecord(r) && r.Op != tlog.OpSegment && system.IsKey(r.Key)
 }
 
 // checkIndexStatement verifies a document with the key that it names.

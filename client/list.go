@@ -7,7 +7,7 @@ import (
 	"iter"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/internal/storage/system"
 )
 
 // RangeOptions configures [Client.Range]. The scan returns the newest live versions as of its
@@ -127,7 +127,7 @@ func (c *Client) Entries(ctx context.Context, o EntriesOptions) iter.Seq2[*Entry
 		f := localFilter{o.Filter, oldestFirst, o.Limit, o.KeysOnly}
 		o.Filter, o.Limit, o.KeysOnly = nil, 0, !f.needsValues()
 		showsRows := o.IndexRows || f.Op == "" && !f.hasValueConditions()
-		return f.apply(keepEntries(c.Entries(ctx, o), func(e *Entry) bool { return showsRows || e.Principal != index.Principal }))
+		return f.apply(keepEntries(c.Entries(ctx, o), func(e *Entry) bool { return showsRows || e.Principal != system.IndexPrincipal }))
 	}
 	if c.verifiesReads() {
 		return listOf(func(yield func(*Entry) bool) error {

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"context"
 
-	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -68,7 +68,7 @@ func (f *feedChecker) skipTo(ctx context.Context, seq uint64) error {
 }
 
 func (f *feedChecker) selects(r *tlog.Record) bool {
-	if index.IsRecord(r) && !f.rows {
+	if system.IsRecord(r) && !f.rows {
 		return false
 	}
 	return len(f.prefix) == 0 || r.Op != tlog.OpSegment && bytes.HasPrefix(r.Key, f.prefix)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/internal/storage/system"
 )
 
 // Protected reports whether the ledger requires an access key for every request, as far as b knows.
@@ -268,14 +269,14 @@ func (az *authorization) checkWritable(key []byte) error {
 // isIndexKey reports whether key belongs to the indexes. No prefix of an access key covers such a
 // key, because prefixes are UTF-8.
 func (az *authorization) isIndexKey(key []byte) bool {
-	return index.IsReserved(key) && az.backend.Indexes() != nil
+	return system.IsKey(key) && az.backend.Indexes() != nil
 }
 
 // clientEnd returns the end of a key range, lowered to exclude index entries. The caller must have
 // chosen its read point before.
 func (az *authorization) clientEnd(end []byte) []byte {
-	if (end == nil || index.IsReserved(end)) && az.backend.Indexes() != nil {
-		return []byte(index.Root)
+	if (end == nil || system.IsKey(end)) && az.backend.Indexes() != nil {
+		return []byte(system.Root)
 	}
 	return end
 }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/server/feed"
-	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -203,7 +203,7 @@ func (f *filteredWalk) Next() bool {
 
 // matchEntry reports whether e passes the filter. It loads the value if necessary.
 func (f *filteredWalk) matchEntry(e *ledger.Entry) bool {
-	if index.IsRecord(&e.Record) && !f.filter.showsIndexEntries {
+	if system.IsRecord(&e.Record) && !f.filter.showsIndexEntries {
 		return false
 	}
 	spaced := !f.filter.MatchesRecord(&e.Record)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/server/feed"
 	"github.com/scribe-ledger/scribe/internal/server/request"
-	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/internal/storage/system"
 )
 
 // maxLookupTime is how long one response looks up keys. Each key can cost a request to the object
@@ -117,7 +117,7 @@ func (w *listWriter) addVersions(r EntryReader, keys [][]byte, size uint64) erro
 		if err != nil {
 			return err
 		}
-		if e == nil || index.IsRecord(&e.Record) {
+		if e == nil || system.IsRecord(&e.Record) {
 			w.buf = append(append(w.buf, comma...), "null"...)
 			continue
 		}

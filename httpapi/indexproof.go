@@ -10,6 +10,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/evidence"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/merkle"
 )
@@ -132,7 +133,7 @@ func (r *indexProofRequest) awaitProvable(q *query, size uint64) error {
 	d := r.opts.Definition
 	start, end := []byte(d.Prefix), access.After(d.Prefix)
 	if end == nil {
-		end = []byte(index.Root)
+		end = []byte(system.Root)
 	}
 	if at := r.opts.AtMost; at > 0 && at <= max(size, r.backend.Manifest().TreeSize) {
 		end = start // newer versions need not become provable

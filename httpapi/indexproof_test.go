@@ -17,6 +17,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -168,7 +169,7 @@ func TestProvenQueriesEqualPlainOnes(t *testing.T) {
 		}
 		x.checkEvidenceOfQuery(plain, proven, x.drawQuery(t))
 
-		keys := client.RangeOptions{Start: rapid.SampledFrom([]string{"", "e", index.Root + "\x02\x00"}).Draw(t, "start"), PageSize: 4}
+		keys := client.RangeOptions{Start: rapid.SampledFrom([]string{"", "e", system.Root + "\x02\x00"}).Draw(t, "start"), PageSize: 4}
 		want, err := describeList(plain.Range(ctx, keys))
 		if got, provenErr := describeList(proven.Range(ctx, keys)); err != nil || provenErr != nil || !slices.Equal(got, want) {
 			t.Fatalf("%+v:\ngot  %q, %v\nwant %q, %v", keys, got, provenErr, want, err)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -16,7 +17,7 @@ var errRevealsRow = errors.New("the proof would reveal an index row, because a s
 
 func isRowRecord(record []byte) bool {
 	r, err := tlog.ParseRecord(record)
-	return err != nil || index.IsRecord(&r) && index.IsRow(r.Key)
+	return err != nil || system.IsRecord(&r) && index.IsRow(r.Key)
 }
 
 // endsWithRow reports whether a run has a row. Rows sort last.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -92,8 +92,8 @@ func (a *applier) evaluateChecks(checks []Check, size uint64, older []Lookup) er
 func withoutIndexEntries(checks []Check) []Check {
 	checks = slices.Clone(checks)
 	for i, c := range checks {
-		if c.IsRange && (len(c.End) == 0 || index.IsReserved(c.End)) {
-			checks[i].End = []byte(index.Root)
+		if c.IsRange && (len(c.End) == 0 || system.IsKey(c.End)) {
+			checks[i].End = []byte(system.Root)
 		}
 	}
 	return checks

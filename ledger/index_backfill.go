@@ -3,6 +3,7 @@ package ledger
 import (
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -25,7 +26,7 @@ func (l *Ledger) NextBackfill(x *index.Index, limit int) ([]byte, error) {
 	}
 	span := KeySpan{Start: []byte(x.Prefix), End: access.After(x.Prefix)}
 	if span.End == nil {
-		span.End = []byte(index.Root)
+		span.End = []byte(system.Root)
 	}
 	it, err := l.Entries(EntriesOptions{From: f.From, End: f.To, Only: &Selection{Spans: []KeySpan{span}}})
 	if err != nil {

@@ -3,6 +3,7 @@ package ledger
 import (
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/internal/storage/memtable"
+	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -92,7 +93,7 @@ func (a *applier) appendRows(c *command.Command, base uint64, now int64) {
 		row := index.Row{Index: d.Index, Key: d.Key, Seq: base + d.Position, HasSiblings: len(d.Tuples) > 1}
 		for _, row.Tuple = range d.Tuples {
 			for s.fences.place(a.next) {
-				a.appendIndexEntry(tlog.OpPut, []byte(index.FenceKey), now)
+				a.appendIndexEntry(tlog.OpPut, []byte(system.FenceKey), now)
 			}
 			s.key = row.AppendKey(s.key[:0])
 			a.appendIndexEntry(tlog.OpPut, s.key, now)
@@ -102,7 +103,7 @@ func (a *applier) appendRows(c *command.Command, base uint64, now int64) {
 
 // appendIndexEntry appends an entry without a value.
 func (a *applier) appendIndexEntry(op tlog.Op, key []byte, now int64) {
-	a.append(&Entry{Record: tlog.Record{Op: op, Seq: a.next, Time: now, Key: key, Principal: index.Principal}}, false)
+	a.append(&Entry{Record: tlog.Record{Op: op, Seq: a.next, Time: now, Key: key, Principal: system.IndexPrincipal}}, false)
 }
 
 // countNotJSON counts a put that the ledger appends without rows, because its value is not JSON.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/internal/storage/memtable"
+	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -24,11 +25,11 @@ func (l *Ledger) CheckAddIndex(d index.Definition) (exists bool, err error) {
 	return t.CheckAdd(d)
 }
 
-// lastReservedKey returns the greatest key from index.Root on that was ever written, or nil. It
+// lastReservedKey returns the greatest key from system.Root on that was ever written, or nil. It
 // performs no I/O.
 func (v *view) lastReservedKey() (last []byte) {
 	consider := func(key []byte) {
-		if index.IsReserved(key) && bytes.Compare(key, last) > 0 {
+		if system.IsKey(key) && bytes.Compare(key, last) > 0 {
 			last = bytes.Clone(key)
 		}
 	}
@@ -40,7 +41,7 @@ func (v *view) lastReservedKey() (last []byte) {
 		memtables = append(memtables, s.mem)
 	}
 	for _, m := range memtables {
-		source := newMemtableSource(m, &ScanOptions{Start: []byte(index.Root), Reverse: true, AsOf: ^uint64(0), allDeletes: true})
+		source := newMemtableSource(m, &ScanOptions{Start: []byte(system.Root), Reverse: true, AsOf: ^uint64(0), allDeletes: true})
 		if source.Next() {
 			consider(source.Entry().Key)
 		}
@@ -90,5 +91,5 @@ func (a *applier) applyBackfill(c *command.Command, now int64) error {
 func (a *applier) appendDefinition(x *index.Index, now int64) {
 	value := x.Encode(x.Ready)
 	a.append(&Entry{Value: value, Record: tlog.Record{Op: tlog.OpPut, Seq: a.next, Time: now, Key: index.DefinitionKey(x.Name),
-		ContentType: index.DefinitionType, Principal: index.Principal, ValueSize: uint64(len(value))}}, false)
+		ContentType: index.DefinitionType, Principal: system.IndexPrincipal, ValueSize: uint64(len(value))}}, false)
 }

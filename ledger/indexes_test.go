@@ -6,15 +6,16 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/internal/storage/memtable"
+	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/ledger/command"
 )
 
-// TestIndexesClaimRoot checks that keys from index.Root on belong either to clients or to indexes.
+// TestIndexesClaimRoot checks that keys from system.Root on belong either to clients or to indexes.
 func TestIndexesClaimRoot(t *testing.T) {
 	f, _ := index.NewField("a", index.Text)
 	d := index.Definition{Name: "by-a", Fields: []index.Field{f}}
 	add, _ := command.EncodeAddIndex("", d)
-	const key = index.Root + "k"
+	const key = system.Root + "k"
 	var l *Ledger
 	apply := func(data []byte, want error) {
 		t.Helper()

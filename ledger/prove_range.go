@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
 )
@@ -99,7 +99,7 @@ func (l *Ledger) ProveRange(opts RangeProofOptions, cover Cover) (_ *RangeProof,
 // range, because its right neighbor shows that only index entries follow. The caller must already
 // have its chain.
 func (l *Ledger) withoutIndexes(start, end []byte) (_, _ []byte) {
-	table, root := l.Indexes(), []byte(index.Root)
+	table, root := l.Indexes(), []byte(system.Root)
 	if table.Hides(start) {
 		start = root
 	}

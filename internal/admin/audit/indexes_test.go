@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -88,7 +89,7 @@ func TestWrongRowsAreFound(t *testing.T) {
 			return ok && seq == document
 		})]
 	}
-	fence := func(e *sstable.Entry) { e.Key, e.Principal = []byte(index.FenceKey), index.Principal }
+	fence := func(e *sstable.Entry) { e.Key, e.Principal = []byte(system.FenceKey), system.IndexPrincipal }
 	become := func(o *sstable.Entry) func(*sstable.Entry) {
 		return func(e *sstable.Entry) { e.Key, e.Principal, e.ContentType = o.Key, o.Principal, o.ContentType }
 	}
@@ -109,7 +110,7 @@ func TestWrongRowsAreFound(t *testing.T) {
 			become(rowOf(recent))(e)
 			e.Op, e.ContentType = tlog.OpDelete, ""
 		}}, "not a valid definition or row", &spare},
-		"hidden key": {changes{spare: func(e *sstable.Entry) { e.Key = []byte(index.Root + "a") }}, "not a valid definition or row", &spare},
+		"hidden key": {changes{spare: func(e *sstable.Entry) { e.Key = []byte(system.Root + "a") }}, "not a valid definition or row", &spare},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := l.feed(func(e *sstable.Entry) {
@@ -144,10 +145,10 @@ func TestWrongRowsAreFound(t *testing.T) {
 func TestFenceWithoutIndexIsFound(t *testing.T) {
 	l := newLedger(t)
 	spare := l.Put("spare", nil)
-	l.Put(index.Root+"hidden", nil)
+	l.Put(system.Root+"hidden", nil)
 	f := l.feed(func(e *sstable.Entry) {
 		if e.Seq == spare {
-			e.Key, e.Principal = []byte(index.FenceKey), index.Principal
+			e.Key, e.Principal = []byte(system.FenceKey), system.IndexPrincipal
 		}
 	})
 	if r := f.runAudit(f.auditor(nil, Options{})); len(r.Findings) != 1 || r.Findings[0].Kind != KindIndex {

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 
 	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -50,7 +51,7 @@ type rowTally struct {
 	changes  []indexChange
 	lastID   uint32  // the greatest index ID of a row; at least 1 after a fence
 	lastRow  uint64  // the seq of such an entry
-	invalid  *uint64 // the seq of an entry that does not belong under index.Root
+	invalid  *uint64 // the seq of an entry that does not belong under system.Root
 	buffer   []byte
 }
 
@@ -68,7 +69,7 @@ func (t *rowTally) empty() rowTally { return rowTally{known: t.known, from: t.fr
 
 // addStored is like add for an entry of a segment, which lacks its value if that is large.
 func (t *rowTally) addStored(segment *sstable.Table, e *sstable.Entry) error {
-	if uint64(len(e.Value)) < e.ValueSize && (index.IsRecord(&e.Record) || t.known.covers(e.Key)) {
+	if uint64(len(e.Value)) < e.ValueSize && (system.IsRecord(&e.Record) || t.known.covers(e.Key)) {
 		whole, err := segment.GetBySeq(e.Seq, false)
 		if err != nil {
 			return err
@@ -85,10 +86,10 @@ func (t *rowTally) addStored(segment *sstable.Table, e *sstable.Entry) error {
 func (t *rowTally) add(e *sstable.Entry) {
 	switch {
 	case e.Seq < t.from || e.Seq >= t.to:
-	case index.IsRecord(&e.Record):
+	case system.IsRecord(&e.Record):
 		t.addIndexEntry(e)
 	case t.known == nil:
-	case index.IsReserved(e.Key):
+	case system.IsKey(e.Key):
 		t.invalid = new(e.Seq)
 	case e.Op == tlog.OpPut:
 		t.addDocument(e)
@@ -117,7 +118,7 @@ func (t *rowTally) addIndexEntry(e *sstable.Entry) {
 		return
 	}
 	id, document, isRow := index.RowHeader(e.Key)
-	if e.Op != tlog.OpPut || e.ValueSize > 0 || !isRow && string(e.Key) != index.FenceKey {
+	if e.Op != tlog.OpPut || e.ValueSize > 0 || !isRow && string(e.Key) != system.FenceKey {
 		t.invalid = new(e.Seq)
 		return
 	}

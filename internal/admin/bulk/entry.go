@@ -9,7 +9,7 @@ import (
 
 	"github.com/tidwall/gjson"
 
-	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/internal/storage/system"
 )
 
 // maxTextBytes is the longest value that is written as text. Escaping a longer one could exceed
@@ -25,7 +25,7 @@ func parseEntry(object []byte) (rec Record, wanted bool, err error) {
 	if err != nil {
 		return rec, false, err
 	}
-	if fields["principal"].Str == index.Principal {
+	if fields["principal"].Str == system.IndexPrincipal {
 		return rec, false, nil
 	}
 	switch op := fields["op"].String(); op {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/tidwall/gjson"
 
-	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/internal/storage/system"
 )
 
 // MaxRecordBytes is the maximum size of a record in a file. It fits the largest ledger value in
@@ -124,7 +124,7 @@ func (r *reader) emitObject(object []byte, line int) error {
 	case r.Key == nil:
 		switch rec, wanted, err = parseEntry(object); {
 		case err != nil || wanted:
-		case gjson.GetBytes(object, "principal").Str == index.Principal:
+		case gjson.GetBytes(object, "principal").Str == system.IndexPrincipal:
 			r.notef("line %d: skipped the ledger's own index entries", line)
 		default:
 			r.notef("line %d: skipped the ledger's own segment entries", line)

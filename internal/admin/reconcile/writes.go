@@ -9,6 +9,7 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -95,7 +96,7 @@ func (r *writeReader) nextRow() (*Row, error) {
 		case err != nil:
 			return nil, err
 		case e.Seq < r.tail.Common || e.Op == tlog.OpSegment:
-		case !index.IsRecord(&e.Record):
+		case !system.IsRecord(&e.Record):
 			return &Row{Origin: originOf(r.tail.TailHeader, e), Value: e.Value, State: r.tail.initialState(e)}, nil
 		case changedIndex(e) != "":
 			return &Row{Origin: originOf(r.tail.TailHeader, e), Value: e.Value, State: IndexChange, Index: changedIndex(e)}, nil

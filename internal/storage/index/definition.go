@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/scribe-ledger/scribe/internal/base/jsonfilter"
+	"github.com/scribe-ledger/scribe/internal/storage/system"
 )
 
 // Limits of definitions.
@@ -83,7 +84,7 @@ func (d *Definition) Validate() error {
 		return fmt.Errorf("an index must have 1 to %d fields, got %d", MaxFields, len(d.Fields))
 	case len(d.Prefix) > MaxPrefixBytes:
 		return fmt.Errorf("the prefix of an index can have at most %d bytes, got %d", MaxPrefixBytes, len(d.Prefix))
-	case IsReserved([]byte(d.Prefix)):
+	case system.IsKey([]byte(d.Prefix)):
 		return errors.New("the prefix is reserved for index entries")
 	}
 	for i, f := range d.Fields {
@@ -96,7 +97,7 @@ func (d *Definition) Validate() error {
 
 // Covers reports whether a put of key is a document of the index.
 func (d *Definition) Covers(key []byte) bool {
-	return len(key) >= len(d.Prefix) && string(key[:len(d.Prefix)]) == d.Prefix && !IsReserved(key)
+	return len(key) >= len(d.Prefix) && string(key[:len(d.Prefix)]) == d.Prefix && !system.IsKey(key)
 }
 
 // DefinitionType is the content type of a definition's entry.

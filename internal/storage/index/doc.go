@@ -8,8 +8,7 @@
 //
 // # Invariants
 //
-//   - The keys from [Root] on belong to indexes once the first index is added. Their entries have
-//     the principal [Principal], which no client can have.
+//   - Definitions and rows are the entries of package system with the principal of indexes.
 //   - An index has exactly one row for each [Tuple] of each version of a document, once it is ready.
 //     The rows of a write precede its documents, so this holds for every later size of the ledger.
 //   - The tuples of a value are part of the stored format: [Definition.Tuples] must not change.

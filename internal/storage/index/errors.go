@@ -3,6 +3,8 @@ package index
 import (
 	"errors"
 	"fmt"
+
+	"github.com/scribe-ledger/scribe/internal/storage/system"
 )
 
 // The reasons why an index cannot be added or dropped.
@@ -13,10 +15,10 @@ var (
 )
 
 // A RootInUseError indicates that a ledger cannot have indexes, because a client has written a key
-// with the prefix Root.
+// with the prefix system.Root.
 type RootInUseError struct{ Key []byte }
 
 func (e *RootInUseError) Error() string {
 	return fmt.Sprintf("cannot add an index: indexes need the keys that start with %d bytes 0xFF, and the ledger has the key %.80q",
-		len(Root), e.Key)
+		len(system.Root), e.Key)
 }

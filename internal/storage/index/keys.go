@@ -4,41 +4,20 @@ import (
 	"bytes"
 	"encoding/binary"
 
-	"github.com/scribe-ledger/scribe/tlog"
+	"github.com/scribe-ledger/scribe/internal/storage/system"
 )
-
-// Root is the prefix of all index entries. Every key that sorts after it starts with it, so a key
-// range excludes them by ending at Root.
-const Root = "\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff"
-
-// Principal is the principal of all index entries. It is not a valid name for an access key.
-const Principal = ":index"
-
-const (
-	definitionPrefix = Root + "\x00"
-	// FenceKey is the key of empty entries that precede the rows of each sorted tree. A proof for a
-	// client's keys then shows a fence as its neighbor, and not a row with its field values.
-	FenceKey  = Root + "\x01"
-	rowPrefix = Root + "\x02"
-)
-
-// IsRecord reports whether r is a definition, a fence or a row.
-func IsRecord(r *tlog.Record) bool { return r.Principal == Principal && IsReserved(r.Key) }
-
-// IsReserved reports whether key has the prefix Root.
-func IsReserved(key []byte) bool { return len(key) >= len(Root) && string(key[:len(Root)]) == Root }
 
 // IsRow reports whether key, which must be that of an index entry, is the key of a row.
 func IsRow(key []byte) bool {
-	return len(key) >= len(rowPrefix) && string(key[:len(rowPrefix)]) == rowPrefix
+	return len(key) >= len(system.RowPrefix) && string(key[:len(system.RowPrefix)]) == system.RowPrefix
 }
 
 // DefinitionKey returns the key of the entries that define the named index.
-func DefinitionKey(name string) []byte { return []byte(definitionPrefix + name) }
+func DefinitionKey(name string) []byte { return []byte(system.DefinitionPrefix + name) }
 
 // DefinitionName reverses DefinitionKey.
 func DefinitionName(key []byte) (name string, ok bool) {
-	rest, ok := bytes.CutPrefix(key, []byte(definitionPrefix))
+	rest, ok := bytes.CutPrefix(key, []byte(system.DefinitionPrefix))
 	if !ok {
 		return "", false
 	}
@@ -58,12 +37,12 @@ type Row struct {
 }
 
 const (
-	rowHeaderBytes  = len(rowPrefix) + 4
+	rowHeaderBytes  = len(system.RowPrefix) + 4
 	rowTrailerBytes = 8 + 1
 )
 
 func appendRowHeader(dst []byte, index uint32) []byte {
-	return binary.BigEndian.AppendUint32(append(dst, rowPrefix...), index)
+	return binary.BigEndian.AppendUint32(append(dst, system.RowPrefix...), index)
 }
 
 // AppendKey appends the key of the row's entry. The entry's value is empty.
@@ -83,10 +62,10 @@ func RowKeyBytes(tuple Tuple, key []byte) int {
 
 // RowHeader returns the index and the document's seq in a row's key, without a definition.
 func RowHeader(key []byte) (index uint32, seq uint64, ok bool) {
-	if len(key) < rowHeaderBytes+rowTrailerBytes || string(key[:len(rowPrefix)]) != rowPrefix {
+	if len(key) < rowHeaderBytes+rowTrailerBytes || string(key[:len(system.RowPrefix)]) != system.RowPrefix {
 		return 0, 0, false
 	}
-	return binary.BigEndian.Uint32(key[len(rowPrefix):]), binary.BigEndian.Uint64(key[len(key)-rowTrailerBytes:]), true
+	return binary.BigEndian.Uint32(key[len(system.RowPrefix):]), binary.BigEndian.Uint64(key[len(key)-rowTrailerBytes:]), true
 }
 
 // Group returns the prefix that a row's key shares with the rows of the same tuple and document.

@@ -3,6 +3,8 @@ package index
 import (
 	"bytes"
 	"slices"
+
+	"github.com/scribe-ledger/scribe/internal/storage/system"
 )
 
 // An Index is a definition and its state.
@@ -20,7 +22,7 @@ type Index struct {
 }
 
 // A Table is the replicated state of a ledger's indexes. It is immutable once it is shared. The nil
-// Table is that of a ledger that never had an index, in which keys from Root on are ordinary keys.
+// Table is that of a ledger that never had an index, in which keys from system.Root on are ordinary keys.
 type Table struct {
 	indexes []Index // in the order of their IDs
 	lastID  uint32
@@ -56,7 +58,7 @@ func (t *Table) find(matches func(*Index) bool) *Index {
 }
 
 // Hides reports whether key belongs to the indexes, and not to the ledger's clients.
-func (t *Table) Hides(key []byte) bool { return t != nil && IsReserved(key) }
+func (t *Table) Hides(key []byte) bool { return t != nil && system.IsKey(key) }
 
 // Revision identifies the set of definitions. It is 0 if and only if the set is empty.
 func (t *Table) Revision() uint64 {

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
@@ -60,13 +60,13 @@ func TestIndexRoutes(t *testing.T) {
 	c.want(400, "GET /v1/index/i?cursor="+cursor, "different query")
 }
 
-var escapedRoot = escape(index.Root)
+var escapedRoot = escape(system.Root)
 
 func TestRootIsOrdinaryUntilClaimed(t *testing.T) {
 	c := startNode(t)
 	c.want(201, "PUT /v1/kv/"+escapedRoot+"x mine")
 	c.want(200, "GET /v1/kv/"+escapedRoot+"x", "mine")
-	c.wantKeys("/v1/range?start=g", index.Root+"x")
+	c.wantKeys("/v1/range?start=g", system.Root+"x")
 	c.want(409, `POST /v1/admin/indexes {"name":"i","fields":[{"path":"a"}]}`, "index_conflict")
 }
 
@@ -76,7 +76,7 @@ func countIndexEntries(t *testing.T, list iter.Seq2[*client.Entry, error]) (n in
 		if testkit.NoError(t, err); e.Key == "last" && e.Size > 0 {
 			break
 		}
-		if e.Principal == index.Principal {
+		if e.Principal == system.IndexPrincipal {
 			n++
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -23,14 +24,16 @@ func define(id uint32, name string, fields ...string) *index.Definition {
 
 func (l *ledger) appendIndexEntry(op tlog.Op, key, value []byte) *entry {
 	e := l.append(op, string(key), value)
-	e.Principal = index.Principal
+	e.Principal = system.IndexPrincipal
 	return e
 }
 
-func (e *entry) isIndexEntry() bool { return e.Principal == index.Principal && index.IsReserved(e.Key) }
+func (e *entry) isIndexEntry() bool {
+	return e.Principal == system.IndexPrincipal && system.IsKey(e.Key)
+}
 
 func (l *ledger) fence() *ledger {
-	l.appendIndexEntry(tlog.OpPut, []byte(index.FenceKey), nil)
+	l.appendIndexEntry(tlog.OpPut, []byte(system.FenceKey), nil)
 	return l
 }
 
@@ -187,7 +190,7 @@ func (a answer) result() object {
 		} else if e.Op != tlog.OpSegment && !e.isIndexEntry() {
 			keys[string(e.Key)] = true
 		}
-		if bytes.HasPrefix(e.Key, []byte(index.Root+"\x02")) && !a.span().Contains(e.Key) {
+		if bytes.HasPrefix(e.Key, []byte(system.Root+"\x02")) && !a.span().Contains(e.Key) {
 			otherRows++
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -213,8 +214,8 @@ func forgePages(s *suite) {
 	s.rejectFile("page as an evidence file", a.paged(nil, boundary).file(), "one page")
 	s.rejectAnswer("page that is the whole span", a.paged(nil, nil), part)
 	s.rejectAnswer("empty page", a.paged(boundary, boundary), part)
-	s.rejectAnswer("page that begins before the span", a.paged([]byte(index.Root), boundary), part)
-	s.rejectAnswer("page that ends after the span", a.paged(boundary, []byte(index.Root+"\x03")), part)
+	s.rejectAnswer("page that begins before the span", a.paged([]byte(system.Root), boundary), part)
+	s.rejectAnswer("page that ends after the span", a.paged(boundary, []byte(system.Root+"\x03")), part)
 	page := a.paged(nil, boundary)
 	s.rejectFile("page removed without the id", page.file().without("page"), "differ from the file's id")
 	forgeFields(s, "", page.request(), page.file(), "page.")
@@ -259,12 +260,12 @@ func fenceVectors(s *suite, prove func(l *ledger, start string, positions ...int
 	l := new(ledger).put("a").fence().write(byColor, "d/a", green).seal() // a, d/a, fence, row
 	accept("fence as the right neighbor", l, "", 0, 1, 2)
 	accept("definition as the right neighbor", single(), "", 0, 1)
-	accept("range inside the keys of indexes", l, index.Root+"\x02", 1, 2)
+	accept("range inside the keys of indexes", l, system.Root+"\x02", 1, 2)
 	reject("gap before a fence", l, "more records between leaves", 0, 2)
-	client := new(ledger).put("a", index.FenceKey, index.Root+"z").seal()
+	client := new(ledger).put("a", system.FenceKey, system.Root+"z").seal()
 	accept("keys from the root on without an index", client, "", 0, 1, 2)
 	reject("client's key that looks like a fence", client, "more records after leaf 1", 0, 1)
 	named := new(ledger).put("a", "b")
-	named.entries[0].Principal = index.Principal
+	named.entries[0].Principal = system.IndexPrincipal
 	reject("principal of indexes on an ordinary key", named.seal(), "more records after leaf 0", 0)
 }

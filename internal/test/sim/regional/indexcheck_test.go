@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -227,7 +228,7 @@ func readDocuments(l *ledger.Ledger) (versions []version, rows map[uint32]uint64
 		case isRow:
 			rows[id]++
 			rowSeqs = append(rowSeqs, e.Seq)
-		case string(e.Key) == index.FenceKey:
+		case string(e.Key) == system.FenceKey:
 			fenceSeqs = append(fenceSeqs, e.Seq)
 		case bytes.HasPrefix(e.Key, []byte("doc/")):
 			versions = append(versions, newVersion(e))
