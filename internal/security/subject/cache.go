@@ -1,0 +1,99 @@
+package subject
+
+import (
+	"slices"
+	"time"
+
+	"github.com/maypok86/otter/v2"
+
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+)
+
+const (
+	// cacheBytes limits the heap of the cached keys. It holds about 90,000 subjects.
+	cacheBytes = 24 << 20
+	// cacheTTL limits how long a key stays in use after the store has lost it, and how long an erased
+	// key stays in the memory of a member that is cut off.
+	cacheTTL = 5 * time.Minute
+
+	subjectOverhead = 160 // of the cache's node and table, and of a cachedSubject
+	keyOverhead     = 96
+)
+
+// A cachedSubject is immutable.
+type cachedSubject struct {
+	keys     []*Key // nearly always one
+	writable *Key   // one of keys that a barrier has cleared for writes, or nil
+}
+
+// A cache holds the keys of recently used subjects. It may hold erased keys, so its users must check
+// the subject's status.
+type cache struct {
+	subjects *otter.Cache[erasure.SubjectID, cachedSubject]
+}
+
+func newCache() *cache {
+	return &cache{otter.Must(&otter.Options[erasure.SubjectID, cachedSubject]{
+		MaximumWeight: cacheBytes,
+		Weigher: func(_ erasure.SubjectID, s cachedSubject) uint32 {
+			return uint32(subjectOverhead + len(s.keys)*(keyOverhead+len(s.keys[0].Name)))
+		},
+		ExpiryCalculator: otter.ExpiryCreating[erasure.SubjectID, cachedSubject](cacheTTL),
+	})}
+}
+
+// key returns a cached key, or nil.
+func (c *cache) key(id erasure.KeyID) *Key {
+	s, _ := c.subjects.GetIfPresent(id.Subject)
+	for _, k := range s.keys {
+		if k.ID == id {
+			return k
+		}
+	}
+	return nil
+}
+
+// writable returns the key for a subject's writes, or nil.
+func (c *cache) writable(id erasure.SubjectID) *Key {
+	s, _ := c.subjects.GetIfPresent(id)
+	return s.writable
+}
+
+func (c *cache) add(k *Key, isWritable bool) {
+	c.subjects.Compute(k.ID.Subject, func(s cachedSubject, _ bool) (cachedSubject, otter.ComputeOp) {
+		s.keys = append(slices.DeleteFunc(slices.Clone(s.keys), func(old *Key) bool { return old.ID == k.ID }), k)
+		if isWritable {
+			s.writable = k
+		}
+		return s, otter.WriteOp
+	})
+}
+
+// remember caches a key unless it is erased, and reports whether it did. The status is read last, so
+// either that or Forget sees a concurrent erasure.
+func (k *Keys) remember(key *Key, isWritable bool) (bool, error) {
+	k.cache.add(key, isWritable)
+	status, err := k.status(key.ID.Subject)
+	if err != nil || status.IsErased(key.ID) {
+		k.Forget(key.ID.Subject)
+		return false, err
+	}
+	return true, nil
+}
+
+// Forget drops a subject's keys from the cache. A node calls it after it has applied a change of the
+// subject's status.
+func (k *Keys) Forget(id erasure.SubjectID) { k.cache.subjects.Invalidate(id) }
+
+// ForgetAll empties the cache. A node calls it after it has skipped changes with a snapshot.
+func (k *Keys) ForgetAll() { k.cache.subjects.InvalidateAll() }
+
+// Cached returns the number of subjects whose keys are cached.
+func (k *Keys) Cached() int { return k.cache.subjects.EstimatedSize() }
+
+func (k *Keys) status(id erasure.SubjectID) (erasure.Status, error) {
+	if !k.ledger.Erasure().HasStatuses() {
+		return erasure.Status{}, nil
+	}
+	return k.ledger.SubjectStatus(id)
+}

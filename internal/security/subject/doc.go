@@ -1,0 +1,26 @@
+// Package subject encrypts values under the keys of their subjects, and erases them by destroying
+// those keys. Package erasure defines what the ledger stores; docs/reference/format/erasure.md has
+// the formats of both.
+//
+// A [Store] holds the keys as immutable objects outside the ledger, wrapped by a keyring that a
+// master key protects. [Keys] joins a Store to a [Ledger]: it caches keys, chooses them for writes,
+// gives each request a [Reader], and carries out erasures.
+//
+// An erasure has three steps. The ledger records the order, the keys are deleted from the store, and
+// the ledger records the completion. [Keys.Resume] repeats the last two after a crash.
+//
+// # Invariants
+//
+//   - A key is durable in the store before it encrypts a value.
+//   - A key first encrypts a value after a read barrier has shown that it is not erased. Any later
+//     order is therefore followed by a listing that finds the key.
+//   - Only keys of generations that the ledger has erased are deleted. A delayed deletion cannot
+//     reach a newer key.
+//   - A cached key decrypts only for a request that has passed a read barrier. Other requests read the
+//     key from the store. So no request that starts after an erasure is complete returns its values,
+//     even on a member that is cut off, and no clock is involved.
+//   - Only a Status in the ledger makes a value erased. A key that is merely absent is an error.
+//   - No error contains a subject's name, a value or a key.
+//
+// All methods are safe for concurrent use, except those of a Reader.
+package subject

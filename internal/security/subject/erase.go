@@ -1,0 +1,137 @@
+package subject
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+)
+
+// A Description is what the ledger and the key store know about a subject.
+type Description struct {
+	erasure.Status
+	LiveKeys int // keys that are not erased
+}
+
+// Describe returns the current description of a subject, or ErrUnknown.
+func (k *Keys) Describe(ctx context.Context, id erasure.SubjectID) (d Description, err error) {
+	if _, err := k.currentKeyring(ctx); err != nil {
+		return d, err
+	}
+	if d.Status, err = k.status(id); err != nil {
+		return d, err
+	}
+	v, err := k.knownInventory(ctx, id, d.Status)
+	if err == nil {
+		d.LiveKeys = len(slices.DeleteFunc(v.keys, d.IsErased))
+	}
+	return d, err
+}
+
+// knownInventory returns ErrUnknown for a subject without a trace. Its name was probably mistyped, so
+// an erasure or a hold must not appear to succeed.
+func (k *Keys) knownInventory(ctx context.Context, id erasure.SubjectID, s erasure.Status) (*inventory, error) {
+	v, err := k.store.inventory(ctx, id)
+	if err == nil && len(v.keys) == 0 && v.destroyed == 0 && s == (erasure.Status{}) {
+		return nil, ErrUnknown
+	}
+	return v, err
+}
+
+// Erase erases every value that was written for a subject before the call, and returns once the
+// completion is recorded. It returns ErrHold or ErrUnknown before it has changed anything. After
+// another error, the erasure may have been ordered, and then Resume completes it.
+//
+// Each call erases one more generation, even if that has no key. The store may have lost the key,
+// and a restore must not bring it back.
+func (k *Keys) Erase(ctx context.Context, id erasure.SubjectID) (erasure.Status, error) {
+	if _, err := k.update(ctx, id, func(s erasure.Status) (erasure.Status, error) {
+		v, err := k.knownInventory(ctx, id, s)
+		if err == nil {
+			s.Erased = v.liveGeneration(s)
+		}
+		return s, err
+	}); err != nil {
+		return erasure.Status{}, err
+	}
+	return k.complete(ctx, id)
+}
+
+// Replay brings a subject's status up to one that another copy of the ledger has recorded. It never
+// releases a hold, and returns ErrHold if one prevents the erasure.
+func (k *Keys) Replay(ctx context.Context, id erasure.SubjectID, other erasure.Status) (erasure.Status, error) {
+	if _, err := k.update(ctx, id, func(s erasure.Status) (erasure.Status, error) {
+		s.Erased, s.Hold = max(s.Erased, other.Erased), s.Hold || other.Hold
+		return s, nil
+	}); err != nil {
+		return erasure.Status{}, err
+	}
+	return k.complete(ctx, id)
+}
+
+// SetHold places or releases a legal hold. It can return ErrUnknown.
+func (k *Keys) SetHold(ctx context.Context, id erasure.SubjectID, hold bool) (erasure.Status, error) {
+	return k.update(ctx, id, func(s erasure.Status) (_ erasure.Status, err error) {
+		if s == (erasure.Status{}) {
+			_, err = k.knownInventory(ctx, id, s)
+		}
+		s.Hold = hold
+		return s, err
+	})
+}
+
+// Resume completes the erasures that are pending.
+func (k *Keys) Resume(ctx context.Context) error {
+	for _, id := range k.ledger.Erasure().Pending {
+		if _, err := k.complete(ctx, id); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// complete destroys a subject's erased keys and records that.
+func (k *Keys) complete(ctx context.Context, id erasure.SubjectID) (erasure.Status, error) {
+	ordered, err := k.status(id)
+	if err != nil || ordered.Erased == 0 {
+		return ordered, err
+	}
+	// Deleting from an unmounted or foreign store would succeed, and destroy nothing.
+	if _, err := k.reloadKeyring(ctx, k.ring.Load()); err != nil {
+		return ordered, err
+	}
+	if err := k.store.destroy(ctx, id, ordered.Erased); err != nil {
+		return ordered, err
+	}
+	return k.update(ctx, id, func(s erasure.Status) (erasure.Status, error) {
+		s.Destroyed = max(s.Destroyed, ordered.Erased)
+		return s, nil
+	})
+}
+
+// update replaces a subject's current status with the result of change, which it calls again if
+// another change is applied first.
+func (k *Keys) update(ctx context.Context, id erasure.SubjectID, change func(erasure.Status) (erasure.Status, error),
+) (erasure.Status, error) {
+	for {
+		if _, err := k.currentKeyring(ctx); err != nil {
+			return erasure.Status{}, err
+		}
+		revision := k.ledger.Erasure().Revision
+		old, err := k.status(id)
+		if err != nil {
+			return old, err
+		}
+		next, err := change(old)
+		switch {
+		case err != nil || next == old:
+			return old, err
+		case !next.CanFollow(old):
+			return old, ErrHold
+		}
+		if err := k.ledger.ChangeErasure(ctx, erasure.Change{Revision: revision, Subject: id, Status: next}); !errors.Is(err, erasure.ErrStale) {
+			return next, err
+		}
+	}
+}

@@ -1,0 +1,45 @@
+package subject
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+)
+
+var (
+	// ErrErased indicates that the ledger records the erasure of a value's key.
+	ErrErased = errors.New("the value was erased")
+	// ErrCorrupt indicates that a value or a key fails authentication.
+	ErrCorrupt = errors.New("authentication failed")
+	// ErrUnknown indicates that a subject has neither a key nor a status.
+	ErrUnknown = errors.New("nothing was written for this subject; names are compared exactly, including letter case")
+	// ErrHold indicates that a legal hold prevents an erasure.
+	ErrHold = errors.New("the subject is under a legal hold; release it with scribe subject release")
+)
+
+// A StoreError indicates that the key store cannot be used: it is unreachable, is not the ledger's,
+// or does not open with the master keys. It implies nothing about any subject.
+type StoreError struct {
+	Store string
+	Err   error
+}
+
+func (e *StoreError) Error() string { return fmt.Sprintf("the key store %s: %v", e.Store, e.Err) }
+
+func (e *StoreError) Unwrap() error { return e.Err }
+
+// A MissingKeyError indicates that the store lacks a key whose erasure the ledger does not record.
+type MissingKeyError struct {
+	Key erasure.KeyID
+	// IsDestroyed indicates that the store has the tombstone of an erasure. This copy of the ledger
+	// is then older than that erasure.
+	IsDestroyed bool
+}
+
+func (e *MissingKeyError) Error() string {
+	if e.IsDestroyed {
+		return fmt.Sprintf("the key of subject %s was destroyed, but this copy of the ledger does not record the erasure yet", e.Key.Subject)
+	}
+	return fmt.Sprintf("the key store lacks a key of subject %s, and no erasure is recorded; restore it with scribe subject restore", e.Key.Subject)
+}

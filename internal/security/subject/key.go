@@ -1,0 +1,87 @@
+package subject
+
+import (
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/hkdf"
+	"crypto/rand"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+)
+
+// A secret is an AES-256 or HMAC key.
+type secret [32]byte
+
+func newSecret() (s secret) {
+	rand.Read(s[:])
+	return s
+}
+
+func (s *secret) block() cipher.Block { return must(aes.NewCipher(s[:])) }
+
+// must is for functions that fail only for invalid lengths.
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+// A Key encrypts the values of one subject.
+type Key struct {
+	ID     erasure.KeyID
+	Name   string // of the subject
+	secret secret
+}
+
+// String keeps the secret and the name out of logs.
+func (k *Key) String() string { return keyObject(k.ID) }
+
+// A Plaintext is a decrypted value, with what a verifier needs to compare it with its record.
+type Plaintext struct {
+	Value   []byte
+	Subject string
+	Salt    erasure.Salt
+}
+
+// Encrypt returns the stored content type and value for a put. contentType must be within
+// erasure.MaxContentTypeBytes.
+func (k *Key) Encrypt(entryKey []byte, contentType string, value []byte) (envelope string, ciphertext []byte) {
+	e := erasure.Envelope{Key: k.ID, ContentType: contentType}
+	rand.Read(e.Nonce[:])
+	aead, salt := k.derive(&e)
+	e.Commitment = erasure.Commit(salt, k.Name, value)
+	sealed := aead.Seal(nil, zeroNonce[:], value, associatedData(&e, entryKey))
+	copy(e.Tag[:], sealed[len(value):])
+	return e.Encode(), sealed[:len(value)]
+}
+
+// Decrypt reverses Encrypt, or returns ErrCorrupt. It does not modify ciphertext.
+func (k *Key) Decrypt(entryKey []byte, e *erasure.Envelope, ciphertext []byte) (Plaintext, error) {
+	aead, salt := k.derive(e)
+	sealed := slices.Concat(ciphertext, e.Tag[:])
+	value, err := aead.Open(sealed[:0], zeroNonce[:], sealed, associatedData(e, entryKey))
+	// The salt comes from the key, so the commitment also excludes a second key that GCM accepts.
+	if err != nil || !e.Matches(salt, k.Name, value) {
+		return Plaintext{}, fmt.Errorf("decrypt a value of subject %s: %w", k.ID.Subject, ErrCorrupt)
+	}
+	return Plaintext{value, k.Name, *salt}, nil
+}
+
+// zeroNonce is the GCM nonce of every value, since each has its own key. It is never modified.
+var zeroNonce [12]byte
+
+// derive returns the cipher and the salt of one value.
+func (k *Key) derive(e *erasure.Envelope) (cipher.AEAD, *erasure.Salt) {
+	both := must(hkdf.Expand(sha256.New, k.secret[:], "scribe-value-v1\n"+string(e.Nonce[:]), 2*len(k.secret)))
+	return must(cipher.NewGCM((*secret)(both).block())), (*erasure.Salt)(both[len(k.secret):])
+}
+
+// associatedData binds a value to its entry's key and content type.
+func associatedData(e *erasure.Envelope, entryKey []byte) []byte {
+	b := e.Key.Append(make([]byte, 0, 32+len(e.ContentType)+len(entryKey)))
+	return append(append(append(b, byte(len(e.ContentType))), e.ContentType...), entryKey...)
+}

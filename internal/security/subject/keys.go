@@ -1,0 +1,236 @@
+package subject
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/singleflight"
+
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/tier/objstore"
+)
+
+// Ledger is the replicated state on which Keys depends.
+type Ledger interface {
+	// Erasure returns the current state. The entries of all its changes must already be readable.
+	Erasure() *erasure.State
+	// SubjectStatus returns the newest Status of a subject that this node has applied.
+	SubjectStatus(id erasure.SubjectID) (erasure.Status, error)
+	// Barrier returns once this node has applied everything that was committed before the call. An
+	// archive always returns an error.
+	Barrier(ctx context.Context) error
+	// ChangeErasure proposes c, and returns once this node has applied or rejected it. It can return
+	// the errors of erasure.State.Apply.
+	ChangeErasure(ctx context.Context, c erasure.Change) error
+}
+
+// Options configures Keys.
+type Options struct {
+	Ledger  Ledger
+	Objects objstore.Store // the key store
+	// Master returns the current content of the master key file.
+	Master func() *MasterKeys
+	// CheckStore returns an error unless new keys would be safe in the store: other members reach it,
+	// and it retains no deleted object. It is called before each object is created, so it should
+	// remember its result. It may be nil.
+	CheckStore func(ctx context.Context) error
+	Retry      objstore.Retry
+}
+
+// Keys manages the keys of one ledger's subjects.
+type Keys struct {
+	ledger     Ledger
+	store      store
+	master     func() *MasterKeys
+	checkStore func(context.Context) error
+
+	ring     atomic.Pointer[loadedKeyring] // nil until the first use
+	loading  sync.Mutex                    // held while ring is loaded
+	cache    *cache
+	choosing singleflight.Group // of the keys for writes, by subject
+	// cutOffUntil is when, in Unix nanoseconds, readers next wait for a barrier that has failed.
+	cutOffUntil atomic.Int64
+}
+
+// A loadedKeyring is read again after cacheTTL, so that every member notices a rotation.
+type loadedKeyring struct {
+	*keyring
+	expires time.Time
+}
+
+// New returns Keys. It sends no request.
+func New(o Options) *Keys {
+	k := &Keys{ledger: o.Ledger, store: store{o.Objects, o.Retry}, master: o.Master, checkStore: o.CheckStore, cache: newCache()}
+	if k.checkStore == nil {
+		k.checkStore = func(context.Context) error { return nil }
+	}
+	return k
+}
+
+var (
+	errNoKeyring  = errors.New("it is empty, but this ledger has subjects; check the erasure settings, or run scribe subject restore")
+	errOtherStore = errors.New("it is not the one that this ledger uses; check the erasure settings")
+)
+
+// keyring returns the keyring of the ledger's key store.
+func (k *Keys) keyring(ctx context.Context) (*keyring, error) {
+	old := k.ring.Load()
+	if old == nil || time.Now().After(old.expires) {
+		return k.reloadKeyring(ctx, old)
+	}
+	return old.keyring, nil
+}
+
+// reloadKeyring replaces old with the store's newest keyring, unless another call already has.
+func (k *Keys) reloadKeyring(ctx context.Context, old *loadedKeyring) (*keyring, error) {
+	k.loading.Lock()
+	defer k.loading.Unlock()
+	if current := k.ring.Load(); current != old {
+		return current.keyring, nil
+	}
+	r, err := k.readKeyring(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if r.store != k.ledger.Erasure().Store {
+		return nil, k.store.wrapError(errOtherStore)
+	}
+	k.ring.Store(&loadedKeyring{r, time.Now().Add(cacheTTL)})
+	return r, nil
+}
+
+// readKeyring returns the newest keyring in the store.
+func (k *Keys) readKeyring(ctx context.Context) (*keyring, error) {
+	object, content, err := k.store.newestKeyring(ctx)
+	if err != nil {
+		return nil, err
+	}
+	r, err := unwrapKeyring(k.master(), object, content)
+	return r, k.store.wrapError(err)
+}
+
+// newestKeyring returns the name and the content of the newest keyring's object.
+func (s *store) newestKeyring(ctx context.Context) (newest string, content []byte, err error) {
+	for object, err := range s.list(ctx, keyringPrefix) {
+		if err != nil {
+			return "", nil, err
+		}
+		if isKeyringObject(object) {
+			newest = object
+		}
+	}
+	if newest == "" {
+		return "", nil, s.wrapError(errNoKeyring)
+	}
+	if err := s.sync(ctx, newest); err != nil {
+		return "", nil, err
+	}
+	content, err = s.get(ctx, newest)
+	return newest, content, err
+}
+
+func isKeyringObject(object string) bool {
+	version, ok := strings.CutPrefix(object, keyringPrefix)
+	return ok && len(version) == 8 && strings.Trim(version, "0123456789abcdef") == ""
+}
+
+// adoptStore records the key store in a ledger that has none, and initializes the store if it is
+// empty. A store that has a keyring is adopted as it is, because the ledger may have been restored to
+// a time before its first subject.
+func (k *Keys) adoptStore(ctx context.Context) error {
+	if k.ledger.Erasure().Revision > 0 {
+		return nil
+	}
+	if err := k.ledger.Barrier(ctx); err != nil || k.ledger.Erasure().Revision > 0 {
+		return err
+	}
+	if err := k.checkStore(ctx); err != nil {
+		return k.store.wrapError(err)
+	}
+	r, err := k.readKeyring(ctx)
+	if errors.Is(err, errNoKeyring) {
+		r = newKeyring()
+		if err = k.store.put(ctx, r.object(), r.wrap(k.master())); errors.Is(err, objstore.ErrChanged) {
+			r, err = k.readKeyring(ctx) // another request came first
+		}
+	}
+	if err != nil {
+		return err
+	}
+	if err := k.ledger.ChangeErasure(ctx, erasure.Change{Store: r.store}); !errors.Is(err, erasure.ErrStale) {
+		return err
+	}
+	return nil
+}
+
+// Identify returns the ID of the named subject and the salt that proves it. It returns ErrUnknown if
+// the ledger has never had a subject.
+func (k *Keys) Identify(ctx context.Context, name string) (id erasure.SubjectID, salt erasure.Salt, err error) {
+	r, err := k.currentKeyring(ctx)
+	if err == nil {
+		id, salt = r.identify(name)
+	}
+	return id, salt, err
+}
+
+// currentKeyring is like keyring, but first passes a barrier. It returns ErrUnknown if the ledger has
+// no key store.
+func (k *Keys) currentKeyring(ctx context.Context) (*keyring, error) {
+	if err := k.ledger.Barrier(ctx); err != nil {
+		return nil, err
+	}
+	if k.ledger.Erasure().Revision == 0 {
+		return nil, ErrUnknown
+	}
+	return k.keyring(ctx)
+}
+
+// readKey reads a key from the store.
+func (k *Keys) readKey(ctx context.Context, id erasure.KeyID) (*Key, error) {
+	r, err := k.keyring(ctx)
+	if err != nil {
+		return nil, err
+	}
+	key, err := k.store.readKey(ctx, r, id)
+	if errors.Is(err, errOldKeyring) {
+		if r, err = k.reloadKeyring(ctx, k.ring.Load()); err == nil {
+			key, err = k.store.readKey(ctx, r, id)
+		}
+	}
+	if errors.Is(err, errOldKeyring) {
+		err = k.store.wrapError(err)
+	}
+	return key, err
+}
+
+// RotateMaster wraps the keyring with the first master key, and deletes the keyrings that other
+// master keys can open. Keys that are created from now on are out of reach of those, even with a
+// backup of the store. It returns the keyring's new version.
+func (k *Keys) RotateMaster(ctx context.Context) (version int, err error) {
+	if _, err := k.currentKeyring(ctx); err != nil {
+		return 0, err
+	}
+	r, err := k.reloadKeyring(ctx, k.ring.Load())
+	if err != nil {
+		return 0, err
+	}
+	r = r.rotated()
+	if err := k.store.put(ctx, r.object(), r.wrap(k.master())); err != nil {
+		return 0, fmt.Errorf("write the new keyring: %w", err)
+	}
+	k.ring.Store(&loadedKeyring{r, time.Now().Add(cacheTTL)})
+	for object, err := range k.store.list(ctx, keyringPrefix) {
+		if err == nil && isKeyringObject(object) && object < r.object() {
+			err = k.store.delete(ctx, object)
+		}
+		if err != nil {
+			return 0, fmt.Errorf("delete the old keyring: %w", err)
+		}
+	}
+	return len(r.wrapping), nil
+}

@@ -1,0 +1,74 @@
+package subject
+
+import (
+	"encoding/hex"
+	"fmt"
+	"path"
+	"strconv"
+	"strings"
+
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+)
+
+// The prefixes of the objects in a key store.
+const (
+	keyringPrefix = "keyring/"
+	keysPrefix    = "subjects/"
+)
+
+// subjectPrefix returns the prefix of a subject's objects. Two levels of directories keep the
+// listings of a folder store short.
+func subjectPrefix(id erasure.SubjectID) string {
+	text := id.String()
+	return keysPrefix + text[:1] + "/" + text[1:3] + "/" + text + "-"
+}
+
+func keyObject(id erasure.KeyID) string {
+	return fmt.Sprintf("%s%08x-%x", subjectPrefix(id.Subject), id.Generation, id.Random)
+}
+
+// tombstoneObject names the empty object that states that keys are destroyed through a generation.
+func tombstoneObject(id erasure.SubjectID, generation uint32) string {
+	return fmt.Sprintf("%s%08x-erased", subjectPrefix(id), generation)
+}
+
+// parseObject reverses keyObject and tombstoneObject.
+func parseObject(object string) (id erasure.KeyID, isTombstone, ok bool) {
+	parts := strings.Split(path.Base(object), "-")
+	if len(parts) != 3 {
+		return id, false, false
+	}
+	// An invalid part does not survive the comparison below.
+	id.Subject, _ = erasure.ParseSubjectID(parts[0])
+	generation, _ := strconv.ParseUint(parts[1], 16, 32)
+	random, _ := hex.DecodeString(parts[2])
+	id.Generation = uint32(generation)
+	copy(id.Random[:], random)
+	isTombstone = object == tombstoneObject(id.Subject, id.Generation)
+	return id, isTombstone, generation > 0 && (isTombstone || object == keyObject(id))
+}
+
+// An inventory is what a key store has of one subject.
+type inventory struct {
+	subject   erasure.SubjectID
+	keys      []erasure.KeyID // oldest generation first
+	destroyed uint32          // the generation of the newest tombstone
+}
+
+// add adds an object of the subject. Objects must be added in order.
+func (v *inventory) add(id erasure.KeyID, isTombstone bool) {
+	if isTombstone {
+		v.destroyed = id.Generation
+	} else {
+		v.keys = append(v.keys, id)
+	}
+}
+
+// liveGeneration returns the generation under which the subject's values are now written.
+func (v *inventory) liveGeneration(s erasure.Status) uint32 {
+	generation := max(s.Erased, v.destroyed) + 1
+	if len(v.keys) > 0 {
+		return max(generation, v.keys[len(v.keys)-1].Generation)
+	}
+	return generation
+}

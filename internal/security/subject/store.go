@@ -1,0 +1,160 @@
+package subject
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"slices"
+
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/tier/objstore"
+)
+
+// maxObjectBytes limits an object of a key store. It allows 32,000 rotations.
+const maxObjectBytes = 1 << 20
+
+// A store reads and writes the objects of a key store. It holds no secret. It retries temporary
+// failures, and returns others as a *StoreError.
+type store struct {
+	objects objstore.Store
+	retry   objstore.Retry
+}
+
+func (s *store) wrapError(err error) error {
+	if err == nil {
+		return nil
+	}
+	return &StoreError{s.objects.Name(), err}
+}
+
+func (s *store) do(ctx context.Context, call func(context.Context) error) error {
+	return s.wrapError(s.retry.Do(ctx, call))
+}
+
+func (s *store) get(ctx context.Context, object string) (content []byte, err error) {
+	err = s.do(ctx, func(ctx context.Context) (err error) {
+		content, _, err = objstore.ReadAll(ctx, s.objects, object, maxObjectBytes)
+		return err
+	})
+	return content, err
+}
+
+// put durably creates an object. It fails with objstore.ErrChanged if that has other content.
+func (s *store) put(ctx context.Context, object string, content []byte) error {
+	return s.do(ctx, func(ctx context.Context) error {
+		_, _, err := objstore.PutSame(ctx, s.objects, object, objstore.BytesBody(content), objstore.PutOptions{})
+		return err
+	})
+}
+
+// sync makes an object durable that another process has created.
+func (s *store) sync(ctx context.Context, object string) error {
+	return s.do(ctx, func(ctx context.Context) error { return objstore.Sync(ctx, s.objects, object) })
+}
+
+func (s *store) delete(ctx context.Context, object string) error {
+	return s.do(ctx, func(ctx context.Context) error { return s.objects.Delete(ctx, object) })
+}
+
+// list yields the names of the objects with a prefix, in order.
+func (s *store) list(ctx context.Context, prefix string) iter.Seq2[string, error] {
+	return func(yield func(string, error) bool) {
+		for after := ""; ; {
+			var page objstore.Page
+			if err := s.do(ctx, func(ctx context.Context) (err error) {
+				page, err = s.objects.List(ctx, prefix, after, 0)
+				return err
+			}); err != nil {
+				yield("", err)
+				return
+			}
+			for _, o := range page.Objects {
+				if !yield(o.Key, nil) {
+					return
+				}
+			}
+			if after = page.Next; after == "" {
+				return
+			}
+		}
+	}
+}
+
+// inventories yields the inventory of each subject that has objects with a prefix.
+func (s *store) inventories(ctx context.Context, prefix string) iter.Seq2[*inventory, error] {
+	return func(yield func(*inventory, error) bool) {
+		var v *inventory
+		for object, err := range s.list(ctx, prefix) {
+			if err != nil {
+				yield(nil, err)
+				return
+			}
+			id, isTombstone, ok := parseObject(object)
+			if !ok {
+				continue
+			}
+			if v == nil || v.subject != id.Subject {
+				if v != nil && !yield(v, nil) {
+					return
+				}
+				v = &inventory{subject: id.Subject}
+			}
+			v.add(id, isTombstone)
+		}
+		if v != nil {
+			yield(v, nil)
+		}
+	}
+}
+
+func (s *store) inventory(ctx context.Context, id erasure.SubjectID) (*inventory, error) {
+	for v, err := range s.inventories(ctx, subjectPrefix(id)) {
+		return v, err
+	}
+	return &inventory{subject: id}, nil
+}
+
+// readKey returns a key, a *MissingKeyError, or the errors of keyring.unwrapKey.
+func (s *store) readKey(ctx context.Context, r *keyring, id erasure.KeyID) (*Key, error) {
+	content, err := s.get(ctx, keyObject(id))
+	if err == nil {
+		return r.unwrapKey(id, content)
+	}
+	if !errors.Is(err, objstore.ErrNotFound) {
+		return nil, err
+	}
+	v, err := s.inventory(ctx, id.Subject)
+	if err != nil {
+		return nil, err
+	}
+	return nil, &MissingKeyError{Key: id, IsDestroyed: id.Generation <= v.destroyed}
+}
+
+// destroy deletes a subject's keys through a generation. The tombstone comes last, because in a
+// folder it also makes the removals durable.
+func (s *store) destroy(ctx context.Context, id erasure.SubjectID, through uint32) error {
+	if err := s.do(ctx, func(ctx context.Context) error { return s.abortPuts(ctx, id, through) }); err != nil {
+		return err
+	}
+	v, err := s.inventory(ctx, id)
+	if err != nil {
+		return err
+	}
+	for _, key := range slices.DeleteFunc(v.keys, func(k erasure.KeyID) bool { return k.Generation > through }) {
+		if err := s.delete(ctx, keyObject(key)); err != nil {
+			return err
+		}
+	}
+	return s.put(ctx, tombstoneObject(id, through), nil)
+}
+
+// abortPuts removes the copies of keys that a crash has left in a folder's temporary files.
+func (s *store) abortPuts(ctx context.Context, id erasure.SubjectID, through uint32) error {
+	page, err := s.objects.Uploads(ctx, subjectPrefix(id), objstore.Upload{}, 0)
+	for _, u := range page.Uploads {
+		if key, isTombstone, ok := parseObject(u.Key); ok && !isTombstone && key.Generation <= through {
+			err = errors.Join(err, s.objects.AbortUpload(ctx, u))
+		}
+	}
+	return err
+}

@@ -1,0 +1,163 @@
+package subject
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/tier/objstore"
+)
+
+const (
+	// maxRequests limits the concurrent requests to the store that one call makes.
+	maxRequests = 32
+	// chooseTimeout limits the choice of one key, which several writes may await.
+	chooseTimeout = 15 * time.Second
+	// maxChoices limits how often one write chooses again because an erasure came first.
+	maxChoices = 16
+)
+
+// ForWrite returns the key of each named subject, and creates those that do not exist. The names must
+// be valid. The write must be applied only at the returned revision, and be encrypted again otherwise.
+func (k *Keys) ForWrite(ctx context.Context, names []string) (keys []*Key, revision uint64, err error) {
+	if err := k.adoptStore(ctx); err != nil {
+		return nil, 0, err
+	}
+	r, err := k.keyring(ctx)
+	if err != nil {
+		return nil, 0, err
+	}
+	revision = k.ledger.Erasure().Revision // before the statuses, which may then only be newer
+	keys = make([]*Key, len(names))
+	var missing []int
+	for i, name := range names {
+		if i > 0 && name == names[i-1] && keys[i-1] != nil {
+			keys[i] = keys[i-1]
+		} else if keys[i], err = k.cachedForWrite(r, name); err != nil {
+			return nil, 0, err
+		} else if keys[i] == nil {
+			missing = append(missing, i)
+		}
+	}
+	if missing == nil {
+		return keys, revision, nil
+	}
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(maxRequests)
+	for _, i := range missing {
+		group.Go(func() (err error) {
+			keys[i], err = k.awaitForWrite(ctx, r, names[i])
+			return err
+		})
+	}
+	return keys, revision, group.Wait()
+}
+
+// cachedForWrite returns the cached key for a subject's writes, or nil if there is none or it is erased.
+func (k *Keys) cachedForWrite(r *keyring, name string) (*Key, error) {
+	id, _ := r.identify(name)
+	return k.unlessErased(k.cache.writable(id))
+}
+
+func (k *Keys) unlessErased(key *Key) (*Key, error) {
+	if key == nil {
+		return nil, nil
+	}
+	if status, err := k.status(key.ID.Subject); err != nil || status.IsErased(key.ID) {
+		return nil, err
+	}
+	return key, nil
+}
+
+// awaitForWrite returns a key for a subject's writes. Concurrent calls share one choice, so that
+// they do not each create a key.
+func (k *Keys) awaitForWrite(ctx context.Context, r *keyring, name string) (*Key, error) {
+	for range maxChoices {
+		chosen := k.choosing.DoChan(name, func() (any, error) {
+			if key, err := k.cachedForWrite(r, name); key != nil || err != nil {
+				return key, err
+			}
+			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), chooseTimeout)
+			defer cancel()
+			return k.choose(ctx, r, name)
+		})
+		select {
+		case <-ctx.Done():
+			return nil, k.store.wrapError(context.Cause(ctx))
+		case result := <-chosen:
+			if result.Err != nil {
+				return nil, result.Err
+			}
+			// The choice may be older than this write's revision.
+			if key, err := k.unlessErased(result.Val.(*Key)); key != nil || err != nil {
+				return key, err
+			}
+		}
+	}
+	return nil, k.store.wrapError(errors.New("each key of the subject was destroyed before it could be used"))
+}
+
+// choose clears a subject's live key for writes. It returns nil if an erasure has overtaken it.
+func (k *Keys) choose(ctx context.Context, r *keyring, name string) (*Key, error) {
+	if err := k.checkStore(ctx); err != nil {
+		return nil, k.store.wrapError(err)
+	}
+	key, err := k.readOrCreate(ctx, r, name)
+	if _, isGone := errors.AsType[*MissingKeyError](err); isGone {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	if err := k.ledger.Barrier(ctx); err != nil {
+		return nil, err
+	}
+	if isLive, err := k.remember(key, true); isLive || err != nil {
+		return key, err
+	}
+	return nil, k.store.delete(ctx, keyObject(key.ID)) // the erasure may not have seen it
+}
+
+// readOrCreate returns a durable key of the subject's live generation.
+func (k *Keys) readOrCreate(ctx context.Context, r *keyring, name string) (*Key, error) {
+	id, _ := r.identify(name)
+	status, err := k.status(id)
+	if err != nil {
+		return nil, err
+	}
+	v, err := k.store.inventory(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	generation := v.liveGeneration(status)
+	i := slices.IndexFunc(v.keys, func(key erasure.KeyID) bool { return key.Generation == generation })
+	if i < 0 {
+		return k.createKey(ctx, erasure.KeyID{Subject: id, Generation: generation}, name)
+	}
+	if err := k.store.sync(ctx, keyObject(v.keys[i])); err != nil { // its creator may have crashed
+		return nil, err
+	}
+	return k.readKey(ctx, v.keys[i])
+}
+
+// createKey stores a new key. It first confirms that the store still has the keyring, which it lacks
+// after a rotation, or if its folder is no longer mounted.
+func (k *Keys) createKey(ctx context.Context, id erasure.KeyID, name string) (*Key, error) {
+	loaded := k.ring.Load()
+	r := loaded.keyring
+	_, err := k.store.get(ctx, r.object())
+	if errors.Is(err, objstore.ErrNotFound) {
+		r, err = k.reloadKeyring(ctx, loaded)
+	}
+	if err != nil {
+		return nil, err
+	}
+	key := &Key{ID: id, Name: name, secret: newSecret()}
+	rand.Read(key.ID.Random[:])
+	return key, k.store.put(ctx, keyObject(key.ID), r.wrapKey(key))
+}
