@@ -69,7 +69,7 @@ var layers = []map[string]string{
 		"internal/cluster/clock":    "merkle sign wire",
 		"internal/security/subject": "erasure objstore plaintext vfs wire",
 		"internal/server/config":    "bootstrap objstore plaintext sign",
-		"ledger/command":            "access index manifest merkle sign tlog wire",
+		"ledger/command":            "access erasure index manifest merkle sign tlog wire",
 		"tier/archive":              "manifest merkle objstore sign tlog vfs",
 		"tier/objstore/s3store":     "objstore",
 		"witness":                   "merkle metricset sign",
@@ -77,7 +77,7 @@ var layers = []map[string]string{
 	{
 		"internal/server/request":  "access command jsonfilter tlog",
 		"internal/storage/objopen": "config objstore reload s3store vfs",
-		"ledger": `access command condition hashindex index manifest memtable merkle
+		"ledger": `access command condition erasure hashindex index manifest memtable merkle
 			metricset quota segfile sign sstable system tlog vfs`,
 		"ledger/nodeapi": "client condition identity merkle objstore",
 	},
@@ -98,8 +98,8 @@ var layers = []map[string]string{
 	},
 	{
 		"internal/cluster/node": `access archive bootstrap catchup clock command condition
-			failover identity index ledger membership merkle metricset nodeapi objstore raft regions sign
-			signer tier tlog vfs wal wire`,
+			erasure failover identity index ledger membership merkle metricset nodeapi objstore raft regions sign
+			signer subject tier tlog vfs wal wire`,
 		"internal/cluster/recovery": `bootstrap command identity ledger manifest merkle nodeapi
 			raft segfile tlog vfs wal`,
 	},
@@ -117,14 +117,14 @@ var layers = []map[string]string{
 		"internal/admin/inspect": `access archive bootstrap command humanize identity ledger
 			manifest objstore raft sstable tlog vfs wal`,
 		"internal/admin/reconcile": "access client command index manifest merkle recovery system tlog",
-		"internal/storage/readonly": `access archive clock condition index ledger merkle metricset
-			nodeapi objstore raft sign tier tlog vfs`,
+		"internal/storage/readonly": `access archive clock condition erasure index ledger merkle metricset
+			nodeapi objstore raft sign subject tier tlog vfs`,
 	},
 	{
 		"internal/admin/doctor": `bootstrap certs client condition config diag fsck humanize
 			identity manifest raft runbook vfs`,
 		"internal/server/wiring": `backup config diag failover httpapi identity ledger membership node
-			objstore regions segfile sign signer tier tlog trust vfs wal`,
+			objstore regions segfile sign signer subject tier tlog trust vfs wal`,
 	},
 	{
 		"embedded": `client config httpapi httpserver identity manifest node nodeapi objstore raft recovery
@@ -139,9 +139,9 @@ var layers = []map[string]string{
 		"cmd/scribe-cluster": "certs client config signer",
 		"cmd/scribe-demo":    "client",
 		"cmd/scribe-node": `access archive bootstrap certs client clock
-			condition config console diag discovery doctor failover httpapi httpserver humanize identity index ledger
+			condition config console diag discovery doctor erasure failover httpapi httpserver humanize identity index ledger
 			logflow merkle node nodeapi objopen objstore quota raft readonly recovery
-			plaintext reload sign signer socket tier transport vfs wiring witness`,
+			plaintext reload sign signer socket subject tier transport vfs wiring witness`,
 	},
 }
 

@@ -57,12 +57,18 @@ func (a *applier) applyCommand(committed *Committed, res *Result) error {
 	case command.KindBackfill:
 		res.Err = a.applyBackfill(c, now)
 		return a.publish()
+	case command.KindErasure:
+		return a.applyErasure(&c.Erasure, now, res)
 	}
 	return nil
 }
 
 func (a *applier) applyWrite(c *command.Command, now int64, commandBytes int, res *Result) error {
 	w, found := &c.Write, c.Lookups
+	if w.ErasureRevision != 0 && w.ErasureRevision != a.l.Erasure().Revision {
+		res.Err = ErrStaleLookups
+		return nil
+	}
 	if res.Err = a.admitToIndexes(c); res.Err != nil {
 		return nil
 	}
@@ -165,6 +171,7 @@ func (a *applier) applySeal(first, index, term uint64) {
 		access:    a.l.access.Load(),
 		signing:   a.l.signing.Load(),
 		indexes:   a.indexes.table,
+		erasure:   a.l.Erasure(),
 	}
 	a.active = memtable.New(a.next, memtable.Options{Keys: a.active.Keys(), LinkRun: a.l.opts.linkRun})
 	a.sealedThrough, a.indexes.fences = a.next, fencePlan{start: a.next}

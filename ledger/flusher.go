@@ -7,6 +7,7 @@ import (
 	"path"
 	"runtime"
 
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/sstable"
@@ -182,6 +183,9 @@ func (f *flusher) installSegment(v *view, s *sealed) error {
 	}
 	if encoded := s.indexes.Encode(); err == nil && encoded != state.Setting(index.Setting) {
 		state, err = state.WithSetting(index.Setting, encoded)
+	}
+	if encoded := s.erasure.Encode(); err == nil && encoded != state.Setting(erasure.Setting) {
+		state, err = state.WithSetting(erasure.Setting, encoded)
 	}
 	if err != nil {
 		return fmt.Errorf("install segment %s: %w", info.ID, err)

@@ -36,7 +36,7 @@ func (l *Ledger) NextBackfill(x *index.Index, limit int) ([]byte, error) {
 	for entries, bytes := 1, 0; it.Next(); entries++ {
 		e := it.Entry()
 		if bytes += len(e.Value); e.Op == tlog.OpPut {
-			rows.AddVersion(x.Definition, e.Seq, e.Key, e.Value)
+			rows.AddVersion(x.Definition, &e.Record, e.Value)
 		}
 		if entries >= limit || bytes >= backfillReadBytes || rows.Count >= backfillRows || rows.Bytes >= backfillRowBytes {
 			f.To = e.Seq + 1

@@ -92,12 +92,17 @@ func (a *applier) appendRows(c *command.Command, base uint64, now int64) {
 		}
 		row := index.Row{Index: d.Index, Key: d.Key, Seq: base + d.Position, HasSiblings: len(d.Tuples) > 1}
 		for _, row.Tuple = range d.Tuples {
-			for s.fences.place(a.next) {
-				a.appendIndexEntry(tlog.OpPut, []byte(system.FenceKey), now)
-			}
+			a.appendFences(now)
 			s.key = row.AppendKey(s.key[:0])
 			a.appendIndexEntry(tlog.OpPut, s.key, now)
 		}
+	}
+}
+
+// appendFences appends the fences that must precede a row or a status.
+func (a *applier) appendFences(now int64) {
+	for a.indexes.fences.place(a.next) {
+		a.appendIndexEntry(tlog.OpPut, []byte(system.FenceKey), now)
 	}
 }
 

@@ -11,18 +11,16 @@ import (
 )
 
 // Indexes returns the index table as of the last applied command, or nil if the ledger never had
-// an index. A caller that has read an entry gets a table at least as new as that entry.
+// an index or a subject. A caller that has read an entry gets a table at least as new as that entry.
 func (l *Ledger) Indexes() *index.Table { return l.indexes.Load() }
 
 // CheckAddIndex returns the reason why d cannot be added now: index.ErrExists, index.ErrTooMany or
 // an *index.RootInUseError. Otherwise it reports whether the ledger already has the index.
 func (l *Ledger) CheckAddIndex(d index.Definition) (exists bool, err error) {
-	key := l.peekView().lastReservedKey()
-	t := l.Indexes() // after the key, which may be that of the first index
-	if t == nil && key != nil {
-		return false, &index.RootInUseError{Key: key}
+	if inUse := l.checkRoot(); inUse != nil {
+		return false, inUse
 	}
-	return t.CheckAdd(d)
+	return l.Indexes().CheckAdd(d)
 }
 
 // lastReservedKey returns the greatest key from system.Root on that was ever written, or nil. It

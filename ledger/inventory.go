@@ -3,6 +3,7 @@ package ledger
 import (
 	"strings"
 
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -35,7 +36,7 @@ func (l *Ledger) Manifest() ManifestInfo {
 	out := ManifestInfo{Version: v.state.Version, AppliedIndex: v.state.AppliedIndex, TreeSize: v.state.TreeSize,
 		Settings: make(map[string]string, len(v.state.Settings))}
 	for _, s := range v.state.Settings {
-		if s.Name != signingSetting && s.Name != index.Setting {
+		if s.Name != signingSetting && s.Name != index.Setting && s.Name != erasure.Setting {
 			out.Settings[s.Name] = s.Value
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/sstable"
@@ -27,6 +28,7 @@ type Ledger struct {
 	access    atomic.Pointer[access.Table]  // access key table; set by the applier
 	signing   atomic.Pointer[sign.State]    // signing state; set by the applier
 	indexes   atomic.Pointer[index.Table]   // index table; set by the applier
+	erasure   atomic.Pointer[erasure.State] // erasure state; set by the applier
 	applied   atomic.Uint64                 // Raft index of the last applied command
 	published atomic.Uint64                 // number of entries visible to readers
 	resized   atomic.Pointer[chan struct{}] // closed when published changes; nil if unobserved
@@ -85,6 +87,7 @@ func Open(opts Options) (*Ledger, error) {
 func newLedger(opts Options) *Ledger {
 	l := &Ledger{opts: opts, cache: cacheFor(opts), stop: make(chan struct{})}
 	l.closing, l.interrupt = context.WithCancel(context.Background())
+	l.erasure.Store(new(erasure.State))
 	l.progress.changed = make(chan struct{})
 	l.applier.l, l.mover.l = l, l
 	l.planner.opts = &l.opts

@@ -6,6 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/segfile"
@@ -77,6 +78,9 @@ type Options struct {
 	// OnCorruptObject is called on every read of a corrupt object or metadata tail, with an error
 	// that wraps a *vfs.CorruptError. It must not block.
 	OnCorruptObject func(error)
+	// OnSubjectChange, if set, is called by the apply loop once the new status of a subject is
+	// readable. It is not called for the changes that a snapshot skips.
+	OnSubjectChange func(erasure.SubjectID)
 	// Superseded, if set, is polled while ApplyBatch waits for the object store. It returns true if
 	// a snapshot will replace this state, which makes ApplyBatch return its error.
 	Superseded func() bool

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/internal/storage/memtable"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
@@ -87,6 +88,7 @@ type sealed struct {
 	access      *access.Table
 	signing     *sign.State
 	indexes     *index.Table
+	erasure     *erasure.State
 
 	built    *table           // its segment, once durable; guarded by progress.mu
 	info     sstable.Info     // describes built; guarded by progress.mu

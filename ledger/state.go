@@ -5,6 +5,7 @@ import (
 	"path"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/internal/storage/memtable"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
@@ -73,6 +74,7 @@ type derivedState struct {
 
 	signing *sign.State
 	indexes *index.Table
+	erasure *erasure.State
 }
 
 // deriveState builds the in-memory state for a manifest. It takes ownership of one reference to
@@ -136,7 +138,11 @@ func (l *Ledger) deriveState(state *manifest.State, tables []*table) (*derivedSt
 	if err != nil {
 		return fail(&vfs.CorruptError{File: path.Join(l.dir.path, manifestName), Reason: err.Error()})
 	}
-	return &derivedState{view: v, tree: tree, window: m, access: keys, signing: signing, indexes: indexes}, nil
+	subjects, err := erasure.DecodeState(state.Setting(erasure.Setting))
+	if err != nil {
+		return fail(&vfs.CorruptError{File: path.Join(l.dir.path, manifestName), Reason: err.Error()})
+	}
+	return &derivedState{view: v, tree: tree, window: m, access: keys, signing: signing, indexes: indexes, erasure: subjects}, nil
 }
 
 // replaceState makes a derived state current. Readers that hold an older view continue to use it.
@@ -158,6 +164,7 @@ func (l *Ledger) replaceState(a *derivedState) error {
 	l.tree.Store(a.tree)
 	l.makeCurrent(a.view)
 	l.publishSize(state.TreeSize)
+	l.erasure.Store(a.erasure) // after its entries; see applyErasure
 	l.swapMu.Unlock()
 	l.applier.resetTo(state, a.view.active, a.window)
 	l.partition.Store(partitionOf(&state.SealPoint))

@@ -17,7 +17,9 @@ import (
 
 // checkConfig runs the startup checks that config.Load does not. It writes no files, binds no ports
 // and sends no requests, so it is safe to run next to a live node.
-func checkConfig(c config.Config) error { return cmp.Or(checkPaths(c), checkFiles(c), checkJoin(c)) }
+func checkConfig(c config.Config) error {
+	return cmp.Or(checkPaths(c), checkFiles(c), checkKeyStore(c), checkJoin(c))
+}
 
 // checkPaths checks that the paths the node writes to are writable.
 func checkPaths(c config.Config) error {

@@ -10,6 +10,8 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/clock"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -141,6 +143,14 @@ func (a *placeholder) ReplaceKey(context.Context, string, nodeapi.KeyReplacement
 func (a *placeholder) KeyChanges() ([]string, error) { return nil, a.err() }
 
 func (a *placeholder) Indexes() *index.Table { return nil }
+
+func (a *placeholder) Subjects() *subject.Keys { return nil }
+
+func (a *placeholder) Erasure() *erasure.State { return new(erasure.State) }
+
+func (a *placeholder) SubjectStatus(erasure.SubjectID) (erasure.Status, error) {
+	return erasure.Status{}, a.err()
+}
 
 func (a *placeholder) QueryIndex(ledger.IndexQuery) (ledger.IndexIterator, error) {
 	return nil, a.err()

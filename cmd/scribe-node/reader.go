@@ -40,6 +40,9 @@ func serveArchive(c config.Config, stderr *logflow.Queue) error {
 	defer signal.Stop(signals)
 	p.signals = signals
 
+	if err = p.openKeyStore(); err != nil {
+		return err
+	}
 	listener, err := net.Listen("tcp", c.Network.ListenAddr)
 	if err != nil {
 		return fmt.Errorf("cannot listen on %s (network.listen_addr): %w", c.Network.ListenAddr, err)
@@ -114,7 +117,7 @@ func (p *process) openArchive(ctx context.Context) (*readonly.Archive, error) {
 	told := ""
 	for {
 		a, err := readonly.Open(ctx, p.tier.store, readonly.Options{Interval: p.config.Archive.Refresh, Ranges: p.tier.ranges,
-			OfflineGrace:    p.config.Access.OfflineGrace,
+			OfflineGrace: p.config.Access.OfflineGrace, KeyStore: p.keyStore.Options(),
 			BlockCacheBytes: wiring.OrNone(p.config.Storage.BlockCacheBytes), Logger: p.logs.Logger, Registerer: p.registry})
 		if err == nil || ctx.Err() != nil {
 			return a, errors.Join(err, context.Cause(ctx))

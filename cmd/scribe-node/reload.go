@@ -8,8 +8,8 @@ import (
 	"github.com/scribe-ledger/scribe/internal/storage/objopen"
 )
 
-// reloadSettings reopens the log file and reloads the log level and the object store credentials.
-// If the configuration is now invalid, neither changes.
+// reloadSettings reopens the log file and reloads the log level, the master keys and the object store
+// credentials. If the configuration is now invalid, none of them changes.
 func (p *process) reloadSettings() {
 	p.logs.reopen()
 	c, err := config.Load(os.Args[1:], os.Environ(), os.ReadFile)
@@ -23,6 +23,7 @@ func (p *process) reloadSettings() {
 	effective.Tier.S3.AccessKeyID, effective.Tier.S3.SecretAccessKey = c.Tier.S3.AccessKeyID, c.Tier.S3.SecretAccessKey
 	p.logs.recordSettings(effective)
 	p.followStoreCredentials(c.Tier)
+	p.reloadKeyStore(c)
 	p.logs.Info("reloaded", "log_level", c.Log.Level, "was", p.config.Log.Level)
 }
 

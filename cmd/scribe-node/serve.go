@@ -45,6 +45,7 @@ type process struct {
 	reader   *readonly.Archive // set instead of node when serving an archive
 	finder   *discovery.Finder // nil without discovery
 	tier     *coldTier         // nil without a cold tier
+	keyStore *wiring.KeyStore  // nil without erasure.master_key_file
 
 	required  *keyRequirement // nil without access.admin_key_file
 	keysAdded bool            // addConfiguredKeys has been called
@@ -82,6 +83,9 @@ func serveNode(c config.Config, stderr *logflow.Queue) error {
 	defer signal.Stop(signals)
 	p.signals = signals
 
+	if err = p.openKeyStore(); err != nil {
+		return err
+	}
 	if p.addrs, err = listenAll(c); err != nil {
 		return err
 	}
@@ -152,7 +156,7 @@ func (p *process) run(join *joiner) error {
 		p.logs.Warn("storage.block_bytes exceeds the maximum block size; using the maximum", "configured", config.FormatSize(want),
 			"used", config.FormatSize(used))
 	}
-	opts.Tier = p.tier.options(p.config)
+	opts.Tier, opts.KeyStore = p.tier.options(p.config), p.keyStore.Options()
 	if err := p.prepareSigning(&opts); err != nil {
 		return err
 	}

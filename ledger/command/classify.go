@@ -4,13 +4,18 @@ import "fmt"
 
 // kindOf returns the kind that an encoded command has once it is decoded, or 0.
 func kindOf(data []byte) Kind {
-	switch {
-	case len(data) == 0:
+	if len(data) == 0 {
 		return 0
-	case Kind(data[0]) == KindIndexed && len(data) > HeaderBytes:
-		return Kind(data[HeaderBytes])
 	}
-	return Kind(data[0])
+	kind, body := Kind(data[0]), HeaderBytes
+	if kind == KindEncrypted && len(data) >= body+encryptedBytes {
+		body += encryptedBytes
+		kind = Kind(data[body-1])
+	}
+	if kind == KindIndexed && len(data) > body {
+		return Kind(data[body])
+	}
+	return kind
 }
 
 // IsWrite reports whether an encoded command is a client write or a backfill. These consume disk
@@ -35,7 +40,7 @@ func NeedsLevel(data []byte) uint16 {
 		return 2
 	case KindSigned, KindSigners:
 		return 3
-	case KindTree, KindReconciled, KindExtended, KindIndexed, KindAddIndex, KindDropIndex, KindBackfill:
+	case KindTree, KindReconciled, KindExtended, KindIndexed, KindAddIndex, KindDropIndex, KindBackfill, KindEncrypted, KindErasure:
 		return 5
 	}
 	return 0

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -39,6 +40,11 @@ const (
 	KindDropIndex Kind = 15
 	// KindBackfill appends the rows of documents that precede their index.
 	KindBackfill Kind = 16
+	// KindEncrypted wraps a client's write, which may be a KindIndexed, with its erasure revision. A
+	// decoded Command has the kind of the write.
+	KindEncrypted Kind = 17
+	// KindErasure records the key store or the status of a subject.
+	KindErasure Kind = 18
 )
 
 // A Command is a decoded command. Kind determines which fields other than Time are set. Slices
@@ -63,6 +69,8 @@ type Command struct {
 	Rows          Rows        // writes and KindBackfill; see Documents
 	Backfill      Backfill    // KindBackfill
 	IndexChange   IndexChange // KindAddIndex, KindDropIndex
+
+	Erasure erasure.Change // KindErasure
 
 	document Document // buffer for Documents
 }

@@ -37,9 +37,7 @@ func (c *Command) Decode(data []byte) error {
 	d := wire.NewDecoder(data)
 	*c = Command{Kind: Kind(d.U8()), Time: int64(d.BE64())}
 	c.Write.Ops, c.document.Tuples = ops, tuples
-	if c.Kind == KindIndexed {
-		c.unwrapIndexed(&d)
-	}
+	c.unwrap(&d)
 	switch c.Kind {
 	case KindReconciled:
 		c.Write.Claims = decodeClaims(&d)
@@ -79,6 +77,8 @@ func (c *Command) Decode(data []byte) error {
 		c.IndexChange = decodeIndexChange(&d, c.Kind)
 	case KindBackfill:
 		c.decodeBackfill(&d)
+	case KindErasure:
+		c.Erasure = decodeErasure(&d)
 	default:
 		return fmt.Errorf("%w: kind %d", ErrMalformed, c.Kind)
 	}

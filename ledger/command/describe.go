@@ -10,7 +10,7 @@ import (
 
 // Info describes a command, for display and for offline log tools.
 type Info struct {
-	Kind     string // write, seal, record, check, merge, tiered, reserved, signed, signers, tree, index, backfill
+	Kind     string // write, seal, record, check, merge, tiered, reserved, signed, signers, tree, index, backfill, erasure
 	Time     int64  // microseconds since the epoch; 0 until the leader stamps it
 	Ops      []Op
 	Recorded *tlog.Descriptor // set for a record command
@@ -78,6 +78,11 @@ func Describe(data []byte) (Info, error) {
 		f := c.Backfill
 		out.Kind = "backfill"
 		out.Summary = fmt.Sprintf("%d rows of index %d, for the documents from seq %d and before seq %d", c.Rows.Count, f.Index, f.From, f.To)
+	case KindErasure:
+		out.Kind, out.Summary = "erasure", describeErasure(&c.Erasure)
+	}
+	if c.Write.ErasureRevision != 0 {
+		out.Summary += fmt.Sprintf(", encrypted as of revision %d", c.Write.ErasureRevision)
 	}
 	if c.IndexRevision != 0 {
 		out.Summary += fmt.Sprintf(", with %d index rows as of revision %d", c.Rows.Count, c.IndexRevision)

@@ -41,6 +41,9 @@ import (
 //	                   Rows) · body of a write of that kind
 //	body of an added or dropped index:  principal length u8 · principal · definition
 //	body of a backfill:  index ID uvarint · from seq uvarint · to seq uvarint · rows
+//	body of an encrypted write:  erasure revision u64 · kind u8 · body of a write of that kind
+//	body of an erasure change:   revision u64 · if it is 0, key store ID 16; otherwise subject ID 16
+//	                   · erased through u32 · destroyed through u32 · hold u8
 //
 // The timestamp is at a fixed offset, so the leader can stamp a command that another member
 // encoded.
@@ -59,7 +62,7 @@ func EncodeIndexed(w *Write, found Lookups, t *index.Table) ([]byte, error) {
 		return nil, err
 	}
 	kind := w.kind()
-	b, err := newWriteCommand(kind, size+binary.MaxVarintLen64+found.maxBytes(), t, w.Ops)
+	b, err := newWriteCommand(kind, size+binary.MaxVarintLen64+found.maxBytes(), t, w)
 	if err != nil {
 		return nil, err
 	}

@@ -6,23 +6,25 @@ import (
 	"math"
 
 	"github.com/scribe-ledger/scribe/internal/base/wire"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // LevelIndexes is the feature level that indexes require.
 const LevelIndexes = 5
 
 // newWriteCommand starts the encoding of a write of the given kind, with capacity for a body of
-// size bytes. If t has indexes, the command is a KindIndexed that contains the rows of ops.
-func newWriteCommand(kind Kind, size int, t *index.Table, ops []Op) ([]byte, error) {
+// size bytes. If t has indexes, the command is a KindIndexed that contains the rows of w.
+func newWriteCommand(kind Kind, size int, t *index.Table, w *Write) ([]byte, error) {
 	if t.Revision() == 0 {
-		return newCommand(kind, size), nil
+		return newWriteHeader(kind, size, w), nil
 	}
-	rows, err := DeriveRows(t, ops)
+	rows, err := DeriveRows(t, w.Ops)
 	if err != nil {
 		return nil, err
 	}
-	b := newCommand(KindIndexed, 1+2*binary.MaxVarintLen64+len(rows.encoded)+size)
+	b := newWriteHeader(KindIndexed, 1+2*binary.MaxVarintLen64+len(rows.encoded)+size, w)
 	return appendBytes(binary.AppendUvarint(append(b, byte(kind)), t.Revision()), rows.encoded), nil
 }
 
@@ -87,10 +89,10 @@ type Backfill struct {
 }
 
 // AddVersion adds what an index does with an existing version of a document, for EncodeBackfill.
-func (r *Rows) AddVersion(def *index.Definition, seq uint64, key, value []byte) {
-	d := Document{Index: def.ID, Position: seq, Key: key}
-	d.Tuples, d.Outcome = def.Tuples(key, &index.Value{Bytes: value})
-	r.add(&d, key)
+func (r *Rows) AddVersion(def *index.Definition, version *tlog.Record, value []byte) {
+	d := Document{Index: def.ID, Position: version.Seq, Key: version.Key}
+	d.Tuples, d.Outcome = def.Tuples(d.Key, &index.Value{Bytes: value, IsEncrypted: erasure.IsEnvelope(version.ContentType)})
+	r.add(&d, d.Key)
 }
 
 // EncodeBackfill returns the command that appends the rows of the documents of f. The rows must be

@@ -30,8 +30,8 @@ func (r *Reserved) validate(w *Write) error {
 	if w.IdempotencyKey != "" {
 		return errors.New("a reserved write must not have an idempotency key")
 	}
-	if w.flags() != 0 {
-		return errors.New("a reserved write must not have checks, claims or the batch mark")
+	if w.flags() != 0 || w.ErasureRevision != 0 {
+		return errors.New("a reserved write must not have checks, claims, subjects or the batch mark")
 	}
 	for i := range w.Ops {
 		op := &w.Ops[i]
@@ -55,7 +55,7 @@ func EncodeReserved(w *Write, r Reserved, t *index.Table) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	b, err := newWriteCommand(KindReserved, 2+len(r.Prefix)+8+size, t, w.Ops)
+	b, err := newWriteCommand(KindReserved, 2+len(r.Prefix)+8+size, t, w)
 	if err != nil {
 		return nil, err
 	}

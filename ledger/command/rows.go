@@ -6,6 +6,7 @@ import (
 	"iter"
 
 	"github.com/scribe-ledger/scribe/internal/base/wire"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -48,7 +49,7 @@ func DeriveRows(t *index.Table, ops []Op) (r Rows, err error) {
 	indexes := t.All()
 	for i := 0; i < len(ops) && len(indexes) > 0; i++ {
 		op := &ops[i]
-		value := index.Value{Bytes: op.Value}
+		value := index.Value{Bytes: op.Value, IsEncrypted: erasure.IsEnvelope(op.ContentType)}
 		for j := range indexes {
 			if x := &indexes[j]; op.Op == tlog.OpPut && x.Covers(op.Key) {
 				d := Document{Index: x.ID, Position: uint64(i), Key: op.Key}

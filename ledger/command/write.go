@@ -43,6 +43,10 @@ type Write struct {
 	// zero, only the idempotency window does. It is not encoded if there is no such key.
 	Retention Duration
 	IsBatch   bool // the ledger records that the entries belong to one batch
+
+	// ErasureRevision is the revision of the erasure state at which the values were encrypted, or 0.
+	// The node sets it. The write is stale at any other revision.
+	ErasureRevision uint64
 }
 
 // OwnedKey scopes an idempotency key to a principal, so that the keys of different principals never
@@ -72,6 +76,9 @@ type Op struct {
 	ContentType string
 	Value       []byte
 	Conditions  []Condition
+	// Subject is the name of the subject under whose key the node encrypts the value. It is never
+	// encoded: an op that still has one is rejected.
+	Subject string
 }
 
 // A Condition must hold for a key's state before the command, or the command appends nothing.
@@ -115,6 +122,8 @@ func (op *Op) validate() error {
 		return fmt.Errorf("a content type must have at most %d bytes, got %d", MaxContentTypeBytes, len(op.ContentType))
 	case op.Op == tlog.OpDelete && (len(op.Value) > 0 || op.ContentType != ""):
 		return errors.New("a delete must not have a value or a content type")
+	case op.Subject != "":
+		return errors.New("a value with a subject must be encrypted first")
 	case len(op.Conditions) > maxConditions:
 		return fmt.Errorf("an op must have at most %d conditions", maxConditions)
 	}

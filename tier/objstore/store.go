@@ -73,6 +73,12 @@ func Sync(ctx context.Context, s Store, key string) error {
 	return nil
 }
 
+// A Versioning store may keep earlier versions of its objects.
+type Versioning interface {
+	// IsVersioned reports whether an existing object was stored with a version.
+	IsVersioned(ctx context.Context, key string) (bool, error)
+}
+
 // Limits common to all stores.
 const (
 	MaxReplaceBytes = 4 << 20 // largest object that Replace accepts

@@ -9,6 +9,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
 	"github.com/scribe-ledger/scribe/internal/security/signer"
+	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
@@ -52,6 +53,7 @@ type applier struct {
 	writer     *logWriter
 	installer  *snapshotInstaller
 	backfiller *backfiller
+	subjects   *subject.Keys // nil without a key store
 	inbox      *inbox
 	fail       func(error)
 
@@ -158,6 +160,9 @@ func (a *applier) requestSealIfOverdue() {
 func (a *applier) applySnapshot(snap raft.Snapshot) error {
 	if err := a.installer.install(snap); err != nil {
 		return err
+	}
+	if a.subjects != nil {
+		a.subjects.ForgetAll()
 	}
 	a.applied.index.Store(snap.Index)
 	a.applied.term.Store(snap.Term)

@@ -13,6 +13,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/internal/cluster/regions"
 	"github.com/scribe-ledger/scribe/internal/security/signer"
+	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
@@ -57,6 +58,7 @@ type Node struct {
 	repairer    *segmentRepairer
 	rebuilder   *rebuilder
 	queries     *queryExchange
+	subjects    *subject.Keys // nil without Options.KeyStore
 
 	// Daemons from other packages.
 	copier   *catchup.Copier // fetches and serves snapshots and segments

@@ -76,6 +76,7 @@ func (n *Node) open() error {
 	if n.tier != nil {
 		lo.Cold = n.tier.Cold()
 	}
+	n.openSubjects(&lo)
 	if err = n.openLedger(lo); err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/internal/cluster/regions"
 	"github.com/scribe-ledger/scribe/internal/security/signer"
+	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -94,6 +95,10 @@ type Options struct {
 	// Tier configures the object store for sealed segments. If it is nil, segments stay on the
 	// local disk. Once a segment has been moved to the store, the node cannot open without Tier.
 	Tier *tier.Options
+
+	// KeyStore holds the keys of subjects. If it is nil, a write with a subject fails with
+	// nodeapi.ErrNoErasure. It must be nil in manual mode.
+	KeyStore *subject.Store
 
 	// Signing configures how this node signs checkpoints.
 	Signing signer.Options

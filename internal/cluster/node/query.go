@@ -37,7 +37,7 @@ func (n *Node) QueryMember(ctx context.Context, id uint64, query string) ([]byte
 //
 // An empty result indicates that the member did not serve the query.
 type queryExchange struct {
-	opts      *Options
+	serve     func(ctx context.Context, query string) []byte // returns nil to reject the query
 	status    *atomic.Pointer[raft.Status]
 	net       *peerNetwork
 	lifecycle *lifecycle
@@ -140,7 +140,7 @@ func (x *queryExchange) serveQuery(from, number uint64, query string) {
 		}
 		x.net.SendRequest(from, encodeQuery(requestQueryResult, number, body))
 	}
-	if x.served.Add(1) > maxQueriesServed || x.opts.ServeQuery == nil || !x.isMember(from) {
+	if x.served.Add(1) > maxQueriesServed || !x.isMember(from) {
 		x.served.Add(-1)
 		respond(nil)
 		return
@@ -155,7 +155,7 @@ func (x *queryExchange) serveQuery(from, number uint64, query string) {
 	}()
 	go func() {
 		defer cancel()
-		body := x.opts.ServeQuery(ctx, query)
+		body := x.serve(ctx, query)
 		x.served.Add(-1)
 		respond(body)
 	}()

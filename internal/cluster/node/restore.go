@@ -54,7 +54,7 @@ func (d *dirOpener) writeRestoredState(id *identity.Record) error {
 			return err
 		}
 	}
-	if p.State.Setting(index.Setting) != "" { // no write could be encoded at a lower level
+	if p.State.Setting(index.Setting) != "" { // indexes or subjects: no write could be encoded at a lower level
 		members.Level, id.Format = command.LevelIndexes, max(id.Format, identity.FormatOf(command.LevelIndexes))
 	}
 	if err := ledger.PutRestored(d.opts.FS, d.opts.Dir, p.State, raft.AppendMembership(nil, members)); err != nil {

@@ -31,7 +31,7 @@ func newNode(opts Options) *Node {
 	n.descriptors = &descriptorMonitor{opts: &n.opts, lifecycle: n.lifecycle}
 	n.identity = &identityStore{opts: &n.opts, location: locationKeeper{opts: &n.opts}}
 	n.repairer = &segmentRepairer{opts: &n.opts}
-	n.queries = &queryExchange{opts: &n.opts, status: &n.status, net: n.net, lifecycle: n.lifecycle,
+	n.queries = &queryExchange{serve: n.serveQuery, status: &n.status, net: n.net, lifecycle: n.lifecycle,
 		pending: map[queryID]chan []byte{}}
 	n.opts.FS = vfs.RetrySyncs(opts.FS, n.descriptors.wait)
 	return n
@@ -62,6 +62,7 @@ func (n *Node) createComponents() {
 	n.submitter = &submitter{
 		ledger: n.ledger, rebuilding: &n.rebuilding, lifecycle: n.lifecycle, clock: n.clock,
 		health: n.health, queue: n.queue, inbox: n.inbox, status: &n.status, barrier: n.Barrier,
+		encrypter:    &encrypter{ledger: n.ledger, keys: n.subjects, barrier: n.Barrier},
 		initialLevel: &initialLevel{status: &n.status, net: n.net, lifecycle: n.lifecycle},
 	}
 	n.responses = &responseBuffer{net: n.net, metrics: n.metrics}
@@ -148,7 +149,7 @@ func (n *Node) createComponents() {
 		waiters: &n.waiters, applyQueue: &n.applyQueue, responses: n.responses, signer: n.signer,
 		failover: n.failover, lifecycle: n.lifecycle, clock: n.clock, health: n.health,
 		queue: n.queue, submitter: n.submitter, reads: n.reads, writer: n.writer,
-		installer: n.installer, backfiller: n.backfiller, inbox: n.inbox, fail: n.fail,
+		installer: n.installer, backfiller: n.backfiller, subjects: n.subjects, inbox: n.inbox, fail: n.fail,
 		wakeup: make(chan struct{}, 1),
 	}
 	n.loop = n.newRaftLoop()

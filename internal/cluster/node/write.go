@@ -29,6 +29,8 @@ import (
 //   - *vfs.CorruptError or *ledger.ColdError if a precondition depends on a segment that is corrupt
 //     or cannot be read from the object store. Nothing was proposed.
 //   - command.ErrTooManyRows. Nothing was proposed.
+//   - nodeapi.ErrNoErasure, ledger.ErrRootInUse or an error of package subject, if an op has a
+//     subject. Nothing was appended.
 //   - *nodeapi.Unavailable, whose Reason indicates whether the write may still be applied.
 func (n *Node) Write(ctx context.Context, cmd *ledger.Command) (ledger.Receipt, error) {
 	if len(cmd.Ops) > 0 || len(cmd.Checks) == 0 {
@@ -72,6 +74,7 @@ type submitter struct {
 	status     *atomic.Pointer[raft.Status]
 	barrier    func(context.Context) error // see Node.Barrier
 
+	encrypter    *encrypter
 	initialLevel *initialLevel
 
 	donePool sync.Pool // done channels of resolved proposals, which have no sender left
@@ -80,11 +83,21 @@ type submitter struct {
 // write implements [Node.Write].
 func (s *submitter) write(ctx context.Context, cmd *ledger.Command) (ledger.Receipt, error) {
 	s.awaitInitialLevel(ctx, cmd)
-	return s.submitFresh(ctx, func() (*proposal, error) { return s.prepareWrite(ctx, cmd, s.ledger.Indexes()) })
+	receipt, err := s.submitFresh(ctx, func() (*proposal, error) {
+		encrypted, err := s.encrypter.encrypt(ctx, []*ledger.Command{cmd})
+		if err != nil {
+			return nil, err
+		}
+		return s.prepareWrite(ctx, encrypted[0], s.ledger.Indexes())
+	})
+	if err := s.encrypter.checkReplay(ctx, cmd, &receipt); err != nil {
+		return ledger.Receipt{}, err
+	}
+	return receipt, err
 }
 
-// submitFresh submits the proposal that prepare returns, and repeats that while its lookups or its
-// index rows turn out to be stale. A stale command appends nothing.
+// submitFresh submits the proposal that prepare returns, and repeats that while its lookups, its
+// index rows or its keys turn out to be stale. A stale command appends nothing.
 func (s *submitter) submitFresh(ctx context.Context, prepare func() (*proposal, error)) (ledger.Receipt, error) {
 	for {
 		p, err := prepare()
@@ -118,13 +131,18 @@ func (s *submitter) awaitInitialLevel(ctx context.Context, cmds ...*ledger.Comma
 func (s *submitter) writeAll(ctx context.Context, cmds []*ledger.Command) []ledger.Result {
 	s.awaitInitialLevel(ctx, cmds...)
 	out := s.submitChain(ctx, cmds)
-	// The commands are adjacent in the log and share a revision of the indexes. If the first is
-	// stale, so are the others, and none has any effect.
+	// The commands are adjacent in the log and share the revisions of the indexes and of erasure. If
+	// the first is stale, so are the others, and none has any effect.
 	for len(out) > 0 && errors.Is(out[0].Err, ledger.ErrStaleLookups) && len(cmds[0].Checks) == 0 {
 		if err := s.barrier(ctx); err != nil {
 			return slices.Repeat([]ledger.Result{{Err: err}}, len(cmds))
 		}
 		out = s.submitChain(ctx, cmds)
+	}
+	for i, cmd := range cmds {
+		if err := s.encrypter.checkReplay(ctx, cmd, &out[i].Receipt); err != nil {
+			out[i] = ledger.Result{Err: err}
+		}
 	}
 	return out
 }
@@ -155,6 +173,9 @@ func (s *submitter) submitChain(ctx context.Context, cmds []*ledger.Command) []l
 // enqueueChain enqueues the longest prefix of cmds that can be accepted. It also returns the error
 // that rejected the next command, if any.
 func (s *submitter) enqueueChain(ctx context.Context, cmds []*ledger.Command) (chain []*proposal, rejection error) {
+	if cmds, rejection = s.encrypter.encrypt(ctx, cmds); rejection != nil {
+		return nil, rejection
+	}
 	indexes := s.ledger.Indexes()
 	var size chainSize
 	for _, cmd := range cmds {

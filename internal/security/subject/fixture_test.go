@@ -81,7 +81,8 @@ func newMember(t testing.TB, l Ledger, objects objstore.Store, masterSeeds ...by
 		masterSeeds = []byte{1}
 	}
 	master := masterKeys(t, masterSeeds...)
-	return member{New(Options{Ledger: l, Objects: objects, Master: func() *MasterKeys { return master }, Retry: objstore.Retry{Tries: 1}}), t}
+	return member{New(Options{Ledger: l, Store: Store{Objects: objects, Master: func() *MasterKeys { return master }},
+		Retry: objstore.Retry{Tries: 1}}), t}
 }
 
 // A storedValue is what the ledger has of a put of the key "k".

@@ -29,25 +29,38 @@ type Ledger interface {
 	ChangeErasure(ctx context.Context, c erasure.Change) error
 }
 
-// Options configures Keys.
-type Options struct {
-	Ledger  Ledger
-	Objects objstore.Store // the key store
+// A Store is a key store and the means to open it.
+type Store struct {
+	Objects objstore.Store
 	// Master returns the current content of the master key file.
 	Master func() *MasterKeys
+	// IsPrivate indicates that Objects is in a node's data directory, where no other member finds it.
+	IsPrivate bool
+}
+
+// Options configures Keys.
+type Options struct {
+	Ledger Ledger
+	Store
+	// IsArchive indicates that Ledger may be arbitrarily old, so that no Reader may use the cache.
+	IsArchive bool
 	// CheckStore returns an error unless new keys would be safe in the store: other members reach it,
 	// and it retains no deleted object. It is called before each object is created, so it should
 	// remember its result. It may be nil.
 	CheckStore func(ctx context.Context) error
-	Retry      objstore.Retry
+	// CheckRotation returns an error if a member lacks the first master key. It may be nil.
+	CheckRotation func(ctx context.Context) error
+	Retry         objstore.Retry
 }
 
 // Keys manages the keys of one ledger's subjects.
 type Keys struct {
-	ledger     Ledger
-	store      store
-	master     func() *MasterKeys
-	checkStore func(context.Context) error
+	ledger    Ledger
+	store     store
+	master    func() *MasterKeys
+	isArchive bool
+
+	checkStore, checkRotation func(context.Context) error
 
 	ring     atomic.Pointer[loadedKeyring] // nil until the first use
 	loading  sync.Mutex                    // held while ring is loaded
@@ -65,9 +78,12 @@ type loadedKeyring struct {
 
 // New returns Keys. It sends no request.
 func New(o Options) *Keys {
-	k := &Keys{ledger: o.Ledger, store: store{o.Objects, o.Retry}, master: o.Master, checkStore: o.CheckStore, cache: newCache()}
-	if k.checkStore == nil {
-		k.checkStore = func(context.Context) error { return nil }
+	k := &Keys{ledger: o.Ledger, store: store{o.Objects, o.Retry}, master: o.Master, isArchive: o.IsArchive,
+		checkStore: o.CheckStore, checkRotation: o.CheckRotation, cache: newCache()}
+	for _, check := range []*func(context.Context) error{&k.checkStore, &k.checkRotation} {
+		if *check == nil {
+			*check = func(context.Context) error { return nil }
+		}
 	}
 	return k
 }
@@ -218,6 +234,9 @@ func (k *Keys) RotateMaster(ctx context.Context) (version int, err error) {
 	r, err := k.reloadKeyring(ctx, k.ring.Load())
 	if err != nil {
 		return 0, err
+	}
+	if err := k.checkRotation(ctx); err != nil {
+		return 0, k.store.wrapError(err)
 	}
 	r = r.rotated()
 	if err := k.store.put(ctx, r.object(), r.wrap(k.master())); err != nil {

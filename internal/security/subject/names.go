@@ -14,6 +14,7 @@ import (
 const (
 	keyringPrefix = "keyring/"
 	keysPrefix    = "subjects/"
+	probesPrefix  = "probes/"
 )
 
 // subjectPrefix returns the prefix of a subject's objects. Two levels of directories keep the

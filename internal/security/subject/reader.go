@@ -28,7 +28,9 @@ type Reader struct {
 }
 
 // NewReader returns a Reader. isCurrent states that the caller has just passed a read barrier.
-func (k *Keys) NewReader(isCurrent bool) Reader { return Reader{keys: k, isCurrent: isCurrent} }
+func (k *Keys) NewReader(isCurrent bool) Reader {
+	return Reader{keys: k, isCurrent: isCurrent && !k.isArchive}
+}
 
 // Decrypt returns the plaintext of an entry. Its errors include ErrErased, ErrCorrupt,
 // *MissingKeyError and *StoreError.

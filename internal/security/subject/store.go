@@ -28,7 +28,18 @@ func (s *store) wrapError(err error) error {
 }
 
 func (s *store) do(ctx context.Context, call func(context.Context) error) error {
+	ctx, cancel := enforceDeadline(ctx)
+	defer cancel()
 	return s.wrapError(s.retry.Do(ctx, call))
+}
+
+// enforceDeadline returns a context that is done at the deadline of ctx. The context of a request may
+// have a deadline but no Done channel, to spare a timer.
+func enforceDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
+	if deadline, ok := ctx.Deadline(); ok {
+		return context.WithDeadline(ctx, deadline)
+	}
+	return ctx, func() {}
 }
 
 func (s *store) get(ctx context.Context, object string) (content []byte, err error) {

@@ -47,6 +47,8 @@ func (k *Keys) ForWrite(ctx context.Context, names []string) (keys []*Key, revis
 	if missing == nil {
 		return keys, revision, nil
 	}
+	ctx, cancel := enforceDeadline(ctx)
+	defer cancel()
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(maxRequests)
 	for _, i := range missing {

@@ -27,6 +27,7 @@ type Config struct {
 	Discovery   Discovery
 	Regions     Regions
 	Idempotency Idempotency
+	Erasure     Erasure
 
 	// Memory is the memory available to the process. Default sizes are scaled to it.
 	Memory Memory
@@ -347,6 +348,7 @@ func Default() Config {
 		Discovery: Discovery{Port: 9001},
 		Regions:   defaultRegions(),
 		Archive:   Archive{Refresh: 10 * time.Second},
+		Erasure:   Erasure{Backend: "dir", S3: S3{Region: "us-east-1"}},
 		Witness:   Witness{Timeout: 5 * time.Second},
 		HTTP: HTTP{ReadHeaderTimeout: 10 * time.Second, BodyTimeout: 30 * time.Second,
 			RequestTimeout: 30 * time.Second, IdleTimeout: 2 * time.Minute, DrainTime: time.Second, ShutdownTimeout: 10 * time.Second},

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/base/plaintext"
@@ -11,14 +12,17 @@ const maxCredentialBytes = 4096
 
 // readCredentials loads the S3 credentials from files, such as those mounted by a secret store.
 func (l *loader) readCredentials() error {
-	s := &l.c.Tier.S3
+	return cmp.Or(l.readCredentialsOf("tier", &l.c.Tier.S3), l.readCredentialsOf("erasure", &l.c.Erasure.S3))
+}
+
+func (l *loader) readCredentialsOf(section string, s *S3) error {
 	for _, c := range []struct {
 		file, key string
 		is        bool // also set directly
 		set       func(string)
 	}{
-		{s.AccessKeyIDFile, "tier.s3.access_key_id", s.AccessKeyID != "", func(v string) { s.AccessKeyID = v }},
-		{s.SecretAccessKeyFile, "tier.s3.secret_access_key", s.SecretAccessKey != "",
+		{s.AccessKeyIDFile, section + ".s3.access_key_id", s.AccessKeyID != "", func(v string) { s.AccessKeyID = v }},
+		{s.SecretAccessKeyFile, section + ".s3.secret_access_key", s.SecretAccessKey != "",
 			func(v string) { s.SecretAccessKey = Secret(v) }},
 	} {
 		switch {

@@ -40,6 +40,7 @@ func schemaFields(c *Config) []field {
 		tlsFields(&c.TLS), accessFields(&c.Access), signingFields(&c.Signing), logFields(&c.Log), limitFields(&c.Limits), storageFields(&c.Storage),
 		raftFields(&c.Raft), tierFields(&c.Tier), storeFields(&c.Tier.S3), policyFields(&c.Tier.Policy),
 		archiveFields(&c.Archive), witnessFields(&c.Witness), httpFields(&c.HTTP), idempotencyFields(&c.Idempotency),
+		erasureFields(&c.Erasure),
 	} {
 		all = append(all, part...)
 	}

@@ -19,12 +19,16 @@ func (f *field) secretText() string {
 }
 
 // Secrets returns the strings to redact from output that leaves the machine: all secret settings,
-// each cluster secret, and the AWS credentials in environ.
+// each cluster secret and master key, and the AWS credentials in environ.
 func (c Config) Secrets(environ []string, readFile func(name string) ([]byte, error)) (secrets []string) {
 	members := c.Cluster.Secret.Reveal()
 	if c.Cluster.SecretFile != "" {
 		b, _ := readFile(c.Cluster.SecretFile) // errors are reported where the file is used
 		members = plaintext.Decode(b)
+	}
+	if c.Erasure.MasterKeyFile != "" {
+		b, _ := readFile(c.Erasure.MasterKeyFile)
+		members += "\n" + plaintext.Decode(b)
 	}
 	for line := range strings.Lines(members) {
 		secrets = append(secrets, strings.TrimSpace(line))

@@ -10,7 +10,7 @@ import (
 // validate rejects invalid combinations of settings.
 func (l *loader) validate() error {
 	for _, check := range []func() error{l.checkCluster, l.checkAddrs, l.checkTLS, l.checkAccess, l.checkLimits, l.checkRaft, l.checkArchive,
-		l.checkDiscovery, l.checkTier, l.checkRegionTraffic, l.checkBucket, l.checkWitness} {
+		l.checkDiscovery, l.checkTier, l.checkRegionTraffic, l.checkBucket, l.checkWitness, l.checkErasure} {
 		if err := check(); err != nil {
 			return err
 		}
@@ -151,20 +151,22 @@ func (l *loader) checkRaft() error {
 	return nil
 }
 
-func (l *loader) checkTier() error {
-	t := &l.c.Tier
+func (l *loader) checkTier() error { return l.checkS3("tier", l.c.Tier.Backend, &l.c.Tier.S3) }
+
+// checkS3 validates the S3 settings of a section.
+func (l *loader) checkS3(section, backend string, s *S3) error {
+	s3 := section + ".s3."
 	switch {
-	case t.Backend == "s3" && t.S3.Bucket == "":
-		return l.conflictError("backend s3 needs tier.s3.bucket", "tier.backend", "tier.s3.bucket")
-	case t.Backend == "s3" && t.S3.Region == "":
-		return l.conflictError("backend s3 needs a region; use us-east-1 for a store without regions", "tier.s3.region")
-	case t.S3.AccessKeyID != "" && t.S3.SecretAccessKey == "":
-		return l.conflictError("requires tier.s3.secret_access_key", "tier.s3.access_key_id", "tier.s3.access_key_id_file")
-	case t.S3.AccessKeyID == "" && t.S3.SecretAccessKey != "":
-		return l.conflictError("requires tier.s3.access_key_id", "tier.s3.secret_access_key",
-			"tier.s3.secret_access_key_file")
-	case t.S3.SSEKMSKeyID != "" && t.S3.SSE != "aws:kms":
-		return l.conflictError("requires tier.s3.sse = \"aws:kms\"", "tier.s3.sse_kms_key_id")
+	case backend == "s3" && s.Bucket == "":
+		return l.conflictError("backend s3 needs "+s3+"bucket", section+".backend", s3+"bucket")
+	case backend == "s3" && s.Region == "":
+		return l.conflictError("backend s3 needs a region; use us-east-1 for a store without regions", s3+"region")
+	case s.AccessKeyID != "" && s.SecretAccessKey == "":
+		return l.conflictError("requires "+s3+"secret_access_key", s3+"access_key_id", s3+"access_key_id_file")
+	case s.AccessKeyID == "" && s.SecretAccessKey != "":
+		return l.conflictError("requires "+s3+"access_key_id", s3+"secret_access_key", s3+"secret_access_key_file")
+	case s.SSEKMSKeyID != "" && s.SSE != "aws:kms":
+		return l.conflictError("requires "+s3+`sse = "aws:kms"`, s3+"sse_kms_key_id")
 	}
 	return nil
 }

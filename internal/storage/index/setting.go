@@ -23,15 +23,19 @@ func (t *Table) Encode() string {
 		for _, n := range x.counters() {
 			b = fmt.Appendf(b, "%d ", *n)
 		}
+		if n := x.Outcomes[Encrypted]; n > 0 {
+			b = fmt.Appendf(b, "%d ", n)
+		}
 		b = append(b, x.Encode(x.Ready)...)
 	}
 	return string(b)
 }
 
-// counters lists the numbers of the index's state in their stored order.
+// counters lists the numbers of the index's state in their stored order. The count of encrypted
+// versions follows them unless it is 0.
 func (x *Index) counters() []*uint64 {
 	counters := []*uint64{&x.Added, &x.Backfilled, &x.Completed, &x.Rows}
-	for i := range x.Outcomes {
+	for i := range Encrypted {
 		counters = append(counters, &x.Outcomes[i])
 	}
 	return counters
@@ -47,7 +51,7 @@ func DecodeTable(setting string) (*Table, error) {
 	for i := 1; i < len(lines) && err == nil; i++ {
 		err = t.decodeIndex(lines[i])
 	}
-	if err == nil && (t.Encode() != setting || t.changes == 0) {
+	if err == nil && (t.Encode() != setting || t.changes == 0 && t.lastID > 0) {
 		err = errors.New("not in its canonical form")
 	}
 	if err != nil {
@@ -58,7 +62,10 @@ func DecodeTable(setting string) (*Table, error) {
 
 func (t *Table) decodeIndex(line string) (err error) {
 	var x Index
-	for _, n := range x.counters() {
+	for _, n := range append(x.counters(), &x.Outcomes[Encrypted]) {
+		if n == &x.Outcomes[Encrypted] && strings.HasPrefix(line, "{") {
+			break
+		}
 		var digits string
 		digits, line, _ = strings.Cut(line, " ")
 		if _, err := fmt.Sscan(digits, n); err != nil {

@@ -22,7 +22,8 @@ type Index struct {
 }
 
 // A Table is the replicated state of a ledger's indexes. It is immutable once it is shared. The nil
-// Table is that of a ledger that never had an index, in which keys from system.Root on are ordinary keys.
+// Table is that of a ledger that never had an index or a subject, in which keys from system.Root on
+// are ordinary keys.
 type Table struct {
 	indexes []Index // in the order of their IDs
 	lastID  uint32
@@ -57,7 +58,7 @@ func (t *Table) find(matches func(*Index) bool) *Index {
 	return nil
 }
 
-// Hides reports whether key belongs to the indexes, and not to the ledger's clients.
+// Hides reports whether key belongs to system entries, and not to the ledger's clients.
 func (t *Table) Hides(key []byte) bool { return t != nil && system.IsKey(key) }
 
 // Revision identifies the set of definitions. It is 0 if and only if the set is empty.

@@ -22,12 +22,14 @@ const (
 	MissingField         // a field is absent, null or an empty array
 	WrongType            // a field has no value of its type
 	TooLong              // a value, a row's key or the number of rows exceeds its limit
+	Encrypted            // the value has a subject
 	NumOutcomes
 )
 
 // A Value is the value of a put. It is parsed at most once, however many indexes read it.
 type Value struct {
-	Bytes []byte
+	Bytes       []byte
+	IsEncrypted bool // Bytes is ciphertext
 
 	document         jsonfilter.Document
 	isParsed, isJSON bool
@@ -36,6 +38,9 @@ type Value struct {
 // Tuples returns the distinct tuples of a document in ascending order: one for each combination of
 // its fields' values. There is at least one if the outcome is Indexed, and otherwise none.
 func (d *Definition) Tuples(key []byte, v *Value) ([]Tuple, Outcome) {
+	if v.IsEncrypted {
+		return nil, Encrypted
+	}
 	if !v.isParsed {
 		v.document, v.isJSON = jsonfilter.ParseDocument(v.Bytes)
 		v.isParsed = true

@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
@@ -34,6 +35,8 @@ type Options struct {
 	// OfflineGrace is how long the access keys stay in use after a poll was due and did not
 	// succeed. Default 30 s.
 	OfflineGrace time.Duration
+	// KeyStore holds the keys of subjects. If it is nil, their values cannot be read.
+	KeyStore *subject.Store
 	// After is the polling goroutine's timer. Default time.After.
 	After      func(time.Duration) <-chan time.Time
 	Now        func() time.Time      // default time.Now
@@ -46,10 +49,11 @@ const defaultInterval = 30 * time.Second
 // An Archive serves a ledger's latest publication. It implements httpapi.Backend and is safe for
 // concurrent use.
 type Archive struct {
-	store   objstore.Store
-	opts    Options
-	ranges  *objstore.Ranges
-	metrics *metrics
+	store    objstore.Store
+	opts     Options
+	ranges   *objstore.Ranges
+	metrics  *metrics
+	subjects *subject.Keys // nil without Options.KeyStore
 
 	current   atomic.Pointer[publication]    // never nil
 	failure   atomic.Pointer[refreshFailure] // the last refresh's failure, or nil
@@ -93,6 +97,10 @@ func Open(ctx context.Context, store objstore.Store, opts Options) (*Archive, er
 	a := &Archive{store: store, opts: opts, ranges: opts.Ranges}
 	if a.ranges == nil {
 		a.ranges = objstore.NewRanges(store, objstore.RangesOptions{Deadline: opts.ReadTimeout, Registerer: opts.Registerer})
+	}
+	if opts.KeyStore != nil {
+		a.subjects = subject.New(subject.Options{Ledger: subjectLedger{a}, Store: *opts.KeyStore, IsArchive: true,
+			CheckStore: subjectLedger{a}.Barrier})
 	}
 	a.ctx, a.cancel = context.WithCancel(context.Background())
 	if _, err := a.loadLatest(ctx); err != nil {

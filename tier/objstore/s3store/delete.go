@@ -149,3 +149,13 @@ func (s *Store) LockAvailable(ctx context.Context) (bool, error) {
 	return out.ObjectLockConfiguration != nil &&
 		out.ObjectLockConfiguration.ObjectLockEnabled == types.ObjectLockEnabledEnabled, nil
 }
+
+// IsVersioned implements [objstore.Versioning]. It needs no permission on the bucket's settings.
+func (s *Store) IsVersioned(ctx context.Context, key string) (bool, error) {
+	head, err := s.headObject(ctx, key, "")
+	if err != nil {
+		return false, s.classifyError(ctx, "head", key, err)
+	}
+	version := aws.ToString(head.VersionId)
+	return version != "" && version != "null", nil
+}

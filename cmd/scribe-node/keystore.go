@@ -1,0 +1,80 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/scribe-ledger/scribe/internal/base/diag"
+	"github.com/scribe-ledger/scribe/internal/base/reload"
+	"github.com/scribe-ledger/scribe/internal/server/config"
+	"github.com/scribe-ledger/scribe/internal/server/wiring"
+	"github.com/scribe-ledger/scribe/internal/storage/objopen"
+)
+
+// maxMasterKeyFileBytes limits erasure.master_key_file. It fits over a thousand keys.
+const maxMasterKeyFileBytes = 64 << 10
+
+// openKeyStore opens the configured key store without contacting it, or returns nil if there is none.
+func openKeyStore(c config.Config) (*wiring.KeyStore, error) {
+	if c.Erasure.MasterKeyFile == "" {
+		return nil, nil
+	}
+	objects, err := objopen.Store(c.KeyStore(), objopen.Options{AwaitDir: c.Archive.ReadOnly})
+	if err != nil {
+		return nil, &config.Error{Source: "configuration", Key: "erasure." + c.Erasure.Backend, Problem: err.Error()}
+	}
+	return wiring.NewKeyStore(c.Erasure, objects, readMasterKeyFile)
+}
+
+// readMasterKeyFile reads a file or a pipe.
+func readMasterKeyFile(name string) ([]byte, error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	content, err := io.ReadAll(io.LimitReader(f, maxMasterKeyFileBytes+1))
+	if len(content) > maxMasterKeyFileBytes {
+		return nil, fmt.Errorf("%s has more than %d bytes", name, maxMasterKeyFileBytes)
+	}
+	return content, err
+}
+
+// checkKeyStore validates the erasure settings. It does not consume a master key from a pipe.
+func checkKeyStore(c config.Config) error {
+	if reload.IsStream(c.Erasure.MasterKeyFile) {
+		return nil
+	}
+	_, err := openKeyStore(c)
+	return err
+}
+
+// openKeyStore opens the process's key store, and warns if other users can read the master key.
+func (p *process) openKeyStore() (err error) {
+	if p.keyStore, err = openKeyStore(p.config); err != nil || p.keyStore == nil {
+		return err
+	}
+	file := p.config.Erasure.MasterKeyFile
+	if info, err := os.Stat(file); err == nil && info.Mode().Perm()&0o004 != 0 {
+		p.logs.Warn("other users can read erasure.master_key_file; restrict it with chmod 600", "file", file)
+	}
+	return nil
+}
+
+// reloadKeyStore reads the master key file again, and gives the key store the credentials in c.
+func (p *process) reloadKeyStore(c config.Config) {
+	if p.keyStore == nil {
+		return
+	}
+	objopen.RenewCredentials(p.keyStore.Objects, c.KeyStore(), nil)
+	if reload.IsStream(p.config.Erasure.MasterKeyFile) {
+		return
+	}
+	if err := p.keyStore.Reload(); err != nil {
+		p.logs.Error("cannot reload the master keys; keeping the current ones", "error", err)
+		return
+	}
+	p.logs.recent.AddSecrets(p.config.Secrets(os.Environ(), diag.ReadSecrets))
+	p.logs.Info("loaded the master keys", "keys", p.keyStore.Master())
+}

@@ -1,0 +1,201 @@
+package node
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/scribe-ledger/scribe/internal/base/wire"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/security/subject"
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/command"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/merkle"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// encrypter replaces the values of subjects with ciphertext before a write is encoded. It has no
+// state of its own and is safe for concurrent use.
+type encrypter struct {
+	ledger  *ledger.Ledger
+	keys    *subject.Keys // nil without a key store
+	barrier func(context.Context) error
+}
+
+func hasSubject(ops []ledger.WriteOp) bool {
+	for i := range ops {
+		if ops[i].Subject != "" {
+			return true
+		}
+	}
+	return false
+}
+
+// encrypt returns cmds if no op has a subject, and otherwise encrypted copies. All copies have the
+// same erasure revision, so that a chain is stale either entirely or not at all.
+func (e *encrypter) encrypt(ctx context.Context, cmds []*ledger.Command) ([]*ledger.Command, error) {
+	names, err := subjectsOf(cmds)
+	switch {
+	case err != nil:
+		return nil, err
+	case names == nil:
+		return cmds, e.adoptStoreForEnvelopes(ctx, cmds)
+	case e.keys == nil:
+		return nil, nodeapi.ErrNoErasure
+	}
+	keys, revision, err := e.keys.ForWrite(ctx, names)
+	if err != nil {
+		return nil, err
+	}
+	encrypted := make([]*ledger.Command, len(cmds))
+	for i, cmd := range cmds {
+		encrypted[i], keys = encryptCommand(cmd, keys)
+		encrypted[i].ErasureRevision = revision
+	}
+	return encrypted, nil
+}
+
+// subjectsOf validates the ops that have a subject, and returns their subjects in order.
+func subjectsOf(cmds []*ledger.Command) (names []string, err error) {
+	for _, cmd := range cmds {
+		for i := range cmd.Ops {
+			op := &cmd.Ops[i]
+			if op.Subject == "" {
+				continue
+			}
+			if op.Op != tlog.OpPut || len(op.ContentType) > erasure.MaxContentTypeBytes {
+				return nil, fmt.Errorf("node: op %d: a subject needs a put with a content type of at most %d bytes",
+					i, erasure.MaxContentTypeBytes)
+			}
+			if err := erasure.CheckName(op.Subject); err != nil {
+				return nil, fmt.Errorf("node: op %d: %w", i, err)
+			}
+			names = append(names, op.Subject)
+		}
+	}
+	return names, nil
+}
+
+// adoptStoreForEnvelopes records the key store before reconciliation appends encrypted values, if
+// the failover has lost that record too.
+func (e *encrypter) adoptStoreForEnvelopes(ctx context.Context, cmds []*ledger.Command) (err error) {
+	if e.keys == nil || e.ledger.Erasure().Revision > 0 {
+		return nil
+	}
+	for _, cmd := range cmds {
+		if slices.ContainsFunc(cmd.Ops, func(op ledger.WriteOp) bool { return erasure.IsEnvelope(op.ContentType) }) {
+			_, _, err = e.keys.ForWrite(ctx, nil)
+			break
+		}
+	}
+	return err
+}
+
+// encryptCommand returns an encrypted copy of cmd. It takes one of keys for each op with a subject,
+// and returns the rest.
+func encryptCommand(cmd *ledger.Command, keys []*subject.Key) (*ledger.Command, []*subject.Key) {
+	out := *cmd
+	if !hasSubject(cmd.Ops) {
+		return &out, keys
+	}
+	out.Ops = slices.Clone(cmd.Ops)
+	for i := range out.Ops {
+		if op := &out.Ops[i]; op.Subject != "" {
+			op.ContentType, op.Value = keys[0].Encrypt(op.Key, op.ContentType, op.Value)
+			op.Subject, keys = "", keys[1:]
+		}
+	}
+	// The caller's hashes cover plaintext, and would let anyone confirm a guess of it.
+	if out.RequestHash = (merkle.Hash{}); out.IdempotencyKey != "" {
+		out.RequestHash = hashEncrypted(out.Ops, out.Checks)
+	}
+	if out.Claims = slices.Clone(cmd.Claims); out.ValidateClaims() == nil { // otherwise encoding fails
+		for i, c := range cmd.Claims {
+			if from, to := c.FirstSeq, c.FirstSeq+c.Count; hasSubject(cmd.Ops[from:to]) {
+				out.Claims[i] = &command.Claim{Key: c.Key, Request: hashEncrypted(out.Ops[from:to], nil), FirstSeq: from, Count: c.Count}
+			}
+		}
+	}
+	return &out, keys
+}
+
+// hashEncrypted returns the request hash of a write with encrypted values. It covers their lengths,
+// content types and subject IDs, so it is the same for every encryption of the request.
+func hashEncrypted(ops []ledger.WriteOp, checks []ledger.Check) (sum merkle.Hash) {
+	h := sha256.New()
+	b := binary.AppendUvarint(append(make([]byte, 0, 256), "scribe-encrypted-request-v1\n"...), uint64(len(ops)))
+	for i := range ops {
+		op := &ops[i]
+		e, isEncrypted := erasure.ParseEnvelope(op.ContentType)
+		value := op.Value
+		if isEncrypted {
+			value = nil
+		} else {
+			e = erasure.Envelope{ContentType: op.ContentType}
+		}
+		b = appendField(appendField(append(append(b, byte(op.Op)), e.Key.Subject[:]...), op.Key), e.ContentType)
+		h.Write(binary.AppendUvarint(appendConditions(b, op.Conditions...), uint64(len(op.Value))))
+		h.Write(value)
+		b = b[:0]
+	}
+	for _, c := range checks {
+		h.Write(appendConditions(appendField(appendField(wire.AppendBool(b, c.IsRange), c.Key), c.End), c.Condition))
+	}
+	h.Sum(sum[:0])
+	return sum
+}
+
+func appendField[T string | []byte](b []byte, field T) []byte {
+	return append(binary.AppendUvarint(b, uint64(len(field))), field...)
+}
+
+func appendConditions(b []byte, conditions ...ledger.Condition) []byte {
+	b = append(b, byte(len(conditions)))
+	for _, c := range conditions {
+		b = binary.AppendUvarint(wire.AppendBool(append(b, byte(c.Kind)), c.Any), uint64(len(c.Seqs)))
+		for _, seq := range c.Seqs {
+			b = binary.AppendUvarint(b, seq)
+		}
+	}
+	return b
+}
+
+// checkReplay returns ErrIdempotencyMismatch if cmd was answered with the entries of an earlier
+// request that has other values for its subjects. The request hash cannot show that. An erased value
+// matches any other.
+func (e *encrypter) checkReplay(ctx context.Context, cmd *ledger.Command, r *ledger.Receipt) error {
+	if !r.Replayed || !hasSubject(cmd.Ops) {
+		return nil
+	}
+	if err := e.barrier(ctx); err != nil {
+		return err
+	}
+	reader := e.keys.NewReader(true)
+	for i := range cmd.Ops {
+		op := &cmd.Ops[i]
+		if op.Subject == "" {
+			continue
+		}
+		first, err := e.ledger.Get(op.Key, ledger.Selector{Kind: ledger.BySeq, Seq: r.FirstSeq + uint64(i)})
+		if err != nil {
+			return err
+		}
+		envelope, ok := erasure.ParseEnvelope(first.ContentType)
+		if !ok {
+			return ledger.ErrIdempotencyMismatch
+		}
+		switch plain, err := reader.Decrypt(ctx, first.Key, &envelope, first.Value); {
+		case errors.Is(err, subject.ErrErased):
+		case err != nil:
+			return err
+		case !bytes.Equal(plain.Value, op.Value):
+			return ledger.ErrIdempotencyMismatch
+		}
+	}
+	return nil
+}

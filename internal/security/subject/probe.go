@@ -1,0 +1,98 @@
+package subject
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"errors"
+	"slices"
+
+	"github.com/scribe-ledger/scribe/tier/objstore"
+)
+
+// probeBytes is the size of a probe's secret, wrapped by one master key.
+const probeBytes = 12 + len(secret{}) + 16
+
+// A Probe is a temporary object with which a member shows that it reaches the key store and has a
+// master key. It holds one random secret for each master key of its creator.
+type Probe struct {
+	Name    string
+	secrets []secret
+}
+
+var errRetains = errors.New("it retains deleted objects, so no key could be destroyed; use a bucket without versioning and Object Lock")
+
+// WithProbe stores a probe, calls use, and deletes the probe. It fails if the store retains deleted
+// objects, or does not allow deletion. Its errors do not name the store.
+func (k *Keys) WithProbe(ctx context.Context, use func(*Probe) error) (err error) {
+	defer func() {
+		if failure, ok := err.(*StoreError); ok {
+			err = failure.Err
+		}
+	}()
+	if locking, ok := k.store.objects.(objstore.Locking); ok {
+		// The query needs a permission of its own. Without it, the probe's version reveals the lock.
+		if isLocked, _ := locking.LockAvailable(ctx); isLocked {
+			return errRetains
+		}
+	}
+	p := &Probe{Name: rand.Text()}
+	object := probesPrefix + p.Name
+	var content []byte
+	for _, master := range k.master().keys {
+		s := newSecret()
+		p.secrets, content = append(p.secrets, s), master.wrapper().Seal(content, nil, s[:], []byte(object))
+	}
+	if err := k.store.put(ctx, object, content); err != nil {
+		return err
+	}
+	if err = k.store.checkUnversioned(ctx, object); err == nil {
+		err = use(p)
+	}
+	cleanup, cancel := objstore.Cleanup(ctx)
+	defer cancel()
+	if failure := k.store.delete(cleanup, object); err == nil {
+		return failure
+	}
+	return err
+}
+
+// checkUnversioned returns errRetains if the store keeps versions of an existing object.
+func (s *store) checkUnversioned(ctx context.Context, object string) error {
+	versioning, ok := s.objects.(objstore.Versioning)
+	if !ok {
+		return nil
+	}
+	return s.do(ctx, func(ctx context.Context) error {
+		isVersioned, err := versioning.IsVersioned(ctx, object)
+		if isVersioned {
+			return errRetains
+		}
+		return err
+	})
+}
+
+// ReadProbe returns the first secret of another member's probe that a master key opens.
+func (k *Keys) ReadProbe(ctx context.Context, name string) ([]byte, error) {
+	object := probesPrefix + name
+	content, err := k.store.get(ctx, object)
+	if errors.Is(err, objstore.ErrNotFound) {
+		return nil, errors.New("it uses another key store, " + k.store.objects.Name())
+	} else if err != nil {
+		return nil, err
+	}
+	for wrapped := range slices.Chunk(content, probeBytes) {
+		for _, master := range k.master().keys {
+			if s, err := master.wrapper().Open(nil, nil, wrapped, []byte(object)); err == nil {
+				return s, nil
+			}
+		}
+	}
+	return nil, errors.New("it has another master key")
+}
+
+// MasterOf returns the position, in the master key file, of the key that a result of ReadProbe shows,
+// or -1.
+func (p *Probe) MasterOf(result []byte) int {
+	return slices.IndexFunc(p.secrets, func(s secret) bool { return bytes.Equal(s[:], result) })
+}

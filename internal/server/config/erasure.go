@@ -1,0 +1,100 @@
+package config
+
+import (
+	"cmp"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/scribe-ledger/scribe/tier/objstore"
+)
+
+// Erasure configures the key store, which holds the keys of subjects.
+type Erasure struct {
+	MasterKeyFile string // empty if the node has no key store
+	Backend       string // "dir" or "s3"
+	Dir           string // for backend "dir"; empty means KeyStoreName in the data directory
+	S3            S3     // without Object Lock, a storage class or a part size
+}
+
+// KeyStoreName is the folder in a data directory that is the default key store.
+const KeyStoreName = "subject-keys"
+
+// IsPrivate reports whether the key store is the default folder, which other nodes cannot access.
+func (e Erasure) IsPrivate() bool { return e.Backend == "dir" && e.Dir == "" }
+
+// KeyStore returns the location of the key store, in the form that opens a store.
+func (c Config) KeyStore() Tier {
+	e := &c.Erasure
+	return Tier{Backend: e.Backend, Dir: cmp.Or(e.Dir, filepath.Join(c.Node.DataDir, KeyStoreName)), S3: e.S3}
+}
+
+func erasureFields(c *Erasure) []field {
+	fields := []field{
+		{key: "erasure.master_key_file", flag: "master-key-file", to: pathValue(&c.MasterKeyFile, "a file"),
+			help: "file with the master key of the key store, 32 random bytes in base64; setting it allows writes with a " +
+				"subject; must be the same on every member"},
+		{key: "erasure.backend", to: choiceValue{&c.Backend, []string{"dir", "s3"}}, help: "storage backend of the key store"},
+		{key: "erasure.dir", to: pathValue(&c.Dir, "a directory"),
+			help: "directory for the dir backend, shared by all members; a single node defaults to the " +
+				KeyStoreName + " subdirectory of its data directory"},
+	}
+	onlyForTier := []string{"storage_class", "object_lock", "object_lock_mode", "object_lock_retention", "part_bytes"}
+	for _, f := range storeFields(&c.S3) {
+		if name := lastPart(f.key); !slices.Contains(onlyForTier, name) {
+			if f.key = "erasure.s3." + name; name == "bucket" {
+				f.help += "; must have neither versioning nor Object Lock"
+			}
+			fields = append(fields, f)
+		}
+	}
+	return fields
+}
+
+func (l *loader) checkErasure() error {
+	e := &l.c.Erasure
+	switch {
+	case e.MasterKeyFile == "" && e.IsPrivate() && e.S3.Bucket == "":
+		return nil
+	case e.MasterKeyFile == "":
+		return l.conflictError("requires erasure.master_key_file", "erasure.dir", "erasure.s3.bucket", "erasure.backend")
+	case e.Backend == "dir" && e.S3.Bucket != "":
+		return l.conflictError(`requires erasure.backend = "s3"`, "erasure.s3.bucket")
+	case e.IsPrivate() && l.c.Archive.ReadOnly:
+		return l.conflictError("a read-only node has no key store of its own; set erasure.dir or erasure.s3 to that of the ledger",
+			"erasure.master_key_file")
+	case e.Backend == "s3":
+		if err := l.checkS3("erasure", e.Backend, &e.S3); err != nil {
+			return err
+		}
+		if err := objstore.CheckBucket(e.S3.Bucket); err != nil {
+			return l.conflictError(err.Error(), "erasure.s3.bucket")
+		}
+		if err := objstore.CheckRootPrefix(e.S3.Prefix); err != nil {
+			return l.conflictError(err.Error(), "erasure.s3.prefix")
+		}
+	}
+	cold := l.c.Tier
+	if cold.Private() {
+		cold.Dir = ColdDir(l.c.Node.DataDir)
+	}
+	if overlaps(l.c.KeyStore(), cold) {
+		return l.conflictError("the key store overlaps the cold tier, "+cold.Place()+", whose copies would keep erased keys; "+
+			"give the key store a folder or a bucket of its own", "erasure.dir", "erasure.s3.prefix", "erasure.s3.bucket", "erasure.master_key_file")
+	}
+	return nil
+}
+
+// overlaps reports whether one store contains the other.
+func overlaps(a, b Tier) bool {
+	if a.Backend != b.Backend || a.Backend == "s3" && a.S3.Endpoint != b.S3.Endpoint {
+		return false
+	}
+	place := func(t Tier) string {
+		if abs, err := filepath.Abs(t.Dir); err == nil {
+			t.Dir = filepath.ToSlash(abs)
+		}
+		return strings.TrimSuffix(t.Place(), "/") + "/"
+	}
+	return strings.HasPrefix(place(a), place(b)) || strings.HasPrefix(place(b), place(a))
+}

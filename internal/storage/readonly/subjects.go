@@ -1,0 +1,29 @@
+package readonly
+
+import (
+	"context"
+
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/security/subject"
+)
+
+// Subjects returns the keys of the ledger's subjects, or nil without Options.KeyStore. They only
+// decrypt, and read each key from the store, because the publication may precede an erasure.
+func (a *Archive) Subjects() *subject.Keys { return a.subjects }
+
+// Erasure returns the published erasure state.
+func (a *Archive) Erasure() *erasure.State { return a.current.Load().ledger.Erasure() }
+
+// SubjectStatus is like Ledger.SubjectStatus, as of the publication.
+func (a *Archive) SubjectStatus(id erasure.SubjectID) (erasure.Status, error) {
+	return readCurrent(a, func(e *publication) (erasure.Status, error) { return e.ledger.SubjectStatus(id) })
+}
+
+// subjectLedger implements subject.Ledger. Every change of the key store needs a barrier.
+type subjectLedger struct{ *Archive }
+
+func (subjectLedger) Barrier(context.Context) error { return readOnlyError(noMembers) }
+
+func (subjectLedger) ChangeErasure(context.Context, erasure.Change) error {
+	return readOnlyError(noWrites)
+}

@@ -1,0 +1,65 @@
+package command
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"github.com/scribe-ledger/scribe/internal/base/wire"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+)
+
+// LevelErasure is the feature level that subjects require.
+const LevelErasure = 5
+
+// encryptedBytes is the size of the fields that precede the write in a KindEncrypted.
+const encryptedBytes = 8 + 1
+
+// newWriteHeader starts a command of the given kind, with capacity for a body of size bytes. It is
+// wrapped in a KindEncrypted if w has an erasure revision.
+func newWriteHeader(kind Kind, size int, w *Write) []byte {
+	if w.ErasureRevision == 0 {
+		return newCommand(kind, size)
+	}
+	return append(binary.BigEndian.AppendUint64(newCommand(KindEncrypted, encryptedBytes+size), w.ErasureRevision), byte(kind))
+}
+
+// unwrap decodes the fields that precede a write in a KindEncrypted and in a KindIndexed, and sets
+// c.Kind to the kind of that write.
+func (c *Command) unwrap(d *wire.Decoder) {
+	isEncrypted := c.Kind == KindEncrypted
+	if isEncrypted {
+		c.Write.ErasureRevision, c.Kind = d.BE64(), Kind(d.U8())
+	}
+	if c.Kind == KindIndexed {
+		c.unwrapIndexed(d)
+	}
+	d.FailIf(isEncrypted && (c.Write.ErasureRevision == 0 || !c.Kind.IsWrite()))
+}
+
+// EncodeErasure returns the command that applies c.
+func EncodeErasure(c *erasure.Change) []byte {
+	b := binary.BigEndian.AppendUint64(newCommand(KindErasure, 8+len(c.Subject)+2*4+1), c.Revision)
+	if c.Revision == 0 {
+		return append(b, c.Store[:]...)
+	}
+	b = binary.BigEndian.AppendUint32(append(b, c.Subject[:]...), c.Status.Erased)
+	return wire.AppendBool(binary.BigEndian.AppendUint32(b, c.Status.Destroyed), c.Status.Hold)
+}
+
+func decodeErasure(d *wire.Decoder) (c erasure.Change) {
+	if c.Revision = d.BE64(); c.Revision == 0 {
+		d.Copy(c.Store[:])
+		return c
+	}
+	d.Copy(c.Subject[:])
+	c.Status = erasure.Status{Erased: d.BE32(), Destroyed: d.BE32(), Hold: d.Bool()}
+	d.FailIf(c.Status.Destroyed > c.Status.Erased)
+	return c
+}
+
+func describeErasure(c *erasure.Change) string {
+	if c.Revision == 0 {
+		return fmt.Sprintf("the key store is %x", c.Store)
+	}
+	return fmt.Sprintf("subject %s has the status %s, as of revision %d", c.Subject, c.Status.Encode(), c.Revision)
+}

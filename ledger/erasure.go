@@ -1,0 +1,84 @@
+package ledger
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/internal/storage/system"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// Erasure returns the erasure state as of the last applied command. It is never nil. The entries of
+// all its changes are readable.
+func (l *Ledger) Erasure() *erasure.State { return l.erasure.Load() }
+
+// SubjectStatus returns the newest status of a subject, which is zero if the subject has none. It
+// returns the errors of Get for an unreadable segment.
+func (l *Ledger) SubjectStatus(id erasure.SubjectID) (erasure.Status, error) {
+	if !l.Erasure().HasStatuses() { // the key may still be a client's
+		return erasure.Status{}, nil
+	}
+	e, err := l.findVersion(erasure.StatusKey(id), Selector{}, false)
+	if e == nil || err != nil {
+		l.corruption.report(err)
+		return erasure.Status{}, err
+	}
+	status, err := erasure.ParseStatus(e.Value)
+	if err != nil {
+		return status, fmt.Errorf("ledger: entry %d: %w", e.Seq, err)
+	}
+	return status, nil
+}
+
+// ErrRootInUse indicates that a ledger cannot have subjects, because a client has written a key with
+// the prefix system.Root.
+var ErrRootInUse = errors.New("subjects need the keys that start with 12 bytes 0xFF")
+
+// CheckErasureChange returns the state after c, or the reason why c cannot be applied now:
+// ErrRootInUse or an error of erasure.State.Apply.
+func (l *Ledger) CheckErasureChange(c *erasure.Change) (*erasure.State, error) {
+	if inUse := l.checkRoot(); inUse != nil {
+		return nil, fmt.Errorf("%w, and the ledger has the key %.80q", ErrRootInUse, inUse.Key)
+	}
+	return l.Erasure().Apply(c)
+}
+
+// checkRoot returns an error if a client's key prevents the ledger from claiming system.Root.
+func (l *Ledger) checkRoot() *index.RootInUseError {
+	if l.Indexes() != nil {
+		return nil
+	}
+	// Load the table again, because the key may be that of the first system entry.
+	if key := l.peekView().lastReservedKey(); key != nil && l.Indexes() == nil {
+		return &index.RootInUseError{Key: key}
+	}
+	return nil
+}
+
+// applyErasure appends the entry of a change. If that is no longer possible, the result is
+// ErrStaleLookups, and the proposer finds the reason in its own state.
+func (a *applier) applyErasure(c *erasure.Change, now int64, res *Result) error {
+	next, err := a.l.CheckErasureChange(c)
+	if err != nil {
+		res.Err = ErrStaleLookups
+		return nil
+	}
+	if a.indexes.table == nil {
+		a.indexes.edit() // an empty table claims system.Root
+	}
+	a.appendFences(now)
+	res.Receipt = Receipt{FirstSeq: a.next, Count: 1, Time: now}
+	key, value := c.Entry()
+	a.append(&Entry{Value: value, Record: tlog.Record{Op: tlog.OpPut, Seq: a.next, Time: now, Key: key,
+		ContentType: erasure.ContentType, Principal: system.ErasurePrincipal, ValueSize: uint64(len(value))}}, false)
+	if err := a.publish(); err != nil {
+		return err
+	}
+	a.l.erasure.Store(next) // after the entry, so that no write pairs this revision with the old status
+	if a.l.opts.OnSubjectChange != nil {
+		a.l.opts.OnSubjectChange(c.Subject)
+	}
+	return nil
+}
