@@ -75,7 +75,7 @@ var layers = []map[string]string{
 		"witness":                   "merkle metricset sign",
 	},
 	{
-		"internal/server/request":  "access command jsonfilter tlog",
+		"internal/server/request":  "access command erasure jsonfilter tlog",
 		"internal/storage/objopen": "config objstore reload s3store vfs",
 		"ledger": `access command condition erasure hashindex index manifest memtable merkle
 			metricset quota segfile sign sstable system tlog vfs`,
@@ -104,8 +104,8 @@ var layers = []map[string]string{
 			raft segfile tlog vfs wal`,
 	},
 	{
-		"httpapi": `access admission clock command condition diag evidence failover feed httpserver jsonfilter logflow
-			index ledger manifest merkle metricset nodeapi objstore position quota request runbook sign system tlog vfs`,
+		"httpapi": `access admission clock command condition diag erasure evidence failover feed httpserver jsonfilter logflow
+			index ledger manifest merkle metricset nodeapi objstore position quota request runbook sign subject system tlog vfs`,
 		"internal/admin/audit": `access archive command identity index manifest merkle objstore
 			segfile sign sstable system tlog trust vfs`,
 		"internal/admin/backup": `archive identity ledger manifest merkle node objstore

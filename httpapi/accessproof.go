@@ -35,11 +35,11 @@ func (h kvHandler) proveAccess(c *call) error {
 	if err != nil {
 		return err
 	}
-	ownProof, err := h.portableProof(own.Key, own.Seq, c.read.awaitCheckpoint)
+	ownProof, err := portableProof(h.backend, own.Key, own.Seq, c.read.awaitCheckpoint)
 	if err != nil {
 		return err
 	}
-	firstProof, err := h.portableProof(first.Key, first.Seq, c.read.awaitCheckpoint)
+	firstProof, err := portableProof(h.backend, first.Key, first.Seq, c.read.awaitCheckpoint)
 	if err != nil {
 		return err
 	}

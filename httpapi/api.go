@@ -36,6 +36,7 @@ type API struct {
 	logs      requestLogs
 	origins   *corsPolicy
 	preflight *route // serves CORS preflight requests
+	erasable  *route // serves puts that require a subject
 	console   *route // serves the files of the web console
 
 	draining      atomic.Bool     // the server is about to shut down
@@ -125,6 +126,7 @@ func (a *API) registerRoutes() {
 		backups: newConcurrencyLimit("backups", maxBackups, opt.Registerer)}.withBackend)
 	keys := bind(keysHandler{}.withBackend)
 	indexes := bind(indexHandler{}.withBackend)
+	subjects := bind(subjectHandler{closing: a.closing}.withBackend)
 	health := bind(healthHandler{opt: opt, metrics: a.metrics, budget: a.budget,
 		inFlight: &a.inFlight, draining: &a.draining}.withBackend)
 
@@ -145,6 +147,8 @@ func (a *API) registerRoutes() {
 		a.addRoute("/v1/kv/*key", rt)
 		a.keyRoutes[rt.method] = rt
 	}
+	a.erasable = &route{class: classKVPut, method: http.MethodPut, handler: kv(kvHandler.putErasable), writes: true, brief: true}
+	a.addRoute(erasablePrefix+"*key", a.erasable)
 	get("/v1/history/*key", classHistory, lists(listHandler.listHistory))
 	get("/v1/range", classRange, lists(listHandler.listRange))
 	a.addRoute("/v1/get", &route{class: classGetMany, method: http.MethodPost, handler: lists(listHandler.getMany)})
@@ -169,6 +173,22 @@ func (a *API) registerRoutes() {
 	get("/v1/proof/range", classRangeProof, proofs(proofHandler.proveRange))
 	get("/v1/proof/evidence", classEvidence, proofs(proofHandler.proveEvidence))
 	get("/v1/proof/index/:name", classRangeProof, proofs(proofHandler.proveIndex))
+	get("/v1/proof/erasure/:id", classVerify, subjects(subjectHandler.proveErasure))
+	get("/v1/admin/subjects", classAdmin, subjects(subjectHandler.listSubjects))
+	a.addRoute("/v1/admin/subjects/describe",
+		&route{class: classAdmin, method: http.MethodPost, handler: subjects(subjectHandler.describeSubject)})
+	get("/v1/admin/keystore/backup", classAdmin, subjects(subjectHandler.sendKeyStore))
+	for path, method := range map[string]func(subjectHandler, *call) error{
+		"/v1/admin/subjects/erase":   subjectHandler.eraseSubject,
+		"/v1/admin/subjects/hold":    subjectHandler.holdSubject,
+		"/v1/admin/subjects/release": subjectHandler.releaseSubject,
+		"/v1/admin/subjects/replay":  subjectHandler.replaySubject,
+		"/v1/admin/keystore/rotate":  subjectHandler.rotateMasterKey,
+		"/v1/admin/keystore/restore": subjectHandler.restoreKeyStore,
+		"/v1/admin/keystore/sweep":   subjectHandler.sweepKeyStore,
+	} {
+		a.addRoute(path, &route{class: classAdmin, method: http.MethodPost, handler: subjects(method), writes: true})
+	}
 	get("/v1/manifest", classManifest, admin(adminHandler.getManifest))
 	get("/v1/segments", classManifest, admin(adminHandler.listSegments))
 	a.addRoute("/v1/admin/seal", &route{class: classAdmin, method: http.MethodPost, handler: admin(adminHandler.runSeal)})
@@ -281,6 +301,10 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			a.serve(rt, key, w, r)
 			return
 		}
+	}
+	if key, ok := strings.CutPrefix(path, erasablePrefix); ok && r.Method == http.MethodPut {
+		a.serve(a.erasable, key, w, r)
+		return
 	}
 	if a.isConsoleRequest(r, path) {
 		a.serve(a.console, path, w, r)

@@ -21,7 +21,7 @@ type AuditEvent struct {
 	RequestID string     `json:"request_id"`
 	Method    string     `json:"method"`
 	Route     string     `json:"route"`
-	About     string     `json:"about,omitempty"` // the access key, index or node that was changed
+	About     string     `json:"about,omitempty"` // the access key, index, node or subject id that was changed
 	Status    int        `json:"status"`
 	Outcome   string     `json:"outcome"` // "ok", "aborted", or the problem code
 }
@@ -68,11 +68,23 @@ func routeAuditEvents() map[string]string {
 		"GET /v1/admin/reconcile":        AuditAdmin,
 		"POST /v1/admin/reconcile":       AuditAdmin,
 
+		"GET /v1/admin/subjects":           AuditAdmin,
+		"POST /v1/admin/subjects/describe": AuditAdmin,
+		"POST /v1/admin/subjects/erase":    AuditAdmin,
+		"POST /v1/admin/subjects/hold":     AuditAdmin,
+		"POST /v1/admin/subjects/release":  AuditAdmin,
+		"POST /v1/admin/subjects/replay":   AuditAdmin,
+		"GET /v1/admin/keystore/backup":    AuditAdmin,
+		"POST /v1/admin/keystore/restore":  AuditAdmin,
+		"POST /v1/admin/keystore/rotate":   AuditAdmin,
+		"POST /v1/admin/keystore/sweep":    AuditAdmin,
+
 		// the ledger itself records writes
-		"PUT /v1/kv/*key":    notAudited,
-		"DELETE /v1/kv/*key": notAudited,
-		"POST /v1/batch":     notAudited,
-		"POST /v1/stream":    notAudited,
+		"PUT /v1/erasable/*key": notAudited,
+		"PUT /v1/kv/*key":       notAudited,
+		"DELETE /v1/kv/*key":    notAudited,
+		"POST /v1/batch":        notAudited,
+		"POST /v1/stream":       notAudited,
 
 		"POST /v1/get": notAudited, // a read
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/cluster/clock"
 	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -68,6 +69,10 @@ type EntryReader interface {
 	Indexes() *index.Table
 	// QueryIndex iterates over the documents that an index selects. It can return ErrIndexNotReady.
 	QueryIndex(q ledger.IndexQuery) (ledger.IndexIterator, error)
+	// Erasure returns the state of erasure, which is never nil.
+	Erasure() *erasure.State
+	// SubjectStatus returns the newest status of a subject, or the zero Status if it has none.
+	SubjectStatus(id erasure.SubjectID) (erasure.Status, error)
 }
 
 // ProofReader reads proofs, tiles, signatures and the manifest.

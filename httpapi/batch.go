@@ -35,6 +35,10 @@ func (h kvHandler) writeBatch(c *call) error {
 	if err != nil {
 		return err
 	}
+	subject, err := parseSubjectHeader(header)
+	if err != nil {
+		return err
+	}
 	media, _, err := mime.ParseMediaType(header.Get("Content-Type"))
 	if err != nil || media != mediaJSON && media != mediaBinaryBatch {
 		return &problem{status: http.StatusUnsupportedMediaType, code: codeMediaType,
@@ -53,6 +57,9 @@ func (h kvHandler) writeBatch(c *call) error {
 		batch, err = request.DecodeBatch(body, limits)
 	} else {
 		batch.Ops, err = request.DecodeBinary(body, limits)
+	}
+	if err == nil && subject != "" {
+		err = setDefaultSubject(&batch, subject, limits)
 	}
 	if cmd.Ops, cmd.Checks = batch.Ops, batch.Checks; err == nil {
 		err = h.checkFeatureLevel(c, cmd.Ops)

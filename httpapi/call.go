@@ -32,14 +32,15 @@ type call struct {
 	rejected bool // the request was not admitted, and its handler did not run
 	yielded  bool // the connection was marked as evictable
 
-	req   requestInfo
-	auth  authorization
-	usage usage
-	body  bodyReader
-	read  readState
-	turn  scanTurn
-	resp  responseWriter
-	lease *lease // allocated separately, because the monitor reads it between requests
+	req      requestInfo
+	auth     authorization
+	usage    usage
+	body     bodyReader
+	read     readState
+	turn     scanTurn
+	resp     responseWriter
+	subjects decrypter
+	lease    *lease // allocated separately, because the monitor reads it between requests
 }
 
 // newCall takes a call from the pool and connects its parts to the request and to each other.
@@ -55,6 +56,7 @@ func (a *API) newCall(rt *route, rawKey string, w http.ResponseWriter, r *http.R
 	c.usage = usage{req: &c.req, callers: &a.callers, closing: a.closing, claim: a.budget.Claim()}
 	c.body = bodyReader{req: &c.req, auth: &c.auth, usage: &c.usage, chunkPool: &a.chunkPool}
 	c.read = readState{req: &c.req, auth: &c.auth, head: &c.resp.head, backend: c.backend}
+	c.subjects = decrypter{req: &c.req, read: &c.read, backend: c.backend}
 	c.turn = scanTurn{queue: a.scans, req: &c.req}
 	c.resp = responseWriter{w: w, req: &c.req, usage: &c.usage, guard: c, fixed: &a.fixed,
 		closing: a.closing, unsent: a.budget.Unread(), head: c.resp.head, out: c.resp.out}
@@ -287,6 +289,9 @@ func (c *call) sendProblem(p *problem) {
 			c.resp.head.addETag(p.seq)
 		}
 		c.resp.head.addUint("X-Scribe-Seq", p.seq)
+	}
+	if p.subjectID != "" {
+		c.resp.head.add(subjectIDHeader, p.subjectID)
 	}
 	switch p.status {
 	case http.StatusUnauthorized:

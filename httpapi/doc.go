@@ -19,6 +19,9 @@
 //     position to resume from.
 //   - Data that fails a checksum or hash check results in 500 corrupt, never 404. A proof that is
 //     returned with "verified":true has been checked here with package merkle.
+//   - A value that has a subject is sent as plaintext or not at all, unless the request has stored=1.
+//     Only the call's decrypter (decrypter.go) decrypts, and a plaintext is never shared or cached.
+//     No URL, log line or problem contains a subject's name.
 //   - Memory in flight is bounded. Request bodies, pages and large values reserve space in one
 //     budget (package quota) before they are loaded. A request waits at most Options.BudgetWait for
 //     space; after that it is rejected with 503 and has no effect.

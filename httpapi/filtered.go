@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/server/feed"
 	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -31,6 +32,9 @@ func parseFilter(c *call, q *query) (f listFilter, err error) {
 		return f, err
 	}
 	if f.Op, err = q.parseOp(); err != nil {
+		return f, err
+	}
+	if f.Subject, err = q.parseSubjectID(); err != nil {
 		return f, err
 	}
 	if f.showsIndexEntries, err = q.getBool("index_rows"); err != nil {
@@ -71,6 +75,12 @@ func parseFeedFilter(c *call, q *query) (listFilter, error) {
 	if err != nil {
 		return f, err
 	}
+	if c.subjects.asStored, err = q.getBool("stored"); err != nil {
+		return f, err
+	}
+	if c.subjects.asStored && len(f.Fields) > 0 {
+		return f, badRequest("stored cannot be combined with where or filter, which need the plaintext of values")
+	}
 	f.prefix, _, err = q.getParam("prefix")
 	f.Prefix = []byte(f.prefix.value)
 	return f, err
@@ -88,6 +98,19 @@ func (q *query) parseOp() (tlog.Op, error) {
 		}
 	}
 	return 0, badRequest("op must be put, delete or segment")
+}
+
+// parseSubjectID returns the requested subject, or nil for any entry.
+func (q *query) parseSubjectID() (*erasure.SubjectID, error) {
+	text, ok, err := q.get("subject_id")
+	if !ok || err != nil {
+		return nil, err
+	}
+	id, err := erasure.ParseSubjectID(text)
+	if err != nil {
+		return nil, badRequest("invalid subject_id: " + err.Error())
+	}
+	return &id, nil
 }
 
 // seekFromTime returns the first seq at or after from that satisfies the filter's lower time bound.
@@ -160,10 +183,11 @@ type filteredWalk struct {
 	scanLimit int                 // limit on entries scanned, along with maxScannedBytes; 0 disables both
 
 	scanned, bytes int
-	truncated      bool        // the scan limit was reached; Entry is the last entry scanned
-	reserved       int         // bytes reserved for the current value
-	chunked        *feed.Value // reader for the current value, if it does not fit in memory
-	isText         bool        // chunked is valid UTF-8
+	truncated      bool            // the scan limit was reached; Entry is the last entry scanned
+	reserved       int             // bytes reserved for the current value
+	chunked        *feed.Value     // reader for the current value, if it does not fit in memory
+	isText         bool            // chunked is valid UTF-8
+	protected      *protectedValue // nil unless the current entry is encrypted, and was described or loaded
 	err            error
 }
 
@@ -171,6 +195,9 @@ type filteredWalk struct {
 func (f *filteredWalk) Next() bool {
 	for f.err == nil {
 		f.releaseValue()
+		if f.c.subjects.hasMissed {
+			f.c.subjects.readAhead(f.Rest(), f.filter)
+		}
 		if f.c.turn.mustWait(int(f.Entry().ValueSize)) {
 			f.Pause()
 			if f.err = f.c.turn.wait(); f.err != nil {
@@ -226,7 +253,7 @@ func (f *filteredWalk) matchEntry(e *ledger.Entry) bool {
 		return false
 	}
 	f.err, f.bytes = f.Load(), f.bytes+work
-	return f.err == nil && f.filter.matchValue(e.Value, spaced)
+	return f.err == nil && !f.isErased() && f.filter.matchValue(f.value(), spaced)
 }
 
 // Err returns the error that ended the walk early, if any.

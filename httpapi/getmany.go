@@ -113,6 +113,9 @@ func (w *listWriter) addVersions(r EntryReader, keys [][]byte, size uint64) erro
 				return err
 			}
 		}
+		if w.c.subjects.hasMissed {
+			w.c.subjects.readAhead(walkKeys(r, keys[n:min(len(keys), n+maxReadAhead)], size), nil)
+		}
 		e, err := feed.PeekLive(r, keys[n], size)
 		if err != nil {
 			return err
@@ -135,4 +138,13 @@ func (w *listWriter) addVersions(r EntryReader, keys [][]byte, size uint64) erro
 	}
 	w.buf = append(w.buf, "}\n"...)
 	return nil
+}
+
+// walkKeys walks the live versions of keys among the first size entries, of which there must be one.
+func walkKeys(r EntryReader, keys [][]byte, size uint64) *feed.Walk {
+	lookups := make([]feed.Lookup, len(keys))
+	for i, key := range keys {
+		lookups[i] = feed.Lookup{Key: key, AsOf: size - 1}
+	}
+	return feed.Lookups(r, lookups)
 }

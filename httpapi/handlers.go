@@ -29,7 +29,7 @@ type kvHandler struct {
 		EntryReader
 		Writer
 		StatusReporter
-		Prove(key []byte, sel ledger.Selector, cover ledger.Cover) (*ledger.Proof, error)
+		prover
 	}
 	opt       *Options
 	chunkPool *sync.Pool // shared read buffers
@@ -154,6 +154,20 @@ type indexHandler struct {
 }
 
 func (h indexHandler) withBackend(b Backend) indexHandler {
+	h.backend = b
+	return h
+}
+
+// subjectHandler erases subjects, proves erasures and manages the key store.
+type subjectHandler struct {
+	backend interface {
+		Reader
+		Record(ctx context.Context, principal, name string, value []byte) error
+	}
+	closing context.Context // done once the server shuts down
+}
+
+func (h subjectHandler) withBackend(b Backend) subjectHandler {
 	h.backend = b
 	return h
 }

@@ -51,12 +51,12 @@ func appendEntryHead(dst []byte, e *ledger.Entry) []byte {
 
 // appendEntryTail appends the fields that follow an entry's value, and closes the object. The
 // content type is part of the hashed record, and was validated as UTF-8 when it was written.
-func appendEntryTail(dst []byte, e *ledger.Entry) []byte {
+func appendEntryTail(dst []byte, e *ledger.Entry, contentType string) []byte {
 	dst = append(dst, `,"size":`...)
 	dst = strconv.AppendUint(dst, e.ValueSize, 10)
-	if e.ContentType != "" {
+	if contentType != "" {
 		dst = append(dst, `,"content_type":`...)
-		dst = appendString(dst, e.ContentType)
+		dst = appendString(dst, contentType)
 	}
 	dst = appendPrincipal(dst, e.Principal)
 	if e.Batch.Count > 0 {

@@ -49,6 +49,6 @@ func BenchmarkEncodeEntry(b *testing.B) {
 	e.Record = tlog.Record{Op: tlog.OpPut, Seq: 1234567, Time: 1.7e15, Key: []byte("orders/0123456789abcdef"), ValueSize: 250}
 	var buf []byte
 	for b.Loop() {
-		buf = appendEntryTail(appendBytesField(appendEntryHead(buf[:0], e), "value", e.Value), e)
+		buf = appendEntryTail(appendBytesField(appendEntryHead(buf[:0], e), "value", e.Value), e, e.ContentType)
 	}
 }

@@ -22,6 +22,9 @@ func (h kvHandler) getKey(c *call) error {
 	if err != nil {
 		return err
 	}
+	if c.subjects.asStored, err = q.getBool("stored"); err != nil {
+		return err
+	}
 	if err := c.read.awaitConsistency(&q); err != nil {
 		return err
 	}
@@ -41,6 +44,11 @@ func (h kvHandler) getKey(c *call) error {
 	}
 	if err := h.addProofHeaders(c, &q, key, e.Seq); err != nil {
 		return err
+	}
+	if c.subjects.applies(e) {
+		if e, err = decryptVersion(c, e); err != nil {
+			return err
+		}
 	}
 	header := c.req.Header
 	if hasPreconditions(header) {
@@ -68,13 +76,14 @@ func (h kvHandler) getKey(c *call) error {
 }
 
 // sendValue sends the requested part of a version's value. Large values are streamed and never
-// fully loaded.
+// fully loaded, unless they had to be decrypted.
 func (h kvHandler) sendValue(c *call, e *ledger.Entry, part request.ByteRange) error {
+	readsStored := c.req.Method != http.MethodHead && !c.resp.isDecrypted
 	large := e.Value == nil && part.Length > 0 || len(e.Value) > maxUnstreamedBytes
-	if large && c.req.Method != http.MethodHead {
+	if large && readsStored {
 		return h.streamValue(c, e, part)
 	}
-	if c.req.Method != http.MethodHead && part.Length > smallBytes {
+	if readsStored && part.Length > smallBytes {
 		if err := c.usage.reserveMemory(part.Length); err != nil {
 			return err
 		}
@@ -118,8 +127,10 @@ func (rw *responseWriter) addVersionHeaders(e *ledger.Entry) {
 	// never later than Date (RFC 9110 §8.8.2.1)
 	rw.head.addDate("Last-Modified", min(e.Time, rw.req.start.UnixMicro()))
 	// Without this, a cache may infer a lifetime from Last-Modified and serve reads that must be
-	// current.
-	rw.w.Header()["Cache-Control"] = rw.fixed.noCache
+	// current. The default is no-store.
+	if !rw.isDecrypted {
+		rw.w.Header()["Cache-Control"] = rw.fixed.noCache
+	}
 }
 
 // valueSum returns the SHA-256 of the value, computing the hash if the entry has none stored. The
@@ -229,6 +240,9 @@ func (h kvHandler) prepareWrite(c *call, op tlog.Op) (*singleWrite, error) {
 		if err := request.CheckContentType(s.ops[0].ContentType); err != nil {
 			return nil, err
 		}
+	}
+	if err := h.setSubject(&s.ops[0], header); err != nil {
+		return nil, err
 	}
 	s.cmd.IdempotencyKey, err = idempotencyKey(header)
 	return s, err

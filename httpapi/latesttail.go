@@ -110,8 +110,28 @@ func (h proofHandler) appendExtras(dst []byte, c *call, x latestExtras, p *ledge
 		}
 		dst = appendHashes(append(dst, `,"consistency":`...), proof)
 	}
-	if e := p.Newest; x.value && e != nil && hasSmallValue(e) && c.auth.canReadValues() {
-		dst = appendBase64(append(dst, `,"data":`...), e.Value)
+	if e := p.Newest; x.value && e != nil {
+		return appendProvenValue(dst, c, e)
+	}
+	return dst, nil
+}
+
+// appendProvenValue appends e's value if it can be sent with a proof, and describes its subject.
+func appendProvenValue(dst []byte, c *call, e *ledger.Entry) ([]byte, error) {
+	value, withValue := e.Value, hasSmallValue(e) && c.auth.canReadValues()
+	if c.subjects.applies(e) {
+		read := c.subjects.describe
+		if withValue {
+			read = c.subjects.decrypt
+		}
+		v, err := read(e)
+		if err != nil {
+			return nil, err
+		}
+		dst, value, withValue = v.appendFields(dst, withValue), v.Value, v.isDecrypted()
+	}
+	if withValue {
+		dst = appendBase64(append(dst, `,"data":`...), value)
 	}
 	return dst, nil
 }

@@ -13,15 +13,54 @@ import (
 // chunks can be concatenated.
 const valueChunkSize = 12 << 10
 
-// Load loads the value of the current entry, after reserving memory for it.
-func (f *filteredWalk) Load() error {
+// Load loads the value of the current entry, after reserving memory for it, and decrypts it if
+// necessary. An erased value is not an error.
+func (f *filteredWalk) Load() (err error) {
+	e := f.Entry()
+	if !f.c.subjects.applies(e) {
+		return f.loadStored(1)
+	}
+	if e.ValueSize > smallBytes { // not worth loading if it is erased
+		err = f.describe()
+	}
+	if err != nil || f.isErased() || f.protected != nil && f.protected.isDecrypted() {
+		return err
+	}
+	if err := f.loadStored(2); err != nil {
+		return err
+	}
+	f.Pause() // the key store may be slow
+	f.protected, err = f.c.subjects.decrypt(e)
+	return err
+}
+
+// describe sets f.protected if the current entry is encrypted. It does not need the key store.
+func (f *filteredWalk) describe() (err error) {
+	if f.protected == nil && f.c.subjects.applies(f.Entry()) {
+		f.protected, err = f.c.subjects.describe(f.Entry())
+	}
+	return err
+}
+
+func (f *filteredWalk) isErased() bool { return f.protected != nil && f.protected.isErased }
+
+// value returns the value that Load has loaded.
+func (f *filteredWalk) value() []byte {
+	if f.protected != nil {
+		return f.protected.Value
+	}
+	return f.Entry().Value
+}
+
+// loadStored loads the value as it is stored, after reserving memory for the given number of copies.
+func (f *filteredWalk) loadStored(copies int) error {
 	if size := int(f.Entry().ValueSize); size > smallBytes && f.reserved == 0 {
 		f.releaseValue() // the value may be in a memtable that is flushed during the wait
 		f.Pause()
-		if err := f.c.resp.reserveUnsent(size); err != nil {
+		if err := f.c.resp.reserveUnsent(copies * size); err != nil {
 			return err
 		}
-		f.reserved = size
+		f.reserved = copies * size
 	}
 	return f.Walk.Load()
 }
@@ -33,18 +72,19 @@ func (f *filteredWalk) releaseValue() {
 		f.chunked = nil
 	}
 	f.c.resp.unsent.Shrink(int64(f.reserved))
-	f.Entry().Value, f.reserved = nil, 0
+	f.Entry().Value, f.protected, f.reserved = nil, nil, 0
 }
 
 // prepareValue detects errors in the current entry's value before any of it is sent. A large value
 // is loaded if memory is plentiful. Otherwise the value is read twice, in chunks. The first read
-// checks for corruption and chooses the encoding, and the second read sends the value.
+// checks for corruption and chooses the encoding, and the second read sends the value. Only
+// a whole value can be decrypted.
 func (f *filteredWalk) prepareValue() (err error) {
 	size := int(f.Entry().ValueSize)
 	switch {
 	case f.chunked != nil:
 		return nil
-	case size <= streamedValueBytes || f.reserved > 0:
+	case size <= streamedValueBytes || f.reserved > 0 || f.c.subjects.applies(f.Entry()):
 		return f.Load()
 	case f.c.resp.unsent.GrowIfSpare(int64(size)):
 		f.reserved = size
@@ -61,9 +101,13 @@ func (f *filteredWalk) prepareValue() (err error) {
 	return err
 }
 
-// prepareValue prepares the current entry's value. Only a whole value can be checked for JSON.
-func (w *listWriter) prepareValue() error {
-	if w.asJSON {
+// prepareEntry does all that can fail before the current entry is sent. Only a whole value can be
+// checked for JSON.
+func (w *listWriter) prepareEntry() error {
+	switch {
+	case !w.values:
+		return w.walk.describe()
+	case w.asJSON:
 		return w.walk.Load()
 	}
 	return w.walk.prepareValue()
@@ -87,14 +131,10 @@ func (w *listWriter) embedValue(value []byte) error {
 	return nil
 }
 
-// addValue encodes the current entry's value in chunks, so that the buffer never holds all of a
-// large value.
+// addValue encodes the prepared value in chunks, so that the buffer never holds all of a large value.
 func (w *listWriter) addValue() error {
 	f := w.walk
-	if err := w.prepareValue(); err != nil {
-		return err
-	}
-	whole, text := f.Entry().Value, f.isText
+	whole, text := f.value(), f.isText
 	if w.asJSON && canEmbed(whole, w.ndjson) {
 		return w.embedValue(whole)
 	}

@@ -64,15 +64,21 @@ func encodedLen(e *ledger.Entry, values bool) int {
 
 // addEntry encodes the current entry between prefix and suffix.
 func (w *listWriter) addEntry(prefix, suffix string) error {
-	e := w.walk.Entry()
+	if err := w.prepareEntry(); err != nil {
+		return err
+	}
+	e, contentType := w.walk.Entry(), w.walk.Entry().ContentType
 	w.buf = appendEntryHead(append(w.buf, prefix...), e)
-	if w.values && e.Op != tlog.OpDelete {
+	if w.values && e.Op != tlog.OpDelete && !w.walk.isErased() {
 		if err := w.addValue(); err != nil {
 			return err
 		}
 	}
+	if v := w.walk.protected; v != nil {
+		w.buf, contentType = v.appendFields(w.buf, w.values), v.ContentType
+	}
 	w.walk.releaseValue()
-	w.buf = append(appendEntryTail(w.buf, e), suffix...)
+	w.buf = append(appendEntryTail(w.buf, e, contentType), suffix...)
 	return w.flushIfFull()
 }
 
@@ -94,6 +100,7 @@ func (w *listWriter) flushBuffer() error {
 	if w.walk != nil {
 		w.walk.Pause()
 	}
+	w.c.subjects.expire()
 	err := w.c.resp.sendChunk(w.buf)
 	if w.buf = w.buf[:0]; err != nil {
 		return errDisconnected

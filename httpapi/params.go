@@ -27,7 +27,7 @@ func paramsOf(method, path string) []string {
 	const (
 		fresh      = " consistency max_staleness"
 		version    = " seq as_of_seq as_of_time"
-		conditions = " from_time to_time op where filter json"
+		conditions = " from_time to_time op where filter json subject_id"
 		filters    = " prefix keys_only" + conditions
 		page       = " limit cursor"
 	)
@@ -35,9 +35,10 @@ func paramsOf(method, path string) []string {
 		method = http.MethodGet
 	}
 	return strings.Fields(map[string]string{
-		"GET /v1/kv/*key":             "proof" + version + fresh,
+		"GET /v1/kv/*key":             "proof stored" + version + fresh,
 		"POST /v1/get":                "as_of_seq as_of_time json" + fresh,
 		"PUT /v1/kv/*key":             "wait",
+		"PUT /v1/erasable/*key":       "wait",
 		"DELETE /v1/kv/*key":          "wait",
 		"POST /v1/batch":              "wait",
 		"POST /v1/stream":             "stop_on_error",
@@ -45,12 +46,14 @@ func paramsOf(method, path string) []string {
 		"GET /v1/range":               "start end reverse as_of_seq as_of_time index_rows" + filters + page + fresh,
 		"GET /v1/index":               fresh,
 		"GET /v1/index/:name":         "eq from to history reverse as_of_seq as_of_time" + filters + page + fresh,
-		"GET /v1/entries":             "from index_rows" + filters + page + fresh,
-		"GET /v1/watch":               "from whole_batches cursor index_rows" + filters + fresh,
+		"GET /v1/entries":             "from stored index_rows" + filters + page + fresh,
+		"GET /v1/watch":               "from whole_batches cursor stored index_rows" + filters + fresh,
 		"GET /verify/*key":            version + fresh,
 		"GET /v1/proof/consistency":   "from to" + fresh,
 		"GET /v1/proof/latest/*key":   "as_of since tail value" + version + fresh,
 		"GET /v1/proof/history/*key":  "as_of limit" + version + fresh,
+		"GET /v1/proof/erasure/:id":   fresh,
+		"GET /v1/admin/subjects":      page + fresh,
 		"GET /v1/proof/access":        fresh,
 		"GET /v1/proof/range":         "prefix start end as_of as_of_seq as_of_time compact" + page + fresh,
 		"GET /v1/proof/evidence":      "prefix start end history values as_of_time from_time to_time",
@@ -79,7 +82,7 @@ func checkSelectors(q *query, known []string) error {
 				continue
 			}
 		case "prefix", "start", "end", "from", "to", "before", "seq", "as_of", "as_of_seq", "as_of_time",
-			"from_time", "to_time", "op", "where", "filter":
+			"from_time", "to_time", "op", "where", "filter", "subject", "subject_id":
 		default:
 			continue
 		}
@@ -100,6 +103,9 @@ func checkWriteParams(q *query) error {
 		case "if_match", "if_none_match", "if_unchanged_since", "idempotency_key":
 			return badRequest("a write does not support the query parameter " + p.name +
 				"; send If-Match, If-None-Match and Idempotency-Key as headers")
+		case "subject", "subject_id", "x_scribe_subject":
+			return badRequest("a write does not support the query parameter " + p.name +
+				", because proxies log URLs; send the subject in the header " + subjectHeader + ", or in a JSON body")
 		}
 	}
 	return nil

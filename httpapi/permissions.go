@@ -28,6 +28,19 @@ func routePermissions() map[string][]access.Permission {
 		"POST /v1/admin/indexes":         {access.Administer},
 		"DELETE /v1/admin/indexes/:name": {access.Administer},
 
+		"PUT /v1/erasable/*key":            {access.Write},
+		"GET /v1/proof/erasure/:id":        {access.Inspect},
+		"GET /v1/admin/subjects":           {access.Administer},
+		"POST /v1/admin/subjects/describe": {access.Administer},
+		"POST /v1/admin/subjects/erase":    {access.Administer},
+		"POST /v1/admin/subjects/hold":     {access.Administer},
+		"POST /v1/admin/subjects/release":  {access.Administer},
+		"POST /v1/admin/subjects/replay":   {access.Administer},
+		"GET /v1/admin/keystore/backup":    {access.Administer},
+		"POST /v1/admin/keystore/restore":  {access.Administer},
+		"POST /v1/admin/keystore/rotate":   {access.Administer},
+		"POST /v1/admin/keystore/sweep":    {access.Administer},
+
 		"GET /v1/idempotency/*key": {access.Write}, // reports only the caller's own writes
 
 		"GET /v1/history/*key":       {access.Inspect}, // these four omit values unless the role can read them

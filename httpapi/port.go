@@ -45,7 +45,8 @@ func (a *API) Probes() http.Handler {
 // request with each read or write of a key.
 func isCommonPath(path string) bool {
 	_, ok := keyFromPath(path)
-	return ok || strings.HasPrefix(path, "/v1/proof/latest/") || strings.HasPrefix(path, "/verify/") || path == "/v1/proof/consistency"
+	return ok || strings.HasPrefix(path, erasablePrefix) ||
+		strings.HasPrefix(path, "/v1/proof/latest/") || strings.HasPrefix(path, "/verify/") || path == "/v1/proof/consistency"
 }
 
 // overflowHandler returns the handler for connections above the connection limit. Health and

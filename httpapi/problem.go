@@ -20,46 +20,52 @@ import (
 
 // Problem codes. Clients match on these, never on titles or details.
 const (
-	codeBadRequest       = "bad_request"
-	codeKeyEmpty         = "key_empty"
-	codeKeyTooLong       = "key_too_long"
-	codeKeyNotFound      = "key_not_found"
-	codeVersionNotFound  = "version_not_found"
-	codeNoRoute          = "no_route"
-	codeMethodNotAllowed = "method_not_allowed"
-	codeRequestTimeout   = "request_timeout"
-	codePrecondition     = "precondition_failed"
-	codeValueTooLarge    = "value_too_large"
-	codeBatchTooLarge    = "batch_too_large"
-	codeMediaType        = "unsupported_media_type"
-	codeRange            = "range_not_satisfiable"
-	codeIdempotency      = "idempotency_mismatch"
-	codeOutcomeNotFound  = "idempotency_key_not_found"
-	codeHistoryChanged   = "history_changed"
-	codeEvidenceTooLarge = "evidence_too_large"
-	codePeriod           = "period_not_provable"
-	codeIndexNotFound    = "index_not_found"
-	codeIndexBuilding    = "index_building"
-	codeIndexConflict    = "index_conflict"
-	codeCorrupt          = "corrupt"
-	codeInternal         = "internal"
-	codeMemberUnknown    = "member_not_found"
-	codeMemberConflict   = "membership_conflict"
-	codeCold             = "cold_unavailable"
-	codeNoColdTier       = "no_cold_tier"
-	codeUnauthenticated  = "unauthenticated"
-	codeForbidden        = "forbidden"
-	codeKeyUnknown       = "access_key_not_found"
-	codeKeyConflict      = "access_key_conflict"
-	codeSigningConflict  = "signing_key_conflict"
-	codeNoSigner         = "no_signer"
-	codeRateLimited      = "rate_limited"
-	codeOverloaded       = string(nodeapi.Overloaded)
-	codeNoLeader         = string(nodeapi.NoLeader)
-	codeNotReady         = string(nodeapi.NotReady)
-	codeOutcomeUnknown   = string(nodeapi.OutcomeUnknown)
-	codeDiskFull         = string(nodeapi.DiskFull)
-	codeReadOnly         = string(nodeapi.ReadOnly)
+	codeBadRequest        = "bad_request"
+	codeKeyEmpty          = "key_empty"
+	codeKeyTooLong        = "key_too_long"
+	codeKeyNotFound       = "key_not_found"
+	codeVersionNotFound   = "version_not_found"
+	codeNoRoute           = "no_route"
+	codeMethodNotAllowed  = "method_not_allowed"
+	codeRequestTimeout    = "request_timeout"
+	codePrecondition      = "precondition_failed"
+	codeValueTooLarge     = "value_too_large"
+	codeBatchTooLarge     = "batch_too_large"
+	codeMediaType         = "unsupported_media_type"
+	codeRange             = "range_not_satisfiable"
+	codeIdempotency       = "idempotency_mismatch"
+	codeOutcomeNotFound   = "idempotency_key_not_found"
+	codeHistoryChanged    = "history_changed"
+	codeEvidenceTooLarge  = "evidence_too_large"
+	codePeriod            = "period_not_provable"
+	codeIndexNotFound     = "index_not_found"
+	codeIndexBuilding     = "index_building"
+	codeIndexConflict     = "index_conflict"
+	codeErased            = "erased"
+	codeKeyStore          = "key_store_unavailable"
+	codeSubjectKeyMissing = "subject_key_missing"
+	codeNoErasure         = "erasure_not_configured"
+	codeLegalHold         = "legal_hold"
+	codeSubjectNotFound   = "subject_not_found"
+	codeCorrupt           = "corrupt"
+	codeInternal          = "internal"
+	codeMemberUnknown     = "member_not_found"
+	codeMemberConflict    = "membership_conflict"
+	codeCold              = "cold_unavailable"
+	codeNoColdTier        = "no_cold_tier"
+	codeUnauthenticated   = "unauthenticated"
+	codeForbidden         = "forbidden"
+	codeKeyUnknown        = "access_key_not_found"
+	codeKeyConflict       = "access_key_conflict"
+	codeSigningConflict   = "signing_key_conflict"
+	codeNoSigner          = "no_signer"
+	codeRateLimited       = "rate_limited"
+	codeOverloaded        = string(nodeapi.Overloaded)
+	codeNoLeader          = string(nodeapi.NoLeader)
+	codeNotReady          = string(nodeapi.NotReady)
+	codeOutcomeUnknown    = string(nodeapi.OutcomeUnknown)
+	codeDiskFull          = string(nodeapi.DiskFull)
+	codeReadOnly          = string(nodeapi.ReadOnly)
 )
 
 // A problem is an error response: an RFC 9457 body and its headers.
@@ -74,6 +80,7 @@ type problem struct {
 	// ETag for a 412.
 	hasSeq    bool
 	seq       uint64
+	subjectID string // X-Scribe-Subject-Id of a 410
 	allow     string // Allow header of a 405
 	size      int    // value size, for the Content-Range of a 416
 	closeConn bool   // the body was not fully read, so close the connection after responding
@@ -148,6 +155,11 @@ func classifyError(err error, write bool) *problem {
 			p.detail = "the key's newest version is " + strconv.FormatUint(failed.Seq, 10)
 		}
 		return p
+	}
+	if p = subjectProblem(err); p != nil { // before the errors that the key store's may wrap
+		return p
+	}
+	switch {
 	case errors.Is(err, ledger.ErrIdempotencyMismatch):
 		return &problem{status: http.StatusUnprocessableEntity, code: codeIdempotency,
 			detail: "the Idempotency-Key was used for a different request"}
@@ -287,6 +299,18 @@ func (p *problem) title() string {
 		return "The index is still being built"
 	case codeIndexConflict:
 		return "The index cannot be added"
+	case codeErased:
+		return "The value was erased"
+	case codeKeyStore:
+		return "The key store is not available"
+	case codeSubjectKeyMissing:
+		return "The key of the subject is missing"
+	case codeNoErasure:
+		return "Erasure is not configured"
+	case codeLegalHold:
+		return "The subject is under a legal hold"
+	case codeSubjectNotFound:
+		return "There is no such subject"
 	case codeCorrupt:
 		return "Stored data is corrupt"
 	case codeMemberUnknown:

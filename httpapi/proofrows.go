@@ -4,20 +4,21 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// Index rows hold field values, so they must not be the neighbors in an evidence file of a key
-// range, or in a proof for a caller with prefixes. Fences ensure that; the checks here fail closed.
+// Index rows hold field values, and statuses show who was erased. Neither must be a neighbor in an
+// evidence file of a key range, or in a proof for a caller with prefixes. Fences ensure that; the
+// checks here fail closed.
 
 var errRevealsRow = errors.New("the proof would reveal an index row, because a segment lacks its fence; run scribe audit")
 
+// isRowRecord reports whether a record is a row or a status, or is malformed.
 func isRowRecord(record []byte) bool {
 	r, err := tlog.ParseRecord(record)
-	return err != nil || system.IsRecord(&r) && index.IsRow(r.Key)
+	return err != nil || system.IsRecord(&r) && string(r.Key) > system.FenceKey
 }
 
 // endsWithRow reports whether a run has a row. Rows sort last.

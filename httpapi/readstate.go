@@ -18,6 +18,7 @@ type readState struct {
 	backend readBackend
 
 	age        clock.Staleness // age of the state that a stale read sees
+	isCurrent  bool            // the read has passed a barrier
 	localOnly  bool            // the read is served without contacting any other member
 	stale      bool            // the read is stale, and appliedSeq is set
 	appliedSeq uint64          // last seq that was applied before the stale read
@@ -42,7 +43,9 @@ func (rs *readState) awaitConsistency(q *query) error {
 		return err
 	}
 	if !want.stale {
-		return rs.backend.Barrier(rs.req.deadlineContext())
+		err := rs.backend.Barrier(rs.req.deadlineContext())
+		rs.isCurrent = err == nil
+		return err
 	}
 	rs.age, rs.localOnly = rs.currentStaleness(), !want.bounded
 	if want.bounded {

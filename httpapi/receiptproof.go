@@ -23,7 +23,7 @@ func (q *query) waitsForCheckpoint() (bool, error) {
 // entry is durable even without a proof, so a failure is reported in the receipt and not as an
 // error.
 func (h kvHandler) appendEntryProof(c *call, dst []byte, key []byte, seq uint64) []byte {
-	text, err := h.portableProof(key, seq, c.read.awaitCheckpoint)
+	text, err := portableProof(h.backend, key, seq, c.read.awaitCheckpoint)
 	return c.appendOptionalField(dst, "proof", text, err)
 }
 
@@ -50,10 +50,15 @@ func (c *call) appendOptionalField(dst []byte, name, text string, err error) []b
 	return append(dst, "}\n"...)
 }
 
+// prover is the part of ProofReader that proves one entry.
+type prover interface {
+	Prove(key []byte, sel ledger.Selector, cover ledger.Cover) (*ledger.Proof, error)
+}
+
 // portableProof returns the proof of an entry in C2SP tlog-proof format, including the entry's
 // record.
-func (h kvHandler) portableProof(key []byte, seq uint64, cover ledger.Cover) (string, error) {
-	p, err := h.backend.Prove(key, ledger.Selector{Kind: ledger.BySeq, Seq: seq}, cover)
+func portableProof(from prover, key []byte, seq uint64, cover ledger.Cover) (string, error) {
+	p, err := from.Prove(key, ledger.Selector{Kind: ledger.BySeq, Seq: seq}, cover)
 	if err != nil {
 		return "", err
 	}

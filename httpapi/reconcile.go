@@ -103,7 +103,7 @@ func decodeReconciled(cmd *ledger.Command, body []byte, limits request.Limits) (
 	if json.Unmarshal(body, &in) != nil || in.Batch == nil {
 		return badRequest("invalid reconcile request; use scribe reconcile")
 	}
-	limits.Ops = ledger.MaxBatchOps
+	limits.Ops, limits.AllowsEnvelopes = ledger.MaxBatchOps, true
 	if cmd.Ops, err = request.DecodeJSON(in.Batch, limits); err != nil {
 		return err
 	}

@@ -28,8 +28,11 @@ type responseWriter struct {
 	// default. Browsers download such values without sniffing them, so the nosniff header is
 	// omitted. See setContentLength for the cost of a ninth header.
 	untyped bool
-	ending  bool // the rest of the response is an error, which is sent even without a lease
-	cut     bool // data was withheld because the lease was ended
+	// isDecrypted indicates that the body is a plaintext that only this request holds. It must not be
+	// cached, because an erasure could not reach the copy.
+	isDecrypted bool
+	ending      bool // the rest of the response is an error, which is sent even without a lease
+	cut         bool // data was withheld because the lease was ended
 
 	out []byte // scratch space for the body, reused across requests
 }

@@ -105,7 +105,7 @@ func (h kvHandler) addProofHeaders(c *call, q *query, key []byte, seq uint64) er
 	if err != nil {
 		return err
 	}
-	text, err := h.portableProof(key, seq, func(uint64) (sign.Signed, error) { return under, nil })
+	text, err := portableProof(h.backend, key, seq, func(uint64) (sign.Signed, error) { return under, nil })
 	if err == nil {
 		c.resp.head.add("X-Scribe-Proof", base64.StdEncoding.EncodeToString([]byte(text)))
 	}

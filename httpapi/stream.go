@@ -44,6 +44,7 @@ type writeStream struct {
 	conn        *http.ResponseController
 	splitter    request.Splitter
 	stopOnError bool
+	subject     string        // of the puts that name none
 	retention   time.Duration // of the operations' idempotency keys
 
 	intake  context.Context   // done once no more operations are accepted
@@ -89,6 +90,9 @@ func (h streamHandler) prepareStream(c *call) (*writeStream, error) {
 		return nil, err
 	}
 	if s.retention, err = h.opt.keyRetention(c.req.Header); err != nil {
+		return nil, err
+	}
+	if s.subject, err = parseSubjectHeader(c.req.Header); err != nil {
 		return nil, err
 	}
 	for _, name := range []string{"If-Match", "If-None-Match", "If-Unmodified-Since", ifUnchanged, "Idempotency-Key"} {

@@ -193,9 +193,20 @@ func (b *bodyBuffer) emitChunk(n, ops int) error {
 	limits := b.s.h.opt.requestLimits()
 	for i := range p.ops {
 		if op := &p.ops[i]; op.Rejected == nil {
-			op.Rejected = cmp.Or(limits.Check(&op.Op), s.c.auth.checkWritable(op.Key))
+			op.Rejected = s.admitOp(&op.Op, limits)
 		}
 	}
 	s.chunks <- p
 	return nil
+}
+
+// admitOp completes op, and returns an error if it would fail the command that it shares with its
+// neighbors.
+func (s *writeStream) admitOp(op *ledger.WriteOp, limits request.Limits) error {
+	request.SetDefaultSubject(op, s.subject)
+	err := cmp.Or(limits.Check(op), s.c.auth.checkWritable(op.Key))
+	if err == nil && op.Subject != "" {
+		_, err = keysOf(s.h.backend)
+	}
+	return err
 }

@@ -178,6 +178,7 @@ func (w *watchStream) followEntries() error {
 				return err
 			}
 		}
+		w.c.subjects.expire() // hold no key while waiting
 		if err := w.filter.checkMisreading(w.c, w.h.backend); err != nil {
 			return err
 		}

@@ -26,6 +26,7 @@ func (w *watchStream) encodeChunk(end uint64) error {
 	if err := w.c.auth.reauthorize(); err != nil {
 		return err
 	}
+	w.c.subjects.expire()
 	it := w.out.walk
 	it.scanned, it.bytes, it.scanLimit = 0, 0, watchScanLimit
 	for size := len(w.out.buf); it.Next(); {
@@ -51,10 +52,9 @@ func (w *watchStream) encodeChunk(end uint64) error {
 }
 
 func (w *watchStream) addEvent(e *ledger.Entry) error {
-	if w.out.values { // fail before the event starts, so that the watch can still report why it ends
-		if err := w.out.prepareValue(); err != nil {
-			return err
-		}
+	// fail before the event starts, so that the watch can still report why it ends
+	if err := w.out.prepareEntry(); err != nil {
+		return err
 	}
 	if w.batches != nil {
 		return w.addToBatchEvent(e)

@@ -42,6 +42,12 @@ func (r *Reader) Decrypt(ctx context.Context, entryKey []byte, e *erasure.Envelo
 	return key.Decrypt(entryKey, e, ciphertext)
 }
 
+// Holds reports whether r can decrypt with a key without a request to the store.
+func (r *Reader) Holds(ctx context.Context, id erasure.KeyID) bool {
+	r.confirm(ctx)
+	return r.held(id) != nil
+}
+
 // Prefetch reads the keys of many entries concurrently, so that Decrypt need not wait for each. It
 // leaves errors to Decrypt.
 func (r *Reader) Prefetch(ctx context.Context, ids []erasure.KeyID) {

@@ -41,6 +41,8 @@ func (o *byRow) isDone(*ledger.Entry) bool { return o.isEnded }
 
 func (o *byRow) endPart() { o.isEnded = true }
 
+func (o *byRow) clone() order { return new(*o) }
+
 // trackedQuery copies the position out of an iterator, which a paused walk may close.
 type trackedQuery struct {
 	ledger.IndexIterator

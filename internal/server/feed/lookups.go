@@ -29,6 +29,7 @@ type byLookup struct {
 func (o *byLookup) open(Source, *ledger.Entry) (ledger.Iterator, error) { return o, nil }
 func (o *byLookup) isDone(*ledger.Entry) bool                           { return len(o.left) == 0 }
 func (o *byLookup) endPart()                                            {}
+func (o *byLookup) clone() order                                        { return new(*o) }
 
 func (o *byLookup) Next() bool {
 	for len(o.left) > 0 && o.err == nil {

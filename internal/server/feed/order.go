@@ -52,6 +52,8 @@ func (o *bySeq) isDone(last *ledger.Entry) bool { return o.nextSeq(last) >= o.en
 
 func (o *bySeq) endPart() { o.from = o.end }
 
+func (o *bySeq) clone() order { return new(*o) }
+
 // At returns a walk whose current entry is e, which came from Peek. No entries follow it.
 func At(l Source, e *ledger.Entry) *Walk {
 	return &Walk{ledger: l, order: &bySeq{}, entry: *e}
@@ -79,6 +81,8 @@ func (o *byVersion) isDone(*ledger.Entry) bool { return o.before == 0 }
 
 func (o *byVersion) endPart() { o.before = 0 }
 
+func (o *byVersion) clone() order { return new(*o) }
+
 // Scan walks the keys in spans. The spans must be ascending, and they override the bounds in opts.
 // It retains spans. The ledger must contain seq opts.AsOf.
 func Scan(l Source, opts ledger.ScanOptions, spans []access.Span) *Walk {
@@ -105,6 +109,8 @@ func (o *byKey) open(l Source, last *ledger.Entry) (ledger.Iterator, error) {
 func (o *byKey) isDone(*ledger.Entry) bool { return len(o.left) == 0 }
 
 func (o *byKey) endPart() { o.left = o.left[1:] }
+
+func (o *byKey) clone() order { return new(*o) }
 
 // After returns the options that resume a scan after key.
 func After(opts ledger.ScanOptions, key []byte) ledger.ScanOptions {

@@ -1,6 +1,7 @@
 package feed
 
 import (
+	"bytes"
 	"context"
 	"sync"
 
@@ -31,6 +32,8 @@ type order interface {
 	isDone(last *ledger.Entry) bool
 	// endPart is called when an iterator is exhausted.
 	endPart()
+	// clone returns an independent order at the same position.
+	clone() order
 }
 
 // Next advances to the next entry and reports whether there is one.
@@ -61,6 +64,16 @@ func (w *Walk) Next() bool {
 // Entry returns the current entry. It remains valid until the walk yields another entry; its value
 // is valid only until the next call to Next.
 func (w *Walk) Entry() *ledger.Entry { return &w.entry }
+
+// Rest returns a separate walk over the entries that follow the current one.
+func (w *Walk) Rest() *Walk {
+	rest := &Walk{ledger: w.ledger, order: w.order.clone(), err: w.err}
+	if w.last != nil {
+		rest.entry.Seq, rest.entry.Key = w.last.Seq, bytes.Clone(w.last.Key)
+		rest.last = &rest.entry
+	}
+	return rest
+}
 
 // Err returns the error that ended the walk early, if any.
 func (w *Walk) Err() error { return w.err }

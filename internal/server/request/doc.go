@@ -17,9 +17,9 @@
 // [PickRange], [ClientAddress] and [ParseTime] parse byte ranges, the address of a client behind
 // proxies, and timestamps. They are independent of the ledger's routes and errors.
 //
-// A [Filter] selects entries for a list or a watch by prefix, operation, time and JSON fields. It
-// is evaluated in two steps, so that a value need not be read if the record already excludes the
-// entry:
+// A [Filter] selects entries for a list or a watch by prefix, operation, time, subject and JSON
+// fields. It is evaluated in two steps, so that a value need not be read if the record already
+// excludes the entry:
 //
 //	if f.MatchesRecord(&e.Record) && f.MatchesValue(e.Value) { … }
 package request

@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"github.com/scribe-ledger/scribe/internal/base/jsonfilter"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -16,12 +17,13 @@ type Filter struct {
 	// From (inclusive) and To (exclusive) bound the time, in microseconds since the epoch. nil
 	// means unbounded.
 	From, To *int64
-	Fields   jsonfilter.Set // conditions on the value, which only a put can meet
+	Subject  *erasure.SubjectID // nil for any entry, with or without a subject
+	Fields   jsonfilter.Set     // conditions on the value, which only a put can meet
 }
 
 // MatchesAll reports whether the filter has no conditions.
 func (f *Filter) MatchesAll() bool {
-	return len(f.Prefix) == 0 && f.Op == 0 && f.From == nil && f.To == nil && len(f.Fields) == 0
+	return len(f.Prefix) == 0 && f.Op == 0 && f.From == nil && f.To == nil && f.Subject == nil && len(f.Fields) == 0
 }
 
 // MatchesRecord reports whether r meets the conditions that can be checked without the value.
@@ -31,6 +33,10 @@ func (f *Filter) MatchesRecord(r *tlog.Record) bool {
 		return false
 	case f.IsBeforeStart(r), f.IsPastEnd(r):
 		return false
+	case f.Subject != nil:
+		if e, ok := erasure.ParseEnvelope(r.ContentType); !ok || e.Key.Subject != *f.Subject {
+			return false
+		}
 	}
 	return len(f.Prefix) == 0 || r.Op != tlog.OpSegment && bytes.HasPrefix(r.Key, f.Prefix)
 }

@@ -89,6 +89,7 @@ const (
 	fieldIdempotency
 	fieldIfUnchanged
 	fieldJSON
+	fieldSubject
 )
 
 func opField(name []byte) int {
@@ -107,6 +108,8 @@ func opField(name []byte) int {
 		return fieldJSON
 	case "content_type":
 		return fieldContentType
+	case "subject":
+		return fieldSubject
 	case "if_match":
 		return fieldIfMatch
 	case "if_none_match":
@@ -190,6 +193,10 @@ func decodeOpOrCheck(s *Scanner, idem *string, check *command.Check) (command.Op
 		err = s.Errorf(`"if_unchanged_since" cannot be combined with another condition`)
 	case op.Op == tlog.OpDelete && set&(values|fieldContentType) != 0:
 		err = s.Errorf("a delete must not have a value or a content type")
+	case op.Op == tlog.OpDelete && set&fieldSubject != 0:
+		err = s.Errorf("a delete must not have a subject")
+	case op.Op == tlog.OpPut && (seen&^set)&fieldSubject != 0:
+		err = s.Errorf("the subject is null; omit it to store a value that cannot be erased")
 	}
 	op.Conditions = opConditions(set, seq)
 	return op, err
@@ -244,6 +251,9 @@ func decodeText(s *Scanner, op *command.Op, field int) error {
 	case fieldContentType:
 		op.ContentType = string(text)
 		return CheckContentType(op.ContentType)
+	case fieldSubject:
+		op.Subject = string(text)
+		return CheckSubject(op.Subject)
 	case fieldIfNoneMatch:
 		if string(text) != "*" {
 			return s.Errorf(`"if_none_match" must be "*"`)

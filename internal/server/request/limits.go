@@ -12,6 +12,8 @@ import (
 type Limits struct {
 	Key, Value int // in bytes; Key applies only to puts
 	Ops, Bytes int // per batch
+	// AllowsEnvelopes admits values that a ledger has already encrypted.
+	AllowsEnvelopes bool
 }
 
 // BatchTooLarge returns the error for a batch that exceeds the limits.
@@ -32,7 +34,7 @@ func (l Limits) checkAt(op *command.Op, i int) error {
 	return l.Check(op)
 }
 
-// Check validates the key and value sizes of op.
+// Check validates the key and value sizes of op, and that its content type suits its subject.
 func (l Limits) Check(op *command.Op) error {
 	limit := command.MaxKeyBytes
 	if op.Op == tlog.OpPut {
@@ -44,7 +46,7 @@ func (l Limits) Check(op *command.Op) error {
 	if len(op.Value) > l.Value {
 		return l.ValueTooLarge()
 	}
-	return nil
+	return l.checkEnvelope(op)
 }
 
 // CheckKeyLength validates a key length of n bytes.

@@ -71,8 +71,9 @@ type BinarySplitter struct{}
 // CompletePrefix implements Splitter.
 func (BinarySplitter) CompletePrefix(b []byte, last bool) (n, ops int, err error) {
 	for rest := b; len(rest) > 0; n, ops = len(b)-len(rest), ops+1 {
-		if op := tlog.Op(rest[0]); op != tlog.OpPut && op != tlog.OpDelete {
-			return n, ops, errMalformed("the op must be 1 for a put or 2 for a delete")
+		_, hasSubject, ok := decodeOpByte(rest[0])
+		if !ok {
+			return n, ops, errMalformed(invalidOp)
 		}
 		rest = rest[1:]
 		for range 2 { // key and value
@@ -84,6 +85,13 @@ func (BinarySplitter) CompletePrefix(b []byte, last bool) (n, ops int, err error
 				return n, ops, errMalformed("an operation is truncated or has a malformed length")
 			}
 		}
+		if hasSubject {
+			if _, rest, ok = cutSubject(rest); !ok && last {
+				return n, ops, errMalformed("the subject is truncated")
+			} else if !ok {
+				return n, ops, nil
+			}
+		}
 	}
 	return n, ops, nil
 }
@@ -91,11 +99,18 @@ func (BinarySplitter) CompletePrefix(b []byte, last bool) (n, ops int, err error
 // Decode implements Splitter.
 func (BinarySplitter) Decode(ops []StreamOp, b []byte) []StreamOp {
 	for len(b) > 0 {
-		op := StreamOp{Op: command.Op{Op: tlog.Op(b[0])}}
+		kind, hasSubject, _ := decodeOpByte(b[0])
+		op := StreamOp{Op: command.Op{Op: kind}}
 		op.Key, b, _ = cutSized(b[1:])
 		op.Value, b, _ = cutSized(b)
 		if op.Op.Op == tlog.OpDelete && len(op.Value) > 0 {
 			op.Rejected = errMalformed("a delete must not have a value")
+		}
+		if hasSubject {
+			var name []byte
+			name, b, _ = cutSubject(b)
+			op.Subject = string(name)
+			op.Rejected = CheckSubject(op.Subject)
 		}
 		ops = append(ops, op)
 	}

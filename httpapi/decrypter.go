@@ -1,0 +1,163 @@
+package httpapi
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/security/subject"
+	"github.com/scribe-ledger/scribe/internal/server/feed"
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+)
+
+// The number of entries whose keys are read ahead grows with each miss, within these bounds.
+const (
+	minReadAhead = 16
+	maxReadAhead = 512
+)
+
+// keysOf returns the subject keys of a backend, or nodeapi.ErrNoErasure.
+func keysOf(backend any) (*subject.Keys, error) {
+	if owner, ok := backend.(interface{ Subjects() *subject.Keys }); ok {
+		if keys := owner.Subjects(); keys != nil {
+			return keys, nil
+		}
+	}
+	return nil, nodeapi.ErrNoErasure
+}
+
+// A protectedValue is what a response can show of a value that has a subject.
+type protectedValue struct {
+	erasure.Envelope
+	subject.Plaintext // zero unless the value was decrypted
+	isErased          bool
+}
+
+func (v *protectedValue) isDecrypted() bool { return v.Subject != "" }
+
+// appendFields appends the JSON fields that describe v, each preceded by a comma. The name and the
+// salt accompany only the value, because they could confirm a guess of it.
+func (v *protectedValue) appendFields(dst []byte, withValue bool) []byte {
+	dst = appendString(append(dst, `,"subject_id":`...), v.Key.Subject.String())
+	switch {
+	case v.isErased:
+		return append(dst, `,"erased":true`...)
+	case withValue && v.isDecrypted():
+		return appendBase64(append(appendString(append(dst, `,"subject":`...), v.Subject), `,"salt":`...), v.Salt[:])
+	}
+	return dst
+}
+
+// A decrypter decrypts the values of one request. No other code in the package does.
+type decrypter struct {
+	req      *requestInfo
+	read     *readState
+	backend  EntryReader
+	asStored bool // the request has stored=1
+
+	reader    subject.Reader
+	hasReader bool
+	isLate    bool // a part of the response was sent after the request's read barrier
+	hasMissed bool // a key was read from the key store since the last read-ahead
+	ahead     int  // the size of the last read-ahead
+}
+
+// applies reports whether e is encrypted, and must not be sent as it is stored.
+func (d *decrypter) applies(e *ledger.Entry) bool {
+	return erasure.IsEnvelope(e.ContentType) && !d.asStored
+}
+
+// expire discards what d knows about keys. A long response calls it between its parts, so that a
+// member that is cut off stops decrypting with a key that the others have destroyed.
+func (d *decrypter) expire() { d.reader, d.hasReader, d.isLate = subject.Reader{}, false, true }
+
+func (d *decrypter) openReader() error {
+	if d.hasReader {
+		return nil
+	}
+	keys, err := keysOf(d.backend)
+	if err == nil {
+		d.reader, d.hasReader = keys.NewReader(d.read.isCurrent && !d.isLate), true
+	}
+	return err
+}
+
+func parseProtected(e *ledger.Entry) (*protectedValue, error) {
+	envelope, ok := erasure.ParseEnvelope(e.ContentType)
+	if !ok {
+		return nil, fmt.Errorf("parse the envelope of entry %d: %w", e.Seq, subject.ErrCorrupt)
+	}
+	return &protectedValue{Envelope: envelope}, nil
+}
+
+// describe returns what the ledger knows about an encrypted entry. It does not need the key store.
+func (d *decrypter) describe(e *ledger.Entry) (*protectedValue, error) {
+	v, err := parseProtected(e)
+	if err != nil || !d.backend.Erasure().HasStatuses() {
+		return v, err
+	}
+	status, err := d.backend.SubjectStatus(v.Key.Subject)
+	v.isErased = status.IsErased(v.Key)
+	return v, err
+}
+
+// decrypt is like describe, but includes the plaintext unless it is erased. It reads the ciphertext
+// if e omits it. The caller must have reserved memory for both.
+func (d *decrypter) decrypt(e *ledger.Entry) (*protectedValue, error) {
+	if err := d.openReader(); err != nil || uint64(len(e.Value)) != e.ValueSize {
+		if v, err := d.describe(e); err != nil || v.isErased {
+			return v, err
+		}
+		if err == nil {
+			e, err = d.backend.Get(e.Key, ledger.Selector{Kind: ledger.BySeq, Seq: e.Seq})
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	v, err := parseProtected(e)
+	if err != nil {
+		return nil, err
+	}
+	if v.Plaintext, err = d.open(e, &v.Envelope); errors.Is(err, subject.ErrErased) {
+		v.isErased, err = true, nil
+	}
+	return v, err
+}
+
+// open decrypts e's value. Only a request to the key store is worth a timer.
+func (d *decrypter) open(e *ledger.Entry, envelope *erasure.Envelope) (subject.Plaintext, error) {
+	if ctx := d.req.Request.Context(); d.reader.Holds(ctx, envelope.Key) {
+		return d.reader.Decrypt(ctx, e.Key, envelope, e.Value)
+	}
+	wait, cancel := d.req.waitContext()
+	defer cancel()
+	plaintext, err := d.reader.Decrypt(wait, e.Key, envelope, e.Value)
+	d.hasMissed = d.hasMissed || err == nil
+	return plaintext, err
+}
+
+// prefetch reads keys concurrently. It leaves errors to decrypt.
+func (d *decrypter) prefetch(ids []erasure.KeyID) {
+	if len(ids) > 0 && d.openReader() == nil {
+		wait, cancel := d.req.waitContext()
+		defer cancel()
+		d.reader.Prefetch(wait, ids)
+	}
+}
+
+// readAhead prefetches the keys of the first entries of rest that match filter, which may be nil. A
+// list calls it after a miss, so that it does not wait for each key in turn. It closes rest.
+func (d *decrypter) readAhead(rest *feed.Walk, filter *listFilter) {
+	d.hasMissed, d.ahead = false, min(max(4*d.ahead, minReadAhead), maxReadAhead)
+	var ids []erasure.KeyID
+	for n := 0; n < d.ahead && rest.Next(); n++ {
+		r := &rest.Entry().Record
+		if envelope, ok := erasure.ParseEnvelope(r.ContentType); ok && (filter == nil || filter.MatchesRecord(r)) {
+			ids = append(ids, envelope.Key)
+		}
+	}
+	rest.Close()
+	d.prefetch(ids)
+}

@@ -1,0 +1,89 @@
+package httpapi
+
+import (
+	"cmp"
+	"net/http"
+
+	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/server/feed"
+	"github.com/scribe-ledger/scribe/internal/storage/system"
+	"github.com/scribe-ledger/scribe/ledger"
+)
+
+// listedStatusBytes estimates the memory of one status in a page, with its encoding.
+const listedStatusBytes = 512
+
+type statusPage struct {
+	Subjects []listedStatus `json:"subjects"`
+	Next     string         `json:"next,omitempty"`
+}
+
+type listedStatus struct {
+	statusJSON
+	Seq  uint64 `json:"seq"`
+	Time string `json:"time"`
+}
+
+// listSubjects serves GET /v1/admin/subjects: the subjects that have a status, in the order of their
+// ids. The cursor is the last id. It needs no key store.
+func (h subjectHandler) listSubjects(c *call) error {
+	q, err := c.req.parseQuery()
+	if err != nil {
+		return err
+	}
+	limit, err := q.parseLimit()
+	if err != nil {
+		return err
+	}
+	limit = min(cmp.Or(limit, defaultLimit), maxLimit)
+	span := access.Span{Start: erasure.StatusKey(erasure.SubjectID{}), End: access.After(system.StatusPrefix)}
+	if cursor, _, err := q.get("cursor"); err != nil {
+		return err
+	} else if cursor != "" {
+		last, err := erasure.ParseSubjectID(cursor)
+		if err != nil {
+			return badRequest("the cursor belongs to a different query")
+		}
+		span.Start = append(erasure.StatusKey(last), 0)
+	}
+	if err := c.read.awaitConsistency(&q); err != nil {
+		return err
+	}
+	if err := c.admitScan(); err != nil {
+		return err
+	}
+	if err := c.usage.reserveMemory(limit * listedStatusBytes); err != nil {
+		return err
+	}
+	page := statusPage{Subjects: []listedStatus{}}
+	if err = c.read.checkAvailable(); err == nil && h.backend.Erasure().HasStatuses() {
+		err = page.fill(feed.Scan(h.backend, ledger.ScanOptions{AsOf: h.backend.NextSeq() - 1, Yield: c.turn.yield}, []access.Span{span}), limit)
+	}
+	if err != nil {
+		return err
+	}
+	return c.resp.encodeJSON(http.StatusOK, page)
+}
+
+// fill adds up to limit statuses, and closes the walk.
+func (p *statusPage) fill(statuses *feed.Walk, limit int) error {
+	defer statuses.Close()
+	for statuses.Next() {
+		if len(p.Subjects) == limit {
+			p.Next = p.Subjects[limit-1].SubjectID.String()
+			break
+		}
+		if err := statuses.Load(); err != nil {
+			return err
+		}
+		e := statuses.Entry()
+		id, _ := erasure.ParseStatusKey(e.Key) // the span has no other keys
+		status, err := erasure.ParseStatus(e.Value)
+		if err != nil {
+			return err
+		}
+		p.Subjects = append(p.Subjects, listedStatus{statusJSON{id, status}, e.Seq, string(appendTime(nil, e.Time))})
+	}
+	return statuses.Err()
+}

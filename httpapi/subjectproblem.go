@@ -1,0 +1,41 @@
+package httpapi
+
+import (
+	"errors"
+	"net/http"
+
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/security/subject"
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+)
+
+// subjectProblem converts an error about a subject or the key store to a problem, or returns nil.
+// None of these errors contains a subject's name.
+func subjectProblem(err error) *problem {
+	answer := func(status int, code string) *problem {
+		return &problem{status: status, code: code, detail: err.Error(), cause: err}
+	}
+	if store, ok := errors.AsType[*subject.StoreError](err); ok {
+		return &problem{status: http.StatusServiceUnavailable, code: codeKeyStore, cause: err,
+			detail: "cannot use the key store: " + store.Err.Error()}
+	}
+	if _, ok := errors.AsType[*subject.MissingKeyError](err); ok {
+		return answer(http.StatusInternalServerError, codeSubjectKeyMissing)
+	}
+	switch {
+	case errors.Is(err, nodeapi.ErrNoErasure), errors.Is(err, ledger.ErrRootInUse):
+		return answer(http.StatusConflict, codeNoErasure)
+	case errors.Is(err, subject.ErrInvalidBackup):
+		return answer(http.StatusBadRequest, codeBadRequest)
+	case errors.Is(err, subject.ErrCorrupt):
+		return answer(http.StatusInternalServerError, codeCorrupt)
+	case errors.Is(err, subject.ErrUnknown):
+		return answer(http.StatusNotFound, codeSubjectNotFound)
+	case errors.Is(err, subject.ErrHold):
+		return answer(http.StatusConflict, codeLegalHold)
+	case errors.Is(err, erasure.ErrTooManyPending):
+		return answer(http.StatusServiceUnavailable, codeKeyStore)
+	}
+	return nil
+}

@@ -1,0 +1,100 @@
+package httpapi
+
+import (
+	"math"
+	"strconv"
+
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/server/request"
+)
+
+const (
+	// maxSubjectBody is large enough for the longest name, with every byte escaped.
+	maxSubjectBody = 4 << 10
+	// maxGeneration limits a replayed erasure, so that later writes still have generations.
+	maxGeneration = math.MaxInt32
+)
+
+// A subjectRequest is the body of a route under /v1/admin/subjects/. The name is in the body because
+// proxies log URLs.
+type subjectRequest struct {
+	name   string // empty if the request has the id
+	id     erasure.SubjectID
+	salt   erasure.Salt   // of name
+	status erasure.Status // to replay
+}
+
+// trailName returns the name of the subject's entries in the audit trail.
+func (r *subjectRequest) trailName() string { return "subjects/" + r.id.String() }
+
+func readSubjectRequest(c *call, isReplay bool) (*subjectRequest, error) {
+	body, err := readJSONBody(c, maxSubjectBody)
+	if err != nil {
+		return nil, err
+	}
+	r, identifiers, hasStatus := new(subjectRequest), 0, false
+	err = request.DecodeObject(body, func(s *request.Scanner, name string) (known bool, err error) {
+		switch {
+		case name == "subject" && !isReplay:
+			identifiers++
+			if r.name, err = s.Text(); err == nil && r.name == "" {
+				err = s.Errorf("the subject is empty")
+			} else if err == nil {
+				err = request.CheckSubject(r.name)
+			}
+		case name == "subject_id":
+			identifiers++
+			r.id, err = scanSubjectID(s)
+		case name == "erased_through" && isReplay:
+			hasStatus = true
+			r.status.Erased, err = scanGeneration(s)
+		case name == "hold" && isReplay:
+			r.status.Hold, err = s.Boolean()
+		default:
+			return false, nil
+		}
+		return true, err
+	})
+	switch {
+	case err != nil:
+		return nil, err
+	case isReplay && (identifiers != 1 || !hasStatus):
+		return nil, badRequest(`the body must have "subject_id" and "erased_through", as GET /v1/admin/subjects lists them`)
+	case identifiers != 1:
+		return nil, badRequest(`the body must have either "subject" or "subject_id"`)
+	}
+	return r, nil
+}
+
+func scanSubjectID(s *request.Scanner) (id erasure.SubjectID, err error) {
+	text, err := s.Text()
+	if err != nil {
+		return id, err
+	}
+	if id, err = erasure.ParseSubjectID(text); err != nil {
+		return id, s.Errorf("%v", err)
+	}
+	return id, nil
+}
+
+func scanGeneration(s *request.Scanner) (uint32, error) {
+	n, err := s.Number("a generation")
+	if err == nil && n > maxGeneration {
+		err = s.Errorf("a generation must be at most %d", maxGeneration)
+	}
+	return uint32(n), err
+}
+
+// readJSONBody reads a body of at most limit bytes. It rejects query parameters that were meant to
+// be in the body.
+func readJSONBody(c *call, limit int) ([]byte, error) {
+	_, err := c.req.parseQuery()
+	if err == nil {
+		err = checkJSONType(c.req.Header.Get("Content-Type"))
+	}
+	if err != nil {
+		c.body.unread = true
+		return nil, err
+	}
+	return c.body.readAll(limit, func() error { return badRequest("the request body must be at most " + strconv.Itoa(limit) + " bytes") })
+}

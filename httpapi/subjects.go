@@ -1,0 +1,145 @@
+package httpapi
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+
+	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/security/subject"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+)
+
+// statusJSON is the status of a subject.
+type statusJSON struct {
+	SubjectID erasure.SubjectID `json:"subject_id"`
+	erasure.Status
+}
+
+// writableKeys returns the subject keys for an administrative request.
+func (h subjectHandler) writableKeys() (*subject.Keys, error) {
+	if _, isArchive := h.backend.(Archive); isArchive {
+		return nil, &nodeapi.Unavailable{Reason: nodeapi.ReadOnly,
+			Detail: "this server reads from an archive and cannot manage subjects or their keys; ask a member of the cluster"}
+	}
+	return keysOf(h.backend)
+}
+
+// A subjectAction does the work of a route under /v1/admin/subjects/, and returns the response.
+type subjectAction func(ctx context.Context, c *call, keys *subject.Keys, r *subjectRequest) (any, error)
+
+// serveAction identifies the subject in the request's body and calls act.
+func (h subjectHandler) serveAction(c *call, isReplay bool, act subjectAction) error {
+	r, err := readSubjectRequest(c, isReplay)
+	if err != nil {
+		return err
+	}
+	keys, err := h.writableKeys()
+	if err != nil {
+		return err
+	}
+	wait, cancel := c.req.waitContext()
+	defer cancel()
+	if r.name != "" {
+		if r.id, r.salt, err = keys.Identify(wait, r.name); err != nil {
+			return err
+		}
+	}
+	c.auth.subject = r.id.String()
+	if err := c.auth.reauthorize(); err != nil {
+		return err
+	}
+	out, err := act(wait, c, keys, r)
+	if err != nil {
+		return err
+	}
+	return c.resp.encodeJSON(http.StatusOK, out)
+}
+
+// recordRequest appends an audit trail entry, before an action that may still be rejected.
+func (h subjectHandler) recordRequest(ctx context.Context, c *call, name, action string) error {
+	if c.auth.principal == nil {
+		return nil
+	}
+	value, err := json.Marshal(struct {
+		Asked     string `json:"asked"`
+		RequestID string `json:"request_id"`
+	}{action, access.Redact(string(c.req.id))})
+	if err != nil {
+		return err
+	}
+	return h.backend.Record(ctx, c.auth.principal.Name, name, value)
+}
+
+// describeSubject serves POST /v1/admin/subjects/describe.
+func (h subjectHandler) describeSubject(c *call) error {
+	return h.serveAction(c, false, func(ctx context.Context, _ *call, keys *subject.Keys, r *subjectRequest) (any, error) {
+		d, err := keys.Describe(ctx, r.id)
+		return struct {
+			statusJSON
+			LiveKeys int `json:"live_keys"`
+		}{statusJSON{r.id, d.Status}, d.LiveKeys}, err
+	})
+}
+
+// eraseSubject serves POST /v1/admin/subjects/erase. The erasure is complete even if no member can
+// sign its receipt.
+func (h subjectHandler) eraseSubject(c *call) error {
+	return h.serveAction(c, false, func(ctx context.Context, c *call, keys *subject.Keys, r *subjectRequest) (any, error) {
+		if err := h.recordRequest(ctx, c, r.trailName(), "erase"); err != nil {
+			return nil, err
+		}
+		status, err := keys.Erase(ctx, r.id)
+		if err != nil {
+			return nil, h.explainIncomplete(r.id, err)
+		}
+		receipt, err := h.buildReceipt(c, r.id)
+		if err != nil {
+			receipt = nil
+			c.logger().Warn("failed to build the receipt of an erasure", "subject_id", r.id.String(), "err", err)
+		} else if r.name != "" {
+			receipt.Subject, receipt.Salt = r.name, r.salt[:]
+		}
+		return struct {
+			statusJSON
+			Receipt *erasureReceipt `json:"receipt,omitempty"`
+		}{statusJSON{r.id, status}, receipt}, nil
+	})
+}
+
+// explainIncomplete adds to the error of an erasure that its order stands, if it does.
+func (h subjectHandler) explainIncomplete(id erasure.SubjectID, err error) error {
+	p := classifyError(err, true)
+	if status, err := h.backend.SubjectStatus(id); err == nil && status.IsPending() {
+		p.detail += "; an erasure of the subject is recorded, and the leader will complete it"
+	}
+	return p
+}
+
+// holdSubject serves POST /v1/admin/subjects/hold.
+func (h subjectHandler) holdSubject(c *call) error { return h.setHold(c, "hold", true) }
+
+// releaseSubject serves POST /v1/admin/subjects/release.
+func (h subjectHandler) releaseSubject(c *call) error { return h.setHold(c, "release", false) }
+
+func (h subjectHandler) setHold(c *call, action string, hold bool) error {
+	return h.serveAction(c, false, func(ctx context.Context, c *call, keys *subject.Keys, r *subjectRequest) (any, error) {
+		if err := h.recordRequest(ctx, c, r.trailName(), action); err != nil {
+			return nil, err
+		}
+		status, err := keys.SetHold(ctx, r.id, hold)
+		return statusJSON{r.id, status}, err
+	})
+}
+
+// replaySubject serves POST /v1/admin/subjects/replay.
+func (h subjectHandler) replaySubject(c *call) error {
+	return h.serveAction(c, true, func(ctx context.Context, c *call, keys *subject.Keys, r *subjectRequest) (any, error) {
+		if err := h.recordRequest(ctx, c, r.trailName(), "replay"); err != nil {
+			return nil, err
+		}
+		status, err := keys.Replay(ctx, r.id, r.status)
+		return statusJSON{r.id, status}, err
+	})
+}
