@@ -8,14 +8,18 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"sync/atomic"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 )
 
 // Limits of one request that restores objects of the key store.
 const (
-	maxRestoreObjects = 1000
-	maxRestoreBody    = 4 << 20
+	maxRestoreObjects     = 1000
+	maxRestoreBody        = 4 << 20
+	maxConcurrentRestores = 32
 )
 
 // beginKeyStoreAction returns the subject keys, after recording the request in the audit trail.
@@ -127,20 +131,37 @@ func (h subjectHandler) restoreKeyStore(c *call) error {
 	}
 	ctx, cancel := h.untilShutdown(c)
 	defer cancel()
-	restored := 0
-	for _, o := range objects {
-		isRestored, err := keys.Restore(ctx, o)
-		if err != nil {
-			return err
-		}
-		if isRestored {
-			restored++
-		}
+	restored, err := restoreObjects(ctx, keys, objects)
+	if err != nil {
+		return err
 	}
 	return c.resp.encodeJSON(http.StatusOK, struct {
 		Restored int `json:"restored"`
 		Skipped  int `json:"skipped"`
 	}{restored, len(objects) - restored})
+}
+
+// restoreObjects returns the number of objects that belong in the key store. It restores the first
+// one alone, because that may be the keyring.
+func restoreObjects(ctx context.Context, keys *subject.Keys, objects []subject.Object) (int, error) {
+	var restored atomic.Int64
+	group, ctx := errgroup.WithContext(ctx)
+	restore := func(o subject.Object) error {
+		isRestored, err := keys.Restore(ctx, o)
+		if isRestored {
+			restored.Add(1)
+		}
+		return err
+	}
+	if err := restore(objects[0]); err != nil {
+		return 0, err
+	}
+	group.SetLimit(maxConcurrentRestores)
+	for _, o := range objects[1:] {
+		group.Go(func() error { return restore(o) })
+	}
+	err := group.Wait()
+	return int(restored.Load()), err
 }
 
 func readKeyStoreObjects(c *call) (objects []subject.Object, err error) {

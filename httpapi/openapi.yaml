@@ -30,6 +30,7 @@ paths:
         - $ref: '#/components/parameters/If-None-Match'
         - $ref: '#/components/parameters/Range'
         - $ref: '#/components/parameters/proof'
+        - $ref: '#/components/parameters/stored'
       responses:
         '200':
           description: The value with its stored content type.
@@ -37,6 +38,9 @@ paths:
             ETag: {$ref: '#/components/headers/ETag'}
             X-Scribe-Seq: {$ref: '#/components/headers/X-Scribe-Seq'}
             X-Scribe-Time: {$ref: '#/components/headers/X-Scribe-Time'}
+            X-Scribe-Subject: {$ref: '#/components/headers/X-Scribe-Subject'}
+            X-Scribe-Subject-Id: {$ref: '#/components/headers/X-Scribe-Subject-Id'}
+            X-Scribe-Salt: {$ref: '#/components/headers/X-Scribe-Salt'}
             Last-Modified: {$ref: '#/components/headers/Last-Modified'}
             X-Scribe-Proof: {$ref: '#/components/headers/X-Scribe-Proof'}
             X-Scribe-Signed-Time: {$ref: '#/components/headers/X-Scribe-Signed-Time'}
@@ -51,6 +55,9 @@ paths:
             ETag: {$ref: '#/components/headers/ETag'}
             X-Scribe-Seq: {$ref: '#/components/headers/X-Scribe-Seq'}
             X-Scribe-Time: {$ref: '#/components/headers/X-Scribe-Time'}
+            X-Scribe-Subject: {$ref: '#/components/headers/X-Scribe-Subject'}
+            X-Scribe-Subject-Id: {$ref: '#/components/headers/X-Scribe-Subject-Id'}
+            X-Scribe-Salt: {$ref: '#/components/headers/X-Scribe-Salt'}
             Content-Range: {$ref: '#/components/headers/Content-Range'}
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
             X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
@@ -62,6 +69,9 @@ paths:
             ETag: {$ref: '#/components/headers/ETag'}
             X-Scribe-Seq: {$ref: '#/components/headers/X-Scribe-Seq'}
             X-Scribe-Time: {$ref: '#/components/headers/X-Scribe-Time'}
+            X-Scribe-Subject: {$ref: '#/components/headers/X-Scribe-Subject'}
+            X-Scribe-Subject-Id: {$ref: '#/components/headers/X-Scribe-Subject-Id'}
+            X-Scribe-Salt: {$ref: '#/components/headers/X-Scribe-Salt'}
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
             X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
         default: {$ref: '#/components/responses/Problem'}
@@ -77,6 +87,7 @@ paths:
         - $ref: '#/components/parameters/If-Unchanged-Since'
         - $ref: '#/components/parameters/Idempotency-Key'
         - $ref: '#/components/parameters/X-Scribe-Idempotency-Retention'
+        - $ref: '#/components/parameters/X-Scribe-Subject'
       requestBody:
         content:
           "*/*": {schema: {type: string, format: binary}}
@@ -111,6 +122,33 @@ paths:
           content:
             application/json: {schema: {$ref: '#/components/schemas/Receipt'}}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/erasable/{key}:
+    put:
+      operationId: putErasable
+      summary: Append a version that has a subject
+      parameters:
+        - $ref: '#/components/parameters/If-Position'
+        - $ref: '#/components/parameters/key'
+        - $ref: '#/components/parameters/wait'
+        - $ref: '#/components/parameters/If-Match'
+        - $ref: '#/components/parameters/If-None-Match'
+        - $ref: '#/components/parameters/If-Unchanged-Since'
+        - $ref: '#/components/parameters/Idempotency-Key'
+        - $ref: '#/components/parameters/X-Scribe-Idempotency-Retention'
+        - {name: X-Scribe-Subject, in: header, required: true, schema: {$ref: '#/components/schemas/Subject'}}
+      requestBody:
+        content:
+          "*/*": {schema: {type: string, format: binary}}
+      responses:
+        '201':
+          description: The write is durable on a majority of the voters.
+          headers:
+            ETag: {$ref: '#/components/headers/ETag'}
+            X-Scribe-Seq: {$ref: '#/components/headers/X-Scribe-Seq'}
+            Location: {$ref: '#/components/headers/Location'}
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Receipt'}}
+        default: {$ref: '#/components/responses/Problem'}
   /v1/batch:
     post:
       operationId: batch
@@ -120,6 +158,7 @@ paths:
         - $ref: '#/components/parameters/wait'
         - $ref: '#/components/parameters/Idempotency-Key'
         - $ref: '#/components/parameters/X-Scribe-Idempotency-Retention'
+        - $ref: '#/components/parameters/X-Scribe-Subject'
       requestBody:
         required: true
         content:
@@ -143,6 +182,7 @@ paths:
         - $ref: '#/components/parameters/If-Position'
         - $ref: '#/components/parameters/stop_on_error'
         - $ref: '#/components/parameters/X-Scribe-Idempotency-Retention'
+        - $ref: '#/components/parameters/X-Scribe-Subject'
       requestBody:
         content:
           application/x-ndjson: {schema: {$ref: '#/components/schemas/StreamOperation'}}
@@ -183,6 +223,7 @@ paths:
         - $ref: '#/components/parameters/op'
         - $ref: '#/components/parameters/where'
         - $ref: '#/components/parameters/filter'
+        - $ref: '#/components/parameters/subject_id'
         - $ref: '#/components/parameters/json'
         - $ref: '#/components/parameters/limit'
         - $ref: '#/components/parameters/cursor'
@@ -239,6 +280,7 @@ paths:
         - $ref: '#/components/parameters/op'
         - $ref: '#/components/parameters/where'
         - $ref: '#/components/parameters/filter'
+        - $ref: '#/components/parameters/subject_id'
         - $ref: '#/components/parameters/json'
         - $ref: '#/components/parameters/keys_only'
         - $ref: '#/components/parameters/index_rows'
@@ -295,6 +337,7 @@ paths:
         - $ref: '#/components/parameters/op'
         - $ref: '#/components/parameters/where'
         - $ref: '#/components/parameters/filter'
+        - $ref: '#/components/parameters/subject_id'
         - $ref: '#/components/parameters/json'
         - $ref: '#/components/parameters/keys_only'
         - $ref: '#/components/parameters/to_time'
@@ -324,9 +367,11 @@ paths:
         - $ref: '#/components/parameters/op'
         - $ref: '#/components/parameters/where'
         - $ref: '#/components/parameters/filter'
+        - $ref: '#/components/parameters/subject_id'
         - $ref: '#/components/parameters/json'
         - $ref: '#/components/parameters/keys_only'
         - $ref: '#/components/parameters/index_rows'
+        - $ref: '#/components/parameters/stored'
         - $ref: '#/components/parameters/to_time'
         - $ref: '#/components/parameters/limit'
         - $ref: '#/components/parameters/cursor'
@@ -357,9 +402,11 @@ paths:
         - $ref: '#/components/parameters/op'
         - $ref: '#/components/parameters/where'
         - $ref: '#/components/parameters/filter'
+        - $ref: '#/components/parameters/subject_id'
         - $ref: '#/components/parameters/json'
         - $ref: '#/components/parameters/keys_only'
         - $ref: '#/components/parameters/index_rows'
+        - $ref: '#/components/parameters/stored'
         - $ref: '#/components/parameters/whole_batches'
         - $ref: '#/components/parameters/rejected_to_time'
         - $ref: '#/components/parameters/consistency'
@@ -595,6 +642,23 @@ paths:
             X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
           content:
             application/json: {schema: {$ref: '#/components/schemas/IndexProof'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/proof/erasure/{id}:
+    get:
+      operationId: proveErasure
+      summary: Prove that a subject's erasure is recorded
+      parameters:
+        - {name: id, in: path, required: true, schema: {$ref: '#/components/schemas/SubjectID'}}
+        - $ref: '#/components/parameters/consistency'
+        - $ref: '#/components/parameters/max_staleness'
+      responses:
+        '200':
+          description: The receipt. If nothing is erased, the code is `subject_not_found`.
+          headers:
+            X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+            X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/ErasureReceipt'}}
         default: {$ref: '#/components/responses/Problem'}
   /checkpoint:
     get:
@@ -872,6 +936,138 @@ paths:
           description: The operation has completed.
           content:
             application/json: {schema: {$ref: '#/components/schemas/Revoked'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/subjects:
+    get:
+      operationId: listSubjects
+      summary: List the subjects that were erased or held
+      parameters:
+        - $ref: '#/components/parameters/limit'
+        - $ref: '#/components/parameters/cursor'
+        - $ref: '#/components/parameters/consistency'
+        - $ref: '#/components/parameters/max_staleness'
+      responses:
+        '200':
+          description: A page of statuses, in the order of their ids.
+          headers:
+            X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+            X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/SubjectStatuses'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/subjects/describe:
+    post:
+      operationId: describeSubject
+      summary: Describe a subject
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/SubjectRequest'}}
+      responses:
+        '200':
+          description: The status, with `live_keys`.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/SubjectStatus'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/subjects/erase:
+    post:
+      operationId: eraseSubject
+      summary: Erase all values of a subject
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/SubjectRequest'}}
+      responses:
+        '200':
+          description: The keys are destroyed. The status has a `receipt`, unless no member can sign.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/SubjectStatus'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/subjects/hold:
+    post:
+      operationId: holdSubject
+      summary: Place a legal hold on a subject
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/SubjectRequest'}}
+      responses:
+        '200':
+          description: The new status.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/SubjectStatus'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/subjects/release:
+    post:
+      operationId: releaseSubject
+      summary: Release a legal hold
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/SubjectRequest'}}
+      responses:
+        '200':
+          description: The new status.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/SubjectStatus'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/subjects/replay:
+    post:
+      operationId: replaySubject
+      summary: Repeat an erasure or a hold that a restore has lost
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/SubjectReplay'}}
+      responses:
+        '200':
+          description: The new status.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/SubjectStatus'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/keystore/backup:
+    get:
+      operationId: backUpKeyStore
+      summary: Download the key store
+      responses:
+        '200':
+          description: One object per line, and then their number.
+          content:
+            application/x-ndjson: {schema: {$ref: '#/components/schemas/KeyStoreLine'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/keystore/restore:
+    post:
+      operationId: restoreKeyStore
+      summary: Add objects of a backup to the key store
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/KeyStoreObjects'}}
+      responses:
+        '200':
+          description: The objects are durable. Erased keys are skipped.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/KeyStoreRestored'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/keystore/sweep:
+    post:
+      operationId: sweepKeyStore
+      summary: Destroy erased keys that have reappeared, and record lost erasures
+      responses:
+        '200':
+          description: The numbers of subjects.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/KeyStoreSwept'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/keystore/rotate:
+    post:
+      operationId: rotateMasterKey
+      summary: Wrap the keyring with the first master key
+      responses:
+        '200':
+          description: The keyring's new version.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/KeyringVersion'}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/admin/keys:
     get:
@@ -1220,6 +1416,7 @@ paths:
         - $ref: '#/components/parameters/If-None-Match'
         - $ref: '#/components/parameters/Range'
         - $ref: '#/components/parameters/proof'
+        - $ref: '#/components/parameters/stored'
       responses:
         '200':
           description: The value with its stored content type.
@@ -1227,6 +1424,9 @@ paths:
             ETag: {$ref: '#/components/headers/ETag'}
             X-Scribe-Seq: {$ref: '#/components/headers/X-Scribe-Seq'}
             X-Scribe-Time: {$ref: '#/components/headers/X-Scribe-Time'}
+            X-Scribe-Subject: {$ref: '#/components/headers/X-Scribe-Subject'}
+            X-Scribe-Subject-Id: {$ref: '#/components/headers/X-Scribe-Subject-Id'}
+            X-Scribe-Salt: {$ref: '#/components/headers/X-Scribe-Salt'}
             Last-Modified: {$ref: '#/components/headers/Last-Modified'}
             X-Scribe-Proof: {$ref: '#/components/headers/X-Scribe-Proof'}
             X-Scribe-Signed-Time: {$ref: '#/components/headers/X-Scribe-Signed-Time'}
@@ -1241,6 +1441,9 @@ paths:
             ETag: {$ref: '#/components/headers/ETag'}
             X-Scribe-Seq: {$ref: '#/components/headers/X-Scribe-Seq'}
             X-Scribe-Time: {$ref: '#/components/headers/X-Scribe-Time'}
+            X-Scribe-Subject: {$ref: '#/components/headers/X-Scribe-Subject'}
+            X-Scribe-Subject-Id: {$ref: '#/components/headers/X-Scribe-Subject-Id'}
+            X-Scribe-Salt: {$ref: '#/components/headers/X-Scribe-Salt'}
             Content-Range: {$ref: '#/components/headers/Content-Range'}
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
             X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
@@ -1252,6 +1455,9 @@ paths:
             ETag: {$ref: '#/components/headers/ETag'}
             X-Scribe-Seq: {$ref: '#/components/headers/X-Scribe-Seq'}
             X-Scribe-Time: {$ref: '#/components/headers/X-Scribe-Time'}
+            X-Scribe-Subject: {$ref: '#/components/headers/X-Scribe-Subject'}
+            X-Scribe-Subject-Id: {$ref: '#/components/headers/X-Scribe-Subject-Id'}
+            X-Scribe-Salt: {$ref: '#/components/headers/X-Scribe-Salt'}
             X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
             X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
         default: {$ref: '#/components/responses/Problem'}
@@ -1266,6 +1472,7 @@ paths:
         - $ref: '#/components/parameters/If-Unchanged-Since'
         - $ref: '#/components/parameters/Idempotency-Key'
         - $ref: '#/components/parameters/X-Scribe-Idempotency-Retention'
+        - $ref: '#/components/parameters/X-Scribe-Subject'
       requestBody:
         content:
           "*/*": {schema: {type: string, format: binary}}
@@ -1311,6 +1518,7 @@ components:
         X-Scribe-Seq: {description: The seq of the newest version or tombstone., schema: {type: integer}}
         X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
         X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
+        X-Scribe-Subject-Id: {$ref: '#/components/headers/X-Scribe-Subject-Id'}
         Retry-After: {description: The number of seconds to wait before retrying., schema: {type: integer}}
       content:
         application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}
@@ -1332,6 +1540,9 @@ components:
     X-Scribe-Applied: {schema: {type: integer, format: int64, minimum: 0}, description: The last seq that this node has applied. Sent only for a stale read.}
     X-Scribe-Filtered: {schema: {type: string, enum: ['1']}, description: Present if entries may have been filtered out.}
     X-Scribe-Index: {schema: {type: string}, description: The index that found the entries for a filter.}
+    X-Scribe-Subject: {schema: {type: string}, description: The subject of a value that has one.}
+    X-Scribe-Subject-Id: {schema: {$ref: '#/components/schemas/SubjectID'}, description: The id of the value's subject. Also sent with status 410.}
+    X-Scribe-Salt: {schema: {type: string}, description: The base64-encoded salt that opens the commitment to a value with a subject.}
   parameters:
     key:
       {name: key, in: path, required: true, schema: {type: string},
@@ -1386,6 +1597,12 @@ components:
     index_rows:
       {name: index_rows, in: query, schema: {$ref: '#/components/schemas/Flag'},
        description: Include the entries that store indexes. Requires an access key without prefixes.}
+    stored:
+      {name: stored, in: query, schema: {$ref: '#/components/schemas/Flag'},
+       description: "Return a value that has a subject as it is stored: the ciphertext, with the envelope as its content type."}
+    subject_id:
+      {name: subject_id, in: query, schema: {$ref: '#/components/schemas/SubjectID'},
+       description: Return only the entries of this subject.}
     whole_batches:
       {name: whole_batches, in: query, schema: {$ref: '#/components/schemas/Flag'},
        description: Send the selected entries of a batch as one event. Requires feature level 5.}
@@ -1467,6 +1684,9 @@ components:
     X-Scribe-Idempotency-Retention:
       {name: X-Scribe-Idempotency-Retention, in: header, schema: {type: integer, minimum: 1, maximum: 4294967295},
        description: Remember the request's idempotency keys for at most this many seconds.}
+    X-Scribe-Subject:
+      {name: X-Scribe-Subject, in: header, schema: {$ref: '#/components/schemas/Subject'},
+       description: Encrypt the value under this subject's key. In a batch or stream it applies to each put that names no subject.}
     Range:
       {name: Range, in: header, schema: {type: string},
        description: A single byte range.}
@@ -1479,6 +1699,8 @@ components:
     Position: {type: string, pattern: '^(start|[0-9]+-[0-9a-f]{16})$'}
     Time: {type: string, format: date-time, pattern: '\.[0-9]{6}Z$'}
     SegmentID: {type: string, pattern: '^[0-9a-f]{16}-[0-9a-f]{16}$'}
+    Subject: {type: string, minLength: 1, maxLength: 255}
+    SubjectID: {type: string, pattern: '^[0-9a-f]{32}$'}
     Role: {type: string, enum: [reader, writer, auditor, maintainer, operator, admin]}
     Code:
       type: string
@@ -1487,11 +1709,14 @@ components:
         access_key_conflict, signing_key_conflict, precondition_failed, value_too_large, batch_too_large, unsupported_media_type,
         evidence_too_large, period_not_provable, index_not_found, index_building, index_conflict,
         range_not_satisfiable, idempotency_mismatch, rate_limited, corrupt, internal, cold_unavailable, overloaded, no_leader, not_ready,
-        no_signer, history_changed, outcome_unknown, disk_full, idempotency_key_not_found]
+        no_signer, history_changed, outcome_unknown, disk_full, idempotency_key_not_found, erased, key_store_unavailable,
+        subject_key_missing, erasure_not_configured, legal_hold, subject_not_found]
     BinaryOperations:
       type: string
       format: binary
-      description: Each operation is a type byte (1 for put, 2 for delete), a uvarint length, the key, a uvarint length and the value.
+      description: >-
+        Each operation is a type byte (1 for put, 2 for delete), a uvarint length, the key, a uvarint length and the value. Type 4 is a
+        put that is followed by a length byte and its subject.
     StreamResult:
       oneOf: [{$ref: '#/components/schemas/Receipt'}, {$ref: '#/components/schemas/Failure'}]
     WatchEvent:
@@ -1554,6 +1779,7 @@ components:
         value_b64: {type: string, format: byte}
         json: {nullable: true, description: "Any JSON value, stored byte for byte. The default content type is then application/json."}
         content_type: {type: string}
+        subject: {$ref: '#/components/schemas/Subject'}
         if_match: {type: integer, format: int64, minimum: 0}
         if_none_match: {type: string, enum: ['*']}
         if_unchanged_since: {type: integer, format: int64, minimum: 0}
@@ -1575,6 +1801,7 @@ components:
         value_b64: {type: string, format: byte}
         json: {nullable: true, description: "As in a batch."}
         content_type: {type: string}
+        subject: {$ref: '#/components/schemas/Subject'}
         if_match: {type: integer, format: int64, minimum: 0}
         if_none_match: {type: string, enum: ['*']}
         idempotency_key: {type: string}
@@ -1624,6 +1851,10 @@ components:
         json: {nullable: true, description: "Replaces value if the json parameter is set."}
         size: {type: integer, format: int64, minimum: 0}
         content_type: {type: string}
+        subject_id: {$ref: '#/components/schemas/SubjectID'}
+        subject: {$ref: '#/components/schemas/Subject'}
+        salt: {type: string, format: byte, description: Opens the commitment to the value. Sent with the subject and the value.}
+        erased: {type: boolean, description: Present if the value was erased.}
         principal: {type: string}
         batch:
           type: object
@@ -1698,6 +1929,81 @@ components:
       required: [indexes]
       properties:
         indexes: {type: array, items: {$ref: '#/components/schemas/FieldIndex'}}
+    SubjectRequest:
+      type: object
+      description: Has either subject or subject_id.
+      properties:
+        subject: {$ref: '#/components/schemas/Subject'}
+        subject_id: {$ref: '#/components/schemas/SubjectID'}
+    SubjectReplay:
+      type: object
+      required: [subject_id, erased_through]
+      properties:
+        subject_id: {$ref: '#/components/schemas/SubjectID'}
+        erased_through: {type: integer, format: int64, minimum: 0}
+        hold: {type: boolean}
+    SubjectStatus:
+      type: object
+      required: [subject_id, erased_through, destroyed_through, hold]
+      properties:
+        subject_id: {$ref: '#/components/schemas/SubjectID'}
+        erased_through: {type: integer, format: int64, minimum: 0, description: The last generation of keys whose erasure was ordered.}
+        destroyed_through: {type: integer, format: int64, minimum: 0, description: The last generation whose keys were destroyed.}
+        hold: {type: boolean}
+        live_keys: {type: integer, format: int64, minimum: 0}
+        receipt: {$ref: '#/components/schemas/ErasureReceipt'}
+        seq: {type: integer, format: int64, minimum: 0}
+        time: {$ref: '#/components/schemas/Time'}
+    SubjectStatuses:
+      type: object
+      required: [subjects]
+      properties:
+        subjects: {type: array, items: {$ref: '#/components/schemas/SubjectStatus'}}
+        next: {type: string}
+    ErasureReceipt:
+      type: object
+      required: [format, subject_id, status, proof, verifier_key]
+      properties:
+        format: {type: string, enum: [scribe-erasure-receipt-v1]}
+        subject_id: {$ref: '#/components/schemas/SubjectID'}
+        subject: {$ref: '#/components/schemas/Subject'}
+        salt: {type: string, format: byte, description: Ties the subject to its id.}
+        status: {type: string, description: The value of the status entry.}
+        proof: {type: string, description: The C2SP tlog-proof of that entry.}
+        verifier_key: {type: string}
+    KeyStoreObject:
+      type: object
+      required: [name, content]
+      properties:
+        name: {type: string}
+        content: {type: string, format: byte, nullable: true}
+    KeyStoreObjects: {type: array, minItems: 1, maxItems: 1000, items: {$ref: '#/components/schemas/KeyStoreObject'}}
+    KeyStoreEnd:
+      type: object
+      required: [objects]
+      properties:
+        objects: {type: integer, format: int64, minimum: 0}
+    KeyStoreLine:
+      oneOf: [{$ref: '#/components/schemas/KeyStoreObject'}, {$ref: '#/components/schemas/KeyStoreEnd'}]
+    KeyStoreRestored:
+      type: object
+      required: [restored, skipped]
+      properties:
+        restored: {type: integer, format: int64, minimum: 0}
+        skipped: {type: integer, format: int64, minimum: 0}
+    KeyStoreSwept:
+      type: object
+      required: [live, destroyed, recorded, held]
+      properties:
+        live: {type: integer, format: int64, minimum: 0}
+        destroyed: {type: integer, format: int64, minimum: 0}
+        recorded: {type: integer, format: int64, minimum: 0}
+        held: {type: integer, format: int64, minimum: 0}
+    KeyringVersion:
+      type: object
+      required: [version]
+      properties:
+        version: {type: integer, format: int64, minimum: 0}
     Proof:
       type: object
       required: [seq, verified, record, leaf_hash, value_sha256, ledger, segment]
@@ -1754,6 +2060,10 @@ components:
         key_b64: {type: string, format: byte}
         as_of: {type: integer, format: int64, minimum: 0}
         found: {type: boolean}
+        subject_id: {$ref: '#/components/schemas/SubjectID'}
+        subject: {$ref: '#/components/schemas/Subject'}
+        salt: {type: string, format: byte, description: Opens the commitment to the value. Sent with the subject and the value.}
+        erased: {type: boolean, description: Present if the value was erased.}
         seq: {type: integer, format: int64, minimum: 0}
         checkpoint: {type: string}
         segments: {type: array, items: {$ref: '#/components/schemas/SegmentLeaves'}}

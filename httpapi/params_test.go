@@ -21,7 +21,7 @@ func TestEveryRouteIsDescribed(t *testing.T) {
 	delete(left, unroutedPattern)
 	for path, item := range doc.Paths.Map() {
 		short := path == "/{key}"
-		if path = strings.NewReplacer("{part}", ":part", "{cluster}", ":cluster", "{name}", ":name", "{", "*", "}", "").Replace(path); short {
+		if path = strings.NewReplacer("{part}", ":part", "{cluster}", ":cluster", "{name}", ":name", "{id}", ":id", "{", "*", "}", "").Replace(path); short {
 			path = "/v1/kv/*key"
 		}
 		for method, op := range item.Operations() {

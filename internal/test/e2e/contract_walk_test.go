@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -25,7 +26,12 @@ const (
 func TestContract(t *testing.T) {
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprint(nodes), func(t *testing.T) {
-			members := formCluster(t, clusterOptions{nodes: nodes, env: append(smallFiles(), "SCRIBE_TIER_DIR="+t.TempDir())})
+			master := filepath.Join(t.TempDir(), "master.key")
+			if err := os.WriteFile(master, []byte(strings.Repeat("A", 43)), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			members := formCluster(t, clusterOptions{nodes: nodes, env: append(smallFiles(), "SCRIBE_TIER_DIR="+t.TempDir(),
+				"SCRIBE_ERASURE_MASTER_KEY_FILE="+master, "SCRIBE_ERASURE_DIR="+t.TempDir())})
 			at := members.leader()
 			if nodes > 1 {
 				at = members.except(at)[0]
@@ -37,6 +43,7 @@ func TestContract(t *testing.T) {
 			c.walkProofs()
 			c.walkLists()
 			c.walkQueries()
+			c.walkKeyStore(c.walkSubjects())
 			c.walkOperations(at.id)
 			c.walkRotation(members.nodes)
 			c.walkFailback()
@@ -50,7 +57,7 @@ func (c *contract) walkValues(route string) {
 	key := route + "v"
 	put := c.send(201, "PUT "+key+"?wait=checkpoint hello", "Content-Type", "text/plain", "If-None-Match", "*", "Idempotency-Key", key)
 	seq, tag := put.header.Get("X-Scribe-Seq"), put.header.Get("ETag")
-	for _, query := range []string{"seq=" + seq, "as_of_seq=" + seq, "as_of_time=" + walkLater, walkFresh, "proof=1"} {
+	for _, query := range []string{"seq=" + seq, "as_of_seq=" + seq, "as_of_time=" + walkLater, walkFresh, "proof=1", "stored=1"} {
 		c.send(200, "GET "+key+"?"+query).wantBody("hello")
 	}
 	c.send(206, "GET "+key, "Range", "bytes=1-2").wantBody("el")
@@ -192,6 +199,40 @@ func (c *contract) walkQueries() {
 	c.send(200, "DELETE /v1/admin/indexes/users")
 	c.send(404, "GET /v1/index/users")
 	c.send(404, "GET /v1/proof/index/users")
+}
+
+// walkSubjects erases a subject, and returns its id.
+func (c *contract) walkSubjects() string {
+	c.send(201, "PUT /v1/erasable/p/1?wait=checkpoint hello", "Content-Type", "text/plain", "X-Scribe-Subject", "ann")
+	c.send(201, `POST /v1/batch {"ops":[{"op":"put","key":"p/2","value":"v","subject":"ben"}]}`)
+	id := c.send(200, "GET /v1/kv/p/1").header.Get("X-Scribe-Subject-Id")
+	read := func() {
+		for _, target := range []string{"range?", "history/p/1?values=1&", "entries?", "entries?stored=1&", "watch?from=0&stored=0&"} {
+			c.send(200, "GET /v1/"+target+"subject_id="+id)
+		}
+		c.send(200, "GET /v1/proof/latest/p/1?value=1")
+	}
+	read()
+	c.send(404, "GET /v1/index/none?subject_id="+id)
+	c.send(404, "GET /v1/proof/erasure/"+id)
+	c.send(200, `POST /v1/admin/subjects/describe {"subject":"ann"}`)
+	c.send(200, `POST /v1/admin/subjects/hold {"subject":"ben"}`)
+	c.send(409, `POST /v1/admin/subjects/erase {"subject":"ben"}`)
+	c.send(200, `POST /v1/admin/subjects/release {"subject":"ben"}`)
+	c.send(200, `POST /v1/admin/subjects/erase {"subject":"ann"}`)
+	c.send(410, "GET /v1/kv/p/1")
+	read()
+	c.send(200, "GET /v1/proof/erasure/"+id+"?"+walkFresh)
+	c.walkPages("/v1/admin/subjects?" + walkFresh)
+	return id
+}
+
+func (c *contract) walkKeyStore(erasedID string) {
+	lines := strings.Fields(string(c.send(200, "GET /v1/admin/keystore/backup").body))
+	c.send(200, "POST /v1/admin/keystore/restore ["+strings.Join(lines[:len(lines)-1], ",")+"]")
+	c.send(200, "POST /v1/admin/keystore/sweep")
+	c.send(200, "POST /v1/admin/keystore/rotate")
+	c.send(200, `POST /v1/admin/subjects/replay {"subject_id":"`+erasedID+`","erased_through":1,"hold":false}`)
 }
 
 func (c *contract) walkOperations(self uint64) {

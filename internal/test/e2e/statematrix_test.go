@@ -34,10 +34,10 @@ var stateRoutes = []struct {
 }{
 	{needsCurrentKeys, "reader writer admin", "GET /v1/kv/{key}, GET /{key}, POST /v1/get, GET /v1/index/{name}, GET /v1/proof/index/{name}"},
 	{needsCurrentKeys, "writer admin", `PUT /v1/kv/{key}, PUT /{key}, DELETE /v1/kv/{key}, DELETE /{key}, POST /v1/batch,
-		POST /v1/stream, GET /v1/idempotency/{key}`},
+		POST /v1/stream, PUT /v1/erasable/{key}, GET /v1/idempotency/{key}`},
 	{needsCurrentKeys, "reader writer auditor admin", `GET /v1/history/{key}, GET /v1/range, GET /v1/entries, GET /v1/watch,
 		GET /verify/{key}, GET /v1/proof/consistency, GET /v1/proof/latest/{key}, GET /v1/proof/history/{key},
-		GET /v1/proof/access, GET /v1/proof/range, GET /v1/proof/evidence,
+		GET /v1/proof/access, GET /v1/proof/range, GET /v1/proof/evidence, GET /v1/proof/erasure/{id},
 		GET /checkpoint, GET /checkpoint/key/changes, GET /tile/{tile}`},
 	{needsCurrentKeys, "reader writer auditor maintainer operator admin", "GET /v1/manifest, GET /v1/segments, GET /v1/index, GET /v1/openapi.yaml, GET /"},
 	{needsCurrentKeys, "maintainer operator admin", `POST /v1/admin/seal, POST /v1/admin/compact, POST /v1/admin/tier,
@@ -46,7 +46,10 @@ var stateRoutes = []struct {
 	{needsCurrentKeys, "operator admin", "POST /cluster/join"},
 	{needsCurrentKeys, "admin", `POST /v1/admin/backup, GET /v1/admin/keys, POST /v1/admin/keys, DELETE /v1/admin/keys/{name},
 		POST /v1/admin/keys/{name}/rotate, POST /v1/admin/signing/rotate, GET /v1/admin/reconcile, POST /v1/admin/reconcile,
-		POST /v1/admin/indexes, DELETE /v1/admin/indexes/{name}`},
+		POST /v1/admin/indexes, DELETE /v1/admin/indexes/{name}, GET /v1/admin/subjects, GET /v1/admin/keystore/backup,
+		POST /v1/admin/subjects/describe, POST /v1/admin/subjects/erase, POST /v1/admin/subjects/hold,
+		POST /v1/admin/subjects/release, POST /v1/admin/subjects/replay, POST /v1/admin/keystore/restore,
+		POST /v1/admin/keystore/rotate, POST /v1/admin/keystore/sweep`},
 	{monitoring, "maintainer operator admin", `GET /metrics, GET /metrics/prometheus, GET /cluster/status, GET /cluster/members,
 		GET /cluster/leader, GET /cluster/diagnosis, GET /cluster/relay/{target}, GET /v1/admin/tier, GET /v1/admin/debug/{part}`},
 	{regionRecovery, "admin", "POST /cluster/failover, GET /v1/admin/failback, POST /v1/admin/failback"},
@@ -255,7 +258,7 @@ func (st *nodeState) expect(kind routeKind, roles, role string) string {
 func TestStateMatrix(t *testing.T) {
 	t.Parallel()
 	paths := strings.NewReplacer("{key}", "k", "{tile}", "0/000.p/1", "{name}", "nobody", "{part}", "log", "{cluster}", "00",
-		"{target}", "1")
+		"{target}", "1", "{id}", "00")
 	for _, st := range nodeStates {
 		t.Run(st.name, func(t *testing.T) {
 			t.Parallel()
