@@ -17,8 +17,8 @@ const (
 	maxReadAhead = 512
 )
 
-// keysOf returns the subject keys of a backend, or nodeapi.ErrNoErasure.
-func keysOf(backend any) (*subject.Keys, error) {
+// subjectKeys returns the subject keys of a backend, or nodeapi.ErrNoErasure.
+func subjectKeys(backend any) (*subject.Keys, error) {
 	if owner, ok := backend.(interface{ Subjects() *subject.Keys }); ok {
 		if keys := owner.Subjects(); keys != nil {
 			return keys, nil
@@ -76,7 +76,7 @@ func (d *decrypter) openReader() error {
 	if d.hasReader {
 		return nil
 	}
-	keys, err := keysOf(d.backend)
+	keys, err := subjectKeys(d.backend)
 	if err == nil {
 		d.reader, d.hasReader = keys.NewReader(d.read.isCurrent && !d.isLate), true
 	}

@@ -206,7 +206,7 @@ func (s *writeStream) admitOp(op *ledger.WriteOp, limits request.Limits) error {
 	request.SetDefaultSubject(op, s.subject)
 	err := cmp.Or(limits.Check(op), s.c.auth.checkWritable(op.Key))
 	if err == nil && op.Subject != "" {
-		_, err = keysOf(s.h.backend)
+		_, err = subjectKeys(s.h.backend)
 	}
 	return err
 }

@@ -23,7 +23,7 @@ func (h subjectHandler) writableKeys() (*subject.Keys, error) {
 		return nil, &nodeapi.Unavailable{Reason: nodeapi.ReadOnly,
 			Detail: "this server reads from an archive and cannot manage subjects or their keys; ask a member of the cluster"}
 	}
-	return keysOf(h.backend)
+	return subjectKeys(h.backend)
 }
 
 // A subjectAction does the work of a route under /v1/admin/subjects/, and returns the response.

@@ -19,6 +19,10 @@ var testLimits = Limits{Key: 64, Value: 1000, Ops: command.MaxBatchOps}
 
 // appendBatchBinary appends one operation in the format of DecodeBinary.
 func appendBatchBinary(dst []byte, op *command.Op) []byte {
+	if op.Subject != "" {
+		put := appendBatchBinary(nil, &command.Op{Key: op.Key, Value: op.Value})[1:]
+		return append(append(append(append(dst, opPutForSubject), put...), byte(len(op.Subject))), op.Subject...)
+	}
 	dst = append(dst, byte(op.Op))
 	dst = binary.AppendUvarint(dst, uint64(len(op.Key)))
 	dst = append(dst, op.Key...)

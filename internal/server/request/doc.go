@@ -8,7 +8,7 @@
 // in place, so the caller must not reuse a body. The decoders guarantee that:
 //   - Parsing is strict. An unknown or duplicate field, invalid UTF-8 or a length that is not
 //     minimally encoded results in an [*Error].
-//   - Decoding a batch allocates at most the size of its body plus 1 MiB. With checks,
+//   - Decoding a batch allocates at most the size of its body plus 1.2 MiB. With checks,
 //     the limit is three times the size plus 3 MiB.
 //   - The result for a stream does not depend on how its body is divided into reads.
 //

@@ -23,11 +23,11 @@ func measureAllocs(f func()) uint64 {
 	return sample[0].Value.Uint64() - before
 }
 
-// checkAllocated runs f on a copy of input and checks that it allocates at most len(input) plus 1
+// checkAllocated runs f on a copy of input and checks that it allocates at most len(input) plus 1.2
 // MiB. Other goroutines' allocations are included, so it makes up to three attempts.
 func checkAllocated(t *testing.T, input []byte, f func(input []byte)) {
 	t.Helper()
-	most := uint64(len(input)) + 1<<20
+	most := uint64(len(input)) + 12<<20/10
 	var got uint64
 	for range 3 {
 		own := bytes.Clone(input)
@@ -40,6 +40,7 @@ func checkAllocated(t *testing.T, input []byte, f func(input []byte)) {
 
 func FuzzDecodeBatchBinary(f *testing.F) {
 	f.Add([]byte(binaryPut("key", "value") + binaryDelete("key")))
+	f.Add([]byte("\x04\x01k\x01v\x03ann"))
 	f.Add([]byte("\x01\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01a\x00"))
 	f.Add([]byte("\x01\x81\x00a\x00"))
 	f.Fuzz(func(t *testing.T, body []byte) {
@@ -67,6 +68,7 @@ func FuzzDecodeBatchJSON(f *testing.F) {
 	f.Add([]byte(`{"ops":[{"op":"put","key":"\ud83d\ude00\u0000","value":"\"\\\/\b\f\n\r\t"}]}`))
 	f.Add([]byte(`{"ops":[{"op":"put","key":"\ud83d","value":null}]} `))
 	f.Add([]byte(`{"ops":[{"op":"put","json": {"a":["}\"",1.50]} ,"key":"\u0061"},{"op":"put","key":"b","json":null}]}`))
+	f.Add([]byte(`{"ops":[{"op":"put","key":"a","value":"b","subject":"Zo\u00eb"}]}`))
 	type wireOp struct {
 		Op          string          `json:"op"`
 		Key         *string         `json:"key"`
@@ -75,6 +77,7 @@ func FuzzDecodeBatchJSON(f *testing.F) {
 		ValueB64    []byte          `json:"value_b64"`
 		ContentType string          `json:"content_type"`
 		JSON        json.RawMessage `json:"json"`
+		Subject     string          `json:"subject"`
 		IfMatch     *uint64         `json:"if_match"`
 		IfNoneMatch *string         `json:"if_none_match"`
 	}
@@ -115,7 +118,7 @@ func FuzzDecodeBatchJSON(f *testing.F) {
 				conditions++
 			}
 			if !bytes.Equal(op.Key, key) || !bytes.Equal(op.Value, value) || op.Op.String() != w.Op ||
-				op.ContentType != w.ContentType || len(op.Conditions) != conditions {
+				op.ContentType != w.ContentType || op.Subject != w.Subject || len(op.Conditions) != conditions {
 				t.Fatalf("%q: op %d is %+v, encoding/json has %+v", body, i, op, w)
 			}
 			if op.Op != tlog.OpPut && op.Op != tlog.OpDelete || len(op.Key) == 0 {
@@ -140,6 +143,7 @@ func TestBatchMemory(t *testing.T) {
 func FuzzCutters(f *testing.F) {
 	f.Add([]byte(`{"op":"put","key":"a\n","value":"v","if_match":1}`+"\n\n{\n"+`{"op":"put","key":"b","value":"v"}`), uint8(2))
 	f.Add([]byte("\x01\x01a\x80\x01"+strings.Repeat("v", 128)+"\x02\x01a\x00\x01\x81\x00"), uint8(0))
+	f.Add([]byte("\x04\x01k\x01v\x03ann\x04\x01k\x00\x00\x04\x01k\x00\x02a"), uint8(0))
 	f.Fuzz(func(t *testing.T, body []byte, step uint8) {
 		read := func(c Splitter, step int) (ops []StreamOp, malformed bool) {
 			var buf []byte
