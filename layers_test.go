@@ -65,7 +65,7 @@ var layers = []map[string]string{
 		"internal/storage/index":    "access jsonfilter system tlog",
 	},
 	{
-		"client":                    "access backoff certs evidence index jsonfilter merkle plaintext position reload sign system tlog trust",
+		"client":                    "access backoff certs erasure evidence index jsonfilter merkle plaintext position reload sign system tlog trust",
 		"internal/cluster/clock":    "merkle sign wire",
 		"internal/security/subject": "erasure objstore plaintext vfs wire",
 		"internal/server/config":    "bootstrap objstore plaintext sign",

@@ -37,10 +37,13 @@ func proofRequestError(what string, err error) error {
 	return err
 }
 
+// describe names the server in an error that the client creates.
+func (d *dispatcher) describe() string { return cmp.Or(d.opts.Name, d.endpoints[d.preferred.Load()]) }
+
 // absenceError returns the error for a read that is proven to select no value. tombstone is the
 // selected delete, or nil.
 func (d *dispatcher) absenceError(sel Selector, tombstone *tlog.Record, proven Proven) error {
-	absent := &Error{Endpoint: cmp.Or(d.opts.Name, d.endpoints[d.preferred.Load()]), Status: http.StatusNotFound,
+	absent := &Error{Endpoint: d.describe(), Status: http.StatusNotFound,
 		Code: CodeKeyNotFound, Proven: proven, Detail: "the key has no version"}
 	if sel.isExact() {
 		absent.Code, absent.Detail = CodeVersionNotFound, fmt.Sprintf("the key has no value with seq %d", sel.seq)

@@ -120,7 +120,7 @@ func (d *dispatcher) readResponse(endpoint string, r *call, resp *http.Response)
 	}
 	if (a.status < 200 || a.status > 299) && a.status != r.status {
 		a.body = d.withoutKey(a.body, resp.Request)
-		return nil, problemOf(a)
+		return nil, r.rejectStrayErasure(problemOf(a))
 	}
 	return a, nil
 }

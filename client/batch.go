@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"time"
@@ -19,6 +20,7 @@ type BatchOp struct {
 	Value       []byte
 	ContentType string
 	If          Condition // evaluated against the state before the batch
+	Subject     string    // of a put; as in PutOptions
 }
 
 // A BatchReceipt describes the entries that a batch appended: Count entries starting at FirstSeq,
@@ -44,6 +46,7 @@ type wireOp struct {
 	Value       *string `json:"value,omitempty"`
 	ValueB64    *string `json:"value_b64,omitempty"`
 	ContentType string  `json:"content_type,omitempty"`
+	Subject     string  `json:"subject,omitempty"`
 	IfMatch     *uint64 `json:"if_match,omitempty"`
 	IfNoneMatch string  `json:"if_none_match,omitempty"`
 	IfUnchanged *uint64 `json:"if_unchanged_since,omitempty"`
@@ -56,7 +59,7 @@ type byteForm func(string) (text, b64 *string)
 func (o *BatchOp) toWire() wireOp { return o.toWireAs(shorterForm) }
 
 func (o *BatchOp) toWireAs(form byteForm) (w wireOp) {
-	w.Op, w.ContentType = o.Op, o.ContentType
+	w.Op, w.ContentType, w.Subject = o.Op, o.ContentType, o.Subject
 	if o.Op == OpCheck && o.If.isRange {
 		w.Start, w.StartB64 = splitBytes(o.Key)
 		w.End, w.EndB64 = splitBytes(o.If.end)
@@ -135,8 +138,11 @@ func (wc *writeChecker) writeBatch(ctx context.Context, ops []BatchOp, idempoten
 		}
 		return out, nil
 	}
-	if out.Repeated, err = wc.checkNew(ctx, w, requested, out.FirstSeq); err == nil && prove {
-		if err = wc.proveBatch(ctx, requested, &out); err != nil {
+	if out.Repeated, err = wc.checkNew(ctx, w, requested, out.FirstSeq); err == nil {
+		if err = wc.readBack(ctx, appendedFrom(out.FirstSeq, requested)); err == nil && prove {
+			err = wc.proveBatch(ctx, requested, &out)
+		}
+		if err != nil {
 			wc.c.own.forgetReceipt(out.FirstSeq, out.Repeated)
 		}
 	}
@@ -170,6 +176,9 @@ func isShortened(o BatchOp) bool {
 func (c *Client) sendBatch(ctx context.Context, ops []BatchOp, idempotencyKey string, isGenerated bool, form byteForm) (BatchReceipt, error) {
 	wire := make([]wireOp, len(ops))
 	for i := range ops {
+		if err := checkSubject(ops[i].Subject); err != nil {
+			return BatchReceipt{}, fmt.Errorf("%w (operation %d)", err, i)
+		}
 		wire[i] = ops[i].toWireAs(form)
 	}
 	body, err := json.Marshal(map[string]any{"ops": wire})

@@ -16,6 +16,9 @@ type Claim struct {
 	Seq      *uint64 // the expected version; nil accepts any version
 	Value    []byte  // the expected value, if HasValue is set
 	HasValue bool
+	// Subject and Salt are required to check a value that is encrypted; see [Value].
+	Subject string
+	Salt    []byte
 }
 
 // Evidence describes what a verified proof has proven.
@@ -24,7 +27,10 @@ type Evidence struct {
 	Leaf         merkle.Hash
 	Checkpoint   tlog.Checkpoint
 	ValueChecked bool
-	Value        []byte        // valid if ValueChecked is set
+	Value        []byte // valid if ValueChecked is set
+	Subject      string // of an encrypted value; set with ValueChecked, like Salt
+	Salt         []byte
+	Erased       bool          // the value was erased, which Client.Verify has proven
 	Segment      *SegmentProof // nil if the entry is not sealed yet
 	Pinned       bool          // the checkpoint was checked against an earlier one
 	Signed       bool          // a trusted key (Options.Verifiers) signed the checkpoint
@@ -107,6 +113,19 @@ func checkValue(p *Proof, e *Evidence, claim Claim) error {
 	}
 	if r.Op == tlog.OpDelete {
 		return invalidProof("value", "record is a delete and has no value")
+	}
+	switch envelope, isEncrypted, err := envelopeOf(r); {
+	case err != nil:
+		return err
+	case isEncrypted:
+		if err := checkPlaintext(r, &envelope, claim.Value, claim.Subject, claim.Salt); err != nil {
+			return err
+		}
+		e.Value, e.ValueChecked, e.Subject, e.Salt = claim.Value, true, claim.Subject, claim.Salt
+		e.addStep("value", "%d bytes and their subject match the record's commitment", len(claim.Value))
+		return nil
+	case claim.Subject != "" || claim.Salt != nil:
+		return invalidProof("value", "entry %d is not encrypted, so it has no subject", r.Seq)
 	}
 	if uint64(len(claim.Value)) != r.ValueSize {
 		return invalidProof("value", "got %d bytes, but the record has %d", len(claim.Value), r.ValueSize)

@@ -129,6 +129,7 @@ type Client struct {
 	versions keyProver
 	ranges   rangeProver
 	writes   writeChecker
+	erasures provenErasures
 }
 
 // New returns a client for the ledger whose nodes have the given base URLs. If endpoints is empty,

@@ -28,7 +28,7 @@ func (c *Client) proveCosigned(ctx context.Context, e *Evidence, unmet error) er
 	if err != nil {
 		return err
 	}
-	again, err := p.Check(Claim{Key: e.proof.Key, Seq: &seq, Value: e.Value, HasValue: e.ValueChecked})
+	again, err := p.Check(Claim{Key: e.proof.Key, Seq: &seq, Value: e.Value, HasValue: e.ValueChecked, Subject: e.Subject, Salt: e.Salt})
 	if err != nil {
 		return err
 	}

@@ -21,6 +21,9 @@ type ValueReader struct {
 	ContentType string
 	Principal   string // as in Value
 	Proven      Proven
+
+	Subject, SubjectID string // as in Value
+	Salt               []byte
 }
 
 // GetReader is like Get, but streams the value. The bytes are valid only once Read has returned
@@ -32,14 +35,14 @@ type ValueReader struct {
 // proven.
 func (c *Client) GetReader(ctx context.Context, key string, o GetOptions) (*ValueReader, error) {
 	if c.verifiesReads() {
-		v, err := c.versions.getProven(ctx, key, o)
+		v, err := c.Get(ctx, key, o)
 		if err != nil {
 			return nil, err
 		}
 		return v.newReader(io.NopCloser(bytes.NewReader(v.Data)), int64(len(v.Data))), nil
 	}
 	target := o.requestTarget(key)
-	a, err := c.do(ctx, &call{method: http.MethodGet, target: target, unread: true, limit: 1 << 20})
+	a, err := c.do(ctx, &call{method: http.MethodGet, target: target, unread: true, readsValue: true, limit: 1 << 20})
 	if err != nil {
 		return nil, err
 	}
@@ -59,7 +62,7 @@ func (c *Client) GetReader(ctx context.Context, key string, o GetOptions) (*Valu
 }
 
 func (v *Value) newReader(body io.ReadCloser, size int64) *ValueReader {
-	return &ValueReader{body, size, v.Seq, v.Time, v.ContentType, v.Principal, v.Proven}
+	return &ValueReader{body, size, v.Seq, v.Time, v.ContentType, v.Principal, v.Proven, v.Subject, v.SubjectID, v.Salt}
 }
 
 // A download is a response body that is hashed as it is read.

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"time"
@@ -32,6 +33,12 @@ type Entry struct {
 	LeafHash    merkle.Hash
 	Batch       Batch  // zero if the entry is not known to be part of a batch; never proven
 	Proven      Proven // what is proven about the list that returned the entry; not in the JSON form
+
+	// SubjectID is set if the value is encrypted. Subject and Salt are then set together with the
+	// value, and are as in Value. An erased entry has no value.
+	SubjectID, Subject string
+	Salt               []byte
+	Erased             bool
 }
 
 // A Batch identifies the entries that one batch appended: Count entries starting at FirstSeq.
@@ -57,6 +64,7 @@ type wireEntry struct {
 	Principal   string  `json:"principal,omitempty"`
 	Batch       Batch   `json:"batch,omitzero"`
 	LeafHash    string  `json:"leaf_hash"`
+	wireSubject
 }
 
 // MarshalJSON encodes the entry as the server does.
@@ -64,6 +72,8 @@ func (e *Entry) MarshalJSON() ([]byte, error) {
 	w := wireEntry{Seq: &e.Seq, Time: e.Time.UTC().Format(timeLayout), Op: e.Op, Size: &e.Size,
 		ContentType: e.ContentType, Principal: e.Principal, Batch: e.Batch, LeafHash: e.LeafHash.String()}
 	w.Key, w.KeyB64 = splitBytes(e.Key)
+	w.wireSubject = wireSubject{nilIfZero(e.SubjectID), nilIfZero(e.Subject),
+		nilIfZero(base64.StdEncoding.EncodeToString(e.Salt)), nilIfZero(e.Erased)}
 	if e.HasValue {
 		w.Value, w.ValueB64 = splitBytes(string(e.Value))
 	}
@@ -113,6 +123,15 @@ func (e *Entry) UnmarshalJSON(data []byte) error {
 	if out.LeafHash, err = merkle.ParseHash(w.LeafHash); err != nil {
 		return fmt.Errorf("client: entry %d: leaf_hash: %w", out.Seq, err)
 	}
+	c, err := w.toContent()
+	if err != nil {
+		return fmt.Errorf("client: entry %d: %w", out.Seq, err)
+	}
+	out.SubjectID, out.Subject, out.Salt, out.Erased = c.subjectID, c.subject, c.salt, c.erased
 	*e = out
 	return nil
+}
+
+func (e *Entry) toContent() content {
+	return content{e.Value, e.HasValue, e.SubjectID, e.Subject, e.Salt, e.Erased}
 }

@@ -45,6 +45,13 @@ const (
 	CodeDiskFull            Code = "disk_full"
 
 	CodeIdempotencyKeyNotFound Code = "idempotency_key_not_found" // 404; see Client.Outcome
+
+	CodeErased               Code = "erased" // 410: the value's subject was erased
+	CodeSubjectNotFound      Code = "subject_not_found"
+	CodeLegalHold            Code = "legal_hold"
+	CodeErasureNotConfigured Code = "erasure_not_configured"
+	CodeKeyStoreUnavailable  Code = "key_store_unavailable" // 503; nothing is known to be lost
+	CodeSubjectKeyMissing    Code = "subject_key_missing"   // 500: a key is gone, but was not erased
 )
 
 // An Error is an error response: an application/problem+json document (RFC 9457), or an error page
@@ -60,8 +67,10 @@ type Error struct {
 	HasSeq     bool
 	OpIndex    int // index of the batch operation that failed
 	HasOpIndex bool
-	// Proven is set if the client has proven that a version is missing or that a condition fails.
-	Proven Proven
+	// Proven is set if the client has proven that a version is missing or erased, or that a
+	// condition fails.
+	Proven    Proven
+	SubjectID string // with CodeErased; Seq is then the erased version
 
 	retryAfter time.Duration
 }
@@ -162,6 +171,7 @@ func problemOf(a *response) *Error {
 		e.Detail = sanitizeText(string(a.body[:min(len(a.body), maxProblemText)]))
 	}
 	e.RequestID = sanitizeText(e.RequestID)
+	e.SubjectID = sanitizeText(a.header.Get("X-Scribe-Subject-Id"))
 	tag := a.header.Get("X-Scribe-Seq")
 	if tag == "" {
 		tag = strings.Trim(a.header.Get("ETag"), `"`)

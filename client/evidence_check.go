@@ -55,6 +55,9 @@ func checkStatement(document string) (_ *statement, err error) {
 	if f.Records, err = matchRecords(w.Records, s.selectResult(versions), s.claim.Values); err != nil {
 		return nil, err
 	}
+	if err := checkErasures(w.Erasures, f.Records, &s.chain.checkpoint); err != nil {
+		return nil, err
+	}
 	f.Claim, f.NeighborKeys, f.OtherRecords = optionsOf(&s.claim), slices.Sorted(maps.Keys(s.neighbors)), len(s.inside)-len(f.Records)
 	return s, nil
 }

@@ -71,15 +71,21 @@ func checkDocument(document string) (*attestation, error) {
 
 // trust returns the file if one of the verifier keys has signed its checkpoint.
 func (a *attestation) trust(verifiers []string) (*EvidenceFile, error) {
-	note, c := a.chain.note, a.chain.checkpoint
-	if err := openSigned(note, c, verifiers); err != nil {
+	f := a.toFile()
+	var err error
+	if f.VerifierKey, err = trustedSigner(f.Checkpoint, f.VerifierKey, verifiers); err != nil {
 		return nil, err
 	}
-	f := a.toFile()
-	if !slices.Contains(verifiers, f.VerifierKey) { // During a rotation, two keys sign.
-		f.VerifierKey = verifiers[slices.IndexFunc(verifiers, func(v string) bool { return openSigned(note, c, []string{v}) == nil })]
-	}
 	return f, nil
+}
+
+// trustedSigner returns one of the verifier keys that has signed s. It prefers named, which has.
+func trustedSigner(s SignedCheckpoint, named string, verifiers []string) (string, error) {
+	if err := openSigned(s.Note, s.Checkpoint, verifiers); err != nil || slices.Contains(verifiers, named) {
+		return named, err
+	}
+	// During a rotation, two keys sign.
+	return verifiers[slices.IndexFunc(verifiers, func(v string) bool { return openSigned(s.Note, s.Checkpoint, []string{v}) == nil })], nil
 }
 
 func (a *attestation) toFile() *EvidenceFile {
@@ -97,7 +103,13 @@ func (a *attestation) toFile() *EvidenceFile {
 // An EvidenceRecord is a put or a delete in an evidence file.
 type EvidenceRecord struct {
 	tlog.Record
-	Value []byte // nil for a delete, and with NoValues
+	Value []byte // nil for a delete, for an erased value, and with NoValues
+	// ContentType is that of Value. If the value is encrypted, SubjectID is set, Record.ContentType
+	// is the envelope, and Record.ValueHash is that of the ciphertext.
+	ContentType string
+	SubjectID   string
+	Subject     string // set together with Value
+	Erased      bool   // proven; never set with NoValues
 }
 
 // CheckEvidence verifies an evidence file offline, in the JSON or the HTML form. One of the verifier
@@ -116,13 +128,16 @@ func CheckEvidence(data []byte, verifiers ...string) (*EvidenceFile, error) {
 	return a.trust(strings.Fields(strings.Join(verifiers, " ")))
 }
 
-// EvidenceKey returns the verifier key that an evidence file names, without verifying the file.
-// Anyone can make a valid file with a key of their own, so compare the key's [Fingerprint] with one
-// from the ledger's operator before you pass it to CheckEvidence.
+// EvidenceKey returns the verifier key that an evidence file or a receipt of erasure names, without
+// verifying the file. Anyone can make a valid file with a key of their own, so compare the key's
+// [Fingerprint] with one from the ledger's operator before you pass it to CheckEvidence.
 func EvidenceKey(data []byte) (string, error) {
 	document, err := documentOf(data)
 	if err != nil {
 		return "", err
+	}
+	if w, err := decodeErasureReceipt(document); err == nil {
+		return *w.VerifierKey, nil
 	}
 	if w, err := decodeIndexProof(document); err == nil {
 		return *w.VerifierKey, nil
@@ -176,8 +191,12 @@ func (f *EvidenceFile) HTML() ([]byte, error) {
 
 // CheckPolicy checks the file's checkpoint against a policy.
 func (f *EvidenceFile) CheckPolicy(p Policy) error {
-	if _, err := p.Open(f.Checkpoint.Note, f.VerifierKey); err != nil {
-		return &UnwitnessedError{Checkpoint: f.Checkpoint.Checkpoint, Err: err}
+	return checkPolicy(p, f.Checkpoint, f.VerifierKey)
+}
+
+func checkPolicy(p Policy, s SignedCheckpoint, verifier string) error {
+	if _, err := p.Open(s.Note, verifier); err != nil {
+		return &UnwitnessedError{Checkpoint: s.Checkpoint, Err: err}
 	}
 	return nil
 }

@@ -31,6 +31,8 @@ type wireEvidence struct {
 	Claim  *wireClaim    `json:"claim"`
 	Before *wireIncluded `json:"before"`
 	After  *wireIncluded `json:"after"`
+
+	Erasures []wireErasure `json:"erasures"`
 }
 
 type wireClaim struct {
@@ -61,6 +63,7 @@ type wireEvidenceRecord struct {
 	ValueHash      *string `json:"value_sha256"`
 	Value          *string `json:"value"`
 	ValueB64       *string `json:"value_b64"`
+	wireSubject
 }
 
 // decodeEvidence decodes a document, and checks its format and its required top-level fields.
@@ -83,7 +86,12 @@ func (w *wireStatement) checkFields() error {
 	if w.Format == nil || w.ID == nil || w.Records == nil || w.VerifierKey == nil || w.Segments == nil {
 		return invalidProof("document", "a required field is missing: format, id, records, verifier_key or segments")
 	}
-	if _, err := note.NewVerifier(*w.VerifierKey); err != nil || strings.ContainsAny(*w.VerifierKey, "\r\n") {
+	return checkNamedKey(*w.VerifierKey)
+}
+
+// checkNamedKey checks the syntax of the verifier key that a document names.
+func checkNamedKey(key string) error {
+	if _, err := note.NewVerifier(key); err != nil || strings.ContainsAny(key, "\r\n") {
 		return invalidProof("document", "verifier_key is malformed")
 	}
 	return nil
@@ -166,20 +174,28 @@ func (w *wireEvidenceRecord) match(r *tlog.Record, values bool) (e EvidenceRecor
 	contentType, typeErr := optionalBytes(w.ContentType, w.ContentTypeB64)
 	principal, principalErr := optionalBytes(w.Principal, w.PrincipalB64)
 	value, hasValue, valueErr := exactBytes(w.Value, w.ValueB64)
-	if err := cmp.Or(keyErr, typeErr, principalErr, valueErr); err != nil {
+	c, subjectErr := w.toContent()
+	_, _, envelopeErr := envelopeOf(r)
+	if err := cmp.Or(keyErr, typeErr, principalErr, valueErr, subjectErr, envelopeErr); err != nil {
 		return e, err
 	}
-	if e.Record = *r; hasValue {
-		e.Value = []byte(value)
+	if c.hasValue = hasValue; hasValue {
+		c.value = []byte(value)
 	}
+	e = EvidenceRecord{Record: *r, Value: c.value, Subject: c.subject, Erased: c.erased}
+	e.ContentType, e.SubjectID = describeValue(r)
 	switch {
 	case w.Seq == nil || w.Time == nil || w.Op == nil || !hasKey || w.Size == nil || w.ValueHash == nil:
 		return e, errors.New("a field is missing")
 	case *w.Seq != r.Seq || *w.Time != evidence.FormatTime(r.Time) || *w.Op != r.Op.String() || key != string(r.Key) ||
-		*w.Size != r.ValueSize || contentType != r.ContentType || principal != r.Principal || *w.ValueHash != r.ValueHash.String():
+		*w.Size != r.ValueSize || contentType != e.ContentType || principal != r.Principal || *w.ValueHash != r.ValueHash.String() ||
+		c.subjectID != e.SubjectID:
 		return e, errors.New("it differs from that entry")
-	case hasValue != (values && r.Op == tlog.OpPut):
+	case (hasValue || c.erased) != (values && r.Op == tlog.OpPut) || w.Erased != nil && !c.erased ||
+		!isEncrypted(r) && w.wireSubject != wireSubject{}:
 		return e, errors.New("its value is missing or unexpected")
+	case isEncrypted(r):
+		return e, errors.Unwrap(c.check(r))
 	case hasValue && (uint64(len(value)) != r.ValueSize || sha256.Sum256(e.Value) != r.ValueHash):
 		return e, errors.New("its value was altered")
 	}

@@ -21,6 +21,8 @@ type Filter struct {
 	// Expr is an expression that must hold for JSON values, such as `amount > 10 and "a" in tags`.
 	// See docs/guides/queries.md for the language.
 	Expr string
+	// SubjectID selects the values of one subject, including erased ones; see [Entry].
+	SubjectID string
 }
 
 func (f *Filter) addTo(q *query) {
@@ -42,11 +44,14 @@ func (f *Filter) addTo(q *query) {
 	if f.Expr != "" {
 		q.add("filter", f.Expr)
 	}
+	if f.SubjectID != "" {
+		q.add("subject_id", f.SubjectID)
+	}
 }
 
 // isSet reports whether the filter has any condition.
 func (f *Filter) isSet() bool {
-	return f != nil && (!f.From.IsZero() || !f.To.IsZero() || f.Op != "" || f.hasValueConditions())
+	return f != nil && (!f.From.IsZero() || !f.To.IsZero() || f.Op != "" || f.SubjectID != "" || f.hasValueConditions())
 }
 
 func (f *Filter) hasValueConditions() bool { return len(f.Where) > 0 || f.Expr != "" }
@@ -65,11 +70,14 @@ func checkFiltered(asked bool, h http.Header) error {
 	return checkExprApplied(h)
 }
 
-// checkExprApplied returns an error if the node predates Filter.Expr. Such a node still applies the
-// other conditions.
+// checkExprApplied returns an error if the node predates Filter.Expr or Filter.SubjectID. Such a
+// node still applies the other conditions.
 func checkExprApplied(h http.Header) error {
-	if slices.Contains(strings.Split(h.Get("X-Scribe-Ignored"), ", "), "filter") {
+	switch ignored := strings.Split(h.Get("X-Scribe-Ignored"), ", "); {
+	case slices.Contains(ignored, "filter"):
 		return errors.New("the filter expression was not applied; the node runs an older version")
+	case slices.Contains(ignored, "subject_id"):
+		return errors.New("the subject was not applied as a filter; the node runs an older version")
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/base/jsonfilter"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 )
 
 // listOrder is the order of a list in time, which determines where a time bound ends it.
@@ -54,6 +55,9 @@ func (f localFilter) apply(list iter.Seq2[*Entry, error]) iter.Seq2[*Entry, erro
 			if early || late || f.Op != "" && !strings.EqualFold(string(f.Op), string(e.Op)) || len(conditions) > 0 && e.Op != OpPut {
 				continue
 			}
+			if f.SubjectID != "" && !strings.EqualFold(f.SubjectID, e.SubjectID) || len(conditions) > 0 && e.Erased {
+				continue
+			}
 			corrections, ok := conditions.Diagnose(e.Value)
 			if len(corrections) > 0 {
 				misreading = errors.New(corrections[0].String())
@@ -62,7 +66,7 @@ func (f localFilter) apply(list iter.Seq2[*Entry, error]) iter.Seq2[*Entry, erro
 				continue
 			}
 			if f.keysOnly {
-				e.Value, e.HasValue = nil, false
+				e.Value, e.HasValue, e.Subject, e.Salt = nil, false, "", nil
 			}
 			if count++; !yield(e) || count == f.limit {
 				return nil
@@ -79,6 +83,9 @@ func (f localFilter) apply(list iter.Seq2[*Entry, error]) iter.Seq2[*Entry, erro
 func (f localFilter) parse() (conditions jsonfilter.Set, err error) {
 	if !slices.Contains([]Op{"", OpPut, OpDelete, OpSegment}, Op(strings.ToLower(string(f.Op)))) {
 		return nil, errors.New("op must be put, delete or segment")
+	}
+	if _, err := erasure.ParseSubjectID(f.SubjectID); f.SubjectID != "" && err != nil {
+		return nil, err
 	}
 	for _, text := range f.Where {
 		where, err := jsonfilter.ParseWhere(text)

@@ -43,6 +43,7 @@ type IndexCounts struct {
 		MissingField uint64 `json:"missing_field"`
 		WrongType    uint64 `json:"wrong_type"`
 		TooLong      uint64 `json:"too_long"`
+		Encrypted    uint64 `json:"encrypted"` // values with a subject are never indexed
 	} `json:"skipped"`
 }
 

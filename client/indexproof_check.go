@@ -59,8 +59,8 @@ func (g *shownLeaves) search(key []byte, maxSeq uint64) (int, *tlog.Record) {
 	return i, &g.records[i]
 }
 
-// isIndexRecord reports whether r is a definition, a fence or a row. Only other index records can
-// follow it in a segment.
+// isIndexRecord reports whether r is a definition, a fence, a row or the status of a subject. Only
+// other such records can follow it in a segment.
 func isIndexRecord(r *tlog.Record) bool {
 	return system.IsRecord(r) && r.Op != tlog.OpSegment && system.IsKey(r.Key)
 }
@@ -100,8 +100,10 @@ func checkIndexStatement(document string) (*indexStatement, error) {
 	for _, row := range firstOfEachVersion(s.matches, make(map[uint64]bool), true) {
 		results = append(results, *row.result)
 	}
-	s.records, err = matchRecords(w.Records, results, s.claim.Values)
-	return s, err
+	if s.records, err = matchRecords(w.Records, results, s.claim.Values); err != nil {
+		return nil, err
+	}
+	return s, checkErasures(nil, s.records, &s.chain.checkpoint)
 }
 
 // checkSegments verifies a complete chain and its leaves.

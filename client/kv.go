@@ -60,6 +60,10 @@ type PutOptions struct {
 	If             Condition
 	IdempotencyKey string // 1 to 64 bytes; random if empty
 	Prove          bool   // wait up to about a second for a signed checkpoint, and fill Receipt.Proof
+	// Subject, if set, names the person whom the value is about. The node encrypts the value under
+	// that subject's key, and [Client.Erase] destroys the key. The name has at most 255 bytes of
+	// UTF-8, and ContentType then has at most 114 bytes.
+	Subject string
 }
 
 // DeleteOptions holds the optional parameters of [Client.Delete].
@@ -95,13 +99,14 @@ type Receipt struct {
 //
 // With Options.Verifiers, the receipt must match the request and be newer than every entry that the
 // client knew of, and a failed condition is proven. Only o.Prove proves that the write was applied.
+// A write with a subject is always read back, and proven to be encrypted for that subject.
 func (c *Client) Put(ctx context.Context, key string, value []byte, o PutOptions) (Receipt, error) {
 	if value == nil {
 		value = []byte{}
 	}
 	r := c.putCall(key, o)
 	r.body = value
-	return c.writes.writeOne(ctx, r, BatchOp{OpPut, key, value, o.ContentType, o.If}, o.IdempotencyKey != "", o.Prove)
+	return c.writes.writeOne(ctx, r, BatchOp{OpPut, key, value, o.ContentType, o.If, o.Subject}, o.IdempotencyKey != "", o.Prove)
 }
 
 func (c *Client) putCall(key string, o PutOptions) *call {
@@ -110,7 +115,11 @@ func (c *Client) putCall(key string, o PutOptions) *call {
 		header["Content-Type"] = o.ContentType
 	}
 	o.If.addTo(header)
-	return &call{method: http.MethodPut, target: keyPath("/v1/kv/", key), header: header, key: c.keyOr(o.IdempotencyKey),
+	route := "/v1/kv/"
+	if o.Subject != "" { // A node that ignored the header would store plaintext, but it lacks this route.
+		route, header["X-Scribe-Subject"] = "/v1/erasable/", o.Subject
+	}
+	return &call{method: http.MethodPut, target: keyPath(route, key), header: header, key: c.keyOr(o.IdempotencyKey),
 		hasGeneratedKeys: o.IdempotencyKey == ""}
 }
 
@@ -134,6 +143,9 @@ func (c *Client) keyOr(given string) string {
 func (c *Client) sendWrite(ctx context.Context, r *call) (Receipt, error) {
 	r.limit = 1 << 20
 	a, err := c.do(ctx, r)
+	if err != nil && r.header["X-Scribe-Subject"] != "" {
+		err = explainNoErasure(err)
+	}
 	if err != nil {
 		return Receipt{}, err
 	}
@@ -194,25 +206,42 @@ type Value struct {
 	// not proven.
 	NewestAt time.Time
 	Proven   Proven
+
+	// Subject is the name that the value was written for, if any, and SubjectID is the pseudonym by
+	// which the ledger knows it. Salt lets others check Data and Subject against the entry's proof;
+	// see [Evidence.CheckPlaintext]. It cannot decrypt anything.
+	Subject, SubjectID string
+	Salt               []byte
+	// Erased indicates that the key is live, but its value was erased: Data, Subject and Salt are
+	// empty. Only GetMany returns such a version, where Get returns an error.
+	Erased bool
+}
+
+func (v *Value) toContent() content {
+	return content{v.Data, !v.Erased, v.SubjectID, v.Subject, v.Salt, v.Erased}
 }
 
 // Get reads a version of a key. If there is none, it returns an *Error with CodeKeyNotFound or
-// CodeVersionNotFound. If the value does not match the digest sent with it, it returns a
-// *ProtocolError.
+// CodeVersionNotFound, and if its value was erased, with CodeErased. If the value does not match the
+// digest sent with it, it returns a *ProtocolError.
 //
 // With Options.Verifiers, the version is proven to be the newest one that o selects, and "not
-// found" is proven too. Value.Proven and Error.Proven describe the proof. [Refused] reports true
-// for an invalid proof, and ErrUnprovable indicates that no proof exists.
+// found" and "erased" are proven too. Value.Proven and Error.Proven describe the proof. [Refused]
+// reports true for an invalid proof, and ErrUnprovable indicates that no proof exists.
 func (c *Client) Get(ctx context.Context, key string, o GetOptions) (*Value, error) {
-	if c.verifiesReads() {
-		return c.versions.getProven(ctx, key, o)
+	if !c.verifiesReads() {
+		return c.getUnverified(ctx, key, o)
 	}
-	return c.getUnverified(ctx, key, o)
+	v, err := c.versions.getProven(ctx, key, o)
+	if err == nil && v.Erased {
+		return nil, c.erasedError(v)
+	}
+	return v, err
 }
 
 func (c *Client) getUnverified(ctx context.Context, key string, o GetOptions) (*Value, error) {
 	target := o.requestTarget(key)
-	a, err := c.do(ctx, &call{method: http.MethodGet, target: target})
+	a, err := c.do(ctx, &call{method: http.MethodGet, target: target, readsValue: true})
 	if err != nil {
 		return nil, err
 	}
@@ -228,7 +257,11 @@ func (c *Client) getUnverified(ctx context.Context, key string, o GetOptions) (*
 
 // parseValue returns the version in a response.
 func (a *response) parseValue(target string) (_ *Value, err error) {
-	v := &Value{Data: a.body, ContentType: a.header.Get("Content-Type")}
+	v := &Value{Data: a.body, ContentType: a.header.Get("Content-Type"),
+		Subject: a.header.Get("X-Scribe-Subject"), SubjectID: a.header.Get("X-Scribe-Subject-Id")}
+	if v.Salt, err = decodeSalt(a.header.Get("X-Scribe-Salt")); err != nil {
+		return nil, &ProtocolError{Path: target, Problem: err.Error()}
+	}
 	if v.Seq, err = strconv.ParseUint(a.header.Get("X-Scribe-Seq"), 10, 64); err != nil {
 		return nil, &ProtocolError{Path: target, Problem: "missing X-Scribe-Seq"}
 	}

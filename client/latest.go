@@ -31,9 +31,8 @@ type Latest struct {
 	Recorded   time.Time // when the proof's newest segment was recorded; zero if it has none
 	Segments   int       // number of segments in the proof
 
-	note    string // the signed note of Checkpoint
-	data    []byte // the value of Newest, verified against its record, if hasData is set
-	hasData bool
+	note    string      // the signed note of Checkpoint
+	content content     // of Newest; verified against its record if it has a value
 	last    tlog.Record // the last entry of Checkpoint, if the proof has a tail
 }
 
@@ -54,6 +53,7 @@ type wireLatest struct {
 	Tail        *wireTail  `json:"tail"`
 	Data        *string    `json:"data"`
 	Consistency []wireHash `json:"consistency"`
+	wireSubject
 }
 
 type wireLeaf struct {
@@ -126,8 +126,8 @@ func (w *wireLatest) check(claim LatestClaim) (*Latest, error) {
 		return nil, invalidProof("segment", "no segment covers the entries below %d", s.next)
 	case *w.Found != l.Live() || (w.Seq != nil) != (l.Newest != nil) || w.Seq != nil && *w.Seq != l.Newest.Seq:
 		return nil, invalidProof("document", "the found or seq field contradicts the proof")
-	case w.Data != nil:
-		if err := l.addData(*w.Data); err != nil {
+	case w.Data != nil || w.wireSubject != wireSubject{}:
+		if err := l.addContent(w.Data, &w.wireSubject); err != nil {
 			return nil, err
 		}
 	}
@@ -238,7 +238,7 @@ func (kp *keyProver) proveLatestAsOf(ctx context.Context, key string, o LatestOp
 	}
 	l.AsOf, l.Checkpoint = x.asOf, x.checkpoint
 	if newer := x.versionsIn(key, key+"\x00"); len(newer) > 0 {
-		l.Newest, l.data, l.hasData = &newer[len(newer)-1], nil, false
+		l.Newest, l.content = &newer[len(newer)-1], content{}
 	}
 	return l, nil
 }

@@ -1,8 +1,6 @@
 package client
 
 import (
-	"crypto/sha256"
-
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -54,14 +52,18 @@ func (l *Latest) addTail(key string, w *wireTail) error {
 	return nil
 }
 
-// addData verifies the base64 value of l.Newest and stores it in l.
-func (l *Latest) addData(text string) (err error) {
-	if l.data, err = decodeBase64(text); err != nil {
-		return invalidProof("value", "%w", err)
+// addContent verifies the base64 value of l.Newest, which may be nil, and stores it in l.
+func (l *Latest) addContent(data *string, subject *wireSubject) error {
+	c, err := subject.toContent()
+	if c.hasValue = data != nil; err == nil && c.hasValue {
+		c.value, err = decodeBase64(*data)
 	}
-	if !l.Live() || uint64(len(l.data)) != l.Newest.ValueSize || sha256.Sum256(l.data) != l.Newest.ValueHash {
+	switch {
+	case err != nil:
+		return invalidProof("value", "%w", err)
+	case !l.Live() || c.hasValue && uint64(len(c.value)) != l.Newest.ValueSize || c.check(l.Newest) != nil:
 		return invalidProof("value", "content is not the value of the newest version")
 	}
-	l.hasData = true
+	l.content = c
 	return nil
 }

@@ -54,6 +54,9 @@ type EntriesOptions struct {
 	// IndexRows includes the entries that store indexes even if the list is filtered by prefix,
 	// operation or value.
 	IndexRows bool
+	// Stored returns each encrypted entry as its record has it: the value is the ciphertext, and the
+	// content type is the envelope. The node then needs no keys.
+	Stored bool
 }
 
 const defaultPageSize = 1000
@@ -126,8 +129,8 @@ func (c *Client) Entries(ctx context.Context, o EntriesOptions) iter.Seq2[*Entry
 	if c.verifiesReads() && o.Filter.isSet() {
 		f := localFilter{o.Filter, oldestFirst, o.Limit, o.KeysOnly}
 		o.Filter, o.Limit, o.KeysOnly = nil, 0, !f.needsValues()
-		showsRows := o.IndexRows || f.Op == "" && !f.hasValueConditions()
-		return f.apply(keepEntries(c.Entries(ctx, o), func(e *Entry) bool { return showsRows || e.Principal != system.IndexPrincipal }))
+		showsRows := o.IndexRows || f.Op == "" && f.SubjectID == "" && !f.hasValueConditions()
+		return f.apply(keepEntries(c.Entries(ctx, o), func(e *Entry) bool { return showsRows || !system.IsPrincipal(e.Principal) }))
 	}
 	if c.verifiesReads() {
 		return listOf(func(yield func(*Entry) bool) error {

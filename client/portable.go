@@ -72,9 +72,13 @@ func parsePortable(text string) (*Proof, tlog.Checkpoint, error) {
 }
 
 // CheckValue checks that value is the value of the proven entry.
-func (e *Evidence) CheckValue(value []byte) error {
+func (e *Evidence) CheckValue(value []byte) error { return e.CheckPlaintext(value, "", nil) }
+
+// CheckPlaintext is like CheckValue for an encrypted entry. It also checks the name of the subject.
+// A read returns the salt with the value.
+func (e *Evidence) CheckPlaintext(value []byte, subject string, salt []byte) error {
 	if e.proof == nil {
 		return errNothingProven
 	}
-	return checkValue(e.proof, e, Claim{Value: value, HasValue: true})
+	return checkValue(e.proof, e, Claim{Value: value, HasValue: true, Subject: subject, Salt: salt})
 }

@@ -16,6 +16,7 @@ type feedChecker struct {
 	prefix  []byte
 	values  bool            // values were requested
 	rows    bool            // index entries were requested
+	stored  bool            // entries were requested as they are stored
 	next    uint64          // every selected entry below this seq has been checked
 	end     uint64          // if not 0, no entry from this seq on will be checked
 	under   tlog.Checkpoint // accepted; replaced when it does not cover an entry
@@ -45,7 +46,12 @@ func (f *feedChecker) check(ctx context.Context, e *Entry) error {
 	if !f.selects(r) {
 		return invalidProof("record", "entry %d was not requested", r.Seq)
 	}
-	if err := checkEntry(e, r, f.values); err != nil {
+	if f.stored {
+		err = checkStoredEntry(e, r, f.values)
+	} else {
+		err = f.c.checkEntry(ctx, e, r, f.values)
+	}
+	if err != nil {
 		return err
 	}
 	f.advance()
@@ -106,7 +112,8 @@ func (c *Client) provenEntries(ctx context.Context, o EntriesOptions, yield func
 	if err != nil {
 		return err
 	}
-	feed := feedChecker{c: c, prefix: []byte(o.Prefix), values: !o.KeysOnly, rows: o.IndexRows || o.Prefix == "", next: o.From, under: begun}
+	feed := feedChecker{c: c, prefix: []byte(o.Prefix), values: !o.KeysOnly, rows: o.IndexRows || o.Prefix == "",
+		stored: o.Stored, next: o.From, under: begun}
 	if o.Limit > 0 && o.Prefix == "" {
 		feed.end = o.From + o.Limit
 	}

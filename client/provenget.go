@@ -3,11 +3,11 @@ package client
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"strings"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/evidence"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -18,7 +18,7 @@ const anyBytes = "application/octet-stream"
 type keyProver struct{ c *Client }
 
 // getProven implements Get for a client with verifier keys. A proof identifies the version, and the
-// server supplies only its value.
+// server supplies only its value. An erased version is not an error.
 func (kp *keyProver) getProven(ctx context.Context, key string, o GetOptions) (*Value, error) {
 	ctx, err := kp.c.startBoundedRead(ctx, o.Consistency)
 	if err != nil {
@@ -46,12 +46,14 @@ func (kp *keyProver) getProven(ctx context.Context, key string, o GetOptions) (*
 	case !isLive(s.record):
 		return nil, kp.c.absenceError(o.Version, s.record, s.proven)
 	}
-	if !s.hasData {
-		if s.data, err = kp.fetchValue(ctx, s.record, o.Consistency); err != nil {
+	if !s.content.hasValue {
+		read, err := kp.fetchValue(ctx, s.record, o.Consistency)
+		if err != nil {
 			return nil, err
 		}
+		s.content = read.toContent()
 	}
-	v := valueOf(s.record, s.data, s.proven)
+	v := valueOf(s.record, s.content, s.proven)
 	if read := localOf(ctx); read != nil && o.Version == (Selector{}) {
 		v.NewestAt = read.signed.At
 	}
@@ -68,8 +70,7 @@ func (kp *keyProver) wantsInclusion(ctx context.Context, forThisRead bool) bool 
 type selection struct {
 	record  *tlog.Record // may be a delete; nil if there is no such version
 	proven  Proven
-	data    []byte // the verified value, if hasData is set
-	hasData bool
+	content content // verified if it has a value
 }
 
 // proveSelected proves which version of a key sel selects. It returns nil if the access key is
@@ -89,7 +90,7 @@ func (kp *keyProver) proveSelected(ctx context.Context, key string, sel Selector
 		} else {
 			var l *Latest
 			if l, err = kp.proveLatest(ctx, key, LatestOptions{Consistency: consistency}, withValue); err == nil {
-				*s = selection{l.Newest, Proven{Current, l.AsOf, l.Checkpoint}, l.data, l.hasData}
+				*s = selection{l.Newest, Proven{Current, l.AsOf, l.Checkpoint}, l.content}
 				return nil
 			}
 			if isUnsealable(err) && localOf(ctx) == nil {
@@ -127,12 +128,12 @@ func (kp *keyProver) retryIfOutdated(read func() error) error {
 	return err
 }
 
-// fetchValue reads the value of a proven put and verifies it.
-func (kp *keyProver) fetchValue(ctx context.Context, r *tlog.Record, consistency Consistency) ([]byte, error) {
+// fetchValue reads the value of a proven put, and verifies it or its erasure.
+func (kp *keyProver) fetchValue(ctx context.Context, r *tlog.Record, consistency Consistency) (*Value, error) {
 	if localOf(ctx) != nil {
 		consistency = Consistency{} // The context selects it.
 	}
-	v, err := kp.c.getUnverified(ctx, string(r.Key), GetOptions{Version: AtSeq(r.Seq), Consistency: consistency})
+	v, err := kp.readVersion(ctx, string(r.Key), GetOptions{Version: AtSeq(r.Seq), Consistency: consistency})
 	switch {
 	case isNotFound(err) && consistency.Stale: // This node lags behind the one that sent the proof.
 		return kp.fetchValue(ctx, r, Consistency{})
@@ -142,10 +143,25 @@ func (kp *keyProver) fetchValue(ctx context.Context, r *tlog.Record, consistency
 		return nil, err
 	case v.Seq != r.Seq:
 		return nil, invalidProof("record", "server returned entry %d, but the proven version is entry %d", v.Seq, r.Seq)
-	case sha256.Sum256(v.Data) != r.ValueHash:
-		return nil, invalidProof("value", "content does not match the record's hash %s", r.ValueHash)
 	}
-	return v.Data, v.matchRecord(r)
+	return v, kp.checkVersion(ctx, v, r)
+}
+
+// readVersion is like getUnverified, but returns an erased version instead of an error.
+func (kp *keyProver) readVersion(ctx context.Context, key string, o GetOptions) (*Value, error) {
+	v, err := kp.c.getUnverified(ctx, key, o)
+	if e, ok := errors.AsType[*Error](err); ok && e.Code == CodeErased {
+		return &Value{Seq: e.Seq, SubjectID: e.SubjectID, Erased: true}, nil
+	}
+	return v, err
+}
+
+// checkVersion compares the result of readVersion with the version's proven record.
+func (kp *keyProver) checkVersion(ctx context.Context, v *Value, r *tlog.Record) error {
+	if err := kp.c.checkContent(ctx, v.toContent(), r); err != nil || v.Erased {
+		return err
+	}
+	return v.matchRecord(r)
 }
 
 // getIncluded reads the version that the server selects, and proves that it is in the ledger. A
@@ -153,16 +169,17 @@ func (kp *keyProver) fetchValue(ctx context.Context, r *tlog.Record, consistency
 func (kp *keyProver) getIncluded(ctx context.Context, key string, o GetOptions) (v *Value, _ error) {
 	own := kp.c.own.versionOf(key)
 	err := kp.retryIfOutdated(func() error {
-		read, err := kp.c.getUnverified(ctx, key, o)
+		read, err := kp.readVersion(ctx, key, o)
 		if err != nil {
 			return err
 		}
-		e, err := kp.c.proveClaim(ctx, Claim{Key: key, Seq: &read.Seq, Value: read.Data, HasValue: true}, o.Consistency)
+		claim := Claim{Key: key, Seq: &read.Seq, Value: read.Data, HasValue: !read.Erased, Subject: read.Subject, Salt: read.Salt}
+		e, err := kp.c.proveClaim(ctx, claim, o.Consistency)
 		if err == nil {
-			err = read.matchRecord(&e.Record)
+			err = kp.checkVersion(ctx, read, &e.Record)
 		}
 		if err == nil && !o.Version.canSelect(&e.Record) {
-			err = invalidProof("record", "entry %d of %s is not the requested version", read.Seq, read.Time.Format(timeLayout))
+			err = invalidProof("record", "entry %d of %s is not the requested version", read.Seq, evidence.FormatTime(e.Record.Time))
 		}
 		if err == nil && !o.Stale {
 			err = own.checkNotLost(o.Version, &e.Record)
@@ -171,29 +188,31 @@ func (kp *keyProver) getIncluded(ctx context.Context, key string, o GetOptions) 
 			err = kp.c.checkAge(ctx, e.Checkpoint)
 		}
 		if err == nil {
-			v = valueOf(&e.Record, read.Data, Proven{Guarantee: Included, Checkpoint: e.Checkpoint})
+			v = valueOf(&e.Record, read.toContent(), Proven{Guarantee: Included, Checkpoint: e.Checkpoint})
 		}
 		return proofRequestError("proving the version that was read", err)
 	})
 	return v, err
 }
 
-// valueOf returns the version with a proven record and a verified value.
-func valueOf(r *tlog.Record, data []byte, proven Proven) *Value {
-	if data == nil {
-		data = []byte{}
+// valueOf returns the version with a proven record and verified content.
+func valueOf(r *tlog.Record, c content, proven Proven) *Value {
+	if c.value == nil && !c.erased {
+		c.value = []byte{}
 	}
-	return &Value{Data: data, Seq: r.Seq, Time: time.UnixMicro(r.Time).UTC(), ContentType: cmp.Or(r.ContentType, anyBytes),
-		Principal: r.Principal, Proven: proven}
+	contentType, subjectID := describeValue(r)
+	return &Value{Data: c.value, Seq: r.Seq, Time: time.UnixMicro(r.Time).UTC(), ContentType: cmp.Or(contentType, anyBytes),
+		Principal: r.Principal, Proven: proven, Subject: c.subject, SubjectID: subjectID, Salt: c.salt, Erased: c.erased}
 }
 
 // matchRecord compares the metadata in a response with the version's proven record.
 func (v *Value) matchRecord(r *tlog.Record) error {
-	switch want := inHeader(r.ContentType); {
+	contentType, _ := describeValue(r)
+	switch want := inHeader(contentType); {
 	case r.Time != v.Time.UnixMicro():
 		return invalidProof("record", "record has time %d µs, but the response has %d", r.Time, v.Time.UnixMicro())
 	case want != inHeader(v.ContentType) && (want != "" || v.ContentType != anyBytes):
-		return invalidProof("record", "record has content type %q, but the response has %q", r.ContentType, v.ContentType)
+		return invalidProof("record", "record has content type %q, but the response has %q", contentType, v.ContentType)
 	}
 	return nil
 }

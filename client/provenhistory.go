@@ -87,11 +87,11 @@ func (kp *keyProver) yieldVersions(ctx context.Context, w *versionWalk, records 
 
 // versionsOf yields the entries of records, which are consecutive versions of a key.
 func (kp *keyProver) versionsOf(ctx context.Context, records []tlog.Record, o HistoryOptions, yield func(*Entry) bool) error {
-	if !o.Values {
+	if !needsList(records, o.Values) {
 		yieldRecords(records, yield)
 		return nil
 	}
-	list := HistoryOptions{Before: new(records[0].Seq + 1), Limit: uint64(len(records)), PageSize: o.PageSize, Values: true}
+	list := HistoryOptions{Before: new(records[0].Seq + 1), Limit: uint64(len(records)), PageSize: o.PageSize, Values: o.Values}
 	if localOf(ctx) == nil {
 		list.Consistency = o.Consistency
 	}
@@ -100,7 +100,7 @@ func (kp *keyProver) versionsOf(ctx context.Context, records []tlog.Record, o Hi
 			break
 		}
 		if err == nil {
-			err = checkEntry(e, &records[0], true)
+			err = kp.c.checkEntry(ctx, e, &records[0], o.Values)
 		}
 		if err != nil || !yield(e) {
 			return err
@@ -135,7 +135,7 @@ func (kp *keyProver) includedVersions(ctx context.Context, key string, o History
 			})
 		}
 		if err == nil {
-			err = checkEntry(e, &evidence.Record, o.Values)
+			err = kp.c.checkEntry(ctx, e, &evidence.Record, o.Values)
 		}
 		if err != nil {
 			return listed, proofRequestError("reading the key's history", err)

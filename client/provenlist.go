@@ -1,7 +1,7 @@
 package client
 
 import (
-	"crypto/sha256"
+	"context"
 	"fmt"
 	"iter"
 	"slices"
@@ -24,8 +24,15 @@ func listOf(walk func(yield func(*Entry) bool) error) iter.Seq2[*Entry, error] {
 
 // entryOf converts a record to an Entry without its value.
 func entryOf(r *tlog.Record) *Entry {
+	contentType, subjectID := describeValue(r)
 	return &Entry{Seq: r.Seq, Time: time.UnixMicro(r.Time).UTC(), Op: Op(r.Op.String()), Key: string(r.Key), Size: r.ValueSize,
-		ContentType: r.ContentType, Principal: r.Principal, LeafHash: r.LeafHash()}
+		ContentType: contentType, Principal: r.Principal, LeafHash: r.LeafHash(), SubjectID: subjectID}
+}
+
+// needsList reports whether the entries of records must be listed by the server. A record has no
+// value, and does not show whether its value is erased.
+func needsList(records []tlog.Record, values bool) bool {
+	return values && len(records) > 0 || slices.ContainsFunc(records, func(r tlog.Record) bool { return isEncrypted(&r) })
 }
 
 // yieldRecords yields the entries of records, without their values.
@@ -39,16 +46,32 @@ func yieldRecords(records []tlog.Record, yield func(*Entry) bool) {
 
 // checkEntry compares a listed entry with its proven record. wantValue indicates that values were
 // requested.
-func checkEntry(e *Entry, r *tlog.Record, wantValue bool) error {
-	want := entryOf(r)
+func (c *Client) checkEntry(ctx context.Context, e *Entry, r *tlog.Record, wantValue bool) error {
+	if err := e.matchFields(entryOf(r), wantValue && !e.Erased); err != nil {
+		return err
+	}
+	return c.checkContent(ctx, e.toContent(), r)
+}
+
+// checkStoredEntry is like checkEntry for an entry as it is stored.
+func checkStoredEntry(e *Entry, r *tlog.Record, wantValue bool) error {
+	want, opaque := entryOf(r), *r
+	want.ContentType, opaque.ContentType = r.ContentType, ""
+	if err := e.matchFields(want, wantValue); err != nil {
+		return err
+	}
+	e.SubjectID, e.Subject, e.Salt, e.Erased = want.SubjectID, "", nil, false
+	return (&content{value: e.Value, hasValue: e.HasValue}).check(&opaque)
+}
+
+// matchFields compares e with the entry of its record, except for the value's content.
+func (e *Entry) matchFields(want *Entry, wantValue bool) error {
 	switch {
 	case e.Seq != want.Seq || !e.Time.Equal(want.Time) || e.Op != want.Op || e.Key != want.Key || e.Size != want.Size ||
 		!sameInJSON(e.ContentType, want.ContentType) || e.Principal != want.Principal || e.LeafHash != want.LeafHash:
-		return invalidProof("record", "listed entry %d does not match the record of entry %d", e.Seq, r.Seq)
-	case wantValue && !e.HasValue && r.ValueSize > 0:
+		return invalidProof("record", "listed entry %d does not match the record of entry %d", e.Seq, want.Seq)
+	case wantValue && !e.HasValue && want.Size > 0:
 		return fmt.Errorf("%w: entry %d was returned without its value; request keys only if the access key may not read values", ErrUnprovable, e.Seq)
-	case e.HasValue && sha256.Sum256(e.Value) != r.ValueHash:
-		return invalidProof("value", "content of entry %d does not match the record's hash %s", e.Seq, r.ValueHash)
 	}
 	e.ContentType = want.ContentType
 	return nil

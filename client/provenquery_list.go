@@ -94,7 +94,7 @@ func (p *queryProver) entryOf(ctx context.Context, r *tlog.Record, values map[ui
 		if err != nil {
 			return nil, err
 		}
-		return e, checkEntry(e, r, true)
+		return e, p.c.checkEntry(ctx, e, r, true)
 	}
 	return nil, invalidProof("record", "list omits entry %d", r.Seq)
 }

@@ -89,14 +89,15 @@ func (p *Complete) takeLive() []tlog.Record {
 // range, as of the first asOf entries.
 func (rp *rangeProver) entriesOf(ctx context.Context, live []tlog.Record, asOf uint64, values bool) iter.Seq2[*Entry, error] {
 	return listOf(func(yield func(*Entry) bool) error {
-		if !values || len(live) == 0 {
+		if !needsList(live, values) {
 			yieldRecords(live, yield)
 			return nil
 		}
 		last, left := asOf-1, live
-		for e, err := range rp.c.listRange(ctx, RangeOptions{Start: string(live[0].Key), AsOfSeq: &last, Limit: uint64(len(live))}) {
+		list := RangeOptions{Start: string(live[0].Key), AsOfSeq: &last, Limit: uint64(len(live)), KeysOnly: !values}
+		for e, err := range rp.c.listRange(ctx, list) {
 			if err == nil {
-				err = checkEntry(e, &left[0], true)
+				err = rp.c.checkEntry(ctx, e, &left[0], values)
 			}
 			if err != nil || !yield(e) {
 				return err
@@ -156,7 +157,7 @@ func (rp *rangeProver) yieldBackward(ctx context.Context, page []*Entry, proof C
 			if len(left) == 0 {
 				return false, invalidProof("record", "list omits key %.100q", r.Key)
 			}
-			if err := checkEntry(left[len(left)-1], &r, values); err != nil {
+			if err := rp.c.checkEntry(ctx, left[len(left)-1], &r, values); err != nil {
 				return false, err
 			}
 			left[len(left)-1].Proven = p.proven()

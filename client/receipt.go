@@ -20,6 +20,9 @@ type requestedOp struct {
 	record    tlog.Record // without seq, time and principal
 	condition Condition
 	isCheck   bool // only the key of record is set
+	// With a subject, record describes the plaintext, and readBack sets stored.
+	subject string
+	stored  *tlog.Record
 }
 
 // newRequestedOp returns the operation that the ledger must record for op.
@@ -33,12 +36,15 @@ func newRequestedOp(op *BatchOp) requestedOp {
 		r.Op, r.ContentType = tlog.OpPut, string([]rune(op.ContentType))
 		r.ValueSize, r.ValueHash = uint64(len(op.Value)), sha256.Sum256(op.Value)
 	}
-	return requestedOp{record: r, condition: op.If}
+	return requestedOp{record: r, condition: op.If, subject: op.Subject}
 }
 
 // checkLeaf checks that leaf belongs to the record of this operation, written as entry seq.
 func (op *requestedOp) checkLeaf(leaf merkle.Hash, seq uint64, at time.Time, principal string) error {
 	r := op.record
+	if op.subject != "" {
+		r = *op.stored
+	}
 	r.Seq, r.Time, r.Principal = seq, at.UnixMicro(), principal
 	record, err := tlog.AppendRecord(nil, &r)
 	if err != nil || merkle.LeafHash(record) != leaf {
@@ -47,7 +53,8 @@ func (op *requestedOp) checkLeaf(leaf merkle.Hash, seq uint64, at time.Time, pri
 	return nil
 }
 
-// checkReceipt checks that the receipt of a single operation matches the request and is new.
+// checkReceipt checks that the receipt of a single operation matches the request and is new. An
+// operation with a subject must have been read back.
 func (wc *writeChecker) checkReceipt(ctx context.Context, w pendingWrite, op *requestedOp, r *Receipt) (err error) {
 	if r.Size != op.record.ValueSize {
 		return invalidProof("record", "receipt has size %d, want %d", r.Size, op.record.ValueSize)
@@ -89,6 +96,9 @@ func (wc *writeChecker) checkNew(ctx context.Context, w pendingWrite, ops []requ
 // with verifier keys checks the receipt. If that fails, the outcome is unknown, because only the
 // server claims that the write was applied.
 func (wc *writeChecker) writeOne(ctx context.Context, r *call, request BatchOp, callersKey, prove bool) (out Receipt, err error) {
+	if err := checkSubject(request.Subject); err != nil {
+		return Receipt{}, err
+	}
 	if prove {
 		r.target += "?wait=checkpoint"
 	}
@@ -112,7 +122,10 @@ func (wc *writeChecker) writeOne(ctx context.Context, r *call, request BatchOp, 
 			return Receipt{}, wc.c.own.unknownOutcome(w, invalidProof("value", "the receipt arrived before the whole value was sent"))
 		}
 	}
-	if err = wc.checkReceipt(ctx, w, &ops[0], &out); err == nil && out.Proof != "" {
+	if err = wc.readBack(ctx, appendedFrom(out.Seq, ops)); err == nil {
+		err = wc.checkReceipt(ctx, w, &ops[0], &out)
+	}
+	if err == nil && out.Proof != "" {
 		if err = wc.proveReceipt(ctx, &ops[0], &out); err != nil {
 			wc.c.own.forgetReceipt(out.Seq, out.Repeated)
 		}

@@ -17,13 +17,14 @@ type Replay struct {
 
 // ReplayRoot reads the ledger's first size entries, or all entries if size is 0. It hashes every
 // value, record and leaf locally and returns the root of the resulting tree, for comparison with a
-// checkpoint of that size. If progress is not nil, it is called after each entry.
+// checkpoint of that size. If progress is not nil, it is called after each entry, which is as
+// with EntriesOptions.Stored.
 //
 // If an entry's leaf_hash does not match its record, the server has returned an entry that it did
 // not commit to, and ReplayRoot returns a *ProofError.
 func (c *Client) ReplayRoot(ctx context.Context, size uint64, progress func(*Entry)) (Replay, error) {
 	var tree tlog.Frontier
-	for e, err := range c.Entries(ctx, EntriesOptions{Limit: size}) {
+	for e, err := range c.Entries(ctx, EntriesOptions{Limit: size, Stored: true}) {
 		if err != nil {
 			return Replay{}, err
 		}

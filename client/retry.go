@@ -42,6 +42,8 @@ type call struct {
 	status int    // a status other than 2xx that counts as success, or 0
 	unread bool   // the caller reads the body of a 2xx response
 	probe  bool   // sent without the access key; any cluster may respond
+	// readsValue indicates that the response can be "erased".
+	readsValue bool
 	// optional lists the query parameters that a server may ignore without affecting the result.
 	optional []string
 	// check, if set, validates a 2xx response. Its error becomes the error of the attempt.

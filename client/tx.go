@@ -17,7 +17,7 @@ var ErrTxDone = errors.New("the transaction has ended")
 // ledger, and buffers the last write of each key. Reads see the buffered writes, which have no Seq
 // or Time yet.
 //
-// Once a call has failed, other than for a missing key, all later calls and the transaction fail
+// Once a call has failed, other than for a missing or erased value, all later calls and the transaction fail
 // with that error. A Tx is not safe for concurrent use.
 type Tx struct {
 	ctx      context.Context
@@ -34,20 +34,25 @@ func newTx(ctx context.Context, c *Client) *Tx {
 }
 
 // Get reads a key. Like [Client.Get], it returns an *Error with CodeKeyNotFound if the key has no
-// live version. The commit then checks that the key is still absent.
+// live version. The commit then checks that the key is still absent. Likewise, it returns CodeErased
+// for an erased value.
 func (tx *Tx) Get(key string) (*Value, error) {
 	values, err := tx.GetMany(key)
 	if err != nil {
 		return nil, err
 	}
-	if d := &tx.snapshot.c.dispatcher; values[0] == nil {
-		return nil, &Error{Endpoint: cmp.Or(d.opts.Name, d.endpoints[d.preferred.Load()]), Status: http.StatusNotFound,
+	switch d := &tx.snapshot.c.dispatcher; {
+	case values[0] == nil:
+		return nil, &Error{Endpoint: d.describe(), Status: http.StatusNotFound,
 			Code: CodeKeyNotFound, Detail: "the key has no live version in this transaction"}
+	case values[0].Erased:
+		return nil, d.erasedError(values[0])
 	}
 	return values[0], nil
 }
 
 // GetMany reads several keys in one request. The element of a key without a live version is nil.
+// Check Value.Erased before you use Data.
 func (tx *Tx) GetMany(keys ...string) ([]*Value, error) {
 	unwritten := slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return tx.writes[key].Op != "" })
 	if err := tx.readKeys(unwritten); err != nil {
@@ -57,7 +62,7 @@ func (tx *Tx) GetMany(keys ...string) ([]*Value, error) {
 	for i, key := range keys {
 		switch op, read := tx.writes[key], tx.reads[key]; {
 		case op.Op == OpPut:
-			values[i] = &Value{Data: bytes.Clone(op.Value), ContentType: cmp.Or(op.ContentType, anyBytes)}
+			values[i] = &Value{Data: bytes.Clone(op.Value), ContentType: cmp.Or(op.ContentType, anyBytes), Subject: op.Subject}
 		case op.Op == "" && read != nil:
 			values[i] = new(*read) // The caller may modify its copy.
 			values[i].Data = bytes.Clone(read.Data)
@@ -90,7 +95,18 @@ func (tx *Tx) Put(key string, value []byte) error { return tx.PutTyped(key, valu
 
 // PutTyped is like Put, but also stores a content type.
 func (tx *Tx) PutTyped(key string, value []byte, contentType string) error {
-	return tx.buffer(BatchOp{Op: OpPut, Key: key, Value: append([]byte{}, value...), ContentType: contentType})
+	return tx.PutWith(key, value, TxPutOptions{ContentType: contentType})
+}
+
+// TxPutOptions holds the optional parameters of [Tx.PutWith]. They are as in [PutOptions].
+type TxPutOptions struct {
+	ContentType string
+	Subject     string // A new version does not inherit the subject of the old one.
+}
+
+// PutWith is like Put, but takes options.
+func (tx *Tx) PutWith(key string, value []byte, o TxPutOptions) error {
+	return tx.buffer(BatchOp{Op: OpPut, Key: key, Value: append([]byte{}, value...), ContentType: o.ContentType, Subject: o.Subject})
 }
 
 // Delete buffers the removal of a key, replacing any buffered write of that key. If the key has no

@@ -107,7 +107,7 @@ func mergeWrites(stored iter.Seq2[*Entry, error], own []BatchOp, o TxRangeOption
 			own = own[1:]
 			e := &Entry{Op: OpPut, Key: op.Key, Size: uint64(len(op.Value)), ContentType: op.ContentType}
 			if !o.KeysOnly {
-				e.Value, e.HasValue = bytes.Clone(op.Value), true
+				e.Value, e.HasValue, e.Subject = bytes.Clone(op.Value), true, op.Subject
 			}
 			return op.Op == OpDelete || yield(e)
 		}

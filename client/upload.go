@@ -36,7 +36,8 @@ func (c *Client) PutReader(ctx context.Context, key string, value io.Reader, o P
 	}
 	r := c.putCall(key, o)
 	r.upload = &upload{once: value, section: sectionOf(value)}
-	return c.writes.writeOne(ctx, r, BatchOp{Op: OpPut, Key: key, ContentType: o.ContentType, If: o.If}, o.IdempotencyKey != "", false)
+	return c.writes.writeOne(ctx, r, BatchOp{Op: OpPut, Key: key, ContentType: o.ContentType, If: o.If, Subject: o.Subject},
+		o.IdempotencyKey != "", false)
 }
 
 // sectionOf returns the rest of r as a reader that can be read repeatedly, or nil if r does not

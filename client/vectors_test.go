@@ -37,6 +37,10 @@ type vector struct {
 		AsOfSeq   *uint64 `json:"as_of_seq,string"`
 		AsOfTime  *int64  `json:"as_of_time,string"`
 
+		Record      []byte `json:"record_b64"`
+		ContentType string `json:"content_type"`
+		wireSubject
+
 		From, To, Since string
 		Changes         []string
 		Page            bool
@@ -53,6 +57,7 @@ func TestVectors(t *testing.T) {
 		"checkpoint": (*vector).checkpoint, "inclusion": (*vector).inclusion, "portable": (*vector).portable,
 		"consistency": (*vector).consistency, "latest": (*vector).latest, "history": (*vector).history,
 		"range": (*vector).keyRange, "trust": (*vector).trust, "evidence": (*vector).evidence, "index": (*vector).index,
+		"encrypted": (*vector).encrypted, "erasure": (*vector).erasure,
 	} {
 		var vectors []*vector
 		text, err := os.ReadFile("../sdk/testdata/" + kind + ".json")
@@ -137,6 +142,44 @@ func (v *vector) portable() (vectorResult, error) {
 	return vectorResult{"checkpoint": describeCheckpoint(e.Checkpoint), "record": describeRecord(&e.Record)}, err
 }
 
+// encrypted checks a response as a list does. The portable API must agree about the plaintext.
+func (v *vector) encrypted() (vectorResult, error) {
+	p, err := CheckPortable(v.Proof, v.Keys...)
+	if err != nil {
+		return nil, err
+	}
+	c, err := v.Request.toContent()
+	if _, _, malformed := envelopeOf(&p.Record); err != nil || malformed != nil {
+		return nil, invalidProof("value", "%w", cmp.Or(err, malformed))
+	}
+	e := entryOf(&p.Record)
+	e.Value, e.HasValue, e.SubjectID, e.Subject, e.Salt = v.Request.Value, true, c.subjectID, c.subject, c.salt
+	if err := v.newClient().checkEntry(v.t.Context(), e, &p.Record, true); err != nil {
+		return nil, err
+	}
+	if err := p.CheckPlaintext(e.Value, e.Subject, e.Salt); err != nil {
+		v.t.Errorf("%s: %v", v.Name, err)
+	}
+	e.ContentType = v.Request.ContentType
+	return vectorResult{"checkpoint": describeCheckpoint(p.Checkpoint), "record": describeRecord(&p.Record)}, e.matchFields(entryOf(&p.Record), true)
+}
+
+func (v *vector) erasure() (vectorResult, error) {
+	r, err := CheckErasureReceipt([]byte(v.Proof), v.Keys...)
+	if err != nil {
+		return nil, err
+	}
+	if value, noRecord := tlog.ParseRecord(v.Request.Record); noRecord == nil {
+		err = r.checkCovers(&value)
+	}
+	got := vectorResult{"checkpoint": describeCheckpoint(r.Checkpoint.Checkpoint), "record": describeRecord(&r.Record), "subject": nil,
+		"subject_id": r.SubjectID, "erased_through": fmt.Sprint(r.ErasedThrough), "complete": r.Complete, "hold": r.Hold}
+	if r.Subject != "" {
+		got["subject"] = r.Subject
+	}
+	return got, err
+}
+
 func (v *vector) consistency() (vectorResult, error) {
 	c := v.newClient()
 	from, err := c.Accept(v.t.Context(), v.Request.From)
@@ -169,8 +212,8 @@ func (v *vector) latest() (_ vectorResult, err error) {
 		return nil, err
 	}
 	got := vectorResult{"checkpoint": describeCheckpoint(l.Checkpoint), "as_of": fmt.Sprint(l.AsOf), "record": describeRecord(l.Newest)}
-	if l.hasData {
-		got["value_b64"] = base64.StdEncoding.EncodeToString(l.data)
+	if l.content.hasValue {
+		got["value_b64"] = base64.StdEncoding.EncodeToString(l.content.value)
 	}
 	return got, nil
 }
@@ -244,15 +287,25 @@ func (v *vector) index() (vectorResult, error) {
 }
 
 func describeFile(f *EvidenceFile) vectorResult {
-	records, neighbors := []any{}, []any{}
+	records, neighbors, encrypted := []any{}, []any{}, []any{}
 	for _, e := range f.Records {
 		records = append(records, describeRecord(&e.Record))
+		secret := vectorResult{"seq": fmt.Sprint(e.Seq), "subject_id": e.SubjectID, "content_type": e.ContentType, "erased": e.Erased}
+		if e.Subject != "" {
+			secret["subject"], secret["value_b64"] = e.Subject, base64.StdEncoding.EncodeToString(e.Value)
+		}
+		if e.SubjectID != "" {
+			encrypted = append(encrypted, secret)
+		}
 	}
 	for _, key := range f.NeighborKeys {
 		neighbors = append(neighbors, base64.StdEncoding.EncodeToString([]byte(key)))
 	}
 	got := vectorResult{"checkpoint": describeCheckpoint(f.Checkpoint.Checkpoint), "id": f.ID.String(), "records": records,
 		"neighbor_keys_b64": neighbors}
+	if len(encrypted) > 0 {
+		got["encrypted"] = encrypted
+	}
 	if f.Index != nil {
 		got["size"], got["other_rows"] = fmt.Sprint(f.Index.Size), fmt.Sprint(len(f.Index.OtherRows))
 	} else {

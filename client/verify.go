@@ -24,6 +24,9 @@ type VerifyOptions struct {
 //
 // With Options.Verifiers, it also proves that the version is the newest, unless o.Seq is set. "Not
 // found" is proven as in Get.
+//
+// The record of an erased value is still proven, and Evidence.Erased is set. An expected value can
+// then no longer be checked, and is an *Error with CodeErased.
 func (c *Client) Verify(ctx context.Context, key string, o VerifyOptions) (*Evidence, error) {
 	e, err := c.verifyIncluded(ctx, key, o)
 	if !c.verifiesReads() || err != nil && !isNotFound(err) || err == nil && (o.Seq != nil || c.versions.wantsInclusion(ctx, o.InclusionOnly)) {
@@ -70,23 +73,40 @@ func (c *Client) verifyIncluded(ctx context.Context, key string, o VerifyOptions
 		return nil, err
 	}
 	claim := Claim{Key: key, Seq: o.Seq, Value: o.Value, HasValue: o.HasValue}
+	if r, _ := tlog.ParseRecord(p.Record); isEncrypted(&r) {
+		claim.HasValue = false // until a read has supplied the salt
+	}
 	e, err := p.Check(claim)
 	if err != nil {
 		return e, err
 	}
-	if !claim.HasValue && !o.NoValue && e.Record.Op == tlog.OpPut {
-		v, err := c.getUnverified(ctx, key, GetOptions{Version: AtSeq(e.Record.Seq)})
-		if err != nil {
+	read := &Value{}
+	if !claim.HasValue && (o.HasValue || !o.NoValue) && e.Record.Op == tlog.OpPut {
+		if read, err = c.versions.readVersion(ctx, key, GetOptions{Version: AtSeq(e.Record.Seq)}); err != nil {
 			return e, fmt.Errorf("reading the value of entry %d: %w", e.Record.Seq, err)
 		}
+		if claim.HasValue, claim.Subject, claim.Salt = !read.Erased, read.Subject, read.Salt; !o.HasValue {
+			claim.Value = read.Data
+		}
 		// Repeat the checks in order, now including the value.
-		claim.Value, claim.HasValue = v.Data, true
 		if e, err = p.Check(claim); err != nil {
 			return e, err
 		}
 	}
-	if err := c.acceptEvidence(ctx, e); err != nil || o.Seq != nil {
+	if err := c.acceptEvidence(ctx, e); err != nil {
 		return e, err
+	}
+	if read.Erased {
+		if err := c.checkContent(ctx, read.toContent(), &e.Record); err != nil {
+			return e, err
+		}
+		e.addStep("erased", "the ledger records the erasure of subject %s", read.SubjectID)
+		if e.Erased = true; o.HasValue {
+			return e, c.erasedError(valueOf(&e.Record, read.toContent(), e.Proven))
+		}
+	}
+	if o.Seq != nil {
+		return e, nil
 	}
 	return e, c.checkAge(ctx, e.Checkpoint)
 }

@@ -119,6 +119,7 @@ func (w *entriesWalk) nextTarget(limit uint64, cursor string) string {
 	}
 	q.addUint("from", w.o.From)
 	q.addFlag("index_rows", w.o.IndexRows)
+	q.addFlag("stored", w.o.Stored)
 	q.addUint("limit", limit)
 	q.addFlag("keys_only", w.o.KeysOnly)
 	w.o.Consistency.addTo(&q)
@@ -177,7 +178,8 @@ func (d *dispatcher) walkPages(ctx context.Context, limit, pageSize uint64, begi
 // fetchPage reads one page. To guarantee progress, every page except the last must contain an
 // entry. The exception is a filtered page, which can be empty as long as its cursor advances.
 func (d *dispatcher) fetchPage(ctx context.Context, w walker, path, cursor string, limit uint64) (entries []*Entry, next string, err error) {
-	a, err := d.do(ctx, &call{method: http.MethodGet, target: path})
+	// A node that does not know stored has no encrypted entries.
+	a, err := d.do(ctx, &call{method: http.MethodGet, target: path, optional: []string{"stored"}})
 	if err != nil {
 		return nil, "", err
 	}

@@ -74,6 +74,9 @@ func (w *Writer) Write(ctx context.Context, op BatchOp) error {
 	if len(op.Value) > MaxWriterValueBytes { // It would fail every stream and block all later operations.
 		return fmt.Errorf("client: a Writer accepts values of up to %d MiB, but the value of %q has %d bytes", MaxWriterValueBytes>>20, op.Key, len(op.Value))
 	}
+	if err := checkSubject(op.Subject); err != nil {
+		return err
+	}
 	if len(w.keys) == writerOps || w.body.Len()+len(op.Value) > writerBytes || w.guarded[op.Key] {
 		if err := w.Flush(ctx); err != nil {
 			return err
@@ -145,6 +148,15 @@ func (w *Writer) Flush(ctx context.Context) error {
 func (w *Writer) checkOutcomes(ctx context.Context, outcomes []Written) error {
 	if len(w.requested) != len(outcomes) {
 		return nil
+	}
+	var appended []appendedOp
+	for i := range outcomes {
+		if outcomes[i].Err == nil {
+			appended = append(appended, appendedOp{&w.requested[i], outcomes[i].Receipt.Seq})
+		}
+	}
+	if err := w.c.writes.readBack(ctx, appended); err != nil {
+		return proofRequestError("proving the operations", err)
 	}
 	for i := range outcomes {
 		o, ops := &outcomes[i], w.requested[i:i+1]

@@ -14,6 +14,9 @@ import (
 // Format is the value of a document's "format" field.
 const Format = "scribe-evidence-v1"
 
+// ReceiptFormat is the "format" of a receipt of erasure.
+const ReceiptFormat = "scribe-erasure-receipt-v1"
+
 // TimeLayout is the only spelling of a time in a document.
 const TimeLayout = "2006-01-02T15:04:05.000000Z"
 

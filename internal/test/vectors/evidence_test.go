@@ -19,6 +19,7 @@ func evidenceVectors(s *suite) {
 		st := l.state(start, "").showing(0, positions...)
 		return object{}, st.file(), st.result()
 	})
+	erasedEvidenceVectors(s)
 }
 
 func (s *suite) acceptStatement(name string, st statement) *vector {

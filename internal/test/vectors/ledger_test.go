@@ -16,6 +16,7 @@ import (
 type entry struct {
 	tlog.Record
 	value   []byte
+	secret  *secret             // set if the value is encrypted
 	rewrite func([]byte) []byte // if set, changes the encoding
 }
 

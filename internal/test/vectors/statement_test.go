@@ -24,6 +24,7 @@ type statement struct {
 	asOf               uint64
 	before, after      *entry
 	shown              map[*segment][]int // positions of leaves; the default is the range and its neighbors
+	erased, statuses   []*entry
 }
 
 // timeOf returns the time of entry seq in a ledger without skipped entries.
@@ -141,6 +142,9 @@ func (o object) withOptional(fields ...string) object {
 func (s statement) row(e *entry) object {
 	row := object{"seq": e.Seq, "time": formatTime(e.Time), "op": e.Op.String(), "size": e.ValueSize, "value_sha256": e.ValueHash.String()}.
 		withOptional("key", string(e.Key), "content_type", e.ContentType, "principal", e.Principal)
+	if e.secret != nil {
+		return s.addSecret(row, e)
+	}
 	if s.values && e.Op == tlog.OpPut {
 		return row.withBytes("value", string(e.value))
 	}
@@ -162,6 +166,9 @@ func (s statement) file() object {
 	if s.before != nil {
 		file["before"] = bound(s.before)
 	}
+	if len(s.statuses) > 0 {
+		file["erasures"] = listOf(s.statuses, func(e *entry) object { return bound(e).with("status", string(e.value)) })
+	}
 	return file
 }
 
@@ -177,6 +184,10 @@ func (s statement) result() object {
 			outside[string(e.Key)] = true
 		}
 	}
-	return s.l.result(object{"id": s.idWith(s.times()), "records": listOf(records, (*entry).describe),
+	want := s.l.result(object{"id": s.idWith(s.times()), "records": listOf(records, (*entry).describe),
 		"neighbor_keys_b64": listOf(slices.Sorted(maps.Keys(outside)), b64), "other_records": fmt.Sprint(len(inside) - len(records))})
+	if encrypted := slices.DeleteFunc(records, func(e *entry) bool { return e.secret == nil }); len(encrypted) > 0 {
+		want["encrypted"] = listOf(encrypted, s.describeSecret)
+	}
+	return want
 }

@@ -15,6 +15,7 @@ func TestVectorsAreCurrent(t *testing.T) {
 		"checkpoint": checkpointVectors, "inclusion": inclusionVectors, "portable": portableVectors,
 		"consistency": consistencyVectors, "latest": latestVectors, "history": historyVectors,
 		"range": rangeVectors, "trust": trustVectors, "evidence": evidenceVectors, "index": indexVectors,
+		"encrypted": encryptedVectors, "erasure": receiptVectors,
 	} {
 		var s suite
 		generate(&s)

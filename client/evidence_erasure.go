@@ -1,0 +1,54 @@
+package client
+
+import (
+	"bytes"
+
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// A wireErasure is the status of a subject, with its inclusion proof.
+type wireErasure struct {
+	wireIncluded
+	Status *string `json:"status"`
+}
+
+// checkErasures verifies that statuses prove exactly the erasures that records claim.
+func checkErasures(statuses []wireErasure, records []EvidenceRecord, under *tlog.Checkpoint) error {
+	if statuses != nil && len(statuses) == 0 {
+		return invalidProof("document", "an empty list of erasures must be omitted")
+	}
+	proven := make(map[erasure.SubjectID]erasure.Status, len(statuses))
+	var previous []byte
+	for i := range statuses {
+		w := &statuses[i]
+		if w.Status == nil {
+			return invalidProof("status", "erasure %d: a field is missing", i+1)
+		}
+		r, err := w.verify(under)
+		if err != nil {
+			return invalidProof("status", "erasure %d: %w", i+1, err)
+		}
+		id, status, err := checkStatus(&r, *w.Status)
+		if err != nil {
+			return err
+		}
+		if bytes.Compare(previous, r.Key) >= 0 {
+			return invalidProof("status", "erasure %d is out of order", i+1)
+		}
+		proven[id], previous = status, r.Key
+	}
+	used := make(map[erasure.SubjectID]bool, len(proven))
+	for i := range records {
+		if r := &records[i]; r.Erased {
+			envelope, _, _ := envelopeOf(&r.Record)
+			if used[envelope.Key.Subject] = true; !proven[envelope.Key.Subject].IsErased(envelope.Key) {
+				return invalidProof("status", "the file does not prove that entry %d is erased", r.Seq)
+			}
+		}
+	}
+	if len(used) < len(proven) {
+		return invalidProof("status", "the file has the status of a subject with no erased record")
+	}
+	return nil
+}

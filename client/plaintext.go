@@ -1,0 +1,121 @@
+package client
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/tlog"
+)
+
+// The record of a value with a subject has an envelope as its content type. The envelope commits to
+// the plaintext, and replaces the record's value hash. See docs/reference/format/erasure.md.
+
+// A content is what a response claims about the value of a record.
+type content struct {
+	value     []byte
+	hasValue  bool
+	subjectID string
+	subject   string
+	salt      []byte
+	erased    bool
+}
+
+// check verifies every claim except that the value is erased, which takes a receipt. It only checks
+// that the value can be erased.
+func (c *content) check(r *tlog.Record) error {
+	envelope, isEncrypted, err := envelopeOf(r)
+	switch {
+	case err != nil:
+		return err
+	case !isEncrypted && (c.subjectID != "" || c.subject != "" || c.salt != nil || c.erased):
+		return invalidProof("value", "entry %d is not encrypted, so it has no subject and cannot be erased", r.Seq)
+	case isEncrypted && c.subjectID != envelope.Key.Subject.String():
+		return invalidProof("value", "entry %d has subject id %s, but the response has %.40q", r.Seq, envelope.Key.Subject, c.subjectID)
+	case c.hasValue && c.erased || !c.hasValue && (c.subject != "" || c.salt != nil):
+		return invalidProof("value", "the value of entry %d is missing or unexpected", r.Seq)
+	case !c.hasValue:
+		return nil
+	case isEncrypted:
+		return checkPlaintext(r, &envelope, c.value, c.subject, c.salt)
+	case sha256.Sum256(c.value) != r.ValueHash:
+		return invalidProof("value", "content of entry %d does not match the record's hash %s", r.Seq, r.ValueHash)
+	}
+	return nil
+}
+
+// checkPlaintext verifies a value and the name of its subject against the envelope of r.
+func checkPlaintext(r *tlog.Record, envelope *erasure.Envelope, value []byte, subject string, salt []byte) error {
+	switch {
+	case subject == "" || len(salt) != len(erasure.Salt{}):
+		return invalidProof("value", "entry %d is encrypted, so its value can only be checked with its subject and its salt of 32 bytes", r.Seq)
+	case uint64(len(value)) != r.ValueSize || !envelope.Matches((*erasure.Salt)(salt), subject, value):
+		return invalidProof("value", "the value or the subject of entry %d does not match the record's commitment", r.Seq)
+	}
+	return nil
+}
+
+func isEncrypted(r *tlog.Record) bool { return erasure.IsEnvelope(r.ContentType) }
+
+// envelopeOf returns the envelope of r, and reports whether r has one.
+func envelopeOf(r *tlog.Record) (e erasure.Envelope, ok bool, err error) {
+	if e, ok = erasure.ParseEnvelope(r.ContentType); !ok && isEncrypted(r) {
+		err = invalidProof("record", "entry %d is encrypted, but its envelope is malformed", r.Seq)
+	}
+	return e, ok, err
+}
+
+// describeValue returns the content type that a read of r has, and the id of its subject, if any.
+func describeValue(r *tlog.Record) (contentType, subjectID string) {
+	if e, ok := erasure.ParseEnvelope(r.ContentType); ok {
+		return e.ContentType, e.Key.Subject.String()
+	}
+	return r.ContentType, ""
+}
+
+// wireSubject holds the JSON fields of an encrypted value.
+type wireSubject struct {
+	SubjectID *string `json:"subject_id,omitempty"`
+	Subject   *string `json:"subject,omitempty"`
+	Salt      *string `json:"salt,omitempty"`
+	Erased    *bool   `json:"erased,omitempty"`
+}
+
+// toContent returns the claims of w, without a value.
+func (w *wireSubject) toContent() (c content, err error) {
+	for _, field := range []*string{w.SubjectID, w.Subject, w.Salt} {
+		if field != nil && *field == "" {
+			return c, errors.New("an empty subject_id, subject or salt must be omitted")
+		}
+	}
+	c = content{subjectID: valueOrZero(w.SubjectID), subject: valueOrZero(w.Subject), erased: valueOrZero(w.Erased)}
+	c.salt, err = decodeSalt(valueOrZero(w.Salt))
+	return c, err
+}
+
+// decodeSalt returns nil for an empty text.
+func decodeSalt(text string) ([]byte, error) {
+	if text == "" {
+		return nil, nil
+	}
+	salt, err := decodeBase64(text)
+	if err != nil || len(salt) != len(erasure.Salt{}) {
+		return nil, fmt.Errorf("the salt is not %d bytes in base64", len(erasure.Salt{}))
+	}
+	return salt, nil
+}
+
+func valueOrZero[T any](p *T) (v T) {
+	if p != nil {
+		v = *p
+	}
+	return v
+}
+
+func nilIfZero[T comparable](v T) *T {
+	if v == *new(T) {
+		return nil
+	}
+	return &v
+}

@@ -1,0 +1,177 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"iter"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
+)
+
+const subjectsPath = "/v1/admin/subjects"
+
+// A Subject selects a person whose values can be erased. Exactly one field must be set.
+type Subject struct {
+	Name string `json:"subject,omitempty"`    // as in PutOptions.Subject
+	ID   string `json:"subject_id,omitempty"` // as in Entry.SubjectID
+}
+
+// A SubjectStatus is what the ledger records about a subject. It is not proven.
+type SubjectStatus struct {
+	ID string `json:"subject_id"`
+	// ErasedThrough is the last generation of the subject's keys whose erasure was ordered, and
+	// DestroyedThrough is the last that is gone from the key store. Generations start at 1.
+	ErasedThrough    uint32 `json:"erased_through"`
+	DestroyedThrough uint32 `json:"destroyed_through"`
+	Hold             bool   `json:"hold"`
+	// LiveKeys is the number of keys that are not erased. Only DescribeSubject sets it.
+	LiveKeys int `json:"live_keys,omitempty"`
+	// Seq and Time are those of the entry that holds the status. Only Subjects sets them.
+	Seq  uint64    `json:"seq,omitempty"`
+	Time time.Time `json:"time,omitzero"`
+}
+
+// ErrNoReceipt indicates that the server reports a completed erasure, but cannot sign a receipt at
+// the moment. [Client.ErasureReceipt] returns one later.
+var ErrNoReceipt = errors.New("the subject was erased, but no member can sign a receipt at the moment")
+
+// Erase destroys a subject's keys, so that no value that was written for it can be read again. It
+// cannot be undone. It requires the admin role, and fails with CodeSubjectNotFound or
+// CodeLegalHold before it has changed anything. After an *OutcomeUnknownError, call it again.
+//
+// The receipt is verified as by [Client.ErasureReceipt]. It must be for this subject, complete, and
+// newer than every entry that the client knew of.
+func (c *Client) Erase(ctx context.Context, s Subject) (*ErasureReceipt, error) {
+	var w struct {
+		SubjectStatus
+		Receipt json.RawMessage `json:"receipt"`
+	}
+	known := c.own.knownSize()
+	if err := c.callSubject(ctx, "erase", s, true, &w); err != nil {
+		return nil, err
+	}
+	if w.Receipt == nil {
+		return nil, fmt.Errorf("client: %w; its id is %s", ErrNoReceipt, sanitizeText(w.ID))
+	}
+	r, err := c.acceptErasureReceipt(ctx, append(w.Receipt, '\n'), w.ID)
+	switch {
+	case err != nil:
+	case s.Name != "" && r.Subject != s.Name || s.ID != "" && !strings.EqualFold(r.SubjectID, s.ID):
+		err = invalidProof("subject", "the receipt is for another subject")
+	case r.Record.Seq < min(known, c.own.knownSize()): // A failover voids what the client knew.
+		err = invalidProof("status", "the receipt is for an earlier erasure, in entry %d", r.Record.Seq)
+	case !r.Complete && r.ErasedThrough <= w.DestroyedThrough: // Otherwise a concurrent erasure is pending.
+		err = invalidProof("status", "the receipt does not state that the keys were destroyed")
+	}
+	if err != nil {
+		return nil, &OutcomeUnknownError{Err: fmt.Errorf("verifying the receipt: %w", err)}
+	}
+	return r, nil
+}
+
+// DescribeSubject returns the status of a subject, or an *Error with CodeSubjectNotFound. It
+// requires the admin role.
+func (c *Client) DescribeSubject(ctx context.Context, s Subject) (out SubjectStatus, err error) {
+	err = c.callSubject(ctx, "describe", s, false, &out)
+	return out, err
+}
+
+// Hold places a legal hold on a subject, so that Erase fails with CodeLegalHold. It is idempotent,
+// and requires the admin role.
+func (c *Client) Hold(ctx context.Context, s Subject) (out SubjectStatus, err error) {
+	err = c.callSubject(ctx, "hold", s, true, &out)
+	return out, err
+}
+
+// Release reverses Hold.
+func (c *Client) Release(ctx context.Context, s Subject) (out SubjectStatus, err error) {
+	err = c.callSubject(ctx, "release", s, true, &out)
+	return out, err
+}
+
+func (c *Client) callSubject(ctx context.Context, action string, s Subject, change bool, out any) error {
+	if (s.Name == "") == (s.ID == "") {
+		return errors.New("client: a Subject must have either a Name or an ID")
+	}
+	if err := checkSubject(s.Name); err != nil {
+		return err
+	}
+	return c.postErasure(ctx, subjectsPath+"/"+action, s, change, out)
+}
+
+// Subjects iterates over the subjects that were ever erased or held, in the order of their ids. Keep
+// the list for [Client.ReplaySubject]. It requires the admin role.
+func (c *Client) Subjects(ctx context.Context) iter.Seq2[SubjectStatus, error] {
+	return func(yield func(SubjectStatus, error) bool) {
+		for cursor := ""; ; {
+			var q query
+			if q.addUint("limit", defaultPageSize); cursor != "" {
+				q.add("cursor", cursor)
+			}
+			var page struct {
+				Subjects []SubjectStatus `json:"subjects"`
+				Next     string          `json:"next"`
+			}
+			err := c.doJSON(ctx, &call{method: http.MethodGet, target: subjectsPath + q.String()}, &page)
+			if err == nil && cursor != "" && page.Next == cursor {
+				err = &ProtocolError{Path: subjectsPath, Problem: "the cursor does not advance"}
+			}
+			if err != nil {
+				yield(SubjectStatus{}, explainNoErasure(err))
+				return
+			}
+			for _, s := range page.Subjects {
+				if !yield(s, nil) {
+					return
+				}
+			}
+			if cursor = page.Next; cursor == "" {
+				return
+			}
+		}
+	}
+}
+
+// ReplaySubject repeats the erasure and the hold that s records, in a ledger that was restored to an
+// earlier time. It never releases a hold. It is idempotent, and requires the admin role.
+func (c *Client) ReplaySubject(ctx context.Context, s SubjectStatus) (out SubjectStatus, err error) {
+	request := map[string]any{"subject_id": s.ID, "erased_through": s.ErasedThrough, "hold": s.Hold}
+	err = c.postErasure(ctx, subjectsPath+"/replay", request, true, &out)
+	return out, err
+}
+
+// postErasure sends a request to an admin route of erasure. A nil request has no body.
+func (d *dispatcher) postErasure(ctx context.Context, target string, request any, change bool, out any) (err error) {
+	r := &call{method: http.MethodPost, target: target, change: change}
+	if request != nil {
+		r.header = map[string]string{"Content-Type": "application/json"}
+		if r.body, err = json.Marshal(request); err != nil {
+			return err
+		}
+	}
+	return explainNoErasure(d.doJSON(ctx, r, out))
+}
+
+// checkSubject validates an optional name, which a header or JSON could otherwise alter.
+func checkSubject(name string) error {
+	if name == "" {
+		return nil
+	}
+	if err := erasure.CheckName(name); err != nil {
+		return fmt.Errorf("client: %w", err)
+	}
+	return nil
+}
+
+// explainNoErasure converts the error for a missing route, and returns any other error unchanged.
+func explainNoErasure(err error) error {
+	if IsCode(err, CodeNoRoute) {
+		return fmt.Errorf("client: %w: the server is too old for subjects; upgrade it: %w", errors.ErrUnsupported, err)
+	}
+	return err
+}
