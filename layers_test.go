@@ -106,11 +106,11 @@ var layers = []map[string]string{
 	{
 		"httpapi": `access admission clock command condition diag erasure evidence failover feed httpserver jsonfilter logflow
 			index ledger manifest merkle metricset nodeapi objstore position quota request runbook sign subject system tlog vfs`,
-		"internal/admin/audit": `access archive command identity index manifest merkle objstore
+		"internal/admin/audit": `access archive command erasure identity index manifest merkle objstore
 			segfile sign sstable system tlog trust vfs`,
 		"internal/admin/backup": `archive identity ledger manifest merkle node objstore
 			segfile tier tlog vfs`,
-		"internal/admin/bulk":     "access client system tlog",
+		"internal/admin/bulk":     "access client erasure system tlog",
 		"internal/admin/failback": "client identity merkle raft recovery",
 		"internal/admin/fsck": `access archive bootstrap command discovery identity index ledger
 			manifest merkle objstore raft signer sstable tlog vfs wal`,
@@ -133,7 +133,7 @@ var layers = []map[string]string{
 	{
 		"embedded/embeddedtest": "client embedded",
 		"cmd/scribe": `access archive audit backup bootstrap bulk certs client
-			config diag doctor failback fsck httpapi httpserver humanize identity index inspect merkle objopen
+			config diag doctor erasure evidence failback fsck httpapi httpserver humanize identity index inspect merkle objopen
 			objstore plaintext position readonly reconcile recovery reload segfile sign sstable tlog trust vfs
 			witness`,
 		"cmd/scribe-cluster": "certs client config signer",

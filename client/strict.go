@@ -178,7 +178,7 @@ func appendTaggedFields(fields []taggedField, t reflect.Type, parent []int) []ta
 		if parent != nil {
 			f.Index = slices.Concat(parent, f.Index)
 		}
-		if name := f.Tag.Get("json"); name != "" {
+		if name, _, _ := strings.Cut(f.Tag.Get("json"), ","); name != "" {
 			fields = append(fields, taggedField{name, f.Index})
 		} else if f.Anonymous {
 			fields = appendTaggedFields(fields, f.Type, f.Index)

@@ -179,6 +179,8 @@ func (a *app) addCommands(root *cobra.Command) {
 		newBenchCommand(run, prompt, out))
 	addGroup("Security",
 		newKeyCommand(run, env, out, exit),
+		newEraseCommand(run, env, prompt, out, exit),
+		newSubjectCommand(run, env, out, exit),
 		newSigningCommand(run, env, out, exit),
 		newCertsCommand(out, exit))
 	addGroup("Connection",

@@ -59,7 +59,7 @@ func (s *serverSource) checkSigning(ctx context.Context, audited uint64) error {
 }
 
 func (s *serverSource) hasEntryFrom(ctx context.Context, seq uint64) bool {
-	for _, err := range s.c.Entries(ctx, client.EntriesOptions{From: seq, Limit: 1, KeysOnly: true}) {
+	for _, err := range s.c.Entries(ctx, client.EntriesOptions{From: seq, Limit: 1, KeysOnly: true, Stored: true}) {
 		return err == nil
 	}
 	return false
@@ -100,7 +100,7 @@ func (s *serverSource) Entries(ctx context.Context, from, to uint64) iter.Seq2[*
 		if from >= to {
 			return
 		}
-		for e, err := range s.c.Entries(ctx, client.EntriesOptions{From: from, Limit: to - from}) {
+		for e, err := range s.c.Entries(ctx, client.EntriesOptions{From: from, Limit: to - from, Stored: true}) {
 			if err == nil && !e.HasValue && e.Size > 0 {
 				err = errNoValues
 			}

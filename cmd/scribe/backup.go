@@ -14,6 +14,7 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/backup"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/storage/objopen"
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -93,6 +94,10 @@ func (bc *backupCmd) takeBackup(ctx context.Context, store objstore.Store, opts 
 	}{backupJSON: backupOf(store, r.Published), Copied: r.Copied, CopiedBytes: r.Bytes}
 	if !out.Signed {
 		fmt.Fprintln(bc.env.stderr, "scribe: backup: the backup's checkpoint is not signed; see signing.problem in /health")
+	}
+	if r.Published.State.Setting(erasure.Setting) != "" {
+		fmt.Fprintln(bc.env.stderr, "scribe: backup: values with a subject are encrypted, and their keys are not in this backup; "+
+			"also run scribe subject backup")
 	}
 	if pruneAge > 0 {
 		if out.PrunedBytes, err = backup.Prune(ctx, store, r.Published, pruneAge); err != nil {

@@ -41,8 +41,8 @@ either all of them or none. The operations are JSON objects, given one after
 another, in an array, or as {"ops":[…]}. Error messages number them from 0.
 
 Fields: op (put or delete), key or key_b64, value, value_b64 or json (any JSON
-value, stored byte for byte), content_type, if_match (a seq), if_none_match
-("*"). A lone condition that is null is an error.
+value, stored byte for byte), content_type, subject, if_match (a seq),
+if_none_match ("*"). A lone condition that is null is an error.
 
 An operation with op "check" writes nothing, and fails the batch unless its
 condition holds. It has a key with if_match or if_none_match; or it has a key, a
@@ -168,6 +168,7 @@ func nextBatchOp(d *json.Decoder) (op client.BatchOp, err error) {
 		Value       *string          `json:"value"`
 		ValueB64    []byte           `json:"value_b64"`
 		ContentType string           `json:"content_type"`
+		Subject     nullable[string] `json:"subject"`
 		JSON        json.RawMessage  `json:"json"`
 		IfMatch     nullable[uint64] `json:"if_match"`
 		IfNoneMatch nullable[string] `json:"if_none_match"`
@@ -192,12 +193,19 @@ func nextBatchOp(d *json.Decoder) (op client.BatchOp, err error) {
 		return op, errors.New("a put requires exactly one of value, value_b64 and json")
 	case w.Op == client.OpDelete && (w.Value != nil || w.ValueB64 != nil || w.JSON != nil):
 		return op, errors.New("a delete must not have a value")
+	case w.Subject.present && w.Op != client.OpPut:
+		return op, errors.New("only a put can have a subject")
+	case w.Subject.present && (w.Subject.value == nil || *w.Subject.value == ""):
+		return op, errors.New("the subject is empty or null; omit it to store a value that cannot be erased")
 	case w.IfMatch.present != w.IfNoneMatch.present && w.IfMatch.value == nil && w.IfNoneMatch.value == nil:
 		return op, errors.New(`a condition is null; omit it to write unconditionally, or use "if_none_match":"*" if the key must not exist`)
 	case w.IfNoneMatch.value != nil && (*w.IfNoneMatch.value != "*" || w.IfMatch.value != nil):
 		return op, errors.New(`if_none_match must be "*" and cannot be combined with if_match`)
 	}
 	op = client.BatchOp{Op: w.Op, Key: w.Key + string(w.KeyB64), Value: w.ValueB64, ContentType: w.ContentType}
+	if w.Subject.present {
+		op.Subject = *w.Subject.value
+	}
 	if w.Value != nil {
 		op.Value = []byte(*w.Value)
 	} else if w.JSON != nil {

@@ -36,6 +36,15 @@ func (r *evidenceReport) printSummary(w io.Writer, conclusion string) error {
 	if c.NoValues {
 		values = "without values"
 	}
+	erased := 0
+	for i := range f.Records {
+		if f.Records[i].Erased {
+			erased++
+		}
+	}
+	if erased > 0 {
+		values += fmt.Sprintf(" except for %d proven to be erased", erased)
+	}
 	witnesses := "no witness signatures"
 	if names := humanize.Line(strings.Join(f.Cosigners, ", ")); names != "" && r.policy {
 		witnesses = names + "; the checkpoint meets the policy"
@@ -60,7 +69,8 @@ func (r *evidenceReport) printSummary(w io.Writer, conclusion string) error {
 func (r *evidenceReport) printRecords(w io.Writer) error {
 	out := bufio.NewWriter(w)
 	for _, e := range r.file.Records {
-		fmt.Fprintf(out, "%10d  %s  %-6s  %12d  %s\n", e.Seq, formatClaimTime(time.UnixMicro(e.Time)), e.Op, e.ValueSize, humanize.Key(string(e.Key)))
+		fmt.Fprintf(out, "%10d  %s  %-6s  %12d  %s\n", e.Seq, formatClaimTime(time.UnixMicro(e.Time)), describeOp(e.Op.String(), e.Erased),
+			e.ValueSize, humanize.Key(string(e.Key)))
 	}
 	return out.Flush()
 }

@@ -84,10 +84,10 @@ func detailedExitCode(err error) int {
 		return exitFailure
 	case errors.Is(err, errNoKeys), errors.Is(err, errNoIndex),
 		client.IsCode(err, client.CodeKeyNotFound, client.CodeVersionNotFound, client.CodeAccessKeyNotFound, "member_not_found",
-			client.CodeIdempotencyKeyNotFound, client.CodeIndexNotFound):
+			client.CodeIdempotencyKeyNotFound, client.CodeIndexNotFound, client.CodeErased, client.CodeSubjectNotFound):
 		return exitNotFound
-	case client.IsCode(err, client.CodePreconditionFailed, client.CodeIdempotencyMismatch, client.CodeAccessKeyConflict,
-		client.CodeSigningKeyConflict, "membership_conflict", client.CodeIndexConflict):
+	case errors.Is(err, errHeld), client.IsCode(err, client.CodeLegalHold, client.CodePreconditionFailed, client.CodeIdempotencyMismatch,
+		client.CodeAccessKeyConflict, client.CodeSigningKeyConflict, "membership_conflict", client.CodeIndexConflict):
 		return exitConflict
 	case client.IsCode(err, client.CodeIndexBuilding):
 		return exitUnavailable

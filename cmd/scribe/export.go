@@ -40,7 +40,10 @@ JSON contain keys and values. If all values are JSON objects, a table has one
 column per field.
 
 Cells that a spreadsheet would run as formulas are prefixed with '. With --exact
-they are not, and export is the inverse of import.`,
+they are not, and export is the inverse of import.
+
+Encrypted values are written as plaintext, with their subjects unless the file has
+only values. Erased values are skipped. An erasure does not reach the file.`,
 		Example: `  scribe export > all.ndjson
   scribe export orders/ --csv --exact
   scribe export orders/ --output orders.csv --separator ';' --bom`,

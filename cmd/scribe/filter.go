@@ -9,11 +9,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 )
 
 // filterFlags holds the filter conditions of a list or a watch.
 type filterFlags struct {
 	from, to, op string
+	subjectID    string
 	where, exprs []string
 }
 
@@ -21,6 +23,11 @@ type filterFlags struct {
 func (f *filterFlags) addFlags(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.from, "from-time", "", "include only entries written at or after `TIME`, such as "+timeForms)
 	cmd.Flags().StringVar(&f.op, "op", "", "include only entries of this `KIND`: put, delete or segment")
+	cmd.Flags().Func("subject-id", "include only values of the subject with this `ID`, as scribe subject show prints it", func(text string) error {
+		id, err := erasure.ParseSubjectID(text)
+		f.subjectID = id.String()
+		return err
+	})
 	cmd.Flags().StringArrayVar(&f.where, "where", nil,
 		"include only JSON values that match `PATH:VALUE`, such as user.id:42 (repeatable)")
 	cmd.Flags().StringArrayVar(&f.exprs, "filter", nil,
@@ -33,7 +40,7 @@ func (f *filterFlags) addAllFlags(cmd *cobra.Command) {
 }
 
 func (env *environment) parseFilter(f *filterFlags) (out *client.Filter, err error) {
-	out = &client.Filter{Op: client.Op(f.op), Where: f.where}
+	out = &client.Filter{Op: client.Op(f.op), Where: f.where, SubjectID: f.subjectID}
 	if slices.Contains(f.exprs, "") {
 		return nil, &usageError{"--filter is empty"}
 	}

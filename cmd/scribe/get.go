@@ -50,7 +50,8 @@ times.
 
 With --many, get takes any number of keys and reads them from one state of the
 ledger. It prints an object with that state's as_of_seq and one entry for each
-key, which is null if the key has no value.`,
+key, which is null if the key has no value. An entry whose value was erased has
+"erased":true.`,
 		Example: `  scribe get greeting
   scribe get docs/plan.pdf --output plan.pdf
   scribe get greeting --seq 12
@@ -126,6 +127,10 @@ type valueJSON struct {
 	ValueB64    []byte      `json:"value_b64,omitempty"`
 	Size        int         `json:"size"`
 	ContentType string      `json:"content_type,omitempty"`
+	SubjectID   string      `json:"subject_id,omitempty"`
+	Subject     string      `json:"subject,omitempty"`
+	Salt        []byte      `json:"salt,omitempty"`
+	Erased      bool        `json:"erased,omitempty"`
 	NewestAt    time.Time   `json:"newest_at,omitzero"`
 	Proven      *provenJSON `json:"proven,omitempty"`
 }
@@ -133,13 +138,16 @@ type valueJSON struct {
 // toValueJSON returns the JSON form of v without its value.
 func toValueJSON(key string, v *client.Value) *valueJSON {
 	return &valueJSON{Seq: v.Seq, Time: v.Time.Format(humanize.TimeLayout), JSONKey: humanize.KeyJSON(key), Size: len(v.Data),
-		ContentType: v.ContentType, NewestAt: v.NewestAt, Proven: toProvenJSON(v.Proven)}
+		ContentType: v.ContentType, SubjectID: v.SubjectID, Subject: v.Subject, Salt: v.Salt, Erased: v.Erased,
+		NewestAt: v.NewestAt, Proven: toProvenJSON(v.Proven)}
 }
 
 func (doc *valueJSON) setValue(data []byte) {
-	if utf8.Valid(data) {
+	switch {
+	case doc.Erased:
+	case utf8.Valid(data):
 		doc.Value = new(string(data))
-	} else {
+	default:
 		doc.ValueB64 = data
 	}
 }

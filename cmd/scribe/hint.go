@@ -52,6 +52,8 @@ func (ep *exitPolicy) hintFor(err error) string {
 		return "; provide a valid access key with --key-from, " + keyEnv + " or scribe login"
 	case client.IsCode(err, client.CodePreconditionFailed):
 		return "; read the newest version before retrying"
+	case errors.Is(err, client.ErrNoReceipt):
+		return "; run the command again once scribe doctor shows that the ledger signs"
 	case client.IsCode(err, client.CodeVersionNotFound):
 		return "; scribe history lists the versions"
 	case client.IsCode(err, client.CodeOverloaded, client.CodeNoLeader, client.CodeNotReady, client.CodeRateLimited):

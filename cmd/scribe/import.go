@@ -37,7 +37,10 @@ with its path as the key.
 
 All input is validated before the first write, and only data that the ledger
 does not already have is written. After an interruption, the same command
-therefore resumes without creating duplicates.`,
+therefore resumes without creating duplicates.
+
+With --subject or --subject-column, each value is encrypted for its subject, so
+that scribe erase can make it unreadable. A row without a subject is an error.`,
 		Example: `  printf 'id,item\n1,book\n2,pen\n' | scribe import - --key 'orders/{id}'
   scribe export orders/ | scribe import - --prefix copy/ --dry-run`,
 		Args: cobra.MinimumNArgs(1),
@@ -48,6 +51,15 @@ therefore resumes without creating duplicates.`,
 			ic.opts.File.Key, err = bulk.ParseTemplate(text)
 			return err
 		})
+	f.Func("subject", "`TEMPLATE` for each value's subject, such as 'customer-{id}', or one name for all", func(text string) (err error) {
+		ic.opts.File.Subject, err = bulk.ParseSubjectTemplate(text)
+		return err
+	})
+	f.Func("subject-column", "`NAME` of the column or field that holds each value's subject", func(name string) (err error) {
+		ic.opts.File.Subject, err = bulk.FieldTemplate(name)
+		return err
+	})
+	cmd.MarkFlagsMutuallyExclusive("subject", "subject-column")
 	f.StringVar(&ic.opts.Prefix, "prefix", "", "prepend this prefix to every key")
 	f.StringVar((*string)(&ic.opts.Duplicates), "duplicates", "",
 		"`WHICH` record to keep if several have the same key: first or last (default fail)")

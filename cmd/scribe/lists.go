@@ -231,5 +231,14 @@ func (pr *printer) printEntriesTo(out io.Writer, entries iter.Seq2[*client.Entry
 
 // entryRow formats an entry as a line of a text list.
 func entryRow(e *client.Entry) string {
-	return fmt.Sprintf("%10d  %s  %-7s  %12d  %s\n", e.Seq, e.Time.Format(humanize.TimeLayout), e.Op, e.Size, humanize.Key(e.Key))
+	return fmt.Sprintf("%10d  %s  %-7s  %12d  %s\n", e.Seq, e.Time.Format(humanize.TimeLayout), describeOp(string(e.Op), e.Erased), e.Size,
+		humanize.Key(e.Key))
+}
+
+// describeOp returns the OP column of a list.
+func describeOp(op string, isErased bool) string {
+	if isErased {
+		return "erased"
+	}
+	return op
 }

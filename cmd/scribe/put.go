@@ -42,9 +42,13 @@ argument is - or missing. To write a value that starts with @ or is a single -,
 use standard input. Put -- before a value that looks like a flag; negative
 numbers such as -5 do not need it.
 
+With --subject, the node encrypts the value, so that scribe erase can make it
+unreadable. KEY is not encrypted, so keep personal data out of it.
+
 ` + provenWriteHelp,
 		Example: `  scribe put greeting 'hello, world'
   scribe put docs/plan.pdf @plan.pdf --content-type application/pdf
+  scribe put customers/7/address '12 Main St' --subject customer-7
   scribe put balance -5
   scribe put options -- --verbose
   date | scribe put now -
@@ -53,6 +57,7 @@ numbers such as -5 do not need it.
 		Args: cobra.RangeArgs(1, 2),
 	}
 	cmd.Flags().StringVar(&pc.opts.ContentType, "content-type", "", "content type to store with the value")
+	addSubjectFlag(cmd, &pc.opts.Subject, "encrypt the value for the subject with this `NAME`, so that it can be erased")
 	cmd.Flags().StringVar(&pc.opts.IdempotencyKey, "idempotency-key", "",
 		"idempotency key, for safely retrying a write whose outcome is unknown")
 	addConditionFlags(cmd, &pc.ifMatch, &pc.ifNoneMatch)

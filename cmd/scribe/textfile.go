@@ -1,11 +1,15 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"strings"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 
 	"github.com/scribe-ledger/scribe/internal/base/plaintext"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -55,6 +59,21 @@ func plainText(b []byte, limit int) string {
 		return string(b)
 	}
 	return plaintext.DecodeLines(b)
+}
+
+// withTextStream calls read with a file of any size, or with standard input for -. It decodes text
+// that has a byte-order mark.
+func (env *environment) withTextStream(name string, read func(io.Reader) error) error {
+	in := env.stdin
+	if name != "-" {
+		f, err := os.Open(name)
+		if err != nil {
+			return errors.Unwrap(err) // the caller names the file
+		}
+		defer f.Close()
+		in = f
+	}
+	return read(transform.NewReader(in, unicode.BOMOverride(transform.Nop)))
 }
 
 // writeFile atomically replaces a file with one that only its owner can read.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -16,6 +17,8 @@ type verifyFlags struct {
 	fingerprint           string
 	seq, value            string
 	save, saveValue, file string
+	subject               string
+	salt                  []byte
 	latest                bool
 	span                  client.CompleteOptions
 	opts                  client.VerifyOptions
@@ -68,12 +71,14 @@ scribe audit checks. A proven absence has exit status 0.
 when. Anyone can check it at any later time with --proof FILE and --key, without
 a server. An old proof requires the key that was in use at the time. The proof
 does not contain the value: --save-value FILE writes it, and --value @FILE
-checks it.
+checks it. An encrypted value also needs the --subject and --salt that get --json
+prints.
 
 With --latest or a range, --save FILE writes an evidence file instead, as scribe
 evidence does: a page if FILE ends in .html, and otherwise JSON. It contains the
 values, unless you add --no-value. --proof FILE checks both forms. It needs the
-ledger's key from --key, from --fingerprint, or from a remembered ledger.
+ledger's key from --key, from --fingerprint, or from a remembered ledger. It
+checks a receipt of scribe erase likewise; an argument is then the subject.
 
 With --key, --policy or --proof, the exit status is 5 if verification fails, and
 1 if it could not be completed.`,
@@ -105,7 +110,10 @@ With --key, --policy or --proof, the exit status is 5 if verification fails, and
 	f.BoolVar(&vc.flags.opts.NoValue, "no-value", false, "do not fetch the value to check its hash")
 	f.StringVar(&vc.flags.save, "save", "", "write a portable proof (*.tlog-proof) to `FILE`; with --latest or a range, an evidence file")
 	f.StringVar(&vc.flags.saveValue, "save-value", "", "write the verified value to `FILE`")
-	f.StringVar(&vc.flags.file, "proof", "", "verify the portable proof or evidence in `FILE`, without a server")
+	f.StringVar(&vc.flags.file, "proof", "", "verify the portable proof, evidence or receipt of erasure in `FILE`, without a server")
+	f.StringVar(&vc.flags.subject, "subject", "", "with --proof and --value, the `NAME` of an encrypted value's subject")
+	f.BytesBase64Var(&vc.flags.salt, "salt", nil, "with --subject, the value's `SALT` in base64")
+	cmd.MarkFlagsRequiredTogether("subject", "salt")
 	f.StringVar(&vc.flags.fingerprint, "fingerprint", "", "with --proof, trust the key that an evidence file names if it has this `FINGERPRINT`")
 	addInclusionFlag(cmd, &vc.flags.opts.InclusionOnly)
 	cmd.MarkFlagsMutuallyExclusive("value", "no-value")
@@ -119,6 +127,9 @@ With --key, --policy or --proof, the exit status is 5 if verification fails, and
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if cmd.Flags().Changed("fingerprint") && (vc.flags.file == "" || vc.flags.fingerprint == "") {
 			return &usageError{"--fingerprint requires a value, and --proof with an evidence file"}
+		}
+		if cmd.Flags().Changed("subject") && (vc.flags.file == "" || !cmd.Flags().Changed("value")) {
+			return &usageError{"--subject and --salt require --proof and --value"}
 		}
 		if vc.flags.file == "" {
 			return online(cmd, args)
@@ -207,13 +218,24 @@ func (v *verifyFlags) saveEvidence(e *client.Evidence) error {
 	if v.saveValue == "" {
 		return nil
 	}
+	if e.Erased {
+		return fmt.Errorf("cannot save the value: entry %d was erased", e.Record.Seq)
+	}
 	if !e.ValueChecked {
 		return fmt.Errorf("cannot save the value: entry %d is a delete", e.Record.Seq)
 	}
 	return writeOutput(v.saveValue, e.Value)
 }
 
-// verifyFile verifies a portable proof or an evidence file without a server.
+// checkValue checks the value of a portable proof.
+func (v *verifyFlags) checkValue(e *client.Evidence, value []byte) error {
+	if erasure.IsEnvelope(e.Record.ContentType) && v.subject == "" {
+		return &usageError{"the value is encrypted, so --value also requires --subject and --salt, which scribe get --json prints"}
+	}
+	return e.CheckPlaintext(value, v.subject, v.salt)
+}
+
+// verifyFile verifies a portable proof, an evidence file or a receipt without a server.
 func (vc *verifyCmd) verifyFile(args []string) error {
 	keys, policy, err := loadTrust(vc.env, vc.exit, vc.trust.flags.keys, vc.trust.flags.policy)
 	if err != nil {
@@ -223,6 +245,10 @@ func (vc *verifyCmd) verifyFile(args []string) error {
 	switch {
 	case err != nil:
 		return err
+	case isEvidence(data) && vc.flags.subject != "":
+		return &usageError{"--subject and --salt apply only to a portable proof; give the subject of a receipt as the argument"}
+	case isErasureReceipt(data):
+		return vc.verifyReceipt(data, keys, policy, args)
 	case isEvidence(data):
 		return vc.verifyEvidence(data, keys, policy, args)
 	case vc.flags.fingerprint != "":
@@ -245,7 +271,7 @@ func (vc *verifyCmd) verifyFile(args []string) error {
 	if err == nil && vc.flags.opts.HasValue {
 		var value []byte
 		if value, err = vc.env.awaitValue([]string{vc.flags.value}); err == nil {
-			err = e.CheckValue(value)
+			err = vc.flags.checkValue(e, value)
 		}
 	}
 	printed := vc.printEvidence(string(e.Record.Key), e, err)

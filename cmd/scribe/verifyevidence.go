@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
@@ -27,37 +28,53 @@ func isEvidence(data []byte) bool {
 	return strings.HasPrefix(start, "{") || strings.HasPrefix(start, "<")
 }
 
-// verifyEvidence verifies an evidence file without a server. Without keys, the key that the file
-// names must have the fingerprint given by the flag, or belong to a known ledger.
-func (vc *verifyCmd) verifyEvidence(data []byte, keys []string, policy *witness.Policy, args []string) error {
+// checkSignedFile calls check to verify a file that names its verifier key. check returns the key
+// that has signed the file. Without keys, the named key must have the fingerprint given by the flag,
+// or belong to a known ledger.
+func (vc *verifyCmd) checkSignedFile(data []byte, keys []string, check func(keys []string) (signer string, _ error)) error {
 	vc.exit.hasTrustedKey = true // a file that fails its checks is invalid under any key
-	r := evidenceReport{name: vc.flags.file, trusted: len(keys) > 0 || vc.flags.fingerprint != "", policy: policy != nil}
+	trusted, signer := len(keys) > 0 || vc.flags.fingerprint != "", ""
 	fingerprints, err := parseFingerprints(vc.flags.fingerprint)
 	if err != nil {
 		return err
 	}
 	if len(keys) == 0 {
-		var named string
-		named, err = client.EvidenceKey(data)
-		keys, r.trusted = []string{named}, r.trusted || vc.env.known.hasKey(named)
+		signer, err = client.EvidenceKey(data)
+		keys, trusted = []string{signer}, trusted || vc.env.known.hasKey(signer)
 	}
 	if err == nil {
-		r.file, err = client.CheckEvidence(data, keys...)
+		signer, err = check(keys)
 	}
-	if err == nil {
-		err = vc.checkExpectations(r.file, fingerprints, policy, args)
+	got := client.Fingerprint(signer)
+	if err == nil && len(fingerprints) > 0 && !slices.Contains(fingerprints, strings.ReplaceAll(got, " ", "")) {
+		err = &client.ProofError{Step: "signature", Err: errors.New("the file is signed by a key with another fingerprint: " + got)}
 	}
 	if client.Refused(err) {
 		_ = vc.out.printResult(map[string]bool{"verified": false}, "FAIL") // the error matters more
 	}
 	switch {
 	case err != nil:
-		return fmt.Errorf("%s: %w", r.name, err)
-	case !r.trusted:
+		return fmt.Errorf("%s: %w", vc.flags.file, err)
+	case !trusted:
 		return &usageError{fmt.Sprintf("%s is consistent, but anyone could have made it: it is signed by an unknown key with the "+
 			"fingerprint %s; get the ledger's key or fingerprint from its operator, and pass it with --key or --fingerprint",
-			r.name, client.Fingerprint(keys[0]))}
-	case vc.out.json:
+			vc.flags.file, got)}
+	}
+	return nil
+}
+
+// verifyEvidence verifies an evidence file without a server.
+func (vc *verifyCmd) verifyEvidence(data []byte, keys []string, policy *witness.Policy, args []string) error {
+	r := evidenceReport{name: vc.flags.file, trusted: true, policy: policy != nil}
+	if err := vc.checkSignedFile(data, keys, func(keys []string) (_ string, err error) {
+		if r.file, err = client.CheckEvidence(data, keys...); err != nil {
+			return "", err
+		}
+		return r.file.VerifierKey, vc.checkExpectations(r.file, policy, args)
+	}); err != nil {
+		return err
+	}
+	if vc.out.json {
 		return r.printJSON(vc.out.stdout, true)
 	}
 	if err := r.printRecords(vc.out.stdout); err != nil {
@@ -72,11 +89,7 @@ func (vc *verifyCmd) verifyEvidence(data []byte, keys []string, policy *witness.
 }
 
 // checkExpectations checks a valid file against the flags and the KEY argument.
-func (vc *verifyCmd) checkExpectations(f *client.EvidenceFile, fingerprints []string, policy *witness.Policy, args []string) error {
-	got := client.Fingerprint(f.VerifierKey)
-	if len(fingerprints) > 0 && !slices.Contains(fingerprints, strings.ReplaceAll(got, " ", "")) {
-		return &client.ProofError{Step: "signature", Err: errors.New("the file is signed by a key with another fingerprint: " + got)}
-	}
+func (vc *verifyCmd) checkExpectations(f *client.EvidenceFile, policy *witness.Policy, args []string) error {
 	if policy != nil {
 		if err := f.CheckPolicy(policy); err != nil {
 			return err
@@ -110,7 +123,10 @@ func checkNewestValue(f *client.EvidenceFile, key string, value []byte) error {
 		if string(e.Key) != key {
 			continue
 		}
-		if e.Op == tlog.OpPut && e.ValueHash == sha256.Sum256(value) {
+		switch {
+		case e.SubjectID != "" && e.Subject == "":
+			return errEncryptedValue(&e)
+		case e.SubjectID != "" && bytes.Equal(e.Value, value), e.SubjectID == "" && e.Op == tlog.OpPut && e.ValueHash == sha256.Sum256(value):
 			return nil
 		}
 		return &client.ProofError{Step: "value", Err: fmt.Errorf("entry %d, the key's newest version, is not a put of that value", e.Seq)}
@@ -146,13 +162,21 @@ func (vc *verifyCmd) saveRange(ctx context.Context, c *client.Client) error {
 func (vc *verifyCmd) saveLatest(ctx context.Context, c *client.Client, key string) error {
 	saver, flags := evidenceSaver{vc.out, vc.trust}, &vc.flags
 	f, err := saver.fetch(ctx, c, client.EvidenceOptions{Start: key, End: key + "\x00", NoValues: flags.opts.NoValue || flags.opts.HasValue && flags.saveValue == ""})
-	if err == nil && flags.opts.HasValue {
+	switch {
+	case err != nil || !flags.opts.HasValue:
+	case len(f.Records) > 0 && f.Records[0].SubjectID != "": // The file may lack the salt.
+		_, err = c.Verify(ctx, key, client.VerifyOptions{Seq: &f.Records[0].Seq, Value: flags.opts.Value, HasValue: true})
+	default:
 		err = checkNewestValue(f, key, flags.opts.Value)
 	}
-	if err == nil && flags.saveValue != "" {
-		if err = errors.New("cannot save the value: the key has no live version"); len(f.Records) > 0 {
-			err = writeOutput(flags.saveValue, f.Records[0].Value)
-		}
+	switch {
+	case err != nil || flags.saveValue == "":
+	case len(f.Records) == 0:
+		err = errors.New("cannot save the value: the key has no live version")
+	case f.Records[0].Erased:
+		err = errEncryptedValue(&f.Records[0])
+	default:
+		err = writeOutput(flags.saveValue, f.Records[0].Value)
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", humanize.Key(key), err)

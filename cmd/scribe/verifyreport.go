@@ -83,11 +83,12 @@ func (vc *verifyCmd) printEvidenceJSON(key string, e *client.Evidence, ok bool) 
 		TreeSize     uint64      `json:"tree_size"`
 		Root         string      `json:"root"`
 		ValueChecked bool        `json:"value_checked"`
+		Erased       bool        `json:"erased,omitempty"`
 		Pinned       bool        `json:"pinned"`
 		Signed       bool        `json:"signed"`
 		Sealed       bool        `json:"sealed"`
 		Written      *recordJSON `json:"written,omitempty"`
 		Steps        []jsonStep  `json:"steps"`
-	}{humanize.KeyJSON(key), ok, e.Record.Seq, e.Checkpoint.Size, e.Checkpoint.Root.String(), e.ValueChecked, e.Pinned, e.Signed,
-		e.Segment != nil, newRecordJSON(&e.Record), steps})
+	}{humanize.KeyJSON(key), ok, e.Record.Seq, e.Checkpoint.Size, e.Checkpoint.Root.String(), e.ValueChecked, e.Erased, e.Pinned,
+		e.Signed, e.Segment != nil, newRecordJSON(&e.Record), steps})
 }

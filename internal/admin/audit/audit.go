@@ -40,11 +40,13 @@ type Auditor struct {
 	opts  Options
 	state State
 	runs  runStore // entries read from a Feed
+
+	statuses statusHistory
 }
 
 // New returns an Auditor that resumes from state, or starts from scratch if state is nil.
 func New(state *State, opts Options) *Auditor {
-	a := &Auditor{opts: opts}
+	a := &Auditor{opts: opts, statuses: make(statusHistory)}
 	if state != nil {
 		a.state = *state
 	}
@@ -67,7 +69,7 @@ func (a *Auditor) State() *State {
 // saveProgress records the entries up to p's frontier as audited. They must be a proven prefix of
 // p's checkpoint.
 func (a *Auditor) saveProgress(p *treeCursor, sorted []tlog.Descriptor, times *timeCheck, rows *rowTally) error {
-	a.state.indexes, *rows = a.state.indexes.with(rows), rows.empty()
+	a.state.indexes, *rows = a.state.indexes.with(rows, p.frontier.Size(), a.statuses), rows.empty()
 	a.state.LastTime = nil
 	if times.last != nil && times.next == p.frontier.Size() {
 		a.state.LastTime = new(*times.last)

@@ -18,6 +18,8 @@
 //     on this but cannot establish it.
 //   - Every index that was declared ready has exactly the rows that its documents need, and had
 //     each in time. Proofs of queries depend on this.
+//   - Every status of a subject is well-formed. None undoes an erasure or ignores a legal hold, as
+//     far as one Auditor has read both versions. Encrypted values are audited as ciphertext.
 //   - When auditing files, every byte is correct: checksums, indexes, filters and the stored hashes
 //     used for proofs.
 //

@@ -24,7 +24,8 @@ func (a *Auditor) withIndexes(source Source, pass func() (*Report, error)) (*Rep
 			return r, err
 		case s.Invalid != nil && s.FromStart:
 			r.add(Finding{Kind: KindIndex, File: source.Name(), Seq: s.Invalid, Problem: "the entry has a key that is " +
-				"reserved for indexes, but is not a valid definition or row: proofs of queries and ranges may be false"})
+				"reserved for the ledger, but is not a valid definition or row of an index, nor a valid status: " +
+				"proofs of queries, ranges and erasures may be false"})
 			return r, nil
 		case s.Invalid == nil && !s.Outdated:
 			s.report(r, source.Name())
@@ -34,15 +35,20 @@ func (a *Auditor) withIndexes(source Source, pass func() (*Report, error)) (*Rep
 		}
 		newKeys = r.NewKeys
 		a.state.restart()
+		clear(a.statuses)
 		if err := a.runs.close(); err != nil {
 			return r, err
 		}
 	}
 }
 
-// report adds a finding for each index whose rows do not match its documents. An index that was
-// never ready has made no claim.
+// report adds a finding for each index whose rows do not match its documents, and for a reversed
+// status. An index that was never ready has made no claim.
 func (s *indexState) report(r *Report, file string) {
+	if s.Reversal != nil {
+		r.add(Finding{Kind: KindInvariant, File: file, Seq: s.Reversal,
+			Problem: "this status of a subject undoes an erasure, or erases despite a legal hold"})
+	}
 	for i := range s.Indexes {
 		x := &s.Indexes[i]
 		if x.Ready == nil {

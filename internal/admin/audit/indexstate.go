@@ -11,8 +11,8 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// indexState is what the audited entries have shown about the ledger's indexes. It is nil until
-// there is an index entry, and immutable once it is part of a State.
+// indexState is what the audited entries have shown about the ledger's indexes and other system
+// entries. It is nil until there is one, and immutable once it is part of a State.
 type indexState struct {
 	Secret  []byte         `json:"secret"`
 	Indexes []auditedIndex `json:"indexes"` // including dropped ones, in the order of their IDs
@@ -20,9 +20,16 @@ type indexState struct {
 	// FromStart indicates that no change can have been missed. An earlier version of the auditor may
 	// have passed over some.
 	FromStart bool `json:"from_start"`
-	// Outdated indicates that an index was added or dropped after the balances were started.
+	// Outdated indicates that an index was added or dropped, or the key store was recorded, after the
+	// balances were started.
 	Outdated bool    `json:"outdated,omitempty"`
 	Invalid  *uint64 `json:"invalid,omitempty"` // the seq of an entry that breaks the rules
+
+	KeyStore *uint64 `json:"key_store,omitempty"` // the seq of the entry that records it
+	// Fence is the seq of a fence that neither an index nor the key store accounts for yet.
+	Fence *uint64 `json:"fence,omitempty"`
+	// Reversal is the seq of a status that undoes an erasure or ignores a hold.
+	Reversal *uint64 `json:"reversal,omitempty"`
 }
 
 type auditedIndex struct {
@@ -85,12 +92,13 @@ func (s *indexState) restarted() *indexState {
 	return s
 }
 
-// with returns the state after the entries of t, which must have been verified.
-func (s *indexState) with(t *rowTally) *indexState {
+// with returns the state after the entries of t, which must have been verified. They end at
+// seq audited. It adds their statuses to known.
+func (s *indexState) with(t *rowTally, audited uint64, known statusHistory) *indexState {
 	switch {
 	case s != nil:
 		s = s.clone()
-	case len(t.changes) == 0 && t.lastID == 0 && t.invalid == nil:
+	case len(t.changes)+len(t.statuses) == 0 && t.lastID == 0 && t.fence == nil && t.invalid == nil:
 		return nil
 	default:
 		s = &indexState{Secret: make([]byte, secretBytes), FromStart: t.from == 0}
@@ -108,6 +116,13 @@ func (s *indexState) with(t *rowTally) *indexState {
 	}
 	if s.Invalid = cmp.Or(s.Invalid, t.invalid); t.lastID > s.lastID() {
 		s.Invalid = cmp.Or(s.Invalid, &t.lastRow)
+	}
+	s.applyStatuses(t.statuses)
+	s.Reversal = cmp.Or(s.Reversal, known.add(t.statuses))
+	if s.Fence = earliest(s.Fence, t.fence); s.KeyStore != nil || len(s.Indexes) > 0 {
+		s.Fence = nil
+	} else if s.Fence != nil && *s.Fence+1 < audited { // The key store's entry directly follows its fence.
+		s.Invalid = cmp.Or(s.Invalid, s.Fence)
 	}
 	return s
 }

@@ -49,8 +49,10 @@ type rowTally struct {
 
 	balances []rowBalance // nil, or one for each known index
 	changes  []indexChange
-	lastID   uint32  // the greatest index ID of a row; at least 1 after a fence
+	statuses []statusChange
+	lastID   uint32  // the greatest index ID of a row
 	lastRow  uint64  // the seq of such an entry
+	fence    *uint64 // the seq of the first fence
 	invalid  *uint64 // the seq of an entry that does not belong under system.Root
 	buffer   []byte
 }
@@ -86,6 +88,12 @@ func (t *rowTally) addStored(segment *sstable.Table, e *sstable.Entry) error {
 func (t *rowTally) add(e *sstable.Entry) {
 	switch {
 	case e.Seq < t.from || e.Seq >= t.to:
+	case system.IsRecord(&e.Record) && e.Principal == system.ErasurePrincipal:
+		if change, ok := parseStatusChange(e); ok {
+			t.statuses = append(t.statuses, change)
+		} else {
+			t.invalid = new(e.Seq)
+		}
 	case system.IsRecord(&e.Record):
 		t.addIndexEntry(e)
 	case t.known == nil:
@@ -122,7 +130,9 @@ func (t *rowTally) addIndexEntry(e *sstable.Entry) {
 		t.invalid = new(e.Seq)
 		return
 	}
-	if needed := max(id, 1); needed > t.lastID {
+	if !isRow {
+		t.fence = earliest(t.fence, new(e.Seq))
+	} else if needed := max(id, 1); needed > t.lastID {
 		t.lastID, t.lastRow = needed, e.Seq
 	}
 	if i := t.known.position(id); isRow && i >= 0 {
@@ -158,4 +168,13 @@ func (t *rowTally) merge(o *rowTally) {
 		t.lastID, t.lastRow = o.lastID, o.lastRow
 	}
 	t.changes, t.invalid = append(t.changes, o.changes...), cmp.Or(t.invalid, o.invalid)
+	t.statuses, t.fence = append(t.statuses, o.statuses...), earliest(t.fence, o.fence)
+}
+
+// earliest returns the lower of two optional seqs.
+func earliest(a, b *uint64) *uint64 {
+	if a == nil || b != nil && *b < *a {
+		return b
+	}
+	return a
 }

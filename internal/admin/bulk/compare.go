@@ -8,13 +8,16 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 )
 
-// maxPage is the maximum number of keys listed per request.
-const maxPage = 4096
+// A cursor's page ends at this number of keys, or once its values exceed this size.
+const (
+	maxPage      = 4096
+	maxPageBytes = 16 << 20
+)
 
 // compareWithLedger is the second stage. It selects one record per key and keeps those that the
 // ledger lacks.
 func (m *importer) compareWithLedger(ctx context.Context) error {
-	step, live := m.beginStage("comparing", m.input.count), &cursor{c: m.c, prefix: m.shared}
+	step, live := m.beginStage("comparing", m.input.count), &cursor{c: m.c, prefix: m.shared, values: m.hasSubjects}
 	var chosen *item // the selected record for the current key
 	err := m.input.forEachSorted(ctx, func(it *item) error {
 		step(len(it.Value))
@@ -24,7 +27,8 @@ func (m *importer) compareWithLedger(ctx context.Context) error {
 			return m.planWrite(ctx, live, complete)
 		}
 		m.result.Duplicates++
-		same := it.Delete == chosen.Delete && it.ContentType == chosen.ContentType && bytes.Equal(it.Value, chosen.Value)
+		same := it.Delete == chosen.Delete && it.ContentType == chosen.ContentType && it.Subject == chosen.Subject &&
+			bytes.Equal(it.Value, chosen.Value)
 		if m.Duplicates == Last {
 			chosen = it
 		} else if m.Duplicates != First && !same {
@@ -33,10 +37,16 @@ func (m *importer) compareWithLedger(ctx context.Context) error {
 		}
 		return nil
 	})
-	if err != nil {
-		return err
+	if err == nil {
+		err = m.planWrite(ctx, live, chosen)
 	}
-	return m.planWrite(ctx, live, chosen)
+	if err == nil && m.revived > 0 {
+		m.notef("keys whose values were erased get new values (%d); --keep-existing leaves them erased", m.revived)
+	}
+	if err == nil && m.encrypted > 0 {
+		m.notef("keys that get a subject already have versions without one (%d), which cannot be erased", m.encrypted)
+	}
+	return err
 }
 
 // planWrite queues the selected record of a key if it needs to be written. The item may be nil.
@@ -50,6 +60,16 @@ func (m *importer) planWrite(ctx context.Context, live *cursor, it *item) error 
 	}
 	if e != nil {
 		it.replaces = e.Seq + 1
+	}
+	switch {
+	case e == nil || it.Delete:
+	case e.SubjectID != "" && it.Subject == "":
+		return fmt.Errorf("%s would replace the encrypted value of the key %q with one that cannot be erased; "+
+			"use --subject or --subject-column, or delete the key first", m.describeOrigin(it), it.Key)
+	case e.Erased:
+		m.revived++
+	case e.SubjectID == "" && it.Subject != "":
+		m.encrypted++
 	}
 	if m.DryRun {
 		m.result.countWrite(it)
@@ -72,12 +92,13 @@ func (m *importer) skipIfSettled(it *item, e *client.Entry) bool {
 	return true
 }
 
-// cursor looks up the live versions of ascending keys, without their values. Each page starts at a
-// requested key, and its size depends on how much the previous page was used. A few keys are
-// therefore cheap in a large ledger, and many keys need few requests.
+// cursor looks up the live versions of ascending keys. Each page starts at a requested key, and its
+// size depends on how much the previous page was used. A few keys are therefore cheap in a large
+// ledger, and many keys need few requests.
 type cursor struct {
 	c      *client.Client
 	prefix string // common prefix of all requested keys
+	values bool   // include the values
 	page   []*client.Entry
 	used   uint64 // seeks served from the current page
 	last   bool   // no key follows the page
@@ -89,14 +110,16 @@ func (c *cursor) seekKey(ctx context.Context, key string) (*client.Entry, error)
 		c.page = c.page[1:]
 	}
 	if len(c.page) == 0 && !c.last {
-		size := min(1+32*c.used, maxPage)
-		for e, err := range c.c.Range(ctx, client.RangeOptions{Prefix: c.prefix, Start: key, Limit: size, PageSize: size, KeysOnly: true}) {
+		size, held := min(1+32*c.used, maxPage), 0
+		for e, err := range c.c.Range(ctx, client.RangeOptions{Prefix: c.prefix, Start: key, Limit: size, PageSize: size, KeysOnly: !c.values}) {
 			if err != nil {
 				return nil, fmt.Errorf("listing the ledger's keys: %w", err)
 			}
-			c.page = append(c.page, e)
+			if c.page, held = append(c.page, e), held+len(e.Value); held > maxPageBytes {
+				break
+			}
 		}
-		c.used, c.last = 0, uint64(len(c.page)) < size
+		c.used, c.last = 0, uint64(len(c.page)) < size && held <= maxPageBytes
 	}
 	if c.used++; len(c.page) > 0 && c.page[0].Key == key {
 		return c.page[0], nil

@@ -59,8 +59,9 @@ func ExportDirectory(ctx context.Context, c *client.Client, dir string, o Export
 		return 0, err
 	}
 	defer root.Close()
-	skip, unfit := strings.LastIndexByte(o.Range.Prefix, '/')+1, 0
+	skip, unfit, hasSubjects := strings.LastIndexByte(o.Range.Prefix, '/')+1, 0, false
 	err = o.listLive(ctx, c, func(it *item) error {
+		hasSubjects = hasSubjects || it.Subject != ""
 		err := createFile(root, it.Key[skip:], it.Value)
 		if why := invalidPathReason(err); why != "" {
 			if unfit++; unfit <= maxRejected {
@@ -73,6 +74,9 @@ func ExportDirectory(ctx context.Context, c *client.Client, dir string, o Export
 		}
 		return err
 	})
+	if hasSubjects {
+		o.notef("%s; an export to a file keeps them", subjectsOmitted)
+	}
 	if err == nil && unfit > 0 {
 		err = fmt.Errorf("%d of %d keys were skipped; export to a file to include all keys", unfit, written+int64(unfit))
 	}

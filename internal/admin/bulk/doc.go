@@ -6,7 +6,7 @@
 //
 //  1. Read. All input is validated and sorted by key, so a malformed file causes no writes.
 //  2. Compare. The records are merged with the ledger's key listing. Leaf hashes show which values
-//     are already present.
+//     are already present. Encrypted values are read and compared instead.
 //  3. Write. The remaining records are written in input order, each on the condition that its key
 //     is unchanged since stage 2.
 //

@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -19,13 +20,13 @@ const maxTextBytes = MaxRecordBytes / 8
 const keyHint = "specify how to build keys from rows, such as --key 'orders/{id}'"
 
 // parseEntry parses an entry in the format of the API or of an export. wanted is false for the
-// ledger's own segment and index entries.
-func parseEntry(object []byte) (rec Record, wanted bool, err error) {
-	fields, err := entryFields(gjson.ParseBytes(object))
+// ledger's own entries, and for erased values.
+func (r *reader) parseEntry(object []byte, line int) (rec Record, wanted bool, err error) {
+	fields, err := r.entryFields(gjson.ParseBytes(object))
 	if err != nil {
 		return rec, false, err
 	}
-	if fields["principal"].Str == system.IndexPrincipal {
+	if system.IsPrincipal(fields["principal"].Str) || fields["erased"].Bool() {
 		return rec, false, nil
 	}
 	switch op := fields["op"].String(); op {
@@ -47,28 +48,49 @@ func parseEntry(object []byte) (rec Record, wanted bool, err error) {
 	if v := fields["value"]; v.Exists() && v.Type != gjson.String && rec.ContentType == "" {
 		rec.ContentType = "application/json"
 	}
+	if err == nil {
+		rec.Subject, err = r.entrySubject(fields, line)
+	}
 	return rec, true, err
+}
+
+// entrySubject returns the subject that an entry names, if any. In a table, which may hold values
+// with and without subjects, the cell can be empty.
+func (r *reader) entrySubject(fields map[string]gjson.Result, line int) (string, error) {
+	switch subject := fields["subject"]; {
+	case subject.Str != "" || subject.Type == gjson.Number:
+		return textOf(subject), nil
+	case r.Subject != nil:
+	case subject.Exists() && r.isTable:
+		r.notef("line %d: values with an empty subject are not encrypted and cannot be erased", line)
+	case subject.Exists() || fields["subject_id"].Exists():
+		return "", errors.New("the subject is not a name; omit it to store a value that cannot be erased")
+	}
+	return "", nil
 }
 
 // entryFields returns the fields of an entry and returns an error for any field that the import
 // would drop. It ignores the metadata of an entry that has a seq, since the destination ledger
 // assigns its own.
-func entryFields(object gjson.Result) (map[string]gjson.Result, error) {
+func (r *reader) entryFields(object gjson.Result) (map[string]gjson.Result, error) {
 	fields := make(map[string]gjson.Result)
 	for typed, value := range object.ForEach {
 		switch name := strings.ToLower(typed.Str); name {
-		case "op", "key", "key_b64", "value", "value_b64", "content_type":
+		case "op", "key", "key_b64", "value", "value_b64", "content_type", "subject":
 			if fields[name].Exists() {
 				return nil, fmt.Errorf("two fields are named %q", name)
 			}
 			fields[name] = value
-		case "seq", "time", "size", "principal", "leaf_hash":
+		case "seq", "time", "size", "principal", "leaf_hash", "subject_id", "salt", "erased":
 			if object.Get("seq").Type == gjson.Number {
 				fields[name] = value
 				continue
 			}
 			fallthrough
 		default:
+			if r.Subject != nil && slices.ContainsFunc(r.Subject.names, func(field string) bool { return sameName(typed.Str, field) }) {
+				continue
+			}
 			return nil, fmt.Errorf("not a key-value entry, because it has the field %s; %s", quoteExcerpt(typed.Str), keyHint)
 		}
 	}
@@ -116,6 +138,9 @@ func appendEntry(b []byte, rec Record) []byte {
 	b = appendBytesField(b, "value", rec.Value)
 	if rec.ContentType != "" {
 		b = appendField(b, "content_type", rec.ContentType)
+	}
+	if rec.Subject != "" {
+		b = appendField(b, "subject", rec.Subject)
 	}
 	return append(b, '}')
 }

@@ -23,9 +23,9 @@ type ExportOptions struct {
 
 // listLive calls each for every live version, in key order. It skips the ledger's access key
 // records, because they cannot be imported into another ledger. A prefix that selects those records
-// explicitly overrides this.
+// explicitly overrides this. It also skips erased values.
 func (o *ExportOptions) listLive(ctx context.Context, c *client.Client, each func(*item) error) error {
-	step, own := o.beginStage("reading", -1), 0
+	step, own, erased := o.beginStage("reading", -1), 0, 0
 	for e, err := range c.Range(ctx, o.Range) {
 		switch {
 		case err != nil:
@@ -33,13 +33,19 @@ func (o *ExportOptions) listLive(ctx context.Context, c *client.Client, each fun
 		case strings.HasPrefix(e.Key, access.DefaultPrefix) && !strings.HasPrefix(o.Range.Prefix, access.DefaultPrefix):
 			own++
 			continue
+		case e.Erased:
+			erased++
+			continue
 		case !e.HasValue:
 			return errors.New("the ledger returned keys without values; an export requires a role that can read values")
 		}
 		step(len(e.Value))
-		if err := each(&item{Record: Record{Key: e.Key, Value: e.Value, ContentType: e.ContentType}, order: e.Seq}); err != nil {
+		if err := each(&item{Record: Record{Key: e.Key, Value: e.Value, ContentType: e.ContentType, Subject: e.Subject}, order: e.Seq}); err != nil {
 			return err
 		}
+	}
+	if erased > 0 {
+		o.notef("keys whose values were erased were skipped (%d)", erased)
 	}
 	if own > 0 {
 		o.notef("keys under the ledger's reserved prefix %s were skipped (%d); specify that prefix to export them", access.DefaultPrefix, own)

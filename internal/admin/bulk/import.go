@@ -88,6 +88,10 @@ type importer struct {
 	missing sorter // records to write, in input order
 	shared  string // longest common prefix of all keys
 	result  Result
+
+	hasSubjects bool // some record has one
+	// The planned writes that replace an erased value, and that encrypt a value which was not.
+	revived, encrypted int
 }
 
 // Import writes the records in the named files and directories, skipping those that the ledger
@@ -147,7 +151,7 @@ func (m *importer) writeMissing(ctx context.Context) error {
 // same write concurrently.
 func (m *importer) handleRejection(ctx context.Context, it *item, why error) error {
 	if client.IsCode(why, client.CodePreconditionFailed, client.CodeKeyNotFound) {
-		now, err := (&cursor{c: m.c, prefix: it.Key}).seekKey(ctx, it.Key)
+		now, err := (&cursor{c: m.c, prefix: it.Key, values: it.Subject != ""}).seekKey(ctx, it.Key)
 		if err != nil || m.skipIfSettled(it, now) {
 			return err
 		}

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -58,7 +59,16 @@ func (m *importer) readSource(ctx context.Context, name string, each func(Record
 		return errors.New("files in a directory are imported whole, with --prefix and their paths as keys; to read " +
 			"their rows with --key or --format, name the files")
 	}
-	return readDirectory(name, o.Note, each)
+	if o.Subject == nil {
+		return readDirectory(name, o.Note, each)
+	}
+	if o.Subject.names != nil {
+		return errors.New("files in a directory have no columns, so --subject must be one name")
+	}
+	return readDirectory(name, o.Note, func(rec Record) error {
+		rec.Subject = o.Subject.texts[0]
+		return each(rec)
+	})
 }
 
 // cancelableReader returns a reader that fails when ctx is done, even while it is blocked on a
@@ -83,8 +93,18 @@ func (m *importer) addRecord(rec Record, source int) error {
 		return fmt.Errorf("the key has %d bytes; the limit is %d", len(rec.Key), tlog.MaxKeyBytes)
 	case len(rec.ContentType) > tlog.MaxContentTypeBytes:
 		return fmt.Errorf("the content type has %d bytes; the limit is %d", len(rec.ContentType), tlog.MaxContentTypeBytes)
+	case rec.Subject != "" && len(rec.ContentType) > erasure.MaxContentTypeBytes:
+		return fmt.Errorf("the content type has %d bytes; with a subject, the limit is %d", len(rec.ContentType), erasure.MaxContentTypeBytes)
+	case erasure.IsEnvelope(rec.ContentType):
+		return errors.New("the value is ciphertext, which only its own ledger can read; export it as plaintext")
 	case len(rec.Value) > client.MaxWriterValueBytes:
 		return fmt.Errorf("the value exceeds the import limit of %d MiB", client.MaxWriterValueBytes>>20)
+	}
+	if rec.Subject != "" {
+		if err := erasure.CheckName(rec.Subject); err != nil {
+			return err
+		}
+		rec.Subject, m.hasSubjects = strings.Clone(rec.Subject), true
 	}
 	// Clone the strings: they may alias the whole line, which the sorter does not account for.
 	rec.Key, rec.ContentType, rec.Value = strings.Clone(rec.Key), strings.Clone(rec.ContentType), bytes.Clone(rec.Value)

@@ -2,6 +2,7 @@ package bulk
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
@@ -25,9 +26,13 @@ type item struct {
 
 // isSatisfiedBy reports whether the item needs no write. It takes the live version of the item's
 // key, which is nil if the key has no value. A record without a content type matches any type.
+// The leaf hash of an encrypted version does not reveal its value, so e must include that.
 func (it *item) isSatisfiedBy(e *client.Entry) bool {
 	if e == nil || it.Delete {
 		return e == nil && it.Delete
+	}
+	if it.Subject != "" || e.SubjectID != "" {
+		return e.HasValue && it.Subject == e.Subject && bytes.Equal(it.Value, e.Value) && cmp.Or(it.ContentType, e.ContentType) == e.ContentType
 	}
 	r := tlog.Record{Op: tlog.OpPut, Seq: e.Seq, Time: e.Time.UnixMicro(), Principal: e.Principal, Key: []byte(it.Key),
 		ContentType: cmp.Or(it.ContentType, e.ContentType), ValueSize: uint64(len(it.Value)), ValueHash: sha256.Sum256(it.Value)}
@@ -36,7 +41,7 @@ func (it *item) isSatisfiedBy(e *client.Entry) bool {
 
 // batchOp returns the item's conditional write, which can be applied at most once.
 func (it *item) batchOp() client.BatchOp {
-	op := client.BatchOp{Op: client.OpPut, Key: it.Key, Value: it.Value, ContentType: it.ContentType, If: client.IfAbsent()}
+	op := client.BatchOp{Op: client.OpPut, Key: it.Key, Value: it.Value, ContentType: it.ContentType, Subject: it.Subject, If: client.IfAbsent()}
 	if it.Delete {
 		op.Op = client.OpDelete
 	}
@@ -56,7 +61,7 @@ func (it *item) writeTo(out *bufio.Writer) int64 {
 	for _, n := range []uint64{it.order, it.source, it.replaces, uint64(it.Line), deletes} {
 		b = binary.AppendUvarint(b, n)
 	}
-	for _, text := range []string{it.Key, it.ContentType} {
+	for _, text := range []string{it.Key, it.ContentType, it.Subject} {
 		b = append(binary.AppendUvarint(b, uint64(len(text))), text...)
 	}
 	b = binary.AppendUvarint(b, uint64(len(it.Value)))
@@ -76,7 +81,7 @@ type runReader struct {
 func (r *runReader) readHead() {
 	it := &item{order: r.readUvarint(), source: r.readUvarint(), replaces: r.readUvarint()}
 	it.Line, it.Delete = int(r.readUvarint()), r.readUvarint() == 1
-	it.Key, it.ContentType = string(r.readBytes()), string(r.readBytes())
+	it.Key, it.ContentType, it.Subject = string(r.readBytes()), string(r.readBytes()), string(r.readBytes())
 	r.head, r.left = it, r.left-1
 }
 

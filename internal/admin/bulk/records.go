@@ -51,6 +51,7 @@ type Record struct {
 	Key         string
 	Value       []byte
 	ContentType string
+	Subject     string // empty for a value that cannot be erased
 	Delete      bool
 	Line        int // first line of the record, from 1; 0 if the source has no lines
 }
@@ -60,6 +61,7 @@ type ReadOptions struct {
 	Format   Format       // if empty, detected from the extension, then from the first character
 	Encoding string       // used if there is no byte-order mark; empty means UTF-8
 	Key      *Template    // nil if the file holds entries
+	Subject  *Template    // for puts that do not name their own subject; may be nil
 	Note     func(string) // reports assumptions and skipped input; may be nil
 
 	// The remaining fields apply to tables.
@@ -74,11 +76,12 @@ type ReadOptions struct {
 // reader converts the contents of one file to records.
 type reader struct {
 	ReadOptions
-	in    *bufio.Reader // UTF-8, unless the encoding was misidentified
-	stem  string        // file name without directory and extension
-	rows  int
-	noted map[string]bool
-	each  func(Record) error
+	in      *bufio.Reader // UTF-8, unless the encoding was misidentified
+	stem    string        // file name without directory and extension
+	rows    int
+	isTable bool
+	noted   map[string]bool
+	each    func(Record) error
 }
 
 // ReadRecords calls each for every record of a file, in order. A record's value is valid only
@@ -102,6 +105,7 @@ func ReadRecords(in io.Reader, name string, o ReadOptions, each func(Record) err
 	case bytes.HasPrefix(text, []byte("```")):
 		return errors.New("the file begins with a Markdown code fence; remove the lines with ```")
 	case r.Format.IsTable(), r.Format == "" && bytes.IndexAny(text, "[{") != 0:
+		r.isTable = true
 		err = r.readTable(head)
 	case r.HeaderLine > 0 || r.LastLine > 0 || r.Columns != nil:
 		return errors.New("the file is read as JSON, but --header-line, --last-line and --columns apply only to tables")
@@ -122,15 +126,22 @@ func (r *reader) emitObject(object []byte, line int) error {
 	switch {
 	case err != nil:
 	case r.Key == nil:
-		switch rec, wanted, err = parseEntry(object); {
+		switch rec, wanted, err = r.parseEntry(object, line); {
 		case err != nil || wanted:
+		case gjson.GetBytes(object, "erased").Bool():
+			r.notef("line %d: skipped entries whose values were erased", line)
+		case gjson.GetBytes(object, "principal").Str == system.ErasurePrincipal:
+			r.notef("line %d: skipped the ledger's own entries about subjects", line)
 		case gjson.GetBytes(object, "principal").Str == system.IndexPrincipal:
 			r.notef("line %d: skipped the ledger's own index entries", line)
 		default:
 			r.notef("line %d: skipped the ledger's own segment entries", line)
 		}
 	default:
-		rec.Key, err = r.buildKey(object, line)
+		rec.Key, err = r.expand(r.Key, "key", object, line)
+	}
+	if err == nil && wanted && r.Subject != nil && rec.Subject == "" && !rec.Delete {
+		rec.Subject, err = r.expand(r.Subject, "subject", object, line)
 	}
 	if rec.Line = line; err == nil && wanted {
 		err = r.each(rec)

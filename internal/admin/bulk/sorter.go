@@ -45,7 +45,7 @@ type extent struct {
 // add adds an item and retains its value.
 func (s *sorter) add(it *item) error {
 	s.items, s.count = append(s.items, it), s.count+1
-	if s.bytes += itemOverhead + len(it.Key) + len(it.ContentType) + len(it.Value); s.bytes < cmp.Or(s.limit, runBytes) {
+	if s.bytes += itemOverhead + len(it.Key) + len(it.ContentType) + len(it.Subject) + len(it.Value); s.bytes < cmp.Or(s.limit, runBytes) {
 		return nil
 	}
 	return s.spillRun()

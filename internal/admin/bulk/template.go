@@ -1,12 +1,15 @@
 package bulk
 
 import (
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
 
 	"github.com/tidwall/gjson"
 	"golang.org/x/text/unicode/norm"
+
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 )
 
 // Placeholders that do not refer to fields.
@@ -15,9 +18,9 @@ const (
 	fileName  = "#file"
 )
 
-// Template builds the key of a row. In its text, {id} is a column or field, {user.id} can also be a
-// nested field, {#} is the row's number in its file, {#file} is the file name without directory and
-// extension, and {{ and }} are literal braces.
+// Template builds the key or the subject of a row. In its text, {id} is a column or field, {user.id}
+// can also be a nested field, {#} is the row's number in its file, {#file} is the file name without
+// directory and extension, and {{ and }} are literal braces.
 type Template struct {
 	names []string // placeholder names
 	texts []string // literal text before each placeholder and after the last
@@ -25,6 +28,31 @@ type Template struct {
 
 // ParseTemplate parses a template, which must have at least one placeholder.
 func ParseTemplate(text string) (*Template, error) {
+	t, err := parseTemplate(text)
+	if err == nil && t.names == nil {
+		return nil, fmt.Errorf("%q would give all rows one key; name a column in braces, as in 'orders/{id}'", text)
+	}
+	return t, err
+}
+
+// ParseSubjectTemplate is like ParseTemplate, but also accepts the name of one subject.
+func ParseSubjectTemplate(text string) (*Template, error) {
+	t, err := parseTemplate(text)
+	if err == nil && t.names == nil {
+		err = erasure.CheckName(t.texts[0])
+	}
+	return t, err
+}
+
+// FieldTemplate returns the template that yields one column or field.
+func FieldTemplate(name string) (*Template, error) {
+	if isBlank(name) {
+		return nil, errors.New("the name of the column is empty")
+	}
+	return &Template{names: []string{strings.TrimSpace(name)}, texts: []string{"", ""}}, nil
+}
+
+func parseTemplate(text string) (*Template, error) {
 	t := &Template{texts: []string{""}}
 	for rest := text; rest != ""; {
 		last := &t.texts[len(t.texts)-1]
@@ -41,9 +69,6 @@ func ParseTemplate(text string) (*Template, error) {
 			*last, rest = *last+rest[:1], rest[1:]
 		}
 	}
-	if t.names == nil {
-		return nil, fmt.Errorf("%q would give all rows one key; name a column in braces, as in 'orders/{id}'", text)
-	}
 	return t, nil
 }
 
@@ -57,37 +82,37 @@ func (t *Template) requiredFields() (names []string) {
 	return names
 }
 
-// buildKey returns the key of the current row.
-func (r *reader) buildKey(object []byte, line int) (string, error) {
-	parsed, key := gjson.ParseBytes(object), r.Key.texts[0]
-	for i, name := range r.Key.names {
+// expand applies a template to the current row. what is "key" or "subject".
+func (r *reader) expand(t *Template, what string, object []byte, line int) (string, error) {
+	parsed, result := gjson.ParseBytes(object), t.texts[0]
+	for i, name := range t.names {
 		switch name {
 		case rowNumber:
-			key += strconv.Itoa(r.rows)
+			result += strconv.Itoa(r.rows)
 		case fileName:
-			key += r.stem
+			result += r.stem
 		default:
 			value, matches := findField(parsed, name)
 			text := textOf(value)
 			switch {
 			case matches == 0:
-				return "", fmt.Errorf("the key needs the field %q, which %s does not have", name, quoteExcerpt(parsed.Raw))
+				return "", fmt.Errorf("the %s needs the field %q, which %s does not have", what, name, quoteExcerpt(parsed.Raw))
 			case matches > 1:
-				return "", fmt.Errorf("the key needs the field %q, but %d fields have that name", name, matches)
+				return "", fmt.Errorf("the %s needs the field %q, but %d fields have that name", what, name, matches)
 			case isBlank(text) || value.Type == gjson.Null:
-				return "", fmt.Errorf("the key needs the field %q, which is empty in %s", name, quoteExcerpt(parsed.Raw))
+				return "", fmt.Errorf("the %s needs the field %q, which is empty in %s", what, name, quoteExcerpt(parsed.Raw))
 			case value.Type == gjson.JSON:
-				return "", fmt.Errorf("the key needs text or a number in the field %q, not %s", name, quoteExcerpt(text))
+				return "", fmt.Errorf("the %s needs text or a number in the field %q, not %s", what, name, quoteExcerpt(text))
 			case text != strings.TrimSpace(text):
-				r.notef("line %d: the spaces around cells such as %s become part of their keys", line, quoteExcerpt(text))
+				r.notef("line %d: the spaces around cells such as %s become part of their %ss", line, quoteExcerpt(text), what)
 			case (strings.HasSuffix(text, ".0") || strings.Contains(text, "E+")) && isNumber(text):
-				r.notef("line %d: numbers such as %s go into keys as they are written, not as whole numbers", line, quoteExcerpt(text))
+				r.notef("line %d: numbers such as %s go into %ss as they are written, not as whole numbers", line, quoteExcerpt(text), what)
 			}
-			key += text
+			result += text
 		}
-		key += r.Key.texts[i+1]
+		result += t.texts[i+1]
 	}
-	return key, nil
+	return result, nil
 }
 
 // findField looks up a field by exact name, then by sameName, then as a dotted path.

@@ -14,12 +14,14 @@ import (
 	"github.com/tidwall/gjson"
 )
 
+const subjectsOmitted = "the export omits the subjects of values, so an import would not encrypt them without --subject"
+
 // Shape selects whether a file holds entries or rows.
 type Shape int
 
 const (
 	ShapeDefault Shape = iota // rows for a table if all values are JSON objects, otherwise entries
-	ShapeEntries              // key, value and content type
+	ShapeEntries              // key, value, content type and subject
 	ShapeRows                 // only the values, which must be JSON objects
 )
 
@@ -79,6 +81,9 @@ func (w *Writer) Survey(rec Record) (err error) {
 	w.entryFields[fieldFor("value", rec.Value)] = true
 	if rec.ContentType != "" {
 		w.entryFields["content_type"] = true
+	}
+	if rec.Subject != "" {
+		w.entryFields["subject"] = true
 	}
 	if w.o.Shape == ShapeEntries {
 		return nil
@@ -147,7 +152,7 @@ func (w *Writer) writePreamble() {
 	}
 	if w.o.Shape == ShapeEntries {
 		w.columns = columns{}
-		for name := range strings.FieldsSeq("key key_b64 value value_b64 content_type") {
+		for name := range strings.FieldsSeq("key key_b64 value value_b64 content_type subject") {
 			if w.entryFields[name] {
 				w.columns.addColumn(name)
 			}
@@ -166,6 +171,9 @@ func (w *Writer) Close() error {
 	if w.defused > 0 {
 		w.o.Note(fmt.Sprintf("cells that a spreadsheet would run as formulas were prefixed with ' (%d); use --exact "+
 			"to leave them unchanged", w.defused))
+	}
+	if w.entryFields["subject"] && w.o.Shape != ShapeEntries {
+		w.o.Note(subjectsOmitted + "; --entries keeps them")
 	}
 	if w.o.Exact && w.columns.lossy {
 		w.o.Note("some fields are missing or not strings, and an import would convert them to strings; " +

@@ -167,8 +167,9 @@ func receiptVectors(s *suite) {
 	s.rejectFile("another subject id", receipt.with("subject_id", bob.hexID()), "is not the status of subject")
 	s.rejectFile("subject id in upper case", receipt.with("subject_id", strings.ToUpper(alice.hexID())), "subject_id")
 	s.rejectFile("status of another version", l.receipt(alice, ordered).with("status", string(done.value)), "status differs")
-	s.rejectFile("altered record", receipt.with("proof", replaceOnce(l.portable(ordered), ordered.base64(),
-		(&entry{Record: tlog.Record{Op: tlog.OpPut, Seq: ordered.Seq, Key: ordered.Key}}).base64())), wrongRoot)
+	altered := *ordered
+	altered.setValue(done.value)
+	s.rejectFile("altered record", receipt.with("proof", replaceOnce(l.portable(ordered), ordered.base64(), altered.base64())), wrongRoot)
 	for _, f := range forgedStatuses() {
 		l := new(ledger)
 		e := l.status(alice, 1, 1, false)

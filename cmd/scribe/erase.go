@@ -1,0 +1,136 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
+)
+
+// maxCountTime limits the scan that shows what an erasure affects.
+const maxCountTime = 10 * time.Second
+
+var errHeld = errors.New("the subject is under a legal hold; release it with scribe subject release")
+
+// eraseCmd implements scribe erase.
+type eraseCmd struct {
+	env    *environment
+	prompt *prompter
+	out    *printer
+	exit   *exitPolicy
+
+	subject        subjectFlags
+	yes            bool
+	output, replay string
+	trust          trustFlags
+}
+
+func newEraseCommand(run *runner, env *environment, prompt *prompter, out *printer, exit *exitPolicy) *cobra.Command {
+	ec := &eraseCmd{env: env, prompt: prompt, out: out, exit: exit}
+	cmd := &cobra.Command{
+		Use:   "erase SUBJECT | --replay FILE",
+		Short: "Erase all values of a subject by destroying its keys",
+		Long: `Erase makes every value that was written for SUBJECT permanently unreadable, on
+all members and in all archives and backups. It counts the affected entries and
+asks for confirmation. A protected ledger requires the admin role.
+
+The entries remain, with their keys, sizes, times and writers, so all proofs stay
+valid. Values that were written without a subject are not affected. A later write
+for SUBJECT gets a new key.
+
+--output FILE saves the receipt, which anyone can check with scribe verify
+--proof. With --key, the command succeeds only if that key has signed the receipt.
+
+--replay FILE repeats the erasures and legal holds that scribe subject list --json
+has listed. Run it after you restore a ledger to an earlier time.`,
+		Example: `  scribe put customers/7/address '12 Main St' --subject customer-7
+  scribe erase customer-7 --yes --output receipt.json
+  scribe subject list --json > erasures.ndjson
+  scribe erase --replay erasures.ndjson --yes`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if cmd.Flags().Changed("replay") {
+				return cobra.ExactArgs(0)(cmd, args)
+			}
+			return ec.subject.checkArgs(cmd, args)
+		},
+	}
+	ec.subject.addFlags(cmd)
+	cmd.Flags().BoolVarP(&ec.yes, "yes", "y", false, "do not count the entries or ask for confirmation")
+	cmd.Flags().StringVarP(&ec.output, "output", "o", "", "write the receipt to `FILE`")
+	cmd.Flags().StringVar(&ec.replay, "replay", "", "repeat the erasures and holds listed in `FILE`")
+	ec.trust.addFlags(cmd)
+	for _, flag := range []string{"id", "output", "key"} {
+		cmd.MarkFlagsMutuallyExclusive("replay", flag)
+	}
+	return run.withClient(cmd, ec.run)
+}
+
+func (ec *eraseCmd) run(ctx context.Context, c *client.Client, args []string) error {
+	if len(args) == 0 {
+		return ec.replayList(ctx, c)
+	}
+	subject := ec.subject.parse(args[0])
+	if !ec.yes {
+		if err := ec.confirm(ctx, c, subject, args[0]); err != nil {
+			return err
+		}
+	}
+	if _, err := ec.trust.applyToWrite(ctx, ec.env, ec.exit, c); err != nil {
+		return err
+	}
+	r, err := c.Erase(ctx, subject)
+	if errors.As(err, new(*client.OutcomeUnknownError)) {
+		return fmt.Errorf("%w; it is safe to run the command again", err)
+	} else if err != nil {
+		return err
+	}
+	if err := saveReceipt(r, ec.output); err != nil {
+		return fmt.Errorf("the subject was erased, but its receipt was not saved: %w; run the command again for another", err)
+	}
+	return ec.out.printErasure(r, len(c.Verifiers()) > 0, "erased")
+}
+
+// confirm shows what an erasure affects, and asks whether to continue.
+func (ec *eraseCmd) confirm(ctx context.Context, c *client.Client, subject client.Subject, name string) error {
+	status, err := c.DescribeSubject(ctx, subject)
+	if err != nil {
+		return err
+	}
+	if status.Hold {
+		return errHeld
+	}
+	affected, err := countValues(ctx, c, status.ID)
+	if err != nil {
+		return fmt.Errorf("counting the subject's values: %w", err)
+	}
+	return ec.prompt.confirmChange(false, fmt.Sprintf("permanently erases %s of the subject %s", affected, humanize.Key(name)))
+}
+
+// countValues describes the values of a subject that are not erased yet.
+func countValues(ctx context.Context, c *client.Client, subjectID string) (string, error) {
+	scan, cancel := context.WithTimeout(ctx, maxCountTime)
+	defer cancel()
+	values, keys, bound, example := 0, make(map[string]bool), "", ""
+	for e, err := range c.Entries(scan, client.EntriesOptions{KeysOnly: true, Filter: &client.Filter{SubjectID: subjectID}}) {
+		switch {
+		case err != nil && scan.Err() != nil && ctx.Err() == nil:
+			bound = "at least "
+		case err != nil:
+			return "", err
+		case !e.Erased:
+			values, keys[e.Key], example = values+1, true, e.Key
+		}
+	}
+	text := bound + humanize.Count(values, "value", "values")
+	if len(keys) > 1 {
+		return fmt.Sprintf("%s (under %d keys, such as %s)", text, len(keys), humanize.Key(example)), nil
+	} else if len(keys) == 1 {
+		return fmt.Sprintf("%s (under the key %s)", text, humanize.Key(example)), nil
+	}
+	return text, nil
+}

@@ -1,0 +1,106 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/evidence"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/base/plaintext"
+	"github.com/scribe-ledger/scribe/witness"
+)
+
+// maxReceiptBytes is larger than any receipt of erasure.
+const maxReceiptBytes = 512 << 10
+
+// isErasureReceipt reports whether a file claims to be a receipt of erasure.
+func isErasureReceipt(data []byte) bool {
+	var doc struct{ Format string }
+	return len(data) <= maxReceiptBytes && json.Unmarshal([]byte(plaintext.DecodeDocument(data)), &doc) == nil &&
+		doc.Format == evidence.ReceiptFormat
+}
+
+// verifyReceipt is like verifyEvidence for a receipt of erasure. The argument is the name or the id
+// of the expected subject.
+func (vc *verifyCmd) verifyReceipt(data []byte, keys []string, policy *witness.Policy, args []string) error {
+	if vc.flags.opts.HasValue {
+		return &usageError{"--value cannot be checked against a receipt of erasure"}
+	}
+	var r *client.ErasureReceipt
+	err := vc.checkSignedFile(data, keys, func(keys []string) (_ string, err error) {
+		if r, err = client.CheckErasureReceipt(data, keys...); err != nil {
+			return "", err
+		}
+		if len(args) > 0 && (r.Subject == "" || args[0] != r.Subject) && !strings.EqualFold(args[0], r.SubjectID) {
+			return "", &client.ProofError{Step: "subject", Err: errors.New("the receipt does not name the subject " + humanize.Key(args[0]))}
+		}
+		if policy != nil {
+			err = r.CheckPolicy(policy)
+		}
+		return r.VerifierKey, err
+	})
+	if err != nil {
+		return err
+	}
+	return vc.out.printErasure(r, true, "verified")
+}
+
+// saveReceipt writes a receipt to a file, unless name is empty.
+func saveReceipt(r *client.ErasureReceipt, name string) error {
+	if name == "" {
+		return nil
+	}
+	return writeOutput(name, r.JSON())
+}
+
+// printErasure prints what a receipt states, and a conclusion that starts with verdict. signed
+// indicates that a trusted key has signed the receipt.
+func (pr *printer) printErasure(r *client.ErasureReceipt, signed bool, verdict string) error {
+	time, fingerprint := r.Time().Format(humanize.TimeLayout), client.Fingerprint(r.VerifierKey)
+	if pr.json {
+		return json.NewEncoder(pr.stdout).Encode(struct {
+			Verified      bool            `json:"verified"`
+			Signed        bool            `json:"signed"`
+			Subject       string          `json:"subject,omitempty"`
+			SubjectID     string          `json:"subject_id"`
+			ErasedThrough uint32          `json:"erased_through"`
+			Complete      bool            `json:"complete"`
+			Hold          bool            `json:"hold"`
+			Seq           uint64          `json:"seq"`
+			Time          string          `json:"time"`
+			Origin        string          `json:"origin"`
+			Fingerprint   string          `json:"fingerprint"`
+			Receipt       json.RawMessage `json:"receipt"`
+		}{true, signed, r.Subject, r.SubjectID, r.ErasedThrough, r.Complete, r.Hold, r.Record.Seq, time, r.Checkpoint.Origin,
+			fingerprint, bytes.TrimSpace(r.JSON())})
+	}
+	p := humanize.Printer{W: pr.stdout}
+	if r.Subject != "" {
+		p.Printf("subject      %s\n", humanize.Key(r.Subject))
+	}
+	p.Printf("id           %s\n", r.SubjectID)
+	p.Printf("recorded     entry %d, %s\n", r.Record.Seq, time)
+	if r.Hold {
+		p.Printf("hold         a legal hold prevents further erasure\n")
+	}
+	p.Printf("ledger       %s, %d entries, root %s\n", humanize.Line(r.Checkpoint.Origin), r.Checkpoint.Size, r.Checkpoint.Root)
+	p.Printf("fingerprint  %s\n", fingerprint)
+	state := "were destroyed"
+	if !r.Complete {
+		state = "are to be destroyed, but not yet that this is complete"
+	}
+	p.Printf("%s: the ledger records that the subject's keys through generation %d %s\n", verdict, r.ErasedThrough, state)
+	return p.Err
+}
+
+// errEncryptedValue explains why a file cannot confirm an expected value.
+func errEncryptedValue(e *client.EvidenceRecord) error {
+	if e.Erased {
+		return fmt.Errorf("the value of entry %d was erased, so it cannot be checked or saved", e.Seq)
+	}
+	return fmt.Errorf("entry %d is encrypted, so only evidence with values can confirm its value", e.Seq)
+}

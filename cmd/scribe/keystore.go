@@ -1,0 +1,121 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/vfs"
+)
+
+func newKeyStoreBackupCommand(run *runner, out *printer) *cobra.Command {
+	return run.withClient(&cobra.Command{
+		Use:   "backup FILE",
+		Short: "Back up the key store to a file",
+		Long: `Backup writes the keys of all subjects to FILE, or to standard output for -. They
+are wrapped by the master key, which FILE does not contain. Run it after scribe
+backup, so that it has every key that the ledger's backup needs.
+
+An erasure does not reach FILE. Replace or delete each backup of the key store
+within the time in which you must complete an erasure.`,
+		Example: subjectExample + "  scribe subject backup subject-keys.ndjson",
+		Args:    cobra.ExactArgs(1),
+	}, func(ctx context.Context, c *client.Client, args []string) error {
+		if args[0] == "-" {
+			_, err := c.BackUpKeyStore(ctx, out.stdout)
+			return err
+		}
+		var objects int
+		if err := replaceFile(args[0], func(w io.Writer) (err error) {
+			objects, err = c.BackUpKeyStore(ctx, w)
+			return err
+		}); err != nil {
+			return err
+		}
+		return out.printResult(map[string]int{"objects": objects}, "%s written to %s", humanize.Count(objects, "object", "objects"), args[0])
+	})
+}
+
+// replaceFile is like writeFile for content that is streamed. It writes a pipe or a device in place.
+func replaceFile(name string, write func(io.Writer) error) error {
+	if target, err := filepath.EvalSymlinks(name); err == nil {
+		name = target
+	}
+	if old, err := os.Stat(name); err == nil && !old.Mode().IsRegular() {
+		f, err := os.OpenFile(name, os.O_WRONLY, 0)
+		if err != nil {
+			return err
+		}
+		return errors.Join(write(f), f.Close())
+	}
+	f, err := os.CreateTemp(filepath.Dir(name), filepath.Base(name)+".*.partial")
+	if err != nil {
+		return err
+	}
+	if err = cmp.Or(write(f), f.Sync(), f.Close()); err == nil {
+		err = os.Rename(f.Name(), name)
+	}
+	if err != nil {
+		return errors.Join(err, os.Remove(f.Name()))
+	}
+	return vfs.NewOS().SyncDir(filepath.ToSlash(filepath.Dir(name)))
+}
+
+func newKeyStoreRestoreCommand(run *runner, env *environment, out *printer) *cobra.Command {
+	return run.withClient(&cobra.Command{
+		Use:   "restore FILE",
+		Short: "Restore the key store from a backup",
+		Long: `Restore adds the keys in FILE, or in standard input for -, to the key store of the
+running ledger. It skips the keys that the ledger has erased, and then completes
+every erasure that the ledger or the key store records. The nodes need the master
+key that was current when FILE was written. It is safe to run the command again.`,
+		Example: subjectExample + "  scribe subject backup subject-keys.ndjson\n  scribe subject restore subject-keys.ndjson",
+		Args:    cobra.ExactArgs(1),
+	}, func(ctx context.Context, c *client.Client, args []string) error {
+		r, err := readInterruptibly(env.interrupted, func() (r client.KeyStoreRestore, err error) {
+			err = env.withTextStream(args[0], func(in io.Reader) (err error) {
+				r, err = c.RestoreKeyStore(ctx, in)
+				return err
+			})
+			return r, err
+		})
+		if err != nil {
+			return fmt.Errorf("%s: %w", args[0], err)
+		}
+		if r.Held > 0 {
+			fmt.Fprintf(out.stderr, "scribe: legal holds prevent %s that the key store records; see scribe subject list\n",
+				humanize.Count(r.Held, "erasure", "erasures"))
+		}
+		return out.printResult(r, "%s restored, %d skipped as erased or outdated\nthe key store has %s; %d destroyed, %s added to the ledger",
+			humanize.Count(r.Restored, "object", "objects"), r.Skipped, humanize.Count(r.Live, "live key", "live keys"), r.Destroyed,
+			humanize.Count(r.Recorded, "erasure", "erasures"))
+	})
+}
+
+func newRotateMasterCommand(run *runner, out *printer) *cobra.Command {
+	return run.withClient(&cobra.Command{
+		Use:   "rotate-master",
+		Short: "Wrap the key store with a new master key",
+		Long: `Rotate-master wraps the key store with the first key in the nodes' master key file.
+
+Before you run it, put the new key on the first line of that file on every node,
+keep the old key on the second, and send each node SIGHUP. Afterwards, back up the
+key store and remove the old key. Earlier backups of the key store still need it.`,
+		Example: subjectExample + "  scribe subject rotate-master",
+		Args:    cobra.NoArgs,
+	}, func(ctx context.Context, c *client.Client, _ []string) error {
+		version, err := c.RotateMasterKey(ctx)
+		if err != nil {
+			return err
+		}
+		return out.printResult(map[string]uint32{"version": version}, "the keyring is at version %d", version)
+	})
+}
