@@ -136,6 +136,13 @@
 // [Client.MakeEvidence] returns the records of a key range and a period, with the proof that they
 // are complete. Anyone can verify that file offline with [CheckEvidence], or open its HTML form.
 //
+// # Erasure
+//
+// A write with a subject ([PutOptions].Subject) is encrypted by the node, and [Client.Erase] makes
+// all values of that subject unreadable. A verified read still proves the plaintext and its subject.
+// It accepts "erased" only for a proven record that is encrypted, together with an [ErasureReceipt]
+// that covers it and is consistent with the pin. No proof shows that a subject is not erased.
+//
 // # Bounding the age of a result
 //
 // A ledger with regions signs times. A signed time states that every write acknowledged before that

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -15,6 +16,9 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/vfs"
 )
+
+// maxSweepTime limits the request that ends a restore, which lists the whole key store.
+const maxSweepTime = time.Hour
 
 func newKeyStoreBackupCommand(run *runner, out *printer) *cobra.Command {
 	return run.withClient(&cobra.Command{
@@ -70,7 +74,7 @@ func replaceFile(name string, write func(io.Writer) error) error {
 }
 
 func newKeyStoreRestoreCommand(run *runner, env *environment, out *printer) *cobra.Command {
-	return run.withClient(&cobra.Command{
+	return run.withClientOptions(&cobra.Command{
 		Use:   "restore FILE",
 		Short: "Restore the key store from a backup",
 		Long: `Restore adds the keys in FILE, or in standard input for -, to the key store of the
@@ -79,7 +83,7 @@ every erasure that the ledger or the key store records. The nodes need the maste
 key that was current when FILE was written. It is safe to run the command again.`,
 		Example: subjectExample + "  scribe subject backup subject-keys.ndjson\n  scribe subject restore subject-keys.ndjson",
 		Args:    cobra.ExactArgs(1),
-	}, func(ctx context.Context, c *client.Client, args []string) error {
+	}, client.Options{AttemptTimeout: maxSweepTime}, func(ctx context.Context, c *client.Client, args []string) error {
 		r, err := readInterruptibly(env.interrupted, func() (r client.KeyStoreRestore, err error) {
 			err = env.withTextStream(args[0], func(in io.Reader) (err error) {
 				r, err = c.RestoreKeyStore(ctx, in)
