@@ -134,7 +134,7 @@ func TestSamplePages(t *testing.T) {
 		}
 		t.Run(page, func(t *testing.T) {
 			t.Parallel()
-			s := newSample(t)
+			s := newSample(t, erasureFor(t, blocks)...)
 			s.store = "s3://" + store.Bucket + "/" + page + "/"
 			s.env = append(s.env, "SCRIBE_TIER_S3_ENDPOINT="+store.Endpoint, "SCRIBE_TIER_S3_REGION="+store.Region,
 				"SCRIBE_TIER_S3_ACCESS_KEY_ID="+store.AccessKey, "SCRIBE_TIER_S3_SECRET_ACCESS_KEY="+store.SecretKey)

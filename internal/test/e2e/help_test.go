@@ -136,7 +136,7 @@ func TestHelpExamples(t *testing.T) {
 		ran, all = ran+own+1, all+len(examples)
 		ready := func(t *testing.T) *sample {
 			t.Parallel()
-			s := newSample(t)
+			s := newSample(t, erasureFor(t, examples[:own+1])...)
 			s.prepare(command)
 			for _, line := range examples[:own] {
 				s.mustRun(line)

@@ -38,6 +38,18 @@ func newSample(t testing.TB, nodeEnv ...string) *sample {
 	return s
 }
 
+// erasureFor returns the environment of a node on which commands can use subjects, if they do.
+func erasureFor(t testing.TB, commands any) []string {
+	if !strings.Contains(strings.ToLower(fmt.Sprint(commands)), "subject") {
+		return nil
+	}
+	master := filepath.Join(t.TempDir(), "master.key")
+	if err := os.WriteFile(master, []byte(strings.Repeat("A", 43)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return []string{"SCRIBE_ERASURE_MASTER_KEY_FILE=" + master}
+}
+
 // rewrite replaces the addresses, buckets and system paths in an example with the test's own. Any
 // remaining foreign URL fails the test.
 func (s *sample) rewrite(line string) string {

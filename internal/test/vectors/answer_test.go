@@ -29,7 +29,7 @@ func (l *ledger) appendIndexEntry(op tlog.Op, key, value []byte) *entry {
 }
 
 func (e *entry) isIndexEntry() bool {
-	return e.Principal == system.IndexPrincipal && system.IsKey(e.Key)
+	return system.IsPrincipal(e.Principal) && system.IsKey(e.Key)
 }
 
 func (l *ledger) fence() *ledger {
