@@ -261,13 +261,13 @@ func (az *authorization) checkWritable(key []byte) error {
 		return forbidden("only the ledger itself can write under the reserved prefix " + az.keys.Prefix())
 	}
 	if az.isIndexKey(key) {
-		return forbidden("the keys that start with 12 bytes 0xFF are reserved for indexes")
+		return forbidden("the keys that start with 12 bytes 0xFF are reserved for indexes and subjects")
 	}
 	return az.checkKey(key)
 }
 
-// isIndexKey reports whether key belongs to the indexes. No prefix of an access key covers such a
-// key, because prefixes are UTF-8.
+// isIndexKey reports whether key is that of a system entry. No prefix of an access key covers such a
+// key, because prefixes are UTF-8. The first subject also creates the table of indexes.
 func (az *authorization) isIndexKey(key []byte) bool {
 	return system.IsKey(key) && az.backend.Indexes() != nil
 }

@@ -1,14 +1,18 @@
 package httpapi
 
 import (
+	"encoding/base64"
 	"errors"
 	"fmt"
+	"net/http"
+	"strconv"
 
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/internal/server/feed"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/merkle"
 )
 
 // The number of entries whose keys are read ahead grows with each miss, within these bounds.
@@ -160,4 +164,32 @@ func (d *decrypter) readAhead(rest *feed.Walk, filter *listFilter) {
 	}
 	rest.Close()
 	d.prefetch(ids)
+}
+
+// decryptVersion returns a copy of e with the plaintext and its content type, and adds the headers
+// with which a client verifies them.
+func decryptVersion(c *call, e *ledger.Entry) (*ledger.Entry, error) {
+	if size := int(e.ValueSize); size > smallBytes {
+		if err := c.resp.reserveUnsent(2 * size); err != nil {
+			return nil, err
+		}
+		defer c.resp.unsent.Shrink(int64(size)) // the ciphertext
+	}
+	v, err := c.subjects.decrypt(e)
+	if err != nil {
+		return nil, err
+	}
+	id := v.Key.Subject.String()
+	if v.isErased {
+		return nil, &problem{status: http.StatusGone, code: codeErased, hasSeq: true, seq: e.Seq, subjectID: id,
+			detail: "the value of entry " + strconv.FormatUint(e.Seq, 10) + " was erased; the receipt is at /v1/proof/erasure/" + id}
+	}
+	head := &c.resp.head
+	head.add(subjectHeader, v.Subject)
+	head.add(subjectIDHeader, id)
+	head.buf = base64.StdEncoding.AppendEncode(head.buf, v.Salt[:])
+	head.endValue("X-Scribe-Salt")
+	plain := *e
+	plain.Value, plain.ContentType, plain.ValueHash, c.resp.isDecrypted = v.Value, v.ContentType, merkle.Hash{}, true
+	return &plain, nil
 }

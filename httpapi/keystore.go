@@ -24,7 +24,7 @@ const (
 
 // beginKeyStoreAction returns the subject keys, after recording the request in the audit trail.
 func (h subjectHandler) beginKeyStoreAction(c *call, action string) (*subject.Keys, error) {
-	keys, err := h.writableKeys()
+	keys, err := h.writableKeys(c)
 	if err != nil {
 		return nil, err
 	}

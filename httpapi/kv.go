@@ -266,6 +266,11 @@ func (h kvHandler) commitCommand(c *call, cmd *ledger.Command) (ledger.Receipt, 
 	if cmd.Retention, err = h.opt.keyRetention(c.req.Header); err != nil {
 		return ledger.Receipt{}, err
 	}
+	if len(cmd.Ops) > maxKeysPerTimeout {
+		if err := prepareKeys(c.req.Context(), h.backend, h.opt.RequestTimeout, cmd); err != nil {
+			return ledger.Receipt{}, err
+		}
+	}
 	c.auth.setPrincipal(cmd)
 	return h.backend.Write(c.req.deadlineContext(), cmd)
 }

@@ -205,7 +205,7 @@ func (b *bodyBuffer) emitChunk(n, ops int) error {
 func (s *writeStream) admitOp(op *ledger.WriteOp, limits request.Limits) error {
 	request.SetDefaultSubject(op, s.subject)
 	err := cmp.Or(limits.Check(op), s.c.auth.checkWritable(op.Key))
-	if err == nil && op.Subject != "" {
+	if _, isMember := s.h.backend.(ledgerOwner); err == nil && op.Subject != "" && isMember {
 		_, err = subjectKeys(s.h.backend)
 	}
 	return err

@@ -34,6 +34,9 @@ func newStreamCommands(reg prometheus.Registerer) *streamCommands {
 // them was attempted.
 func (s *writeStream) writeAll(commands []*ledger.Command) ([]ledger.Result, error) {
 	c, all, n := s.c, s.h.commands, len(commands)
+	if err := prepareKeys(s.intake, s.h.backend, s.h.opt.RequestTimeout, commands...); err != nil {
+		return nil, err
+	}
 	ctx, cancel := context.WithTimeout(s.intake, s.h.opt.RequestTimeout)
 	defer cancel()
 	if all.capacity.Acquire(ctx, int64(n)) != nil {

@@ -18,10 +18,13 @@ type statusJSON struct {
 }
 
 // writableKeys returns the subject keys for an administrative request.
-func (h subjectHandler) writableKeys() (*subject.Keys, error) {
+func (h subjectHandler) writableKeys(c *call) (*subject.Keys, error) {
 	if _, isArchive := h.backend.(Archive); isArchive {
 		return nil, &nodeapi.Unavailable{Reason: nodeapi.ReadOnly,
 			Detail: "this server reads from an archive and cannot manage subjects or their keys; ask a member of the cluster"}
+	}
+	if err := c.read.checkAvailable(); err != nil {
+		return nil, err
 	}
 	return subjectKeys(h.backend)
 }
@@ -35,7 +38,7 @@ func (h subjectHandler) serveAction(c *call, isReplay bool, act subjectAction) e
 	if err != nil {
 		return err
 	}
-	keys, err := h.writableKeys()
+	keys, err := h.writableKeys(c)
 	if err != nil {
 		return err
 	}

@@ -133,3 +133,23 @@ func TestErasedKeyStaysLive(t *testing.T) {
 	c.want(200, "DELETE /v1/kv/gone")
 	c.want(404, "GET /v1/kv/gone")
 }
+
+// TestManyNewSubjects checks that a write whose keys are created in steps creates each once.
+func TestManyNewSubjects(t *testing.T) {
+	c := startNode(t)
+	const subjects = 2*256 + 1
+	for i, route := range []string{"batch", "stream"} {
+		var ops []byte
+		for n := range subjects {
+			ops = fmt.Appendf(ops, "\x04\x01k\x01v\x04%d%03d", i, n)
+		}
+		c.isStoreDown.Store(true)
+		c.want([]int{503, 200}[i], "POST /v1/"+route+" "+string(ops), sendsBinary).has("key_store_unavailable").lacks(`"seq"`)
+		c.isStoreDown.Store(false)
+		c.want([]int{201, 200}[i], "POST /v1/"+route+" "+string(ops), sendsBinary).lacks("code")
+	}
+	c.want(200, "GET /v1/admin/keystore/backup").has(fmt.Sprintf(`{"objects":%d}`, 1+2*subjects))
+	if n := len(c.list("GET /v1/history/k?values=1&limit=2000")); n != 2*subjects {
+		t.Errorf("the key has %d versions", n)
+	}
+}

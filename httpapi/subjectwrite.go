@@ -1,13 +1,13 @@
 package httpapi
 
 import (
-	"encoding/base64"
+	"context"
 	"net/http"
-	"strconv"
+	"slices"
+	"time"
 
 	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -64,30 +64,35 @@ func setDefaultSubject(b *request.Batch, name string, limits request.Limits) err
 	return nil
 }
 
-// decryptVersion returns a copy of e with the plaintext and its content type, and adds the headers
-// with which a client verifies them.
-func decryptVersion(c *call, e *ledger.Entry) (*ledger.Entry, error) {
-	if size := int(e.ValueSize); size > smallBytes {
-		if err := c.resp.reserveUnsent(2 * size); err != nil {
-			return nil, err
+// maxKeysPerTimeout is the number of subjects whose keys a write must be able to create within
+// Options.RequestTimeout.
+const maxKeysPerTimeout = 256
+
+// prepareKeys creates or reads the keys of a write with many subjects, and leaves them in the cache.
+// Each step has its own timeout, because a bulk load of new subjects would exceed that of the write.
+// Nothing was written if it fails.
+func prepareKeys(ctx context.Context, backend any, timeout time.Duration, cmds ...*ledger.Command) error {
+	var names []string
+	for _, cmd := range cmds {
+		for i := range cmd.Ops {
+			if name := cmd.Ops[i].Subject; name != "" && (names == nil || name != names[len(names)-1]) {
+				names = append(names, name)
+			}
 		}
-		defer c.resp.unsent.Shrink(int64(size)) // the ciphertext
 	}
-	v, err := c.subjects.decrypt(e)
+	if len(names) <= maxKeysPerTimeout {
+		return nil
+	}
+	keys, err := subjectKeys(backend)
 	if err != nil {
-		return nil, err
+		return nil // the write reports why
 	}
-	id := v.Key.Subject.String()
-	if v.isErased {
-		return nil, &problem{status: http.StatusGone, code: codeErased, hasSeq: true, seq: e.Seq, subjectID: id,
-			detail: "the value of entry " + strconv.FormatUint(e.Seq, 10) + " was erased; the receipt is at /v1/proof/erasure/" + id}
+	for step := range slices.Chunk(names[maxKeysPerTimeout:], maxKeysPerTimeout) {
+		wait, cancel := context.WithTimeout(ctx, timeout)
+		_, _, err := keys.ForWrite(wait, step)
+		if cancel(); err != nil {
+			return classifyError(err, false)
+		}
 	}
-	head := &c.resp.head
-	head.add(subjectHeader, v.Subject)
-	head.add(subjectIDHeader, id)
-	head.buf = base64.StdEncoding.AppendEncode(head.buf, v.Salt[:])
-	head.endValue("X-Scribe-Salt")
-	plain := *e
-	plain.Value, plain.ContentType, plain.ValueHash, c.resp.isDecrypted = v.Value, v.ContentType, merkle.Hash{}, true
-	return &plain, nil
+	return nil
 }
