@@ -112,7 +112,7 @@ var layers = []map[string]string{
 			segfile tier tlog vfs`,
 		"internal/admin/bulk":     "access client erasure system tlog",
 		"internal/admin/failback": "client identity merkle raft recovery",
-		"internal/admin/fsck": `access archive bootstrap command discovery identity index ledger
+		"internal/admin/fsck": `access archive bootstrap command discovery erasure identity index ledger
 			manifest merkle objstore raft signer sstable tlog vfs wal`,
 		"internal/admin/inspect": `access archive bootstrap command humanize identity ledger
 			manifest objstore raft sstable tlog vfs wal`,
@@ -135,7 +135,7 @@ var layers = []map[string]string{
 		"cmd/scribe": `access archive audit backup bootstrap bulk certs client
 			config diag doctor erasure evidence failback fsck httpapi httpserver humanize identity index inspect merkle objopen
 			objstore plaintext position readonly reconcile recovery reload segfile sign sstable tlog trust vfs
-			witness`,
+			wiring witness`,
 		"cmd/scribe-cluster": "certs client config signer",
 		"cmd/scribe-demo":    "client",
 		"cmd/scribe-node": `access archive bootstrap certs client clock
@@ -226,9 +226,10 @@ func TestFileAccessGoesThroughVFS(t *testing.T) {
 		"cmd", "client", "httpapi", "internal/admin", "internal/security/certs",
 		"internal/base/reload", "internal/storage/objopen", "internal/storage/readonly",
 		"internal/cluster/discovery/finder_udp.go", "internal/cluster/discovery/sockopt_unix.go",
-		"embedded/open.go",                  // reads the memory limit
-		"internal/server/wiring/signing.go", // corrects the mode of the key file
-		"internal/server/admission/idle.go", // a pipe that only wakes the network poller
+		"embedded/open.go",                   // reads the memory limit
+		"internal/server/wiring/signing.go",  // corrects the mode of the key file
+		"internal/server/wiring/keystore.go", // reads the master key file, which may be a pipe
+		"internal/server/admission/idle.go",  // a pipe that only wakes the network poller
 	}
 	for _, f := range sourceFiles(t) {
 		if !f.isTest && !isUnder(f.name, exempt) {

@@ -28,7 +28,7 @@ const signingSetting = "signing"
 // harmlessNames may be in a directory without a ledger. They are left by an interrupted first start,
 // by a file system, or by tools that keep empty directories.
 var harmlessNames = []string{
-	identity.LockName, identity.FileName + ".tmp", identity.LogDir, "cache", "cold",
+	identity.LockName, identity.FileName + ".tmp", identity.LogDir, "cache", "cold", config.KeyStoreName,
 	"lost+found", ".DS_Store", ".gitignore", ".gitkeep", ".keep",
 }
 

@@ -37,10 +37,12 @@ type localLedger struct {
 
 // startLedger opens the node of self, the ledger's only member, and returns once it can serve
 // verified reads. The node keeps its recorded addresses, but does not listen on them.
-func startLedger(fsys vfs.FS, c config.Config, self raft.Member, logger *slog.Logger) (_ *localLedger, err error) {
+func startLedger(fsys vfs.FS, c config.Config, self raft.Member, keys *wiring.KeyStore, logger *slog.Logger,
+) (_ *localLedger, err error) {
 	l := &localLedger{closing: make(chan struct{})}
 	opts := wiring.NodeOptions(fsys, c)
 	opts.NodeID, opts.RaftAddr, opts.HTTPAddr, opts.Logger = self.ID, self.RaftAddr, self.HTTPAddr, logger
+	opts.KeyStore = keys.Options()
 	if opts.Signing, err = wiring.PrepareSigning(fsys, c, logger); err != nil {
 		return nil, err
 	}

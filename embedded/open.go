@@ -12,6 +12,8 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/server/config"
+	"github.com/scribe-ledger/scribe/internal/server/wiring"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -78,7 +80,12 @@ func open(fsys vfs.FS, dir string, opts []Option, adjust func(*config.Config)) (
 	if err != nil {
 		return nil, err
 	}
-	l, err := startLedger(fsys, c, self, s.logger)
+	c.Erasure.MasterKeyFile = s.masterKeyFile
+	keys, err := openKeyStore(fsys, c)
+	if err != nil {
+		return nil, err
+	}
+	l, err := startLedger(fsys, c, self, keys, s.logger)
 	if err != nil {
 		return nil, err
 	}
@@ -87,6 +94,18 @@ func open(fsys vfs.FS, dir string, opts []Option, adjust func(*config.Config)) (
 		return nil, errors.Join(fmt.Errorf("data directory %s: %w", dir, err), l.close())
 	}
 	return connected, nil
+}
+
+// openKeyStore returns the key store in the data directory, or nil without a master key file.
+func openKeyStore(fsys vfs.FS, c config.Config) (*wiring.KeyStore, error) {
+	if c.Erasure.MasterKeyFile == "" {
+		return nil, nil
+	}
+	keys, err := wiring.NewKeyStore(c.Erasure, nil) // an invalid file must leave the directory unchanged
+	if err == nil {
+		keys.Objects, err = objstore.NewDir(fsys, c.KeyStore().Dir, objstore.DirOptions{})
+	}
+	return keys, err
 }
 
 // connect returns a client that has verified the ledger's checkpoint.

@@ -15,11 +15,12 @@ type Option func(*settings) error
 
 // settings is the result of the options.
 type settings struct {
-	logger    *slog.Logger
-	accessKey string
-	stateFile string
-	verifiers []string
-	isPinned  bool // verifiers or stateFile identify an existing ledger
+	logger        *slog.Logger
+	accessKey     string
+	stateFile     string
+	masterKeyFile string
+	verifiers     []string
+	isPinned      bool // verifiers or stateFile identify an existing ledger
 }
 
 func newSettings(opts []Option) (settings, error) {
@@ -83,6 +84,19 @@ func WithStateFile(name string) Option {
 func WithAccessKey(key string) Option {
 	return func(s *settings) error {
 		s.accessKey = key
+		return nil
+	}
+}
+
+// WithMasterKeyFile allows writes with a subject, whose values can be erased. The file holds 32 random
+// bytes in base64. The keys of subjects are stored in the folder subject-keys of the data directory,
+// and cannot be used without the file. Keep it outside that directory.
+func WithMasterKeyFile(name string) Option {
+	return func(s *settings) error {
+		if name == "" {
+			return errors.New("WithMasterKeyFile needs a file name")
+		}
+		s.masterKeyFile = name
 		return nil
 	}
 }

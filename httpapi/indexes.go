@@ -36,6 +36,7 @@ type indexCountsJSON struct {
 		MissingField uint64 `json:"missing_field"`
 		WrongType    uint64 `json:"wrong_type"`
 		TooLong      uint64 `json:"too_long"`
+		Encrypted    uint64 `json:"encrypted,omitempty"`
 	} `json:"skipped"`
 }
 
@@ -55,6 +56,7 @@ func describeIndex(x *index.Index, withCounts bool) indexJSON {
 		s := &out.Skipped
 		s.NotJSON, s.MissingField = x.Outcomes[index.NotJSON], x.Outcomes[index.MissingField]
 		s.WrongType, s.TooLong = x.Outcomes[index.WrongType], x.Outcomes[index.TooLong]
+		s.Encrypted = x.Outcomes[index.Encrypted]
 	}
 	return out
 }

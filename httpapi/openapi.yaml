@@ -1924,6 +1924,7 @@ components:
         missing_field: {type: integer, format: int64, minimum: 0}
         wrong_type: {type: integer, format: int64, minimum: 0}
         too_long: {type: integer, format: int64, minimum: 0}
+        encrypted: {type: integer, format: int64, minimum: 1, description: Versions with a subject. Omitted if there are none.}
     FieldIndexes:
       type: object
       required: [indexes]

@@ -1,8 +1,6 @@
 package main
 
 import (
-	"fmt"
-	"io"
 	"os"
 
 	"github.com/scribe-ledger/scribe/internal/base/diag"
@@ -11,9 +9,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/wiring"
 	"github.com/scribe-ledger/scribe/internal/storage/objopen"
 )
-
-// maxMasterKeyFileBytes limits erasure.master_key_file. It fits over a thousand keys.
-const maxMasterKeyFileBytes = 64 << 10
 
 // openKeyStore opens the configured key store without contacting it, or returns nil if there is none.
 func openKeyStore(c config.Config) (*wiring.KeyStore, error) {
@@ -24,21 +19,7 @@ func openKeyStore(c config.Config) (*wiring.KeyStore, error) {
 	if err != nil {
 		return nil, &config.Error{Source: "configuration", Key: "erasure." + c.Erasure.Backend, Problem: err.Error()}
 	}
-	return wiring.NewKeyStore(c.Erasure, objects, readMasterKeyFile)
-}
-
-// readMasterKeyFile reads a file or a pipe.
-func readMasterKeyFile(name string) ([]byte, error) {
-	f, err := os.Open(name)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	content, err := io.ReadAll(io.LimitReader(f, maxMasterKeyFileBytes+1))
-	if len(content) > maxMasterKeyFileBytes {
-		return nil, fmt.Errorf("%s has more than %d bytes", name, maxMasterKeyFileBytes)
-	}
-	return content, err
+	return wiring.NewKeyStore(c.Erasure, objects)
 }
 
 // checkKeyStore validates the erasure settings. It does not consume a master key from a pipe.

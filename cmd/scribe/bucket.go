@@ -7,6 +7,7 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/internal/server/httpserver"
+	"github.com/scribe-ledger/scribe/internal/server/wiring"
 	"github.com/scribe-ledger/scribe/internal/storage/readonly"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
@@ -20,12 +21,14 @@ With --bucket URL, the command reads the latest publication in the ledger's
 archive, checked against its checkpoint, and needs no server. The endpoint and
 credentials of the object store are configured as for a node: by
 SCRIBE_TIER_S3_ENDPOINT, SCRIBE_TIER_S3_PATH_STYLE and related variables, by the
-file named in SCRIBE_CONFIG, or by the AWS SDK's default chain.`
+file named in SCRIBE_CONFIG, or by the AWS SDK's default chain. Values with a
+subject need the erasure settings too, such as SCRIBE_ERASURE_MASTER_KEY_FILE
+and SCRIBE_ERASURE_DIR.`
 
 // withArchive opens an archive and calls do with a client for it. The client uses HTTP over an
 // in-memory pipe, so the responses and the client's checks are the same as with a server.
-func withArchive(ctx context.Context, store objstore.Store, do func(*client.Client) error) error {
-	a, err := readonly.Open(ctx, store, readonly.Options{Interval: -1, Open: true})
+func withArchive(ctx context.Context, store objstore.Store, keys *wiring.KeyStore, do func(*client.Client) error) error {
+	a, err := readonly.Open(ctx, store, readonly.Options{Interval: -1, Open: true, KeyStore: keys.Options()})
 	if err != nil {
 		return err
 	}

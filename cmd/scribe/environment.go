@@ -10,6 +10,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/scribe-ledger/scribe/internal/server/config"
+	"github.com/scribe-ledger/scribe/internal/server/wiring"
 	"github.com/scribe-ledger/scribe/internal/storage/objopen"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -87,6 +88,20 @@ func (env *environment) openBucket(url string) (objstore.Store, error) {
 		return nil, &usageError{err.Error()}
 	}
 	return objopen.Store(c.Tier, objopen.Options{Existing: true})
+}
+
+// openKeyStore opens the key store for reading the archive at url, or returns nil if the node
+// settings in the environment have none.
+func (env *environment) openKeyStore(url string) (*wiring.KeyStore, error) {
+	c, err := config.Load([]string{"--read-only", "--bucket", url}, env.environ, os.ReadFile)
+	if err != nil || c.Erasure.MasterKeyFile == "" {
+		return nil, err
+	}
+	objects, err := objopen.Store(c.KeyStore(), objopen.Options{AwaitDir: true})
+	if err != nil {
+		return nil, err
+	}
+	return wiring.NewKeyStore(c.Erasure, objects)
 }
 
 // openOrCreateBucket is like openBucket, but the store does not have to exist yet.

@@ -150,5 +150,6 @@ func describeSkipped(n *client.IndexCounts) string {
 	add(n.Skipped.MissingField, "with a missing field")
 	add(n.Skipped.WrongType, "with a field of another type")
 	add(n.Skipped.TooLong, "too long")
+	add(n.Skipped.Encrypted, "encrypted")
 	return strings.Join(causes, ", ")
 }

@@ -59,7 +59,10 @@ func (rn *runner) withClientOrArchive(cmd *cobra.Command, body func(ctx context.
 		if err != nil {
 			return err
 		}
-		err = withArchive(cmd.Context(), store, func(c *client.Client) error { return body(cmd.Context(), c, args) })
+		keys, err := rn.env.openKeyStore(*bucket)
+		if err == nil {
+			err = withArchive(cmd.Context(), store, keys, func(c *client.Client) error { return body(cmd.Context(), c, args) })
+		}
 		return errors.Join(err, objopen.Close(store))
 	}
 	return cmd

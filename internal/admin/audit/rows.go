@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/sstable"
@@ -105,7 +106,7 @@ func (t *rowTally) add(e *sstable.Entry) {
 }
 
 func (t *rowTally) addDocument(e *sstable.Entry) {
-	value := index.Value{Bytes: e.Value}
+	value := index.Value{Bytes: e.Value, IsEncrypted: erasure.IsEnvelope(e.ContentType)}
 	for i := range t.known.Indexes {
 		x := &t.known.Indexes[i]
 		if !x.Covers(e.Key) || x.Dropped != nil && e.Seq > *x.Dropped {

@@ -11,6 +11,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/discovery"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/signer"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -30,7 +31,7 @@ func (c *checker) checkDirectory() error {
 	for _, name := range names {
 		switch name {
 		case manifestName, identityName, lockName, installName, rebuildName, keysName, committedName, storeName, logDir, segmentDir,
-			incomingDir, coldDir, cacheDir, discovery.StateName, signer.KeyFileName, signer.SourcesFileName:
+			incomingDir, coldDir, cacheDir, keyStoreDir, discovery.StateName, signer.KeyFileName, signer.SourcesFileName:
 		case identity.TailDir, identity.FormerDir, identity.AdminKeyName, identity.LocationName:
 		case identity.FailbackName:
 			c.addNotice(KindIdentity, c.path(name), "start the node to finish it", "a failback was interrupted, so files may be missing")
@@ -170,6 +171,9 @@ func (c *checker) checkOpaque(file string) {
 	}
 	if _, err := index.DecodeTable(c.state.Setting(index.Setting)); err != nil {
 		c.addCorruption(KindManifest, file, 0, "the indexes", remedyManifest, "%v", err)
+	}
+	if _, err := erasure.DecodeState(c.state.Setting(erasure.Setting)); err != nil {
+		c.addCorruption(KindManifest, file, 0, "the state of erasure", remedyManifest, "%v", err)
 	}
 	if c.state.TreeSize == 0 {
 		return

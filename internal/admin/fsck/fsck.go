@@ -46,8 +46,9 @@ const (
 	segmentDir    = identity.SegmentDir
 	incomingDir   = "incoming"
 	damagedDir    = "damaged"
-	coldDir       = "cold"  // the default object store of a single node
-	cacheDir      = "cache" // cached ranges of objects
+	coldDir       = "cold"         // the default object store of a single node
+	cacheDir      = "cache"        // cached ranges of objects
+	keyStoreDir   = "subject-keys" // the default key store of a single node
 	segmentSuffix = ".seg"
 	metaSuffix    = ".meta"
 	maxNoteBytes  = 64 << 10

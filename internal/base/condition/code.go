@@ -46,6 +46,12 @@ const (
 	SweepHeld        Code = "sweep_held"       // unreferenced objects are kept for absent members
 )
 
+// Conditions of the key store, which holds the keys of subjects.
+const (
+	ErasurePending      Code = "erasure_pending" // an erasure is ordered, but its keys cannot be destroyed
+	KeyStoreUnavailable Code = "key_store_unavailable"
+)
+
 // Conditions of signing, TLS and auditing.
 const (
 	NotSigned           Code = "not_signed"

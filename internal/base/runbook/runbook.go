@@ -19,6 +19,7 @@ const (
 	DamagedDisk      Heading = "A damaged disk"
 	StoreAway        Heading = "The store is away"
 	SweepHeld        Heading = "The sweep is held"
+	KeyStore         Heading = "The key store cannot be used"
 	DisksEmpty       Heading = "The disks are empty"
 	Restore          Heading = "A restore elsewhere"
 	MemberDown       Heading = "A member is down"
@@ -83,6 +84,8 @@ func For(code condition.Code) Heading {
 		return StoreAway
 	case condition.SweepHeld:
 		return SweepHeld
+	case condition.ErasurePending, condition.KeyStoreUnavailable:
+		return KeyStore
 	case condition.StoreIsBackup:
 		return Restore
 	case condition.NotSigned:

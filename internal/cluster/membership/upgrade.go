@@ -141,7 +141,7 @@ func featureOf(level uint16) string {
 	case identity.LevelRegions:
 		return "regions of members"
 	case identity.LevelProofs:
-		return "checks in batches, visible batches, lasting idempotency keys, indexes, faster proofs, neighbor proofs for access keys with prefixes, and the role maintainer"
+		return "checks in batches, visible batches, lasting idempotency keys, indexes, erasure, faster proofs, neighbor proofs for access keys with prefixes, and the role maintainer"
 	}
 	return unknownFeature
 }

@@ -344,6 +344,8 @@ func (cc *confChanger) advanceMembership(c *confChange, st *raft.Status) (finish
 		return false, nil
 	case target.Equal(st.Members):
 		return cc.confirmOutcome(c, st, nil)
+	case c.Op == membership.Join && cc.opts.KeyStore != nil && cc.opts.KeyStore.IsPrivate && cc.ledger.Erasure().Revision > 0:
+		return true, errJoinPrivateKeyStore
 	case c.Op == membership.Join:
 		// A new cluster first records its voters' regions, which decide who may fail over.
 		if cc.opts.Region != "" && cc.raft.ticks-c.queuedAt < uint64(3*cc.opts.ElectionTicks) && hasVoterWithoutRegion(st.Members) {

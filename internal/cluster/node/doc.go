@@ -59,6 +59,8 @@
 //   - The tier daemon (TierStep) decides which segments to upload, evict and download. It runs each
 //     task in its own goroutine and limits their number.
 //   - The scrubber (ScrubStep) verifies copies of segments and schedules repairs.
+//   - The eraser completes pending erasures and sweeps the key store, if there is one. It has no
+//     step for manual mode.
 //
 // The core's limits bound the queues between these goroutines: MaxUncommittedBytes for the log
 // writer, and MaxApplyingBytes for the apply loop. Input from clients and peers waits in the inbox,

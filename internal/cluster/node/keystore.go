@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"github.com/scribe-ledger/scribe/internal/security/subject"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
@@ -27,8 +28,14 @@ const (
 	checkTimeout = 12 * time.Second
 )
 
-var errPrivateKeyStore = errors.New("it is in this node's data directory, which other members cannot reach; " +
-	"move it to a shared folder or a bucket, and set erasure.dir or erasure.s3 on every member")
+const shareKeyStore = "move it to a shared folder or a bucket, and set erasure.dir or erasure.s3 on every member"
+
+var (
+	errPrivateKeyStore = errors.New("it is in this node's data directory, which other members cannot reach; " + shareKeyStore)
+
+	errJoinPrivateKeyStore = &nodeapi.ChangeError{Problem: nodeapi.Conflict,
+		Reason: "the key store is in the leader's data directory, which a new member cannot reach; " + shareKeyStore}
+)
 
 // keyStoreChecker verifies that keys are safe in the key store: it can destroy them, and they survive
 // the loss of this node. It is safe for concurrent use.

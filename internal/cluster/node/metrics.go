@@ -25,6 +25,7 @@ type metrics struct {
 	regionTransfers  prometheus.Counter
 	diskRejections   prometheus.Counter
 	backfillFailures prometheus.Counter
+	erasureFailures  prometheus.Counter
 }
 
 func newMetrics() *metrics {
@@ -53,6 +54,8 @@ func newMetrics() *metrics {
 		"Attempts to index existing documents that failed on this node as the leader. They are retried.")
 	m.replaced = counter("scribe_members_replaced_total",
 		"Removals of dead members that this node proposed because of cluster.replace_after.")
+	m.erasureFailures = counter("scribe_erasure_failures_total",
+		"Attempts to complete an erasure or to sweep the key store that failed on this node, as leader.")
 	m.regionTransfers = counter("scribe_region_transfers_total",
 		"Leadership transfers that this node started because of regions.preferred.")
 	return m
@@ -93,6 +96,15 @@ func (n *Node) registerMetrics() {
 			}
 			return entries
 		})
+	gauge("scribe_erasure_pending", "Erasures that are ordered, but whose keys are not known to be destroyed.", func() float64 {
+		return float64(len(n.ledger.Erasure().Pending))
+	})
+	gauge("scribe_erasure_cached_subjects", "Subjects whose keys are in this node's memory.", func() float64 {
+		if n.subjects == nil {
+			return 0
+		}
+		return float64(n.subjects.Cached())
+	})
 	gauge("scribe_node_term", "Current Raft term.", func() float64 { return float64(n.status.Load().Term) })
 	gauge("scribe_node_relay",
 		"ID of the member that relays entries to this node, or 0 if the leader sends them directly.",

@@ -99,6 +99,7 @@ type Node struct {
 	writer     *logWriter
 	applier    *applier
 	backfiller *backfiller
+	eraser     *eraser
 	cleaner    *logCleaner
 }
 

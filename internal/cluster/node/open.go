@@ -233,6 +233,7 @@ func (n *Node) startLoops() {
 	})
 	l.goroutines.Go(func() { l.runSteps(n.ScrubStep, n.scrubber.Woken(), n.scrubber.Wait) })
 	l.goroutines.Go(func() { l.runSteps(n.BackfillStep, n.backfiller.wakeup, n.backfiller.pause) })
+	n.eraser.start()
 	l.goroutines.Go(n.loop.run)
 	l.goroutines.Go(n.writer.run)
 	l.goroutines.Go(n.applier.run)

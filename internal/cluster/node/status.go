@@ -52,6 +52,7 @@ type statusReporter struct {
 	admission    *admission
 	peers        *peerTracker
 	leaderStatus *leaderStatusExchange
+	eraser       *eraser
 }
 
 // nodeStatus implements [Node.Status].
@@ -77,7 +78,7 @@ func (r *statusReporter) nodeStatus() nodeapi.Status {
 	}
 	out.Failover, out.Fenced = r.failover.Failover(), r.fencingFailover(st)
 	out.EarlierFailovers, out.Moved, out.Returned = r.failover.EarlierFailovers(), r.failover.Moved(), r.failover.Returned()
-	fault, writesFault, warning := r.health.fault(), r.admission.writesFault(), r.admission.warning()
+	fault, writesFault, warning := r.health.fault(), r.admission.writesFault(), cmp.Or(r.admission.warning(), r.eraser.warning())
 	out.FaultCode, out.Fault = fault.Code, fault.Message
 	out.WritesFaultCode, out.WritesFault = writesFault.Code, writesFault.Message
 	out.WarningCode, out.Warning = warning.Code, warning.Message

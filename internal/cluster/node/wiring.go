@@ -98,6 +98,10 @@ func (n *Node) createComponents() {
 	n.indexChanger = &indexChanger{
 		opts: &n.opts, ledger: n.ledger, submitter: n.submitter, reads: n.reads, keys: n.keyChanger,
 	}
+	n.eraser = &eraser{
+		opts: &n.opts, ledger: n.ledger, status: &n.status, metrics: n.metrics, lifecycle: n.lifecycle,
+		keys: n.subjects,
+	}
 
 	// The view of the cluster.
 	n.keyHolders = &keyHolders{
@@ -116,7 +120,7 @@ func (n *Node) createComponents() {
 		opts: &n.opts, log: n.log, ledger: n.ledger, status: &n.status, applied: &n.applied,
 		detector: &n.detector, copier: n.copier, tier: n.tier, failover: n.failover,
 		regions: n.regions, net: n.net, clock: n.clock, identity: n.identity, health: n.health,
-		admission: n.admission, peers: n.peers, leaderStatus: n.leaderStatus,
+		admission: n.admission, peers: n.peers, leaderStatus: n.leaderStatus, eraser: n.eraser,
 	}
 
 	// The goroutines.

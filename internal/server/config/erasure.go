@@ -60,9 +60,6 @@ func (l *loader) checkErasure() error {
 		return l.conflictError("requires erasure.master_key_file", "erasure.dir", "erasure.s3.bucket", "erasure.backend")
 	case e.Backend == "dir" && e.S3.Bucket != "":
 		return l.conflictError(`requires erasure.backend = "s3"`, "erasure.s3.bucket")
-	case e.IsPrivate() && l.c.Archive.ReadOnly:
-		return l.conflictError("a read-only node has no key store of its own; set erasure.dir or erasure.s3 to that of the ledger",
-			"erasure.master_key_file")
 	case e.Backend == "s3":
 		if err := l.checkS3("erasure", e.Backend, &e.S3); err != nil {
 			return err

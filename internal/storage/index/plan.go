@@ -24,7 +24,7 @@ type Plan struct {
 // NewPlan returns x's plan for the documents that meet all conditions. ok is false unless they
 // constrain the first field, and the counts show that no skipped document can meet them.
 func NewPlan(x *Index, conditions jsonfilter.Set) (p Plan, ok bool) {
-	if !x.Ready || x.Outcomes[TooLong] > 0 {
+	if !x.Ready || x.Outcomes[TooLong]+x.Outcomes[Encrypted] > 0 {
 		return Plan{}, false
 	}
 	constraints := make([]constraint, len(x.Fields))

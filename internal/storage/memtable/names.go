@@ -4,11 +4,17 @@ package memtable
 type names struct {
 	list slab[string]
 	byID map[string]uint32 // writer only
+	long uint32            // the last name over maxSharedName; writer only
 	cost int64             // bytes added since takeCost; writer only
 }
 
-// nameBytes is the memory overhead per name.
-const nameBytes = 64
+const (
+	// nameBytes is the memory overhead per name.
+	nameBytes = 64
+	// maxSharedName is the length above which a name is compared only with the last such name. The
+	// content type of an encrypted value is longer and never repeats, so a map would only cost time.
+	maxSharedName = 128
+)
 
 func (n *names) init() {
 	n.byID = make(map[string]uint32)
@@ -20,14 +26,24 @@ func (n *names) internName(s string) uint32 {
 	if s == "" {
 		return 0
 	}
+	if len(s) > maxSharedName {
+		if s != n.name(n.long) {
+			n.long = n.add(s)
+		}
+		return n.long
+	}
 	id, ok := n.byID[s]
 	if !ok {
-		var place *string
-		id, place = n.list.add()
-		*place = s
+		id = n.add(s)
 		n.byID[s] = id
-		n.cost += int64(len(s)) + nameBytes
 	}
+	return id
+}
+
+func (n *names) add(s string) uint32 {
+	id, place := n.list.add()
+	*place = s
+	n.cost += int64(len(s)) + nameBytes
 	return id
 }
 
