@@ -182,8 +182,9 @@ func TestEveryFieldIsInTheTable(t *testing.T) {
 			t.Errorf("%s has no help", f.key)
 		}
 	}
-	// except Mode, File, Settings, Invalid, ContinueInArchive, AnyID and Memory's two fields
-	if leaves := countLeaves(reflect.TypeOf(c)) - 8; leaves != count {
+	// except Mode, File, Settings, Invalid, ContinueInArchive, AnyID and Memory's two fields, and the five
+	// fields of Erasure.S3 that only the tier has
+	if leaves := countLeaves(reflect.TypeOf(c)) - 8 - 5; leaves != count {
 		t.Fatalf("Config has %d settings, the table %d", leaves, count)
 	}
 }
