@@ -217,6 +217,7 @@ func (n *Node) closeResources() error {
 	n.failover.Close()
 	n.tier.Close()
 	n.signer.Close()
+	n.subjects.Close()
 	if n.scrubber != nil {
 		n.scrubber.Close()
 	}

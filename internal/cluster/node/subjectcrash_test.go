@@ -119,39 +119,18 @@ func TestWritesRaceWithErasures(t *testing.T) {
 	keys := keyStoreOn(t, newObjects(), "a")
 	h := startWithKeys(t, keys, keys, keys)
 	writeFor(t, h.node(1), "bob", "other")
-	var mu sync.Mutex
-	var unerased []string // acknowledged since the last erasure began
-	var isDone atomic.Bool
-	var writers sync.WaitGroup
-	stop := func() {
+	for round := range uint64(12) {
+		var isDone atomic.Bool
+		var writers sync.WaitGroup
+		acknowledged := make(chan string, 3*maxRacingWrites)
+		for id := uint64(1); id <= 3; id++ {
+			writers.Go(func() { writeChains(t, h.node(id), fmt.Sprint(round, "/", id), &isDone, acknowledged) })
+		}
+		before := []string{<-acknowledged, <-acknowledged, <-acknowledged}
+		err := eraseSubject(t.Context(), h.node(round%3+1), "alice")
 		isDone.Store(true)
 		writers.Wait()
-	}
-	defer stop()
-	for id := uint64(1); id <= 3; id++ {
-		writers.Go(func() {
-			for i := 0; !isDone.Load(); i++ {
-				key := fmt.Sprint(id, "/", i)
-				r := h.node(id).WriteAll(t.Context(), []*ledger.Command{put("before", ""), putFor("alice", key, "value of "+key), put("after", "")})
-				if err := errors.Join(r[0].Err, r[1].Err, r[2].Err); err != nil || r[2].Receipt.FirstSeq != r[0].Receipt.FirstSeq+2 {
-					t.Errorf("write %s: %+v", key, r)
-					return
-				}
-				mu.Lock()
-				unerased = append(unerased, key)
-				mu.Unlock()
-			}
-		})
-	}
-	for round := range uint64(12) {
-		var before []string
-		awaitTrue(t, "more is written", func() bool {
-			mu.Lock()
-			defer mu.Unlock()
-			before, unerased = append(before, unerased...), nil
-			return len(before) >= 6 || t.Failed()
-		})
-		testkit.NoError(t, eraseSubject(t.Context(), h.node(round%3+1), "alice"))
+		testkit.NoError(t, err)
 		for id := uint64(1); id <= 3; id++ {
 			testkit.NoError(t, h.node(id).Barrier(t.Context()))
 			for _, key := range before {
@@ -159,10 +138,23 @@ func TestWritesRaceWithErasures(t *testing.T) {
 			}
 		}
 	}
-	stop()
 	writeFor(t, h.node(2), "alice", "last")
 	for id := uint64(1); id <= 3; id++ {
 		wantErasedExactlyBeforeLastOrder(t, h.node(id))
+	}
+}
+
+const maxRacingWrites = 100
+
+// writeChains writes values of alice, each between two plain values, and sends their keys.
+func writeChains(t *testing.T, n *Node, prefix string, isDone *atomic.Bool, acknowledged chan<- string) {
+	for i := 0; i < maxRacingWrites && !isDone.Load(); i++ {
+		key := fmt.Sprint(prefix, "/", i)
+		r := n.WriteAll(t.Context(), []*ledger.Command{put("before", ""), putFor("alice", key, "value of "+key), put("after", "")})
+		if err := errors.Join(r[0].Err, r[1].Err, r[2].Err); err != nil || r[2].Receipt.FirstSeq != r[0].Receipt.FirstSeq+2 {
+			t.Errorf("write %s: %+v", key, r)
+		}
+		acknowledged <- key
 	}
 }
 

@@ -88,6 +88,14 @@ func (k *Keys) Forget(id erasure.SubjectID) { k.cache.subjects.Invalidate(id) }
 // ForgetAll empties the cache. A node calls it after it has skipped changes with a snapshot.
 func (k *Keys) ForgetAll() { k.cache.subjects.InvalidateAll() }
 
+// Close empties the cache and stops its goroutine. k may be nil.
+func (k *Keys) Close() {
+	if k != nil {
+		k.ForgetAll()
+		k.cache.subjects.StopAllGoroutines()
+	}
+}
+
 // Cached returns the number of subjects whose keys are cached.
 func (k *Keys) Cached() int { return k.cache.subjects.EstimatedSize() }
 

@@ -76,7 +76,7 @@ type loadedKeyring struct {
 	expires time.Time
 }
 
-// New returns Keys. It sends no request.
+// New returns Keys, which the caller must close. It sends no request.
 func New(o Options) *Keys {
 	k := &Keys{ledger: o.Ledger, store: store{o.Objects, o.Retry}, master: o.Master, isArchive: o.IsArchive,
 		checkStore: o.CheckStore, checkRotation: o.CheckRotation, cache: newCache()}

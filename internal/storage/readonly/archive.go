@@ -98,14 +98,14 @@ func Open(ctx context.Context, store objstore.Store, opts Options) (*Archive, er
 	if a.ranges == nil {
 		a.ranges = objstore.NewRanges(store, objstore.RangesOptions{Deadline: opts.ReadTimeout, Registerer: opts.Registerer})
 	}
-	if opts.KeyStore != nil {
-		a.subjects = subject.New(subject.Options{Ledger: subjectLedger{a}, Store: *opts.KeyStore, IsArchive: true,
-			CheckStore: subjectLedger{a}.Barrier})
-	}
 	a.ctx, a.cancel = context.WithCancel(context.Background())
 	if _, err := a.loadLatest(ctx); err != nil {
 		a.cancel()
 		return nil, errors.Join(err, a.closeRanges())
+	}
+	if opts.KeyStore != nil {
+		a.subjects = subject.New(subject.Options{Ledger: subjectLedger{a}, Store: *opts.KeyStore, IsArchive: true,
+			CheckStore: subjectLedger{a}.Barrier})
 	}
 	a.refreshTime(ctx)
 	a.confirmed.Store(new(opts.Now()))
@@ -125,6 +125,7 @@ func (a *Archive) Close() error {
 		a.refreshMu.Lock()
 		defer a.refreshMu.Unlock()
 		err = errors.Join(a.current.Load().ledger.Close(), a.closeRanges())
+		a.subjects.Close()
 		a.metrics.Unregister()
 	})
 	return err
