@@ -68,6 +68,7 @@ type applier struct {
 	window        *manifest.IdempotencyWindow
 	members       []byte
 	indexes       indexState
+	erasures      recentErasures
 
 	sharedWindow atomic.Pointer[manifest.IdempotencyWindow] // window, for other goroutines
 
@@ -89,6 +90,7 @@ func (a *applier) resetTo(state *manifest.State, active *memtable.Table, window 
 	a.next, a.sealedThrough = state.TreeSize, state.TreeSize
 	a.lastTime, a.members = state.LastTime, state.Members
 	a.indexes = indexState{table: a.l.Indexes(), fences: fencePlan{start: a.next}}
+	a.erasures = recentErasures{since: a.l.Erasure().Revision}
 	a.l.lastTime.Store(a.lastTime)
 }
 

@@ -65,7 +65,7 @@ func (a *applier) applyCommand(committed *Committed, res *Result) error {
 
 func (a *applier) applyWrite(c *command.Command, now int64, commandBytes int, res *Result) error {
 	w, found := &c.Write, c.Lookups
-	if w.ErasureRevision != 0 && w.ErasureRevision != a.l.Erasure().Revision {
+	if w.ErasureRevision != 0 && !a.erasures.admit(w, a.l.Erasure().Revision) {
 		res.Err = ErrStaleLookups
 		return nil
 	}
@@ -175,6 +175,7 @@ func (a *applier) applySeal(first, index, term uint64) {
 	}
 	a.active = memtable.New(a.next, memtable.Options{Keys: a.active.Keys(), LinkRun: a.l.opts.linkRun})
 	a.sealedThrough, a.indexes.fences = a.next, fencePlan{start: a.next}
+	a.erasures = recentErasures{since: s.erasure.Revision}
 	a.l.updateView(func(v *view) {
 		v.active, v.retained = a.active, &retainedSet{expected: len(s.retained.keys)}
 		v.sealed = append([]*sealed{s}, v.sealed...)

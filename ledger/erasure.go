@@ -3,6 +3,7 @@ package ledger
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
@@ -68,6 +69,7 @@ func (a *applier) applyErasure(c *erasure.Change, now int64, res *Result) error 
 	if a.indexes.table == nil {
 		a.indexes.edit() // an empty table claims system.Root
 	}
+	a.erasures.add(c)
 	a.appendFences(now)
 	res.Receipt = Receipt{FirstSeq: a.next, Count: 1, Time: now}
 	key, value := c.Entry()
@@ -81,4 +83,31 @@ func (a *applier) applyErasure(c *erasure.Change, now int64, res *Result) error 
 		a.l.opts.OnSubjectChange(c.Subject)
 	}
 	return nil
+}
+
+// recentErasures lets the applier reject exactly the writes that an erasure has overtaken, without
+// reading a segment. Each seal resets it, so it depends only on the log since the seal point.
+type recentErasures struct {
+	since    uint64                       // the revision at the seal point
+	erased   map[erasure.SubjectID]uint32 // the last erased generation of each subject changed since
+	wasStale bool                         // admit rejected the last write
+}
+
+func (r *recentErasures) add(c *erasure.Change) {
+	if r.erased == nil {
+		r.erased = make(map[erasure.SubjectID]uint32)
+	}
+	r.erased[c.Subject] = c.Status.Erased
+}
+
+// admit reports whether an encrypted write can be applied at the given revision.
+func (r *recentErasures) admit(w *Command, revision uint64) bool {
+	r.wasStale = w.Follows && r.wasStale || w.ErasureRevision < r.since ||
+		w.ErasureRevision != revision && slices.ContainsFunc(w.Ops, r.hasErased)
+	return !r.wasStale
+}
+
+func (r *recentErasures) hasErased(op WriteOp) bool {
+	e, ok := erasure.ParseEnvelope(op.ContentType)
+	return ok && e.Key.Generation <= r.erased[e.Key.Subject]
 }

@@ -38,8 +38,8 @@ var (
 	// key table and must be validated again.
 	ErrKeysChanged = errors.New("ledger: the access keys changed after this change was validated")
 	// ErrStaleLookups means that a command appended nothing because the lookups for its checks
-	// were too old, or the indexes or the erasure state changed after it was encoded. It must be
-	// encoded again.
+	// were too old, or the indexes changed or one of its keys was erased after it was encoded. It
+	// must be encoded again.
 	ErrStaleLookups = errors.New("ledger: the lookups for the command's checks are too old")
 	// ErrCheckBeyondEnd means that a check refers to entries that the ledger does not have.
 	ErrCheckBeyondEnd = errors.New("ledger: the seq of a check is beyond the end of the ledger")

@@ -12,7 +12,7 @@ import (
 const LevelErasure = 5
 
 // encryptedBytes is the size of the fields that precede the write in a KindEncrypted.
-const encryptedBytes = 8 + 1
+const encryptedBytes = 8 + 1 + 1
 
 // newWriteHeader starts a command of the given kind, with capacity for a body of size bytes. It is
 // wrapped in a KindEncrypted if w has an erasure revision.
@@ -20,7 +20,8 @@ func newWriteHeader(kind Kind, size int, w *Write) []byte {
 	if w.ErasureRevision == 0 {
 		return newCommand(kind, size)
 	}
-	return append(binary.BigEndian.AppendUint64(newCommand(KindEncrypted, encryptedBytes+size), w.ErasureRevision), byte(kind))
+	b := binary.BigEndian.AppendUint64(newCommand(KindEncrypted, encryptedBytes+size), w.ErasureRevision)
+	return append(wire.AppendBool(b, w.Follows), byte(kind))
 }
 
 // unwrap decodes the fields that precede a write in a KindEncrypted and in a KindIndexed, and sets
@@ -28,7 +29,7 @@ func newWriteHeader(kind Kind, size int, w *Write) []byte {
 func (c *Command) unwrap(d *wire.Decoder) {
 	isEncrypted := c.Kind == KindEncrypted
 	if isEncrypted {
-		c.Write.ErasureRevision, c.Kind = d.BE64(), Kind(d.U8())
+		c.Write.ErasureRevision, c.Write.Follows, c.Kind = d.BE64(), d.Bool(), Kind(d.U8())
 	}
 	if c.Kind == KindIndexed {
 		c.unwrapIndexed(d)

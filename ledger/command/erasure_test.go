@@ -16,7 +16,7 @@ func TestEncryptedWrite(t *testing.T) {
 	}
 	indexed := new(index.Table)
 	indexed.Add(index.Definition{Name: "x", Fields: []index.Field{field}}, 0)
-	w := &Write{ErasureRevision: 7, IsBatch: true,
+	w := &Write{ErasureRevision: 7, Follows: true, IsBatch: true,
 		Ops: []Op{{Op: tlog.OpPut, Key: []byte("k"), ContentType: erasure.EnvelopePrefix, Value: []byte(`{"a":"x"}`)}}}
 	for _, table := range []*index.Table{nil, indexed} {
 		data, err := EncodeIndexed(w, Lookups{}, table)
@@ -24,7 +24,8 @@ func TestEncryptedWrite(t *testing.T) {
 			t.Fatal(err)
 		}
 		c, err := Decode(data)
-		if err != nil || c.Kind != KindExtended || c.Write.ErasureRevision != 7 || c.IndexRevision != table.Revision() || c.Rows.Count != 0 {
+		if err != nil || c.Kind != KindExtended || c.Write.ErasureRevision != 7 || !c.Write.Follows ||
+			c.IndexRevision != table.Revision() || c.Rows.Count != 0 {
 			t.Errorf("decoded %+v, %v", c, err)
 		}
 		if !IsWrite(data) || NeedsLevel(data) != LevelErasure {

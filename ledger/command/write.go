@@ -45,8 +45,10 @@ type Write struct {
 	IsBatch   bool // the ledger records that the entries belong to one batch
 
 	// ErasureRevision is the revision of the erasure state at which the values were encrypted, or 0.
-	// The node sets it. The write is stale at any other revision.
+	// The node sets it. The write is stale if one of its keys was erased since.
 	ErasureRevision uint64
+	// Follows makes a write with an ErasureRevision stale if the one before it in the log was.
+	Follows bool
 }
 
 // OwnedKey scopes an idempotency key to a principal, so that the keys of different principals never

@@ -36,8 +36,8 @@ func hasSubject(ops []ledger.WriteOp) bool {
 	return false
 }
 
-// encrypt returns cmds if no op has a subject, and otherwise encrypted copies. All copies have the
-// same erasure revision, so that a chain is stale either entirely or not at all.
+// encrypt returns cmds if no op has a subject, and otherwise encrypted copies. Each copy follows the
+// one before it, so that no command of a chain overtakes one that must be encrypted again.
 func (e *encrypter) encrypt(ctx context.Context, cmds []*ledger.Command) ([]*ledger.Command, error) {
 	names, err := subjectsOf(cmds)
 	switch {
@@ -55,7 +55,7 @@ func (e *encrypter) encrypt(ctx context.Context, cmds []*ledger.Command) ([]*led
 	encrypted := make([]*ledger.Command, len(cmds))
 	for i, cmd := range cmds {
 		encrypted[i], keys = encryptCommand(cmd, keys)
-		encrypted[i].ErasureRevision = revision
+		encrypted[i].ErasureRevision, encrypted[i].Follows = revision, i > 0
 	}
 	return encrypted, nil
 }

@@ -151,7 +151,8 @@ func writeChains(t *testing.T, n *Node, prefix string, isDone *atomic.Bool, ackn
 	for i := 0; i < maxRacingWrites && !isDone.Load(); i++ {
 		key := fmt.Sprint(prefix, "/", i)
 		r := n.WriteAll(t.Context(), []*ledger.Command{put("before", ""), putFor("alice", key, "value of "+key), put("after", "")})
-		if err := errors.Join(r[0].Err, r[1].Err, r[2].Err); err != nil || r[2].Receipt.FirstSeq != r[0].Receipt.FirstSeq+2 {
+		if err := errors.Join(r[0].Err, r[1].Err, r[2].Err); err != nil || r[0].Receipt.FirstSeq > r[1].Receipt.FirstSeq ||
+			r[1].Receipt.FirstSeq > r[2].Receipt.FirstSeq {
 			t.Errorf("write %s: %+v", key, r)
 		}
 		acknowledged <- key

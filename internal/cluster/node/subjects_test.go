@@ -285,3 +285,26 @@ func TestNoJoinWithPrivateKeyStore(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestErasureRejectsOnlyTheWritesThatItOvertakes(t *testing.T) {
+	n := openWithKeys(t, vfs.NewMem(), keyStoreOn(t, newObjects(), "a"))
+	chain, err := n.submitter.encrypter.encrypt(t.Context(),
+		[]*ledger.Command{putFor("bob", "b", "v"), putFor("alice", "a", "v"), put("plain", "v")})
+	testkit.NoError(t, err)
+	testkit.NoError(t, eraseSubject(t.Context(), n, "alice"))
+	apply := func(i int, want error) {
+		t.Helper()
+		p, err := n.submitter.prepareWrite(t.Context(), chain[i], n.Ledger().Indexes())
+		testkit.NoError(t, err)
+		if r, err := n.submitter.submit(t.Context(), p); err != nil || r.Err != want {
+			t.Errorf("command %d: got %v, %v; want %v", i, r.Err, err, want)
+		}
+	}
+	apply(0, nil)
+	apply(2, nil)
+	apply(1, ledger.ErrStaleLookups)
+	apply(2, ledger.ErrStaleLookups)
+	_, err = n.Seal(t.Context())
+	testkit.NoError(t, err)
+	apply(1, ledger.ErrStaleLookups) // the applier no longer knows which subject was erased
+}

@@ -131,13 +131,18 @@ func (s *submitter) awaitInitialLevel(ctx context.Context, cmds ...*ledger.Comma
 func (s *submitter) writeAll(ctx context.Context, cmds []*ledger.Command) []ledger.Result {
 	s.awaitInitialLevel(ctx, cmds...)
 	out := s.submitChain(ctx, cmds)
-	// The commands are adjacent in the log and share the revisions of the indexes and of erasure. If
-	// the first is stale, so are the others, and none has any effect.
-	for len(out) > 0 && errors.Is(out[0].Err, ledger.ErrStaleLookups) && len(cmds[0].Checks) == 0 {
-		if err := s.barrier(ctx); err != nil {
-			return slices.Repeat([]ledger.Result{{Err: err}}, len(cmds))
+	// The commands are adjacent in the log. If one is stale because of an index or an erasure, so are
+	// the later ones, and none of those has any effect.
+	for {
+		i := slices.IndexFunc(out, func(r ledger.Result) bool { return errors.Is(r.Err, ledger.ErrStaleLookups) })
+		if i < 0 || len(cmds[i].Checks) > 0 {
+			break
 		}
-		out = s.submitChain(ctx, cmds)
+		if err := s.barrier(ctx); err != nil {
+			copy(out[i:], slices.Repeat([]ledger.Result{{Err: err}}, len(cmds)-i))
+			break
+		}
+		copy(out[i:], s.submitChain(ctx, cmds[i:]))
 	}
 	for i, cmd := range cmds {
 		if err := s.encrypter.checkReplay(ctx, cmd, &out[i].Receipt); err != nil {

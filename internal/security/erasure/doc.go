@@ -12,8 +12,9 @@
 // # Invariants
 //
 //   - The generations in a Status never decrease, so any version of it proves an erasure for good.
-//   - A write is applied only at the [State] revision at which its keys were chosen. No entry is
-//     therefore appended under a key whose erasure precedes it, except by reconciliation.
+//   - A write states the [State] revision at which its keys were chosen, and is rejected if one of
+//     them was erased since. No entry is therefore appended under a key whose erasure precedes it,
+//     except by reconciliation.
 //   - Without a Salt, which only a subject's key or the key store's keyring yields, nothing in the
 //     ledger can confirm a guess of a value or of a subject's name.
 //

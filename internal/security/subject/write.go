@@ -23,7 +23,7 @@ const (
 )
 
 // ForWrite returns the key of each named subject, and creates those that do not exist. The names must
-// be valid. The write must be applied only at the returned revision, and be encrypted again otherwise.
+// be valid. The write must be encrypted again if a key is erased after the returned revision.
 func (k *Keys) ForWrite(ctx context.Context, names []string) (keys []*Key, revision uint64, err error) {
 	if err := k.adoptStore(ctx); err != nil {
 		return nil, 0, err
