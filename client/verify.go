@@ -96,10 +96,12 @@ func (c *Client) verifyIncluded(ctx context.Context, key string, o VerifyOptions
 	if err := c.acceptEvidence(ctx, e); err != nil {
 		return e, err
 	}
-	if read.Erased {
+	if read.Erased || read.SubjectID != "" {
 		if err := c.checkContent(ctx, read.toContent(), &e.Record); err != nil {
 			return e, err
 		}
+	}
+	if read.Erased {
 		e.addStep("erased", "the ledger records the erasure of subject %s", read.SubjectID)
 		if e.Erased = true; o.HasValue {
 			return e, c.erasedError(valueOf(&e.Record, read.toContent(), e.Proven))

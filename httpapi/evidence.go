@@ -58,6 +58,16 @@ func (h proofHandler) proveEvidence(c *call) error {
 	if err := (keyProbe{c, h.backend, h.backend.NextSeq()}).checkBounds(&q); err != nil {
 		return err
 	}
+	if err = r.send(); errors.Is(err, errErasureUncovered) {
+		r.minCovered = h.backend.NextSeq() - 1
+		c.subjects.expire()
+		err = r.send()
+	}
+	return err
+}
+
+// send builds and sends the document.
+func (r *evidenceRequest) send() error {
 	e, err := r.prove()
 	if err != nil {
 		return proofError(err)
@@ -186,6 +196,7 @@ func periodUnprovable(cause string, latest int64) *problem {
 // witnesses, it waits a limited time for the published checkpoint, which has their cosignatures.
 func (r *evidenceWriter) cosignedCheckpoint(seq uint64) (sign.Signed, error) {
 	r.c.turn.end()
+	seq = max(seq, r.minCovered)
 	signed, err := r.c.read.awaitCheckpoint(seq)
 	if err != nil || len(r.backend.SigningStatus().Witnesses) == 0 {
 		return signed, err

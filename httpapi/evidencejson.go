@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/scribe-ledger/scribe/internal/base/evidence"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -16,10 +17,14 @@ type evidenceWriter struct {
 	proofHandler
 	c     *call
 	meter evidenceMeter
+
+	minCovered uint64 // the checkpoint must cover this seq
+	erased     erasedSubjects
+	prefetched int // the number of encrypted records before the next read-ahead
 }
 
 func (h proofHandler) newEvidenceWriter(c *call) evidenceWriter {
-	return evidenceWriter{h, c, evidenceMeter{limits: h.evidence, c: c}}
+	return evidenceWriter{proofHandler: h, c: c, meter: evidenceMeter{limits: h.evidence, c: c}}
 }
 
 // beginDocument returns the text that precedes the claim.
@@ -36,12 +41,17 @@ func (r *evidenceWriter) sendDocument(dst []byte, e *ledger.Evidence, values boo
 	if err != nil {
 		return err
 	}
-	dst = append(dst, ",\n"+`"records":[`...)
+	dst, r.erased = append(dst, ",\n"+`"records":[`...), make(erasedSubjects)
 	for i := range e.Versions {
 		if i > 0 {
 			dst = append(dst, ',')
 		}
-		if dst, err = r.appendVersion(append(dst, '\n'), &e.Versions[i], values); err != nil {
+		if dst = append(dst, '\n'); erasure.IsEnvelope(e.Versions[i].ContentType) {
+			dst, err = r.appendProtected(dst, e.Versions[i:], values)
+		} else {
+			dst, err = r.appendVersion(dst, &e.Versions[i], values)
+		}
+		if err != nil {
 			return err
 		}
 		if err := r.meter.grow(len(dst)); err != nil {
@@ -56,6 +66,9 @@ func (r *evidenceWriter) sendDocument(dst []byte, e *ledger.Evidence, values boo
 	}
 	if b := e.After; b != nil {
 		dst = appendIncluded(append(dst, ",\n"+`"after":`...), b.Record, b.Seq, b.Inclusion)
+	}
+	if dst, err = r.appendErasures(dst, e.Checkpoint); err != nil {
+		return err
 	}
 	dst = append(dst, ",\n"+`"segments":[`...)
 	for i := range e.Segments {
@@ -86,10 +99,7 @@ func appendClaim(dst []byte, c *evidence.Claim) []byte {
 
 // appendVersion appends one record of the result. It reads a large value, which the proof omits.
 func (r *evidenceWriter) appendVersion(dst []byte, e *ledger.Entry, values bool) ([]byte, error) {
-	dst = strconv.AppendUint(append(appendEntryHead(dst, e), `,"size":`...), e.ValueSize, 10)
-	dst = appendUnlessEmpty(dst, "content_type", e.ContentType)
-	dst = appendUnlessEmpty(dst, "principal", e.Principal)
-	dst = appendHash(append(dst, `,"value_sha256":`...), e.ValueHash)
+	dst = appendRecordFields(dst, e, e.ContentType)
 	if values && e.Op == tlog.OpPut {
 		if uint64(len(e.Value)) != e.ValueSize {
 			var err error
@@ -100,6 +110,14 @@ func (r *evidenceWriter) appendVersion(dst []byte, e *ledger.Entry, values bool)
 		dst = appendBytesField(append(dst, ','), "value", e.Value)
 	}
 	return append(dst, '}'), nil
+}
+
+// appendRecordFields begins a record of the result.
+func appendRecordFields(dst []byte, e *ledger.Entry, contentType string) []byte {
+	dst = strconv.AppendUint(append(appendEntryHead(dst, e), `,"size":`...), e.ValueSize, 10)
+	dst = appendUnlessEmpty(dst, "content_type", contentType)
+	dst = appendUnlessEmpty(dst, "principal", e.Principal)
+	return appendHash(append(dst, `,"value_sha256":`...), e.ValueHash)
 }
 
 // appendUnlessEmpty appends a comma and a field as appendBytesField does, unless s is empty.

@@ -2136,7 +2136,17 @@ components:
         as_of: {type: integer, format: int64, minimum: 0}
         before: {$ref: '#/components/schemas/SegmentEntry'}
         after: {$ref: '#/components/schemas/SegmentEntry'}
+        erasures: {type: array, items: {$ref: '#/components/schemas/EvidenceErasure'}}
         segments: {type: array, items: {$ref: '#/components/schemas/SegmentRun'}}
+    EvidenceErasure:
+      type: object
+      description: The status of a subject that has an erased record, with its inclusion proof.
+      required: [record, index, proof, status]
+      properties:
+        record: {type: string, format: byte}
+        index: {type: integer, format: int64, minimum: 0}
+        proof: {type: array, items: {$ref: '#/components/schemas/Hash'}}
+        status: {type: string}
     IndexProof:
       type: object
       required: [format, id, claim, definition, records, verifier_key, checkpoint, as_of, segments]
@@ -2200,6 +2210,10 @@ components:
         value_sha256: {$ref: '#/components/schemas/Hash'}
         value: {type: string}
         value_b64: {type: string, format: byte}
+        subject_id: {$ref: '#/components/schemas/SubjectID'}
+        subject: {$ref: '#/components/schemas/Subject'}
+        salt: {type: string, format: byte}
+        erased: {type: boolean}
     KeyChanges:
       type: object
       required: [changes]

@@ -1,0 +1,96 @@
+package subjects
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/admin/bulk"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
+)
+
+func TestImportAndExport(t *testing.T) {
+	n, ctx := startNode(t), t.Context()
+	c, notes := n.connect(client.Options{}, nil), ""
+	observer := bulk.Observer{Note: func(text string) { notes += text + "\n" }}
+	wantNote := func(part string) {
+		t.Helper()
+		if !strings.Contains(notes, part) || part == "" && notes != "" {
+			t.Errorf("the notes are %q, want %q", notes, part)
+		}
+		notes = ""
+	}
+	run := func(input string, o bulk.ImportOptions) (bulk.Result, error) {
+		o.Observer, o.Stdin = observer, strings.NewReader(input)
+		return bulk.Import(ctx, c, []string{"-"}, o)
+	}
+	wantResult := func(input string, o bulk.ImportOptions, want bulk.Result, note string) {
+		t.Helper()
+		want.Records = want.Added + want.Updated + want.Unchanged + want.Kept
+		if got, err := run(input, o); got != want || err != nil {
+			t.Fatalf("got %+v, %v, want %+v", got, err, want)
+		}
+		wantNote(note)
+	}
+	wantError := func(input string, o bulk.ImportOptions, part string) {
+		t.Helper()
+		if _, err := run(input, o); err == nil || !strings.HasPrefix(err.Error(), "nothing was written") || !strings.Contains(err.Error(), part) {
+			t.Errorf("got %v, want %q", err, part)
+		}
+		notes = ""
+	}
+	export := func(o bulk.WriteOptions, note string) string {
+		t.Helper()
+		var out strings.Builder
+		_, err := bulk.Export(ctx, c, &out, bulk.ExportOptions{Observer: observer, Range: client.RangeOptions{Prefix: "p/"}, File: o})
+		testkit.NoError(t, err)
+		wantNote(note)
+		return out.String()
+	}
+
+	key, err := bulk.ParseTemplate("p/{id}")
+	testkit.NoError(t, err)
+	column, err := bulk.FieldTemplate("Who")
+	testkit.NoError(t, err)
+	constant, err := bulk.ParseSubjectTemplate("carol")
+	testkit.NoError(t, err)
+	const table = "id,who\n1,alice\n2,bob\n"
+	rows, plain := bulk.ImportOptions{File: bulk.ReadOptions{Key: key, Subject: column}}, bulk.ImportOptions{File: bulk.ReadOptions{Key: key}}
+	wantError(table+"3,\n", rows, "line 4: the subject needs the field")
+	wantError(table+"3,carol \n", rows, "line 4: a subject must not start or end with a space")
+	wantError(`{"key":"k","value":"v","subject":null}`, bulk.ImportOptions{}, "the subject is not a name")
+	wantResult("id,who\n1,alice\n3,carol\n", plain, bulk.Result{Added: 2}, "")
+	wantResult(table, rows, bulk.Result{Added: 1, Updated: 1}, "cannot be erased")
+	wantResult(table, rows, bulk.Result{Unchanged: 2}, "")
+	wantError(table, plain, "would replace the encrypted value")
+
+	for prefix, format := range map[string]bulk.Format{"csv/": bulk.CSV, "json/": bulk.NDJSON} {
+		note := map[bulk.Format]string{bulk.CSV: "empty subject"}[format]
+		wantResult(export(bulk.WriteOptions{Format: format, Shape: bulk.ShapeEntries}, ""), bulk.ImportOptions{Prefix: prefix}, bulk.Result{Added: 3}, note)
+		got, err := describeList(c.Range(ctx, client.RangeOptions{Prefix: prefix + "p/", Start: prefix + "p/2"}), 0)
+		if want := prefix + `p/2={"id":"2","who":"bob"}(bob,true,false) ` + prefix + `p/3={"id":"3","who":"carol"}(,false,false)`; got != want {
+			t.Errorf("got %s, %v", got, err)
+		}
+	}
+	export(bulk.WriteOptions{Format: bulk.CSV}, "omits the subjects")
+	wantResult("key,value,who\nq/1,v,dan\n", bulk.ImportOptions{File: bulk.ReadOptions{Subject: column}}, bulk.Result{Added: 1}, "")
+	wantResult("key,value\nq/1,v\n", bulk.ImportOptions{File: bulk.ReadOptions{Subject: constant}}, bulk.Result{Updated: 1}, "")
+
+	_, err = c.Erase(ctx, client.Subject{Name: "alice"})
+	testkit.NoError(t, err)
+	if out := export(bulk.WriteOptions{}, "erased were skipped (1)"); strings.Count(out, "\n") != 2 {
+		t.Errorf("exported %s", out)
+	}
+	var listed []byte
+	for e, err := range c.Range(ctx, client.RangeOptions{Prefix: "p/"}) {
+		testkit.NoError(t, err)
+		line, err := e.MarshalJSON()
+		testkit.NoError(t, err)
+		listed = append(listed, line...)
+	}
+	wantResult(string(listed), bulk.ImportOptions{}, bulk.Result{Unchanged: 2}, "were erased")
+	keeping := rows
+	keeping.KeepExisting = true
+	wantResult(table, keeping, bulk.Result{Unchanged: 1, Kept: 1}, "")
+	wantResult(table, rows, bulk.Result{Unchanged: 1, Updated: 1}, "get new values (1)")
+}
