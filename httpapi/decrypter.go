@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"encoding/base64"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"net/http"
@@ -43,7 +44,7 @@ func (v *protectedValue) isDecrypted() bool { return v.Subject != "" }
 // appendFields appends the JSON fields that describe v, each preceded by a comma. The name and the
 // salt accompany only the value, because they could confirm a guess of it.
 func (v *protectedValue) appendFields(dst []byte, withValue bool) []byte {
-	dst = appendString(append(dst, `,"subject_id":`...), v.Key.Subject.String())
+	dst = append(hex.AppendEncode(append(dst, `,"subject_id":"`...), v.Key.Subject[:]), '"')
 	switch {
 	case v.isErased:
 		return append(dst, `,"erased":true`...)
@@ -179,14 +180,15 @@ func decryptVersion(c *call, e *ledger.Entry) (*ledger.Entry, error) {
 	if err != nil {
 		return nil, err
 	}
-	id := v.Key.Subject.String()
 	if v.isErased {
+		id := v.Key.Subject.String()
 		return nil, &problem{status: http.StatusGone, code: codeErased, hasSeq: true, seq: e.Seq, subjectID: id,
 			detail: "the value of entry " + strconv.FormatUint(e.Seq, 10) + " was erased; the receipt is at /v1/proof/erasure/" + id}
 	}
 	head := &c.resp.head
 	head.add(subjectHeader, v.Subject)
-	head.add(subjectIDHeader, id)
+	head.buf = hex.AppendEncode(head.buf, v.Key.Subject[:])
+	head.endValue(subjectIDHeader)
 	head.buf = base64.StdEncoding.AppendEncode(head.buf, v.Salt[:])
 	head.endValue("X-Scribe-Salt")
 	plain := *e

@@ -3,9 +3,7 @@ package subject
 import (
 	"crypto/aes"
 	"crypto/cipher"
-	"crypto/hkdf"
 	"crypto/rand"
-	"crypto/sha256"
 	"fmt"
 	"slices"
 
@@ -53,7 +51,7 @@ func (k *Key) Encrypt(entryKey []byte, contentType string, value []byte) (envelo
 	e := erasure.Envelope{Key: k.ID, ContentType: contentType}
 	rand.Read(e.Nonce[:])
 	aead, salt := k.derive(&e)
-	e.Commitment = erasure.Commit(salt, k.Name, value)
+	e.Commitment = erasure.Commit(&salt, k.Name, value)
 	sealed := aead.Seal(nil, zeroNonce[:], value, associatedData(&e, entryKey))
 	copy(e.Tag[:], sealed[len(value):])
 	return e.Encode(), sealed[:len(value)]
@@ -65,19 +63,19 @@ func (k *Key) Decrypt(entryKey []byte, e *erasure.Envelope, ciphertext []byte) (
 	sealed := slices.Concat(ciphertext, e.Tag[:])
 	value, err := aead.Open(sealed[:0], zeroNonce[:], sealed, associatedData(e, entryKey))
 	// The salt comes from the key, so the commitment also excludes a second key that GCM accepts.
-	if err != nil || !e.Matches(salt, k.Name, value) {
+	if err != nil || !e.Matches(&salt, k.Name, value) {
 		return Plaintext{}, fmt.Errorf("decrypt a value of subject %s: %w", k.ID.Subject, ErrCorrupt)
 	}
-	return Plaintext{value, k.Name, *salt}, nil
+	return Plaintext{value, k.Name, salt}, nil
 }
 
 // zeroNonce is the GCM nonce of every value, since each has its own key. It is never modified.
 var zeroNonce [12]byte
 
 // derive returns the cipher and the salt of one value.
-func (k *Key) derive(e *erasure.Envelope) (cipher.AEAD, *erasure.Salt) {
-	both := must(hkdf.Expand(sha256.New, k.secret[:], "scribe-value-v1\n"+string(e.Nonce[:]), 2*len(k.secret)))
-	return must(cipher.NewGCM((*secret)(both).block())), (*erasure.Salt)(both[len(k.secret):])
+func (k *Key) derive(e *erasure.Envelope) (cipher.AEAD, erasure.Salt) {
+	key, salt := k.secret.expand(append(append(make([]byte, 0, 32), "scribe-value-v1\n"...), e.Nonce[:]...))
+	return must(cipher.NewGCM(key.block())), erasure.Salt(salt)
 }
 
 // associatedData binds a value to its entry's key and content type.

@@ -2,9 +2,7 @@ package subject
 
 import (
 	"crypto/cipher"
-	"crypto/hmac"
 	"crypto/rand"
-	"crypto/sha256"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -39,9 +37,7 @@ func (r *keyring) object() string { return fmt.Sprintf("%s%08x", keyringPrefix, 
 
 // identify returns the ID of the named subject, and the salt that proves it.
 func (r *keyring) identify(name string) (id erasure.SubjectID, salt erasure.Salt) {
-	mac := hmac.New(sha256.New, r.naming[:])
-	mac.Write([]byte(name))
-	mac.Sum(salt[:0])
+	salt = erasure.Salt(r.naming.mac(append(make([]byte, 0, erasure.MaxNameBytes), name...)))
 	return erasure.NewSubjectID(&salt, name), salt
 }
 
