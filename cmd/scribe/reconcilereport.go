@@ -13,6 +13,7 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/reconcile"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 )
 
 const (
@@ -36,6 +37,10 @@ func (r *reconcileCmd) processTail(ctx context.Context, c *client.Client, t *rec
 		if row.State == reconcile.IndexChange {
 			r.printWarning("an index change in the lost region is NOT in effect here: %s at %s; repeat it with scribe index",
 				describeIndexChange(row), row.Time.Format(time.RFC3339))
+		}
+		if row.State == reconcile.SubjectChange {
+			r.printWarning("an erasure or a legal hold in the lost region may NOT be in effect here: subject %s had the status %s at %s; "+
+				"compare it with scribe subject list", row.Subject, row.Value, row.Time.Format(time.RFC3339))
 		}
 		if r.out.json {
 			return json.NewEncoder(r.out.stdout).Encode(rowJSON(row))
@@ -88,27 +93,32 @@ func printRow(ctx context.Context, c *client.Client, w io.Writer, row *reconcile
 	since, state := "-", string(row.State)
 	if e := row.Since; e != nil {
 		v := new(client.Value)
-		if e.Op == client.OpPut && e.Size <= previewBytes {
+		if e.Op == client.OpPut && e.Size <= previewBytes && e.SubjectID == "" {
 			if v, err = c.Get(ctx, e.Key, client.GetOptions{Version: client.AtSeq(e.Seq)}); err != nil {
 				return err
 			}
 		}
-		since = fmt.Sprintf("seq %d: %s", e.Seq, previewWrite(e.Op, e.Size, v.Data, e.Principal))
+		since = fmt.Sprintf("seq %d: %s", e.Seq, previewWrite(e.Op, e.Size, v.Data, e.Principal, e.SubjectID != ""))
 	}
 	if row.Unconfirmed {
 		state += ", unconfirmed"
 	}
-	key, lost := humanize.Key(row.Key()), previewWrite(row.Op, row.Size, row.Value, row.Principal)
+	key, lost := humanize.Key(row.Key()), previewWrite(row.Op, row.Size, row.Value, row.Principal, erasure.IsEnvelope(row.ContentType))
 	if row.State == reconcile.IndexChange {
 		key, lost = "-", "index "+describeIndexChange(row)
+	}
+	if row.State == reconcile.SubjectChange {
+		key, lost = "-", "status of subject "+row.Subject.String()
 	}
 	_, err = fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\t%s\n", row.Seq, row.Time.Format(time.RFC3339), key, lost, state, since)
 	return err
 }
 
-func previewWrite(op client.Op, size uint64, value []byte, principal string) string {
+func previewWrite(op client.Op, size uint64, value []byte, principal string, isEncrypted bool) string {
 	text := string(op)
-	if size > previewBytes {
+	if isEncrypted {
+		text += " " + humanize.Size(size) + " with a subject"
+	} else if size > previewBytes {
 		text += " " + humanize.Size(size)
 	} else if op == client.OpPut {
 		text += fmt.Sprintf(" %q", value)
@@ -143,6 +153,7 @@ func (r *reconcileCmd) printSummary(ctx context.Context, t *reconcile.Tail, coun
 		{reconcile.Conflict, "not appended, with a newer version, or in or after a batch that has one"},
 		{reconcile.KeyChange, "KEY CHANGES, which are never appended"},
 		{reconcile.IndexChange, "indexes that were added or dropped, which is never repeated"},
+		{reconcile.SubjectChange, "ERASURES OR LEGAL HOLDS, which are never repeated"},
 		{reconcile.Reserved, "audit trail and reconcile entries, which are never appended"},
 	} {
 		n := counts[line.state]

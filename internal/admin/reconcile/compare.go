@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 )
 
 // lookupConcurrency is the number of concurrent key lookups.
@@ -32,15 +33,18 @@ const (
 	KeyChange State = "key_change" // an access key or signing key change; never appended
 	// an index was added or dropped; never appended
 	IndexChange State = "index_change"
-	Reserved    State = "reserved" // any other entry under the reserved prefix or Prefix; never appended
+	// a subject was erased, or its legal hold was changed; never appended
+	SubjectChange State = "subject_change"
+	Reserved      State = "reserved" // any other entry under the reserved prefix or Prefix; never appended
 )
 
 // Row is an entry of the tail and its state relative to the ledger.
 type Row struct {
 	Origin
-	Value []byte `json:"-"`
-	State State  `json:"state"`
-	Index string `json:"index,omitempty"` // the name of the index of an IndexChange
+	Value   []byte             `json:"-"`
+	State   State              `json:"state"`
+	Index   string             `json:"index,omitempty"`      // the name of the index of an IndexChange
+	Subject *erasure.SubjectID `json:"subject_id,omitempty"` // of a SubjectChange, whose Value is the status
 	// the key's newest version, without its value, if a client wrote it after the histories diverged
 	Since *client.Entry `json:"since,omitempty"`
 }

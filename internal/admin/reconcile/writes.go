@@ -8,6 +8,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/ledger/command"
@@ -100,6 +101,8 @@ func (r *writeReader) nextRow() (*Row, error) {
 			return &Row{Origin: originOf(r.tail.TailHeader, e), Value: e.Value, State: r.tail.initialState(e)}, nil
 		case changedIndex(e) != "":
 			return &Row{Origin: originOf(r.tail.TailHeader, e), Value: e.Value, State: IndexChange, Index: changedIndex(e)}, nil
+		case changedSubject(e) != nil:
+			return &Row{Origin: originOf(r.tail.TailHeader, e), Value: e.Value, State: SubjectChange, Subject: changedSubject(e)}, nil
 		default:
 			r.followsIndexRows = true
 		}
@@ -116,6 +119,14 @@ func changedIndex(e *recovery.TailEntry) string {
 		return "" // the end of a backfill
 	}
 	return string(name)
+}
+
+// changedSubject returns the subject whose status a system entry is, or nil.
+func changedSubject(e *recovery.TailEntry) *erasure.SubjectID {
+	if id, ok := erasure.ParseStatusKey(e.Key); ok {
+		return &id
+	}
+	return nil
 }
 
 // next returns the next write, or nil at the end.
