@@ -96,6 +96,20 @@ func TestStoreWithVersions(t *testing.T) {
 	})
 }
 
+func TestIsVersioned(t *testing.T) {
+	for bucket, want := range map[string]bool{server.Bucket: false, server.LockedBucket: true} {
+		opts := options()
+		opts.Bucket = bucket
+		s := open(t, opts)
+		if _, err := s.Put(t.Context(), "probe", objstore.BytesBody([]byte("x")), objstore.PutOptions{}); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := s.IsVersioned(t.Context(), "probe"); got != want || err != nil {
+			t.Errorf("%s: got %t, %v; want %t", bucket, got, err, want)
+		}
+	}
+}
+
 func TestBadBucketOrCredentials(t *testing.T) {
 	bad := func(change func(*s3store.Options)) objstore.Store {
 		opts := options()
