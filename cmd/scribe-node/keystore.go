@@ -57,5 +57,5 @@ func (p *process) reloadKeyStore(c config.Config) {
 		return
 	}
 	p.logs.recent.AddSecrets(p.config.Secrets(os.Environ(), diag.ReadSecrets))
-	p.logs.Info("loaded the master keys", "keys", p.keyStore.Master())
+	p.logs.Info("loaded the master keys", "file", p.config.Erasure.MasterKeyFile)
 }

@@ -54,10 +54,15 @@ func (e *eraser) start() {
 	e.lifecycle.goroutines.Go(func() { e.repeat(ctx, e.sweep, "sweep the key store", &e.sweepFailure) })
 }
 
-// repeat runs a task at intervals until the node ends.
+// repeat runs a task once the node is ready, and then at intervals until the node ends.
 func (e *eraser) repeat(ctx context.Context, task func(context.Context) error, name string, failure *atomic.Pointer[error]) {
 	interval := eraserTicks * e.opts.Heartbeat
-	for pause := interval; e.lifecycle.sleep(pause); {
+	select {
+	case <-e.lifecycle.ready:
+	case <-ctx.Done():
+		return
+	}
+	for pause := time.Duration(0); e.lifecycle.sleep(pause); {
 		var err error
 		if e.status.Load().Role == raft.Leader {
 			err = task(ctx)
@@ -68,7 +73,7 @@ func (e *eraser) repeat(ctx context.Context, task func(context.Context) error, n
 			failure.Store(nil)
 			continue
 		}
-		pause = min(2*pause, maxEraserPause)
+		pause = min(max(2*pause, interval), maxEraserPause)
 		failure.Store(&err)
 		e.metrics.erasureFailures.Inc()
 		e.opts.Logger.Warn("cannot "+name, "error", err, "retry_in", pause)
