@@ -5,6 +5,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/clock"
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
 	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/server/httpserver"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 )
@@ -23,6 +24,12 @@ type (
 	ClockReport      = clock.Report
 	ClockTrouble     = clock.Fault
 	DebugRecorder    = diag.Recorder
+	ErasureChange    = erasure.Change
+	ErasureKeyID     = erasure.KeyID
+	ErasureState     = erasure.State
+	ErasureStatus    = erasure.Status
+	ErasureStoreID   = erasure.StoreID
+	ErasureSubjectID = erasure.SubjectID
 	FailoverAttempt  = failover.Attempt
 	FailoverPlan     = failover.Plan
 	FailoverProgress = failover.Progress
