@@ -1,10 +1,11 @@
 // The table of records. The screen shows a part of a long table, and paper shows all of it.
 
-import { type Bytes, toExactText, toText } from "../src/base/bytes.js";
+import { type Bytes, EMPTY, toExactText, toText } from "../src/base/bytes.js";
 import { formatNanos } from "../src/base/time.js";
 import type { Row } from "../src/verify/document.js";
+import { plainTypeOf } from "../src/verify/envelope.js";
 import type { LedgerRecord } from "../src/verify/record.js";
-import { type Content, button, byId, count, element, fill, showBytes, showLines } from "./dom.js";
+import { type Content, button, byId, count, element, fill, showBytes, showLines, showName } from "./dom.js";
 
 const FIRST_ROWS = 200;
 const MORE_ROWS = 2000;
@@ -30,6 +31,7 @@ export function showTable(rows: Row[]): void {
   fill("columns", ...columns.map((name) => element("th", classOf(name), name)));
   search.hidden = rows.length < 2;
   byId("legend").hidden = rows.length === 0;
+  byId("erased").hidden = !rows.some(({ subject }) => subject?.erased);
 
   let [matches, limit, isPrinting] = [rows, FIRST_ROWS, false];
   const extend = () => {
@@ -86,43 +88,53 @@ function showRow(row: Row, hasWriters: boolean, isExpanded: boolean): HTMLElemen
     element("td", "time", seconds, element("small", "", "." + fraction)),
     element("td", "key", showBytes(key)),
     ...(hasWriters ? [element("td", "writer", ...(principal ? [showBytes(principal)] : []))] : []),
-    element("td", "value", ...showValue(row, isExpanded)),
+    element("td", "value", ...showCell(row, isExpanded)),
   );
+}
+
+function showCell(row: Row, isExpanded: boolean): Content {
+  const { subject } = row;
+  if (!subject) return showValue(row, isExpanded);
+  const value = subject.erased ? [element("span", "deleted", "Erased")] : showValue(row, isExpanded);
+  const label = subject.name ? ["Subject ", showName(toText(subject.name))] : ["Subject ID ", showName(subject.id)];
+  return [...value, element("div", "", element("small", "", ...label))];
 }
 
 function showValue(row: Row, isExpanded: boolean): Content {
   const { record, value } = row;
   if (record.op === "delete") return [element("span", "deleted", "Deleted")];
   if (record.size === 0n) return [element("small", "", "Empty")];
-  if (!value) return [showSummary(record)];
+  if (!value) return [showSummary(row)];
   const text = textOf(value);
   const save = () => button("Save", () => saveValue(record, value, text ? "txt" : "bin"));
-  if (text === undefined) return [showSummary(record), save()];
+  if (text === undefined) return [showSummary(row), save()];
 
   let shown = text.slice(0, isExpanded ? FULL_LENGTH : PREVIEW_LENGTH);
   if (!isExpanded) shown = PREVIEW.exec(shown)?.[0] ?? shown;
   const lines = showLines(shown.replace(/[\ud800-\udbff]$/, ""));
   if (shown === text) return [lines];
   const cut = element("small", "", " \u2026 continues ");
-  if (isExpanded) return [lines, cut, showSummary(record), save()];
+  if (isExpanded) return [lines, cut, showSummary(row), save()];
   const expand = button("Show more", () => {
     const cell = expand.parentElement as HTMLElement;
-    cell.replaceChildren(...showValue(row, true));
+    cell.replaceChildren(...showCell(row, true));
     cell.tabIndex = -1;
     cell.focus();
   });
   return [lines, cut, expand];
 }
 
-function showSummary({ size, contentType, valueHash }: LedgerRecord): HTMLElement {
+function showSummary({ record, subject }: Row): HTMLElement {
+  const [{ size, valueHash }, contentType] = [record, plainTypeOf(record)];
   const type = contentType ? [", ", showBytes(contentType)] : [];
-  const hash = element("div", "", element("small", "", "SHA-256 ", element("code", "", valueHash)));
+  const label = subject ? "SHA-256 of the encrypted value " : "SHA-256 ";
+  const hash = element("div", "", element("small", "", label, element("code", "", valueHash)));
   return element("div", "", count(size, "byte"), ...type, hash);
 }
 
-function saveValue({ seq, contentType }: LedgerRecord, value: Bytes, fallback: string): void {
+function saveValue(record: LedgerRecord, value: Bytes, fallback: string): void {
   const href = URL.createObjectURL(new Blob([value], { type: "application/octet-stream" }));
-  const download = `entry-${seq}.${EXTENSIONS.get(contentType) ?? fallback}`;
+  const download = `entry-${record.seq}.${EXTENSIONS.get(plainTypeOf(record)) ?? fallback}`;
   Object.assign(element("a", ""), { href, download }).click();
   setTimeout(() => URL.revokeObjectURL(href), 60_000);
 }
@@ -132,10 +144,11 @@ function textOf(value: Bytes): string | undefined {
   return value.includes(0) ? undefined : toExactText(value);
 }
 
-function searchTextOf({ record, value }: Row): string {
+function searchTextOf({ record, value, subject }: Row): string {
   const { seq, time, key, principal, valueHash } = record;
   const content = (value && textOf(value)) ?? (record.op === "delete" ? "deleted" : valueHash);
-  return [seq, timeOf(time), toText(key), toText(principal), content].join("\n").toLowerCase();
+  const about = subject ? [subject.id, subject.erased ? "erased" : toText(subject.name ?? EMPTY)] : [];
+  return [seq, timeOf(time), toText(key), toText(principal), content, ...about].join("\n").toLowerCase();
 }
 
 function timeOf(nanos: bigint): string {

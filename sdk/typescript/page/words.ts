@@ -10,7 +10,9 @@ const WITHOUT_VALUES = " The values are left out; their hashes identify them.";
 
 export function describeResult(statement: Statement): string {
   const { length } = statement.rows;
-  if (length > 0) return `Verified: ${count(length, "record")}, complete and unaltered`;
+  const erased = statement.rows.filter(({ subject }) => subject?.erased).length;
+  const note = erased > 0 ? `; ${count(erased, "value")} erased` : "";
+  if (length > 0) return `Verified: ${count(length, "record")}, complete and unaltered${note}`;
   if ("query" in statement) {
     return `Verified: no ${statement.query.history ? "" : "current "}records match this search`;
   }

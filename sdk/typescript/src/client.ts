@@ -50,6 +50,7 @@ import { Prover } from "./proven/prover.js";
 import { ProvenReader } from "./proven/reader.js";
 import { type CheckedWrite, sendChecked } from "./proven/writes.js";
 import { PlainReader, type Reader, type Target } from "./reader.js";
+import { type ErasureReceipt, type Subject, type SubjectStatus, Subjects } from "./subjects.js";
 import { type TransactOptions, type TransactResult, transact } from "./transact.js";
 import type { Transaction } from "./transaction.js";
 import { type Checkpoint, parseVerifiers } from "./verify/note.js";
@@ -107,7 +108,7 @@ export class Client {
     this.#reader = new ProvenReader(this.#prover);
   }
 
-  /** Returns the live version of a key, or null if it has none. */
+  /** Returns the live version of a key, or null if it has none. It may throw an ErasedError. */
   async get(key: Data, options: GetOptions = {}): Promise<Version | null> {
     return this.#reader.get(toKey(key), toTarget(options), { signal: options.signal });
   }
@@ -123,7 +124,7 @@ export class Client {
     return this.#reader.getStream(toKey(key), toTarget(options), { signal: options.signal });
   }
 
-  /** Reads several keys from one state of the ledger. */
+  /** Reads several keys from one state of the ledger. Erased versions have `erased` set. */
   async getMany(keys: readonly Data[], options: AsOfOptions = {}): Promise<(Version | null)[]> {
     checkOptions(options, KNOWN.getMany);
     checkArray("keys", keys);
@@ -267,6 +268,34 @@ export class Client {
     await dropIndex(this.#transport, name, { signal: options.signal });
   }
 
+  /**
+   * Destroys the keys of a subject, so that nobody can read its values again. After a failure, call
+   * it again. Without `verify`, the receipt is checked against the key that the server names.
+   */
+  async erase(subject: Subject, options: CallOptions = {}): Promise<ErasureReceipt> {
+    return this.#subjects.erase(subject, toContext(options));
+  }
+
+  /** Returns the receipt of an earlier erasure, which does not have the subject's name. */
+  async erasureReceipt(subjectId: string, options: CallOptions = {}): Promise<ErasureReceipt> {
+    return this.#subjects.fetchReceipt(subjectId, toContext(options));
+  }
+
+  /** Places a legal hold, which blocks erasure. The result is not verified. */
+  async hold(subject: Subject, options: CallOptions = {}): Promise<SubjectStatus> {
+    return this.#subjects.setHold(subject, true, toContext(options));
+  }
+
+  /** Releases a legal hold. The result is not verified. */
+  async release(subject: Subject, options: CallOptions = {}): Promise<SubjectStatus> {
+    return this.#subjects.setHold(subject, false, toContext(options));
+  }
+
+  /** Returns a subject's status, and its number of encryption keys. The result is not verified. */
+  async describeSubject(subject: Subject, options: CallOptions = {}): Promise<SubjectStatus & { liveKeys: number }> {
+    return this.#subjects.describe(subject, toContext(options));
+  }
+
   /** Returns a verified checkpoint of everything that is committed. It requires `verify`. */
   async checkpoint(options: CallOptions = {}): Promise<Checkpoint> {
     checkOptions(options, KNOWN.checkpoint);
@@ -295,17 +324,24 @@ export class Client {
 
   /**
    * Proves that the put or delete with this seq is in the ledger and, if `value` is set, that it has
-   * that value. It requires `verify`, but no right to read values or to see other keys.
+   * that value. It requires `verify`, but no right to see other keys. It reads only a value that
+   * has a subject, for its salt.
    */
   async prove(key: Data, seq: Seq, options: ProveOptions = {}): Promise<Inclusion> {
     checkOptions(options, KNOWN.prove);
     checkArgument(this.#prover, "prove requires the option verify");
     const value = options.value === undefined ? undefined : toBytes(options.value);
-    return proveInclusion(this.#prover, toKey(key), toSeq(seq), value, { signal: options.signal });
+    const { erased, signal } = options;
+    checkArgument(!(value && erased), "set only one of value and erased");
+    return proveInclusion(this.#prover, toKey(key), toSeq(seq), { value, erased }, { signal });
   }
 
   get #verifies(): boolean {
     return this.#prover !== undefined;
+  }
+
+  get #subjects(): Subjects {
+    return new Subjects(this.#transport, this.#prover?.trust);
   }
 
   async #writeOne(op: Operation, options: WriteOptions, upload?: ValueUpload): Promise<Receipt> {
@@ -333,6 +369,11 @@ export class Client {
   #send(write: CheckedWrite, context: Context): Promise<Claim> {
     return this.#prover ? sendChecked(this.#prover, write, context) : write.send();
   }
+}
+
+function toContext(options: CallOptions): Context {
+  checkOptions(options, KNOWN.subjects);
+  return { signal: options.signal };
 }
 
 function toTarget(options: GetOptions): Target {

@@ -1,7 +1,8 @@
 import { type ByteString, type Bytes, fromByteString, toExactText, toText } from "./base/bytes.js";
 import type { Fields } from "./base/fields.js";
 import { formatNanos } from "./base/time.js";
-import { ProtocolError, ScribeError } from "./errors.js";
+import { ErasedError, ProtocolError, ScribeError } from "./errors.js";
+import { type SubjectClaim, parseEnvelope, parseSubjectClaim } from "./verify/envelope.js";
 import { type LedgerRecord, OPS, type Op } from "./verify/record.js";
 
 /** The content type of a value that was stored without one. */
@@ -21,7 +22,13 @@ export interface Listed {
   record: Metadata;
   value?: Bytes;
   proven?: Guarantee;
+  subject?: SubjectClaim;
 }
+
+/** What a version has besides its value. */
+export type Described = Pick<Listed, "proven" | "subject"> & {
+  record: Omit<Metadata, "op" | "size" | "leaf">;
+};
 
 /** One version of a key. */
 export class Version<Value = Bytes> {
@@ -33,20 +40,31 @@ export class Version<Value = Bytes> {
   readonly contentType: string;
   /** The name of the writer's access key. It is empty in an open ledger, and from an unverified `get`. */
   readonly principal: string;
+  /** If `getMany` or a transaction's `range` returns an erased version, reading this throws. */
   readonly value: Value;
+  /** The name of the subject. It is known only together with the value. */
+  readonly subject?: string;
+  /** The ledger's id of the subject, if the value has one. */
+  readonly subjectId?: string;
+  /** Whether the value was erased with its subject. */
+  readonly erased: boolean;
   /** Undefined if the client does not verify. */
   readonly proven?: Guarantee;
   readonly #key: ByteString;
 
   /** @internal */
-  constructor(record: Omit<Metadata, "op" | "size" | "leaf">, value: Value, proven?: Guarantee) {
+  constructor({ record, proven, subject }: Described, value: Value) {
+    const envelope = parseEnvelope(record.contentType);
     this.#key = record.key;
     this.key = toText(record.key);
     this.seq = record.seq;
     this.time = formatNanos(record.time);
-    this.contentType = toText(record.contentType) || ANY_BYTES;
+    this.contentType = toText(envelope?.contentType ?? record.contentType) || ANY_BYTES;
     this.principal = toText(record.principal);
     this.value = value;
+    this.subject = subject?.name && toText(subject.name);
+    this.subjectId = subject?.id ?? envelope?.subjectId;
+    this.erased = subject?.erased ?? false;
     this.proven = proven;
   }
 
@@ -56,6 +74,7 @@ export class Version<Value = Bytes> {
 
   /** Returns the value as text. It throws if there is no value in memory, or if it is not UTF-8. */
   text(): string {
+    checkNotErased(this);
     const text = this.value instanceof Uint8Array ? toExactText(this.value) : undefined;
     if (text !== undefined) return text;
     const problem = this.value instanceof Uint8Array ? "is not UTF-8" : "is absent or was not read";
@@ -68,7 +87,7 @@ export class Version<Value = Bytes> {
   }
 }
 
-/** One entry of the ledger. It has no value if it is a delete, or was listed with `keysOnly`. */
+/** One entry of the ledger. It has no value if it is a delete, erased, or listed with `keysOnly`. */
 export class Entry extends Version<Bytes | undefined> {
   readonly op: Op;
   /** The length of the value in bytes. */
@@ -77,8 +96,9 @@ export class Entry extends Version<Bytes | undefined> {
   readonly leafHash: string;
 
   /** @internal */
-  constructor({ record, value, proven }: Listed) {
-    super(record, record.op === "delete" ? undefined : value, proven);
+  constructor(listed: Listed) {
+    const { record, value } = listed;
+    super(listed, record.op === "delete" ? undefined : value);
     this.op = record.op;
     this.size = Number(record.size);
     this.leafHash = record.leaf;
@@ -88,6 +108,18 @@ export class Entry extends Version<Bytes | undefined> {
   get position(): string {
     return positionOf(this.seq, this.leafHash);
   }
+}
+
+/** Returns a live version. If it is erased, its value throws, so it is never mistaken for empty. */
+export function toVersion(listed: Described & { value?: Bytes }): Version {
+  const version = new Version(listed, listed.value ?? new Uint8Array());
+  if (!version.erased) return version;
+  const get = () => checkNotErased(version);
+  return Object.defineProperty(version, "value", { enumerable: false, get });
+}
+
+export function checkNotErased(version: Version<unknown> | null): void {
+  if (version?.erased) throw new ErasedError(version.seq, version.subjectId ?? "");
 }
 
 export function positionOf(seq: bigint, leaf: string): string {
@@ -112,5 +144,7 @@ export function parseListed(fields: Fields): Listed {
   if (value && BigInt(value.length) !== record.size) {
     throw new ProtocolError(`the value of entry ${record.seq} differs from its size`);
   }
-  return { record, value };
+  const subject = parseSubjectClaim(fields);
+  if (value && subject?.erased) throw new ProtocolError(`erased entry ${record.seq} has a value`);
+  return { record, value, subject };
 }

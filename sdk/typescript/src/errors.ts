@@ -59,6 +59,20 @@ export class ForbiddenError extends ServerError {
   override name = "ForbiddenError";
 }
 
+/** The version exists, but its subject was erased. A verifying client has checked the receipt. */
+export class ErasedError extends ServerError {
+  override name = "ErasedError";
+  declare seq: bigint;
+
+  constructor(
+    seq: bigint,
+    readonly subjectId: string,
+  ) {
+    const message = `410 erased: the value of entry ${seq} was erased with subject ${subjectId}`;
+    super(message, { status: 410, code: "erased", seq });
+  }
+}
+
 /** No endpoint served the request. A write was not applied. `cause` is the last failure. */
 export class UnavailableError extends ScribeError {
   override name = "UnavailableError";

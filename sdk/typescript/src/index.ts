@@ -11,9 +11,11 @@ export { setEd25519Fallback } from "./base/ed25519.js";
 export { fingerprint } from "./evidence/evidence.js";
 export { checkEvidence, evidenceHtml, evidenceKey } from "./evidence/file.js";
 export { trustStorage } from "./proven/store.js";
+export { checkErasureReceipt } from "./subjects.js";
 export { tracePath } from "./trace.js";
 export {
   ConditionFailedError,
+  ErasedError,
   ForbiddenError,
   ForkError,
   InvalidArgumentError,
@@ -59,11 +61,13 @@ export type {
   QueryOptions,
   RangeOptions,
   Seq,
+  SubjectOption,
   WatchOptions,
   WriteOptions,
 } from "./options.js";
 export type { Inclusion } from "./proven/inclusion.js";
 export type { TrustStore } from "./proven/store.js";
+export type { ErasureReceipt, Subject, SubjectStatus } from "./subjects.js";
 export type { Path, PathInput } from "./trace.js";
 export type { TransactOptions, TransactResult } from "./transact.js";
 export type { Transaction } from "./transaction.js";

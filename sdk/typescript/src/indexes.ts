@@ -26,7 +26,7 @@ export interface Index {
   documents?: number;
   rows?: number;
   /** The numbers of versions that have no row, by cause. */
-  skipped?: { notJson: number; missingField: number; wrongType: number; tooLong: number };
+  skipped?: { notJson: number; missingField: number; wrongType: number; tooLong: number; encrypted: number };
 }
 
 /** The documents that a query selects. */

@@ -3,10 +3,10 @@
 
 import { type Bytes, type Data, decodeFile, toByteString, toBytes } from "./base/bytes.js";
 import { type Bounds, rangeOf, toKey } from "./base/keyrange.js";
-import { hashValue } from "./base/sha256.js";
 import { Entry } from "./entry.js";
-import { check } from "./errors.js";
+import { UnprovableError, check } from "./errors.js";
 import { type AsOfOptions, type Seq, checkOptions, toSelector, toSeq } from "./options.js";
+import { type SubjectClaim, envelopeOf } from "./verify/envelope.js";
 import {
   parseConsistency,
   parseProof,
@@ -23,15 +23,15 @@ import {
   verifySigned,
 } from "./verify/note.js";
 import { type RangePage, verifyHistory, verifyRange } from "./verify/range.js";
-import { type LedgerRecord, verifyValue } from "./verify/record.js";
+import { type LedgerRecord, verifyPlaintext } from "./verify/record.js";
 
 /** An entry that a proof shows. It has a value only if that was checked too. */
 export class ProvenEntry extends Entry {
-  /** The SHA-256 of the value in hex. */
+  /** The SHA-256 of the value in hex, or of its ciphertext if it has a subject. */
   readonly valueHash: string;
 
-  constructor(record: LedgerRecord, value?: Bytes) {
-    super({ record, value, proven: "inclusion" });
+  constructor(record: LedgerRecord, value?: Bytes, subject?: SubjectClaim) {
+    super({ record, value, subject, proven: "inclusion" });
     this.valueHash = record.valueHash;
   }
 }
@@ -75,7 +75,12 @@ export async function checkProof(
   const value = expected.value === undefined ? undefined : new Uint8Array(toBytes(expected.value));
   if (value) {
     check(record.op === "put", "the entry is a delete, and has no value");
-    verifyValue(record, value.length, await hashValue(value));
+    if (envelopeOf(record)) {
+      throw new UnprovableError(
+        "the value is encrypted, and this proof lacks its salt; check an evidence file instead",
+      );
+    }
+    await verifyPlaintext(record, value);
   }
   return { entry: new ProvenEntry(record, value), checkpoint };
 }
@@ -107,7 +112,7 @@ export async function checkLatest(
 ): Promise<Coverage & { entry: ProvenEntry | null }> {
   checkOptions(request, ["key", "atLeast", "since"]);
   const verifiers = parseVerifiers(keys);
-  const { checkpoint, asOf, record, value, consistency } = verifyLatest(
+  const { checkpoint, asOf, record, value, subject, consistency } = verifyLatest(
     decodeFile(proof),
     toKey(request.key),
     toSeq(request.atLeast ?? 0),
@@ -122,7 +127,7 @@ export async function checkLatest(
       since.size <= checkpoint.size ? [since, checkpoint] : [checkpoint, since];
     verifyPrefix(older, newer, consistency ?? []);
   }
-  return { checkpoint, asOf, entry: record ? new ProvenEntry(record, value) : null };
+  return { checkpoint, asOf, entry: record ? new ProvenEntry(record, value, subject) : null };
 }
 
 /**

@@ -11,12 +11,13 @@ import {
 import { type Bounds, type KeyRange, rangeOf, toKey } from "./base/keyrange.js";
 import { checkArgument } from "./errors.js";
 import { toHeaderValue } from "./http/url.js";
-import { CONDITION, type Condition, type Seq, checkOptions, toSeq } from "./options.js";
+import { CONDITION, type Condition, type Seq, type SubjectOption, checkOptions, toSeq } from "./options.js";
+import { isSubjectName } from "./verify/envelope.js";
 
 /** One operation of a batch. A check writes nothing, and fails the batch unless it holds. */
 export type BatchOp =
-  | ({ op: "put"; key: Data; value: Data; contentType?: string } & Condition)
-  | ({ op: "put"; key: Data; json: unknown } & Condition)
+  | ({ op: "put"; key: Data; value: Data; contentType?: string } & Condition & SubjectOption)
+  | ({ op: "put"; key: Data; json: unknown } & Condition & SubjectOption)
   | ({ op: "delete" | "check"; key: Data } & Condition)
   | ({ op: "check"; ifUnchangedSince: Seq } & Bounds);
 
@@ -28,6 +29,7 @@ export interface Operation {
   range?: KeyRange;
   value: Data;
   contentType: ByteString;
+  subject?: ByteString;
   ifSeq?: bigint;
   ifAbsent: boolean;
   ifUnchangedSince?: bigint;
@@ -36,7 +38,7 @@ export interface Operation {
 export const JSON_TYPE = "application/json";
 
 const FIELDS = {
-  put: ["op", "key", "value", "json", "contentType", ...CONDITION],
+  put: ["op", "key", "value", "json", "contentType", "subject", ...CONDITION],
   delete: ["op", "key", ...CONDITION],
   check: ["op", "key", "prefix", "start", "end", ...CONDITION],
 };
@@ -45,7 +47,7 @@ export function newOperation(
   op: Operation["op"],
   key: ByteString,
   value: Data,
-  options: Condition & { contentType?: string },
+  options: Condition & SubjectOption & { contentType?: string },
 ): Operation {
   const { contentType, ifAbsent = false } = options;
   const [ifSeq, ifUnchangedSince] = [toSeq(options.ifSeq), toSeq(options.ifUnchangedSince)];
@@ -60,8 +62,20 @@ export function newOperation(
   checkArgument(count > 0 || !("ifUnchangedSince" in options), "ifUnchangedSince is undefined");
   checkArgument(count <= 1, "set only one of ifSeq, ifAbsent and ifUnchangedSince");
   checkArgument(count > 0 || op !== "check", "a check needs a condition");
-  const type = contentType ? toHeaderValue("contentType", contentType, 255) : EMPTY;
-  return { op, key, value, contentType: type, ifSeq, ifAbsent, ifUnchangedSince };
+  // An unset variable must not store a value that can never be erased.
+  const subject = "subject" in options ? toByteString(checkSubject(options.subject)) : undefined;
+  const maxTypeBytes = subject ? 114 : 255;
+  const type = contentType ? toHeaderValue("contentType", contentType, maxTypeBytes) : EMPTY;
+  return { op, key, value, contentType: type, subject, ifSeq, ifAbsent, ifUnchangedSince };
+}
+
+/** Returns a valid name. The error does not quote the name, because it may be logged. */
+export function checkSubject(name: unknown): string {
+  checkArgument(
+    typeof name === "string" && isSubjectName(name),
+    "a subject must be text of 1 to 255 bytes, without control characters or spaces at its ends",
+  );
+  return name;
 }
 
 export function parseOperation(op: BatchOp): Operation {
@@ -107,6 +121,7 @@ export function encodeOperation(op: Operation, idempotencyKey?: string): string 
     : encodeKey("key", op.key);
   if (op.op === "put") json += encodeValue(op.value);
   if (op.contentType) json += `,"content_type":${JSON.stringify(toText(op.contentType))}`;
+  if (op.subject) json += `,"subject":${JSON.stringify(toText(op.subject))}`;
   if (op.ifSeq !== undefined) json += `,"if_match":${op.ifSeq}`;
   if (op.ifAbsent) json += `,"if_none_match":"*"`;
   if (op.ifUnchangedSince !== undefined) json += `,"if_unchanged_since":${op.ifUnchangedSince}`;

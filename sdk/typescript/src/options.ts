@@ -38,6 +38,8 @@ export interface GetOptions extends AsOfOptions {
 export interface ProveOptions extends CallOptions {
   /** The value that the version must have. */
   value?: Data;
+  /** Proves that the value is erased. It excludes `value`. */
+  erased?: boolean;
 }
 
 /** Selects the entries that meet all conditions. */
@@ -96,7 +98,7 @@ export interface QueryOptions extends Omit<ListOptions, "op">, AsOfOptions, Inde
   reverse?: boolean;
 }
 
-/** Selects entries in seq order, except those of indexes. Segment records need `op: "segment"`. */
+/** Selects entries in seq order, except system entries. Segment records need `op: "segment"`. */
 export interface FeedOptions {
   prefix?: Data;
   /** The first seq. */
@@ -152,7 +154,12 @@ export interface WriteOptions extends CallOptions {
 
 export interface DeleteOptions extends WriteOptions, Condition {}
 
-export interface PutOptions extends DeleteOptions {
+export interface SubjectOption {
+  /** Encrypts the value under this subject's key, so that `erase` can make it unreadable. */
+  subject?: string;
+}
+
+export interface PutOptions extends DeleteOptions, SubjectOption {
   contentType?: string;
 }
 
@@ -221,16 +228,17 @@ export const KNOWN = {
   query: [...LIST.filter((name) => name !== "op"), ...AS_OF, ...TERMS, "reverse"],
   entries: [...LIST, ...FEED],
   watch: [...FILTER, ...FEED, "onInterrupt"],
-  put: [...WRITE, ...CONDITION, "contentType"],
+  put: [...WRITE, ...CONDITION, "contentType", "subject"],
   delete: [...WRITE, ...CONDITION],
   batch: WRITE,
   transact: ["signal", "idempotencyKey", "attempts"],
   checkpoint: ["signal"],
-  prove: ["signal", "value"],
+  prove: ["signal", "value", "erased"],
   evidence: ["signal", ...BOUNDS, "history", "values", "asOfTime", "fromTime", "toTime"],
   indexEvidence: ["signal", "index", ...TERMS, ...AS_OF, "values"],
   addIndex: ["signal", "prefix", "fields", "wait"],
   indexes: ["signal"],
   dropIndex: ["signal"],
+  subjects: ["signal"],
   writer: ["signal", "onResult"],
 };

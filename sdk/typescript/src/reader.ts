@@ -1,14 +1,15 @@
-import { type ByteString, type Bytes, toBytes } from "./base/bytes.js";
+import { type ByteString, type Bytes, fromBase64, toBytes } from "./base/bytes.js";
 import { Fields, parseUint } from "./base/fields.js";
 import { type KeyRange, contains, isEmpty, rangeOfKey } from "./base/keyrange.js";
 import { parseNanos } from "./base/time.js";
-import { type Listed, Version, parseListed } from "./entry.js";
-import { ProtocolError, hasCode, isNotFound } from "./errors.js";
+import { type Described, type Listed, Version, parseListed, toVersion } from "./entry.js";
+import { ErasedError, ProtocolError, hasCode, isNotFound } from "./errors.js";
 import type { Exchange } from "./http/exchange.js";
 import { checkApplied } from "./http/problem.js";
 import type { Context, Transport } from "./http/transport.js";
 import { type Query, isDotSegment, keyPath, selectorQuery, withQuery } from "./http/url.js";
 import { type Search, searchQuery } from "./indexes.js";
+import { isSubjectId } from "./verify/envelope.js";
 import type { Selector } from "./verify/record.js";
 import { streamOf } from "./base/async.js";
 
@@ -70,13 +71,8 @@ export interface Reader {
   entries(feed: Feed, listing: Listing, context: Context): AsyncIterable<Listed>;
 }
 
-/** The headers of a value. */
-export type ValueHeaders = Pick<
-  Listed["record"],
-  "key" | "seq" | "time" | "contentType" | "principal"
->;
-
 const MAX_KEYS_PER_REQUEST = 1000;
+const GONE = 410;
 
 /** Reads without verifying. It still rejects a list that is out of order, which may never end. */
 export class PlainReader implements Reader {
@@ -84,33 +80,35 @@ export class PlainReader implements Reader {
 
   async get(key: ByteString, target: Target, context: Context): Promise<Version | null> {
     const found = await this.fetchValue(key, target, context);
-    return found && new Version(found.record, found.value);
+    return found && new Version(found, found.value);
   }
 
   async fetchValue(
     key: ByteString,
     target: Target,
     context: Context,
-  ): Promise<{ record: ValueHeaders; value: Bytes } | null> {
+  ): Promise<(Described & { value: Bytes }) | null> {
     if (isDotSegment(key)) {
       const listing = { pageSize: 1, keysOnly: false };
-      for await (const { record, value } of this.range(
+      for await (const { record, value, subject } of this.range(
         rangeOfKey(key),
         target,
         false,
         listing,
         context,
       )) {
-        if (value && (!target.isExact || record.seq === target.seq)) return { record, value };
+        if (target.isExact && record.seq !== target.seq) continue;
+        if (subject?.erased) throw new ErasedError(record.seq, subject.id);
+        if (value) return { record, value, subject };
       }
       return null;
     }
     const read = async (exchange: Exchange) => ({
-      record: parseHeaders(key, exchange),
+      ...parseHeaders(key, exchange),
       value: await exchange.bytes(),
     });
     return this.transport
-      .send({ path: valuePath(key, target) }, context, read)
+      .send({ path: valuePath(key, target), readsStatus: GONE }, context, read)
       .catch(nullIfNotFound);
   }
 
@@ -123,7 +121,7 @@ export class PlainReader implements Reader {
     return (
       found &&
       new Version(
-        found.record,
+        found,
         streamOf(found.exchange.chunks(), () => found.exchange.close()),
       )
     );
@@ -134,13 +132,13 @@ export class PlainReader implements Reader {
     key: ByteString,
     target: Target,
     context: Context,
-  ): Promise<{ record: ValueHeaders; exchange: Exchange } | null> {
+  ): Promise<(Described & { exchange: Exchange }) | null> {
     const read = (exchange: Exchange) => {
       exchange.pause();
-      return { record: parseHeaders(key, exchange), exchange };
+      return { ...parseHeaders(key, exchange), exchange };
     };
     return this.transport
-      .send({ path: valuePath(key, target), staysOpen: true }, context, read)
+      .send({ path: valuePath(key, target), staysOpen: true, readsStatus: GONE }, context, read)
       .catch(nullIfNotFound);
   }
 
@@ -294,9 +292,9 @@ export class PlainReader implements Reader {
     );
     const versions = page.objectsOrNulls("entries").map((fields, i) => {
       if (!fields) return null;
-      const { record, value } = parseListed(fields);
-      checkOrder(record.key === keys[i] && value);
-      return new Version(record, value);
+      const listed = parseListed(fields);
+      checkOrder(listed.record.key === keys[i] && (listed.value ?? listed.subject?.erased));
+      return toVersion(listed);
     });
     checkOrder(versions.length <= keys.length && (versions.length > 0 || keys.length === 0));
     const size = (page.optionalUint("as_of_seq") ?? -1n) + 1n;
@@ -318,8 +316,14 @@ function valuePath(key: ByteString, target: Target): string {
   );
 }
 
-function parseHeaders(key: ByteString, { response: { headers } }: Exchange): ValueHeaders {
+/** Parses the headers of a value. It throws an ErasedError if they report an erasure. */
+function parseHeaders(key: ByteString, { response: { headers, status } }: Exchange): Described {
   const seq = parseUint(headers.get("x-scribe-seq") ?? "");
+  const id = headers.get("x-scribe-subject-id");
+  if (status === GONE) {
+    if (seq !== undefined && id && isSubjectId(id)) throw new ErasedError(seq, id);
+    throw new ProtocolError("a response with status 410 names no erased entry; check the proxy");
+  }
   const time = parseNanos(headers.get("x-scribe-time") ?? "");
   if (seq === undefined || time === undefined) {
     throw new ProtocolError(
@@ -327,7 +331,11 @@ function parseHeaders(key: ByteString, { response: { headers } }: Exchange): Val
     );
   }
   const contentType = (headers.get("content-type") ?? "") as ByteString;
-  return { key, seq, time, contentType, principal: "" as ByteString };
+  const record = { key, seq, time, contentType, principal: "" as ByteString };
+  if (id === null) return { record };
+  const name = (headers.get("x-scribe-subject") ?? undefined) as ByteString | undefined;
+  const salt = fromBase64(headers.get("x-scribe-salt") ?? "");
+  return { record, subject: { id, erased: false, name, salt } };
 }
 
 function nullIfNotFound(error: unknown): null {

@@ -10,19 +10,19 @@ import {
   rangeOfKey,
   toKey,
 } from "./base/keyrange.js";
-import { Version } from "./entry.js";
+import { Version, checkNotErased, toVersion } from "./entry.js";
 import { ProtocolError, ScribeError } from "./errors.js";
 import type { Context } from "./http/transport.js";
-import { JSON_TYPE, type Operation, newOperation, stringify } from "./operation.js";
-import { checkOptions } from "./options.js";
+import { type Operation, newOperation, stringify, withJsonType } from "./operation.js";
+import { type SubjectOption, checkOptions } from "./options.js";
 import type { PlainReader, Reader } from "./reader.js";
 
 const PAGE_SIZE = 1000;
 
 /**
  * One attempt of a transaction. It reads from one state of the ledger, and buffers the last write
- * of each key. Reads see the buffered writes, which have the seq -1 and no meaningful time. A
- * failed call fails the transaction, even if the function catches the error.
+ * of each key. Reads see the buffered writes, which have the seq -1, and no meaningful time or
+ * `subjectId`. A failed call fails the transaction, even if the function catches the error.
  */
 export class Transaction {
   readonly #reader: Reader;
@@ -44,9 +44,14 @@ export class Transaction {
     this.#context = context;
   }
 
-  /** Returns the live version of a key, or null. The commit checks that it has not changed. */
+  /**
+   * Returns the live version of a key, or null. The commit checks that it has not changed. An
+   * ErasedError does not fail the transaction.
+   */
   async get(key: Data): Promise<Version | null> {
-    return (await this.getMany([key]))[0];
+    const [version] = await this.getMany([key]);
+    checkNotErased(version);
+    return version;
   }
 
   async getMany(keys: readonly Data[]): Promise<(Version | null)[]> {
@@ -90,10 +95,10 @@ export class Transaction {
       const stored = size
         ? this.#reader.range(whole, { seq: size - 1n }, reverse, listing, this.#context)
         : [];
-      for await (const { record, value = new Uint8Array(), proven } of stored) {
-        if (yield* ownUpTo(record.key)) continue;
-        reach(record.key);
-        yield new Version(record, value, proven);
+      for await (const listed of stored) {
+        if (yield* ownUpTo(listed.record.key)) continue;
+        reach(listed.record.key);
+        yield toVersion(listed);
       }
     } catch (error) {
       this.#fail(error);
@@ -102,19 +107,19 @@ export class Transaction {
     Object.assign(seen, whole);
   }
 
-  put(key: Data, value: Data, options: { contentType?: string } = {}): void {
+  put(key: Data, value: Data, options: SubjectOption & { contentType?: string } = {}): void {
     this.#guard(() => {
-      checkOptions(options, ["contentType"]);
+      checkOptions(options, ["contentType", "subject"]);
       const op = newOperation("put", toKey(key), new Uint8Array(toBytes(value)), options);
       this.#writes.set(op.key, op);
     });
   }
 
-  putJson(key: Data, value: unknown): void {
+  putJson(key: Data, value: unknown, options: SubjectOption = {}): void {
     this.put(
       key,
       this.#guard(() => stringify(value)),
-      { contentType: JSON_TYPE },
+      withJsonType(options),
     );
   }
 
@@ -210,7 +215,8 @@ export class Transaction {
   }
 }
 
-function versionOf({ op, key, value, contentType }: Operation): Version | null {
+function versionOf({ op, key, value, contentType, subject: name }: Operation): Version | null {
   const record = { key, contentType, seq: -1n, time: 0n, principal: EMPTY };
-  return op === "put" ? new Version(record, toBytes(value).slice()) : null;
+  const subject = name ? { id: "", erased: false, name } : undefined;
+  return op === "put" ? new Version({ record, subject }, toBytes(value).slice()) : null;
 }

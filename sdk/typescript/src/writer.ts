@@ -14,7 +14,7 @@ import {
   stringify,
   withJsonType,
 } from "./operation.js";
-import { type Condition, checkOptions } from "./options.js";
+import { type Condition, type SubjectOption, checkOptions } from "./options.js";
 import { isJustified } from "./proven/conditions.js";
 import { type Prover, proofFailure } from "./proven/prover.js";
 import {
@@ -42,7 +42,7 @@ export interface WriterOptions extends CallOptions {
   onResult?: (result: WriterResult) => void;
 }
 
-type WriterCondition = Omit<Condition, "ifUnchangedSince">;
+type WriterPutOptions = Omit<Condition, "ifUnchangedSince"> & SubjectOption;
 
 /** The operations of one request. */
 class Chunk {
@@ -96,13 +96,13 @@ export class Writer {
   async put(
     key: Data,
     value: Data,
-    options: WriterCondition & { contentType?: string } = {},
+    options: WriterPutOptions & { contentType?: string } = {},
   ): Promise<void> {
     checkOptions(options, PUT_OPTIONS);
     if (this.#add(newOperation("put", toKey(key), value, options))) await this.#sendClosed();
   }
 
-  async putJson(key: Data, value: unknown, options: WriterCondition = {}): Promise<void> {
+  async putJson(key: Data, value: unknown, options: WriterPutOptions = {}): Promise<void> {
     await this.put(key, stringify(value), withJsonType(options));
   }
 
@@ -204,7 +204,7 @@ export class Writer {
   }
 }
 
-const PUT_OPTIONS = ["contentType", "ifSeq", "ifAbsent"];
+const PUT_OPTIONS = ["contentType", "subject", "ifSeq", "ifAbsent"];
 
 /** Reads the final outcome of every operation, or throws so that the chunk is sent again. */
 async function readOutcomes(exchange: Exchange, chunk: Chunk): Promise<(Claim | ServerError)[]> {

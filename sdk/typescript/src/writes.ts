@@ -97,10 +97,12 @@ export function prepareOne(
   upload?: Upload,
 ): () => Promise<Claim> {
   const isPut = op.op === "put";
+  // A server or proxy that ignored the header would store the plaintext, but not on this route.
+  const route = op.subject ? "/v1/erasable/" : "/v1/kv/";
   const request: Request = {
     method: isPut ? "PUT" : "DELETE",
-    path: withQuery(keyPath("/v1/kv/", op.key), { wait: prove && "checkpoint" }),
-    headers: { ...conditionHeaders(op), ...(op.contentType && { "content-type": op.contentType }) },
+    path: withQuery(keyPath(route, op.key), { wait: prove && "checkpoint" }),
+    headers: { ...conditionHeaders(op), ...(op.contentType && { "content-type": op.contentType }), ...(op.subject && { "x-scribe-subject": op.subject }) },
     body: isPut && !upload ? toBytes(op.value) : undefined,
     upload,
     write,

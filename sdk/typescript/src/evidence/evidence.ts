@@ -101,7 +101,7 @@ export async function toEvidence<Kind>(
   return {
     id,
     claim,
-    records: rows.map(({ record, value }) => new ProvenEntry(record, value)),
+    records: rows.map(({ record, value, subject }) => new ProvenEntry(record, value, subject)),
     checkpoint,
     verifierKey,
     fingerprint: fingerprintOf(verifierKey),

@@ -5,7 +5,7 @@ import { checkArgument } from "../errors.js";
 import { timeParameter } from "../http/url.js";
 import type { ListOptions } from "../options.js";
 import type { Listing } from "../reader.js";
-import { OPS, isIndexRecord } from "../verify/record.js";
+import { OPS, isSystemRecord } from "../verify/record.js";
 import { compileFilter } from "./expression.js";
 
 /** The order of a list in time, which decides whether a time bound ends it. */
@@ -48,21 +48,22 @@ export async function* selectEntries(
     to_time: timeParameter(to),
   };
   let count = 0;
-  for await (const { record, value, proven } of read({
+  for await (const listed of read({
     pageSize,
     keysOnly: keysOnly && !matches,
     query: isLocal ? {} : query,
   })) {
     signal?.throwIfAborted();
+    const { record, value } = listed;
     const [isEarly, isLate] = [
       record.time < (from ?? record.time),
       to !== undefined && record.time >= to,
     ];
     if ((isEarly && order === "newestFirst") || (isLate && order === "oldestFirst")) return;
     if (isEarly || isLate || (op ? record.op !== op : record.op === "segment")) continue;
-    if (isIndexRecord(record)) continue;
+    if (isSystemRecord(record)) continue;
     if (matches && !(record.op === "put" && value && matches(value))) continue;
-    yield new Entry({ record, value: keysOnly ? undefined : value, proven });
+    yield new Entry(keysOnly ? { ...listed, value: undefined } : listed);
     if (++count === limit) return;
   }
 }

@@ -61,6 +61,8 @@ export interface Request {
   write?: { idempotencyKey?: ByteString; isBrief: boolean };
   /** Set if the caller takes over the exchange of a successful response, and closes it. */
   staysOpen?: boolean;
+  /** A status of an error that is passed to `read` like a success. */
+  readsStatus?: number;
 }
 
 const MIN_BACKOFF_MS = 50;
@@ -180,7 +182,7 @@ export class Transport {
     try {
       const init = { ...FETCH_DEFAULTS, method, headers, body, signal: exchange.signal };
       const response = (exchange.response = await this.fetch(exchange.endpoint + path, init));
-      if (response.ok) return await read(exchange);
+      if (response.ok || response.status === request.readsStatus) return await read(exchange);
       const problem = toText(await exchange.bytes(MAX_PROBLEM_BYTES));
       throw errorOfResponse(response.status, response.headers, problem);
     } finally {

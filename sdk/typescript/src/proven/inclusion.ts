@@ -1,12 +1,13 @@
 import { type ByteString, fromByteString } from "../base/bytes.js";
-import { hashValue } from "../base/sha256.js";
-import { check } from "../errors.js";
+import { ErasedError, check } from "../errors.js";
 import type { Context } from "../http/transport.js";
 import { ProvenEntry } from "../offline.js";
 import type { PathInput } from "../trace.js";
+import { type SubjectClaim, envelopeOf } from "../verify/envelope.js";
 import { formatPortable } from "../verify/inclusion.js";
 import type { Checkpoint } from "../verify/note.js";
-import { verifyValue } from "../verify/record.js";
+import { type LedgerRecord, verifyPlaintext } from "../verify/record.js";
+import { returnIfErased } from "./erasures.js";
 import { type Prover, proofFailure } from "./prover.js";
 
 /** A verified inclusion proof. */
@@ -15,32 +16,56 @@ export interface Inclusion {
   checkpoint: Checkpoint;
   /** The portable proof, which `checkProof` and `scribe verify --proof` read. */
   proof: string;
-  /** The input for `tracePath`. */
+  /** The input for `tracePath`. It omits an encrypted value, whose hash is not in the record. */
   path: PathInput;
 }
 
-/** Proves that a version is in the ledger and, if `given` is set, that it has this value. */
+/** Proves that a version is in the ledger and, if requested, its value or its erasure. */
 export async function proveInclusion(
   prover: Prover,
   key: ByteString,
   seq: bigint,
-  given: Uint8Array | undefined,
+  expected: { value?: Uint8Array; erased?: boolean },
   context: Context,
 ): Promise<Inclusion> {
-  const value = given && new Uint8Array(given);
+  const value = expected.value && new Uint8Array(expected.value);
   await prover.trust.load(context);
-  const included = await prover.fetchInclusion(key, seq, context).catch((error: unknown) => {
+  const fail = (error: unknown) => {
     throw proofFailure(error);
-  });
+  };
+  const included = await prover.fetchInclusion(key, seq, context).catch(fail);
   const { record, checkpoint, data, siblings } = included;
-  if (value) {
+  const envelope = envelopeOf(record);
+  let subject: SubjectClaim | undefined;
+  if (expected.erased) {
+    check(envelope, "the entry has no subject, so it cannot be erased");
+    subject = await prover.erasures.prove(record, envelope.subjectId, context).catch(fail);
+  } else if (value) {
     check(record.op === "put", "the entry is a delete, and has no value");
-    verifyValue(record, value.length, await hashValue(value));
+    subject = envelope && (await readBack(prover, record, context).catch(fail)).subject;
+    if (subject?.erased) throw new ErasedError(seq, subject.id);
+    await verifyPlaintext(record, value, subject);
   }
   return {
-    entry: new ProvenEntry(record, value),
+    entry: new ProvenEntry(record, value, subject),
     checkpoint: { ...checkpoint },
     proof: formatPortable(included),
-    path: { value, record: fromByteString(data), index: seq, size: checkpoint.size, siblings },
+    path: { value: envelope ? undefined : value, record: fromByteString(data), index: seq, size: checkpoint.size, siblings },
   };
+}
+
+/** Returns the verified plaintext and subject of a proven record, or else proves its erasure. */
+export async function readBack(
+  prover: Prover,
+  record: LedgerRecord,
+  context: Context,
+): Promise<{ value?: Uint8Array; subject?: SubjectClaim }> {
+  const target = { seq: record.seq, isExact: true };
+  const found = await prover.plain.fetchValue(record.key, target, context).catch(returnIfErased);
+  check(found, "the server withholds the value of a proven version");
+  if (found instanceof ErasedError) {
+    return { subject: await prover.erasures.prove(record, found.subjectId, context) };
+  }
+  await verifyPlaintext(record, found.value, found.subject);
+  return found;
 }

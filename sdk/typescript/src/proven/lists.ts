@@ -2,20 +2,20 @@
 
 import { type ByteString, EMPTY, toText } from "../base/bytes.js";
 import { type KeyRange, isEmpty } from "../base/keyrange.js";
-import { hashValue } from "../base/sha256.js";
 import type { Listed } from "../entry.js";
 import { UnprovableError, check } from "../errors.js";
 import type { Context } from "../http/transport.js";
 import { withQuery } from "../http/url.js";
 import type { Listing } from "../reader.js";
+import { envelopeOf, plainTypeOf, verifySubjectId } from "../verify/envelope.js";
 import { type RangeClaim, keepNewest, verifyRange } from "../verify/range.js";
 import {
   type LedgerRecord,
   type Selector,
-  isIndexRecord,
+  isSystemRecord,
   isSelected,
   isVersionIn,
-  verifyValue,
+  verifyPlaintext,
 } from "../verify/record.js";
 import { LIMITED, unprovableAbsence } from "./access.js";
 import { MAX_PAGE_BYTES, type Prover } from "./prover.js";
@@ -27,24 +27,30 @@ const MAX_HELD_BYTES = 16 << 20;
 
 /** Compares a listed entry with its proven record, and returns the two combined. */
 export async function verifyListed(
+  prover: Prover,
   listed: Listed,
   record: LedgerRecord,
   keysOnly: boolean,
+  context: Context,
 ): Promise<Listed> {
-  const { record: claimed, value } = listed;
+  const { record: claimed, value, subject } = listed;
   const fields = ["seq", "time", "op", "key", "size", "principal", "leaf"] as const;
   // JSON replaces invalid UTF-8 in a content type.
   const isSame =
     fields.every((name) => claimed[name] === record[name]) &&
-    toText(claimed.contentType) === toText(record.contentType);
+    toText(claimed.contentType) === toText(plainTypeOf(record));
   check(isSame, "a listed entry differs from its proven record");
-  if (value) verifyValue(record, value.length, await hashValue(value));
-  else if (!keysOnly && record.size > 0n) {
+  if (subject?.erased) {
+    return { record, subject: await prover.erasures.prove(record, subject.id, context) };
+  }
+  const envelope = verifySubjectId(record, subject);
+  if (value) await verifyPlaintext(record, value, subject);
+  else if (!keysOnly && (record.size > 0n || envelope)) {
     throw new UnprovableError(
       `entry ${record.seq} came without its value; set keysOnly if the access key may not read values`,
     );
   }
-  return { record, value: keysOnly ? undefined : (value ?? new Uint8Array()) };
+  return keysOnly ? { record } : { record, value: value ?? new Uint8Array(), subject };
 }
 
 export async function* proveHistory(
@@ -59,10 +65,9 @@ export async function* proveHistory(
   if (page === LIMITED) return yield* includedVersions(prover, key, selector, listing, context);
   for (; !page.done; page = await pages.next()) {
     const records = page.value;
-    if (records.some(isIndexRecord)) return;
-    const values = () =>
-      prover.plain.history(key, { seq: records[0].seq }, pageOf(records), context);
-    yield* withValues(records, listing.keysOnly ? undefined : values());
+    if (records.some(isSystemRecord)) return;
+    const list = (part: Listing) => prover.plain.history(key, { seq: records[0].seq }, part, context);
+    yield* withValues(prover, records, list, listing.keysOnly, context);
   }
 }
 
@@ -82,8 +87,8 @@ export async function* proveRange(
   for await (const { live, size } of proveLive(prover, range, atMost, listing.pageSize, context)) {
     if (live.length === 0) continue;
     const rest = { start: live[0].key, end: range.end };
-    const values = () => prover.plain.range(rest, { seq: size - 1n }, false, pageOf(live), context);
-    yield* withValues(live, listing.keysOnly ? undefined : values());
+    const list = (part: Listing) => prover.plain.range(rest, { seq: size - 1n }, false, part, context);
+    yield* withValues(prover, live, list, listing.keysOnly, context);
   }
 }
 
@@ -121,16 +126,16 @@ export class FeedChecker {
     await this.skipTo(seq);
     const record = this.ahead.at(-1) ?? (await this.readAhead());
     check(this.isSelected(record), "an entry does not have the requested prefix");
-    const proven = await verifyListed(listed, record, this.keysOnly);
+    const proven = await verifyListed(this.prover, listed, record, this.keysOnly, this.context);
     this.advance();
     return proven;
   }
 
-  /** Verifies that no entry before `seq` has been omitted, other than those of indexes. */
+  /** Verifies that no entry before `seq` has been omitted, other than system entries. */
   async skipTo(seq: bigint): Promise<void> {
     for (; this.next < seq; this.advance()) {
       const record = this.ahead.at(-1) ?? (await this.readAhead());
-      check(isIndexRecord(record) || !this.isSelected(record), "the list omits an entry");
+      check(isSystemRecord(record) || !this.isSelected(record), "the list omits an entry");
     }
   }
 
@@ -200,7 +205,7 @@ async function* proveBackward(
       for (const record of live) {
         const listed = page.pop();
         check(listed, "the list omits a key");
-        proven.push(await verifyListed(listed, record, listing.keysOnly));
+        proven.push(await verifyListed(prover, listed, record, listing.keysOnly, context));
       }
     }
     check(page.length === 0, "the list has a key that is proven to have no value");
@@ -241,27 +246,27 @@ async function* includedVersions(
       await prover.checkAge(undefined, context);
     }
     isFirst = false;
-    yield { ...(await verifyListed(listed, record, listing.keysOnly)), proven: "inclusion" };
+    yield { ...(await verifyListed(prover, listed, record, listing.keysOnly, context)), proven: "inclusion" };
   }
   if (isFirst) throw unprovableAbsence();
 }
 
-function pageOf(records: LedgerRecord[]): Listing {
-  return { pageSize: Math.min(records.length, 10_000), keysOnly: false };
-}
-
 /** Yields proven records with the values from a list that must begin with the same entries. */
 async function* withValues(
+  prover: Prover,
   records: LedgerRecord[],
-  list?: AsyncIterable<Listed>,
+  list: (listing: Listing) => AsyncIterable<Listed>,
+  keysOnly: boolean,
+  context: Context,
 ): AsyncGenerator<Listed> {
-  if (!list) {
+  // Only the list says which of the encrypted values are erased.
+  if (keysOnly && !records.some(envelopeOf)) {
     yield* records.map((record) => ({ record }));
     return;
   }
   let count = 0;
-  for await (const listed of list) {
-    yield await verifyListed(listed, records[count], false);
+  for await (const listed of list({ pageSize: Math.min(records.length, 10_000), keysOnly })) {
+    yield await verifyListed(prover, listed, records[count], keysOnly, context);
     if (++count === records.length) break;
   }
   check(count === records.length, "the list omits an entry");

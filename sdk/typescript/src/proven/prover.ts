@@ -15,6 +15,7 @@ import { type Included, verifyInclusion } from "../verify/inclusion.js";
 import { type Checkpoint, originOf } from "../verify/note.js";
 import { type LedgerRecord, isClientRecord } from "../verify/record.js";
 import { AccessLimit, type Identity, forbiddenProof } from "./access.js";
+import { Erasures } from "./erasures.js";
 import { MAX_PROOF_BYTES } from "./lineage.js";
 import { OwnWrites } from "./ownwrites.js";
 import { MAX_RUN, RecordReader, max, min } from "./records.js";
@@ -41,6 +42,7 @@ export class Prover {
   readonly trust: Trust;
   readonly records: RecordReader;
   readonly access: AccessLimit;
+  readonly erasures: Erasures;
   readonly plain: PlainReader;
   private ownWrites: OwnWrites;
   /** The newest entry whose time is proven. */
@@ -57,6 +59,7 @@ export class Prover {
     this.trust = new Trust(transport, verifiers, store);
     this.records = new RecordReader(transport);
     this.access = new AccessLimit(transport, this.trust, identity);
+    this.erasures = new Erasures(transport, this.trust);
     this.plain = new PlainReader(transport);
     this.ownWrites = new OwnWrites(verifiers.map(originOf));
   }
@@ -218,11 +221,11 @@ export class Prover {
 }
 
 /**
- * Converts the error of a request for a proof. "Not found" contradicts an earlier response, and
- * must not reach the caller, who would mistake it for a proven absence.
+ * Converts the error of a request for a proof. "Not found" or "erased" contradicts an earlier
+ * response, and must not reach the caller, who would mistake it for a proven one.
  */
 export function proofFailure(cause: unknown): unknown {
-  if (isNotFound(cause)) {
+  if (isNotFound(cause) || hasCode(cause, "erased")) {
     return new VerificationError(
       `verification failed: the server withholds a proof: ${cause.message}`,
       { cause },

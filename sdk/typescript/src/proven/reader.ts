@@ -1,22 +1,25 @@
 import { mapConcurrently, streamOf } from "../base/async.js";
-import type { ByteString, Bytes } from "../base/bytes.js";
+import type { ByteString } from "../base/bytes.js";
 import type { KeyRange } from "../base/keyrange.js";
-import { Sha256, hashValue } from "../base/sha256.js";
-import { ANY_BYTES, type Guarantee, type Listed, Version } from "../entry.js";
-import { ForbiddenError, check } from "../errors.js";
+import { Sha256 } from "../base/sha256.js";
+import { ANY_BYTES, type Described, type Listed, Version, checkNotErased, toVersion } from "../entry.js";
+import { ErasedError, ForbiddenError, check } from "../errors.js";
 import type { Exchange } from "../http/exchange.js";
 import type { Context } from "../http/transport.js";
 import type { Search } from "../indexes.js";
-import type { Feed, Listing, Reader, Snapshot, Target, ValueHeaders } from "../reader.js";
+import type { Feed, Listing, Reader, Snapshot, Target } from "../reader.js";
+import { plainTypeOf, preambleOf } from "../verify/envelope.js";
 import {
   type LedgerRecord,
   type Selector,
-  isIndexRecord,
+  isSystemRecord,
   isSelected,
+  verifyPlaintext,
   verifyValue,
 } from "../verify/record.js";
 import { type WatchRequest, watch } from "../watch.js";
 import { LIMITED, unprovableAbsence } from "./access.js";
+import { returnIfErased } from "./erasures.js";
 import { FeedChecker, proveHistory, proveRange, proveSize } from "./lists.js";
 import { type Prover, proofFailure } from "./prover.js";
 import { proveQuery } from "./queries.js";
@@ -24,52 +27,39 @@ import { type Selection, select } from "./versions.js";
 
 const MAX_CONCURRENT_PROOFS = 8;
 
-/** A proven version, with its verified value or with a response whose body is not yet verified. */
-type Located<R> = { record: LedgerRecord; proven: Guarantee } & (
-  { value: Bytes } | { response: R }
-);
+/** A proven version. Unless it is erased, it has a verified value or an unverified response. */
+type Located<R> = Listed & { record: LedgerRecord; response?: R };
 
 /** Reads and verifies. A proof identifies each version, and the server supplies only its value. */
 export class ProvenReader implements Reader {
   constructor(private readonly prover: Prover) {}
 
-  get(key: ByteString, target: Target, context: Context): Promise<Version | null> {
-    return this.run(context, async () => {
-      const { plain } = this.prover;
-      const found = await this.locate(key, target, true, context, (at) =>
-        plain.fetchValue(key, at, context),
-      );
-      if (!found) return null;
-      if (!("response" in found)) return new Version(found.record, found.value, found.proven);
-      const { value } = found.response;
-      verifyValue(found.record, value.length, await hashValue(value));
-      return new Version(found.record, value, found.proven);
-    });
+  async get(key: ByteString, target: Target, context: Context): Promise<Version | null> {
+    const version = await this.getVersion(key, target, context);
+    checkNotErased(version);
+    return version;
   }
 
-  getStream(key: ByteString, target: Target, context: Context): ReturnType<Reader["getStream"]> {
-    return this.run(context, async () => {
-      const opened: Exchange[] = [];
-      const open = async (at: Target) => {
-        const response = await this.prover.plain.openValue(key, at, context);
-        if (response) opened.push(response.exchange);
-        return response;
-      };
-      const close = () => opened.forEach((exchange) => exchange.close());
-      try {
-        const found = await this.locate(key, target, false, context, open);
-        if (!found) return null;
-        const chunks = "response" in found ? found.response.exchange.chunks() : [found.value];
-        return new Version(
-          found.record,
-          streamOf(verifyChunks(chunks, found.record), close),
-          found.proven,
-        );
-      } catch (error) {
-        close();
-        throw error;
-      }
-    });
+  async getStream(key: ByteString, target: Target, context: Context): ReturnType<Reader["getStream"]> {
+    const opened: Exchange[] = [];
+    const open = async (at: Target) => {
+      const response = await this.prover.plain.openValue(key, at, context);
+      if (response) opened.push(response.exchange);
+      return response;
+    };
+    const close = () => opened.forEach((exchange) => exchange.close());
+    try {
+      const found = await this.run(context, () => this.locate(key, target, false, context, open));
+      if (!found) return null;
+      const { record, subject, response, value = new Uint8Array() } = found;
+      if (subject?.erased) throw new ErasedError(record.seq, subject.id);
+      const hash = new Sha256().update(preambleOf(record, subject));
+      const chunks = verifyChunks(response?.exchange.chunks() ?? [value], record, hash);
+      return new Version(found, streamOf(chunks, close));
+    } catch (error) {
+      close();
+      throw error;
+    }
   }
 
   getMany(keys: ByteString[], selector: Selector, context: Context): Promise<Snapshot> {
@@ -78,7 +68,7 @@ export class ProvenReader implements Reader {
         throw proofFailure(error);
       });
       if (size === 0n) return { size, versions: keys.map(() => null) };
-      const get = (key: ByteString) => this.get(key, { seq: size - 1n }, context);
+      const get = (key: ByteString) => this.getVersion(key, { seq: size - 1n }, context);
       return { size, versions: await mapConcurrently(keys, MAX_CONCURRENT_PROOFS, get) };
     });
   }
@@ -109,6 +99,18 @@ export class ProvenReader implements Reader {
     return this.iterate(context, this.proveWatch(request, keysOnly, context));
   }
 
+  /** Is like `get`, but returns an erased version too. */
+  private getVersion(key: ByteString, target: Target, context: Context): Promise<Version | null> {
+    return this.run(context, async () => {
+      const fetch = (at: Target) => this.prover.plain.fetchValue(key, at, context);
+      const found = await this.locate(key, target, true, context, fetch);
+      if (!found?.response) return found && toVersion(found);
+      const { value } = found.response;
+      await verifyPlaintext(found.record, value, found.subject);
+      return new Version(found, value);
+    });
+  }
+
   private async *proveEntries(
     feed: Feed,
     listing: Listing,
@@ -135,7 +137,7 @@ export class ProvenReader implements Reader {
   }
 
   /** Proves the live version that a target selects, and calls `fetch` if it needs the value. */
-  private async locate<R extends { record: ValueHeaders }>(
+  private async locate<R extends Described>(
     key: ByteString,
     target: Target,
     withValue: boolean,
@@ -144,16 +146,18 @@ export class ProvenReader implements Reader {
   ): Promise<Located<R> | null> {
     const { prover } = this;
     const checkNotLost = prover.own.expect(key, target);
+    const read = (at: Target) => fetch(at).catch(returnIfErased);
     // Inclusion is all there is to prove about an exact version that exists.
-    let response = target.isExact ? await fetch(target) : null;
+    let response = target.isExact ? await read(target) : null;
     const selection: Selection | typeof LIMITED = response
       ? LIMITED
       : await select(prover, key, target, withValue, context);
     let record: LedgerRecord;
     if (selection === LIMITED) {
-      response ??= await fetch(target);
+      response ??= await read(target);
       if (!response) throw unprovableAbsence();
-      record = await prover.proveIncluded(key, response.record.seq, context);
+      const { seq } = response instanceof ErasedError ? response : response.record;
+      record = await prover.proveIncluded(key, seq, context);
       const isRequested = target.isExact ? record.seq === target.seq : isSelected(record, target);
       check(isRequested && record.op === "put", "the entry is not the requested version");
       checkNotLost(record);
@@ -162,13 +166,18 @@ export class ProvenReader implements Reader {
       if (selection.record?.op !== "put" || (target.isExact && selection.record.seq !== target.seq))
         return null;
       record = selection.record;
-      if (isIndexRecord(record)) return null;
-      if (selection.value) return { record, value: selection.value, proven: "current" };
-      response = await fetch({ seq: record.seq, isExact: true });
+      if (isSystemRecord(record)) return null;
+      if (selection.value) return { ...selection, record, proven: "current" };
+      response = await read({ seq: record.seq, isExact: true });
       check(response, "the server withholds the value of a proven version");
     }
-    verifyHeaders(response.record, record);
-    return { record, response, proven: selection === LIMITED ? "inclusion" : "current" };
+    const proven = selection === LIMITED ? "inclusion" : "current";
+    if (response instanceof ErasedError) {
+      const subject = await prover.erasures.prove(record, response.subjectId, context);
+      return { record, proven, subject };
+    }
+    verifyHeaders(response, record);
+    return { record, proven, subject: response.subject, response };
   }
 
   private async run<T>(context: Context, read: () => Promise<T>): Promise<T> {
@@ -191,8 +200,8 @@ export class ProvenReader implements Reader {
   }
 }
 
-function verifyHeaders(headers: ValueHeaders, record: LedgerRecord): void {
-  const type = record.contentType.replace(/^[ \t]+|[ \t]+$/g, "") || ANY_BYTES;
+function verifyHeaders({ record: headers }: Described, record: LedgerRecord): void {
+  const type = plainTypeOf(record).replace(/^[ \t]+|[ \t]+$/g, "") || ANY_BYTES;
   const isSame =
     headers.seq === record.seq &&
     headers.time === record.time &&
@@ -204,15 +213,17 @@ function verifyHeaders(headers: ValueHeaders, record: LedgerRecord): void {
 async function* verifyChunks(
   chunks: AsyncIterable<Uint8Array> | Uint8Array[],
   record: LedgerRecord,
+  hash: Sha256,
 ): AsyncGenerator<Uint8Array> {
-  const hash = new Sha256();
+  let size = 0;
   let last: Uint8Array | undefined;
   for await (const chunk of chunks) {
     if (chunk.length === 0) continue;
-    check(hash.update(chunk).size <= record.size, "the value is longer than its record says");
-    if (hash.size < record.size) yield chunk;
+    check((size += chunk.length) <= record.size, "the value is longer than its record says");
+    hash.update(chunk);
+    if (size < record.size) yield chunk;
     else last = chunk;
   }
-  verifyValue(record, hash.size, hash.digest());
+  verifyValue(record, size, hash.digest());
   if (last) yield last;
 }

@@ -5,6 +5,7 @@ import { rangeOfKey } from "../base/keyrange.js";
 import { check } from "../errors.js";
 import type { Context } from "../http/transport.js";
 import { isDotSegment, keyPath, selectorQuery, withQuery } from "../http/url.js";
+import type { SubjectClaim } from "../verify/envelope.js";
 import { verifyLatest } from "../verify/latest.js";
 import { type HistoryPage, verifyHistory } from "../verify/range.js";
 import { type LedgerRecord, type Selector, isSelected, isVersionOf } from "../verify/record.js";
@@ -15,6 +16,7 @@ import { MAX_PAGE_BYTES, type Prover } from "./prover.js";
 export interface Selection {
   record?: LedgerRecord;
   value?: Bytes;
+  subject?: SubjectClaim;
 }
 
 /** Proves the newest version that a selector admits, which may be a delete. */

@@ -11,10 +11,12 @@ import {
 import type { Context } from "../http/transport.js";
 import type { ValueUpload } from "../http/upload.js";
 import type { Operation } from "../operation.js";
+import { envelopeOf } from "../verify/envelope.js";
 import { verifyPortable } from "../verify/inclusion.js";
 import { type LedgerRecord, leafOf } from "../verify/record.js";
 import type { Claim, WriteKey } from "../writes.js";
 import { isJustified, proveConditions } from "./conditions.js";
+import { readBack } from "./inclusion.js";
 import type { PendingWrite } from "./ownwrites.js";
 import { type Prover, proofFailure } from "./prover.js";
 import { MAX_RUN, min } from "./records.js";
@@ -125,9 +127,9 @@ export function verifyReceipt(
   const { seq, time, entry } = claim;
   const { own } = prover;
   if (entry) {
-    const isSame =
-      entry.size === BigInt(digest.size) &&
-      entry.leaf === expectedLeaf(ops[0], digest, seq, time, entry.principal);
+    // The leaf of an encrypted value cannot be predicted, but it is not that of the plaintext.
+    const isPlain = entry.leaf === expectedLeaf(ops[0], digest, seq, time, entry.principal);
+    const isSame = entry.size === BigInt(digest.size) && isPlain === !ops[0].subject;
     check(isSame, "the receipt does not match the request");
     own.checkPrincipal(entry.principal);
   }
@@ -188,10 +190,11 @@ async function proveEntries(
         canReadBundles = false;
       }
     }
-    const { leaf, principal } =
-      records.shift() ?? (await prover.proveIncluded(op.key, seq, context));
+    const record = records.shift() ?? (await prover.proveIncluded(op.key, seq, context));
+    const { leaf, principal } = record;
+    const stored = op.subject ? await proveEncrypted(prover, op, digests[i], record, context) : undefined;
     check(
-      leaf === expectedLeaf(op, digests[i], seq, claim.time, principal),
+      leaf === expectedLeaf(op, digests[i], seq, claim.time, principal, stored),
       "the proven entry does not match the request",
     );
     prover.own.checkPrincipal(principal);
@@ -199,20 +202,38 @@ async function proveEntries(
   }
 }
 
+/** Proves that a record encrypts the value of a put for its subject, and returns the record. */
+async function proveEncrypted(
+  prover: Prover,
+  op: Operation,
+  digest: Digest,
+  record: LedgerRecord,
+  context: Context,
+): Promise<LedgerRecord> {
+  const envelope = envelopeOf(record);
+  check(envelope, "the value was stored without its subject, and cannot be erased");
+  const { value, subject } = await readBack(prover, record, context);
+  const isSame = !value || (subject?.name === op.subject && (await hashValue(value)) === digest.hash);
+  check(isSame && envelope.contentType === op.contentType, "the proven entry does not match the request");
+  return record;
+}
+
+/** `encrypted` supplies the fields that the server chooses for a value with a subject. */
 function expectedLeaf(
   { op, key, contentType }: Operation,
   digest: Digest,
   seq: bigint,
   time: bigint,
   principal: ByteString,
+  encrypted?: LedgerRecord,
 ): Hash {
-  const [size, valueHash] = [BigInt(digest.size), digest.hash];
+  const [size, valueHash] = [BigInt(digest.size), encrypted?.valueHash ?? digest.hash];
   return leafOf({
     op: op === "put" ? op : "delete",
     seq,
     time,
     key,
-    contentType,
+    contentType: encrypted?.contentType ?? contentType,
     principal,
     size,
     valueHash,

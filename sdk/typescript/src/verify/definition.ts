@@ -6,7 +6,7 @@ import { afterPrefix } from "../base/keyrange.js";
 import { parseNanos } from "../base/time.js";
 import { VerificationError, check } from "../errors.js";
 import { toNumber } from "../filter/value.js";
-import { ByteReader, INDEX_ROOT, type LedgerRecord, isIndexRecord } from "./record.js";
+import { ByteReader, SYSTEM_ROOT, type LedgerRecord, isIndexRecord } from "./record.js";
 
 export const FIELD_TYPES = ["text", "number", "time"] as const;
 
@@ -48,7 +48,7 @@ export interface IndexRow {
   hasSiblings: boolean;
 }
 
-const ROWS = INDEX_ROOT + "\x02";
+const ROWS = SYSTEM_ROOT + "\x02";
 const TRAILER_BYTES = 9;
 const MAX_VALUE_BYTES = 512;
 const NUMBER = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d{1,9})?$/i;
@@ -68,7 +68,7 @@ export function isIndexName(name: string): boolean {
 }
 
 export function definitionKey(name: string): ByteString {
-  return `${INDEX_ROOT}\0${name}` as ByteString;
+  return `${SYSTEM_ROOT}\0${name}` as ByteString;
 }
 
 export function parseDefinition(text: string): Definition {

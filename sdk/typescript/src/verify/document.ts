@@ -2,11 +2,13 @@
 
 import { type ByteString, type Bytes, fromByteString, toByteString } from "../base/bytes.js";
 import type { Fields } from "../base/fields.js";
-import { type Hash, hashValue, sha256 } from "../base/sha256.js";
+import { type Hash, sha256 } from "../base/sha256.js";
 import { check } from "../errors.js";
 import { exactBytes, exactTime, optionalBytes, withBase64 } from "./claim.js";
+import {
+ SUBJECT_FIELDS, type SubjectClaim, parseSubjectClaim, plainTypeOf, verifySubjectId } from "./envelope.js";
 import { type Checkpoint, isSigned, isVerifier, signersOf } from "./note.js";
-import type { LedgerRecord } from "./record.js";
+import { type LedgerRecord, hashPlaintext } from "./record.js";
 import { SegmentChain } from "./segments.js";
 
 export const RANGE_FORMAT = "scribe-evidence-v1";
@@ -29,6 +31,7 @@ export interface Signed {
 export interface Row {
   record: LedgerRecord;
   value?: Bytes;
+  subject?: SubjectClaim;
 }
 
 const FIELDS = ["format", "id", "claim", "records", "verifier_key", "checkpoint", "as_of"];
@@ -79,32 +82,41 @@ export function cosignersOf({ origin, note }: Checkpoint): string[] {
   return [...new Set(names)].filter((name) => name !== origin);
 }
 
-/** Verifies that a document lists exactly the proven records, and returns them with values. */
+/**
+ * Verifies that a document lists exactly the proven records, and returns them with values. The
+ * caller must prove the erasure of those that are marked as erased.
+ */
 export async function verifyRows(listed: Fields[], proven: LedgerRecord[], hasValues: boolean) {
   const counts = `lists ${listed.length} records, but its proofs show ${proven.length}`;
   check(listed.length === proven.length, `the file ${counts}`);
   const names = ["seq", "time", "op", "size", "value_sha256", ...withBase64(...ROW_BYTES)];
   const rows: Row[] = [];
   for (const [i, record] of proven.entries()) {
-    const fields = listed[i].only(...names);
+    const fields = listed[i].only(...names, ...SUBJECT_FIELDS);
     const isEqual =
       fields.uint("seq") === record.seq &&
       exactTime(fields, "time") === record.time &&
       fields.string("op") === record.op &&
       exactBytes(fields, "key") === record.key &&
       fields.uint("size") === record.size &&
-      optionalBytes(fields, "content_type") === record.contentType &&
+      optionalBytes(fields, "content_type") === plainTypeOf(record) &&
       optionalBytes(fields, "principal") === record.principal &&
       fields.hash("value_sha256") === record.valueHash;
     check(isEqual, `record ${i + 1} of the file differs from the ledger's entry ${record.seq}`);
-    const hasValue = hasValues && record.op === "put";
+    const subject = parseSubjectClaim(fields);
+    const envelope = verifySubjectId(record, subject);
+    const isErased = subject?.erased ?? false;
+    const hasValue = hasValues && record.op === "put" && !isErased;
+    const isExact = fields.has("erased") === isErased && (hasValues || !isErased);
+    const isOpened = fields.has("subject") || fields.has("salt");
+    check(isExact && (hasValue || !isOpened), "a record has needless fields about its subject");
     check(fields.hasBytes("value") === hasValue, "a value is missing or unexpected");
     const value = hasValue ? fromByteString(exactBytes(fields, "value")) : undefined;
     const isIntact =
       !value ||
-      (BigInt(value.length) === record.size && (await hashValue(value)) === record.valueHash);
+      (BigInt(value.length) === record.size && (await hashPlaintext(record, value, subject)) === (envelope?.commitment ?? record.valueHash));
     check(isIntact, `the value of entry ${record.seq} differs from its hash in the ledger`);
-    rows.push({ record, value });
+    rows.push({ record, value, subject });
   }
   return rows;
 }

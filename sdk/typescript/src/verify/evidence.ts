@@ -7,20 +7,23 @@ import { type Claim, endOf, keysOf, linesOf, parseClaim } from "./claim.js";
 import {
   QUERY_FORMAT,
   RANGE_FORMAT,
+  type Row,
   type Signed,
   namedKeyOf,
   verifyHead,
   verifyRows,
 } from "./document.js";
+import { envelopeOf } from "./envelope.js";
+import { verifyStatus } from "./erasure.js";
 import { parseProof } from "./inclusion.js";
-import { verifyIncluded } from "./merkle.js";
+import { type Tree, verifyIncluded } from "./merkle.js";
 import { type QueryStatement, verifyQuery } from "./query.js";
 import { keepNewest } from "./range.js";
 import {
   type LedgerRecord,
   isBefore,
   isClientRecord,
-  isIndexRecord,
+  isSystemRecord,
   isVersionIn,
   parseRecord,
 } from "./record.js";
@@ -56,6 +59,7 @@ export async function verifyRangeEvidence(document: Fields): Promise<RangeStatem
   const { chain, ...head } = await verifyHead(document, RANGE_FORMAT, linesOf(claim), [
     "before",
     "after",
+    "erasures",
   ]);
   const scope = scopeOf(claim);
   const leaves = document.objects("segments").flatMap((fields) => {
@@ -66,6 +70,7 @@ export async function verifyRangeEvidence(document: Fields): Promise<RangeStatem
   });
   const bounds = verifyPeriod(document, chain, scope);
   const rows = await verifyRows(document.objects("records"), select(leaves, scope), claim.values);
+  verifyErasures(document, rows, chain.checkpoint);
 
   const revealed = [...leaves, ...bounds].filter(isClientRecord);
   const inside = revealed.filter(({ key }) => contains(scope.keys, key)).map(({ seq }) => seq);
@@ -95,13 +100,7 @@ function scopeOf(claim: Claim): Scope {
  * from one entry at each end, because times never decrease. It returns these, the later one first.
  */
 function verifyPeriod(document: Fields, chain: SegmentChain, scope: Scope): LedgerRecord[] {
-  const parseBound = (name: string) => {
-    const bound = document.object(name).only("record", "index", "proof");
-    const record = parseRecord(bound.base64("record"));
-    check(record.seq === bound.uint("index"), "a bound's index is not its record's seq");
-    verifyIncluded(record.leaf, record.seq, bound.hashes("proof"), chain.checkpoint);
-    return record;
-  };
+  const parseBound = (name: string) => verifyEntry(document.object(name), chain.checkpoint);
   const after = parseBound("after");
   const isClosed = after.seq <= chain.asOf && scope.isLate(after);
   check(isClosed, "records may be omitted at the end of the period");
@@ -113,12 +112,40 @@ function verifyPeriod(document: Fields, chain: SegmentChain, scope: Scope): Ledg
   return before ? [after, before] : [after];
 }
 
+/** Verifies one status for each subject that has an erased row, in the order of their ids. */
+function verifyErasures(document: Fields, rows: Row[], tree: Tree): void {
+  const erased = rows.flatMap(({ record, subject }) => (subject?.erased && envelopeOf(record)) || []);
+  const ids = [...new Set(erased.map(({ subjectId }) => subjectId))].sort();
+  const listed = document.has("erasures") ? document.objects("erasures") : [];
+  const isExact = listed.length === ids.length && document.has("erasures") === ids.length > 0;
+  check(isExact, "the proofs of erasure do not match the erased records");
+  const erasedThrough = new Map(
+    listed.map((fields, i) => {
+      const status = verifyStatus(verifyEntry(fields, tree, "status"), fields.string("status"));
+      check(status.subjectId === ids[i], "a proof of erasure is that of another subject");
+      return [status.subjectId, status.erasedThrough];
+    }),
+  );
+  check(
+    erased.every(({ subjectId, generation }) => generation <= (erasedThrough.get(subjectId) ?? 0)),
+    "a record is marked as erased, but was written after the proven erasure",
+  );
+}
+
+/** Verifies a record with its inclusion proof. */
+function verifyEntry(fields: Fields, tree: Tree, ...ownFields: string[]): LedgerRecord {
+  const record = parseRecord(fields.only("record", "index", "proof", ...ownFields).base64("record"));
+  check(record.seq === fields.uint("index"), "a proof's index is not its record's seq");
+  verifyIncluded(record.leaf, record.seq, fields.hashes("proof"), tree);
+  return record;
+}
+
 function verifyNothingOmitted({ records, ordinals }: Run, size: bigint, scope: Scope): void {
   const { start, end } = scope.keys;
   const [first, last] = [records[0], records[records.length - 1]];
   const isOpened = ordinals[0] === 0n || isBefore(first, start);
   check(isOpened, "keys may be omitted at the start of the range");
-  const endsLate = isIndexRecord(last) || (end !== "" && !isBefore(last, end));
+  const endsLate = isSystemRecord(last) || (end !== "" && !isBefore(last, end));
   const isClosed = ordinals.at(-1) === size - 1n || endsLate;
   check(isClosed, "keys may be omitted at the end of the range");
   for (let i = 1; i < records.length; i++) {

@@ -1,7 +1,8 @@
 import { type ByteString, type Bytes, type Data, fromByteString } from "../base/bytes.js";
 import type { Fields } from "../base/fields.js";
-import { type Hash, sha256 } from "../base/sha256.js";
+import { type Hash, Sha256 } from "../base/sha256.js";
 import { check } from "../errors.js";
+import { SUBJECT_FIELDS, type SubjectClaim, parseSubjectClaim, preambleOf } from "./envelope.js";
 import { parseProof } from "./inclusion.js";
 import { verifyIncluded, verifyRun } from "./merkle.js";
 import type { Checkpoint } from "./note.js";
@@ -16,6 +17,8 @@ export interface Latest {
   record?: LedgerRecord;
   /** The verified value, if the proof has it. */
   value?: Bytes;
+  /** The verified subject of `value`. */
+  subject?: SubjectClaim;
   /** The last entry of the checkpoint, if the proof has a tail. */
   last?: LedgerRecord;
   /** The consistency proof that was requested with `since`, not yet verified. */
@@ -26,7 +29,7 @@ const FIELDS = ["key", "key_b64", "as_of", "found", "seq", "checkpoint", "segmen
 
 /** Verifies a response of `/v1/proof/latest/<key>` that must cover `atLeast` entries. */
 export function verifyLatest(document: Data, key: ByteString, atLeast: bigint): Latest {
-  const proof = parseProof(document).only(...FIELDS, "tail", "data", "consistency");
+  const proof = parseProof(document).only(...FIELDS, ...SUBJECT_FIELDS, "tail", "data", "consistency");
   check(proof.key("key") === key, "the proof is for another key");
   const chain = new SegmentChain(proof);
   const tail = proof.has("tail") ? verifyTail(proof.object("tail"), chain) : [];
@@ -47,7 +50,9 @@ export function verifyLatest(document: Data, key: ByteString, atLeast: bigint): 
   if (proof.has("data")) {
     check(record?.op === "put", "the proof has a value, but the key has none");
     latest.value = fromByteString(proof.base64("data"));
-    verifyValue(record, latest.value.length, sha256(latest.value));
+    latest.subject = parseSubjectClaim(proof);
+    const hash = new Sha256().update(preambleOf(record, latest.subject)).update(latest.value);
+    verifyValue(record, latest.value.length, hash.digest());
   }
   if (proof.has("consistency")) latest.consistency = proof.hashes("consistency");
   return latest;

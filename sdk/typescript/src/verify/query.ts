@@ -19,6 +19,7 @@ import {
   spanOf,
 } from "./definition.js";
 import { QUERY_FORMAT, type Signed, verifyHead, verifyRows } from "./document.js";
+import { envelopeOf } from "./envelope.js";
 import { type LedgerRecord, isClientRecord, isIndexRecord, verifyValue } from "./record.js";
 import { ShownLeaves } from "./shown.js";
 
@@ -90,6 +91,7 @@ export async function verifyQuery(document: Fields): Promise<QueryStatement> {
     .sort((a, b) => compare(a.rowKey, b.rowKey));
   const matches = (query.history ? matchVersions : matchNewest)(rows, gaps, shown, size);
   const results = [...new Set(matches.map(([, version]) => version))];
+  check(!results.some(envelopeOf), "a row of the index names an encrypted value");
 
   const keys = new Set(results.map(({ key }) => key));
   const versions = shown.records.filter(isClientRecord);

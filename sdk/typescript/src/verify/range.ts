@@ -10,7 +10,7 @@ import {
   type LedgerRecord,
   type Selector,
   isBefore,
-  isIndexRecord,
+  isSystemRecord,
   isSelected,
   isVersionIn,
   isVersionOf,
@@ -123,7 +123,7 @@ function verifyNothingOmitted(
   const startsEarly = isBefore(first, start) || (first.key === start && first.seq >= asOf);
   check(ordinals[0] === 0n || startsEarly, "keys may be omitted at the start of the range");
   const endsLate = last.key >= end || (last.key + "\0" === end && last.seq < asOf);
-  const isClosed = isIndexRecord(last) || (end !== "" && last.op !== "segment" && endsLate);
+  const isClosed = isSystemRecord(last) || (end !== "" && last.op !== "segment" && endsLate);
   check(ordinals.at(-1) === size - 1n || isClosed, "keys may be omitted at the end of the range");
   for (let i = 1; i < records.length; i++) {
     if (ordinals[i] === ordinals[i - 1] + 1n) continue;

@@ -1,7 +1,8 @@
-import { type ByteString, toHex } from "../base/bytes.js";
+import { type ByteString, concat, fromByteString, toHex } from "../base/bytes.js";
 import { type KeyRange, MAX_KEY_BYTES, contains } from "../base/keyrange.js";
-import { EMPTY_HASH, type Hash, startHash } from "../base/sha256.js";
+import { EMPTY_HASH, type Hash, hashValue, startHash } from "../base/sha256.js";
 import { check } from "../errors.js";
+import { type SubjectClaim, envelopeOf, preambleOf } from "./envelope.js";
 import { leafHash } from "./merkle.js";
 
 /** The operation of an entry. A `segment` is the ledger's own record of a sorted tree. */
@@ -9,8 +10,8 @@ export type Op = "put" | "delete" | "segment";
 
 export const OPS: readonly Op[] = ["put", "delete", "segment"];
 
-/** The prefix of the keys of all index entries. */
-export const INDEX_ROOT = "\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff";
+/** The prefix of the keys of all system entries: those of indexes, and the status of subjects. */
+export const SYSTEM_ROOT = "\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff";
 
 /** What the ledger commits to for one entry. */
 export interface LedgerRecord {
@@ -97,27 +98,46 @@ export function leafOf(r: Omit<LedgerRecord, "leaf">): Hash {
   return hasher.uint64(r.size).hash(r.valueHash).digest();
 }
 
-/** Verifies the size and hash of a value against its record. */
+/** Verifies the size and hash of a value. If it is encrypted, the hash covers `preambleOf` too. */
 export function verifyValue(record: LedgerRecord, size: number, hash: Hash): void {
   check(BigInt(size) === record.size, "the value's length differs from its record");
-  check(hash === record.valueHash, "the value's hash differs from its record");
+  const expected = envelopeOf(record)?.commitment ?? record.valueHash;
+  check(hash === expected, "the value's hash differs from its record");
+}
+
+/** Verifies a value and, if it is encrypted, the name of its subject. */
+export async function verifyPlaintext(
+  record: LedgerRecord,
+  value: Uint8Array,
+  subject?: SubjectClaim,
+): Promise<void> {
+  verifyValue(record, value.length, await hashPlaintext(record, value, subject));
+}
+
+export function hashPlaintext(record: LedgerRecord, value: Uint8Array, subject?: SubjectClaim) {
+  const preamble = preambleOf(record, subject);
+  return hashValue(preamble ? concat([fromByteString(preamble), value]) : value);
 }
 
 export function isVersionOf(record: LedgerRecord, key: ByteString): boolean {
   return record.op !== "segment" && record.key === key;
 }
 
-/** Reports whether an entry belongs to the indexes. Such entries sort after all keys of clients. */
-export function isIndexRecord({
+/** Reports whether the ledger wrote an entry for itself. Such entries sort after all keys of clients. */
+export function isSystemRecord({
   key,
   principal,
 }: Pick<LedgerRecord, "key" | "principal">): boolean {
-  return principal === ":index" && key.startsWith(INDEX_ROOT);
+  return (principal === ":index" || principal === ":erasure") && key.startsWith(SYSTEM_ROOT);
 }
 
-/** Reports whether an entry is a put or delete that does not belong to the indexes. */
+export function isIndexRecord(record: LedgerRecord): boolean {
+  return record.principal === ":index" && isSystemRecord(record);
+}
+
+/** Reports whether an entry is a put or delete other than a system entry. */
 export function isClientRecord(record: Pick<LedgerRecord, "op" | "key" | "principal">): boolean {
-  return record.op !== "segment" && !isIndexRecord(record);
+  return record.op !== "segment" && !isSystemRecord(record);
 }
 
 export function isVersionIn(record: LedgerRecord, range: KeyRange): boolean {

@@ -1,0 +1,54 @@
+import { RecentMap } from "../base/recent.js";
+import { ErasedError, VerificationError, check, hasCode } from "../errors.js";
+import type { Context, Transport } from "../http/transport.js";
+import { type SubjectClaim, verifySubjectId } from "../verify/envelope.js";
+import { verifyErasure } from "../verify/erasure.js";
+import { parseProof } from "../verify/inclusion.js";
+import type { LedgerRecord } from "../verify/record.js";
+import { MAX_PROOF_BYTES } from "./lineage.js";
+import type { Trust } from "./trust.js";
+
+const REMEMBERED = 1024;
+
+/** Turns the server's claim of an erasure into a result, which the caller must prove. */
+export function returnIfErased(error: unknown): ErasedError {
+  if (error instanceof ErasedError) return error;
+  throw error;
+}
+
+/** Proves that values are erased, with one receipt for each subject. */
+export class Erasures {
+  /** The last erased generation, by origin and subject. A failover may lose an erasure. */
+  private readonly proven = new RecentMap<string, number>(REMEMBERED);
+
+  constructor(
+    private readonly transport: Transport,
+    private readonly trust: Trust,
+  ) {}
+
+  /** Proves that the value of a proven record is erased. A server's claim must name its subject. */
+  async prove(record: LedgerRecord, subjectId: string, context: Context): Promise<SubjectClaim> {
+    const claim = { id: subjectId, erased: true };
+    const generation = verifySubjectId(record, claim)?.generation ?? Infinity;
+    const name = (origin = "") => `${origin} ${subjectId}`;
+    if (generation <= (this.proven.get(name(this.trust.pin?.origin)) ?? 0)) return claim;
+    const erasure = await verifyErasure(parseProof(await this.fetch(subjectId, context)));
+    await this.trust.accept(erasure.checkpoint, context);
+    check(erasure.subjectId === subjectId, "the receipt is that of another subject");
+    check(erasure.erasedThrough >= generation, "the value was written after the proven erasure");
+    this.proven.set(name(erasure.checkpoint.origin), erasure.erasedThrough);
+    return claim;
+  }
+
+  private async fetch(subjectId: string, context: Context): Promise<Uint8Array> {
+    try {
+      return await this.transport.get(`/v1/proof/erasure/${subjectId}`, context, MAX_PROOF_BYTES);
+    } catch (cause) {
+      if (!hasCode(cause, "subject_not_found", "no_route")) throw cause;
+      throw new VerificationError(
+        `verification failed: the server has no receipt for the erasure of subject ${subjectId}`,
+        { cause },
+      );
+    }
+  }
+}

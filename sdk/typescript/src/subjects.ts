@@ -1,0 +1,146 @@
+// Erases subjects, places legal holds, and checks receipts of erasure.
+
+import { type Data, decodeFile, toBytes, toText } from "./base/bytes.js";
+import { Fields } from "./base/fields.js";
+import { formatJson } from "./base/json.js";
+import { formatNanos } from "./base/time.js";
+import { UnprovableError, check, checkArgument } from "./errors.js";
+import type { Context, Transport } from "./http/transport.js";
+import { JSON_TYPE, checkSubject } from "./operation.js";
+import { MAX_PROOF_BYTES } from "./proven/lineage.js";
+import type { Trust } from "./proven/trust.js";
+import { isSubjectId } from "./verify/envelope.js";
+import { type Erasure, verifyErasure } from "./verify/erasure.js";
+import { parseProof } from "./verify/inclusion.js";
+import { type Checkpoint, type VerifierKeys, parseVerifiers, verifySigned } from "./verify/note.js";
+
+/** The name of a subject, or the id by which the ledger knows it. */
+export type Subject = string | { id: string };
+
+/** A subject, as the server describes it. Each erasure starts a new generation of its keys. */
+export interface SubjectStatus {
+  subjectId: string;
+  /** The last generation whose erasure was ordered, or 0. */
+  erasedThrough: number;
+  /** The last generation whose keys were then destroyed, or 0. */
+  destroyedThrough: number;
+  /** A legal hold blocks erasure. */
+  hold: boolean;
+}
+
+/** A verified receipt. It proves that the ledger recorded an erasure, not that no copy remains. */
+export interface ErasureReceipt extends SubjectStatus {
+  /** The proven name. Only the receipt that `erase` returns for a name has it. */
+  subject?: string;
+  /** Whether the destruction of the keys is recorded too, and not only the order. */
+  complete: boolean;
+  /** The seq of the entry that records the status. `time` is its time. */
+  seq: bigint;
+  time: string;
+  checkpoint: Checkpoint;
+  /** The content of a receipt file. */
+  json: string;
+}
+
+/** Verifies a receipt of erasure offline. Check that it names the subject that you expect. */
+export async function checkErasureReceipt(file: Data, keys: VerifierKeys): Promise<ErasureReceipt> {
+  const [verifiers, json] = [parseVerifiers(keys), decodeFile(file)];
+  const erasure = await verifyErasure(parseProof(json));
+  await verifySigned(erasure.checkpoint, verifiers);
+  return toReceipt(erasure, json);
+}
+
+/** The calls about subjects. Without `trust`, a receipt is checked under the key that it names. */
+export class Subjects {
+  constructor(
+    private readonly transport: Transport,
+    private readonly trust?: Trust,
+  ) {}
+
+  async describe(subject: Subject, context: Context) {
+    const fields = await this.post("describe", subject, context);
+    return { ...parseStatus(fields), liveKeys: Number(fields.uint("live_keys")) };
+  }
+
+  async setHold(subject: Subject, hold: boolean, context: Context): Promise<SubjectStatus> {
+    return parseStatus(await this.post(hold ? "hold" : "release", subject, context));
+  }
+
+  async erase(subject: Subject, context: Context): Promise<ErasureReceipt> {
+    await this.trust?.load(context);
+    const fields = await this.post("erase", subject, context);
+    const { subjectId, erasedThrough } = parseStatus(fields);
+    if (!fields.has("receipt")) {
+      throw new UnprovableError(
+        `the server reports subject ${subjectId} as erased, but no member can sign a receipt; erase it again later`,
+      );
+    }
+    const receipt = await this.accept(formatJson(fields.object("receipt").members) + "\n", context);
+    const isRequested =
+      typeof subject === "string" ? receipt.subject === subject : receipt.subjectId === subject.id;
+    check(isRequested, "the receipt is that of another subject");
+    check(receipt.destroyedThrough >= erasedThrough, "the receipt does not cover this erasure");
+    return receipt;
+  }
+
+  async fetchReceipt(subjectId: string, context: Context): Promise<ErasureReceipt> {
+    const path = `/v1/proof/erasure/${checkId(subjectId)}`;
+    await this.trust?.load(context);
+    const json = toText(await this.transport.get(path, context, MAX_PROOF_BYTES));
+    const receipt = await this.accept(json, context);
+    check(receipt.subjectId === subjectId, "the receipt is that of another subject");
+    return receipt;
+  }
+
+  private async accept(json: string, context: Context): Promise<ErasureReceipt> {
+    const erasure = await verifyErasure(parseProof(json));
+    await this.trust?.accept(erasure.checkpoint, context);
+    return toReceipt(erasure, json);
+  }
+
+  private async post(action: string, subject: Subject, context: Context): Promise<Fields> {
+    const target =
+      subject instanceof Object
+        ? { subject_id: checkId(subject.id) }
+        : { subject: checkSubject(subject) };
+    const request = {
+      method: "POST" as const,
+      path: `/v1/admin/subjects/${action}`,
+      headers: { "content-type": JSON_TYPE },
+      body: toBytes(JSON.stringify(target)),
+    };
+    return Fields.parse(
+      await this.transport.send(request, context, (exchange) => exchange.bytes(MAX_PROOF_BYTES)),
+    );
+  }
+}
+
+function checkId(id: string): string {
+  checkArgument(isSubjectId(id), "the id of a subject must have 32 lower-case hex digits");
+  return id;
+}
+
+function parseStatus(fields: Fields): SubjectStatus {
+  return {
+    subjectId: fields.string("subject_id"),
+    erasedThrough: Number(fields.uint("erased_through")),
+    destroyedThrough: Number(fields.uint("destroyed_through")),
+    hold: fields.boolean("hold"),
+  };
+}
+
+function toReceipt(erasure: Erasure, json: string): ErasureReceipt {
+  const { subjectId, name, erasedThrough, destroyedThrough, hold, record, checkpoint } = erasure;
+  return {
+    subjectId,
+    subject: name,
+    erasedThrough,
+    destroyedThrough,
+    hold,
+    complete: destroyedThrough === erasedThrough,
+    seq: record.seq,
+    time: formatNanos(record.time),
+    checkpoint: { ...checkpoint },
+    json,
+  };
+}
