@@ -14,9 +14,10 @@ from scribe_ledger._evidence import accept_statement
 from scribe_ledger._proofs import evidence, inclusion, query, ranges, versions
 from scribe_ledger._proofs.definition import parse_definition
 from scribe_ledger._proofs.document import parse_document
+from scribe_ledger._proofs.erasure import check_erased
 from scribe_ledger._proofs.keys import Keys, parse_valid_changes
 from scribe_ledger._proofs.note import check_signature, parse_checkpoint, parse_verifier
-from scribe_ledger._proofs.record import PUT, Record
+from scribe_ledger._proofs.record import PUT, Record, parse_record
 from scribe_ledger._proofs.state import encode_state, parse_state
 from scribe_ledger._proofs.statement import Head
 
@@ -124,12 +125,42 @@ def run_range(proof: str, keys: list[str], request: Fields) -> Result:
 def run_evidence(proof: str, keys: list[str], request: Fields) -> Result:
     file = scribe.check_evidence(proof, keys)
     assert scribe.check_evidence(scribe.evidence_html(file), keys).records == file.records
+    encrypted = [describe_encrypted(entry) for entry in file.records if entry.subject_id]
     return file.checkpoint, {
         "id": file.id,
-        "records": [describe(record) for record, _ in evidence.check_document(proof).rows],
+        "records": [describe(record) for record, *_ in evidence.check_document(proof).rows],
         "neighbor_keys_b64": [encode(to_bytes(key, "a key")) for key in file.neighbor_keys],
         "other_records": str(file.other_records),
-    }
+    } | ({"encrypted": encrypted} if encrypted else {})
+
+
+def describe_encrypted(entry: scribe.Entry) -> Fields:
+    fields = {name: getattr(entry, name) for name in ("subject_id", "content_type", "erased")}
+    if entry.value is not None:
+        fields |= {"subject": entry.subject, "value_b64": encode(entry.value)}
+    return fields | {"seq": str(entry.seq)}
+
+
+def run_encrypted(proof: str, keys: list[str], request: Fields) -> Result:
+    record, checkpoint = inclusion.check_portable(proof)
+    check_signature(checkpoint, map(parse_verifier, keys))
+    claim = parse_document(json.dumps(request)).take_subject()
+    record.check_value(b64decode(request["value_b64"]), claim)
+    if record.to_entry(None, None).content_type != request["content_type"]:
+        raise scribe.VerificationError
+    return checkpoint, {"record": describe(record)}
+
+
+def run_erasure(proof: str, keys: list[str], request: Fields) -> Result:
+    receipt = scribe.check_erasure_receipt(proof, keys)
+    if "record_b64" in request:
+        covered = parse_record(b64decode(request["record_b64"]))
+        check_erased(covered, receipt.subject_id, receipt.erased_through)
+    record, _ = inclusion.check_portable(json.loads(proof)["proof"])
+    assert (receipt.seq, receipt.time) == (record.seq, record.time)
+    result = {name: getattr(receipt, name) for name in ("subject_id", "subject", "complete", "hold")}
+    result |= {"erased_through": str(receipt.erased_through), "record": describe(record)}
+    return receipt.checkpoint, result
 
 
 def run_index(proof: str, keys: list[str], request: Fields) -> Result:
@@ -141,7 +172,7 @@ def run_index(proof: str, keys: list[str], request: Fields) -> Result:
     return file.checkpoint, {
         "id": file.id,
         "size": str(file.claim.size),
-        "records": [describe(record) for record, _ in statement.rows],
+        "records": [describe(record) for record, *_ in statement.rows],
         "neighbor_keys_b64": [encode(to_bytes(key, "a key")) for key in file.neighbor_keys],
         "other_rows": str(file.other_rows),
     }

@@ -5,7 +5,17 @@ import { formatNanos } from "../src/base/time.js";
 import type { Row } from "../src/verify/document.js";
 import { plainTypeOf } from "../src/verify/envelope.js";
 import type { LedgerRecord } from "../src/verify/record.js";
-import { type Content, button, byId, count, element, fill, showBytes, showLines, showName } from "./dom.js";
+import {
+  type Content,
+  button,
+  byId,
+  count,
+  element,
+  fill,
+  showBytes,
+  showLines,
+  showName,
+} from "./dom.js";
 
 const FIRST_ROWS = 200;
 const MORE_ROWS = 2000;
@@ -95,8 +105,12 @@ function showRow(row: Row, hasWriters: boolean, isExpanded: boolean): HTMLElemen
 function showCell(row: Row, isExpanded: boolean): Content {
   const { subject } = row;
   if (!subject) return showValue(row, isExpanded);
-  const value = subject.erased ? [element("span", "deleted", "Erased")] : showValue(row, isExpanded);
-  const label = subject.name ? ["Subject ", showName(toText(subject.name))] : ["Subject ID ", showName(subject.id)];
+  const value = subject.erased
+    ? [element("span", "deleted", "Erased")]
+    : showValue(row, isExpanded);
+  const label = subject.name
+    ? ["Subject ", showName(toText(subject.name))]
+    : ["Subject ID ", showName(subject.id)];
   return [...value, element("div", "", element("small", "", ...label))];
 }
 
@@ -147,8 +161,12 @@ function textOf(value: Bytes): string | undefined {
 function searchTextOf({ record, value, subject }: Row): string {
   const { seq, time, key, principal, valueHash } = record;
   const content = (value && textOf(value)) ?? (record.op === "delete" ? "deleted" : valueHash);
-  const about = subject ? [subject.id, subject.erased ? "erased" : toText(subject.name ?? EMPTY)] : [];
-  return [seq, timeOf(time), toText(key), toText(principal), content, ...about].join("\n").toLowerCase();
+  const about = subject
+    ? [subject.id, subject.erased ? "erased" : toText(subject.name ?? EMPTY)]
+    : [];
+  return [seq, timeOf(time), toText(key), toText(principal), content, ...about]
+    .join("\n")
+    .toLowerCase();
 }
 
 function timeOf(nanos: bigint): string {

@@ -292,7 +292,10 @@ export class Client {
   }
 
   /** Returns a subject's status, and its number of encryption keys. The result is not verified. */
-  async describeSubject(subject: Subject, options: CallOptions = {}): Promise<SubjectStatus & { liveKeys: number }> {
+  async describeSubject(
+    subject: Subject,
+    options: CallOptions = {},
+  ): Promise<SubjectStatus & { liveKeys: number }> {
     return this.#subjects.describe(subject, toContext(options));
   }
 

@@ -26,7 +26,13 @@ export interface Index {
   documents?: number;
   rows?: number;
   /** The numbers of versions that have no row, by cause. */
-  skipped?: { notJson: number; missingField: number; wrongType: number; tooLong: number; encrypted: number };
+  skipped?: {
+    notJson: number;
+    missingField: number;
+    wrongType: number;
+    tooLong: number;
+    encrypted: number;
+  };
 }
 
 /** The documents that a query selects. */
@@ -133,6 +139,7 @@ function parseIndex(json: Fields): Index {
   const [notJson, missingField, wrongType, tooLong] = causes.map((cause) =>
     count(cause, json.object("skipped")),
   );
-  const skipped = { notJson, missingField, wrongType, tooLong };
+  const encrypted = Number(json.object("skipped").optionalUint("encrypted") ?? 0n);
+  const skipped = { notJson, missingField, wrongType, tooLong, encrypted };
   return { ...index, documents: count("documents"), rows: count("rows"), skipped };
 }

@@ -11,7 +11,14 @@ import {
 import { type Bounds, type KeyRange, rangeOf, toKey } from "./base/keyrange.js";
 import { checkArgument } from "./errors.js";
 import { toHeaderValue } from "./http/url.js";
-import { CONDITION, type Condition, type Seq, type SubjectOption, checkOptions, toSeq } from "./options.js";
+import {
+  CONDITION,
+  type Condition,
+  type Seq,
+  type SubjectOption,
+  checkOptions,
+  toSeq,
+} from "./options.js";
 import { isSubjectName } from "./verify/envelope.js";
 
 /** One operation of a batch. A check writes nothing, and fails the batch unless it holds. */

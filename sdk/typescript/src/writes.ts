@@ -102,7 +102,11 @@ export function prepareOne(
   const request: Request = {
     method: isPut ? "PUT" : "DELETE",
     path: withQuery(keyPath(route, op.key), { wait: prove && "checkpoint" }),
-    headers: { ...conditionHeaders(op), ...(op.contentType && { "content-type": op.contentType }), ...(op.subject && { "x-scribe-subject": op.subject }) },
+    headers: {
+      ...conditionHeaders(op),
+      ...(op.contentType && { "content-type": op.contentType }),
+      ...(op.subject && { "x-scribe-subject": op.subject }),
+    },
     body: isPut && !upload ? toBytes(op.value) : undefined,
     upload,
     write,

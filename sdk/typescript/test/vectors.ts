@@ -1,11 +1,14 @@
 // Runs the vectors of sdk/testdata. This module also runs in the browser.
 
-import { type ByteString, fromByteString, toByteString } from "../dist/base/bytes.js";
+import { type ByteString, fromByteString, toByteString, toText } from "../dist/base/bytes.js";
 import { formatNanos, parseNanos } from "../dist/base/time.js";
 import { toEvidence, toIndexClaim } from "../dist/evidence/evidence.js";
 import * as scribe from "../dist/index.js";
 import { ProvenEntry } from "../dist/offline.js";
-import { parseProof } from "../dist/verify/inclusion.js";
+import { parseSubjectClaim, plainTypeOf } from "../dist/verify/envelope.js";
+import { verifyErased } from "../dist/verify/erasure.js";
+import { verifyEvidence } from "../dist/verify/evidence.js";
+import { parseProof, verifyPortable } from "../dist/verify/inclusion.js";
 import {
   follow,
   newKeyring,
@@ -16,6 +19,7 @@ import {
 import { parseCheckpoint, verifySigned } from "../dist/verify/note.js";
 import { verifyQuery } from "../dist/verify/query.js";
 import { verifyRange } from "../dist/verify/range.js";
+import { type LedgerRecord, parseRecord, verifyPlaintext } from "../dist/verify/record.js";
 import { parseState } from "../dist/verify/state.js";
 import type { Vector } from "./harness.js";
 
@@ -40,6 +44,18 @@ function recordOf(entry: scribe.ProvenEntry) {
     value_size: String(entry.size),
     value_sha256: entry.valueHash,
   };
+}
+
+/** Is like `recordOf`, but keeps an envelope. */
+function storedOf(record: LedgerRecord) {
+  return { ...recordOf(new ProvenEntry(record)), content_type: toText(record.contentType) };
+}
+
+function encryptedOf(entry: scribe.ProvenEntry) {
+  const { seq, subjectId, subject, erased, value } = entry;
+  const { content_type } = recordOf(entry);
+  const value_b64 = value && btoa(toByteString(value));
+  return { seq: String(seq), subject_id: subjectId, subject, content_type, erased, value_b64 };
 }
 
 async function included({ proof, keys, request }: Vector) {
@@ -129,12 +145,37 @@ const verifiers: Record<string, (vector: Vector) => Promise<object>> = {
   async evidence({ proof, keys }) {
     const evidence = await scribe.checkEvidence(proof, keys);
     const { id, records } = await scribe.checkEvidence(scribe.evidenceHtml(evidence), keys);
+    const encrypted = records.filter(({ subjectId }) => subjectId).map(encryptedOf);
+    const { rows } = await verifyEvidence(evidence.json);
     return {
       checkpoint: summarize(evidence.checkpoint),
       id,
-      records: records.map(recordOf),
+      records: records.map((entry, i) => (entry.subjectId ? storedOf(rows[i].record) : recordOf(entry))),
+      encrypted: encrypted.length > 0 ? encrypted : undefined,
       neighbor_keys_b64: evidence.neighborKeys.map((key) => btoa(toByteString(key))),
       other_records: String(evidence.otherRecords),
+    };
+  },
+  async encrypted({ proof, keys, request }) {
+    const { record, checkpoint } = verifyPortable(proof);
+    await verifySigned(checkpoint, keys);
+    const subject = parseSubjectClaim(parseProof(JSON.stringify(request)));
+    await verifyPlaintext(record, fromByteString(binary(request.value_b64)), subject);
+    if (toText(plainTypeOf(record)) !== request.content_type) throw new scribe.VerificationError();
+    return { checkpoint: summarize(checkpoint), record: storedOf(record) };
+  },
+  async erasure({ proof, keys, request }) {
+    const receipt = await scribe.checkErasureReceipt(proof, keys);
+    if (request.record_b64) verifyErased(parseRecord(binary(request.record_b64)), receipt);
+    const { record } = verifyPortable(parseProof(proof).string("proof"));
+    return {
+      checkpoint: summarize(receipt.checkpoint),
+      subject_id: receipt.subjectId,
+      subject: receipt.subject ?? null,
+      erased_through: String(receipt.erasedThrough),
+      complete: receipt.complete,
+      hold: receipt.hold,
+      record: { ...storedOf(record), seq: String(receipt.seq) },
     };
   },
   async trust({ proof, keys, request }) {

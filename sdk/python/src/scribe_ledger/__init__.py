@@ -12,6 +12,7 @@ from ._client import Client, Transaction, Writer
 from ._errors import (
     ConditionFailedError,
     ConflictError,
+    ErasedError,
     ForbiddenError,
     ForkError,
     NotFoundError,
@@ -31,6 +32,7 @@ from ._evidence import check_evidence, evidence_html, evidence_key, fingerprint
 from ._offline import (
     check_checkpoint,
     check_consistency,
+    check_erasure_receipt,
     check_history,
     check_latest,
     check_proof,
@@ -40,6 +42,7 @@ from ._operations import Check, Delete, Operation, Put
 from ._results import (
     Checkpoint,
     Entry,
+    ErasureReceipt,
     Evidence,
     EvidenceClaim,
     EvidenceFile,
@@ -48,6 +51,7 @@ from ._results import (
     IndexField,
     Proven,
     Receipt,
+    SubjectStatus,
     TransactionResult,
 )
 from ._streams import ValueStream
@@ -65,6 +69,8 @@ __all__ = [
     "ConflictError",
     "Delete",
     "Entry",
+    "ErasedError",
+    "ErasureReceipt",
     "Evidence",
     "EvidenceClaim",
     "EvidenceFile",
@@ -85,6 +91,7 @@ __all__ = [
     "ServerError",
     "StaleError",
     "StateFileError",
+    "SubjectStatus",
     "Transaction",
     "TransactionResult",
     "UnauthenticatedError",
@@ -95,6 +102,7 @@ __all__ = [
     "Writer",
     "check_checkpoint",
     "check_consistency",
+    "check_erasure_receipt",
     "check_evidence",
     "check_history",
     "check_latest",

@@ -31,15 +31,18 @@ from ._reads import Listing, Reads, take
 from ._results import (
     Checkpoint,
     Entry,
+    ErasureReceipt,
     EvidenceClaim,
     EvidenceFile,
     Index,
     IndexField,
     Receipt,
+    SubjectStatus,
     TransactionResult,
 )
 from ._statefile import StateFile
 from ._streams import Source, Spool, ValueStream
+from ._subjects import Subjects
 from ._transaction import AsyncTransaction, transact
 from ._transport import Transport
 from ._trust import Trust
@@ -100,6 +103,7 @@ class AsyncClient:
             checks = WriteChecks(prover, has_secret=credentials.has_secret)
         elif max_age is not None:
             raise ValueError("max_age requires verify")
+        self._subjects = Subjects(transport, self._trust)
         self._writes = Writes(transport, checks)
 
     async def __aenter__(self) -> "AsyncClient":
@@ -124,6 +128,7 @@ class AsyncClient:
         *,
         json: Any = NO_JSON,
         content_type: str | None = None,
+        subject: str | None = None,
         if_seq: int | None = None,
         if_absent: bool = False,
         idempotency_key: str | None = None,
@@ -134,9 +139,11 @@ class AsyncClient:
         With `if_seq`, the key must be live at that version, and with `if_absent` it must not be
         live; otherwise ConditionFailedError is raised. Calls with one `idempotency_key` are applied
         once. `prove` waits for a signed checkpoint and returns a proof in the receipt.
+
+        With `subject`, the value is encrypted, so that `erase` can make it unreadable.
         """
         op = Put(
-            key, value, json=json, content_type=content_type, if_seq=if_seq, if_absent=if_absent
+            key, value, json=json, content_type=content_type, subject=subject, if_seq=if_seq, if_absent=if_absent
         )
         return await self._writes.write(op, idempotency_key, prove)
 
@@ -146,13 +153,14 @@ class AsyncClient:
         source: Source,
         *,
         content_type: str | None = None,
+        subject: str | None = None,
         if_seq: int | None = None,
         if_absent: bool = False,
         idempotency_key: str | None = None,
         prove: bool = False,
     ) -> Receipt:
         """Like `put`, but read the value from a binary file or an iterable of bytes."""
-        op = Put(key, b"", content_type=content_type, if_seq=if_seq, if_absent=if_absent)
+        op = Put(key, b"", content_type=content_type, subject=subject, if_seq=if_seq, if_absent=if_absent)
         spool = Spool()
         with spool.file:
             await spool.fill(source, self._transport.io)
@@ -242,6 +250,38 @@ class AsyncClient:
         """Drop an index. Its rows remain in the ledger."""
         await drop_index(self._transport, name)
 
+    async def erase(
+        self, subject: str | None = None, *, subject_id: str | None = None
+    ) -> ErasureReceipt:
+        """Destroy the keys of a subject, so that nobody can read its values again.
+
+        After a failure, call it again. Without `verify`, the receipt is checked against the key
+        that the server names.
+        """
+        return await self._subjects.erase(subject, subject_id)
+
+    async def erasure_receipt(self, subject_id: str) -> ErasureReceipt:
+        """Return the receipt of an earlier erasure, which does not have the subject's name."""
+        return await self._subjects.fetch_receipt(subject_id)
+
+    async def hold(
+        self, subject: str | None = None, *, subject_id: str | None = None
+    ) -> SubjectStatus:
+        """Place a legal hold, which blocks erasure. The result is not verified."""
+        return await self._subjects.manage("hold", subject, subject_id)
+
+    async def release(
+        self, subject: str | None = None, *, subject_id: str | None = None
+    ) -> SubjectStatus:
+        """Release a legal hold. The result is not verified."""
+        return await self._subjects.manage("release", subject, subject_id)
+
+    async def describe_subject(
+        self, subject: str | None = None, *, subject_id: str | None = None
+    ) -> SubjectStatus:
+        """Return the status of a subject. The result is not verified."""
+        return await self._subjects.manage("describe", subject, subject_id)
+
     async def transact(
         self,
         function: Callable[[AsyncTransaction], Awaitable[T]],
@@ -265,7 +305,7 @@ class AsyncClient:
         return AsyncWriter(self._writes, on_result)
 
     async def get(self, key: Key, *, seq: int | None = None, as_of: AsOf = None) -> Entry | None:
-        """Return the live version of a key, or None.
+        """Return the live version of a key, or None. Raise ErasedError if its value is erased.
 
         `seq` selects exactly that version, and `as_of` the one that was newest at a seq or time.
         """
@@ -286,7 +326,10 @@ class AsyncClient:
         return ValueStream(spool, entry)
 
     async def get_many(self, keys: Iterable[Key], *, as_of: AsOf = None) -> list[Entry | None]:
-        """Return the live version of each key, or None, from one state of the ledger."""
+        """Return the live version of each key, or None, from one state of the ledger.
+
+        An erased version is returned with `erased` set, and without a value.
+        """
         check_as_of(as_of)
         return (await self._reads.get_many(encode_keys(keys), as_of))[0]
 

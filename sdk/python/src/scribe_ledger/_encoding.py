@@ -21,6 +21,7 @@ _EARLIEST = datetime.min.replace(tzinfo=timezone.utc)
 _LATEST = datetime.max.replace(tzinfo=timezone.utc)
 _MICROSECOND = timedelta(microseconds=1)
 _CONTROL = re.compile(r"[\x00-\x08\x0a-\x1f\x7f]")
+_SUBJECT = re.compile(r"(?! )[^\x00-\x1f\x7f-\x9f\ud800-\udfff]+(?<! )")
 _POSITION = re.compile(r"(0|[1-9][0-9]{0,19})-[0-9a-f]{16}")
 
 
@@ -87,6 +88,21 @@ def clean_header(text: str, name: str, max_bytes: int) -> str:
     if not 0 < len(text.encode()) <= max_bytes or _CONTROL.search(text):
         raise ValueError(f"{name} must have 1 to {max_bytes} bytes and no control character")
     return text
+
+
+def is_subject_name(name: str) -> bool:
+    return bool(_SUBJECT.fullmatch(name)) and len(name.encode()) <= 255
+
+
+def check_subject(name: str) -> str:
+    """Return a valid name. Errors do not quote the name, because they may be logged."""
+    if not isinstance(name, str):
+        raise TypeError(f"a subject must be a str, not {type(name).__name__}")
+    if not is_subject_name(name):
+        raise ValueError(
+            "a subject must have 1 to 255 bytes, without control characters or spaces at its ends"
+        )
+    return name
 
 
 def seq_after(position: str) -> int:

@@ -28,6 +28,13 @@ class NotFoundError(ServerError):
     """The key to delete has no live version."""
 
 
+class ErasedError(ServerError):
+    """Version `seq` exists, but its subject was erased. A verifying client has checked that."""
+
+    seq: int
+    subject_id: str = ""
+
+
 class UnauthenticatedError(ServerError):
     """The ledger requires an access key, and the client's is missing or invalid."""
 
@@ -106,6 +113,13 @@ def server_error(message: str, status: int, code: str) -> ServerError:
     """Return the most specific error for an error code of the HTTP API."""
     error = _CLASS_BY_CODE.get(code, ServerError)(message)
     error.status, error.code = status, code
+    return error
+
+
+def erased_error(seq: int, subject_id: str) -> ErasedError:
+    """Return the error for an erased value. No response is converted to it implicitly."""
+    error = ErasedError(f"410 erased: the value of entry {seq} was erased with subject {subject_id}")
+    error.status, error.code, error.seq, error.subject_id = 410, "erased", seq, subject_id
     return error
 
 

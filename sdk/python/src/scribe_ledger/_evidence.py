@@ -69,7 +69,7 @@ def accept_statement(
     return EvidenceFile(
         id=head.id.hex(),
         claim=_to_claim(statement) if isinstance(statement, QueryStatement) else statement.claim,
-        records=[record.to_entry(value, proven) for record, value in statement.rows],
+        records=[record.to_entry(value, proven, claim) for record, value, claim in statement.rows],
         checkpoint=checkpoint,
         verifier_key=key,
         fingerprint=fingerprint(key),

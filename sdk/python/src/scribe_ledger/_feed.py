@@ -1,12 +1,13 @@
-"""Compares listed entries with proven records."""
+"""Proves lists in seq order."""
 
 from collections import deque
 
-from ._errors import UnprovableError, require
-from ._proofs.record import PUT, Record
+from ._errors import require
+from ._proofs.record import Record
 from ._prover import Prover
 from ._reads import Listing
 from ._results import Checkpoint, Entry, Proven
+from ._values import check_entry
 
 
 class Feed:
@@ -28,34 +29,26 @@ class Feed:
         if entry.seq >= self._under.size:
             self._under = await self._prover.trust.fetch_current(entry.seq + 1)
         await self.skip_to(entry.seq)
-        record = await self._take()
+        record, proven = await self._peek(), Proven("current", self._under, entry.seq + 1)
         require(self._selects(record), "a listed entry was not requested")
-        return check_entry(entry, record, Proven("current", self._under, self._next), self._listing)
+        checked = await check_entry(self._prover, entry, record, proven, self._listing)
+        self._advance()
+        return checked
 
     async def skip_to(self, seq: int) -> None:
         while self._next < seq:
-            require(not self._selects(await self._take()), "the list omits an entry")
+            require(not self._selects(await self._peek()), "the list omits an entry")
+            self._advance()
 
-    async def _take(self) -> Record:
+    async def _peek(self) -> Record:
         if not self._records:
             under = self._under
             self._records.extend(await self._prover.records.read(under, self._next, under.size))
+        return self._records[0]
+
+    def _advance(self) -> None:
         self._next += 1
-        return self._records.popleft()
+        self._records.popleft()
 
     def _selects(self, record: Record) -> bool:
         return record.is_client and record.key.startswith(self._prefix)
-
-
-def check_entry(listed: Entry, record: Record, proven: Proven, listing: Listing) -> Entry:
-    """Return the entry of a record, with the value that the server listed for it."""
-    entry = record.to_entry(listed.value, proven)
-    require(entry == listed, "a listed entry does not match its record")
-    if listed.value is not None:
-        record.check_value(listed.value)
-    elif record.op == PUT and not listing.keys_only:
-        raise UnprovableError(
-            f"entry {record.seq} was listed without its value; pass keys_only=True if the access "
-            "key may not read values"
-        )
-    return entry

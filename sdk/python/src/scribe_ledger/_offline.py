@@ -20,11 +20,12 @@ from ._encoding import (
     read_text,
     to_bytes,
 )
-from ._errors import VerificationError, require
-from ._proofs import inclusion, merkle, ranges, versions
+from ._errors import UnprovableError, VerificationError, require
+from ._proofs import erasure, inclusion, merkle, ranges, versions
 from ._proofs.chain import Page
+from ._proofs.envelope import NO_SUBJECT, SubjectClaim
 from ._proofs.note import check_signature, parse_checkpoint
-from ._results import Checkpoint, Entry, Evidence, Proven
+from ._results import Checkpoint, Entry, ErasureReceipt, Evidence, Proven
 
 Saved = str | bytes | os.PathLike[str]
 
@@ -51,9 +52,20 @@ def check_proof(
     check_signature(checkpoint, load_verifiers(verify))
     inclusion.check_requested(record, None if key is None else encode_key(key), seq)
     if value is not None:
+        if record.envelope:
+            raise UnprovableError(
+                "the value is encrypted, and this proof lacks its salt; check an evidence file instead"
+            )
         value = to_bytes(value, "value")
         record.check_value(value)
     return record.to_entry(value, Proven("inclusion", checkpoint))
+
+
+def check_erasure_receipt(receipt: Saved, verify: Verify) -> ErasureReceipt:
+    """Check a receipt of erasure. Compare its subject with the one that you expect."""
+    checked = erasure.check_receipt(_load(receipt))
+    check_signature(checked.checkpoint, load_verifiers(verify))
+    return checked
 
 
 def check_latest(proof: Saved, verify: Verify, key: Key, *, min_size: int = 0) -> Evidence:
@@ -63,7 +75,8 @@ def check_latest(proof: Saved, verify: Verify, key: Key, *, min_size: int = 0) -
     """
     page = versions.check_latest(_load(proof), encode_key(key))
     require(page.consistency is None, "a response to since= cannot be checked offline")
-    return Evidence(_accept(page, verify, min_size, page.value), page.checkpoint, page.as_of)
+    entries = _accept(page, verify, min_size, page.value, page.subject)
+    return Evidence(entries, page.checkpoint, page.as_of)
 
 
 def check_history(
@@ -126,8 +139,8 @@ def _load(proof: Saved) -> str:
     return text.rstrip("\r\n") + "\n"
 
 
-def _accept(page: Page, verify: Verify, min_size: int, value: bytes | None = None) -> list[Entry]:
+def _accept(page: Page, verify: Verify, min_size: int, value: bytes | None = None, subject: SubjectClaim = NO_SUBJECT) -> list[Entry]:
     check_signature(page.checkpoint, load_verifiers(verify))
     require(page.as_of >= min_size, "the proof covers fewer entries than min_size")
     proven = Proven("current", page.checkpoint, page.as_of)
-    return [record.to_entry(value, proven) for record in page.records]
+    return [record.to_entry(value, proven, subject) for record in page.records]

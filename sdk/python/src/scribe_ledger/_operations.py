@@ -5,7 +5,7 @@ import re
 from base64 import b64encode
 from typing import Any
 
-from ._encoding import Key, KeyRange, Value, check_int, clean_header, encode_key, to_bytes
+from ._encoding import Key, KeyRange, Value, check_int, check_subject, clean_header, encode_key, to_bytes
 
 # The default of json=, which cannot be None, because None is a JSON value.
 NO_JSON: Any = ...
@@ -17,7 +17,7 @@ _PLAIN_TEXT = re.compile(rb"[ !#-\[\]-~]*")
 class Operation:
     """The base class of `Put`, `Delete` and `Check`."""
 
-    __slots__ = ("content_type", "if_absent", "if_seq", "key", "value")
+    __slots__ = ("content_type", "if_absent", "if_seq", "key", "subject", "value")
     kind = "check"
 
     def __init__(self, key: Key, *, if_seq: int | None = None, if_absent: bool = False) -> None:
@@ -29,6 +29,7 @@ class Operation:
         self.if_absent = if_absent
         self.value = b""
         self.content_type = ""
+        self.subject: str | None = None
 
     def __repr__(self) -> str:
         return f"<{type(self).__name__} {self.key!r}>"
@@ -38,6 +39,7 @@ class Put(Operation):
     """Append a version of a key: either `value`, or `json` encoded as JSON.
 
     With `if_seq`, the key must be live at that version. With `if_absent`, it must not be live.
+    With `subject`, the value is encrypted, so that `erase` can make it unreadable.
     """
 
     __slots__ = ()
@@ -50,6 +52,7 @@ class Put(Operation):
         *,
         json: Any = NO_JSON,
         content_type: str | None = None,
+        subject: str | None = None,
         if_seq: int | None = None,
         if_absent: bool = False,
     ) -> None:
@@ -59,8 +62,10 @@ class Put(Operation):
         if value is None:
             value, content_type = _encode_json(json), content_type or "application/json"
         self.value = to_bytes(value, "a value without json=")
+        if subject is not None:
+            self.subject = check_subject(subject)
         if content_type:
-            self.content_type = clean_header(content_type, "content_type", 255)
+            self.content_type = clean_header(content_type, "content_type", 114 if subject else 255)
 
 
 class Delete(Operation):
@@ -107,6 +112,8 @@ def encode_fields(op: Operation) -> bytes:
     fields = b'"op":"%b","key%b"' % (op.kind.encode(), _encode_data(op.key))
     if op.content_type:
         fields += b',"content_type":' + _encode_json(op.content_type)
+    if op.subject:
+        fields += b',"subject":' + _encode_json(op.subject)
     if op.if_seq is not None:
         fields += b',"if_match":%d' % op.if_seq
     if op.if_absent:

@@ -70,7 +70,7 @@ async def prove_query(
     edge, returned = getattr(first.span, near), set()
     while not is_empty:
         require(getattr(proof.covered, near) == edge, "a page does not continue the previous one")
-        by_seq = {record.seq: record.to_entry(value, proven) for record, value in proof.rows}
+        by_seq = {record.seq: record.to_entry(value, proven) for record, value, _ in proof.rows}
         for row in reversed(proof.matches) if reverse else proof.matches:
             if row.seq not in returned:
                 yield by_seq[row.seq]

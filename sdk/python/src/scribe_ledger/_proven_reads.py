@@ -4,23 +4,23 @@ from collections.abc import AsyncIterator
 from contextlib import aclosing
 from dataclasses import replace
 from datetime import datetime
-from hashlib import sha256
 
 from ._access import InclusionOnlyError
 from ._encoding import AsOf, KeyRange, to_micros
 from ._errors import VerificationError, require
-from ._feed import Feed, check_entry
+from ._feed import Feed
 from ._filter import apply_filter, without_filter
 from ._proofs.query import Search
 from ._proofs.record import PUT, Record
 from ._proven_queries import prove_query
-from ._prover import Prover, check_not_lost
+from ._prover import Opened, Prover, check_not_lost
 from ._reads import Entries, Listing, Reads, Snapshot
-from ._results import Entry, Proven
+from ._results import Entry, Proven, check_not_erased
 from ._streams import Spool
 from ._transport import Transport
+from ._values import check_entry, check_read, to_value
 from ._watch import watch
-from ._wire import ANY_BYTES, Params
+from ._wire import Params
 
 _MAX_UNPROVEN_BYTES = 16 << 20  # of the values that wait for their proof in a reverse range
 
@@ -33,24 +33,9 @@ class ProvenReads(Reads):
     async def get(
         self, key: bytes, seq: int | None, as_of: AsOf, sink: Spool | None = None
     ) -> Entry | None:
-        # Inclusion is all there is to prove about an exact version. Absence always needs more.
-        if seq is not None and (entry := await self._get_included(key, seq, None, sink)):
-            return entry
-        value = None
-        try:
-            if seq is None and as_of is None:
-                record, value, proven = await self._prover.prove_latest(key, with_value=not sink)
-            else:
-                record, proven = await self._prover.prove_version(
-                    key, as_of if seq is None else seq
-                )
-        except InclusionOnlyError:
-            if seq is None and (entry := await self._get_included(key, None, as_of, sink)):
-                return entry
-            raise
-        if record is None or seq not in (None, record.seq):
-            return None
-        return await self._load_value(record, value, proven, sink)
+        entry = await self._get(key, seq, as_of, sink)
+        check_not_erased(entry)
+        return entry
 
     async def get_many(
         self, keys: list[bytes], as_of: AsOf, snapshot: Snapshot | None = None
@@ -94,6 +79,29 @@ class ProvenReads(Reads):
     def _check_digest(self, header: str, body: bytes, sink: Spool | None) -> None:
         """Values are checked against their records instead."""
 
+    async def _get(
+        self, key: bytes, seq: int | None, as_of: AsOf, sink: Spool | None = None
+    ) -> Entry | None:
+        """Like `get`, but return an erased version too."""
+        # Inclusion is all there is to prove about an exact version. Absence always needs more.
+        if seq is not None and (entry := await self._get_included(key, seq, None, sink)):
+            return entry
+        value = None
+        try:
+            if seq is None and as_of is None:
+                record, value, proven = await self._prover.prove_latest(key, with_value=not sink)
+            else:
+                record, proven = await self._prover.prove_version(
+                    key, as_of if seq is None else seq
+                )
+        except InclusionOnlyError:
+            if seq is None and (entry := await self._get_included(key, None, as_of, sink)):
+                return entry
+            raise
+        if record is None or seq not in (None, record.seq):
+            return None
+        return await self._load_value(record, value, proven, sink)
+
     async def _get_in(self, key: bytes, size: int) -> Entry | None:
         """Read a key as of size entries, with one request if it has not changed since."""
         if size == 0:
@@ -101,9 +109,9 @@ class ProvenReads(Reads):
         try:
             record, value, proven = await self._prover.prove_latest(key, with_value=True)
         except InclusionOnlyError:
-            return await self.get(key, None, size - 1)
+            return await self._get(key, None, size - 1)
         if record and record.seq >= size:
-            return await self.get(key, None, size - 1)
+            return await self._get(key, None, size - 1)
         proven = replace(proven, as_of=size)
         return await self._load_value(record, value, proven, None) if record else None
 
@@ -112,34 +120,34 @@ class ProvenReads(Reads):
     ) -> Entry | None:
         """Prove that the version that the server selects is in the ledger. None is not proven."""
         own_seq = self._prover.own.last_seq_of(key)
-        if not (read := await super().get(key, seq, as_of, sink)):
+        if not (read := await self.fetch_value(key, seq, as_of, sink)):
             return None
         record, proven = await self._prover.prove_included(key, read.seq if seq is None else seq)
         require(record.is_within(as_of), "the version is newer than requested")
         if seq is None:
             check_not_lost(own_seq, record, as_of)
             await self._prover.check_age(proven.checkpoint, None)
-        return _check_read(read, sink, record, proven)
+        return await check_read(self._prover, read, sink, record, proven)
 
     async def _load_value(
-        self, record: Record, value: bytes | None, proven: Proven, sink: Spool | None
+        self, record: Record, opened: Opened | None, proven: Proven, sink: Spool | None
     ) -> Entry | None:
-        if record.op != PUT or record.is_index:
+        if record.op != PUT or record.is_system:
             return None
-        if value is not None:
-            return _to_value(record, value, proven)
-        if not (read := await super().get(record.key, record.seq, None, sink)):
+        if opened:
+            return to_value(record, opened[0], proven, opened[1])
+        if not (read := await self.fetch_value(record.key, record.seq, None, sink)):
             raise VerificationError(f"the server withholds the value of entry {record.seq}")
-        return _check_read(read, sink, record, proven)
+        return await check_read(self._prover, read, sink, record, proven)
 
     async def _list_versions(self, key: bytes, as_of: AsOf, listing: Listing) -> Entries:
         try:
             pages = self._prover.prove_versions(key, as_of, listing.first_page_size)
             async for records, proven in pages:
-                if records and not records[0].is_index:
-                    page = Listing(page_size=len(records))
+                if records and not records[0].is_system:
+                    page = Listing(keys_only=listing.keys_only, page_size=len(records))
                     listed = super().history(key, records[0].seq, page)
-                    async for entry in _join_values(records, proven, listed, listing):
+                    async for entry in self._join_values(records, proven, listed, listing):
                         yield entry
         except InclusionOnlyError:
             last = None
@@ -149,7 +157,7 @@ class ProvenReads(Reads):
                 if last is None:
                     await self._prover.check_age(proven.checkpoint, None)
                 last = record
-                yield check_entry(entry, record, proven, listing)
+                yield await check_entry(self._prover, entry, record, proven, listing)
             if last is None:
                 raise
 
@@ -169,9 +177,10 @@ class ProvenReads(Reads):
             return
         async for records, proven in self._prover.prove_range(keys, as_of, listing.first_page_size):
             if live := [record for record in records if record.op == PUT]:
-                rest, page = KeyRange(live[0].key, keys.end), Listing(page_size=len(live))
+                rest = KeyRange(live[0].key, keys.end)
+                page = Listing(keys_only=listing.keys_only, page_size=len(live))
                 listed = super().range(rest, (proven.as_of or 1) - 1, page)
-                async for entry in _join_values(live, proven, listed, listing):
+                async for entry in self._join_values(live, proven, listed, listing):
                     yield entry
 
     async def _list_backward(self, keys: KeyRange, as_of: int | None, listing: Listing) -> Entries:
@@ -192,7 +201,8 @@ class ProvenReads(Reads):
                 for record in records:
                     if record.op == PUT:
                         require(page, "the list omits a key")
-                        checked.append(check_entry(page.pop(), record, proven, listing))
+                        entry = await check_entry(self._prover, page.pop(), record, proven, listing)
+                        checked.append(entry)
             require(not page, "a listed key is proven to have no value")
             for entry in reversed(checked):
                 yield entry
@@ -224,31 +234,16 @@ class ProvenReads(Reads):
             async for entry in entries:
                 yield entry
 
-
-async def _join_values(
-    records: list[Record], proven: Proven, listed: AsyncIterator[Entry], listing: Listing
-) -> Entries:
-    """Yield the entries of records, with the values from a list of the same versions."""
-    for record in records:
-        if listing.keys_only:
-            yield record.to_entry(None, proven)
-        elif entry := await anext(listed, None):
-            yield check_entry(entry, record, proven, listing)
-        else:
-            raise VerificationError(f"invalid proof: the list omits entry {record.seq}")
-
-
-def _check_read(read: Entry, sink: Spool | None, record: Record, proven: Proven) -> Entry:
-    entry = _to_value(record, read.value, proven)
-    digest = (sink.hash if sink else sha256(read.value or b"")).digest()
-    require(record.op == PUT and digest == record.digest, "the value does not match its record")
-    is_same = (read.seq, read.time, read.size) == (entry.seq, entry.time, entry.size)
-    is_same &= read.content_type == (entry.content_type.strip(" \t") or ANY_BYTES)
-    require(is_same, "the response does not match its record")
-    return entry
-
-
-def _to_value(record: Record, value: bytes | None, proven: Proven) -> Entry:
-    """Return an entry with the content type that the server reports for a single value."""
-    content_type = record.content_type or ANY_BYTES.encode()
-    return record._replace(content_type=content_type).to_entry(value, proven)
+    async def _join_values(
+        self, records: list[Record], proven: Proven, listed: AsyncIterator[Entry], listing: Listing
+    ) -> Entries:
+        """Yield the entries of records, with the values from a list of the same versions."""
+        # Only the list says which of the encrypted values are erased.
+        needs_list = not listing.keys_only or any(record.envelope for record in records)
+        for record in records:
+            if not needs_list:
+                yield record.to_entry(None, proven)
+            elif entry := await anext(listed, None):
+                yield await check_entry(self._prover, entry, record, proven, listing)
+            else:
+                raise VerificationError(f"invalid proof: the list omits entry {record.seq}")

@@ -18,6 +18,7 @@ from ._errors import (
 )
 from ._own_writes import OwnWrites
 from ._proofs.chain import Page
+from ._proofs.envelope import SubjectClaim
 from ._proofs.inclusion import check_inclusion, check_requested
 from ._proofs.ranges import RangePage, check_range, select_newest
 from ._proofs.record import Record
@@ -25,12 +26,14 @@ from ._proofs.versions import HistoryPage, LatestPage, check_history, check_late
 from ._reads import Listing, Reads
 from ._records import MAX_RUN, Records, is_recent
 from ._results import Checkpoint, Proven
+from ._subjects import Subjects
 from ._transport import Transport
 from ._trust import Trust
 from ._wire import Params, as_of_param
 
 P = TypeVar("P", bound=Page)
 Pages = AsyncGenerator[tuple[list[Record], Proven], None]
+Opened = tuple[bytes, SubjectClaim]  # a checked value with its subject
 
 
 class Prover:
@@ -38,8 +41,9 @@ class Prover:
         self.trust = trust
         self.own = OwnWrites(trust)
         self.records = Records(trust)
+        self.subjects = Subjects(transport, trust)
         self._limit = AccessLimit(trust, transport.credentials)
-        self._reads = Reads(transport)
+        self.reads = Reads(transport)
         self.max_age = max_age
 
     async def prove_included(self, key: bytes, seq: int) -> tuple[Record, Proven]:
@@ -51,7 +55,7 @@ class Prover:
 
     async def prove_latest(
         self, key: bytes, *, with_value: bool = False
-    ) -> tuple[Record | None, bytes | None, Proven]:
+    ) -> tuple[Record | None, Opened | None, Proven]:
         """Prove the newest version, which may be a tombstone. Only a small value comes with it."""
 
         async def fetch(at_least: int) -> LatestPage:
@@ -70,7 +74,9 @@ class Prover:
         versions = [record for record in later if record.is_version_of(key)]
         newest = next(reversed(page.records + versions), None)
         check_not_lost(own_seq, newest, None)
-        return newest, None if versions else page.value, proven
+        if versions or page.value is None:
+            return newest, None, proven
+        return newest, (page.value, page.subject), proven
 
     async def prove_versions(self, key: bytes, as_of: AsOf, page_size: int) -> Pages:
         """Yield the versions up to as_of, newest first. The only page is empty if there is none."""
@@ -173,7 +179,7 @@ class Prover:
         since = datetime.now(timezone.utc) - timedelta(seconds=max_age)
         recent = Listing(from_time=since, keys_only=True)
         chosen, count = None, 0
-        async for entry in self._reads.entries(b"", 0, None, recent):
+        async for entry in self.reads.entries(b"", 0, None, recent):
             if (size is not None and entry.seq >= size) or (count := count + 1) > recent.page_size:
                 break
             chosen = entry

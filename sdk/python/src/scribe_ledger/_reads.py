@@ -1,7 +1,7 @@
 """Reads that return what the server claims. A verifying client uses them to fetch values."""
 
 import json
-from base64 import b64encode
+from base64 import b64decode, b64encode
 from collections.abc import AsyncGenerator
 from contextlib import aclosing
 from dataclasses import dataclass, replace
@@ -10,7 +10,7 @@ from hashlib import sha256
 from typing import NamedTuple
 
 from ._encoding import AsOf, KeyRange, check_int, check_time, decode_key, parse_time
-from ._errors import NotFoundError, ProtocolError
+from ._errors import ErasedError, NotFoundError, ProtocolError, erased_error
 from ._indexes import search_params
 from ._proofs.query import Search
 from ._results import Entry
@@ -34,6 +34,7 @@ Entries = AsyncGenerator[Entry, None]
 
 _MAX_PAGE_SIZE = 10_000
 _MAX_KEYS_PER_GET = 1000
+_GONE = 410
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,22 +84,40 @@ class Reads:
         self, key: bytes, seq: int | None, as_of: AsOf, sink: Spool | None = None
     ) -> Entry | None:
         """Read a version. With a sink, the value is written to it instead of to the entry."""
+        read = await self.fetch_value(key, seq, as_of, sink)
+        if isinstance(read, ErasedError):
+            raise read
+        return read
+
+    async def fetch_value(
+        self, key: bytes, seq: int | None, as_of: AsOf, sink: Spool | None = None
+    ) -> Entry | ErasedError | None:
+        """Return what the server claims about a version, also if the client verifies."""
         target = build_target("/v1/kv/", key, {"seq": seq} | as_of_param(as_of))
         limit = MAX_VALUE_BYTES if sink else MAX_RESPONSE_BYTES
+        request = Request("GET", target, limit=limit, sink=sink, reads_status=_GONE)
         try:
-            response = await self._transport.send(Request("GET", target, limit=limit, sink=sink))
+            response = await self._transport.send(request)
         except NotFoundError:
             return None
         headers, value = response.headers, None if sink else response.body
         with parsing("value"):
+            seq = parse_uint(int(headers["X-Scribe-Seq"]))
+            if response.status == _GONE:
+                return erased_error(seq, headers["X-Scribe-Subject-Id"])
+            # httpx guesses one encoding for all headers.
+            subject = headers.get("X-Scribe-Subject", "").encode(headers.encoding).decode()
             self._check_digest(headers.get("Repr-Digest", ""), response.body, sink)
             return Entry(
                 decode_key(key),
-                parse_uint(int(headers["X-Scribe-Seq"])),
+                seq,
                 parse_time(headers["X-Scribe-Time"]),
                 value,
                 sink.size if sink else len(response.body),
                 content_type=headers.get("Content-Type", ANY_BYTES),
+                subject=subject or None,
+                subject_id=headers.get("X-Scribe-Subject-Id"),
+                _salt=b64decode(headers.get("X-Scribe-Salt", ""), validate=True) or None,
             )
 
     async def get_many(

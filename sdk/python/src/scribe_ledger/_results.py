@@ -5,6 +5,8 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any, Generic, Literal, NamedTuple, TypeVar
 
+from ._errors import erased_error
+
 T = TypeVar("T")
 FieldType = Literal["text", "number", "time"]
 
@@ -41,6 +43,9 @@ class Entry:
     point after the entry, from which `entries` and `watch` can resume. An unverified `get` reports
     neither `position` nor `principal`. `proven` is None unless the client verifies, and
     `value_sha256` is None unless the entry comes from a proof.
+
+    An encrypted value has a `subject_id`, and its `value_sha256` is that of the ciphertext. The
+    name `subject` is known only together with the value. An `erased` entry has neither.
     """
 
     key: str
@@ -54,6 +59,10 @@ class Entry:
     position: str | None = None
     proven: Proven | None = field(default=None, repr=False, compare=False)
     value_sha256: bytes | None = field(default=None, repr=False, compare=False)
+    subject: str | None = field(default=None, repr=False)
+    subject_id: str | None = None
+    erased: bool = False
+    _salt: bytes | None = field(default=None, repr=False, compare=False)
 
     @property
     def key_bytes(self) -> bytes:
@@ -63,6 +72,7 @@ class Entry:
     @property
     def text(self) -> str:
         """The value, decoded as UTF-8."""
+        check_not_erased(self)
         if self.value is None:
             cause = "it is a tombstone" if self.deleted else "its value was not read"
             raise ValueError(f"entry {self.seq} of {self.key!r} has no text: {cause}")
@@ -71,6 +81,11 @@ class Entry:
     def json(self, **options: Any) -> Any:
         """Parse the value as JSON. The options are those of `json.loads`."""
         return json.loads(self.text, **options)
+
+
+def check_not_erased(entry: Entry | None) -> None:
+    if entry and entry.erased:
+        raise erased_error(entry.seq, entry.subject_id or "")
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,6 +116,45 @@ class TransactionResult(Generic[T]):
     value: T | None
     receipt: Receipt | None
     repeated: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class SubjectStatus:
+    """A subject, as the server describes it. Each erasure starts a new generation of its keys.
+
+    `erased_through` is the last generation whose erasure was ordered, and `destroyed_through` the
+    last whose keys were then destroyed. Only `describe_subject` counts the encryption keys.
+    """
+
+    subject_id: str
+    erased_through: int
+    destroyed_through: int
+    hold: bool
+    live_keys: int | None
+
+
+@dataclass(frozen=True, slots=True)
+class ErasureReceipt:
+    """A verified receipt. It proves that entry `seq` recorded an erasure, not that no copy remains.
+
+    Only the receipt that `erase` returns for a name proves the name `subject`. `json` is the
+    content of a receipt file.
+    """
+
+    subject_id: str
+    erased_through: int
+    destroyed_through: int
+    hold: bool
+    subject: str | None = field(repr=False)
+    seq: int
+    time: datetime
+    checkpoint: Checkpoint
+    json: str = field(repr=False, compare=False)
+
+    @property
+    def complete(self) -> bool:
+        """Whether the destruction of the keys is recorded too, and not only the order."""
+        return self.destroyed_through == self.erased_through
 
 
 @dataclass(frozen=True, slots=True)
@@ -149,8 +203,8 @@ class Index:
     """An index, as the server describes it. It answers queries once it is ready.
 
     `progress` is from 0 to 1. `documents` counts indexed versions, and `skipped` the others by
-    cause: not_json, missing_field, wrong_type and too_long. An access key with prefixes sees no
-    counts.
+    cause: not_json, missing_field, wrong_type, too_long and encrypted. An access key with prefixes
+    sees no counts.
     """
 
     name: str

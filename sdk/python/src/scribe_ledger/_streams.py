@@ -46,6 +46,16 @@ class Spool:
         if self.size > MAX_VALUE_BYTES:
             raise ValueError(f"a value must have at most {MAX_VALUE_BYTES >> 30} GiB")
 
+    def digest(self, preamble: bytes) -> bytes:
+        """Return the hash of a preamble and the content."""
+        if not preamble:
+            return self.hash.digest()
+        result = sha256(preamble)
+        self.file.seek(0)
+        for chunk in _read_chunks(self.file):
+            result.update(chunk)
+        return result.digest()
+
     async def fill(self, source: Source, layer: IO) -> None:
         if isinstance(source, str | bytes | os.PathLike):
             raise TypeError("a stream must yield bytes; pass an open binary file, or use put")

@@ -9,7 +9,7 @@ from ._encoding import Key, KeyRange, Value, decode_key, encode_key, encode_keys
 from ._errors import ConflictError, ProtocolError, ScribeError, ServerError
 from ._operations import NO_JSON, Check, Delete, Operation, Put, RangeCheck
 from ._reads import Entries, Listing, Reads, Snapshot, take
-from ._results import Entry, TransactionResult
+from ._results import Entry, TransactionResult, check_not_erased
 from ._transport import backoff
 from ._writes import Writes, clean_idempotency_key, generate_idempotency_key
 
@@ -34,11 +34,16 @@ class AsyncTransaction:
         self._writes: dict[bytes, Operation] = {}
 
     async def get(self, key: Key) -> Entry | None:
-        """Read a key. The commit checks that it has the same version, or is still absent."""
-        return (await self.get_many([key]))[0]
+        """Read a key. The commit checks that it has the same version, or is still absent.
+
+        An ErasedError does not fail the transaction.
+        """
+        [entry] = await self.get_many([key])
+        check_not_erased(entry)
+        return entry
 
     async def get_many(self, keys: Iterable[Key]) -> list[Entry | None]:
-        """Read several keys, like `get`."""
+        """Read several keys, like `get`. An erased version is returned with `erased` set."""
         wanted = encode_keys(keys)
         await self._read([key for key in wanted if key not in self._writes])
         return [_to_entry(self._writes[k]) if k in self._writes else self._reads[k] for k in wanted]
@@ -63,10 +68,12 @@ class AsyncTransaction:
         *,
         json: Any = NO_JSON,
         content_type: str | None = None,
+        subject: str | None = None,
     ) -> None:
         """Buffer a value. The last write of a key wins."""
         with self._guard():
-            self._writes[encode_key(key)] = Put(key, value, json=json, content_type=content_type)
+            op = Put(key, value, json=json, content_type=content_type, subject=subject)
+            self._writes[op.key] = op
 
     def delete(self, key: Key) -> None:
         """Buffer a delete. If the key has no live version, nothing is appended for it."""
@@ -200,4 +207,4 @@ def _to_entry(op: Operation) -> Entry | None:
     if op.kind == "delete":
         return None
     now = datetime.now(timezone.utc)
-    return Entry(decode_key(op.key), -1, now, op.value, len(op.value), content_type=op.content_type)
+    return Entry(decode_key(op.key), -1, now, op.value, len(op.value), content_type=op.content_type, subject=op.subject)

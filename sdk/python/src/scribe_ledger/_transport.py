@@ -131,14 +131,14 @@ class Transport:
             timeouts["read"] = max(self._timeout, _WATCH_SILENCE)
             return Response(exchange.headers, unread=exchange)
         try:
-            if not 200 <= exchange.status < 300:
+            if not 200 <= exchange.status < 300 and exchange.status != request.reads_status:
                 body = await self._read_body(exchange, _MAX_PROBLEM_BYTES, None)
                 text = self.credentials.redact(body.decode(errors="replace"))
                 raise parse_problem(exchange.status, exchange.headers, text)
             body = await self._read_body(exchange, request.limit, request.sink)
         finally:
             await exchange.close()
-        response = Response(exchange.headers, body)
+        response = Response(exchange.headers, body, status=exchange.status)
         if request.check:
             request.check(response)
         return response

@@ -14,7 +14,7 @@ import httpx
 from ._encoding import AsOf, decode_key, format_time, parse_time
 from ._errors import ProtocolError, ServerError, server_error
 from ._io import Exchange
-from ._proofs.record import INDEX_PRINCIPAL
+from ._proofs.record import SYSTEM_PRINCIPALS
 from ._results import Entry
 from ._streams import Spool
 
@@ -30,6 +30,7 @@ class Response:
     headers: httpx.Headers
     body: bytes = b""
     unread: Exchange | None = None  # the response to a watch, which the caller must close
+    status: int = 200
 
 
 @dataclass(slots=True)
@@ -43,6 +44,7 @@ class Request:
     is_write: bool = False
     is_stream: bool = False
     is_watch: bool = False
+    reads_status: int = 200  # The status of an error that is returned like a success.
     # Validates a successful response. Its error becomes the error of the attempt.
     check: Callable[[Response], None] | None = None
 
@@ -88,8 +90,8 @@ def parse_uint(number: Any) -> int:
 
 
 def parse_entry(fields: dict[str, Any]) -> Entry | None:
-    """Parse an entry of a list. Return None for the entries of segments and indexes."""
-    if fields["op"] == "segment" or fields.get("principal") == INDEX_PRINCIPAL:
+    """Parse an entry of a list. Return None for segment records and system entries."""
+    if fields["op"] == "segment" or fields.get("principal") in SYSTEM_PRINCIPALS:
         return None
     is_deleted = {"put": False, "delete": True}[fields["op"]]
     key = fields["key"] if "key" in fields else decode_key(b64decode(fields["key_b64"]))
@@ -99,6 +101,8 @@ def parse_entry(fields: dict[str, Any]) -> Entry | None:
     seq, size = parse_uint(fields["seq"]), parse_uint(fields.get("size", 0))
     if not isinstance(key, str) or (value is not None and len(value) != size):
         raise ValueError(f"entry {seq} has an invalid key or size")
+    if not all(isinstance(fields.get(name, ""), str) for name in ("subject", "subject_id")):
+        raise ValueError(f"entry {seq} has an invalid subject")
     return Entry(
         key,
         seq,
@@ -109,6 +113,10 @@ def parse_entry(fields: dict[str, Any]) -> Entry | None:
         fields.get("content_type", ""),
         fields.get("principal", ""),
         f"{seq}-{fields['leaf_hash'][:16]}",
+        subject=fields.get("subject"),
+        subject_id=fields.get("subject_id"),
+        erased=fields.get("erased") is True,
+        _salt=b64decode(fields["salt"], validate=True) if "salt" in fields else None,
     )
 
 

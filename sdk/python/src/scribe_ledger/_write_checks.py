@@ -23,6 +23,7 @@ from ._proofs.record import DELETE, PUT, Record, compute_leaf
 from ._prover import Prover
 from ._results import Checkpoint, Proven, Receipt
 from ._streams import Spool
+from ._values import check_read
 from ._wire import parse_uint
 
 
@@ -56,14 +57,18 @@ class WriteChecks:
     ) -> Receipt:
         """Check that the receipt of a put or delete matches the request and is new."""
         leaf = _compute_leaf(op, claim.seq, claim.time, claim.principal, spool)
-        is_same = leaf == claim.leaf and claim.size == (spool.size if spool else len(op.value))
+        # The leaf of an encrypted value cannot be predicted, but it is not that of the plaintext.
+        is_same = leaf != claim.leaf if op.subject else leaf == claim.leaf
+        is_same &= claim.size == (spool.size if spool else len(op.value))
         require(is_same, "the receipt does not match the request")
         self.own.check_principal(claim.principal, is_proven=False)
         is_repeated, proven = await self._check_new(write, [op], claim.seq), None
         if claim.proof:
             record, checkpoint = check_portable(claim.proof)
-            require(record.leaf == leaf, "the proof in the receipt is of another entry")
+            is_same = (record.leaf, record.seq) == (claim.leaf, claim.seq)
+            require(is_same and record.principal == claim.principal, "the proof in the receipt is of another entry")
             await self._prover.trust.accept(checkpoint)
+            await self._check_record(op, record, claim.time, checkpoint, spool)
             self.own.check_principal(
                 claim.principal, is_proven=self._has_secret and not is_repeated
             )
@@ -81,7 +86,7 @@ class WriteChecks:
         for op, (seq, time, size, _, leaf, _) in zip(ops, claims, strict=True):
             fields = op.key, op.content_type.encode(), principal, len(op.value)
             computed = compute_leaf(PUT, seq, micros[time], *fields, sha256(op.value).digest())
-            if computed != leaf or size != len(op.value):
+            if (computed == leaf) == bool(op.subject) or size != len(op.value):
                 return False
         seqs = [claim.seq for claim in claims]
         return self.own.record_if_newest(keys, [op.key for op in ops], seqs, known_size)
@@ -157,10 +162,34 @@ class WriteChecks:
             except ProofDeniedError:
                 has_bundles = False
         for op, record in zip(writes, records, strict=True):
-            leaf = receipt.time and _compute_leaf(op, record.seq, receipt.time, record.principal)
-            require(leaf == record.leaf, "an entry does not match the batch")
+            await self._check_record(op, record, receipt.time, under)
             is_proven = self._has_secret and not receipt.repeated
             self.own.check_principal(record.principal, is_proven=is_proven)
+
+    async def _check_record(
+        self,
+        op: Operation,
+        record: Record,
+        time: datetime | None,
+        under: Checkpoint,
+        spool: Spool | None = None,
+    ) -> None:
+        """Check that a proven record is that of a write. An encrypted value is read back."""
+        problem = "an entry does not match the request"
+        if not op.subject:
+            leaf = time and _compute_leaf(op, record.seq, time, record.principal, spool)
+            require(leaf == record.leaf, problem)
+            return
+        require(record.envelope, "the value was stored without its subject, and cannot be erased")
+        size, digest = (spool.size, spool.hash) if spool else (len(op.value), sha256(op.value))
+        sent = PUT, op.key, op.content_type.encode(), size, time
+        require(sent == (record.op, record.key, record.plain_type, record.size, record.time), problem)
+        if not (read := await self._prover.reads.fetch_value(record.key, record.seq, None)):
+            raise VerificationError(f"the server withholds the value of entry {record.seq}")
+        entry = await check_read(self._prover, read, None, record, Proven("inclusion", under))
+        if entry.value is not None:
+            require(entry.subject == op.subject, problem)
+            require(sha256(entry.value).digest() == digest.digest(), problem)
 
     async def _prove_conditions(
         self, ops: Sequence[Operation], first: int, under: Checkpoint

@@ -67,13 +67,14 @@ class AsyncWriter:
         *,
         json: Any = NO_JSON,
         content_type: str | None = None,
+        subject: str | None = None,
         if_seq: int | None = None,
         if_absent: bool = False,
     ) -> None:
         """Add a put. If this first flushes earlier operations and that fails, it is not added."""
         await self._add(
             Put(
-                key, value, json=json, content_type=content_type, if_seq=if_seq, if_absent=if_absent
+                key, value, json=json, content_type=content_type, subject=subject, if_seq=if_seq, if_absent=if_absent
             )
         )
 

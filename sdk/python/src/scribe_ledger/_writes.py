@@ -40,12 +40,16 @@ class Writes:
         self, op: Operation, idempotency_key: str | None, prove: bool, spool: Spool | None = None
     ) -> Receipt:
         """Send a put or a delete. A spool replaces the value."""
-        target = build_target("/v1/kv/", op.key, {"wait": "checkpoint" if prove else None})
+        # A server or proxy that ignored the header would store the plaintext, but not on this route.
+        route = "/v1/erasable/" if op.subject else "/v1/kv/"
+        target = build_target(route, op.key, {"wait": "checkpoint" if prove else None})
         request = Request(op.kind.upper(), target)
         if op.kind == "put":
             request.body = spool or op.value
         if op.content_type:
             request.headers["Content-Type"] = op.content_type
+        if op.subject:
+            request.headers["X-Scribe-Subject"] = op.subject
         if op.if_seq is not None:
             request.headers["If-Match"] = f'"{op.if_seq}"'
         if op.if_absent:

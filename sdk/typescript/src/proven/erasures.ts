@@ -2,7 +2,7 @@ import { RecentMap } from "../base/recent.js";
 import { ErasedError, VerificationError, check, hasCode } from "../errors.js";
 import type { Context, Transport } from "../http/transport.js";
 import { type SubjectClaim, verifySubjectId } from "../verify/envelope.js";
-import { verifyErasure } from "../verify/erasure.js";
+import { verifyErased, verifyErasure } from "../verify/erasure.js";
 import { parseProof } from "../verify/inclusion.js";
 import type { LedgerRecord } from "../verify/record.js";
 import { MAX_PROOF_BYTES } from "./lineage.js";
@@ -35,7 +35,7 @@ export class Erasures {
     const erasure = await verifyErasure(parseProof(await this.fetch(subjectId, context)));
     await this.trust.accept(erasure.checkpoint, context);
     check(erasure.subjectId === subjectId, "the receipt is that of another subject");
-    check(erasure.erasedThrough >= generation, "the value was written after the proven erasure");
+    verifyErased(record, erasure);
     this.proven.set(name(erasure.checkpoint.origin), erasure.erasedThrough);
     return claim;
   }

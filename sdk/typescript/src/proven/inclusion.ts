@@ -50,7 +50,13 @@ export async function proveInclusion(
     entry: new ProvenEntry(record, value, subject),
     checkpoint: { ...checkpoint },
     proof: formatPortable(included),
-    path: { value: envelope ? undefined : value, record: fromByteString(data), index: seq, size: checkpoint.size, siblings },
+    path: {
+      value: envelope ? undefined : value,
+      record: fromByteString(data),
+      index: seq,
+      size: checkpoint.size,
+      siblings,
+    },
   };
 }
 

@@ -66,7 +66,8 @@ export async function* proveHistory(
   for (; !page.done; page = await pages.next()) {
     const records = page.value;
     if (records.some(isSystemRecord)) return;
-    const list = (part: Listing) => prover.plain.history(key, { seq: records[0].seq }, part, context);
+    const list = (part: Listing) =>
+      prover.plain.history(key, { seq: records[0].seq }, part, context);
     yield* withValues(prover, records, list, listing.keysOnly, context);
   }
 }
@@ -87,7 +88,8 @@ export async function* proveRange(
   for await (const { live, size } of proveLive(prover, range, atMost, listing.pageSize, context)) {
     if (live.length === 0) continue;
     const rest = { start: live[0].key, end: range.end };
-    const list = (part: Listing) => prover.plain.range(rest, { seq: size - 1n }, false, part, context);
+    const list = (part: Listing) =>
+      prover.plain.range(rest, { seq: size - 1n }, false, part, context);
     yield* withValues(prover, live, list, listing.keysOnly, context);
   }
 }
@@ -246,7 +248,10 @@ async function* includedVersions(
       await prover.checkAge(undefined, context);
     }
     isFirst = false;
-    yield { ...(await verifyListed(prover, listed, record, listing.keysOnly, context)), proven: "inclusion" };
+    yield {
+      ...(await verifyListed(prover, listed, record, listing.keysOnly, context)),
+      proven: "inclusion",
+    };
   }
   if (isFirst) throw unprovableAbsence();
 }

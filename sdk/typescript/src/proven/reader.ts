@@ -2,7 +2,14 @@ import { mapConcurrently, streamOf } from "../base/async.js";
 import type { ByteString } from "../base/bytes.js";
 import type { KeyRange } from "../base/keyrange.js";
 import { Sha256 } from "../base/sha256.js";
-import { ANY_BYTES, type Described, type Listed, Version, checkNotErased, toVersion } from "../entry.js";
+import {
+  ANY_BYTES,
+  type Described,
+  type Listed,
+  Version,
+  checkNotErased,
+  toVersion,
+} from "../entry.js";
 import { ErasedError, ForbiddenError, check } from "../errors.js";
 import type { Exchange } from "../http/exchange.js";
 import type { Context } from "../http/transport.js";
@@ -40,7 +47,11 @@ export class ProvenReader implements Reader {
     return version;
   }
 
-  async getStream(key: ByteString, target: Target, context: Context): ReturnType<Reader["getStream"]> {
+  async getStream(
+    key: ByteString,
+    target: Target,
+    context: Context,
+  ): ReturnType<Reader["getStream"]> {
     const opened: Exchange[] = [];
     const open = async (at: Target) => {
       const response = await this.prover.plain.openValue(key, at, context);

@@ -192,7 +192,9 @@ async function proveEntries(
     }
     const record = records.shift() ?? (await prover.proveIncluded(op.key, seq, context));
     const { leaf, principal } = record;
-    const stored = op.subject ? await proveEncrypted(prover, op, digests[i], record, context) : undefined;
+    const stored = op.subject
+      ? await proveEncrypted(prover, op, digests[i], record, context)
+      : undefined;
     check(
       leaf === expectedLeaf(op, digests[i], seq, claim.time, principal, stored),
       "the proven entry does not match the request",
@@ -213,8 +215,12 @@ async function proveEncrypted(
   const envelope = envelopeOf(record);
   check(envelope, "the value was stored without its subject, and cannot be erased");
   const { value, subject } = await readBack(prover, record, context);
-  const isSame = !value || (subject?.name === op.subject && (await hashValue(value)) === digest.hash);
-  check(isSame && envelope.contentType === op.contentType, "the proven entry does not match the request");
+  const isSame =
+    !value || (subject?.name === op.subject && (await hashValue(value)) === digest.hash);
+  check(
+    isSame && envelope.contentType === op.contentType,
+    "the proven entry does not match the request",
+  );
   return record;
 }
 

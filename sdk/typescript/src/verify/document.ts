@@ -6,7 +6,12 @@ import { type Hash, sha256 } from "../base/sha256.js";
 import { check } from "../errors.js";
 import { exactBytes, exactTime, optionalBytes, withBase64 } from "./claim.js";
 import {
- SUBJECT_FIELDS, type SubjectClaim, parseSubjectClaim, plainTypeOf, verifySubjectId } from "./envelope.js";
+  SUBJECT_FIELDS,
+  type SubjectClaim,
+  parseSubjectClaim,
+  plainTypeOf,
+  verifySubjectId,
+} from "./envelope.js";
 import { type Checkpoint, isSigned, isVerifier, signersOf } from "./note.js";
 import { type LedgerRecord, hashPlaintext } from "./record.js";
 import { SegmentChain } from "./segments.js";
@@ -114,7 +119,9 @@ export async function verifyRows(listed: Fields[], proven: LedgerRecord[], hasVa
     const value = hasValue ? fromByteString(exactBytes(fields, "value")) : undefined;
     const isIntact =
       !value ||
-      (BigInt(value.length) === record.size && (await hashPlaintext(record, value, subject)) === (envelope?.commitment ?? record.valueHash));
+      (BigInt(value.length) === record.size &&
+        (await hashPlaintext(record, value, subject)) ===
+          (envelope?.commitment ?? record.valueHash));
     check(isIntact, `the value of entry ${record.seq} differs from its hash in the ledger`);
     rows.push({ record, value, subject });
   }

@@ -4,7 +4,7 @@ import { type ByteString, toByteString, toHex, toText } from "../base/bytes.js";
 import type { Fields } from "../base/fields.js";
 import { sha256 } from "../base/sha256.js";
 import { check } from "../errors.js";
-import { verifyOpening } from "./envelope.js";
+import { verifyOpening, verifySubjectId } from "./envelope.js";
 import { verifyPortable } from "./inclusion.js";
 import { type Checkpoint, isSigned, isVerifier } from "./note.js";
 import { type LedgerRecord, SYSTEM_ROOT, verifyValue } from "./record.js";
@@ -42,6 +42,13 @@ export function verifyStatus(record: LedgerRecord, value: string): Status {
   check(isValid, "the status of the subject is malformed");
   verifyValue(record, value.length, sha256(toByteString(value)));
   return { subjectId, erasedThrough, destroyedThrough, hold: match[3] === "true" };
+}
+
+/** Verifies that a proven erasure covers the value of a proven record. */
+export function verifyErased(record: LedgerRecord, { subjectId, erasedThrough }: Status): void {
+  const envelope = verifySubjectId(record, { id: subjectId });
+  const isCovered = envelope && envelope.generation <= erasedThrough;
+  check(isCovered, "the value was written after the proven erasure");
 }
 
 /** Verifies a receipt under the key that it names. The caller must decide whether to trust it. */

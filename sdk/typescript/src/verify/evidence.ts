@@ -13,8 +13,7 @@ import {
   verifyHead,
   verifyRows,
 } from "./document.js";
-import { envelopeOf } from "./envelope.js";
-import { verifyStatus } from "./erasure.js";
+import { type Status, verifyErased, verifyStatus } from "./erasure.js";
 import { parseProof } from "./inclusion.js";
 import { type Tree, verifyIncluded } from "./merkle.js";
 import { type QueryStatement, verifyQuery } from "./query.js";
@@ -114,27 +113,22 @@ function verifyPeriod(document: Fields, chain: SegmentChain, scope: Scope): Ledg
 
 /** Verifies one status for each subject that has an erased row, in the order of their ids. */
 function verifyErasures(document: Fields, rows: Row[], tree: Tree): void {
-  const erased = rows.flatMap(({ record, subject }) => (subject?.erased && envelopeOf(record)) || []);
-  const ids = [...new Set(erased.map(({ subjectId }) => subjectId))].sort();
-  const listed = document.has("erasures") ? document.objects("erasures") : [];
-  const isExact = listed.length === ids.length && document.has("erasures") === ids.length > 0;
-  check(isExact, "the proofs of erasure do not match the erased records");
-  const erasedThrough = new Map(
-    listed.map((fields, i) => {
-      const status = verifyStatus(verifyEntry(fields, tree, "status"), fields.string("status"));
-      check(status.subjectId === ids[i], "a proof of erasure is that of another subject");
-      return [status.subjectId, status.erasedThrough];
-    }),
+  const erased = rows.flatMap(({ record, subject }) => (subject?.erased ? { record, ...subject } : []));
+  const ids = [...new Set(erased.map(({ id }) => id))].sort();
+  const statuses = (document.has("erasures") ? document.objects("erasures") : []).map((fields) =>
+    verifyStatus(verifyEntry(fields, tree, "status"), fields.string("status")),
   );
-  check(
-    erased.every(({ subjectId, generation }) => generation <= (erasedThrough.get(subjectId) ?? 0)),
-    "a record is marked as erased, but was written after the proven erasure",
-  );
+  const isExact = statuses.map(({ subjectId }) => subjectId).join() === ids.join();
+  check(isExact && document.has("erasures") === ids.length > 0, "the proofs of erasure do not match the erased records");
+  const byId = new Map(statuses.map((status) => [status.subjectId, status]));
+  for (const { record, id } of erased) verifyErased(record, byId.get(id) as Status);
 }
 
 /** Verifies a record with its inclusion proof. */
 function verifyEntry(fields: Fields, tree: Tree, ...ownFields: string[]): LedgerRecord {
-  const record = parseRecord(fields.only("record", "index", "proof", ...ownFields).base64("record"));
+  const record = parseRecord(
+    fields.only("record", "index", "proof", ...ownFields).base64("record"),
+  );
   check(record.seq === fields.uint("index"), "a proof's index is not its record's seq");
   verifyIncluded(record.leaf, record.seq, fields.hashes("proof"), tree);
   return record;

@@ -29,7 +29,13 @@ const FIELDS = ["key", "key_b64", "as_of", "found", "seq", "checkpoint", "segmen
 
 /** Verifies a response of `/v1/proof/latest/<key>` that must cover `atLeast` entries. */
 export function verifyLatest(document: Data, key: ByteString, atLeast: bigint): Latest {
-  const proof = parseProof(document).only(...FIELDS, ...SUBJECT_FIELDS, "tail", "data", "consistency");
+  const proof = parseProof(document).only(
+    ...FIELDS,
+    ...SUBJECT_FIELDS,
+    "tail",
+    "data",
+    "consistency",
+  );
   check(proof.key("key") === key, "the proof is for another key");
   const chain = new SegmentChain(proof);
   const tail = proof.has("tail") ? verifyTail(proof.object("tail"), chain) : [];

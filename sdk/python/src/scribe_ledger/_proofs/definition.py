@@ -11,10 +11,10 @@ from .._encoding import KeyRange, to_micros
 from .._errors import VerificationError, require
 from .._results import FieldType, IndexField
 from .document import Document, parse_document
-from .record import INDEX_ROOT, PUT, Record
+from .record import SYSTEM_ROOT, PUT, Record
 
 INDEX_NAME = re.compile(r"[a-zA-Z0-9][a-zA-Z0-9._-]{0,63}")
-ROW_PREFIX = INDEX_ROOT + b"\x02"
+ROW_PREFIX = SYSTEM_ROOT + b"\x02"
 
 _MAX_VALUE_BYTES = 512
 _TRAILER = struct.Struct(">QB")
@@ -74,7 +74,7 @@ class Definition(NamedTuple):
 
 
 def definition_key(name: str) -> bytes:
-    return INDEX_ROOT + b"\x00" + name.encode()
+    return SYSTEM_ROOT + b"\x00" + name.encode()
 
 
 def parse_definition(text: str) -> Definition:

@@ -5,6 +5,7 @@ from binascii import a2b_base64, b2a_base64
 from typing import Any, TypeVar
 
 from .._errors import VerificationError, require
+from .envelope import SubjectClaim
 from .record import Record, parse_record
 
 T = TypeVar("T")
@@ -52,6 +53,14 @@ class Document:
         records = [parse_record(decode_base64(text)) for text in self.take_list("records", str)]
         require(records, "a list of records is empty")
         return records
+
+    def take_subject(self) -> SubjectClaim:
+        """Take the fields about a subject, all of which are optional."""
+        subject_id, name = (self.take(n, str) if n in self else None for n in ("subject_id", "subject"))
+        salt = self.take_base64("salt") if "salt" in self else None
+        is_erased = "erased" in self
+        require(not is_erased or self.take("erased", bool), "erased is false")
+        return SubjectClaim(subject_id, name, salt, is_erased)
 
     def has_key(self, name: str) -> bool:
         return name in self or f"{name}_b64" in self

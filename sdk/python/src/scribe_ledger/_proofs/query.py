@@ -62,6 +62,7 @@ def check_query(document: Document, head: Head) -> QueryStatement:
     rows = sorted(row for record in inside if (row := _parse_row(definition, record)).seq < size)
     matches = (_match_versions if search.history else _match_newest)(rows, gaps, shown, size)
     results = list(dict.fromkeys(version for _, version in matches))
+    require(not any(r.envelope for r in results), "a row of the index names an encrypted value")
     listed = take_rows(document, results, values)
     document.finish()
 

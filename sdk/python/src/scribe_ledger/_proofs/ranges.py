@@ -72,7 +72,7 @@ def _check_nothing_missing(
     if ordinals[0] > 0:
         is_too_new = first.key == keys.start and first.seq >= as_of
         require(first.is_before(keys.start) or is_too_new, "keys may be missing on the left")
-    if ordinals[-1] < size - 1 and not last.is_index:
+    if ordinals[-1] < size - 1 and not last.is_system:
         require(keys.end, "keys may be missing at the end of an unbounded range")
         require(last.op != SEGMENT, "keys may be missing after a segment record")
         is_last_key = last.key + b"\x00" == keys.end and last.seq < as_of

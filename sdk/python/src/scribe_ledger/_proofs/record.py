@@ -9,13 +9,15 @@ from typing import NamedTuple
 from .._encoding import MAX_KEY_BYTES, AsOf, decode_key, from_micros, to_micros
 from .._errors import ProtocolError, VerificationError, require
 from .._results import Entry, Proven
+from .envelope import NO_SUBJECT, Envelope, SubjectClaim, parse_envelope
 from .merkle import EMPTY_HASH, leaf_hash
 
 PUT, DELETE, SEGMENT = 1, 2, 3
 MAX_RECORD_BYTES = 4668
 
-# All index entries have this key prefix and this principal.
-INDEX_ROOT, INDEX_PRINCIPAL = b"\xff" * 12, ":index"
+# All system entries have this key prefix and one of these principals.
+SYSTEM_ROOT = b"\xff" * 12
+INDEX_PRINCIPAL, ERASURE_PRINCIPAL = SYSTEM_PRINCIPALS = ":index", ":erasure"
 
 _HEAD = struct.Struct(">BBQqH")
 _TAIL = struct.Struct(">Q32s")
@@ -35,14 +37,35 @@ class Record(NamedTuple):
     leaf: bytes
 
     @property
+    def is_system(self) -> bool:
+        """Whether the ledger wrote the entry for itself. It sorts after all keys of clients."""
+        is_reserved = self.key.startswith(SYSTEM_ROOT)
+        return is_reserved and self.principal.decode(errors="replace") in SYSTEM_PRINCIPALS
+
+    @property
     def is_index(self) -> bool:
-        """Whether the entry belongs to the indexes. Such entries sort after all keys of clients."""
-        return self.key.startswith(INDEX_ROOT) and self.principal == INDEX_PRINCIPAL.encode()
+        return self.is_system and self.principal == INDEX_PRINCIPAL.encode()
 
     @property
     def is_client(self) -> bool:
-        """Whether the entry is a put or delete that does not belong to the indexes."""
-        return self.op != SEGMENT and not self.is_index
+        """Whether the entry is a put or delete other than a system entry."""
+        return self.op != SEGMENT and not self.is_system
+
+    @property
+    def envelope(self) -> Envelope | None:
+        return parse_envelope(self.content_type)
+
+    @property
+    def plain_type(self) -> bytes:
+        """The content type that the value was written with."""
+        return (self.envelope or self).content_type
+
+    @property
+    def time(self) -> datetime:
+        try:
+            return from_micros(self.micros)
+        except OverflowError:
+            raise ProtocolError(f"the time of entry {self.seq} does not fit a datetime") from None
 
     def is_before(self, key: bytes) -> bool:
         """Report whether the record sorts before all versions of key in a segment."""
@@ -57,28 +80,56 @@ class Record(NamedTuple):
             return self.micros <= to_micros(as_of)
         return as_of is None or self.seq <= as_of
 
-    def check_value(self, value: bytes) -> None:
-        require(self.op == PUT, "the entry has no value")
-        require(len(value) == self.size, "the value does not have the size in its record")
-        require(sha256(value).digest() == self.digest, "the value does not match its record")
+    def check_subject_id(self, subject_id: str | None) -> Envelope | None:
+        """Check that a response names the subject of the record, if any. Return the envelope."""
+        envelope = self.envelope
+        is_same = subject_id == (envelope.subject_id if envelope else None)
+        require(is_same, "the subject of an entry does not match its record")
+        return envelope
 
-    def to_entry(self, value: bytes | None, proven: Proven | None) -> Entry:
-        try:
-            time = from_micros(self.micros)
-        except OverflowError:
-            raise ProtocolError(f"the time of entry {self.seq} does not fit a datetime") from None
+    def compute_preamble(self, claim: SubjectClaim) -> bytes:
+        """Return the bytes that precede the value in the hash that the record commits to."""
+        if not self.check_subject_id(claim.id):
+            require(claim == NO_SUBJECT, "a plain value has a subject")
+            return b""
+        require(not claim.erased, "an erased entry has a value")
+        salt, name = claim.open()
+        return b"%b%c%b" % (salt, len(name), name)
+
+    def check_digest(self, size: int, digest: bytes) -> None:
+        """Check the size of a value, and the hash of its preamble and the value."""
+        require(self.op == PUT, "the entry has no value")
+        require(size == self.size, "the value does not have the size in its record")
+        expected = envelope.commitment if (envelope := self.envelope) else self.digest
+        require(digest == expected, "the value does not match its record")
+
+    def check_value(self, value: bytes, claim: SubjectClaim = NO_SUBJECT) -> None:
+        self.check_digest(len(value), sha256(self.compute_preamble(claim) + value).digest())
+
+    def to_entry(
+        self,
+        value: bytes | None,
+        proven: Proven | None,
+        claim: SubjectClaim = NO_SUBJECT,
+        default_type: str = "",
+    ) -> Entry:
+        """Return the entry, with a value and a claim that have been checked."""
+        envelope = self.envelope
         return Entry(
             decode_key(self.key),
             self.seq,
-            time,
+            self.time,
             value,
             self.size,
             self.op == DELETE,
-            self.content_type.decode(errors="replace"),
+            (envelope or self).content_type.decode(errors="replace") or default_type,
             self.principal.decode(errors="replace"),
             f"{self.seq}-{self.leaf[:8].hex()}",
             proven,
             self.digest,
+            claim.name,
+            envelope.subject_id if envelope else None,
+            claim.erased,
         )
 
 

@@ -8,12 +8,13 @@ from .._errors import VerificationError, require
 from .chain import Chain
 from .claim import take_exact, take_optional, take_time
 from .document import Document
+from .envelope import SubjectClaim
 from .note import Verifier, check_signature, parse_verifier
 from .record import DELETE, PUT, Record
 
 RANGE_FORMAT, QUERY_FORMAT = "scribe-evidence-v1", "scribe-index-evidence-v1"
 
-Rows = list[tuple[Record, bytes | None]]
+Rows = list[tuple[Record, bytes | None, SubjectClaim]]
 
 
 class Head:
@@ -45,36 +46,46 @@ def take_format_and_key(document: Document) -> tuple[str, Verifier]:
     format_ = document.take("format", str) if "format" in document else ""
     problem = f"the file is not evidence in the format {RANGE_FORMAT} or {QUERY_FORMAT}"
     require(format_ in (RANGE_FORMAT, QUERY_FORMAT), problem)
+    return format_, take_verifier(document)
+
+
+def take_verifier(document: Document) -> Verifier:
     try:
-        return format_, parse_verifier(document.take("verifier_key", str))
+        return parse_verifier(document.take("verifier_key", str))
     except ValueError:
         raise VerificationError("invalid proof: the file's verifier key is malformed") from None
 
 
 def take_rows(document: Document, proven: list[Record], has_values: bool) -> Rows:
-    """Check that a document lists exactly the proven records, and return them with their values."""
+    """Check that a document lists exactly the proven records, and return them with their values.
+
+    The caller must prove the erasure of those that are marked as erased.
+    """
     listed = document.take_list("records", Document)
     counts = f"lists {len(listed)} records, but its proofs show {len(proven)}"
     require(len(listed) == len(proven), f"the file {counts}")
-    return [(r, _take_row(row, r, has_values)) for row, r in zip(listed, proven, strict=True)]
+    return [(r, *_take_row(row, r, has_values)) for row, r in zip(listed, proven, strict=True)]
 
 
-def _take_row(fields: Document, record: Record, has_values: bool) -> bytes | None:
-    """Check that a listed record is the proven one, and return its value."""
+def _take_row(fields: Document, record: Record, has_values: bool) -> tuple[bytes | None, SubjectClaim]:
+    """Check that a listed record is the proven one, and return its value and its subject."""
     is_equal = (
         fields.take("seq", int) == record.seq
         and to_micros(take_time(fields, "time")) == record.micros
         and fields.take("op", str) == ("delete" if record.op == DELETE else "put")
         and take_exact(fields, "key") == record.key
         and fields.take("size", int) == record.size
-        and take_optional(fields, "content_type") == record.content_type
+        and take_optional(fields, "content_type") == record.plain_type
         and take_optional(fields, "principal") == record.principal
         and fields.take_hash("value_sha256") == record.digest
     )
     require(is_equal, f"a record of the file differs from the ledger's entry {record.seq}")
-    value = None
-    if has_values and record.op == PUT:
+    value, claim = None, fields.take_subject()
+    if has_values and record.op == PUT and not claim.erased:
         value = take_exact(fields, "value")
-        record.check_value(value)
+        record.check_value(value, claim)
+    else:
+        is_erased = record.check_subject_id(claim.id) is not None and has_values
+        require(claim == SubjectClaim(claim.id, erased=is_erased), "a record has needless fields")
     fields.finish()
-    return value
+    return value, claim

@@ -7,6 +7,7 @@ from .._errors import require
 from . import merkle
 from .chain import Chain, Page, Segment, take_paths
 from .document import Document, parse_document
+from .envelope import NO_SUBJECT, SubjectClaim
 from .record import PUT, Record
 
 
@@ -15,6 +16,7 @@ class LatestPage(Page):
     """A page with the key's newest version, or with no record if the key was never written."""
 
     value: bytes | None
+    subject: SubjectClaim  # of the value
     consistency: list[bytes] | None  # not checked yet
     last: Record | None  # the last entry of the checkpoint, if the proof has a tail
 
@@ -42,16 +44,17 @@ def check_latest(data: bytes | str, key: bytes) -> LatestPage:
     require(proof.take("found", bool) == is_live, "found contradicts the proof")
     seq = proof.take("seq", int) if "seq" in proof else None
     require(seq == (newest.seq if newest else None), "seq contradicts the proof")
-    value = None
+    value, subject = None, proof.take_subject()
     if "data" in proof:
         value = proof.take_base64("data")
         require(newest, "an absent key has a value")
         if newest:
-            newest.check_value(value)
+            newest.check_value(value, subject)
     consistency = proof.take_hashes("consistency") if "consistency" in proof else None
     proof.finish()
     records, last = [newest] if newest else [], tail[-1] if tail else None
-    return LatestPage(chain.checkpoint, chain.as_of + len(tail), records, value, consistency, last)
+    as_of, subject = chain.as_of + len(tail), NO_SUBJECT if value is None else subject
+    return LatestPage(chain.checkpoint, as_of, records, value, subject, consistency, last)
 
 
 def check_history(data: bytes | str, key: bytes, as_of: AsOf) -> HistoryPage:

@@ -1,0 +1,64 @@
+"""The status entries of subjects, and the receipts that prove them."""
+
+import re
+from hashlib import sha256
+from typing import NamedTuple
+
+from .._errors import VerificationError, require
+from .._results import ErasureReceipt
+from .document import parse_document
+from .envelope import SubjectClaim
+from .inclusion import check_portable
+from .note import check_signature
+from .statement import take_verifier
+from .record import ERASURE_PRINCIPAL, SYSTEM_ROOT, Record
+
+_FORMAT = "scribe-erasure-receipt-v1"
+_STATUS_KEY = re.compile(SYSTEM_ROOT + rb"\x03(.{16})", re.DOTALL)
+_NUMBER = "(0|[1-9][0-9]{0,9})"
+_STATUS = re.compile(
+    rf'{{"erased_through":{_NUMBER},"destroyed_through":{_NUMBER},"hold":(true|false)}}'
+)
+
+
+class Status(NamedTuple):
+    subject_id: str
+    erased_through: int
+    destroyed_through: int
+    hold: bool
+
+
+def check_status(record: Record, value: str) -> Status:
+    """Check that a proven record is a subject's status with this value."""
+    key, match = _STATUS_KEY.fullmatch(record.key), _STATUS.fullmatch(value)
+    if not key or record.principal != ERASURE_PRINCIPAL.encode():
+        raise VerificationError("invalid proof: the record is not the status of a subject")
+    if not match or not int(match[2]) <= int(match[1]) < 1 << 32:
+        raise VerificationError("invalid proof: the status of the subject is malformed")
+    record.check_value(value.encode())
+    return Status(key[1].hex(), int(match[1]), int(match[2]), match[3] == "true")
+
+
+def check_erased(record: Record, subject_id: str, erased_through: int) -> None:
+    """Check that a proven erasure covers the value of a proven record."""
+    envelope = record.check_subject_id(subject_id)
+    is_covered = envelope and envelope.generation <= erased_through
+    require(is_covered, "the value was written after the proven erasure")
+
+
+def check_receipt(text: str) -> ErasureReceipt:
+    """Check a receipt under the key that it names. The caller must decide whether to trust that."""
+    document = parse_document(text)
+    is_receipt = "format" in document and document.take("format", str) == _FORMAT
+    require(is_receipt, f"the file is not a receipt in the format {_FORMAT}")
+    record, checkpoint = check_portable(document.take("proof", str))
+    status, claim = check_status(record, document.take("status", str)), document.take_subject()
+    require(claim.id == status.subject_id, "the status is that of another subject")
+    require(status.erased_through > 0, "the status records no erasure")
+    if claim != SubjectClaim(claim.id):
+        digest = sha256(b"scribe-subject-v1\n%b%b" % claim.open()).hexdigest()
+        is_named = digest[:32] == claim.id and not claim.erased
+        require(is_named, "the name and salt do not give the subject's id")
+    check_signature(checkpoint, [take_verifier(document)])
+    document.finish()
+    return ErasureReceipt(*status, claim.name, record.seq, record.time, checkpoint, text)

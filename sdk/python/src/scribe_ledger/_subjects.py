@@ -1,0 +1,111 @@
+"""Erases subjects, places legal holds, and proves that values are erased."""
+
+import json
+import re
+from typing import Any
+
+from ._encoding import check_subject
+from ._errors import ServerError, UnprovableError, VerificationError, require
+from ._proofs.erasure import check_erased, check_receipt
+from ._proofs.record import Record
+from ._results import ErasureReceipt, SubjectStatus
+from ._transport import Transport
+from ._trust import Trust
+from ._wire import Request, parse_uint, parsing
+
+_MAX_RECEIPT_BYTES = 1 << 20
+_REMEMBERED = 1024
+_ID = re.compile("[0-9a-f]{32}")
+
+
+class Subjects:
+    """Without trust, a receipt is checked under the key that it names."""
+
+    def __init__(self, transport: Transport, trust: Trust | None) -> None:
+        self._transport, self._trust = transport, trust
+        # The last erased generation, by origin and subject. A failover may lose an erasure.
+        self._proven: dict[tuple[str, str], int] = {}
+
+    async def manage(self, action: str, name: str | None, subject_id: str | None) -> SubjectStatus:
+        return _parse_status(await self._post(action, name, subject_id))
+
+    async def erase(self, name: str | None, subject_id: str | None) -> ErasureReceipt:
+        fields = await self._post("erase", name, subject_id)
+        status = _parse_status(fields)
+        if "receipt" not in fields:
+            raise UnprovableError(
+                f"the server reports subject {status.subject_id} as erased, but no member can sign "
+                "a receipt; erase it again later"
+            )
+        receipt = await self._accept(json.dumps(fields["receipt"], indent=2) + "\n")
+        is_requested = receipt.subject == name if name else receipt.subject_id == subject_id
+        require(is_requested, "the receipt is that of another subject")
+        is_covered = receipt.destroyed_through >= status.erased_through
+        require(is_covered, "the receipt does not cover this erasure")
+        return receipt
+
+    async def fetch_receipt(self, subject_id: str) -> ErasureReceipt:
+        target = f"/v1/proof/erasure/{_check_id(subject_id)}"
+        if self._trust:
+            body = await self._trust.fetch(target, limit=_MAX_RECEIPT_BYTES)
+        else:
+            request = Request("GET", target, limit=_MAX_RECEIPT_BYTES)
+            body = (await self._transport.send(request)).body
+        receipt = await self._accept(body.decode(errors="replace"))
+        require(receipt.subject_id == subject_id, "the receipt is that of another subject")
+        return receipt
+
+    async def prove_erased(self, record: Record, subject_id: str | None) -> None:
+        """Prove that the value of a proven record is erased. The server must name its subject."""
+        if not (envelope := record.check_subject_id(subject_id)):
+            raise VerificationError("invalid proof: a value without a subject is called erased")
+        subject_id, pin = envelope.subject_id, self._trust and self._trust.pin
+        if pin and envelope.generation <= self._proven.get((pin.origin, subject_id), 0):
+            return
+        try:
+            receipt = await self.fetch_receipt(subject_id)
+        except ServerError as error:
+            if error.code not in ("subject_not_found", "no_route"):
+                raise
+            problem = f"the server has no receipt for the erasure of subject {subject_id}"
+            raise VerificationError(f"invalid proof: {problem}") from error
+        check_erased(record, subject_id, receipt.erased_through)
+        if len(self._proven) >= _REMEMBERED:
+            self._proven.clear()
+        self._proven[receipt.checkpoint.origin, subject_id] = receipt.erased_through
+
+    async def _accept(self, text: str) -> ErasureReceipt:
+        receipt = check_receipt(text)
+        if self._trust:
+            await self._trust.accept(receipt.checkpoint)
+        return receipt
+
+    async def _post(self, action: str, name: str | None, subject_id: str | None) -> dict[str, Any]:
+        if name is not None and subject_id is None:
+            target = {"subject": check_subject(name)}
+        elif name is None and subject_id is not None:
+            target = {"subject_id": _check_id(subject_id)}
+        else:
+            raise TypeError("pass either the name of a subject or subject_id=")
+        headers, body = {"Content-Type": "application/json"}, json.dumps(target).encode()
+        request = Request("POST", f"/v1/admin/subjects/{action}", headers, body, _MAX_RECEIPT_BYTES)
+        response = await self._transport.send(request)
+        with parsing("status of a subject"):
+            return dict(json.loads(response.body))
+
+
+def _check_id(subject_id: str) -> str:
+    if not _ID.fullmatch(subject_id):
+        raise ValueError("the id of a subject must have 32 lower-case hex digits")
+    return subject_id
+
+
+def _parse_status(fields: dict[str, Any]) -> SubjectStatus:
+    with parsing("status of a subject"):
+        return SubjectStatus(
+            fields["subject_id"],
+            parse_uint(fields["erased_through"]),
+            parse_uint(fields["destroyed_through"]),
+            fields["hold"],
+            fields.get("live_keys"),
+        )
