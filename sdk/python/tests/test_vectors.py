@@ -158,7 +158,9 @@ def run_erasure(proof: str, keys: list[str], request: Fields) -> Result:
         check_erased(covered, receipt.subject_id, receipt.erased_through)
     record, _ = inclusion.check_portable(json.loads(proof)["proof"])
     assert (receipt.seq, receipt.time) == (record.seq, record.time)
-    result = {name: getattr(receipt, name) for name in ("subject_id", "subject", "complete", "hold")}
+    result = {
+        name: getattr(receipt, name) for name in ("subject_id", "subject", "complete", "hold")
+    }
     result |= {"erased_through": str(receipt.erased_through), "record": describe(record)}
     return receipt.checkpoint, result
 

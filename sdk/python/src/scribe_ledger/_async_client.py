@@ -143,7 +143,13 @@ class AsyncClient:
         With `subject`, the value is encrypted, so that `erase` can make it unreadable.
         """
         op = Put(
-            key, value, json=json, content_type=content_type, subject=subject, if_seq=if_seq, if_absent=if_absent
+            key,
+            value,
+            json=json,
+            content_type=content_type,
+            subject=subject,
+            if_seq=if_seq,
+            if_absent=if_absent,
         )
         return await self._writes.write(op, idempotency_key, prove)
 
@@ -160,7 +166,9 @@ class AsyncClient:
         prove: bool = False,
     ) -> Receipt:
         """Like `put`, but read the value from a binary file or an iterable of bytes."""
-        op = Put(key, b"", content_type=content_type, subject=subject, if_seq=if_seq, if_absent=if_absent)
+        op = Put(
+            key, b"", content_type=content_type, subject=subject, if_seq=if_seq, if_absent=if_absent
+        )
         spool = Spool()
         with spool.file:
             await spool.fill(source, self._transport.io)

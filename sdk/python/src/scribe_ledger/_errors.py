@@ -118,7 +118,9 @@ def server_error(message: str, status: int, code: str) -> ServerError:
 
 def erased_error(seq: int, subject_id: str) -> ErasedError:
     """Return the error for an erased value. No response is converted to it implicitly."""
-    error = ErasedError(f"410 erased: the value of entry {seq} was erased with subject {subject_id}")
+    error = ErasedError(
+        f"410 erased: the value of entry {seq} was erased with subject {subject_id}"
+    )
     error.status, error.code, error.seq, error.subject_id = 410, "erased", seq, subject_id
     return error
 

@@ -54,7 +54,7 @@ def check_proof(
     if value is not None:
         if record.envelope:
             raise UnprovableError(
-                "the value is encrypted, and this proof lacks its salt; check an evidence file instead"
+                "the value is encrypted, and this proof lacks its salt; check an evidence file"
             )
         value = to_bytes(value, "value")
         record.check_value(value)
@@ -139,7 +139,13 @@ def _load(proof: Saved) -> str:
     return text.rstrip("\r\n") + "\n"
 
 
-def _accept(page: Page, verify: Verify, min_size: int, value: bytes | None = None, subject: SubjectClaim = NO_SUBJECT) -> list[Entry]:
+def _accept(
+    page: Page,
+    verify: Verify,
+    min_size: int,
+    value: bytes | None = None,
+    subject: SubjectClaim = NO_SUBJECT,
+) -> list[Entry]:
     check_signature(page.checkpoint, load_verifiers(verify))
     require(page.as_of >= min_size, "the proof covers fewer entries than min_size")
     proven = Proven("current", page.checkpoint, page.as_of)

@@ -5,7 +5,16 @@ import re
 from base64 import b64encode
 from typing import Any
 
-from ._encoding import Key, KeyRange, Value, check_int, check_subject, clean_header, encode_key, to_bytes
+from ._encoding import (
+    Key,
+    KeyRange,
+    Value,
+    check_int,
+    check_subject,
+    clean_header,
+    encode_key,
+    to_bytes,
+)
 
 # The default of json=, which cannot be None, because None is a JSON value.
 NO_JSON: Any = ...

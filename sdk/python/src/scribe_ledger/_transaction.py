@@ -207,4 +207,12 @@ def _to_entry(op: Operation) -> Entry | None:
     if op.kind == "delete":
         return None
     now = datetime.now(timezone.utc)
-    return Entry(decode_key(op.key), -1, now, op.value, len(op.value), content_type=op.content_type, subject=op.subject)
+    return Entry(
+        decode_key(op.key),
+        -1,
+        now,
+        op.value,
+        len(op.value),
+        content_type=op.content_type,
+        subject=op.subject,
+    )

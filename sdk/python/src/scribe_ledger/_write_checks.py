@@ -66,7 +66,10 @@ class WriteChecks:
         if claim.proof:
             record, checkpoint = check_portable(claim.proof)
             is_same = (record.leaf, record.seq) == (claim.leaf, claim.seq)
-            require(is_same and record.principal == claim.principal, "the proof in the receipt is of another entry")
+            require(
+                is_same and record.principal == claim.principal,
+                "the proof in the receipt is of another entry",
+            )
             await self._prover.trust.accept(checkpoint)
             await self._check_record(op, record, claim.time, checkpoint, spool)
             self.own.check_principal(
@@ -183,7 +186,9 @@ class WriteChecks:
         require(record.envelope, "the value was stored without its subject, and cannot be erased")
         size, digest = (spool.size, spool.hash) if spool else (len(op.value), sha256(op.value))
         sent = PUT, op.key, op.content_type.encode(), size, time
-        require(sent == (record.op, record.key, record.plain_type, record.size, record.time), problem)
+        require(
+            sent == (record.op, record.key, record.plain_type, record.size, record.time), problem
+        )
         if not (read := await self._prover.reads.fetch_value(record.key, record.seq, None)):
             raise VerificationError(f"the server withholds the value of entry {record.seq}")
         entry = await check_read(self._prover, read, None, record, Proven("inclusion", under))

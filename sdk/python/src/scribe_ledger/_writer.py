@@ -74,7 +74,13 @@ class AsyncWriter:
         """Add a put. If this first flushes earlier operations and that fails, it is not added."""
         await self._add(
             Put(
-                key, value, json=json, content_type=content_type, subject=subject, if_seq=if_seq, if_absent=if_absent
+                key,
+                value,
+                json=json,
+                content_type=content_type,
+                subject=subject,
+                if_seq=if_seq,
+                if_absent=if_absent,
             )
         )
 

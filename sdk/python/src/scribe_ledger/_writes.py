@@ -40,7 +40,7 @@ class Writes:
         self, op: Operation, idempotency_key: str | None, prove: bool, spool: Spool | None = None
     ) -> Receipt:
         """Send a put or a delete. A spool replaces the value."""
-        # A server or proxy that ignored the header would store the plaintext, but not on this route.
+        # A server or proxy that ignored the header would store plaintext, but not on this route.
         route = "/v1/erasable/" if op.subject else "/v1/kv/"
         target = build_target(route, op.key, {"wait": "checkpoint" if prove else None})
         request = Request(op.kind.upper(), target)

@@ -11,7 +11,7 @@ from .._encoding import KeyRange, to_micros
 from .._errors import VerificationError, require
 from .._results import FieldType, IndexField
 from .document import Document, parse_document
-from .record import SYSTEM_ROOT, PUT, Record
+from .record import PUT, SYSTEM_ROOT, Record
 
 INDEX_NAME = re.compile(r"[a-zA-Z0-9][a-zA-Z0-9._-]{0,63}")
 ROW_PREFIX = SYSTEM_ROOT + b"\x02"

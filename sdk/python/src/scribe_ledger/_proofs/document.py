@@ -56,7 +56,9 @@ class Document:
 
     def take_subject(self) -> SubjectClaim:
         """Take the fields about a subject, all of which are optional."""
-        subject_id, name = (self.take(n, str) if n in self else None for n in ("subject_id", "subject"))
+        subject_id, name = (
+            self.take(n, str) if n in self else None for n in ("subject_id", "subject")
+        )
         salt = self.take_base64("salt") if "salt" in self else None
         is_erased = "erased" in self
         require(not is_erased or self.take("erased", bool), "erased is false")

@@ -10,8 +10,8 @@ from .document import parse_document
 from .envelope import SubjectClaim
 from .inclusion import check_portable
 from .note import check_signature
-from .statement import take_verifier
 from .record import ERASURE_PRINCIPAL, SYSTEM_ROOT, Record
+from .statement import take_verifier
 
 _FORMAT = "scribe-erasure-receipt-v1"
 _STATUS_KEY = re.compile(SYSTEM_ROOT + rb"\x03(.{16})", re.DOTALL)

@@ -67,7 +67,9 @@ def take_rows(document: Document, proven: list[Record], has_values: bool) -> Row
     return [(r, *_take_row(row, r, has_values)) for row, r in zip(listed, proven, strict=True)]
 
 
-def _take_row(fields: Document, record: Record, has_values: bool) -> tuple[bytes | None, SubjectClaim]:
+def _take_row(
+    fields: Document, record: Record, has_values: bool
+) -> tuple[bytes | None, SubjectClaim]:
     """Check that a listed record is the proven one, and return its value and its subject."""
     is_equal = (
         fields.take("seq", int) == record.seq

@@ -6,6 +6,7 @@ import { Card, EmptyState, ErrorState, Loading, PageHeader } from "../ui/index.j
 import { Indexes } from "./indexes.js";
 import { AccessKeys } from "./keys.js";
 import { Maintenance } from "./maintenance.js";
+import { Subjects } from "./subjects.js";
 
 const POLL_MS = 2000;
 
@@ -35,6 +36,7 @@ export function Admin() {
           <>
             {may("administer") && <AccessKeys />}
             {may("administer") && <Indexes />}
+            {may("administer") && <Subjects />}
             <Maintenance status={status} onChange={reload} />
           </>
         ))}

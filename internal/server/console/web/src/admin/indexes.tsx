@@ -24,6 +24,7 @@ const CAUSES = {
   missing_field: "missing field",
   wrong_type: "wrong type",
   too_long: "too long",
+  encrypted: "encrypted",
 };
 
 /** An element of the response of /v1/index. */

@@ -17,7 +17,29 @@ export function Name({ name }: { name: Uint8Array }) {
   );
 }
 
-export function Preview({ row: { op, value, contentType } }: { row: Row }) {
+/** Marks a value that is encrypted or erased. Its subject's name is known only with the value. */
+export function SubjectBadge({ row: { subject, subjectId, erased } }: { row: Row }) {
+  if (!subjectId) return null;
+  return (
+    <span class="subject" title={`Subject ID ${subjectId}`}>
+      <Badge tone={erased ? "danger" : "neutral"} icon={erased ? undefined : "user"}>
+        {erased ? "Erased" : <UserText text={subject ?? `Subject ${subjectId.slice(0, 8)}…`} />}
+      </Badge>
+    </span>
+  );
+}
+
+function Content({ row }: { row: Row }) {
+  if (!row.subjectId) return <Preview row={row} />;
+  return (
+    <div class="with-subject">
+      <SubjectBadge row={row} />
+      {!row.erased && <Preview row={row} />}
+    </div>
+  );
+}
+
+function Preview({ row: { op, value, contentType } }: { row: Row }) {
   if (op === "delete") return <Badge tone="danger">Deleted</Badge>;
   const text = value && previewText(value);
   const kind = value?.length === 0 ? "Empty" : ((value && imageType(value)) ?? contentType);
@@ -56,7 +78,7 @@ export function Writer({ row: { principal } }: { row: Row }) {
 }
 
 export const DETAIL_COLUMNS: Column<Row>[] = [
-  { title: "Value", cell: (row) => <Preview row={row} /> },
+  { title: "Value", cell: (row) => <Content row={row} /> },
   { title: "Size", kind: "number", optional: true, cell: (row) => <Bytes value={row.size} /> },
   { title: "Writer", optional: true, cell: (row) => <Writer row={row} /> },
   { title: "Written", optional: true, cell: (row) => <Time value={row.time} /> },

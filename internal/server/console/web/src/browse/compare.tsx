@@ -51,6 +51,8 @@ async function compareVersions(ledger: Ledger, row: Row, seq: bigint, signal: Ab
   const other = (await loadVersion(ledger, row.keyBytes, seq, signal)).rows.at(0);
   if (!other) throw new Error(`entry ${seq} is not a version of this key`);
   const pair = seq < row.seq ? [other, row] : [row, other];
+  const erased = pair.find(({ erased }) => erased);
+  if (erased) throw new Error(`the value of version ${erased.seq} was erased`);
   const notes = pair
     .filter(({ op }) => op === "delete")
     .map(({ seq }) => `Version ${seq} is a delete.`);
@@ -64,7 +66,7 @@ async function compareVersions(ledger: Ledger, row: Row, seq: bigint, signal: Ab
       loadValue(ledger, pair[0], signal),
       loadValue(ledger, pair[1], signal),
     ]);
-    difference = compareValues(older, newer);
+    difference = compareValues(older.value, newer.value);
   }
   return { difference, notes, isProven: pair.every(({ proven }) => proven) };
 }

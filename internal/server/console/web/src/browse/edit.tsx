@@ -25,13 +25,14 @@ interface PutProps {
 export function PutDialog(props: PutProps) {
   const { replaces, onClose } = props;
   const { value, error, reload } = useRead(async (ledger, signal) => {
-    if (!replaces) return { text: "" };
+    if (!replaces || replaces.erased) return { text: "" };
     if (replaces.size > MAX_EDITED_BYTES) return {};
-    const text = decodeText(await loadValue(ledger, replaces, signal));
+    const { value, subject } = await loadValue(ledger, replaces, signal);
+    const text = decodeText(value);
     // A text area would silently turn CRLF into LF.
-    return text?.includes("\r") ? {} : { text };
+    return text?.includes("\r") ? { subject } : { text, subject };
   }, []);
-  if (value) return <PutForm {...props} initial={value.text} />;
+  if (value) return <PutForm {...props} initial={value.text} initialSubject={value.subject} />;
   if (!error) return <Loading />;
   return (
     <Dialog title="Edit the value" onClose={onClose}>
@@ -41,12 +42,14 @@ export function PutDialog(props: PutProps) {
 }
 
 /** `initial` is undefined if the present value cannot be edited as text. */
-function PutForm({ target, prefix, replaces, onClose, initial }: PutProps & { initial?: string }) {
+function PutForm(props: PutProps & { initial?: string; initialSubject?: string }) {
+  const { target, prefix, replaces, onClose, initial } = props;
   const { plain } = useLedger();
   const idempotencyKey = useIdempotencyKey();
   const [name, setName] = useState((prefix && decodeText(prefix)) ?? "");
   const [text, setText] = useState(initial ?? "");
   const [type, setType] = useState(replaces?.contentType ?? "");
+  const [subject, setSubject] = useState(props.initialSubject ?? "");
   const [file, setFile] = useState<File>();
   const guessedType = file
     ? file.type
@@ -58,7 +61,7 @@ function PutForm({ target, prefix, replaces, onClose, initial }: PutProps & { in
   async function put(): Promise<void> {
     const key = target ?? encodeText(name);
     const condition = replaces ? { ifSeq: replaces.seq } : { ifAbsent: true };
-    const options = { ...condition, idempotencyKey, contentType: type || guessedType };
+    const options = { ...condition, idempotencyKey, contentType: type || guessedType, ...(subject && { subject }) };
     const value = file ? new Uint8Array(await file.arrayBuffer()) : text;
     await plain.put(key, value, options).catch((error: unknown) => explain(error, replaces));
     if (!target) location.assign(linkTo({ key }));
@@ -120,6 +123,16 @@ function PutForm({ target, prefix, replaces, onClose, initial }: PutProps & { in
           placeholder={guessedType}
           value={type}
           onInput={(event) => setType(event.currentTarget.value)}
+        />
+      </Field>
+      <Field label="Subject" hint="Only a value that has a subject can be erased later.">
+        <input
+          spellcheck={false}
+          autocapitalize="off"
+          autocomplete="off"
+          required={replaces?.subjectId !== undefined}
+          value={subject}
+          onInput={(event) => setSubject(event.currentTarget.value)}
         />
       </Field>
     </ConfirmDialog>

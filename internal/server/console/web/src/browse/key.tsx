@@ -106,6 +106,7 @@ function VersionCard({ query, row }: { query: KeyQuery; row: Row }) {
       }
     >
       <Value key={String(row.seq)} row={row}>
+        {(subject) => (<>
         <p class="coverage">
           <Verdict proven={row.proven} /> {describeGuarantee(query, row)}{" "}
           {row.proven && <a href={linkToProof(query.key, row.seq)}>Show the proof</a>}
@@ -116,8 +117,10 @@ function VersionCard({ query, row }: { query: KeyQuery; row: Row }) {
             Writer: <Writer row={row} />,
             "Content type": isPut ? <UserText text={row.contentType} /> : undefined,
             Size: isPut ? <Bytes value={row.size} /> : undefined,
+            Subject: subject && <UserText text={subject} />,
+            "Subject ID": row.subjectId && <code>{row.subjectId}</code>,
           }}
-        />
+        /></>)}
       </Value>
     </Card>
   );

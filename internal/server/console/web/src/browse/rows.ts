@@ -1,13 +1,13 @@
 // Turns entries that the node has listed into rows that may be shown.
 
-import { type Entry, InvalidArgumentError, VerificationError } from "scribe-ledger";
+import { type Entry, ErasedError, InvalidArgumentError, VerificationError } from "scribe-ledger";
 import type { Ledger } from "../verify/ledger.js";
 import { type Key, isSameKey } from "./keys.js";
 
 /** An entry that is ready to be shown. `proven` covers all of its fields, including `value`. */
 export type Row = Pick<
   Entry,
-  "keyBytes" | "seq" | "time" | "op" | "size" | "contentType" | "principal" | "value" | "proven"
+  "keyBytes" | "seq" | "time" | "op" | "size" | "contentType" | "principal" | "value" | "subject" | "subjectId" | "erased" | "proven"
 >;
 
 /** The largest value that a list loads. */
@@ -20,26 +20,37 @@ const MAX_RUN = 2048n;
 
 export function toRow(entry: Row, changes: Partial<Row> = {}): Row {
   const { keyBytes, seq, time, op, size, contentType, principal, value, proven } = entry;
-  return { keyBytes, seq, time, op, size, contentType, principal, value, proven, ...changes };
+  const { subject, subjectId, erased } = entry;
+  const record = { keyBytes, seq, time, op, size, contentType, principal };
+  return { ...record, value, subject, subjectId, erased, proven, ...changes };
 }
 
 /** Proves that a listed entry is in the ledger, and loads its value if that is small enough. */
-export async function proveRow(
+export async function proveRow(ledger: Ledger, listed: Row, maxValueBytes: number, signal: AbortSignal): Promise<Row> {
+  try {
+    return await proveAsListed(ledger, listed, maxValueBytes, signal);
+  } catch (error) {
+    if (!(error instanceof ErasedError)) throw error;
+    // The subject was erased after the entry was listed.
+    return proveAsListed(ledger, toRow(listed, { erased: true }), maxValueBytes, signal);
+  }
+}
+
+async function proveAsListed(
   { plain, verified, mayReadValues }: Ledger,
   listed: Row,
   maxValueBytes: number,
   signal: AbortSignal,
 ): Promise<Row> {
-  const { keyBytes: key, seq } = listed;
-  const isWanted = mayReadValues && listed.op === "put" && listed.size <= maxValueBytes;
-  const value = isWanted
-    ? (listed.value ?? (await plain.get(key, { seq, signal }))?.value)
-    : undefined;
+  const { keyBytes: key, seq, erased } = listed;
+  const isWanted = mayReadValues && listed.op === "put" && !erased && listed.size <= maxValueBytes;
+  const read = isWanted ? (listed.value ? listed : await plain.get(key, { seq, signal })) : null;
+  const value = read?.value;
   if (isWanted && !value) throw withheldValue();
-  const unproven = toRow(listed, { value, proven: undefined });
+  const unproven = toRow(listed, { value, subject: read?.subject, proven: undefined });
   if (!verified) return unproven;
   try {
-    const { entry } = await verified.prove(key, seq, { value, signal });
+    const { entry } = await verified.prove(key, seq, { value, erased, signal });
     expectMatch(entry.op === listed.op && entry.size === listed.size);
     return toRow(entry);
   } catch (error) {

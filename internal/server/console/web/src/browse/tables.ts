@@ -7,7 +7,7 @@ export type TableFormat = "csv" | "ndjson";
 
 const COLUMNS = [
   ...["key", "seq", "time", "op", "principal", "content_type", "size", "proven"],
-  ...["value", "key_b64", "value_b64"],
+  ...["value", "key_b64", "value_b64", "subject", "subject_id", "erased"],
 ];
 
 /** Matches -5, +1.5e3, -1.234,50, -1 234 and -5%. */
@@ -19,7 +19,7 @@ export function encodeHeader(format: TableFormat): string {
 }
 
 export function encodeEntry(format: TableFormat, entry: Row): string {
-  const fields: Partial<Record<string, string | number | bigint>> = {
+  const fields: Partial<Record<string, string | number | bigint | boolean>> = {
     ...bytesField("key", entry.keyBytes),
     seq: entry.seq,
     time: entry.time,
@@ -29,6 +29,9 @@ export function encodeEntry(format: TableFormat, entry: Row): string {
     size: entry.size,
     proven: entry.proven ?? "unverified",
     ...(entry.value && bytesField("value", entry.value)),
+    subject: entry.subject,
+    subject_id: entry.subjectId,
+    erased: entry.erased || undefined,
   };
   if (format === "csv") {
     return COLUMNS.map((name) => encodeCell(String(fields[name] ?? ""))).join() + "\r\n";

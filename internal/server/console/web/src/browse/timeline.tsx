@@ -1,7 +1,7 @@
 import { Badge, Bytes, Card, Loading, Time } from "../ui/index.js";
 import { useRead } from "../verify/ledger.js";
 import { Failure } from "../verify/verdict.js";
-import { Writer } from "./cells.js";
+import { SubjectBadge, Writer } from "./cells.js";
 import type { KeyQuery } from "./key.js";
 import { parentOf } from "./keys.js";
 import { listVersions } from "./listing.js";
@@ -44,6 +44,7 @@ export function Timeline(props: { query: KeyQuery; inputs: unknown[]; selected?:
                     Version {String(seq)}
                   </a>
                   {row.op === "delete" && <Badge tone="danger">Deleted</Badge>}
+                  {row.erased && <SubjectBadge row={row} />}
                   {isNewest && !isPast(query) && <Badge>Newest</Badge>}
                   {selected !== undefined && !isShown && (
                     <a

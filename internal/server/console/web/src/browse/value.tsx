@@ -1,5 +1,6 @@
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
+import { ErasedError } from "scribe-ledger";
 import { Button, EmptyState, Loading, formatBytes } from "../ui/index.js";
 import { type Ledger, useLedger, useRead } from "../verify/ledger.js";
 import { Failure } from "../verify/verdict.js";
@@ -23,31 +24,40 @@ export async function loadVersion(
   return { rows: exact.map((row) => toRow(row, { proven: row.proven && "inclusion" })), proven };
 }
 
-/** Reads the value of a version, which is verified if the row is. A delete has an empty value. */
+/** Reads the value and subject of a version, which are verified if the row is. A delete is empty. */
 export async function loadValue(ledger: Ledger, row: Row, signal: AbortSignal) {
-  if (row.op === "delete") return new Uint8Array();
+  if (row.op === "delete") return { value: new Uint8Array(), subject: undefined };
   const client = (row.proven && ledger.verified) || ledger.plain;
   const version = await client.get(row.keyBytes, { seq: row.seq, signal });
   if (!version) throw withheldValue();
-  return version.value;
+  return { value: version.value, subject: version.subject };
 }
 
 /** Loads and shows the value of a row. Its children are withheld until the value is verified. */
-export function Value({ row, children }: { row: Row; children: ComponentChildren }) {
+export function Value({ row, children }: { row: Row; children(subject?: string): ComponentChildren }) {
   const { mayReadValues } = useLedger();
   const [isWanted, setIsWanted] = useState(row.size <= MAX_AUTOMATIC_BYTES);
-  const isLoaded = row.op === "put" && mayReadValues && isWanted;
+  const isLoaded = row.op === "put" && !row.erased && mayReadValues && isWanted;
   const { value, error, reload } = useRead(
     async (ledger, signal) => (isLoaded ? loadValue(ledger, row, signal) : undefined),
     [isLoaded],
   );
-  if (error) return <Failure title="The value could not be read" error={error} retry={reload} />;
-  if (isLoaded && !value) return <Loading label="Reading and verifying" />;
+  const isErased = row.erased || error instanceof ErasedError;
+  if (error && !isErased) return <Failure title="The value could not be read" error={error} retry={reload} />;
+  if (isLoaded && !value && !isErased) return <Loading label="Reading and verifying" />;
   return (
     <>
-      {children}
+      {children(value?.subject)}
       {value ? (
-        <Viewer name={row.keyBytes} bytes={value} />
+        <Viewer name={row.keyBytes} bytes={value.value} />
+      ) : isErased ? (
+        <EmptyState icon="trash" title="The value was erased">
+          <p>
+            {row.proven
+              ? "The signed ledger records the erasure of its subject."
+              : "The node reports that its subject was erased."}
+          </p>
+        </EmptyState>
       ) : row.op === "delete" ? (
         <EmptyState icon="trash" title="The key was deleted">
           <p>Its earlier versions remain in the history.</p>

@@ -1,6 +1,6 @@
 import { useEffect, useRef, useState } from "preact/hooks";
-import { type ProvenEntry, VerificationError } from "scribe-ledger";
-import { Name, Writer } from "../browse/cells.js";
+import { type ErasureReceipt, type ProvenEntry, VerificationError } from "scribe-ledger";
+import { Name, SubjectBadge, Writer } from "../browse/cells.js";
 import { previewText } from "../browse/formats.js";
 import { Viewer } from "../browse/viewer.js";
 import { useLoad } from "../load.js";
@@ -32,6 +32,11 @@ interface Props {
   setFile(file?: File): void;
 }
 
+const SUBJECT_COLUMN: Column<ProvenEntry> = {
+  title: "Subject",
+  cell: ({ subject, subjectId }) => <UserText text={subject ?? subjectId ?? ""} />,
+};
+
 export function DropZone({ pin, file, setFile }: Props) {
   const input = useRef<HTMLInputElement>(null);
   const zone = useRef<HTMLDivElement>(null);
@@ -56,7 +61,7 @@ export function DropZone({ pin, file, setFile }: Props) {
               <UserText text={file.name} />
             </strong>
           ) : (
-            "Drop evidence (.html or .json) or a .tlog-proof file here"
+            "Drop evidence (.html or .json), a receipt of erasure or a .tlog-proof file here"
           )}
         </p>
         <Button onClick={() => input.current?.click()}>Choose a file</Button>
@@ -107,10 +112,11 @@ function useDrop(onFile: (file: File) => void): boolean {
   return isOver;
 }
 
-function Result({ checked: { signer, records, checkpoint, evidence } }: { checked: CheckedFile }) {
+function Result({ checked }: { checked: CheckedFile }) {
+  const { signer, records, checkpoint, evidence, receipt } = checked;
   const claim = evidence
     ? `The records are unaltered, and complete for ${"index" in evidence.claim ? "the query" : "the keys and the period"} below.`
-    : "The entry is in the ledger. The file does not prove that it is the newest version.";
+    : receipt ? "The ledger has recorded this erasure. The receipt does not prove that nobody kept a copy." : "The entry is in the ledger. The file does not prove that it is the newest version.";
   return (
     <>
       {signer === "pinned" ? (
@@ -133,13 +139,14 @@ function Result({ checked: { signer, records, checkpoint, evidence } }: { checke
         <div class="claim">
           <Facts
             facts={{
+              ...(receipt && factsOf(receipt)),
               Checkpoint: (
                 <>
                   {plural(checkpoint.size, "entry", "entries")} of{" "}
                   <UserText text={checkpoint.origin} />
                 </>
               ),
-              "Value hash": <code>{records[0].valueHash}</code>,
+              "Value hash": receipt ? undefined : <code>{records[0].valueHash}</code>,
             }}
           />
         </div>
@@ -147,6 +154,21 @@ function Result({ checked: { signer, records, checkpoint, evidence } }: { checke
       {records.length > 0 && <Records records={records} />}
     </>
   );
+}
+
+function factsOf({ subject, subjectId, erasedThrough, complete, hold, seq, time }: ErasureReceipt) {
+  return {
+    Subject: subject && <UserText text={subject} />,
+    "Subject ID": <code>{subjectId}</code>,
+    Erasure: complete ? "Complete" : "Ordered, but not yet complete",
+    "Through generation": String(erasedThrough),
+    "Legal hold": hold ? "Blocks further erasure" : undefined,
+    Recorded: (
+      <>
+        <Time value={time} />, in entry {String(seq)}
+      </>
+    ),
+  };
 }
 
 function Records({ records }: { records: ProvenEntry[] }) {
@@ -159,6 +181,8 @@ function Records({ records }: { records: ProvenEntry[] }) {
       cell: (row) =>
         row.op === "delete" ? (
           <Badge tone="danger">Deleted</Badge>
+        ) : row.erased ? (
+          <SubjectBadge row={row} />
         ) : row.value ? (
           <button type="button" class="preview mono" onClick={() => setOpened(row)}>
             <UserText text={previewText(row.value.subarray(0, 2048))?.trim() || "Show the value"} />
@@ -167,6 +191,7 @@ function Records({ records }: { records: ProvenEntry[] }) {
           <span class="muted">Not in the file</span>
         ),
     },
+    ...(records.some((row) => row.subjectId) ? [SUBJECT_COLUMN] : []),
     { title: "Size", kind: "number", optional: true, cell: (row) => <Bytes value={row.size} /> },
     { title: "Writer", cell: (row) => <Writer row={row} /> },
     { title: "Written", cell: (row) => <Time value={row.time} /> },

@@ -89,7 +89,9 @@ async function loadProof(
     const command = `scribe verify ${name} --seq ${row.seq}`;
     throw new Error(`browsers remove the key "${name}" from the URL of its proof; run ${command}`);
   }
-  const hasValue = ledger.mayReadValues && row.op === "put" && row.size <= MAX_AUTOMATIC_BYTES;
-  const value = hasValue ? await loadValue(ledger, row, signal) : undefined;
+  // The record of an encrypted value has the hash of the ciphertext, so its path starts there.
+  const isPlain = row.op === "put" && !row.subjectId;
+  const hasValue = ledger.mayReadValues && isPlain && row.size <= MAX_AUTOMATIC_BYTES;
+  const value = hasValue ? (await loadValue(ledger, row, signal)).value : undefined;
   return ledger.verified.prove(key, row.seq, { value, signal });
 }

@@ -1,6 +1,6 @@
 // Checks a file with the SDK alone. The file is never rendered, and never sent to the node.
 
-import { type Checkpoint, type Evidence, type ProvenEntry, checkProof } from "scribe-ledger";
+import { type Checkpoint, type ErasureReceipt, type Evidence, type ProvenEntry, checkErasureReceipt, checkProof } from "scribe-ledger";
 import { type Pin, trustedKeys } from "./pin.js";
 import { checkEvidence, evidenceKey } from "./template.js";
 
@@ -11,8 +11,9 @@ export type CheckedFile = {
   signer: "pinned" | "retired" | "unknown";
   records: ProvenEntry[];
   checkpoint: Checkpoint;
-  /** Absent for a proof of one entry. */
+  /** A proof of one entry has neither of these. */
   evidence?: Evidence;
+  receipt?: ErasureReceipt;
 };
 
 export async function checkFile(file: File, pin: Pin | undefined): Promise<CheckedFile> {
@@ -21,9 +22,17 @@ export async function checkFile(file: File, pin: Pin | undefined): Promise<Check
   const trusted = pin ? trustedKeys(pin) : [];
   const retired = pin && !trusted.includes(pin.key) ? [pin.key] : [];
 
-  if (isTlogProof(bytes)) {
-    if (!pin) throw new Error("a .tlog-proof file does not contain its key; pin the key first");
-    const check = async (signer: CheckedFile["signer"], keys: string[]) => {
+  const isProof = printableHead(bytes, 64).startsWith("c2sp.org/tlog-proof");
+  if (isProof || isReceipt(bytes)) {
+    const reason = isProof
+      ? "a .tlog-proof file does not contain its key"
+      : "a receipt is checked only against the pinned key";
+    if (!pin) throw new Error(`${reason}; pin the key first`);
+    const check = async (signer: CheckedFile["signer"], keys: string[]): Promise<CheckedFile> => {
+      if (!isProof) {
+        const receipt = await checkErasureReceipt(bytes, keys);
+        return { signer, records: [], checkpoint: receipt.checkpoint, receipt };
+      }
       const { entry, checkpoint } = await checkProof(bytes, keys);
       return { signer, records: [entry], checkpoint };
     };
@@ -45,8 +54,12 @@ export async function checkFile(file: File, pin: Pin | undefined): Promise<Check
   );
 }
 
-/** Looks at the first line, in UTF-8 or UTF-16. */
-function isTlogProof(bytes: Uint8Array): boolean {
-  const head = String.fromCharCode(...bytes.subarray(0, 64)).replace(/[^!-~]/g, "");
-  return head.startsWith("c2sp.org/tlog-proof");
+function isReceipt(bytes: Uint8Array): boolean {
+  // In the value of a record, the quotes would be escaped.
+  return printableHead(bytes, 32 << 10).includes('"format":"scribe-erasure-receipt');
+}
+
+/** Returns the visible ASCII characters at the start of a file in UTF-8 or UTF-16. */
+function printableHead(bytes: Uint8Array, length: number): string {
+  return String.fromCharCode(...bytes.subarray(0, length)).replace(/[^!-~]/g, "");
 }

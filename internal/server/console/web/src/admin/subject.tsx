@@ -1,0 +1,126 @@
+import { useState } from "preact/hooks";
+import { saveFile } from "../browse/save.js";
+import { useLoad } from "../load.js";
+import { useSession } from "../session.js";
+import {
+  Badge,
+  Button,
+  ConfirmDialog,
+  ErrorState,
+  Facts,
+  Field,
+  Loading,
+  Notice,
+  UserText,
+  formatCount,
+  useAction,
+} from "../ui/index.js";
+
+export const SUBJECTS_PATH = "/v1/admin/subjects";
+
+export type Target = { subject: string } | { subject_id: string };
+
+export interface Status {
+  subject_id: string;
+  erased_through: number;
+  destroyed_through: number;
+  hold: boolean;
+}
+
+/** Shows the status of one subject, and the actions that it allows. */
+export function Subject({ target, onChange }: { target: Target; onChange(): void }) {
+  const { request } = useSession();
+  const post = <T,>(action: string) =>
+    request<T>(`${SUBJECTS_PATH}/${action}`, { method: "POST", body: target });
+  const { value, error, reload } = useLoad(() => post<Status & { live_keys: number }>("describe"), []);
+  const [action, setAction] = useState<"erase" | "hold" | "release">();
+  // Only the response to an erasure has a receipt that proves the name.
+  const [named, setNamed] = useState<object>();
+  const download = useAction(async () => {
+    const id = value?.subject_id;
+    const receipt = named ?? (await request<object>(`/v1/proof/erasure/${id}`));
+    saveFile(`erasure-${id}.json`, [JSON.stringify(receipt, null, 2), "\n"]);
+  });
+  if (error) return <ErrorState title="The subject was not loaded" error={error} retry={reload} />;
+  if (!value) return <Loading />;
+
+  const label = <UserText text={"subject" in target ? target.subject : target.subject_id} />;
+  const confirm = async (action: string) => {
+    try {
+      const { receipt } = await post<{ receipt?: object }>(action);
+      if (action === "erase") setNamed(receipt);
+    } finally {
+      reload();
+      onChange();
+    }
+  };
+  const dialog = { onConfirm: () => confirm(action ?? ""), onClose: () => setAction(undefined) };
+  return (
+    <div class="stack">
+      <Facts
+        facts={{
+          Name: "subject" in target ? label : undefined,
+          ID: <code>{value.subject_id}</code>,
+          State: <State status={value} />,
+          "Encryption keys": formatCount(value.live_keys),
+        }}
+      />
+      {value.live_keys === 0 && value.erased_through === 0 && (
+        <Notice tone="warning">
+          No value has this subject. Check the spelling: names are case-sensitive.
+        </Notice>
+      )}
+      {value.live_keys > 0 && value.destroyed_through > 0 && (
+        <Notice tone="info">Values that were written after the last erasure are readable.</Notice>
+      )}
+      <div class="row">
+        <Button icon="trash" disabled={value.hold} onClick={() => setAction("erase")}>
+          Erase…
+        </Button>
+        <Button icon={value.hold ? "unlock" : "lock"} onClick={() => setAction(value.hold ? "release" : "hold")}>
+          {value.hold ? "Release the hold…" : "Place a hold…"}
+        </Button>
+        {value.erased_through > 0 && (
+          <Button icon="download" busy={download.isBusy} onClick={download.run}>
+            Download the receipt
+          </Button>
+        )}
+      </div>
+      {download.error !== undefined && <ErrorState title="No receipt" error={download.error} />}
+      {action === "erase" && (
+        <ConfirmDialog title={<>Erase {label}?</>} action="Erase" danger {...dialog}>
+          <p>
+            This destroys the subject's encryption keys. Every version of its values becomes
+            unreadable, also in archives and backups of the ledger. It cannot be undone.
+          </p>
+          <p>The entries' keys, sizes, times and writers remain, and all proofs stay valid.</p>
+          <Field label="Type erase to confirm">
+            <input required pattern="erase" autocomplete="off" autocapitalize="off" />
+          </Field>
+        </ConfirmDialog>
+      )}
+      {action === "hold" && (
+        <ConfirmDialog title={<>Place a hold on {label}?</>} action="Place the hold" {...dialog}>
+          <p>The subject cannot be erased until an admin releases the hold.</p>
+        </ConfirmDialog>
+      )}
+      {action === "release" && (
+        <ConfirmDialog title={<>Release the hold on {label}?</>} action="Release" {...dialog}>
+          <p>The subject can then be erased.</p>
+        </ConfirmDialog>
+      )}
+    </div>
+  );
+}
+
+export function State({ status }: { status: Status }) {
+  const { erased_through: erased, destroyed_through: destroyed, hold } = status;
+  return (
+    <span class="row">
+      {erased === 0 && !hold && <Badge>Not erased</Badge>}
+      {erased > destroyed && <Badge tone="warning">Erasure in progress</Badge>}
+      {erased > 0 && erased === destroyed && <Badge tone="danger">Erased</Badge>}
+      {hold && <Badge tone="info">Legal hold</Badge>}
+    </span>
+  );
+}
