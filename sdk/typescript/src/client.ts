@@ -344,7 +344,7 @@ export class Client {
   }
 
   get #subjects(): Subjects {
-    return new Subjects(this.#transport, this.#prover?.trust);
+    return new Subjects(this.#transport, this.#prover);
   }
 
   async #writeOne(op: Operation, options: WriteOptions, upload?: ValueUpload): Promise<Receipt> {

@@ -8,7 +8,7 @@ import { UnprovableError, check, checkArgument } from "./errors.js";
 import type { Context, Transport } from "./http/transport.js";
 import { JSON_TYPE, checkSubject } from "./operation.js";
 import { MAX_PROOF_BYTES } from "./proven/lineage.js";
-import type { Trust } from "./proven/trust.js";
+import type { Prover } from "./proven/prover.js";
 import { isSubjectId } from "./verify/envelope.js";
 import { type Erasure, verifyErasure } from "./verify/erasure.js";
 import { parseProof } from "./verify/inclusion.js";
@@ -50,11 +50,11 @@ export async function checkErasureReceipt(file: Data, keys: VerifierKeys): Promi
   return toReceipt(erasure, json);
 }
 
-/** The calls about subjects. Without `trust`, a receipt is checked under the key that it names. */
+/** The calls about subjects. Without a prover, a receipt is checked under the key that it names. */
 export class Subjects {
   constructor(
     private readonly transport: Transport,
-    private readonly trust?: Trust,
+    private readonly prover?: Prover,
   ) {}
 
   async describe(subject: Subject, context: Context) {
@@ -67,9 +67,10 @@ export class Subjects {
   }
 
   async erase(subject: Subject, context: Context): Promise<ErasureReceipt> {
-    await this.trust?.load(context);
+    await this.prover?.trust.load(context);
+    const known = this.prover?.knownSize ?? 0n;
     const fields = await this.post("erase", subject, context);
-    const { subjectId, erasedThrough } = parseStatus(fields);
+    const { subjectId } = parseStatus(fields);
     if (!fields.has("receipt")) {
       throw new UnprovableError(
         `the server reports subject ${subjectId} as erased, but no member can sign a receipt; erase it again later`,
@@ -79,13 +80,14 @@ export class Subjects {
     const isRequested =
       typeof subject === "string" ? receipt.subject === subject : receipt.subjectId === subject.id;
     check(isRequested, "the receipt is that of another subject");
-    check(receipt.destroyedThrough >= erasedThrough, "the receipt does not cover this erasure");
+    // Every erasure adds a status, and an older one need not cover the newest values.
+    check(receipt.complete && receipt.seq >= known, "the receipt is not that of this erasure");
     return receipt;
   }
 
   async fetchReceipt(subjectId: string, context: Context): Promise<ErasureReceipt> {
     const path = `/v1/proof/erasure/${checkId(subjectId)}`;
-    await this.trust?.load(context);
+    await this.prover?.trust.load(context);
     const json = toText(await this.transport.get(path, context, MAX_PROOF_BYTES));
     const receipt = await this.accept(json, context);
     check(receipt.subjectId === subjectId, "the receipt is that of another subject");
@@ -94,7 +96,7 @@ export class Subjects {
 
   private async accept(json: string, context: Context): Promise<ErasureReceipt> {
     const erasure = await verifyErasure(parseProof(json));
-    await this.trust?.accept(erasure.checkpoint, context);
+    await this.prover?.trust.accept(erasure.checkpoint, context);
     return toReceipt(erasure, json);
   }
 

@@ -1,6 +1,7 @@
 import { type ChildProcess, execFile, spawn } from "node:child_process";
+import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { type RequestListener, createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
@@ -85,6 +86,14 @@ export class Ledger {
   env: Record<string, string> = {};
   private addresses: string[] = [];
   private process?: ChildProcess;
+
+  /** Gives the node a master key, so that it accepts subjects. Call it before `start`. */
+  withErasure(): this {
+    const file = join(this.dir, "master.key");
+    writeFileSync(file, randomBytes(32).toString("base64"), { mode: 0o600 });
+    this.flags.push("--master-key-file", file);
+    return this;
+  }
 
   /** Starts the node, on its previous ports if it has run before, and waits until it signs. */
   async start(): Promise<this> {

@@ -208,7 +208,7 @@ test("indexes are listed, and the same one can be added twice", async () => {
     progress: 1,
     documents: 7,
     rows: 7,
-    skipped: { notJson: 1, missingField: 0, wrongType: 0, tooLong: 0 },
+    skipped: { notJson: 1, missingField: 0, wrongType: 0, tooLong: 0, encrypted: 0 },
   });
   expect(await writer.indexes()).toContainEqual(index);
   const prefix = new Uint8Array([254]);

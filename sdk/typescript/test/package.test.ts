@@ -21,7 +21,7 @@ let ledger: Ledger;
 let project: string;
 
 beforeEach(async () => {
-  ledger = await new Ledger().start();
+  ledger = await new Ledger().withErasure().start();
   project = join(ledger.dir, "project");
   mkdirSync(project);
   writeFileSync(join(project, "ledger.key"), await ledger.scribe("checkpoint", "--key"));

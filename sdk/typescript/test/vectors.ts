@@ -150,7 +150,9 @@ const verifiers: Record<string, (vector: Vector) => Promise<object>> = {
     return {
       checkpoint: summarize(evidence.checkpoint),
       id,
-      records: records.map((entry, i) => (entry.subjectId ? storedOf(rows[i].record) : recordOf(entry))),
+      records: records.map((entry, i) =>
+        entry.subjectId ? storedOf(rows[i].record) : recordOf(entry),
+      ),
       encrypted: encrypted.length > 0 ? encrypted : undefined,
       neighbor_keys_b64: evidence.neighborKeys.map((key) => btoa(toByteString(key))),
       other_records: String(evidence.otherRecords),

@@ -266,7 +266,8 @@ class AsyncClient:
         After a failure, call it again. Without `verify`, the receipt is checked against the key
         that the server names.
         """
-        return await self._subjects.erase(subject, subject_id)
+        known_size = self._prover.own.known_size if self._prover else 0
+        return await self._subjects.erase(subject, subject_id, known_size)
 
     async def erasure_receipt(self, subject_id: str) -> ErasureReceipt:
         """Return the receipt of an earlier erasure, which does not have the subject's name."""

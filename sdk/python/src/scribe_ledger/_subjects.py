@@ -29,7 +29,7 @@ class Subjects:
     async def manage(self, action: str, name: str | None, subject_id: str | None) -> SubjectStatus:
         return _parse_status(await self._post(action, name, subject_id))
 
-    async def erase(self, name: str | None, subject_id: str | None) -> ErasureReceipt:
+    async def erase(self, name: str | None, subject_id: str | None, known_size: int) -> ErasureReceipt:
         fields = await self._post("erase", name, subject_id)
         status = _parse_status(fields)
         if "receipt" not in fields:
@@ -40,8 +40,9 @@ class Subjects:
         receipt = await self._accept(json.dumps(fields["receipt"], indent=2) + "\n")
         is_requested = receipt.subject == name if name else receipt.subject_id == subject_id
         require(is_requested, "the receipt is that of another subject")
-        is_covered = receipt.destroyed_through >= status.erased_through
-        require(is_covered, "the receipt does not cover this erasure")
+        # Every erasure adds a status, and an older one need not cover the newest values.
+        is_new = receipt.complete and receipt.seq >= known_size
+        require(is_new, "the receipt is not that of this erasure")
         return receipt
 
     async def fetch_receipt(self, subject_id: str) -> ErasureReceipt:

@@ -74,6 +74,9 @@ class Trust:
                 "prefixes; one with --neighbor-proofs suffices, except for query, entries, watch, "
                 "and range or get_many as of a time"
             ) from error
+        except ServerError as error:
+            require(error.code != "erased", "the server claims that a proof is erased")
+            raise
 
     async def fetch_current(self, at_least: int = 0) -> Checkpoint:
         """Accept a checkpoint of all committed entries, and return the pin."""

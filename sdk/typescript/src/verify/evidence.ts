@@ -113,13 +113,18 @@ function verifyPeriod(document: Fields, chain: SegmentChain, scope: Scope): Ledg
 
 /** Verifies one status for each subject that has an erased row, in the order of their ids. */
 function verifyErasures(document: Fields, rows: Row[], tree: Tree): void {
-  const erased = rows.flatMap(({ record, subject }) => (subject?.erased ? { record, ...subject } : []));
+  const erased = rows.flatMap(({ record, subject }) =>
+    subject?.erased ? { record, ...subject } : [],
+  );
   const ids = [...new Set(erased.map(({ id }) => id))].sort();
   const statuses = (document.has("erasures") ? document.objects("erasures") : []).map((fields) =>
     verifyStatus(verifyEntry(fields, tree, "status"), fields.string("status")),
   );
   const isExact = statuses.map(({ subjectId }) => subjectId).join() === ids.join();
-  check(isExact && document.has("erasures") === ids.length > 0, "the proofs of erasure do not match the erased records");
+  check(
+    isExact && document.has("erasures") === ids.length > 0,
+    "the proofs of erasure do not match the erased records",
+  );
   const byId = new Map(statuses.map((status) => [status.subjectId, status]));
   for (const { record, id } of erased) verifyErased(record, byId.get(id) as Status);
 }

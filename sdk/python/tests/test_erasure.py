@@ -1,0 +1,227 @@
+"""Values with a subject, their erasure, and servers that lie about either."""
+
+import asyncio
+import json
+import os
+from base64 import b64encode
+from collections.abc import Callable, Iterator
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+import scribe_ledger as scribe
+from proxy import Call, Proxy, Reply, problem
+from scribe_ledger import AsyncClient, Client, Entry, ErasedError, Put, VerificationError
+from scribe_ledger.testing import Node, run_node
+
+NAME = '<b>"Zoë" 山田 voilà'  # Its last byte is 0xA0, which is white space in Latin-1.
+LARGE = "x" * 100_000
+LISTS = "/v1/range", "/v1/history", "/v1/entries"
+
+
+@pytest.fixture(scope="module")
+def flags(tmp_path_factory: pytest.TempPathFactory) -> list[str]:
+    master_key = tmp_path_factory.mktemp("erasure") / "master.key"
+    master_key.touch(0o600)
+    master_key.write_bytes(b64encode(os.urandom(32)))
+    return ["--master-key-file", str(master_key)]
+
+
+@pytest.fixture(scope="module")
+def node(flags: list[str]) -> Iterator[Node]:
+    with run_node(*flags) as node:
+        yield node
+
+
+@pytest.fixture(scope="module")
+def receipts(node: Node, flags: list[str]) -> dict[str, scribe.ErasureReceipt]:
+    """Write lie/live for alice and lie/plain, and return receipts that cover neither."""
+    with Client(node.url) as client, run_node(*flags) as other, Client(other.url) as foreign:
+        client.batch([Put("old/a", "v", subject="alice"), Put("old/b", "v", subject="bob")])
+        foreign.put("old/a", "v", subject="alice")
+        receipts = {
+            "an earlier generation": client.erase("alice"),
+            "another subject": client.erase("bob"),
+            "another ledger": foreign.erase("alice"),
+        }
+        client.batch([Put("lie/live", "true", subject="alice"), Put("lie/plain", "true")])
+    return receipts
+
+
+@pytest.fixture
+def deceived(node: Node, proxy: Proxy) -> Iterator[Client]:
+    with Client(proxy.url, verify=node.verifier_key) as client:
+        yield client
+
+
+def summarize(entry: Entry | None) -> str | None:
+    return entry and ("erased" if entry.erased else f"{entry.subject}: {entry.text}")
+
+
+def check_reads(client: Client, prefix: str, keys: list[str], want: list[str]) -> None:
+    for entries in (
+        client.get_many(keys),
+        client.range(prefix),
+        reversed(list(client.range(prefix, reverse=True))),
+        client.entries(prefix),
+        client.watch(prefix, from_seq=0, limit=len(keys)),
+        [entry for key in keys for entry in client.history(key)],
+        client.transact(lambda tx: list(tx.range(prefix))).value or [],
+        client.evidence(prefix).records,
+    ):
+        assert list(map(summarize, entries)) == want
+
+
+def reads_of(client: Client, key: str) -> list[Callable[[], object]]:
+    return [
+        lambda: client.get(key),
+        lambda: client.get_stream(key),
+        lambda: client.get_many([key]),
+        lambda: list(client.range(key)),
+        lambda: list(client.history(key)),
+        lambda: list(client.entries(key)),
+    ]
+
+
+def test_write_read_and_erase(client: Client, node: Node, prefix: str, tmp_path: Path) -> None:
+    keys, subject = [prefix + name for name in "abcdef"], prefix + NAME
+    client.put(keys[0], "a", subject=subject, content_type="text/plain", prove=True)
+    client.put_stream(keys[1], [LARGE.encode()], subject=subject, prove=True)
+    client.batch([Put(keys[2], "", subject=subject)], prove=client.pin is not None)
+    with client.writer() as writer:
+        writer.put(keys[3], json=4, subject=subject)
+    client.transact(lambda tx: tx.put(keys[4], json=5, subject=subject))
+    client.put(keys[5], "6")
+
+    want = [*(f"{subject}: {text}" for text in ("a", LARGE, "", 4, 5)), "None: 6"]
+    check_reads(client, prefix, keys, want)
+    assert [summarize(client.get(key)) for key in keys] == want
+    first, stream = client.get(keys[0]), client.get_stream(keys[1])
+    assert first and first.content_type == "text/plain" and stream
+    with stream:
+        assert (stream.entry.subject, stream.read().decode()) == (subject, LARGE)
+
+    assert client.hold(subject).hold
+    with pytest.raises(scribe.ServerError, match="legal_hold"):
+        client.erase(subject)
+    status = client.describe_subject(subject)
+    assert (status.subject_id, status.live_keys) == (first.subject_id, 1)
+    assert not client.release(subject_id=status.subject_id).hold
+
+    receipt = client.erase(subject)
+    assert (receipt.subject, receipt.complete, receipt.erased_through) == (subject, True, 1)
+    (file := tmp_path / "receipt.json").write_text(receipt.json, "utf-16", newline="\r\n")
+    assert scribe.check_erasure_receipt(file, node.verifier_key) == receipt
+    assert client.erasure_receipt(receipt.subject_id).seq == receipt.seq
+
+    check_reads(client, prefix, keys, [*["erased"] * 5, "None: 6"])
+    assert [e.erased for e in client.range(prefix, keys_only=True)] == [*[True] * 5, False]
+    assert [e.key for e in client.range(prefix, filter="not missing == 1")] == keys[5:]
+    for read in (
+        lambda: client.get(keys[0]),
+        lambda: client.get_stream(keys[0], seq=first.seq),
+        lambda: next(client.history(keys[0])).text,
+    ):
+        with pytest.raises(ErasedError) as raised:
+            read()
+        assert (raised.value.seq, raised.value.subject_id) == (first.seq, first.subject_id)
+
+    def write_again(tx: scribe.Transaction) -> None:
+        with pytest.raises(ErasedError):
+            tx.get(keys[0])
+        tx.put(keys[0], "again", subject=subject)
+        tx.delete(keys[1])
+
+    client.transact(write_again)
+    assert list(map(summarize, client.get_many(keys[:2]))) == [f"{subject}: again", None]
+
+
+def test_asyncio(node: Node, prefix: str) -> None:
+    async def main() -> None:
+        async with AsyncClient(node.url, verify=node.verifier_key) as client:
+            receipt = await client.put(prefix, "v", subject=prefix + NAME, prove=True)
+            assert summarize(await client.get(prefix, seq=receipt.seq)) == f"{prefix}{NAME}: v"
+            with pytest.raises(scribe.UnprovableError):
+                scribe.check_proof(receipt.proof or "", node.verifier_key, value="v")
+            assert (await client.erase(prefix + NAME)).complete
+            with pytest.raises(ErasedError):
+                await client.get(prefix)
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize("subject", ["", " a", "a ", "a\n", "a\x85", "\ud800", "é" * 128])
+def test_invalid_subject(subject: str) -> None:
+    with pytest.raises(ValueError, match="a subject must"):
+        Put("key", "value", subject=subject)
+
+
+@pytest.mark.parametrize("part", ["plaintext", "subject", "subject id"])
+def test_altered_value(
+    part: str, receipts: dict[str, scribe.ErasureReceipt], proxy: Proxy, deceived: Client
+) -> None:
+    edits = {
+        "plaintext": [('"value":"true"', '"value":"fake"'), ('"dHJ1ZQ=="', '"ZmFrZQ=="')],
+        "subject": [("alice", "carol")],
+        "subject id": [(receipts["an earlier generation"].subject_id, "0" * 32)],
+    }[part]
+
+    def alter(call: Call) -> Reply:
+        reply = call.forward()
+        if part == "plaintext" and reply.body == b"true":
+            reply.body = b"fake"
+        for old, new in edits:
+            reply.body = reply.body.replace(old.encode(), new.encode())
+            reply.headers = {k: v.replace(old, new) for k, v in reply.headers.items()}
+        return reply
+
+    proxy.handle = alter
+    for read in (*reads_of(deceived, "lie/live"), lambda: deceived.evidence("lie/")):
+        with pytest.raises(VerificationError):
+            read()
+
+
+@pytest.mark.parametrize("kind", [None, "an earlier generation", "another subject", "another ledger"])
+def test_false_erasure(
+    kind: str | None, receipts: dict[str, scribe.ErasureReceipt], proxy: Proxy, deceived: Client
+) -> None:
+    subject_id = receipts["an earlier generation"].subject_id
+
+    def lie(call: Call) -> Reply:
+        if "/proof/erasure/" in call.target:
+            return Reply(200, receipts[kind].json.encode()) if kind else problem(404, "subject_not_found")
+        if kind and call.target.endswith("/erase"):
+            status = {"subject_id": subject_id, "erased_through": 1, "destroyed_through": 1}
+            body = status | {"hold": False, "receipt": json.loads(receipts[kind].json)}
+            return Reply(200, json.dumps(body).encode())
+        reply = replace(call, target=call.target.replace("&value=1", "")).forward()
+        if call.target.startswith("/v1/kv/"):
+            reply.status, reply.headers["X-Scribe-Subject-Id"] = 410, subject_id
+        elif call.target.startswith(LISTS):
+            page = json.loads(reply.body)
+            for entry in page["entries"]:
+                for name in entry.keys() & {"value", "subject", "salt"}:
+                    del entry[name]
+                entry |= {"subject_id": subject_id, "erased": True}
+            reply.body = json.dumps(page).encode()
+        return reply
+
+    proxy.handle = lie
+    reads = reads_of(deceived, "lie/live") + reads_of(deceived, "lie/plain")
+    for read in [*reads, lambda: deceived.erase("alice")] if kind else reads:
+        with pytest.raises(VerificationError):
+            read()
+
+
+@pytest.mark.parametrize(("subject", "prove"), [(None, False), (None, True), ("carol", True)])
+def test_altered_write(subject: str | None, prove: bool, proxy: Proxy, deceived: Client) -> None:
+    def alter(call: Call) -> Reply:
+        if call.headers.pop("X-Scribe-Subject", None) and subject:
+            call.headers["X-Scribe-Subject"] = subject
+        return replace(call, target=call.target.replace("/erasable/", "/kv/")).forward()
+
+    proxy.handle = alter
+    with pytest.raises(scribe.OutcomeUnknownError) as raised:
+        deceived.put("altered", "v", subject="alice", prove=prove)
+    assert isinstance(raised.value.__cause__, VerificationError)

@@ -1,0 +1,225 @@
+import {
+  Client,
+  ErasedError,
+  type ErasureReceipt,
+  type Fetch,
+  InvalidArgumentError,
+  UnprovableError,
+  VerificationError,
+  type Version,
+  checkErasureReceipt,
+  checkProof,
+} from "scribe-ledger";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { Ledger, collect, tampering } from "./harness.js";
+
+/** Its last byte is 0xA0, which is white space in Latin-1. */
+const NAME = '<b>"Zoë" 山田 voilà';
+const LARGE = "x".repeat(100_000);
+
+const [ledger, other] = [new Ledger().withErasure(), new Ledger().withErasure()];
+const verifying = (fetch?: Fetch) => new Client(ledger.url, { verify: ledger.key, fetch });
+const summarize = (v: Version<Uint8Array | undefined> | null) =>
+  v && (v.erased ? "erased" : `${v.subject ?? "nobody"}: ${v.text()}`);
+
+beforeAll(() => Promise.all([ledger.start(), other.start()]));
+afterAll(() => Promise.all([ledger.remove(), other.remove()]));
+
+describe.each(["unverified", "verified"])("%s", (mode) => {
+  const client = () => (mode === "verified" ? verifying() : new Client(ledger.url));
+  const [prefix, subject] = [`${mode}/`, `${mode} ${NAME}`];
+  const keys = ["a", "b", "c", "d", "e", "f"].map((name) => prefix + name);
+
+  /** Returns what each kind of read says about the keys. */
+  async function readAll(c: Client) {
+    const lists = [
+      c.getMany(keys),
+      collect(c.range({ prefix })),
+      collect(c.range({ prefix, reverse: true })).then((list) => list.reverse()),
+      collect(c.entries({ prefix })),
+      collect(c.watch({ prefix, from: 0, limit: keys.length })),
+      Promise.all(keys.map((key) => collect(c.history(key)))).then((lists) => lists.flat()),
+      c.transact((tx) => collect(tx.range({ prefix }))).then(({ value }) => value ?? []),
+      c.evidence({ prefix }).then(({ records }) => records),
+    ];
+    return (await Promise.all(lists)).map((list) => list.map(summarize));
+  }
+
+  test("every write takes a subject, and every read returns the plaintext", async () => {
+    const [c, prove] = [client(), mode === "verified"];
+    await c.put(keys[0], "a", { subject, contentType: "text/plain", prove });
+    await c.putStream(keys[1], new Blob([LARGE]), { subject, prove });
+    await c.batch([{ op: "put", key: keys[2], value: "", subject }], { prove });
+    const writer = c.writer();
+    await writer.putJson(keys[3], 4, { subject });
+    await writer.flush();
+    await c.transact((tx) => tx.putJson(keys[4], 5, { subject }));
+    await c.put(keys[5], "6");
+
+    const want = [...["a", LARGE, "", 4, 5].map((text) => `${subject}: ${text}`), "nobody: 6"];
+    for (const got of await readAll(c)) expect(got).toEqual(want);
+    expect((await Promise.all(keys.map((key) => c.get(key)))).map(summarize)).toEqual(want);
+    expect(await c.get(keys[0])).toMatchObject({ contentType: "text/plain", erased: false });
+    const stream = await c.getStream(keys[1]);
+    expect([stream?.subject, await new Response(stream?.value).text()]).toEqual([subject, LARGE]);
+  });
+
+  test("a hold blocks erasure", async () => {
+    const c = client();
+    expect(await c.hold(subject)).toMatchObject({ hold: true, erasedThrough: 0 });
+    await expect(c.erase(subject)).rejects.toMatchObject({ code: "legal_hold" });
+    const { subjectId: id, liveKeys } = await c.describeSubject(subject);
+    expect([id, liveKeys]).toEqual([(await c.get(keys[0]))?.subjectId, 1]);
+    expect(await c.release({ id })).toMatchObject({ hold: false });
+  });
+
+  test("erased values are marked, and have a receipt", async () => {
+    const c = client();
+    const receipt = await c.erase(subject);
+    const { subjectId } = receipt;
+    expect(receipt).toMatchObject({ subject, complete: true, erasedThrough: 1 });
+    const saved = Buffer.from("\ufeff" + receipt.json.replaceAll("\n", "\r\n"), "utf16le");
+    expect(await checkErasureReceipt(saved, ledger.key)).toEqual(receipt);
+    await expect(checkErasureReceipt(receipt.json, other.key)).rejects.toThrow(VerificationError);
+    expect(await c.erasureReceipt(subjectId)).toMatchObject({ seq: receipt.seq });
+
+    const want = [...Array<string>(5).fill("erased"), "nobody: 6"];
+    for (const got of await readAll(c)) expect(got).toEqual(want);
+    const listed = await collect(c.range({ prefix, keysOnly: true, limit: 2 }));
+    expect(listed).toMatchObject(Array(2).fill({ subjectId, erased: true }));
+    expect(await collect(c.range({ prefix, filter: "not missing == 1" }))).toHaveLength(1);
+    const { seq } = listed[0];
+    for (const read of [() => c.get(keys[0]), () => c.getStream(keys[0], { seq })]) {
+      await expect(read()).rejects.toEqual(new ErasedError(seq, subjectId));
+    }
+    const [version] = await c.getMany(keys);
+    expect(() => version?.value).toThrow(ErasedError);
+
+    await c.transact(async (tx) => {
+      await expect(tx.get(keys[0])).rejects.toThrow(ErasedError);
+      tx.put(keys[0], "again", { subject });
+      tx.delete(keys[1]);
+    });
+    expect((await c.getMany(keys.slice(0, 2))).map(summarize)).toEqual([`${subject}: again`, null]);
+  });
+});
+
+test.each(["", " a", "a\n", "a\u0085", "\ud800", "é".repeat(128), undefined])(
+  "the subject %j is rejected",
+  (subject) => expect(verifying().put("k", "v", { subject })).rejects.toThrow(InvalidArgumentError),
+);
+
+test("a proof of an encrypted value needs its salt", async () => {
+  const client = verifying();
+  const { seq, proof = "" } = await client.put("proven", "v", { subject: NAME, prove: true });
+  expect((await client.prove("proven", seq, { value: "v" })).entry.subject).toBe(NAME);
+  for (const claim of [{ value: "w" }, { erased: true }]) {
+    await expect(client.prove("proven", seq, claim)).rejects.toThrow(VerificationError);
+  }
+  await expect(checkProof(proof, ledger.key, { value: "v" })).rejects.toThrow(UnprovableError);
+});
+
+describe("a lying server", () => {
+  /** The subject of lie/live. It was erased once before that was written. */
+  let earlier: ErasureReceipt;
+  let receipts: Record<string, string | undefined>;
+
+  beforeAll(async () => {
+    const [client, foreign] = [verifying(), new Client(other.url)];
+    for (const c of [client, foreign]) await c.put("old", "v", { subject: "alice" });
+    await client.put("old", "v", { subject: "bob" });
+    earlier = await client.erase("alice");
+    await client.put("lie/live", "true", { subject: "alice" });
+    await client.put("lie/plain", "true");
+    receipts = {
+      none: undefined,
+      "an earlier generation": earlier.json,
+      "another subject": (await client.erase("bob")).json,
+      "another ledger": (await foreign.erase("alice")).json,
+    };
+  });
+
+  /** Edits the headers and the body of each response that is not a plain proof. */
+  const rewriting =
+    (edit: (text: string) => string): Fetch =>
+    async (url, init) => {
+      const response = await tampering(/\/v1\/(kv|range|history|entries|proof\/(latest|evidence))/, edit)(url, init);
+      const headers = [...response.headers].map(([k, v]): [string, string] => [k, edit(v)]);
+      return new Response(response.body, { status: response.status, headers });
+    };
+  const reads = (c: Client, key: string) => [
+    () => c.get(key),
+    async () => new Response((await c.getStream(key))?.value).text(),
+    () => c.getMany([key]),
+    () => collect(c.range({ prefix: key })),
+    () => collect(c.history(key)),
+    () => collect(c.entries({ prefix: key })),
+  ];
+
+  test.each<[string, (text: string) => string]>([
+    ["plaintext", (s) => s.replace(/^true$|(?<="value":")true/, "fake").replace('"dHJ1ZQ=="', '"ZmFrZQ=="')],
+    ["subject", (s) => s.replaceAll("alice", "carol")],
+    ["subject id", (s) => s.replaceAll(earlier.subjectId, "0".repeat(32))],
+  ])("cannot change the %s", async (_, edit) => {
+    const client = verifying(rewriting(edit));
+    for (const read of [...reads(client, "lie/live"), () => client.evidence({ prefix: "lie/" })]) {
+      await expect(read()).rejects.toThrow(VerificationError);
+    }
+  });
+
+  test.each(["none", "an earlier generation", "another subject", "another ledger"])(
+    "cannot claim an erasure with the receipt of %s",
+    async (kind) => {
+      const id = earlier.subjectId;
+      const lying: Fetch = async (url, init) => {
+        if (url.includes("/proof/erasure/")) {
+          if (receipts[kind]) return new Response(receipts[kind]);
+          const headers = { "content-type": "application/problem+json" };
+          return new Response('{"code":"subject_not_found"}', { status: 404, headers });
+        }
+        if (url.includes("/proof/")) return fetch(url.replace("&value=1", ""), init);
+        const response = await fetch(url, init);
+        if (url.includes("/v1/kv/")) {
+          const headers = { ...Object.fromEntries(response.headers), "x-scribe-subject-id": id };
+          return new Response(await response.text(), { status: 410, headers });
+        }
+        if (!/\/v1\/(range|history|entries)/.test(url)) return response;
+        const page = (await response.json()) as { entries: object[] };
+        const erased = { subject_id: id, erased: true, value: undefined, subject: undefined, salt: undefined };
+        return Response.json({ entries: page.entries.map((entry) => ({ ...entry, ...erased })) });
+      };
+      const client = verifying(lying);
+      for (const read of ["lie/live", "lie/plain"].flatMap((key) => reads(client, key))) {
+        await expect(read()).rejects.toThrow(VerificationError);
+      }
+    },
+  );
+
+  test.each(["an earlier generation", "another subject", "another ledger"])(
+    "cannot answer an erasure with the receipt of %s",
+    async (kind) => {
+      const status = `"subject_id":"${earlier.subjectId}","erased_through":1,"destroyed_through":1`;
+      const body = `{${status},"hold":false,"receipt":${receipts[kind]}}`;
+      const client = verifying(async (url, init) => url.endsWith("/erase") ? new Response(body) : fetch(url, init));
+      await client.checkpoint();
+      await expect(client.erase("alice")).rejects.toThrow(VerificationError);
+    },
+  );
+
+  test.each([
+    ["no subject", undefined, false],
+    ["no subject", undefined, true],
+    ["another subject", "carol", true],
+  ])("cannot store a value for %s (%s, prove: %s)", async (_, subject, prove) => {
+    const client = verifying((url, init) => {
+      const headers = new Headers(init.headers);
+      headers.delete("x-scribe-subject");
+      if (subject && init.method === "PUT") headers.set("x-scribe-subject", subject);
+      return fetch(url.replace("/erasable/", "/kv/"), { ...init, headers });
+    });
+    await expect(client.put("k", "v", { subject: "alice", prove })).rejects.toMatchObject({
+      name: "OutcomeUnknownError",
+      cause: expect.any(VerificationError) as unknown,
+    });
+  });
+});
