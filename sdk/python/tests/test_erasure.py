@@ -6,6 +6,7 @@ import os
 from base64 import b64encode
 from collections.abc import Callable, Iterator
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -56,7 +57,9 @@ def deceived(node: Node, proxy: Proxy) -> Iterator[Client]:
 
 
 def summarize(entry: Entry | None) -> str | None:
-    return entry and ("erased" if entry.erased else f"{entry.subject}: {entry.text}")
+    if entry is None:
+        return None
+    return "erased" if entry.erased else f"{entry.subject}: {entry.text}"
 
 
 def check_reads(client: Client, prefix: str, keys: list[str], want: list[str]) -> None:
@@ -98,7 +101,9 @@ def test_write_read_and_erase(client: Client, node: Node, prefix: str, tmp_path:
     check_reads(client, prefix, keys, want)
     assert [summarize(client.get(key)) for key in keys] == want
     first, stream = client.get(keys[0]), client.get_stream(keys[1])
-    assert first and first.content_type == "text/plain" and stream
+    assert first
+    assert stream
+    assert first.content_type == "text/plain"
     with stream:
         assert (stream.entry.subject, stream.read().decode()) == (subject, LARGE)
 
@@ -177,12 +182,14 @@ def test_altered_value(
         return reply
 
     proxy.handle = alter
-    for read in (*reads_of(deceived, "lie/live"), lambda: deceived.evidence("lie/")):
+    for read in [*reads_of(deceived, "lie/live"), partial(deceived.evidence, "lie/")]:
         with pytest.raises(VerificationError):
             read()
 
 
-@pytest.mark.parametrize("kind", [None, "an earlier generation", "another subject", "another ledger"])
+@pytest.mark.parametrize(
+    "kind", [None, "an earlier generation", "another subject", "another ledger"]
+)
 def test_false_erasure(
     kind: str | None, receipts: dict[str, scribe.ErasureReceipt], proxy: Proxy, deceived: Client
 ) -> None:
@@ -190,7 +197,11 @@ def test_false_erasure(
 
     def lie(call: Call) -> Reply:
         if "/proof/erasure/" in call.target:
-            return Reply(200, receipts[kind].json.encode()) if kind else problem(404, "subject_not_found")
+            return (
+                Reply(200, receipts[kind].json.encode())
+                if kind
+                else problem(404, "subject_not_found")
+            )
         if kind and call.target.endswith("/erase"):
             status = {"subject_id": subject_id, "erased_through": 1, "destroyed_through": 1}
             body = status | {"hold": False, "receipt": json.loads(receipts[kind].json)}
@@ -209,7 +220,9 @@ def test_false_erasure(
 
     proxy.handle = lie
     reads = reads_of(deceived, "lie/live") + reads_of(deceived, "lie/plain")
-    for read in [*reads, lambda: deceived.erase("alice")] if kind else reads:
+    if kind:
+        reads.append(lambda: deceived.erase("alice"))
+    for read in reads:
         with pytest.raises(VerificationError):
             read()
 

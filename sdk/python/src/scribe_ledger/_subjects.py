@@ -29,7 +29,9 @@ class Subjects:
     async def manage(self, action: str, name: str | None, subject_id: str | None) -> SubjectStatus:
         return _parse_status(await self._post(action, name, subject_id))
 
-    async def erase(self, name: str | None, subject_id: str | None, known_size: int) -> ErasureReceipt:
+    async def erase(
+        self, name: str | None, subject_id: str | None, known_size: int
+    ) -> ErasureReceipt:
         fields = await self._post("erase", name, subject_id)
         status = _parse_status(fields)
         if "receipt" not in fields:

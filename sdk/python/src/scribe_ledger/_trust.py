@@ -16,6 +16,7 @@ from ._errors import (
     ServerError,
     UnprovableError,
     VerificationError,
+    require,
 )
 from ._proofs import merkle
 from ._proofs.inclusion import parse_consistency

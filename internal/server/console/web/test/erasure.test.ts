@@ -40,7 +40,9 @@ test("a subject is shown, kept by an edit, held, erased and proven erased", asyn
   expect(await client.describeSubject(NAME)).toMatchObject({ erasedThrough: 0 });
   await field(page, "Type erase to confirm").fill("erase");
   await confirm("Erase");
-  await row(edited?.subjectId ?? "").getByText("Erased", { exact: true }).waitFor();
+  await row(edited?.subjectId ?? "")
+    .getByText("Erased", { exact: true })
+    .waitFor();
   const { name, text } = await download(button(page, "Download the receipt"));
   expect(await checkErasureReceipt(text, ledger.key)).toMatchObject({ subject: NAME });
   await checkView(page, "admin-subjects");
@@ -51,7 +53,9 @@ test("a subject is shown, kept by an edit, held, erased and proven erased", asyn
   await checkView(page, "browse-subjects");
   await button(page, "Download").click();
   const csv = await download(dialog.getByRole("button", { name: "Download" }));
-  expect(csv.text).toMatch(/,kept,,,someone else,\w{32},\r\nprofile,.*,current,,,,,\w{32},true\r\n$/);
+  expect(csv.text).toMatch(
+    /,kept,,,someone else,\w{32},\r\nprofile,.*,current,,,,,\w{32},true\r\n$/,
+  );
   await go(page, "browse?key=profile");
   await seeText(page, "The signed ledger records the erasure");
 

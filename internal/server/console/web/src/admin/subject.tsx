@@ -32,7 +32,10 @@ export function Subject({ target, onChange }: { target: Target; onChange(): void
   const { request } = useSession();
   const post = <T,>(action: string) =>
     request<T>(`${SUBJECTS_PATH}/${action}`, { method: "POST", body: target });
-  const { value, error, reload } = useLoad(() => post<Status & { live_keys: number }>("describe"), []);
+  const { value, error, reload } = useLoad(
+    () => post<Status & { live_keys: number }>("describe"),
+    [],
+  );
   const [action, setAction] = useState<"erase" | "hold" | "release">();
   // Only the response to an erasure has a receipt that proves the name.
   const [named, setNamed] = useState<object>();
@@ -77,7 +80,10 @@ export function Subject({ target, onChange }: { target: Target; onChange(): void
         <Button icon="trash" disabled={value.hold} onClick={() => setAction("erase")}>
           Erase…
         </Button>
-        <Button icon={value.hold ? "unlock" : "lock"} onClick={() => setAction(value.hold ? "release" : "hold")}>
+        <Button
+          icon={value.hold ? "unlock" : "lock"}
+          onClick={() => setAction(value.hold ? "release" : "hold")}
+        >
           {value.hold ? "Release the hold…" : "Place a hold…"}
         </Button>
         {value.erased_through > 0 && (

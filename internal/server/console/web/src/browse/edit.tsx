@@ -61,7 +61,12 @@ function PutForm(props: PutProps & { initial?: string; initialSubject?: string }
   async function put(): Promise<void> {
     const key = target ?? encodeText(name);
     const condition = replaces ? { ifSeq: replaces.seq } : { ifAbsent: true };
-    const options = { ...condition, idempotencyKey, contentType: type || guessedType, ...(subject && { subject }) };
+    const options = {
+      ...condition,
+      idempotencyKey,
+      contentType: type || guessedType,
+      ...(subject && { subject }),
+    };
     const value = file ? new Uint8Array(await file.arrayBuffer()) : text;
     await plain.put(key, value, options).catch((error: unknown) => explain(error, replaces));
     if (!target) location.assign(linkTo({ key }));

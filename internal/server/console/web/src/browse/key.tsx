@@ -106,21 +106,24 @@ function VersionCard({ query, row }: { query: KeyQuery; row: Row }) {
       }
     >
       <Value key={String(row.seq)} row={row}>
-        {(subject) => (<>
-        <p class="coverage">
-          <Verdict proven={row.proven} /> {describeGuarantee(query, row)}{" "}
-          {row.proven && <a href={linkToProof(query.key, row.seq)}>Show the proof</a>}
-        </p>
-        <Facts
-          facts={{
-            Written: <Time value={row.time} />,
-            Writer: <Writer row={row} />,
-            "Content type": isPut ? <UserText text={row.contentType} /> : undefined,
-            Size: isPut ? <Bytes value={row.size} /> : undefined,
-            Subject: subject && <UserText text={subject} />,
-            "Subject ID": row.subjectId && <code>{row.subjectId}</code>,
-          }}
-        /></>)}
+        {(subject) => (
+          <>
+            <p class="coverage">
+              <Verdict proven={row.proven} /> {describeGuarantee(query, row)}{" "}
+              {row.proven && <a href={linkToProof(query.key, row.seq)}>Show the proof</a>}
+            </p>
+            <Facts
+              facts={{
+                Written: <Time value={row.time} />,
+                Writer: <Writer row={row} />,
+                "Content type": isPut ? <UserText text={row.contentType} /> : undefined,
+                Size: isPut ? <Bytes value={row.size} /> : undefined,
+                Subject: subject && <UserText text={subject} />,
+                "Subject ID": row.subjectId && <code>{row.subjectId}</code>,
+              }}
+            />
+          </>
+        )}
       </Value>
     </Card>
   );

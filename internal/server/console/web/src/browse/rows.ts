@@ -7,7 +7,18 @@ import { type Key, isSameKey } from "./keys.js";
 /** An entry that is ready to be shown. `proven` covers all of its fields, including `value`. */
 export type Row = Pick<
   Entry,
-  "keyBytes" | "seq" | "time" | "op" | "size" | "contentType" | "principal" | "value" | "subject" | "subjectId" | "erased" | "proven"
+  | "keyBytes"
+  | "seq"
+  | "time"
+  | "op"
+  | "size"
+  | "contentType"
+  | "principal"
+  | "value"
+  | "subject"
+  | "subjectId"
+  | "erased"
+  | "proven"
 >;
 
 /** The largest value that a list loads. */
@@ -26,7 +37,12 @@ export function toRow(entry: Row, changes: Partial<Row> = {}): Row {
 }
 
 /** Proves that a listed entry is in the ledger, and loads its value if that is small enough. */
-export async function proveRow(ledger: Ledger, listed: Row, maxValueBytes: number, signal: AbortSignal): Promise<Row> {
+export async function proveRow(
+  ledger: Ledger,
+  listed: Row,
+  maxValueBytes: number,
+  signal: AbortSignal,
+): Promise<Row> {
   try {
     return await proveAsListed(ledger, listed, maxValueBytes, signal);
   } catch (error) {

@@ -34,7 +34,13 @@ export async function loadValue(ledger: Ledger, row: Row, signal: AbortSignal) {
 }
 
 /** Loads and shows the value of a row. Its children are withheld until the value is verified. */
-export function Value({ row, children }: { row: Row; children(subject?: string): ComponentChildren }) {
+export function Value({
+  row,
+  children,
+}: {
+  row: Row;
+  children(subject?: string): ComponentChildren;
+}) {
   const { mayReadValues } = useLedger();
   const [isWanted, setIsWanted] = useState(row.size <= MAX_AUTOMATIC_BYTES);
   const isLoaded = row.op === "put" && !row.erased && mayReadValues && isWanted;
@@ -43,7 +49,8 @@ export function Value({ row, children }: { row: Row; children(subject?: string):
     [isLoaded],
   );
   const isErased = row.erased || error instanceof ErasedError;
-  if (error && !isErased) return <Failure title="The value could not be read" error={error} retry={reload} />;
+  if (error && !isErased)
+    return <Failure title="The value could not be read" error={error} retry={reload} />;
   if (isLoaded && !value && !isErased) return <Loading label="Reading and verifying" />;
   return (
     <>

@@ -116,7 +116,9 @@ function Result({ checked }: { checked: CheckedFile }) {
   const { signer, records, checkpoint, evidence, receipt } = checked;
   const claim = evidence
     ? `The records are unaltered, and complete for ${"index" in evidence.claim ? "the query" : "the keys and the period"} below.`
-    : receipt ? "The ledger has recorded this erasure. The receipt does not prove that nobody kept a copy." : "The entry is in the ledger. The file does not prove that it is the newest version.";
+    : receipt
+      ? "The ledger has recorded this erasure. The receipt does not prove that nobody kept a copy."
+      : "The entry is in the ledger. The file does not prove that it is the newest version.";
   return (
     <>
       {signer === "pinned" ? (

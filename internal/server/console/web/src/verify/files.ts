@@ -1,6 +1,13 @@
 // Checks a file with the SDK alone. The file is never rendered, and never sent to the node.
 
-import { type Checkpoint, type ErasureReceipt, type Evidence, type ProvenEntry, checkErasureReceipt, checkProof } from "scribe-ledger";
+import {
+  type Checkpoint,
+  type ErasureReceipt,
+  type Evidence,
+  type ProvenEntry,
+  checkErasureReceipt,
+  checkProof,
+} from "scribe-ledger";
 import { type Pin, trustedKeys } from "./pin.js";
 import { checkEvidence, evidenceKey } from "./template.js";
 
