@@ -143,7 +143,10 @@ describe("a lying server", () => {
   const rewriting =
     (edit: (text: string) => string): Fetch =>
     async (url, init) => {
-      const response = await tampering(/\/v1\/(kv|range|history|entries|proof\/(latest|evidence))/, edit)(url, init);
+      const response = await tampering(
+        /\/v1\/(kv|range|history|entries|proof\/(latest|evidence))/,
+        edit,
+      )(url, init);
       const headers = [...response.headers].map(([k, v]): [string, string] => [k, edit(v)]);
       return new Response(response.body, { status: response.status, headers });
     };
@@ -157,7 +160,10 @@ describe("a lying server", () => {
   ];
 
   test.each<[string, (text: string) => string]>([
-    ["plaintext", (s) => s.replace(/^true$|(?<="value":")true/, "fake").replace('"dHJ1ZQ=="', '"ZmFrZQ=="')],
+    [
+      "plaintext",
+      (s) => s.replace(/^true$|(?<="value":")true/, "fake").replace('"dHJ1ZQ=="', '"ZmFrZQ=="'),
+    ],
     ["subject", (s) => s.replaceAll("alice", "carol")],
     ["subject id", (s) => s.replaceAll(earlier.subjectId, "0".repeat(32))],
   ])("cannot change the %s", async (_, edit) => {
@@ -185,7 +191,13 @@ describe("a lying server", () => {
         }
         if (!/\/v1\/(range|history|entries)/.test(url)) return response;
         const page = (await response.json()) as { entries: object[] };
-        const erased = { subject_id: id, erased: true, value: undefined, subject: undefined, salt: undefined };
+        const erased = {
+          subject_id: id,
+          erased: true,
+          value: undefined,
+          subject: undefined,
+          salt: undefined,
+        };
         return Response.json({ entries: page.entries.map((entry) => ({ ...entry, ...erased })) });
       };
       const client = verifying(lying);
@@ -200,7 +212,9 @@ describe("a lying server", () => {
     async (kind) => {
       const status = `"subject_id":"${earlier.subjectId}","erased_through":1,"destroyed_through":1`;
       const body = `{${status},"hold":false,"receipt":${receipts[kind]}}`;
-      const client = verifying(async (url, init) => url.endsWith("/erase") ? new Response(body) : fetch(url, init));
+      const client = verifying(async (url, init) =>
+        url.endsWith("/erase") ? new Response(body) : fetch(url, init),
+      );
       await client.checkpoint();
       await expect(client.erase("alice")).rejects.toThrow(VerificationError);
     },

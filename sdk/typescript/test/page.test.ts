@@ -123,7 +123,10 @@ describe.skipIf(skipsChromium)("an evidence page", () => {
     const { subjectId } = await client.erase("forgotten");
     await open((await client.evidence({ prefix: "s/" })).json);
     expect(await page.innerText("h1")).toMatch(/2 records, complete and unaltered; 1 value erased/);
-    expect(await cells("value")).toEqual([`ErasedSubject ID ${subjectId}`, `keptSubject Zoë ${MARKUP}`]);
+    expect(await cells("value")).toEqual([
+      `ErasedSubject ID ${subjectId}`,
+      `keptSubject Zoë ${MARKUP}`,
+    ]);
     expect(await page.innerText("#erased")).toContain("does not prove that nobody kept a copy");
     await page.evaluate(axe.source);
     await expectAccessible();
