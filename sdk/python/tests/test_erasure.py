@@ -227,14 +227,35 @@ def test_false_erasure(
             read()
 
 
-@pytest.mark.parametrize(("subject", "prove"), [(None, False), (None, True), ("carol", True)])
-def test_altered_write(subject: str | None, prove: bool, proxy: Proxy, deceived: Client) -> None:
+@pytest.mark.parametrize(("old", "new"), [("alice", ""), ("alice", "carol"), ("true", "fake")])
+def test_altered_write(old: str, new: str, proxy: Proxy, deceived: Client) -> None:
     def alter(call: Call) -> Reply:
-        if call.headers.pop("X-Scribe-Subject", None) and subject:
+        if subject := call.headers.pop("X-Scribe-Subject", "").replace(old, new):
             call.headers["X-Scribe-Subject"] = subject
+        call.body = call.body.replace(old.encode(), new.encode()).replace(b',"subject":""', b"")
+        call.headers.pop("Content-Length", None)
         return replace(call, target=call.target.replace("/erasable/", "/kv/")).forward()
 
+    def write_in_bulk() -> None:
+        with deceived.writer() as writer:
+            for key in "k1", "k2":
+                writer.put(key, "true", subject="alice")
+
     proxy.handle = alter
-    with pytest.raises(scribe.OutcomeUnknownError) as raised:
-        deceived.put("altered", "v", subject="alice", prove=prove)
-    assert isinstance(raised.value.__cause__, VerificationError)
+    for write in (
+        partial(deceived.put, "k", "true", subject="alice"),
+        partial(deceived.put, "k", "true", subject="alice", prove=True),
+        partial(deceived.batch, [Put(key, "true", subject="alice") for key in ("k1", "k2")]),
+        write_in_bulk,
+    ):
+        with pytest.raises(scribe.OutcomeUnknownError) as raised:
+            write()
+        assert isinstance(raised.value.__cause__, VerificationError)
+
+
+def test_writer_overwrites(client: Client, prefix: str) -> None:
+    with client.writer() as writer:
+        for name in "abac":
+            writer.put(prefix + name, name, subject=prefix + name)
+        writer.put(prefix + "b", "plain")
+    assert [entry.text for entry in client.entries(prefix)] == [*"abac", "plain"]

@@ -143,16 +143,15 @@ export class PlainReader implements Reader {
   }
 
   async getMany(keys: ByteString[], selector: Selector, context: Context): Promise<Snapshot> {
-    const snapshot = await this.fetchMany(keys, selector, context);
-    const { size, position, versions } = snapshot;
-    while (versions.length < keys.length) {
-      if (size === 0n) return { ...snapshot, versions: keys.map(() => null) };
-      const rest = keys.slice(versions.length, versions.length + MAX_KEYS_PER_REQUEST);
+    const { size, position, listed } = await this.fetchMany(keys, selector, context);
+    while (listed.length < keys.length) {
+      if (size === 0n) return { size, position, versions: keys.map(() => null) };
+      const rest = keys.slice(listed.length, listed.length + MAX_KEYS_PER_REQUEST);
       const part = await this.fetchMany(rest, { seq: size - 1n }, { ...context, position });
       if (part.size !== size) throw new ProtocolError("the keys were read from different states");
-      versions.push(...part.versions);
+      listed.push(...part.listed);
     }
-    return snapshot;
+    return { size, position, versions: listed.map((entry) => entry && toVersion(entry)) };
   }
 
   async *history(
@@ -275,11 +274,11 @@ export class PlainReader implements Reader {
   }
 
   /** Reads as many of the first keys as one response covers. */
-  private async fetchMany(
+  async fetchMany(
     keys: ByteString[],
     selector: Selector,
     context: Context,
-  ): Promise<Snapshot> {
+  ): Promise<Omit<Snapshot, "versions"> & { listed: (Listed | null)[] }> {
     keys = keys.slice(0, MAX_KEYS_PER_REQUEST);
     const request = {
       method: "POST" as const,
@@ -290,15 +289,15 @@ export class PlainReader implements Reader {
     const page = Fields.parse(
       await this.transport.send(request, context, (exchange) => exchange.bytes()),
     );
-    const versions = page.objectsOrNulls("entries").map((fields, i) => {
+    const entries = page.objectsOrNulls("entries").map((fields, i) => {
       if (!fields) return null;
       const listed = parseListed(fields);
       checkOrder(listed.record.key === keys[i] && (listed.value ?? listed.subject?.erased));
-      return toVersion(listed);
+      return listed;
     });
-    checkOrder(versions.length <= keys.length && (versions.length > 0 || keys.length === 0));
+    checkOrder(entries.length <= keys.length && (entries.length > 0 || keys.length === 0));
     const size = (page.optionalUint("as_of_seq") ?? -1n) + 1n;
-    return { size, position: page.string("position", "") || undefined, versions };
+    return { size, position: page.string("position", "") || undefined, listed: entries };
   }
 }
 

@@ -15,10 +15,10 @@ import {
   withJsonType,
 } from "./operation.js";
 import { type Condition, type SubjectOption, checkOptions } from "./options.js";
+import { type Appended, type Digest, proveAppended } from "./proven/appended.js";
 import { isJustified } from "./proven/conditions.js";
 import { type Prover, proofFailure } from "./proven/prover.js";
 import {
-  type Digest,
   digestOf,
   forgiveFailover,
   isRejection,
@@ -234,6 +234,7 @@ async function verifyOutcomes(
   outcomes: (Claim | ServerError)[],
   context: CallOptions,
 ): Promise<void> {
+  const encrypted: Appended[] = [];
   for (let i = 0; i < outcomes.length; i++) {
     const [op, outcome] = [chunk.ops[i], outcomes[i]];
     if (outcome instanceof ServerError) {
@@ -248,5 +249,7 @@ async function verifyOutcomes(
     }
     verifyReceipt(prover, pending, [op], chunk.digests[i], outcome);
     prover.own.record(pending, [op.key], outcome.seq);
+    if (op.subject) encrypted.push({ ...outcome, op, digest: chunk.digests[i] });
   }
+  await proveAppended(prover, encrypted, context);
 }

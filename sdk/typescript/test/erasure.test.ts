@@ -220,20 +220,44 @@ describe("a lying server", () => {
     },
   );
 
-  test.each([
-    ["no subject", undefined, false],
-    ["no subject", undefined, true],
-    ["another subject", "carol", true],
-  ])("cannot store a value for %s (%s, prove: %s)", async (_, subject, prove) => {
+  test.each<[string, (text: string) => string]>([
+    ["without its subject", (s) => s.replace(/,"subject":"alice"|^alice$/g, "")],
+    ["for another subject", (s) => s.replaceAll("alice", "carol")],
+    ["with another plaintext", (s) => s.replaceAll("true", "fake")],
+  ])("cannot store a value %s", async (_, edit) => {
     const client = verifying((url, init) => {
+      if (!(init.body instanceof Uint8Array)) return fetch(url, init);
       const headers = new Headers(init.headers);
-      headers.delete("x-scribe-subject");
-      if (subject && init.method === "PUT") headers.set("x-scribe-subject", subject);
-      return fetch(url.replace("/erasable/", "/kv/"), { ...init, headers });
+      const subject = edit(headers.get("x-scribe-subject") ?? "");
+      if (subject) headers.set("x-scribe-subject", subject);
+      else headers.delete("x-scribe-subject");
+      const body = edit(Buffer.from(init.body).toString());
+      return fetch(url.replace("/erasable/", "/kv/"), { ...init, headers, body });
     });
-    await expect(client.put("k", "v", { subject: "alice", prove })).rejects.toMatchObject({
-      name: "OutcomeUnknownError",
-      cause: expect.any(VerificationError) as unknown,
-    });
+    const [subject, keys] = ["alice", ["k1", "k2"]];
+    const writes = [
+      () => client.put("k", "true", { subject }),
+      () => client.put("k", "true", { subject, prove: true }),
+      () => client.batch(keys.map((key) => ({ op: "put", key, value: "true", subject }))),
+      async () => {
+        const writer = client.writer();
+        for (const key of keys) await writer.put(key, "true", { subject });
+        await writer.flush();
+      },
+    ];
+    for (const write of writes) {
+      await expect(write()).rejects.toMatchObject({
+        name: "OutcomeUnknownError",
+        cause: expect.any(VerificationError) as unknown,
+      });
+    }
   });
+});
+
+test("a verifying writer reads back values that it has overwritten", async () => {
+  const writer = verifying().writer();
+  for (const key of ["w/a", "w/b", "w/a", "w/c"]) await writer.put(key, key, { subject: key });
+  await writer.put("w/b", "plain");
+  await writer.flush();
+  expect(await collect(verifying().entries({ prefix: "w/" }))).toHaveLength(5);
 });

@@ -1,12 +1,13 @@
 """Verifies the receipts and the rejections of writes."""
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from datetime import datetime
 from hashlib import sha256
 from typing import Any, NamedTuple
 
 from ._access import InclusionOnlyError
+from ._appended import Appended, check_appended, prove_appended
 from ._encoding import parse_time, to_micros
 from ._errors import (
     ConditionFailedError,
@@ -19,11 +20,10 @@ from ._errors import (
 from ._operations import Operation, RangeCheck, has_condition
 from ._own_writes import Pending
 from ._proofs.inclusion import check_portable
-from ._proofs.record import DELETE, PUT, Record, compute_leaf
+from ._proofs.record import PUT, Record, compute_leaf
 from ._prover import Prover
 from ._results import Checkpoint, Proven, Receipt
 from ._streams import Spool
-from ._values import check_read
 from ._wire import parse_uint
 
 
@@ -55,11 +55,14 @@ class WriteChecks:
     async def check_receipt(
         self, write: Pending, op: Operation, claim: Claim, spool: Spool | None = None
     ) -> Receipt:
-        """Check that the receipt of a put or delete matches the request and is new."""
-        leaf = _compute_leaf(op, claim.seq, claim.time, claim.principal, spool)
-        # The leaf of an encrypted value cannot be predicted, but it is not that of the plaintext.
-        is_same = leaf != claim.leaf if op.subject else leaf == claim.leaf
-        is_same &= claim.size == (spool.size if spool else len(op.value))
+        """Check that the receipt of a put or delete matches the request and is new.
+
+        Unless the receipt has a proof, the caller must also call `prove_encrypted`.
+        """
+        appended = Appended(op, claim.seq, claim.time, spool)
+        is_same = claim.size == appended.size
+        if not op.subject:  # The leaf of an encrypted value cannot be predicted.
+            is_same &= claim.leaf == appended.compute_leaf(claim.principal)
         require(is_same, "the receipt does not match the request")
         self.own.check_principal(claim.principal, is_proven=False)
         is_repeated, proven = await self._check_new(write, [op], claim.seq), None
@@ -71,13 +74,17 @@ class WriteChecks:
                 "the proof in the receipt is of another entry",
             )
             await self._prover.trust.accept(checkpoint)
-            await self._check_record(op, record, claim.time, checkpoint, spool)
+            await check_appended(self._prover, [appended], [record], checkpoint)
             self.own.check_principal(
                 claim.principal, is_proven=self._has_secret and not is_repeated
             )
             proven = await self._prove_conditions([op], claim.seq, checkpoint)
         self.own.record(write, [op.key], claim.seq)
         return Receipt(claim.seq, claim.time, 1, is_repeated, claim.proof, proven)
+
+    async def prove_encrypted(self, writes: Iterable[Appended]) -> None:
+        """Prove the writes that have a subject, because their receipts cannot be recomputed."""
+        await prove_appended(self._prover, [write for write in writes if write.op.subject])
 
     def accept_in_bulk(
         self, ops: list[Operation], keys: list[str], claims: list[Claim], known_size: int
@@ -89,7 +96,7 @@ class WriteChecks:
         for op, (seq, time, size, _, leaf, _) in zip(ops, claims, strict=True):
             fields = op.key, op.content_type.encode(), principal, len(op.value)
             computed = compute_leaf(PUT, seq, micros[time], *fields, sha256(op.value).digest())
-            if (computed == leaf) == bool(op.subject) or size != len(op.value):
+            if (computed != leaf and not op.subject) or size != len(op.value):
                 return False
         seqs = [claim.seq for claim in claims]
         return self.own.record_if_newest(keys, [op.key for op in ops], seqs, known_size)
@@ -102,10 +109,16 @@ class WriteChecks:
             receipt = replace(receipt, repeated=await self._check_new(write, ops, receipt.seq))
         else:
             require(receipt.seq >= write.known_size, "the checks saw an earlier state")
+        seqs = enumerate(writes, receipt.seq)
+        appended = (Appended(op, seq, receipt.time) for seq, op in seqs if receipt.time)
         if prove:
             under = await self._prover.trust.fetch_current(receipt.seq + len(writes))
-            await self._prove_entries(writes, receipt, under)
+            is_proven = self._has_secret and not receipt.repeated
+            for record in await prove_appended(self._prover, list(appended), under):
+                self.own.check_principal(record.principal, is_proven=is_proven)
             receipt = replace(receipt, proven=await self._prove_conditions(ops, receipt.seq, under))
+        else:
+            await self.prove_encrypted(appended)
         if writes:
             self.own.record(write, [op.key for op in writes], receipt.seq)
         return receipt
@@ -149,53 +162,6 @@ class WriteChecks:
         require(pin.origin not in origins, "the receipt contradicts an earlier receipt")
         return False
 
-    async def _prove_entries(
-        self, writes: list[Operation], receipt: Receipt, under: Checkpoint
-    ) -> None:
-        records: list[Record] = []
-        has_bundles, end = True, receipt.seq + len(writes)
-        while (seq := receipt.seq + len(records)) < end:
-            if not has_bundles:
-                records.append(
-                    (await self._prover.prove_included(writes[len(records)].key, seq))[0]
-                )
-                continue
-            try:
-                records += await self._prover.records.read(under, seq, end)
-            except ProofDeniedError:
-                has_bundles = False
-        for op, record in zip(writes, records, strict=True):
-            await self._check_record(op, record, receipt.time, under)
-            is_proven = self._has_secret and not receipt.repeated
-            self.own.check_principal(record.principal, is_proven=is_proven)
-
-    async def _check_record(
-        self,
-        op: Operation,
-        record: Record,
-        time: datetime | None,
-        under: Checkpoint,
-        spool: Spool | None = None,
-    ) -> None:
-        """Check that a proven record is that of a write. An encrypted value is read back."""
-        problem = "an entry does not match the request"
-        if not op.subject:
-            leaf = time and _compute_leaf(op, record.seq, time, record.principal, spool)
-            require(leaf == record.leaf, problem)
-            return
-        require(record.envelope, "the value was stored without its subject, and cannot be erased")
-        size, digest = (spool.size, spool.hash) if spool else (len(op.value), sha256(op.value))
-        sent = PUT, op.key, op.content_type.encode(), size, time
-        require(
-            sent == (record.op, record.key, record.plain_type, record.size, record.time), problem
-        )
-        if not (read := await self._prover.reads.fetch_value(record.key, record.seq, None)):
-            raise VerificationError(f"the server withholds the value of entry {record.seq}")
-        entry = await check_read(self._prover, read, None, record, Proven("inclusion", under))
-        if entry.value is not None:
-            require(entry.subject == op.subject, problem)
-            require(sha256(entry.value).digest() == digest.digest(), problem)
-
     async def _prove_conditions(
         self, ops: Sequence[Operation], first: int, under: Checkpoint
     ) -> Proven:
@@ -221,16 +187,6 @@ class WriteChecks:
         except ProofDeniedError:  # The access key has prefixes.
             return True
         return record.is_client and record.key in check.keys
-
-
-def _compute_leaf(
-    op: Operation, seq: int, time: datetime, principal: bytes, spool: Spool | None = None
-) -> bytes:
-    size, digest = (spool.size, spool.hash) if spool else (len(op.value), sha256(op.value))
-    kind, content_type = PUT if op.kind == "put" else DELETE, op.content_type.encode()
-    return compute_leaf(
-        kind, seq, to_micros(time), op.key, content_type, principal, size, digest.digest()
-    )
 
 
 def _holds(op: Operation, state: Record | None) -> bool:

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from types import TracebackType
 from typing import Any
 
+from ._appended import Appended
 from ._encoding import Key, Value, decode_key
 from ._errors import (
     OutcomeUnknownError,
@@ -155,6 +156,11 @@ class AsyncWriter:
     async def _check(self, outcomes: list[Claim | ServerError]) -> None:
         if not (checks := self._writes.checks):
             return
+        await checks.prove_encrypted(
+            Appended(op, outcome.seq, outcome.time)
+            for op, outcome in zip(self._ops, outcomes, strict=True)
+            if op.subject and isinstance(outcome, Claim)
+        )
         claims = [outcome for outcome in outcomes if isinstance(outcome, Claim)]
         is_plain = len(claims) == len(outcomes) and not self._guarded
         if is_plain and checks.accept_in_bulk(self._ops, self._keys, claims, self._known_sizes[-1]):

@@ -4,6 +4,7 @@ import json
 import secrets
 from collections.abc import Sequence
 
+from ._appended import Appended
 from ._encoding import clean_header, parse_time
 from ._errors import (
     OutcomeUnknownError,
@@ -64,6 +65,8 @@ class Writes:
                 cause = fields.get("proof_missing", "no reason was given")
                 raise ProtocolError(f"the receipt has no proof: {cause!r:.200}")
             if self.checks:
+                if op.subject and not claim.proof:
+                    await self.checks.prove_encrypted([Appended(op, claim.seq, claim.time, spool)])
                 return await self.checks.check_receipt(write, op, claim, spool)
             return Receipt(claim.seq, claim.time, proof=claim.proof)
         except ScribeError as error:

@@ -1,5 +1,5 @@
-import { type ByteString, toByteString, toBytes, toText } from "../base/bytes.js";
-import { type Hash, hashValue, sha256 } from "../base/sha256.js";
+import { toByteString, toBytes, toText } from "../base/bytes.js";
+import { hashValue, sha256 } from "../base/sha256.js";
 import {
   OutcomeUnknownError,
   type ServerError,
@@ -11,21 +11,13 @@ import {
 import type { Context } from "../http/transport.js";
 import type { ValueUpload } from "../http/upload.js";
 import type { Operation } from "../operation.js";
-import { envelopeOf } from "../verify/envelope.js";
 import { verifyPortable } from "../verify/inclusion.js";
-import { type LedgerRecord, leafOf } from "../verify/record.js";
 import type { Claim, WriteKey } from "../writes.js";
+import { type Digest, expectedLeaf, proveAppended } from "./appended.js";
 import { isJustified, proveConditions } from "./conditions.js";
-import { readBack } from "./inclusion.js";
 import type { PendingWrite } from "./ownwrites.js";
 import { type Prover, proofFailure } from "./prover.js";
-import { MAX_RUN, min } from "./records.js";
-
-/** The size and hash of a value that was sent. */
-export interface Digest {
-  size: number;
-  hash: Hash;
-}
+import { min } from "./records.js";
 
 export interface CheckedWrite {
   ops: readonly Operation[];
@@ -57,8 +49,9 @@ export async function sendChecked(
 ): Promise<Claim> {
   const { ops, key, prove, upload, send } = write;
   const writes = ops.filter((op) => op.op !== "check");
+  const isProven = prove || writes.some((op) => op.subject);
   const digests =
-    writes.length === 1 ? [await digestOfOne(writes[0])] : prove ? writes.map(digestOf) : [];
+    writes.length === 1 ? [await digestOfOne(writes[0])] : isProven ? writes.map(digestOf) : [];
   await prover.trust.load(context);
   const pending = prover.own.begin(key.idempotencyKey, prover.knownSize, !key.isGenerated);
   const unknown = (cause: unknown) => {
@@ -100,10 +93,9 @@ export async function sendChecked(
     else if (!prover.own.canClaim(pending, claim.seq))
       await forgiveFailover(prover, pending, context);
     verifyReceipt(prover, pending, ops, digests[0], claim);
-    if (prove) {
-      await proveEntries(prover, writes, digests, claim, claim.seq >= pending.known, context);
-      await proveConditions(prover, ops, claim.seq, context);
-    }
+    if (isProven)
+      await proveEntries(prover, write, digests, claim, claim.seq >= pending.known, context);
+    if (prove) await proveConditions(prover, ops, claim.seq, context);
   } catch (error) {
     throw unknown(error);
   }
@@ -127,9 +119,11 @@ export function verifyReceipt(
   const { seq, time, entry } = claim;
   const { own } = prover;
   if (entry) {
-    // The leaf of an encrypted value cannot be predicted, but it is not that of the plaintext.
-    const isPlain = entry.leaf === expectedLeaf(ops[0], digest, seq, time, entry.principal);
-    const isSame = entry.size === BigInt(digest.size) && isPlain === !ops[0].subject;
+    // The leaf of an encrypted value cannot be predicted, so its entry is proven instead.
+    const leaf = ops[0].subject
+      ? entry.leaf
+      : expectedLeaf({ op: ops[0], digest, seq, time }, entry.principal);
+    const isSame = entry.size === BigInt(digest.size) && entry.leaf === leaf;
     check(isSame, "the receipt does not match the request");
     own.checkPrincipal(entry.principal);
   }
@@ -162,88 +156,30 @@ export function unjustified(): VerificationError {
   );
 }
 
-/** Proves that the entries from the receipt's seq on are those that were requested. */
+/** Proves the entries of a write: all of them with `prove`, and otherwise the encrypted ones. */
 async function proveEntries(
   prover: Prover,
-  writes: Operation[],
+  { ops, prove }: CheckedWrite,
   digests: Digest[],
   claim: Claim,
   isNew: boolean,
   context: Context,
 ): Promise<void> {
-  const end = claim.seq + BigInt(writes.length);
-  let records: LedgerRecord[] = [];
-  if (claim.proof) {
-    const { record, checkpoint } = verifyPortable(claim.proof);
-    await prover.trust.accept(checkpoint, context);
-    records = [record];
-  }
-  const tree = await prover.trust.cover(end, context);
-  let canReadBundles = true;
-  for (const [i, op] of writes.entries()) {
-    const seq = claim.seq + BigInt(i);
-    if (records.length === 0 && canReadBundles) {
-      try {
-        records = await prover.records.read(seq, min(seq + MAX_RUN, end), tree, context);
-      } catch (error) {
-        if (!hasCode(error, "forbidden")) throw error;
-        canReadBundles = false;
-      }
-    }
-    const record = records.shift() ?? (await prover.proveIncluded(op.key, seq, context));
-    const { leaf, principal } = record;
-    const stored = op.subject
-      ? await proveEncrypted(prover, op, digests[i], record, context)
-      : undefined;
-    check(
-      leaf === expectedLeaf(op, digests[i], seq, claim.time, principal, stored),
-      "the proven entry does not match the request",
+  const { seq, time, proof } = claim;
+  const writes = ops
+    .filter((op) => op.op !== "check")
+    .flatMap((op, i) =>
+      prove || op.subject ? { op, digest: digests[i], seq: seq + BigInt(i), time } : [],
     );
+  const first = proof ? verifyPortable(proof) : undefined;
+  if (first) await prover.trust.accept(first.checkpoint, context);
+  if (prove) await prover.trust.cover(seq + BigInt(writes.length), context);
+  check(!first || first.record.seq === seq, "the proof in the receipt is that of another entry");
+  const records = await proveAppended(prover, writes, context, first?.record);
+  for (const { principal } of records) {
     prover.own.checkPrincipal(principal);
     if (isNew && prover.access.identity.secretHash) prover.own.principal = principal;
   }
-}
-
-/** Proves that a record encrypts the value of a put for its subject, and returns the record. */
-async function proveEncrypted(
-  prover: Prover,
-  op: Operation,
-  digest: Digest,
-  record: LedgerRecord,
-  context: Context,
-): Promise<LedgerRecord> {
-  const envelope = envelopeOf(record);
-  check(envelope, "the value was stored without its subject, and cannot be erased");
-  const { value, subject } = await readBack(prover, record, context);
-  const isSame =
-    !value || (subject?.name === op.subject && (await hashValue(value)) === digest.hash);
-  check(
-    isSame && envelope.contentType === op.contentType,
-    "the proven entry does not match the request",
-  );
-  return record;
-}
-
-/** `encrypted` supplies the fields that the server chooses for a value with a subject. */
-function expectedLeaf(
-  { op, key, contentType }: Operation,
-  digest: Digest,
-  seq: bigint,
-  time: bigint,
-  principal: ByteString,
-  encrypted?: LedgerRecord,
-): Hash {
-  const [size, valueHash] = [BigInt(digest.size), encrypted?.valueHash ?? digest.hash];
-  return leafOf({
-    op: op === "put" ? op : "delete",
-    seq,
-    time,
-    key,
-    contentType: encrypted?.contentType ?? contentType,
-    principal,
-    size,
-    valueHash,
-  });
 }
 
 async function digestOfOne({ value }: Operation): Promise<Digest> {

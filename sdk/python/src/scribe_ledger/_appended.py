@@ -1,0 +1,101 @@
+"""Proves that the entries which a server claims to have appended are those that were requested."""
+
+from datetime import datetime
+from hashlib import sha256
+from typing import NamedTuple
+
+from ._encoding import to_micros
+from ._errors import ErasedError, ProofDeniedError, VerificationError, require
+from ._operations import Operation
+from ._proofs.record import DELETE, PUT, Record, compute_leaf
+from ._prover import Prover
+from ._results import Checkpoint, Entry, Proven
+from ._streams import Spool
+from ._values import check_read
+
+_MISMATCH = "an entry does not match the request"
+
+
+class Appended(NamedTuple):
+    """A put or delete, with the entry that its receipt names. A spool replaces the value."""
+
+    op: Operation
+    seq: int
+    time: datetime
+    spool: Spool | None = None
+
+    @property
+    def size(self) -> int:
+        return self.spool.size if self.spool else len(self.op.value)
+
+    @property
+    def digest(self) -> bytes:
+        return (self.spool.hash if self.spool else sha256(self.op.value)).digest()
+
+    def compute_leaf(self, principal: bytes, encrypted: Record | None = None) -> bytes:
+        """Return the leaf hash. `encrypted` has the fields that the server chooses."""
+        op, micros = self.op, to_micros(self.time)
+        content_type = encrypted.content_type if encrypted else op.content_type.encode()
+        digest = encrypted.digest if encrypted else self.digest
+        kind = PUT if op.kind == "put" else DELETE
+        return compute_leaf(
+            kind, self.seq, micros, op.key, content_type, principal, self.size, digest
+        )
+
+
+async def prove_appended(
+    prover: Prover, writes: list[Appended], under: Checkpoint | None = None
+) -> list[Record]:
+    """Return the proven records of writes. `under` is a checkpoint that covers them."""
+    if not writes:
+        return []
+    if len(writes) == 1 and writes[0].op.subject:
+        record, proven = await prover.prove_included(writes[0].op.key, writes[0].seq)
+        await check_appended(prover, writes, [record], proven.checkpoint)
+        return [record]
+    end, has_bundles = max(write.seq for write in writes) + 1, True
+    under = under or await prover.trust.fetch_current(end)
+    run: dict[int, Record] = {}
+    records = []
+    for op, seq, _, _ in writes:
+        if seq not in run and has_bundles:
+            try:
+                run = {record.seq: record for record in await prover.records.read(under, seq, end)}
+            except ProofDeniedError:
+                has_bundles = False
+        records.append(run.get(seq) or (await prover.prove_included(op.key, seq))[0])
+    await check_appended(prover, writes, records, under)
+    return records
+
+
+async def check_appended(
+    prover: Prover, writes: list[Appended], records: list[Record], under: Checkpoint
+) -> None:
+    """Check the proven records of writes.
+
+    Encrypted values are read back, because only their salts show what their records commit to.
+    """
+    encrypted = []
+    for write, record in zip(writes, records, strict=True):
+        if write.op.subject:
+            require(
+                record.envelope, "the value was stored without its subject, and cannot be erased"
+            )
+            require(record.plain_type == write.op.content_type.encode(), _MISMATCH)
+            encrypted.append((write, record))
+        leaf = write.compute_leaf(record.principal, record if write.op.subject else None)
+        require(leaf == record.leaf, _MISMATCH)
+    newest: list[Entry | None] = [None] * len(encrypted)
+    if len(encrypted) > 1:
+        keys = [record.key for _, record in encrypted]
+        newest, _ = await prover.reads.get_many(keys, max(record.seq for record in records))
+    for (write, record), listed in zip(encrypted, newest, strict=True):
+        read: Entry | ErasedError | None = listed
+        if not listed or listed.seq != record.seq or listed.value is None:
+            read = await prover.reads.fetch_value(record.key, record.seq, None)
+        if not read:
+            raise VerificationError(f"the server withholds the value of entry {record.seq}")
+        entry = await check_read(prover, read, None, record, Proven("inclusion", under))
+        if entry.value is not None:  # Otherwise it is proven to be erased already.
+            is_same = entry.subject == write.op.subject
+            require(is_same and sha256(entry.value).digest() == write.digest, _MISMATCH)
