@@ -181,8 +181,10 @@ def test_altered_value(
             reply.headers = {k: v.replace(old, new) for k, v in reply.headers.items()}
         return reply
 
+    reads = reads_of(deceived, "lie/live")
+    reads.append(lambda: deceived.evidence("lie/"))
     proxy.handle = alter
-    for read in [*reads_of(deceived, "lie/live"), partial(deceived.evidence, "lie/")]:
+    for read in reads:
         with pytest.raises(VerificationError):
             read()
 

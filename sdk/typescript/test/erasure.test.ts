@@ -159,6 +159,11 @@ describe("a lying server", () => {
     () => collect(c.entries({ prefix: key })),
   ];
 
+  test("is believed while it is honest", async () => {
+    const client = verifying(rewriting((text) => text));
+    for (const read of reads(client, "lie/live")) expect(await read()).toBeTruthy();
+  });
+
   test.each<[string, (text: string) => string]>([
     [
       "plaintext",
@@ -260,4 +265,28 @@ test("a verifying writer reads back values that it has overwritten", async () =>
   await writer.put("w/b", "plain");
   await writer.flush();
   expect(await collect(verifying().entries({ prefix: "w/" }))).toHaveLength(5);
+});
+
+// This protects the other ledger, so it runs last.
+test("limited access keys prove values and erasures", async () => {
+  const addKey = async (key: object, adminKey?: string) => {
+    const headers = { ...(adminKey && { authorization: `Bearer ${adminKey}` }) };
+    const init = { method: "POST", headers, body: JSON.stringify(key) };
+    const response = await fetch(`${other.url}/v1/admin/keys`, init);
+    return ((await response.json()) as { key: string }).key;
+  };
+  const as = (accessKey: string) => new Client(other.url, { verify: other.key, accessKey });
+  const admin = await addKey({ name: "admin", role: "admin" });
+  const writer = as(await addKey({ name: "w", role: "writer", prefixes: ["p/"] }, admin));
+  const auditor = as(await addKey({ name: "a", role: "auditor" }, admin));
+  await writer.batch(["p/1", "p/2"].map((key) => ({ op: "put", key, value: "v", subject: NAME })));
+  expect(await writer.get("p/1")).toMatchObject({ subject: NAME, proven: "inclusion" });
+  await expect(writer.erase(NAME)).rejects.toMatchObject({ code: "forbidden" });
+
+  const { subjectId } = await as(admin).erase(NAME);
+  await expect(writer.get("p/1")).rejects.toThrow(ErasedError);
+  for (const client of [writer, auditor]) {
+    const versions = await collect(client.history("p/2", { keysOnly: true }));
+    expect(versions).toMatchObject([{ subjectId, erased: true }]);
+  }
 });

@@ -20,7 +20,7 @@ test("a subject is shown, kept by an edit, held, erased and proven erased", asyn
   await go(page, "browse?key=profile");
   await seeText(page, NAME);
   await button(page, "Edit").click();
-  await field(page, "Value").fill("second");
+  await dialog.getByLabel("Value").fill("second");
   await confirm("Save");
   await dialog.waitFor({ state: "detached" });
   const edited = await client.get("profile");
