@@ -270,9 +270,13 @@ test("a verifying writer reads back values that it has overwritten", async () =>
 // This protects the other ledger, so it runs last.
 test("limited access keys prove values and erasures", async () => {
   const addKey = async (key: object, adminKey?: string) => {
-    const headers = { ...(adminKey && { authorization: `Bearer ${adminKey}` }) };
+    const headers = {
+      "content-type": "application/json",
+      ...(adminKey && { authorization: `Bearer ${adminKey}` }),
+    };
     const init = { method: "POST", headers, body: JSON.stringify(key) };
     const response = await fetch(`${other.url}/v1/admin/keys`, init);
+    expect(response.status).toBe(201);
     return ((await response.json()) as { key: string }).key;
   };
   const as = (accessKey: string) => new Client(other.url, { verify: other.key, accessKey });

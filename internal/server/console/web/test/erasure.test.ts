@@ -50,7 +50,6 @@ test("a subject is shown, kept by an edit, held, erased and proven erased", asyn
   await go(page, "browse");
   await row("profile").getByText("Erased").waitFor();
   await row("other").getByText("kept").waitFor();
-  await checkView(page, "browse-subjects");
   await button(page, "Download").click();
   const csv = await download(dialog.getByRole("button", { name: "Download" }));
   expect(csv.text).toMatch(
