@@ -30,8 +30,9 @@ func (l *lineReader) readByte() (byte, error) {
 
 // row is a table row and the line on which it starts.
 type row struct {
-	cells []string
-	line  int
+	cells  []string
+	line   int
+	sparse bool // empty cells at the end may be missing, as in a workbook
 }
 
 func isBlank(cell string) bool  { return strings.TrimSpace(cell) == "" }

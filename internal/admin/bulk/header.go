@@ -24,6 +24,23 @@ type layout struct {
 	even      bool // the following rows have the same number of cells
 }
 
+// readDelimited reads a CSV or TSV file whose first bytes are head.
+func (r *reader) readDelimited(head []byte) error {
+	l, err := r.findLayout(head)
+	if err != nil {
+		return err
+	}
+	s := r.newScanner(r.in, l.separator)
+	hasHeader := r.Columns == nil || r.HeaderLine > 0
+	if s.spaced = hasHeader && r.Separator == 0 && r.hasSpacedHeader(head, l); s.spaced {
+		r.notef("a space after %q is treated as part of the separator, as in the header; use --separator to keep it", l.separator)
+	}
+	if err = s.skipTo(l.first.line); err != nil {
+		return err
+	}
+	return r.readTable(s)
+}
+
 // findLayout detects the separator and the header. The header is the first row that has the columns
 // named in the key template. If the template names no columns, the first row is the header.
 func (r *reader) findLayout(head []byte) (layout, error) {

@@ -105,8 +105,7 @@ func ReadRecords(in io.Reader, name string, o ReadOptions, each func(Record) err
 	case bytes.HasPrefix(text, []byte("```")):
 		return errors.New("the file begins with a Markdown code fence; remove the lines with ```")
 	case r.Format.IsTable(), r.Format == "" && bytes.IndexAny(text, "[{") != 0:
-		r.isTable = true
-		err = r.readTable(head)
+		err = r.readDelimited(head)
 	case r.HeaderLine > 0 || r.LastLine > 0 || r.Columns != nil:
 		return errors.New("the file is read as JSON, but --header-line, --last-line and --columns apply only to tables")
 	default:

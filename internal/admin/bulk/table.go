@@ -8,21 +8,21 @@ import (
 	"strings"
 )
 
-// readTable reads a CSV or TSV file whose first bytes are head.
-func (r *reader) readTable(head []byte) error {
-	l, err := r.findLayout(head)
-	if err != nil {
-		return err
-	}
-	s := r.newScanner(r.in, l.separator)
-	hasHeader := r.Columns == nil || r.HeaderLine > 0
-	if s.spaced = hasHeader && r.Separator == 0 && r.hasSpacedHeader(head, l); s.spaced {
-		r.notef("a space after %q is treated as part of the separator, as in the header; use --separator to keep it", l.separator)
-	}
-	header := row{line: l.first.line}
-	if err = s.skipTo(header.line); err == nil && hasHeader {
-		header, err = s.next()
-	}
+// A rowSource yields the rows of one table-like file, including any titles and footers.
+//
+// To add a format, implement next and pass the source to [reader.readTable], which finds the header
+// and applies the table options. A source omits blank rows, numbers the others from 1 as the user's
+// editor or spreadsheet does, and does not reuse their cells. If its format does not store empty
+// cells at the end of a row, the source sets row.sparse.
+type rowSource interface {
+	// next returns the next row, or io.EOF. On another error, it sets the row's line if known.
+	next() (row, error)
+}
+
+// readTable finds the header among rows and converts the rows below it to records.
+func (r *reader) readTable(rows rowSource) error {
+	r.isTable = true
+	header, err := r.findHeader(rows)
 	if err != nil {
 		return err
 	}
@@ -30,10 +30,31 @@ func (r *reader) readTable(head []byte) error {
 	if err != nil {
 		return fmt.Errorf("line %d: %w", header.line, err)
 	}
-	return r.readRows(s, header, names)
+	return r.readRows(rows, header, names)
 }
 
-func (r *reader) readRows(s *rowScanner, header row, names []string) error {
+// findHeader consumes the rows up to the header, if the table has one.
+func (r *reader) findHeader(rows rowSource) (row, error) {
+	if r.Columns != nil && r.HeaderLine == 0 {
+		return row{line: 1}, nil
+	}
+	var wanted []string
+	if r.Key != nil && r.Columns == nil {
+		wanted = r.Key.requiredFields()
+	}
+	for i := 0; i < sampleRows || r.HeaderLine > 0; i++ {
+		next, err := rows.next()
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		if err != nil || next.line >= r.HeaderLine && next.hasNames(wanted) {
+			return next, err
+		}
+	}
+	return row{}, fmt.Errorf("no header has the columns of --key, %q", wanted)
+}
+
+func (r *reader) readRows(s rowSource, header row, names []string) error {
 	var object []byte
 	var before, last row
 	for {
@@ -47,8 +68,8 @@ func (r *reader) readRows(s *rowScanner, header row, names []string) error {
 			return err
 		case r.HeaderLine == 0 && repeatsHeader(next, header):
 			return fmt.Errorf("line %d repeats the header; remove it, or use --header-line %d if it is data", next.line, header.line)
-		case len(next.cells) > len(names), len(next.cells) < len(names) && !r.Pad:
-			return rowWidthError(next, len(names), s.separator)
+		case len(next.cells) > len(names), len(next.cells) < len(names) && !r.Pad && !next.sparse:
+			return rowWidthError(next, len(names))
 		}
 		if object, err = appendRow(object[:0], names, next); err != nil {
 			return err
@@ -65,13 +86,13 @@ func repeatsHeader(r, header row) bool {
 	return slices.EqualFunc(r.cells, header.cells, func(a, b string) bool { return strings.TrimPrefix(a, byteOrderMark) == b })
 }
 
-func rowWidthError(r row, columns int, separator byte) error {
+func rowWidthError(r row, columns int) error {
 	advice := "put cells that hold the separator in quotes, or give --header-line if the header is another line"
 	if len(r.cells) < columns {
 		advice = "--pad fills short rows with empty cells, and --last-line skips a footer"
 	}
 	return fmt.Errorf("line %d: the table has %d columns, but this row has %d: %s; %s", r.line, columns, len(r.cells),
-		quoteExcerpt(strings.Join(r.cells, string(rune(separator)))), advice)
+		quoteExcerpt(strings.Join(r.cells, ",")), advice)
 }
 
 // appendRow appends a row as a JSON object.
