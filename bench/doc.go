@@ -7,6 +7,7 @@
 //   - cold, a separate module, compares the cold tier with direct use of its object store.
 //   - audit and proofs measure auditing and proofs in a large ledger.
 //   - indexes compares indexed queries with SQLite, and measures what indexes cost a write.
+//   - subjects measures what encryption costs a request, and how long an erasure takes.
 //   - soak runs an hour of mixed load.
 //   - wrongkeys measures the effect of a flood of invalid access keys on valid clients.
 package bench

@@ -133,8 +133,8 @@ func (d *decrypter) decrypt(e *ledger.Entry) (*protectedValue, error) {
 
 // open decrypts e's value. Only a request to the key store is worth a timer.
 func (d *decrypter) open(e *ledger.Entry, envelope *erasure.Envelope) (subject.Plaintext, error) {
-	if ctx := d.req.Request.Context(); d.reader.Holds(ctx, envelope.Key) {
-		return d.reader.Decrypt(ctx, e.Key, envelope, e.Value)
+	if key := d.reader.Held(d.req.Request.Context(), envelope.Key); key != nil {
+		return key.Decrypt(e.Key, envelope, e.Value)
 	}
 	wait, cancel := d.req.waitContext()
 	defer cancel()

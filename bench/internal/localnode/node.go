@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"slices"
 	"time"
 
 	"github.com/scribe-ledger/scribe/tlog"
@@ -21,8 +22,9 @@ type Node struct {
 	scratch string // the data directory, if it is temporary
 }
 
-// Start runs program and waits until it is ready. An empty dir selects a temporary directory.
-func Start(program, address, dir string) (*Node, error) {
+// Start runs program and waits until it is ready. An empty dir selects a temporary directory. env
+// adds variables to the environment.
+func Start(program, address, dir string, env ...string) (*Node, error) {
 	free, err := net.Listen("tcp", address) // Fail if the port is in use, to avoid filling another ledger.
 	if err != nil {
 		return nil, err
@@ -36,7 +38,7 @@ func Start(program, address, dir string) (*Node, error) {
 		n.scratch = dir
 	}
 	n.cmd = exec.Command(program, "--listen", n.Address, "--raft-listen", "127.0.0.1:0", "--data-dir", dir, "--log-level", "warn")
-	n.cmd.Env, n.cmd.Stderr = append(os.Environ(), "SCRIBE_TIER_BACKEND=none"), os.Stderr
+	n.cmd.Env, n.cmd.Stderr = slices.Concat(os.Environ(), env, []string{"SCRIBE_TIER_BACKEND=none"}), os.Stderr
 	if err = n.cmd.Start(); err == nil {
 		for range 600 {
 			if _, err = n.Fetch(http.MethodGet, "/readyz", nil); err == nil {

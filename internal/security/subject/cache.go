@@ -73,12 +73,25 @@ func (c *cache) add(k *Key, isWritable bool) {
 // either that or Forget sees a concurrent erasure.
 func (k *Keys) remember(key *Key, isWritable bool) (bool, error) {
 	k.cache.add(key, isWritable)
-	status, err := k.status(key.ID.Subject)
-	if err != nil || status.IsErased(key.ID) {
+	live, err := k.unlessErased(key)
+	if live == nil {
 		k.Forget(key.ID.Subject)
-		return false, err
 	}
-	return true, nil
+	return live != nil, err
+}
+
+// unlessErased returns key, or nil if it is nil or erased. It reads the subject's status only once
+// per erasure revision.
+func (k *Keys) unlessErased(key *Key) (*Key, error) {
+	revision := k.ledger.Erasure().Revision // before the status, which may then only be newer
+	if key == nil || revision > 0 && key.liveAt.Load() == revision {
+		return key, nil
+	}
+	if status, err := k.status(key.ID.Subject); err != nil || status.IsErased(key.ID) {
+		return nil, err
+	}
+	key.liveAt.Store(revision)
+	return key, nil
 }
 
 // Forget drops a subject's keys from the cache. A node calls it after it has applied a change of the

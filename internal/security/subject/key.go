@@ -5,7 +5,7 @@ import (
 	"crypto/cipher"
 	"crypto/rand"
 	"fmt"
-	"slices"
+	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 )
@@ -33,6 +33,7 @@ type Key struct {
 	ID     erasure.KeyID
 	Name   string // of the subject
 	secret secret
+	liveAt atomic.Uint64 // an erasure revision at which the key was not erased, or 0
 }
 
 // String keeps the secret and the name out of logs.
@@ -52,7 +53,8 @@ func (k *Key) Encrypt(entryKey []byte, contentType string, value []byte) (envelo
 	rand.Read(e.Nonce[:])
 	aead, salt := k.derive(&e)
 	e.Commitment = erasure.Commit(&salt, k.Name, value)
-	sealed := aead.Seal(nil, zeroNonce[:], value, associatedData(&e, entryKey))
+	sealed, data := newBuffers(&e, entryKey, len(value))
+	sealed = aead.Seal(sealed, zeroNonce[:], value, data)
 	copy(e.Tag[:], sealed[len(value):])
 	return e.Encode(), sealed[:len(value)]
 }
@@ -60,8 +62,8 @@ func (k *Key) Encrypt(entryKey []byte, contentType string, value []byte) (envelo
 // Decrypt reverses Encrypt, or returns ErrCorrupt. It does not modify ciphertext.
 func (k *Key) Decrypt(entryKey []byte, e *erasure.Envelope, ciphertext []byte) (Plaintext, error) {
 	aead, salt := k.derive(e)
-	sealed := slices.Concat(ciphertext, e.Tag[:])
-	value, err := aead.Open(sealed[:0], zeroNonce[:], sealed, associatedData(e, entryKey))
+	sealed, data := newBuffers(e, entryKey, len(ciphertext))
+	value, err := aead.Open(sealed, zeroNonce[:], append(append(sealed, ciphertext...), e.Tag[:]...), data)
 	// The salt comes from the key, so the commitment also excludes a second key that GCM accepts.
 	if err != nil || !e.Matches(&salt, k.Name, value) {
 		return Plaintext{}, fmt.Errorf("decrypt a value of subject %s: %w", k.ID.Subject, ErrCorrupt)
@@ -78,8 +80,11 @@ func (k *Key) derive(e *erasure.Envelope) (cipher.AEAD, erasure.Salt) {
 	return must(cipher.NewGCM(key.block())), erasure.Salt(salt)
 }
 
-// associatedData binds a value to its entry's key and content type.
-func associatedData(e *erasure.Envelope, entryKey []byte) []byte {
-	b := e.Key.Append(make([]byte, 0, 32+len(e.ContentType)+len(entryKey)))
-	return append(append(append(b, byte(len(e.ContentType))), e.ContentType...), entryKey...)
+// newBuffers returns, in one allocation, an empty buffer for a value and its tag, and the associated
+// data, which binds the value to its entry's key and content type.
+func newBuffers(e *erasure.Envelope, entryKey []byte, valueBytes int) (sealed, associated []byte) {
+	n := valueBytes + len(e.Tag)
+	b := e.Key.Append(make([]byte, n, n+32+len(e.ContentType)+len(entryKey)))
+	b = append(append(append(b, byte(len(e.ContentType))), e.ContentType...), entryKey...)
+	return b[:0:n], b[n:]
 }

@@ -42,10 +42,12 @@ func (r *Reader) Decrypt(ctx context.Context, entryKey []byte, e *erasure.Envelo
 	return key.Decrypt(entryKey, e, ciphertext)
 }
 
-// Holds reports whether r can decrypt with a key without a request to the store.
-func (r *Reader) Holds(ctx context.Context, id erasure.KeyID) bool {
+// Held returns a key with which r may decrypt now, or nil. It sends no request to the store, and
+// leaves errors to Decrypt.
+func (r *Reader) Held(ctx context.Context, id erasure.KeyID) *Key {
 	r.confirm(ctx)
-	return r.held(id) != nil
+	key, _ := r.keys.unlessErased(r.lookUp(id))
+	return key
 }
 
 // Prefetch reads the keys of many entries concurrently, so that Decrypt need not wait for each. It
@@ -56,7 +58,7 @@ func (r *Reader) Prefetch(ctx context.Context, ids []erasure.KeyID) {
 	var group errgroup.Group
 	group.SetLimit(maxRequests)
 	for i, id := range ids[:len(keys)] {
-		if !requested[id] && r.held(id) == nil && r.checkStatus(id) == nil {
+		if !requested[id] && r.lookUp(id) == nil && r.checkStatus(id) == nil {
 			requested[id] = true
 			group.Go(func() error {
 				keys[i], _ = r.keys.readKey(ctx, id)
@@ -73,12 +75,11 @@ func (r *Reader) Prefetch(ctx context.Context, ids []erasure.KeyID) {
 }
 
 func (r *Reader) key(ctx context.Context, id erasure.KeyID) (*Key, error) {
-	r.confirm(ctx)
+	if key := r.Held(ctx, id); key != nil {
+		return key, nil
+	}
 	if err := r.checkStatus(id); err != nil {
 		return nil, err
-	}
-	if key := r.held(id); key != nil {
-		return key, nil
 	}
 	key, err := r.keys.readKey(ctx, id)
 	if missing, ok := err.(*MissingKeyError); ok {
@@ -111,7 +112,7 @@ func (r *Reader) confirm(ctx context.Context) {
 	}
 }
 
-func (r *Reader) held(id erasure.KeyID) *Key {
+func (r *Reader) lookUp(id erasure.KeyID) *Key {
 	if r.isCurrent {
 		return r.keys.cache.key(id)
 	}

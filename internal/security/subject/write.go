@@ -66,16 +66,6 @@ func (k *Keys) cachedForWrite(r *keyring, name string) (*Key, error) {
 	return k.unlessErased(k.cache.writable(id))
 }
 
-func (k *Keys) unlessErased(key *Key) (*Key, error) {
-	if key == nil {
-		return nil, nil
-	}
-	if status, err := k.status(key.ID.Subject); err != nil || status.IsErased(key.ID) {
-		return nil, err
-	}
-	return key, nil
-}
-
 // awaitForWrite returns a key for a subject's writes. Concurrent calls share one choice, so that
 // they do not each create a key.
 func (k *Keys) awaitForWrite(ctx context.Context, r *keyring, name string) (*Key, error) {
