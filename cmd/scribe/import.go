@@ -37,7 +37,8 @@ with its path as the key.
 
 All input is validated before the first write, and only data that the ledger
 does not already have is written. After an interruption, the same command
-therefore resumes without creating duplicates.
+therefore resumes without creating duplicates. If the input is ambiguous, nothing
+is written, and the error names the line and the flags that decide it.
 
 With --subject or --subject-column, each value is encrypted for its subject, so
 that scribe erase can make it unreadable. A row without a subject is an error.`,
@@ -78,6 +79,7 @@ that scribe erase can make it unreadable. A row without a subject is an error.`,
 		"column `NAMES` for a table without a header, or to replace those on --header-line")
 	f.BoolVar(&ic.opts.File.Pad, "pad", false, "pad short rows with empty cells")
 	f.BoolVar(&ic.opts.File.NoQuotes, "no-quotes", false, "treat quotes in a table as ordinary characters")
+	addAmbiguityFlags(cmd, &ic.opts.File)
 	return run.withClient(cmd, ic.run)
 }
 
@@ -121,6 +123,28 @@ func (ic *importCmd) printSummary(r bulk.Result, dry bool) error {
 	}
 	p.Printf("\n")
 	return p.Err
+}
+
+// addAmbiguityFlags adds the flags that decide input which the import would otherwise reject.
+func addAmbiguityFlags(cmd *cobra.Command, o *bulk.ReadOptions) {
+	f := cmd.Flags()
+	addChoice := func(choice *bulk.Choice, name, drop, what string) {
+		f.Func(name, fmt.Sprintf("`ACTION` for %s: %s or keep (default fail)", what, drop), func(text string) error {
+			if *choice = map[string]bulk.Choice{drop: bulk.Drop, "keep": bulk.Keep}[text]; *choice == bulk.Undecided {
+				return fmt.Errorf("the action must be %s or keep", drop)
+			}
+			return nil
+		})
+	}
+	addChoice(&o.Totals, "totals", "skip", "rows that look like totals, footers or rules")
+	addChoice(&o.RepeatedHeaders, "repeated-headers", "skip", "rows that repeat the header")
+	addChoice(&o.FormulaEscapes, "formula-escapes", "remove", "the ' that export puts before formulas")
+	addChoice(&o.Secrets, "secrets", "skip", "a directory's credentials, such as .env")
+	f.Var(&o.SkipLines, "skip-lines", "ignore these `LINES` of a table, such as 2,7-9")
+	f.Var(&o.KeepLines, "keep-lines", "import these `LINES` as data, even if they look like headers or totals")
+	f.BoolVar(&o.Multiline, "multiline", false, "accept quoted cells whose lines look like rows")
+	f.BoolVar(&o.MixedEncodings, "mixed-encodings", false, "apply --encoding only to lines that are not UTF-8")
+	f.BoolVar(&o.AllFiles, "all-files", false, "include a directory's .git, .DS_Store and similar files")
 }
 
 // addFormatFlags adds the flags that import and export share.

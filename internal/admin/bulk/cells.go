@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
-	"strings"
 )
 
 // maxColumns is the column limit of common spreadsheets.
@@ -28,16 +26,6 @@ func (l *lineReader) readByte() (byte, error) {
 	return c, err
 }
 
-// row is a table row and the line on which it starts.
-type row struct {
-	cells  []string
-	line   int
-	sparse bool // empty cells at the end may be missing, as in a workbook
-}
-
-func isBlank(cell string) bool  { return strings.TrimSpace(cell) == "" }
-func isFilled(cell string) bool { return !isBlank(cell) }
-
 // rowScanner splits a table into cells according to RFC 4180. Unlike encoding/csv, it preserves
 // CRLF within a cell, accepts CR as a line ending, and limits the size of a row. A quote inside an
 // unquoted cell is literal text.
@@ -46,6 +34,9 @@ type rowScanner struct {
 	separator byte
 	spaced    bool // one space after a separator is part of the separator
 	noQuotes  bool
+	titlesEnd int    // quotes above this line are literal, because those of a title may be unbalanced
+	skip      Lines  // discarded unparsed, if a row would start there
+	marked    bool   // a byte-order mark was removed since the last row
 	text      []byte // the cells of the row, joined
 	ends      []int  // end offset of each cell in text
 }
@@ -54,6 +45,12 @@ type rowScanner struct {
 func (s *rowScanner) next() (row, error) {
 	for {
 		r := row{line: s.ended + 1}
+		if s.skip.has(r.line) {
+			if err := s.skipTo(r.line + 1); err != nil {
+				return r, err
+			}
+			continue
+		}
 		err := s.scanRow()
 		if err != nil && !errors.Is(err, io.EOF) {
 			return r, fmt.Errorf("line %d: %w", r.line, err)
@@ -64,6 +61,10 @@ func (s *rowScanner) next() (row, error) {
 			for i, end := range s.ends {
 				r.cells[i], from = text[from:end], end
 			}
+			if r.breaks = s.ended - r.line; err != nil { // the last line has no line break
+				r.breaks++
+			}
+			r.apart, s.marked = s.marked, false
 			return r, nil
 		}
 		if err != nil {
@@ -100,9 +101,11 @@ func (s *rowScanner) scanRow() error {
 			}
 		case state == closed:
 			return fmt.Errorf("cell %d continues after its closing quote; double the quotes within a cell, or use --no-quotes", len(s.ends)+1)
-		case state == beginning && c == '"' && !s.noQuotes:
+		case state == beginning && c == '"' && !s.noQuotes && s.ended+1 >= s.titlesEnd:
 			state = quoted
 		case s.spaced && c == ' ' && before == s.separator:
+		case c == byteOrderMark[2] && len(s.ends) == 0 && string(s.text) == byteOrderMark[:2]: // the start of a joined file
+			s.text, state, s.marked = s.text[:0], beginning, true
 		default:
 			s.text, state = append(s.text, c), bare
 		}
@@ -118,14 +121,4 @@ func (s *rowScanner) skipTo(line int) error {
 		}
 	}
 	return nil
-}
-
-// hasNames reports whether r contains all of names, ignoring case.
-func (r row) hasNames(names []string) bool {
-	for _, name := range names {
-		if !slices.ContainsFunc(r.cells, func(cell string) bool { return sameName(cell, name) }) {
-			return false
-		}
-	}
-	return true
 }

@@ -88,11 +88,11 @@ func (w *Writer) writeRow(cells []string) error {
 		if i > 0 {
 			w.out.WriteByte(w.o.Separator)
 		}
-		if !w.o.Exact && isFormula(cell) {
+		if !w.o.Exact && needsEscape(cell) {
 			cell = "'" + cell
 			w.defused++
 		}
-		if strings.ContainsAny(cell, special) {
+		if strings.ContainsAny(cell, special) || strings.HasPrefix(cell, byteOrderMark) {
 			cell = `"` + strings.ReplaceAll(cell, `"`, `""`) + `"`
 		}
 		w.out.WriteString(cell)
@@ -113,3 +113,7 @@ func isFormula(cell string) bool {
 	first, size := utf8.DecodeRuneInString(cell)
 	return len(cell) > size && strings.ContainsRune("=+-@＝＋－＠", first) && !isNumber(cell)
 }
+
+// needsEscape reports whether an export prefixes cell with an apostrophe. That includes a formula
+// that already has apostrophes, so that removing one always restores the cell.
+func needsEscape(cell string) bool { return isFormula(strings.TrimLeft(cell, "'")) }

@@ -16,21 +16,32 @@ import (
 
 // readDirectory produces a record for each regular file under dir, keyed by its relative path. It
 // does not follow links under dir.
-func readDirectory(dir string, note func(string), each func(Record) error) error {
+func readDirectory(dir string, o ReadOptions, each func(Record) error) error {
 	dir, err := filepath.EvalSymlinks(dir)
 	if err != nil {
 		return err
 	}
+	filter := fileFilter{all: o.AllFiles, secrets: o.Secrets}
+	defer filter.report(o.Note)
 	return filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() {
+		if err != nil {
 			return err
 		}
 		name, err := filepath.Rel(dir, path)
 		if err != nil {
 			return err
 		}
+		if filter.skipsMetadata(name) {
+			if d.IsDir() {
+				return filepath.SkipDir
+			}
+			return nil
+		}
+		if d.IsDir() {
+			return nil
+		}
 		if !d.Type().IsRegular() {
-			note(fmt.Sprintf("skipped %q: not a regular file", name))
+			o.Note(fmt.Sprintf("skipped %q: not a regular file", name))
 			return nil
 		}
 		f, err := os.Open(path)
@@ -41,7 +52,10 @@ func readDirectory(dir string, note func(string), each func(Record) error) error
 		// each rejects a value that is truncated here
 		value, err := io.ReadAll(io.LimitReader(f, client.MaxWriterValueBytes+1))
 		if err == nil {
-			err = each(Record{Key: filepath.ToSlash(name), Value: value})
+			var admitted bool
+			if admitted, err = filter.admit(filepath.ToSlash(name), value); admitted {
+				err = each(Record{Key: filepath.ToSlash(name), Value: value})
+			}
 		}
 		if err != nil {
 			return fmt.Errorf("%q: %w", name, err)

@@ -60,7 +60,12 @@ func (r *reader) detectEncoding(in io.Reader) error {
 	case begins("\x1f\x8b"), begins("\x28\xb5\x2f\xfd"):
 		return errors.New("the file is compressed; unpack it, or pipe it into scribe import -")
 	case begins(byteOrderMark):
-		_, _ = r.in.Discard(len(byteOrderMark)) // it is buffered
+		_, _ = r.in.Discard(len(head) - len(bytes.TrimLeft(head, byteOrderMark))) // it is buffered
+		if r.MixedEncodings && r.Encoding != "" {
+			if e, err = EncodingNamed(r.Encoding); err != nil {
+				return err
+			}
+		}
 	case begins("\xff\xfe\x00\x00"), begins("\x00\x00\xfe\xff"):
 		r.Encoding, e = "UTF-32", utf32.UTF32(utf32.BigEndian, utf32.ExpectBOM)
 	case begins("\xff\xfe"), begins("\xfe\xff"):
@@ -70,8 +75,8 @@ func (r *reader) detectEncoding(in io.Reader) error {
 			return err
 		}
 		lines := head[:bytes.LastIndexAny(head, "\r\n")+1]
-		if e != unicode.UTF8 && utf8.Valid(lines) && utf8.RuneCount(lines) < len(lines) {
-			return fmt.Errorf("the file is valid UTF-8, which decoding as %s would garble; omit --encoding", r.Encoding)
+		if e != unicode.UTF8 && !r.MixedEncodings && r.KeepLines == nil && utf8.Valid(lines) && utf8.RuneCount(lines) < len(lines) {
+			return fmt.Errorf("the file is valid UTF-8, which decoding as %s would garble; omit --encoding, or add --mixed-encodings if only part of it is", r.Encoding)
 		}
 	case len(head) >= 4 && head[1] == 0 && head[3] == 0:
 		return errors.New("the file looks like UTF-16 without a byte-order mark; if so, use --encoding utf-16le")
@@ -81,7 +86,7 @@ func (r *reader) detectEncoding(in io.Reader) error {
 	if e == unicode.UTF8 {
 		r.Encoding = ""
 	} else {
-		r.in = bufio.NewReaderSize(e.NewDecoder().Reader(r.in), headBytes)
+		r.in = bufio.NewReaderSize(r.newDecoder(e), headBytes)
 	}
 	return nil
 }
@@ -101,7 +106,8 @@ func (r *reader) checkText(text []byte) error {
 		near = near[:end]
 	}
 	if r.Encoding == "" {
-		return fmt.Errorf("%s is not UTF-8; name the file's encoding, such as --encoding windows-1252", quoteExcerpt(string(near)))
+		return fmt.Errorf("%s is not UTF-8; name the file's encoding, such as --encoding windows-1252, "+
+			"and add --mixed-encodings if other lines are UTF-8", quoteExcerpt(string(near)))
 	}
 	return fmt.Errorf("%s has a character that is corrupt or not valid %s", quoteExcerpt(string(near)), r.Encoding)
 }

@@ -1,150 +1,110 @@
 package bulk
 
 import (
-	"bufio"
-	"bytes"
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
+	"unicode"
 )
-
-// separators lists the separators that are detected automatically.
-const separators = ",;\t|"
 
 // sampleRows is how many rows are searched for the header.
 const sampleRows = 100
 
-// layout is one interpretation of the start of a table.
-type layout struct {
-	separator byte
-	first     row  // the header, or the first row if there is none
-	even      bool // the following rows have the same number of cells
+// header is the row that names a table's columns. If the file has none, it holds the names from
+// Columns and its line is 0.
+type header struct {
+	row
+	titles    []row           // the first rows above it
+	wanted    []string        // the columns of the key, by which it was found
+	keyColumn int             // position of the first of them, or -1
+	anchor    string          // the name of that column, or else the first name
+	names     map[string]bool // in lower case
 }
 
-// readDelimited reads a CSV or TSV file whose first bytes are head.
-func (r *reader) readDelimited(head []byte) error {
-	l, err := r.findLayout(head)
-	if err != nil {
-		return err
+func (h *header) hasName(cell string) bool { return h.names[strings.ToLower(cleanName(cell))] }
+
+// cleanName removes spaces around a column name, and the byte-order mark that paste leaves in it.
+func cleanName(cell string) string { return strings.TrimSpace(strings.TrimPrefix(cell, byteOrderMark)) }
+
+// wantedColumns returns the names by which the header is recognized.
+func (r *reader) wantedColumns() []string {
+	if r.Key == nil || r.Columns != nil {
+		return nil
 	}
-	s := r.newScanner(r.in, l.separator)
-	hasHeader := r.Columns == nil || r.HeaderLine > 0
-	if s.spaced = hasHeader && r.Separator == 0 && r.hasSpacedHeader(head, l); s.spaced {
-		r.notef("a space after %q is treated as part of the separator, as in the header; use --separator to keep it", l.separator)
-	}
-	if err = s.skipTo(l.first.line); err != nil {
-		return err
-	}
-	return r.readTable(s)
+	return r.Key.requiredFields()
 }
 
-// findLayout detects the separator and the header. The header is the first row that has the columns
-// named in the key template. If the template names no columns, the first row is the header.
-func (r *reader) findLayout(head []byte) (layout, error) {
-	from, candidates := max(r.HeaderLine, 1), separators
-	if len(head) > 5 && bytes.EqualFold(head[:4], []byte("sep=")) && (head[5] == '\r' || head[5] == '\n') { // Excel's hint
-		from, candidates = max(from, 2), string(head[4:5])
-	}
-	if r.Separator != 0 {
-		candidates = string(rune(r.Separator))
-	}
-	var wanted []string
-	if r.Key != nil && r.Columns == nil {
-		wanted = r.Key.requiredFields()
-	}
-	var found []layout
-	var malformed error
-	for _, separator := range []byte(candidates) {
-		l, err := r.tryLayout(head, separator, from, wanted)
-		if malformed = cmp.Or(malformed, err); l.first.cells != nil {
-			found = append(found, l)
+// findHeader consumes the rows up to the header, if the table has one.
+func (r *reader) findHeader(rows rowSource) (h header, err error) {
+	h = header{row: row{cells: r.Columns}, wanted: r.wantedColumns(), keyColumn: -1, names: make(map[string]bool)}
+	if r.Columns == nil || r.HeaderLine > 0 {
+		if h.row, h.titles, err = r.skipTitles(rows, h.wanted); err != nil {
+			return h, err
 		}
 	}
-	top := r.newScanner(bufio.NewReader(bytes.NewReader(head)), '\n')
-	top.noQuotes = true
-	_ = top.skipTo(from) // next reports the same EOF
-	title, err := top.next()
-	switch {
-	case err != nil:
-		return layout{}, fmt.Errorf("no header found at or after line %d", from)
-	case found == nil && wanted == nil:
-		return layout{}, cmp.Or(malformed, errors.New("no header found: all rows are empty"))
-	case found == nil:
-		return layout{}, cmp.Or(r.checkText([]byte(title.cells[0])),
-			fmt.Errorf("no header has the columns of --key, %q; line %d is %s. Use --columns for a file without "+
-				"a header, or --separator for an unusual separator", wanted, title.line, quoteExcerpt(title.cells[0])))
-	}
-	l, err := r.chooseLayout(found, wanted != nil)
-	if err == nil && l.first.line > title.line {
-		r.notef("line %d is the header; skipped the lines above it: %s", l.first.line, quoteExcerpt(title.cells[0]))
-	}
-	return l, err
-}
-
-func (r *reader) newScanner(in *bufio.Reader, separator byte) *rowScanner {
-	return &rowScanner{lineReader: lineReader{in: in}, separator: separator, noQuotes: r.NoQuotes}
-}
-
-// tryLayout parses the first rows with one separator. The result has no first row if no row has the
-// wanted columns.
-func (r *reader) tryLayout(head []byte, separator byte, from int, wanted []string) (layout, error) {
-	l := layout{separator: separator, even: true}
-	s := r.newScanner(bufio.NewReader(bytes.NewReader(head)), separator)
-	s.spaced = r.Separator == 0
-	_ = s.skipTo(from) // next reports the same EOF
-	for range sampleRows {
-		next, err := s.next()
-		switch {
-		case errors.Is(err, io.EOF):
-			return l, nil
-		case l.first.cells != nil:
-			l.even = l.even && len(next.cells) == len(l.first.cells)
-		case err == nil && next.hasNames(wanted):
-			l.first = next
-		case wanted == nil || r.HeaderLine > 0:
-			return l, err
-		case err != nil:
-			_ = s.skipTo(s.ended + 2) // a title may have unbalanced quotes
+	for i, cell := range h.cells {
+		name := cleanName(cell)
+		if name == "" {
+			continue
+		}
+		h.names[strings.ToLower(name)] = true
+		if h.keyColumn < 0 && h.wanted != nil && sameName(name, h.wanted[0]) {
+			h.keyColumn, h.anchor = i, name
+		} else if h.anchor == "" {
+			h.anchor = name
 		}
 	}
-	return l, nil
+	if len(h.names) == 0 {
+		return h, errors.New("no column has a name; check --columns")
+	}
+	if r.HeaderLine == 0 && h.titles != nil {
+		r.notef("line %d is the header; skipped the lines above it: %s", h.line, r.quoteRow(h.titles[0]))
+		err = r.checkTitles(h)
+	}
+	return h, err
 }
 
-// chooseLayout returns the only layout that yields a table. named indicates that the headers were
-// identified by column names.
-func (r *reader) chooseLayout(found []layout, named bool) (layout, error) {
-	prefer := func(good func(layout) bool) {
-		if slices.ContainsFunc(found, good) {
-			found = slices.DeleteFunc(found, func(l layout) bool { return !good(l) })
+// skipTitles returns the row at HeaderLine, or else the first row with the wanted columns, and the
+// first rows above it.
+func (r *reader) skipTitles(rows rowSource, wanted []string) (found row, titles []row, err error) {
+	for size := 0; len(titles) < sampleRows || r.HeaderLine > 0; {
+		next, err := rows.next()
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		if err != nil || next.line >= r.HeaderLine && next.hasNames(wanted) {
+			return next, titles, err
+		}
+		if r.HeaderLine > 0 && next.line >= r.HeaderLine {
+			titles = []row{next}
+			break
+		}
+		if size += len(next.cells) + len(strings.Join(next.cells, "")); r.HeaderLine == 0 || size < headBytes && len(titles) < sampleRows {
+			titles = append(titles, next)
 		}
 	}
-	line := slices.MinFunc(found, func(a, b layout) int { return a.first.line - b.first.line }).first.line
-	prefer(func(l layout) bool { return l.first.line == line })
-	prefer(func(l layout) bool { return len(l.first.cells) > 1 })
-	prefer(func(l layout) bool { return r.Format == TSV && l.separator == '\t' })
-	if len(found) > 1 && len(found[0].first.cells) == 1 {
-		if !named && slices.ContainsFunc(found, func(l layout) bool { return !l.even }) {
-			return layout{}, fmt.Errorf("line %d has no separator, but later rows do; use --header-line if it is a title, otherwise --separator", line)
-		}
-		return found[0], nil
+	if titles == nil || titles[0].line < r.HeaderLine {
+		return row{}, nil, fmt.Errorf("no header found at or after line %d", max(r.HeaderLine, 1))
 	}
-	if prefer(func(l layout) bool { return l.even }); len(found) > 1 {
-		return layout{}, fmt.Errorf("line %d: both %q and %q could be the separator; use --separator", line, found[0].separator, found[1].separator)
-	}
-	return found[0], nil
+	return row{}, nil, fmt.Errorf("no header has the columns of --key, %q; line %d is %s. Use --columns for a table without a header",
+		wanted, titles[0].line, r.quoteRow(titles[0]))
 }
 
-// hasSpacedHeader reports whether every separator in the header is followed by a space.
-func (r *reader) hasSpacedHeader(head []byte, l layout) bool {
-	s := r.newScanner(bufio.NewReader(bytes.NewReader(head)), l.separator)
-	s.noQuotes = true
-	_ = s.skipTo(l.first.line) // the line was read before
-	raw, err := s.next()
-	unspaced := func(cell string) bool { return !strings.HasPrefix(cell, " ") }
-	return err == nil && len(raw.cells) > 1 && !slices.ContainsFunc(raw.cells[1:], unspaced)
+// checkTitles fails if the rows above the header look like more of the same table under a header
+// that lacks the key's columns.
+func (r *reader) checkTitles(h header) error {
+	hasDigits := func(cell string) bool { return kindOf(cell) >= figureCell }
+	for i, title := range h.titles[:len(h.titles)-1] {
+		below := h.titles[i+1]
+		if len(title.cells) == len(h.cells) && !slices.ContainsFunc(title.cells, isBlank) && !slices.ContainsFunc(title.cells, hasDigits) &&
+			slices.ContainsFunc(title.cells[1:], h.hasName) && len(below.cells) == len(h.cells) && !below.isLone() {
+			return fmt.Errorf("line %d looks like the header of another table: %s; --header-line %d imports the table "+
+				"that has the columns of --key, --header-line %[1]d with --columns imports both", title.line, r.quoteRow(title), h.line)
+		}
+	}
+	return nil
 }
 
 // columnNames returns the column names. A column with an empty name must be empty.
@@ -156,14 +116,14 @@ func (r *reader) columnNames(header row) ([]string, error) {
 	unconfirmed := r.Columns == nil && r.HeaderLine == 0 && r.Key != nil && r.Key.requiredFields() == nil
 	seen := make(map[string]int)
 	for i, typed := range names {
-		name := strings.TrimSpace(typed)
+		name := cleanName(typed)
 		if names[i] = name; name != typed {
 			r.notef("removed the spaces around column names such as %s", quoteExcerpt(typed))
 		}
 		if err := r.checkText([]byte(name)); err != nil {
 			return nil, err
 		}
-		if unconfirmed && isNumber(name) {
+		if unconfirmed && (isNumber(name) || kindOf(name) == figureCell && !strings.ContainsFunc(name, unicode.IsLetter)) {
 			return nil, fmt.Errorf("%s looks like data, not a column name; use --columns if there is no header, otherwise --header-line", quoteExcerpt(name))
 		}
 		if other := seen[name]; other > 0 && name != "" {

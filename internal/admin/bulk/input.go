@@ -60,12 +60,12 @@ func (m *importer) readSource(ctx context.Context, name string, each func(Record
 			"their rows with --key or --format, name the files")
 	}
 	if o.Subject == nil {
-		return readDirectory(name, o.Note, each)
+		return readDirectory(name, o, each)
 	}
 	if o.Subject.names != nil {
 		return errors.New("files in a directory have no columns, so --subject must be one name")
 	}
-	return readDirectory(name, o.Note, func(rec Record) error {
+	return readDirectory(name, o, func(rec Record) error {
 		rec.Subject = o.Subject.texts[0]
 		return each(rec)
 	})

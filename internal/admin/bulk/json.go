@@ -32,6 +32,8 @@ func (r *reader) readJSON() error {
 			return err
 		case c == ' ' || c == '\t' || c == '\r' || c == '\n':
 			continue
+		case c == byteOrderMark[0] && !inArray && s.skipText(byteOrderMark[1:]): // the start of a joined file
+			continue
 		case c == '{' && inArray && before == '{':
 			return fmt.Errorf("line %d: a comma is missing between two objects", line)
 		case c == '{':
@@ -52,6 +54,15 @@ func (r *reader) readJSON() error {
 		}
 		before = c
 	}
+}
+
+// skipText consumes text if it is next, and reports whether it was.
+func (s *objectScanner) skipText(text string) bool {
+	if next, _ := s.in.Peek(len(text)); string(next) != text { // the caller fails in any case
+		return false
+	}
+	_, _ = s.in.Discard(len(text)) // it is buffered
+	return true
 }
 
 // scanObject reads the rest of the object whose opening brace was just consumed. An NDJSON line is

@@ -64,6 +64,13 @@ type ReadOptions struct {
 	Subject  *Template    // for puts that do not name their own subject; may be nil
 	Note     func(string) // reports assumptions and skipped input; may be nil
 
+	MixedEncodings bool  // lines that are UTF-8 are not decoded with Encoding
+	KeepLines      Lines // imported as they are, whatever they look like
+
+	// These fields apply to directories.
+	AllFiles bool   // include the files of version control systems and file managers
+	Secrets  Choice // files that usually hold credentials
+
 	// The remaining fields apply to tables.
 	Separator  byte     // 0 detects it from the header
 	HeaderLine int      // 0 selects the first row with the columns of Key
@@ -71,17 +78,24 @@ type ReadOptions struct {
 	Columns    []string // replaces the header's names; without HeaderLine, there is no header
 	Pad        bool     // fill short rows with empty cells
 	NoQuotes   bool     // treat quotes as literal text
+	Multiline  bool     // accept quoted cells whose lines look like rows
+	SkipLines  Lines
+
+	Totals          Choice // rows that look like totals, footers or rules
+	RepeatedHeaders Choice
+	FormulaEscapes  Choice // the apostrophes that an export puts before formulas
 }
 
 // reader converts the contents of one file to records.
 type reader struct {
 	ReadOptions
-	in      *bufio.Reader // UTF-8, unless the encoding was misidentified
-	stem    string        // file name without directory and extension
-	rows    int
-	isTable bool
-	noted   map[string]bool
-	each    func(Record) error
+	in       *bufio.Reader // UTF-8, unless the encoding was misidentified
+	stem     string        // file name without directory and extension
+	rows     int
+	isTable  bool
+	detected byte // the separator of a CSV or TSV file
+	noted    map[string]bool
+	each     func(Record) error
 }
 
 // ReadRecords calls each for every record of a file, in order. A record's value is valid only
@@ -106,8 +120,8 @@ func ReadRecords(in io.Reader, name string, o ReadOptions, each func(Record) err
 		return errors.New("the file begins with a Markdown code fence; remove the lines with ```")
 	case r.Format.IsTable(), r.Format == "" && bytes.IndexAny(text, "[{") != 0:
 		err = r.readDelimited(head)
-	case r.HeaderLine > 0 || r.LastLine > 0 || r.Columns != nil:
-		return errors.New("the file is read as JSON, but --header-line, --last-line and --columns apply only to tables")
+	case r.HeaderLine > 0 || r.LastLine > 0 || r.Columns != nil || r.SkipLines != nil:
+		return errors.New("the file is read as JSON, but --header-line, --last-line, --skip-lines and --columns apply only to tables")
 	default:
 		err = r.readJSON()
 	}

@@ -103,6 +103,8 @@ func (r *reader) expand(t *Template, what string, object []byte, line int) (stri
 				return "", fmt.Errorf("the %s needs the field %q, which is empty in %s", what, name, quoteExcerpt(parsed.Raw))
 			case value.Type == gjson.JSON:
 				return "", fmt.Errorf("the %s needs text or a number in the field %q, not %s", what, name, quoteExcerpt(text))
+			case strings.ContainsAny(text, "\ufeff\u200b\u2060"):
+				r.notef("line %d: the invisible characters in cells such as %s become part of their %ss", line, quoteExcerpt(text), what)
 			case text != strings.TrimSpace(text):
 				r.notef("line %d: the spaces around cells such as %s become part of their %ss", line, quoteExcerpt(text), what)
 			case (strings.HasSuffix(text, ".0") || strings.Contains(text, "E+")) && isNumber(text):
@@ -141,5 +143,5 @@ func findField(object gjson.Result, name string) (found gjson.Result, matches in
 // sameName compares names, ignoring case and Unicode normalization. It also ignores spaces around
 // the name in typed.
 func sameName(typed, name string) bool {
-	return strings.EqualFold(norm.NFC.String(strings.TrimSpace(typed)), norm.NFC.String(name))
+	return strings.EqualFold(norm.NFC.String(cleanName(typed)), norm.NFC.String(name))
 }

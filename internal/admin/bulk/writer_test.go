@@ -78,7 +78,8 @@ func TestWriteReadRoundTrip(t *testing.T) {
 			Format: rapid.SampledFrom([]Format{CSV, TSV, NDJSON, JSON}).Draw(t, "format"),
 			Shape:  rapid.SampledFrom([]Shape{ShapeEntries, ShapeRows}).Draw(t, "shape")}
 		var want, got []Record
-		var back ReadOptions
+		// Random cells can look like anything. These options say that they are all data.
+		back := ReadOptions{Multiline: true, Totals: Keep, FormulaEscapes: Keep}
 		for range rapid.IntRange(0, 5).Draw(t, "records") {
 			r := Record{Key: "k" + content.Draw(t, "key"), Value: []byte(content.Draw(t, "value")), ContentType: text.Draw(t, "type")}
 			if o.Shape == ShapeRows {

@@ -1,0 +1,149 @@
+package bulk
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// delimitedRows is the rowSource of a CSV or TSV file. It handles the ambiguities that only text
+// has: stray quotes, the seams of joined files, and escaped formulas.
+type delimitedRows struct {
+	*reader
+	scanner *rowScanner
+	start   int // line of the header, or of the first row if there is none
+	width   int
+}
+
+// readDelimited reads a CSV or TSV file whose first bytes are head.
+func (r *reader) readDelimited(head []byte) error {
+	l, err := r.findLayout(head)
+	if err != nil {
+		return err
+	}
+	r.detected = l.separator
+	s := r.newScanner(r.in, l.separator)
+	s.titlesEnd = l.first.line
+	hasHeader := r.Columns == nil || r.HeaderLine > 0
+	if s.spaced = hasHeader && r.Separator == 0 && r.hasSpacedHeader(head, l); s.spaced {
+		r.notef("a space after %q is treated as part of the separator, as in the header; use --separator to keep it", l.separator)
+	}
+	if r.wantedColumns() == nil && r.HeaderLine == 0 { // there are no titles
+		if err := s.skipTo(l.first.line); err != nil {
+			return err
+		}
+	}
+	return r.readTable(&delimitedRows{reader: r, scanner: s, start: l.first.line, width: max(len(l.first.cells), len(r.Columns))})
+}
+
+func (d *delimitedRows) next() (row, error) {
+	for {
+		next, err := d.scanner.next()
+		if err != nil {
+			return next, err
+		}
+		if next.line >= d.start && d.KeepLines.has(next.line) {
+			return next, d.unescapeFormulas(next)
+		}
+		hint := d.separatorHint(next)
+		switch {
+		case hint == d.detected, hint != 0 && next.line < d.start:
+			continue
+		case next.line < d.start:
+			return next, nil
+		case hint != 0:
+			return next, fmt.Errorf("line %d changes the separator to %q; import the files by name, or use --last-line %d, "+
+				"then --header-line %d with --separator", next.line, hint, next.line-1, next.line+1)
+		}
+		if err := d.checkSeam(next.cells[0]); err != nil {
+			return next, fmt.Errorf("line %d: %w", next.line, err)
+		}
+		if err := d.checkQuotes(next); err != nil {
+			return next, err
+		}
+		return next, d.unescapeFormulas(next)
+	}
+}
+
+// separatorHint returns the separator that r declares if it is Excel's "sep=" line, and otherwise 0.
+func (d *delimitedRows) separatorHint(r row) byte {
+	first := r.cells[0]
+	switch {
+	case len(first) < len("sep=") || !strings.EqualFold(first[:4], "sep=") || !r.isLone():
+	case len(first) == len("sep=") && len(r.cells) == 2:
+		return d.detected
+	case len(first) == len("sep=;") && len(r.cells) == 1:
+		return first[4]
+	}
+	return 0
+}
+
+// unescapeFormulas removes the apostrophe that an export puts before a formula, if the options say
+// so.
+func (d *delimitedRows) unescapeFormulas(r row) error {
+	for i, cell := range r.cells {
+		switch {
+		case !strings.HasPrefix(cell, "'") || d.FormulaEscapes == Keep || !needsEscape(cell):
+		case d.FormulaEscapes == Drop:
+			r.cells[i] = cell[1:]
+		default:
+			return fmt.Errorf("line %d: %s looks like a formula that an export escaped; --formula-escapes remove restores %s, "+
+				"--formula-escapes keep imports the apostrophe", r.line, quoteExcerpt(cell), quoteExcerpt(cell[1:]))
+		}
+	}
+	return nil
+}
+
+// checkQuotes fails if a cell of r may have begun with a stray quote and run on to another.
+func (d *delimitedRows) checkQuotes(r row) error {
+	if r.breaks == 0 || d.Multiline {
+		return nil
+	}
+	for i, cell := range r.cells {
+		if strings.ContainsAny(cell, "\r\n") && d.enclosesRows(r, i) {
+			return fmt.Errorf("line %d: the quote that opens cell %d encloses lines that look like rows, up to line %d: %s; "+
+				"--no-quotes reads them as rows, --multiline as one cell", r.line, i+1, r.lines().last, quoteExcerpt(cell))
+		}
+	}
+	return nil
+}
+
+// enclosesRows reports whether the lines of a cell would be rows if its quotes were literal text.
+func (d *delimitedRows) enclosesRows(r row, column int) bool {
+	if d.width == 1 {
+		return true
+	}
+	// With the quotes restored, the first and last lines are never empty.
+	lines := strings.FieldsFunc(`"`+r.cells[column]+`"`, func(c rune) bool { return c == '\r' || c == '\n' })
+	first, middle, last := lines[0], lines[1:len(lines)-1], lines[len(lines)-1]
+	hasIDs := column > 0 && kindOf(r.cells[0]) == figureCell
+	// fits reports whether a line has the given number of separators and could start a row.
+	fits := func(line string, want int) bool {
+		all, tight := d.countSeparators(line)
+		id, _, _ := strings.Cut(line, string(rune(d.detected)))
+		if hasIDs && (kindOf(id) == wordCell || kindOf(id) == codeCell && strings.Contains(id, " ")) && d.detected != '\t' {
+			return false
+		}
+		return (tight > 0 || want == 0) && (all == want || tight == want || d.Pad && all < want)
+	}
+	if slices.ContainsFunc(middle, func(line string) bool { return fits(line, d.width-1) }) {
+		return true
+	}
+	all, tight := d.countSeparators(first)
+	completesRow := d.Pad || all >= d.width-1-column
+	if column == 0 {
+		return completesRow && tight > 0
+	}
+	return fits(last, column) && (completesRow || hasIDs)
+}
+
+// countSeparators returns the number of separators in a line, and how many of them do not look like
+// punctuation, which a space or the end of the line follows.
+func (d *delimitedRows) countSeparators(line string) (all, tight int) {
+	separator := string(rune(d.detected))
+	all = strings.Count(line, separator)
+	if d.scanner.spaced || d.detected != ',' && d.detected != ';' {
+		return all, all
+	}
+	return all, strings.Count(strings.TrimSuffix(line, separator), separator) - strings.Count(line, separator+" ")
+}
