@@ -78,19 +78,16 @@ func unprovableInArchive(remedy string) *problem {
 // parse reads the parameters that do not depend on the definition.
 func (r *indexProofRequest) parse(q *query) error {
 	c := &r.claim
-	for _, p := range q.getAll("eq") {
-		c.Eq = append(c.Eq, p.value)
-	}
-	var errs [8]error
+	var errs [7]error
 	var at pin
+	var values index.Query
 	c.Index, errs[0] = parseIndexName(r.c)
-	c.From, _, errs[1] = q.get("from")
-	c.To, _, errs[2] = q.get("to")
-	c.History, errs[3] = q.getBool("history")
-	c.Values, errs[4] = q.getBool("values")
-	r.opts.Reverse, errs[5] = q.getBool("reverse")
-	r.opts.Limit, errs[6] = q.parseLimit()
-	at, errs[7] = q.parseReadPoint()
+	values, errs[1] = q.parseIndexValues()
+	c.History, errs[2] = q.getBool("history")
+	c.Values, errs[3] = q.getBool("values")
+	r.opts.Reverse, errs[4] = q.getBool("reverse")
+	r.opts.Limit, errs[5] = q.parseLimit()
+	at, errs[6] = q.parseReadPoint()
 	if err := cmp.Or(errs[:]...); err != nil {
 		return err
 	}
@@ -100,6 +97,7 @@ func (r *indexProofRequest) parse(q *query) error {
 	if at.bySeq {
 		r.opts.AtMost = at.seq + 1 // 0 after an overflow, which means no limit
 	}
+	c.Eq, c.From, c.To = values.Eq, values.From, values.To
 	r.opts.History, r.opts.Values, r.opts.Limit = c.History, c.Values, min(r.opts.Limit, maxLimit)
 	return nil
 }
