@@ -24,7 +24,7 @@ func subjectProblem(err error) *problem {
 		return answer(http.StatusInternalServerError, codeSubjectKeyMissing)
 	}
 	switch {
-	case errors.Is(err, nodeapi.ErrNoErasure), errors.Is(err, ledger.ErrRootInUse):
+	case errors.Is(err, nodeapi.ErrNoErasure), errors.Is(err, ledger.ErrRootInUse), errors.Is(err, subject.ErrSameMaster):
 		return answer(http.StatusConflict, codeNoErasure)
 	case errors.Is(err, subject.ErrInvalidBackup):
 		return answer(http.StatusBadRequest, codeBadRequest)

@@ -143,6 +143,6 @@ func (h subjectHandler) replaySubject(c *call) error {
 			return nil, err
 		}
 		status, err := keys.Replay(ctx, r.id, r.status)
-		return statusJSON{r.id, status}, err
+		return statusJSON{r.id, status}, explainUnused(err)
 	})
 }

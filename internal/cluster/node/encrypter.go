@@ -1,11 +1,9 @@
 package node
 
 import (
-	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -163,39 +161,4 @@ func appendConditions(b []byte, conditions ...ledger.Condition) []byte {
 		}
 	}
 	return b
-}
-
-// checkReplay returns ErrIdempotencyMismatch if cmd was answered with the entries of an earlier
-// request that has other values for its subjects. The request hash cannot show that. An erased value
-// matches any other.
-func (e *encrypter) checkReplay(ctx context.Context, cmd *ledger.Command, r *ledger.Receipt) error {
-	if !r.Replayed || !hasSubject(cmd.Ops) {
-		return nil
-	}
-	if err := e.barrier(ctx); err != nil {
-		return err
-	}
-	reader := e.keys.NewReader(true)
-	for i := range cmd.Ops {
-		op := &cmd.Ops[i]
-		if op.Subject == "" {
-			continue
-		}
-		first, err := e.ledger.Get(op.Key, ledger.Selector{Kind: ledger.BySeq, Seq: r.FirstSeq + uint64(i)})
-		if err != nil {
-			return err
-		}
-		envelope, ok := erasure.ParseEnvelope(first.ContentType)
-		if !ok {
-			return ledger.ErrIdempotencyMismatch
-		}
-		switch plain, err := reader.Decrypt(ctx, first.Key, &envelope, first.Value); {
-		case errors.Is(err, subject.ErrErased):
-		case err != nil:
-			return err
-		case !bytes.Equal(plain.Value, op.Value):
-			return ledger.ErrIdempotencyMismatch
-		}
-	}
-	return nil
 }

@@ -24,8 +24,9 @@ const (
 	sweepInterval = 24 * time.Hour
 )
 
-// eraser completes interrupted erasures and sweeps the key store, while this node is the leader. Each
-// task has a goroutine, so that a long sweep delays no erasure.
+// eraser completes interrupted erasures and sweeps the key store, while this node is the leader. On
+// every member, it checks that the master keys open the store. Each task has a goroutine, so that a
+// long sweep delays no erasure.
 type eraser struct {
 	opts      *Options
 	ledger    *ledger.Ledger
@@ -34,7 +35,7 @@ type eraser struct {
 	lifecycle *lifecycle
 	keys      *subject.Keys // nil without a key store
 
-	resumeFailure, sweepFailure atomic.Pointer[error] // of the last attempt, or nil
+	resumeFailure, sweepFailure, masterFailure atomic.Pointer[error] // of the last attempt, or nil
 
 	// Owned by the goroutine that sweeps.
 	sweptTerm uint64
@@ -52,6 +53,7 @@ func (e *eraser) start() {
 	})
 	e.lifecycle.goroutines.Go(func() { e.repeat(ctx, e.resume, "complete an erasure", &e.resumeFailure) })
 	e.lifecycle.goroutines.Go(func() { e.repeat(ctx, e.sweep, "sweep the key store", &e.sweepFailure) })
+	e.lifecycle.goroutines.Go(func() { e.repeat(ctx, e.checkMaster, "open the key store", &e.masterFailure) })
 }
 
 // repeat runs a task once the node is ready, and then at intervals until the node ends.
@@ -63,10 +65,7 @@ func (e *eraser) repeat(ctx context.Context, task func(context.Context) error, n
 		return
 	}
 	for pause := time.Duration(0); e.lifecycle.sleep(pause); {
-		var err error
-		if e.status.Load().Role == raft.Leader {
-			err = task(ctx)
-		}
+		err := task(ctx)
 		// Other conditions already report that the cluster is unavailable.
 		if err == nil || ctx.Err() != nil || errors.As(err, new(*nodeapi.Unavailable)) {
 			pause = interval
@@ -80,8 +79,16 @@ func (e *eraser) repeat(ctx context.Context, task func(context.Context) error, n
 	}
 }
 
+func (e *eraser) isLeader() bool { return e.status.Load().Role == raft.Leader }
+
+func (e *eraser) checkMaster(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	return e.keys.CheckMaster(ctx)
+}
+
 func (e *eraser) resume(ctx context.Context) error {
-	if len(e.ledger.Erasure().Pending) == 0 {
+	if !e.isLeader() || len(e.ledger.Erasure().Pending) == 0 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, resumeTimeout)
@@ -92,7 +99,7 @@ func (e *eraser) resume(ctx context.Context) error {
 // sweep sweeps once in each term, since a restore or a failover starts one, and then daily.
 func (e *eraser) sweep(ctx context.Context) error {
 	term := e.status.Load().Term
-	if term == e.sweptTerm && e.opts.Now().Sub(e.sweptAt) < sweepInterval {
+	if !e.isLeader() || term == e.sweptTerm && e.opts.Now().Sub(e.sweptAt) < sweepInterval {
 		return nil
 	}
 	r, err := e.keys.Sweep(ctx)
@@ -106,20 +113,20 @@ func (e *eraser) sweep(ctx context.Context) error {
 	return err
 }
 
-// warning returns the reason why this leader cannot do its tasks, if there is one.
+// warning returns the reason why this node cannot do its tasks, if there is one.
 func (e *eraser) warning() condition.Report {
-	if e.status.Load().Role != raft.Leader {
-		return condition.Report{}
-	}
 	pending, cause := len(e.ledger.Erasure().Pending), e.resumeFailure.Load()
 	if e.keys == nil {
 		cause = &nodeapi.ErrNoErasure
 	}
-	if pending > 0 && cause != nil {
+	if pending > 0 && cause != nil && e.isLeader() {
 		return condition.Report{Code: condition.ErasurePending,
 			Message: fmt.Sprintf("the keys of %d erased subjects are not destroyed yet: %v", pending, *cause)}
 	}
-	if cause := e.sweepFailure.Load(); cause != nil {
+	if cause := e.masterFailure.Load(); cause != nil {
+		return condition.Report{Code: condition.KeyStoreUnavailable, Message: fmt.Sprintf("cannot open %v", *cause)}
+	}
+	if cause := e.sweepFailure.Load(); cause != nil && e.isLeader() {
 		return condition.Report{Code: condition.KeyStoreUnavailable,
 			Message: fmt.Sprintf("the ledger's erasures cannot be compared with the key store: %v", *cause)}
 	}

@@ -55,7 +55,7 @@ func newMetrics() *metrics {
 	m.replaced = counter("scribe_members_replaced_total",
 		"Removals of dead members that this node proposed because of cluster.replace_after.")
 	m.erasureFailures = counter("scribe_erasure_failures_total",
-		"Attempts to complete an erasure or to sweep the key store that failed on this node, as leader.")
+		"Attempts to complete an erasure, or to open or sweep the key store, that failed on this node.")
 	m.regionTransfers = counter("scribe_region_transfers_total",
 		"Leadership transfers that this node started because of regions.preferred.")
 	return m

@@ -271,8 +271,6 @@ func TestRotationNeedsTheNewKeyOnEveryMember(t *testing.T) {
 	if _, err := h.node(1).Subjects().RotateMaster(t.Context()); err == nil || !strings.Contains(err.Error(), "node 3 could not open it") {
 		t.Errorf("got %v", err)
 	}
-	_, err := h.node(2).Subjects().RotateMaster(t.Context())
-	testkit.NoError(t, err)
 	wantValue(t, h.node(2), "k", nil)
 }
 

@@ -80,16 +80,26 @@ type submitter struct {
 	donePool sync.Pool // done channels of resolved proposals, which have no sender left
 }
 
+// errResolved ends submitFresh for a command that needs no proposal.
+var errResolved = errors.New("node: the write is a retry")
+
 // write implements [Node.Write].
 func (s *submitter) write(ctx context.Context, cmd *ledger.Command) (ledger.Receipt, error) {
 	s.awaitInitialLevel(ctx, cmd)
+	var retry *ledger.Result
 	receipt, err := s.submitFresh(ctx, func() (*proposal, error) {
+		if retry = s.encrypter.resolveRetry(ctx, cmd); retry != nil {
+			return nil, errResolved
+		}
 		encrypted, err := s.encrypter.encrypt(ctx, []*ledger.Command{cmd})
 		if err != nil {
 			return nil, err
 		}
 		return s.prepareWrite(ctx, encrypted[0], s.ledger.Indexes())
 	})
+	if retry != nil {
+		receipt, err = retry.Receipt, retry.Err
+	}
 	if err := s.encrypter.checkReplay(ctx, cmd, &receipt); err != nil {
 		return ledger.Receipt{}, err
 	}
@@ -130,7 +140,7 @@ func (s *submitter) awaitInitialLevel(ctx context.Context, cmds ...*ledger.Comma
 // writeAll implements [Node.WriteAll].
 func (s *submitter) writeAll(ctx context.Context, cmds []*ledger.Command) []ledger.Result {
 	s.awaitInitialLevel(ctx, cmds...)
-	out := s.submitChain(ctx, cmds)
+	out := s.submitUnresolved(ctx, cmds)
 	// The commands are adjacent in the log. If one is stale because of an index or an erasure, so are
 	// the later ones, and none of those has any effect.
 	for {
@@ -142,7 +152,7 @@ func (s *submitter) writeAll(ctx context.Context, cmds []*ledger.Command) []ledg
 			copy(out[i:], slices.Repeat([]ledger.Result{{Err: err}}, len(cmds)-i))
 			break
 		}
-		copy(out[i:], s.submitChain(ctx, cmds[i:]))
+		copy(out[i:], s.submitUnresolved(ctx, cmds[i:]))
 	}
 	for i, cmd := range cmds {
 		if err := s.encrypter.checkReplay(ctx, cmd, &out[i].Receipt); err != nil {
@@ -152,7 +162,33 @@ func (s *submitter) writeAll(ctx context.Context, cmds []*ledger.Command) []ledg
 	return out
 }
 
-// submitChain makes one attempt at writeAll.
+// submitUnresolved makes one attempt at writeAll. It proposes the commands that resolveRetry leaves.
+func (s *submitter) submitUnresolved(ctx context.Context, cmds []*ledger.Command) []ledger.Result {
+	var retries map[*ledger.Command]*ledger.Result
+	for _, cmd := range cmds {
+		if r := s.encrypter.resolveRetry(ctx, cmd); r != nil {
+			if retries == nil {
+				retries = make(map[*ledger.Command]*ledger.Result)
+			}
+			retries[cmd] = r
+		}
+	}
+	if retries == nil {
+		return s.submitChain(ctx, cmds)
+	}
+	out := s.submitChain(ctx, slices.DeleteFunc(slices.Clone(cmds), func(cmd *ledger.Command) bool { return retries[cmd] != nil }))
+	if len(out) > 0 && errors.Is(out[0].Err, command.ErrTooManyRows) {
+		return slices.Repeat(out[:1], len(cmds))
+	}
+	for i, cmd := range cmds {
+		if r := retries[cmd]; r != nil {
+			out = slices.Insert(out, i, *r)
+		}
+	}
+	return out
+}
+
+// submitChain proposes cmds as one chain, and waits for their outcomes.
 func (s *submitter) submitChain(ctx context.Context, cmds []*ledger.Command) []ledger.Result {
 	chain, rejection := s.enqueueChain(ctx, cmds)
 	if errors.Is(rejection, command.ErrTooManyRows) {

@@ -88,8 +88,14 @@ func (k *Keys) Restore(ctx context.Context, o Object) (isRestored bool, err erro
 	if _, err := r.unwrapKey(id, o.Content); err != nil {
 		return false, fmt.Errorf("%w: %w", ErrInvalidBackup, err)
 	}
-	if isWanted, err := k.isWanted(o.Name); !isWanted || err != nil {
+	status, err := k.status(id.Subject)
+	if err != nil || status.IsErased(id) {
 		return false, err
+	}
+	if status.Hold { // Sweep would leave the key next to its tombstone
+		if v, err := k.store.inventory(ctx, id.Subject); err != nil || id.Generation <= v.destroyed {
+			return false, err
+		}
 	}
 	return true, k.store.putOrRepair(ctx, o)
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
 // A Description is what the ledger and the key store know about a subject.
@@ -59,8 +60,17 @@ func (k *Keys) Erase(ctx context.Context, id erasure.SubjectID) (erasure.Status,
 }
 
 // Replay brings a subject's status up to one that another copy of the ledger has recorded. It never
-// releases a hold, and returns ErrHold if one prevents the erasure.
+// releases a hold, and returns ErrHold if one prevents the erasure. It returns ErrUnknown if neither
+// the ledger nor the store has had a subject.
 func (k *Keys) Replay(ctx context.Context, id erasure.SubjectID, other erasure.Status) (erasure.Status, error) {
+	if k.ledger.Erasure().Revision == 0 { // the ledger may be older than the store
+		if _, err := k.readKeyring(ctx); errors.Is(err, errNoKeyring) {
+			return erasure.Status{}, ErrUnknown
+		}
+		if err := k.adoptStore(ctx); err != nil {
+			return erasure.Status{}, err
+		}
+	}
 	if _, err := k.update(ctx, id, func(s erasure.Status) (erasure.Status, error) {
 		s.Erased, s.Hold = max(s.Erased, other.Erased), s.Hold || other.Hold
 		return s, nil
@@ -101,8 +111,16 @@ func (k *Keys) complete(ctx context.Context, id erasure.SubjectID) (erasure.Stat
 	if _, err := k.reloadKeyring(ctx, k.ring.Load()); err != nil {
 		return ordered, err
 	}
+	if _, canVersion := k.store.objects.(objstore.Versioning); canVersion { // it can be turned on at any time
+		if err := k.WithProbe(ctx, func(*Probe) error { return nil }); err != nil {
+			return ordered, k.store.wrapError(err)
+		}
+	}
 	if err := k.store.destroy(ctx, id, ordered.Erased); err != nil {
 		return ordered, err
+	}
+	if err := k.checkStore(ctx); err != nil { // other members may have copies of the store
+		return ordered, k.store.wrapError(err)
 	}
 	return k.update(ctx, id, func(s erasure.Status) (erasure.Status, error) {
 		s.Destroyed = max(s.Destroyed, ordered.Erased)

@@ -13,9 +13,12 @@ var (
 	// ErrCorrupt indicates that a value or a key fails authentication.
 	ErrCorrupt = errors.New("authentication failed")
 	// ErrUnknown indicates that a subject has neither a key nor a status.
-	ErrUnknown = errors.New("nothing was written for this subject; names are compared exactly, including letter case")
+	ErrUnknown = errors.New("nothing was written for this subject, or the key store has lost its key; names are compared exactly, including letter case")
 	// ErrHold indicates that a legal hold prevents an erasure.
 	ErrHold = errors.New("the subject is under a legal hold; release it with scribe subject release")
+	// ErrSameMaster indicates that a rotation has no new master key to switch to.
+	ErrSameMaster = errors.New("the key store is already wrapped by the first master key that this node has loaded; " +
+		"put a new key on the first line of erasure.master_key_file on every member, and send SIGHUP")
 )
 
 // A StoreError indicates that the key store cannot be used: it is unreachable, is not the ledger's,

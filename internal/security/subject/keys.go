@@ -3,7 +3,6 @@ package subject
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -45,7 +44,7 @@ type Options struct {
 	// IsArchive indicates that Ledger may be arbitrarily old, so that no Reader may use the cache.
 	IsArchive bool
 	// CheckStore returns an error unless new keys would be safe in the store: other members reach it,
-	// and it retains no deleted object. It is called before each object is created, so it should
+	// and it retains no deleted object. It is called for each write and each erasure, so it should
 	// remember its result. It may be nil.
 	CheckStore func(ctx context.Context) error
 	// CheckRotation returns an error if a member lacks the first master key. It may be nil.
@@ -73,6 +72,7 @@ type Keys struct {
 // A loadedKeyring is read again after cacheTTL, so that every member notices a rotation.
 type loadedKeyring struct {
 	*keyring
+	master  *MasterKeys // that opened it
 	expires time.Time
 }
 
@@ -109,6 +109,7 @@ func (k *Keys) reloadKeyring(ctx context.Context, old *loadedKeyring) (*keyring,
 	if current := k.ring.Load(); current != old {
 		return current.keyring, nil
 	}
+	master := k.master()
 	r, err := k.readKeyring(ctx)
 	if err != nil {
 		return nil, err
@@ -116,7 +117,7 @@ func (k *Keys) reloadKeyring(ctx context.Context, old *loadedKeyring) (*keyring,
 	if r.store != k.ledger.Erasure().Store {
 		return nil, k.store.wrapError(errOtherStore)
 	}
-	k.ring.Store(&loadedKeyring{r, time.Now().Add(cacheTTL)})
+	k.ring.Store(&loadedKeyring{r, master, time.Now().Add(cacheTTL)})
 	return r, nil
 }
 
@@ -222,34 +223,4 @@ func (k *Keys) readKey(ctx context.Context, id erasure.KeyID) (*Key, error) {
 		err = k.store.wrapError(err)
 	}
 	return key, err
-}
-
-// RotateMaster wraps the keyring with the first master key, and deletes the keyrings that other
-// master keys can open. Keys that are created from now on are out of reach of those, even with a
-// backup of the store. It returns the keyring's new version.
-func (k *Keys) RotateMaster(ctx context.Context) (version int, err error) {
-	if _, err := k.currentKeyring(ctx); err != nil {
-		return 0, err
-	}
-	r, err := k.reloadKeyring(ctx, k.ring.Load())
-	if err != nil {
-		return 0, err
-	}
-	if err := k.checkRotation(ctx); err != nil {
-		return 0, k.store.wrapError(err)
-	}
-	r = r.rotated()
-	if err := k.store.put(ctx, r.object(), r.wrap(k.master())); err != nil {
-		return 0, fmt.Errorf("write the new keyring: %w", err)
-	}
-	k.ring.Store(&loadedKeyring{r, time.Now().Add(cacheTTL)})
-	for object, err := range k.store.list(ctx, keyringPrefix) {
-		if err == nil && isKeyringObject(object) && object < r.object() {
-			err = k.store.delete(ctx, object)
-		}
-		if err != nil {
-			return 0, fmt.Errorf("delete the old keyring: %w", err)
-		}
-	}
-	return len(r.wrapping), nil
 }

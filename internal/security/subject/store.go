@@ -3,6 +3,7 @@ package subject
 import (
 	"context"
 	"errors"
+	"fmt"
 	"iter"
 	"slices"
 
@@ -30,7 +31,11 @@ func (s *store) wrapError(err error) error {
 func (s *store) do(ctx context.Context, call func(context.Context) error) error {
 	ctx, cancel := enforceDeadline(ctx)
 	defer cancel()
-	return s.wrapError(s.retry.Do(ctx, call))
+	err := s.retry.Do(ctx, call)
+	if errors.Is(err, objstore.ErrNoBucket) {
+		err = fmt.Errorf("%w; check erasure.dir or erasure.s3.bucket", err)
+	}
+	return s.wrapError(err)
 }
 
 // enforceDeadline returns a context that is done at the deadline of ctx. The context of a request may
@@ -152,6 +157,10 @@ func (s *store) destroy(ctx context.Context, id erasure.SubjectID, through uint3
 		return err
 	}
 	for _, key := range slices.DeleteFunc(v.keys, func(k erasure.KeyID) bool { return k.Generation > through }) {
+		// A key keeps its version after the bucket's versioning is suspended.
+		if err := s.checkUnversioned(ctx, keyObject(key)); err != nil && !errors.Is(err, objstore.ErrNotFound) {
+			return err
+		}
 		if err := s.delete(ctx, keyObject(key)); err != nil {
 			return err
 		}

@@ -32,6 +32,9 @@ func (k *Keys) ForWrite(ctx context.Context, names []string) (keys []*Key, revis
 	if err != nil {
 		return nil, 0, err
 	}
+	if err := k.checkStore(ctx); err != nil {
+		return nil, 0, k.store.wrapError(err)
+	}
 	revision = k.ledger.Erasure().Revision // before the statuses, which may then only be newer
 	keys = make([]*Key, len(names))
 	var missing []int
@@ -58,6 +61,21 @@ func (k *Keys) ForWrite(ctx context.Context, names []string) (keys []*Key, revis
 		})
 	}
 	return keys, revision, group.Wait()
+}
+
+// Placeholders returns a key for each named subject that has only the subject's ID. It serves to
+// compute the request hash of a write. Nothing that it encrypts may be stored.
+func (k *Keys) Placeholders(ctx context.Context, names []string) ([]*Key, error) {
+	r, err := k.keyring(ctx)
+	if err != nil {
+		return nil, err
+	}
+	keys := make([]*Key, len(names))
+	for i, name := range names {
+		id, _ := r.identify(name)
+		keys[i] = &Key{ID: erasure.KeyID{Subject: id, Generation: 1}}
+	}
+	return keys, nil
 }
 
 // cachedForWrite returns the cached key for a subject's writes, or nil if there is none or it is erased.
@@ -96,9 +114,6 @@ func (k *Keys) awaitForWrite(ctx context.Context, r *keyring, name string) (*Key
 
 // choose clears a subject's live key for writes. It returns nil if an erasure has overtaken it.
 func (k *Keys) choose(ctx context.Context, r *keyring, name string) (*Key, error) {
-	if err := k.checkStore(ctx); err != nil {
-		return nil, k.store.wrapError(err)
-	}
 	key, err := k.readOrCreate(ctx, r, name)
 	if _, isGone := errors.AsType[*MissingKeyError](err); isGone {
 		return nil, nil

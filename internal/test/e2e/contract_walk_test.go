@@ -7,7 +7,6 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -26,12 +25,9 @@ const (
 func TestContract(t *testing.T) {
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprint(nodes), func(t *testing.T) {
-			master := filepath.Join(t.TempDir(), "master.key")
-			if err := os.WriteFile(master, []byte(strings.Repeat("A", 43)), 0o600); err != nil {
-				t.Fatal(err)
-			}
+			master := newMasterKeyFile(t)
 			members := formCluster(t, clusterOptions{nodes: nodes, env: append(smallFiles(), "SCRIBE_TIER_DIR="+t.TempDir(),
-				"SCRIBE_ERASURE_MASTER_KEY_FILE="+master, "SCRIBE_ERASURE_DIR="+t.TempDir())})
+				master.env(), "SCRIBE_ERASURE_DIR="+t.TempDir())})
 			at := members.leader()
 			if nodes > 1 {
 				at = members.except(at)[0]
@@ -43,7 +39,12 @@ func TestContract(t *testing.T) {
 			c.walkProofs()
 			c.walkLists()
 			c.walkQueries()
-			c.walkKeyStore(c.walkSubjects())
+			erasedID := c.walkSubjects()
+			c.send(409, "POST /v1/admin/keystore/rotate")
+			for _, p := range members.nodes {
+				master.addKey(p.process)
+			}
+			c.walkKeyStore(erasedID)
 			c.walkOperations(at.id)
 			c.walkRotation(members.nodes)
 			c.walkFailback()

@@ -126,6 +126,7 @@ func TestSamplePages(t *testing.T) {
 		"docs/operations/troubleshooting.md": "scribe tier copy ./scribe-data/cold s3://my-ledger/prod",
 		"docs/operations/tiering.md":         "mkdir -p /mnt/archive/scribe; scribe tier copy ./scribe-data/cold dir:/mnt/archive/scribe",
 		"docs/operations/security.md":        "scribe certs ca",
+		"docs/operations/erasure.md":         "scribe put a 1 --subject ann; scribe put b 2 --subject ben; scribe erase ann --yes",
 		"docs/guides/witnesses.md":           "scribe checkpoint --key > ledger.key; umask 077; echo 'quorum none' > witnesses.policy",
 	}
 	for page, blocks := range shellBlocks(t) {

@@ -101,6 +101,9 @@ func (s *sample) prepare(command string) {
 		s.mustRun("scribe seal; scribe tier; mkdir -p /mnt/archive")
 	case "region failover":
 		s.loseRegion()
+	case "subject rotate-master":
+		s.mustRun("scribe put k v --subject ann")
+		masterKeyFileOf(s.process).addKey(s.process)
 	case "transfer", "demote":
 		s.addMember(2, false)
 	case "leave":

@@ -43,11 +43,7 @@ func erasureFor(t testing.TB, commands any) []string {
 	if !strings.Contains(strings.ToLower(fmt.Sprint(commands)), "subject") {
 		return nil
 	}
-	master := filepath.Join(t.TempDir(), "master.key")
-	if err := os.WriteFile(master, []byte(strings.Repeat("A", 43)), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return []string{"SCRIBE_ERASURE_MASTER_KEY_FILE=" + master}
+	return []string{newMasterKeyFile(t).env()}
 }
 
 // rewrite replaces the addresses, buckets and system paths in an example with the test's own. Any

@@ -89,6 +89,8 @@ func TestKeyStoreRoutes(t *testing.T) {
 	c.want(200, "POST /v1/admin/keystore/restore ["+strings.Join(lines[:3], ",")+"]").has(`{"restored":2,"skipped":1}`)
 	c.wantList("GET /v1/range?end=c", "a=one@ann b!")
 	c.want(200, "POST /v1/admin/keystore/sweep").has(`{"live":1,"destroyed":0,"recorded":0,"held":0}`)
+	c.want(409, "POST /v1/admin/keystore/rotate").has("send SIGHUP")
+	c.loadMasterKeys(t, "E", "A")
 	c.want(200, "POST /v1/admin/keystore/rotate").has(`{"version":2}`)
 	for _, body := range []string{"[]", "{}", `[{"name":"../x"}]`, "[" + strings.Repeat("{},", 1000) + "{}]"} {
 		c.want(400, "POST /v1/admin/keystore/restore "+body)

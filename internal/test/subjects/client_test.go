@@ -250,6 +250,7 @@ func TestClientManagesSubjectsAndKeys(t *testing.T) {
 	if r, err := c.RestoreKeyStore(ctx, strings.NewReader(strings.ReplaceAll(whole, "\n", "\r\n"))); r.Live != 1 || r.Restored+r.Skipped != 3 || err != nil {
 		t.Errorf("restored %+v, %v", r, err)
 	}
+	n.loadMasterKeys(t, "E", "A")
 	if version, err := c.RotateMasterKey(ctx); version != 2 || err != nil {
 		t.Errorf("version %d, %v", version, err)
 	}

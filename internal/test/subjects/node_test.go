@@ -29,6 +29,7 @@ type server struct {
 	store *objstore.Mem // the key store
 	log   testkit.Output
 
+	master      atomic.Pointer[subject.MasterKeys]
 	isStoreDown atomic.Bool
 }
 
@@ -62,15 +63,25 @@ func startNode(t *testing.T, changes ...func(*node.Options, *httpapi.Options)) *
 }
 
 func (s *server) newKeyStore(t *testing.T) *subject.Store {
-	master, err := subject.ParseMasterKeys([]byte(strings.Repeat("A", 43)))
-	testkit.NoError(t, err)
+	s.loadMasterKeys(t, "A")
 	s.store = objstore.NewMem(objstore.MemOptions{Faults: func(objstore.Request) (f objstore.Fault) {
 		if s.isStoreDown.Load() {
 			f.Kind = objstore.Refused
 		}
 		return f
 	}})
-	return &subject.Store{Objects: s.store, Master: func() *subject.MasterKeys { return master }}
+	return &subject.Store{Objects: s.store, Master: s.master.Load}
+}
+
+// loadMasterKeys gives the node one master key for each letter.
+func (s *server) loadMasterKeys(t *testing.T, letters ...string) {
+	var file string
+	for _, letter := range letters {
+		file += strings.Repeat(letter, 43) + "\n"
+	}
+	master, err := subject.ParseMasterKeys([]byte(file))
+	testkit.NoError(t, err)
+	s.master.Store(master)
 }
 
 // serve serves api as a node does, so that a connection starts on the fast path.

@@ -1,0 +1,69 @@
+package subject
+
+import (
+	"context"
+	"fmt"
+	"time"
+)
+
+// RotateMaster wraps the keyring with the first master key, and deletes the keyrings that other
+// master keys can open. Keys that are created from now on are out of reach of those, even with a
+// backup of the store. It returns the keyring's new version.
+//
+// If the first master key already wraps the keyring, RotateMaster completes an interrupted rotation
+// or returns ErrSameMaster. A success would lead the operator to discard the key that is in use.
+func (k *Keys) RotateMaster(ctx context.Context) (version int, err error) {
+	if _, err := k.currentKeyring(ctx); err != nil {
+		return 0, err
+	}
+	master := k.master()
+	object, content, err := k.store.newestKeyring(ctx)
+	if err != nil {
+		return 0, err
+	}
+	r, err := k.reloadKeyring(ctx, k.ring.Load())
+	if err != nil {
+		return 0, err
+	}
+	if _, err := unwrapKeyring(&MasterKeys{master.keys[:1]}, object, content); err != nil {
+		if err := k.checkRotation(ctx); err != nil {
+			return 0, k.store.wrapError(err)
+		}
+		r = r.rotated()
+		if err := k.store.put(ctx, r.object(), r.wrap(master)); err != nil {
+			return 0, fmt.Errorf("write the new keyring: %w", err)
+		}
+		k.ring.Store(&loadedKeyring{r, master, time.Now().Add(cacheTTL)})
+	}
+	switch deleted, err := k.store.deleteKeyringsBefore(ctx, r.object()); {
+	case err != nil:
+		return 0, fmt.Errorf("delete the old keyring: %w", err)
+	case deleted == 0 && r.object() == object:
+		return 0, ErrSameMaster
+	}
+	return len(r.wrapping), nil
+}
+
+func (s *store) deleteKeyringsBefore(ctx context.Context, newest string) (deleted int, _ error) {
+	for object, err := range s.list(ctx, keyringPrefix) {
+		if err == nil && isKeyringObject(object) && object < newest {
+			err = s.delete(ctx, object)
+			deleted++
+		}
+		if err != nil {
+			return 0, err
+		}
+	}
+	return deleted, nil
+}
+
+// CheckMaster returns an error unless the current master keys open the ledger's key store. It reads
+// the store only if they were reloaded, or the keyring is due to be read again.
+func (k *Keys) CheckMaster(ctx context.Context) error {
+	old := k.ring.Load()
+	if k.ledger.Erasure().Revision == 0 || old != nil && old.master == k.master() && time.Now().Before(old.expires) {
+		return nil
+	}
+	_, err := k.reloadKeyring(ctx, old)
+	return err
+}
