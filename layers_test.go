@@ -18,6 +18,7 @@ const module = "github.com/scribe-ledger/scribe/"
 // package to the names of the packages that it may import, all of which must be in lower layers.
 var layers = []map[string]string{
 	{
+		"internal/admin/bulk/spool": "",
 		"internal/base/backoff":     "",
 		"internal/base/hashindex":   "",
 		"internal/base/humanize":    "",
@@ -36,6 +37,7 @@ var layers = []map[string]string{
 		"vfs":                       "",
 	},
 	{
+		"internal/admin/bulk/xlsx":   "spool",
 		"internal/base/condition":    "vfs",
 		"internal/base/position":     "merkle",
 		"internal/cluster/bootstrap": "raft vfs",
@@ -110,7 +112,7 @@ var layers = []map[string]string{
 			segfile sign sstable system tlog trust vfs`,
 		"internal/admin/backup": `archive identity ledger manifest merkle node objstore
 			segfile tier tlog vfs`,
-		"internal/admin/bulk":     "access client erasure system tlog",
+		"internal/admin/bulk":     "access client erasure humanize spool system tlog xlsx",
 		"internal/admin/failback": "client identity merkle raft recovery",
 		"internal/admin/fsck": `access archive bootstrap command discovery erasure identity index ledger
 			manifest merkle objstore raft signer sstable tlog vfs wal`,
@@ -135,7 +137,7 @@ var layers = []map[string]string{
 		"cmd/scribe": `access archive audit backup bootstrap bulk certs client
 			config diag doctor erasure evidence failback fsck httpapi httpserver humanize identity index inspect merkle objopen
 			objstore plaintext position readonly reconcile recovery reload segfile sign sstable tlog trust vfs
-			wiring witness`,
+			wiring witness xlsx`,
 		"cmd/scribe-cluster": "certs client config signer",
 		"cmd/scribe-demo":    "client",
 		"cmd/scribe-node": `access archive bootstrap certs client clock
@@ -246,6 +248,16 @@ func TestOnlyS3StoreImportsAWSSDK(t *testing.T) {
 			if strings.HasPrefix(imp, "github.com/aws/") && f.pkg != "tier/objstore/s3store" {
 				t.Errorf("%s imports %s, which only tier/objstore/s3store may import", f.name, imp)
 			}
+		}
+	}
+}
+
+// TestOnlyXLSXImportsExcelize checks that the library stays behind one package, which the layer
+// table keeps out of the server, the client and the embedded ledger.
+func TestOnlyXLSXImportsExcelize(t *testing.T) {
+	for _, f := range sourceFiles(t) {
+		if f.pkg != "internal/admin/bulk/xlsx" {
+			f.forbidImports(t, "only package xlsx may import it", "github.com/xuri/excelize/v2")
 		}
 	}
 }

@@ -33,11 +33,14 @@ func newExportCommand(run *runner, env *environment, out *printer) *cobra.Comman
 	ec := &exportCmd{env: env, out: out}
 	cmd := &cobra.Command{
 		Use:   "export [PREFIX]",
-		Short: "Export live keys as NDJSON, JSON, CSV, TSV or a directory",
+		Short: "Export live keys as NDJSON, JSON, CSV, TSV, Excel or a directory",
 		Long: `Export writes the newest live versions of the keys that start with PREFIX, from
 a consistent snapshot and in the order in which they were written. NDJSON and
 JSON contain keys and values. If all values are JSON objects, a table has one
 column per field.
+
+The name given to --output selects the format: .csv, .tsv, .ndjson or .json,
+optionally followed by .gz or .zst, or .xlsx. All cells of a workbook are text.
 
 Cells that a spreadsheet would run as formulas are prefixed with '. With --exact
 they are not, and export is the inverse of import.
@@ -92,8 +95,10 @@ func (o *exportFlags) resolveFormat(json bool) error {
 	if o.output == "/dev/stdout" { // do not replace the file that stdout is redirected to
 		o.output = "-"
 	}
+	if err := o.applyFileName(); err != nil {
+		return err
+	}
 	file := &o.File
-	file.Format = cmp.Or(file.Format, bulk.FormatOf(o.output))
 	switch {
 	case o.dir != "" && (o.output != "-" || file.Format != "" || o.rows || o.entries || file.CRLF || file.BOM):
 		return &usageError{"--dir writes values unchanged and cannot be combined with file format flags"}
@@ -101,6 +106,8 @@ func (o *exportFlags) resolveFormat(json bool) error {
 		return &usageError{"--entries cannot be combined with --rows or --key-column"}
 	case !file.Format.IsTable() && (file.Separator != 0 || file.KeyColumn != ""):
 		return &usageError{"--separator and --key-column require --csv or --tsv"}
+	case file.Format == bulk.XLSX && (file.Separator != 0 || file.CRLF || file.BOM):
+		return &usageError{"--separator, --crlf and --bom do not apply to a workbook"}
 	case file.Format.IsTable() && json && o.output == "-":
 		return &usageError{"--json cannot be combined with a table on standard output"}
 	case o.rows:
@@ -122,6 +129,9 @@ func (ec *exportCmd) writeExport(ctx context.Context, c *client.Client) (err err
 		n, err = bulk.ExportFile(ctx, c, ec.flags.output, ec.flags.ExportOptions)
 	default:
 		if ec.env.isTerminal(ec.out.stdout) {
+			if ec.flags.File.Format == bulk.XLSX {
+				return &usageError{"a workbook cannot be shown in a terminal; use --output FILE.xlsx"}
+			}
 			ec.flags.Progress = nil // a progress bar would be mixed with the records
 		}
 		_, err = bulk.Export(ctx, c, ec.out.stdout, ec.flags.ExportOptions)

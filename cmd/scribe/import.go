@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"unicode"
@@ -29,11 +30,14 @@ func newImportCommand(run *runner, env *environment, out *printer) *cobra.Comman
 	ic := &importCmd{env: env, out: out}
 	cmd := &cobra.Command{
 		Use:   "import FILE...",
-		Short: "Import CSV, TSV, NDJSON, JSON or directories",
+		Short: "Import CSV, TSV, Excel, NDJSON, JSON or directories",
 		Long: `Import reads files, directories, or - for standard input. With --key, each row
 becomes a JSON value. Without it, a file must contain keys and values, as
 printed by export and range --json. Each file in a directory becomes a value,
 with its path as the key.
+
+The cells of an .xlsx workbook are imported as they are displayed. Text may be
+compressed with gzip or Zstandard.
 
 All input is validated before the first write, and only data that the ledger
 does not already have is written. After an interruption, the same command
@@ -80,6 +84,7 @@ that scribe erase can make it unreadable. A row without a subject is an error.`,
 	f.BoolVar(&ic.opts.File.Pad, "pad", false, "pad short rows with empty cells")
 	f.BoolVar(&ic.opts.File.NoQuotes, "no-quotes", false, "treat quotes in a table as ordinary characters")
 	addAmbiguityFlags(cmd, &ic.opts.File)
+	addContainerFlags(cmd, &ic.opts.File)
 	return run.withClient(cmd, ic.run)
 }
 
@@ -152,12 +157,12 @@ func addFormatFlags(cmd *cobra.Command, format *bulk.Format, separator *byte) {
 	set := func(name string) error {
 		named := bulk.FormatNamed(name)
 		if named == "" || *format != "" && *format != named {
-			return errors.New("the format must be exactly one of csv, tsv, ndjson and json")
+			return errors.New("the format must be exactly one of csv, tsv, ndjson and json, or xlsx")
 		}
 		*format = named
 		return nil
 	}
-	cmd.Flags().Func("format", "file `FORMAT`: csv, tsv, ndjson, or json for an array (default from the file name)", set)
+	cmd.Flags().Func("format", "file `FORMAT`: csv, tsv, xlsx, ndjson, or json for an array (default from the file name)", set)
 	for _, name := range []string{"csv", "tsv"} {
 		cmd.Flags().BoolFunc(name, "shorthand for --format "+name, func(text string) error {
 			if on, err := strconv.ParseBool(text); !on {
@@ -191,16 +196,19 @@ func (pr *printer) observeBulk(o *bulk.Observer) (end func()) {
 		end()
 		fmt.Fprintf(pr.stderr, "scribe: %s\n", humanize.Line(text))
 	}
-	o.Progress = func(stage string, done, total int64) {
+	show := func(stage string, done, total int64, options ...progressbar.Option) {
 		if stage != current {
 			end()
 			current = stage
-			move, finish = pr.startProgressWith(stage, progressbar.OptionShowCount(),
-				progressbar.OptionSetSpinnerChangeInterval(0))
+			move, finish = pr.startProgressWith(humanize.Line(stage), options...)
 		}
 		if move != nil {
 			move(done, total)
 		}
 	}
+	o.Progress = func(stage string, done, total int64) {
+		show(stage, done, total, progressbar.OptionShowCount(), progressbar.OptionSetSpinnerChangeInterval(0))
+	}
+	o.FileProgress = func(name string, done, total int64) { show("reading "+filepath.Base(name), done, total) }
 	return end
 }

@@ -23,14 +23,17 @@
 //
 // # File formats
 //
-// [ReadRecords] and [Writer] handle CSV, TSV, NDJSON and JSON arrays. A file holds either rows,
-// which are values whose keys come from a [Template], or entries, which have explicit key and value
-// fields. A table row becomes a JSON object of strings, in column order.
+// [ReadRecords] and [Writer] handle CSV, TSV, NDJSON and JSON arrays, and workbooks through
+// package xlsx. Text may be compressed with gzip or Zstandard. A file holds either rows, which are
+// values whose keys come from a [Template], or entries, which have explicit key and value fields. A
+// table row becomes a JSON object of strings, in column order.
 //
 // Invariants:
-//   - Cell text is preserved exactly. Numbers, dates and spaces are not interpreted.
+//   - Cell text is preserved exactly. Numbers, dates and spaces are not interpreted. A workbook's
+//     cells have the text that they display.
 //   - Ambiguous input is an error that names the line and the scribe import flag that resolves it.
 //     Anything skipped, other than empty rows and unnamed empty columns, is reported to
 //     ReadOptions.Note.
 //   - Memory use is a small multiple of the largest record, which is at most MaxRecordBytes.
+//     A compressed file or a workbook that expands beyond a limit is rejected.
 package bulk

@@ -52,13 +52,12 @@ func (r *reader) detectEncoding(in io.Reader) error {
 	if err != nil {
 		return err
 	}
+	if err := checkIsText(head); err != nil {
+		return err
+	}
 	begins := func(mark string) bool { return bytes.HasPrefix(head, []byte(mark)) }
 	e := unicode.UTF8
 	switch {
-	case begins("PK\x03\x04"), begins("\xd0\xcf\x11\xe0"):
-		return errors.New("the file is a workbook or an archive, not text; save it as CSV, or unpack it")
-	case begins("\x1f\x8b"), begins("\x28\xb5\x2f\xfd"):
-		return errors.New("the file is compressed; unpack it, or pipe it into scribe import -")
 	case begins(byteOrderMark):
 		_, _ = r.in.Discard(len(head) - len(bytes.TrimLeft(head, byteOrderMark))) // it is buffered
 		if r.MixedEncodings && r.Encoding != "" {

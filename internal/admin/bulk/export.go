@@ -16,9 +16,10 @@ import (
 // ExportOptions configures an export.
 type ExportOptions struct {
 	Observer
-	Range client.RangeOptions
-	File  WriteOptions
-	ByKey bool // sort by key instead of by write order
+	Range       client.RangeOptions
+	File        WriteOptions
+	Compression Compression
+	ByKey       bool // sort by key instead of by write order
 }
 
 // listLive calls each for every live version, in key order. It skips the ledger's access key
@@ -55,7 +56,15 @@ func (o *ExportOptions) listLive(ctx context.Context, c *client.Client, each fun
 
 // Export writes the live versions in a range at a single point in time and returns their number. It
 // reads all of them before writing any.
-func Export(ctx context.Context, c *client.Client, out io.Writer, o ExportOptions) (int64, error) {
+func Export(ctx context.Context, c *client.Client, out io.Writer, o ExportOptions) (n int64, err error) {
+	err = o.Compression.compress(out, func(out io.Writer) (err error) {
+		n, err = o.writeRecords(ctx, c, out)
+		return err
+	})
+	return n, err
+}
+
+func (o *ExportOptions) writeRecords(ctx context.Context, c *client.Client, out io.Writer) (int64, error) {
 	all := sorter{compare: byOrder}
 	if o.ByKey {
 		all.compare = byKey
@@ -63,6 +72,7 @@ func Export(ctx context.Context, c *client.Client, out io.Writer, o ExportOption
 	defer all.close()
 	o.File.Note = o.Note
 	w := NewWriter(out, o.File)
+	defer w.Discard()
 	err := o.listLive(ctx, c, func(it *item) error {
 		if err := w.Survey(it.Record); err != nil {
 			return err

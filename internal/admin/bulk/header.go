@@ -69,7 +69,7 @@ func (r *reader) findHeader(rows rowSource) (h header, err error) {
 // skipTitles returns the row at HeaderLine, or else the first row with the wanted columns, and the
 // first rows above it.
 func (r *reader) skipTitles(rows rowSource, wanted []string) (found row, titles []row, err error) {
-	for size := 0; len(titles) < sampleRows || r.HeaderLine > 0; {
+	for size := 0; len(titles) < sampleRows && size < 2*headBytes || r.HeaderLine > 0; {
 		next, err := rows.next()
 		if errors.Is(err, io.EOF) {
 			break

@@ -20,10 +20,13 @@ const (
 	Last  Duplicates = "last"
 )
 
-// Observer receives notes and progress from an import or export. Both functions may be nil.
+// Observer receives notes and progress from an import or export. Its functions may be nil.
 type Observer struct {
 	Note     func(string)                          // reports assumptions and skipped or rejected records
 	Progress func(stage string, done, total int64) // in records; total is -1 if unknown
+
+	// FileProgress replaces Progress while a file of known size is read. Its unit is unspecified.
+	FileProgress func(name string, done, total int64)
 }
 
 func (o Observer) notef(format string, args ...any) {

@@ -18,11 +18,21 @@ import (
 func (m *importer) readInput(ctx context.Context) error {
 	step := m.beginStage("reading", -1)
 	for i, name := range m.names {
-		err := m.readSource(ctx, name, func(rec Record) error {
+		o, isMeasured := m.File, false
+		o.Note = func(text string) { m.notef("%s: %s", sourceName(name), text) }
+		o.progress = func(done, total int64) error {
+			if isMeasured = true; m.FileProgress != nil && total > 0 {
+				m.FileProgress(sourceName(name), done, total)
+			}
+			return ctx.Err()
+		}
+		err := m.readSource(ctx, name, o, func(rec Record) error {
 			if err := ctx.Err(); err != nil {
 				return err
 			}
-			step(len(rec.Value))
+			if !isMeasured {
+				step(len(rec.Value))
+			}
 			return m.addRecord(rec, i)
 		})
 		if err != nil {
@@ -33,9 +43,7 @@ func (m *importer) readInput(ctx context.Context) error {
 	return nil
 }
 
-func (m *importer) readSource(ctx context.Context, name string, each func(Record) error) error {
-	o := m.File
-	o.Note = func(text string) { m.notef("%s: %s", sourceName(name), text) }
+func (m *importer) readSource(ctx context.Context, name string, o ReadOptions, each func(Record) error) error {
 	if name == "-" {
 		in := cancelableReader(ctx, m.Stdin)
 		defer in.Close()
@@ -49,8 +57,8 @@ func (m *importer) readSource(ctx context.Context, name string, each func(Record
 	switch info, err := f.Stat(); {
 	case err != nil:
 		return err
-	case info.Mode().IsRegular():
-		return ReadRecords(f, name, o, each)
+	case info.Mode().IsRegular() && info.Size() > 0: // some file systems report 0 for generated files
+		return ReadRecords(io.NewSectionReader(f, 0, info.Size()), name, o, each)
 	case !info.IsDir():
 		in := cancelableReader(ctx, f)
 		defer in.Close()

@@ -27,12 +27,13 @@ const (
 	TSV    Format = "tsv"
 	NDJSON Format = "ndjson"
 	JSON   Format = "json" // one array
+	XLSX   Format = "xlsx"
 )
 
 // FormatNamed returns the format with a name such as "csv", or "" if there is none.
 func FormatNamed(name string) Format {
 	switch f := Format(strings.ToLower(name)); f {
-	case CSV, TSV, NDJSON, JSON:
+	case CSV, TSV, NDJSON, JSON, XLSX:
 		return f
 	case "jsonl":
 		return NDJSON
@@ -40,11 +41,15 @@ func FormatNamed(name string) Format {
 	return ""
 }
 
-// FormatOf returns the format that a file's extension indicates, or "".
-func FormatOf(file string) Format { return FormatNamed(strings.TrimPrefix(filepath.Ext(file), ".")) }
+// FormatOf returns the format that a file's extension indicates, or "". It ignores the extension of
+// a compression.
+func FormatOf(file string) Format {
+	file, _ = CutCompression(file)
+	return FormatNamed(strings.TrimPrefix(filepath.Ext(file), "."))
+}
 
 // IsTable reports whether the format has columns.
-func (f Format) IsTable() bool { return f == CSV || f == TSV }
+func (f Format) IsTable() bool { return f == CSV || f == TSV || f == XLSX }
 
 // Record is the desired state of one key.
 type Record struct {
@@ -71,6 +76,12 @@ type ReadOptions struct {
 	AllFiles bool   // include the files of version control systems and file managers
 	Secrets  Choice // files that usually hold credentials
 
+	Workbook         WorkbookOptions
+	MaxExpandedBytes int64 // of a compressed file or a workbook; 0 derives it from the file's size
+
+	// progress receives how much of a file of known size has been read. An error stops the reading.
+	progress func(done, total int64) error
+
 	// The remaining fields apply to tables.
 	Separator  byte     // 0 detects it from the header
 	HeaderLine int      // 0 selects the first row with the columns of Key
@@ -89,13 +100,14 @@ type ReadOptions struct {
 // reader converts the contents of one file to records.
 type reader struct {
 	ReadOptions
-	in       *bufio.Reader // UTF-8, unless the encoding was misidentified
-	stem     string        // file name without directory and extension
-	rows     int
-	isTable  bool
-	detected byte // the separator of a CSV or TSV file
-	noted    map[string]bool
-	each     func(Record) error
+	in        *bufio.Reader // UTF-8, unless the encoding was misidentified
+	stem      string        // file name without directory and extension
+	extension string        // in lower case, without that of a compression
+	rows      int
+	isTable   bool
+	detected  byte // the separator of a CSV or TSV file
+	noted     map[string]bool
+	each      func(Record) error
 }
 
 // ReadRecords calls each for every record of a file, in order. A record's value is valid only
@@ -103,7 +115,20 @@ type reader struct {
 // act on any record until ReadRecords returns nil.
 func ReadRecords(in io.Reader, name string, o ReadOptions, each func(Record) error) error {
 	r := &reader{ReadOptions: o, each: each, noted: make(map[string]bool)}
-	r.stem = strings.TrimSuffix(filepath.Base(name), filepath.Ext(name))
+	if r.progress == nil {
+		r.progress = func(_, _ int64) error { return nil }
+	}
+	plain, _ := CutCompression(filepath.Base(name))
+	r.stem, r.extension = strings.TrimSuffix(plain, filepath.Ext(plain)), strings.ToLower(filepath.Ext(plain))
+	err := r.readFile(in, name)
+	if err == nil && r.rows == 0 {
+		r.notef("the file has no records")
+	}
+	return err
+}
+
+// readText reads a file in a text format.
+func (r *reader) readText(in io.Reader) error {
 	if err := r.detectEncoding(in); err != nil {
 		return err
 	}
@@ -111,10 +136,14 @@ func ReadRecords(in io.Reader, name string, o ReadOptions, each func(Record) err
 	if err != nil {
 		return err
 	}
-	if r.Format == "" {
-		r.Format = FormatOf(name)
+	if named := FormatOf(r.extension); r.Format == "" && named != XLSX { // text may be misnamed
+		r.Format = named
 	}
 	switch text := bytes.TrimSpace(head); {
+	case r.Format == XLSX:
+		return errors.New("the file is not a workbook; omit --format xlsx")
+	case strings.HasPrefix(r.extension, ".xls") && bytes.HasPrefix(text, []byte("<")):
+		return errors.New("the file is HTML or XML with the name of a workbook; open it in a spreadsheet and save it as .xlsx or CSV")
 	case len(text) == 0 && len(head) < headBytes:
 	case bytes.HasPrefix(text, []byte("```")):
 		return errors.New("the file begins with a Markdown code fence; remove the lines with ```")
@@ -124,9 +153,6 @@ func ReadRecords(in io.Reader, name string, o ReadOptions, each func(Record) err
 		return errors.New("the file is read as JSON, but --header-line, --last-line, --skip-lines and --columns apply only to tables")
 	default:
 		err = r.readJSON()
-	}
-	if err == nil && r.rows == 0 {
-		r.notef("the file has no records")
 	}
 	return err
 }

@@ -133,7 +133,7 @@ func TestReadRejectsInvalidFiles(t *testing.T) {
 		{text: "id\n\x81\n", o: ReadOptions{Encoding: "shift_jis"}, wantMessage: "corrupt or not valid shift_jis"},
 		{text: "i\x00d\x00", wantMessage: "utf-16le"},
 		{text: "PK\x03\x04", wantMessage: "workbook"},
-		{text: "\x1f\x8b", wantMessage: "compressed"},
+		{text: "\x1f\x8b", wantMessage: "truncated"},
 		{text: "id,a,a\n1,2,3", wantMessage: `columns 2 and 3 are both named "a"`},
 		{text: "Id,ID\n1,2", wantMessage: "2 fields have that name"},
 		{text: "1,Zoë\n", wantMessage: "--columns"},

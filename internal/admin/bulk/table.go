@@ -115,6 +115,8 @@ func (t *table) widthError(r row, width int) error {
 	advice := "put cells that hold the separator in quotes, or give --header-line if the header is another line"
 	if width < len(t.names) {
 		advice = "--pad fills short rows with empty cells, and --last-line skips a footer"
+	} else if r.sparse {
+		advice = "name every column in the header, or give --header-line if the header is another line"
 	}
 	return fmt.Errorf("line %d: the table has %d columns, but this row has %d: %s; %s; --skip-lines %s skips the row",
 		r.line, len(t.names), width, t.quoteRow(r), advice, r.lines())

@@ -12,6 +12,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/tidwall/gjson"
+
+	"github.com/scribe-ledger/scribe/internal/admin/bulk/xlsx"
 )
 
 const subjectsOmitted = "the export omits the subjects of values, so an import would not encrypt them without --subject"
@@ -42,11 +44,13 @@ type WriteOptions struct {
 // Writer writes a file in two passes, because the header depends on all rows. Call Survey for each
 // record, then Write for each, then Close.
 type Writer struct {
-	o       WriteOptions
-	out     *bufio.Writer // keeps its first error
-	newline string
-	written int
-	text    []byte
+	o        WriteOptions
+	out      *bufio.Writer // keeps its first error
+	newline  string
+	written  int
+	text     []byte
+	book     xlsx.Writer // for XLSX; written to out by Close
+	surveyed int
 
 	columns     columns
 	entryFields map[string]bool // fields used by at least one entry
@@ -63,6 +67,7 @@ func NewWriter(out io.Writer, o WriteOptions) *Writer {
 		w.o.Separator = cmp.Or(o.Separator, '\t')
 	}
 	w.o.Separator = cmp.Or(w.o.Separator, ',')
+	w.o.Exact = o.Exact || o.Format == XLSX // a text cell is never evaluated
 	if o.Note == nil {
 		w.o.Note = func(string) {}
 	}
@@ -77,6 +82,9 @@ func NewWriter(out io.Writer, o WriteOptions) *Writer {
 
 // Survey registers a record to be written, and rejects one that the file cannot represent.
 func (w *Writer) Survey(rec Record) (err error) {
+	if w.surveyed++; w.o.Format == XLSX && w.surveyed == xlsx.MaxRows {
+		return fmt.Errorf("a sheet holds at most %d rows below its header; export fewer keys, or to .csv.gz", xlsx.MaxRows-1)
+	}
 	w.entryFields[fieldFor("key", []byte(rec.Key))] = true
 	w.entryFields[fieldFor("value", rec.Value)] = true
 	if rec.ContentType != "" {
@@ -123,6 +131,9 @@ func (w *Writer) Write(rec Record) error {
 		if w.o.KeyColumn != "" {
 			cells[0] = rec.Key
 		}
+		if w.o.Format == XLSX {
+			return w.writeSheetRow(rec.Key, cells)
+		}
 		return w.writeRow(cells)
 	}
 	if bytes.ContainsAny(object, "\r\n") {
@@ -158,11 +169,22 @@ func (w *Writer) writePreamble() {
 			}
 		}
 	}
-	_ = w.writeRow(w.columns.names) // the next write returns the error
+	if w.o.Format != XLSX {
+		_ = w.writeRow(w.columns.names) // the next write returns the error
+	}
 }
+
+// Discard removes any temporary file of an unfinished Writer. It may also be called after Close.
+func (w *Writer) Discard() { w.book.Close() }
 
 // Close finishes and flushes the file.
 func (w *Writer) Close() error {
+	defer w.Discard()
+	if w.o.Format == XLSX {
+		if err := w.book.Save(w.out); err != nil {
+			return err
+		}
+	}
 	if w.o.Format == JSON && w.written == 0 {
 		w.out.WriteString("[]" + w.newline)
 	} else if w.o.Format == JSON {

@@ -1,0 +1,68 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/scribe-ledger/scribe/internal/admin/bulk"
+	"github.com/scribe-ledger/scribe/internal/admin/bulk/xlsx"
+	"github.com/scribe-ledger/scribe/internal/server/config"
+)
+
+// unwritableExtensions lists extensions that promise a format which export does not write. Other
+// unknown extensions, such as .txt or .bak, promise nothing.
+const unwritableExtensions = `.xls .xlsb .xlsm .xlt .xltx .ods .fods .numbers .parquet .avro .orc .arrow .feather
+	.sqlite .sqlite3 .sql .xml .html .htm .toml .pdf .doc .docx
+	.zip .7z .rar .tar .tgz .tzst .tbz2 .txz .gz .gzip .zst .zstd .bz2 .xz .lz .lz4 .lzma .br .sz .snappy .gpg .age`
+
+// addContainerFlags adds the import flags for workbooks and compressed files.
+func addContainerFlags(cmd *cobra.Command, o *bulk.ReadOptions) {
+	f := cmd.Flags()
+	f.StringVar(&o.Workbook.Sheet, "sheet", "", "`NAME` or number of a workbook's sheet (default the only one with data)")
+	f.Func("numbers", "`FORM` of a workbook's numbers: displayed, or stored for all digits (default displayed, unless that misleads)",
+		func(text string) error {
+			if o.Workbook.Numbers = xlsx.Numbers(text); o.Workbook.Numbers != xlsx.Displayed && o.Workbook.Numbers != xlsx.Stored {
+				return errors.New("expected displayed or stored")
+			}
+			return nil
+		})
+	f.Func("date-format", "`CODE` such as yyyy-mm-dd for a workbook's dates that follow regional settings", func(code string) error {
+		o.Workbook.DateFormat = code
+		return xlsx.CheckDateFormat(code)
+	})
+	f.Func("max-expanded-size", "`SIZE` to which a compressed file or workbook may expand (default 200 times its size, at least 256MiB)",
+		func(text string) (err error) {
+			if o.MaxExpandedBytes, err = config.ParseSize(text); err != nil || o.MaxExpandedBytes <= 0 {
+				return errors.New("expected a positive size, such as 10GiB")
+			}
+			return nil
+		})
+}
+
+// applyFileName sets the format and compression that the output's name indicates, and rejects a
+// name that would misdescribe the file.
+func (o *exportFlags) applyFileName() error {
+	var plain string
+	plain, o.Compression = bulk.CutCompression(o.output)
+	named, extension := bulk.FormatOf(o.output), strings.ToLower(filepath.Ext(plain))
+	o.File.Format = cmp.Or(o.File.Format, named)
+	switch format := o.File.Format; {
+	case slices.Contains(strings.Fields(unwritableExtensions), extension):
+		return &usageError{fmt.Sprintf("cannot write %s files; name the output .xlsx, or .csv, .tsv, .ndjson or .json, "+
+			"optionally followed by .gz or .zst", extension)}
+	case format == bulk.XLSX && o.Compression != "":
+		return &usageError{"a workbook is already compressed; name the output .xlsx"}
+	case named == "", named == format:
+	case named == bulk.JSON && format == bulk.NDJSON, named == bulk.CSV && format == bulk.TSV: // both names are common
+	case named == bulk.TSV && format == bulk.CSV && o.File.Separator == '\t':
+	default:
+		return &usageError{fmt.Sprintf("the format is %s, but the output's name ends in %s; change one of them", format, extension)}
+	}
+	return nil
+}

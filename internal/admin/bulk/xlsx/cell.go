@@ -1,0 +1,149 @@
+package xlsx
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+)
+
+const chooseNumbers = "--numbers stored imports the number, and --numbers displayed the text"
+
+// cell is the content of a c element.
+type cell struct {
+	kind, style string
+	value       string
+	hasValue    bool
+	isFormula   bool
+}
+
+func (s *Sheet) readCell(a attributes) cell {
+	c := cell{kind: a.get("t"), style: a.get("s")}
+	for name := range s.p.children() {
+		switch {
+		case name == "f":
+			c.isFormula = true
+		case name == "is":
+			c.kind, c.value, c.hasValue = "inlineStr", s.p.readString(), true
+		case name == "v" && !c.hasValue:
+			c.value, c.hasValue = unescape(s.p.readText()), true
+		}
+	}
+	if c.kind != "str" && c.kind != "inlineStr" {
+		c.value = strings.TrimSpace(c.value)
+		c.hasValue = c.value != ""
+	}
+	return c
+}
+
+// textOf returns the text of the current cell. An error completes the sentence "the cell …".
+func (s *Sheet) textOf(c cell) (string, error) {
+	// Libraries that do not calculate store no result, or store 0 and request a calculation.
+	if c.isFormula && (!c.hasValue || s.w.staleValues && c.value == "0" && (c.kind == "" || c.kind == "n")) {
+		return "", errors.New("has a formula whose result was not saved; recalculate the workbook in Excel or LibreOffice " +
+			"and save it, or skip the row with --skip-lines")
+	}
+	if c.value == "" {
+		return "", nil
+	}
+	switch c.kind {
+	case "s":
+		text, err := s.w.strings.lookup(c.value)
+		return s.renderText(text, c.style), err
+	case "str", "inlineStr":
+		return s.renderText(c.value, c.style), nil
+	case "e":
+		s.w.o.Notef("errors, such as %.20s in cell %s, are imported as text", c.value, s.cellName())
+		return c.value, nil
+	case "b":
+		if isTrue, err := strconv.ParseBool(c.value); err == nil {
+			return strings.ToUpper(strconv.FormatBool(isTrue)), nil
+		}
+	case "d":
+		if f, err := s.w.formatOf(c.style); err != nil || !f.sections[0].isDate {
+			return c.value, err
+		}
+		if serial, ok := s.w.calendar.parseISO(c.value); ok {
+			return s.renderNumber(serial, c)
+		}
+	case "", "n":
+		if v, err := strconv.ParseFloat(c.value, 64); err == nil && !math.IsNaN(v) && !math.IsInf(v, 0) {
+			return s.renderNumber(v, c)
+		}
+	}
+	return "", fmt.Errorf("has the invalid value %.40q; the workbook is corrupt", c.value)
+}
+
+// renderText applies the text section of a style's format, if there is one.
+func (s *Sheet) renderText(text, style string) string {
+	f, err := s.w.formatOf(style)
+	if err != nil || f.text == nil || text == "" || s.w.o.Numbers == Stored {
+		return text // a format that is unusable for numbers does not affect text
+	}
+	return f.text.renderText(text)
+}
+
+func (s *Sheet) renderNumber(v float64, c cell) (string, error) {
+	f, err := s.w.formatOf(c.style)
+	if err != nil {
+		return "", err
+	}
+	section, shown := f.selectSection(v)
+	if s.w.o.Numbers == Stored && !section.isDate {
+		return storedText(v, c.value), nil
+	}
+	text, isExact, err := s.renderSection(f, section, v, shown)
+	switch {
+	case err != nil || s.w.o.Numbers == Displayed:
+	case isMisleading(f, section, v, text):
+		err = fmt.Errorf("holds %s but displays %q; %s", storedText(v, c.value), text, chooseNumbers)
+	case isExact:
+	case section.isDate:
+		s.w.o.Notef("times that a date format hides, as in cell %s, are not imported", s.cellName())
+	default:
+		s.w.o.Notef("numbers are rounded as displayed, such as %s to %s in cell %s; --numbers stored keeps all digits",
+			storedText(v, c.value), strings.TrimSpace(text), s.cellName())
+	}
+	return text, err
+}
+
+// renderSection renders the number v, which the section shows as shown, and reports whether the text
+// has all of its digits.
+func (s *Sheet) renderSection(f *format, section *section, v, shown float64) (text string, isExact bool, err error) {
+	switch {
+	case section.isDate && !section.needsLibrary:
+		return section.renderDate(shown, s.w.calendar)
+	case section.needsLibrary:
+		text, err = s.library.render(f, section, v, s.w.calendar)
+		return text, true, err
+	}
+	text, isExact = section.renderNumber(shown)
+	return text, isExact, nil
+}
+
+// isMisleading reports whether text, the display of v, hides the number or its sign, or abbreviates
+// what is probably a long identifier.
+func isMisleading(f *format, s *section, v float64, text string) bool {
+	switch {
+	case strings.TrimSpace(text) == "":
+		return v != 0
+	case s.isDate || s.needsLibrary:
+		return false
+	case math.Abs(v) >= maxExactInteger && !s.has(exponent):
+		return len(newDecimal(v).digits) > 12
+	case v < 0 && s != f.sections[0] && strings.ContainsAny(text, "123456789"): // it may differ only in color
+		positive, _ := f.sections[0].renderNumber(-v)
+		return strings.TrimSpace(positive) == strings.TrimSpace(text)
+	}
+	return false
+}
+
+// storedText returns v, which the workbook spells as raw, without an exponent. An integer keeps even
+// the digits that v cannot represent.
+func storedText(v float64, raw string) string {
+	if strings.Trim(raw, "-0123456789") == "" {
+		return raw
+	}
+	return strconv.FormatFloat(v, 'f', -1, 64)
+}

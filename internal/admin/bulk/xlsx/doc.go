@@ -1,0 +1,14 @@
+// Package xlsx reads the cells of an Excel workbook as text, and writes tables of text as workbooks.
+//
+// Excelize writes workbooks, and renders fractions and the dates of other languages and calendars.
+// Its row iterator is not used, because an import must not lose data silently: the iterator treats
+// malformed XML as the end of the sheet, returns a formula without a result as an empty cell, and
+// keeps an index of all shared strings in memory. The parts of a workbook are streamed through
+// encoding/xml instead.
+//
+// Invariants:
+//   - A cell's text is what LibreOffice, in the en-US locale, saves as CSV with "cell content as
+//     shown". The tests compare with its output.
+//   - A cell whose text would misrepresent its value is an error that names the cell and the remedy.
+//   - Memory use does not depend on the number of rows or strings.
+package xlsx
