@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,7 +18,7 @@ import (
 
 // applyFile applies the settings in the TOML document data.
 func (l *loader) applyFile(name string, data []byte) error {
-	plain := plaintext.Decode(data)
+	plain := replacePastedSpaces(plaintext.Decode(data))
 	data = []byte(plain)
 	var document map[string]any
 	if err := toml.Unmarshal(data, &document); err != nil {
@@ -40,25 +41,48 @@ func (l *loader) applyFile(name string, data []byte) error {
 		return strings.Compare(a, b)
 	})
 	for _, key := range keys {
-		f := l.byKey[key]
-		if f == nil {
-			if _, table := found[key].(map[string]any); table && l.isSection(key) {
-				continue
-			}
-			return l.unknownKey(key, at(key))
+		err := l.applyKey(key, found[key], at(key))
+		if invalid := (*Error)(nil); errors.As(err, &invalid) {
+			invalid.Problem += lookalikeHint(lineOf(plain, lines[key]))
+		} else if err == nil && l.byKey[key] != nil {
+			err = checkEdges(l.byKey[key], textOf(found[key]), plain, at(key))
 		}
-		text := fmt.Sprint(found[key])
-		if list, ok := joinArray(found[key]); ok {
-			text = list
-		}
-		if !f.to.acceptsType(found[key]) {
-			return l.wrongType(f, found[key], text, at(key))
-		}
-		if err := l.set(f, text, at(key)); err != nil {
+		if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// applyKey applies one value of a TOML document.
+func (l *loader) applyKey(key string, value any, o origin) error {
+	f := l.byKey[key]
+	if f == nil {
+		if _, table := value.(map[string]any); table && l.isSection(key) {
+			return nil
+		}
+		return l.unknownKey(key, o)
+	}
+	if !f.to.acceptsType(value) {
+		return l.wrongType(f, value, textOf(value), o)
+	}
+	return l.set(f, textOf(value), o)
+}
+
+// textOf converts a TOML value to the form of variables and flags.
+func textOf(value any) string {
+	if list, ok := joinArray(value); ok {
+		return list
+	}
+	return fmt.Sprint(value)
+}
+
+// lineOf returns the line of text with a number from 1, or "" if there is none.
+func lineOf(text string, number int) string {
+	if lines := strings.Split(text, "\n"); number >= 1 && number <= len(lines) {
+		return lines[number-1]
+	}
+	return ""
 }
 
 // joinArray converts an array of strings or integers to the comma-separated form of variables and
@@ -107,15 +131,18 @@ func syntaxError(name, text string, err error) error {
 	line, column := decode.Position()
 	hint := ""
 	// The hints do not apply to a line that is valid on its own, such as a duplicate key.
-	if lines := strings.Split(text, "\n"); line >= 1 && line <= len(lines) && toml.Unmarshal([]byte(lines[line-1]), new(any)) != nil {
-		hint = syntaxHint(lines[line-1])
+	if source := lineOf(text, line); toml.Unmarshal([]byte(source), new(any)) != nil {
+		hint = syntaxHint(source)
 	}
 	if !utf8.ValidString(text) || strings.ContainsRune(text, 0) {
 		hint = "; the file is neither UTF-8 text nor UTF-16 with a byte-order mark: save it as UTF-8"
 	}
 	return &Error{Source: fmt.Sprintf("%s:%d:%d", name, line, column), Key: strings.Join(decode.Key(), "."),
-		Problem: "invalid TOML: " + strings.TrimPrefix(decode.Error(), "toml: ") + hint}
+		Problem: "invalid TOML: " + leadByte.ReplaceAllString(strings.TrimPrefix(decode.Error(), "toml: "), "non-ASCII character") + hint}
 }
+
+// leadByte matches the decoder's name for a multibyte character, which is that of its first byte.
+var leadByte = regexp.MustCompile(`(character )?U\+00[C-F][0-9A-F] '.'`)
 
 // keyLines returns the line number of every key in a valid TOML document. The decoder reports
 // positions only for syntax errors, not for keys that the schema rejects.

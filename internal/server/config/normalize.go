@@ -85,6 +85,8 @@ func syntaxHint(line string) string {
 	switch {
 	case strings.IndexAny(value, "“”„‘’") == 0:
 		return `; use straight quotes: "`
+	case lookalikeHint(line) != "":
+		return lookalikeHint(line)
 	case strings.HasPrefix(value, `"`) && strings.Contains(value, `\`):
 		return "; put a path with backslashes in single quotes"
 	case regexp.MustCompile(`^(?i:true|false|yes|no)\s*(#|$)`).MatchString(value):
