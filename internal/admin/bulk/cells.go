@@ -64,7 +64,7 @@ func (s *rowScanner) next() (row, error) {
 			if r.breaks = s.ended - r.line; err != nil { // the last line has no line break
 				r.breaks++
 			}
-			r.apart, s.marked = s.marked, false
+			r.marked, s.marked = s.marked, false
 			return r, nil
 		}
 		if err != nil {

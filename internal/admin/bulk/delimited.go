@@ -119,11 +119,10 @@ func (d *delimitedRows) enclosesRows(r row, column int) bool {
 	hasIDs := column > 0 && kindOf(r.cells[0]) == figureCell
 	// fits reports whether a line has the given number of separators and could start a row.
 	fits := func(line string, want int) bool {
-		all, tight := d.countSeparators(line)
-		id, _, _ := strings.Cut(line, string(rune(d.detected)))
-		if hasIDs && (kindOf(id) == wordCell || kindOf(id) == codeCell && strings.Contains(id, " ")) && d.detected != '\t' {
+		if hasIDs && !d.startsWithID(line) {
 			return false
 		}
+		all, tight := d.countSeparators(line)
 		return (tight > 0 || want == 0) && (all == want || tight == want || d.Pad && all < want)
 	}
 	if slices.ContainsFunc(middle, func(line string) bool { return fits(line, d.width-1) }) {
@@ -131,10 +130,22 @@ func (d *delimitedRows) enclosesRows(r row, column int) bool {
 	}
 	all, tight := d.countSeparators(first)
 	completesRow := d.Pad || all >= d.width-1-column
-	if column == 0 {
+	closing := max(column, d.width-len(r.cells)+column) // the column of the closing quote in a full row
+	if closing == 0 {
 		return completesRow && tight > 0
 	}
-	return fits(last, column) && (completesRow || hasIDs)
+	return fits(last, closing) && (completesRow || hasIDs)
+}
+
+// startsWithID reports whether the first cell of a line could belong to a column of numeric ids. A
+// tab is so rare in prose that any text before one counts.
+func (d *delimitedRows) startsWithID(line string) bool {
+	id, _, _ := strings.Cut(line, string(rune(d.detected)))
+	if d.detected == '\t' {
+		return id != ""
+	}
+	kind := kindOf(id)
+	return kind != wordCell && (kind != codeCell || !strings.Contains(id, " "))
 }
 
 // countSeparators returns the number of separators in a line, and how many of them do not look like

@@ -28,6 +28,10 @@
 // values whose keys come from a [Template], or entries, which have explicit key and value fields. A
 // table row becomes a JSON object of strings, in column order.
 //
+// Each row of a table is compared with the header and with a profile of the rows above it, to
+// recognize other headers, totals and footers. These heuristics only reject: they drop a row only
+// if an option says so.
+//
 // Invariants:
 //   - Cell text is preserved exactly. Numbers, dates and spaces are not interpreted. A workbook's
 //     cells have the text that they display.

@@ -25,6 +25,24 @@ type header struct {
 
 func (h *header) hasName(cell string) bool { return h.names[strings.ToLower(cleanName(cell))] }
 
+func (h *header) countFigures() (n int) {
+	for _, name := range h.cells {
+		if kindOf(name) == figureCell {
+			n++
+		}
+	}
+	return n
+}
+
+// checkNotPreamble fails if the header is a label and a figure, as the lines of a preamble are.
+func (r *reader) checkNotPreamble(h header) error {
+	if r.HeaderLine > 0 || h.line == 0 || len(h.names) != 2 || h.countFigures() != 1 {
+		return nil
+	}
+	return fmt.Errorf("line %d looks like a label and its value, not a header: %s; --header-line %[1]d confirms it, "+
+		"--skip-lines %[1]d with --columns reads the table without it", h.line, r.quoteRow(h.row))
+}
+
 // cleanName removes spaces around a column name, and the byte-order mark that paste leaves in it.
 func cleanName(cell string) string { return strings.TrimSpace(strings.TrimPrefix(cell, byteOrderMark)) }
 

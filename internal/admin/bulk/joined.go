@@ -11,16 +11,6 @@ import (
 // This file recognizes headers below the first: in joined files, in files with several tables, and
 // below a preamble that was mistaken for the header.
 
-// commonNames are words that end column names far more often than they occur in data.
-var commonNames = strings.Fields(`id key sku code no nr number name title item product customer category
-	description date time timestamp amount price cost qty quantity value status email phone address city
-	country color currency datum betrag preis menge nummer nom prix montant nombre fecha precio importe`)
-
-func isCommonName(cell string) bool {
-	words := splitWords(cell)
-	return len(words) > 0 && len(words) <= 2 && slices.Contains(commonNames, words[len(words)-1])
-}
-
 // matchRepeat reports whether r has exactly the header's names. If their order differs, it returns
 // the position in r of each column.
 func (h *header) matchRepeat(r row) (order []int, ok bool) {
@@ -30,12 +20,15 @@ func (h *header) matchRepeat(r row) (order []int, ok bool) {
 	order = make([]int, len(h.cells))
 	for i, name := range h.cells {
 		matches := func(cell string) bool { return sameName(cell, cleanName(name)) }
-		if order[i] = i; !matches(r.cell(i)) {
-			order[i] = slices.IndexFunc(r.cells, matches)
+		if order[i] = i; matches(r.cell(i)) {
+			continue
+		}
+		if order[i] = slices.IndexFunc(r.cells, matches); order[i] < 0 {
+			return nil, false
 		}
 	}
-	for i := range max(len(order), len(r.cells)) {
-		if i < len(order) && order[i] < 0 || isFilled(r.cell(i)) && !slices.Contains(order, i) {
+	for i, cell := range r.cells {
+		if isFilled(cell) && !slices.Contains(order, i) {
 			return nil, false
 		}
 	}
@@ -97,30 +90,47 @@ func (t *table) gluedError(r row) error {
 
 // isOtherHeader reports whether the current row looks like a header with other names.
 func (t *table) isOtherHeader(r row) bool {
-	h, p := &t.header, &t.profile
-	if h.keyColumn >= 0 && h.hasAnchor(r) && r.hasNames(h.wanted) {
-		// "ID" may be a country, but hardly in the same spelling as its column's name.
-		if strings.TrimSpace(r.cell(h.keyColumn)) == h.anchor || len(r.cells) > len(t.names) || r.apart && p.rows > 0 ||
-			slices.ContainsFunc(h.cells, func(name string) bool { return kindOf(name) == figureCell }) {
-			return true
-		}
-	}
-	if p.hasDigits {
+	return t.namesKeyColumns(r) || !t.profile.hasFigures && t.looksLikeNames(r)
+}
+
+// namesKeyColumns reports whether r would qualify as the header by the columns of the key, and not
+// by chance, as with the country "ID".
+func (t *table) namesKeyColumns(r row) bool {
+	h := &t.header
+	if h.keyColumn < 0 || !h.hasAnchor(r) || !r.hasNames(h.wanted) {
 		return false
 	}
-	// Names are distinct words. They contrast with figures above them, or with those below.
-	var words []string
+	key := cleanName(r.cell(h.keyColumn))
+	switch {
+	case key == h.anchor, r.apart, len(r.cells) > len(t.names), h.countFigures() > 0:
+		return true
+	case t.profile.hasFigures:
+		return false
+	}
+	const maxPreambleRows = 20
+	return t.profile.rows < maxPreambleRows && (len(h.anchor) > len("ID") || slices.Contains(r.cells, h.anchor))
+}
+
+// looksLikeNames reports whether a row without figures consists of column names. Names are distinct
+// words. They are often common ones, and contrast with figures above or below them.
+func (t *table) looksLikeNames(r row) bool {
+	p := &t.profile
+	const maxExamined = 32
+	words := make([]string, 0, maxExamined)
 	contrasts, named, namedContrasts := 0, 0, 0
-	for i := range p.columns {
+	for i := range min(len(p.columns), maxExamined) {
 		c, cell := &p.columns[i], r.cell(i)
-		if c.kind != wordCell || len(cell) > maxLabelBytes || isPlaceholder(cell) {
+		if c.kind == codeCell && !r.apart {
+			return false
+		}
+		if c.kind == blankCell || len(cell) > maxLabelBytes || isPlaceholder(cell) {
 			continue
 		}
 		if slices.Contains(words, cell) {
 			return false
 		}
 		words = append(words, cell)
-		isName := h.hasName(cell) || isCommonName(cell)
+		isName := t.header.hasName(cell) || isCommonName(cell)
 		if isName {
 			named++
 		}
@@ -135,6 +145,8 @@ func (t *table) isOtherHeader(r row) bool {
 		return true
 	case namedContrasts > 0 && (len(words) > 1 || len(t.names) == 1), named > 1 && 2*named > len(words):
 		return true
+	case r.marked && t.header.line > 0: // a joined file starts here
+		return len(words) > 0
 	case !r.apart:
 		return false
 	case p.rows == 0:

@@ -2,6 +2,7 @@ package bulk
 
 import (
 	"math"
+	"slices"
 	"strings"
 	"unicode"
 )
@@ -19,6 +20,9 @@ const (
 
 func kindOf(cell string) cellKind {
 	digits, letters := 0, 0
+	if len(cell) > 4 && cell[3] == ' ' && strings.Contains("USD EUR GBP CHF JPY CAD AUD INR SEK NOK DKK PLN ", cell[:4]) {
+		cell = cell[4:]
+	}
 	for _, c := range cell {
 		switch {
 		case '0' <= c && c <= '9':
@@ -76,10 +80,10 @@ func isPlaceholder(word string) bool {
 
 // profile summarizes the records of a table so far, for comparison with the current row.
 type profile struct {
-	columns   []columnProfile
-	rows      int
-	groupRows int  // rows since the last subtotal
-	hasDigits bool // in the current row
+	columns    []columnProfile
+	rows       int
+	groupRows  int  // rows since the last subtotal
+	hasFigures bool // in the current row
 }
 
 type columnProfile struct {
@@ -93,13 +97,12 @@ type columnProfile struct {
 
 // measure makes r the current row.
 func (p *profile) measure(r row) {
-	p.hasDigits = false
+	p.hasFigures = false
 	for i := range p.columns {
 		c := &p.columns[i]
 		if c.kind, c.amount = kindOf(r.cell(i)), 0; c.kind == figureCell {
-			c.amount = amountOf(r.cells[i])
+			c.amount, p.hasFigures = amountOf(r.cells[i]), true
 		}
-		p.hasDigits = p.hasDigits || c.kind >= figureCell
 	}
 }
 
@@ -123,7 +126,8 @@ func (p *profile) beginGroup() {
 // countSums returns the number of amounts in the current row to the right of a column, and how many
 // of them equal the sum of the table or the group above.
 func (p *profile) countSums(after int) (amounts, sums int) {
-	for _, c := range p.columns[after+1:] {
+	for i := after + 1; i < len(p.columns); i++ {
+		c := &p.columns[i]
 		if c.amount != 0 {
 			amounts++
 		}
@@ -132,6 +136,23 @@ func (p *profile) countSums(after int) (amounts, sums int) {
 		}
 	}
 	return amounts, sums
+}
+
+// hasMean reports whether an amount in the current row to the right of a column is the mean of the
+// table above.
+func (p *profile) hasMean(after int) bool {
+	return p.rows > 1 && slices.ContainsFunc(p.columns[after+1:], func(c columnProfile) bool {
+		return isSameAmount(c.amount, c.sum/float64(p.rows))
+	})
+}
+
+func (p *profile) hasVacatedCell() bool {
+	for i := range p.columns {
+		if p.columns[i].isVacated() {
+			return true
+		}
+	}
+	return false
 }
 
 // isOutOfPlace reports whether the current cell is text in a column of figures.

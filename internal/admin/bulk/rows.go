@@ -14,6 +14,7 @@ type row struct {
 	breaks int  // line breaks within its cells, if they count as lines
 	sparse bool // empty cells at the end may be missing, as in a workbook
 	apart  bool // it follows an empty line or a byte-order mark
+	marked bool // it follows a byte-order mark
 }
 
 func (r row) lines() lineRange { return lineRange{r.line, r.line + r.breaks} }
@@ -96,6 +97,6 @@ func (w *rowWindow) advance() {
 	}
 	// In a double-spaced file, an empty line does not set a row apart.
 	spaced := end > 0 && next.line-1 > end && !w.skip.has(next.line-1)
-	next.apart = next.apart || spaced && !w.spaced
+	next.apart = next.marked || spaced && !w.spaced
 	w.ahead, w.spaced = next, spaced
 }

@@ -1,6 +1,7 @@
 package bulk
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -108,7 +109,8 @@ func (t *table) finish() error {
 	if t.skippedTotals.count > 0 {
 		t.notef("skipped totals, footers and rules: line %s", t.skippedTotals)
 	}
-	return t.checkTopTotal()
+	// The header is checked last, so that a better one below it is reported instead.
+	return cmp.Or(t.checkNotPreamble(t.header), t.checkTopTotal())
 }
 
 func (t *table) widthError(r row, width int) error {

@@ -5,67 +5,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"unicode"
 )
-
-// labelStrength is how strongly the text of a cell alone suggests a row of totals.
-type labelStrength int
-
-const (
-	noLabel      labelStrength = iota
-	partialLabel               // "Total North", but also "Total Recall"
-	wholeLabel                 // "Total", which is also a brand
-	certainLabel               // "Subtotal" or "Total:"
-)
-
-var labels = func() map[string]labelStrength {
-	m := make(map[string]labelStrength)
-	for strength, list := range map[labelStrength]string{
-		partialLabel: `average avg mean median count balance overall all saldo kontostand endsaldo ergebnis anzahl
-			mittelwert durchschnitt solde moyenne promedio остаток среднее 平均`,
-		wholeLabel: `total totals sum summe gesamt insgesamt totale totali totaal totaux totales totais totalt totalsum
-			somme suma soma somma summa i_alt yhteensä kokku razem ogółem łącznie celkem spolu součet összesen ukupno
-			skupaj toplam jumlah tổng tổng_cộng σύνολο итого итог всего всього разом общо المجموع الإجمالي مجموع
-			סה_כ סך_הכל कुल รวม 合计 合計 总计 總計 総計 計 합계 총계`,
-		certainLabel: `subtotal subtotals sub_total grand_total zwischensumme gesamtsumme gesamtergebnis teilergebnis
-			endsumme sous_total total_général total_general total_geral subtotale totale_complessivo totale_generale
-			subtotaal eindtotaal delsumma totalsumma mezisoučet genel_toplam ara_toplam общий_итог 小计 小計 소계`,
-	} {
-		for label := range strings.FieldsSeq(list) {
-			m[strings.ReplaceAll(label, "_", " ")] = strength
-		}
-	}
-	return m
-}()
-
-// maxLabelBytes is the length of the longest cell that is examined as a label.
-const maxLabelBytes = 80
-
-func strengthOf(cell string) labelStrength {
-	if len(cell) > maxLabelBytes {
-		return noLabel
-	}
-	words := splitWords(cell)
-	if len(words) == 0 {
-		return noLabel
-	}
-	strength := labels[strings.Join(words, " ")]
-	switch {
-	case strength == noLabel && labels[words[0]] == noLabel && labels[words[len(words)-1]] == noLabel &&
-		(len(words) < 3 || labels[words[0]+" "+words[1]] == noLabel):
-		return noLabel
-	case strings.HasSuffix(strings.TrimSpace(cell), ":"):
-		return certainLabel
-	}
-	return max(strength, partialLabel)
-}
-
-// splitWords returns the runs of letters and digits in text, in lower case.
-func splitWords(text string) []string {
-	return strings.FieldsFunc(strings.ToLower(text), func(c rune) bool {
-		return !unicode.IsLetter(c) && !unicode.IsDigit(c) && !unicode.IsMark(c)
-	})
-}
 
 var (
 	// trailer matches the closing lines of database shells and reports, and DOS's end-of-file mark.
@@ -81,7 +21,7 @@ var (
 // otherwise "".
 func (t *table) describeSummary(r row) string {
 	switch {
-	case t.isRule(r):
+	case isRule(r):
 		return "a rule"
 	case t.isTotal(r):
 		return "a row of totals"
@@ -92,7 +32,7 @@ func (t *table) describeSummary(r row) string {
 }
 
 // isRule reports whether r is a line of dashes, such as sqlcmd and Markdown put below a header.
-func (t *table) isRule(r row) bool {
+func isRule(r row) bool {
 	hasText := func(cell string) bool { return strings.Trim(cell, "-=_+:| ─┼") != "" }
 	if slices.ContainsFunc(r.cells, hasText) {
 		return false
@@ -101,66 +41,103 @@ func (t *table) isRule(r row) bool {
 	return strings.Contains(text, "--") || strings.Contains(text, "==") || strings.Contains(text, "__") || strings.Contains(text, "──")
 }
 
-// isTotal reports whether r looks like a total or subtotal. The weaker its label, the more the row
-// must differ from the records above it.
+// isTotal reports whether r looks like a total or subtotal.
 func (t *table) isTotal(r row) bool {
 	p := &t.profile
-	first := slices.IndexFunc(p.columns, func(c columnProfile) bool { return c.kind != blankCell })
-	if first < 0 || r.line == t.LastLine && t.Totals == Undecided { // the user named it as the last row
+	if r.line == t.LastLine && t.Totals == Undecided { // the user named it as the last row
 		return false
 	}
-	_, sums := p.countSums(0)
-	if lead := &p.columns[0]; sums > 0 && p.rows > 1 && (lead.isVacated() || lead.isOutOfPlace() && lead.kind == wordCell) {
-		return true // no label, or one in an unknown language
+	amounts, sums := p.countSums(0)
+	if sums > 0 && p.rows > 1 && t.isUnlabeledTotal(r, amounts, sums) {
+		return true
 	}
-	vacated := slices.ContainsFunc(p.columns, func(c columnProfile) bool { return c.isVacated() })
-	for i := first; i < len(p.columns) && (i == first || sums > 0 || vacated); i++ {
-		if kind := p.columns[i].kind; kind != wordCell && kind != codeCell {
+	// Only a row that stands out is searched beyond its first filled cell.
+	standsOut, leads := sums > 0 || p.hasVacatedCell(), true
+	for i := range p.columns {
+		switch kind := p.columns[i].kind; {
+		case kind == blankCell:
 			continue
+		case kind == figureCell:
+		case t.isLabeledTotal(r, i, leads):
+			return true
 		}
-		if strength := strengthOf(r.cells[i]); strength != noLabel && t.confirmsLabel(r, i, strength, i == first, vacated) {
+		if leads = false; !standsOut {
+			break
+		}
+	}
+	return false
+}
+
+// isUnlabeledTotal reports whether a row in which some amounts are sums is a total, although its
+// label may be missing or in an unknown language. Small sums also occur by chance.
+func (t *table) isUnlabeledTotal(r row, amounts, sums int) bool {
+	p := &t.profile
+	lead := &p.columns[0]
+	switch {
+	case lead.isVacated(), lead.isOutOfPlace() && lead.kind == wordCell && !isPlaceholder(r.cells[0]):
+		return 2*sums >= amounts
+	case sums < amounts:
+		return false
+	case r.cells[0] == t.before.cells[0]: // the subtotal of a group
+		return p.columns[1].isVacated()
+	}
+	return lead.kind == wordCell && t.window.isAtEnd() && !t.hasOwnWords(r, 0) && (p.rows > 2 || isPlaceholder(r.cells[0]))
+}
+
+// isLabeledTotal reports whether a cell of r is the label of a total. The weaker the label, the more
+// the row must differ from the records above it. leads indicates that the cell is the first filled.
+func (t *table) isLabeledTotal(r row, column int, leads bool) bool {
+	p, strength := &t.profile, strengthOf(r.cells[column])
+	if strength == noLabel {
+		return false
+	}
+	amounts, sums := p.countSums(column)
+	isBare := !t.hasOwnWords(r, column)
+	switch {
+	case p.columns[column].isOutOfPlace(), strength == certainLabel && isBare && amounts > 0:
+		return true
+	case !leads: // most likely a product's name, unless the row closes a group
+		inGroup := r.cells[0] == t.before.cell(0)
+		return sums > 0 && sums == amounts && (inGroup || strength > partialLabel && p.groupRows > 1)
+	case sums > 0 && (sums == amounts || p.rows > 1), isBare && t.window.isAtEnd() && p.hasMean(column):
+		return true
+	case strength == partialLabel:
+		return isBare && amounts > 0 && (r.apart || p.hasVacatedCell())
+	case p.rows == 0:
+		t.top = r
+		return kindOf(t.window.ahead.cell(column)) == figureCell
+	}
+	return isBare && (r.apart || p.hasVacatedCell() || t.window.isAtEnd() && !slices.Contains(t.before.cells, r.cells[column]))
+}
+
+// hasOwnWords reports whether r has a word to the right of a column that the record above does not.
+// A total has only figures there, or a unit.
+func (t *table) hasOwnWords(r row, after int) bool {
+	for i := after + 1; i < len(t.profile.columns); i++ {
+		if t.profile.columns[i].kind == wordCell && r.cells[i] != t.before.cell(i) {
 			return true
 		}
 	}
 	return false
 }
 
-// confirmsLabel reports whether the rest of r suggests that the label in a column marks a total.
-func (t *table) confirmsLabel(r row, column int, strength labelStrength, leads, vacated bool) bool {
-	p := &t.profile
-	amounts, sums := p.countSums(column)
-	onlyFigures := !slices.ContainsFunc(p.columns[column+1:], func(c columnProfile) bool { return c.kind == wordCell })
-	switch {
-	case p.columns[column].isOutOfPlace(), sums > 0 && sums == amounts && (leads || p.groupRows > 1 || strength > partialLabel && t.skippedTotals.count > 0):
-		return true
-	case !leads || strength == certainLabel:
-		return strength == certainLabel && amounts > 0 && onlyFigures || strength > partialLabel && vacated && sums > 0
-	case sums > 0 && p.rows > 1, vacated && onlyFigures && (amounts > 0 || strength == wholeLabel):
-		return true
-	case strength == partialLabel:
-		return r.apart && onlyFigures && amounts > 0
-	case p.rows == 0:
-		t.top = r
-		return kindOf(t.window.ahead.cell(column)) == figureCell
-	}
-	return (r.apart || t.window.isAtEnd()) && onlyFigures && !slices.Contains(t.before.cells, r.cells[column])
-}
-
 // isFooter reports whether r looks like a row count, a footnote or a comment.
 func (t *table) isFooter(r row) bool {
 	p, text := &t.profile, r.cells[0]
-	lead, lone := &p.columns[0], r.isLone()
+	lead := &p.columns[0]
 	switch {
+	case r.line == t.LastLine && t.Totals == Undecided:
+		return false
 	case len(p.columns) == 1:
-		return (r.apart || t.window.isAtEnd() || lead.kind != figureCell && strings.HasSuffix(text, ")")) && trailer.MatchString(text)
-	case lone && (trailer.MatchString(text) || remark.MatchString(text)):
+		return strings.ContainsAny(text, " \x1a") && trailer.MatchString(text)
+	case !r.isLone():
+		return lead.isOutOfPlace() && remark.MatchString(text)
+	case trailer.MatchString(text), remark.MatchString(text):
 		return true
-	case lead.isOutOfPlace() && remark.MatchString(text):
-		return true
-	case lone && lead.isOutOfPlace():
-		return lead.kind == wordCell || strings.Contains(strings.TrimSpace(text), " ")
+	case lead.isOutOfPlace():
+		return lead.kind == wordCell || len(strings.Fields(text)) > 1
 	}
-	return lone && r.apart && p.columns[1].isVacated() && lead.kind != figureCell
+	return lead.kind != figureCell && p.columns[1].isVacated() && (r.apart || t.window.isAtEnd() && len(strings.Fields(text)) > 3)
 }
 
 // skipSummary skips a total, footer or rule if the options say so.

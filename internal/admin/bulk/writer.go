@@ -197,7 +197,7 @@ func (w *Writer) Close() error {
 	if w.entryFields["subject"] && w.o.Shape != ShapeEntries {
 		w.o.Note(subjectsOmitted + "; --entries keeps them")
 	}
-	if w.o.Exact && w.columns.lossy {
+	if w.columns.lossy {
 		w.o.Note("some fields are missing or not strings, and an import would convert them to strings; " +
 			"--entries preserves values exactly")
 	}

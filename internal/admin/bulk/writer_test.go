@@ -52,6 +52,7 @@ func TestShapes(t *testing.T) {
 		want, wantNotes string
 	}{
 		{WriteOptions{Format: CSV, Exact: true}, mixed, "a,b,c\n1.0,,\n=x,,[1]\n", "not strings"},
+		{WriteOptions{Format: CSV}, mixed[:1], "a,b\n1.0,\n", "not strings"},
 		{WriteOptions{Format: TSV, KeyColumn: "k"}, mixed, "k\ta\tb\tc\n0\t1.0\t\t\n1\t'=x\t\t[1]\n", "formulas"},
 		{WriteOptions{Format: CSV, KeyColumn: "a"}, mixed, "", "conflicts with --key-column"},
 		{WriteOptions{Shape: ShapeRows}, mixed[1:], `{"c":[1],"a":"=x"}` + "\n", ""},

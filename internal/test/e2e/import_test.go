@@ -150,6 +150,18 @@ func TestImportConflicts(t *testing.T) {
 	d.wantPuts(9)
 }
 
+func TestImportAmbiguousFiles(t *testing.T) {
+	d := newWorkspace(t)
+	d.wantOutput(`printf 'id,n\n=1+1,2\nTotal,2\nid,n\nb,3\n' > a.csv; ! scribe import a.csv --key '{id}'`,
+		"nothing was written: a.csv: line 3", "--totals skip", "--totals keep")
+	d.wantOutput("mkdir -p site/.git; echo x | tee site/{a,.env,.git/HEAD}; ! scribe import site", "--secrets skip")
+	d.wantPuts(0)
+	d.wantOutput("scribe import a.csv --key '{id}' --totals skip --repeated-headers skip", "2 added", "line 3", "line 4")
+	d.wantOutput("scribe export -o b.csv; ! scribe import b.csv --key '{id}'", "line 2", "--formula-escapes remove")
+	d.wantOutput("scribe import b.csv --key '{id}' --formula-escapes remove", "2 unchanged")
+	d.wantOutput("scribe import site --secrets skip", "1 added", `skipped ".git"`, `credentials: ".env"`)
+}
+
 func TestExportAnyKey(t *testing.T) {
 	d := newWorkspace(t)
 	for _, key := range []string{"a", "a/b", "a/b/c", "../x", "/x", "b//c", "b/./c", "b/", ".", "nul\x00", "\xff", "c/d e", strings.Repeat("n", 300)} {
