@@ -209,6 +209,8 @@ func (pr *printer) observeBulk(o *bulk.Observer) (end func()) {
 	o.Progress = func(stage string, done, total int64) {
 		show(stage, done, total, progressbar.OptionShowCount(), progressbar.OptionSetSpinnerChangeInterval(0))
 	}
-	o.FileProgress = func(name string, done, total int64) { show("reading "+filepath.Base(name), done, total) }
+	o.FileProgress = func(name string, done, total int64) {
+		show("reading "+filepath.Base(name), 1000*done/total, 1000) // a workbook's total is known late
+	}
 	return end
 }
