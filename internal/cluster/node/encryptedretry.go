@@ -8,7 +8,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/sstable"
 )
 
 // resolveRetry returns the result that applying cmd would have, if cmd has a subject and one of its
@@ -37,7 +36,7 @@ func (e *encrypter) resolveRetry(ctx context.Context, cmd *ledger.Command) *ledg
 	if err != nil {
 		return &ledger.Result{Err: err}
 	}
-	if hashed, _ := encryptCommand(cmd, keys); first.Request != sstable.Digest(hashed.RequestHash[:]) {
+	if hashed, _ := encryptCommand(cmd, keys); !bytes.HasPrefix(hashed.RequestHash[:], first.Request[:]) {
 		return new(mismatch)
 	}
 	first.Replayed = true
