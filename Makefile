@@ -12,7 +12,7 @@ QUIET ?= 1h
 # Extra flags for `make bench-peers` and `make pgo`.
 PEERS ?=
 # Build tags of the tests that need root, other programs or a long time.
-TAGS := alerts,containers,netns,proxies,regions,runbook,sdk,upgrade
+TAGS := alerts,containers,etcd,netns,proxies,regions,runbook,sdk,upgrade
 # By default, a program built with -race waits a second before it exits, and the tests run thousands.
 export GORACE ?= atexit_sleep_ms=0
 # The interop module needs a newer Go than the main module. The go command downloads it.
@@ -178,6 +178,10 @@ prism: ## run the contract test through Prism, a proxy that validates against op
 .PHONY: proxies
 proxies: ## test the configurations of docs/operations/proxies.md in rolling restarts under load (needs nginx and haproxy)
 	PATH="$$PATH:/usr/sbin" $(GO) test $(E2E) -tags proxies -run '^TestProxies' -count 1 -v
+
+.PHONY: migration
+migration: ## import 100,000 revisions from etcd, kill the import halfway and compare every revision (needs etcd 3.6)
+	$(GO) test $(E2E) -tags etcd -run '^TestEtcd' -count 1 -v -timeout 30m
 
 # The commit of the previous release.
 OLDER ?= 44033c1

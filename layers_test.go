@@ -118,6 +118,7 @@ var layers = []map[string]string{
 			manifest merkle objstore raft signer sstable tlog vfs wal`,
 		"internal/admin/inspect": `access archive bootstrap command humanize identity ledger
 			manifest objstore raft sstable tlog vfs wal`,
+		"internal/admin/migrate":   "access client humanize system tlog",
 		"internal/admin/reconcile": "access client command erasure index manifest merkle recovery system tlog",
 		"internal/storage/readonly": `access archive clock condition erasure index ledger merkle metricset
 			nodeapi objstore raft sign subject tier tlog vfs`,
@@ -135,7 +136,7 @@ var layers = []map[string]string{
 	{
 		"embedded/embeddedtest": "client embedded",
 		"cmd/scribe": `access archive audit backup bootstrap bulk certs client
-			config diag doctor erasure evidence failback fsck httpapi httpserver humanize identity index inspect merkle objopen
+			config diag doctor erasure evidence failback fsck httpapi httpserver humanize identity index inspect merkle migrate objopen
 			objstore plaintext position readonly reconcile recovery reload segfile sign sstable tlog trust vfs
 			wiring witness xlsx`,
 		"cmd/scribe-cluster": "certs client config signer",

@@ -85,7 +85,7 @@ that scribe erase can make it unreadable. A row without a subject is an error.`,
 	f.BoolVar(&ic.opts.File.NoQuotes, "no-quotes", false, "treat quotes in a table as ordinary characters")
 	addAmbiguityFlags(cmd, &ic.opts.File)
 	addContainerFlags(cmd, &ic.opts.File)
-	return run.withClient(cmd, ic.run)
+	return run.withClient(cmd, ic.addMigration(cmd))
 }
 
 func (ic *importCmd) run(ctx context.Context, c *client.Client, args []string) error {

@@ -1,0 +1,203 @@
+package migrate
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"compress/gzip"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"iter"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/klauspost/compress/zstd"
+)
+
+// maxLineBytes limits a block and a manifest. A QLDB transaction has at most 4 MB.
+const maxLineBytes = 64 << 20
+
+var (
+	// dataName matches the name of a data file: STRAND.FIRST-LAST.json.
+	dataName = regexp.MustCompile(`^[^.]+\.(\d+)-(\d+)\.`)
+	// listedName matches a data file in a final manifest, whether that is JSON or Ion text.
+	listedName = regexp.MustCompile(`([^"/]+\.\d+-\d+\.\w+)"`)
+	// ionText matches the start of Ion text, whose field names have no quotes.
+	ionText = regexp.MustCompile(`^(\$ion|\{\s*[A-Za-z])`)
+)
+
+// A dataFile holds consecutive blocks of a journal.
+type dataFile struct {
+	path  string
+	first int64
+}
+
+// findDataFiles returns the data files among the named files and in the named directories, in the
+// order of their first blocks. It fails if a manifest shows that an export is incomplete.
+func findDataFiles(names []string) ([]dataFile, error) {
+	var paths, manifests []string
+	for _, name := range names {
+		info, err := os.Stat(name)
+		if err != nil {
+			return nil, err
+		}
+		if info.IsDir() {
+			name += string(filepath.Separator) // follows a link
+		} else if !info.Mode().IsRegular() {
+			return nil, fmt.Errorf("%s is not a regular file; save the export first, because it is read several times", name)
+		}
+		if err := filepath.WalkDir(name, func(path string, d fs.DirEntry, err error) error {
+			switch {
+			case err != nil:
+				return err
+			case path != name && strings.HasPrefix(d.Name(), ".") && d.IsDir():
+				return fs.SkipDir
+			case path != name && strings.HasPrefix(d.Name(), "."), d.IsDir():
+			case strings.HasSuffix(plainName(path), ".manifest"):
+				manifests = append(manifests, path)
+			case path == name, slices.Contains([]string{".json", ".jsonl", ".ndjson", ".ion"}, filepath.Ext(plainName(path))):
+				paths = append(paths, path)
+			}
+			return nil
+		}); err != nil {
+			return nil, err
+		}
+	}
+	return orderDataFiles(paths, manifests)
+}
+
+func orderDataFiles(paths, manifests []string) (files []dataFile, _ error) {
+	for _, path := range paths {
+		for b, err := range readBlocks(path) {
+			if err != nil {
+				return nil, err
+			}
+			files = append(files, dataFile{path, *b.Address.SequenceNo})
+			break
+		}
+	}
+	if err := checkManifests(manifests, paths); err != nil {
+		return nil, err
+	}
+	if len(files) == 0 {
+		return nil, errors.New("found no journal blocks; name the directory of a QLDB export, with files such as STRAND.0-99.json")
+	}
+	slices.SortStableFunc(files, func(a, b dataFile) int { return cmp.Compare(a.first, b.first) })
+	return files, nil
+}
+
+// plainName returns a file's name without the extension of its compression.
+func plainName(path string) string {
+	return strings.TrimSuffix(strings.TrimSuffix(filepath.Base(path), ".gz"), ".zst")
+}
+
+// checkManifests returns an error unless each export has a final manifest, whose files all exist.
+func checkManifests(manifests, paths []string) error {
+	has := map[string]bool{}
+	for _, path := range paths {
+		has[plainName(path)] = true
+	}
+	for _, path := range manifests {
+		if export, ok := strings.CutSuffix(plainName(path), "started.manifest"); ok {
+			if !slices.ContainsFunc(manifests, func(other string) bool {
+				return strings.HasPrefix(plainName(other), export) && strings.HasSuffix(plainName(other), ".completed.manifest")
+			}) {
+				return fmt.Errorf("%s has no completed.manifest, so the export or its download did not finish; "+
+					"complete it, or name only the data files", path)
+			}
+			continue
+		}
+		if err := readLines(path, func(line []byte, _ int) error {
+			for _, m := range listedName.FindAllSubmatch(line, -1) {
+				if !has[string(m[1])] {
+					return fmt.Errorf("%s lists %s, which is missing; download the whole export and name its directory", path, m[1])
+				}
+			}
+			return nil
+		}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readLines calls visit for each line of a file that is not blank. The file may be compressed.
+func readLines(path string, visit func(line []byte, number int) error) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	var r io.Reader = f
+	switch filepath.Ext(path) {
+	case ".gz":
+		r, err = gzip.NewReader(f)
+	case ".zst":
+		var z *zstd.Decoder
+		if z, err = zstd.NewReader(f, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(128<<20)); err == nil {
+			defer z.Close()
+			r = z
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("reading %s: %w", path, err)
+	}
+	lines := bufio.NewScanner(r)
+	lines.Buffer(nil, maxLineBytes)
+	for number := 1; lines.Scan() && lines.Err() == nil; number++ {
+		if line := bytes.TrimSpace(bytes.TrimPrefix(lines.Bytes(), []byte("\ufeff"))); len(line) > 0 {
+			if err := visit(line, number); err != nil {
+				return err
+			}
+		}
+	}
+	if err := lines.Err(); errors.Is(err, bufio.ErrTooLong) {
+		return fmt.Errorf("%s has a line of more than %d MiB, so it is not a JSON Lines export", path, maxLineBytes>>20)
+	} else if err != nil {
+		return fmt.Errorf("reading %s: %w", path, err)
+	}
+	return nil
+}
+
+// readBlocks yields the blocks of a data file. It fails unless they end as the file's name says.
+func readBlocks(path string) iter.Seq2[*block, error] {
+	return sequence(func(emit func(*block) error) error {
+		last := int64(-1)
+		err := readLines(path, func(line []byte, number int) error {
+			b := &block{place: fmt.Sprintf("%s, line %d", path, number)}
+			if err := b.parse(line); err != nil {
+				return fmt.Errorf("%s: %w", b.place, err)
+			}
+			last = *b.Address.SequenceNo
+			return emit(b)
+		})
+		if m := dataName.FindStringSubmatch(filepath.Base(path)); err == nil && m != nil && m[2] != strconv.FormatInt(last, 10) {
+			return fmt.Errorf("%s does not end with block %s, as its name says; download it again", path, m[2])
+		}
+		return err
+	})
+}
+
+func (b *block) parse(line []byte) error {
+	const remedy = "only exports with the output format JSON can be read, so convert each block to a line of JSON"
+	switch {
+	case bytes.HasPrefix(line, []byte("\xe0\x01\x00\xea")):
+		return errors.New("this is binary Ion; " + remedy)
+	case ionText.Match(line), strings.Contains(b.place, ".ion, line ") && !json.Valid(line):
+		return errors.New("this is Ion text; " + remedy)
+	}
+	if err := json.Unmarshal(line, b); err != nil {
+		return fmt.Errorf("expected a journal block on one line of JSON: %w", err)
+	}
+	if b.Address.StrandID == "" || b.Address.SequenceNo == nil || *b.Address.SequenceNo < 0 || b.Hash == "" {
+		return errors.New("expected a journal block, with blockAddress and blockHash")
+	}
+	return nil
+}

@@ -1,0 +1,132 @@
+package migrate
+
+import (
+	"context"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
+)
+
+// Transactions share a batch up to these sizes.
+const (
+	sharedBatchOps   = 2000
+	sharedBatchBytes = 1 << 20
+)
+
+// errConflict indicates that something else wrote to the destination after it was checked.
+var errConflict = errors.New("another import or client keeps writing to the destination")
+
+// A writer appends transactions to the destination, one batch at a time.
+type writer struct {
+	*migration
+	size uint64 // the ledger's size when the destination was last known
+
+	ops         []client.BatchOp
+	bytes       int
+	keys        map[string]bool // the source keys in ops
+	first, last int64           // the revisions in ops
+	count       int64           // of the transactions in ops that have changes
+}
+
+// write appends the transactions from a revision on, provided that the destination is unchanged
+// since the ledger had size entries. It returns the ledger's size after the last batch.
+func (m *migration) write(ctx context.Context, from int64, size uint64) (uint64, error) {
+	w := &writer{migration: m, size: size, keys: map[string]bool{}, last: -1}
+	for t, err := range m.source.transactions(ctx, m.extent, from) {
+		if err == nil {
+			err = w.add(ctx, t)
+		}
+		if err != nil {
+			return 0, err
+		}
+	}
+	// Without this record, a compaction of revisions that changed nothing would look like a loss.
+	if w.last < m.extent.last {
+		if err := w.add(ctx, &transaction{revision: m.extent.last}); err != nil {
+			return 0, err
+		}
+	}
+	err := w.flush(ctx)
+	return w.size, err
+}
+
+// add puts a transaction and its record into the batch, after flushing it if necessary.
+func (w *writer) add(ctx context.Context, t *transaction) error {
+	// The ledger evaluates a delete against the state before its batch.
+	dependsOnBatch := slices.ContainsFunc(t.changes, func(c change) bool { return c.isDelete && w.keys[c.key] })
+	if dependsOnBatch || len(w.ops)+len(t.changes) >= sharedBatchOps || w.bytes+t.size > sharedBatchBytes {
+		if err := w.flush(ctx); err != nil {
+			return err
+		}
+	}
+	if len(w.ops) == 0 {
+		w.first = t.revision
+	}
+	sum := t.hash()
+	r := record{Source: w.extent.name, Revision: t.revision, origin: t.origin,
+		Changes: []recordedChange{}, SHA256: hex.EncodeToString(sum[:])}
+	if t.revision <= w.extent.compacted {
+		r.CompactedAt = w.extent.compacted
+	}
+	for _, c := range t.changes {
+		op := client.BatchOp{Op: client.OpPut, Key: w.dest.prefix + c.key, Value: c.value, ContentType: c.contentType}
+		if c.isDelete {
+			op.Op = client.OpDelete
+		}
+		w.ops, w.keys[c.key] = append(w.ops, op), true
+		r.Changes = append(r.Changes, recordedChange{op.Op, humanize.KeyJSON(op.Key), c.details})
+	}
+	value, err := json.Marshal(r)
+	w.ops = append(w.ops, client.BatchOp{Op: client.OpPut, Key: w.dest.recordKey(t.revision), Value: value, ContentType: jsonType})
+	w.bytes, w.last, w.count = w.bytes+t.size, t.revision, w.count+int64(min(len(t.changes), 1))
+	return err
+}
+
+func (w *writer) flush(ctx context.Context) error {
+	if len(w.ops) == 0 {
+		return nil
+	}
+	receipt, err := w.dest.c.Batch(ctx, append(w.ops, w.dest.unchangedSince(w.size)...), "")
+	if client.IsCode(err, client.CodePreconditionFailed) {
+		return errConflict
+	}
+	if unknown, ok := errors.AsType[*client.OutcomeUnknownError](err); ok {
+		w.hasWritten, unknown.IdempotencyKey = true, "" // a repeated import needs no key
+	}
+	if err != nil {
+		return fmt.Errorf("writing revisions %d to %d: %w", w.first, w.last, err)
+	}
+	w.hasWritten, w.written = true, w.written+w.count
+	w.size, w.ops, w.bytes, w.count = receipt.LastSeq+1, nil, 0, 0
+	clear(w.keys)
+	w.reportProgress("writing", w.last)
+	return nil
+}
+
+// unchangedSince returns checks that hold if no imported key and no record was written since the
+// ledger had size entries.
+func (d destination) unchangedSince(size uint64) []client.BatchOp {
+	records := client.CheckPrefix(d.records, size)
+	if !strings.HasPrefix(auditPrefix, d.keys) || d.keys == auditPrefix {
+		return []client.BatchOp{records, client.CheckPrefix(d.keys, size)}
+	}
+	// The ledger's audit trail lies within the destination and may grow.
+	return []client.BatchOp{records, client.CheckRange(d.keys, auditPrefix, size),
+		client.CheckRange(endOf(auditPrefix), endOf(d.keys), size)}
+}
+
+// endOf returns the first key after those that start with prefix, or "" if there is none.
+func endOf(prefix string) string {
+	for end := []byte(prefix); len(end) > 0; end = end[:len(end)-1] {
+		if end[len(end)-1]++; end[len(end)-1] != 0 {
+			return string(end)
+		}
+	}
+	return ""
+}
