@@ -1,0 +1,164 @@
+package migrate
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+)
+
+type object = map[string]any
+
+type event struct {
+	etcdKeyValue
+	isDelete bool
+}
+
+// A fakeEtcd responds like the JSON gateway of etcd 3.6. Its watches split revisions into fragments.
+type fakeEtcd struct {
+	*httptest.Server
+	mu                  sync.Mutex
+	cluster             uint64
+	events              []event
+	revision, compacted int64
+	password, token     string
+	watches             int
+	onWatch             func(n int) // called before the nth watch
+	lostRevision        int64       // omitted from watches
+}
+
+func newFakeEtcd(t *testing.T) *fakeEtcd {
+	e := &fakeEtcd{cluster: 1<<63 + 7, revision: 1, onWatch: func(int) {}}
+	e.Server = httptest.NewServer(e)
+	t.Cleanup(e.Close)
+	return e
+}
+
+// commit adds a revision. Each op is KEY=VALUE, or a key to delete.
+func (e *fakeEtcd) commit(ops ...string) {
+	e.revision++
+	for _, op := range ops {
+		key, value, isPut := strings.Cut(op, "=")
+		kv := etcdKeyValue{Key: []byte(key), ModRevision: e.revision}
+		if isPut {
+			kv.Value, kv.CreateRevision, kv.Version = []byte(value), e.revision, 1
+			for _, old := range slices.Backward(e.events) {
+				if string(old.Key) == key {
+					if !old.isDelete {
+						kv.CreateRevision, kv.Version = old.CreateRevision, old.Version+1
+					}
+					break
+				}
+			}
+		}
+		e.events = append(e.events, event{kv, !isPut})
+	}
+}
+
+func (e *fakeEtcd) stateAt(revision int64) map[string]etcdKeyValue {
+	state := map[string]etcdKeyValue{}
+	for _, v := range e.events {
+		if v.ModRevision <= revision {
+			if state[string(v.Key)] = v.etcdKeyValue; v.isDelete {
+				delete(state, string(v.Key))
+			}
+		}
+	}
+	return state
+}
+
+func (e *fakeEtcd) header() object {
+	return object{"cluster_id": fmt.Sprint(e.cluster), "revision": fmt.Sprint(e.revision)}
+}
+
+// encodeKV omits zero fields and quotes numbers, as the gateway does.
+func encodeKV(kv etcdKeyValue) object {
+	o := object{"key": kv.Key, "mod_revision": fmt.Sprint(kv.ModRevision)}
+	if kv.Version > 0 {
+		o["create_revision"], o["version"] = fmt.Sprint(kv.CreateRevision), fmt.Sprint(kv.Version)
+	}
+	if len(kv.Value) > 0 {
+		o["value"] = kv.Value
+	}
+	return o
+}
+
+func (e *fakeEtcd) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	var request struct {
+		etcdRangeRequest
+		Password string
+		Create   struct {
+			Start int64 `json:"start_revision,string"`
+		} `json:"create_request"`
+	}
+	_ = json.NewDecoder(r.Body).Decode(&request)
+	send := func(o object) { _ = json.NewEncoder(w).Encode(o) }
+	fail := func(status int, message string) {
+		w.WriteHeader(status)
+		send(object{"code": 3, "message": "etcdserver: " + message})
+	}
+	switch token, isLogin := r.Header.Get("Authorization"), r.URL.Path == "/v3/auth/authenticate"; {
+	case isLogin && request.Password != e.password:
+		fail(400, "authentication failed, invalid user ID or password")
+	case isLogin:
+		e.token += "t"
+		send(object{"header": e.header(), "token": e.token})
+	case e.password != "" && token == "":
+		fail(400, "user name is empty")
+	case token != e.token:
+		fail(401, "invalid auth token")
+	case r.URL.Path == "/v3/watch":
+		e.watch(request.Create.Start, func(o object) { o["header"] = e.header(); send(object{"result": o}) })
+	case request.Revision > 0 && request.Revision < e.compacted:
+		fail(400, "mvcc: required revision has been compacted")
+	default:
+		send(e.readRange(request.etcdRangeRequest))
+	}
+}
+
+func (e *fakeEtcd) readRange(r etcdRangeRequest) object {
+	var kvs []object
+	state, response := e.stateAt(r.Revision), object{"header": e.header()}
+	for _, key := range slices.Sorted(maps.Keys(state)) {
+		if !r.CountOnly && key >= string(r.Key) && (string(r.End) == "\x00" || key < string(r.End)) {
+			if len(kvs) == r.Limit {
+				response["more"] = true
+				break
+			}
+			kvs = append(kvs, encodeKV(state[key]))
+			response["kvs"] = kvs
+		}
+	}
+	return response
+}
+
+func (e *fakeEtcd) watch(start int64, send func(object)) {
+	e.watches++
+	e.onWatch(e.watches)
+	if send(object{"created": true}); start < e.compacted {
+		send(object{"canceled": true, "compact_revision": fmt.Sprint(e.compacted)})
+		return
+	}
+	var events []object
+	for _, v := range e.events {
+		if o := (object{"kv": encodeKV(v.etcdKeyValue)}); v.ModRevision >= start && v.ModRevision != e.lostRevision {
+			if events = append(events, o); v.isDelete {
+				o["type"] = "DELETE"
+			}
+		}
+	}
+	for ; len(events) > 2; events = events[2:] {
+		send(object{"events": events[:2], "fragment": true})
+	}
+	send(object{"events": events})
+	if e.token != "" {
+		e.token += "expired"
+	}
+}
