@@ -20,7 +20,7 @@ func TestUserFilesAreDecoded(t *testing.T) {
 		"internal/admin/doctor/local.go", "internal/base/diag/scrub.go", "internal/security/certs/files.go",
 		"internal/security/trust/file.go", "internal/storage/objopen/credentials.go", "internal/server/wiring/keystore.go",
 		// These read values, which are stored byte for byte, and imports, which have encodings.
-		"cmd/scribe/environment.go", "internal/admin/bulk",
+		"cmd/scribe/environment.go", "internal/admin/bulk", "internal/admin/migrate",
 		// These read files that the programs wrote.
 		"cmd/scribe-cluster/process.go", "cmd/scribe-demo", "cmd/scribe-node/recoverykey.go",
 		"cmd/scribe-node/store.go", "cmd/scribe/tamper.go", "internal/admin/audit", "internal/admin/doctor/localdir.go",
