@@ -10,7 +10,7 @@ import (
 )
 
 // TestMigrationPage runs the guide's commands in a protected ledger, with an access key that has
-// prefixes. The sources each have one revision; package migrate tests their details.
+// prefixes. The sources each have one revision; package migration tests their details.
 func TestMigrationPage(t *testing.T) {
 	const (
 		header = `"header":{"cluster_id":"1","revision":"2"}`

@@ -1,4 +1,4 @@
-package migrate
+package migration
 
 import (
 	"encoding/json"
@@ -14,8 +14,21 @@ import (
 
 type object = map[string]any
 
+type keyValue struct {
+	Key, Value                           []byte
+	CreateRevision, ModRevision, Version int64
+}
+
+type rangeRequest struct {
+	Key       []byte
+	End       []byte `json:"range_end"`
+	Revision  int64  `json:",string"`
+	Limit     int    `json:",string"`
+	CountOnly bool   `json:"count_only"`
+}
+
 type event struct {
-	etcdKeyValue
+	keyValue
 	isDelete bool
 }
 
@@ -44,7 +57,7 @@ func (e *fakeEtcd) commit(ops ...string) {
 	e.revision++
 	for _, op := range ops {
 		key, value, isPut := strings.Cut(op, "=")
-		kv := etcdKeyValue{Key: []byte(key), ModRevision: e.revision}
+		kv := keyValue{Key: []byte(key), ModRevision: e.revision}
 		if isPut {
 			kv.Value, kv.CreateRevision, kv.Version = []byte(value), e.revision, 1
 			for _, old := range slices.Backward(e.events) {
@@ -60,11 +73,11 @@ func (e *fakeEtcd) commit(ops ...string) {
 	}
 }
 
-func (e *fakeEtcd) stateAt(revision int64) map[string]etcdKeyValue {
-	state := map[string]etcdKeyValue{}
+func (e *fakeEtcd) stateAt(revision int64) map[string]keyValue {
+	state := map[string]keyValue{}
 	for _, v := range e.events {
 		if v.ModRevision <= revision {
-			if state[string(v.Key)] = v.etcdKeyValue; v.isDelete {
+			if state[string(v.Key)] = v.keyValue; v.isDelete {
 				delete(state, string(v.Key))
 			}
 		}
@@ -77,7 +90,7 @@ func (e *fakeEtcd) header() object {
 }
 
 // encodeKV omits zero fields and quotes numbers, as the gateway does.
-func encodeKV(kv etcdKeyValue) object {
+func encodeKV(kv keyValue) object {
 	o := object{"key": kv.Key, "mod_revision": fmt.Sprint(kv.ModRevision)}
 	if kv.Version > 0 {
 		o["create_revision"], o["version"] = fmt.Sprint(kv.CreateRevision), fmt.Sprint(kv.Version)
@@ -92,7 +105,7 @@ func (e *fakeEtcd) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	var request struct {
-		etcdRangeRequest
+		rangeRequest
 		Password string
 		Create   struct {
 			Start int64 `json:"start_revision,string"`
@@ -119,11 +132,11 @@ func (e *fakeEtcd) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case request.Revision > 0 && request.Revision < e.compacted:
 		fail(400, "mvcc: required revision has been compacted")
 	default:
-		send(e.readRange(request.etcdRangeRequest))
+		send(e.readRange(request.rangeRequest))
 	}
 }
 
-func (e *fakeEtcd) readRange(r etcdRangeRequest) object {
+func (e *fakeEtcd) readRange(r rangeRequest) object {
 	var kvs []object
 	state, response := e.stateAt(r.Revision), object{"header": e.header()}
 	for _, key := range slices.Sorted(maps.Keys(state)) {
@@ -148,7 +161,7 @@ func (e *fakeEtcd) watch(start int64, send func(object)) {
 	}
 	var events []object
 	for _, v := range e.events {
-		if o := (object{"kv": encodeKV(v.etcdKeyValue)}); v.ModRevision >= start && v.ModRevision != e.lostRevision {
+		if o := (object{"kv": encodeKV(v.keyValue)}); v.ModRevision >= start && v.ModRevision != e.lostRevision {
 			if events = append(events, o); v.isDelete {
 				o["type"] = "DELETE"
 			}

@@ -1,4 +1,4 @@
-package migrate
+package migration
 
 import (
 	"bytes"
@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/admin/migrate"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
@@ -45,19 +46,19 @@ func exportFiles() map[string]string {
 	}
 }
 
-func writeExport(t *testing.T, files map[string]string) Source {
+func writeExport(t *testing.T, files map[string]string) migrate.Source {
 	dir := t.TempDir()
 	for name, text := range files {
 		path := filepath.Join(dir, name)
 		testkit.NoError(t, os.MkdirAll(filepath.Dir(path), 0o700))
 		testkit.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 	}
-	return NewQLDBExport([]string{dir})
+	return migrate.NewQLDBExport([]string{dir})
 }
 
 func TestQLDBHistory(t *testing.T) {
 	f, files := newFixture(t), exportFiles()
-	if r := f.wantWritten(writeExport(t, files), 3); r.Counts != (Counts{3, 3, 1}) || r.LiveKeys != 1 {
+	if r := f.wantWritten(writeExport(t, files), 3); r.Counts != (migrate.Counts{Revisions: 3, Puts: 3, Deletes: 1}) || r.LiveKeys != 1 {
 		t.Fatalf("got %+v", r)
 	}
 	var later bytes.Buffer
