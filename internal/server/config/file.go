@@ -44,8 +44,6 @@ func (l *loader) applyFile(name string, data []byte) error {
 		err := l.applyKey(key, found[key], at(key))
 		if invalid := (*Error)(nil); errors.As(err, &invalid) {
 			invalid.Problem += lookalikeHint(lineOf(plain, lines[key]))
-		} else if err == nil && l.byKey[key] != nil {
-			err = checkEdges(l.byKey[key], textOf(found[key]), plain, at(key))
 		}
 		if err != nil {
 			return err

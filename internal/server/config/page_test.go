@@ -81,7 +81,7 @@ Flags override the environment, which overrides the file, which overrides the de
 SCRIBE_STORAGE_SEAL_AGE="1h 30m" .bin/scribe-node config print --log-level DEBUG | grep -v "# default"
 '''
 
-The file is UTF-8, or UTF-16 with a byte-order mark. No-break spaces and zero-width characters, as pasted from a web page, are ignored outside quotes. A path, name or secret that starts or ends with one is an error, unless it is written as a Unicode escape. Variables and flags accept the same values as the file, without quotes.
+The file is UTF-8, or UTF-16 with a byte-order mark. No-break spaces and zero-width characters, as pasted from a web page, are ignored outside quotes. Variables and flags accept the same values as the file, without quotes.
 
 | type | syntax |
 |---|---|

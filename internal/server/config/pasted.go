@@ -3,7 +3,6 @@ package config
 import (
 	"fmt"
 	"regexp"
-	"strings"
 	"unicode"
 	"unicode/utf8"
 )
@@ -73,23 +72,4 @@ func lookalikeHint(line string) string {
 		}
 	}
 	return ""
-}
-
-// checkEdges returns an error if a value that is used verbatim starts or ends with an invisible
-// character. It accepts one that the document has only as an escape sequence.
-func checkEdges(f *field, value, document string, o origin) error {
-	switch f.to.(type) {
-	case textValue, secretValue, prefixValue, objectPrefixValue, bucketValue, urlValue:
-	default:
-		return nil
-	}
-	first, _ := utf8.DecodeRuneInString(value)
-	last, _ := utf8.DecodeLastRuneInString(value)
-	for _, c := range []rune{first, last} {
-		if isInvisible(c) && strings.ContainsRune(document, c) {
-			return o.newError(fmt.Sprintf(`the value starts or ends with %s; if it is intended, write it as \U%08X in double quotes`,
-				describeLookalike(c), c))
-		}
-	}
-	return nil
 }

@@ -12,7 +12,7 @@ func TestPastedSpacesAreRead(t *testing.T) {
 		"node.data_dir\u00a0= \"a\\\"\u00a0b\"":                     "node.data_dir = a\"\u00a0b",
 		"# \"\nnode.data_dir\u00a0= '''a'\u00a0b'''":                "node.data_dir = a'\u00a0b",
 		"storage.seal_age = \"5\u2009min\u00a0\"":                   "storage.seal_age = 5m",
-		`node.data_dir = "a\u00a0"`:                                 "node.data_dir = a\u00a0",
+		"node.data_dir = \"a\u00a0\"":                               "node.data_dir = a\u00a0",
 	} {
 		got, err := Load([]string{"--config", "s.toml"}, nil, fileOf(text))
 		if err != nil || !strings.Contains(got.String(), want+"\n") {
@@ -23,8 +23,6 @@ func TestPastedSpacesAreRead(t *testing.T) {
 
 func TestPastedCharactersAreNamed(t *testing.T) {
 	for text, want := range map[string]string{
-		"node.data_dir = \"/data\u00a0\"":        "U+00A0 (a no-break space)",
-		"node.data_dir = \"\u200b/data\"":        "U+200B (an invisible character)",
 		"cluster.initial = [\"1=a:1\u200e\"]":    "U+200E (an invisible character)",
 		"log.level = \"in\u00adfo\"":             "U+00AD (an invisible character)",
 		"node.\"id\u00a0\" = 1":                  "U+00A0 (a no-break space)",
