@@ -61,6 +61,8 @@ test.each([
   ["＋x", "'＋x"],
   ["-1.5e3", "-1.5e3"],
   ["-", "-"],
+  ["'=1+1", "''=1+1"],
+  ["'t Hooft", "'t Hooft"],
   ['a;"b"', '"a;""b"""'],
 ])("the cell %j is written as %j", (cell, written) => {
   expect(encodeCell(cell)).toBe(written);

@@ -46,7 +46,7 @@ export function encodeEntry(format: TableFormat, entry: Row): string {
 
 /** Quotes a cell and defuses a formula, by the rules of `scribe export`. */
 export function encodeCell(cell: string): string {
-  const trimmed = cell.replace(/^[\s\u0085]+/, "").trimEnd();
+  const trimmed = cell.replace(/^'*[\s\u0085]*/, "").trimEnd();
   if (/^[=+\-@＝＋－＠][^]/.test(trimmed) && !NUMBER.test(trimmed)) cell = "'" + cell;
   return /["\r\n,;\t]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell;
 }
