@@ -15,7 +15,7 @@ const LONG = "line\n".repeat(50) + "the end";
 const BINARY = new Uint8Array([37, 80, 68, 70, 0, 255]);
 
 describe.skipIf(skipsChromium)("an evidence page", () => {
-  const ledger = new Ledger();
+  const ledger = new Ledger().withErasure();
   const path = join(ledger.dir, "evidence.html");
   const url = pathToFileURL(path).href;
   /** Requests, dialogs, errors and violations of the content security policy. */
@@ -115,6 +115,21 @@ describe.skipIf(skipsChromium)("an evidence page", () => {
       else if (state === "verified") expect(compared, name).toBe("rejected");
       else expect([state, seqs], name).toEqual(["rejected", []]);
     }
+  });
+
+  test("shows subjects as text, and marks erased values", async () => {
+    await client.put("u/live", "kept", { subject: `Zoë ${MARKUP}` });
+    await client.put("u/gone", "secret", { subject: "forgotten" });
+    const { subjectId } = await client.erase("forgotten");
+    await open((await client.evidence({ prefix: "u/" })).json);
+    expect(await page.innerText("h1")).toMatch(/2 records, complete and unaltered; 1 value erased/);
+    expect(await cells("value")).toEqual([
+      `ErasedSubject ID ${subjectId}`,
+      `keptSubject Zoë ${MARKUP}`,
+    ]);
+    expect(await page.innerText("#erased")).toContain("does not prove that nobody kept a copy");
+    await page.evaluate(axe.source);
+    await expectAccessible();
   });
 
   test("states a query, and what its index cannot find", async () => {
