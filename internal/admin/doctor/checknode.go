@@ -164,6 +164,9 @@ func (d *diagnosis) adviceFor(h runbook.Heading, id uint64, url string) (problem
 				{"If a CA is named, rotate it as docs/operations/security.md describes, starting with", "scribe certs ca --dir NEW"}}
 	case runbook.OpenPort:
 		return "ports are open to anyone who can reach them", []Step{{"Follow docs/operations/security.md, which starts with", "scribe certs ca"}}
+	case runbook.KeyStore: // a restart would drop the keys that the node still has
+		return "values with a subject may be unavailable, and erasures may be incomplete",
+			[]Step{{"Restore access to the key store. If you changed the master key file, have the node reload it", "systemctl kill -s HUP scribe"}}
 	case runbook.AuditGaps:
 		return "requests are not recorded", []Step{{"Make access.audit_file writable, and have the node reopen it", "systemctl kill -s HUP scribe"}}
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/runbook"
 )
 
 // healthy returns a cluster of three with node 1 as leader.
@@ -178,6 +179,13 @@ func TestDiagnose(t *testing.T) {
 		if got != c.want || strings.Contains(report.String(), "\x1b") {
 			t.Errorf("%s: %s, want %s\n%q", c.name, got, c.want, report)
 		}
+	}
+}
+
+// A restart would drop the keys that a node still has.
+func TestNoRestartForTheKeyStore(t *testing.T) {
+	if _, steps := new(diagnosis).adviceFor(runbook.KeyStore, 1, "http://h:1"); len(steps) == 0 || strings.Contains(fmt.Sprint(steps), "restart") {
+		t.Errorf("the steps are %v", steps)
 	}
 }
 
