@@ -32,7 +32,7 @@ func addContainerFlags(cmd *cobra.Command, o *bulk.ReadOptions) {
 			}
 			return nil
 		})
-	f.Func("date-format", "`CODE` such as yyyy-mm-dd for a workbook's dates that follow regional settings", func(code string) error {
+	f.Func("date-format", "`CODE` such as m/d/yyyy for a workbook's regional dates (default yyyy-mm-dd)", func(code string) error {
 		o.Workbook.DateFormat = code
 		return xlsx.CheckDateFormat(code)
 	})

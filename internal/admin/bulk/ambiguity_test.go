@@ -57,14 +57,16 @@ func TestAmbiguousFilesNeedAFlag(t *testing.T) {
 	}{
 		"quote in TSV": {"id\ttitle\tprice\n1\tFirst\t10\n2\t\"Best of, part one\t20\n3\tThird\t30\n4\tSingle 12\"\t40\n5\tFifth\t50\n",
 			"{id}", 3, quotes("1 2 3 4 5", "1 2 5")},
-		"quote takes one row":   {"id,t,p\n1,\"Best,20\n2,12\",40\n", "{id}", 2, quotes("1 2", "1")},
-		"quote to the end":      {"id,t\na,\"Best\nb,x\nc,12\"", "{id}", 2, quotes("a b c", "a")},
-		"quote in first column": {"t,id\n\"Best,1\n12\",2\n", "{id}", 2, quotes("1 2", "2")},
-		"quote in header":       {"id,\"t\n1,12\"\n2,x\n", "{id}", 1, quotes("1 2", "2")},
-		"quote in one column":   {"t\n\"a\nb\"\n", "{#}", 2, quotes("1 2", "1")},
-		"quote and comma":       {"id,t,p\n1,\"Best of, one,20\n2,x,30\n3,12\",40\n", "{id}", 2, quotes("", "1")[1:]},
-		"quote ends elsewhere":  {"id\tt\tp\n1\t\"a\tx\n2\tb\t12\"\n", "{id}", 2, quotes("1 2", "")[:1]},
-		"ditto marks":           {"id;t\n1;x\n2;\"\n3;\"\n", "{id}", 3, quotes("1 2 3", "1 2")},
+		"quote takes one row":    {"id,t,p\n1,\"Best,20\n2,12\",40\n", "{id}", 2, quotes("1 2", "1")},
+		"quote to the end":       {"id,t\na,\"Best\nb,x\nc,12\"", "{id}", 2, quotes("a b c", "a")},
+		"quote in first column":  {"t,id\n\"Best,1\n12\",2\n", "{id}", 2, quotes("1 2", "2")},
+		"quote in header":        {"id,\"t\n1,12\"\n2,x\n", "{id}", 1, quotes("1 2", "2")},
+		"quote in one column":    {"t\n\"a\nb\"\n", "{#}", 2, quotes("1 2", "1")},
+		"quote and comma":        {"id,t,p\n1,\"Best of, one,20\n2,x,30\n3,12\",40\n", "{id}", 2, quotes("", "1")[1:]},
+		"quote ends elsewhere":   {"id\tt\tp\n1\t\"a\tx\n2\tb\t12\"\n", "{id}", 2, quotes("1 2", "")[:1]},
+		"quote takes a word id":  {"id,t,p\n1,\"Best,20\nspare part,12\",40\n", "{id}", 2, quotes("1 spare part", "1")},
+		"inches after a word id": {"id,t\n1,\"Best\nspare,12\"\n", "{id}", 2, quotes("1 spare", "1")},
+		"ditto marks":            {"id;t\n1;x\n2;\"\n3;\"\n", "{id}", 3, quotes("1 2 3", "1 2")},
 
 		"statement": {"Account;12345\nDate;2026-04-01\n\nDate;Amount\n2026-03-01;12,50\n2026-03-02;-3,00\n",
 			"{Date}", 4, headerAt(4, "2026-03-01 2026-03-02")},
@@ -78,20 +80,21 @@ func TestAmbiguousFilesNeedAFlag(t *testing.T) {
 		"preamble, no header":    {"Date;2026-04-01\n2026-03-01;5\n", "{Date}", 1, headerAt(1, "2026-03-01")},
 		"units":                  {"day,mass\ndate,kg\n2026-03-01,5\n", "{day}", 2, []reading{{"--skip-lines 2", ReadOptions{SkipLines: lines(2, 2)}, "2026-03-01"}}},
 
-		"two tables":          {clean + "\nref,who\n7,x\n", "{id}", 5, tableAbove(5, "1 2", "1 2 ref 7")},
-		"two tables of text":  {"name,town\nAl,Rome\n\nproduct,shade\npen,red\n", "{name}", 4, tableAbove(4, "Al", "Al product pen")},
-		"table above":         {"no,name\n7,x\n" + clean, "{id}", 1, headerAt(3, "1 2")},
-		"joined":              {clean + "id,name\n3,x\n", "{id}", 4, repeats("1 2 3", "1 2 id 3")},
-		"joined with marks":   {byteOrderMark + clean + byteOrderMark + "\"ID\",\"Name\"\n3,x\n", "{id}", 4, repeats("1 2 3", "1 2 ID 3")},
-		"joined, reordered":   {clean + "name,id\nx,3\nid,name\n4,y\n", "{id}", 4, repeats("1 2 3 4", "1 2 name x id 4")},
-		"joined with hints":   {"sep=;\nid;a\n1;x\n" + byteOrderMark + "sep=;\nid;a\n2;y\n", "{id}", 5, repeats("1 2", "1 id 2")},
-		"joined, other name":  {clean + "id,town\n3,x\n", "{id}", 4, tableAbove(4, "1 2", "1 2 id 3")},
-		"joined, other key":   {clean + "sku,shade\n3,x\n", "{id}", 4, tableAbove(4, "1 2", "1 2 sku 3")},
-		"joined, other hint":  {"sep=;\nid\n1\nsep=,\nid\n", "{id}", 4, tableAbove(4, "1", "")[:1]},
-		"joined, only a mark": {"id,n\na,x\n" + byteOrderMark + "kod,kolor\n", "{id}", 3, tableAbove(3, "a", "a kod")},
-		"glued":               {"id\n1\n2id\n3\n", "{id}", 3, tableAbove(3, "", "1 2id 3")[1:]},
-		"glued with a mark":   {"sku\na\nb" + byteOrderMark + "sku\n", "{#}", 3, tableAbove(3, "", "1 2")[1:]},
-		"glued columns":       {"id,name\n1,Alid,name\n2,Bob\n", "{id}", 2, nil},
+		"two tables":            {clean + "\nref,who\n7,x\n", "{id}", 5, tableAbove(5, "1 2", "1 2 ref 7")},
+		"two tables of text":    {"name,town\nAl,Rome\n\nproduct,shade\npen,red\n", "{name}", 4, tableAbove(4, "Al", "Al product pen")},
+		"table above":           {"no,name\n7,x\n" + clean, "{id}", 1, headerAt(3, "1 2")},
+		"joined":                {clean + "id,name\n3,x\n", "{id}", 4, repeats("1 2 3", "1 2 id 3")},
+		"joined with marks":     {byteOrderMark + clean + byteOrderMark + "\"ID\",\"Name\"\n3,x\n", "{id}", 4, repeats("1 2 3", "1 2 ID 3")},
+		"joined, reordered":     {clean + "name,id\nx,3\nid,name\n4,y\n", "{id}", 4, repeats("1 2 3 4", "1 2 name x id 4")},
+		"joined with hints":     {"sep=;\nid;a\n1;x\n" + byteOrderMark + "sep=;\nid;a\n2;y\n", "{id}", 5, repeats("1 2", "1 id 2")},
+		"joined, other name":    {clean + "id,town\n3,x\n", "{id}", 4, tableAbove(4, "1 2", "1 2 id 3")},
+		"joined text, numbered": {"name,town\nAl,Rome\nName,Ort\nBo,Bonn\n", "{#}", 3, tableAbove(3, "1", "1 2 3")},
+		"joined, other key":     {clean + "sku,shade\n3,x\n", "{id}", 4, tableAbove(4, "1 2", "1 2 sku 3")},
+		"joined, other hint":    {"sep=;\nid\n1\nsep=,\nid\n", "{id}", 4, tableAbove(4, "1", "")[:1]},
+		"joined, only a mark":   {"id,n\na,x\n" + byteOrderMark + "kod,kolor\n", "{id}", 3, tableAbove(3, "a", "a kod")},
+		"glued":                 {"id\n1\n2id\n3\n", "{id}", 3, tableAbove(3, "", "1 2id 3")[1:]},
+		"glued with a mark":     {"sku\na\nb" + byteOrderMark + "sku\n", "{#}", 3, tableAbove(3, "", "1 2")[1:]},
+		"glued columns":         {"id,name\n1,Alid,name\n2,Bob\n", "{id}", 2, nil},
 
 		"total":            {"id,n\na,1\nb,2\nTotal,3\n", "{id}", 4, totals("a b", "a b Total")},
 		"total, no label":  {"id,n\na,1.5\nb,2.25\n,3.75\n", "{#}", 4, totals("1 2", "1 2 3")},
@@ -103,6 +106,8 @@ func TestAmbiguousFilesNeedAFlag(t *testing.T) {
 			totals("1 2 3", "1 2 3 4 5 6")},
 		"total, unknown word": {"id,n\na,1\nb,2\nc,4\nCyfanswm,7\n", "{#}", 5, totals("1 2 3", "1 2 3 4")},
 		"total with currency": {"id,n\na,EUR 1.50\nb,EUR 2\nTotal due,EUR 3.50\n", "{#}", 4, totals("1 2", "1 2 3")},
+		"total, not the sum":  {"id,n\na,1\nb,2\nTotal sales,99\n", "{id}", 4, totals("a b", "a b Total sales")},
+		"total with tax":      {"id,n\na,10\nb,20\nTotal (incl. VAT),36\n", "{#}", 4, totals("1 2", "1 2 3")},
 		"total with a unit":   {"id,unit,n\na,kg,1\nTotal,kg,99\n", "{id}", 3, totals("a", "a Total")},
 		"subtotals of groups": {"g,id,n\nN,a,1\nN,b,2\nN,,3\nS,c,4\nS,Total,4\n", "{#}", 4, totals("1 2 3", "1 2 3 4 5")},
 		"average":             {"id,n\na,1\nb,2\nAverage,1.5\n", "{id}", 4, totals("a b", "a b Average")},
@@ -158,6 +163,12 @@ func TestUnambiguousFilesNeedNoFlag(t *testing.T) {
 		"id,name,n\n1,a,10\n2,b,20\n3,Colgate Total,30\n":                        "1 2 3",
 		"id,n\na,10\nb,20\nc,30\n":                                               "a b c",
 		"id\tcode\n1\t\"if x:\n\tprint(x)\"\n":                                   "1",
+		"id,2026\na,1\n":                                                         "a",
+		"id,2fa\na,on\n":                                                         "a",
+		"id,type,channel\nAl,Lead,Web\nBo,Customer,Email\n":                      "Al Bo",
+		"id,country\nde,DE\nno,NO\n":                                             "de no",
+		"id,json\n1,\"{\n\"\"a\"\":1,\"\"b\"\":2\n}\"\n":                         "1",
+		"id,note\n1,\"Paid\nin all 1,000\"\n":                                    "1",
 		"id,2025,2026\n\na,1,2\n":                                                "a",
 		"Account;12345\nPeriod;March\n\nid;n\n1;-\n":                             "1",
 		"a," + byteOrderMark + "id\nx,1\n":                                       "1",
@@ -166,6 +177,14 @@ func TestUnambiguousFilesNeedNoFlag(t *testing.T) {
 	} {
 		if keys, err := readKeys(text, "{id}", ReadOptions{}); err != nil || keys != want {
 			t.Errorf("%q: keys %q, error %v", text, keys, err)
+		}
+	}
+}
+
+func TestExportedEntriesAreNotTotals(t *testing.T) {
+	for _, text := range []string{"key,value\na,1\nb,2\nc,4\nd,7\n", "key,value\nvotes/a,1\nvotes/b,2\nvotes/total,3\n"} {
+		if err := ReadRecords(strings.NewReader(text), "", ReadOptions{}, func(Record) error { return nil }); err != nil {
+			t.Errorf("%q: %v", text, err)
 		}
 	}
 }

@@ -2,8 +2,17 @@ package bulk
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
+)
+
+var (
+	// innerQuote matches a quoted word within a cell, as in JSON. Its quotes were doubled in the file,
+	// so the writer did not leave stray ones.
+	innerQuote = regexp.MustCompile(`"\pL[^"\r\n]*"`)
+	// endsInInches matches a line that starts with a word and a separator, and ends like 12".
+	endsInInches = regexp.MustCompile(`^[^ ,;]+[,;](\S.*)?\d"$`)
 )
 
 // delimitedRows is the rowSource of a CSV or TSV file. It handles the ambiguities that only text
@@ -110,13 +119,19 @@ func (d *delimitedRows) checkQuotes(r row) error {
 
 // enclosesRows reports whether the lines of a cell would be rows if its quotes were literal text.
 func (d *delimitedRows) enclosesRows(r row, column int) bool {
+	if innerQuote.MatchString(r.cells[column]) {
+		return false
+	}
 	if d.width == 1 {
 		return true
 	}
 	// With the quotes restored, the first and last lines are never empty.
 	lines := strings.FieldsFunc(`"`+r.cells[column]+`"`, func(c rune) bool { return c == '\r' || c == '\n' })
 	first, middle, last := lines[0], lines[1:len(lines)-1], lines[len(lines)-1]
-	hasIDs := column > 0 && kindOf(r.cells[0]) == figureCell
+	all, tight := d.countSeparators(first)
+	// Among numeric ids, a line that starts with a word is prose, unless the quotes are suspect too.
+	isSuspect := tight > 0 && all == d.width-1-column || endsInInches.MatchString(last)
+	hasIDs := column > 0 && kindOf(r.cells[0]) == figureCell && (!isSuspect || d.startsWithID(last))
 	// fits reports whether a line has the given number of separators and could start a row.
 	fits := func(line string, want int) bool {
 		if hasIDs && !d.startsWithID(line) {
@@ -128,7 +143,6 @@ func (d *delimitedRows) enclosesRows(r row, column int) bool {
 	if slices.ContainsFunc(middle, func(line string) bool { return fits(line, d.width-1) }) {
 		return true
 	}
-	all, tight := d.countSeparators(first)
 	completesRow := d.Pad || all >= d.width-1-column
 	closing := max(column, d.width-len(r.cells)+column) // the column of the closing quote in a full row
 	if closing == 0 {
@@ -137,11 +151,11 @@ func (d *delimitedRows) enclosesRows(r row, column int) bool {
 	return fits(last, closing) && (completesRow || hasIDs)
 }
 
-// startsWithID reports whether the first cell of a line could belong to a column of numeric ids. A
-// tab is so rare in prose that any text before one counts.
+// startsWithID reports whether the first cell of a line could belong to a column of numeric ids. Tabs
+// and bars are so rare in prose that any text before one counts.
 func (d *delimitedRows) startsWithID(line string) bool {
 	id, _, _ := strings.Cut(line, string(rune(d.detected)))
-	if d.detected == '\t' {
+	if d.detected == '\t' || d.detected == '|' {
 		return id != ""
 	}
 	kind := kindOf(id)

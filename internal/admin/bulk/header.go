@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode"
@@ -11,6 +12,9 @@ import (
 
 // sampleRows is how many rows are searched for the header.
 const sampleRows = 100
+
+// numericName matches figures that are usual as column names, such as 2026 and 2fa.
+var numericName = regexp.MustCompile(`^((19|20)\d\d|\d\pL+)$`)
 
 // header is the row that names a table's columns. If the file has none, it holds the names from
 // Columns and its line is 0.
@@ -37,6 +41,9 @@ func (h *header) countFigures() (n int) {
 // checkNotPreamble fails if the header is a label and a figure, as the lines of a preamble are.
 func (r *reader) checkNotPreamble(h header) error {
 	if r.HeaderLine > 0 || h.line == 0 || len(h.names) != 2 || h.countFigures() != 1 {
+		return nil
+	}
+	if h.wanted != nil && slices.ContainsFunc(h.cells, numericName.MatchString) {
 		return nil
 	}
 	return fmt.Errorf("line %d looks like a label and its value, not a header: %s; --header-line %[1]d confirms it, "+

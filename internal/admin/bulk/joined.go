@@ -90,7 +90,13 @@ func (t *table) gluedError(r row) error {
 
 // isOtherHeader reports whether the current row looks like a header with other names.
 func (t *table) isOtherHeader(r row) bool {
-	return t.namesKeyColumns(r) || !t.profile.hasFigures && t.looksLikeNames(r)
+	return t.namesKeyColumns(r) || !t.profile.hasFigures && (t.repeatsFirstName(r) || t.looksLikeNames(r))
+}
+
+// repeatsFirstName reports whether r starts like the header. A short name, such as "ID", may be data.
+func (t *table) repeatsFirstName(r row) bool {
+	name := cleanName(t.header.cell(0))
+	return t.Key != nil && len(name) > len("ID") && sameName(r.cell(0), name)
 }
 
 // namesKeyColumns reports whether r would qualify as the header by the columns of the key, and not
@@ -117,7 +123,7 @@ func (t *table) looksLikeNames(r row) bool {
 	p := &t.profile
 	const maxExamined = 32
 	words := make([]string, 0, maxExamined)
-	contrasts, named, namedContrasts := 0, 0, 0
+	contrasts, named, namedContrasts, repeatsName := 0, 0, 0, false
 	for i := range min(len(p.columns), maxExamined) {
 		c, cell := &p.columns[i], r.cell(i)
 		if c.kind == codeCell && !r.apart {
@@ -126,13 +132,13 @@ func (t *table) looksLikeNames(r row) bool {
 		if c.kind == blankCell || len(cell) > maxLabelBytes || isPlaceholder(cell) {
 			continue
 		}
-		if slices.Contains(words, cell) {
+		if slices.ContainsFunc(words, func(word string) bool { return strings.EqualFold(word, cell) }) {
 			return false
 		}
 		words = append(words, cell)
 		isName := t.header.hasName(cell) || isCommonName(cell)
 		if isName {
-			named++
+			named, repeatsName = named+1, repeatsName || t.header.hasName(cell)
 		}
 		if c.isOutOfPlace() || c.seen[figureCell] == 0 && (p.rows == 0 || r.apart || isName) && kindOf(t.window.ahead.cell(i)) == figureCell {
 			if contrasts++; isName {
@@ -143,8 +149,10 @@ func (t *table) looksLikeNames(r row) bool {
 	switch {
 	case contrasts > 1 && t.Key != nil: // the values of entries have no common type
 		return true
-	case namedContrasts > 0 && (len(words) > 1 || len(t.names) == 1), named > 1 && 2*named > len(words):
+	case namedContrasts > 0 && (len(words) > 1 || len(t.names) == 1):
 		return true
+	case named > 1 && 2*named > len(words) && (named > 2 || named == len(words) || repeatsName || isCommonName(r.cell(0))):
+		return true // otherwise two common names may be data, as in "Bob,Customer,Email"
 	case r.marked && t.header.line > 0: // a joined file starts here
 		return len(words) > 0
 	case !r.apart:

@@ -43,6 +43,10 @@ var labels = func() map[string]labelStrength {
 // labelStems occur within the labels of languages that join words.
 var labelStems = []string{"gesamt", "合計", "合计", "小計", "小计", "集計", "汇总", "합계"}
 
+// totaledWords follow "Total" in labels, but hardly in names.
+var totaledWords = strings.Fields(`sales revenue income expenses amount value price cost costs due paid payable
+	net gross incl including excl excluding for hours quantity qty units items orders ht ttc`)
+
 func strengthOf(cell string) labelStrength {
 	if len(cell) > maxLabelBytes {
 		return noLabel
@@ -51,6 +55,9 @@ func strengthOf(cell string) labelStrength {
 	strength := labels[strings.Join(words, " ")]
 	if strength == noLabel && len(words) > 0 && hasLabelAffix(words) {
 		strength = partialLabel
+		if len(words) > 1 && labels[words[0]] == wholeLabel && slices.Contains(totaledWords, words[1]) {
+			strength = wholeLabel
+		}
 	}
 	if strength != noLabel && strings.HasSuffix(strings.TrimSpace(cell), ":") {
 		return certainLabel

@@ -47,6 +47,9 @@ func (t *table) isTotal(r row) bool {
 	if r.line == t.LastLine && t.Totals == Undecided { // the user named it as the last row
 		return false
 	}
+	if t.Key == nil && strings.Contains(r.cells[0], "/") { // an entry such as votes/total
+		return false
+	}
 	amounts, sums := p.countSums(0)
 	if sums > 0 && p.rows > 1 && t.isUnlabeledTotal(r, amounts, sums) {
 		return true
@@ -80,6 +83,8 @@ func (t *table) isUnlabeledTotal(r row, amounts, sums int) bool {
 		return false
 	case r.cells[0] == t.before.cells[0]: // the subtotal of a group
 		return p.columns[1].isVacated()
+	case t.Key == nil: // an entry whose value is a sum by chance
+		return false
 	}
 	return lead.kind == wordCell && t.window.isAtEnd() && !t.hasOwnWords(r, 0) && (p.rows > 2 || isPlaceholder(r.cells[0]))
 }

@@ -100,7 +100,7 @@ func TestWorkbookCells(t *testing.T) {
 		{book: number("", "12345678901234567890"), o: displayed, want: "1.23456789012346E+019"},
 		{book: number("0;[Red]0", "-5"), message: `holds -5 but displays "5"`},
 		{book: number(";;;", "5"), message: `holds 5 but displays ""`},
-		{book: cell(`<c s="2"><v>46113</v></c>`), message: "cell B2 is a date that each computer displays in its own regional format"},
+		{book: cell(`<c s="2"><v>46113</v></c>`), want: "2026-04-01", message: "--date-format"},
 		{book: cell(`<c s="2"><v>46113.5</v></c>`), o: WorkbookOptions{DateFormat: "dd.mm.yyyy"}, want: "01.04.2026", message: "times"},
 		{book: number("yyyy-mm-dd", "46113"), o: stored, want: "2026-04-01"},
 		{book: number("yyyy-mm-dd", "1"), want: "1900-01-01"},

@@ -94,6 +94,10 @@ func (s *Sheet) renderNumber(v float64, c cell) (string, error) {
 		return storedText(v, c.value), nil
 	}
 	text, isExact, err := s.renderSection(f, section, v, shown)
+	if err == nil && f.isRegional && s.w.o.DateFormat == "" {
+		s.w.o.Notef("dates that each computer displays in its own regional format, as in cell %s, are imported like %s; "+
+			"--date-format chooses another, such as m/d/yyyy", s.cellName(), text)
+	}
 	switch {
 	case err != nil || s.w.o.Numbers == Displayed:
 	case isMisleading(f, section, v, text):

@@ -13,6 +13,8 @@ type format struct {
 	code     string
 	sections []*section // for numbers; at least one
 	text     *section   // nil if text is shown unchanged
+
+	isRegional bool // the workbook leaves the code of this date to the reader's locale
 }
 
 // section is the part of a format between semicolons.

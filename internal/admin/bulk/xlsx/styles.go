@@ -29,6 +29,9 @@ var regionalDates = map[string]string{
 	"27": "", "28": "", "29": "", "30": "", "31": "", "36": "", "50": "", "51": "", "54": "", "57": "", "58": "", // East Asian
 }
 
+// isoDateFormat is the default for regional dates, because it reads the same in every region.
+const isoDateFormat = "yyyy-mm-dd"
+
 const (
 	maxFormatBytes   = 1024 // Excel allows 255 characters
 	maxParsedFormats = 1024 // Excel allows about 250 per workbook
@@ -78,20 +81,16 @@ func (w *Workbook) formatOf(style string) (*format, error) {
 	case known:
 	case !isRegional:
 		return nil, fmt.Errorf("has the regional number format %.10s, which the workbook does not define; give it another format", id)
-	case w.o.DateFormat == "":
-		return nil, errRegionalDate
 	default:
-		code = w.o.DateFormat + suffix
+		code = cmp.Or(w.o.DateFormat, isoDateFormat) + suffix
 	}
 	if s.parsed == nil || len(s.parsed) == maxParsedFormats {
 		s.parsed = make(map[string]*format)
 	}
 	s.parsed[id] = parseFormat(code)
+	s.parsed[id].isRegional = !known
 	return s.parsed[id], nil
 }
-
-var errRegionalDate = errors.New("is a date that each computer displays in its own regional format; " +
-	"choose one, such as --date-format yyyy-mm-dd, m/d/yyyy or dd.mm.yyyy")
 
 // CheckDateFormat returns an error unless code is a number format that shows a year, month and day.
 func CheckDateFormat(code string) error {

@@ -28,7 +28,7 @@ const (
 type Options struct {
 	Sheet      string // name, or number from 1; empty selects the only sheet with data
 	Numbers    Numbers
-	DateFormat string // format code for dates whose format depends on the reader's locale
+	DateFormat string // format code for dates that follow the reader's locale; ISO 8601 if empty
 
 	Skips    func(row int) bool               // selects rows whose cells are not read, and so cannot fail
 	Notef    func(format string, args ...any) // reports what the text of the cells does not show
