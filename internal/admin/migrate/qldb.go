@@ -64,7 +64,8 @@ func NewQLDBExport(names []string) Source { return &qldbExport{names: names} }
 func (q *qldbExport) keyPrefix() string { return "" }
 
 func (q *qldbExport) inspect(ctx context.Context) (x extent, err error) {
-	if q.files, err = findDataFiles(q.names); err != nil {
+	var skipped []string
+	if q.files, skipped, err = findDataFiles(q.names); err != nil {
 		return x, err
 	}
 	j := newJournal()
@@ -77,6 +78,9 @@ func (q *qldbExport) inspect(ctx context.Context) (x extent, err error) {
 		x.name += fmt.Sprintf(" from block %d", first)
 		x.notes = append(x.notes, fmt.Sprintf("the export starts at block %d: earlier revisions are missing, "+
 			"and so are the documents that have not changed since", first))
+	}
+	if len(skipped) > 0 {
+		x.notes = append(x.notes, fmt.Sprintf("files that are neither manifests nor JSON were skipped (%d), such as %s", len(skipped), skipped[0]))
 	}
 	if j.unknownDeletes > 0 {
 		x.notes = append(x.notes, fmt.Sprintf("deletes of documents that have no earlier revision in the export are left out (%d)", j.unknownDeletes))
@@ -163,7 +167,7 @@ func (j *journal) link(b *block) error {
 		problem = fmt.Sprintf("blocks %d to %d are missing; add the files that have them", want, got-1)
 	case got < want:
 		problem = fmt.Sprintf("block %d is repeated or out of order; name only exports that do not overlap", got)
-	case b.PreviousHash != previous.Hash:
+	case b.PreviousHash != previous.Hash && b.PreviousHash != "" && previous.Hash != "":
 		problem = fmt.Sprintf("the previousBlockHash of block %d is not the hash of block %d; download the export again", got, got-1)
 	default:
 		return nil

@@ -25,8 +25,10 @@ import (
 const maxLineBytes = 64 << 20
 
 var (
+	// dataExtensions selects the data files in a directory. Ion is selected only to be reported.
+	dataExtensions = []string{".json", ".jsonl", ".ndjson", ".ion"}
 	// dataName matches the name of a data file: STRAND.FIRST-LAST.json.
-	dataName = regexp.MustCompile(`^[^.]+\.(\d+)-(\d+)\.`)
+	dataName = regexp.MustCompile(`^([^.]+)\.\d+-(\d+)\.`)
 	// listedName matches a data file in a final manifest, whether that is JSON or Ion text.
 	listedName = regexp.MustCompile(`([^"/]+\.\d+-\d+\.\w+)"`)
 	// ionText matches the start of Ion text, whose field names have no quotes.
@@ -40,18 +42,19 @@ type dataFile struct {
 }
 
 // findDataFiles returns the data files among the named files and in the named directories, in the
-// order of their first blocks. It fails if a manifest shows that an export is incomplete.
-func findDataFiles(names []string) ([]dataFile, error) {
+// order of their first blocks, and the paths of the files with other extensions. It fails if a
+// manifest shows that an export is incomplete.
+func findDataFiles(names []string) (files []dataFile, skipped []string, err error) {
 	var paths, manifests []string
 	for _, name := range names {
 		info, err := os.Stat(name)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		if info.IsDir() {
 			name += string(filepath.Separator) // follows a link
 		} else if !info.Mode().IsRegular() {
-			return nil, fmt.Errorf("%s is not a regular file; save the export first, because it is read several times", name)
+			return nil, nil, fmt.Errorf("%s is not a regular file; save the export first, because it is read several times", name)
 		}
 		if err := filepath.WalkDir(name, func(path string, d fs.DirEntry, err error) error {
 			switch {
@@ -62,15 +65,18 @@ func findDataFiles(names []string) ([]dataFile, error) {
 			case path != name && strings.HasPrefix(d.Name(), "."), d.IsDir():
 			case strings.HasSuffix(plainName(path), ".manifest"):
 				manifests = append(manifests, path)
-			case path == name, slices.Contains([]string{".json", ".jsonl", ".ndjson", ".ion"}, filepath.Ext(plainName(path))):
+			case path == name, slices.Contains(dataExtensions, strings.ToLower(filepath.Ext(plainName(path)))):
 				paths = append(paths, path)
+			default:
+				skipped = append(skipped, path)
 			}
 			return nil
 		}); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 	}
-	return orderDataFiles(paths, manifests)
+	files, err = orderDataFiles(paths, manifests)
+	return files, skipped, err
 }
 
 func orderDataFiles(paths, manifests []string) (files []dataFile, _ error) {
@@ -166,19 +172,21 @@ func readLines(path string, visit func(line []byte, number int) error) error {
 	return nil
 }
 
-// readBlocks yields the blocks of a data file. It fails unless they end as the file's name says.
+// readBlocks yields the blocks of a data file. If the file has the name that QLDB gave it, it fails
+// unless they end as the name says.
 func readBlocks(path string) iter.Seq2[*block, error] {
 	return sequence(func(emit func(*block) error) error {
-		last := int64(-1)
+		strand, last := "", int64(-1)
 		err := readLines(path, func(line []byte, number int) error {
 			b := &block{place: fmt.Sprintf("%s, line %d", path, number)}
 			if err := b.parse(line); err != nil {
 				return fmt.Errorf("%s: %w", b.place, err)
 			}
-			last = *b.Address.SequenceNo
+			strand, last = b.Address.StrandID, *b.Address.SequenceNo
 			return emit(b)
 		})
-		if m := dataName.FindStringSubmatch(filepath.Base(path)); err == nil && m != nil && m[2] != strconv.FormatInt(last, 10) {
+		m := dataName.FindStringSubmatch(filepath.Base(path))
+		if err == nil && m != nil && (strand == m[1] || strand == "") && m[2] != strconv.FormatInt(last, 10) {
 			return fmt.Errorf("%s does not end with block %s, as its name says; download it again", path, m[2])
 		}
 		return err
@@ -196,7 +204,7 @@ func (b *block) parse(line []byte) error {
 	if err := json.Unmarshal(line, b); err != nil {
 		return fmt.Errorf("expected a journal block on one line of JSON: %w", err)
 	}
-	if b.Address.StrandID == "" || b.Address.SequenceNo == nil || *b.Address.SequenceNo < 0 || b.Hash == "" {
+	if b.Address.StrandID == "" || b.Address.SequenceNo == nil || *b.Address.SequenceNo < 0 || b.Hash == "" && b.Revisions == nil {
 		return errors.New("expected a journal block, with blockAddress and blockHash")
 	}
 	return nil

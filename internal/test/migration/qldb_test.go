@@ -116,3 +116,26 @@ func TestQLDBRefusals(t *testing.T) {
 	}
 	f.wantRefused(writeExport(t, nil), "found no journal blocks")
 }
+
+func TestQLDBMinimalExports(t *testing.T) {
+	f, blocks := newFixture(t), journalBlock(1, "INSERT", `A "data":{},`)+journalBlock(2, "DELETE", "A")
+	for name, text := range map[string]string{
+		"journal.2024-06.jsonl": blocks, // not a range of blocks
+		"JOURNAL.JSON":          strings.ReplaceAll(blocks, "\n", "\r\n"),
+		"unchained.json":        strings.ReplaceAll(blocks, "previousBlockHash", "other"),
+		"unhashed.json":         strings.ReplaceAll(blocks, "blockHash", "other"),
+	} {
+		t.Run(name, func(t *testing.T) {
+			f.t, f.opts.Prefix = t, name+"/"
+			f.wantWritten(writeExport(t, map[string]string{name: text}), 2)
+		})
+	}
+}
+
+func TestQLDBNoticeOfSkippedFiles(t *testing.T) {
+	f, files := newFixture(t), exportFiles()
+	files["S.13-20.json.xz"] = "\xfd7zXZ"
+	if f.wantWritten(writeExport(t, files), 3); !strings.Contains(f.notes, "skipped (1), such as") || !strings.Contains(f.notes, ".json.xz") {
+		t.Fatalf("got %q", f.notes)
+	}
+}
