@@ -25,7 +25,8 @@ var errConflict = errors.New("another import or client keeps writing to the dest
 // A writer appends transactions to the destination, one batch at a time.
 type writer struct {
 	*migration
-	size uint64 // the ledger's size when the destination was last known
+	size   uint64 // the ledger's size when the destination was last known
+	maxOps int    // of a batch that transactions share
 
 	ops         []client.BatchOp
 	bytes       int
@@ -37,30 +38,41 @@ type writer struct {
 // write appends the transactions from a revision on, provided that the destination is unchanged
 // since the ledger had size entries. It returns the ledger's size after the last batch.
 func (m *migration) write(ctx context.Context, from int64, size uint64) (uint64, error) {
-	w := &writer{migration: m, size: size, keys: map[string]bool{}, last: -1}
-	for t, err := range m.source.transactions(ctx, m.extent, from) {
+	for maxOps := sharedBatchOps; ; {
+		w := &writer{migration: m, size: size, maxOps: maxOps, keys: map[string]bool{}, last: -1}
+		err := w.writeFrom(ctx, from)
+		if !client.IsCode(err, client.CodeBatchTooLarge) || w.first == w.last {
+			return w.size, err
+		}
+		// The ledger has lower limits, or its indexes need too many rows. Share smaller batches.
+		from, size, maxOps = w.first, w.size, len(w.ops)/2
+	}
+}
+
+// writeFrom appends the transactions from a revision on. If a batch fails, it remains in w.
+func (w *writer) writeFrom(ctx context.Context, from int64) error {
+	for t, err := range w.source.transactions(ctx, w.extent, from) {
 		if err == nil {
 			err = w.add(ctx, t)
 		}
 		if err != nil {
-			return 0, err
+			return err
 		}
 	}
 	// Without this record, a compaction of revisions that changed nothing would look like a loss.
-	if w.last < m.extent.last {
-		if err := w.add(ctx, &transaction{revision: m.extent.last}); err != nil {
-			return 0, err
+	if w.last < w.extent.last {
+		if err := w.add(ctx, &transaction{revision: w.extent.last}); err != nil {
+			return err
 		}
 	}
-	err := w.flush(ctx)
-	return w.size, err
+	return w.flush(ctx)
 }
 
 // add puts a transaction and its record into the batch, after flushing it if necessary.
 func (w *writer) add(ctx context.Context, t *transaction) error {
 	// The ledger evaluates a delete against the state before its batch.
 	dependsOnBatch := slices.ContainsFunc(t.changes, func(c change) bool { return c.isDelete && w.keys[c.key] })
-	if dependsOnBatch || len(w.ops)+len(t.changes) >= sharedBatchOps || w.bytes+t.size > sharedBatchBytes {
+	if dependsOnBatch || len(w.ops)+len(t.changes) >= w.maxOps || w.bytes+t.size > sharedBatchBytes {
 		if err := w.flush(ctx); err != nil {
 			return err
 		}

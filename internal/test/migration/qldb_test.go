@@ -123,7 +123,7 @@ func TestQLDBMinimalExports(t *testing.T) {
 		"journal.2024-06.jsonl": blocks, // not a range of blocks
 		"JOURNAL.JSON":          strings.ReplaceAll(blocks, "\n", "\r\n"),
 		"unchained.json":        strings.ReplaceAll(blocks, "previousBlockHash", "other"),
-		"unhashed.json":         strings.ReplaceAll(blocks, "blockHash", "other"),
+		"unhashed.json":         strings.NewReplacer("blockHash", "a", `"revisions":[{"hash":"c3lzdGVt"}]`, `"b":0`).Replace(journalBlock(0, "") + blocks),
 	} {
 		t.Run(name, func(t *testing.T) {
 			f.t, f.opts.Prefix = t, name+"/"
