@@ -26,6 +26,15 @@ func (l *lineReader) readByte() (byte, error) {
 	return c, err
 }
 
+// appendToRecord appends a byte to the text of a record. A large record gets its maximum size in one
+// step, because the garbage of gradual growth would take several times as much memory.
+func appendToRecord(text []byte, c byte) []byte {
+	if len(text) == cap(text) && len(text) >= 8<<20 {
+		text = append(make([]byte, 0, MaxRecordBytes+1), text...)
+	}
+	return append(text, c)
+}
+
 // rowScanner splits a table into cells according to RFC 4180. Unlike encoding/csv, it preserves
 // CRLF within a cell, accepts CR as a line ending, and limits the size of a row. A quote inside an
 // unquoted cell is literal text.
@@ -94,7 +103,7 @@ func (s *rowScanner) scanRow() error {
 		case state == quoted && c == '"':
 			state = closed
 		case state == quoted, state == closed && c == '"':
-			s.text, state = append(s.text, c), quoted
+			s.text, state = appendToRecord(s.text, c), quoted
 		case c == s.separator:
 			if s.ends, state = append(s.ends, len(s.text)), beginning; len(s.ends) == maxColumns {
 				return fmt.Errorf("the row has more than %d cells", maxColumns)
@@ -107,7 +116,7 @@ func (s *rowScanner) scanRow() error {
 		case c == byteOrderMark[2] && len(s.ends) == 0 && string(s.text) == byteOrderMark[:2]: // the start of a joined file
 			s.text, state, s.marked = s.text[:0], beginning, true
 		default:
-			s.text, state = append(s.text, c), bare
+			s.text, state = appendToRecord(s.text, c), bare
 		}
 	}
 	return fmt.Errorf("the row has more than %d MiB; is a quote not closed?", MaxRecordBytes>>20)

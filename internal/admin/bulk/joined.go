@@ -95,8 +95,8 @@ func (t *table) isOtherHeader(r row) bool {
 
 // repeatsFirstName reports whether r starts like the header. A short name, such as "ID", may be data.
 func (t *table) repeatsFirstName(r row) bool {
-	name := cleanName(t.header.cell(0))
-	return t.Key != nil && len(name) > len("ID") && sameName(r.cell(0), name)
+	name := cleanName(t.header.cell(t.margin))
+	return t.Key != nil && len(name) > len("ID") && sameName(r.cell(t.margin), name)
 }
 
 // namesKeyColumns reports whether r would qualify as the header by the columns of the key, and not

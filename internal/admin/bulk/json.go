@@ -75,7 +75,7 @@ func (s *objectScanner) scanObject(inArray bool) ([]byte, error) {
 		if errors.Is(err, io.EOF) {
 			break // Compact reports the error
 		}
-		switch s.text = append(s.text, c); {
+		switch s.text = appendToRecord(s.text, c); {
 		case err != nil:
 			return nil, err
 		case len(s.text) > MaxRecordBytes:

@@ -194,3 +194,9 @@ func FuzzRead(f *testing.F) {
 		readCase{text: text, key: key, o: ReadOptions{HeaderLine: int(line % 4), Pad: line > 127}}.read(t)
 	})
 }
+
+func TestLargeRecordGrowsOnce(t *testing.T) {
+	if text := appendToRecord(make([]byte, 8<<20), 'x'); cap(text) <= MaxRecordBytes || string(text[8<<20:]) != "x" {
+		t.Errorf("the text has %d bytes and a capacity of %d", len(text), cap(text))
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 )
 
@@ -14,6 +15,7 @@ type table struct {
 	window  *rowWindow
 	header  header
 	names   []string // the fields of a record; empty for a column that must be empty
+	margin  int      // unnamed columns to the left of the table
 	profile profile
 	before  row // the last row that became a record
 	object  []byte
@@ -34,6 +36,7 @@ func (r *reader) readTable(rows rowSource) (err error) {
 	if t.names, err = r.columnNames(t.header.row); err != nil {
 		return fmt.Errorf("line %d: %w", t.header.line, err)
 	}
+	t.margin = max(slices.IndexFunc(t.names, isFilled), 0)
 	t.profile.columns = make([]columnProfile, len(t.names))
 	for {
 		next, err := t.window.next()

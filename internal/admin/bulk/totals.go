@@ -13,8 +13,8 @@ var (
 		`rijen|строк.?|行)[^)]*\)|\d+ (rows?|records?)(\(s\))? (selected|affected|returned|exported|in set).*|` +
 		`(page|seite) \d+ (of|von|/) \d+|\W*end of (report|file|data|list)\W*|completion time: .*|\x1a)\s*$`)
 	// remark matches the start of a footnote or comment.
-	remark = regexp.MustCompile(`(?i)^\s*([#*]+ |©|(generated|exported|printed|created|downloaded|erstellt) (on|at|by|am)\b|` +
-		`(generated|exported|sources?|notes?|quelle|stand):)`)
+	remark = regexp.MustCompile(`(?i)^\s*([#*]+ |©|(generated|exported|printed|created|downloaded|prepared|approved|` +
+		`signed|erstellt) (on|at|by|am)\b|(generated|exported|sources?|notes?|quelle|stand):)`)
 )
 
 // describeSummary returns what the current row looks like if it is a total, a footer or a rule, and
@@ -26,7 +26,7 @@ func (t *table) describeSummary(r row) string {
 	case t.isTotal(r):
 		return "a row of totals"
 	case t.isFooter(r):
-		return "a footer"
+		return "a footer or a heading"
 	}
 	return ""
 }
@@ -50,7 +50,7 @@ func (t *table) isTotal(r row) bool {
 	if t.Key == nil && strings.Contains(r.cells[0], "/") { // an entry such as votes/total
 		return false
 	}
-	amounts, sums := p.countSums(0)
+	amounts, sums := p.countSums(t.margin)
 	if sums > 0 && p.rows > 1 && t.isUnlabeledTotal(r, amounts, sums) {
 		return true
 	}
@@ -74,19 +74,19 @@ func (t *table) isTotal(r row) bool {
 // isUnlabeledTotal reports whether a row in which some amounts are sums is a total, although its
 // label may be missing or in an unknown language. Small sums also occur by chance.
 func (t *table) isUnlabeledTotal(r row, amounts, sums int) bool {
-	p := &t.profile
-	lead := &p.columns[0]
+	p, text := &t.profile, r.cell(t.margin)
+	lead := &p.columns[t.margin]
 	switch {
-	case lead.isVacated(), lead.isOutOfPlace() && lead.kind == wordCell && !isPlaceholder(r.cells[0]):
+	case lead.isVacated(), lead.isOutOfPlace() && lead.kind == wordCell && !isPlaceholder(text):
 		return 2*sums >= amounts
 	case sums < amounts:
 		return false
-	case r.cells[0] == t.before.cells[0]: // the subtotal of a group
-		return p.columns[1].isVacated()
+	case text == t.before.cell(t.margin): // the subtotal of a group
+		return p.columns[t.margin+1].isVacated()
 	case t.Key == nil: // an entry whose value is a sum by chance
 		return false
 	}
-	return lead.kind == wordCell && t.window.isAtEnd() && !t.hasOwnWords(r, 0) && (p.rows > 2 || isPlaceholder(r.cells[0]))
+	return lead.kind == wordCell && t.window.isAtEnd() && !t.hasOwnWords(r, t.margin) && (p.rows > 2 || isPlaceholder(text))
 }
 
 // isLabeledTotal reports whether a cell of r is the label of a total. The weaker the label, the more
@@ -102,7 +102,7 @@ func (t *table) isLabeledTotal(r row, column int, leads bool) bool {
 	case p.columns[column].isOutOfPlace(), strength == certainLabel && isBare && amounts > 0:
 		return true
 	case !leads: // most likely a product's name, unless the row closes a group
-		inGroup := r.cells[0] == t.before.cell(0)
+		inGroup := r.cell(t.margin) == t.before.cell(t.margin)
 		return sums > 0 && sums == amounts && (inGroup || strength > partialLabel && p.groupRows > 1)
 	case sums > 0 && (sums == amounts || p.rows > 1), isBare && t.window.isAtEnd() && p.hasMean(column):
 		return true
@@ -126,23 +126,25 @@ func (t *table) hasOwnWords(r row, after int) bool {
 	return false
 }
 
-// isFooter reports whether r looks like a row count, a footnote or a comment.
+// isFooter reports whether r looks like a row count, a footnote, a comment or a heading.
 func (t *table) isFooter(r row) bool {
-	p, text := &t.profile, r.cells[0]
-	lead := &p.columns[0]
+	columns, text := t.profile.columns[t.margin:], r.cell(t.margin)
+	lead := &columns[0]
 	switch {
 	case r.line == t.LastLine && t.Totals == Undecided:
 		return false
-	case len(p.columns) == 1:
+	case len(columns) == 1:
 		return strings.ContainsAny(text, " \x1a") && trailer.MatchString(text)
-	case !r.isLone():
-		return lead.isOutOfPlace() && remark.MatchString(text)
+	case len(r.cells) > t.margin && slices.ContainsFunc(r.cells[t.margin+1:], isFilled):
+		return (lead.isOutOfPlace() || r.apart) && remark.MatchString(text)
 	case trailer.MatchString(text), remark.MatchString(text):
 		return true
 	case lead.isOutOfPlace():
 		return lead.kind == wordCell || len(strings.Fields(text)) > 1
+	case r.apart && lead.kind == wordCell && len(columns) > 2 && t.names[t.margin+2] != "":
+		return true
 	}
-	return lead.kind != figureCell && p.columns[1].isVacated() && (r.apart || t.window.isAtEnd() && len(strings.Fields(text)) > 3)
+	return lead.kind != figureCell && columns[1].isVacated() && (r.apart || t.window.isAtEnd() && len(strings.Fields(text)) > 3)
 }
 
 // skipSummary skips a total, footer or rule if the options say so.
