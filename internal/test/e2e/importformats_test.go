@@ -6,7 +6,7 @@ import "testing"
 // import reads it back from a file and from standard input.
 func TestFileNameSelectsFormat(t *testing.T) {
 	t.Parallel()
-	d := newWorkspace(t)
+	d := workspace{start(t, options{env: []string{newMasterKeyFile(t).env()}}), t.TempDir()}
 	d.wantOutput(`printf 'id,item\n007,book\n8,=1+1\n' > in.csv; gzip -c in.csv > in.csv.gz
 		scribe import in.csv.gz --key 'orders/{id}' --subject 'person-{id}'`, "2 added")
 	d.wantOutput(`scribe export orders/ --exact -o out.CSV.GZ; gzip -dc out.CSV.GZ | cmp - in.csv`)
