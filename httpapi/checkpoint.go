@@ -90,6 +90,22 @@ func (rs *readState) awaitSigningState() *sign.State {
 	return rs.backend.Signing()
 }
 
+// awaitSignedIfEmpty waits for the first signature of an empty ledger, whose proofs have no entry for
+// which checkpointFor could request one.
+func (rs *readState) awaitSignedIfEmpty() error {
+	if rs.backend.NextSeq() > 0 {
+		return nil
+	}
+	if state := rs.awaitSigningState(); (state == nil || state.Shown.Note == "") && rs.requiresSignature() {
+		return sign.ErrNoSigner
+	}
+	return nil
+}
+
+func (rs *readState) requiresSignature() bool {
+	return rs.req.Header.Get("X-Scribe-Signature") == "required"
+}
+
 func notSigned(detail string) *problem {
 	return &problem{status: http.StatusNotFound, code: codeNoRoute, detail: detail}
 }
@@ -100,7 +116,7 @@ func notSigned(detail string) *problem {
 // X-Scribe-Signature: required, it returns sign.ErrNoSigner instead.
 func (rs *readState) checkpointFor(seq uint64) (sign.Signed, error) {
 	signed, err := rs.awaitCheckpoint(seq)
-	if errors.Is(err, sign.ErrNoSigner) && rs.req.Header.Get("X-Scribe-Signature") != "required" {
+	if errors.Is(err, sign.ErrNoSigner) && !rs.requiresSignature() {
 		return sign.Signed{}, nil
 	}
 	return signed, err

@@ -44,7 +44,7 @@ func (h proofHandler) awaitProofRead(c *call, q *query, pinned uint64) (size uin
 		}
 		return 0, badRequest("as_of must not exceed the size of the ledger, which is " + strconv.FormatUint(n, 10))
 	}
-	return max(size, pinned), nil
+	return max(size, pinned), c.read.awaitSignedIfEmpty()
 }
 
 // isLagging reports whether a proof of size entries is served from what this node already has,

@@ -1,10 +1,12 @@
 package httpapi
 
 import (
+	"context"
 	"strings"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/sign"
 )
 
 // TestNoSigner checks the responses while no member can sign. A request that needs a signature gets
@@ -31,5 +33,28 @@ func TestNoSigner(t *testing.T) {
 	p = doRequest(api, "PUT /v1/kv/new?wait=checkpoint", "v", required)
 	if p.status/100 != 2 || m.NextSeq() != size+1 || !strings.Contains(p.body, `"proof_missing_code":"no_signer"`) {
 		t.Errorf("%d new entries: %d %s", m.NextSeq()-size, p.status, p.body)
+	}
+}
+
+// unsignedBackend counts the requests for a signature.
+type unsignedBackend struct {
+	*model
+	requests int
+}
+
+func (b *unsignedBackend) Covering(context.Context, uint64) (sign.Signed, error) {
+	b.requests++
+	return sign.Signed{}, sign.ErrNoSigner
+}
+
+// A new ledger is ready shortly before its first signature. A verifying client would reject the
+// unsigned checkpoint of a proof from that time as a forgery.
+func TestProofOfNewLedgerAwaitsSignature(t *testing.T) {
+	for _, route := range []string{"/v1/proof/latest/a", "/v1/proof/range?prefix=a", "/v1/proof/history/a"} {
+		b := &unsignedBackend{model: newModel()}
+		p := doRequest(New(Options{Backend: Always(b)}), "GET "+route, "", "X-Scribe-Signature: required")
+		if p.wantProblem(t, 503, codeNoSigner); b.requests != 1 {
+			t.Errorf("%s waited for %d signatures, want 1", route, b.requests)
+		}
 	}
 }
