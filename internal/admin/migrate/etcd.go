@@ -10,6 +10,8 @@ import (
 	"net"
 	"net/url"
 	"strings"
+
+	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
 // A page of keys is sized to have about pageBytes, and has at most maxPageKeys.
@@ -138,7 +140,7 @@ func (e *etcd) checkHeader(h etcdHeader) error {
 // scan calls visit for each key that is live at a revision, in key order.
 func (e *etcd) scan(ctx context.Context, revision int64, visit func(*etcdKeyValue) error) error {
 	// As the end of a range, a zero byte means that there is none.
-	request := etcdRangeRequest{Key: []byte(cmp.Or(e.prefix, "\x00")), End: []byte(cmp.Or(endOf(e.prefix), "\x00")),
+	request := etcdRangeRequest{Key: []byte(cmp.Or(e.prefix, "\x00")), End: []byte(cmp.Or(string(access.After(e.prefix)), "\x00")),
 		Revision: revision, Limit: 16}
 	for {
 		page, err := e.readRange(ctx, request)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
 // Transactions share a batch up to these sizes.
@@ -130,15 +131,5 @@ func (d destination) unchangedSince(size uint64) []client.BatchOp {
 	}
 	// The ledger's audit trail lies within the destination and may grow.
 	return []client.BatchOp{records, client.CheckRange(d.keys, auditPrefix, size),
-		client.CheckRange(endOf(auditPrefix), endOf(d.keys), size)}
-}
-
-// endOf returns the first key after those that start with prefix, or "" if there is none.
-func endOf(prefix string) string {
-	for end := []byte(prefix); len(end) > 0; end = end[:len(end)-1] {
-		if end[len(end)-1]++; end[len(end)-1] != 0 {
-			return string(end)
-		}
-	}
-	return ""
+		client.CheckRange(string(access.After(auditPrefix)), string(access.After(d.keys)), size)}
 }
