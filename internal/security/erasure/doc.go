@@ -11,7 +11,7 @@
 //
 // # Invariants
 //
-//   - The generations in a Status never decrease, so any version of it proves an erasure for good.
+//   - The generations in a Status never decrease, so every version proves a permanent erasure.
 //   - A write states the [State] revision at which its keys were chosen, and is rejected if one of
 //     them was erased since. No entry is therefore appended under a key whose erasure precedes it,
 //     except by reconciliation.
