@@ -19,14 +19,15 @@ var ErrUnprovable = errors.New("client: this read cannot be proven")
 var errLimitedAbsence = fmt.Errorf("%w: the server found no such version, but the access key has prefixes and may not fetch "+
 	"proofs of absence; use an access key that was added with --neighbor-proofs", ErrUnprovable)
 
-// errLimitedStaleness is the error of a read with MaxStaleness by such a caller.
+// errLimitedStaleness is the error of a read with MaxStaleness by a caller that is limited to
+// inclusion proofs.
 var errLimitedStaleness = fmt.Errorf("%w: the access key has prefixes and may not fetch the proofs that bound staleness", ErrUnprovable)
 
 func isNotFound(err error) bool { return IsCode(err, CodeKeyNotFound, CodeVersionNotFound) }
 
 // proofRequestError converts the error of a request for a proof. A "not found" response to such a
-// request contradicts an earlier response. It must not reach the caller, who would mistake it for a
-// proven absence.
+// request contradicts an earlier response. The "not found" error must not reach the caller, who
+// would mistake it for a proven absence.
 func proofRequestError(what string, err error) error {
 	switch {
 	case isNotFound(err):

@@ -11,9 +11,10 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// Checkpoints have no timestamp, but entries do, and an inclusion proof covers it. A checkpoint is
-// signed after its newest entry was written, so the state that it describes is no older than that
-// entry. A checkpoint cannot show whether later entries exist and are being withheld.
+// Checkpoints have no timestamp, but each entry has one, and the entry's inclusion proof covers
+// that timestamp. A checkpoint is signed after its newest entry was written, so the state that it
+// describes is no older than that entry. A checkpoint cannot show whether later entries exist and
+// are being withheld.
 
 // A provenTime is the proven timestamp of an entry.
 type provenTime struct {
@@ -42,7 +43,8 @@ func (h *history) recordTime(r *tlog.Record, useful bool) {
 	}
 	h.times = slices.Insert(h.times, at, provenTime{r.Seq, r.Time})
 	if len(h.times) > maxProvenTimes {
-		// Evict from the middle: new checkpoints need the newest, lagging nodes the oldest.
+		// Evict from the middle: new checkpoints need the newest timestamps, and the checkpoints of
+		// lagging nodes need the oldest.
 		middle := maxProvenTimes / 2
 		if middle == at {
 			middle++
@@ -98,9 +100,9 @@ func (d *dispatcher) isRecent(t provenTime) bool {
 	return t.time != 0 && d.opts.Now().Sub(time.UnixMicro(t.time)).Abs() <= d.opts.MaxAge
 }
 
-// proveLastTime proves the timestamp of a client-written entry that this client can see. It prefers
-// the last one among the first size entries, and otherwise takes the first recent one. That entry
-// can be newer than size, in which case the pin advances.
+// proveLastTime proves the timestamp of a client-written entry that this client can see. It first
+// tries the last such entry among the first size entries. If that entry is missing or too old, it
+// looks for a recent entry. That entry can be newer than size, in which case the pin advances.
 func (c *Client) proveLastTime(ctx context.Context, size uint64) error {
 	n := min(size, maxTail)
 	w := &entriesWalk{o: EntriesOptions{From: size - n, KeysOnly: true}}
@@ -119,8 +121,8 @@ func (c *Client) proveLastTime(ctx context.Context, size uint64) error {
 	return c.proveRecentTime(ctx, size)
 }
 
-// proveRecentTime proves the timestamp of the newest of the first few recent entries that this
-// client can see, preferring those among the first size entries.
+// proveRecentTime lists the first few recent entries that this client can see, and proves the
+// timestamp of the newest of them. It prefers those among the ledger's first size entries.
 func (c *Client) proveRecentTime(ctx context.Context, size uint64) error {
 	since := c.opts.Now().Add(-c.opts.MaxAge)
 	w := &entriesWalk{o: EntriesOptions{KeysOnly: true, Filter: &Filter{From: since}}}

@@ -47,7 +47,8 @@ func (op *requestedOp) isViolatedBy(r *tlog.Record) bool {
 }
 
 // findViolation returns the first proven entry with from <= seq < end that violates a range check
-// of ops, or nil. It reports whether the access key allows the proof, which reveals all keys.
+// of ops, or nil. The proof reveals all keys, so findViolation also reports whether the access key
+// may fetch it.
 func (wc *writeChecker) findViolation(ctx context.Context, ops []requestedOp, from, end uint64) (found *tlog.Record, under tlog.Checkpoint, proven bool, err error) {
 	under, err = wc.c.awaitCheckpoint(ctx, end)
 	for from < end && err == nil {
@@ -65,8 +66,8 @@ func (wc *writeChecker) findViolation(ctx context.Context, ops []requestedOp, fr
 	return nil, under, err == nil, err
 }
 
-// proveRangeRejection proves that the entry that rejection names violates the range check op. It
-// leaves rejection unproven if the access key has prefixes.
+// proveRangeRejection proves that the range check op is violated by the entry named in rejection.
+// It leaves rejection unproven if the access key has prefixes.
 func (wc *writeChecker) proveRangeRejection(ctx context.Context, rejection *Error, op *requestedOp) error {
 	if rejection.Code != CodePreconditionFailed || !rejection.HasSeq || rejection.Seq+1 == 0 {
 		return invalidProof("document", "the rejection of a range check names no entry")

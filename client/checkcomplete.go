@@ -144,8 +144,8 @@ func (p *Complete) addRun(w *wireRun, d *tlog.Descriptor) error {
 }
 
 // canSkipBetween reports whether a gap between the records a and b hides no newest version. Between
-// two versions of one key lie only other versions of it. They are superseded if a is among the
-// first AsOf entries, and too new if b is not.
+// two versions of one key lie only other versions of it. Those versions are superseded if a is
+// among the first AsOf entries. They are too new if b is not among those entries.
 func (p *Complete) canSkipBetween(a, b *tlog.Record) bool {
 	return a.Op != tlog.OpSegment && bytes.Equal(a.Key, b.Key) && (a.Seq < p.AsOf || b.Seq >= p.AsOf)
 }

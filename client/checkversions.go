@@ -41,7 +41,7 @@ func checkVersions(answer []byte, key string, sel Selector) (*versionPage, error
 		if err != nil {
 			return nil, err
 		}
-		// The versions before one that is too new are too new as well.
+		// Versions are sorted newest first, so if one is too new, those before it are too.
 		first, last := &records[0], &records[len(records)-1]
 		if *run.First > 0 && !isBefore(first, key) && (!isVersion(first) || sel.canSelect(first)) {
 			return nil, invalidProof("leaf", "the key may have versions before leaf %d of segment %s", *run.First, d.ID())

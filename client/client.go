@@ -34,7 +34,8 @@ type Options struct {
 	// HTTPClient.
 	Key string
 	// Credentials supplies an access key and TLS settings that can change while the client runs;
-	// see [CredentialFiles]. Those that it supplies to New take the place of Key and TLS.
+	// see [CredentialFiles]. If it supplies an access key or TLS settings when New is called, they
+	// take the place of Key or TLS.
 	Credentials CredentialSource
 	// KeyInClear allows sending Key over plain HTTP to other machines. By default, New rejects
 	// plain HTTP endpoints other than loopback with ErrKeyInClear.
@@ -88,8 +89,8 @@ type Options struct {
 	// cosignatures. Policy requires Verifiers.
 	Policy Policy
 	// MaxAge limits the age of the state that is read, measured from the time of its newest entry
-	// to Now. The ledger must be written more often than that. MaxAge requires Verifiers. The
-	// default is no limit.
+	// to Now. The ledger must therefore be written at least once per MaxAge. MaxAge requires
+	// Verifiers. The default is no limit.
 	MaxAge time.Duration
 	// RequireSignedTime declares that the ledger has regions, so that a read with MaxStaleness
 	// fails unless its response has a signed time. Set it if the first server contacted is not

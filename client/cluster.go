@@ -31,7 +31,7 @@ type Status struct {
 	// nil from an older node, or one that knows no members
 	Upgrade *Upgrade `json:"upgrade,omitempty"`
 	Regions *Regions `json:"regions,omitempty"` // nil if no member has a region
-	// the members that failovers of the last 90 days excluded and that have not returned
+	// the members that were excluded by a failover in the last 90 days and have not returned
 	Absent []AbsentMember `json:"absent,omitempty"`
 }
 
@@ -148,8 +148,8 @@ func (c *Client) Leave(ctx context.Context, id uint64) (Membership, error) {
 // ForceLeave is like Leave, but also removes the last holder of the signing key. The ledger then
 // cannot sign until a member is given the key, or the key is replaced as lost.
 //
-// With regions.fence_after, it also removes a replica while too few replicas respond. If those have
-// failed over, both sides then accept writes.
+// With regions.fence_after, it also removes a replica while too few replicas respond. If the silent
+// replicas have failed over, both their cluster and this one then accept writes.
 func (c *Client) ForceLeave(ctx context.Context, id uint64) (Membership, error) {
 	out, err := c.changeMembership(ctx, "leave", struct {
 		memberID

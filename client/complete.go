@@ -99,8 +99,8 @@ func (rp *rangeProver) fetchCompletePart(ctx context.Context, o *CompleteOptions
 }
 
 // fetchPastPart asks for a proof that goes no further than seq. Servers below feature level 5
-// reject or ignore that. Their ordinary proof serves too, unless it skips the old versions of a key
-// that has very many.
+// reject or ignore that limit. Their ordinary proof is also sufficient, unless it skips the old
+// versions of a key that has very many.
 func (rp *rangeProver) fetchPastPart(ctx context.Context, r call, seq uint64, claim *CompleteClaim, asOf uint64) (*Complete, error) {
 	past := r
 	past.target += "&as_of_seq=" + strconv.FormatUint(seq, 10)

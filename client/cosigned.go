@@ -15,10 +15,10 @@ const (
 	cosignPoll = 250 * time.Millisecond
 )
 
-// proveCosigned proves an entry again under the published checkpoint, because the checkpoint in e
-// does not meet the policy. That is normal for a new entry, which the ledger proves before its
-// witnesses have responded. If no checkpoint is published in time, it returns unmet, the policy's
-// error.
+// proveCosigned proves an entry again under the published checkpoint. It is called if the
+// checkpoint in e does not meet the policy. That is normal for a new entry, which the ledger proves
+// before its witnesses have responded. If no checkpoint is published in time, it returns unmet, the
+// policy's error.
 func (c *Client) proveCosigned(ctx context.Context, e *Evidence, unmet error) error {
 	seq := e.Record.Seq
 	if err := c.awaitPublished(ctx, seq+1, unmet); err != nil {

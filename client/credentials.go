@@ -11,14 +11,15 @@ import (
 )
 
 // A CredentialSource supplies credentials that can change. Either function may be nil. The client
-// calls them for every request, possibly concurrently, so they must be fast. It sets rejected after
-// a server has rejected the credential, to ask for a result that is not cached.
+// calls them for every request, possibly concurrently, so they must be fast. After a server has
+// rejected a credential, the client passes true for rejected, to ask for a result that is not
+// cached.
 type CredentialSource struct {
 	// Key returns the current value for Options.Key. If a server rejects an access key and Key then
 	// returns another one, the call is retried.
 	Key func(rejected bool) string
-	// TLS returns the current value for Options.TLS, and the same pointer until that changes. After
-	// a change, requests use new connections.
+	// TLS returns the current value for Options.TLS. It returns the same pointer until the settings
+	// change. After a change, requests use new connections.
 	TLS func(rejected bool) *tls.Config
 }
 

@@ -61,10 +61,10 @@
 // # Regions
 //
 // Once a response names a region, a client with several endpoints measures their latency through
-// /health, alongside at most one call per second. Reads go to the nearest endpoint that is fresh
-// enough, or follow Options.Regions. Writes go to the leader's region. A call abandons a silent
-// endpoint after 1.4 seconds. After a client has seen the cluster created by a failover, it sends
-// only probes to the previous cluster ([ErrOutdated]).
+// /health. It does so while a call is running, at most once per second. Reads go to the nearest
+// endpoint that is fresh enough, or follow Options.Regions. Writes go to the leader's region. A
+// call abandons a silent endpoint after 1.4 seconds. After a client has seen the cluster created by
+// a failover, it sends only probes to the previous cluster ([ErrOutdated]).
 //
 // # Access keys
 //
@@ -104,17 +104,17 @@
 // pin and report the size that they cover. They rely on the segment roots that the ledger has
 // signed, which an auditor checks. Such proofs also back Get, History and Range, including "not
 // found", and [Proven] says what each result is proven to be. Range is proven in either order, and
-// as of a seq or a time. Entries and Watch prove each entry by its position in the ledger, and that
-// none is omitted, also with a Prefix. The client applies a [Filter] itself, to the proven list. A
-// read whose proof the caller may not fetch fails with [ErrUnprovable]. docs/guides/proofs.md
-// specifies the proofs, and the checks of receipts.
+// as of a seq or a time. Entries and Watch prove each entry by its position in the ledger. They
+// also prove that no entry is omitted, even with a Prefix. The client applies a [Filter] itself, to
+// the proven list. A read whose proof the caller may not fetch fails with [ErrUnprovable].
+// docs/guides/proofs.md specifies the proofs, and the checks of receipts.
 //
 // The following is not proven:
 //
 //   - that the ledger has no entries beyond the pin and the client's own writes. A server can
 //     withhold them, except from a read with MaxStaleness in a ledger with regions;
-//   - that a version is the newest, or a history complete, with Options.InclusionOnly or an access
-//     key that the ledger proves to be limited to inclusion proofs;
+//   - that a version is the newest or that a history is complete, if Options.InclusionOnly is set
+//     or the ledger proves that the access key is limited to inclusion proofs;
 //   - that other clients see the same history, because a holder of the signing key could sign two.
 //     Options.Policy requires cosignatures from witnesses, which cosign only one history. Without
 //     witnesses, use [Client.Accept] to compare against a checkpoint that another client received.
@@ -139,9 +139,9 @@
 // # Erasure
 //
 // A write with a subject ([PutOptions].Subject) is encrypted by the node, and [Client.Erase] makes
-// all values of that subject unreadable. A verified read still proves the plaintext and its subject.
-// It accepts "erased" only for a proven record that is encrypted, together with an [ErasureReceipt]
-// that covers it and is consistent with the pin. No proof shows that a subject is not erased.
+// all values of that subject unreadable. A verified read still proves the plaintext and its
+// subject. It accepts "erased" only if the proven record is encrypted, and an [ErasureReceipt]
+// covers that record and is consistent with the pin. No proof shows that a subject is not erased.
 //
 // # Bounding the age of a result
 //
@@ -169,10 +169,10 @@
 //
 // The ledger records each change of its signing keys in an entry, and in a note signed by the old
 // and the new signing key. When a client receives a checkpoint signed by an unknown key, it fetches
-// these notes. It trusts a new key if a trusted key has signed the change and the change sets an
-// expiry for that trusted key. This adds no risk, because a holder of the old key could already
-// deceive the client. After the old key expires, the client no longer trusts it. The client never
-// follows a change backwards, to a key that a trusted key replaced.
+// these notes. It trusts a new key if two conditions hold: a trusted key has signed the change, and
+// the change sets an expiry for that trusted key. This adds no risk, because a holder of the old
+// key could already deceive the client. After the old key expires, the client no longer trusts it.
+// The client never follows a change backwards, to a key that a trusted key replaced.
 //
 // A lost signing key cannot sign its replacement. A restored ledger may lack entries that it had
 // signed, so it continues under a new origin. The client follows neither change automatically: the

@@ -15,7 +15,7 @@ import (
 
 // An ErasureReceipt is a verified statement that a ledger has recorded the erasure of a subject. It
 // does not prove that nobody has kept a copy of the values. Its fields describe the receipt;
-// changing them does not change it.
+// changing them does not affect the receipt itself.
 type ErasureReceipt struct {
 	SubjectID string
 	Subject   string // the name; only the receipt of an admin has it

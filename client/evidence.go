@@ -25,12 +25,12 @@ type EvidenceOptions struct {
 	Query *IndexQuery
 }
 
-// maxClockSkew is how long ago a period may end, if the server has chosen its end.
+// maxClockSkew limits how far in the past a period may end if the server has chosen the end.
 const maxClockSkew = 5 * time.Minute
 
-// MakeEvidence returns a file that proves to anyone with the ledger's verifier key which records a
-// key range has in a period. See docs/guides/evidence.md. The file's Claim has the real end of the
-// period. Check its NeighborKeys before you hand it over.
+// MakeEvidence returns a file that proves which records a key range has in a period. Anyone with
+// the ledger's verifier key can check the file. See docs/guides/evidence.md. The file's Claim has
+// the real end of the period. Check its NeighborKeys before you hand it over.
 //
 // MakeEvidence verifies the file, and accepts its checkpoint as Verify does. Without
 // Options.Verifiers, it verifies the file with the key that the file names. It returns an *Error
@@ -79,9 +79,10 @@ func (c *Client) trustFile(a *attestation) (*EvidenceFile, error) {
 	return a.trust(c.verifiersOf(a.chain.checkpoint.Origin))
 }
 
-// checkChosenEnd checks a period that the server has ended for a request made at the time began.
-// It must end at its bound, be recent, and include the first written entries. Otherwise a proxy
-// could omit the newest records by sending older evidence.
+// checkChosenEnd checks a period whose end the server has chosen. began is when the request was
+// made. The period must end at the time of the entry that bounds it, and that time must be recent.
+// The bounding entry must also have a seq of at least written. Otherwise a proxy could omit the
+// newest records by sending older evidence.
 func (c *Client) checkChosenEnd(s *statement, began time.Time, written uint64) error {
 	stale := &StaleError{Checkpoint: s.chain.checkpoint, Newest: time.UnixMicro(s.after.Time).UTC(), MaxAge: maxClockSkew}
 	if c.opts.MaxAge > 0 {

@@ -28,8 +28,9 @@ var (
 	knownPages string // the SHA-256 of every released page, one per line
 )
 
-// An EvidenceFile is a verified statement of the records that a key range has in a period, or of the
-// answer to an index query. Its fields describe the file; changing them does not change it.
+// An EvidenceFile is a verified statement of the records that a key range has in a period, or of
+// the answer to an index query. Its fields describe the file; changing them does not affect the
+// file itself.
 type EvidenceFile struct {
 	ID    merkle.Hash     // names the claim and the checkpoint, such as on paper
 	Claim EvidenceOptions // exactly one of AsOfTime, ToTime and Query is set
@@ -39,7 +40,8 @@ type EvidenceFile struct {
 	Checkpoint  SignedCheckpoint
 	VerifierKey string   // the key with which the checkpoint was verified; see [Fingerprint]
 	Cosigners   []string // names of the other signers, such as witnesses; verified only by a Policy
-	// The proofs also reveal records that are not in Records: everything except their values.
+	// The proofs also reveal records that are not in Records. They show all fields of those records
+	// except the values.
 	NeighborKeys []string       // their keys outside the claimed range, sorted
 	OtherRecords int            // their number inside the range: superseded, deleted or outside the period
 	Index        *IndexEvidence // set if Claim.Query is; NeighborKeys then has all keys that are not in Records
@@ -79,7 +81,8 @@ func (a *attestation) trust(verifiers []string) (*EvidenceFile, error) {
 	return f, nil
 }
 
-// trustedSigner returns one of the verifier keys that has signed s. It prefers named, which has.
+// trustedSigner returns one of the verifier keys that has signed s. It prefers the key named, which
+// is known to have signed s.
 func trustedSigner(s SignedCheckpoint, named string, verifiers []string) (string, error) {
 	if err := openSigned(s.Note, s.Checkpoint, verifiers); err != nil || slices.Contains(verifiers, named) {
 		return named, err
@@ -152,7 +155,7 @@ func EvidenceKey(data []byte) (string, error) {
 }
 
 // documentOf returns the JSON document of a file. It accepts only an unaltered page, because any
-// other page could show something else than the document.
+// other page could display something other than the document.
 func documentOf(data []byte) (string, error) {
 	if len(data) > maxEvidenceBytes {
 		return "", invalidProof("document", "an evidence file has at most %d MiB", maxEvidenceBytes>>20)

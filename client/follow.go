@@ -73,8 +73,8 @@ func (c *Client) refreshKeys(ctx context.Context, note string) bool {
 	return true
 }
 
-// applyKeyChanges applies the changes that trusted keys have signed. It returns an error if they
-// lead to no other key.
+// applyKeyChanges applies the changes that trusted keys have signed. It returns an error if the
+// changes lead to no new key.
 func (t *trustedKeys) applyKeyChanges(changes []string) error {
 	t.signersMu.Lock()
 	defer t.signersMu.Unlock()

@@ -59,8 +59,8 @@ func (d *dispatcher) getManyUnverified(ctx context.Context, keys []string, o Get
 	return out, nil
 }
 
-// fetchRemaining extends the values of the first keys to all keys, from the state of an earlier
-// result.
+// fetchRemaining reads the keys that values does not cover yet, and appends their values. It reads
+// from the same state as the earlier result at.
 func (d *dispatcher) fetchRemaining(ctx context.Context, keys []string, values []*Value, at *Values) ([]*Value, error) {
 	for len(values) < len(keys) {
 		more, err := d.fetchValuesAt(ctx, keys[len(values):], at)
@@ -72,7 +72,7 @@ func (d *dispatcher) fetchRemaining(ctx context.Context, keys []string, values [
 	return values, nil
 }
 
-// fetchValuesAt reads one or more of the first keys from the state of an earlier result.
+// fetchValuesAt reads a non-empty prefix of keys, from the same state as the earlier result at.
 func (d *dispatcher) fetchValuesAt(ctx context.Context, keys []string, at *Values) ([]*Value, error) {
 	if at.AsOf == 0 {
 		return make([]*Value, len(keys)), nil
@@ -89,7 +89,8 @@ func (d *dispatcher) fetchValuesAt(ctx context.Context, keys []string, at *Value
 	return page.Values, nil
 }
 
-// fetchValues sends one request. The result covers one or more of the first keys, if there are any.
+// fetchValues sends one request. The result covers a prefix of keys, which is empty only if keys
+// is.
 func (d *dispatcher) fetchValues(ctx context.Context, keys []string, o GetOptions) (*Values, error) {
 	keys = firstRequestOf(keys)
 	var q query

@@ -50,7 +50,8 @@ func (h *history) pinnedNote() (pin sign.Signed, era uint64) {
 }
 
 // SetPin replaces the pin with a checkpoint that the caller trusts, such as one obtained
-// independently of the server. It does not release the client from the checkpoint in a state file.
+// independently of the server. If the client has a state file, it must still be consistent with the
+// checkpoint in that file.
 func (c *Client) SetPin(pin tlog.Checkpoint) { c.history.reset(sign.Signed{Checkpoint: pin}) }
 
 func (h *history) reset(pin sign.Signed) {
@@ -60,7 +61,8 @@ func (h *history) reset(pin sign.Signed) {
 	h.startEra()
 }
 
-// startEra discards all accepted checkpoints except the pin. The caller must hold mu.
+// startEra discards all accepted checkpoints except the pin. An era lasts until the pin is replaced
+// or the trusted keys change. The caller must hold mu.
 func (h *history) startEra() {
 	h.accepted, h.signed = nil, tlog.Checkpoint{}
 	h.era++

@@ -87,7 +87,8 @@ func (c *Client) coverOwnWrites(ctx context.Context) (tlog.Checkpoint, error) {
 	return now, err
 }
 
-// toAttestation returns the statement as an evidence file, which must not be a page.
+// toAttestation returns the statement as an evidence file. It fails if the statement covers only
+// one page of the results.
 func (s *indexStatement) toAttestation() (*attestation, error) {
 	if s.claim.PageEnd != nil {
 		return nil, invalidProof("claim", "the file is one page of an answer, and not all of it")

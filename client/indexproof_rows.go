@@ -79,7 +79,7 @@ func (s *indexStatement) appendRows(g *shownLeaves) error {
 	return nil
 }
 
-// mayHideRows reports whether a gap before g.records[i] can have keys of the span.
+// mayHideRows reports whether a gap before g.records[i] can contain keys of the span.
 func (s *indexStatement) mayHideRows(g *shownLeaves, i int) bool {
 	isAfterSpan := i > 0 && g.records[i-1].Op != tlog.OpSegment && bytes.Compare(g.records[i-1].Key, s.span.End) >= 0
 	isBeforeSpan := i < len(g.records) && (g.records[i].Op == tlog.OpSegment || bytes.Compare(g.records[i].Key, s.span.Start) <= 0)
@@ -113,8 +113,8 @@ func (s *indexStatement) resolveVersion(row *shownRow) (*tlog.Record, error) {
 	return nil, invalidProof("row", "the proof omits entry %d of key %.100q, which a row names", row.Seq, row.Key)
 }
 
-// firstOfEachVersion returns the rows whose version is not in seen, and adds to it. It remembers a
-// version that has no other row only if all is set.
+// firstOfEachVersion returns the rows whose version is not in seen, and adds those versions to
+// seen. A version that has only one row is added only if all is set.
 func firstOfEachVersion(rows []*shownRow, seen map[uint64]bool, all bool) []*shownRow {
 	return slices.DeleteFunc(slices.Clone(rows), func(row *shownRow) bool {
 		isRepeated := seen[row.Seq]

@@ -33,7 +33,8 @@ type QueryOptions struct {
 // values, keys and seqs. All of them are read at one point in the ledger's history. It fails with
 // CodeIndexNotFound or CodeIndexBuilding if the index cannot answer.
 //
-// With Options.Verifiers, each entry is proven, and so is that the index has no other.
+// With Options.Verifiers, the client proves each entry, and proves that the index has no other
+// result.
 func (c *Client) Query(ctx context.Context, name string, o QueryOptions) iter.Seq2[*Entry, error] {
 	switch {
 	case name == "":

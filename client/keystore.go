@@ -55,7 +55,7 @@ type KeyStoreRestore struct {
 	// Destroyed counts the erased keys that were found in the key store and deleted.
 	Destroyed int `json:"destroyed"`
 	// Recorded counts the erasures that only the key store knew of, and that the ledger has now
-	// recorded. Held counts those that a legal hold has prevented.
+	// recorded. Held counts the erasures that were not recorded because of a legal hold.
 	Recorded int `json:"recorded"`
 	Held     int `json:"held"`
 }
@@ -86,8 +86,8 @@ func (c *Client) RestoreKeyStore(ctx context.Context, backup io.Reader) (out Key
 	return out, err
 }
 
-// keyObjects yields the objects of a backup, and fails unless the backup is whole. Each is valid
-// until the next one.
+// keyObjects yields the objects of a backup, and fails unless the backup is whole. Each slice is
+// valid only until the next one is yielded.
 func keyObjects(backup io.Reader) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
 		if err := scanKeyObjects(backup, func(object []byte) bool { return yield(object, nil) }); err != nil {

@@ -213,7 +213,7 @@ type Value struct {
 	Subject, SubjectID string
 	Salt               []byte
 	// Erased indicates that the key is live, but its value was erased: Data, Subject and Salt are
-	// empty. Only GetMany returns such a version, where Get returns an error.
+	// empty. Only GetMany returns such a version; Get returns an error instead.
 	Erased bool
 }
 
@@ -222,8 +222,8 @@ func (v *Value) toContent() content {
 }
 
 // Get reads a version of a key. If there is none, it returns an *Error with CodeKeyNotFound or
-// CodeVersionNotFound, and if its value was erased, with CodeErased. If the value does not match the
-// digest sent with it, it returns a *ProtocolError.
+// CodeVersionNotFound. If the value was erased, the code is CodeErased. If the value does not match
+// the digest sent with it, it returns a *ProtocolError.
 //
 // With Options.Verifiers, the version is proven to be the newest one that o selects, and "not
 // found" and "erased" are proven too. Value.Proven and Error.Proven describe the proof. [Refused]

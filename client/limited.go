@@ -19,7 +19,7 @@ import (
 
 // An access key with prefixes may not fetch proofs that reveal neighboring keys, so its reads are
 // proven by inclusion only. A 403 cannot justify that downgrade, because any proxy can send one.
-// The client requires the ledger entry that defines its own access key instead.
+// Instead, the client requires a proof of the ledger entry that defines its own access key.
 
 // limitLifetime is how long the client relies on a proven limit before it requests the stronger
 // proofs again.
@@ -39,8 +39,8 @@ type accessLimit struct {
 
 	mu       sync.Mutex // guards the fields below
 	provenAt time.Time  // when the limit was last proven; zero if it does not apply
-	// allowedAt is a ledger size at which the access key obtained a stronger proof. An earlier
-	// definition of the access key is outdated.
+	// allowedAt is a ledger size at which the access key obtained a stronger proof. A definition of
+	// the access key from before that size is outdated.
 	allowedAt uint64
 }
 
@@ -69,8 +69,8 @@ func (l *accessLimit) recordProven(seq uint64, now time.Time) bool {
 }
 
 // unlessLimited calls strong, which fetches a proof that reveals neighboring keys, and returns its
-// error. If the ledger proves that this client's access key may not fetch such proofs, it reports
-// limited and no error instead. Any other 403 becomes ErrUnprovable.
+// error. If the ledger proves that this client's access key may not fetch such proofs, it returns
+// true for limited, and no error. Any other 403 becomes ErrUnprovable.
 func (l *accessLimit) unlessLimited(ctx context.Context, strong func() error) (limited bool, _ error) {
 	if l.isProven(l.d.opts.Now()) {
 		return true, nil
@@ -122,8 +122,9 @@ func (l *accessLimit) proveLimit(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// Any writer can store a look-alike outside the reserved prefix. A protected ledger accepts no
-	// anonymous write, so the anonymous entry of the first access key identifies that prefix.
+	// Any writer can store an entry that looks like an access key outside the reserved prefix. A
+	// protected ledger accepts no anonymous write, so the anonymous entry of the first access key
+	// identifies that prefix.
 	folder, named := strings.CutSuffix(string(own.Record.Key), key.Name)
 	if !named || !strings.HasSuffix(folder, "/keys/") || !strings.HasPrefix(string(first.Record.Key), folder) ||
 		first.Record.Principal != "" || first.Record.Seq >= own.Record.Seq {

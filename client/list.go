@@ -97,8 +97,8 @@ func (d *dispatcher) listRange(ctx context.Context, o RangeOptions) iter.Seq2[*E
 // History iterates over the versions of a key, newest first, including tombstones. For a key that
 // was never written, it yields an *Error with CodeKeyNotFound.
 //
-// With Options.Verifiers, the list is proven to omit no version, and so is the absence of a key.
-// Entry.Proven describes the proof.
+// With Options.Verifiers, the client proves that the list omits no version, or that the key is
+// absent. Entry.Proven describes the proof.
 func (c *Client) History(ctx context.Context, key string, o HistoryOptions) iter.Seq2[*Entry, error] {
 	if c.verifiesReads() && o.Filter.isSet() {
 		f := localFilter{o.Filter, newestFirst, o.Limit, !o.Values}
@@ -117,8 +117,8 @@ func (d *dispatcher) listHistory(ctx context.Context, key string, o HistoryOptio
 
 // Entries iterates over the ledger in seq order.
 //
-// With Options.Verifiers, each entry is proven, and so is that none is omitted. With a Prefix, the
-// client reads the records of the other entries too.
+// With Options.Verifiers, the client proves each entry, and proves that none is omitted. With a
+// Prefix, the client reads the records of the other entries too.
 func (c *Client) Entries(ctx context.Context, o EntriesOptions) iter.Seq2[*Entry, error] {
 	if o.After != "" {
 		var err error

@@ -72,8 +72,8 @@ func (d *dispatcher) doLocally(ctx context.Context, r *call, read *localRead) (*
 }
 
 const (
-	// maxUnsealed limits the entries after a proof's segments that a localRead verifies. If there
-	// are more, the client asks the ledger to sort them.
+	// maxUnsealed limits how many entries a localRead verifies beyond the end of a proof's
+	// segments. If there are more, the client asks the ledger to sort them.
 	maxUnsealed = 1 << 20
 	// keptBundles is the maximum distance between a cached bundle and the most recently proven one.
 	keptBundles = 256

@@ -101,8 +101,8 @@ func (own *ownWrites) versionOf(key string) (v ownVersion) {
 	return v
 }
 
-// checkNotLost returns an error if selected, the result of a read that began after the write,
-// precedes the write. The receipt was then forged, and the write dropped.
+// checkNotLost returns an error if a read that began after the write v has selected a version older
+// than v. In that case, the server has forged the receipt and dropped the write.
 func (v ownVersion) checkNotLost(sel Selector, selected *tlog.Record) error {
 	admitted := sel == Selector{} || sel.before() > v.seq
 	if v.exists && admitted && (selected == nil || selected.Seq < v.seq) {
@@ -132,8 +132,8 @@ func (own *ownWrites) beginWrite(idempotencyKey string, callersKey bool) pending
 	return w
 }
 
-// claimSeq records that entry first is the receipt of w, unless that contradicts what the client
-// knows. It reports whether the entry was known to exist before w was sent.
+// claimSeq records that the receipt of w names the seq first, unless that contradicts what the
+// client knows. It reports whether the entry was known to exist before w was sent.
 func (own *ownWrites) claimSeq(w pendingWrite, first uint64) (repeated bool, err error) {
 	repeated = first < w.known
 	own.locked(func() {

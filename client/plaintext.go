@@ -22,8 +22,8 @@ type content struct {
 	erased    bool
 }
 
-// check verifies every claim except that the value is erased, which takes a receipt. It only checks
-// that the value can be erased.
+// check verifies the claims in c against r. A claim that the value is erased needs a receipt, so
+// for that claim, check verifies only that the value is encrypted and can be erased.
 func (c *content) check(r *tlog.Record) error {
 	envelope, isEncrypted, err := envelopeOf(r)
 	switch {

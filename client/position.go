@@ -10,8 +10,8 @@ import (
 )
 
 // Position returns the point after e, for WatchOptions.After and EntriesOptions.After. A follower
-// should store it in place of the seq, which belongs to another entry if a restore or a failover
-// has lost e.
+// should store it in place of the seq: if a restore or a failover loses e, its seq is reused for
+// another entry.
 func (e *Entry) Position() string { return position.After(e.Seq, e.LeafHash).String() }
 
 // seqAfter returns the seq of the entry that follows a position.

@@ -45,7 +45,7 @@ func (c *Client) checkContent(ctx context.Context, claimed content, r *tlog.Reco
 	if c.erasures.covers(envelope.Key, era) {
 		return nil
 	}
-	// A node that serves stale reads may lag behind the one that called the value erased.
+	// A node that serves stale reads may lag behind the node that reported the value as erased.
 	receipt, err := c.ErasureReceipt((*localRead)(nil).attachTo(ctx), claimed.subjectID)
 	switch {
 	case IsCode(err, CodeSubjectNotFound, CodeNoRoute):
@@ -57,8 +57,9 @@ func (c *Client) checkContent(ctx context.Context, claimed content, r *tlog.Reco
 	return receipt.checkCovers(r)
 }
 
-// ErasureReceipt returns a receipt for the newest erasure of the subject with an id. If nothing of
-// the subject is erased, it returns an *Error with CodeSubjectNotFound, which is not proven.
+// ErasureReceipt returns a receipt for the newest erasure of the subject with the given id. If the
+// subject has never been erased, it returns an *Error with CodeSubjectNotFound, which is not
+// proven.
 //
 // It verifies the receipt, and accepts its checkpoint as Verify does. Without Options.Verifiers, it
 // verifies the receipt with the key that the receipt names.
@@ -100,8 +101,8 @@ func (d *dispatcher) erasedError(v *Value) error {
 		SubjectID: v.SubjectID, Proven: v.Proven, Detail: fmt.Sprintf("the value of entry %d was erased", v.Seq)}
 }
 
-// rejectStrayErasure converts "erased" in the response to a call that reads no value. The caller of
-// a verified read would mistake it for a proven erasure.
+// rejectStrayErasure replaces an "erased" error if the call reads no value. The caller of a
+// verified read would otherwise mistake that error for a proven erasure.
 func (r *call) rejectStrayErasure(err error) error {
 	if !r.readsValue && IsCode(err, CodeErased) {
 		return invalidProof("document", "the response to a request that reads no value is %v", err)

@@ -59,7 +59,8 @@ func (f *feedChecker) check(ctx context.Context, e *Entry) error {
 	return nil
 }
 
-// skipTo verifies that no entry from next up to seq is selected. under must cover those entries.
+// skipTo verifies that no entry from f.next up to seq is selected. The checkpoint f.under must
+// cover those entries.
 func (f *feedChecker) skipTo(ctx context.Context, seq uint64) error {
 	for ; f.next < seq; f.advance() {
 		r, err := f.peek(ctx)
@@ -80,7 +81,7 @@ func (f *feedChecker) selects(r *tlog.Record) bool {
 	return len(f.prefix) == 0 || r.Op != tlog.OpSegment && bytes.HasPrefix(r.Key, f.prefix)
 }
 
-// peek returns the proven record of entry next.
+// peek returns the proven record of the entry at f.next.
 func (f *feedChecker) peek(ctx context.Context) (_ *tlog.Record, err error) {
 	if len(f.records) == 0 {
 		to := f.next + min(f.under.Size-f.next, maxRun)

@@ -60,8 +60,8 @@ func (kp *keyProver) getProven(ctx context.Context, key string, o GetOptions) (*
 	return v, nil
 }
 
-// wantsInclusion reports whether the caller has opted out of proving that a read is current. A read
-// whose staleness is bounded by a signed time has opted in.
+// wantsInclusion reports whether the caller has opted out of proving that a read is current. It
+// reports false for a read whose staleness is bounded by a signed time.
 func (kp *keyProver) wantsInclusion(ctx context.Context, forThisRead bool) bool {
 	return (forThisRead || kp.c.opts.InclusionOnly) && localOf(ctx) == nil
 }
@@ -108,8 +108,8 @@ func (kp *keyProver) proveSelected(ctx context.Context, key string, sel Selector
 	return s, own.checkNotLost(sel, s.record)
 }
 
-// proveCurrent is like unlessLimited, for a proof about one key. It calls prove again if the search
-// for the age of the state has found a newer checkpoint.
+// proveCurrent is like unlessLimited, for a proof about one key. It calls prove again if checking
+// the age of the state has turned up a newer checkpoint.
 func (kp *keyProver) proveCurrent(ctx context.Context, prove func() error) (limited bool, err error) {
 	limited, err = kp.c.limit.unlessLimited(ctx, func() error { return kp.retryIfOutdated(prove) })
 	if limited && localOf(ctx) != nil {
@@ -118,8 +118,8 @@ func (kp *keyProver) proveCurrent(ctx context.Context, prove func() error) (limi
 	return limited, proofRequestError("proving the key's versions", err)
 }
 
-// retryIfOutdated calls read, and once more if it failed for the age of a checkpoint that is no
-// longer the newest one known.
+// retryIfOutdated calls read. If read fails because its checkpoint is too old, and the client has
+// since learned of a recent one, it calls read once more.
 func (kp *keyProver) retryIfOutdated(read func() error) error {
 	err := read()
 	if stale, ok := errors.AsType[*StaleError](err); ok && kp.c.isRecent(kp.c.history.newestIn(kp.c.Pin().Size)) && stale.Signed.IsZero() {

@@ -64,7 +64,7 @@ func (kp *keyProver) proveStateSize(ctx context.Context, o GetOptions) (size uin
 }
 
 // proveValues proves the live version of each key among the first size entries, which the pin must
-// cover. The element of a key without one is nil. o.Version is ignored.
+// cover. If a key has no live version, its element is nil. o.Version is ignored.
 func (kp *keyProver) proveValues(ctx context.Context, keys []string, size uint64, o GetOptions) ([]*Value, error) {
 	values := make([]*Value, len(keys))
 	if size == 0 {

@@ -25,8 +25,8 @@ type queryProver struct {
 }
 
 // fetchFirst returns the first page, which covers at least atLeast entries, and its extension to
-// the pin. The definition is current at the pin even if the documents are from the past, because
-// an index of the same name may have had other fields before.
+// the pin. The index definition must be the current one at the pin, even for a query of the past,
+// because an earlier index of the same name may have had other fields.
 func (p *queryProver) fetchFirst(ctx context.Context, atLeast uint64) (s *indexStatement, x extent, err error) {
 	fetch := func(atLeast uint64) (_ string, _ uint64, err error) {
 		page, err := p.fetch(ctx, atLeast)
@@ -45,7 +45,7 @@ func (p *queryProver) fetchFirst(ctx context.Context, atLeast uint64) (s *indexS
 	}
 	key := index.DefinitionKey(p.want.Index)
 	if slices.ContainsFunc(x.unsealed, func(r tlog.Record) bool { return bytes.Equal(r.Key, key) }) {
-		// Without a localRead, so that the server sorts those entries.
+		// Fetch again without a localRead, so that the server sorts the unsealed entries.
 		x, err = p.c.extendToPin((*localRead)(nil).attachTo(ctx), fetch, span{}, x.asOf, true)
 	}
 	return s, x, err
@@ -71,7 +71,8 @@ func (p *queryProver) readToPin(ctx context.Context, s *indexStatement) (extent,
 	return x, p.c.checkAge(ctx, x.checkpoint)
 }
 
-// fetchAgain is like fetch for a query that s has begun. It also accepts the checkpoint.
+// fetchAgain is like fetch, for a query that has already returned s. It also accepts the
+// checkpoint.
 func (p *queryProver) fetchAgain(ctx context.Context, s *indexStatement, atLeast uint64) (*indexStatement, error) {
 	p.consistency = Consistency{}
 	next, err := p.fetch(ctx, atLeast)

@@ -113,8 +113,8 @@ func (s *indexStatement) endsInsideWrite() bool {
 	return slices.ContainsFunc(s.rows, func(row shownRow) bool { return row.Seq >= s.asOf })
 }
 
-// extend returns the rows that have a result as of size entries, in order. later must hold all
-// versions from s.claim.Size up to size, and s must not end inside a write.
+// extend returns the rows that have a result as of size entries, in order. The argument later must
+// hold all versions from s.claim.Size up to size, and s must not end inside a write.
 func (s *indexStatement) extend(later []tlog.Record, size uint64) []*shownRow {
 	bySeq, newest := make(map[uint64]*tlog.Record), make(map[string]uint64)
 	var added []*shownRow

@@ -33,8 +33,8 @@ func (rp *rangeProver) provenRange(ctx context.Context, o RangeOptions, yield fu
 	return rp.provenForward(ctx, &o, proof, yield)
 }
 
-// provenSize returns the number of entries as of which a range is proven, counting only those at or
-// before asOf unless that is zero. It returns 0 if the range cannot contain any key.
+// provenSize returns the ledger size as of which a range is proven. If the time asOf is not zero,
+// only entries at or before that time count. It returns 0 if the range cannot contain any key.
 func (rp *rangeProver) provenSize(ctx context.Context, proof CompleteOptions, asOf time.Time) (uint64, error) {
 	proof.PageSize = 1
 	for p, err := range rp.c.VerifyRange(ctx, proof) {

@@ -27,8 +27,8 @@ func appendedFrom(first uint64, ops []requestedOp) (out []appendedOp) {
 	return out
 }
 
-// readBack proves that each put with a subject was stored encrypted, with its value and for its
-// subject, and sets its stored record. It modifies the slice.
+// readBack proves that each put with a subject was stored encrypted, with the requested value and
+// subject. It sets the stored record of each such put. It modifies the slice.
 func (wc *writeChecker) readBack(ctx context.Context, ops []appendedOp) error {
 	ops = slices.DeleteFunc(ops, func(op appendedOp) bool { return op.subject == "" })
 	if len(ops) == 0 {

@@ -38,9 +38,10 @@ func (op *requestedOp) isRejectedAt(code Code, r *tlog.Record) bool {
 // the key has changed since, or the rejection was false.
 var errRejectionOutdated = errors.New("the server rejected the write, but the key's proven state allows it")
 
-// sendChecked calls send and verifies its rejection, if any. If the key's current state would not
-// be rejected, it sends a repeatable write once more. The first proof has then shown the client a
-// recent checkpoint, and the second rejection must be justified by a state since that checkpoint.
+// sendChecked calls send and verifies its rejection, if any. If the key's current state does not
+// justify the rejection and the write is repeatable, it sends the write once more. By then, the
+// first proof has given the client a recent checkpoint. A second rejection must be justified by a
+// state that the key has had since that checkpoint.
 func (wc *writeChecker) sendChecked(ctx context.Context, w pendingWrite, ops []requestedOp, repeatable bool, send func() error) error {
 	since := max(w.known, 1)
 	if repeatable {
@@ -59,8 +60,8 @@ func (wc *writeChecker) sendChecked(ctx context.Context, w pendingWrite, ops []r
 }
 
 // checkRejection returns err, the result of sending ops, unless it makes a statement about a key
-// that cannot be proven. If since is not 0, a state that the key had at any ledger size from since
-// on justifies the statement. Otherwise only the current state does.
+// that cannot be proven. If the argument since is 0, only the key's current state can justify the
+// statement. Otherwise, the key's state at any ledger size >= since can justify it.
 func (wc *writeChecker) checkRejection(ctx context.Context, err error, ops []requestedOp, since uint64) error {
 	rejection, ok := errors.AsType[*Error](err)
 	if !ok || !isNotFound(err) && rejection.Code != CodePreconditionFailed || wc.c.opts.InclusionOnly {

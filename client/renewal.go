@@ -9,8 +9,9 @@ import (
 	"time"
 )
 
-// A rotation without overlap ends the previous secret just before the new one reaches its file. A
-// client whose working access key is rejected therefore looks for a new one for a second.
+// A rotation without overlap invalidates the previous secret just before the new one reaches its
+// file. If an access key that used to work is rejected, the client therefore polls for a new one
+// for up to a second.
 const (
 	newKeyPolls    = 10
 	newKeyInterval = 100 * time.Millisecond
@@ -69,8 +70,8 @@ func (r *renewal) recordStatus(key string, status int) {
 }
 
 // awaitNewKey handles a 401 error. It reports whether the source has an access key other than the
-// one that was last rejected. It waits only for the successor of a key that has worked, and gives
-// up on that key afterwards.
+// one that was last rejected. It waits for a new key only if the rejected key has worked before,
+// and only once for that key.
 func (r *renewal) awaitNewKey(ctx context.Context, sleep func(context.Context, time.Duration) error) bool {
 	if r.key == nil {
 		return false

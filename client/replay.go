@@ -17,8 +17,8 @@ type Replay struct {
 
 // ReplayRoot reads the ledger's first size entries, or all entries if size is 0. It hashes every
 // value, record and leaf locally and returns the root of the resulting tree, for comparison with a
-// checkpoint of that size. If progress is not nil, it is called after each entry, which is as
-// with EntriesOptions.Stored.
+// checkpoint of that size. If progress is not nil, it is called after each entry. It receives the
+// entry as stored; see EntriesOptions.Stored.
 //
 // If an entry's leaf_hash does not match its record, the server has returned an entry that it did
 // not commit to, and ReplayRoot returns a *ProofError.

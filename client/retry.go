@@ -219,8 +219,8 @@ func rateLimit(err error) time.Duration {
 	return 0
 }
 
-// hasTime reports whether a rate-limited call has time to wait for more. before is how long the
-// call has already waited.
+// hasTime reports whether a rate-limited call has time for a further wait of the duration more. The
+// argument before is how long the call has already waited.
 func (d *dispatcher) hasTime(ctx context.Context, before, more time.Duration) bool {
 	if end, ok := ctx.Deadline(); ok {
 		return more < time.Until(end)

@@ -6,12 +6,13 @@ import (
 )
 
 const (
-	// surveyInterval is the time between surveys while a client makes calls.
+	// surveyInterval is the time between surveys while a client makes calls. A survey probes all
+	// endpoints to measure their latency and health.
 	surveyInterval = time.Second
 	// surveyTimeout limits the duration of a survey.
 	surveyTimeout = time.Second
-	// awaitAgain is how long surveys do not wait for an endpoint that was slow or down. The
-	// endpoint is still probed, and recovers if it responds early enough.
+	// awaitAgain is the time after which surveys again wait for an endpoint that was slow or down.
+	// Until then, the endpoint is still probed, and recovers if it responds early enough.
 	awaitAgain = 10 * time.Second
 	// noEndpoint is an invalid endpoint index.
 	noEndpoint = -1
@@ -89,8 +90,8 @@ func (s *latencySurvey) remainingWait(now time.Time) time.Duration {
 		if !p.answered || s.t.availabilityOf(at, s.class, now) != fit {
 			continue
 		}
-		// The extra half allows for neighbouring endpoints, and for a nearer one that must connect
-		// first.
+		// Wait half as long again as this response took. That leaves time for neighbouring
+		// endpoints, and for a nearer one that must connect first.
 		if rank, until := s.t.regionRank(at, s.class), min(surveyTimeout, p.after+p.after/2); rank < best || rank == best && until < grace {
 			best, grace = rank, until
 		}
@@ -116,7 +117,8 @@ func (s *latencySurvey) remainingWait(now time.Time) time.Duration {
 // least the survey's duration.
 func (s *latencySurvey) finish(now time.Time) {
 	took := now.Sub(s.began)
-	// cut short by a deadline, as the next request may be
+	// cut means that a deadline ended the survey early. The next request may have as short a
+	// deadline.
 	cut := s.suspect == noEndpoint && s.remainingWait(now) > 0
 	for at, p := range s.probes {
 		if e := &s.t.endpoints[at]; p.isPending() {

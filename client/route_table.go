@@ -3,8 +3,8 @@ package client
 import "time"
 
 const (
-	// slowMargin is how far a round trip may exceed twice the endpoint's shortest before the
-	// endpoint is considered slow.
+	// slowMargin defines when an endpoint is slow: its round trip exceeds twice its shortest round
+	// trip by this margin.
 	slowMargin = 200 * time.Millisecond
 	// rejectionPenalty is how long an endpoint ranks low for the kind of request that it rejected.
 	rejectionPenalty = 2 * time.Second

@@ -74,7 +74,7 @@ func (d *dispatcher) newRound(r *call, first uint32) round {
 	return out
 }
 
-// reorderRound sorts the endpoints that remain in a round by current knowledge. If one endpoint was
+// reorderRound sorts the untried endpoints of a round by their current rank. If one endpoint was
 // silent, others in its region may be too.
 func (d *dispatcher) reorderRound(r *call, was round, tried uint32) round {
 	next := d.newRound(r, was.first)

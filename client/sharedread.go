@@ -30,7 +30,8 @@ type sharedRead struct {
 	state *Values // valid once done is closed; nil after an error
 }
 
-// read returns the newest state, with the values of none, some or all of the first keys.
+// read returns the newest state, with the values of a prefix of keys. The prefix may be empty or
+// complete.
 func (s *readSharer) read(ctx context.Context, d *dispatcher, keys []string) (*Values, error) {
 	r, offset, previous, isSender := s.join(keys)
 	if isSender {

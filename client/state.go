@@ -19,7 +19,7 @@ type stateFile struct {
 	turn chan struct{} // held while saving; guards the fields below
 
 	// known is the file's content when it was last read or written. As long as the history is in
-	// the same era, the client's state includes it and may replace it.
+	// the same era, the client's state includes that content and may overwrite it.
 	known trust.State
 	era   uint64
 }

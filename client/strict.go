@@ -20,8 +20,8 @@ const maxProofPageBytes = 64 << 20
 // incomplete. Missing and null fields are left unchanged.
 //
 // The struct may contain tagged fields of struct, pointer, slice, string, bool and uint64 types,
-// and must not be recursive. Decoding takes one pass and copies no string separately, because with
-// encoding/json it would cost several times as much as verifying the proof.
+// and must not be recursive. Decoding takes one pass and copies no string separately. With
+// encoding/json, decoding would cost several times as much as verifying the proof.
 func decodeStrict(data []byte, to any) error {
 	if len(data) > maxProofPageBytes {
 		return fmt.Errorf("document has %d bytes, want at most %d", len(data), maxProofPageBytes)

@@ -41,8 +41,9 @@ type SubjectStatus struct {
 var ErrNoReceipt = errors.New("the subject was erased, but no member can sign a receipt at the moment")
 
 // Erase destroys a subject's keys, so that no value that was written for it can be read again. It
-// cannot be undone. It requires the admin role, and fails with CodeSubjectNotFound or
-// CodeLegalHold before it has changed anything. After an *OutcomeUnknownError, call it again.
+// cannot be undone. It requires the admin role, and can fail with CodeSubjectNotFound or
+// CodeLegalHold, in which case it has changed nothing. After an *OutcomeUnknownError, call it
+// again.
 //
 // The receipt is verified as by [Client.ErasureReceipt]. It must be for this subject, complete, and
 // newer than every entry that the client knew of.

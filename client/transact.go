@@ -26,7 +26,7 @@ const (
 type TxOptions struct {
 	// IdempotencyKey identifies the transaction: of all calls with this key, at most one appends
 	// entries, whatever their functions do. It has 1 to 64 bytes, and is random if empty. A call
-	// that appends nothing does not use up the key. The ledger remembers the key, also a random
+	// that appends nothing does not use up the key. The ledger remembers the key, even a random
 	// one, for its idempotency.retention.
 	IdempotencyKey string
 	// Attempts limits how often the function runs. The default is 100.
@@ -37,9 +37,9 @@ type TxOptions struct {
 type TxResult struct {
 	// Receipt describes the appended entries. Its Count is 0 if the transaction wrote nothing.
 	Receipt BatchReceipt
-	// Repeated indicates that an earlier call with the idempotency key appended the entries. The
-	// function's writes and its error, if it ran, were discarded, and so must be any result that
-	// it computed. No proof covers this claim.
+	// Repeated indicates that an earlier call with the idempotency key appended the entries. If the
+	// function ran, its writes and its error were discarded. The caller must also discard any
+	// result that the function computed. No proof covers this claim.
 	Repeated bool
 }
 

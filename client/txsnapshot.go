@@ -8,8 +8,9 @@ import (
 )
 
 // A txSnapshot is the state of the ledger that one attempt of a transaction reads. The first read
-// selects it, and is linearizable. Every later request, including the commit, requires its position,
-// so none is served by a history in which its seqs belong to other entries.
+// selects it, and is linearizable. Every later request, including the commit, requires the ledger
+// to contain the snapshot's position. No request is therefore served from a history in which the
+// snapshot's seqs belong to other entries.
 type txSnapshot struct {
 	c     *Client
 	state *Values // nil until the first read
@@ -30,7 +31,8 @@ func (s *txSnapshot) open(ctx context.Context) (err error) {
 	return err
 }
 
-// openWith selects the state, and returns the values of as many of the first keys as that provides.
+// openWith selects the state, and returns any values that the same request has read. They are the
+// values of a prefix of keys.
 func (s *txSnapshot) openWith(ctx context.Context, keys []string) ([]*Value, error) {
 	var state *Values
 	var err error

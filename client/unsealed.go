@@ -9,9 +9,10 @@ import (
 )
 
 // A proof built on segments covers no later entries, and the server chooses where the segments end.
-// It could therefore hide a version behind an early end, even under its newest checkpoint. The
-// client closes that gap by reading the entries from the end of the segments to the pin. Having
-// them sorted instead would make an idle ledger grow with every read, because that adds an entry.
+// The server could therefore hide a version by ending the segments before it, even under its newest
+// checkpoint. The client closes that gap by reading the entries from the end of the segments to the
+// pin. The client could ask the server to sort those entries instead, but sorting adds an entry, so
+// an idle ledger would grow with every read.
 
 // An extent is the coverage of a proof together with the entries after its segments.
 type extent struct {
@@ -20,8 +21,8 @@ type extent struct {
 	unsealed   []tlog.Record // the proven entries from the end of the segments to asOf
 }
 
-// A span selects the versions of the keys in [start, end) with a seq below before. An empty end and
-// a zero before are unbounded.
+// A span selects the versions of the keys in [start, end) whose seq is less than the field before.
+// If end is empty or before is zero, that bound does not apply.
 type span struct {
 	start, end string
 	before     uint64

@@ -26,7 +26,7 @@ type VerifyOptions struct {
 // found" is proven as in Get.
 //
 // The record of an erased value is still proven, and Evidence.Erased is set. An expected value can
-// then no longer be checked, and is an *Error with CodeErased.
+// then no longer be checked, so passing one results in an *Error with CodeErased.
 func (c *Client) Verify(ctx context.Context, key string, o VerifyOptions) (*Evidence, error) {
 	e, err := c.verifyIncluded(ctx, key, o)
 	if !c.verifiesReads() || err != nil && !isNotFound(err) || err == nil && (o.Seq != nil || c.versions.wantsInclusion(ctx, o.InclusionOnly)) {

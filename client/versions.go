@@ -56,8 +56,8 @@ func (w *versionWalk) start(ctx context.Context) (records []tlog.Record, err err
 	return w.next(ctx)
 }
 
-// isUnsealable reports whether err can mean that the server cannot extend its segments under a
-// signature. An archive never can, and neither can a cluster in which no member can sign.
+// isUnsealable reports whether err can mean that the server cannot record further segments under a
+// signed checkpoint. An archive never can, and neither can a cluster in which no member can sign.
 func isUnsealable(err error) bool {
 	unsigned, ok := errors.AsType[*UnsignedError](err)
 	return ok && len(unsigned.By) == 0 || IsCode(err, CodeNotReady, CodeNoSigner) && !Refused(err)

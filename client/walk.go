@@ -178,7 +178,7 @@ func (d *dispatcher) walkPages(ctx context.Context, limit, pageSize uint64, begi
 // fetchPage reads one page. To guarantee progress, every page except the last must contain an
 // entry. The exception is a filtered page, which can be empty as long as its cursor advances.
 func (d *dispatcher) fetchPage(ctx context.Context, w walker, path, cursor string, limit uint64) (entries []*Entry, next string, err error) {
-	// A node that does not know stored has no encrypted entries.
+	// A node that does not recognize the parameter "stored" has no encrypted entries.
 	a, err := d.do(ctx, &call{method: http.MethodGet, target: path, optional: []string{"stored"}})
 	if err != nil {
 		return nil, "", err

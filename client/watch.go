@@ -215,7 +215,8 @@ func (w *watch) explainRejection(ctx context.Context, h http.Header, err error) 
 	if !IsCode(err, CodeHistoryChanged) {
 		return err
 	}
-	// The node may be outdated, and after a failover the ledger can tell which entries were lost.
+	// If the generation has changed, either the node is outdated, or there was a failover and the
+	// ledger can report which entries were lost.
 	if generation := generationOf(h); w.begun && generation != w.generation {
 		if err := w.enterCluster(ctx, generation, ""); err != nil {
 			return err
@@ -224,7 +225,8 @@ func (w *watch) explainRejection(ctx context.Context, h http.Header, err error) 
 	return fmt.Errorf("client: %w: %w", ErrWatchedLostTail, err)
 }
 
-// adoptPosition resumes the watch from a position that a server has sent, if it is the current one.
+// adoptPosition resumes the watch from a position that a server has sent, provided that the
+// position directly precedes the watch's next seq.
 func (w *watch) adoptPosition(text string) {
 	if next, err := seqAfter(text); err == nil && next == *w.o.From {
 		w.o.After = text

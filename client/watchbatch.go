@@ -13,11 +13,12 @@ import (
 // other entry alone. It never yields part of a batch because of a failure. The cluster must be at
 // feature level 5, and batches from before that level arrive as single entries.
 //
-// If From is inside a batch, the watch starts with that batch's first entry. After never repeats an
-// entry: pass the [Entry.Position] of the last entry of the last slice.
+// If From is inside a batch, the watch starts with that batch's first entry. To resume without
+// repeating an entry, set WatchOptions.After to the [Entry.Position] of the last entry of the last
+// slice.
 //
-// With Options.Verifiers, the entries are proven, and so is that none of the batch is omitted. The
-// extent of the batch is the server's claim, because no hash covers it.
+// With Options.Verifiers, the client proves the entries, and proves that no entry of the batch is
+// omitted. The extent of the batch is the server's claim, because no hash covers it.
 func (c *Client) WatchBatches(ctx context.Context, o WatchOptions) iter.Seq2[[]*Entry, error] {
 	return func(yield func([]*Entry, error) bool) {
 		w := watch{c: c, o: o, yieldBatch: func(entries []*Entry) bool { return yield(entries, nil) }}

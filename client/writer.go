@@ -57,9 +57,9 @@ type Writer struct {
 	unknown   bool // a failed Flush may have applied some pending operations
 }
 
-// NewWriter returns a Writer. The callback each receives the outcome of every operation, in order,
-// during Write and Flush. Those methods return the callback's first error. If the callback is nil,
-// they return the first rejection.
+// NewWriter returns a Writer. The callback, each, receives the outcome of every operation, in
+// order, during Write and Flush. Those methods return the callback's first error. If the callback
+// is nil, they return the first rejection.
 func (c *Client) NewWriter(each func(Written) error) *Writer {
 	if each == nil {
 		each = func(w Written) error { return w.Err }
